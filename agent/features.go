@@ -226,8 +226,8 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 // limitObjects returns a function for featureParts.screen that keeps the number of objects of each kind within its limit.
 func limitObjects(view func() *fsm.View, limits map[string]int) func(fsm.Op) (fsm.Op, *fsm.Error, error) {
 	return func(op fsm.Op) (fsm.Op, *fsm.Error, error) {
-		put, is := op.(fsm.PutObject)
-		if !is {
+		put, isPut := op.(fsm.PutObject)
+		if !isPut {
 			return nil, nil, nil
 		}
 		return nil, view().CheckRoom(put, cmp.Or(limits[put.Kind], fsm.MaxObjectsOfKind)), nil

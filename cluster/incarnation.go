@@ -53,7 +53,7 @@ func (c *Cluster) endIncarnation() error {
 	if c.contacts == nil {
 		return nil
 	}
-	if refused, is := errors.AsType[*peer.RefusedError](context.Cause(c.finished)); !is || refused.Known {
+	if refused, ok := errors.AsType[*peer.RefusedError](context.Cause(c.finished)); !ok || refused.Known {
 		return nil
 	}
 	return c.identity.UndoStart()

@@ -67,7 +67,7 @@ func TestAMemberComesBackWithItsKey(t *testing.T) {
 	}
 	member, _ := f.leader().store.View().Node("n3")
 
-	again := func(op *fsm.CreateJoinToken) { op.Node, op.Again = op.Node+"n3", true }
+	forMember := func(op *fsm.CreateJoinToken) { op.Node, op.Again = op.Node+"n3", true }
 	other, _ := formed(t)
 	foreign := other.token()
 	before := other.leader().store.View().Index()
@@ -82,7 +82,7 @@ func TestAMemberComesBackWithItsKey(t *testing.T) {
 		"a token for new nodes": {o, f.token(), fsm.CodeNodeExists, "--again"},
 		"a token for another member": {o, f.token(func(op *fsm.CreateJoinToken) { op.Node, op.Again = "n2", true }),
 			fsm.CodeTokenBound, "for node n2 only"},
-		"another machine":       {stolen, f.token(again), fsm.CodeConflict, "does not have the key of node n3"},
+		"another machine":       {stolen, f.token(forMember), fsm.CodeConflict, "does not have the key of node n3"},
 		"another fleet's token": {o, foreign, "", "of another fleet"},
 		"at another fleet's address": {func() JoinOptions { o := o; o.Remote = other.nodes[0].c.dir.Now().All["n1"].Address; return o }(),
 			foreign, "", "this node is of the fleet"},
@@ -101,7 +101,7 @@ func TestAMemberComesBackWithItsKey(t *testing.T) {
 		t.Errorf("the other fleet's log has grown from %d to %d", before, index)
 	}
 
-	o.Token = f.token(again)
+	o.Token = f.token(forMember)
 	got, err := Join(within(t, patience), o)
 	if err != nil || !got.Again || got.Node != "n3" || time.Until(got.NotAfter) < 80*24*time.Hour {
 		t.Fatalf("came back: %+v, %v", got, err)
@@ -118,7 +118,7 @@ func TestAMemberComesBackWithItsKey(t *testing.T) {
 	if node.Serial <= member.Serial || node.KeyHash != member.KeyHash || !node.JoinedAt.Equal(member.JoinedAt) {
 		t.Errorf("was %+v, is %+v", member.Membership, node.Membership)
 	}
-	o.Token = f.token(again)
+	o.Token = f.token(forMember)
 	if _, err := Join(within(t, patience), o); !errors.Is(err, ErrHasIdentity) || !strings.Contains(err.Error(), "renews itself") {
 		t.Errorf("with a certificate that is good: %v", err)
 	}

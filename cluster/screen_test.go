@@ -95,7 +95,7 @@ func TestTwoRetirementsAtOnce(t *testing.T) {
 		l.propose(declare("vm", "still"))
 		for _, n := range f.nodes {
 			if node, _ := l.store.View().Node(n.id); node.State == fsm.NodeRetired {
-				if _, told := errors.AsType[*peer.RefusedError](n.outcome()); !told {
+				if _, refused := errors.AsType[*peer.RefusedError](n.outcome()); !refused {
 					t.Errorf("%s was retired and not told so", n.id)
 				}
 			}

@@ -219,4 +219,4 @@ func (f *formats) leave(first bool) {
 	f.changed = make(chan struct{})
 }
 
-func admits(cmd fsm.Command) bool { _, is := cmd.Op.(fsm.AdmitNode); return is }
+func admits(cmd fsm.Command) bool { _, ok := cmd.Op.(fsm.AdmitNode); return ok }

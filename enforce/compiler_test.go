@@ -127,9 +127,9 @@ func TestGolden(t *testing.T) {
 	step("web arrives here")
 	step("a prefix is declared for web", fsm.DeclareVM{ID: "web", Addresses: []netip.Prefix{prefix("192.0.2.0/28")}})
 	ip := step("the address of web is blocked too: nothing new", blockPrefix("10.7.0.2/32"))[0].Block.ID
-	again := step("web is blocked again: nothing new", blockVM("web"))[0].Block.ID
+	second := step("web is blocked again: nothing new", blockVM("web"))[0].Block.ID
 	step("the first block of web is lifted: the second holds", fsm.LiftBlock{ID: web})
-	step("the last block of web is lifted: its address stays", fsm.LiftBlock{ID: again})
+	step("the last block of web is lifted: its address stays", fsm.LiftBlock{ID: second})
 	step("the address is lifted", fsm.LiftBlock{ID: ip})
 	step("a prefix", blockPrefix("10.8.0.0/29"))
 	step("a node registers in it and is cut out", node("n2", "10.8.0.1"))

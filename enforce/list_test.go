@@ -87,7 +87,7 @@ func TestListsAgainstModel(t *testing.T) {
 	proptest.Check(t, func(t *rapid.T) {
 		f := &listFleet{store: fsm.NewStore()}
 		local := Local{}
-		was, held := &Lists{}, map[ListElement]bool{}
+		previous, held := &Lists{}, map[ListElement]bool{}
 		t.Repeat(map[string]func(*rapid.T){
 			"put": func(t *rapid.T) {
 				id := fmt.Sprint("u", f.index)
@@ -119,9 +119,9 @@ func TestListsAgainstModel(t *testing.T) {
 			"local guard": func(t *rapid.T) { local.Guards = several.Draw(t, "guards") },
 			"compare": func(t *rapid.T) {
 				v := f.store.View()
-				is, want := CompileLists(v, local), slowElements(v, local)
+				compiled, want := CompileLists(v, local), slowElements(v, local)
 				changes := map[ListElement]bool{}
-				for e, added := range ListChanges(was, is) {
+				for e, added := range ListChanges(previous, compiled) {
 					if _, twice := changes[e]; twice || held[e] == added {
 						t.Fatalf("%v is added (%t) and was there already (%t), or changes twice", e, added, held[e])
 					}
@@ -136,9 +136,9 @@ func TestListsAgainstModel(t *testing.T) {
 					t.Fatalf("the changes lead to\n%v\nwant\n%v", held, want)
 				}
 				all := map[ListElement]bool{}
-				for e := range is.All() {
+				for e := range compiled.All() {
 					all[e] = true
-					if !is.Contains(e) {
+					if !compiled.Contains(e) {
 						t.Fatalf("%v is in All and not contained", e)
 					}
 				}
@@ -147,16 +147,16 @@ func TestListsAgainstModel(t *testing.T) {
 				}
 				for range 20 {
 					e := ListElement{fsm.Both, address.Draw(t, "asked")}
-					if is.Contains(e) != want[e] {
+					if compiled.Contains(e) != want[e] {
 						t.Fatalf("Contains(%v) = %t", e, !want[e])
 					}
 				}
-				for e := range is.Some(5, f.index) {
+				for e := range compiled.Some(5, f.index) {
 					if !want[e] {
 						t.Fatalf("Some gives %v", e)
 					}
 				}
-				was = is
+				previous = compiled
 			},
 		})
 	})

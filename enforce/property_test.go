@@ -200,8 +200,8 @@ func checkState(t *rapid.T, held map[Element]struct{}, c *Compiler, v *fsm.View,
 	if want := Compile(v, l); !maps.Equal(held, want) {
 		t.Fatalf("held %v, want %v", keys(held), keys(want))
 	}
-	fresh := NewCompiler()
-	if d := fresh.Reset(v, l); len(d.Add) != len(held) || fresh.Len() != c.Len() {
+	scratch := NewCompiler()
+	if d := scratch.Reset(v, l); len(d.Add) != len(held) || scratch.Len() != c.Len() {
 		t.Fatalf("a fresh compiler holds %v, want %v", d.Add, keys(held))
 	}
 	for e := range held {

@@ -18,10 +18,10 @@ type SecretURL struct {
 }
 
 // SealURL seals the secrets of a URL. A feature calls it from Parts.Screen, so that they never get into the log. kind and id say what the
-// URL belongs to, and was is the URL that is stored there now. If whole is the shown form of the stored URL, with Hidden in the place of
+// URL belongs to, and stored is the URL that is stored there now. If whole is the shown form of the stored URL, with Hidden in the place of
 // its secrets, the stored secrets are kept. refused says why the URL can't be used, without repeating its secrets.
-func SealURL(s Secrets, kind, id, whole string, was SecretURL) (sealed SecretURL, refused string, err error) {
-	return sealURL(s, kind, id, whole, was, shown)
+func SealURL(s Secrets, kind, id, whole string, stored SecretURL) (sealed SecretURL, refused string, err error) {
+	return sealURL(s, kind, id, whole, stored, shown)
 }
 
 // OpenURL returns a URL with its secrets.
@@ -35,8 +35,8 @@ func OpenURL(s Secrets, kind, id string, of SecretURL) (string, error) {
 
 // SealAddress is SealURL for the address of a service to which something is sent. Chats have their tokens in the path, so parts of the
 // path that look like one are secret, too.
-func SealAddress(s Secrets, kind, id, whole string, was SecretURL) (sealed SecretURL, refused string, err error) {
-	return sealURL(s, kind, id, whole, was, shownAddress)
+func SealAddress(s Secrets, kind, id, whole string, stored SecretURL) (sealed SecretURL, refused string, err error) {
+	return sealURL(s, kind, id, whole, stored, shownAddress)
 }
 
 // OpenAddress returns an address with its secrets, also one that was sealed by SealURL.
@@ -57,16 +57,18 @@ func ShowAddress(whole string) string {
 	return shownAddress(u)
 }
 
-func sealURL(s Secrets, kind, id, whole string, was SecretURL, show func(*url.URL) string) (sealed SecretURL, refused string, err error) {
+func sealURL(
+	s Secrets, kind, id, whole string, stored SecretURL, show func(*url.URL) string,
+) (sealed SecretURL, refused string, err error) {
 	u, err := url.Parse(whole)
 	if err != nil {
 		return SecretURL{}, "can't be read as a URL", nil //nolint:nilerr // err has the URL with its secrets
 	}
 	if password, _ := u.User.Password(); password == Hidden || u.RawQuery == Hidden || strings.Contains(u.Path+"/", "/"+Hidden+"/") {
-		if was.Sealed != "" && was.Shown == whole {
-			return was, "", nil
+		if stored.Sealed != "" && stored.Shown == whole {
+			return stored, "", nil
 		}
-		before, old, err := openURL(s, kind, id, was)
+		before, old, err := openURL(s, kind, id, stored)
 		if err == nil && old == nil {
 			old, err = url.Parse(before)
 		}

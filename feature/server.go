@@ -36,8 +36,8 @@ func (n *Node) Inner(ctx context.Context, u NamedURL, look func(ctx context.Cont
 	}
 	id := u.Sort + ":" + u.ID
 	view := n.View()
-	if was, known := GetObject[namedServer](view, KindServer, id); known && was.Set == u.Set {
-		return was.Inner, nil
+	if stored, known := GetObject[namedServer](view, KindServer, id); known && stored.Set == u.Set {
+		return stored.Inner, nil
 	}
 	inner, err := look(ctx, u.Host)
 	if err != nil {

@@ -44,7 +44,7 @@ func (op TouchToken) apply(a *applier) Result {
 	token := new(*old)
 	token.LastUsed, token.LastFrom = a.Time(), a.from
 	a.setToken(old, token)
-	a.was = nil // no event follows whose audit record needs the old version
+	a.replaced = nil // no event follows whose audit record needs the old version
 	return Result{Token: token.public()}
 }
 
@@ -198,7 +198,7 @@ func (op TouchSession) apply(a *applier) Result {
 	session := new(*old)
 	session.LastUsed = now
 	a.setSession(old, session)
-	a.was = nil // no event follows whose audit record needs the old version
+	a.replaced = nil // no event follows whose audit record needs the old version
 	return Result{Session: session.public()}
 }
 
@@ -238,7 +238,7 @@ func (a *applier) forgetSessions() {
 			return
 		}
 		a.setSession(s, nil)
-		a.was = nil
+		a.replaced = nil
 		a.emit(Event{Type: EventSessionForgotten, Session: s.public()})
 	}
 }

@@ -17,11 +17,11 @@ func defaultLimits() limits {
 type applier struct {
 	state
 	writer
-	actor  string             // of the entry being applied
-	from   string             // where the entry being applied came from
-	was    object             // the object that was just replaced, until the event about it is recorded
-	held   uint64             // audit lines after this number must be kept
-	listed map[string]touches // results of countTouched for lists; nil after a change of VMs, guards, lists or settings
+	actor    string             // of the entry being applied
+	from     string             // where the entry being applied came from
+	replaced object             // the object that was just replaced, until the event about it is recorded
+	held     uint64             // audit lines after this number must be kept
+	listed   map[string]touches // results of countTouched for lists; nil after a change of VMs, guards, lists or settings
 }
 
 // entry applies one log entry. An error is always an *UnsupportedError, and then nothing was changed.

@@ -17,27 +17,27 @@ import (
 func TestARetryHasOneEffectAndTheSameAnswer(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
-	again := func(key string, op Op) Result {
+	withKey := func(key string, op Op) Result {
 		log.key = key
 		return log.do(t, op)
 	}
-	first := again("k1", onPrefix("198.51.100.7/32"))
+	first := withKey("k1", onPrefix("198.51.100.7/32"))
 	log.ok(t, LiftBlock{ID: "b1"})
-	retry := again("k1", onPrefix("198.51.100.7/32"))
+	retry := withKey("k1", onPrefix("198.51.100.7/32"))
 	if !retry.Replayed || retry.Index != first.Index || !equalBlocks(retry.Block, first.Block) {
 		t.Errorf("a retry gave %+v, want %+v", retry, first)
 	}
 	if s.View().CountBlocks() != 1 || s.View().Index() != 3 {
 		t.Errorf("%d blocks at %d", s.View().CountBlocks(), s.View().Index())
 	}
-	if r := again("k1", onPrefix("198.51.100.8/32")); r.Err == nil || r.Err.Code != CodeKeyReused || r.Err.Field != "key" {
+	if r := withKey("k1", onPrefix("198.51.100.8/32")); r.Err == nil || r.Err.Code != CodeKeyReused || r.Err.Field != "key" {
 		t.Errorf("another request under the key gave %+v", r)
 	}
-	if r := again("k1", onPrefix("198.51.100.7/32")); !r.Replayed {
+	if r := withKey("k1", onPrefix("198.51.100.7/32")); !r.Replayed {
 		t.Error("after another request with the same key was refused, a retry of the first request did not get its result")
 	}
 	log.actor = "token:other"
-	if r := again("k1", onPrefix("198.51.100.8/32")); r.Err != nil || r.Replayed {
+	if r := withKey("k1", onPrefix("198.51.100.8/32")); r.Err != nil || r.Replayed {
 		t.Errorf("another actor used the same key for its own request and got %+v; keys of different actors must be independent", r)
 	}
 }

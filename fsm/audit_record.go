@@ -14,8 +14,8 @@ const auditDone = "done"
 const maxAskedBytes = 8 << 10
 
 func (a *applier) recordEvent(e *Event) {
-	old, current := a.was, e.object()
-	a.was = nil
+	old, current := a.replaced, e.object()
+	a.replaced = nil
 	action := auditAction(e.Type)
 	if action == "" {
 		return

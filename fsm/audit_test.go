@@ -88,8 +88,8 @@ func TestTheAuditTellsEverything(t *testing.T) {
 				}
 			}
 			for j, item := range results[0].Items {
-				_, told := ops[j].(RefusedLogins)
-				if action, _, _ := askedFor(ops[j]); (item.Err != nil || told) && action != "" {
+				_, refusals := ops[j].(RefusedLogins)
+				if action, _, _ := askedFor(ops[j]); (item.Err != nil || refusals) && action != "" {
 					refused++
 				}
 			}

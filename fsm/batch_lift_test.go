@@ -20,13 +20,13 @@ func TestABatchKeepsWhatItsLiftsLifted(t *testing.T) {
 	if len(first.Items) != 2 || len(first.Items[0].Items) != 3 {
 		t.Fatalf("lifted %+v", first.Items)
 	}
-	fresh := NewStore()
-	if err := fresh.Restore(strings.NewReader(string(snapshot(t, s.View())))); err != nil {
+	replica := NewStore()
+	if err := replica.Restore(strings.NewReader(string(snapshot(t, s.View())))); err != nil {
 		t.Fatal(err)
 	}
-	log.stores, log.key = []*Store{fresh}, "k"
-	again := log.ok(t, op)
-	if !again.Replayed || !reflect.DeepEqual(first.Items, again.Items) {
-		t.Errorf("after a restore the retry gave %+v, the first time it was %+v", again.Items, first.Items)
+	log.stores, log.key = []*Store{replica}, "k"
+	repeated := log.ok(t, op)
+	if !repeated.Replayed || !reflect.DeepEqual(first.Items, repeated.Items) {
+		t.Errorf("after a restore the retry gave %+v, the first time it was %+v", repeated.Items, first.Items)
 	}
 }

@@ -71,7 +71,7 @@ func unwritable(err error) *Error {
 
 // nestedBatch returns the position of the first batch in a batch, -1 if there is none.
 func nestedBatch(b Batch) int {
-	return slices.IndexFunc(b.Ops, func(op Op) bool { _, is := op.(Batch); return is })
+	return slices.IndexFunc(b.Ops, func(op Op) bool { _, nested := op.(Batch); return nested })
 }
 
 // UnmarshalCommand decodes a command and checks its form. It never panics on any input. The error is an *UnsupportedError for data of a

@@ -55,25 +55,25 @@ func anyOp() *rapid.Generator[Op] {
 
 // fill sets v, and all fields below it, to random values that can be encoded.
 func fill(t *rapid.T, name string, v reflect.Value) {
-	switch is := v.Addr().Interface().(type) {
+	switch value := v.Addr().Interface().(type) {
 	case *time.Time:
-		*is = schema.Time(rapid.Int64Range(0, 1<<62).Draw(t, name))
+		*value = schema.Time(rapid.Int64Range(0, 1<<62).Draw(t, name))
 		return
 	case *netip.Addr:
-		*is = anyAddr(t, name)
+		*value = anyAddr(t, name)
 		return
 	case *netip.AddrPort:
 		if rapid.Bool().Draw(t, name) {
-			*is = netip.AddrPortFrom(anyAddr(t, name), rapid.Uint16().Draw(t, name))
+			*value = netip.AddrPortFrom(anyAddr(t, name), rapid.Uint16().Draw(t, name))
 		}
 		return
 	case *netip.Prefix:
 		if a := anyAddr(t, name); rapid.Bool().Draw(t, name) {
-			*is = netip.PrefixFrom(a, rapid.IntRange(0, a.BitLen()).Draw(t, name)) // also with host bits set
+			*value = netip.PrefixFrom(a, rapid.IntRange(0, a.BitLen()).Draw(t, name)) // also with host bits set
 		}
 		return
 	case *[]Op:
-		*is = rapid.SliceOfN(anyOp().Filter(func(op Op) bool { _, nested := op.(Batch); return !nested }), 1, 4).Draw(t, name)
+		*value = rapid.SliceOfN(anyOp().Filter(func(op Op) bool { _, nested := op.(Batch); return !nested }), 1, 4).Draw(t, name)
 		return
 	case *Op:
 		all := ops()

@@ -63,9 +63,9 @@ func replaceHash[T any, P interface {
 	*T
 	object
 }](a *applier, old, updated P) {
-	a.was = nil
+	a.replaced = nil
 	if old != nil {
-		a.was = old
+		a.replaced = old
 		a.sum.subtract(a.digest(old))
 	}
 	if updated != nil {

@@ -245,5 +245,5 @@ func (a *applier) setList(old, list *List, set PrefixSet) {
 
 func (a *applier) setUpload(old, upload *uploadRecord) {
 	setNamed(a, &a.uploads, old, upload)
-	a.was = nil // uploads have no events
+	a.replaced = nil // uploads have no events
 }

@@ -11,7 +11,7 @@ func (b *rebuild) result() error {
 	b.record = e.record
 	a, key := &b.applier, pairKey(r.Actor, r.Key)
 	seq := a.lastResult - b.header.Results + 1 + uint64(len(a.order))
-	if again := a.keepResult(key, r.Outcome.countItems(), e); again || r.Seq != seq {
+	if duplicate := a.keepResult(key, r.Outcome.countItems(), e); duplicate || r.Seq != seq {
 		return damaged("result %d is out of order", r.Seq)
 	}
 	return nil

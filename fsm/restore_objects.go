@@ -80,7 +80,7 @@ func (b *rebuild) list() error {
 		return err
 	}
 	a := &b.applier
-	if _, again := a.lists.get([]byte(l.Name)); again || checkListName("name", l.Name) != nil || a.lists.n >= MaxLists {
+	if _, duplicate := a.lists.get([]byte(l.Name)); duplicate || checkListName("name", l.Name) != nil || a.lists.n >= MaxLists {
 		return damaged("it has list %s twice, without a name, or too many lists", quote(l.Name))
 	}
 	set, err := b.content(l.Size)
@@ -100,7 +100,7 @@ func (b *rebuild) upload() error {
 		return err
 	}
 	a := &b.applier
-	if _, again := a.uploads.get([]byte(m.ID)); again || m.ID == "" || m.Size > MaxListPrefixes || a.uploads.n >= MaxUploads {
+	if _, duplicate := a.uploads.get([]byte(m.ID)); duplicate || m.ID == "" || m.Size > MaxListPrefixes || a.uploads.n >= MaxUploads {
 		return damaged("it has upload %s twice, without an id, too large, or too many uploads", quote(m.ID))
 	}
 	set, err := b.content(int(m.Size))

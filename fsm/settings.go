@@ -134,7 +134,7 @@ func (op PutSettings) apply(a *applier) Result {
 		return Result{Settings: &settings}
 	}
 	settings.Revision = a.index
-	a.was, a.listed = &old, nil
+	a.replaced, a.listed = &old, nil
 	a.settings = &settings
 	a.emit(Event{Type: EventSettings, Settings: &settings})
 	return Result{Settings: &settings}

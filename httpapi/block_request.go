@@ -163,9 +163,9 @@ func portRange(p wire.Port) (fsm.PortRange, error) {
 		number = uint8(n)
 	}
 	p.To = cmp.Or(p.To, p.From)
-	const most = 65_535
-	if p.From < 0 || p.To < p.From || p.To > most || p.From == 0 && p.To != 0 {
-		return fsm.PortRange{}, fmt.Errorf("%s: want ports from 1 to %d, the first not after the last", p, most)
+	const limit = 65_535
+	if p.From < 0 || p.To < p.From || p.To > limit || p.From == 0 && p.To != 0 {
+		return fsm.PortRange{}, fmt.Errorf("%s: want ports from 1 to %d, the first not after the last", p, limit)
 	}
 	return fsm.PortRange{Protocol: number, First: uint16(p.From), Last: uint16(p.To)}, nil
 }

@@ -101,9 +101,9 @@ func (s *Server) bulk(ctx context.Context, w http.ResponseWriter, r *http.Reques
 	}
 	b.lines = json.NewEncoder(filled{&b.out, s.times}) // filled needs a whole line in each call of Write, as an Encoder does it
 	b.lines.SetEscapeHTML(false)
-	body := bulkBody{most: maxElements}
+	body := bulkBody{limit: maxElements}
 	if in.Atomic {
-		body.most = fsm.MaxBatchOps
+		body.limit = fsm.MaxBatchOps
 	}
 	if _, err := io.Copy(&body, text.NewLenientReader(http.MaxBytesReader(w, r.Body, limit))); err != nil {
 		writeError(w, readFault(err))

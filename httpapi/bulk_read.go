@@ -22,7 +22,7 @@ const maxBulkLine = 64 << 10 // bytes; a request with the longest note has some 
 
 // bulkBody collects the body of a bulk request. It counts the elements as they arrive, and discards the text once there are too many.
 type bulkBody struct {
-	most  int
+	limit int
 	text  parts
 	n     int
 	begun bool // the last line has an element
@@ -38,7 +38,7 @@ func (b *bulkBody) Write(p []byte) (int, error) {
 			b.begun = false
 		}
 	}
-	if b.n <= b.most {
+	if b.n <= b.limit {
 		return b.text.Write(p)
 	}
 	b.text = parts{} // the request will be refused
@@ -48,13 +48,13 @@ func (b *bulkBody) Write(p []byte) (int, error) {
 // refusal returns the problem with a request that has too many elements. None of them has taken effect.
 func (b *bulkBody) refusal(atomic bool) *wire.Problem {
 	switch {
-	case b.n <= b.most:
+	case b.n <= b.limit:
 		return nil
 	case atomic:
 		return Refuse(wire.CodeTooLarge,
-			"the body has %d elements, an atomic request at most %d; nothing was changed; send it in parts, or without atomic", b.n, b.most)
+			"the body has %d elements, an atomic request at most %d; nothing was changed; send it in parts, or without atomic", b.n, b.limit)
 	}
-	return Refuse(wire.CodeTooLarge, "the body has %d elements, a request at most %d; nothing was changed; send it in parts", b.n, b.most)
+	return Refuse(wire.CodeTooLarge, "the body has %d elements, a request at most %d; nothing was changed; send it in parts", b.n, b.limit)
 }
 
 // element is one line of a bulk request: an op, or the problem with the line.

@@ -208,9 +208,9 @@ func TestBulkChunksAndKeys(t *testing.T) {
 	if strings.Join(keys, " ") != "night-1#0 night-1#1 night-1#2" {
 		t.Errorf("keys %v", keys)
 	}
-	again, res := bulk(t, s, "", body, 200, "Idempotency-Key", "night-1")
+	repeated, res := bulk(t, s, "", body, 200, "Idempotency-Key", "night-1")
 	if f.View().CountBlocks() != count || res.Header.Get("Idempotency-Replayed") != "true" ||
-		again[count-1].Block.ID != got[count-1].Block.ID {
+		repeated[count-1].Block.ID != got[count-1].Block.ID {
 		t.Errorf("a retry left %d blocks", f.View().CountBlocks())
 	}
 	// Another request with the same key is refused as a whole.

@@ -13,7 +13,7 @@ import (
 // lower limit for each source. When the limit for all sources is reached, a new connection replaces an idle one of the source with the most
 // connections. The Unix socket is not counted, so the local administrator can always connect.
 type conns struct {
-	most, mostOfSource int
+	limit, limitOfSource int
 
 	mu      sync.Mutex
 	open    map[net.Conn]*connection
@@ -26,8 +26,8 @@ type connection struct {
 	since  time.Time
 }
 
-func newConns(most, mostOfSource int) *conns {
-	return &conns{most: most, mostOfSource: mostOfSource, open: map[net.Conn]*connection{}, sources: map[string]int{}}
+func newConns(limit, limitOfSource int) *conns {
+	return &conns{limit: limit, limitOfSource: limitOfSource, open: map[net.Conn]*connection{}, sources: map[string]int{}}
 }
 
 // note records a change of a connection, and returns connections that must be closed.
@@ -53,10 +53,10 @@ func (cs *conns) note(c net.Conn, st http.ConnState, now time.Time) (shut []net.
 
 func (cs *conns) admit(c net.Conn, now time.Time) (shut []net.Conn) {
 	source := login.Source(hostOf(c.RemoteAddr().String()))
-	if cs.sources[source] >= cs.mostOfSource {
+	if cs.sources[source] >= cs.limitOfSource {
 		return []net.Conn{c}
 	}
-	if len(cs.open) >= cs.most {
+	if len(cs.open) >= cs.limit {
 		victim := cs.idlest()
 		if victim == nil {
 			return []net.Conn{c}
@@ -72,14 +72,14 @@ func (cs *conns) admit(c net.Conn, now time.Time) (shut []net.Conn) {
 // idlest returns an idle connection, nil if there is none. Of the sources that have idle connections, it chooses the one with the most
 // connections, and there the connection that has been idle for the longest time.
 func (cs *conns) idlest() (victim net.Conn) {
-	var is *connection
+	var best *connection
 	for c, k := range cs.open {
 		if !k.idle {
 			continue
 		}
-		if is == nil || cs.sources[k.source] > cs.sources[is.source] ||
-			cs.sources[k.source] == cs.sources[is.source] && k.since.Before(is.since) {
-			victim, is = c, k
+		if best == nil || cs.sources[k.source] > cs.sources[best.source] ||
+			cs.sources[k.source] == cs.sources[best.source] && k.since.Before(best.since) {
+			victim, best = c, k
 		}
 	}
 	return victim

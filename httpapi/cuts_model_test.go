@@ -101,11 +101,11 @@ func (c *cuts) step() string {
 		c.Set(func() { c.Peers[node].Down, c.Peers[node].Alive = c.dead[node], !c.dead[node] })
 		return fmt.Sprintf("%s is dead: %t", node, c.dead[node])
 	case kind == 7 && !c.dead[g.node]:
-		was := *g
+		before := *g
 		c.Apply(fsm.ObserveVM{ID: g.id, Node: g.node, Phase: fsm.PhaseRemoved, Epoch: g.epoch})
 		c.guests = slices.DeleteFunc(c.guests, func(x *guest) bool { return x == g })
-		c.start(&guest{owner: was.owner, node: was.node, nic: was.nic})
-		return was.id + " is made anew as " + c.guests[len(c.guests)-1].id
+		c.start(&guest{owner: before.owner, node: before.node, nic: before.nic})
+		return before.id + " is made anew as " + c.guests[len(c.guests)-1].id
 	case kind == 8:
 		g.owner = fmt.Sprint("acct-", c.rnd.IntN(4))
 		c.Apply(fsm.DeclareVM{ID: g.id, Owner: g.owner})

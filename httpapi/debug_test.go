@@ -20,11 +20,11 @@ func TestDebugBundle(t *testing.T) {
 	f := newFleet(t)
 	refused(t, newServer(t, f), request{method: "GET", path: "/v1/debug/bundle"}, 404, wire.CodeNotFound)
 
-	var making, most atomic.Int64
+	var making, peak atomic.Int64
 	var fail atomic.Bool
 	s := newServer(t, f, func(o *Options) {
 		o.DebugBundle = func(_ context.Context, w io.Writer, _ time.Duration) error {
-			most.Store(max(most.Load(), making.Add(1)))
+			peak.Store(max(peak.Load(), making.Add(1)))
 			defer making.Add(-1)
 			if _, err := w.Write(bytes.Repeat([]byte("bundle"), 10_000)); err != nil {
 				return err
@@ -56,8 +56,8 @@ func TestDebugBundle(t *testing.T) {
 			t.Errorf("a bundle has %d bytes", got[i].Len())
 		}
 	}
-	if most.Load() != 1 {
-		t.Errorf("%d bundles were made at once", most.Load())
+	if peak.Load() != 1 {
+		t.Errorf("%d bundles were made at once", peak.Load())
 	}
 	fail.Store(true)
 	if err := api.DebugBundle(t.Context(), io.Discard); err == nil {

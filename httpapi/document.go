@@ -179,9 +179,9 @@ func refine(schemas huma.Registry) {
 	for _, name := range []string{"BlockPatch", "BulkPatch"} {
 		for field, format := range map[string]string{"starts_at": "date-time", "ends_at": "date-time", "note": ""} {
 			old := all[name].Properties[field]
-			is := &huma.Schema{Type: huma.TypeString, Nullable: true, Format: format, Description: old.Description, MaxLength: old.MaxLength}
-			is.PrecomputeMessages()
-			all[name].Properties[field] = is
+			nullable := &huma.Schema{Type: huma.TypeString, Nullable: true, Format: format, Description: old.Description, MaxLength: old.MaxLength}
+			nullable.PrecomputeMessages()
+			all[name].Properties[field] = nullable
 		}
 	}
 	for name := range all {

@@ -120,8 +120,8 @@ func (s *Server) stream(ctx context.Context, w http.ResponseWriter, after uint64
 			return
 		}
 		shown := visible(events, scope) // a caller that may read few events still needs heartbeats
-		over := len(shown) > 0 || time.Since(quiet) >= s.opts.Heartbeat
-		if over {
+		due := len(shown) > 0 || time.Since(quiet) >= s.opts.Heartbeat
+		if due {
 			quiet = time.Now()
 		}
 		switch {
@@ -131,7 +131,7 @@ func (s *Server) stream(ctx context.Context, w http.ResponseWriter, after uint64
 			err = out.reset(v)
 		case ctx.Err() != nil:
 			return
-		case !over: // neither an event nor a heartbeat is due
+		case !due: // neither an event nor a heartbeat is due
 			err = nil
 		case s.opts.Backend.View().Index() < after:
 			// After a whole heartbeat, this node's state is still behind the index that the caller gave. So the index is from another fleet, or this

@@ -17,12 +17,12 @@ func TestRefusalsHaveFacts(t *testing.T) {
 	f.Apply(fsm.PutGuard{Prefix: mustPrefix(t, "192.0.2.99")})
 	f.Apply(fsm.PutAccount{ID: "acme", DoNotBlockUntil: until})
 	s := newServer(t, f)
-	most := f.View().Settings()
+	limits := f.View().Settings()
 	for body, want := range map[string]wire.Facts{
 		`{"target":{"prefix":"192.0.2.0/24"}}`:               {Protected: "192.0.2.99"},
 		`{"target":{"account":"acme"},"reason":"unpaid"}`:    {Until: until},
 		`{"target":{"vm":"web"},"reason":"unpaid"}`:          {Until: until},
-		`{"target":{"prefix":"100.64.0.0/14"}}`:              {MaxVMs: most.MaxVMs, MaxAddresses: most.MaxAddresses},
+		`{"target":{"prefix":"100.64.0.0/14"}}`:              {MaxVMs: limits.MaxVMs, MaxAddresses: limits.MaxAddresses},
 		`{"target":{"prefix":"198.51.100.0/28"},"note":"x"}`: {Administrator: "198.51.100.7", Own: true},
 	} {
 		add := request{method: "POST", path: "/v1/blocks", body: body, from: "198.51.100.7:4711"}

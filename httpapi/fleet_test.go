@@ -81,15 +81,16 @@ func TestRotationsAreShownUntilTheyEnd(t *testing.T) {
 	refused(t, s, request{method: "GET", path: "/v1/ca"}, 404, wire.CodeNotFound)
 	refused(t, s, request{method: "POST", path: "/v1/ca/rotate"}, 409, wire.CodeConflict)
 	ca := f.Form()
-	was := decode[wire.Fleet](t, s.do(t, request{method: "GET", path: "/v1/ca"}), 200)
-	if len(was.Authorities) != 1 || was.Authorities[0].SHA256 != ca.ID() || was.Authorities[0].State != "current" || len(was.Awaiting) != 0 ||
-		!strings.Contains(was.Authorities[0].Certificate, "BEGIN CERTIFICATE") || was.GossipKeys[0].State != "primary" {
-		t.Errorf("before: %+v", was)
+	before := decode[wire.Fleet](t, s.do(t, request{method: "GET", path: "/v1/ca"}), 200)
+	if len(before.Authorities) != 1 || before.Authorities[0].SHA256 != ca.ID() || before.Authorities[0].State != "current" ||
+		len(before.Awaiting) != 0 || !strings.Contains(before.Authorities[0].Certificate, "BEGIN CERTIFICATE") ||
+		before.GossipKeys[0].State != "primary" {
+		t.Errorf("before: %+v", before)
 	}
-	is := decode[wire.Fleet](t, s.do(t, request{method: "POST", path: "/v1/ca/rotate"}), 200)
-	if len(is.Authorities) != 2 || is.Authorities[0].State != "trusted" || is.Authorities[1].State != "current" || len(is.Awaiting) != 1 ||
-		is.Awaiting[0] != "n1" {
-		t.Errorf("after: %+v", is)
+	after := decode[wire.Fleet](t, s.do(t, request{method: "POST", path: "/v1/ca/rotate"}), 200)
+	if len(after.Authorities) != 2 || after.Authorities[0].State != "trusted" || after.Authorities[1].State != "current" ||
+		len(after.Awaiting) != 1 || after.Awaiting[0] != "n1" {
+		t.Errorf("after: %+v", after)
 	}
 	refused(t, s, request{method: "POST", path: "/v1/ca/rotate"}, 409, wire.CodeConflict)
 	keys := decode[wire.Fleet](t, s.do(t, request{method: "POST", path: "/v1/gossip-key/rotate"}), 200)

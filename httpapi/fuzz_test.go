@@ -217,19 +217,19 @@ func FuzzPatch(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	fl := newFleet(f)
-	was := &fsm.Block{State: fsm.BlockLifted}
+	before := &fsm.Block{State: fsm.BlockLifted}
 	s := newServer(f, fl)
 	f.Fuzz(func(t *testing.T, body []byte) {
-		if was.State.Over() {
+		if before.State.Over() {
 			b := add(t, s, `{"target":{"account":"a"},"starts_at":"2098-01-01T00:00:00Z"}`)
-			was, _ = fl.View().Block(b.ID)
+			before, _ = fl.View().Block(b.ID)
 		}
-		post(t, s, fl, "PATCH", "/v1/blocks/"+was.ID, body, "If-Match", ETag(was.Revision))
-		is, _ := fl.View().Block(was.ID)
-		if is.Target != was.Target || is.Reason != was.Reason || is.Due().After(latestTime()) {
-			t.Fatalf("%+v", is)
+		post(t, s, fl, "PATCH", "/v1/blocks/"+before.ID, body, "If-Match", ETag(before.Revision))
+		after, _ := fl.View().Block(before.ID)
+		if after.Target != before.Target || after.Reason != before.Reason || after.Due().After(latestTime()) {
+			t.Fatalf("%+v", after)
 		}
-		was = is
+		before = after
 	})
 }
 

@@ -132,8 +132,8 @@ func TestBadHolds(t *testing.T) {
 	if f.View().CountBlocks() != 0 {
 		t.Error("something was blocked")
 	}
-	if was := f.View().Settings(); was != fsm.DefaultSettings() || hash == "" {
-		t.Errorf("settings %+v", was)
+	if settings := f.View().Settings(); settings != fsm.DefaultSettings() || hash == "" {
+		t.Errorf("settings %+v", settings)
 	}
 }
 

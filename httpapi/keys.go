@@ -142,7 +142,7 @@ func presentBlock(v *fsm.View, b *fsm.Block) *fsm.Block {
 	if b.State.Over() {
 		return b
 	}
-	over := *b
-	over.State = fsm.BlockEnded
-	return &over
+	ended := *b
+	ended.State = fsm.BlockEnded
+	return &ended
 }

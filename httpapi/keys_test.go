@@ -22,10 +22,10 @@ func TestReplayTellsWhatIsNow(t *testing.T) {
 	first := decode[wire.Block](t, s.do(t, suspend), 201)
 	decode[wire.Block](t, s.do(t, request{method: "DELETE", path: "/v1/blocks/" + first.ID}), 200)
 	res := s.do(t, suspend)
-	again := decode[wire.Block](t, res, 201)
-	if again.ID != first.ID || again.State != "lifted" || again.LiftedBy != "token:root" || res.Header.Get("ETag") != ETag(again.Revision) ||
-		again.Revision == first.Revision {
-		t.Errorf("the VM is free, but the replay says %+v, ETag %s", again, res.Header.Get("ETag"))
+	repeated := decode[wire.Block](t, res, 201)
+	if repeated.ID != first.ID || repeated.State != "lifted" || repeated.LiftedBy != "token:root" ||
+		res.Header.Get("ETag") != ETag(repeated.Revision) || repeated.Revision == first.Revision {
+		t.Errorf("the VM is free, but the replay says %+v, ETag %s", repeated, res.Header.Get("ETag"))
 	}
 
 	f.Later(day + time.Minute)
@@ -101,11 +101,11 @@ func TestReplayOfAGuardThatWasRemoved(t *testing.T) {
 	add := request{method: "POST", path: "/v1/guards", body: `{"prefix":"203.0.113.7","note":"shop"}`,
 		header: map[string]string{"Idempotency-Key": "guard-1"}}
 	first := decode[wire.Guard](t, s.do(t, add), 201)
-	if again := decode[wire.Guard](t, s.do(t, add), 201); again != first || again.Removed {
-		t.Errorf("the prefix is still protected, but the retry says %+v, and the first answer was %+v", again, first)
+	if repeated := decode[wire.Guard](t, s.do(t, add), 201); repeated != first || repeated.Removed {
+		t.Errorf("the prefix is still protected, but the retry says %+v, and the first answer was %+v", repeated, first)
 	}
 	s.do(t, request{method: "DELETE", path: "/v1/guards/203.0.113.7"})
-	if again := decode[wire.Guard](t, s.do(t, add), 201); !again.Removed || again.Prefix != first.Prefix || again.Revision != 0 {
-		t.Errorf("the guard was removed, but the retry says %+v", again)
+	if repeated := decode[wire.Guard](t, s.do(t, add), 201); !repeated.Removed || repeated.Prefix != first.Prefix || repeated.Revision != 0 {
+		t.Errorf("the guard was removed, but the retry says %+v", repeated)
 	}
 }

@@ -82,11 +82,11 @@ func (s *Server) outcome(
 		b.StillBlocked = s.stillBlocked(ctx, res.Block, []*fsm.Block{res.Block}, members)
 		out.Block = &b
 	}
-	over := each(res.Items, func(r fsm.Result) *fsm.Block { return r.Block })
-	for _, b := range over {
+	lifted := each(res.Items, func(r fsm.Result) *fsm.Block { return r.Block })
+	for _, b := range lifted {
 		if b != nil {
 			shown := wireBlock(v, b)
-			shown.StillBlocked = s.stillBlocked(ctx, b, over, members)
+			shown.StillBlocked = s.stillBlocked(ctx, b, lifted, members)
 			out.Blocks = append(out.Blocks, shown)
 		}
 	}

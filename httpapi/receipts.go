@@ -79,7 +79,7 @@ func (s *Server) gather(ctx context.Context, members []fsm.Member, q fsm.Query, 
 	}
 	var late <-chan time.Time
 	ended, closing := ctx.Done(), s.closing
-	for over := false; !over && pending(); {
+	for done := false; !done && pending(); {
 		select {
 		case r := <-got:
 			take(r)
@@ -95,7 +95,7 @@ func (s *Server) gather(ctx context.Context, members []fsm.Member, q fsm.Query, 
 		case <-ended: // members that were asked again and again now return their last answer
 			ended, late = nil, time.After(lastWord)
 		case <-late:
-			over = true
+			done = true
 		}
 	}
 	for more := true; more; { // collect the answers that are already there

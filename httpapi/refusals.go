@@ -32,12 +32,12 @@ func newRefusals() *refusals {
 }
 
 func (r *refusals) note(user, from string) {
-	const most = 1024
+	const limit = 1024
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.total++
 	k := fsm.RefusedLogin{User: user, From: from[:min(len(from), fsm.MaxAccessNameBytes)]}
-	if _, known := r.counts[k]; known || len(r.counts) < most {
+	if _, known := r.counts[k]; known || len(r.counts) < limit {
 		r.counts[k]++
 	}
 	r.again()

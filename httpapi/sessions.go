@@ -98,14 +98,14 @@ func bounded(v *fsm.View, se *fsm.Session) *fsm.Session {
 	if settings.SessionIdle == 0 && settings.SessionLifetime == 0 {
 		return se
 	}
-	is := *se
+	limited := *se
 	if settings.SessionIdle > 0 {
-		is.Idle = min(is.Idle, settings.SessionIdle)
+		limited.Idle = min(limited.Idle, settings.SessionIdle)
 	}
-	if end := is.CreatedAt.Add(settings.SessionLifetime); settings.SessionLifetime > 0 && end.Before(is.ExpiresAt) {
-		is.ExpiresAt = end
+	if end := limited.CreatedAt.Add(settings.SessionLifetime); settings.SessionLifetime > 0 && end.Before(limited.ExpiresAt) {
+		limited.ExpiresAt = end
 	}
-	return &is
+	return &limited
 }
 
 // sessionOver reports whether a session has ended.

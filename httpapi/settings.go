@@ -43,26 +43,26 @@ func (s *Server) putSettings(ctx context.Context, in *putSettingsInput) (*object
 			view = newest
 		}
 	}
-	was := view.Settings()
+	before := view.Settings()
 	guard := in.Body.SourceGuard == string(fsm.SourceOn)
 	if in.Body.SourceGuard == "" {
-		guard = was.SourceGuard
+		guard = before.SourceGuard
 	}
 	share := in.Body.MinListShare
 	switch share {
 	case 0:
-		share = was.MinListShare
+		share = before.MinListShare
 	case fsm.DefaultMinListShare:
 		share = 0 // 0 stands for the default, and older builds can read it
 	}
-	forget, p1 := changedSpan("body.forget_vms_after", in.Body.ForgetVMsAfter, was.ForgetVMsAfter, fsm.DefaultForgetVMsAfter)
-	idle, p2 := changedSpan("body.session_idle", in.Body.SessionIdle, was.SessionIdle, fsm.DefaultSessionIdle)
-	lifetime, p3 := changedSpan("body.session_lifetime", in.Body.SessionLifetime, was.SessionLifetime, fsm.DefaultSessionLifetime)
-	grace, p4 := changedSpan("body.billing_grace", in.Body.BillingGrace, was.BillingGrace, fsm.DefaultBillingGrace)
+	forget, p1 := changedSpan("body.forget_vms_after", in.Body.ForgetVMsAfter, before.ForgetVMsAfter, fsm.DefaultForgetVMsAfter)
+	idle, p2 := changedSpan("body.session_idle", in.Body.SessionIdle, before.SessionIdle, fsm.DefaultSessionIdle)
+	lifetime, p3 := changedSpan("body.session_lifetime", in.Body.SessionLifetime, before.SessionLifetime, fsm.DefaultSessionLifetime)
+	grace, p4 := changedSpan("body.billing_grace", in.Body.BillingGrace, before.BillingGrace, fsm.DefaultBillingGrace)
 	if p := cmp.Or(p0, p1, p2, p3, p4); p != nil {
 		return nil, p
 	}
-	codes := in.Body.AdminCodes == "on" || in.Body.AdminCodes == "" && was.AdminCodes
+	codes := in.Body.AdminCodes == "on" || in.Body.AdminCodes == "" && before.AdminCodes
 	op := fsm.PutSettings{IfRevision: rev, Settings: fsm.Settings{
 		MaxVMs: in.Body.MaxVMs, MaxAddresses: in.Body.MaxAddresses,
 		Voters: uint32(in.Body.Voters), ReplaceVoterAfter: after, //nolint:gosec // one of four numbers
@@ -113,9 +113,9 @@ func wireSettings(s *fsm.Settings) wire.Settings {
 
 // changedSpan returns the value that a duration setting has after a request. The value stays the same if the request leaves it out. The
 // default is stored as 0, because older builds can read that.
-func changedSpan(location, text string, was, standard time.Duration) (time.Duration, *wire.Problem) {
+func changedSpan(location, text string, before, standard time.Duration) (time.Duration, *wire.Problem) {
 	if text == "" {
-		return was, nil
+		return before, nil
 	}
 	d, err := wire.ParseDuration(text)
 	if err != nil {

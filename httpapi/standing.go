@@ -50,12 +50,12 @@ func (p *fleetStatus) of(ctx context.Context, s *Server) []wire.NodeStanding {
 
 // teller sends the status of the fleet to one stream.
 type teller struct {
-	s     *Server
-	scope Scope     // of the caller
-	next  time.Time // time of the next check
-	told  time.Time
-	last  wire.Standing
-	node  map[string]wire.NodeStanding
+	s      *Server
+	scope  Scope     // of the caller
+	next   time.Time // time of the next check
+	sentAt time.Time
+	last   wire.Standing
+	node   map[string]wire.NodeStanding
 }
 
 // due returns how long until the next check.
@@ -74,10 +74,10 @@ func (t *teller) tell(ctx context.Context, out *sseWriter) error {
 	now := t.s.standing()
 	now.Nodes, now.Gone = t.changed(nodes)
 	quiet := len(now.Nodes)+len(now.Gone) == 0 && sameStanding(&now, &t.last)
-	if quiet && time.Since(t.told) < standingBeat-standingLook/2 {
+	if quiet && time.Since(t.sentAt) < standingBeat-standingLook/2 {
 		return nil
 	}
-	t.last, t.told = now, time.Now()
+	t.last, t.sentAt = now, time.Now()
 	data, err := json.Marshal(shownTo(t.scope, now))
 	if err != nil {
 		return err
@@ -96,12 +96,12 @@ func (t *teller) changed(nodes []wire.NodeStanding) (changed []wire.NodeStanding
 	here := make(map[string]wire.NodeStanding, len(nodes))
 	for _, n := range nodes {
 		here[n.ID] = n
-		if was, known := t.node[n.ID]; !known || was != n {
+		if before, known := t.node[n.ID]; !known || before != n {
 			changed = append(changed, n)
 		}
 	}
 	for id := range t.node {
-		if _, is := here[id]; !is {
+		if _, present := here[id]; !present {
 			gone = append(gone, id)
 		}
 	}

@@ -52,12 +52,12 @@ func TestStatusShowsProblems(t *testing.T) {
 	}
 	for id, ms := range map[string]string{"n1": "unknown", "n2": "-1.5"} {
 		n := decode[wire.Node](t, s.do(t, request{method: "GET", path: "/v1/nodes/" + id}), 200)
-		is := "unknown"
+		offset := "unknown"
 		if n.ClockOffsetMS != nil {
-			is = fmt.Sprint(*n.ClockOffsetMS)
+			offset = fmt.Sprint(*n.ClockOffsetMS)
 		}
-		if is != ms {
-			t.Errorf("clock of %s: %s ms, want %s", id, is, ms)
+		if offset != ms {
+			t.Errorf("clock of %s: %s ms, want %s", id, offset, ms)
 		}
 	}
 }

@@ -120,12 +120,12 @@ func TestChangesWaitForANode(t *testing.T) {
 	}
 	f.Set(func() { f.Peers["n3"].Down, f.Peers["n3"].Alive = true, false })
 	enforced("DELETE", "/v1/blocks/"+lifted, "", 202)
-	fresh := enforced("POST", "/v1/blocks", `{"target":{"prefix":"198.51.100.7"}}`, 201)
-	if got, want := waits(), lifted+" lifted n3, "+fresh+" active n3"; got != want {
+	newer := enforced("POST", "/v1/blocks", `{"target":{"prefix":"198.51.100.7"}}`, 201)
+	if got, want := waits(), lifted+" lifted n3, "+newer+" active n3"; got != want {
 		t.Errorf("n3 is dead, and these wait: %s; want %s", got, want)
 	}
 	for _, b := range decode[wire.Page[wire.Block]](t, s.do(t, request{path: "/v1/blocks"}), 200).Items {
-		if lacks := len(b.Unconfirmed) == 1 && b.Unconfirmed[0].Lacks; lacks != (b.ID == fresh) {
+		if lacks := len(b.Unconfirmed) == 1 && b.Unconfirmed[0].Lacks; lacks != (b.ID == newer) {
 			t.Errorf("n3 is dead; of block %s (%s was in force there before), the list has unconfirmed %+v", b.ID, old, b.Unconfirmed)
 		}
 	}

@@ -20,8 +20,8 @@ func TestTokensAreShownOnceAndWorkAtOnce(t *testing.T) {
 	if !strings.HasPrefix(made.Secret, "plt_") || len(made.Secret) != 47 || made.Actor != "token:root" || made.Scope != "viewer" {
 		t.Fatalf("created %+v", made)
 	}
-	again := decode[wire.NewToken](t, here.do(t, request{method: "POST", path: "/v1/tokens", body: `{"name":"ci2","scope":"viewer"}`}), 201)
-	if again.Secret == made.Secret {
+	second := decode[wire.NewToken](t, here.do(t, request{method: "POST", path: "/v1/tokens", body: `{"name":"ci2","scope":"viewer"}`}), 201)
+	if second.Secret == made.Secret {
 		t.Error("two tokens have one secret")
 	}
 	res := there.do(t, request{method: "GET", path: "/v1/blocks", token: made.Secret})

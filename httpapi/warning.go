@@ -114,7 +114,7 @@ func alsoCut(names []string, b *fsm.Block) string {
 
 // similarAccounts returns at most five owners of VMs with similar ids, the most similar first.
 func similarAccounts(v *fsm.View, id string) []string {
-	const most, furthest = 5, 2
+	const maxNames, furthest = 5, 2
 	distance := map[string]int{}
 	for vm := range v.VMs("") {
 		if vm.Owner == "" || vm.Owner == id || vm.State == fsm.VMGone {
@@ -133,13 +133,13 @@ func similarAccounts(v *fsm.View, id string) []string {
 	slices.SortFunc(near, func(a, b string) int {
 		return cmp.Or(distance[a]-distance[b], strings.Compare(a, b))
 	})
-	return near[:min(len(near), most)]
+	return near[:min(len(near), maxNames)]
 }
 
-// editDistance returns the Levenshtein distance of two texts in bytes. If the lengths alone differ by more than most, it returns most+1.
-func editDistance(a, b string, most int) int {
-	if len(a)-len(b) > most || len(b)-len(a) > most {
-		return most + 1
+// editDistance returns the Levenshtein distance of two texts in bytes. If the lengths alone differ by more than limit, it returns limit+1.
+func editDistance(a, b string, limit int) int {
+	if len(a)-len(b) > limit || len(b)-len(a) > limit {
+		return limit + 1
 	}
 	row := make([]int, len(b)+1)
 	for j := range row {

@@ -30,12 +30,12 @@ func TestWarningsHaveCodes(t *testing.T) {
 		}
 	}
 	first := add(`{"vm":"two"}`, "invoice-17")
-	if again := add(`{"vm":"two"}`, "invoice-17"); again.WarningCode == wire.WarnKeyUsed {
-		t.Errorf("the block is active, but the answer to a retry says that nothing was blocked: %+v", again)
+	if repeated := add(`{"vm":"two"}`, "invoice-17"); repeated.WarningCode == wire.WarnKeyUsed {
+		t.Errorf("the block is active, but the answer to a retry says that nothing was blocked: %+v", repeated)
 	}
 	f.Apply(fsm.LiftBlock{ID: first.ID})
-	if again := add(`{"vm":"two"}`, "invoice-17"); again.WarningCode != wire.WarnKeyUsed {
-		t.Errorf("the block is lifted, but the answer to a retry does not say that nothing was blocked: %+v", again)
+	if repeated := add(`{"vm":"two"}`, "invoice-17"); repeated.WarningCode != wire.WarnKeyUsed {
+		t.Errorf("the block is lifted, but the answer to a retry does not say that nothing was blocked: %+v", repeated)
 	}
 }
 

@@ -29,18 +29,18 @@ type Tracker struct {
 	moving   map[string]bool // VMs that are reported as running, but are about to leave, or may have left
 }
 
-// List returns the report of a complete listing, and whether it says anything new. If not, the report must not be passed on. fresh is true
+// List returns the report of a complete listing, and whether it says anything new. If not, the report must not be passed on. reset is true
 // for the first listing after a time in which the hypervisor could not be read: then every VM that is here counts as arrived. The caller
 // must not use seen afterwards. If the listing can't be trusted, List returns an error and changes nothing.
 //
 // A VM that is Moving is about to leave if it was seen to run here, otherwise it is incoming. A VM that is listed as incoming although it
-// was seen to run here is about to leave, too. With fresh, the earlier state is unknown, and a VM that is Moving is reported as running
+// was seen to run here is about to leave, too. With reset, the earlier state is unknown, and a VM that is Moving is reported as running
 // here, but not as arrived: a VM may be taken from the node where the registry has it only if it is certainly here, or on its way.
-func (t *Tracker) List(seen []Seen, fresh bool) (Report, bool, error) {
+func (t *Tracker) List(seen []Seen, reset bool) (Report, bool, error) {
 	if len(seen) > MaxVMs {
 		return Report{}, false, fmt.Errorf("more than %d VMs", MaxVMs)
 	}
-	fresh = fresh || !t.begun
+	reset = reset || !t.begun
 	before := make(map[string]fsm.Phase, len(t.reported))
 	cards := make(map[string][]fsm.NIC, len(t.reported))
 	for _, v := range t.reported {
@@ -63,11 +63,11 @@ func (t *Tracker) List(seen []Seen, fresh bool) (Report, bool, error) {
 				s.NICs = cards[s.ID]
 			}
 			moving[s.ID] = s.Here()
-		case s.Moving && !fresh && before[s.ID] != fsm.PhaseRunning:
+		case s.Moving && !reset && before[s.ID] != fsm.PhaseRunning:
 			s.Phase = fsm.PhaseIncoming
 		case s.Moving:
 			moving[s.ID] = true
-		case s.Phase == fsm.PhaseIncoming && !fresh && before[s.ID] == fsm.PhaseRunning:
+		case s.Phase == fsm.PhaseIncoming && !reset && before[s.ID] == fsm.PhaseRunning:
 			// The hypervisor has handed the VM's definition over to the destination before the VM has ended here.
 			s.Phase, moving[s.ID] = fsm.PhaseRunning, true
 		case t.moving[s.ID] && s.Phase == fsm.PhaseRunning:
@@ -77,7 +77,7 @@ func (t *Tracker) List(seen []Seen, fresh bool) (Report, bool, error) {
 	}
 	Sort(vms)
 	prev := t.reported
-	if fresh {
+	if reset {
 		prev = nil
 	}
 	arrived := append(Arrivals(prev, vms), back...)

@@ -37,7 +37,7 @@ func said(r Report) []string {
 func TestTracker(t *testing.T) {
 	type step struct {
 		seen  []Seen
-		fresh bool
+		reset bool
 		want  []string // nil: nothing new
 	}
 	for name, steps := range map[string][]step{
@@ -88,7 +88,7 @@ func TestTracker(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var tr Tracker
 			for i, s := range steps {
-				r, news, err := tr.List(s.seen, s.fresh)
+				r, news, err := tr.List(s.seen, s.reset)
 				if err != nil || news != (s.want != nil) || news && !slices.Equal(said(r), s.want) {
 					t.Fatalf("step %d: %v (news %v, %v), want %v", i, said(r), news, err, s.want)
 				}

@@ -173,11 +173,11 @@ func nodeURI(fleet, node string) (*url.URL, error) {
 
 // plain reports whether s has only characters that ids may have. URIs never escape these.
 func plain(s string) bool {
-	const most = 255
+	const maxLength = 255
 	for _, c := range []byte(s) {
 		if (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && !strings.ContainsRune("._:-", rune(c)) {
 			return false
 		}
 	}
-	return s != "" && len(s) <= most
+	return s != "" && len(s) <= maxLength
 }

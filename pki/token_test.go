@@ -11,9 +11,9 @@ import (
 
 func TestJoinTokens(t *testing.T) {
 	token := NewJoinToken([32]byte{1, 2, 3})
-	again := must(ParseJoinToken(" " + token.Text() + "\n"))
-	if again != token || again.Pin() != [32]byte{1, 2, 3} || len(token.ID()) != 16 {
-		t.Errorf("%v became %v", token, again)
+	parsed := must(ParseJoinToken(" " + token.Text() + "\n"))
+	if parsed != token || parsed.Pin() != [32]byte{1, 2, 3} || len(token.ID()) != 16 {
+		t.Errorf("%v became %v", token, parsed)
 	}
 	if other := NewJoinToken([32]byte{1, 2, 3}); other.ID() == token.ID() || other.SecretHash() == token.SecretHash() {
 		t.Error("two tokens are alike")

@@ -1,6 +1,6 @@
 // Package recovery compares the state that a fleet has (from) with another one that is to replace it (to), for example from a backup. It
 // finds the blocks and the agreements, such as protected prefixes, that would be lost, those that would come back, and the ops that carry
-// over the losses. It is pure: no clock, no I/O.
+// hasEnded the losses. It is pure: no clock, no I/O.
 package recovery
 
 import (
@@ -76,7 +76,7 @@ type comparison struct {
 
 func (c *comparison) blocks() {
 	for b := range c.from.Blocks("") {
-		if b.State.Over() || over(c.to, b) {
+		if b.State.Over() || hasEnded(c.to, b) {
 			continue
 		}
 		l := Loss{Block: b, Agreed: b.State == fsm.BlockPending}
@@ -92,8 +92,8 @@ func (c *comparison) blocks() {
 	}
 }
 
-// over reports whether this very block was lifted or has ended in the view.
-func over(v *fsm.View, b *fsm.Block) bool {
+// hasEnded reports whether this very block was lifted or has ended in the view.
+func hasEnded(v *fsm.View, b *fsm.Block) bool {
 	o, known := v.Block(b.ID)
 	return known && o.State.Over() && o.Target == b.Target && o.CreatedAt.Equal(b.CreatedAt)
 }
@@ -195,7 +195,7 @@ func (r Return) String() string {
 func Returns(from, to *fsm.View) []Return {
 	var out []Return
 	for b := range to.Blocks("") {
-		if !b.State.Over() && !held(from, b) && over(from, b) {
+		if !b.State.Over() && !held(from, b) && hasEnded(from, b) {
 			out = append(out, Return{Block: b})
 		}
 	}

@@ -375,26 +375,26 @@ func TestFilesOfTheAdminAreReadAgain(t *testing.T) {
 	write(cert, c1)
 	write(key, k1)
 	now = now.Add(statInterval)
-	is := func(want string) {
+	expect := func(want string) {
 		t.Helper()
 		got, err := f.Get(&tls.ClientHelloInfo{})
 		if err != nil || got.Leaf.DNSNames[0] != want {
 			t.Errorf("got %v, %v, want %s", got, err, want)
 		}
 	}
-	is("one")
+	expect("one")
 	write(cert, c2)
 	now = now.Add(statInterval)
-	is("one") // the key file still has the first key, so the new certificate is not used yet
+	expect("one") // the key file still has the first key, so the new certificate is not used yet
 	write(key, k2)
-	is("one") // the files were read just now
+	expect("one") // the files were read just now
 	now = now.Add(statInterval)
-	is("two")
+	expect("two")
 	if err := os.Remove(key); err != nil {
 		t.Fatal(err)
 	}
 	now = now.Add(statInterval)
-	is("two")
+	expect("two")
 	if _, err := x509.ParseCertificate(f.cur.Certificate[0]); err != nil {
 		t.Error(err)
 	}

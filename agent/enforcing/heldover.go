@@ -117,8 +117,8 @@ func (e *Enforcer) compare(p *pending) {
 }
 
 // settle removes from p.unknown the elements that the state wants now. It schedules the others for removal if that is allowed. Otherwise
-// they stay in p.unknown, over is true, and problem describes them.
-func (e *Enforcer) settle(p *pending) (problem string, over bool) {
+// they stay in p.unknown, kept is true, and problem describes them.
+func (e *Enforcer) settle(p *pending) (problem string, kept bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.unknown = p.unknown

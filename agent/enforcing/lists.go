@@ -49,10 +49,10 @@ type Lists struct {
 	standing // of the lists; its mu guards all fields below
 	local    *enforce.Local
 	inForce
-	holds   bool                       // the kernel has lists
-	told    bool                       // SetDevices has told the kernel which interfaces need rules of their own
-	kept    string                     // why the kernel still has lists from before the start; "" if it has none
-	dropped map[string]enforce.Counter // what the kernel dropped, by block
+	holds      bool                       // the kernel has lists
+	devicesSet bool                       // SetDevices has told the kernel which interfaces need rules of their own
+	kept       string                     // why the kernel still has lists from before the start; "" if it has none
+	dropped    map[string]enforce.Counter // what the kernel dropped, by block
 }
 
 type listMetrics struct {
@@ -125,7 +125,7 @@ func (e *Lists) SetDevices(ctx context.Context, list []nft.Device) error {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.told = true
+	e.devicesSet = true
 	return nil
 }
 
@@ -226,14 +226,14 @@ func (w *listWork) take(b batch) {
 // keeps returns why the kernel must still keep the lists that it had at the start and that the state does not know. It returns "" if they
 // may be removed, or if there are none.
 func (w *listWork) keeps() string {
-	fleet, over := unsettled(w.view, w.floor)
+	fleet, kept := unsettled(w.view, w.floor)
 	switch {
 	case w.cleared:
 		return ""
 	case w.view.Index() < w.floor:
 		return fmt.Sprintf("the kernel blocks lists of log index %d, which this fleet (at %d) has not reached; they stay",
 			w.floor, w.view.Index())
-	case over:
+	case kept:
 		return fmt.Sprintf("the kernel blocks lists from before epoch %d that the state does not have; they stay until \"palisade settle\" removes them", fleet.Epoch)
 	case overdue(w.view, true):
 		return "the kernel blocks lists that the state does not have; they stay until the pending block on a list has started"
@@ -276,7 +276,7 @@ func (e *Lists) step(ctx context.Context, w *listWork) error {
 		lists := enforce.CompileLists(w.view, *local)
 		e.count(ctx, w) // the last reading for blocks that end with this change
 		index := max(w.view.Index(), w.floor)
-		if _, over := unsettled(w.view, w.floor); over && !remove {
+		if _, kept := unsettled(w.view, w.floor); kept && !remove {
 			index = w.floor // so that the next start knows how old these lists are
 		}
 		if err := e.kernel.Bring(ctx, nft.ListChange{Lists: lists, Index: index, Remove: remove}); err != nil {

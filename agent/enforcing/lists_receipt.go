@@ -91,7 +91,7 @@ func (e *Lists) Receipt(v *fsm.View, b *fsm.Block) fsm.BlockReport {
 	case b.State.Over():
 		r.Open = e.kept
 	case b.State == fsm.BlockActive && e.local != nil:
-		r.Open = unlisted(e.local.NICs.All(), e.told, e.loose())
+		r.Open = unlisted(e.local.NICs.All(), e.devicesSet, e.loose())
 	}
 	r.Enforced = r.Enforced && r.Open == ""
 	return r
@@ -104,7 +104,7 @@ func (e *Lists) open() string {
 	if !e.holds || e.local == nil {
 		return ""
 	}
-	return unlisted(e.local.NICs.All(), e.told, e.loose())
+	return unlisted(e.local.NICs.All(), e.devicesSet, e.loose())
 }
 
 // holdsLists reports whether one of the blocks is on a list.

@@ -60,10 +60,10 @@ func keptNIC(v *fsm.View, b *fsm.Block, node string, kept map[string]bool) strin
 	return ""
 }
 
-// unlisted returns which VM or interface on this node passes packets that lists should drop, "" if none does. told is true once the kernel
-// knows which interfaces need rules of their own. Before that, lists have no effect on such interfaces. loose has the other interfaces on
-// which lists have no effect.
-func unlisted(here iter.Seq2[string, []fsm.NIC], told bool, loose map[string]error) string {
+// unlisted returns which VM or interface on this node passes packets that lists should drop, "" if none does. devicesSet is true once the
+// kernel knows which interfaces need rules of their own. Before that, lists have no effect on such interfaces. loose has the other
+// interfaces on which lists have no effect.
+func unlisted(here iter.Seq2[string, []fsm.NIC], devicesSet bool, loose map[string]error) string {
 	first, why, n := "", "", 0
 	for id, nics := range here {
 		open := ""
@@ -71,7 +71,7 @@ func unlisted(here iter.Seq2[string, []fsm.NIC], told bool, loose map[string]err
 			switch err := loose[nic.Tap]; {
 			case err != nil:
 				open = fmt.Sprintf("interface %s: %v", nic.Tap, err)
-			case !nic.Enforceable(), !told && nic.OnDevice():
+			case !nic.Enforceable(), !devicesSet && nic.OnDevice():
 				open = fmt.Sprintf("lists can't be enforced on its network (%s)", nic.Network)
 			}
 		}

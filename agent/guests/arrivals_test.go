@@ -134,8 +134,8 @@ func (b *gateBed) last() []inventory.VM {
 	return b.observer.report.VMs
 }
 
-// told compares the proposals since the last call with the wanted ones.
-func (b *gateBed) told(t *testing.T, when string, want ...string) {
+// expectReports compares the proposals since the last call with the wanted ones.
+func (b *gateBed) expectReports(t *testing.T, when string, want ...string) {
 	t.Helper()
 	synctest.Wait()
 	b.mu.Lock()
@@ -190,27 +190,27 @@ func TestALiveMigrationWithTheHook(t *testing.T) {
 			}
 		}
 		b.bench.kernel.Mu.Unlock()
-		b.told(t, "announced", "vm1 incoming armed")
+		b.expectReports(t, "announced", "vm1 incoming armed")
 		b.phase(t, "migrating n2 armed")
 		b.report(vm("vm1", fsm.PhaseIncoming))
-		b.told(t, "shown")
+		b.expectReports(t, "shown")
 		b.heard <- nil
-		b.told(t, "heard", "vm1 running")
+		b.expectReports(t, "heard", "vm1 running")
 		b.phase(t, "running n1 live")
 		b.report(vm("vm1", fsm.PhaseIncoming)) // the hypervisor is late
 		b.report(vm("vm1", fsm.PhaseRunning))
-		b.told(t, "resumed")
+		b.expectReports(t, "resumed")
 		// The source reports that the VM has gone. When the VM migrates back, this node is the source.
 		b.apply(fsm.ObserveVM{ID: "vm1", Kind: "netns", Node: "n2", Phase: fsm.PhaseGone, Epoch: 2, Migration: fsm.MigrationSettled})
 		b.phase(t, "running n1 settled")
 		b.apply(fsm.ObserveVM{ID: "vm1", Name: "vm1", Kind: "netns", Node: "n2", Phase: fsm.PhaseRunning, Epoch: 3, NICs: vm("vm1", "").NICs})
-		b.told(t, "while it is still listed here")
+		b.expectReports(t, "while it is still listed here")
 		b.report()
-		b.told(t, "gone", "vm1 gone settled")
+		b.expectReports(t, "gone", "vm1 gone settled")
 		b.phase(t, "running n2 settled")
 		b.report()
 		time.Sleep(time.Hour)
-		b.told(t, "an hour later")
+		b.expectReports(t, "an hour later")
 	})
 }
 
@@ -264,10 +264,10 @@ func TestAMigrationThatTheHypervisorShowsFirst(t *testing.T) {
 		close(b.bench.caughtUp)
 		b.report()
 		b.report(vm("vm1", fsm.PhaseIncoming))
-		b.told(t, "shown", "vm1 incoming armed")
+		b.expectReports(t, "shown", "vm1 incoming armed")
 		b.heard <- errors.New("the tap went")
 		b.report(vm("vm1", fsm.PhaseRunning))
-		b.told(t, "resumed", "vm1 running")
+		b.expectReports(t, "resumed", "vm1 running")
 		b.phase(t, "running n1 live")
 	})
 }
@@ -289,9 +289,9 @@ func TestAMigrationThatIsCalledOff(t *testing.T) {
 				if err := b.expect(t, time.Second); err != nil {
 					t.Fatal(err)
 				}
-				b.told(t, "announced", "vm1 incoming armed")
+				b.expectReports(t, "announced", "vm1 incoming armed")
 				off(b)
-				b.told(t, "called off", "vm1 gone")
+				b.expectReports(t, "called off", "vm1 gone")
 				b.phase(t, "running n2 aborted")
 				if nics := b.bench.enforcer.Local().NICs.Get("vm1"); len(nics) != 0 {
 					t.Errorf("still expected: %v", nics)
@@ -314,13 +314,13 @@ func TestTheGateWaitsForTheKernel(t *testing.T) {
 			t.Errorf("the kernel refuses a block of the guest, and it is let in: %v", err)
 		}
 		b.observer.Dismiss("vm1")
-		b.told(t, "refused", "vm1 incoming", "vm1 gone") // the fleet is told after armPatience
+		b.expectReports(t, "refused", "vm1 incoming", "vm1 gone") // the fleet is told after armPatience
 		b.phase(t, "running n2 aborted")
 		b.bench.kernel.SetFail(nil)
 		if err := b.expect(t, 5*time.Second); err != nil {
 			t.Error(err)
 		}
-		b.told(t, "let in", "vm1 incoming armed")
+		b.expectReports(t, "let in", "vm1 incoming armed")
 	})
 }
 
@@ -443,16 +443,16 @@ func TestTheGateOfANodeThatIsNotReady(t *testing.T) {
 		// The guest has arrived in spite of the refusal. It is confirmed as soon as that is possible.
 		b.report(vm("vm1", fsm.PhaseIncoming))
 		time.Sleep(time.Second)
-		b.told(t, "not confirmed", "vm1 incoming")
+		b.expectReports(t, "not confirmed", "vm1 incoming")
 		b.phase(t, "migrating n2 arming")
 		b.mu.Lock()
 		b.reading = nil
 		b.mu.Unlock()
 		time.Sleep(time.Second)
-		b.told(t, "confirmed", "vm1 incoming armed")
+		b.expectReports(t, "confirmed", "vm1 incoming armed")
 		b.phase(t, "migrating n2 armed")
 		b.report()
-		b.told(t, "gone", "vm1 gone")
+		b.expectReports(t, "gone", "vm1 gone")
 	})
 }
 
@@ -469,10 +469,10 @@ func TestAColdMigration(t *testing.T) {
 				if err := b.expect(t, time.Second); err != nil {
 					t.Fatal(err)
 				}
-				b.told(t, "announced", "vm1 incoming armed")
+				b.expectReports(t, "announced", "vm1 incoming armed")
 				b.report(vm("vm1", fsm.PhaseStopped))
 				time.Sleep(expectFor)
-				b.told(t, "defined", "vm1 stopped")
+				b.expectReports(t, "defined", "vm1 stopped")
 				b.phase(t, "stopped n1 settled")
 			})
 		})

@@ -233,39 +233,39 @@ func TestAHintThatAnOlderVersionTook(t *testing.T) {
 // TestSharedAddressesAreAProblem checks that the problem names both VMs, whichever of them runs on this node.
 func TestSharedAddressesAreAProblem(t *testing.T) {
 	b := newHintBed(t, assignedTo("mallory", 1, contested), assignedTo("victim", 2, contested))
-	told := func(o *Observer) string {
+	reported := func(o *Observer) string {
 		return (&watchdog.Shared{Store: b.store, Node: o.node, Refused: o.RefusedHints}).Problem(time.Now())
 	}
 	b.settle(b.n1)
-	if s := told(b.n1) + told(b.n2); s != "" {
+	if s := reported(b.n1) + reported(b.n2); s != "" {
 		t.Errorf("one VM: %q", s)
 	}
 	b.settle(b.n2)
 	const both = "VM mallory and VM victim both have "
 	for _, o := range []*Observer{b.n1, b.n2} {
-		if s := told(o); s != both+contested {
+		if s := reported(o); s != both+contested {
 			t.Errorf("one address, on %s: %q", o.node, s)
 		}
 	}
 	b.runs(b.n1, assignedTo("mallory", 2, "198.51.100.1"))
 	b.settle(b.n1)
-	if s := told(b.n2); s != both+"the hardware address 02:02:00:00:00:00" {
+	if s := reported(b.n2); s != both+"the hardware address 02:02:00:00:00:00" {
 		t.Errorf("one hardware address: %q", s)
 	}
 	b.runs(b.n1, suspect("mallory", 1, contested))
 	b.settle(b.n1)
-	if s := told(b.n1); !strings.HasPrefix(s, contested+" is the address of VM victim, and VM mallory names it") {
+	if s := reported(b.n1); !strings.HasPrefix(s, contested+" is the address of VM victim, and VM mallory names it") {
 		t.Errorf("a hint: %q", s)
 	}
 	b.runs(b.n2, inventory.VM{})
 	b.settle(b.n2, b.n1)
-	if s := told(b.n1) + told(b.n2); s != "" {
+	if s := reported(b.n1) + reported(b.n2); s != "" {
 		t.Errorf("after one VM was removed: %q", s)
 	}
 	for _, id := range []string{"mallory", "victim"} { // as docs/anti-spoofing.md advises
 		b.apply(fsm.DeclareVM{ID: id, Addresses: []netip.Prefix{netip.MustParsePrefix("fe80::/64")}})
 	}
-	if s := told(b.n1); s != "" {
+	if s := reported(b.n1); s != "" {
 		t.Errorf("link-local addresses: %q", s)
 	}
 }

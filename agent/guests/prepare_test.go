@@ -84,7 +84,7 @@ func TestAFeatureRefusesAnAnnouncedGuest(t *testing.T) {
 		if err := b.expect(t, time.Second); err != nil {
 			t.Error(err)
 		}
-		b.told(t, "let in", "vm1 incoming armed")
+		b.expectReports(t, "let in", "vm1 incoming armed")
 	})
 }
 

@@ -73,8 +73,8 @@ func bridgePorts(all []links.Link) map[string]fsm.MAC {
 		}
 	}
 	for _, l := range all {
-		guest, is := strings.CutPrefix(l.Name, "fwbr") // fwbr100i0 has fwln100i0, whose other end is fwpr100p0
-		if behind, ok := macs[masters["fwpr"+strings.Replace(guest, "i", "p", 1)]]; is && ok {
+		guest, found := strings.CutPrefix(l.Name, "fwbr") // fwbr100i0 has fwln100i0, whose other end is fwpr100p0
+		if behind, ok := macs[masters["fwpr"+strings.Replace(guest, "i", "p", 1)]]; found && ok {
 			macs[l.Index] = behind
 		}
 	}

@@ -166,9 +166,9 @@ func TestDevicesAreTold(t *testing.T) {
 	}
 }
 
-func eventually(t *testing.T, what string, is func() bool) {
+func eventually(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	for late := time.Now().Add(10 * time.Second); !is(); time.Sleep(time.Millisecond) {
+	for late := time.Now().Add(10 * time.Second); !condition(); time.Sleep(time.Millisecond) {
 		if time.Now().After(late) {
 			t.Fatalf("not within 10 s: %s", what)
 		}

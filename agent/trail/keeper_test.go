@@ -123,9 +123,9 @@ func (f *testFleet) run(name string) (stop func()) {
 	return stop
 }
 
-func (f *testFleet) eventually(what string, is func() bool) {
+func (f *testFleet) eventually(what string, condition func() bool) {
 	f.t.Helper()
-	for end := time.Now().Add(30 * time.Second); !is(); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(30 * time.Second); !condition(); time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			for name, a := range f.nodes {
 				f.t.Logf("%s: disk at %d, state at %d, %s", name, written(a), a.Store.View().AuditHead().Seq, a.Warning())

@@ -27,7 +27,7 @@ func TestIncidentsAreTold(t *testing.T) {
 			defer mu.Unlock()
 			refuse = err
 		}
-		told := func() []fsm.Incident {
+		reported := func() []fsm.Incident {
 			synctest.Wait()
 			mu.Lock()
 			defer mu.Unlock()
@@ -54,7 +54,7 @@ func TestIncidentsAreTold(t *testing.T) {
 		d.Found("table inet is missing")
 		time.Sleep(30 * time.Millisecond)
 		d.Undone()
-		if got := told(); len(got) != 1 || got[0].Lasted != 30*time.Millisecond || got[0].Times != 1 || got[0].Code != "kernel_drift" ||
+		if got := reported(); len(got) != 1 || got[0].Lasted != 30*time.Millisecond || got[0].Times != 1 || got[0].Code != "kernel_drift" ||
 			got[0].Severity != fsm.Critical {
 			t.Fatalf("told %+v", got)
 		}
@@ -63,11 +63,11 @@ func TestIncidentsAreTold(t *testing.T) {
 			d.Found("again")
 			d.Undone()
 		}
-		if got := told(); len(got) != 1 {
+		if got := reported(); len(got) != 1 {
 			t.Fatalf("told %d times within the pause", len(got))
 		}
 		time.Sleep(10 * time.Second)
-		if got := told(); len(got) != 2 || got[1].Times != 5 {
+		if got := reported(); len(got) != 2 || got[1].Times != 5 {
 			t.Fatalf("then told %+v", got[1:])
 		}
 		// Incidents about other tables are reported separately.
@@ -78,7 +78,8 @@ func TestIncidentsAreTold(t *testing.T) {
 		lists.Undone()
 		d.Undone()
 		time.Sleep(10 * time.Second)
-		if got := told(); len(got) != 4 || !strings.Contains(got[2].Text, "rules of lists") || !strings.Contains(got[3].Text, "rules of blocks") {
+		if got := reported(); len(got) != 4 || !strings.Contains(got[2].Text, "rules of lists") ||
+			!strings.Contains(got[3].Text, "rules of blocks") {
 			t.Fatalf("of lists and blocks, told %+v", got[2:])
 		}
 		refusing(errors.New("no leader"))
@@ -89,7 +90,7 @@ func TestIncidentsAreTold(t *testing.T) {
 		time.Sleep(time.Minute)
 		refusing(nil)
 		time.Sleep(3 * time.Second)
-		if got := told(); len(got) != 5 || got[4].Times != 1 || got[4].Lasted != 0 ||
+		if got := reported(); len(got) != 5 || got[4].Times != 1 || got[4].Lasted != 0 ||
 			!strings.HasSuffix(got[4].Text, "not permitted; not possible") {
 			t.Fatalf("after the fleet had a leader again, reported %+v", got[4:])
 		}

@@ -74,8 +74,8 @@ func (e severalError) Error() string { return errors.Join(e...).Error() }
 
 func (e severalError) Unwrap() []error { return e }
 
-// is reports whether an error, or one that it wraps, has the type E.
-func is[E error](err error) bool {
+// hasType reports whether an error, or one that it wraps, has the type E.
+func hasType[E error](err error) bool {
 	_, ok := errors.AsType[E](err)
 	return ok
 }
@@ -94,15 +94,15 @@ func exitCode(err error) int {
 	switch {
 	case err == nil:
 		return exitOK
-	case is[usageError](err), errors.Is(err, agent.ErrToken):
+	case hasType[usageError](err), errors.Is(err, agent.ErrToken):
 		return exitUsage
-	case is[*agent.RefusedError](err), is[*liftedError](err):
+	case hasType[*agent.RefusedError](err), hasType[*liftedError](err):
 		return exitRefused
-	case is[notCutOffError](err), is[stillHeldError](err), is[cutsNobodyError](err):
+	case hasType[notCutOffError](err), hasType[stillHeldError](err), hasType[cutsNobodyError](err):
 		return exitNotCutOff
-	case is[*unconfirmedError](err):
+	case hasType[*unconfirmedError](err):
 		return exitUnconfirmed
-	case is[*client.UnknownError](err):
+	case hasType[*client.UnknownError](err):
 		return exitUnknown
 	case errors.As(err, &problem):
 		switch {
@@ -113,7 +113,7 @@ func exitCode(err error) int {
 		case problem.Status >= 400 && problem.Status < 500:
 			return exitRefused
 		}
-	case is[*client.ConnectError](err), is[*net.OpError](err), errors.Is(err, client.ErrNoAnswer):
+	case hasType[*client.ConnectError](err), hasType[*net.OpError](err), errors.Is(err, client.ErrNoAnswer):
 		return exitUnavailable
 	}
 	return exitOther
@@ -186,7 +186,7 @@ func message(err error, names typedNames) string {
 
 // advice returns a hint for the user with this id on an error that did not come from the fleet, or "".
 func advice(err error, uid int) string {
-	connect, denied := is[*client.ConnectError](err), errors.Is(err, fs.ErrPermission) && uid != 0
+	connect, denied := hasType[*client.ConnectError](err), errors.Is(err, fs.ErrPermission) && uid != 0
 	switch {
 	case connect && denied:
 		return "\nRun it as root, or call a node with --server and a token."

@@ -290,8 +290,8 @@ type ListSourceCmd struct {
 
 func (c *ListSourceCmd) Run(ctx context.Context, g *Globals) error {
 	given := 0
-	for _, is := range []bool{c.URL != "", c.URLFile != "", c.None} {
-		if is {
+	for _, set := range []bool{c.URL != "", c.URLFile != "", c.None} {
+		if set {
 			given++
 		}
 	}

@@ -352,7 +352,7 @@ func (d *document) fieldsOf(t *testing.T, method, path string, res *httptest.Res
 			documents = strings.Split(strings.TrimSpace(res.Body.String()), "\n")
 		case "text/event-stream":
 			for line := range strings.Lines(res.Body.String()) {
-				if data, is := strings.CutPrefix(line, "data: "); is {
+				if data, found := strings.CutPrefix(line, "data: "); found {
 					documents = append(documents, data)
 				}
 			}

@@ -211,7 +211,7 @@ func (l *links) receive(deadline time.Time) (number byte, run uint64, ok bool, e
 	case err != nil:
 		return 0, 0, false, fmt.Errorf("receive frames: %w", err)
 	}
-	if ll, is := from.(*unix.SockaddrLinklayer); is && ll.Pkttype == unix.PACKET_OUTGOING {
+	if ll, ok := from.(*unix.SockaddrLinklayer); ok && ll.Pkttype == unix.PACKET_OUTGOING {
 		return 0, 0, false, nil
 	}
 	number, run, ok = parse(l.buffer[:size])

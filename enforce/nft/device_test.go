@@ -347,7 +347,7 @@ func TestDevicesRefused(t *testing.T) {
 
 // TestDevicesPartial: limits and blocked ports let a part of the packets pass.
 func TestDevicesPartial(t *testing.T) {
-	const most, each = 10, 100
+	const limit, each = 10, 100
 	burst := func(from, to *station, id uint64) {
 		payload := binary.BigEndian.AppendUint64([]byte(marker), id)
 		for range each {
@@ -395,8 +395,8 @@ func TestDevicesPartial(t *testing.T) {
 				}
 				return 0
 			}
-			try("limit of what it gets", outside, most, 3*most, "limit_in_b1_10packets")
-			try("limit of what it sends", limited, part(most), part(3*most), "limit_out_b1_10packets")
+			try("limit of what it gets", outside, limit, 3*limit, "limit_in_b1_10packets")
+			try("limit of what it sends", limited, part(limit), part(3*limit), "limit_out_b1_10packets")
 			try("a port", outside, 0, 0, "ports_in_b2_17.7000")
 			try("another port", outside, each, each, "ports_in_b3_17.7001")
 			try("what it sends to a port", limited, 0, 0, "ports_out_b4_17.7000")

@@ -78,8 +78,8 @@ func (d *driver) retryOnce(ctx context.Context, try func() error) error {
 		return err
 	}
 	d.opts.Logger.WarnContext(ctx, "a request to nftables failed, trying again", "error", err)
-	if again := try(); again != nil {
-		return errors.Join(d.failed(again), err)
+	if retryErr := try(); retryErr != nil {
+		return errors.Join(d.failed(retryErr), err)
 	}
 	return nil
 }

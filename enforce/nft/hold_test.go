@@ -170,14 +170,14 @@ func towards(e *endpoint, d fsm.Direction) func(*flow) bool {
 
 // connect opens a TCP connection between two endpoints. It returns nil if that succeeds.
 func connect(from, to *endpoint, v6 bool, port int) (err error) {
-	const most = 1500 * time.Millisecond
+	const limit = 1500 * time.Millisecond
 	a := to.V4
 	if v6 {
 		a = to.V6
 	}
 	from.NS.Do(func() error {
 		var c net.Conn
-		if c, err = net.DialTimeout("tcp", netip.AddrPortFrom(a, uint16(port)).String(), most); err == nil {
+		if c, err = net.DialTimeout("tcp", netip.AddrPortFrom(a, uint16(port)).String(), limit); err == nil {
 			err = c.Close()
 		}
 		return nil
@@ -330,12 +330,12 @@ func TestLimitHolds(t *testing.T) {
 				func() bool { return count() >= burst*9/10 })
 			took := time.Since(start).Seconds()
 			for b, n := range got {
-				most := burst + int(rate*took)
+				allowed := burst + int(rate*took)
 				if held[0].Target.Prefix.IsValid() {
-					most *= 2 // on bridges and in the routing stack, addresses are counted separately
+					allowed *= 2 // on bridges and in the routing stack, addresses are counted separately
 				}
-				if n > most+burst/10 {
-					t.Errorf("%s: %d packets %+v in %.2f s, want %d to %d", what, n, b, took, burst, most)
+				if n > allowed+burst/10 {
+					t.Errorf("%s: %d packets %+v in %.2f s, want %d to %d", what, n, b, took, burst, allowed)
 				}
 			}
 		})

@@ -258,7 +258,7 @@ func normal(listing string) string {
 
 // TestHealing: if a change finds the tables damaged, it restores everything, not only its own elements.
 func TestHealing(t *testing.T) {
-	gone, fresh := prefix("10.7.0.2"), prefix("203.0.113.9")
+	gone, added := prefix("10.7.0.2"), prefix("203.0.113.9")
 	for _, c := range []struct {
 		name   string
 		tamper func(n netNS, k *Kernel)
@@ -279,7 +279,7 @@ func TestHealing(t *testing.T) {
 		}},
 		{"the marker is gone with its set", func(n netNS, _ *Kernel) { n.Run("nft", "delete set inet palisade enforced") }},
 		// Only reading back can find these two.
-		{"the added element was lost", func(_ netNS, k *Kernel) { k.shadow[fresh] = struct{}{} }},
+		{"the added element was lost", func(_ netNS, k *Kernel) { k.shadow[added] = struct{}{} }},
 		{"the removed element is still there", func(_ netNS, k *Kernel) { delete(k.shadow, gone) }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -289,12 +289,12 @@ func TestHealing(t *testing.T) {
 			k := adopted(t, n, func(o *Options) { o.Logger = testLogger(&log) })
 			apply(t, k, 1, append(story(), prefix("10.7.0.3")), nil)
 			c.tamper(n, k)
-			apply(t, k, 2, elements(fresh), elements(gone))
+			apply(t, k, 2, elements(added), elements(gone))
 			if !strings.Contains(log.String(), "reading everything again") {
 				t.Error("it was not noticed")
 			}
 			verify(t, k)
-			want := append(slices.DeleteFunc(story(), func(e enforce.Element) bool { return e == gone }), prefix("10.7.0.3"), fresh)
+			want := append(slices.DeleteFunc(story(), func(e enforce.Element) bool { return e == gone }), prefix("10.7.0.3"), added)
 			h := adopt(t, open(t, n))
 			for _, e := range want {
 				if _, ok := h.Elements[e]; !ok {

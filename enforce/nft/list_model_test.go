@@ -53,8 +53,8 @@ func TestSlowListsAgainstModel(t *testing.T) {
 		}
 		k := open()
 		var guards []netip.Prefix
-		was := map[enforce.ListElement]bool{} // certainly in force
-		before := &enforce.Lists{}            // the last content that was loaded completely
+		previous := map[enforce.ListElement]bool{} // certainly in force
+		before := &enforce.Lists{}                 // the last content that was loaded completely
 		exact := func(rt *rapid.T) {
 			c := s.change(guards...)
 			if err := k.Bring(t.Context(), c); err != nil {
@@ -66,7 +66,7 @@ func TestSlowListsAgainstModel(t *testing.T) {
 					rt.Fatalf("%s: the kernel has\n%v\nwant\n%v", f, got, want)
 				}
 			}
-			was, before = want, c.Lists
+			previous, before = want, c.Lists
 		}
 		rt.Repeat(map[string]func(*rapid.T){
 			"put": func(rt *rapid.T) { s.put(name.Draw(rt, "name"), several.Draw(rt, "list")) },
@@ -86,14 +86,14 @@ func TestSlowListsAgainstModel(t *testing.T) {
 				if err := k.Release(t.Context(), guards); err != nil {
 					rt.Fatal(err)
 				}
-				maps.DeleteFunc(was, guarded)
+				maps.DeleteFunc(previous, guarded)
 				c := s.change(guards...)
 				c.Remove = false
 				if err := k.Bring(t.Context(), c); err != nil {
 					rt.Fatal(err)
 				}
 				for f, got := range inKernel(rt, n) {
-					for e := range maps.Keys(was) {
+					for e := range maps.Keys(previous) {
 						if !got[e] {
 							rt.Fatalf("%s: %v was removed, although the change may only add", f, e)
 						}
@@ -109,7 +109,7 @@ func TestSlowListsAgainstModel(t *testing.T) {
 						}
 					}
 				}
-				maps.Copy(was, elementsOf(c.Lists))
+				maps.Copy(previous, elementsOf(c.Lists))
 			},
 			"a table is gone": func(rt *rapid.T) {
 				_, _ = n.Try("", "nft", "delete", "table", rapid.SampledFrom([]string{"bridge", "inet"}).Draw(rt, "family"), "palisade_lists")
@@ -129,7 +129,7 @@ func TestSlowListsAgainstModel(t *testing.T) {
 				ctx := &countedContext{Context: t.Context()}
 				ctx.left.Store(rapid.Int64Range(0, 60).Draw(rt, "looks"))
 				if k.Bring(ctx, c) == nil {
-					was, before = elementsOf(c.Lists), c.Lists
+					previous, before = elementsOf(c.Lists), c.Lists
 					return
 				}
 				marker, all := inKernelLoosely(rt, n)
@@ -139,13 +139,13 @@ func TestSlowListsAgainstModel(t *testing.T) {
 							rt.Fatalf("%s: the marker claims a content that is not there", f)
 						}
 					}
-					for e := range maps.Keys(was) {
+					for e := range maps.Keys(previous) {
 						if c.Lists.Contains(e) && !got[e] {
 							rt.Fatalf("%s: %v is in the old and the new content, but was removed", f, e)
 						}
 					}
 				}
-				maps.DeleteFunc(was, func(e enforce.ListElement, _ bool) bool { return !c.Lists.Contains(e) })
+				maps.DeleteFunc(previous, func(e enforce.ListElement, _ bool) bool { return !c.Lists.Contains(e) })
 			},
 		})
 		exact(rt)

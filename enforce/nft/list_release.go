@@ -131,10 +131,10 @@ func (k *Lists) overlapping(ctx context.Context, s listSet, guards []netip.Prefi
 
 // near iterates over the prefixes of the set's length that overlap g: one, or up to 256 inside of g.
 func (b listBase) near(g netip.Prefix) iter.Seq[netip.Prefix] {
-	const most = 8 // how much longer than g they may be, in bits
+	const maxExtraBits = 8 // how much longer than g they may be, in bits
 	return func(yield func(netip.Prefix) bool) {
 		bits := int(b.base.bits)
-		if g.Addr().Is4() != (b.base.kind == kind4) || bits > g.Bits()+most {
+		if g.Addr().Is4() != (b.base.kind == kind4) || bits > g.Bits()+maxExtraBits {
 			return
 		}
 		for a := g.Masked().Addr(); g.Contains(a); {

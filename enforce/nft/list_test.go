@@ -358,11 +358,11 @@ func TestSlowListReplacedUnderLoad(t *testing.T) {
 		bring(t, k, s.change(guard...))
 		s.put("feed", many(byte(20+10*i), 11_900)) // changed in place
 		bring(t, k, s.change(guard...))
-		again := openLists(t, b.Host.NS) // by a new process, with another content
+		reopened := openLists(t, b.Host.NS) // by a new process, with another content
 		s.put("feed", many(byte(22+10*i), 6000))
-		bring(t, again, s.change(guard...))
+		bring(t, reopened, s.change(guard...))
 		_ = k.Close()
-		k = again
+		k = reopened
 		s.put("feed", own)
 		bring(t, k, s.change(guard...))
 	}
@@ -567,7 +567,7 @@ func TestLargeSetsAreCreatedOneByOne(t *testing.T) {
 		loaded <- k.Bring(t.Context(), s.change())
 		n.Run("nft", "add", "table", "ip", "over")
 	}()
-	sets, most := 0, 0
+	sets, largest := 0, 0
 	for here := 0; news.Scan() && !strings.Contains(news.Text(), "over"); {
 		switch line := news.Text(); {
 		case strings.HasPrefix(line, "# new generation"):
@@ -575,10 +575,10 @@ func TestLargeSetsAreCreatedOneByOne(t *testing.T) {
 		case strings.HasPrefix(line, "add set") && strings.Contains(line, " both_a4_"):
 			sets++
 			here++
-			most = max(most, here)
+			largest = max(largest, here)
 		}
 	}
-	if err := <-loaded; err != nil || sets != 4 || most != 1 { // prefixes of two lengths, in two tables
-		t.Errorf("the kernel got %d large sets, want 4, and up to %d in one transaction, want 1; error: %v", sets, most, err)
+	if err := <-loaded; err != nil || sets != 4 || largest != 1 { // prefixes of two lengths, in two tables
+		t.Errorf("the kernel got %d large sets, want 4, and up to %d in one transaction, want 1; error: %v", sets, largest, err)
 	}
 }

@@ -101,8 +101,8 @@ func (s *liveSet) cost() int { return int(s.size / 40) }
 // 3/4 are used, and a header. The header doubles the size, because the kernel rounds it up to a power of two. It returns 0 for small sets,
 // and above 4 MiB, where the kernel uses separate pages.
 func (s *liveSet) block() int {
-	const little, most = 256 << 10, 4 << 20
-	if n := 16 << bits.Len(uint(s.size*4/3-1)); n >= little && n <= most {
+	const minBytes, maxBytes = 256 << 10, 4 << 20
+	if n := 16 << bits.Len(uint(s.size*4/3-1)); n >= minBytes && n <= maxBytes {
 		return n
 	}
 	return 0

@@ -76,7 +76,7 @@ func errorIn(data []byte) error {
 
 // send writes messages in one datagram.
 func (w *wire) send(b []byte) error {
-	return again(w.raw.Write, func(fd int) error {
+	return retryCall(w.raw.Write, func(fd int) error {
 		_, err := unix.Write(fd, b) // without an address it goes to the kernel
 		return err
 	})
@@ -84,15 +84,15 @@ func (w *wire) send(b []byte) error {
 
 // receive reads one datagram.
 func (w *wire) receive(b []byte) (n int, err error) {
-	err = again(w.raw.Read, func(fd int) (err error) {
+	err = retryCall(w.raw.Read, func(fd int) (err error) {
 		n, err = unix.Read(fd, b)
 		return err
 	})
 	return n, err
 }
 
-// again repeats call until it is done or the deadline of the socket has passed.
-func again(wait func(func(uintptr) bool) error, call func(fd int) error) error {
+// retryCall repeats call until it is done or the deadline of the socket has passed.
+func retryCall(wait func(func(uintptr) bool) error, call func(fd int) error) error {
 	var err error
 	waiting := wait(func(fd uintptr) bool {
 		for {

@@ -263,9 +263,9 @@ func TestRawFrame(t *testing.T) {
 }
 
 // countFrames reads until it has as many frames as expected, or the time is over.
-func countFrames(socket int, frame []byte, most int, late time.Time) (n int) {
+func countFrames(socket int, frame []byte, limit int, late time.Time) (n int) {
 	buf := make([]byte, 2048)
-	for n < most && time.Now().Before(late) {
+	for n < limit && time.Now().Before(late) {
 		size, err := unix.Read(socket, buf)
 		switch {
 		case err != nil:

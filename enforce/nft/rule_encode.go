@@ -37,7 +37,7 @@ func marshalRules(f family, rules [][]expr.Any) [][]byte {
 
 // parseRule decodes a rule from the kernel and encodes it again to compare it with ours, because the kernel adds attributes. It returns nil
 // for a rule that can't be ours. counter is the sum of the counters in the rule, which are encoded as zero.
-func parseRule(f family, b []byte) (again []byte, counter enforce.Counter) {
+func parseRule(f family, b []byte) (encoded []byte, counter enforce.Counter) {
 	var list []expr.Any
 	for _, one := range attrs(b) {
 		var name string
@@ -74,11 +74,11 @@ func parseRule(f family, b []byte) (again []byte, counter enforce.Counter) {
 		}
 		list = append(list, e)
 	}
-	again, err := marshalRule(f, list)
+	encoded, err := marshalRule(f, list)
 	if err != nil {
 		return nil, counter
 	}
-	return again, counter
+	return encoded, counter
 }
 
 // isVerdict distinguishes an immediate verdict from immediate data, which expr.Verdict would decode as a drop.

@@ -64,8 +64,8 @@ func TestAPacketCostsTheSameBesideAThousandGuests(t *testing.T) {
 			index++
 			apply(t, k, index, guestElements(have, guests), guestElements(guests, have))
 			have = guests
-			if is := measure(); cost[guests] == 0 || is < cost[guests] {
-				cost[guests] = is
+			if measured := measure(); cost[guests] == 0 || measured < cost[guests] {
+				cost[guests] = measured
 			}
 		}
 	}

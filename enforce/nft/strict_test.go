@@ -64,9 +64,9 @@ func TestStrictest(t *testing.T) {
 	f := h.Flow(h.Innocent, h.Blocked, false)
 	start := time.Now()
 	f.Send(1000)
-	most := 50 + int(50*time.Since(start).Seconds()) + 5
-	if n := f.Arrived(t, 1); n > most {
-		t.Errorf("limit alone: %d packets, want 1 to %d", n, most)
+	allowed := 50 + int(50*time.Since(start).Seconds()) + 5
+	if n := f.Arrived(t, 1); n > allowed {
+		t.Errorf("limit alone: %d packets, want 1 to %d", n, allowed)
 	}
 	h.lift(limit)
 	h.checkCut("all lifted", func(*flow) bool { return false })
@@ -83,9 +83,9 @@ func TestTwoLimits(t *testing.T) {
 		start := time.Now()
 		f := h.Flow(h.Blocked, h.Outside, true)
 		f.Send(2000)
-		most := rate + int(float64(rate)*time.Since(start).Seconds()) + 5
-		if n := f.Arrived(t, rate*9/10); n > most {
-			t.Errorf("%s: %d packets, want %d to %d", what, n, rate, most)
+		allowed := rate + int(float64(rate)*time.Since(start).Seconds()) + 5
+		if n := f.Arrived(t, rate*9/10); n > allowed {
+			t.Errorf("%s: %d packets, want %d to %d", what, n, rate, allowed)
 		}
 	}
 	measure("both", 50)
@@ -138,9 +138,9 @@ func TestLimitInBits(t *testing.T) {
 				start := time.Now()
 				f.Send(6000)
 				took := time.Since(start).Seconds()
-				least, most := rate+slackBytes, rate+slackBytes+int(rate*took)+2*size
-				if got := f.Arrived(t, least*95/100/size) * size; got > most {
-					t.Errorf("%v: %d bytes in %.2f s, want %d to %d", f, got, took, least, most)
+				minBytes, maxBytes := rate+slackBytes, rate+slackBytes+int(rate*took)+2*size
+				if got := f.Arrived(t, minBytes*95/100/size) * size; got > maxBytes {
+					t.Errorf("%v: %d bytes in %.2f s, want %d to %d", f, got, took, minBytes, maxBytes)
 				}
 				h.lift(held)
 			}
@@ -232,10 +232,10 @@ func TestPortsCanBeRead(t *testing.T) {
 }
 
 // countEnding counts frames with the same end as the given one, because the kernel may have removed a VLAN tag.
-func countEnding(socket int, frame []byte, most int, late time.Time) (n int) {
+func countEnding(socket int, frame []byte, limit int, late time.Time) (n int) {
 	end := frame[max(len(frame)-40, 14):]
 	buf := make([]byte, 2048)
-	for n < most && time.Now().Before(late) {
+	for n < limit && time.Now().Before(late) {
 		size, err := unix.Read(socket, buf)
 		switch {
 		case err != nil:

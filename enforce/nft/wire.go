@@ -170,7 +170,7 @@ func (w *wire) touchMemory(block int) error {
 	for left := n - len(part); left > 0; left -= len(part) {
 		message = append(message, part[:min(left, len(part))])
 	}
-	return again(w.raw.Write, func(fd int) error {
+	return retryCall(w.raw.Write, func(fd int) error {
 		_, err := unix.Writev(fd, message)
 		return err
 	})

@@ -67,8 +67,8 @@ type slots struct {
 	taken        map[netip.Addr]int
 }
 
-func newSlots(most, perGuest int) *slots {
-	return &slots{free: most, mostPerGuest: perGuest, taken: map[netip.Addr]int{}}
+func newSlots(limit, perGuest int) *slots {
+	return &slots{free: limit, mostPerGuest: perGuest, taken: map[netip.Addr]int{}}
 }
 
 func (s *slots) take(guest netip.Addr) (done func(), ok bool) {

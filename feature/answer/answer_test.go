@@ -475,7 +475,7 @@ func TestAnUpgradeThatIsNotFinished(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t)
 		f.Screen = func(op fsm.Op) (fsm.Op, *fsm.Error, error) {
-			if b, is := op.(fsm.AddBlock); is && b.Kind == fsm.Gate {
+			if b, ok := op.(fsm.AddBlock); ok && b.Kind == fsm.Gate {
 				return nil, &fsm.Error{Code: fsm.CodeUpgrade, Detail: "not yet"}, nil
 			}
 			return nil, nil, nil

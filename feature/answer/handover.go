@@ -59,11 +59,11 @@ func (p *proxy) noteMoves(now enforce.Map[[]fsm.NIC]) {
 	for vm := range enforce.Changed(p.nics, now, fsm.SameNICs) {
 		before, _ := p.nics.Lookup(vm)
 		nics, _ := now.Lookup(vm)
-		switch is, was := routed(nics), routed(before); {
-		case is && !was:
+		switch routedNow, routedBefore := routed(nics), routed(before); {
+		case routedNow && !routedBefore:
 			p.arrived[vm] = time.Now()
 			delete(p.left, vm)
-		case was && !is:
+		case routedBefore && !routedNow:
 			p.left[vm] = time.Now()
 			delete(p.arrived, vm)
 		}

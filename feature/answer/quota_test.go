@@ -18,8 +18,8 @@ func TestAnAccountAboveItsTrafficIsSlowedDown(t *testing.T) {
 		f.policy("all", `{"mode":"act","steps":[{"kind":"drop"}]}`)
 		_, stop := f.lead()
 		defer stop()
-		is := incident.Incident{Owner: "alice", Kind: incident.TrafficMonth, Began: time.Now(), Peak: 2001, Ceiling: 2000}
-		f.Apply(feature.PutObject(incident.Object, "i1", is, 0))
+		overQuota := incident.Incident{Owner: "alice", Kind: incident.TrafficMonth, Began: time.Now(), Peak: 2001, Ceiling: 2000}
+		f.Apply(feature.PutObject(incident.Object, "i1", overQuota, 0))
 		want(t, "a policy for all incidents", f.state("i1"), "")
 		f.policy("quota", `{"on":["traffic_month"],"mode":"act","steps":[{"kind":"limit","rate":{"bits_per_second":10000000}},{"kind":"synproxy"}]}`)
 		want(t, "a policy that names it", f.state("i1"), stateActing)
@@ -44,8 +44,8 @@ func TestAnAccountAboveItsTrafficIsSlowedDown(t *testing.T) {
 		if len(out.Incidents) != 1 || len(out.Incidents[0].Blocks) != 1 {
 			t.Errorf("the preview has a step for single VMs: %+v", out)
 		}
-		is.Ended = new(time.Now())
-		f.Apply(feature.PutObject(incident.Object, "i1", is, 0))
+		overQuota.Ended = new(time.Now())
+		f.Apply(feature.PutObject(incident.Object, "i1", overQuota, 0))
 		synctest.Wait()
 		if b, _ := f.View().Block(blocks[0].ID); time.Until(b.EndsAt) > 10*time.Minute {
 			t.Errorf("after the month, the block ends at %s", b.EndsAt)

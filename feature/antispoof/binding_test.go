@@ -67,10 +67,10 @@ func TestUpdatesEqualAFreshComputation(t *testing.T) {
 				}
 				update(held, s, view, events, local)
 			}
-			fresh := &compiler{}
-			fresh.Update(store.View(), nil, local, true, map[element]bool{})
-			if !maps.Equal(held, fresh.Elements()) || !maps.Equal(held, s.Elements()) {
-				t.Fatalf("updates hold %v, a fresh look %v", held, fresh.Elements())
+			scratch := &compiler{}
+			scratch.Update(store.View(), nil, local, true, map[element]bool{})
+			if !maps.Equal(held, scratch.Elements()) || !maps.Equal(held, s.Elements()) {
+				t.Fatalf("updates hold %v, a fresh look %v", held, scratch.Elements())
 			}
 		}
 	})

@@ -148,8 +148,8 @@ func (b *bed) restricts(taps ...string) {
 	for e := range b.kernel.holds() {
 		got[e.Tap] = true
 	}
-	if is := slices.Sorted(maps.Keys(got)); !slices.Equal(is, taps) {
-		b.t.Fatalf("restricted are %v, want %v", is, taps)
+	if names := slices.Sorted(maps.Keys(got)); !slices.Equal(names, taps) {
+		b.t.Fatalf("restricted are %v, want %v", names, taps)
 	}
 }
 

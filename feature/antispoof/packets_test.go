@@ -215,15 +215,15 @@ func TestRestrictionsSurviveRestartsAndOtherPrograms(t *testing.T) {
 	bind(t, guardOf(t, n), 7, own, nil)
 	list := func() string { return n.Run("nft", "-a", "list", "ruleset") } // with handles, which change with whatever is written anew
 	before := list()
-	again := guardOf(t, n)
-	if again.held.index != 7 || len(again.earlier) != len(own) {
-		t.Errorf("found index %d and %d elements, want 7 and %d", again.held.index, len(again.earlier), len(own))
+	restarted := guardOf(t, n)
+	if restarted.held.index != 7 || len(restarted.earlier) != len(own) {
+		t.Errorf("found index %d and %d elements, want 7 and %d", restarted.held.index, len(restarted.earlier), len(own))
 	}
-	bind(t, again, 8, own, nil)
+	bind(t, restarted, 8, own, nil)
 	if after := list(); after != before {
 		t.Errorf("a restart wrote to the kernel:\n%s\nbefore:\n%s", after, before)
 	}
-	if err := again.Check(t.Context()); err != nil {
+	if err := restarted.Check(t.Context()); err != nil {
 		t.Error(err)
 	}
 	whole := n.Run("nft", "list", "ruleset")
@@ -237,8 +237,8 @@ func TestRestrictionsSurviveRestartsAndOtherPrograms(t *testing.T) {
 		"flush ruleset",
 	} {
 		n.Run("nft", harm)
-		testnet.WaitFor(t, harm+" is found", func() bool { return again.Check(t.Context()) != nil })
-		bind(t, again, 9, nil, nil)
+		testnet.WaitFor(t, harm+" is found", func() bool { return restarted.Check(t.Context()) != nil })
+		bind(t, restarted, 9, nil, nil)
 		if now := n.Run("nft", "list", "ruleset"); len(now) != len(whole) { // the order of sets may differ
 			t.Errorf("%s: then\n%s\nwant\n%s", harm, now, whole)
 		}

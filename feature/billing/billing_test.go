@@ -72,8 +72,8 @@ func TestAStolenTokenDoesNotCutOffEverybody(t *testing.T) {
 	b.want(200, "", "PUT", path, root, `{"accounts_per_hour":3}`)
 	block := func(target string) string { return `{"target":` + target + `,"reason":"unpaid"}` }
 	b.want(201, "", "POST", "/v1/blocks", "shop-token", block(`{"account":"acct-0"}`))
-	if is := problem(b.f.View(), &tenancy.Reader{}, time.Now()); is != "" {
-		t.Errorf("after one account: %s", is)
+	if text := problem(b.f.View(), &tenancy.Reader{}, time.Now()); text != "" {
+		t.Errorf("after one account: %s", text)
 	}
 	lines := []string{block(`{"account":"acct-1"}`), block(`{"vm":"vm1"}`), block(`{"vm":"vm2"}`), block(`{"vm":"vm3"}`)}
 	_, text := b.call("POST", "/v1/blocks/bulk", "shop-token", strings.Join(lines, "\n"))
@@ -82,15 +82,15 @@ func TestAStolenTokenDoesNotCutOffEverybody(t *testing.T) {
 	}
 	b.want(409, "token:shop has blocked 3 accounts", "POST", "/v1/blocks", "shop-token", block(`{"account":"acct-4"}`))
 	b.want(201, "", "POST", "/v1/blocks", root, block(`{"account":"acct-4"}`)) // root has another scope, and no limit
-	is := problem(b.f.View(), &tenancy.Reader{}, time.Now())
-	if !strings.Contains(is, "token:shop has blocked 3 accounts") || strings.Contains(is, "root") {
-		t.Errorf("the problem is %q", is)
+	reported := problem(b.f.View(), &tenancy.Reader{}, time.Now())
+	if !strings.Contains(reported, "token:shop has blocked 3 accounts") || strings.Contains(reported, "root") {
+		t.Errorf("the problem is %q", reported)
 	}
 	b.now = b.now.Add(time.Hour + time.Minute) // while nothing is written, so that the time of the state stands still
 	b.want(201, "", "POST", "/v1/blocks", "shop-token", block(`{"account":"acct-5"}`))
 	b.f.Apply(fsm.DeleteToken{Name: "shop"})
-	if is := problem(b.f.View(), &tenancy.Reader{}, time.Now()); is != "" {
-		t.Errorf("without the token: %s", is)
+	if text := problem(b.f.View(), &tenancy.Reader{}, time.Now()); text != "" {
+		t.Errorf("without the token: %s", text)
 	}
 }
 

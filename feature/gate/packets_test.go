@@ -119,8 +119,8 @@ func TestAGateKeepsClientsAndDropsTheFlood(t *testing.T) {
 				f.Arrived(t, f.Sent)
 			}
 			passed, seconds := reached()-before, time.Since(began).Seconds()
-			if most := 50 + 2*50*(seconds+1); float64(passed) > most {
-				t.Errorf("%d requests reached the VM in %.1f s, want at most %.0f", passed, seconds, most)
+			if allowed := 50 + 2*50*(seconds+1); float64(passed) > allowed {
+				t.Errorf("%d requests reached the VM in %.1f s, want at most %.0f", passed, seconds, allowed)
 			}
 			if d, err := b.Discarded(t.Context(), vm); err != nil || len(d) != 1 || d[0].Packets < 100 {
 				t.Errorf("discarded: %+v, %v", d, err)

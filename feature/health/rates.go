@@ -51,7 +51,7 @@ func between(from, to *reading) *Figures {
 func cpuBetween(from, to []cores.Time) *CPU {
 	var out CPU
 	var all cores.Time
-	var most float32
+	var highest float32
 	for _, now := range to {
 		i, known := slices.BinarySearchFunc(from, now.Core, func(t cores.Time, id int) int { return t.Core - id })
 		if !known || now.Passed <= from[i].Passed {
@@ -64,14 +64,14 @@ func cpuBetween(from, to []cores.Time) *CPU {
 		all = cores.Time{Busy: all.Busy + spent.Busy, SoftIRQ: all.SoftIRQ + spent.SoftIRQ, Steal: all.Steal + spent.Steal,
 			Passed: all.Passed + spent.Passed}
 		c := Core{Core: now.Core, Load: loadOf(spent)}
-		most = max(most, c.Busy)
+		highest = max(highest, c.Busy)
 		out.Cores = append(out.Cores, c)
 	}
 	if out.Cores == nil {
 		return nil
 	}
 	out.Load = loadOf(all)
-	out.Imbalance = float32(round(float64(max(0, most-out.Busy))))
+	out.Imbalance = float32(round(float64(max(0, highest-out.Busy))))
 	return &out
 }
 

@@ -99,11 +99,11 @@ func (r *reader) conntrack() (*Conntrack, error) {
 	if err != nil {
 		return nil, err
 	}
-	most, err := parse(dir+"max", parseNumber)
+	limit, err := parse(dir+"max", parseNumber)
 	if err != nil {
 		return nil, err
 	}
-	return &Conntrack{Entries: entries, Max: most}, nil
+	return &Conntrack{Entries: entries, Max: limit}, nil
 }
 
 // cards reads the counters of all physical network cards.

@@ -85,11 +85,11 @@ func TestTheLoadOfEachCore(t *testing.T) {
 // wrap.
 func TestCountersThatBeginAnew(t *testing.T) {
 	at := time.Unix(1_700_000_000, 0)
-	was := &reading{at: at, nics: map[string]card{"eth0": {packets: 1000, dropped: 10}, "eth1": {packets: 1000}},
+	earlier := &reading{at: at, nics: map[string]card{"eth0": {packets: 1000, dropped: 10}, "eth1": {packets: 1000}},
 		backlogs: []cores.Backlog{{Processed: 1<<32 - 1}}}
-	is := &reading{at: at.Add(10 * time.Second), nics: map[string]card{"eth0": {packets: 5}, "eth1": {packets: 1980, dropped: 20},
+	later := &reading{at: at.Add(10 * time.Second), nics: map[string]card{"eth0": {packets: 5}, "eth1": {packets: 1980, dropped: 20},
 		"eth2": {packets: 9}}, backlogs: []cores.Backlog{{Processed: 99}}}
-	f := between(was, is)
+	f := between(earlier, later)
 	if len(f.NICs) != 1 || f.NICs[0] != (NetworkCard{Name: "eth1", Packets: 98, Dropped: 2, Lost: 2}) {
 		t.Errorf("%+v", f.NICs)
 	}

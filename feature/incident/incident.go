@@ -80,13 +80,13 @@ type Summary struct {
 
 // Packets returns the summary of the packets that were captured during an incident. known is false until there is one.
 func Packets(o *fsm.Object) (seen Summary, known bool) {
-	var is struct {
+	var data struct {
 		Seen *Summary `json:"seen"`
 	}
-	if json.Unmarshal([]byte(o.Data), &is) != nil || is.Seen == nil {
+	if json.Unmarshal([]byte(o.Data), &data) != nil || data.Seen == nil {
 		return seen, false
 	}
-	return *is.Seen, true
+	return *data.Seen, true
 }
 
 // Kind describes a kind of incident.

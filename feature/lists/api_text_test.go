@@ -71,7 +71,7 @@ func TestPrivateNetworksAreTold(t *testing.T) {
 	hold := func(more string) request {
 		return request{method: http.MethodPost, path: "/v1/blocks", body: `{"target":{"list":"bogons"}` + more + `}`}
 	}
-	told := func(where, detail string) {
+	expect := func(where, detail string) {
 		t.Helper()
 		for _, want := range []string{"10.0.0.0/8", "vm-1", "n1"} {
 			if !strings.Contains(detail, want) || strings.Contains(detail, "192.168") {
@@ -79,22 +79,22 @@ func TestPrivateNetworksAreTold(t *testing.T) {
 			}
 		}
 	}
-	told("block", refused(t, s, hold(""), http.StatusConflict, wire.CodeTooMany).Detail)
+	expect("block", refused(t, s, hold(""), http.StatusConflict, wire.CodeTooMany).Detail)
 	dry := hold("")
 	dry.path += "?dry_run=true"
 	preview := decode[wire.Preview](t, s.do(t, dry), http.StatusOK)
 	if preview.Would.Problem == nil {
 		t.Fatal("a dry run does not say that the block would be refused")
 	}
-	told("dry run", preview.Would.Problem.Detail)
+	expect("dry run", preview.Would.Problem.Detail)
 	bulk := hold("")
 	bulk.path += "/bulk"
-	told("bulk", decode[wire.BulkResult](t, s.do(t, bulk), http.StatusOK).Problem.Detail)
+	expect("bulk", decode[wire.BulkResult](t, s.do(t, bulk), http.StatusOK).Problem.Detail)
 
 	// A blocked list refuses private networks that the fleet uses, unless force is used.
 	decode[wire.ListResult](t, s.do(t, putText("/v1/lists/bogons", "192.0.2.0/24")), http.StatusOK)
 	add(t, s, `{"target":{"list":"bogons"}}`)
-	told("put", refused(t, s, putText("/v1/lists/bogons", feed), http.StatusConflict, wire.CodeConflict).Detail)
+	expect("put", refused(t, s, putText("/v1/lists/bogons", feed), http.StatusConflict, wire.CodeConflict).Detail)
 	decode[wire.ListResult](t, s.do(t, putText("/v1/lists/bogons?force=true", feed)), http.StatusOK)
 	decode[wire.ListResult](t, s.do(t, putText("/v1/lists/bogons", feed+"198.51.100.0/24")), http.StatusOK)
 }

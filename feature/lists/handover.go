@@ -71,5 +71,5 @@ func (l *loader) takeOver(ctx context.Context) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.feeds, l.over = feeds, false
+	l.feeds, l.resigned = feeds, false
 }

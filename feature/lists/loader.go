@@ -46,10 +46,10 @@ type loader struct {
 	slots chan struct{} // has one element for each load that is running
 	loads sync.WaitGroup
 
-	mu    sync.Mutex       // guards the fields below
-	feeds map[string]*feed // by list; the values are replaced, not changed
-	over  bool             // this node does not lead any more: feeds are only for the next leader
-	busy  map[string]bool  // lists that are being loaded or wait for a slot
+	mu       sync.Mutex       // guards the fields below
+	feeds    map[string]*feed // by list; the values are replaced, not changed
+	resigned bool             // this node does not lead any more: feeds are only for the next leader
+	busy     map[string]bool  // lists that are being loaded or wait for a slot
 }
 
 // feed is what the loader knows of a list's feed.
@@ -109,7 +109,7 @@ func (l *loader) Run(ctx context.Context) error {
 			l.loads.Wait()
 			l.mu.Lock()
 			defer l.mu.Unlock()
-			l.over = true
+			l.resigned = true
 			return nil
 		}
 	}
@@ -121,7 +121,7 @@ func (l *loader) Statuses() map[string]Status {
 	defer l.mu.Unlock()
 	out := map[string]Status{}
 	for name, f := range l.feeds {
-		if !l.over && !f.status.CheckedAt.IsZero() {
+		if !l.resigned && !f.status.CheckedAt.IsZero() {
 			out[name] = f.status
 		}
 	}
@@ -134,7 +134,7 @@ func (l *loader) Problem() string {
 	defer l.mu.Unlock()
 	n, first := 0, ""
 	for _, name := range slices.Sorted(maps.Keys(l.feeds)) {
-		if f := l.feeds[name]; f.failed && !l.over {
+		if f := l.feeds[name]; f.failed && !l.resigned {
 			if n++; n == 1 {
 				first = name + ": " + f.status.Error
 			}

@@ -362,7 +362,7 @@ func TestANewLeaderKeepsTheIntervals(t *testing.T) {
 	const text = "192.0.2.0/24\n198.51.100.7\nnonsense\n"
 	b.step(0, http.StatusOK, text)
 	last := b.loader
-	last.over = true
+	last.resigned = true
 	if len(last.Statuses()) > 0 {
 		t.Error("a node that does not lead any more has the status of feeds")
 	}

@@ -148,7 +148,7 @@ func (m *mover) homes(ctx context.Context, g feature.Guest) ([]numbered, error) 
 		of(all, func(l *numbered) bool { return l.VM == g.ID && l.Away.Node == m.node.ID }),
 	)
 	for _, l := range slices.Backward(stretched) {
-		if !slices.ContainsFunc(l.MACs, func(mac fsm.MAC) bool { _, is := open[mac]; return is }) {
+		if !slices.ContainsFunc(l.MACs, func(mac fsm.MAC) bool { _, found := open[mac]; return found }) {
 			continue // there is a newer link for these interfaces
 		}
 		for _, mac := range l.MACs {
@@ -162,7 +162,7 @@ func (m *mover) homes(ctx context.Context, g feature.Guest) ([]numbered, error) 
 	if len(open) == 0 || g.From == "" || g.From == m.node.ID {
 		return homes, nil
 	}
-	routed = slices.DeleteFunc(routed, func(mac fsm.MAC) bool { _, is := open[mac]; return !is })
+	routed = slices.DeleteFunc(routed, func(mac fsm.MAC) bool { _, found := open[mac]; return !found })
 	for _, mac := range routed {
 		delete(open, mac)
 	}

@@ -145,8 +145,8 @@ func (k kernel) own(d *device) (netlink.Link, error) {
 	}
 	ours := bytes.Equal(link.Attrs().HardwareAddr, d.hardware())
 	if !d.bridge && !isCable(d.name) { // a tunnel may have the hardware address of a VM's gateway
-		tunnel, is := link.(*netlink.Vxlan)
-		ours = is && tunnel.VxlanId == int(d.number)
+		tunnel, isVXLAN := link.(*netlink.Vxlan)
+		ours = isVXLAN && tunnel.VxlanId == int(d.number)
 	}
 	if !ours {
 		return nil, fmt.Errorf("interface %s exists and is not Palisade's", d.name)

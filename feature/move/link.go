@@ -77,10 +77,10 @@ func stored(v *fsm.View) []numbered {
 func (l numbered) id() string { return strconv.FormatUint(uint64(l.number), 10) }
 
 // of returns the links that fulfil a condition.
-func of(all []numbered, is func(*numbered) bool) []numbered {
+func of(all []numbered, matches func(*numbered) bool) []numbered {
 	var some []numbered
 	for i := range all {
-		if is(&all[i]) {
+		if matches(&all[i]) {
 			some = append(some, all[i])
 		}
 	}

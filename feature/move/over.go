@@ -13,8 +13,8 @@ import (
 // arrive, and a VM that returns at once finds its link.
 const idleTime = 30 * time.Second
 
-// over reports whether a link can be deleted.
-func over(l *numbered, view *fsm.View, now time.Time) bool {
+// deletable reports whether a link can be deleted.
+func deletable(l *numbered, view *fsm.View, now time.Time) bool {
 	if now.Sub(l.changed) < idleTime {
 		return false
 	}
@@ -34,7 +34,7 @@ func (m *mover) tidy(ctx context.Context) error {
 	for loop.Sleep(ctx, checkInterval) {
 		view, now := m.node.View(), m.node.Now()
 		for _, l := range stored(view) {
-			if !over(&l, view, now) {
+			if !deletable(&l, view, now) {
 				continue
 			}
 			if err := m.remove(ctx, &l); err != nil {

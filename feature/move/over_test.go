@@ -26,7 +26,7 @@ func TestOver(t *testing.T) {
 			if len(all) != 1 {
 				t.Fatalf("%d links", len(all))
 			}
-			if got := over(&all[0], s.View(), time.Now()); got != want {
+			if got := deletable(&all[0], s.View(), time.Now()); got != want {
 				t.Errorf("%s: over is %v, want %v", when, got, want)
 			}
 		}

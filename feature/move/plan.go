@@ -53,7 +53,7 @@ func (l *numbered) plugName() string    { return plugPrefix + l.id() }
 // numberOf returns the number of the link that an interface belongs to by its name, 0 if it belongs to none.
 func numberOf(name string) uint32 {
 	for _, prefix := range []string{tunnelPrefix, segmentPrefix, cablePrefix, plugPrefix} {
-		if digits, is := strings.CutPrefix(name, prefix); is && !strings.HasPrefix(digits, "0") {
+		if digits, found := strings.CutPrefix(name, prefix); found && !strings.HasPrefix(digits, "0") {
 			if n, err := strconv.ParseUint(digits, 10, 32); err == nil && n <= maxNumber {
 				return uint32(n)
 			}
@@ -126,8 +126,8 @@ func (i interfaces) guests(bridge string) bool {
 // port returns the interface that connects a guest with the bridge that the node's uplink is in too. That is the guest's own host
 // interface, unless Proxmox VE's firewall has given the guest a bridge of its own: then it is the cable between both bridges.
 func (i interfaces) port(tap string) string {
-	guest, is := strings.CutPrefix(i.master(tap), "fwbr") // fwbr100i0 has fwln100i0, whose other end is fwpr100p0
-	if cable := "fwpr" + strings.Replace(guest, "i", "p", 1); is && i.has(cable) {
+	guest, found := strings.CutPrefix(i.master(tap), "fwbr") // fwbr100i0 has fwln100i0, whose other end is fwpr100p0
+	if cable := "fwpr" + strings.Replace(guest, "i", "p", 1); found && i.has(cable) {
 		return cable
 	}
 	return tap

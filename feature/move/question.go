@@ -126,7 +126,7 @@ func (m *mover) routed(mac fsm.MAC, existing interfaces) (*segment, error) {
 	defer m.mu.Unlock()
 	if s.Gateway != nil {
 		m.routes[mac] = s // the VM may have left when the other node asks again
-	} else if known, is := m.routes[mac]; is {
+	} else if known, found := m.routes[mac]; found {
 		s = known
 	} else {
 		s.Why = fmt.Sprintf("%s does not know any more how it routed interface %v of the VM", m.node.ID, mac)

@@ -154,10 +154,10 @@ func (m *mover) translate(ctx context.Context, all []numbered, existing interfac
 }
 
 // onlySeconds returns the links, with only those second addresses that fulfil a condition.
-func onlySeconds(all []numbered, is func(*numbered) bool) []numbered {
+func onlySeconds(all []numbered, matches func(*numbered) bool) []numbered {
 	all = slices.Clone(all)
 	for i := range all {
-		if l := &all[i]; l.Second != nil && !is(l) {
+		if l := &all[i]; l.Second != nil && !matches(l) {
 			l.Second = nil
 		}
 	}

@@ -93,8 +93,8 @@ func (p *pinger) receive(conn net.PacketConn, from netip.Addr, id uint16) {
 		if err != nil {
 			return
 		}
-		by, is := sender.(*net.IPAddr)
-		if !is || n < 8 || b[0] != echoReply || binary.BigEndian.Uint16(b[4:]) != id || !by.IP.Equal(from.AsSlice()) {
+		by, ok := sender.(*net.IPAddr)
+		if !ok || n < 8 || b[0] != echoReply || binary.BigEndian.Uint16(b[4:]) != id || !by.IP.Equal(from.AsSlice()) {
 			continue
 		}
 		p.mu.Lock()

@@ -59,8 +59,8 @@ func TestAChatIsToldOnceAndInOrder(t *testing.T) {
 	if len(m.posts) != 2 || !strings.Contains(m.posts[0], "VM shop") || !strings.Contains(m.posts[1], "VM web") {
 		t.Errorf("the chat has %q", m.posts)
 	}
-	if is := b.messages()[0]; is.Gateway != "mattermost" || is.Answer != "200 OK ok" {
-		t.Errorf("it was sent by %s: %s", is.Gateway, is.Answer)
+	if sent := b.messages()[0]; sent.Gateway != "mattermost" || sent.Answer != "200 OK ok" {
+		t.Errorf("it was sent by %s: %s", sent.Gateway, sent.Answer)
 	}
 }
 
@@ -78,12 +78,12 @@ func TestADeletedHookPausesARecipient(t *testing.T) {
 	if why := s.Problem(now); len(m.posts) != 1 || !strings.Contains(why, "noc is paused") || !strings.Contains(why, "the chat") {
 		t.Errorf("it was asked %d times, and the problem is %q", len(m.posts), why)
 	}
-	if is := (*s.Waiting(t.Context(), struct{}{}))["noc"]; !strings.Contains(is.Why, "paused: the answer is 400") || !is.Next.IsZero() {
-		t.Errorf("the messages wait because of %+v", is)
+	if wait := (*s.Waiting(t.Context(), struct{}{}))["noc"]; !strings.Contains(wait.Why, "paused: the answer is 400") || !wait.Next.IsZero() {
+		t.Errorf("the messages wait because of %+v", wait)
 	}
 	m.deleted = false
-	if is := s.Test(t.Context(), testQuestion{Recipient: "noc", ID: "t1"}); !is.Sent {
-		t.Fatalf("%+v", is)
+	if result := s.Test(t.Context(), testQuestion{Recipient: "noc", ID: "t1"}); !result.Sent {
+		t.Fatalf("%+v", result)
 	}
 	s.round(t, now)
 	b.want("noc sent 1, noc sent 1")
@@ -108,8 +108,8 @@ func TestTokensOfChatsAreSealed(t *testing.T) {
 	}
 	s := newSender(b.node, gatewaytest.Loopback())
 	m.Close()
-	if is := s.Test(t.Context(), testQuestion{Recipient: "noc", ID: "t1"}); is.Sent || strings.Contains(is.Answer, "canary") {
-		t.Errorf("after the chat server was closed, a test message has the result %+v", is)
+	if result := s.Test(t.Context(), testQuestion{Recipient: "noc", ID: "t1"}); result.Sent || strings.Contains(result.Answer, "canary") {
+		t.Errorf("after the chat server was closed, a test message has the result %+v", result)
 	}
 }
 
@@ -130,11 +130,11 @@ func TestManyEventsFitIntoAChat(t *testing.T) {
 	for range listed {
 		m.Events = append(m.Events, Occurrence{Type: blockSet, Kind: "abuse", Target: "101", By: "user:ann", Text: strings.Repeat("я", maxText)})
 	}
-	const most = 4096 // bytes, for ntfy
+	const maxBytes = 4096 // bytes, for ntfy
 	_, text := write(m, &Recipient{Channel: gateway.Chat, Language: "ru"})
-	told := strings.Count(text, "\n") - 1
-	if len(text) > most || told < 4 || !strings.HasSuffix(text, fmt.Sprintf("\nи ещё %d\n", m.Count-told)) {
-		t.Errorf("%d events in %d bytes: %s", told, len(text), text)
+	shown := strings.Count(text, "\n") - 1
+	if len(text) > maxBytes || shown < 4 || !strings.HasSuffix(text, fmt.Sprintf("\nи ещё %d\n", m.Count-shown)) {
+		t.Errorf("%d events in %d bytes: %s", shown, len(text), text)
 	}
 }
 

@@ -27,14 +27,14 @@ const (
 )
 
 // room returns an error if a new object of this kind would exceed the limit. Replacing an existing one is always possible.
-func room(f httpapi.Fleet, kind, id string, most int) error {
+func room(f httpapi.Fleet, kind, id string, limit int) error {
 	n := 0
 	for o := range f.View().Objects(kind) {
 		if n++; o.ID == id {
 			return nil
 		}
 	}
-	if n >= most {
+	if n >= limit {
 		return httpapi.Refuse(wire.CodeTooMany, "there are %d already, and no more are allowed", n)
 	}
 	return nil

@@ -74,8 +74,8 @@ func TestMessagesThatWereGivenUp(t *testing.T) {
 	if err := (&retryCmd{}).Run(t.Context(), to); err == nil || len(to.calls) > 0 {
 		t.Errorf("without a message: %v, %q", err, to.calls)
 	}
-	again, forget := retryCmd{failedMessages{All: true}}, forgetCmd{failedMessages{IDs: []string{"m1"}}}
-	if err := errors.Join(again.Run(t.Context(), to), forget.Run(t.Context(), to)); err != nil {
+	retry, forget := retryCmd{failedMessages{All: true}}, forgetCmd{failedMessages{IDs: []string{"m1"}}}
+	if err := errors.Join(retry.Run(t.Context(), to), forget.Run(t.Context(), to)); err != nil {
 		t.Fatal(err)
 	}
 	want := []string{"POST /v1/notify/messages/old/retry", "POST /v1/notify/messages/new/retry", "DELETE /v1/notify/messages/m1"}

@@ -180,13 +180,13 @@ func TestAnOutageDoesNotFillTheState(t *testing.T) {
 		l.run(2 * time.Second)
 		b.now = b.now.Add(time.Minute - 2*time.Second)
 	}
-	count, told := map[string]int{}, map[string]int{}
+	count, sent := map[string]int{}, map[string]int{}
 	for _, m := range b.messages() {
 		count[m.Recipient]++
-		told[m.Recipient] += m.Count
+		sent[m.Recipient] += m.Count
 	}
-	if told["ann"] != minutes || told["billing"] != minutes || count["ann"] > 40 || count["billing"] > 50 {
-		t.Errorf("%v events are in %v messages, want %d in few", told, count, minutes)
+	if sent["ann"] != minutes || sent["billing"] != minutes || count["ann"] > 40 || count["billing"] > 50 {
+		t.Errorf("%v events are in %v messages, want %d in few", sent, count, minutes)
 	}
 }
 

@@ -21,7 +21,7 @@ func TestAPolicyThatWaitsTellsWhoDecides(t *testing.T) {
 	b.RunVM("101", "shop", "n1", "192.0.2.7")
 	b.Apply(fsm.DeclareVM{ID: "101", Owner: "acct"})
 	b.leader().run(time.Second)
-	told := func() {
+	expectMessage := func() {
 		t.Helper()
 		if got := b.summary(); len(b.messages()) != 2 || !strings.Contains(got, "ann waiting 1") || !strings.Contains(got, "bob waiting 1") {
 			t.Fatalf("the messages are %q", got)
@@ -30,12 +30,12 @@ func TestAPolicyThatWaitsTellsWhoDecides(t *testing.T) {
 	b.propose("20261221-120000-1", "101", "")
 	l := b.leader()
 	l.run(3 * time.Second)
-	told()
+	expectMessage()
 	o, _ := b.View().Object(feature.ObjectAnswer, "20261221-120000-1")
 	b.Apply(fsm.PutObject{Kind: o.Kind, ID: o.ID, Data: o.Data}) // the same answer is written again
 	l.run(3 * time.Second)
 	b.leader().run(3 * time.Second)
-	told()
+	expectMessage()
 
 	m := b.messages()[0].Message
 	m.Events[0].Link = "https://192.0.2.1:8440/incidents/20261221-120000-1"

@@ -83,15 +83,15 @@ const (
 )
 
 // line makes text from elsewhere harmless: one line, without characters that hide or reorder others, and not too long.
-func line(s string, most int) string {
+func line(s string, limit int) string {
 	s = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || r == '\u2028' || r == '\u2029' {
 			return ' '
 		}
 		return r
 	}, strings.ToValidUTF8(s, "\uFFFD"))
-	if r := []rune(s); len(r) > most {
-		s = string(r[:most-1]) + "…"
+	if r := []rune(s); len(r) > limit {
+		s = string(r[:limit-1]) + "…"
 	}
 	return strings.TrimSpace(s)
 }

@@ -66,8 +66,8 @@ func TestARefusedMessageHoldsUpOnlyThoseAboutItsVM(t *testing.T) {
 		if why := s.Problem(now.Add(time.Minute)); !strings.Contains(why, "billing have failed") {
 			t.Errorf("the problem is %q", why)
 		}
-		if is := (*s.Waiting(t.Context(), struct{}{}))["1-shop"]; !strings.Contains(is.Why, http.StatusText(status)) {
-			t.Errorf("the message waits because of %+v", is)
+		if wait := (*s.Waiting(t.Context(), struct{}{}))["1-shop"]; !strings.Contains(wait.Why, http.StatusText(status)) {
+			t.Errorf("the message waits because of %+v", wait)
 		}
 		p.status, now = http.StatusOK, now.Add(time.Minute)
 		s.round(t, now)

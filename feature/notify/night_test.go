@@ -34,8 +34,8 @@ func TestANight(t *testing.T) {
 		l.run(3 * time.Second)
 		s.round(t, b.now)
 		if i%5 == 4 { // the last five are over
-			for over := i - 4; over <= i; over++ {
-				b.Apply(b.incident(over, 2000, new(b.now.UTC())))
+			for ended := i - 4; ended <= i; ended++ {
+				b.Apply(b.incident(ended, 2000, new(b.now.UTC())))
 			}
 		}
 		for range 6 { // half a minute
@@ -48,14 +48,14 @@ func TestANight(t *testing.T) {
 		l.run(time.Second)
 		s.round(t, b.now)
 	}
-	told := map[string][]string{}
+	received := map[string][]string{}
 	for _, d := range r.bodies {
 		for _, e := range d.Events {
-			told[e.VM] = append(told[e.VM], e.Type)
+			received[e.VM] = append(received[e.VM], e.Type)
 		}
 	}
 	for i := range incidents {
-		if got := told[fmt.Sprint("vm", i)]; !slices.Equal(got, []string{incidentBegun, incidentOver}) {
+		if got := received[fmt.Sprint("vm", i)]; !slices.Equal(got, []string{incidentBegun, incidentOver}) {
 			t.Errorf("of vm%d it was told %q", i, got)
 		}
 	}

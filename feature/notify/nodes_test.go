@@ -17,8 +17,8 @@ import (
 // ask lets the leader ask all nodes once.
 func (l *leader) ask(t *testing.T) {
 	t.Helper()
-	was, _ := l.nodes.Latest()
-	l.nodes.set(l.nodes.ask(t.Context(), was))
+	earlier, _ := l.nodes.Latest()
+	l.nodes.set(l.nodes.ask(t.Context(), earlier))
 }
 
 func TestProblemsAreToldWhenTheyBeginAndEnd(t *testing.T) {
@@ -83,9 +83,9 @@ func TestADrainedNodeWakesNobody(t *testing.T) {
 
 // While a node does not answer, its last known problems stay. After a while, its silence is a problem, too.
 func TestASilentNodeIsAProblem(t *testing.T) {
-	is := nodeCondition{heard: true, problems: []fsm.Problem{{Code: "disk_full"}, {Code: codePeersSilent}}, silent: time.Unix(1000, 0)}
+	state := nodeCondition{heard: true, problems: []fsm.Problem{{Code: "disk_full"}, {Code: codePeersSilent}}, silent: time.Unix(1000, 0)}
 	for after, want := range map[time.Duration]int{silentAfter - time.Second: 1, silentAfter: 2} {
-		if problems, known := is.now(is.silent.Add(after)); len(problems) != want || !known {
+		if problems, known := state.now(state.silent.Add(after)); len(problems) != want || !known {
 			t.Errorf("after %s: %v", after, problems)
 		}
 	}
@@ -110,7 +110,7 @@ func TestAProblemOutlastsARestart(t *testing.T) {
 		})
 	}
 	full := fsm.Problem{Code: "disk_full", Severity: fsm.Warning, Since: b.now, Text: "the disk is full"}
-	var told []string
+	var reported []string
 	for _, c := range []struct {
 		name     string
 		running  time.Duration
@@ -136,12 +136,12 @@ func TestAProblemOutlastsARestart(t *testing.T) {
 			got = append(got, m.Events[0].Type+" "+m.Events[0].Kind)
 		}
 		if c.want != "" {
-			told = append(told, c.want)
+			reported = append(reported, c.want)
 		}
 		slices.Sort(got)
-		slices.Sort(told)
-		if !slices.Equal(got, told) {
-			t.Fatalf("%s: told %q, want %q", c.name, got, told)
+		slices.Sort(reported)
+		if !slices.Equal(got, reported) {
+			t.Fatalf("%s: told %q, want %q", c.name, got, reported)
 		}
 	}
 }
@@ -195,11 +195,11 @@ func TestAReportAtMidnightHasTheDayBefore(t *testing.T) {
 		b.set("rules/ann", Rule{Events: []string{c.event}, Recipients: []string{"ann"}, Hours: "00:00-08:00"})
 		now := end.Add(c.after + time.Second)
 		nodes := condition{"n1": {heard: true, load: &Load{Cores: 1, Running: 48 * time.Hour, End: now.Truncate(quarter), Traffic: traffic}}}
-		told := nodes.reports(b.View(), now.Add(-time.Minute), now)
-		if len(told) != 1 {
-			t.Fatalf("%s, %s after midnight: %d messages, want 1", c.event, c.after, len(told))
+		reported := nodes.reports(b.View(), now.Add(-time.Minute), now)
+		if len(reported) != 1 {
+			t.Fatalf("%s, %s after midnight: %d messages, want 1", c.event, c.after, len(reported))
 		}
-		if got := english().sentence(told[0].events[0], to.zone()); !strings.Contains(got, c.want) {
+		if got := english().sentence(reported[0].events[0], to.zone()); !strings.Contains(got, c.want) {
 			t.Errorf("%s, %s after midnight: %q, want %q", c.event, c.after, got, c.want)
 		}
 	}
@@ -227,11 +227,11 @@ func TestAReportSaysThatTrafficIsMissing(t *testing.T) {
 		"never heard": {nodeCondition{silent: now.Add(-time.Hour)}, "traffic is missing from n2",
 			"since midnight at least 1 kB to VMs, at least 10 B from them"},
 	} {
-		told := condition{"n1": full, "n2": c.n2}.reports(b.View(), now.Add(-time.Minute), now)
-		if len(told) != 1 {
-			t.Fatalf("%s: %d messages, want 1", name, len(told))
+		reported := condition{"n1": full, "n2": c.n2}.reports(b.View(), now.Add(-time.Minute), now)
+		if len(reported) != 1 {
+			t.Fatalf("%s: %d messages, want 1", name, len(reported))
 		}
-		e := told[0].events[0]
+		e := reported[0].events[0]
 		if got := english().sentence(e, time.UTC); e.Text != c.text || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, %q, want %q, %q", name, e.Text, got, c.text, c.want)
 		}

@@ -37,17 +37,17 @@ func TestABlockedNetworkIsToldToAllItsCustomers(t *testing.T) {
 	l.run(3 * time.Second)
 	b.Apply(fsm.LiftBlock{ID: block.ID})
 	l.run(3 * time.Second)
-	told := map[string]int{}
+	received := map[string]int{}
 	for _, m := range b.messages() {
-		told[m.Recipient] += m.Count
+		received[m.Recipient] += m.Count
 		for _, e := range m.Events {
 			if m.Recipient != "staff" && (e.Owner != m.Recipient || e.Text != "") {
 				t.Errorf("%s is told %+v", m.Recipient, e)
 			}
 		}
 	}
-	if want := map[string]int{"one": 2, "two": 2, "staff": 2}; !maps.Equal(told, want) {
-		t.Errorf("told %v, want %v", told, want)
+	if want := map[string]int{"one": 2, "two": 2, "staff": 2}; !maps.Equal(received, want) {
+		t.Errorf("told %v, want %v", received, want)
 	}
 }
 
@@ -66,8 +66,8 @@ func TestABuyerIsNotToldOfTheSellersAbuse(t *testing.T) {
 	b.Apply(fsm.DeclareVM{ID: "101", Owner: "seller"})
 	l := b.leader()
 	l.run(time.Second)
-	is := incident.Incident{VM: "101", Name: "web", Owner: "seller", Node: "n1", Kind: "mail", Began: b.now.UTC(), Peak: 200}
-	write := func() { b.Apply(feature.PutObject(incident.Object, "20261221-120000-1", is, 0)) }
+	spam := incident.Incident{VM: "101", Name: "web", Owner: "seller", Node: "n1", Kind: "mail", Began: b.now.UTC(), Peak: 200}
+	write := func() { b.Apply(feature.PutObject(incident.Object, "20261221-120000-1", spam, 0)) }
 	write()
 	block := b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "101"}, Reason: "abuse", Note: "spam"}).Block
 	l.run(3 * time.Second)
@@ -78,21 +78,21 @@ func TestABuyerIsNotToldOfTheSellersAbuse(t *testing.T) {
 		{VM: "101", At: now.Add(time.Second), Index: 2, Name: "web", Owner: "buyer"},
 	}, 0))
 	b.Apply(fsm.DeclareVM{ID: "101", Owner: "buyer"})
-	is.Ended = new(b.now.UTC())
+	spam.Ended = new(b.now.UTC())
 	write()
 	b.Apply(fsm.LiftBlock{ID: block.ID})
 	l.run(3 * time.Second)
-	told := map[string]int{}
+	received := map[string]int{}
 	for _, m := range b.messages() {
-		told[m.Recipient] += m.Count
+		received[m.Recipient] += m.Count
 		for _, e := range m.Events {
 			if e.Owner != "seller" || e.Former != (e.Type != incidentBegun) {
 				t.Errorf("%s is told of %+v", m.Recipient, e)
 			}
 		}
 	}
-	if told["seller"] != 1 || told["buyer"] != 0 || told["staff"] != 3 {
-		t.Errorf("messages: %v", told)
+	if received["seller"] != 1 || received["buyer"] != 0 || received["staff"] != 3 {
+		t.Errorf("messages: %v", received)
 	}
 }
 
@@ -141,13 +141,13 @@ func TestASellerIsToldOfTheOtherVMs(t *testing.T) {
 	b.Apply(fsm.LiftBlock{ID: block.ID})
 	lifted, _ := b.View().Block(block.ID)
 	rule := Rule{Events: []string{blockLifted}, Owners: []string{"seller"}}
-	var told []string
+	var received []string
 	for _, e := range new(finder).blockOccurrences(b.View(), lifted, fsm.EventBlockLifted) {
 		if rule.matches(e) {
-			told = append(told, e.VM)
+			received = append(received, e.VM)
 		}
 	}
-	if !slices.Equal(told, []string{"102"}) {
-		t.Errorf("the seller is told of %q, want the VM that was not sold", told)
+	if !slices.Equal(received, []string{"102"}) {
+		t.Errorf("the seller is told of %q, want the VM that was not sold", received)
 	}
 }

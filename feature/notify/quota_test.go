@@ -17,10 +17,10 @@ func TestAnAccountAboveItsTrafficIsTold(t *testing.T) {
 	b.set("recipients/customer", Recipient{Channel: gateway.Email, Address: "c@example.com"})
 	b.set("rules/customer", Rule{Events: []string{"incident"}, Recipients: []string{"customer"}, Owners: []string{"acct"}})
 	b.leader().run(time.Second)
-	is := incident.Incident{Owner: "acct", Kind: incident.TrafficMonth, Began: b.now.UTC(), Peak: 2001, Ceiling: 2000}
-	b.Apply(feature.PutObject(incident.Object, "20261221-120000-1", is, 0))
-	b.Apply(feature.PutObject(feature.ObjectAnswer, "20261221-120000-1", map[string]any{"account": "acct", "kind": is.Kind, "policy": "quota",
-		"state": proposed, "since": b.now.UTC()}, 0))
+	overQuota := incident.Incident{Owner: "acct", Kind: incident.TrafficMonth, Began: b.now.UTC(), Peak: 2001, Ceiling: 2000}
+	b.Apply(feature.PutObject(incident.Object, "20261221-120000-1", overQuota, 0))
+	b.Apply(feature.PutObject(feature.ObjectAnswer, "20261221-120000-1", map[string]any{"account": "acct", "kind": overQuota.Kind,
+		"policy": "quota", "state": proposed, "since": b.now.UTC()}, 0))
 	b.leader().run(3 * time.Second)
 	got := map[string]bool{}
 	for _, m := range b.messages() {

@@ -275,9 +275,9 @@ func (s *sender) Problem(now time.Time) string {
 	if lost > 0 {
 		texts = append(texts, fmt.Sprintf("messages given up in the last day: %d, the last one %s", lost, last))
 	}
-	const most = 2
-	if n := len(texts); n > most {
-		texts = append(texts[:most], fmt.Sprintf("and %d more", n-most))
+	const limit = 2
+	if n := len(texts); n > limit {
+		texts = append(texts[:limit], fmt.Sprintf("and %d more", n-limit))
 	}
 	return strings.Join(texts, "; ")
 }

@@ -112,8 +112,8 @@ func TestAWebhookIsTriedAgainUntilItArrives(t *testing.T) {
 	if why := s.Problem(now.Add(time.Minute)); !strings.Contains(why, "billing have failed since "+since) || strings.Contains(why, "503") {
 		t.Errorf("after a minute the problem is %q", why)
 	}
-	if is := (*s.Waiting(t.Context(), struct{}{}))["billing"]; !strings.Contains(is.Why, "503") || is.Next.Before(now.Add(firstPause)) {
-		t.Errorf("the message waits because of %+v", is)
+	if wait := (*s.Waiting(t.Context(), struct{}{}))["billing"]; !strings.Contains(wait.Why, "503") || wait.Next.Before(now.Add(firstPause)) {
+		t.Errorf("the message waits because of %+v", wait)
 	}
 	r.answer(http.StatusOK)
 	s.round(t, now.Add(time.Minute))
@@ -328,9 +328,10 @@ func TestAnAnswerRepeatsNoSecret(t *testing.T) {
 		b.set("gateways/sms", Gateway{URL: server.URL + "/v1/canary-3-0123456789?key=canary-4", Body: body})
 		for _, status = range []int{http.StatusForbidden, http.StatusOK} {
 			for _, to := range []string{"sms", "chat"} {
-				is := s.Test(t.Context(), testQuestion{Recipient: to, ID: "t1"})
-				if strings.Contains(is.Answer, "canary") || !strings.Contains(is.Answer, "wrong login: /") || is.Sent != (status == http.StatusOK) {
-					t.Errorf("%d to %s: %+v", status, to, is)
+				result := s.Test(t.Context(), testQuestion{Recipient: to, ID: "t1"})
+				if strings.Contains(result.Answer, "canary") || !strings.Contains(result.Answer, "wrong login: /") ||
+					result.Sent != (status == http.StatusOK) {
+					t.Errorf("%d to %s: %+v", status, to, result)
 				}
 			}
 		}
@@ -355,7 +356,7 @@ func TestWhetherAnotherGatewayCanTakeAMessage(t *testing.T) {
 func TestTheFirstAnswerOfTheDNSCounts(t *testing.T) {
 	b := newBed(t)
 	inner, asked := false, 0
-	is := func(id string) bool {
+	isInner := func(id string) bool {
 		t.Helper()
 		o, known := b.View().Object(kindGateway, id)
 		if !known {
@@ -372,17 +373,17 @@ func TestTheFirstAnswerOfTheDNSCounts(t *testing.T) {
 	}
 	b.set("gateways/mail", Gateway{URL: "smtp://mail.example.com", From: "a@example.com"})
 	b.set("gateways/old", Gateway{URL: "smtp://mail.example.com", From: "a@example.com"})
-	if is("mail") || is("old") {
+	if isInner("mail") || isInner("old") {
 		t.Error("a public server is in the own networks")
 	}
-	if inner = true; is("mail") || asked != 2 {
+	if inner = true; isInner("mail") || asked != 2 {
 		t.Errorf("another answer of the DNS counts; it was asked %d times", asked)
 	}
 	if status, text := b.call(http.MethodDelete, "/v1/notify/gateways/old", nil); status != http.StatusNoContent {
 		t.Fatalf("%d %s", status, text)
 	}
 	b.set("gateways/mail", Gateway{URL: "smtp://mail.example.com", From: "b@example.com"})
-	if !is("mail") {
+	if !isInner("mail") {
 		t.Error("an admin has set it again, and the old answer counts")
 	}
 	n := 0
@@ -502,9 +503,9 @@ func TestASlowServerMayStillDeliverATest(t *testing.T) {
 	b.hook("billing", r.URL, "incident")
 	ctx, cancel := context.WithDeadline(t.Context(), time.Now())
 	defer cancel()
-	is := b.sender("n1").Test(ctx, testQuestion{Recipient: "billing", ID: "t1"})
-	if is.Sent || !strings.HasPrefix(is.Answer, "no answer within 30s") {
-		t.Errorf("%+v", is)
+	result := b.sender("n1").Test(ctx, testQuestion{Recipient: "billing", ID: "t1"})
+	if result.Sent || !strings.HasPrefix(result.Answer, "no answer within 30s") {
+		t.Errorf("%+v", result)
 	}
 }
 

@@ -107,7 +107,7 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 	}
 	ofAccount := target == "account "+e.Owner
 	for _, sort := range []string{"account", "list"} {
-		if name, is := strings.CutPrefix(target, sort+" "); is && e.VM == "" {
+		if name, found := strings.CutPrefix(target, sort+" "); found && e.VM == "" {
 			target = w[sort] + " " + name
 		}
 	}

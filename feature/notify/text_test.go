@@ -38,9 +38,9 @@ func TestALiftSaysThatOthersStay(t *testing.T) {
 			id     string
 			others bool
 		}{{paid.ID, true}, {abuse.ID, false}} {
-			over := b.Apply(fsm.LiftBlock{ID: end.id}).Block
-			if e := new(finder).ofBlock(b.View(), over, fsm.EventBlockLifted); e.Blocked != end.others {
-				t.Errorf("%s: after the lift of %s, others stay: %t", target, over.Reason, e.Blocked)
+			lifted := b.Apply(fsm.LiftBlock{ID: end.id}).Block
+			if e := new(finder).ofBlock(b.View(), lifted, fsm.EventBlockLifted); e.Blocked != end.others {
+				t.Errorf("%s: after the lift of %s, others stay: %t", target, lifted.Reason, e.Blocked)
 			}
 		}
 	}

@@ -66,8 +66,8 @@ func (k *keeper) Run(ctx context.Context) error {
 // waits reports whether the error only means that the history has to wait for the end of an upgrade. Nodes of the first release can't read
 // the history.
 func waits(err error) bool {
-	refused, is := errors.AsType[*fsm.Error](err)
-	return is && refused.Code == fsm.CodeUpgrade
+	refused, ok := errors.AsType[*fsm.Error](err)
+	return ok && refused.Code == fsm.CodeUpgrade
 }
 
 // follow writes what changes, until an error.

@@ -351,7 +351,7 @@ func TestTheHistoryMakesRoomForItself(t *testing.T) {
 	b.sell("101", "buyer")
 	b.Screen = func(op fsm.Op) (fsm.Op, *fsm.Error, error) {
 		for _, op := range op.(fsm.Batch).Ops { //nolint:forcetypeassert // the keeper writes nothing else
-			if put, is := op.(fsm.PutObject); is && put.Kind == tenancy.Object {
+			if put, ok := op.(fsm.PutObject); ok && put.Kind == tenancy.Object {
 				if refused := b.View().CheckRoom(put, limit); refused != nil {
 					return nil, refused, nil
 				}

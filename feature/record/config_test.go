@@ -139,7 +139,7 @@ func TestADatabaseOnAnotherMachineIsSetUpAsTheDocsSay(t *testing.T) {
 	port := freePort(t)
 	options := []string{"--skip-networking=0", "--port=" + port}
 	for line := range strings.Lines(string(settings)) {
-		if key, value, is := strings.Cut(strings.TrimSpace(line), " = "); is {
+		if key, value, found := strings.Cut(strings.TrimSpace(line), " = "); found {
 			options = append(options, "--"+key+"="+value)
 		}
 	}

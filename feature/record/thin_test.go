@@ -35,7 +35,7 @@ func TestOldTrafficIsJoined(t *testing.T) {
 	add("n1", 0, days*24*60)
 	add("n2", 2, 1)
 	keep := Keep{Minutes: 1, FiveMinutes: 2, Hours: 3}
-	is := func(after int, want string) {
+	expect := func(after int, want string) {
 		t.Helper()
 		for range 2 { // a second look finds nothing to do
 			if err := thinAll(t.Context(), s.root, keep, minute.Add(time.Duration(after)*day)); err != nil {
@@ -51,9 +51,9 @@ func TestOldTrafficIsJoined(t *testing.T) {
 		}
 	}
 	const minutes = 24 * 60
-	is(2, fmt.Sprintf("60|n1|%d|%[1]d|%d\n300|n1|%d|%[1]d|%[2]d\n300|n2|1|1|10", minutes, 10*minutes, minutes/5))
+	expect(2, fmt.Sprintf("60|n1|%d|%[1]d|%d\n300|n1|%d|%[1]d|%[2]d\n300|n2|1|1|10", minutes, 10*minutes, minutes/5))
 	add("n2", 3, 1) // a late sample of a node that was away
-	is(3, fmt.Sprintf("300|n1|%d|%d|%d\n3600|n1|24|%[2]d|%[3]d\n3600|n2|1|2|20", minutes/5, minutes, 10*minutes))
-	is(4, fmt.Sprintf("3600|n1|24|%d|%d", minutes, 10*minutes))
-	is(9, "")
+	expect(3, fmt.Sprintf("300|n1|%d|%d|%d\n3600|n1|24|%[2]d|%[3]d\n3600|n2|1|2|20", minutes/5, minutes, 10*minutes))
+	expect(4, fmt.Sprintf("3600|n1|24|%d|%d", minutes, 10*minutes))
+	expect(9, "")
 }

@@ -33,14 +33,14 @@ func TestAnOpenIncidentIsShownAsItIs(t *testing.T) {
 		req.Header.Set("Authorization", "Bearer "+apitest.Tokens()["look"])
 		res := httptest.NewRecorder()
 		s.Handler().ServeHTTP(res, req)
-		var is Detailed
-		if err := json.Unmarshal(res.Body.Bytes(), &is); err != nil || res.Code != http.StatusOK || is.Name != "web" {
+		var details Detailed
+		if err := json.Unmarshal(res.Body.Bytes(), &details); err != nil || res.Code != http.StatusOK || details.Name != "web" {
 			t.Fatalf("%d: %s, %v", res.Code, res.Body, err)
 		}
-		if is.Course == nil {
+		if details.Course == nil {
 			return 0
 		}
-		return len(is.Course.Values)
+		return len(details.Course.Values)
 	}
 	if got := seconds(); got < 28 {
 		t.Errorf("after 30 seconds its course has %d", got)

@@ -62,15 +62,15 @@ func TestAnIncidentKeepsItsEvidenceWhenItsVMMoves(t *testing.T) {
 		}
 		return res.Body.String()
 	}
-	var is Detailed
-	if err := json.Unmarshal([]byte(get(all[0].ID, "look", 200)), &is); err != nil {
+	var details Detailed
+	if err := json.Unmarshal([]byte(get(all[0].ID, "look", 200)), &details); err != nil {
 		t.Fatal(err)
 	}
-	if is.Ended == nil || is.Node != "n1" || is.Course == nil || is.Course.Values[5] != 40_000 ||
-		len(is.Course.Values) < 45 || len(is.Blocks) != 1 {
-		t.Errorf("%+v", is)
+	if details.Ended == nil || details.Node != "n1" || details.Course == nil || details.Course.Values[5] != 40_000 ||
+		len(details.Course.Values) < 45 || len(details.Blocks) != 1 {
+		t.Errorf("%+v", details)
 	}
-	text := is.text()
+	text := details.text()
 	for _, part := range []string{"reflected flood (reflection)", "web\uFFFD[31m (vm-1) on n1", "b1, drop", ": attack",
 		"9 looked at on n2, one of 30", "198.51.100.7 60 %"} {
 		if !strings.Contains(text, part) {
@@ -112,13 +112,13 @@ func TestTheNewNodeLooksIfTheOldOneSawNothing(t *testing.T) {
 	other.has(t, 5, flood)
 	other.detector.shown(<-other.looks, &Seen{Node: "n1", Summary: &incident.Summary{Packets: 9, OneOf: 1}})
 	other.has(t, 5, flood)
-	var is Record
+	var record Record
 	for o := range fleet.View().Objects(incident.Object) {
-		if err := json.Unmarshal([]byte(o.Data), &is); err != nil {
+		if err := json.Unmarshal([]byte(o.Data), &record); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if is.Seen == nil || is.Seen.Node != "n1" || is.Seen.Summary == nil || len(other.looks) != 0 {
-		t.Errorf("recorded is %+v, and %d more looks are asked for", is.Seen, len(other.looks))
+	if record.Seen == nil || record.Seen.Node != "n1" || record.Seen.Summary == nil || len(other.looks) != 0 {
+		t.Errorf("recorded is %+v, and %d more looks are asked for", record.Seen, len(other.looks))
 	}
 }

@@ -188,22 +188,23 @@ func TestAFloodIsNamed(t *testing.T) {
 		kind string
 	}{{53, "reflection"}, {40_000, "udp_flood"}} {
 		port, kind := flood.port, flood.kind
-		var is Record
+		var record Record
 		var id string
 		seen := func() bool {
 			for o := range fleet.View().Objects(incident.Object) {
 				var r Record
 				if json.Unmarshal([]byte(o.Data), &r) == nil && r.Kind == kind && r.Seen != nil {
-					is, id = r, o.ID
+					record, id = r, o.ID
 				}
 			}
-			return is.Seen != nil
+			return record.Seen != nil
 		}
 		sent += load(t, port, received, seen)
 		if !seen() {
 			t.Fatalf("no incident %s with packets after %d packets", kind, sent)
 		}
-		if s := is.Seen; s.Summary == nil || s.Packets == 0 || s.Sources[0].Of != "10.0.0.1" || s.FromPorts[0].Of != fmt.Sprint("UDP ", port) ||
+		if s := record.Seen; s.Summary == nil || s.Packets == 0 || s.Sources[0].Of != "10.0.0.1" ||
+			s.FromPorts[0].Of != fmt.Sprint("UDP ", port) ||
 			s.ToPorts[0].Of != "UDP 9000" {
 			t.Errorf("%s: seen %+v %+v", kind, s, s.Summary)
 		}
@@ -211,7 +212,7 @@ func TestAFloodIsNamed(t *testing.T) {
 		if answer == nil {
 			t.Fatal("the node does not give the packets")
 		}
-		checkPcap(t, *answer, is.Seen.Packets)
+		checkPcap(t, *answer, record.Seen.Packets)
 	}
 	for end := time.Now().Add(10 * time.Second); received() < sent && time.Now().Before(end); time.Sleep(time.Millisecond) {
 	}
@@ -278,11 +279,11 @@ func TestAFloodOfAContainer(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = other.Close() }()
-	var is Record
+	var record Record
 	sent := load(t, 53, arrived[2].Load, func() bool {
 		_, _ = other.Write([]byte("hello"))
 		for o := range fleet.View().Objects(incident.Object) {
-			if json.Unmarshal([]byte(o.Data), &is) == nil && is.Seen != nil {
+			if json.Unmarshal([]byte(o.Data), &record) == nil && record.Seen != nil {
 				return true
 			}
 		}
@@ -291,7 +292,7 @@ func TestAFloodOfAContainer(t *testing.T) {
 	if all := newestFirst(fleet.View(), ""); len(all) != 1 || all[0].VM != "ct-2" || all[0].Kind != "reflection" {
 		t.Fatalf("after %d packets: %+v", sent, all)
 	}
-	if s := is.Seen; s.Summary == nil || len(s.Destinations) != 1 || s.Destinations[0].Of != "10.0.0.2" ||
+	if s := record.Seen; s.Summary == nil || len(s.Destinations) != 1 || s.Destinations[0].Of != "10.0.0.2" ||
 		s.FromPorts[0].Of != "UDP 53" || s.Length != 442 {
 		t.Errorf("seen %+v %+v", s, s.Summary)
 	}

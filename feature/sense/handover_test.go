@@ -53,12 +53,12 @@ func TestWhatIsUsualMovesWithTheVM(t *testing.T) {
 	if mail := *next.Top(t.Context(), topQuery{Most: 1}).Guests[0].Mail; mail < 55 || mail > 60 {
 		t.Errorf("connections to mail servers in the last minute: %d, want those on both nodes", mail)
 	}
-	if got := told(fleet); got != "" {
+	if got := summary(fleet); got != "" {
 		t.Errorf("the migration is an incident: %s", got)
 	}
 	flood := count.Counts{In: count.Direction{Packets: 20_000, UDP: 20_000, Fragments: 20_000, Bytes: 30_000_000}}
 	next.has(t, 3, flood)
-	if got := told(fleet); got != "fragments on n2, goes on, 20000" {
+	if got := summary(fleet); got != "fragments on n2, goes on, 20000" {
 		t.Errorf("a flood below the ceiling, of a VM that was quiet on the old node: %q", got)
 	}
 }

@@ -108,10 +108,10 @@ func (d *Detailed) text() string {
 	line("ended", "%s", lasted)
 	line("peak", "%s %s; from %s on it is an incident", figure(d.Peak), kind.Unit, figure(d.Ceiling))
 	if d.Course != nil {
-		most := max(1, slices.Max(append([]float64{0}, d.Course.Values...)))
-		line("course", "%s  one value for %d s", curve(d.Course.Values, most), d.Course.Every)
+		highest := max(1, slices.Max(append([]float64{0}, d.Course.Values...)))
+		line("course", "%s  one value for %d s", curve(d.Course.Values, highest), d.Course.Every)
 		if d.Course.Passed != nil {
-			line("got through", "%s", curve(d.Course.Passed, most))
+			line("got through", "%s", curve(d.Course.Passed, highest))
 		}
 	}
 	for _, b := range d.Blocks {
@@ -193,8 +193,8 @@ func shares(list []incident.Share, all int) string {
 	return strings.Join(out, ", ")
 }
 
-// curve draws values as a line of block characters. The highest block stands for most, a space for an unknown value.
-func curve(values []float64, most float64) string {
+// curve draws values as a line of block characters. The tallest block stands for highest, a space for an unknown value.
+func curve(values []float64, highest float64) string {
 	blocks := []rune("▁▂▃▄▅▆▇█")
 	var out strings.Builder
 	for _, v := range values {
@@ -202,7 +202,7 @@ func curve(values []float64, most float64) string {
 			out.WriteRune(' ')
 			continue
 		}
-		out.WriteRune(blocks[int(v/most*float64(len(blocks)-1))])
+		out.WriteRune(blocks[int(v/highest*float64(len(blocks)-1))])
 	}
 	return out.String()
 }

@@ -59,10 +59,10 @@ func (w *watched) has(t *testing.T, seconds int, each count.Counts) {
 // ticks simulates some ticks, of which a step has several.
 func (w *watched) ticks(t *testing.T, n int, each count.Counts) {
 	t.Helper()
-	was := w.counts["tap0"]
+	counts := w.counts["tap0"]
 	for i := range n {
 		w.counts["tap0"] = reading{whole: true,
-			Counts: count.Counts{In: plus(was.In, part(each.In, i+1)), Out: plus(was.Out, part(each.Out, i+1))}}
+			Counts: count.Counts{In: plus(counts.In, part(each.In, i+1)), Out: plus(counts.Out, part(each.Out, i+1))}}
 		w.end = w.end.Add(tick)
 		w.layout = layoutOf(w.sampler.guests())
 		w.note(w.end, !stepOf(w.end).Equal(w.sampler.end), w.read())
@@ -81,8 +81,8 @@ func part(each count.Direction, after int) count.Direction {
 // ticks is the number of ticks in a step.
 const ticks = int(step / tick)
 
-// told returns the incidents in the replicated state as text: kind, node, duration and peak.
-func told(fleet *apitest.Fleet) string {
+// summary returns the incidents in the replicated state as text: kind, node, duration and peak.
+func summary(fleet *apitest.Fleet) string {
 	var out []string
 	for _, i := range newestFirst(fleet.View(), "") {
 		lasted := "goes on"
@@ -103,23 +103,23 @@ func TestAnIncidentFromItsBeginToItsEnd(t *testing.T) {
 	// a busy server that also sends some mail
 	ordinary := count.Direction{Packets: 50_000, Bytes: 60_000_000, TCPNew: 150, UDP: 20_000, Remotes: 900}
 	w.sends(t, 600, ordinary)
-	if got := told(fleet); got != "" {
+	if got := summary(fleet); got != "" {
 		t.Fatalf("ordinary traffic is an incident: %s", got)
 	}
 	w.cut = true
 	mail := count.Direction{Packets: 100, TCPNew: 4, MailNew: 4}
 	w.sends(t, 40, mail)
-	if got := told(fleet); got != "" {
+	if got := summary(fleet); got != "" {
 		t.Fatalf("written without a quorum: %s", got)
 	}
 	w.cut, w.mixed = false, true
 	w.sends(t, 1, mail)
-	if got := told(fleet); got != "" {
+	if got := summary(fleet); got != "" {
 		t.Fatalf("written while a node can't read it: %s", got)
 	}
 	w.mixed = false
 	w.sends(t, 1, mail)
-	if got := told(fleet); got != "mail on n1, goes on, 164" {
+	if got := summary(fleet); got != "mail on n1, goes on, 164" {
 		t.Errorf("after 42 s of mail: %s", got)
 	}
 	before := fleet.View().Index()
@@ -128,7 +128,7 @@ func TestAnIncidentFromItsBeginToItsEnd(t *testing.T) {
 		t.Errorf("an incident that goes on was written %d times", now-before)
 	}
 	w.sends(t, 1, count.Direction{Packets: 400, TCPNew: 200, MailNew: 200})
-	if got := told(fleet); got != "mail on n1, goes on, 360" {
+	if got := summary(fleet); got != "mail on n1, goes on, 360" {
 		t.Errorf("after it grew: %s", got)
 	}
 
@@ -138,11 +138,11 @@ func TestAnIncidentFromItsBeginToItsEnd(t *testing.T) {
 	delete(w.guests, "vm-1")
 	w.sends(t, 1, count.Direction{})
 	other.sends(t, 40, mail)
-	if got := told(fleet); got != "mail on n2, goes on, 360" {
+	if got := summary(fleet); got != "mail on n2, goes on, 360" {
 		t.Errorf("after it moved: %s", got)
 	}
 	other.sends(t, 180, ordinary)
-	if got := told(fleet); got != "mail on n2, 3m33.8s, 360" { // it goes on until a minute has fewer than 100 connections
+	if got := summary(fleet); got != "mail on n2, 3m33.8s, 360" { // it goes on until a minute has fewer than 100 connections
 		t.Errorf("after it ended: %s", got)
 	}
 }
@@ -156,12 +156,12 @@ func TestCeilings(t *testing.T) {
 	scan := count.Direction{Packets: 500, TCPNew: 300, Unanswered: 300, Targets: 300}
 	set(ofFleet, `{"scan": 0, "newer": 1}`)
 	w.sends(t, 5, scan)
-	if got := told(fleet); got != "" {
+	if got := summary(fleet); got != "" {
 		t.Errorf("a kind that is off: %s", got)
 	}
 	set(ofVM+"vm-1", `{"scan": 250}`)
 	w.sends(t, 5, scan)
-	if got := told(fleet); got != "scan on n1, goes on, 300" {
+	if got := summary(fleet); got != "scan on n1, goes on, 300" {
 		t.Errorf("with a ceiling of its own: %s", got)
 	}
 	for _, bad := range []Ceilings{{"scam": 1}, {"scan": -1}, {"scan": math.NaN()}, {"scan": math.Inf(1)}} {
@@ -239,7 +239,7 @@ func TestQuietGuestsAreJudgedOnceAStep(t *testing.T) {
 			w.ticks(t, 2, count.Counts{})
 			for after := range 20 * ticks {
 				w.ticks(t, 1, count.Counts{In: count.Direction{Packets: flood, ICMP: flood}})
-				if got := told(fleet); got != "" && began[i] == "" {
+				if got := summary(fleet); got != "" && began[i] == "" {
 					began[i] = fmt.Sprintf("after %d ticks: %s", after+1, got)
 				}
 			}
@@ -295,8 +295,8 @@ func TestAnIncidentLivesAsLongAsTheAttack(t *testing.T) {
 		w.has(t, 5, udp(flood))
 		w.detector.discarded["vm-1"] = c.discarded
 		w.has(t, 300, c.passes)
-		if got := strings.Contains(told(fleet), "goes on"); got != c.goesOn {
-			t.Errorf("%s: it goes on is %v: %s", c.name, got, told(fleet))
+		if got := strings.Contains(summary(fleet), "goes on"); got != c.goesOn {
+			t.Errorf("%s: it goes on is %v: %s", c.name, got, summary(fleet))
 		}
 		if !c.goesOn {
 			continue
@@ -331,8 +331,8 @@ func TestAClosedPortMakesNoSpammer(t *testing.T) {
 		fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6,
 			First: 25, Last: 25}}})
 		w.sends(t, 300, mail)
-		if got, want := strings.Contains(told(fleet), "mail on n1, goes on"), before > 0; got != want {
-			t.Errorf("after %d s of mail the port was closed: %q", before, told(fleet))
+		if got, want := strings.Contains(summary(fleet), "mail on n1, goes on"), before > 0; got != want {
+			t.Errorf("after %d s of mail the port was closed: %q", before, summary(fleet))
 		}
 	}
 }
@@ -346,7 +346,7 @@ func TestAnotherPortMakesASpammer(t *testing.T) {
 	fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6,
 		First: 25, Last: 25}}})
 	w.sends(t, 120, count.Direction{Packets: 60, TCPNew: 5, MailNew: 5, Unanswered: 1})
-	if got := told(fleet); !strings.Contains(got, "mail on n1, goes on") {
+	if got := summary(fleet); !strings.Contains(got, "mail on n1, goes on") {
 		t.Fatalf("incidents: %q", got)
 	}
 	course := w.detector.open[[2]string{"vm-1", "mail"}].record.Course

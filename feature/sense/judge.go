@@ -87,7 +87,7 @@ func judge(all []rule, ceilings []float64, h *habit, m *moment, passed float64) 
 			continue
 		}
 		value, limit := r.measure(m), ceiling
-		over := value >= ceiling
+		exceeded := value >= ceiling
 		if r.sudden > 0 && r.sudden < ceiling {
 			usual := min(ceiling, max(r.sudden, unusual*h.usual[i]))
 			if r.streams != nil && r.streams(m) {
@@ -97,8 +97,8 @@ func judge(all []rule, ceilings []float64, h *habit, m *moment, passed float64) 
 				usual = ceiling
 			}
 			h.excess[i] = min(2, max(0, h.excess[i]+(value/usual-1)*passed))
-			if !over && h.excess[i] >= 1 {
-				over, limit = true, usual
+			if !exceeded && h.excess[i] >= 1 {
+				exceeded, limit = true, usual
 			}
 			h.learn(i, value, value < usual, passed)
 		}
@@ -106,7 +106,7 @@ func judge(all []rule, ceilings []float64, h *habit, m *moment, passed float64) 
 		if r.FromVM {
 			way = 1
 		}
-		if !over || explained[way] >= value/2 || r.mbit && explained[way] > 0 {
+		if !exceeded || explained[way] >= value/2 || r.mbit && explained[way] > 0 {
 			continue
 		}
 		if !r.minute && !r.mbit {

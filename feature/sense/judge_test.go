@@ -42,8 +42,8 @@ func both(a, b count.Counts) count.Counts {
 // VM in second i, and its connections to mail servers and logins in the minute before.
 func ordinary() map[string]func(t *rapid.T) func(i int) moment {
 	second := func(c count.Counts) moment { return moment{whole: true, second: c} }
-	upTo := func(t *rapid.T, name string, least, most uint64) uint64 {
-		return rapid.Uint64Range(least, most).Draw(t, name)
+	upTo := func(t *rapid.T, name string, low, high uint64) uint64 {
+		return rapid.Uint64Range(low, high).Draw(t, name)
 	}
 	return map[string]func(t *rapid.T) func(i int) moment{
 		"backup": func(t *rapid.T) func(int) moment {
@@ -143,12 +143,12 @@ func ordinary() map[string]func(t *rapid.T) func(i int) moment {
 				return now - min(now, served)
 			}
 			return func(i int) moment {
-				lost, again := refused(i), uint64(0)
+				lost, repeated := refused(i), uint64(0)
 				for _, after := range []int{1, 3, 7, 15} {
-					again += refused(i - after)
+					repeated += refused(i - after)
 				}
-				return second(both(website(min(served, wanted)), count.Counts{In: count.Direction{Packets: lost + again, TCPNew: lost,
-					Unanswered: lost, Repeated: again, Targets: lost, Bytes: 60 * (lost + again), Remotes: lost}}))
+				return second(both(website(min(served, wanted)), count.Counts{In: count.Direction{Packets: lost + repeated, TCPNew: lost,
+					Unanswered: lost, Repeated: repeated, Targets: lost, Bytes: 60 * (lost + repeated), Remotes: lost}}))
 			}
 		},
 		"video to one receiver": func(t *rapid.T) func(int) moment { // by RTP or as a transport stream, without an answer

@@ -107,7 +107,7 @@ func unixTime(seconds, micros string) (time.Time, error) {
 
 // readKernelLog returns what kernelLog prints. systemd runs the command if there is a socket for that, or else the agent does.
 func readKernelLog(ctx context.Context) ([]byte, error) {
-	const most = 4 << 20
+	const maxBytes = 4 << 20
 	ctx, cancel := context.WithTimeout(ctx, kernelLogTime)
 	defer cancel()
 	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", kernelLogSocket)
@@ -125,7 +125,7 @@ func readKernelLog(ctx context.Context) ([]byte, error) {
 	}
 	defer func() { _ = conn.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	out, err := io.ReadAll(io.LimitReader(conn, most))
+	out, err := io.ReadAll(io.LimitReader(conn, maxBytes))
 	if err == nil && len(out) == 0 {
 		err = errors.New("nothing was printed: see journalctl -u 'palisade-kernel-log@*'")
 	}

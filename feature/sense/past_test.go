@@ -24,8 +24,8 @@ type remembering struct {
 // seconds simulates n seconds. In each, the guest behind tap0 sends the given number of bytes.
 func (r *remembering) seconds(n int, each uint64) {
 	for range n {
-		was := r.counts["tap0"]
-		r.counts["tap0"] = reading{whole: true, Counts: count.Counts{Out: plus(was.Out, count.Direction{Packets: 1, Bytes: each, MailNew: 1})}}
+		counts := r.counts["tap0"]
+		r.counts["tap0"] = reading{whole: true, Counts: count.Counts{Out: plus(counts.Out, count.Direction{Packets: 1, Bytes: each, MailNew: 1})}}
 		r.pass(nil)
 		if r.end.Truncate(fineStep).Equal(r.end) {
 			r.past.add(r.end, r.during(r.end))

@@ -176,7 +176,7 @@ func packetsOf(spots []string, now, before *readings) (n uint64) {
 // no earlier reading and is left out.
 func between(spots []string, now, before *readings) (passed sample, main string, seen bool) {
 	passed.whole = true
-	var most uint64
+	var highest uint64
 	for _, key := range spots {
 		latest, earlier := now.of(key), before.of(key)
 		if latest == nil || earlier == nil || latest.blind != "" {
@@ -184,8 +184,8 @@ func between(spots []string, now, before *readings) (passed sample, main string,
 		}
 		c, _ := latest.since(earlier)
 		seen, passed.whole = true, passed.whole && latest.whole
-		if n := c.In.Packets + c.Out.Packets; n >= most {
-			most, main = n, key
+		if n := c.In.Packets + c.Out.Packets; n >= highest {
+			highest, main = n, key
 		}
 		passed.In, passed.Out = plus(passed.In, c.In), plus(passed.Out, c.Out)
 	}
@@ -264,7 +264,7 @@ func (s *sampler) Top(_ context.Context, q topQuery) *topAnswer {
 }
 
 // busiest returns the VM with the most bytes to it, or from it, in the last step.
-func (s *sampler) busiest(in bool) (vm string, most Rates) {
+func (s *sampler) busiest(in bool) (vm string, highest Rates) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id, h := range s.known {
@@ -276,11 +276,11 @@ func (s *sampler) busiest(in bool) (vm string, most Rates) {
 		if in {
 			rates = guest.In
 		}
-		if rates.Bytes > most.Bytes {
-			vm, most = id, rates
+		if rates.Bytes > highest.Bytes {
+			vm, highest = id, rates
 		}
 	}
-	return vm, most
+	return vm, highest
 }
 
 func guestOf(id string, h *history) Guest {

@@ -227,8 +227,11 @@ func testNode() feature.Node { return feature.Node{Log: slog.New(slog.DiscardHan
 func TestTheClockIsSetBack(t *testing.T) {
 	n := newNode()
 	n.guests["a"] = []string{"tap0"}
-	most := uint64(0)
-	n.judge = func(_ time.Time, _ bool, now map[string]moment) uint64 { most = max(most, now["a"].mail); return 0 }
+	highest := uint64(0)
+	n.judge = func(_ time.Time, _ bool, now map[string]moment) uint64 {
+		highest = max(highest, now["a"].mail)
+		return 0
+	}
 	send := func(steps int) {
 		for range steps {
 			r := n.counts["tap0"]
@@ -240,8 +243,8 @@ func TestTheClockIsSetBack(t *testing.T) {
 	send(100)
 	n.end = n.end.Add(-45 * time.Second)
 	send(100)
-	if most < 55 || most > 61 {
-		t.Errorf("%d mails are counted in a minute that has 60", most)
+	if highest < 55 || highest > 61 {
+		t.Errorf("%d mails are counted in a minute that has 60", highest)
 	}
 	var c Course
 	c.add(-3*time.Hour, 5, 5)

@@ -77,10 +77,10 @@ func weight(g *Guest, order string) float64 {
 	return in.Bytes + out.Bytes
 }
 
-// busiest sorts VMs and returns the first most of them.
-func busiest(guests []Guest, order string, most int) []Guest {
+// busiest sorts VMs and returns at most limit of them.
+func busiest(guests []Guest, order string, limit int) []Guest {
 	slices.SortFunc(guests, func(a, b Guest) int {
 		return cmp.Or(cmp.Compare(weight(&b, order), weight(&a, order)), cmp.Compare(a.VM, b.VM))
 	})
-	return guests[:min(len(guests), most)]
+	return guests[:min(len(guests), limit)]
 }

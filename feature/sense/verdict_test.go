@@ -75,9 +75,9 @@ func ordinaryOfTheTable() []use {
 		{"web server that becomes popular, 6,000 visitors a second", always(website(6_000))},
 		{"shop that lets in 1,000 of 3,000 visitors a second", func(i int) count.Counts {
 			lost := uint64(min(2_000, 100*i))
-			again := uint64(min(2_000, 100*max(0, i-1)) + min(2_000, 100*max(0, i-3)))
-			return both(website(1_000), count.Counts{In: count.Direction{Packets: lost + again, TCPNew: lost, Unanswered: lost, Repeated: again,
-				Bytes: 60 * (lost + again), Remotes: lost}})
+			repeated := uint64(min(2_000, 100*max(0, i-1)) + min(2_000, 100*max(0, i-3)))
+			return both(website(1_000), count.Counts{In: count.Direction{Packets: lost + repeated, TCPNew: lost, Unanswered: lost,
+				Repeated: repeated, Bytes: 60 * (lost + repeated), Remotes: lost}})
 		}},
 		{"video by RTP to 350 receivers, 1.4 Gbit/s", always(count.Counts{In: count.Direction{Packets: 350, UDP: 350, Bytes: 31_500},
 			Out: count.Direction{Packets: 140_000, UDP: 140_000, Bytes: 175_000_000, Remotes: 350}})},
@@ -138,37 +138,37 @@ func TestTheTableOfVerdicts(t *testing.T) {
 	const path, begin, end = "../../docs/incidents.md", "| what a VM has | incident after | kind |\n|---|---|---|\n", "\n\n"
 	var table strings.Builder
 	for _, u := range attacksOfTheTable() {
-		is := verdict(t, &u, 120)
-		if strings.HasPrefix(is, "none") {
+		result := verdict(t, &u, 120)
+		if strings.HasPrefix(result, "none") {
 			t.Errorf("%s is no incident", u.name)
 		}
-		fmt.Fprintf(&table, "| %s | %s |\n", u.name, is)
+		fmt.Fprintf(&table, "| %s | %s |\n", u.name, result)
 	}
 	for _, u := range ordinaryOfTheTable() {
-		is := verdict(t, &u, 600)
-		if !strings.HasPrefix(is, "none") {
-			t.Errorf("%s is an incident: %s", u.name, is)
+		result := verdict(t, &u, 600)
+		if !strings.HasPrefix(result, "none") {
+			t.Errorf("%s is an incident: %s", u.name, result)
 		}
-		fmt.Fprintf(&table, "| %s | %s |\n", u.name, is)
+		fmt.Fprintf(&table, "| %s | %s |\n", u.name, result)
 	}
 	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	before, rest, found := strings.Cut(string(page), begin)
-	was, after, ended := strings.Cut(rest, end)
+	documented, after, ended := strings.Cut(rest, end)
 	if !found || !ended {
 		t.Fatalf("%s has no table that begins with\n%s", path, begin)
 	}
-	is := strings.TrimSuffix(table.String(), "\n")
+	measured := strings.TrimSuffix(table.String(), "\n")
 	switch {
-	case was == is:
+	case documented == measured:
 	case *update:
-		if err := os.WriteFile(path, []byte(before+begin+is+end+after), 0o600); err != nil {
+		if err := os.WriteFile(path, []byte(before+begin+measured+end+after), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	default:
-		t.Errorf("%s has another table; write it with: go test ./feature/sense -run TableOfVerdicts -update\n%s", path, is)
+		t.Errorf("%s has another table; write it with: go test ./feature/sense -run TableOfVerdicts -update\n%s", path, measured)
 	}
 }
 

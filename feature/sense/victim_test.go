@@ -38,7 +38,7 @@ func forged(t *testing.T, enough func() bool, protocol layers.IPProtocol, l4 fun
 			}
 			ip := &layers.IPv4{Version: 4, TTL: 64, Protocol: protocol, SrcIP: from[:], DstIP: guest[:]}
 			of := l4(i)
-			if tcp, is := of.(*layers.TCP); is {
+			if tcp, ok := of.(*layers.TCP); ok {
 				_ = tcp.SetNetworkLayerForChecksum(ip) // never fails for IPv4
 			}
 			b := gopacket.NewSerializeBuffer()

@@ -72,11 +72,11 @@ func TestTheChainAgainstSimplerPredictors(t *testing.T) {
 				if i < 10*turn || i+turn >= len(loads) {
 					continue
 				}
-				is := mean(loads[i+1 : i+1+turn])
+				measured := mean(loads[i+1 : i+1+turn])
 				n++
-				byChain += square(chain.Expect(turn) - is)
-				byLast += square(load - is)
-				byMean += square(mean(loads[i+1-turn:i+1]) - is)
+				byChain += square(chain.Expect(turn) - measured)
+				byLast += square(load - measured)
+				byMean += square(mean(loads[i+1-turn:i+1]) - measured)
 			}
 		}
 		t.Logf("%s: chain %.3f, last value %.3f, moving average %.3f", c.name, math.Sqrt(byChain/n), math.Sqrt(byLast/n), math.Sqrt(byMean/n))

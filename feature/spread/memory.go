@@ -46,10 +46,10 @@ func (m *memory) Ours(id string, set []int) bool {
 }
 
 // Note stores that the agent is about to change the cores of a queue.
-func (m *memory) Note(id string, was, is []int) error {
-	masks := []string{cores.Mask(is)}
-	if len(was) > 0 {
-		masks = append(masks, cores.Mask(was))
+func (m *memory) Note(id string, before, after []int) error {
+	masks := []string{cores.Mask(after)}
+	if len(before) > 0 {
+		masks = append(masks, cores.Mask(before))
 	}
 	if slices.Equal(masks, m.masks[id]) {
 		return nil // an attempt that failed has stored it

@@ -41,8 +41,8 @@ func (m *meter) count(all []cores.Backlog) []CorePackets {
 	now, out := map[int]cores.Backlog{}, []CorePackets{}
 	for _, b := range all {
 		now[b.Core] = b
-		if was, known := m.backlogs[b.Core]; known {
-			out = append(out, CorePackets{b.Core, float64(b.Processed-was.Processed) / step.Seconds()})
+		if before, known := m.backlogs[b.Core]; known {
+			out = append(out, CorePackets{b.Core, float64(b.Processed-before.Processed) / step.Seconds()})
 		}
 	}
 	m.backlogs = now
@@ -77,12 +77,12 @@ func (m *meter) Expect(steps int) map[int]float64 {
 // loadBetween returns the load of a core by other work than packets, as a share of the time that packets did not take. The load includes
 // the time that the hypervisor below this node took. Packets are not part of the load: a core would seem busy because it gets them, and
 // idle as soon as it gets none.
-func loadBetween(was, is cores.Time) (load float64, known bool) {
-	if was.Passed == 0 || is.Passed <= was.Passed || is.SoftIRQ < was.SoftIRQ || is.Busy+is.Steal < was.Busy+was.Steal {
+func loadBetween(from, to cores.Time) (load float64, known bool) {
+	if from.Passed == 0 || to.Passed <= from.Passed || to.SoftIRQ < from.SoftIRQ || to.Busy+to.Steal < from.Busy+from.Steal {
 		return 0, false // the first reading, or the core was offline
 	}
-	packets := is.SoftIRQ - was.SoftIRQ
-	left, used := is.Passed-was.Passed-packets, is.Busy+is.Steal-was.Busy-was.Steal
+	packets := to.SoftIRQ - from.SoftIRQ
+	left, used := to.Passed-from.Passed-packets, to.Busy+to.Steal-from.Busy-from.Steal
 	if left == 0 || used < packets {
 		return 0, false
 	}

@@ -60,8 +60,8 @@ func (m *memory) run(ctx context.Context, n *feature.Node) error {
 			if e.VM == nil {
 				continue
 			}
-			previous, again := before[e.VM.ID]
-			if !again {
+			previous, seen := before[e.VM.ID]
+			if !seen {
 				previous, _ = last.VM(e.VM.ID)
 			}
 			before[e.VM.ID] = e.VM

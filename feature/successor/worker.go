@@ -35,8 +35,8 @@ func (w *worker) run(ctx context.Context) error {
 	for look := true; ctx.Err() == nil; {
 		pause := lookEvery
 		if look {
-			again, err := w.round(ctx)
-			if again {
+			repeat, err := w.round(ctx)
+			if repeat {
 				continue
 			}
 			text, asked := problem(w.node.View(), w.node.Now())

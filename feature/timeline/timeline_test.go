@@ -69,8 +69,8 @@ func (b *bed) get(query string, token string) (out Timeline, status int) {
 	return out, w.Code
 }
 
-// told returns the timeline in short, the oldest first.
-func told(tl Timeline) string {
+// summary returns the timeline in short, the oldest first.
+func summary(tl Timeline) string {
 	var out []string
 	for _, m := range tl.Items {
 		words := slices.DeleteFunc([]string{m.Type, m.Name, m.Block, m.Incident, m.Before, m.Node}, func(s string) bool { return s == "" })
@@ -112,8 +112,8 @@ func TestTheNightIsTold(t *testing.T) {
 		"since=2h&until=1h": "", "until=" + url.QueryEscape(time.Now().Add(time.Minute).Format(time.RFC3339)): all,
 	} {
 		got, status := b.get(query, "root")
-		if status != http.StatusOK || told(got) != want {
-			t.Errorf("%s: %d %q\nwant %q", query, status, told(got), want)
+		if status != http.StatusOK || summary(got) != want {
+			t.Errorf("%s: %d %q\nwant %q", query, status, summary(got), want)
 		}
 	}
 	for _, bad := range []string{"since=yesterday", "until=1h&since=1h", "address=web", "cursor=x"} {
@@ -131,7 +131,7 @@ func TestTheNightIsTold(t *testing.T) {
 		}
 		cursor = *page.Next
 	}
-	if got := told(Timeline{Items: pages}); got != all {
+	if got := summary(Timeline{Items: pages}); got != all {
 		t.Errorf("in pages: %q", got)
 	}
 	if m := pages[len(pages)-4]; m.Note != "scans" || m.Actor == "" {
@@ -155,8 +155,8 @@ func TestWhatAnAnswerIsAbout(t *testing.T) {
 		"vm=mail":        "vm_new mail n2, vm_lost mail n2",
 		"vm=forgotten":   "",
 	} {
-		if got, status := b.get(query, "root"); status != http.StatusOK || told(got) != want {
-			t.Errorf("%s: %d %q\nwant %q", query, status, told(got), want)
+		if got, status := b.get(query, "root"); status != http.StatusOK || summary(got) != want {
+			t.Errorf("%s: %d %q\nwant %q", query, status, summary(got), want)
 		}
 	}
 	if _, status := b.get("vm=db", "root"); status != http.StatusConflict {
@@ -181,8 +181,8 @@ func TestWhatHappenedIsOfWhoeverHadTheVM(t *testing.T) {
 		"account=acct-1": before, "account=buyer": after, "address=198.51.100.7": before, "address=192.0.2.7": after,
 		"vm=vm-1": before + ", " + after,
 	} {
-		if got, status := b.get(query, "root"); status != http.StatusOK || told(got) != want {
-			t.Errorf("%s: %d %q\nwant %q", query, status, told(got), want)
+		if got, status := b.get(query, "root"); status != http.StatusOK || summary(got) != want {
+			t.Errorf("%s: %d %q\nwant %q", query, status, summary(got), want)
 		}
 	}
 }

@@ -40,11 +40,11 @@ func TestFinish(t *testing.T) {
 		}
 	}
 	var state wire.Upgrade
-	want := func(is string, format uint32) {
+	want := func(phase string, format uint32) {
 		t.Helper()
 		call("GET", "/v1/upgrade", "look", "", 200, &state)
-		if state.State != is || state.Format != format || state.Next != fsm.Format {
-			t.Errorf("%+v, want it %s in format %d", state, is, format)
+		if state.State != phase || state.Format != format || state.Next != fsm.Format {
+			t.Errorf("%+v, want it %s in format %d", state, phase, format)
 		}
 	}
 	var p wire.Problem

@@ -44,12 +44,12 @@ func newFleet(t *testing.T, cfg *Config) *fleet {
 		ID: "n1", Log: slog.New(slog.DiscardHandler), View: f.View, Watch: f.Watch, Propose: f.Propose, Ask: f.Ask,
 		Doubt: func() string { return f.doubt() },
 	}
-	is := New()
-	*is.Config.(*Config) = *cfg
+	upstream := New()
+	*upstream.Config.(*Config) = *cfg
 	if err := cfg.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	parts := is.New(f.node)
+	parts := upstream.New(f.node)
 	f.Set(func() { f.Peers["n1"].Answers = parts.Answers })
 	s, err := httpapi.New(httpapi.Options{
 		Backend: f.Fleet, Version: "test", Routes: parts.Routes, Upstream: parts.Upstream,

@@ -77,12 +77,12 @@ func (c *Client) do(ctx context.Context, q call) (answer, error) {
 		if err == nil {
 			return a, nil
 		}
-		again, pause := retryable(err)
+		retry, pause := retryable(err)
 		if errors.Is(err, errForeign) {
 			foreign++
-			again = foreign < len(c.bases)
+			retry = foreign < len(c.bases)
 		}
-		if again {
+		if retry {
 			c.leave(base)
 		}
 		if p, ok := errors.AsType[*Problem](err); !ok || p.Status >= http.StatusInternalServerError {
@@ -93,7 +93,7 @@ func (c *Client) do(ctx context.Context, q call) (answer, error) {
 		pause = max(pause, backoff/2+mathrand.N(backoff/2+1))
 		late := c.retryFor != 0 && time.Since(start)+pause > c.retryFor
 		unsafe := open && q.key == "" // another attempt could take effect twice, or be refused because of the first
-		if !again || unsafe || late || !loop.Sleep(ctx, pause) {
+		if !retry || unsafe || late || !loop.Sleep(ctx, pause) {
 			if open {
 				err = &UnknownError{Key: q.key, Err: err}
 			}
@@ -259,7 +259,7 @@ func coversEarlier(p *Problem) bool {
 }
 
 // retryable reports whether trying again can help, and how long the server asks to wait before that.
-func retryable(err error) (again bool, pause time.Duration) {
+func retryable(err error) (retry bool, pause time.Duration) {
 	if ra := (*retryAfterError)(nil); errors.As(err, &ra) {
 		if ra.Status != http.StatusServiceUnavailable && ra.Status != http.StatusGatewayTimeout {
 			return false, 0

@@ -131,15 +131,15 @@ type UnknownError struct {
 
 func (e *UnknownError) Error() string {
 	p, ok := errors.AsType[*Problem](e.Err)
-	told := ok && p.Code == wire.CodeUnknownOutcome // the server says the same, and advises a key
+	explained := ok && p.Code == wire.CodeUnknownOutcome // the server says the same, and advises a key
 	if e.Key != "" {
-		if told {
+		if explained {
 			return p.Detail
 		}
 		return fmt.Sprintf("outcome unknown: the write may or may not have been committed; sending it again with the idempotency key %s is safe (%v)", e.Key, e.Err)
 	}
 	text := "outcome unknown: the write may or may not have been committed; look at the present state before you send it again"
-	if !told {
+	if !explained {
 		text += fmt.Sprintf(" (%v)", e.Err)
 	}
 	return text

@@ -36,8 +36,8 @@ func newAPI(t *testing.T, f *apitest.Fleet) *httpapi.Server {
 	return s
 }
 
-// over serves the API over TCP and returns a client of it. harm, if not nil, is a middleware that breaks requests or answers.
-func over(t *testing.T, f *apitest.Fleet, harm func(next http.Handler) http.Handler, o client.Options) *client.Client {
+// clientOf serves the API over TCP and returns a client of it. harm, if not nil, is a middleware that breaks requests or answers.
+func clientOf(t *testing.T, f *apitest.Fleet, harm func(next http.Handler) http.Handler, o client.Options) *client.Client {
 	t.Helper()
 	h := newAPI(t, f).Handler()
 	if harm != nil {
@@ -289,7 +289,7 @@ func TestWritesAreRetriedWithOneEffect(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := apitest.New(t)
 			mw, count := cut(3, harm)
-			c := over(t, f, mw, client.Options{})
+			c := clientOf(t, f, mw, client.Options{})
 			w, err := c.AddBlock(ctx(t, 20*time.Second), block, client.Write{})
 			if err != nil {
 				t.Fatal(err)
@@ -343,7 +343,7 @@ func TestOutcomesAreHonest(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := apitest.New(t)
-			api := over(t, f, c.harm, client.Options{RetryFor: 400 * time.Millisecond})
+			api := clientOf(t, f, c.harm, client.Options{RetryFor: 400 * time.Millisecond})
 			_, err := api.AddBlock(ctx(t, 20*time.Second), block, client.Write{Key: "k1"})
 			var unknown *client.UnknownError
 			if got := errors.As(err, &unknown); got != c.unknown {
@@ -377,7 +377,7 @@ func TestWritesWithoutAKeyAreSentOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := apitest.New(t)
 			mw, count := cut(1, harm)
-			c := over(t, f, mw, client.Options{})
+			c := clientOf(t, f, mw, client.Options{})
 			_, err := c.CreateToken(ctx(t, 20*time.Second), client.TokenRequest{Name: "new", Scope: "viewer"})
 			unknown, ok := errors.AsType[*client.UnknownError](err)
 			if !ok || unknown.Key != "" || strings.Contains(strings.ToLower(err.Error()), "key") || count.Load() != 1 {
@@ -388,7 +388,7 @@ func TestWritesWithoutAKeyAreSentOnce(t *testing.T) {
 			}
 			// Send makes a key, so that it can try again.
 			mw, _ = cut(1, harm)
-			c = over(t, f, mw, client.Options{})
+			c = clientOf(t, f, mw, client.Options{})
 			if err := c.Send(ctx(t, 20*time.Second), http.MethodDelete, "/v1/tokens/new", nil, client.Write{}, nil); err != nil {
 				t.Error(err)
 			}
@@ -397,7 +397,7 @@ func TestWritesWithoutAKeyAreSentOnce(t *testing.T) {
 	mw, count := cut(2, func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	})
-	c := over(t, apitest.New(t), mw, client.Options{})
+	c := clientOf(t, apitest.New(t), mw, client.Options{})
 	if _, err := c.CreateToken(ctx(t, 20*time.Second), client.TokenRequest{Name: "new", Scope: "viewer"}); err != nil || count.Load() != 3 {
 		t.Errorf("the client must repeat a write after a 503, which says that nothing was written; %d requests: %v", count.Load(), err)
 	}
@@ -407,7 +407,7 @@ func TestWritesWithoutAKeyAreSentOnce(t *testing.T) {
 func TestRefusalsAreFinal(t *testing.T) {
 	f := apitest.New(t)
 	mw, count := cut(0, nil)
-	c := over(t, f, mw, client.Options{})
+	c := clientOf(t, f, mw, client.Options{})
 	_, err := c.AddBlock(ctx(t, 20*time.Second), client.BlockRequest{Target: client.Target{VM: "nope"}}, client.Write{})
 	var p *client.Problem
 	if !errors.As(err, &p) || p.Code != wire.CodeVMNotFound || p.Errors[0].Location != "body.target.vm" ||
@@ -419,7 +419,7 @@ func TestRefusalsAreFinal(t *testing.T) {
 	}
 	// If the first answer is lost and the second is a refusal, the refusal is the outcome of both attempts, because they have the same key.
 	mw, _ = cut(1, afterwards)
-	c = over(t, f, mw, client.Options{})
+	c = clientOf(t, f, mw, client.Options{})
 	_, err = c.AddBlock(ctx(t, 20*time.Second), client.BlockRequest{Target: client.Target{VM: "nope"}}, client.Write{})
 	if unknown := (*client.UnknownError)(nil); errors.As(err, &unknown) || !errors.As(err, &p) {
 		t.Errorf("got %v", err)
@@ -484,7 +484,7 @@ func TestNobodyThere(t *testing.T) {
 	}
 	// A context that ends while a write is under way leaves the outcome open.
 	f := apitest.New(t)
-	slow := over(t, f, func(http.Handler) http.Handler {
+	slow := clientOf(t, f, func(http.Handler) http.Handler {
 		return http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body); <-r.Context().Done() })
 	}, client.Options{})
 	_, err = slow.AddBlock(ctx(t, 100*time.Millisecond), block, client.Write{})
@@ -543,7 +543,7 @@ func TestNoRedirect(t *testing.T) {
 	var elsewhere atomic.Int32
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { elsewhere.Add(1) }))
 	defer other.Close()
-	c := over(t, apitest.New(t), func(http.Handler) http.Handler { return http.RedirectHandler(other.URL, http.StatusTemporaryRedirect) },
+	c := clientOf(t, apitest.New(t), func(http.Handler) http.Handler { return http.RedirectHandler(other.URL, http.StatusTemporaryRedirect) },
 		client.Options{})
 	if _, err := c.Status(ctx(t, 5*time.Second)); err == nil || elsewhere.Load() != 0 {
 		t.Errorf("%v, %d requests elsewhere", err, elsewhere.Load())

@@ -43,10 +43,10 @@ func (c *Client) Events(ctx context.Context, after *uint64) iter.Seq2[Event, err
 			if s.stopped {
 				return
 			}
-			again, pause := retryable(err)
+			retry, pause := retryable(err)
 			if errors.Is(err, errForeign) {
 				foreign++
-				again = foreign < len(c.bases)
+				retry = foreign < len(c.bases)
 			} else if s.alive {
 				foreign = 0
 			}
@@ -54,12 +54,12 @@ func (c *Client) Events(ctx context.Context, after *uint64) iter.Seq2[Event, err
 				s.alive = false
 				start, backoff = time.Now(), firstBackoff
 			}
-			if again {
+			if retry {
 				c.leave(base)
 			}
 			pause = max(pause, backoff)
 			late := c.retryFor != 0 && time.Since(start)+pause > c.retryFor
-			if !again || late || !loop.Sleep(ctx, pause) {
+			if !retry || late || !loop.Sleep(ctx, pause) {
 				if ctx.Err() != nil {
 					err = ctx.Err()
 				}

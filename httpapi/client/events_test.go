@@ -27,7 +27,7 @@ func TestEventsResume(t *testing.T) {
 			next.ServeHTTP(&leaky{ResponseWriter: w, left: after, cut: cancel}, r.WithContext(x))
 		})
 	}
-	c := over(t, f, breaks, client.Options{})
+	c := clientOf(t, f, breaks, client.Options{})
 	const batches, each = 30, 3
 	go func() {
 		for i := range batches {
@@ -78,7 +78,7 @@ func (l *leaky) Write(b []byte) (int, error) {
 
 func TestEventsEnd(t *testing.T) {
 	f := apitest.New(t)
-	c := over(t, f, nil, client.Options{})
+	c := clientOf(t, f, nil, client.Options{})
 	x, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go func() {
@@ -100,7 +100,7 @@ func TestEventsEnd(t *testing.T) {
 		t.Errorf("%d events", n)
 	}
 	// The client does not try again if the server does not accept its credentials.
-	bad := over(t, f, func(next http.Handler) http.Handler {
+	bad := clientOf(t, f, func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { r.Header.Del("Authorization"); next.ServeHTTP(w, r) })
 	}, client.Options{})
 	for _, err := range bad.Events(ctx(t, 5*time.Second), nil) {

@@ -27,8 +27,8 @@ func TestCheckCode(t *testing.T) {
 func TestCodeSecrets(t *testing.T) {
 	secret := NewCodeSecret()
 	text := CodeText(secret)
-	if again, err := ParseCodeText(strings.ToLower(text[:4]) + " " + text[4:]); err != nil || string(again) != string(secret) {
-		t.Errorf("%x was read as %x, %v", secret, again, err)
+	if parsed, err := ParseCodeText(strings.ToLower(text[:4]) + " " + text[4:]); err != nil || string(parsed) != string(secret) {
+		t.Errorf("%x was read as %x, %v", secret, parsed, err)
 	}
 	if got, want := CodeURI(secret, "ann@example"), "otpauth://totp/Palisade:ann@example?secret="+text+"&issuer=Palisade"; got != want {
 		t.Errorf("got %s, want %s", got, want)

@@ -224,7 +224,7 @@ func (o *OIDC) identity(t *oidc.IDToken, claims map[string]any) (Identity, error
 	if verified, _ := claims["email_verified"].(bool); o.opts.UserClaim == "email" && !verified {
 		return Identity{}, fmt.Errorf("%w: the address is not verified", ErrRefused)
 	}
-	is := Identity{User: user}
+	identity := Identity{User: user}
 	granted := map[string]bool{}
 	switch groups := claims[o.opts.ScopeClaim].(type) {
 	case string:
@@ -238,11 +238,11 @@ func (o *OIDC) identity(t *oidc.IDToken, claims map[string]any) (Identity, error
 	}
 	for _, scope := range o.opts.Order {
 		if granted[scope] {
-			is.Scope = scope
+			identity.Scope = scope
 			break
 		}
 	}
-	return is, nil
+	return identity, nil
 }
 
 func (o *OIDC) config(p *oidc.Provider) *oauth2.Config {
@@ -313,9 +313,9 @@ func printable(s string) string {
 		}
 		return r
 	}, s)
-	const most = 300
-	if len(s) > most {
-		s = strings.ToValidUTF8(s[:most], "")
+	const limit = 300
+	if len(s) > limit {
+		s = strings.ToValidUTF8(s[:limit], "")
 	}
 	return s
 }

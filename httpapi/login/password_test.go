@@ -15,15 +15,15 @@ func TestPasswords(t *testing.T) {
 	if err != nil || !strings.HasPrefix(hash, "$argon2id$v=19$m=19456,t=2,p=1$") {
 		t.Fatalf("%q, %v", hash, err)
 	}
-	again, _ := p.Hash(t.Context(), "correct horse battery")
-	if again == hash {
+	second, _ := p.Hash(t.Context(), "correct horse battery")
+	if second == hash {
 		t.Error("two hashes of one password are equal: there is no salt")
 	}
 	for _, c := range []struct {
 		hash, password string
 		want           bool
 	}{
-		{hash, "correct horse battery", true}, {again, "correct horse battery", true}, {hash, "correct horse batterz", false},
+		{hash, "correct horse battery", true}, {second, "correct horse battery", true}, {hash, "correct horse batterz", false},
 		{hash, "", false}, {"", "", false}, {"", "correct horse battery", false},
 	} {
 		for _, known := range []bool{true, false} {

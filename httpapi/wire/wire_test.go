@@ -84,8 +84,8 @@ func FuzzParseDuration(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if again, err := ParseDuration(d.String()); d <= 0 || err != nil || again != d {
-			t.Fatalf("%q: %s, again %s, %v", s, d, again, err)
+		if parsed, err := ParseDuration(d.String()); d <= 0 || err != nil || parsed != d {
+			t.Fatalf("%q: %s, again %s, %v", s, d, parsed, err)
 		}
 	})
 }
@@ -100,8 +100,8 @@ func FuzzParseRate(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if again, err := ParseRate(r.String()); r == (Rate{}) || err != nil || again != r {
-			t.Fatalf("%q: %s, again %s, %v", s, r, again, err)
+		if parsed, err := ParseRate(r.String()); r == (Rate{}) || err != nil || parsed != r {
+			t.Fatalf("%q: %s, again %s, %v", s, r, parsed, err)
 		}
 	})
 }
@@ -121,9 +121,9 @@ func FuzzPort(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var again Port
-		if err := json.Unmarshal(object, &again); err != nil || again != p {
-			t.Fatalf("%s gives %s: %+v, %v", b, object, again, err)
+		var parsed Port
+		if err := json.Unmarshal(object, &parsed); err != nil || parsed != p {
+			t.Fatalf("%s gives %s: %+v, %v", b, object, parsed, err)
 		}
 		if short, err := ParsePort(p.String()); err == nil && len(b) > 0 && b[0] == '"' && short != p {
 			t.Fatalf("%s gives %s: %+v", b, p, short)

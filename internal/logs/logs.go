@@ -42,7 +42,7 @@ type Log struct {
 	at       time.Time // time of the record whose line comes next
 	kept     []line
 	size     int
-	most     int
+	maxBytes int
 }
 
 type line struct {
@@ -52,7 +52,7 @@ type line struct {
 
 // New returns a log. It needs no Close.
 func New(o Options) *Log {
-	l := &Log{out: o.Writer, mark: o.Journal, scrub: NewScrubber(), most: cmp.Or(o.KeepBytes, 1<<20)}
+	l := &Log{out: o.Writer, mark: o.Journal, scrub: NewScrubber(), maxBytes: cmp.Or(o.KeepBytes, 1<<20)}
 	opts := &slog.HandlerOptions{Level: o.Level}
 	if o.Journal {
 		opts.ReplaceAttr = func(groups []string, a slog.Attr) slog.Attr {
@@ -157,12 +157,12 @@ func (s *sink) Write(line []byte) (int, error) {
 }
 
 func (s *sink) keep(text []byte) {
-	if len(text) > s.most {
+	if len(text) > s.maxBytes {
 		return
 	}
 	s.kept = append(s.kept, line{s.at, bytes.Clone(text)})
 	s.size += len(text)
-	for s.size > s.most {
+	for s.size > s.maxBytes {
 		s.size -= len(s.kept[0].text)
 		s.kept = s.kept[1:]
 	}

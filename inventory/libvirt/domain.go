@@ -138,11 +138,11 @@ func passed(devices []libvirtxml.DomainHostdev, pci string) (cards []fsm.NIC, od
 				}
 			}
 		}
-		is, err := inventory.NetworkCard(pci, fmt.Sprintf("%04x:%02x:%02x.%x", at[0], at[1], at[2], at[3]))
+		isCard, err := inventory.NetworkCard(pci, fmt.Sprintf("%04x:%02x:%02x.%x", at[0], at[1], at[2], at[3]))
 		if err != nil {
 			odd = append(odd, fmt.Sprintf("hostdev %d: %v", i, err))
 		}
-		if is {
+		if isCard {
 			cards = append(cards, fsm.NIC{Network: fsm.NetworkHostdev})
 		}
 	}

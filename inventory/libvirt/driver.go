@@ -164,14 +164,14 @@ func (d *Driver) session(ctx context.Context, report func(inventory.Report)) (li
 
 // publish reports the domains if the report differs from the last one. After a new connection, every VM that is here counts as arrived,
 // because libvirt has just confirmed it.
-func (d *Driver) publish(report func(inventory.Report), fresh bool) {
+func (d *Driver) publish(report func(inventory.Report), reconnected bool) {
 	vms := make([]inventory.VM, 0, len(d.known))
 	for _, dom := range d.known {
 		vms = append(vms, dom.vm)
 	}
 	inventory.Sort(vms)
 	before := d.reported
-	if fresh {
+	if reconnected {
 		before = nil
 	}
 	news := inventory.Arrivals(before, vms)
@@ -184,7 +184,7 @@ func (d *Driver) publish(report func(inventory.Report), fresh bool) {
 	}
 	slices.Sort(news)
 	arrived := slices.DeleteFunc(slices.Compact(news), func(id string) bool { return d.known[id].leaving })
-	found := fresh && d.begun
+	found := reconnected && d.begun
 	if d.begun && !found && len(arrived) == 0 && inventory.Equal(d.reported, vms) {
 		return
 	}
@@ -242,13 +242,13 @@ func (d *Driver) newcomers(c *connection) error {
 }
 
 // look reads one domain. It only returns errors of the connection. If the domain can't be read, its last known state stays (fail closed:
-// what is blocked stays blocked). With fresh it asks for the direction of a migration even if the domain was seen to run.
-func (d *Driver) look(c *connection, r ref, fresh bool) error {
+// what is blocked stays blocked). If reconnected is true, it asks for the direction of a migration even if the domain was seen to run.
+func (d *Driver) look(c *connection, r ref, reconnected bool) error {
 	before, known := d.known[r.id]
 	ran := known && before.vm.Phase == fsm.PhaseRunning
 	s, err := c.state(r, func(s state) bool {
 		// The question about the job is slow while a domain leaves, and is not needed if the domain was seen to run.
-		return s.ambiguous() && (fresh || !ran || c.asked[r.id] != nil)
+		return s.ambiguous() && (reconnected || !ran || c.asked[r.id] != nil)
 	})
 	var text string
 	p, leaving := s.phase()

@@ -27,8 +27,8 @@ func owner(metadata *libvirtxml.DomainMetadata) (string, error) {
 		case err != nil:
 			return "", err
 		}
-		begin, is := token.(xml.StartElement)
-		if !is || begin.Name != (xml.Name{Space: Namespace, Local: "owner"}) {
+		begin, ok := token.(xml.StartElement)
+		if !ok || begin.Name != (xml.Name{Space: Namespace, Local: "owner"}) {
 			continue
 		}
 		var name string

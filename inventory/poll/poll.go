@@ -133,8 +133,8 @@ func (d *Driver) Run(ctx context.Context, report func(inventory.Report)) error {
 				pause, after = after[0], after[1:]
 			}
 		}
-		hinted, again := d.wait(ctx, watch, max(pause, least), least)
-		if !again {
+		hinted, goOn := d.wait(ctx, watch, max(pause, least), least)
+		if !goOn {
 			return nil
 		}
 		if hinted {
@@ -144,7 +144,7 @@ func (d *Driver) Run(ctx context.Context, report func(inventory.Report)) error {
 }
 
 // wait sleeps for pause, or until a hint, but not less than least. It reports whether a hint came, and whether to look again.
-func (d *Driver) wait(ctx context.Context, w *watcher, pause, least time.Duration) (hinted, again bool) {
+func (d *Driver) wait(ctx context.Context, w *watcher, pause, least time.Duration) (hinted, goOn bool) {
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	soonest := time.Now().Add(least)

@@ -98,9 +98,9 @@ func parse(data []byte, kind, vmid string) (c conf, odd []string) {
 func (c *conf) owner(prefix string) (string, error) {
 	found := ""
 	for _, tag := range c.tags {
-		account, is := strings.CutPrefix(tag, prefix)
+		account, isOwner := strings.CutPrefix(tag, prefix)
 		switch {
-		case prefix == "" || !is || account == "" || account == found:
+		case prefix == "" || !isOwner || account == "" || account == found:
 		case found != "":
 			return "", fmt.Errorf("they name the owners %s and %s", found, account)
 		default:

@@ -80,11 +80,11 @@ func (n node) once() (poll.Listing, error) {
 			if !runs || len(seen.NICs) == fsm.MaxNICs {
 				break
 			}
-			is, err := n.card(value, self)
+			isCard, err := n.card(value, self)
 			if err != nil {
 				odd = append(odd, "hostpci: "+err.Error())
 			}
-			if is {
+			if isCard {
 				seen.NICs = append(seen.NICs, fsm.NIC{Network: fsm.NetworkHostdev})
 			}
 		}

@@ -43,7 +43,7 @@ func (n node) card(value, self string) (bool, error) {
 		if strings.Count(a, ":") == 1 {
 			a = "0000:" + a
 		}
-		if is, err := inventory.NetworkCard(n.devices, a); is {
+		if isCard, err := inventory.NetworkCard(n.devices, a); isCard {
 			return true, err
 		}
 	}
@@ -59,8 +59,8 @@ func mapped(list, name, self string) (addresses []string) {
 		if text != "" && line[0] != ' ' && line[0] != '\t' {
 			section = text
 		}
-		entry, is := strings.CutPrefix(text, "map ")
-		if !is || section != name {
+		entry, found := strings.CutPrefix(text, "map ")
+		if !found || section != name {
 			continue
 		}
 		at := make(map[string]string)

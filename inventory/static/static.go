@@ -118,7 +118,7 @@ func (d *Driver) Run(ctx context.Context, report func(inventory.Report)) error {
 			absent = true
 			d.log.Warn("the static inventory can't be read; its last content stays in force", "dir", d.dir, "error", err)
 		}
-		if again := d.follow(ctx, watcher, ticker.C, report); !again {
+		if goOn := d.follow(ctx, watcher, ticker.C, report); !goOn {
 			return nil
 		}
 	}

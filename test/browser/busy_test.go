@@ -46,7 +46,7 @@ func TestSlowAFloodIsShownInSmallSteps(t *testing.T) {
 			frame();
 			return true })()`, rows), new(bool))
 	}
-	most := func(limit int) {
+	expectAtMost := func(limit int) {
 		t.Helper()
 		var n int
 		b.js(`window.most`, &n)
@@ -61,7 +61,7 @@ func TestSlowAFloodIsShownInSmallSteps(t *testing.T) {
 	flood(t, l, 150)
 	b.until("the newest hundred are shown",
 		`document.querySelectorAll('tr[data-block]').length === 100 && document.querySelector('tr[data-block]').innerText.includes('198.18.0.150')`)
-	most(25)
+	expectAtMost(25)
 
 	l.Heal(t)
 	b.visit("/")
@@ -70,7 +70,7 @@ func TestSlowAFloodIsShownInSmallSteps(t *testing.T) {
 	watch(".feed li")
 	flood(t, l, 400)
 	b.until("the newest events are shown", `document.querySelector('.feed li').innerText.includes('198.18.1.150')`)
-	most(20)
+	expectAtMost(20)
 	var rows int
 	b.js(`document.querySelectorAll('.feed li').length`, &rows)
 	if rows > 40 {

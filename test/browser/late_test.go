@@ -53,8 +53,8 @@ func (h *holding) release(actions ...chromedp.Action) {
 	h.b.run("let the requests go", append(actions, fetch.Disable())...)
 }
 
-// told is a JavaScript expression: the list of events has more than n events of a block.
-func told(block string, n int) string {
+// heardOf is a JavaScript expression: the list of events has more than n events of a block.
+func heardOf(block string, n int) string {
 	return fmt.Sprintf(`document.querySelectorAll('.feed a[href="/blacklist/%s"]').length > %d`, block, n)
 }
 
@@ -89,7 +89,7 @@ func TestSlowAPageMissesNoEvent(t *testing.T) {
 	h.next("the page reads the VMs after a block")
 	n := events(block.ID)
 	l.Lift(t, "node-1", block.ID)
-	b.until("the page hears of the lift while it reads", told(block.ID, n))
+	b.until("the page hears of the lift while it reads", heardOf(block.ID, n))
 	h.release()
 	b.until("the guest is free, though the answer was of before", "!"+held(vm))
 
@@ -140,7 +140,7 @@ func TestSlowABusyPictureGoesOn(t *testing.T) {
 	for i := range 2 {
 		answer := h.next("the page reads what is due")
 		block, _ := l.Block(t, "node-2", client.Target{Prefix: fmt.Sprintf("203.0.113.%d/32", 200+i)})
-		b.until("the page hears of a block meanwhile", told(block.ID, 0))
+		b.until("the page hears of a block meanwhile", heardOf(block.ID, 0))
 		b.run("let the answer go", fetch.ContinueRequest(answer))
 	}
 	h.next("the page reads again, because that was of before")

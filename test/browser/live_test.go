@@ -90,9 +90,9 @@ func TestSlowWhatIsWrittenStays(t *testing.T) {
 	l := lab(t)
 	ctx := t.Context()
 	c := l.Clients["node-2"]
-	was, err := c.Settings(ctx)
+	original, err := c.Settings(ctx)
 	if err == nil {
-		was, err = c.PutSettings(ctx, was.SettingsRequest, client.Write{}) // settings have a revision only after they were saved once
+		original, err = c.PutSettings(ctx, original.SettingsRequest, client.Write{}) // settings have a revision only after they were saved once
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -102,9 +102,9 @@ func TestSlowWhatIsWrittenStays(t *testing.T) {
 	b.visit("/settings")
 	b.until("the settings are shown", `document.querySelector('#s-title')`)
 	b.write("#s-title", ", mine")
-	theirs := was.SettingsRequest
+	theirs := original.SettingsRequest
 	theirs.Redirect.Text = "theirs"
-	if _, err := c.PutSettings(ctx, theirs, client.Write{IfMatch: was.Revision}); err != nil {
+	if _, err := c.PutSettings(ctx, theirs, client.Write{IfMatch: original.Revision}); err != nil {
 		t.Fatal(err)
 	}
 	// Events come in order. So when the page shows this protected prefix, it has also heard of the change of the settings.
@@ -116,10 +116,10 @@ func TestSlowWhatIsWrittenStays(t *testing.T) {
 	b.click("Save")
 	b.until("it is refused", `document.querySelector('#main [role=alert]')`)
 	now, err := c.Settings(ctx)
-	if err != nil || now.Redirect.Text != "theirs" || now.Redirect.Title != was.Redirect.Title {
+	if err != nil || now.Redirect.Text != "theirs" || now.Redirect.Title != original.Redirect.Title {
 		t.Errorf("the settings are %+v, %v", now, err)
 	}
-	if _, err := c.PutSettings(ctx, was.SettingsRequest, client.Write{IfMatch: now.Revision}); err != nil {
+	if _, err := c.PutSettings(ctx, original.SettingsRequest, client.Write{IfMatch: now.Revision}); err != nil {
 		t.Error(err)
 	}
 	if err := l.Call(ctx, "node-2", "DELETE", "/v1/guards/203.0.113.99/32", nil, nil); err != nil {

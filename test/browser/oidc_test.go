@@ -161,7 +161,7 @@ func TestSlowALoginByAProvider(t *testing.T) {
 		t.Fatal(err)
 	}
 	file := filepath.Join(n.Dir, "agent.toml")
-	was, err := os.ReadFile(file)
+	original, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -172,11 +172,11 @@ func TestSlowALoginByAProvider(t *testing.T) {
 		}
 	}
 	t.Cleanup(func() {
-		if err := os.WriteFile(file, was, 0o600); err != nil {
+		if err := os.WriteFile(file, original, 0o600); err != nil {
 			t.Error(err)
 		}
 	})
-	restart(fmt.Appendf(was, "\n[api.oidc]\nissuer = %q\nclient_id = \"palisade\"\nclient_secret_file = %q\nredirect_url = %q\nca_file = %q\nscopes = {noc = \"operator\"}\n", p.URL, secret, n.API+"/v1/login/oidc/callback", ca))
+	restart(fmt.Appendf(original, "\n[api.oidc]\nissuer = %q\nclient_id = \"palisade\"\nclient_secret_file = %q\nredirect_url = %q\nca_file = %q\nscopes = {noc = \"operator\"}\n", p.URL, secret, n.API+"/v1/login/oidc/callback", ca))
 	b.go_("/blacklist")
 	b.until("the page offers the provider", button(name))
 	b.shoot("login-provider")
@@ -221,5 +221,5 @@ func TestSlowALoginByAProvider(t *testing.T) {
 	if err != nil || searched < 10 {
 		t.Errorf("%d files were searched, %v", searched, err)
 	}
-	restart(was)
+	restart(original)
 }

@@ -23,12 +23,12 @@ import (
 //	close a VM's mail for a day, typed     0    switch on a ready policy                   1
 //	say why a server is down, and by whom  0    make a block last longer                   3
 //	unblock some of many at once           5
-func (b *tab) job(what string, most int, do func()) {
+func (b *tab) job(what string, maxClicks int, do func()) {
 	b.t.Helper()
 	before := b.clicks
 	do()
-	if n := b.clicks - before; n > most {
-		b.t.Errorf("%s takes %d clicks, want at most %d", what, n, most)
+	if n := b.clicks - before; n > maxClicks {
+		b.t.Errorf("%s takes %d clicks, want at most %d", what, n, maxClicks)
 	}
 }
 
@@ -155,13 +155,14 @@ func TestSlowALiftIsUndone(t *testing.T) {
 		b.click("Undo")
 		b.until("the dialog closes", `!document.querySelector('dialog[open]')`)
 	})
-	again := blocks(t, l, "active")
-	if len(again) != 1 {
-		t.Fatalf("active are %v, want one block", again)
+	active := blocks(t, l, "active")
+	if len(active) != 1 {
+		t.Fatalf("active are %v, want one block", active)
 	}
-	is := state(t, l, again[0])
-	if is.Kind != made.Kind || len(is.Ports) != 1 || is.Direction != made.Direction || is.Note != made.Note || !is.EndsAt.Equal(made.EndsAt) {
-		t.Errorf("Undo has added the block %+v, the lifted one was %+v", is, made)
+	block := state(t, l, active[0])
+	if block.Kind != made.Kind || len(block.Ports) != 1 || block.Direction != made.Direction || block.Note != made.Note ||
+		!block.EndsAt.Equal(made.EndsAt) {
+		t.Errorf("Undo has added the block %+v, the lifted one was %+v", block, made)
 	}
 	b.visit("/blacklist/" + made.ID)
 	b.job("to block again", 2, func() {
@@ -187,16 +188,16 @@ func TestSlowTheLastNightIsOneClickAway(t *testing.T) {
 	b.login("admin")
 	b.liftBlock(made.ID)
 	b.click("Close")
-	told := fmt.Sprintf(`[...document.querySelectorAll('main [data-moment=block_lifted]')].some(e => ['guest5', %q, 'report 4711', 'by admin'].every(x => e.innerText.includes(x)))`, made.ID)
+	liftShown := fmt.Sprintf(`[...document.querySelectorAll('main [data-moment=block_lifted]')].some(e => ['guest5', %q, 'report 4711', 'by admin'].every(x => e.innerText.includes(x)))`, made.ID)
 	b.job("to see the last night", 1, func() {
 		b.click("What happened")
-		b.until("the lift is told, with who and why", told)
+		b.until("the lift is told, with who and why", liftShown)
 	})
 	b.shoot("timeline")
 	b.write("main input[type=search]", "operator")
-	b.until("what somebody else did is not shown", "location.search.includes('operator') && !"+told)
+	b.until("what somebody else did is not shown", "location.search.includes('operator') && !"+liftShown)
 	b.visit("/vms/" + id(t, l, "guest5"))
-	b.until("the VM's page has the same list", told)
+	b.until("the VM's page has the same list", liftShown)
 	b.quiet()
 }
 
@@ -221,8 +222,8 @@ func TestSlowOneFieldDoesAll(t *testing.T) {
 	if len(active) != 1 {
 		t.Fatalf("active are %v, want one block", active)
 	}
-	if is := state(t, l, active[0]); is.Kind != "ports" || time.Until(is.EndsAt) < 23*time.Hour {
-		t.Errorf("the block is %+v", is)
+	if block := state(t, l, active[0]); block.Kind != "ports" || time.Until(block.EndsAt) < 23*time.Hour {
+		t.Errorf("the block is %+v", block)
 	}
 	b.click("Undo")
 	b.write("#search", "Nod")

@@ -70,9 +70,9 @@ func TestSlowAWideBlockIsConfirmedOrTakenBack(t *testing.T) {
 	confirmed := b.blockWide("100.64.0.0/14", "10m")
 	var first, later int
 	deadline := state(t, l, confirmed).ConfirmBy
-	most := time.Until(deadline)
+	remaining := time.Until(deadline)
 	b.js(left, &first)
-	if least := time.Until(deadline); first < int(least.Seconds())-1 || first > int(most.Seconds())+1 {
+	if least := time.Until(deadline); first < int(least.Seconds())-1 || first > int(remaining.Seconds())+1 {
 		t.Errorf("the countdown shows %d s, but %s are left", first, least)
 	}
 	b.until("it counts down", fmt.Sprintf(`%s < %d`, left, first))

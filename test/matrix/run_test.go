@@ -148,7 +148,7 @@ func (b *bed) settle() {
 		}
 		marker = 1<<31 | (marker+1)&0xff | b.shots<<8
 		b.send(b.last, last.free, marker)
-		for again := time.Now().Add(100 * time.Millisecond); far.got[marker] == 0 && time.Now().Before(again); {
+		for resendAt := time.Now().Add(100 * time.Millisecond); far.got[marker] == 0 && time.Now().Before(resendAt); {
 			if err := far.drain(b.buf); err != nil {
 				b.t.Fatal(err)
 			}

@@ -104,7 +104,7 @@ func (b *bed) turn() {
 					b.t.Fatal("within 10 s the switches have not passed on a packet that no block covers")
 				}
 				b.send(cell{topology: p, role: far, out: true, kind: b.last.kind}, p.free, marker)
-				for again := time.Now().Add(100 * time.Millisecond); at.got[marker] == 0 && time.Now().Before(again); {
+				for resendAt := time.Now().Add(100 * time.Millisecond); at.got[marker] == 0 && time.Now().Before(resendAt); {
 					if err := at.drain(b.buf); err != nil {
 						b.t.Fatal(err)
 					}

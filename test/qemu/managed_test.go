@@ -36,7 +36,7 @@ func TestSlowABlockedGuestIsManaged(t *testing.T) {
 	b, at := l.Block(t, others[1], client.Target{VM: g.VM})
 	l.forget(t)
 	silent := w.silent
-	is := func(step, state, node, name string) {
+	expect := func(step, state, node, name string) {
 		t.Helper()
 		for _, n := range l.Nodes() {
 			l.Eventually(t, fmt.Sprintf("%s: %s knows", step, n.Name), func() error {
@@ -83,11 +83,11 @@ func TestSlowABlockedGuestIsManaged(t *testing.T) {
 		}
 		return nil
 	})
-	is("an interface was plugged in", "running", here, "guest1")
+	expect("an interface was plugged in", "running", here, "guest1")
 
 	l.refuses(t, there)
 	w.tried(t, l, here)
-	is("a migration was refused", "running", here, "guest1")
+	expect("a migration was refused", "running", here, "guest1")
 
 	const disk = "/var/lib/libvirt/disk" // each node has its own files in this directory
 	for _, node := range []string{here, there} {
@@ -100,7 +100,7 @@ func TestSlowABlockedGuestIsManaged(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.tried(t, l, there)
-	is("migrated with its disk", "running", there, "guest1")
+	expect("migrated with its disk", "running", there, "guest1")
 
 	xml := filepath.Join(l.Dir(), "node-1", "guest1.xml")
 	l.virsh(t, there, "destroy", g.VM)
@@ -108,21 +108,21 @@ func TestSlowABlockedGuestIsManaged(t *testing.T) {
 	if _, err := l.Migrate(t.Context(), "guest1", here, "--offline", "--persistent", "--undefinesource"); err != nil {
 		t.Fatal(err)
 	}
-	is("migrated while it was off", "stopped", here, "guest1")
+	expect("migrated while it was off", "stopped", here, "guest1")
 	l.virsh(t, here, "domrename", "guest1", "another")
 	l.virsh(t, here, "start", "another")
-	is("started under another name", "running", here, "another")
+	expect("started under another name", "running", here, "another")
 	boots(here)
 
 	l.virsh(t, here, "destroy", g.VM)
 	l.virsh(t, here, "undefine", g.VM)
 	silent(t, at)
 	silent = w.unreached
-	is("undefined", "gone", here, "another")
+	expect("undefined", "gone", here, "another")
 	l.virsh(t, here, "create", xml)
-	is("defined anew", "running", here, "guest1")
+	expect("defined anew", "running", here, "guest1")
 	boots(here)
-	is("booted", "running", here, "guest1")
+	expect("booted", "running", here, "guest1")
 	l.checkLift(t, f, w, victims, b.ID)
 }
 

@@ -17,7 +17,7 @@ import (
 
 // Rule returns the expressions of a rule in a table of a family (unix.NFPROTO_…).
 func Rule(family byte, text string) ([]expr.Any, error) {
-	r := &rule{family: family, words: split(text), is: map[string]string{}}
+	r := &rule{family: family, words: split(text), tested: map[string]string{}}
 	for len(r.words) > 0 {
 		if err := r.statement(); err != nil {
 			return nil, fmt.Errorf("rule %q: %w", text, err)
@@ -43,7 +43,7 @@ const dynsetDelete = 2 // NFT_DYNSET_OP_DELETE
 type rule struct {
 	family byte
 	words  []string          // not translated yet
-	is     map[string]string // fields whose value the rule has tested, with the value
+	tested map[string]string // fields whose value the rule has tested, with the value
 	list   []expr.Any
 }
 
@@ -260,10 +260,10 @@ func (r *rule) field() (part, error) {
 // require adds the test for a protocol, unless the rule has it already.
 func (r *rule) require(protocol string) {
 	name, value := need(r.family, protocol)
-	if name == "" || r.is[name] == value {
+	if name == "" || r.tested[name] == value {
 		return
 	}
-	r.is[name] = value
+	r.tested[name] = value
 	data, _ := fields[name].parse(value)
 	r.add(fields[name].load(unix.NFT_REG_1), &expr.Cmp{Op: expr.CmpOpEq, Register: unix.NFT_REG_1, Data: data})
 }
@@ -284,7 +284,7 @@ func (r *rule) match() error {
 		r.next()
 	}
 	value := r.next()
-	if set, is := strings.CutPrefix(value, "@"); is {
+	if set, found := strings.CutPrefix(value, "@"); found {
 		if given && op > expr.CmpOpNeq {
 			return errors.New("want only == or != before a set")
 		}
@@ -308,7 +308,7 @@ func (r *rule) match() error {
 		return nil
 	}
 	if op == expr.CmpOpEq {
-		r.is[first.name] = value
+		r.tested[first.name] = value
 	}
 	return r.compare(first, op, value)
 }
@@ -335,7 +335,7 @@ func (r *rule) compare(p part, op expr.CmpOp, value string) error {
 		test(op, []byte(begin))
 		return nil
 	}
-	if address, length, is := strings.Cut(value, "/"); is && (p.datatype == ipv4Addr || p.datatype == ipv6Addr) {
+	if address, length, found := strings.Cut(value, "/"); found && (p.datatype == ipv4Addr || p.datatype == ipv6Addr) {
 		data, err := p.parse(address)
 		bits, notNumber := strconv.Atoi(length)
 		if mask := net.CIDRMask(bits, int(p.Bytes)*8); err == nil && notNumber == nil && mask != nil {
@@ -345,7 +345,7 @@ func (r *rule) compare(p part, op expr.CmpOp, value string) error {
 		}
 		return fmt.Errorf("%q is no prefix", value)
 	}
-	if from, to, is := strings.Cut(value, "-"); is && p.datatype == inetService {
+	if from, to, found := strings.Cut(value, "-"); found && p.datatype == inetService {
 		first, err := p.parse(from)
 		last, errLast := p.parse(to)
 		if err != nil || errLast != nil || op != expr.CmpOpEq {

@@ -66,11 +66,11 @@ func (s *Service) obey(ctx context.Context) {
 				s.Log.Warn("read the owner's settings", "err", err)
 			}
 		}
-		over, alone := w.Month > 0 && s.state.traffic() > uint64(w.Month), s.abandoned() != ""
-		if changed.Equal(last) && over == usedUp && alone == silent {
+		exceeded, alone := w.Month > 0 && s.state.traffic() > uint64(w.Month), s.abandoned() != ""
+		if changed.Equal(last) && exceeded == usedUp && alone == silent {
 			continue
 		}
-		last, usedUp, silent = changed, over, alone
+		last, usedUp, silent = changed, exceeded, alone
 		s.lock.Lock()
 		for _, u := range s.units {
 			u.wake()

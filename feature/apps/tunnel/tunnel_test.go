@@ -212,9 +212,9 @@ func outlastsChanges(t *testing.T, atFront, atBack engine) {
 	}
 	e.f.Close()
 	e.f = open(t, e.front, e.atFront)
-	again := e.peerOfFront()
-	again.Endpoint = before.Endpoint
-	set(t, e.f, again)
+	second := e.peerOfFront()
+	second.Endpoint = before.Endpoint
+	set(t, e.f, second)
 	ping(t, e.f, backAddress)
 }
 

@@ -150,8 +150,8 @@ func (w *walker) array(name string) error {
 		if err != nil {
 			return fmt.Errorf("the JSON document: %w", err)
 		}
-		s, is := token.(string)
-		if !is {
+		s, isText := token.(string)
+		if !isText {
 			if err := w.rest(token, name); err != nil {
 				return err
 			}

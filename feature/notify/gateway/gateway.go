@@ -98,10 +98,10 @@ func WithoutURL(err error) error {
 
 // Brief returns the beginning of an answer on one line.
 func Brief(s string) string {
-	const most = 200
+	const limit = 200
 	s = strings.Join(strings.Fields(strings.ToValidUTF8(s, "?")), " ")
-	if r := []rune(s); len(r) > most {
-		return string(r[:most]) + "…"
+	if r := []rune(s); len(r) > limit {
+		return string(r[:limit]) + "…"
 	}
 	return s
 }

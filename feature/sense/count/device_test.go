@@ -150,8 +150,8 @@ func TestGuestsBehindOneInterface(t *testing.T) {
 		if err := m.Unshare(number["one"]); err != nil {
 			t.Error(err)
 		}
-		again := share(t, m, "10.1.0.1", "10.1.0.9")
-		if c, known := m.read()[again]; !known || c != (Counts{}) || again == number["one"] {
+		second := share(t, m, "10.1.0.1", "10.1.0.9")
+		if c, known := m.read()[second]; !known || c != (Counts{}) || second == number["one"] {
 			t.Errorf("a new guest begins with %+v", c)
 		}
 	})

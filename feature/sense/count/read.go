@@ -118,13 +118,13 @@ func (m *memory) read(i *slot) error {
 		i.raw = make([]byte, len(m.buffer))
 	}
 	for at := 0; at < len(m.buffer); at += countsSize {
-		now, was := m.buffer[at:at+countsSize], i.raw[at:at+countsSize]
-		if bytes.Equal(now, was) {
+		now, before := m.buffer[at:at+countsSize], i.raw[at:at+countsSize]
+		if bytes.Equal(now, before) {
 			continue // most CPUs see few VMs
 		}
-		i.in.add(now[:directionSize], was[:directionSize])
-		i.out.add(now[directionSize:], was[directionSize:])
-		copy(was, now)
+		i.in.add(now[:directionSize], before[:directionSize])
+		i.out.add(now[directionSize:], before[directionSize:])
+		copy(before, now)
 	}
 	i.last.In.update(&i.in)
 	i.last.Out.update(&i.out)
@@ -163,13 +163,13 @@ type totals struct {
 }
 
 // add adds what a CPU has counted between two readings.
-func (t *totals) add(now, was []byte) {
+func (t *totals) add(now, before []byte) {
 	n := binary.NativeEndian
-	t.bytes += n.Uint64(now) - n.Uint64(was)
-	t.packets += uint64(n.Uint32(now[8:]) - n.Uint32(was[8:]))
+	t.bytes += n.Uint64(now) - n.Uint64(before)
+	t.packets += uint64(n.Uint32(now[8:]) - n.Uint32(before[8:]))
 	for i := range t.events {
 		at := 12 + 4*i
-		t.events[i] += uint64(n.Uint32(now[at:]) - n.Uint32(was[at:])) // also right if the 32-bit number has wrapped
+		t.events[i] += uint64(n.Uint32(now[at:]) - n.Uint32(before[at:])) // also right if the 32-bit number has wrapped
 	}
 }
 

@@ -107,12 +107,12 @@ func look(on netlink.Link, s side) (f filters, err error) {
 	}
 	for _, filter := range list {
 		a := filter.Attrs()
-		b, is := filter.(*netlink.BpfFilter)
+		b, isBPF := filter.(*netlink.BpfFilter)
 		switch {
-		case is && a.Priority == priority && a.Handle == handle && strings.HasPrefix(b.Name, filterName):
+		case isBPF && a.Priority == priority && a.Handle == handle && strings.HasPrefix(b.Name, filterName):
 			f.ours = b
 			continue
-		case is && a.Priority == priority && a.Handle == handle:
+		case isBPF && a.Priority == priority && a.Handle == handle:
 			return f, fmt.Errorf("a filter %q has our priority %d and handle %#x on %s", b.Name, priority, handle, on.Attrs().Name)
 		case a.Priority < priority:
 			f.before++

@@ -102,9 +102,9 @@ func TestWhatServicesGet(t *testing.T) {
 		{"ntfy://:tk_canary@ntfy.example.com/noc", "ntfy", "/", ":tk_canary", `{"message":"` + text + `","title":"2 changes","topic":"noc"}`},
 	} {
 		s.answer = answer{status: http.StatusOK, text: "ok"}
-		is, answer, err := s.send(t, c.address, "<!here> @all\nb\n")
-		if err != nil || answer != "200 OK ok" || is.Service != c.name {
-			t.Errorf("%s: %s, %q, %v", c.address, is.Service, answer, err)
+		got, answer, err := s.send(t, c.address, "<!here> @all\nb\n")
+		if err != nil || answer != "200 OK ok" || got.Service != c.name {
+			t.Errorf("%s: %s, %q, %v", c.address, got.Service, answer, err)
 		}
 		if s.path != c.path || s.user != c.user || s.got != c.body {
 			t.Errorf("%s: %s got, as %s,\n%s, want\n%s", c.address, s.path, s.user, s.got, c.body)

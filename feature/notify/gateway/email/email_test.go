@@ -61,9 +61,9 @@ func (s mailServer) serve(t *testing.T) (address string, done func() (login, dat
 	}
 	var login string
 	var data strings.Builder
-	over := make(chan struct{})
+	finished := make(chan struct{})
 	go func() {
-		defer close(over)
+		defer close(finished)
 		conn, err := l.Accept()
 		if err != nil {
 			return
@@ -118,7 +118,7 @@ func (s mailServer) serve(t *testing.T) (address string, done func() (login, dat
 	}()
 	return l.Addr().String(), func() (string, string) {
 		_ = l.Close()
-		<-over
+		<-finished
 		return login, data.String()
 	}
 }
@@ -186,7 +186,8 @@ func TestAMailServerRefusesAText(t *testing.T) {
 		_, err := g.Send(t.Context(), gateway.Message{ID: "m1", To: "bob@example.com", Text: "x"})
 		done()
 		no := (*gateway.RefusedError)(nil)
-		if is := errors.As(err, &no) && no.Reaction == gateway.GoOn; err == nil || is != alone || !strings.Contains(err.Error(), refuse[:3]) {
+		goesOn := errors.As(err, &no) && no.Reaction == gateway.GoOn
+		if err == nil || goesOn != alone || !strings.Contains(err.Error(), refuse[:3]) {
 			t.Errorf("%s: %v, want a refusal of this text alone: %v", refuse, err, alone)
 		}
 	}

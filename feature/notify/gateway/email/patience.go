@@ -20,7 +20,7 @@ type patientConn struct {
 	net.Conn
 	patience time.Duration // for each answer before the text
 	text     bool          // the text of the e-mail is being sent, or was sent
-	over     bool          // the server has answered to the text
+	answered bool          // the server has answered to the text
 }
 
 // textBegins makes the connection wait longer for the next answer, which is the answer to the text.
@@ -29,7 +29,7 @@ func (c *patientConn) textBegins() { c.text = true }
 func (c *patientConn) Read(b []byte) (int, error) {
 	patience := c.patience
 	switch {
-	case c.over:
+	case c.answered:
 		patience = endTimeout
 	case c.text:
 		patience = textTimeout
@@ -38,7 +38,7 @@ func (c *patientConn) Read(b []byte) (int, error) {
 		return 0, err
 	}
 	n, err := c.Conn.Read(b)
-	c.over = c.over || c.text && n > 0
+	c.answered = c.answered || c.text && n > 0
 	return n, err
 }
 

@@ -70,15 +70,15 @@ func TestASlowMailServerGetsOneMail(t *testing.T) {
 			}()
 			g := Server{URL: gatewaytest.URL(t, "smtp+plain://mail"), From: "palisade@bücher.example", Hurry: c.hurry}
 			answer, err := g.converse(t.Context(), client, gateway.Message{ID: "m1", To: "ann@müller.example", Text: "x"})
-			is := <-done
+			got := <-done
 			if sent := err == nil && strings.Contains(answer, "queued as 17"); sent != c.sent {
 				t.Errorf("a server that takes %s, and %s after the text: %q, %v", c.wait, c.text, answer, err)
 			}
 			if no := (*gateway.RefusedError)(nil); errors.As(err, &no) {
 				t.Errorf("a slow server has refused: %v", err)
 			}
-			if c.sent && (is[1] != "TO:<ann@xn--mller-kva.example>" || !strings.Contains(is[0], ".")) {
-				t.Errorf("it was greeted by %q for %q", is[0], is[1])
+			if c.sent && (got[1] != "TO:<ann@xn--mller-kva.example>" || !strings.Contains(got[0], ".")) {
+				t.Errorf("it was greeted by %q for %q", got[0], got[1])
 			}
 		})
 	}

@@ -28,11 +28,11 @@ func TestTextStaysTextInHTTPRequests(t *testing.T) {
 				r.PostFormValue("Body")
 		}},
 		"json": {"/send", `{"to":"{to}","text":"{text}"}`, func(r *http.Request) (string, string) {
-			var is struct{ To, Text string }
-			if err := json.NewDecoder(r.Body).Decode(&is); err != nil {
+			var fields struct{ To, Text string }
+			if err := json.NewDecoder(r.Body).Decode(&fields); err != nil {
 				t.Error(err)
 			}
-			return is.To, is.Text
+			return fields.To, fields.Text
 		}},
 		"json list": {"/send", `[{"to":"{to}","text":"{text}"}]`, func(r *http.Request) (string, string) {
 			var list []struct{ To, Text string }

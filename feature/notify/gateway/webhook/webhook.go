@@ -24,10 +24,10 @@ const secretPrefix = "whsec_"
 
 // Key returns the key in the secret of a webhook.
 func Key(secret string) ([]byte, error) {
-	const least, most = 24, 64
+	const minBytes, maxBytes = 24, 64
 	text, ok := strings.CutPrefix(secret, secretPrefix)
 	key, err := base64.StdEncoding.DecodeString(text)
-	if !ok || err != nil || len(key) < least || len(key) > most {
+	if !ok || err != nil || len(key) < minBytes || len(key) > maxBytes {
 		return nil, errors.New("want " + secretPrefix + " and 24 to 64 random bytes in base64, for example from: echo " + secretPrefix +
 			"$(openssl rand -base64 32)")
 	}
