@@ -16,24 +16,24 @@
   import ReceiptList from './ReceiptList.svelte';
   import Said from './Said.svelte';
   let { block, onclose, ondone }: { block: Block; onclose: () => void; ondone: (b: Block) => void } = $props();
-  const was = untrack(() => block);
+  const original = untrack(() => block);
   const field = (s: string | undefined) => (s ? toField(new Date(s)) : '');
-  let starts = $state(field(was.starts_at));
-  let ends = $state(field(was.ends_at));
+  let starts = $state(field(original.starts_at));
+  let ends = $state(field(original.ends_at));
   let startField = $state<HTMLInputElement>();
   let endField = $state<HTMLInputElement>();
-  let note = $state(was.note);
+  let note = $state(original.note);
   let error = $state.raw<unknown>(null);
   let busy = $state(false);
   const patch = $derived.by(() => {
     const p: BlockPatch = {};
-    if (was.state === 'pending' && starts !== field(was.starts_at)) p.starts_at = fromField(starts) || null;
-    if (ends !== field(was.ends_at)) p.ends_at = fromField(ends) || null;
-    if (note !== was.note) p.note = note || null;
+    if (original.state === 'pending' && starts !== field(original.starts_at)) p.starts_at = fromField(starts) || null;
+    if (ends !== field(original.ends_at)) p.ends_at = fromField(ends) || null;
+    if (note !== original.note) p.note = note || null;
     return p;
   });
   const changed = $derived(Object.keys(patch).length > 0);
-  const how = { revision: was.revision, contentType: 'application/merge-patch+json' };
+  const how = { revision: original.revision, contentType: 'application/merge-patch+json' };
 
   let done = $state.raw<Block | null>(null);
   let preview = $state.raw<Preview | null>(null);
@@ -43,7 +43,7 @@
     const ctl = new AbortController();
     const timer = setTimeout(async () => {
       try {
-        preview = await send<Preview>('PATCH', path('blocks', was.id), body, { ...how, query: { dry_run: true }, signal: ctl.signal });
+        preview = await send<Preview>('PATCH', path('blocks', original.id), body, { ...how, query: { dry_run: true }, signal: ctl.signal });
       } catch {
         if (!ctl.signal.aborted) preview = null; // saving shows the error
       }
@@ -64,9 +64,9 @@
     error = null;
     began = performance.now();
     try {
-      const b = await send<Block>('PATCH', path('blocks', was.id), patch, { ...how, key });
+      const b = await send<Block>('PATCH', path('blocks', original.id), patch, { ...how, key });
       ondone(b);
-      ui.say(t().blocks.saved(was.id));
+      ui.say(t().blocks.saved(original.id));
       if ('starts_at' in patch || 'ends_at' in patch) done = b;
       else onclose();
     } catch (e) {
@@ -82,18 +82,18 @@
   const plus = (ms: number) => (ends = toField(new Date((fromField(ends) ? Date.parse(fromField(ends)) : Date.now()) + ms)));
 </script>
 
-<Dialog title={t().blocks.editTitle(was.id)} {onclose}>
+<Dialog title={t().blocks.editTitle(original.id)} {onclose}>
   <div class="stack">
     {#if done}<ReceiptList block={done} {began} />
     {:else}
-    {#if was.state === 'pending'}<div class="field"><label for="e-start">{t().block.start}</label><input id="e-start" type="datetime-local" bind:this={startField} bind:value={starts} /><span class="hint">{t().blocks.startHint}</span></div>{/if}
+    {#if original.state === 'pending'}<div class="field"><label for="e-start">{t().block.start}</label><input id="e-start" type="datetime-local" bind:this={startField} bind:value={starts} /><span class="hint">{t().blocks.startHint}</span></div>{/if}
     <div class="field">
       <label for="e-end">{t().block.end}</label><input id="e-end" type="datetime-local" bind:this={endField} bind:value={ends} /><span class="hint">{t().blocks.endHint}</span>
       <div class="row"><button type="button" class="btn small" onclick={() => plus(3_600_000)}>+1 {t().time.units[1]}</button><button type="button" class="btn small" onclick={() => plus(86_400_000)}>+1 {t().time.units[0]}</button><button type="button" class="btn small" onclick={() => plus(7 * 86_400_000)}>+7 {t().time.units[0]}</button><button type="button" class="btn small" onclick={never}>{t().block.ends['']}</button></div>
     </div>
     <div class="field"><label for="e-note">{t().block.note}</label><textarea id="e-note" rows="3" maxlength="4096" bind:value={note}></textarea></div>
     {#if changed && preview}
-      <div class="stack" aria-live="polite" data-preview="ready"><strong class="small">{t().block.impact}</strong><Impact impact={preview.impact} target={was.target} />
+      <div class="stack" aria-live="polite" data-preview="ready"><strong class="small">{t().block.impact}</strong><Impact impact={preview.impact} target={original.target} />
         {#if refused}<p class="notice bad"><Icon name="warn" /><Said text={refusal(refused)} /></p>{/if}</div>
     {/if}
     {/if}
@@ -103,7 +103,7 @@
     {#if done}<button type="button" class="btn main" onclick={onclose}>{t().common.close}</button>
     {:else}
       <button type="button" class="btn" onclick={onclose}>{t().common.cancel}</button>
-      <Do look="main" scope={fleet.liftScope(was.reason)} {busy} why={changed ? '' : t().blocks.nothingChanged} onclick={save}>{t().common.save}</Do>
+      <Do look="main" scope={fleet.liftScope(original.reason)} {busy} why={changed ? '' : t().blocks.nothingChanged} onclick={save}>{t().common.save}</Do>
     {/if}
   {/snippet}
 </Dialog>

@@ -21,10 +21,10 @@
   </div>
   <ul>
     {#each pasted.choices as c, i (i)}
-      {@const is = targetOf(c.target)}
+      {@const subject = targetOf(c.target)}
       <li>
         <label class="check"><input type="checkbox" checked={c.on} onchange={(e) => set(e.currentTarget.checked, i)} />
-          <Icon name={hitIcons[is.kind]} label={t().targets[is.kind]} /><span class="grow"><Name text={c.name} max={50} /> {#if c.hint}<span class="muted small"><Name text={c.hint} max={50} /></span>{/if}</span>{#if c.held}<span class="badge blocked">{t().vms.held}</span>{/if}</label>
+          <Icon name={hitIcons[subject.kind]} label={t().targets[subject.kind]} /><span class="grow"><Name text={c.name} max={50} /> {#if c.hint}<span class="muted small"><Name text={c.hint} max={50} /></span>{/if}</span>{#if c.held}<span class="badge blocked">{t().vms.held}</span>{/if}</label>
         {#if refused.get(i)}<span class="small bad">{refused.get(i)}</span>{/if}
       </li>
     {/each}

@@ -7,8 +7,8 @@
   import { fleet } from '../lib/state.svelte';
   import IncidentRows from './IncidentRows.svelte';
   let { vm = '', open = false }: { /** Shows only incidents of this VM. */ vm?: string; /** Shows only incidents that have not ended. */ open?: boolean } = $props();
-  const most = 10;
-  const live = new Live((signal) => get<Incidents>('/v1/incidents', { limit: most, vm }, { signal }), { of: () => vm, since: () => fleet.rev.objects + fleet.rev.blocks, gapMs: 3_000 });
+  const maxRows = 10;
+  const live = new Live((signal) => get<Incidents>('/v1/incidents', { limit: maxRows, vm }, { signal }), { of: () => vm, since: () => fleet.rev.objects + fleet.rev.blocks, gapMs: 3_000 });
   const items = $derived((live.value?.items ?? []).filter((i) => !open || !i.ended));
 </script>
 

@@ -14,7 +14,7 @@
   // Nodes with a problem come first.
   const nodes = $derived((live.value?.nodes ?? []).filter((n) => n.database).sort((a, b) => Number(!!b.error) - Number(!!a.error) || b.lost - a.lost || a.node.localeCompare(b.node)));
   const silent = $derived(live.value?.silent ?? []);
-  const most = 50;
+  const maxRows = 50;
   const count = (n: number) => num(n, language.lang);
 </script>
 
@@ -23,7 +23,7 @@
     <header><h2>{t().record.title}</h2></header>
     <div class="scroll"><table class="cards">
       <thead><tr><th>{t().nodes.node}</th><th>{t().record.database}</th><th>{t().nodes.state}</th><th class="right">{t().record.written}</th><th class="right">{t().record.waiting}</th><th class="right">{t().record.lost}</th></tr></thead>
-      <tbody>{#each nodes.slice(0, most) as n (n.node)}
+      <tbody>{#each nodes.slice(0, maxRows) as n (n.node)}
         <tr>
           <td data-label={t().nodes.node}><a href={href('nodes', n.node)}><Name text={n.node} max={40} /></a></td>
           <td data-label={t().record.database} class="mono"><Name text={n.database} max={60} /></td>
@@ -34,7 +34,7 @@
         </tr>
       {/each}</tbody>
     </table></div>
-    {#if nodes.length > most}<p class="small muted body">{t().common.shown(String(most), count(nodes.length))}</p>{/if}
+    {#if nodes.length > maxRows}<p class="small muted body">{t().common.shown(String(maxRows), count(nodes.length))}</p>{/if}
     {#if silent.length}<p class="small warn body">{t().drops.silent(silent.map((s) => visible(s.node, 40)).join(', '))}</p>{/if}
   </section>
 {/if}

@@ -9,15 +9,15 @@
   import Name from './Name.svelte';
   /** gone: the VM no longer exists. */
   let { target, name = '', gone = false }: { target: Target; name?: string | undefined; gone?: boolean | undefined } = $props();
-  const is = $derived(targetOf(target));
+  const subject = $derived(targetOf(target));
 </script>
 
 <span class="target">
-  <Icon name={hitIcons[is.kind]} label={t().targets[is.kind]} />
-  {#if is.kind === 'vm'}<a href={href('vms', is.id)}><Name text={name || is.id} /></a>
-  {:else if is.kind === 'account'}<a href={href('accounts', is.id)}><Name text={is.id} /></a>
-  {:else if is.kind === 'list'}<a href={href('lists', is.id)}><Name text={is.id} /></a>
-  {:else}<Name text={short(is.id)} mono />{/if}{#if gone}{' '}<span class="badge gone" data-gone><Icon name="x" />{t().blocks.gone}</span>{/if}
+  <Icon name={hitIcons[subject.kind]} label={t().targets[subject.kind]} />
+  {#if subject.kind === 'vm'}<a href={href('vms', subject.id)}><Name text={name || subject.id} /></a>
+  {:else if subject.kind === 'account'}<a href={href('accounts', subject.id)}><Name text={subject.id} /></a>
+  {:else if subject.kind === 'list'}<a href={href('lists', subject.id)}><Name text={subject.id} /></a>
+  {:else}<Name text={short(subject.id)} mono />{/if}{#if gone}{' '}<span class="badge gone" data-gone><Icon name="x" />{t().blocks.gone}</span>{/if}
 </span>
 
 <style>

@@ -49,9 +49,9 @@
     if (!target) input?.focus();
   });
   function choose(h: Hit | undefined) {
-    const is = h && asTarget(h);
-    if (!is || !h) return;
-    target = is;
+    const subject = h && asTarget(h);
+    if (!subject || !h) return;
+    target = subject;
     name = h.name;
     q = '';
   }
@@ -95,9 +95,9 @@
 <div class="field pick">
   <label for="block-target">{t().block.target}</label>
   {#if target}
-    {@const is = targetOf(target)}
-    <div class="chosen" data-target={is.id}>
-      <Icon name={hitIcons[is.kind]} label={t().targets[is.kind]} /><span class="grow"><strong><Name text={name || short(is.id)} /></strong>{#if name && name !== is.id && short(is.id) !== name}{' '}<span class="muted small"><Name text={is.id} max={30} /></span>{/if} <span class="muted small">{t().targets[is.kind]}</span></span>
+    {@const subject = targetOf(target)}
+    <div class="chosen" data-target={subject.id}>
+      <Icon name={hitIcons[subject.kind]} label={t().targets[subject.kind]} /><span class="grow"><strong><Name text={name || short(subject.id)} /></strong>{#if name && name !== subject.id && short(subject.id) !== name}{' '}<span class="muted small"><Name text={subject.id} max={30} /></span>{/if} <span class="muted small">{t().targets[subject.kind]}</span></span>
       <button type="button" id="block-target" class="btn small" onclick={() => { target = undefined; name = ''; }}>{t().block.other}</button>
     </div>
   {:else}

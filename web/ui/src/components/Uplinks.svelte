@@ -8,7 +8,7 @@
   import Spark from './Spark.svelte';
   let { of }: { of: Uplink[] } = $props();
   const page = 10;
-  let most = $state(page);
+  let maxRows = $state(page);
   const larger = (u: Uplink) => Math.max(u.in.bytes, u.out.bytes);
   const fill = (u: Uplink) => (u.speed ? larger(u) / u.speed : 0);
   const sorted = $derived(of.toSorted((a, b) => fill(b) - fill(a) || larger(b) - larger(a)));
@@ -20,7 +20,7 @@
     <header><h2>{t().uplinks.title}</h2></header>
     <div class="scroll"><table class="cards">
       <thead><tr><th>{t().vms.node}</th><th>{t().vms.tap}</th><th class="right">{t().uplinks.in}</th><th class="right">{t().uplinks.out}</th><th class="right">{t().uplinks.full}</th><th class="right">{t().uplinks.lost}</th><th>{t().traffic.last}</th></tr></thead>
-      <tbody>{#each sorted.slice(0, most) as u (u.node + ' ' + u.name)}
+      <tbody>{#each sorted.slice(0, maxRows) as u (u.node + ' ' + u.name)}
         <tr>
           <td data-label={t().vms.node}><a href={href('nodes', u.node)}><Name text={u.node} max={30} /></a></td>
           <td data-label={t().vms.tap} class="mono"><Name text={u.name} max={24} /></td>
@@ -32,6 +32,6 @@
         </tr>
       {/each}</tbody>
     </table></div>
-    {#if sorted.length > most}<div class="row body small muted">{t().common.shown(num(most, language.lang), num(sorted.length, language.lang))}<button type="button" class="btn small" onclick={() => (most += 50)}>{t().common.more}</button></div>{/if}
+    {#if sorted.length > maxRows}<div class="row body small muted">{t().common.shown(num(maxRows, language.lang), num(sorted.length, language.lang))}<button type="button" class="btn small" onclick={() => (maxRows += 50)}>{t().common.more}</button></div>{/if}
   </section>
 {/if}

@@ -10,13 +10,13 @@
   import Do from './Do.svelte';
   import Problem from './Problem.svelte';
   let { vm, onclose, ondone }: { vm: VM; onclose: () => void; ondone: (v: VM) => void } = $props();
-  const was = untrack(() => vm);
-  let name = $state(was.name);
-  let owner = $state(was.owner);
-  let addresses = $state(was.declared.join('\n'));
-  let until = $state(was.do_not_block_until ? toField(new Date(was.do_not_block_until)) : '');
+  const original = untrack(() => vm);
+  let name = $state(original.name);
+  let owner = $state(original.owner);
+  let addresses = $state(original.declared.join('\n'));
+  let until = $state(original.do_not_block_until ? toField(new Date(original.do_not_block_until)) : '');
   let untilField = $state<HTMLInputElement>();
-  let source = $state(was.source_guard);
+  let source = $state(original.source_guard);
   const billing = $derived(fleet.who?.scope === 'billing'); // the scope billing can only set the owner
   let error = $state.raw<unknown>(null);
   let busy = $state(false);
@@ -25,8 +25,8 @@
     busy = true;
     error = null;
     try {
-      const keepUntil = was.do_not_block_until && toField(new Date(was.do_not_block_until)) === until ? was.do_not_block_until : fromField(until);
-      ondone(await send<VM>('PUT', path('vms', was.id), billing ? { owner } : { name, owner, addresses: addresses.split(/[\s,]+/).filter(Boolean), ...(keepUntil ? { do_not_block_until: keepUntil } : {}), ...(source === was.source_guard ? {} : { source_guard: source }) }, { revision: was.revision }));
+      const keepUntil = original.do_not_block_until && toField(new Date(original.do_not_block_until)) === until ? original.do_not_block_until : fromField(until);
+      ondone(await send<VM>('PUT', path('vms', original.id), billing ? { owner } : { name, owner, addresses: addresses.split(/[\s,]+/).filter(Boolean), ...(keepUntil ? { do_not_block_until: keepUntil } : {}), ...(source === original.source_guard ? {} : { source_guard: source }) }, { revision: original.revision }));
     } catch (e) {
       error = e;
     }

@@ -5,9 +5,9 @@
   import { visible, waitsFor } from '../lib/text';
   import type { Block } from '../lib/types';
   let { block }: { block: Block } = $props();
-  const most = 3;
+  const maxNames = 3;
   const nodes = $derived(waitsFor(block).map((id) => visible(fleet.nodeName(id), 30)));
   const text = $derived(block.state === 'active' ? t().flight.notBlocked : t().flight.notLifted);
 </script>
 
-{#if nodes.length}<br /><span class="small warn" data-waits={nodes.length}>{text}: {nodes.slice(0, most).join(', ')}{nodes.length > most ? ` +${nodes.length - most}` : ''}</span>{/if}
+{#if nodes.length}<br /><span class="small warn" data-waits={nodes.length}>{text}: {nodes.slice(0, maxNames).join(', ')}{nodes.length > maxNames ? ` +${nodes.length - maxNames}` : ''}</span>{/if}

@@ -36,7 +36,7 @@ export function emptyForm(target: Target | undefined, reason: string): BlockForm
 export const canUpstream = (f: BlockForm) =>
   f.reason === 'attack' && (f.kind === 'drop' || f.kind === 'ports') && f.direction !== 'out' && !!(f.target?.vm || f.target?.prefix);
 
-/** When a block of the form starts and ends; null if a text is no time. */
+/** When a block of the form starts and ends; null if a text is not a valid time. */
 export function timesOf(f: Pick<BlockForm, 'start' | 'end'>): Pick<BlockRequest, 'starts_at' | 'ends_at' | 'duration'> | null {
   const out: Pick<BlockRequest, 'starts_at' | 'ends_at' | 'duration'> = {};
   if (f.start.trim()) {

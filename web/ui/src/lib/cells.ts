@@ -27,9 +27,9 @@ export function cellAt(p: Plan, x: number, y: number): number {
   let [from, to] = [0, p.places.length - 1]; // places are in ascending order
   while (from <= to) {
     const middle = (from + to) >> 1;
-    const is = p.places[middle]!;
-    if (is === place) return middle;
-    if (is < place) from = middle + 1;
+    const candidate = p.places[middle]!;
+    if (candidate === place) return middle;
+    if (candidate < place) from = middle + 1;
     else to = middle - 1;
   }
   return -1;

@@ -47,10 +47,10 @@ export class Gradual<T> {
 
   private go(): void {
     this.frame = 0;
-    let most = document.hidden ? Infinity : this.o.step; // a hidden page has no frames
+    let allowed = document.hidden ? Infinity : this.o.step; // a hidden page has no frames
     const known = new Set(this.shown.map(this.key));
     const all = this.list;
-    const rows = all.filter((x, i) => i < this.o.first || known.has(this.key(x)) || most-- > 0);
+    const rows = all.filter((x, i) => i < this.o.first || known.has(this.key(x)) || allowed-- > 0);
     this.rows = this.shown = rows;
     if (rows.length < all.length) this.frame = requestAnimationFrame(() => this.go());
   }

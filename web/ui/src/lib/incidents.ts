@@ -73,7 +73,7 @@ type Links = NonNullable<NonNullable<VM['details']>['move']>;
 
 /** An incident with what is known elsewhere: its blocks as they are now, and where the VM was. */
 export interface Story {
-  is: IncidentDetails;
+  details: IncidentDetails;
   blocks: Block[];
   moves: Move[];
   /** The VM's last move by Palisade, if somebody asked for it during the incident. */
@@ -83,17 +83,17 @@ export interface Story {
 }
 
 export async function readStory(id: string, signal: AbortSignal): Promise<Story> {
-  const is = await get<IncidentDetails>(path('incidents', id), undefined, { signal });
+  const details = await get<IncidentDetails>(path('incidents', id), undefined, { signal });
   // The VM and old blocks may have been forgotten; the incident stays.
   const known = <T>(what: Promise<T>) => what.catch(() => null);
   const [vm, ...blocks] = await Promise.all([
-    is.vm ? known(get<VM>(path('vms', is.vm), undefined, { signal })) : null,
-    ...(is.blocks ?? []).map((b) => known(get<Block>(path('blocks', b.block), undefined, { signal }))),
+    details.vm ? known(get<VM>(path('vms', details.vm), undefined, { signal })) : null,
+    ...(details.blocks ?? []).map((b) => known(get<Block>(path('blocks', b.block), undefined, { signal }))),
   ]);
-  const meanwhile = (at: string) => at >= is.began && (!is.ended || at <= is.ended);
+  const meanwhile = (at: string) => at >= details.began && (!details.ended || at <= details.ended);
   const { moved, links = [] } = vm?.details?.move ?? {};
   return {
-    is, blocks: blocks.filter((b) => b !== null), moves: (vm?.history ?? []).filter((m) => m.type === 'vm.moved' && meanwhile(m.at)),
+    details, blocks: blocks.filter((b) => b !== null), moves: (vm?.history ?? []).filter((m) => m.type === 'vm.moved' && meanwhile(m.at)),
     asked: moved && meanwhile(moved.began) ? moved : undefined, seconds: links.filter((l) => l.second && meanwhile(l.since)),
   };
 }
@@ -109,22 +109,22 @@ export interface Chapter {
 }
 
 /** What happened, in the order of time. */
-export function chaptersOf({ is, blocks, moves, asked, seconds }: Story): Chapter[] {
+export function chaptersOf({ details, blocks, moves, asked, seconds }: Story): Chapter[] {
   const x = t().incidents.story;
-  const out: Chapter[] = [{ at: is.began, icon: 'siren', look: 'bad', text: x.began(kindName(is.kind)) }];
-  if (is.seen) out.push({ at: is.seen.at, icon: 'search', look: 'muted', text: is.seen.packets ? x.looked(is.seen.packets, visible(is.seen.node, 40)) : x.notLooked(visible(is.seen.problem ?? '', 200)) });
+  const out: Chapter[] = [{ at: details.began, icon: 'siren', look: 'bad', text: x.began(kindName(details.kind)) }];
+  if (details.seen) out.push({ at: details.seen.at, icon: 'search', look: 'muted', text: details.seen.packets ? x.looked(details.seen.packets, visible(details.seen.node, 40)) : x.notLooked(visible(details.seen.problem ?? '', 200)) });
   for (const m of moves) out.push({ at: m.at, icon: 'move', look: 'move', text: x.moved(visible(m.node ?? '', 40)) });
   if (asked) out.push({ at: asked.began, icon: 'move', look: 'move', text: x.asked(visible(asked.to, 40)), by: asked.by });
   if (asked?.state === 'failed') out.push({ at: asked.ended ?? asked.began, icon: 'warn', look: 'warn', text: x.notMoved(visible(asked.to, 40), visible(asked.why ?? '', 200)) });
   for (const l of seconds) out.push({ at: l.since, icon: 'move', look: 'ok', text: x.second(l.second ?? '') });
-  for (const b of is.blocks ?? []) {
+  for (const b of details.blocks ?? []) {
     const now = blocks.find((y) => y.id === b.block);
     const to = href('blacklist', b.block);
     out.push({ at: b.since, icon: 'ban', look: 'blocked', text: x.blocked(b.block, t().kinds[b.kind] ?? b.kind, t().reasons[b.reason] ?? visible(b.reason, 30)), by: b.by, href: to });
     if (now?.lifted_at) out.push({ at: now.lifted_at, icon: 'unlock', look: 'ok', text: x.lifted(b.block), by: now.lifted_by ?? '', href: to });
     else if (now?.state === 'ended' && now.ends_at) out.push({ at: now.ends_at, icon: 'unlock', look: 'ok', text: x.over(b.block), href: to });
   }
-  if (is.ended) out.push({ at: is.ended, icon: 'check', look: 'ok', text: x.ended });
+  if (details.ended) out.push({ at: details.ended, icon: 'check', look: 'ok', text: x.ended });
   return out.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
 }
 

@@ -57,8 +57,8 @@ export class Paged<T> {
   private kept(read: T[]): T[] {
     const before = new Map(this.items.map((x) => [keyOf(x), x]));
     return read.map((x) => {
-      const was = before.get(keyOf(x));
-      return was !== undefined && JSON.stringify(was) === JSON.stringify(x) ? was : x;
+      const previous = before.get(keyOf(x));
+      return previous !== undefined && JSON.stringify(previous) === JSON.stringify(x) ? previous : x;
     });
   }
 

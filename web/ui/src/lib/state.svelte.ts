@@ -291,11 +291,11 @@ class FleetStore {
       if (!x) return n;
       if (x.healthy !== n.healthy) this.reread.soon(); // the stream does not say when the node was last heard
       const { alive, ...rest } = x;
-      const is = { ...n, ...rest };
-      if (alive === false) is.healthy = false;
-      if (is.leader) is.role = 'leader';
-      else is.role = is.voter ? 'voter' : 'follower';
-      return is;
+      const merged = { ...n, ...rest };
+      if (alive === false) merged.healthy = false;
+      if (merged.leader) merged.role = 'leader';
+      else merged.role = merged.voter ? 'voter' : 'follower';
+      return merged;
     });
     const known = new Set(this.nodes.map((n) => n.id));
     if (s.nodes.some((n) => !known.has(n.id))) void this.readStanding();

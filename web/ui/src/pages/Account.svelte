@@ -46,8 +46,8 @@
     edit = true;
   }
   async function save(key: string) {
-    const was = seen?.do_not_block_until;
-    const at = was && toField(new Date(was)) === until ? was : fromField(until);
+    const original = seen?.do_not_block_until;
+    const at = original && toField(new Date(original)) === until ? original : fromField(until);
     await send<Account>('PUT', path('accounts', id), { ...(billing ? {} : { note }), ...(at ? { do_not_block_until: at } : {}) }, { key, ...(seen?.revision ? { revision: seen.revision } : {}) });
     live.soon();
   }

@@ -23,7 +23,7 @@
   let { id }: { id: string } = $props();
   const live = new Live((signal) => readStory(id, signal), { of: () => id, since: () => fleet.rev.objects + fleet.rev.blocks, everyMs: 2000 });
   const story = $derived(live.value);
-  const i = $derived(story?.is);
+  const i = $derived(story?.details);
   const unit = $derived(i ? (t().incidents.units[i.kind] ?? '') : '');
   const began = $derived(i ? Date.parse(i.began) / 1000 : 0);
   const lasted = $derived(i ? (i.ended ? Date.parse(i.ended) / 1000 - began : quotas.includes(i.kind) ? Date.now() / 1000 - began : (i.course?.values.length ?? 0) * (i.course?.every ?? 1)) : 0);

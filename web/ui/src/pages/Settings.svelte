@@ -28,11 +28,11 @@
     revision: number;
   }
 
-  let was = $state.raw<Settings | null>(null);
+  let stored = $state.raw<Settings | null>(null);
   let s = $state<Settings | null>(null);
   let error = $state.raw<unknown>(null);
   let busy = $state(false);
-  const changed = $derived(s && was && JSON.stringify(s) !== JSON.stringify(was));
+  const changed = $derived(s && stored && JSON.stringify(s) !== JSON.stringify(stored));
   /** 5m0s is written as 5m. */
   const short = (duration: string) => duration.replace(/(\d[hm])0s$/, '$1').replace(/(\dh)0m$/, '$1');
   function brief(x: Settings): Settings {
@@ -42,8 +42,8 @@
   }
   async function load() {
     try {
-      was = brief(await get<Settings>('/v1/settings'));
-      s = structuredClone(was);
+      stored = brief(await get<Settings>('/v1/settings'));
+      s = structuredClone(stored);
       error = null;
     } catch (e) {
       error = e;
@@ -54,13 +54,13 @@
     if (!untrack(() => changed)) void load(); // unsaved changes are kept, but saving them is refused, because the settings have a newer revision
   });
   async function save() {
-    if (!s || !was) return;
+    if (!s || !stored) return;
     busy = true;
     error = null;
     try {
       const { revision, ...body } = $state.snapshot(s);
-      was = brief(await send<Settings>('PUT', '/v1/settings', body, { revision }));
-      s = structuredClone(was);
+      stored = brief(await send<Settings>('PUT', '/v1/settings', body, { revision }));
+      s = structuredClone(stored);
       ui.say(t().settings.saved);
     } catch (e) {
       error = e;

@@ -22,7 +22,7 @@ export const en = {
     in: (s: string) => `in ${s}`,
     ago: (s: string) => `${s} ago`,
   },
-  theme: { label: 'Look', auto: 'As the system', light: 'Light', dark: 'Dark', change: (is: string, next: string) => `Look: ${is}. Change to: ${next}` },
+  theme: { label: 'Look', auto: 'As the system', light: 'Light', dark: 'Dark', change: (current: string, next: string) => `Look: ${current}. Change to: ${next}` },
   alarm: { want: 'Notify me of incidents here', refused: 'The browser does not allow notifications from this page.', on: (name: string) => `on ${name}` },
   user: { menu: 'Account and settings', scope: 'Scope', language: 'Language', mine: 'My account', logout: 'Log out', everywhere: 'Log out everywhere' },
   login: {

@@ -23,7 +23,7 @@ export const ru: Texts = {
   missing: { title: 'Такой страницы нет', go: 'К обзору' },
   notAllowed: { title: (scope) => `Ваши права: ${scope}`, scrape: 'Система мониторинга читает /metrics со своим токеном: его создаёт администратор командой palisade token create ИМЯ --scope metrics.' },
   time: { units: ['д', 'ч', 'мин', 'с', 'мс'], now: 'сейчас', in: (s) => `через ${s}`, ago: (s) => `${s} назад` },
-  theme: { label: 'Оформление', auto: 'Как в системе', light: 'Светлый', dark: 'Тёмный', change: (is, next) => `Вид: ${is}. Сменить на: ${next}` },
+  theme: { label: 'Оформление', auto: 'Как в системе', light: 'Светлый', dark: 'Тёмный', change: (current, next) => `Вид: ${current}. Сменить на: ${next}` },
   alarm: { want: 'Сообщать здесь об инцидентах', refused: 'Браузер не разрешает уведомления этой страницы.', on: (name) => `машина ${name}` },
   user: { menu: 'Учётная запись и настройки', scope: 'Права', language: 'Язык', mine: 'Моя учётная запись', logout: 'Выйти', everywhere: 'Выйти везде' },
   login: {

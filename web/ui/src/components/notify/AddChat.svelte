@@ -27,10 +27,10 @@
     f.name = f.name.trim() || free(f.service); // a second try corrects the same recipient
     const recipient = { channel: 'chat', address: chatAddress(f.service, f.given, f.chat), language: f.language, time_zone: Intl.DateTimeFormat().resolvedOptions().timeZone };
     await send('PUT', path('notify', 'recipients', f.name), recipient);
-    const is = await send<TestResult>('POST', path('notify', 'recipients', f.name, 'test'), undefined, { timeoutMs: 60_000 });
-    if (!is.sent) throw t().notify.notTested(visible(f.name, 40), visible(is.answer, 300));
+    const outcome = await send<TestResult>('POST', path('notify', 'recipients', f.name, 'test'), undefined, { timeoutMs: 60_000 });
+    if (!outcome.sent) throw t().notify.notTested(visible(f.name, 40), visible(outcome.answer, 300));
     if (f.alerts) await send('PUT', path('notify', 'rules', f.name), { events: ['incident', 'problem'], recipients: [f.name] });
-    ui.say(t().notify.tested(visible(f.name, 40), visible(is.answer, 120)));
+    ui.say(t().notify.tested(visible(f.name, 40), visible(outcome.answer, 120)));
     again();
   }
 </script>

@@ -25,8 +25,8 @@
       if (!server) await send('PUT', path('notify', 'gateways', 'mail'), { url: url.trim() });
       await send('PUT', path('notify', 'recipients', id), { channel: 'email', address: address.trim(), language: language.lang, time_zone: Intl.DateTimeFormat().resolvedOptions().timeZone });
       await send('PUT', path('notify', 'rules', 'alerts'), { events: ['incident', 'problem'], recipients: [id] });
-      const is = await send<TestResult>('POST', path('notify', 'recipients', id, 'test'), undefined, { timeoutMs: 60_000 });
-      ui.say(is.sent ? t().notify.tested(address, visible(is.answer, 120)) : t().notify.notTested(address, visible(is.answer, 200)), is.sent ? 'ok' : 'bad');
+      const outcome = await send<TestResult>('POST', path('notify', 'recipients', id, 'test'), undefined, { timeoutMs: 60_000 });
+      ui.say(outcome.sent ? t().notify.tested(address, visible(outcome.answer, 120)) : t().notify.notTested(address, visible(outcome.answer, 200)), outcome.sent ? 'ok' : 'bad');
     } catch (e) {
       error = e;
     }

@@ -33,8 +33,8 @@
     testing = r.id;
     try {
       // Gateways may be slow.
-      const is = await send<TestResult>('POST', path('notify', 'recipients', r.id, 'test'), undefined, { timeoutMs: 60_000 });
-      ui.say(is.sent ? t().notify.tested(visible(r.id, 40), visible(is.answer, 120)) : t().notify.notTested(visible(r.id, 40), visible(is.answer, 200)), is.sent ? 'ok' : 'bad');
+      const outcome = await send<TestResult>('POST', path('notify', 'recipients', r.id, 'test'), undefined, { timeoutMs: 60_000 });
+      ui.say(outcome.sent ? t().notify.tested(visible(r.id, 40), visible(outcome.answer, 120)) : t().notify.notTested(visible(r.id, 40), visible(outcome.answer, 200)), outcome.sent ? 'ok' : 'bad');
     } catch (e) {
       ui.fail(e);
     }

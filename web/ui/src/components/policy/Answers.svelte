@@ -17,7 +17,7 @@
   const live = new Live((signal) => get<{ items: Answer[] }>('/v1/answers', undefined, { signal }), { since: () => fleet.rev.objects });
   const all = $derived((live.value?.items ?? []).filter((a) => a.state !== 'proposed'));
   const page = 50;
-  let most = $state(page);
+  let maxRows = $state(page);
   let stop = $state.raw<Answer | null>(null);
   const looks = { proposed: 'warn', acting: 'bad', over: 'ok', stopped: '', refused: 'warn', outdated: '' } as const;
 </script>
@@ -27,7 +27,7 @@
   {#if all.length}
     <div class="scroll"><table class="cards">
       <thead><tr><th>{t().incidents.one}</th><th>{t().vms.columns.name}</th><th>{t().policies.policy}</th><th>{t().incidents.state}</th><th>{t().policies.what}</th><th>{t().incidents.began}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
-      <tbody>{#each all.slice(0, most) as a (a.incident)}
+      <tbody>{#each all.slice(0, maxRows) as a (a.incident)}
         <tr>
           <td data-label={t().incidents.one}><a href={href('incidents', a.incident)}>{kindName(a.kind)}</a></td>
           <td data-label={t().vms.columns.name}><a href={a.vm ? href('vms', a.vm) : href('accounts', a.account ?? '')}><Name text={nameOf(a)} max={40} /></a></td>
@@ -39,7 +39,7 @@
         </tr>
       {/each}</tbody>
     </table></div>
-    <div class="row body small muted">{t().common.shown(num(Math.min(most, all.length), language.lang), num(all.length, language.lang))}{#if all.length > most}<button type="button" class="btn small" onclick={() => (most += page)}>{t().common.more}</button>{/if}</div>
+    <div class="row body small muted">{t().common.shown(num(Math.min(maxRows, all.length), language.lang), num(all.length, language.lang))}{#if all.length > maxRows}<button type="button" class="btn small" onclick={() => (maxRows += page)}>{t().common.more}</button>{/if}</div>
   {:else if live.value}<Empty icon="shield" title={t().policies.nothingDone} />{/if}
 </section>
 {#if stop}

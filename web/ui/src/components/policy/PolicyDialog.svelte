@@ -12,15 +12,15 @@
   import Problem from '../Problem.svelte';
   import Steps from './Steps.svelte';
   let { policy, added, onclose, ondone }: { /** null: make a new policy. */ policy: Policy | null; /** Kinds of steps that features add. */ added: AddedStep[]; onclose: () => void; ondone: () => void } = $props();
-  const was = untrack(() => policy);
-  let name = $state(was?.name ?? '');
-  let on = $state<string[]>(was?.on ?? []);
-  let whom = $state<'all' | 'vm' | 'account'>(was?.vm ? 'vm' : was?.account ? 'account' : 'all');
-  let who = $state(was?.vm || was?.account || '');
-  let mode = $state<Policy['mode']>(was?.mode ?? 'propose');
-  let steps = $state<StepForm[]>(was?.steps?.length ? was.steps.map(formOf) : [firstStep(untrack(() => on))]);
+  const original = untrack(() => policy);
+  let name = $state(original?.name ?? '');
+  let on = $state<string[]>(original?.on ?? []);
+  let whom = $state<'all' | 'vm' | 'account'>(original?.vm ? 'vm' : original?.account ? 'account' : 'all');
+  let who = $state(original?.vm || original?.account || '');
+  let mode = $state<Policy['mode']>(original?.mode ?? 'propose');
+  let steps = $state<StepForm[]>(original?.steps?.length ? original.steps.map(formOf) : [firstStep(untrack(() => on))]);
   // Until somebody changes the first step, it is the one that fits the chosen kinds of incidents.
-  let proposed = was?.steps?.length ? '' : untrack(() => JSON.stringify(steps));
+  let proposed = original?.steps?.length ? '' : untrack(() => JSON.stringify(steps));
   $effect(() => {
     const first = [firstStep(on)];
     untrack(() => {
@@ -29,8 +29,8 @@
       proposed = JSON.stringify(first);
     });
   });
-  let lasts = $state(was?.lasts ?? '10m');
-  let maxVMs = $state(was?.max_vms ?? 10);
+  let lasts = $state(original?.lasts ?? '10m');
+  let maxVMs = $state(original?.max_vms ?? 10);
   const body = $derived({
     mode, ...(on.length ? { on } : {}), ...(whom === 'vm' ? { vm: who.trim() } : whom === 'account' ? { account: who.trim() } : {}),
     ...(mode === 'tell' ? {} : { steps: steps.map((s, i) => stepOf(s, i === 0)), lasts, max_vms: maxVMs }),
@@ -56,15 +56,15 @@
     };
   });
   const save = () => send('PUT', path('policies', name.trim()), body).then(ondone);
-  const most = 8;
+  const maxRows = 8;
 </script>
 
-<Ask title={was ? visible(was.name, 40) : t().policies.add} word={t().common.save} run={save} {onclose}>
-  {#if !was}<div class="field"><label for="p-name">{t().access.name}</label><input id="p-name" type="text" maxlength="64" autocomplete="off" placeholder="spam" bind:value={name} /></div>{/if}
+<Ask title={original ? visible(original.name, 40) : t().policies.add} word={t().common.save} run={save} {onclose}>
+  {#if !original}<div class="field"><label for="p-name">{t().access.name}</label><input id="p-name" type="text" maxlength="64" autocomplete="off" placeholder="spam" bind:value={name} /></div>{/if}
   <fieldset class="field">
     <legend class="label">{t().policies.on}</legend>
     {#each [['attacks', attacks], ['abuses', abuses], ['quotas', quotas]] as const as [group, kinds] (group)}
-      <details open={kinds.some((k) => was?.on?.includes(k))}><summary>{t().incidents.groups[group]}</summary><div class="checks">{#each kinds as k (k)}<label class="check"><input type="checkbox" bind:group={on} value={k} />{kindName(k)}</label>{/each}</div></details>
+      <details open={kinds.some((k) => original?.on?.includes(k))}><summary>{t().incidents.groups[group]}</summary><div class="checks">{#each kinds as k (k)}<label class="check"><input type="checkbox" bind:group={on} value={k} />{kindName(k)}</label>{/each}</div></details>
     {/each}
     <span class="hint">{on.length ? on.map(kindName).join(', ') : t().policies.onHint}</span>
   </fieldset>
@@ -91,8 +91,8 @@
     {#if refused}<Problem error={refused} />
     {:else if preview}
       {#if preview.incidents.length}
-        <ul>{#each preview.incidents.slice(-most) as w (w.incident)}<li>{kindName(w.kind)}, <Name text={nameOf(w)} max={40} />: {#if w.refused}<Name text={w.refused} max={160} />{:else if mode === 'tell'}{t().policies.noBlock}{:else if w.proposed}{t().policies.wouldPropose}{:else}{t().policies.would(w.blocks.length)}{/if}</li>{/each}</ul>
-        {#if preview.incidents.length > most}<p class="small muted">{t().common.shown(String(most), String(preview.incidents.length))}</p>{/if}
+        <ul>{#each preview.incidents.slice(-maxRows) as w (w.incident)}<li>{kindName(w.kind)}, <Name text={nameOf(w)} max={40} />: {#if w.refused}<Name text={w.refused} max={160} />{:else if mode === 'tell'}{t().policies.noBlock}{:else if w.proposed}{t().policies.wouldPropose}{:else}{t().policies.would(w.blocks.length)}{/if}</li>{/each}</ul>
+        {#if preview.incidents.length > maxRows}<p class="small muted">{t().common.shown(String(maxRows), String(preview.incidents.length))}</p>{/if}
       {:else}<p class="muted">{t().policies.wouldNothing(preview.others)}</p>{/if}
     {/if}
   </section>

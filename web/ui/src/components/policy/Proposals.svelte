@@ -16,7 +16,7 @@
   let { incident = '' }: { /** Shows only proposals for this incident. */ incident?: string } = $props();
   const live = new Live((signal) => get<{ items: Answer[] }>('/v1/answers', { state: 'proposed' }, { signal }), { since: () => fleet.rev.objects });
   const items = $derived((live.value?.items ?? []).filter((a) => !incident || a.incident === incident));
-  const most = 5;
+  const maxRows = 5;
   let busy = $state('');
   let asked = $state.raw<Answer | null>(null); // the list may change while the dialog is open
   async function accept(a: Answer, key: string) {
@@ -39,7 +39,7 @@
 
 {#if items.length}
   <section class="stack" aria-label={t().policies.proposals} data-proposals={items.length}>
-    {#each items.slice(0, most) as a (a.incident)}
+    {#each items.slice(0, maxRows) as a (a.incident)}
       <div class="notice warn">
         <Icon name="siren" />
         <div class="grow stack">
@@ -54,7 +54,7 @@
         </div>
       </div>
     {/each}
-    {#if items.length > most}<a href="/policies">{t().policies.more(items.length - most)}</a>{/if}
+    {#if items.length > maxRows}<a href="/policies">{t().policies.more(items.length - maxRows)}</a>{/if}
   </section>
 {/if}
 {#if asked}

@@ -6,7 +6,7 @@
   import Icon from '../Icon.svelte';
   let { steps = $bindable(), added, attacked }: { steps: StepForm[]; added: AddedStep[]; /** The VM may be the victim of the incident. */ attacked: boolean } = $props();
   const directions: Direction[] = ['both', 'in', 'out'];
-  const most = 8;
+  const maxSteps = 8;
   const hint = (kind: string) => t().policies.stepHints[kind] ?? added.find((a) => a.kind === kind)?.help;
 </script>
 
@@ -34,7 +34,7 @@
       </li>
     {/each}
   </ol>
-  {#if steps.length < most}<div><button type="button" class="btn small" onclick={() => steps.push({ ...newStep(), after: '10m' })}><Icon name="plus" />{t().policies.addStep}</button></div>{/if}
+  {#if steps.length < maxSteps}<div><button type="button" class="btn small" onclick={() => steps.push({ ...newStep(), after: '10m' })}><Icon name="plus" />{t().policies.addStep}</button></div>{/if}
 </fieldset>
 
 <style>

@@ -22,27 +22,27 @@ export interface Sentence {
 export function sentenceOf(m: Moment): Sentence {
   const x = own(en);
   const node = (id: string | undefined) => visible(id ?? '', 30);
-  const is = (icon: IconName, look: string, text: string, more = '', why = ''): Sentence => ({
+  const line = (icon: IconName, look: string, text: string, more = '', why = ''): Sentence => ({
     icon, look, text, more, why, subject: m.name || m.vm || '', to: m.vm ? href('vms', m.vm) : '',
   });
   const incident = m.incident ? href('incidents', m.incident) : '';
   switch (m.type) {
     case 'incident_began':
-      return is('siren', 'bad', x.began(kindName(m.kind ?? '')), incident);
+      return line('siren', 'bad', x.began(kindName(m.kind ?? '')), incident);
     case 'incident_ended':
-      return is('siren', 'ok', x.over(kindName(m.kind ?? '')), incident);
+      return line('siren', 'ok', x.over(kindName(m.kind ?? '')), incident);
     case 'vm_new':
-      return is('vms', 'muted', x.appeared(node(m.node)));
+      return line('vms', 'muted', x.appeared(node(m.node)));
     case 'vm_moved':
-      return is('move', 'move', x.moved(node(m.before), node(m.node)));
+      return line('move', 'move', x.moved(node(m.before), node(m.node)));
     case 'vm_lost':
-      return is('warn', 'warn', x.lost(node(m.node)));
+      return line('warn', 'warn', x.lost(node(m.node)));
     case 'vm_gone':
-      return is('x', 'muted', x.gone);
+      return line('x', 'muted', x.gone);
     case 'problem':
-      return { ...is('warn', 'warn', visible(m.text ?? '', 300)), subject: m.node ?? '', to: href('nodes', m.node ?? '') };
+      return { ...line('warn', 'warn', visible(m.text ?? '', 300)), subject: m.node ?? '', to: href('nodes', m.node ?? '') };
     case 'login':
-      return { ...is('user', 'muted', x.login(visible(m.from ?? '', 60))), subject: who(m.actor ?? '') };
+      return { ...line('user', 'muted', x.login(visible(m.from ?? '', 60))), subject: who(m.actor ?? '') };
   }
   const id = m.block ?? '';
   const text = {
@@ -51,7 +51,7 @@ export function sentenceOf(m: Moment): Sentence {
   const over = m.type === 'block_lifted' || m.type === 'block_ended';
   const icon = over ? 'unlock' : m.type === 'block_set' || m.type === 'block_started' ? 'ban' : 'clock';
   const reason = t().reasons[m.reason ?? ''] ?? visible(m.reason ?? '', 30);
-  const sentence = is(icon, over ? 'ok' : icon === 'ban' ? 'blocked' : 'pending', text, href('blacklist', id), [reason, m.note ? visible(m.note.replace(/\n/g, ' '), 120) : ''].filter(Boolean).join(' · '));
+  const sentence = line(icon, over ? 'ok' : icon === 'ban' ? 'blocked' : 'pending', text, href('blacklist', id), [reason, m.note ? visible(m.note.replace(/\n/g, ' '), 120) : ''].filter(Boolean).join(' · '));
   if (m.vm || !m.target) return sentence;
   const target = targetOf(m.target);
   return { ...sentence, subject: target.kind === 'list' ? x.list(target.id) : short(target.id), to: target.kind === 'account' ? href('accounts', target.id) : target.kind === 'list' ? href('lists', target.id) : '' };
