@@ -266,7 +266,7 @@ func whileLeading(ctx context.Context, leads func() bool, run func(context.Conte
 // secrets implements feature.Secrets with the seal key of the fleet.
 type secrets struct {
 	store *fsm.Store
-	key   func() []byte // returns nil if this node is no voter
+	key   func() []byte // returns nil if this node is not a voter
 }
 
 // Seal implements feature.Secrets.

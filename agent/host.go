@@ -34,7 +34,7 @@ func (w *wiring) openTables(ctx context.Context) (t *kernelTables, held nft.Held
 	}
 	w.plan.closeLater(t.blocks, t.lists)
 	if _, err := loadSaved(ctx, w.cfg, t.blocks, t.lists, w.log.With("room", "boot")); err != nil {
-		// This is no reason to stop: the kernel gets the rules as soon as this node has caught up with the fleet.
+		// This is not a reason to stop: the kernel gets the rules as soon as this node has caught up with the fleet.
 		w.log.Error("the saved ruleset is not loaded", "err", err)
 	}
 	held, known := t.blocks.Held()

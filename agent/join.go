@@ -106,7 +106,7 @@ type Joined struct {
 	Again bool `json:"again,omitempty"`
 }
 
-// ErrToken is wrapped by the error of Join if the text is no join token.
+// ErrToken is wrapped by the error of Join if the text is not a valid join token.
 var ErrToken = pki.ErrToken
 
 // RefusedError means that a fleet was reached and did not admit this node, or that the token belongs to another fleet.

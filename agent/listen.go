@@ -43,7 +43,7 @@ func listenAPI(ctx context.Context, address string, conf *tls.Config, passed []*
 		ln, err := net.FileListener(f)
 		if err != nil {
 			closeAll(lns)
-			return nil, fmt.Errorf("socket %d passed by the service manager is no listening socket: %w", i, err)
+			return nil, fmt.Errorf("socket %d passed by the service manager is not a listening socket: %w", i, err)
 		}
 		lns = append(lns, ln)
 	}

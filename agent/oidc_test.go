@@ -46,9 +46,9 @@ func TestOIDCConfig(t *testing.T) {
 		t.Errorf("a secret of two lines: %v", err)
 	}
 	for old, c := range map[string][2]string{
-		`"https://idp.example"`: {`"http://idp.example"`, "no https URL"}, `"palisade"`: {`""`, "client_id"},
+		`"https://idp.example"`: {`"http://idp.example"`, "not an https URL"}, `"palisade"`: {`""`, "client_id"},
 		`"admin"`:         {`"root"`, "none of admin"},
-		`"https://node-1`: {`"http://node-1`, "no https URL"},
+		`"https://node-1`: {`"http://node-1`, "not an https URL"},
 	} {
 		bad := goodConfig + strings.Replace(oidcText, old, c[0], 1)
 		if _, err := parseConfig([]byte(bad)); err == nil || !strings.Contains(err.Error(), c[1]) {

@@ -150,7 +150,7 @@ func (l *Log) AppendAfterGap(lines [][]byte) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if head.Seq < l.head.Seq {
-		return fmt.Errorf("%w: record %d is no gap after record %d", fsm.ErrAuditChain, head.Seq+1, l.head.Seq)
+		return fmt.Errorf("%w: record %d is not a gap after record %d", fsm.ErrAuditChain, head.Seq+1, l.head.Seq)
 	}
 	if err := l.closeFile(); err != nil {
 		return err

@@ -99,7 +99,7 @@ type Summary struct {
 type Gap struct{ First, Last uint64 }
 
 // Verify reads every file and follows the chain. The error wraps fsm.ErrAuditChain and names the record
-// if one was changed, is missing or is out of order. A gap that AppendAfterGap has left is no error.
+// if one was changed, is missing or is out of order. A gap that AppendAfterGap has left is not an error.
 func (l *Log) Verify(ctx context.Context) (Summary, error) {
 	for {
 		sum, err := l.verify(ctx)

@@ -76,7 +76,7 @@ func Read(r io.Reader, key Key) (*Content, error) {
 		if _, none := errors.AsType[*age.NoIdentityMatchError](err); none {
 			return nil, errors.New("the backup is encrypted for another key or with another passphrase")
 		}
-		return nil, fmt.Errorf("this is no backup, or it is damaged: %w", err)
+		return nil, fmt.Errorf("this is not a backup, or it is damaged: %w", err)
 	}
 	c, err := read(plain)
 	if err != nil {

@@ -32,7 +32,7 @@ func ParseRecipients(texts []string) (Recipients, error) {
 	for _, text := range texts {
 		got, err := age.ParseRecipients(strings.NewReader(text))
 		if err != nil || len(got) != 1 {
-			return Recipients{}, fmt.Errorf("%.80q is no age recipient; one begins with age1 and is made by age-keygen", text)
+			return Recipients{}, fmt.Errorf("%.80q is not a valid age recipient; one begins with age1 and is made by age-keygen", text)
 		}
 		out.list = append(out.list, got[0])
 	}

@@ -19,7 +19,7 @@ func TestANewMemberIsAwaited(t *testing.T) {
 					return m.Alive, m.Awaited
 				}
 			}
-			t.Fatal("n3 is no member")
+			t.Fatal("n3 is not a member")
 			return false, false
 		}
 		if alive, awaited := absent(); alive || !awaited {

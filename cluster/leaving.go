@@ -110,7 +110,7 @@ func sameMembers(l *raft.Log, ids []string) bool {
 const lonelyAsked = 3
 
 // errRemoved ends raft on this node, because it is no longer a member.
-var errRemoved = errors.New("this node is no member of raft any more")
+var errRemoved = errors.New("this node is no longer a member of raft")
 
 // tellMembers returns the list of raft's members that this node has applied, and a proof if this node has the seal key.
 func (c *Cluster) tellMembers() *peerpb.Membership {

@@ -33,7 +33,7 @@ type Offline struct {
 var ErrInUse = logstore.ErrInUse
 
 // ReadOffline reads the store in dir. It changes nothing, except that it completes or removes what a crash has left unfinished. A missing
-// or empty store is no error. For a damaged store it returns an error and no content.
+// or empty store is not an error. For a damaged store it returns an error and no content.
 func ReadOffline(dir string, logger *slog.Logger) (*Offline, error) {
 	out := &Offline{State: fsm.NewStore()}
 	d, err := logstore.OpenStopped(dir, logger)

@@ -74,7 +74,7 @@ func (c *Cluster) takeKeys(ctx context.Context, f *fsm.Fleet) (done bool, err er
 // for members only, because after a restore, a node that the state does not have may still hold a valid certificate.
 func (c *Cluster) knows(node string) error {
 	if _, ok := c.dir.Peer(node); !ok {
-		return fmt.Errorf("%w: node %q is no member", fsm.ErrUnavailable, node)
+		return fmt.Errorf("%w: node %q is not a member", fsm.ErrUnavailable, node)
 	}
 	return nil
 }

@@ -73,7 +73,7 @@ func (a *applier) setTimes(b *Block, op AddBlock) (start time.Time, refused *Err
 // stamp formats a time for people, to the millisecond.
 func stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.999Z07:00") }
 
-// blockTarget resolves and checks the target of a block. Protected addresses are no reason to refuse a block on a VM or an account: they
+// blockTarget resolves and checks the target of a block. Protected addresses are not a reason to refuse a block on a VM or an account: they
 // are left out when the kernel's rules are compiled.
 func (a *applier) blockTarget(t Target) (Target, *Error) {
 	if given := t.given(); given != 1 {
@@ -167,7 +167,7 @@ func (a *applier) elsewhere(t Target, reason string) string {
 // openBlock returns an active or pending block. If a revision is given, the block must have it.
 func (a *applier) openBlock(id string, revision uint64) (*Block, *Error) {
 	if _, ok := ParseBlockID(id); !ok {
-		return nil, &Error{CodeInvalid, "id", quote(id) + ` is no block id, which looks like "b17"`}
+		return nil, &Error{CodeInvalid, "id", quote(id) + ` is not a valid block id, which looks like "b17"`}
 	}
 	b, ok := a.Block(id)
 	if !ok {

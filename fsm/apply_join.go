@@ -329,7 +329,7 @@ func checkAddress(field, s string, numeric bool) *Error {
 	ip, none := netip.ParseAddr(host)
 	switch {
 	case err != nil || bad != nil || n == 0 || host == "" || numeric && none != nil || none != nil && checkID("", host) != nil:
-		return &Error{CodeInvalid, field, quote(s) + ` is no address and port, which look like "192.0.2.1:7701"`}
+		return &Error{CodeInvalid, field, quote(s) + ` is not a valid address and port, which look like "192.0.2.1:7701"`}
 	case none == nil && (ip.IsUnspecified() || ip.IsMulticast()):
 		return &Error{CodeInvalid, field, s + " is not an address that others can reach"}
 	}

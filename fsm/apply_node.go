@@ -152,7 +152,7 @@ func (op DeleteGuard) apply(a *applier) Result {
 
 func checkAddrs(field string, in []netip.Addr) *Error {
 	if i := slices.IndexFunc(in, func(a netip.Addr) bool { return !a.IsValid() }); i >= 0 {
-		return &Error{CodeInvalid, fmt.Sprintf("%s[%d]", field, i), "is no address"}
+		return &Error{CodeInvalid, fmt.Sprintf("%s[%d]", field, i), "is not a valid address"}
 	}
 	return nil
 }

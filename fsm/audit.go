@@ -34,7 +34,7 @@ var ErrAuditChain = errors.New("the audit chain is broken")
 func AuditFrom(line []byte) (AuditChain, error) {
 	seq, prev, ok := auditLink(line)
 	if !ok {
-		return AuditChain{}, fmt.Errorf("%w: the first line is no audit record", ErrAuditChain)
+		return AuditChain{}, fmt.Errorf("%w: the first line is not a valid audit record", ErrAuditChain)
 	}
 	return AuditChain{Seq: seq - 1, Head: prev}, nil
 }
@@ -45,7 +45,7 @@ func (c *AuditChain) Next(line []byte) error {
 	seq, prev, ok := auditLink(line)
 	switch {
 	case !ok:
-		return fmt.Errorf("%w: what follows record %d is no audit record", ErrAuditChain, c.Seq)
+		return fmt.Errorf("%w: what follows record %d is not a valid audit record", ErrAuditChain, c.Seq)
 	case seq > c.Seq+1:
 		return fmt.Errorf("%w: record %d follows record %d: %d are missing", ErrAuditChain, seq, c.Seq, seq-c.Seq-1)
 	case seq <= c.Seq:

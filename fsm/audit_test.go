@@ -181,7 +181,7 @@ func TestTamperingIsFoundAndNamed(t *testing.T) {
 		"first removed": {lines[1:], "record 2 follows record 0: 1 are missing"},
 		"swapped":       {[][]byte{lines[0], lines[2], lines[1]}, "record 3 follows record 1"},
 		"repeated":      {[][]byte{lines[0], lines[1], lines[1]}, "record 2 follows record 2: it is repeated"},
-		"foreign":       {[][]byte{lines[0], []byte(`{"prev":1}`)}, "what follows record 1 is no audit record"},
+		"foreign":       {[][]byte{lines[0], []byte(`{"prev":1}`)}, "what follows record 1 is not a valid audit record"},
 	} {
 		if _, err := check(c.forged); err == nil || !strings.Contains(err.Error(), c.problem) {
 			t.Errorf("%s: %v, want %q", name, err, c.problem)

@@ -161,13 +161,13 @@ func TestParsePrefix(t *testing.T) {
 		}
 	}
 	for in, problem := range map[string]string{
-		"":                    "no IPv4 or IPv6",
-		"web":                 "no IPv4 or IPv6",
-		"198.51.100":          "no IPv4 or IPv6",
-		"198.51.100.7/33":     "no IPv4 or IPv6",
-		"198.51.100.07":       "no IPv4 or IPv6",
-		" 198.51.100.7":       "no IPv4 or IPv6", //nolint:gocritic // the space is the case
-		"198.51.100.7-9":      "no IPv4 or IPv6",
+		"":                    "not a valid IPv4 or IPv6",
+		"web":                 "not a valid IPv4 or IPv6",
+		"198.51.100":          "not a valid IPv4 or IPv6",
+		"198.51.100.7/33":     "not a valid IPv4 or IPv6",
+		"198.51.100.07":       "not a valid IPv4 or IPv6",
+		" 198.51.100.7":       "not a valid IPv4 or IPv6", //nolint:gocritic // the space is the case
+		"198.51.100.7-9":      "not a valid IPv4 or IPv6",
 		"198.51.100.7/24":     "198.51.100.0/24",
 		"2001:db8::1/64":      "2001:db8::/64",
 		"fe80::1%eth0":        "zone",

@@ -20,14 +20,14 @@ func ParsePrefix(field, s string) (netip.Prefix, *Error) {
 	if !strings.Contains(s, "/") {
 		a, err := netip.ParseAddr(s)
 		if err != nil {
-			return invalid("%s is no IPv4 or IPv6 address or CIDR", quote(s))
+			return invalid("%s is not a valid IPv4 or IPv6 address or CIDR", quote(s))
 		}
 		a = a.Unmap()
 		return netip.PrefixFrom(a, a.BitLen()), nil
 	}
 	p, err := netip.ParsePrefix(s)
 	if err != nil {
-		return invalid("%s is no IPv4 or IPv6 address or CIDR", quote(s))
+		return invalid("%s is not a valid IPv4 or IPv6 address or CIDR", quote(s))
 	}
 	if p.Addr().Is4In6() {
 		if p.Bits() < 96 {

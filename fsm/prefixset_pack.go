@@ -132,7 +132,7 @@ func (c *setCutter) finish() PrefixSet {
 	return PrefixSet{v4: slices.Clip(c.v4.blocks), v6: slices.Clip(c.v6.blocks), n: c.v4.n + c.v6.n}
 }
 
-var errPacked = errors.New("is no packed prefix")
+var errPacked = errors.New("is not a valid packed prefix")
 
 // appendPacked returns the set with further packed entries. It checks that they are valid prefixes for a list, in order, and none inside
 // another. The set itself does not change.

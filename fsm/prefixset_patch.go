@@ -150,7 +150,7 @@ func carve(p netip.Prefix, holes []netip.Prefix, yield func(netip.Prefix) bool) 
 	return carve(low, inLow, yield) && carve(high, holes, yield)
 }
 
-// halves splits a prefix that is no single address.
+// halves splits a prefix that is not a single address.
 func halves(p netip.Prefix) (low, high netip.Prefix) {
 	bits := p.Bits() + 1
 	b := p.Addr().AsSlice()

@@ -24,7 +24,7 @@ func (r *recordReader) result(keep *encodedResult) (*resultRecord, error) {
 		return nil, err
 	}
 	if m.Outcome == nil || m.Fingerprint == [32]byte{} {
-		return nil, damaged("result %d is no result", m.Seq)
+		return nil, damaged("result %d is not a valid result", m.Seq)
 	}
 	keep.addEncoded(r.buf, m.Outcome, func(of *Result) record { c := *m; c.Outcome = of; return &c })
 	const depth = 2 // the items of a batch, and the items of a LiftReason in it

@@ -174,7 +174,7 @@ func checkLink(field, s string) *Error {
 	}
 	u, err := url.Parse(s)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return &Error{CodeInvalid, field, quote(s) + ` is no link, which looks like "https://pay.example/"`}
+		return &Error{CodeInvalid, field, quote(s) + ` is not a valid link, which looks like "https://pay.example/"`}
 	}
 	return nil
 }

@@ -139,7 +139,7 @@ func readFault(err error) *wire.Problem {
 		return Refuse(wire.CodeTooLarge, "the body has more than the %d bytes allowed; send it in parts", tooLarge.Limit)
 	}
 	if kind := (*text.KindError)(nil); errors.As(err, &kind) {
-		return Refuse(wire.CodeMediaType, "the body is no JSON lines: %s", kind)
+		return Refuse(wire.CodeMediaType, "the body is not JSON lines: %s", kind)
 	}
 	return Refuse(wire.CodeRequestTimeout, "the body did not arrive whole within %s", bulkReadTimeout)
 }

@@ -172,7 +172,8 @@ func wireAccount(v *fsm.View, a *fsm.Account, scope Scope) wire.Account {
 	return out
 }
 
-// wireNode combines what a node registered (nil if it never did), how the cluster sees it (nil if it is no member), and what it answered.
+// wireNode combines what a node registered (nil if it never did), how the cluster sees it (nil if it is not a member), and what it
+// answered.
 func (s *Server) wireNode(n *fsm.Node, m *fsm.Member, r *reply) wire.Node {
 	out := wire.Node{Role: "follower", Addresses: []string{}}
 	if n != nil {

@@ -54,7 +54,7 @@ func (s *Server) createJoinToken(ctx context.Context, in *createJoinTokenInput) 
 	if in.Body.TTL != "" {
 		var err error
 		if ttl, err = wire.ParseDuration(in.Body.TTL); err != nil {
-			return nil, RefuseField("body.ttl", in.Body.TTL, `is no duration, which looks like "15m" or "2h"`)
+			return nil, RefuseField("body.ttl", in.Body.TTL, `is not a valid duration, which looks like "15m" or "2h"`)
 		}
 	}
 	token, err := s.newJoinToken()

@@ -205,7 +205,7 @@ func FuzzCheckJSON(f *testing.F) {
 			return
 		}
 		if plain, err := text.Bytes(b); err != nil || !json.Valid(plain) {
-			t.Fatalf("%q is no JSON", b)
+			t.Fatalf("%q is not JSON", b)
 		}
 	})
 }

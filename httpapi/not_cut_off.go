@@ -17,7 +17,7 @@ const (
 	whySilentSince  = "its agent does not answer, and whether its kernel has the block is not known; start it there: systemctl start palisade"
 	whyChanged      = "the VM was changed, and its agent does not answer since; start it there: systemctl start palisade"
 	whyUnconfirmed  = "its agent has not confirmed it yet"
-	whyNoMember     = "that node is no member of the fleet any more"
+	whyNoMember     = "that node is no longer a member of the fleet"
 	whyUnidentified = "no interface and no address of it is known: declare its addresses, or see why its hypervisor reports none"
 )
 

@@ -40,7 +40,7 @@ type Options struct {
 	// LibvirtHook answers libvirt's hook: whether a guest may migrate to this node. It takes no longer than the node's configuration allows.
 	// nil admits all guests.
 	LibvirtHook func(ctx context.Context, call wire.LibvirtHook) wire.LibvirtAnswer
-	// UI answers GET and HEAD of every path that is no route and not under /v1, without authentication; nil if there is none.
+	// UI answers GET and HEAD of every path that is not a route and not under /v1, without authentication; nil if there is none.
 	UI        http.Handler
 	Proxies   []netip.Prefix       // whose header X-Forwarded-For is trusted
 	Routes    []Route              // of features

@@ -22,8 +22,8 @@ func TestOneNetworkInEveryForm(t *testing.T) {
 		"192.0.2.1-192.0.2.6": "4 networks, give them one by one: 192.0.2.1/32, 192.0.2.2/31, 192.0.2.4/31, 192.0.2.6/32",
 		"192.0.2.1/24":        "the prefix is 192.0.2.0/24",
 		"192.0.2.9-192.0.2.1": "before it begins",
-		"192.0.2.300":         "no IPv4 or IPv6 address",
-		"192.*.2.0":           "no IPv4 or IPv6 address",
+		"192.0.2.300":         "not a valid IPv4 or IPv6 address",
+		"192.*.2.0":           "not a valid IPv4 or IPv6 address",
 	} {
 		if p, refused := ParsePrefix("prefix", text); refused == nil || !strings.Contains(refused.Detail, want) {
 			t.Errorf("%s: %s %v, want %q", text, p, refused, want)

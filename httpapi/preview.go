@@ -41,7 +41,7 @@ func (s *Server) preview(ctx context.Context, op fsm.Op, fields func() sent) err
 	if t, ok := targetOfOp(v, op); ok {
 		out.Impact = impactOf(v, t, subject(op))
 		showBilling(callerOf(ctx), out.Impact)
-		if out.Impact != nil { // blocks that the op itself lifts are no overlaps
+		if out.Impact != nil { // blocks that the op itself lifts are not overlaps
 			out.Impact.Overlaps = slices.DeleteFunc(out.Impact.Overlaps, func(b wire.Block) bool {
 				return slices.ContainsFunc(out.Would.Blocks, func(lifted wire.Block) bool { return lifted.ID == b.ID })
 			})

@@ -246,7 +246,7 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 	}
 	for id := range table {
 		if !known[id] {
-			t.Errorf("%s is no route", id)
+			t.Errorf("%s is not a route", id)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func TestTracker(t *testing.T) {
 			{seen("b running"), false, []string{"b running"}},
 			{seen(), false, []string{}},
 		},
-		"unclear: it stays what it was, and is no news": {
+		"unclear: it stays what it was, and is not news": {
 			{seen("a running", "b stopped", "c unclear"), false, []string{"a running", "b stopped", "c stopped", "+a"}},
 			{seen("a unclear", "b unclear", "c unclear"), false, nil},
 			{seen("a unclear", "b unclear", "c unclear"), true, nil}, // read again after a failure: an unclear VM does not count as arrived

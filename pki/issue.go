@@ -166,7 +166,7 @@ func Hostname(s string) bool {
 // nodeURI is the identity in a node's certificate: palisade://FLEET/node/ID.
 func nodeURI(fleet, node string) (*url.URL, error) {
 	if !plain(fleet) || !plain(node) || strings.ContainsRune(fleet, ':') {
-		return nil, fmt.Errorf("%q and %q are no ids of a fleet and a node", fleet, node)
+		return nil, fmt.Errorf("%q and %q are not valid ids of a fleet and a node", fleet, node)
 	}
 	return &url.URL{Scheme: "palisade", Host: fleet, Path: "/node/" + node}, nil
 }

@@ -19,7 +19,7 @@ const (
 )
 
 // ErrToken is wrapped by the errors for a text that is not a join token.
-var ErrToken = errors.New("this is no join token")
+var ErrToken = errors.New("this is not a valid join token")
 
 // JoinToken admits one node to a fleet once, and tells the node which fleet is the right one. Only Text and Secret return its secret.
 type JoinToken struct {
@@ -64,7 +64,7 @@ func (t JoinToken) Text() string {
 	return tokenPrefix + base64.RawURLEncoding.EncodeToString(raw)
 }
 
-// ID names the token among those of its fleet, in hex. It is no secret.
+// ID names the token among those of its fleet, in hex. It is not secret.
 func (t JoinToken) ID() string { return hex.EncodeToString(t.id[:]) }
 
 // SecretHash is what the fleet keeps of the secret.

@@ -119,7 +119,7 @@ func ReadMember(leaf *x509.Certificate) (Member, error) {
 	node, _ := strings.CutPrefix(uri.Path, "/node/")
 	want, err := nodeURI(uri.Host, node)
 	if err != nil || want.String() != uri.String() {
-		return Member{}, fmt.Errorf("%w: %q is no identity", ErrNotNode, uri.String())
+		return Member{}, fmt.Errorf("%w: %q is not a valid identity", ErrNotNode, uri.String())
 	}
 	return Member{
 		Fleet: uri.Host, Node: node, Serial: leaf.SerialNumber.Uint64(), KeyHash: KeyHash(leaf),

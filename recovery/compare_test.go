@@ -103,7 +103,7 @@ func TestLossesAreCarriedOver(t *testing.T) {
 	now.do(fsm.LiftBlock{ID: "b2"})
 	now.do(fsm.AddBlock{Target: prefix("192.0.2.8/32"), Kind: fsm.Limit, Direction: fsm.In, Rate: fsm.Rate{Packets: 10}, Force: true})
 	now.do(fsm.AddBlock{Target: prefix("192.0.2.7/32"), StartsAt: time.Unix(1_000_000, 0), Force: true}) // b6, pending
-	now.do(fsm.AddBlock{                                                                                 // b7 is no loss: b1 cuts off more
+	now.do(fsm.AddBlock{                                                                                 // b7 is not a loss: b1 cuts off more
 		Target: fsm.Target{VM: "vm1"}, Kind: fsm.Limit, Direction: fsm.Out, Rate: fsm.Rate{Bits: 9000}, Reason: "abuse", Force: true,
 	})
 	now.do(fsm.AddBlock{Target: prefix("192.0.0.0/12"), ConfirmWithin: time.Hour}) // b8, never confirmed

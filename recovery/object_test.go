@@ -127,7 +127,7 @@ func TestWhatWasAgreedIsListed(t *testing.T) {
 	}
 }
 
-// TestANewerBackupLosesNothing: changes that the backup has and the state on the disk does not have are no losses.
+// TestANewerBackupLosesNothing: changes that the backup has and the state on the disk does not have are not losses.
 func TestANewerBackupLosesNothing(t *testing.T) {
 	now, backup := newLog(t, base()...), newLog(t, base()...)
 	for _, l := range []*log{now, backup} {

@@ -102,7 +102,7 @@ func TestSlowSpoofedFloodsCutOffNoCustomer(t *testing.T) {
 			defer func() { _ = unix.Close(fd) }()
 			for i := 0; time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 				for range 15 {
-					// Packets that can't be sent are no part of the flood.
+					// Packets that can't be sent are not part of the flood.
 					_ = unix.Sendto(fd, packets[i%len(packets)], 0, &unix.SockaddrInet4{Addr: vm.V4.As4()})
 					i++
 				}
@@ -122,7 +122,7 @@ func TestSlowSpoofedFloodsCutOffNoCustomer(t *testing.T) {
 	}
 	for _, vm := range []string{"vm-1", "vm-3"} {
 		if !slices.ContainsFunc(result.Incidents, func(i string) bool { return strings.HasPrefix(i, vm) }) {
-			t.Errorf("seed %d: the flood at %s is no incident: %v", seed, vm, result.Incidents)
+			t.Errorf("seed %d: the flood at %s is not an incident: %v", seed, vm, result.Incidents)
 		}
 	}
 	if len(result.Dropped) > 0 {

@@ -53,7 +53,7 @@ func drillCommands(t *testing.T, text string) [][3]string {
 		for l := range strings.Lines(fence[1]) {
 			m := line.FindStringSubmatch(strings.TrimSuffix(l, "\n"))
 			if m == nil {
-				t.Fatalf("this line of the drill is no command: %q", l)
+				t.Fatalf("this line of the drill is not a command: %q", l)
 			}
 			out = append(out, [3]string{m[1], m[2], m[3]})
 		}

@@ -129,7 +129,8 @@ func TestARestartKeepsSinceWhenABlockIsInForce(t *testing.T) {
 	stop()
 }
 
-// TestTimesOfAnotherKernelAreNotTaken checks that saved times are ignored after a reboot, and that a damaged or missing file is no error.
+// TestTimesOfAnotherKernelAreNotTaken checks that saved times are ignored after a reboot, and that a damaged or missing file is not an
+// error.
 func TestTimesOfAnotherKernelAreNotTaken(t *testing.T) {
 	old := time.Now().Add(-time.Hour)
 	saved := func(boot string) []byte {

@@ -109,7 +109,7 @@ func lasting(all, left time.Duration) (signed, ends time.Time) {
 	return ends.Add(-all), ends
 }
 
-// TestEachProblemBeginsAndEnds causes and ends each problem. Values below the limits, and short failures, are no problem.
+// TestEachProblemBeginsAndEnds causes and ends each problem. Values below the limits, and short failures, are not a problem.
 func TestEachProblemBeginsAndEnds(t *testing.T) {
 	type illness struct {
 		ill    func(p *patient)

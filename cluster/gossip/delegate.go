@@ -48,7 +48,7 @@ func (g *delegate) NotifyAlive(n *memberlist.Node) error {
 		return nil // memberlist panics if it leaves without having joined
 	}
 	if _, ok := g.opts.Members.Peer(n.Name); !ok {
-		return fmt.Errorf("node %q is no member of the fleet", n.Name)
+		return fmt.Errorf("node %q is not a member of the fleet", n.Name)
 	}
 	return nil
 }

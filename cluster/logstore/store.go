@@ -100,7 +100,7 @@ func OpenStopped(dir string, logger *slog.Logger) (*Store, error) {
 		return nil, err
 	}
 	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) {
-		return nil, nil //nolint:nilnil // a missing store is no error
+		return nil, nil //nolint:nilnil // a missing store is not an error
 	}
 	s, err := open(offline(dir, logger))
 	if inUse(err) {
@@ -109,7 +109,8 @@ func OpenStopped(dir string, logger *slog.Logger) (*Store, error) {
 	return s, err
 }
 
-// offline returns the options for a store while no agent runs on it: a failure is only an error of the call, and a slow disk is no failure.
+// offline returns the options for a store while no agent runs on it: a failure is only an error of the call, and a slow disk is not a
+// failure.
 func offline(dir string, logger *slog.Logger) Options {
 	return Options{Dir: dir, Stuck: time.Minute, Fatal: func(error) {}, Logger: logger}
 }

@@ -89,7 +89,7 @@ func (w *watchdog) fail(err error) error {
 	return err
 }
 
-// do runs a call that may take the given multiple of the limit. A missing key or entry is no failure.
+// do runs a call that may take the given multiple of the limit. A missing key or entry is not a failure.
 func (w *watchdog) do(what string, times int, run func() error) error {
 	if err := w.err(); err != nil {
 		return err

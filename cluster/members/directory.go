@@ -135,7 +135,7 @@ func (d *Directory) Accepts(m pki.Member) error {
 }
 
 // MustCut reports whether an open connection must be closed because of the certificate at its other end. A certificate that was renewed for
-// the same key is no reason, because the holder of the key could reconnect at once.
+// the same key is not a reason, because the holder of the key could reconnect at once.
 func (d *Directory) MustCut(m pki.Member) bool {
 	p, known := d.Now().All[m.Node]
 	return known && (p.Retired || m.Serial < p.Confirmed && p.KeyHash != hex.EncodeToString(m.KeyHash[:]))

@@ -322,7 +322,7 @@ func (c *Contacts) noteAnswer(from string, h http.Header, text string) {
 	refuses := word == refusedCopy
 	c.mu.Lock()
 	delete(c.rejecting, from)
-	if word != refusedYet { // "undecided" is no answer
+	if word != refusedYet { // "undecided" is not an answer
 		c.accepting[from] = !refuses
 	}
 	c.mu.Unlock()

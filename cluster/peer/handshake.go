@@ -123,7 +123,7 @@ func (p *Port) check(ctx context.Context, raw *peerConn, conn *tls.Conn, proto s
 			return err
 		}
 		if !p.opts.MayRaft(member.Node, proven) {
-			return fmt.Errorf("%w: node %q is no voter and may not speak raft", members.ErrRefused, member.Node)
+			return fmt.Errorf("%w: node %q is not a voter and may not speak raft", members.ErrRefused, member.Node)
 		}
 	}
 	return p.enrol(raw, member, proto)

@@ -10,8 +10,8 @@
 // above that one, and continues at its own index, while the nodes below it wait a moment before they look for another upstream, too.
 //
 // Streaming is safe because entries are committed and have checksums, and a node accepts only the entry with the next index. So the log of
-// each node is a prefix of the fleet's log, as long as the upstreams are honest. A checksum is no signature: a non-voter in hostile hands
-// can send anything to those below it until it is retired. Their state hashes then differ.
+// each node is a prefix of the fleet's log, as long as the upstreams are honest. A checksum is not a signature: a non-voter in hostile
+// hands can send anything to those below it until it is retired. Their state hashes then differ.
 //
 // Rejected: a tree that is computed from the list of members, because each join would move many nodes, and nodes with different lists would
 // build different trees; and sending entries on before they are on the node's own disk, because the nodes below could then be ahead of a

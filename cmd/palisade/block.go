@@ -399,7 +399,7 @@ func (c *ScheduleCmd) Run(ctx context.Context, g *Globals, api *client.Client) e
 	})
 }
 
-// addressRange returns the prefixes that cover a range such as 203.0.113.10-203.0.113.19, or nil if the target is no range.
+// addressRange returns the prefixes that cover a range such as 203.0.113.10-203.0.113.19, or nil if the target is not a range.
 func (c *BlockAddCmd) addressRange() []netip.Prefix {
 	if c.VM || c.Account || c.List {
 		return nil

@@ -178,7 +178,7 @@ func message(err error, names typedNames) string {
 		b.WriteString("\nIf that was this same change, sent before, it is done.")
 	}
 	if strings.HasPrefix(problem.Detail, "target.vm: no VM has") || strings.HasPrefix(problem.Detail, "target.prefix: ") &&
-		strings.Contains(problem.Detail, " is no IPv4 ") {
+		strings.Contains(problem.Detail, " IPv4 or IPv6 address") {
 		b.WriteString("\nAn account is a target with --account, a list with --list.")
 	}
 	return b.String()

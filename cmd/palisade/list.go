@@ -245,7 +245,7 @@ type ListPatchCmd struct {
 	Remove      []string `placeholder:"PREFIX" help:"Address or CIDR to remove; of an entry around it, the rest stays."`
 	Owner       *string  `clear:"" help:"Who is responsible for it."`
 	Note        *string  `clear:"" help:"Note of the list, for people."`
-	SkipInvalid bool     `help:"Leave out what is no address or CIDR."`
+	SkipInvalid bool     `help:"Leave out what is not a valid address or CIDR."`
 	Force       bool     `help:"Allow a change that empties or shrinks a blocked list, or makes its block wider than the settings allow. Needs the scope admin."`
 	IfMatch     uint64   `sets:"If-Match,if_revision" placeholder:"REVISION" help:"Only if the list has this revision."`
 	Wait        bool     `help:"If there is a block on the list, wait until every live node has the change in its kernel."`

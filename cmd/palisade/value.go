@@ -50,7 +50,7 @@ func parseTime(s string, now time.Time) (time.Time, error) {
 		}
 	}
 	return time.Time{}, fmt.Errorf(
-		`%q is no time: want for example "2h" from now, "tomorrow 9:00" or "2026-12-24 09:00" in local time, or "2026-12-24T09:00:00+01:00"`, s)
+		`%q is not a valid time: want for example "2h" from now, "tomorrow 9:00" or "2026-12-24 09:00" in local time, or "2026-12-24T09:00:00+01:00"`, s)
 }
 
 // span is a duration on the command line, with days; it is sent as it was typed.

@@ -291,7 +291,7 @@ table inet %[1]s {
 	return f.nft(ctx, node, rules)
 }
 
-// HealNode undoes CutNode. It is no error if the node is not cut.
+// HealNode undoes CutNode. It is not an error if the node is not cut.
 func (f *Fleet) HealNode(ctx context.Context, node string) error {
 	return f.nft(ctx, node, fmt.Sprintf("add table inet %[1]s\ndelete table inet %[1]s\n", cutTable))
 }

@@ -56,7 +56,7 @@ func (f *Fleet) TellUnnoticed(vm, node, phase string) error {
 	return errors.Join(err, os.Remove(other))
 }
 
-// Forget makes a node's hypervisor no longer report a light guest. It is no error if the guest was not reported.
+// Forget makes a node's hypervisor no longer report a light guest. It is not an error if the guest was not reported.
 func (f *Fleet) Forget(vm, node string) error {
 	g, n, err := f.light(vm, node)
 	if err != nil {

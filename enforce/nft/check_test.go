@@ -75,7 +75,7 @@ func check(t *testing.T, k *Kernel, none bool) {
 }
 
 // TestCheckOfAQuietKernel: while nothing changes, a check only reads the generation of the kernel's rules. Changes by other programs to
-// their own tables, and our own changes, are no difference.
+// their own tables, and our own changes, do not count as a difference.
 func TestCheckOfAQuietKernel(t *testing.T) {
 	n := newNetNS(t)
 	k := adopted(t, n)
@@ -141,7 +141,7 @@ func TestTheRestIsReckoned(t *testing.T) {
 	}
 }
 
-// TestCheckBesideChanges: elements that are added or removed during a check are no difference.
+// TestCheckBesideChanges: elements that are added or removed during a check do not count as a difference.
 func TestCheckBesideChanges(t *testing.T) {
 	n := newNetNS(t)
 	k := adopted(t, n)

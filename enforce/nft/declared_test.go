@@ -223,15 +223,15 @@ func TestDeclarationsThatCantBeRead(t *testing.T) {
 		return table.Table{Family: table.Inet, Chains: []table.Chain{{Name: "c", Rules: []string{text}}}}
 	}
 	for text, bad := range map[string]table.Table{
-		`"colour" is not known`:             rule("colour blue drop"),
-		`"{" is no inet_service`:            rule("tcp dport { 80, 443 } accept"),
-		`"10.0.0.300" is no IPv4 address`:   rule("ip saddr 10.0.0.300 drop"),
-		`"10.0.0.0/-1" is no prefix`:        rule("ip saddr 10.0.0.0/-1 drop"),
-		`tcp dport can't be set`:            rule("tcp dport set 5"),
-		`burst "4096 mbytes": want`:         rule("limit rate 1 mbytes/second burst 4096 mbytes drop"),
-		`hook "forwards": want one of`:      {Family: table.Inet, Chains: []table.Chain{{Name: "c", Hook: "forwards"}}},
-		`table of family "ethernet": want`:  {Family: "ethernet"},
-		`type "ip" of a set: want ifname, `: {Family: table.Inet, Sets: []table.Set{{Name: "s", Type: "ip"}}},
+		`"colour" is not known`:                    rule("colour blue drop"),
+		`"{" is not a valid inet_service`:          rule("tcp dport { 80, 443 } accept"),
+		`"10.0.0.300" is not a valid IPv4 address`: rule("ip saddr 10.0.0.300 drop"),
+		`"10.0.0.0/-1" is not a valid prefix`:      rule("ip saddr 10.0.0.0/-1 drop"),
+		`tcp dport can't be set`:                   rule("tcp dport set 5"),
+		`burst "4096 mbytes": want`:                rule("limit rate 1 mbytes/second burst 4096 mbytes drop"),
+		`hook "forwards": want one of`:             {Family: table.Inet, Chains: []table.Chain{{Name: "c", Hook: "forwards"}}},
+		`table of family "ethernet": want`:         {Family: "ethernet"},
+		`type "ip" of a set: want ifname, `:        {Family: table.Inet, Sets: []table.Set{{Name: "s", Type: "ip"}}},
 		`element "x . y" has 2 parts`: {Family: table.Inet,
 			Sets: []table.Set{{Name: "s", Type: "ipv4_addr", Elements: table.ElementsOf("x . y")}}},
 	} {

@@ -48,8 +48,8 @@ func (d *devices) missing() bool { return len(d.list) > 0 && d.held && !d.ready 
 
 func (d *devices) unneeded() bool { return d.list != nil && len(d.list) == 0 && d.ready }
 
-// hook creates the base chains of the devices, if the table has the chains to which they lead. A refusal by the kernel is no error, because
-// guests on bridges must not wait for devices: unenforced returns it. The caller holds mu.
+// hook creates the base chains of the devices, if the table has the chains to which they lead. A refusal by the kernel is not an error,
+// because guests on bridges must not wait for devices: unenforced returns it. The caller holds mu.
 func (d *devices) hook(ctx context.Context) error {
 	if !d.ready || d.list == nil {
 		return nil
@@ -177,6 +177,6 @@ func (d *driver) spareDevices(ctx context.Context, err error) bool {
 	d.devices.mu.Lock()
 	defer d.devices.mu.Unlock()
 	d.devices.ready = false
-	_ = d.devices.tolerate(ctx, d.failed(err)) // a refusal is no error
+	_ = d.devices.tolerate(ctx, d.failed(err)) // a refusal is not an error
 	return true
 }

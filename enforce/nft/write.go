@@ -134,7 +134,7 @@ func (b *writer) elements(typ uint16, flags netlink.HeaderFlags, verb string, in
 	}
 }
 
-// clear deletes a table. It is no error if the table does not exist.
+// clear deletes a table. It is not an error if the table does not exist.
 func (b *writer) clear(f family) {
 	b.addTable(f) // the kernel refuses to delete a missing table
 	b.deleteTable(f)

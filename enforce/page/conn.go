@@ -101,7 +101,7 @@ func originalDestination(c net.Conn) (netip.AddrPort, error) {
 	sc, ok := c.(syscall.Conn)
 	local, isTCP := c.LocalAddr().(*net.TCPAddr)
 	if !ok || !isTCP {
-		return netip.AddrPort{}, fmt.Errorf("%T is no TCP connection", c)
+		return netip.AddrPort{}, fmt.Errorf("%T is not a TCP connection", c)
 	}
 	here := netip.AddrPortFrom(local.AddrPort().Addr().Unmap(), local.AddrPort().Port())
 	raw, err := sc.SyscallConn()

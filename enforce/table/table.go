@@ -41,7 +41,7 @@ type Family string
 // The families of tables.
 const (
 	Bridge Family = "bridge" // frames that pass a bridge of this node, also those to and from the node itself
-	ARP    Family = "arp"    // ARP from and to this node, on interfaces that are no port of a bridge. Some kernels lack it.
+	ARP    Family = "arp"    // ARP from and to this node, on interfaces that are not ports of a bridge. Some kernels lack it.
 	Inet   Family = "inet"   // IPv4 and IPv6 packets that this node receives, sends or routes
 )
 

@@ -20,7 +20,7 @@ func steps() []feature.Step {
 		Kind: "carry", Help: "Carries the VM to the node in the parameter.",
 		Check: func(node string) error {
 			if node != "n1" {
-				return errors.New("is no node")
+				return errors.New("is not a node")
 			}
 			return nil
 		},

@@ -366,7 +366,7 @@ func TestABrokenFileDoesNotOpenABlock(t *testing.T) {
 	const page = "<html>\n<body>\nplease log in\n</body>\n"
 	decode[wire.ListResult](t, s.do(t, put("", feed.String())), 200)
 
-	// A text that is no list never becomes an empty list, and the answer does not suggest to leave out bad lines.
+	// A text that is not a list never becomes an empty list, and the answer does not suggest to leave out bad lines.
 	if p := refused(t, s, put("", page), 422, wire.CodeInvalid); strings.Contains(p.Detail, "skip") || len(p.Errors) != 4 {
 		t.Errorf("an error page: %s", p.Detail)
 	}

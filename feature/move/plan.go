@@ -22,7 +22,7 @@ type device struct {
 	mtu    int
 	master string // the bridge that it is a port of
 	path   path
-	// gateway is set if the node routes the VM. Then the tunnel is no port of a bridge.
+	// gateway is set if the node routes the VM. Then the tunnel is not a port of a bridge.
 	gateway *Gateway
 	// peer is the other end of a cable, which is a veth pair; "" for other interfaces.
 	peer string

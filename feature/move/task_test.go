@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// TestAFailureIsForgotten: a task that nobody needs any more is no problem, for example because its VM has left.
+// TestAFailureIsForgotten: a task that nobody needs any more is not a problem, for example because its VM has left.
 func TestAFailureIsForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := tasks{log: slog.New(slog.DiscardHandler), list: map[string]*task{}}

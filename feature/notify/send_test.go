@@ -283,7 +283,7 @@ func TestAnAttemptEndsAfterTheLeadership(t *testing.T) {
 	})
 }
 
-// TestADeletedRecipientIsNoProblem: what could not be sent to a recipient is no problem once the recipient is deleted.
+// TestADeletedRecipientIsNoProblem: what could not be sent to a recipient is not a problem once the recipient is deleted.
 func TestADeletedRecipientIsNoProblem(t *testing.T) {
 	b, r := newBed(t), newReceiver(t)
 	b.hook("billing", r.URL, "incident")
@@ -497,7 +497,7 @@ func TestAnUnreadableGatewayIsNamedOnlyForItsChannel(t *testing.T) {
 	}
 }
 
-// TestASlowServerMayStillDeliverATest: the test ends before a slow server has answered, which is no refusal.
+// TestASlowServerMayStillDeliverATest: the test ends before a slow server has answered, which is not a refusal.
 func TestASlowServerMayStillDeliverATest(t *testing.T) {
 	b, r := newBed(t), newReceiver(t)
 	b.hook("billing", r.URL, "incident")

@@ -15,7 +15,7 @@ import (
 // object is the kind of the objects that hold recipes.
 const object = "recipe"
 
-const maxRecipes = 50 // more are no help in a dialog
+const maxRecipes = 50 // more do not help in a dialog
 
 // Recipe fills in the block dialog. Times and ports are as somebody typed them: "tomorrow 9:00" means another day each time.
 type Recipe struct {

@@ -167,7 +167,7 @@ func (d *detector) track(now time.Time, view *fsm.View, vm string, f finding, m 
 		o = &open{id: incidentID(now, vm, r.ID)}
 		o.record.Incident = incident.Incident{VM: vm, Kind: r.ID, Began: now.UTC(), Ceiling: f.limit}
 		if known, ok := view.VM(vm); ok {
-			// Attempts that get nowhere are no abuse: a mail server whose ports are blocked tries again and again. But an incident that has already
+			// Attempts that get nowhere are not abuse: a mail server whose ports are blocked tries again and again. But an incident that has already
 			// begun goes on as long as the VM tries.
 			if blocks := view.Holding(known); r.FromVM &&
 				(getsOut(blocks, r.ID, m, f.value) < min(f.value, f.limit) || misleads(blocks, r.ID)) {

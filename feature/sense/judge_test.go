@@ -373,7 +373,7 @@ func TestSuddenFloodsGoOn(t *testing.T) {
 	}
 }
 
-// TestCeilingsLieBetweenOrdinaryUseAndAttacks: on a VM of which nothing is known, the first value of each kind is no incident, and the
+// TestCeilingsLieBetweenOrdinaryUseAndAttacks: on a VM of which nothing is known, the first value of each kind is not an incident, and the
 // second one is.
 func TestCeilingsLieBetweenOrdinaryUseAndAttacks(t *testing.T) {
 	all, ceilings := defaults()

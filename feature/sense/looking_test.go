@@ -173,7 +173,7 @@ func benchmarkLooking(b *testing.B, vms int) {
 
 const sendToAll = "PALISADE_TEST_SEND_TO_ALL"
 
-// TestSendToAll is no test but the process that BenchmarkLooking starts: it sends a packet to all ports of br0 a hundred times a second
+// TestSendToAll is not a test but the process that BenchmarkLooking starts: it sends a packet to all ports of br0 a hundred times a second
 // until it is killed.
 func TestSendToAll(t *testing.T) {
 	if os.Getenv(sendToAll) == "" {

@@ -138,7 +138,7 @@ func oneWay(packets, back uint64) float64 {
 	return float64(packets - min(packets, acknowledgedBy*back))
 }
 
-// replies returns how many packets a VM has sent only as answers. A VM that is flooded answers, but is no attacker.
+// replies returns how many packets a VM has sent only as answers. A VM that is flooded answers, but is not an attacker.
 func replies(m *moment) uint64 { return min(m.second.Out.Replies, m.second.In.Packets+backlog) }
 
 // served returns how many packets answer questions to services such as DNS. Strangers decide how many there are.

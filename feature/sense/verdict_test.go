@@ -140,7 +140,7 @@ func TestTheTableOfVerdicts(t *testing.T) {
 	for _, u := range attacksOfTheTable() {
 		result := verdict(t, &u, 120)
 		if strings.HasPrefix(result, "none") {
-			t.Errorf("%s is no incident", u.name)
+			t.Errorf("%s is not an incident", u.name)
 		}
 		fmt.Fprintf(&table, "| %s | %s |\n", u.name, result)
 	}

@@ -463,7 +463,7 @@ func TestNobodyThere(t *testing.T) {
 	start := time.Now()
 	_, err = c.AddBlock(ctx(t, 20*time.Second), block, client.Write{})
 	if connect := (*client.ConnectError)(nil); !errors.As(err, &connect) || time.Since(start) > time.Second {
-		t.Errorf("after %v: %v; a missing socket is no reason to wait", time.Since(start), err)
+		t.Errorf("after %v: %v; a missing socket is not a reason to wait", time.Since(start), err)
 	}
 	// If nothing listens on a port, the agent may be restarting. The client tries until RetryFor is over, and is then certain that nothing was
 	// sent.

@@ -66,7 +66,7 @@ type OIDCOptions struct {
 func (o *OIDCOptions) Validate() error {
 	for name, text := range map[string]string{"issuer": o.Issuer, "redirect_url": o.RedirectURL} {
 		if u, err := url.Parse(text); err != nil || u.Scheme != "https" || u.Host == "" || u.User != nil {
-			return fmt.Errorf("%s: %q is no https URL", name, text)
+			return fmt.Errorf("%s: %q is not an https URL", name, text)
 		}
 	}
 	switch {

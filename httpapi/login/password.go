@@ -175,7 +175,7 @@ func decode(s string) (h hashed, err error) {
 	var version int
 	parts := strings.Split(s, "$")
 	if len(parts) != 6 || parts[0] != "" || parts[1] != "argon2id" {
-		return h, errors.New("login: what is kept is no argon2id hash")
+		return h, errors.New("login: what is kept is not an argon2id hash")
 	}
 	_, err1 := fmt.Sscanf(parts[2], "v=%d", &version)
 	_, err2 := fmt.Sscanf(parts[3], "m=%d,t=%d,p=%d", &h.memory, &h.passes, &h.threads)
@@ -184,7 +184,7 @@ func decode(s string) (h hashed, err error) {
 	h.key, err4 = base64.RawStdEncoding.Strict().DecodeString(parts[5])
 	switch {
 	case errors.Join(err1, err2, err3, err4) != nil, version != argon2.Version, len(h.salt) < 8, len(h.key) < 16:
-		return h, errors.New("login: what is kept is no argon2id hash")
+		return h, errors.New("login: what is kept is not an argon2id hash")
 	case h.memory > 4*memoryKiB, h.memory < 8, h.passes == 0, h.passes > 10, h.threads == 0, h.threads > 4:
 		return h, errors.New("login: what is kept is an argon2id hash of other costs than are used here")
 	}

@@ -25,12 +25,12 @@ var rateForm = regexp.MustCompile(`^([0-9]+)(?:\.([0-9]{1,9}))? ?([kKmMgG])?((?i
 func ParseRate(s string) (Rate, error) {
 	m := rateForm.FindStringSubmatch(s)
 	if m == nil {
-		return Rate{}, fmt.Errorf(`%q is no rate: want for example "10mbit", "512kbit" or "5000pps"`, s)
+		return Rate{}, fmt.Errorf(`%q is not a valid rate: want for example "10mbit", "512kbit" or "5000pps"`, s)
 	}
 	power := map[string]int{"": 0, "k": 3, "m": 6, "g": 9}[strings.ToLower(m[3])]
 	digits := strings.TrimRight(m[2], "0")
 	if len(digits) > power {
-		return Rate{}, fmt.Errorf("%q is no whole number a second", s)
+		return Rate{}, fmt.Errorf("%q is not a whole number a second", s)
 	}
 	n, err := strconv.ParseUint(m[1]+digits+strings.Repeat("0", power-len(digits)), 10, 64)
 	switch {
@@ -88,7 +88,7 @@ func ParsePort(s string) (Port, error) {
 		short = number
 	}
 	if !portForm.MatchString(short) {
-		return Port{}, fmt.Errorf(`%q is no port: want for example "tcp/25", "udp/1000-2000" or "icmp"`, s)
+		return Port{}, fmt.Errorf(`%q is not a valid port: want for example "tcp/25", "udp/1000-2000" or "icmp"`, s)
 	}
 	protocol, ports, some := strings.Cut(short, "/")
 	if _, err := strconv.Atoi(protocol); err == nil && !some {

@@ -13,7 +13,7 @@ import (
 func ParseMask(s string) ([]int, error) {
 	m, ok := new(big.Int).SetString(strings.ReplaceAll(strings.TrimSpace(s), ",", ""), 16)
 	if !ok || m.Sign() < 0 {
-		return nil, fmt.Errorf("%.80q is no mask of cores", s)
+		return nil, fmt.Errorf("%.80q is not a valid mask of cores", s)
 	}
 	var out []int
 	for i := range m.BitLen() {
@@ -55,7 +55,7 @@ func ParseList(s string) ([]int, error) {
 		from, err := strconv.Atoi(first)
 		to, bad := strconv.Atoi(last)
 		if err != nil || bad != nil || from > to || to >= maxCore {
-			return nil, fmt.Errorf("%.80q is no list of cores", s)
+			return nil, fmt.Errorf("%.80q is not a valid list of cores", s)
 		}
 		for core := from; core <= to; core++ {
 			out = append(out, core)

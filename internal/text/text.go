@@ -25,7 +25,7 @@ type EncodingError struct {
 // Error implements error.
 func (e *EncodingError) Error() string {
 	if e.Byte == 0 {
-		return fmt.Sprintf("line %d has a zero byte, so this is no text in UTF-8; save it as UTF-8", e.Line)
+		return fmt.Sprintf("line %d has a zero byte, so this is not text in UTF-8; save it as UTF-8", e.Line)
 	}
 	return fmt.Sprintf("line %d has the byte 0x%X, which is not UTF-8; save the text as UTF-8", e.Line, e.Byte)
 }

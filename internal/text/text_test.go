@@ -69,7 +69,7 @@ func TestOtherEncodingsAreRefusedWithTheLine(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "unpaid.txt")
 	for content, want := range map[string]string{
 		"ok\r\n\r\n\xc8\xe2\xe0\xed\xee\xe2\n": "line 3 has the byte 0xC8, which is not UTF-8; save the text as UTF-8",
-		"ab\x00\n":                             "line 1 has a zero byte, so this is no text in UTF-8; save it as UTF-8",
+		"ab\x00\n":                             "line 1 has a zero byte, so this is not text in UTF-8; save it as UTF-8",
 		"cut \xd0":                             "line 1 has the byte 0xD0, which is not UTF-8; save the text as UTF-8",
 		"\x1f\x8b\x08\x00":                     "it is packed with gzip; unpack it with gunzip",
 		"%PDF-1.7\n":                           "it is a PDF; save it as CSV or as text in UTF-8",

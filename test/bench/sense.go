@@ -171,5 +171,5 @@ func (b *bench) incident(ctx context.Context, node, vm string, first time.Time) 
 		}
 		time.Sleep(5 * time.Millisecond)
 	}
-	return 0, errors.New("a flood of twice the ceiling is no incident")
+	return 0, errors.New("a flood of twice the ceiling is not an incident")
 }

@@ -50,7 +50,7 @@ func TestAnIncidentIsAnsweredOnItsPage(t *testing.T) {
 	var magic string
 	b.js(`fetch(document.querySelector('a[download$=".pcap"]').href).then(r => r.arrayBuffer()).then(a => [...new Uint8Array(a.slice(0, 4))].map(x => x.toString(16)).join(' '))`, &magic)
 	if magic != "d4 c3 b2 a1" && magic != "4d 3c b2 a1" {
-		t.Errorf("the packets begin with %s: that is no pcap file", magic)
+		t.Errorf("the packets begin with %s: that is not a pcap file", magic)
 	}
 	b.shoot("incident")
 	b.size(360, 740, true)

@@ -75,7 +75,7 @@ func (b *tab) hear(ev any) {
 	case *runtime.EventExceptionThrown:
 		b.bad = append(b.bad, "exception: "+e.ExceptionDetails.Error())
 	case *cdplog.EventEntryAdded:
-		if e.Entry.Source != cdplog.SourceNetwork && e.Entry.Source != cdplog.SourceRendering { // a refusal by the API is no fault of the page
+		if e.Entry.Source != cdplog.SourceNetwork && e.Entry.Source != cdplog.SourceRendering { // a refusal by the API is not a fault of the page
 			b.bad = append(b.bad, fmt.Sprintf("%s: %s", e.Entry.Source, e.Entry.Text))
 		}
 	case *page.EventJavascriptDialogOpening:

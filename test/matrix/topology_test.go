@@ -42,7 +42,7 @@ const (
 	near    role = iota // a VM of the same node
 	far                 // a VM of another node
 	node                // the node itself
-	outside             // a host that is no guest
+	outside             // a host that is not a guest
 )
 
 func roles() []role { return []role{near, far, node, outside} }

@@ -2,7 +2,7 @@ package soak
 
 import "testing"
 
-// TestInnocentsMustNotLoseMore: with few moves, one long pause of the machine is no failure, but a loss in every move is.
+// TestInnocentsMustNotLoseMore: with few moves, one long pause of the machine is not a failure, but a loss in every move is.
 func TestInnocentsMustNotLoseMore(t *testing.T) {
 	many := func(n, times int) (list []int) {
 		for i := range times {

@@ -135,7 +135,7 @@ func amount(s string) (uint64, error) {
 	factor, known := map[string]uint64{"": 1, "bytes": 1, "kbytes": 1 << 10, "mbytes": 1 << 20}[unit]
 	n, err := strconv.ParseUint(number, 10, 32)
 	if err != nil || !known {
-		return 0, fmt.Errorf("%q is no amount", s)
+		return 0, fmt.Errorf("%q is not a valid amount", s)
 	}
 	return n * factor, nil
 }
@@ -343,7 +343,7 @@ func (r *rule) compare(p part, op expr.CmpOp, value string) error {
 			test(op, data)
 			return nil
 		}
-		return fmt.Errorf("%q is no prefix", value)
+		return fmt.Errorf("%q is not a valid prefix", value)
 	}
 	if from, to, found := strings.Cut(value, "-"); found && p.datatype == inetService {
 		first, err := p.parse(from)

@@ -56,7 +56,7 @@ var (
 
 func parseName(s string) ([]byte, error) {
 	if len(s) >= unix.IFNAMSIZ || s == "" {
-		return nil, fmt.Errorf("%q is no name of an interface: want 1 to %d bytes", s, unix.IFNAMSIZ-1)
+		return nil, fmt.Errorf("%q is not a valid interface name: want 1 to %d bytes", s, unix.IFNAMSIZ-1)
 	}
 	b := make([]byte, unix.IFNAMSIZ)
 	copy(b, s)
@@ -66,7 +66,7 @@ func parseName(s string) ([]byte, error) {
 func parseMAC(s string) ([]byte, error) {
 	mac, err := net.ParseMAC(s)
 	if err != nil || len(mac) != 6 {
-		return nil, fmt.Errorf("%q is no hardware address: want one like 52:54:00:00:00:01", s)
+		return nil, fmt.Errorf("%q is not a valid hardware address: want one like 52:54:00:00:00:01", s)
 	}
 	return mac, nil
 }
@@ -75,7 +75,7 @@ func parseAddr(size int) func(string) ([]byte, error) {
 	return func(s string) ([]byte, error) {
 		a, err := netip.ParseAddr(s)
 		if err != nil || a.Zone() != "" || a.BitLen() != size*8 {
-			return nil, fmt.Errorf("%q is no IPv%d address", s, map[int]int{4: 4, 16: 6}[size])
+			return nil, fmt.Errorf("%q is not a valid IPv%d address", s, map[int]int{4: 4, 16: 6}[size])
 		}
 		return a.AsSlice(), nil
 	}
@@ -121,7 +121,7 @@ func shifted(t *datatype, by int) *datatype {
 		if n := binary.BigEndian.Uint64(append(make([]byte, 8-len(b)), b...)) << by; err == nil && n < 1<<(8*len(b)) {
 			return binary.BigEndian.AppendUint64(nil, n)[8-len(b):], nil
 		}
-		return nil, fmt.Errorf("%q is no number of %d bits", s, 8*int(t.Bytes)-by)
+		return nil, fmt.Errorf("%q is not a valid number of %d bits", s, 8*int(t.Bytes)-by)
 	}
 	return t
 }

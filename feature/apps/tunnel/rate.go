@@ -15,7 +15,7 @@ const (
 	delay = 20       // packets wait for at most a twentieth of a second
 )
 
-// SetRate limits what is sent into the tunnel, in bytes a second. 0 is no limit.
+// SetRate limits what is sent into the tunnel, in bytes a second. 0 means no limit.
 func (t *Tunnel) SetRate(rate int64) error {
 	h, err := netlink.NewHandleAt(netns.NsHandle(t.namespace.Fd()), unix.NETLINK_ROUTE)
 	if err != nil {

@@ -240,7 +240,7 @@ func TestDocuments(t *testing.T) {
 	} {
 		r := &record{}
 		if in := bufio.NewReader(strings.NewReader(c.text)); !IsDocument(in) {
-			t.Errorf("%s is no document", name)
+			t.Errorf("%s is not a document", name)
 		} else if err := ReadDocument(in, "", r); err != nil || strings.Join(r.entries, " ") != c.want || len(r.refused) > 0 {
 			t.Errorf("%s: %v, %s, refused %q, want %s", name, err, r.entries, r.refused, c.want)
 		}

@@ -221,7 +221,7 @@ func (m *Meter) forget(ifindex int, i *meterInterface) error {
 	return nil
 }
 
-// Detach ends counting on an interface. It is no error if the interface is gone or was not attached.
+// Detach ends counting on an interface. It is not an error if the interface is gone or was not attached.
 func (m *Meter) Detach(ifindex int) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -75,7 +75,7 @@ func TestKilledProcessIsReplaced(t *testing.T) {
 		m := n.host.open()
 		m.onlyTC = onlyTC
 		m.attach(n.a.tap)
-		m.attach(n.a.tap) // a second call is no error
+		m.attach(n.a.tap) // a second call is not an error
 		if now := n.host.tc("tap0"); onlyTC && (strings.Count(now, filterName) != 2 || now == left) {
 			t.Errorf("before:\n%s\nnow:\n%s", left, now)
 		}
@@ -194,7 +194,7 @@ func TestInterfaceEnds(t *testing.T) {
 			return nil
 		})
 		m.detach(n.a.tap)
-		m.detach(n.a.tap) // a second call is no error
+		m.detach(n.a.tap) // a second call is not an error
 		if c := m.read(); len(c) != 1 {
 			t.Errorf("one is attached: %v", c)
 		}

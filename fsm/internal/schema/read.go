@@ -11,7 +11,7 @@ import (
 )
 
 // ErrBroken is the error for bytes that are not a protobuf message.
-var ErrBroken = errors.New("is no protobuf message")
+var ErrBroken = errors.New("is not a valid protobuf message")
 
 // NewerError is the error for data that only a newer build can have written: it has a field or a word that this build does not know.
 type NewerError struct{ Detail string }

@@ -99,7 +99,7 @@ func TestErrorsOfReading(t *testing.T) {
 		deep = name + message(7, message(4, deep))
 	}
 	for problem, b := range map[string]string{
-		"is no protobuf message":               name + message(99, "x") + "\x0a\x05",
+		"is not a valid protobuf message":      name + message(99, "x") + "\x0a\x05",
 		"outer has a field that is not known":  message(99, "x"),
 		`color "green" is not known here`:      name + message(2, message(1, "green")),
 		"has no name":                          message(2, ""),

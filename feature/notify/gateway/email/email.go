@@ -69,7 +69,7 @@ func (s *Server) converse(ctx context.Context, conn net.Conn, m gateway.Message)
 		return "", err
 	}
 	err = c.DialAndSendWithContext(ctx, msg)
-	if msg.IsDelivered() { // an error after the delivery, for example of QUIT, is no reason to send the e-mail again
+	if msg.IsDelivered() { // an error after the delivery, for example of QUIT, is not a reason to send the e-mail again
 		return gateway.Brief(msg.ServerResponse()), nil
 	}
 	if failed := (*mail.SendError)(nil); errors.As(err, &failed) {

@@ -109,7 +109,7 @@ func (s mailServer) serve(t *testing.T) (address string, done func() (login, dat
 					data.WriteString(text)
 				}
 				say(cmp.Or(s.text, "250 queued as 17"))
-			case "QUIT": // a server that is gone without a word is no reason to send the message again
+			case "QUIT": // a server that is gone without a word is not a reason to send the message again
 				return
 			default:
 				say("250 ok")

@@ -86,6 +86,6 @@ func TestASlowMailServerGetsOneMail(t *testing.T) {
 
 func TestTheGreetingHasAFullName(t *testing.T) {
 	if got := greeting("palisade@bücher.example"); !strings.Contains(got, ".") {
-		t.Errorf("%q is no full name", got)
+		t.Errorf("%q is not a full name", got)
 	}
 }
