@@ -77,7 +77,7 @@ func TestAnAppRunsOnMachinesOfOthers(t *testing.T) {
 				running++
 			}
 		}
-		if logs := palisade("app", "logs", "shop"); running != 3 || strings.Count(logs, "hello") != 2 {
+		if logs := palisade("app", "logs", "shop", "--all"); running != 3 || strings.Count(logs, "hello") != 2 {
 			return fmt.Errorf("%+v, %q", status, logs)
 		}
 		return nil

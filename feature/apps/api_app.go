@@ -183,15 +183,17 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *stopInput) (
 }
 
 type logsInput struct {
-	Name  string    `path:"name" maxLength:"255"`
-	Since time.Time `query:"since" doc:"Only lines that were written since this time"`
-	Limit int       `query:"limit" minimum:"1" maximum:"5000" default:"200"`
-	Place string    `query:"place" maxLength:"64" doc:"Only lines of this copy"`
+	Name   string    `path:"name" maxLength:"255"`
+	Since  time.Time `query:"since" doc:"Only lines that were written since this time"`
+	Limit  int       `query:"limit" minimum:"1" maximum:"5000" default:"200"`
+	Place  string    `query:"place" maxLength:"64" doc:"Only lines of this copy"`
+	Cursor string    `query:"cursor" maxLength:"128" doc:"The field next of an answer, to get the lines before those of that answer"`
 }
 
 // AppLines is the body of GET /v1/apps/{name}/logs.
 type AppLines struct {
 	Items []AppLine `json:"items" nullable:"false" doc:"The newest lines, oldest first. They are kept for 7 days"`
+	Next  *string   `json:"next" doc:"For the parameter cursor; null if there are no earlier lines"`
 }
 
 // AppLine is a line that an app has written.
@@ -202,19 +204,29 @@ type AppLine struct {
 }
 
 func (s *service) showLogs(ctx context.Context, _ httpapi.Fleet, in *logsInput) (*feature.Output[AppLines], error) {
-	q := linesQuery{App: in.Name, Since: in.Since, Limit: min(in.Limit, maxLines), Place: in.Place}
+	limit := min(in.Limit, maxLines)
+	q := linesQuery{App: in.Name, Since: in.Since, Limit: limit + 1, Place: in.Place} // one more line shows that there are earlier ones
+	if in.Cursor != "" {
+		if q.Before = parseCursor(in.Cursor); q.Before == nil {
+			return nil, httpapi.RefuseField("query.cursor", in.Cursor, "is not a valid cursor: send the field next of an earlier answer")
+		}
+	}
 	var all []line
 	if own := s.logs.answer(ctx, q); own != nil {
 		all = *own
 	}
 	for _, lines := range askOthers(ctx, s, askLines, q) {
-		all = append(all, *lines...)
+		all = append(all, slices.DeleteFunc(*lines, func(l line) bool { return !q.matches(l) })...) // earlier versions ignore q.Before
 	}
 	if _, known := s.node.View().Object(kindApp, in.Name); !known && len(all) == 0 {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no app %s", httpapi.Echo(in.Name))
 	}
 	out := AppLines{Items: []AppLine{}}
-	for _, l := range slices.Clip(newest(all, q.Limit)) {
+	if all = newest(all, q.Limit); len(all) > limit {
+		all = all[1:]
+		out.Next = new(all[0].cursor())
+	}
+	for _, l := range all {
 		out.Items = append(out.Items, AppLine{Place: l.Place, Time: l.Time, Text: l.Text})
 	}
 	return &feature.Output[AppLines]{Body: out}, nil

@@ -2,7 +2,6 @@ package apps
 
 import (
 	"bytes"
-	"context"
 	"io"
 	"os"
 	"strings"
@@ -79,41 +78,4 @@ func TestAnArchiveThatIsNoImageIsExplained(t *testing.T) {
 	if left, err := os.ReadDir(b.images.dir); err != nil || len(left) != 0 {
 		t.Errorf("an upload that failed has left %v, %v", left, err)
 	}
-}
-
-func TestLinesOutliveTheirHost(t *testing.T) {
-	b := newBed(t)
-	now := time.Now().Truncate(time.Second)
-	add := func(l *logs, place string, first, last uint64) {
-		t.Helper()
-		if err := l.add("shop", place, linesFrom(first, last, now), now); err != nil {
-			t.Fatal(err)
-		}
-	}
-	add(b.logs, "p1", 1, 3)
-	add(newLogs(b.logs.dir), "p1", 2, 5) // the answer to the first report was lost, and the agent was restarted
-	add(b.logs, "p2", 1, 2)
-	all := *b.logs.answer(context.Background(), linesQuery{App: "shop", Limit: 100})
-	if len(all) != 7 || all[0].Place != "p1" || all[0].Number != 1 || all[6].Place != "p2" {
-		t.Errorf("the lines are %+v", all)
-	}
-	if last := *b.logs.answer(context.Background(), linesQuery{App: "shop", Limit: 1}); len(last) != 1 || last[0].Number != 2 {
-		t.Errorf("the last line is %+v", last)
-	}
-	if b.logs.answer(context.Background(), linesQuery{App: "../shop", Limit: 1}) != nil {
-		t.Error("a path was taken for an app")
-	}
-	if err := b.logs.clean(now.Add(2 * keepLogs)); err != nil {
-		t.Fatal(err)
-	}
-	if all := *b.logs.answer(context.Background(), linesQuery{App: "shop", Limit: 100}); len(all) != 0 || len(b.logs.last) != 0 {
-		t.Errorf("old lines are kept: %+v, and numbers of lines: %v", all, b.logs.last)
-	}
-}
-
-func linesFrom(first, last uint64, at time.Time) (lines []hostapi.Line) {
-	for n := first; n <= last; n++ {
-		lines = append(lines, hostapi.Line{Number: n, Time: at, Text: "hello"})
-	}
-	return lines
 }

@@ -1,16 +1,17 @@
 package apps
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -20,11 +21,8 @@ import (
 )
 
 const (
-	// maxLogFile is the size at which the log file of a place is rotated. Each place has two files of its own, so that none can push out the
-	// lines of others.
-	maxLogFile = 1 << 20
-	keepLogs   = 7 * 24 * time.Hour // after the last line
-	maxLines   = 5000               // of one answer
+	keepLogs = 7 * 24 * time.Hour // after the last line
+	maxLines = 5000               // of one answer
 )
 
 // line is a line of an app's output on this node.
@@ -33,11 +31,38 @@ type line struct {
 	hostapi.Line
 }
 
+// compare orders the lines of all places of an app.
+func (l line) compare(other line) int {
+	return cmp.Or(l.Time.Compare(other.Time), cmp.Compare(l.Place, other.Place), cmp.Compare(l.Number, other.Number))
+}
+
+// cursor returns the position of the line in the order of compare, as a text for callers of the API.
+func (l line) cursor() string { return fmt.Sprintf("%d.%d.%s", l.Time.UnixNano(), l.Number, l.Place) }
+
+// parseCursor returns a line without text at the position of a cursor, or nil if the cursor is not valid.
+func parseCursor(cursor string) *line {
+	parts := strings.SplitN(cursor, ".", 3)
+	if len(parts) < 3 {
+		return nil
+	}
+	nanoseconds, timeErr := strconv.ParseInt(parts[0], 10, 64)
+	number, numberErr := strconv.ParseUint(parts[1], 10, 64)
+	if timeErr != nil || numberErr != nil {
+		return nil
+	}
+	return &line{Place: parts[2], Line: hostapi.Line{Number: number, Time: time.Unix(0, nanoseconds)}}
+}
+
 type linesQuery struct {
-	App   string
-	Since time.Time
-	Limit int
-	Place string // "": all
+	App    string
+	Since  time.Time
+	Limit  int
+	Place  string // "": all
+	Before *line  // only lines before this one; nil: all
+}
+
+func (q linesQuery) matches(l line) bool {
+	return !l.Time.Before(q.Since) && (q.Before == nil || l.compare(*q.Before) < 0)
 }
 
 // askLines asks a node for the newest lines of an app that hosts have sent to it.
@@ -47,12 +72,10 @@ const askLines fsm.Question[linesQuery, []line] = "app_lines"
 type logs struct {
 	dir  string
 	lock sync.Mutex
-	last map[string]uint64 // number of the last line by place, as far as this node has read or written it
+	last map[string]hostapi.Line // the last line by place, as far as this node has read or written it
 }
 
-func newLogs(dir string) *logs { return &logs{dir: dir, last: map[string]uint64{}} }
-
-func (l *logs) file(app, place string) string { return filepath.Join(l.dir, app, place+".log") }
+func newLogs(dir string) *logs { return &logs{dir: dir, last: map[string]hostapi.Line{}} }
 
 // add stores the lines of a place that this node does not have yet.
 func (l *logs) add(app, place string, lines []hostapi.Line, now time.Time) error {
@@ -61,23 +84,26 @@ func (l *logs) add(app, place string, lines []hostapi.Line, now time.Time) error
 	}
 	l.lock.Lock()
 	defer l.lock.Unlock()
-	name := l.file(app, place)
+	dir := filepath.Join(l.dir, app)
 	if _, read := l.last[place]; !read {
-		for _, known := range readLines(name) {
-			l.last[place] = max(l.last[place], known.Number)
+		for _, known := range readLines(currentLog(dir, place)) {
+			l.last[place] = known
 		}
 	}
 	var text bytes.Buffer
 	encode := json.NewEncoder(&text)
 	last := l.last[place]
 	for _, line := range lines {
-		if line.Number <= last {
+		if line.Number <= last.Number {
 			continue
 		}
-		last = line.Number
 		if line.Time.After(now) || now.Sub(line.Time) > keepLogs { // the host's clock is wrong
 			line.Time = now
 		}
+		if line.Time.Before(last.Time) { // its clock was set back; answer relies on newer files having newer lines
+			line.Time = last.Time
+		}
+		last = line
 		if err := encode.Encode(line); err != nil {
 			return err
 		}
@@ -85,46 +111,11 @@ func (l *logs) add(app, place string, lines []hostapi.Line, now time.Time) error
 	if text.Len() == 0 {
 		return nil
 	}
-	if err := l.write(name, text.Bytes()); err != nil {
+	if err := appendLog(dir, place, l.last[place].Number, text.Bytes()); err != nil {
 		return err
 	}
 	l.last[place] = last
 	return nil
-}
-
-func (l *logs) write(name string, text []byte) error {
-	if info, err := os.Stat(name); err == nil && info.Size()+int64(len(text)) > maxLogFile {
-		if err := os.Rename(name, name+".old"); err != nil {
-			return err
-		}
-	}
-	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
-		return err
-	}
-	f, err := os.OpenFile(name, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(text)
-	return errors.Join(err, f.Close())
-}
-
-// readLines returns what a file has. A line that was cut off by a full disk or a crash is left out.
-func readLines(name string) (lines []hostapi.Line) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-	s := bufio.NewScanner(f)
-	s.Buffer(nil, 1<<20)
-	for s.Scan() {
-		var line hostapi.Line
-		if json.Unmarshal(s.Bytes(), &line) == nil {
-			lines = append(lines, line)
-		}
-	}
-	return lines
 }
 
 func (l *logs) answer(_ context.Context, q linesQuery) *[]line {
@@ -134,17 +125,15 @@ func (l *logs) answer(_ context.Context, q linesQuery) *[]line {
 	l.lock.Lock()
 	defer l.lock.Unlock()
 	all := []line{}
-	for _, pattern := range []string{"*.log.old", "*.log"} {
-		names, _ := filepath.Glob(filepath.Join(l.dir, q.App, pattern)) // the pattern is valid
-		for _, name := range names {
-			place, _, _ := bytes.Cut([]byte(filepath.Base(name)), []byte("."))
-			if q.Place != "" && q.Place != string(place) {
-				continue
-			}
-			for _, entry := range readLines(name) {
-				if !entry.Time.Before(q.Since) {
-					all = append(all, line{string(place), entry})
-				}
+	found := map[string]int{} // by place
+	for _, file := range slices.Backward(logFiles(filepath.Join(l.dir, q.App))) {
+		if q.Place != "" && q.Place != file.place || found[file.place] >= q.Limit {
+			continue
+		}
+		for _, entry := range readLines(file.path) {
+			if candidate := (line{file.place, entry}); q.matches(candidate) {
+				all = append(all, candidate)
+				found[file.place]++
 			}
 		}
 	}
@@ -152,11 +141,9 @@ func (l *logs) answer(_ context.Context, q linesQuery) *[]line {
 	return &all
 }
 
-// newest sorts lines by time and returns the last ones. Lines that several nodes have are returned once.
+// newest sorts lines and returns the last ones. Lines that several nodes have are returned once.
 func newest(all []line, limit int) []line {
-	slices.SortFunc(all, func(a, b line) int {
-		return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Place, b.Place), cmp.Compare(a.Number, b.Number))
-	})
+	slices.SortFunc(all, line.compare)
 	all = slices.CompactFunc(all, func(a, b line) bool { return a.Place == b.Place && a.Number == b.Number })
 	return all[max(0, len(all)-limit):]
 }
