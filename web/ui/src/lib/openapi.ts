@@ -38,6 +38,7 @@ export interface components {
         };
         AppLines: {
             items: components["schemas"]["AppLine"][];
+            next: string | null;
         };
         AppList: {
             items: components["schemas"]["AppStatus"][];
