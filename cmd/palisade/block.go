@@ -1,19 +1,14 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
-
-	"go4.org/netipx"
 
 	"github.com/alecthomas/kong"
 
@@ -147,7 +142,7 @@ func (c *BlockAddCmd) Run(ctx context.Context, g *Globals) error {
 	for _, p := range c.Port {
 		req.Ports = append(req.Ports, client.Port(p))
 	}
-	if parts := c.addressRange(); len(parts) == 1 {
+	if parts := rangeParts(req.Target); len(parts) == 1 {
 		req.Target = client.Target{Prefix: parts[0].String()}
 	} else if len(parts) > 1 {
 		return c.addRange(ctx, g, req, parts)
@@ -397,35 +392,4 @@ func (c *ScheduleCmd) Run(ctx context.Context, g *Globals, api *client.Client) e
 		text := map[string]string{"start": "starts", "end": "ends", "unconfirmed": "ends unless confirmed"}[d.What]
 		return []string{local(d.At), text, d.Block.ID, targetText(&d.Block), what(&d.Block), d.Block.Reason, d.Block.Actor}
 	})
-}
-
-// addressRange returns the prefixes that cover a range such as 203.0.113.10-203.0.113.19, or nil if the target is not a range.
-func (c *BlockAddCmd) addressRange() []netip.Prefix {
-	if c.VM || c.Account || c.List {
-		return nil
-	}
-	r, err := netipx.ParseIPRange(strings.Join(strings.Fields(c.Target), ""))
-	if err != nil {
-		return nil
-	}
-	return r.Prefixes()
-}
-
-// addRange blocks all prefixes of an address range in one request. If one of them is refused, none is blocked.
-func (c *BlockAddCmd) addRange(ctx context.Context, g *Globals, req client.BlockRequest, parts []netip.Prefix) error {
-	if c.Wait {
-		return usagef("--wait does not go with a range; palisade block receipts ID waits for one block")
-	}
-	var body bytes.Buffer
-	names := make([]string, len(parts))
-	for i, p := range parts {
-		req.Target, names[i] = client.Target{Prefix: p.String()}, p.String()
-		if err := json.NewEncoder(&body).Encode(req); err != nil {
-			return err
-		}
-	}
-	if !g.JSON() {
-		g.printf("%s is %s\n", cell(c.Target), strings.Join(names, ", "))
-	}
-	return (&BlockBulkCmd{Atomic: true, Key: c.Key, DryRun: c.DryRun}).send(ctx, g, body.Bytes())
 }

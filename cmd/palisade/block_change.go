@@ -116,7 +116,11 @@ func (c *BlockLiftCmd) Run(ctx context.Context, g *Globals) error {
 		return err
 	}
 	if c.Reason != "" {
-		return c.liftReason(ctx, g, api)
+		return eachPart(c.target(c.IDs[0]), c.Writing, func(target client.Target, flags Writing) error {
+			part := *c
+			part.Writing = flags
+			return part.liftReason(ctx, g, api, target)
+		})
 	}
 	var done []client.Block
 	var refused severalError
@@ -159,10 +163,9 @@ func (c *BlockLiftCmd) Run(ctx context.Context, g *Globals) error {
 	return pending
 }
 
-func (c *BlockLiftCmd) liftReason(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *BlockLiftCmd) liftReason(ctx context.Context, g *Globals, api *client.Client, target client.Target) error {
 	write := c.write()
-	blocks, confirmed, err := api.LiftMatching(ctx, client.Lift{Target: c.target(c.IDs[0]), Reason: c.Reason, Actor: c.Actor, VMs: c.VMs},
-		write)
+	blocks, confirmed, err := api.LiftMatching(ctx, client.Lift{Target: target, Reason: c.Reason, Actor: c.Actor, VMs: c.VMs}, write)
 	if err != nil {
 		return err
 	}

@@ -77,18 +77,19 @@ func (r *guardReasons) each(f func(guarded, why string)) {
 
 // GuardAddCmd protects a prefix or a VM.
 type GuardAddCmd struct {
-	Target string `arg:"" sets:"vm,prefix" help:"Address, CIDR, VM id, or a name that only one VM has."`
+	Target string `arg:"" sets:"vm,prefix" help:"Address, CIDR, range, VM id, or a name that only one VM has."`
 	VM     bool   `name:"vm" help:"TARGET is a VM, whatever it looks like."`
 	Note   string `clear:"" help:"Why, for people."`
 	Writing
 }
 
 func (c *GuardAddCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	req := client.GuardRequest{Prefix: c.Target, Note: c.Note}
-	if c.VM || !addressLike.MatchString(c.Target) {
-		req.Prefix, req.VM = "", c.Target
-	}
-	write := c.write()
+	return eachPart((&Sort{VM: c.VM}).target(c.Target), c.Writing, func(target client.Target, flags Writing) error {
+		return addGuard(ctx, g, api, client.GuardRequest{Prefix: target.Prefix, VM: target.VM, Note: c.Note}, flags.write())
+	})
+}
+
+func addGuard(ctx context.Context, g *Globals, api *client.Client, req client.GuardRequest, write client.Write) error {
 	w, err := api.AddGuard(ctx, req, write)
 	return g.printOutcome(write, err, func() error {
 		switch {
@@ -106,17 +107,19 @@ func (c *GuardAddCmd) Run(ctx context.Context, g *Globals, api *client.Client) e
 
 // GuardRmCmd ends the protection of a prefix or a VM.
 type GuardRmCmd struct {
-	Target string `arg:"" sets:"vm,prefix" help:"Address, CIDR or VM, as guard ls shows it."`
+	Target string `arg:"" sets:"vm,prefix" help:"Address, CIDR, range or VM, as guard ls shows it."`
 	VM     bool   `name:"vm" help:"TARGET is a VM, whatever it looks like."`
 	Writing
 }
 
 func (c *GuardRmCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	remove := api.RemoveGuard
-	if c.VM || !addressLike.MatchString(c.Target) {
-		remove = api.RemoveVMGuard
-	}
-	write := c.write()
-	err := remove(ctx, c.Target, write)
-	return g.printOutcome(write, err, func() error { return g.printDone("%s is no longer protected\n", cell(c.Target)) })
+	return eachPart((&Sort{VM: c.VM}).target(c.Target), c.Writing, func(target client.Target, flags Writing) error {
+		name, remove := target.Prefix, api.RemoveGuard
+		if target.VM != "" {
+			name, remove = target.VM, api.RemoveVMGuard
+		}
+		write := flags.write()
+		err := remove(ctx, name, write)
+		return g.printOutcome(write, err, func() error { return g.printDone("%s is no longer protected\n", cell(name)) })
+	})
 }
