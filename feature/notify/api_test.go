@@ -64,16 +64,18 @@ func TestARuleThatMatchesNothingHasAWarning(t *testing.T) {
 	b.tell("ann", "incident:mail")
 	b.RunVM("101", "shop", "n1", "192.0.2.7")
 	b.Apply(fsm.DeclareVM{ID: "101", Owner: "acct"})
-	rule := Rule{Events: []string{"block_set", "problem:disk_full"}, Recipients: []string{"ann"}, By: []string{"user", "token:root"}}
-	rule.Owners, rule.Nodes = []string{"acct"}, []string{"n1"}
+	rule := Rule{Events: []string{"block_set:unpaid", "block_lifted:copyright", "problem:disk_full"}, Recipients: []string{"ann"}}
+	rule.Owners, rule.Nodes, rule.By = []string{"acct"}, []string{"n1"}, []string{"user", "token:root"}
+	b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "101"}, Reason: "copyright"})
 	b.set("rules/right", rule)
 	if _, text := b.call(http.MethodGet, "/v1/notify", nil); strings.Contains(text, "warning") {
 		t.Errorf("a right rule has a warning: %s", text)
 	}
 	rule.Owners, rule.Nodes, rule.By = []string{"acct", "acc"}, []string{"n9"}, []string{"user:nobody", "staff"}
-	rule.Events = []string{"block_set", "problem:disk_ful"}
+	rule.Events = []string{"block_set:unpayed", "problem:disk_ful"}
 	b.set("rules/wrong", rule)
-	const want = `"warning":"there is no message about a problem disk_ful, no VM of the account acc, no node n9, no caller user:nobody, no caller staff"`
+	const want = `"warning":"there is no block with the reason unpayed, no known problem disk_ful, no VM of the account acc, ` +
+		`no node n9, no caller user:nobody, no caller staff"`
 	if _, text := b.call(http.MethodGet, "/v1/notify", nil); !strings.Contains(text, want) {
 		t.Errorf("%s lacks %s", text, want)
 	}

@@ -40,16 +40,33 @@ func owners(view *fsm.View) map[string]bool {
 	return out
 }
 
-// warning names the accounts, nodes, callers and problems in the rule that do not exist, or returns "". They are not an error, because they
-// may be created later.
+// knownReason reports whether a reason is one of Palisade's own, or whether a block in the state has it.
+func knownReason(view *fsm.View, reason string) bool {
+	switch reason {
+	case fsm.ReasonUnpaid, fsm.ReasonAbuse, fsm.ReasonAttack, fsm.ReasonMaintenance, fsm.ReasonLegal, fsm.ReasonManual:
+		return true
+	}
+	for block := range view.Blocks("") {
+		if block.Reason == reason {
+			return true
+		}
+	}
+	return false
+}
+
+// warning names the accounts, nodes, callers, reasons and problems in the rule that do not exist, or returns "". They are not an error,
+// because they may be created later.
 func (r *Rule) warning(view *fsm.View, owners map[string]bool) string {
 	var missing []string
 	for _, e := range r.Events {
 		if kind := unknownIncident(e); kind != "" {
-			missing = append(missing, "no incidents of the kind "+kind)
+			missing = append(missing, "no incident of the kind "+kind)
 		}
-		if of, code, one := strings.Cut(e, ":"); one && (of == problem || of == problemOver) && russianProblems()[code] == "" {
-			missing = append(missing, "no message about a problem "+code)
+		switch of, kind, one := strings.Cut(e, ":"); {
+		case one && (of == problem || of == problemOver) && russianProblems()[kind] == "":
+			missing = append(missing, "no known problem "+kind)
+		case one && slices.Contains([]string{blockSet, blockStarted, blockLifted, blockEnded}, of) && !knownReason(view, kind):
+			missing = append(missing, "no block with the reason "+kind)
 		}
 	}
 	for _, owner := range r.Owners {
