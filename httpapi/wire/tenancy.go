@@ -18,7 +18,7 @@ type Tenancy struct {
 
 // Text describes a tenancy that is over in one line; date formats a time.
 func (t *Tenancy) Text(date func(time.Time) string) string {
-	text := cmp.Or(t.Owner, "nobody known") + " had " + cmp.Or(t.Name, t.VM)
+	text := cmp.Or(t.Owner, "an unknown owner") + " had " + cmp.Or(t.Name, t.VM)
 	if len(t.Addresses) > 0 {
 		text += " with " + t.Addresses[0]
 	}
