@@ -15,6 +15,9 @@
 // The verifier looks at a global function once, on its own. In one piece, these programs would have more paths than it can follow: for a
 // process without CAP_PERFMON, it also follows paths that a CPU takes only by speculation.
 #define checked_alone __attribute__((noinline))
+// buffer declares room for load_bytes. Without CAP_PERFMON, Linux 7.3 lets a program read only those bytes of its stack that it has written
+// itself, even after a helper has filled them. The size is a multiple of 8, because Linux 6.1 wants whole slots of the stack to be written.
+#define buffer(name, size) __u8 name[size] __attribute__((aligned(8))) = {}
 #define uint(name, value) int(*name)[value]
 #define type(name, t) t *name
 
@@ -136,6 +139,7 @@ __u32 tried[2 * TRIED];	   // by hash: fingerprint of address and port, a 1, 7 b
 // packet is what the headers of a packet say.
 struct packet {
 	__u64 source[2], destination[2]; // addresses; an IPv4 one is in the first number
+	__u8 tcp[16];			 // room for the beginning of a TCP header
 	__u32 at;			 // where the transport header begins
 	__u32 end;			 // where the IP packet ends: what follows is padding of the frame
 	__u8 protocol;			 // of the transport header
@@ -199,7 +203,7 @@ inline_always int read_ipv4(struct __sk_buff *skb, const __u8 *ip, struct packet
 // skip_extension moves p behind one IPv6 extension header, and returns 0 if there is none.
 checked_alone int skip_extension(struct __sk_buff *skb, struct packet *p)
 {
-	__u8 next[8];
+	buffer(next, 8);
 
 	if (!p || p->headless)
 		return 0;
@@ -233,7 +237,7 @@ checked_alone int skip_extension(struct __sk_buff *skb, struct packet *p)
 // read_ipv6 reads a header that begins at p->at, and the extension headers behind it.
 checked_alone int read_ipv6(struct __sk_buff *skb, struct packet *p)
 {
-	__u64 words[6];
+	__u64 words[6] = {}; // see buffer
 	const __u8 *ip = (const __u8 *)words;
 
 	// One call also reads the ports. If the packet ends before them, another call reads the header alone.
@@ -261,7 +265,7 @@ checked_alone int read_ipv6(struct __sk_buff *skb, struct packet *p)
 checked_alone int read_headers(struct __sk_buff *skb, struct packet *p)
 {
 	// One call reads the type of the frame, an IPv4 header and the ports into b, in which the header is aligned.
-	__u8 b[32] __attribute__((aligned(8)));
+	buffer(b, 32);
 
 	if (!p)
 		return 0;
@@ -288,7 +292,7 @@ checked_alone int read_headers(struct __sk_buff *skb, struct packet *p)
 // read_bare reads the headers of a packet that begins with them, without a frame. It fills p and returns 1 if the packet is IP.
 checked_alone int read_bare(struct __sk_buff *skb, struct packet *p)
 {
-	__u8 ip[24] __attribute__((aligned(8))); // with the ports, if they are there
+	buffer(ip, 24); // with the ports, if they are there
 
 	if (!p || (load_bytes(skb, 0, ip, 24) && load_bytes(skb, 0, ip, 20)))
 		return 0;
@@ -414,14 +418,14 @@ inline_always int add(struct __sk_buff *skb, struct packet *p, int ip, __u32 slo
 	struct direction *this, *back;
 	__u64 packets = 1, bytes = skb->len + tag, remote;
 	int reflector = 0, reply = 0;
-	__u8 tcp[14];
+	__u8 *tcp = p->tcp;
 
 	if (!c)
 		return TC_ACT_UNSPEC;
 	this = to_guest ? &c->in : &c->out;
 	back = to_guest ? &c->out : &c->in;
 	remote = mix(mix((to_guest ? p->source : p->destination)[0] ^ seed) ^ (to_guest ? p->source : p->destination)[1]);
-	if (ip && p->protocol == IPPROTO_TCP && !p->headless && p->at + 20 <= p->end && !load_bytes(skb, p->at, tcp, sizeof(tcp))) {
+	if (ip && p->protocol == IPPROTO_TCP && !p->headless && p->at + 20 <= p->end && !load_bytes(skb, p->at, tcp, 14)) {
 		p->at += (tcp[12] >> 4) * 4;
 		reply = tcp[13] & 0x04 || (tcp[13] & 0x12) == 0x12;
 		if (tcp[13] & 0x02 || (tcp[13] & 0x14) == 0x14)
