@@ -39,6 +39,9 @@ func (h block) String() string {
 	return fmt.Sprintf("%s %s, %s%s", h.by, h.direction, h.kind, where)
 }
 
+// dependsOnKernel is the result of open for packets that may pass, and may be stopped as well.
+const dependsOnKernel = "only newer kernels look into PPPoE"
+
 // open returns why the packets of a cell may pass a block, or "" if the block must stop them.
 func (h block) open(c cell) string {
 	k := c.kind
@@ -79,6 +82,9 @@ func (h block) open(c cell) string {
 	}
 	if c.out && k.source || !c.out && k.dest {
 		return ""
+	}
+	if k.tunnel {
+		return dependsOnKernel
 	}
 	return "the packet has no address of the target"
 }

@@ -80,7 +80,7 @@ func kindsOther() []kind {
 			return one(packet{to: mac{1, 0x80, 0xc2, 0, 0, 3}, as: mac{0x52, 0x54, 0, 0, 9, 9}, protocol: ether8021X, body: l.token})
 		}},
 		{name: "LLDP", upward: true, build: to(mac{1, 0x80, 0xc2, 0, 0, 0x0e}, etherLLDP)},
-		{name: "PPPoE with IPv4", build: func(l letter) []packet {
+		{name: "PPPoE with IPv4", tunnel: true, build: func(l letter) []packet {
 			inner := udp4(l).body
 			return one(packet{protocol: 0x8864, body: slices.Concat([]byte{0x11, 0, 0, 1, 0, byte(2 + len(inner)), 0, 0x21}, inner)})
 		}},

@@ -32,6 +32,7 @@ type kind struct {
 	pieces       bool // only some fragments of a packet, which a reassembly drops
 	twice        bool // more than one VLAN tag
 	deep         bool // more VLAN tags than rules look behind
+	tunnel       bool // has the addresses inside a tunnel, into which only the rules of newer kernels look
 	socket       bool // a node can send it only with a packet socket
 	upward       bool // a bridge passes it only to the node
 }

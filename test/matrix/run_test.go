@@ -74,7 +74,8 @@ func (b *bed) collect(h block, results []result, first uint32) uint32 {
 		count := func() bool {
 			r.blocked = b.received(r.cell, r.topology.blocked, first+1)
 			r.free = b.received(r.cell, r.topology.free, first+2)
-			return r.free >= r.want && (r.blocked >= r.want || h.open(r.cell) == "")
+			why := h.open(r.cell)
+			return r.free >= r.want && (r.blocked >= r.want || why == "" || why == dependsOnKernel)
 		}
 		// Macvtaps deliver broadcasts and multicasts later than other frames.
 		for end := time.Now().Add(5 * time.Second); !count() && r.topology.device && time.Now().Before(end); {
@@ -185,7 +186,7 @@ func tell(t *testing.T, what string, h block, results []result) (cut int) {
 			problem("LEAKED %v: %d of %d packets", r.cell, r.blocked, r.want)
 		case why == "":
 			cut++
-		case r.blocked < r.want:
+		case r.blocked < r.want && why != dependsOnKernel:
 			lost++
 			problem("LOST %v: %d of %d packets, although %s", r.cell, r.blocked, r.want, why)
 		default:

@@ -28,7 +28,7 @@ func newTable() *table {
 func (m *table) add(h block, results []result) {
 	for _, r := range results {
 		c := column{r.topology.name, r.kind.name, r.role, r.out}
-		if m.seen[c] = true; r.blocked == 0 {
+		if m.seen[c] = true; r.blocked == 0 && h.open(r.cell) != dependsOnKernel {
 			continue
 		}
 		if m.open[c] == nil {
