@@ -164,6 +164,9 @@ func shots() []shot {
 		{name: "tagged IPv4", frame: func(from, to *station, p []byte) []byte {
 			return ethernet(to.mac, from.mac, ip4(from, to, p), 0x8100, 5, 0x0800)
 		}},
+		{name: "tagged IPv4 with a header in its options", frame: func(from, to *station, p []byte) []byte {
+			return ethernet(to.mac, from.mac, withDecoy(ip4(from, to, p), ip4(stranger, stranger, nil)), 0x8100, 5, 0x0800)
+		}},
 		{name: "twice tagged IPv6", frame: func(from, to *station, p []byte) []byte {
 			return ethernet(to.mac, from.mac, ip6(from, to, p), 0x88a8, 5, 0x8100, 6, 0x86dd)
 		}},
@@ -200,6 +203,16 @@ func ipv4(from, to netip.Addr, payload []byte) []byte {
 	binary.BigEndian.PutUint16(b[10:], ^uint16(sum+sum>>16))
 	b = append(b, port>>8, port&0xff, port>>8, port&0xff, byte((n-20)>>8), byte(n-20), 0, 0)
 	return append(b, payload...)
+}
+
+// withDecoy puts another IPv4 header and other ports into the options of a packet, 22 bytes behind its beginning. Linux 7.3 looks for the
+// header there if a guest sends a frame with a VLAN tag. The checksum is wrong afterwards, but no receiver checks it.
+func withDecoy(packet, decoy []byte) []byte {
+	const otherPorts = "\x00\x01\x00\x01"
+	b := slices.Concat(packet[:20], []byte{0, 0}, decoy[:20], []byte(otherPorts), []byte{0, 0}, packet[20:])
+	b[0] += 7 // words of options
+	binary.BigEndian.PutUint16(b[2:], uint16(len(b)))
+	return b
 }
 
 func ipv6(from, to netip.Addr, payload []byte) []byte {

@@ -3,6 +3,7 @@ package nft
 import (
 	"fmt"
 	"regexp"
+	"slices"
 
 	"github.com/google/nftables/expr"
 
@@ -37,7 +38,8 @@ const (
 	hookEgress  = 1
 )
 
-// deviceChains returns the chains that the base chains of single devices call.
+// deviceChains returns the chains that the base chains of single devices call. Their names must stay the same from version to version: a
+// version leaves chains alone that it does not know, and could then not delete the sets that these chains use.
 func deviceChains() []chain {
 	addresses := []match{source, dest}
 	frames := append([]match{sourceMAC, destMAC}, addresses...)
@@ -56,24 +58,51 @@ func deviceChains() []chain {
 		{name: "tagged_in", matches: addresses, limits: addresses, depth: behindTag},
 	}
 	for i := range list {
-		list[i].family, list[i].list = netdev, chain.onDevice
+		list[i].family, list[i].list = netdev, chain.onIngress
+		switch {
+		case list[i].depth == pastTags:
+			list[i].list = chain.onTaggedEgress
+		case list[i].hook == hookEgress:
+			list[i].list = chain.onEgress
+		}
 	}
 	return list
 }
 
-// onDevice returns the rules of a chain for devices. The node can't answer there, so reject and redirect drop.
-func (c chain) onDevice(s setList) [][]expr.Any {
+// onIngress returns the rules for frames that arrive at a device. The node can't answer on devices, so reject and redirect drop.
+func (c chain) onIngress(s setList) [][]expr.Any {
 	rules := append(c.drops(s, fsm.Drop, fsm.Reject, fsm.Redirect), c.look(s, fsm.Ports, nil, nil, c.matches...)...)
 	if c.depth == outer {
-		to := "tagged" // on ingress, the first tag has already been removed
-		if c.hook == hookIngress {
-			to = "tagged_in"
-		}
-		for _, tag := range isTagged() {
-			rules = append(rules, join(tag, verdict(expr.VerdictJump, to)))
-		}
+		rules = append(rules, jumps(isTagged(), "tagged_in")...) // the first tag has already been removed
 	}
-	return append(append(rules, c.look(s, fsm.Limit, nil, nil, c.limits...)...), c.dropFloods(s, fsm.Drop, fsm.Reject, fsm.Redirect)...)
+	return slices.Concat(rules, c.look(s, fsm.Limit, nil, nil, c.limits...), c.dropFloods(s, fsm.Drop, fsm.Reject, fsm.Redirect))
+}
+
+// onEgress returns the rules for frames that leave through a device. They ask the kernel for the protocol only if it has parsed the packet
+// already: egress_tags.go says why.
+func (c chain) onEgress(s setList) [][]expr.Any {
+	plain, parsed := c, c
+	plain.depth, parsed.depth = untagged, parsedTag
+	addresses := slices.DeleteFunc(slices.Clone(c.limits), func(m match) bool { return m != source && m != dest })
+	return slices.Concat(
+		plain.drops(s, fsm.Drop, fsm.Reject, fsm.Redirect),
+		jumps(beginsWithTag(), "tagged"),
+		plain.look(s, fsm.Ports, nil, nil, c.matches...),
+		plain.look(s, fsm.Limit, nil, nil, c.limits...),
+		parsed.look(s, fsm.Limit, nil, nil, addresses...),
+		c.dropFloods(s, fsm.Drop, fsm.Reject, fsm.Redirect),
+	)
+}
+
+// onTaggedEgress returns the rules for the addresses in frames with tags that leave through a device. Limits of packets that the kernel has
+// parsed are left to the calling chain, which knows whether they were counted on ingress.
+func (c chain) onTaggedEgress(s setList) [][]expr.Any {
+	return slices.Concat(
+		c.drops(s, fsm.Drop, fsm.Reject, fsm.Redirect),
+		c.look(s, fsm.Ports, nil, nil, c.matches...),
+		[][]expr.Any{join(isParsed(), verdict(expr.VerdictReturn, ""))},
+		c.look(s, fsm.Limit, nil, nil, c.limits...),
+	)
 }
 
 // hooked returns the chains in the table of blocks that the base chains of the device call.

@@ -348,10 +348,10 @@ func TestDevicesRefused(t *testing.T) {
 // TestDevicesPartial: limits and blocked ports let a part of the packets pass.
 func TestDevicesPartial(t *testing.T) {
 	const limit, each = 10, 100
-	burst := func(from, to *station, id uint64) {
+	burst := func(s shot, from, to *station, id uint64) {
 		payload := binary.BigEndian.AppendUint64([]byte(marker), id)
 		for range each {
-			from.write(shots()[0].frame(from, to, payload))
+			from.write(s.frame(from, to, payload))
 		}
 	}
 	for _, c := range []struct {
@@ -365,6 +365,7 @@ func TestDevicesPartial(t *testing.T) {
 			k := adopted(t, b.host)
 			b.set(t, k)
 			index, id := uint64(0), uint64(1<<32)
+			kind := shots()[0]
 			try := func(what string, from *station, wantLeast, wantMost int, treatments ...enforce.Treatment) {
 				t.Helper()
 				var list []enforce.Element
@@ -379,8 +380,8 @@ func TestDevicesPartial(t *testing.T) {
 				if from == outside {
 					to = limited
 				}
-				burst(from, to, id)
-				burst(innocent, outside, id+1)
+				burst(kind, from, to, id)
+				burst(kind, innocent, outside, id+1)
 				testnet.WaitFor(t, what+": the innocent's frames", func() bool { return outside.received(id+1) == each })
 				testnet.WaitFor(t, what+": what passes", func() bool { return to.received(id) >= wantLeast })
 				if n := to.received(id); n > wantMost {
@@ -401,6 +402,16 @@ func TestDevicesPartial(t *testing.T) {
 			try("another port", outside, each, each, "ports_in_b3_17.7001")
 			try("what it sends to a port", limited, 0, 0, "ports_out_b4_17.7000")
 			try("what it sends to another port", limited, part(each), part(each), "ports_out_b5_17.7001")
+			kind = shots()[2]
+			try(kind.name+" to another port of it", outside, part(each), part(each), "ports_in_b10_17.7001")
+			for _, kind = range shots() {
+				if strings.Contains(kind.name, "tagged") {
+					try(kind.name+" to a port", limited, 0, 0, "ports_out_b6_17.7000")
+					try(kind.name+" to a port of it", outside, 0, 0, "ports_in_b7_17.7000")
+					try("limit of "+kind.name, limited, part(limit), part(3*limit), "limit_out_b8_10packets")
+					try("limit of incoming "+kind.name, outside, limit, 3*limit, "limit_in_b9_10packets")
+				}
+			}
 			b.shoot(t, "lifted", nobody)
 		})
 	}

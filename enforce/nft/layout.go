@@ -238,9 +238,7 @@ func (c chain) treatments(s setList) [][]expr.Any {
 	}
 	rules = append(rules, c.drops(s, fsm.Drop)...)
 	if c.tagged != "" {
-		for _, tag := range isTagged() {
-			rules = append(rules, join(tag, verdict(expr.VerdictJump, c.tagged)))
-		}
+		rules = append(rules, jumps(isTagged(), c.tagged)...)
 	}
 	rules = append(rules, c.look(s, fsm.Ports, nil, nil, c.matches...)...)
 	if s.answers() {

@@ -190,12 +190,7 @@ func (c listChain) rules(sets []listSet) (rules [][]expr.Any) {
 				}
 			}
 		}
-		if c.tagged != outer && len(rules) > 0 {
-			for _, tag := range isTagged() {
-				put(append(tag, &expr.Verdict{Kind: expr.VerdictJump, Chain: "tagged" + strings.TrimPrefix(c.tagged.suffix(), "_tagged")})...)
-			}
-		}
-		return rules
+		return c.withTagged(rules)
 	}
 	if c.hit {
 		return c.hitRules()
@@ -223,6 +218,18 @@ func (c listChain) rules(sets []listSet) (rules [][]expr.Any) {
 	put(append(none, &expr.Verdict{Kind: expr.VerdictReturn})...)
 	put(found)
 	return rules
+}
+
+// withTagged adds the jumps to the chain for frames with tags to the rules of a chain, if it needs them.
+func (c listChain) withTagged(rules [][]expr.Any) [][]expr.Any {
+	if c.tagged == outer || len(rules) == 0 {
+		return rules
+	}
+	to := "tagged" + strings.TrimPrefix(c.tagged.suffix(), "_tagged")
+	if c.family == netdev && c.tagged == pastTags {
+		return append(jumps(beginsWithTag(), to), rules...) // before all other rules: see egress_tags.go
+	}
+	return append(rules, jumps(isTagged(), to)...)
 }
 
 // address loads what the chain looks up.

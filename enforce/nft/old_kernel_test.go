@@ -9,6 +9,7 @@ import (
 // TestSlowDebiansKernel runs tests of this package with the kernel of Debian 12, in a virtual machine: one of each kind of block, with
 // packets.
 func TestSlowDebiansKernel(t *testing.T) {
-	const tests = "^(TestGolden|TestKindsGolden|TestKindsRestart|TestMissing|TestEveryPath|TestRejectHolds|TestRedirectHolds|TestLimitCountsOnce)$"
-	nstest.Debian{Modules: []string{"br_netfilter", "veth", "nf_tables"}}.Run(t, tests)
+	const tests = "^(TestGolden|TestKindsGolden|TestKindsRestart|TestMissing|TestEveryPath|TestRejectHolds|TestRedirectHolds|TestLimitCountsOnce" +
+		"|TestMacvtap|TestDevicesPartial)$/^[^u]" // without the subtest "userspace switch"
+	nstest.Debian{Modules: []string{"br_netfilter", "veth", "nf_tables", "macvtap"}}.Run(t, tests)
 }

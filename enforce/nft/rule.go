@@ -34,6 +34,10 @@ const (
 	// pastTags is behind all tags of a frame from a packet socket: the kernel knows where the network header is, but reports the type of
 	// the first tag as the protocol.
 	pastTags
+	// untagged is directly behind the Ethernet header of a frame that has no tag at all.
+	untagged
+	// parsedTag is behind a tag that the kernel keeps beside the frame, in a packet whose headers it has parsed.
+	parsedTag
 )
 
 func isARP() []expr.Any    { return metaIs(expr.MetaKeyPROTOCOL, 0x08, 0x06) }
@@ -209,6 +213,14 @@ func isForward(data []byte) bool {
 	return len(register) == 4 && attrUint32(register) == unix.NFT_REG_1
 }
 
+// jumps returns a rule for each test that calls a chain.
+func jumps(tests [][]expr.Any, chain string) (rules [][]expr.Any) {
+	for _, test := range tests {
+		rules = append(rules, join(test, verdict(expr.VerdictJump, chain)))
+	}
+	return rules
+}
+
 func goTo(chain string) []expr.Any { return verdict(expr.VerdictGoto, chain) }
 
 func verdict(k expr.VerdictKind, chain string) []expr.Any {
@@ -258,6 +270,10 @@ func (d depth) isProtocol(f family, k kind) []expr.Any {
 	switch d {
 	case behindTag:
 		return []expr.Any{load(expr.PayloadBaseNetworkHeader, 2, 2), compare(expr.CmpOpEq, protocol...)}
+	case untagged:
+		return etherTypeIs(0, binary.BigEndian.Uint16(protocol))
+	case parsedTag:
+		return join([]expr.Any{load(expr.PayloadBaseLLHeader, 12, 2), compare(expr.CmpOpNeq, protocol...)}, isParsed(), isProtocol(f, k))
 	case pastTags:
 		return []expr.Any{
 			load(expr.PayloadBaseNetworkHeader, 0, 1),

@@ -45,7 +45,7 @@ func treatmentRules(f family, t enforce.Terms) [][]expr.Any {
 		rules = append(rules, append(anyPort, back...))
 		rules = append(rules, unread...)
 	}
-	// Remaining packets have other protocols, or headers that can't be read: behind two VLAN tags, or cut short.
+	// Remaining packets have other protocols, or headers that can't be read: behind several VLAN tags, or cut short.
 	rules = append(rules, slices.Concat([]expr.Any{
 		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: unix.NFT_REG_1}, compare(expr.CmpOpGte, 0),
 	}, back))
@@ -54,6 +54,9 @@ func treatmentRules(f family, t enforce.Terms) [][]expr.Any {
 	}
 	for _, protocol := range [][]byte{{0x08, 0x00}, {0x86, 0xdd}, {0x81, 0x00}, {0x88, 0xa8}} {
 		rules = append(rules, append(metaIs(expr.MetaKeyPROTOCOL, protocol...), discard...))
+	}
+	if f == netdev {
+		return portsOnDevices(rules, discard)
 	}
 	return rules
 }

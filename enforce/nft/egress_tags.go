@@ -1,0 +1,60 @@
+package nft
+
+// This file keeps frames with VLAN tags from misleading the rules on devices.
+//
+// When a guest or a switch sends a frame through a device, a tag is still part of the frame, and the kernel has not parsed the headers
+// behind it. Newer kernels, such as Linux 7.3, do that as soon as a rule asks for `meta protocol` or `meta l4proto`. But on egress they
+// look for the IP header at the wrong offset, 22 bytes into the packet, where its sender can write anything. All later rules would judge
+// the addresses and ports of that header. So these frames must be recognised and judged without either expression.
+
+import (
+	"golang.org/x/sys/unix"
+
+	"github.com/google/nftables/expr"
+)
+
+// etherTypeIs matches the EtherType of a frame behind a number of tags. A tag that the kernel keeps beside the frame counts, too.
+func etherTypeIs(tags uint32, value uint16) []expr.Any {
+	return []expr.Any{load(expr.PayloadBaseLLHeader, 12+4*tags, 2), compare(expr.CmpOpEq, byte(value>>8), byte(value))}
+}
+
+// beginsWithTag returns a test for each kind of VLAN tag (802.1Q and 802.1ad).
+func beginsWithTag() [][]expr.Any {
+	return [][]expr.Any{etherTypeIs(0, unix.ETH_P_8021Q), etherTypeIs(0, unix.ETH_P_8021AD)}
+}
+
+// isParsed matches packets whose transport header the kernel has found already. It does not parse these a second time.
+func isParsed() []expr.Any {
+	return []expr.Any{load(expr.PayloadBaseTransportHeader, 0, 1), compare(expr.CmpOpGte, 0)}
+}
+
+// portsOnDevices adapts the rules of a block of ports to devices. They judge packets that the kernel has parsed. Of the others, those with
+// tags are discarded because their ports can't be read, unless they are later fragments. Then the same rules judge what is left.
+func portsOnDevices(rules [][]expr.Any, discard []expr.Any) (adapted [][]expr.Any) {
+	for _, rule := range rules {
+		adapted = append(adapted, join(isParsed(), rule))
+	}
+	tag := etherTypeIs(0, unix.ETH_P_8021Q)
+	v4, v6 := join(tag, etherTypeIs(1, unix.ETH_P_IP)), join(tag, etherTypeIs(1, unix.ETH_P_IPV6))
+	nextHeader := load(expr.PayloadBaseNetworkHeader, 6, 1)
+	for _, unreadable := range [][]expr.Any{
+		join(v4, bitsAreZero(6, 0x1f, 0xff)), // the offset of the fragment
+		join(v6, []expr.Any{nextHeader, compare(expr.CmpOpNeq, unix.IPPROTO_FRAGMENT)}),
+		join(v6, bitsAreZero(42, 0xff, 0xf8)), // the offset in the fragment header
+		join(tag, etherTypeIs(1, unix.ETH_P_8021Q)),
+		join(etherTypeIs(0, unix.ETH_P_8021AD), etherTypeIs(1, unix.ETH_P_8021Q)),
+	} {
+		adapted = append(adapted, join(unreadable, discard))
+	}
+	return append(adapted, rules...)
+}
+
+// bitsAreZero matches if none of these bits is set at an offset of the network header.
+func bitsAreZero(offset uint32, bits ...byte) []expr.Any {
+	n, none := uint32(len(bits)), make([]byte, len(bits))
+	return []expr.Any{
+		load(expr.PayloadBaseNetworkHeader, offset, n),
+		&expr.Bitwise{SourceRegister: unix.NFT_REG_1, DestRegister: unix.NFT_REG_1, Len: n, Mask: bits, Xor: none},
+		compare(expr.CmpOpEq, none...),
+	}
+}
