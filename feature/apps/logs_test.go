@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -89,7 +90,7 @@ func TestTheLastTenMegabytesAreKept(t *testing.T) {
 		t.Errorf("%d bytes of the busy copy are kept, want 10 to 12 MB", size)
 	}
 	for i, l := range busy {
-		if got, want := strings.TrimSpace(l.Text), fmt.Sprint(written-len(busy)+i+1); got != want {
+		if got, want := strings.TrimSpace(l.Text), strconv.Itoa(written-len(busy)+i+1); got != want {
 			t.Fatalf("line %s stands in the place of line %s", got, want)
 		}
 	}
