@@ -138,7 +138,7 @@ reasons() { # LOG: prints the failed tests with their messages, or the end of th
 	if grep -q '^ *--- FAIL' "$1"; then
 		grep -E '^ *--- FAIL|^panic:|^FAIL|_test\.go:[0-9]+: ' "$1" | cut -c1-500 | head -n 100
 	else
-		grep -v '^ok \|no test files' "$1" | tail -n 100
+		grep -v '^ok \|no test files\|^go: downloading' "$1" | tail -n 100
 	fi
 	echo "(all of it: $1)"
 }
