@@ -159,14 +159,14 @@ func TestSlowAStoppedNodeIsShown(t *testing.T) {
 	})
 }
 
-// TestSlowANodeThatIsCutOffSaysSo: the node reports that nothing can be written there, and the others report that it is silent.
+// TestSlowANodeThatIsCutOffSaysSo: the node reports that nothing can be changed there, and the others report that it is silent.
 func TestSlowANodeThatIsCutOffSaysSo(t *testing.T) {
 	l := sharedLab(t)
 	cut, leader := l.follower(t)
 	if err := l.CutNode(t.Context(), cut); err != nil {
 		t.Fatal(err)
 	}
-	l.shows(t, cut, cut, "no_quorum", "Nothing can be written")
+	l.shows(t, cut, cut, "no_quorum", "Nothing can be changed")
 	l.shows(t, leader, cut, "node_silent", "")
 	if err := l.HealNode(t.Context(), cut); err != nil {
 		t.Fatal(err)
