@@ -53,6 +53,9 @@ func (v *Vitals) stateBehind(now time.Time, l *lags) string {
 	if d < lagMost || !st.Quorum && now.Sub(st.LastContact) >= quorumPatience { // noQuorum reports that
 		return ""
 	}
+	if entries == 0 {
+		return "for " + short(d) + ", no leader has confirmed that this node's state is up to date"
+	}
 	return fmt.Sprintf("this node's state has been behind the leader's for %s, by %d entries", short(d), entries)
 }
 

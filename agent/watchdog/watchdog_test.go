@@ -302,3 +302,16 @@ func TestBehindIsNotLostFromSight(t *testing.T) {
 		}
 	})
 }
+
+// TestBehindByAnUnknownAmount: a node that has not heard how far the leader is must not say that it is behind by 0 entries.
+func TestBehindByAnUnknownAmount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPatient(t)
+		p.st.CaughtUp = false
+		p.pass(lagMost + interval)
+		p.pass(interval)
+		if said := p.log.String(); !strings.Contains(said, "no leader has confirmed that this node's state is up to date") {
+			t.Errorf("logged:\n%s", said)
+		}
+	})
+}
