@@ -115,9 +115,17 @@ func (c chain) pageReply(s setList) [][]expr.Any {
 	return append(c.look(s, enforce.Here, nil, always(verdict(expr.VerdictReturn, "")), own...), verdict(expr.VerdictAccept, ""))
 }
 
-// handUp returns the rules that address a frame to the bridge on which it came in, so that the node's own stack receives it.
+// handUp returns the rules that address a frame to the bridge on which it came in, so that the node's own stack receives it. Newer
+// kernels also find IP packets inside PPPoE and behind a second tag. These are dropped: the stack would not answer them as IP packets, but
+// give them to whatever else takes such frames.
 func (c chain) handUp(s setList) [][]expr.Any {
-	return append(c.look(s, enforce.Bridge, nil, func(t enforce.Terms) []expr.Any { return address(t.Bridge) }, inTap), dropIn(c.family))
+	discard := dropIn(c.family)
+	rules := [][]expr.Any{join(etherTypeIs(0, unix.ETH_P_PPP_SES), discard)}
+	for _, tag := range beginsWithTag() {
+		rules = append(rules, join(tag, etherTypeIs(1, unix.ETH_P_PPP_SES), discard), join(tag, etherTypeIs(1, unix.ETH_P_8021Q), discard))
+	}
+	rules = append(rules, c.look(s, enforce.Bridge, nil, func(t enforce.Terms) []expr.Any { return address(t.Bridge) }, inTap)...)
+	return append(rules, discard)
 }
 
 // toPage returns the rules that redirect visitors' packets to the page of this node, if they match the test.

@@ -40,7 +40,7 @@ func (h block) String() string {
 }
 
 // dependsOnKernel is the result of open for packets that may pass, and may be stopped as well.
-const dependsOnKernel = "only newer kernels look into PPPoE"
+const dependsOnKernel = "newer kernels look into PPPoE, and behind more tags"
 
 // open returns why the packets of a cell may pass a block, or "" if the block must stop them.
 func (h block) open(c cell) string {
@@ -58,7 +58,9 @@ func (h block) open(c cell) string {
 	fromSocket := c.role == node && !c.out && k.socket
 	tagged := strings.HasPrefix(k.name, "802.1")
 	switch {
-	case h.kind != fsm.Drop && !c.topology.device && k.finds() && (!fromSocket || !tagged):
+	case h.kind != fsm.Drop && !c.topology.device && k.finds() && fromSocket && tagged:
+		return dependsOnKernel // older kernels do not recognise ARP behind this tag, so it is dropped
+	case h.kind != fsm.Drop && !c.topology.device && k.finds():
 		return "neighbours can still find a guest that is rejected or redirected"
 	case h.kind == fsm.Reject && !c.topology.device && c.role == node && c.out && tagged && k.scope == frames && !k.twice:
 		return "rejected packets go up to the node, whose IP stack answers them"
