@@ -1,8 +1,11 @@
+import type { Kind } from '../../lib/types';
+
 export const en = {
   nav: 'What happened', short: 'Events', title: 'What happened', search: 'VM, account, address or person', range: 'Time', own: 'Other', from: 'From', until: 'Until', timeHint: 'For example yesterday 22:00; empty for now', noTime: 'This is not a time',
   ranges: { '1h': '1 hour', '12h': 'The last 12 hours', '1d': '1 day', '7d': '7 days' } as Record<string, string>,
   empty: 'Nothing happened in this time', by: (who: string) => `by ${who}`, list: (name: string) => `list ${name}`,
-  blocked: { drop: 'is cut off', reject: 'is cut off', limit: 'is slowed down', ports: 'has ports closed', redirect: 'shows the “suspended” page' } as Record<string, string>,
+  blocked: { drop: 'is cut off', reject: 'is cut off', limit: 'is slowed down', ports: 'has ports closed', redirect: 'shows the “suspended” page',
+    gate: 'gets a gate: new connections are limited' } satisfies Record<Kind, string> as Record<string, string>,
   agreed: 'will be blocked', changed: (id: string) => `block ${id} is changed`, lifted: (id: string) => `is no longer blocked by ${id}`, ended: (id: string) => `is no longer blocked by ${id}, as agreed`,
   began: (kind: string) => `– ${kind} begins`, over: (kind: string) => `– ${kind} is over`,
   appeared: (node: string) => `appeared on ${node}`, moved: (from: string, to: string) => `moved from ${from} to ${to}`, lost: (node: string) => `is lost with ${node}`, gone: 'is deleted', login: (from: string) => `logged in from ${from}`,
