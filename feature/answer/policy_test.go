@@ -77,7 +77,7 @@ func TestStepsAreReadAsTheyAreWritten(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"": "no kind", "limit": "no rate", "limit fast": `"fast"`, "gate 8": "rate", "ports": "no port", "ports tcp:25": "tcp/25",
+		"": "no kind", "limit": "valid rate", "limit fast": `"fast"`, "gate 8": "rate", "ports": "valid port", "ports tcp:25": "tcp/25",
 		"drop sideways": `"sideways"`, "+soon drop": "duration", "synproxy https": `"tcp/https"`,
 	} {
 		if _, err := parseStep(text); err == nil || !strings.Contains(err.Error(), want) {

@@ -97,7 +97,7 @@ func number(t nftables.SetDatatype, format string, names map[string]uint32) *dat
 			if !named {
 				var err error
 				if n, err = strconv.ParseUint(s, 0, 8*size); err != nil {
-					return nil, fmt.Errorf("%q is no %s", s, t.Name)
+					return nil, fmt.Errorf("%q is not a valid %s", s, t.Name)
 				}
 			}
 			return binary.BigEndian.AppendUint64(nil, n)[8-size:], nil
