@@ -21,7 +21,7 @@ func mayImport() map[string][]string {
 			"feature/health", "feature/lists", "feature/move", "feature/notify", "feature/record", "feature/sense", "feature/spread",
 			"feature/successor", "feature/timeline", "feature/upgrade", "feature/upstream", "audit", "backup", "httpapi/client", "httpapi/wire",
 			"deploy/fleet", "internal/configtype", "internal/files", "internal/hook", "internal/logs", "internal/text",
-			"feature/owners", "feature/recipes"},
+			"internal/networks", "feature/owners", "feature/recipes"},
 		"cmd/libvirt-hook":  {"internal/hook"},
 		"billing":           {},
 		"billing/whmcstest": {"billing"},
