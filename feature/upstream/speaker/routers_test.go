@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -165,13 +166,12 @@ func TestRoutersDiscardTheFlood(t *testing.T) {
 			}
 			rule := Route{To: b.Innocent.V4, Protocol: 17, First: 53, Last: 53}
 			s.Announce([]Route{{To: b.Blocked.V4}, {To: b.Blocked.V6}, rule})
+			testnet.WaitFor(t, "each route has its receipt", func() bool {
+				receipts := s.Receipts()
+				return len(receipts) == 3 && !slices.ContainsFunc(receipts, func(r Receipt) bool { return r.At.IsZero() })
+			})
 			for _, f := range victim {
 				testnet.WaitFor(t, fmt.Sprint("the router discards ", f), func() bool { said = routes(); return !passes(f) })
-			}
-			for _, r := range s.Receipts() {
-				if r.At.IsZero() {
-					t.Errorf("no receipt for %s: %s", r.Route, r.Why)
-				}
 			}
 			testnet.WaitFor(t, "the router has the FlowSpec rule", func() bool {
 				text := routes()
