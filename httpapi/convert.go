@@ -217,7 +217,7 @@ func (s *Server) wireNode(n *fsm.Node, m *fsm.Member, r *reply) wire.Node {
 			out.ClockOffsetMS = new(float64(r.report.ClockOffset.Microseconds()) / 1e3)
 		}
 	case !m.Alive:
-		out.Problem = "not heard of by gossip"
+		out.Problem = "no contact"
 	default:
 		out.Problem = noAnswer(r.err)
 	}

@@ -104,7 +104,7 @@ func silent(r *reply) wire.NodeProblem {
 	case r.refused:
 		p.Text = "its agent does not run"
 	case !r.member.Alive:
-		p.Text = "it is not heard of by gossip"
+		p.Text = "there is no contact with it"
 	default:
 		p.Text = "it " + noAnswer(r.err)
 	}

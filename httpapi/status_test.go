@@ -42,7 +42,7 @@ func TestStatusShowsProblems(t *testing.T) {
 		"critical n2 kernel_drift true: flushed",
 		"warning n1 clock_offset true: late",
 		"warning n3 node_silent true: its agent does not run",
-		"warning n4 node_silent false: it is not heard of by gossip",
+		"warning n4 node_silent false: there is no contact with it",
 		"warning n5 node_silent false: it did not answer: bad",
 		"warning n6 node_silent false: it did not answer in time",
 		"warning n7 node_silent false: it did not answer: cut off",

@@ -240,7 +240,7 @@ func TestNodesAndStatus(t *testing.T) {
 	if n := got["n2"]; n.Healthy || n.Role != "voter" || n.EnforcedIndex != 1 || n.Problem != "kernel refuses" {
 		t.Errorf("n2 %+v", n)
 	}
-	if n := got["n3"]; n.Healthy || n.Problem != "not heard of by gossip" || n.LastHeard.IsZero() {
+	if n := got["n3"]; n.Healthy || n.Problem != "no contact" || n.LastHeard.IsZero() {
 		t.Errorf("n3 %+v", n)
 	}
 	if n := got["n4"]; n.Healthy || n.Role != "follower" || !strings.Contains(n.Problem, "did not answer") {
