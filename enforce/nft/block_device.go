@@ -97,7 +97,7 @@ func (k *Kernel) addDevices(ctx context.Context) (*nftTable, error) {
 		return nil, err
 	}
 	in := inspection{families: deviceTables(), want: want.with(declareTreatments(deviceTables(), treatments)), sets: sets, lacking: elements}
-	if err := k.repair(ctx, in); err != nil {
+	if err := k.repair(ctx, in, k.commit); err != nil {
 		return nil, err
 	}
 	k.sets, k.xdp.recorded = sets, false

@@ -173,15 +173,15 @@ func (k *Kernel) queries(list []query, changes []change, gone bool) []query {
 }
 
 // repair corrects the tables as an inspection requires: first all additions, then, in one transaction, the new rules and the deletion of
-// what these no longer need.
-func (k *Kernel) repair(ctx context.Context, in inspection) error {
+// what these no longer need. commit is k.commit or k.commitSure.
+func (k *Kernel) repair(ctx context.Context, in inspection, commit committer) error {
 	b := &writer{table: k.opts.Table, families: in.families}
 	have := b.create(in.have, in.want)
-	if err := k.commit(ctx, &b.batch); err != nil {
+	if err := commit(ctx, &b.batch); err != nil {
 		return err
 	}
 	for id, list := range in.lacking {
-		if err := k.loadSet(ctx, id, in.sets[id].name, list); err != nil {
+		if err := k.loadSet(ctx, id, in.sets[id].name, list, commit); err != nil {
 			return fmt.Errorf("load set %s %s: %w", id.family, in.sets[id].name, err)
 		}
 	}
@@ -192,11 +192,11 @@ func (k *Kernel) repair(ctx context.Context, in inspection) error {
 			b.deleteElements(tables{j.id.family}, j.set, j.id.base.keyLen(), j.elements)
 		}
 	}
-	return k.commit(ctx, &b.batch)
+	return commit(ctx, &b.batch)
 }
 
 // loadSet adds elements to one set, in several transactions if there are many, and reads them back.
-func (k *Kernel) loadSet(ctx context.Context, id setID, set string, list []element) error {
+func (k *Kernel) loadSet(ctx context.Context, id setID, set string, list []element, commit committer) error {
 	queries := make([]query, len(list))
 	for i := range list {
 		queries[i] = query{family: id.family, set: set, key: list[i].key[:id.base.keyLen()], chain: list[i].chain}
@@ -204,7 +204,7 @@ func (k *Kernel) loadSet(ctx context.Context, id setID, set string, list []eleme
 	for chunk := range slices.Chunk(list, k.opts.ChunkElements) {
 		b := k.writer()
 		b.addElements(tables{id.family}, set, id.base.keyLen(), chunk)
-		if err := k.commit(ctx, &b.batch); err != nil {
+		if err := commit(ctx, &b.batch); err != nil {
 			return err
 		}
 	}
@@ -246,7 +246,9 @@ func (k *Kernel) grow(ctx context.Context, need map[setID]int) error {
 		}
 	}
 	want := declareBlocks(k.families, k.tables, k.sets, bigger)
-	if err := k.repair(ctx, inspection{families: k.families, have: k.tables, want: want, sets: bigger, lacking: elements}); err != nil {
+	in := inspection{families: k.families, have: k.tables, want: want, sets: bigger, lacking: elements}
+	// commitSure is allowed: each transaction creates, fills or deletes a set, and the copies are read back.
+	if err := k.repair(ctx, in, k.commitSure); err != nil {
 		return err
 	}
 	k.sets, k.tables = bigger, want

@@ -271,6 +271,18 @@ func TestOwnChangesAreNotLookedAt(t *testing.T) {
 	check(t, k, false)
 }
 
+// TestASetThatGrewIsNotLookedAt: the copies were read back, so a check need not ask for all elements again.
+func TestASetThatGrewIsNotLookedAt(t *testing.T) {
+	k := adopted(t, newNetNS(t), func(o *Options) { o.ExactSize = 64 })
+	many := addresses(200)
+	apply(t, k, 1, many[:60], nil)
+	check(t, k, true)
+	apply(t, k, 2, many[60:], nil)
+	if !k.verifiedAt.undisturbed(momentOf(t, k)) {
+		t.Error("after a set has grown, the next check would compare everything")
+	}
+}
+
 // TestListsThatLoadAreNotLookedAt: the transactions of a list that is loading must not cause checks of all other tables. Changes by other
 // programs at the same time are found, in the tables of blocks and of lists.
 func TestListsThatLoadAreNotLookedAt(t *testing.T) {

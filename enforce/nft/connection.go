@@ -91,6 +91,9 @@ func (c *connection) now(ctx context.Context) (moment, error) {
 	return moment{generation, c.opts.Changes.made}, err
 }
 
+// committer commits a transaction.
+type committer func(context.Context, *batch) error
+
 // commit commits a transaction that the caller does not verify completely, so it counts like one by another program: the next Check reads
 // the rules.
 func (c *connection) commit(ctx context.Context, b *batch) error {

@@ -151,7 +151,7 @@ func (k *Kernel) load(ctx context.Context) (intact bool, err error) {
 		err = fmt.Errorf("%w: %q", errNotKept, in.problems)
 		if attempt < 3 {
 			k.opts.Logger.InfoContext(ctx, "repairing nftables", "table", k.opts.Table, "found", in.problems)
-			err = k.repair(ctx, in)
+			err = k.repair(ctx, in, k.commit)
 		}
 		if err != nil {
 			if !k.spareDevices(ctx, err) {
