@@ -82,15 +82,6 @@ func (w *wire) send(b []byte) error {
 	})
 }
 
-// receive reads one datagram.
-func (w *wire) receive(b []byte) (n int, err error) {
-	err = retryCall(w.raw.Read, func(fd int) (err error) {
-		n, err = unix.Read(fd, b)
-		return err
-	})
-	return n, err
-}
-
 // retryCall repeats call until it is done or the deadline of the socket has passed.
 func retryCall(wait func(func(uintptr) bool) error, call func(fd int) error) error {
 	var err error

@@ -140,22 +140,31 @@ func (w *wire) commit(ctx context.Context, b *batch) error {
 
 // answers calls each for every message that arrives, until each returns true or an error. Errors in receiving begin with what.
 func (w *wire) answers(what string, each func(h netlink.Header, data []byte) (done bool, err error)) error {
-	for {
-		n, err := w.receive(w.in)
-		if err != nil {
-			return fmt.Errorf("%s: %w", what, err)
-		}
-		for in := w.in[:n]; len(in) > 0; {
-			h, data, rest, err := cutMessage(in)
+	var result error
+	// One call reads all datagrams that are there, because each element that is read back comes in a datagram of its own.
+	err := retryCall(w.raw.Read, func(fd int) error {
+		for {
+			n, err := unix.Read(fd, w.in)
 			if err != nil {
-				return fmt.Errorf("%s: %w", what, err)
-			}
-			if done, err := each(h, data); done || err != nil {
 				return err
 			}
-			in = rest
+			for in := w.in[:n]; len(in) > 0; {
+				h, data, rest, err := cutMessage(in)
+				if err != nil {
+					return err
+				}
+				var done bool
+				if done, result = each(h, data); done || result != nil {
+					return nil
+				}
+				in = rest
+			}
 		}
+	})
+	if err != nil {
+		return fmt.Errorf("%s: %w", what, err)
 	}
+	return result
 }
 
 // touchMemory makes the kernel allocate, touch and free a block of memory, which the next transaction then gets for a new set. Inside a
