@@ -18,7 +18,8 @@ type Compiler struct {
 	view   *fsm.View
 	local  Local
 	guards *guards
-	// parts has the elements of each blocked target. Blocks on one target share them.
+	// parts has the elements of each blocked target. Blocks on one target share them. Parts that are only a prefix are left out: there can
+	// be hundreds of thousands, and their elements follow from the blocks on the prefix alone.
 	parts map[part][]Element
 	// refs counts the parts that need an element. An element stays while any part needs it.
 	refs map[Element]int
@@ -35,6 +36,9 @@ type part struct {
 	port   string
 }
 
+// onlyPrefix reports whether the part is the prefix of a prefix target, and not a VM in it.
+func (p part) onlyPrefix() bool { return p.target.Prefix.IsValid() && p.vm == "" }
+
 // NewCompiler returns a compiler that holds nothing.
 func NewCompiler() *Compiler {
 	return &Compiler{parts: make(map[part][]Element), refs: make(map[Element]int)}
@@ -44,7 +48,7 @@ func NewCompiler() *Compiler {
 func (c *Compiler) Reset(v *fsm.View, l Local) Delta {
 	old := c.refs
 	c.view, c.local, c.guards = v, l, newGuards(v, l)
-	c.parts, c.refs = make(map[part][]Element, v.CountActive()), make(map[Element]int, v.CountActive())
+	c.parts, c.refs = make(map[part][]Element), make(map[Element]int, v.CountActive())
 	c.answers = 0
 	c.resets++
 	for b := range v.Blocks("") {
@@ -52,7 +56,9 @@ func (c *Compiler) Reset(v *fsm.View, l Local) Delta {
 			continue
 		}
 		for p := range c.partsOf(b.Target, b.Kind == fsm.Redirect) {
-			if _, done := c.parts[p]; !done {
+			if p.onlyPrefix() {
+				c.exchange(nil, c.expandOnce(p, b), nil)
+			} else if _, done := c.parts[p]; !done {
 				c.replace(p, nil)
 			}
 		}
@@ -112,29 +118,21 @@ func (c *Compiler) Update(v *fsm.View, events []*fsm.Event, l Local) Delta {
 			}
 		}
 	}
-	held := make(map[fsm.Target]struct{}, len(events))
-	for _, e := range events {
-		if e.Block != nil {
-			held[e.Block.Target] = struct{}{}
-		}
-	}
-	for _, pair := range [][2]map[string]struct{}{{l.Started, c.local.Started}, {c.local.Started, l.Started}} {
-		for id := range pair[0] {
-			b, ok := v.Block(id)
-			if _, both := pair[1][id]; ok && !both {
-				held[b.Target] = struct{}{}
+	targets := changedTargets(v, events, c.local.Started, l.Started)
+	previous := *c
+	c.view, c.local = v, l
+
+	before := make(map[Element]bool, len(targets)+len(touched)+len(here)) // whether each affected element was held before
+	answered := c.answers > 0
+	for t, redirects := range targets {
+		for p := range c.partsOf(t, redirects) {
+			if p.onlyPrefix() {
+				c.exchange(previous.expand(p), c.expand(p), before)
+			} else {
+				touched[p] = struct{}{}
 			}
 		}
 	}
-	c.view, c.local = v, l
-	for t := range held {
-		for p := range c.partsOf(t, true) {
-			touched[p] = struct{}{}
-		}
-	}
-
-	before := make(map[Element]bool, len(touched)+len(here)) // whether each affected element was held before
-	answered := c.answers > 0
 	for p := range touched {
 		c.replace(p, before)
 	}
@@ -145,6 +143,27 @@ func (c *Compiler) Update(v *fsm.View, events []*fsm.Event, l Local) Delta {
 		c.replaceAll(before)
 	}
 	return c.delta(before)
+}
+
+// changedTargets returns the targets of the blocks in the events, and of those that are in only one of the sets of blocks that this node
+// has started by itself. The value is true if one of these blocks is a redirect.
+func changedTargets(v *fsm.View, events []*fsm.Event, started, startedNow map[string]struct{}) map[fsm.Target]bool {
+	targets := make(map[fsm.Target]bool, len(events))
+	put := func(b *fsm.Block) { targets[b.Target] = targets[b.Target] || b.Kind == fsm.Redirect }
+	for _, e := range events {
+		if e.Block != nil {
+			put(e.Block)
+		}
+	}
+	for _, pair := range [][2]map[string]struct{}{{startedNow, started}, {started, startedNow}} {
+		for id := range pair[0] {
+			b, ok := v.Block(id)
+			if _, both := pair[1][id]; ok && !both {
+				put(b)
+			}
+		}
+	}
+	return targets
 }
 
 // changedVMs returns the VMs in the events, and those whose interfaces on this node have changed.
@@ -193,14 +212,10 @@ func redirectedAround(v *fsm.View, l Local, vm *fsm.VM) iter.Seq[fsm.Target] {
 // partsOf iterates over the parts of a target: for an account its present VMs, for a prefix with redirects also the VMs in it.
 func (c *Compiler) partsOf(t fsm.Target, redirects bool) iter.Seq[part] {
 	return func(yield func(part) bool) {
-		vms := c.view.VMsOf(t.Account)
-		if t.Account == "" {
-			if !yield(part{target: t, vm: t.VM}) || !t.Prefix.IsValid() || !redirects {
-				return
-			}
-			vms = c.view.VMsWithin(t.Prefix)
+		if t.Account == "" && !yield(part{target: t, vm: t.VM}) {
+			return
 		}
-		for vm := range vms {
+		for _, vm := range c.vmsOf(t, redirects) {
 			if !yield(part{target: t, vm: vm.ID}) {
 				return
 			}
@@ -208,7 +223,18 @@ func (c *Compiler) partsOf(t fsm.Target, redirects bool) iter.Seq[part] {
 	}
 }
 
-// replace compiles one part again. Unless before is nil, replace records in it whether each affected element was held.
+// vmsOf returns the VMs that are parts of a target, see partsOf.
+func (c *Compiler) vmsOf(t fsm.Target, redirects bool) []*fsm.VM {
+	switch {
+	case t.Account != "":
+		return slices.Collect(c.view.VMsOf(t.Account))
+	case t.Prefix.IsValid() && redirects:
+		return slices.Collect(c.view.VMsWithin(t.Prefix))
+	}
+	return nil
+}
+
+// replace compiles one of the parts that are kept in c.parts again. See exchange for before.
 func (c *Compiler) replace(p part, before map[Element]bool) {
 	var now []Element
 	switch {
@@ -217,6 +243,17 @@ func (c *Compiler) replace(p part, before map[Element]bool) {
 	case c.answers > 0:
 		now = compact(c.local.answering(c.guards, p.vm, p.port))
 	}
+	c.exchange(c.parts[p], now, before)
+	if len(now) > 0 {
+		c.parts[p] = now
+	} else {
+		delete(c.parts, p)
+	}
+}
+
+// exchange counts the elements that a part needs now instead of its old ones. Unless before is nil, exchange records in it whether each
+// affected element was held.
+func (c *Compiler) exchange(old, now []Element, before map[Element]bool) {
 	note := func(e Element) {
 		if _, ok := before[e]; !ok && before != nil {
 			before[e] = c.refs[e] > 0
@@ -226,14 +263,9 @@ func (c *Compiler) replace(p part, before map[Element]bool) {
 		note(e)
 		c.count(e, 1)
 	}
-	for _, e := range c.parts[p] {
+	for _, e := range old {
 		note(e)
 		c.count(e, -1)
-	}
-	if len(now) > 0 {
-		c.parts[p] = now
-	} else {
-		delete(c.parts, p)
 	}
 }
 
@@ -289,6 +321,19 @@ func (c *Compiler) expand(p part) []Element {
 		list = append(list, c.local.treat(b, *id)...)
 	}
 	return compact(list)
+}
+
+// expandOnce is expand if b is the first block in force on the part's target, and returns nothing for the other blocks.
+func (c *Compiler) expandOnce(p part, b *fsm.Block) []Element {
+	for first := range c.view.OpenOn(p.target) {
+		if first.ID == b.ID {
+			return c.expand(p)
+		}
+		if c.local.inForce(first) {
+			break
+		}
+	}
+	return nil
 }
 
 // identify returns the elements by which packets of a part are recognized. There are none for a protected VM, or for one that has left the
@@ -432,7 +477,7 @@ func (c *Compiler) Needs(b *fsm.Block) []Element {
 		return nil
 	}
 	var list []Element
-	for p := range c.partsOf(b.Target, true) {
+	for p := range c.partsOf(b.Target, b.Kind == fsm.Redirect) {
 		list = append(list, c.local.treat(b, c.identify(p))...)
 	}
 	return compact(list)
@@ -477,7 +522,7 @@ func (c *Compiler) Needed(id string, nics []fsm.NIC) (elements []Element, lists 
 	}
 	for _, b := range c.view.Holding(&vm) {
 		if b.Target.Prefix.IsValid() {
-			elements = append(elements, c.parts[part{target: b.Target}]...)
+			elements = append(elements, c.expand(part{target: b.Target})...)
 		}
 		lists = lists || b.Target.List != ""
 	}

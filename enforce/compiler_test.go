@@ -337,6 +337,35 @@ func TestResetDiffers(t *testing.T) {
 	}
 }
 
+// TestSeveralBlocksOnOnePrefix: the compiler does not keep the elements of a prefix, so it must count them exactly once, whichever of the
+// blocks are in force.
+func TestSeveralBlocksOnOnePrefix(t *testing.T) {
+	f := newFleet(t)
+	target := fsm.Target{Prefix: prefix("192.0.2.0/24")}
+	now, later := fsm.AddBlock{Target: target}, fsm.AddBlock{Target: target, StartsAt: time.Unix(1_000_000, 0)}
+	l := Local{PagePort: 80, Started: map[string]struct{}{"b2": {}, "b3": {}}}
+	f.must(fsm.DeclareVM{ID: "a", Addresses: []netip.Prefix{prefix("192.0.2.1/32")}})
+	c := NewCompiler()
+	for _, ops := range [][]fsm.Op{
+		{later, later, later},
+		{fsm.AddBlock{Target: target, Kind: fsm.Redirect}, now, now},
+		{fsm.LiftBlock{ID: "b4"}, fsm.LiftBlock{ID: "b2"}},
+		{fsm.LiftBlock{ID: "b3"}, fsm.LiftBlock{ID: "b5"}, fsm.LiftBlock{ID: "b6"}},
+	} {
+		f.must(ops...)
+		v, events := f.next()
+		c.Update(v, events, l)
+		fresh := NewCompiler()
+		fresh.Reset(v, l)
+		if got, want := slices.SortedFunc(c.Elements(), Element.Compare), keys(Compile(v, l)); !slices.Equal(got, want) {
+			t.Fatalf("after %+v it holds %v, want %v", ops, got, want)
+		}
+		if !maps.Equal(fresh.refs, c.refs) {
+			t.Fatalf("after %+v a fresh compiler counts %v, this one %v", ops, fresh.refs, c.refs)
+		}
+	}
+}
+
 // BenchmarkUpdate measures adding and lifting one more block beside many others.
 func BenchmarkUpdate(b *testing.B) {
 	for _, held := range []int{0, 100_000} {

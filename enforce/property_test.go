@@ -204,6 +204,9 @@ func checkState(t *rapid.T, held map[Element]struct{}, c *Compiler, v *fsm.View,
 	if d := scratch.Reset(v, l); len(d.Add) != len(held) || scratch.Len() != c.Len() {
 		t.Fatalf("a fresh compiler holds %v, want %v", d.Add, keys(held))
 	}
+	if !maps.Equal(scratch.refs, c.refs) { // or an element would stay after its last block, or go before it
+		t.Fatalf("a fresh compiler counts %v, this one %v", scratch.refs, c.refs)
+	}
 	for e := range held {
 		for _, g := range Guarded(v, l) {
 			if e.Prefix.IsValid() && e.Prefix.Overlaps(g) {
