@@ -32,26 +32,36 @@ func (e Element) String() string {
 
 // Compare orders elements: chains, taps, hardware addresses, then prefixes by family, address and length; then by treatment.
 func (e Element) Compare(o Element) int {
+	if e.rank() == rankPrefix && o.rank() == rankPrefix && e.Prefix.Addr() != o.Prefix.Addr() { // nearly all comparisons of a large change
+		return e.Prefix.Addr().Compare(o.Prefix.Addr())
+	}
 	return cmp.Or(
 		cmp.Compare(e.rank(), o.rank()),
 		cmp.Compare(e.Tap, o.Tap),
 		bytes.Compare(e.MAC[:], o.MAC[:]),
-		e.Prefix.Addr().Compare(o.Prefix.Addr()),
 		cmp.Compare(e.Prefix.Bits(), o.Prefix.Bits()),
 		cmp.Compare(e.Treatment, o.Treatment),
 	)
 }
 
+// The ranks by which Compare orders elements first.
+const (
+	rankChain = iota
+	rankTap
+	rankMAC
+	rankPrefix
+)
+
 func (e Element) rank() int {
 	switch {
 	case e.Tap != "":
-		return 1
+		return rankTap
 	case e.Prefix.IsValid():
-		return 3
+		return rankPrefix
 	case e.MAC != fsm.MAC{}:
-		return 2
+		return rankMAC
 	default:
-		return 0
+		return rankChain
 	}
 }
 

@@ -19,7 +19,13 @@ type identity struct {
 	visited []Element
 }
 
-func (id identity) all() []Element { return slices.Concat(id.links, id.prefixes) }
+// all returns the links and the prefixes. The result must not be changed.
+func (id identity) all() []Element {
+	if len(id.links) == 0 {
+		return id.prefixes
+	}
+	return slices.Concat(id.links, id.prefixes)
+}
 
 // inForce reports whether a block is in force here. This includes pending blocks that this node has started by itself.
 func (l Local) inForce(b *fsm.Block) bool {

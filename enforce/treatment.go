@@ -53,7 +53,7 @@ func (t Terms) Treatment() Treatment {
 	case Page:
 		fmt.Fprintf(&b, "page_%d", t.Port)
 	case Bridge:
-		fmt.Fprintf(&b, "bridge_%x", t.Bridge[:])
+		fmt.Fprintf(&b, "bridge_%x", [len(t.Bridge)]byte(t.Bridge)) // a slice would move t to the heap in every call
 	case Here:
 		b.WriteString("here")
 	case fsm.Limit:

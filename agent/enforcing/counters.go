@@ -44,22 +44,19 @@ func (e *Enforcer) keepCounters(ctx context.Context, b *fsm.Block) {
 }
 
 // startCounters records the counters of the kernel elements that new blocks share with older blocks. These values are subtracted later, so
-// that a new block does not report packets that an older block dropped. added has the elements that are new in the kernel. The caller holds
-// mu.
+// that a new block does not report packets that an older block dropped. added has the elements that are new in the kernel, sorted. The caller
+// holds mu.
 func (e *Enforcer) startCounters(ctx context.Context, events []*fsm.Event, added []enforce.Element) {
-	var isNew map[enforce.Element]bool
+	isNew := func(el enforce.Element) bool {
+		_, found := slices.BinarySearchFunc(added, el, enforce.Element.Compare)
+		return found
+	}
 	reads := 0
 	for _, ev := range events {
 		if ev.Type != fsm.EventBlockAdded && ev.Type != fsm.EventBlockStarted || e.knew(ev.Index) {
 			continue
 		}
-		if isNew == nil {
-			isNew = make(map[enforce.Element]bool, len(added))
-			for _, el := range added {
-				isNew[el] = true
-			}
-		}
-		shared := slices.DeleteFunc(slices.Clone(e.compiler.ElementsOf(ev.Block.ID)), func(el enforce.Element) bool { return isNew[el] })
+		shared := slices.DeleteFunc(e.compiler.ElementsOf(ev.Block.ID), isNew)
 		if len(shared) == 0 {
 			continue
 		}
