@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"sync"
 	"time"
 
@@ -26,16 +25,16 @@ type Saver struct {
 	timing   timing
 
 	mu      sync.Mutex
-	changed map[enforce.Element]bool // since the last write: added (true) or removed
-	index   uint64                   // log index that the kernel enforces
-	lists   *enforce.Lists           // in the kernel; nil until Brought is called
-	listsAt uint64                   // log index of lists
-	problem map[string]error         // why blocks or lists could not be written
-	wake    chan struct{}            // wakes the goroutine that writes blocks
-	wakeful chan struct{}            // wakes the goroutine that writes lists
+	changed map[boot.Packed]bool // since the last write: added (true) or removed
+	index   uint64               // log index that the kernel enforces
+	lists   *enforce.Lists       // in the kernel; nil until Brought is called
+	listsAt uint64               // log index of lists
+	problem map[string]error     // why blocks or lists could not be written
+	wake    chan struct{}        // wakes the goroutine that writes blocks
+	wakeful chan struct{}        // wakes the goroutine that writes lists
 
 	// Only for the goroutine that writes blocks.
-	held    map[enforce.Element]struct{}
+	held    map[boot.Packed]struct{}
 	written uint64 // log index on disk
 	writer  *boot.BlocksWriter
 }
@@ -49,12 +48,16 @@ type timing struct {
 
 // NewSaver returns a Saver that is not running yet. held is what the kernel contains.
 func NewSaver(log *slog.Logger, dir string, held nft.Held, caughtUp <-chan struct{}) *Saver {
+	packed := make(map[boot.Packed]struct{}, len(held.Elements))
+	for e := range held.Elements {
+		packed[boot.Pack(e)] = struct{}{}
+	}
 	return &Saver{
-		log: log, dir: dir, caughtUp: caughtUp, changed: map[enforce.Element]bool{}, index: held.Index,
+		log: log, dir: dir, caughtUp: caughtUp, changed: map[boot.Packed]bool{}, index: held.Index,
 		// This allows five small writes a second. A power cut loses the changes of at most 0.2 s.
 		timing:  timing{pause: 200 * time.Millisecond, share: 20, retryAfter: 10 * time.Second},
 		problem: map[string]error{}, wake: make(chan struct{}, 1), wakeful: make(chan struct{}, 1),
-		held: maps.Clone(held.Elements), writer: boot.NewBlocksWriter(dir),
+		held: packed, writer: boot.NewBlocksWriter(dir),
 	}
 }
 
@@ -64,10 +67,10 @@ func (s *Saver) Applied(d enforce.Delta) {
 	defer s.mu.Unlock()
 	s.index = d.Index
 	for _, e := range d.Remove {
-		s.changed[e] = false
+		s.changed[boot.Pack(e)] = false
 	}
 	for _, e := range d.Add {
-		s.changed[e] = true
+		s.changed[boot.Pack(e)] = true
 	}
 	if len(s.changed) > 0 {
 		loop.Wake(s.wake)
@@ -126,25 +129,29 @@ func (s *Saver) pace(ctx context.Context, what string, wake <-chan struct{}, sav
 func (s *Saver) saveBlocks(last bool) error {
 	s.mu.Lock()
 	changed, index := s.changed, s.index
-	s.changed = make(map[enforce.Element]bool)
+	s.changed = make(map[boot.Packed]bool)
 	s.mu.Unlock()
-	d := enforce.Delta{Index: index}
+	d := enforce.Delta{Index: index, Add: make([]enforce.Element, 0, len(changed))}
 	for e, there := range changed {
 		if _, known := s.held[e]; there == known {
 			continue
 		}
 		if there {
 			s.held[e] = struct{}{}
-			d.Add = append(d.Add, e)
+			d.Add = append(d.Add, e.Element())
 		} else {
 			delete(s.held, e)
-			d.Remove = append(d.Remove, e)
+			d.Remove = append(d.Remove, e.Element())
 		}
 	}
 	var err error
 	switch {
 	case s.writer.Full():
-		err = s.writer.Begin(boot.Blocks{Index: index, Elements: s.held})
+		all := make(map[enforce.Element]struct{}, len(s.held))
+		for e := range s.held {
+			all[e.Element()] = struct{}{}
+		}
+		err = s.writer.Begin(boot.Blocks{Index: index, Elements: all})
 	case len(d.Add)+len(d.Remove) > 0, last && index != s.written:
 		// A new log index without a change of elements is written only when the Saver stops.
 		err = s.writer.Append(d)

@@ -191,6 +191,18 @@ const (
 	isPrefix6
 )
 
+// Packed is an element as it is written in a file. An IPv4 address takes a third of the memory of an enforce.Element that way.
+type Packed string
+
+// Pack returns the packed form of an element.
+func Pack(e enforce.Element) Packed { return Packed(appendElement(make([]byte, 0, 64), e)) }
+
+// Element is the inverse of Pack.
+func (p Packed) Element() enforce.Element {
+	r := reader{b: []byte(p)}
+	return r.element()
+}
+
 func appendElement(b []byte, e enforce.Element) []byte {
 	switch {
 	case e.Tap != "":

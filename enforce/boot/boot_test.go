@@ -99,6 +99,14 @@ func TestBlocksAreReadBack(t *testing.T) {
 	})
 }
 
+func TestPackedElementsStayTheSame(t *testing.T) {
+	proptest.Check(t, func(t *rapid.T) {
+		if e := elements().Draw(t, "element"); boot.Pack(e).Element() != e {
+			t.Fatalf("%v became %v", e, boot.Pack(e).Element())
+		}
+	})
+}
+
 func kept(list []enforce.Element, held map[enforce.Element]struct{}) (out []enforce.Element) {
 	for _, e := range list {
 		if _, ok := held[e]; ok {
