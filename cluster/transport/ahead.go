@@ -30,7 +30,17 @@ func (l *AheadLogs) StoreLogs(entries []*raft.Log) error {
 	if previous, ok := l.previous(entries); ok {
 		l.Transport.sendAhead(entries, previous)
 	}
-	return l.LogCache.StoreLogs(entries)
+	return l.LogCache.StoreLogs(copies(entries))
+}
+
+// copies returns copies of entries that share their data. On the leader, an entry is a field of the future that later gets its result. So
+// the cache would keep the results of all its entries in memory: 16 MB after a bulk request of 100,000 blocks.
+func copies(entries []*raft.Log) []*raft.Log {
+	out := make([]*raft.Log, len(entries))
+	for i, e := range entries {
+		out[i] = new(*e)
+	}
+	return out
 }
 
 // previous decides whether entries are sent ahead. If so, it returns true and the term of the entry before them. Changes of raft's members

@@ -1,0 +1,35 @@
+package transport
+
+import (
+	"runtime"
+	"testing"
+	"weak"
+
+	"github.com/hashicorp/raft"
+)
+
+// TestTheCacheKeepsNoResults: raft passes an entry that is a field of a future, which later has the result of the entry.
+func TestTheCacheKeepsNoResults(t *testing.T) {
+	type future struct {
+		entry  raft.Log
+		result []byte
+	}
+	cache, err := raft.NewLogCache(8, raft.NewInmemStore())
+	if err != nil {
+		t.Fatal(err)
+	}
+	logs := &AheadLogs{LogCache: cache}
+	f := &future{entry: raft.Log{Index: 1, Term: 1, Data: make([]byte, maxAhead+1)}, result: make([]byte, 1<<20)}
+	if err := logs.StoreLogs([]*raft.Log{&f.entry}); err != nil {
+		t.Fatal(err)
+	}
+	kept := weak.Make(f)
+	runtime.GC()
+	if kept.Value() != nil {
+		t.Error("the log keeps the future in memory")
+	}
+	var got raft.Log
+	if err := logs.GetLog(1, &got); err != nil || len(got.Data) != maxAhead+1 {
+		t.Errorf("the entry has %d bytes, %v", len(got.Data), err)
+	}
+}
