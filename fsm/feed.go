@@ -17,10 +17,11 @@ type storedEvent struct {
 // emit appends an event to the feed. The caller has set the event's type and object.
 func (a *applier) emit(e Event) {
 	e.Index, e.Time, e.Actor = a.index, a.Time(), a.actor
-	a.recordEvent(&e)
 	a.lastEvent++
-	a.buf = appendRecord(a.buf[:0], &eventRecord{a.lastEvent, e})
-	a.keepEvent(&e, a.buf)
+	r := &eventRecord{a.lastEvent, e}
+	a.recordEvent(&r.Event)
+	a.buf = appendRecord(a.buf[:0], r)
+	a.keepEvent(&r.Event, a.buf)
 	if len(a.events) <= a.limits.events {
 		return
 	}

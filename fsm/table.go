@@ -90,9 +90,12 @@ func (t *table[T]) all() iter.Seq[T] { return t.from(nil) }
 
 // from iterates over all keys at or after the one given.
 func (t *table[T]) from(key []byte) iter.Seq[T] {
-	return func(yield func(T) bool) {
-		t.current().AscendGreaterOrEqual(pair[T]{key: key}, func(p pair[T]) bool { return yield(p.value) })
-	}
+	return func(yield func(T) bool) { t.eachFrom(key, yield) }
+}
+
+// eachFrom calls each for the objects of from, until it returns false. Unlike an iterator, it allocates no memory.
+func (t *table[T]) eachFrom(key []byte, each func(T) bool) {
+	t.current().AscendGreaterOrEqual(pair[T]{key: key}, func(p pair[T]) bool { return each(p.value) })
 }
 
 // after iterates over all keys after the given one. It may write beyond the end of key, so no other slice may use the memory there.
@@ -100,11 +103,20 @@ func (t *table[T]) after(key []byte) iter.Seq[T] { return t.from(append(key, 0))
 
 // under iterates over all keys that begin with the prefix.
 func (t *table[T]) under(prefix []byte) iter.Seq[T] {
-	return func(yield func(T) bool) {
-		t.current().AscendGreaterOrEqual(pair[T]{key: prefix}, func(p pair[T]) bool {
-			return bytes.HasPrefix(p.key, prefix) && yield(p.value)
-		})
-	}
+	return func(yield func(T) bool) { t.eachUnder(prefix, yield) }
+}
+
+// eachUnder is to under what eachFrom is to from. It returns false if each did.
+func (t *table[T]) eachUnder(prefix []byte, each func(T) bool) (all bool) {
+	all = true
+	t.current().AscendGreaterOrEqual(pair[T]{key: prefix}, func(p pair[T]) bool {
+		if !bytes.HasPrefix(p.key, prefix) {
+			return false
+		}
+		all = each(p.value)
+		return all
+	})
+	return all
 }
 
 // Functions that make keys. Ids, names and actors never contain a NUL byte, so it can mark their end.
@@ -121,6 +133,9 @@ func hardwareKey(m MAC, id string) []byte { return append(m[1:len(m):len(m)], id
 
 func groupKey(a string) []byte { return append([]byte(a), 0) }
 
+// prefixKeyBytes is the length of the key of an IPv6 prefix.
+const prefixKeyBytes = 18
+
 // appendPrefixKey appends a key that orders as comparePrefix does.
 func appendPrefixKey(k []byte, p netip.Prefix) []byte {
 	if p.Addr().Is4() {
@@ -133,7 +148,7 @@ func appendPrefixKey(k []byte, p netip.Prefix) []byte {
 
 // addressKey is the key of an address of a VM. Such keys are ordered by prefix.
 func addressKey(p netip.Prefix, vm string) []byte {
-	return append(appendPrefixKey(make([]byte, 0, 18+len(vm)), p), vm...)
+	return append(appendPrefixKey(make([]byte, 0, prefixKeyBytes+len(vm)), p), vm...)
 }
 
 // vmGuardKey comes after the keys of all prefixes.
@@ -160,7 +175,7 @@ func targetKey(t Target) []byte {
 	case t.List != "":
 		return named('l', t.List)
 	}
-	return appendPrefixKey(append(make([]byte, 0, 19+8), 'p'), t.Prefix)
+	return appendPrefixKey(append(make([]byte, 0, 3+t.Prefix.Addr().BitLen()/8+8), 'p'), t.Prefix)
 }
 
 // dueKey orders by due time.

@@ -96,28 +96,25 @@ func (s *state) VMsOf(owner string) iter.Seq[*VM] { return s.owners.under(groupK
 // VMsWithin iterates over the VMs that have an address inside the prefix or a declared prefix around it, each once, in no order.
 func (s *state) VMsWithin(p netip.Prefix) iter.Seq[*VM] {
 	return func(yield func(*VM) bool) {
-		each := once(yield)
+		each, key := once(yield), make([]byte, 0, prefixKeyBytes)
 		for wide := range s.vmLengths.around(p) {
-			for at := range s.addresses.under(appendPrefixKey(nil, wide)) {
-				if !each(at.vm) {
-					return
-				}
-			}
-		}
-		for at := range s.addresses.from(appendPrefixKey(nil, p)) {
-			if !p.Contains(at.prefix.Addr()) || !each(at.vm) {
+			if !s.addresses.eachUnder(appendPrefixKey(key, wide), func(at located) bool { return each(at.vm) }) {
 				return
 			}
 		}
+		s.addresses.eachFrom(appendPrefixKey(key, p), func(at located) bool { return p.Contains(at.prefix.Addr()) && each(at.vm) })
 	}
 }
 
 // once returns a yield function that skips VMs which yield has already received.
 func once(yield func(*VM) bool) func(*VM) bool {
-	seen := map[string]bool{}
+	var seen map[string]bool // most prefixes have no VM
 	return func(vm *VM) bool {
 		if seen[vm.ID] {
 			return true
+		}
+		if seen == nil {
+			seen = map[string]bool{}
 		}
 		seen[vm.ID] = true
 		return yield(vm)
@@ -135,12 +132,8 @@ func (s *state) OpenOn(t Target) iter.Seq[*Block] {
 // openUnder iterates over the active and pending blocks whose keys begin with the one given.
 func (s *state) openUnder(key []byte) iter.Seq[*Block] {
 	return func(yield func(*Block) bool) {
-		for _, in := range []*table[*Block]{&s.active, &s.pending} {
-			for b := range in.under(key) {
-				if !yield(b) {
-					return
-				}
-			}
+		if s.active.eachUnder(key, yield) {
+			s.pending.eachUnder(key, yield)
 		}
 	}
 }
