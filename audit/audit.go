@@ -3,6 +3,7 @@
 package audit
 
 import (
+	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
@@ -180,6 +181,10 @@ func (l *Log) append(lines [][]byte, head fsm.AuditChain) error {
 			l.doubtful = true
 			return fmt.Errorf("audit: %w", err)
 		}
+		if n == len(lines) {
+			l.head = after
+			break
+		}
 		for _, line := range lines[:n] {
 			_ = follow(&head, line) // the line was checked above
 		}
@@ -201,6 +206,9 @@ func skip(lines [][]byte, upTo uint64) [][]byte {
 	return lines
 }
 
+// writeBytes is the most that is passed to the kernel in one call.
+const writeBytes = 128 << 10
+
 // write writes as many of the lines as fit into one file, and syncs it. first is the number of the first line.
 func (l *Log) write(lines [][]byte, first uint64) (int, error) {
 	if l.out == nil || l.files[len(l.files)-1].size >= l.opts.FileBytes {
@@ -210,21 +218,22 @@ func (l *Log) write(lines [][]byte, first uint64) (int, error) {
 	}
 	file := &l.files[len(l.files)-1]
 	size, n := 0, 0
-	for _, line := range lines {
-		size += len(line) + 1
-	}
-	buf := make([]byte, 0, min(int64(size), 2*l.opts.FileBytes))
-	for n < len(lines) && (n == 0 || file.size+int64(len(buf)) < l.opts.FileBytes) {
-		buf = append(append(buf, lines[n]...), '\n')
+	for n < len(lines) && (n == 0 || file.size+int64(size) < l.opts.FileBytes) {
+		size += len(lines[n]) + 1
 		n++
 	}
-	if _, err := l.out.Write(buf); err != nil {
+	out := bufio.NewWriterSize(l.out, min(size, writeBytes))
+	for _, line := range lines[:n] {
+		_, _ = out.Write(line) // Flush returns the error
+		_ = out.WriteByte('\n')
+	}
+	if err := out.Flush(); err != nil {
 		return 0, err
 	}
 	if err := l.out.Sync(); err != nil {
 		return 0, err
 	}
-	file.size += int64(len(buf))
+	file.size += int64(size)
 	return n, nil
 }
 
