@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
+	"github.com/klauspost/compress/s2"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -31,6 +32,8 @@ const (
 	atomicBytes = 8_000_000
 	maxElements = 100_000 // of a request, whose answer is kept in memory until the end
 	maxBulkKey  = 240     // leaves room for the number of a chunk
+
+	answerBlockBytes = 64 << 10 // the answer is compressed in blocks of this size
 )
 
 const jsonLines = "application/jsonl"
@@ -99,7 +102,10 @@ func (s *Server) bulk(ctx context.Context, w http.ResponseWriter, r *http.Reques
 	if b.key == "" {
 		b.key = newKey()
 	}
-	b.lines = json.NewEncoder(filled{&b.out, s.times}) // filled needs a whole line in each call of Write, as an Encoder does it
+	// The answer is kept compressed until it is sent: the results of 100,000 blocks have 30 MB, and their lines are nearly the same.
+	var answer parts
+	packer := s2.NewWriter(&answer, s2.WriterConcurrency(1), s2.WriterBlockSize(answerBlockBytes))
+	b.lines = json.NewEncoder(filled{packer, s.times}) // filled needs a whole line in each call of Write, as an Encoder does it
 	b.lines.SetEscapeHTML(false)
 	body := bulkBody{limit: maxElements}
 	if in.Atomic {
@@ -128,7 +134,8 @@ func (s *Server) bulk(ctx context.Context, w http.ResponseWriter, r *http.Reques
 		h.Set("Idempotency-Replayed", "true")
 	}
 	w.WriteHeader(b.status)
-	_, _ = io.Copy(w, &b.out)
+	_ = packer.Close() // writing to parts can't fail
+	_, _ = io.Copy(w, s2.NewReader(&answer, s2.ReaderMaxBlockSize(answerBlockBytes)))
 }
 
 // bulkRun is one bulk request.
@@ -145,8 +152,7 @@ type bulkRun struct {
 	chunks  int       // committed or tried
 	stopped bool      // a commit failed, so the rest is not tried
 
-	out      parts // the answer so far
-	lines    *json.Encoder
+	lines    *json.Encoder // appends to the answer
 	status   int
 	index    uint64 // of the last commit
 	replayed bool   // every commit was a replay

@@ -8,23 +8,23 @@ func withVMs(op fsm.Op, of func(ref string) string) fsm.Op {
 	case fsm.AddBlock:
 		if op.Target.VM != "" {
 			op.Target.VM = of(op.Target.VM)
+			return op
 		}
-		return op
 	case fsm.LiftReason:
 		if op.Target.VM != "" {
 			op.Target.VM = of(op.Target.VM)
+			return op
 		}
-		return op
 	case fsm.PutGuard:
 		if op.VM != "" {
 			op.VM = of(op.VM)
+			return op
 		}
-		return op
 	case fsm.DeleteGuard:
 		if op.VM != "" {
 			op.VM = of(op.VM)
+			return op
 		}
-		return op
 	case fsm.Batch:
 		op.Ops = each(op.Ops, func(one fsm.Op) fsm.Op { return withVMs(one, of) })
 		return op
