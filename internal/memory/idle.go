@@ -20,7 +20,7 @@ const giveEvery = 5 * time.Minute
 // TuneSmall is Tune for a small service that is part of a large program. When the service becomes idle, and every few minutes, TuneSmall
 // also gives the pages of the program's file back to the system.
 func TuneSmall(ctx context.Context) {
-	go tune(ctx, giveBack)
+	go tune(ctx, loadInterval, giveBack)
 	for loop.Sleep(ctx, giveEvery) {
 		giveBack()
 	}

@@ -4,11 +4,10 @@ package memory
 import (
 	"context"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
-
-	"github.com/palisade/palisade/internal/loop"
 )
 
 // GC percentages (see debug.SetGCPercent). With Go's default of 100, a busy agent with a small state spends an eighth of its CPU time on
@@ -16,12 +15,15 @@ import (
 // than 300. An idle agent has some 12 MiB of live heap, 25 MiB of program, and stays below 60 MiB.
 const (
 	gcPercentBusy  = 300
-	gcPercentLeast = 100      // also for an idle agent
-	garbageBytes   = 96 << 20 // between the two, the percentage allows about this much garbage
+	gcPercentIdle  = 100
+	gcPercentLeast = 40
+	garbageBytes   = 64 << 20 // between these limits, the percentage allows about this much garbage
 
 	// An agent becomes busy at busyFrom allocated bytes per second, and idle below idleFrom.
 	busyFrom = 8 << 20
 	idleFrom = 2 << 20
+
+	loadInterval = 3 * time.Second // between two measurements of these rates
 )
 
 // tuner is the state of Tune.
@@ -32,20 +34,34 @@ type tuner struct {
 }
 
 // Tune adapts the GC percentage to the live heap and the load, until ctx ends. If GOGC is set in the environment, Tune changes nothing.
-func Tune(ctx context.Context) { tune(ctx, debug.FreeOSMemory) } // an idle process would collect its garbage only minutes later
+func Tune(ctx context.Context) {
+	tune(ctx, loadInterval, debug.FreeOSMemory) // an idle process would collect its garbage only minutes later
+}
 
-// tune calls idle whenever the process has become idle, also after its start.
-func tune(ctx context.Context, idle func()) {
+// tune measures the load at the given interval. It calls idle whenever the process has become idle, also after its start.
+func tune(ctx context.Context, every time.Duration, idle func()) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
-	const every = 3 * time.Second
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	m := tuner{busy: true, percent: gcPercentBusy} // the agent has just started and may be reading a large state
 	debug.SetGCPercent(m.percent)
-	for loop.Sleep(ctx, every) {
-		metrics.Read(samples)
-		changed, rests := m.update(samples[0].Value.Uint64(), samples[1].Value.Uint64(), every)
+	tick := time.NewTicker(every)
+	defer tick.Stop()
+	collected := nextCollection()
+	for {
+		var changed, rests bool
+		select {
+		case <-ctx.Done():
+			return
+		case <-collected: // the live heap can grow by 100 MiB between two ticks
+			collected = nextCollection()
+			metrics.Read(samples)
+			changed = m.fit(samples[0].Value.Uint64())
+		case <-tick.C:
+			metrics.Read(samples)
+			changed, rests = m.update(samples[0].Value.Uint64(), samples[1].Value.Uint64(), every)
+		}
 		if changed {
 			debug.SetGCPercent(m.percent)
 		}
@@ -55,24 +71,37 @@ func tune(ctx context.Context, idle func()) {
 	}
 }
 
+// nextCollection returns a channel that is closed after the next garbage collection.
+func nextCollection() <-chan struct{} {
+	done := make(chan struct{})
+	runtime.AddCleanup(new(*int), func(done chan struct{}) { close(done) }, done) // without a pointer, it could share memory with live objects
+	return done
+}
+
 // update takes the live bytes and the bytes allocated since the start. It reports whether the percentage changes, and whether the agent has
 // just become idle.
 func (m *tuner) update(alive, allocated uint64, since time.Duration) (changed, idle bool) {
 	rate := float64(allocated-m.allocated) / since.Seconds()
 	m.allocated = allocated
-	busy, percent := m.busy, m.percent
+	busy := m.busy
 	m.busy = rate >= busyFrom || m.busy && rate >= idleFrom
-	m.percent = gcPercent(alive, m.busy)
-	return m.percent != percent, busy && !m.busy
+	return m.fit(alive), busy && !m.busy
 }
 
-// gcPercent returns a percentage in steps of 50, because each change stops the world.
+// fit chooses the percentage for the live bytes, and reports whether it changes.
+func (m *tuner) fit(alive uint64) (changed bool) {
+	previous := m.percent
+	m.percent = gcPercent(alive, m.busy)
+	return m.percent != previous
+}
+
+// gcPercent returns a percentage in steps of 20, because each change stops the world.
 func gcPercent(alive uint64, busy bool) int {
-	const step = 50
-	if !busy {
-		return gcPercentLeast
+	const step = 20
+	percent := uint64(gcPercentIdle)
+	if busy {
+		percent = gcPercentBusy
 	}
-	percent := uint64(gcPercentBusy)
 	if alive > 0 {
 		percent = min(percent, garbageBytes*100/alive)
 	}

@@ -1,18 +1,45 @@
 package memory
 
 import (
+	"context"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"sync"
 	"testing"
 	"time"
 )
 
 func TestGarbageIsInProportion(t *testing.T) {
 	for alive, want := range map[uint64][2]int{ // idle, busy
-		0: {100, 300}, 10 << 20: {100, 300}, 32 << 20: {100, 300}, 60 << 20: {100, 150}, 96 << 20: {100, 100}, 1 << 30: {100, 100},
+		0: {100, 300}, 10 << 20: {100, 300}, 32 << 20: {100, 200}, 60 << 20: {100, 100}, 96 << 20: {60, 60}, 1 << 30: {40, 40},
 	} {
 		if idle, busy := gcPercent(alive, false), gcPercent(alive, true); idle != want[0] || busy != want[1] {
 			t.Errorf("with %d MiB alive: %d %% and %d %%, want %v", alive>>20, idle, busy, want)
 		}
 	}
+}
+
+// TestThePercentageFollowsEachCollection: a heap that grows quickly must not keep the percentage of a small one until the next tick.
+func TestThePercentageFollowsEachCollection(t *testing.T) {
+	t.Setenv("GOGC", "")
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	ctx, cancel := context.WithCancel(t.Context())
+	var wg sync.WaitGroup
+	wg.Go(func() { tune(ctx, time.Hour, func() {}) })
+	defer wg.Wait()
+	defer cancel()
+	state := make([]byte, 4*garbageBytes)
+	percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+	for deadline := time.Now().Add(time.Minute); ; runtime.GC() {
+		if metrics.Read(percent); percent[0].Value.Uint64() == gcPercentLeast {
+			break
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("the percentage stays at %d", percent[0].Value.Uint64())
+		}
+	}
+	runtime.KeepAlive(state)
 }
 
 // TestMoreGarbageUnderLoad: the percentage grows under load, and does not change back and forth with each measurement.
