@@ -3,14 +3,10 @@ package enforce
 import (
 	"iter"
 	"maps"
-	"net/netip"
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
 )
-
-// maxTapBytes is the longest name of a network interface: IFNAMSIZ less the terminating zero.
-const maxTapBytes = 15
 
 // Compiler computes the elements that this node's kernel must hold, and how a change of the state changes them. The cost of an Update
 // depends on the number of targets that it affects, not on the number of blocks. It is not safe for concurrent use.
@@ -27,17 +23,6 @@ type Compiler struct {
 	answers int
 	resets  int
 }
-
-// part is a unit that is compiled separately: a target, or one VM of an account. A part without a target is a guest (vm) or a bridge port
-// (port) that the node must know to answer packets for guests.
-type part struct {
-	target fsm.Target
-	vm     string // the VM of a VM or account target; for a prefix target, a VM in it whose visitors get the page of a redirect
-	port   string
-}
-
-// onlyPrefix reports whether the part is the prefix of a prefix target, and not a VM in it.
-func (p part) onlyPrefix() bool { return p.target.Prefix.IsValid() && p.vm == "" }
 
 // NewCompiler returns a compiler that holds nothing.
 func NewCompiler() *Compiler {
@@ -209,31 +194,6 @@ func redirectedAround(v *fsm.View, l Local, vm *fsm.VM) iter.Seq[fsm.Target] {
 	}
 }
 
-// partsOf iterates over the parts of a target: for an account its present VMs, for a prefix with redirects also the VMs in it.
-func (c *Compiler) partsOf(t fsm.Target, redirects bool) iter.Seq[part] {
-	return func(yield func(part) bool) {
-		if t.Account == "" && !yield(part{target: t, vm: t.VM}) {
-			return
-		}
-		for _, vm := range c.vmsOf(t, redirects) {
-			if !yield(part{target: t, vm: vm.ID}) {
-				return
-			}
-		}
-	}
-}
-
-// vmsOf returns the VMs that are parts of a target, see partsOf.
-func (c *Compiler) vmsOf(t fsm.Target, redirects bool) []*fsm.VM {
-	switch {
-	case t.Account != "":
-		return slices.Collect(c.view.VMsOf(t.Account))
-	case t.Prefix.IsValid() && redirects:
-		return slices.Collect(c.view.VMsWithin(t.Prefix))
-	}
-	return nil
-}
-
 // replace compiles one of the parts that are kept in c.parts again. See exchange for before.
 func (c *Compiler) replace(p part, before map[Element]bool) {
 	var now []Element
@@ -304,147 +264,6 @@ func (c *Compiler) delta(before map[Element]bool) Delta {
 	sortElements(d.Add)
 	sortElements(d.Remove)
 	return d
-}
-
-// expand returns the elements that all blocks in force need for a part, each once.
-func (c *Compiler) expand(p part) []Element {
-	var list []Element
-	var id *identity
-	for b := range c.view.OpenOn(p.target) {
-		if !c.local.inForce(b) {
-			continue
-		}
-		if id == nil {
-			known := c.identify(p)
-			id = &known
-		}
-		list = append(list, c.local.treat(b, *id)...)
-	}
-	return compact(list)
-}
-
-// expandOnce is expand if b is the first block in force on the part's target, and returns nothing for the other blocks.
-func (c *Compiler) expandOnce(p part, b *fsm.Block) []Element {
-	for first := range c.view.OpenOn(p.target) {
-		if first.ID == b.ID {
-			return c.expand(p)
-		}
-		if c.local.inForce(first) {
-			break
-		}
-	}
-	return nil
-}
-
-// identify returns the elements by which packets of a part are recognized. There are none for a protected VM, or for one that has left the
-// account.
-func (c *Compiler) identify(p part) (id identity) {
-	switch vm, known := c.view.VM(p.vm); {
-	case p.target.List != "":
-		return id // lists have tables of their own
-	case p.vm == "":
-		id.prefixes = c.guards.without(nil, p.target.Prefix)
-		id.once = id.prefixes
-		return id
-	case p.target.Prefix.IsValid():
-		if known {
-			for _, a := range visitedIn(vm, p.target.Prefix) {
-				id.visited = c.guards.without(id.visited, a)
-			}
-		}
-		return id
-	case p.target.Account != "" && (!known || vm.Owner != p.target.Account):
-		return id
-	}
-	if _, guarded := c.guards.vms[p.vm]; guarded {
-		return id
-	}
-	for _, e := range elementsOfVM(c.view, c.local, p.vm) {
-		switch {
-		case e.Prefix.IsValid():
-			id.prefixes = c.guards.without(id.prefixes, e.Prefix)
-		case c.guards.allowsTap(e.Tap) || c.guards.allows(e.MAC):
-			id.links = append(id.links, e)
-		}
-	}
-	id.visited = id.prefixes
-	id.once = c.once(p.vm)
-	if len(id.once) == 0 {
-		id.once = id.prefixes
-	}
-	return id
-}
-
-// visitedIn returns the addresses of a VM within a prefix.
-func visitedIn(vm *fsm.VM, p netip.Prefix) []netip.Prefix {
-	var list []netip.Prefix
-	for _, a := range vm.AllAddresses() {
-		switch {
-		case !a.Overlaps(p):
-		case a.Bits() < p.Bits():
-			list = append(list, p)
-		default:
-			list = append(list, a)
-		}
-	}
-	return list
-}
-
-// once returns one element for each interface of a VM, so that a rate limit counts each packet once: the interface's tap on this node, or
-// else its MAC address.
-func (c *Compiler) once(id string) []Element {
-	var list []Element
-	bound := make(map[fsm.MAC]bool)
-	put := func(n fsm.NIC) {
-		if c.guards.allows(n.MAC) && !bound[n.MAC] {
-			list = append(list, Element{MAC: n.MAC})
-		}
-	}
-	for _, n := range c.local.NICs.Get(id) {
-		if c.guards.allowsTap(n.Tap) {
-			list = append(list, Element{Tap: n.Tap})
-			bound[n.MAC] = true
-		}
-	}
-	for _, n := range c.local.NICs.Get(id) {
-		put(n)
-	}
-	if vm, ok := c.view.VM(id); ok {
-		for _, n := range vm.NICs {
-			put(n)
-		}
-	}
-	return list
-}
-
-// elementsOfVM returns all elements that identify a VM, also protected ones, with repeats: hardware addresses and addresses from the state
-// and from this node, declared prefixes, and the taps on this node. Taps in the state are not used: they are names on the node that
-// reported them, and can belong to other VMs here.
-func elementsOfVM(v *fsm.View, l Local, id string) []Element {
-	var list []Element
-	nics := l.NICs.Get(id)
-	for _, n := range nics {
-		if n.Tap != "" && len(n.Tap) <= maxTapBytes {
-			list = append(list, Element{Tap: n.Tap})
-		}
-	}
-	if vm, ok := v.VM(id); ok {
-		nics = slices.Concat(nics, vm.NICs)
-		for _, p := range vm.DeclaredInUse() {
-			list = append(list, Element{Prefix: p})
-		}
-	}
-	for _, n := range nics {
-		if n.Hinted() {
-			continue // another VM may have these addresses
-		}
-		list = append(list, Element{MAC: n.MAC})
-		for _, a := range n.Addresses {
-			a = a.WithZone("")
-			list = append(list, Element{Prefix: netip.PrefixFrom(a, a.BitLen())})
-		}
-	}
-	return list
 }
 
 // Elements iterates over all elements, in no order.
