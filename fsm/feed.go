@@ -81,12 +81,21 @@ func (s *Store) Watch(from uint64) *Watcher {
 	return &Watcher{store: s, seen: from, restored: s.View().restored}
 }
 
+// WatchUrgent is Watch for the one watcher that should run first after a change: the one that brings blocks into the kernel. An agent has
+// some twenty others, and on two cores their turns would delay each block.
+func (s *Store) WatchUrgent(from uint64) *Watcher {
+	w := s.Watch(from)
+	w.urgent = true
+	return w
+}
+
 // Watcher iterates over the change feed. It is for one goroutine. It need not be closed, and a slow one delays nobody.
 type Watcher struct {
 	store    *Store
 	seen     uint64 // everything up to this log index was delivered or not requested
 	view     uint64 // index of the last View delivered
 	restored uint64
+	urgent   bool
 }
 
 // Next blocks until the state is newer than the one that the watcher has delivered last. It returns the current View, and in order the
@@ -108,8 +117,12 @@ func (w *Watcher) Next(ctx context.Context) (*View, []*Event, error) {
 			}
 			return v, events, nil
 		}
+		superseded := v.superseded
+		if w.urgent {
+			superseded = v.urgent
+		}
 		select {
-		case <-v.superseded:
+		case <-superseded:
 		case <-ctx.Done():
 			return nil, nil, ctx.Err()
 		}

@@ -36,7 +36,7 @@ func NewStore() *Store { return newStore(defaultLimits()) }
 func newStore(l limits) *Store {
 	s := &Store{writer: writer{limits: l}}
 	s.held.Store(holdsNothing)
-	s.current.Store(&View{state: newState(), superseded: make(chan struct{})})
+	s.current.Store(newView(newState(), 0))
 	return s
 }
 
@@ -80,10 +80,11 @@ func (s *Store) ApplyBatch(entries []Entry) ([]Result, error) {
 
 // publish makes a state the current one and wakes the watchers.
 func (s *Store) publish(next state, restored uint64) {
-	view := &View{state: next, restored: restored, superseded: make(chan struct{})}
+	view := newView(next, restored)
 	view.freeze()
 	old := s.current.Swap(view)
 	close(old.superseded)
+	close(old.urgent) // last, because Go runs the goroutine that was woken last before the others
 }
 
 // Halted returns the error that has halted the store, nil if it applies entries.

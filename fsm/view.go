@@ -13,6 +13,11 @@ type View struct {
 	state
 	restored   uint64        // how many times the store was restored
 	superseded chan struct{} // closed once a newer View is current
+	urgent     chan struct{} // like superseded, for the watcher of WatchUrgent
+}
+
+func newView(s state, restored uint64) *View {
+	return &View{state: s, restored: restored, superseded: make(chan struct{}), urgent: make(chan struct{})}
 }
 
 // Index is the log index of the last entry applied.

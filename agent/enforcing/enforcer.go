@@ -150,6 +150,7 @@ func New(o Options) *Enforcer {
 		},
 		drift: watchdog.NewDrift(o.Registry, "blocks"), loose: o.Loose, clock: o.Now,
 	}
+	e.urgent = true
 	if e.loose == nil {
 		e.loose = func() map[string]error { return nil }
 	}

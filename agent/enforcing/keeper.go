@@ -21,6 +21,7 @@ type keeper struct {
 	interval time.Duration   // between two checks of the kernel
 	counting time.Duration   // between two readings of counters
 	alive    chan struct{}   // read by the loop, see Alive
+	urgent   bool            // see fsm.Store.WatchUrgent
 }
 
 func newKeeper(store *fsm.Store, caughtUp <-chan struct{}) keeper {
@@ -57,7 +58,7 @@ func (k keeper) keep(ctx context.Context, t callbacks) {
 	ctx, cancel := context.WithCancel(ctx)
 	feed := make(chan batch)
 	var wg sync.WaitGroup
-	wg.Go(func() { follow(ctx, k.store, feed) })
+	wg.Go(func() { k.follow(ctx, feed) })
 	defer wg.Wait()
 	defer cancel()
 
@@ -118,9 +119,12 @@ func (k keeper) keep(ctx context.Context, t callbacks) {
 
 // follow sends the changes of the state to a channel until ctx ends. The first batch is the present state. While the receiver is busy,
 // changes gather in the next batch.
-func follow(ctx context.Context, store *fsm.Store, feed chan<- batch) {
-	view := store.View()
-	w := store.Watch(view.Index())
+func (k keeper) follow(ctx context.Context, feed chan<- batch) {
+	view, watch := k.store.View(), k.store.Watch
+	if k.urgent {
+		watch = k.store.WatchUrgent
+	}
+	w := watch(view.Index())
 	b := batch{view: view, reset: true}
 	for {
 		select {
