@@ -23,7 +23,7 @@ func (b *bench) move(ctx context.Context) error {
 		return err
 	}
 	for _, guest := range []struct{ kind, dir, target string }{{"light guest", "./test", "<= 50 ms"}, {"QEMU guest", "./test/qemu", ""}} {
-		b.say("migrating a %s 20 times", guest.kind)
+		b.say("migrating a %s 60 times", guest.kind)
 		cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-vet=off", "-timeout=20m",
 			"-run=^$", "-bench=^BenchmarkMoves$", "-benchtime=1x", guest.dir)
 		cmd.Env = append(os.Environ(), "PALISADE_BINARY="+binary)
@@ -42,6 +42,7 @@ func (b *bench) move(ctx context.Context) error {
 		b.report(guest.kind+", longest silence of a migration in its subnet, median", within, "ms", "")
 		b.report(guest.kind+", the same between two subnets", between, "ms", guest.target)
 		b.report(guest.kind+", ratio of both", between/within, "x", "<= 1.1")
+		b.report(guest.kind+", the same ratio for UDP alone", figures["udp-ms/move-between-segments"]/figures["udp-ms/ordinary-move"], "x", "")
 		if takeover, ok := figures["ms/takeover"]; ok {
 			b.report("home node fails -> packets pass another one, slowest of 3", takeover, "ms", "<= 5 s")
 		}
