@@ -31,7 +31,7 @@ func BootConfig(path string, features ...feature.Feature) (Config, error) {
 	var lenient struct {
 		DataDir string `toml:"data_dir"`
 		Node    struct {
-			Guards []configtype.Prefix `toml:"guards"`
+			Guards []configtype.Network `toml:"guards"`
 		} `toml:"node"`
 	}
 	b, _ := hook.ReadConfig(path) // err already says why the file can't be read. Text in another encoding is mostly in comments

@@ -42,7 +42,7 @@ type NodeConfig struct {
 	ID   string `toml:"id"`
 	Name string `toml:"name"` // defaults to ID
 	// Guards are prefixes that no node may block, in addition to those that are protected automatically.
-	Guards []configtype.Prefix `toml:"guards"`
+	Guards []configtype.Network `toml:"guards"`
 }
 
 // ClusterConfig configures how this node communicates with the others.
@@ -109,8 +109,8 @@ type APIConfig struct {
 	TLSKey    string `toml:"tls_key"`
 	Socket    string `toml:"socket"` // path of the root-only Unix socket
 	// Proxies are addresses and networks of reverse proxies. Their header X-Forwarded-For says where a request comes from.
-	Proxies []configtype.Prefix `toml:"proxies"`
-	OIDC    OIDCConfig          `toml:"oidc"`
+	Proxies []configtype.Network `toml:"proxies"`
+	OIDC    OIDCConfig           `toml:"oidc"`
 }
 
 // RedirectConfig configures the page for visitors of redirected targets.

@@ -37,8 +37,8 @@ func (c *Config) validate() error {
 		bad("node.id", "is missing; give this node a name that no other node has ever had")
 	}
 	for i, g := range c.Node.Guards {
-		if g.Prefix != g.Masked() {
-			bad(fmt.Sprintf("node.guards[%d]", i), "%s has host bits set; the prefix would be %s", g, g.Masked())
+		if masked, set := g.HostBits(); set {
+			bad(fmt.Sprintf("node.guards[%d]", i), "%s has host bits set; the prefix would be %s", g, masked)
 		}
 	}
 	c.Cluster.validate(bad)
@@ -89,8 +89,8 @@ func (c *ClusterConfig) validate(bad func(key, format string, args ...any)) {
 
 func (a *APIConfig) validate(bad func(key, format string, args ...any)) {
 	for i, p := range a.Proxies {
-		if p.Prefix != p.Masked() {
-			bad(fmt.Sprintf("api.proxies[%d]", i), "%s has host bits set; the network would be %s", p, p.Masked())
+		if masked, set := p.HostBits(); set {
+			bad(fmt.Sprintf("api.proxies[%d]", i), "%s has host bits set; the network would be %s", p, masked)
 		}
 	}
 	if (a.TLSCert == "") != (a.TLSKey == "") {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/configtype"
 )
 
 // TestSpellings: a value means the same on the command line, in the API, in a bulk file and in the config file, or is refused by all.
@@ -69,6 +70,33 @@ func TestSpellings(t *testing.T) {
 		if means != c.means || !strings.Contains(refused, c.refused) {
 			t.Errorf("config file: %q for %q means %q, refused %q; want %q, refused %q", c.network, c.span, means, refused, c.means, c.refused)
 		}
+	}
+}
+
+// TestARangeOfSeveralPrefixes: the config and the command line take it. A request of the API and a line of a bulk file are one block, so
+// their refusal names the prefixes.
+func TestARangeOfSeveralPrefixes(t *testing.T) {
+	const network, prefixes = "192.0.2.10-192.0.2.19", "192.0.2.10/31 192.0.2.12/30 192.0.2.16/30"
+	if means, refused := inConfig(t, network, "48h"); means != prefixes+" 48h0m0s" {
+		t.Errorf("in the config it means %q, refused %q", means, refused)
+	}
+	f := apitest.New(t)
+	socket, url := listen(t, f)
+	for _, path := range []string{"/v1/blocks", "/v1/blocks/bulk"} {
+		refused := refusal(t, http.MethodPost, url+path, line(t, "range", network, "48h"))
+		if !strings.Contains(refused, strings.ReplaceAll(prefixes, " ", ", ")) {
+			t.Errorf("%s: refused %q", path, refused)
+		}
+	}
+	refused := command(t, "--socket", socket, "block", "add", network, "--reason", "range")
+	var blocked []string
+	for b := range f.View().Blocks("") {
+		if b.Reason == "range" {
+			blocked = append(blocked, b.Target.Prefix.String())
+		}
+	}
+	if got := strings.Join(blocked, " "); got != prefixes {
+		t.Errorf("on the command line it means %q, refused %q", got, refused)
 	}
 }
 
@@ -146,5 +174,6 @@ func inConfig(t *testing.T, network, span string) (means, refused string) {
 	if err != nil {
 		return "", err.Error()
 	}
-	return fmt.Sprint(cfg.Node.Guards[0], " ", cfg.Cluster.CertificateLifetime), ""
+	prefixes := strings.Trim(fmt.Sprint(configtype.Prefixes(cfg.Node.Guards)), "[]")
+	return fmt.Sprint(prefixes, " ", cfg.Cluster.CertificateLifetime), ""
 }

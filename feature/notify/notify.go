@@ -18,7 +18,7 @@ import (
 // Config is the section [notify] of the config file.
 type Config struct {
 	// Allow lists non-public networks in which any gateway or webhook may be.
-	Allow []configtype.Prefix `toml:"allow"`
+	Allow []configtype.Network `toml:"allow"`
 	// PhoneDir is the folder of gammu-smsd's files service on a node with a phone.
 	PhoneDir string `toml:"phone_dir"`
 	// HeartbeatFile has the URL of a watchdog outside of the fleet, which this node calls.
