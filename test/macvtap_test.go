@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -197,4 +198,43 @@ func TestSlowABlockedGuestOnMacvtap(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// TestSlowAnUpgradeWithAGuestOnMacvtap upgrades a node from the last release and goes back. The rules for macvtap differ between the
+// releases, and each must take over those of the other: no frame of a blocked guest leaves, and blocks that the other one made can be
+// lifted.
+func TestSlowAnUpgradeWithAGuestOnMacvtap(t *testing.T) {
+	t.Parallel()
+	const node = "node-1"
+	old := releases(t)[0]
+	b, err := shared.Binaries()
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := newLab(t, fleet.Options{Prefix: "palmvtup", Nodes: 1, GuestsPerNode: -1, Binary: old})
+	l.wire(t, node)
+	l.plug(t, node)
+	guest := l.boot(t, node)
+	l.announce(t, node, "mv", "running", `{"mac": "52:54:00:99:01:01", "tap": "macvtap0"}`)
+	l.AwaitOn(t, "mv", node)
+	guest.speak()
+	for _, binary := range []string{b.Palisade, old, b.Palisade} {
+		ofGuest, _ := l.Block(t, node, client.Target{VM: "mv"})
+		ofNetwork, _ := l.Block(t, node, client.Target{Prefix: "198.51.100.0/28"}) // its set is deleted when it is lifted
+		before := l.arrived(t, node)
+		l.replace(t, node, binary)
+		l.Lift(t, node, ofNetwork.ID)
+		guest.send()
+		if n := l.arrived(t, node) - before; n > 0 {
+			t.Errorf("%d frames left while the node changed to %s", n, filepath.Base(binary))
+		}
+		l.Lift(t, node, ofGuest.ID)
+		l.Eventually(t, "what it sends leaves once it is free", func() error {
+			guest.send()
+			if l.arrived(t, node) < before+10 {
+				return errors.New("it does not")
+			}
+			return nil
+		})
+	}
 }
