@@ -15,9 +15,14 @@ import (
 )
 
 // flood sends small UDP packets to an address for the time span. It runs in a separate process in the sender's network namespace. It prints
-// its start as Unix time in nanoseconds, and at the end the number of sent packets.
+// its start as Unix time in nanoseconds, and at the end the number of sent packets. It fails if it can't keep up the rate.
 func flood(ctx context.Context, to string, rate int, span time.Duration) error {
-	c, err := (&net.Dialer{}).DialContext(ctx, "udp", to)
+	target, err := net.ResolveUDPAddr("udp", to)
+	if err != nil {
+		return err
+	}
+	// The socket is not connected: on a connected one, each "port unreachable" from the guest makes one write fail without sending.
+	c, err := (&net.ListenConfig{}).ListenPacket(ctx, "udp", "")
 	if err != nil {
 		return err
 	}
@@ -27,8 +32,13 @@ func flood(ctx context.Context, to string, rate int, span time.Duration) error {
 	sent := 0
 	for packet := make([]byte, 64); time.Since(begin) < span; time.Sleep(500 * time.Microsecond) {
 		for due := int(time.Since(begin).Seconds() * float64(rate)); sent < due; sent++ {
-			_, _ = c.Write(packet) // fails if nothing listens there, which does not matter
+			if _, err := c.WriteTo(packet, target); err != nil {
+				return err
+			}
 		}
+	}
+	if reached := float64(sent) / time.Since(begin).Seconds(); reached < 0.98*float64(rate) {
+		return fmt.Errorf("this machine sends only %.0f of %d packets a second", reached, rate)
 	}
 	fmt.Println(sent)
 	return nil

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	floodThreshold = 20_000 // packets a second to a VM
+	floodThreshold = 10_000 // packets a second to a VM; one slow core must be able to send twice as many
 	floodRate      = 2 * floodThreshold
 	floodSpan      = 12 * time.Second
 	floods         = 3 // each at a different guest
