@@ -87,7 +87,9 @@ type slot struct {
 //
 // With tc, interfaces are counted by tc filters where the kernel has no TCX (before Linux 6.6). These need a qdisc, and while it is there,
 // others can't set a bandwidth limit for what the VM sends, as libvirt does. Without tc, Attach returns ErrNoTCX there.
-func Open(log *slog.Logger, tc bool) (*Meter, error) {
+func Open(log *slog.Logger, tc bool) (*Meter, error) { return open(log, tc, ebpf.NewCollection) }
+
+func open(log *slog.Logger, tc bool, create creator) (*Meter, error) {
 	cpus, err := ebpf.PossibleCPU()
 	if err != nil {
 		return nil, fmt.Errorf("count CPUs: %w", err)
@@ -101,7 +103,7 @@ func Open(log *slog.Logger, tc bool) (*Meter, error) {
 		return nil, fmt.Errorf("prepare the packet counter: %w", err)
 	}
 	spec.Maps["counts"].MaxEntries *= uint32(cpus)
-	kernel, err := ebpf.NewCollection(spec)
+	kernel, err := load(spec, create)
 	switch {
 	case errors.Is(err, unix.EPERM):
 		return nil, fmt.Errorf("the kernel does not let this process load packet counters: CAP_BPF and CAP_NET_ADMIN are needed: %w", err)

@@ -10,18 +10,21 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/cilium/ebpf"
 	"golang.org/x/sys/unix"
 )
 
 // TestFrames sends every kind of frame from one guest to another and checks the counters of both interfaces in both directions.
-func TestFrames(t *testing.T) { eachHook(t, testFrames) }
+func TestFrames(t *testing.T) {
+	eachHook(t, func(t *testing.T, onlyTC bool) { testFrames(t, onlyTC, ebpf.NewCollection, frameCases()) })
+}
 
-func testFrames(t *testing.T, onlyTC bool) {
+func testFrames(t *testing.T, onlyTC bool, create creator, cases []frameCase) {
 	n := newNode(t)
-	m := n.host.open()
+	m := n.host.openWith(create)
 	m.onlyTC = onlyTC
 	m.attach(n.a.tap, n.b.tap)
-	for i, c := range frameCases() {
+	for i, c := range cases {
 		const repeat = 3
 		m.memory.period = anew(i)
 		before := m.read()

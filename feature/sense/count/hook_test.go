@@ -290,12 +290,7 @@ func TestCapabilities(t *testing.T) {
 		{"CAP_NET_ADMIN", 1 << unix.CAP_NET_ADMIN, false, "CAP_BPF"},
 	} {
 		n.host.do(func() error {
-			header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
-			data := [2]unix.CapUserData{
-				{Effective: uint32(c.caps), Permitted: uint32(c.caps)},
-				{Effective: uint32(c.caps >> 32), Permitted: uint32(c.caps >> 32)},
-			}
-			if err := unix.Capset(&header, &data[0]); err != nil {
+			if err := limitCapabilities(c.caps); err != nil {
 				return err
 			}
 			m, err := Open(slog.New(slog.DiscardHandler), true)

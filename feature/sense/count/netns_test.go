@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cilium/ebpf"
 	"golang.org/x/sys/unix"
 )
 
@@ -94,11 +95,30 @@ type meter struct {
 	host netNS
 }
 
+// limitCapabilities leaves the calling thread with only the capabilities whose bits are set.
+func limitCapabilities(caps uint64) error {
+	data := [2]unix.CapUserData{
+		{Effective: uint32(caps), Permitted: uint32(caps)},
+		{Effective: uint32(caps >> 32), Permitted: uint32(caps >> 32)},
+	}
+	return unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &data[0])
+}
+
 func (n netNS) open() meter {
+	n.t.Helper()
+	return n.openWith(ebpf.NewCollection)
+}
+
+// openWith loads the programs with the capabilities of the packaged agent. Without CAP_PERFMON, the kernel adds barriers against
+// speculation to them, so they are slower than those of root.
+func (n netNS) openWith(create creator) meter {
 	n.t.Helper()
 	m := meter{host: n}
 	n.do(func() (err error) {
-		m.Meter, err = Open(slog.New(slog.NewTextHandler(n.t.Output(), nil)), true)
+		if err := limitCapabilities(1<<unix.CAP_BPF | 1<<unix.CAP_NET_ADMIN); err != nil {
+			return err
+		}
+		m.Meter, err = open(slog.New(slog.NewTextHandler(n.t.Output(), nil)), true, create)
 		return err
 	})
 	n.t.Cleanup(m.close)

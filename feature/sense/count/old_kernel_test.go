@@ -22,14 +22,10 @@ func asInit() {
 	runtime.LockOSThread() // capabilities are those of a thread
 	mounted := errors.Join(os.MkdirAll("/proc", 0o755), os.MkdirAll("/sys", 0o755), unix.Mount("proc", "/proc", "proc", 0, ""),
 		unix.Mount("sysfs", "/sys", "sysfs", 0, ""))
-	caps := uint64(1<<unix.CAP_BPF | 1<<unix.CAP_NET_ADMIN | 1<<unix.CAP_SYS_BOOT)
-	half := func(n uint64) unix.CapUserData {
-		return unix.CapUserData{Effective: uint32(n), Permitted: uint32(n)}
-	}
-	data := [2]unix.CapUserData{half(caps), half(caps >> 32)}
-	limited := unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &data[0])
-	_, err := Open(slog.New(slog.DiscardHandler), true)
-	if err = errors.Join(mounted, limited, err); err == nil {
+	limited := limitCapabilities(1<<unix.CAP_BPF | 1<<unix.CAP_NET_ADMIN | 1<<unix.CAP_SYS_BOOT)
+	_, usual := Open(slog.New(slog.DiscardHandler), true)
+	_, fallback := open(slog.New(slog.DiscardHandler), true, withoutPacketPointers)
+	if err := errors.Join(mounted, limited, usual, fallback); err == nil {
 		fmt.Println(loaded)
 	} else {
 		fmt.Printf("not loaded: %v\n", err)

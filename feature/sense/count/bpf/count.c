@@ -2,8 +2,9 @@
 // egress, or the other way round where the host receives what goes to the guest. An interface that guests share has from_sharer and
 // to_sharer. They read packets and never change, drop or redirect one. See ../DESIGN.md.
 //
-// The verifier of Linux 6.1 must accept this file. Offsets into a packet are numbers here, never pointers, because bpf_skb_load_bytes
-// checks them itself and also reads packets that lie in several pieces.
+// The verifier of Linux 6.1 must accept this file. Except in add_plain, offsets into a packet are numbers, never pointers, because
+// bpf_skb_load_bytes checks them itself and also reads packets that lie in several pieces. For kernels that refuse add_plain, there are
+// from_guest_copying and to_guest_copying.
 #include <linux/bpf.h>
 #include <linux/if_ether.h>
 #include <linux/in.h>
@@ -302,19 +303,18 @@ checked_alone int read_bare(struct __sk_buff *skb, struct packet *p)
 
 // note_remote adds an address to a HyperLogLog sketch. The low bits of its hash choose a register, which keeps the longest run of zeros
 // that the other bits of such a hash ended with, plus one. CPUs that write at the same moment may lose an address: it is an estimate.
-checked_alone int note_remote(__u32 slot, int to_guest, __u64 hash)
+inline_always void note_remote(struct remotes *r, int to_guest, __u64 hash)
 {
-	struct remotes *r = map_lookup(&remotes, &slot);
 	__u32 which = to_guest << 1 | (period & 1);
 	__u8 *kept, run = 1;
 
 	if (!r)
-		return 0;
+		return;
 	asm volatile("" : "+r"(which)); // or the compiler leaves out the & that shows to the verifier what which can be
 	kept = &r->sketches[which & 3].registers[hash % REGISTERS];
 	hash /= REGISTERS;
 	if (hash & ((1ULL << (*kept & 63)) - 1))
-		return 0; // the run is not longer: nearly always
+		return; // the run is not longer: nearly always
 	hash |= 1ULL << 40; // ends the search; no node sees 2^40 addresses
 	for (int step = 32; step; step /= 2) {
 		if (!(hash & ((1ULL << step) - 1))) {
@@ -323,7 +323,6 @@ checked_alone int note_remote(__u32 slot, int to_guest, __u64 hash)
 		}
 	}
 	*kept = run;
-	return 0;
 }
 
 // What a SYN or SYN/ACK is, as note_syn and note_target return it.
@@ -386,6 +385,12 @@ checked_alone int note_syn(__u64 remote, __u32 ports, __u32 number, __u32 way, i
 	return BEGINS | note_target(remote, ports & 0xffff, way, 0);
 }
 
+// is_reply says whether a TCP header is that of a reset or a SYN/ACK.
+inline_always int is_reply(const __u8 *tcp) { return tcp[13] & 0x04 || (tcp[13] & 0x12) == 0x12; }
+
+// is_handshake says whether a TCP header is that of a SYN, or of a packet that may answer one: a SYN/ACK, or a reset with ACK.
+inline_always int is_handshake(const __u8 *tcp) { return tcp[13] & 0x02 || (tcp[13] & 0x14) == 0x14; }
+
 // count_syn counts a SYN in its own direction (this), and the answer to a SYN in the direction of that SYN (back).
 inline_always void count_syn(__u64 remote, const __u8 *tcp, __u32 way, struct direction *this, struct direction *back)
 {
@@ -409,14 +414,46 @@ inline_always void count_syn(__u64 remote, const __u8 *tcp, __u32 way, struct di
 	back->login_new += answer ? login : 0;
 }
 
+// counts_of returns the counts of a slot on this CPU.
+inline_always struct counts *counts_of(__u32 slot)
+{
+	__u64 index = (__u32)(slot * cpus + this_cpu());
+
+	return map_lookup(&counts, &index);
+}
+
+inline_always struct remotes *remotes_of(__u64 slot) { return map_lookup(&remotes, &slot); }
+
+// hash_of returns the hash of an address. For IPv4, second is 0.
+inline_always __u64 hash_of(__u64 first, __u64 second)
+{
+	__u64 hash = mix(first ^ seed);
+
+	return second ? mix(hash ^ second) : hash;
+}
+
+// add_size counts the packets and bytes of skb, and returns the packets. headers is where the payload begins, missing is the length of an
+// Ethernet header that the packet lacks.
+inline_always __u64 add_size(struct __sk_buff *skb, struct direction *this, __u32 headers, __u32 missing)
+{
+	__u32 tag = missing + (skb->vlan_present ? 4 : 0); // a VLAN's is kept beside the packet
+	__u64 packets = 1, bytes = skb->len + tag;
+
+	if (skb->gso_size && skb->len > headers) { // many packets that travel as one until a device cuts them
+		packets = (skb->len - headers + skb->gso_size - 1) / skb->gso_size;
+		bytes += (packets - 1) * (headers + tag);
+	}
+	this->packets += packets;
+	this->bytes += bytes;
+	return packets;
+}
+
 // add counts a packet whose headers were read. ip says whether it is IP, missing is the length of an Ethernet header that it lacks.
 inline_always int add(struct __sk_buff *skb, struct packet *p, int ip, __u32 slot, int to_guest, __u32 missing)
 {
-	__u32 tag = missing + (skb->vlan_present ? 4 : 0); // a VLAN's is kept beside the packet
-	__u64 index = (__u32)(slot * cpus + this_cpu());
-	struct counts *c = map_lookup(&counts, &index);
+	struct counts *c = counts_of(slot);
 	struct direction *this, *back;
-	__u64 packets = 1, bytes = skb->len + tag, remote;
+	__u64 packets, remote;
 	int reflector = 0, reply = 0;
 	__u8 *tcp = p->tcp;
 
@@ -424,11 +461,11 @@ inline_always int add(struct __sk_buff *skb, struct packet *p, int ip, __u32 slo
 		return TC_ACT_UNSPEC;
 	this = to_guest ? &c->in : &c->out;
 	back = to_guest ? &c->out : &c->in;
-	remote = mix(mix((to_guest ? p->source : p->destination)[0] ^ seed) ^ (to_guest ? p->source : p->destination)[1]);
+	remote = to_guest ? hash_of(p->source[0], p->source[1]) : hash_of(p->destination[0], p->destination[1]);
 	if (ip && p->protocol == IPPROTO_TCP && !p->headless && p->at + 20 <= p->end && !load_bytes(skb, p->at, tcp, 14)) {
 		p->at += (tcp[12] >> 4) * 4;
-		reply = tcp[13] & 0x04 || (tcp[13] & 0x12) == 0x12;
-		if (tcp[13] & 0x02 || (tcp[13] & 0x14) == 0x14)
+		reply = is_reply(tcp);
+		if (is_handshake(tcp))
 			count_syn(remote, tcp, slot << 1 | to_guest, this, back);
 	} else if (ip && p->protocol == IPPROTO_UDP) {
 		p->at += 8;
@@ -437,12 +474,7 @@ inline_always int add(struct __sk_buff *skb, struct packet *p, int ip, __u32 slo
 	} else if (ip && (p->protocol == IPPROTO_ICMP || p->protocol == IPPROTO_ICMPV6)) {
 		reply = p->reply && !p->headless;
 	}
-	if (skb->gso_size && skb->len > p->at) { // many packets that travel as one until a device cuts them
-		packets = (skb->len - p->at + skb->gso_size - 1) / skb->gso_size;
-		bytes += (packets - 1) * (p->at + tag);
-	}
-	this->packets += packets;
-	this->bytes += bytes;
+	packets = add_size(skb, this, p->at, missing);
 	if (!ip)
 		return TC_ACT_UNSPEC;
 	// Add 0 instead of branching: without CAP_PERFMON, the verifier refuses what the compiler makes of two branches that write to one struct.
@@ -452,26 +484,86 @@ inline_always int add(struct __sk_buff *skb, struct packet *p, int ip, __u32 slo
 	this->reflected += reflector & 1 ? packets : 0;
 	this->queries += reflector & 2 ? packets : 0;
 	this->replies += reply ? packets : 0;
-	note_remote(slot, to_guest, remote);
+	note_remote(remotes_of(slot), to_guest, remote);
 	return TC_ACT_UNSPEC; // filters of others go on
 }
 
-// count counts a packet on an interface of one guest.
-inline_always int count(struct __sk_buff *skb, int to_guest)
+inline_always const __u8 *packet_end(struct __sk_buff *skb) { return (void *)(long)skb->data_end; }
+
+// remote_in returns the hash of the address at the other end, from an IP header.
+inline_always __u64 remote_in(const __u8 *ip, int to_guest, int ipv6)
+{
+	const __u64 *address6 = (const __u64 *)(ip + (to_guest ? 8 : 24));
+	const __u32 *address4 = (const __u32 *)(ip + (to_guest ? 12 : 16));
+
+	return ipv6 ? hash_of(address6[0], address6[1]) : hash_of(__builtin_bswap32(*address4), 0);
+}
+
+// add_plain does the work of read_headers and add for plain packets: UDP or TCP right behind an IP header without options, and no fragment.
+// It returns 0 for any other packet, and for one whose headers lie in several pieces. It reads the packet in place and keeps little on the
+// stack: see ../DESIGN.md. ipv6 is a constant, so that all offsets are constants, too.
+inline_always int add_plain(struct __sk_buff *skb, __u32 slot, int to_guest, int ipv6)
+{
+	const __u32 at = ETH_HLEN + (ipv6 ? 40 : 20);
+	const __u8 *frame = (void *)(long)skb->data, *ip = frame + ETH_HLEN, *transport = frame + at;
+	struct direction *this, *back;
+	struct remotes *r;
+	struct counts *c;
+	__u64 packets, reflector, protocol;
+	long length;
+
+	if (transport + 8 > packet_end(skb) || be16(ip - 2) != (ipv6 ? ETH_P_IPV6 : ETH_P_IP))
+		return 0;
+	if (ipv6 ? ip[0] >> 4 != 6 : ip[0] != 0x45 || be16(ip + 6) & 0x3fff)
+		return 0;
+	r = remotes_of(slot);
+	c = counts_of(slot);
+	if (!r || !c)
+		return 0;
+	this = to_guest ? &c->in : &c->out;
+	back = to_guest ? &c->out : &c->in;
+	protocol = ip[ipv6 ? 6 : 9];
+	length = ipv6 ? be16(ip + 4) : (long)be16(ip + 2) - 20;
+	if (protocol == IPPROTO_UDP && length >= 8) {
+		packets = add_size(skb, this, at + 8, 0);
+		reflector = reflects(transport);
+		this->udp += packets;
+		this->reflected += (reflector & 1) * packets;
+		this->queries += (reflector >> 1) * packets;
+		note_remote(r, to_guest, remote_in(ip, to_guest, ipv6));
+		return 1;
+	}
+	if (protocol != IPPROTO_TCP || length < 20 || transport + 20 > packet_end(skb))
+		return 0;
+	packets = add_size(skb, this, at + (transport[12] >> 4) * 4, 0);
+	this->replies += is_reply(transport) ? packets : 0;
+	note_remote(r, to_guest, remote_in(ip, to_guest, ipv6));
+	if (is_handshake(transport))
+		count_syn(remote_in(ip, to_guest, ipv6), transport, slot << 1 | to_guest, this, back);
+	return 1;
+}
+
+// count counts a packet on an interface of one guest. direct says whether the program may read packets in place.
+inline_always int count(struct __sk_buff *skb, int to_guest, int direct)
 {
 	__u64 ifindex = skb->ifindex, remainder = ifindex % NEAR;
-	__u32 slot, *found;
 	struct place *place = map_lookup(&near, &remainder);
-	struct packet p = {};
+	__u32 slot;
 
 	if (place && place->ifindex == ifindex) {
 		slot = place->slot;
 	} else {
-		found = map_lookup(&slots, &ifindex);
+		__u64 key = ifindex; // a copy, so that ifindex itself stays off the stack
+		__u32 *found = map_lookup(&slots, &key);
+
 		if (!found)
 			return TC_ACT_UNSPEC;
 		slot = *found;
 	}
+	if (direct && (add_plain(skb, slot, to_guest, 0) || add_plain(skb, slot, to_guest, 1)))
+		return TC_ACT_UNSPEC;
+	struct packet p = {};
+
 	return add(skb, &p, read_headers(skb, &p), slot, to_guest, 0);
 }
 
@@ -496,8 +588,10 @@ inline_always int count_sharer(struct __sk_buff *skb, int to_guest)
 	return add(skb, &p, 1, *slot, to_guest, missing);
 }
 
-SEC("tc/from_guest") int from_guest(struct __sk_buff *skb) { return count(skb, 0); }
-SEC("tc/to_guest") int to_guest(struct __sk_buff *skb) { return count(skb, 1); }
+SEC("tc/from_guest") int from_guest(struct __sk_buff *skb) { return count(skb, 0, 1); }
+SEC("tc/to_guest") int to_guest(struct __sk_buff *skb) { return count(skb, 1, 1); }
+SEC("tc/from_guest_copying") int from_guest_copying(struct __sk_buff *skb) { return count(skb, 0, 0); }
+SEC("tc/to_guest_copying") int to_guest_copying(struct __sk_buff *skb) { return count(skb, 1, 0); }
 SEC("tc/from_sharer") int from_sharer(struct __sk_buff *skb) { return count_sharer(skb, 0); }
 SEC("tc/to_sharer") int to_sharer(struct __sk_buff *skb) { return count_sharer(skb, 1); }
 
