@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"time"
 
@@ -56,12 +57,12 @@ func (b *bench) counting(ctx context.Context) (map[string]float64, error) {
 		name, unit, target  string
 	}{
 		{
-			"counting packets in the kernel", "./feature/sense/count", "^BenchmarkPacket$/^(udp|one-source)$", "4000x",
+			"counting packets in the kernel", "./feature/sense/count", "^BenchmarkPacket$/^(udp|one-source|empty)$", "2000x",
 			regexp.MustCompile(`(?m)^BenchmarkPacket/(\S+?)(?:-\d+)?\s.*?([-\d.]+) ns/packet-cost`),
-			"counting a packet, ", "ns", "<= 100",
+			"counting a packet, ", "ns", "<= 90; empty is the share of the kernel",
 		},
 		{
-			"copying packets", "./feature/sense/count", "^BenchmarkCopy$", "4000x",
+			"copying packets", "./feature/sense/count", "^BenchmarkCopy$", "2000x",
 			regexp.MustCompile(`(?m)^BenchmarkCopy()(?:-\d+)?\s.*?([-\d.]+) ns/packet-cost`),
 			copying, "ns", "",
 		},
@@ -107,9 +108,16 @@ func (b *bench) beside(ctx context.Context, costs map[string]float64) error {
 		return err
 	}
 	defer other.stop()
+	_, idle, err := usage(node.Agent.PID)
+	if err != nil {
+		return err
+	}
 	var ours, theirs []time.Duration
 	var perPacket []float64
+	first := time.Now()
 	for i, guest := range b.fleet.Status().Guests {
+		// Both programs read their counters at fixed intervals, so the floods begin at different times within a second.
+		time.Sleep(time.Until(first.Add(time.Duration(i) * (floodSpan + time.Second/floods))))
 		b.say("flood %d of %d", i+1, floods)
 		before, err := other.cpu()
 		if err != nil {
@@ -138,8 +146,9 @@ func (b *bench) beside(ctx context.Context, costs map[string]float64) error {
 		}
 		theirs = append(theirs, alarm)
 	}
-	b.duration("flood at twice the threshold -> incident in the API, median", quantile(ours, 0.5), "<= 1 s")
-	b.duration("the same, FastNetMon's alarm", quantile(theirs, 0.5), "")
+	b.duration("flood at twice the threshold -> incident in the API, median", quantile(ours, 0.5), "<= 0.7 s")
+	b.duration("the same, slowest", slices.Max(ours), "")
+	b.duration("FastNetMon's alarm, median", quantile(theirs, 0.5), "")
 	b.report("time to the alarm, FastNetMon's by ours", quantile(theirs, 0.5).Seconds()/quantile(ours, 0.5).Seconds(), "times", ">= 3")
 	own := median(perPacket)
 	b.report("FastNetMon's own CPU time for a packet, median", own, "ns", "")
@@ -153,7 +162,8 @@ func (b *bench) beside(ctx context.Context, costs map[string]float64) error {
 	if err != nil {
 		return err
 	}
-	b.report("resident memory of the whole agent", float64(mine)/(1<<20), "MiB", "")
+	b.report("resident memory of the whole agent, idle", float64(idle)/(1<<20), "MiB", "<= 50")
+	b.report("the same after the floods", float64(mine)/(1<<20), "MiB", "")
 	b.report("resident memory of FastNetMon", float64(its)/(1<<20), "MiB", "")
 	b.report("memory, FastNetMon's by ours", float64(its)/float64(mine), "times", ">= 3")
 	return nil
