@@ -100,6 +100,7 @@ func (b *bench) counting(ctx context.Context) (map[string]float64, error) {
 // the figures that the method counting returned.
 func (b *bench) beside(ctx context.Context, costs map[string]float64) error {
 	node := b.fleet.Nodes()[0]
+	settled := time.Now().Add(time.Minute) // an agent grows until each of its periodic tasks has run
 	if err := b.fleet.Call(ctx, node.Name, "PUT", "/v1/ceilings/fleet", sense.Ceilings{"udp_flood": floodThreshold}, nil); err != nil {
 		return err
 	}
@@ -108,6 +109,7 @@ func (b *bench) beside(ctx context.Context, costs map[string]float64) error {
 		return err
 	}
 	defer other.stop()
+	time.Sleep(time.Until(settled))
 	_, idle, err := usage(node.Agent.PID)
 	if err != nil {
 		return err
