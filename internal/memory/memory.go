@@ -8,11 +8,13 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/palisade/palisade/internal/loop"
 )
 
 // GC percentages (see debug.SetGCPercent). With Go's default of 100, a busy agent with a small state spends an eighth of its CPU time on
 // garbage collection. With 300, an agent with a large state would grow to four times its size. With a small state, 800 saves no more time
-// than 300. An idle agent has some 12 MiB of live heap, 25 MiB of program, and stays below 60 MiB.
+// than 300. A large state gets 40: each further step down would cost more CPU time and save less memory.
 const (
 	gcPercentBusy  = 300
 	gcPercentIdle  = 100
@@ -24,6 +26,7 @@ const (
 	idleFrom = 2 << 20
 
 	loadInterval = 3 * time.Second // between two measurements of these rates
+	startTime    = 3 * time.Second // in which an agent reads its state with the highest percentage
 )
 
 // tuner is the state of Tune.
@@ -48,6 +51,9 @@ func tune(ctx context.Context, every time.Duration, idle func()) {
 	debug.SetGCPercent(m.percent)
 	tick := time.NewTicker(every)
 	defer tick.Stop()
+	if !loop.Sleep(ctx, startTime) {
+		return
+	}
 	collected := nextCollection()
 	for {
 		var changed, rests bool

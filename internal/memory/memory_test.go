@@ -31,7 +31,8 @@ func TestThePercentageFollowsEachCollection(t *testing.T) {
 	defer cancel()
 	state := make([]byte, 4*garbageBytes)
 	percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
-	for deadline := time.Now().Add(time.Minute); ; runtime.GC() {
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		runtime.GC()
 		if metrics.Read(percent); percent[0].Value.Uint64() == gcPercentLeast {
 			break
 		}
