@@ -1,9 +1,11 @@
 package enforcing
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"maps"
@@ -27,7 +29,7 @@ type savedTimes struct {
 	BootID  string             `json:"boot_id"`  // after a reboot, the kernel has none of these rules any more
 	Index   uint64             `json:"index"`    // the last log index whose changes are included
 	StartAt time.Time          `json:"start_at"` // holds for the blocks that are not in Since
-	Since   map[string]receipt `json:"since"`
+	Since   map[string]receipt `json:"since,omitzero"`
 	// First has the kernel's counters at the time when a block began, for blocks that share their target with an older block.
 	First map[string][]savedCounter `json:"first,omitempty"`
 }
@@ -132,12 +134,9 @@ func (f *timesFile) save(t savedTimes) {
 		return
 	}
 	t.BootID = readBootID()
-	b, err := json.Marshal(t)
+	err := os.MkdirAll(filepath.Dir(f.path), 0o700)
 	if err == nil {
-		err = os.MkdirAll(filepath.Dir(f.path), 0o700)
-	}
-	if err == nil {
-		err = os.WriteFile(f.path+".new", b, 0o600)
+		err = t.write(f.path + ".new")
 	}
 	if err == nil {
 		err = os.Rename(f.path+".new", f.path)
@@ -145,6 +144,33 @@ func (f *timesFile) save(t savedTimes) {
 	if err != nil {
 		f.log.Warn("can't save since when blocks are in force; after a restart of the agent the times begin anew", "err", err)
 	}
+}
+
+// write writes the times as JSON. It encodes the receipts one by one: json.Marshal would need 40 MB for those of 100,000 blocks.
+func (t savedTimes) write(path string) error {
+	since := t.Since
+	t.Since = nil
+	others, err := json.Marshal(t)
+	if err != nil {
+		return err
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	out := bufio.NewWriter(file) // Flush returns the first error of any write
+	_, _ = out.WriteString(strings.TrimSuffix(string(others), "}") + `,"since":{`)
+	separator := ""
+	for id, r := range since {
+		value, err := json.Marshal(r)
+		if err != nil {
+			return errors.Join(err, file.Close())
+		}
+		_, _ = fmt.Fprintf(out, "%s%q:%s", separator, id, value) // an id has only ASCII letters and digits
+		separator = ","
+	}
+	_, _ = out.WriteString("}}")
+	return errors.Join(out.Flush(), file.Close())
 }
 
 // toSave returns the times to save. index is the log index that the kernel enforces. The caller holds mu.
