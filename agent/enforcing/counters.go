@@ -44,8 +44,8 @@ func (e *Enforcer) keepCounters(ctx context.Context, b *fsm.Block) {
 }
 
 // startCounters records the counters of the kernel elements that new blocks share with older blocks. These values are subtracted later, so
-// that a new block does not report packets that an older block dropped. added has the elements that are new in the kernel, sorted. The caller
-// holds mu.
+// that a new block does not report packets that an older block dropped. added has the elements that are new in the kernel, sorted. The
+// caller holds mu.
 func (e *Enforcer) startCounters(ctx context.Context, events []*fsm.Event, added []enforce.Element) {
 	isNew := func(el enforce.Element) bool {
 		_, found := slices.BinarySearchFunc(added, el, enforce.Element.Compare)

@@ -140,26 +140,25 @@ func (w *wire) commit(ctx context.Context, b *batch) error {
 
 // answers calls each for every message that arrives, until each returns true or an error. Errors in receiving begin with what.
 func (w *wire) answers(what string, each func(h netlink.Header, data []byte) (done bool, err error)) error {
-	var result error
+	var result error // of each; it may be an EAGAIN from the kernel's answer, for which retryCall must not wait
 	// One call reads all datagrams that are there, because each element that is read back comes in a datagram of its own.
 	err := retryCall(w.raw.Read, func(fd int) error {
-		for {
-			n, err := unix.Read(fd, w.in)
-			if err != nil {
-				return err
-			}
-			for in := w.in[:n]; len(in) > 0; {
-				h, data, rest, err := cutMessage(in)
+		for in, done := []byte(nil), false; !done && result == nil; {
+			if len(in) == 0 {
+				n, err := unix.Read(fd, w.in)
 				if err != nil {
 					return err
 				}
-				var done bool
-				if done, result = each(h, data); done || result != nil {
-					return nil
-				}
-				in = rest
+				in = w.in[:n]
 			}
+			h, data, rest, err := cutMessage(in)
+			if err != nil {
+				return err
+			}
+			done, result = each(h, data)
+			in = rest
 		}
+		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
