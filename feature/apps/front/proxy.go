@@ -1,6 +1,7 @@
 package front
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -24,6 +25,8 @@ const (
 	answerTimeout = time.Minute
 	// A request that has taken longer than retryFor is not sent to another back.
 	retryFor = 10 * time.Second
+	// smallBody is the size in bytes up to which the body of a request is read before a back is chosen. The transport's buffer is as large.
+	smallBody = 4 << 10
 )
 
 func transport() *http.Transport {
@@ -81,15 +84,21 @@ type retrier struct {
 }
 
 func (t *retrier) RoundTrip(r *http.Request) (*http.Response, error) {
+	small, err := readSmall(r)
+	if err != nil {
+		return nil, err
+	}
 	begin := time.Now()
-	err := errNoBack
+	err = errNoBack
 	var tried []*back
 	body := &onceBody{ReadCloser: r.Body}
 	for k := t.begin(tried); k != nil; k = t.begin(tried) {
 		tried = append(tried, k)
 		q, to := r.WithContext(r.Context()), *r.URL // the rest is shared, because the transport does not change it
 		q.URL, to.Host = &to, k.Address.String()
-		if r.Body != nil && r.Body != http.NoBody {
+		if small != nil {
+			q.Body = io.NopCloser(bytes.NewReader(small))
+		} else if r.Body != nil && r.Body != http.NoBody {
 			q.Body = body
 		}
 		var answer *http.Response
@@ -112,6 +121,17 @@ func (t *retrier) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 	}
 	return nil, err
+}
+
+// readSmall returns the body of a request if it is small, and otherwise nil. The transport writes a body that is in memory together with
+// the header. Any other body follows in a packet of its own, which also has to pass the tunnel and be acknowledged.
+func readSmall(r *http.Request) ([]byte, error) {
+	if r.ContentLength <= 0 || r.ContentLength > smallBody || r.Header.Get("Expect") != "" { // with Expect, the app may refuse the body
+		return nil, nil
+	}
+	body := make([]byte, r.ContentLength)
+	_, err := io.ReadFull(r.Body, body)
+	return body, err
 }
 
 func repeatable(method string) bool {
