@@ -99,6 +99,7 @@ const tunnelMemory = 40 << 20
 func (c *placeCmd) Run(ctx context.Context, _ feature.Terminal) error {
 	debug.SetMemoryLimit(tunnelMemory)
 	go memory.TuneSmall(ctx)
+	go place.TuneCores(ctx)
 	return place.Serve(ctx, c.Dir, logger())
 }
 
