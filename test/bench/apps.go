@@ -15,6 +15,9 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 )
 
+// copies is the number of backs that run the app, in each of the three ways to reach it.
+const copies = 2
+
 // site is one way to reach the benchmark's app (through Palisade, NGINX alone or Docker Swarm), with its measurements.
 type site struct {
 	name  string
@@ -25,7 +28,7 @@ type site struct {
 }
 
 // apps measures requests that pass a front and an encrypted tunnel to a container on a lent machine. For comparison, NGINX passes requests
-// to the same program on another machine, and to a container of Docker Swarm. Neither of these two encrypts anything.
+// to the same program on other machines, and to containers of Docker Swarm. Neither of these two encrypts anything.
 func (b *bench) apps(ctx context.Context) (err error) {
 	for _, program := range []string{"nginx", "dockerd", "runc"} {
 		if _, err := exec.LookPath(program); err != nil {
@@ -121,12 +124,12 @@ func (b *bench) lendAndRun(ctx context.Context) (*site, error) {
 // runApp runs an app on two backs, and reports how long it takes until a visitor has an answer.
 func (b *bench) runApp(ctx context.Context, image, name, what, target string) (*site, error) {
 	begin := time.Now()
-	printed, err := b.fleet.Palisade(ctx, "app", "run", image, "--name", name, "--backs", "2")
+	printed, err := b.fleet.Palisade(ctx, "app", "run", image, "--name", name, "--backs", strconv.Itoa(copies))
 	if err != nil {
 		return nil, err
 	}
 	s := newSite("an app on lent machines", "front", strings.TrimSpace(printed))
-	if err := b.answers(ctx, s); err != nil {
+	if err := b.answers(ctx, s.url); err != nil {
 		return nil, err
 	}
 	b.duration(what, time.Since(begin), target)
@@ -165,9 +168,9 @@ func (b *bench) image(path, name string) error {
 }
 
 // answers waits until the app answers a visitor.
-func (b *bench) answers(ctx context.Context, s *site) error {
+func (b *bench) answers(ctx context.Context, url string) error {
 	return fleet.Until(ctx, time.Minute, 20*time.Millisecond, func() error {
-		_, err := b.fleet.Exec(ctx, fleet.Outside, "curl", "-sS", "--fail", "--max-time", "1", s.url)
+		_, err := b.fleet.Exec(ctx, fleet.Outside, "curl", "-sS", "--fail", "--max-time", "1", url)
 		return err
 	})
 }

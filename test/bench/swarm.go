@@ -13,27 +13,30 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 )
 
-// nginxAlone starts the app on a machine, and NGINX on another one in front of it. The caller must call end, also after an error.
+// nginxAlone starts the app on each back, and NGINX on another machine in front of them. The caller must call end, also after an error.
 func (b *bench) nginxAlone(ctx context.Context) (s *site, end func(), err error) {
 	var running daemons
 	web, err := b.web()
 	if err != nil {
 		return nil, running.end, err
 	}
-	front, back, err := b.pair(ctx, "plain")
-	if err == nil {
-		err = running.start(ctx, b.fleet, back, web, "serve", ":8080")
+	front, backs, err := b.outsiders(ctx, "plain")
+	if err != nil {
+		return nil, running.end, err
 	}
-	if err == nil {
-		s, err = b.nginx(ctx, &running, "NGINX alone", front, back)
+	for _, back := range backs {
+		if err := running.start(ctx, b.fleet, back, web, "serve", ":8080"); err != nil {
+			return nil, running.end, err
+		}
 	}
+	s, err = b.nginx(ctx, &running, "NGINX alone", front, backs)
 	return s, running.end, err
 }
 
-// swarm starts the app in a Docker Swarm of two machines, with NGINX in front of it. The caller must call end, also after an error.
+// swarm starts the app on each worker of a Docker Swarm, and NGINX on its manager. The caller must call end, also after an error.
 func (b *bench) swarm(ctx context.Context) (s *site, end func(), err error) {
 	var running daemons
-	front, back, err := b.pair(ctx, "swarm")
+	front, backs, err := b.outsiders(ctx, "swarm")
 	if err != nil {
 		return nil, running.end, err
 	}
@@ -41,7 +44,7 @@ func (b *bench) swarm(ctx context.Context) (s *site, end func(), err error) {
 		out, err := b.fleet.Exec(ctx, m.Name, append([]string{"/usr/bin/docker", "-H", "unix://" + m.Dir + "/docker.sock"}, args...)...)
 		return strings.TrimSpace(string(out)), err
 	}
-	for _, m := range []fleet.Lent{front, back} {
+	for _, m := range append([]fleet.Lent{front}, backs...) {
 		if err := running.start(ctx, b.fleet, m, "dockerd", "--data-root", m.Dir+"/data", "--exec-root", m.Dir+"/run",
 			"-H", "unix://"+m.Dir+"/docker.sock", "-p", m.Dir+"/pid", "--log-level", "error"); err != nil {
 			return nil, running.end, err
@@ -56,58 +59,67 @@ func (b *bench) swarm(ctx context.Context) (s *site, end func(), err error) {
 	if err := b.image(image, name); err != nil {
 		return nil, running.end, err
 	}
-	var token, worker string
-	for _, step := range []func() (string, error){
-		func() (string, error) {
-			return docker(front, "swarm", "init", "--advertise-addr", front.Address.String())
-		},
-		func() (out string, err error) {
-			token, err = docker(front, "swarm", "join-token", "-q", "worker")
-			return token, err
-		},
-		func() (string, error) {
-			return docker(back, "swarm", "join", "--token", token, front.Address.String()+":2377")
-		},
-		func() (string, error) { return docker(back, "load", "-i", image) },
-		func() (out string, err error) {
-			worker, err = docker(front, "node", "ls", "-q", "--filter", "role=worker")
-			return worker, err
-		},
-	} {
-		if out, err := step(); err != nil {
-			return nil, running.end, fmt.Errorf("%s: %w", out, err)
+	if _, err := docker(front, "swarm", "init", "--advertise-addr", front.Address.String()); err != nil {
+		return nil, running.end, err
+	}
+	token, err := docker(front, "swarm", "join-token", "-q", "worker")
+	if err != nil {
+		return nil, running.end, err
+	}
+	for _, back := range backs {
+		for _, args := range [][]string{{"swarm", "join", "--token", token, front.Address.String() + ":2377"}, {"load", "-i", image}} {
+			if _, err := docker(back, args...); err != nil {
+				return nil, running.end, err
+			}
 		}
 	}
 	begin := time.Now()
-	if _, err := docker(front, "service", "create", "--detach", "--no-resolve-image", "--name", "app", "--constraint", "node.id=="+worker,
-		"--publish", "mode=host,target=8080,published=8080", name+":latest"); err != nil {
+	if _, err := docker(front, "service", "create", "--detach", "--no-resolve-image", "--name", "app", "--mode", "global",
+		"--constraint", "node.role==worker", "--publish", "mode=host,target=8080,published=8080", name+":latest"); err != nil {
 		return nil, running.end, err
 	}
-	s, err = b.nginx(ctx, &running, "Docker Swarm", front, back)
-	if err == nil {
-		b.duration("Docker Swarm: service create -> first answer", time.Since(begin), "")
+	s, err = b.nginx(ctx, &running, "Docker Swarm", front, backs)
+	if err != nil {
+		return nil, running.end, err
 	}
-	return s, running.end, err
+	b.duration("Docker Swarm: service create -> first answer", time.Since(begin), "")
+	for _, back := range backs {
+		if err := b.answers(ctx, "http://"+back.Address.String()+":8080/"); err != nil {
+			return nil, running.end, err
+		}
+	}
+	return s, running.end, nil
 }
 
-// pair adds two lent machines that do not join the fleet.
-func (b *bench) pair(ctx context.Context, name string) (front, back fleet.Lent, err error) {
-	if front, err = b.fleet.Lend(ctx, name+"1", false); err == nil {
-		back, err = b.fleet.Lend(ctx, name+"2", false)
+// outsiders adds a front and its backs: lent machines that do not join the fleet.
+func (b *bench) outsiders(ctx context.Context, name string) (front fleet.Lent, backs []fleet.Lent, err error) {
+	all := make([]fleet.Lent, 1+copies)
+	for i := range all {
+		if all[i], err = b.fleet.Lend(ctx, fmt.Sprint(name, i+1), false); err != nil {
+			return front, nil, err
+		}
 	}
-	return front, back, err
+	return all[0], all[1:], nil
 }
 
-// nginx starts NGINX on the machine front as a proxy of the app on the machine back, and waits until the app answers through it.
-func (b *bench) nginx(ctx context.Context, running *daemons, name string, front, back fleet.Lent) (*site, error) {
+// nginx starts NGINX on the machine front as a balancer for the app on the backs, and waits until the app answers through it. NGINX tells
+// the app about the visitor with the same headers as a front of Palisade.
+func (b *bench) nginx(ctx context.Context, running *daemons, name string, front fleet.Lent, backs []fleet.Lent) (*site, error) {
+	var servers strings.Builder
+	for _, back := range backs {
+		fmt.Fprintf(&servers, "server %s:8080 max_fails=0; ", back.Address) // a back that starts late must not be left out for 10 s
+	}
 	at := func(file string) string { return filepath.Join(front.Dir, file) }
 	config := fmt.Sprintf(`pid %s; error_log %s; events {}
 http {
 	access_log off; proxy_temp_path %s; client_body_temp_path %s; fastcgi_temp_path %[3]s; uwsgi_temp_path %[3]s; scgi_temp_path %[3]s;
-	upstream app { zone app 64k; keepalive 16; server %[5]s:8080; }
-	server { listen 80; location / { proxy_pass http://app; proxy_http_version 1.1; proxy_set_header Connection ""; } }
+	upstream app { zone app 64k; keepalive 16; %[5]s}
+	proxy_http_version 1.1; proxy_set_header Connection ""; proxy_set_header Host $http_host;
+	proxy_set_header X-Forwarded-For $remote_addr; proxy_set_header X-Real-Ip $remote_addr;
+	proxy_set_header X-Forwarded-Host $http_host; proxy_set_header X-Forwarded-Proto $scheme;
+	server { listen 80; location / { proxy_pass http://app; } }
 }
-`, at("nginx.pid"), at("nginx.log"), at("proxied"), at("bodies"), back.Address)
+`, at("nginx.pid"), at("nginx.log"), at("proxied"), at("bodies"), &servers)
 	if err := os.WriteFile(at("nginx.conf"), []byte(config), 0o600); err != nil {
 		return nil, err
 	}
@@ -115,7 +127,7 @@ http {
 		return nil, err
 	}
 	s := newSite(name, front.Name, "http://"+front.Address.String()+"/")
-	return s, b.answers(ctx, s)
+	return s, b.answers(ctx, s.url)
 }
 
 // daemons are running programs. end stops them in the reverse order of their start.
