@@ -62,10 +62,22 @@ func (b *bench) apps(ctx context.Context) (err error) {
 	if err := b.idleHost(ctx, "three"); err != nil {
 		return err
 	}
-	const rounds = 6
-	for i := range rounds {
-		b.say("requests to each, round %d of %d", i+1, rounds)
-		for _, s := range []*site{ours, alone, swarm} {
+	if err := b.requestTimes(ctx, ours, alone, swarm); err != nil {
+		return err
+	}
+	if err := b.requestCosts(ctx, ours, alone); err != nil {
+		return err
+	}
+	return b.losses(ctx, ours)
+}
+
+// requestTimes reports how long requests take. The speed of a machine can change by a third from one second to the next, so the sites take
+// short turns, and are compared within each round.
+func (b *bench) requestTimes(ctx context.Context, ours, alone, swarm *site) error {
+	const rounds = 31
+	b.say("requests one after the other, in %d rounds", rounds)
+	for range rounds {
+		for _, s := range []*site{ours, swarm, alone} {
 			if err := b.visit(ctx, s); err != nil {
 				return fmt.Errorf("%s: %w", s.name, err)
 			}
@@ -74,15 +86,37 @@ func (b *bench) apps(ctx context.Context) (err error) {
 	for _, method := range []string{"GET", "POST"} {
 		for _, n := range []string{"1", "10", "25"} {
 			what := method + " " + n
-			mean := median(ours.means[what])
-			b.report(what+", one after the other, mean", mean, "ms", "")
-			b.report(what+", beside Docker Swarm", mean/median(swarm.means[what]), "x", "<= 1.5")
-			b.report(what+", beside NGINX alone", mean/median(alone.means[what]), "x", "")
+			b.report(what+", one after the other, mean", median(ours.means[what]), "ms", "")
+			b.report(what+", beside Docker Swarm", medianRatio(ours.means[what], swarm.means[what]), "x", "<= 1.5")
+			b.report(what+", beside NGINX alone", medianRatio(ours.means[what], alone.means[what]), "x", "")
+		}
+	}
+	return nil
+}
+
+// requestCosts reports the CPU time of a request on the front.
+func (b *bench) requestCosts(ctx context.Context, ours, alone *site) error {
+	const rounds = 7
+	b.say("requests at a steady rate, in %d rounds", rounds)
+	for range rounds {
+		for _, s := range []*site{ours, alone} {
+			if err := b.charge(ctx, s); err != nil {
+				return fmt.Errorf("%s: %w", s.name, err)
+			}
 		}
 	}
 	b.report("CPU of a request on the front", median(ours.cpu), "us", "")
-	b.report("CPU of a request on the front, beside NGINX alone", median(ours.cpu)/median(alone.cpu), "x", "<= 2")
-	return b.losses(ctx, ours)
+	b.report("CPU of a request on the front, beside NGINX alone", medianRatio(ours.cpu, alone.cpu), "x", "<= 2")
+	return nil
+}
+
+// medianRatio returns the median of a[i] / b[i].
+func medianRatio(a, b []float64) float64 {
+	ratios := make([]float64, len(a))
+	for i := range a {
+		ratios[i] = a[i] / b[i]
+	}
+	return median(ratios)
 }
 
 // lendAndRun lends a front and three machines behind routers to the fleet, and runs the app on two of them.
@@ -175,7 +209,7 @@ func (b *bench) answers(ctx context.Context, url string) error {
 	})
 }
 
-// visit measures one round of requests to a site: how long they take, and how much CPU time they cost the front.
+// visit measures how long one round of requests to a site takes.
 func (b *bench) visit(ctx context.Context, s *site) error {
 	web, err := b.web()
 	if err != nil {
@@ -192,6 +226,11 @@ func (b *bench) visit(ctx context.Context, s *site) error {
 	for what, mean := range means {
 		s.means[what] = append(s.means[what], mean)
 	}
+	return nil
+}
+
+// charge measures how much CPU time one round of requests costs the front of a site.
+func (b *bench) charge(ctx context.Context, s *site) error {
 	const requests = 3000
 	before, err := b.spent(ctx, s.front)
 	if err != nil {
