@@ -59,7 +59,11 @@ func (b *bench) apps(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := b.idleHost(ctx, "three"); err != nil {
+	used, unused, err := b.findBacks(ctx)
+	if err != nil {
+		return err
+	}
+	if err := b.idleHosts(ctx, ours.front, used, unused); err != nil {
 		return err
 	}
 	if err := b.requestTimes(ctx, ours, alone, swarm); err != nil {
@@ -68,7 +72,7 @@ func (b *bench) apps(ctx context.Context) (err error) {
 	if err := b.requestCosts(ctx, ours, alone); err != nil {
 		return err
 	}
-	return b.losses(ctx, ours)
+	return b.losses(ctx, ours, used)
 }
 
 // requestTimes reports how long requests take. The speed of a machine can change by a third from one second to the next, so the sites take
@@ -170,18 +174,43 @@ func (b *bench) runApp(ctx context.Context, image, name, what, target string) (*
 	return s, nil
 }
 
-// idleHost reports the memory that a lent machine without apps needs.
-func (b *bench) idleHost(ctx context.Context, machine string) error {
-	pids, err := b.processes(ctx, machine)
-	if err != nil {
-		return err
-	}
-	for _, pid := range pids {
-		_, rss, err := usage(pid)
+// findBacks returns a back that runs the app and one that does not. The fleet has chosen them.
+func (b *bench) findBacks(ctx context.Context) (used, unused string, err error) {
+	err = fleet.Until(ctx, time.Minute, 100*time.Millisecond, func() error { // the second app may still be ending
+		used, unused = "", ""
+		for _, name := range []string{"one", "two", "three"} {
+			pids, err := b.processes(ctx, name)
+			switch {
+			case err != nil:
+				return err
+			case len(pids) == 1: // the service
+				unused = name
+			case len(pids) == 2: // and the app's unit; the container has a namespace of its own
+				used = name
+			default:
+				return fmt.Errorf("the back %q has %d processes", name, len(pids))
+			}
+		}
+		if used == "" || unused == "" {
+			return errors.New("the app runs on all backs, or on none")
+		}
+		return nil
+	})
+	return used, unused, err
+}
+
+// idleHosts reports the memory that Palisade needs on lent machines without load: the sum over its processes, so pages of the program that
+// they share count twice.
+func (b *bench) idleHosts(ctx context.Context, front, used, unused string) error {
+	time.Sleep(10 * time.Second) // a process gives back what it has needed for its start after 3 or 6 seconds
+	for _, host := range []struct{ machine, what string }{
+		{unused, "a host without apps"}, {used, "a back with an idle app, without the app"}, {front, "a front with an idle app"},
+	} {
+		_, rss, err := b.spent(ctx, host.machine)
 		if err != nil {
 			return err
 		}
-		b.report("memory of a host without apps", float64(rss)/(1<<20), "MiB", "<= 40")
+		b.report("memory of "+host.what, float64(rss)/(1<<20), "MiB", "<= 40")
 	}
 	return nil
 }
@@ -232,14 +261,14 @@ func (b *bench) visit(ctx context.Context, s *site) error {
 // charge measures how much CPU time one round of requests costs the front of a site.
 func (b *bench) charge(ctx context.Context, s *site) error {
 	const requests = 3000
-	before, err := b.spent(ctx, s.front)
+	before, _, err := b.spent(ctx, s.front)
 	if err != nil {
 		return err
 	}
 	if _, err := b.load(ctx, s, requests); err != nil {
 		return err
 	}
-	after, err := b.spent(ctx, s.front)
+	after, _, err := b.spent(ctx, s.front)
 	s.cpu = append(s.cpu, float64((after-before).Microseconds())/requests)
 	return err
 }
@@ -281,24 +310,27 @@ func (b *bench) processes(ctx context.Context, machine string) (pids []int, err 
 	return pids, nil
 }
 
-// spent returns the CPU time of all processes on a lent machine.
-func (b *bench) spent(ctx context.Context, machine string) (sum time.Duration, err error) {
+// spent returns the CPU time and the resident memory, in bytes, of all processes on a lent machine.
+func (b *bench) spent(ctx context.Context, machine string) (cpu time.Duration, rss int64, err error) {
 	pids, err := b.processes(ctx, machine)
 	for _, pid := range pids {
-		cpu, _, err := usage(pid)
-		if err != nil {
-			return 0, err
+		c, r, err := usage(pid)
+		if errors.Is(err, os.ErrNotExist) { // a front runs nft now and then
+			continue
 		}
-		sum += cpu
+		if err != nil {
+			return 0, 0, err
+		}
+		cpu, rss = cpu+c, rss+r
 	}
-	return sum, err
+	return cpu, rss, err
 }
 
 // losses counts how many of 10,000 requests are lost in each of three events: a back dies, the app is updated, the front's service is
 // replaced.
-func (b *bench) losses(ctx context.Context, s *site) error {
+func (b *bench) losses(ctx context.Context, s *site, used string) error {
 	const requests = 10_000
-	one, err := b.fleet.Machine("one")
+	back, err := b.fleet.Machine(used)
 	if err != nil {
 		return err
 	}
@@ -310,7 +342,7 @@ func (b *bench) losses(ctx context.Context, s *site) error {
 		what string
 		run  func() error
 	}{
-		{"a back dies", func() error { return b.fleet.KillApps(ctx, one) }},
+		{"a back dies", func() error { return b.fleet.KillApps(ctx, back) }},
 		{"the app is updated", func() error {
 			image := filepath.Join(b.dir, "next.tar")
 			if err := b.image(image, "next"); err != nil {
