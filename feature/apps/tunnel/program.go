@@ -27,7 +27,7 @@ func openProgram(namespace *os.File, o Options) (engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := program{device.NewDevice(steady(link), conn.NewDefaultBind(), logger(o.Log, o.Name))}
+	p := program{device.NewDevice(steady(yieldingDevice{link}), yieldingBind{conn.NewDefaultBind(), o.Port == 0}, logger(o.Log, o.Name))}
 	allow(deviceHeap)
 	err = p.dev.IpcSet(fmt.Sprintf("private_key=%s\nlisten_port=%d\n", hex.EncodeToString(o.Key.Bytes()), o.Port))
 	if err == nil {

@@ -1,0 +1,51 @@
+package tunnel
+
+import (
+	"runtime"
+
+	"golang.zx2c4.com/wireguard/conn"
+	"golang.zx2c4.com/wireguard/tun"
+)
+
+// yield lets the packets that were read earlier pass, if the last read has returned several. wireguard-go reads as long as there are
+// packets, and each takes a buffer of 64 KiB. On one core, a fast transfer would fill the heap before the first packet is passed on.
+func yield(packets int) {
+	if packets > 1 {
+		runtime.Gosched()
+	}
+}
+
+// yieldingDevice is a TUN device that calls yield.
+type yieldingDevice struct{ tun.Device }
+
+func (d yieldingDevice) Read(packets [][]byte, sizes []int, offset int) (int, error) {
+	n, err := d.Device.Read(packets, sizes, offset)
+	yield(n)
+	return n, err
+}
+
+// yieldingBind is a pair of UDP sockets that calls yield.
+type yieldingBind struct {
+	conn.Bind
+
+	// roaming: this end calls its peers, and the kernel chooses the source address of each packet. Otherwise it is the address at which the
+	// peer's last packet arrived. wireguard-go forgets that address when routes change, but only for a Bind of its own type.
+	roaming bool
+}
+
+func (b yieldingBind) Open(port uint16) ([]conn.ReceiveFunc, uint16, error) {
+	receivers, port, err := b.Bind.Open(port)
+	for i, receive := range receivers {
+		receivers[i] = func(packets [][]byte, sizes []int, from []conn.Endpoint) (int, error) {
+			n, err := receive(packets, sizes, from)
+			for j := range n {
+				if b.roaming && sizes[j] > 0 { // an empty packet has no endpoint
+					from[j].ClearSrc()
+				}
+			}
+			yield(n)
+			return n, err
+		}
+	}
+	return receivers, port, err
+}
