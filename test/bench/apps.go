@@ -199,22 +199,6 @@ func (b *bench) findBacks(ctx context.Context) (used, unused string, err error) 
 	return used, unused, err
 }
 
-// idleHosts reports the memory that Palisade needs on lent machines without load: the sum over its processes, so pages of the program that
-// they share count twice.
-func (b *bench) idleHosts(ctx context.Context, front, used, unused string) error {
-	time.Sleep(10 * time.Second) // a process gives back what it has needed for its start after 3 or 6 seconds
-	for _, host := range []struct{ machine, what string }{
-		{unused, "a host without apps"}, {used, "a back with an idle app, without the app"}, {front, "a front with an idle app"},
-	} {
-		_, rss, err := b.spent(ctx, host.machine)
-		if err != nil {
-			return err
-		}
-		b.report("memory of "+host.what, float64(rss)/(1<<20), "MiB", "<= 40")
-	}
-	return nil
-}
-
 func newSite(name, front, url string) *site {
 	return &site{name: name, front: front, url: url, means: map[string][]float64{}}
 }
@@ -261,14 +245,14 @@ func (b *bench) visit(ctx context.Context, s *site) error {
 // charge measures how much CPU time one round of requests costs the front of a site.
 func (b *bench) charge(ctx context.Context, s *site) error {
 	const requests = 3000
-	before, _, err := b.spent(ctx, s.front)
+	before, err := b.spent(ctx, s.front)
 	if err != nil {
 		return err
 	}
 	if _, err := b.load(ctx, s, requests); err != nil {
 		return err
 	}
-	after, _, err := b.spent(ctx, s.front)
+	after, err := b.spent(ctx, s.front)
 	s.cpu = append(s.cpu, float64((after-before).Microseconds())/requests)
 	return err
 }
@@ -310,20 +294,17 @@ func (b *bench) processes(ctx context.Context, machine string) (pids []int, err 
 	return pids, nil
 }
 
-// spent returns the CPU time and the resident memory, in bytes, of all processes on a lent machine.
-func (b *bench) spent(ctx context.Context, machine string) (cpu time.Duration, rss int64, err error) {
+// spent returns the CPU time of all processes on a lent machine.
+func (b *bench) spent(ctx context.Context, machine string) (sum time.Duration, err error) {
 	pids, err := b.processes(ctx, machine)
 	for _, pid := range pids {
-		c, r, err := usage(pid)
-		if errors.Is(err, os.ErrNotExist) { // a front runs nft now and then
-			continue
+		cpu, _, err := usage(pid)
+		if err != nil && !ended(err) {
+			return 0, err
 		}
-		if err != nil {
-			return 0, 0, err
-		}
-		cpu, rss = cpu+c, rss+r
+		sum += cpu
 	}
-	return cpu, rss, err
+	return sum, err
 }
 
 // losses counts how many of 10,000 requests are lost in each of three events: a back dies, the app is updated, the front's service is
