@@ -59,7 +59,7 @@ func askListeners(namespace string) ([]netip.AddrPort, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer c.Close()
+	defer func() { _ = c.Close() }()
 	var all []netip.AddrPort
 	for family, size := range map[byte]int{unix.AF_INET: net.IPv4len, unix.AF_INET6: net.IPv6len} {
 		request := make([]byte, requestSize)
