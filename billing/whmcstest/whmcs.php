@@ -73,12 +73,12 @@ namespace {
     $find = $pdo->prepare('SELECT * FROM tblhosting WHERE domain = ? ORDER BY id DESC');
     $find->execute([$domain]);
     $service = $find->fetch(PDO::FETCH_ASSOC);
+    $find->closeCursor(); // ends the read lock: SQLite does not wait if two readers both want to write, and refuses one at once
     if ($action === 'status') {
         exit($service['domainstatus']);
     }
     $params = [
         'serviceid' => $service['id'], 'userid' => $service['userid'], 'moduletype' => 'panel', 'domain' => $domain, 'customfields' => ['vmid' => ''], // WHMCS gives empty ones, too
-       
         'model' => (object) ['dedicatedip' => $service['dedicatedip']], 'suspendreason' => 'Overdue on Payment',
     ];
     $result = panel(ucfirst($action) . 'Account', $params);
