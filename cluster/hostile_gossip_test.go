@@ -137,9 +137,15 @@ func (f *fleet) gossips(t *testing.T, e *toldHints, vm string) {
 			return !slices.ContainsFunc(n.c.Members(), func(m fsm.Member) bool { return !m.Alive })
 		})
 	}
-	f.nodes[0].c.Announce(fsm.Sighting{VM: vm, Node: "n1", Phase: fsm.PhaseIncoming, At: time.Unix(1, 0)})
+	var announced time.Time
 	for _, n := range f.nodes[1:] {
-		f.await(n.id+" to be told of "+vm, func() bool { return e.count(n.id, vm) > 0 })
+		f.await(n.id+" to be told of "+vm, func() bool {
+			if time.Since(announced) > time.Second { // a hint is a UDP packet, which is lost while a flood still fills the node's queue
+				announced = time.Now()
+				f.nodes[0].c.Announce(fsm.Sighting{VM: vm, Node: "n1", Phase: fsm.PhaseIncoming, At: time.Unix(1, 0)})
+			}
+			return e.count(n.id, vm) > 0
+		})
 	}
 }
 
