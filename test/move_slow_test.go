@@ -157,3 +157,27 @@ func (s *shaker) withoutHome(t *testing.T) (home, to string) {
 	}
 	return home, to
 }
+
+// TestSlowAGuestReturnsAfterItsHomeNodeFailed: the node to which the guest returns still has a link from the guest's last stay, and that
+// link leads to the failed node.
+func TestSlowAGuestReturnsAfterItsHomeNodeFailed(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, fleet.Options{Prefix: "palagain", Nodes: 4, Segments: 2, GuestsPerNode: 1})
+	f := l.Flows(t)
+	clients := f.Clients("guest1", "guest4")
+	f.Passing(clients.All())
+	l.Move(t, "guest1", "node-3")
+	l.Move(t, "guest1", "node-4")
+	l.kill(t, "node-3") // its agent forgets that the link has worked, and so must test it again
+	l.start(t, "node-3")
+	home, _ := l.cutHome(t, f, clients)
+	if _, err := l.Migrate(t.Context(), "guest1", "node-3"); err != nil {
+		t.Fatal(err)
+	}
+	f.Passing(clients.All())
+	if err := l.PlugIn(t.Context(), home); err != nil {
+		t.Fatal(err)
+	}
+	l.AwaitOn(t, "guest1", "node-3")
+	f.Unbroken(clients)
+}

@@ -145,7 +145,7 @@ func (m *mover) homes(ctx context.Context, g feature.Guest) ([]numbered, error) 
 	all := stored(view)
 	stretched := slices.Concat( // a link to this node serves best, then the newest
 		of(all, func(l *numbered) bool { return l.VM == g.ID && l.Away.Node != m.node.ID }),
-		of(all, func(l *numbered) bool { return l.VM == g.ID && l.Away.Node == m.node.ID }),
+		of(all, func(l *numbered) bool { return l.VM == g.ID && l.Away.Node == m.node.ID && !outdated(l, all, view) }),
 	)
 	for _, l := range slices.Backward(stretched) {
 		if !slices.ContainsFunc(l.MACs, func(mac fsm.MAC) bool { _, found := open[mac]; return found }) {
@@ -184,6 +184,17 @@ func (m *mover) homes(ctx context.Context, g feature.Guest) ([]numbered, error) 
 		}, impossible: s.Why})
 	}
 	return homes, nil
+}
+
+// outdated reports whether a link is left from an earlier stay of its VM, and the VM's present link has another home node. The old home
+// node has then probably failed, so the link would never work again.
+func outdated(l *numbered, all []numbered, view *fsm.View) bool {
+	vm, known := view.VM(l.VM)
+	if !known || vm.Node == l.Away.Node {
+		return false
+	}
+	present := of(all, func(o *numbered) bool { return o.VM == l.VM && o.Away.Node == vm.Node && shareMACs(l, o) })
+	return len(present) > 0 && present[len(present)-1].Home.Node != l.Home.Node
 }
 
 // isNear reports whether this node reaches another one without a router. Then both are probably in the same segments.
