@@ -8,7 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestTheCacheKeepsNoResults: raft passes an entry that is a field of a future, which later has the result of the entry.
+// TestTheCacheKeepsNoResults: on the leader, a log entry is a field of raft's future, which also holds the command's result. A cache that
+// kept a pointer to the entry would keep that result in memory.
 func TestTheCacheKeepsNoResults(t *testing.T) {
 	type future struct {
 		entry  raft.Log

@@ -20,7 +20,8 @@ func TestGarbageIsInProportion(t *testing.T) {
 	}
 }
 
-// TestThePercentageFollowsEachCollection: a heap that grows quickly must not keep the percentage of a small one until the next tick.
+// TestThePercentageFollowsEachCollection: when the live heap grows, the GC percentage falls after the next garbage collection, without
+// waiting for the next measurement of the load.
 func TestThePercentageFollowsEachCollection(t *testing.T) {
 	t.Setenv("GOGC", "")
 	defer debug.SetGCPercent(debug.SetGCPercent(100))

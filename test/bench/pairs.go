@@ -10,7 +10,8 @@ import (
 )
 
 // pairs compares the latency of single blocks with that of an earlier release. The speed of a virtual machine changes from second to
-// second, by more than two releases differ. So both fleets run at the same time, and take turns every few blocks.
+// second, and these changes are larger than the difference between two releases. So both fleets run at the same time, and take turns every
+// few blocks.
 func (b *bench) pairs(ctx context.Context) error {
 	const rounds = 5
 	if b.earlier == "" {

@@ -29,7 +29,7 @@ const (
 )
 
 // TuneCores keeps this process on one core at a time while that is enough, until ctx ends. A request passes a dozen goroutines, one after
-// the other. With a second core, Go wakes a thread at most of these steps, which then finds nothing to do. If GOMAXPROCS is set in the
+// the other. With a second core, most of these steps wake a second thread, which then finds nothing to do. If GOMAXPROCS is set in the
 // environment, TuneCores changes nothing.
 func TuneCores(ctx context.Context) { tuneCores(ctx, processorTime) }
 
