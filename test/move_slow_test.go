@@ -149,6 +149,7 @@ func (s *shaker) withoutHome(t *testing.T) (home, to string) {
 	t.Helper()
 	s.move(t, s.next(t, away))
 	s.awaitMoved(t)
+	s.awaitSpare(t, "guest2") // a node that has just returned may not be known as a spare yet
 	home, _ = s.cutHome(t, s.flows, s.clients)
 	to = s.next(t, away)
 	s.move(t, to)
@@ -167,7 +168,11 @@ func TestSlowAGuestReturnsAfterItsHomeNodeFailed(t *testing.T) {
 	clients := f.Clients("guest1", "guest4")
 	f.Passing(clients.All())
 	l.Move(t, "guest1", "node-3")
+	l.awaitSpare(t, "guest1")
 	l.Move(t, "guest1", "node-4")
+	if links := l.links(t, "guest1"); len(links) != 1 || len(links[0].Spares) == 0 {
+		t.Errorf("the guest has arrived, and no node could take over yet: %+v", links)
+	}
 	l.kill(t, "node-3") // its agent forgets that the link has worked, and so must test it again
 	l.start(t, "node-3")
 	home, _ := l.cutHome(t, f, clients)

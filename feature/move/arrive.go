@@ -117,7 +117,7 @@ func (m *mover) join(ctx context.Context, l *numbered, g feature.Guest) error {
 			break
 		}
 		if err == nil {
-			l.Home = home
+			l.setHome(home)
 			if err = m.connect(ctx, l); err == nil {
 				return nil
 			}

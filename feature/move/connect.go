@@ -23,6 +23,9 @@ const renewAfter = idleTime / 3
 
 // connect returns nil once a link works. It puts a new one into the replicated state if there is none to this node.
 func (m *mover) connect(ctx context.Context, l *numbered) error {
+	if l.Away.Node != m.node.ID && l.Gateway == nil && len(l.Spares) == 0 {
+		l.Spares = m.firstSpares(ctx, *l)
+	}
 	if err := m.store(ctx, l); err != nil {
 		return err
 	}
@@ -45,7 +48,7 @@ func (m *mover) store(ctx context.Context, l *numbered) error {
 			return fmt.Errorf("the addresses for links must be of one kind, IPv4 or IPv6, but %s has %v and %s has %v: set address in [move]",
 				l.Home.Node, l.Home.Address, m.node.ID, address)
 		}
-		l.Away, l.Spares = End{Node: m.node.ID, Address: address}, nil
+		l.Away = End{Node: m.node.ID, Address: address}
 		if l.number, err = m.freeNumber(); err != nil {
 			return err
 		}

@@ -106,6 +106,12 @@ func (l *Link) leadsHome(node string) bool {
 	return l.Home.Node == node || slices.ContainsFunc(l.Spares, func(h Home) bool { return h.Node == node })
 }
 
+// setHome makes the home node or one of the spares the home node. The other spares stay: they are in the same segment.
+func (l *Link) setHome(home Home) {
+	l.Home = home
+	l.Spares = slices.DeleteFunc(slices.Clone(l.Spares), func(h Home) bool { return h.Node == home.Node })
+}
+
 // correct sets the address of this node's end of a link, and on the home node also the port. It reports whether they have changed.
 func (l *numbered) correct(node string, address netip.Addr, port uint16) bool {
 	before := l.Link

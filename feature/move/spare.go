@@ -18,6 +18,8 @@ const (
 	maxSpares, maxAsked = 3, 16
 	// spareInterval is how often spares are looked for while a link has none, and spareLifetime how often otherwise: networks change.
 	spareInterval, spareLifetime = 5 * time.Second, 10 * time.Minute
+	// firstSparesTime limits the search for spares while a migration waits, and sparesTime every other search.
+	firstSparesTime, sparesTime = 300 * time.Millisecond, time.Second
 )
 
 // candidates returns the nodes that may be in the segment of a home node, those with the closest addresses first.
@@ -57,38 +59,53 @@ func common(a, b netip.Addr) int {
 	return 8 * len(x)
 }
 
-// spares finds out which nodes could take the place of a link's home node: those whose bridge receives what the home node broadcasts.
-func (m *mover) spares(ctx context.Context, l *numbered) ([]Home, error) {
-	t := newToken()
-	found := make(chan Home, maxAsked)
-	var wg sync.WaitGroup
-	for _, node := range candidates(m.node.View(), l) {
-		wg.Go(func() {
-			if a, err := ask(ctx, m, node, askHear, hearQuestion{Token: t}); err == nil && a.Bridge != "" &&
-				a.Address.Is4() == l.Away.Address.Is4() {
-				found <- Home{End: End{Node: node, Address: a.Address}, Bridge: a.Bridge}
-			}
-		})
+// spares finds out which nodes could take the place of a link's home node: those whose bridge receives what the home node broadcasts. A
+// known spare that does not answer within the time limit stays, behind the others: its agent may only be restarting.
+func (m *mover) spares(ctx context.Context, l *numbered, limit time.Duration) ([]Home, error) {
+	listening, stop := context.WithTimeout(ctx, limit)
+	defer stop()
+	t, nodes := newToken(), candidates(m.node.View(), l)
+	answers := make([]*hearAnswer, len(nodes))
+	var listeners, sender sync.WaitGroup
+	for i, node := range nodes {
+		listeners.Go(func() { answers[i], _ = ask(listening, m, node, askHear, hearQuestion{Token: t}) })
 	}
 	var err error
-	wg.Go(func() { // again and again: it is not known when the others begin to listen
-		for until := time.Now().Add(hearTime); time.Now().Before(until) && err == nil && loop.Sleep(ctx, hearTime/10); {
+	sender.Go(func() { // until all have answered: it is not known when they begin to listen
+		for err == nil && loop.Sleep(listening, hearTime/10) {
 			_, err = ask(ctx, m, l.Home.Node, askSend, sendQuestion{Bridge: l.Home.Bridge, Token: t})
 		}
 	})
-	wg.Wait()
-	close(found)
-	var all []Home
-	for h := range found {
-		all = append(all, h)
+	listeners.Wait()
+	stop()
+	sender.Wait()
+
+	var found, silent []Home
+	for i, a := range answers {
+		known := slices.IndexFunc(l.Spares, func(h Home) bool { return h.Node == nodes[i] })
+		switch {
+		case a == nil && known >= 0:
+			silent = append(silent, l.Spares[known])
+		case a != nil && a.Bridge != "" && a.Address.Is4() == l.Home.Address.Is4():
+			found = append(found, Home{End: End{Node: nodes[i], Address: a.Address}, Bridge: a.Bridge})
+		}
 	}
-	slices.SortFunc(all, func(a, b Home) int { return cmp.Compare(a.Node, b.Node) })
+	slices.SortFunc(found, func(a, b Home) int { return cmp.Compare(a.Node, b.Node) })
+	all := slices.Concat(found, silent)
 	return all[:min(len(all), maxSpares)], err
+}
+
+// firstSpares returns the spares for a new link to this node. They must be known before the VM arrives: only the home node can help to find
+// them, and it may fail at any moment. The VM does not wait long for them, because watchHomes looks again.
+func (m *mover) firstSpares(ctx context.Context, l numbered) []Home {
+	l.Away = End{Node: m.node.ID}
+	spares, _ := m.spares(ctx, &l, firstSparesTime) // if the home node does not answer, the test of the link says so
+	return spares
 }
 
 // findSpares keeps the spares of a link up to date.
 func (m *mover) findSpares(ctx context.Context, l *numbered) error {
-	spares, err := m.spares(ctx, l)
+	spares, err := m.spares(ctx, l, sparesTime)
 	if err != nil || slices.Equal(spares, l.Spares) {
 		return err
 	}

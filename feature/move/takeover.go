@@ -76,8 +76,7 @@ const (
 )
 
 // remedyFor returns what must be done for a link that a VM uses. failed and leaving are about its home node, and looked is the time since
-// spares were looked for. Spares come first if the home node is drained: it can still help to find them, and the links of VMs that have
-// just left it have none yet.
+// spares were looked for. Spares come first if the home node is drained, because it can still help to find them.
 func remedyFor(l *numbered, failed, leaving bool, looked time.Duration) remedy {
 	switch {
 	case !failed && l.Gateway == nil && (looked > spareLifetime || len(l.Spares) == 0 && looked > spareInterval):
@@ -148,7 +147,8 @@ func (m *mover) takeOver(ctx context.Context, l *numbered) error {
 			continue
 		}
 		replacement := numbered{Link: l.Link}
-		replacement.Home, replacement.Away = spare, End{}
+		replacement.Away = End{}
+		replacement.setHome(spare)
 		if err := m.store(ctx, &replacement); err != nil { // waits for a new leader if the home node was the leader
 			return err
 		}

@@ -124,7 +124,7 @@ func TestBothEndsNeedOneKindOfAddress(t *testing.T) {
 	m := &mover{node: feature.Node{ID: "b", View: f.View, Ask: f.Ask, Now: time.Now}, cfg: &Config{Address: "fd00::2"}}
 
 	l := linkTo(7, "b", 1)
-	if spares, err := m.spares(t.Context(), &l); err != nil || len(spares) != 1 || spares[0].Node != "c" {
+	if spares, err := m.spares(t.Context(), &l, time.Minute); err != nil || len(spares) != 1 || spares[0].Node != "c" {
 		t.Errorf("spares of a link over IPv4: %+v, %v; want c", spares, err)
 	}
 	l.Away = End{}

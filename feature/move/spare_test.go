@@ -1,0 +1,93 @@
+package move
+
+import (
+	"context"
+	"log/slog"
+	"net/netip"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
+)
+
+// segmentOfThree returns the mover of node b, in a fleet where c and d hear what the home node a broadcasts.
+func segmentOfThree(t *testing.T) (*mover, *apitest.Fleet) {
+	t.Helper()
+	f := apitest.New(t, "a", "b", "c", "d")
+	for _, node := range []string{"c", "d"} {
+		hearsIn(f, node, "br0")
+		f.Apply(fsm.PutNode{Node: fsm.Node{ID: node}})
+	}
+	topic, answer := askSend.By(func(context.Context, sendQuestion) *sendAnswer { return &sendAnswer{} })
+	f.Peers["a"].Answers = map[string]fsm.Answerer{topic: answer}
+	node := feature.Node{ID: "b", View: f.View, Ask: f.Ask, Propose: f.Propose, Now: time.Now, Log: slog.New(slog.DiscardHandler)}
+	return &mover{node: node, cfg: &Config{Address: "10.0.2.1"}}, f
+}
+
+func hearsIn(f *apitest.Fleet, node, bridge string) {
+	topic, answer := askHear.By(func(context.Context, hearQuestion) *hearAnswer {
+		return &hearAnswer{Bridge: bridge, Address: netip.MustParseAddr("10.0.1.3")}
+	})
+	f.Peers[node].Answers = map[string]fsm.Answerer{topic: answer}
+}
+
+func nodesOf(homes []Home) (nodes []string) {
+	for _, h := range homes {
+		nodes = append(nodes, h.Node)
+	}
+	return nodes
+}
+
+// The home node may fail at any moment, and then it can't help to find spares. So a link has them when it is first stored.
+func TestANewLinkHasItsSpares(t *testing.T) {
+	address := netip.MustParseAddr("10.0.1.3")
+	c, d := Home{End{"c", address}, "br0"}, Home{End{"d", address}, "br0"}
+	for name, tc := range map[string]struct {
+		earlier []Home // the spares of the link that the VM had before
+		make    func(*mover, context.Context, *numbered) error
+		want    []string
+	}{
+		"the VM leaves its segment": {nil, (*mover).connect, []string{"c", "d"}},
+		"the VM moves on":           {[]Home{d}, (*mover).connect, []string{"d"}},
+		"a spare takes over":        {[]Home{c, d}, (*mover).takeOver, []string{"d"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m, f := segmentOfThree(t)
+			var first []numbered
+			m.node.Propose = func(_ context.Context, c fsm.Command) (fsm.Result, error) {
+				f.Apply(c.Op)
+				first = stored(f.View())
+				return fsm.Result{}, context.Canceled // what follows needs a kernel
+			}
+			l := linkTo(7, "elsewhere", 1)
+			l.Spares = tc.earlier
+			_ = tc.make(m, t.Context(), &l)
+			if len(first) != 1 || !slices.Equal(nodesOf(first[0].Spares), tc.want) {
+				t.Errorf("stored %+v, want one link with the spares %v", first, tc.want)
+			}
+		})
+	}
+}
+
+func TestASpareStaysUntilItSaysThatItHearsNothing(t *testing.T) {
+	m, f := segmentOfThree(t)
+	l := linkTo(7, "b", 1)
+	for _, step := range []struct {
+		name   string
+		change func()
+		want   []string
+	}{
+		{"both hear", func() {}, []string{"c", "d"}},
+		{"the agent of c is stopped", func() { f.Peers["c"].Down = true }, []string{"d", "c"}},
+		{"d is in another segment now", func() { hearsIn(f, "d", "") }, []string{"c"}},
+	} {
+		f.Set(step.change)
+		var err error
+		if l.Spares, err = m.spares(t.Context(), &l, time.Minute); err != nil || !slices.Equal(nodesOf(l.Spares), step.want) {
+			t.Errorf("%s: spares %v, %v; want %v", step.name, nodesOf(l.Spares), err, step.want)
+		}
+	}
+}
