@@ -39,7 +39,8 @@ type room struct {
 // tables returns the rules for packets of links. rooms has the packet sizes of the links whose home is this node.
 func tables(node string, all []numbered, rooms map[uint32]room) []table.Table {
 	var names, tunnels, segments []string
-	ends := map[bool][]string{}                               // key: whether the address is IPv6
+	var ports []string                                        // tunnels in this node's own bridges
+	ends, aways := map[bool][]string{}, map[bool][]string{}   // key: whether the address is IPv6
 	small, routed := map[room][]string{}, map[room][]string{} // names of tunnels that are ports of a bridge, and of others
 	for i := range all {
 		l := &all[i]
@@ -49,6 +50,9 @@ func tables(node string, all []numbered, rooms map[uint32]room) []table.Table {
 			far = l.Home.Address
 			segments = append(segments, l.segmentName())
 		case l.Home.Node:
+			if l.Gateway == nil {
+				ports, aways[far.Is6()] = append(ports, l.tunnelName()), append(aways[far.Is6()], far.String())
+			}
 			if r := rooms[l.number]; r.segment > 0 && l.Gateway == nil {
 				small[r] = append(small[r], l.tunnelName())
 			} else if r.segment > 0 {
@@ -79,11 +83,28 @@ func tables(node string, all []numbered, rooms map[uint32]room) []table.Table {
 	if len(routed) > 0 {
 		fence = fit(fence, table.Chain{Name: "to", Hook: "forward"}, table.Chain{Name: "from", Hook: "forward"}, routed)
 	}
-	if len(small) == 0 {
+	if len(ports) == 0 {
 		return []table.Table{fence}
 	}
-	to, from := table.Chain{Name: "to", Hook: "postrouting"}, table.Chain{Name: "from", Hook: "prerouting"}
-	return []table.Table{fence, fit(table.Table{Family: table.Bridge}, to, from, small)}
+	bridge := noLoops(ports, aways[false], aways[true])
+	if len(small) > 0 {
+		bridge = fit(bridge, table.Chain{Name: "to", Hook: "postrouting"}, table.Chain{Name: "from", Hook: "prerouting"}, small)
+	}
+	return []table.Table{fence, bridge}
+}
+
+// noLoops returns a table that keeps the packets of links out of tunnels. They usually leave through the bridge that the tunnels are ports
+// of. If that bridge does not know where the router is, it copies a packet to all ports, and each tunnel makes a new packet of its copy.
+// The kernel ends this only after several rounds.
+func noLoops(tunnels, away4, away6 []string) table.Table {
+	return table.Table{Family: table.Bridge, Sets: []table.Set{
+		{Name: "tunnels", Type: "ifname", Elements: table.ElementsOf(tunnels...)},
+		{Name: "away4", Type: "ipv4_addr", Elements: table.ElementsOf(away4...)},
+		{Name: "away6", Type: "ipv6_addr", Elements: table.ElementsOf(away6...)},
+	}, Chains: []table.Chain{{Name: "out", Hook: "output", Rules: []string{
+		"oifname @tunnels ip daddr @away4 drop",
+		"oifname @tunnels ip6 daddr @away6 drop",
+	}}}}
 }
 
 // fit adds rules to a table, so that new TCP connections through tunnels send no packets that are too large.

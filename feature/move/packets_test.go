@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/internal/nstest"
 )
@@ -120,5 +122,42 @@ func TestALinkCarriesItsSegmentAndNothingElse(t *testing.T) {
 		if err != nil || index != 0 != c.want {
 			t.Errorf("a packet from %s enters the segment: %v, want %v; %v", name, index != 0, c.want, err)
 		}
+	}
+}
+
+// The home node's packets to the away node leave through the bridge that the tunnel is a port of. While that bridge does not know where the
+// next hop is, it copies them to all ports.
+func TestPacketsOfALinkDoNotEnterALink(t *testing.T) {
+	b := newBed(t)
+	b.filter(t, room{})
+	b.home.IP("addr flush dev eth0")
+	b.home.IP("link set eth0 master br0")
+	b.home.IP("link set eth0 type bridge_slave learning off")
+	b.home.IP("addr add 10.9.0.1/24 dev br0")
+	for range 10 { // until all ports forward
+		if b.pings(t) {
+			break
+		}
+	}
+	var received int
+	if err := b.vm.Do(func() error { // it would get the link's packets as frames for another host
+		fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK, int(bigEndian(unix.ETH_P_IP)))
+		if err != nil {
+			return err
+		}
+		defer func() { _ = unix.Close(fd) }()
+		if !b.pings(t, "-c", "3", "-i", "0.01") {
+			return errors.New("the VM does not reach its home segment")
+		}
+		for packet := make([]byte, 20); ; {
+			if _, err := unix.Read(fd, packet); err != nil {
+				return nil
+			}
+			if netip.AddrFrom4([4]byte(packet[16:])) == b.link.Away.Address {
+				received++
+			}
+		}
+	}); err != nil || received > 0 {
+		t.Errorf("%d packets of the link came through the link; %v", received, err)
 	}
 }
