@@ -1,12 +1,14 @@
 package rig
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/internal/probe"
 )
 
@@ -91,17 +93,29 @@ func (f *Flows) keep(fl *probe.Flow, err error) *probe.Flow {
 func (f *Flows) Passing(list []*probe.Flow) {
 	f.t.Helper()
 	from := time.Now()
-	for _, fl := range list {
-		f.rig.Eventually(f.t, fl.Name+" passes", func() error {
-			r, err := fl.Report()
-			if err != nil {
-				return err
+	passes := func(fl *probe.Flow) error {
+		r, err := fl.Report()
+		if err != nil {
+			return err
+		}
+		if n := r.After(from); n < 5 && r.Records == 0 {
+			return fmt.Errorf("%d of %d packets arrived; the sender's kernel refused %d; the connection ended: %q", n, r.Sent, r.Failed, r.Err)
+		}
+		return nil
+	}
+	for i, fl := range list {
+		err := fleet.Until(context.WithoutCancel(f.t.Context()), patience, 20*time.Millisecond, func() error { return passes(fl) })
+		if err == nil {
+			continue
+		}
+		f.t.Errorf("%s does not pass: %v", fl.Name, err)
+		for _, other := range list[i+1:] {
+			if err := passes(other); err != nil {
+				f.t.Errorf("%s does not pass: %v", other.Name, err)
 			}
-			if n := r.After(from); n < 5 && r.Records == 0 {
-				return fmt.Errorf("%d of %d packets arrived", n, r.Sent)
-			}
-			return nil
-		})
+		}
+		f.rig.showNetwork(f.t)
+		f.t.FailNow()
 	}
 }
 

@@ -109,6 +109,24 @@ func (r *Rig) ShowLogs(t testing.TB) {
 	}
 }
 
+// showNetwork logs where the bridges of the nodes and the router send frames, and the kernel's last complaints.
+func (r *Rig) showNetwork(t testing.TB) {
+	t.Helper()
+	ctx := context.WithoutCancel(t.Context())
+	places := []string{fleet.Router}
+	for _, n := range r.Nodes() {
+		places = append(places, n.Name)
+	}
+	for _, place := range places {
+		if out, err := r.Exec(ctx, place, "sh", "-c", "bridge link; bridge fdb show dynamic; ip neighbour"); err == nil {
+			t.Logf("network of %s:\n%s", place, out)
+		}
+	}
+	if out, err := r.Exec(ctx, fleet.Outside, "sh", "-c", "dmesg --level crit,err,warn | tail"); err == nil {
+		t.Logf("kernel log:\n%s", out)
+	}
+}
+
 // patience is how long a test waits for something that an idle machine does at once.
 const patience = time.Minute
 
