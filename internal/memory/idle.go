@@ -17,10 +17,14 @@ import (
 // service may never be busy.
 const giveEvery = 5 * time.Minute
 
+// smallWeight makes a small service busy at a sixteenth of an agent's load. A front with a hundred requests a second then gives its memory
+// back when they end.
+const smallWeight = 16
+
 // TuneSmall is Tune for a small service that is part of a large program. When the service becomes idle, and every few minutes, TuneSmall
 // also gives the pages of the program's file back to the system.
 func TuneSmall(ctx context.Context) {
-	go tune(ctx, loadInterval, giveBack)
+	go tune(ctx, loadInterval, smallWeight, giveBack)
 	for loop.Sleep(ctx, giveEvery) {
 		giveBack()
 	}

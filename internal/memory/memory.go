@@ -31,6 +31,7 @@ const (
 
 // tuner is the state of Tune.
 type tuner struct {
+	weight    float64 // how much an allocated byte counts for the load: 1 in an agent
 	busy      bool
 	allocated uint64
 	percent   int
@@ -38,16 +39,16 @@ type tuner struct {
 
 // Tune adapts the GC percentage to the live heap and the load, until ctx ends. If GOGC is set in the environment, Tune changes nothing.
 func Tune(ctx context.Context) {
-	tune(ctx, loadInterval, debug.FreeOSMemory) // an idle process would collect its garbage only minutes later
+	tune(ctx, loadInterval, 1, debug.FreeOSMemory) // an idle process would collect its garbage only minutes later
 }
 
 // tune measures the load at the given interval. It calls idle whenever the process has become idle, also after its start.
-func tune(ctx context.Context, every time.Duration, idle func()) {
+func tune(ctx context.Context, every time.Duration, weight float64, idle func()) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
-	m := tuner{busy: true, percent: gcPercentBusy} // the agent has just started and may be reading a large state
+	m := tuner{weight: weight, busy: true, percent: gcPercentBusy} // the agent has just started and may be reading a large state
 	debug.SetGCPercent(m.percent)
 	tick := time.NewTicker(every)
 	defer tick.Stop()
@@ -87,7 +88,7 @@ func nextCollection() <-chan struct{} {
 // update takes the live bytes and the bytes allocated since the start. It reports whether the percentage changes, and whether the agent has
 // just become idle.
 func (m *tuner) update(alive, allocated uint64, since time.Duration) (changed, idle bool) {
-	rate := float64(allocated-m.allocated) / since.Seconds()
+	rate := m.weight * float64(allocated-m.allocated) / since.Seconds()
 	m.allocated = allocated
 	busy := m.busy
 	m.busy = rate >= busyFrom || m.busy && rate >= idleFrom

@@ -27,7 +27,7 @@ func TestThePercentageFollowsEachCollection(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
-	wg.Go(func() { tune(ctx, time.Hour, func() {}) })
+	wg.Go(func() { tune(ctx, time.Hour, 1, func() {}) })
 	defer wg.Wait()
 	defer cancel()
 	state := make([]byte, 4*garbageBytes)
@@ -46,7 +46,7 @@ func TestThePercentageFollowsEachCollection(t *testing.T) {
 
 // TestMoreGarbageUnderLoad: the percentage grows under load, and does not change back and forth with each measurement.
 func TestMoreGarbageUnderLoad(t *testing.T) {
-	m := tuner{busy: true}
+	m := tuner{weight: 1, busy: true}
 	allocated := uint64(0)
 	for i, c := range []struct {
 		mib           uint64 // allocated per second
@@ -61,5 +61,14 @@ func TestMoreGarbageUnderLoad(t *testing.T) {
 		if changed != c.changed || idle != c.idle || m.percent != c.percent {
 			t.Errorf("%d: %d MiB/s: %d %%, changed %t, idle %t, want %+v", i, c.mib, m.percent, changed, idle, c)
 		}
+	}
+}
+
+func TestASmallServiceRestsAfterALightLoad(t *testing.T) {
+	m := tuner{weight: smallWeight}
+	const light = 3 << 20 // bytes that a front allocates for 300 requests
+	m.update(10<<20, light, 3*time.Second)
+	if _, idle := m.update(10<<20, light+100<<10, 3*time.Second); !idle {
+		t.Error("the end of the load was not noticed")
 	}
 }
