@@ -79,7 +79,7 @@ func (s *Sites) Set(sites []Site) map[int]error {
 }
 
 func (s *Sites) serve(site Site) (*server, error) {
-	l, err := net.Listen("tcp", site.Listen) //nolint:noctx // it does not block
+	l, err := listen(site.Listen)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return nil, fmt.Errorf("another program of this machine uses the address %s", site.Listen)
 	}

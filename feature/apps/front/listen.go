@@ -1,0 +1,30 @@
+package front
+
+import (
+	"context"
+	"errors"
+	"net"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// keepaliveSeconds is how long a visitor may be silent before the kernel probes the connection, and the time between two probes.
+const keepaliveSeconds = 15
+
+// listen opens the port for visitors. It differs from net.Listen in two points, which both make a new connection cheaper: connections
+// inherit their keepalive settings from the listener, and there is no Multipath TCP.
+func listen(address string) (net.Listener, error) {
+	config := net.ListenConfig{KeepAlive: -1, Control: func(_, _ string, c syscall.RawConn) error {
+		var err error
+		failed := c.Control(func(fd uintptr) {
+			err = errors.Join(
+				unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1),
+				unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, keepaliveSeconds),
+				unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, keepaliveSeconds))
+		})
+		return errors.Join(failed, err)
+	}}
+	config.SetMultipathTCP(false)
+	return config.Listen(context.Background(), "tcp", address)
+}
