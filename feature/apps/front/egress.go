@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -69,7 +70,7 @@ func closeWays(ctx context.Context) error {
 func nft(ctx context.Context, script string) error {
 	c := exec.CommandContext(ctx, "nft", "-f", "-")
 	c.Stdin = strings.NewReader(script)
-	out, err := c.CombinedOutput()
+	out, err := complaints(c)
 	if errors.Is(err, exec.ErrNotFound) {
 		return errors.New("a front needs the program nft: install the package nftables")
 	}
@@ -78,6 +79,20 @@ func nft(ctx context.Context, script string) error {
 		return fmt.Errorf("nft: %s (%w)", line, err)
 	}
 	return nil
+}
+
+// complaints runs a program and returns its standard error. It waits for the end of that output before it waits for the program, which
+// takes a blocking system call. While a front has only one core, such a call would hold up all requests.
+func complaints(c *exec.Cmd) ([]byte, error) {
+	pipe, err := c.StderrPipe()
+	if err != nil {
+		return nil, err
+	}
+	if err := c.Start(); err != nil {
+		return nil, err
+	}
+	out, err := io.ReadAll(pipe)
+	return out, errors.Join(err, c.Wait())
 }
 
 // publicDevices returns the devices of the default routes.

@@ -22,10 +22,10 @@ const (
 
 	// Timer slacks: how much later than asked the kernel may wake a thread, see PR_SET_TIMERSLACK(2const). Go's monitor thread wakes every
 	// 20 µs while anything runs, and takes the only core from a system call that lasts longer, as sending a packet does. With the long
-	// slack it leaves such calls alone, and a call that really blocks holds up the others for 2 ms. On several cores the scheduler itself
-	// sleeps for microseconds, and needs the usual slack.
+	// slack it leaves such calls alone, and wakes a hundred times a second instead of once for each request. But a call that really blocks
+	// holds up the others for as much as 20 ms. On several cores the scheduler itself sleeps for microseconds, and needs the usual slack.
 	usualSlack = 50 * time.Microsecond
-	longSlack  = time.Millisecond
+	longSlack  = 10 * time.Millisecond
 )
 
 // TuneCores keeps this process on one core at a time while that is enough, until ctx ends. A request passes a dozen goroutines, one after
