@@ -49,7 +49,7 @@ func (b *bench) apps(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	alone, end, err := b.nginxAlone(ctx)
+	alone, balancer, end, err := b.withoutTunnels(ctx)
 	defer end()
 	if err != nil {
 		return err
@@ -69,7 +69,7 @@ func (b *bench) apps(ctx context.Context) (err error) {
 	if err := b.requestTimes(ctx, ours, alone, swarm); err != nil {
 		return err
 	}
-	if err := b.requestCosts(ctx, ours, alone); err != nil {
+	if err := b.requestCosts(ctx, ours, balancer, alone); err != nil {
 		return err
 	}
 	return b.losses(ctx, ours, used)
@@ -98,12 +98,12 @@ func (b *bench) requestTimes(ctx context.Context, ours, alone, swarm *site) erro
 	return nil
 }
 
-// requestCosts reports the CPU time of a request on the front.
-func (b *bench) requestCosts(ctx context.Context, ours, alone *site) error {
+// requestCosts reports the CPU time of a request on the front. NGINX has no tunnel, so the front is also measured without one.
+func (b *bench) requestCosts(ctx context.Context, ours, balancer, alone *site) error {
 	const rounds = 7
 	b.say("requests at a steady rate, in %d rounds", rounds)
 	for range rounds {
-		for _, s := range []*site{ours, alone} {
+		for _, s := range []*site{ours, alone, balancer} {
 			if err := b.charge(ctx, s); err != nil {
 				return fmt.Errorf("%s: %w", s.name, err)
 			}
@@ -111,6 +111,8 @@ func (b *bench) requestCosts(ctx context.Context, ours, alone *site) error {
 	}
 	b.report("CPU of a request on the front", median(ours.cpu), "us", "")
 	b.report("CPU of a request on the front, beside NGINX alone", medianRatio(ours.cpu, alone.cpu), "x", "<= 2")
+	b.report("CPU of a request on a front without its tunnel", median(balancer.cpu), "us", "")
+	b.report("the same, beside NGINX alone", medianRatio(balancer.cpu, alone.cpu), "x", "<= 2")
 	return nil
 }
 

@@ -46,11 +46,14 @@ func main() {
 	rate := flag.Int("flood-rate", floodRate, "packets a second with -flood")
 	span := flag.Duration("flood-for", floodSpan, "how long to send with -flood")
 	bare := flag.Int("bare-member", 0, "only run this member of an idle raft group, of which the part idle starts three")
+	backs := flag.String("balance", "", "only pass requests to these addresses, as the part apps does in a separate process")
 	flag.Parse()
 	work := func(ctx context.Context) error { return run(ctx, o) }
 	switch {
 	case *to != "":
 		work = func(ctx context.Context) error { return flood(ctx, *to, *rate, *span) }
+	case *backs != "":
+		work = func(ctx context.Context) error { return balance(ctx, *backs) }
 	case *bare > 0:
 		work = func(context.Context) error { return bareMember(*bare) }
 	}

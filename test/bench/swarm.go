@@ -13,24 +13,27 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 )
 
-// nginxAlone starts the app on each back, and NGINX on another machine in front of them. The caller must call end, also after an error.
-func (b *bench) nginxAlone(ctx context.Context) (s *site, end func(), err error) {
+// withoutTunnels starts the app on each back, and two machines in front of them: one with NGINX, and one with the balancer of a front. The
+// caller must call end, also after an error.
+func (b *bench) withoutTunnels(ctx context.Context) (nginx, balancer *site, end func(), err error) {
 	var running daemons
 	web, err := b.web()
 	if err != nil {
-		return nil, running.end, err
+		return nil, nil, running.end, err
 	}
 	front, backs, err := b.outsiders(ctx, "plain")
 	if err != nil {
-		return nil, running.end, err
+		return nil, nil, running.end, err
 	}
 	for _, back := range backs {
 		if err := running.start(ctx, b.fleet, back, web, "serve", ":8080"); err != nil {
-			return nil, running.end, err
+			return nil, nil, running.end, err
 		}
 	}
-	s, err = b.nginx(ctx, &running, "NGINX alone", front, backs)
-	return s, running.end, err
+	if nginx, err = b.nginx(ctx, &running, "NGINX alone", front, backs); err == nil {
+		balancer, err = b.balancerAlone(ctx, &running, backs)
+	}
+	return nginx, balancer, running.end, err
 }
 
 // swarm starts the app on each worker of a Docker Swarm, and NGINX on its manager. The caller must call end, also after an error.

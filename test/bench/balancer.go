@@ -1,0 +1,56 @@
+package main
+
+import (
+	"context"
+	"net/netip"
+	"os"
+	"strings"
+
+	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/feature/apps/front"
+	"github.com/palisade/palisade/feature/apps/place"
+	tuning "github.com/palisade/palisade/internal/memory"
+)
+
+// balancerAlone starts the balancer of a front on another machine, in the same position as NGINX alone: no tunnel leads to the backs.
+func (b *bench) balancerAlone(ctx context.Context, running *daemons, backs []fleet.Lent) (*site, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	m, err := b.fleet.Lend(ctx, "balancer", false)
+	if err != nil {
+		return nil, err
+	}
+	var addresses []string
+	for _, back := range backs {
+		addresses = append(addresses, back.Address.String()+":8080")
+	}
+	if err := running.start(ctx, b.fleet, m, self, "--balance", strings.Join(addresses, ",")); err != nil {
+		return nil, err
+	}
+	s := newSite("the balancer alone", m.Name, "http://"+m.Address.String()+"/")
+	return s, b.answers(ctx, s.url)
+}
+
+// balance passes requests from port 80 to backs until ctx ends, with the code and the tuning of a front. The addresses of the backs are
+// separated by commas.
+func balance(ctx context.Context, addresses string) error {
+	var backs []front.Back
+	for text := range strings.SplitSeq(addresses, ",") {
+		address, err := netip.ParseAddrPort(text)
+		if err != nil {
+			return err
+		}
+		backs = append(backs, front.Back{ID: text, Address: address})
+	}
+	balancer := front.New()
+	balancer.Set(backs)
+	var sites front.Sites
+	if err := sites.Set([]front.Site{{Listen: ":80", Handler: balancer}})[0]; err != nil {
+		return err
+	}
+	go place.TuneCores(ctx)
+	tuning.TuneSmall(ctx)
+	return nil
+}
