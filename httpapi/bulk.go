@@ -160,14 +160,9 @@ type bulkRun struct {
 
 // read reads and commits all elements. An error is the answer to the whole request.
 func (b *bulkRun) read(r *bulkReader) error {
-	for {
-		e, err := r.next()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return err
-		}
+	empty := true
+	for e := range r.elements() {
+		empty = false
 		if e.actor != "" && e.problem == nil {
 			if !b.in.Atomic {
 				if err := b.liftAsked(e); err != nil {
@@ -184,7 +179,7 @@ func (b *bulkRun) read(r *bulkReader) error {
 			}
 		}
 	}
-	if r.element == 0 {
+	if empty {
 		return Refuse(wire.CodeInvalid, "the body has no element; send one JSON object on each line")
 	}
 	return b.flush()

@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"iter"
 	"net/http"
 	"reflect"
 	"sync"
@@ -73,37 +73,43 @@ type bulkReader struct {
 	caller   *caller
 	find     func(id string) (*fsm.Block, error)
 	mistakes *mistakeCheck
-	line     int
-	element  int
 }
 
-// next returns the next element, or io.EOF after the last one. Other errors concern the whole body.
-func (r *bulkReader) next() (element, error) {
-	for {
-		line, long, err := r.readLine()
-		if err != nil {
-			return element{}, err
+// elements iterates over the elements. They are decoded while the previous chunk is committed, but checked only when it is their turn: an
+// element may name a block that the previous chunk adds.
+func (r *bulkReader) elements() iter.Seq[element] {
+	return func(yield func(element) bool) {
+		for e := range ahead(r.decoded, chunkOps) {
+			if e.problem == nil {
+				e.problem = r.refusal(&e)
+			}
+			if !yield(e) {
+				return
+			}
 		}
-		r.line++
-		line = text.TrimBytes(line)
-		if len(line) == 0 && !long {
+	}
+}
+
+// decoded iterates over the lines that are not empty, and decodes them.
+func (r *bulkReader) decoded(yield func(element) bool) {
+	for number, index := 1, 0; ; number++ {
+		line, long, found := r.readLine()
+		if !found {
+			return
+		}
+		var e element
+		switch line = text.TrimBytes(line); {
+		case long:
+			e.problem = Refuse(wire.CodeTooLarge, "line %d has more than the %d bytes allowed", number, maxBulkLine)
+		case len(line) == 0:
 			continue
-		}
-		index := r.element
-		r.element++
-		e := element{}
-		if !long {
+		default:
 			e = r.decode.element(r.caller, line)
 		}
-		e.index, e.line, e.size = index, r.line, len(line)
-		if long {
-			e.problem = Refuse(wire.CodeTooLarge, "line %d has more than the %d bytes allowed", r.line, maxBulkLine)
-			return e, nil
+		e.index, e.line, e.size = index, number, len(line)
+		if index++; !yield(e) {
+			return
 		}
-		if e.problem == nil {
-			e.problem = r.refusal(&e)
-		}
-		return e, nil
 	}
 }
 
@@ -119,17 +125,13 @@ func (r *bulkReader) refusal(e *element) *wire.Problem {
 }
 
 // readLine returns the next line, which is valid until the next call. If the line is too long, it is skipped, and long is true.
-func (r *bulkReader) readLine() (line []byte, long bool, err error) {
+func (r *bulkReader) readLine() (line []byte, long, found bool) {
 	for {
 		part, err := r.lines.ReadSlice('\n')
-		switch {
-		case errors.Is(err, bufio.ErrBufferFull):
-			long = true
-			continue
-		case err == nil, errors.Is(err, io.EOF) && (len(part) > 0 || long):
-			return part, long, nil
+		if !errors.Is(err, bufio.ErrBufferFull) { // the body is in memory, so any other error is its end
+			return part, long, len(part) > 0 || long
 		}
-		return nil, false, err
+		long = true
 	}
 }
 

@@ -1,0 +1,44 @@
+package httpapi
+
+import (
+	"fmt"
+	"iter"
+	"runtime/debug"
+)
+
+// ahead computes up to n values of a sequence in advance, in another goroutine. That goroutine has ended when the loop over the result
+// ends. If the sequence panics, the loop does, so that the server answers with an error and goes on.
+func ahead[T any](values iter.Seq[T], n int) iter.Seq[T] {
+	return func(yield func(T) bool) {
+		ready, stop := make(chan T, n), make(chan struct{})
+		var failure string
+		go func() {
+			defer close(ready)
+			defer func() {
+				if v := recover(); v != nil {
+					failure = fmt.Sprintf("%v\n%s", v, debug.Stack())
+				}
+			}()
+			for v := range values {
+				select {
+				case ready <- v:
+				case <-stop:
+					return
+				}
+			}
+		}()
+		defer func() {
+			close(stop)
+			for range ready { // until the goroutine has ended
+			}
+		}()
+		for v := range ready {
+			if !yield(v) {
+				return
+			}
+		}
+		if failure != "" {
+			panic(failure) //nolint:forbidigo // it only passes a panic on
+		}
+	}
+}
