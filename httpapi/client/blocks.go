@@ -7,7 +7,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"runtime"
+	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/palisade/palisade/httpapi/wire"
@@ -134,21 +137,35 @@ func (c *Client) SyncBlocks(ctx context.Context, reason string, lines []byte, s 
 // bulkResults reads the answer. If a commit failed, it returns an error after which the request is sent again. Because of the idempotency
 // key, the earlier commits are not done twice.
 func bulkResults(answer []byte) ([]BulkResult, error) {
-	var out []BulkResult
-	var failed *Problem
-	lines := json.NewDecoder(bytes.NewReader(answer))
-	for lines.More() {
-		var r BulkResult
-		if err := lines.Decode(&r); err != nil {
-			return out, fmt.Errorf("%w: %w", errForeign, err)
-		}
-		if p := r.Problem; failed == nil && p != nil && p.Status >= http.StatusInternalServerError {
-			failed = p
-		}
-		out = append(out, r)
+	out, err := decodeLines[BulkResult](answer)
+	if err != nil {
+		return out, fmt.Errorf("%w: %w", errForeign, err)
 	}
-	if failed != nil {
-		return out, &retryAfterError{failed, ""}
+	for i := range out {
+		if p := out[i].Problem; p != nil && p.Status >= http.StatusInternalServerError {
+			return out, &retryAfterError{p, ""}
+		}
 	}
 	return out, nil
+}
+
+// decodeLines decodes a JSON document from each line that is not empty. It uses all cores, because an answer can have 100,000 lines. With
+// an error, it returns the documents before the first faulty one.
+func decodeLines[T any](text []byte) ([]T, error) {
+	lines := slices.DeleteFunc(slices.Collect(bytes.Lines(text)), func(line []byte) bool { return len(bytes.TrimSpace(line)) == 0 })
+	docs, errs := make([]T, len(lines)), make([]error, len(lines))
+	var wg sync.WaitGroup
+	cores := runtime.GOMAXPROCS(0)
+	for core := range cores {
+		wg.Go(func() {
+			for i := len(lines) * core / cores; i < len(lines)*(core+1)/cores; i++ {
+				errs[i] = json.Unmarshal(lines[i], &docs[i])
+			}
+		})
+	}
+	wg.Wait()
+	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
+		return docs[:i], errs[i]
+	}
+	return docs, nil
 }
