@@ -90,14 +90,20 @@ func (b *bed) pings(t *testing.T, args ...string) bool {
 	return exec.CommandContext(t.Context(), "ip", args...).Run() == nil
 }
 
+// awaitForwarding waits until all ports between the VM and its neighbour forward.
+func (b *bed) awaitForwarding(t *testing.T) {
+	t.Helper()
+	for range 10 {
+		if b.pings(t) {
+			return
+		}
+	}
+}
+
 func TestALinkCarriesItsSegmentAndNothingElse(t *testing.T) {
 	b := newBed(t)
 	b.filter(t, room{segment: 1390, pieces: true})
-	for range 10 { // until all ports forward
-		if b.pings(t) {
-			break
-		}
-	}
+	b.awaitForwarding(t)
 	if !b.pings(t) || !b.pings(t, "-M", "dont", "-s", "1472") {
 		t.Error("the VM does not reach its home segment")
 	}
@@ -134,11 +140,7 @@ func TestPacketsOfALinkDoNotEnterALink(t *testing.T) {
 	b.home.IP("link set eth0 master br0")
 	b.home.IP("link set eth0 type bridge_slave learning off")
 	b.home.IP("addr add 10.9.0.1/24 dev br0")
-	for range 10 { // until all ports forward
-		if b.pings(t) {
-			break
-		}
-	}
+	b.awaitForwarding(t)
 	var received int
 	if err := b.vm.Do(func() error { // it would get the link's packets as frames for another host
 		fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK, int(bigEndian(unix.ETH_P_IP)))

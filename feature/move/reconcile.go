@@ -126,6 +126,9 @@ func (m *mover) bridgeOf(mac fsm.MAC) string {
 // announce tells home segments through which link they reach a guest that runs here. The guest has announced itself when its migration
 // ended, but perhaps before its interface was in the right bridge. After a takeover, nothing else announces it.
 func (m *mover) announce(existing interfaces, guests map[string][]fsm.NIC) {
+	if !m.caughtUp() {
+		return // the guest may just have left; the segment would then send its packets here until the guest speaks again
+	}
 	view := m.node.View()
 	m.mu.Lock()
 	defer m.mu.Unlock()

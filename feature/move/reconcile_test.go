@@ -1,0 +1,44 @@
+package move
+
+import (
+	"log/slog"
+	"net"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
+)
+
+// An agent that starts while its guest migrates away has a state in which the guest still runs here, and the guest's interface is still
+// there. It must not draw the guest's packets away from the new node.
+func TestAGuestIsAnnouncedOnlyFromACurrentState(t *testing.T) {
+	b, f, caughtUp := newBed(t), apitest.New(t, "b"), make(chan struct{})
+	b.awaitForwarding(t)
+	f.RunVM("web", "web", "b")
+	m := &mover{announced: map[fsm.MAC]uint32{},
+		node: feature.Node{ID: "b", View: f.View, CaughtUp: caughtUp, Log: slog.New(slog.DiscardHandler)}}
+	learned := func() bool {
+		err := b.away.Do(func() error {
+			m.announce(have([]string{"ps7"}, map[string]string{"tap0": "ps7"}), map[string][]fsm.NIC{"web": {{MAC: web, Tap: "tap0"}}})
+			return nil
+		})
+		if err != nil || !b.pings(t) { // the ping passes the link after the announcement
+			t.Fatalf("the link does not work: %v", err)
+		}
+		out, err := exec.CommandContext(t.Context(), "bridge", "-n", b.home.Name, "fdb", "show", "dev", "pv7").Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.Contains(string(out), net.HardwareAddr(web[:]).String())
+	}
+	if learned() {
+		t.Error("the home bridge was told before the state had caught up")
+	}
+	close(caughtUp)
+	if !learned() {
+		t.Error("the home bridge was not told")
+	}
+}
