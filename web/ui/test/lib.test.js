@@ -48,3 +48,10 @@ test('no text is missing in Russian', async () => {
   assert.ok(codes.includes('not_found'));
   assert.deepEqual(codes.filter((code) => !ru.errors.codes[code]), []);
 });
+
+test('the list of events has no bookkeeping, and each record once', async () => {
+  const { newest } = await vite.ssrLoadModule('/src/lib/news.ts');
+  const about = (kind, id) => ({ object: { kind, id } });
+  const events = [about('app_place', 'x7'), about('app', 'shop'), about('link', '8123'), { vm: { id: '101' } }, about('app', 'shop')];
+  assert.deepEqual(newest(events), [events[1], events[3]]);
+});

@@ -1,6 +1,7 @@
 <script lang="ts">
   // The latest events. The list is updated at most once a second, so that people can read it.
-  import { eventText, newest } from '../lib/eventText';
+  import { eventText } from '../lib/eventText';
+  import { newest } from '../lib/news';
   import { t } from '../lib/i18n.svelte';
   import { Gradual } from '../lib/gradual.svelte';
   import { fleet } from '../lib/state.svelte';

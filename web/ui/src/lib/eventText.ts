@@ -16,16 +16,6 @@ export interface EventLine {
   to: string;
 }
 
-/** Removes events about records that have changed again since. An incident, for example, changes every few seconds. */
-export function newest(events: FleetEvent[]): FleetEvent[] {
-  const seen = new Set<string>();
-  return events.filter((e) => {
-    if (!e.object) return true;
-    const of = `${e.object.kind}/${e.object.id}`;
-    return !seen.has(of) && seen.add(of);
-  });
-}
-
 /** An event as one line: what it is about, and what happened. */
 export function eventText(e: FleetEvent): EventLine {
   const texts = t().events;

@@ -6,7 +6,7 @@ export const feature: Feature = {
   scope: 'viewer',
   after: 'nodes',
   letter: 'w',
-  objects: ['app', 'app_place', 'app_host', 'app_host_key', 'app_web', 'app_domain', 'app_certificate', 'app_release', 'app_usage'],
+  objects: ['app', 'app_host', 'app_web', 'app_domain', 'app_certificate'],
   page: () => import('./Apps.svelte'),
   one: () => import('./App.svelte'),
   texts: { en, ru: () => import('./ru') },
