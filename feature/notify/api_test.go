@@ -232,3 +232,12 @@ func TestSecretsAreSealed(t *testing.T) {
 		}
 	}
 }
+
+func TestHoursMayEndAt24(t *testing.T) {
+	b := newBed(t)
+	b.tell("ann", "incident")
+	b.set("rules/late", Rule{Events: []string{"incident"}, Recipients: []string{"ann"}, Hours: "22:00-24:00"})
+	if _, text := b.call(http.MethodGet, "/v1/notify", nil); !strings.Contains(text, `"22:00-00:00"`) {
+		t.Errorf("the rule does not end at midnight: %s", text)
+	}
+}

@@ -158,6 +158,7 @@ func checkRule(f httpapi.Fleet, id string, r *Rule) (object string, err error) {
 	if _, err := r.on(); err != nil {
 		return "", httpapi.RefuseField("body.days", r.Days, "%v", err)
 	}
+	r.Hours = strings.Replace(r.Hours, "-24:00", "-00:00", 1) // the same time, in the form that the page and earlier releases read
 	if _, _, err := r.between(); err != nil {
 		return "", httpapi.RefuseField("body.hours", r.Hours, "%v", err)
 	}
