@@ -7,21 +7,16 @@ import (
 	"golang.zx2c4.com/wireguard/tun"
 )
 
-// yield lets the packets that were read earlier pass, if the last read has returned several. wireguard-go reads as long as there are
-// packets, and each takes a buffer of 64 KiB. On one core, a fast transfer would fill the heap before the first packet is passed on.
-func yield(packets int) {
-	if packets > 1 {
-		runtime.Gosched()
-	}
-}
+// yield lets the packets of the last read pass before the next read. On one core, they would otherwise wait until a read finds nothing. And
+// a fast transfer would fill the heap first: wireguard-go reads as long as there are packets, and each takes a buffer of 64 KiB.
+func yield() { runtime.Gosched() }
 
 // yieldingDevice is a TUN device that calls yield.
 type yieldingDevice struct{ tun.Device }
 
 func (d yieldingDevice) Read(packets [][]byte, sizes []int, offset int) (int, error) {
-	n, err := d.Device.Read(packets, sizes, offset)
-	yield(n)
-	return n, err
+	yield()
+	return d.Device.Read(packets, sizes, offset)
 }
 
 // yieldingBind is a pair of UDP sockets that calls yield.
@@ -37,13 +32,13 @@ func (b yieldingBind) Open(port uint16) ([]conn.ReceiveFunc, uint16, error) {
 	receivers, port, err := b.Bind.Open(port)
 	for i, receive := range receivers {
 		receivers[i] = func(packets [][]byte, sizes []int, from []conn.Endpoint) (int, error) {
+			yield()
 			n, err := receive(packets, sizes, from)
 			for j := range n {
 				if b.roaming && sizes[j] > 0 { // an empty packet has no endpoint
 					from[j].ClearSrc()
 				}
 			}
-			yield(n)
 			return n, err
 		}
 	}
