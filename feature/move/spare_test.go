@@ -57,8 +57,10 @@ func TestANewLinkHasItsSpares(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m, f := segmentOfThree(t)
 			var first []numbered
-			m.node.Propose = func(_ context.Context, c fsm.Command) (fsm.Result, error) {
-				f.Apply(c.Op)
+			m.node.Propose = func(ctx context.Context, c fsm.Command) (fsm.Result, error) {
+				if _, err := f.Propose(ctx, c); err != nil {
+					t.Error(err)
+				}
 				first = stored(f.View())
 				return fsm.Result{}, context.Canceled // what follows needs a kernel
 			}

@@ -47,8 +47,9 @@ func balance(ctx context.Context, addresses string) error {
 	balancer := front.New()
 	balancer.Set(backs)
 	var sites front.Sites
-	if err := sites.Set([]front.Site{{Listen: ":80", Handler: balancer}})[0]; err != nil {
-		return err
+	failed := sites.Set([]front.Site{{Listen: ":80", Handler: balancer}}) //nolint:contextcheck // the site ends with this process
+	if len(failed) > 0 {
+		return failed[0]
 	}
 	go place.TuneCores(ctx)
 	tuning.TuneSmall(ctx)
