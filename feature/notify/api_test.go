@@ -42,6 +42,7 @@ func TestBadInputIsExplained(t *testing.T) {
 		{"rules/x", Rule{Events: []string{"incident"}, Recipients: []string{"bob"}}, "no recipient bob"},
 		{"rules/x", Rule{Events: []string{"incident"}, Recipients: []string{"ann"}, Days: "weekend"}, "sat,sun"},
 		{"rules/x", Rule{Events: []string{"incident"}, Recipients: []string{"ann"}, Hours: "8-20"}, "08:00-20:00"},
+		{"rules/x", Rule{Events: []string{"incident"}, Recipients: []string{"ann"}, Hours: "8-24:00"}, "8-24:00"},
 	} {
 		status, text := b.call(http.MethodPut, "/v1/notify/"+strings.ReplaceAll(c.path, " ", "%20"), c.body)
 		if status != http.StatusUnprocessableEntity || !strings.Contains(text, c.want) || strings.Contains(text, "canary") {

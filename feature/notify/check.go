@@ -158,9 +158,10 @@ func checkRule(f httpapi.Fleet, id string, r *Rule) (object string, err error) {
 	if _, err := r.on(); err != nil {
 		return "", httpapi.RefuseField("body.days", r.Days, "%v", err)
 	}
-	r.Hours = strings.Replace(r.Hours, "-24:00", "-00:00", 1) // the same time, in the form that the page and earlier releases read
+	sent := r.Hours
+	r.Hours = strings.Replace(sent, "-24:00", "-00:00", 1) // the page and earlier releases know midnight only as 00:00
 	if _, _, err := r.between(); err != nil {
-		return "", httpapi.RefuseField("body.hours", r.Hours, "%v", err)
+		return "", httpapi.RefuseField("body.hours", sent, "%v", err)
 	}
 	return id, room(f, kindRule, id, maxRules)
 }
