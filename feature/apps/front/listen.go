@@ -2,9 +2,7 @@ package front
 
 import (
 	"context"
-	"errors"
 	"net"
-	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -15,16 +13,11 @@ const keepaliveSeconds = 15
 // listen opens the port for visitors. It differs from net.Listen in two points, which both make a new connection cheaper: connections
 // inherit their keepalive settings from the listener, and there is no Multipath TCP.
 func listen(address string) (net.Listener, error) {
-	config := net.ListenConfig{KeepAlive: -1, Control: func(_, _ string, c syscall.RawConn) error {
-		var err error
-		failed := c.Control(func(fd uintptr) {
-			err = errors.Join(
-				unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1),
-				unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, keepaliveSeconds),
-				unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, keepaliveSeconds))
-		})
-		return errors.Join(failed, err)
-	}}
+	config := net.ListenConfig{KeepAlive: -1, Control: setOptions(
+		socketOption{unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1},
+		socketOption{unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, keepaliveSeconds},
+		socketOption{unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, keepaliveSeconds},
+	)}
 	config.SetMultipathTCP(false)
 	return config.Listen(context.Background(), "tcp", address)
 }

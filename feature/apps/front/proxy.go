@@ -35,13 +35,7 @@ func transport() *http.Transport {
 			Timeout: connectTimeout,
 			// While a back works on an answer, it has nothing to acknowledge. Keepalive probes notice then that its host is gone.
 			KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: time.Second, Count: 2},
-			Control: func(_, _ string, c syscall.RawConn) error {
-				var err error
-				return errors.Join(c.Control(func(fd uintptr) {
-					err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT,
-						ackTimeout)
-				}), err)
-			},
+			Control:         setOptions(socketOption{unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, ackTimeout}),
 		}).DialContext,
 		MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute, ResponseHeaderTimeout: answerTimeout, ExpectContinueTimeout: time.Second,
 		DisableCompression: true, // answers are passed on as they are
