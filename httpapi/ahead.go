@@ -6,8 +6,8 @@ import (
 	"runtime/debug"
 )
 
-// ahead computes up to n values of a sequence in advance, in another goroutine. That goroutine has ended when the loop over the result
-// ends. If the sequence panics, the loop does, so that the server answers with an error and goes on.
+// ahead returns the same values, but computes up to n of them in advance in another goroutine. That goroutine ends before the caller's
+// loop does. A panic in it is raised again in the caller's goroutine, where the HTTP server can recover from it.
 func ahead[T any](values iter.Seq[T], n int) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		ready, stop := make(chan T, n), make(chan struct{})

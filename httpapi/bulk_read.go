@@ -75,8 +75,8 @@ type bulkReader struct {
 	mistakes *mistakeCheck
 }
 
-// elements iterates over the elements. They are decoded while the previous chunk is committed, but checked only when it is their turn: an
-// element may name a block that the previous chunk adds.
+// elements iterates over the lines of the request. Lines are decoded in advance, while the previous chunk is being committed. Permissions
+// are checked only after that commit, because a line may refer to a block that the previous chunk adds.
 func (r *bulkReader) elements() iter.Seq[element] {
 	return func(yield func(element) bool) {
 		for e := range ahead(r.decoded, chunkOps) {
@@ -90,7 +90,7 @@ func (r *bulkReader) elements() iter.Seq[element] {
 	}
 }
 
-// decoded iterates over the lines that are not empty, and decodes them.
+// decoded yields an element for each line that is not empty. It does not check permissions.
 func (r *bulkReader) decoded(yield func(element) bool) {
 	for number, index := 1, 0; ; number++ {
 		line, long, found := r.readLine()

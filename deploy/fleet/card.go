@@ -14,8 +14,8 @@ import (
 // runs there. Then the hub is connected to the cable of that tap instead of the old one. If the tap itself moved, the guest would lose its
 // carrier. It would also send packets before the destination's agent could put the tap into the bridge of the guest's home segment.
 
-// card is the hub in the guest's namespace: a bridge that learns no addresses, because its ageing time is 0. A setting of each port would
-// come a moment too late for a new one.
+// card is the hub in the guest's namespace: a bridge with ageing time 0, which learns no addresses. Turning learning off for each port is
+// not enough, because a new port can learn an address before that command runs.
 const card = "card"
 
 // cable returns the name of the guest's end of its tap on a node.
@@ -25,7 +25,8 @@ func cable(n Node) string { return "to-" + n.Name }
 // guest's place.
 func mute(dev string) string { return "link set " + dev + " addrgenmode none arp off up" }
 
-func hub(dev string) string { return "link set " + dev + " master " + card }
+// addToCard returns the command that makes a device a port of the card.
+func addToCard(dev string) string { return "link set " + dev + " master " + card }
 
 func addCard(ctx context.Context, g Guest, n Node) error {
 	lines := []string{
@@ -33,7 +34,7 @@ func addCard(ctx context.Context, g Guest, n Node) error {
 		mute(card),
 		fmt.Sprintf("link add eth0 address %s type veth peer name %s0", g.MAC, card),
 		mute(card + "0"),
-		hub(card + "0"),
+		addToCard(card + "0"),
 	}
 	if err := ip(ctx, g.Netns, lines...); err != nil {
 		return err
@@ -41,7 +42,7 @@ func addCard(ctx context.Context, g Guest, n Node) error {
 	if err := addTap(ctx, g, n); err != nil {
 		return err
 	}
-	return ip(ctx, g.Netns, hub(cable(n)))
+	return ip(ctx, g.Netns, addToCard(cable(n)))
 }
 
 // addTap makes a guest's tap on a node, in br0 or with routes, as libvirt and its hooks do. It returns when the tap forwards packets.
@@ -138,7 +139,7 @@ func (f *Fleet) exchange(ctx context.Context, g Guest, from, to Node) (detached,
 		_ = Until(ctx, resumes, time.Millisecond, func() error { return elsewhere(ctx, to.Netns, g) })
 	}
 	detached = time.Now()
-	if err := ip(ctx, g.Netns, "link set "+cable(from)+" nomaster", hub(cable(to))); err != nil {
+	if err := ip(ctx, g.Netns, "link set "+cable(from)+" nomaster", addToCard(cable(to))); err != nil {
 		return detached, attached, err
 	}
 	ctx = context.WithoutCancel(ctx) // from here on the migration can't be undone

@@ -7,8 +7,8 @@ import (
 	"github.com/palisade/palisade/internal/nstest"
 )
 
-// While a guest migrates, its own last frames can come back to it through the new tap. A card that learned from them where the guest is
-// would pass nothing more to the guest.
+// During a migration, a frame that the guest sent on its old node can come back through its new tap. If the card learned the guest's MAC
+// address from this frame, it would drop all later frames for the guest.
 func TestACardDoesNotLearnFromItsGuestsOwnFrames(t *testing.T) {
 	node, guest := nstest.New(t), nstest.New(t)
 	n := Node{Name: "node-1", Netns: node.Name}

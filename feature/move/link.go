@@ -106,7 +106,8 @@ func (l *Link) leadsHome(node string) bool {
 	return l.Home.Node == node || slices.ContainsFunc(l.Spares, func(h Home) bool { return h.Node == node })
 }
 
-// setHome makes the home node or one of the spares the home node. The other spares stay: they are in the same segment.
+// setHome sets the home node of a link, and removes that node from the spares. The other spares remain valid, because they are in the same
+// segment.
 func (l *Link) setHome(home Home) {
 	l.Home = home
 	l.Spares = slices.DeleteFunc(slices.Clone(l.Spares), func(h Home) bool { return h.Node == home.Node })

@@ -39,9 +39,9 @@ type room struct {
 // tables returns the rules for packets of links. rooms has the packet sizes of the links whose home is this node.
 func tables(node string, all []numbered, rooms map[uint32]room) []table.Table {
 	var names, tunnels, segments []string
-	var ports []string                                        // tunnels in this node's own bridges
-	ends, aways := map[bool][]string{}, map[bool][]string{}   // key: whether the address is IPv6
-	small, routed := map[room][]string{}, map[room][]string{} // names of tunnels that are ports of a bridge, and of others
+	var bridged []string                                        // tunnels in this node's own bridges
+	ends, awayNodes := map[bool][]string{}, map[bool][]string{} // key: whether the address is IPv6
+	small, routed := map[room][]string{}, map[room][]string{}   // names of tunnels that are ports of a bridge, and of others
 	for i := range all {
 		l := &all[i]
 		far := l.Away.Address
@@ -51,7 +51,7 @@ func tables(node string, all []numbered, rooms map[uint32]room) []table.Table {
 			segments = append(segments, l.segmentName())
 		case l.Home.Node:
 			if l.Gateway == nil {
-				ports, aways[far.Is6()] = append(ports, l.tunnelName()), append(aways[far.Is6()], far.String())
+				bridged, awayNodes[far.Is6()] = append(bridged, l.tunnelName()), append(awayNodes[far.Is6()], far.String())
 			}
 			if r := rooms[l.number]; r.segment > 0 && l.Gateway == nil {
 				small[r] = append(small[r], l.tunnelName())
@@ -83,19 +83,19 @@ func tables(node string, all []numbered, rooms map[uint32]room) []table.Table {
 	if len(routed) > 0 {
 		fence = fit(fence, table.Chain{Name: "to", Hook: "forward"}, table.Chain{Name: "from", Hook: "forward"}, routed)
 	}
-	if len(ports) == 0 {
+	if len(bridged) == 0 {
 		return []table.Table{fence}
 	}
-	bridge := noLoops(ports, aways[false], aways[true])
+	bridge := noLoops(bridged, awayNodes[false], awayNodes[true])
 	if len(small) > 0 {
 		bridge = fit(bridge, table.Chain{Name: "to", Hook: "postrouting"}, table.Chain{Name: "from", Hook: "prerouting"}, small)
 	}
 	return []table.Table{fence, bridge}
 }
 
-// noLoops returns a table that keeps the packets of links out of tunnels. They usually leave through the bridge that the tunnels are ports
-// of. If that bridge does not know where the router is, it copies a packet to all ports, and each tunnel makes a new packet of its copy.
-// The kernel ends this only after several rounds.
+// noLoops returns a table that stops a link's own VXLAN packets from entering a tunnel. These packets usually leave the node through the
+// home bridge, and the tunnels are ports of that bridge. If the bridge has not learned the router's MAC address, it floods each packet to
+// all ports. Every tunnel would then encapsulate it again, until the kernel's recursion limit is reached.
 func noLoops(tunnels, away4, away6 []string) table.Table {
 	return table.Table{Family: table.Bridge, Sets: []table.Set{
 		{Name: "tunnels", Type: "ifname", Elements: table.ElementsOf(tunnels...)},

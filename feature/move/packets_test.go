@@ -90,7 +90,7 @@ func (b *bed) pings(t *testing.T, args ...string) bool {
 	return exec.CommandContext(t.Context(), "ip", args...).Run() == nil
 }
 
-// awaitForwarding waits until all ports between the VM and its neighbour forward.
+// awaitForwarding waits until the VM can ping its neighbour. A new bridge port takes a moment before it forwards frames.
 func (b *bed) awaitForwarding(t *testing.T) {
 	t.Helper()
 	for range 10 {
@@ -131,8 +131,8 @@ func TestALinkCarriesItsSegmentAndNothingElse(t *testing.T) {
 	}
 }
 
-// The home node's packets to the away node leave through the bridge that the tunnel is a port of. While that bridge does not know where the
-// next hop is, it copies them to all ports.
+// Here the home node's uplink is in the same bridge as the tunnel, and the bridge learns no addresses on the uplink. So the bridge floods
+// the link's own VXLAN packets to all ports. They must not enter the tunnel.
 func TestPacketsOfALinkDoNotEnterALink(t *testing.T) {
 	b := newBed(t)
 	b.filter(t, room{})
@@ -142,7 +142,7 @@ func TestPacketsOfALinkDoNotEnterALink(t *testing.T) {
 	b.home.IP("addr add 10.9.0.1/24 dev br0")
 	b.awaitForwarding(t)
 	var received int
-	if err := b.vm.Do(func() error { // it would get the link's packets as frames for another host
+	if err := b.vm.Do(func() error { // count VXLAN packets that arrive at the VM
 		fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK, int(bigEndian(unix.ETH_P_IP)))
 		if err != nil {
 			return err

@@ -127,7 +127,7 @@ func (m *mover) bridgeOf(mac fsm.MAC) string {
 // ended, but perhaps before its interface was in the right bridge. After a takeover, nothing else announces it.
 func (m *mover) announce(existing interfaces, guests map[string][]fsm.NIC) {
 	if !m.caughtUp() {
-		return // the guest may just have left; the segment would then send its packets here until the guest speaks again
+		return // an old state may show a guest that has just left; announcing it would send its traffic to the wrong node
 	}
 	view := m.node.View()
 	m.mu.Lock()

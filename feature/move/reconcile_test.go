@@ -12,8 +12,8 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
-// An agent that starts while its guest migrates away has a state in which the guest still runs here, and the guest's interface is still
-// there. It must not draw the guest's packets away from the new node.
+// An agent may start just after its guest has migrated away. Its old state still shows the guest on this node, and the guest's tap still
+// exists. If it announced the guest now, the home bridge would send the guest's traffic to the wrong node.
 func TestAGuestIsAnnouncedOnlyFromACurrentState(t *testing.T) {
 	b, f, caughtUp := newBed(t), apitest.New(t, "b"), make(chan struct{})
 	b.awaitForwarding(t)

@@ -59,8 +59,8 @@ func common(a, b netip.Addr) int {
 	return 8 * len(x)
 }
 
-// spares finds out which nodes could take the place of a link's home node: those whose bridge receives what the home node broadcasts. A
-// known spare that does not answer within the time limit stays, behind the others: its agent may only be restarting.
+// spares returns the nodes that could replace a link's home node: those whose bridge receives a broadcast of the home node. A known spare
+// that does not answer within the limit is kept, at the end of the list, because its agent may only be restarting.
 func (m *mover) spares(ctx context.Context, l *numbered, limit time.Duration) ([]Home, error) {
 	listening, stop := context.WithTimeout(ctx, limit)
 	defer stop()
@@ -71,7 +71,7 @@ func (m *mover) spares(ctx context.Context, l *numbered, limit time.Duration) ([
 		listeners.Go(func() { answers[i], _ = ask(listening, m, node, askHear, hearQuestion{Token: t}) })
 	}
 	var err error
-	sender.Go(func() { // until all have answered: it is not known when they begin to listen
+	sender.Go(func() { // repeat the broadcast, because each node begins to listen at another moment
 		for err == nil && loop.Sleep(listening, hearTime/10) {
 			_, err = ask(ctx, m, l.Home.Node, askSend, sendQuestion{Bridge: l.Home.Bridge, Token: t})
 		}
@@ -95,11 +95,11 @@ func (m *mover) spares(ctx context.Context, l *numbered, limit time.Duration) ([
 	return all[:min(len(all), maxSpares)], err
 }
 
-// firstSpares returns the spares for a new link to this node. They must be known before the VM arrives: only the home node can help to find
-// them, and it may fail at any moment. The VM does not wait long for them, because watchHomes looks again.
+// firstSpares looks for the spares of a new link before the VM arrives. The search needs the home node, so it is too late once that node
+// has failed. The search is short, because the migration waits for it; watchHomes later finds spares that it missed.
 func (m *mover) firstSpares(ctx context.Context, l numbered) []Home {
 	l.Away = End{Node: m.node.ID}
-	spares, _ := m.spares(ctx, &l, firstSparesTime) // if the home node does not answer, the test of the link says so
+	spares, _ := m.spares(ctx, &l, firstSparesTime) // m.test reports it later if the home node does not answer
 	return spares
 }
 

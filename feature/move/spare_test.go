@@ -41,13 +41,13 @@ func nodesOf(homes []Home) (nodes []string) {
 	return nodes
 }
 
-// The home node may fail at any moment, and then it can't help to find spares. So a link has them when it is first stored.
+// Spares can only be found while the home node works. So a new link must already have them when it is written to the state.
 func TestANewLinkHasItsSpares(t *testing.T) {
 	address := netip.MustParseAddr("10.0.1.3")
 	c, d := Home{End{"c", address}, "br0"}, Home{End{"d", address}, "br0"}
 	for name, tc := range map[string]struct {
 		earlier []Home // the spares of the link that the VM had before
-		make    func(*mover, context.Context, *numbered) error
+		create  func(*mover, context.Context, *numbered) error
 		want    []string
 	}{
 		"the VM leaves its segment": {nil, (*mover).connect, []string{"c", "d"}},
@@ -62,11 +62,11 @@ func TestANewLinkHasItsSpares(t *testing.T) {
 					t.Error(err)
 				}
 				first = stored(f.View())
-				return fsm.Result{}, context.Canceled // what follows needs a kernel
+				return fsm.Result{}, context.Canceled // stop here: the next step would test the link with real frames
 			}
 			l := linkTo(7, "elsewhere", 1)
 			l.Spares = tc.earlier
-			_ = tc.make(m, t.Context(), &l)
+			_ = tc.create(m, t.Context(), &l)
 			if len(first) != 1 || !slices.Equal(nodesOf(first[0].Spares), tc.want) {
 				t.Errorf("stored %+v, want one link with the spares %v", first, tc.want)
 			}

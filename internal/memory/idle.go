@@ -17,8 +17,8 @@ import (
 // service may never be busy.
 const giveEvery = 5 * time.Minute
 
-// smallWeight makes a small service busy at a sixteenth of an agent's load. A front with a hundred requests a second then gives its memory
-// back when they end.
+// smallWeight is tuner.weight for a small service: it counts as busy at a sixteenth of the allocation rate of an agent. Memory is returned
+// when a busy process becomes idle, so this also happens after a light load, such as 100 requests a second.
 const smallWeight = 16
 
 // TuneSmall is Tune for a small service that is part of a large program. When the service becomes idle, and every few minutes, TuneSmall

@@ -31,7 +31,7 @@ const (
 
 // tuner is the state of Tune.
 type tuner struct {
-	weight    float64 // how much an allocated byte counts for the load: 1 in an agent
+	weight    float64 // factor for the allocation rate before it is compared with busyFrom and idleFrom
 	busy      bool
 	allocated uint64
 	percent   int

@@ -20,8 +20,7 @@ func TestGarbageIsInProportion(t *testing.T) {
 	}
 }
 
-// TestThePercentageFollowsEachCollection: when the live heap grows, the GC percentage falls after the next garbage collection, without
-// waiting for the next measurement of the load.
+// When the live heap grows, the GC percentage must fall right after the next garbage collection, not only at the next periodic check.
 func TestThePercentageFollowsEachCollection(t *testing.T) {
 	t.Setenv("GOGC", "")
 	defer debug.SetGCPercent(debug.SetGCPercent(100))

@@ -98,7 +98,8 @@ func (b *bench) requestTimes(ctx context.Context, ours, alone, swarm *site) erro
 	return nil
 }
 
-// requestCosts reports the CPU time of a request on the front. NGINX has no tunnel, so the front is also measured without one.
+// requestCosts reports the CPU time of a request on the front. It measures the front with and without its tunnel, because the NGINX that
+// it is compared with uses no tunnel.
 func (b *bench) requestCosts(ctx context.Context, ours, balancer, alone *site) error {
 	const rounds = 7
 	b.say("requests at a steady rate, in %d rounds", rounds)
@@ -112,7 +113,7 @@ func (b *bench) requestCosts(ctx context.Context, ours, balancer, alone *site) e
 	b.report("CPU of a request on the front", median(ours.cpu), "us", "")
 	b.report("CPU of a request on the front, beside NGINX alone", medianRatio(ours.cpu, alone.cpu), "x", "<= 2")
 	b.report("CPU of a request on a front without its tunnel", median(balancer.cpu), "us", "")
-	b.report("the same, beside NGINX alone", medianRatio(balancer.cpu, alone.cpu), "x", "<= 2")
+	b.report("CPU of a request on a front without its tunnel, beside NGINX alone", medianRatio(balancer.cpu, alone.cpu), "x", "<= 2")
 	return nil
 }
 

@@ -9,9 +9,8 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 )
 
-// pairs compares the latency of single blocks with that of an earlier release. The speed of a virtual machine changes from second to
-// second, and these changes are larger than the difference between two releases. So both fleets run at the same time, and take turns every
-// few blocks.
+// pairs compares the latency of single blocks with that of an earlier release. The speed of the test machine varies more from second to
+// second than two releases differ. So both fleets run at the same time, and get a few blocks each in turn.
 func (b *bench) pairs(ctx context.Context) error {
 	const rounds = 5
 	if b.earlier == "" {

@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 )
 
-// withoutTunnels starts the app on each back, and two machines in front of them: one with NGINX, and one with the balancer of a front. The
+// withoutTunnels starts the app on plain machines, and two reverse proxies that reach it directly: NGINX, and Palisade's balancer. The
 // caller must call end, also after an error.
 func (b *bench) withoutTunnels(ctx context.Context) (nginx, balancer *site, end func(), err error) {
 	var running daemons

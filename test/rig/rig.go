@@ -109,7 +109,7 @@ func (r *Rig) ShowLogs(t testing.TB) {
 	}
 }
 
-// showNetwork logs where the bridges of the nodes and the router send frames, and the kernel's last complaints.
+// showNetwork logs the bridge ports, forwarding tables and neighbours of the router and of each node, and the latest kernel warnings.
 func (r *Rig) showNetwork(t testing.TB) {
 	t.Helper()
 	ctx := context.WithoutCancel(t.Context())

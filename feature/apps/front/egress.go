@@ -70,7 +70,7 @@ func closeWays(ctx context.Context) error {
 func nft(ctx context.Context, script string) error {
 	c := exec.CommandContext(ctx, "nft", "-f", "-")
 	c.Stdin = strings.NewReader(script)
-	out, err := complaints(c)
+	out, err := runForStderr(c)
 	if errors.Is(err, exec.ErrNotFound) {
 		return errors.New("a front needs the program nft: install the package nftables")
 	}
@@ -81,9 +81,9 @@ func nft(ctx context.Context, script string) error {
 	return nil
 }
 
-// complaints runs a program and returns its standard error. It waits for the end of that output before it waits for the program, which
-// takes a blocking system call. While a front has only one core, such a call would hold up all requests.
-func complaints(c *exec.Cmd) ([]byte, error) {
+// runForStderr runs a program and returns its standard error. Cmd.Wait blocks in a system call, which delays all requests while the front
+// uses one core. So runForStderr first reads the pipe to its end: by then the program is exiting, and Wait is short.
+func runForStderr(c *exec.Cmd) ([]byte, error) {
 	pipe, err := c.StderrPipe()
 	if err != nil {
 		return nil, err

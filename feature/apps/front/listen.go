@@ -10,8 +10,8 @@ import (
 // keepaliveSeconds is how long a visitor may be silent before the kernel probes the connection, and the time between two probes.
 const keepaliveSeconds = 15
 
-// listen opens the port for visitors. It differs from net.Listen in two points, which both make a new connection cheaper: connections
-// inherit their keepalive settings from the listener, and there is no Multipath TCP.
+// listen opens the port for visitors. Accepting a connection is cheaper than with net.Listen: the connection inherits its keepalive
+// options from the listener, and Multipath TCP is off.
 func listen(address string) (net.Listener, error) {
 	config := net.ListenConfig{KeepAlive: -1, Control: setOptions(
 		socketOption{unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1},

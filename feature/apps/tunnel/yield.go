@@ -7,8 +7,8 @@ import (
 	"golang.zx2c4.com/wireguard/tun"
 )
 
-// yield lets the packets of the last read pass before the next read. On one core, they would otherwise wait until a read finds nothing. And
-// a fast transfer would fill the heap first: wireguard-go reads as long as there are packets, and each takes a buffer of 64 KiB.
+// yield lets other goroutines forward the packets that were already read. wireguard-go reads until there are no more packets. On one core,
+// that would delay each packet, and a fast transfer would fill the heap with buffers of 64 KiB.
 func yield() { runtime.Gosched() }
 
 // yieldingDevice is a TUN device that calls yield.
