@@ -142,17 +142,20 @@ func TestAnAppHasTheUsualTimerSlack(t *testing.T) {
 
 func TestLimitsHold(t *testing.T) {
 	root := image(t)
+	// These scripts also run on an emulated processor. There, dd fills the memory in a second; a shell variable takes two minutes.
 	for name, c := range map[string]struct{ script, reason, writes string }{
-		"memory":    {`x=$(head -c 60000000 /dev/zero | tr '\0' x); echo alive`, "more than its 32 MiB of memory", ""},
+		"memory":    {`dd if=/dev/zero of=/dev/null bs=60M count=1 && echo exceeded`, "more than its 32 MiB of memory", ""},
 		"disk":      {`cat /dev/zero >/file; exit 1`, "has filled its disk of 16 MiB", "No space left"},
 		"processes": {`for i in 1 2 3 4 5 6 7 8 9; do sleep 1 & done; wait`, "exit code", "can't fork"},
-		"files":     {`ulimit -n; ulimit -n 65 && echo raised; exit 1`, "exit code 1", "64"},
+		"files":     {`ulimit -n; ulimit -n 65 && echo exceeded; exit 1`, "exit code 1", "64"},
 	} {
-		r := run(t, root, c.script, func(o *container.Options) { o.Dir += name })
-		if reason, got := r.wait(t), r.output(); !strings.Contains(reason, c.reason) || !strings.Contains(got, c.writes) ||
-			strings.Contains(got, "raised") {
-			t.Errorf("%s: %q, output:\n%s", name, reason, got)
-		}
+		t.Run(name, func(t *testing.T) {
+			r := run(t, root, c.script, func(o *container.Options) { o.Dir += name })
+			if reason, got := r.wait(t), r.output(); !strings.Contains(reason, c.reason) || !strings.Contains(got, c.writes) ||
+				strings.Contains(got, "exceeded") {
+				t.Errorf("%q, output:\n%s", reason, got)
+			}
+		})
 	}
 	r := run(t, root, `while :; do :; done`, nil)
 	before, begin := r.Used().CPU, time.Now() // the start has used some processor time, too
