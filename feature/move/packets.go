@@ -37,11 +37,11 @@ type room struct {
 }
 
 // tables returns the rules for packets of links. rooms has the packet sizes of the links whose home is this node.
-func tables(node string, all []numbered, rooms map[uint32]room) []table.Table {
+func tables(node string, all []numbered, rooms map[uint32]room, from senders) []table.Table {
 	var names, tunnels, segments []string
-	var bridged []string                                        // tunnels in this node's own bridges
-	ends, awayNodes := map[bool][]string{}, map[bool][]string{} // key: whether the address is IPv6
-	small, routed := map[room][]string{}, map[room][]string{}   // names of tunnels that are ports of a bridge, and of others
+	var bridged []*numbered                                   // links whose tunnels are in this node's own bridges
+	ends := map[bool][]string{}                               // key: whether the address is IPv6
+	small, routed := map[room][]string{}, map[room][]string{} // names of tunnels that are ports of a bridge, and of others
 	for i := range all {
 		l := &all[i]
 		far := l.Away.Address
@@ -51,7 +51,7 @@ func tables(node string, all []numbered, rooms map[uint32]room) []table.Table {
 			segments = append(segments, l.segmentName())
 		case l.Home.Node:
 			if l.Gateway == nil {
-				bridged, awayNodes[far.Is6()] = append(bridged, l.tunnelName()), append(awayNodes[far.Is6()], far.String())
+				bridged = append(bridged, l)
 			}
 			if r := rooms[l.number]; r.segment > 0 && l.Gateway == nil {
 				small[r] = append(small[r], l.tunnelName())
@@ -86,25 +86,11 @@ func tables(node string, all []numbered, rooms map[uint32]room) []table.Table {
 	if len(bridged) == 0 {
 		return []table.Table{fence}
 	}
-	bridge := noLoops(bridged, awayNodes[false], awayNodes[true])
+	bridge := noLoops(bridged, from)
 	if len(small) > 0 {
 		bridge = fit(bridge, table.Chain{Name: "to", Hook: "postrouting"}, table.Chain{Name: "from", Hook: "prerouting"}, small)
 	}
 	return []table.Table{fence, bridge}
-}
-
-// noLoops returns a table that stops a link's own VXLAN packets from entering a tunnel. These packets usually leave the node through the
-// home bridge, and the tunnels are ports of that bridge. If the bridge has not learned the router's MAC address, it floods each packet to
-// all ports. Every tunnel would then encapsulate it again, until the kernel's recursion limit is reached.
-func noLoops(tunnels, away4, away6 []string) table.Table {
-	return table.Table{Family: table.Bridge, Sets: []table.Set{
-		{Name: "tunnels", Type: "ifname", Elements: table.ElementsOf(tunnels...)},
-		{Name: "away4", Type: "ipv4_addr", Elements: table.ElementsOf(away4...)},
-		{Name: "away6", Type: "ipv6_addr", Elements: table.ElementsOf(away6...)},
-	}, Chains: []table.Chain{{Name: "out", Hook: "output", Rules: []string{
-		"oifname @tunnels ip daddr @away4 drop",
-		"oifname @tunnels ip6 daddr @away6 drop",
-	}}}}
 }
 
 // fit adds rules to a table, so that new TCP connections through tunnels send no packets that are too large.

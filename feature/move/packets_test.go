@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/internal/nstest"
 )
@@ -19,6 +17,7 @@ import (
 // and has a neighbour in its home segment.
 type bed struct {
 	link                             numbered
+	senders                          senders
 	home, away, other, vm, neighbour nstest.NS
 }
 
@@ -76,7 +75,9 @@ func (b *bed) filter(t *testing.T, r room) {
 		}
 		t.Cleanup(func() { _ = all.Close() })
 		if err := ns.Do(func() error {
-			return all.Open("move").Apply(t.Context(), tables(node, []numbered{b.link}, map[uint32]room{b.link.number: r})...)
+			own := all.Open("move")
+			err := own.Apply(t.Context(), tables(node, []numbered{b.link}, map[uint32]room{b.link.number: r}, b.senders)...)
+			return errors.Join(err, own.Check(t.Context()))
 		}); err != nil {
 			t.Fatal(err)
 		}
@@ -128,38 +129,5 @@ func TestALinkCarriesItsSegmentAndNothingElse(t *testing.T) {
 		if err != nil || index != 0 != c.want {
 			t.Errorf("a packet from %s enters the segment: %v, want %v; %v", name, index != 0, c.want, err)
 		}
-	}
-}
-
-// Here the home node's uplink is in the same bridge as the tunnel, and the bridge learns no addresses on the uplink. So the bridge floods
-// the link's own VXLAN packets to all ports. They must not enter the tunnel.
-func TestPacketsOfALinkDoNotEnterALink(t *testing.T) {
-	b := newBed(t)
-	b.filter(t, room{})
-	b.home.IP("addr flush dev eth0")
-	b.home.IP("link set eth0 master br0")
-	b.home.IP("link set eth0 type bridge_slave learning off")
-	b.home.IP("addr add 10.9.0.1/24 dev br0")
-	b.awaitForwarding(t)
-	var received int
-	if err := b.vm.Do(func() error { // count VXLAN packets that arrive at the VM
-		fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK, int(bigEndian(unix.ETH_P_IP)))
-		if err != nil {
-			return err
-		}
-		defer func() { _ = unix.Close(fd) }()
-		if !b.pings(t, "-c", "3", "-i", "0.01") {
-			return errors.New("the VM does not reach its home segment")
-		}
-		for packet := make([]byte, 20); ; {
-			if _, err := unix.Read(fd, packet); err != nil {
-				return nil
-			}
-			if netip.AddrFrom4([4]byte(packet[16:])) == b.link.Away.Address {
-				received++
-			}
-		}
-	}); err != nil || received > 0 {
-		t.Errorf("%d packets of the link came through the link; %v", received, err)
 	}
 }

@@ -55,6 +55,7 @@ func (m *mover) reconcile(ctx context.Context) {
 // filter brings the rules for packets of links up to date.
 func (m *mover) filter(ctx context.Context, all []numbered, existing interfaces) error {
 	rooms := map[uint32]room{}
+	from := sendersOf(m.node.View(), all)
 	var about strings.Builder
 	for i := range all {
 		l := &all[i]
@@ -65,11 +66,14 @@ func (m *mover) filter(ctx context.Context, all []numbered, existing interfaces)
 			fmt.Fprintln(&about, l.number, l.Home.Address, l.Away.Address, rooms[l.number])
 		}
 	}
+	if len(rooms) > 0 { // only a home node has rules about senders
+		fmt.Fprintln(&about, from.addresses, from.ports)
+	}
 	key := about.String()
 	if m.rules == key {
 		return nil
 	}
-	if err := m.table.Apply(ctx, tables(m.node.ID, all, rooms)...); err != nil {
+	if err := m.table.Apply(ctx, tables(m.node.ID, all, rooms, from)...); err != nil {
 		return fmt.Errorf("rules for packets of links: %w", err)
 	}
 	m.rules = key

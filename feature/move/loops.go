@@ -1,0 +1,70 @@
+package move
+
+import (
+	"net/netip"
+	"slices"
+	"strconv"
+
+	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/fsm"
+)
+
+// senders describes the home nodes of the whole fleet. Both lists are sorted.
+type senders struct {
+	addresses []netip.Addr // all that these nodes have: WireGuard sends from another address than the link
+	ports     []uint16     // to which they send VXLAN packets
+}
+
+func sendersOf(view *fsm.View, all []numbered) senders {
+	var s senders
+	seen := map[string]bool{}
+	for i := range all {
+		l := &all[i]
+		s.addresses, s.ports = append(s.addresses, l.Home.Address), append(s.ports, l.Port)
+		if n, known := view.Node(l.Home.Node); known && !seen[n.ID] {
+			seen[n.ID] = true
+			s.addresses = append(s.addresses, n.Addresses...)
+		}
+	}
+	slices.SortFunc(s.addresses, netip.Addr.Compare)
+	slices.Sort(s.ports)
+	return senders{slices.Compact(s.addresses), slices.Compact(s.ports)}
+}
+
+// wireGuardData matches WireGuard's data packets. Their UDP payload starts with the message type 4 and three bytes of zero.
+const wireGuardData = "meta l4proto udp @th,64,32 0x4000000"
+
+// noLoops returns a table that keeps the packets that carry links out of the tunnels of the given links.
+//
+// These packets usually leave a home node through the home bridge, and the tunnels are ports of that bridge. If the bridge has not learned
+// the router's MAC address, it floods each packet to all ports, and every tunnel encapsulates it again. If the switch floods, too, two home
+// nodes in one segment do the same with each other's packets.
+func noLoops(links []*numbered, from senders) table.Table {
+	var tunnels, guests, ports []string
+	for _, l := range links {
+		tunnels = append(tunnels, l.tunnelName())
+		for _, mac := range l.MACs {
+			guests = append(guests, mac.String())
+		}
+	}
+	for _, port := range from.ports {
+		ports = append(ports, strconv.Itoa(int(port)))
+	}
+	homes := map[bool][]string{} // key: whether the address is IPv6
+	for _, a := range from.addresses {
+		homes[a.Is6()] = append(homes[a.Is6()], a.String())
+	}
+	return table.Table{Family: table.Bridge, Sets: []table.Set{
+		{Name: "tunnels", Type: "ifname", Elements: table.ElementsOf(tunnels...)},
+		{Name: "guests", Type: "ether_addr", Elements: table.ElementsOf(guests...)},
+		{Name: "homes4", Type: "ipv4_addr", Elements: table.ElementsOf(homes[false]...)},
+		{Name: "homes6", Type: "ipv6_addr", Elements: table.ElementsOf(homes[true]...)},
+		{Name: "ports", Type: "inet_service", Elements: table.ElementsOf(ports...)},
+	}, Chains: []table.Chain{
+		{Name: "out", Hook: "postrouting", Rules: []string{
+			"oifname @tunnels ether daddr != @guests ip saddr @homes4 goto flooded",
+			"oifname @tunnels ether daddr != @guests ip6 saddr @homes6 goto flooded",
+		}},
+		{Name: "flooded", Rules: []string{"udp dport @ports drop", wireGuardData + " drop"}},
+	}}
+}
