@@ -49,7 +49,7 @@ mkdir -p .$MODULES/kernel
 cp $MODULES/modules.* .$MODULES/
 cd $MODULES/kernel
 cp -r --parents net lib crypto arch/x86/crypto drivers/net/veth.ko* drivers/net/tun.ko* drivers/net/wireguard drivers/block/loop.ko* \
-	drivers/net/mac*.ko* drivers/net/tap.ko* fs/overlayfs "$OLDPWD/.$MODULES/kernel/"
+	drivers/net/mac*.ko* drivers/net/tap.ko* drivers/net/vxlan fs/overlayfs "$OLDPWD/.$MODULES/kernel/"
 cd "$OLDPWD"
 find . | cpio -o -H newc --quiet -F "$IMAGE"`
 
