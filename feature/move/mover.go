@@ -31,6 +31,8 @@ type mover struct {
 	second   feature.Table
 	seconds  string // the rules that second has
 
+	unplugged unplugged
+
 	mu        sync.Mutex               // guards the fields below
 	settled   map[string]bool          // guests here that are connected
 	busy      map[string]bool          // guests that are being connected, see alone

@@ -137,8 +137,11 @@ func (i interfaces) port(tap string) string {
 type placement struct{ port, bridge string }
 
 // placements returns the ports of guests on the away node that are not in the bridge of their link. A port stays in the bridge of an older
-// link until works reports that the new one does: otherwise a failed takeover would cost the VM a connection that it still has.
-func placements(node string, all []numbered, existing interfaces, guests map[string][]fsm.NIC, works func(number uint32) bool) []placement {
+// link until works reports that the new one does: otherwise a failed takeover would cost the VM a connection that it still has. A port
+// that is in no bridge is left to its hypervisor, unless it is among the abandoned ones.
+func placements(
+	node string, all []numbered, existing interfaces, guests map[string][]fsm.NIC, abandoned []string, works func(number uint32) bool,
+) []placement {
 	var wrong []placement
 	for vm, nics := range guests {
 		for _, n := range nics {
@@ -149,8 +152,9 @@ func placements(node string, all []numbered, existing interfaces, guests map[str
 			}
 			in, best := existing.master(port), mine[len(mine)-1]
 			present := slices.IndexFunc(mine, func(l numbered) bool { return l.segmentName() == in })
-			attached := in != "" || best.Gateway != nil && existing.has(port) // a routed VM's interface is in no bridge
-			if !attached || best.segmentName() == in || present >= 0 && !works(best.number) {
+			routed := best.Gateway != nil && existing.has(port) // such a VM's interface is never put into a bridge by its hypervisor
+			movable := in != "" || routed || slices.Contains(abandoned, port)
+			if !movable || best.segmentName() == in || present >= 0 && !works(best.number) {
 				continue
 			}
 			if existing.has(best.segmentName()) {

@@ -82,7 +82,7 @@ func TestPlacements(t *testing.T) {
 			one, map[string]string{"vnet0": "fwbr100i0", "fwln100i0": "fwbr100i0", "fwpr100p0": "br0"}, 0, []placement{{"fwpr100p0", "ps7"}},
 		},
 	} {
-		got := placements("b", c.all, have(bridges, c.ports), guests, func(number uint32) bool { return number == c.works })
+		got := placements("b", c.all, have(bridges, c.ports), guests, nil, func(number uint32) bool { return number == c.works })
 		if !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}

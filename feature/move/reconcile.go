@@ -30,7 +30,7 @@ func (m *mover) reconcile(ctx context.Context) {
 	}
 	m.remember(existing, guests)
 	failed = errors.Join(failed, m.route(all, existing, guests))
-	for _, p := range placements(m.node.ID, all, existing, guests, m.works) {
+	for _, p := range placements(m.node.ID, all, existing, guests, m.unplugged.abandoned(existing, guests, time.Now()), m.works) {
 		placed, err := m.kernel.Place(p.port, p.bridge)
 		failed = errors.Join(failed, err)
 		if placed {

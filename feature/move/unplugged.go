@@ -1,0 +1,34 @@
+package move
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// plugTime is how long a hypervisor gets to put a new interface into a bridge. libvirt fails if the interface is in one already.
+const plugTime = time.Second
+
+// unplugged says since when ports of guests are in no bridge. The key is the index of the interface, because names are used again.
+type unplugged map[int]time.Time
+
+// abandoned updates the times, and returns the ports that have been in no bridge for plugTime. No hypervisor is going to connect them:
+// another program has taken them out of their bridge, or has deleted it.
+func (u *unplugged) abandoned(existing interfaces, guests map[string][]fsm.NIC, now time.Time) (ports []string) {
+	since := unplugged{}
+	for _, nics := range guests {
+		for _, n := range nics {
+			port := existing.named[existing.port(n.Tap)]
+			if port.Index == 0 || port.Master != 0 {
+				continue
+			}
+			since[port.Index] = cmp.Or((*u)[port.Index], now)
+			if now.Sub(since[port.Index]) >= plugTime {
+				ports = append(ports, port.Name)
+			}
+		}
+	}
+	*u = since
+	return ports
+}

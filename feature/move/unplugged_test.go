@@ -1,0 +1,37 @@
+package move
+
+import (
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+func TestAPortInNoBridgeIsConnectedAfterAWhile(t *testing.T) {
+	guests := map[string][]fsm.NIC{"web": {{MAC: web, Tap: "vnet0"}}}
+	loose, inPlace := have([]string{"ps7"}, map[string]string{"vnet0": ""}), have([]string{"ps7"}, map[string]string{"vnet0": "ps7"})
+	again := have([]string{"ps7", "br0"}, map[string]string{"vnet0": ""}) // the same name with another index
+	var u unplugged
+	now := time.Now()
+	for _, step := range []struct {
+		name     string
+		after    time.Duration
+		existing interfaces
+		want     []placement
+	}{
+		{"just made", 0, loose, nil},
+		{"the hypervisor still has time", plugTime / 2, loose, nil},
+		{"abandoned", plugTime / 2, loose, []placement{{"vnet0", "ps7"}}},
+		{"connected", 0, inPlace, nil},
+		{"taken out again", plugTime, loose, nil},
+		{"replaced by a new interface", plugTime, again, nil},
+	} {
+		now = now.Add(step.after)
+		abandoned := u.abandoned(step.existing, guests, now)
+		got := placements("b", []numbered{linkTo(7, "b", 1)}, step.existing, guests, abandoned, func(uint32) bool { return true })
+		if !reflect.DeepEqual(got, step.want) {
+			t.Errorf("%s: %v, want %v", step.name, got, step.want)
+		}
+	}
+}
