@@ -280,11 +280,17 @@ func (l *lab) revive(t *testing.T, node string, connected int) {
 // connections counts how often the agent of a node has connected to libvirt.
 func (l *lab) connections(t *testing.T, node string) int {
 	t.Helper()
+	return l.logged(t, node, "connected to libvirt")
+}
+
+// logged counts how often the agent of a node has logged a message.
+func (l *lab) logged(t *testing.T, node, message string) int {
+	t.Helper()
 	b, err := os.ReadFile(l.AgentLog(node))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return bytes.Count(b, []byte(`msg="connected to libvirt"`))
+	return bytes.Count(b, []byte(`msg="`+message+`"`))
 }
 
 // withoutMarker removes the log index, which grows all the time.

@@ -1,6 +1,7 @@
 package qemu
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -9,7 +10,7 @@ import (
 )
 
 // TestAGuestMovesToAnotherSubnet live-migrates a guest to a node in another subnet and back while clients use it, and again while it is
-// blocked.
+// blocked. At the end, libvirtd restarts there.
 func TestAGuestMovesToAnotherSubnet(t *testing.T) {
 	l := ownLab(t, fleet.Options{Prefix: "palsubnet", Nodes: 2, Segments: 2})
 	f := l.Flows(t)
@@ -33,5 +34,20 @@ func TestAGuestMovesToAnotherSubnet(t *testing.T) {
 	l.Move(t, "guest1", "node-2")
 	f.Silent(victims, at)
 	l.Lift(t, "node-1", b.ID)
+	f.Passing(victims)
+
+	connected := l.connections(t, "node-2")
+	if err := l.KillLibvirtd(t.Context(), "node-2"); err != nil {
+		t.Fatal(err)
+	}
+	const message = "connected a VM to its home segment"
+	placed := l.logged(t, "node-2", message)
+	l.revive(t, "node-2", connected)
+	l.Eventually(t, "the agent takes the guest out of the bridge into which libvirtd has put it back", func() error {
+		if l.logged(t, "node-2", message) == placed {
+			return errors.New("its log does not say so")
+		}
+		return nil
+	})
 	f.Passing(victims)
 }
