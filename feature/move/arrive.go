@@ -109,7 +109,7 @@ func (m *mover) join(ctx context.Context, l *numbered, g feature.Guest) error {
 	var err error
 	for _, home := range append([]Home{l.Home}, l.Spares...) {
 		var here bool
-		if here, err = m.hears(ctx, home, m.native(g, l)); here {
+		if here, err = m.hears(ctx, rounds, home, m.native(g, l)); here {
 			return nil
 		}
 		if err == nil && l.impossible != "" {

@@ -94,7 +94,7 @@ func (m *mover) test(ctx context.Context, l *numbered) error {
 				return nil
 			}
 		} else if err == nil {
-			err = fmt.Errorf("no packet from UDP port %d of %s arrives here", l.Port, l.Home.Address)
+			err = l.nothingArrivesHere()
 		}
 		if !loop.Sleep(ctx, againPause) {
 			return err
@@ -104,35 +104,29 @@ func (m *mover) test(ctx context.Context, l *numbered) error {
 
 // heardAtHome returns nil if the home node receives what this node sends into the link.
 func (m *mover) heardAtHome(ctx context.Context, l *numbered) error {
-	t := newToken()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	failed := make(chan error, 1)
-	go func() {
-		for ctx.Err() == nil { // until the answer: it is not known when the home node begins to listen
-			if err := send(l.segmentName(), t.frame); err != nil {
-				failed <- err
-				return
-			}
-			time.Sleep(hearTime / 20)
-		}
-		failed <- nil
-	}()
-	q := hearQuestion{Token: t}
+	q := l.hearAtHome()
+	heard, err := m.arrives(ctx, l.Home.Node, q, func() error { return send(l.segmentName(), q.Token.frame) })
+	if err == nil && !heard {
+		return l.nothingArrivesAtHome()
+	}
+	return err
+}
+
+// hearAtHome returns a question that lets the home node listen for a new token where frames leave the link.
+func (l *numbered) hearAtHome() hearQuestion {
+	q := hearQuestion{Token: newToken()}
 	if l.Gateway != nil {
 		q.Link = l.number
 	}
-	answer, err := ask(ctx, m, l.Home.Node, askHear, q)
-	cancel()
-	switch sent := <-failed; {
-	case err != nil:
-		return err
-	case sent != nil:
-		return sent
-	case answer.Bridge == "":
-		return fmt.Errorf("no packet from here arrives at UDP port %d of %s", l.Port, l.Home.Address)
-	}
-	return nil
+	return q
+}
+
+func (l *numbered) nothingArrivesAtHome() error {
+	return fmt.Errorf("no packet from here arrives at UDP port %d of %s", l.Port, l.Home.Address)
+}
+
+func (l *numbered) nothingArrivesHere() error {
+	return fmt.Errorf("no packet from UDP port %d of %s arrives here", l.Port, l.Home.Address)
 }
 
 // freeNumber returns the number of a new link. If two nodes choose the same one at the same moment, one link overwrites the other, and the

@@ -1,12 +1,14 @@
 package move
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
 )
 
 // ask sends a question to a node and returns the answer. It returns an error if the node does not know the question, because its build is
@@ -23,20 +25,18 @@ func ask[Q, A any](ctx context.Context, m *mover, node string, of fsm.Question[Q
 	return a, nil
 }
 
-// rounds is how often a frame is sent before silence means that the bridges are not in the same segment.
+// rounds is how often a node listens for a frame before silence means that such frames do not reach it.
 const rounds = 3
 
 // hears reports whether a bridge here receives what another node broadcasts in its bridge.
-func (m *mover) hears(ctx context.Context, home Home, on func(index int) bool) (bool, error) {
+func (m *mover) hears(ctx context.Context, attempts int, home Home, on func(index int) bool) (bool, error) {
 	l, err := listen()
 	if err != nil {
 		return false, err
 	}
 	defer func() { _ = l.Close() }()
-	for range rounds {
-		if heard, err := m.hearOnce(ctx, l, home, on); heard || err != nil {
-			return heard, err
-		}
+	if heard, err := within(attempts, func() (bool, error) { return m.hearOnce(ctx, l, home, on) }); heard || err != nil {
+		return heard, err
 	}
 	return false, ctx.Err()
 }
@@ -52,4 +52,32 @@ func (m *mover) hearOnce(ctx context.Context, l *listener, home Home, on func(in
 	}
 	index, err := l.Hear(time.Now().Add(hearTime), t, on)
 	return index != 0, err
+}
+
+// arrives reports whether another node hears the frame that the function sends.
+func (m *mover) arrives(ctx context.Context, node string, q hearQuestion, send func() error) (bool, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	failed := make(chan error, 1)
+	go func() { // repeat the frame until the answer comes, because it is not known when the other node begins to listen
+		err := send()
+		for err == nil && loop.Sleep(ctx, hearTime/20) {
+			err = send()
+		}
+		failed <- err
+	}()
+	answer, err := ask(ctx, m, node, askHear, q)
+	cancel()
+	err = cmp.Or(err, <-failed)
+	return err == nil && answer.Bridge != "", err
+}
+
+// within repeats an attempt to hear a frame, until the frame is heard or the attempt fails. It reports whether the frame was heard.
+func within(attempts int, hear func() (bool, error)) (bool, error) {
+	for range attempts {
+		if heard, err := hear(); heard || err != nil {
+			return heard, err
+		}
+	}
+	return false, nil
 }

@@ -42,8 +42,14 @@ func (m *mover) limit(tunnel string) int {
 	return r.segment + tcpHead
 }
 
-// measure finds out how the largest packets of a VM pass a link, from the home node to the away node.
+// measure finds out how the largest packets of a VM pass a link, from the home node to the away node. It notes no result while not even
+// small packets pass; room then calls it again.
 func (m *mover) measure(ctx context.Context, l *numbered) error {
+	largest := frameHead + l.MTU
+	intoTunnel := func(frame []byte) error { return send(l.tunnelName(), func(net.HardwareAddr) []byte { return frame }) }
+	if works, err := m.passes(ctx, l, smallest, intoTunnel); !works {
+		return err
+	}
 	pathMTU, err := m.kernel.PathMTU(l.Away.Address)
 	if err != nil {
 		return err
@@ -51,16 +57,14 @@ func (m *mover) measure(ctx context.Context, l *numbered) error {
 	whole := false
 	if segmentSize(l, pathMTU) == 0 {
 		pathMTU = usualMTU
-		if whole, err = m.passes(ctx, l, func(frame []byte) error { return sendWhole(l, frame) }); err != nil {
+		if whole, err = m.passes(ctx, l, largest, func(frame []byte) error { return sendWhole(l, frame) }); err != nil {
 			return err
 		}
 	}
 	r := room{}
 	if !whole {
 		r.segment = segmentSize(l, pathMTU)
-		r.pieces, err = m.passes(ctx, l, func(frame []byte) error {
-			return send(l.tunnelName(), func(net.HardwareAddr) []byte { return frame })
-		})
+		r.pieces, err = m.passes(ctx, l, largest, intoTunnel)
 	}
 	if err != nil {
 		return err
@@ -72,28 +76,13 @@ func (m *mover) measure(ctx context.Context, l *numbered) error {
 	return nil
 }
 
-// passes reports whether the away node of a link receives frames of the VM's largest size that are sent by the function.
-func (m *mover) passes(ctx context.Context, l *numbered, send func(frame []byte) error) (bool, error) {
-	t := newToken()
-	frame := t.frame(hardware(l.number, macGuest)) // VXLAN drops what seems to come from its own interface
-	copy(frame, hardware(l.number, macBridge))     // sent to the link's own bridge, because the VM need not see it
-	frame = append(frame, make([]byte, frameHead+l.MTU-len(frame))...)
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	failed := make(chan error, 1)
-	go func() {
-		var err error
-		for err == nil && loop.Sleep(ctx, hearTime/20) { // it is not known when the other node begins to listen
-			err = send(frame)
-		}
-		failed <- err
-	}()
-	answer, err := ask(ctx, m, l.Away.Node, askHear, hearQuestion{Token: t, Link: l.number})
-	cancel()
-	if serr := <-failed; err == nil {
-		err = serr
-	}
-	return err == nil && answer.Bridge != "", err
+// passes reports whether the away node of a link receives frames of a size that are sent by the function.
+func (m *mover) passes(ctx context.Context, l *numbered, size int, send func(frame []byte) error) (bool, error) {
+	q := hearQuestion{Token: newToken(), Link: l.number}
+	frame := q.Token.frame(hardware(l.number, macGuest)) // VXLAN drops what seems to come from its own interface
+	copy(frame, hardware(l.number, macBridge))           // sent to the link's own bridge, because the VM need not see it
+	frame = append(frame, make([]byte, size-len(frame))...)
+	return within(rounds, func() (bool, error) { return m.arrives(ctx, l.Away.Node, q, func() error { return send(frame) }) })
 }
 
 // sendWhole sends a frame through a link, as the kernel does, but in a packet that no router may fragment.
