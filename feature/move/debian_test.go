@@ -9,6 +9,6 @@ import (
 // TestSlowDebiansKernel runs the tests that need a kernel with that of Debian 12, in a virtual machine.
 func TestSlowDebiansKernel(t *testing.T) {
 	const tests = "^(TestKernel|TestFramesReachTheSegment|TestALinkCarriesItsSegmentAndNothingElse|TestPacketsOfLinksDoNotEnterALink" +
-		"|TestARoutedVMKeepsItsGateway|TestASecondAddressLeadsToTheVM)$"
-	nstest.Debian{Modules: []string{"veth", "nf_tables"}, Programs: []string{"ping", "nstat"}}.Run(t, tests)
+		"|TestLargeSegmentsPassInFragments|TestARoutedVMKeepsItsGateway|TestASecondAddressLeadsToTheVM)$"
+	nstest.Debian{Modules: []string{"veth", "nf_tables"}, Programs: []string{"ping", "nstat", "tc"}}.Run(t, tests)
 }

@@ -25,14 +25,14 @@ func kernelOf(t *testing.T, ns nstest.NS) kernel {
 
 // asInstalled limits the calling thread to the rights of the packaged agent, which is not root and can't write below /proc/sys.
 func asInstalled() error {
-	const user, rights = 65534, 1<<unix.CAP_NET_ADMIN | 1<<unix.CAP_NET_RAW
+	const user, network, bpf = 65534, 1<<unix.CAP_NET_ADMIN | 1<<unix.CAP_NET_RAW, 1 << (unix.CAP_BPF - 32)
 	if err := unix.Prctl(unix.PR_SET_KEEPCAPS, 1, 0, 0, 0); err != nil {
 		return err
 	}
 	if _, _, errno := unix.RawSyscall(unix.SYS_SETRESUID, user, user, user); errno != 0 { // of this thread alone
 		return errno
 	}
-	data := [2]unix.CapUserData{{Effective: rights, Permitted: rights}}
+	data := [2]unix.CapUserData{{Effective: network, Permitted: network}, {Effective: bpf, Permitted: bpf}}
 	return unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &data[0])
 }
 

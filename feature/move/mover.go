@@ -31,7 +31,8 @@ type mover struct {
 	second   feature.Table
 	seconds  string // the rules that second has
 
-	unplugged unplugged
+	unplugged   unplugged
+	fragmenting map[int]bool // by index of a tunnel: whether it has the filter that allows fragments
 
 	mu        sync.Mutex               // guards the fields below
 	settled   map[string]bool          // guests here that are connected
@@ -42,6 +43,7 @@ type mover struct {
 	routes    map[fsm.MAC]segment      // segments of VMs' interfaces that this node routes or has routed; noted when another node asks
 	rooms     map[uint32]room          // of links whose home is here
 	announced map[fsm.MAC]uint32       // by interface of a VM, the link that was last announced to the interface's home segment
+	broken    map[Home]string          // why links to a bridge of a home node have stopped working, see watchPaths
 	delays    map[string]time.Duration // of home nodes: how long a packet takes there and back
 }
 

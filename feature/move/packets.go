@@ -1,7 +1,6 @@
 package move
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -39,9 +38,9 @@ type room struct {
 // tables returns the rules for packets of links. rooms has the packet sizes of the links whose home is this node.
 func tables(node string, all []numbered, rooms map[uint32]room, from senders) []table.Table {
 	var names, tunnels, segments []string
-	var bridged []*numbered                                   // links whose tunnels are in this node's own bridges
-	ends := map[bool][]string{}                               // key: whether the address is IPv6
-	small, routed := map[room][]string{}, map[room][]string{} // names of tunnels that are ports of a bridge, and of others
+	var bridged []*numbered                                 // links whose tunnels are in this node's own bridges
+	ends := map[bool][]string{}                             // key: whether the address is IPv6
+	small, routed := map[int][]string{}, map[int][]string{} // by segment size: tunnels that are ports of a bridge, and others
 	for i := range all {
 		l := &all[i]
 		far := l.Away.Address
@@ -53,10 +52,10 @@ func tables(node string, all []numbered, rooms map[uint32]room, from senders) []
 			if l.Gateway == nil {
 				bridged = append(bridged, l)
 			}
-			if r := rooms[l.number]; r.segment > 0 && l.Gateway == nil {
-				small[r] = append(small[r], l.tunnelName())
-			} else if r.segment > 0 {
-				routed[r] = append(routed[r], l.tunnelName())
+			if size := rooms[l.number].segment; size > 0 && l.Gateway == nil {
+				small[size] = append(small[size], l.tunnelName())
+			} else if size > 0 {
+				routed[size] = append(routed[size], l.tunnelName())
 			}
 		default:
 			continue
@@ -94,17 +93,11 @@ func tables(node string, all []numbered, rooms map[uint32]room, from senders) []
 }
 
 // fit adds rules to a table, so that new TCP connections through tunnels send no packets that are too large.
-func fit(t table.Table, to, from table.Chain, small map[room][]string) table.Table {
-	for _, r := range slices.SortedFunc(maps.Keys(small),
-		func(a, b room) int { return cmp.Or(a.segment-b.segment, len(small[a])-len(small[b])) }) {
-		set := table.Set{Name: fmt.Sprint("small", len(t.Sets)), Type: "ifname", Elements: table.ElementsOf(small[r]...)}
+func fit(t table.Table, to, from table.Chain, small map[int][]string) table.Table {
+	for _, size := range slices.Sorted(maps.Keys(small)) {
+		set := table.Set{Name: fmt.Sprint("small", len(t.Sets)), Type: "ifname", Elements: table.ElementsOf(small[size]...)}
 		t.Sets = append(t.Sets, set)
-		lower := fmt.Sprintf("tcp flags syn tcp option maxseg size > %d tcp option maxseg size set %[1]d", r.segment)
-		if r.pieces && t.Family == table.Bridge {
-			// The kernel tells the sender that a packet is too large. If the sender's firewall drops such messages, it would send the same packet
-			// for ever. So this rule clears the flag "don't fragment", and the packet of the link is fragmented.
-			to.Rules = append(to.Rules, fmt.Sprintf("oifname @%s ip protocol tcp ip frag-off & 0x4000 != 0 ip frag-off set 0", set.Name))
-		}
+		lower := fmt.Sprintf("tcp flags syn tcp option maxseg size > %d tcp option maxseg size set %[1]d", size)
 		to.Rules = append(to.Rules, fmt.Sprintf("oifname @%s %s", set.Name, lower))
 		from.Rules = append(from.Rules, fmt.Sprintf("iifname @%s %s", set.Name, lower))
 	}

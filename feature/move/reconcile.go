@@ -52,7 +52,7 @@ func (m *mover) reconcile(ctx context.Context) {
 	}
 }
 
-// filter brings the rules for packets of links up to date.
+// filter brings the rules and tc filters for packets of links up to date.
 func (m *mover) filter(ctx context.Context, all []numbered, existing interfaces) error {
 	rooms := map[uint32]room{}
 	from := sendersOf(m.node.View(), all)
@@ -65,6 +65,9 @@ func (m *mover) filter(ctx context.Context, all []numbered, existing interfaces)
 		if l.Home.Node == m.node.ID || l.Away.Node == m.node.ID {
 			fmt.Fprintln(&about, l.number, l.Home.Address, l.Away.Address, rooms[l.number])
 		}
+	}
+	if err := m.allowFragments(all, rooms, existing); err != nil {
+		m.node.Log.Warn("uploads to a VM that began before its move may stall", "err", err)
 	}
 	if len(rooms) > 0 { // only a home node has rules about senders
 		fmt.Fprintln(&about, from.addresses, from.ports)

@@ -1,0 +1,103 @@
+package move
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/cilium/ebpf"
+	"github.com/cilium/ebpf/asm"
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+)
+
+// TCP connections that began before a move may send packets that are too large for the link. The kernel then tells the sender so. If the
+// sender's firewall drops such messages, it sends the same packet for ever. So the home node clears the flag "don't fragment" of TCP over
+// IPv4, and the packet of the link is fragmented. A tc filter on the tunnel does that, because new kernels, such as Linux 7.3, silently
+// skip an nftables rule that changes this flag.
+
+// allowFragments gives the filter to the tunnels in this node's bridges that need it, and takes it from the others.
+func (m *mover) allowFragments(all []numbered, rooms map[uint32]room, existing interfaces) (failed error) {
+	has := map[int]bool{}
+	for _, l := range of(all, func(l *numbered) bool { return l.Home.Node == m.node.ID && l.Gateway == nil }) {
+		index, r := existing.named[l.tunnelName()].Index, rooms[l.number]
+		if index == 0 {
+			continue
+		}
+		has[index] = r.segment > 0 && r.pieces
+		if had, known := m.fragmenting[index]; known && had == has[index] {
+			continue
+		}
+		if err := m.kernel.AllowFragments(index, has[index]); err != nil { // it is not tried again: the kernel probably can't do it
+			failed = errors.Join(failed, fmt.Errorf("%s: %w", l.tunnelName(), err))
+		}
+	}
+	m.fragmenting = has
+	return failed
+}
+
+// AllowFragments adds the filter to the tunnel with this index, or removes it. The filter needs no running agent.
+func (k kernel) AllowFragments(index int, allow bool) error {
+	qdisc := &netlink.Clsact{
+		QdiscAttrs: netlink.QdiscAttrs{LinkIndex: index, Handle: netlink.MakeHandle(0xffff, 0), Parent: netlink.HANDLE_CLSACT},
+	}
+	if !allow {
+		if err := k.QdiscDel(qdisc); err != nil && !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.EINVAL) { // there may be none
+			return fmt.Errorf("remove the clsact qdisc: %w", err)
+		}
+		return nil
+	}
+	program, err := ebpf.NewProgram(&ebpf.ProgramSpec{Type: ebpf.SchedCLS, Instructions: clearDontFragment()})
+	if err != nil {
+		return fmt.Errorf("load the BPF program that allows fragments: %w", err)
+	}
+	defer func() { _ = program.Close() }() // the filter keeps it
+	if err := k.QdiscAdd(qdisc); err != nil && !errors.Is(err, unix.EEXIST) {
+		return fmt.Errorf("add a clsact qdisc (CONFIG_NET_SCH_INGRESS is needed): %w", err)
+	}
+	err = k.FilterReplace(&netlink.BpfFilter{
+		FilterAttrs: netlink.FilterAttrs{LinkIndex: index, Parent: netlink.HANDLE_MIN_EGRESS, Handle: 1, Priority: 1, Protocol: unix.ETH_P_IP},
+		Fd:          program.FD(), Name: "palisade_fragments", DirectAction: true,
+	})
+	if err != nil {
+		return fmt.Errorf("add the tc filter that allows fragments (CONFIG_NET_CLS_BPF is needed): %w", err)
+	}
+	return nil
+}
+
+// clearDontFragment returns the program of the filter. It gets only frames with IPv4, and lets all of them pass.
+func clearDontFragment() asm.Instructions {
+	const (
+		flagsAt, protocolAt, checksumAt = frameHead + 6, frameHead + 9, frameHead + 10
+		dontFragment                    = 0x4000
+		zero                            = -8 // a place on the stack
+	)
+	return asm.Instructions{
+		asm.Mov.Reg(asm.R6, asm.R1), // LoadAbs expects the packet there
+		asm.LoadAbs(protocolAt, asm.Byte),
+		asm.JNE.Imm(asm.R0, unix.IPPROTO_TCP, "pass"),
+		asm.LoadAbs(flagsAt, asm.Half),
+		asm.JNE.Imm(asm.R0, dontFragment, "pass"),
+
+		// bpf_skb_store_bytes(packet, flagsAt, &zero, 2, 0)
+		asm.StoreImm(asm.RFP, zero, 0, asm.Half),
+		asm.Mov.Reg(asm.R1, asm.R6),
+		asm.Mov.Imm(asm.R2, flagsAt),
+		asm.Mov.Reg(asm.R3, asm.RFP),
+		asm.Add.Imm(asm.R3, zero),
+		asm.Mov.Imm(asm.R4, 2),
+		asm.Mov.Imm(asm.R5, 0),
+		asm.FnSkbStoreBytes.Call(),
+		asm.JNE.Imm(asm.R0, 0, "pass"),
+
+		// bpf_l3_csum_replace(packet, checksumAt, htons(dontFragment), 0, 2)
+		asm.Mov.Reg(asm.R1, asm.R6),
+		asm.Mov.Imm(asm.R2, checksumAt),
+		asm.Mov.Imm(asm.R3, int32(bigEndian(dontFragment))),
+		asm.Mov.Imm(asm.R4, 0),
+		asm.Mov.Imm(asm.R5, 2),
+		asm.FnL3CsumReplace.Call(),
+
+		asm.Mov.Imm(asm.R0, int32(netlink.TC_ACT_OK)).WithSymbol("pass"),
+		asm.Return(),
+	}
+}

@@ -1,0 +1,85 @@
+package move
+
+import (
+	"errors"
+	"io"
+	"net"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/internal/links"
+)
+
+// The neighbour sends full-size segments, because no rule lowers their size, and it does not learn that they are too large for the link.
+func TestLargeSegmentsPassInFragments(t *testing.T) {
+	b := newBed(t)
+	b.awaitForwarding(t)
+	const deaf = "add table ip deaf { chain in { type filter hook input priority 0; icmp type destination-unreachable drop; }; }"
+	if out, err := exec.CommandContext(t.Context(), "ip", "netns", "exec", b.neighbour.Name, "nft", deaf).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	m := &mover{kernel: kernelOf(t, b.home)}
+	m.node.ID = "a"
+	tunnel, err := m.kernel.LinkByName("pv7")
+	if err != nil {
+		t.Fatal(err)
+	}
+	existing := newInterfaces([]links.Link{{Index: tunnel.Attrs().Index, Name: "pv7"}})
+	// set gives the link a room, and reports whether its tunnel has the filter then.
+	set := func(r room) bool {
+		t.Helper()
+		if err := b.home.Do(func() error {
+			return errors.Join(asInstalled(), m.allowFragments([]numbered{b.link}, map[uint32]room{7: r}, existing))
+		}); err != nil {
+			t.Fatal(err)
+		}
+		out, err := exec.CommandContext(t.Context(), "tc", "-n", b.home.Name, "filter", "show", "dev", "pv7", "egress").CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return strings.Contains(string(out), "palisade_fragments")
+	}
+
+	if set(room{}) {
+		t.Error("a link whose path takes all packets has the filter")
+	}
+	set(room{segment: 1390, pieces: true})
+	m.fragmenting = nil // as after a restart of the agent
+	set(room{segment: 1390, pieces: true})
+	const size = 20_000
+	if n, err := b.upload(size); n != size {
+		t.Errorf("%d of %d bytes arrived: %v", n, size, err)
+	}
+	if set(room{segment: 1390}) {
+		t.Error("a link whose path drops fragments has the filter")
+	}
+}
+
+// upload sends bytes from the neighbour to the VM by TCP, and returns how many arrive.
+func (b *bed) upload(size int) (int64, error) {
+	vm := &net.TCPAddr{IP: net.IPv4(10, 8, 0, 2), Port: 80}
+	var server *net.TCPListener
+	if err := b.vm.Do(func() (err error) { server, err = net.ListenTCP("tcp", vm); return err }); err != nil {
+		return 0, err
+	}
+	defer func() { _ = server.Close() }()
+	var client *net.TCPConn
+	if err := b.neighbour.Do(func() (err error) { client, err = net.DialTCP("tcp", nil, vm); return err }); err != nil {
+		return 0, err
+	}
+	defer func() { _ = client.Close() }()
+	conn, err := server.Accept()
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = conn.Close() }()
+	if err := conn.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
+		return 0, err
+	}
+	if _, err := client.Write(make([]byte, size)); err != nil {
+		return 0, err
+	}
+	return io.CopyN(io.Discard, conn, int64(size))
+}
