@@ -69,7 +69,7 @@ func TestRulesMeanWhatTheyMeanForNft(t *testing.T) {
 		`iifname "pv*" counter accept`, `oifname != "pv*" return`, "iifname vnet1 jump other", "iifname @taps goto other",
 		"ip saddr 192.0.2.1 drop", "ip daddr 198.51.100.0/25 drop", "ip6 saddr 2001:db8::1 drop", "ip daddr != 10.0.0.1 drop",
 		"udp dport 4789 ip saddr != @nodes drop", "tcp dport 80-90 drop", "tcp sport 25 drop", "meta l4proto udp th dport 53 drop",
-		"tcp flags syn tcp option maxseg size set 1390", `oifname "pv*" ip frag-off 0x4000 ip frag-off set 0`,
+		"tcp flags syn tcp option maxseg size set 1390", `oifname "pv*" ip frag-off 0x4000 counter`,
 		"tcp flags syn / fin,syn,rst,ack accept", "tcp flags & (syn|rst|ack) == ack update @good { ip daddr . tcp dport . tcp sport }",
 		"ip saddr . tcp sport . tcp dport @good accept",
 		"update @rates { ip saddr limit rate over 5/second } drop", "add @rates { ip daddr }",

@@ -47,7 +47,7 @@ var fields = map[string]field{
 	"arp daddr ether": writable(network("arp", 18, etherAddr)),
 	"arp daddr ip":    writable(network("arp", 24, ipv4Addr)),
 
-	"ip frag-off": checksummed(network("ip", 6, integer16)),
+	"ip frag-off": network("ip", 6, integer16), // not writable: new kernels skip such a rule without an error
 	"ip protocol": network("ip", 9, inetProto),
 	"ip saddr":    translated(network("ip", 12, ipv4Addr)),
 	"ip daddr":    translated(network("ip", 16, ipv4Addr)),
@@ -108,26 +108,15 @@ func transport(needs string, offset uint32, t *datatype) field {
 	return payload(expr.PayloadBaseTransportHeader, needs, offset, t)
 }
 
-// checksummed makes a field of the IPv4 header changeable: the kernel corrects the checksum of the header, which is at offset 10.
-func checksummed(f field) field {
+// translated makes an address in the IPv4 header changeable. The kernel corrects the checksum of the header, which is at offset 10, and
+// those of TCP and UDP, because they cover the address.
+func translated(f field) field {
 	f.store = func(r uint32) expr.Any {
 		p, _ := f.load(0).(*expr.Payload)
 		return &expr.Payload{
 			OperationType: expr.PayloadWrite, SourceRegister: r, Base: p.Base, Offset: p.Offset, Len: p.Len,
-			CsumType: expr.CsumTypeInet, CsumOffset: 10,
+			CsumType: expr.CsumTypeInet, CsumOffset: 10, CsumFlags: unix.NFT_PAYLOAD_L4CSUM_PSEUDOHDR,
 		}
-	}
-	return f
-}
-
-// translated is checksummed for an address: the kernel corrects the checksums of TCP and UDP, too, because they cover it.
-func translated(f field) field {
-	f = checksummed(f)
-	store := f.store
-	f.store = func(r uint32) expr.Any {
-		p, _ := store(r).(*expr.Payload)
-		p.CsumFlags = unix.NFT_PAYLOAD_L4CSUM_PSEUDOHDR
-		return p
 	}
 	return f
 }

@@ -363,7 +363,7 @@ func (r *rule) compare(p part, op expr.CmpOp, value string) error {
 	return nil
 }
 
-// store changes a field: "ip frag-off set 0".
+// store changes a field: "meta mark set 1".
 func (r *rule) store(parts []part) error {
 	p := parts[0]
 	if len(parts) > 1 || p.mask != nil || p.store == nil {
