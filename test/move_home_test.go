@@ -32,6 +32,7 @@ func (l *lab) cutHome(t testing.TB, f *rig.Flows, clients rig.Clients) (home str
 type link struct {
 	Home   string
 	Spares []string
+	Why    string
 }
 
 func (l *lab) links(t testing.TB, guest string) []link {

@@ -1,6 +1,7 @@
 package move
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -57,7 +58,7 @@ func (m *mover) states(_ context.Context, vm string) *map[string]linkState {
 		if l.VM != vm {
 			continue
 		}
-		s := linkState{Delay: m.delay(l.Home.Node), Why: m.tasks.Failure(taskTakeOver + l.id())}
+		s := linkState{Delay: m.delay(l.Home.Node), Why: cmp.Or(m.tasks.Failure(taskTakeOver+l.id()), m.brokenPath(l.Home))}
 		s.Packets, s.Bytes, _ = m.kernel.Carried(l.tunnelName()) // nothing if the link is being removed
 		out[l.id()] = s
 	}

@@ -3,6 +3,7 @@
 package move
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -86,13 +87,13 @@ func parts(m *mover, moves *migrator) feature.Parts {
 	answer(askCapacity.By(m.capacity))
 	p.Loops = []feature.Loop{
 		{Name: "links", Run: m.Run}, {Name: "home nodes", Run: m.watchHomes}, {Name: "connections", Run: m.copyConnections},
-		{Name: "migrations", Run: moves.Run},
+		{Name: "paths of links", Run: m.watchPaths}, {Name: "migrations", Run: moves.Run},
 	}
 	p.Arriving = m.Arriving
 	p.Problems = []feature.Problem{{
 		Code: "vm_not_connected", Severity: fsm.Critical, After: 2 * time.Second,
 		Advice: "See docs/move.md. The nodes must reach each other at the UDP port of [move].",
-		Look:   func(time.Time) string { return m.tasks.Failing() },
+		Look:   func(time.Time) string { return cmp.Or(m.tasks.Failing(), m.brokenPaths()) },
 	}, {
 		Code: "second_address", Severity: fsm.Warning, After: time.Minute,
 		Advice: "See docs/move.md. Check pool and dns in the section [move] of this node's config.",
