@@ -411,6 +411,14 @@ func (f *fleet) add(p members.Peer, base string, tune ...func(id string, o *Opti
 	return n
 }
 
+// steady gives a fleet longer times, so that it keeps its leader while this process stalls. That happens on a busy machine, and when one
+// node is attacked, because all nodes live in this process.
+func steady(_ string, o *Options) {
+	const stall = 5 * time.Second
+	o.Timing.Lease, o.Timing.Heartbeat, o.Timing.Election = stall, stall, stall
+	o.Timing.StuckIO, o.Timing.StuckLead = patience, patience
+}
+
 // diskDir returns a directory on a real disk.
 func diskDir(t testing.TB) string {
 	t.Helper()

@@ -139,15 +139,6 @@ func (f *fleet) addressOf(n *node) (peer, gossip string) {
 // quick gives a fleet handshakes with a short time limit.
 func quick(_ string, o *Options) { o.Timing.Handshake = time.Second }
 
-// steady gives a fleet longer times, so that it keeps its leader while this process stalls. All nodes live in the process, so an attack on
-// one of them, which unpacks 40 MiB or opens 5,000 connections, stalls the others too. If each node had a host of its own, the others would
-// not stall.
-func steady(_ string, o *Options) {
-	const stall = 5 * time.Second
-	o.Timing.Lease, o.Timing.Heartbeat, o.Timing.Election = stall, stall, stall
-	o.Timing.StuckIO, o.Timing.StuckLead = patience, patience
-}
-
 // TestSlowStrangersAtThePeerPort: connections without a certificate get nothing, however many they are and whatever they send.
 func TestSlowStrangersAtThePeerPort(t *testing.T) {
 	f := realFleet(t, 3, quick, steady).start().ready()

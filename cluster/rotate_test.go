@@ -63,12 +63,14 @@ func renew(n *node) error {
 	if !n.c.AuthorityChanged() {
 		return nil
 	}
-	return n.c.Renew(context.Background())
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	return n.c.Renew(ctx)
 }
 
 func TestAuthorityIsRotatedUnderWrites(t *testing.T) {
 	t.Parallel()
-	f := realFleet(t, 3).start().ready()
+	f := realFleet(t, 3, steady).start().ready()
 	old := f.state().CAs[0].ID
 	stop := f.busy()
 	if err := f.follower().c.RotateCA(within(t, patience), "token:test", "local"); err != nil {
@@ -122,7 +124,7 @@ func TestAuthorityIsRotatedUnderWrites(t *testing.T) {
 // TestRenewedCertificateDropsNothing: nodes use the new certificate and refuse the old one, and connections stay open.
 func TestRenewedCertificateDropsNothing(t *testing.T) {
 	t.Parallel()
-	f := realFleet(t, 3).start().ready()
+	f := realFleet(t, 3, steady).start().ready()
 	stop := f.busy()
 	for _, n := range f.nodes {
 		old := n.c.identity.Certificate()

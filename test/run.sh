@@ -102,7 +102,7 @@ web() { # checks the source of the page, and that the committed types and build 
 }
 race() { # without tests that have only one goroutine but would take minutes, and without floods, which the detector slows down
 	CGO_ENABLED=1 go test -race -count=1 -vet=off -timeout 30m -p 1 -skip '^TestSlow|ManyPeers|DamagedStore|^TestPlan|ThousandGuests|TooManyElements|EveryRouteWithEveryCredential' \
-		./agent ./agent/enforcing ./agent/guests ./httpapi ./cluster
+		./cluster ./agent ./agent/enforcing ./agent/guests ./httpapi # cluster first: later, the agents of slow_fleet would starve its raft
 }
 slow() { go test $slow $(pure); }
 fuzz() { test/fuzz.sh 2000x; }
