@@ -41,8 +41,10 @@ const wireGuardData = "meta l4proto udp @th,64,32 0x4000000"
 // nodes in one segment do the same with each other's packets.
 func noLoops(links []*numbered, from senders) table.Table {
 	var tunnels, guests, ports []string
+	homes, away := map[bool][]string{}, map[bool][]string{} // key: whether the address is IPv6
 	for _, l := range links {
 		tunnels = append(tunnels, l.tunnelName())
+		away[l.Away.Address.Is6()] = append(away[l.Away.Address.Is6()], l.Away.Address.String())
 		for _, mac := range l.MACs {
 			guests = append(guests, mac.String())
 		}
@@ -50,13 +52,14 @@ func noLoops(links []*numbered, from senders) table.Table {
 	for _, port := range from.ports {
 		ports = append(ports, strconv.Itoa(int(port)))
 	}
-	homes := map[bool][]string{} // key: whether the address is IPv6
 	for _, a := range from.addresses {
 		homes[a.Is6()] = append(homes[a.Is6()], a.String())
 	}
 	return table.Table{Family: table.Bridge, Sets: []table.Set{
 		{Name: "tunnels", Type: "ifname", Elements: table.ElementsOf(tunnels...)},
 		{Name: "guests", Type: "ether_addr", Elements: table.ElementsOf(guests...)},
+		{Name: "away4", Type: "ipv4_addr", Elements: table.ElementsOf(away[false]...)},
+		{Name: "away6", Type: "ipv6_addr", Elements: table.ElementsOf(away[true]...)},
 		{Name: "homes4", Type: "ipv4_addr", Elements: table.ElementsOf(homes[false]...)},
 		{Name: "homes6", Type: "ipv6_addr", Elements: table.ElementsOf(homes[true]...)},
 		{Name: "ports", Type: "inet_service", Elements: table.ElementsOf(ports...)},
@@ -65,6 +68,11 @@ func noLoops(links []*numbered, from senders) table.Table {
 			"oifname @tunnels ether daddr != @guests ip saddr @homes4 goto flooded",
 			"oifname @tunnels ether daddr != @guests ip6 saddr @homes6 goto flooded",
 		}},
-		{Name: "flooded", Rules: []string{"udp dport @ports drop", wireGuardData + " drop"}},
+		{Name: "flooded", Rules: []string{
+			"udp dport @ports drop",
+			wireGuardData + " drop",
+			"ip daddr @away4 drop", // fragments and IPsec, which have no UDP header
+			"ip6 daddr @away6 drop",
+		}},
 	}}
 }

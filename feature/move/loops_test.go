@@ -26,6 +26,7 @@ func TestPacketsOfLinksDoNotEnterALink(t *testing.T) {
 		ns.IP("neigh add " + router + " lladdr " + nowhere + " dev " + dev)
 		ns.IP("neigh add " + vm + " lladdr " + web.String() + " dev " + dev)
 	}
+	b.home.IP("link set eth0 type bridge_slave learning off fdb_flush") // so the bridge does not know the away node either
 	b.awaitForwarding(t)
 	vxlan, wireGuard := []byte{8, 0, 0, 0, 0, 0, 9, 0}, []byte{4, 0, 0, 0, 1, 2, 3, 4}
 	for name, c := range map[string]struct {
@@ -38,8 +39,9 @@ func TestPacketsOfLinksDoNotEnterALink(t *testing.T) {
 		"WireGuard of this node":         {b.home, router + ":51820", wireGuard, 0},
 		"VXLAN of another home node":     {b.other, router + ":4789", vxlan, 0},
 		"WireGuard of another home node": {b.other, router + ":51820", wireGuard, 0},
+		"anything for the away node":     {b.home, "10.9.0.2:9", []byte("encrypted"), 0},
 		"WireGuard of a node for the VM": {b.home, vm + ":51820", wireGuard, 1},
-		// To the home node, a guest of the VM is an unknown MAC address, like the router.
+		// A VM that is nested in the VM has an unknown MAC address too, like the router.
 		"DNS of a node":            {b.home, router + ":53", []byte("an answer"), 1},
 		"VXLAN of a neighbour":     {b.neighbour, router + ":4789", vxlan, 1},
 		"WireGuard of a neighbour": {b.neighbour, router + ":51820", wireGuard, 1},
@@ -72,7 +74,7 @@ func (b *bed) arriving(t *testing.T, from nstest.NS, to netip.AddrPort, payload 
 		if err := from.Do(send); err != nil {
 			return err
 		}
-		if !b.pings(t) { // its answer passes the link after the packet
+		if !b.pings(t, "-W", "10") { // its answer passes the link after the packet
 			return errors.New("the VM does not reach its home segment")
 		}
 		for packet := make([]byte, 20); ; {
