@@ -92,27 +92,45 @@ func (l *listener) Hear(until time.Time, t token, counts func(index int) bool) (
 	if err != nil {
 		return 0, err
 	}
-	buf := make([]byte, smallest)
-	for {
-		var n int
-		var from unix.Sockaddr
-		var rerr error
-		err := conn.Read(func(fd uintptr) bool {
-			n, from, rerr = unix.Recvfrom(int(fd), buf, 0)
+	var rerr error
+	receive := func(fd uintptr) { index, rerr = nextFrame(int(fd), t, counts) }
+	for err == nil && rerr == nil && index == 0 {
+		err = conn.Read(func(fd uintptr) bool {
+			receive(fd)
 			return !errors.Is(rerr, unix.EAGAIN)
 		})
-		if errors.Is(err, os.ErrDeadlineExceeded) {
-			return 0, nil
-		}
-		if err = errors.Join(err, rerr); err != nil {
-			return 0, fmt.Errorf("packet socket: %w", err)
-		}
-		at, ok := from.(*unix.SockaddrLinklayer)
-		if ok && at.Pkttype != unix.PACKET_OUTGOING && n >= frameHead+len(t) &&
-			token(buf[frameHead:frameHead+len(t)]) == t && counts(at.Ifindex) {
-			return at.Ifindex, nil
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) { // on a busy machine, the frame may have come in time and still be in the queue
+		err, rerr = nil, nil
+		for i := 0; i < queued && err == nil && rerr == nil && index == 0; i++ {
+			err = conn.Control(receive)
 		}
 	}
+	if errors.Is(rerr, unix.EAGAIN) {
+		rerr = nil
+	}
+	if err = errors.Join(err, rerr); err != nil {
+		return 0, fmt.Errorf("packet socket: %w", err)
+	}
+	return index, nil
+}
+
+// queued is the most frames that Hear reads after its time is over. Without a limit, a flood could keep it reading.
+const queued = 256
+
+// nextFrame reads one frame without waiting. It returns the index of its interface if it is the frame that Hear waits for, and 0 otherwise.
+func nextFrame(fd int, t token, counts func(index int) bool) (index int, err error) {
+	buf := make([]byte, smallest)
+	n, from, err := unix.Recvfrom(fd, buf, 0)
+	if err != nil {
+		return 0, err
+	}
+	at, ok := from.(*unix.SockaddrLinklayer)
+	if ok && at.Pkttype != unix.PACKET_OUTGOING && n >= frameHead+len(t) &&
+		token(buf[frameHead:frameHead+len(t)]) == t && counts(at.Ifindex) {
+		return at.Ifindex, nil
+	}
+	return 0, nil
 }
 
 func bigEndian(v uint16) uint16 {

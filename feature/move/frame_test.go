@@ -19,6 +19,7 @@ func TestFramesReachTheSegment(t *testing.T) {
 	for _, ns := range []nstest.NS{near, far} {
 		ns.IP("link set p0 master br0 up")
 	}
+	wait := hearTime
 	hears := func(where nstest.NS) string {
 		t.Helper()
 		var l *listener
@@ -31,7 +32,7 @@ func TestFramesReachTheSegment(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		index, err := l.Hear(time.Now().Add(hearTime), token{2}, func(int) bool { return true })
+		index, err := l.Hear(time.Now().Add(wait), token{2}, func(int) bool { return true })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -53,6 +54,14 @@ func TestFramesReachTheSegment(t *testing.T) {
 	}
 	if on := hears(far); on != "br0" {
 		t.Errorf("a frame of the same segment is heard on %q", on)
+	}
+	wait = -time.Second // as if the listener had not got a processor in time
+	late := ""
+	for i := 0; i < 30 && late == ""; i++ { // the kernel, too, may be late
+		late = hears(far)
+	}
+	if wait = hearTime; late != "br0" {
+		t.Errorf("a frame that waits in the queue is heard on %q", late)
 	}
 	if on := hears(near); on != "" {
 		t.Errorf("the sender hears itself on %s", on)
