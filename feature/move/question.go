@@ -152,7 +152,8 @@ func (m *mover) send(_ context.Context, q sendQuestion) *sendAnswer {
 func (m *mover) hear(ctx context.Context, q hearQuestion) *hearAnswer {
 	address, err := m.address(ctx)
 	if err != nil {
-		return &hearAnswer{}
+		m.node.Log.Warn("can't answer another node's test of a link", "err", err)
+		return nil // an answer would mean that no frame has arrived
 	}
 	l, err := listen()
 	if err != nil {
