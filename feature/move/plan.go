@@ -126,12 +126,15 @@ func (i interfaces) guests(bridge string) bool {
 // port returns the interface that connects a guest with the bridge that the node's uplink is in too. That is the guest's own host
 // interface, unless Proxmox VE's firewall has given the guest a bridge of its own: then it is the cable between both bridges.
 func (i interfaces) port(tap string) string {
-	guest, found := strings.CutPrefix(i.master(tap), "fwbr") // fwbr100i0 has fwln100i0, whose other end is fwpr100p0
-	if cable := "fwpr" + strings.Replace(guest, "i", "p", 1); found && i.has(cable) {
+	guest, found := strings.CutPrefix(i.master(tap), "fwbr")
+	if cable := firewallCable(guest); found && i.has(cable) {
 		return cable
 	}
 	return tap
 }
+
+// firewallCable returns the outer end of the cable from a firewall bridge of Proxmox VE: fwpr100p0 for "100i0", whose bridge is fwbr100i0.
+func firewallCable(guest string) string { return "fwpr" + strings.Replace(guest, "i", "p", 1) }
 
 // placement says which port belongs in which bridge.
 type placement struct{ port, bridge string }

@@ -2,6 +2,7 @@ package move
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -20,7 +21,7 @@ func (u *unplugged) abandoned(existing interfaces, guests map[string][]fsm.NIC, 
 	for _, nics := range guests {
 		for _, n := range nics {
 			port := existing.named[existing.port(n.Tap)]
-			if port.Index == 0 || port.Master != 0 {
+			if port.Index == 0 || port.Master != 0 || existing.leftFirewall(port.Name) {
 				continue
 			}
 			since[port.Index] = cmp.Or((*u)[port.Index], now)
@@ -31,4 +32,11 @@ func (u *unplugged) abandoned(existing interfaces, guests map[string][]fsm.NIC, 
 	}
 	*u = since
 	return ports
+}
+
+// leftFirewall reports whether an interface in no bridge belongs into a firewall bridge of Proxmox VE. In the link's bridge, its packets
+// would bypass that firewall.
+func (i interfaces) leftFirewall(name string) bool {
+	guest := strings.TrimPrefix(strings.TrimPrefix(name, "tap"), "veth")
+	return i.has(firewallCable(guest))
 }

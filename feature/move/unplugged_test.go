@@ -35,3 +35,14 @@ func TestAPortInNoBridgeIsConnectedAfterAWhile(t *testing.T) {
 		}
 	}
 }
+
+func TestNoPortIsConnectedPastItsFirewall(t *testing.T) {
+	guests := map[string][]fsm.NIC{"web": {{MAC: web, Tap: "tap100i0"}}}
+	existing := have([]string{"ps7"}, map[string]string{"tap100i0": "", "fwpr100p0": "ps7"})
+	var u unplugged
+	now := time.Now()
+	u.abandoned(existing, guests, now)
+	if ports := u.abandoned(existing, guests, now.Add(plugTime)); len(ports) != 0 {
+		t.Errorf("%v would be connected without their firewall bridge", ports)
+	}
+}
