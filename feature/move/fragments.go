@@ -1,8 +1,10 @@
 package move
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cilium/ebpf"
 	"github.com/cilium/ebpf/asm"
@@ -24,24 +26,33 @@ func (m *mover) allowFragments(all []numbered, rooms map[uint32]room, existing i
 			continue
 		}
 		has[index] = r.segment > 0 && r.pieces
-		if had, known := m.fragmenting[index]; known && had == has[index] {
-			continue
-		}
-		if err := m.kernel.AllowFragments(index, has[index]); err != nil { // it is not tried again: the kernel probably can't do it
-			failed = errors.Join(failed, fmt.Errorf("%s: %w", l.tunnelName(), err))
+		if had, known := m.fragmenting[index]; !known || had != has[index] {
+			failed = cmp.Or(failed, m.kernel.AllowFragments(index, has[index])) // verify causes the next attempt
 		}
 	}
 	m.fragmenting = has
 	return failed
 }
 
+const fragmentsFilter = "palisade_fragments"
+
 // AllowFragments adds the filter to the tunnel with this index, or removes it. The filter needs no running agent.
 func (k kernel) AllowFragments(index int, allow bool) error {
+	filters, err := k.FilterList(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: index}}, netlink.HANDLE_MIN_EGRESS)
+	if err != nil {
+		return fmt.Errorf("list the tc filters of a tunnel: %w", err)
+	}
+	if allow == slices.ContainsFunc(filters, func(f netlink.Filter) bool {
+		b, isBPF := f.(*netlink.BpfFilter)
+		return isBPF && b.Name == fragmentsFilter
+	}) {
+		return nil
+	}
 	qdisc := &netlink.Clsact{
 		QdiscAttrs: netlink.QdiscAttrs{LinkIndex: index, Handle: netlink.MakeHandle(0xffff, 0), Parent: netlink.HANDLE_CLSACT},
 	}
 	if !allow {
-		if err := k.QdiscDel(qdisc); err != nil && !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.EINVAL) { // there may be none
+		if err := k.QdiscDel(qdisc); err != nil {
 			return fmt.Errorf("remove the clsact qdisc: %w", err)
 		}
 		return nil
@@ -56,7 +67,7 @@ func (k kernel) AllowFragments(index int, allow bool) error {
 	}
 	err = k.FilterReplace(&netlink.BpfFilter{
 		FilterAttrs: netlink.FilterAttrs{LinkIndex: index, Parent: netlink.HANDLE_MIN_EGRESS, Handle: 1, Priority: 1, Protocol: unix.ETH_P_IP},
-		Fd:          program.FD(), Name: "palisade_fragments", DirectAction: true,
+		Fd:          program.FD(), Name: fragmentsFilter, DirectAction: true,
 	})
 	if err != nil {
 		return fmt.Errorf("add the tc filter that allows fragments (CONFIG_NET_CLS_BPF is needed): %w", err)

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vishvananda/netlink"
+
 	"github.com/palisade/palisade/internal/links"
 )
 
@@ -27,7 +29,7 @@ func TestLargeSegmentsPassInFragments(t *testing.T) {
 		t.Fatal(err)
 	}
 	existing := newInterfaces([]links.Link{{Index: tunnel.Attrs().Index, Name: "pv7"}})
-	// set gives the link a room, and reports whether its tunnel has the filter then.
+	// set sets the link's packet sizes, and reports whether its tunnel has the filter then.
 	set := func(r room) bool {
 		t.Helper()
 		if err := b.home.Do(func() error {
@@ -39,14 +41,19 @@ func TestLargeSegmentsPassInFragments(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
-		return strings.Contains(string(out), "palisade_fragments")
+		return strings.Contains(string(out), fragmentsFilter)
 	}
 
 	if set(room{}) {
 		t.Error("a link whose path takes all packets has the filter")
 	}
 	set(room{segment: 1390, pieces: true})
-	m.fragmenting = nil // as after a restart of the agent
+	if err := m.kernel.QdiscDel(&netlink.Clsact{QdiscAttrs: netlink.QdiscAttrs{
+		LinkIndex: tunnel.Attrs().Index, Handle: netlink.MakeHandle(0xffff, 0), Parent: netlink.HANDLE_CLSACT,
+	}}); err != nil {
+		t.Fatal(err)
+	}
+	m.fragmenting = nil // as verify does each second
 	set(room{segment: 1390, pieces: true})
 	const size = 20_000
 	if n, err := b.upload(size); n != size {

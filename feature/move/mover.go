@@ -33,6 +33,7 @@ type mover struct {
 
 	unplugged   unplugged
 	fragmenting map[int]bool // by index of a tunnel: whether it has the filter that allows fragments
+	noFragments string       // the last error about that filter, which is logged only once
 
 	mu        sync.Mutex               // guards the fields below
 	settled   map[string]bool          // guests here that are connected

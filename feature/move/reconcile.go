@@ -66,7 +66,8 @@ func (m *mover) filter(ctx context.Context, all []numbered, existing interfaces)
 			fmt.Fprintln(&about, l.number, l.Home.Address, l.Away.Address, rooms[l.number])
 		}
 	}
-	if err := m.allowFragments(all, rooms, existing); err != nil {
+	if err := m.allowFragments(all, rooms, existing); err != nil && err.Error() != m.noFragments {
+		m.noFragments = err.Error()
 		m.node.Log.Warn("uploads to a VM that began before its move may stall", "err", err)
 	}
 	if len(rooms) > 0 { // only a home node has rules about senders
@@ -93,7 +94,7 @@ func (m *mover) verify(ctx context.Context) {
 		m.node.Log.Warn("another program has changed the rules for second addresses; restoring them", "err", err)
 		m.seconds = "not known"
 	}
-	m.ways = "" // so that reconcile sets the routes anew
+	m.ways, m.fragmenting = "", nil // so that reconcile sets the routes anew, and looks at the tc filters
 	all := stored(m.node.View())
 	plain := onlySeconds(all, func(*numbered) bool { return false }) // reconcile makes cables, after their rules
 	for _, d := range devices(m.node.ID, plain) {
