@@ -38,24 +38,29 @@ func TestSlowAFirewallBreaksLinks(t *testing.T) {
 		f.Unbroken(clients)
 	})
 
-	l.Move(t, "guest3", far) // node-1 routes it
-	if strings.Contains(l.log(t, far), "have stopped working") {
-		t.Error("links were reported as broken while they worked")
-	}
-	for node, want := range map[string]string{home: "no packet from here arrives at UDP port 4789", far: "no packet from UDP port 4789"} {
-		t.Run("closed on "+node, func(t *testing.T) {
-			open := closePort(t, node)
-			t.Logf("reported after %v", l.shows(t, home, far, problem, want))
-			for _, guest := range []string{"guest1", "guest3"} {
+	// Only one link of a path is tested, so one guest at a time is away. node-1 routes guest3.
+	for _, guest := range []string{"guest1", "guest3"} {
+		g, err := l.Guest(guest)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if g.Node != far {
+			l.Move(t, guest, far)
+		}
+		for node, why := range map[string]string{home: "no packet from here arrives at UDP port 4789", far: "no packet from UDP port 4789"} {
+			t.Run(guest+", closed on "+node, func(t *testing.T) {
+				open := closePort(t, node)
+				t.Logf("reported after %v", l.shows(t, home, far, problem, g.VM+" can't reach br0 of node-1 any more: "+why))
 				l.Eventually(t, guest+" has the reason", func() error {
-					if links := l.links(t, guest); len(links) != 1 || !strings.Contains(links[0].Why, want) {
+					if links := l.links(t, guest); len(links) != 1 || !strings.Contains(links[0].Why, why) {
 						return fmt.Errorf("its links: %+v", links)
 					}
 					return nil
 				})
-			}
-			open()
-			l.ended(t, home, far, problem)
-		})
+				open()
+				l.ended(t, home, far, problem)
+			})
+		}
+		l.Move(t, guest, home)
 	}
 }

@@ -47,7 +47,7 @@ func (m *mover) limit(tunnel string) int {
 func (m *mover) measure(ctx context.Context, l *numbered) error {
 	largest := frameHead + l.MTU
 	intoTunnel := func(frame []byte) error { return send(l.tunnelName(), func(net.HardwareAddr) []byte { return frame }) }
-	if works, err := m.passes(ctx, l, smallest, intoTunnel); !works {
+	if works, err := m.passes(ctx, l, rounds, smallest, intoTunnel); !works {
 		return err
 	}
 	pathMTU, err := m.kernel.PathMTU(l.Away.Address)
@@ -57,14 +57,14 @@ func (m *mover) measure(ctx context.Context, l *numbered) error {
 	whole := false
 	if segmentSize(l, pathMTU) == 0 {
 		pathMTU = usualMTU
-		if whole, err = m.passes(ctx, l, largest, func(frame []byte) error { return sendWhole(l, frame) }); err != nil {
+		if whole, err = m.passes(ctx, l, rounds, largest, func(frame []byte) error { return sendWhole(l, frame) }); err != nil {
 			return err
 		}
 	}
 	r := room{}
 	if !whole {
 		r.segment = segmentSize(l, pathMTU)
-		r.pieces, err = m.passes(ctx, l, largest, intoTunnel)
+		r.pieces, err = m.passes(ctx, l, pathRounds, largest, intoTunnel) // a wrong "no" would stall uploads
 	}
 	if err != nil {
 		return err
@@ -77,12 +77,12 @@ func (m *mover) measure(ctx context.Context, l *numbered) error {
 }
 
 // passes reports whether the away node of a link receives frames of a size that are sent by the function.
-func (m *mover) passes(ctx context.Context, l *numbered, size int, send func(frame []byte) error) (bool, error) {
+func (m *mover) passes(ctx context.Context, l *numbered, attempts, size int, send func(frame []byte) error) (bool, error) {
 	q := hearQuestion{Token: newToken(), Link: l.number}
 	frame := q.Token.frame(hardware(l.number, macGuest)) // VXLAN drops what seems to come from its own interface
 	copy(frame, hardware(l.number, macBridge))           // sent to the link's own bridge, because the VM need not see it
 	frame = append(frame, make([]byte, size-len(frame))...)
-	return within(rounds, func() (bool, error) { return m.arrives(ctx, l.Away.Node, q, func() error { return send(frame) }) })
+	return within(attempts, func() (bool, error) { return m.arrives(ctx, l.Away.Node, q, func() error { return send(frame) }) })
 }
 
 // sendWhole sends a frame through a link, as the kernel does, but in a packet that no router may fragment.

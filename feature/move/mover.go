@@ -44,7 +44,7 @@ type mover struct {
 	routes    map[fsm.MAC]segment      // segments of VMs' interfaces that this node routes or has routed; noted when another node asks
 	rooms     map[uint32]room          // of links whose home is here
 	announced map[fsm.MAC]uint32       // by interface of a VM, the link that was last announced to the interface's home segment
-	broken    map[Home]string          // why links to a bridge of a home node have stopped working, see watchPaths
+	broken    map[Home]outage          // paths that carry no packets, see watchPaths
 	delays    map[string]time.Duration // of home nodes: how long a packet takes there and back
 }
 

@@ -3,7 +3,6 @@ package move
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -22,31 +21,43 @@ const (
 	pathTime = 4 * time.Second
 )
 
+// outage describes a path that carries no packets.
+type outage struct {
+	why string
+	vms []string // that use the path
+}
+
 // watchPaths tests whether the links in use still carry packets, until ctx ends. A home node may well answer while its links are broken,
-// for example by a new firewall rule. All links to one bridge of a home node take the same path, so one of them is tested.
+// for example by a new firewall rule. All links to one bridge of a home node take the same path, so only the oldest is tested.
 func (m *mover) watchPaths(ctx context.Context) error {
 	received := map[uint32]uint64{} // by link: how many packets its tunnel had received at the last test
 	for pause := pathInterval; loop.Sleep(ctx, pause); {
-		tested := map[Home]numbered{}
+		paths := map[Home][]numbered{}
 		for _, l := range inUse(m.node.ID, stored(m.node.View()), newInterfaces(m.node.Links.All())) {
-			tested[l.Home] = l
+			paths[l.Home] = append(paths[l.Home], l)
 		}
 		var wg sync.WaitGroup
 		var mu sync.Mutex // guards broken
-		broken, before := map[Home]string{}, received
+		broken, before := map[Home]outage{}, received
 		received = map[uint32]uint64{}
-		for home, l := range tested {
-			s, err := m.kernel.statistics(l.tunnelName())
+		for home, links := range paths {
+			oldest := &links[0]
+			s, err := m.kernel.statistics(oldest.tunnelName())
 			if err != nil {
 				continue // reconcile makes the tunnel again
 			}
-			received[l.number] = s.RxPackets
+			received[oldest.number] = s.RxPackets
 			wg.Go(func() {
-				if err := m.testPath(ctx, &l, s.RxPackets == before[l.number]); err != nil {
-					mu.Lock()
-					defer mu.Unlock()
-					broken[home] = fmt.Sprintf("links to %s of %s have stopped working: %v", home.Bridge, home.Node, err)
+				o := outage{why: m.testPath(ctx, oldest, s.RxPackets == before[oldest.number])}
+				if o.why == "" {
+					return
 				}
+				for i := range links {
+					o.vms = append(o.vms, links[i].VM)
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				broken[home] = o
 			})
 		}
 		wg.Wait()
@@ -58,34 +69,51 @@ func (m *mover) watchPaths(ctx context.Context) error {
 	return nil
 }
 
-// testPath returns an error if frames are lost in a link. It returns nil if that can't be found out: links work without the agent of their
-// home node, and watchHomes notices a node that fails. The direction to this node needs a broadcast, so it is tested only if the link is
-// silent.
-func (m *mover) testPath(ctx context.Context, l *numbered, silent bool) error {
+// testPath returns in which direction frames are lost in a link. It returns "" if none are, or if the home node's agent can't be asked:
+// links work without it, and watchHomes notices a node that fails. If the test takes too long, the last result stays.
+//
+// The direction to this node needs a broadcast. So it is tested only if the link is silent: if its tunnel has received nothing since the
+// last test.
+func (m *mover) testPath(ctx context.Context, l *numbered, silent bool) (why string) {
 	ctx, cancel := context.WithTimeout(ctx, pathTime)
 	defer cancel()
 	q := l.hearAtHome()
 	frame := q.Token.frame(hardware(l.number, macBridge))
 	copy(frame, hardware(l.number, macTunnel)) // sent to the tunnel at home, because the segment need not see it
 	toHome := func() error { return send(l.tunnelName(), func(net.HardwareAddr) []byte { return frame }) }
-	if heard, err := within(pathRounds, func() (bool, error) { return m.arrives(ctx, l.Home.Node, q, toHome) }); !heard && err == nil {
-		return l.nothingArrivesAtHome()
+	lost := l.nothingArrivesAtHome()
+	heard, err := within(pathRounds, func() (bool, error) { return m.arrives(ctx, l.Home.Node, q, toHome) })
+	if heard && silent {
+		lost = l.nothingArrivesHere()
+		heard, err = m.hears(ctx, pathRounds, l.entry(), m.segment(l.number))
 	}
-	if !silent {
-		return nil
+	switch {
+	case heard:
+		return ""
+	case err == nil:
+		return lost.Error()
+	case ctx.Err() != nil:
+		return m.brokenPath(l.Home)
 	}
-	if heard, err := m.hears(ctx, pathRounds, l.entry(), m.segment(l.number)); !heard && err == nil {
-		return l.nothingArrivesHere()
-	}
-	return nil
+	return ""
 }
 
-func (m *mover) setBroken(broken map[Home]string) {
+// describe says which VMs a broken path cuts off, and why.
+func (o outage) describe(home Home) string {
+	const shown = 3
+	vms := strings.Join(o.vms[:min(len(o.vms), shown)], ", ")
+	if len(o.vms) > shown {
+		vms += fmt.Sprintf(" and %d more", len(o.vms)-shown)
+	}
+	return fmt.Sprintf("%s can't reach %s of %s any more: %s", vms, home.Bridge, home.Node, o.why)
+}
+
+func (m *mover) setBroken(broken map[Home]outage) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for home, why := range broken {
-		if m.broken[home] != why {
-			m.node.Log.Warn("VMs do not reach their home segment", "err", why)
+	for home, o := range broken {
+		if m.broken[home].why != o.why {
+			m.node.Log.Warn("the path of links is broken", "err", o.describe(home))
 		}
 	}
 	m.broken = broken
@@ -95,12 +123,17 @@ func (m *mover) setBroken(broken map[Home]string) {
 func (m *mover) brokenPath(home Home) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.broken[home]
+	return m.broken[home].why
 }
 
-// brokenPaths is brokenPath for all home bridges.
+// brokenPaths describes all broken paths, for the status.
 func (m *mover) brokenPaths() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return strings.Join(slices.Sorted(maps.Values(m.broken)), "; ")
+	var all []string
+	for home, o := range m.broken {
+		all = append(all, o.describe(home))
+	}
+	slices.Sort(all)
+	return strings.Join(all, "; ")
 }
