@@ -58,16 +58,18 @@ func (r *Rig) Transfer(t testing.TB, from, to probe.End, span time.Duration) flo
 func (r *Rig) Fragments(t testing.TB) (sum int) {
 	t.Helper()
 	for _, n := range r.Nodes() {
-		out, err := r.Exec(t.Context(), n.Name, "nstat", "-asz", "IpFragCreates")
-		if err != nil {
-			t.Fatal(err)
+		for _, counter := range []string{"IpFragCreates", "Ip6FragCreates"} {
+			out, err := r.Exec(t.Context(), n.Name, "nstat", "-asz", counter)
+			if err != nil {
+				t.Fatal(err)
+			}
+			var head string
+			var created int
+			if _, err := fmt.Sscanf(string(out), "#%s\n"+counter+" %d", &head, &created); err != nil {
+				t.Fatalf("nstat of %s says %q: %v", n.Name, out, err)
+			}
+			sum += created
 		}
-		var head string
-		var created int
-		if _, err := fmt.Sscanf(string(out), "#%s\nIpFragCreates %d", &head, &created); err != nil {
-			t.Fatalf("nstat of %s says %q: %v", n.Name, out, err)
-		}
-		sum += created
 	}
 	return sum
 }
