@@ -15,7 +15,6 @@ const strictFirewall = `add table inet strict { chain forward { type filter hook
 
 // TestSlowConnectionsPassStrictFirewalls moves guests between nodes that drop the packets of connections that they do not know.
 func TestSlowConnectionsPassStrictFirewalls(t *testing.T) {
-	t.Parallel()
 	l := newLab(t, fleet.Options{Prefix: "palstrict", Nodes: 4, Segments: 2, GuestsPerNode: 1, RoutedGuests: 1})
 	for _, node := range nodes {
 		l.run(t, node, "nft", strictFirewall)

@@ -16,8 +16,9 @@ const wireGuardPort = 51820
 
 // TestSlowLinksRunThroughWireGuard sets up the nodes as docs/move.md says: a WireGuard network between them, and each node's address in
 // it in [move]. The links also get another port than the default.
+//
+// It does not run in parallel: beside three other fleets, wireguard-go is too slow for the clients' traffic.
 func TestSlowLinksRunThroughWireGuard(t *testing.T) {
-	t.Parallel()
 	const section, linkPort = "[move]\n", 4790
 	l := newLab(t, fleet.Options{Prefix: "palwg", Nodes: 4, Segments: 2, GuestsPerNode: 1, Config: section})
 	for node, address := range l.wireGuard(t) {
@@ -81,7 +82,7 @@ func (l *lab) wireGuard(t *testing.T) map[string]netip.Addr {
 			"endpoint", fmt.Sprintf("%s:%d", n.Addresses[0], wireGuardPort)}
 	}
 	for node, address := range inside {
-		l.loops(t, node, "exec wireguard-go --foreground wg0")
+		l.loops(t, node, "exec nice -n -10 wireguard-go --foreground wg0") // before the agents, as the kernel's would be
 		settings := []string{"wg", "set", "wg0", "listen-port", strconv.Itoa(wireGuardPort), "private-key", filepath.Join(keys, node)}
 		for other, peer := range peers {
 			if other != node {
