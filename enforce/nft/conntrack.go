@@ -63,7 +63,7 @@ func (k *Connections) List(ctx context.Context, of []netip.Prefix) ([][]byte, er
 
 // Add adds entries that List has returned on another node, so that the connections go on here. Existing entries are kept, or overwritten if
 // replace is set. An existing entry without the offsets of sequence numbers that the new one has is always overwritten: the kernel creates
-// such an entry if a packet arrives before Add is called.
+// such an entry if a packet arrives before Add is called. Afterwards the kernel accepts every sequence number of all these connections.
 func (k *Connections) Add(ctx context.Context, entries [][]byte, replace bool) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -178,8 +178,11 @@ func (k *Connections) add(ctx context.Context, entry []byte, replace bool) error
 		have, found, err := k.get(ctx, entry)
 		_, adjusted := findAttr(have, attrCtAdjust)
 		_, adjusts := findAttr(entry, attrCtAdjust)
-		if err != nil || found && (adjusted || !adjusts) {
+		if err != nil {
 			return err
+		}
+		if found && (adjusted || !adjusts) {
+			return k.loosen(ctx, entry, have)
 		}
 	}
 	if err := k.remove(ctx, entry); err != nil {
@@ -210,6 +213,26 @@ func acceptAnySequence(content []byte) {
 			v[0], v[1] = v[0]|tcpBeLiberal, 0xff // the second byte is the mask of the flags to set, which the kernel lists as 0
 		}
 	}
+}
+
+// loosen makes the kernel accept every sequence number of a TCP connection for which it has the entry have. That entry may be from an
+// earlier stay of the VM. Then its numbers are out of date, and the kernel would treat all packets as invalid.
+func (k *Connections) loosen(ctx context.Context, entry, have []byte) error {
+	info, _ := findAttr(have, nl.CTA_PROTOINFO)
+	tcp, isTCP := findAttr(info, nl.CTA_PROTOINFO_TCP)
+	if flags, _ := findAttr(tcp, nl.CTA_PROTOINFO_TCP_FLAGS_ORIGINAL); !isTCP || len(flags) > 0 && flags[0]&tcpBeLiberal != 0 {
+		return nil
+	}
+	content, outer := openNest(identity(entry), nl.CTA_PROTOINFO)
+	content, inner := openNest(content, nl.CTA_PROTOINFO_TCP)
+	for _, direction := range []uint16{nl.CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, nl.CTA_PROTOINFO_TCP_FLAGS_REPLY} {
+		content = appendAttr(content, direction, []byte{tcpBeLiberal, tcpBeLiberal}) // the flag, and the mask of the flags to set
+	}
+	_, err := k.ask(ctx, nl.IPCTNL_MSG_CT_NEW, netlink.Acknowledge, entry, closeNest(closeNest(content, inner), outer))
+	if errors.Is(err, unix.ENOENT) { // the connection has just ended
+		return nil
+	}
+	return err
 }
 
 // get returns what the kernel has for the addresses, ports and zone of an entry.

@@ -1,6 +1,7 @@
 package nft
 
 import (
+	"io"
 	"net"
 	"net/netip"
 	"regexp"
@@ -81,6 +82,54 @@ func TestConnectionsFollowTheirEntries(t *testing.T) {
 			}
 			testnet.Transfers(t, "after", c)
 		})
+	}
+}
+
+// A VM returns to a node that still has the entry of one of its connections. Meanwhile the connection went on without this node.
+func TestAnOutdatedEntryPassesItsConnectionAgain(t *testing.T) {
+	b := newTestbed(t)
+	b.Host.NS.RunInput(`table inet strict {
+		chain elsewhere { type filter hook prerouting priority -300; }
+		chain forward {
+			type filter hook forward priority 0
+			ct state established,untracked accept
+			tcp flags syn / syn,ack accept
+			meta l4proto tcp drop
+		}
+	}`, "nft", "-f", "-")
+	opened := NewTables(Options{NetNS: b.Host.NS.FD})
+	t.Cleanup(func() { _ = opened.Close() })
+	k := opened.Connections()
+	b.Routed.Echoes(t, 443)
+	c := b.Outside.Connects(t, b.Routed.V4, 443)
+	testnet.Transfers(t, "before", c)
+
+	b.Host.NS.Run("nft", "add rule inet strict elsewhere notrack")
+	_ = c.SetDeadline(time.Now().Add(time.Minute))
+	for buf, i := make([]byte, 16<<10), 0; i < 1024; i++ { // more than any window
+		if _, err := c.Write(buf); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := io.ReadFull(c, buf); err != nil {
+			t.Fatal(err)
+		}
+	}
+	b.Host.NS.Run("nft", "flush chain inet strict elsewhere")
+	_ = c.SetDeadline(time.Now().Add(300 * time.Millisecond))
+	if n, err := exchange(c); err == nil {
+		t.Errorf("%d bytes came back with an outdated entry: the test shows nothing", n)
+	}
+
+	list, err := k.List(t.Context(), []netip.Prefix{netip.PrefixFrom(b.Routed.V4, 32)})
+	if err == nil {
+		err = k.Add(t.Context(), list, false)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = c.SetDeadline(time.Now().Add(20 * time.Second))
+	if n, err := c.Read(make([]byte, 1)); n != 1 { // the echo of the byte that exchange sent
+		t.Fatalf("the connection is broken: %v", err)
 	}
 }
 

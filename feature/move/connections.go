@@ -66,7 +66,8 @@ func (m *mover) copyConnections(ctx context.Context) error {
 }
 
 // copied reports whether a node copies the connections of a VM now. While the VM is still elsewhere, entries that exist here are from an
-// earlier copy or an earlier stay, and are replaced. Once it runs here, the kernel's own entries are the current ones.
+// earlier copy or an earlier stay, and are replaced. Once it runs here, the kernel's own entries may be the current ones, and
+// are kept.
 func copied(vm *fsm.VM, node string, now time.Time) (copies, replace bool) {
 	m := vm.Migration
 	if m == nil || m.To != node || m.From == "" || m.From == node || m.Cold || m.Phase == fsm.MigrationAborted {
