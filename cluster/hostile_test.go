@@ -371,8 +371,15 @@ func (f *fleet) nonsense(t *testing.T) {
 	f.besiege(t, 32<<20, func() {
 		var open []*tls.Conn
 		refused := 0
-		for range 64 + 20 {
+		const preface, noSettings = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "\x00\x00\x00\x04\x00\x00\x00\x00\x00"
+		for i := range 64 + 20 {
+			if i%10 == 0 { // the node closes silent connections, and on a busy machine it would do so before the last one is open
+				for _, conn := range open {
+					_, _ = io.WriteString(conn, noSettings)
+				}
+			}
 			conn := f.stolen(t, to, identity.ProtoRPC)
+			_, _ = io.WriteString(conn, preface+noSettings)
 			_ = conn.SetReadDeadline(time.Now().Add(patience))
 			if _, err := io.ReadFull(conn, make([]byte, 9)); err != nil && !isTimeout(err) { // a SETTINGS frame comes first
 				refused++
