@@ -29,6 +29,9 @@ const (
 // Arriving implements feature.Parts.Arriving: it returns nil once the guest can reach its home segments from this node.
 func (m *mover) Arriving(ctx context.Context, g feature.Guest) error {
 	err := m.arrive(ctx, g)
+	if err == nil {
+		m.copyFirst(ctx, g)
+	}
 	if errors.Is(err, errUnsure) {
 		return nil // receive tries again
 	}

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -63,6 +64,21 @@ func (m *mover) copyConnections(ctx context.Context) error {
 		pause = max(copyInterval, time.Since(began)) // many connections must not keep both nodes busy
 	}
 	return nil
+}
+
+// copyFirst copies a guest's connections once before it arrives. A quick migration could otherwise end before the first round of
+// copyConnections, and if its source failed then, the entries would be lost. The copy leaves the caller at least half of its time.
+func (m *mover) copyFirst(ctx context.Context, g feature.Guest) {
+	if g.From == "" || g.From == m.node.ID {
+		return
+	}
+	limit := copyInterval
+	if deadline, limited := ctx.Deadline(); limited {
+		limit = min(limit, time.Until(deadline)/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	m.copy(ctx, g.ID, g.From, false)
 }
 
 // copied reports whether a node copies the connections of a VM now. While the VM is still elsewhere, entries that exist here are from an
