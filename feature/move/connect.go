@@ -61,12 +61,25 @@ func (m *mover) store(ctx context.Context, l *numbered) error {
 	return m.put(ctx, l, 0)
 }
 
+// putTime limits the storing of a link, and putAttempt one attempt at it. A leader that has lost its power does not close its connections,
+// so a command that was sent to it would wait for 8 s. That is too long for a takeover, and the failed home node may be the leader.
+const putTime, putAttempt = 10 * time.Second, time.Second
+
 // put stores a link. Unless ifRevision is 0, the stored link must still have that revision.
 func (m *mover) put(ctx context.Context, l *numbered, ifRevision uint64) error {
-	key := newToken() // with a key, the command is repeated if the leader fails
-	res, err := m.node.Propose(ctx, fsm.Command{Actor: "node:" + m.node.ID, Key: hex.EncodeToString(key[:]),
-		Op: feature.PutObject(Object, l.id(), l.Link, ifRevision)})
-	return errors.Join(err, refusal(res.Err))
+	ctx, cancel := context.WithTimeout(ctx, putTime)
+	defer cancel()
+	key := newToken() // with a key, the command is applied once, however often it is sent
+	cmd := fsm.Command{Actor: "node:" + m.node.ID, Key: hex.EncodeToString(key[:]), Op: feature.PutObject(Object, l.id(), l.Link, ifRevision)}
+	for {
+		attempt, end := context.WithTimeout(ctx, putAttempt)
+		res, err := m.node.Propose(attempt, cmd)
+		timedOut := attempt.Err() != nil
+		end()
+		if err == nil || !timedOut || ctx.Err() != nil {
+			return errors.Join(err, refusal(res.Err))
+		}
+	}
 }
 
 func refusal(e *fsm.Error) error {
