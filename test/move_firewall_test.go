@@ -13,7 +13,7 @@ const strictFirewall = `add table inet strict { chain forward { type filter hook
 	meta l4proto tcp drop
 }; }`
 
-// TestSlowConnectionsPassStrictFirewalls moves guests between nodes that drop the packets of connections that they do not know.
+// TestSlowConnectionsPassStrictFirewalls moves guests between nodes that drop TCP packets without a conntrack entry.
 func TestSlowConnectionsPassStrictFirewalls(t *testing.T) {
 	l := newLab(t, fleet.Options{Prefix: "palstrict", Nodes: 4, Segments: 2, GuestsPerNode: 1, RoutedGuests: 1})
 	for _, node := range nodes {

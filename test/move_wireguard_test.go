@@ -82,7 +82,7 @@ func (l *lab) wireGuard(t *testing.T) map[string]netip.Addr {
 			"endpoint", fmt.Sprintf("%s:%d", n.Addresses[0], wireGuardPort)}
 	}
 	for node, address := range inside {
-		l.loops(t, node, "exec nice -n -10 wireguard-go --foreground wg0") // before the agents, as the kernel's would be
+		l.loops(t, node, "exec nice -n -10 wireguard-go --foreground wg0") // a higher priority than the agents, as in the kernel
 		settings := []string{"wg", "set", "wg0", "listen-port", strconv.Itoa(wireGuardPort), "private-key", filepath.Join(keys, node)}
 		for other, peer := range peers {
 			if other != node {

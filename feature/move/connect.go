@@ -61,8 +61,8 @@ func (m *mover) store(ctx context.Context, l *numbered) error {
 	return m.put(ctx, l, 0)
 }
 
-// putTime limits the storing of a link, and putAttempt one attempt at it. A leader that has lost its power does not close its connections,
-// so a command that was sent to it would wait for 8 s. That is too long for a takeover, and the failed home node may be the leader.
+// putTime is the timeout for storing a link, and putAttempt is the timeout of each attempt. The failed home node may be the leader. After a
+// power failure it does not close its connections, so without putAttempt a takeover would wait 8 s for its answer.
 const putTime, putAttempt = 10 * time.Second, time.Second
 
 // put stores a link. Unless ifRevision is 0, the stored link must still have that revision.

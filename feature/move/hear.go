@@ -25,7 +25,7 @@ func ask[Q, A any](ctx context.Context, m *mover, node string, of fsm.Question[Q
 	return a, nil
 }
 
-// rounds is how often a node listens for a frame before silence means that such frames do not reach it.
+// rounds is the number of attempts to receive a test frame. If all of them fail, the frame counts as lost.
 const rounds = 3
 
 // hears reports whether a bridge here receives what another node broadcasts in its bridge.
@@ -54,7 +54,7 @@ func (m *mover) hearOnce(ctx context.Context, l *listener, home Home, on func(in
 	return index != 0, err
 }
 
-// arrives reports whether another node hears the frame that the function sends.
+// arrives calls send to send a test frame, and reports whether another node receives it.
 func (m *mover) arrives(ctx context.Context, node string, q hearQuestion, send func() error) (bool, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -72,7 +72,7 @@ func (m *mover) arrives(ctx context.Context, node string, q hearQuestion, send f
 	return err == nil && answer.Bridge != "", err
 }
 
-// within repeats an attempt to hear a frame, until the frame is heard or the attempt fails. It reports whether the frame was heard.
+// within calls hear up to attempts times. It stops when hear reports a frame or returns an error.
 func within(attempts int, hear func() (bool, error)) (bool, error) {
 	for range attempts {
 		if heard, err := hear(); heard || err != nil {

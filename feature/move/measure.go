@@ -76,7 +76,7 @@ func (m *mover) measure(ctx context.Context, l *numbered) error {
 	return nil
 }
 
-// passes reports whether the away node of a link receives frames of a size that are sent by the function.
+// passes gives a test frame of size bytes to send, and reports whether the away node of the link receives it.
 func (m *mover) passes(ctx context.Context, l *numbered, attempts, size int, send func(frame []byte) error) (bool, error) {
 	q := hearQuestion{Token: newToken(), Link: l.number}
 	frame := q.Token.frame(hardware(l.number, macGuest)) // VXLAN drops what seems to come from its own interface

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// pathInterval is the time between two tests of the paths, and brokenInterval that time while a path is broken.
+	// The paths are tested every pathInterval. While one is broken, they are tested every brokenInterval.
 	pathInterval, brokenInterval = 5 * time.Second, 500 * time.Millisecond
-	// pathRounds is how often a node listens for a frame before a path counts as broken. A busy node must not raise a false alarm.
+	// pathRounds test frames in a row must be lost before a path counts as broken, so that a busy node raises no false alarm.
 	pathRounds = 10
 	// pathTime limits one test.
 	pathTime = 4 * time.Second
