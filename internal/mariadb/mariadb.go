@@ -27,6 +27,10 @@ func data(dir string) string { return filepath.Join(dir, "data") }
 // smallLog keeps the server from writing 100 MB before it starts.
 const smallLog = "--innodb-log-file-size=4M"
 
+// tmpdir gives a server its own directory for temporary tables. At its start, a server deletes all temporary tables in that directory, so
+// in /tmp it would delete those of other servers on this machine.
+func tmpdir(dir string) string { return "--tmpdir=" + dir }
+
 // Create makes an empty server in a directory. Its administrator is root, without a password: only the directory protects it. script has
 // SQL statements, one on each line, which the server runs at each start.
 func Create(ctx context.Context, dir, script string) error {
@@ -37,8 +41,7 @@ func Create(ctx context.Context, dir, script string) error {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, "mariadb-install-db", "--no-defaults", "--datadir="+data(dir), "--user=root",
-		"--auth-root-authentication-method=normal", "--skip-test-db",
-		"--skip-name-resolve", smallLog)
+		"--auth-root-authentication-method=normal", "--skip-test-db", "--skip-name-resolve", smallLog, tmpdir(dir))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("mariadb-install-db: %w: %s", err, strings.TrimSpace(string(out)))
 	}
@@ -48,8 +51,8 @@ func Create(ctx context.Context, dir, script string) error {
 // Command returns the command line that runs the server of a directory. options are added for mariadbd.
 func Command(dir string, options ...string) []string {
 	return append([]string{
-		"mariadbd", "--no-defaults", "--user=root", "--datadir=" + data(dir), "--socket=" + Socket(dir), "--pid-file=" +
-			filepath.Join(dir, "db.pid"),
-		"--init-file=" + filepath.Join(dir, "init.sql"), "--skip-networking", "--skip-name-resolve", smallLog,
+		"mariadbd", "--no-defaults", "--user=root", "--datadir=" + data(dir), "--socket=" + Socket(dir),
+		"--pid-file=" + filepath.Join(dir, "db.pid"), "--init-file=" + filepath.Join(dir, "init.sql"),
+		"--skip-networking", "--skip-name-resolve", smallLog, tmpdir(dir),
 	}, options...)
 }

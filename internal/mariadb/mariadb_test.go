@@ -1,0 +1,53 @@
+package mariadb
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+func TestAServerKeepsTheTemporaryTablesOfOthers(t *testing.T) {
+	shared, dir := t.TempDir(), t.TempDir()
+	t.Setenv("TMPDIR", shared)
+	table := filepath.Join(shared, "#sql-temptable-1-1-0.MAD")
+	if err := os.WriteFile(table, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	if err := Create(t.Context(), dir, ""); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(table); err != nil {
+		t.Fatalf("after the creation: %v", err)
+	}
+
+	line := Command(dir)
+	server := exec.CommandContext(t.Context(), line[0], line[1:]...)
+	if err := server.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = server.Wait() }) // the end of the test's context kills it
+	for deadline := time.Now().Add(time.Minute); !greets(Socket(dir)); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("the server does not answer")
+		}
+	}
+	if _, err := os.Stat(table); err != nil {
+		t.Errorf("after the start: %v", err)
+	}
+}
+
+// greets reports whether a server sends its greeting. It listens earlier, before it has finished its start.
+func greets(socket string) bool {
+	c, err := net.Dial("unix", socket)
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	_ = c.SetReadDeadline(time.Now().Add(time.Second))
+	_, err = c.Read(make([]byte, 1))
+	return err == nil
+}
