@@ -80,10 +80,10 @@ func (f *forwarder) giveUp(ctx context.Context, p *forwarded) outcome {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if p.sent {
-		return failed(unknown, fmt.Errorf("sent to %s, no answer: %w", f.peer, ctx.Err()))
+		return failed(unknown, fmt.Errorf("sent to %s, no answer: %w", f.peer, context.Cause(ctx)))
 	}
 	f.queue = slices.DeleteFunc(f.queue, func(q *forwarded) bool { return q == p })
-	return failed(notAppended, ctx.Err())
+	return failed(notAppended, context.Cause(ctx))
 }
 
 // kick starts a call with the queued proposals, if another call is allowed. The caller holds mu.

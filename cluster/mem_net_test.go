@@ -21,6 +21,7 @@ type memNet struct {
 	mu     sync.Mutex
 	worlds map[string]*memEnvironment // environments of the running nodes
 	cuts   map[[2]string]bool         // cut directions: from, to
+	silent string                     // a node that has lost its power: calls to it are neither refused nor answered
 	measures
 }
 
@@ -157,6 +158,20 @@ func (n *memNet) cut(id string, on bool) {
 	}
 }
 
+// powerOff ends a node without closing its connections.
+func (n *memNet) powerOff(node *node) {
+	n.mu.Lock()
+	n.silent = node.id
+	n.mu.Unlock()
+	node.crash()
+}
+
+func (n *memNet) isSilent(id string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.silent == id
+}
+
 func (n *memNet) reach(from, to string) *memEnvironment {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -168,6 +183,10 @@ func (n *memNet) reach(from, to string) *memEnvironment {
 
 // Call calls a peer directly, but encodes the messages as for a real connection. An answer is lost if the connection was cut meanwhile.
 func (w *memEnvironment) Call(ctx context.Context, id, verb string, req, resp proto.Message) error {
+	if w.net.isSilent(id) {
+		<-ctx.Done()
+		return ctx.Err()
+	}
 	to := w.net.reach(w.id, id)
 	if to == nil {
 		return peer.ErrNotSent

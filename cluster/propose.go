@@ -133,6 +133,8 @@ func (c *Cluster) attempt(ctx context.Context, cmd fsm.Command, data []byte) out
 		if f == nil {
 			return failed(notAppended, fmt.Errorf("the leader %q is not known to this node yet", id))
 		}
+		ctx, cancel := c.untilDeposed(ctx, id)
+		defer cancel()
 		return f.do(ctx, data)
 	}
 }

@@ -52,7 +52,12 @@ func (c *Cluster) readIndex(ctx context.Context) (uint64, error) {
 		resp, err := c.onReadIndex(ctx, c.id, &peerpb.ReadIndexRequest{})
 		return resp.GetIndex(), err
 	default:
+		ctx, cancel := c.untilDeposed(ctx, id)
+		defer cancel()
 		resp, err := peer.ReadIndex.Call(ctx, c.rpc, id, &peerpb.ReadIndexRequest{})
+		if err != nil && ctx.Err() != nil {
+			return 0, fmt.Errorf("asked %s, no answer: %w", id, context.Cause(ctx))
+		}
 		return resp.GetIndex(), err
 	}
 }
