@@ -61,25 +61,17 @@ func (m *mover) store(ctx context.Context, l *numbered) error {
 	return m.put(ctx, l, 0)
 }
 
-// putTime is the timeout for storing a link, and putAttempt is the timeout of each attempt. The failed home node may be the leader. After a
-// power failure it does not close its connections, so without putAttempt a takeover would wait 8 s for its answer.
-const putTime, putAttempt = 10 * time.Second, time.Second
+// putTime is the timeout for storing a link.
+const putTime = 10 * time.Second
 
 // put stores a link. Unless ifRevision is 0, the stored link must still have that revision.
 func (m *mover) put(ctx context.Context, l *numbered, ifRevision uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, putTime)
 	defer cancel()
-	key := newToken() // with a key, the command is applied once, however often it is sent
+	key := newToken() // the failed home node may be the leader, and only a command with a key is sent again to the next one
 	cmd := fsm.Command{Actor: "node:" + m.node.ID, Key: hex.EncodeToString(key[:]), Op: feature.PutObject(Object, l.id(), l.Link, ifRevision)}
-	for {
-		attempt, end := context.WithTimeout(ctx, putAttempt)
-		res, err := m.node.Propose(attempt, cmd)
-		timedOut := attempt.Err() != nil
-		end()
-		if err == nil || !timedOut || ctx.Err() != nil {
-			return errors.Join(err, refusal(res.Err))
-		}
-	}
+	res, err := m.node.Propose(ctx, cmd)
+	return errors.Join(err, refusal(res.Err))
 }
 
 func refusal(e *fsm.Error) error {
