@@ -1,10 +1,17 @@
 package move
 
 import (
+	"context"
+	"log/slog"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/links"
 )
 
 func TestCopied(t *testing.T) {
@@ -25,5 +32,50 @@ func TestCopied(t *testing.T) {
 		if copies, replace := copied(&fsm.VM{Migration: c.migration}, "b", now); copies != c.copies || replace != c.replace {
 			t.Errorf("%s: %v, replace %v", name, copies, replace)
 		}
+	}
+}
+
+// addedConnections records the conntrack entries that a node adds.
+type addedConnections struct {
+	feature.Connections
+	entries [][]byte
+}
+
+func (c *addedConnections) Add(_ context.Context, entries [][]byte, _ bool) error {
+	c.entries = append(c.entries, entries...)
+	return nil
+}
+
+func TestConnectionsAreCopiedBeforeAGuestArrives(t *testing.T) {
+	for name, c := range map[string]struct {
+		sourceHangs   bool
+		timeout, most time.Duration // of the hook, and for the copy
+		entries       int
+	}{
+		"the source answers":                   {false, time.Minute, 0, 1},
+		"the source hangs":                     {true, time.Minute, copyInterval, 0},
+		"the source hangs, the hook is urgent": {true, 50 * time.Millisecond, 25 * time.Millisecond, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := apitest.New(t, "a", "b")
+				topic, answer := askTracked.By(func(context.Context, string) *tracked { return &tracked{Entries: [][]byte{{1}}} })
+				f.Peers["a"].Answers, f.Peers["a"].Hangs = map[string]fsm.Answerer{topic: answer}, c.sourceHangs
+				added, log := &addedConnections{}, slog.New(slog.DiscardHandler)
+				m := &mover{
+					node:    feature.Node{ID: "b", View: f.View, Ask: f.Ask, Links: links.New(log), Connections: added, Log: log},
+					settled: map[string]bool{}, busy: map[string]bool{},
+				}
+				m.free = sync.NewCond(&m.mu)
+
+				ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
+				defer cancel()
+				began := time.Now()
+				err := m.Arriving(ctx, feature.Guest{ID: "web", From: "a"})
+				if took := time.Since(began); err != nil || took > c.most || len(added.entries) != c.entries {
+					t.Errorf("%d entries after %v: %v; want %d after at most %v", len(added.entries), took, err, c.entries, c.most)
+				}
+			})
+		})
 	}
 }
