@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
 )
@@ -40,8 +41,8 @@ func TestSlowALinkIsRepaired(t *testing.T) {
 			{home, "ip", "link", "delete", tunnel},
 			{home, "ip", "link", "set", tunnel, "nomaster"},
 		} {
-			t.Log(damage)
 			l.run(t, damage[0], damage[1:]...)
+			t.Logf("%v: UDP passes again after %v", damage, f.Restored(clients.UDP, time.Now()).Round(time.Millisecond))
 			f.Passing(all)
 		}
 
