@@ -19,13 +19,17 @@ func TestNoCallWaitsForALeaderThatLostItsPower(t *testing.T) {
 			return err
 		}
 	}
+	read := func(ctx context.Context, c *Cluster) error {
+		_, err := c.ReadIndex(ctx)
+		return err
+	}
 	for name, c := range map[string]struct {
 		call func(context.Context, *Cluster) error
 		want error
 	}{
 		"a write with a key goes to the new leader": {propose("k"), nil},
 		"a write without a key is not sent again":   {propose(""), fsm.ErrUnknown},
-		"a read goes to the new leader":             {func(ctx context.Context, c *Cluster) error { _, err := c.ReadIndex(ctx); return err }, nil},
+		"a read goes to the new leader":             {read, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
