@@ -24,10 +24,16 @@ func TestSlowAnAppAnswersAtItsNames(t *testing.T) {
 		Command: func(ctx context.Context, argv ...string) (*exec.Cmd, error) {
 			return l.Command(ctx, fleet.Outside, argv...)
 		}})
-	l = newLab(t, fleet.Options{Prefix: "paldomain", Subnet: 61, Nodes: 1, GuestsPerNode: -1, Config: fmt.Sprintf(
-		"[apps]\nlisten = \":7710\"\ndomain = \"apps.example.net\"\ndns_command = [%q]\nresolver = %q\nacme = %q\nacme_roots = %q\n",
-		authority.Program, authority.DNS, authority.Directory, authority.Roots)})
+	const section = "[apps]\nlisten = \":7710\"\n"
+	l = newLab(t, fleet.Options{Prefix: "paldomain", Subnet: 61, Nodes: 1, GuestsPerNode: -1, Config: section})
 	authority.Start(t)
+	// The agent gets its domain only now. It asks for a certificate at once, and after each failed attempt it waits longer.
+	l.reconfigure(t, "node-1", section, fmt.Sprintf(
+		"%sdomain = \"apps.example.net\"\ndns_command = [%q]\nresolver = %q\nacme = %q\nacme_roots = %q\n",
+		section, authority.Program, authority.DNS, authority.Directory, authority.Roots))
+	if err := l.AwaitReady(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	palisade := func(args ...string) string {
 		t.Helper()
 		out, err := l.Palisade(t.Context(), args...)
