@@ -14,7 +14,7 @@ var errDeposed = errors.New("another node is the leader now")
 // has become the leader. A leader that loses its power does not close its connections, and the transport notices that only after 8 s,
 // long after the election.
 //
-// A call always gets Timing.Heartbeat for its answer, because a leader that hands over its leadership still tells the outcome.
+// The call waits for at least Timing.Heartbeat, because a leader that hands over its leadership in an orderly way still answers.
 func (c *Cluster) untilDeposed(ctx context.Context, leader string) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	watch := time.AfterFunc(c.timing.Heartbeat, func() {

@@ -215,8 +215,8 @@ func acceptAnySequence(content []byte) {
 	}
 }
 
-// loosen makes the kernel accept every sequence number of a TCP connection for which it has the entry have. That entry may be from an
-// earlier stay of the VM. Then its numbers are out of date, and the kernel would treat all packets as invalid.
+// loosen makes the kernel accept every sequence number of a TCP connection that it already tracks. The kernel's own entry (have) may be
+// from an earlier stay of the VM. Then its numbers are out of date, and the kernel would treat all packets as invalid.
 func (k *Connections) loosen(ctx context.Context, entry, have []byte) error {
 	info, _ := findAttr(have, nl.CTA_PROTOINFO)
 	tcp, isTCP := findAttr(info, nl.CTA_PROTOINFO_TCP)

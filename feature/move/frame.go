@@ -115,7 +115,7 @@ func (l *listener) Hear(until time.Time, t token, counts func(index int) bool) (
 	return index, nil
 }
 
-// queued is the most frames that Hear reads after its time is over. Without a limit, a flood could keep it reading.
+// queued is the largest number of frames that Hear reads after its deadline. Without a limit, a flood could keep it reading.
 const queued = 256
 
 // nextFrame reads one frame without waiting. It returns the index of its interface if it is the frame that Hear waits for, and 0 otherwise.
