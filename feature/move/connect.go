@@ -61,13 +61,8 @@ func (m *mover) store(ctx context.Context, l *numbered) error {
 	return m.put(ctx, l, 0)
 }
 
-// putTime is the timeout for storing a link.
-const putTime = 10 * time.Second
-
 // put stores a link. Unless ifRevision is 0, the stored link must still have that revision.
 func (m *mover) put(ctx context.Context, l *numbered, ifRevision uint64) error {
-	ctx, cancel := context.WithTimeout(ctx, putTime)
-	defer cancel()
 	key := newToken() // the failed home node may be the leader, and only a command with a key is sent again to the next one
 	cmd := fsm.Command{Actor: "node:" + m.node.ID, Key: hex.EncodeToString(key[:]), Op: feature.PutObject(Object, l.id(), l.Link, ifRevision)}
 	res, err := m.node.Propose(ctx, cmd)
