@@ -27,7 +27,7 @@ func TestSlowAnAppAnswersAtItsNames(t *testing.T) {
 	const section = "[apps]\nlisten = \":7710\"\n"
 	l = newLab(t, fleet.Options{Prefix: "paldomain", Subnet: 61, Nodes: 1, GuestsPerNode: -1, Config: section})
 	authority.Start(t)
-	// The agent gets its domain only now. It asks for a certificate at once, and after each failed attempt it waits longer.
+	// Configure the domain only once the authority runs: the agent asks for a certificate at once, and backs off if that fails.
 	l.reconfigure(t, "node-1", section, fmt.Sprintf(
 		"%sdomain = \"apps.example.net\"\ndns_command = [%q]\nresolver = %q\nacme = %q\nacme_roots = %q\n",
 		section, authority.Program, authority.DNS, authority.Directory, authority.Roots))

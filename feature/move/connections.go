@@ -67,7 +67,7 @@ func (m *mover) copyConnections(ctx context.Context) error {
 }
 
 // copyFirst copies a guest's connections once before it arrives. A quick migration could otherwise end before the first round of
-// copyConnections, and if its source failed then, the entries would be lost. The copy leaves the caller at least half of its time.
+// copyConnections, and if its source failed then, the entries would be lost. The copy takes at most half of the time until ctx ends.
 func (m *mover) copyFirst(ctx context.Context, g feature.Guest) {
 	if g.From == "" || g.From == m.node.ID {
 		return

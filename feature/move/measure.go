@@ -76,7 +76,7 @@ func (m *mover) measure(ctx context.Context, l *numbered) error {
 	return nil
 }
 
-// passes gives a test frame of size bytes to send, and reports whether the away node of the link receives it.
+// passes calls send with a test frame of the given size in bytes, and reports whether the away node of the link receives that frame.
 func (m *mover) passes(ctx context.Context, l *numbered, attempts, size int, send func(frame []byte) error) (bool, error) {
 	q := hearQuestion{Token: newToken(), Link: l.number}
 	frame := q.Token.frame(hardware(l.number, macGuest)) // VXLAN drops what seems to come from its own interface

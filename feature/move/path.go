@@ -15,7 +15,7 @@ import (
 const (
 	// The paths are tested every pathInterval. While one is broken, they are tested every brokenInterval.
 	pathInterval, brokenInterval = 5 * time.Second, 500 * time.Millisecond
-	// pathRounds test frames in a row must be lost before a path counts as broken, so that a busy node raises no false alarm.
+	// pathRounds is how many test frames in a row must be lost before a path counts as broken. With fewer, a busy node could seem cut off.
 	pathRounds = 10
 	// pathTime limits one test.
 	pathTime = 4 * time.Second

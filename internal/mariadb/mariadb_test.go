@@ -40,7 +40,7 @@ func TestAServerKeepsTheTemporaryTablesOfOthers(t *testing.T) {
 	}
 }
 
-// greets reports whether a server sends its greeting. It listens earlier, before it has finished its start.
+// greets reports whether a server sends its greeting. An open socket is not enough: the server opens it before its start is complete.
 func greets(socket string) bool {
 	c, err := net.Dial("unix", socket)
 	if err != nil {
