@@ -92,21 +92,16 @@ func TestAFeatureRefusesAnAnnouncedGuest(t *testing.T) {
 func TestFeaturesAndTheKernelAreAskedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, _ := newPreparer(t)
-		kernel := make(chan struct{})
-		b.observer.arriving = func(ctx context.Context, _ inventory.VM, _ string) error {
-			select {
-			case <-kernel:
-				return nil
-			case <-ctx.Done():
-				return ctx.Err()
-			}
-		}
-		err := b.observer.admit(t.Context(), &arrival{}, vm("vm1", fsm.PhaseIncoming), func(context.Context) error {
-			close(kernel)
+		const each = time.Second
+		slow := func(context.Context) error {
+			time.Sleep(each)
 			return nil
-		})
-		if err != nil {
-			t.Error(err)
+		}
+		b.observer.arriving = func(ctx context.Context, _ inventory.VM, _ string) error { return slow(ctx) }
+		begin := time.Now()
+		err := b.observer.admit(t.Context(), &arrival{}, vm("vm1", fsm.PhaseIncoming), slow)
+		if took := time.Since(begin); err != nil || took != each {
+			t.Errorf("the features and the kernel take %s each, and the guest was admitted after %s: %v", each, took, err)
 		}
 	})
 }
