@@ -43,7 +43,7 @@ func (b *bench) apps(ctx context.Context) (err error) {
 	if err != nil {
 		return errors.Join(err, b.down(ctx))
 	}
-	defer func() { err = errors.Join(err, b.down(ctx)); b.fleet = nil }()
+	defer func() { err = errors.Join(err, b.down(ctx)) }()
 
 	ours, err := b.lendAndRun(ctx)
 	if err != nil {

@@ -231,11 +231,14 @@ func (b *bench) upOf(ctx context.Context, o fleet.Options) (err error) {
 	return nil
 }
 
+// down removes the fleet, unless a part has done that already.
 func (b *bench) down(ctx context.Context) error {
 	if b.fleet == nil {
 		return nil
 	}
-	return b.fleet.Down(context.WithoutCancel(ctx))
+	up := b.fleet
+	b.fleet = nil
+	return up.Down(context.WithoutCancel(ctx))
 }
 
 // medianSync returns the median time of an fdatasync after a write of 4 KiB. A raft log needs at least one for every commit.

@@ -39,7 +39,7 @@ func (b *bench) sense(ctx context.Context) (err error) {
 	if err != nil {
 		return errors.Join(err, b.down(ctx))
 	}
-	defer func() { err = errors.Join(err, b.down(ctx)); b.fleet = nil }()
+	defer func() { err = errors.Join(err, b.down(ctx)) }()
 	return b.beside(ctx, costs)
 }
 
