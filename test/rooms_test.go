@@ -133,6 +133,7 @@ func mayImport() map[string][]string {
 		"feature/apps/tunnel": {"feature/apps/hostapi", "internal/netdump"},
 
 		"feature/notify/gateway/postfixtest": {"internal/nstest"},
+		"feature/upstream/routertest":        {"internal/testnet"},
 	}
 }
 
@@ -158,7 +159,7 @@ func adapts() map[string][]string {
 		"github.com/go-sql-driver/mysql": {"feature/record"},
 		"github.com/wneessen/go-mail":    {"feature/notify/gateway/email"},
 		"github.com/linxGnu/gosmpp":      {"feature/notify/gateway/sms", "feature/notify/gateway/smsctest"},
-		"github.com/osrg/gobgp":          {"feature/upstream/speaker", "feature/upstream/routertest"},
+		"github.com/osrg/gobgp":          {"feature/upstream/speaker"},
 
 		"github.com/google/go-containerregistry": {"feature/apps/image"},
 		"github.com/miekg/dns":                   {"feature/apps/domain", "feature/move"},

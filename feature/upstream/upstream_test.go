@@ -107,10 +107,7 @@ func has(t *testing.T, r *routertest.Router, want ...string) {
 	testnet.WaitFor(t, "the router has "+strings.Join(want, ", "), func() bool {
 		var got []string
 		for line := range strings.Lines(r.Routes()) {
-			route, _, _ := strings.Cut(line, " ")
-			if strings.HasPrefix(line, "[") {
-				route, _, _ = strings.Cut(line, " {")
-			}
+			route, _, _ := strings.Cut(line, ", ")
 			got = append(got, route)
 		}
 		return slices.Equal(got, want)
@@ -148,7 +145,7 @@ func TestARouterDiscardsWhatABlockStops(t *testing.T) {
 	if took := time.Since(begin); took >= time.Second {
 		t.Errorf("a block of the future waits %s for the routers, which get no route yet", took)
 	}
-	has(t, r, "203.0.113.7/32", "203.0.113.8/32", "[destination: 203.0.113.9/32][protocol: ==udp][destination-port: ==53]")
+	has(t, r, "203.0.113.7/32", "203.0.113.8/32", "flow4 { dst 203.0.113.9/32; proto 17; dport 53; }")
 
 	var shown wire.Block
 	f.call("look", http.MethodGet, "/v1/blocks/"+dns.ID, "", &shown)

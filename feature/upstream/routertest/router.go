@@ -1,19 +1,19 @@
-// Package routertest runs the BGP router of gobgp in the process of a test.
+// Package routertest runs BIRD as the BGP router of a test.
 package routertest
 
 import (
 	"context"
-	"log/slog"
+	"fmt"
 	"net"
 	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/osrg/gobgp/v4/api"
-	"github.com/osrg/gobgp/v4/pkg/apiutil"
-	"github.com/osrg/gobgp/v4/pkg/packet/bgp"
-	"github.com/osrg/gobgp/v4/pkg/server"
+	"github.com/palisade/palisade/internal/testnet"
 )
 
 // AS is the router's AS number.
@@ -22,7 +22,8 @@ const AS = 64500
 // Router waits for one neighbour.
 type Router struct {
 	t      testing.TB
-	server *server.BgpServer
+	socket string // BIRD's control socket
+	bird   *exec.Cmd
 	Addr   netip.AddrPort
 }
 
@@ -34,7 +35,7 @@ type Options struct {
 	Local    string // address of both ends; "" is 127.0.0.1
 }
 
-// New starts a router that runs until the test ends.
+// New starts a router that runs until the test ends. It needs Debian's package bird2.
 func New(t testing.TB, o Options) *Router {
 	t.Helper()
 	if o.Local == "" {
@@ -44,58 +45,74 @@ func New(t testing.TB, o Options) *Router {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &Router{t: t, Addr: free.Addr().(*net.TCPAddr).AddrPort()}
+	dir := t.TempDir()
+	r := &Router{t: t, socket: filepath.Join(dir, "control"), Addr: free.Addr().(*net.TCPAddr).AddrPort()}
 	_ = free.Close()
-	r.server = server.NewBgpServer(server.LoggerOption(slog.New(slog.DiscardHandler), new(slog.LevelVar)))
-	go r.server.Serve()
+	path := filepath.Join(dir, "bird.conf")
+	if err := os.WriteFile(path, []byte(config(r.Addr, o)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r.bird = exec.CommandContext(t.Context(), "bird", "-f", "-s", r.socket, "-c", path)
+	r.bird.Stderr = t.Output()
+	if err := r.bird.Start(); err != nil {
+		t.Fatal(err)
+	}
 	t.Cleanup(r.Stop)
-	global := &api.Global{Asn: AS, RouterId: "192.0.2.1", ListenPort: int32(r.Addr.Port()), ListenAddresses: []string{o.Local}}
-	if err := r.server.StartBgp(t.Context(), &api.StartBgpRequest{Global: global}); err != nil {
-		t.Fatal(err)
-	}
-	peer := &api.Peer{
-		Conf:      &api.PeerConf{NeighborAddress: o.Local, PeerAsn: o.AS, AuthPassword: o.Password},
-		Transport: &api.Transport{PassiveMode: true},
-	}
-	kinds := []api.Family_Safi{api.Family_SAFI_UNICAST}
-	if o.FlowSpec {
-		kinds = append(kinds, api.Family_SAFI_FLOW_SPEC_UNICAST)
-	}
-	for _, kind := range kinds {
-		for _, version := range []api.Family_Afi{api.Family_AFI_IP, api.Family_AFI_IP6} {
-			family := &api.Family{Afi: version, Safi: kind}
-			peer.AfiSafis = append(peer.AfiSafis, &api.AfiSafi{Config: &api.AfiSafiConfig{Family: family, Enabled: true}})
-		}
-	}
-	if err := r.server.AddPeer(t.Context(), &api.AddPeerRequest{Peer: peer}); err != nil {
-		t.Fatal(err)
-	}
+	testnet.WaitFor(t, "BIRD listens", func() bool {
+		out, err := r.ask("show protocols neighbour")
+		return err == nil && strings.Contains(out, "Passive")
+	})
 	return r
 }
 
-// Stop ends the router.
-func (r *Router) Stop() { _ = r.server.StopBgp(context.Background(), &api.StopBgpRequest{}) }
+// config returns BIRD's configuration. With multihop, BIRD takes routes whose next hop it can't reach.
+func config(listen netip.AddrPort, o Options) string {
+	families := []string{"ipv4", "ipv6"}
+	if o.FlowSpec {
+		families = append(families, "flow4", "flow6")
+	}
+	lines := []string{
+		"router id 192.0.2.1;", "flow4 table flows4;", "flow6 table flows6;", "protocol device { }",
+		"protocol bgp neighbour {",
+		fmt.Sprintf("local %s port %d as %d;", listen.Addr(), listen.Port(), AS),
+		fmt.Sprintf("neighbor %s as %d;", listen.Addr(), o.AS),
+		"multihop;", "passive;", "strict bind;",
+	}
+	if o.Password != "" {
+		lines = append(lines, fmt.Sprintf("password %q;", o.Password))
+	}
+	for _, family := range families {
+		lines = append(lines, family+" { import all; export none; };")
+	}
+	return strings.Join(append(lines, "}"), "\n")
+}
 
-// Routes returns what the neighbour has announced, one route a line, with its attributes as gobgp writes them.
+func (r *Router) ask(command string) (string, error) {
+	out, err := exec.CommandContext(context.WithoutCancel(r.t.Context()), "birdc", "-s", r.socket, command).CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("birdc %s: %w: %s", command, err, out)
+	}
+	return string(out), nil
+}
+
+// Stop ends the router.
+func (r *Router) Stop() { _, _ = r.bird.Process.Kill(), r.bird.Wait() } // both fail if it has ended already
+
+// Routes returns what the neighbour has announced, sorted, one route a line. The destination and each attribute are written as BIRD writes
+// them, with a comma and a space between them.
 func (r *Router) Routes() string {
-	var lines []string
-	for _, family := range []bgp.Family{bgp.RF_IPv4_UC, bgp.RF_IPv6_UC, bgp.RF_FS_IPv4_UC, bgp.RF_FS_IPv6_UC} {
-		table := apiutil.ListPathRequest{TableType: api.TableType_TABLE_TYPE_GLOBAL, Family: family}
-		err := r.server.ListPath(table, func(prefix bgp.NLRI, paths []*apiutil.Path) {
-			for _, p := range paths {
-				words := []string{prefix.String()}
-				for _, a := range p.Attrs {
-					if a.GetType() != bgp.BGP_ATTR_TYPE_MP_REACH_NLRI {
-						words = append(words, a.String())
-					}
-				}
-				lines = append(lines, strings.Join(words, " "))
-			}
-		})
-		if err != nil {
-			return err.Error()
+	out, err := r.ask("show route all table all")
+	if err != nil {
+		return err.Error()
+	}
+	var routes []string
+	for line := range strings.Lines(out) {
+		if attribute, ok := strings.CutPrefix(line, "\tBGP."); ok {
+			routes[len(routes)-1] += ", " + strings.TrimSpace(attribute)
+		} else if destination, _, ok := strings.Cut(line, " [neighbour "); ok {
+			routes = append(routes, strings.TrimSpace(strings.TrimSuffix(destination, "unreachable")))
 		}
 	}
-	slices.Sort(lines)
-	return strings.Join(lines, "\n")
+	slices.Sort(routes)
+	return strings.Join(routes, "\n")
 }

@@ -72,25 +72,29 @@ func TestRoutesComeAndGo(t *testing.T) {
 	s.Announce([]Route{
 		{To: v4}, {To: v6}, {To: v4, Protocol: 17}, {To: v4, Protocol: 17, First: 53, Last: 53}, {To: v6, Protocol: 6, First: 100, Last: 200},
 	})
-	const discard = " {Origin: i} {AsPath: 4200000001} {Extcomms: [discard]}"
+	const (
+		path    = ", origin: IGP, as_path: 4200000001"
+		discard = path + ", local_pref: 100, ext_community: (generic, 0x80060000, 0x0)" // a traffic rate of 0, RFC 8955
+		route6  = "2001:db8::7/128" + path + ", next_hop: 100::1, local_pref: 100, community: (65535,666)"
+	)
 	has(t, r,
-		"2001:db8::7/128 {Origin: i} {AsPath: 4200000001} {Communities: blackhole}",
-		"203.0.113.7/32 {Origin: i} {AsPath: 4200000001} {Communities: blackhole} {Nexthop: 192.0.2.66}",
-		"[destination: 2001:db8::7/128/0][protocol: ==tcp][destination-port: >=100&<=200]"+discard,
-		"[destination: 203.0.113.7/32][protocol: ==udp]"+discard,
-		"[destination: 203.0.113.7/32][protocol: ==udp][destination-port: ==53]"+discard)
+		route6,
+		"203.0.113.7/32"+path+", next_hop: 192.0.2.66, local_pref: 100, community: (65535,666)",
+		"flow4 { dst 203.0.113.7/32; proto 17; dport 53; }"+discard,
+		"flow4 { dst 203.0.113.7/32; proto 17; }"+discard,
+		"flow6 { dst 2001:db8::7/128; next header 6; dport 100..200; }"+discard)
 	const all = "2001:db8::7/128: had\n2001:db8::7/128 tcp/100-200: had\n" +
 		"203.0.113.7/32: had\n203.0.113.7/32 udp: had\n203.0.113.7/32 udp/53: had"
 	testnet.WaitFor(t, "the router has acknowledged all", func() bool { return receipts(s) == all })
 	s.Announce([]Route{{To: v4, Protocol: 17}})
-	has(t, r, "[destination: 203.0.113.7/32][protocol: ==udp]"+discard)
+	has(t, r, "flow4 { dst 203.0.113.7/32; proto 17; }"+discard)
 	s.Announce(nil)
 	has(t, r)
 	if got := receipts(s); got != "" {
 		t.Errorf("after the withdrawal there are receipts:\n%s", got)
 	}
 	s.Announce([]Route{{To: v6}})
-	has(t, r, "2001:db8::7/128 {Origin: i} {AsPath: 4200000001} {Communities: blackhole}")
+	has(t, r, route6)
 	stop()
 	has(t, r)
 }
@@ -100,7 +104,7 @@ func TestAPeerThatTakesLess(t *testing.T) {
 	r := routertest.New(t, routertest.Options{AS: routertest.AS})
 	s, _ := speak(t, Options{Peer: r.Addr, PeerAS: routertest.AS, LocalAS: routertest.AS})
 	s.Announce([]Route{{To: v4}, {To: v6}, {To: v4, Protocol: 17}})
-	has(t, r, "203.0.113.7/32 {Origin: i} {AsPath: } {LocalPref: 200} {Communities: blackhole} {Nexthop: 127.0.0.1}")
+	has(t, r, "203.0.113.7/32, origin: IGP, as_path:, next_hop: 127.0.0.1, local_pref: 200, community: (65535,666)")
 	const want = "2001:db8::7/128: there is no next hop for IPv6\n" +
 		"203.0.113.7/32: had\n203.0.113.7/32 udp: the peer has not negotiated FlowSpec for IPv4"
 	testnet.WaitFor(t, "all receipts are there", func() bool { return receipts(s) == want })
