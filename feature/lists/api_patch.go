@@ -53,7 +53,7 @@ func patchList(ctx context.Context, f httpapi.Fleet, in *patchListInput) (*patch
 	set := old.Patch(add.set, remove.set)
 	out := &written{result: compare(v, old, set), index: v.Index()}
 	out.result.Merged = add.merged + remove.merged
-	out.result.Skipped, out.result.Problems = add.bad+remove.bad, skipped
+	out.result.Skipped, out.result.Problems = add.Bad+remove.Bad, skipped
 	if in.DryRun {
 		out.result.List = httpapi.ShowList(v, l)
 		if rev != 0 && rev != l.Revision {
@@ -133,15 +133,15 @@ func (in *patchListInput) entries() (add, remove parsed, skipped []wire.ListProb
 				return add, remove, skipped, httpapi.RefuseField("body."+part.name, nil, "%s", firstLine(err))
 			}
 		}
-		part.to.set, part.to.merged = part.to.content()
-		for _, p := range part.to.problems {
+		part.to.set, part.to.merged = part.to.Set()
+		for _, p := range part.to.Problems {
 			bad = append(bad, wire.FieldError{Location: fmt.Sprintf("body.%s[%d]", part.name, p.Line-1), Message: p.Detail,
 				Value: httpapi.Echo(p.Text)})
 		}
-		skipped = append(skipped, part.to.problems...)
+		skipped = append(skipped, problemsOf(&part.to.parser)...)
 	}
 	if len(bad) > 0 && !in.SkipInvalid {
-		p := noPrefixes(add.bad+remove.bad, "entry", "entries")
+		p := noPrefixes(add.Bad+remove.Bad, "entry", "entries")
 		p.Errors = bad
 		return add, remove, skipped, p
 	}

@@ -78,10 +78,10 @@ func replaceList(ctx context.Context, f httpapi.Fleet, in *putListInput, r *http
 	if err := read(&p, r.Body, in.ContentType, in.Column); err != nil {
 		return nil, err
 	}
-	if p.bad > 0 && !in.SkipInvalid {
+	if p.Bad > 0 && !in.SkipInvalid {
 		return nil, badLines(&p)
 	}
-	set, merged := p.content()
+	set, merged := p.Set()
 	if set.Len() > fsm.MaxListPrefixes {
 		return nil, httpapi.RefuseField("body", nil, "has %d prefixes, a list has at most %d", set.Len(), fsm.MaxListPrefixes)
 	}
@@ -95,8 +95,8 @@ func replaceList(ctx context.Context, f httpapi.Fleet, in *putListInput, r *http
 	l, old, known := v.List(in.Name)
 	stale := rev != 0 && (!known || rev != l.Revision)
 	out := &written{result: compare(v, old, set), index: v.Index()}
-	out.result.Merged, out.result.Skipped, out.result.Problems = merged, p.bad, append(out.result.Problems, p.problems...)
-	out.result.Guarded += p.reserved
+	out.result.Merged, out.result.Skipped, out.result.Problems = merged, p.Bad, append(out.result.Problems, problemsOf(&p)...)
+	out.result.Guarded += p.Reserved
 	out.result.List.Name = in.Name
 	if known {
 		out.result.List = httpapi.ShowList(v, l)
@@ -134,7 +134,7 @@ func commitContent(ctx context.Context, f httpapi.Fleet, in *putListInput, v *fs
 		origin = l.Origin
 	}
 	if known && origin == l.Origin {
-		if op, small := patchFrom(l, old, set); small {
+		if op, small := fsm.PatchFrom(l, old, set); small {
 			op.Force = in.Force
 			res, err := f.Commit(ctx, op)
 			if err != nil || res.Err == nil || res.Err.Code != fsm.CodeRevision || in.IfMatch != "" {
@@ -145,7 +145,7 @@ func commitContent(ctx context.Context, f httpapi.Fleet, in *putListInput, v *fs
 	}
 	// The content goes to all nodes in parts, one after the other, so that heartbeats and other writes need not wait for the whole.
 	upload := rand.Text()
-	for op := range uploadOps(upload, in.Name, origin, set) {
+	for op := range fsm.UploadOps(upload, in.Name, origin, set) {
 		if res, err := f.Repeat(ctx, op); err != nil || res.Err != nil {
 			abort(ctx, f, upload)
 			return res, err

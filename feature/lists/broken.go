@@ -19,8 +19,8 @@ import (
 // build would decide differently.
 func broken(v *fsm.View, name string, set fsm.PrefixSet, text *parser) *fsm.Error {
 	reason := ""
-	if text != nil && text.bad > 0 && set.Len() == 0 {
-		reason = "the new content " + text.fault() // even if the list is not blocked: the text may be an error page
+	if text != nil && text.Bad > 0 && set.Len() == 0 {
+		reason = "the new content " + text.Fault() // even if the list is not blocked: the text may be an error page
 	}
 	for b := range v.OpenOn(fsm.Target{List: name}) {
 		if reason == "" {
@@ -57,8 +57,8 @@ func loss(v *fsm.View, user *fsm.Block, updated fsm.PrefixSet, text *parser) str
 		return ""
 	}
 	blocked := fmt.Sprintf("block %s holds the list, which has %s, and the new content ", user.ID, entryCount(old.Len()))
-	if text != nil && text.fault() != "" {
-		return blocked + text.fault()
+	if text != nil && text.Fault() != "" {
+		return blocked + text.Fault()
 	}
 	if updated.Len() == 0 {
 		return blocked + "has no entry"
@@ -68,8 +68,8 @@ func loss(v *fsm.View, user *fsm.Block, updated fsm.PrefixSet, text *parser) str
 	least := uint64(old.Len()) * uint64(share) // in hundredths of an entry
 	if uint64(updated.Len())*100 < least && uint64(covered(old, updated))*100 < least {
 		blocked += "has " + entryCount(updated.Len())
-		if text != nil && text.last > 0 {
-			blocked += fmt.Sprintf(", the last on line %d", text.last)
+		if text != nil && text.LastLine() > 0 {
+			blocked += fmt.Sprintf(", the last on line %d", text.LastLine())
 		}
 		return blocked + fmt.Sprintf(": less than %d %%, which is the fleet's min_list_share", share)
 	}

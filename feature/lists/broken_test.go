@@ -60,7 +60,7 @@ func TestABrokenFileIsRefused(t *testing.T) {
 				s.Apply(fsm.PutSettings{Settings: settings})
 			}
 			before, _ := parse(t, c.before)
-			for op := range uploadOps("up", "feed", "", before) {
+			for op := range fsm.UploadOps("up", "feed", "", before) {
 				s.Apply(op)
 			}
 			s.Apply(fsm.CommitList{Upload: "up"})

@@ -56,11 +56,11 @@ func noPrefixes(n int, one, many string) *wire.Problem {
 
 // badLines returns the refusal of a list with invalid lines, and names them.
 func badLines(p *parser) *wire.Problem {
-	out := noPrefixes(p.bad, "line", "lines")
-	if fault := p.fault(); fault != "" { // for example an HTML page: don't suggest to leave out most of its lines
+	out := noPrefixes(p.Bad, "line", "lines")
+	if fault := p.Fault(); fault != "" { // for example an HTML page: don't suggest to leave out most of its lines
 		out = httpapi.Refuse(wire.CodeInvalid, "the content %s; nothing was changed", fault)
 	}
-	for _, bad := range p.problems {
+	for _, bad := range p.Problems {
 		out.Errors = append(out.Errors, wire.FieldError{Location: fmt.Sprintf("line %d", bad.Line), Message: bad.Detail,
 			Value: httpapi.Echo(bad.Text)})
 	}
@@ -105,4 +105,12 @@ func (w *written) preview(v *fsm.View, c change, refused *fsm.Error, force bool)
 func firstLine(err error) string {
 	line, _, _ := strings.Cut(err.Error(), "\n")
 	return line
+}
+
+// problemsOf returns the invalid entries of a text as the API shows them.
+func problemsOf(p *parser) (all []wire.ListProblem) {
+	for _, problem := range p.Problems {
+		all = append(all, wire.ListProblem(problem))
+	}
+	return all
 }

@@ -243,7 +243,7 @@ func (l *loader) update(ctx context.Context, name string, f *feed, now time.Time
 			return err
 		}
 		if changed {
-			set, _ := p.content()
+			set, _ := p.Set()
 			f.waiting = &loaded{set, p}
 		}
 		if f.waiting == nil {
@@ -255,14 +255,14 @@ func (l *loader) update(ctx context.Context, name string, f *feed, now time.Time
 	if refused := broken(l.node.View(), list.Name, set, p); refused != nil {
 		return errors.New(refused.Detail)
 	}
-	switch fault := p.fault(); {
+	switch fault := p.Fault(); {
 	case fault != "": // broken accepts this for a list that no block uses yet, but nobody checks the content of a feed before a block uses it
 		return errors.New("the new content " + fault)
 	case set.Len() > fsm.MaxListPrefixes:
 		return fmt.Errorf("it has %d prefixes, a list has at most %d", set.Len(), fsm.MaxListPrefixes)
-	case p.bad > 0:
-		first := p.problems[0]
-		note = strings.TrimPrefix(fmt.Sprintf("%s; %d lines were left out, for example line %d: %s", note, p.bad, first.Line, first.Detail), "; ")
+	case p.Bad > 0:
+		first := p.Problems[0]
+		note = strings.TrimPrefix(fmt.Sprintf("%s; %d lines were left out, for example line %d: %s", note, p.Bad, first.Line, first.Detail), "; ")
 	}
 	revision, err := l.replace(ctx, list, old, set)
 	if err != nil {

@@ -16,7 +16,7 @@ func parse(t *testing.T, text string) (fsm.PrefixSet, *parser) {
 	if err := readText(p, strings.NewReader(text), maxContentBytes, ""); err != nil {
 		t.Fatal(err)
 	}
-	set, _ := p.content()
+	set, _ := p.Set()
 	return set, p
 }
 
@@ -27,11 +27,11 @@ func TestParser(t *testing.T) {
 	}; !slices.Equal(got, want) {
 		t.Errorf("the list has %v, want %v", got, want)
 	}
-	if p.bad != 4 || p.reserved != 3 {
-		t.Errorf("%d bad and %d reserved, want 4 and 3", p.bad, p.reserved)
+	if p.Bad != 4 || p.Reserved != 3 {
+		t.Errorf("%d bad and %d reserved, want 4 and 3", p.Bad, p.Reserved)
 	}
 	var lines []int
-	for _, problem := range p.problems {
+	for _, problem := range p.Problems {
 		lines = append(lines, problem.Line)
 		if problem.Text == "" || problem.Detail == "" {
 			t.Errorf("line %d is not explained: %+v", problem.Line, problem)
@@ -40,16 +40,16 @@ func TestParser(t *testing.T) {
 	if !slices.Equal(lines, []int{4, 5, 6, 8}) {
 		t.Errorf("bad lines %v", lines)
 	}
-	if _, many := parse(t, "192.0.2.1\n"+strings.Repeat("x\n", 500)); many.bad != 500 || len(many.problems) != maxProblems {
-		t.Errorf("%d lines are invalid, and %d of them are reported", many.bad, len(many.problems))
+	if _, many := parse(t, "192.0.2.1\n"+strings.Repeat("x\n", 500)); many.Bad != 500 || len(many.Problems) != fsm.MaxListProblems {
+		t.Errorf("%d lines are invalid, and %d of them are reported", many.Bad, len(many.Problems))
 	}
 	// One part of a range that is too wide makes the whole range invalid.
 	var wide parser
 	if err := wide.Add(1, "range", []netip.Prefix{netip.MustParsePrefix("1.0.0.0/8"), netip.MustParsePrefix("2.0.0.0/7")}); err != nil ||
-		wide.bad != 1 {
+		wide.Bad != 1 {
 		t.Errorf("%+v, %v", wide, err)
 	}
-	if set, _ := wide.content(); set.Len() != 0 {
+	if set, _ := wide.Set(); set.Len() != 0 {
 		t.Errorf("a part of an invalid entry is on the list: %v", slices.Collect(set.All()))
 	}
 }
@@ -62,8 +62,8 @@ func TestMostlyUnreadable(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if fault := p.fault(); !strings.Contains(fault, "3 of 5 entries") || !strings.Contains(p.problems[2].Detail, "before it begins") {
-		t.Errorf("the fault is %q, the problems are %+v", fault, p.problems)
+	if fault := p.Fault(); !strings.Contains(fault, "3 of 5 entries") || !strings.Contains(p.Problems[2].Detail, "before it begins") {
+		t.Errorf("the fault is %q, the problems are %+v", fault, p.Problems)
 	}
 }
 
@@ -71,7 +71,7 @@ func TestMostlyUnreadable(t *testing.T) {
 func TestPrivateNetworksAreTakenInParts(t *testing.T) {
 	set, p := parse(t, "fc00::/7\n")
 	first, ok := set.Covering(netip.MustParsePrefix("fdff:ffff::1/128"))
-	if set.Len() != 512 || p.bad != 0 || !ok || first.Bits() != fsm.MinPrefixBits6 {
-		t.Errorf("%d entries, %d bad, %v", set.Len(), p.bad, first)
+	if set.Len() != 512 || p.Bad != 0 || !ok || first.Bits() != fsm.MinPrefixBits6 {
+		t.Errorf("%d entries, %d bad, %v", set.Len(), p.Bad, first)
 	}
 }

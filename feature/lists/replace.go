@@ -18,7 +18,7 @@ func (l *loader) replace(ctx context.Context, list *fsm.List, old, set fsm.Prefi
 	if refused := l.node.View().Widened(list.Name, set); refused != nil {
 		return 0, refused // without this check, the commit would be refused after every node has stored the upload
 	}
-	if op, small := patchFrom(list, old, set); small && list.Origin == list.Source.URL {
+	if op, small := fsm.PatchFrom(list, old, set); small && list.Origin == list.Source.URL {
 		return l.commit(ctx, op)
 	}
 	id := rand.Text()
@@ -30,7 +30,7 @@ func (l *loader) replace(ctx context.Context, list *fsm.List, old, set fsm.Prefi
 }
 
 func (l *loader) upload(ctx context.Context, id string, list *fsm.List, set fsm.PrefixSet) (revision uint64, err error) {
-	for op := range uploadOps(id, list.Name, list.Source.URL, set) {
+	for op := range fsm.UploadOps(id, list.Name, list.Source.URL, set) {
 		if err := l.part(ctx, op); err != nil {
 			return 0, err
 		}

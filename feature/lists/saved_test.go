@@ -15,10 +15,10 @@ func readAll(text string) (string, error) {
 		return "", err
 	}
 	var faults []error
-	for _, bad := range p.problems {
+	for _, bad := range p.Problems {
 		faults = append(faults, errors.New(bad.Text+": "+bad.Detail))
 	}
-	set, _ := p.content()
+	set, _ := p.Set()
 	var entries []string
 	for e := range set.All() {
 		entries = append(entries, e.String())

@@ -28,7 +28,7 @@ func TestUploadAndPatchLeadToTheSame(t *testing.T) {
 			return setOf(rapid.IntRange(0, 900).Draw(t, name), rapid.IntRange(1, 9).Draw(t, "each of "+name))
 		}
 		before, after := draw("was"), draw("is")
-		op, ok := patchFrom(&fsm.List{Name: "feed"}, before, after)
+		op, ok := fsm.PatchFrom(&fsm.List{Name: "feed"}, before, after)
 		if !ok {
 			t.Fatal("a small change does not fit an op")
 		}
@@ -44,7 +44,7 @@ func TestUploadAndPatchLeadToTheSame(t *testing.T) {
 			t.Fatal("the patch leads to another content")
 		}
 		var up []byte
-		for op := range uploadOps("u", "feed", "", after) {
+		for op := range fsm.UploadOps("u", "feed", "", after) {
 			if c, chunk := op.(fsm.AddListChunk); chunk {
 				up = append(up, c.Prefixes...)
 			}
@@ -53,7 +53,7 @@ func TestUploadAndPatchLeadToTheSame(t *testing.T) {
 			t.Fatalf("the upload leads to another content: %v", err)
 		}
 	})
-	if _, ok := patchFrom(&fsm.List{}, fsm.PrefixSet{}, setOf(fsm.MaxListPatch+100, 1)); ok {
+	if _, ok := fsm.PatchFrom(&fsm.List{}, fsm.PrefixSet{}, setOf(fsm.MaxListPatch+100, 1)); ok {
 		t.Error("a patch of more prefixes than allowed")
 	}
 }
