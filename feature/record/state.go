@@ -158,6 +158,9 @@ type NodeRecord struct {
 	State
 }
 
+// NodeState is another name of NodeRecord.
+type NodeState = NodeRecord
+
 func show(ctx context.Context, f httpapi.Fleet, in *input) (*feature.Output[Record], error) {
 	answers, silent, err := httpapi.AskAll(ctx, f, askState, struct{}{}, in.Node)
 	if err != nil {

@@ -4,35 +4,17 @@ package webhook
 import (
 	"bytes"
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/base64"
-	"errors"
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/internal/outbound"
 )
 
-// secretPrefix begins the secrets of webhooks. The signature, its headers and the form of the secret are those of
-// https://www.standardwebhooks.com, for which there are libraries in many languages.
-const secretPrefix = "whsec_"
-
 // Key returns the key in the secret of a webhook.
-func Key(secret string) ([]byte, error) {
-	const minBytes, maxBytes = 24, 64
-	text, ok := strings.CutPrefix(secret, secretPrefix)
-	key, err := base64.StdEncoding.DecodeString(text)
-	if !ok || err != nil || len(key) < minBytes || len(key) > maxBytes {
-		return nil, errors.New("want " + secretPrefix + " and 24 to 64 random bytes in base64, for example from: echo " + secretPrefix +
-			"$(openssl rand -base64 32)")
-	}
-	return key, nil
-}
+func Key(secret string) ([]byte, error) { return gateway.WebhookKey(secret) }
 
 // Program receives messages as signed JSON documents.
 type Program struct {
@@ -62,8 +44,5 @@ func (p *Program) Send(ctx context.Context, m gateway.Message) (answer string, e
 
 // Signature returns the signature of a webhook, in base64.
 func Signature(key []byte, id, at string, document []byte) string {
-	h := hmac.New(sha256.New, key)
-	_, _ = h.Write([]byte(id + "." + at + ".")) // never fails
-	_, _ = h.Write(document)
-	return base64.StdEncoding.EncodeToString(h.Sum(nil))
+	return gateway.Signature(key, id, at, document)
 }
