@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -20,7 +21,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
+
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/promisetest"
 )
 
 const (
@@ -262,6 +267,7 @@ func TestSlowPrometheusReadsTheFleet(t *testing.T) {
 	metrics := string(l.raw(t, leader, "GET", "/metrics", "").body)
 	promtool(t, strings.NewReader(metrics), "check", "metrics")
 	documented(t, metrics)
+	promisetest.Keep(t, "testdata/promised-metrics.txt", shapes(t, metrics), *update)
 	p.rules(t, l, "")
 
 	if err := l.KillAgent(t.Context(), follower, syscall.SIGTERM); err != nil {
@@ -362,4 +368,26 @@ func documented(t *testing.T, metrics string) {
 			t.Errorf("docs/operating.md has %s, but a node does not export it, even after operations of every kind", name)
 		}
 	}
+}
+
+var update = flag.Bool("update", false, "add new metrics to the list of those that are promised")
+
+// shapes returns a line for each of our metrics with its type, and one for each of its labels.
+func shapes(t *testing.T, metrics string) (lines []string) {
+	t.Helper()
+	parser := expfmt.NewTextParser(model.UTF8Validation)
+	families, err := parser.TextToMetricFamilies(strings.NewReader(metrics))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, family := range families {
+		if !strings.HasPrefix(name, "palisade_") {
+			continue
+		}
+		lines = append(lines, name+" "+strings.ToLower(family.GetType().String()))
+		for _, label := range family.GetMetric()[0].GetLabel() {
+			lines = append(lines, name+" label "+label.GetName())
+		}
+	}
+	return lines
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
-var update = flag.Bool("update", false, "write docs/openapi.json")
+var update = flag.Bool("update", false, "write docs/openapi.json, and add to the lists of what is promised")
 
 // withFeatures adds the API parts of all features to the options of a server.
 func withFeatures(o httpapi.Options) httpapi.Options {
