@@ -7,14 +7,14 @@ LDFLAGS  := -s -w -X main.version=$(VERSION)
 BIN      := bin
 DEMO_DIR ?= /var/tmp/palisade-demo
 
-.PHONY: help build package release demo demo-down deps check test test-all test-rest soak bench lint web generate fuzz clean
+.PHONY: help build package release demo demo-down deps check test test-all test-rest release-check soak bench lint web generate fuzz clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## build bin/palisade (a static binary; needs only Go)
 	@mkdir -p $(BIN)
-	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/palisade ./cmd/palisade
+	GOGC=400 $(GO) build -trimpath -gcflags=all=-dwarf=false -ldflags '$(LDFLAGS)' -o $(BIN)/palisade ./cmd/palisade
 
 package: ## build the packages for Debian and RHEL in dist, for amd64 and arm64, with the lists of their libraries, and what billing systems install (needs only Go)
 	@deploy/debian/build.sh
@@ -40,7 +40,7 @@ deps: ## install the Debian packages that the tests need
 check: ## under 2 minutes, without root: format, vet, the packages without kernel or cluster
 	@test/run.sh check
 
-test: ## as root, at most 15 minutes: what a change is likely to break, on real fleets, with real packets
+test: ## as root, at most 10 minutes: what a change is likely to break, on real fleets, with real packets
 	@$(MAKE) --no-print-directory -j2 deps build
 	@test/run.sh test
 
@@ -49,8 +49,12 @@ test-all: test test-rest ## make test, and the rest: linter, race detector, fuzz
 test-rest: deps build
 	@test/run.sh rest
 
-soak: deps build ## 500 restarts of an agent under 90,000 packets/s, 1,000 migrations of light guests and 100 live ones of QEMU guests with faults (SOAK=--help lists the options)
+release-check: deps build ## what only a release needs: arm64, equal bytes of two builds, go install from git, an upgrade from the oldest release
+	@test/run.sh release
+
+soak: deps build ## 500 restarts of an agent under 90,000 packets/s, 1,000 migrations of light guests, 100 between subnets and 100 live ones of QEMU guests, with faults (SOAK=--help lists the options)
 	PALISADE_BINARY=$(CURDIR)/$(BIN)/palisade $(GO) run ./test/soak/cmd/soak $(SOAK)
+	$(if $(SOAK),,@test/run.sh soak)
 
 bench: build ## measure latency, throughput and scale, as ratios to this disk and to etcd
 	@deploy/install-deps.sh bench

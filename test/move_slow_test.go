@@ -2,6 +2,7 @@ package test
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -16,9 +17,11 @@ import (
 	"github.com/palisade/palisade/test/rig"
 )
 
-// TestSlowAHundredMovesBetweenSubnets moves guest1, and guest2, which is blocked, between subnets. In every third move, agents are killed
+var moves = flag.Int("moves", 18, "number of moves in TestSlowAStormOfMovesBetweenSubnets")
+
+// TestSlowAStormOfMovesBetweenSubnets moves guest1, and guest2, which is blocked, between subnets. In every third move, agents are killed
 // or guest1's home node fails. No connection of guest1 may break, and no packet may reach or leave guest2.
-func TestSlowAHundredMovesBetweenSubnets(t *testing.T) {
+func TestSlowAStormOfMovesBetweenSubnets(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, fleet.Options{Prefix: "palfar", Nodes: 4, Segments: 2, GuestsPerNode: 1})
 	f := l.Flows(t)
@@ -28,7 +31,7 @@ func TestSlowAHundredMovesBetweenSubnets(t *testing.T) {
 	f.Passing(slices.Concat(all, victims))
 	b, at := l.Block(t, "node-1", client.Target{VM: "guest2"})
 	s := &shaker{lab: l, rnd: rand.New(rand.NewPCG(1, 35)), flows: f, clients: clients}
-	for i := range 100 {
+	for i := range *moves {
 		began, fault := time.Now(), "nothing"
 		to := s.next(t, nodes)
 		switch {

@@ -13,10 +13,12 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
 )
 
-// releases returns the agents of earlier releases, the last one first. test/run.sh builds them from the commits that test/previous names.
+// releases returns the agents of the earlier releases that the running stage tests. test/run.sh builds them from the commits that
+// test/previous names.
 func releases(t *testing.T) []string {
 	t.Helper()
 	list := filepath.SplitList(os.Getenv("PALISADE_PREVIOUS"))
@@ -33,22 +35,27 @@ func TestAnUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 
 func TestSlowUpgradesFromEarlierReleasesAndBack(t *testing.T) {
 	t.Parallel()
-	earlier := releases(t)[1:]
-	if len(earlier) == 0 {
-		t.Fatal("PALISADE_PREVIOUS has only one release")
-	}
-	for i, old := range earlier {
+	for i, old := range releases(t) {
 		upgradeAndBack(t, fmt.Sprintf("palup%d", i+1), old)
 	}
 }
 
+func TestReleaseUpgradesFromTheOldestReleaseAndBack(t *testing.T) {
+	upgradeAndBack(t, "palupold", releases(t)[0])
+}
+
 // upgradeAndBack follows docs/upgrade.md on a fleet of an earlier release. It upgrades one node after the other, while blocks are written
 // and packets are sent. Then one node goes back, then two together, then all. In each mix, the fleet elects a leader, all nodes have the
-// same state, and blocks and tokens can be made through every node. At last the upgrade is made final.
+// same state, and blocks and tokens can be made through every node. At last the upgrade is made final. If both builds have the same
+// format, it is final from the start.
 func upgradeAndBack(t *testing.T, prefix, old string) {
 	l := newLab(t, fleet.Options{Prefix: prefix, GuestsPerNode: 2, Binary: old})
 	l.readsPackageConfig(t, old)
 	b, err := shared.Binaries()
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, err := l.Clients["node-1"].Node(t.Context(), "node-1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,12 +69,10 @@ func upgradeAndBack(t *testing.T, prefix, old string) {
 	}
 	load.end(t)
 	l.works(t)
-	l.Eventually(t, "the upgrade waits", func() error {
-		if text := l.on(t, all[0], "", 0, "status"); !strings.Contains(text, "not final: nodes can go back until") {
-			return errors.New(text)
-		}
-		return nil
-	})
+	newFormat := before.Format < fsm.Format
+	if newFormat {
+		l.awaitUnfinishedUpgrade(t, "status")
+	}
 
 	for _, nodes := range [][]string{all[:1], all[1:], all} {
 		for _, binary := range []string{old, b.Palisade} {
@@ -78,38 +83,52 @@ func upgradeAndBack(t *testing.T, prefix, old string) {
 		}
 	}
 
-	l.Eventually(t, "all nodes report the new version", func() error {
-		if text := l.on(t, all[0], "", 0, "upgrade"); !strings.Contains(text, "not final: nodes can go back until") {
-			return errors.New(text)
-		}
-		return nil
-	})
+	if newFormat {
+		l.awaitUnfinishedUpgrade(t, "upgrade")
+	}
 	if text := l.on(t, all[0], "", 0, "upgrade", "finish"); !strings.HasPrefix(text, "final") {
 		t.Errorf("after the finish: %s", text)
 	}
 	l.works(t)
+	if newFormat {
+		l.goBackTooLate(t, old)
+		w.silent()
+		l.replace(t, all[0], b.Palisade)
+		l.works(t)
+	}
+	w.end()
+}
 
-	// Now an old build can't follow the log. Its kernel goes on enforcing, and the other nodes go on.
-	if err := l.UseBinary(all[0], old); err != nil {
+// awaitUnfinishedUpgrade waits until a command says that all nodes have the new version and can still go back.
+func (l *lab) awaitUnfinishedUpgrade(t *testing.T, command string) {
+	t.Helper()
+	l.Eventually(t, "the upgrade waits", func() error {
+		if text := l.on(t, "node-1", "", 0, command); !strings.Contains(text, "not final: nodes can go back until") {
+			return errors.New(text)
+		}
+		return nil
+	})
+}
+
+// goBackTooLate starts an old build on node-1 after the upgrade is final. That build can't follow the log, and must say so.
+func (l *lab) goBackTooLate(t *testing.T, old string) {
+	t.Helper()
+	if err := l.UseBinary("node-1", old); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.KillAgent(t.Context(), all[0], syscall.SIGTERM); err != nil {
+	if err := l.KillAgent(t.Context(), "node-1", syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.StartAgent(t.Context(), all[0]); err != nil {
+	if err := l.StartAgent(t.Context(), "node-1"); err != nil {
 		t.Fatal(err)
 	}
 	l.Eventually(t, "the old build says why it does not go on", func() error {
-		n, err := l.Clients[all[1]].Node(t.Context(), all[0])
+		n, err := l.Clients["node-2"].Node(t.Context(), "node-1")
 		if err == nil && !strings.Contains(n.Problem, "upgrade this node") {
 			err = fmt.Errorf("its problem is %q", n.Problem)
 		}
 		return err
 	})
-	w.silent()
-	l.replace(t, all[0], b.Palisade)
-	l.works(t)
-	w.end()
 }
 
 // readsPackageConfig checks that a build takes the config file of the package, once an administrator has filled in what is empty there.

@@ -4,18 +4,12 @@
 # Exit codes: 0 none are known; 3 some are; 75 the database can't be reached, so nothing was checked.
 set -uo pipefail
 cd "$(dirname "$0")/.."
-export CGO_ENABLED=0
+. test/goenv.sh
 db=${VULNDB:-https://vuln.go.dev}
-bin=$PWD/.cache/govulncheck
-(cd deploy/debian/tools && go build -o "$bin" golang.org/x/vuln/cmd/govulncheck) || exit 1
-out=$("$bin" -db "$db" ./... 2>&1)
-code=$?
-printf '%s\n' "$out"
-case $code in
-0 | 3) exit $code ;;
-esac
-if grep -q 'fetching vulnerabilities: Get "' <<< "$out"; then
+# To build govulncheck takes a minute, so a server is asked first. Any answer will do: govulncheck reports the wrong ones.
+if [[ $db = http* ]] && ! curl --silent --show-error --max-time 30 --output /dev/null "$db/index/db.json.gz"; then
 	echo "vuln: NOT CHECKED: the database of vulnerabilities at $db can't be reached from here" >&2
 	exit 75
 fi
-exit "$code"
+bin=$(go -C deploy/debian/tools tool -n govulncheck) || exit 1
+exec "$bin" -db "$db" ./...

@@ -4,7 +4,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -12,14 +11,8 @@ import (
 const module, release = "github.com/palisade/palisade", "v1.2.3"
 
 // Go refuses to install a command of a module whose go.mod has a replace or an exclude. The module that it downloads lacks the symbolic
-// links of the checkout, and the folders that have a go.mod of their own. This test does not compile the command, because that takes
-// minutes.
-func TestInstallFromGit(t *testing.T) {
-	t.Parallel()
-	goInstall(t, t.TempDir(), "-n")
-}
-
-func TestSlowTheInstalledCommandRuns(t *testing.T) {
+// links of the checkout, and the folders that have a go.mod of their own.
+func TestReleaseInstalledFromGitRuns(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	goInstall(t, dir)
@@ -31,7 +24,7 @@ func TestSlowTheInstalledCommandRuns(t *testing.T) {
 }
 
 // goInstall installs the command into dir as a user without a checkout does: from a git address, with an empty module cache.
-func goInstall(t *testing.T, dir string, flags ...string) {
+func goInstall(t *testing.T, dir string) {
 	t.Helper()
 	run := func(env []string, name string, args ...string) string {
 		t.Helper()
@@ -66,5 +59,5 @@ func goInstall(t *testing.T, dir string, flags ...string) {
 		// Git fetches the module itself, from the new repository instead of the module's address. It may read only local files.
 		"GOPRIVATE=" + module, "GIT_ALLOW_PROTOCOL=file", "GIT_CONFIG_GLOBAL=" + os.DevNull,
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://" + repository + ".insteadOf", "GIT_CONFIG_VALUE_0=https://" + module,
-	}, "go", slices.Concat([]string{"install"}, flags, []string{module + "/cmd/palisade@" + release})...)
+	}, "go", "install", module+"/cmd/palisade@"+release)
 }

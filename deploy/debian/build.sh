@@ -15,7 +15,7 @@
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 cd "$here/../.."
-export CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false" LC_ALL=C TZ=UTC
+export CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false -gcflags=all=-dwarf=false" GOGC=400 LC_ALL=C TZ=UTC
 tags=${TAGS:-}
 version=${VERSION:-$(git describe --tags --always --dirty)}
 MTIME=$(git log -1 --format=%cd --date=format-local:%Y-%m-%dT%H:%M:%SZ)

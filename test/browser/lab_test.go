@@ -3,6 +3,7 @@
 package browser
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -17,7 +18,12 @@ import (
 // password is that of every user of the tests.
 const password = "correct horse battery staple"
 
-var shared = rig.NewShared(func() fleet.Options { return fleet.Options{Prefix: "palweb", Config: "[sense]\ncounters = \"tc\"\n"} })
+// shard lets several processes run these tests at the same time, each with a fleet of its own.
+var shard = flag.String("shard", "", "a digit that is added to the prefix of the shared fleet")
+
+var shared = rig.NewShared(func() fleet.Options {
+	return fleet.Options{Prefix: "palweb" + *shard, Config: "[sense]\ncounters = \"tc\"\n"}
+})
 
 // browser is the Chromium that all tests share. Each tab has its own window there, and shares no cookies with others.
 var browser struct {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/internal/nstest"
 	"github.com/palisade/palisade/test/rig"
 )
@@ -60,7 +61,8 @@ func startMattermost(t *testing.T, l *rig.Rig) (hook string, right *atomic.Bool)
 	t.Helper()
 	right = &atomic.Bool{}
 	var listener net.Listener
-	err := (nstest.NS{Name: "palweb-n0"}).Do(func() (err error) {
+	outside, _ := l.Ends(t, fleet.Outside)
+	err := (nstest.NS{Name: outside.Netns}).Do(func() (err error) {
 		listener, err = net.Listen("tcp", net.JoinHostPort(l.OutsideAddresses()[0].String(), "8065"))
 		return err
 	})

@@ -9,11 +9,11 @@ import (
 	"testing"
 )
 
-// TestSlowReproducible builds a release of the same commit in two places, and compares the files. The second build is for one architecture
-// only, and compiles libvirt's hook and its standard library from source. To compile the agent, too, would take minutes and show no more,
-// because Go uses a cached package only if all its sources are the same. The test also checks that the programs are for the architecture of
-// their package, and that each package lists its libraries.
-func TestSlowReproducible(t *testing.T) {
+// TestReleaseIsReproducible builds a release of the same commit in two places, and compares the files. The second build is for one
+// architecture only, and compiles libvirt's hook and its standard library from source. To compile the agent, too, would take minutes and
+// show no more, because Go uses a cached package only if all its sources are the same. The test also checks that the programs are for the
+// architecture of their package, and that each package lists its libraries.
+func TestReleaseIsReproducible(t *testing.T) {
 	t.Parallel()
 	root, err := filepath.Abs("../..")
 	if err != nil {

@@ -41,7 +41,7 @@ func Build(ctx context.Context) (b Binaries, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
 	build := func(out, pkg string) { // with the flags of make build, to use its cache, and because the binary must fit into a QEMU guest
-		cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags=-s -w", "-o", out, pkg)
+		cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-o", out, pkg)
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 		if text, berr := cmd.CombinedOutput(); berr != nil {
 			err = errors.Join(err, fmt.Errorf("build %s: %w\n%s", pkg, berr, text))

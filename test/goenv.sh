@@ -1,0 +1,10 @@
+# shellcheck shell=bash
+# The environment of the go command in the test suite. Source this file in your shell, and go test uses the packages that the suite has
+# compiled, and those of `make build` and of other checkouts.
+#
+# Tests are linked without debug information, so the compiler need not write any: that saves a quarter of its time.
+case ${GOFLAGS:-} in
+*toolexec*) ;; # sourced before
+*) export GOFLAGS="-trimpath -gcflags=all=-dwarf=false '-toolexec=\"$(realpath "$(dirname "${BASH_SOURCE[0]}")")/toolexec.sh\"' ${GOFLAGS:-}" ;;
+esac
+export CGO_ENABLED=0

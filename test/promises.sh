@@ -1,0 +1,43 @@
+#!/usr/bin/env bash
+# Checks that programs which were written for a release still work: compares the exported Go names, the HTTP API, and the lists of commands,
+# flags, config keys and metrics with those of the release. Prints each difference that would break such a program.
+#
+#   test/promises.sh COMMIT
+#
+# If test/broken/COMMIT.txt exists, its lines are the known differences, which docs/upgrade.md explains. COMMIT has seven digits there.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+[ $# = 1 ] || { sed -n '2,7p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2; }
+. test/goenv.sh
+export LC_ALL=C
+release=$(git rev-parse "$1^{commit}")
+source=$(test/source-of.sh "$release")
+module=$(go list -m)
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+go_names() { # apidiff leaves out packages below internal. fsm.Format and wire.Kinds grow by design
+	local apidiff
+	apidiff=$(go -C test/tools tool -n apidiff)
+	(cd "$source" && "$apidiff" -m -w "$work/api" "$module")
+	"$apidiff" -m -incompatible "$work/api" "$module" 2> "$work/log" | sed -E "s|^- (package )?($module/\|\./)?||; s|$module/||g" |
+		sed -E '/^(test|cmd)[/.:]/d; /^(fsm\.Format|httpapi\/wire\.Kinds): value changed/d' || { cat "$work/log" >&2; return 1; }
+}
+
+http_api() {
+	"$(go -C test/tools tool -n oasdiff)" breaking --severity-levels test/tools/oasdiff-levels.txt --format singleline --color never \
+		"$source/docs/openapi.json" docs/openapi.json | sed -nE 's/^(error|warning) at .*, in API (.*\[[a-z-]+\])\..*/\2/p'
+}
+
+lists() { # tests compare these lists with the build. So it remains to check that nobody has deleted a line
+	git diff --unified=0 "$release" -- '*/testdata/promised-*.txt' | sed -nE 's/^-([^-].*)/\1: removed/p'
+}
+
+{ go_names; http_api; lists; } > "$work/found"
+known=test/broken/${release:0:7}.txt
+[ -e "$known" ] || known=/dev/null
+if ! diff <(sed '/^#/d' "$known" | sort) <(sort -u "$work/found") > "$work/diff"; then
+	sed -nE "s|^> |breaks programs for ${release:0:7}: |p; s|^< |works again, so remove it from $known: |p" "$work/diff"
+	exit 1
+fi
+echo "${release:0:7}: no new differences, and $(wc -l < "$work/found") known ones"
