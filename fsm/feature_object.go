@@ -115,6 +115,9 @@ func checkObject(kind, id string) *Error {
 
 func (a *applier) setObject(old, updated *Object) {
 	replaceHash(a, old, updated)
+	if cmp.Or(updated, old).Kind == ObjectNetwork {
+		a.networks = &networkSet{}
+	}
 	if updated == nil {
 		a.objects.remove(objectKey(old.Kind, old.ID))
 		return

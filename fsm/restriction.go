@@ -88,15 +88,15 @@ func (v *View) treated(vm *VM, free []netip.Prefix, b *Block) []netip.Prefix {
 		set, _ := v.contents.get([]byte(t.List))
 		return within(func(p netip.Prefix) bool { _, ok := set.Covering(p); return ok })
 	}
-	var shared []netip.Prefix // all addresses of the blocked VMs that share one with this VM
+	var shared []netip.Prefix // the dropped addresses of the blocked VMs that share one with this VM
 	for other := range v.sharing(vm, free) {
 		if other.ID != b.Target.VM && (b.Target.Account == "" || other.Owner != b.Target.Account) {
 			continue
 		}
-		if alike(vm, nil, other) {
+		if sameHardware(vm, other) {
 			return nil // the kernel drops the shared hardware address, and with it all packets of both VMs
 		}
-		shared = append(shared, other.AllAddresses()...)
+		shared = append(shared, v.droppedOn(other, vm.Node)...)
 	}
 	return within(func(p netip.Prefix) bool {
 		return slices.ContainsFunc(shared, func(s netip.Prefix) bool { return s.Bits() <= p.Bits() && s.Contains(p.Addr()) })

@@ -52,6 +52,7 @@ type state struct {
 	agreed    prefixLengths // of the pending prefix blocks
 	vmLengths prefixLengths // of the addresses of VMs
 	guarded   *guardSet
+	networks  *networkSet
 
 	results table[*remembered] // by actor and key
 	order   []*remembered      // by seq
@@ -70,7 +71,7 @@ type located struct {
 }
 
 func newState() state {
-	s := state{guarded: &guardSet{}}
+	s := state{guarded: &guardSet{}, networks: &networkSet{}}
 	for _, t := range s.tables() {
 		t.clear()
 	}

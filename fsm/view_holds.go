@@ -9,7 +9,8 @@ import (
 
 // Holding returns the active blocks that drop packets of the VM, in the order of their creation. Kernels drop by address and
 // hardware address. So these are the blocks on the VM, on its account, on a list or prefix that overlaps one of its addresses, and
-// on another VM, or its account, that shares an address or hardware address with this one. Protected addresses are ignored.
+// on another VM, or its account, that has the same hardware address, or an address that is dropped on this VM's node (see Exclusive).
+// Protected addresses are ignored.
 //
 // The cost depends on the VM's addresses and the prefix lengths in use, not on the number of blocks.
 func (v *View) Holding(vm *VM) []*Block {
@@ -18,8 +19,10 @@ func (v *View) Holding(vm *VM) []*Block {
 	all := v.freeAddresses(vm)
 	v.holdingVM(vm, collect)
 	for other := range v.sharing(vm, all) {
-		if alike(vm, all, other) {
-			v.holdingVM(other, collect)
+		var on []*Block
+		v.holdingVM(other, func(b *Block) bool { on = append(on, b); return true })
+		if len(on) > 0 && v.cuts(other, vm, all) {
+			blocks = append(blocks, on...)
 		}
 	}
 	for b := range v.active.under(heldListsKey()) {
@@ -51,9 +54,18 @@ func (s *state) holdingVM(vm *VM, yield func(*Block) bool) {
 	}
 }
 
-// Sharing iterates over the other VMs that share an address or a hardware address with the VM, each once. A block on one of two such VMs
-// also cuts off the other.
-func (v *View) Sharing(vm *VM) iter.Seq[*VM] { return v.sharing(vm, v.freeAddresses(vm)) }
+// Sharing iterates over the other VMs that share an address or a hardware address with the VM, each once, if a block on one of the
+// two also cuts off the other.
+func (v *View) Sharing(vm *VM) iter.Seq[*VM] {
+	return func(yield func(*VM) bool) {
+		free := v.freeAddresses(vm)
+		for other := range v.sharing(vm, free) {
+			if (v.cuts(other, vm, free) || v.cuts(vm, other, v.freeAddresses(other))) && !yield(other) {
+				return
+			}
+		}
+	}
+}
 
 // Identified reports whether the VM has an address, hardware address or interface to recognize its packets by. Without one it can't
 // be blocked.
@@ -66,14 +78,15 @@ func (vm *VM) Identified() bool {
 func (v *View) CutWith(vm *VM) iter.Seq[*VM] {
 	return func(yield func(*VM) bool) {
 		for other := range v.sharing(vm, vm.AllAddresses()) {
-			if alike(other, v.freeAddresses(other), vm) && !yield(other) {
+			if v.cuts(vm, other, v.freeAddresses(other)) && !yield(other) {
 				return
 			}
 		}
 	}
 }
 
-// sharing does the work of Sharing. free are the VM's addresses that are not protected.
+// sharing iterates over the other VMs that have an address or a hardware address of the VM, each once. free are the VM's addresses
+// that are not protected.
 func (s *state) sharing(vm *VM, free []netip.Prefix) iter.Seq[*VM] {
 	return func(yield func(*VM) bool) {
 		var seen map[string]bool
@@ -115,19 +128,6 @@ func (s *state) freeAddresses(vm *VM) []netip.Prefix {
 		_, guarded := s.guardSet().all.around(p)
 		return guarded
 	})
-}
-
-// alike reports whether the other VM has a hardware address of the VM or an address that overlaps free. Addresses of hinted NICs do not
-// count, because kernels do not block them.
-func alike(vm *VM, free []netip.Prefix, other *VM) bool {
-	for i := range vm.NICs {
-		mac := vm.NICs[i].MAC
-		if mac != (MAC{}) && slices.ContainsFunc(other.NICs, func(n NIC) bool { return n.MAC == mac }) {
-			return true
-		}
-	}
-	all := other.OwnAddresses()
-	return slices.ContainsFunc(free, func(p netip.Prefix) bool { return slices.ContainsFunc(all, p.Overlaps) })
 }
 
 // HoldCounts returns the number of active blocks that Holding would return for each VM; VMs without any are absent. It walks the

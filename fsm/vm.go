@@ -73,7 +73,8 @@ func (v *VM) DeclaredInUse() []netip.Prefix {
 // each once. A VM that is gone has none. The caller owns the result.
 func (v *VM) AllAddresses() []netip.Prefix { return v.addresses(true) }
 
-// OwnAddresses is AllAddresses without those of hinted NICs (see NIC.Hinted): the addresses that a block of the VM drops.
+// OwnAddresses is AllAddresses without those of hinted NICs (see NIC.Hinted). View.Exclusive says which of them a block of
+// the VM drops on every node.
 func (v *VM) OwnAddresses() []netip.Prefix { return v.addresses(false) }
 
 func (v *VM) addresses(hints bool) []netip.Prefix {
