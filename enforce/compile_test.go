@@ -21,11 +21,11 @@ func Compile(v *fsm.View, l Local) map[Element]struct{} {
 		var targets []identity
 		switch t := b.Target; {
 		case t.VM != "":
-			targets = append(targets, plainIdentity(v, l, t.VM))
+			targets = append(targets, plainIdentity(v, l, t, t.VM))
 		case t.Account != "":
 			for vm := range v.VMs("") {
 				if vm.Owner == t.Account {
-					targets = append(targets, plainIdentity(v, l, vm.ID))
+					targets = append(targets, plainIdentity(v, l, t, vm.ID))
 				}
 			}
 		case t.Prefix.IsValid():
@@ -52,6 +52,11 @@ func Compile(v *fsm.View, l Local) map[Element]struct{} {
 				held[e] = struct{}{}
 			}
 		}
+		for guest := range l.Absent.All() {
+			for _, e := range l.answering(g, guest, "") {
+				held[e] = struct{}{}
+			}
+		}
 		for port := range l.Bridges.All() {
 			for _, e := range l.answering(g, "", port) {
 				held[e] = struct{}{}
@@ -61,7 +66,7 @@ func Compile(v *fsm.View, l Local) map[Element]struct{} {
 	return held
 }
 
-func plainIdentity(v *fsm.View, l Local, vm string) (id identity) {
+func plainIdentity(v *fsm.View, l Local, t fsm.Target, vm string) (id identity) {
 	if _, guarded := v.GuardedVMs()[vm]; guarded {
 		return id
 	}
@@ -69,7 +74,9 @@ func plainIdentity(v *fsm.View, l Local, vm string) (id identity) {
 	for _, e := range elementsOfVM(v, l, vm) {
 		switch {
 		case e.Prefix != netip.Prefix{}:
-			id.prefixes = append(id.prefixes, carved(v, l, e.Prefix)...)
+			if droppedHere(v, l, t, vm)(e.Prefix) {
+				id.prefixes = append(id.prefixes, carved(v, l, e.Prefix)...)
+			}
 		case e.Tap != "" && !guardedLink(v, l, e):
 			id.links = append(id.links, e)
 			id.once = append(id.once, e)

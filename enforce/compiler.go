@@ -21,6 +21,7 @@ type Compiler struct {
 	refs map[Element]int
 	// answers counts the references to elements of reject and redirect blocks, whose packets the node answers.
 	answers int
+	pages   int // those of them that have the kind Page
 	resets  int
 }
 
@@ -34,7 +35,7 @@ func (c *Compiler) Reset(v *fsm.View, l Local) Delta {
 	old := c.refs
 	c.view, c.local, c.guards = v, l, newGuards(v, l)
 	c.parts, c.refs = make(map[part][]Element), make(map[Element]int, v.CountActive())
-	c.answers = 0
+	c.answers, c.pages = 0, 0
 	c.resets++
 	for b := range v.Blocks("") {
 		if !l.inForce(b) {
@@ -67,11 +68,11 @@ func (c *Compiler) Reset(v *fsm.View, l Local) Delta {
 }
 
 // Update changes the compiler to v and l, given all events since the previous view. It has the same result as Reset, but only looks at what
-// the events and the difference in l affect. A change of protected prefixes or VMs affects everything. The compiler keeps l, which must not
-// change afterwards.
+// the events and the difference in l affect. A change of protected prefixes, protected VMs or networks affects everything. The compiler
+// keeps l, which must not change afterwards.
 func (c *Compiler) Update(v *fsm.View, events []*fsm.Event, l Local) Delta {
 	if c.view == nil || !slices.Equal(l.Guards, c.local.Guards) || l.PagePort != c.local.PagePort ||
-		!slices.Equal(l.Missing, c.local.Missing) {
+		!slices.Equal(l.Missing, c.local.Missing) || !slices.Equal(v.Networks(), c.view.Networks()) {
 		return c.Reset(v, l)
 	}
 	moved := changedVMs(events, c.local.NICs, l.NICs)
@@ -80,6 +81,9 @@ func (c *Compiler) Update(v *fsm.View, events []*fsm.Event, l Local) Delta {
 	}
 	here := make(map[part]struct{}) // changed guests and bridge ports, which the node may have to know to answer packets
 	for vm := range Changed(c.local.NICs, l.NICs, fsm.SameNICs) {
+		here[part{vm: vm}] = struct{}{}
+	}
+	for vm := range Changed(c.local.Absent, l.Absent, slices.Equal) {
 		here[part{vm: vm}] = struct{}{}
 	}
 	for port := range Changed(c.local.Bridges, l.Bridges, sameMAC) {
@@ -99,6 +103,9 @@ func (c *Compiler) Update(v *fsm.View, events []*fsm.Event, l Local) Delta {
 			if ok {
 				for t := range redirectedAround(at.view, at.local, known) {
 					touched[part{target: t, vm: vm}] = struct{}{}
+				}
+				for other := range sameAddress(at.view, known) { // their address may have become a failover address, or ceased to be one
+					touched[part{target: fsm.Target{VM: other.ID}, vm: other.ID}] = struct{}{}
 				}
 			}
 		}
@@ -175,6 +182,19 @@ func (c *Compiler) touchesGuards(v *fsm.View, events []*fsm.Event, vms map[strin
 	return slices.ContainsFunc(events, func(e *fsm.Event) bool { return e.Node != nil || e.Guard != nil })
 }
 
+// sameAddress iterates over the VMs that have one of the VM's addresses, except for private ones. VMs can be repeated.
+func sameAddress(v *fsm.View, vm *fsm.VM) iter.Seq[*fsm.VM] {
+	return func(yield func(*fsm.VM) bool) {
+		for _, p := range slices.DeleteFunc(vm.OwnAddresses(), v.Private) {
+			for other := range v.VMsWithin(p) {
+				if !yield(other) {
+					return
+				}
+			}
+		}
+	}
+}
+
 func sameMAC(a, b fsm.MAC) bool { return a == b }
 
 // redirectedAround iterates over the prefixes that have a redirect block and may contain the VM. Visitors of the VM then get the page.
@@ -234,6 +254,9 @@ func (c *Compiler) replaceAll(before map[Element]bool) {
 	for vm := range c.local.NICs.All() {
 		c.replace(part{vm: vm}, before)
 	}
+	for vm := range c.local.Absent.All() {
+		c.replace(part{vm: vm}, before)
+	}
 	for port := range c.local.Bridges.All() {
 		c.replace(part{port: port}, before)
 	}
@@ -241,8 +264,12 @@ func (c *Compiler) replaceAll(before map[Element]bool) {
 
 func (c *Compiler) count(e Element, by int) {
 	if e.Treatment != "" {
-		if t, _ := e.Treatment.Terms(); t.Answers() {
+		t, _ := e.Treatment.Terms()
+		if t.Answers() {
 			c.answers += by
+		}
+		if t.Kind == Page {
+			c.pages += by
 		}
 	}
 	if c.refs[e] += by; c.refs[e] == 0 {
@@ -274,6 +301,9 @@ func (c *Compiler) Resets() int { return c.resets }
 
 // Holds reports whether any block needs the element.
 func (c *Compiler) Holds(e Element) bool { return c.refs[e] > 0 }
+
+// ShowsPage reports whether the elements send any visitors to the page of this node.
+func (c *Compiler) ShowsPage() bool { return c.pages > 0 }
 
 // Len returns the number of elements.
 func (c *Compiler) Len() int { return len(c.refs) }

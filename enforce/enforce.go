@@ -24,6 +24,9 @@ type Local struct {
 	// NICs has the interfaces of the guests that run on this node or migrate to it, by VM id, as its own hypervisor reports them. They are
 	// known here earlier than in the log.
 	NICs Map[[]fsm.NIC]
+	// Absent has the MAC addresses of VMs that do not run here, but whose visitors this node answers while they are redirected: stopped VMs
+	// of this node, and VMs in other subnets whose home node it is.
+	Absent Map[[]fsm.MAC]
 	// Reported is set once the hypervisor has reported all guests since this process started. Until then NICs may lack some.
 	Reported bool
 	// Guards are prefixes that this node's kernel must never drop, and that are known before the node could register them: its own addresses,

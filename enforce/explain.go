@@ -12,7 +12,9 @@ import (
 
 const (
 	protocolTCP = 6
+	protocolUDP = 17
 	portHTTP    = 80
+	portHTTPS   = 443
 )
 
 // Explain returns what this node does with a packet, and because of which blocks. It knows only the view and the node's Local, and does not
@@ -35,6 +37,12 @@ func Explain(v *fsm.View, l Local, p fsm.Packet) fsm.Explanation {
 	for i, h := range e.holds {
 		if i == 0 && h.Treats {
 			out.Verdict, out.Why = h.verdict, fmt.Sprintf("block %s on %s: %s", h.Block, h.target, h.why)
+			if h.only.vm != "" {
+				out.Why += fmt.Sprintf("; this is only true of the packets of VM %s, since other machines may have %s", h.only.vm, h.only.addr)
+			}
+			if h.only.vm != "" && e.freeTwin(h.only) {
+				out.Verdict = fsm.VerdictUnknown
+			}
 		}
 		out.Holds = append(out.Holds, h.ExplainedHold)
 	}
@@ -49,8 +57,11 @@ type explainer struct {
 	device  bool // the packet is sent or received by a guest here whose network has hooks of its own
 	guarded bool // the address of the end that is being examined is protected
 	muted   bool // that end is a guest here, and what it sends can only be blocked completely
-	holds   []explained
-	exempt  []string
+	// byInterface is set if the block that is being examined matches only the interfaces of a guest, and not the address of that end.
+	byInterface bool
+	only        guestAddress // that guest, if other machines may have its address
+	holds       []explained
+	exempt      []string
 }
 
 // explained is a block and its effect on the packet.
@@ -59,7 +70,24 @@ type explained struct {
 	target  fsm.Target
 	verdict fsm.Verdict
 	why     string
-	rank    int // place of its rule in the kernel; the first rule decides
+	rank    int          // place of its rule in the kernel; the first rule decides
+	only    guestAddress // set if the effect is only true of this guest
+}
+
+// guestAddress is an address as one guest has it.
+type guestAddress struct {
+	vm   string
+	addr netip.Addr
+}
+
+// freeTwin reports whether another guest on this node has the same address, and no block.
+func (e *explainer) freeTwin(of guestAddress) bool {
+	for vm := range e.vmsAt(netip.PrefixFrom(of.addr, of.addr.BitLen())) {
+		if _, here := e.local.NICs.Lookup(vm.ID); here && vm.ID != of.vm && !e.heldVM(vm) {
+			return true
+		}
+	}
+	return false
 }
 
 // onDevice reports whether the address belongs to a guest here whose packets pass the hooks of a device.
@@ -109,11 +137,16 @@ func (e *explainer) end(addr netip.Addr, d fsm.Direction) {
 			// An interface is blocked even if its address is protected. A rate limit matches only interfaces if any is known, so that it counts each
 			// packet once.
 			counts := e.local.kindOf(b) == fsm.Limit && known
-			if here || !guarded && !counts && own {
+			exclusive := slices.ContainsFunc(prefixesOf(vm, single), droppedHere(e.view, e.local, b.Target, vm.ID))
+			e.byInterface, e.only = !own || !exclusive, guestAddress{}
+			if !exclusive {
+				e.only = guestAddress{vm.ID, addr}
+			}
+			if here || !guarded && !counts && !e.byInterface {
 				e.add(b, d, addr.String()+" of VM "+vm.ID)
 			}
 		}
-		e.muted = false
+		e.muted, e.byInterface, e.only = false, false, guestAddress{}
 	}
 	if guarded {
 		return
@@ -131,6 +164,15 @@ func (e *explainer) end(addr netip.Addr, d fsm.Direction) {
 			}
 		}
 	}
+}
+
+// prefixesOf returns the prefixes by which a VM has an address: the address itself, or declared prefixes around it.
+func prefixesOf(vm *fsm.VM, single netip.Prefix) []netip.Prefix {
+	around := slices.DeleteFunc(vm.OwnAddresses(), func(p netip.Prefix) bool { return !p.Contains(single.Addr()) })
+	if len(around) == 0 { // only this node knows the address so far
+		return []netip.Prefix{single}
+	}
+	return around
 }
 
 // vmsAt iterates over the VMs that have an address, according to the log or to this node's own hypervisor.
@@ -212,12 +254,12 @@ func (e *explainer) add(b *fsm.Block, d fsm.Direction, by string) {
 		ExplainedHold: fsm.ExplainedHold{
 			Block: b.ID, Kind: kind, Direction: d, By: by, Treats: true, Started: b.State == fsm.BlockPending, Since: b.Since(),
 		},
-		target: b.Target,
+		target: b.Target, only: e.only,
 	}
 	if h.Started {
 		h.Since = b.StartsAt
 	}
-	http := e.packet.Protocol == protocolTCP && e.packet.DstPort == portHTTP && !e.guarded && (!b.Target.Prefix.IsValid() || e.visited())
+	answered := e.packet.Protocol == protocolTCP && !e.guarded && !e.byInterface && (!b.Target.Prefix.IsValid() || e.visited())
 	switch {
 	case kind != fsm.Drop && e.muted && d == fsm.Out:
 		h.Kind, h.rank, h.verdict, h.why = fsm.Drop, rankDrop, fsm.VerdictDrop,
@@ -239,16 +281,36 @@ func (e *explainer) add(b *fsm.Block, d fsm.Direction, by string) {
 		h.rank, h.verdict, h.why = rankLimit, fsm.VerdictLimit, "connections that the VM has answered pass, new ones up to a rate"
 	case kind == fsm.Reject:
 		h.rank, h.verdict, h.why = rankReject, fsm.VerdictReject, "everything is answered with a reset or ICMP"
+	case kind == fsm.Redirect && isDHCP(e.packet, d):
+		h.rank, h.Treats = rankIdle, false
 	case kind == fsm.Redirect && d == fsm.Out:
 		h.rank, h.verdict, h.why = rankSilence, fsm.VerdictDrop, "packets from a redirected target are dropped"
-	case kind == fsm.Redirect && http:
+	case kind == fsm.Redirect && answered && e.packet.DstPort == portHTTP:
 		h.rank, h.verdict, h.why = rankRedirect, fsm.VerdictRedirect, "HTTP requests are answered by the node"
+	case kind == fsm.Redirect && answered && e.packet.DstPort == portHTTPS:
+		h.rank, h.verdict, h.why = rankRedirect, fsm.VerdictReject, "HTTPS connections are refused at once"
+	case kind == fsm.Redirect && e.byInterface:
+		h.rank, h.verdict, h.why = rankUnasked, fsm.VerdictDrop, "packets to a redirected target are dropped, and this address has no page"
 	case kind == fsm.Redirect:
 		h.rank, h.verdict, h.why = rankUnasked, fsm.VerdictDrop, "packets to a redirected target are dropped, except HTTP requests"
 	default:
 		h.rank, h.verdict, h.why = rankLimit, fsm.VerdictLimit, "packets above the rate are dropped"
 	}
 	e.holds = append(e.holds, h)
+}
+
+// isDHCP reports whether a packet is one that a redirected target needs to keep its address: its broadcast or multicast to DHCP servers, or
+// their answer.
+func isDHCP(p fsm.Packet, d fsm.Direction) bool {
+	ports := [2]uint16{p.SrcPort, p.DstPort}
+	switch {
+	case p.Protocol != protocolUDP:
+		return false
+	case d == fsm.In:
+		return ports == [2]uint16{67, 68} || ports == [2]uint16{547, 546}
+	}
+	return ports == [2]uint16{68, 67} && p.Dst == netip.MustParseAddr("255.255.255.255") ||
+		ports == [2]uint16{546, 547} && p.Dst == netip.MustParseAddr("ff02::1:2")
 }
 
 func (e *explainer) toPorts(b *fsm.Block) bool {

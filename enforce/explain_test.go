@@ -196,7 +196,8 @@ func TestExplain(t *testing.T) {
 		guards   string
 	}{
 		{"10.9.0.1", "10.7.0.1", 6, 80, fsm.VerdictRedirect, "b1", ""},
-		{"10.9.0.1", "10.7.0.1", 6, 443, fsm.VerdictDrop, "b1", ""},
+		{"10.9.0.1", "10.7.0.1", 6, 443, fsm.VerdictReject, "b1", ""},
+		{"10.9.0.1", "10.7.0.1", 6, 22, fsm.VerdictDrop, "b1", ""},
 		{"10.7.0.1", "10.9.0.1", 6, 80, fsm.VerdictDrop, "b1", ""},
 		// Visitors of a protected address get no page, but the VM's interface is blocked.
 		{"10.9.0.1", "10.7.0.5", 6, 80, fsm.VerdictDrop, "b8", "10.7.0.5/32: address of node n1"},

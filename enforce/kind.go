@@ -96,7 +96,7 @@ func (l Local) treat(b *fsm.Block, id identity) []Element {
 }
 
 // answering returns the elements that the kernel needs to answer packets in the place of guests: for a bridge port, the MAC address of the
-// bridge; for a guest on this node, its MAC addresses and taps.
+// bridge; for a guest on this node, its MAC addresses and taps; for an absent guest, its MAC addresses.
 func (l Local) answering(g *guards, guest, port string) []Element {
 	var list []Element
 	if mac, ok := l.Bridges.Lookup(port); ok && port != "" && len(port) <= maxTapBytes {
@@ -109,6 +109,11 @@ func (l Local) answering(g *guards, guest, port string) []Element {
 		}
 		if g.allowsTap(n.Tap) {
 			list = append(list, Element{Tap: n.Tap, Treatment: here})
+		}
+	}
+	for _, mac := range l.Absent.Get(guest) {
+		if g.allows(mac) {
+			list = append(list, Element{MAC: mac, Treatment: here})
 		}
 	}
 	return list

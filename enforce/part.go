@@ -100,10 +100,13 @@ func (c *Compiler) identify(p part) (id identity) {
 	if _, guarded := c.guards.vms[p.vm]; guarded {
 		return id
 	}
+	dropped := droppedHere(c.view, c.local, p.target, p.vm)
 	for _, e := range elementsOfVM(c.view, c.local, p.vm) {
 		switch {
 		case e.Prefix.IsValid():
-			id.prefixes = c.guards.without(id.prefixes, e.Prefix)
+			if dropped(e.Prefix) {
+				id.prefixes = c.guards.without(id.prefixes, e.Prefix)
+			}
 		case c.guards.allowsTap(e.Tap) || c.guards.allows(e.MAC):
 			id.links = append(id.links, e)
 		}
@@ -114,6 +117,23 @@ func (c *Compiler) identify(p part) (id identity) {
 		id.once = id.prefixes
 	}
 	return id
+}
+
+// droppedHere returns a function that reports whether this node drops an address of a VM for a block on the target, which is the VM or its
+// account. Addresses that other machines may use are left to the VM's taps and MAC addresses, see fsm.View.Exclusive. A failover address is
+// dropped with the account, because all its VMs belong to that.
+func droppedHere(v *fsm.View, l Local, t fsm.Target, id string) func(netip.Prefix) bool {
+	vm, known := v.VM(id)
+	if !known {
+		vm = &fsm.VM{ID: id}
+	}
+	var bare []netip.Prefix
+	if nics, here := l.NICs.Lookup(id); here || l.Node != "" && (vm.Node == l.Node || vm.Destination == l.Node) {
+		bare = vm.BareAddresses(nics)
+	}
+	return func(p netip.Prefix) bool {
+		return slices.Contains(bare, p) || !v.Private(p) && (t.Account != "" || !v.Failover(vm, p))
+	}
 }
 
 // visitedIn returns the addresses of a VM within a prefix.

@@ -19,7 +19,7 @@ const (
 	// Bridge marks ports of a bridge. A frame that the node must answer gets the MAC address of the bridge as its destination, so that the
 	// bridge passes it to the node's own network stack.
 	Bridge fsm.Kind = "bridge"
-	// Here marks hardware addresses and taps of guests on this node.
+	// Here marks hardware addresses and taps of guests on this node, and hardware addresses of those in Local.Absent.
 	Here fsm.Kind = "here"
 )
 
