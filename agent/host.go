@@ -80,9 +80,12 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 		Incidents: incidents, Registry: w.metrics, Logger: log.With("room", "lists"),
 	})
 	var announcer *guests.Announcer
+	pages := &pager{
+		log: log.With("room", "page"), port: w.cfg.Redirect.Port, node: w.cfg.Node.ID, store: m.store, changed: make(chan struct{}, 1),
+	}
 	h.enforcer = enforcing.New(enforcing.Options{
 		Node: w.cfg.Node.ID, Store: m.store, CaughtUp: m.caughtUp, Kernel: savedKernel{t.blocks, saver}, Held: held, TimesDir: w.cfg.bootDir(),
-		Lists: h.lists, Missing: missing, Canary: probed, Now: m.now,
+		Lists: h.lists, Missing: missing, Canary: probed, Now: m.now, ShowPage: pages.show,
 		Loose:     func() map[string]error { return h.devices.WithNew(t.blocks.Unenforced()) },
 		Freed:     func(macs []fsm.MAC) { announcer.Freed(macs) },
 		Incidents: incidents, Registry: w.metrics, Logger: log.With("room", "enforcer"),
@@ -105,16 +108,16 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 	w.plan.add(stageFleet, "announcer", announcer.Run)
 	w.plan.add(stageFleet, "incidents", incidents.Run)
 	w.vitals.BootRuleset = saver.Warning
-	w.newPager(ctx, h.enforcer)
+	w.addPager(ctx, pages, h.enforcer)
 	w.newCanary(h.enforcer, incidents)
 	return h, nil
 }
 
-// newPager creates the web server for the page that visitors of redirected targets see.
-func (w *wiring) newPager(ctx context.Context, e *enforcing.Enforcer) {
-	p := &pager{log: w.log.With("room", "page"), port: w.cfg.Redirect.Port, store: w.member.store, enforcer: e}
-	p.open(ctx)
-	w.plan.undo = append(w.plan.undo, func() { closeAll(p.listeners) })
+// addPager connects the web server for the page that visitors of redirected targets see.
+func (w *wiring) addPager(ctx context.Context, p *pager, e *enforcing.Enforcer) {
+	p.enforcer = e
+	p.probe(ctx)
+	w.plan.undo = append(w.plan.undo, func() { p.close(ctx) })
 	w.plan.add(stageFleet, "page", p.Run)
 	w.vitals.Page = p.Warning
 }

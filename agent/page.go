@@ -2,33 +2,36 @@ package agent
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/palisade/palisade/agent/enforcing"
+	"github.com/palisade/palisade/agent/internal/standin"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/page"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
 
-// pager serves the web page to which blocks of kind redirect send visitors. While the pager does not run, these blocks drop all packets,
-// because a block must not let packets pass that it can't redirect.
+// pager serves the web page to which blocks of kind redirect send visitors. Its port is open only while there are such visitors. If the
+// port can't be opened, these blocks drop all packets, because a block must not let packets pass that it can't redirect.
 type pager struct {
 	log      *slog.Logger
 	port     uint16
 	store    *fsm.Store
 	enforcer *enforcing.Enforcer
-	// listeners are open, but not yet in use by the server.
-	listeners []net.Listener
+	node     string
+	changed  chan struct{} // has an element if Run has to start or stop serving
+
+	portMu    sync.Mutex     // guards the following three fields
+	listeners []net.Listener // nil while the port is closed
+	stop      func()         // ends the server of the listeners; nil until Run has started it
+	ended     bool           // Run has returned
 
 	mu      sync.Mutex
 	known   map[netip.Addr]lookedUp
@@ -37,9 +40,10 @@ type pager struct {
 
 // lookedUp is a cached result of lookup, which costs much more than sending the page.
 type lookedUp struct {
-	hold page.Hold
-	ok   bool
-	at   time.Time
+	hold  page.Hold
+	ok    bool
+	at    time.Time
+	index uint64 // of the state
 }
 
 const (
@@ -48,68 +52,130 @@ const (
 	maxLookups = 4096
 )
 
-// open opens the port if it is free. It is called before the enforcer runs, so that the kernel's rules need no change when the agent is
-// restarted. Visitors who connect before Run has started wait until it answers them.
-func (p *pager) open(ctx context.Context) {
-	listeners, err := p.listen(ctx)
-	p.report(err)
-	if err != nil {
-		return
+// probe tells the enforcer whether the port is free. It is called before the enforcer runs, so that the kernel's rules need no change when
+// the agent is restarted. It leaves routing alone: after its first rule, the kernel routes all packets a little slower.
+func (p *pager) probe(ctx context.Context) {
+	l, err := new(net.ListenConfig).Listen(ctx, "tcp", ":"+strconv.Itoa(int(p.port)))
+	if err == nil {
+		err = l.Close()
 	}
-	p.listeners = listeners
-	p.enforcer.SetLocal(func(l *enforce.Local) { l.PagePort = p.port })
+	p.report(err)
 }
 
-// Run serves until ctx ends. If the port is in use, it tries again.
+// retry tries again to open the port, with its routing rule, and closes it until the enforcer asks for it.
+func (p *pager) retry(ctx context.Context) {
+	p.portMu.Lock()
+	defer p.portMu.Unlock()
+	if p.listeners == nil {
+		closeAll(p.listen(ctx))
+	}
+}
+
+// listen opens the port. If it can't, it returns nil, and redirects drop everything.
+func (p *pager) listen(ctx context.Context) []net.Listener {
+	listeners, err := page.Listen(ctx, p.port)
+	p.report(err)
+	return listeners
+}
+
+// show opens the port, or closes it. The enforcer calls it before the kernel sends visitors here, and after it has stopped to. Visitors who
+// connect before Run has started wait until it answers them.
+func (p *pager) show(ctx context.Context, wanted bool) {
+	p.portMu.Lock()
+	defer p.portMu.Unlock()
+	switch {
+	case wanted && p.listeners == nil && !p.ended:
+		p.listeners = p.listen(ctx)
+		loop.Wake(p.changed)
+	case !wanted && p.listeners != nil:
+		if p.stop != nil {
+			p.stop()
+		}
+		closeAll(p.listeners)
+		p.listeners, p.stop = nil, nil
+	}
+}
+
+// Run serves the page while the port is open, until ctx ends. While the port is in use, it tries again.
 func (p *pager) Run(ctx context.Context) error {
+	defer p.close(ctx)
 	for ctx.Err() == nil {
-		if p.listeners == nil {
-			p.open(ctx)
+		if err := p.serve(ctx); err != nil {
+			p.show(ctx, false)
+			p.report(err)
 		}
-		if p.listeners != nil {
-			p.report(p.serve(ctx))
+		var again <-chan time.Time
+		if p.Warning() != "" {
+			again = time.After(pageRetry)
 		}
-		if ctx.Err() == nil {
-			p.enforcer.SetLocal(func(l *enforce.Local) { l.PagePort = 0 })
-			loop.Sleep(ctx, pageRetry)
+		select {
+		case <-ctx.Done():
+		case <-p.changed:
+		case <-again:
+			p.retry(ctx)
 		}
 	}
 	return nil
 }
 
+// close closes the port for good.
+func (p *pager) close(ctx context.Context) {
+	p.portMu.Lock()
+	p.ended = true
+	p.portMu.Unlock()
+	p.show(ctx, false)
+}
+
+// serve answers visitors, and ARP for the VMs that they visit, until the port is closed.
 func (p *pager) serve(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	p.portMu.Lock()
 	listeners := p.listeners
-	p.listeners = nil // the server closes them
+	if listeners != nil {
+		p.stop = cancel
+	}
+	p.portMu.Unlock()
+	if listeners == nil {
+		return nil
+	}
 	server, err := page.New(page.Options{Lookup: p.lookup, Logger: p.log})
 	if err != nil {
-		closeAll(listeners)
 		return err
 	}
-	return server.Serve(ctx, listeners...)
+	var standing sync.WaitGroup
+	standing.Go(func() {
+		standin.Run(ctx, standin.Options{
+			Node: p.node, Store: p.store, Logger: p.log, SetAbsent: p.setAbsent,
+			Redirected: func(a netip.Addr) bool { _, ok := p.lookup(a); return ok },
+		})
+	})
+	if err = server.Serve(ctx, listeners...); ctx.Err() != nil {
+		err = nil // the port was closed on purpose
+	}
+	cancel()
+	standing.Wait()
+	return err
 }
 
-// listen opens a listener for each address family, so that a node without IPv6 serves IPv4.
-func (p *pager) listen(ctx context.Context) ([]net.Listener, error) {
-	var out []net.Listener
-	for _, network := range []string{"tcp4", "tcp6"} {
-		l, err := new(net.ListenConfig).Listen(ctx, network, ":"+strconv.Itoa(int(p.port)))
-		switch {
-		case errors.Is(err, unix.EAFNOSUPPORT), errors.Is(err, unix.EADDRNOTAVAIL):
-			p.log.Info("can't serve the page for redirects on a network that this node does not have", "network", network)
-		case err != nil:
-			closeAll(out)
-			return nil, err
-		default:
-			out = append(out, l)
-		}
+func (p *pager) setAbsent(macs map[string][]fsm.MAC) {
+	known := p.enforcer.Local().Absent
+	absent := known.Replace(macs, slices.Equal)
+	for range enforce.Changed(known, absent, slices.Equal) {
+		p.enforcer.SetLocal(func(l *enforce.Local) { l.Absent = absent })
+		return
 	}
-	if len(out) == 0 {
-		return nil, fmt.Errorf("port %d: neither IPv4 nor IPv6", p.port)
-	}
-	return out, nil
 }
 
+// report records whether the page can be served, and tells the enforcer.
 func (p *pager) report(err error) {
+	port := p.port
+	if err != nil {
+		port = 0
+	}
+	if p.enforcer.Local().PagePort != port {
+		p.enforcer.SetLocal(func(l *enforce.Local) { l.PagePort = port })
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err != nil && (p.problem == nil || p.problem.Error() != err.Error()) {
@@ -133,14 +199,16 @@ func (p *pager) lookup(wanted netip.Addr) (page.Hold, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	if known, ok := p.known[wanted]; ok && now.Sub(known.at) < lookupKeep {
+	view := p.store.View()
+	// A visitor who comes right after a new block must not get the result from before it.
+	if known, ok := p.known[wanted]; ok && now.Sub(known.at) < lookupKeep && (known.ok || known.index == view.Index()) {
 		return known.hold, known.ok
 	}
 	if p.known == nil || len(p.known) >= maxLookups {
 		p.known = map[netip.Addr]lookedUp{}
 	}
-	found := lookedUp{at: now}
-	found.hold, found.ok = redirectOf(p.store.View(), p.enforcer.Local(), wanted)
+	found := lookedUp{at: now, index: view.Index()}
+	found.hold, found.ok = redirectOf(view, p.enforcer.Local(), wanted)
 	p.known[wanted] = found
 	return found.hold, found.ok
 }

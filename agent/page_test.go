@@ -78,13 +78,12 @@ func TestWithoutAPortThereIsNoPage(t *testing.T) {
 	_, text, _ := net.SplitHostPort(taken.Addr().String())
 	port, _ := strconv.ParseUint(text, 10, 16)
 	p, _ := newTestPager(t, uint16(port))
-	p.open(t.Context())
+	p.probe(t.Context())
 	if p.enforcer.Local().PagePort != 0 || !strings.Contains(p.Warning(), "in use") {
 		t.Errorf("the page has port %d, warning %q", p.enforcer.Local().PagePort, p.Warning())
 	}
 	_ = taken.Close()
-	p.open(t.Context())
-	defer func() { closeAll(p.listeners) }()
+	p.probe(t.Context())
 	if p.enforcer.Local().PagePort != uint16(port) || p.Warning() != "" {
 		t.Errorf("the page has port %d, warning %q", p.enforcer.Local().PagePort, p.Warning())
 	}

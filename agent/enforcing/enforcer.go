@@ -42,10 +42,11 @@ type Enforcer struct {
 	keeper
 	log      *slog.Logger
 	kernel   Kernel
-	freed    func([]fsm.MAC)         // called with MAC addresses that are no longer blocked; must not block; may be nil
-	lists    *Lists                  // receives changes of local; may be nil
-	loose    func() map[string]error // returns the interfaces on which blocks can't be enforced
-	watchers []func(enforce.Local)   // receive changes of local
+	freed    func([]fsm.MAC)             // called with MAC addresses that are no longer blocked; must not block; may be nil
+	lists    *Lists                      // receives changes of local; may be nil
+	loose    func() map[string]error     // returns the interfaces on which blocks can't be enforced
+	watchers []func(enforce.Local)       // receive changes of local
+	showPage func(context.Context, bool) // see Options.ShowPage
 	// reconcilers keep the tables of features equal to the state. All are added before the agent starts.
 	reconcilers []*reconciler
 	registry    prometheus.Registerer // for their metrics
@@ -110,6 +111,9 @@ type Options struct {
 	Freed    func([]fsm.MAC)         // called with MAC addresses that are no longer blocked; must not block; may be nil
 	Now      func() time.Time        // the fleet's clock, by which log entries are stamped; time.Now if nil
 	Held     nft.Held                // what the kernel contains before Run
+	// ShowPage is called with true before a change of the kernel if it will send visitors to this node's page, and with false after a change
+	// if it sends none. It may be nil.
+	ShowPage func(ctx context.Context, wanted bool)
 	// TimesDir is the directory in which the agent saves since when each block is in force, for the next agent process; empty to save nothing.
 	TimesDir string
 	// Incidents receives changes that other programs make to the rules; may be nil.
@@ -148,11 +152,14 @@ func New(o Options) *Enforcer {
 				Buckets: []float64{.001, .002, .003, .005, .01, .02, .05, .1, .2, .5, 1, 2, 5, 10, 60, 600},
 			}),
 		},
-		drift: watchdog.NewDrift(o.Registry, "blocks"), loose: o.Loose, clock: o.Now,
+		drift: watchdog.NewDrift(o.Registry, "blocks"), loose: o.Loose, clock: o.Now, showPage: o.ShowPage,
 	}
 	e.urgent = true
 	if e.loose == nil {
 		e.loose = func() map[string]error { return nil }
+	}
+	if e.showPage == nil {
+		e.showPage = func(context.Context, bool) {}
 	}
 	if e.clock == nil {
 		e.clock = time.Now

@@ -31,6 +31,7 @@ func (e *Enforcer) push(ctx context.Context, p *pending) error {
 	e.mu.Lock()
 	guards, unclaimed := e.compiled.Guards, unclaimedTaps(p.want, e.compiled)
 	p.localCalls = e.localCalls.compiled
+	visited := e.compiler.ShowsPage()
 	e.mu.Unlock()
 	d := enforce.Delta{Index: max(p.view.Index(), p.floor)}
 	if unknownLeft {
@@ -60,10 +61,16 @@ func (e *Enforcer) push(ctx context.Context, p *pending) error {
 		return el.Treatment != "" && kept[el.Treatment] && el == enforce.Element{Treatment: el.Treatment}
 	})
 	trace.Log(ctx, "block", "compiled")
+	if visited {
+		e.showPage(ctx, true)
+	}
 	if err := e.kernel.Apply(ctx, d); err != nil {
 		return err
 	}
 	trace.Log(ctx, "block", "in the kernel")
+	if !visited {
+		e.showPage(ctx, false)
+	}
 	for _, el := range d.Add {
 		delete(p.want, el)
 	}

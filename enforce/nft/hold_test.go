@@ -1,6 +1,7 @@
 package nft
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,13 +10,16 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"os/exec"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/page"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testnet"
 )
@@ -358,10 +362,35 @@ func TestRedirectHolds(t *testing.T) {
 	})
 }
 
+// TestWithoutThePageNoVisitorReachesTheGuest: while the agent does not run, nothing delivers visitors' packets to the node. They have the
+// port of the page by then, on which the guest may listen as well.
+func TestWithoutThePageNoVisitorReachesTheGuest(t *testing.T) {
+	h := newHolds(t)
+	for _, e := range []*endpoint{h.Blocked, h.Routed} {
+		h.commit(blocks(targets(e)["VM"], fsm.AddBlock{Kind: fsm.Redirect})...)
+		nft := func(command string) (out []byte) {
+			e.NS.Do(func() (err error) { out, err = exec.Command("nft", command).CombinedOutput(); return err })
+			return out
+		}
+		nft("table inet seen { chain in { type filter hook prerouting priority 0; meta l4proto tcp counter; }; }")
+		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+		got, err := get(ctx, h.Outside, e, false)
+		cancel()
+		if seen := nft("list table inet seen"); err == nil || !bytes.Contains(seen, []byte("packets 0 ")) {
+			t.Errorf("%s: the visitor got %q, %v, and the guest has seen\n%s", e.Name, got, err, seen)
+		}
+	}
+}
+
 // servePage serves a simple version of the node's page.
 func (h *holds) servePage() (stop func()) {
 	h.t.Helper()
-	return serveText(h.t, h.Host, pagePort, "suspended")
+	var listeners []net.Listener
+	h.Host.NS.Do(func() (err error) {
+		listeners, err = page.Listen(h.t.Context(), pagePort)
+		return err
+	})
+	return answerWith("suspended", listeners...)
 }
 
 // serveText answers every request with a text.
@@ -372,12 +401,18 @@ func serveText(t testing.TB, e *endpoint, port int, text string) (stop func()) {
 		l, err = net.Listen("tcp", fmt.Sprintf(":%d", port))
 		return err
 	})
+	return answerWith(text, l)
+}
+
+func answerWith(text string, listeners ...net.Listener) (stop func()) {
 	server := &http.Server{ReadHeaderTimeout: time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, text)
 	})}
-	done := make(chan struct{})
-	go func() { defer close(done); _ = server.Serve(l) }()
-	return func() { _ = server.Close(); <-done }
+	var serving sync.WaitGroup
+	for _, l := range listeners {
+		serving.Go(func() { _ = server.Serve(l) })
+	}
+	return func() { _ = server.Close(); serving.Wait() }
 }
 
 // get requests the page at an endpoint's address.

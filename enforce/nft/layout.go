@@ -20,8 +20,8 @@ import (
 const (
 	priorityFirst    = -500
 	priorityAfterNAT = 250
-	// priorityPage comes before the destination NAT of others (-100).
-	priorityPage = -150
+	// priorityReroute comes directly after our first chain for output.
+	priorityReroute = priorityFirst + 1
 
 	policyAccept = 1 // NF_ACCEPT
 )
@@ -30,7 +30,7 @@ const (
 type chain struct {
 	family   family
 	name     string
-	sort     string // type of a base chain: "filter" or "nat"; "" for other chains
+	sort     string // type of a base chain: "filter" or "route"; "" for other chains
 	hook     uint32
 	priority int32
 	matches  []match
@@ -121,7 +121,8 @@ func nodeChains() []chain {
 		c.sort, c.name, c.list, c.needed = "", c.name+"_answer", chain.answers, setList.answers
 		list = append(list, c)
 	}
-	rejects := func(s setList) bool { return s.has(fsm.Reject) }
+	rejects := func(s setList) bool { return s.has(fsm.Reject, enforce.Page) }
+	never := func(setList) bool { return false }
 	pages := func(s setList) bool { return s.has(enforce.Page) }
 	return append(list,
 		chain{family: arp, name: "input", sort: "filter", hook: hookARPIn, priority: priorityFirst, matches: []match{inTap}, list: chain.links},
@@ -137,10 +138,12 @@ func nodeChains() []chain {
 		chain{family: bridge, name: "page_reply", list: chain.pageReply, needed: pages},
 		chain{family: bridge, name: "hand_up", list: chain.handUp, needed: setList.answers},
 		chain{family: inet, name: "page_reply", list: chain.pageReply, needed: pages},
-		chain{family: inet, name: "page_nat", sort: "nat", hook: unix.NF_INET_PRE_ROUTING, priority: priorityPage,
-			list: chain.pageNAT, needed: pages},
-		chain{family: inet, name: "page_nat_own", sort: "nat", hook: unix.NF_INET_LOCAL_OUT, priority: priorityPage,
-			list: chain.pageNATOwn, needed: pages},
+		// This chain refers to no set, so an earlier release can delete all sets although it leaves the chain alone.
+		chain{family: inet, name: "page_reroute", sort: "route", hook: unix.NF_INET_LOCAL_OUT, priority: priorityReroute,
+			list: chain.pageReroute, needed: pages},
+		// Earlier releases have these two. They are listed so that they are deleted.
+		chain{family: inet, name: "page_nat", needed: never},
+		chain{family: inet, name: "page_nat_own", needed: never},
 	)
 }
 

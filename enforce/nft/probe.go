@@ -42,25 +42,23 @@ func (k *Kernel) choose(ctx context.Context, optional family) error {
 // needs declares tables with the rules that a kind of block consists of.
 func needs(k fsm.Kind) ruleset {
 	r := newTables(listTables())
-	put := func(f family, sort string, priority int32, rules ...[]expr.Any) {
-		r[f].chains[sort] = &nftChain{
-			sort: sort, hook: unix.NF_INET_PRE_ROUTING, prio: priority, policy: policyAccept, rules: marshalRules(f, rules),
+	put := func(f family, rules ...[]expr.Any) {
+		r[f].chains["filter"] = &nftChain{
+			sort: "filter", hook: unix.NF_INET_PRE_ROUTING, prio: priorityFirst, policy: policyAccept, rules: marshalRules(f, rules),
 		}
 	}
 	switch k {
 	case fsm.Reject:
-		put(inet, "filter", priorityFirst, prohibit(), join(l4(unix.IPPROTO_TCP), reset()))
-		put(bridge, "filter", priorityFirst, address(fsm.MAC{}))
+		put(inet, prohibit(), join(l4(unix.IPPROTO_TCP), reset()))
+		put(bridge, address(fsm.MAC{}))
 	case fsm.Redirect:
-		put(bridge, "filter", priorityFirst, address(fsm.MAC{}))
-		put(inet, "filter", priorityFirst, trackApart())
-		put(inet, "nat", priorityPage, join(toHTTP(), redirect(1)))
+		put(bridge, address(fsm.MAC{}))
+		put(inet, join(toHTTP(), setTCPPort(2, 1)), join(toHTTPS(), reset()))
 	case fsm.Limit:
-		put(inet, "filter", priorityFirst, join(notFromBridge(), dropIn(inet)))
-		put(bridge, "filter", priorityFirst, treatmentRules(bridge, enforce.Terms{Kind: k, Rate: fsm.Rate{Bits: 8}})...)
+		put(inet, join(notFromBridge(), dropIn(inet)))
+		put(bridge, treatmentRules(bridge, enforce.Terms{Kind: k, Rate: fsm.Rate{Bits: 8}})...)
 	default:
-		put(bridge, "filter", priorityFirst,
-			treatmentRules(bridge, enforce.Terms{Kind: k, Ports: []fsm.PortRange{{Protocol: 6, First: 1, Last: 2}}})...)
+		put(bridge, treatmentRules(bridge, enforce.Terms{Kind: k, Ports: []fsm.PortRange{{Protocol: 6, First: 1, Last: 2}}})...)
 	}
 	return r
 }

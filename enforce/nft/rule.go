@@ -3,6 +3,7 @@ package nft
 import (
 	"encoding/binary"
 	"net"
+	"net/netip"
 	"slices"
 
 	"github.com/google/nftables/expr"
@@ -15,10 +16,15 @@ import (
 // that `nft` would make of the same rule, so that "nft list" shows the rule in its usual form.
 
 const (
-	portHTTP = 80
+	portHTTP, portHTTPS = 80, 443
 	// markReject is the mark of frames that a bridge hands to the node's own network stack to have them rejected: "pal" and a number. No
 	// other program sees a packet with it.
 	markReject = 0x70616c01
+	// markVisitor is the mark by which routing delivers a visitor's packet to this node's page, although it has the address of a VM. Package
+	// page adds the routing rule for it.
+	markVisitor = 0x70616c02
+	// markOwnVisit is the mark of a request that this node itself sends to a redirected address, until the request is routed anew.
+	markOwnVisit = 0x70616c03
 )
 
 func join(parts ...[]expr.Any) []expr.Any { return slices.Concat(parts...) }
@@ -43,6 +49,26 @@ const (
 func isARP() []expr.Any    { return metaIs(expr.MetaKeyPROTOCOL, 0x08, 0x06) }
 func toHTTP() []expr.Any   { return append(l4(unix.IPPROTO_TCP), portIs(2, portHTTP)...) }
 func fromHTTP() []expr.Any { return append(l4(unix.IPPROTO_TCP), portIs(0, portHTTP)...) }
+func toHTTPS() []expr.Any  { return append(l4(unix.IPPROTO_TCP), portIs(2, portHTTPS)...) }
+
+// udpBetween matches UDP from one port to another.
+func udpBetween(from, to uint16) []expr.Any {
+	return join(l4(unix.IPPROTO_UDP), []expr.Any{
+		load(expr.PayloadBaseTransportHeader, 0, 4), compare(expr.CmpOpEq, byte(from>>8), byte(from), byte(to>>8), byte(to)),
+	})
+}
+
+// dhcpRequests returns a test for the requests of DHCP and one for those of DHCPv6. Both match only requests to all servers of the link:
+// with requests to any address, a VM could send data out.
+func dhcpRequests(f family) [][]expr.Any {
+	to := func(k kind, address string) []expr.Any {
+		return append(isProtocol(f, k), outer.address(dest, k), compare(expr.CmpOpEq, netip.MustParseAddr(address).AsSlice()...))
+	}
+	return [][]expr.Any{join(udpBetween(68, 67), to(kind4, "255.255.255.255")), join(udpBetween(546, 547), to(kind6, "ff02::1:2"))}
+}
+
+// dhcpAnswers returns a test for the answers of DHCP and one for those of DHCPv6.
+func dhcpAnswers() [][]expr.Any { return [][]expr.Any{udpBetween(67, 68), udpBetween(547, 546)} }
 
 // ICMPv6 types of neighbour discovery.
 const (
@@ -70,9 +96,15 @@ func isProhibited(f family, k kind) []expr.Any {
 	return join(isProtocol(f, k), l4(unix.IPPROTO_ICMPV6), portIs(0, 1<<8|1))
 }
 
-// isHandedUp matches frames that chain.refuse has marked.
-func isHandedUp() []expr.Any {
-	return metaIs(expr.MetaKeyMARK, binary.NativeEndian.AppendUint32(nil, markReject)...)
+func hasMark(mark uint32) []expr.Any {
+	return metaIs(expr.MetaKeyMARK, binary.NativeEndian.AppendUint32(nil, mark)...)
+}
+
+func setMark(mark uint32) []expr.Any {
+	return []expr.Any{
+		&expr.Immediate{Register: unix.NFT_REG_1, Data: binary.NativeEndian.AppendUint32(nil, mark)},
+		&expr.Meta{Key: expr.MetaKeyMARK, SourceRegister: true, Register: unix.NFT_REG_1},
+	}
 }
 
 func notFromBridge() []expr.Any { return kindIs(metaIIFKind, expr.CmpOpNeq) }
@@ -162,22 +194,16 @@ func address(bridge fsm.MAC) []expr.Any {
 	}, verdict(expr.VerdictAccept, "")...)
 }
 
-// redirect returns the action that sends a packet to a port of this node.
-func redirect(port uint16) []expr.Any {
-	const specified = 2 // NF_NAT_RANGE_PROTO_SPECIFIED
+// setTCPPort returns the action that changes the source port (offset 0) or the destination port (offset 2) of a TCP packet. Unlike NAT, it
+// does not turn on connection tracking, which would then track the packets of all VMs on the node.
+func setTCPPort(offset uint32, port uint16) []expr.Any {
+	const checksum = 16 // its offset in the header
 	return []expr.Any{
 		&expr.Immediate{Register: unix.NFT_REG_1, Data: binary.BigEndian.AppendUint16(nil, port)},
-		&expr.Redir{RegisterProtoMin: unix.NFT_REG_1, RegisterProtoMax: unix.NFT_REG_1, Flags: specified},
-	}
-}
-
-// trackApart puts a packet into a conntrack zone of its own. Connection tracking then treats the packet as new when the packet comes by
-// again outside of the guest's bridge.
-func trackApart() []expr.Any {
-	const zone = 0x7061 // "pa"
-	return []expr.Any{
-		&expr.Immediate{Register: unix.NFT_REG_1, Data: binary.NativeEndian.AppendUint16(nil, zone)},
-		&expr.Ct{Key: expr.CtKeyZONE, SourceRegister: true, Register: unix.NFT_REG_1},
+		&expr.Payload{
+			OperationType: expr.PayloadWrite, SourceRegister: unix.NFT_REG_1, Base: expr.PayloadBaseTransportHeader, Offset: offset, Len: 2,
+			CsumType: expr.CsumTypeInet, CsumOffset: checksum,
+		},
 	}
 }
 

@@ -28,7 +28,7 @@ type nftTable struct {
 // nftChain is a chain. Only a base chain has a type and a hook.
 type nftChain struct {
 	place  int    // in the order of creation, in which nft lists them
-	sort   string // "filter" or "nat" for a base chain, else ""
+	sort   string // "filter", "nat" or "route" for a base chain, else ""
 	hook   uint32
 	prio   int32
 	policy uint32

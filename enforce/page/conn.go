@@ -34,6 +34,11 @@ func (l *listener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		wanted, err := l.server.opts.wanted(c)
+		if err == nil && wanted == local(c) { // without NAT, only the address tells a visitor from somebody who calls this port itself
+			if _, redirected := l.server.opts.Lookup(wanted.Addr()); !redirected {
+				err = errNotRedirected
+			}
+		}
 		if err != nil {
 			l.server.opts.Logger.Debug("closed a connection that was not redirected", "from", c.RemoteAddr(), "err", err)
 			_ = c.Close()
@@ -52,6 +57,11 @@ func (l *listener) Accept() (net.Conn, error) {
 func (c *conn) Close() error {
 	c.done()
 	return c.Conn.Close()
+}
+
+func local(c net.Conn) netip.AddrPort {
+	a, _ := netip.ParseAddrPort(c.LocalAddr().String()) // the zero value for connections without an address
+	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
 }
 
 func remote(c net.Conn) netip.Addr {
@@ -96,14 +106,14 @@ func (s *slots) take(guest netip.Addr) (done func(), ok bool) {
 // errNotRedirected is returned for a connection that was made to this port itself.
 var errNotRedirected = errors.New("it was not redirected")
 
-// originalDestination returns the address to which a redirected connection was made, from the kernel's connection tracking.
+// originalDestination returns the address that a visitor called. That is the connection's own address, unless NAT has changed it: another
+// firewall on the node may translate the VM's public address.
 func originalDestination(c net.Conn) (netip.AddrPort, error) {
 	sc, ok := c.(syscall.Conn)
-	local, isTCP := c.LocalAddr().(*net.TCPAddr)
-	if !ok || !isTCP {
+	if !ok {
 		return netip.AddrPort{}, fmt.Errorf("%T is not a TCP connection", c)
 	}
-	here := netip.AddrPortFrom(local.AddrPort().Addr().Unmap(), local.AddrPort().Port())
+	here := local(c)
 	raw, err := sc.SyscallConn()
 	if err != nil {
 		return netip.AddrPort{}, err
@@ -113,11 +123,8 @@ func originalDestination(c net.Conn) (netip.AddrPort, error) {
 	if err := raw.Control(func(fd uintptr) { wanted, failed = askKernel(int(fd), here.Addr().Is4()) }); err != nil {
 		return netip.AddrPort{}, err
 	}
-	switch {
-	case failed != nil:
-		return netip.AddrPort{}, fmt.Errorf("ask for the original destination: %w", failed)
-	case wanted == here:
-		return netip.AddrPort{}, errNotRedirected
+	if failed != nil {
+		return here, nil //nolint:nilerr // the node does not track connections, so it has no NAT
 	}
 	return wanted, nil
 }

@@ -49,7 +49,13 @@ func redirected(ctx context.Context) (err error) {
 		}
 	}
 	asked := make(chan netip.Addr, 10)
-	s, err := New(Options{Lookup: func(a netip.Addr) (Hold, bool) { asked <- a; return Hold{Title: "it was " + a.String()}, true }})
+	s, err := New(Options{Lookup: func(a netip.Addr) (Hold, bool) {
+		if a.IsLoopback() { // the node's own address
+			return Hold{}, false
+		}
+		asked <- a
+		return Hold{Title: "it was " + a.String()}, true
+	}})
 	if err != nil {
 		return err
 	}
@@ -76,7 +82,9 @@ func redirected(ctx context.Context) (err error) {
 		if a := <-asked; a.String() != wanted || !strings.Contains(body, "it was "+wanted) {
 			return fmt.Errorf("%s was taken for %s", wanted, a)
 		}
-		if body, err := fetch(net.JoinHostPort(wanted, "8079")); err == nil {
+	}
+	for _, own := range []string{"127.0.0.1", "::1"} {
+		if body, err := fetch(net.JoinHostPort(own, "8079")); err == nil {
 			return fmt.Errorf("a connection to the port itself was answered: %s", body)
 		}
 	}

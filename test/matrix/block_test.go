@@ -62,6 +62,8 @@ func (h block) open(c cell) string {
 		return dependsOnKernel // older kernels do not recognise ARP behind this tag, so it is dropped
 	case h.kind != fsm.Drop && !c.topology.device && k.finds():
 		return "neighbours can still find a guest that is rejected or redirected"
+	case h.kind == fsm.Redirect && !c.topology.device && strings.Contains(k.name, "DHCP") && (strings.HasSuffix(k.name, "question") || !c.out):
+		return "a redirected guest keeps its lease"
 	case h.kind == fsm.Reject && !c.topology.device && c.role == node && c.out && tagged && k.scope == frames && !k.twice:
 		return "rejected packets go up to the node, whose IP stack answers them"
 	}

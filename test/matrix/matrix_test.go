@@ -2,9 +2,7 @@ package matrix_test
 
 import (
 	"fmt"
-	"slices"
 	"testing"
-	"time"
 
 	"github.com/palisade/palisade/fsm"
 )
@@ -43,8 +41,6 @@ func TestSlowEveryKindOfBlock(t *testing.T) {
 	for _, e := range []environment{{}, {bridged: true}} {
 		b.set(e)
 		list, _ := cells(b.topologies, e)
-		// A redirect is address translation, so the nodes track connections.
-		tracked, _ := cells(b.topologies, environment{bridged: e.bridged, tracked: true})
 		var elsewhere []cell
 		for _, c := range list {
 			if c.role == far {
@@ -61,11 +57,8 @@ func TestSlowEveryKindOfBlock(t *testing.T) {
 			} {
 				h.by = by
 				on, walked := f.nodes, list
-				switch {
-				case h.notHere:
+				if h.notHere {
 					on, walked = f.nodes[1:], elsewhere
-				case h.kind == fsm.Redirect:
-					walked = tracked
 				}
 				if by == byList && h.kind != fsm.Drop {
 					continue // lists only drop
@@ -73,28 +66,7 @@ func TestSlowEveryKindOfBlock(t *testing.T) {
 				blocks := f.block(h, b.topologies, on)
 				tell(t, fmt.Sprint(e, ", ", h), h, b.walk(h, walked))
 				f.lift(blocks)
-				if h.kind == fsm.Redirect {
-					b.untracked(list)
-				}
 			}
-		}
-	}
-}
-
-// untracked waits until the kernel no longer keeps back single fragments. The kernel keeps them back while it tracks connections, and
-// it stops tracking only some time after the last rule that needs it was removed.
-func (b *bed) untracked(list []cell) {
-	b.t.Helper()
-	var parts []cell
-	for _, c := range list {
-		if c.kind.pieces {
-			parts = append(parts, c)
-		}
-	}
-	kept := func(r result) bool { return r.free < r.want || r.blocked < r.want }
-	for end := time.Now().Add(30 * time.Second); slices.ContainsFunc(b.walk(block{}, parts), kept); {
-		if time.Now().After(end) {
-			b.t.Fatal("the kernel still keeps back fragments 30 s after the last rule that tracks connections")
 		}
 	}
 }

@@ -3,7 +3,6 @@ package matrix_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"maps"
@@ -79,12 +78,8 @@ func (b *bed) servePage(port int) {
 	}
 	var listeners []net.Listener
 	b.n1.do(func() error {
-		var failed error
-		for _, network := range []string{"tcp4", "tcp6"} {
-			l, err := (&net.ListenConfig{}).Listen(b.t.Context(), network, fmt.Sprintf(":%d", port))
-			listeners, failed = append(listeners, l), errors.Join(failed, err)
-		}
-		return failed
+		listeners, err = page.Listen(b.t.Context(), uint16(port))
+		return err
 	})
 	ctx, cancel := context.WithCancel(b.t.Context())
 	ended := make(chan error, 1)

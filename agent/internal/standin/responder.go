@@ -1,0 +1,107 @@
+package standin
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"net/netip"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+const (
+	maxFrame = 128 // bytes of a question that are read
+	// answerPause is the shortest time between two answers to the same sender about the same address, so that a flood costs little.
+	answerPause = 200 * time.Millisecond
+	maxAnswered = 4096
+)
+
+// respond answers the questions of a protocol on all bridges until ctx ends. macOf returns the answer for an address, if there is one.
+func respond(ctx context.Context, p protocol, macOf func(netip.Addr) (fsm.MAC, bool)) error {
+	socket, err := listen(p)
+	if err != nil {
+		return err
+	}
+	defer socket.Close()
+	defer context.AfterFunc(ctx, func() { _ = socket.Close() })()
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return err
+	}
+	frame, answered := make([]byte, maxFrame), map[question]time.Time{}
+	err = raw.Read(func(fd uintptr) bool { // never done: it ends when the socket is closed
+		for ctx.Err() == nil {
+			n, from, err := unix.Recvfrom(int(fd), frame, 0)
+			if err != nil {
+				break
+			}
+			link, _ := from.(*unix.SockaddrLinklayer)
+			q, ok := p.parse(frame[:n])
+			// Frames of a VLAN in which the node has no interface count as another host's.
+			if !ok || link == nil || link.Pkttype == unix.PACKET_OTHERHOST || time.Since(answered[q]) < answerPause {
+				continue
+			}
+			mac, ok := macOf(q.target)
+			if !ok || mac == q.senderMAC {
+				continue
+			}
+			if len(answered) >= maxAnswered {
+				clear(answered)
+			}
+			if answered[q] = time.Now(); bridgesFor(p, link.Ifindex) {
+				to := &unix.SockaddrLinklayer{Ifindex: link.Ifindex, Protocol: link.Protocol}
+				_ = unix.Sendto(int(fd), p.answer(q, mac), 0, to) // the sender asks again
+			}
+		}
+		return false
+	})
+	if ctx.Err() != nil {
+		return nil // the socket was closed for that reason
+	}
+	return err
+}
+
+// listen opens a packet socket for the frames of a protocol that reach the node's own stack. Frames that only pass a bridge do not.
+func listen(p protocol) (*os.File, error) {
+	networkOrder := binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, p.etherType))
+	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, int(networkOrder))
+	if err != nil {
+		return nil, fmt.Errorf("open a packet socket: %w", err)
+	}
+	socket := os.NewFile(uintptr(fd), p.name)
+	if p.filter == nil {
+		return socket, nil
+	}
+	program := &unix.SockFprog{Len: uint16(len(p.filter)), Filter: &p.filter[0]}
+	if err := unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, program); err != nil {
+		_ = socket.Close()
+		return nil, fmt.Errorf("filter a packet socket: %w", err)
+	}
+	return socket, nil
+}
+
+// bridgesFor reports whether VMs are reached by their own MAC addresses on an interface. That is so on a bridge, unless the node answers
+// there for VMs that it routes: the VM's MAC address in the router's cache would then keep it offline.
+func bridgesFor(p protocol, index int) bool {
+	link, err := netlink.LinkByIndex(index)
+	if err != nil || !isMainBridge(link) {
+		return false
+	}
+	for _, name := range []string{"all", link.Attrs().Name} {
+		if value, err := os.ReadFile(fmt.Sprintf(p.proxySetting, name)); err == nil && strings.TrimSpace(string(value)) != "0" {
+			return false
+		}
+	}
+	return true
+}
+
+// isMainBridge reports whether an interface is a bridge, and not the firewall bridge of a single guest of Proxmox VE.
+func isMainBridge(link netlink.Link) bool {
+	return link.Type() == "bridge" && !strings.HasPrefix(link.Attrs().Name, "fwbr")
+}
