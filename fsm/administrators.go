@@ -17,8 +17,8 @@ type Administrator struct {
 const administratorTime = 7 * 24 * time.Hour
 
 // Administrators returns the addresses from which the API was used within administratorTime, each once: those of sessions, of the last
-// login of each user, and of the last use of each token. A block that drops such an address may leave somebody unable to reach any node to
-// lift it.
+// login of each user, of the last use of each token, and those of RememberAdministrator. A block that drops such an address may leave
+// somebody unable to reach any node to lift it.
 func (v *View) Administrators() (all []Administrator) {
 	known := map[netip.Addr]bool{}
 	add := func(from string, used time.Time, actor string) {
@@ -42,6 +42,11 @@ func (v *View) Administrators() (all []Administrator) {
 	}
 	for t := range v.Tokens("") {
 		add(t.LastFrom, t.LastUsed, "token:"+t.Name)
+	}
+	for _, a := range v.adminAddresses() {
+		if v.counts(a) {
+			add(a.Address.String(), v.Time(), a.Actor)
+		}
 	}
 	return all
 }
@@ -76,6 +81,35 @@ func (v *View) Drops(t Target, some []Administrator) (Administrator, bool) {
 		return some[i], true
 	}
 	return Administrator{}, false
+}
+
+// NewlyStops returns an open block that cuts off an address in this view, and did not in an earlier one. It returns nil if there is none.
+func (v *View) NewlyStops(earlier *View, a netip.Addr) *Block {
+	if now := v.stopping(a); len(now) > 0 && len(earlier.stopping(a)) == 0 {
+		return now[0]
+	}
+	return nil
+}
+
+// stopping returns the open blocks that cut off an address on all nodes.
+func (v *View) stopping(a netip.Addr) []*Block {
+	single := netip.PrefixFrom(a, a.BitLen())
+	if v.Protects(a) {
+		return nil
+	}
+	blocks := v.overlapping(single)
+	for vm := range v.Targeted(Target{Prefix: single}) {
+		for _, p := range vm.OwnAddresses() {
+			if !p.Contains(a) || v.Private(p) {
+				continue
+			}
+			blocks = slices.AppendSeq(blocks, v.OpenOn(Target{Account: vm.Owner}))
+			if !v.Failover(vm, p) {
+				blocks = slices.AppendSeq(blocks, v.OpenOn(Target{VM: vm.ID}))
+			}
+		}
+	}
+	return slices.DeleteFunc(blocks, func(b *Block) bool { return !b.Kind.CutsOff() })
 }
 
 // LeftToPeople returns the reason why only people may make a block, "" if a program may, too. The reason is that somebody administers the

@@ -107,6 +107,26 @@ func checkBatch(b Batch) *Error {
 // Try returns the result and the events that applying the command to this View would have. The View does not change, and nothing is stored.
 // The key of the command is ignored. Block id and log index in the result are those that the next command would get.
 func (v *View) Try(c Command) (Result, []*Event) {
+	result, a := v.try(c)
+	if a == nil {
+		return result, nil
+	}
+	return result, a.eventsFrom(0)
+}
+
+// After returns the View that applying the command to this one would give, as Try does. It is for questions about VMs, blocks and objects:
+// it lacks the history, and never changes.
+func (v *View) After(c Command) *View {
+	_, a := v.try(c)
+	if a == nil {
+		return v
+	}
+	a.freeze()
+	return newView(a.state, v.restored)
+}
+
+// try applies a command to a temporary copy of the state. It returns no applier if the command can't be written.
+func (v *View) try(c Command) (Result, *applier) {
 	c.Key = ""
 	if refused := v.Readable(c.Op); refused != nil {
 		return Result{Index: v.index, Err: refused}, nil
@@ -115,7 +135,7 @@ func (v *View) Try(c Command) (Result, []*Event) {
 	if refused, ok := errors.AsType[*Error](err); ok { // there are no other errors
 		return Result{Index: v.index, Err: refused}, nil
 	}
-	a := applier{state: v.state, writer: writer{limits: defaultLimits()}}
+	a := &applier{state: v.state, writer: writer{limits: defaultLimits()}}
 	// The writer of the state appends to the arrays of these slices, so this temporary copy of the state must not.
 	a.events, a.recent, a.order, a.items, a.eventsAfter = nil, nil, nil, 0, v.index
 	a.audit = auditLines{head: v.audit.head}
@@ -123,5 +143,5 @@ func (v *View) Try(c Command) (Result, []*Event) {
 	if err != nil {
 		return Result{Index: v.index, Err: &Error{CodeUnsupported, "", err.Error()}}, nil
 	}
-	return result, a.eventsFrom(0)
+	return result, a
 }

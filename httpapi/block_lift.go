@@ -164,7 +164,7 @@ func (s *Server) tryLiftOf(ctx context.Context, in WriteInput, l *lift) (fsm.Res
 		return fsm.Result{Err: &fsm.Error{Code: fsm.CodeInvalid, Field: "target",
 			Detail: fmt.Sprintf("%d blocks would be lifted, at most %d are in one step; lift them by id", n, fsm.MaxBatchOps)}}, nil
 	case in.DryRun:
-		return fsm.Result{}, s.preview(ctx, lifts, sent{}.just)
+		return fsm.Result{}, s.preview(ctx, lifts, false, sent{}.just)
 	}
 	res, err := s.commit(ctx, in.Key, lifts)
 	if err != nil || res.Err != nil {

@@ -119,7 +119,7 @@ func (r *bulkReader) refusal(e *element) *wire.Problem {
 		return problemIn(err)
 	}
 	if add, ok := e.op.(fsm.AddBlock); ok {
-		return r.mistakes.refusal(add, e.fields)
+		return r.mistakes.refusal(add, false, e.fields)
 	}
 	return nil
 }

@@ -14,6 +14,9 @@ import (
 // Route is an API route that belongs to a feature.
 type Route struct{ route }
 
+// SettingKind returns the kind of the objects that a route of Put stores, "" for other routes.
+func (r Route) SettingKind() string { return r.settingKind }
+
 // WithSecrets returns the route as one whose requests may have secrets: problems then never repeat a value of the request.
 func (r Route) WithSecrets() Route {
 	r.secret = true
@@ -44,7 +47,7 @@ func Put[B any](path, id, summary string, scope Scope, kind string, of func(f Fl
 	codes ...wire.Code) Route {
 	o := Operation{Method: http.MethodPut, Path: path, ID: id, Summary: summary, Scope: scope,
 		Codes: append([]wire.Code{wire.CodeRevision, wire.CodeUpgrade}, codes...)}
-	return Handle(o, func(ctx context.Context, f Fleet, in *objectInput[B]) (*objectOutput[B], error) {
+	r := Handle(o, func(ctx context.Context, f Fleet, in *objectInput[B]) (*objectOutput[B], error) {
 		object, err := of(f, in.ID, &in.Body)
 		if err != nil {
 			return nil, err
@@ -68,6 +71,8 @@ func Put[B any](path, id, summary string, scope Scope, kind string, of func(f Fl
 		out := &objectOutput[B]{WriteHeaders: Wrote(res, res.Object.Revision)}
 		return out, json.Unmarshal([]byte(res.Object.Data), &out.Body)
 	})
+	r.settingKind = kind
+	return r
 }
 
 // Closing returns a channel that is closed when the server ends. Handlers that wait for something then answer at once.

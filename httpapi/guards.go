@@ -108,6 +108,7 @@ func (s *Server) addGuard(ctx context.Context, in *addGuardInput) (*objectOutput
 
 type removeGuardInput struct {
 	WriteInput
+	ForceInput
 	MatchInput
 	Prefix string `path:"prefix" maxLength:"64" example:"192.0.2.0/24"`
 }
@@ -118,17 +119,19 @@ func (s *Server) removeGuard(ctx context.Context, in *removeGuardInput) (*delete
 	if ferr != nil {
 		return nil, Refusal(ferr, fields)
 	}
-	return s.deleteGuard(ctx, in.WriteInput, in.MatchInput, fsm.DeleteGuard{Prefix: p}, fields)
+	return s.deleteGuard(ctx, in.With(in.ForceInput), in.MatchInput, fsm.DeleteGuard{Prefix: p}, fields)
 }
 
 type removeVMGuardInput struct {
 	WriteInput
+	ForceInput
 	MatchInput
 	VM string `path:"vm" maxLength:"255" doc:"VM id, or a name that only one VM has"`
 }
 
 func (s *Server) removeVMGuard(ctx context.Context, in *removeVMGuardInput) (*deletedOutput, error) {
-	return s.deleteGuard(ctx, in.WriteInput, in.MatchInput, fsm.DeleteGuard{VM: text.Trim(in.VM)}, sent{"vm": at("path.vm", in.VM)})
+	op := fsm.DeleteGuard{VM: text.Trim(in.VM)}
+	return s.deleteGuard(ctx, in.With(in.ForceInput), in.MatchInput, op, sent{"vm": at("path.vm", in.VM)})
 }
 
 func (s *Server) deleteGuard(ctx context.Context, in WriteInput, match MatchInput, op fsm.DeleteGuard,

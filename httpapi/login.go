@@ -93,6 +93,7 @@ func (s *Server) startSession(ctx context.Context, op fsm.CreateSession) (wire.W
 		return wire.Whoami{}, http.Cookie{}, Refusal(res.Err, sent{})
 	}
 	s.metrics.logins.WithLabelValues("done").Inc()
+	s.rememberAddress(ctx, c.actor, c.from, s.clock()) // the session ends long before the week
 	c.session, c.scope = res.Session, res.Session.Scope
 	return s.wireWhoami(c), cookie(sessionCookie, text, lifetime), nil
 }

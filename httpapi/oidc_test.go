@@ -216,9 +216,11 @@ func TestLoginByAProvider(t *testing.T) {
 		t.Errorf("blocked by %s", made.Actor)
 	}
 	decode[wire.Problem](t, b.do(t, "POST", "/v1/password", `{"old":"x","new":"correct horse battery"}`), 409)
-	last := auditOf(t, f)
-	if r := last[len(last)-2]; r.Action != "session.login" || r.Actor != "oidc:u-17" || r.Outcome != "done" {
-		t.Errorf("the audit says %+v", r)
+	audit := auditOf(t, f)
+	if !slices.ContainsFunc(audit, func(r auditLine) bool {
+		return r.Action == "session.login" && r.Actor == "oidc:u-17" && r.Outcome == "done"
+	}) {
+		t.Errorf("the audit says %+v", audit)
 	}
 }
 

@@ -20,15 +20,12 @@ func (p *preview) Error() string { return "this was a dry run" }
 func (p *preview) GetStatus() int { return http.StatusOK }
 
 // preview returns what an op would do, by trying it on the state of this node.
-func (s *Server) preview(ctx context.Context, op fsm.Op, fields func() sent) error {
+func (s *Server) preview(ctx context.Context, op fsm.Op, force bool, fields func() sent) error {
 	v := s.opts.Backend.View()
 	c := s.command(ctx, "", op)
 	c.Time = s.now()
 	res, _ := v.Try(c)
-	var unwise *wire.Problem
-	if add, ok := op.(fsm.AddBlock); ok {
-		unwise = s.newMistakeCheck(ctx, v).refusal(add, fields) // a real write gets this check first, too
-	}
+	unwise := s.newMistakeCheck(ctx, v).refusal(op, force, fields) // a real write gets this check first, too
 	out := &preview{}
 	if unwise != nil {
 		out.Would = wire.Outcome{Status: unwise.Status, Problem: unwise}

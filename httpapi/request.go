@@ -37,6 +37,8 @@ type ReadHeaders struct {
 type WriteInput struct {
 	Key    string `header:"Idempotency-Key" maxLength:"255" doc:"For a day, repeated requests with the same key take effect only once; the answer has the present state of the object. After that, the key can be used for another request"`
 	DryRun bool   `query:"dry_run" doc:"true: change nothing, and answer 200 with a Preview of what would happen"`
+
+	force bool // see ForceInput
 }
 
 // Resolve takes the quotes off a key: programs that follow the standard's draft send it as a quoted string, others do not, and both mean
@@ -153,10 +155,10 @@ func (s *Server) propose(ctx context.Context, in WriteInput, op fsm.Op, fields f
 		return fsm.Result{}, err
 	}
 	if in.DryRun {
-		return fsm.Result{}, s.preview(ctx, op, fields)
+		return fsm.Result{}, s.preview(ctx, op, in.force, fields)
 	}
-	if add, ok := op.(fsm.AddBlock); ok && !(Fleet{s}).Answered(ctx, in.Key) {
-		if p := s.newMistakeCheck(ctx, s.opts.Backend.View()).refusal(add, fields); p != nil {
+	if _, adds := op.(fsm.AddBlock); (adds || canWiden(op)) && !(Fleet{s}).Answered(ctx, in.Key) {
+		if p := s.newMistakeCheck(ctx, s.opts.Backend.View()).refusal(op, in.force, fields); p != nil {
 			return fsm.Result{}, p
 		}
 	}

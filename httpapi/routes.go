@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -31,6 +32,8 @@ type route struct {
 	setup bool
 	// secret marks routes whose requests have secrets. Problems must not repeat their values.
 	secret bool
+	// settingKind is the kind of the objects that a route of Put stores.
+	settingKind string
 	// codes are the problems that are specific to the route, for the OpenAPI document. describe adds the problems that all such routes have.
 	codes []wire.Code
 	// stream marks routes whose answers can be long or take long, such as events and exports. They are not compressed, and their duration is
@@ -104,7 +107,7 @@ func routes() []route {
 		{op: get("/v1/vms/{id}", "get-vm", "Show a VM, by id or by a name that only one has"), scope: ScopeViewer, billing: true, codes: named,
 			add: do((*Server).getVM)},
 		{op: put("/v1/vms/{id}", "put-vm", "Declare a VM's name, owner and addresses"), scope: ScopeOperator, billing: true,
-			codes: []wire.Code{wire.CodeRevision, wire.CodeTooWide, wire.CodeGuardConflict}, add: do((*Server).putVM)},
+			codes: []wire.Code{wire.CodeRevision, wire.CodeTooWide, wire.CodeGuardConflict, wire.CodeTooMany}, add: do((*Server).putVM)},
 		{op: op(http.MethodDelete, "/v1/vms/{id}", "forget-vm", "Remove a VM that does not run from the registry; blocks on it stay",
 			http.StatusNoContent), scope: ScopeOperator,
 			codes: append([]wire.Code{wire.CodeRevision, wire.CodeGuardConflict, wire.CodeUpgrade}, named...), add: do((*Server).forgetVM)},
@@ -124,10 +127,10 @@ func routes() []route {
 		{op: op(http.MethodPost, "/v1/guards", "add-guard", "Protect a prefix or a VM against blocks", http.StatusCreated), scope: ScopeAdmin,
 			codes: []wire.Code{wire.CodeConflict, wire.CodeVMNotFound, wire.CodeAmbiguous}, add: do((*Server).addGuard)},
 		{op: op(http.MethodDelete, "/v1/guards/vm/{vm}", "remove-vm-guard", "End the protection of a VM", http.StatusNoContent),
-			scope: ScopeAdmin, codes: named, add: do((*Server).removeVMGuard)},
+			scope: ScopeAdmin, codes: append(slices.Clone(named), wire.CodeTooMany), add: do((*Server).removeVMGuard)},
 		{op: op(http.MethodDelete, "/v1/guards/{prefix}", "remove-guard",
 			"End the protection of a prefix; the path has the prefix with its slash", http.StatusNoContent), scope: ScopeAdmin,
-			codes: notFound, add: do((*Server).removeGuard)},
+			codes: []wire.Code{wire.CodeNotFound, wire.CodeTooMany}, add: do((*Server).removeGuard)},
 
 		{op: get("/v1/settings", "get-settings", "Show the fleet's settings"), scope: ScopeViewer, add: do((*Server).getSettings)},
 		{op: put("/v1/settings", "put-settings", "Replace the fleet's settings"), scope: ScopeAdmin, codes: []wire.Code{wire.CodeRevision},

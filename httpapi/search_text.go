@@ -108,7 +108,7 @@ func (n *naming) word(m mention) {
 
 func (n *naming) addVMs(m mention, vms []*fsm.VM) bool {
 	for _, vm := range vms {
-		n.addVM(m, vm, true)
+		n.addVM(m, vm, !m.prefix.IsValid() || !n.v.Private(m.prefix)) // a private address in a log can be anybody's
 	}
 	return len(vms) > 0
 }

@@ -66,6 +66,10 @@ func TestATextNamesWhatToBlock(t *testing.T) {
 	if got := namedBy(t, s, "192.0.2.7\nacct-2\n203.0.113.9\n"+mac, token); got != "vm-1 acct-2 -203.0.113.9 -"+mac {
 		t.Errorf("billing finds %q", got)
 	}
+	f.Apply(fsm.Network{Prefix: mustPrefix(t, "192.0.2.0/24")}.Put())
+	if got := namedBy(t, s, "192.0.2.7", ""); got != "vm-1?" {
+		t.Errorf("a private address names %q", got)
+	}
 	decode[wire.Problem](t, s.do(t, request{method: "POST", path: "/v1/search", body: `{"text": ""}`}), 422)
 }
 

@@ -40,16 +40,17 @@ type Server struct {
 	scrape  http.Handler
 	memory  memory
 
-	passwords *login.Passwords
-	limiter   *login.Limiter
-	refusals  *refusals
-	denials   *denials
-	uses      uses
-	tokenUses tokenUses
-	index     vmIndex
-	statuses  fleetStatus
-	overviews fleetOverview
-	lifts     lateLifts
+	passwords    *login.Passwords
+	limiter      *login.Limiter
+	refusals     *refusals
+	denials      *denials
+	uses         uses
+	tokenUses    tokenUses
+	addressTries addressTries
+	index        vmIndex
+	statuses     fleetStatus
+	overviews    fleetOverview
+	lifts        lateLifts
 
 	callers   []*keyed       // of features
 	wrongKeys *login.Limiter // counts the wrong keys that such callers have sent

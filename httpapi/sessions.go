@@ -134,7 +134,11 @@ func (s *Server) identifySession(r *http.Request, secret string) (caller, *wire.
 	if !unattended && s.uses.note(v, bounded(v, se), s.clock()) {
 		s.note(r.Context(), fsm.Command{Actor: actorOf(se.User), Op: fsm.TouchSession{ID: se.ID}})
 	}
-	return caller{actor: actorOf(se.User), scope: se.Scope, from: hostOf(r.RemoteAddr), session: se}, nil
+	c := caller{actor: actorOf(se.User), scope: se.Scope, from: hostOf(r.RemoteAddr), session: se}
+	if c.from != se.From {
+		s.rememberAddress(r.Context(), c.actor, c.from, s.clock())
+	}
+	return c, nil
 }
 
 // actorOf returns the actor for a user. Names of external users already begin with their kind.

@@ -144,7 +144,7 @@ func (s *Server) tryAdding(ctx context.Context, v *fsm.View, elements []element)
 		if e.problem != nil || !adding {
 			continue
 		}
-		if e.problem = mistakes.refusal(op, e.fields); e.problem != nil {
+		if e.problem = mistakes.refusal(op, false, e.fields); e.problem != nil {
 			continue
 		}
 		adds = append(adds, e)

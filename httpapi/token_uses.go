@@ -50,6 +50,10 @@ func (s *Server) useToken(r *http.Request, t *fsm.Token) (caller, *wire.Problem)
 				strings.Join(each(t.Sources, netip.Prefix.String), ", "), c.from)
 		}
 	}
+	if t.LastFrom != "" && t.LastFrom != c.from {
+		s.rememberAddress(r.Context(), c.actor, t.LastFrom, t.LastUsed) // before the token forgets it
+		s.rememberAddress(r.Context(), c.actor, c.from, s.clock())
+	}
 	if s.tokenUses.due(t, c.from, s.clock()) {
 		op := fsm.TouchToken{Name: t.Name}
 		if s.opts.Backend.View().Readable(op) == nil { // uses are only recorded once all nodes are upgraded

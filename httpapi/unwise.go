@@ -44,12 +44,21 @@ func (p *mistakeCheck) unwise(add fsm.AddBlock) *fsm.Error {
 	if refused := p.cutsAdministrator(add); refused != nil {
 		return refused
 	}
+	if refused := p.hitsSeveral(add); refused != nil {
+		return refused
+	}
 	return p.exceedsRate(add)
 }
 
-// refusal returns the problem for a block that is unwise, nil if it isn't. fields returns the fields of the request.
-func (p *mistakeCheck) refusal(add fsm.AddBlock, fields func() sent) *wire.Problem {
-	refused := p.unwise(add)
+// refusal returns the problem for a block that is unwise, or for another op that widens a block unwisely. Otherwise it returns nil. force
+// is that of ForceInput. fields returns the fields of the request.
+func (p *mistakeCheck) refusal(op fsm.Op, force bool, fields func() sent) *wire.Problem {
+	var refused *fsm.Error
+	if add, adds := op.(fsm.AddBlock); adds {
+		refused = p.unwise(add)
+	} else if canWiden(op) && (!force || p.caller.scope == ScopeBilling) {
+		refused = p.widens(op)
+	}
 	if refused == nil {
 		return nil
 	}

@@ -147,6 +147,7 @@ func (s *Server) wireVMDetail(ctx context.Context, v *fsm.View, vm *fsm.VM) wire
 
 type putVMInput struct {
 	WriteInput
+	ForceInput
 	MatchInput
 	ID   string `path:"id" maxLength:"255" doc:"VM id, or a name that only one VM has. Without such a VM, one with this id is created"`
 	Body wire.VMRequest
@@ -187,7 +188,7 @@ func (s *Server) putVM(ctx context.Context, in *putVMInput) (*objectOutput[wire.
 	if p := mayDeclare(callerOf(ctx), s.opts.Backend.View(), s.opts.Past, &op, s.clock()); p != nil {
 		return nil, p
 	}
-	res, err := s.propose(ctx, in.WriteInput, op, fields.just)
+	res, err := s.propose(ctx, in.With(in.ForceInput), op, fields.just)
 	if err != nil {
 		return nil, err
 	}

@@ -40,6 +40,9 @@ func keyWarning(b *fsm.Block) blockWarning {
 // shortWarning is warningOf without the accounts that have a similar id. Finding those takes a loop over all VMs, which is too slow for
 // each element of a bulk request.
 func shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
+	if p := b.Target.Prefix; p.IsValid() && v.Private(p) && !b.State.Over() {
+		return blockWarning{wire.WarnPrivate, privateText(p, usersOf(v, p))}
+	}
 	if b.Target.VM == "" && b.Target.Account == "" || b.State.Over() {
 		return blockWarning{}
 	}
@@ -72,6 +75,8 @@ func cutsNobody(v *fsm.View, b *fsm.Block) string {
 		text = fmt.Sprintf("VM %s is gone: this cuts nobody unless it comes back", vm.ID)
 	case vm.State == fsm.VMDeclared && !vm.Identified():
 		text = fmt.Sprintf("VM %s was never seen on a node and has no address: this cuts nobody yet", vm.ID)
+	case vm.State == fsm.VMDeclared && len(v.ExclusiveAddresses(vm)) == 0:
+		text = fmt.Sprintf("VM %s was never seen on a node, and other machines may have its addresses: this cuts nobody yet", vm.ID)
 	default:
 		return ""
 	}

@@ -109,6 +109,7 @@ func addGuard(ctx context.Context, g *Globals, api *client.Client, req client.Gu
 type GuardRmCmd struct {
 	Target string `arg:"" sets:"vm,prefix" help:"Address, CIDR, range or VM, as guard ls shows it."`
 	VM     bool   `name:"vm" help:"TARGET is a VM, whatever it looks like."`
+	Force  bool   `help:"Do it even if a block then cuts off an address from which the fleet is administered."`
 	Writing
 }
 
@@ -119,6 +120,7 @@ func (c *GuardRmCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 			name, remove = target.VM, api.RemoveVMGuard
 		}
 		write := flags.write()
+		write.Force = c.Force
 		err := remove(ctx, name, write)
 		return g.printOutcome(write, err, func() error { return g.printDone("%s is no longer protected\n", cell(name)) })
 	})

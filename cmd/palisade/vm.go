@@ -214,6 +214,7 @@ type VMSetCmd struct {
 	NoAddresses bool     `help:"Declare no addresses."`
 	Create      bool     `help:"Declare a VM that no node has seen yet."`
 	SourceGuard *string  `enum:"on,off,inherit" placeholder:"on|off|inherit" help:"Anti-spoofing: on lets it use only its registered addresses, off any; inherit follows the settings."`
+	Force       bool     `help:"Do it even if a block then cuts off an address from which the fleet is administered."`
 	Protection
 	Writing
 }
@@ -247,7 +248,7 @@ func (c *VMSetCmd) Run(ctx context.Context, g *Globals) error {
 		body.Addresses = c.Address
 	}
 	write := c.write()
-	write.IfMatch = v.Revision
+	write.IfMatch, write.Force = v.Revision, c.Force
 	before := v.Declared
 	v, err = change(write, v, func(w client.Write) (client.VM, error) { return api.PutVM(ctx, v.ID, body, w) })
 	after := &v

@@ -387,14 +387,14 @@ func TestPoliciesLeaveToPeopleWhatIsTheirs(t *testing.T) {
 		f := newFleet(t)
 		f.Apply(fsm.PutGuard{Prefix: netip.MustParsePrefix("192.0.2.1/32"), Note: "our monitoring"})
 		f.Apply(fsm.PutGuard{Prefix: netip.MustParsePrefix("192.0.2.0/24"), Note: "all customers live here"})
+		const cut = `{"mode":"act","steps":[{"kind":"sources"},{"kind":"drop"}]}`
+		f.policy("cut", cut)
 		for token, from := range map[string]string{"root": "192.0.2.2", "staff": "203.0.113.1"} {
 			if res, err := f.Propose(t.Context(), fsm.Command{Actor: "token:" + token, From: from, Op: fsm.TouchToken{Name: token}}); err != nil ||
 				res.Err != nil {
 				t.Fatal(err, res.Err)
 			}
 		}
-		const cut = `{"mode":"act","steps":[{"kind":"sources"},{"kind":"drop"}]}`
-		f.policy("cut", cut)
 		_, stop := f.lead()
 		defer stop()
 		for i, why := range []string{"our monitoring", "token:root administers the fleet from 192.0.2.2", ""} {

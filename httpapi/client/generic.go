@@ -25,6 +25,8 @@ type Write struct {
 	// Preview, if not nil, makes the write a dry run: nothing is changed, and what would happen is stored in Preview instead of the call's
 	// result. A refusal is a part of the preview and no error.
 	Preview *Preview
+	// Force is for PutVM, RemoveGuard and RemoveVMGuard: do it even if a block then cuts off an address from which the fleet is administered.
+	Force bool
 }
 
 func (w Write) call(method, path string, body, out any) call {
@@ -35,6 +37,9 @@ func (w Write) call(method, path string, body, out any) call {
 	if w.Preview != nil {
 		q.query.Set("dry_run", "true")
 		q.out = w.Preview
+	}
+	if w.Force {
+		q.query.Set("force", "true")
 	}
 	if w.Wait {
 		q.query.Set("wait", "enforced")
