@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/feature/health"
 	"github.com/palisade/palisade/feature/lists"
 	"github.com/palisade/palisade/feature/move"
+	"github.com/palisade/palisade/feature/networks"
 	"github.com/palisade/palisade/feature/notify"
 	"github.com/palisade/palisade/feature/owners"
 	"github.com/palisade/palisade/feature/recipes"
@@ -37,8 +38,9 @@ import (
 // features returns all features of this build.
 func features() []feature.Feature {
 	return []feature.Feature{
-		answer.New(), antispoof.New(), apps.New(), billing.New(), gate.New(), health.New(), lists.New(), move.New(), notify.New(), owners.New(),
-		recipes.New(), record.New(), sense.New(), spread.New(), successor.New(), timeline.New(), upgrade.New(), upstream.New(),
+		answer.New(), antispoof.New(), apps.New(), billing.New(), gate.New(), health.New(), lists.New(), move.New(), networks.New(),
+		notify.New(), owners.New(), recipes.New(), record.New(), sense.New(), spread.New(), successor.New(), timeline.New(), upgrade.New(),
+		upstream.New(),
 	}
 }
 

@@ -1,0 +1,73 @@
+package networks
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// networks is the body of the answers.
+type networks struct {
+	Items []listedNetwork `json:"items" nullable:"false" doc:"By address. The smallest network around an address decides; addresses outside of all are shared"`
+}
+
+type network struct {
+	Prefix string `json:"prefix" minLength:"1" maxLength:"64" example:"10.20.0.0/16"`
+	Shared bool   `json:"shared" doc:"true: an address means the same machine on all nodes. false: it is private, and several customers may use it"`
+	Force  bool   `json:"force,omitempty" doc:"true: do it even if a block then cuts off an address from which the fleet is administered"`
+}
+
+type listedNetwork struct {
+	Prefix string    `json:"prefix" example:"10.20.0.0/16"`
+	Shared bool      `json:"shared" doc:"true: an address means the same machine on all nodes. false: it is private, and several customers may use it"`
+	Actor  string    `json:"actor" doc:"Who has set it. Nodes add the private ranges, and their own networks as shared" example:"user:ann"`
+	Since  time.Time `json:"since"`
+}
+
+type output = feature.Output[networks]
+
+func routes() []httpapi.Route {
+	return []httpapi.Route{
+		httpapi.Get("/v1/networks", "list-networks", "List the private and the shared networks", httpapi.ScopeViewer,
+			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*output, error) { return list(f.View()), nil }),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodPost, Path: "/v1/networks", ID: "set-network", Scope: httpapi.ScopeAdmin,
+			Codes:   []wire.Code{wire.CodeTooMany, wire.CodeConflict, wire.CodeUpgrade},
+			Summary: "Say that a network is shared by all nodes, or private",
+		}, set),
+	}
+}
+
+func list(view *fsm.View) *output {
+	out := &output{Body: networks{Items: []listedNetwork{}}}
+	for _, n := range slices.SortedFunc(slices.Values(view.Networks()), func(a, b fsm.Network) int { return a.Prefix.Compare(b.Prefix) }) {
+		if o, stored := view.Object(fsm.ObjectNetwork, n.Put().ID); stored {
+			out.Body.Items = append(out.Body.Items, listedNetwork{n.Prefix.String(), n.Shared, o.Actor, o.ChangedAt})
+		}
+	}
+	return out
+}
+
+type setInput struct {
+	httpapi.WriteInput
+	Body network
+}
+
+func set(ctx context.Context, f httpapi.Fleet, in *setInput) (*output, error) {
+	fields := httpapi.Fields{"prefix": {Location: "body.prefix", Value: in.Body.Prefix}}
+	p, refused := httpapi.ParsePrefix("prefix", in.Body.Prefix)
+	if refused != nil {
+		return nil, httpapi.Refusal(refused, fields)
+	}
+	write := in.With(httpapi.ForceInput{Force: in.Body.Force})
+	if _, err := f.Propose(ctx, write, fsm.Network{Prefix: p, Shared: in.Body.Shared}.Put(), fields); err != nil {
+		return nil, err
+	}
+	return list(f.View()), nil
+}

@@ -1,0 +1,58 @@
+package networks
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+)
+
+type commands struct {
+	Network networkCmd `cmd:"" help:"Show and set which networks are private, and which are shared by all nodes."`
+}
+
+type networkCmd struct {
+	Ls  lsCmd  `cmd:"" default:"1" aliases:"list" help:"List the private and the shared networks."`
+	Set setCmd `cmd:"" help:"Say that a network is shared by all nodes, or private."`
+}
+
+type lsCmd struct{}
+
+func (*lsCmd) Run(ctx context.Context, t feature.Terminal) error {
+	return feature.Show(ctx, t, "/v1/networks", nil, func(all *networks) error { return printNetworks(t, all) })
+}
+
+type setCmd struct {
+	Prefix string `arg:"" help:"The network, such as 10.20.0.0/16."`
+	Use    string `arg:"" enum:"shared,private" help:"shared: each address is one machine, and is blocked on all nodes with its VM. private: several customers may use it."`
+	Force  bool   `help:"Do it even if a block then cuts off an address from which the fleet is administered."`
+}
+
+func (c *setCmd) Run(ctx context.Context, t feature.Terminal) error {
+	body := network{Prefix: c.Prefix, Shared: c.Use == "shared", Force: c.Force}
+	var all networks
+	if err := t.Send(ctx, http.MethodPost, "/v1/networks", body, &all); err != nil {
+		return err
+	}
+	if t.JSON() {
+		return t.PrintJSON(all)
+	}
+	return printNetworks(t, &all)
+}
+
+func printNetworks(t feature.Terminal, all *networks) error {
+	rows := make([][]string, 0, len(all.Items))
+	for _, n := range all.Items {
+		use := "private"
+		if n.Shared {
+			use = "shared"
+		}
+		rows = append(rows, []string{n.Prefix, use, n.Actor, n.Since.Local().Format(time.DateTime)})
+	}
+	if err := t.PrintTable([]string{"NETWORK", "IS", "SET BY", "SINCE"}, rows); err != nil {
+		return err
+	}
+	t.Note("The smallest network around an address decides. All other addresses are shared.\n")
+	return nil
+}

@@ -1,0 +1,50 @@
+// Package networks keeps the list of private and shared networks, by which the fleet knows whether an address means the same machine on
+// all nodes. See fsm.Network.
+package networks
+
+import (
+	"context"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
+)
+
+const (
+	// maxNetworks is small, because the list is searched for each address of a blocked VM.
+	maxNetworks = 1000
+	retryPause  = 5 * time.Second
+)
+
+// New returns the feature.
+func New() feature.Feature {
+	return feature.Feature{Name: "networks", Commands: &commands{}, New: func(n feature.Node) feature.Parts {
+		return feature.Parts{
+			Loops:      []feature.Loop{{Name: "own networks", Run: func(ctx context.Context) error { return report(ctx, &n) }}},
+			Routes:     routes(),
+			MaxObjects: map[string]int{fsm.ObjectNetwork: maxNetworks},
+		}
+	}}
+}
+
+// report adds this node's own networks and the private ranges to the list, once after each start of the agent. It returns when ctx ends.
+func report(ctx context.Context, n *feature.Node) error {
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-n.CaughtUp:
+	}
+	for {
+		err := addMissing(ctx, n)
+		if err == nil {
+			break
+		}
+		n.Log.Debug("this node's networks are not in the list yet", "err", err)
+		if !loop.Sleep(ctx, retryPause) {
+			break
+		}
+	}
+	<-ctx.Done()
+	return nil
+}
