@@ -111,7 +111,7 @@ func (h *hinted) takes(view *fsm.View, known *fsm.VM, id string, a netip.Addr, a
 		h.refused[a] = "node " + node
 		return false
 	}
-	other, declared := otherWith(view, id, a)
+	other, declared := otherWith(view, known, id, a)
 	switch {
 	case other == nil:
 		h.alone[a] = has
@@ -129,10 +129,14 @@ func (h *hinted) takes(view *fsm.View, known *fsm.VM, id string, a netip.Addr, a
 }
 
 // otherWith returns another VM that has an address, and whether it was declared for that VM. It prefers a VM for which the address was
-// declared.
-func otherWith(view *fsm.View, id string, a netip.Addr) (other *fsm.VM, declared bool) {
-	for vm := range view.VMsWithin(netip.PrefixFrom(a, a.BitLen())) {
-		if vm.ID == id {
+// declared. A private address can be everybody's, and VMs of the same account can share a failover address: neither counts.
+func otherWith(view *fsm.View, known *fsm.VM, id string, a netip.Addr) (other *fsm.VM, declared bool) {
+	single := netip.PrefixFrom(a, a.BitLen())
+	if view.Private(single) {
+		return nil, false
+	}
+	for vm := range view.VMsWithin(single) {
+		if vm.ID == id || known != nil && known.Owner != "" && vm.Owner == known.Owner {
 			continue
 		}
 		declared = slices.ContainsFunc(vm.DeclaredInUse(), func(p netip.Prefix) bool { return p.Contains(a) })

@@ -135,6 +135,15 @@ func TestAHintNeverTakesAnAddress(t *testing.T) {
 			b.event(b.apply(fsm.DeclareVM{ID: "victim", Addresses: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/28")}}).VM)
 			b.settle(b.n1, b.n2)
 		}, "victim"},
+		"it is private": {hint, own, func(b *hintBed) {
+			b.apply(fsm.Network{Prefix: netip.MustParsePrefix("192.0.2.0/24")}.Put())
+			b.settle(b.n2, b.n1)
+		}, "mallory victim"},
+		"both VMs are of one account": {hint, own, func(b *hintBed) {
+			b.apply(fsm.DeclareVM{ID: "mallory", Owner: "carol"})
+			b.apply(fsm.DeclareVM{ID: "victim", Owner: "carol"})
+			b.settle(b.n2, b.n1)
+		}, "mallory victim"},
 		"it is the address of a node": {hint, inventory.VM{}, func(b *hintBed) {
 			b.apply(fsm.PutNode{Node: fsm.Node{ID: "n3", Addresses: []netip.Addr{netip.MustParseAddr(contested)}}})
 			b.settle(b.n1)

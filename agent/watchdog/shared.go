@@ -53,8 +53,8 @@ func sharedOn(view *fsm.View, node string) (found []string) {
 	}
 	for vm := range view.VMsOn(node) {
 		for _, p := range vm.AllAddresses() {
-			if !p.Addr().IsGlobalUnicast() {
-				continue // link-local addresses are not unique
+			if !p.Addr().IsGlobalUnicast() || !view.Exclusive(vm, p) {
+				continue // link-local, private and failover addresses are not meant to be unique
 			}
 			for other := range view.VMsWithin(p) {
 				if other.ID != vm.ID {

@@ -107,7 +107,7 @@ func (p *proxy) wanted(ctx context.Context, view *fsm.View) (services []service,
 			unable = append(unable, fmt.Sprintf("VM %s: %s", a.VM, why))
 			continue
 		}
-		for _, to := range vm.OwnAddresses() {
+		for _, to := range slices.DeleteFunc(vm.OwnAddresses(), view.Private) {
 			for _, port := range a.SynProxy {
 				services = append(services, service{Prefix: to, First: uint16(port.From), Last: uint16(max(port.From, port.To))})
 			}

@@ -2,6 +2,7 @@ package move
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -31,11 +32,17 @@ const (
 
 // tracked answers askTracked.
 func (m *mover) tracked(ctx context.Context, id string) *tracked {
-	vm, known := m.node.View().VM(id)
+	view := m.node.View()
+	vm, known := view.VM(id)
 	if !known {
 		return &tracked{}
 	}
-	entries, err := m.node.Connections.List(ctx, vm.AllAddresses())
+	// Entries with a private address can be another customer's, and would replace his own on the other node.
+	addresses := slices.DeleteFunc(vm.AllAddresses(), view.Private)
+	if len(addresses) == 0 {
+		return &tracked{}
+	}
+	entries, err := m.node.Connections.List(ctx, addresses)
 	if err != nil {
 		m.node.Log.Warn("connections of a VM that migrates can't be listed", "vm", id, "err", err)
 	}

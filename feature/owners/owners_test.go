@@ -204,6 +204,10 @@ func TestABlockWarnsIfItsTargetChangedHands(t *testing.T) {
 			t.Errorf("%s: %q, want %q", target, got, want)
 		}
 	}
+	b.Apply(fsm.Network{Prefix: netip.MustParsePrefix("192.0.2.7/32")}.Put())
+	if got := warned(`"prefix":"192.0.2.7"`); got != "" {
+		t.Errorf("a private address has changed hands: %q", got)
+	}
 	var bulk wire.BulkResult
 	b.call(http.MethodPost, "/v1/blocks/bulk?dry_run=true", `{"target":{"vm":"101"},"reason":"abuse"}`, &bulk)
 	if bulk.Impact == nil || owners(bulk.Impact.ChangedHands) != "101 seller until then" {

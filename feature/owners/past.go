@@ -118,11 +118,12 @@ func (p *past) ChangedHands(view *fsm.View, t fsm.Target) []wire.Tenancy {
 	old := func(p tenancy.Period) bool { return p.Until.Before(since) }
 	var out []tenancy.Period
 	switch {
+	case t.Prefix.IsValid() && view.Private(t.Prefix): // it has many holders at once, and none took it over from another
 	case t.Prefix.IsValid():
 		out = others(history.Had(t.Prefix), slices.Collect(view.VMsWithin(t.Prefix)))
 	case t.VM != "" || t.Account != "":
 		for vm := range view.Targeted(t) {
-			if out = append(out, slices.DeleteFunc(formerly(history, vm), old)...); len(out) > maxPeriods {
+			if out = append(out, slices.DeleteFunc(formerly(view, history, vm), old)...); len(out) > maxPeriods {
 				break
 			}
 		}
@@ -143,11 +144,11 @@ func (p *past) since(view *fsm.View, since time.Time) *tenancy.History {
 	return p.recent
 }
 
-// formerly returns the times in which others had a VM or one of its addresses, the latest first.
-func formerly(h *tenancy.History, vm *fsm.VM) []tenancy.Period {
+// formerly returns the times in which others had a VM or one of its addresses that are not private, the latest first.
+func formerly(view *fsm.View, h *tenancy.History, vm *fsm.VM) []tenancy.Period {
 	periods := h.Periods(vm.ID)
 	slices.Reverse(periods)
-	for _, a := range tenancy.Of(vm).Addresses {
+	for _, a := range slices.DeleteFunc(tenancy.Of(vm).Addresses, view.Private) {
 		periods = append(periods, slices.DeleteFunc(h.Had(a), func(p tenancy.Period) bool { return p.VM == vm.ID })...)
 	}
 	return others(periods, []*fsm.VM{vm})
@@ -179,7 +180,7 @@ type PastOwners struct {
 // detail returns nil if nobody else had the VM or its addresses.
 func (p *past) detail(_ context.Context, f httpapi.Fleet, vm *fsm.VM) *PastOwners {
 	out := PastOwners{VM: []wire.Tenancy{}, Addresses: []wire.Tenancy{}}
-	for _, t := range formerly(p.Read(f.View()), vm) {
+	for _, t := range formerly(f.View(), p.Read(f.View()), vm) {
 		switch {
 		case t.VM == vm.ID && len(out.VM) < maxPeriods:
 			out.VM = append(out.VM, show(&t))

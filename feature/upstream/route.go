@@ -107,7 +107,7 @@ func narrowed(to netip.Addr, ports []fsm.PortRange) (all []speaker.Route) {
 func addressesOf(view *fsm.View, t fsm.Target) (all []netip.Addr) {
 	prefixes := []netip.Prefix{t.Prefix}
 	if vm, known := view.VM(t.VM); known {
-		prefixes = vm.OwnAddresses()
+		prefixes = view.ExclusiveAddresses(vm)
 	}
 	for _, p := range prefixes {
 		if p.IsSingleIP() && !view.Protects(p.Addr()) {

@@ -1,0 +1,26 @@
+package watchdog
+
+import (
+	"net/netip"
+	"slices"
+	"testing"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
+)
+
+func TestPrivateAndFailoverAddressesAreNotReported(t *testing.T) {
+	f := apitest.New(t)
+	f.Apply(fsm.Network{Prefix: netip.MustParsePrefix("192.168.0.0/16")}.Put())
+	for _, vm := range [][3]string{
+		{"a1", "alice", "192.168.0.10"}, {"b1", "bob", "192.168.0.10"},
+		{"c1", "carol", "203.0.113.9"}, {"c2", "carol", "203.0.113.9"},
+		{"d1", "dave", "203.0.113.7"}, {"e1", "erin", "203.0.113.7"},
+	} {
+		f.RunVM(vm[0], vm[0], "n1", vm[2])
+		f.Apply(fsm.DeclareVM{ID: vm[0], Owner: vm[1]})
+	}
+	if got := sharedOn(f.View(), "n1"); !slices.Equal(got, []string{"VM d1 and VM e1 both have 203.0.113.7"}) {
+		t.Errorf("reported are %q", got)
+	}
+}
