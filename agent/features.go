@@ -80,6 +80,16 @@ type featureParts struct {
 	discards []discardedOf // see feature.Parts.Discarded
 }
 
+// settingKinds implements feature.Node.SettingKinds.
+func (p *featureParts) settingKinds() (kinds []string) {
+	for _, r := range p.routes {
+		if kind := r.SettingKind(); kind != "" {
+			kinds = append(kinds, kind)
+		}
+	}
+	return kinds
+}
+
 // discardedOf returns which packets of a VM were discarded.
 type discardedOf = func(ctx context.Context, vm string) ([]feature.Discarded, error)
 
@@ -160,8 +170,9 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 				return append(byBlocks, byFeatures...), errors.Join(err, failed)
 			},
 			Tables: t.forFeatures(), Connections: t.declared.Connections(), Proxied: t.declared.Proxied(),
-			Hypervisor: &out.host,
-			Steps:      func() []feature.Step { return out.steps }, // called after the start, so all features are known by then
+			Hypervisor:   &out.host,
+			Steps:        func() []feature.Step { return out.steps }, // called after the start, so all features are known by then
+			SettingKinds: out.settingKinds,
 		})
 		maps.Copy(out.answers, p.Answers)
 		maps.Copy(limits, p.MaxObjects)

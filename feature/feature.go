@@ -145,6 +145,10 @@ type Node struct {
 	Secrets Secrets
 	// Steps returns the kinds of steps that the features of this build add to policies. It must not be called before the agent has started.
 	Steps func() []Step
+	// SettingKinds returns the kinds of objects that the features of this build store by routes of httpapi.Put. Such an object is a setting of
+	// a VM if its id is OfVM and the VM's id, or if its field "vm" has that id. It then follows the VM through a reinstallation. SettingKinds
+	// must not be called before the agent has started.
+	SettingKinds func() []string
 }
 
 // Commit changes the replicated state by several ops at once, or by none of them if one is refused. The result has an item for each.

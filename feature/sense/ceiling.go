@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 )
@@ -18,9 +19,9 @@ type Ceilings map[string]float64
 const (
 	kindCeilings = "ceilings"
 	ofFleet      = "fleet"
-	ofAccount    = "account:" // in front of its name
-	ofPrefix     = "prefix:"  // in front of the prefix, with _ instead of /, which ids can't have
-	ofVM         = "vm:"      // in front of a VM's id
+	ofAccount    = "account:"   // in front of its name
+	ofPrefix     = "prefix:"    // in front of the prefix, with _ instead of /, which ids can't have
+	ofVM         = feature.OfVM // in front of a VM's id
 	maxCeilings  = 25_000
 )
 

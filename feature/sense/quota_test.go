@@ -180,3 +180,20 @@ func TestTrafficSoFar(t *testing.T) {
 		}
 	}
 }
+
+// TestAReinstallationKeepsTheSum: the customer can't end his quota by the button that deletes the VM and makes a new one.
+func TestAReinstallationKeepsTheSum(t *testing.T) {
+	l := newLedger(t)
+	l.ceiling(ofVM+"db", Ceilings{incident.TrafficMonth: 10})
+	l.use("n1", "shop", 1)
+	l.use("n1", "web", 6)
+	l.use("n2", "db", 5)
+	l.want("before")
+	l.Apply(fsm.PutObject{Kind: feature.ObjectSuccessor, ID: "web", Data: `{"state":"followed","vm":"db"}`})
+	l.Apply(fsm.PutObject{Kind: feature.ObjectSuccessor, ID: "shop", Data: `{"state":"asked","vm":"db"}`})
+	l.want("db has replaced web", "traffic_month of db: 11")
+	l.Apply(fsm.DeleteObject{Kind: feature.ObjectSuccessor, ID: "web"})
+	l.restart("n1")
+	l.use("n2", "db", 2)
+	l.want("the old VM is forgotten", "traffic_month of db: 13")
+}

@@ -3,6 +3,7 @@ package sense
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -77,6 +78,7 @@ const askSums fsm.Question[struct{}, totals] = "traffic_sums"
 func (s *sums) Answer(context.Context, struct{}) *totals {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.inherit(s.node.View())
 	out := totals{map[string]sum{}}
 	for kind, total := range s.of {
 		copied := sum{total.Begin, map[string]map[string]uint64{}}
@@ -86,6 +88,20 @@ func (s *sums) Answer(context.Context, struct{}) *totals {
 		out.Of[kind] = copied
 	}
 	return &out
+}
+
+// inherit adds the sums of VMs that were reinstalled to those of their successors. The caller holds mu.
+func (s *sums) inherit(view *fsm.View) {
+	for _, total := range s.of {
+		for _, vms := range total.Bytes {
+			for _, vm := range slices.Collect(maps.Keys(vms)) {
+				if heir := feature.Successor(view, vm); heir != vm {
+					vms[heir] += vms[vm]
+					delete(vms, vm)
+				}
+			}
+		}
+	}
 }
 
 // Run saves the sums until ctx ends, after it has added those of an earlier start of the agent.

@@ -23,19 +23,20 @@ type Successors struct {
 
 // Successor is a VM that has replaced one that is gone.
 type Successor struct {
-	VM     string    `json:"vm" doc:"Id of the new VM"`
-	Name   string    `json:"name" doc:"Name of the new VM"`
-	Gone   string    `json:"gone" doc:"Id of the old VM, which is gone"`
-	Same   []string  `json:"same" nullable:"false" enum:"name,mac,address" doc:"What both have in common"`
-	Since  time.Time `json:"since" doc:"When the successor was found"`
-	State  string    `json:"state" enum:"asked,following,followed,declined" doc:"asked: somebody has to accept or decline. following, followed: blocks and owner are being transferred, or were"`
-	Blocks []string  `json:"blocks" nullable:"false" doc:"Ids of the open blocks on the old VM"`
-	Owner  string    `json:"owner,omitempty" doc:"Owner of the old VM, if the new one has none"`
-	By     string    `json:"by,omitempty" doc:"Who accepted or declined; missing if the setting decided"`
-	Why    string    `json:"why,omitempty" hide:"quotes" doc:"Why a block or the owner can't be transferred"`
+	VM       string    `json:"vm" doc:"Id of the new VM"`
+	Name     string    `json:"name" doc:"Name of the new VM"`
+	Gone     string    `json:"gone" doc:"Id of the old VM, which is gone"`
+	Same     []string  `json:"same" nullable:"false" enum:"name,mac,address" doc:"What both have in common"`
+	Since    time.Time `json:"since" doc:"When the successor was found"`
+	State    string    `json:"state" enum:"asked,following,followed,declined" doc:"asked: somebody has to accept or decline. following, followed: blocks, owner and settings are being transferred, or were"`
+	Blocks   []string  `json:"blocks" nullable:"false" doc:"Ids of the open blocks on the old VM"`
+	Owner    string    `json:"owner,omitempty" doc:"Owner of the old VM, if the new one has none"`
+	Settings []string  `json:"settings,omitempty" nullable:"false" doc:"Settings of the old VM that the new one lacks" example:"[\"ceilings\"]"`
+	By       string    `json:"by,omitempty" doc:"Who accepted or declined; missing if the setting decided"`
+	Why      string    `json:"why,omitempty" hide:"quotes" doc:"Why a block, the owner or a setting can't be transferred"`
 }
 
-// text tells people which blocks of the old VM the new one lacks, and whether it has no owner.
+// text tells people what the new VM lacks of the old one.
 func (s *Successor) text() string {
 	name := cmp.Or(s.Name, s.VM)
 	if name != s.VM {
@@ -48,6 +49,9 @@ func (s *Successor) text() string {
 	if s.Owner != "" {
 		lacks = append(lacks, "has no owner (before: "+s.Owner+")")
 	}
+	if len(s.Settings) > 0 {
+		lacks = append(lacks, "lacks its settings ("+strings.Join(s.Settings, ", ")+")")
+	}
 	text := fmt.Sprintf("VM %s has replaced %s, but %s", name, s.Gone, strings.Join(lacks, " and "))
 	if s.Why != "" {
 		text += " (" + s.Why + ")"
@@ -56,25 +60,25 @@ func (s *Successor) text() string {
 }
 
 // successors returns the VMs that have replaced others, the newest first. If nobody has accepted or declined yet, a VM is only included
-// while it lacks a block or the owner of the old VM.
-func successors(view *fsm.View) []Successor {
-	out := []Successor{}
+// while it lacks something of the old VM.
+func successors(b *belongings) []Successor {
+	view, out := b.view, []Successor{}
 	for o, f := range feature.Objects[former](view, kindFormer) {
 		gone, _ := view.VM(o.ID)
 		vm, known := view.VM(f.VM)
 		if f.State == stateAlone || gone == nil || !known || !isThere(vm) {
 			continue
 		}
-		blocks, owner := missing(view, gone, vm)
-		if f.State == stateAsked && len(blocks) == 0 && owner == "" {
+		lacks := b.missing(gone, vm)
+		if f.State == stateAsked && !lacks.any() {
 			continue
 		}
 		s := Successor{
 			VM: vm.ID, Name: vm.Name, Gone: o.ID, Same: append([]string{}, f.Same...), Since: f.Since, State: f.State,
-			Blocks: []string{}, Owner: owner, By: f.By, Why: f.Why,
+			Blocks: []string{}, Owner: lacks.owner, Settings: lacks.settings, By: f.By, Why: f.Why,
 		}
-		for _, b := range blocks {
-			s.Blocks = append(s.Blocks, b.ID)
+		for _, block := range lacks.blocks {
+			s.Blocks = append(s.Blocks, block.ID)
 		}
 		out = append(out, s)
 	}
@@ -84,20 +88,20 @@ func successors(view *fsm.View) []Successor {
 
 type output = feature.Output[Successors]
 
-func show(view *fsm.View) *output {
-	return &output{Body: Successors{Follow: Follow{followOf(view)}, Items: successors(view)}}
+func (w *worker) show(view *fsm.View) *output {
+	return &output{Body: Successors{Follow: Follow{followOf(view)}, Items: successors(w.belongings(view))}}
 }
 
-func routes() []httpapi.Route {
+func (w *worker) routes() []httpapi.Route {
 	return []httpapi.Route{
 		httpapi.Get("/v1/successors", "list-successors", "List VMs that have replaced others", httpapi.ScopeViewer,
-			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*output, error) { return show(f.View()), nil }),
+			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*output, error) { return w.show(f.View()), nil }),
 		httpapi.Handle(httpapi.Operation{
 			Method: http.MethodPut, Path: "/v1/successors", ID: "put-successors", Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
-			Summary: "Set when blocks and owner of a VM are transferred to its successor without asking",
-		}, putFollow),
-		decision("accept", stateFollows, "Transfer the blocks and the owner of the old VM to the new one"),
-		decision("decline", stateDeclined, "Decide that the new VM has nothing to do with the old one"),
+			Summary: "Set when blocks, owner and settings of a VM are transferred to its successor without asking",
+		}, w.putFollow),
+		w.decision("accept", stateFollows, "Transfer the blocks, the owner and the settings of the old VM to the new one"),
+		w.decision("decline", stateDeclined, "Decide that the new VM has nothing to do with the old one"),
 	}
 }
 
@@ -106,13 +110,13 @@ type followInput struct {
 	Body Follow
 }
 
-func putFollow(ctx context.Context, f httpapi.Fleet, in *followInput) (*output, error) {
+func (w *worker) putFollow(ctx context.Context, f httpapi.Fleet, in *followInput) (*output, error) {
 	slices.Sort(in.Body.Follow)
 	in.Body.Follow = slices.Compact(in.Body.Follow)
 	if _, err := f.Propose(ctx, in.WriteInput, feature.PutObject(kindFollow, ofFleet, in.Body, 0), httpapi.Fields{}); err != nil {
 		return nil, err
 	}
-	return show(f.View()), nil
+	return w.show(f.View()), nil
 }
 
 type decisionInput struct {
@@ -120,8 +124,8 @@ type decisionInput struct {
 	ID string `path:"id" maxLength:"255" doc:"The new or the old VM: its id, or a name that only one VM has"`
 }
 
-// decision returns the route by which somebody accepts or declines that blocks and owner are transferred to a new VM.
-func decision(verb, state, summary string) httpapi.Route {
+// decision returns the route by which somebody accepts or declines that all of an old VM is transferred to a new one.
+func (w *worker) decision(verb, state, summary string) httpapi.Route {
 	return httpapi.Handle(httpapi.Operation{
 		Method: http.MethodPost, Path: "/v1/successors/{id}/" + verb, ID: verb + "-successor", Summary: summary, Scope: httpapi.ScopeOperator,
 		Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
@@ -132,7 +136,7 @@ func decision(verb, state, summary string) httpapi.Route {
 		}
 		var ops []fsm.Op
 		by, retried := f.Caller(ctx), false // retried: the caller has decided the same before, so the request succeeds again
-		for _, s := range successors(f.View()) {
+		for _, s := range successors(w.belongings(f.View())) {
 			if s.VM != vm.ID && s.Gone != vm.ID {
 				continue
 			}
@@ -159,6 +163,6 @@ func decision(verb, state, summary string) httpapi.Route {
 				}
 			}
 		}
-		return show(f.View()), nil
+		return w.show(f.View()), nil
 	})
 }

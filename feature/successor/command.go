@@ -12,14 +12,14 @@ import (
 )
 
 type commands struct {
-	Successor successorCmd `cmd:"" help:"VMs that have replaced others, for example after a reinstallation: transfer blocks and owner."`
+	Successor successorCmd `cmd:"" help:"VMs that have replaced others, for example after a reinstallation: transfer blocks, owner and settings."`
 }
 
 type successorCmd struct {
-	Ls      lsCmd      `cmd:"" default:"1" aliases:"list" help:"List VMs that have replaced others, with the blocks and owners of the old ones."`
-	Accept  acceptCmd  `cmd:"" help:"Transfer the blocks and the owner of the old VM to the new one."`
+	Ls      lsCmd      `cmd:"" default:"1" aliases:"list" help:"List VMs that have replaced others, with what they lack of the old ones."`
+	Accept  acceptCmd  `cmd:"" help:"Transfer the blocks, the owner and the settings of the old VM to the new one."`
 	Decline declineCmd `cmd:"" help:"Decide that the new VM has nothing to do with the old one."`
-	Follow  followCmd  `cmd:"" help:"Set when blocks and owner are transferred without asking."`
+	Follow  followCmd  `cmd:"" help:"Set when blocks, owner and settings are transferred without asking."`
 }
 
 type lsCmd struct{}
@@ -78,16 +78,17 @@ func list(t feature.Terminal, s *Successors) error {
 	for _, i := range s.Items {
 		rows = append(rows, []string{
 			cmp.Or(i.Name, i.VM), i.VM, i.Gone, strings.Join(i.Blocks, ", "), i.Owner, strings.Join(i.Same, ", "),
-			i.Since.Local().Format(time.DateTime), i.State,
+			i.Since.Local().Format(time.DateTime), i.State, strings.Join(i.Settings, ", "),
 		})
 	}
-	if err := t.PrintTable([]string{"NAME", "VM", "REPLACES", "OLD BLOCKS", "OLD OWNER", "SAME", "SINCE", "STATE"}, rows); err != nil {
+	head := []string{"NAME", "VM", "REPLACES", "OLD BLOCKS", "OLD OWNER", "SAME", "SINCE", "STATE", "OLD SETTINGS"}
+	if err := t.PrintTable(head, rows); err != nil {
 		return err
 	}
 	rule := "after somebody has accepted it"
 	if len(s.Follow.Follow) > 0 {
 		rule = "without asking if the new VM has the same " + strings.Join(s.Follow.Follow, " or ")
 	}
-	t.Note("Blocks and owners are transferred %s.\n", rule)
+	t.Note("Blocks, owners and settings are transferred %s.\n", rule)
 	return nil
 }

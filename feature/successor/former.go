@@ -11,7 +11,7 @@ import (
 
 const (
 	// kindFormer is the kind of the objects that describe VMs that are gone. Such an object has the id of its VM.
-	kindFormer = "successor"
+	kindFormer = feature.ObjectSuccessor
 	// kindFollow is the kind of the object with the setting, whose id is ofFleet.
 	kindFollow = "successor_follow"
 	ofFleet    = "fleet"
@@ -21,7 +21,7 @@ const (
 const (
 	stateAlone    = "alone"     // no VM has replaced it
 	stateAsked    = "asked"     // one has, and somebody has to accept or decline
-	stateFollows  = "following" // the leader transfers blocks and owner
+	stateFollows  = "following" // the leader transfers blocks, owner and settings
 	stateFollowed = "followed"
 	stateDeclined = "declined"
 )
@@ -104,21 +104,9 @@ func traitsOf(vm *fsm.VM) []trait {
 	return traits(vm.Name, macs, addresses, vm.Declared)
 }
 
-// missing returns what a new VM (now) lacks of the VM that it replaces (gone): the open blocks on the old VM, and its owner. If both have
-// owners and these differ, the new VM belongs to another customer and lacks nothing.
-func missing(view *fsm.View, gone, now *fsm.VM) (blocks []*fsm.Block, owner string) {
-	if now.Owner != "" && gone.Owner != "" && now.Owner != gone.Owner {
-		return nil, ""
-	}
-	if now.Owner == "" {
-		owner = gone.Owner
-	}
-	return slices.Collect(view.OpenOn(fsm.Target{VM: gone.ID})), owner
-}
-
 // Follow is the body of PUT /v1/successors, and the setting in the state.
 type Follow struct {
-	Follow []string `json:"follow" nullable:"false" maxItems:"3" enum:"name,mac,address" doc:"What a new VM must have in common with the old one, so that blocks and owner are transferred without asking. Empty: always ask"`
+	Follow []string `json:"follow" nullable:"false" maxItems:"3" enum:"name,mac,address" doc:"What a new VM must have in common with the old one, so that blocks, owner and settings are transferred without asking. Empty: always ask"`
 }
 
 func followOf(view *fsm.View) []string {

@@ -26,8 +26,9 @@ type step struct {
 
 // plan returns the changes that the leader has to make next. It has no clock and no I/O. All earlier changes are in the state, so another
 // leader goes on where this one ended.
-func plan(view *fsm.View, arrived map[string]time.Time, departed map[string]departure, now time.Time) (steps []step) {
-	p := planner{view: view, arrived: arrived, follow: followOf(view), now: now, known: map[string]former{}}
+func plan(b *belongings, arrived map[string]time.Time, departed map[string]departure, now time.Time) (steps []step) {
+	view := b.view
+	p := planner{belongings: b, arrived: arrived, follow: followOf(view), now: now, known: map[string]former{}}
 	for o, f := range feature.Objects[former](view, kindFormer) {
 		if vm, known := view.VM(o.ID); !known || vm.State != fsm.VMGone {
 			steps = append(steps, step{ops: []fsm.Op{fsm.DeleteObject{Kind: kindFormer, ID: o.ID, IfRevision: o.Revision}}})
@@ -44,7 +45,7 @@ func plan(view *fsm.View, arrived map[string]time.Time, departed map[string]depa
 		if _, stored := p.known[id]; stored || !known || vm.State != fsm.VMGone {
 			continue
 		}
-		if blocks, owner := missing(view, vm, &fsm.VM{}); len(blocks) > 0 || owner != "" {
+		if all := b.missing(vm, &fsm.VM{}); all.any() {
 			p.known[id] = newFormer(departed[id].vm, vm)
 			noted = append(noted, id)
 		}
@@ -62,7 +63,7 @@ func plan(view *fsm.View, arrived map[string]time.Time, departed map[string]depa
 }
 
 type planner struct {
-	view    *fsm.View
+	*belongings
 	arrived map[string]time.Time
 	heirs   map[trait][]*fsm.VM // new VMs by their traits; made when it is needed
 	follow  []string
@@ -98,8 +99,8 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 		asked.State, asked.Why = stateAsked, why
 		return put(asked)
 	}
-	blocks, owner := missing(p.view, gone, heir)
-	for _, b := range blocks {
+	lacks := p.missing(gone, heir)
+	for _, b := range lacks.blocks {
 		if slices.Contains(f.Blocks, b.ID) {
 			continue
 		}
@@ -110,10 +111,7 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 		return &step{actor: b.Actor, instead: instead, ops: []fsm.Op{unchanged, copied(b, heir.ID, p.now), put(done)}}
 	}
 	f.State = stateFollowed
-	if owner == "" {
-		return &step{ops: []fsm.Op{put(f)}}
-	}
-	return &step{instead: instead, ops: []fsm.Op{fsm.DeclareVM{ID: heir.ID, Owner: owner, OwnerOnly: true, IfRevision: heir.Revision}, put(f)}}
+	return &step{instead: instead, ops: append(lacks.ops, put(f))}
 }
 
 // copied returns the op that puts a copy of a block on another VM. The caller proposes it in the name of the block's actor, who can then
@@ -146,7 +144,8 @@ func (p *planner) heir(gone *fsm.VM, f former) (*fsm.VM, []string) {
 		}
 	}
 	same := map[*fsm.VM][]string{}
-	for _, t := range traits(gone.Name, f.MACs, f.Addresses, gone.Declared) {
+	addresses := slices.DeleteFunc(slices.Concat(f.Addresses, gone.Declared), p.view.Private) // other customers have the same private ones
+	for _, t := range traits(gone.Name, f.MACs, addresses) {
 		for _, vm := range p.heirs[t] {
 			if !slices.Contains(same[vm], t.kind) {
 				same[vm] = append(same[vm], t.kind)
@@ -154,8 +153,8 @@ func (p *planner) heir(gone *fsm.VM, f former) (*fsm.VM, []string) {
 		}
 	}
 	maps.DeleteFunc(same, func(vm *fsm.VM, _ []string) bool {
-		blocks, owner := missing(p.view, gone, vm)
-		return len(blocks) == 0 && owner == ""
+		lacks := p.missing(gone, vm)
+		return !lacks.any()
 	})
 	if len(same) == 0 {
 		return nil, nil

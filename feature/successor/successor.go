@@ -1,6 +1,6 @@
 // Package successor finds VMs that have replaced others. To reinstall a VM, panels delete it and make another one with the same name,
-// MAC address or IP address. For the fleet that is a new VM, without blocks and without an owner. So people are asked whether the blocks
-// and the owner of the old VM apply to the new one. The hoster can also set that they are transferred without asking. See DESIGN.md.
+// MAC address or IP address. For the fleet that is a new VM, without blocks, owner and settings. So people are asked whether those of the
+// old VM apply to the new one. The hoster can also set that they are transferred without asking. See DESIGN.md.
 package successor
 
 import (
@@ -23,7 +23,7 @@ func New() feature.Feature {
 				Advice: "If it is the same customer's, palisade successor accept VM lets them follow; if not, palisade successor decline VM ends this.",
 				Look:   func(time.Time) string { text, _ := w.open.Load().(string); return text },
 			}},
-			Routes: routes(),
+			Routes: w.routes(),
 			// An entry can delete old objects and add new ones. The leader counts the new ones while the old ones still exist, so there must be room
 			// for both.
 			MaxObjects: map[string]int{kindFormer: maxFormers + maxNoted},

@@ -41,7 +41,8 @@ func run(t *testing.T, test func(b *bed)) {
 // lead ends the present leader, and starts another one without its memory.
 func (b *bed) lead() {
 	b.end()
-	n := feature.Node{ID: "n1", Log: slog.New(slog.DiscardHandler), View: b.View, Watch: b.Watch, Propose: b.Propose, Now: time.Now}
+	n := feature.Node{ID: "n1", Log: slog.New(slog.DiscardHandler), View: b.View, Watch: b.Watch, Propose: b.Propose, Now: time.Now,
+		SettingKinds: func() []string { return []string{"ceilings", "policy"} }}
 	b.work = &worker{node: n, memory: newMemory()}
 	ctx, cancel := context.WithCancel(b.t.Context())
 	ended := make(chan error)
@@ -97,7 +98,7 @@ func (b *bed) problem() string { text, _ := b.work.open.Load().(string); return 
 
 func (b *bed) call(method, path, body string, status int) (s Successors) {
 	b.t.Helper()
-	api, err := httpapi.New(httpapi.Options{Backend: b, Routes: routes()})
+	api, err := httpapi.New(httpapi.Options{Backend: b, Routes: b.work.routes()})
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -314,7 +315,8 @@ func TestTheOldestAreForgotten(t *testing.T) {
 	for _, more := range []int{maxFormers + 2, 3} {
 		remove(more)
 		rounds := 0
-		for steps := plan(b.View(), nil, departed, time.Now()); len(steps) > 0; steps = plan(b.View(), nil, departed, time.Now()) {
+		next := func() []step { return plan(newBelongings(b.View(), nil), nil, departed, time.Now()) }
+		for steps := next(); len(steps) > 0; steps = next() {
 			if rounds++; rounds > 2 {
 				t.Fatalf("after 2 rounds, there are %d more steps", len(steps))
 			}

@@ -29,6 +29,10 @@ type worker struct {
 	open   atomic.Value // the text of the problem, a string
 }
 
+func (w *worker) belongings(view *fsm.View) *belongings {
+	return newBelongings(view, w.node.SettingKinds())
+}
+
 func (w *worker) run(ctx context.Context) error {
 	defer w.open.Store("")
 	w.memory.read(w.node.View())
@@ -39,10 +43,10 @@ func (w *worker) run(ctx context.Context) error {
 			if repeat {
 				continue
 			}
-			text, asked := problem(w.node.View(), w.node.Now())
+			text, asked := problem(w.belongings(w.node.View()), w.node.Now())
 			w.open.Store(text)
 			if look = asked; err != nil && ctx.Err() == nil {
-				w.node.Log.Warn("blocks or owner of a VM could not be transferred to its successor yet; trying again", "err", err)
+				w.node.Log.Warn("blocks, owner or settings of a VM could not be transferred to its successor yet; trying again", "err", err)
 				look, pause = true, retryPause
 			}
 		}
@@ -65,7 +69,7 @@ func (w *worker) round(ctx context.Context) (changed bool, err error) {
 		return false, nil //nolint:nilerr // nodes with an older build can't read objects
 	}
 	arrived, departed := w.memory.recall()
-	for _, s := range plan(view, arrived, departed, w.node.Now()) {
+	for _, s := range plan(w.belongings(view), arrived, departed, w.node.Now()) {
 		_, failed := w.node.Commit(ctx, cmp.Or(s.actor, "node:"+w.node.ID), s.ops...)
 		refused, ok := errors.AsType[*fsm.Error](failed)
 		if ok && s.instead != nil && refused.Code != fsm.CodeRevision && refused.Code != fsm.CodeConflict {
@@ -77,12 +81,12 @@ func (w *worker) round(ctx context.Context) (changed bool, err error) {
 	return changed && err == nil, err
 }
 
-// problem names the VMs whose predecessors were blocked or had an owner, "" if there are none. asked reports whether any question is open.
-// While one is, the text can change without a change of the state, because of ownerPatience.
-func problem(view *fsm.View, now time.Time) (text string, asked bool) {
+// problem names the VMs whose predecessors had blocks, an owner or settings, "" if there are none. asked reports whether any question is
+// open. While one is, the text can change without a change of the state, because of ownerPatience.
+func problem(b *belongings, now time.Time) (text string, asked bool) {
 	const limit = 3
 	var texts []string
-	for _, s := range successors(view) {
+	for _, s := range successors(b) {
 		if s.State != stateAsked {
 			continue
 		}

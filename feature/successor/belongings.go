@@ -1,0 +1,119 @@
+package successor
+
+import (
+	"encoding/json"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+)
+
+// belongings finds what belongs to the VMs of a state.
+type belongings struct {
+	view *fsm.View
+	// settings has the objects of features that people have set for a VM, by its id. feature.Node.SettingKinds says how they are found.
+	settings map[string][]*fsm.Object
+}
+
+func newBelongings(view *fsm.View, kinds []string) *belongings {
+	b := &belongings{view: view, settings: map[string][]*fsm.Object{}}
+	for _, kind := range kinds {
+		for o := range view.Objects(kind) {
+			var of struct {
+				VM string `json:"vm"`
+			}
+			if vm, ok := strings.CutPrefix(o.ID, feature.OfVM); ok {
+				b.settings[vm] = append(b.settings[vm], o)
+			} else if json.Unmarshal([]byte(o.Data), &of) == nil && of.VM != "" {
+				b.settings[of.VM] = append(b.settings[of.VM], o)
+			}
+		}
+	}
+	return b
+}
+
+// lack is what a new VM lacks of the VM that it replaces.
+type lack struct {
+	blocks   []*fsm.Block
+	owner    string
+	settings []string // their names, for people
+	ops      []fsm.Op // that transfer the owner and the settings
+}
+
+func (l *lack) any() bool { return len(l.blocks) > 0 || len(l.ops) > 0 }
+
+// missing returns what a new VM (heir) lacks of the VM that it replaces (gone). If both have owners and these differ, the new VM belongs to
+// another customer and lacks nothing. What is set for the new VM already is never replaced.
+func (b *belongings) missing(gone, heir *fsm.VM) (l lack) {
+	if heir.Owner != "" && gone.Owner != "" && heir.Owner != gone.Owner {
+		return l
+	}
+	l.blocks = slices.Collect(b.view.OpenOn(fsm.Target{VM: gone.ID}))
+	b.declare(&l, gone, heir)
+	if note, protected := b.view.GuardedVMs()[gone.ID]; protected {
+		if _, has := b.view.GuardedVMs()[heir.ID]; !has {
+			l.settings, l.ops = append(l.settings, "protection"), append(l.ops, fsm.PutGuard{VM: heir.ID, Note: note})
+		}
+	}
+	for _, o := range b.settings[gone.ID] {
+		if name, op, ok := b.transfer(o, heir.ID); ok {
+			l.settings, l.ops = append(l.settings, name), append(l.ops, op)
+		}
+	}
+	return l
+}
+
+// declare adds the fields of the VM itself to a lack.
+func (b *belongings) declare(l *lack, gone, heir *fsm.VM) {
+	op := fsm.DeclareVM{
+		ID: heir.ID, Owner: heir.Owner, Addresses: heir.Declared, DoNotBlockUntil: heir.DoNotBlockUntil, IfRevision: heir.Revision,
+	}
+	if heir.Owner == "" {
+		op.Owner, l.owner = gone.Owner, gone.Owner
+	}
+	more := slices.DeleteFunc(slices.Clone(gone.Declared), func(p netip.Prefix) bool {
+		return slices.Contains(heir.Declared, p) || b.givenAway(p, heir.ID, op.Owner)
+	})
+	if len(more) > 0 {
+		op.Addresses, l.settings = slices.Concat(heir.Declared, more), append(l.settings, "declared addresses")
+	}
+	if heir.DoNotBlockUntil.IsZero() && gone.DoNotBlockUntil.After(b.view.Time()) {
+		op.DoNotBlockUntil, l.settings = gone.DoNotBlockUntil, append(l.settings, "promised delay")
+	}
+	if heir.SourceGuard == fsm.SourceInherit && gone.SourceGuard != fsm.SourceInherit {
+		op.SourceGuard, l.settings = gone.SourceGuard, append(l.settings, "anti-spoofing")
+	}
+	if l.owner != "" || len(l.settings) > 0 {
+		l.ops = append(l.ops, op)
+	}
+}
+
+// givenAway reports whether another customer's VM has got an address of the prefix since the old VM has gone.
+func (b *belongings) givenAway(p netip.Prefix, heir, owner string) bool {
+	if b.view.Private(p) {
+		return false
+	}
+	for vm := range b.view.VMsWithin(p) {
+		if vm.ID != heir && (owner == "" || vm.Owner != owner) && slices.ContainsFunc(vm.OwnAddresses(), p.Overlaps) {
+			return true
+		}
+	}
+	return false
+}
+
+// transfer returns the op that gives a feature's setting to another VM. An object with the id of a VM is copied, unless the other VM has
+// one. An object with a name of its own is changed to name the other VM.
+func (b *belongings) transfer(o *fsm.Object, heir string) (name string, op fsm.Op, ok bool) {
+	if strings.HasPrefix(o.ID, feature.OfVM) {
+		_, has := b.view.Object(o.Kind, feature.OfVM+heir)
+		return o.Kind, fsm.PutObject{Kind: o.Kind, ID: feature.OfVM + heir, Data: o.Data}, !has
+	}
+	fields, ok := feature.ReadObject[map[string]json.RawMessage](o) // keeps the fields that only a later build knows
+	if !ok {
+		return "", nil, false
+	}
+	fields["vm"], _ = json.Marshal(heir) // a string can always be encoded
+	return o.Kind + " " + o.ID, feature.PutObject(o.Kind, o.ID, fields, o.Revision), true
+}
