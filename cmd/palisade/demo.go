@@ -16,6 +16,7 @@ type DemoCmd struct {
 	Status    demoStatusCmd    `cmd:"" help:"Show nodes and VMs."`
 	Migrate   demoMigrateCmd   `cmd:"" help:"Migrate a running VM to another node."`
 	Misbehave demoMisbehaveCmd `cmd:"" help:"Make a VM send mail or scan ports, as a hacked VM does, to see the incident."`
+	Panel     demoPanelCmd     `cmd:"" help:"Suspend, unsuspend or reinstall a VM, as the panel of a hoster does."`
 	Down      demoDownCmd      `cmd:"" help:"Remove everything that the demo made."`
 	Guest     demoGuestCmd     `cmd:"" hidden:"" help:"What a light VM runs: echo on port 7, HTTP on port 80."`
 	Site      demoSiteCmd      `cmd:"" hidden:"" help:"Passes connections from this machine on to the example site."`
@@ -47,6 +48,7 @@ type demoUpCmd struct {
 	Guests        string `default:"netns" enum:"netns,qemu" help:"Light VMs (netns), or real QEMU VMs under libvirt (qemu)."`
 	Database      bool   `help:"Also start a MariaDB server, in which the agents keep their record."`
 	Apps          bool   `help:"Also lend four machines to the fleet, three of them behind routers, and run a small web site on them."`
+	Hoster        bool   `help:"Make the VMs of six customers, with private networks, NAT, a failover address and DHCP, instead of the usual ones."`
 	Prefix        string `help:"First part of the names of the network namespaces (default pal, or pal2 and so on while another demo has it)."`
 }
 
@@ -69,7 +71,7 @@ func (c *demoUpCmd) Run(ctx context.Context, g *Globals) error {
 	}
 	f, err := fleet.Up(ctx, fleet.Options{
 		Dir: c.State, Binary: self, Prefix: c.Prefix, Nodes: c.Nodes, Segments: c.Segments, Subnet: c.Subnet, GuestsPerNode: guests,
-		Guests: c.Guests, Database: c.Database, Apps: c.Apps, Progress: say,
+		Guests: c.Guests, Database: c.Database, Apps: c.Apps, Hoster: c.Hoster, Progress: say,
 		Config: "[sense]\ncounters = \"tc\"\n", // "tc" would prevent bandwidth limits, but the demo's guests have none
 	})
 	down := "palisade demo down --state " + c.State

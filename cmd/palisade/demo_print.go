@@ -26,12 +26,18 @@ func (g *Globals) printDemo(s fleet.Status) error {
 		return err
 	}
 	g.printf("\n")
-	t = newTable(g.Stdout, "GUEST", "NAME", "NODE", "NAMESPACE", "ADDRESSES")
+	columns = []string{"GUEST", "NAME", "NODE", "NAMESPACE", "ADDRESSES"}
+	if isHoster(s) {
+		columns = append(columns, "ACCOUNT", "MORE ADDRESSES")
+	}
+	t = newTable(g.Stdout, columns...)
 	for _, v := range s.Guests {
-		t.row(v.VM, v.Name, v.Node, v.Netns, strings.Join(v.Addresses, " "))
+		t.row([]string{v.VM, v.Name, v.Node, v.Netns, strings.Join(v.Addresses, " "), v.Owner, strings.Join(v.More, " ")}[:len(columns)]...)
 	}
 	return t.flush()
 }
+
+func isHoster(s fleet.Status) bool { return len(s.Guests) > 0 && s.Guests[0].Owner != "" }
 
 // printPage prints the address of the web page, and how to reach it from another computer. The last line is the command that creates the
 // first user.
@@ -69,14 +75,17 @@ func (g *Globals) printTries(self, state string, s fleet.Status) {
 	if guest.Node == destination {
 		destination = s.Nodes[0].Name
 	}
-	var migrate, misbehave string // empty if this demo can't do it
-	if destination != guest.Node {
+	var migrate, misbehave, suspend string // empty if this demo can't do it
+	if destination != guest.Node && !isHoster(s) {
 		migrate = fmt.Sprintf("%s demo migrate %s %s", self, guest.Name, destination)
 	}
 	if guest.Netns != "" {
 		misbehave = fmt.Sprintf("%s demo misbehave %s --for 20s; %[1]s incident ls", self, guest.Name)
 	}
 	base := strings.TrimSuffix(s.Nodes[0].Netns, "1")
+	if isHoster(s) {
+		suspend = fmt.Sprintf("%s demo panel suspend bob-web; ip netns exec %s0 curl -sI %s", self, base, s.Guests[2].Addresses[0])
+	}
 	g.printf("\nTry, as root:\n")
 	for _, line := range []string{
 		fmt.Sprintf("export PALISADE_DEMO=%s PALISADE_SOCKET=%s", state, node.Socket),
@@ -86,6 +95,7 @@ func (g *Globals) printTries(self, state string, s fleet.Status) {
 		fmt.Sprintf("%s explain --vm %s", self, guest.Name),
 		fmt.Sprintf("%s block lift %s --reason abuse --wait", self, guest.Name),
 		misbehave,
+		suspend,
 		self + " events",
 	} {
 		if line != "" {

@@ -43,7 +43,10 @@ func (f *Fleet) addLight(ctx context.Context, g Guest) error {
 	} else {
 		err = ip(ctx, n.Netns, fmt.Sprintf("link set %s master br0 up", g.Tap))
 		lines := append([]string{"link set eth0 up"}, assign("eth0", addrs)...)
-		err = errors.Join(err, ip(ctx, g.Netns, append(lines, defaultRoutes(f.snapshot().Subnet.segment(g.Segment))...)...))
+		if g.Bridge == "" {
+			lines = append(lines, defaultRoutes(f.snapshot().Subnet.segment(g.Segment))...)
+		}
+		err = errors.Join(err, ip(ctx, g.Netns, lines...))
 	}
 	if err != nil {
 		return err
@@ -200,6 +203,8 @@ func (f *Fleet) Migrate(ctx context.Context, vm, node string, flags ...string) (
 		return Migration{}, err
 	case g.Node == node:
 		return Migration{}, fmt.Errorf("%s is on %s already", vm, node)
+	case g.Bridge != "" || len(g.Cards) > 0:
+		return Migration{}, fmt.Errorf("%s is on a bridge that %s does not have", vm, node)
 	case g.Routed && to.Segment == g.Segment && node != g.Home:
 		return Migration{}, fmt.Errorf("%s is routed by %s: it can migrate to another segment and back to there", vm, g.Home)
 	}

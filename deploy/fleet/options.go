@@ -52,6 +52,9 @@ type Options struct {
 	Unmanaged    bool // also make a host on node 1's bridge that is in no inventory
 	Database     bool // also run a MariaDB server, in which the agents keep their record
 	Apps         bool // also make machines of other owners, with a small web site on them
+	// Hoster replaces the usual guests by those of several customers, with private networks, NAT and a failover address. It needs three
+	// nodes in one segment, and light guests.
+	Hoster bool
 	// Apart is how many nodes, counted from the last one, do not join the fleet yet. Their guests run, but their agents do not. StartAgent
 	// makes such a node join, and LaunchAgent only starts its agent.
 	Apart    int
@@ -110,6 +113,8 @@ func (o Options) complete() (Options, error) {
 		return o, fmt.Errorf("guests: %q, want %s or %s", o.Guests, GuestsNetns, GuestsQEMU)
 	case o.Apart < 0 || o.Apart >= o.Nodes:
 		return o, fmt.Errorf("apart: %d of %d nodes, want fewer", o.Apart, o.Nodes)
+	case o.Hoster && (o.Nodes != hosterNodes || o.Segments != 1 || o.Guests != GuestsNetns || o.RoutedGuests+o.Apart > 0):
+		return o, fmt.Errorf("hoster: needs %d nodes in one segment, and light VMs on bridges", hosterNodes)
 	case o.RoutedGuests < 0:
 		return o, errors.New("routed guests: negative")
 	}

@@ -157,6 +157,9 @@ type GuestStatus struct {
 	Node      string   `json:"node"`
 	Netns     string   `json:"netns"` // empty for a QEMU guest
 	Addresses []string `json:"addresses"`
+	// With the option Hoster: its account, and its private and declared addresses.
+	Owner string   `json:"owner,omitempty"`
+	More  []string `json:"more_addresses,omitempty"`
 }
 
 // Status returns the state of the fleet.
@@ -174,7 +177,12 @@ func (f *Fleet) Status() Status {
 		out.Nodes = append(out.Nodes, ns)
 	}
 	for _, g := range s.VMs {
-		out.Guests = append(out.Guests, GuestStatus{VM: g.VM, Name: g.Name, Node: g.Node, Netns: g.Netns, Addresses: g.Addresses})
+		gs := GuestStatus{VM: g.VM, Name: g.Name, Node: g.Node, Netns: g.Netns, Addresses: g.Addresses, Owner: g.Owner}
+		for _, c := range g.Cards {
+			gs.More = append(gs.More, c.Address)
+		}
+		gs.More = append(gs.More, g.Declared...)
+		out.Guests = append(out.Guests, gs)
 	}
 	return out
 }

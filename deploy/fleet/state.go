@@ -57,6 +57,13 @@ type Guest struct {
 	Routed    bool     `json:"routed,omitempty"`
 	Home      string   `json:"home,omitempty"`    // the node that routes it, if it is routed
 	Segment   int      `json:"segment,omitempty"` // number of the segment to which its addresses belong; a migration does not change it
+
+	// The following fields are set with the option Hoster.
+	Owner    string   `json:"owner,omitempty"`
+	Declared []string `json:"declared,omitempty"` // addresses and networks that the hypervisor does not know
+	Cards    []Card   `json:"cards,omitempty"`
+	Bridge   string   `json:"bridge,omitempty"` // of its first card, if that is behind the NAT of its node
+	DHCP     bool     `json:"dhcp,omitempty"`
 }
 
 // state is the content of fleet.json. It is written before the things in it are made, so that Down finds everything even if Up was killed.

@@ -102,10 +102,11 @@ func inventoryEntry(g Guest, phase string) ([]byte, error) {
 		Tap       string   `json:"tap"`
 		Addresses []string `json:"addresses"`
 	}
-	return json.Marshal(map[string]any{
-		"id": g.VM, "name": g.Name, "kind": "netns", "phase": phase,
-		"nics": []nic{{g.MAC, g.Tap, g.Addresses}},
-	})
+	nics := []nic{{g.MAC, g.Tap, g.Addresses}}
+	for _, c := range g.Cards {
+		nics = append(nics, nic{c.MAC, c.Tap, []string{c.Address}})
+	}
+	return json.Marshal(map[string]any{"id": g.VM, "name": g.Name, "kind": "netns", "phase": phase, "nics": nics})
 }
 
 // announce writes the inventory file of a light guest on a node.

@@ -33,6 +33,9 @@ func Up(ctx context.Context, o Options) (*Fleet, error) {
 	if o.Apps {
 		missing = append(missing, missingForSite()...)
 	}
+	if o.Hoster {
+		missing = append(missing, missingForHoster()...)
+	}
 	if len(missing) > 0 {
 		return nil, fmt.Errorf("missing Debian packages: apt-get install --no-install-recommends %s", strings.Join(missing, " "))
 	}
@@ -125,6 +128,12 @@ func (f *Fleet) build(ctx context.Context, o Options) error {
 	if err := f.awaitServices(ctx, light, o.Unmanaged); err != nil {
 		return err
 	}
+	if o.Hoster {
+		f.progress("connecting private networks, NAT, a failover address and DHCP")
+		if err := f.connectHoster(ctx); err != nil {
+			return err
+		}
+	}
 	if o.Guests == GuestsQEMU {
 		if err := f.startQEMU(ctx, plan); err != nil {
 			return err
@@ -147,10 +156,28 @@ func (f *Fleet) build(ctx context.Context, o Options) error {
 	if err := f.AwaitReady(ctx); err != nil {
 		return err
 	}
-	if err := f.AwaitGuests(ctx); err != nil || !o.Apps {
+	if err := f.AwaitGuests(ctx); err != nil {
 		return err
 	}
-	return f.startSite(ctx)
+	return f.configure(ctx, o)
+}
+
+// configure sets up through the API what the options ask for.
+func (f *Fleet) configure(ctx context.Context, o Options) error {
+	if o.RoutedGuests > 0 {
+		if err := f.shareRouted(ctx); err != nil {
+			return err
+		}
+	}
+	if o.Hoster {
+		if err := f.registerHoster(ctx); err != nil {
+			return err
+		}
+	}
+	if o.Apps {
+		return f.startSite(ctx)
+	}
+	return nil
 }
 
 // plan returns all nodes and guests of the fleet to build.
@@ -170,6 +197,10 @@ func (f *Fleet) plan(ctx context.Context, o Options) state {
 		n.API = "https://127.0.0.1:" + strconv.Itoa(port)
 		port++
 		s.Nodes = append(s.Nodes, n)
+	}
+	if o.Hoster {
+		s.VMs = hosterGuests(o.Prefix, first)
+		return s
 	}
 	add := func(node int, routed bool, addrs []netip.Addr) {
 		k := len(s.VMs) + 1
