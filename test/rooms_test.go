@@ -21,7 +21,7 @@ func mayImport() map[string][]string {
 			"feature/health", "feature/lists", "feature/move", "feature/notify", "feature/record", "feature/sense", "feature/spread",
 			"feature/successor", "feature/timeline", "feature/upgrade", "feature/upstream", "audit", "backup", "httpapi/client", "httpapi/wire",
 			"deploy/fleet", "internal/configtype", "internal/files", "internal/hook", "internal/logs", "internal/text",
-			"internal/networks", "feature/owners", "feature/recipes"},
+			"internal/networks", "feature/owners", "feature/recipes", "feature/networks"},
 		"cmd/libvirt-hook":  {"internal/hook"},
 		"billing":           {},
 		"billing/whmcstest": {"billing"},
@@ -36,6 +36,7 @@ func mayImport() map[string][]string {
 		"feature/incident": {"fsm", "feature/tenancy"},
 		"feature/lists":    {"fsm", "feature", "httpapi", "httpapi/wire", "internal/networks", "internal/outbound", "internal/text"},
 		"feature/move":     {"fsm", "feature", "enforce/table", "httpapi", "httpapi/wire", "internal/links", "internal/loop"},
+		"feature/networks": {"fsm", "feature", "httpapi", "httpapi/wire", "internal/loop", "internal/netdump"},
 		"feature/notify": {"fsm", "feature", "feature/incident", "feature/tenancy", "httpapi", "httpapi/wire", "internal/configtype",
 			"internal/files", "internal/loop", "internal/outbound", "internal/series", "internal/text"},
 		"feature/owners":  {"fsm", "feature", "feature/tenancy", "httpapi", "httpapi/wire", "internal/loop"},
@@ -55,7 +56,7 @@ func mayImport() map[string][]string {
 			"agent/watchdog", "internal/links", "internal/loop", "internal/memory", "fsm", "feature", "pki", "audit", "backup", "recovery",
 			"cluster", "enforce", "enforce/canary", "enforce/nft", "enforce/page", "inventory", "inventory/exec", "inventory/libvirt",
 			"inventory/openvz", "inventory/proxmox", "inventory/static", "httpapi", "httpapi/login", "web", "internal/configtype", "internal/files",
-			"internal/hook", "internal/logs", "internal/netdump", "httpapi/wire"},
+			"internal/hook", "internal/logs", "internal/netdump", "httpapi/wire", "agent/internal/standin"},
 		"agent/certs":     {"fsm", "pki", "internal/files", "internal/loop"},
 		"agent/drops":     {"fsm", "enforce", "internal/loop", "internal/series"},
 		"agent/enforcing": {"agent/drops", "agent/watchdog", "fsm", "feature", "enforce", "enforce/nft", "internal/loop"},
@@ -132,6 +133,8 @@ func mayImport() map[string][]string {
 			"feature/apps/tunnel", "internal/files", "internal/loop"},
 		"feature/apps/tunnel": {"feature/apps/hostapi", "internal/netdump"},
 
+		"agent/internal/standin": {"fsm", "feature", "internal/loop", "internal/netdump"},
+
 		"feature/notify/gateway/postfixtest": {"internal/nstest"},
 		"feature/upstream/routertest":        {"internal/testnet"},
 	}
@@ -152,7 +155,7 @@ func adapts() map[string][]string {
 		"github.com/alecthomas/kong":         {"cmd/palisade"},
 		"github.com/coreos/go-systemd":       {"agent", "feature/health"},
 		"github.com/vishvananda/netlink": {"agent", "deploy/fleet", "enforce/canary", "enforce/nft", "feature/apps/tunnel", "feature/move",
-			"feature/sense", "internal/netdump"},
+			"feature/sense", "internal/netdump", "feature/networks", "enforce/page"},
 		"google.golang.org/protobuf":     {"fsm", "cluster"},
 		"github.com/gopacket/gopacket":   {"feature/sense/capture"},
 		"filippo.io/age":                 {"backup"},

@@ -7,7 +7,7 @@ declare -A tiers=(
 	[test]="unit fleet kernel qemu browser generated format"
 	[rest]="slow_fleet slow_browser lint slow slow_kernel race package slow_qemu fuzz web promises vuln"
 	[release]="release_build release_upgrade"
-	[soak]="moves"
+	[soak]="moves bystanders"
 )
 skipped=75
 
@@ -46,7 +46,7 @@ unit() {
 		gotest -skip='^Test(Slow|Release)' -timeout 5m $(pure | grep -vxF "$(go list $root)")
 		return
 	fi
-	quick $(pure) &&
+	quick -p 3 $(pure) && # many of these tests wait, so more packages run than there are cores
 		quick -tags nextformat -run 'Format|Readable|FinishedUpgrade' ./fsm || return # the tests of formats, in a build that knows one more
 	local code=0
 	command -v python3 > /dev/null || { echo "python3 is not installed: the manual's example of a webhook's receiver was not run"; code=$skipped; }
@@ -131,3 +131,4 @@ release_build() { for_release $(having TestRelease $(pure) $debian); }
 release_upgrade() { previous '$p' && for_release ./test; }
 
 moves() { gotest -count=1 -timeout=60m -run='^TestSlowAStormOfMovesBetweenSubnets$' ./test -args -moves=100; }
+bystanders() { gotest -count=1 -timeout=60m -run='^TestBystanders' ./test -args -bystander-rounds=30 -bystander-seed=$RANDOM; }

@@ -74,12 +74,19 @@ func upgradeAndBack(t *testing.T, prefix, old string) {
 		l.awaitUnfinishedUpgrade(t, "status")
 	}
 
+	suspension := client.BlockRequest{Target: client.Target{VM: "guest5"}, Kind: "redirect"}
+	suspended := l.add(t, suspension)
 	for _, nodes := range [][]string{all[:1], all[1:], all} {
 		for _, binary := range []string{old, b.Palisade} {
 			t.Logf("%s on %v", filepath.Base(binary), nodes)
 			l.replaceTogether(t, nodes, binary)
 			l.works(t)
 			w.silent()
+			// Each build must serve the page of a redirect whose rules the other one has written, and be able to remove them.
+			address := l.guest(t, "guest5").Addresses[0]
+			l.Eventually(t, "the suspended guest has its page", func() error { return l.pageAt(t, fleet.Outside, address) })
+			l.Lift(t, "node-1", suspended.ID)
+			suspended = l.add(t, suspension)
 		}
 	}
 

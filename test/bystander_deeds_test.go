@@ -1,0 +1,149 @@
+package test
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os/exec"
+	"testing"
+
+	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/test/rig"
+)
+
+// deed is something that is done to one customer, or by him.
+type deed struct {
+	name string
+	fits func(fleet.Guest) bool // the guests to which it can be done; nil: all
+	// do returns once the deed is in force, with the names of the guests that it cuts off, in the order of the fleet.
+	do func(t *testing.T, l *lab, g fleet.Guest) (cut []string, undo func())
+	// then follows while the packets of these guests are counted; it may be nil.
+	then func(t *testing.T, l *lab, g fleet.Guest)
+}
+
+// deeds returns all kinds of deeds of TestBystandersNoticeNothing.
+func deeds() []deed {
+	return []deed{
+		{name: "the command line blocks", fits: func(g fleet.Guest) bool { return len(g.Cards) > 0 }, do: blockByCommand},
+		{name: "the command line blocks the standby", fits: func(g fleet.Guest) bool { return g.Name == "carol-standby" }, do: blockByCommand},
+		{name: "the API blocks the account of", do: blockAccount},
+		{name: "a bulk request rejects", fits: func(g fleet.Guest) bool { return g.Bridge != "" }, do: rejectInBulk},
+		{name: "a sync blocks", do: blockBySync},
+		{name: "a policy blocks", fits: func(g fleet.Guest) bool { return g.Bridge == "" }, do: blockByPolicy},
+		{name: "the panel suspends", do: suspend},
+		{name: "the panel reinstalls", do: reinstall},
+		{name: "a migration moves the blocked", fits: func(g fleet.Guest) bool { return g.DHCP }, do: blockByCommand, then: migrate},
+	}
+}
+
+// liftAll returns a function that lifts all blocks.
+func (l *lab) liftAll(t *testing.T) func() { return func() { l.Heal(t) } }
+
+func blockByCommand(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
+	l.on(t, "node-1", "", 0, "block", "add", "--vm", g.VM, "--reason", "abuse", "--wait", "--timeout", "20s")
+	return []string{g.Name}, l.liftAll(t)
+}
+
+func blockAccount(t *testing.T, l *lab, g fleet.Guest) (cut []string, undo func()) {
+	l.Block(t, "node-1", client.Target{Account: g.Owner})
+	for _, other := range l.Guests() {
+		if other.Owner == g.Owner {
+			cut = append(cut, other.Name)
+		}
+	}
+	return cut, l.liftAll(t)
+}
+
+func rejectInBulk(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
+	l.on(t, "node-1", fmt.Sprintf(`{"target":{"vm":%q},"kind":"reject","reason":"abuse"}`, g.VM), 0, "block", "bulk", "-")
+	l.awaitEnforced(t)
+	return []string{g.Name}, l.liftAll(t)
+}
+
+func blockBySync(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
+	l.on(t, "node-1", g.VM+"\n", 0, "block", "sync", "--reason", "unpaid", "--vm", "-")
+	l.awaitEnforced(t)
+	return []string{g.Name}, l.liftAll(t)
+}
+
+// blockByPolicy lets the guest scan the ports of the outside host, until its policy blocks it.
+func blockByPolicy(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
+	l.on(t, "node-1", "", 0, "policy", "set", "scans", "--vm", g.VM, "--on", "scan", "--mode", "act", "--step", "drop",
+		"--max-vms", "10000")
+	scan, err := l.Command(t.Context(), g.VM, l.Binary(g.Node), "demo", "connect", "scan", l.OutsideAddresses()[0].String(), "2m")
+	if err == nil {
+		err = scan.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func(scan *exec.Cmd) { _, _ = scan.Process.Kill(), scan.Wait() }(scan)
+	l.Eventually(t, "the policy blocks "+g.Name, func() error {
+		vm, err := l.Clients["node-1"].VM(t.Context(), g.VM)
+		if err == nil && !vm.Blocked {
+			err = errors.New("it is not blocked")
+		}
+		return err
+	})
+	l.awaitEnforced(t)
+	return []string{g.Name}, func() {
+		l.api(t, http.MethodDelete, "/v1/policies/scans", nil, nil)
+		l.Heal(t)
+	}
+}
+
+func suspend(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
+	panel := func(action string) {
+		cmd := exec.CommandContext(t.Context(), l.Binary(g.Node), "demo", "panel", "--state", l.Dir(), action, g.VM)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", action, err, out)
+		}
+	}
+	panel("suspend")
+	l.awaitEnforced(t)
+	return []string{g.Name}, func() { panel("unsuspend") }
+}
+
+func reinstall(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
+	before := l.settingsOf(t, g)
+	installed, err := l.Reinstall(t.Context(), g.VM)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.Eventually(t, "the new VM has the settings of the old one", func() error {
+		if _, err := l.Clients["node-1"].VM(t.Context(), installed.VM); err != nil {
+			return err
+		}
+		if now := l.settingsOf(t, installed); now != before {
+			return fmt.Errorf("it has\n%s\nwant\n%s", now, before)
+		}
+		return nil
+	})
+	return nil, func() {}
+}
+
+func migrate(t *testing.T, l *lab, g fleet.Guest) {
+	to := "node-1"
+	if g.Node == to {
+		to = "node-3"
+	}
+	if _, err := l.Migrate(t.Context(), g.VM, to); err != nil {
+		t.Fatal(err)
+	}
+	l.AwaitOn(t, g.VM, to)
+}
+
+// awaitEnforced waits until all nodes enforce all active blocks.
+func (l *lab) awaitEnforced(t *testing.T) {
+	t.Helper()
+	api := l.Clients["node-1"]
+	for b, err := range api.Blocks(t.Context(), client.BlockFilter{State: "active"}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r, err := api.BlockReceipts(t.Context(), b.ID, rig.InForce().Timeout); err != nil || !r.Complete {
+			t.Fatalf("receipts of %s: %+v, %v", b.ID, r, err)
+		}
+	}
+}
