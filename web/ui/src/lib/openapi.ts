@@ -214,7 +214,7 @@ export interface components {
             vm_name?: string;
             warning?: string;
             /** @enum {string} */
-            warning_code?: "account_without_vms" | "target_gone" | "cuts_others" | "key_used";
+            warning_code?: "account_without_vms" | "target_gone" | "cuts_others" | "key_used" | "private_prefix";
         };
         BlockPatch: {
             confirm?: boolean;
@@ -874,6 +874,12 @@ export interface components {
             /** @enum {string} */
             topic: "incident" | "decision" | "block" | "problem" | "report";
         };
+        ListedNetwork: {
+            actor: string;
+            prefix: string;
+            shared: boolean;
+            since: string;
+        };
         ListedRecipe: {
             /** @enum {string} */
             direction: "both" | "in" | "out";
@@ -1036,12 +1042,20 @@ export interface components {
             text: string;
             vms: number;
         };
+        Network: {
+            force?: boolean;
+            prefix: string;
+            shared: boolean;
+        };
         NetworkCard: {
             dropped: number;
             errors: number;
             lost: number;
             name: string;
             packets: number;
+        };
+        Networks: {
+            items: components["schemas"]["ListedNetwork"][];
         };
         NewJoinToken: {
             actor: string;
@@ -1659,6 +1673,7 @@ export interface components {
             name: string;
             owner?: string;
             same: ("name" | "mac" | "address")[];
+            settings?: string[];
             since: string;
             /** @enum {string} */
             state: "asked" | "following" | "followed" | "declined";
@@ -2002,7 +2017,7 @@ export const authorityStateValues: ReadonlyArray<FlattenedDeepRequired<component
 export const blockDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["direction"]> = ["both", "in", "out"];
 export const blockKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
 export const blockStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["state"]> = ["pending", "active", "lifted", "ended"];
-export const blockWarning_codeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["warning_code"]> = ["account_without_vms", "target_gone", "cuts_others", "key_used"];
+export const blockWarning_codeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["warning_code"]> = ["account_without_vms", "target_gone", "cuts_others", "key_used", "private_prefix"];
 export const blockRequestDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BlockRequest"]["direction"]> = ["both", "in", "out"];
 export const blockRequestKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BlockRequest"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
 export const cardCoresModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["CardCores"]["mode"]> = ["off", "hash", "load", "other"];
@@ -2191,6 +2206,7 @@ export type Listed = components["schemas"]["Listed"];
 export type ListedAnswer = components["schemas"]["ListedAnswer"];
 export type ListedHost = components["schemas"]["ListedHost"];
 export type ListedMessage = components["schemas"]["ListedMessage"];
+export type ListedNetwork = components["schemas"]["ListedNetwork"];
 export type ListedRecipe = components["schemas"]["ListedRecipe"];
 export type LogLine = components["schemas"]["LogLine"];
 export type LoginMethods = components["schemas"]["LoginMethods"];
@@ -2209,7 +2225,9 @@ export type NamedPolicy = components["schemas"]["NamedPolicy"];
 export type NamedRecipient = components["schemas"]["NamedRecipient"];
 export type NamedRule = components["schemas"]["NamedRule"];
 export type NamedThing = components["schemas"]["NamedThing"];
+export type Network = components["schemas"]["Network"];
 export type NetworkCard = components["schemas"]["NetworkCard"];
+export type Networks = components["schemas"]["Networks"];
 export type NewJoinToken = components["schemas"]["NewJoinToken"];
 export type NewToken = components["schemas"]["NewToken"];
 export type Node = components["schemas"]["Node"];
