@@ -94,13 +94,13 @@ func (w *wires) listen(t *testing.T, where, netns string) {
 	failed := make(chan error, 1)
 	w.wg.Go(func() {
 		err := fleet.Inside(netns, func() error {
-			fd, err := packetSocket()
+			fd, err := packetSocket(w.mac)
 			if err != nil {
 				return err
 			}
 			defer func() { _ = unix.Close(fd) }()
 			close(ready)
-			return w.read(fd, where)
+			return errors.Join(w.read(fd, where), missedNothing(fd))
 		})
 		if err != nil {
 			failed <- err
@@ -116,8 +116,16 @@ func (w *wires) listen(t *testing.T, where, netns string) {
 	}
 }
 
-// packetSocket receives every frame of every interface of the namespace, in both directions.
-func packetSocket() (int, error) {
+// packetSocket receives the frames from and to a hardware address on every interface of the namespace. The kernel filters them, because
+// the stream of a migration would fill the socket's buffer.
+func packetSocket(mac [6]byte) (int, error) {
+	high, low := binary.BigEndian.Uint32(mac[:4]), uint32(binary.BigEndian.Uint16(mac[4:]))
+	const load32, load16, equal = unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, unix.BPF_LD | unix.BPF_H | unix.BPF_ABS, unix.BPF_JMP | unix.BPF_JEQ
+	filter := []unix.SockFilter{
+		{Code: load32, K: 0}, {Code: equal, K: high, Jf: 2}, {Code: load16, K: 4}, {Code: equal, K: low, Jt: 4}, // the destination
+		{Code: load32, K: 6}, {Code: equal, K: high, Jf: 3}, {Code: load16, K: 10}, {Code: equal, K: low, Jf: 1}, // the source
+		{Code: unix.BPF_RET, K: 128}, {Code: unix.BPF_RET, K: 0},
+	}
 	var all [2]byte
 	binary.BigEndian.PutUint16(all[:], unix.ETH_P_ALL)
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC, int(binary.NativeEndian.Uint16(all[:])))
@@ -126,6 +134,7 @@ func packetSocket() (int, error) {
 	}
 	wake := unix.NsecToTimeval((50 * time.Millisecond).Nanoseconds())
 	if err := errors.Join(
+		unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}),
 		unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, 64<<20),
 		unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, 1),
 		unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &wake),
@@ -133,6 +142,15 @@ func packetSocket() (int, error) {
 		return -1, errors.Join(err, unix.Close(fd))
 	}
 	return fd, nil
+}
+
+// missedNothing returns an error if the buffer of a packet socket has overflowed. A missed frame would hide a leak, or look like a loss.
+func missedNothing(fd int) error {
+	stats, err := unix.GetsockoptTpacketStats(fd, unix.SOL_PACKET, unix.PACKET_STATISTICS)
+	if err == nil && stats.Drops > 0 {
+		return fmt.Errorf("%d frames were not recorded, because the socket's buffer was full", stats.Drops)
+	}
+	return err
 }
 
 // read records frames until stop is closed. It runs in the namespace.
