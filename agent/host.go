@@ -85,7 +85,7 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 	}
 	h.enforcer = enforcing.New(enforcing.Options{
 		Node: w.cfg.Node.ID, Store: m.store, CaughtUp: m.caughtUp, Kernel: savedKernel{t.blocks, saver}, Held: held, TimesDir: w.cfg.bootDir(),
-		Lists: h.lists, Missing: missing, Canary: probed, Now: m.now, ShowPage: pages.show,
+		Lists: h.lists, Missing: missing, Canary: probed, Now: m.now, ShowPage: pages.show, Venet: w.cfg.Inventory.hasOpenVZ(),
 		Loose:     func() map[string]error { return h.devices.WithNew(t.blocks.Unenforced()) },
 		Freed:     func(macs []fsm.MAC) { announcer.Freed(macs) },
 		Incidents: incidents, Registry: w.metrics, Logger: log.With("room", "enforcer"),

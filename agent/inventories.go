@@ -89,6 +89,12 @@ func (i *InventoryConfig) drivers() ([]string, error) {
 	return names, nil
 }
 
+// hasOpenVZ reports whether containers of OpenVZ can run on this node.
+func (i *InventoryConfig) hasOpenVZ() bool {
+	names, err := i.drivers()
+	return err == nil && slices.Contains(names, "openvz")
+}
+
 func (i *InventoryConfig) validate(bad func(key, format string, args ...any)) {
 	if d := i.Libvirt.HookTimeout.Duration; d < hook.MinTimeout || d > hook.MaxTimeout {
 		bad("inventory.libvirt.hook_timeout", "is %s; give %s to %s", d, hook.MinTimeout, hook.MaxTimeout)

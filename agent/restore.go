@@ -116,7 +116,7 @@ func (p *RestorePlan) readKernel(ctx context.Context, from, to *fsm.View) ([]rec
 		return nil, err
 	}
 	defer func() { _, _ = kernel.Close(), lists.Close() }() // closes only the connections, not the tables
-	local := enforce.Local{Node: p.Node, Guards: configtype.Prefixes(p.cfg.Node.Guards)}
+	local := enforce.Local{Node: p.Node, Guards: configtype.Prefixes(p.cfg.Node.Guards), Venet: p.cfg.Inventory.hasOpenVZ()}
 	var out []recovery.Loss
 	exists, err := kernel.Exists(ctx)
 	if err != nil {

@@ -71,7 +71,7 @@ func (c *Compiler) Reset(v *fsm.View, l Local) Delta {
 // the events and the difference in l affect. A change of protected prefixes, protected VMs or networks affects everything. The compiler
 // keeps l, which must not change afterwards.
 func (c *Compiler) Update(v *fsm.View, events []*fsm.Event, l Local) Delta {
-	if c.view == nil || !slices.Equal(l.Guards, c.local.Guards) || l.PagePort != c.local.PagePort ||
+	if c.view == nil || !slices.Equal(l.Guards, c.local.Guards) || l.PagePort != c.local.PagePort || l.Venet != c.local.Venet ||
 		!slices.Equal(l.Missing, c.local.Missing) || !slices.Equal(v.Networks(), c.view.Networks()) {
 		return c.Reset(v, l)
 	}
@@ -104,8 +104,8 @@ func (c *Compiler) Update(v *fsm.View, events []*fsm.Event, l Local) Delta {
 				for t := range redirectedAround(at.view, at.local, known) {
 					touched[part{target: t, vm: vm}] = struct{}{}
 				}
-				for other := range sameAddress(at.view, known) { // their address may have become a failover address, or ceased to be one
-					touched[part{target: fsm.Target{VM: other.ID}, vm: other.ID}] = struct{}{}
+				for p := range sameAddress(at.view, at.local, known) {
+					touched[p] = struct{}{}
 				}
 			}
 		}
@@ -182,12 +182,17 @@ func (c *Compiler) touchesGuards(v *fsm.View, events []*fsm.Event, vms map[strin
 	return slices.ContainsFunc(events, func(e *fsm.Event) bool { return e.Node != nil || e.Guard != nil })
 }
 
-// sameAddress iterates over the VMs that have one of the VM's addresses, except for private ones. VMs can be repeated.
-func sameAddress(v *fsm.View, vm *fsm.VM) iter.Seq[*fsm.VM] {
-	return func(yield func(*fsm.VM) bool) {
-		for _, p := range slices.DeleteFunc(vm.OwnAddresses(), v.Private) {
+// sameAddress iterates over the parts of the VMs that have one of the VM's addresses, if it matters to this node who else has that address:
+// see droppedHere. Parts can be repeated.
+func sameAddress(v *fsm.View, l Local, vm *fsm.VM) iter.Seq[part] {
+	return func(yield func(part) bool) {
+		for _, p := range vm.OwnAddresses() {
+			if v.Private(p) && !l.Venet {
+				continue
+			}
 			for other := range v.VMsWithin(p) {
-				if !yield(other) {
+				if !yield(part{target: fsm.Target{VM: other.ID}, vm: other.ID}) ||
+					other.Owner != "" && !yield(part{target: fsm.Target{Account: other.Owner}, vm: other.ID}) {
 					return
 				}
 			}

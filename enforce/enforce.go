@@ -27,6 +27,8 @@ type Local struct {
 	// Absent has the MAC addresses of VMs that do not run here, but whose visitors this node answers while they are redirected: stopped VMs
 	// of this node, and VMs in other subnets whose home node it is.
 	Absent Map[[]fsm.MAC]
+	// Venet is set on nodes with OpenVZ. A container on venet can arrive there before anything reports it, and has only its addresses.
+	Venet bool
 	// Reported is set once the hypervisor has reported all guests since this process started. Until then NICs may lack some.
 	Reported bool
 	// Guards are prefixes that this node's kernel must never drop, and that are known before the node could register them: its own addresses,

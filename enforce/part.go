@@ -130,10 +130,36 @@ func droppedHere(v *fsm.View, l Local, t fsm.Target, id string) func(netip.Prefi
 	var bare []netip.Prefix
 	if nics, here := l.NICs.Lookup(id); here || l.Node != "" && (vm.Node == l.Node || vm.Destination == l.Node) {
 		bare = vm.BareAddresses(nics)
+	} else if l.Venet {
+		bare = uniqueVenetAddresses(v, vm)
 	}
 	return func(p netip.Prefix) bool {
 		return slices.Contains(bare, p) || !v.Private(p) && (t.Account != "" || !v.Failover(vm, p))
 	}
+}
+
+// uniqueVenetAddresses returns the addresses that a container has on venet, and that no other VM has.
+func uniqueVenetAddresses(v *fsm.View, vm *fsm.VM) (unique []netip.Prefix) {
+	for _, n := range vm.NICs {
+		if n.Hinted() || n.Tap != "" || n.MAC != (fsm.MAC{}) {
+			continue
+		}
+		for _, a := range n.Addresses {
+			if p := netip.PrefixFrom(a.WithZone(""), a.BitLen()); !anotherHas(v, vm, p) {
+				unique = append(unique, p)
+			}
+		}
+	}
+	return unique
+}
+
+func anotherHas(v *fsm.View, vm *fsm.VM, p netip.Prefix) bool {
+	for other := range v.VMsWithin(p) {
+		if other.ID != vm.ID && slices.Contains(other.OwnAddresses(), p) {
+			return true
+		}
+	}
+	return false
 }
 
 // visitedIn returns the addresses of a VM within a prefix.

@@ -48,6 +48,27 @@ func TestWhereAPrivateAddressIsDropped(t *testing.T) {
 	}
 }
 
+// TestAContainerOnVenetIsAwaited: nodes with OpenVZ drop its private address before it arrives, unless another VM has that address too.
+func TestAContainerOnVenetIsAwaited(t *testing.T) {
+	for _, target := range []fsm.Target{{VM: "ct"}, {Account: "alice"}} {
+		f, c, venet := newFleet(t), NewCompiler(), nic(0, "", "192.168.0.10")
+		venet.MAC = fsm.MAC{}
+		drops := func(want bool, ops ...fsm.Op) {
+			t.Helper()
+			f.must(ops...)
+			v, events := f.next()
+			c.Update(v, events, Local{Node: "n2", Venet: true})
+			if got := c.Holds(Element{Prefix: prefix("192.168.0.10/32")}); got != want {
+				t.Errorf("block on %s: after %+v the address is dropped: %t", target, ops, got)
+			}
+		}
+		f.must(fsm.Network{Prefix: prefix("192.168.0.0/16")}.Put())
+		drops(true, append(running("ct", "n1", "alice", venet), fsm.AddBlock{Target: target})...)
+		drops(false, running("twin", "n2", "bob", venet)...)
+		drops(true, running("twin", "n2", "bob", nic(2, "tap2", "192.168.0.11"))...)
+	}
+}
+
 func TestAFailoverAddressIsDroppedOnlyWithTheAccount(t *testing.T) {
 	f, c, l := newFleet(t), NewCompiler(), Local{Node: "n3"}
 	drops := func(want bool, ops ...fsm.Op) {

@@ -121,7 +121,7 @@ func genLocal(l Local) *rapid.Generator[Local] {
 	return rapid.Custom(func(t *rapid.T) Local {
 		l := l
 		l.Node = "n1"
-		switch rapid.IntRange(0, 10).Draw(t, "local") {
+		switch rapid.IntRange(0, 11).Draw(t, "local") {
 		case 0, 1, 2:
 			full := rapid.MapOfN(genID("vm"), genNICs(), 0, 3).Draw(t, "NICs")
 			switch id := genID("vm").Draw(t, "guest"); rapid.IntRange(0, 2).Draw(t, "change") {
@@ -138,6 +138,8 @@ func genLocal(l Local) *rapid.Generator[Local] {
 			l.Bridges = MapOf(rapid.MapOfN(rapid.SampledFrom([]string{"vnet0", "vnet1", "eth0"}), rapid.Just(hw(0xf1)), 0, 3).Draw(t, "bridges"))
 		case 7:
 			l.Guards = rapid.SliceOfN(genPrefix(), 0, 1).Draw(t, "guards")
+		case 11:
+			l.Venet = !l.Venet
 		case 10:
 			l.Absent = MapOf(rapid.MapOfN(genID("vm"), rapid.Just([]fsm.MAC{hw(7)}), 0, 2).Draw(t, "absent"))
 		case 8:

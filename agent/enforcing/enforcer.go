@@ -101,6 +101,7 @@ const (
 // Options configure an Enforcer.
 type Options struct {
 	Node     string // the id of this node
+	Venet    bool   // see enforce.Local
 	Store    *fsm.Store
 	CaughtUp <-chan struct{} // closed once the state was as new as the leader's
 	Kernel   Kernel
@@ -128,7 +129,7 @@ func New(o Options) *Enforcer {
 		keeper: newKeeper(o.Store, o.CaughtUp), log: o.Logger, kernel: o.Kernel, lists: o.Lists,
 		canary: o.Canary, freed: o.Freed, held: o.Held, registry: o.Registry, incidents: o.Incidents,
 		compiler: enforce.NewCompiler(),
-		local:    enforce.Local{Node: o.Node},
+		local:    enforce.Local{Node: o.Node, Venet: o.Venet},
 		standing: newStanding(),
 		inForce:  inForce{since: map[string]receipt{}},
 		final:    map[string]enforce.Counter{},
