@@ -26,6 +26,7 @@ func TestSlowTheSmallestNewContentIsASetting(t *testing.T) {
 		}
 		return err
 	})
+	b.until("the page has the answer", `!`+button("Undo"))
 	b.js(`(document.querySelector('#s-share').select(), true)`, new(bool))
 	b.write("#s-share", "50")
 	b.click("Save")

@@ -41,8 +41,11 @@
     return out;
   }
   async function load() {
+    const before = JSON.stringify(s);
     try {
-      stored = brief(await get<Settings>('/v1/settings'));
+      const loaded = brief(await get<Settings>('/v1/settings'));
+      if (changed && JSON.stringify(s) !== before) return; // somebody has typed meanwhile
+      stored = loaded;
       s = structuredClone(stored);
       error = null;
     } catch (e) {
