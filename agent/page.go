@@ -126,7 +126,7 @@ func (p *pager) close(ctx context.Context) {
 	p.show(ctx, false)
 }
 
-// serve answers visitors, and ARP for the VMs that they visit, until the port is closed.
+// serve shows the page and answers ARP for redirected VMs, until the port is closed.
 func (p *pager) serve(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

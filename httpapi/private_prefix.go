@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// usersOf returns, sorted, whose VMs are known to have addresses in a prefix: the accounts, and the VMs that have no owner.
+// usersOf returns the sorted accounts whose VMs have a known address in a prefix. A VM without an owner is listed by itself.
 func usersOf(v *fsm.View, p netip.Prefix) []string {
 	users := map[string]bool{}
 	for vm := range v.Targeted(fsm.Target{Prefix: p}) {

@@ -36,7 +36,7 @@ type Successor struct {
 	Why      string    `json:"why,omitempty" hide:"quotes" doc:"Why a block, the owner or a setting can't be transferred"`
 }
 
-// text tells people what the new VM lacks of the old one.
+// text describes what the old VM had and the new one lacks.
 func (s *Successor) text() string {
 	name := cmp.Or(s.Name, s.VM)
 	if name != s.VM {

@@ -86,7 +86,7 @@ func homesOf(view *fsm.View) map[string]string {
 	return homes
 }
 
-// answersFor reports whether this node is the one that answers for a VM.
+// answersFor reports whether this node must answer ARP and neighbour discovery in the place of a VM.
 func (s *standIn) answersFor(vm *fsm.VM, homes map[string]string) bool {
 	if home, away := homes[vm.ID]; away {
 		return home == s.Node
