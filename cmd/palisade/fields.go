@@ -38,7 +38,7 @@ var fields = regexp.MustCompile(strings.Join([]string{
 	`\b(?:body|path|query|header)(?:\.[A-Za-z0-9_-]+(?:\[[0-9]+\])?)+`,
 	`^[a-z_]+(?:\.[a-z_]+|\[[0-9]+\])*: `,
 	`\b[a-z]+(?:_[a-z]+)+\b`, // words without an underscore are taken for English
-	`\bforce\b`,
+	`\bforce\b|\bcolumn=`,
 }, "|"))
 
 var (
@@ -51,6 +51,9 @@ func (names typedNames) in(text string) string {
 	return fields.ReplaceAllStringFunc(text, func(found string) string {
 		if found == "force" {
 			return "--force" // even if this command does not have the flag
+		}
+		if found == "column=" && names["column"] != "" {
+			return "--column="
 		}
 		if fields.FindStringSubmatch(found)[1] != "" {
 			return found

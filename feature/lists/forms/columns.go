@@ -12,6 +12,7 @@ import (
 	"go4.org/netipx"
 
 	"github.com/palisade/palisade/internal/networks"
+	"github.com/palisade/palisade/internal/text/table"
 )
 
 // choose takes the columns that the caller has named.
@@ -32,32 +33,18 @@ func (l *layout) choose(column string, rows [][]string) error {
 }
 
 func (l *layout) index(column string, rows [][]string) (int, error) {
-	column = strings.TrimSpace(column)
-	if i := slices.IndexFunc(l.names, func(name string) bool { return strings.EqualFold(name, column) }); i >= 0 {
-		return i, nil
+	i, err := table.Columns{Names: l.names, Rows: rows}.Index(column)
+	if err != nil {
+		return 0, &ColumnError{err.Error()}
 	}
-	if n, err := strconv.Atoi(column); err == nil && n > 0 && n <= width(rows) {
-		return n - 1, nil
-	}
-	every := make([]int, width(rows))
-	for i := range every {
-		every[i] = i
-	}
-	return 0, &ColumnError{fmt.Sprintf("there is no column %q; the table has %s", column, l.describe(rows, every))}
-}
-
-func width(rows [][]string) (n int) {
-	for _, row := range rows {
-		n = max(n, len(row))
-	}
-	return n
+	return i, nil
 }
 
 // find finds the columns by their content. A second address in a row is taken for the end of a range only if most ranges are whole
 // networks. Otherwise it may be another host.
 func (l *layout) find(rows [][]string) error {
 	var candidates []int // columns with addresses
-	columns := width(rows)
+	columns := table.Columns{Rows: rows}.Count()
 	for i := range columns {
 		if slices.ContainsFunc(rows, func(row []string) bool { return i < len(row) && isEntry(row[i]) }) {
 			candidates = append(candidates, i)
@@ -66,7 +53,12 @@ func (l *layout) find(rows [][]string) error {
 	l.first = candidates[0]
 	next := l.first + 1
 	reach, sure := reaches(rows, l.first, next)
+	if l.object && otherName.MatchString(l.columnName(next)) { // one object says little, and its names are those of a program
+		reach = 0
+	}
 	switch {
+	case reach != 0 && sure && l.contradicts(next, reach):
+		return l.ambiguous(rows, []int{l.first, next}, "look like networks with their ends, but the name of the second does not say so")
 	case reach != 0 && sure:
 		l.second, l.reach = next, reach
 		return nil
@@ -75,55 +67,40 @@ func (l *layout) find(rows [][]string) error {
 	case len(candidates) > 1:
 		return l.ambiguous(rows, candidates, "have addresses")
 	}
-	for i := next + 1; i < columns; i++ {
-		if reach, sure := reaches(rows, l.first, i); reach != 0 && sure {
+	for i := range columns {
+		if i == l.first || otherName.MatchString(l.columnName(i)) {
+			continue
+		}
+		if reach, sure := reaches(rows, l.first, i); reach != 0 && sure || l.namedLength(rows, i) {
 			return l.ambiguous(rows, []int{l.first, i}, "may have addresses with their prefix lengths")
 		}
 	}
 	return nil
 }
 
+// namedLength reports whether a column has prefix lengths according to its name, and the addresses have none of their own.
+func (l *layout) namedLength(rows [][]string, i int) bool {
+	return lengthName.MatchString(l.columnName(i)) && slices.ContainsFunc(rows, func(row []string) bool {
+		if max(i, l.first) >= len(row) {
+			return false
+		}
+		a, _ := netip.ParseAddr(row[l.first]) // without an address, BitLen is 0
+		bits, err := strconv.Atoi(strings.TrimPrefix(row[i], "/"))
+		return err == nil && bits < a.BitLen()
+	})
+}
+
 func (l *layout) ambiguous(rows [][]string, columns []int, what string) error {
-	a, b := l.name(columns[0]), l.name(columns[1])
+	all := table.Columns{Names: l.names}
+	a, b := all.Name(columns[0]), all.Name(columns[1])
 	return &ColumnError{fmt.Sprintf(
 		"%s %s: choose one with column=%s, or column=%s,%s if the second column says where the network or range in the first one ends. If all these addresses belong on the list, write each on its own line",
 		l.describe(rows, columns), what, a, a, b)}
 }
 
-// name returns the name of a column if it can be written in column=… as it is, else its number.
-func (l *layout) name(i int) string {
-	if i < len(l.names) && l.names[i] != "" && !strings.ContainsAny(l.names[i], ", \"") {
-		return l.names[i]
-	}
-	return strconv.Itoa(i + 1)
-}
-
 // describe lists columns with their names and an example.
 func (l *layout) describe(rows [][]string, columns []int) string {
-	const limit = 12
-	texts := make([]string, 0, len(columns))
-	for _, i := range columns[:min(len(columns), limit)] {
-		text := fmt.Sprintf("column %d", i+1)
-		if i < len(l.names) && l.names[i] != "" {
-			text += fmt.Sprintf(" %q", short(l.names[i]))
-		}
-		if k := slices.IndexFunc(rows, func(row []string) bool { return i < len(row) && row[i] != "" }); k >= 0 {
-			text += fmt.Sprintf(" (%s)", short(rows[k][i]))
-		}
-		texts = append(texts, text)
-	}
-	if last := len(texts) - 1; last > 0 {
-		return strings.Join(texts[:last], ", ") + " and " + texts[last]
-	}
-	return texts[0]
-}
-
-func short(s string) string {
-	const limit = 40
-	if r := []rune(s); len(r) > limit {
-		return string(r[:limit]) + "..."
-	}
-	return s
+	return table.Columns{Names: l.names, Rows: rows}.Describe(columns)
 }
 
 // reaches returns what column b has, if column a has the first addresses of networks or ranges: their netmasks, prefix lengths, numbers of

@@ -7,6 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/palisade/palisade/internal/networks"
 	"github.com/palisade/palisade/internal/text"
@@ -26,11 +29,11 @@ func IsDocument(r *bufio.Reader) bool {
 
 // ReadDocument reads the addresses of a JSON document, whatever the names of their fields: the ranges of cloud providers, the answers of
 // AbuseIPDB, what nft -j prints. Other texts and numbers in it are left out. Several documents can follow each other, for example one on
-// each line. column is as for Read, but names fields.
+// each line. column is as for Read, but names fields. It can also name a path, see paths.
 func ReadDocument(r io.Reader, column string, to List) error {
 	d := json.NewDecoder(r)
 	d.UseNumber()
-	w := walker{d: d, p: parser{column: column, to: to}}
+	w := walker{d: d, p: parser{to: to}, paths: paths{column: column}}
 	for more := true; more; more = d.More() {
 		if err := w.value(""); err != nil {
 			return err
@@ -38,6 +41,9 @@ func ReadDocument(r io.Reader, column string, to List) error {
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return fmt.Errorf("there is more after the JSON document, at byte %d", d.InputOffset())
+	}
+	if err := w.paths.check(); err != nil {
+		return err
 	}
 	if !w.p.begun {
 		return errors.New("the JSON document has no address")
@@ -49,6 +55,8 @@ func ReadDocument(r io.Reader, column string, to List) error {
 type walker struct {
 	d     *json.Decoder
 	p     parser
+	paths paths
+	path  string // of the value that is being read
 	depth int
 }
 
@@ -95,9 +103,12 @@ func (w *walker) object(name string) error {
 			fields = append(fields, field{fmt.Sprint(key), text.Trim(fmt.Sprint(token))})
 			continue
 		}
+		outer := w.path
+		w.path = below(outer, fmt.Sprint(key))
 		if err := w.rest(token, fmt.Sprint(key)); err != nil {
 			return err
 		}
+		w.path = outer
 	}
 	if _, err := w.d.Token(); err != nil {
 		return fmt.Errorf("the JSON document: %w", err)
@@ -105,7 +116,19 @@ func (w *walker) object(name string) error {
 	if name == "rule" { // a rule of nft, whose addresses belong to no set
 		return nil
 	}
+	if w.depth == 1 || errorName.MatchString(name) {
+		if err := checkAnswer(fields, w.depth > 1 || !w.p.begun && !w.d.More() && w.paths.column == ""); err != nil {
+			return err
+		}
+	}
 	return w.fields(name, fields)
+}
+
+func below(path, name string) string {
+	if path == "" {
+		return name
+	}
+	return path + "." + name
 }
 
 // fields adds the address of an object to the list, if the object has one.
@@ -119,16 +142,41 @@ func (w *walker) fields(name string, fields []field) error {
 		}
 	}
 	if name == "prefix" && len(fields) == 2 && fields[0].name == "addr" && fields[1].name == "len" {
-		if e, ok := join(w.p.several, fields[0].value, fields[1].value, prefixLength); ok {
+		if e, ok := join(w.p.several, fields[0].value, fields[1].value, prefixLength); ok && w.selected(w.path) {
 			return w.p.take(fields[0].value, e)
 		}
 	}
-	for _, f := range fields {
-		if isEntry(f.value) {
-			return w.p.fields(f.value, fields)
-		}
+	address := slices.IndexFunc(fields, func(f field) bool { return isEntry(f.value) })
+	if address < 0 {
+		return nil
 	}
-	return nil
+	column, taken := w.fieldColumn(fields)
+	if named := slices.IndexFunc(fields, func(f field) bool { return strings.EqualFold(f.name, column) }); named >= 0 {
+		address = named
+	}
+	if w.paths.note(below(w.path, fields[address].name), taken); !taken {
+		return nil
+	}
+	return w.p.fields(fields[address].value, fields, column)
+}
+
+// fieldColumn returns the part of the caller's column that names fields of an object, "" if they are found by their content. taken is
+// false if the column is about other objects.
+func (w *walker) fieldColumn(fields []field) (column string, taken bool) {
+	column = strings.TrimPrefix(w.paths.column, w.path+".")
+	first, _, _ := strings.Cut(column, ",")
+	first = strings.TrimSpace(first)
+	if _, err := strconv.Atoi(first); err == nil || slices.ContainsFunc(fields, func(f field) bool { return strings.EqualFold(f.name, first) }) {
+		return column, true
+	}
+	return "", w.paths.selects(w.path)
+}
+
+// selected reports whether the addresses under a path belong on the list.
+func (w *walker) selected(path string) bool {
+	taken := w.paths.selects(path)
+	w.paths.note(path, taken)
+	return taken
 }
 
 const (
@@ -169,6 +217,7 @@ func (w *walker) array(name string) error {
 			others = append(others, s)
 		case !ok:
 			more++
+		case !w.selected(w.path):
 		case name == "range": // of nft
 			ends = append(ends, s)
 		default:

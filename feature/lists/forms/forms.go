@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/internal/networks"
 	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/text/table"
 )
 
 const (
@@ -207,7 +208,7 @@ func (p *parser) wholeRow(line string) string {
 		return line // usually a single quotation mark that closes nothing; the text need not be copied
 	}
 	text := line + "\n" + string(following)
-	end := rowEnd(text, p.layout.separator)
+	end := table.RowEnd(text, p.layout.separator)
 	if end <= len(line) || end == len(text) && err == nil { // not even the text read ahead has the end
 		return line
 	}

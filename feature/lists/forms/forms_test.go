@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -267,5 +268,64 @@ func TestDocuments(t *testing.T) {
 	}
 	if IsDocument(bufio.NewReader(strings.NewReader("{\"cidr\":\"192.0.2.0/24\"}\n{\"cidr\":\"198.51.100.0/25\"}"))) {
 		t.Error("lines of JSON are one document")
+	}
+}
+
+// readAny reads a text as a list does.
+func readAny(text, column string) (string, error) {
+	r, in := &record{}, bufio.NewReader(strings.NewReader(text))
+	read := Read
+	if IsDocument(in) {
+		read = ReadDocument
+	}
+	err := read(in, column, r)
+	return strings.Join(slices.Concat(r.entries, r.refused), " "), err
+}
+
+// Each text is refused with a question. With the column, it gives the entries.
+func TestWhatCanBeReadInTwoWaysIsAskedAbout(t *testing.T) {
+	const two = `{"blocklist":["198.51.100.0/24"],"allowlist":["192.0.2.0/24"]}`
+	for _, c := range []struct{ text, asks, column, want string }{
+		{two, `under "blocklist", "allowlist"`, "blocklist", "198.51.100.0/24"},
+		{two, "column=*", "*", "198.51.100.0/24 192.0.2.0/24"},
+		{`{"deny":["198.51.100.7"],"allow":["2001:db8::1"]}`, "column=deny", "deny", "198.51.100.7/32"},
+		{`{"you":"192.0.2.1","data":[{"ip":"198.51.100.7"}]}`, `"data.ip", "you"`, "data.ip", "198.51.100.7/32"},
+		{`{"bad":[{"ip":"198.51.100.7"}],"good":[{"ip":"192.0.2.1"}]}`, `"bad.ip", "good.ip"`, "bad", "198.51.100.7/32"},
+		{`{"message":"Forbidden","ip":"192.0.2.1"}`, "a message of the server", "ip", "192.0.2.1/32"},
+		{"ip,port\n198.51.100.0,22\n203.0.113.0,25\n", `column 2 "port"`, "ip", "198.51.100.0/32 203.0.113.0/32"},
+		{"src,dst\n198.51.100.0,198.51.100.255\n", `column 2 "dst"`, "src,dst", "198.51.100.0/24"},
+		{"24,198.51.100.0\n25,203.0.113.0\n", "column=2,1", "2,1", "198.51.100.0/24 203.0.113.0/25"},
+		{`{"len":24,"ip":"198.51.100.0"}`, "column=ip,len", "ip,len", "198.51.100.0/24"},
+		{"ip,prefix_length\n198.51.100.7,24\n", `"prefix_length"`, "ip", "198.51.100.7/32"},
+	} {
+		got, err := readAny(c.text, "")
+		if _, asks := errors.AsType[*ColumnError](err); !asks || !strings.Contains(err.Error(), c.asks) {
+			t.Errorf("%s gives %s, %v", c.text, got, err)
+		}
+		if got, err := readAny(c.text, c.column); got != c.want || err != nil {
+			t.Errorf("%s with the column %s gives %s, %v", c.text, c.column, got, err)
+		}
+	}
+}
+
+func TestAnErrorOfTheServerIsNotAList(t *testing.T) {
+	for _, text := range []string{
+		`{"error":"rate limit exceeded","your_ip":"192.0.2.1"}`,
+		"{\n \"error\": \"rate limit exceeded\",\n \"ip\": \"192.0.2.1\"\n}",
+		`{"errors":[{"detail":"denied","source":"192.0.2.1"}]}`,
+		`{"ip":"198.51.100.7"}` + "\n" + `{"error":"the database has gone"}`,
+	} {
+		if got, err := readAny(text, ""); err == nil || !strings.Contains(err.Error(), "message") {
+			t.Errorf("%s gives %s, %v", text, got, err)
+		}
+	}
+	for text, want := range map[string]string{
+		`{"result":{"ipv4_cidrs":["192.0.2.0/24"],"ipv6_cidrs":["2001:db8::/32"]},"errors":[]}`:         "192.0.2.0/24 2001:db8::/32",
+		`{"prefixes":[{"ip_prefix":"192.0.2.0/24"}],"ipv6_prefixes":[{"ipv6_prefix":"2001:db8::/32"}]}`: "192.0.2.0/24 2001:db8::/32",
+		`{"data":[{"ip":"192.0.2.0","port":24}],"error":0}`:                                             "192.0.2.0/32",
+	} {
+		if got, err := readAny(text, ""); got != want || err != nil {
+			t.Errorf("%s gives %s, %v", text, got, err)
+		}
 	}
 }

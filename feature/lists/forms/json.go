@@ -1,6 +1,7 @@
 package forms
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,22 +25,41 @@ func (p *parser) object(line string) error {
 		p.to.Comment(p.n, line)
 		return nil
 	}
+	following, _ := p.in.Peek(longestCell)
+	if err := checkAnswer(fields, !p.begun && len(bytes.TrimSpace(following)) == 0 && p.column == ""); err != nil {
+		return fmt.Errorf("line %d: %w", p.n, err)
+	}
 	if !slices.ContainsFunc(fields, func(f field) bool { return isEntry(f.value) }) {
 		return p.take(line, networks.Entry{Fault: "has no address"})
 	}
-	return p.fields(line, fields)
+	return p.fields(line, fields, p.column)
 }
 
-// fields takes the address that is in one of the fields of an object.
-func (p *parser) fields(line string, fields []field) (err error) {
+// checkAnswer returns an error if an outermost object is what a server sends in place of a list. Such an answer often has the caller's
+// own address. alone says that the text has no other entry.
+func checkAnswer(fields []field, alone bool) error {
+	if f, failed := serverError(fields); failed {
+		return fmt.Errorf("this is an error message, not a list: %.40q is %.120q", f.name, f.value)
+	}
+	address := slices.IndexFunc(fields, func(f field) bool { return isEntry(f.value) })
+	message := slices.IndexFunc(fields, func(f field) bool { return answerName.MatchString(f.name) })
+	if alone && address >= 0 && message >= 0 {
+		return &ColumnError{fmt.Sprintf("this looks like a message of the server, not like a list: %.40q is %.120q. "+
+			"If it is a list of one address, say so with column=%.40s", fields[message].name, fields[message].value, fields[address].name)}
+	}
+	return nil
+}
+
+// fields takes the address that is in one of the fields of an object. column names the field, or is empty.
+func (p *parser) fields(line string, fields []field, column string) (err error) {
 	names, cells := make([]string, len(fields)), make([]string, len(fields))
 	for i, f := range fields {
 		names[i], cells[i] = f.name, f.value
 	}
 	rows := [][]string{cells}
-	l := layout{second: -1, names: names}
-	if p.column != "" {
-		err = l.choose(p.column, rows)
+	l := layout{second: -1, names: names, object: true}
+	if column != "" && column != everyPath {
+		err = l.choose(column, rows)
 	} else {
 		err = l.find(rows)
 	}

@@ -2,13 +2,12 @@ package forms
 
 import (
 	"fmt"
-	"iter"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/palisade/palisade/internal/networks"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/text/table"
 )
 
 // ColumnError is returned if Read does not find the column with the addresses, or finds several.
@@ -23,6 +22,7 @@ type layout struct {
 	second    int   // the column that says where an entry ends; -1 if there is none
 	reach     reach // what the second column has
 	chosen    bool  // the caller has named the column
+	object    bool  // the cells are the fields of a JSON object
 	names     []string
 }
 
@@ -36,13 +36,11 @@ const (
 	addressCount // the number of IPv4 addresses or the IPv6 prefix length, as in the files of the regional Internet registries
 )
 
-const separators = "\t;,|"
-
 // findLayout finds out whether a text is a table, and which column has the addresses.
 func findLayout(text, column string) (*layout, error) {
 	l := &layout{second: -1}
 	var rows [][]string
-	for _, separator := range []byte(separators) {
+	for _, separator := range []byte(table.Separators) {
 		if found := rowsWithAddresses(text, separator); len(found) > len(rows) {
 			l.separator, rows = separator, found
 		}
@@ -57,56 +55,13 @@ func findLayout(text, column string) (*layout, error) {
 	return l, l.find(rows)
 }
 
-// rowsOf iterates over the rows of a text. Cells in quotation marks can have line breaks.
-func rowsOf(text string, separator byte) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for text != "" {
-			end := rowEnd(text, separator)
-			if !yield(text[:end]) {
-				return
-			}
-			text = strings.TrimPrefix(text[end:], "\n")
-		}
-	}
-}
-
-// rowEnd returns where the first row of a text ends: at a line break outside of quotation marks. A quotation mark that is not closed, or in
-// the middle of a cell, is a character like others.
-func rowEnd(text string, separator byte) int {
-	line := strings.IndexByte(text, '\n')
-	if line < 0 {
-		return len(text)
-	}
-	for at := 0; ; at++ {
-		at += spaces(text[at:])
-		if strings.HasPrefix(text[at:], `"`) {
-			end := closingQuote(text[at:])
-			if end < 0 {
-				return line
-			}
-			at += end + 1
-			if at += spaces(text[at:]); at < len(text) && text[at] != separator && text[at] != '\n' {
-				return line
-			}
-		}
-		for at < len(text) && text[at] != separator && text[at] != '\n' {
-			at++
-		}
-		if at == len(text) || text[at] == '\n' {
-			return at
-		}
-	}
-}
-
-func spaces(s string) int { return len(s) - len(strings.TrimLeft(s, " ")) }
-
 // rowsWithAddresses returns the cells of the rows that have several cells, at least one of them with an address.
 func rowsWithAddresses(text string, separator byte) (rows [][]string) {
-	for line := range rowsOf(text, separator) {
+	for line := range table.Rows(text, separator) {
 		if line == "" || line[0] == '#' || line[0] == ';' || strings.IndexByte(line, separator) < 0 {
 			continue
 		}
-		if cells := split(nil, line, separator); slices.ContainsFunc(cells, isEntry) {
+		if cells := table.Split(nil, line, separator); slices.ContainsFunc(cells, isEntry) {
 			rows = append(rows, cells)
 		}
 	}
@@ -115,7 +70,7 @@ func rowsWithAddresses(text string, separator byte) (rows [][]string) {
 
 // mostAddresses tries all separators and returns the largest number of cells that are addresses, 0 if the line is not a row of a table.
 func mostAddresses(line string) (largest int) {
-	for _, separator := range []byte(separators) {
+	for _, separator := range []byte(table.Separators) {
 		n := 0
 		for _, row := range rowsWithAddresses(line, separator) {
 			for _, cell := range row {
@@ -136,8 +91,8 @@ func isEntry(cell string) bool {
 
 // namesOf returns the names of the columns: the cells of the last row above the first address.
 func namesOf(text string, separator byte) (names []string) {
-	for line := range rowsOf(text, separator) {
-		cells := split(nil, line, separator)
+	for line := range table.Rows(text, separator) {
+		cells := table.Split(nil, line, separator)
 		if slices.ContainsFunc(cells, isEntry) {
 			return names
 		}
@@ -148,47 +103,10 @@ func namesOf(text string, separator byte) (names []string) {
 	return nil
 }
 
-// split returns the cells of a row. A cell can be in quotation marks, which are doubled inside it.
-func split(room []string, line string, separator byte) []string {
-	cells := room[:0]
-	for {
-		line = strings.TrimLeft(line, " ")
-		if strings.HasPrefix(line, `"`) {
-			if end := closingQuote(line); end > 0 {
-				cells = append(cells, text.Trim(strings.ReplaceAll(line[1:end], `""`, `"`)))
-				i := strings.IndexByte(line[end:], separator)
-				if i < 0 {
-					return cells
-				}
-				line = line[end+i+1:]
-				continue
-			}
-		}
-		i := strings.IndexByte(line, separator)
-		if i < 0 {
-			return append(cells, text.Trim(line))
-		}
-		cells, line = append(cells, text.Trim(line[:i])), line[i+1:]
-	}
-}
-
-func closingQuote(line string) int {
-	for i := 1; i < len(line); i++ {
-		if line[i] != '"' {
-			continue
-		}
-		if i+1 == len(line) || line[i+1] != '"' {
-			return i
-		}
-		i++
-	}
-	return -1
-}
-
 // row reads a row of a table.
 func (p *parser) row(line, uncommented string) error {
 	l := p.layout
-	p.cells = split(p.cells, line, l.separator)
+	p.cells = table.Split(p.cells, line, l.separator)
 	cell := ""
 	if l.first < len(p.cells) {
 		cell = p.cells[l.first]
