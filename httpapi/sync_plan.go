@@ -1,87 +1,148 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
-	"net/netip"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/syncstate"
 )
 
-// syncPlan decides which blocks a sync has to add, change and lift, so that the caller's blocks for one reason match the lines of the
-// request. It has no I/O.
+// syncPlan decides which blocks a sync has to add, change and lift, so that its blocks match the lines of the request. It has no I/O.
 type syncPlan struct {
 	caller *caller
 	view   *fsm.View
 	in     *syncInput
-	like   fsm.AddBlock                // the op for new blocks, without a target
-	own    map[fsm.Target][]*fsm.Block // open blocks of the caller for the reason
+	like   fsm.AddBlock // the op for new blocks, without a target
+	state  *syncstate.State
+	match  *syncMatch
+	own    map[fsm.Target][]*fsm.Block // open blocks of the sync
 	order  []*fsm.Block                // the same in the order of their creation
 
-	lines   map[string]bool    // texts of all lines
-	doubt   map[string]bool    // VMs, accounts and prefixes that a refused line may mean
+	entries int                // lines of the list
+	present map[string]bool    // their digests
 	wanted  map[fsm.Target]int // targets of the lines, with the index of the element that adds or refuses the block; -1: it exists
 	stays   map[string]bool    // ids of the blocks that need no replacement
-	kept    int
-	freeing int // planned lifts on targets that no line names; VMs that are gone do not count
-	holding int // blocks that the caller has now; those on VMs that are gone do not count
+	// lines has the digest of a line for each block that the sync has afterwards. The line of a new block is in newLines until the block
+	// has an id.
+	lines    map[string]string
+	newLines map[fsm.Target]string
+	kept     int
+	freeing  int // planned lifts on targets that no line names; VMs that are gone do not count
+	holding  int // blocks that the sync has now; those on VMs that are gone do not count
 	// elements are the changes and the refused lines.
 	elements []element
 }
 
-func newSyncPlan(c *caller, v *fsm.View, in *syncInput, like fsm.AddBlock) *syncPlan {
-	p := &syncPlan{
-		caller: c, view: v, in: in, like: like, own: map[fsm.Target][]*fsm.Block{},
-		lines: map[string]bool{}, doubt: map[string]bool{}, wanted: map[fsm.Target]int{}, stays: map[string]bool{},
+// read plans what the lines of a list need. It returns why the whole list is refused, nil if it is not.
+func (p *syncPlan) read(body string, past Past) *wire.Problem {
+	p.own, p.wanted, p.newLines = map[fsm.Target][]*fsm.Block{}, map[fsm.Target]int{}, map[fsm.Target]string{}
+	p.present, p.stays, p.lines = map[string]bool{}, map[string]bool{}, map[string]string{}
+	p.match = newSyncMatch(newSyncNames(p.view, p.in))
+	p.recall(past, func(fsm.Target) bool { return true })
+	lines, refused := syncLines(body, p.in, p.match.known)
+	if refused != nil {
+		return refused
 	}
-	for b := range v.Blocks("") {
-		if !b.State.Over() && b.Reason == in.Reason && b.Actor == c.actor {
-			p.own[b.Target] = append(p.own[b.Target], b)
-			p.order = append(p.order, b)
+	if p.state.Parts == 0 { // the first list decides on blocks whose origin is forgotten
+		listed := map[fsm.Target]bool{}
+		for _, l := range lines {
+			meanings, _ := p.match.candidates(l)
+			for _, t := range meanings {
+				listed[t] = true
+			}
+		}
+		p.recall(past, func(t fsm.Target) bool { return listed[t] })
+	}
+	p.entries = len(lines)
+	for _, l := range lines {
+		p.present[syncstate.Digest(l.text)] = true
+	}
+	for _, l := range lines {
+		p.add(l)
+	}
+	return nil
+}
+
+// recall finds the blocks of the sync, and the lines that asked for them. A block that no line is known for, because a single request has
+// made it, was asked for by the id of its VM or by the name that the VM had then.
+func (p *syncPlan) recall(past Past, listed func(fsm.Target) bool) {
+	clear(p.own)
+	clear(p.match.asked)
+	p.order = p.state.Own(listed)
+	for _, b := range p.order {
+		p.own[b.Target] = append(p.own[b.Target], b)
+		if line := p.state.Lines[b.ID]; line != "" || b.Target.VM == "" {
+			p.match.remember(line, b)
+			continue
+		}
+		if p.match.ids {
+			p.match.remember(syncstate.Digest(b.Target.VM), b)
+		}
+		then, _ := past.Then(p.view, b.Target.VM, b.CreatedAt)
+		if vm, known := p.view.VM(b.Target.VM); known && p.match.names {
+			p.match.remember(syncstate.Digest(cmp.Or(then.Name, vm.Name, vm.ID)), b)
 		}
 	}
-	return p
 }
 
 // add plans what one line needs.
 func (p *syncPlan) add(l syncLine) {
-	p.lines[l.text] = true
-	t, refused := p.target(l.text)
+	t, refused := p.match.target(l)
 	if refused != nil {
-		p.refuse(l, refused)
+		p.elements = append(p.elements, element{line: l.number, problem: refused})
 		return
 	}
 	if _, twice := p.wanted[t]; twice {
 		return
 	}
 	p.wanted[t] = -1
-	for _, b := range p.own[t] {
-		if p.in.Kind == "" || string(b.Kind) == p.in.Kind {
-			p.stays[b.ID] = true
+	if staying := p.staying(t); len(staying) > 0 {
+		for _, b := range staying {
+			p.stays[b.ID], p.lines[b.ID] = true, p.state.Lines[b.ID]
+			if !p.present[p.lines[b.ID]] {
+				p.lines[b.ID] = syncstate.Digest(l.text)
+			}
 		}
+		p.keep(l, staying[0])
+		return
 	}
-	for _, b := range p.own[t] {
-		if p.stays[b.ID] {
-			p.keep(l, b)
-			return
-		}
-	}
-	p.wanted[t] = len(p.elements)
+	p.wanted[t], p.newLines[t] = len(p.elements), syncstate.Digest(l.text)
 	op := p.like
 	op.Target = t
 	if err := permit(p.caller, op, nil); err != nil {
-		p.refuse(l, problemIn(err))
+		p.elements = append(p.elements, element{line: l.number, problem: problemIn(err)})
 		return
 	}
 	fields := func() sent { return targetFields("body", wire.Target{VM: t.VM, Account: t.Account, Prefix: l.text}) }
 	p.elements = append(p.elements, element{line: l.number, size: len(op.Note), op: op, fields: fields})
 }
 
-func (p *syncPlan) refuse(l syncLine, problem *wire.Problem) {
-	p.doubt[l.text] = true
-	p.elements = append(p.elements, element{line: l.number, problem: problem})
+// staying returns the sync's blocks on a target that have the kind of the request. Of several that do the same, only the one that lasts
+// longest stays.
+func (p *syncPlan) staying(t fsm.Target) (blocks []*fsm.Block) {
+	for _, b := range p.own[t] {
+		if p.in.Kind != "" && string(b.Kind) != p.in.Kind {
+			continue
+		}
+		i := slices.IndexFunc(blocks, func(other *fsm.Block) bool { return sameEffect(b, other) })
+		switch {
+		case i < 0:
+			blocks = append(blocks, b)
+		case !blocks[i].Due().IsZero() && (b.Due().IsZero() || b.Due().After(blocks[i].Due())):
+			blocks[i] = b
+		}
+	}
+	return blocks
+}
+
+// sameEffect reports whether two blocks on one target are active and do the same to its packets.
+func sameEffect(a, b *fsm.Block) bool {
+	return a.State == fsm.BlockActive && b.State == fsm.BlockActive && a.Kind == b.Kind && a.Direction == b.Direction &&
+		a.Rate == b.Rate && a.RedirectTo == b.RedirectTo && slices.Equal(a.Ports, b.Ports)
 }
 
 // keep plans the changes of a block that stays: it gets the note and the end of the request, and starts at once if it has not started yet.
@@ -106,71 +167,15 @@ func (p *syncPlan) keep(l syncLine, b *fsm.Block) {
 	p.elements = append(p.elements, element{line: l.number, size: len(p.in.Note), op: op, fields: fields})
 }
 
-// target returns the VM, account or prefix that a line names.
-func (p *syncPlan) target(line string) (fsm.Target, *wire.Problem) {
-	none := fsm.Target{}
-	if p.in.Names == "account" {
-		return fsm.Target{Account: line}, nil
-	}
-	if p.in.Names == "prefix" || p.in.Names == "" && strings.ContainsAny(line, ".:/") {
-		prefix, refused := ParsePrefix("target.prefix", line)
-		switch {
-		case refused == nil && p.in.Names == "" && prefix.IsSingleIP():
-			return p.vmWith(prefix)
-		case refused == nil:
-			return fsm.Target{Prefix: prefix}, nil
-		case p.in.Names == "prefix":
-			return none, Refusal(refused, sent{"target.prefix": at("body", line)})
-		}
-	}
-	vm, refused := p.view.ResolveVM("target.vm", line)
-	isAccount := p.in.Names == "" && p.isAccount(line)
-	switch {
-	case isAccount && (vm != nil || refused.Code == fsm.CodeAmbiguous):
-		return none, RefuseField("body", line, "%q is both a VM and an account; "+
-			"say which of them the lines name, with names=vm or names=account (--vm or --account)", Echo(line))
-	case isAccount:
-		return fsm.Target{Account: line}, nil
-	case refused != nil:
-		return none, Refusal(refused, sent{"target.vm": at("body.vm", line)})
-	}
-	return fsm.Target{VM: vm.ID}, nil
-}
-
-// isAccount reports whether the fleet knows an account: it owns VMs, something is set for it, or the caller has blocked it.
-func (p *syncPlan) isAccount(id string) bool {
-	for range p.view.VMsOf(id) {
-		return true
-	}
-	_, known := p.view.Account(id)
-	return known || len(p.own[fsm.Target{Account: id}]) > 0
-}
-
-// vmWith returns the VM that has an address, so that all its addresses are blocked, wherever it runs. If no VM has the address, it returns
-// the address.
-func (p *syncPlan) vmWith(address netip.Prefix) (fsm.Target, *wire.Problem) {
-	var ids []string
-	for vm := range p.view.VMsWithin(address) {
-		if vm.State != fsm.VMGone {
-			ids = append(ids, vm.ID)
-		}
-	}
-	switch len(ids) {
-	case 0:
-		return fsm.Target{Prefix: address}, nil
-	case 1:
-		return fsm.Target{VM: ids[0]}, nil
-	}
-	for _, id := range ids {
-		p.doubt[id] = true
-	}
-	return fsm.Target{}, problemAt(wire.CodeAmbiguous, at("body", address.Addr().String()),
-		"%d VMs have the address %s; use an id: %s", len(ids), address.Addr(), strings.Join(ids, ", "))
-}
-
-// lift plans to lift the caller's blocks that no line names, and those that a new block replaces. It must be called after tryAdding, since
-// a block stays if the new one would be refused.
+// lift plans to lift the sync's blocks that no line asks for, doubles, and those that a new block replaces. It must be called after
+// tryChanges, since a block stays if the new one would be refused.
 func (p *syncPlan) lift() {
+	stillAsked := map[string]bool{} // ids of VMs; the block of one that is gone stays, because the VM may come back from a backup
+	for line, vms := range p.match.asked {
+		for _, id := range vms {
+			stillAsked[id] = stillAsked[id] || p.present[line]
+		}
+	}
 	for _, b := range p.order {
 		vm, known := p.view.VM(b.Target.VM)
 		gone := b.Target.VM != "" && (!known || vm.State == fsm.VMGone)
@@ -179,7 +184,11 @@ func (p *syncPlan) lift() {
 		}
 		index, wanted := p.wanted[b.Target]
 		switch {
-		case p.stays[b.ID], wanted && index >= 0 && p.elements[index].problem != nil, !wanted && p.meant(b, vm, gone):
+		case p.stays[b.ID]:
+			continue
+		case wanted && index >= 0 && p.elements[index].problem != nil, !wanted && p.match.doubted(b.Target),
+			!wanted && gone && stillAsked[b.Target.VM]:
+			p.lines[b.ID] = p.state.Lines[b.ID]
 			continue
 		case !wanted && !gone:
 			p.freeing++
@@ -189,27 +198,28 @@ func (p *syncPlan) lift() {
 	}
 }
 
-// meant reports whether a block may still be wanted although its target is not the target of any line. That is so in two cases: a line
-// that was refused can mean the target, or the block's VM is gone and a line has its name, which now belongs to another VM. In the second
-// case, the block stays because the old VM may come back from a backup.
-func (p *syncPlan) meant(b *fsm.Block, vm *fsm.VM, gone bool) bool {
-	names := []string{b.Target.VM, b.Target.Account}
-	if vm != nil {
-		names = append(names, vm.Name)
+// broken returns the refusal of a list that is mostly not understood, nil for other lists.
+func (p *syncPlan) broken() *wire.Problem {
+	const examples = 20
+	if !p.match.broken(p.entries, p.freeing > 0) {
+		return nil
 	}
-	if b.Target.Prefix.IsValid() {
-		names = append(names, prefixText(b.Target.Prefix))
-	}
-	for _, name := range names {
-		if name != "" && (p.doubt[name] || gone && p.lines[name]) {
-			return true
+	refusal := Refuse(wire.CodeInvalid, "%d of %d lines name nothing that the fleet knows, so this may be the wrong file or the wrong "+
+		"column; nothing was changed", p.entries-p.match.understood, p.entries)
+	for _, e := range p.elements {
+		if e.problem != nil && len(refusal.Errors) < examples {
+			refusal.Errors = append(refusal.Errors, wire.FieldError{Location: fmt.Sprintf("body.line[%d]", e.line), Message: e.problem.Detail})
+			if len(refusal.Errors) == 1 {
+				refusal.Detail += fmt.Sprintf(". Line %d: %s", e.line, e.problem.Detail)
+			}
 		}
 	}
-	return false
+	return refusal
 }
 
-// refusal returns why the whole request is refused, nil if it is not.
-func (p *syncPlan) refusal(allowed int) *wire.Problem {
+// liftsTooMany returns the refusal of a list that may be empty or cut off by mistake, nil for other lists.
+func (p *syncPlan) liftsTooMany() *wire.Problem {
+	allowed := p.in.AllowLifting
 	if 2*p.freeing <= p.holding || p.freeing <= allowed {
 		return nil
 	}

@@ -76,21 +76,20 @@ func TestSync(t *testing.T) {
 		decode[wire.Block](t, s.s.do(t, request{method: "POST", path: "/v1/blocks", body: body, token: operatorToken}), 201)
 	}
 	s.f.Apply(fsm.DeclareVM{ID: "vm-9", Owner: "acct-42"})
-	before := len(s.f.Proposals())
 	r := s.put("", "\ufeffweb\r", "# a comment", "", `"198.51.100.3"`, "acct-42", "web", "mail")
-	if r.Blocked != 3 || r.Kept != 1 || r.Lifted+r.Changed+r.Refused != 0 || len(s.f.Proposals()) != before+1 {
-		t.Errorf("%+v with %d writes", r, len(s.f.Proposals())-before)
+	if r.Blocked != 3 || r.Kept != 1 || r.Lifted+r.Changed+r.Refused != 0 {
+		t.Errorf("%+v", r)
 	}
 	if r.Results[1].Line != 4 || r.Results[1].Block.Target.VM != "vm-3" {
 		t.Errorf("the address became %+v", r.Results[1])
 	}
 	s.want("account acct-42 vm-1 vm-2 vm-3 vm-4 vm-4") //nolint:dupword // two blocks of one VM
-	before = len(s.f.Proposals())
-	if r = s.put("", "web", "shop", "mail", "acct-42"); r.Kept != 4 || len(s.f.Proposals()) != before {
+	before := len(s.f.Proposals())
+	if r = s.put("", "web", "198.51.100.3", "mail", "acct-42"); r.Kept != 4 || len(s.f.Proposals()) != before {
 		t.Errorf("the same again: %+v with %d writes", r, len(s.f.Proposals())-before)
 	}
-	if r = s.put("", "web", "db", "acct-42"); r.Blocked != 1 || r.Lifted != 2 || len(s.f.Proposals()) != before+1 {
-		t.Errorf("%+v with %d writes", r, len(s.f.Proposals())-before)
+	if r = s.put("", "web", "db", "acct-42"); r.Blocked != 1 || r.Lifted != 2 || r.Results[0].Block.Index != r.Results[2].Block.Index {
+		t.Errorf("%+v", r)
 	}
 	s.want("account acct-42 vm-1 vm-4 vm-4 vm-4") //nolint:dupword // two blocks of one VM
 }
@@ -126,7 +125,7 @@ func TestAnEntryThatIsTooLarge(t *testing.T) {
 func TestSyncLiftsAtMostHalf(t *testing.T) {
 	s := newSyncing(t)
 	s.put("", "web", "mail", "shop", "db")
-	for _, lines := range [][]string{{""}, {"web"}, {"web,1", "mail,2", "shop,3", "db,4"}} {
+	for _, lines := range [][]string{{""}, {"web"}} {
 		p := decode[wire.Problem](t, s.send(409, "allow_lifting=2", lines...), 409)
 		if p.Code != wire.CodeTooMany || !strings.Contains(p.Detail, "of the 4 blocks") {
 			t.Errorf("%q: %+v", lines, p)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/text"
@@ -50,7 +51,8 @@ func (c *BlockBulkCmd) send(ctx context.Context, g *Globals, body []byte) error 
 	}
 	if !g.JSON() {
 		c.summary(g, results, refused)
-		warn(g, results)
+		warnOfLines(g, results)
+		warnNotCutOff(g, results)
 		if !c.DryRun { // a dry run would also name blocks that other elements of the request lift
 			warnStillBlocked(g, results)
 		}
@@ -82,23 +84,47 @@ func (c *BlockBulkCmd) summary(g *Globals, results, refused []client.BulkResult)
 	g.printf("%s: %d %s, %d refused\n", count(len(results), "element"), len(results)-len(refused), done, len(refused))
 }
 
-// warn prints the warnings of blocks, and which VMs are possibly not cut off yet, as "block add" does.
-func warn(g *Globals, results []client.BulkResult) {
-	var open notCutOffError
+// warnOfLines prints the warnings about the blocks of a bulk request.
+func warnOfLines(g *Globals, results []client.BulkResult) {
 	warned := 0
 	for _, r := range results {
-		if r.Block == nil {
-			continue
-		}
-		if open = append(open, r.Block.NotCutOff...); r.Block.Warning == "" {
+		texts := warningsOf(&r)
+		if len(texts) == 0 {
 			continue
 		}
 		if warned++; warned <= mostLines {
-			fmt.Fprintf(g.Stderr, "palisade: warning: line %d: %s\n", r.Line, clean(r.Block.Warning))
+			fmt.Fprintf(g.Stderr, "palisade: warning: line %d: %s\n", r.Line, clean(strings.Join(texts, "; ")))
 		}
 	}
 	if warned > mostLines {
 		fmt.Fprintf(g.Stderr, "palisade: warning: %d more lines have warnings; -o json shows all\n", warned-mostLines)
+	}
+}
+
+// warningsOf returns what "block add" would say about a single block. Only a dry run knows of earlier owners and protected addresses.
+func warningsOf(r *client.BulkResult) (texts []string) {
+	if r.Block != nil && r.Block.Warning != "" {
+		texts = append(texts, r.Block.Warning)
+	}
+	if r.Impact == nil {
+		return texts
+	}
+	for _, t := range r.Impact.ChangedHands {
+		texts = append(texts, "CHANGED HANDS: "+t.Text(local))
+	}
+	for _, guard := range r.Impact.Guards[:min(len(r.Impact.Guards), mostNamed)] {
+		texts = append(texts, fmt.Sprintf("%s is protected (%s)", guard.Prefix, guard.Why))
+	}
+	return texts
+}
+
+// warnNotCutOff names the VMs that the blocks of a bulk request do not cut off.
+func warnNotCutOff(g *Globals, results []client.BulkResult) {
+	var open notCutOffError
+	for _, r := range results {
+		if r.Block != nil {
+			open = append(open, r.Block.NotCutOff...)
+		}
 	}
 	if len(open) > 0 {
 		fmt.Fprintln(g.Stderr, "palisade: warning:", clean(open.Error()))

@@ -2,17 +2,21 @@ package main
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/palisade/palisade/httpapi/client"
 )
 
 // BlockSyncCmd changes the caller's blocks for a reason so that they are on exactly the targets in a file.
 type BlockSyncCmd struct {
-	File         string `arg:"" help:"File with the id, name or address of a VM, or an account, on each line; - for the standard input."`
-	Reason       string `required:"" complete:"unpaid abuse attack maintenance legal manual" help:"Reason of the blocks. Only your own blocks for this reason are changed."`
+	File         string `arg:"" help:"File with the id, name or address of a VM, or an account, on each line, or a table; - for the standard input."`
+	Reason       string `required:"" complete:"unpaid abuse attack maintenance legal manual" help:"Reason of the blocks. Only blocks that your syncs, or your token, have made for this reason are changed."`
 	VM           bool   `name:"vm" xor:"names" help:"The lines name VMs."`
 	Prefix       bool   `xor:"names" help:"The lines are addresses or CIDRs, which are blocked whichever VM has them."`
 	Account      bool   `xor:"names" help:"The lines name accounts: all VMs that each owns, now and later."`
+	By           string `enum:",id,name,address" default:"" placeholder:"WHAT" help:"The lines name VMs, and by nothing but their id, name or address. Use id if customers choose the names."`
+	Column       string `placeholder:"NAME" help:"Column of a table with the names: its name or number. Without it, the column is found by its content."`
+	OwnerColumn  string `placeholder:"NAME" help:"Column with the account of each VM. A VM that has another owner is refused."`
 	Kind         string `enum:",drop,reject,redirect" default:"" placeholder:"KIND" help:"Kind of all these blocks: drop, reject or redirect. Without it, new blocks drop, and existing ones keep their kind."`
 	Note         string `help:"Note of all these blocks, for people."`
 	For          span   `sets:"duration" xor:"end" placeholder:"DURATION" help:"New blocks end by themselves this long after their start, for example 30d."`
@@ -21,13 +25,16 @@ type BlockSyncCmd struct {
 	DryRun       bool   `help:"Change nothing; say what would happen."`
 }
 
-// Run implements the command. The exit code is 3 if a line was refused.
+// Run implements the command. The exit code is 3 if a line was refused, and 7 if a VM is not cut off or not unblocked.
 func (c *BlockSyncCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
 	body, err := readInput(c.File)
 	if err != nil {
 		return usageError{err}
 	}
-	s := client.Sync{Kind: c.Kind, Note: c.Note, EndsAt: c.Until.Time, Duration: string(c.For), AllowLifting: c.AllowLifting, DryRun: c.DryRun}
+	s := client.Sync{
+		By: c.By, Column: c.Column, OwnerColumn: c.OwnerColumn,
+		Kind: c.Kind, Note: c.Note, EndsAt: c.Until.Time, Duration: string(c.For), AllowLifting: c.AllowLifting, DryRun: c.DryRun,
+	}
 	switch {
 	case c.VM:
 		s.Names = "vm"
@@ -50,10 +57,24 @@ func (c *BlockSyncCmd) Run(ctx context.Context, g *Globals, api *client.Client) 
 		return err
 	case r.Problem != nil:
 		return r.Problem
-	case r.Refused > 0:
-		return syncRefusal(&r)
 	}
-	return nil
+	var all severalError // the last one decides the exit code
+	if len(r.Unconfirmed) > 0 {
+		all = append(all, &unconfirmedError{r.Unconfirmed})
+	}
+	if held := stillHeld(&client.Block{StillBlocked: r.StillBlocked}); len(held) > 0 {
+		all = append(all, held)
+	}
+	if len(r.NotCutOff) > 0 {
+		all = append(all, notCutOffError(r.NotCutOff))
+	}
+	if r.Refused > 0 {
+		all = append(all, syncRefusal(&r))
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return all
 }
 
 func syncRefusal(r *client.SyncResult) error {
@@ -86,7 +107,12 @@ func (c *BlockSyncCmd) print(g *Globals, r *client.SyncResult) {
 	if left > 0 {
 		g.printf("and %d more; -o json shows all\n", left)
 	}
-	warn(g, r.Results)
+	if warnOfLines(g, r.Results); r.DryRun { // else that is the error of the command
+		warnNotCutOff(g, r.Results)
+	}
+	if others := stillBlocked(&client.Block{StillBlocked: r.StillBlocked}); others != "" {
+		fmt.Fprintln(g.Stderr, "palisade: warning:", clean(others))
+	}
 	prefix := ""
 	if r.DryRun {
 		prefix = "dry run, nothing was changed: "

@@ -44,7 +44,8 @@ func details() map[string]string {
 		"block sync": `Examples:
 
     palisade block sync --reason unpaid --dry-run unpaid.txt
-    palisade block sync --reason unpaid --kind redirect --allow-lifting 5 unpaid.txt`,
+    palisade block sync --reason unpaid --kind redirect --allow-lifting 5 unpaid.txt
+    palisade block sync --reason unpaid --by id --column vm --owner-column client export.csv`,
 		"vm set": `Examples:
 
     palisade vm set vm101 --owner acct-42

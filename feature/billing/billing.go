@@ -1,5 +1,6 @@
 // Package billing limits how many accounts a caller with the scope billing can block within an hour. It warns when a caller has reached the
-// limit, because the caller's token may be stolen. The API counts and refuses, see httpapi.BillingRateOf.
+// limit, because the caller's token may be stolen. The API counts and refuses, see httpapi.BillingRateOf. It also reports syncs that have
+// refused lines, because nobody reads the output of a cron job.
 package billing
 
 import (
@@ -17,6 +18,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/syncstate"
 )
 
 // checkEvery is the pause between two checks of what callers have blocked.
@@ -27,8 +29,11 @@ func New() feature.Feature {
 	return feature.Feature{Name: "billing", Subcommands: map[string]any{"account": &commands{}}, New: func(n feature.Node) feature.Parts {
 		var reached atomic.Value // the text of the problem, a string
 		var past tenancy.Reader
+		var leads atomic.Bool
 		return feature.Parts{
 			Leading: []feature.Loop{{Name: "limit", Run: func(ctx context.Context) error {
+				leads.Store(true)
+				defer leads.Store(false)
 				defer reached.Store("")
 				for loop.Sleep(ctx, checkEvery) {
 					reached.Store(problem(n.View(), &past, time.Now()))
@@ -40,6 +45,15 @@ func New() feature.Feature {
 				Advice: "If that is right, allow more with palisade account limit. " +
 					"If not, its token is stolen: delete it, and lift what it has blocked.",
 				Look: func(time.Time) string { text, _ := reached.Load().(string); return text },
+			}, {
+				Code: "sync_refused", Severity: fsm.Warning,
+				Advice: "Somebody who has paid may still be blocked, or the reverse. Correct the list: this ends with its next clean run.",
+				Look: func(time.Time) string {
+					if !leads.Load() { // one node of the fleet is enough
+						return ""
+					}
+					return refusedSyncs(n.View())
+				},
 			}},
 			Routes: routes(),
 		}
@@ -55,6 +69,17 @@ func problem(v *fsm.View, past *tenancy.Reader, now time.Time) string {
 	for _, actor := range slices.Sorted(maps.Keys(blocked)) {
 		if n := len(blocked[actor]); scopeOf(v, actor) == fsm.ScopeBilling && n >= limit() {
 			out = append(out, fmt.Sprintf("%s has blocked %d accounts for unpaid within an hour, which is the limit", actor, n))
+		}
+	}
+	return strings.Join(out, "; ")
+}
+
+// refusedSyncs says what the last syncs have refused, "" if all were clean. Syncs of tokens that were deleted do not count.
+func refusedSyncs(v *fsm.View) string {
+	var out []string
+	for run := range syncstate.Runs(v) {
+		if deleted := strings.HasPrefix(run.Actor, "token:") && scopeOf(v, run.Actor) == ""; run.Refusal != "" && !deleted {
+			out = append(out, fmt.Sprintf("the last sync of %s for %s: %s", run.Actor, run.Reason, run.Refusal))
 		}
 	}
 	return strings.Join(out, "; ")

@@ -112,6 +112,9 @@ type Sync struct {
 	Duration     string // instead of EndsAt, counted from the start of each new block
 	AllowLifting int    // how many may be lifted even if that is more than half
 	DryRun       bool
+	By           string // the lines name VMs by nothing but this: id, name or address
+	Column       string // name or number of a table's column with the names; if empty, the server finds it
+	OwnerColumn  string // the same for the owners of the VMs; if empty, owners are not checked
 }
 
 // SyncBlocks adds and lifts blocks, so that the caller then has blocks for the reason on exactly those targets that the lines name. Sending
@@ -121,7 +124,9 @@ func (c *Client) SyncBlocks(ctx context.Context, reason string, lines []byte, s 
 		method: http.MethodPut, path: path("sync", reason), query: url.Values{}, key: NewKey(),
 		lines: append([]byte{}, lines...), media: "text/plain", wait: bulkWait,
 	}
-	for name, value := range map[string]string{"names": s.Names, "kind": s.Kind, "note": s.Note, "duration": s.Duration} {
+	for name, value := range map[string]string{
+		"names": s.Names, "by": s.By, "column": s.Column, "owner_column": s.OwnerColumn, "kind": s.Kind, "note": s.Note, "duration": s.Duration,
+	} {
 		set(q.query, name, value)
 	}
 	if !s.EndsAt.IsZero() {

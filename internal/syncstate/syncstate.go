@@ -1,0 +1,128 @@
+// Package syncstate is what the fleet remembers of "block sync", for each caller and reason: which blocks the sync has made, which line
+// asked for each of them, and whether the last run was clean. It is kept in objects of the replicated state, which earlier releases
+// store without reading them, so it works during an upgrade, too.
+package syncstate
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
+	"iter"
+	"strconv"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+const (
+	// kindRun is the kind of the object that each write of a sync changes. Its revision makes syncs run one after the other.
+	kindRun = "sync"
+	// kindLines is the kind of the objects that map the ids of blocks to digests of their lines.
+	kindLines = "sync-lines"
+	// The lines are spread over objects of about partBlocks blocks, because the audit has the whole object for each change. Beyond
+	// maxParts objects, they grow: with 100,000 blocks, each has 6 KiB.
+	partBlocks = 32
+	maxParts   = 512
+)
+
+// Run describes the last sync of a caller for a reason that has changed anything.
+type Run struct {
+	Actor  string `json:"actor"`
+	Reason string `json:"reason"`
+	// Refusal says what the last run has refused, "" after a clean run.
+	Refusal string `json:"refusal,omitempty"`
+	// Parts is the number of objects with lines. It is 0 until the first run has ended.
+	Parts int `json:"parts,omitempty"`
+	// Write is a random text, because writing the same data again would not change the revision.
+	Write string `json:"write,omitempty"`
+}
+
+// Runs iterates over the last runs of all callers and reasons.
+func Runs(v *fsm.View) iter.Seq[Run] {
+	return func(yield func(Run) bool) {
+		for o := range v.Objects(kindRun) {
+			var r Run
+			if json.Unmarshal([]byte(o.Data), &r) == nil && !yield(r) {
+				return
+			}
+		}
+	}
+}
+
+// State is what one View remembers of the syncs of a caller for a reason.
+type State struct {
+	Run
+	// Revision is that of the Run, 0 if there is none yet.
+	Revision uint64
+	// Lines has the digest of the line that asked for each block of the sync, by the block's id.
+	Lines map[string]string
+
+	id   string
+	view *fsm.View
+}
+
+// Read returns what a View remembers.
+func Read(v *fsm.View, actor, reason string) *State {
+	sum := sha256.Sum256([]byte(actor)) // an actor can have characters that an id can't
+	s := &State{Run: Run{Actor: actor, Reason: reason}, Lines: map[string]string{}, id: reason + ":" + hex.EncodeToString(sum[:8]), view: v}
+	if o, known := v.Object(kindRun, s.id); known {
+		s.Revision = o.Revision
+		_ = json.Unmarshal([]byte(o.Data), &s.Run) // only this package writes it
+	}
+	for i := range s.Parts {
+		if o, known := v.Object(kindLines, s.partID(i)); known {
+			_ = json.Unmarshal([]byte(o.Data), &s.Lines) // adds to the map
+		}
+	}
+	return s
+}
+
+func (s *State) partID(i int) string { return s.id + ":" + strconv.Itoa(i) }
+
+// Digest stands for a line. Its length is fixed, so that long names do not make the state large.
+func Digest(line string) string {
+	sum := sha256.Sum256([]byte(line))
+	return base64.RawURLEncoding.EncodeToString(sum[:12])
+}
+
+// Writable reports whether all nodes can store the state. Those of the first release can't.
+func (s *State) Writable() bool { return s.view.Readable(fsm.PutObject{}) == nil }
+
+// Claim returns the op that must be the first one in each atomic batch of a sync. It is refused with fsm.CodeRevision if another sync has
+// written since Revision. While Revision is 0 it can't be refused, so it must be committed alone first.
+func (s *State) Claim() fsm.PutObject {
+	r := s.Run
+	r.Write = rand.Text()
+	data, _ := json.Marshal(r) // plain data
+	return fsm.PutObject{Kind: kindRun, ID: s.id, Data: string(data), IfRevision: s.Revision}
+}
+
+// Remember replaces Lines, and returns the ops that store them, nil if the state has them already. Commit them after a Claim.
+func (s *State) Remember(lines map[string]string) (ops []fsm.Op) {
+	n := 1
+	for n*partBlocks < len(lines) && n < maxParts {
+		n *= 2
+	}
+	parts := make([]map[string]string, n)
+	for i := range parts {
+		parts[i] = map[string]string{}
+	}
+	for block, line := range lines {
+		number, _ := fsm.ParseBlockID(block)
+		parts[number%uint64(len(parts))][block] = line
+	}
+	for i, part := range parts {
+		data, _ := json.Marshal(part) // plain data, with sorted keys
+		if o, known := s.view.Object(kindLines, s.partID(i)); !known || o.Data != string(data) {
+			ops = append(ops, fsm.PutObject{Kind: kindLines, ID: s.partID(i), Data: string(data)})
+		}
+	}
+	for i := n; i < s.Parts; i++ {
+		if _, known := s.view.Object(kindLines, s.partID(i)); known {
+			ops = append(ops, fsm.DeleteObject{Kind: kindLines, ID: s.partID(i)})
+		}
+	}
+	s.Lines, s.Parts = lines, n
+	return ops
+}
