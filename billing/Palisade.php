@@ -8,8 +8,8 @@
  *         'token'   => '...',                       // of the scope billing
  *         'ca'      => '/etc/palisade/fleet.pem',   // "palisade ca show --pem" prints it
  *     ]);
- *     $palisade->suspend('vm101', ['note' => 'invoice 17']);
- *     $palisade->unsuspend('vm101');
+ *     $palisade->suspend('pve-101', ['by' => 'id', 'owner' => '42', 'note' => 'invoice 17']);
+ *     $palisade->unsuspend('pve-101', ['by' => 'id']);
  *
  * All methods throw a PalisadeError unless the fleet has done what was asked.
  */
@@ -43,9 +43,10 @@ final class Palisade
     }
 
     /**
-     * Blocks a VM: by its id, its address, or its name if no other VM has that.
+     * Blocks a VM, and waits until its node enforces that. If the node does not, the block stays, and the problem is "not_cut_off".
      *
-     * @param array{account?: bool, kind?: string, note?: string, ends_at?: string, duration?: string, key?: string} $options
+     * @param array{by?: string, owner?: string, account?: bool, kind?: string, note?: string, ends_at?: string, duration?: string, key?: string} $options
+     *     by, owner: see vm().
      *     account: $vm is an account, and all its VMs are blocked.
      *     kind: "redirect" shows visitors the page that says what is due; "drop" cuts the VM off.
      *     key: the same request with the same key has one effect for a day.
@@ -54,11 +55,24 @@ final class Palisade
      */
     public function suspend(string $vm, array $options = []): array
     {
+        $end = $this->deadline();
         $body = array_intersect_key($options, array_flip(['kind', 'note', 'ends_at', 'duration']));
-        $body += ['target' => $this->target($vm, $options), 'reason' => $this->reason];
+        $body += ['target' => $this->target($vm, $options, $end), 'reason' => $this->reason];
+        $json = json_encode($body, JSON_INVALID_UTF8_SUBSTITUTE); // old databases have text that is not UTF-8
+        $block = $this->call($end, 'POST', '/v1/blocks', $this->waiting(), $json, $options['key'] ?? null);
+        if (!empty($block['not_cut_off'])) {
+            $vms = implode('; ', array_map([self::class, 'notCutOff'], $block['not_cut_off']));
 
-        // Old databases have text that is not UTF-8.
-        return $this->call('POST', '/v1/blocks', [], json_encode($body, JSON_INVALID_UTF8_SUBSTITUTE), $options['key'] ?? null);
+            throw new PalisadeError("block {$block['id']} is stored, but $vms", 202, 'not_cut_off', false);
+        }
+
+        return $block;
+    }
+
+    /** Describes an element of "not_cut_off" for people. */
+    public static function notCutOff(array $vm): string
+    {
+        return (($vm['name'] ?? '') ?: $vm['vm']) . " is not cut off yet: it runs on {$vm['node']}; {$vm['why']}";
     }
 
     /**
@@ -68,9 +82,10 @@ final class Palisade
      */
     public function unsuspend(string $vm, array $options = []): array
     {
-        $query = $this->target($vm, $options) + ['reason' => $this->reason, 'actor' => 'me'];
+        $end = $this->deadline();
+        $query = $this->target($vm, $options, $end) + ['reason' => $this->reason, 'actor' => 'me'] + $this->waiting();
         try {
-            return $this->call('DELETE', '/v1/blocks', $query, null, $options['key'] ?? null)['items'];
+            return $this->call($end, 'DELETE', '/v1/blocks', $query, null, $options['key'] ?? null)['items'];
         } catch (PalisadeError $e) {
             if ($e->problem === 'not_found') { // it is not blocked; a VM that does not exist has another code
                 return [];
@@ -83,23 +98,42 @@ final class Palisade
      * Blocks exactly these VMs and accounts, and lifts the others that this caller has blocked. It repairs what an outage, a restored
      * database or a reinstalled VM has undone.
      *
-     * @param iterable<string> $names ids, names or addresses of VMs, or accounts
-     * @param array{names?: string, kind?: string, note?: string, ends_at?: string, duration?: string, allow_lifting?: int, dry_run?: bool} $options
+     * @param iterable<string|string[]> $names ids, names or addresses of VMs, or accounts. Or pairs of a VM and its owner, which need "by"
+     * @param array{by?: string, names?: string, kind?: string, note?: string, ends_at?: string, duration?: string, allow_lifting?: int, dry_run?: bool} $options
+     *     by: "id", "name" or "address": all names are VMs, and nothing but this. Without it, a name that can mean two things is refused.
      *     allow_lifting: so many may be lifted even if that is more than half. Without it, that is refused.
      *
-     * @return array the numbers of "blocked", "lifted", "changed", "kept" and "refused", and "results" with the reasons of refusals
+     * @return array the numbers of "blocked", "lifted", "changed", "kept" and "refused", and "results" with the reasons of refusals.
+     *     "not_cut_off" has the VMs whose nodes do not enforce their blocks
      */
     public function sync(iterable $names, array $options = []): array
     {
-        $lines = '';
+        // As a table with quotation marks, so that no name is taken for a header, a comment or two columns.
+        $table = "\"vm\",\"owner\"\n";
+        $quoted = static fn ($cell): string => '"' . str_replace(["\r", "\n", '"'], [' ', ' ', '""'], (string) $cell) . '"';
         foreach ($names as $name) {
-            $lines .= str_replace(["\r", "\n"], ' ', (string) $name) . "\n";
+            $table .= implode(',', array_map($quoted, is_array($name) ? $name : [$name, ''])) . "\n";
+            $options += is_array($name) ? ['owner_column' => 'owner'] : [];
         }
         if (isset($options['dry_run'])) {
             $options['dry_run'] = $options['dry_run'] ? 'true' : 'false';
         }
+        $query = ['column' => 'vm'] + $options + $this->waiting();
 
-        return $this->call('PUT', '/v1/sync/' . rawurlencode($this->reason), $options, $lines, null, 'text/plain');
+        return $this->call($this->deadline(), 'PUT', '/v1/sync/' . rawurlencode($this->reason), $query, $table, null, 'text/plain');
+    }
+
+    /**
+     * Returns exactly one VM. Otherwise the problem is "vm_not_found", "ambiguous_name" or "other_owner".
+     *
+     * @param array{by?: string, owner?: string} $options
+     *     by: $name is the VM's "id", "name" or "address", and nothing else. Without it, an address is an address, and other texts are an id
+     *     or else a name.
+     *     owner: the account to which the VM must belong, if it has an owner.
+     */
+    public function vm(string $name, array $options = []): array
+    {
+        return $this->exactly($name, $options, $this->deadline());
     }
 
     /**
@@ -109,7 +143,7 @@ final class Palisade
      */
     public function find(string $text): array
     {
-        return $this->all('/v1/vms', ['search' => $text]);
+        return $this->all($this->deadline(), '/v1/vms', ['search' => $text]);
     }
 
     /**
@@ -119,33 +153,110 @@ final class Palisade
      */
     public function held(?string $vm = null): array
     {
-        return $this->all('/v1/blocks', ['reason' => $this->reason, 'actor' => 'me'] + ($vm === null ? [] : $this->target($vm, [])));
+        $end = $this->deadline();
+
+        return $this->all($end, '/v1/blocks', ['reason' => $this->reason, 'actor' => 'me'] + ($vm === null ? [] : $this->target($vm, [], $end)));
     }
 
-    /** Returns what the API calls a VM or an account. An address means the VM that has it. */
-    private function target(string $name, array $options): array
+    /** Returns when a call that begins now must end. */
+    private function deadline(): float
+    {
+        return microtime(true) + $this->timeout;
+    }
+
+    /** Returns the parameters with which a write waits for the nodes, for half of the time that one attempt has. */
+    private function waiting(): array
+    {
+        return ['wait' => 'enforced', 'timeout' => (int) (1000 * min(30.0, max(0.5, $this->timeout / 8))) . 'ms'];
+    }
+
+    /** Returns what the API calls a VM or an account. */
+    private function target(string $name, array $options, float $end): array
     {
         if (!empty($options['account'])) {
             return ['account' => $name];
         }
-        if (filter_var($name, FILTER_VALIDATE_IP) === false) {
+        if (!isset($options['by']) && !isset($options['owner']) && filter_var($name, FILTER_VALIDATE_IP) === false) {
             return ['vm' => $name];
         }
-        $found = array_values(array_filter($this->find($name), static fn (array $vm): bool => $vm['state'] !== 'gone'));
-        if (count($found) !== 1) {
-            $code = $found === [] ? 'vm_not_found' : 'ambiguous_name';
-            throw new PalisadeError(count($found) . ' VMs have the address ' . $name, $found === [] ? 404 : 409, $code, false);
+
+        return ['vm' => $this->exactly($name, $options, $end)['id']];
+    }
+
+    /** Does what vm() says. */
+    private function exactly(string $name, array $options, float $end): array
+    {
+        $by = $options['by'] ?? (filter_var($name, FILTER_VALIDATE_IP) === false ? null : 'address');
+        $found = $name === '' ? [] : $this->candidates($name, $by, $end);
+        $owner = (string) ($options['owner'] ?? '');
+        $allowed = array_values(array_filter($found, static fn (array $vm): bool => $owner === '' || in_array($vm['owner'], [$owner, ''], true)));
+        $what = 'the ' . ($by ?? 'id or name') . " \"$name\"";
+        if ($found === []) {
+            throw new PalisadeError("no VM has $what", 404, 'vm_not_found', false);
+        }
+        if ($allowed === []) {
+            throw new PalisadeError("VM {$found[0]['id']} belongs to account \"{$found[0]['owner']}\", not to \"$owner\"", 409, 'other_owner', false);
+        }
+        if (count($allowed) > 1) {
+            throw new PalisadeError(count($allowed) . " VMs have $what", 409, 'ambiguous_name', false);
         }
 
-        return ['vm' => $found[0]['id']];
+        return $allowed[0];
+    }
+
+    /** Returns the VMs that have an id, a name or an address. */
+    private function candidates(string $name, ?string $by, float $end): array
+    {
+        $query = ['consistency' => 'strong']; // the panel may have made the VM, or set its owner, a moment ago
+        $exists = static fn (array $vm): bool => $vm['state'] !== 'gone';
+        switch ($by) {
+            case 'name':
+                $named = $this->all($end, '/v1/vms', ['name' => $name] + $query);
+
+                return array_values(array_filter($named, $exists)) ?: $named;
+            case 'address':
+                $found = array_filter($this->all($end, '/v1/vms', ['search' => $name] + $query), $exists);
+
+                return array_values(array_filter($found, static fn (array $vm): bool => self::has($vm, $name)));
+            case 'id':
+            case null:
+                try {
+                    $vm = $this->call($end, 'GET', '/v1/vms/' . str_replace('.', '%2E', rawurlencode($name)), $query);
+                } catch (PalisadeError $e) {
+                    if ($e->status === 404 || $by === 'id' && $e->problem === 'ambiguous_name') {
+                        return [];
+                    }
+                    throw $e;
+                }
+
+                return $by === null || $vm['id'] === $name ? [$vm] : []; // the route also finds names
+        }
+        throw new InvalidArgumentException('Palisade: "by" is "id", "name" or "address"');
+    }
+
+    /** Whether an address is one of a VM's, or in one of its networks. A search also finds addresses in names. */
+    private static function has(array $vm, string $address): bool
+    {
+        $bits = static fn (string $ip): string => vsprintf(str_repeat('%08b', strlen(inet_pton($ip))), unpack('C*', inet_pton($ip)));
+        if (filter_var($address, FILTER_VALIDATE_IP) === false) {
+            return false;
+        }
+        foreach ($vm['addresses'] as $prefix) {
+            [$network, $length] = explode('/', $prefix) + [1 => 128];
+            if (strlen($bits($network)) === strlen($bits($address)) && strncmp($bits($network), $bits($address), (int) $length) === 0) {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /** Returns the items of all pages of a list. */
-    private function all(string $path, array $query): array
+    private function all(float $end, string $path, array $query): array
     {
         $items = [];
         do {
-            $page = $this->call('GET', $path, $query + ['limit' => 1000]);
+            $page = $this->call($end, 'GET', $path, $query + ['limit' => 1000]);
             $items = array_merge($items, $page['items']);
             $query['cursor'] = $page['next'] ?? null;
         } while ($query['cursor'] !== null);
@@ -156,10 +267,17 @@ final class Palisade
     /**
      * Sends a request until a node answers for good. A write has the same key in each attempt, so that it has one effect.
      */
-    private function call(string $method, string $path, array $query = [], ?string $body = null, ?string $key = null, string $type = 'application/json'): array
-    {
+    private function call(
+        float $end,
+        string $method,
+        string $path,
+        array $query = [],
+        ?string $body = null,
+        ?string $key = null,
+        string $type = 'application/json'
+    ): array {
         $key = $key ?? bin2hex(random_bytes(16));
-        $end = microtime(true) + $this->timeout;
+        $noQuorum = null; // the last node that has answered so
         $target = $path . ($query === [] ? '' : '?' . http_build_query($query, '', '&', PHP_QUERY_RFC3986));
         $headers = ['Authorization: Bearer ' . $this->token, 'Accept: application/json', 'Expect:'];
         if ($body !== null) {
@@ -173,14 +291,29 @@ final class Palisade
             if ($error === null) {
                 return $answer;
             }
-            if (!$error->again || microtime(true) + 0.2 >= $end) {
+            if (!$error->again) {
                 throw $error;
+            }
+            if ($error->problem === 'no_quorum' || $error->status === 0 && $noQuorum === null && $this->lacksQuorum($headers, $end)) {
+                $noQuorum = $this->servers[$this->current];
+            }
+            if (microtime(true) + 0.2 >= $end) {
+                throw $noQuorum === null ? $error : new PalisadeError("the fleet has no quorum: $noQuorum does not reach a majority of the voters; "
+                    . '"palisade status" says which nodes are missing', 503, 'no_quorum', true);
             }
             $this->current = ($this->current + 1) % count($this->servers);
             if ($attempt % count($this->servers) === 0) { // all have failed: perhaps they elect a leader
                 usleep(200000);
             }
         }
+    }
+
+    /** Asks the present node why it has not answered. A node without quorum waits for an election, longer than one attempt does. */
+    private function lacksQuorum(array $headers, float $end): bool
+    {
+        $error = $this->attempt('GET', '/readyz', $headers, null, min(0.3, $end - microtime(true)), $answer);
+
+        return $error !== null && $error->problem === 'not_ready' && strpos($error->getMessage(), 'quorum') !== false;
     }
 
     /** Asks one node. It returns null and sets $answer, or returns what went wrong. */
@@ -235,7 +368,7 @@ final class PalisadeError extends RuntimeException
     public int $status;
     /** The stable code of the problem, for example "vm_not_found"; empty if the answer did not come from Palisade. */
     public string $problem;
-    /** Whether the same request can succeed later. With status 0 and 504 it may have had its effect. */
+    /** Whether the same request can succeed later. With status 0, 503 and 504 it may have had its effect. */
     public bool $again;
 
     public function __construct(string $message, int $status, string $problem, bool $again)

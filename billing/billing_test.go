@@ -21,7 +21,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/billing"
 	"github.com/palisade/palisade/billing/whmcstest"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -197,48 +196,15 @@ func TestWHMCS(t *testing.T) {
 	// An outage has lost the suspension of one service and the payment of another.
 	f.Apply(fsm.LiftReason{Target: fsm.Target{VM: "vm-2"}, Reason: "unpaid"})
 	call(t, []string{url}, "suspend", "web")
-	if log := run("vm-2", "cron"); !strings.Contains(log, `no VM has the id or name "nowhere"`) {
+	if log := run("vm-2", "cron"); !strings.Contains(log, `no VM has the name "nowhere"`) {
 		t.Errorf("the log says %q", log)
 	}
 	run("", "terminate", "mail")
 
 	// A mistake in config.php must not keep WHMCS from its work.
-	config := filepath.Join(dir, "includes/palisade/config.php")
-	text, err := os.ReadFile(config)
-	if err == nil {
-		broken := bytes.Replace(text, []byte("'vm' => static fn"), []byte("'vm' => 'no such function', 'old' => static fn"), 1)
-		err = os.WriteFile(config, broken, 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	if log := run("", "suspend", "web"); !strings.Contains(log, "to block service 1 failed") {
+	configure(t, filepath.Join(dir, "includes/palisade"), "'field' => 'vmid'", "'field' => 'vmid")
+	if log := run("", "suspend", "web"); !strings.Contains(log, "its files in includes/palisade have an error") {
 		t.Errorf("the log says %q", log)
-	}
-}
-
-func TestFOSSBilling(t *testing.T) {
-	f, url := newFleet(t)
-	dir := t.TempDir()
-	if err := whmcstest.Install(dir, billing.Bundles()["fossbilling"], []string{url}, token, ""); err != nil {
-		t.Fatal(err)
-	}
-	order := func(id int, domain, status string) string {
-		const row = `{"id":%d,"client_id":7,"service_type":"custom","status":%q,"reason":null,"config":"{\"domain\":\"%s\"}"}`
-		return fmt.Sprintf(row, id, status, domain)
-	}
-	for _, c := range []struct{ hook, orders, blocked, log string }{
-		{"onAfterAdminOrderSuspend", order(1, "web", "suspended"), "vm-1", ""},
-		{"onAfterAdminOrderSuspend", order(1, "nowhere", "suspended"), "vm-1", `Palisade: order 1: `},
-		{"onAfterAdminOrderRenew", order(1, "web", "active"), "", ""},
-		{"onAfterAdminCronRun", order(1, "web", "active") + "," + order(2, "shop", "suspended"), "vm-3", ""},
-		{"onAfterAdminCronRun", order(2, "shop", "suspended") + "," + order(3, "nowhere", "suspended"), "vm-3", "Palisade: "},
-		{"onAfterAdminOrderUnsuspend", order(2, "shop", "active"), "", ""},
-	} {
-		log := php(t, "testdata/fossbilling.php", filepath.Join(dir, "modules/Palisade"), c.hook, "["+c.orders+"]")
-		if blocked(f) != c.blocked || !strings.HasPrefix(log, c.log) || c.log == "" && log != "" {
-			t.Errorf("%s: blocked are %q, the log says %q", c.hook, blocked(f), log)
-		}
 	}
 }
 

@@ -12,9 +12,19 @@ return [
     // "redirect" shows visitors the page that says what is due; "drop" cuts the VM off.
     'kind' => 'redirect',
 
-    // The id, name or address of a service's VM. Return '' for services that have none, such as web hosting.
-    // $service has id, client, module, domain, ip, and the custom fields of WHMCS or the order's configuration in fields.
-    'vm' => static fn (array $service): string => (string) (($service['fields']['vmid'] ?? '') ?: $service['domain']),
+    // Until the next three are set, the module does nothing. "php check.php" in this folder shows what it would block.
+    // The numbers of the products that are VMs, for example [3, 4]. Services of other products are never touched.
+    'products' => [],
+    // Where staff or the panel's module keeps the VM of a service. Customers must not be able to write it.
+    // WHMCS: the name of a custom field that is "Admin Only", such as 'vmid', or 'dedicatedip'. FOSSBilling: a name in the order's meta data.
+    // Or your own function, which gets the number of the service: static fn (int $service): string => ...
+    'field' => '',
+    // What the field has: the VM's 'id', 'name' or 'address'. It is never tried as anything else.
+    'by' => '',
+    // What Palisade's ids have before the value of the field: 'pve-' for Proxmox VE, 'ct-' for OpenVZ. "palisade vm ls" shows the ids.
+    'vm_prefix' => '',
+    // What the owners of VMs have before the number of the client, such as 'acct-'. A VM of another owner is refused.
+    'account_prefix' => '',
 
     // So many VMs may be unblocked at once. More of them, if they are more than half, are only unblocked by hand: the database may be broken.
     'allow_lifting' => 5,

@@ -16,7 +16,7 @@ import (
 	"github.com/palisade/palisade/internal/probe"
 )
 
-// billed is a fleet whose billing system, a stand-in for WHMCS, has a service for each of two guests.
+// billed is a fleet whose billing system is a stand-in for WHMCS.
 type billed struct {
 	*lab
 	t     *testing.T
@@ -24,7 +24,7 @@ type billed struct {
 	whmcs *whmcstest.WHMCS
 }
 
-func newBilled(t *testing.T, l *lab) *billed {
+func newBilling(t *testing.T, l *lab) *billed {
 	t.Helper()
 	ctx := context.WithoutCancel(t.Context())
 	_, leader := l.follower(t)
@@ -49,11 +49,7 @@ func newBilled(t *testing.T, l *lab) *billed {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &billed{l, t, ctx, w}
-	for _, guest := range []string{"guest1", "guest2"} {
-		b.do("create", guest)
-	}
-	return b
+	return &billed{l, t, ctx, w}
 }
 
 // do runs an action of WHMCS that must succeed, and returns its log.
@@ -88,7 +84,9 @@ func (b *billed) holds(guest string, cut bool) {
 // while the leader is dead, with a payment at the same time as the suspension, and with a suspended VM that is reinstalled.
 func TestABillingSystem(t *testing.T) {
 	l := sharedLab(t)
-	b := newBilled(t, l)
+	b := newBilling(t, l)
+	b.do("create", "guest1")
+	b.do("create", "guest2")
 	f := l.Flows(t)
 	first, second := f.UDP("guest1", "guest3"), f.UDP("guest2", "guest3")
 	f.Passing(append(append([]*probe.Flow{}, first...), second...))

@@ -2,12 +2,16 @@
 
 namespace Box\Mod\Palisade;
 
-require_once __DIR__ . '/Palisade.php';
+use Box\Mod\Cron\Event\AfterAdminCronRunEvent;
+use Box\Mod\Order\Event\AfterAdminOrderCancelEvent;
+use Box\Mod\Order\Event\AfterAdminOrderRenewEvent;
+use Box\Mod\Order\Event\AfterAdminOrderSuspendEvent;
+use Box\Mod\Order\Event\AfterAdminOrderUnsuspendEvent;
+use Symfony\Component\EventDispatcher\Attribute\AsEventListener;
 
 /**
- * Palisade for FOSSBilling: modules/Palisade. FOSSBilling calls the methods that take an event once the module is activated.
- *
- * An exception would leave a paid order suspended, so failures only go to the log.
+ * Palisade for FOSSBilling: modules/Palisade. Once the module is activated, releases up to 0.8 call the methods that take a Box_Event, and
+ * releases with a class for each event call those with the attribute AsEventListener.
  */
 class Service
 {
@@ -25,76 +29,84 @@ class Service
 
     public static function onAfterAdminOrderSuspend(\Box_Event $event): void
     {
-        self::with($event, static function (\Palisade $palisade, string $vm, array $config, array $order): void {
-            $note = 'FOSSBilling order ' . $order['id'] . ($order['reason'] ? ': ' . $order['reason'] : '');
-            $palisade->suspend($vm, ['kind' => $config['kind'], 'note' => $note]);
-        });
+        self::block($event->getDi(), self::orderOf($event));
     }
 
     public static function onAfterAdminOrderUnsuspend(\Box_Event $event): void
     {
-        self::free($event);
+        self::unblock($event->getDi(), self::orderOf($event), true);
     }
 
     /** The payment of a suspended order renews it. */
     public static function onAfterAdminOrderRenew(\Box_Event $event): void
     {
-        self::free($event);
+        self::unblock($event->getDi(), self::orderOf($event), true);
     }
 
     /** The number of the VM may go to another customer. */
     public static function onAfterAdminOrderCancel(\Box_Event $event): void
     {
-        self::free($event);
+        self::unblock($event->getDi(), self::orderOf($event), false);
     }
 
-    /** Each run of the cron job sends the whole list, which repairs what was missed. */
     public static function onAfterAdminCronRun(\Box_Event $event): void
     {
-        $di = $event->getDi();
+        self::with($event->getDi(), static fn (\PalisadeModule $module) => $module->sync());
+    }
+
+    #[AsEventListener]
+    public function orderSuspended(AfterAdminOrderSuspendEvent $event): void
+    {
+        self::block($this->di, $event->orderId);
+    }
+
+    #[AsEventListener]
+    public function orderUnsuspended(AfterAdminOrderUnsuspendEvent $event): void
+    {
+        self::unblock($this->di, $event->orderId, true);
+    }
+
+    #[AsEventListener]
+    public function orderRenewed(AfterAdminOrderRenewEvent $event): void
+    {
+        self::unblock($this->di, $event->orderId, true);
+    }
+
+    #[AsEventListener]
+    public function orderCancelled(AfterAdminOrderCancelEvent $event): void
+    {
+        self::unblock($this->di, $event->orderId, false);
+    }
+
+    #[AsEventListener]
+    public function cronRan(AfterAdminCronRunEvent $event): void
+    {
+        self::with($this->di, static fn (\PalisadeModule $module) => $module->sync());
+    }
+
+    private static function orderOf(\Box_Event $event): int
+    {
+        return (int) ($event->getParameters()['id'] ?? 0);
+    }
+
+    private static function block($di, int $order): void
+    {
+        self::with($di, static fn (\PalisadeModule $module) => $module->block($order, \PalisadeFossBillingOrders::note($di, $order)));
+    }
+
+    private static function unblock($di, int $order, bool $paid): void
+    {
+        self::with($di, static fn (\PalisadeModule $module) => $module->unblock($order, $paid));
+    }
+
+    /** An exception would leave a paid order suspended, so even an error in config.php only goes to the log. */
+    private static function with($di, callable $do): void
+    {
         try {
-            $config = require __DIR__ . '/config.php';
-            $orders = $di['db']->getAll("SELECT * FROM client_order WHERE status = 'suspended'");
-            $names = array_filter(array_map(static fn (array $order): string => self::vm($config, $order), $orders));
-            $done = (new \Palisade($config))->sync($names, ['kind' => $config['kind'], 'allow_lifting' => $config['allow_lifting']]);
-            foreach (array_column($done['results'], 'problem') as $problem) {
-                $di['logger']->error('Palisade: ' . $problem['detail']);
-            }
+            require_once __DIR__ . '/FossBillingOrders.php';
+            $do(\PalisadeFossBillingOrders::module($di));
         } catch (\Throwable $e) {
-            $di['logger']->error('Palisade: the suspended orders were not compared: ' . $e->getMessage());
+            $di['logger']->alert('Palisade: its files in modules/Palisade have an error: ' . $e->getMessage());
         }
-    }
-
-    private static function free(\Box_Event $event): void
-    {
-        self::with($event, static function (\Palisade $palisade, string $vm): void {
-            $palisade->unsuspend($vm);
-        });
-    }
-
-    private static function with(\Box_Event $event, callable $do): void
-    {
-        $di = $event->getDi();
-        $id = $event->getParameters()['id'] ?? null;
-        try {
-            $config = require __DIR__ . '/config.php';
-            $order = $di['db']->getRow('SELECT * FROM client_order WHERE id = :id', [':id' => $id]);
-            $vm = $order ? self::vm($config, $order) : '';
-            if ($vm !== '') {
-                $do(new \Palisade($config), $vm, $config, $order);
-            }
-        } catch (\Throwable $e) {
-            $di['logger']->error('Palisade: order ' . $id . ': ' . $e->getMessage());
-        }
-    }
-
-    private static function vm(array $config, array $order): string
-    {
-        $fields = json_decode($order['config'] ?? '', true) ?: [];
-
-        return $config['vm']([
-            'id' => $order['id'], 'client' => $order['client_id'], 'module' => $order['service_type'],
-            'domain' => $fields['domain'] ?? $fields['hostname'] ?? '', 'ip' => $fields['ip'] ?? '', 'fields' => $fields,
-        ]);
     }
 }

@@ -1,63 +1,96 @@
 <?php
 
-// A stand-in for FOSSBilling: the objects that it gives to the hooks of a module.
+// A stand-in for FOSSBilling: what it gives to a module, in a release with Box_Event or with a class for each event.
 //
-//     php fossbilling.php MODULE HOOK ORDERS
+//     php fossbilling.php INSTALLATION box|typed EVENT ORDERS
 //
-// ORDERS is the table client_order as JSON. The hook is about the first of them. It prints what goes to the log.
+// EVENT is for example OrderSuspend. ORDERS is JSON: for each order its product, status, the domain that the customer has typed, and the
+// VM in its meta data. The event is about the first of them. It prints what goes to the log.
 
-final class Box_Event
-{
-    private $di;
-    private array $parameters;
-
-    public function __construct($di, array $parameters)
+namespace Box\Mod\Order\Event {
+    class OrderEvent
     {
-        $this->di = $di;
-        $this->parameters = $parameters;
+        public function __construct(public readonly int $orderId)
+        {
+        }
     }
 
-    public function getDi()
+    final class AfterAdminOrderSuspendEvent extends OrderEvent
     {
-        return $this->di;
     }
 
-    public function getParameters(): array
+    final class AfterAdminOrderUnsuspendEvent extends OrderEvent
     {
-        return $this->parameters;
-    }
-}
-
-final class Tables
-{
-    private array $orders;
-
-    public function __construct(array $orders)
-    {
-        $this->orders = $orders;
     }
 
-    public function getRow(string $sql, array $values): array
+    final class AfterAdminOrderRenewEvent extends OrderEvent
     {
-        return array_column($this->orders, null, 'id')[$values[':id']] ?? [];
     }
 
-    public function getAll(string $sql): array
+    final class AfterAdminOrderCancelEvent extends OrderEvent
     {
-        return array_filter($this->orders, static fn (array $order): bool => $order['status'] === 'suspended');
     }
 }
 
-final class Log
-{
-    public function error(string $text): void
+namespace Box\Mod\Cron\Event {
+    final class AfterAdminCronRunEvent
     {
-        echo $text, "\n";
     }
 }
 
-[, $module, $hook, $orders] = $argv;
-$orders = json_decode($orders, true);
-require $module . '/Service.php';
-$di = ['db' => new Tables($orders), 'logger' => new Log()];
-Box\Mod\Palisade\Service::$hook(new Box_Event($di, ['id' => $orders[0]['id'] ?? null]));
+namespace {
+    final class Box_Event
+    {
+        public function __construct(private $di, private array $parameters)
+        {
+        }
+
+        public function getDi()
+        {
+            return $this->di;
+        }
+
+        public function getParameters(): array
+        {
+            return $this->parameters;
+        }
+    }
+
+    /** It has only a level that all releases have. */
+    final class Log
+    {
+        public function alert(string $text): void
+        {
+            echo $text, "\n";
+        }
+    }
+
+    [, $installation, $release, $event, $orders] = $argv;
+    $pdo = new PDO('sqlite::memory:', null, null, [PDO::ATTR_ERRMODE => PDO::ERRMODE_EXCEPTION]);
+    $pdo->exec('CREATE TABLE client_order (id INTEGER PRIMARY KEY, client_id, product_id INTEGER, status, reason, config);
+        CREATE TABLE client_order_meta (id INTEGER PRIMARY KEY, client_order_id INTEGER, name, value)');
+    foreach (json_decode($orders, true) as [$product, $status, $domain, $vm]) {
+        $pdo->prepare('INSERT INTO client_order VALUES (NULL, 7, ?, ?, NULL, ?)')
+            ->execute([$product, $status, json_encode(['domain' => $domain, 'vmid' => $domain])]);
+        $pdo->prepare("INSERT INTO client_order_meta VALUES (NULL, ?, 'vmid', ?)")->execute([$pdo->lastInsertId(), $vm]);
+    }
+    $di = ['pdo' => $pdo, 'logger' => new Log()];
+    if ($event === 'check') {
+        touch("$installation/load.php");
+        require "$installation/modules/Palisade/check.php";
+    }
+    require "$installation/modules/Palisade/Service.php";
+    $service = new Box\Mod\Palisade\Service();
+    if ($release === 'box') {
+        $service::{"onAfterAdmin$event"}(new Box_Event($di, ['id' => 1]));
+        exit;
+    }
+    $service->setDi($di);
+    $class = 'Box\Mod\\' . ($event === 'CronRun' ? 'Cron' : 'Order') . "\\Event\\AfterAdmin{$event}Event";
+    foreach ((new ReflectionClass($service))->getMethods(ReflectionMethod::IS_PUBLIC) as $method) {
+        $listens = $method->getAttributes('Symfony\Component\EventDispatcher\Attribute\AsEventListener') !== [];
+        if ($listens && $method->getParameters()[0]->getType()->getName() === $class) {
+            $method->invoke($service, new $class(1));
+        }
+    }
+}

@@ -3,7 +3,11 @@
 // A stand-in for WHMCS: it calls the module of the panel and the hooks in the order that its documentation gives, and keeps services in
 // tables with the documented columns. It prints what goes to the activity log.
 //
-//     php whmcs.php DATABASE INSTALLATION create|suspend|unsuspend|terminate|status|cron [SERVICE]
+//     php whmcs.php DATABASE INSTALLATION create|suspend|unsuspend|terminate|status|cron [SERVICE [NAME=VALUE ...]]
+//
+// SERVICE is the domain that the customer has typed. With create, the options are client, product, ip, and vmid for the custom field, which
+// has the domain by default. Product 1 has that field for admins only, 2 on the order form, and 3 does not have it. With the other actions,
+// addon=1 acts on an add-on of the service. Without an action, the file only does what init.php does.
 
 namespace WHMCS\Database {
     final class Capsule
@@ -54,21 +58,30 @@ namespace {
         return $params['domain'] === 'broken' ? "$function: the panel does not answer" : 'success';
     }
 
-    [, $database, $installation, $action] = $argv;
+    [, $database, $installation, $action] = $arguments ?? $argv;
     Capsule::$pdo = $pdo = new PDO('sqlite:' . $database, null, null, [PDO::ATTR_ERRMODE => PDO::ERRMODE_EXCEPTION, PDO::ATTR_TIMEOUT => 10]);
     $pdo->exec('CREATE TABLE IF NOT EXISTS tblproducts (id INTEGER PRIMARY KEY, servertype TEXT);
         CREATE TABLE IF NOT EXISTS tblhosting (id INTEGER PRIMARY KEY, userid INTEGER, packageid INTEGER, domain TEXT, dedicatedip TEXT, domainstatus TEXT);
-        CREATE TABLE IF NOT EXISTS tblcustomfields (id INTEGER PRIMARY KEY, type TEXT, relid INTEGER, fieldname TEXT);
+        CREATE TABLE IF NOT EXISTS tblcustomfields (id INTEGER PRIMARY KEY, type TEXT, relid INTEGER, fieldname TEXT, adminonly TEXT, showorder TEXT);
         CREATE TABLE IF NOT EXISTS tblcustomfieldsvalues (id INTEGER PRIMARY KEY, fieldid INTEGER, relid INTEGER, value TEXT)');
     require $installation . '/includes/hooks/palisade.php';
+    if ($action === '') {
+        return;
+    }
     if ($action === 'cron') {
         run_hooks('AfterCronJob', []);
         exit;
     }
     $domain = $argv[4];
+    parse_str(implode('&', array_slice($argv, 5)), $options);
+    $options += ['client' => 42, 'product' => 1, 'ip' => '', 'vmid' => $domain, 'addon' => 0];
     if ($action === 'create') {
-        $pdo->exec("INSERT OR IGNORE INTO tblproducts VALUES (1, 'panel')");
-        $pdo->prepare("INSERT INTO tblhosting (userid, packageid, domain, dedicatedip, domainstatus) VALUES (42, 1, ?, '', 'Pending')")->execute([$domain]);
+        $pdo->exec("INSERT OR IGNORE INTO tblproducts VALUES (1, 'panel'), (2, 'panel'), (3, 'panel');
+            INSERT OR IGNORE INTO tblcustomfields VALUES (1, 'product', 1, 'vmid|VM', 'on', ''), (2, 'product', 2, 'vmid', '', 'on')");
+        $pdo->prepare("INSERT INTO tblhosting (userid, packageid, domain, dedicatedip, domainstatus) VALUES (?, ?, ?, ?, 'Pending')")
+            ->execute([$options['client'], $options['product'], $domain, $options['ip']]);
+        $pdo->prepare('INSERT INTO tblcustomfieldsvalues (fieldid, relid, value) SELECT id, ?, ? FROM tblcustomfields WHERE relid = ?')
+            ->execute([$pdo->lastInsertId(), $options['vmid'], $options['product']]);
     }
     $find = $pdo->prepare('SELECT * FROM tblhosting WHERE domain = ? ORDER BY id DESC');
     $find->execute([$domain]);
@@ -78,7 +91,8 @@ namespace {
         exit($service['domainstatus']);
     }
     $params = [
-        'serviceid' => $service['id'], 'userid' => $service['userid'], 'moduletype' => 'panel', 'domain' => $domain, 'customfields' => ['vmid' => ''], // WHMCS gives empty ones, too
+        'serviceid' => $service['id'], 'userid' => $service['userid'], 'moduletype' => 'panel', 'domain' => $domain,
+        'pid' => $service['packageid'], 'addonId' => (int) $options['addon'], 'customfields' => ['vmid' => ''], // WHMCS gives empty ones, too
         'model' => (object) ['dedicatedip' => $service['dedicatedip']], 'suspendreason' => 'Overdue on Payment',
     ];
     $result = panel(ucfirst($action) . 'Account', $params);
@@ -87,6 +101,8 @@ namespace {
         exit(1); // neither the status nor the hook follows
     }
     $status = ['create' => 'Active', 'suspend' => 'Suspended', 'unsuspend' => 'Active', 'terminate' => 'Terminated'][$action];
-    $pdo->prepare('UPDATE tblhosting SET domainstatus = ? WHERE id = ?')->execute([$status, $service['id']]);
+    if (!$options['addon']) {
+        $pdo->prepare('UPDATE tblhosting SET domainstatus = ? WHERE id = ?')->execute([$status, $service['id']]);
+    }
     run_hooks('AfterModule' . ucfirst($action), ['params' => $params]);
 }

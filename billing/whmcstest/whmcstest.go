@@ -4,6 +4,7 @@ package whmcstest
 import (
 	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -20,15 +21,20 @@ var standIn []byte
 // WHMCS is one installation with a database of its own.
 type WHMCS struct{ dir string }
 
+// start stands for init.php of WHMCS, which commands include.
+const start = `<?php $arguments = ['', __DIR__ . '/whmcs.db', __DIR__, '']; require __DIR__ . '/whmcs.php';`
+
 // New installs WHMCS with the hooks in an empty folder. ca may be empty.
 func New(dir string, servers []string, token, ca string) (*WHMCS, error) {
 	if err := Install(dir, billing.Bundles()["whmcs"], servers, token, ca); err != nil {
 		return nil, err
 	}
-	return &WHMCS{dir}, os.WriteFile(filepath.Join(dir, "whmcs.php"), standIn, 0o600)
+	return &WHMCS{dir}, errors.Join(
+		os.WriteFile(filepath.Join(dir, "whmcs.php"), standIn, 0o600), os.WriteFile(filepath.Join(dir, "init.php"), []byte(start), 0o600))
 }
 
-// Install unpacks a bundle in dir and sets the connection to the fleet in its config.php.
+// Install unpacks a bundle in dir and sets the connection to the fleet in its config.php. The services of product 1 are VMs, whose names
+// are in the field vmid.
 func Install(dir string, b billing.Bundle, servers []string, token, ca string) error {
 	all, err := b.Files()
 	if err != nil {
@@ -43,6 +49,7 @@ func Install(dir string, b billing.Bundle, servers []string, token, ca string) e
 		"'token' => ''", "'token' => "+strconv.Quote(token),
 		"__DIR__ . '/palisade-ca.pem'", strconv.Quote(ca),
 		"'kind' => 'redirect'", "'kind' => 'drop'",
+		"'products' => []", "'products' => [1]", "'field' => ''", "'field' => 'vmid'", "'by' => ''", "'by' => 'name'",
 	)
 	for path, text := range all {
 		if filepath.Base(path) == "config.php" {

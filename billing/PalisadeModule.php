@@ -1,0 +1,229 @@
+<?php
+
+require_once __DIR__ . '/Palisade.php';
+
+/** The services of a billing system whose products are VMs. */
+interface PalisadeServices
+{
+    /**
+     * Returns the services of the products that are active or suspended, or the one with an id in any state. It throws if customers can
+     * write the field.
+     *
+     * @param int[] $products
+     * @param string|null $field has the VM of a service; null: none is read
+     *
+     * @return array<array{id: int, client: string, suspended: bool, vm: string}>
+     */
+    public function services(array $products, ?string $field, ?int $id): array;
+}
+
+/**
+ * What the modules for WHMCS and FOSSBilling do. They name only VMs, by one field that only staff can write, and never try a text as
+ * something else. Failures go to the log: an exception would keep the billing system from its work.
+ */
+final class PalisadeModule
+{
+    private array $config;
+    private PalisadeServices $system;
+    /** @var callable(string): void */
+    private $log;
+
+    public function __construct(array $config, PalisadeServices $system, callable $log)
+    {
+        $this->config = $config + ['products' => [], 'field' => '', 'by' => '', 'vm_prefix' => '', 'account_prefix' => ''];
+        $this->system = $system;
+        $this->log = $log;
+    }
+
+    /** Blocks the VM of a service that was suspended. */
+    public function block(int $id, string $note): void
+    {
+        $this->attempt("to block service $id", function () use ($id, $note): void {
+            foreach ($this->withVM($this->services($id)) as $service) {
+                $options = ['kind' => $this->config['kind'], 'note' => $note] + $this->exactly($service);
+                $block = (new Palisade($this->config))->suspend($service['vm'], $options);
+                if (!empty($block['warning'])) {
+                    $this->say("{$service['vm']}: {$block['warning']}");
+                }
+            }
+        });
+    }
+
+    /**
+     * Unblocks the VM of a service.
+     *
+     * @param bool $paid false: the service begins or ends, so its VM may not exist, or may belong to another client
+     */
+    public function unblock(int $id, bool $paid): void
+    {
+        $this->attempt("to unblock service $id", function () use ($id, $paid): void {
+            foreach ($this->withVM($this->services($id), $paid) as $service) {
+                try {
+                    $lifted = (new Palisade($this->config))->unsuspend($service['vm'], $this->exactly($service));
+                } catch (PalisadeError $e) {
+                    if ($paid || !in_array($e->problem, ['vm_not_found', 'other_owner'], true)) {
+                        throw $e;
+                    }
+                    $lifted = [];
+                }
+                $this->sayStillBlocked(array_merge([], ...array_column($lifted, 'still_blocked')));
+            }
+        });
+    }
+
+    /** Sends all suspended services, which repairs what was missed. */
+    public function sync(): void
+    {
+        $this->attempt('to compare the suspended services', function (): void {
+            $done = $this->send($this->withVM($this->suspended($this->services(null))), false);
+            foreach (array_column($done['results'], 'problem') as $problem) {
+                $this->say($problem['detail']);
+            }
+            foreach ($done['not_cut_off'] ?? [] as $vm) {
+                $this->say(Palisade::notCutOff($vm));
+            }
+            $this->sayStillBlocked($done['still_blocked'] ?? []);
+        });
+    }
+
+    /**
+     * Prints which VM each service has, and what the next cron job would block and unblock. It changes nothing.
+     *
+     * @return int the exit code: 1 if something is wrong
+     */
+    public function check(): int
+    {
+        try {
+            $services = $this->services(null);
+            $wrong = $this->printServices($services);
+            $would = $this->send($this->withVM($this->suspended($services), false), true);
+        } catch (Throwable $e) {
+            echo 'Palisade: ', self::printable($e->getMessage()), "\n";
+
+            return 1;
+        }
+        echo "\n";
+        foreach (array_column($would['results'], 'block') as $block) {
+            $target = $block['target']['vm'] ?? 'account ' . $block['target']['account'];
+            echo $block['state'] === 'lifted' ? 'would unblock ' : 'would block ', self::printable($target), "\n";
+        }
+        $problems = array_filter(array_merge(array_column($would['results'], 'problem'), [$would['problem'] ?? null]));
+        foreach ($problems as $problem) {
+            echo 'refused: ', self::printable($problem['detail']), "\n";
+        }
+        echo "Nothing was changed. The next cron job would block {$would['blocked']}, unblock {$would['lifted']} and keep {$would['kept']}.\n";
+
+        return $wrong || $problems !== [] ? 1 : 0;
+    }
+
+    /** Prints a line for each service, and returns whether one of them does not lead to a VM of its client. */
+    private function printServices(array $services): bool
+    {
+        $palisade = new Palisade($this->config);
+        $wrong = false;
+        $print = static fn (...$cells) => vprintf("%-8s %-7s %-10s %-18s %s\n", array_map([self::class, 'printable'], $cells));
+        $print('SERVICE', 'CLIENT', 'STATUS', 'NAMES', 'VM');
+        foreach ($services as $service) {
+            try {
+                if ($service['vm'] === '') {
+                    throw new PalisadeError('its field is empty', 404, 'vm_not_found', false);
+                }
+                $vm = $palisade->vm($service['vm'], $this->exactly($service));
+                $found = "{$vm['id']} ({$vm['name']}), " . ($vm['owner'] === '' ? 'without an owner' : "of account {$vm['owner']}");
+            } catch (PalisadeError $e) {
+                if (!in_array($e->problem, ['vm_not_found', 'ambiguous_name', 'other_owner'], true)) {
+                    throw $e;
+                }
+                [$wrong, $found] = [true, 'WRONG: ' . $e->getMessage()];
+            }
+            $print($service['id'], $service['client'], $service['suspended'] ? 'suspended' : 'active', $service['vm'] ?: '-', $found);
+        }
+
+        return $wrong;
+    }
+
+    /** Returns all services that are VMs, or the one with an id if it is one. */
+    private function services(?int $id): array
+    {
+        ['products' => $products, 'field' => $field, 'by' => $by, 'vm_prefix' => $prefix] = $this->config;
+        $numbers = is_array($products) ? array_filter($products, static fn ($product): bool => ctype_digit((string) $product)) : [];
+        if ($numbers === [] || $numbers !== $products || $field === '' || !in_array($by, ['id', 'name', 'address'], true)) {
+            throw new PalisadeSetupError('nothing is blocked or unblocked until config.php has "products" (the numbers of the products that '
+                . 'are VMs), "field" (where staff keeps the VM of a service) and "by" (id, name or address)');
+        }
+        $services = $this->system->services(array_map('intval', $numbers), $field instanceof Closure ? null : $field, $id);
+        foreach ($services as &$service) {
+            $vm = trim((string) ($field instanceof Closure ? $field($service['id']) : $service['vm']));
+            $service['vm'] = $vm === '' || $prefix === '' || strpos($vm, $prefix) === 0 ? $vm : $prefix . $vm;
+        }
+
+        return $services;
+    }
+
+    private function suspended(array $services): array
+    {
+        return array_filter($services, static fn (array $service): bool => $service['suspended']);
+    }
+
+    /** Leaves out the services whose field is empty. */
+    private function withVM(array $services, bool $report = true): array
+    {
+        return array_filter($services, function (array $service) use ($report): bool {
+            if ($service['vm'] === '' && $report) {
+                $this->say("service {$service['id']} has no VM in its field, so nothing is done for it");
+            }
+
+            return $service['vm'] !== '';
+        });
+    }
+
+    /** Returns the options with which the client finds the VM of a service, and no other. */
+    private function exactly(array $service): array
+    {
+        return ['by' => $this->config['by'], 'owner' => $this->config['account_prefix'] . $service['client']];
+    }
+
+    private function send(array $services, bool $dryRun): array
+    {
+        $vms = array_map(fn (array $service): array => [$service['vm'], $this->exactly($service)['owner']], $services);
+
+        return (new Palisade($this->config))->sync($vms, [
+            'by' => $this->config['by'], 'kind' => $this->config['kind'], 'allow_lifting' => $this->config['allow_lifting'], 'dry_run' => $dryRun,
+        ]);
+    }
+
+    private function attempt(string $what, callable $do): void
+    {
+        try {
+            $do();
+        } catch (PalisadeSetupError $e) {
+            $this->say($e->getMessage());
+        } catch (Throwable $e) {
+            $blocked = $e instanceof PalisadeError && $e->problem === 'not_cut_off';
+            $this->say(($blocked ? '' : "$what failed, and the next cron job repeats it: ") . $e->getMessage());
+        }
+    }
+
+    private function sayStillBlocked(array $vms): void
+    {
+        foreach ($vms as $vm) {
+            $this->say((($vm['name'] ?? '') ?: $vm['vm']) . ' is still blocked: ' . ($vm['why'] ?? 'for another reason than the payment'));
+        }
+    }
+
+    private function say(string $text): void
+    {
+        ($this->log)('Palisade: ' . self::printable($text));
+    }
+
+    /** Customers choose the names of their VMs, which must not act on a terminal or on the page that shows the log. */
+    private static function printable($text): string
+    {
+        return preg_replace('/[\x00-\x1f\x7f<>]/', '?', (string) $text);
+    }
+}
+
+/** Says why the module does nothing until its admin has changed a setting. */
+final class PalisadeSetupError extends RuntimeException
+{
+}

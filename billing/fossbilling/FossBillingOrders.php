@@ -1,0 +1,48 @@
+<?php
+
+require_once __DIR__ . '/PalisadeModule.php';
+
+/**
+ * The orders in the database of FOSSBilling. The VM of an order is in its meta data, which only staff and modules can write. Customers can
+ * write its configuration and its notes.
+ */
+final class PalisadeFossBillingOrders implements PalisadeServices
+{
+    private $di;
+
+    private function __construct($di)
+    {
+        $this->di = $di;
+    }
+
+    /** Returns the module for this installation. It logs with alert(), because 0.6 has no error() and throws instead. */
+    public static function module($di): PalisadeModule
+    {
+        return new PalisadeModule(require __DIR__ . '/config.php', new self($di), static fn (string $text) => $di['logger']->alert($text));
+    }
+
+    public function services(array $products, ?string $field, ?int $id): array
+    {
+        // All releases have $di['pdo']. Those after 0.8.5 do not have $di['db'].
+        $rows = $this->di['pdo']->prepare(sprintf(
+            'SELECT o.id, o.client_id, o.status,
+            (SELECT m.value FROM client_order_meta m WHERE m.client_order_id = o.id AND m.name = ? ORDER BY m.id LIMIT 1) AS vm
+            FROM client_order o WHERE o.product_id IN (%s) AND %s ORDER BY o.id',
+            implode(',', $products),
+            $id === null ? "o.status IN ('active', 'suspended')" : "o.id = $id"
+        ));
+        $rows->execute([(string) $field]);
+
+        return array_map(static fn (array $row): array => [
+            'id' => (int) $row['id'], 'client' => (string) $row['client_id'], 'suspended' => $row['status'] === 'suspended', 'vm' => (string) $row['vm'],
+        ], $rows->fetchAll(PDO::FETCH_ASSOC));
+    }
+
+    /** Returns the note for the block of an order. */
+    public static function note($di, int $id): string
+    {
+        $reason = $di['pdo']->query("SELECT reason FROM client_order WHERE id = $id")->fetchColumn();
+
+        return "FOSSBilling order $id" . ($reason ? ": $reason" : '');
+    }
+}

@@ -1,0 +1,14 @@
+<?php
+
+// Shows which VM each order has, and what the next cron job would block. It changes nothing.
+//
+//     php modules/Palisade/check.php
+
+if (PHP_SAPI !== 'cli') {
+    exit('Run this file on the command line.');
+}
+
+require_once __DIR__ . '/../../load.php';
+require_once __DIR__ . '/FossBillingOrders.php';
+
+exit(PalisadeFossBillingOrders::module($di ?? include __DIR__ . '/../../di.php')->check());

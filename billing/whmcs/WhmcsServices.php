@@ -1,0 +1,63 @@
+<?php
+
+require_once __DIR__ . '/PalisadeModule.php';
+
+/** The services in the database of WHMCS. Add-ons are in other tables, and are never taken for a VM. */
+final class PalisadeWhmcsServices implements PalisadeServices
+{
+    /** The field "Dedicated IP", which each service has, and which customers can't change. */
+    private const ADDRESS = 'dedicatedip';
+
+    /** Returns the module for this installation. */
+    public static function module(): PalisadeModule
+    {
+        return new PalisadeModule(require __DIR__ . '/config.php', new self(), static fn (string $text) => logActivity($text));
+    }
+
+    public function services(array $products, ?string $field, ?int $id): array
+    {
+        $pdo = WHMCS\Database\Capsule::connection()->getPdo();
+        $fields = $field === null || $field === self::ADDRESS ? [0] : $this->fields($pdo, $products, $field);
+        $rows = $pdo->query(sprintf(
+            'SELECT h.id, h.userid, h.domainstatus, h.dedicatedip, v.value FROM tblhosting h
+            LEFT JOIN tblcustomfields f ON f.relid = h.packageid AND f.id IN (%s)
+            LEFT JOIN tblcustomfieldsvalues v ON v.fieldid = f.id AND v.relid = h.id
+            WHERE h.packageid IN (%s) AND %s ORDER BY h.id',
+            implode(',', $fields),
+            implode(',', $products),
+            $id === null ? "h.domainstatus IN ('Active', 'Suspended')" : "h.id = $id"
+        ));
+
+        return array_map(static fn (array $row): array => [
+            'id' => (int) $row['id'],
+            'client' => (string) $row['userid'],
+            'suspended' => $row['domainstatus'] === 'Suspended',
+            'vm' => (string) $row[$field === self::ADDRESS ? 'dedicatedip' : 'value'],
+        ], $rows->fetchAll(PDO::FETCH_ASSOC));
+    }
+
+    /** Returns the id of the custom field of each product. */
+    private function fields(PDO $pdo, array $products, string $name): array
+    {
+        $rows = $pdo->query("SELECT id, relid, fieldname, adminonly, showorder FROM tblcustomfields WHERE type = 'product'");
+        $all = $rows->fetchAll(PDO::FETCH_ASSOC);
+        $ids = [];
+        foreach ($products as $product) {
+            // In "vmid|VM", the first part is the name for modules, and the second one is for people.
+            $named = array_values(array_filter(
+                $all,
+                static fn (array $f): bool => (int) $f['relid'] === $product && explode('|', $f['fieldname'])[0] === $name
+            ));
+            if (count($named) !== 1) {
+                throw new PalisadeSetupError("nothing is blocked or unblocked until product $product has one custom field named \"$name\"");
+            }
+            if (!$named[0]['adminonly'] || $named[0]['showorder']) {
+                throw new PalisadeSetupError("nothing is blocked or unblocked while customers can write the field \"$name\" of product "
+                    . "$product: tick \"Admin Only\", and untick \"Show on Order Form\"");
+            }
+            $ids[] = (int) $named[0]['id'];
+        }
+
+        return $ids;
+    }
+}
