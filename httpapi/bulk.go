@@ -58,6 +58,7 @@ func (s *Server) addBulk(api huma.API, op huma.Operation) {
 	aborted := op.Responses["409"]
 	aborted.Description += "; with atomic=true as a BulkResult for each element"
 	aborted.Content[jsonLines] = &huma.MediaType{Schema: result}
+	op.MaxBodyBytes = s.opts.MaxBulkBytes + 1
 	decoder := newBulkDecoder(&op, schemas)
 	huma.Register(api, op, func(ctx context.Context, in *bulkInput) (*raw, error) {
 		if err := in.check(); err != nil {

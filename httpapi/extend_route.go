@@ -35,7 +35,7 @@ func (o Operation) route(add func(s *Server, api huma.API, op huma.Operation)) R
 				op.Description = o.Description + "\n\n" + op.Description
 			}
 			if o.MaxBody != 0 {
-				op.MaxBodyBytes = o.MaxBody
+				op.MaxBodyBytes = o.MaxBody + 1 // huma refuses a body of exactly the limit
 			}
 			add(s, api, op)
 		},
@@ -89,9 +89,7 @@ func Stream[In any](o Streaming, serve func(ctx context.Context, f Fleet, in *In
 			err = errors.Join(err, rc.SetWriteDeadline(now.Add(o.WriteTimeout)))
 		}
 		_ = err // fails only in tests: httptest.ResponseRecorder has no deadlines
-		if o.MaxBody != 0 {
-			r.Body = http.MaxBytesReader(w, r.Body, o.MaxBody)
-		}
+		r.Body = http.MaxBytesReader(w, r.Body, cmp.Or(o.MaxBody, maxBodyBytes))
 		if err := serve(ctx, Fleet{s}, in, w, r); err != nil {
 			writeError(w, err)
 		}

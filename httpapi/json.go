@@ -13,12 +13,15 @@ import (
 // maxDepth is how deep a document may be nested; the deepest of the API has five levels.
 const maxDepth = 32
 
-// unmarshalJSON is json.Unmarshal for untrusted documents. It refuses documents that are nested deeper than maxDepth, and objects that have
-// a name twice, because a proxy that checks requests may use the other value. Bytes that are not UTF-8 are refused, too: json.Unmarshal
-// would replace them, and two names could become the same.
+// unmarshalJSON is json.Unmarshal for untrusted documents. It refuses documents that have too many values or are nested deeper than
+// maxDepth, and objects that have a name twice, because a proxy that checks requests may use the other value. Bytes that are not UTF-8 are
+// refused, too: json.Unmarshal would replace them, and two names could become the same.
 func unmarshalJSON(data []byte, v any) error {
 	data, err := text.Bytes(data)
 	if err != nil {
+		return err
+	}
+	if err := text.CheckJSONSize(data); err != nil {
 		return err
 	}
 	if err := checkJSON(data); err != nil {

@@ -64,7 +64,7 @@ func TestBadInput(t *testing.T) {
 		"no body":       {post(""), 400, wire.CodeMalformedJSON, "", "JSON"},
 		"not JSON":      {post(`{"target":`), 400, wire.CodeMalformedJSON, "", "unexpected end"},
 		"two documents": {post(`{"target":{"prefix":"10.0.0.1"}} {}`), 400, wire.CodeMalformedJSON, "", "after top-level"},
-		"deep":          {post(strings.Repeat(`[`, 100_000)), 400, wire.CodeMalformedJSON, "", "depth"},
+		"deep":          {post(strings.Repeat(`[`, 10_000)), 400, wire.CodeMalformedJSON, "", "depth"},
 		"an array":      {post(`[]`), 422, wire.CodeInvalid, "body", "object"},
 		"a form": {with(post(`target=x`), "Content-Type", "application/x-www-form-urlencoded"), 415, wire.CodeMediaType,
 			"", "application/json"},

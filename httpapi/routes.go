@@ -313,6 +313,11 @@ func (a *adapter) Handle(op *huma.Operation, h func(huma.Context)) {
 	}
 	rm := a.s.metrics.route(op.Path, op.Method, rt.stream)
 	next := func(w http.ResponseWriter, r *http.Request) {
+		if limit := op.MaxBodyBytes - 1; r.ContentLength > limit { // before any of the body is read
+			writeProblem(w, Refuse(wire.CodeTooLarge, "the body has %d bytes, more than the %d bytes allowed; nothing was changed",
+				r.ContentLength, limit))
+			return
+		}
 		if tail {
 			r.SetPathValue("prefix", chi.URLParam(r, "*"))
 		}

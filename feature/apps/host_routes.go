@@ -1,11 +1,13 @@
 package apps
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/netip"
 	"strconv"
@@ -17,6 +19,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // invitation is the prefix of the ids of callers that have only a join token.
@@ -128,8 +131,8 @@ const (
 
 // splitRevision returns the log index and the content's hash in a revision. The index tells a node when its own state is older than the one
 // that the host has seen. The node must not answer from such a state, or the host would end apps that other nodes have just assigned.
-func splitRevision(text string) (index uint64, hash string) {
-	number, hash, _ := strings.Cut(text, ".")
+func splitRevision(revision string) (index uint64, hash string) {
+	number, hash, _ := strings.Cut(revision, ".")
 	index, _ = strconv.ParseUint(number, 10, 64) // 0 if the host has nothing yet
 	return index, hash
 }
@@ -205,14 +208,17 @@ func write(w http.ResponseWriter, v any) error {
 
 // read decodes the body of a request. It ignores unknown fields, because owners upgrade their hosts before or after the fleet.
 func read(r *http.Request, out any) error {
-	err := json.NewDecoder(r.Body).Decode(out)
-	if err == nil {
-		return nil
-	}
+	body, err := io.ReadAll(r.Body)
 	if p := httpapi.BodyFault(err); p != nil {
 		return p
 	}
-	return httpapi.Refuse(wire.CodeMalformedJSON, "the body is not what this route takes: %s", err)
+	if err := text.CheckJSONSize(body); err != nil {
+		return httpapi.Refuse(wire.CodeTooLarge, "the body is too large: %s", err)
+	}
+	if err = cmp.Or(err, json.Unmarshal(body, out)); err != nil {
+		return httpapi.Refuse(wire.CodeMalformedJSON, "the body is not what this route takes: %s", err)
+	}
+	return nil
 }
 
 // problem converts the error of a commit into one that the API returns.

@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/zstd"
-	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
@@ -51,8 +50,6 @@ var (
 	imageName                               = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`) //nolint:gochecknoglobals // a constant
 )
 
-var errFull = errors.New("there is no room for the image on this node's disk")
-
 var errNoImage = errors.New("no node that answers has it; upload it again")
 
 // images are the files of images on this node's disk, named by their digests.
@@ -60,6 +57,7 @@ type images struct {
 	dir     string
 	node    feature.Node
 	largest int64
+	free    func(dir string) (int64, error) // bytes on the disk
 
 	lock     sync.Mutex
 	fetching map[string]*fetch
@@ -72,7 +70,7 @@ type fetch struct {
 }
 
 func newImages(dir string, n feature.Node, largest int64) *images {
-	return &images{dir: dir, node: n, largest: largest, fetching: map[string]*fetch{}}
+	return &images{dir: dir, node: n, largest: largest, free: freeBytes, fetching: map[string]*fetch{}}
 }
 
 func (i *images) file(digest string) string {
@@ -82,20 +80,13 @@ func (i *images) file(digest string) string {
 // temporary is the prefix of the names of files that are being written.
 const temporary = "new-"
 
-// spare is what images leave free on a node's disk, because the fleet's log needs it.
-const spare = 2 << 30
-
 // create returns a temporary file, if the disk has room for size bytes. remove deletes the file unless it was renamed.
 func (i *images) create(size int64) (f *os.File, remove func(), err error) {
 	if err := os.MkdirAll(i.dir, 0o700); err != nil {
 		return nil, nil, err
 	}
-	var disk unix.Statfs_t
-	if err := unix.Statfs(i.dir, &disk); err != nil {
+	if err := i.room(size); err != nil {
 		return nil, nil, err
-	}
-	if free := int64(disk.Bavail) * disk.Bsize; free < size+spare { //nolint:gosec // below 8 EB
-		return nil, nil, fmt.Errorf("%w: it has %d MiB free", errFull, free>>20)
 	}
 	if f, err = os.CreateTemp(i.dir, temporary); err != nil {
 		return nil, nil, err
@@ -108,12 +99,12 @@ func (i *images) create(size int64) (f *os.File, remove func(), err error) {
 
 // add reads an image from an archive, such as "docker save" makes, and stores it. size is that of the archive, or -1 if it is unknown.
 func (i *images) add(ctx context.Context, archive io.Reader, size int64, name, arch string) (hostapi.Image, image.Config, error) {
-	in, remove, err := i.create(3 * size) // for the archive, its uncompressed copy, and the image in the fleet's form
+	in, remove, err := i.create(3 * max(size, 0)) // for the archive, its uncompressed copy, and the image in the fleet's form
 	if err != nil {
 		return hostapi.Image{}, image.Config{}, err
 	}
 	defer remove()
-	if _, err := io.Copy(in, archive); err != nil {
+	if _, err := io.Copy(i.Guarded(in), archive); err != nil {
 		return hostapi.Image{}, image.Config{}, err
 	}
 	out, removeOut, err := i.create(0)
@@ -121,7 +112,11 @@ func (i *images) add(ctx context.Context, archive io.Reader, size int64, name, a
 		return hostapi.Image{}, image.Config{}, err
 	}
 	defer removeOut()
-	stored, config, err := image.Store(ctx, in.Name(), out, image.Options{Name: name, Arch: arch, Largest: i.largest, Scratch: i.dir})
+	o := image.Options{Name: name, Arch: arch, Largest: i.largest, Scratch: i.dir, Guard: i}
+	stored, config, err := image.Store(ctx, in.Name(), i.Guarded(out), o)
+	if errors.Is(err, errFull) {
+		return stored, config, errFull
+	}
 	if err != nil {
 		return stored, config, fmt.Errorf("%w%w", errArchive, err)
 	}
@@ -220,7 +215,7 @@ func (i *images) get(ctx context.Context, digest string) error {
 		if err != nil {
 			return err
 		}
-		if _, err := io.MultiWriter(out, sum).Write(p.Data); err != nil {
+		if _, err := io.MultiWriter(i.Guarded(out), sum).Write(p.Data); err != nil {
 			return err
 		}
 		if done += int64(len(p.Data)); done >= p.Size {

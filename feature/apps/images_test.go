@@ -2,8 +2,13 @@ package apps
 
 import (
 	"bytes"
+	"compress/gzip"
+	"errors"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -77,5 +82,41 @@ func TestAnArchiveThatIsNoImageIsExplained(t *testing.T) {
 	}
 	if left, err := os.ReadDir(b.images.dir); err != nil || len(left) != 0 {
 		t.Errorf("an upload that failed has left %v, %v", left, err)
+	}
+}
+
+// An upload whose size is not known, or that is compressed, must not take the room that the fleet's log needs.
+func TestAnUploadLeavesTheDiskToTheLog(t *testing.T) {
+	plain := archive(t, strings.Repeat("a large page ", 4<<20))
+	var packed bytes.Buffer
+	z := gzip.NewWriter(&packed)
+	if _, err := z.Write(plain.Bytes()); err != nil || z.Close() != nil {
+		t.Fatal(err)
+	}
+	for name, body := range map[string][]byte{"plain": make([]byte, 64<<20), "compressed": packed.Bytes()} {
+		i := newImages(t.TempDir(), feature.Node{}, 1<<30)
+		const room = 16 << 20
+		var most int64
+		i.free = func(dir string) (int64, error) {
+			var used int64
+			err := filepath.Walk(dir, func(_ string, info os.FileInfo, err error) error {
+				used += info.Size()
+				return err
+			})
+			most = max(most, used)
+			return spare + room - used, err
+		}
+		if _, _, err := i.add(t.Context(), bytes.NewReader(body), -1, "", ""); !errors.Is(err, errFull) || most > room {
+			t.Errorf("%s: %v, after writing %d MiB", name, err, most>>20)
+		}
+	}
+}
+
+func TestAReportWithTooManyPartsIsNotDecoded(t *testing.T) {
+	body := `{"places":[` + strings.Repeat("{},", 340_000) + "{}]}"
+	var report hostapi.Report
+	err := read(httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body)), &report)
+	if err == nil || !strings.Contains(err.Error(), "too large") || report.Places != nil {
+		t.Errorf("%v, with %d places", err, len(report.Places))
 	}
 }

@@ -2,6 +2,7 @@ package lists
 
 import (
 	"net/netip"
+	"strings"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/networks"
@@ -12,6 +13,9 @@ type parser struct{ fsm.ListParser }
 
 // Add adds an entry, as fsm.ListParser.Add does.
 func (p *parser) Add(line int, text string, prefixes []netip.Prefix) error {
+	if prefixes == nil && len(p.Problems) == fsm.MaxListProblems && !strings.ContainsAny(text, ".:") {
+		return p.Refuse(line, text, "") // it is only counted, and the reason would cost more than the line
+	}
 	if prefixes == nil {
 		e, _ := networks.Parse(nil, text)
 		if e.Fault != "" {

@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"os"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -202,6 +203,12 @@ func (c *Client) send(ctx context.Context, q call, body []byte) (*http.Response,
 	}
 	if r != nil {
 		req.Header.Set("Content-Type", media)
+	}
+	if file, ok := q.text.(*os.File); ok { // with the length, the node can refuse a file that is too large before it has read it
+		info, err := file.Stat()
+		if at, _ := file.Seek(0, io.SeekCurrent); err == nil && info.Mode().IsRegular() {
+			req.ContentLength = info.Size() - at
+		}
 	}
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)

@@ -43,6 +43,21 @@ type Options struct {
 	Arch    string // the processor type that the image must be for; "" for any
 	Largest int64  // bytes of all layers, uncompressed
 	Scratch string // folder for temporary files; they can need as much space as the image
+	// Guard, if it is not nil, wraps each temporary file, so that the caller can end the work when the disk gets full.
+	Guard FileGuard
+}
+
+// FileGuard watches over the files that Store writes.
+type FileGuard interface {
+	// Guarded returns the writer through which a file is written.
+	Guarded(file io.Writer) io.Writer
+}
+
+func (o Options) guarded(file io.Writer) io.Writer {
+	if o.Guard == nil {
+		return file
+	}
+	return o.Guard.Guarded(file)
 }
 
 // Store reads an archive and writes the image to out in the fleet's form.

@@ -28,7 +28,7 @@ const save = "docker save APP > app.tar"
 
 // open finds the image in an archive. The image stays readable as long as archive and scratch exist.
 func open(ctx context.Context, archive, scratch string, o Options) (v1.Image, error) {
-	archive, err := decompress(ctx, archive, scratch, o.Largest)
+	archive, err := decompress(ctx, archive, scratch, o)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +47,7 @@ func open(ctx context.Context, archive, scratch string, o Options) (v1.Image, er
 }
 
 // decompress returns the name of a file with the archive as plain tar.
-func decompress(ctx context.Context, archive, scratch string, largest int64) (string, error) {
+func decompress(ctx context.Context, archive, scratch string, o Options) (string, error) {
 	in, err := os.Open(archive)
 	if err != nil {
 		return "", err
@@ -79,8 +79,8 @@ func decompress(ctx context.Context, archive, scratch string, largest int64) (st
 		return "", err
 	}
 	defer out.Close()
-	largest += largest/8 + 1<<20 // what an archive adds to its layers
-	n, err := io.Copy(out, io.LimitReader(contextReader{ctx, plain}, largest+1))
+	largest := o.Largest + o.Largest/8 + 1<<20 // what an archive adds to its layers
+	n, err := io.Copy(o.guarded(out), io.LimitReader(contextReader{ctx, plain}, largest+1))
 	if err != nil {
 		return "", fmt.Errorf("the compressed archive is damaged, or was cut: %w", err)
 	}
@@ -168,7 +168,7 @@ func same(a, b string) bool {
 var layoutFile = regexp.MustCompile(`^(index\.json|oci-layout|blobs/sha256/[0-9a-f]{64})$`)
 
 func fromOCI(ctx context.Context, archive, dir string, o Options) (v1.Image, error) {
-	if err := unpackLayout(ctx, archive, dir); err != nil {
+	if err := unpackLayout(ctx, archive, dir, o); err != nil {
 		return nil, fmt.Errorf("the archive is damaged: %w", err)
 	}
 	index, err := layout.ImageIndexFromPath(dir)
@@ -178,7 +178,7 @@ func fromOCI(ctx context.Context, archive, dir string, o Options) (v1.Image, err
 	return fromIndex(index, o, 0)
 }
 
-func unpackLayout(ctx context.Context, archive, dir string) error {
+func unpackLayout(ctx context.Context, archive, dir string, o Options) error {
 	f, err := os.Open(archive)
 	if err != nil {
 		return err
@@ -204,7 +204,7 @@ func unpackLayout(ctx context.Context, archive, dir string) error {
 		if err != nil {
 			return err
 		}
-		_, err = io.Copy(out, contextReader{ctx, t})
+		_, err = io.Copy(o.guarded(out), contextReader{ctx, t})
 		if err := errors.Join(err, out.Close()); err != nil {
 			return err
 		}

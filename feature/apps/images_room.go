@@ -1,0 +1,51 @@
+package apps
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"golang.org/x/sys/unix"
+)
+
+// spare is what images leave free on a node's disk, because the fleet's log needs it.
+const spare = 2 << 30
+
+var errFull = errors.New("there is no room for the image on this node's disk")
+
+func freeBytes(dir string) (int64, error) {
+	var disk unix.Statfs_t
+	err := unix.Statfs(dir, &disk)
+	return int64(disk.Bavail) * disk.Bsize, err //nolint:gosec // below 8 EB
+}
+
+// room returns errFull unless the disk has room for size bytes beside what is spare.
+func (i *images) room(size int64) error {
+	free, err := i.free(i.dir)
+	if err == nil && free < size+spare {
+		return fmt.Errorf("%w: it has %d MiB free, of which %d MiB are reserved for the fleet's log", errFull, free>>20, spare>>20)
+	}
+	return err
+}
+
+// Guarded returns a writer that fails with errFull before a file takes what is spare. A check at the beginning is not enough: the size of
+// an upload may be unknown, archives are compressed, and several may arrive at once.
+func (i *images) Guarded(file io.Writer) io.Writer { return &guardedFile{file: file, images: i} }
+
+type guardedFile struct {
+	file    io.Writer
+	images  *images
+	allowed int // bytes that can be written until the next check
+}
+
+func (g *guardedFile) Write(b []byte) (int, error) {
+	const step = 4 << 20
+	if len(b) > g.allowed {
+		if err := g.images.room(int64(len(b) + step)); err != nil {
+			return 0, err
+		}
+		g.allowed = len(b) + step
+	}
+	g.allowed -= len(b)
+	return g.file.Write(b)
+}
