@@ -2,14 +2,12 @@ package httpapi
 
 import (
 	"context"
-	"net"
-	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text/table"
 )
 
 // Limits of one answer.
@@ -30,19 +28,34 @@ func (s *Server) searchText(ctx context.Context, in *searchTextInput) (*stateOut
 	if err != nil {
 		return nil, err
 	}
-	n := naming{s: s, v: v, scope: callerOf(ctx).scope, members: s.silence(), seen: map[wire.Target]bool{}, meant: map[string]bool{}}
-	n.out = wire.Named{Items: []wire.NamedThing{}, Unknown: []string{}}
-	found := map[mention]bool{} // a log repeats the same address in each line
-	for _, m := range mentionsIn(in.Body.Text) {
-		if len(n.out.Items) >= maxNamed {
-			break
+	n := naming{
+		s: s, v: v, scope: callerOf(ctx).scope, members: s.silence(), phrases: phrasesOf(v),
+		looked: map[mention]bool{}, place: map[wire.Target]int{}, meant: map[string]bool{},
+		out: wire.Named{Items: []wire.NamedThing{}, Unknown: []string{}},
+	}
+	text, chosen := plainText(in.Body.Text), in.Body.Column
+	t := table.Read(text, func(line string) bool { return n.phrases.names[line] })
+	n.out.Columns = n.columns(t)
+	switch {
+	case chosen == 0:
+		list := n.phrases.isList(text) && n.out.Columns == nil
+		for line := range strings.Lines(text) {
+			n.read(line, line, list)
 		}
-		if !found[m] {
-			found[m] = true
-			n.look(m)
+	case slices.ContainsFunc(n.out.Columns, func(c wire.TextColumn) bool { return c.Number == chosen }):
+		var cells []string
+		for _, row := range t.Rows {
+			if cells = t.Cells(cells, row); chosen <= len(cells) && !table.IsNull(cells[chosen-1]) {
+				n.read(cells[chosen-1], row.Text, true)
+			}
 		}
+	default:
+		return nil, RefuseField("body.column", chosen, "the text is not a table with this column; leave it out, and choose from columns")
 	}
 	n.doubtAccounts()
+	for i := range n.out.Items { // in a table, invoices and amounts have numbers like VMs, so a person must choose the column
+		n.out.Items[i].Sure = n.out.Items[i].Sure && (n.out.Columns == nil || chosen != 0)
+	}
 	return &stateOutput[wire.Named]{ReadHeaders: h, Body: n.out}, nil
 }
 
@@ -52,21 +65,61 @@ type naming struct {
 	v       *fsm.View
 	scope   Scope
 	members []*reply // see silence
-	seen    map[wire.Target]bool
-	meant   map[string]bool // accounts that are entries of a column
+	phrases phrases
+	line    string              // the one that is being read
+	looked  map[mention]bool    // a log repeats the same address in each line
+	place   map[wire.Target]int // of each thing in out.Items
+	meant   map[string]bool     // accounts that are entries of a column
 	out     wire.Named
 }
 
-func (n *naming) look(m mention) {
-	switch {
-	case m.mac != fsm.MAC{}:
-		if restricted(n.scope) || !n.addVMs(m, slices.Collect(n.v.VMsWithHardware(m.mac))) {
-			n.unknown(m)
+// columns returns the columns of a table that have text, nil if the text is not a table with several of them. It takes the header off t.
+func (n *naming) columns(t *table.Table) (columns []wire.TextColumn) {
+	c := t.Columns()
+	uneven := slices.ContainsFunc(c.Rows, func(row []string) bool { return len(row) != len(c.Rows[0]) }) // as sentences with commas are
+	if uneven || len(c.Rows) < 2 && t.Header == nil {
+		return nil
+	}
+	if t.Header == nil && slices.ContainsFunc(c.Rows[0], table.IsTitle) {
+		t.TakeHeader()
+		c = t.Columns()
+	}
+	for _, i := range c.All() {
+		column := wire.TextColumn{Number: i + 1, Example: c.Example(i)}
+		if i < len(c.Names) {
+			column.Name, _ = Echo(c.Names[i]).(string)
 		}
-	case m.prefix.IsValid():
-		n.address(m)
-	default:
-		n.word(m)
+		if column.Example != "" {
+			columns = append(columns, column)
+		}
+	}
+	if len(columns) < 2 {
+		return nil
+	}
+	return columns
+}
+
+// read looks up the mentions in a part of a line.
+func (n *naming) read(part, line string, list bool) {
+	n.line = line
+	for m := range n.phrases.mentions(part, list) {
+		switch {
+		case len(n.out.Items) >= maxNamed:
+			return
+		case n.looked[m]:
+			continue
+		case m.mac != fsm.MAC{}:
+			if restricted(n.scope) || !n.addVMs(m, slices.Collect(n.v.VMsWithHardware(m.mac))) {
+				n.unknown(m)
+			}
+		case m.prefix.IsValid():
+			n.address(m)
+		default:
+			n.word(m)
+		}
+		if len(n.looked) < 2*maxNamed {
+			n.looked[m] = true
+		}
 	}
 }
 
@@ -83,32 +136,40 @@ func (n *naming) address(m mention) {
 	n.add(wire.NamedThing{Text: m.text, Target: wire.Target{Prefix: found.Prefix}, VMs: len(vms), Blocked: len(found.Blocks) > 0})
 }
 
-// word finds an account or a VM with exactly this id or name.
+// word finds the account and the VMs with exactly this id or name. If there are several, a person must choose.
 func (n *naming) word(m mention) {
-	sure := m.alone || strings.ContainsAny(m.text, "0123456789-_.")
-	a := wireAccount(n.v, &fsm.Account{ID: m.text}, n.scope)
-	if _, known := n.v.Account(m.text); known || a.VMs > 0 {
-		n.meant[m.text] = n.meant[m.text] || m.alone
-		n.add(wire.NamedThing{Text: m.text, Target: wire.Target{Account: m.text}, VMs: a.VMs, Blocked: len(a.Blocks) > 0, Sure: sure})
-		return
+	meanings := (&syncNames{view: n.v, ids: true, names: true}).meanings(m.text)
+	_, isAccount := n.v.Account(m.text)
+	for range n.v.VMsOf(m.text) {
+		isAccount = true
+		break
 	}
-	if vm, refused := n.v.ResolveVM("text", m.text); refused == nil {
-		n.addVM(m, vm, sure)
-		return
+	sure := m.entry || strings.ContainsAny(m.text, "0123456789-_. ")
+	if !strings.ContainsFunc(m.text, func(r rune) bool { return !strings.ContainsRune("0123456789.", r) }) { // a port, a status, an amount
+		sure = m.ownLine
 	}
-	// Several VMs have the name, so a person must choose.
-	several := slices.Collect(n.v.VMsNamed(m.text))
-	for _, vm := range several {
-		n.addVM(m, vm, false)
+	if isAccount {
+		a := wireAccount(n.v, &fsm.Account{ID: m.text}, n.scope)
+		n.meant[m.text] = n.meant[m.text] || m.entry
+		n.add(wire.NamedThing{
+			Text: m.text, Target: wire.Target{Account: m.text}, VMs: a.VMs, Blocked: len(a.Blocks) > 0, Sure: sure && len(meanings) == 0,
+		})
 	}
-	if len(several) == 0 && m.alone {
+	for _, t := range meanings {
+		vm, _ := n.v.VM(t.VM)
+		n.addVM(m, vm, sure && len(meanings) == 1 && !isAccount)
+	}
+	if len(meanings) == 0 && !isAccount && m.entry {
 		n.unknown(m)
 	}
 }
 
+// addVMs adds the VMs that have an address. It reports whether there are any.
 func (n *naming) addVMs(m mention, vms []*fsm.VM) bool {
+	private := m.prefix.IsValid() && n.v.Private(m.prefix) // a private address in a log can be anybody's
+	severalOwners := slices.ContainsFunc(vms, func(vm *fsm.VM) bool { return vm.Owner != vms[0].Owner })
 	for _, vm := range vms {
-		n.addVM(m, vm, !m.prefix.IsValid() || !n.v.Private(m.prefix)) // a private address in a log can be anybody's
+		n.addVM(m, vm, !private && !severalOwners)
 	}
 	return len(vms) > 0
 }
@@ -120,11 +181,18 @@ func (n *naming) addVM(m mention, vm *fsm.VM, sure bool) {
 	})
 }
 
+// add adds a thing. One that the text names twice is shown with its first mention, unless only a later one is sure.
 func (n *naming) add(thing wire.NamedThing) {
-	if !n.seen[thing.Target] {
-		n.seen[thing.Target] = true
-		n.out.Items = append(n.out.Items, thing)
+	i, seen := n.place[thing.Target]
+	if seen && (n.out.Items[i].Sure || !thing.Sure) {
+		return
 	}
+	if thing.Context = around(n.line, thing.Text); seen {
+		n.out.Items[i] = thing
+		return
+	}
+	n.place[thing.Target] = len(n.out.Items)
+	n.out.Items = append(n.out.Items, thing)
 }
 
 func (n *naming) unknown(m mention) {
@@ -145,80 +213,4 @@ func (n *naming) doubtAccounts() {
 			n.out.Items[i].Sure = false
 		}
 	}
-}
-
-// mention is a part of a text that may name something: a hardware address, an address or a network, or else a word.
-type mention struct {
-	text   string
-	mac    fsm.MAC
-	prefix netip.Prefix
-	alone  bool // a whole entry of a column or of a list with commas, so it is surely meant as a name
-}
-
-// harmless matches the signs of defanged addresses, which are written so that nobody opens them by mistake: 192[.]0[.]2[.]7,
-// hxxp://192.0.2(dot)7.
-var harmless = regexp.MustCompile(`(?i)[\[({](\.|:|dot)[\])}]`)
-
-// addresses finds what may be a hardware address, an IPv6 address or an IPv4 address, with a length if it is a network.
-var addresses = regexp.MustCompile(`(?i)\b(?:[0-9a-f]{2}[:-]){5}[0-9a-f]{2}\b|\b[0-9a-f]{4}\.[0-9a-f]{4}\.[0-9a-f]{4}\b|` +
-	`(?:[0-9a-f]{1,4}:|::)[0-9a-f:]*(?:[0-9]{1,3}(?:\.[0-9]{1,3}){3})?(?:/[0-9]{1,3})?|\b[0-9]{1,3}(?:\.[0-9]{1,3}){3}(?:/[0-9]{1,2})?\b`)
-
-// mentionsIn returns the parts of a text that may name something. In a text that is mostly a column or a list, every entry counts; in
-// sentences, words only count if something has them as its name.
-func mentionsIn(text string) (out []mention) {
-	text = harmless.ReplaceAllStringFunc(text, func(s string) string {
-		if strings.Contains(s, ":") {
-			return ":"
-		}
-		return "."
-	})
-	entries := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune("\r\n\t,;", r) })
-	entries = slices.DeleteFunc(entries, func(e string) bool { return strings.TrimSpace(e) == "" })
-	single := 0
-	for _, e := range entries {
-		if len(strings.Fields(e)) == 1 {
-			single++
-		}
-	}
-	list := 4*single >= 3*len(entries)
-	for _, e := range entries {
-		alone := list && len(strings.Fields(e)) == 1
-		rest := 0
-		for _, at := range addresses.FindAllStringIndex(e, -1) {
-			m := readAddress(e[at[0]:at[1]])
-			if m.text == "" {
-				continue
-			}
-			out = append(out, wordsIn(e[rest:at[0]], false)...)
-			out = append(out, m)
-			rest = at[1]
-		}
-		out = append(out, wordsIn(e[rest:], alone && rest == 0)...)
-	}
-	return out
-}
-
-// readAddress returns the hardware address, address or network that s is. If s only looks like one, such as 12:30:05 or 1.2.3.400, the
-// mention has no text.
-func readAddress(s string) mention {
-	if mac, err := net.ParseMAC(s); err == nil && len(mac) == len(fsm.MAC{}) {
-		return mention{text: s, mac: fsm.MAC(mac)}
-	}
-	s = strings.TrimSuffix(s, ":") // "2001:db8::7: spam"
-	if p := searchPrefix(s); p.IsValid() && p.Bits() > 0 {
-		return mention{text: s, prefix: p}
-	}
-	return mention{}
-}
-
-// wordsIn returns the words of a text without the punctuation around them. A word that stands alone is not split at punctuation, because a
-// name may have any sign.
-func wordsIn(s string, alone bool) (out []mention) {
-	const signs = `"'<>()[]{}|=!?:*` + "`"
-	for _, w := range strings.FieldsFunc(s, func(r rune) bool { return r == ' ' || !alone && strings.ContainsRune(signs, r) }) {
-		if w = strings.Trim(w, signs+"./\\"); len(w) > 1 && len(w) <= fsm.MaxNameBytes {
-			out = append(out, mention{text: w, alone: alone})
-		}
-	}
-	return out
 }

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -71,6 +72,42 @@ func TestATextNamesWhatToBlock(t *testing.T) {
 		t.Errorf("a private address names %q", got)
 	}
 	decode[wire.Problem](t, s.do(t, request{method: "POST", path: "/v1/search", body: `{"text": ""}`}), 422)
+}
+
+func TestATextIsNotGuessedAt(t *testing.T) {
+	f := newFleet(t)
+	for id, name := range map[string]string{"443": "web-1", "250": "web-2", "17": "web-3", "142": "my server"} {
+		f.RunVM(id, name, "n1")
+	}
+	f.Apply(fsm.DeclareVM{ID: "443", Owner: "142"})
+	f.Apply(fsm.DeclareVM{ID: "250", Owner: "Acme Hosting, Inc."})
+	s := newServer(t, f)
+	const invoices = "Invoice\tVM\tAmount\n17\t443\t250\n18\tweb-9\t17\n"
+	for text, want := range map[string]string{
+		"connect to port 443 failed\nstatus=sent (250 Ok)": "443? 250?",
+		"443, 250":                            "443? 250?",
+		"443\r\n250\r\n":                      "443 250",
+		"port 443 of web-1":                   "443",
+		"142":                                 "142? 142?",
+		"Acme Hosting, Inc.\nweb-3":           "Acme Hosting, Inc. 17",
+		"spam from (my server), please look.": "142",
+		invoices:                              "17? 443? 250?",
+	} {
+		if got := namedBy(t, s, text, ""); got != want {
+			t.Errorf("%q names %q, want %q", text, got, want)
+		}
+	}
+	search := func(text string, column, status int) wire.Named {
+		body := fmt.Sprintf(`{"text": %q, "column": %d}`, text, column)
+		return decode[wire.Named](t, s.do(t, request{method: "POST", path: "/v1/search", body: body}), status)
+	}
+	want := wire.NamedThing{Text: "443", Context: "17 443 250", Target: wire.Target{VM: "443"}, Name: "web-1", Owner: "142", VMs: 1, Sure: true}
+	found := search(invoices, 2, 200)
+	if !slices.Equal(found.Items, []wire.NamedThing{want}) || !slices.Equal(found.Unknown, []string{"web-9"}) ||
+		found.Columns[1] != (wire.TextColumn{Number: 2, Name: "VM", Example: "443"}) {
+		t.Errorf("%+v", found)
+	}
+	search(invoices, 4, 422)
 }
 
 func TestVMsAreNamedWhereverTheyAreListed(t *testing.T) {

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"net/http"
 	"os/exec"
+	"slices"
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -30,6 +32,9 @@ func deeds() []deed {
 		{name: "the API blocks the account of", do: blockAccount},
 		{name: "a bulk request rejects", fits: func(g fleet.Guest) bool { return g.Bridge != "" }, do: rejectInBulk},
 		{name: "a sync blocks", do: blockBySync},
+		{name: "an export with look-alike names blocks", do: blockByExport},
+		{name: "WHMCS suspends", do: suspendInWHMCS},
+		{name: "a pasted log names", fits: func(g fleet.Guest) bool { return !g.DHCP }, do: blockPasted},
 		{name: "a policy blocks", fits: func(g fleet.Guest) bool { return g.Bridge == "" }, do: blockByPolicy},
 		{name: "the panel suspends", do: suspend},
 		{name: "the panel reinstalls", do: reinstall},
@@ -64,6 +69,49 @@ func rejectInBulk(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 func blockBySync(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 	l.on(t, "node-1", g.VM+"\n", 0, "block", "sync", "--reason", "unpaid", "--vm", "-")
 	l.awaitEnforced(t)
+	return []string{g.Name}, l.liftAll(t)
+}
+
+// blockByExport sends a table whose other lines are ambiguous: 142 is a VM and an account, and erin's VM is named like alice's address.
+// An SQL error follows, which must not unblock the guest.
+func blockByExport(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
+	sync := func(exit int, export string, flags ...string) {
+		t.Helper()
+		l.on(t, "node-1", export, exit, append([]string{"block", "sync", "--reason", "unpaid", "--allow-lifting", "5", "-"}, flags...)...)
+	}
+	alice := l.guest(t, "alice-web")
+	sync(3, fmt.Sprintf("142\n%s\n", alice.Addresses[0]))
+	sync(0, fmt.Sprintf("+----+\n| vm | client |\n+----+\n| %s | %s |\n| NULL | 443 |\n+----+\n", g.VM, g.Owner),
+		"--by", "id", "--column", "vm", "--owner-column", "client")
+	sync(3, "ERROR 1146 (42S02) at line 1: Table 'billing.service' doesn't exist\n")
+	return []string{g.Name}, func() { sync(0, "") }
+}
+
+// suspendInWHMCS suspends the guest's service, whose customer has typed the name of another customer's VM as its domain. Another unpaid
+// service has no VM, and an add-on of a paid one is suspended, too.
+func suspendInWHMCS(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
+	b := newBilling(t, l)
+	guests := l.Guests()
+	other := guests[slices.IndexFunc(guests, func(o fleet.Guest) bool { return o.Owner != g.Owner })]
+	b.do("create", other.Name, "client="+g.Owner, "vmid="+g.Name)
+	b.do("create", other.VM, "client="+g.Owner, "product=3")
+	b.do("create", "paid.example.org", "client="+other.Owner, "vmid="+other.Name)
+	b.do("suspend", other.Name)
+	b.do("suspend", other.VM)
+	b.do("suspend", "paid.example.org", "addon=1")
+	b.do("cron")
+	return []string{g.Name}, func() { b.do("unsuspend", other.Name) }
+}
+
+// blockPasted blocks what the page would tick in a log whose port and status are the ids of other customers' VMs.
+func blockPasted(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
+	var named wire.Named
+	l.api(t, http.MethodPost, "/v1/search", wire.Text{Text: "connect from " + g.Name + " to port 443\nstatus 142 sent"}, &named)
+	for _, thing := range named.Items {
+		if thing.Sure {
+			l.Block(t, "node-1", thing.Target)
+		}
+	}
 	return []string{g.Name}, l.liftAll(t)
 }
 

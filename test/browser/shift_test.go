@@ -10,6 +10,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -135,6 +136,51 @@ func TestSlowALogNamesWhatToBlock(t *testing.T) {
 	b.until("the guest is blocked", held(vm))
 	b.click("Undo")
 	b.until("the guest is free", "!"+held(vm))
+	b.quiet()
+}
+
+// TestSlowAPastedTableAsksForItsColumn pastes invoices of two guests, one of which has changed hands. Then it asks who had the address
+// of that guest before.
+func TestSlowAPastedTableAsksForItsColumn(t *testing.T) {
+	l := lab(t)
+	sold, addr := id(t, l, "guest2"), address(t, l, "guest2")
+	give := func(owner string) time.Time {
+		t.Helper()
+		if err := l.Call(t.Context(), "node-1", "PUT", "/v1/vms/"+sold, map[string]string{"owner": owner}, nil); err != nil {
+			t.Fatal(err)
+		}
+		var at time.Time
+		l.Eventually(t, "the history has "+owner+" for two seconds", func() error {
+			var had struct{ Items []wire.Tenancy }
+			at = time.Now().Add(-time.Second).Truncate(time.Second)
+			err := l.Call(t.Context(), "node-1", "GET", "/v1/owners?vm="+sold+"&at="+at.UTC().Format(time.RFC3339), nil, &had)
+			if err == nil && (len(had.Items) != 1 || had.Items[0].Owner != owner) {
+				err = fmt.Errorf("it has %+v", had.Items)
+			}
+			return err
+		})
+		return at
+	}
+	before, err := l.Clients["node-1"].VM(t.Context(), sold)
+	if err != nil {
+		t.Fatal(err)
+	}
+	then := give("seller")
+	give("buyer")
+	b := open(t, l, "node-1")
+	b.login("operator")
+	b.click("Block")
+	b.paste("#block-target", "Invoice\tServer\tBackup on\n1001\tguest1\tguest3\n1002\tguest2\tguest4\n")
+	b.until("nothing is ticked", `document.querySelector('dialog [data-chosen="0"] [data-columns="3"]')`)
+	b.js(`(document.querySelector('dialog [data-columns] input[value="2"]').click(), true)`, new(bool))
+	b.until("two are ticked, with their rows and the warning", `document.querySelector('dialog [data-chosen="2"] [data-changed-hands]') &&
+		document.querySelector('dialog [data-context]').innerText.includes('1001 guest1') && document.querySelector('dialog [data-warned]')`)
+	b.shoot("table")
+	b.click("Cancel")
+	b.write("#search", addr+" "+then.UTC().Format(time.RFC3339))
+	b.until("the seller had it then", `document.querySelector('#search-hits').innerText.includes('seller') &&
+		!document.querySelector('#search-hits').innerText.includes('buyer')`)
+	give(before.Owner)
 	b.quiet()
 }
 

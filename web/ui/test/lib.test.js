@@ -23,6 +23,14 @@ test('times are read as on the command line', async () => {
   assert.equal(when('31.02.2026 9:00', now), null);
 });
 
+test('an address with a time asks who had it then', async () => {
+  const { addressAt } = await vite.ssrLoadModule('/src/lib/when.ts');
+  const now = new Date(2026, 0, 31, 16, 0);
+  assert.deepEqual(addressAt('192.0.2.7 yesterday 14:45', now), { address: '192.0.2.7', at: new Date(2026, 0, 30, 14, 45) });
+  assert.deepEqual(addressAt('2001:db8::7 at 14:45', now), { address: '2001:db8::7', at: new Date(2026, 0, 31, 14, 45) });
+  for (const text of ['192.0.2.7', '192.0.2.7 2h', '192.0.2.7 spam', 'web yesterday 14:45']) assert.equal(addressAt(text, now), null, text);
+});
+
 test('a block that is set again keeps its rate', async () => {
   const { ratesOf } = await vite.ssrLoadModule('/src/lib/blockForm.ts');
   assert.deepEqual(ratesOf({ kind: 'gate', rate: { packets_per_second: 500 } }), { gateRate: '500' });

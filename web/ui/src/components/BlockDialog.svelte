@@ -16,7 +16,6 @@
   import type { Toast } from '../lib/ui.svelte';
   import { offerUnblock } from '../lib/undo';
   import BlockDetails from './BlockDetails.svelte';
-  import ChangedHands from './ChangedHands.svelte';
   import Choices from './Choices.svelte';
   import ConfirmBar from './ConfirmBar.svelte';
   import Dialog from './Dialog.svelte';
@@ -24,7 +23,6 @@
   import Icon from './Icon.svelte';
   import Impact from './Impact.svelte';
   import Lift from './Lift.svelte';
-  import NotCutOff from './NotCutOff.svelte';
   import OpenAddresses from './OpenAddresses.svelte';
   import Problem from './Problem.svelte';
   import ReceiptList from './ReceiptList.svelte';
@@ -33,6 +31,7 @@
   import SeveralDone from './SeveralDone.svelte';
   import TargetPicker from './TargetPicker.svelte';
   import Undo from './Undo.svelte';
+  import Warnings from './Warnings.svelte';
   let { target, label, fill, several, onclose }:
     { target?: Target | undefined; label?: string | undefined; fill?: Partial<BlockForm> | undefined; several?: Pasted | undefined; onclose: () => void } = $props();
 
@@ -42,6 +41,8 @@
   let pasted = $state.raw<Pasted | null>(untrack(() => several ?? null));
   let preview = $state.raw<Preview | null>(null);
   let trial = $state.raw<BulkResult[]>([]);
+  /** The targets of trial. The user may have chosen others since. */
+  let tried = $state.raw<Target[]>([]);
   let previewError = $state.raw<unknown>(null);
   let looking = $state(false);
   let busy = $state(false);
@@ -86,6 +87,7 @@
         const requests = JSON.parse(asked) as BlockRequest[];
         if (pasted) trial = await bulk(requests.map((add) => ({ add })), { dryRun: true, signal: ctl.signal });
         else preview = await send<Preview>('POST', '/v1/blocks', requests[0], { query: { dry_run: true }, signal: ctl.signal });
+        tried = requests.map((r) => r.target);
         previewError = null;
       } catch (e) {
         if (ctl.signal.aborted) return;
@@ -114,11 +116,13 @@
   const open = $derived(done?.state === 'active' || done?.state === 'pending');
 
   const refused = $derived(pasted ? undefined : preview?.would.problem);
-  /** Reasons why some of several targets can't be blocked, by their place in the list. */
-  const refusals = $derived(new Map(trial.flatMap((r): [number, string][] => {
-    const c = chosen[r.index];
-    return r.problem && c && pasted ? [[pasted.choices.indexOf(c), plain(refusal(r.problem))]] : [];
-  })));
+  /** What would happen to each of several targets, and why some can't be blocked, by their place in the list. */
+  const trials = $derived.by(() => {
+    const places = new Map(pasted?.choices.map((c, i) => [JSON.stringify(c.target), i]));
+    return new Map(trial.map((r) => [places.get(JSON.stringify(tried[r.index])) ?? -1, r] as const).filter(([i]) => pasted?.choices[i]?.on));
+  });
+  const refusals = $derived(new Map([...trials].flatMap(([i, r]): [number, string][] => (r.problem ? [[i, plain(refusal(r.problem))]] : []))));
+  const warned = $derived([...trials.values()].filter((r) => r.block && (r.block.warning || r.block.not_cut_off?.length || r.impact?.changed_hands?.length)).length);
   const vms = $derived(pasted ? trial.reduce((n, r) => n + (r.impact?.count_vms ?? 0), 0) : (preview?.impact?.count_vms ?? 0));
   // Whether to show the fields for a confirmation period and for force. Once one of them is set, the block is no longer refused, but both
   // fields stay, so that the user can change them.
@@ -181,13 +185,11 @@
   {:else}
     <form class="form" id="block-form" onsubmit={submit}>
       <div class="left stack">
-        {#if pasted}<Choices bind:pasted refused={refusals} onclear={() => (pasted = null)} />
+        {#if pasted}<Choices bind:pasted trial={trials} refused={refusals} onclear={() => (pasted = null)} />
         {:else}<TargetPicker bind:target={f.target} {label} onseveral={(p) => (pasted = p)} />{/if}
         <div class="stack told" aria-live="polite">
-          {@render warn(warningOf(preview?.would.block))}
-          <ChangedHands of={preview?.impact?.changed_hands} />
-          <NotCutOff vms={preview?.would.block?.not_cut_off} kind={f.kind} />
-          {#if f.target?.prefix && preview?.impact}<OpenAddresses address={f.target.prefix} vms={preview.impact.vms} />{/if}
+          {#if pasted}{#if warned}<p class="notice warn" data-warned={warned}><Icon name="warn" /><strong>{t().block.severalWarned(warned)}</strong></p>{/if}
+          {:else}<Warnings block={preview?.would.block} impact={preview?.impact} target={f.target} />{/if}
         </div>
         <Recipes bind:form={f} {billing} />
         <details>

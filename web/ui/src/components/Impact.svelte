@@ -2,11 +2,11 @@
   // The VMs, nodes and addresses to which a block would apply.
   import { language, t } from '../lib/i18n.svelte';
   import { fleet } from '../lib/state.svelte';
-  import { num, short } from '../lib/text';
+  import { num } from '../lib/text';
   import type { Impact, Target } from '../lib/types';
   import { href } from '../lib/router.svelte';
-  import Icon from './Icon.svelte';
   import Name from './Name.svelte';
+  import Protected from './Protected.svelte';
   let { impact, target }: { impact: Impact | undefined; target: Target } = $props();
   const n = (x: number) => num(x, language.lang);
 </script>
@@ -21,9 +21,7 @@
     <p class="small">{#each impact.vms.slice(0, 8) as v, i (v)}{i ? ', ' : ''}<Name text={impact.names?.[i] ?? v} max={30} />{/each}{#if impact.count_vms > 8}{' '}{t().impact.more(n(impact.count_vms - 8))}{/if}{#if impact.nodes.length}{' '}<span class="muted">{t().impact.on} {impact.nodes.slice(0, 5).join(', ')}{impact.nodes.length > 5 ? ' …' : ''}</span>{/if}</p>
   {:else if !target.list}<p class="small muted">{t().impact.noVMs}</p>{/if}
   <p class="small muted">{t().impact.everywhere(fleet.members.length)}</p>
-  {#if impact.guards.length}
-    <div class="notice warn"><Icon name="shield" /><div class="grow small"><strong>{t().impact.guards}</strong><ul>{#each impact.guards.slice(0, 6) as g, i (i)}<li><span class="mono">{short(g.prefix)}</span> <bdi>{g.why.slice(0, 120)}</bdi></li>{/each}</ul>{#if impact.guards.length > 6}{t().impact.more(n(impact.guards.length - 6))}{/if}</div></div>
-  {/if}
+  <Protected {impact} />
   {#if impact.overlaps.length}
     <p class="small">{t().impact.overlaps} {#each impact.overlaps.slice(0, 6) as b, i (b.id)}{i ? ', ' : ''}<a href={href('blacklist', b.id)} target="_blank">{b.id}</a> <span class="muted">({t().reasons[b.reason] ?? b.reason})</span>{/each}{#if impact.overlaps.length > 6} …{/if}</p>
   {/if}

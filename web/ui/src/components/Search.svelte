@@ -7,6 +7,7 @@
   import { commandsFor, type Command } from '../lib/palette';
   import { fleet } from '../lib/state.svelte';
   import { ui } from '../lib/ui.svelte';
+  import { addressAt } from '../lib/when';
   import Icon from './Icon.svelte';
   import Name from './Name.svelte';
 
@@ -71,6 +72,7 @@
     const text = e.clipboardData?.getData('text') ?? '';
     if (!hasSeveral(text.trim()) || !fleet.sees(fleet.blockScope)) return;
     if (!/[\r\n\t,;]/.test(text.trim()) && text.length < 60) return; // a name with a space
+    if (addressAt(text)) return;
     e.preventDefault();
     try {
       const found = await namedIn(text);

@@ -55,7 +55,7 @@
     name = h.name;
     q = '';
   }
-  /** Looks up the VMs, accounts and addresses in a text. A single one is chosen at once; several are shown in a list. */
+  /** Looks up the VMs, accounts and addresses in a text. A single one that is surely meant is chosen at once; others are shown in a list. */
   async function read(text: string) {
     const found = await namedIn(text);
     const [first, ...more] = found.choices;
@@ -64,7 +64,7 @@
       return;
     }
     q = '';
-    if (onseveral && (more.length || found.unknown.length)) {
+    if (onseveral && (more.length || found.unknown.length || !first.on)) {
       onseveral(found);
       return;
     }

@@ -9,6 +9,8 @@ export interface Choice {
   name: string;
   hint: string;
   held: boolean;
+  /** The words around it in the pasted text. */
+  context?: string | undefined;
   /** The user has selected it. */
   on: boolean;
 }
@@ -17,22 +19,24 @@ export interface Choice {
 export interface Pasted {
   choices: Choice[];
   unknown: string[];
+  /** If the text is a table: its columns, and the number of the one that the user has chosen. */
+  table?: { text: string; columns: NonNullable<Named['columns']>; column: number | undefined } | undefined;
 }
 
 function choiceOf(i: NamedThing): Choice {
   const id = short(targetOf(i.target).id);
-  return { target: i.target, name: i.name || id, hint: [i.text === i.name || i.text === id ? '' : i.text, i.owner].filter(Boolean).join(' · '), held: i.blocked, on: i.sure };
+  return { target: i.target, name: i.name || id, hint: [i.text === i.name || i.text === id ? '' : i.text, i.owner].filter(Boolean).join(' · '), held: i.blocked, context: i.context, on: i.sure };
 }
 
 /** The largest text that is sent, a little below the server's limit. */
 const mostBytes = 1_000_000;
 
 /** Finds the VMs, accounts and addresses in a mail, a log or a column of a table. */
-export async function namedIn(text: string, signal?: AbortSignal): Promise<Pasted> {
+export async function namedIn(text: string, signal?: AbortSignal, column?: number): Promise<Pasted> {
   let part = text.slice(0, mostBytes);
   while (new Blob([JSON.stringify(part)]).size > mostBytes) part = part.slice(0, part.length / 2);
-  const found = await send<Named>('POST', '/v1/search', { text: part }, signal ? { signal } : {});
-  return { choices: found.items.map(choiceOf), unknown: found.unknown };
+  const found = await send<Named>('POST', '/v1/search', { text: part, column }, signal ? { signal } : {});
+  return { choices: found.items.map(choiceOf), unknown: found.unknown, table: found.columns && { text: part, columns: found.columns, column } };
 }
 
 /** Whether a pasted text has several words, so that it is not a single name to search for. */

@@ -3,6 +3,7 @@ import { language, t } from './i18n.svelte';
 import { looksLikePrefix, nameOf, short } from './text';
 import { local } from './time';
 import type { SearchResult, Target, Tenancy, VM } from './types';
+import { addressAt } from './when';
 
 /** The icon of each kind of hit. */
 export const hitIcons = { vm: 'vms', prefix: 'globe', account: 'user', list: 'list', node: 'nodes', block: 'ban', past: 'clock' } as const;
@@ -31,8 +32,18 @@ function pastHit(had: Tenancy): Hit {
   return { kind: 'past', id: had.owner ?? '', name: [had.owner, had.name || had.vm].filter(Boolean).join(' · '), hint, held: false };
 }
 
+/** Finds who had an address at a time. It never falls back to the present owner, who may be another customer. */
+async function findOwners(address: string, at: Date, signal?: AbortSignal): Promise<Hit[]> {
+  const r = await get<{ items: Tenancy[]; since?: string }>('/v1/owners', { address, at: at.toISOString() }, signal ? { signal } : {});
+  if (r.items.length) return r.items.map(pastHit);
+  const known = r.since && at >= new Date(r.since);
+  return [{ kind: 'prefix', id: address, name: address, hint: known ? t().past.nobodyThen : t().past.unknownThen, held: false }];
+}
+
 /** Finds VMs, addresses, nodes, lists, accounts and blocks by any part of their names. Objects whose id is exactly the text come first. */
 export async function find(q: string, signal?: AbortSignal): Promise<Hit[]> {
+  const then = addressAt(q);
+  if (then) return findOwners(then.address, then.at, signal);
   const r = await get<SearchResult>('/v1/search', { q, limit: 8 }, signal ? { signal } : {});
   const hits = [
     ...r.vms.map(vmHit),

@@ -981,6 +981,7 @@ export interface components {
             tap: string;
         };
         Named: {
+            columns?: components["schemas"]["TextColumn"][];
             items: components["schemas"]["NamedThing"][];
             unknown: string[];
         };
@@ -1035,6 +1036,7 @@ export interface components {
         };
         NamedThing: {
             blocked: boolean;
+            context?: string;
             name?: string;
             owner?: string;
             sure: boolean;
@@ -1695,9 +1697,12 @@ export interface components {
             dry_run?: boolean;
             kept: number;
             lifted: number;
+            not_cut_off?: components["schemas"]["NotCutOff"][];
             problem?: components["schemas"]["Problem"];
             refused: number;
             results: components["schemas"]["BulkResult"][];
+            still_blocked?: components["schemas"]["StillBlocked"][];
+            unconfirmed?: string[];
         };
         Target: {
             account?: string;
@@ -1720,7 +1725,13 @@ export interface components {
             sent: boolean;
         };
         Text: {
+            column?: number;
             text: string;
+        };
+        TextColumn: {
+            example: string;
+            name?: string;
+            number: number;
         };
         Timeline: {
             items: components["schemas"]["Moment"][];
@@ -2314,6 +2325,7 @@ export type Target = components["schemas"]["Target"];
 export type Tenancy = components["schemas"]["Tenancy"];
 export type TestResult = components["schemas"]["TestResult"];
 export type Text = components["schemas"]["Text"];
+export type TextColumn = components["schemas"]["TextColumn"];
 export type Timeline = components["schemas"]["Timeline"];
 export type Token = components["schemas"]["Token"];
 export type TokenRequest = components["schemas"]["TokenRequest"];

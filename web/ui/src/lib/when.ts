@@ -36,3 +36,11 @@ function exactly(text: string): Date | null {
   const at = new Date(text.trim());
   return Number.isNaN(at.getTime()) ? null : at;
 }
+
+/** Reads an address and a time, as an abuse report has them: "192.0.2.7 yesterday 14:45", or "192.0.2.7 14:45" for today. null for other texts. */
+export function addressAt(text: string, now = new Date()): { address: string; at: Date } | null {
+  const [, address = '', time = ''] = /^(\d+(?:\.\d+){3}|[\da-f]*:[\da-f]*:[\da-f:.]*)[\s,]+(.+)$/i.exec(text.trim()) ?? [];
+  const rest = time.replace(/(^|\s)(at|on|в)\s+/gi, '$1');
+  const at = address && !lengthOf(rest) ? (when(rest, now) ?? when(`today ${rest}`, now)) : null;
+  return at && { address, at };
+}

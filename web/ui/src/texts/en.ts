@@ -150,6 +150,7 @@ export const en = {
     open: 'Block', title: 'Block', target: 'What', targetHint: 'Name, address or account; or paste a mail, a log, a column', other: 'Change', reason: 'Why', kind: 'How', direction: 'Direction', ports: 'Ports', rate: 'Rate', unit: 'Unit', pps: 'packets/s', bits: ['bit/s', 'kbit/s', 'Mbit/s', 'Gbit/s'],
     newConnections: 'New connections a second', redirectTo: 'HTTP server that answers', ownPage: 'the node’s own page', start: 'Starts', now: 'now', starts: { '': 'now', '1h': 'in 1 h', 'tomorrow 9:00': 'tomorrow 9:00' }, at: 'at …', end: 'Ends', ends: { '': 'until unblocked', '1h': 'after 1 h', '6h': 'after 6 h', '1d': 'after 1 d', '7d': 'after 7 d' }, timeHint: 'For example 2h, tomorrow 9:00 or 2026-12-24 09:00', noTime: 'This is not a time',
     recipe: 'What to do', keep: 'Keep this as a recipe named', kept: (name: string) => `${name} is among the recipes.`, ownRecipes: 'Own recipes for blocks', ownRecipesMore: 'None yet. Fill in the block dialog, and keep it under Details.', recipes: { abuse: 'Cut off: abuse', mail: 'Close outgoing mail', unpaid: 'Unpaid, from tomorrow 9:00', attack: 'Under attack' }, details: 'Details',
+    whichColumn: 'This is a table. Which column names what to block?', column: (n: number) => `Column ${n}`, severalWarned: (n: number) => `${n} of them ${plural(n, 'has', 'have')} a warning: see the list.`,
     several: (on: number, of: number) => `${on} of ${of} chosen`, unknown: (n: number) => `${n} not found:`, nothing: 'Nothing in this text is a VM, an account or an address of the fleet.', goSeveral: (n: number) => `Block ${n} now`, severalDone: (n: number) => `${n} ${plural(n, 'is', 'are')} blocked.`, severalNot: (n: number) => `${n} can’t be blocked:`,
     note: 'Note', noteHint: 'For your colleagues: ticket, who asked, what was seen', impact: 'What it touches', impactEmpty: 'Choose what to block: the VMs and nodes that it touches are shown here before anything happens.',
     incomplete: 'Something is still missing: what to block, its ports, rate or times.', confirmWithin: 'Safety net', noNet: 'none', confirmHint: 'The block ends by itself unless somebody confirms it in this time.', force: 'Allow it although it is wide (force)', upstream: 'The uplink is full: have routers outside discard what comes in, too',
@@ -165,6 +166,7 @@ export const en = {
     noVMs: 'No VM of the fleet is touched.', everywhere: (n: number) => `Takes effect on ${n === 1 ? 'the one node' : `all ${n} nodes`}.`, guards: 'Protected, and not blocked by it:', overlaps: 'Already blocked by:',
   },
   past: {
+    nobodyThen: 'no VM had it then', unknownThen: 'it is not known who had it then',
     changed: 'This changed hands in the last week. A report from before that means:', vm: 'Earlier accounts', addresses: 'Its addresses before', nobody: 'no account', now: 'now', ownerNow: 'now of',
   },
   receipts: {
