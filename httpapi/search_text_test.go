@@ -101,7 +101,9 @@ func TestATextIsNotGuessedAt(t *testing.T) {
 		body := fmt.Sprintf(`{"text": %q, "column": %d}`, text, column)
 		return decode[wire.Named](t, s.do(t, request{method: "POST", path: "/v1/search", body: body}), status)
 	}
-	want := wire.NamedThing{Text: "443", Context: "17 443 250", Target: wire.Target{VM: "443"}, Name: "web-1", Owner: "142", VMs: 1, Sure: true}
+	want := wire.NamedThing{
+		Text: "443", Context: "17 443 250", Target: wire.Target{VM: "443"}, Name: "web-1", Owner: "142", VMs: 1, Sure: true,
+	}
 	found := search(invoices, 2, 200)
 	if !slices.Equal(found.Items, []wire.NamedThing{want}) || !slices.Equal(found.Unknown, []string{"web-9"}) ||
 		found.Columns[1] != (wire.TextColumn{Number: 2, Name: "VM", Example: "443"}) {

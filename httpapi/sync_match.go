@@ -57,7 +57,8 @@ func (m *syncMatch) target(l syncLine) (fsm.Target, *wire.Problem) {
 	meanings, earlier := m.candidates(l)
 	var p *wire.Problem
 	switch {
-	case len(meanings) == 0 && m.accounts && !m.vms() && accountID.MatchString(l.text) && (!l.title || strings.ContainsAny(l.text, "0123456789@")):
+	case len(meanings) == 0 && m.accounts && !m.vms() && accountID.MatchString(l.text) &&
+		(!l.title || strings.ContainsAny(l.text, "0123456789@")):
 		m.newAccounts++
 		return fsm.Target{Account: l.text}, nil
 	case len(meanings) == 0:

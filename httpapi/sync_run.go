@@ -249,7 +249,8 @@ func (r *syncRun) addRefused(elements []element) string {
 	var refused []wire.BulkResult
 	for _, e := range elements {
 		if e.problem != nil {
-			refused = append(refused, wire.BulkResult{Index: e.index, Line: e.line, Outcome: wire.Outcome{Status: e.problem.Status, Problem: e.problem}})
+			outcome := wire.Outcome{Status: e.problem.Status, Problem: e.problem}
+			refused = append(refused, wire.BulkResult{Index: e.index, Line: e.line, Outcome: outcome})
 		}
 	}
 	r.out.Refused, r.out.Results = len(refused), slices.Insert(r.out.Results, 0, refused...)

@@ -166,7 +166,8 @@ func (w *walker) fieldColumn(fields []field) (column string, taken bool) {
 	column = strings.TrimPrefix(w.paths.column, w.path+".")
 	first, _, _ := strings.Cut(column, ",")
 	first = strings.TrimSpace(first)
-	if _, err := strconv.Atoi(first); err == nil || slices.ContainsFunc(fields, func(f field) bool { return strings.EqualFold(f.name, first) }) {
+	isField := slices.ContainsFunc(fields, func(f field) bool { return strings.EqualFold(f.name, first) })
+	if _, err := strconv.Atoi(first); err == nil || isField {
 		return column, true
 	}
 	return "", w.paths.selects(w.path)
