@@ -38,6 +38,9 @@ type VM struct {
 	// Hints are addresses that the hypervisor has from a field which the VM's customer may write. They are not in NICs: a block of the VM
 	// must not cut off the VM that really has the address. The agent decides which of them count.
 	Hints []Hint
+	// Leaving is true for a running VM whose definition the hypervisor has handed over to another node. Its process here may take minutes
+	// to end.
+	Leaving bool
 }
 
 // Hint is an address that a customer may have invented.
@@ -113,7 +116,7 @@ func Arrivals(prev, next []VM) []string {
 func Equal(a, b []VM) bool {
 	return slices.EqualFunc(a, b, func(a, b VM) bool {
 		return a.ID == b.ID && a.Name == b.Name && a.Kind == b.Kind && a.Owner == b.Owner && a.Phase == b.Phase &&
-			fsm.SameNICs(a.NICs, b.NICs) && slices.Equal(a.Hints, b.Hints)
+			fsm.SameNICs(a.NICs, b.NICs) && slices.Equal(a.Hints, b.Hints) && a.Leaving == b.Leaving
 	})
 }
 

@@ -69,7 +69,7 @@ func (t *Tracker) List(seen []Seen, reset bool) (Report, bool, error) {
 			moving[s.ID] = true
 		case s.Phase == fsm.PhaseIncoming && !reset && before[s.ID] == fsm.PhaseRunning:
 			// The hypervisor has handed the VM's definition over to the destination before the VM has ended here.
-			s.Phase, moving[s.ID] = fsm.PhaseRunning, true
+			s.Phase, s.Leaving, moving[s.ID] = fsm.PhaseRunning, true, true
 		case t.moving[s.ID] && s.Phase == fsm.PhaseRunning:
 			back = append(back, s.ID)
 		}

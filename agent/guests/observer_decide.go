@@ -172,7 +172,7 @@ func (o *Observer) decideOn(view *fsm.View, known *fsm.VM, vm inventory.VM, now 
 	case o.claims[vm.ID], known == nil, vm.Here() && known.State != fsm.VMRunning && known.State != fsm.VMMigrating,
 		known.State == fsm.VMDeclared, known.State == fsm.VMGone:
 		op.Epoch = nextEpoch(view, vm.ID, o.node)
-	case o.overTwice(known, vm.Phase, now):
+	case o.overTwice(known, &vm, now):
 		op.Phase, op.Migration, op.Epoch, op.NICs = fsm.PhaseGone, fsm.MigrationSettled, known.Epoch, nil
 	default:
 		return op, false // another node has reported it later than this one

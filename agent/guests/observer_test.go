@@ -300,6 +300,19 @@ func TestABlockOfAnAccountInACodePageCutsItsVMAlone(t *testing.T) {
 	}
 }
 
+// TestASourceMayEndLate: on Proxmox VE, the QEMU of the source can outlive a migration by minutes.
+func TestASourceMayEndLate(t *testing.T) {
+	b := newBench(t)
+	observed(b, "n1", "vm1", fsm.PhaseRunning, 3)
+	leaving := vm("vm1", fsm.PhaseRunning)
+	leaving.Leaving = true
+	o := newQuietObserver(b, []inventory.VM{leaving})
+	observed(b, "n2", "vm1", fsm.PhaseRunning, 4)
+	if text, ops := o.RunningTwice(), o.decide(b.store.View(), time.Now().Add(10*twiceAfter)); text != "" || len(ops) != 0 {
+		t.Errorf("the observer says %q, and proposes %v", text, ops)
+	}
+}
+
 // TestAVMThatRunsTwiceIsTold: a VM was copied to another node with its id. It must not seem to migrate all the time. As a VM can run on
 // both nodes for some seconds of a live migration, the observer proposes nothing until twiceAfter has passed.
 func TestAVMThatRunsTwiceIsTold(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/inventory"
 )
 
 // twiceAfter is how long a guest may run on both nodes of its migration. libvirt needs about two seconds to end it at the source.
@@ -20,7 +21,7 @@ func (o *Observer) RunningTwice() string {
 	var texts []string
 	for _, vm := range o.vms {
 		known, ok := view.VM(vm.ID)
-		if !ok || !o.elsewhere(known) || vm.Phase != fsm.PhaseRunning || o.claims[vm.ID] {
+		if !ok || !o.elsewhere(known) || vm.Phase != fsm.PhaseRunning || vm.Leaving || o.claims[vm.ID] {
 			continue
 		}
 		texts = append(texts, fmt.Sprintf("VM %s runs on %s (%s) and on %s (%s)", vm.ID, o.node, vm.Name, known.Node, known.Name))
@@ -33,8 +34,8 @@ func (o *Observer) elsewhere(vm *fsm.VM) bool { return vm.State == fsm.VMRunning
 
 // overTwice reports whether to end a migration from this node in the registry although the guest still runs here. If both nodes run it for
 // longer than twiceAfter, it was copied and not migrated, or the hypervisor has failed to end it here. The caller holds mu.
-func (o *Observer) overTwice(known *fsm.VM, phase fsm.Phase, now time.Time) bool {
-	if !leftFrom(known, o.node) || !o.elsewhere(known) || phase != fsm.PhaseRunning {
+func (o *Observer) overTwice(known *fsm.VM, vm *inventory.VM, now time.Time) bool {
+	if !leftFrom(known, o.node) || !o.elsewhere(known) || vm.Phase != fsm.PhaseRunning || vm.Leaving {
 		return false
 	}
 	if now.Sub(known.Migration.ChangedAt) < twiceAfter {

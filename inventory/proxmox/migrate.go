@@ -1,13 +1,10 @@
 package proxmox
 
 import (
+	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/http"
 	"net/url"
@@ -18,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/inventory/poll"
 )
@@ -30,20 +28,11 @@ type driver struct {
 
 var _ inventory.Migrator = (*driver)(nil)
 
-// api is the API of Proxmox VE on this node.
-type api struct {
-	node      node
-	url       string
-	tokenFile string
-}
-
 const (
-	requestTimeout = 30 * time.Second
 	// taskInterval is how often the state of a migration is read.
 	taskInterval = 500 * time.Millisecond
 	// silenceTime is how long the API may fail to report that state, for example while Proxmox VE is upgraded. The migration goes on.
 	silenceTime = 5 * time.Minute
-	maxAnswer   = 1 << 20 // bytes
 )
 
 // number returns the number of a guest by its id in the fleet.
@@ -61,7 +50,7 @@ func (a *api) Migrate(ctx context.Context, vm string, to inventory.Destination) 
 	if err != nil {
 		return err
 	}
-	if _, err := os.Stat(filepath.Join(a.node.dir, "local", qemu, id+".conf")); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(a.confPath(id)); errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s is not a VM of this node; containers can't migrate while they run", id)
 	}
 	self, err := os.Readlink(filepath.Join(a.node.dir, "local"))
@@ -71,83 +60,99 @@ func (a *api) Migrate(ctx context.Context, vm string, to inventory.Destination) 
 	nodes := "/api2/json/nodes/" + url.PathEscape(filepath.Base(self))
 	target, _, _ := strings.Cut(to.Name, ".") // Proxmox VE knows nodes by the first part of their host names
 	var task string
-	form := url.Values{"target": {target}, "online": {"1"}}
+	form := url.Values{"target": {target}, "online": {"1"}, "with-local-disks": {"1"}}
 	if err := a.call(ctx, http.MethodPost, nodes+"/qemu/"+id+"/migrate", form, &task); err != nil {
 		return fmt.Errorf("Proxmox VE can't migrate VM %s to %s: %w", id, target, err) //nolint:staticcheck // a name
 	}
-	tick := time.NewTicker(taskInterval)
-	defer tick.Stop()
-	for answered := time.Now(); ; {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-tick.C:
-		}
+	if err := a.awaitTask(ctx, nodes+"/tasks/"+url.PathEscape(task)); err != nil {
+		return fmt.Errorf("migration of VM %s: %w", id, err)
+	}
+	if strings.Contains(task, ":hamigrate:") {
+		return a.awaitHA(ctx, id)
+	}
+	return nil
+}
+
+func (a *api) confPath(id string) string { return filepath.Join(a.node.dir, "local", qemu, id+".conf") }
+
+// awaitTask waits for the end of the task at a path of the API. If the task has failed, the error has the reason from its log.
+func (a *api) awaitTask(ctx context.Context, task string) error {
+	for answered := time.Now(); loop.Sleep(ctx, taskInterval); {
 		var state struct {
 			Status string `json:"status"`
 			Exit   string `json:"exitstatus"`
 		}
-		err := a.call(ctx, http.MethodGet, nodes+"/tasks/"+url.PathEscape(task)+"/status", nil, &state)
+		err := a.call(ctx, http.MethodGet, task+"/status", nil, &state)
 		if err == nil {
 			answered = time.Now()
 		}
 		switch {
 		case err != nil && time.Since(answered) > silenceTime:
-			return fmt.Errorf("Proxmox VE does not report whether VM %s has migrated: %w", id, err) //nolint:staticcheck // a name
+			return fmt.Errorf("Proxmox VE does not report how it has ended: %w", err) //nolint:staticcheck // a name
 		case err != nil || state.Status != "stopped":
 		case state.Exit == "OK", strings.HasPrefix(state.Exit, "WARNINGS"):
 			return nil
 		default:
-			return fmt.Errorf("migration of VM %s: %s", id, state.Exit)
+			return errors.New(state.Exit + a.reason(ctx, task))
 		}
 	}
+	return ctx.Err()
 }
 
-// call sends a request and decodes the field data of the answer.
-func (a *api) call(ctx context.Context, method, path string, form url.Values, data any) error {
-	if a.tokenFile == "" {
-		return errors.New("inventory.proxmox.token_file is missing in the config")
+// logTime matches the time with which the lines of a migration's log begin.
+var logTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d `)
+
+// reason returns the lines of a task's log that say why it has failed, with ": " before them, or "". These are its first errors: later
+// ones follow from them. A log without errors ends with the reason.
+func (a *api) reason(ctx context.Context, task string) string {
+	const maxLines, shown, maxLength = 10_000, 2, 400
+	var lines []struct {
+		Text string `json:"t"`
 	}
-	token, err := os.ReadFile(a.tokenFile)
-	if err != nil {
-		return err
+	if err := a.call(ctx, http.MethodGet, fmt.Sprintf("%s/log?limit=%d", task, maxLines), nil, &lines); err != nil {
+		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, method, a.url+path, strings.NewReader(form.Encode()))
-	if err != nil {
-		return err
+	var failures []string
+	last := ""
+	for _, l := range lines {
+		text := strings.TrimSpace(logTime.ReplaceAllString(l.Text, ""))
+		if failure, found := strings.CutPrefix(text, "ERROR: "); found {
+			failures = append(failures, failure)
+		} else if text != "" && !strings.HasPrefix(text, "TASK ") {
+			last = text
+		}
 	}
-	req.Header.Set("Authorization", "PVEAPIToken="+strings.TrimSpace(string(token)))
-	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	client := http.Client{Transport: &http.Transport{TLSClientConfig: a.tls(), DisableKeepAlives: true}}
-	res, err := client.Do(req)
-	if err != nil {
-		return err
+	if text := cmp.Or(strings.Join(failures[:min(len(failures), shown)], "; "), last); text != "" {
+		return fmt.Sprintf(": %.*s", maxLength, text)
 	}
-	defer func() { _ = res.Body.Close() }()
-	body, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer))
-	if err != nil {
-		return err
-	}
-	if res.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s %s", res.Status, strings.TrimSpace(string(body[:min(len(body), 200)])))
-	}
-	return json.Unmarshal(body, &struct {
-		Data any `json:"data"`
-	}{data})
+	return ""
 }
 
-// tls returns a configuration that also trusts the authority of the cluster, which signs the certificates of new nodes.
-func (a *api) tls() *tls.Config {
-	roots, err := x509.SystemCertPool()
-	if err != nil {
-		roots = x509.NewCertPool()
+// haTime is how long the HA manager gets to begin a migration. Its two daemons look for work every 10 s each.
+const haTime = time.Minute
+
+// awaitHA waits for a migration that the HA manager carries out. The API's task only queues it, and the token may not read the manager's
+// tasks. So the VM's config file is watched: it is locked during the migration, and belongs to the new node afterwards.
+func (a *api) awaitHA(ctx context.Context, id string) error {
+	for asked, begun := time.Now(), false; ; {
+		text, err := inventory.ReadFile(a.confPath(id), maxConf)
+		c, _ := parse(text, qemu, id)
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+			return nil
+		case err != nil:
+			return err
+		case c.lock == "migrate":
+			begun = true
+		case begun:
+			return fmt.Errorf("the HA manager's migration of VM %s has failed; its task in Proxmox VE has the reason", id)
+		case time.Since(asked) > haTime:
+			return fmt.Errorf("the HA manager has not migrated VM %s within %v, and still may; see ha-manager status and its rules", id, haTime)
+		}
+		if !loop.Sleep(ctx, taskInterval) {
+			return ctx.Err()
+		}
 	}
-	if own, err := os.ReadFile(filepath.Join(a.node.dir, "pve-root-ca.pem")); err == nil {
-		roots.AppendCertsFromPEM(own)
-	}
-	return &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 }
 
 // memoryLine is the setting of a VM's memory in MiB. The settings of snapshots come later in the file.
@@ -162,7 +167,7 @@ func (a *api) Memory(_ context.Context, vm string) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	conf, err := os.ReadFile(filepath.Join(a.node.dir, "local", qemu, id+".conf"))
+	conf, err := os.ReadFile(a.confPath(id))
 	if err != nil {
 		return 0, err
 	}

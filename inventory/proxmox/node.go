@@ -16,6 +16,7 @@ import (
 // node reads one node's files.
 type node struct {
 	dir, sockets, prefix, devices string
+	interfaces                    string // the directory in which the kernel shows network interfaces
 
 	ownerTag string // precedes the account in a tag; "": tags name no owner
 }
@@ -91,6 +92,7 @@ func (n node) once() (poll.Listing, error) {
 		switch {
 		case runs && g.node != self:
 			seen.Phase = fsm.PhaseIncoming
+		case runs && g.kind == qemu && c.lock == "backup" && n.silent(c.nics): // a backup starts QEMU for a stopped VM, but not the guest
 		case runs:
 			seen.Phase = fsm.PhaseRunning
 			seen.Moving = c.lock == "migrate"
@@ -103,6 +105,14 @@ func (n node) once() (poll.Listing, error) {
 	l.Odd = append(l.Odd, shared.odd...)
 	slices.Sort(l.Odd)
 	return l, nil
+}
+
+// silent reports whether it is certain that a guest has sent nothing since its QEMU was started.
+func (n node) silent(nics []fsm.NIC) bool {
+	return len(nics) > 0 && !slices.ContainsFunc(nics, func(nic fsm.NIC) bool {
+		received, err := os.ReadFile(filepath.Join(n.interfaces, nic.Tap, "statistics", "rx_packets"))
+		return err != nil || string(received) != "0\n"
+	})
 }
 
 // allowed returns an error that says how to let the agent read the files, if it may not. It opens one, because listing them proves nothing:

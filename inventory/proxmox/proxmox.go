@@ -47,7 +47,7 @@ var (
 func (c *Config) Open(n inventory.Node) (inventory.Driver, error) {
 	files := node{
 		dir: cmp.Or(c.Dir, DefaultDir), sockets: "/proc/self/net/unix", prefix: cmp.Or(c.Prefix, DefaultPrefix),
-		devices: inventory.PCIDevices, ownerTag: c.OwnerTag,
+		devices: inventory.PCIDevices, interfaces: "/sys/class/net", ownerTag: c.OwnerTag,
 	}
 	if !filepath.IsAbs(files.dir) {
 		return nil, fmt.Errorf("proxmox inventory: dir: %q is not an absolute path", files.dir)
