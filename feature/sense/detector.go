@@ -35,7 +35,7 @@ type detector struct {
 	left     map[string]*habit    // of VMs that have moved to other nodes, until takeLeft
 	open     map[[2]string]*open  // by VM and kind
 	budget   budget
-	// discarded has, for each VM that is attacked, the packets to it that were discarded by blocks in the last second.
+	// discarded has, for each VM that is attacked or has a gate, the packets to it that were discarded by blocks in the last second.
 	discarded map[string]discarded
 }
 
@@ -83,17 +83,14 @@ func (d *detector) look(now time.Time, stepped bool, traffic map[string]moment) 
 		}
 		h.rest(min(1, d.passed-passed-h.at))
 		h.at = d.passed
-		ceilings, own := d.ceilings[vm]
-		if !own {
-			ceilings = d.ceilings[""]
-		}
-		for _, f := range judge(d.rules, ceilings, h, &m, passed) {
+		for _, f := range judge(d.rules, d.ceilingsOf(vm), h, &m, passed) {
 			d.track(now, view, vm, f, &m, adopt)
 		}
 	}
 	if !stepped {
 		return d.least
 	}
+	d.trackGated(now, view, traffic, adopt)
 	for vm := range d.habits {
 		if _, counted := traffic[vm]; counted {
 			continue
@@ -121,6 +118,13 @@ func (d *detector) look(now time.Time, stepped bool, traffic map[string]moment) 
 	}
 	d.wakeIfDue()
 	return d.least
+}
+
+func (d *detector) ceilingsOf(vm string) []float64 {
+	if own, found := d.ceilings[vm]; found {
+		return own
+	}
+	return d.ceilings[""]
 }
 
 func (d *detector) readCeilings(view *fsm.View) {

@@ -2,9 +2,12 @@ package sense
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"sync"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -15,6 +18,7 @@ type discarded struct {
 	limited amount // by rate limits, which discard a share of all packets
 	cut     amount // by other blocks, which discard all packets that match them
 	both    amount // by blocks in both directions; includes what the VM sends
+	gated   amount // the part of cut that gates have discarded
 }
 
 type amount struct{ packets, bytes float64 }
@@ -51,50 +55,128 @@ func (s *discarded) of(o *open, r *rule, m *moment, passed float64) float64 {
 // remainder says when an attack that does not reach the VM has ended: when it falls below its peak divided by this number.
 const remainder = 10
 
+// askDiscarded asks a node what it has discarded of the packets of some VMs. Packets to a VM in another subnet pass its home node first,
+// and blocks there keep them from the VM's own node.
+const askDiscarded fsm.Question[[]string, map[string][]feature.Discarded] = "discarded"
+
+// Discarded answers askDiscarded. A VM whose numbers can't be read now is left out.
+func (d *detector) Discarded(ctx context.Context, vms []string) *map[string][]feature.Discarded {
+	all := map[string][]feature.Discarded{}
+	for _, vm := range vms {
+		if list, err := d.node.Discarded(ctx, vm); err == nil {
+			all[vm] = list
+		}
+	}
+	return &all
+}
+
+// discardCounter is the count of a VM's discarded packets on one node.
+type discardCounter struct{ vm, node string }
+
+// discardReading is the value of a counter, and its rate since the reading before.
+type discardReading struct {
+	at        time.Time
+	all, rate discarded
+}
+
+// staleReading is how long the last rate of a counter stays in use while its node does not answer.
+const staleReading = 5 * step
+
 // readDiscarded reads once a second how many packets to attacked VMs were discarded, until ctx ends. It is a loop of its own, because
 // judging must not wait for the answers.
 func (d *detector) readDiscarded(ctx context.Context) error {
 	if d.node.Discarded == nil {
 		return nil
 	}
-	type reading struct {
-		at  time.Time
-		all discarded
-	}
-	before := map[string]reading{}
+	readings := map[discardCounter]discardReading{}
 	for loop.Sleep(ctx, step) {
-		now := map[string]reading{}
-		for _, vm := range d.attacked() {
-			list, err := d.node.Discarded(ctx, vm)
-			if err != nil {
-				continue // the next round tries again
-			}
-			latest := reading{at: time.Now()}
-			for _, c := range list {
-				to := &latest.all.cut
-				switch {
-				case c.Direction == fsm.Out:
-					continue
-				case c.Direction == fsm.Both:
-					to = &latest.all.both
-				case c.Kind == fsm.Limit:
-					to = &latest.all.limited
-				}
-				to.add(float64(c.Packets), float64(c.Bytes))
-			}
-			now[vm] = latest
-		}
-		d.mu.Lock()
-		clear(d.discarded)
-		for vm, latest := range now {
-			if previous, known := before[vm]; known {
-				d.discarded[vm] = latest.all.since(&previous.all, latest.at.Sub(previous.at).Seconds())
-			}
-		}
-		d.mu.Unlock()
-		before = now
+		d.readOnce(ctx, readings)
 	}
 	return nil
+}
+
+// readOnce updates the readings, and sets d.discarded from them.
+func (d *detector) readOnce(ctx context.Context, readings map[discardCounter]discardReading) {
+	ctx, cancel := context.WithTimeout(ctx, step)
+	defer cancel()
+	var mu sync.Mutex // guards readings
+	var asked sync.WaitGroup
+	for node, vms := range d.counters() {
+		asked.Go(func() {
+			answer := d.discardedOn(ctx, node, vms)
+			mu.Lock()
+			defer mu.Unlock()
+			for vm, list := range answer {
+				latest := discardReading{at: time.Now(), all: sumOf(list)}
+				if previous, known := readings[discardCounter{vm, node}]; known {
+					latest.rate = latest.all.since(&previous.all, latest.at.Sub(previous.at).Seconds())
+				}
+				readings[discardCounter{vm, node}] = latest
+			}
+		})
+	}
+	asked.Wait()
+	maps.DeleteFunc(readings, func(_ discardCounter, r discardReading) bool { return time.Since(r.at) > staleReading })
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	clear(d.discarded)
+	for c, r := range readings {
+		sum := d.discarded[c.vm]
+		sum.limited.add(r.rate.limited.packets, r.rate.limited.bytes)
+		sum.cut.add(r.rate.cut.packets, r.rate.cut.bytes)
+		sum.both.add(r.rate.both.packets, r.rate.both.bytes)
+		sum.gated.add(r.rate.gated.packets, r.rate.gated.bytes)
+		d.discarded[c.vm] = sum
+	}
+}
+
+// counters returns, by node, the VMs whose discarded packets count: those here that are attacked or have a gate.
+func (d *detector) counters() map[string][]string {
+	view, vms := d.node.View(), d.attacked()
+	for vm := range view.VMsOn(d.node.ID) {
+		if view.CountActive() > 0 && gateRate(view, vm) > 0 && !slices.Contains(vms, vm.ID) {
+			vms = append(vms, vm.ID)
+		}
+	}
+	if len(vms) == 0 {
+		return nil
+	}
+	byNode := map[string][]string{d.node.ID: vms}
+	for _, l := range feature.LinksOf(view) {
+		if l.Away.Node == d.node.ID && slices.Contains(vms, l.VM) && !slices.Contains(byNode[l.Home.Node], l.VM) {
+			byNode[l.Home.Node] = append(byNode[l.Home.Node], l.VM)
+		}
+	}
+	return byNode
+}
+
+func (d *detector) discardedOn(ctx context.Context, node string, vms []string) map[string][]feature.Discarded {
+	if node == d.node.ID {
+		return *d.Discarded(ctx, vms)
+	}
+	report, err := d.node.Ask(ctx, node, askDiscarded.Ask(vms))
+	if answer := askDiscarded.Answer(&report); err == nil && answer != nil {
+		return *answer
+	}
+	return nil // the next round tries again
+}
+
+func sumOf(list []feature.Discarded) (sum discarded) {
+	for _, c := range list {
+		to := &sum.cut
+		switch {
+		case c.Direction == fsm.Out:
+			continue
+		case c.Direction == fsm.Both:
+			to = &sum.both
+		case c.Kind == fsm.Limit:
+			to = &sum.limited
+		case c.Kind == fsm.Gate:
+			sum.gated.add(float64(c.Packets), float64(c.Bytes))
+		}
+		to.add(float64(c.Packets), float64(c.Bytes))
+	}
+	return sum
 }
 
 // since returns the discarded amounts per second since an earlier reading. If an amount has fallen, a block has ended, and its packets are
@@ -106,7 +188,7 @@ func (s *discarded) since(earlier *discarded, seconds float64) discarded {
 		}
 		return amount{(now.packets - earlier.packets) / seconds, (now.bytes - earlier.bytes) / seconds}
 	}
-	return discarded{each(s.limited, earlier.limited), each(s.cut, earlier.cut), each(s.both, earlier.both)}
+	return discarded{each(s.limited, earlier.limited), each(s.cut, earlier.cut), each(s.both, earlier.both), each(s.gated, earlier.gated)}
 }
 
 // attacked returns the VMs here that are attacked.

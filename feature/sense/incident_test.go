@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -306,6 +307,59 @@ func TestAnIncidentLivesAsLongAsTheAttack(t *testing.T) {
 			t.Errorf("%s: tried %.0f, got through %.0f", c.name, course.Values[last], course.Passed[last])
 		}
 	}
+}
+
+// TestAFloodAtAGateIsAnIncident: the VM gets only what its gate lets through.
+func TestAFloodAtAGateIsAnIncident(t *testing.T) {
+	syns := count.Counts{In: count.Direction{Packets: 100, TCPNew: 100, Bytes: 6000}}
+	for name, c := range map[string]struct {
+		passes count.Counts
+		gated  float64
+		want   string
+	}{
+		"SYN flood":          {syns, 4_400, "syn_flood on n1, goes on"},
+		"a busy moment":      {syns, 300, ""},
+		"nothing of it fits": {website(20), 400_000, "flood_in on n1, goes on"},
+	} {
+		fleet := apitest.New(t)
+		fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")
+		fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Gate})
+		w := watch(fleet, "n1", time.Unix(1_700_000_000, 0))
+		w.guests["vm-1"] = []string{"tap0"}
+		w.has(t, 5, c.passes)
+		w.detector.discarded["vm-1"] = discarded{cut: amount{packets: c.gated}, gated: amount{packets: c.gated}}
+		w.has(t, 300, c.passes)
+		if got := summary(fleet); !strings.Contains(got, c.want) || c.want == "" && got != "" || strings.Count(got, " on n1") > 1 {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// TestTheHomeNodeDiscardsToo: the gate of a VM in another subnet stands on its home node as well.
+func TestTheHomeNodeDiscardsToo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fleet, began := apitest.New(t, "home"), time.Now()
+		fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")
+		fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Gate})
+		link := feature.Link{VM: "vm-1", Home: feature.LinkEnd{Node: "home"}, Away: feature.LinkEnd{Node: "n1"}}
+		fleet.Apply(feature.PutObject(feature.ObjectLink, "7", link, 0))
+		node := func(id string, rate float64) *detector {
+			return newDetector(feature.Node{ID: id, View: fleet.View, Ask: fleet.Ask,
+				Discarded: func(context.Context, string) ([]feature.Discarded, error) {
+					return []feature.Discarded{{Kind: fsm.Gate, Direction: fsm.In, Packets: uint64(rate * time.Since(began).Seconds())}}, nil
+				}}, nil)
+		}
+		topic, answer := askDiscarded.By(node("home", 4_400).Discarded)
+		fleet.Peers["home"].Answers = map[string]fsm.Answerer{topic: answer}
+		d, readings := node("n1", 10), map[discardCounter]discardReading{}
+		for i, want := range []float64{0, 4_410, 4_410} {
+			fleet.Set(func() { fleet.Peers["home"].Down = i == 2 }) // one lost answer must not end the incident
+			time.Sleep(step)
+			if d.readOnce(t.Context(), readings); d.discarded["vm-1"].gated.packets != want {
+				t.Errorf("reading %d: %+v, want %.0f packets a second", i, d.discarded, want)
+			}
+		}
+	})
 }
 
 // TestABlockEndsDuringAnAttack: the number of packets that all blocks together have discarded falls then. What the remaining blocks have

@@ -82,6 +82,7 @@ func New() feature.Feature {
 		add(askPackets.By(e.Packets))
 		add(askPast.By(p.Answer))
 		add(askIncident.By(d.Current))
+		add(askDiscarded.By(d.Discarded))
 		add(askArrived.By(m.Take))
 		add(askSums.By(total.Answer))
 		return feature.Parts{

@@ -1,0 +1,57 @@
+package sense
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// gateRate returns how many packets of new connections the gate of a VM lets through in a second, 0 if the VM has no gate.
+func gateRate(view *fsm.View, vm *fsm.VM) (lowest uint64) {
+	for _, b := range view.Holding(vm) {
+		if rate := cmp.Or(b.Rate.Packets, fsm.DefaultGateRate); b.Kind == fsm.Gate && (lowest == 0 || rate < lowest) {
+			lowest = rate
+		}
+	}
+	return lowest
+}
+
+// behindGate returns the rule that applies to a VM if the packets that its gate discards are counted, too. The gate lets the flood through
+// up to its rate, so those packets show its kind. If they show none, it is a flood of any packets.
+func behindGate(all []rule, ceilings []float64, m *moment, gated amount, rate uint64) (f finding, applies bool) {
+	f.rule = slices.IndexFunc(all, func(r rule) bool { return !r.FromVM && !r.whole })
+	most := min(fewPackets, float64(rate)/2)
+	for i := range all {
+		if r := &all[i]; !r.FromVM && r.whole && !r.mbit && m.whole && r.measure(m) > most {
+			f.rule, most = i, r.measure(m)
+		}
+	}
+	f.value, f.limit = all[f.rule].measure(m)+gated.packets, ceilings[f.rule]
+	return f, f.limit > 0 && f.value >= f.limit
+}
+
+// trackGated begins incidents for floods that gates keep from their VMs. The caller holds mu.
+func (d *detector) trackGated(now time.Time, view *fsm.View, traffic map[string]moment, adopt func()) {
+	for id, s := range d.discarded {
+		m, here := traffic[id]
+		vm, known := view.VM(id)
+		if !here || !known || s.gated.packets == 0 || d.underAttack(id) {
+			continue
+		}
+		if f, applies := behindGate(d.rules, d.ceilingsOf(id), &m, s.gated, gateRate(view, vm)); applies {
+			if adopt(); !d.underAttack(id) { // it may have begun on another node, as another kind
+				d.track(now, view, id, f, &m, adopt)
+			}
+		}
+	}
+}
+
+// underAttack reports whether a VM has an incident of packets to it that has not ended. The caller holds mu.
+func (d *detector) underAttack(vm string) bool {
+	return slices.ContainsFunc(d.rules, func(r rule) bool {
+		o := d.open[[2]string{vm, r.ID}]
+		return !r.FromVM && o != nil && o.record.Ended == nil
+	})
+}
