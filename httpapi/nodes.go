@@ -2,8 +2,10 @@ package httpapi
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -100,6 +102,15 @@ type retireInput struct {
 }
 
 func (s *Server) retireNode(ctx context.Context, in *retireInput) (*objectOutput[wire.Node], error) {
+	if vms := s.opts.NeededBy(s.opts.Backend.View())[in.ID]; len(vms) > 0 && !in.Body.Force {
+		const shown = 5
+		named := strings.Join(vms[:min(len(vms), shown)], ", ")
+		if len(vms) > shown {
+			named += fmt.Sprintf(" and %d more", len(vms)-shown)
+		}
+		return nil, Refuse(wire.CodeConflict, "VMs on other nodes reach their network through %s: %s. Drain it so that another node takes over, "+
+			"migrate them home, or use force if the node is gone for good", in.ID, named)
+	}
 	return s.leave(ctx, in.WriteInput, in.ID, fsm.RetireNode{ID: in.ID, Force: in.Body.Force})
 }
 

@@ -54,7 +54,7 @@ func (c *NodeUndrainCmd) Run(ctx context.Context, g *Globals, api *client.Client
 // NodeRetireCmd ends a node's membership.
 type NodeRetireCmd struct {
 	ID    string `arg:"" help:"Id of the node. It can never be used again."`
-	Force bool   `help:"Also if it was not drained: for a node that is gone for good."`
+	Force bool   `help:"Also if it was not drained, or VMs on other nodes need it: for a node that is gone for good."`
 	Key   string `sets:"Idempotency-Key" placeholder:"KEY" help:"Idempotency key."`
 }
 

@@ -86,7 +86,7 @@ type Certificate struct {
 
 // RetireRequest ends a node's membership.
 type RetireRequest struct {
-	Force bool `json:"force,omitempty" doc:"Also if it was not drained: for a node that is gone for good"`
+	Force bool `json:"force,omitempty" doc:"Also if it was not drained, or VMs on other nodes need it: for a node that is gone for good"`
 }
 
 // SettleRequest allows the nodes to delete blocks that are in their kernels but, after a recovery, not in the replicated state.
