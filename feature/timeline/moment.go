@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -16,21 +15,24 @@ import (
 type Moment struct {
 	ID     string       `json:"id" doc:"Number of its record in the audit"`
 	At     time.Time    `json:"at"`
-	Type   string       `json:"type" enum:"incident_began,incident_ended,block_set,block_agreed,block_started,block_changed,block_lifted,block_ended,vm_new,vm_moved,vm_lost,vm_gone,problem,login"`
+	Type   string       `json:"type" enum:"incident_began,incident_ended,block_set,block_agreed,block_started,block_changed,block_lifted,block_ended,vm_new,vm_moved,vm_lost,vm_gone,problem,login,policy,second_address,dns,takeover"`
 	Actor  string       `json:"actor,omitempty" doc:"Who did it"`
 	VM     string       `json:"vm,omitempty" doc:"Id of the VM"`
 	Name   string       `json:"name,omitempty" doc:"Name of the VM"`
 	Block  string       `json:"block,omitempty" doc:"Id of the block"`
 	Target *wire.Target `json:"target,omitempty" doc:"Of the block"`
-	Kind   string       `json:"kind,omitempty" doc:"Of the block or the incident"`
+	Kind   string       `json:"kind,omitempty" doc:"Of the block or the incident. For a policy: proposed, acting, stopped or refused"`
 	Reason string       `json:"reason,omitempty" doc:"Of the block"`
 	Note   string       `json:"note,omitempty" hide:"viewer,billing" doc:"Of the block"`
 	// Incident is the id of the incident.
 	Incident string `json:"incident,omitempty"`
 	Node     string `json:"node,omitempty" doc:"Node where it happened, or to which the VM moved"`
-	Before   string `json:"before,omitempty" doc:"Node on which the VM was before"`
+	Before   string `json:"before,omitempty" doc:"Node on which the VM was before, or from which another has taken over"`
 	From     string `json:"from,omitempty" doc:"Address from which somebody logged in"`
 	Text     string `json:"text,omitempty" doc:"Of a problem"`
+	Policy   string `json:"policy,omitempty" doc:"Name of the policy"`
+	Step     int    `json:"step,omitempty" doc:"How many steps of the policy are taken"`
+	Address  string `json:"address,omitempty" doc:"The VM's second address. For dns it is missing if the name leads to the VM's own address again"`
 
 	seq     uint64
 	account string        // of an incident that is about all VMs of an account together
@@ -79,9 +81,11 @@ type change struct {
 // moment returns the moment that a record of the audit describes. counts is false if it does not belong in the answer.
 func (w *walk) moment(r head, line []byte) (m Moment, counts bool) {
 	group, _, _ := strings.Cut(r.Action, ".")
-	isIncident := r.Action == "object.put" && strings.HasPrefix(r.Object, incident.Object+"/")
+	kind, id, _ := strings.Cut(r.Object, "/")
+	ofObject := readerOf(kind)
+	isObject := r.Action == "object.put" && ofObject != nil
 	isLogin := r.Action == "session.login" && w.logins
-	if r.Time.After(w.until) || !isIncident && !isLogin && group != "block" && group != "vm" && r.Action != "incident.report" {
+	if r.Time.After(w.until) || !isObject && !isLogin && group != "block" && group != "vm" && r.Action != "incident.report" {
 		return m, false
 	}
 	var c change
@@ -90,8 +94,8 @@ func (w *walk) moment(r head, line []byte) (m Moment, counts bool) {
 	}
 	m = Moment{ID: strconv.FormatUint(r.Seq, 10), At: r.Time, Actor: r.Actor, seq: r.Seq}
 	switch {
-	case isIncident:
-		m.ofIncident(strings.TrimPrefix(r.Object, incident.Object+"/"), &c)
+	case isObject:
+		ofObject(&m, id, &c)
 	case group == "block":
 		m.ofBlock(r, &c)
 	case group == "vm":
@@ -139,27 +143,5 @@ func (m *Moment) ofVM(r head, c *change) {
 		m.Type = "vm_gone"
 	case c.Before.Node != "" && c.Before.Node != after.Node:
 		m.Type, m.Before = "vm_moved", c.Before.Node
-	}
-}
-
-// ofIncident describes the beginning and the end of an incident. Changes in between are left out; the incident's page has them.
-func (m *Moment) ofIncident(id string, c *change) {
-	read := func(s *state) (i incident.Incident, ok bool) {
-		return i, s != nil && json.Unmarshal([]byte(s.Data), &i) == nil
-	}
-	after, ok := read(c.After)
-	before, known := read(c.Before)
-	if !ok {
-		return
-	}
-	m.Incident, m.VM, m.Name, m.Kind, m.Node, m.Actor = id, after.VM, after.Name, after.Kind, after.Node, ""
-	if after.VM == "" {
-		m.Name, m.account = after.Whom(), after.Owner
-	}
-	switch {
-	case !known:
-		m.Type = "incident_began"
-	case before.Ended == nil && after.Ended != nil:
-		m.Type = "incident_ended"
 	}
 }

@@ -88,6 +88,30 @@ func (b *bed) incident(id string, i incident.Incident) {
 	b.Apply(fsm.PutObject{Kind: incident.Object, ID: id, Data: string(data)})
 }
 
+func TestTheAnswerToAnAttackIsTold(t *testing.T) {
+	b := newBed(t)
+	const link = `{"vm":"vm-1","away":{"node":"n4"},`
+	for _, o := range [][3]string{
+		{"answer", "i1", `{"vm":"vm-1","policy":"floods","state":"proposed"}`},
+		{"answer", "i1", `{"vm":"vm-1","policy":"floods","state":"acting","taken":1}`},
+		{"answer", "i1", `{"vm":"vm-1","policy":"floods","state":"acting","taken":1,"until":"2030-01-01T00:00:00Z"}`},
+		{"move", "vm-1", `{"state":"done"}`},
+		{"link", "7", link + `"home":{"node":"n1"}}`},
+		{"link", "7", link + `"home":{"node":"n1"},"second":{"address":"198.51.100.64"}}`},
+		{"move", "vm-1", `{"state":"done","second":"198.51.100.64"}`},
+		{"link", "8", link + `"home":{"node":"n2"},"second":{"address":"198.51.100.64"}}`},
+		{"link", "8", link + `"home":{"node":"n2"},"second":{"address":"198.51.100.64"},"replaces":"n1"}`},
+		{"move", "vm-1", `{"state":"done"}`},
+	} {
+		b.Apply(fsm.PutObject{Kind: o[0], ID: o[1], Data: o[2]})
+	}
+	got, _ := b.get("vm=web", "root")
+	const want = "vm_new web n1, policy web i1, policy web i1, second_address web n4, dns web, takeover web n1 n2, dns web"
+	if summary(got) != want || got.Items[0].Address != "" || got.Items[2].Address != "198.51.100.64" || got.Items[4].Step != 1 {
+		t.Errorf("%s\nwant %s\n%+v", summary(got), want, got.Items)
+	}
+}
+
 func TestTheNightIsTold(t *testing.T) {
 	b := newBed(t)
 	began := time.Now().UTC()

@@ -8,5 +8,8 @@ export const en = {
     gate: 'gets a gate: new connections are limited' } satisfies Record<Kind, string> as Record<string, string>,
   agreed: 'will be blocked', changed: (id: string) => `block ${id} is changed`, lifted: (id: string) => `is no longer blocked by ${id}`, ended: (id: string) => `is no longer blocked by ${id}, as agreed`,
   began: (kind: string) => `– ${kind} begins`, over: (kind: string) => `– ${kind} is over`,
+  policy: (name: string, state: string, step: number) => `– policy ${name} ${{ proposed: 'is proposed', stopped: 'is stopped', refused: 'is refused' }[state] ?? `takes step ${step}`}`,
+  second: (address: string, node: string) => `gets the second address ${address} on ${node}`, dns: (address: string) => `– its DNS name leads to ${address || 'its own address again'}`,
+  takeover: (from: string, to: string) => `reaches its home segment through ${to} instead of ${from}`,
   appeared: (node: string) => `appeared on ${node}`, moved: (from: string, to: string) => `moved from ${from} to ${to}`, lost: (node: string) => `is lost with ${node}`, gone: 'is deleted', login: (from: string) => `logged in from ${from}`,
 };

@@ -8,6 +8,9 @@ const ru: typeof en = {
     gate: 'новые соединения ограничены' },
   agreed: 'блокировка запланирована', changed: (id) => `блокировка ${id} изменена`, lifted: (id) => `блокировка ${id} снята`, ended: (id) => `блокировка ${id} закончилась, как назначено`,
   began: (kind) => `начало: ${kind}`, over: (kind) => `конец: ${kind}`,
+  policy: (name, state, step) => `политика ${name}: ${{ proposed: 'предложена', stopped: 'остановлена', refused: 'отклонена' }[state] ?? `шаг ${step}`}`,
+  second: (address, node) => `второй адрес ${address} на ${node}`, dns: (address) => `имя в DNS ведёт на ${address || 'её собственный адрес'}`,
+  takeover: (from, to) => `связь с домашним сегментом через ${to} вместо ${from}`,
   appeared: (node) => `новая машина на ${node}`, moved: (from, to) => `переезд с ${from} на ${to}`, lost: (node) => `потеряна вместе с ${node}`, gone: 'удалена', login: (from) => `вход с адреса ${from}`,
 };
 export default ru;

@@ -31,6 +31,14 @@ export function sentenceOf(m: Moment): Sentence {
       return line('siren', 'bad', x.began(kindName(m.kind ?? '')), incident);
     case 'incident_ended':
       return line('siren', 'ok', x.over(kindName(m.kind ?? '')), incident);
+    case 'policy':
+      return line('siren', m.kind === 'acting' ? 'blocked' : 'pending', x.policy(visible(m.policy ?? '', 40), m.kind ?? '', m.step ?? 0), incident);
+    case 'second_address':
+      return line('move', 'move', x.second(m.address ?? '', node(m.node)));
+    case 'dns':
+      return line('move', 'move', x.dns(m.address ?? ''));
+    case 'takeover':
+      return line('move', 'warn', x.takeover(node(m.before), node(m.node)));
     case 'vm_new':
       return line('vms', 'muted', x.appeared(node(m.node)));
     case 'vm_moved':

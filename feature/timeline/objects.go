@@ -1,0 +1,111 @@
+package timeline
+
+import (
+	"encoding/json"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
+)
+
+// readerOf returns the method that describes changes of a kind of object of another feature, nil if they are not in the time line.
+func readerOf(kind string) func(m *Moment, id string, c *change) {
+	switch kind {
+	case incident.Object:
+		return (*Moment).ofIncident
+	case feature.ObjectAnswer:
+		return (*Moment).ofAnswer
+	case feature.ObjectLink:
+		return (*Moment).ofLink
+	case "move":
+		return (*Moment).ofMove
+	}
+	return nil
+}
+
+// read decodes an object of a feature.
+func read[T any](s *state) (object T, ok bool) {
+	ok = s != nil && json.Unmarshal([]byte(s.Data), &object) == nil
+	return object, ok
+}
+
+// ofIncident describes the beginning and the end of an incident. Changes in between are left out; the incident's page has them.
+func (m *Moment) ofIncident(id string, c *change) {
+	after, ok := read[incident.Incident](c.After)
+	before, known := read[incident.Incident](c.Before)
+	if !ok {
+		return
+	}
+	m.Incident, m.VM, m.Name, m.Kind, m.Node, m.Actor = id, after.VM, after.Name, after.Kind, after.Node, ""
+	if after.VM == "" {
+		m.Name, m.account = after.Whom(), after.Owner
+	}
+	switch {
+	case !known:
+		m.Type = "incident_began"
+	case before.Ended == nil && after.Ended != nil:
+		m.Type = "incident_ended"
+	}
+}
+
+// ofAnswer describes what a policy does about an incident: each step, and that it is only proposed, stopped or refused.
+func (m *Moment) ofAnswer(id string, c *change) {
+	type answer struct {
+		VM      string `json:"vm"`
+		Account string `json:"account"`
+		Policy  string `json:"policy"`
+		State   string `json:"state"`
+		Taken   int    `json:"taken"`
+		By      string `json:"by"`
+	}
+	after, _ := read[answer](c.After)
+	before, _ := read[answer](c.Before)
+	switch after.State {
+	case "acting":
+		if after.Taken <= before.Taken {
+			return
+		}
+		m.Step = after.Taken
+	case "proposed", "stopped", "refused":
+		if after.State == before.State {
+			return
+		}
+	default:
+		return
+	}
+	m.Type, m.Incident, m.VM, m.Kind, m.Policy, m.Actor = "policy", id, after.VM, after.State, after.Policy, after.By
+	if after.VM == "" {
+		m.Name, m.account = after.Account, after.Account
+	}
+}
+
+// ofLink describes a takeover, and that a VM gets a second address. Both are written into a link that exists already.
+func (m *Moment) ofLink(_ string, c *change) {
+	type link struct {
+		feature.Link
+		Replaces string `json:"replaces"`
+		Second   struct {
+			Address string `json:"address"`
+		} `json:"second"`
+	}
+	after, _ := read[link](c.After)
+	before, existed := read[link](c.Before)
+	m.VM, m.Actor = after.VM, ""
+	switch {
+	case !existed:
+	case after.Replaces != "" && before.Replaces == "":
+		m.Type, m.Node, m.Before = "takeover", after.Home.Node, after.Replaces
+	case after.Second.Address != "" && after.Second != before.Second:
+		m.Type, m.Node, m.Address = "second_address", after.Away.Node, after.Second.Address
+	}
+}
+
+// ofMove describes that the DNS name of a VM leads to another address.
+func (m *Moment) ofMove(vm string, c *change) {
+	type move struct {
+		Second string `json:"second"`
+	}
+	after, _ := read[move](c.After)
+	if before, _ := read[move](c.Before); after != before {
+		m.Type, m.VM, m.Address, m.Actor = "dns", vm, after.Second, ""
+	}
+}
