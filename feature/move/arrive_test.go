@@ -12,7 +12,7 @@ func TestNoLinkAtHome(t *testing.T) {
 	l.Spares = []Home{{End: End{Node: "c"}, Bridge: "br0"}}
 	for _, node := range []string{"a", "c"} {
 		m := &mover{node: feature.Node{ID: node}}
-		if err := m.join(t.Context(), &l, feature.Guest{ID: "web"}); err != nil || l.number != 7 || l.Away.Node != "b" {
+		if err := m.join(t.Context(), &l, feature.Guest{ID: "web"}, &outcome{}); err != nil || l.number != 7 || l.Away.Node != "b" {
 			t.Errorf("%s: %v, link %+v", node, err, l)
 		}
 	}

@@ -106,6 +106,7 @@ func plan(view *fsm.View, vm *fsm.VM, to string, now time.Time) (move Move, revi
 
 type vmCommands struct {
 	Move moveCmd `cmd:"" help:"Migrate a running VM to another node, by its hypervisor."`
+	Home homeCmd `cmd:"" help:"Connect a VM with the segment of another node by a link, or end its link."`
 }
 
 type moveCmd struct {

@@ -24,6 +24,7 @@ type fakeHypervisor struct {
 	f        *apitest.Fleet
 	fail     error
 	hangs    bool  // a migration ends only when its context does
+	queues   bool  // it reports success, and the VM stays
 	problems error // returned after a VM has migrated
 }
 
@@ -34,7 +35,7 @@ func (h *fakeHypervisor) Migrate(ctx context.Context, vm string, to *fsm.Node) e
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	if h.fail != nil {
+	if h.fail != nil || h.queues {
 		return h.fail
 	}
 	for _, node := range []string{to.ID, "n1"} {
@@ -141,6 +142,7 @@ func TestEachMoveEnds(t *testing.T) {
 		"restart, the VM is still here":     {state: moveMigrating, age: time.Minute, runsOn: "n1", want: "the VM has not arrived"},
 		"a start long after the request":    {state: moveAsked, age: time.Hour, runsOn: "n1", want: "n1 did not begin within 5m0s"},
 		"an error after the arrival":        {state: moveAsked, runsOn: "n1", host: fakeHypervisor{problems: errors.New("migration problems")}},
+		"success, and the VM is still here": {state: moveAsked, runsOn: "n1", host: fakeHypervisor{queues: true}, want: "has not arrived"},
 		"a migration without an end":        {state: moveAsked, runsOn: "n1", host: fakeHypervisor{hangs: true}, want: "not finished after 1h"},
 	} {
 		t.Run(name, func(t *testing.T) {

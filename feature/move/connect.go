@@ -32,6 +32,9 @@ func (m *mover) connect(ctx context.Context, l *numbered) error {
 	if m.works(l.number) {
 		return nil
 	}
+	if err := m.passesFirewall(ctx, l); err != nil {
+		return err
+	}
 	return m.test(ctx, l)
 }
 
@@ -48,7 +51,7 @@ func (m *mover) store(ctx context.Context, l *numbered) error {
 			return fmt.Errorf("the addresses for links must be of one kind, IPv4 or IPv6, but %s has %v and %s has %v: set address in [move]",
 				l.Home.Node, l.Home.Address, m.node.ID, address)
 		}
-		l.Away = End{Node: m.node.ID, Address: address}
+		l.Away, l.Replaces = End{Node: m.node.ID, Address: address}, ""
 		if l.number, err = m.freeNumber(); err != nil {
 			return err
 		}
@@ -69,6 +72,23 @@ func (m *mover) put(ctx context.Context, l *numbered, ifRevision uint64) error {
 	return errors.Join(err, refusal(res.Err))
 }
 
+// amendLink changes a link as the state has it now. It tries again if another change comes between, and does nothing if the link is gone.
+func (m *mover) amendLink(ctx context.Context, number uint32, change func(*Link)) (err error) {
+	for range rounds {
+		found := of(stored(m.node.View()), func(l *numbered) bool { return l.number == number })
+		if len(found) == 0 {
+			return nil
+		}
+		l := &found[0]
+		change(&l.Link)
+		err = m.commit(ctx, feature.PutObject(Object, l.id(), l.Link, l.revision))
+		if _, refused := errors.AsType[*fsm.Error](err); !refused || !loop.Sleep(ctx, hearTime) {
+			break
+		}
+	}
+	return err
+}
+
 func refusal(e *fsm.Error) error {
 	if e == nil {
 		return nil
@@ -81,13 +101,13 @@ const againPause = 10 * time.Millisecond
 
 // test returns nil once frames pass the link in both directions.
 func (m *mover) test(ctx context.Context, l *numbered) error {
-	socket, err := listen()
+	socket, err := listen(etherType, false)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = socket.Close() }()
-	for {
-		heard, err := m.hearOnce(ctx, socket, l.entry(), m.segment(l.number))
+	for last := error(nil); ; {
+		heard, err := m.hearOnce(ctx, socket, l.entry(), endOf(l.number))
 		if heard {
 			if err = m.heardAtHome(ctx, l); err == nil {
 				m.setWorks(l.number)
@@ -96,8 +116,11 @@ func (m *mover) test(ctx context.Context, l *numbered) error {
 		} else if err == nil {
 			err = l.nothingArrivesHere()
 		}
+		if last == nil || ctx.Err() == nil { // the end of the time is not the reason
+			last = err
+		}
 		if !loop.Sleep(ctx, againPause) {
-			return err
+			return last
 		}
 	}
 }

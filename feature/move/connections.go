@@ -62,7 +62,7 @@ func (m *mover) copyConnections(ctx context.Context) error {
 			}
 		}
 		for _, l := range stored(view) {
-			if l.Home.Node == m.node.ID && now.Sub(l.changed) < lastMoment { // this node may have taken over
+			if l.Home.Node == m.node.ID && (now.Sub(l.changed) < lastMoment || leftLately(view, &l, now)) { // this node may have taken over
 				round.Go(func() { m.copy(limited, l.VM, l.Away.Node, false) })
 			}
 		}
@@ -71,6 +71,18 @@ func (m *mover) copyConnections(ctx context.Context) error {
 		pause = max(copyInterval, time.Since(began)) // many connections must not keep both nodes busy
 	}
 	return nil
+}
+
+// leftLately reports whether the VM of a link has just migrated from its home node. Proxmox VE then deletes the VM's entries there,
+// although its packets go on passing that node.
+func leftLately(view *fsm.View, l *numbered, now time.Time) bool {
+	const longest = 5 * time.Minute // the source's QEMU ends first, which may wait for fstrim or a SPICE client
+	vm, known := view.VM(l.VM)
+	if !known || vm.Node != l.Away.Node || vm.Migration == nil || vm.Migration.From != l.Home.Node {
+		return false
+	}
+	age := now.Sub(vm.Migration.ChangedAt)
+	return vm.Migration.Phase == fsm.MigrationLive && age < longest || vm.Migration.Phase == fsm.MigrationSettled && age < lastMoment
 }
 
 // copyFirst copies a guest's connections once before it arrives. A quick migration could otherwise end before the first round of

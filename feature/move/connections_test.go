@@ -63,8 +63,8 @@ func TestConnectionsAreCopiedBeforeAGuestArrives(t *testing.T) {
 				f.Peers["a"].Answers, f.Peers["a"].Hangs = map[string]fsm.Answerer{topic: answer}, c.sourceHangs
 				added, log := &addedConnections{}, slog.New(slog.DiscardHandler)
 				m := &mover{
-					node:    feature.Node{ID: "b", View: f.View, Ask: f.Ask, Links: links.New(log), Connections: added, Log: log},
-					settled: map[string]bool{}, busy: map[string]bool{},
+					node:     feature.Node{ID: "b", View: f.View, Ask: f.Ask, Links: links.New(log), Connections: added, Log: log},
+					outcomes: map[string]outcome{}, busy: map[string]bool{},
 				}
 				m.free = sync.NewCond(&m.mu)
 

@@ -23,13 +23,31 @@ type VMLinks struct {
 	Links []VMLink `json:"links" nullable:"false" doc:"One for each of its home segments, if it runs outside of them"`
 	Stuck string   `json:"stuck,omitempty" hide:"quotes" doc:"Why the VM would lose its connections if it migrated to another subnet now"`
 	Moved *Move    `json:"moved,omitempty" doc:"Its last move by Palisade"`
+	// Unlinked and Kept are about interfaces without a link.
+	Unlinked []VMUnlinked `json:"unlinked,omitempty" doc:"Interfaces that got no link when the VM came to its node, although that node does not hear their old segment"`
+	Kept     []VMKeptHome `json:"kept,omitempty" doc:"Homes of interfaces that get a link when the VM runs, unless it runs in that segment"`
+}
+
+// VMUnlinked says why interfaces of a VM got no link, and how they can get one.
+type VMUnlinked struct {
+	MACs    []string `json:"macs" nullable:"false"`
+	Why     string   `json:"why" hide:"quotes" doc:"What Palisade saw"`
+	Doubt   bool     `json:"doubt" doc:"The VM may well have lost its network"`
+	Command string   `json:"command,omitempty" doc:"Makes the link. Missing if there can be none"`
+}
+
+// VMKeptHome is the home segment of interfaces that have no link now.
+type VMKeptHome struct {
+	MACs   []string `json:"macs" nullable:"false"`
+	Home   string   `json:"home" doc:"Node in the segment"`
+	Bridge string   `json:"bridge" doc:"Bridge of that node, with the VLAN if the bridge filters VLANs"`
 }
 
 // VMLink says through which node a VM reaches its home segment, and what that costs.
 type VMLink struct {
 	MACs   []string  `json:"macs" nullable:"false" doc:"Its interfaces in this segment"`
 	Home   string    `json:"home" doc:"Node in the segment. All packets of these interfaces pass it"`
-	Bridge string    `json:"bridge" doc:"Bridge of that node"`
+	Bridge string    `json:"bridge" doc:"Bridge of that node, with the VLAN if the bridge filters VLANs: vmbr0/100"`
 	Away   string    `json:"away" doc:"Node where the VM runs"`
 	Since  time.Time `json:"since" doc:"When it came to that node"`
 	Spares []string  `json:"spares" nullable:"false" doc:"Other nodes in the segment. One of them takes over if the home node fails"`
@@ -58,7 +76,7 @@ func (m *mover) states(_ context.Context, vm string) *map[string]linkState {
 		if l.VM != vm {
 			continue
 		}
-		s := linkState{Delay: m.delay(l.Home.Node), Why: cmp.Or(m.tasks.Failure(taskTakeOver+l.id()), m.brokenPath(l.Home))}
+		s := linkState{Delay: m.delay(l.Home.Node), Why: cmp.Or(m.tasks.Failure(taskTakeOver+l.id()), m.brokenPath(l.Home), m.firewallProblem())}
 		s.Packets, s.Bytes, _ = m.kernel.Carried(l.tunnelName()) // nothing if the link is being removed
 		out[l.id()] = s
 	}
@@ -69,9 +87,10 @@ func (m *mover) states(_ context.Context, vm string) *map[string]linkState {
 // is.
 func present(v *fsm.View) []numbered {
 	byVM := map[string][]numbered{}
-	for _, l := range slices.Backward(stored(v)) {
+	for _, l := range slices.Backward(inForce(v, stored(v))) {
 		vm, known := v.VM(l.VM)
-		if known && vm.Node == l.Away.Node && !slices.ContainsFunc(byVM[l.VM], func(newer numbered) bool { return shareMACs(&l, &newer) }) {
+		replaced := slices.ContainsFunc(byVM[l.VM], func(newer numbered) bool { return shareMACs(&l, &newer) })
+		if known && vm.State != fsm.VMGone && vm.Node == l.Away.Node && !replaced {
 			byVM[l.VM] = append(byVM[l.VM], l)
 		}
 	}
@@ -84,14 +103,37 @@ func present(v *fsm.View) []numbered {
 
 // detail returns the document about a VM; nil if the VM runs in its own segments, can leave them, and was never moved on request.
 func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
-	out := segments(ctx, f, vm)
-	if move, moved := feature.GetObject[Move](f.View(), objectMove, vm.ID); moved {
-		if out == nil {
-			out = &VMLinks{Links: []VMLink{}}
-		}
+	view, out := f.View(), cmp.Or(segments(ctx, f, vm), &VMLinks{Links: []VMLink{}})
+	if move, moved := feature.GetObject[Move](view, objectMove, vm.ID); moved {
 		out.Moved = &move
 	}
+	for _, o := range offersOf(view, vm) {
+		out.Unlinked = append(out.Unlinked, VMUnlinked{MACs: macTexts(o.MACs), Why: o.Why, Doubt: o.Doubt, Command: o.command(vm)})
+	}
+	note, _ := noteOf(view, vm.ID)
+	for _, l := range note.Kept {
+		out.Kept = append(out.Kept, VMKeptHome{MACs: macTexts(l.MACs), Home: l.Home.Node, Bridge: l.Home.Bridge})
+	}
+	if out.Stuck == "" && out.Moved == nil && len(out.Links)+len(out.Unlinked)+len(out.Kept) == 0 {
+		return nil
+	}
 	return out
+}
+
+// command returns the command that makes the link, "" if there can be none. It names the VM by its id, because customers choose names.
+func (o *offer) command(vm *fsm.VM) string {
+	if o.Home == "" {
+		return ""
+	}
+	return fmt.Sprintf("palisade vm home %s %s", vm.ID, o.Home)
+}
+
+func macTexts(macs []fsm.MAC) []string {
+	texts := make([]string, len(macs))
+	for i, mac := range macs {
+		texts[i] = mac.String()
+	}
+	return texts
 }
 
 // segments returns the part of the document that is about the VM's home segments. It is nil if the VM runs there and can leave them.
@@ -109,12 +151,9 @@ func segments(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
 	}
 	out := &VMLinks{}
 	for _, l := range links {
-		shown := VMLink{Home: l.Home.Node, Bridge: l.Home.Bridge, Away: l.Away.Node, Since: l.Since, MACs: []string{}, Spares: []string{}}
+		shown := VMLink{Home: l.Home.Node, Bridge: l.Home.Bridge, Away: l.Away.Node, Since: l.Since, MACs: macTexts(l.MACs), Spares: []string{}}
 		if l.Second != nil {
 			shown.Second = l.Second.Address.String()
-		}
-		for _, mac := range l.MACs {
-			shown.MACs = append(shown.MACs, mac.String())
 		}
 		for _, s := range l.Spares {
 			shown.Spares = append(shown.Spares, s.Node)
@@ -162,6 +201,9 @@ func stuck(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) string {
 		if s.Why != "" {
 			return s.Why
 		}
+		if s.Choice == never {
+			return fmt.Sprintf("bridges in [move] of %s excludes %s", vm.Node, s.Bridge)
+		}
 	}
 	return home.Why
 }
@@ -191,6 +233,16 @@ func describe(document json.RawMessage, date func(time.Time) string) []feature.F
 		}
 		if l.Why != "" {
 			text += "; PROBLEM: " + l.Why
+		}
+		facts = append(facts, feature.Fact{Name: "home", Text: text})
+	}
+	for _, k := range d.Kept {
+		facts = append(facts, feature.Fact{Name: "home", Text: fmt.Sprintf("%s of %s; it gets a link when it runs elsewhere", k.Bridge, k.Home)})
+	}
+	for _, u := range d.Unlinked {
+		text := "no link to its old segment: " + u.Why
+		if u.Command != "" {
+			text += ". If it has lost its network, run: " + u.Command
 		}
 		facts = append(facts, feature.Fact{Name: "home", Text: text})
 	}

@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"slices"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -23,6 +21,8 @@ const (
 	etherType = 0x88b5
 	// frameHead is the length of the Ethernet header, smallest that of the smallest frame without its checksum.
 	frameHead, smallest = 14, 60
+	// typeOffset is the position of the EtherType in a frame.
+	typeOffset = 12
 )
 
 // token makes a frame recognizable: only nodes that were asked to listen know it.
@@ -50,8 +50,11 @@ func announce(name string, vm fsm.MAC) error {
 	})
 }
 
-// send broadcasts a frame from an interface. The frame may depend on the interface's hardware address.
-func send(name string, frame func(from net.HardwareAddr) []byte) (err error) {
+// frameFrom returns a frame that an interface with this hardware address sends.
+type frameFrom = func(from net.HardwareAddr) []byte
+
+// send sends frames from an interface.
+func send(name string, frames ...frameFrom) (err error) {
 	dev, err := net.InterfaceByName(name)
 	if err != nil {
 		return fmt.Errorf("interface %s: %w", name, err)
@@ -61,76 +64,20 @@ func send(name string, frame func(from net.HardwareAddr) []byte) (err error) {
 		return fmt.Errorf("packet socket: %w", err)
 	}
 	defer func() { err = errors.Join(err, unix.Close(fd)) }()
-	f := frame(dev.HardwareAddr)
-	to := &unix.SockaddrLinklayer{Protocol: binary.NativeEndian.Uint16(f[frameHead-2:]), Ifindex: dev.Index, Halen: 6}
-	if err := unix.Sendto(fd, f, 0, to); err != nil {
-		return fmt.Errorf("send from %s: %w", name, err)
+	for _, frame := range frames {
+		f := frame(dev.HardwareAddr)
+		to := &unix.SockaddrLinklayer{Protocol: binary.NativeEndian.Uint16(f[typeOffset:]), Ifindex: dev.Index, Halen: 6}
+		if err := unix.Sendto(fd, f, 0, to); err != nil {
+			return fmt.Errorf("send from %s: %w", name, err)
+		}
 	}
 	return nil
 }
 
-// listener receives the frames of this feature on all bridges of the node, and on interfaces that are in none.
-type listener struct{ socket *os.File }
-
-func listen() (*listener, error) {
-	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, int(bigEndian(etherType)))
-	if err != nil {
-		return nil, fmt.Errorf("packet socket: %w", err)
-	}
-	return &listener{os.NewFile(uintptr(fd), "segment frames")}, nil
-}
-
-func (l *listener) Close() error { return l.socket.Close() }
-
-// Hear waits until the given time for a frame with the token, on an interface for which counts returns true. It returns the index of that
-// interface, 0 if there was no such frame.
-func (l *listener) Hear(until time.Time, t token, counts func(index int) bool) (index int, err error) {
-	if err := l.socket.SetReadDeadline(until); err != nil {
-		return 0, err
-	}
-	conn, err := l.socket.SyscallConn()
-	if err != nil {
-		return 0, err
-	}
-	var rerr error
-	receive := func(fd uintptr) { index, rerr = nextFrame(int(fd), t, counts) }
-	for err == nil && rerr == nil && index == 0 {
-		err = conn.Read(func(fd uintptr) bool {
-			receive(fd)
-			return !errors.Is(rerr, unix.EAGAIN)
-		})
-	}
-	if errors.Is(err, os.ErrDeadlineExceeded) { // on a busy machine, the frame may have come in time and still be in the queue
-		err, rerr = nil, nil
-		for i := 0; i < queued && err == nil && rerr == nil && index == 0; i++ {
-			err = conn.Control(receive)
-		}
-	}
-	if errors.Is(rerr, unix.EAGAIN) {
-		rerr = nil
-	}
-	if err = errors.Join(err, rerr); err != nil {
-		return 0, fmt.Errorf("packet socket: %w", err)
-	}
-	return index, nil
-}
-
-// queued is the largest number of frames that Hear reads after its deadline. Without a limit, a flood could keep it reading.
-const queued = 256
-
-// nextFrame reads one frame without waiting. It returns the index of its interface if it is the frame that Hear waits for, and 0 otherwise.
-func nextFrame(fd int, t token, counts func(index int) bool) (index int, err error) {
-	buf := make([]byte, smallest)
-	n, from, err := unix.Recvfrom(fd, buf, 0)
-	if err != nil {
-		return 0, err
-	}
-	at, ok := from.(*unix.SockaddrLinklayer)
-	if ok && at.Pkttype != unix.PACKET_OUTGOING && n >= frameHead+len(t) &&
-		token(buf[frameHead:frameHead+len(t)]) == t && counts(at.Ifindex) {
-		return at.Ifindex, nil
-	}
-	return 0, nil
+// withTag returns a frame with the tag of a VLAN (IEEE 802.1Q).
+func withTag(frame []byte, vlan uint16) []byte {
+	tag := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(nil, unix.ETH_P_8021Q), vlan)
+	return slices.Concat(frame[:typeOffset], tag, frame[typeOffset:])
 }
 
 func bigEndian(v uint16) uint16 {

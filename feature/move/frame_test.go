@@ -19,26 +19,27 @@ func TestFramesReachTheSegment(t *testing.T) {
 	for _, ns := range []nstest.NS{near, far} {
 		ns.IP("link set p0 master br0 up")
 	}
-	wait := hearTime
+	untagged := func(t token) frameFrom { return t.frame }
+	wait, sent, onPorts := hearTime, untagged, false
 	hears := func(where nstest.NS) string {
 		t.Helper()
 		var l *listener
-		if err := where.Do(func() (err error) { l, err = listen(); return err }); err != nil {
+		if err := where.Do(func() (err error) { l, err = listen(etherType, onPorts); return err }); err != nil {
 			t.Fatal(err)
 		}
 		defer func() { _ = l.Close() }()
-		for _, sent := range []token{{1}, {2}} { // the first one belongs to another question
-			if err := near.Do(func() error { return send("br0", sent.frame) }); err != nil {
+		for _, each := range []token{{1}, {2}} { // the first one belongs to another question
+			if err := near.Do(func() error { return send("br0", sent(each)) }); err != nil {
 				t.Fatal(err)
 			}
 		}
-		index, err := l.Hear(time.Now().Add(wait), token{2}, func(int) bool { return true })
+		at, err := l.Hear(time.Now().Add(wait), token{2}, func(at ingress) bool { return !at.tagged })
 		if err != nil {
 			t.Fatal(err)
 		}
 		name := ""
 		if err := where.Do(func() error {
-			if at, err := net.InterfaceByIndex(index); err == nil {
+			if at, err := net.InterfaceByIndex(at.index); err == nil {
 				name = at.Name
 			}
 			return nil
@@ -63,6 +64,15 @@ func TestFramesReachTheSegment(t *testing.T) {
 	if wait = hearTime; late != "br0" {
 		t.Errorf("a frame that waits in the queue is heard on %q", late)
 	}
+	sent = func(t token) frameFrom {
+		return func(from net.HardwareAddr) []byte { return withTag(t.frame(from), 100) }
+	}
+	for _, onPorts = range []bool{false, true} {
+		if on := hears(far); on != "" {
+			t.Errorf("a frame of a VLAN is heard on %s, which is untagged", on)
+		}
+	}
+	sent, onPorts = untagged, false
 	if on := hears(near); on != "" {
 		t.Errorf("the sender hears itself on %s", on)
 	}

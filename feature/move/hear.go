@@ -11,6 +11,8 @@ import (
 	"github.com/palisade/palisade/internal/loop"
 )
 
+var errUnknownQuestion = errors.New("can't make links: its version is older, or they are switched off there")
+
 // ask sends a question to a node and returns the answer. It returns an error if the node does not know the question, because its build is
 // older or it makes no links.
 func ask[Q, A any](ctx context.Context, m *mover, node string, of fsm.Question[Q, A], q Q) (*A, error) {
@@ -20,7 +22,7 @@ func ask[Q, A any](ctx context.Context, m *mover, node string, of fsm.Question[Q
 	}
 	a := of.Answer(&report)
 	if a == nil {
-		return nil, fmt.Errorf("%s can't make links: its version is older, or they are switched off there", node)
+		return nil, fmt.Errorf("%s %w", node, errUnknownQuestion)
 	}
 	return a, nil
 }
@@ -28,9 +30,12 @@ func ask[Q, A any](ctx context.Context, m *mover, node string, of fsm.Question[Q
 // rounds is the number of attempts to receive a test frame. If all of them fail, the frame counts as lost.
 const rounds = 3
 
-// hears reports whether a bridge here receives what another node broadcasts in its bridge.
-func (m *mover) hears(ctx context.Context, attempts int, home Home, on func(index int) bool) (bool, error) {
-	l, err := listen()
+// frameFilter reports whether a test frame counts that arrived at this node.
+type frameFilter func(existing interfaces, at ingress) bool
+
+// hears reports whether this node receives what another node broadcasts at its place.
+func (m *mover) hears(ctx context.Context, attempts int, home Home, on frameFilter) (bool, error) {
+	l, err := newInterfaces(m.node.Links.All()).listen()
 	if err != nil {
 		return false, err
 	}
@@ -41,7 +46,7 @@ func (m *mover) hears(ctx context.Context, attempts int, home Home, on func(inde
 	return false, ctx.Err()
 }
 
-func (m *mover) hearOnce(ctx context.Context, l *listener, home Home, on func(index int) bool) (bool, error) {
+func (m *mover) hearOnce(ctx context.Context, l *listener, home Home, on frameFilter) (bool, error) {
 	t := newToken()
 	answer, err := ask(ctx, m, home.Node, askSend, sendQuestion{Bridge: home.Bridge, Token: t})
 	if err != nil {
@@ -50,12 +55,39 @@ func (m *mover) hearOnce(ctx context.Context, l *listener, home Home, on func(in
 	if answer.Why != "" {
 		return false, errors.New(answer.Why)
 	}
-	index, err := l.Hear(time.Now().Add(hearTime), t, on)
-	return index != 0, err
+	place, err := m.await(l, t, on)
+	return place != "", err
+}
+
+// await waits for hearTime at most for a test frame that counts. It returns the place that the frame has entered, "" if there was none.
+func (m *mover) await(l *listener, t token, on frameFilter) (place string, err error) {
+	var failed error
+	_, err = l.Hear(time.Now().Add(hearTime), t, func(at ingress) bool {
+		var existing interfaces
+		if existing, failed = m.lookAtVLANs(); failed == nil && on(existing, at) {
+			place = cmp.Or(existing.entered(at), existing.indexed[at.index].Name)
+		}
+		return place != "" || failed != nil
+	})
+	return place, errors.Join(err, failed)
+}
+
+// ownPlaces counts frames that enter a place of this node's own network.
+func ownPlaces(existing interfaces, at ingress) bool { return existing.hasPlace(existing.entered(at)) }
+
+// endOf counts frames that arrive at this node's end of a link.
+func endOf(number uint32) frameFilter {
+	return func(existing interfaces, at ingress) bool { return numberOf(existing.indexed[at.index].Name) == number }
 }
 
 // arrives calls send to send a test frame, and reports whether another node receives it.
 func (m *mover) arrives(ctx context.Context, node string, q hearQuestion, send func() error) (bool, error) {
+	place, err := m.arrivesAt(ctx, node, q, send)
+	return place != "", err
+}
+
+// arrivesAt is arrives, but returns the place that the frame has entered.
+func (m *mover) arrivesAt(ctx context.Context, node string, q hearQuestion, send func() error) (string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	failed := make(chan error, 1)
@@ -68,8 +100,10 @@ func (m *mover) arrives(ctx context.Context, node string, q hearQuestion, send f
 	}()
 	answer, err := ask(ctx, m, node, askHear, q)
 	cancel()
-	err = cmp.Or(err, <-failed)
-	return err == nil && answer.Bridge != "", err
+	if err = cmp.Or(err, <-failed); err != nil {
+		return "", err
+	}
+	return answer.Bridge, nil
 }
 
 // within calls hear up to attempts times. It stops when hear reports a frame or returns an error.

@@ -10,6 +10,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 )
 
 // kernel makes and removes the interfaces of links. It needs CAP_NET_ADMIN, and writes no file below /proc/sys.
@@ -19,6 +21,9 @@ type kernel struct{ *netlink.Handle }
 // from the routers of the VM's segment. What is forwarded between the ports may be as large as their own MTU.
 const bridgeMTU = 1279
 
+// vethMTU is the largest that a veth device can have. A bridge takes the lowest MTU of its ports, and a cable must not lower it.
+const vethMTU = 65535
+
 // The last byte of a hardware address in a link says what the address belongs to.
 const (
 	macTunnel = iota + 1
@@ -27,6 +32,9 @@ const (
 	macCable
 	macPlug
 	macRouter // the router of a second address, as the VM sees it
+	macTestPort
+	macTester
+	macTestHost // the sender and receiver of the packets that test a firewall
 )
 
 // hardware returns a hardware address for a link. It is high, because a bridge takes the lowest address of its ports for itself: if it took
@@ -43,6 +51,10 @@ func (d *device) hardware() net.HardwareAddr {
 		return hardware(d.number, macCable)
 	case strings.HasPrefix(d.name, plugPrefix):
 		return hardware(d.number, macPlug)
+	case strings.HasPrefix(d.name, testPortPrefix):
+		return hardware(d.number, macTestPort)
+	case strings.HasPrefix(d.name, testerPrefix):
+		return hardware(d.number, macTester)
 	}
 	return hardware(d.number, macTunnel)
 }
@@ -57,12 +69,13 @@ func (k kernel) Make(d device) error {
 	var link netlink.Link
 	switch {
 	case d.peer != "":
+		attrs.MTU = vethMTU
 		link = &netlink.Veth{LinkAttrs: attrs, PeerName: d.peer, PeerHardwareAddr: (&device{name: d.peer, number: d.number}).hardware()}
 	case d.bridge:
 		snooping := false // without a querier in the bridge, multicast would stop after some minutes
 		link = &netlink.Bridge{LinkAttrs: attrs, MulticastSnooping: &snooping}
 	default:
-		attrs.MTU = d.mtu
+		attrs.MTU = k.tunnelMTU(&d)
 		link = &netlink.Vxlan{
 			LinkAttrs: attrs, VxlanId: int(d.number), Port: int(d.path.port), UDPCSum: true,
 			SrcAddr: d.path.local.AsSlice(), Group: d.path.remote.AsSlice(),
@@ -72,7 +85,7 @@ func (k kernel) Make(d device) error {
 	switch {
 	case err != nil:
 		return err
-	case existing != nil && same(existing, link) && k.ready(existing, &d):
+	case existing != nil && same(existing, link) && k.ready(existing, &d) && (d.bridge || existing.Attrs().MTU == attrs.MTU):
 		return nil
 	case existing != nil && !same(existing, link):
 		if err := k.LinkDel(existing); err != nil {
@@ -94,20 +107,34 @@ func (k kernel) Make(d device) error {
 		return fmt.Errorf("%s: no IPv6 address: %w", d.name, err)
 	}
 	if d.bridge {
-		if err := errors.Join(k.LinkSetMTU(existing, bridgeMTU), k.LinkSetARPOff(existing)); err != nil {
-			return fmt.Errorf("%s: %w", d.name, err)
-		}
-	} else if d.gateway != nil {
-		if err := k.replace(existing, d.gateway); err != nil {
-			return err
-		}
-	} else if _, err := k.Place(d.name, d.master); err != nil {
-		return err
+		attrs.MTU = bridgeMTU
+	}
+	if err := k.LinkSetMTU(existing, attrs.MTU); err != nil {
+		return fmt.Errorf("%s: MTU: %w", d.name, err)
+	}
+	switch {
+	case d.bridge:
+		err = k.LinkSetARPOff(existing)
+	case d.gateway != nil:
+		err = k.replace(existing, d.gateway)
+	case d.master != "":
+		err = k.Attach(d.name, placeName(d.master, d.vlan), d.settings)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", d.name, err)
 	}
 	if err := k.LinkSetUp(existing); err != nil {
 		return fmt.Errorf("%s: up: %w", d.name, err)
 	}
 	return nil
+}
+
+// tunnelMTU returns the MTU of a tunnel. That of a home bridge may be higher than the link's, for example on a spare, and must stay so.
+func (k kernel) tunnelMTU(d *device) int {
+	if master, err := k.LinkByName(d.master); err == nil {
+		return max(d.mtu, master.Attrs().MTU)
+	}
+	return d.mtu
 }
 
 // ready reports whether an interface needs no change.
@@ -116,7 +143,7 @@ func (k kernel) ready(link netlink.Link, d *device) bool {
 	if d.bridge {
 		return a.Flags&net.FlagUp != 0 && a.RawFlags&unix.IFF_NOARP != 0 && a.MTU == bridgeMTU
 	}
-	if d.gateway != nil {
+	if d.master == "" {
 		return a.Flags&net.FlagUp != 0 && a.MasterIndex == 0
 	}
 	master, err := k.LinkByName(d.master)
@@ -130,7 +157,7 @@ func same(current, want netlink.Link) bool {
 	if !wanted {
 		return !ok
 	}
-	return ok && bytes.Equal(a.HardwareAddr, b.HardwareAddr) && a.VxlanId == b.VxlanId && a.Port == b.Port && a.MTU == b.MTU &&
+	return ok && bytes.Equal(a.HardwareAddr, b.HardwareAddr) && a.VxlanId == b.VxlanId && a.Port == b.Port &&
 		a.SrcAddr.Equal(b.SrcAddr) && a.Group.Equal(b.Group)
 }
 
@@ -144,7 +171,7 @@ func (k kernel) own(d *device) (netlink.Link, error) {
 		return nil, fmt.Errorf("interface %s: %w", d.name, err)
 	}
 	ours := bytes.Equal(link.Attrs().HardwareAddr, d.hardware())
-	if !d.bridge && !isCable(d.name) { // a tunnel may have the hardware address of a VM's gateway
+	if strings.HasPrefix(d.name, tunnelPrefix) { // a tunnel may have the hardware address of a VM's gateway
 		tunnel, isVXLAN := link.(*netlink.Vxlan)
 		ours = isVXLAN && tunnel.VxlanId == int(d.number)
 	}
@@ -185,17 +212,41 @@ func (k kernel) Place(port, bridge string) (placed bool, err error) {
 	return true, nil
 }
 
-// Segment describes a bridge.
-func (k kernel) Segment(name string) (segment, error) {
+// Attach makes an interface a port at a place, with these settings. If it needs any, or a VLAN, it is down until it has them.
+func (k kernel) Attach(port, place string, settings bridgeport.Settings) error {
+	bridge, vlan := splitPlace(place)
+	if vlan == 0 && settings == (bridgeport.Settings{}) {
+		_, err := k.Place(port, bridge)
+		return err
+	}
+	link, err := k.LinkByName(port)
+	if err != nil {
+		return fmt.Errorf("interface %s: %w", port, err)
+	}
+	if err := k.LinkSetDown(link); err != nil {
+		return fmt.Errorf("%s: down: %w", port, err)
+	}
+	if _, err := k.Place(port, bridge); err != nil {
+		return err
+	}
+	if vlan != 0 {
+		if err := bridgeport.SetAccess(link.Attrs().Index, vlan); err != nil {
+			return fmt.Errorf("put %s into VLAN %d: %w", port, vlan, err)
+		}
+	}
+	if err := bridgeport.Set(link.Attrs().Index, settings); err != nil {
+		return fmt.Errorf("settings of the port %s: %w", port, err)
+	}
+	return k.LinkSetUp(link)
+}
+
+// MTU returns the MTU of an interface.
+func (k kernel) MTU(name string) (int, error) {
 	link, err := k.LinkByName(name)
 	if err != nil {
-		return segment{}, fmt.Errorf("bridge %s: %w", name, err)
+		return 0, fmt.Errorf("interface %s: %w", name, err)
 	}
-	s := segment{Bridge: name, MTU: link.Attrs().MTU}
-	if b, ok := link.(*netlink.Bridge); ok && b.VlanFiltering != nil && *b.VlanFiltering {
-		s.Why = "the bridge filters VLANs, which links do not support yet"
-	}
-	return s, nil
+	return link.Attrs().MTU, nil
 }
 
 // Carried returns what has passed an interface in both directions.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -35,6 +36,19 @@ type Link struct {
 	Gateway *Gateway `json:"gateway,omitempty"`
 	// Second is another address of the VM, in the network of the away node.
 	Second *Second `json:"second,omitempty"`
+
+	// Addresses are those of the interfaces, as far as they were known when the VM left its segment.
+	Addresses []netip.Addr `json:"addresses,omitempty"`
+	// Routers are the hosts of the segment that are probably its gateways. They show whether a node is still in the segment.
+	Routers []neighbour `json:"routers,omitempty"`
+	// Settings are those of the VM's port at home. The tunnel has them in its place.
+	Settings bridgeport.Settings `json:"settings,omitzero"`
+	// Plugged is the place into which the hypervisor of the away node puts the interfaces. Another one is the decision of an admin.
+	Plugged string `json:"plugged,omitempty"`
+	// Wanted is true if an admin has asked for the link, by a command or in the config.
+	Wanted bool `json:"wanted,omitempty"`
+	// Replaces is the node from which the home node has taken over.
+	Replaces string `json:"replaces,omitempty"`
 }
 
 // End is a node of a link, with the address at which the other end reaches it.
@@ -43,10 +57,13 @@ type End struct {
 	Address netip.Addr `json:"address"`
 }
 
-// Home is a node in the VM's home segment, with its bridge there. For a VM that the node routes, Bridge is the node's uplink.
+// Home is a node in the VM's home segment.
 type Home struct {
 	End
+	// Bridge is the node's place in the segment: "br0", or "vmbr0/100" for a VLAN. For a VM that the node routes, it is the node's uplink.
 	Bridge string `json:"bridge"`
+	// Wiring names the uplinks that the place had when it was last seen to be in the segment; "" if it had none, or that is not known.
+	Wiring string `json:"wiring,omitempty"`
 }
 
 // numbered is a link as the replicated state has it.
@@ -56,7 +73,12 @@ type numbered struct {
 	revision uint64
 	changed  time.Time
 
-	impossible string // why there can be no such link; only for one that is not in the state
+	// These fields are only for a link that is not in the state.
+	first      bool   // the VM leaves its segment now
+	kept       bool   // it comes from a homeNote
+	former     *Home  // where the VM was before its last migration, if it got no link to there
+	choice     choice // of the home node
+	impossible string // why there can be no such link
 }
 
 // maxNumber is the highest VXLAN network identifier.

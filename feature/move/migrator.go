@@ -95,7 +95,7 @@ func (g *migrator) Run(ctx context.Context) error {
 func (g *migrator) carryOut(ctx context.Context, move *Move, revision uint64) {
 	r := &recorder{node: &g.node, move: *move, revision: revision, began: time.Now().Add(move.Began.Sub(g.node.Now()))}
 	if move.State == moveMigrating {
-		r.end(ctx, g.outcome(ctx, move), nil)
+		r.end(ctx, g.outcome(ctx, move, "the agent was restarted meanwhile"), nil)
 		return
 	}
 	to, known := g.node.View().Node(move.To)
@@ -137,16 +137,18 @@ func (g *migrator) carryOut(ctx context.Context, move *Move, revision uint64) {
 	switch {
 	case err != nil && limited.Err() != nil:
 		err = fmt.Errorf("it was not finished after %v; \"palisade vm show\" says where the VM runs", moveTimeout)
-	case err != nil && r.begun() && g.outcome(ctx, move) == nil:
+	case err == nil:
+		err = g.outcome(ctx, move, "its hypervisor reports success")
+	case err != nil && r.begun() && g.outcome(ctx, move, "") == nil:
 		g.node.Log.Warn("a VM has migrated, but its hypervisor reports a problem", "vm", move.VM, "err", err)
 		err = nil
 	}
 	r.end(ctx, err, ping.End(ctx))
 }
 
-// outcome waits until the registry shows how a migration has ended. This is for migrations whose result the hypervisor did not report, or
-// reported as an error. outcome returns nil if the VM has arrived.
-func (g *migrator) outcome(ctx context.Context, move *Move) error {
+// outcome waits until the registry shows how a migration has ended. What the hypervisor reports does not count. outcome returns nil if the
+// VM has arrived, and otherwise an error that begins with the circumstance.
+func (g *migrator) outcome(ctx context.Context, move *Move, circumstance string) error {
 	for last := time.Now(); ; { // when the VM was last seen to migrate
 		vm, known := g.node.View().VM(move.VM)
 		switch {
@@ -155,7 +157,7 @@ func (g *migrator) outcome(ctx context.Context, move *Move) error {
 		case known && vm.State == fsm.VMMigrating && move.underWay(g.node.Now()):
 			last = time.Now()
 		case time.Since(last) > arrivalTime:
-			return errors.New("the agent was restarted meanwhile, and the VM has not arrived; \"palisade vm show\" says where it runs")
+			return fmt.Errorf(`%s, but the VM has not arrived; "palisade vm show" says where it runs`, circumstance)
 		}
 		if !loop.Sleep(ctx, time.Second) {
 			return ctx.Err()

@@ -23,6 +23,9 @@ type Config struct {
 	Port uint16 `toml:"port"`
 	// Address is where other nodes send the packets of links. Empty: the address of this node's peer port.
 	Address string `toml:"address"`
+	// Bridges overrides whether VMs that leave a bridge of this node get a link to it. Its patterns match bridges or their VLANs, as in
+	// "vmbr0/100". The first match decides: with "!" before it they get none, otherwise they get one wherever the segment is not heard.
+	Bridges []string `toml:"bridges"`
 	// Migrate lets Palisade ask this node's hypervisor to migrate VMs to other nodes.
 	Migrate bool `toml:"migrate"`
 	// Pool has addresses of this node's network, as prefixes. VMs from other networks get one of them in addition to their own.
@@ -48,6 +51,9 @@ func (c *Config) Validate() error {
 	if a, err := netip.ParseAddr(c.Address); c.Address != "" && (err != nil || !a.IsGlobalUnicast()) {
 		return fmt.Errorf("address: %q is not the address of an interface, such as 10.0.0.1", c.Address)
 	}
+	if err := validatePatterns(c.Bridges); err != nil {
+		return err
+	}
 	if _, err := c.pool(); err != nil {
 		return err
 	}
@@ -69,7 +75,7 @@ func parts(m *mover, moves *migrator) feature.Parts {
 		Leading:  []feature.Loop{{Name: "links", Run: m.tidy}, {Name: "old moves", Run: moves.tidy}},
 		Answers:  map[string]fsm.Answerer{},
 		VMDetail: httpapi.Detail(detail),
-		Routes:   moveRoutes(m.node),
+		Routes:   append(moveRoutes(m.node), homeRoute(m.node)),
 		Steps:    []feature.Step{moves.step()},
 		NeededBy: neededBy,
 	}
@@ -82,18 +88,25 @@ func parts(m *mover, moves *migrator) feature.Parts {
 	answer(askHome.By(m.home))
 	answer(askSend.By(m.send))
 	answer(askHear.By(m.hear))
+	answer(askSurvey.By(m.answerSurvey))
 	answer(askLinks.By(m.states))
+	answer(askPorts.By(m.portStates))
 	answer(askTracked.By(m.tracked))
 	answer(askCapacity.By(m.capacity))
 	p.Loops = []feature.Loop{
 		{Name: "links", Run: m.Run}, {Name: "home nodes", Run: m.watchHomes}, {Name: "connections", Run: m.copyConnections},
 		{Name: "paths of links", Run: m.watchPaths}, {Name: "migrations", Run: moves.Run},
+		{Name: "firewall and links", Run: m.watchFirewall}, {Name: "gateways of second addresses", Run: m.standInForRouters},
 	}
 	p.Arriving = m.Arriving
 	p.Problems = []feature.Problem{{
 		Code: "vm_not_connected", Severity: fsm.Critical, After: 2 * time.Second,
 		Advice: "See docs/move.md. The nodes must reach each other at the UDP port of [move].",
-		Look:   func(time.Time) string { return cmp.Or(m.tasks.Failing(), m.brokenPaths()) },
+		Look:   func(time.Time) string { return cmp.Or(m.tasks.Failing(), m.brokenPaths(), m.firewallProblem()) },
+	}, {
+		Code: "vm_left_segment", Severity: fsm.Warning,
+		Advice: `If the VM works, run "palisade vm home VM --here". "palisade vm show VM" has the command that makes a link.`,
+		Look:   m.doubts,
 	}, {
 		Code: "second_address", Severity: fsm.Warning, After: time.Minute,
 		Advice: "See docs/move.md. Check pool and dns in the section [move] of this node's config.",

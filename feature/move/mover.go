@@ -31,20 +31,24 @@ type mover struct {
 	second   feature.Table
 	seconds  string // the rules that second has
 
+	ports       portCache
+	plugs       plugs
 	unplugged   unplugged
 	fragmenting map[int]bool // by index of a tunnel: whether it has the filter that allows fragments
 	noFragments string       // the last error about that filter, which is logged only once
 
 	mu        sync.Mutex               // guards the fields below
-	settled   map[string]bool          // guests here that are connected
+	outcomes  map[string]outcome       // of guests that arrive or run here
+	testing   map[uint32]bool          // links whose firewall test runs
 	busy      map[string]bool          // guests that are being connected, see alone
 	free      *sync.Cond               // signals that busy has changed
 	working   map[uint32]bool          // links through which frames have passed in both directions
-	bridges   map[fsm.MAC]string       // the bridge in which an interface of a VM is or was on this node
+	lastPorts map[card]homePort        // where the cards of VMs are or were on this node
 	routes    map[fsm.MAC]segment      // segments of VMs' interfaces that this node routes or has routed; noted when another node asks
 	rooms     map[uint32]room          // of links whose home is here
 	announced map[fsm.MAC]uint32       // by interface of a VM, the link that was last announced to the interface's home segment
 	broken    map[Home]outage          // paths that carry no packets, see watchPaths
+	firewall  string                   // what watchFirewall has found
 	delays    map[string]time.Duration // of home nodes: how long a packet takes there and back
 }
 
@@ -53,10 +57,10 @@ func newMover(n feature.Node, cfg *Config) *mover {
 		node: n, cfg: cfg, kernel: kernel{&netlink.Handle{}}, wake: make(chan struct{}, 1),
 		tasks:   tasks{log: n.Log, warning: "a VM is not connected as it should be", list: map[string]*task{}},
 		extras:  tasks{log: n.Log, warning: "clients can't use the second address of a VM as they should", list: map[string]*task{}},
-		working: map[uint32]bool{}, bridges: map[fsm.MAC]string{}, announced: map[fsm.MAC]uint32{},
+		working: map[uint32]bool{}, lastPorts: map[card]homePort{}, announced: map[fsm.MAC]uint32{},
 		rooms: map[uint32]room{}, delays: map[string]time.Duration{}, table: n.Tables.Open("move"),
 		second: n.Tables.Open("second"), seconds: "not known",
-		settled: map[string]bool{}, busy: map[string]bool{}, routes: map[fsm.MAC]segment{},
+		outcomes: map[string]outcome{}, testing: map[uint32]bool{}, busy: map[string]bool{}, routes: map[fsm.MAC]segment{},
 	}
 	m.free = sync.NewCond(&m.mu)
 	return m
@@ -72,7 +76,10 @@ func (m *mover) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	changes := m.node.Watch(m.node.View().Index())
-	m.node.Links.Subscribe(func([]links.Change) { loop.Wake(m.wake) })
+	m.node.Links.Subscribe(func([]links.Change) {
+		m.ports.changed()
+		loop.Wake(m.wake)
+	})
 	go m.follow(ctx, changes)
 	tick := time.NewTicker(checkInterval)
 	defer tick.Stop()
@@ -100,8 +107,9 @@ func (m *mover) follow(ctx context.Context, changes *fsm.Watcher) {
 		if err != nil && !errors.Is(err, fsm.ErrCompacted) {
 			return
 		}
-		if err != nil || slices.ContainsFunc(events,
-			func(e *fsm.Event) bool { return e.VM != nil || e.Object != nil && e.Object.Kind == Object }) {
+		if err != nil || slices.ContainsFunc(events, func(e *fsm.Event) bool {
+			return e.VM != nil || e.Object != nil && (e.Object.Kind == Object || e.Object.Kind == objectHome)
+		}) {
 			loop.Wake(m.wake)
 		}
 	}
@@ -143,16 +151,18 @@ func (m *mover) delay(home string) time.Duration {
 	return m.delays[home]
 }
 
-func (m *mover) settle(change func(settled map[string]bool)) {
+func (m *mover) setOutcome(vm string, o outcome) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	change(m.settled)
+	m.outcomes[vm] = o
+	loop.Wake(m.wake)
 }
 
-func (m *mover) isSettled(vm string) bool {
+func (m *mover) outcome(vm string) (o outcome, known bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.settled[vm]
+	o, known = m.outcomes[vm]
+	return o, known
 }
 
 // alone makes sure that one goroutine at a time connects a guest. It waits for its turn, and returns the function that ends it.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/fsm"
 )
 
 // overhead4 and overhead6 are the bytes that a link adds to each packet over IPv4 and IPv6: the headers of IP, UDP, VXLAN and Ethernet.
@@ -85,11 +86,34 @@ func tables(node string, all []numbered, rooms map[uint32]room, from senders) []
 	if len(bridged) == 0 {
 		return []table.Table{fence}
 	}
-	bridge := noLoops(bridged, from)
+	bridge := fixMACs(noLoops(bridged, from), bridged)
 	if len(small) > 0 {
 		bridge = fit(bridge, table.Chain{Name: "to", Hook: "postrouting"}, table.Chain{Name: "from", Hook: "prerouting"}, small)
 	}
 	return []table.Table{fence, bridge}
+}
+
+// fixMACs adds rules to a table for links whose VM had a port that is locked or does not learn. Only the VM's own addresses, and those of
+// the link, may then come out of the tunnel.
+func fixMACs(t table.Table, links []*numbered) table.Table {
+	var tunnels, allowed []string
+	for _, l := range links {
+		if !l.Settings.FixedMACs {
+			continue
+		}
+		tunnels = append(tunnels, l.tunnelName())
+		for _, mac := range append([]fsm.MAC{fsm.MAC(hardware(l.number, macBridge)), l.routerMAC()}, l.MACs...) {
+			allowed = append(allowed, l.tunnelName()+" . "+mac.String())
+		}
+	}
+	if len(tunnels) > 0 {
+		t.Sets = append(t.Sets, table.Set{Name: "fixed", Type: "ifname", Elements: table.ElementsOf(tunnels...)},
+			table.Set{Name: "senders", Type: "ifname . ether_addr", Elements: table.ElementsOf(allowed...)})
+		t.Chains = append(t.Chains, table.Chain{Name: "senders", Hook: "prerouting", Rules: []string{
+			"iifname @fixed iifname . ether saddr != @senders drop",
+		}})
+	}
+	return t
 }
 
 // fit adds rules to a table, so that new TCP connections through tunnels send no packets that are too large.

@@ -109,7 +109,7 @@ func TestALinkCarriesItsSegmentAndNothingElse(t *testing.T) {
 		t.Error("the VM does not reach its home segment")
 	}
 	var home *listener
-	if err := b.home.Do(func() (err error) { home, err = listen(); return err }); err != nil {
+	if err := b.home.Do(func() (err error) { home, err = listen(etherType, false); return err }); err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = home.Close() }()
@@ -125,9 +125,9 @@ func TestALinkCarriesItsSegmentAndNothingElse(t *testing.T) {
 		if err := c.from.Do(func() error { return sendWhole(&l, sent.frame(net.HardwareAddr{2, 0, 0, 0, 0, 9})) }); err != nil {
 			t.Fatal(err)
 		}
-		index, err := home.Hear(time.Now().Add(hearTime), sent, func(int) bool { return true })
-		if err != nil || index != 0 != c.want {
-			t.Errorf("a packet from %s enters the segment: %v, want %v; %v", name, index != 0, c.want, err)
+		at, err := home.Hear(time.Now().Add(hearTime), sent, func(ingress) bool { return true })
+		if err != nil || at.index != 0 != c.want {
+			t.Errorf("a packet from %s enters the segment: %v, want %v; %v", name, at.index != 0, c.want, err)
 		}
 	}
 }

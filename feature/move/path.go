@@ -85,7 +85,7 @@ func (m *mover) testPath(ctx context.Context, l *numbered, silent bool) (why str
 	heard, err := within(pathRounds, func() (bool, error) { return m.arrives(ctx, l.Home.Node, q, toHome) })
 	if heard && silent {
 		lost = l.nothingArrivesHere()
-		heard, err = m.hears(ctx, pathRounds, l.entry(), m.segment(l.number))
+		heard, err = m.hears(ctx, pathRounds, l.entry(), endOf(l.number))
 	}
 	switch {
 	case heard:

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 )
@@ -22,6 +23,9 @@ type device struct {
 	mtu    int
 	master string // the bridge that it is a port of
 	path   path
+	// vlan and settings are those of a tunnel at home.
+	vlan     uint16
+	settings bridgeport.Settings
 	// gateway is set if the node routes the VM. Then the tunnel is not a port of a bridge.
 	gateway *Gateway
 	// peer is the other end of a cable, which is a veth pair; "" for other interfaces.
@@ -43,6 +47,9 @@ const (
 	// A second address adds a cable: a veth pair from the link's bridge to the bridge of the away node's own network.
 	cablePrefix = "pt"
 	plugPrefix  = "pu"
+	// The test of the node's firewall adds a veth pair for a moment: a port of a bridge, and the end that sends and receives.
+	testPortPrefix = "pq"
+	testerPrefix   = "pr"
 )
 
 func (l *numbered) tunnelName() string  { return tunnelPrefix + l.id() }
@@ -52,7 +59,7 @@ func (l *numbered) plugName() string    { return plugPrefix + l.id() }
 
 // numberOf returns the number of the link that an interface belongs to by its name, 0 if it belongs to none.
 func numberOf(name string) uint32 {
-	for _, prefix := range []string{tunnelPrefix, segmentPrefix, cablePrefix, plugPrefix} {
+	for _, prefix := range []string{tunnelPrefix, segmentPrefix, cablePrefix, plugPrefix, testPortPrefix, testerPrefix} {
 		if digits, found := strings.CutPrefix(name, prefix); found && !strings.HasPrefix(digits, "0") {
 			if n, err := strconv.ParseUint(digits, 10, 32); err == nil && n <= maxNumber {
 				return uint32(n)
@@ -80,7 +87,8 @@ func devices(node string, all []numbered) []device {
 		case l.Home.Node:
 			pv.path, pv.gateway = path{local: l.Home.Address, remote: l.Away.Address, port: l.Port}, l.Gateway
 			if l.Gateway == nil {
-				pv.master = l.Home.Bridge
+				pv.master, pv.vlan = splitPlace(l.Home.Bridge)
+				pv.settings = tunnelSettings(l.Settings)
 			}
 			need = append(need, pv)
 		}
@@ -88,16 +96,29 @@ func devices(node string, all []numbered) []device {
 	return need
 }
 
+// tunnelSettings returns the settings that a tunnel needs in the place of a VM's port. The bridge must learn the VM's address at the
+// tunnel, and find the VM again after it has forgotten that, so rules stand in for fixed addresses.
+func tunnelSettings(port bridgeport.Settings) bridgeport.Settings {
+	if port.FixedMACs {
+		port.FixedMACs, port.NoUnicastFlood = false, false
+	}
+	return port
+}
+
 // interfaces has the network interfaces of a node, by name and by index.
 type interfaces struct {
 	named   map[string]links.Link
 	indexed map[int]links.Link
+	// ports has the settings of bridge ports by index, if they were read; see mover.look.
+	ports        map[int]bridgeport.Port
+	filtersVLANs bool // one of the bridges does
 }
 
 func newInterfaces(all []links.Link) interfaces {
-	i := interfaces{make(map[string]links.Link, len(all)), make(map[int]links.Link, len(all))}
+	i := interfaces{named: make(map[string]links.Link, len(all)), indexed: make(map[int]links.Link, len(all))}
 	for _, l := range all {
 		i.named[l.Name], i.indexed[l.Index] = l, l
+		i.filtersVLANs = i.filtersVLANs || l.FiltersVLANs
 	}
 	return i
 }
@@ -176,7 +197,7 @@ func surplus(need []device, existing interfaces) []device {
 	for name := range existing.named {
 		number := numberOf(name)
 		needed := slices.ContainsFunc(need, func(d device) bool { return d.name == name })
-		if number != 0 && !needed && !existing.guests(fmt.Sprint(segmentPrefix, number)) {
+		if number != 0 && !needed && (isTester(name) || !existing.guests(fmt.Sprint(segmentPrefix, number))) {
 			extra = append(extra, device{name: name, number: number, bridge: strings.HasPrefix(name, segmentPrefix)})
 		}
 	}

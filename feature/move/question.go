@@ -1,14 +1,16 @@
 package move
 
 import (
-	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
 
+	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/links"
 )
 
 // Nodes ask each other these questions. Together they tell whether two bridges are in the same segment, and whether a link works.
@@ -26,6 +28,8 @@ type homeQuestion struct {
 	NICs map[fsm.MAC]string `json:"nics"`
 	// Routed are other interfaces in question: those that the VM's node routes.
 	Routed []fsm.MAC `json:"routed,omitempty"`
+	// Exact is true if an admin has named the places in NICs. Then they count even if the node knows others.
+	Exact bool `json:"exact,omitempty"`
 }
 
 type homeAnswer struct {
@@ -36,7 +40,7 @@ type homeAnswer struct {
 	Why      string     `json:"why"` // why the node can't name the segment of each interface; "" if it can
 }
 
-// segment is a bridge with the interfaces of a VM that belong to it. For an interface that the node routes, Bridge is the node's uplink.
+// segment is a place with the interfaces of a VM that belong to it. For an interface that the node routes, Bridge is the node's uplink.
 type segment struct {
 	Bridge string    `json:"bridge"`
 	MACs   []fsm.MAC `json:"macs"`
@@ -44,6 +48,9 @@ type segment struct {
 	Why    string    `json:"why,omitempty"` // why there can be no link to it
 	// Gateway is set for an interface that the node routes.
 	Gateway *Gateway `json:"gateway,omitempty"`
+	// Settings are those of the interfaces' ports. Interfaces with different ones are in different segments.
+	Settings bridgeport.Settings `json:"settings,omitzero"`
+	Choice   choice              `json:"choice,omitempty"`
 }
 
 // sendQuestion asks a node to broadcast a frame from a bridge.
@@ -63,8 +70,9 @@ type hearQuestion struct {
 }
 
 type hearAnswer struct {
-	Bridge  string     `json:"bridge"` // that received the frame; "" if none has
+	Bridge  string     `json:"bridge"` // the place that the frame has entered; "" if it has entered none
 	Address netip.Addr `json:"address"`
+	Wiring  string     `json:"wiring,omitempty"` // of that place
 }
 
 // hearTime is how long a node listens for a frame. In a segment it arrives within a millisecond, unless a machine is busy.
@@ -77,18 +85,29 @@ func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
 		return &homeAnswer{Why: err.Error()}
 	}
 	a := &homeAnswer{Address: address, Port: m.cfg.Port}
-	existing := newInterfaces(m.node.Links.All())
-	for mac, bridge := range q.NICs {
-		bridge = cmp.Or(m.bridgeOf(mac), bridge)
-		if existing.named[bridge].Kind != "bridge" || numberOf(bridge) != 0 {
+	existing, err := m.look()
+	if err != nil {
+		return &homeAnswer{Why: err.Error()}
+	}
+	m.remember(existing, maps.Collect(m.node.Guests()))
+	for mac, named := range q.NICs {
+		port := m.portOf(q.VM, mac)
+		if port.place == "" || q.Exact && named != "" {
+			port.place = named
+		}
+		bridge := bridgeOf(port.place)
+		if existing.named[bridge].Kind != "bridge" || numberOf(bridge) != 0 || q.Exact && !existing.hasPlace(port.place) {
 			a.Why = fmt.Sprintf("%s does not know in which bridge interface %v of the VM was", m.node.ID, mac)
 			continue
 		}
-		i := slices.IndexFunc(a.Segments, func(s segment) bool { return s.Bridge == bridge })
+		i := slices.IndexFunc(a.Segments, func(s segment) bool { return s.Bridge == port.place && s.Settings == port.settings })
 		if i < 0 {
-			s, err := m.kernel.Segment(bridge)
-			if err != nil {
+			s := segment{Bridge: port.place, Settings: port.settings, Choice: m.cfg.choice(port.place)}
+			if s.MTU, err = m.kernel.MTU(bridge); err != nil {
 				return &homeAnswer{Why: err.Error()}
+			}
+			if !existing.hasPlace(port.place) {
+				s.Why = fmt.Sprintf("%s filters VLANs, and the VM's port has no VLAN for untagged frames", bridge)
 			}
 			i, a.Segments = len(a.Segments), append(a.Segments, s)
 		}
@@ -100,6 +119,7 @@ func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
 			return &homeAnswer{Why: err.Error()}
 		}
 		if s != nil {
+			s.Choice = m.cfg.choice(s.Bridge)
 			a.Segments = append(a.Segments, *s)
 		}
 	}
@@ -139,10 +159,15 @@ func (m *mover) routed(mac fsm.MAC, existing interfaces) (*segment, error) {
 
 // send answers askSend.
 func (m *mover) send(_ context.Context, q sendQuestion) *sendAnswer {
-	if !newInterfaces(m.node.Links.All()).has(q.Bridge) {
+	existing, err := m.lookAtVLANs()
+	if !existing.has(bridgeOf(q.Bridge)) {
 		return &sendAnswer{Why: fmt.Sprintf("%s has no interface %q", m.node.ID, q.Bridge)}
 	}
-	if err := send(q.Bridge, q.Token.frame); err != nil {
+	if err == nil {
+		tunnels := slices.DeleteFunc(existing.portsIn(q.Bridge), func(l links.Link) bool { return numberOf(l.Name) == 0 })
+		err = existing.sendIn(q.Bridge, append(tunnels, existing.uplinks(q.Bridge, maps.Collect(m.node.Guests()))...), q.Token.frame)
+	}
+	if err != nil {
 		return &sendAnswer{Why: err.Error()}
 	}
 	return &sendAnswer{}
@@ -155,25 +180,32 @@ func (m *mover) hear(ctx context.Context, q hearQuestion) *hearAnswer {
 		m.node.Log.Warn("can't answer another node's test of a link", "err", err)
 		return nil // an answer would mean that no frame has arrived
 	}
-	l, err := listen()
+	a, err := m.listenFor(q)
 	if err != nil {
 		m.node.Log.Warn("can't listen for frames of other nodes", "err", err)
 		return nil
 	}
-	defer func() { _ = l.Close() }()
-	index, err := l.Hear(time.Now().Add(hearTime), q.Token, m.segment(q.Link))
-	if err != nil {
-		m.node.Log.Warn("can't listen for frames of other nodes", "err", err)
-		return nil
-	}
-	return &hearAnswer{Bridge: newInterfaces(m.node.Links.All()).indexed[index].Name, Address: address}
+	a.Address = address
+	return a
 }
 
-// segment returns a function that reports whether an interface is this node's end of a link or, if the number is 0, a bridge of this node
-// that belongs to no link.
-func (m *mover) segment(number uint32) func(index int) bool {
-	return func(index int) bool {
-		on := newInterfaces(m.node.Links.All()).indexed[index]
-		return numberOf(on.Name) == number && (number != 0 || on.Kind == "bridge")
+func (m *mover) listenFor(q hearQuestion) (*hearAnswer, error) {
+	l, err := newInterfaces(m.node.Links.All()).listen()
+	if err != nil {
+		return nil, err
 	}
+	defer func() { _ = l.Close() }()
+	if q.Link != 0 {
+		end, err := m.await(l, q.Token, endOf(q.Link))
+		return &hearAnswer{Bridge: end}, err
+	}
+	a := &hearAnswer{}
+	a.Bridge, err = m.await(l, q.Token, func(existing interfaces, at ingress) bool {
+		if !ownPlaces(existing, at) {
+			return false
+		}
+		a.Wiring = wiringOf(existing.uplinks(existing.entered(at), maps.Collect(m.node.Guests())))
+		return true
+	})
+	return a, err
 }

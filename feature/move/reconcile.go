@@ -4,33 +4,36 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/fsm"
 )
 
 // reconcile makes the interfaces of this node's links, puts guests into them, and removes what no link needs.
 func (m *mover) reconcile(ctx context.Context) {
-	all := uniqueSeconds(stored(m.node.View()))
+	view := m.node.View()
+	all := uniqueSeconds(stored(view))
 	existing := newInterfaces(m.node.Links.All())
-	m.giveSecond(ctx, all)
-	all, failed := m.translate(ctx, all, existing)
+	mine := inForce(view, of(all, func(l *numbered) bool { return l.Away.Node == m.node.ID }))
+	failed := m.ports.fill(&existing, len(mine) > 0)
+	m.giveSecond(ctx, inForce(view, all))
+	all, err := m.translate(ctx, all, existing)
 	need := devices(m.node.ID, all)
-	failed = errors.Join(failed, m.filter(ctx, all, existing))
+	failed = errors.Join(failed, err, m.filter(ctx, all, existing))
 	for _, d := range need {
 		if !existing.has(d.name) || existing.master(d.name) != d.master {
 			failed = errors.Join(failed, m.kernel.Make(d))
 		}
 	}
-	guests := map[string][]fsm.NIC{}
-	for vm, nics := range m.node.Guests() {
-		guests[vm] = nics
-	}
+	guests := maps.Collect(m.node.Guests())
 	m.remember(existing, guests)
-	failed = errors.Join(failed, m.route(all, existing, guests))
-	for _, p := range placements(m.node.ID, all, existing, guests, m.unplugged.abandoned(existing, guests, time.Now()), m.works) {
+	failed = errors.Join(failed, m.route(all, existing, guests), m.release(view, existing, guests))
+	movable := m.followAdmins(ctx, mine, existing, guests)
+	for _, p := range placements(m.node.ID, mine, existing, movable, m.unplugged.abandoned(existing, guests, time.Now()), m.works) {
 		placed, err := m.kernel.Place(p.port, p.bridge)
 		failed = errors.Join(failed, err)
 		if placed {
@@ -41,7 +44,9 @@ func (m *mover) reconcile(ctx context.Context) {
 	if m.caughtUp() {
 		m.leadClients(ctx, all)
 		for _, d := range surplus(need, existing) {
-			failed = errors.Join(failed, m.kernel.Delete(d))
+			if !isTester(d.name) || !m.tests(d.number) {
+				failed = errors.Join(failed, m.kernel.Delete(d))
+			}
 		}
 		for _, l := range superseded(m.node.ID, all, existing, m.node.Now()) {
 			m.tasks.Try(ctx, taskRemove+l.id(), func(ctx context.Context) error { return m.remove(ctx, &l) })
@@ -63,7 +68,7 @@ func (m *mover) filter(ctx context.Context, all []numbered, existing interfaces)
 			rooms[l.number] = m.room(ctx, l, existing)
 		}
 		if l.Home.Node == m.node.ID || l.Away.Node == m.node.ID {
-			fmt.Fprintln(&about, l.number, l.Home.Address, l.Away.Address, rooms[l.number])
+			fmt.Fprintln(&about, l.number, l.Home.Address, l.Away.Address, rooms[l.number], l.MACs)
 		}
 	}
 	if err := m.allowFragments(all, rooms, existing); err != nil && err.Error() != m.noFragments {
@@ -97,10 +102,8 @@ func (m *mover) verify(ctx context.Context) {
 	m.ways, m.fragmenting = "", nil // so that reconcile sets the routes anew, and looks at the tc filters
 	all := stored(m.node.View())
 	plain := onlySeconds(all, func(*numbered) bool { return false }) // reconcile makes cables, after their rules
-	for _, d := range devices(m.node.ID, plain) {
-		if err := m.kernel.Make(d); err != nil {
-			m.node.Log.Warn("an interface of a link is not as it should be; trying again", "err", err)
-		}
+	if err := m.repair(devices(m.node.ID, plain)); err != nil {
+		m.node.Log.Warn("an interface of a link is not as it should be; trying again", "err", err)
 	}
 	if address, _ := m.configured(); address.IsValid() && m.caughtUp() {
 		for i := range all {
@@ -111,24 +114,23 @@ func (m *mover) verify(ctx context.Context) {
 	}
 }
 
-// remember records in which bridges the guests are, because the node that a VM migrates to may ask for that after the VM has left.
-func (m *mover) remember(existing interfaces, guests map[string][]fsm.NIC) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, nics := range guests {
-		for _, n := range nics {
-			if in := existing.master(existing.port(n.Tap)); in != "" && numberOf(in) == 0 {
-				m.bridges[n.MAC] = in
-			}
+// repair makes devices as they should be, also the VLANs and settings of their ports.
+func (m *mover) repair(need []device) (failed error) {
+	for _, d := range need {
+		failed = errors.Join(failed, m.kernel.Make(d))
+	}
+	need = slices.DeleteFunc(need, func(d device) bool { return d.vlan == 0 && d.settings == (bridgeport.Settings{}) })
+	if len(need) == 0 {
+		return failed
+	}
+	existing, err := m.look()
+	for _, d := range need {
+		port, isPort := existing.ports[existing.named[d.name].Index]
+		if isPort && (port.Settings != d.settings || d.vlan != 0 && !port.Only(d.vlan)) {
+			failed = errors.Join(failed, m.kernel.Attach(d.name, placeName(d.master, d.vlan), d.settings))
 		}
 	}
-}
-
-// bridgeOf returns the bridge in which an interface of a VM is or was on this node, "" if that is not known.
-func (m *mover) bridgeOf(mac fsm.MAC) string {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.bridges[mac]
+	return errors.Join(failed, err)
 }
 
 // announce tells home segments through which link they reach a guest that runs here. The guest has announced itself when its migration

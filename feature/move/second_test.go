@@ -1,6 +1,7 @@
 package move
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"iter"
@@ -22,7 +23,8 @@ import (
 )
 
 // TestASecondAddressLeadsToTheVM: clients reach the VM without its home node. The VM's gateway at home and the router of the new network
-// have the same hardware address, as routers with VRRP often do. The VM sees its clients' own addresses.
+// have the same hardware address, as routers with VRRP often do. The VM sees its clients' own addresses. That goes on while the home is
+// cut off, and after the VM has gone home.
 func TestASecondAddressLeadsToTheVM(t *testing.T) {
 	const vrrp = "00:00:5e:00:01:01"
 	b := newBed(t)
@@ -35,7 +37,7 @@ func TestASecondAddressLeadsToTheVM(t *testing.T) {
 	b.away.IP("link set br1 up")
 	b.away.IP("addr add 10.7.0.2/24 dev br1")
 	b.away.IP("link add up1 type veth peer name eth0 netns " + client.Name)
-	b.away.IP("link set up1 master br1 up")
+	b.away.IP("link set up1 mtu 9000 master br1 up")
 	client.IP("link set eth0 address " + vrrp + " up")
 	client.IP("addr add 10.7.0.1/24 dev eth0")
 	client.IP("link set lo up")
@@ -54,12 +56,16 @@ func TestASecondAddressLeadsToTheVM(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.link.MACs = []fsm.MAC{mac}
+	b.link.Routers = []neighbour{{netip.MustParseAddr("10.8.0.1"), fsm.MAC{0, 0, 0x5e, 0, 1, 1}}}
 	nics := []fsm.NIC{{MAC: mac, Tap: "tap0", Network: fsm.NetworkBridge, Addresses: []netip.Addr{netip.MustParseAddr("10.8.0.2")}}}
 	f := apitest.New(t)
 	f.Apply(fsm.ObserveVM{ID: "web", Name: "web", Node: "b", Phase: fsm.PhaseRunning, Epoch: 1, NICs: nics})
 	f.Apply(feature.PutObject(Object, b.link.id(), b.link.Link, 0))
 	f.Apply(feature.PutObject(objectMove, "web", Move{VM: "web", From: "a", To: "b", State: moveDone}, 0))
-	b.reconcile(t, f, nics)
+	m := b.reconcile(t, f, nics)
+	if mtu, err := m.kernel.MTU("br1"); err != nil || mtu != 9000 {
+		t.Errorf("the node's own bridge has the MTU %d, want 9000; %v", mtu, err)
+	}
 
 	var server net.Listener
 	if err := b.vm.Do(func() (err error) { server, err = net.Listen("tcp4", ":80"); return err }); err != nil {
@@ -76,25 +82,67 @@ func TestASecondAddressLeadsToTheVM(t *testing.T) {
 			_ = c.Close()
 		}
 	}()
-	if err := client.Do(func() error {
-		dialer := net.Dialer{Timeout: 10 * time.Second, LocalAddr: &net.TCPAddr{IP: net.IPv4(192, 0, 2, 9)}}
-		c, err := dialer.DialContext(t.Context(), "tcp4", "10.7.0.70:80")
-		if err != nil {
+	connect := func(when string) {
+		t.Helper()
+		if err := client.Do(func() error {
+			dialer := net.Dialer{Timeout: 20 * time.Second, LocalAddr: &net.TCPAddr{IP: net.IPv4(192, 0, 2, 9)}}
+			c, err := dialer.DialContext(t.Context(), "tcp4", "10.7.0.70:80")
+			if err != nil {
+				return err
+			}
+			defer func() { _ = c.Close() }()
+			answer, err := io.ReadAll(c)
+			if string(answer) != "192.0.2.9 reaches 10.8.0.2" {
+				t.Errorf("%s, the VM says %q", when, answer)
+			}
 			return err
+		}); err != nil {
+			t.Fatalf("%s: %v", when, err)
 		}
-		defer func() { _ = c.Close() }()
-		answer, err := io.ReadAll(c)
-		if string(answer) != "192.0.2.9 reaches 10.8.0.2" {
-			t.Errorf("the VM says %q", answer)
-		}
-		return err
+	}
+	connect("at first")
+
+	ctx, stop := context.WithCancel(t.Context())
+	stopped := make(chan error, 1)
+	go func() { stopped <- b.away.Do(func() error { return m.standIn(ctx) }) }()
+	b.home.IP("link set pv7 down")
+	b.vm.IP("neigh del 10.8.0.1 dev eth0")
+	connect("while the home is cut off")
+	stop()
+	if err := <-stopped; err != nil {
+		t.Error(err)
+	}
+
+	b.home.IP("link set pv7 up")
+	b.away.IP("link set tap0 name tap1 netns " + b.home.Name)
+	b.home.IP("link set tap1 master br0 up")
+	f.Apply(fsm.ObserveVM{ID: "web", Name: "web", Node: "a", Phase: fsm.PhaseRunning, Epoch: 2, NICs: nics})
+	if err := b.home.Do(func() error {
+		rules := nft.NewTables(nft.Options{})
+		t.Cleanup(func() { _ = rules.Close() })
+		return rules.Open("second").Apply(t.Context(), translations("a", stored(f.View()), router{}, f.View())...)
 	}); err != nil {
 		t.Fatal(err)
+	}
+	connect("after the VM has gone home")
+}
+
+// TestOneLinkServesASecondAddress: after a takeover, two links have the address.
+func TestOneLinkServesASecondAddress(t *testing.T) {
+	all := []numbered{linkTo(7, "b", 1), linkTo(8, "b", 2)}
+	for i := range all {
+		all[i].Second = &Second{Address: netip.MustParseAddr("10.7.0.70"), Bridge: "br1"}
+	}
+	for in, want := range map[string]uint32{"ps7": 7, "ps8": 8, "br0": 8} {
+		existing := have([]string{"br0", "ps7", "ps8"}, map[string]string{"vnet0": in})
+		if serving := of(all, func(l *numbered) bool { return !yields(l, all, existing) }); len(serving) != 1 || serving[0].number != want {
+			t.Errorf("with the VM in %s, the links %+v serve, want %d", in, serving, want)
+		}
 	}
 }
 
 // reconcile lets the away node give the VM an address, and make the cable for it.
-func (b *bed) reconcile(t *testing.T, f *apitest.Fleet, nics []fsm.NIC) {
+func (b *bed) reconcile(t *testing.T, f *apitest.Fleet, nics []fsm.NIC) *mover {
 	t.Helper()
 	fd, err := os.Open("/run/netns/" + b.away.Name)
 	if err != nil {
@@ -106,7 +154,7 @@ func (b *bed) reconcile(t *testing.T, f *apitest.Fleet, nics []fsm.NIC) {
 	caughtUp := make(chan struct{})
 	close(caughtUp)
 	m := newMover(feature.Node{
-		ID: "b", Log: slog.New(slog.DiscardHandler), View: f.View, Propose: f.Propose, Now: time.Now, CaughtUp: caughtUp,
+		ID: "b", Log: slog.New(slog.DiscardHandler), View: f.View, Watch: f.Watch, Propose: f.Propose, Now: time.Now, CaughtUp: caughtUp,
 		Links:  links.New(slog.New(slog.DiscardHandler)),
 		Tables: feature.Tables{New: func(name string) feature.Table { return rules.Open(name) }},
 		Guests: func() iter.Seq2[string, []fsm.NIC] { return maps.All(map[string][]fsm.NIC{"web": nics}) },
@@ -128,6 +176,7 @@ func (b *bed) reconcile(t *testing.T, f *apitest.Fleet, nics []fsm.NIC) {
 			t.Fatal(why)
 		}
 	}
+	return m
 }
 
 // TestNoCableWithoutRules: without rules, the cable would connect both networks.

@@ -80,9 +80,7 @@ func echoRequest(id, number uint16) []byte {
 	b := []byte{echo, 0, 0, 0, 0, 0, 0, 0}
 	binary.BigEndian.PutUint16(b[4:], id)
 	binary.BigEndian.PutUint16(b[6:], number)
-	sum := uint32(echo)<<8 + uint32(id) + uint32(number)
-	sum = sum&0xffff + sum>>16 // the carry can cause another one
-	binary.BigEndian.PutUint16(b[2:], ^uint16(sum+sum>>16))
+	binary.BigEndian.PutUint16(b[2:], checksum(b))
 	return b
 }
 

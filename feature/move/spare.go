@@ -3,6 +3,7 @@ package move
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"math/bits"
 	"net/netip"
 	"slices"
@@ -87,7 +88,9 @@ func (m *mover) spares(ctx context.Context, l *numbered, limit time.Duration) ([
 		case a == nil && known >= 0:
 			silent = append(silent, l.Spares[known])
 		case a != nil && a.Bridge != "" && a.Address.Is4() == l.Home.Address.Is4():
-			found = append(found, Home{End: End{Node: nodes[i], Address: a.Address}, Bridge: a.Bridge})
+			if spare := (Home{End: End{Node: nodes[i], Address: a.Address}, Bridge: a.Bridge, Wiring: a.Wiring}); l.credible(spare) {
+				found = append(found, spare)
+			}
 		}
 	}
 	slices.SortFunc(found, func(a, b Home) int { return cmp.Compare(a.Node, b.Node) })
@@ -95,21 +98,93 @@ func (m *mover) spares(ctx context.Context, l *numbered, limit time.Duration) ([
 	return all[:min(len(all), maxSpares)], err
 }
 
+// credible reports whether a node that has heard the home node can be believed. An older version, which names no wiring, also counts a
+// frame that has the tag of another VLAN. Then the name of its bridge is all that speaks for it.
+func (l *Link) credible(spare Home) bool { return spare.Wiring != "" || spare.Bridge == l.Home.Bridge }
+
+// prove returns nil if a spare is still in the segment of a link. The best proof is a frame of the home node. Without one, the spare must
+// have the same uplinks as when it last heard the home node, and one of the segment's routers must answer there.
+func (m *mover) prove(ctx context.Context, l *numbered, spare Home, homeWorks bool) error {
+	if !l.credible(spare) {
+		return fmt.Errorf("%s of %s is not proven to be in the segment", spare.Bridge, spare.Node)
+	}
+	if homeWorks {
+		if heard, err := m.spareHears(ctx, l.Home, spare); heard {
+			return nil
+		} else if err == nil {
+			return fmt.Errorf("%s of %s does not hear the segment any more", spare.Bridge, spare.Node)
+		}
+	}
+	routers := withoutVMs(m.node.View(), l.Routers)
+	s, surveyed, err := m.surveyAt(ctx, spare.Node, surveyQuestion{Place: spare.Bridge, Routers: routers})
+	_, answers := sharedRouter(routers, s.Routers)
+	switch {
+	case err != nil || !surveyed:
+		return err
+	case !s.Uplink:
+		return fmt.Errorf("%s of %s has no uplink", spare.Bridge, spare.Node)
+	case len(routers) > 0 && !answers:
+		return fmt.Errorf("the segment's router %v does not answer at %s of %s", routers[0].Address, spare.Bridge, spare.Node)
+	case rewired(spare.Wiring, s.Wiring):
+		return fmt.Errorf("the uplinks of %s of %s have changed from %q to %q", spare.Bridge, spare.Node, spare.Wiring, s.Wiring)
+	}
+	return nil
+}
+
+// spareHears reports whether a spare receives a broadcast of the home node at its place.
+func (m *mover) spareHears(ctx context.Context, home, spare Home) (bool, error) {
+	return within(rounds, func() (bool, error) {
+		q := hearQuestion{Token: newToken()}
+		place, err := m.arrivesAt(ctx, spare.Node, q, func() error {
+			_, err := ask(ctx, m, home.Node, askSend, sendQuestion{Bridge: home.Bridge, Token: q.Token})
+			return err
+		})
+		return place == spare.Bridge, err
+	})
+}
+
 // firstSpares looks for the spares of a new link before the VM arrives. The search needs the home node, so it is too late once that node
 // has failed. The search is short, because the migration waits for it; watchHomes later finds spares that it missed.
 func (m *mover) firstSpares(ctx context.Context, l numbered) []Home {
 	l.Away = End{Node: m.node.ID}
 	spares, _ := m.spares(ctx, &l, firstSparesTime) // m.test reports it later if the home node does not answer
+	if len(spares) == 0 && len(candidates(m.node.View(), &l)) > 0 {
+		spares, _ = m.spares(ctx, &l, firstSparesTime) // a busy node may have missed the first search
+	}
 	return spares
 }
 
-// findSpares keeps the spares of a link up to date.
-func (m *mover) findSpares(ctx context.Context, l *numbered) error {
-	spares, err := m.spares(ctx, l, sparesTime)
-	if err != nil || slices.Equal(spares, l.Spares) {
+// findSpares keeps the spares of a link up to date, and what is known of its segment.
+func (m *mover) findSpares(ctx context.Context, l *numbered) (err error) {
+	updated := *l
+	if updated.Spares, err = m.spares(ctx, l, sparesTime); err != nil {
 		return err
 	}
-	updated := *l
-	updated.Spares = spares
-	return m.put(ctx, &updated, l.revision)
+	q := surveyQuestion{Place: l.Home.Bridge, Routers: l.Routers, Addresses: addressesOf(m.node.View(), l.VM, l.MACs)}
+	q.Search = len(l.Routers) == 0 && (l.Home.Wiring == "" || len(l.Spares) > 0) // without spares, this is called too often for a search
+	s, surveyed, err := m.surveyAt(ctx, l.Home.Node, q)
+	if err != nil {
+		return err
+	}
+	if surveyed && l.cutOff(m.node.View(), &s) {
+		if !s.Uplink || len(updated.Spares) == 0 {
+			return nil // the spares are still in the segment, although they do not hear this home node
+		}
+		updated.Routers = nil // the segment has other routers now
+	}
+	updated.note(&s)
+	if slices.Equal(updated.Spares, l.Spares) && slices.Equal(updated.Routers, l.Routers) && updated.Home == l.Home {
+		return nil
+	}
+	return m.amendLink(ctx, l.number, func(now *Link) {
+		now.Spares, now.Routers, now.Home.Wiring = updated.Spares, updated.Routers, updated.Home.Wiring
+	})
+}
+
+// cutOff reports whether a survey of the home node shows that it has lost the segment: its uplink is down, or no router answers. Without
+// spares, nothing could tell that from a change of the routers.
+func (l *Link) cutOff(view *fsm.View, s *survey) bool {
+	routers := withoutVMs(view, l.Routers)
+	_, answers := sharedRouter(routers, s.Routers)
+	return l.Home.Wiring != "" && (!s.Uplink || len(l.Spares) > 0 && len(routers) > 0 && !answers)
 }

@@ -44,7 +44,8 @@ func nodesOf(homes []Home) (nodes []string) {
 // Spares can only be found while the home node works. So a new link must already have them when it is written to the state.
 func TestANewLinkHasItsSpares(t *testing.T) {
 	address := netip.MustParseAddr("10.0.1.3")
-	c, d := Home{End{"c", address}, "br0"}, Home{End{"d", address}, "br0"}
+	c, d := Home{End: End{"c", address}, Bridge: "br0"}, Home{End: End{"d", address}, Bridge: "br0"}
+	takeOver := func(m *mover, ctx context.Context, l *numbered) error { return m.takeOver(ctx, l, dead) }
 	for name, tc := range map[string]struct {
 		earlier []Home // the spares of the link that the VM had before
 		create  func(*mover, context.Context, *numbered) error
@@ -52,7 +53,7 @@ func TestANewLinkHasItsSpares(t *testing.T) {
 	}{
 		"the VM leaves its segment": {nil, (*mover).connect, []string{"c", "d"}},
 		"the VM moves on":           {[]Home{d}, (*mover).connect, []string{"d"}},
-		"a spare takes over":        {[]Home{c, d}, (*mover).takeOver, []string{"d"}},
+		"a spare takes over":        {[]Home{c, d}, takeOver, []string{"d"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m, f := segmentOfThree(t)
@@ -61,7 +62,9 @@ func TestANewLinkHasItsSpares(t *testing.T) {
 				if _, err := f.Propose(ctx, c); err != nil {
 					t.Error(err)
 				}
-				first = stored(f.View())
+				if first == nil {
+					first = stored(f.View())
+				}
 				return fsm.Result{}, context.Canceled // stop here: the next step would test the link with real frames
 			}
 			l := linkTo(7, "elsewhere", 1)

@@ -1,9 +1,11 @@
 package move
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"sync"
 	"syscall"
@@ -16,6 +18,8 @@ const (
 	// homeInterval is how often a home node is checked, and homeTimeout how long it may take to answer. After homeMisses failures in a row,
 	// another node takes its place.
 	homeInterval, homeTimeout, homeMisses = 500 * time.Millisecond, 450 * time.Millisecond, 3
+	// placeInterval is the time from one question whether a home node is still in its segment to the next, unless the answer was no.
+	placeInterval = 2 * time.Second
 	// takeoverTime limits the attempt with one spare.
 	takeoverTime = 2 * time.Second
 )
@@ -25,6 +29,7 @@ func (m *mover) watchHomes(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	homes := map[string]*health{}    // by node
+	places := map[Home]*health{}     // whether the home nodes are still in their segments
 	looked := map[uint32]time.Time{} // when spares were looked for, by link
 	tick := time.NewTicker(homeInterval)
 	defer tick.Stop()
@@ -34,25 +39,37 @@ func (m *mover) watchHomes(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 		}
-		view, now, used := m.node.View(), time.Now(), map[string]bool{}
-		for _, l := range inUse(m.node.ID, stored(view), newInterfaces(m.node.Links.All())) {
+		view, now, used, usedPlaces := m.node.View(), time.Now(), map[string]bool{}, map[Home]bool{}
+		for _, l := range inUse(m.node.ID, inForce(view, stored(view)), newInterfaces(m.node.Links.All())) {
 			used[l.Home.Node] = true
-			h := homes[l.Home.Node]
-			if h == nil {
-				h = &health{}
-				homes[l.Home.Node] = h
+			homes[l.Home.Node], places[l.Home] = cmp.Or(homes[l.Home.Node], &health{}), cmp.Or(places[l.Home], &health{})
+			if !usedPlaces[l.Home] && l.Home.Wiring != "" {
+				places[l.Home].check(&wg, placeInterval, func() bool { return m.inSegment(ctx, &l) })
 			}
-			failing := taskTakeOver + l.id()
-			switch remedyFor(&l, h.failed(), leaves(view, l.Home.Node), now.Sub(looked[l.number])) {
-			case otherHome:
-				m.tasks.Try(ctx, failing, func(ctx context.Context) error { return m.takeOver(ctx, &l) })
-			case newSpares:
+			usedPlaces[l.Home] = true
+			failing, trouble := taskTakeOver+l.id(), drained
+			if homes[l.Home.Node].failed() {
+				trouble = dead
+			} else if places[l.Home].failed() {
+				trouble = cutOff
+			}
+			look := func() {
 				looked[l.number] = now
 				m.tasks.Try(ctx, taskSpares+l.id(), func(ctx context.Context) error { return m.findSpares(ctx, &l) })
+			}
+			switch remedyFor(&l, trouble != drained, leaves(view, l.Home.Node), now.Sub(looked[l.number])) {
+			case otherHome:
+				m.tasks.Try(ctx, failing, func(ctx context.Context) error { return m.takeOver(ctx, &l, trouble) })
+				if trouble == cutOff && now.Sub(looked[l.number]) > spareInterval { // perhaps only the router was replaced
+					look()
+				}
+			case newSpares:
+				look()
 			case nothing:
 				m.tasks.Keep(func(name string, _ bool) bool { return name != failing }) // the home node is back
 			}
 		}
+		maps.DeleteFunc(places, func(home Home, _ *health) bool { return !usedPlaces[home] })
 		for node, h := range homes {
 			if !used[node] {
 				delete(homes, node)
@@ -60,7 +77,7 @@ func (m *mover) watchHomes(ctx context.Context) error {
 				continue
 			}
 			if n, known := view.Node(node); known {
-				h.check(ctx, &wg, n.Address, func(d time.Duration) { m.setDelay(node, d) })
+				h.check(&wg, 0, func() bool { return m.answers(ctx, n) })
 			}
 		}
 	}
@@ -93,11 +110,11 @@ func leaves(view *fsm.View, node string) bool {
 	return !known || n.State == fsm.NodeDrained || n.State == fsm.NodeRetired
 }
 
-// health is what this node knows of a home node. Links need no agent, so only the kernel of the home node counts: it accepts or refuses
-// connections to the port of its agent. A kernel that does neither is dead or can't be reached.
+// health counts how often in a row a check has failed.
 type health struct {
 	mu     sync.Mutex
 	busy   bool
+	passed time.Time
 	misses int
 }
 
@@ -107,26 +124,43 @@ func (h *health) failed() bool {
 	return h.misses >= homeMisses
 }
 
-func (h *health) check(ctx context.Context, wg *sync.WaitGroup, address string, answered func(time.Duration)) {
+// check runs a check in the background, unless one runs already, or has passed less than pause ago.
+func (h *health) check(wg *sync.WaitGroup, pause time.Duration, passes func() bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.busy {
+	if h.busy || time.Since(h.passed) < pause {
 		return
 	}
 	h.busy = true
 	wg.Go(func() {
-		began := time.Now()
-		ok := lives(ctx, address)
-		if ok {
-			answered(time.Since(began))
-		}
+		ok := passes()
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.busy = false
 		if h.misses++; ok {
-			h.misses = 0
+			h.misses, h.passed = 0, time.Now()
 		}
 	})
+}
+
+// answers reports whether a home node works, and notes its delay. Links need no agent, so only the kernel counts: it accepts or refuses
+// connections to the port of its agent. A kernel that does neither is dead or can't be reached.
+func (m *mover) answers(ctx context.Context, home *fsm.Node) bool {
+	began := time.Now()
+	ok := lives(ctx, home.Address)
+	if ok {
+		m.setDelay(home.ID, time.Since(began))
+	}
+	return ok
+}
+
+// inSegment returns false if the home node of a link says that it has lost the segment.
+func (m *mover) inSegment(ctx context.Context, l *numbered) bool {
+	ctx, cancel := context.WithTimeout(ctx, takeoverTime)
+	defer cancel()
+	view := m.node.View()
+	s, surveyed, _ := m.surveyAt(ctx, l.Home.Node, surveyQuestion{Place: l.Home.Bridge, Routers: withoutVMs(view, l.Routers)})
+	return !surveyed || !l.cutOff(view, &s)
 }
 
 // lives reports whether a kernel answers at a TCP address.
@@ -138,32 +172,53 @@ func lives(ctx context.Context, address string) bool {
 	return err == nil || errors.Is(err, syscall.ECONNREFUSED)
 }
 
-// takeOver connects a VM through the first spare that works. The old link is removed later, see superseded.
-func (m *mover) takeOver(ctx context.Context, l *numbered) error {
-	failed := fmt.Errorf("%s, which connects VM %s with its home segment, fails or is drained, and no other node there is known",
-		l.Home.Node, l.VM)
+// trouble says why a home node must be replaced. It continues a sentence about the node.
+type trouble string
+
+const (
+	dead    trouble = "fails"
+	cutOff  trouble = "has lost its uplink or router there"
+	drained trouble = "is drained"
+)
+
+// takeOver connects a VM through the first spare that is proven and works. The old link is removed later, see superseded.
+func (m *mover) takeOver(ctx context.Context, l *numbered, why trouble) error {
+	lost := fmt.Sprintf("%s, which connects VM %s with its home segment, %s", l.Home.Node, l.VM, why)
+	failed := errors.New(lost + ", and no other node there is known")
 	for _, spare := range l.Spares {
 		if leaves(m.node.View(), spare.Node) {
 			continue
 		}
-		replacement := numbered{Link: l.Link}
-		replacement.Away = End{}
-		replacement.setHome(spare)
-		if err := m.store(ctx, &replacement); err != nil { // waits for a new leader if the home node was the leader
-			return err
-		}
 		limited, cancel := context.WithTimeout(ctx, takeoverTime)
-		err := m.test(limited, &replacement)
+		err := m.prove(limited, l, spare, why == drained)
 		cancel()
+		if err == nil {
+			err = m.replaceHome(ctx, l, spare)
+		}
 		if err == nil {
 			m.node.Log.Warn("another node of a VM's home segment has taken over", "vm", l.VM, "failed", l.Home.Node, "home", spare.Node)
 			return nil
 		}
-		failed = fmt.Errorf("%s, which connects VM %s with its home segment, fails or is drained, and %s can't take over: %w",
-			l.Home.Node, l.VM, spare.Node, err)
-		if err := m.remove(ctx, &replacement); err != nil {
-			return err
-		}
+		failed = fmt.Errorf("%s, and %s can't take over: %w", lost, spare.Node, err)
 	}
 	return failed
+}
+
+// replaceHome makes a link to a spare, and removes it again if it does not work.
+func (m *mover) replaceHome(ctx context.Context, l *numbered, spare Home) error {
+	replacement := numbered{Link: l.Link}
+	replacement.Away = End{}
+	replacement.setHome(spare)
+	if err := m.store(ctx, &replacement); err != nil { // waits for a new leader if the home node was the leader
+		return err
+	}
+	limited, cancel := context.WithTimeout(ctx, takeoverTime)
+	defer cancel()
+	if err := m.test(limited, &replacement); err != nil {
+		return errors.Join(err, m.remove(ctx, &replacement))
+	}
+	if err := m.amendLink(ctx, replacement.number, func(now *Link) { now.Replaces = l.Home.Node }); err != nil {
+		m.node.Log.Warn("a takeover is missing in the time line", "vm", l.VM, "err", err)
+	}
+	return nil
 }

@@ -3,8 +3,10 @@ package move
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -26,25 +28,123 @@ func deletable(l *numbered, view *fsm.View, now time.Time) bool {
 	if vm.Node == l.Away.Node || vm.Destination == l.Away.Node {
 		return false
 	}
-	return vm.Migration == nil || now.Sub(vm.Migration.ChangedAt) >= idleTime
+	return (vm.Migration == nil || now.Sub(vm.Migration.ChangedAt) >= idleTime) && !clientsMayCome(l, vm, view, now)
 }
 
-// tidy deletes links that are not needed any more. It runs on the leader.
+// clientsMayCome reports whether DNS may still lead clients to the second address of a link that its VM has left.
+func clientsMayCome(l *numbered, vm *fsm.VM, view *fsm.View, now time.Time) bool {
+	const lifetime = recordTTL*time.Second + idleTime
+	o, moved := view.Object(objectMove, vm.ID)
+	if l.Second == nil || !moved || !runs(vm) {
+		return false
+	}
+	move, _ := feature.ReadObject[Move](o) // it changes when the DNS name has changed
+	return move.Second == l.Second.Address || now.Sub(o.ChangedAt) < lifetime || vm.Migration != nil && now.Sub(vm.Migration.ChangedAt) < lifetime
+}
+
+func runs(vm *fsm.VM) bool { return vm.State == fsm.VMRunning || vm.State == fsm.VMMigrating }
+
+// tidy deletes links and notes that are not needed any more, and keeps the homes of cards. It runs on the leader.
 func (m *mover) tidy(ctx context.Context) error {
-	for loop.Sleep(ctx, checkInterval) {
-		view, now := m.node.View(), m.node.Now()
-		for _, l := range stored(view) {
-			if !deletable(&l, view, now) {
-				continue
+	commit := func(ops []fsm.Op) {
+		if len(ops) == 0 {
+			return
+		}
+		if err := m.commit(ctx, ops...); err != nil && ctx.Err() == nil {
+			m.node.Log.Warn("a link or home that no VM needs stays for now", "err", err)
+		}
+	}
+	for swept := time.Now(); loop.Sleep(ctx, checkInterval); {
+		all := stored(m.node.View())
+		for i := range all {
+			commit(tidyLink(&all[i], all, m.node.View(), m.node.Now()))
+		}
+		for o := range m.node.View().Objects(objectHome) {
+			commit(tidyNote(o.ID, all, m.node.View(), m.node.Now()))
+		}
+		if time.Since(swept) < tidyInterval {
+			continue
+		}
+		swept = time.Now()
+		for o, stored := range feature.Objects[offers](m.node.View(), objectOffer) {
+			if vm, known := m.node.View().VM(o.ID); !known || vm.Node != stored.Node && !runs(vm) {
+				commit([]fsm.Op{fsm.DeleteObject{Kind: objectOffer, ID: o.ID, IfRevision: o.Revision}})
 			}
-			if err := m.remove(ctx, &l); err != nil {
-				m.node.Log.Warn("a link that no VM needs stays for now", "link", l.number, "err", err)
-				continue
-			}
-			m.node.Log.Info("removed a link that no VM needs", "link", l.number, "vm", l.VM)
 		}
 	}
 	return nil
+}
+
+// tidyLink returns the changes that a link needs.
+func tidyLink(l *numbered, all []numbered, view *fsm.View, now time.Time) []fsm.Op {
+	remove := []fsm.Op{fsm.DeleteObject{Kind: Object, ID: l.id(), IfRevision: l.revision}}
+	vm, known := view.VM(l.VM)
+	left := *l
+	left.MACs = cardsInForce(view, l)
+	if len(left.MACs) == 0 {
+		if known && vm.Node == l.Away.Node || deletable(l, view, now) {
+			return remove
+		}
+		return nil
+	}
+	replaced := slices.ContainsFunc(all, func(o numbered) bool {
+		return o.number != l.number && o.VM == l.VM && shareMACs(l, &o) && o.Since.After(l.Since)
+	})
+	if inherited, found := inherit(view, &left.Link); found && !replaced {
+		return append(remove, keepOp(view, &inherited))
+	}
+	switch {
+	case !deletable(l, view, now) && len(left.MACs) < len(l.MACs):
+		return []fsm.Op{feature.PutObject(Object, l.id(), left.Link, l.revision)}
+	case !deletable(l, view, now):
+		return nil
+	case known && !replaced && needsKeeping(&left, all, vm, view):
+		return append(remove, keepOp(view, &left.Link))
+	}
+	return remove
+}
+
+// needsKeeping reports whether the cards of a link that is deleted would be left without a home.
+func needsKeeping(l *numbered, all []numbered, vm *fsm.VM, view *fsm.View) bool {
+	note, _ := noteOf(view, vm.ID)
+	connected := slices.ContainsFunc(all, func(o numbered) bool {
+		return o.number != l.number && o.VM == l.VM && shareMACs(l, &o) && o.Away.Node == vm.Node && vm.State != fsm.VMGone
+	})
+	return !connected && !l.leadsHome(vm.Node) && (vm.Node == l.Away.Node || !note.Settled.is(stayOf(vm)))
+}
+
+func keepOp(view *fsm.View, l *Link) fsm.Op {
+	note, revision := noteOf(view, l.VM)
+	note.keep(*l)
+	return feature.PutObject(objectHome, l.VM, note, revision)
+}
+
+// tidyNote returns the changes that the note about a VM needs.
+func tidyNote(id string, all []numbered, view *fsm.View, now time.Time) []fsm.Op {
+	o, found := view.Object(objectHome, id)
+	if !found {
+		return nil
+	}
+	note, _ := feature.ReadObject[homeNote](o)
+	for _, kept := range note.Kept {
+		inherited, found := inherit(view, &kept)
+		if !found {
+			continue
+		}
+		if note.forget(kept.MACs...); inherited.VM == id {
+			note.keep(inherited)
+			return []fsm.Op{feature.PutObject(objectHome, id, note, o.Revision)}
+		}
+		return []fsm.Op{feature.PutObject(objectHome, id, note, o.Revision), keepOp(view, &inherited)}
+	}
+	_, known := view.VM(id)
+	ends := slices.ContainsFunc(note.Ended, func(e ending) bool {
+		return slices.ContainsFunc(all, func(l numbered) bool { return l.number == e.Link })
+	})
+	if now.Sub(o.ChangedAt) < recent || known && (len(note.Kept) > 0 || ends) {
+		return nil
+	}
+	return []fsm.Op{fsm.DeleteObject{Kind: objectHome, ID: id, IfRevision: o.Revision}}
 }
 
 // remove deletes a link from the replicated state, unless it was renewed.

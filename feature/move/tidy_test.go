@@ -1,6 +1,8 @@
 package move
 
 import (
+	"net/netip"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -54,4 +56,74 @@ func TestOver(t *testing.T) {
 		time.Sleep(idleTime)
 		check("the VM is home", true)
 	})
+}
+
+// TestALinkStaysForDNS: clients may use a second address until its DNS record has been changed and has expired.
+func TestALinkStaysForDNS(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, l := fsmtest.New(t), linkTo(7, "b", time.Now().Unix())
+		l.Second = &Second{Address: netip.MustParseAddr("10.7.0.70")}
+		s.Apply(fsm.PutNode{Node: fsm.Node{ID: "a"}})
+		s.Apply(fsm.PutNode{Node: fsm.Node{ID: "b"}})
+		s.Apply(fsm.ObserveVM{ID: "web", Name: "web", Kind: "kvm", Node: "a", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{{MAC: web}}})
+		s.Apply(feature.PutObject(Object, l.id(), l.Link, 0))
+		s.Apply(feature.PutObject(objectMove, "web", Move{VM: "web", Second: l.Second.Address}, 0))
+		after := func(d time.Duration) bool {
+			time.Sleep(d)
+			return deletable(&stored(s.View())[0], s.View(), time.Now())
+		}
+		if after(time.Hour) {
+			t.Error("the link goes while DNS leads to its second address")
+		}
+		s.Apply(feature.PutObject(objectMove, "web", Move{VM: "web"}, 0))
+		if after(recordTTL*time.Second) || !after(idleTime) {
+			t.Error("the link does not go just after the record has expired")
+		}
+	})
+}
+
+func TestWhoInheritsAHome(t *testing.T) {
+	address, other := netip.MustParseAddr("10.0.1.9"), netip.MustParseAddr("10.0.2.9")
+	for name, c := range map[string]struct {
+		id, node, owner string
+		mac             fsm.MAC
+		addresses       []netip.Addr
+		before          bool // it ran before the old VM was deleted
+		successor, want bool
+	}{
+		"the same card and address":     {id: "new", node: "c", mac: web, addresses: []netip.Addr{address}, want: true},
+		"the same card on the node":     {id: "new", node: "b", mac: web, want: true},
+		"the same card on another node": {id: "new", node: "c", mac: web},
+		"another address":               {id: "new", node: "b", mac: web, addresses: []netip.Addr{other}},
+		"another owner":                 {id: "new", node: "b", owner: "bob", mac: web, addresses: []netip.Addr{address}},
+		"a twin that ran before":        {id: "new", node: "b", mac: web, before: true},
+		"its successor with a new card": {id: "new", node: "c", mac: mail, successor: true, want: true},
+		"itself with a new card":        {id: "web", node: "b", mac: mail, addresses: []netip.Addr{address}, want: true},
+		"itself in another network":     {id: "web", node: "b", mac: mail, addresses: []netip.Addr{other}},
+	} {
+		s, l := fsmtest.New(t), linkTo(7, "b", 1)
+		l.Addresses = []netip.Addr{address}
+		s.Apply(fsm.PutNode{Node: fsm.Node{ID: "b"}})
+		s.Apply(fsm.PutNode{Node: fsm.Node{ID: "c"}})
+		s.Apply(fsm.DeclareVM{ID: "web", Owner: "alice"})
+		s.Apply(fsm.ObserveVM{ID: "web", Name: "web", Kind: "kvm", Node: "b", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{{MAC: web}}})
+		stops := fsm.ObserveVM{ID: "web", Name: "web", Kind: "kvm", Node: "b", Phase: fsm.PhaseStopped, Epoch: 1, NICs: []fsm.NIC{{MAC: web}}}
+		starts := fsm.ObserveVM{ID: c.id, Name: "web", Kind: "kvm", Node: c.node, Phase: fsm.PhaseRunning, Epoch: 1,
+			NICs: []fsm.NIC{{MAC: c.mac, Addresses: c.addresses}}}
+		if c.before {
+			stops, starts = starts, stops
+		}
+		s.Apply(stops)
+		s.Apply(starts)
+		if c.owner != "" {
+			s.Apply(fsm.DeclareVM{ID: c.id, Owner: c.owner})
+		}
+		if c.successor {
+			s.Apply(feature.PutObject(feature.ObjectSuccessor, "web", map[string]string{"state": "followed", "vm": c.id}, 0))
+		}
+		got, found := inherit(s.View(), &l.Link)
+		if found != c.want || found && (got.VM != c.id || !slices.Equal(got.MACs, []fsm.MAC{c.mac})) {
+			t.Errorf("%s: inherits %v: %+v", name, found, got)
+		}
+	}
 }

@@ -19,6 +19,8 @@ type Link struct {
 	MasterKind string  // bridge, openvswitch, bond, …; "" without a master
 	Flags      uint32  // unix.IFF_UP and so on
 	Lower      int     // index of the interface below a VLAN; 0 if this is not a VLAN
+	// FiltersVLANs is true for a bridge whose ports are members of VLANs ("VLAN-aware").
+	FiltersVLANs bool
 }
 
 // Change is one interface before and after a change. Before is zero if the interface is new, Now if it is gone.
@@ -52,8 +54,11 @@ func parseLink(msg netlink.Message) (Link, error) {
 		case unix.IFLA_LINKINFO:
 			ad.Nested(func(info *netlink.AttributeDecoder) error {
 				for info.Next() {
-					if info.Type() == unix.IFLA_INFO_KIND {
+					switch {
+					case info.Type() == unix.IFLA_INFO_KIND: // the kernel sends it before the data
 						l.Kind = info.String()
+					case info.Type() == unix.IFLA_INFO_DATA && l.Kind == "bridge":
+						info.Nested(l.readBridge)
 					}
 				}
 				return nil
@@ -64,4 +69,13 @@ func parseLink(msg netlink.Message) (Link, error) {
 		l.Lower = 0
 	}
 	return l, ad.Err()
+}
+
+func (l *Link) readBridge(options *netlink.AttributeDecoder) error {
+	for options.Next() {
+		if options.Type() == unix.IFLA_BR_VLAN_FILTERING {
+			l.FiltersVLANs = options.Uint8() != 0
+		}
+	}
+	return nil
 }

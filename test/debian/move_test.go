@@ -65,6 +65,8 @@ id = %q
 [cluster]
 listen = "%[2]s:7420"
 gossip = "%[2]s:7421"
+[move]
+bridges = ["br0"] # it has no uplink
 [inventory]
 driver = "static"
 [inventory.static]

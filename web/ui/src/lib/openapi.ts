@@ -641,6 +641,12 @@ export interface components {
             reason: string;
             since: string;
         };
+        HomeRequest: {
+            bridge?: string;
+            here?: boolean;
+            mac?: string;
+            node?: string;
+        };
         HostList: {
             items: components["schemas"]["ListedHost"][];
         };
@@ -933,6 +939,7 @@ export interface components {
         };
         Moment: {
             actor?: string;
+            address?: string;
             at: string;
             before?: string;
             block?: string;
@@ -943,11 +950,13 @@ export interface components {
             name?: string;
             node?: string;
             note?: string;
+            policy?: string;
             reason?: string;
+            step?: number;
             target?: components["schemas"]["Target"];
             text?: string;
             /** @enum {string} */
-            type: "incident_began" | "incident_ended" | "block_set" | "block_agreed" | "block_started" | "block_changed" | "block_lifted" | "block_ended" | "vm_new" | "vm_moved" | "vm_lost" | "vm_gone" | "problem" | "login";
+            type: "incident_began" | "incident_ended" | "block_set" | "block_agreed" | "block_started" | "block_changed" | "block_lifted" | "block_ended" | "vm_new" | "vm_moved" | "vm_lost" | "vm_gone" | "problem" | "login" | "policy" | "second_address" | "dns" | "takeover";
             vm?: string;
         };
         Move: {
@@ -1925,6 +1934,11 @@ export interface components {
             state: "declared" | "running" | "migrating" | "stopped" | "lost" | "gone";
             syn_proxy?: components["schemas"]["SynProxy"];
         };
+        VMKeptHome: {
+            bridge: string;
+            home: string;
+            macs: string[];
+        };
         VMLink: {
             away: string;
             bridge: string;
@@ -1938,9 +1952,11 @@ export interface components {
             why?: string;
         };
         VMLinks: {
+            kept?: components["schemas"]["VMKeptHome"][] | null;
             links: components["schemas"]["VMLink"][];
             moved?: components["schemas"]["Move"];
             stuck?: string;
+            unlinked?: components["schemas"]["VMUnlinked"][] | null;
         };
         VMMove: {
             at: string;
@@ -1971,6 +1987,12 @@ export interface components {
         };
         VMRoutes: {
             routes: components["schemas"]["UpstreamRoute"][];
+        };
+        VMUnlinked: {
+            command?: string;
+            doubt: boolean;
+            macs: string[];
+            why: string;
         };
         Whoami: {
             actor: string;
@@ -2056,7 +2078,7 @@ export const listedRecipeKindValues: ReadonlyArray<FlattenedDeepRequired<compone
 export const listedRecipeRate_unitValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedRecipe"]["rate_unit"]> = ["mbit", "kbit", "pps"];
 export const logLineFromValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["LogLine"]["from"]> = ["kernel", "agent"];
 export const migrationPhaseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Migration"]["phase"]> = ["arming", "armed", "live", "settled", "aborted"];
-export const momentTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["type"]> = ["incident_began", "incident_ended", "block_set", "block_agreed", "block_started", "block_changed", "block_lifted", "block_ended", "vm_new", "vm_moved", "vm_lost", "vm_gone", "problem", "login"];
+export const momentTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["type"]> = ["incident_began", "incident_ended", "block_set", "block_agreed", "block_started", "block_changed", "block_lifted", "block_ended", "vm_new", "vm_moved", "vm_lost", "vm_gone", "problem", "login", "policy", "second_address", "dns", "takeover"];
 export const moveStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Move"]["state"]> = ["asked", "migrating", "done", "failed"];
 export const movePhasePhaseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["MovePhase"]["phase"]> = ["arming", "armed", "live", "settled", "aborted"];
 export const namedPolicyModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NamedPolicy"]["mode"]> = ["tell", "propose", "act"];
@@ -2189,6 +2211,7 @@ export type Guarded = components["schemas"]["Guarded"];
 export type Health = components["schemas"]["Health"];
 export type HealthzOutputBody = components["schemas"]["HealthzOutputBody"];
 export type Held = components["schemas"]["Held"];
+export type HomeRequest = components["schemas"]["HomeRequest"];
 export type HostList = components["schemas"]["HostList"];
 export type HostUsage = components["schemas"]["HostUsage"];
 export type Image = components["schemas"]["Image"];
@@ -2348,12 +2371,14 @@ export type UserRequest = components["schemas"]["UserRequest"];
 export type VM = components["schemas"]["VM"];
 export type VMAnswers = components["schemas"]["VMAnswers"];
 export type VMDetail = components["schemas"]["VMDetail"];
+export type VMKeptHome = components["schemas"]["VMKeptHome"];
 export type VMLink = components["schemas"]["VMLink"];
 export type VMLinks = components["schemas"]["VMLinks"];
 export type VMMove = components["schemas"]["VMMove"];
 export type VMOverview = components["schemas"]["VMOverview"];
 export type VMRequest = components["schemas"]["VMRequest"];
 export type VMRoutes = components["schemas"]["VMRoutes"];
+export type VMUnlinked = components["schemas"]["VMUnlinked"];
 export type Whoami = components["schemas"]["Whoami"];
 export type Would = components["schemas"]["Would"];
 export type WouldBlock = components["schemas"]["WouldBlock"];

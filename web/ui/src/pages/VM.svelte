@@ -102,13 +102,24 @@
               <dt>{t().policies.steps['synproxy']}</dt>
               <dd>{vm.syn_proxy.ports.map(portText).join(', ')}{#if vm.syn_proxy.why}{' '}· <span class="warn">{t().restriction.notYet}</span> <span class="small muted"><bdi>{visible(vm.syn_proxy.why, 200)}</bdi></span>{/if}</dd>
             {/if}
-            {#each vm.details?.move?.links ?? [] as l (l.home + l.bridge)}
+            {#each vm.details?.move?.links ?? [] as l (l.macs.join())}
               <dt>{t().links.home}</dt>
               <dd data-home={l.home}>
                 {l.bridge} · <NodeName id={l.home} /> <span class="small muted">{t().links.through} <Time at={l.since} relative />{#if l.delay_ms !== undefined}, {t().links.cost(l.delay_ms.toFixed(1))}{/if}{#if l.carried}, {bytes(l.carried.bytes)}{/if}</span><br />
                 <span class="small {l.spares.length ? '' : 'warn'}">{l.spares.length ? t().links.spares(l.spares.map((s) => visible(s, 30)).join(', ')) : t().links.alone}</span>
                 {#if l.second}<br /><span class="small">{t().links.second} <span class="mono">{short(l.second)}</span></span>{/if}
                 {#if l.why}<br /><span class="warn"><Icon name="warn" /> <bdi>{visible(l.why, 300)}</bdi></span>{/if}
+              </dd>
+            {/each}
+            {#each vm.details?.move?.kept ?? [] as k (k.macs.join())}
+              <dt>{t().links.home}</dt>
+              <dd>{k.bridge} · <NodeName id={k.home} /> <span class="small muted">{t().links.kept}</span></dd>
+            {/each}
+            {#each vm.details?.move?.unlinked ?? [] as u (u.macs.join())}
+              <dt>{t().links.home}</dt>
+              <dd data-unlinked>
+                <span class={u.doubt ? 'warn' : ''}>{t().links.unlinked}</span> <span class="small muted"><bdi>{visible(u.why, 300)}</bdi></span>
+                {#if u.command}<br /><span class="small">{t().links.makeLink} <span class="mono">{u.command}</span></span>{/if}
               </dd>
             {/each}
             {#if vm.details?.move?.moved}

@@ -99,6 +99,7 @@ export const en = {
     home: 'Home segment', through: 'its packets pass this node since', cost: (ms: string) => `which adds ${ms} ms`, spares: (nodes: string) => `If it fails, another takes over: ${nodes}`, alone: 'If it fails, no other node can take over.',
     move: 'Move', moveTitle: (vm: string) => `Move ${vm} to another node`, moveTo: 'New node', moving: (vm: string) => `${vm} migrates`, moveHint: 'The VM runs on meanwhile and keeps its address and its connections.',
     second: 'Clients also reach it at', moved: 'Moved', moveFailed: 'failed', silence: (s: string) => `longest silence ${s} s`,
+    kept: 'It gets a link when it runs elsewhere.', unlinked: 'No link to its old segment.', makeLink: 'If it has lost its network, run:',
     other: 'Other subnets', stuck: 'It would lose its connections there.',
     needed: 'These VMs run elsewhere and lose their network if this node stops and no other takes over:',
   },
@@ -308,7 +309,7 @@ export const en = {
     joins: 'Join tokens', joinStates: { open: 'open', used: 'used', expired: 'expired' }, fleet: 'Fleet', fleetId: 'Fleet id', epoch: 'Epoch', since: { recover: 'since a recovery at', restore: 'since a restore at' }, formed: 'Formed', ca: 'Authorities',
     unsettled: 'Since the recovery, kernels keep blocks that the fleet does not know any more. Check them, then let the nodes remove them:', about: 'Node', addresses: 'Addresses', page: 'Its page', applied: 'Its state', heard: 'Last heard', joined: 'Joined', vmsHere: 'VMs here',
     drain: 'Drain', drainTitle: (n: string) => `Drain ${n}?`, drainAsk: 'It gives up its vote, so that it can be shut down without harm. Its VMs stay and stay protected; move them away yourself.', undrain: 'Back to service', undrainAsk: 'It may vote again.', stillThere: (n: number) => `${n} ${plural(n, 'VM is', 'VMs are')} still there. Migrate them before you shut the node down.`,
-    retire: 'Retire', retireTitle: (n: string) => `Retire ${n} for good?`, retireAsk: (n: number) => `Its certificate is refused everywhere from now on, and its id is never used again.${n ? ` The ${n} ${plural(n, 'VM', 'VMs')} last seen there will be marked lost.` : ''} To take part again it must join under a new id.`, retireForce: 'It is gone for good: retire it although it was not drained',
+    retire: 'Retire', retireTitle: (n: string) => `Retire ${n} for good?`, retireAsk: (n: number) => `Its certificate is refused everywhere from now on, and its id is never used again.${n ? ` The ${n} ${plural(n, 'VM', 'VMs')} last seen there will be marked lost.` : ''} To take part again it must join under a new id.`, retireForce: 'It is gone for good: retire it although it was not drained, or VMs elsewhere need it',
   },
   join: {
     title: 'Add a node', intro: 'A join token admits one node, once. It pins the fleet’s certificate authority, so that the new node can’t be fooled.', node: 'Only for the node', nodeHint: 'Empty: any node id.', zoneHint: 'Rack, room or site. Voters are spread over zones.', ttl: 'Can be used for', create: 'Make the token',

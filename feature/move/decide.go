@@ -1,0 +1,163 @@
+package move
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// That a node does not hear a VM's old segment does not mean that the VM needs it. Its address may be routed after it, the node may have a
+// NAT bridge of its own, or the switch may keep the nodes apart. A link would harm all of these VMs.
+
+// choice is what the section [move] of a home node says about links to one of its places.
+type choice string
+
+const (
+	automatic choice = ""
+	always    choice = "always"
+	never     choice = "never"
+)
+
+// choice returns the choice of the first pattern in Bridges that matches the place or its bridge.
+func (c *Config) choice(place string) choice {
+	for _, text := range c.Bridges {
+		pattern, negated := strings.CutPrefix(text, "!")
+		if !matchesPlace(pattern, place) {
+			continue
+		}
+		if negated {
+			return never
+		}
+		return always
+	}
+	return automatic
+}
+
+// evidence is what is known about a card of a VM whose home segment this node does not hear.
+type evidence struct {
+	home         Home
+	node         string // this node
+	linked       bool   // the card has had a link to this segment before
+	near         bool   // the nodes reach each other without a router
+	surveyed     bool   // atHome is known
+	atHome, here survey
+}
+
+// objection is a reason to make no link.
+type objection struct {
+	Why string `json:"why"`
+	// Doubt is true if the VM may well have lost its network.
+	Doubt bool `json:"doubt,omitempty"`
+}
+
+// objection returns why Palisade makes no link by itself, or nil if the card needs one.
+func (e *evidence) objection() *objection {
+	object := func(doubt bool, format string, args ...any) *objection {
+		return &objection{Why: fmt.Sprintf(format, args...), Doubt: doubt}
+	}
+	for _, own := range e.atHome.Own {
+		if slices.ContainsFunc(e.here.Own, func(p netip.Prefix) bool { return p.Addr() == own.Addr() }) {
+			return object(e.atHome.Uplink && !e.near, "%s and %s both have the address %v in its bridge, as with NAT or routed addresses",
+				e.home.Node, e.node, own.Addr())
+		}
+	}
+	if router, shared := sharedRouter(e.atHome.Routers, e.here.Routers); shared && !e.ofAnotherSubnet(router) {
+		return object(!e.near, "its gateway %v answers on %s too, although %[2]s does not hear %s of %s",
+			router.Address, e.node, e.home.Bridge, e.home.Node)
+	}
+	switch {
+	case e.linked:
+		return nil
+	case e.surveyed && !e.atHome.Uplink:
+		return object(true, "%s of %s has no uplink, so the VM's packets are probably routed", e.home.Bridge, e.home.Node)
+	case len(e.atHome.Routers) == 0 && e.near:
+		return object(true, "%s does not hear %s of %s, but both nodes are in one subnet, and the VM's gateway is not known",
+			e.node, e.home.Bridge, e.home.Node)
+	}
+	return nil
+}
+
+// ofAnotherSubnet reports whether the addresses of both bridges show that a router's address belongs at home and not here. A Linux router
+// answers for all of its addresses in each of its subnets, and its VLANs share one MAC address.
+func (e *evidence) ofAnotherSubnet(router neighbour) bool {
+	has := func(p netip.Prefix) bool { return p.Contains(router.Address) }
+	return slices.ContainsFunc(e.atHome.Own, has) && len(e.here.Own) > 0 && !slices.ContainsFunc(e.here.Own, has)
+}
+
+// weigh returns why a card gets no link although this node does not hear its home segment, or nil. It notes in the link what the home
+// node sees. place is where the card is on this node, "" if that is not known yet.
+func (m *mover) weigh(ctx context.Context, l *numbered, place string) (*objection, error) {
+	if l.choice == never {
+		return &objection{Why: fmt.Sprintf("bridges in [move] of %s excludes %s", l.Home.Node, l.Home.Bridge)}, nil
+	}
+	if l.Gateway != nil {
+		return nil, nil
+	}
+	e := evidence{home: l.Home, node: m.node.ID, linked: !l.first, near: m.isNear(m.node.View(), l.Home.Node)}
+	var err error
+	q := surveyQuestion{Place: l.Home.Bridge, Routers: l.Routers, Search: len(l.Routers) == 0, Addresses: l.Addresses}
+	if e.atHome, e.surveyed, err = m.surveyAt(ctx, l.Home.Node, q); err != nil {
+		return nil, err
+	}
+	l.note(&e.atHome)
+	if l.Wanted {
+		return nil, nil
+	}
+	e.atHome.Routers = l.Routers // a home node that has lost its uplink finds none
+	if e.here, err = m.survey(surveyQuestion{Place: m.likelyPlace(place, l.Home.Bridge), Routers: l.Routers}); err != nil {
+		return nil, err
+	}
+	return e.objection(), nil
+}
+
+// note keeps what a survey of the home node has found. What it has not found stays, because the node may be cut off from its segment now.
+func (l *Link) note(s *survey) {
+	if s.Uplink {
+		l.Home.Wiring = s.Wiring
+	}
+	routers := slices.DeleteFunc(slices.Clone(s.Routers), func(r neighbour) bool { return slices.Contains(l.MACs, r.MAC) })
+	if len(routers) > 0 {
+		l.Routers = routers
+	}
+}
+
+// likelyPlace returns where the hypervisor puts a card on this node: where it is now, at a place with the same name as at home, or in the
+// bridge of the default route. A hypervisor sets the VLAN a moment after the bridge, so the VLAN is that of the home.
+func (m *mover) likelyPlace(now, home string) string {
+	existing := newInterfaces(m.node.Links.All())
+	bridge, vlan := splitPlace(home)
+	switch {
+	case now != "" && existing.hasPlace(placeName(bridgeOf(now), vlan)):
+		return placeName(bridgeOf(now), vlan)
+	case now != "":
+		return now
+	case existing.has(bridge):
+		return home
+	}
+	_, index := m.kernel.DefaultGateway()
+	return existing.indexed[index].Name
+}
+
+// addressesOf returns the addresses that the state knows of some cards of a VM. Declared addresses count for all cards.
+func addressesOf(view *fsm.View, id string, macs []fsm.MAC) (addresses []netip.Addr) {
+	const limit = 8
+	vm, known := view.VM(id)
+	if !known {
+		return nil
+	}
+	for _, n := range vm.NICs {
+		if slices.Contains(macs, n.MAC) {
+			addresses = append(addresses, n.Addresses...)
+		}
+	}
+	for _, p := range vm.Declared {
+		if p.IsSingleIP() && !slices.Contains(addresses, p.Addr()) {
+			addresses = append(addresses, p.Addr())
+		}
+	}
+	return addresses[:min(len(addresses), limit)]
+}

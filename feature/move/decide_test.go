@@ -1,0 +1,69 @@
+package move
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+func TestObjections(t *testing.T) {
+	router := []neighbour{{netip.MustParseAddr("10.0.1.254"), fsm.MAC{2, 0, 0, 0, 0, 1}}}
+	otherMAC := []neighbour{{router[0].Address, fsm.MAC{2, 0, 0, 0, 0, 2}}}
+	own := func(text string) []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix(text)} }
+	connected := survey{Uplink: true, Routers: router}
+	for name, c := range map[string]struct {
+		evidence
+		why   string // "" for a link
+		doubt bool
+	}{
+		"two subnets":                        {evidence: evidence{atHome: connected}},
+		"two subnets, the gateway not known": {evidence: evidence{atHome: survey{Uplink: true}}},
+		"another router has the address":     {evidence: evidence{atHome: connected, here: survey{Routers: otherMAC}}},
+		"a Linux router with VLANs": {evidence: evidence{
+			atHome: survey{Uplink: true, Routers: router, Own: own("10.0.1.1/24")}, here: survey{Routers: router, Own: own("10.0.2.1/24")},
+		}},
+		"the VLAN is missing, the nodes share a subnet": {evidence: evidence{near: true, atHome: connected}},
+		"the home node of a link has lost its uplink":   {evidence: evidence{linked: true}},
+
+		"NAT":                    {evidence{atHome: survey{Own: own("192.168.122.1/24")}, here: survey{Own: own("192.168.122.1/24")}}, "both have", false},
+		"protected ports":        {evidence{near: true, atHome: connected, here: connected}, "gateway 10.0.1.254 answers", false},
+		"the gateway is far too": {evidence{atHome: connected, here: connected}, "gateway 10.0.1.254 answers", true},
+		"no uplink":              {evidence{}, "no uplink", true},
+		"near, with no gateway":  {evidence{near: true, atHome: survey{Uplink: true}}, "gateway is not known", true},
+	} {
+		c.surveyed = true
+		got := c.objection()
+		if (got == nil) != (c.why == "") || got != nil && (!strings.Contains(got.Why, c.why) || got.Doubt != c.doubt) {
+			t.Errorf("%s: %+v, want %q with doubt %v", name, got, c.why, c.doubt)
+		}
+	}
+	if got := (&evidence{}).objection(); got != nil {
+		t.Errorf("a VM of an older version in another subnet gets no link: %+v", got)
+	}
+}
+
+func TestTheConfigChooses(t *testing.T) {
+	c := Config{Bridges: []string{"!vmbr0/666", "vmbr0", "!*"}}
+	for place, want := range map[string]choice{"vmbr0/666": never, "vmbr0/100": always, "vmbr0": always, "br0": never, "br0/7": never} {
+		if got := c.choice(place); got != want {
+			t.Errorf("%s: %q, want %q", place, got, want)
+		}
+	}
+	for _, wrong := range []string{"", "!", "br[", "br0, br1", "!!br0"} {
+		if validatePatterns([]string{wrong}) == nil {
+			t.Errorf("%q is accepted", wrong)
+		}
+	}
+}
+
+func TestUsualGateways(t *testing.T) {
+	var got []string
+	for _, g := range usualGateways([]netip.Addr{netip.MustParseAddr("198.51.100.129"), netip.MustParseAddr("2001:db8::1")})[:4] {
+		got = append(got, g.Address.String())
+	}
+	if want := "198.51.100.1 198.51.100.254 198.51.100.190 198.51.100.158"; strings.Join(got, " ") != want { // not the VM itself
+		t.Errorf("%v, want %s", got, want)
+	}
+}

@@ -1,0 +1,132 @@
+package move
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/internal/loop"
+)
+
+// Test frames begin and end at a bridge, and are not IP. A node's firewall may let them pass and still drop what the bridge of a link
+// forwards, for example if it accepts only br0. So IP packets are sent into a port of that bridge, which sends them back (hairpin mode).
+
+// passed says what a bridge has forwarded.
+type passed struct{ ipv4, ipv6 bool }
+
+// passesFirewall returns an error if the bridge of a link does not forward what the VM's usual bridge on this node does.
+func (m *mover) passesFirewall(ctx context.Context, l *numbered) error {
+	m.setTesting(l.number, true)
+	defer m.setTesting(l.number, false)                                         // reconcile removes the veth pair
+	for !newInterfaces(m.node.Links.All()).named[l.tunnelName()].HasCarrier() { // reconcile makes it after the bridge
+		if !loop.Sleep(ctx, againPause/2) {
+			return fmt.Errorf("%s has not made the link's interfaces: %w", m.node.ID, ctx.Err())
+		}
+	}
+	got, err := m.kernel.Forwards(ctx, l, l.segmentName())
+	if err != nil || got == (passed{true, true}) {
+		return err
+	}
+	need := passed{ipv4: !slices.ContainsFunc(l.Addresses, netip.Addr.Is6) || slices.ContainsFunc(l.Addresses, netip.Addr.Is4)}
+	need.ipv6 = slices.ContainsFunc(l.Addresses, netip.Addr.Is6)
+	existing, port := newInterfaces(m.node.Links.All()), ""
+	if nics := maps.Collect(m.node.Guests())[l.VM]; len(nics) > 0 {
+		port = existing.portOfCards(nics, l.MACs)
+	}
+	usual := bridgeOf(m.likelyPlace(cmp.Or(l.Plugged, existing.placeOf(port)), l.Home.Bridge))
+	if l.Gateway == nil && existing.named[usual].Kind == "bridge" && !hasSpanningTree(usual) {
+		if need, err = m.kernel.Forwards(ctx, l, usual); err != nil {
+			return err
+		}
+	}
+	return missingRules(m.node.ID, got, need)
+}
+
+// hasSpanningTree reports whether a new port of a bridge would take long to forward, and change the topology.
+func hasSpanningTree(bridge string) bool {
+	return isOn("/sys/class/net/" + bridge + "/bridge/stp_state")
+}
+
+func isOn(path string) bool {
+	text, err := os.ReadFile(path)
+	return err == nil && strings.TrimSpace(string(text)) != "0"
+}
+
+// missingRules returns an error that names the rules for what is needed and has not passed, or nil.
+func missingRules(node string, got, need passed) error {
+	var dropped, rules []string
+	for _, family := range []struct {
+		name, program string
+		missing       bool
+	}{{"IPv4", "iptables", need.ipv4 && !got.ipv4}, {"IPv6", "ip6tables", need.ipv6 && !got.ipv6}} {
+		if family.missing {
+			dropped = append(dropped, family.name)
+			rules = append(rules, fmt.Sprintf("%s -I FORWARD -i %s+ -o %[2]s+ -j ACCEPT", family.program, segmentPrefix))
+		}
+	}
+	if len(rules) == 0 {
+		return nil
+	}
+	return fmt.Errorf(`%w of %s drops %s in the bridges of links; run '%s', or add 'iifname "%s*" oifname "%[5]s*" accept' `+
+		"to its forward chain", errFirewall, node, strings.Join(dropped, " and "), strings.Join(rules, "; "), segmentPrefix)
+}
+
+var errFirewall = errors.New("the firewall")
+
+func isTester(name string) bool {
+	return numberOf(name) != 0 && (strings.HasPrefix(name, testPortPrefix) || strings.HasPrefix(name, testerPrefix))
+}
+
+func (m *mover) setTesting(number uint32, runs bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.testing[number] = runs; !runs {
+		delete(m.testing, number)
+		loop.Wake(m.wake)
+	}
+}
+
+func (m *mover) tests(number uint32) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.testing[number]
+}
+
+// firewallInterval is the time between two tests of the firewall while it lets links pass.
+const firewallInterval = time.Minute
+
+// watchFirewall repeats the test with one link in use until ctx ends, because a firewall may be installed or reloaded later. It tests only
+// while br_netfilter shows bridged packets to iptables.
+func (m *mover) watchFirewall(ctx context.Context) error {
+	for pause := firewallInterval; loop.Sleep(ctx, pause); {
+		why := ""
+		used := inUse(m.node.ID, stored(m.node.View()), newInterfaces(m.node.Links.All()))
+		if len(used) > 0 && (isOn("/proc/sys/net/bridge/bridge-nf-call-iptables") || isOn("/proc/sys/net/bridge/bridge-nf-call-ip6tables")) {
+			end := m.alone(used[0].VM)
+			if err := m.passesFirewall(ctx, &used[0]); errors.Is(err, errFirewall) {
+				why = err.Error()
+			}
+			end()
+		}
+		if pause = firewallInterval; why != "" {
+			pause = pathInterval
+		}
+		m.mu.Lock()
+		m.firewall = why
+		m.mu.Unlock()
+	}
+	return nil
+}
+
+func (m *mover) firewallProblem() string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.firewall
+}

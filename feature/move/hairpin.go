@@ -1,0 +1,106 @@
+package move
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// forwardTime is how long a bridge gets to forward a test packet through a new port, and forwardPause the time between two packets.
+const forwardTime, forwardPause = 1500 * time.Millisecond, 10 * time.Millisecond
+
+// Forwards reports which packets a bridge forwards. It leaves the link's veth pair for tests in that bridge.
+func (k kernel) Forwards(ctx context.Context, l *numbered, bridge string) (got passed, err error) {
+	port, tester := testPortPrefix+l.id(), testerPrefix+l.id()
+	if err := k.Make(device{name: tester, number: l.number, peer: port}); err != nil {
+		return got, err
+	}
+	if err := k.Make(device{name: port, number: l.number, peer: tester, master: bridge}); err != nil {
+		return got, err
+	}
+	link, err := k.LinkByName(port)
+	if err == nil {
+		err = k.LinkSetHairpin(link, true)
+	}
+	if err != nil {
+		return got, fmt.Errorf("test port %s: %w", port, err)
+	}
+	socket, err := listenOn(tester)
+	if err != nil {
+		return got, err
+	}
+	defer func() { err = errors.Join(err, socket.Close()) }()
+	host, frames := hardware(l.number, macTestHost), testPackets(l)
+	for left, end := rounds, time.Now().Add(forwardTime); left > 0 && got != (passed{true, true}) && time.Now().Before(end); {
+		if err := cmp.Or(ctx.Err(), send(tester, frames...)); err != nil {
+			return got, err
+		}
+		forwards := false
+		err := socket.Read(time.Now().Add(forwardPause), func(_ ingress, frame []byte) bool {
+			if slices.Equal(frame[:len(host)], host) {
+				kind := binary.BigEndian.Uint16(frame[typeOffset:])
+				forwards, got.ipv4, got.ipv6 = true, got.ipv4 || kind == unix.ETH_P_IP, got.ipv6 || kind == unix.ETH_P_IPV6
+			}
+			return got == passed{true, true}
+		})
+		if err != nil {
+			return got, err
+		}
+		if forwards {
+			left--
+		}
+	}
+	return got, nil
+}
+
+// testPackets returns a frame that is not IP, and UDP packets between addresses for documentation and to the VM's own addresses: a
+// firewall may accept only those. The bridge learns their MAC address at the test port, so it sends them nowhere else.
+func testPackets(l *numbered) (frames []frameFrom) {
+	host := hardware(l.number, macTestHost)
+	add := func(kind uint16, payload []byte) {
+		frame := slices.Concat(host, host, binary.BigEndian.AppendUint16(nil, kind), payload, make([]byte, smallest))
+		frames = append(frames, func(net.HardwareAddr) []byte { return frame })
+	}
+	add(etherType, nil)
+	from4, from6 := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("2001:db8::1")
+	for _, to := range append([]netip.Addr{from4.Next(), from6.Next()}, l.Addresses...) {
+		if to.Is4() {
+			add(unix.ETH_P_IP, discardPacket(from4, to))
+		} else {
+			add(unix.ETH_P_IPV6, discardPacket(from6, to))
+		}
+	}
+	return frames
+}
+
+// discardPacket returns an IP packet with an empty UDP datagram for the discard port.
+func discardPacket(from, to netip.Addr) []byte {
+	const discard, length, hops = 9, 8, 64
+	addresses := slices.Concat(from.AsSlice(), to.AsSlice())
+	udp := []byte{0, discard, 0, discard, 0, length, 0, 0}
+	binary.BigEndian.PutUint16(udp[6:], checksum(slices.Concat(addresses, []byte{0, unix.IPPROTO_UDP, 0, length}, udp)))
+	if from.Is6() {
+		return slices.Concat([]byte{0x60, 0, 0, 0, 0, length, unix.IPPROTO_UDP, hops}, addresses, udp)
+	}
+	head := slices.Concat([]byte{0x45, 0, 0, 20 + length, 0, 0, 0, 0, hops, unix.IPPROTO_UDP, 0, 0}, addresses)
+	binary.BigEndian.PutUint16(head[10:], checksum(head))
+	return append(head, udp...)
+}
+
+// checksum returns the Internet checksum (RFC 1071) of an even number of bytes.
+func checksum(b []byte) uint16 {
+	var sum uint32
+	for pair := range slices.Chunk(b, 2) {
+		sum += uint32(binary.BigEndian.Uint16(pair))
+	}
+	sum = sum&0xffff + sum>>16 // the carry can cause another one
+	return ^uint16(sum + sum>>16)
+}

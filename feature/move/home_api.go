@@ -1,0 +1,290 @@
+package move
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/loop"
+)
+
+type homeInput struct {
+	httpapi.WriteInput
+	ID   string `path:"id" maxLength:"255" doc:"The VM: its id, or a name that only one has"`
+	Body homeRequest
+}
+
+// homeRequest is the body of PUT /v1/vms/{id}/home.
+type homeRequest struct {
+	Node   string `json:"node,omitempty" maxLength:"255" doc:"Id of a node in the segment that the VM belongs to. Give this or here" example:"node-1"`
+	Here   bool   `json:"here,omitempty" doc:"The VM belongs to the network of its own node: its links end"`
+	Bridge string `json:"bridge,omitempty" maxLength:"20" doc:"Bridge of that node, with the VLAN if the bridge filters VLANs. By default the one where the VM was" example:"vmbr0/100"`
+	MAC    string `json:"mac,omitempty" maxLength:"17" doc:"The interface of the VM, if it has several"`
+}
+
+func homeRoute(n feature.Node) httpapi.Route {
+	return httpapi.Handle(httpapi.Operation{
+		Method: http.MethodPut, Path: "/v1/vms/{id}/home", ID: "set-vm-home",
+		Summary: "Connect a VM with the segment of another node by a link, or end its link",
+		Scope:   httpapi.ScopeOperator, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeRevision},
+	}, func(ctx context.Context, f httpapi.Fleet, in *homeInput) (*feature.Output[VMLinks], error) {
+		vm, err := f.ResolveVM("id", in.ID)
+		if err != nil {
+			return nil, err
+		}
+		if err := putHome(ctx, f, in, vm, n.Now().UTC()); err != nil {
+			return nil, err
+		}
+		return &feature.Output[VMLinks]{Body: *cmp.Or(detail(ctx, f, vm), &VMLinks{Links: []VMLink{}})}, nil
+	})
+}
+
+// putHome changes the home of a VM's cards. For a running VM it returns when the cards are connected as asked.
+func putHome(ctx context.Context, f httpapi.Fleet, in *homeInput, vm *fsm.VM, now time.Time) error {
+	view, body := f.View(), &in.Body
+	switch {
+	case body.Here == (body.Node != ""):
+		return httpapi.Refuse(wire.CodeInvalid, "give either node, to make a link to its segment, or here, to end the VM's links")
+	case vm.State == fsm.VMMigrating:
+		return httpapi.Refuse(wire.CodeConflict, "VM %s is migrating; try again afterwards", vm.ID)
+	case body.Node == vm.Node && vm.Node != "":
+		return httpapi.Refuse(wire.CodeConflict, "VM %s is on %s; to end its links, say here instead of the node", vm.ID, vm.Node)
+	}
+	cards, err := chosenCards(view, vm, body)
+	if err != nil {
+		return err
+	}
+	if vm.State == fsm.VMRunning {
+		if _, err := askNode(ctx, f, askPorts, vm.ID, vm.Node); err != nil {
+			return err
+		}
+	}
+	before, revision := noteOf(view, vm.ID)
+	note, _ := noteOf(view, vm.ID)
+	var ops []fsm.Op
+	if body.Here {
+		ops, err = replaceOffers(view, vm, cards, nil), endHomes(ctx, f, vm, &note, cards, body.Bridge)
+	} else {
+		err = wantHomes(ctx, f, vm, &note, cards, body, now)
+	}
+	if err != nil {
+		return err
+	}
+	ops = append(ops, feature.PutObject(objectHome, vm.ID, note, revision))
+	res, err := f.Propose(ctx, in.WriteInput, fsm.Batch{Ops: ops, Atomic: true}, httpapi.Fields{})
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(res.Items, func(r fsm.Result) bool { return r.Err != nil }) {
+		return httpapi.Refuse(wire.CodeRevision, "the home of VM %s has just been changed; try again", vm.ID)
+	}
+	if vm.State != fsm.VMRunning {
+		return nil
+	}
+	why := awaitCards(ctx, f, vm, cards, res.Index)
+	switch {
+	case why == "":
+		return nil
+	case body.Here:
+		return httpapi.Refuse(wire.CodeConflict, "the link of VM %s has ended, but the VM is not in a bridge of %s yet: %s", vm.ID, vm.Node, why)
+	}
+	if err := undoHome(context.WithoutCancel(ctx), f, vm.ID, &before, stored(view)); err != nil {
+		return httpapi.Refuse(wire.CodeConflict, "%s; %s goes on trying", why, vm.Node)
+	}
+	return httpapi.Refuse(wire.CodeConflict, "%s; nothing was changed", why)
+}
+
+// askNode is httpapi.AskOne, with a problem for the caller if there is no answer.
+func askNode[Q, A any](ctx context.Context, f httpapi.Fleet, question fsm.Question[Q, A], q Q, node string) (*A, error) {
+	answer, err := httpapi.AskOne(ctx, f, question, q, node)
+	if err == nil && answer == nil {
+		err = errUnknownQuestion
+	}
+	if err != nil {
+		return nil, httpapi.Refuse(wire.CodeConflict, "%s %s", node, err)
+	}
+	return answer, nil
+}
+
+// chosenCards returns the cards of a VM that a request is about.
+func chosenCards(view *fsm.View, vm *fsm.VM, body *homeRequest) ([]fsm.MAC, error) {
+	cards := allCards(vm)
+	if body.MAC != "" {
+		mac, err := net.ParseMAC(body.MAC)
+		if err != nil || len(mac) != len(fsm.MAC{}) || !slices.Contains(cards, fsm.MAC(mac)) {
+			return nil, httpapi.Refuse(wire.CodeInvalid, "mac: VM %s has no interface %s; it has %s", vm.ID, httpapi.Echo(body.MAC), listMACs(cards))
+		}
+		return []fsm.MAC{fsm.MAC(mac)}, nil
+	}
+	var concerned []fsm.MAC
+	for _, o := range offersOf(view, vm) {
+		if body.Here || o.Home == body.Node {
+			concerned = append(concerned, o.MACs...)
+		}
+	}
+	if body.Here {
+		for _, l := range knownHomes(view, vm.ID, vm.Node) {
+			concerned = append(concerned, withoutMACs(l.MACs, concerned)...)
+		}
+	}
+	if len(concerned) == 0 && !body.Here {
+		concerned = cards
+		if len(cards) != 1 {
+			return nil, httpapi.Refuse(wire.CodeAmbiguous, "VM %s has %s; name one interface by its MAC address", vm.ID, listMACs(cards))
+		}
+	}
+	if len(concerned) > 1 && body.Bridge != "" {
+		return nil, httpapi.Refuse(wire.CodeAmbiguous, "a bridge is for one interface; name one of %s", listMACs(concerned))
+	}
+	return concerned, nil
+}
+
+func listMACs(macs []fsm.MAC) string {
+	return cmp.Or(strings.Join(macTexts(macs), " and "), "no known interface")
+}
+
+// endHomes ends the homes of cards in a note, if the VM's node has a place for those that are in a link's bridge.
+func endHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *homeNote, cards []fsm.MAC, place string) error {
+	all := stored(f.View())
+	for _, mac := range cards {
+		note.end(vm, all, mac, place)
+	}
+	for _, l := range present(f.View()) {
+		for _, mac := range cards {
+			e := note.ending(l.number, mac)
+			if l.VM != vm.ID || e == nil || vm.State != fsm.VMRunning {
+				continue
+			}
+			if l.Gateway != nil {
+				return httpapi.Refuse(wire.CodeConflict, "%s routes VM %s; stop the VM first, so that %s routes it after its next start",
+					l.Home.Node, vm.ID, vm.Node)
+			}
+			s, err := askNode(ctx, f, askSurvey, surveyQuestion{Place: e.Place}, vm.Node)
+			if err != nil {
+				return err
+			}
+			if !s.Exists {
+				return httpapi.Refuse(wire.CodeConflict, "%s has no bridge %s; name one, as in br0 or vmbr0/100", vm.Node, httpapi.Echo(e.Place))
+			}
+		}
+	}
+	return nil
+}
+
+// wantHomes adds the homes that a request asks for to a note.
+func wantHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *homeNote, cards []fsm.MAC, body *homeRequest, now time.Time) error {
+	view := f.View()
+	if _, known := view.Node(body.Node); !known || leaves(view, body.Node) {
+		return httpapi.Refuse(wire.CodeConflict, "there is no node %s, or it is drained", httpapi.Echo(body.Node))
+	}
+	q := homeQuestion{VM: vm.ID, NICs: map[fsm.MAC]string{}, Exact: true}
+	for _, mac := range cards {
+		if network(view, vm.ID, fsm.NIC{MAC: mac}) == fsm.NetworkRouted && body.Bridge == "" {
+			q.Routed = append(q.Routed, mac)
+			continue
+		}
+		q.NICs[mac] = body.Bridge
+		for _, o := range offersOf(view, vm) {
+			if o.Home == body.Node && slices.Contains(o.MACs, mac) {
+				q.NICs[mac] = cmp.Or(body.Bridge, o.Place)
+			}
+		}
+	}
+	answer, err := askNode(ctx, f, askHome, q, body.Node)
+	switch {
+	case err != nil:
+		return err
+	case answer.Off:
+		return httpapi.Refuse(wire.CodeConflict, `%s has mode = "off" in [move]`, body.Node)
+	case answer.Why != "" || len(answer.Segments) == 0:
+		return httpapi.Refuse(wire.CodeConflict, "%s; name a bridge of %s, as in br0 or vmbr0/100", cmp.Or(answer.Why, "there is no segment"), body.Node)
+	}
+	for i := range answer.Segments {
+		s := &answer.Segments[i]
+		if named := q.NICs[s.MACs[0]]; named != "" && named != s.Bridge { // an older version prefers the bridge that it remembers
+			s.Why = fmt.Sprintf("the version of %s can only make a link to %s", body.Node, s.Bridge)
+		}
+		if s.Why != "" {
+			return httpapi.Refuse(wire.CodeConflict, "%s", s.Why)
+		}
+		l := answer.linkTo(view, vm.ID, body.Node, s)
+		l.Wanted, l.Since = true, now
+		for _, old := range present(view) {
+			if old.VM == vm.ID && slices.Contains(old.MACs, s.MACs[0]) {
+				l.Plugged, l.Settings = old.Plugged, old.Settings
+			}
+		}
+		note.keep(l)
+	}
+	return nil
+}
+
+// undoHome puts back the note about a VM, and removes the VM's links that are not among the earlier ones.
+func undoHome(ctx context.Context, f httpapi.Fleet, vm string, before *homeNote, earlier []numbered) error {
+	ops := []fsm.Op{feature.PutObject(objectHome, vm, before, 0)}
+	for _, l := range stored(f.View()) {
+		if l.VM == vm && !slices.ContainsFunc(earlier, func(o numbered) bool { return o.number == l.number }) {
+			ops = append(ops, fsm.DeleteObject{Kind: Object, ID: l.id()})
+		}
+	}
+	_, err := f.Commit(ctx, fsm.Batch{Ops: ops})
+	return err
+}
+
+// askPorts asks the node of a VM through which links its cards are connected. The question is the VM's id.
+const askPorts fsm.Question[string, portStates] = "link_ports"
+
+type portStates struct {
+	Links map[fsm.MAC]uint32 `json:"links"` // by card: the link in whose bridge it is
+	Why   string             `json:"why"`   // why the last attempt to connect the VM has failed
+}
+
+// portStates answers askPorts.
+func (m *mover) portStates(_ context.Context, vm string) *portStates {
+	existing := newInterfaces(m.node.Links.All())
+	s := &portStates{Links: map[fsm.MAC]uint32{}, Why: m.tasks.Failure(taskArrive + vm)}
+	for _, n := range maps.Collect(m.node.Guests())[vm] {
+		s.Links[n.MAC] = numberOf(existing.master(existing.port(n.Tap)))
+	}
+	return s
+}
+
+// awaitCards waits until a VM's node has connected its cards as the state says from a log index on. It returns why that has not happened,
+// "" if it has.
+func awaitCards(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, cards []fsm.MAC, index uint64) string {
+	ctx, cancel := context.WithTimeout(ctx, arriveTime+3*time.Second)
+	defer cancel()
+	for loop.Sleep(ctx, hearTime) {
+		view := f.View()
+		states, err := httpapi.AskOne(ctx, f, askPorts, vm.ID, vm.Node)
+		if err != nil || states == nil || view.Index() < index {
+			continue
+		}
+		note, _ := noteOf(view, vm.ID)
+		if states.Why != "" && len(note.Kept) > 0 {
+			return states.Why
+		}
+		links := present(view)
+		open := slices.ContainsFunc(cards, func(mac fsm.MAC) bool {
+			var want uint32
+			if own := of(links, func(l *numbered) bool { return l.VM == vm.ID && slices.Contains(l.MACs, mac) }); len(own) > 0 {
+				want = own[0].number
+			}
+			return states.Links[mac] != want || slices.ContainsFunc(note.Kept, func(l Link) bool { return slices.Contains(l.MACs, mac) })
+		})
+		if !open {
+			return ""
+		}
+	}
+	return vm.Node + " has not connected it in time; its log says why"
+}

@@ -1,0 +1,47 @@
+package move
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/palisade/palisade/feature"
+)
+
+type homeCmd struct {
+	VM     string `arg:"" name:"vm" sets:"id" help:"Its id, or a name that only one VM has."`
+	Node   string `arg:"" name:"node" optional:"" sets:"node" help:"Id of a node in the segment that the VM belongs to."`
+	Here   bool   `sets:"here" help:"The VM belongs to the network of its own node: end its links."`
+	Bridge string `sets:"bridge" placeholder:"BRIDGE[/VLAN]" help:"Bridge of that node. Default: the one where the VM was."`
+	MAC    string `name:"mac" sets:"mac" help:"The interface of the VM, if it has several."`
+}
+
+// Run implements kong's command.
+func (c *homeCmd) Run(ctx context.Context, t feature.Terminal) error {
+	if c.Here == (c.Node != "") {
+		return errors.New("give either a node, to make a link to its segment, or --here, to end the VM's links")
+	}
+	var got VMLinks
+	if err := t.Put(ctx, "/v1/vms/"+url.PathEscape(c.VM)+"/home", homeRequest{c.Node, c.Here, c.Bridge, c.MAC}, &got); err != nil {
+		return err
+	}
+	if t.JSON() {
+		return t.PrintJSON(got)
+	}
+	var text strings.Builder
+	for _, l := range got.Links {
+		fmt.Fprintf(&text, "%s has a link to %s of %s\n", c.VM, l.Bridge, l.Home)
+	}
+	for _, k := range got.Kept {
+		fmt.Fprintf(&text, "%s gets a link to %s of %s when it runs\n", c.VM, k.Bridge, k.Home)
+	}
+	switch {
+	case text.Len() > 0:
+		return t.PrintText(text.String())
+	case c.Here:
+		return t.PrintText(c.VM + " has no link: it is in the network of its own node\n")
+	}
+	return t.PrintText(fmt.Sprintf("%s needs no link: its node is in the segment of %s\n", c.VM, c.Node))
+}

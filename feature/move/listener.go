@@ -1,0 +1,158 @@
+package move
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// listener receives the frames of one EtherType on all bridges of the node, and on interfaces that are in none.
+type listener struct {
+	socket  *os.File
+	onPorts bool
+}
+
+// ingress says where and how a frame arrived.
+type ingress struct {
+	index  int // of the interface; 0: no frame arrived
+	tagged bool
+	vlan   uint16 // of a tagged frame; only a listener on ports knows it
+}
+
+// listen returns a listener for test frames.
+func (i interfaces) listen() (*listener, error) { return listen(etherType, i.filtersVLANs) }
+
+// listen returns a listener. With onPorts, it also receives frames on the ports of bridges, with their VLAN tags. Then the kernel runs its
+// filter for every packet that arrives at the node, so only nodes with bridges that filter VLANs use that.
+func listen(protocol uint16, onPorts bool) (*listener, error) {
+	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
+	if err != nil {
+		return nil, fmt.Errorf("packet socket: %w", err)
+	}
+	if onPorts {
+		filter := []unix.SockFilter{
+			{Code: unix.BPF_LD | unix.BPF_H | unix.BPF_ABS, K: typeOffset}, // the kernel has taken the tag out of the frame
+			{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: uint32(protocol), Jf: 1},
+			{Code: unix.BPF_RET | unix.BPF_K, K: smallest},
+			{Code: unix.BPF_RET | unix.BPF_K},
+		}
+		err = errors.Join(
+			unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}),
+			unix.SetsockoptInt(fd, unix.SOL_PACKET, unix.PACKET_AUXDATA, 1))
+		_ = unix.SetsockoptInt(fd, unix.SOL_PACKET, unix.PACKET_IGNORE_OUTGOING, 1) // only saves work; old kernels lack it
+		protocol = unix.ETH_P_ALL
+	}
+	if err == nil {
+		err = unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: bigEndian(protocol)})
+	}
+	if err != nil {
+		return nil, fmt.Errorf("packet socket: %w", errors.Join(err, unix.Close(fd)))
+	}
+	return &listener{os.NewFile(uintptr(fd), "frames"), onPorts}, nil
+}
+
+// listenOn returns a listener for all frames that arrive at one interface.
+func listenOn(name string) (*listener, error) {
+	dev, err := net.InterfaceByName(name)
+	if err != nil {
+		return nil, fmt.Errorf("interface %s: %w", name, err)
+	}
+	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
+	if err != nil {
+		return nil, fmt.Errorf("packet socket: %w", err)
+	}
+	if err := unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: bigEndian(unix.ETH_P_ALL), Ifindex: dev.Index}); err != nil {
+		return nil, fmt.Errorf("packet socket: %w", errors.Join(err, unix.Close(fd)))
+	}
+	return &listener{socket: os.NewFile(uintptr(fd), name)}, nil
+}
+
+func (l *listener) Close() error { return l.socket.Close() }
+
+// Hear waits until the given time for a frame with the token for which counts returns true, and returns where it arrived.
+func (l *listener) Hear(until time.Time, t token, counts func(ingress) bool) (heard ingress, err error) {
+	err = l.Read(until, func(at ingress, frame []byte) bool {
+		if len(frame) >= frameHead+len(t) && token(frame[frameHead:frameHead+len(t)]) == t && counts(at) {
+			heard = at
+		}
+		return heard.index != 0
+	})
+	return heard, err
+}
+
+// queued is the largest number of frames that Read reads after its deadline. Without a limit, a flood could keep it reading.
+const queued = 256
+
+// Read calls take with the beginning of each frame that arrives, until take returns true or the time has come.
+func (l *listener) Read(until time.Time, take func(at ingress, frame []byte) (done bool)) error {
+	if err := l.socket.SetReadDeadline(until); err != nil {
+		return err
+	}
+	conn, err := l.socket.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var done bool
+	var rerr error
+	receive := func(fd uintptr) { done, rerr = l.next(int(fd), take) }
+	for err == nil && rerr == nil && !done {
+		err = conn.Read(func(fd uintptr) bool {
+			receive(fd)
+			return !errors.Is(rerr, unix.EAGAIN)
+		})
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) { // on a busy machine, the frame may have come in time and still be in the queue
+		err, rerr = nil, nil
+		for i := 0; i < queued && err == nil && rerr == nil && !done; i++ {
+			err = conn.Control(receive)
+		}
+	}
+	if errors.Is(rerr, unix.EAGAIN) {
+		rerr = nil
+	}
+	if err = errors.Join(err, rerr); err != nil {
+		return fmt.Errorf("packet socket: %w", err)
+	}
+	return nil
+}
+
+// The size of struct tpacket_auxdata, and the position of the VLAN tag in it. It begins with the status.
+const auxiliarySize, tagOffset = 20, 16
+
+// next passes one frame to take, without waiting for it.
+func (l *listener) next(fd int, take func(ingress, []byte) bool) (done bool, err error) {
+	frame, control := make([]byte, smallest), make([]byte, unix.CmsgSpace(auxiliarySize))
+	n, controlSize, _, from, err := unix.Recvmsg(fd, frame, control, 0)
+	if err != nil {
+		return false, err
+	}
+	address, ok := from.(*unix.SockaddrLinklayer)
+	if !ok || address.Pkttype == unix.PACKET_OUTGOING {
+		return false, nil
+	}
+	// The kernel removes the tag of a VLAN for which it has no interface, and marks the frame as one for another host.
+	at := ingress{index: address.Ifindex, tagged: address.Pkttype == unix.PACKET_OTHERHOST}
+	if l.onPorts {
+		at.vlan = vlanOf(control[:controlSize])
+		at.tagged = at.vlan != 0
+	}
+	return take(at, frame[:n]), nil
+}
+
+// vlanOf returns the VLAN in the control message of a frame, 0 if the frame had no tag.
+func vlanOf(control []byte) uint16 {
+	const vlanBits = 0xfff
+	if len(control) < unix.CmsgLen(auxiliarySize) {
+		return 0
+	}
+	data := control[unix.CmsgLen(0):]
+	if binary.NativeEndian.Uint32(data)&unix.TP_STATUS_VLAN_VALID == 0 {
+		return 0
+	}
+	return binary.NativeEndian.Uint16(data[tagOffset:]) & vlanBits
+}

@@ -1,0 +1,149 @@
+package move
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/palisade/palisade/feature/move/internal/bridgeport"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/links"
+)
+
+// A place is where a node is connected to a segment: a bridge, or one VLAN of a bridge that filters VLANs. It is written "br0" or
+// "vmbr0/100". No interface can have the second name, so a version that does not know VLANs refuses such a link.
+
+func placeName(bridge string, vlan uint16) string {
+	if vlan == 0 {
+		return bridge
+	}
+	return bridge + "/" + strconv.Itoa(int(vlan))
+}
+
+// splitPlace is the reverse of placeName. A text that does not end with a VLAN is the name of a bridge.
+func splitPlace(place string) (bridge string, vlan uint16) {
+	const lastVLAN = 4094
+	bridge, digits, _ := strings.Cut(place, "/")
+	if n, err := strconv.ParseUint(digits, 10, 16); err == nil && n > 0 && n <= lastVLAN {
+		return bridge, uint16(n)
+	}
+	return place, 0
+}
+
+func bridgeOf(place string) string {
+	bridge, _ := splitPlace(place)
+	return bridge
+}
+
+// look returns this node's interfaces with the present settings of all bridge ports.
+func (m *mover) look() (existing interfaces, err error) {
+	existing = newInterfaces(m.node.Links.All())
+	existing.ports, err = bridgeport.List()
+	return existing, err
+}
+
+// lookAtVLANs is look, but reads the settings of ports only if a bridge filters VLANs.
+func (m *mover) lookAtVLANs() (existing interfaces, err error) {
+	if existing = newInterfaces(m.node.Links.All()); existing.filtersVLANs {
+		existing.ports, err = bridgeport.List()
+	}
+	return existing, err
+}
+
+// placeOf returns the place that a port's untagged frames enter. It is "" if the port is in no bridge of the node's own network: the
+// bridge of a link or of Proxmox VE's firewall does not count.
+func (i interfaces) placeOf(port string) string {
+	bridge := i.master(port)
+	switch {
+	case numberOf(bridge) != 0, strings.HasPrefix(bridge, "fwbr"):
+		return ""
+	case i.named[bridge].FiltersVLANs:
+		return placeName(bridge, i.ports[i.named[port].Index].PVID)
+	}
+	return bridge
+}
+
+// entered returns the place that a received frame enters, or the interface if that is no bridge. It is "" for a frame that enters none,
+// for example one with the tag of a VLAN that this node does not have.
+func (i interfaces) entered(at ingress) string {
+	on := i.indexed[at.index]
+	if bridge := i.indexed[on.Master]; bridge.FiltersVLANs {
+		port := i.ports[at.index]
+		vlan := cmp.Or(at.vlan, port.PVID)
+		if member, _ := port.Member(vlan); member && port.Forwards {
+			return placeName(bridge.Name, vlan)
+		}
+		return ""
+	}
+	if at.tagged || on.FiltersVLANs { // such a bridge does not know any more in which VLAN the frame was
+		return ""
+	}
+	return on.Name
+}
+
+// hasPlace reports whether the node has the bridge of a place, and whether that filters VLANs exactly if the place has one.
+func (i interfaces) hasPlace(place string) bool {
+	name, vlan := splitPlace(place)
+	bridge := i.named[name]
+	return bridge.Kind == "bridge" && numberOf(name) == 0 && bridge.FiltersVLANs == (vlan != 0)
+}
+
+// portsIn returns the ports of a place, ordered by name.
+func (i interfaces) portsIn(place string) (ports []links.Link) {
+	bridge, vlan := splitPlace(place)
+	master := i.named[bridge].Index
+	for _, l := range i.indexed {
+		if member, _ := i.ports[l.Index].Member(vlan); master != 0 && l.Master == master && (vlan == 0 || member) {
+			ports = append(ports, l)
+		}
+	}
+	slices.SortFunc(ports, func(a, b links.Link) int { return cmp.Compare(a.Name, b.Name) })
+	return ports
+}
+
+// guestPortName matches the names that hypervisors give to the ports of guests. The agent may not know such a guest yet.
+var guestPortName = regexp.MustCompile(`^(vnet\d+|(tap|veth)\d+i\d+|fwpr\d+p\d+)$`)
+
+// uplinks returns the ports through which the segment of a place may go on beyond this node.
+func (i interfaces) uplinks(place string, guests map[string][]fsm.NIC) []links.Link {
+	ofGuests := map[string]bool{}
+	for _, nics := range guests {
+		for _, n := range nics {
+			ofGuests[i.port(n.Tap)] = true
+		}
+	}
+	return slices.DeleteFunc(i.portsIn(place), func(l links.Link) bool {
+		return ofGuests[l.Name] || numberOf(l.Name) != 0 || l.Kind == "dummy" || guestPortName.MatchString(l.Name)
+	})
+}
+
+// sendIn sends frames into the segment of a place. A bridge that filters VLANs is seldom a member of its guests' VLANs, so there the frames
+// are sent from the given ports of the place.
+func (i interfaces) sendIn(place string, ports []links.Link, frames ...frameFrom) (failed error) {
+	bridge, vlan := splitPlace(place)
+	if vlan == 0 {
+		return send(bridge, frames...)
+	}
+	if !i.hasPlace(place) {
+		return fmt.Errorf("%s does not filter VLANs", bridge)
+	}
+	for _, l := range ports {
+		port := i.ports[l.Index]
+		if !port.Forwards {
+			continue
+		}
+		out := slices.Clone(frames)
+		if _, tagged := port.Member(vlan); tagged {
+			for j, frame := range frames {
+				out[j] = func(from net.HardwareAddr) []byte { return withTag(frame(from), vlan) }
+			}
+		}
+		failed = errors.Join(failed, send(l.Name, out...))
+	}
+	return failed
+}

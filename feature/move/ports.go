@@ -1,0 +1,70 @@
+package move
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/palisade/palisade/feature/move/internal/bridgeport"
+	"github.com/palisade/palisade/fsm"
+)
+
+// portCache has the settings of the node's bridge ports. Nothing reports when they change, and hypervisors set them just after a port has
+// entered its bridge. So they are read again for some time after interfaces have changed, and seldom otherwise.
+type portCache struct {
+	lastChange atomic.Int64 // of interfaces, in Unix nanoseconds
+	read       time.Time
+	ports      map[int]bridgeport.Port
+}
+
+// portsSettle is how long after a change of interfaces the ports are read at each look, and portsLifetime how often otherwise.
+const portsSettle, portsLifetime = 3 * time.Second, 30 * time.Second
+
+// changed notes that interfaces have changed. It may be called from any goroutine.
+func (c *portCache) changed() { c.lastChange.Store(time.Now().UnixNano()) }
+
+// fill sets the ports of existing. With now, they are read in any case.
+func (c *portCache) fill(existing *interfaces, now bool) error {
+	if now || time.Since(time.Unix(0, c.lastChange.Load())) < portsSettle || time.Since(c.read) > portsLifetime {
+		ports, err := bridgeport.List()
+		if err != nil {
+			return err
+		}
+		c.ports, c.read = ports, time.Now()
+	}
+	existing.ports = c.ports
+	return nil
+}
+
+// card is a network card of a VM. VMs of different customers may have the same MAC address.
+type card struct {
+	vm  string
+	mac fsm.MAC
+}
+
+// homePort is how a card is connected to a segment.
+type homePort struct {
+	place    string
+	settings bridgeport.Settings
+}
+
+// remember records where the guests' ports are, because the node that a VM migrates to may ask for that after the VM has left.
+func (m *mover) remember(existing interfaces, guests map[string][]fsm.NIC) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for vm, nics := range guests {
+		for _, n := range nics {
+			name := existing.port(n.Tap)
+			port, listed := existing.ports[existing.named[name].Index]
+			if place := existing.placeOf(name); place != "" && listed {
+				m.lastPorts[card{vm, n.MAC}] = homePort{place, port.Settings}
+			}
+		}
+	}
+}
+
+// portOf returns how a card is or was connected on this node. The place is "" if that is not known.
+func (m *mover) portOf(vm string, mac fsm.MAC) homePort {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.lastPorts[card{vm, mac}]
+}

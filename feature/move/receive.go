@@ -1,0 +1,191 @@
+package move
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+)
+
+// receive connects guests that Arriving has not connected: they have started here, or the agent did not run when they came. It also
+// records what was decided about a guest, once the guest runs here. Until then its migration may be aborted.
+func (m *mover) receive(ctx context.Context) {
+	view, present, tried := m.node.View(), map[string]bool{}, map[string]bool{}
+	existing := newInterfaces(m.node.Links.All())
+	here := situation{view: view, links: stored(view), existing: existing, now: m.node.Now()}
+	for id, nics := range m.node.Guests() {
+		vm, known := view.VM(id)
+		plugged := slices.ContainsFunc(nics, func(n fsm.NIC) bool { return existing.has(n.Tap) })
+		if present[id] = plugged || known && vm.Destination == m.node.ID; !known || !plugged {
+			continue
+		}
+		o, decided := m.outcome(id)
+		g := feature.Guest{ID: id, Name: vm.Name, NICs: nics}
+		switch {
+		case vm.Destination == m.node.ID && o.waits && inBridges(existing, nics):
+			g.From = vm.Node
+		case vm.Node != m.node.ID || !runs(vm):
+			continue
+		case decided && !o.waits && !o.recorded:
+			m.tasks.Try(ctx, taskRecord+id, func(ctx context.Context) error { return m.record(ctx, id) })
+			continue
+		default:
+			var needed bool
+			if g.From, needed = here.needsArrival(vm, nics, decided && !o.waits); !needed {
+				continue
+			}
+		}
+		tried[taskArrive+id] = true
+		m.tasks.Try(ctx, taskArrive+id, func(ctx context.Context) error {
+			ctx, cancel := context.WithTimeout(ctx, arriveTime)
+			defer cancel()
+			return m.arrive(ctx, g)
+		})
+	}
+	m.tasks.Keep(func(name string, done bool) bool {
+		return !done && (!strings.HasPrefix(name, taskArrive) || tried[name])
+	})
+	m.extras.Keep(func(_ string, done bool) bool { return !done })
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.outcomes, func(id string, o outcome) bool { // the state hears of a guest later than libvirt's hook
+		return !present[id] && (o.recorded || time.Since(o.at) > forgetAfter)
+	})
+}
+
+func inBridges(existing interfaces, nics []fsm.NIC) bool {
+	return !slices.ContainsFunc(nics, func(n fsm.NIC) bool {
+		return existing.has(n.Tap) && n.Network != fsm.NetworkRouted && existing.placeOf(existing.port(n.Tap)) == "" &&
+			numberOf(existing.master(existing.port(n.Tap))) == 0
+	})
+}
+
+// situation is what a node knows at one moment.
+type situation struct {
+	view     *fsm.View
+	links    []numbered
+	existing interfaces
+	now      time.Time
+}
+
+// needsArrival reports whether something must be decided about a VM that runs on this node. from is the node that must be asked for the
+// VM's segments, "" if none must.
+func (s *situation) needsArrival(vm *fsm.VM, nics []fsm.NIC, decided bool) (from string, needed bool) {
+	note, _ := noteOf(s.view, vm.ID)
+	hasCard := func(macs []fsm.MAC) bool { return s.existing.has(s.existing.portOfCards(nics, macs)) }
+	isLost := lost(s.links, &note, s.existing, nics)
+	if vm.Migration != nil && (isLost || cameLately(vm, s.now) && !decided && !note.Settled.is(stayOf(vm))) {
+		return vm.Migration.From, true
+	}
+	if isLost || slices.ContainsFunc(note.Kept, func(l Link) bool { return hasCard(l.MACs) }) {
+		return "", true
+	}
+	if decided || note.Settled.is(stayOf(vm)) {
+		return "", false
+	}
+	links := inForce(s.view, of(s.links, func(l *numbered) bool { return l.VM == vm.ID && hasCard(l.MACs) }))
+	return "", slices.ContainsFunc(links, func(l numbered) bool {
+		return !slices.ContainsFunc(links, func(o numbered) bool { return o.Away.Node == vm.Node && shareMACs(&l, &o) })
+	})
+}
+
+// cameLately reports whether a VM has migrated live to its node a short time ago. Such a VM still has the addresses of the segment that it
+// comes from.
+func cameLately(vm *fsm.VM, now time.Time) bool {
+	return vm.Migration.To == vm.Node && !vm.Migration.Cold && now.Sub(vm.Migration.ChangedAt) < recent
+}
+
+// lost reports whether a guest is connected to a link that the state does not have. Two nodes may have chosen the same number, or the
+// state comes from a backup.
+func lost(all []numbered, note *homeNote, existing interfaces, nics []fsm.NIC) bool {
+	return slices.ContainsFunc(nics, func(n fsm.NIC) bool {
+		number := numberOf(existing.master(existing.port(n.Tap)))
+		return number != 0 && note.ending(number, n.MAC) == nil && !slices.ContainsFunc(all, func(l numbered) bool { return l.number == number })
+	})
+}
+
+// record writes what was decided about a guest into the state.
+func (m *mover) record(ctx context.Context, id string) error {
+	defer m.alone(id)()
+	view := m.node.View()
+	o, decided := m.outcome(id)
+	vm, known := view.VM(id)
+	if !decided || !known || vm.Node != m.node.ID {
+		return nil
+	}
+	if ops := o.changes(view, vm); len(ops) > 0 {
+		if err := m.commit(ctx, ops...); err != nil {
+			return fmt.Errorf("the state does not have the home of VM %s: %w", id, err)
+		}
+	}
+	o.recorded = true
+	m.setOutcome(id, o)
+	return nil
+}
+
+// changes returns what an outcome changes in the state.
+func (o *outcome) changes(view *fsm.View, vm *fsm.VM) (ops []fsm.Op) {
+	note, revision := noteOf(view, vm.ID)
+	wasKept := slices.ContainsFunc(note.Kept, func(l Link) bool { return len(withoutMACs(l.MACs, o.cards)) < len(l.MACs) })
+	note.forget(o.cards...)
+	for _, mac := range o.ended {
+		note.end(vm, stored(view), mac, "")
+	}
+	if o.unlinked {
+		note.Settled = stayOf(vm)
+	}
+	if wasKept || o.unlinked {
+		ops = append(ops, feature.PutObject(objectHome, vm.ID, note, revision))
+	}
+	return append(ops, replaceOffers(view, vm, o.cards, o.offers)...)
+}
+
+// replaceOffers returns the change that replaces the offers for some cards of a VM. It also removes the offers of earlier stays.
+func replaceOffers(view *fsm.View, vm *fsm.VM, cards []fsm.MAC, made []offer) []fsm.Op {
+	var items []offer
+	for _, o := range offersOf(view, vm) {
+		if o.MACs = withoutMACs(o.MACs, cards); len(o.MACs) > 0 {
+			items = append(items, o)
+		}
+	}
+	if items = append(items, made...); len(items) > 0 {
+		return []fsm.Op{feature.PutObject(objectOffer, vm.ID, offers{Node: vm.Node, Items: items}, 0)}
+	}
+	if _, found := view.Object(objectOffer, vm.ID); found {
+		return []fsm.Op{fsm.DeleteObject{Kind: objectOffer, ID: vm.ID}}
+	}
+	return nil
+}
+
+// doubtTime is how long the status reports that a VM may have lost its network. By then somebody has noticed if it has.
+const doubtTime = time.Hour
+
+// doubts describes the guests that have lately come without a link, although they may need one.
+func (m *mover) doubts(now time.Time) string {
+	const shown = 3
+	view := m.node.View()
+	var texts []string
+	for o := range view.Objects(objectOffer) {
+		if now.Sub(o.ChangedAt) > doubtTime {
+			continue
+		}
+		vm, known := view.VM(o.ID)
+		if !known || vm.Node != m.node.ID || !runs(vm) {
+			continue
+		}
+		for _, made := range offersOf(view, vm) {
+			if made.Doubt {
+				texts = append(texts, fmt.Sprintf("VM %s has no link to its old segment: %s", vm.ID, made.Why))
+			}
+		}
+	}
+	if len(texts) > shown {
+		texts = append(texts[:shown], fmt.Sprintf("and %d more", len(texts)-shown))
+	}
+	return strings.Join(texts, "; ")
+}

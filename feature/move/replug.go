@@ -1,0 +1,137 @@
+package move
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/bridgeport"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
+)
+
+// A hypervisor puts a card into its usual place at each start, and libvirtd also when it restarts itself. The card then goes back into the
+// bridge of its link. Any other place is the decision of an admin, for example a quarantine, and ends the link.
+
+// plugs is what the loop of a mover remembers about the ports of guests with links.
+type plugs struct {
+	first  map[uint32]string // by link: the value of Link.Plugged, until the state has it
+	linked map[card]bool     // cards that were in the bridge of their link at the last look
+	new    map[int]time.Time // by index: since when a port waits for its VLAN
+}
+
+// vlanTime is how long a hypervisor gets to set the VLAN of a port that it has put into a bridge.
+const vlanTime = 300 * time.Millisecond
+
+// replugged returns the place that an admin has chosen for the port of a card, "" if it is where the hypervisor usually puts it.
+func (i interfaces) replugged(l *Link, port string) string {
+	bridge, vlan := splitPlace(l.Plugged)
+	_, homeVLAN := splitPlace(l.Home.Bridge)
+	now, settings := i.placeOf(port), i.ports[i.named[port].Index]
+	switch {
+	case l.Plugged == "" || now == "" && numberOf(i.master(port)) == 0:
+		return ""
+	case now != "" && bridgeOf(now) != bridge:
+		return now
+	case vlan == 0 || !hasVLAN(settings) || settings.PVID == vlan || settings.PVID == homeVLAN:
+		return ""
+	}
+	return placeName(bridge, settings.PVID) // the VLAN of a port can also be set while it is in the link's bridge
+}
+
+// hasVLAN reports whether somebody has chosen the VLAN of a port.
+func hasVLAN(p bridgeport.Port) bool { return p.PVID != 0 && !p.Only(bridgeport.DefaultVLAN) }
+
+// followAdmins notes what hypervisors and admins do with the ports of guests that have links to this node. It returns the guests without
+// the cards that must stay where they are.
+func (m *mover) followAdmins(ctx context.Context, links []numbered, existing interfaces, guests map[string][]fsm.NIC) map[string][]fsm.NIC {
+	before, movable := m.plugs, maps.Clone(guests)
+	m.plugs = plugs{first: map[uint32]string{}, linked: map[card]bool{}, new: map[int]time.Time{}}
+	for vm, nics := range guests {
+		for _, n := range nics {
+			own := of(links, func(l *numbered) bool { return l.VM == vm && slices.Contains(l.MACs, n.MAC) })
+			if len(own) > 0 && !m.followCard(ctx, &own[len(own)-1], existing, n, &before) {
+				movable[vm] = slices.DeleteFunc(slices.Clone(movable[vm]), func(o fsm.NIC) bool { return o.MAC == n.MAC })
+			}
+		}
+	}
+	return movable
+}
+
+// followCard is followAdmins for one card. It reports whether the card may be put into the bridge of its link.
+func (m *mover) followCard(ctx context.Context, l *numbered, existing interfaces, n fsm.NIC, before *plugs) bool {
+	port, c := existing.port(n.Tap), card{l.VM, n.MAC}
+	index, place := existing.named[port].Index, existing.placeOf(port)
+	wasLinked := before.linked[c] && index != 0
+	m.plugs.linked[c] = wasLinked || numberOf(existing.master(port)) != 0
+	if strings.HasPrefix(existing.master(port), "fwbr") { // Proxmox VE has not made the cable of its firewall bridge yet
+		return false
+	}
+	if existing.named[bridgeOf(place)].FiltersVLANs && !hasVLAN(existing.ports[index]) {
+		if m.plugs.new[index] = cmp.Or(before.new[index], time.Now()); time.Since(m.plugs.new[index]) < vlanTime {
+			time.AfterFunc(vlanTime/10, func() { loop.Wake(m.wake) })
+			m.plugs.first[l.number] = before.first[l.number]
+			return false
+		}
+	}
+	plugged := cmp.Or(l.Plugged, before.first[l.number])
+	if plugged == "" && wasLinked && existing.hasPlace(l.Home.Bridge) { // an older version has connected the card
+		plugged = l.Home.Bridge
+	}
+	plugged = cmp.Or(plugged, place)
+	m.plugs.first[l.number] = plugged
+	isolated := l.Settings.Isolated || existing.ports[index].Isolated
+	if m.caughtUp() && (plugged != l.Plugged || isolated != l.Settings.Isolated) {
+		m.tasks.Try(ctx, taskAmend+l.id(), func(ctx context.Context) error {
+			return m.amendLink(ctx, l.number, func(now *Link) { now.Plugged, now.Settings.Isolated = plugged, isolated })
+		})
+	}
+	judged := l.Link
+	judged.Plugged = plugged
+	if chosen := existing.replugged(&judged, port); chosen != "" {
+		m.tasks.Try(ctx, taskReplug+l.id(), func(ctx context.Context) error { return m.endHome(ctx, c, chosen) })
+		return false
+	}
+	// A VM that runs without a link must not lose its network to one that does not work.
+	return !l.Wanted || m.works(l.number) || m.node.Now().Sub(l.Since) > idleTime
+}
+
+// endHome ends the links of a card that an admin has put into another place.
+func (m *mover) endHome(ctx context.Context, c card, place string) error {
+	view := m.node.View()
+	vm, known := view.VM(c.vm)
+	if !known || vm.Node != m.node.ID || !m.caughtUp() { // a migration to here may still be aborted
+		return nil
+	}
+	note, revision := noteOf(view, vm.ID)
+	note.end(vm, stored(view), c.mac, place)
+	if err := m.commit(ctx, feature.PutObject(objectHome, vm.ID, note, revision)); err != nil {
+		return fmt.Errorf("VM %s is in %s now, and its link has not ended: %w", vm.ID, place, err)
+	}
+	m.node.Log.Info("a VM was put into another bridge or VLAN, which ends its link", "vm", vm.ID, "bridge", place)
+	return nil
+}
+
+// release takes the cards whose links have ended out of the links' bridges.
+func (m *mover) release(view *fsm.View, existing interfaces, guests map[string][]fsm.NIC) (failed error) {
+	for vm, nics := range guests {
+		for _, n := range nics {
+			port := existing.port(n.Tap)
+			number := numberOf(existing.master(port))
+			if number == 0 {
+				continue
+			}
+			note, _ := noteOf(view, vm)
+			if e := note.ending(number, n.MAC); e != nil {
+				failed = errors.Join(failed, m.kernel.Attach(port, e.Place, e.Settings))
+			}
+		}
+	}
+	return failed
+}

@@ -1,0 +1,70 @@
+package move
+
+import (
+	"context"
+	"net"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/loop"
+)
+
+// repeatTime is the time in which a VM repeats an ARP request that nobody has answered. Linux and Windows do so after a second.
+const repeatTime = 3 * time.Second
+
+// standInForRouters answers ARP in the place of the routers at home, for VMs with a second address, until ctx ends. A VM sends nothing to
+// clients while it does not know the MAC address of its gateway, even if the packets never go there. Only repeated requests are answered,
+// so the real router comes first while it can be reached.
+func (m *mover) standInForRouters(ctx context.Context) error {
+	for loop.Sleep(ctx, checkInterval) {
+		if err := m.standIn(ctx); err != nil {
+			m.node.Log.Warn("second addresses of VMs may not work while their home is cut off", "err", err)
+			loop.Sleep(ctx, time.Minute)
+		}
+	}
+	return nil
+}
+
+// standIn answers while this node has second addresses.
+func (m *mover) standIn(ctx context.Context) error {
+	withSecond := func() []numbered {
+		return of(stored(m.node.View()), func(l *numbered) bool { return l.Away.Node == m.node.ID && l.Second != nil })
+	}
+	if len(m.cfg.Pool) == 0 || len(withSecond()) == 0 {
+		return nil
+	}
+	socket, err := listen(unix.ETH_P_ARP, false)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = socket.Close() }()
+	type question struct {
+		link   uint32
+		router neighbour
+	}
+	asked := map[question]time.Time{}
+	for links := withSecond(); len(links) > 0 && ctx.Err() == nil && err == nil; links = withSecond() {
+		existing := newInterfaces(m.node.Links.All())
+		err = socket.Read(time.Now().Add(checkInterval), func(at ingress, frame []byte) bool {
+			request, ok := parseARP(frame)
+			bridge := existing.indexed[at.index].Name
+			i := slices.IndexFunc(links, func(l numbered) bool { return l.number == numberOf(bridge) })
+			if !ok || request.operation != arpRequest || i < 0 || !slices.Contains(links[i].MACs, request.sender.MAC) {
+				return false
+			}
+			for _, router := range links[i].Routers {
+				if q := (question{links[i].number, router}); router.Address == request.target.Address {
+					if time.Since(asked[q]) < repeatTime {
+						reply := arpPacket{operation: arpReply, sender: router, target: request.sender}.frame()
+						_ = send(bridge, func(net.HardwareAddr) []byte { return reply }) // the VM asks again
+					}
+					asked[q] = time.Now()
+				}
+			}
+			return false
+		})
+	}
+	return err
+}

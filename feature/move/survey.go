@@ -1,0 +1,217 @@
+package move
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/links"
+)
+
+// askSurvey asks a node what it sees at one of its places. Unlike a test frame, that needs no other node of the segment.
+const askSurvey fsm.Question[surveyQuestion, survey] = "link_survey"
+
+type surveyQuestion struct {
+	Place string `json:"place"`
+	// Routers are the hosts to ask by ARP. One with a MAC address is asked there first, which spares the segment a broadcast.
+	Routers []neighbour `json:"routers"`
+	// Search also asks the node's own gateway, and the hosts that are usually the gateways of these addresses of a VM.
+	Search    bool         `json:"search,omitempty"`
+	Addresses []netip.Addr `json:"addresses,omitempty"`
+}
+
+// survey is what a node sees at a place.
+type survey struct {
+	Exists  bool           `json:"exists"`
+	Wiring  string         `json:"wiring"`  // see wiringOf
+	Uplink  bool           `json:"uplink"`  // one of the uplinks has a carrier
+	Own     []netip.Prefix `json:"own"`     // the node's IPv4 addresses there
+	Routers []neighbour    `json:"routers"` // those that answered
+	Why     string         `json:"why"`     // why there is no survey
+}
+
+// answerSurvey answers askSurvey.
+func (m *mover) answerSurvey(_ context.Context, q surveyQuestion) *survey {
+	s, err := m.survey(q)
+	if err != nil {
+		return &survey{Why: err.Error()}
+	}
+	return &s
+}
+
+// surveyAt returns the survey of another node. known is false if the node's version has no surveys.
+func (m *mover) surveyAt(ctx context.Context, node string, q surveyQuestion) (s survey, known bool, err error) {
+	answer, err := ask(ctx, m, node, askSurvey, q)
+	switch {
+	case errors.Is(err, errUnknownQuestion):
+		return s, false, nil
+	case err != nil:
+		return s, false, err
+	case answer.Why != "":
+		return s, false, fmt.Errorf("%s: %s", node, answer.Why)
+	}
+	return *answer, true, nil
+}
+
+// survey looks at a place of this node. The survey is empty if there is no such place.
+func (m *mover) survey(q surveyQuestion) (s survey, err error) {
+	existing, err := m.lookAtVLANs()
+	if err != nil || !existing.hasPlace(q.Place) {
+		return s, err
+	}
+	uplinks := existing.uplinks(q.Place, maps.Collect(m.node.Guests()))
+	s.Exists, s.Wiring, s.Uplink = true, wiringOf(uplinks), slices.ContainsFunc(uplinks, links.Link.HasCarrier)
+	asked := q.Routers
+	if bridge, vlan := splitPlace(q.Place); vlan == 0 {
+		if s.Own, err = m.kernel.Addresses(bridge); err != nil {
+			return s, err
+		}
+		if gateway, index := m.kernel.DefaultGateway(); q.Search && index == existing.named[bridge].Index {
+			asked = append(slices.Clone(asked), neighbour{Address: gateway})
+		}
+	}
+	if q.Search {
+		asked = slices.Concat(asked, usualGateways(q.Addresses))
+	}
+	if s.Uplink && len(asked) > 0 {
+		s.Routers, err = existing.whoAnswers(q.Place, uplinks, asked)
+	}
+	return s, err
+}
+
+// wiringOf names the uplinks of a place, so that it can be seen later whether an admin has replaced them. It is "" if there are none.
+func wiringOf(uplinks []links.Link) string {
+	const limit = 8
+	var ports []string
+	for _, l := range uplinks[:min(len(uplinks), limit)] {
+		ports = append(ports, l.Name)
+	}
+	return strings.Join(ports, " ")
+}
+
+// rewired reports whether none of the earlier uplinks of a place is left. Single ports may be containers that come and go.
+func rewired(before, now string) bool {
+	return before != "" && !slices.ContainsFunc(strings.Fields(before), func(port string) bool {
+		return slices.Contains(strings.Fields(now), port)
+	})
+}
+
+// usualGateways returns the first and the last host of the subnets of usual sizes in which these addresses could be.
+func usualGateways(addresses []netip.Addr) (gateways []neighbour) {
+	const maxAddresses = 4
+	own := slices.DeleteFunc(slices.Clone(addresses), func(a netip.Addr) bool { return !a.Is4() })
+	for _, a := range own[:min(len(own), maxAddresses)] {
+		for _, bits := range []int{24, 25, 26, 27, 28, 29, 23, 22, 21, 20, 16} {
+			network := netip.PrefixFrom(a, bits).Masked().Addr()
+			var last [4]byte
+			binary.BigEndian.PutUint32(last[:], binary.BigEndian.Uint32(network.AsSlice())+1<<(32-bits)-2)
+			for _, host := range []neighbour{{Address: network.Next()}, {Address: netip.AddrFrom4(last)}} {
+				if !slices.Contains(own, host.Address) && !slices.Contains(gateways, host) {
+					gateways = append(gateways, host)
+				}
+			}
+		}
+	}
+	return gateways
+}
+
+// arpTime is how long a node waits for replies to ARP, in each of two rounds.
+const arpTime = 50 * time.Millisecond
+
+// whoAnswers asks hosts of a place by ARP, and returns those that reply, ordered by address. The requests are probes (RFC 5227): they have
+// no sender address, so no host changes its ARP table.
+func (i interfaces) whoAnswers(place string, uplinks []links.Link, hosts []neighbour) (found []neighbour, err error) {
+	_, vlan := splitPlace(place)
+	l, err := listen(unix.ETH_P_ARP, vlan != 0)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = l.Close() }()
+	silent := map[netip.Addr]fsm.MAC{}
+	for _, h := range slices.Backward(hosts) {
+		silent[h.Address] = h.MAC
+	}
+	take := func(at ingress, frame []byte) bool {
+		p, ok := parseARP(frame)
+		if _, asked := silent[p.sender.Address]; ok && asked && p.operation == arpReply && i.entered(at) == place {
+			delete(silent, p.sender.Address)
+			found = append(found, p.sender)
+		}
+		return len(silent) == 0
+	}
+	for round := 0; round < 2 && len(silent) > 0 && err == nil; round++ {
+		var probes []frameFrom
+		for address, mac := range silent {
+			probes = append(probes, func(from net.HardwareAddr) []byte {
+				return arpPacket{arpRequest, neighbour{netip.IPv4Unspecified(), fsm.MAC(from)}, neighbour{address, mac}}.frame()
+			})
+			silent[address] = fsm.MAC{} // the second round is a broadcast
+		}
+		if err = i.sendIn(place, uplinks, probes...); err == nil {
+			err = l.Read(time.Now().Add(arpTime), take)
+		}
+	}
+	slices.SortFunc(found, func(a, b neighbour) int { return a.Address.Compare(b.Address) })
+	return found, err
+}
+
+// Addresses returns the IPv4 addresses of an interface.
+func (k kernel) Addresses(name string) (own []netip.Prefix, err error) {
+	link, err := k.LinkByName(name)
+	if err != nil {
+		return nil, fmt.Errorf("interface %s: %w", name, err)
+	}
+	addresses, err := k.AddrList(link, netlink.FAMILY_V4)
+	if err != nil && !errors.Is(err, netlink.ErrDumpInterrupted) {
+		return nil, fmt.Errorf("addresses of %s: %w", name, err)
+	}
+	for _, a := range addresses {
+		own = append(own, prefixOf(a.IPNet))
+	}
+	return own, nil
+}
+
+// DefaultGateway returns the gateway of the default route for IPv4, and the index of its interface. The index is 0 if there is none.
+func (k kernel) DefaultGateway() (gateway netip.Addr, index int) {
+	routes, err := k.RouteGet(net.IPv4(240, 0, 0, 1)) // a reserved address, which only the default route covers
+	if err != nil || len(routes) == 0 || routes[0].Gw == nil {
+		return gateway, 0
+	}
+	gateway, _ = netip.AddrFromSlice(routes[0].Gw)
+	return gateway.Unmap(), routes[0].LinkIndex
+}
+
+// sharedRouter returns a router that is in both lists with the same IP and MAC address.
+func sharedRouter(a, b []neighbour) (router neighbour, found bool) {
+	i := slices.IndexFunc(a, func(r neighbour) bool { return slices.Contains(b, r) })
+	if i < 0 {
+		return router, false
+	}
+	return a[i], true
+}
+
+// withoutVMs returns the routers that are not VMs of the fleet. A VM that is silent may only be stopped, so it proves nothing.
+func withoutVMs(view *fsm.View, routers []neighbour) []neighbour {
+	return slices.DeleteFunc(slices.Clone(routers), func(r neighbour) bool { return len(vmsWithMAC(view, r.MAC)) > 0 })
+}
+
+// vmsWithMAC returns the VMs that have a card with this address.
+func vmsWithMAC(view *fsm.View, mac fsm.MAC) (vms []*fsm.VM) {
+	for vm := range view.VMsWithHardware(mac) {
+		if slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return n.MAC == mac }) {
+			vms = append(vms, vm)
+		}
+	}
+	return vms
+}
