@@ -39,6 +39,7 @@ func deeds() []deed {
 		{name: "the panel suspends", do: suspend},
 		{name: "the panel reinstalls", do: reinstall},
 		{name: "a migration moves the blocked", fits: func(g fleet.Guest) bool { return g.DHCP }, do: blockByCommand, then: migrate},
+		{name: "a link and a takeover connect", fits: func(g fleet.Guest) bool { return g.DHCP }, do: moveAway},
 	}
 }
 
@@ -194,4 +195,42 @@ func (l *lab) awaitEnforced(t *testing.T) {
 			t.Fatalf("receipts of %s: %+v, %v", b.ID, r, err)
 		}
 	}
+}
+
+// moveAway migrates a guest from node-1 into a bridge of node-3 that is another segment, and lets node-2 take over its link.
+func moveAway(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if g.Node != "node-1" {
+		l.Move(t, g.VM, "node-1")
+	}
+	l.run(t, "node-3", "ip", "link", "add", "far0", "up", "type", "bridge")
+	_, _, err := l.MoveWire(t.Context(), g.VM, "node-3")
+	must(err)
+	l.run(t, "node-3", "ip", "link", "set", g.Tap, "master", "far0")
+	must(l.Tell(g.VM, "node-3", "incoming"))
+	l.Eventually(t, "it has a link", func() error { return errorUnless(l.linked(t, g.VM) == "node-1 node-3", "not yet") })
+	must(errors.Join(l.Tell(g.VM, "node-3", "running"), l.Forget(g.VM, "node-1")))
+	l.awaitSpare(t, g.VM)
+	l.on(t, "node-1", "", 0, "node", "drain", "node-1")
+	l.Eventually(t, "node-2 has taken over", func() error {
+		links := l.links(t, g.VM)
+		return errorUnless(len(links) == 1 && links[0].Home == "node-2" && links[0].Why == "", fmt.Sprint(links))
+	})
+	return nil, func() {
+		l.on(t, "node-1", "", 0, "node", "undrain", "node-1")
+		l.on(t, "node-1", "", 0, "vm", "home", g.VM, "--here", "--bridge", "br0")
+		l.run(t, "node-3", "ip", "link", "delete", "far0")
+	}
+}
+
+func errorUnless(holds bool, text string) error {
+	if holds {
+		return nil
+	}
+	return errors.New(text)
 }

@@ -5,7 +5,7 @@
 declare -A tiers=(
 	[check]="format vet unit"
 	[test]="unit fleet kernel qemu browser generated format"
-	[rest]="slow_fleet slow_browser lint slow slow_kernel race package slow_qemu fuzz web promises vuln"
+	[rest]="slow_fleet slow_browser networks lint slow slow_kernel race package slow_qemu fuzz web promises vuln"
 	[release]="release_build release_upgrade"
 	[soak]="moves bystanders"
 )
@@ -20,12 +20,13 @@ for_release() { gotest -count=1 -timeout=60m -run=^TestRelease "$@"; }
 fleet="./test ./test/soak/..."
 kernel="./enforce/nft/... ./enforce/page/... ./feature/sense/count ./deploy/... ./test/matrix"
 qemu=./test/qemu
+networks=./test/networks
 browser="./test/chromium ./test/browser"
 debian=./test/debian
 # All other packages need no fleet. The following ones need root all the same, because their tests make a namespace, start a database, run
 # PHP or BIRD, or act as another user.
 root="./agent ./agent/guests ./agent/links ./billing ./cluster/... ./cmd/palisade ./enforce/canary ./feature/answer ./feature/antispoof ./feature/apps/... ./feature/gate ./feature/move ./feature/notify/gateway/postfixtest ./feature/record ./feature/spread ./feature/upstream/... ./httpapi ./httpapi/client ./internal/links ./internal/mariadb ./internal/probe/... ./inventory/libvirt"
-pure() { go list ./... | grep -vxF "$(go list $fleet $kernel $qemu $browser $debian)"; }
+pure() { go list ./... | grep -vxF "$(go list $fleet $kernel $qemu $networks $browser $debian)"; }
 
 having() { # PREFIX PACKAGE...: prints the packages that have a test with this prefix. To link the tests of the others would take minutes
 	local prefix=$1 dir
@@ -113,6 +114,7 @@ slow_fleet() { # parallel tests have separate fleets and mostly wait, so more of
 	previous '1d;$!p' && slower -p 1 -parallel 4 $fleet
 }
 slow_kernel() { slower -p 1 $(having TestSlow $kernel); }
+networks() { gotest -count=1 -timeout=60m -parallel 4 $networks; }
 slow_qemu() { slower $qemu; }
 slow_browser() { # two tests at a time. Each half has its own fleet, and always the same tests in the same order
 	local other code

@@ -15,7 +15,7 @@ const debianInit = `#!/bin/busybox sh
 /bin/busybox mkdir -p /proc /sys /tmp /run /dev /sbin /again
 /bin/busybox --install -s /bin 2>/dev/null # beside programs with the same name
 /bin/busybox ln -s /bin/busybox /sbin/modprobe
-export PATH=/bin HOME=/tmp
+export PATH=/bin HOME=/tmp PALISADE_IN_DEBIAN=1
 mount --bind / /again
 cd /again
 mount --move . /
@@ -28,6 +28,7 @@ mount -t sysfs none /sys
 mount -t devtmpfs none /dev
 mount -t cgroup2 none /sys/fs/cgroup
 for m in %s; do modprobe $m; done
+ip link set lo up
 cd /test
 /test/test -test.v -test.failfast -test.run '%s' && echo the tests have passed
 poweroff -f
@@ -56,8 +57,11 @@ find . | cpio -o -H newc --quiet -F "$IMAGE"`
 // Debian is a virtual machine with the kernel of Debian 12 and cgroup version 2.
 type Debian struct {
 	Modules  []string // that the kernel does not load by itself
-	Programs []string // besides busybox, ip, nft, nsenter and sysctl
+	Programs []string // names or paths, besides busybox, ip, nft, nsenter and sysctl
 }
+
+// InDebian reports whether this program runs in the virtual machine.
+func InDebian() bool { return os.Getenv("PALISADE_IN_DEBIAN") != "" }
 
 // Run runs tests of the calling package in the virtual machine, and returns their output. Emulation is slow: a start takes half a minute.
 func (d Debian) Run(t *testing.T, tests string) string {
