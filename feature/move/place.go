@@ -137,11 +137,18 @@ func (i interfaces) sendIn(place string, ports []links.Link, frames ...frameFrom
 		if !port.Forwards {
 			continue
 		}
-		out := slices.Clone(frames)
-		if _, tagged := port.Member(vlan); tagged {
-			for j, frame := range frames {
-				out[j] = func(from net.HardwareAddr) []byte { return withTag(frame(from), vlan) }
-			}
+		_, tagged := port.Member(vlan)
+		var out []frameFrom
+		for _, frame := range frames {
+			out = append(out, func(from net.HardwareAddr) []byte {
+				if number := numberOf(l.Name); number != 0 { // both ends of a link have one address, and VXLAN drops frames from its own
+					from = hardware(number, macGuest)
+				}
+				if tagged {
+					return withTag(frame(from), vlan)
+				}
+				return frame(from)
+			})
 		}
 		failed = errors.Join(failed, send(l.Name, out...))
 	}

@@ -58,6 +58,9 @@ find . | cpio -o -H newc --quiet -F "$IMAGE"`
 type Debian struct {
 	Modules  []string // that the kernel does not load by itself
 	Programs []string // names or paths, besides busybox, ip, nft, nsenter and sysctl
+	// OwnClock lets time pass by the instructions that the machine has run, one in a nanosecond, and skips the time in which it is idle. So
+	// programs with time limits do not notice that emulation is slow, or that this machine is busy.
+	OwnClock bool
 }
 
 // InDebian reports whether this program runs in the virtual machine.
@@ -87,8 +90,14 @@ func (d Debian) Run(t *testing.T, tests string) string {
 	if out, err := pack.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	out, err := exec.CommandContext(t.Context(), "qemu-system-x86_64", "-accel", "tcg", "-cpu", "qemu64", "-smp", "1", "-m", "1536",
-		"-kernel", kernels[0], "-initrd", image, "-append", "console=ttyS0 panic=-1 quiet", "-nographic", "-no-reboot").CombinedOutput()
+	args := []string{
+		"-accel", "tcg", "-cpu", "qemu64", "-smp", "1", "-m", "1536",
+		"-kernel", kernels[0], "-initrd", image, "-append", "console=ttyS0 panic=-1 quiet", "-nographic", "-no-reboot",
+	}
+	if d.OwnClock {
+		args = append(args, "-icount", "shift=0,sleep=off", "-rtc", "clock=vm")
+	}
+	out, err := exec.CommandContext(t.Context(), "qemu-system-x86_64", args...).CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "the tests have passed") {
 		t.Errorf("%v\n%s", err, out)
 	}

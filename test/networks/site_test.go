@@ -124,7 +124,7 @@ func in(t *testing.T, ns string, command ...string) string {
 
 func eventually(t *testing.T, what string, f func() error) {
 	t.Helper()
-	if err := fleet.Until(t.Context(), 2*time.Minute, 50*time.Millisecond, f); err != nil {
+	if err := fleet.Until(t.Context(), 2*time.Minute, 100*time.Millisecond, f); err != nil {
 		t.Fatalf("%s: %v", what, err)
 	}
 }

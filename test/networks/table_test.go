@@ -50,6 +50,7 @@ func TestSlowNetworksWithVLANs(t *testing.T) {
 		nstest.Debian{
 			Modules:  []string{"veth", "nf_tables", "bridge", "8021q", "vxlan"},
 			Programs: []string{binary(t), "bridge", "ping", "unshare", "mount", "hostname", "nice"},
+			OwnClock: true,
 		}.Run(t, "^"+t.Name()+"$")
 		return
 	}
