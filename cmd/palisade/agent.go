@@ -14,12 +14,13 @@ import (
 // AgentCmd runs the agent until it is told to stop.
 type AgentCmd struct {
 	Config string `default:"/etc/palisade/palisade.toml" placeholder:"FILE" help:"Config file, TOML (default ${default})."`
-	Check  bool   `help:"Only check the config file."`
+	Check  bool   `help:"Only check the config file, and open the files that it names."`
 }
 
 // Run implements the command. It ends without an error on SIGINT or SIGTERM; the kernel goes on enforcing.
 func (c *AgentCmd) Run(ctx context.Context, g *Globals) error {
-	cfg, err := agent.LoadConfig(c.Config, features()...)
+	all := features()
+	cfg, err := agent.LoadConfig(c.Config, all...)
 	if err != nil {
 		return err
 	}
@@ -36,6 +37,9 @@ func (c *AgentCmd) Run(ctx context.Context, g *Globals) error {
 			if _, err := files.ReadKeyPair(cfg.API.TLSCert, cfg.API.TLSKey); err != nil {
 				fmt.Fprintln(g.Stderr, "palisade: the API would answer on its socket alone: api.tls_cert, api.tls_key:", clean(err.Error()))
 			}
+		}
+		if err := openNamedFiles(cfg, all); err != nil {
+			return fmt.Errorf("%s: %w", c.Config, err)
 		}
 		g.printf("%s is valid\n", c.Config)
 		return nil

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/dnsupdate"
 )
 
 // DNSConfig is the section [move.dns] of the config file. It says how the DNS names of VMs are led to their second addresses, and back.
@@ -23,8 +23,7 @@ type DNSConfig struct {
 	// Name is the DNS name of a VM. {id} stands for the VM's id. There is no placeholder for the VM's name, because customers may choose the
 	// name, and could take over the DNS name of another VM.
 	Name string `toml:"name"`
-	// Server takes dynamic updates (RFC 2136) of Zone, which are signed with the key in KeyFile: its name and secret, as in "palisade
-	// BASE64" (TSIG with HMAC-SHA256).
+	// Server takes dynamic updates (RFC 2136) of Zone, which are signed with the key in KeyFile, see dnsupdate.ReadKey.
 	Server  string `toml:"server"`
 	Zone    string `toml:"zone"`
 	KeyFile string `toml:"key_file"`
@@ -86,15 +85,6 @@ func (c *DNSConfig) lead(ctx context.Context, vm string, to netip.Addr) error {
 	if _, valid := dns.IsDomainName(name); !valid {
 		return fmt.Errorf("%q is not a valid DNS name", name)
 	}
-	text, err := os.ReadFile(c.KeyFile)
-	if err != nil {
-		return err
-	}
-	words := strings.Fields(string(text))
-	if len(words) != 2 {
-		return fmt.Errorf("%s: want the name of the key and its secret", c.KeyFile)
-	}
-	key := dns.Fqdn(strings.ToLower(words[0]))
 	record := &dns.A{Hdr: dns.RR_Header{Name: dns.Fqdn(name), Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: recordTTL}, A: to.AsSlice()}
 	update := new(dns.Msg)
 	update.SetUpdate(dns.Fqdn(c.Zone))
@@ -102,15 +92,8 @@ func (c *DNSConfig) lead(ctx context.Context, vm string, to netip.Addr) error {
 	if to.IsValid() {
 		update.Insert([]dns.RR{record})
 	}
-	const fudge = 300 // seconds that the clocks may differ, as RFC 8945 recommends
-	update.SetTsig(key, dns.HmacSHA256, fudge, time.Now().Unix())
-	client := dns.Client{TsigSecret: map[string]string{key: words[1]}}
-	answer, _, err := client.ExchangeContext(ctx, update, c.Server)
-	if err != nil {
-		return fmt.Errorf("update %s at %s: %w", name, c.Server, err)
-	}
-	if answer.Rcode != dns.RcodeSuccess {
-		return fmt.Errorf("%s refuses to update %s: %s", c.Server, name, dns.RcodeToString[answer.Rcode])
+	if err := dnsupdate.Send(ctx, c.Server, c.KeyFile, update); err != nil {
+		return fmt.Errorf("update %s: %w", name, err)
 	}
 	return nil
 }

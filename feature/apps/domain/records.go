@@ -6,13 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"os/exec"
-	"regexp"
 	"time"
 
 	"github.com/miekg/dns"
 
+	"github.com/palisade/palisade/internal/dnsupdate"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -63,11 +62,9 @@ func (c Command) run(ctx context.Context, args ...string) error {
 // Server is a name server that takes updates (RFC 2136).
 type Server struct {
 	Address string // host:port
-	// KeyFile has what "tsig-keygen" prints. Empty: the server accepts updates from the address of this node.
+	// KeyFile has the key, see dnsupdate.ReadKey. Empty: the server accepts updates from the address of this node.
 	KeyFile string
 }
-
-var keyFile = regexp.MustCompile(`(?s)key\s+"?([^"\s{]+)"?\s*{.*algorithm\s+"?([\w-]+)"?\s*;.*secret\s+"?([\w+/=]+)"?\s*;`)
 
 const (
 	recordTTL = 30 // seconds
@@ -101,25 +98,7 @@ func (s *Server) change(ctx context.Context, name, value string, apply func(*dns
 	m.SetUpdate(zone)
 	apply(m, []dns.RR{&dns.TXT{Hdr: dns.RR_Header{Name: name, Rrtype: dns.TypeTXT, Class: dns.ClassINET, Ttl: recordTTL},
 		Txt: []string{value}}})
-	c := &dns.Client{Net: "tcp"}
-	if s.KeyFile != "" {
-		text, err := os.ReadFile(s.KeyFile)
-		if err != nil {
-			return "", err
-		}
-		key := keyFile.FindSubmatch(text)
-		if key == nil {
-			return "", fmt.Errorf(`%s has no key as "tsig-keygen" prints it`, s.KeyFile)
-		}
-		id := dns.CanonicalName(string(key[1]))
-		c.TsigSecret = map[string]string{id: string(key[3])}
-		m.SetTsig(id, dns.CanonicalName(string(key[2])), 300, time.Now().Unix())
-	}
-	answer, err := exchange(ctx, c, m, s.Address)
-	if err == nil && answer.Rcode != dns.RcodeSuccess {
-		err = fmt.Errorf("the name server %s answers with the error %s", s.Address, dns.RcodeToString[answer.Rcode])
-	}
-	return zone, err
+	return zone, dnsupdate.Send(ctx, s.Address, s.KeyFile, m)
 }
 
 // zone returns the zone that a name is in.
