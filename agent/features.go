@@ -77,6 +77,7 @@ type featureParts struct {
 	routers  httpapi.Upstream
 	callers  []callersOf
 	host     hypervisor
+	services []*httpapi.Services
 	discards []discardedOf // see feature.Parts.Discarded
 }
 
@@ -198,6 +199,9 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 		}
 		if p.Callers != nil {
 			out.callers = append(out.callers, callersOf{p.Callers, f.Name, p.Listen})
+		}
+		if p.Services != nil {
+			out.services = append(out.services, p.Services)
 		}
 		if p.NeededBy != nil {
 			out.needed = append(out.needed, p.NeededBy)

@@ -94,7 +94,7 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 		Backend: backend{m.store, m.cluster, m.sightings}, Audit: audit, DebugBundle: bundle.Write, LibvirtHook: a.libvirtHook(observer),
 		Backups: &backups{node: a.cfg.Node.ID, version: a.version, store: m.store, members: m.cluster.Members, sealKey: id.SealKey},
 		Routes:  features.routes, Private: features.private, Callers: callers, NeededBy: features.neededBy, VMDetails: features.details,
-		Past: features.past, Upstream: features.routers,
+		Past: features.past, Upstream: features.routers, Services: features.services,
 		UI: web.Handler(), OIDC: provider, Proxies: configtype.Prefixes(a.cfg.API.Proxies),
 		Registry: w.metrics, Logger: a.log.With("room", "api"), Version: a.version,
 	})

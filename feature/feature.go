@@ -194,6 +194,7 @@ type Parts struct {
 	VMDetail    *httpapi.VMDetail // what the API's answers about a single VM have under the feature's name
 	Past        httpapi.Past      // who had VMs and addresses before; only one feature sets it
 	Upstream    httpapi.Upstream  // has routers outside the fleet discard blocked packets; only one feature sets it
+	Services    *httpapi.Services // things that accounts have besides VMs
 	Steps       []Step            // kinds of steps that policies can have
 	// Callers are machines or people who have keys of the feature's own. They may use the routes that it gives them, and nothing else of
 	// the API.

@@ -16,8 +16,15 @@ func (s *Server) listAccounts(ctx context.Context, in *listInput) (*stateOutput[
 		return nil, err
 	}
 	p, err := Paginate(in.PageInput, "account", v.Accounts, func(a *fsm.Account) string { return a.ID },
-		func(a *fsm.Account) wire.Account { return wireAccount(v, a, callerOf(ctx).scope) })
+		func(a *fsm.Account) wire.Account { return s.wireAccount(ctx, v, a) })
 	return &stateOutput[wire.Page[wire.Account]]{h, p}, err
+}
+
+// wireAccount converts an account for the caller, with its services.
+func (s *Server) wireAccount(ctx context.Context, v *fsm.View, a *fsm.Account) wire.Account {
+	out := wireAccount(v, a, callerOf(ctx).scope)
+	out.Services = s.servicesOf(a.ID)
+	return out
 }
 
 type getAccountInput struct {
@@ -25,7 +32,7 @@ type getAccountInput struct {
 	ID string `path:"id" maxLength:"255" example:"acct-42"`
 }
 
-// getAccount also returns an account for which nothing is set, if it owns a VM or is blocked.
+// getAccount also returns an account for which nothing is set, if it owns a VM or a service, or is blocked.
 func (s *Server) getAccount(ctx context.Context, in *getAccountInput) (*revisionOutput[wire.Account], error) {
 	v, h, err := s.knownView(ctx, in.ReadInput)
 	if err != nil {
@@ -36,8 +43,8 @@ func (s *Server) getAccount(ctx context.Context, in *getAccountInput) (*revision
 	if !known {
 		a = &fsm.Account{ID: in.ID}
 	}
-	out := &revisionOutput[wire.Account]{h, ETag(a.Revision), wireAccount(v, a, callerOf(ctx).scope)}
-	if !known && out.Body.VMs == 0 && len(out.Body.Blocks) == 0 {
+	out := &revisionOutput[wire.Account]{h, ETag(a.Revision), s.wireAccount(ctx, v, a)}
+	if !known && out.Body.VMs == 0 && len(out.Body.Blocks)+len(out.Body.Services) == 0 {
 		return nil, notFound("path.id", in.ID, "owns no VM, and nothing is set for it", "nothing is known of the account %q", Echo(in.ID))
 	}
 	return out, nil
@@ -76,6 +83,5 @@ func (s *Server) putAccount(ctx context.Context, in *putAccountInput) (*objectOu
 	if err != nil {
 		return nil, err
 	}
-	return &objectOutput[wire.Account]{Wrote(res, res.Account.Revision), wireAccount(s.opts.Backend.View(), res.Account, callerOf(ctx).scope)},
-		nil
+	return &objectOutput[wire.Account]{Wrote(res, res.Account.Revision), s.wireAccount(ctx, s.opts.Backend.View(), res.Account)}, nil
 }

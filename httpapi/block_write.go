@@ -133,7 +133,7 @@ func (s *Server) written(ctx context.Context, res fsm.Result, blocks []*fsm.Bloc
 		now := s.opts.Backend.View()
 		for _, b := range some {
 			w := wireBlock(now, b)
-			warningOf(now, b).addTo(&w)
+			s.warningOf(now, b).addTo(&w)
 			switch {
 			case wait == 0:
 				s.unasked(&w, b)

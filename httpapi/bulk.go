@@ -340,7 +340,7 @@ func (b *bulkRun) results(v *fsm.View, res fsm.Result) {
 		}
 		var impact *wire.Impact
 		if op, ok := e.op.(fsm.AddBlock); ok && b.in.DryRun {
-			impact = impactOf(v, op.Target, "")
+			impact = b.s.impactOf(v, op.Target, "")
 			if impact != nil && item.Block != nil {
 				impact.ChangedHands = b.s.opts.Past.ChangedHands(v, item.Block.Target)
 			}

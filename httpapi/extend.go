@@ -36,6 +36,7 @@ func Get[In, Out any](path, id, summary string, scope Scope, answer func(ctx con
 type objectInput[B any] struct {
 	WriteInput
 	MatchInput
+	CreateInput
 	ID   string `path:"id" maxLength:"255"`
 	Body B
 }
@@ -54,6 +55,10 @@ func Put[B any](path, id, summary string, scope Scope, kind string, of func(f Fl
 		}
 		rev, err := in.Revision()
 		if err != nil {
+			return nil, err
+		}
+		_, exists := f.View().Object(kind, object)
+		if err := f.MayCreate(ctx, in.CreateInput, in.Key, exists, "one named "+in.ID); err != nil {
 			return nil, err
 		}
 		data, err := json.Marshal(in.Body)

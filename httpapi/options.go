@@ -48,6 +48,8 @@ type Options struct {
 	VMDetails map[string]*VMDetail // of features, by their names
 	// Private has the kinds of objects whose content auditors must not see when they read the audit.
 	Private []string
+	// Services are the kinds of things that accounts have besides VMs.
+	Services []*Services
 	// NeededBy returns, by node, the VMs of other nodes whose packets pass that node. If the function is nil, there are no such VMs.
 	NeededBy func(*fsm.View) map[string][]string
 	Past     Past                 // of a feature; nil if there is none

@@ -33,10 +33,10 @@ func (s *Server) preview(ctx context.Context, op fsm.Op, force bool, fields func
 		out.Would = s.outcome(ctx, v, op, res, fields, s.silence())
 	}
 	if b := out.Would.Block; b != nil {
-		warningOf(v, res.Block).addTo(b)
+		s.warningOf(v, res.Block).addTo(b)
 	}
 	if t, ok := targetOfOp(v, op); ok {
-		out.Impact = impactOf(v, t, subject(op))
+		out.Impact = s.impactOf(v, t, subject(op))
 		showBilling(callerOf(ctx), out.Impact)
 		if out.Impact != nil { // blocks that the op itself lifts are not overlaps
 			out.Impact.Overlaps = slices.DeleteFunc(out.Impact.Overlaps, func(b wire.Block) bool {
@@ -69,7 +69,7 @@ func (s *Server) outcome(
 	}
 	if res.Block != nil {
 		b := wireBlock(v, res.Block)
-		shortWarning(v, res.Block).addTo(&b)
+		s.shortWarning(v, res.Block).addTo(&b)
 		if _, adds := op.(fsm.AddBlock); adds {
 			if res.Replayed && res.Block.State.Over() {
 				keyWarning(res.Block).addTo(&b)
@@ -148,12 +148,14 @@ func subject(op fsm.Op) string {
 }
 
 // impactOf returns what a target includes, nil if the target can't be resolved. The given block is not listed as an overlap.
-func impactOf(v *fsm.View, t fsm.Target, block string) *wire.Impact {
+func (s *Server) impactOf(v *fsm.View, t fsm.Target, block string) *wire.Impact {
 	i, refused := v.Impact(t)
 	if refused != nil {
 		return nil
 	}
-	return wireImpact(v, &i, block)
+	out := wireImpact(v, &i, block)
+	out.Services = s.servicesOf(t.Account)
+	return out
 }
 
 func wireImpact(v *fsm.View, i *fsm.Impact, block string) *wire.Impact {

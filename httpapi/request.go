@@ -55,6 +55,20 @@ type MatchInput struct {
 	IfMatch string `header:"If-Match" maxLength:"64" doc:"ETag of the state that the write is meant for" example:"\"17\""`
 }
 
+// CreateInput lets a PUT request create an object without the risk of replacing one.
+type CreateInput struct {
+	IfNoneMatch string `header:"If-None-Match" enum:"*" doc:"Only create: refuse if the object exists"`
+}
+
+// MayCreate refuses a request that is only to create something, if that exists. key is the request's idempotency key: a repeated request
+// finds what it has created itself. what names the thing, as in "a policy floods".
+func (f Fleet) MayCreate(ctx context.Context, in CreateInput, key string, exists bool, what string) error {
+	if in.IfNoneMatch == "" || !exists || key != "" && f.Answered(ctx, key) {
+		return nil
+	}
+	return Refuse(wire.CodeRevision, "there is %s already; choose another name, or change that one", Echo(what))
+}
+
 // WaitInput makes a write wait until it is in force.
 type WaitInput struct {
 	Wait    string `query:"wait" enum:"enforced" doc:"Answer, with receipts, when every live node has the change in its kernel; 202 if one has not confirmed it in time"`

@@ -28,14 +28,16 @@ func (s *Server) search(ctx context.Context, in *searchInput) (*stateOutput[wire
 	v, vms := s.index.find(ctx, newVMSearch(in.Query, callerOf(ctx).scope))
 	h.Index = v.Index()
 	text := searchText(in.Query)
+	services := s.findServices(text)
 	out := &stateOutput[wire.Found]{ReadHeaders: h, Body: wire.Found{
-		VMs: s.bestVMs(ctx, v, vms, text, in.Limit), Accounts: findAccounts(ctx, v, vms, text, in.Limit),
+		VMs: s.bestVMs(ctx, v, vms, text, in.Limit), Accounts: findAccounts(ctx, v, ownersOf(vms, services), text, in.Limit),
 		Addresses: []wire.FoundAddress{}, Nodes: []wire.FoundNode{}, Lists: []wire.FoundList{}, Blocks: []wire.Block{},
 	}}
 	out.Body.Blocks = s.findBlocks(ctx, v, text, in.Limit)
 	if !readsAll(callerOf(ctx).scope) {
 		return out, nil // the scope billing may not read the rest
 	}
+	out.Body.Services = services[:min(len(services), in.Limit)]
 	out.Body.Addresses = findAddresses(v, text, in.Limit)
 	if prefix := searchPrefix(text); prefix.IsValid() {
 		out.Body.Addresses[0].Had = s.opts.Past.Had(v, prefix)
@@ -97,16 +99,20 @@ func (s *Server) bestVMs(ctx context.Context, v *fsm.View, found []*fsm.VM, text
 	return each(p.items, func(at placed) wire.VM { return s.wireVM(v, at.vm, callerOf(ctx).scope, members) })
 }
 
-// findAccounts searches the owners of the found VMs and the accounts for which something is set.
-func findAccounts(ctx context.Context, v *fsm.View, vms []*fsm.VM, text string, limit int) []wire.FoundAccount {
+func ownersOf(vms []*fsm.VM, services []wire.AccountService) []string {
+	return append(each(vms, func(vm *fsm.VM) string { return vm.Owner }), each(services, func(s wire.AccountService) string { return s.Account })...)
+}
+
+// findAccounts searches the owners of what was found, and the accounts for which something is set.
+func findAccounts(ctx context.Context, v *fsm.View, owners []string, text string, limit int) []wire.FoundAccount {
 	ids := map[string]bool{}
 	take := func(id string) {
 		if id != "" && containsFold(id, text) {
 			ids[id] = true
 		}
 	}
-	for _, vm := range vms {
-		take(vm.Owner)
+	for _, owner := range owners {
+		take(owner)
 	}
 	for a := range v.Accounts("") {
 		take(a.ID)

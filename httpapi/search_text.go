@@ -140,6 +140,7 @@ func (n *naming) address(m mention) {
 func (n *naming) word(m mention) {
 	meanings := (&syncNames{view: n.v, ids: true, names: true}).meanings(m.text)
 	_, isAccount := n.v.Account(m.text)
+	isAccount = isAccount || len(n.s.servicesOf(m.text)) > 0
 	for range n.v.VMsOf(m.text) {
 		isAccount = true
 		break

@@ -13,19 +13,20 @@ import (
 // syncNames finds everything that a line of a sync can mean. It never prefers one meaning to another, because customers choose the names
 // of their VMs.
 type syncNames struct {
-	view *fsm.View
+	view       *fsm.View
+	servicesOf func(account string) []wire.AccountService
 	// What the lines can be, according to the request.
 	ids, names, addresses, accounts, prefixes bool
 	// numbered has the VMs whose id is a prefix and a number, by the number; nil until it is needed.
 	numbered map[string]string
 }
 
-func newSyncNames(v *fsm.View, in *syncInput) *syncNames {
+func (s *Server) newSyncNames(v *fsm.View, in *syncInput) *syncNames {
 	anything := in.Names == "" && in.By == ""
 	vms := anything || in.Names == "vm" && in.By == ""
 	return &syncNames{
 		view: v, ids: vms || in.By == "id", names: vms || in.By == "name", addresses: vms || in.By == "address",
-		accounts: anything || in.Names == "account", prefixes: anything || in.Names == "prefix",
+		accounts: anything || in.Names == "account", prefixes: anything || in.Names == "prefix", servicesOf: s.servicesOf,
 	}
 }
 
@@ -92,7 +93,7 @@ func (n *syncNames) called(line string) (vms []*fsm.VM) {
 	return vms
 }
 
-// isAccount reports whether the fleet knows an account: it owns VMs, something is set for it, or it is blocked.
+// isAccount reports whether the fleet knows an account: it owns VMs or services, something is set for it, or it is blocked.
 func (n *syncNames) isAccount(id string) bool {
 	for range n.view.VMsOf(id) {
 		return true
@@ -101,7 +102,7 @@ func (n *syncNames) isAccount(id string) bool {
 		return true
 	}
 	_, known := n.view.Account(id)
-	return known
+	return known || len(n.servicesOf(id)) > 0
 }
 
 // vmNumbered returns the id of a VM that its hypervisor knows by this number: pve-142 for 142. It returns "" if there is none.

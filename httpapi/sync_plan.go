@@ -38,10 +38,10 @@ type syncPlan struct {
 }
 
 // read plans what the lines of a list need. It returns why the whole list is refused, nil if it is not.
-func (p *syncPlan) read(body string, past Past) *wire.Problem {
+func (p *syncPlan) read(body string, names *syncNames, past Past) *wire.Problem {
 	p.own, p.wanted, p.newLines = map[fsm.Target][]*fsm.Block{}, map[fsm.Target]int{}, map[fsm.Target]string{}
 	p.present, p.stays, p.lines = map[string]bool{}, map[string]bool{}, map[string]string{}
-	p.match = newSyncMatch(newSyncNames(p.view, p.in))
+	p.match = newSyncMatch(names)
 	p.recall(past, func(fsm.Target) bool { return true })
 	lines, refused := syncLines(body, p.in, p.match.known)
 	if refused != nil {

@@ -68,7 +68,7 @@ func (r *syncRun) attempt() (*syncPlan, error) {
 		return nil, errOvertaken // that write had no condition, so another sync may have come before it
 	}
 	plan := &syncPlan{caller: c, view: v, in: r.in, like: r.like, state: state}
-	refusal := plan.read(r.body, r.s.opts.Past)
+	refusal := plan.read(r.body, r.s.newSyncNames(v, r.in), r.s.opts.Past)
 	if refusal == nil {
 		r.tryChanges(v, plan.elements)
 		plan.lift()

@@ -39,6 +39,7 @@ func (s *Server) getUser(ctx context.Context, in *getUserInput) (*revisionOutput
 // putUserInput has no Idempotency-Key: the hash of a password differs each time, and repeating the request is safe.
 type putUserInput struct {
 	MatchInput
+	CreateInput
 	Name string `path:"name" maxLength:"64" example:"ann"`
 	Body wire.UserRequest
 }
@@ -46,6 +47,10 @@ type putUserInput struct {
 func (s *Server) putUser(ctx context.Context, in *putUserInput) (*objectOutput[wire.User], error) {
 	rev, err := in.Revision()
 	if err != nil {
+		return nil, err
+	}
+	_, exists := s.opts.Backend.View().User(in.Name)
+	if err := (Fleet{s}).MayCreate(ctx, in.CreateInput, "", exists, "a user "+in.Name); err != nil {
 		return nil, err
 	}
 	op := fsm.PutUser{Name: in.Name, Scope: Scope(in.Body.Scope), IfRevision: rev, ChangePassword: in.Body.ChangePassword}

@@ -20,8 +20,8 @@ type blockWarning struct {
 func (w blockWarning) addTo(b *wire.Block) { b.Warning, b.WarningCode = w.text, w.code }
 
 // warningOf returns the warning about a block.
-func warningOf(v *fsm.View, b *fsm.Block) blockWarning {
-	w := shortWarning(v, b)
+func (s *Server) warningOf(v *fsm.View, b *fsm.Block) blockWarning {
+	w := s.shortWarning(v, b)
 	if w.code != wire.WarnNoVM {
 		return w
 	}
@@ -39,7 +39,7 @@ func keyWarning(b *fsm.Block) blockWarning {
 
 // shortWarning is warningOf without the accounts that have a similar id. Finding those takes a loop over all VMs, which is too slow for
 // each element of a bulk request.
-func shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
+func (s *Server) shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
 	if p := b.Target.Prefix; p.IsValid() && v.Private(p) && !b.State.Over() {
 		return blockWarning{wire.WarnPrivate, privateText(p, usersOf(v, p))}
 	}
@@ -55,7 +55,7 @@ func shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
 		}
 		return blockWarning{}
 	}
-	if b.Target.Account == "" {
+	if b.Target.Account == "" || b.Kind.CutsOff() && len(s.servicesOf(b.Target.Account)) > 0 {
 		return blockWarning{}
 	}
 	// An account without VMs is allowed, but usually a typing error.

@@ -8,6 +8,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // AccountCmd has the commands for accounts.
@@ -47,6 +48,9 @@ func (g *Globals) printAccount(a *client.Account) error {
 		return g.PrintJSON(a)
 	}
 	g.printf("%s  %s\n", cell(a.ID), count(a.VMs, "VM"))
+	if len(a.Services) > 0 {
+		g.printf("  also     %s\n", cell(servicesText(a.Services)))
+	}
 	if a.Note != "" {
 		g.printf("  note     %s\n", cell(a.Note))
 	}
@@ -104,4 +108,13 @@ func (c *AccountSetCmd) Run(ctx context.Context, g *Globals) error {
 	write.IfMatch = a.Revision
 	a, err = change(write, a, func(w client.Write) (client.Account, error) { return api.PutAccount(ctx, c.ID, body, w) })
 	return g.printOutcome(write, err, func() error { return g.printAccount(&a) })
+}
+
+// servicesText names what an account has besides VMs.
+func servicesText(services []wire.AccountService) string {
+	names := make([]string, len(services))
+	for i, s := range services {
+		names[i] = s.Kind + " " + s.Name
+	}
+	return some(names, 10)
 }

@@ -62,6 +62,9 @@ func (g *Globals) printPreview(p *client.Preview) error {
 
 func (g *Globals) printImpact(i *client.Impact) {
 	g.printf("  covers       %s on %s: %s\n", count(i.CountVMs, "VM"), count(len(i.Nodes), "node"), cell(some(i.VMs, 10)))
+	if len(i.Services) > 0 {
+		g.printf("  also         %s\n", cell(servicesText(i.Services)))
+	}
 	if i.Addresses > 0 {
 		g.printf("  addresses    %d\n", i.Addresses)
 	}

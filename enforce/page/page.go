@@ -58,8 +58,6 @@ type Server struct {
 
 	complaints complaints
 	slots      *slots
-	document   *template.Template
-	policy     string
 }
 
 // New returns a server that does not listen yet.
@@ -73,11 +71,7 @@ func New(o Options) (*Server, error) {
 	}
 	o.MaxPerGuest = cmp.Or(o.MaxPerGuest, 32)
 	o.Timeout = cmp.Or(o.Timeout, 30*time.Second)
-	document, err := template.New("page").Parse(source)
-	if err != nil {
-		return nil, err
-	}
-	s := &Server{opts: o, slots: newSlots(maxConns, o.MaxPerGuest), document: document, policy: stylePolicy()}
+	s := &Server{opts: o, slots: newSlots(maxConns, o.MaxPerGuest)}
 	s.proxy = s.newProxy()
 	s.http = &http.Server{
 		Handler:           s,
@@ -126,7 +120,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if hold.To.IsValid() && s.forward(w, r, hold) {
 		return
 	}
-	s.page(w, r, &hold)
+	hold.ServeHTTP(w, r)
 }
 
 //go:embed page.html
@@ -135,11 +129,12 @@ var source string
 //go:embed page.css
 var style string
 
-// page answers any request with the page.
-func (s *Server) page(w http.ResponseWriter, r *http.Request, hold *Hold) {
+var document = sync.OnceValue(func() *template.Template { return template.Must(template.New("page").Parse(source)) })
+
+// ServeHTTP answers any request with the page.
+func (hold Hold) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var b strings.Builder
-	if err := s.document.Execute(&b, map[string]any{"Hold": hold, "Style": template.CSS(style)}); err != nil {
-		s.opts.Logger.Error("can't make the page", "err", err)
+	if document().Execute(&b, map[string]any{"Hold": hold, "Style": template.CSS(style)}) != nil {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}
@@ -150,7 +145,7 @@ func (s *Server) page(w http.ResponseWriter, r *http.Request, hold *Hold) {
 	h.Set("X-Robots-Tag", "noindex")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
-	h.Set("Content-Security-Policy", s.policy)
+	h.Set("Content-Security-Policy", stylePolicy())
 	w.WriteHeader(http.StatusServiceUnavailable)
 	if r.Method != http.MethodHead {
 		_, _ = w.Write([]byte(b.String())) // a visitor that is gone needs no answer

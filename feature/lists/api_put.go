@@ -20,6 +20,7 @@ const putDescription = "The body has an address, a CIDR or a range on each line,
 
 type putListInput struct {
 	httpapi.ChangeInput
+	httpapi.CreateInput
 	ListInput
 	DryRun      bool `query:"dry_run" doc:"true: change nothing and answer with what would happen"`
 	SkipInvalid bool `query:"skip_invalid" doc:"true: leave out invalid entries, and report them. Otherwise one of them is enough to refuse the request"`
@@ -93,6 +94,9 @@ func replaceList(ctx context.Context, f httpapi.Fleet, in *putListInput, r *http
 		}
 	}
 	l, old, known := v.List(in.Name)
+	if err := f.MayCreate(ctx, in.CreateInput, "", known, "a list "+in.Name); err != nil {
+		return nil, err
+	}
 	stale := rev != 0 && (!known || rev != l.Revision)
 	out := &written{result: compare(v, old, set), index: v.Index()}
 	out.result.Merged, out.result.Skipped, out.result.Problems = merged, p.Bad, append(out.result.Problems, problemsOf(&p)...)

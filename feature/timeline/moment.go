@@ -3,11 +3,13 @@ package timeline
 import (
 	"cmp"
 	"encoding/json"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -15,13 +17,13 @@ import (
 type Moment struct {
 	ID     string       `json:"id" doc:"Number of its record in the audit"`
 	At     time.Time    `json:"at"`
-	Type   string       `json:"type" enum:"incident_began,incident_ended,block_set,block_agreed,block_started,block_changed,block_lifted,block_ended,vm_new,vm_moved,vm_lost,vm_gone,problem,login,policy,second_address,dns,takeover"`
+	Type   string       `json:"type" enum:"incident_began,incident_ended,block_set,block_agreed,block_started,block_changed,block_lifted,block_ended,vm_new,vm_moved,vm_lost,vm_gone,problem,login,policy,second_address,dns,takeover,service"`
 	Actor  string       `json:"actor,omitempty" doc:"Who did it"`
 	VM     string       `json:"vm,omitempty" doc:"Id of the VM"`
-	Name   string       `json:"name,omitempty" doc:"Name of the VM"`
+	Name   string       `json:"name,omitempty" doc:"Name of the VM or service"`
 	Block  string       `json:"block,omitempty" doc:"Id of the block"`
 	Target *wire.Target `json:"target,omitempty" doc:"Of the block"`
-	Kind   string       `json:"kind,omitempty" doc:"Of the block or the incident. For a policy: proposed, acting, stopped or refused"`
+	Kind   string       `json:"kind,omitempty" doc:"Of the block, incident or service. For a policy: proposed, acting, stopped or refused"`
 	Reason string       `json:"reason,omitempty" doc:"Of the block"`
 	Note   string       `json:"note,omitempty" hide:"viewer,billing" doc:"Of the block"`
 	// Incident is the id of the incident.
@@ -30,12 +32,13 @@ type Moment struct {
 	Before   string `json:"before,omitempty" doc:"Node on which the VM was before, or from which another has taken over"`
 	From     string `json:"from,omitempty" doc:"Address from which somebody logged in"`
 	Text     string `json:"text,omitempty" doc:"Of a problem"`
+	Event    string `json:"event,omitempty" enum:"began,changed,change_failed,transferred,ended" doc:"What has happened to the service"`
 	Policy   string `json:"policy,omitempty" doc:"Name of the policy"`
 	Step     int    `json:"step,omitempty" doc:"How many steps of the policy are taken"`
 	Address  string `json:"address,omitempty" doc:"The VM's second address. For dns it is missing if the name leads to the VM's own address again"`
 
 	seq     uint64
-	account string        // of an incident that is about all VMs of an account together
+	account string        // of a service, or of an incident that is about all VMs of an account together
 	had     *wire.Tenancy // who had the VM then, nil if that is not known
 }
 
@@ -83,6 +86,10 @@ func (w *walk) moment(r head, line []byte) (m Moment, counts bool) {
 	group, _, _ := strings.Cut(r.Action, ".")
 	kind, id, _ := strings.Cut(r.Object, "/")
 	ofObject := readerOf(kind)
+	if i := slices.IndexFunc(w.services, func(s *httpapi.Services) bool { return s.Kind == kind }); i >= 0 && group == "object" {
+		m = ofService(w.services[i], id, r, line)
+		return m, m.Type != "" && !r.Time.After(w.until) && w.about.includes(&m)
+	}
 	isObject := r.Action == "object.put" && ofObject != nil
 	isLogin := r.Action == "session.login" && w.logins
 	if r.Time.After(w.until) || !isObject && !isLogin && group != "block" && group != "vm" && r.Action != "incident.report" {

@@ -1,10 +1,13 @@
 package timeline
 
 import (
+	"cmp"
 	"encoding/json"
+	"strconv"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/httpapi"
 )
 
 // readerOf returns the method that describes changes of a kind of object of another feature, nil if they are not in the time line.
@@ -107,5 +110,21 @@ func (m *Moment) ofMove(vm string, c *change) {
 	after, _ := read[move](c.After)
 	if before, _ := read[move](c.Before); after != before {
 		m.Type, m.VM, m.Address, m.Actor = "dns", vm, after.Second, ""
+	}
+}
+
+// ofService describes a change of an app or another service. The moment has no type if the change does not belong in the time line.
+func ofService(kind *httpapi.Services, name string, r head, line []byte) (m Moment) {
+	var c change
+	if json.Unmarshal(line, &c) != nil || c.Outcome != "done" {
+		return m
+	}
+	event, account := kind.Change(cmp.Or(c.Before, &state{}).Data, cmp.Or(c.After, &state{}).Data)
+	if event == "" {
+		return m
+	}
+	return Moment{
+		ID: strconv.FormatUint(r.Seq, 10), At: r.Time, Actor: r.Actor, Type: "service", Kind: kind.Kind, Name: name, Event: string(event),
+		seq: r.Seq, account: account,
 	}
 }

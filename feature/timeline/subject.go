@@ -30,7 +30,7 @@ func subjectOf(f httpapi.Fleet, in *listInput) (s subject, err error) {
 	s = subject{vms: map[string]bool{}, accounts: map[string]bool{}, has: map[string]bool{}, actor: in.Actor}
 	v := f.View()
 	if in.Search != "" {
-		s.search(v, in.Search)
+		s.search(f, in.Search)
 	}
 	if in.VM != "" {
 		vm, err := f.ResolveVM("vm", in.VM)
@@ -58,7 +58,8 @@ func subjectOf(f httpapi.Fleet, in *listInput) (s subject, err error) {
 }
 
 // search adds the address, VMs or account that the text names. Any other text counts as the name of a person or program.
-func (s *subject) search(v *fsm.View, text string) {
+func (s *subject) search(f httpapi.Fleet, text string) {
+	v := f.View()
 	text = strings.TrimSpace(text)
 	if p, refused := httpapi.ParsePrefix("search", text); refused == nil {
 		s.addPrefix(v, p)
@@ -79,7 +80,7 @@ func (s *subject) search(v *fsm.View, text string) {
 	for range v.VMsOf(text) {
 		known = true
 	}
-	if known {
+	if known || len(f.ServicesOf(text)) > 0 {
 		s.addAccount(v, text)
 		return
 	}

@@ -67,7 +67,7 @@ func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[
 		return nil, err
 	}
 	w := walk{audit: f.Audit(), view: f.View(), past: f.Past(), about: about, since: since, until: until, limit: in.Limit}
-	w.logins = f.Needs(ctx, httpapi.ScopeAuditor, "logins") == nil
+	w.services, w.logins = f.Services(), f.Needs(ctx, httpapi.ScopeAuditor, "logins") == nil
 	end := w.view.AuditHead().Seq
 	switch {
 	case in.Cursor != "":
@@ -120,6 +120,7 @@ type walk struct {
 	audit        httpapi.Audit
 	view         *fsm.View
 	past         httpapi.Past
+	services     []*httpapi.Services
 	about        subject
 	logins       bool // the caller may see them
 	since, until time.Time

@@ -185,13 +185,14 @@ type Preview struct {
 
 // Impact is what a target covers.
 type Impact struct {
-	VMs       []string  `json:"vms" nullable:"false" doc:"Ids, at most 1000"`
-	Names     []string  `json:"names,omitempty" nullable:"false" doc:"Names of these VMs, in the same order; the id if a VM has no name"`
-	CountVMs  int       `json:"count_vms"`
-	Nodes     []string  `json:"nodes" nullable:"false" doc:"Where those VMs are"`
-	Addresses uint64    `json:"addresses" doc:"Of a prefix; IPv6 counts in /64 networks"`
-	Guards    []Guarded `json:"guards" nullable:"false" doc:"Protected prefixes that prevent the block, or that it leaves out"`
-	Overlaps  []Block   `json:"overlaps" nullable:"false" doc:"Blocks that already apply to a part of the target"`
+	VMs       []string         `json:"vms" nullable:"false" doc:"Ids, at most 1000"`
+	Names     []string         `json:"names,omitempty" nullable:"false" doc:"Names of these VMs, in the same order; the id if a VM has no name"`
+	CountVMs  int              `json:"count_vms"`
+	Nodes     []string         `json:"nodes" nullable:"false" doc:"Where those VMs are"`
+	Addresses uint64           `json:"addresses" doc:"Of a prefix; IPv6 counts in /64 networks"`
+	Guards    []Guarded        `json:"guards" nullable:"false" doc:"Protected prefixes that prevent the block, or that it leaves out"`
+	Overlaps  []Block          `json:"overlaps" nullable:"false" doc:"Blocks that already apply to a part of the target"`
+	Services  []AccountService `json:"services,omitempty" doc:"What the account has besides VMs. Blocks that cut off stop them; limit, ports and gate do not"`
 	// ChangedHands is only in dry runs of new blocks.
 	ChangedHands []Tenancy `json:"changed_hands,omitempty" nullable:"false" doc:"Earlier owners of the VM or address, if it changed hands in the last week: a report of abuse may be about them"`
 }

@@ -53,12 +53,13 @@ type NodeOverview struct {
 
 // Found is what a search found, the best first.
 type Found struct {
-	VMs       []VM           `json:"vms" nullable:"false"`
-	Addresses []FoundAddress `json:"addresses" nullable:"false" doc:"The address or prefix that was asked for, and those on which blocks are"`
-	Nodes     []FoundNode    `json:"nodes" nullable:"false"`
-	Lists     []FoundList    `json:"lists" nullable:"false"`
-	Accounts  []FoundAccount `json:"accounts" nullable:"false"`
-	Blocks    []Block        `json:"blocks" nullable:"false" doc:"The block that has this id, else the active and pending blocks that GET /v1/blocks finds by the text, the newest first"`
+	VMs       []VM             `json:"vms" nullable:"false"`
+	Addresses []FoundAddress   `json:"addresses" nullable:"false" doc:"The address or prefix that was asked for, and those on which blocks are"`
+	Nodes     []FoundNode      `json:"nodes" nullable:"false"`
+	Lists     []FoundList      `json:"lists" nullable:"false"`
+	Accounts  []FoundAccount   `json:"accounts" nullable:"false"`
+	Blocks    []Block          `json:"blocks" nullable:"false" doc:"The block that has this id, else the active and pending blocks that GET /v1/blocks finds by the text, the newest first"`
+	Services  []AccountService `json:"services,omitempty" doc:"Apps and other things that accounts have besides VMs"`
 }
 
 // FoundAddress is an address or a prefix.
