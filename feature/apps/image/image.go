@@ -7,6 +7,7 @@ package image
 
 import (
 	"archive/tar"
+	"bufio"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -16,26 +17,12 @@ import (
 	"hash"
 	"io"
 	"os"
-	"slices"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 )
-
-// Config is what an image says about itself.
-type Config struct {
-	Arch string   `json:"arch"` // as Go names it
-	Args []string `json:"args"` // entry point and arguments
-	Env  []string `json:"env,omitempty"`
-	Dir  string   `json:"dir,omitempty"`
-	User string   `json:"user,omitempty"`
-	Stop string   `json:"stop,omitempty"` // signal
-	// Ports are the TCP ports that the image exposes, lowest first.
-	Ports  []uint16 `json:"ports,omitempty"`
-	Layers []string `json:"layers"` // digests of the layers' tar archives
-}
 
 // Options of Store.
 type Options struct {
@@ -80,10 +67,10 @@ func Store(ctx context.Context, archive string, out io.Writer, o Options) (hosta
 	if err != nil {
 		return hostapi.Image{}, Config{}, err
 	}
-	if err := errors.Join(write(ctx, tar.NewWriter(z), img, c, o.Largest), z.Close()); err != nil {
+	if err := errors.Join(write(ctx, tar.NewWriter(z), img, &c, o.Largest), z.Close()); err != nil {
 		return hostapi.Image{}, Config{}, err
 	}
-	return hostapi.Image{Digest: "sha256:" + hex.EncodeToString(w.sum.Sum(nil)), Size: w.size}, c, nil
+	return hostapi.Image{Digest: "sha256:" + hex.EncodeToString(w.sum.Sum(nil)), Size: w.size, Unpacked: c.Unpacked}, c, nil
 }
 
 type summed struct {
@@ -99,7 +86,28 @@ func (s *summed) Write(b []byte) (int, error) {
 	return n, err
 }
 
-func write(ctx context.Context, t *tar.Writer, img v1.Image, c Config, largest int64) error {
+// write writes the config and the layers. It sets c.Unpacked.
+func write(ctx context.Context, t *tar.Writer, img v1.Image, c *Config, largest int64) error {
+	layers, err := img.Layers()
+	if err != nil {
+		return fmt.Errorf("the archive is damaged: %w", err)
+	}
+	if len(layers) != len(c.Layers) {
+		return fmt.Errorf("the archive is damaged: it has %d layers, and its config names %d", len(layers), len(c.Layers))
+	}
+	// Each layer is read twice. The first time gives the sizes, which come before the content, and checks the digest, because the library does
+	// not check it for docker archives.
+	sizes := make([]int64, len(layers))
+	for i, l := range layers {
+		m, err := measure(ctx, l, largest)
+		if err != nil {
+			return fmt.Errorf("layer %d: %w", i+1, err)
+		}
+		if m.digest != c.Layers[i] {
+			return fmt.Errorf("the archive is damaged: layer %d is not the one that the image's config names", i+1)
+		}
+		sizes[i], largest, c.Unpacked = m.size, largest-m.size, c.Unpacked+m.unpacked
+	}
 	text, err := json.Marshal(c)
 	if err != nil {
 		return err
@@ -110,54 +118,57 @@ func write(ctx context.Context, t *tar.Writer, img v1.Image, c Config, largest i
 	if _, err := t.Write(text); err != nil {
 		return err
 	}
-	layers, err := img.Layers()
-	if err != nil {
-		return fmt.Errorf("the archive is damaged: %w", err)
-	}
-	if len(layers) != len(c.Layers) {
-		return fmt.Errorf("the archive is damaged: it has %d layers, and its config names %d", len(layers), len(c.Layers))
-	}
 	for i, l := range layers {
-		// Each layer is read twice. The first time gives the size, which a tar archive has before the content, and checks the digest,
-		// because the library does not check it for docker archives.
-		size, digest, err := measure(ctx, l, largest)
-		if err != nil {
-			return fmt.Errorf("layer %d: %w", i+1, err)
-		}
-		if digest != c.Layers[i] {
-			return fmt.Errorf("the archive is damaged: layer %d is not the one that the image's config names", i+1)
-		}
-		largest -= size
-		if err := t.WriteHeader(&tar.Header{Name: fmt.Sprintf("%d.tar", i+1), Mode: 0o644, Size: size}); err != nil {
+		if err := t.WriteHeader(&tar.Header{Name: fmt.Sprintf("%d.tar", i+1), Mode: 0o644, Size: sizes[i]}); err != nil {
 			return err
 		}
-		r, err := l.Uncompressed()
-		if err != nil {
-			return err
-		}
-		_, err = io.Copy(t, contextReader{ctx, r})
-		if err := errors.Join(err, r.Close()); err != nil {
+		if err := readLayer(ctx, l, func(r io.Reader) error { _, err := io.Copy(t, r); return err }); err != nil {
 			return fmt.Errorf("layer %d: %w", i+1, err)
 		}
 	}
 	return t.Close()
 }
 
-func measure(ctx context.Context, l v1.Layer, largest int64) (int64, string, error) {
+// readLayer calls read with the tar archive of a layer. The library takes all layers of a docker archive to be compressed like the first.
+func readLayer(ctx context.Context, l v1.Layer, read func(io.Reader) error) error {
 	r, err := l.Uncompressed()
 	if err != nil {
-		return 0, "", fmt.Errorf("the archive is damaged: %w", err)
+		return err
 	}
 	defer r.Close()
-	sum := sha256.New()
-	size, err := io.Copy(sum, io.LimitReader(contextReader{ctx, r}, largest+1))
+	plain, err := plainReader(bufio.NewReader(r))
 	if err != nil {
-		return 0, "", fmt.Errorf("the archive is damaged: %w", err)
+		return err
 	}
-	if size > largest {
-		return 0, "", errTooLarge
+	defer plain.Close()
+	return read(contextReader{ctx, plain})
+}
+
+// measured describes the tar archive of a layer.
+type measured struct {
+	size, unpacked int64
+	digest         string
+}
+
+func measure(ctx context.Context, l v1.Layer, largest int64) (m measured, err error) {
+	all := &summed{to: io.Discard, sum: sha256.New()}
+	err = readLayer(ctx, l, func(r io.Reader) error {
+		r = io.TeeReader(io.LimitReader(r, largest+1), all)
+		files := tar.NewReader(r)
+		for h, err := files.Next(); err == nil; h, err = files.Next() { // a host reports a damaged layer
+			m.unpacked += spaceOf(h)
+		}
+		_, err := io.Copy(io.Discard, r)
+		return err
+	})
+	switch {
+	case all.size > largest:
+		return m, errTooLarge
+	case err != nil:
+		return m, fmt.Errorf("the archive is damaged: %w", err)
 	}
-	return size, "sha256:" + hex.EncodeToString(sum.Sum(nil)), nil
+	m.size, m.digest = all.size, "sha256:"+hex.EncodeToString(all.sum.Sum(nil))
+	return m, nil
 }
 
 var errTooLarge = errors.New("the image is larger than allowed")
@@ -173,36 +184,4 @@ func (r contextReader) Read(b []byte) (int, error) {
 		return 0, err
 	}
 	return r.Reader.Read(b)
-}
-
-func configOf(img v1.Image, arch string) (Config, error) {
-	f, err := img.ConfigFile()
-	if err != nil {
-		return Config{}, fmt.Errorf("the archive is damaged: its config can't be read: %w", err)
-	}
-	if f.OS != "" && f.OS != "linux" {
-		return Config{}, fmt.Errorf("this image is for %s; hosts run Linux", f.OS)
-	}
-	if arch != "" && f.Architecture != "" && f.Architecture != arch {
-		return Config{}, fmt.Errorf("this image is for %s processors, and the hosts have %s: "+
-			"build it with docker build --platform linux/%s", f.Architecture, arch, arch)
-	}
-	c := Config{
-		Arch: f.Architecture, Args: slices.Concat(f.Config.Entrypoint, f.Config.Cmd), Env: f.Config.Env, Dir: f.Config.WorkingDir,
-		User: f.Config.User, Stop: f.Config.StopSignal,
-	}
-	if len(c.Args) == 0 {
-		return c, errors.New("the image does not say what to run: give its Dockerfile a CMD")
-	}
-	for port := range f.Config.ExposedPorts {
-		var n uint16
-		if _, err := fmt.Sscanf(port+"/tcp", "%d/tcp", &n); err == nil { // "80", "80/tcp", but not "80/udp"
-			c.Ports = append(c.Ports, n)
-		}
-	}
-	slices.Sort(c.Ports)
-	for _, d := range f.RootFS.DiffIDs {
-		c.Layers = append(c.Layers, d.String())
-	}
-	return c, nil
 }

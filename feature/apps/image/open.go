@@ -37,13 +37,43 @@ func open(ctx context.Context, archive, scratch string, o Options) (v1.Image, er
 	case err != nil:
 		return nil, err
 	case kind["manifest.json"]:
-		return fromDocker(archive, o.Name)
+		img, err := fromDocker(archive, o.Name)
+		if kind["index.json"] && (err != nil || !isFor(img, o.Arch)) { // containerd names only one platform in manifest.json
+			if other, failed := fromOCI(ctx, archive, filepath.Join(scratch, "layout"), o); failed == nil {
+				return other, nil
+			}
+		}
+		return img, err
 	case kind["index.json"]:
 		return fromOCI(ctx, archive, filepath.Join(scratch, "layout"), o)
 	case kind["etc"] || kind["bin"] || kind["usr"]:
 		return nil, fmt.Errorf(`this archive has files but does not say how to start them, as "docker export" makes it; use "%s"`, save)
 	}
 	return nil, fmt.Errorf(`this archive has no image; make one with "%s"`, save)
+}
+
+func isFor(img v1.Image, arch string) bool {
+	config, err := img.ConfigFile()
+	return err == nil && (arch == "" || config.Architecture == arch)
+}
+
+// The first bytes of compressed files.
+const gzipMagic, zstdMagic = "\x1f\x8b", "\x28\xb5\x2f\xfd"
+
+// plainReader returns the content of r, decompressed if it is compressed with gzip or zstd.
+func plainReader(r *bufio.Reader) (io.ReadCloser, error) {
+	magic, _ := r.Peek(len(zstdMagic)) // a shorter file is not compressed
+	switch {
+	case bytes.HasPrefix(magic, []byte(gzipMagic)):
+		return gzip.NewReader(r)
+	case bytes.HasPrefix(magic, []byte(zstdMagic)):
+		z, err := zstd.NewReader(r, zstd.WithDecoderMaxMemory(256<<20))
+		if err != nil {
+			return nil, err
+		}
+		return z.IOReadCloser(), nil
+	}
+	return io.NopCloser(r), nil
 }
 
 // decompress returns the name of a file with the archive as plain tar.
@@ -55,25 +85,18 @@ func decompress(ctx context.Context, archive, scratch string, o Options) (string
 	defer in.Close()
 	r := bufio.NewReader(in)
 	magic, _ := r.Peek(6) // a shorter file is reported by list
-	var plain io.Reader
 	switch {
-	case bytes.HasPrefix(magic, []byte{0x1f, 0x8b}):
-		plain, err = gzip.NewReader(r)
-	case bytes.HasPrefix(magic, []byte{0x28, 0xb5, 0x2f, 0xfd}):
-		var z *zstd.Decoder
-		if z, err = zstd.NewReader(r, zstd.WithDecoderMaxMemory(256<<20)); err == nil {
-			defer z.Close()
-			plain = z
-		}
 	case bytes.HasPrefix(magic, []byte("BZh")), bytes.HasPrefix(magic, []byte("\xfd7zXZ")), bytes.HasPrefix(magic, []byte("PK\x03\x04")):
 		return "", fmt.Errorf(`the archive is compressed with bzip2, xz or zip; gzip and zstd are read, `+
 			`and so is the plain file that "%s" makes`, save)
-	default:
+	case !bytes.HasPrefix(magic, []byte(gzipMagic)) && !bytes.HasPrefix(magic, []byte(zstdMagic)):
 		return archive, nil
 	}
+	plain, err := plainReader(r)
 	if err != nil {
 		return "", fmt.Errorf("the compressed archive is damaged: %w", err)
 	}
+	defer plain.Close()
 	out, err := os.Create(filepath.Join(scratch, "plain.tar"))
 	if err != nil {
 		return "", err
@@ -235,7 +258,9 @@ func fromIndex(index v1.ImageIndex, o Options, depth int) (v1.Image, error) {
 				continue
 			}
 		}
-		found = append(found, d)
+		if !slices.ContainsFunc(found, func(o v1.Descriptor) bool { return o.Digest == d.Digest }) { // an image may have several names
+			found = append(found, d)
+		}
 	}
 	switch {
 	case len(found) == 0 && len(platforms) > 0 && len(names) == 0:

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	entryCost = 4096 // bytes that a file takes at least
+	entryCost = 4096 // bytes of a block of the disk
 	maxIDs    = 65536
 	nobody    = 65534
 	maxLinks  = 40 // as in the kernel
@@ -56,11 +56,14 @@ func Unpack(ctx context.Context, in io.Reader, dir string, shift int, largest in
 	return c, nil
 }
 
+// spaceOf returns how many bytes a file takes on a disk: whole blocks, and at least one.
+func spaceOf(h *tar.Header) int64 { return (min(h.Size, 1<<50)/entryCost + 1) * entryCost }
+
 type unpacker struct {
 	root  *os.Root
 	shift int
 	left  int64           // bytes
-	mine  map[string]bool // files that the present layer has written
+	mine  map[string]bool // files that the present layer has written, and the folders above them
 }
 
 // layer writes the files of one layer over those of the layers below it.
@@ -72,7 +75,7 @@ func (u *unpacker) layer(t *tar.Reader) error {
 			return nil
 		}
 		if err == nil {
-			if u.left -= h.Size + entryCost; u.left < 0 {
+			if u.left -= spaceOf(h); u.left < 0 {
 				return errTooLarge
 			}
 			err = u.entry(h, t)
@@ -98,6 +101,9 @@ func (u *unpacker) entry(h *tar.Header, content io.Reader) error {
 	}
 	if err := u.folders(dir); err != nil {
 		return err
+	}
+	for above := path.Dir(dir); above != "." && !u.mine[above]; above = path.Dir(above) {
+		u.mine[above] = true
 	}
 	if hidden, ok := strings.CutPrefix(base, ".wh."); ok {
 		return u.hide(dir, hidden)
@@ -164,27 +170,34 @@ func (u *unpacker) folders(dir string) error {
 	return nil
 }
 
-// hide applies a whiteout (a file whose name begins with ".wh."): it removes one file of the lower layers, or all files of a folder that
-// this layer has not written itself.
+// hide applies a whiteout (a file whose name begins with ".wh."): it removes a file, or all files of a folder. Wherever it stands in its
+// layer, it hides only what lower layers have.
 func (u *unpacker) hide(dir, name string) error {
 	switch name {
 	case "", ".", "..":
 		return fmt.Errorf("%q is not a file that a layer can hide", name)
 	case ".wh..opq":
-		entries, err := fs.ReadDir(u.root.FS(), path.Clean(dir))
-		if err != nil {
-			return err
-		}
-		for _, e := range entries {
-			if !u.mine[dir+e.Name()] {
-				if err := u.root.RemoveAll(dir + e.Name()); err != nil {
-					return err
-				}
-			}
-		}
-		return nil
+		return u.removeLowerIn(path.Clean(dir))
 	}
-	return u.root.RemoveAll(dir + name)
+	return u.removeLower(dir + name)
+}
+
+func (u *unpacker) removeLower(name string) error {
+	if !u.mine[name] {
+		return u.root.RemoveAll(name)
+	}
+	if info, err := u.root.Lstat(name); err == nil && info.IsDir() {
+		return u.removeLowerIn(name)
+	}
+	return nil
+}
+
+func (u *unpacker) removeLowerIn(dir string) error {
+	entries, err := fs.ReadDir(u.root.FS(), dir)
+	for _, e := range entries {
+		err = errors.Join(err, u.removeLower(path.Join(dir, e.Name())))
+	}
+	return err
 }
 
 func (u *unpacker) write(name string, h *tar.Header, content io.Reader) error {
