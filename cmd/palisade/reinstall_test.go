@@ -18,6 +18,7 @@ func TestEverySettingOfAVMFollowsIt(t *testing.T) {
 		"add-guard":      "feature/successor transfers the protection",
 		"preview-policy": "stores nothing",
 		"move-vm":        "starts one migration, which is no setting",
+		"set-vm-home":    "a home belongs to a network card, and a reinstalled VM may be in another segment",
 	}
 	var kinds []string
 	for _, f := range features() {

@@ -8,10 +8,12 @@ import (
 	"net/http"
 	"runtime"
 	"slices"
-	"time"
+	"strconv"
+	"strings"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/image"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -61,19 +63,26 @@ func (s *service) arch() string {
 // AppRequest is the body of PUT /v1/apps/{name}. A field that is left out keeps its value; in a new app it gets its default.
 type AppRequest struct {
 	Image       string            `json:"image,omitempty" doc:"Digest of an image that was uploaded"`
-	Account     *string           `json:"account,omitempty" doc:"A block on this account stops the app"`
+	Account     *string           `json:"account,omitempty" doc:"A block on this account stops the app. Another account than the app has is refused: see POST /v1/apps/{name}/transfer"`
 	Fronts      int               `json:"fronts,omitempty" doc:"On how many fronts visitors reach it; 1 by default"`
 	Backs       int               `json:"backs,omitempty" doc:"How many copies run; 1 by default"`
-	Port        uint16            `json:"port,omitempty" doc:"Port at which the app listens; by default the first one that the image exposes"`
+	Port        uint16            `json:"port,omitempty" doc:"Port at which the app listens; by default the one that the image exposes, or has as PORT"`
 	Listen      uint16            `json:"listen,omitempty" doc:"Port for visitors; chosen by the fleet by default"`
 	Environment map[string]string `json:"environment,omitzero" doc:"Environment variables. They replace all earlier ones, and are stored encrypted"`
 	CPU         float64           `json:"cpu,omitempty" doc:"Cores of each copy; 0.5 by default"`
 	Memory      int64             `json:"memory,omitempty" doc:"Bytes for each copy; 256 MiB by default"`
 	Disk        int64             `json:"disk,omitempty" doc:"Bytes that each copy can write; 1 GiB by default"`
+
+	SetVariables   map[string]string `json:"set_variables,omitempty" doc:"Environment variables to add or change. The others stay"`
+	UnsetVariables []string          `json:"unset_variables,omitempty" maxItems:"1000" doc:"Names of environment variables to remove"`
+	Health         string            `json:"health,omitempty" doc:"A path that a healthy copy answers with a status below 400; port if an open port is enough; auto, the default, for the image's HEALTHCHECK or else a status below 500 for /"`
+	Timeout        int               `json:"timeout,omitempty" doc:"Seconds that the app may take to begin an answer; 60 by default"`
+	StopFirst      bool              `json:"stop_first,omitempty" doc:"If no host has room for both versions, end the last copy of the old one first. The app is down meanwhile"`
 }
 
 type putAppInput struct {
 	httpapi.WriteInput
+	httpapi.CreateInput
 	Name string `path:"name" maxLength:"255"`
 	Body AppRequest
 }
@@ -84,46 +93,82 @@ type putAppOutput struct {
 }
 
 func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) (*putAppOutput, error) {
-	v, err := f.ReadStrong(ctx)
+	v, a, err := readApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkBuilds(v); err != nil {
+	b, known := &in.Body, a != nil
+	if err := f.MayCreate(ctx, in.CreateInput, in.Key, known, "an app "+in.Name); err != nil {
 		return nil, err
 	}
-	a, known := App{Fronts: 1, Backs: 1, Limits: hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30, Processes: 256,
-		Files: 4096}}, false
-	revision := uint64(0)
-	if o, ok := v.Object(kindApp, in.Name); ok {
-		a, known = feature.ReadObject[App](o)
-		revision = o.Revision
-	}
-	b := &in.Body
-	if b.Image == "" && !known {
+	switch {
+	case !known && b.Image == "":
 		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no app %s; a new one needs an image", httpapi.Echo(in.Name))
+	case !known:
+		a = &App{ID: in.Name, Fronts: 1, Backs: 1, Limits: hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30, Processes: 256, Files: 4096}}
+	case b.Account != nil && *b.Account != a.Account && (a.Account != "" || b.Image != ""):
+		return nil, otherAccount(a)
 	}
-	if err := s.change(ctx, &a, b); err != nil {
+	if len(b.SetVariables)+len(b.UnsetVariables) > 0 || b.Health != "" || b.Timeout != 0 || b.StopFirst {
+		if err := s.checkLeader(ctx, f); err != nil {
+			return nil, err
+		}
+	}
+	listen := a.Listen
+	if err := s.change(ctx, a, b); err != nil {
 		return nil, err
 	}
 	if web, _ := feature.GetObject[Web](v, kindWeb, webID); b.Listen == securePort && web.Domain != "" {
 		return nil, httpapi.RefuseField("body.listen", b.Listen, "is the port of all host names; choose another one")
 	}
-	if field, why := a.fault(in.Name); why != "" {
+	if why := portTaken(v, a, listen); why != "" {
+		return nil, httpapi.RefuseField("body.listen", b.Listen, "%s", why)
+	}
+	return s.storeApp(ctx, f, in.WriteInput, a)
+}
+
+// otherAccount refuses a change of an app for an account that does not have it.
+func otherAccount(a *App) error {
+	return httpapi.Refuse(wire.CodeConflict, `there is an app %s already, of %s. Give the new app another name; "palisade app transfer" `+
+		"gives an app to another account", a.ID, cmp.Or(a.Account, "no account"))
+}
+
+// readApp returns the present state with an app, which is nil if there is none.
+func readApp(ctx context.Context, f httpapi.Fleet, name string) (*fsm.View, *App, error) {
+	v, err := f.ReadStrong(ctx)
+	if err == nil {
+		err = checkBuilds(v)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	o, known := v.Object(kindApp, name)
+	if !known {
+		return v, nil, nil
+	}
+	a, _ := feature.ReadObject[App](o)
+	a.ID, a.revision = o.ID, o.Revision
+	return v, &a, nil
+}
+
+// storeApp checks an app, and writes it unless it has changed since it was read.
+func (s *service) storeApp(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, a *App) (*putAppOutput, error) {
+	if field, why := a.fault(a.ID); why != "" {
 		location := "body." + field
 		if field == "name" {
 			location = "path.name"
 		}
 		return nil, httpapi.RefuseField(location, nil, "%s", why)
 	}
-	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(kindApp, in.Name, a, revision), nil)
+	res, err := f.Propose(ctx, in, feature.PutObject(kindApp, a.ID, a, a.revision),
+		httpapi.Fields{"environment": {Location: "body.environment"}, "listen": {Location: "body.listen", Value: a.Listen}})
 	if err != nil {
 		return nil, err
 	}
 	p := s.present(ctx)
-	if p.apps[in.Name] == nil {
-		return nil, httpapi.Refuse(wire.CodeConflict, "the app was stopped at the same moment")
-	}
-	return &putAppOutput{httpapi.Wrote(res, res.Object.Revision), s.status(p, p.apps[in.Name], leaderAnswer{})}, nil
+	written, _ := feature.ReadObject[App](res.Object) // the catalog may not have it yet, or have a later one
+	written.ID = a.ID
+	return &putAppOutput{httpapi.Wrote(res, res.Object.Revision), s.status(p, &written, leaderAnswer{})}, nil
 }
 
 // change applies a request to an app.
@@ -132,34 +177,63 @@ func (s *service) change(ctx context.Context, a *App, b *AppRequest) error {
 		a.Failed = nil
 	}
 	if b.Image != "" && b.Image != a.Image.Digest {
-		file, err := s.openImage(ctx, b.Image)
-		if errors.Is(err, errNoImage) || errors.Is(err, fs.ErrNotExist) {
-			return httpapi.RefuseField("body.image", b.Image, "is not stored; upload it first")
-		}
-		if err != nil {
+		if err := s.setImage(ctx, a, b.Image); err != nil {
 			return err
-		}
-		defer file.Close()
-		size, config, err := describe(file)
-		if err != nil {
-			return err
-		}
-		a.Image, a.Arch = hostapi.Image{Digest: b.Image, Size: size}, config.Arch
-		if a.Port == 0 && len(config.Ports) > 0 {
-			a.Port = config.Ports[0]
 		}
 	}
 	if b.Account != nil {
 		a.Account = *b.Account
 	}
-	if b.Environment != nil {
-		a.Environment = b.Environment
+	for _, name := range b.UnsetVariables {
+		if _, set := b.SetVariables[name]; set || !slices.Contains(a.Variables, name) {
+			return httpapi.RefuseField("body.unset_variables", nil, "has a name that is also set, or is none of the app's variables: %s",
+				strings.Join(a.Variables, ", "))
+		}
 	}
+	a.Environment, a.Set, a.Unset, a.StopFirst = b.Environment, b.SetVariables, b.UnsetVariables, b.StopFirst
+	if port, err := strconv.ParseUint(cmp.Or(b.SetVariables["PORT"], b.Environment["PORT"]), 10, 16); err == nil && port > 0 {
+		a.Port = uint16(port)
+	}
+	a.Health, a.Timeout = cmp.Or(b.Health, a.Health), cmp.Or(b.Timeout, a.Timeout)
 	a.Fronts, a.Backs = cmp.Or(b.Fronts, a.Fronts), cmp.Or(b.Backs, a.Backs)
 	a.Port, a.Listen = cmp.Or(b.Port, a.Port), cmp.Or(b.Listen, a.Listen)
 	a.Limits.CPU, a.Limits.Memory, a.Limits.Disk = cmp.Or(b.CPU, a.Limits.CPU), cmp.Or(b.Memory, a.Limits.Memory), cmp.Or(b.Disk,
 		a.Limits.Disk)
 	return nil
+}
+
+// setImage gives an app another image. The app takes the port of that image, unless somebody has chosen another one than the old image's.
+func (s *service) setImage(ctx context.Context, a *App, digest string) error {
+	stored, config, err := s.describeImage(ctx, digest)
+	if errors.Is(err, errNoImage) || errors.Is(err, fs.ErrNotExist) {
+		return httpapi.RefuseField("body.image", digest, "is not stored; upload it first")
+	}
+	if err != nil {
+		return err
+	}
+	chosen := a.Port != 0
+	if chosen && !slices.Contains(a.Variables, "PORT") {
+		_, old, err := s.describeImage(ctx, a.Image.Digest)
+		chosen = err != nil || a.Port != old.Port()
+	}
+	if !chosen {
+		a.Port = cmp.Or(config.Port(), a.Port)
+	}
+	a.Image, a.Arch, a.Health = stored, config.Arch, cmp.Or(a.Health, hostapi.HealthAuto)
+	return nil
+}
+
+func (s *service) describeImage(ctx context.Context, digest string) (hostapi.Image, image.Config, error) {
+	if !imageName.MatchString(digest) {
+		return hostapi.Image{}, image.Config{}, errNoImage
+	}
+	file, err := s.openImage(ctx, digest)
+	if err != nil {
+		return hostapi.Image{}, image.Config{}, err
+	}
+	defer file.Close()
+	size, config, err := describe(file)
+	return hostapi.Image{Digest: digest, Size: size, Unpacked: config.Unpacked}, config, err
 }
 
 type appInput struct {
@@ -180,54 +254,4 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *stopInput) (
 		return nil, err
 	}
 	return &stopOutput{httpapi.Wrote(res, 0)}, nil
-}
-
-type logsInput struct {
-	Name   string    `path:"name" maxLength:"255"`
-	Since  time.Time `query:"since" doc:"Only lines that were written since this time"`
-	Limit  int       `query:"limit" minimum:"1" maximum:"5000" default:"200"`
-	Place  string    `query:"place" maxLength:"64" doc:"Only lines of this copy"`
-	Cursor string    `query:"cursor" maxLength:"128" doc:"The field next of an answer, to get the lines before those of that answer"`
-}
-
-// AppLines is the body of GET /v1/apps/{name}/logs.
-type AppLines struct {
-	Items []AppLine `json:"items" nullable:"false" doc:"The newest lines, oldest first. They are kept for 7 days"`
-	Next  *string   `json:"next" doc:"For the parameter cursor; null if there are no earlier lines"`
-}
-
-// AppLine is a line that an app has written.
-type AppLine struct {
-	Place string    `json:"place" doc:"Id of the copy that wrote it"`
-	Time  time.Time `json:"time"`
-	Text  string    `json:"text"`
-}
-
-func (s *service) showLogs(ctx context.Context, _ httpapi.Fleet, in *logsInput) (*feature.Output[AppLines], error) {
-	limit := min(in.Limit, maxLines)
-	q := linesQuery{App: in.Name, Since: in.Since, Limit: limit + 1, Place: in.Place} // one more line shows that there are earlier ones
-	if in.Cursor != "" {
-		if q.Before = parseCursor(in.Cursor); q.Before == nil {
-			return nil, httpapi.RefuseField("query.cursor", in.Cursor, "is not a valid cursor: send the field next of an earlier answer")
-		}
-	}
-	var all []line
-	if own := s.logs.answer(ctx, q); own != nil {
-		all = *own
-	}
-	for _, lines := range askOthers(ctx, s, askLines, q) {
-		all = append(all, slices.DeleteFunc(*lines, func(l line) bool { return !q.matches(l) })...) // earlier versions ignore q.Before
-	}
-	if _, known := s.node.View().Object(kindApp, in.Name); !known && len(all) == 0 {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no app %s", httpapi.Echo(in.Name))
-	}
-	out := AppLines{Items: []AppLine{}}
-	if all = newest(all, q.Limit); len(all) > limit {
-		all = all[1:]
-		out.Next = new(all[0].cursor())
-	}
-	for _, l := range all {
-		out.Items = append(out.Items, AppLine{Place: l.Place, Time: l.Time, Text: l.Text})
-	}
-	return &feature.Output[AppLines]{Body: out}, nil
 }

@@ -25,7 +25,10 @@ func (s *service) routes() []httpapi.Route {
 	}
 	put := op(http.MethodPut, "/v1/apps/{name}", "put-app", "Run an app on machines that others own, or change it", operator,
 		wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade)
-	put.Secret = true
+	transfer := op(http.MethodPost, "/v1/apps/{name}/transfer", "transfer-app",
+		"Give an app to another account, without its variables, output and earlier versions", operator,
+		wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade)
+	put.Secret, transfer.Secret = true, true
 	remove := op(http.MethodDelete, "/v1/hosts/{id}", "remove-host", "Remove a host, once others have taken over its apps", admin,
 		wire.CodeNotFound, wire.CodeConflict)
 	stop := op(http.MethodDelete, "/v1/apps/{name}", "stop-app", "Stop an app and delete it with all that it has written", operator,
@@ -48,6 +51,9 @@ func (s *service) routes() []httpapi.Route {
 		httpapi.Get("/v1/apps/{name}", "show-app", "Show an app and where it runs", viewer, s.showApp, wire.CodeNotFound),
 		httpapi.Handle(put, s.putApp),
 		httpapi.Handle(stop, s.stopApp),
+		httpapi.Handle(transfer, s.transferApp),
+		httpapi.Handle(op(http.MethodPost, "/v1/apps/{name}/rollback", "roll-back-app", "Go back to an earlier version of an app", operator,
+			wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade), s.rollBack),
 		httpapi.Handle(op(http.MethodPut, "/v1/apps/{name}/domains/{domain}", "add-app-domain",
 			"Let an app answer at a host name of a customer, once DNS leads the name to the app", operator, wire.CodeNotFound, wire.CodeConflict,
 			wire.CodeUpgrade), s.addDomain),

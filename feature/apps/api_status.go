@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
@@ -40,6 +41,18 @@ type AppStatus struct {
 	Variables []string       `json:"variables,omitempty" doc:"Names of its environment variables"`
 	Places    []AppPlace     `json:"places" nullable:"false"`
 	Usage     *hostapi.Usage `json:"usage,omitempty" doc:"What it has used in this month (UTC). Only in the answer of GET /v1/apps/{name}"`
+
+	Serving []int        `json:"serving" nullable:"false" doc:"The versions that have proven to work and get visitors now, as the fronts report"`
+	Earlier []AppVersion `json:"earlier_versions,omitempty" doc:"Versions to which it can be rolled back, the newest first"`
+	Health  string       `json:"health" doc:"auto, port, or a path"`
+	Timeout int          `json:"timeout" doc:"Seconds that it may take to begin an answer"`
+}
+
+// AppVersion is a version of an app that has worked.
+type AppVersion struct {
+	Version int       `json:"version"`
+	Image   string    `json:"image"`
+	Since   time.Time `json:"since,omitzero"`
 }
 
 // AppPlace is an app on one host.
@@ -100,10 +113,14 @@ func (s *service) status(p *plan, a *App, leader leaderAnswer) AppStatus {
 	out := AppStatus{
 		Name: a.ID, Account: a.Account, State: "starting", Addresses: []string{}, Fronts: p.frontsOf(a), Backs: a.Backs, Image: a.Image.Digest,
 		Version: a.Version, Port: a.Port, Limits: a.Limits, Variables: a.Variables, Places: []AppPlace{}, Reason: leader.short[a.ID],
-		Domains: p.appDomains(a, leader.waits), Failed: a.Failed,
+		Domains: p.appDomains(a, leader.waits), Failed: a.Failed, Serving: []int{}, Earlier: versionsOf(p.earlier(a)),
+		Health: cmp.Or(a.Health, hostapi.HealthPort), Timeout: int(hostapi.TimeoutOf(a.Timeout).Seconds()),
 	}
 	serves, failed := false, ""
 	for _, place := range p.ofApp[a.ID] {
+		if a.disowns(place) {
+			continue
+		}
 		shown := p.show(place)
 		out.Places = append(out.Places, shown)
 		if shown.State == string(hostapi.Failed) && failed == "" {
@@ -115,11 +132,17 @@ func (s *service) status(p *plan, a *App, leader leaderAnswer) AppStatus {
 		for _, at := range p.hosts[place.Host].addresses() {
 			out.Addresses = append(out.Addresses, "http://"+net.JoinHostPort(at.String(), strconv.Itoa(int(a.Listen)))+"/")
 		}
-		serves = serves || slices.ContainsFunc(p.contacts[place.Host].Places[place.ID].Backs, func(b hostapi.BackState) bool {
-			back := p.places[b.ID]
-			return b.Up && back != nil && p.runs(back)
-		})
+		for _, b := range p.lastReport(place).Backs {
+			if back := p.places[b.ID]; b.Up && !b.Drain && back != nil && !back.Trial && p.runs(back) && !a.disowns(back) {
+				serves, out.Serving = true, append(out.Serving, back.Version)
+			}
+		}
 	}
+	if r := p.releases[a.ID]; r == nil || r.Version != a.Version { // until it is stored, the next change could not return to it
+		out.Serving = slices.DeleteFunc(out.Serving, func(version int) bool { return version == a.Version })
+	}
+	slices.Sort(out.Serving)
+	out.Serving = slices.Compact(out.Serving)
 	slices.SortFunc(out.Places, func(x, y AppPlace) int { return strings.Compare(y.Role+y.ID, x.Role+x.ID) }) // fronts first
 	slices.Sort(out.Addresses)
 	var secure []string
@@ -135,8 +158,8 @@ func (s *service) status(p *plan, a *App, leader leaderAnswer) AppStatus {
 		out.Reason = a.Failed.text(a.Version)
 	}
 	switch blocked := p.stopped[a.Account]; {
-	case blocked != "":
-		out.State, out.Reason = "blocked", fmt.Sprintf("the account %s is blocked: %s", a.Account, blocked)
+	case blocked != nil:
+		out.State, out.Reason = "blocked", fmt.Sprintf("the account %s is blocked: %s", a.Account, blocked.Reason)
 	case serves: // even while a new version starts, or fails
 		out.State, out.Reason = "running", cmp.Or(out.Reason, failed)
 	case failed != "":
@@ -160,6 +183,8 @@ func (p *plan) show(place *Place) AppPlace {
 		out.State = "ending"
 	case !known:
 		out.State = "waiting"
+	case place.Trial && p.works(place):
+		out.Reason = cmp.Or(out.Reason, fmt.Sprintf("it gets visitors once it has been healthy for %v", stableAfter))
 	}
 	return out
 }

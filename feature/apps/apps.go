@@ -7,6 +7,7 @@ package apps
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -91,6 +92,9 @@ func New() feature.Feature {
 	cfg := &Config{Network: defaultNetwork(), MaxImageBytes: defaultMaxImage}
 	return feature.Feature{Name: "apps", Config: cfg, Commands: &commands{}, New: func(n feature.Node) feature.Parts {
 		s := newService(n, cfg)
+		if n.Metrics != nil {
+			n.Metrics.MustRegister(newMetrics(s.placer))
+		}
 		answers := map[string]fsm.Answerer{}
 		s.answerTo(answers)
 		return feature.Parts{
@@ -102,6 +106,9 @@ func New() feature.Feature {
 				Code: "app_short", Severity: fsm.Warning, After: time.Minute, Advice: "See palisade app show and palisade host ls.",
 				Look: func(time.Time) string { return s.placer.problem() },
 			}, {
+				Code: "app_crashing", Severity: fsm.Warning, Advice: "See palisade app logs. palisade app rollback goes back to an earlier version.",
+				Look: func(time.Time) string { return s.placer.crashProblem() },
+			}, {
 				Code: "app_certificate", Severity: fsm.Warning, After: 10 * time.Minute, Advice: "See palisade app show.",
 				Look: func(time.Time) string { return s.issuer.problem() },
 			}},
@@ -109,7 +116,8 @@ func New() feature.Feature {
 			Callers:    &httpapi.Callers{Kind: "host", Find: findHost, Routes: s.hostRoutes()},
 			Listen:     cfg.Listen,
 			Screen:     s.screen,
-			MaxObjects: map[string]int{kindUsage: maxLedgers},
+			MaxObjects: map[string]int{kindUsage: maxLedgers, kindVersion: (keptVersions + 1) * maxApps},
+			Services:   &httpapi.Services{Kind: kindApp, Of: s.services, Change: describeChange},
 		}
 	}}
 }
@@ -132,5 +140,6 @@ func (s *service) answerTo(answers map[string]fsm.Answerer) {
 	add(askPart.By(s.images.answer))
 	add(askReasons.By(s.placer.answer))
 	add(askWaits.By(s.issuer.answer))
+	add(askSettings.By(func(context.Context, struct{}) *bool { return new(true) }))
 	add(askUsage.By(s.counter.answer))
 }

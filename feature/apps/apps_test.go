@@ -71,12 +71,15 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 
 	call[any](b, "PUT", "/v1/apps/shop/domains/www.example.org", nil, 409) // the fleet has no domain
 	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: account}, Kind: fsm.Gate, Reason: "attacked"})
-	if reason := readCatalog(b.View(), b.cfg).stopped[account]; reason != "" {
-		t.Errorf("a gate on an account must protect its VMs only, but it stops the account's app, with the reason %s", reason)
+	if block := readCatalog(b.View(), b.cfg).stopped[account]; block != nil {
+		t.Errorf("a gate on an account must protect its VMs only, but it stops the account's app, with the reason %s", block.Reason)
 	}
 	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: account}, Kind: fsm.Drop, Direction: fsm.Both, Reason: "unpaid"})
-	if back.follow(); len(back.want.Backs) != 0 || show().State != "blocked" {
-		t.Errorf("a blocked account's app is %+v on its host, and %+v", back.want.Backs, status)
+	if back.follow(); len(back.want.Backs) != 1 || !back.want.Backs[0].Suspended || show().State != "blocked" {
+		t.Errorf("a blocked account's app is %+v on its host, and %+v; it must be suspended, and keep its disk", back.want.Backs, status)
+	}
+	if front.follow(); front.want.Fronts[0].Suspended == nil {
+		t.Error("the front has no page for a blocked account's visitors")
 	}
 	call[any](b, "DELETE", "/v1/apps/shop", nil, 204)
 	call[any](b, "GET", "/v1/apps/shop", nil, 404)
@@ -230,9 +233,9 @@ func (b *bed) plan1(hosts ...*machine) {
 		b.placer.heard.Store(&all)
 		b.placer.plan(b.t.Context(), b.now())
 	}
-	index := b.View().Index()
-	until(b.t, "the catalog is new", func() bool { return b.keeper.seen.Load() >= index })
 	for _, m := range hosts {
+		index := b.View().Index() // with the keys that the hosts before have reported
+		until(b.t, "the catalog is new", func() bool { return b.keeper.seen.Load() >= index })
 		m.follow()
 	}
 }

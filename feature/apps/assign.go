@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/fsm"
 )
 
 // Limits for each front: what all containers of one app together may send to the internet through it.
@@ -25,7 +26,7 @@ func (c *catalog) assignments(host string) hostapi.Assignments {
 	} else {
 		for _, p := range c.onHost[host] {
 			app := c.apps[p.App]
-			if app == nil || c.stopped[app.Account] != "" {
+			if app == nil || app.disowns(p) {
 				continue
 			}
 			if p.Front {
@@ -46,7 +47,11 @@ func (c *catalog) assignments(host string) hostapi.Assignments {
 func (c *catalog) backOf(a *App, p *Place) hostapi.Back {
 	b := hostapi.Back{
 		ID: p.ID, App: a.ID, Image: p.Image, Port: p.Port, Environment: p.Environment, Limits: p.Limits,
-		Addresses: p.prefixes(a), DNS: a.dns(), Fronts: []hostapi.FrontPeer{},
+		Addresses: p.prefixes(a), DNS: a.dns(), Fronts: []hostapi.FrontPeer{}, Health: p.Health, Timeout: a.Timeout,
+		Suspended: c.stopped[a.Account] != nil,
+	}
+	if b.Suspended {
+		return b // a host of an earlier version lets the container run, but without a tunnel
 	}
 	for _, f := range c.ofApp[a.ID] {
 		h := c.hosts[f.Host]
@@ -65,15 +70,21 @@ func (c *catalog) frontOf(a *App, p *Place) hostapi.Front {
 		ID: p.ID, App: a.ID, Listen: ":" + strconv.Itoa(int(a.Listen)), Tunnel: a.tunnelPort(),
 		Addresses: p.prefixes(a),
 		Egress: hostapi.Egress{DNS: a.dns(), Rate: egressRate, Open: egressOpen, Forbidden: c.forbidden,
-			Blocked: c.silenced[a.Account] != ""},
-		Backs: []hostapi.BackPeer{}, Domains: c.names(a),
+			Blocked: c.silenced[a.Account] != nil},
+		Backs: []hostapi.BackPeer{}, Domains: c.names(a), Timeout: a.Timeout,
+	}
+	if b := c.stopped[a.Account]; b != nil {
+		if f.Suspended = (&hostapi.Suspension{}); b.Kind == fsm.Redirect {
+			f.Suspended = &c.page
+		}
+		return f
 	}
 	for _, b := range c.ofApp[a.ID] {
-		if b.Front || b.Key == (hostapi.Key{}) || c.hosts[b.Host] == nil { // no packet goes to a host that was removed
+		if b.Front || b.Key == (hostapi.Key{}) || c.hosts[b.Host] == nil || a.disowns(b) { // no packet goes to a host that was removed
 			continue
 		}
 		f.Backs = append(f.Backs, hostapi.BackPeer{ID: b.ID, Key: b.Key, Addresses: b.addresses(), Port: b.Port,
-			Drain: !b.Drain.IsZero()})
+			Drain: !b.Drain.IsZero() || b.Trial})
 	}
 	return f
 }

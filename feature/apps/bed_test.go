@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -70,7 +71,8 @@ func newBed(t testing.TB) *bed {
 	b.Set(func() { b.Screen, b.Peers["n1"].Answers = b.screen, answers })
 	s, err := httpapi.New(httpapi.Options{
 		Backend: b, Version: "test", Routes: b.routes(),
-		Callers: []*httpapi.Callers{{Kind: "host", Find: findHost, Routes: b.hostRoutes(), Listener: tls.NewListener(l, certify(t, authority))}},
+		Services: []*httpapi.Services{{Kind: kindApp, Of: b.services, Change: describeChange}},
+		Callers:  []*httpapi.Callers{{Kind: "host", Find: findHost, Routes: b.hostRoutes(), Listener: tls.NewListener(l, certify(t, authority))}},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -123,7 +125,7 @@ func (b *bed) later(d time.Duration) {
 }
 
 // call calls the API as an admin. It fails unless the answer has this status.
-func call[T any](b *bed, method, path string, body any, status int) (out T) {
+func call[T any](b *bed, method, path string, body any, status int, header ...string) (out T) {
 	b.t.Helper()
 	r, ok := body.(io.Reader)
 	if !ok {
@@ -136,6 +138,9 @@ func call[T any](b *bed, method, path string, body any, status int) (out T) {
 	q := httptest.NewRequest(method, path, r)
 	q.Header.Set("Authorization", "Bearer "+apitest.Tokens()["root"])
 	q.Header.Set("Content-Type", "application/json")
+	for pair := range slices.Chunk(header, 2) {
+		q.Header.Set(pair[0], pair[1])
+	}
 	w := httptest.NewRecorder()
 	b.api.ServeHTTP(w, q)
 	if w.Code != status {

@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/x509"
@@ -24,11 +25,14 @@ type catalog struct {
 	onHost map[string][]*Place
 	ofApp  map[string][]*Place
 	holder map[hostapi.Key]string // id of the place by the public key of its tunnel
-	// stopped has the accounts whose apps must not run, with the reason. silenced has those whose containers may answer requests but reach
+	// stopped has the accounts whose apps must not run, with the block. silenced has those whose containers may answer requests but reach
 	// nothing themselves.
-	stopped, silenced map[string]string
+	stopped, silenced map[string]*fsm.Block
+	page              hostapi.Suspension // for visitors of apps whose block is a redirect
+	ofAccount         map[string][]*App  // sorted by name
 
-	releases     map[string]*Release // by app
+	releases     map[string]*Release   // by app
+	versions     map[string][]*Release // earlier releases by app, the newest first
 	web          Web
 	domains      map[string]*Domain   // by name
 	domainsOf    map[string][]*Domain // by app, sorted by name
@@ -45,21 +49,30 @@ func readCatalog(v *fsm.View, cfg *Config) *catalog {
 	c := &catalog{
 		hosts: map[string]*Host{}, apps: map[string]*App{}, places: map[string]*Place{},
 		onHost: map[string][]*Place{}, ofApp: map[string][]*Place{},
-		holder: map[hostapi.Key]string{}, stopped: map[string]string{}, silenced: map[string]string{}, next: make(chan struct{}),
-		releases: map[string]*Release{},
+		holder: map[hostapi.Key]string{}, stopped: map[string]*fsm.Block{}, silenced: map[string]*fsm.Block{}, next: make(chan struct{}),
+		releases: map[string]*Release{}, versions: map[string][]*Release{}, ofAccount: map[string][]*App{},
 	}
 	for o, h := range feature.Objects[Host](v, kindHost) {
 		h.ID, h.revision = o.ID, o.Revision
 		c.hosts[h.ID] = &h
 	}
 	for o, a := range feature.Objects[App](v, kindApp) {
-		a.ID, a.revision = o.ID, o.Revision
-		c.apps[a.ID] = &a
+		a.ID, a.revision, a.changed = o.ID, o.Revision, o.ChangedAt
+		c.apps[a.ID], c.ofAccount[a.Account] = &a, append(c.ofAccount[a.Account], &a)
 		c.readBlocks(v, a.Account)
 	}
 	for o, r := range feature.Objects[Release](v, kindRelease) {
 		c.releases[o.ID] = &r
 	}
+	for o, r := range feature.Objects[Release](v, kindVersion) {
+		app, _, _ := strings.Cut(o.ID, ".")
+		c.versions[app] = append(c.versions[app], &r)
+	}
+	for _, earlier := range c.versions {
+		slices.SortFunc(earlier, func(a, b *Release) int { return b.Version - a.Version })
+	}
+	settings := v.Settings()
+	c.page = hostapi.Suspension{Title: cmp.Or(settings.RedirectTitle, "Suspended"), Text: settings.RedirectText, Link: settings.RedirectLink}
 	for o, p := range feature.Objects[Place](v, kindPlace) {
 		p.ID, p.revision = o.ID, o.Revision
 		c.add(&p)
@@ -88,9 +101,9 @@ func (c *catalog) readBlocks(v *fsm.View, account string) {
 		switch {
 		case !b.Kind.CutsOff():
 		case b.Direction == fsm.Out:
-			c.silenced[account] = b.Reason
-		default:
-			c.stopped[account] = b.Reason
+			c.silenced[account] = b
+		case c.stopped[account] == nil || b.Kind != fsm.Redirect: // as for VMs, a page is shown only if no other block drops
+			c.stopped[account] = b
 		}
 	}
 }
@@ -192,10 +205,10 @@ func (k *keeper) Run(ctx context.Context) error {
 	}
 }
 
-// concerns reports whether an event changes the catalog. Releases are left out: the placer, which needs them, reads the state itself.
+// concerns reports whether an event changes the catalog.
 func concerns(e *fsm.Event) bool {
 	if e.Object != nil {
-		return slices.Contains([]string{kindHost, kindApp, kindPlace, kindWeb, kindDomain, kindCertificate}, e.Object.Kind)
+		return slices.Contains([]string{kindHost, kindApp, kindPlace, kindWeb, kindDomain, kindCertificate, kindRelease, kindVersion}, e.Object.Kind)
 	}
-	return e.Block != nil && e.Block.Target.Account != "" || e.Node != nil || e.Fleet != nil
+	return e.Block != nil && e.Block.Target.Account != "" || e.Node != nil || e.Fleet != nil || e.Settings != nil
 }

@@ -27,7 +27,7 @@ func (i *issuer) wanted(c *catalog) map[string][]string {
 	}
 	for _, a := range c.apps {
 		for _, p := range c.ofApp[a.ID] {
-			if !p.Front || c.hosts[p.Host] == nil || c.stopped[a.Account] != "" {
+			if !p.Front || c.hosts[p.Host] == nil || c.stopped[a.Account] != nil {
 				continue
 			}
 			for _, name := range c.names(a) {

@@ -33,9 +33,10 @@ func (p *plan) runs(place *Place) bool {
 	return place.Key != hostapi.Key{} && p.hosts[place.Host] != nil && p.heard(place.Host) && p.lastReport(place).State == hostapi.Running
 }
 
-// stable reports whether a place has served for long enough to replace older ones: many apps open their port and crash a moment later.
-func (p *plan) stable(place *Place) bool {
-	return p.runs(place) && (place.Front || p.now.Sub(p.contacts[place.Host].Since[place.ID]) >= stableAfter)
+// pausedByOwner reports whether the owner of a host does not let a place run.
+func (p *plan) pausedByOwner(place *Place) bool {
+	report := p.lastReport(place)
+	return report.State == hostapi.Paused && !report.Suspended
 }
 
 // failsAlone reports whether an app fails on this host and runs on another: then the host is to blame, and not the app.
@@ -47,8 +48,8 @@ func (p *plan) failsAlone(place *Place) bool {
 }
 
 // choose returns the host for another place of an app: the one with the most free memory among those that fit. good has the places of the
-// app that stay. If no host fits, choose returns the reason.
-func (p *plan) choose(a *App, isFront bool, good []*Place) (*Host, string) {
+// app that stay. free returns what a host has left. If no host fits, choose returns the reason.
+func (p *plan) choose(a *App, isFront bool, good []*Place, free func(*Host) hostapi.Offer) (*Host, string) {
 	role := roleOf(isFront)
 	var best *Host
 	mostMemory, why := int64(-1), map[string]int{}
@@ -57,10 +58,10 @@ func (p *plan) choose(a *App, isFront bool, good []*Place) (*Host, string) {
 		if h.Role != role || h.State == invited || h.State == gone {
 			continue
 		}
-		left := p.left(h)
+		left := free(h)
 		fault := p.unfit(a, h, good)
 		if fault == "" && !isFront {
-			fault = lacks(left, a.Limits)
+			fault = p.lacks(h, left, a)
 		}
 		switch {
 		case fault != "":
@@ -96,7 +97,7 @@ func (p *plan) unfit(a *App, h *Host, good []*Place) string {
 	for _, place := range p.onHost[h.ID] {
 		switch {
 		case place.App != a.ID:
-		case p.lastReport(place).State == hostapi.Paused:
+		case p.pausedByOwner(place):
 			return "paused by its owner"
 		case p.failsAlone(place):
 			return "on which it fails"
@@ -137,17 +138,29 @@ func sameHome(a, b netip.Addr) bool {
 }
 
 // left returns the part of a host's offer that no app has yet.
-func (p *plan) left(h *Host) hostapi.Offer {
-	left := h.Offer
-	for _, place := range p.onHost[h.ID] {
+func (p *plan) left(h *Host) hostapi.Offer { return offerLeft(h, p.onHost[h.ID]) }
+
+func offerLeft(h *Host, places []*Place) hostapi.Offer {
+	left, images := h.Offer, map[string]bool{}
+	for _, place := range places {
 		left.CPU -= place.Limits.CPU
 		left.Memory -= place.Limits.Memory
-		left.Disk -= place.Limits.Disk + place.Image.Size
+		if left.Disk -= place.Limits.Disk; !images[place.Image.Digest] { // a host unpacks each image once
+			left.Disk, images[place.Image.Digest] = left.Disk-place.Image.Space(), true
+		}
 	}
 	return left
 }
 
-func lacks(left hostapi.Offer, l hostapi.Limits) string {
+// lacks says what a host lacks for a copy of an app, if it has that much left; "" if nothing.
+func (p *plan) lacks(h *Host, left hostapi.Offer, a *App) string {
+	l := a.Limits
+	// The image of one of the app's own copies may be about to go, see leftWithout.
+	if !slices.ContainsFunc(p.onHost[h.ID], func(place *Place) bool {
+		return place.Image.Digest == a.Image.Digest && (place.App != a.ID || left == p.left(h))
+	}) {
+		l.Disk += a.Image.Space()
+	}
 	const rounding = 1e-9 // error of adding floats
 	switch {
 	case left.CPU+rounding < l.CPU:

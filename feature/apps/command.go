@@ -93,14 +93,17 @@ func (c *hostRemoveCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 type appCmd struct {
-	Run    runCmd    `cmd:"" aliases:"update" help:"Run a container image, or change how an app runs."`
-	Ls     appLsCmd  `cmd:"" aliases:"list" help:"List the apps."`
-	Show   showCmd   `cmd:"" help:"Show an app and where it runs."`
-	Logs   logsCmd   `cmd:"" help:"Show the last lines that an app has written."`
-	Scale  scaleCmd  `cmd:"" help:"Change on how many hosts an app runs."`
-	Domain domainCmd `cmd:"" help:"Add and remove host names of customers at which an app answers."`
-	Usage  usageCmd  `cmd:"" help:"Show what apps have used in a month, for bills."`
-	Stop   stopCmd   `cmd:"" help:"Stop an app and delete it with all that it has written."`
+	Run      runCmd      `cmd:"" help:"Run a container image, or change how an app runs."`
+	Update   updateCmd   `cmd:"" help:"Give an app a new version. Unlike run, it never creates an app."`
+	Rollback rollbackCmd `cmd:"" help:"Go back to one of the last five versions, with its variables and limits."`
+	Transfer transferCmd `cmd:"" help:"Give an app to another account. It restarts, and loses its variables, output and earlier versions."`
+	Ls       appLsCmd    `cmd:"" aliases:"list" help:"List the apps."`
+	Show     showCmd     `cmd:"" help:"Show an app and where it runs."`
+	Logs     logsCmd     `cmd:"" help:"Show the last lines that an app has written."`
+	Scale    scaleCmd    `cmd:"" help:"Change on how many hosts an app runs."`
+	Domain   domainCmd   `cmd:"" help:"Add and remove host names of customers at which an app answers."`
+	Usage    usageCmd    `cmd:"" help:"Show what apps have used in a month, for bills."`
+	Stop     stopCmd     `cmd:"" help:"Stop an app and delete it with all that it has written."`
 }
 
 func appPath(name string) string { return "/v1/apps/" + url.PathEscape(name) }
@@ -146,6 +149,7 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 			{"state", a.State}, {"reason", a.Reason}, {"addresses", strings.Join(a.Addresses, " ")}, {"account", a.Account}, {"image", a.Image},
 			{"version", strconv.Itoa(a.Version)}, {"port", strconv.Itoa(int(a.Port))}, {"each copy",
 				offerText(hostapi.Offer{CPU: l.CPU, Memory: l.Memory, Disk: l.Disk})},
+			{"health check", a.Health}, {"timeout", fmt.Sprintf("%d s", a.Timeout)}, {"earlier versions", versionList(a.Earlier)},
 			{"variables", strings.Join(a.Variables, " ")}, {"this month", usageText(a.Usage)}, nil,
 		}); err != nil {
 			return err
@@ -164,7 +168,7 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 		if err := showDomains(t, a.Domains); err != nil || a.Failed == nil {
 			return err
 		}
-		return t.PrintText(fmt.Sprintf("\n%s%s\n", a.Failed.text(a.Version), lastLines(ctx, t, c.Name, a.Failed.Place)))
+		return t.PrintText("\n" + a.failure(ctx, t) + "\n")
 	})
 }
 

@@ -21,7 +21,7 @@ type contact struct {
 	Places map[string]hostapi.Place `json:"places,omitempty"`
 	// Reported is when the host sent Places. Heard can be later, because not every call has a report.
 	Reported time.Time `json:"reported,omitzero"`
-	// Since has, for each running place, the time since when it has run without a break.
+	// Since has, for each running place, the time since when it has been healthy without a break.
 	Since map[string]time.Time `json:"since,omitempty"`
 }
 
@@ -33,12 +33,12 @@ func (c contact) next(from netip.Addr, now time.Time, places map[string]hostapi.
 	}
 	next := contact{Heard: now, From: from, Places: places, Reported: now, Since: map[string]time.Time{}}
 	for id, p := range places {
-		if p.State != hostapi.Running {
+		if p.State != hostapi.Running || p.Sick {
 			continue
 		}
 		next.Since[id] = now
-		if since, ran := c.Since[id]; ran && now.Sub(c.Reported) < silentAfter { // else another node may have heard of a failure
-			next.Since[id] = since
+		if since, ran := c.Since[id]; ran && p.Crashes <= c.Places[id].Crashes && now.Sub(c.Reported) < silentAfter {
+			next.Since[id] = since // after a silence, another node may have heard of a failure
 		}
 	}
 	return next

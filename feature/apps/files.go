@@ -27,6 +27,9 @@ func (s *service) files(ctx context.Context) error {
 			s.node.Log.Warn("unused images can't be deleted", "error", err)
 		}
 		for _, a := range c.apps {
+			if err := s.logs.keepOnly(a.ID, a.placePrefix()); err != nil {
+				s.node.Log.Warn("the output of an earlier owner's app can't be deleted", "app", a.ID, "error", err)
+			}
 			if !s.keeps(a.Image.Digest) {
 				continue
 			}
@@ -52,8 +55,10 @@ func (s *service) usedImages(c *catalog) map[string]bool {
 	for _, p := range c.places {
 		used[p.Image.Digest] = true
 	}
-	for _, r := range feature.Objects[Release](s.node.View(), kindRelease) {
-		used[r.Image.Digest] = true
+	for _, kind := range []string{kindRelease, kindVersion} {
+		for _, r := range feature.Objects[Release](s.node.View(), kind) {
+			used[r.Image.Digest] = true
+		}
 	}
 	return used
 }

@@ -153,7 +153,7 @@ func (s *service) sendImage(ctx context.Context, f httpapi.Fleet, in *digestInpu
 	}
 	c := s.keeper.now()
 	for _, p := range c.onHost[host] {
-		if a := c.apps[p.App]; !p.Front && p.Image.Digest == in.Digest && a != nil && c.stopped[a.Account] == "" {
+		if a := c.apps[p.App]; !p.Front && p.Image.Digest == in.Digest && a != nil && c.stopped[a.Account] == nil {
 			file, err := s.openImage(ctx, p.Image.Digest)
 			if err != nil {
 				return httpapi.Refuse(wire.CodeNotReady, "this node can't get the image now: %s", err)

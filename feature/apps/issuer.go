@@ -27,6 +27,8 @@ const (
 	// take no more requests for a name for an hour after they have refused it 5 times.
 	firstPause, longestPause          = 5 * time.Second, 5 * time.Minute
 	refusedPause, longestRefusedPause = 30 * time.Second, 6 * time.Hour
+	// longestLimit is the longest period of a rate limit of Let's Encrypt.
+	longestLimit = 7 * 24 * time.Hour
 	// renewalPause is the shortest time between a certificate and its renewal. Without this pause, a node whose clock is wrong would soon use
 	// up the few certificates that authorities issue in a week.
 	renewalPause    = time.Hour
@@ -227,7 +229,7 @@ func (i *issuer) try(ctx context.Context, id string, j job, do func(context.Cont
 				first, longest = refusedPause, longestRefusedPause
 			}
 			current.pause = min(max(first, 3*current.pause), longest)
-			current.next = i.node.Now().Add(current.pause)
+			current.next = i.node.Now().Add(max(current.pause, min(domain.RetryAfter(err), longestLimit)))
 		}
 		loop.Wake(i.woke)
 	})

@@ -58,11 +58,12 @@ type linesQuery struct {
 	Since  time.Time
 	Limit  int
 	Place  string // "": all
+	Prefix string // of the ids of the places, see App.Tenure
 	Before *line  // only lines before this one; nil: all
 }
 
 func (q linesQuery) matches(l line) bool {
-	return !l.Time.Before(q.Since) && (q.Before == nil || l.compare(*q.Before) < 0)
+	return strings.HasPrefix(l.Place, q.Prefix) && !l.Time.Before(q.Since) && (q.Before == nil || l.compare(*q.Before) < 0)
 }
 
 // askLines asks a node for the newest lines of an app that hosts have sent to it.
@@ -168,4 +169,17 @@ func (l *logs) clean(now time.Time) error {
 		return nil
 	}
 	return err
+}
+
+// keepOnly deletes the files of an app's places unless their ids have this prefix.
+func (l *logs) keepOnly(app, prefix string) (failed error) {
+	l.lock.Lock()
+	defer l.lock.Unlock()
+	for _, file := range logFiles(filepath.Join(l.dir, app)) {
+		if !strings.HasPrefix(file.place, prefix) {
+			failed = errors.Join(failed, os.Remove(file.path))
+			delete(l.last, file.place)
+		}
+	}
+	return failed
 }

@@ -31,6 +31,7 @@ type placer struct {
 	reasons map[string]string
 
 	heard atomic.Pointer[map[string]contact] // nil before the first poll
+	last  atomic.Pointer[summary]            // nil while this node does not lead
 }
 
 func (p *placer) answer(context.Context, struct{}) *map[string]string {
@@ -71,6 +72,7 @@ func (p *placer) Run(ctx context.Context) error {
 	polling.Go(func() { p.poll(ctx, polled) })
 	defer polling.Wait()
 	defer p.set(nil)
+	defer p.last.Store(nil)
 	select {
 	case <-polled:
 	case <-ctx.Done():
@@ -114,6 +116,7 @@ func (p *placer) plan(ctx context.Context, began time.Time) (busy bool) {
 	c := readCatalog(p.node.View(), p.cfg)
 	if len(c.hosts) == 0 && len(c.apps) == 0 {
 		p.set(map[string]string{})
+		p.last.Store(nil)
 		return false
 	}
 	last := p.heard.Load()
@@ -134,6 +137,7 @@ func (p *placer) plan(ctx context.Context, began time.Time) (busy bool) {
 	}
 	next.run()
 	p.set(next.reasons)
+	p.last.Store(next.summary())
 	for _, group := range slices.Sorted(maps.Keys(next.ops)) {
 		_, err := p.node.Commit(ctx, "node:"+p.node.ID, next.ops[group]...)
 		if refused, ok := errors.AsType[*fsm.Error](err); ok && refused.Code == fsm.CodeRevision {
@@ -150,8 +154,13 @@ func (p *plan) waits() bool {
 	if len(p.reasons) > 0 {
 		return true
 	}
+	for _, a := range p.apps {
+		if r := p.releases[a.ID]; (r == nil || r.Version != a.Version) && p.stopped[a.Account] == nil {
+			return true
+		}
+	}
 	for _, place := range p.places {
-		if !place.Drain.IsZero() || !p.stable(place) && p.heard(place.Host) {
+		if !place.Drain.IsZero() || p.heard(place.Host) && (place.Trial || !p.works(place) && !p.lastReport(place).Suspended) {
 			return true
 		}
 	}

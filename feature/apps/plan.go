@@ -1,11 +1,11 @@
 package apps
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -19,10 +19,10 @@ const (
 	replaceAfter = 3 * time.Minute
 	// failsFor is how long an app may fail on one host while it runs on others, until another host takes over.
 	failsFor = 5 * time.Minute
-	// stableAfter is how long a new copy runs until it counts as one that works.
-	stableAfter = 5 * time.Second
-	// drainFor is how long requests on a back may take after it gets no new ones.
-	drainFor = 30 * time.Second
+	// stableAfter is how long a copy of a new version must be healthy until it takes the visitors of the old one.
+	stableAfter = 15 * time.Second
+	// crashing is the number of recent crashes from which on an app is a problem.
+	crashing = 3
 	// drainAtLeast is how long it takes until all fronts know that a back gets no new requests.
 	drainAtLeast = 3 * time.Second
 	// leavePatience is how long a leaving host waits at most until others have taken over its apps.
@@ -44,10 +44,12 @@ type plan struct {
 
 	ops     map[string][]fsm.Op // by app, or by host; each group is committed by itself
 	reasons map[string]string   // why an app has fewer places than it should
+	noRoom  map[string]string   // why the new version of an app can't take the place of the old one
+	crashes map[string]string   // why an app keeps crashing
 }
 
 func (p *plan) run() {
-	p.ops, p.reasons = map[string][]fsm.Op{}, map[string]string{}
+	p.ops, p.reasons, p.noRoom, p.crashes = map[string][]fsm.Op{}, map[string]string{}, map[string]string{}, map[string]string{}
 	for _, id := range slices.Sorted(maps.Keys(p.ofApp)) {
 		if p.apps[id] == nil {
 			p.remove(id, p.ofApp[id]...)
@@ -58,13 +60,17 @@ func (p *plan) run() {
 			p.ops[id] = append(p.ops[id], fsm.DeleteObject{Kind: kindRelease, ID: id})
 		}
 	}
+	for id := range p.versions {
+		p.forgetVersions(id, func(int, *Release) bool { return p.apps[id] == nil })
+	}
 	for _, id := range slices.Sorted(maps.Keys(p.apps)) {
 		a := p.apps[id]
+		p.remove(id, slices.DeleteFunc(slices.Clone(p.ofApp[id]), func(place *Place) bool { return !a.disowns(place) })...)
 		switch {
 		case a.Number == 0:
 			p.number(a)
-		case p.stopped[a.Account] != "":
-			p.remove(id, slices.Clone(p.ofApp[id])...)
+		case p.stopped[a.Account] != nil: // its backs stay with their disks, and its fronts may show a page
+			p.side(a, true)
 		default:
 			p.side(a, true)
 			p.side(a, false)
@@ -74,6 +80,12 @@ func (p *plan) run() {
 	for _, id := range slices.Sorted(maps.Keys(p.hosts)) {
 		p.host(p.hosts[id])
 	}
+}
+
+// disowns reports whether a place is left from an earlier app with this name, or from before a transfer. It has another customer's
+// secrets, or keeps his port open.
+func (a *App) disowns(place *Place) bool {
+	return !place.Front && place.Version < a.First || place.Front && !strings.HasPrefix(place.ID, a.placePrefix())
 }
 
 func (p *plan) remove(group string, places ...*Place) {
@@ -114,53 +126,6 @@ func (p *plan) number(a *App) {
 	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindApp, a.ID, numbered, a.revision))
 }
 
-// side brings the fronts or the backs of an app closer to what is wanted.
-func (p *plan) side(a *App, front bool) {
-	want := a.Backs
-	if front {
-		want = p.frontsOf(a)
-	}
-	var good, old []*Place
-	for _, place := range p.ofApp[a.ID] {
-		if place.Front != front {
-			continue
-		}
-		h := p.hosts[place.Host]
-		usable := h != nil && h.State == ready && !p.lost(h.ID) && p.lastReport(place).State != hostapi.Paused && !p.failsAlone(place)
-		if usable && place.Drain.IsZero() && (front || place.Version == a.Version) {
-			good = append(good, place)
-		} else {
-			old = append(old, place)
-		}
-	}
-	slices.SortFunc(good, func(x, y *Place) int {
-		return cmp.Or(-compareBool(p.runs(x), p.runs(y)), x.Made.Compare(y.Made), cmp.Compare(x.ID, y.ID))
-	})
-	if len(good) > want {
-		good, old = good[:want], append(old, good[want:]...)
-	}
-	all := !slices.ContainsFunc(good, func(place *Place) bool { return !p.stable(place) })
-	for len(good) < want {
-		h, why := p.choose(a, front, good)
-		if h == nil {
-			p.explain(a, fmt.Sprintf("%d of %d %ss: %s", len(good), want, roleOf(front), why))
-			if all && !front {
-				p.makeRoom(a, old)
-			}
-			return
-		}
-		place, err := p.place(a, h, front)
-		if err != nil {
-			p.explain(a, err.Error())
-			return
-		}
-		good, all = append(good, place), false
-	}
-	if all {
-		p.retire(a, old)
-	}
-}
-
 // frontsOf returns how many fronts an app is to have. With a domain these are all, up to maxFronts, because DNS leads visitors to any of
 // them.
 func (p *plan) frontsOf(a *App) int {
@@ -182,15 +147,6 @@ func (p *plan) explain(a *App, reason string) {
 	p.reasons[a.ID] = reason
 }
 
-// makeRoom ends one copy of an old version, if no host has room for the old one and the new one at the same time.
-func (p *plan) makeRoom(a *App, old []*Place) {
-	old = slices.DeleteFunc(slices.Clone(old), func(place *Place) bool { return place.Version == a.Version || !p.heard(place.Host) })
-	if len(old) > 0 {
-		slices.SortFunc(old, func(x, y *Place) int { return y.Drain.Compare(x.Drain) }) // the one that drains already first
-		p.retire(a, old[:1])
-	}
-}
-
 func compareBool(a, b bool) int {
 	switch {
 	case a == b:
@@ -208,40 +164,9 @@ func roleOf(isFront bool) Role {
 	return back
 }
 
-// retire ends places that others have replaced. Before a running back ends, it gets no new requests, and has time to finish those that it
-// has.
-func (p *plan) retire(a *App, old []*Place) {
-	for _, place := range old {
-		switch {
-		case place.Front || !p.heard(place.Host) || p.lastReport(place).State != hostapi.Running:
-			p.remove(a.ID, place)
-		case place.Drain.IsZero():
-			changed := *place
-			changed.Drain = p.now
-			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindPlace, place.ID, changed, place.revision))
-		case p.now.Sub(place.Drain) > drainFor || p.now.Sub(place.Drain) > drainAtLeast && p.idle(a, place):
-			p.remove(a.ID, place)
-		}
-	}
-}
-
-// idle reports whether all fronts say that a back has no request left.
-func (p *plan) idle(a *App, b *Place) bool {
-	for _, f := range p.ofApp[a.ID] {
-		if !f.Front || !p.heard(f.Host) {
-			continue
-		}
-		seen := p.contacts[f.Host].Places[f.ID].Backs
-		if i := slices.IndexFunc(seen, func(s hostapi.BackState) bool { return s.ID == b.ID }); i < 0 || seen[i].Open > 0 {
-			return false
-		}
-	}
-	return true
-}
-
 // place puts an app on a host.
 func (p *plan) place(a *App, h *Host, front bool) (*Place, error) {
-	place := &Place{ID: newID("p"), App: a.ID, Host: h.ID, Front: front, Made: p.now}
+	place := &Place{ID: newID(a.placePrefix()), App: a.ID, Host: h.ID, Front: front, Made: p.now}
 	n := firstBackAt
 	if front {
 		n = 1
@@ -255,6 +180,8 @@ func (p *plan) place(a *App, h *Host, front bool) (*Place, error) {
 	place.IPv6 = leads(place) || slices.ContainsFunc(p.ofApp[a.ID], leads)
 	if !front {
 		place.Version, place.Image, place.Port, place.Limits = a.Version, a.Image, a.Port, a.Limits
+		place.Health = a.Health
+		place.Trial = slices.ContainsFunc(p.serving(a), func(other *Place) bool { return other.Version != a.Version })
 		var err error
 		if place.Environment, err = p.seal(a, h, place.ID); err != nil {
 			return nil, fmt.Errorf("its environment can't be encrypted for a host: %w", err)

@@ -78,7 +78,13 @@ func (w *world) pass(d time.Duration) {
 				if w.states[id] != "" {
 					state = w.states[id]
 				}
-				reports[p.ID] = hostapi.Place{ID: p.ID, State: state}
+				report := hostapi.Place{ID: p.ID, State: state}
+				for _, b := range c.ofApp[p.App] {
+					if p.Front && !b.Front {
+						report.Backs = append(report.Backs, hostapi.BackState{ID: b.ID, Up: true})
+					}
+				}
+				reports[p.ID] = report
 			}
 			w.contacts[id] = w.contacts[id].next(w.contacts[id].From, w.now, reports)
 		}
@@ -231,5 +237,49 @@ func TestAnUpdateKeepsTheAppRunning(t *testing.T) {
 	w.pass(time.Minute)
 	if got := w.runs(); got != "a:5" && got != "b:5" {
 		t.Errorf("one copy runs on %q", got)
+	}
+}
+
+func (w *world) failure() string {
+	a, _ := feature.GetObject[App](w.View(), kindApp, "shop")
+	if a.Failed == nil {
+		return ""
+	}
+	return a.Failed.Reason
+}
+
+func TestTheLastCopyEndsOnlyIfTheUserSaysSo(t *testing.T) {
+	w := newWorld(t)
+	w.host("f", front, nil)
+	w.host("a", back, func(h *Host) { h.Offer.Memory = 600 << 20 })
+	w.app(func(a *App) {})
+	w.pass(2 * stableAfter)
+	for _, c := range []struct {
+		change        func(*App)
+		runs, failure string
+	}{
+		{func(a *App) { a.Version, a.Limits.Memory, a.StopFirst = 2, 64<<30, true }, "a:1", "without enough free memory"},
+		{func(a *App) { a.Version, a.Failed = 3, nil }, "a:1", "--stop-first"},
+		{func(a *App) { a.Version, a.Failed, a.StopFirst = 4, nil, true }, "a:4", ""},
+	} {
+		w.app(c.change)
+		w.pass(2 * time.Minute)
+		if got := w.failure(); w.runs() != c.runs || !strings.Contains(got, c.failure) || (got == "") != (c.failure == "") {
+			t.Errorf("it runs on %q and the failure is %q, want %q and %q", w.runs(), got, c.runs, c.failure)
+		}
+	}
+}
+
+func TestFiveEarlierVersionsAreKept(t *testing.T) {
+	w := newWorld(t)
+	w.host("f", front, nil)
+	w.host("a", back, nil)
+	w.broken[6] = true
+	for version := 1; version <= 9; version++ {
+		w.app(func(a *App) { a.Version = version })
+		w.pass(time.Minute)
+	}
+	if got := versionList(versionsOf(w.last.earlier(w.last.apps["shop"]))); got != "8, 7, 5, 4, 3" || len(w.last.versions["shop"]) != 5 {
+		t.Errorf("the earlier versions are %s, and %d are stored", got, len(w.last.versions["shop"]))
 	}
 }

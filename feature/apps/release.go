@@ -2,6 +2,7 @@ package apps
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -13,12 +14,21 @@ import (
 const (
 	// failedAfter is how long a new version may fail until the app goes back to the one before. Hosts start it again meanwhile.
 	failedAfter = 20 * time.Second
+	// roomFor is how long a new version may be without a host that has room for it.
+	roomFor = 5 * time.Second
+	// keptVersions is how many earlier versions an app can be rolled back to.
+	keptVersions = 5
 	// startsFor is how long a new version may run without opening its port.
 	startsFor = 5 * time.Minute
 )
 
 // kindRelease is the kind of the objects that have a Release, by the name of the app.
 const kindRelease = "app_release"
+
+// kindVersion is the kind of the objects that have the earlier releases of apps, see versionID.
+const kindVersion = "app_version"
+
+func versionID(app string, version int) string { return fmt.Sprintf("%s.%d", app, version) }
 
 // Release is the newest version of an app that has worked. It has all that differs between versions.
 type Release struct {
@@ -29,15 +39,18 @@ type Release struct {
 	Limits    hostapi.Limits `json:"limits"`
 	Sealed    []byte         `json:"sealed,omitempty"`
 	Variables []string       `json:"variables,omitempty"`
+	Health    string         `json:"health,omitempty"`
+	At        time.Time      `json:"at,omitzero"` // when it was first known to work
 }
 
-func (a *App) release() Release {
-	return Release{a.Version, a.Image, a.Arch, a.Port, a.Limits, a.Sealed, a.Variables}
+func (a *App) release(at time.Time) Release {
+	return Release{a.Version, a.Image, a.Arch, a.Port, a.Limits, a.Sealed, a.Variables, a.Health, at}
 }
 
 // returnTo changes an app back to the version in a release.
 func (a *App) returnTo(r *Release) {
 	a.Version, a.Image, a.Arch, a.Port, a.Limits, a.Sealed, a.Variables = r.Version, r.Image, r.Arch, r.Port, r.Limits, r.Sealed, r.Variables
+	a.Health, a.StopFirst = r.Health, false
 }
 
 // FailedVersion is a version of an app that did not start, so that the app has gone back to the one before.
@@ -48,47 +61,68 @@ type FailedVersion struct {
 	At      time.Time `json:"at"`
 }
 
-// judge stores the present version of an app as its release once that version works. If it does not start, judge returns the app to its
-// last release, if there is one.
+// judge stores the present version of an app as its release once that version works. If it does not start or fits on no host, judge
+// returns the app to its last release, if there is one.
 func (p *plan) judge(a *App) {
+	p.forgetVersions(a.ID, func(i int, r *Release) bool { return i >= keptVersions || r.Version < a.First })
 	r := p.releases[a.ID]
 	if r != nil && r.Version == a.Version {
 		return
 	}
 	if r != nil && r.Version < a.First {
-		r = nil
+		p.ops[a.ID], r = append(p.ops[a.ID], fsm.DeleteObject{Kind: kindRelease, ID: a.ID}), nil
 	}
 	var failed *Place
+	waits := false
 	for _, place := range p.ofApp[a.ID] {
 		switch {
 		case place.Front || place.Version != a.Version:
-		case p.stable(place):
-			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindRelease, a.ID, a.release(), 0))
+		case p.proven(a, place):
+			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindRelease, a.ID, a.release(p.now), 0))
+			if r != nil {
+				p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindVersion, versionID(a.ID, r.Version), r, 0))
+			}
 			return
 		case !p.fails(place):
-			return // it may still start
+			waits = true // it may still start
 		case failed == nil || p.lastReport(place).State == hostapi.Failed:
 			failed = place
 		}
 	}
-	if r == nil || failed == nil {
+	failure := &FailedVersion{Version: a.Version, At: p.now}
+	switch {
+	case r == nil || waits:
+		return
+	case failed != nil:
+		report := p.lastReport(failed)
+		failure.Reason, failure.Place = cmp.Or(report.Reason, report.Crash, "no front reaches it"), failed.ID
+	case p.noRoom[a.ID] != "" && p.now.Sub(a.changed) > roomFor && p.now.Sub(p.began) > silentAfter:
+		failure.Reason = p.noRoom[a.ID]
+	default:
 		return
 	}
 	reverted := *a
 	reverted.returnTo(r)
-	reverted.Newest = a.Version
-	reason := cmp.Or(p.lastReport(failed).Reason, "it does not open its port")
-	reverted.Failed = &FailedVersion{Version: a.Version, Reason: reason, Place: failed.ID, At: p.now}
+	reverted.Newest, reverted.Failed = a.Version, failure
 	p.ops[a.ID] = []fsm.Op{feature.PutObject(kindApp, a.ID, reverted, a.revision)} // this replaces what was planned for the failed version
 }
 
-// fails reports whether a copy still does not run after the time that it has to start.
+// forgetVersions deletes earlier releases of an app. They are numbered from 0, the newest first.
+func (p *plan) forgetVersions(app string, forget func(i int, r *Release) bool) {
+	for i, r := range p.versions[app] {
+		if forget(i, r) {
+			p.ops[app] = append(p.ops[app], fsm.DeleteObject{Kind: kindVersion, ID: versionID(app, r.Version)})
+		}
+	}
+}
+
+// fails reports whether a copy still does not work after the time that it has to start.
 func (p *plan) fails(place *Place) bool {
-	age := p.now.Sub(place.Made)
-	switch p.lastReport(place).State {
-	case hostapi.Failed:
+	age, report := p.now.Sub(place.Made), p.lastReport(place)
+	switch {
+	case report.State == hostapi.Failed, report.Crashes > 1 && !p.runs(place), report.Crashes > 2:
 		return age > failedAfter
-	case hostapi.Starting:
+	case report.State == hostapi.Starting, report.State == hostapi.Running && (report.Sick || !p.reached(place)):
 		return age > startsFor
 	default:
 		return false
@@ -100,7 +134,7 @@ func (p *plan) fails(place *Place) bool {
 func versionOf(a, previous *App, r *Release) int {
 	returned := a.Version != previous.Version && a.Version == r.Version && r.Version >= previous.First
 	switch {
-	case returned && a.Image == r.Image && slices.Equal(a.Sealed, r.Sealed):
+	case returned && a.Image.Digest == r.Image.Digest && slices.Equal(a.Sealed, r.Sealed):
 		return r.Version
 	case sameContainer(a, previous):
 		return previous.Version

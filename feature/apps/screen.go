@@ -1,18 +1,17 @@
 package apps
 
 import (
-	"encoding/json"
-	"maps"
+	"cmp"
+	"context"
+	"fmt"
 	"slices"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
-
-// sealEnvironment is the kind that Secrets.Seal gets for environments. If it changed, existing environments could not be decrypted.
-const sealEnvironment = "app environment"
 
 // checkBuilds refuses apps while a node has a build that does not know them. If that node became the leader, it would write the environment
 // of an app into the log without encrypting it.
@@ -38,42 +37,67 @@ func (s *service) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err err
 	if field, why := a.fault(p.ID); why != "" {
 		return nil, &fsm.Error{Code: fsm.CodeInvalid, Field: field, Detail: why}, nil
 	}
-	previous, known := feature.GetObject[App](s.node.View(), kindApp, p.ID)
-	if a.Environment != nil {
-		a.Variables, a.Sealed = slices.Sorted(maps.Keys(a.Environment)), nil
-		if len(a.Environment) > 0 {
-			text, err := json.Marshal(a.Environment)
-			if err != nil {
-				return nil, nil, err
-			}
-			if a.Sealed, err = s.node.Secrets.Seal(sealEnvironment, p.ID, text); err != nil {
-				return nil, nil, err
-			}
-		}
-		a.Environment = nil
+	view := s.node.View()
+	a.ID = p.ID
+	previous, known := feature.GetObject[App](view, kindApp, p.ID)
+	if why := portTaken(view, &a, previous.Listen); why != "" {
+		return nil, &fsm.Error{Code: fsm.CodeInvalid, Field: "listen", Detail: why}, nil
 	}
-	r, _ := feature.GetObject[Release](s.node.View(), kindRelease, p.ID)
+	if refused, err := s.seal(&a); refused != nil || err != nil {
+		return nil, refused, err
+	}
+	r, _ := feature.GetObject[Release](view, kindRelease, p.ID)
 	if !known {
-		a.Version, a.First = r.Version+1, r.Version+1
-	} else if a.Version = versionOf(&a, &previous, &r); a.Version > previous.Version {
+		a.Tenure = newTenure()
+	}
+	if a.Tenure != previous.Tenure && a.Tenure != "" { // a node of an earlier version leaves it out
+		a.Version = max(previous.Version, previous.Newest, r.Version, highestPlace(view, p.ID)) + 1
+		a.First, a.Failed = a.Version, nil
+	} else if a.Tenure, a.Version = previous.Tenure, versionOf(&a, &previous, &r); a.Version > previous.Version {
 		a.Failed = nil
 	}
 	return feature.PutObject(p.Kind, p.ID, a, p.IfRevision), nil, nil
 }
 
-func sameContainer(a, b *App) bool {
-	return a.Image == b.Image && a.Port == b.Port && a.Limits == b.Limits && slices.Equal(a.Sealed, b.Sealed)
+// highestPlace returns the highest version among the places that are left of an app, which may have been stopped a moment ago.
+func highestPlace(view *fsm.View, app string) (version int) {
+	for _, p := range feature.Objects[Place](view, kindPlace) {
+		if p.App == app {
+			version = max(version, p.Version)
+		}
+	}
+	return version
 }
 
-// environment decrypts the environment of an app. Only voters have the key.
-func (s *service) environment(a *App) (map[string]string, error) {
-	if len(a.Sealed) == 0 {
-		return nil, nil
+// portTaken says which other app has the port for visitors that an app wants, "" if none has or if the app has had it before.
+func portTaken(view *fsm.View, a *App, before uint16) string {
+	if a.Listen == 0 || a.Listen == before {
+		return ""
 	}
-	text, err := s.node.Secrets.Open(sealEnvironment, a.ID, a.Sealed)
-	if err != nil {
-		return nil, err
+	for o, other := range feature.Objects[App](view, kindApp) {
+		if other.Listen == a.Listen && o.ID != a.ID {
+			return fmt.Sprintf("is the port of the app %s; choose another one, or leave it out", o.ID)
+		}
 	}
-	var e map[string]string
-	return e, json.Unmarshal(text, &e)
+	return ""
+}
+
+func sameContainer(a, b *App) bool {
+	return a.Image.Digest == b.Image.Digest && a.Port == b.Port && a.Limits == b.Limits && slices.Equal(a.Sealed, b.Sealed) &&
+		cmp.Or(a.Health, hostapi.HealthPort) == cmp.Or(b.Health, hostapi.HealthPort)
+}
+
+// askSettings asks whether a node's version knows health checks, transfers and changes of single variables. Any answer means yes.
+const askSettings fsm.Question[struct{}, bool] = "app_settings"
+
+// checkLeader refuses a change that a leader with an earlier version would store only in part.
+func (s *service) checkLeader(ctx context.Context, f httpapi.Fleet) error {
+	leader := f.Leader()
+	if leader == "" || leader == s.node.ID {
+		return nil
+	}
+	if known, err := httpapi.AskOne(ctx, f, askSettings, struct{}{}, leader); err == nil && known == nil {
+		return httpapi.Refuse(wire.CodeUpgrade, "the build of %s, which leads, does not know this change of an app; upgrade it first", leader)
+	}
+	return nil
 }

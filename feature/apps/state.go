@@ -1,13 +1,13 @@
 package apps
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
-	"maps"
 	"net/netip"
+	"net/url"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -91,6 +91,7 @@ func keyID(h hostapi.Hash) string { return hex.EncodeToString(h[:]) }
 type App struct {
 	ID       string `json:"-"` // its name
 	revision uint64
+	changed  time.Time
 
 	Account string `json:"account,omitempty"` // a block on the account stops the app
 	Fronts  int    `json:"fronts"`
@@ -108,6 +109,16 @@ type App struct {
 	Environment map[string]string `json:"environment,omitzero"`
 	Sealed      []byte            `json:"sealed,omitempty"`
 	Variables   []string          `json:"variables,omitempty"` // the names in Environment
+	// Set and Unset change single variables. The leader applies them to Sealed, which only voters can read.
+	Set   map[string]string `json:"set,omitempty"`
+	Unset []string          `json:"unset,omitempty"`
+
+	Health  string `json:"health,omitempty"`  // see hostapi.Back; empty in an app that has not changed since there are health checks
+	Timeout int    `json:"timeout,omitempty"` // see hostapi.Back
+	// StopFirst is true if the last working copy may end to make room for this version.
+	StopFirst bool `json:"stop_first,omitempty"`
+	// Tenure tells the app from earlier ones with its name, and from its time with another account. The ids of its places begin with it.
+	Tenure string `json:"tenure,omitempty"`
 
 	Listen uint16 `json:"listen,omitempty"` // the port on fronts; the leader chooses one if it is 0
 	// Number is unique among apps. Network and the port of the tunnels follow from it. The leader chooses it. 0: not yet.
@@ -143,7 +154,16 @@ type Place struct {
 	Port        uint16         `json:"port,omitempty"`
 	Limits      hostapi.Limits `json:"limits,omitzero"`
 	Environment []byte         `json:"environment,omitempty"` // encrypted for the host
+	Health      string         `json:"health,omitempty"`
+	// Trial is true while a copy of a new version gets no requests, because it has not shown yet that it works.
+	Trial bool `json:"trial,omitempty"`
 }
+
+// placePrefix returns how the ids of an app's places begin.
+func (a *App) placePrefix() string { return "p" + a.Tenure }
+
+// newTenure returns a value for App.Tenure. The ids of places from before tenures have no "-".
+func newTenure() string { return strings.ToLower(rand.Text()[:5]) + "-" }
 
 // addresses returns the place's addresses in the tunnel, IPv4 first.
 func (p *Place) addresses() []netip.Addr {
@@ -172,6 +192,7 @@ const (
 	maxBacks       = 200
 	maxApps        = 5000
 	maxEnvironment = 6 << 10 // bytes of names and values: an object has 16 KiB
+	maxTimeout     = 3600    // seconds
 	firstBackAt    = 10      // addresses below are those of fronts
 
 	firstTunnelPort = 51820
@@ -200,25 +221,24 @@ func (a *App) fault(name string) (field, why string) {
 		return "memory", "is less than 6 MiB, or more than any host has"
 	case l.Disk < 1<<20 || l.Disk > 1<<46:
 		return "disk", "is less than 1 MiB, or more than any host has"
+	case !validHealth(a.Health):
+		return "health", `is neither a path such as "/up", nor "auto" or "port"`
+	case a.Timeout < 0 || a.Timeout > maxTimeout:
+		return "timeout", "is not from 1 second to 1 hour"
 	}
-	if why := environmentFault(a.Environment); why != "" {
+	if why := cmp.Or(environmentFault(a.Environment), environmentFault(a.Set)); why != "" {
 		return "environment", why
 	}
 	return "", ""
 }
 
-func environmentFault(e map[string]string) string {
-	size := 0
-	for _, name := range slices.Sorted(maps.Keys(e)) {
-		size += len(name) + len(e[name]) + 6 // quotes, colon and comma
-		if name == "" || strings.ContainsAny(name, "=\x00") || strings.ContainsRune(e[name], 0) {
-			return `has a variable whose name is empty or has a "=", or whose value has a zero byte`
-		}
+// validHealth reports whether a text is a value for App.Health.
+func validHealth(health string) bool {
+	if health == "" || health == hostapi.HealthAuto || health == hostapi.HealthPort {
+		return true
 	}
-	if size > maxEnvironment {
-		return fmt.Sprintf("has %d bytes, at most %d are allowed", size, maxEnvironment)
-	}
-	return ""
+	_, err := url.ParseRequestURI(health)
+	return err == nil && health[0] == '/' && len(health) <= 255 && !strings.ContainsAny(health, " #")
 }
 
 // newID returns a random id, so that no id is used twice.

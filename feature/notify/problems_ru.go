@@ -5,6 +5,7 @@ package notify
 func russianProblems() map[string]string {
 	return map[string]string{
 		"app_certificate":       "приложению не выдан сертификат",
+		"app_crashing":          "приложение падает снова и снова",
 		"app_short":             "приложение работает на меньшем числе хостов, чем нужно",
 		"audit_failing":         "журнал аудита не пишется на диск",
 		"backlog_drops":         "ядра процессора теряют пакеты",

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -14,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/opencontainers/runtime-spec/specs-go"
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
@@ -38,9 +40,10 @@ type Options struct {
 	Dir   string // for the container's files. Everybody needs x permission on its parents: the container's root is unprivileged
 	Image string // folder with the image's files; they are not changed, so containers can share them
 	Program
-	Limits hostapi.Limits
-	DNS    string         // address of the name server
-	Output func(s string) // is called with each line that the app writes, by one goroutine at a time
+	Limits  hostapi.Limits
+	DNS     string         // address of the name server
+	Address netip.Addr     // to which the container's host name resolves; by default one of its loopback
+	Output  func(s string) // is called with each line that the app writes, by one goroutine at a time
 }
 
 // Container is a created container.
@@ -50,6 +53,7 @@ type Container struct {
 	init    *os.Process
 	output  *output
 	disk    disk
+	process specs.Process // of the app
 	started time.Time
 
 	done chan struct{} // closed when the app has ended and exit is set
@@ -89,6 +93,7 @@ func Create(ctx context.Context, o Options) (_ *Container, err error) {
 	if err := os.WriteFile(filepath.Join(o.Dir, "config.json"), b, 0o600); err != nil {
 		return nil, err
 	}
+	c.process = *s.Process
 	if c.output, err = newOutput(int(s.Process.User.UID)+Shift, o.Output); err != nil {
 		return nil, err
 	}
@@ -136,7 +141,7 @@ func (c *Container) wait() {
 	switch {
 	case err != nil:
 		c.exit = fmt.Errorf("wait for the app: %w", err)
-	case killedForMemory(c.o.ID):
+	case c.MemoryKills() > 0:
 		c.exit = fmt.Errorf("the app needed more than its %d MiB of memory", limits.Memory>>20)
 	case c.disk.full():
 		c.exit = fmt.Errorf("the app has filled its disk of %d MiB: %s", limits.Disk>>20, last)

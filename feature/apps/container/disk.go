@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -34,7 +35,11 @@ func (d disk) mount(ctx context.Context, image string, size int64) error {
 			return err
 		}
 	}
-	if out, err := exec.CommandContext(ctx, "mount", "-o", "loop,nodev", d.file(), d.folder()).CombinedOutput(); err != nil {
+	if err := reserve(d.file(), size); err != nil {
+		return err
+	}
+	// Without noinit_itable, the kernel would give a part of the reserved space back.
+	if out, err := exec.CommandContext(ctx, "mount", "-o", "loop,nodev,noinit_itable", d.file(), d.folder()).CombinedOutput(); err != nil {
 		return fmt.Errorf("mount the app's disk: %s", strings.TrimSpace(string(out)))
 	}
 	upper, work := filepath.Join(d.folder(), "upper"), filepath.Join(d.folder(), "work")
@@ -54,6 +59,53 @@ func (d disk) mount(ctx context.Context, image string, size int64) error {
 	return nil
 }
 
+// spareDisk is how many bytes of this machine's disk an app's disk leaves free, for the files of the service.
+const spareDisk = 16 << 20
+
+// room returns how many bytes a file lacks to have blocks for its whole size. It is an error if the machine's disk does not have them.
+func room(file string, size int64) (missing int64, err error) {
+	var info unix.Stat_t
+	var machine unix.Statfs_t
+	if err := errors.Join(unix.Stat(file, &info), unix.Statfs(file, &machine)); err != nil {
+		return 0, fmt.Errorf("the app's disk: %w", err)
+	}
+	missing = size - info.Blocks*512
+	if free := int64(machine.Bavail) * machine.Bsize; missing > 0 && free < missing+spareDisk { //nolint:gosec // less than 8 EB
+		return missing, fmt.Errorf("the disk of this machine is full: it has %d MiB free, and the app needs %d MiB", free>>20, missing>>20+1)
+	}
+	return missing, nil
+}
+
+// reserve gives a file blocks for its whole size. Otherwise writes to the app's disk would fail once the machine's own disk is full.
+func reserve(file string, size int64) error {
+	if missing, err := room(file, size); err != nil || missing <= 0 {
+		return err
+	}
+	f, err := os.OpenFile(file, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := unix.Fallocate(int(f.Fd()), 0, 0, size); err != nil && !errors.Is(err, unix.EOPNOTSUPP) { //nolint:gosec // a file descriptor
+		return fmt.Errorf("reserve the app's disk: %w", err)
+	}
+	return nil
+}
+
+// DiskFault returns an error if the kernel has made the app's disk read-only because writes to it have failed. Reserved blocks do not
+// prevent that on every file system.
+func (c *Container) DiskFault() error {
+	mounts, _ := os.ReadFile("/proc/self/mountinfo") // without it, nothing is known
+	for line := range strings.Lines(string(mounts)) {
+		fields := strings.Fields(line)
+		if len(fields) > 4 && fields[4] == c.disk.folder() && slices.ContainsFunc(strings.Split(fields[len(fields)-1], ","),
+			func(option string) bool { return option == "ro" || option == "emergency_ro" }) {
+			return errors.New("the app's disk has become read-only: the disk of this machine is full or damaged")
+		}
+	}
+	return nil
+}
+
 func escape(path string) string {
 	return strings.NewReplacer(`\`, `\\`, ":", `\:`, ",", `\,`).Replace(path)
 }
@@ -65,6 +117,9 @@ func (d disk) format(ctx context.Context, size int64) error {
 		return err
 	}
 	if err := errors.Join(f.Truncate(size), f.Close()); err != nil {
+		return err
+	}
+	if _, err := room(temporary, size); err != nil {
 		return err
 	}
 	if out, err := exec.CommandContext(ctx, "mkfs.ext4", "-q", "-F", "-m", "0", temporary).CombinedOutput(); errors.Is(err,

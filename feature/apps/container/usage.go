@@ -28,13 +28,13 @@ func (c *Container) Used() hostapi.Used {
 	return u
 }
 
-// killedForMemory reports whether the kernel has killed a process of the container for lack of memory. This is known until the container is
+// MemoryKills returns how many processes of the container the kernel has killed for lack of memory. This is known until the container is
 // deleted.
-func killedForMemory(id string) bool {
+func (c *Container) MemoryKills() int64 {
 	if unified() {
-		return number(figure(id, "", "memory.events", "oom_kill")) > 0
+		return number(figure(c.o.ID, "", "memory.events", "oom_kill"))
 	}
-	return number(figure(id, "memory", "memory.oom_control", "oom_kill")) > 0
+	return number(figure(c.o.ID, "memory", "memory.oom_control", "oom_kill"))
 }
 
 // figure returns a value from a file of the container's cgroup. name selects a value in a file with several; it is "" for a file with one

@@ -66,7 +66,7 @@ type Certificate struct {
 // Obtain gets a certificate for a host name. With dns, it is a wildcard certificate for all names below it ("*.NAME"), proven by a DNS
 // record. Otherwise the authority asks the web server of the name, which must know the account's thumbprint.
 func (a *Authority) Obtain(ctx context.Context, name string, dns Records) (*Certificate, error) {
-	c := &acme.Client{Key: a.Key, DirectoryURL: a.Directory, HTTPClient: a.HTTP, UserAgent: "palisade"}
+	c := &acme.Client{Key: a.Key, DirectoryURL: a.Directory, HTTPClient: a.HTTP, UserAgent: "palisade", RetryBackoff: retryPause}
 	if _, err := c.Register(ctx, &acme.Account{}, acme.AcceptTOS); err != nil && !errors.Is(err, acme.ErrAccountAlreadyExists) {
 		return nil, explain(ctx, err)
 	}
@@ -102,6 +102,32 @@ func (a *Authority) Obtain(ctx context.Context, name string, dns Records) (*Cert
 	}
 	return certificate, certificate.Leaf.VerifyHostname(full)
 }
+
+// retryPause says how long the ACME client waits before it repeats a request; it gives up if that is not positive. By itself it would
+// sleep until a rate limit ends, which can take days.
+func retryPause(attempt int, _ *http.Request, answer *http.Response) time.Duration {
+	const attempts = 5
+	if attempt > attempts || answer != nil && answer.StatusCode == http.StatusTooManyRequests {
+		return 0
+	}
+	return 100 * time.Millisecond << attempt
+}
+
+// RetryAfter returns how long the authority wants no further request after this error of Obtain, 0 if it has not said so.
+func RetryAfter(err error) time.Duration {
+	if limited, ok := errors.AsType[*limitError](err); ok {
+		return limited.wait
+	}
+	return 0
+}
+
+// limitError is a refusal because of a rate limit.
+type limitError struct {
+	error
+	wait time.Duration
+}
+
+func (e *limitError) Unwrap() error { return e.error }
 
 // prove shows the authority that a name is ours. authorization is the URL of what the authority wants to be proven.
 func prove(ctx context.Context, c *acme.Client, authorization string, dns Records) error {
@@ -149,7 +175,11 @@ func explain(ctx context.Context, err error) error {
 		err = o.Problem
 	}
 	if p, ok := errors.AsType[*acme.Error](err); ok && p.Detail != "" {
-		return fmt.Errorf("%w: %s", ErrRefused, p.Detail)
+		refused := fmt.Errorf("%w: %s", ErrRefused, p.Detail)
+		if wait, limited := acme.RateLimit(p); limited {
+			return &limitError{refused, wait}
+		}
+		return refused
 	}
 	if u, ok := errors.AsType[*url.Error](err); ok {
 		return fmt.Errorf("the certificate authority can't be reached: %w", u.Err)

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
@@ -29,6 +30,8 @@ type Back struct {
 	ID      string
 	Address netip.AddrPort // in the tunnel
 	Drain   bool           // it gets no new requests
+	// NotReady is where the back accepts connections while others should get its requests. If it is not valid, the back is always ready.
+	NotReady netip.AddrPort
 }
 
 type back struct {
@@ -37,23 +40,44 @@ type back struct {
 	turn   uint64    // number of the last request that it got, counted by the balancer
 	open   int
 	probed bool // a goroutine tries to reach it
+
+	unready bool               // see watch
+	used    time.Time          // when it got its last request
+	stop    context.CancelFunc // ends watch; nil if the back is not watched
 }
 
 // Balancer gives each back an equal share of the requests. It is an http.Handler, safe for concurrent use.
 type Balancer struct {
 	http.Handler
+	// Changed is called when a back has become ready or not ready, and Note with a line for the app's log. Both must not block. They may be
+	// set before the first call of a method.
+	Changed func()
+	Note    func(text string)
+
+	transports atomic.Pointer[transports]
 
 	lock     sync.Mutex
 	backs    []*back
 	turn     uint64
-	requests uint64 // answered
+	requests uint64    // answered
+	noted    time.Time // when Note was called last
 }
 
 // New returns a balancer without backs.
 func New() *Balancer {
-	b := &Balancer{}
-	b.Handler = proxy(&retrier{b, transport()})
+	b := &Balancer{Changed: func() {}, Note: func(string) {}}
+	b.transports.Store(newTransports(hostapi.DefaultTimeout))
+	b.Handler = proxy(&retrier{b})
 	return b
+}
+
+// SetTimeout sets how long a back may take to begin its answer.
+func (b *Balancer) SetTimeout(timeout time.Duration) {
+	if old := b.transports.Load(); old.timeout != timeout {
+		b.transports.Store(newTransports(timeout))
+		old.quick.CloseIdleConnections()
+		old.patient.CloseIdleConnections()
+	}
 }
 
 // Set replaces the backs. A removed back finishes the requests that it has.
@@ -64,11 +88,23 @@ func (b *Balancer) Set(backs []Back) {
 	for _, want := range backs {
 		i := slices.IndexFunc(b.backs, func(k *back) bool { return k.ID == want.ID && k.Address == want.Address })
 		if i < 0 {
-			next = append(next, &back{Back: want, turn: b.turn})
+			k := &back{Back: want, turn: b.turn}
+			if want.NotReady.IsValid() && want.NotReady != want.Address {
+				var ctx context.Context
+				ctx, k.stop = context.WithCancel(context.Background())
+				k.unready = true
+				go b.watch(ctx, k)
+			}
+			next = append(next, k)
 			continue
 		}
 		b.backs[i].Drain = want.Drain
 		next = append(next, b.backs[i])
+	}
+	for _, k := range b.backs {
+		if k.stop != nil && !slices.Contains(next, k) {
+			k.stop()
+		}
 	}
 	b.backs = next
 }
@@ -78,15 +114,16 @@ func (b *Balancer) States() (backs []hostapi.BackState, requests uint64) {
 	b.lock.Lock()
 	defer b.lock.Unlock()
 	for _, k := range b.backs {
-		backs = append(backs, hostapi.BackState{ID: k.ID, Up: k.failed.IsZero(), Open: k.open})
+		backs = append(backs, hostapi.BackState{ID: k.ID, Up: k.failed.IsZero() && !k.unready, Drain: k.Drain, Open: k.open})
 	}
 	return backs, b.requests
 }
 
 var errNoBack = errors.New("no back can take the request")
 
-// begin returns the back whose turn it is, or nil if every one was tried. Backs that failed lately are left out, but if none is better,
-// the one that failed longest ago is taken: a site must not be down for 20 s because all of its backs had one bad request.
+// begin returns the back whose turn it is, or nil if every one was tried. Backs that are not ready or failed lately are left out, but if
+// none is better, the one that failed longest ago is taken: a site must not be down because all of its backs are busy or had one bad
+// request.
 func (b *Balancer) begin(tried []*back) *back {
 	b.lock.Lock()
 	defer b.lock.Unlock()
@@ -102,7 +139,7 @@ func (b *Balancer) begin(tried []*back) *back {
 	}
 	if best != nil {
 		b.turn++
-		best.turn = b.turn
+		best.turn, best.used = b.turn, now
 		best.open++
 	}
 	return best
@@ -111,6 +148,10 @@ func (b *Balancer) begin(tried []*back) *back {
 func order(a, b *back, now time.Time) int {
 	outA, outB := now.Sub(a.failed) < avoidFor, now.Sub(b.failed) < avoidFor
 	switch {
+	case a.unready && !b.unready:
+		return 1
+	case b.unready && !a.unready:
+		return -1
 	case outA && outB:
 		return a.failed.Compare(b.failed)
 	case outA:
@@ -136,6 +177,7 @@ func (b *Balancer) unreachable(k *back) {
 	b.answered(k, false)
 	b.lock.Lock()
 	defer b.lock.Unlock()
+	k.unready = k.stop != nil // its app may be restarted, and open its port before it is ready
 	if k.probed {
 		return
 	}
@@ -153,6 +195,7 @@ func (b *Balancer) unreachable(k *back) {
 		defer b.lock.Unlock()
 		if k.probed = false; reached {
 			k.failed = time.Time{}
+			b.Changed()
 		}
 	}()
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -19,23 +20,42 @@ import (
 
 const (
 	connectTimeout = time.Second
-	// ackTimeout, in milliseconds, is how long a back may leave packets unacknowledged. Without it, only answerTimeout would notice that a
-	// host went silent.
-	ackTimeout    = 2000
-	answerTimeout = time.Minute
+	// ackTimeout is how long a back may leave packets unacknowledged. Without it, only the app's timeout would notice that a host went
+	// silent.
+	ackTimeout = 2 * time.Second
+	// noteEvery is the shortest time between two lines about timeouts in an app's log.
+	noteEvery = time.Second
 	// A request that has taken longer than retryFor is not sent to another back.
 	retryFor = 10 * time.Second
 	// smallBody is the size in bytes up to which the body of a request is read before a back is chosen. The transport's buffer is as large.
 	smallBody = 4 << 10
 )
 
-func transport() *http.Transport {
+// transports send requests to the backs of an app. The kernel's limit for unacknowledged packets also ends a connection whose app does not
+// read. So requests that may not fit into the app's receive buffer have connections with a longer limit.
+type transports struct {
+	timeout        time.Duration
+	quick, patient *http.Transport
+}
+
+func newTransports(timeout time.Duration) *transports {
+	return &transports{timeout: timeout, quick: transport(ackTimeout, timeout), patient: transport(timeout, timeout)}
+}
+
+func (t *transports) of(r *http.Request) *http.Transport {
+	if r.ContentLength < 0 || r.ContentLength > smallBody || r.Header.Get("Upgrade") != "" {
+		return t.patient
+	}
+	return t.quick
+}
+
+func transport(ackTimeout, answerTimeout time.Duration) *http.Transport {
 	return &http.Transport{
 		DialContext: (&net.Dialer{
 			Timeout: connectTimeout,
 			// While a back works on an answer, it has nothing to acknowledge. Keepalive probes notice then that its host is gone.
 			KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: time.Second, Count: 2},
-			Control:         setOptions(socketOption{unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, ackTimeout}),
+			Control:         setOptions(socketOption{unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(ackTimeout.Milliseconds())}),
 		}).DialContext,
 		MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute, ResponseHeaderTimeout: answerTimeout, ExpectContinueTimeout: time.Second,
 		DisableCompression: true, // answers are passed on as they are
@@ -59,6 +79,8 @@ func proxy(t http.RoundTripper) http.Handler {
 			status := http.StatusBadGateway
 			if errors.Is(err, errNoBack) {
 				status = http.StatusServiceUnavailable
+			} else if errors.Is(err, errTimeout) {
+				status = http.StatusGatewayTimeout
 			}
 			http.Error(w, "This site does not answer at the moment. Please try again soon.", status)
 		},
@@ -71,18 +93,16 @@ func (b buffers) Get() []byte  { return b.pool.Get().(*[32 << 10]byte)[:] } //no
 func (b buffers) Put(s []byte) { b.pool.Put((*[32 << 10]byte)(s)) }
 
 // retrier sends a request to one back after the other until one answers, as long as the request can't take effect twice.
-type retrier struct {
-	*Balancer
+type retrier struct{ *Balancer }
 
-	next http.RoundTripper
-}
+var errTimeout = errors.New("the app has not answered in time")
 
 func (t *retrier) RoundTrip(r *http.Request) (*http.Response, error) {
 	small, err := readSmall(r)
 	if err != nil {
 		return nil, err
 	}
-	begin := time.Now()
+	begin, transports := time.Now(), t.transports.Load()
 	err = errNoBack
 	var tried []*back
 	body := &onceBody{ReadCloser: r.Body}
@@ -96,7 +116,8 @@ func (t *retrier) RoundTrip(r *http.Request) (*http.Response, error) {
 			q.Body = body
 		}
 		var answer *http.Response
-		if answer, err = t.next.RoundTrip(q); err == nil {
+		sent := time.Now()
+		if answer, err = transports.of(r).RoundTrip(q); err == nil {
 			t.answered(k, true)
 			answer.Body = t.follow(r.Context(), answer.Body, k)
 			return answer, nil
@@ -104,6 +125,10 @@ func (t *retrier) RoundTrip(r *http.Request) (*http.Response, error) {
 		t.end(k)
 		if r.Context().Err() != nil { // the visitor has hung up
 			return nil, err
+		}
+		if time.Since(sent) >= transports.timeout && !unsent(err) && isTimeout(err) {
+			t.noteTimeout(r, k, transports.timeout)
+			return nil, errTimeout
 		}
 		if unsent(err) || errors.Is(err, syscall.ETIMEDOUT) {
 			t.unreachable(k) //nolint:contextcheck // it goes on after the request
@@ -115,6 +140,21 @@ func (t *retrier) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 	}
 	return nil, err
+}
+
+func isTimeout(err error) bool {
+	e, ok := errors.AsType[net.Error](err)
+	return ok && e.Timeout()
+}
+
+// noteTimeout writes a line about a request into the app's log. It leaves out the query, which may have secrets of the visitor.
+func (t *retrier) noteTimeout(r *http.Request, k *back, timeout time.Duration) {
+	t.lock.Lock()
+	defer t.lock.Unlock()
+	if time.Since(t.noted) >= noteEvery {
+		t.noted = time.Now()
+		t.Note(fmt.Sprintf("504 for %.10s %.200s: %s has not answered within the app's timeout of %v", r.Method, r.URL.EscapedPath(), k.ID, timeout))
+	}
 }
 
 // readSmall returns the body of a request if it is small, and otherwise nil. The transport writes a body that is in memory together with

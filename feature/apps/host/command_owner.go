@@ -2,8 +2,11 @@ package host
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"slices"
+	"syscall"
 
 	"github.com/palisade/palisade/feature"
 )
@@ -19,7 +22,11 @@ func (f folder) change(c func(w *wishes)) error {
 		return err
 	}
 	c(&w)
-	return d.save(wishesFile, w)
+	err = d.save(wishesFile, w)
+	if (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)) && os.Remove(d.file(reserveFile)) == nil {
+		err = d.save(wishesFile, w)
+	}
+	return err
 }
 
 type pauseCmd struct{ folder }

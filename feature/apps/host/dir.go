@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"crypto/ecdh"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -42,12 +43,36 @@ type lent hostapi.Offer
 func (l lent) covers(backs []hostapi.Back) error {
 	var sum hostapi.Offer
 	for _, b := range backs {
-		sum.CPU, sum.Memory, sum.Disk = sum.CPU+b.Limits.CPU, sum.Memory+b.Limits.Memory, sum.Disk+b.Limits.Disk
+		sum.CPU, sum.Memory = sum.CPU+b.Limits.CPU, sum.Memory+b.Limits.Memory
 	}
+	sum.Disk = diskOf(backs)
 	if sum.CPU > l.CPU+0.001 || sum.Memory > l.Memory || sum.Disk > l.Disk {
 		return errors.New("with this app, the fleet would use more of this machine than its owner lends")
 	}
 	return nil
+}
+
+// diskOf returns how many bytes backs need: their disks, and each of their images once.
+func diskOf(backs []hostapi.Back) (bytes int64) {
+	images := map[string]bool{}
+	for _, b := range backs {
+		if bytes += b.Limits.Disk; !images[b.Image.Digest] {
+			bytes, images[b.Image.Digest] = bytes+b.Image.Space(), true
+		}
+	}
+	return bytes
+}
+
+// reserveFile takes up a little space, which the owner's commands get when the disk is full.
+const reserveFile = "reserve"
+
+// reserve makes the reserve file if it is missing and the disk has room for it.
+func (d dir) reserve() {
+	if _, err := os.Stat(d.file(reserveFile)); errors.Is(err, os.ErrNotExist) {
+		content := make([]byte, 256<<10)
+		_, _ = rand.Read(content) // some file systems compress
+		_ = files.ReplaceBytes(d.file(reserveFile), content)
+	}
 }
 
 func (d dir) file(name string) string { return filepath.Join(string(d), name) }

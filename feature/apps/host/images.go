@@ -1,13 +1,16 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -15,6 +18,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/container"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/image"
+	"github.com/palisade/palisade/feature/apps/place"
 	"github.com/palisade/palisade/internal/files"
 )
 
@@ -27,6 +31,8 @@ const (
 type images struct {
 	dir    dir
 	client *hostapi.Client
+
+	cleaning sync.Mutex
 
 	lock sync.Mutex
 	busy map[string]*sync.Mutex // by digest
@@ -43,7 +49,7 @@ func (i *images) has(want hostapi.Image) bool {
 }
 
 // get returns the folder with the image's files.
-func (i *images) get(ctx context.Context, want hostapi.Image) (string, image.Config, error) {
+func (i *images) get(ctx context.Context, want hostapi.Image) (_ string, _ image.Config, err error) {
 	sum, ok := strings.CutPrefix(want.Digest, "sha256:")
 	if b, err := hex.DecodeString(sum); !ok || err != nil || len(b) != 32 {
 		return "", image.Config{}, fmt.Errorf("the fleet has sent %q, which is not a digest", want.Digest)
@@ -70,6 +76,11 @@ func (i *images) get(ctx context.Context, want hostapi.Image) (string, image.Con
 	if err := os.RemoveAll(folder); err != nil {
 		return "", c, err
 	}
+	defer func() {
+		if err != nil { // half of an image only fills the disk
+			_ = os.RemoveAll(folder)
+		}
+	}()
 	if err := os.MkdirAll(root, 0o755); err != nil { //nolint:gosec // the container's users pass through it
 		return "", c, err
 	}
@@ -82,7 +93,7 @@ func (i *images) get(ctx context.Context, want hostapi.Image) (string, image.Con
 		return "", c, err
 	}
 	defer in.Close()
-	if c, err = image.Unpack(ctx, in, root, container.Shift, largestImage); err != nil {
+	if c, err = image.Unpack(ctx, in, root, container.Shift, cmp.Or(want.Unpacked, largestImage)); err != nil {
 		return "", c, fmt.Errorf("unpack the image: %w", err)
 	}
 	b, err := json.Marshal(c)
@@ -100,8 +111,11 @@ func (i *images) fetch(ctx context.Context, want hostapi.Image, file string) err
 	return errors.Join(i.client.Image(ctx, want, out), out.Close())
 }
 
-// clean removes images that no back has used for some time.
-func (i *images) clean(used []hostapi.Back) error {
+// clean removes images that no back has used for some time, and as many others as necessary so that those that are kept fit into room
+// bytes. An image stays while a place has a container that was made from it.
+func (i *images) clean(used []hostapi.Back, room int64) error {
+	i.cleaning.Lock()
+	defer i.cleaning.Unlock()
 	now := time.Now()
 	entries, err := os.ReadDir(i.dir.file("images"))
 	if err != nil {
@@ -109,19 +123,37 @@ func (i *images) clean(used []hostapi.Back) error {
 	}
 	needed := map[string]bool{}
 	for _, b := range used {
-		needed[strings.TrimPrefix(b.Image.Digest, "sha256:")] = true
+		needed[b.Image.Digest] = true
 	}
+	places, _ := os.ReadDir(i.dir.file("places")) // the service reports an error
+	for _, p := range places {
+		needed[place.ImageOf(i.dir.place(p.Name()))] = true
+	}
+	var unused []fs.FileInfo
 	for _, e := range entries {
-		folder := i.dir.file(filepath.Join("images", e.Name()))
-		if needed[e.Name()] {
-			_ = os.Chtimes(folder, now, now) // best effort: after an error, the image is only deleted earlier than planned
-			continue
+		if needed["sha256:"+e.Name()] {
+			_ = os.Chtimes(i.dir.file(filepath.Join("images", e.Name())), now, now) // after an error, it is only deleted earlier than planned
+		} else if info, err := e.Info(); err == nil {
+			unused = append(unused, info)
 		}
-		if info, err := e.Info(); err == nil && now.Sub(info.ModTime()) > keepImage {
-			if err := os.RemoveAll(folder); err != nil {
-				return err
-			}
+	}
+	slices.SortFunc(unused, func(a, b fs.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
+	for _, info := range unused {
+		folder := i.dir.file(filepath.Join("images", info.Name()))
+		if size := spaceOf(folder); size <= room && now.Sub(info.ModTime()) <= keepImage {
+			room -= size
+		} else if err := errors.Join(os.RemoveAll(filepath.Join(folder, "config.json")), os.RemoveAll(folder)); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// spaceOf returns how many bytes an unpacked image takes. If that is not known, it is the size of the largest image.
+func spaceOf(folder string) int64 {
+	var c image.Config
+	if text, err := os.ReadFile(filepath.Join(folder, "config.json")); err != nil || json.Unmarshal(text, &c) != nil {
+		return largestImage
+	}
+	return cmp.Or(c.Unpacked, largestImage)
 }

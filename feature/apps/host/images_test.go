@@ -1,6 +1,7 @@
 package host
 
 import (
+	"errors"
 	"log/slog"
 	"os"
 	"testing"
@@ -24,10 +25,30 @@ func TestOldImagesGoWithoutNewAssignments(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := s.take(t.Context(), now); err != nil {
-		t.Fatal(err)
-	}
+	s.take(t.Context(), now)
 	if left, err := os.ReadDir(d.file("images")); err != nil || len(left) != 1 || left[0].Name() != "new" {
 		t.Errorf("the images are %v, %v", left, err)
+	}
+}
+
+func TestImagesThatAreKeptCountAsLentDisk(t *testing.T) {
+	d := dir(t.TempDir())
+	for i, name := range []string{"oldest", "older", "used"} {
+		folder, last := d.file("images/"+name), time.Now().Add(time.Duration(i-3)*time.Second)
+		err := errors.Join(os.MkdirAll(folder, folderMode), os.WriteFile(folder+"/config.json", []byte(`{"unpacked":60}`), 0o600),
+			os.Chtimes(folder, last, last))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	backs := []hostapi.Back{{Image: hostapi.Image{Digest: "sha256:used", Unpacked: 60}, Limits: hostapi.Limits{Disk: 50}}}
+	if err := (&images{dir: d}).clean(backs, 200-diskOf(backs)); err != nil {
+		t.Fatal(err)
+	}
+	if left, err := os.ReadDir(d.file("images")); err != nil || len(left) != 2 || left[0].Name() != "older" {
+		t.Errorf("the images are %v, %v", left, err)
+	}
+	if (lent{Disk: 100}).covers(backs) == nil {
+		t.Error("a disk of 50 bytes and an image of 60 fit into 100")
 	}
 }

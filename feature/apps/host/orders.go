@@ -32,6 +32,11 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 		return place.Orders{}, err
 	}
 	if b.Idle = cmp.Or(s.abandoned(), w.idle(b.App, s.state.traffic())); b.Idle != "" {
+		b.Suspended = false // the owner's word counts even after the block has ended
+		return place.Orders{Back: &b}, nil
+	}
+	if b.Suspended {
+		b.Idle = "its account is blocked"
 		return place.Orders{Back: &b}, nil
 	}
 	b.Upload = w.Upload / int64(copies)
@@ -40,6 +45,7 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 		return place.Orders{}, err
 	}
 	b.Key = key.Bytes()
+	s.state.add(id, hostapi.Public(key)) // the disk may have been full when the place came
 	if len(b.Environment) > 0 {
 		own, err := s.member.private()
 		if err != nil {
@@ -51,6 +57,7 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 	}
 	if !s.images.has(b.Image) {
 		s.state.fetching(id)
+		s.cleanImages()
 	}
 	if b.Files, b.Config, err = s.images.get(ctx, b.Image); err != nil {
 		return place.Orders{}, err
@@ -79,6 +86,7 @@ func (s *Service) fronts() (place.Orders, error) {
 		if err != nil {
 			return o, err
 		}
+		s.state.add(f.ID, hostapi.Public(key))
 		o.Fronts = append(o.Fronts, place.Front{Front: f, Key: key.Bytes()})
 	}
 	for _, c := range s.want.Certificates {

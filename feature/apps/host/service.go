@@ -5,9 +5,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"os"
-	"slices"
 	"sync"
 	"time"
 
@@ -30,14 +30,15 @@ type Service struct {
 	Log     *slog.Logger
 	Patience
 
-	dir    dir
-	member membership
-	client *hostapi.Client
-	images *images
-	state  *state
-	units  map[string]*unit // of backs by place, and one for all fronts
-	old    map[string]bool  // places that are being removed, or were
-	ended  sync.WaitGroup
+	dir     dir
+	member  membership
+	client  *hostapi.Client
+	images  *images
+	state   *state
+	units   map[string]*unit // of backs by place, and one for all fronts
+	old     map[string]bool  // places that are being removed, or were
+	ended   sync.WaitGroup
+	unsaved bool // the files do not have the present assignments
 
 	lock sync.Mutex // for units and want, which only Run's own goroutine changes
 	want hostapi.Assignments
@@ -122,9 +123,7 @@ func (s *Service) follow(ctx context.Context) (left bool, err error) {
 			continue
 		}
 		pause = firstRetry
-		if err := s.take(ctx, *a); err != nil {
-			return false, err
-		}
+		s.take(ctx, *a)
 		if a.Left {
 			return s.stop(ctx)
 		}
@@ -132,29 +131,39 @@ func (s *Service) follow(ctx context.Context) (left bool, err error) {
 }
 
 // take applies an answer of the fleet, which has new assignments or, about once a minute, the present ones.
-func (s *Service) take(ctx context.Context, a hostapi.Assignments) error {
-	// Images that were in use until now are kept for a while.
-	if err := s.images.clean(slices.Concat(s.want.Backs, a.Backs)); err != nil {
-		s.Log.Warn("remove old images", "err", err)
-	}
-	if a.Revision == s.want.Revision {
-		return nil
-	}
-	if len(a.Nodes) > 0 && len(a.Pins) > 0 {
+//
+// If a file can't be saved, for example on a full disk, the service goes on with what it has in memory, and tries again with the next answer.
+func (s *Service) take(ctx context.Context, a hostapi.Assignments) {
+	s.cleanImages() // first, so that images that were in use until now count as just used
+	s.dir.reserve()
+	changed := a.Revision != s.want.Revision
+	if len(a.Nodes) > 0 && len(a.Pins) > 0 && changed {
 		s.member.Nodes, s.member.Pins = a.Nodes, a.Pins
 		s.client.Use(s.member.Access)
-		if err := s.dir.save("membership.json", s.member); err != nil {
-			return err
+	}
+	if changed || s.unsaved {
+		err := errors.Join(s.dir.save("membership.json", s.member), s.dir.save("assignments.json", a))
+		if s.unsaved = err != nil; s.unsaved {
+			s.Log.Warn("save the assignments", "err", err)
 		}
 	}
-	if err := s.dir.save("assignments.json", a); err != nil {
-		return err
+	if !changed {
+		return
 	}
 	s.lock.Lock()
 	s.want = a
 	s.lock.Unlock()
 	s.apply(ctx)
-	return nil
+}
+
+// cleanImages deletes images that no app uses, after a while or as soon as the lent disk is needed for others.
+func (s *Service) cleanImages() {
+	s.lock.Lock()
+	backs := s.want.Backs
+	s.lock.Unlock()
+	if err := s.images.clean(backs, s.member.Offer.Disk-diskOf(backs)); err != nil {
+		s.Log.Warn("remove old images", "err", err)
+	}
 }
 
 // apply starts the units (processes, see unit) that are missing, tells the running ones of changes, and ends those that are no longer
@@ -207,14 +216,14 @@ func (s *Service) keep(ctx context.Context, id, folder string, prepare func(cont
 // addPlace makes the tunnel key of a new place, so that the fleet learns the key while the place is still being prepared. It returns false
 // if the place can't be taken.
 func (s *Service) addPlace(id string) bool {
-	err := checkID(id)
-	if err == nil {
-		key, e := s.dir.key(id)
-		if err = e; err == nil {
-			s.state.add(id, hostapi.Public(key))
-			return true
-		}
+	if err := checkID(id); err != nil {
+		s.Log.Error("accept an assignment", "err", err)
+		return false
 	}
-	s.Log.Error("accept an assignment", "err", err)
-	return false
+	var public hostapi.Key
+	if key, err := s.dir.key(id); err == nil { // otherwise its unit tries again, and reports the error
+		public = hostapi.Public(key)
+	}
+	s.state.add(id, public)
+	return true
 }

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -70,11 +71,13 @@ func (s *state) change(f func()) {
 	loop.Wake(s.woke)
 }
 
+// add adds a place, or sets the key of a place that had none.
 func (s *state) add(id string, key hostapi.Key) {
 	s.change(func() {
 		if s.places[id] == nil {
-			s.places[id] = &hostapi.Place{ID: id, Key: key, State: hostapi.Starting, Used: s.before[id]}
+			s.places[id] = &hostapi.Place{ID: id, State: hostapi.Starting, Used: s.before[id]}
 		}
+		s.places[id].Key = cmp.Or(key, s.places[id].Key)
 	})
 }
 

@@ -54,8 +54,8 @@ type SiteCertificate struct {
 // KeyVariable is the name of the private key in what Seal encrypts.
 const KeyVariable = "key"
 
-// Back is a container that this host runs. If anything but Fronts changes, the host starts a new container. Environment only counts as
-// changed if its decrypted content differs.
+// Back is a container that this host runs. If anything but Fronts, Health and Timeout changes, the host starts a new container.
+// Environment only counts as changed if its decrypted content differs.
 type Back struct {
 	ID    string `json:"id"` // of this place; letters, digits and "-", at most 40; never used again
 	App   string `json:"app"`
@@ -70,13 +70,45 @@ type Back struct {
 	DNS       netip.Addr     `json:"dns"` // the name server in the container's resolv.conf; fronts forward the questions, see Egress
 	// Fronts whose keys are known. The first one is the container's way to the internet.
 	Fronts []FrontPeer `json:"fronts"`
+	// Health says how the host finds out whether the app works: HealthAuto, HealthPort, or a path to request. Empty: HealthPort.
+	Health string `json:"health,omitempty"`
+	// Timeout is how many seconds the app may take to begin an answer. 0: DefaultTimeout.
+	Timeout int `json:"timeout,omitempty"`
+	// Suspended is true while the app must not run because its account is blocked. Its disk stays.
+	Suspended bool `json:"suspended,omitempty"`
+}
+
+// The kinds of health checks, besides a path.
+const (
+	HealthAuto = "auto" // the image's HEALTHCHECK, or else any status below 500 for /
+	HealthPort = "port" // the port is open
+)
+
+// NotReadyPort is a TCP port at the address of a back. The host accepts connections there only while the app should get no requests. So
+// fronts take a host whose version has no health checks for ready.
+const NotReadyPort = 65079
+
+// DefaultTimeout is how long an app may take to begin an answer, unless it has a setting.
+const DefaultTimeout = time.Minute
+
+// TimeoutOf converts the field Timeout of a Back or Front.
+func TimeoutOf(seconds int) time.Duration {
+	if seconds <= 0 {
+		return DefaultTimeout
+	}
+	return time.Duration(seconds) * time.Second
 }
 
 // Image is the file in which the fleet stores a container image.
 type Image struct {
 	Digest string `json:"digest"` // "sha256:…" of the file
 	Size   int64  `json:"size"`   // bytes of the file
+	// Unpacked is how many bytes its files take on a host; 0 if an earlier version has stored the image.
+	Unpacked int64 `json:"unpacked,omitempty"`
 }
+
+// Space returns how much of a host's disk the image needs. While it is unpacked, the file is there, too.
+func (i Image) Space() int64 { return i.Size + i.Unpacked }
 
 // Limits of a container. All of them must be set.
 type Limits struct {
@@ -108,7 +140,17 @@ type Front struct {
 	Tunnel    uint16         `json:"tunnel"`
 	Addresses []netip.Prefix `json:"addresses"` // of this front in the tunnel, as in Back
 	Egress    Egress         `json:"egress"`
-	Backs     []BackPeer     `json:"backs"` // those whose keys are known
+	Backs     []BackPeer     `json:"backs"`             // those whose keys are known
+	Timeout   int            `json:"timeout,omitempty"` // as in Back
+	// Suspended is set while the app's account is blocked.
+	Suspended *Suspension `json:"suspended,omitempty"`
+}
+
+// Suspension is the page that visitors of a blocked app get. Without a title, they get no answer.
+type Suspension struct {
+	Title string `json:"title,omitempty"`
+	Text  string `json:"text,omitempty"`
+	Link  string `json:"link,omitempty"`
 }
 
 // Egress limits what the containers of an app can reach through the front.

@@ -33,7 +33,7 @@ type State string
 const (
 	Starting State = "starting"
 	Fetching State = "fetching" // the image is on its way
-	Running  State = "running"  // a back: its container runs and the port is open. A front: it takes requests
+	Running  State = "running"  // a back: its container runs and has passed a health check. A front: it takes requests
 	Failed   State = "failed"   // Reason says why; the host tries again after a pause
 	Paused   State = "paused"   // the host's owner does not let it run now: see Reason
 )
@@ -52,6 +52,13 @@ type Place struct {
 	Backs []BackState `json:"backs,omitempty"`
 	// Domains are the host names that a front answers now.
 	Domains []DomainState `json:"domains,omitempty"`
+	// Sick is true for a running back that fails its health check now; Reason says how.
+	Sick bool `json:"sick,omitempty"`
+	// Suspended is true for a back that is paused because the fleet says so, and not the host's owner.
+	Suspended bool `json:"suspended,omitempty"`
+	// Crashes is how often the app has ended or was restarted in the last 10 minutes, and Crash is the last reason.
+	Crashes int    `json:"crashes,omitempty"`
+	Crash   string `json:"crash,omitempty"`
 }
 
 // DomainState is a host name that a front answers.
@@ -79,9 +86,11 @@ type Used struct {
 
 // BackState is a back as its front sees it.
 type BackState struct {
-	ID   string `json:"id"`
-	Up   bool   `json:"up"`   // its last request did not fail
-	Open int    `json:"open"` // requests that it works on
+	ID string `json:"id"`
+	Up bool   `json:"up"` // it is ready, and its last request did not fail
+	// Drain is true once the front gives it no new requests because the assignments say so.
+	Drain bool `json:"drain,omitempty"`
+	Open  int  `json:"open"` // requests that it works on
 	// Sent is how many bytes this back has sent through the tunnel since the front's process started. Bills are based on it.
 	Sent uint64 `json:"sent"`
 }
@@ -93,7 +102,7 @@ func (r *Report) Clean() error {
 		if !slices.Contains([]State{Starting, Fetching, Running, Failed, Paused}, p.State) {
 			return fmt.Errorf("places[%d].state: %q is not a state", i, CleanLine(p.State.short()))
 		}
-		p.Reason = CleanLine(p.Reason)
+		p.Reason, p.Crash = CleanLine(p.Reason), CleanLine(p.Crash)
 		p.Log = p.Log[max(0, len(p.Log)-maxLines):]
 		for j := range p.Log {
 			p.Log[j].Text = cleanText(p.Log[j].Text, maxLine)

@@ -6,9 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -23,10 +26,13 @@ const (
 	device = "wg0" // the only one of a container, besides lo
 
 	grace        = 30 * time.Second // for an app that is asked to end
+	sickGrace    = 2 * time.Second  // for an app that has failed its health check
 	firstPause   = time.Second      // before an app that has ended is started again; doubled each time
 	longestPause = time.Minute
-	patience     = 5 * time.Second // for an app to open its port; after that, its state says why it can't be reached
-	pollEvery    = 20 * time.Millisecond
+	// crashTime is how long a crash counts.
+	crashTime = 10 * time.Minute
+	// lookEvery is how often the disk and the memory of a running app are looked at.
+	lookEvery = 5 * time.Second
 )
 
 // back keeps one app running.
@@ -43,6 +49,8 @@ type back struct {
 	earlier hostapi.Used // what earlier containers of this unit have used
 	now     *container.Container
 	link    *tunnel.Tunnel // stays open after the app has ended, see tunnel.Tunnel
+	sign    *notReadySign  // exists while link does
+	crashes []time.Time
 }
 
 func newBack(dir string, log *slog.Logger, changed func()) *back {
@@ -64,20 +72,43 @@ func (b *back) wanted() *Back {
 }
 
 func (b *back) report(s hostapi.State, reason string) {
+	b.reportHealth(health{state: s, reason: reason})
+}
+
+func (b *back) reportHealth(h health) {
 	b.lock.Lock()
-	same := b.place.State == s && b.place.Reason == reason
-	b.place.State, b.place.Reason = s, hostapi.CleanLine(reason)
-	b.lock.Unlock()
-	if !same {
+	defer b.lock.Unlock()
+	if b.sign != nil {
+		b.sign.show(h.state != hostapi.Running || h.sick)
+	}
+	p, reason, suspended := &b.place, hostapi.CleanLine(h.reason), h.state == hostapi.Paused && b.want.Suspended
+	if p.State != h.state || p.Reason != reason || p.Sick != h.sick || p.Suspended != suspended {
+		p.State, p.Reason, p.Sick, p.Suspended = h.state, reason, h.sick, suspended
 		b.changed()
 	}
+}
+
+// note adds a line of this program to the app's output.
+func (b *back) note(text string) {
+	b.lines.add(logPrefix + text)
+	b.changed()
+}
+
+// crashed records why the app has ended, or could not start.
+func (b *back) crashed(err error) {
+	b.lock.Lock()
+	b.crashes, b.place.Crash = append(b.crashes, time.Now()), hostapi.CleanLine(err.Error())
+	b.lock.Unlock()
+	b.note(err.Error())
+	b.report(hostapi.Failed, err.Error())
 }
 
 func (b *back) places(after uint64) []hostapi.Place {
 	b.lock.Lock()
 	defer b.lock.Unlock()
+	b.crashes = slices.DeleteFunc(b.crashes, func(at time.Time) bool { return time.Since(at) > crashTime })
 	p := b.place
-	p.Log, p.Used = b.lines.after(after), b.used()
+	p.Log, p.Used, p.Crashes = b.lines.after(after), b.used(), len(b.crashes)
 	return []hostapi.Place{p}
 }
 
@@ -105,7 +136,7 @@ func (b *back) run(ctx context.Context) {
 			pause = firstPause
 			continue
 		}
-		b.report(hostapi.Failed, err.Error())
+		b.crashed(err)
 		if time.Since(begin) > longestPause {
 			pause = firstPause
 		}
@@ -125,8 +156,9 @@ func (b *back) unlink() {
 	defer b.lock.Unlock()
 	if b.link != nil {
 		b.earlier = b.used()
+		b.sign.show(false)
 		b.link.Close()
-		b.link = nil
+		b.link, b.sign = nil, nil
 	}
 }
 
@@ -157,7 +189,8 @@ func (b *back) start(ctx context.Context, want *Back) error {
 	}
 	o := container.Options{
 		ID: want.ID, Dir: b.box(), Image: want.Files, Limits: want.Limits, DNS: want.DNS.String(),
-		Output: func(s string) { b.lines.add(s); b.changed() },
+		Address: want.Addresses[0].Addr(),
+		Output:  func(s string) { b.lines.add(s); b.changed() },
 		Program: container.Program{Args: want.Config.Args, Env: want.Config.Env, Dir: want.Config.Dir, User: want.Config.User,
 			Stop: want.Config.Stop},
 	}
@@ -192,7 +225,8 @@ func (b *back) start(ctx context.Context, want *Back) error {
 		return err
 	}
 	b.lock.Lock()
-	b.link = link
+	b.link, b.sign = link, &notReadySign{link: link, address: netip.AddrPortFrom(o.Address, hostapi.NotReadyPort), log: b.log}
+	b.sign.show(true) // before fronts can reach the container
 	b.lock.Unlock()
 	w := &ways{link: link, log: b.log}
 	if err := errors.Join(w.set(want.Fronts), link.SetRate(want.Upload)); err != nil {
@@ -207,10 +241,20 @@ func (b *back) start(ctx context.Context, want *Back) error {
 	return b.follow(ctx, want, c, w)
 }
 
+// versionFile has the image and the size for which a back's disk was made.
+const versionFile = "version"
+
+// ImageOf returns the digest of the image that the back with this folder runs or has run, "" if there is none.
+func ImageOf(dir string) string {
+	text, _ := os.ReadFile(filepath.Join(dir, versionFile))
+	digest, _, _ := strings.Cut(string(text), " ")
+	return digest
+}
+
 // keepDisk deletes the app's disk unless it was made for the same image and the same size. So the app finds its files again after a
 // restart, but not after an update.
 func (b *back) keepDisk(ctx context.Context, want *Back) error {
-	file, version := filepath.Join(b.dir, "version"), fmt.Sprintf("%s %d", want.Image.Digest, want.Limits.Disk)
+	file, version := filepath.Join(b.dir, versionFile), fmt.Sprintf("%s %d", want.Image.Digest, want.Limits.Disk)
 	if old, err := os.ReadFile(file); err == nil && string(old) == version {
 		return nil
 	}
@@ -222,16 +266,28 @@ func (b *back) keepDisk(ctx context.Context, want *Back) error {
 
 // follow watches a running app and returns when it has ended. The error is nil if ctx has ended or if new orders need another container.
 func (b *back) follow(ctx context.Context, want *Back, c *container.Container, w *ways) error {
-	begin := time.Now()
-	look := time.NewTicker(pollEvery)
+	checking, stop := context.WithCancel(ctx)
+	results, incurable := make(chan health), make(chan error, 1)
+	var checks sync.WaitGroup
+	checks.Go(func() { incurable <- newChecker(b.wanted, c, w.link).run(checking, results) })
+	defer checks.Wait()
+	defer stop()
+	look := time.NewTicker(lookEvery)
 	defer look.Stop()
-	for {
+	var kills int64
+	for now := (health{state: hostapi.Starting}); ; {
 		select {
 		case <-ctx.Done():
 			c.Stop(grace)
 			return nil
 		case <-c.Done():
 			return c.Err()
+		case err := <-incurable:
+			if err != nil {
+				b.report(hostapi.Failed, err.Error())
+				c.Stop(sickGrace)
+				return err
+			}
 		case <-b.wake:
 			next := b.wanted()
 			if !sameApp(next, want) {
@@ -241,22 +297,35 @@ func (b *back) follow(ctx context.Context, want *Back, c *container.Container, w
 			if err := errors.Join(w.set(next.Fronts), w.link.SetRate(next.Upload)); err != nil {
 				return err
 			}
+		case next := <-results:
+			if next.sick && !now.sick {
+				b.note(next.reason)
+			}
+			now = next
 		case <-look.C:
-			if err := c.Listening(want.Port); err == nil {
-				b.report(hostapi.Running, w.problem()) //nolint:contextcheck // a goroutine of its own looks for the reason
-				look.Reset(time.Second)
-			} else if time.Since(begin) > patience {
-				b.report(hostapi.Starting, err.Error())
-				look.Reset(time.Second)
+			if err := c.DiskFault(); err != nil {
+				return err
+			}
+			if n := c.MemoryKills(); n > kills {
+				b.note(fmt.Sprintf("a process was killed, because the app needed more than its %d MiB of memory", want.Limits.Memory>>20))
+				kills = n
 			}
 		}
+		shown := now
+		if now.state == hostapi.Running && !now.sick {
+			shown.reason = w.problem() //nolint:contextcheck // a goroutine of its own looks for the reason
+		}
+		b.reportHealth(shown)
 	}
 }
 
 // sameApp reports whether the container can stay when the orders change from one to the other.
 func sameApp(a, b *Back) bool {
 	x, y := *a, *b
-	x.Fronts, y.Fronts, x.Upload, y.Upload = nil, nil, 0, 0
-	x.Environment, y.Environment = nil, nil // each encryption of the same content gives other bytes
+	for _, o := range []*Back{&x, &y} {
+		o.Fronts, o.Upload, o.Health, o.Timeout = nil, 0, "", 0
+		o.Image.Unpacked = 0 // a node of an earlier version leaves it out
+		o.Environment = nil  // each encryption of the same content gives other bytes
+	}
 	return reflect.DeepEqual(x, y)
 }

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net/http"
 	"net/netip"
 	"reflect"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/enforce/page"
 	"github.com/palisade/palisade/feature/apps/front"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/tunnel"
@@ -51,6 +53,7 @@ type frontPlace struct {
 	want     Front
 	link     *tunnel.Tunnel // nil until it could be opened
 	balancer *front.Balancer
+	lines    lines
 	state    hostapi.State
 	reason   string
 	domains  []hostapi.DomainState
@@ -71,14 +74,14 @@ func (f *fronts) set(o Orders) {
 	loop.Wake(f.wake)
 }
 
-func (f *fronts) places(uint64) []hostapi.Place {
+func (f *fronts) places(after uint64) []hostapi.Place {
 	f.lock.Lock()
 	defer f.lock.Unlock()
 	var all []hostapi.Place
 	for _, w := range f.want.Fronts {
 		p := hostapi.Place{ID: w.ID, State: hostapi.Starting}
 		if o := f.open[w.ID]; o != nil {
-			p.State, p.Reason, p.Domains = o.state, o.reason, o.domains
+			p.State, p.Reason, p.Domains, p.Log = o.state, o.reason, o.domains, o.lines.after(after)
 			p.Backs, p.Used.Requests = o.balancer.States()
 			if o.link != nil {
 				o.count(&p)
@@ -147,6 +150,7 @@ func (f *fronts) apply(ctx context.Context, orders Orders) {
 	}
 	for id, p := range f.open {
 		if !slices.ContainsFunc(want, func(w Front) bool { return w.ID == id }) {
+			p.balancer.Set(nil)
 			p.close()
 			delete(f.open, id)
 		}
@@ -156,7 +160,7 @@ func (f *fronts) apply(ctx context.Context, orders Orders) {
 	for _, w := range want {
 		p := f.open[w.ID]
 		if p == nil {
-			p = &frontPlace{balancer: front.New()}
+			p = f.newPlace()
 			f.open[w.ID] = p
 		}
 		p.state, p.reason = hostapi.Running, ""
@@ -170,9 +174,15 @@ func (f *fronts) apply(ctx context.Context, orders Orders) {
 		for _, name := range w.Domains {
 			p.domains = append(p.domains, hostapi.DomainState{Name: name, Secure: f.sites.Secure(name)})
 		}
+		var handler http.Handler = p.balancer
+		if s := w.Suspended; s != nil && s.Title == "" {
+			continue
+		} else if s != nil {
+			handler = page.Hold{Title: s.Title, Text: s.Text, Link: s.Link}
+		}
 		own[len(sites)] = true
-		sites = append(sites, front.Site{Listen: w.Listen, Names: w.Names, Handler: p.balancer})
-		sites = append(sites, f.sites.DomainSites(&w.Front, p.balancer)...)
+		sites = append(sites, front.Site{Listen: w.Listen, Names: w.Names, Handler: handler})
+		sites = append(sites, f.sites.DomainSites(&w.Front, handler)...)
 		for len(owners) < len(sites) {
 			owners = append(owners, p)
 		}
@@ -187,6 +197,16 @@ func (f *fronts) apply(ctx context.Context, orders Orders) {
 	if !maps.Equal(before, f.states()) {
 		f.changed()
 	}
+}
+
+func (f *fronts) newPlace() *frontPlace {
+	p := &frontPlace{balancer: front.New()}
+	p.balancer.Changed = f.changed
+	p.balancer.Note = func(text string) {
+		p.lines.add(logPrefix + text)
+		f.changed()
+	}
+	return p
 }
 
 func (f *fronts) setRules(ctx context.Context, ways []front.Way, listen []string) error {
@@ -214,7 +234,7 @@ func (f *fronts) states() map[string]string {
 	for id, p := range f.open {
 		backs, _ := p.balancer.States()
 		for _, b := range backs {
-			all[id] += fmt.Sprint(b.ID, b.Up, " ")
+			all[id] += fmt.Sprint(b.ID, b.Up, b.Drain, " ")
 		}
 		all[id] += fmt.Sprint(p.state, p.reason, p.domains)
 	}
@@ -253,9 +273,14 @@ func (f *fronts) connect(p *frontPlace, w Front) error {
 	for _, b := range w.Backs {
 		peers = append(peers, tunnel.Peer{Key: b.Key, Endpoint: f.endpoints[b.Key.String()], Allowed: hosts(b.Addresses)})
 		if len(b.Addresses) > 0 {
-			backs = append(backs, front.Back{ID: b.ID, Address: netip.AddrPortFrom(b.Addresses[0], b.Port), Drain: b.Drain})
+			backs = append(backs, front.Back{
+				ID: b.ID, Address: netip.AddrPortFrom(b.Addresses[0], b.Port), Drain: b.Drain,
+				NotReady: netip.AddrPortFrom(b.Addresses[0], hostapi.NotReadyPort),
+			})
 		}
 	}
+	err := p.link.SetPeers(peers)
+	p.balancer.SetTimeout(hostapi.TimeoutOf(w.Timeout))
 	p.balancer.Set(backs)
-	return p.link.SetPeers(peers)
+	return err
 }

@@ -9,6 +9,9 @@ import (
 
 const maxLines = 500
 
+// logPrefix marks the lines in an app's output that are not the app's own.
+const logPrefix = "palisade: "
+
 // lines keeps the newest lines of an app's output.
 type lines struct {
 	lock sync.Mutex

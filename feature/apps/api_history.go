@@ -1,0 +1,105 @@
+package apps
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// appTransfer is the body of POST /v1/apps/{name}/transfer.
+type appTransfer struct {
+	Account     string            `json:"account" maxLength:"255" doc:"The new owner; empty for none"`
+	Environment map[string]string `json:"environment,omitempty" doc:"The variables of the new owner"`
+}
+
+type transferInput struct {
+	httpapi.WriteInput
+	Name string `path:"name" maxLength:"255"`
+	Body appTransfer
+}
+
+// existingApp is readApp for a change that needs the app, and a leader that knows the change.
+func (s *service) existingApp(ctx context.Context, f httpapi.Fleet, name string) (*catalog, *App, error) {
+	v, a, err := readApp(ctx, f, name)
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case a == nil:
+		return nil, nil, httpapi.Refuse(wire.CodeNotFound, "there is no app %s", httpapi.Echo(name))
+	}
+	return readCatalog(v, s.cfg), a, s.checkLeader(ctx, f)
+}
+
+// transferApp gives an app to another account. With a new tenure, the app loses its copies, releases and output.
+func (s *service) transferApp(ctx context.Context, f httpapi.Fleet, in *transferInput) (*putAppOutput, error) {
+	_, a, err := s.existingApp(ctx, f, in.Name)
+	if err != nil {
+		return nil, err
+	}
+	if a.Account == in.Body.Account {
+		return nil, httpapi.Refuse(wire.CodeConflict, "the app %s belongs to this account already", a.ID)
+	}
+	a.Account, a.Tenure, a.Sealed, a.Variables, a.Set = in.Body.Account, newTenure(), nil, nil, in.Body.Environment
+	return s.storeApp(ctx, f, in.WriteInput, a)
+}
+
+// appRollback is the body of POST /v1/apps/{name}/rollback.
+type appRollback struct {
+	Version   int  `json:"version,omitempty" minimum:"0" doc:"One of the app's earlier_versions; by default the first of them"`
+	StopFirst bool `json:"stop_first,omitempty" doc:"As in PUT /v1/apps/{name}"`
+}
+
+type rollbackInput struct {
+	httpapi.WriteInput
+	Name string `path:"name" maxLength:"255"`
+	Body appRollback
+}
+
+// rollBack gives an app the image, variables and limits of an earlier version. That is a new version, and is tried like any other.
+func (s *service) rollBack(ctx context.Context, f httpapi.Fleet, in *rollbackInput) (*putAppOutput, error) {
+	c, a, err := s.existingApp(ctx, f, in.Name)
+	if err != nil {
+		return nil, err
+	}
+	earlier := c.earlier(a)
+	i := slices.IndexFunc(earlier, func(r *Release) bool { return in.Body.Version == 0 || r.Version == in.Body.Version })
+	if len(earlier) == 0 {
+		return nil, httpapi.Refuse(wire.CodeConflict, "no earlier version of %s has worked", a.ID)
+	}
+	if i < 0 {
+		return nil, httpapi.RefuseField("body.version", in.Body.Version, "is not kept; choose one of %s", versionList(versionsOf(earlier)))
+	}
+	if _, _, err := s.describeImage(ctx, earlier[i].Image.Digest); err != nil {
+		return nil, httpapi.Refuse(wire.CodeConflict, "the image of version %d can't be read: %s", earlier[i].Version, err)
+	}
+	a.returnTo(earlier[i])
+	a.Newest, a.StopFirst, a.Failed = max(a.Newest, c.apps[a.ID].Version), in.Body.StopFirst, nil
+	return s.storeApp(ctx, f, in.WriteInput, a)
+}
+
+// earlier returns the versions of an app that have worked, without the present one, the newest first.
+func (c *catalog) earlier(a *App) []*Release {
+	all := slices.DeleteFunc(append([]*Release{c.releases[a.ID]}, c.versions[a.ID]...), func(r *Release) bool {
+		return r == nil || r.Version == a.Version || r.Version < a.First
+	})
+	return all[:min(len(all), keptVersions)]
+}
+
+func versionsOf(releases []*Release) (all []AppVersion) {
+	for _, r := range releases {
+		all = append(all, AppVersion{Version: r.Version, Image: r.Image.Digest, Since: r.At})
+	}
+	return all
+}
+
+func versionList(versions []AppVersion) string {
+	var numbers []string
+	for _, v := range versions {
+		numbers = append(numbers, strconv.Itoa(v.Version))
+	}
+	return strings.Join(numbers, ", ")
+}

@@ -1,0 +1,65 @@
+package apps
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+type logsInput struct {
+	Name   string    `path:"name" maxLength:"255"`
+	Since  time.Time `query:"since" doc:"Only lines that were written since this time"`
+	Limit  int       `query:"limit" minimum:"1" maximum:"5000" default:"200"`
+	Place  string    `query:"place" maxLength:"64" doc:"Only lines of this copy"`
+	Cursor string    `query:"cursor" maxLength:"128" doc:"The field next of an answer, to get the lines before those of that answer"`
+}
+
+// AppLines is the body of GET /v1/apps/{name}/logs.
+type AppLines struct {
+	Items []AppLine `json:"items" nullable:"false" doc:"The newest lines, oldest first. They are kept for 7 days"`
+	Next  *string   `json:"next" doc:"For the parameter cursor; null if there are no earlier lines"`
+}
+
+// AppLine is a line that an app has written.
+type AppLine struct {
+	Place string    `json:"place" doc:"Id of the copy that wrote it"`
+	Time  time.Time `json:"time"`
+	Text  string    `json:"text"`
+}
+
+func (s *service) showLogs(ctx context.Context, _ httpapi.Fleet, in *logsInput) (*feature.Output[AppLines], error) {
+	limit := min(in.Limit, maxLines)
+	q := linesQuery{App: in.Name, Since: in.Since, Limit: limit + 1, Place: in.Place} // one more line shows that there are earlier ones
+	a, known := feature.GetObject[App](s.node.View(), kindApp, in.Name)
+	if known {
+		q.Prefix = a.placePrefix()
+	}
+	if in.Cursor != "" {
+		if q.Before = parseCursor(in.Cursor); q.Before == nil {
+			return nil, httpapi.RefuseField("query.cursor", in.Cursor, "is not a valid cursor: send the field next of an earlier answer")
+		}
+	}
+	var all []line
+	if own := s.logs.answer(ctx, q); own != nil {
+		all = *own
+	}
+	for _, lines := range askOthers(ctx, s, askLines, q) {
+		all = append(all, slices.DeleteFunc(*lines, func(l line) bool { return !q.matches(l) })...) // earlier versions ignore q.Before
+	}
+	if !known && len(all) == 0 {
+		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no app %s", httpapi.Echo(in.Name))
+	}
+	out := AppLines{Items: []AppLine{}}
+	if all = newest(all, q.Limit); len(all) > limit {
+		all = all[1:]
+		out.Next = new(all[0].cursor())
+	}
+	for _, l := range all {
+		out.Items = append(out.Items, AppLine{Place: l.Place, Time: l.Time, Text: l.Text})
+	}
+	return &feature.Output[AppLines]{Body: out}, nil
+}

@@ -1,0 +1,108 @@
+package apps
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// runShop makes the app shop of the account ann, with a password and the port 9000. It returns the digest of its image.
+func (b *bed) runShop() string {
+	digest := call[StoredImage](b, "POST", "/v1/app-images", archive(b.t, "hello"), 200).Digest
+	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{
+		Image: digest, Account: new("ann"), Listen: 9000, Environment: map[string]string{"PASSWORD": "s3cret"},
+	}, 200)
+	return digest
+}
+
+func (b *bed) shopVariables() map[string]string {
+	a, _ := feature.GetObject[App](b.View(), kindApp, "shop")
+	a.ID = "shop"
+	e, err := b.environment(&a)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return e
+}
+
+func TestCreatingAnAppNeverChangesAnother(t *testing.T) {
+	b := newBed(t)
+	digest := b.runShop()
+	before := b.View().Index()
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Image: digest, Account: new("bob")}, 409)
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Image: digest}, 412, "If-None-Match", "*")
+	call[any](b, "PUT", "/v1/apps/shpo", AppRequest{Backs: 2}, 404)
+	call[any](b, "PUT", "/v1/apps/blog", AppRequest{Image: digest, Listen: 9000}, 422)
+	if b.View().Index() != before {
+		t.Error("a request that was refused has written something")
+	}
+	call[any](b, "PUT", "/v1/apps/blog", AppRequest{Image: digest}, 200, "If-None-Match", "*")
+}
+
+func TestATransferKeepsNeitherVariablesNorOutput(t *testing.T) {
+	b := newBed(t)
+	b.start(b.keeper.Run)
+	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
+	b.runShop()
+	b.plan1(front, back)
+	old := back.place(back.want.Backs[0].ID)
+	old.Log = []hostapi.Line{{Number: 1, Time: time.Now(), Text: "an order of ann's customer"}}
+	if err := back.Report(t.Context(), hostapi.Report{Places: []hostapi.Place{old}}); err != nil {
+		t.Fatal(err)
+	}
+	until(t, "the line is there", func() bool { return len(call[AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200).Items) == 1 })
+
+	status := call[AppStatus](b, "POST", "/v1/apps/shop/transfer", appTransfer{Account: "bob"}, 200)
+	if lines := call[AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200); status.Account != "bob" || len(b.shopVariables())+len(lines.Items) > 0 {
+		t.Errorf("the app is %+v, with %v and %v", status, b.shopVariables(), lines)
+	}
+	call[any](b, "POST", "/v1/apps/shop/rollback", appRollback{}, 409)
+	if b.plan1(front, back); slices.ContainsFunc(back.want.Backs, func(p hostapi.Back) bool { return p.ID == old.ID }) {
+		t.Error("the copy with ann's secrets goes on")
+	}
+}
+
+func TestVariablesAreMerged(t *testing.T) {
+	b := newBed(t)
+	b.runShop()
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{SetVariables: map[string]string{"DEBUG": "1", "TZ": "UTC"}}, 200)
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{UnsetVariables: []string{"DEBUG"}}, 200)
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{UnsetVariables: []string{"DEBGU"}}, 422)
+	if got := b.shopVariables(); !maps.Equal(got, map[string]string{"PASSWORD": "s3cret", "TZ": "UTC"}) {
+		t.Errorf("the variables are %v", got)
+	}
+}
+
+func TestAWrongVariableIsRefusedWithoutShowingIt(t *testing.T) {
+	for _, given := range []string{
+		"postgres://shop:s3cret@db/shop", "postgres://shop:s3cret@db/shop?sslmode=require", "s3cretS3cretS3cretS3cret==", "PASSWORD=s3cret\xe4",
+	} {
+		if _, err := variables([]string{given}); err == nil || strings.Contains(err.Error(), "s3cret") {
+			t.Errorf("--env %q: %v", given, err)
+		}
+	}
+}
+
+func TestAnAccountIsKnownByItsApps(t *testing.T) {
+	b := newBed(t)
+	b.start(b.keeper.Run)
+	b.runShop()
+	until(t, "the catalog has the app", func() bool { return len(b.services("ann")) == 1 })
+	preview := call[wire.Preview](b, "POST", "/v1/blocks?dry_run=true", wire.BlockRequest{Target: wire.Target{Account: "ann"}, Reason: "unpaid"}, 200)
+	for where, got := range map[string][]wire.AccountService{
+		"account": call[wire.Account](b, "GET", "/v1/accounts/ann", nil, 200).Services,
+		"search":  call[wire.Found](b, "GET", "/v1/search?q=sho", nil, 200).Services,
+		"preview": preview.Impact.Services,
+	} {
+		if len(got) != 1 || got[0].Name != "shop" {
+			t.Errorf("the %s has %+v", where, got)
+		}
+	}
+}

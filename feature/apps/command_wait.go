@@ -1,0 +1,145 @@
+package apps
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/internal/loop"
+)
+
+const (
+	askEvery     = 200 * time.Millisecond
+	failingFor   = failedAfter + 10*time.Second // time for retries, for another host, and to roll back an update
+	secureFor    = 30 * time.Second             // how long to wait for the first certificate
+	linesOfFault = 10
+)
+
+// await waits until the requested version of an app serves, and no other one. Meanwhile it prints what it waits for, and at the end the
+// app's addresses. With a limit of 0 it does not wait.
+func await(ctx context.Context, t feature.Terminal, asked *AppStatus, limit time.Duration) error {
+	if limit == 0 {
+		return nil
+	}
+	name, end, shown := asked.Name, time.Now().Add(limit), map[string]bool{"": true}
+	var failing, running time.Time
+	for {
+		var status AppStatus
+		if err := t.Get(ctx, appPath(name), nil, &status); err != nil {
+			return err
+		}
+		since(&failing, status.State == "failed")
+		since(&running, status.State == "running" && status.servesOnly(asked.Version))
+		switch {
+		case status.Failed != nil && status.Failed.Version == asked.Version:
+			return errors.New(status.failure(ctx, t))
+		case status.Version > asked.Version || status.Failed != nil && status.Failed.Version > asked.Version && asked.Failed == nil:
+			return fmt.Errorf("version %d was replaced by another change of the app meanwhile; see palisade app show %s", asked.Version, name)
+		case !running.IsZero() && (status.named() || time.Since(running) > secureFor):
+			return printRunning(t, &status)
+		case status.State == "blocked":
+			return errors.New(status.Reason)
+		case !failing.IsZero() && time.Since(failing) > failingFor:
+			return fmt.Errorf("the app does not start: %s%s", status.Reason, lastLines(ctx, t, name, ""))
+		case time.Now().After(end):
+			return fmt.Errorf("the app does not answer after %s, and the fleet goes on trying: %s", limit,
+				cmp.Or(status.Reason, "see palisade app show"))
+		}
+		for _, reason := range status.reasons() {
+			if !shown[reason] {
+				shown[reason] = true
+				t.Note("%s\n", reason)
+			}
+		}
+		if !loop.Sleep(ctx, askEvery) {
+			return ctx.Err()
+		}
+	}
+}
+
+// since sets begin to the time at which a condition became true, or to zero while it is false.
+func since(begin *time.Time, condition bool) {
+	if !condition {
+		*begin = time.Time{}
+	} else if begin.IsZero() {
+		*begin = time.Now()
+	}
+}
+
+// servesOnly reports whether this version of a running app gets all visitors.
+func (a *AppStatus) servesOnly(version int) bool {
+	if a.Serving != nil {
+		return slices.Equal(a.Serving, []int{version})
+	}
+	return !slices.ContainsFunc(a.Places, func(p AppPlace) bool { // a node of an earlier version has answered
+		return p.Role == back && p.Version != version && p.State == string(hostapi.Running)
+	})
+}
+
+// reasons returns what an app and the copies of its present version wait for.
+func (a *AppStatus) reasons() []string {
+	all := []string{a.Reason}
+	for _, p := range a.Places {
+		if p.Version == a.Version && p.Reason != "" && p.State != string(hostapi.Failed) {
+			all = append(all, fmt.Sprintf("version %d: %s", p.Version, p.Reason))
+		}
+	}
+	return all
+}
+
+// failure describes the version that has failed, with its last lines if it has run.
+func (a *AppStatus) failure(ctx context.Context, t feature.Terminal) string {
+	if a.Failed.Place == "" {
+		return a.Failed.text(a.Version)
+	}
+	return a.Failed.text(a.Version) + lastLines(ctx, t, a.Name, a.Failed.Place)
+}
+
+// named reports whether an app answers at its name below the fleet's domain. It is true for a fleet without a domain.
+func (a *AppStatus) named() bool { return len(a.Domains) == 0 || a.Domains[0].State == "ready" }
+
+func printRunning(t feature.Terminal, status *AppStatus) error {
+	if t.JSON() {
+		return t.PrintJSON(status)
+	}
+	if status.Reason != "" {
+		t.Note("%s\n", status.Reason)
+	}
+	if len(status.Domains) > 0 && status.Domains[0].State != "ready" {
+		t.Note("It does not answer at https://%s/ yet: %s\n", status.Domains[0].Name,
+			cmp.Or(status.Domains[0].Reason, "its certificate was not issued yet"))
+	}
+	t.Note("What the app writes to its disk is lost with every change of the app, and when a host leaves.\n")
+	return t.PrintText(strings.Join(status.Addresses, "\n") + "\n")
+}
+
+// text describes the version that failed; now is the version that runs.
+func (f *FailedVersion) text(now int) string {
+	return fmt.Sprintf("version %d does not start, so version %d keeps running: %s", f.Version, now, f.Reason)
+}
+
+// lastLines returns the last lines that an app has written, or one copy of it if place is set. It returns "" for callers who may not read
+// them.
+func lastLines(ctx context.Context, t feature.Terminal, name, place string) string {
+	var all AppLines
+	query := url.Values{"limit": {strconv.Itoa(linesOfFault)}}
+	if place != "" {
+		query.Set("place", place)
+	}
+	if t.Get(ctx, appPath(name)+"/logs", query, &all) != nil || len(all.Items) == 0 {
+		return ""
+	}
+	lines := []string{"\nIt wrote:"}
+	for _, l := range all.Items {
+		lines = append(lines, l.Text)
+	}
+	return strings.Join(lines, "\n  ")
+}

@@ -1,0 +1,97 @@
+package apps
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// sealEnvironment is the kind that Secrets.Seal gets for environments. If it changed, existing environments could not be decrypted.
+const sealEnvironment = "app environment"
+
+// variableName matches the names of variables. Java programs have names with dots.
+var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,127}$`)
+
+// environmentFault says what is wrong with variables, "" if nothing is. Names are stored in plain text, and a wrong one may be a part of a
+// secret. So the text never has a wrong name.
+func environmentFault(e map[string]string) string {
+	for _, name := range slices.Sorted(maps.Keys(e)) {
+		value := e[name]
+		switch {
+		case !variableName.MatchString(name) || looksEncoded(name, value):
+			return `has a variable whose name is not one: write NAME=VALUE, with letters, digits and "_" in NAME`
+		case strings.ContainsRune(value, 0):
+			return fmt.Sprintf("has a zero byte in the value of %s", name)
+		case strings.ContainsRune(value, utf8.RuneError): // also finds bytes that are not UTF-8, which JSON turns into this character
+			return fmt.Sprintf("has a value of %s that is not UTF-8; encode it, for example with base64", name)
+		}
+	}
+	return sizeFault(e)
+}
+
+func sizeFault(e map[string]string) string {
+	size := 0
+	for name, value := range e {
+		size += len(name) + len(value) + 6 // quotes, colon and comma
+	}
+	if size > maxEnvironment {
+		return fmt.Sprintf("has %d bytes, at most %d are allowed", size, maxEnvironment)
+	}
+	return ""
+}
+
+// looksEncoded reports whether a variable is really a secret in base64 that was cut at its padding.
+func looksEncoded(name, value string) bool {
+	const shortest = 20
+	return len(name) >= shortest && (value == "" || value == "=") && !strings.ContainsAny(name, "_.") &&
+		name != strings.ToUpper(name) && name != strings.ToLower(name)
+}
+
+// seal replaces the variables that a change of an app has in plain text by its sealed environment.
+func (s *service) seal(a *App) (refused *fsm.Error, err error) {
+	e := a.Environment
+	if e == nil && len(a.Set)+len(a.Unset) == 0 {
+		return nil, nil
+	}
+	if e == nil {
+		if e, err = s.environment(a); err != nil {
+			return nil, err
+		}
+	}
+	merged := map[string]string{}
+	maps.Copy(merged, e)
+	maps.DeleteFunc(merged, func(name, _ string) bool { return slices.Contains(a.Unset, name) })
+	maps.Copy(merged, a.Set)
+	if why := sizeFault(merged); why != "" {
+		return &fsm.Error{Code: fsm.CodeInvalid, Field: "environment", Detail: why}, nil
+	}
+	a.Variables, a.Sealed, a.Environment, a.Set, a.Unset = slices.Sorted(maps.Keys(merged)), nil, nil, nil, nil
+	if len(merged) == 0 {
+		return nil, nil
+	}
+	text, err := json.Marshal(merged)
+	if err == nil {
+		a.Sealed, err = s.node.Secrets.Seal(sealEnvironment, a.ID, text)
+	}
+	return nil, err
+}
+
+// environment decrypts the environment of an app. Only voters have the key.
+func (s *service) environment(a *App) (map[string]string, error) {
+	if len(a.Sealed) == 0 {
+		return nil, nil
+	}
+	text, err := s.node.Secrets.Open(sealEnvironment, a.ID, a.Sealed)
+	if err != nil {
+		return nil, err
+	}
+	var e map[string]string
+	err = json.Unmarshal(text, &e)
+	return e, err
+}

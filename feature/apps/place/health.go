@@ -1,0 +1,225 @@
+package place
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"time"
+
+	"github.com/palisade/palisade/feature/apps/container"
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/image"
+	"github.com/palisade/palisade/feature/apps/tunnel"
+	"github.com/palisade/palisade/internal/loop"
+)
+
+const (
+	pollEvery = 20 * time.Millisecond // until the port is open
+	// patience is how long an app gets to open its port before its state says why it can't be reached.
+	patience = 5 * time.Second
+	// checkEvery is the pause between two requests to a healthy app, and recheckEvery that after a check has failed.
+	checkEvery, recheckEvery = 5 * time.Second, time.Second
+	// slowAfter is how long a request may be unanswered until other copies get the visitors. The copy may only be busy, so it is restarted
+	// only after the app's timeout.
+	slowAfter = 2 * time.Second
+	// warmUpTime is how long an app may answer with errors after it has opened its port, and sickTime how long it may do so later.
+	warmUpTime, sickTime = time.Minute, 10 * time.Second
+)
+
+// health is the state of a running container.
+type health struct {
+	state  hostapi.State // Starting until a check has passed
+	sick   bool          // the last check has failed, after one had passed
+	reason string
+}
+
+// check is a way to find out whether an app works.
+type check struct {
+	run func(context.Context) error
+	// every is the pause after a check has passed, and timeout the limit of one check.
+	every, timeout time.Duration
+	// slow is the time after which a check that still runs makes the app sick; 0: never.
+	slow time.Duration
+	// An app is restarted if it has failed all checks for warmUp since it opened its port, or for sickFor since it passed one.
+	warmUp, sickFor time.Duration
+}
+
+// checker checks the health of one container.
+type checker struct {
+	listening func() error
+	check     func() check // by the present orders
+}
+
+func newChecker(wanted func() *Back, c *container.Container, link *tunnel.Tunnel) checker {
+	port := wanted().Port
+	listening := func() error { return c.Listening(port) }
+	return checker{listening: listening, check: func() check {
+		switch want := wanted(); {
+		case want.Health == "" || want.Health == hostapi.HealthPort || len(want.Addresses) == 0:
+			// An app that has no other check is not restarted, because it may close its port on purpose.
+			const never = 1<<63 - 1
+			return check{run: func(context.Context) error { return listening() }, every: checkEvery, timeout: time.Minute, warmUp: never, sickFor: never}
+		case want.Health == hostapi.HealthAuto && want.Config.Health != nil:
+			return commandCheck(want.Config.Health, c)
+		default:
+			return requestCheck(want, link.Dial)
+		}
+	}}
+}
+
+// commandCheck runs the HEALTHCHECK of an image, with Docker's defaults.
+func commandCheck(h *image.HealthCheck, c *container.Container) check {
+	const usual, retries = 30 * time.Second, 3
+	every := max(time.Second, cmp.Or(h.Interval, usual))
+	sickFor := every * time.Duration(min(max(cmp.Or(h.Retries, retries), 1), 100))
+	return check{
+		every: every, timeout: max(time.Second, cmp.Or(h.Timeout, usual)), warmUp: max(h.StartPeriod+sickFor, sickTime), sickFor: sickFor,
+		run: func(ctx context.Context) error {
+			if err := c.Exec(ctx, h.Args); err != nil {
+				return fmt.Errorf("the image's HEALTHCHECK fails: %w", err)
+			}
+			return nil
+		},
+	}
+}
+
+// requestCheck requests a path from the app. The path of HealthAuto may well not exist, so only a server error fails that check.
+func requestCheck(want *Back, dial func(context.Context, netip.AddrPort) (net.Conn, error)) check {
+	path, firstError := want.Health, http.StatusBadRequest
+	if path == hostapi.HealthAuto {
+		path, firstError = "/", http.StatusInternalServerError
+	}
+	timeout := hostapi.TimeoutOf(want.Timeout)
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return dial(ctx, netip.AddrPortFrom(want.Addresses[0].Addr(), want.Port))
+	}}
+	request := func(ctx context.Context) error {
+		r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost"+path, http.NoBody)
+		if err != nil {
+			return err
+		}
+		r.Header.Set("User-Agent", "palisade-health")
+		answer, err := transport.RoundTrip(r)
+		switch {
+		case errors.Is(err, context.DeadlineExceeded):
+			return fmt.Errorf("the app has not answered GET %s within %v", path, timeout)
+		case err != nil:
+			return fmt.Errorf("the app does not answer GET %s: %w", path, err)
+		}
+		defer answer.Body.Close()
+		if answer.ContentLength > 0 { // some servers log an error if nobody reads their answer
+			_, _ = io.CopyN(io.Discard, answer.Body, min(answer.ContentLength, 1<<20))
+		}
+		if answer.StatusCode >= firstError {
+			return fmt.Errorf("the app answers GET %s with the status %d", path, answer.StatusCode)
+		}
+		return nil
+	}
+	return check{run: request, every: checkEvery, timeout: timeout, slow: slowAfter, warmUp: warmUpTime, sickFor: sickTime}
+}
+
+// run sends the app's health to results until ctx ends. It returns an error when the app must be restarted.
+func (k checker) run(ctx context.Context, results chan<- health) error {
+	send := func(h health) {
+		select {
+		case results <- h:
+		case <-ctx.Done():
+		}
+	}
+	for began := time.Now(); ; {
+		err, pause := k.listening(), pollEvery
+		if err == nil {
+			break
+		}
+		if time.Since(began) > patience {
+			send(health{state: hostapi.Starting, reason: err.Error()})
+			pause = recheckEvery
+		}
+		if !loop.Sleep(ctx, pause) {
+			return nil
+		}
+	}
+	state, failing := hostapi.Starting, time.Time{}
+	for {
+		c, began := k.check(), time.Now()
+		err := c.once(ctx, func() {
+			send(health{state: state, sick: state == hostapi.Running, reason: "the app is slow to answer its health check"})
+		})
+		pause, limit := c.every, c.sickFor
+		if state == hostapi.Starting {
+			limit = c.warmUp
+		}
+		switch failing = cmp.Or(failing, began); {
+		case ctx.Err() != nil:
+			return nil
+		case err == nil:
+			state, failing = hostapi.Running, time.Time{}
+			send(health{state: state})
+		case time.Since(failing) >= limit:
+			return err
+		default:
+			send(health{state: state, sick: state == hostapi.Running, reason: err.Error()})
+			pause = min(recheckEvery, pollEvery+time.Since(failing)/2)
+		}
+		if !loop.Sleep(ctx, pause) {
+			return nil
+		}
+	}
+}
+
+// once runs the check, and calls slow if that takes long.
+func (c *check) once(ctx context.Context, slow func()) error {
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+	if c.slow == 0 {
+		return c.run(ctx)
+	}
+	result := make(chan error, 1)
+	go func() { result <- c.run(ctx) }()
+	select {
+	case err := <-result:
+		return err
+	case <-time.After(c.slow):
+		slow()
+		return <-result
+	}
+}
+
+// notReadySign tells fronts that a container should get no requests, see hostapi.NotReadyPort.
+type notReadySign struct {
+	link     *tunnel.Tunnel
+	address  netip.AddrPort
+	log      *slog.Logger
+	listener net.Listener // nil while the sign is not shown
+	failed   bool         // an error was logged
+}
+
+func (s *notReadySign) show(shown bool) {
+	if !shown && s.listener != nil {
+		_ = s.listener.Close()
+		s.listener = nil
+	}
+	if !shown || s.listener != nil {
+		return
+	}
+	l, err := s.link.Listen(s.address)
+	if err != nil {
+		if !s.failed {
+			s.log.Warn("fronts can't see that the app is not ready", "err", err)
+		}
+		s.failed = true
+		return
+	}
+	s.listener = l
+	go func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			_ = c.Close()
+		}
+	}()
+}

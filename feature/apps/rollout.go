@@ -1,0 +1,223 @@
+package apps
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/hostapi"
+)
+
+// side brings the fronts or the backs of an app closer to what is wanted.
+func (p *plan) side(a *App, front bool) {
+	want := a.Backs
+	if front {
+		want = p.frontsOf(a)
+	}
+	good, old := p.sort(a, front, want)
+	if !front {
+		p.noteCrashes(a, good)
+		if why := p.tooLarge(a, good); why != "" {
+			p.noRoom[a.ID] = why
+			p.explain(a, fmt.Sprintf("0 of %d backs: %s", want, why))
+			return
+		}
+	}
+	ready := p.promote(a, good)
+	for len(good) < want {
+		h, why := p.choose(a, front, good, p.left)
+		if h == nil {
+			p.explain(a, fmt.Sprintf("%d of %d %ss: %s", len(good), want, roleOf(front), why))
+			if ready && !front {
+				p.makeRoom(a, good, old)
+			}
+			return
+		}
+		place, err := p.place(a, h, front)
+		if err != nil {
+			p.explain(a, err.Error())
+			return
+		}
+		good, ready = append(good, place), false
+	}
+	if ready {
+		p.retire(a, old)
+	}
+}
+
+// sort divides the fronts or backs of an app into at most want that stay, and those that are to be replaced.
+func (p *plan) sort(a *App, front bool, want int) (good, old []*Place) {
+	for _, place := range p.ofApp[a.ID] {
+		if place.Front != front {
+			continue
+		}
+		h := p.hosts[place.Host]
+		usable := h != nil && h.State == ready && !p.lost(h.ID) && !p.pausedByOwner(place) && !p.failsAlone(place)
+		switch {
+		case place.Trial && place.Version != a.Version: // its version was given up, and it has no visitors
+			p.remove(a.ID, place)
+		case usable && place.Drain.IsZero() && (front || place.Version == a.Version):
+			good = append(good, place)
+		default:
+			old = append(old, place)
+		}
+	}
+	slices.SortFunc(good, func(x, y *Place) int {
+		return cmp.Or(-compareBool(p.runs(x), p.runs(y)), x.Made.Compare(y.Made), cmp.Compare(x.ID, y.ID))
+	})
+	if len(good) > want {
+		good, old = good[:want], append(old, good[want:]...)
+	}
+	return good, old
+}
+
+// promote ends the trial of copies that have proven themselves. It reports whether all of these places can replace others.
+func (p *plan) promote(a *App, good []*Place) (all bool) {
+	all = true
+	for _, place := range good {
+		switch {
+		case place.Front:
+			all = all && p.runs(place)
+		case !p.proven(a, place):
+			all = false
+		case place.Trial:
+			changed := *place
+			changed.Trial, all = false, false // the next plan sees it
+			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindPlace, place.ID, changed, place.revision))
+		}
+	}
+	return all
+}
+
+// proven reports whether a copy works. If it is to take the visitors of another version, it must have worked for some time: many apps
+// start and crash a moment later.
+func (p *plan) proven(a *App, place *Place) bool {
+	if !p.works(place) || !p.reached(place) {
+		return false
+	}
+	replaces := slices.ContainsFunc(p.serving(a), func(other *Place) bool { return other.Version != a.Version })
+	released := p.releases[a.ID] != nil && p.releases[a.ID].Version == a.Version
+	return !replaces || released || p.now.Sub(p.contacts[place.Host].Since[place.ID]) >= stableAfter
+}
+
+// works reports whether a place runs and is healthy, as its host says.
+func (p *plan) works(place *Place) bool { return p.runs(place) && !p.lastReport(place).Sick }
+
+// reached reports whether a back can be reached, as far as the fronts of its app say: one of them does, or none reports on backs.
+func (p *plan) reached(b *Place) bool {
+	reported := false
+	for _, f := range p.ofApp[b.App] {
+		if !f.Front || !p.runs(f) {
+			continue
+		}
+		seen := p.lastReport(f).Backs
+		if slices.ContainsFunc(seen, func(s hostapi.BackState) bool { return s.ID == b.ID && s.Up }) {
+			return true
+		}
+		reported = reported || len(seen) > 0
+	}
+	return !reported
+}
+
+// serving returns the copies of an app that run and get visitors.
+func (p *plan) serving(a *App) []*Place {
+	return slices.DeleteFunc(slices.Clone(p.ofApp[a.ID]), func(place *Place) bool {
+		return place.Front || place.Trial || !place.Drain.IsZero() || !p.runs(place)
+	})
+}
+
+func (p *plan) noteCrashes(a *App, copies []*Place) {
+	for _, place := range copies {
+		if report := p.lastReport(place); report.Crashes >= crashing && !place.Trial && p.heard(place.Host) {
+			p.crashes[a.ID] = report.Crash
+		}
+	}
+}
+
+// tooLarge says why a version that has no copy yet must not begin to replace the old one, "" if it may. It must fit on as many hosts as
+// the old one serves on, once the old one has made room.
+func (p *plan) tooLarge(a *App, good []*Place) string {
+	need := min(a.Backs, len(p.serving(a)))
+	if r := p.releases[a.ID]; len(good) > 0 || r != nil && r.Version == a.Version {
+		return ""
+	}
+	for possible := []*Place(nil); len(possible) < need; {
+		h, why := p.choose(a, false, possible, p.leftWithout(a))
+		if h == nil {
+			return fmt.Sprintf("it fits on %d hosts, and needs %d: %s", len(possible), need, why)
+		}
+		possible = append(possible, &Place{Host: h.ID})
+	}
+	return ""
+}
+
+// leftWithout returns a function like left, for which the copies of an app's other versions have ended.
+func (p *plan) leftWithout(a *App) func(*Host) hostapi.Offer {
+	return func(h *Host) hostapi.Offer {
+		return offerLeft(h, slices.DeleteFunc(slices.Clone(p.onHost[h.ID]), func(place *Place) bool {
+			return place.App == a.ID && place.Version != a.Version
+		}))
+	}
+}
+
+// makeRoom is called if no host has room for another copy of the new version. It ends one old copy whose host would have room then. The
+// last one that works ends only if the user has said so. If there is no such host, the new version has all that it can get, and replaces
+// the old one.
+func (p *plan) makeRoom(a *App, good, old []*Place) {
+	old = slices.DeleteFunc(slices.Clone(old), func(place *Place) bool { return place.Version == a.Version || !p.heard(place.Host) })
+	inTheWay := slices.DeleteFunc(slices.Clone(old), func(place *Place) bool {
+		h := p.hosts[place.Host]
+		return h == nil || p.unfit(a, h, good) != "" || p.lacks(h, p.leftWithout(a)(h), a) != ""
+	})
+	if len(inTheWay) == 0 {
+		if len(good) > 0 {
+			p.retire(a, old)
+		} else {
+			p.noRoom[a.ID] = p.reasons[a.ID]
+		}
+		return
+	}
+	// A copy that drains already comes first, then one that does not work.
+	first := slices.MinFunc(inTheWay, func(x, y *Place) int {
+		return cmp.Or(y.Drain.Compare(x.Drain), compareBool(p.works(x), p.works(y)), cmp.Compare(x.ID, y.ID))
+	})
+	others := slices.ContainsFunc(p.serving(a), func(place *Place) bool { return place != first && p.works(place) })
+	if !others && first.Drain.IsZero() && p.runs(first) && !a.StopFirst {
+		p.noRoom[a.ID] = "no host has room for it beside the last copy of the old one; --stop-first ends that copy first"
+		return
+	}
+	p.retire(a, []*Place{first})
+}
+
+// retire ends places that others have replaced. Before a running back ends, it gets no new requests, and has the app's timeout to finish
+// those that it has.
+func (p *plan) retire(a *App, old []*Place) {
+	for _, place := range old {
+		drained := p.now.Sub(place.Drain)
+		switch {
+		case place.Front || !p.heard(place.Host) || p.lastReport(place).State != hostapi.Running:
+			p.remove(a.ID, place)
+		case place.Drain.IsZero():
+			changed := *place
+			changed.Drain = p.now
+			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindPlace, place.ID, changed, place.revision))
+		case drained > max(drainAtLeast, hostapi.TimeoutOf(a.Timeout)) || drained > drainAtLeast && p.idle(a, place):
+			p.remove(a.ID, place)
+		}
+	}
+}
+
+// idle reports whether all fronts say that a back has no request left.
+func (p *plan) idle(a *App, b *Place) bool {
+	for _, f := range p.ofApp[a.ID] {
+		if !f.Front || !p.heard(f.Host) {
+			continue
+		}
+		seen := p.contacts[f.Host].Places[f.ID].Backs
+		if i := slices.IndexFunc(seen, func(s hostapi.BackState) bool { return s.ID == b.ID }); i < 0 || seen[i].Open > 0 {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,43 @@
+package apps
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// services implements httpapi.Services.Of.
+func (s *service) services(account string) (all []wire.AccountService) {
+	c := s.keeper.now()
+	apps := c.ofAccount[account]
+	if account == "" {
+		apps = slices.Collect(maps.Values(c.apps))
+	}
+	for _, a := range apps {
+		all = append(all, wire.AccountService{Kind: kindApp, Name: a.ID, Account: a.Account, Hosts: c.names(a)})
+	}
+	return all
+}
+
+// describeChange implements httpapi.Services.Change.
+func describeChange(before, after string) (event httpapi.ServiceEvent, account string) {
+	old, existed := feature.ReadObject[App](&fsm.Object{Data: before})
+	a, exists := feature.ReadObject[App](&fsm.Object{Data: after})
+	switch {
+	case !exists:
+		return httpapi.ServiceEnded, old.Account
+	case !existed:
+		return httpapi.ServiceBegan, a.Account
+	case a.Account != old.Account:
+		return httpapi.ServiceTransferred, a.Account
+	case a.Failed != nil && a.Failed.Version == old.Version:
+		return httpapi.ServiceChangeFailed, a.Account
+	case a.Version != old.Version:
+		return httpapi.ServiceChanged, a.Account
+	}
+	return "", a.Account
+}

@@ -1,0 +1,25 @@
+package tunnel
+
+import (
+	"context"
+	"net"
+	"net/netip"
+)
+
+// Dial makes a TCP connection from the network namespace of the tunnel.
+func (t *Tunnel) Dial(ctx context.Context, to netip.AddrPort) (c net.Conn, err error) {
+	err = within(t.namespace, func() (err error) {
+		c, err = (&net.Dialer{}).DialContext(ctx, "tcp", to.String())
+		return err
+	})
+	return c, err
+}
+
+// Listen opens a TCP port in the network namespace of the tunnel.
+func (t *Tunnel) Listen(at netip.AddrPort) (l net.Listener, err error) {
+	err = within(t.namespace, func() (err error) {
+		l, err = (&net.ListenConfig{}).Listen(context.Background(), "tcp", at.String())
+		return err
+	})
+	return l, err
+}
