@@ -20,6 +20,7 @@
   {#if impact.count_vms > 0}
     <p class="small">{#each impact.vms.slice(0, 8) as v, i (v)}{i ? ', ' : ''}<Name text={impact.names?.[i] ?? v} max={30} />{/each}{#if impact.count_vms > 8}{' '}{t().impact.more(n(impact.count_vms - 8))}{/if}{#if impact.nodes.length}{' '}<span class="muted">{t().impact.on} {impact.nodes.slice(0, 5).join(', ')}{impact.nodes.length > 5 ? ' …' : ''}</span>{/if}</p>
   {:else if !target.list}<p class="small muted">{t().impact.noVMs}</p>{/if}
+  {#if impact.services?.length}<p class="small" data-services>{t().impact.services} <Name text={impact.services.map((s) => s.name).join(', ')} max={200} /></p>{/if}
   <p class="small muted">{t().impact.everywhere(fleet.members.length)}</p>
   <Protected {impact} />
   {#if impact.overlaps.length}

@@ -3,6 +3,7 @@
   import { t } from '../lib/i18n.svelte';
   import { href, router } from '../lib/router.svelte';
   import { hasSeveral, hitsIn, namedIn } from '../lib/choices';
+  import { serviceHref } from '../lib/services';
   import { find, hitIcons, type Hit } from '../lib/find';
   import { commandsFor, type Command } from '../lib/palette';
   import { fleet } from '../lib/state.svelte';
@@ -89,6 +90,7 @@
       case 'node': return href('nodes', h.id);
       case 'list': return href('lists', h.id);
       case 'account': return href('accounts', h.id);
+      case 'service': return serviceHref(h.service ?? '', h.id);
       case 'past': return h.id ? href('accounts', h.id) : href('vms') + '?search=' + encodeURIComponent(h.name);
       case 'block': return href('blacklist', h.id);
       default: return '/blacklist?state=all&search=' + encodeURIComponent(h.id);

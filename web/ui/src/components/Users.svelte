@@ -26,7 +26,7 @@
   async function save() {
     const u = edit?.user;
     const body = { ...(!u || u.scope !== scope ? { scope } : {}), ...(password ? { password } : {}), ...(change ? { change_password: true } : {}) };
-    await send('PUT', path('users', u ? u.name : name.trim()), body, u ? { revision: u.revision } : {});
+    await send('PUT', path('users', u ? u.name : name.trim()), body, u ? { revision: u.revision } : { create: true });
     list.soon();
   }
 </script>

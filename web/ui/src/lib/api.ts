@@ -35,6 +35,8 @@ export interface RequestOptions {
   contentType?: string;
   /** The revision that the object must have (If-Match). 0, the revision of an object that was never set, makes no condition. */
   revision?: number;
+  /** Only create: the request is refused if the object exists (If-None-Match). */
+  create?: boolean;
   /** Idempotency key: requests with the same key take effect only once. */
   key?: string;
   signal?: AbortSignal;
@@ -78,6 +80,14 @@ function url(p: string, query: RequestOptions['query']): string {
   return s ? `${p}?${s}` : p;
 }
 
+function headersOf(o: RequestOptions): Record<string, string> {
+  const headers: Record<string, string> = { 'Palisade-CSRF': '1' };
+  if (o.revision) headers['If-Match'] = `"${o.revision}"`;
+  if (o.create) headers['If-None-Match'] = '*';
+  if (o.key) headers['Idempotency-Key'] = o.key;
+  return headers;
+}
+
 /** Sends one request. Throws ApiError, and nothing else. Ends at the latest after timeoutMs (15 s). */
 async function request<T>(p: string, o: RequestOptions = {}): Promise<T> {
   return (await answer<T>(p, o)).data;
@@ -91,7 +101,7 @@ export async function answer<T>(p: string, o: RequestOptions = {}): Promise<{ da
   o.signal?.addEventListener('abort', abort);
   if (o.signal?.aborted) abort();
   try {
-    const headers: Record<string, string> = { 'Palisade-CSRF': '1', ...attendance() };
+    const headers: Record<string, string> = { ...headersOf(o), ...attendance() };
     let body: BodyInit | undefined;
     if (o.body !== undefined) {
       if (typeof o.body === 'string' || o.body instanceof Blob) {
@@ -102,8 +112,6 @@ export async function answer<T>(p: string, o: RequestOptions = {}): Promise<{ da
         headers['Content-Type'] = o.contentType ?? 'application/json';
       }
     }
-    if (o.revision) headers['If-Match'] = `"${o.revision}"`;
-    if (o.key) headers['Idempotency-Key'] = o.key;
     const init: RequestInit = { method: o.method ?? 'GET', headers, signal: ctl.signal, credentials: 'same-origin', cache: 'no-store' };
     if (body !== undefined) init.body = body;
     const res = await fetch(url(p, o.query), init);
@@ -162,10 +170,8 @@ export function upload<T>(p: string, body: Blob, o: RequestOptions, progress: (s
     const x = new XMLHttpRequest();
     x.open(method, url(p, o.query));
     x.timeout = o.timeoutMs ?? 300_000;
-    x.setRequestHeader('Palisade-CSRF', '1');
+    for (const [name, value] of Object.entries(headersOf(o))) x.setRequestHeader(name, value);
     x.setRequestHeader('Content-Type', o.contentType ?? 'text/plain');
-    if (o.revision) x.setRequestHeader('If-Match', `"${o.revision}"`);
-    if (o.key) x.setRequestHeader('Idempotency-Key', o.key);
     x.upload.onprogress = (e) => e.lengthComputable && progress(e.loaded / e.total);
     x.onerror = () => fail(new ApiError('unreachable', ''));
     x.ontimeout = () => fail(new ApiError('timeout', ''));

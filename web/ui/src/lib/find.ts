@@ -6,7 +6,7 @@ import type { SearchResult, Target, Tenancy, VM } from './types';
 import { addressAt } from './when';
 
 /** The icon of each kind of hit. */
-export const hitIcons = { vm: 'vms', prefix: 'globe', account: 'user', list: 'list', node: 'nodes', block: 'ban', past: 'clock' } as const;
+export const hitIcons = { vm: 'vms', prefix: 'globe', account: 'user', list: 'list', node: 'nodes', block: 'ban', past: 'clock', service: 'globe' } as const;
 
 /** A hit of a search. */
 export interface Hit {
@@ -18,6 +18,8 @@ export interface Hit {
   held: boolean;
   /** Of a VM. */
   addresses?: string[];
+  /** The kind of a service. */
+  service?: string;
 }
 
 function vmHit(v: VM): Hit {
@@ -40,7 +42,7 @@ async function findOwners(address: string, at: Date, signal?: AbortSignal): Prom
   return [{ kind: 'prefix', id: address, name: address, hint: known ? t().past.nobodyThen : t().past.unknownThen, held: false }];
 }
 
-/** Finds VMs, addresses, nodes, lists, accounts and blocks by any part of their names. Objects whose id is exactly the text come first. */
+/** Finds VMs, addresses, nodes, lists, accounts, apps and blocks by any part of their names. Objects whose id is exactly the text come first. */
 export async function find(q: string, signal?: AbortSignal): Promise<Hit[]> {
   const then = addressAt(q);
   if (then) return findOwners(then.address, then.at, signal);
@@ -50,6 +52,7 @@ export async function find(q: string, signal?: AbortSignal): Promise<Hit[]> {
     ...r.addresses.map((a): Hit => ({ kind: 'prefix', id: a.prefix, name: short(a.prefix), hint: a.vms.join(', '), held: a.blocks.length > 0 })),
     ...r.addresses.flatMap((a) => (a.had ?? []).map(pastHit)),
     ...r.accounts.map((a): Hit => ({ kind: 'account', id: a.id, name: a.id, hint: t().map.vms(String(a.vms)), held: false })),
+    ...(r.services ?? []).map((s): Hit => ({ kind: 'service', service: s.kind, id: s.name, name: s.name, hint: [s.hosts?.[0], s.account].filter(Boolean).join(' · '), held: false })),
     ...r.lists.map((l): Hit => ({ kind: 'list', id: l.name, name: l.name, hint: '', held: false })),
     ...r.nodes.map((n): Hit => ({ kind: 'node', id: n.id, name: n.name || n.id, hint: n.name && n.name !== n.id ? n.id : '', held: false })),
     ...r.blocks.map((b): Hit => ({ kind: 'block', id: b.id, name: b.id, hint: [nameOf(b), b.reason].join(' · '), held: b.state === 'active' })),

@@ -2,7 +2,7 @@ import type { FleetEvent } from './types';
 
 /** Kinds of records that features keep for themselves. Their changes follow from other events, and their ids mean nothing to people. */
 const bookkeeping = new Set([
-  'link', 'home', 'home_offer', 'network', 'admin_address', 'notify-progress', 'notify-problems', 'app_place', 'app_host_key', 'app_release', 'app_usage', 'sync', 'sync-lines',
+  'link', 'home', 'home_offer', 'network', 'admin_address', 'notify-progress', 'notify-problems', 'app_place', 'app_host_key', 'app_release', 'app_version', 'app_usage', 'sync', 'sync-lines',
 ]);
 
 /** Removes events about bookkeeping, and about records that have changed again since. An incident, for example, changes every few seconds. */

@@ -1,6 +1,7 @@
 import { t } from './i18n.svelte';
 import type { IconName } from './icons';
 import { visible } from './text';
+import type { Setup } from './types';
 import type { ListedMessage, NamedGateway, NamedRecipient, NamedRule } from './types';
 
 /** Delivers e-mail or SMS. */
@@ -39,3 +40,12 @@ export function eventName(event: string): string {
 
 /** The parts of a text that is separated by commas or spaces. */
 export const words = (text: string) => text.split(/[\s,]+/).filter(Boolean);
+
+/** Returns a name that no gateway, recipient or rule has yet: the wanted one, with a number if necessary. */
+export function freeName(setup: Setup, wanted: string): string {
+  const taken = [...setup.gateways, ...setup.recipients, ...setup.rules].map((r) => r.id);
+  for (let i = 1; ; i++) {
+    const name = i === 1 ? wanted : `${wanted}-${i}`;
+    if (!taken.includes(name)) return name;
+  }
+}

@@ -11,11 +11,18 @@ export interface components {
             note: string;
             other_reasons?: boolean;
             revision: number;
+            services?: components["schemas"]["AccountService"][] | null;
             vms: number;
         };
         AccountRequest: {
             do_not_block_until?: string;
             note?: string;
+        };
+        AccountService: {
+            account?: string;
+            hosts?: string[] | null;
+            kind: string;
+            name: string;
         };
         AddedStep: {
             help: string;
@@ -64,35 +71,61 @@ export interface components {
                 [key: string]: string;
             };
             fronts?: number;
+            health?: string;
             image?: string;
             listen?: number;
             memory?: number;
             port?: number;
+            set_variables?: {
+                [key: string]: string;
+            };
+            stop_first?: boolean;
+            timeout?: number;
+            unset_variables?: string[] | null;
+        };
+        AppRollback: {
+            stop_first?: boolean;
+            version?: number;
         };
         AppStatus: {
             account?: string;
             addresses: string[];
             backs: number;
             domains?: components["schemas"]["AppDomain"][] | null;
+            earlier_versions?: components["schemas"]["AppVersion"][] | null;
             failed?: components["schemas"]["FailedVersion"];
             fronts: number;
+            health: string;
             image: string;
             limits: components["schemas"]["Limits"];
             name: string;
             places: components["schemas"]["AppPlace"][];
             port: number;
             reason?: string;
+            serving: number[];
             /** @enum {string} */
             state: "starting" | "running" | "failed" | "blocked";
+            timeout: number;
             usage?: components["schemas"]["Usage"];
             variables?: string[] | null;
             version: number;
+        };
+        AppTransfer: {
+            account: string;
+            environment?: {
+                [key: string]: string;
+            };
         };
         AppUsage: {
             app: string;
             core_hours: number;
             memory_gib_hours: number;
             sent: number;
+        };
+        AppVersion: {
+            image: string;
+            since?: string;
+            version: number;
         };
         Assignments: {
             backs?: components["schemas"]["Back"][] | null;
@@ -152,10 +185,13 @@ export interface components {
             dns: string;
             environment?: string;
             fronts: components["schemas"]["FrontPeer"][] | null;
+            health?: string;
             id: string;
             image: components["schemas"]["Image"];
             limits: components["schemas"]["Limits"];
             port: number;
+            suspended?: boolean;
+            timeout?: number;
         };
         BackPeer: {
             addresses: string[] | null;
@@ -165,6 +201,7 @@ export interface components {
             port: number;
         };
         BackState: {
+            drain?: boolean;
             id: string;
             open: number;
             sent: number;
@@ -557,6 +594,7 @@ export interface components {
             blocks: components["schemas"]["Block"][];
             lists: components["schemas"]["FoundList"][];
             nodes: components["schemas"]["FoundNode"][];
+            services?: components["schemas"]["AccountService"][] | null;
             vms: components["schemas"]["VM"][];
         };
         FoundAccount: {
@@ -588,6 +626,8 @@ export interface components {
             id: string;
             listen: string;
             names?: string[] | null;
+            suspended?: components["schemas"]["Suspension"];
+            timeout?: number;
             tunnel: number;
         };
         FrontPeer: {
@@ -657,6 +697,7 @@ export interface components {
         Image: {
             digest: string;
             size: number;
+            unpacked?: number;
         };
         Impact: {
             addresses: number;
@@ -666,6 +707,7 @@ export interface components {
             names?: string[];
             nodes: string[];
             overlaps: components["schemas"]["Block"][];
+            services?: components["schemas"]["AccountService"][] | null;
             vms: string[];
         };
         Incident: {
@@ -943,6 +985,8 @@ export interface components {
             at: string;
             before?: string;
             block?: string;
+            /** @enum {string} */
+            event?: "began" | "changed" | "change_failed" | "transferred" | "ended";
             from?: string;
             id: string;
             incident?: string;
@@ -956,7 +1000,7 @@ export interface components {
             target?: components["schemas"]["Target"];
             text?: string;
             /** @enum {string} */
-            type: "incident_began" | "incident_ended" | "block_set" | "block_agreed" | "block_started" | "block_changed" | "block_lifted" | "block_ended" | "vm_new" | "vm_moved" | "vm_lost" | "vm_gone" | "problem" | "login" | "policy" | "second_address" | "dns" | "takeover";
+            type: "incident_began" | "incident_ended" | "block_set" | "block_agreed" | "block_started" | "block_changed" | "block_lifted" | "block_ended" | "vm_new" | "vm_moved" | "vm_lost" | "vm_gone" | "problem" | "login" | "policy" | "second_address" | "dns" | "takeover" | "service";
             vm?: string;
         };
         Move: {
@@ -1338,12 +1382,16 @@ export interface components {
         };
         Place: {
             backs?: components["schemas"]["BackState"][] | null;
+            crash?: string;
+            crashes?: number;
             domains?: components["schemas"]["DomainState"][] | null;
             id: string;
             key: string;
             log?: components["schemas"]["Line"][] | null;
             reason?: string;
+            sick?: boolean;
             state: string;
+            suspended?: boolean;
             used: components["schemas"]["Used"];
         };
         Policies: {
@@ -1694,6 +1742,11 @@ export interface components {
         Successors: {
             follow: ("name" | "mac" | "address")[];
             items: components["schemas"]["Successor"][];
+        };
+        Suspension: {
+            link?: string;
+            text?: string;
+            title?: string;
         };
         SynProxy: {
             node: string;
@@ -2078,7 +2131,8 @@ export const listedRecipeKindValues: ReadonlyArray<FlattenedDeepRequired<compone
 export const listedRecipeRate_unitValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedRecipe"]["rate_unit"]> = ["mbit", "kbit", "pps"];
 export const logLineFromValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["LogLine"]["from"]> = ["kernel", "agent"];
 export const migrationPhaseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Migration"]["phase"]> = ["arming", "armed", "live", "settled", "aborted"];
-export const momentTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["type"]> = ["incident_began", "incident_ended", "block_set", "block_agreed", "block_started", "block_changed", "block_lifted", "block_ended", "vm_new", "vm_moved", "vm_lost", "vm_gone", "problem", "login", "policy", "second_address", "dns", "takeover"];
+export const momentEventValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["event"]> = ["began", "changed", "change_failed", "transferred", "ended"];
+export const momentTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["type"]> = ["incident_began", "incident_ended", "block_set", "block_agreed", "block_started", "block_changed", "block_lifted", "block_ended", "vm_new", "vm_moved", "vm_lost", "vm_gone", "problem", "login", "policy", "second_address", "dns", "takeover", "service"];
 export const moveStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Move"]["state"]> = ["asked", "migrating", "done", "failed"];
 export const movePhasePhaseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["MovePhase"]["phase"]> = ["arming", "armed", "live", "settled", "aborted"];
 export const namedPolicyModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NamedPolicy"]["mode"]> = ["tell", "propose", "act"];
@@ -2132,6 +2186,7 @@ export const whoamiSetupValues: ReadonlyArray<FlattenedDeepRequired<components>[
 export type operations = Record<string, never>;
 export type Account = components["schemas"]["Account"];
 export type AccountRequest = components["schemas"]["AccountRequest"];
+export type AccountService = components["schemas"]["AccountService"];
 export type AddedStep = components["schemas"]["AddedStep"];
 export type Answers = components["schemas"]["Answers"];
 export type AppDomain = components["schemas"]["AppDomain"];
@@ -2140,8 +2195,11 @@ export type AppLines = components["schemas"]["AppLines"];
 export type AppList = components["schemas"]["AppList"];
 export type AppPlace = components["schemas"]["AppPlace"];
 export type AppRequest = components["schemas"]["AppRequest"];
+export type AppRollback = components["schemas"]["AppRollback"];
 export type AppStatus = components["schemas"]["AppStatus"];
+export type AppTransfer = components["schemas"]["AppTransfer"];
 export type AppUsage = components["schemas"]["AppUsage"];
+export type AppVersion = components["schemas"]["AppVersion"];
 export type Assignments = components["schemas"]["Assignments"];
 export type AuditCheck = components["schemas"]["AuditCheck"];
 export type AuditGap = components["schemas"]["AuditGap"];
@@ -2342,6 +2400,7 @@ export type StillBlocked = components["schemas"]["StillBlocked"];
 export type StoredImage = components["schemas"]["StoredImage"];
 export type Successor = components["schemas"]["Successor"];
 export type Successors = components["schemas"]["Successors"];
+export type Suspension = components["schemas"]["Suspension"];
 export type SynProxy = components["schemas"]["SynProxy"];
 export type SyncResult = components["schemas"]["SyncResult"];
 export type Target = components["schemas"]["Target"];

@@ -1,5 +1,5 @@
 <script lang="ts">
-  // One account: its VMs, its blocks, and until when it can't be blocked for the reason unpaid.
+  // One account: its VMs, apps and blocks, and until when it can't be blocked for the reason unpaid.
   import BlockState from '../components/BlockState.svelte';
   import Do from '../components/Do.svelte';
   import Icon from '../components/Icon.svelte';
@@ -11,6 +11,7 @@
   import Time from '../components/Time.svelte';
   import Ask from '../components/Ask.svelte';
   import { ApiError, get, path, send } from '../lib/api';
+  import { serviceHref } from '../lib/services';
   import { t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
   import { later } from '../lib/later';
@@ -69,6 +70,10 @@
     <section class="panel"><header><h2>{t().nav.vms} <span class="badge num">{vms.total ?? vms.items.length}{vms.next && vms.total === undefined ? '+' : ''}</span></h2><a class="small" href="/vms?owner={encodeURIComponent(id)}">{t().common.all}</a></header>
       {#if vms.items.length}<ul>{#each vms.items as v (v.id)}<li class="row"><a class="grow" href={href('vms', v.id)}><Name text={v.name || v.id} /></a>{#if v.blocked}<span class="badge blocked"><Icon name="ban" />{v.blocks.length || ''}</span>{/if}<span class="badge">{t().vmStates[v.state]}</span><Name text={v.node} max={24} /></li>{/each}</ul>
       {:else}<p class="muted body">{t().accounts.noVMs}</p>{/if}</section>
+    {#if a?.services?.length}
+      <section class="panel"><header><h2>{t().accounts.services} <span class="badge num">{a.services.length}</span></h2></header>
+        <ul>{#each a.services as s (s.kind + s.name)}<li class="row"><a class="grow" href={serviceHref(s.kind, s.name)}><Name text={s.name} /></a><span class="muted small"><Name text={s.hosts?.join(', ') ?? ''} max={80} /></span></li>{/each}</ul></section>
+    {/if}
     {#if fleet.sees('viewer')}<Later load={later.moments} account={id} />{/if}
     {#if edit}
       <Ask title={t().common.edit} word={t().common.save} scope={fleet.blockScope} run={save} onclose={() => (edit = false)}>

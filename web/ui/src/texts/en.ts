@@ -164,7 +164,7 @@ export const en = {
   },
   impact: {
     vms: (n: number) => plural(n, 'VM', 'VMs'), nodes: (n: number) => plural(n, 'node', 'nodes'), addresses: (n: number) => plural(n, 'address', 'addresses'), on: 'on', more: (n: string) => `and ${n} more`,
-    noVMs: 'No VM of the fleet is touched.', everywhere: (n: number) => `Takes effect on ${n === 1 ? 'the one node' : `all ${n} nodes`}.`, guards: 'Protected, and not blocked by it:', overlaps: 'Already blocked by:',
+    services: 'A block that cuts the account off also stops these apps:', noVMs: 'No VM of the fleet is touched.', everywhere: (n: number) => `Takes effect on ${n === 1 ? 'the one node' : `all ${n} nodes`}.`, guards: 'Protected, and not blocked by it:', overlaps: 'Already blocked by:',
   },
   past: {
     nobodyThen: 'no VM had it then', unknownThen: 'it is not known who had it then',
@@ -342,7 +342,7 @@ export const en = {
     title: 'Protected: never blocked', all: 'also those of the fleet itself', add: 'Protect something', what: 'What', who: 'By', empty: 'You have protected nothing', emptyMore: 'Nobody can block a protected address or VM: your monitoring, your own shop, a payment provider. The nodes’ own addresses are always protected.',
     which: 'Choose a VM or an address.', added: 'It is protected.', remove: (x: string) => `End the protection of ${x}?`, removeAsk: 'It can be blocked again. Blocks that cover it take effect at once.',
   },
-  accounts: { holds: 'Blocks on the account', noVMs: 'No VM has this owner.' },
+  accounts: { holds: 'Blocks on the account', noVMs: 'No VM has this owner.', services: 'Apps' },
   errors: {
     scope: (need: string, have: string) => `Your scope is ${have}; this needs ${need}.`, cutOff: 'This page has no connection to its node. It tries again by itself.', noQuorumNow: 'This node has no quorum: nothing can be changed here now. Use a node on the other side, or wait.', other: 'Try again; if it stays, look at the log of the node.',
     retryAfter: (s: number) => `Try again in ${s} s.`,

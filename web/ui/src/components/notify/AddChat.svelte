@@ -2,7 +2,7 @@
   // Adds a chat as a recipient and sends a test message. If that arrives, the chat can also get a rule for incidents and problems.
   import { path, send } from '../../lib/api';
   import { language, languages, t } from '../../lib/i18n.svelte';
-  import { chatAddress, services, type Service } from '../../lib/notify';
+  import { chatAddress, freeName, services, type Service } from '../../lib/notify';
   import { visible } from '../../lib/text';
   import type { Setup, TestResult } from '../../lib/types';
   import { ui } from '../../lib/ui.svelte';
@@ -10,26 +10,19 @@
   import Do from '../Do.svelte';
   import Icon from '../Icon.svelte';
   let { setup, again }: { setup: Setup; again: () => void } = $props();
-  let form = $state<{ service: Service; given: string; chat: string; name: string; language: string; alerts: boolean } | null>(null);
+  let form = $state<{ service: Service; given: string; chat: string; name: string; made?: string; language: string; alerts: boolean } | null>(null);
   const x = $derived(t().notify.chat);
   const open = () => (form = { service: 'slack', given: '', chat: '', name: '', language: language.lang, alerts: true });
-  /** Returns a name that no recipient and no rule has yet. */
-  function free(service: string): string {
-    const taken = [...setup.recipients, ...setup.rules].map((r) => r.id);
-    for (let i = 1; ; i++) {
-      const name = i === 1 ? service : `${service}-${i}`;
-      if (!taken.includes(name)) return name;
-    }
-  }
   async function save() {
     if (!form) return;
     const f = form;
-    f.name = f.name.trim() || free(f.service); // a second try corrects the same recipient
+    f.name = f.name.trim() || freeName(setup, f.service);
     const recipient = { channel: 'chat', address: chatAddress(f.service, f.given, f.chat), language: f.language, time_zone: Intl.DateTimeFormat().resolvedOptions().timeZone };
-    await send('PUT', path('notify', 'recipients', f.name), recipient);
+    await send('PUT', path('notify', 'recipients', f.name), recipient, { create: f.name !== f.made });
+    f.made = f.name; // a second try corrects the same recipient
     const outcome = await send<TestResult>('POST', path('notify', 'recipients', f.name, 'test'), undefined, { timeoutMs: 60_000 });
     if (!outcome.sent) throw t().notify.notTested(visible(f.name, 40), visible(outcome.answer, 300));
-    if (f.alerts) await send('PUT', path('notify', 'rules', f.name), { events: ['incident', 'problem'], recipients: [f.name] });
+    if (f.alerts) await send('PUT', path('notify', 'rules', f.name), { events: ['incident', 'problem'], recipients: [f.name] }, { create: true });
     ui.say(t().notify.tested(visible(f.name, 40), visible(outcome.answer, 120)));
     again();
   }
@@ -43,7 +36,7 @@
     {#if form.service === 'telegram'}
       <div class="field"><label for="c-chat">{x.id}</label><input id="c-chat" type="text" class="mono" maxlength="64" autocomplete="off" placeholder="-1001234567890" bind:value={form.chat} /><span class="hint">{x.idHint}</span></div>
     {/if}
-    <div class="field"><label for="c-name">{t().access.name}</label><input id="c-name" type="text" maxlength="64" autocomplete="off" placeholder={free(form.service)} bind:value={form.name} /></div>
+    <div class="field"><label for="c-name">{t().access.name}</label><input id="c-name" type="text" maxlength="64" autocomplete="off" placeholder={freeName(setup, form.service)} bind:value={form.name} /></div>
     <div class="field"><label for="c-lang">{t().user.language}</label><select id="c-lang" bind:value={form.language}>{#each Object.entries(languages) as [id, name] (id)}<option value={id}>{name}</option>{/each}</select></div>
     <label class="check"><input type="checkbox" bind:checked={form.alerts} />{x.alerts}</label>
   </Ask>

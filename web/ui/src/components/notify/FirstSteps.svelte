@@ -1,7 +1,9 @@
 <script lang="ts">
   // Sets up e-mails about incidents and problems in three steps.
+  import { untrack } from 'svelte';
   import { path, send } from '../../lib/api';
   import { language, t } from '../../lib/i18n.svelte';
+  import { freeName } from '../../lib/notify';
   import { visible } from '../../lib/text';
   import type { Setup, TestResult } from '../../lib/types';
   import { ui } from '../../lib/ui.svelte';
@@ -9,7 +11,7 @@
   import AddChat from './AddChat.svelte';
   import Problem from '../Problem.svelte';
   let { setup, again }: { setup: Setup; again: () => void } = $props();
-  const id = 'night-shift';
+  const id = untrack(() => freeName(setup, 'night-shift')); // a second try corrects the same recipient
   const server = $derived(setup.gateways.some((g) => g.url.startsWith('smtp')));
   let address = $state('');
   let url = $state('');
@@ -22,9 +24,9 @@
     busy = true;
     error = null;
     try {
-      if (!server) await send('PUT', path('notify', 'gateways', 'mail'), { url: url.trim() });
+      if (!server) await send('PUT', path('notify', 'gateways', freeName(setup, 'mail')), { url: url.trim() }, { create: true });
       await send('PUT', path('notify', 'recipients', id), { channel: 'email', address: address.trim(), language: language.lang, time_zone: Intl.DateTimeFormat().resolvedOptions().timeZone });
-      await send('PUT', path('notify', 'rules', 'alerts'), { events: ['incident', 'problem'], recipients: [id] });
+      await send('PUT', path('notify', 'rules', 'alerts'), { events: ['incident', 'problem'], recipients: [id] }, { create: true });
       const outcome = await send<TestResult>('POST', path('notify', 'recipients', id, 'test'), undefined, { timeoutMs: 60_000 });
       ui.say(outcome.sent ? t().notify.tested(address, visible(outcome.answer, 120)) : t().notify.notTested(address, visible(outcome.answer, 200)), outcome.sent ? 'ok' : 'bad');
     } catch (e) {

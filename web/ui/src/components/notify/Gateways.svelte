@@ -18,13 +18,13 @@
     known = !!g;
     form = g ? { ...g } : { id: '', url: '', from: '' };
   }
-  async function save() {
+  async function save(key: string) {
     if (!form) return;
     const body: Record<string, string> = { url: form.url.trim() };
     if (form.from?.trim()) body['from'] = form.from.trim();
     if (web && form.body?.trim()) body['body'] = form.body.trim();
     if (web && form.expect?.trim()) body['expect'] = form.expect.trim();
-    await send('PUT', path('notify', 'gateways', form.id.trim()), body);
+    await send('PUT', path('notify', 'gateways', form.id.trim()), body, { key, create: !known });
     again();
   }
 </script>

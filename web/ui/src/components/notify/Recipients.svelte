@@ -23,10 +23,10 @@
     known = !!r;
     form = r ? { ...r } : { id: '', channel: 'email', address: '', language: 'en', time_zone: here };
   }
-  async function save() {
+  async function save(key: string) {
     if (!form) return;
     const { id, secret, time_zone, ...rest } = form;
-    await send('PUT', path('notify', 'recipients', id.trim()), { ...rest, ...(secret && form.channel === 'webhook' ? { secret } : {}), ...(time_zone ? { time_zone } : {}) });
+    await send('PUT', path('notify', 'recipients', id.trim()), { ...rest, ...(secret && form.channel === 'webhook' ? { secret } : {}), ...(time_zone ? { time_zone } : {}) }, { key, create: !known });
     again();
   }
   async function test(r: Recipient) {

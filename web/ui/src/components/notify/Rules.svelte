@@ -22,14 +22,14 @@
       recipients: r?.recipients ?? recipients.slice(0, 1).map((x) => x.id), from, to, by: r?.by?.join(', ') ?? '', owners: r?.owners?.join(', ') ?? '', nodes: r?.nodes?.join(', ') ?? '', days: r?.days ?? '',
     };
   }
-  async function save() {
+  async function save(key: string) {
     if (!form) return;
     const f = form;
     const rule: Omit<Rule, 'id'> = { events: [...f.events, ...words(f.special)], recipients: f.recipients };
     for (const k of ['by', 'owners', 'nodes'] as const) if (f[k].trim()) rule[k] = words(f[k]);
     if (f.days.trim()) rule.days = f.days.trim();
     if (f.from || f.to) rule.hours = `${f.from}-${f.to}`;
-    await send('PUT', path('notify', 'rules', f.id.trim()), rule);
+    await send('PUT', path('notify', 'rules', f.id.trim()), rule, { key, create: !known });
     again();
   }
   const only = (r: Rule) => [

@@ -55,7 +55,7 @@
       ctl.abort();
     };
   });
-  const save = () => send('PUT', path('policies', name.trim()), body).then(ondone);
+  const save = (key: string) => send('PUT', path('policies', name.trim()), body, { key, create: !original }).then(ondone);
   const maxRows = 8;
 </script>
 

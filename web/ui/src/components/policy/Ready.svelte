@@ -16,7 +16,7 @@
     busy = p.name;
     const { name, ...body } = p;
     try {
-      if (on) await send('PUT', path('policies', name), body);
+      if (on) await send('PUT', path('policies', name), body, { create: true });
       else await send('DELETE', path('policies', name));
       again();
     } catch (e) {

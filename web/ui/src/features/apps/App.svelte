@@ -14,6 +14,7 @@
   import { href, router } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { bytes, num, visible } from '../../lib/text';
+  import { local } from '../../lib/time';
   import type { AppStatus } from '../../lib/types';
   import { en } from './en';
   import Lines from './Lines.svelte';
@@ -26,7 +27,8 @@
   const live = new Live((signal) => get<AppStatus>(path('apps', name), undefined, { signal }), { of: () => name, since: () => fleet.rev.objects, everyMs: 2_000 });
   const a = $derived(live.value);
   const stopped = $derived(a && live.error instanceof ApiError && live.error.status === 404);
-  let act = $state<'' | 'update' | 'scale' | 'domain' | 'stop'>('');
+  let act = $state<'' | 'update' | 'rollback' | 'scale' | 'domain' | 'stop'>('');
+  let earlier = $state(0);
   let domain = $state('');
   let dropping = $state('');
   let backs = $state<number | null>(1);
@@ -43,6 +45,7 @@
       <h1><Icon name="globe" /><Name text={a.name} /> <State state={a.state} /></h1>
       {#if !stopped}
         <Do onclick={() => (act = 'update')}><Icon name="upload" />{texts.update}</Do>
+        {#if a.earlier_versions?.length}<Do onclick={() => { earlier = a.earlier_versions![0]!.version; act = 'rollback'; }}><Icon name="clock" />{texts.rollback}</Do>{/if}
         <Do onclick={() => { backs = a.backs; fronts = a.fronts; act = 'scale'; }}><Icon name="nodes" />{texts.scale}</Do>
         {#if a.domains?.length}<Do onclick={() => { domain = ''; act = 'domain'; }}><Icon name="plus" />{texts.addDomain}</Do>{/if}
         <Do look="danger" onclick={() => (act = 'stop')}><Icon name="trash" />{texts.stop}</Do>
@@ -71,6 +74,7 @@
           <dt>{texts.version}</dt><dd class="num">{a.version}</dd>
           <dt>{texts.each}</dt><dd>{texts.cores(n(a.limits.cpu))}, {texts.ram(size(a.limits.memory))}, {texts.disk(size(a.limits.disk))}</dd>
           <dt>{texts.port}</dt><dd class="num">{a.port}</dd>
+          <dt>{texts.health}</dt><dd>{#if a.health.startsWith('/')}<span class="mono"><Name text={a.health} max={60} /></span>{:else}{texts.healths[a.health]}{/if}</dd>
           {#if a.usage}<dt>{texts.month}</dt><dd data-usage>{texts.used(hours(a.usage.core_hours), hours(a.usage.memory_gib_hours), bytes(a.usage.sent))}</dd>{/if}
           {#if a.variables?.length}<dt>{texts.variables}</dt><dd class="mono"><Name text={a.variables.join(' ')} max={400} /></dd>{/if}
           <dt>{texts.image}</dt><dd class="mono small"><Name text={a.image} max={26} /></dd>
@@ -95,6 +99,12 @@
     </section>
     {#if fleet.sees('operator') && !stopped}<Lines app={a} />{/if}
     {#if act === 'update'}<Run name={a.name} onclose={() => (act = '')} />
+    {:else if act === 'rollback'}
+      <Ask title={texts.rollback} word={texts.rollback} scope="operator" run={(key) => send('POST', path('apps', a.name, 'rollback'), { version: earlier }, { key })} onclose={() => (act = '')}>
+        <p>{texts.rollbackMore}</p>
+        <div class="field"><label for="r-version">{texts.version}</label>
+          <select id="r-version" bind:value={earlier}>{#each a.earlier_versions ?? [] as v (v.version)}<option value={v.version}>{v.version}{v.since ? ` · ${local(v.since, language.lang)}` : ''}</option>{/each}</select></div>
+      </Ask>
     {:else if act === 'scale'}
       <Ask title={texts.scale} word={texts.scale} scope="operator" run={(key) => send('PUT', path('apps', a.name), { backs: backs ?? a.backs, fronts: fronts ?? a.fronts }, { key })} onclose={() => (act = '')}>
         <p>{texts.scaleMore}</p>

@@ -17,6 +17,7 @@
   let account = $state('');
   let backs = $state<number | null>(1);
   let env = $state('');
+  let health = $state('');
   let tag = $state('');
   let port = $state<number | null>(null);
   let memory = $state<number | null>(null);
@@ -44,11 +45,12 @@
       const body: AppRequest = { image: image.digest };
       if (!fixed) body.backs = backs ?? 1;
       if (account.trim()) body.account = account.trim();
-      if (lines.length) body.environment = Object.fromEntries(lines.map((l) => [l.slice(0, l.indexOf('=')).trim(), l.slice(l.indexOf('=') + 1)]));
+      if (lines.length) body.set_variables = Object.fromEntries(lines.map((l) => [l.slice(0, l.indexOf('=')).trim(), l.slice(l.indexOf('=') + 1)]));
       if (port) body.port = port;
       if (memory) body.memory = memory * 2 ** 20;
       if (cpu) body.cpu = cpu;
-      await send('PUT', path('apps', name.trim()), body);
+      if (health.trim()) body.health = health.trim();
+      await send('PUT', path('apps', name.trim()), body, { create: !fixed });
       onclose();
       router.go(href('apps', name.trim()));
     } catch (e) {
@@ -71,6 +73,7 @@
       <div class="stack inner">
         <div class="field"><label for="a-env">{texts.env}</label><textarea id="a-env" class="mono" rows="3" spellcheck="false" bind:value={env}></textarea>{#if fixed}<span class="hint">{texts.envKept}</span>{/if}</div>
         <div class="field"><label for="a-port">{texts.port}</label><input id="a-port" type="number" min="1" max="65535" bind:value={port} />{#if !fixed}<span class="hint">{texts.portHint}</span>{/if}</div>
+        <div class="field"><label for="a-health">{texts.health}</label><input id="a-health" type="text" maxlength="255" placeholder="/up" bind:value={health} /><span class="hint">{texts.healthHint}</span></div>
         <div class="field"><label for="a-memory">{texts.mebibytes}</label><input id="a-memory" type="number" min="1" placeholder={fixed ? '' : '256'} bind:value={memory} /></div>
         <div class="field"><label for="a-cpu">{texts.coresOfEach}</label><input id="a-cpu" type="number" min="0.1" step="0.1" placeholder={fixed ? '' : '0.5'} bind:value={cpu} /></div>
         <div class="field"><label for="a-tag">{texts.tag}</label><input id="a-tag" type="text" maxlength="255" placeholder="shop:latest" bind:value={tag} /></div>

@@ -23,8 +23,11 @@ export const en = {
   domainMore: 'The name of a site that the customer owns. The page then shows the DNS record that he has to set; the certificate follows by itself.',
   dropTitle: (n: string) => `Remove ${n}?`, dropAsk: 'The app does not answer at this name any more. Delete its DNS record first, or another app may get its visitors.',
 
-  update: 'New version', updateTitle: (n: string) => `New version of ${n}`, updateMore: 'It starts beside the old one, which ends once the new one runs. What the app has written to its disk is lost.',
-  file: 'Image: an archive of "docker save" or "podman save"', accountHint: 'A block on this account stops the app.', env: 'Variables, one NAME=VALUE on each line', envKept: 'Left empty, they stay as they are.', badLine: (s: string) => `This line has no =: ${s}`,
+  update: 'New version', updateTitle: (n: string) => `New version of ${n}`, updateMore: 'It starts beside the old one, which ends once the new one has been healthy for 15 seconds. What the app has written to its disk is lost.',
+  file: 'Image: an archive of "docker save" or "podman save"', accountHint: 'A block on this account stops the app.', env: 'Variables, one NAME=VALUE on each line', envKept: 'Other variables stay as they are.', badLine: (s: string) => `This line has no =: ${s}`,
+  rollback: 'Roll back', rollbackMore: 'The app gets the image, variables and limits of that version again. The present version serves until that one is healthy.',
+  health: 'Health check', healthHint: 'A path that answers with a status below 400 while the app is well.',
+  healths: { auto: 'that of the image, or any answer below 500', port: 'the port is open' } as Record<string, string>,
   more: 'More settings', tag: 'Image, if the archive has several', portHint: 'Left empty: the port that the image exposes.', mebibytes: 'Memory of each copy, MiB', coresOfEach: 'Cores of each copy',
   needFile: 'Choose a file.', needName: 'Give it a name.', progress: 'Progress of the upload', unpacking: 'The node reads the image …', go: 'Run',
 

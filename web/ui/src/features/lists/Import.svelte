@@ -38,6 +38,7 @@
     try {
       result = await upload<ListResult>(path('lists', name.trim()), body, {
         query: { dry_run: dry || undefined, skip_invalid: dry || skip || undefined, force: (!dry && force) || undefined, origin: file?.name.slice(0, 200), column: column.trim() || undefined },
+        create: !fixed,
         ...(seen === undefined || dry ? {} : { revision: seen }),
       }, (s) => (share = s));
       stage = dry ? 'looked' : 'done';

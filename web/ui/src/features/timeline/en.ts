@@ -11,5 +11,6 @@ export const en = {
   policy: (name: string, state: string, step: number) => `– policy ${name} ${{ proposed: 'is proposed', stopped: 'is stopped', refused: 'is refused' }[state] ?? `takes step ${step}`}`,
   second: (address: string, node: string) => `gets the second address ${address} on ${node}`, dns: (address: string) => `– its DNS name leads to ${address || 'its own address again'}`,
   takeover: (from: string, to: string) => `reaches its home segment through ${to} instead of ${from}`,
+  service: { began: 'is started', changed: 'is changed', change_failed: 'stays as it was: the change has failed', transferred: 'goes to another account', ended: 'is stopped' } as Record<string, string>,
   appeared: (node: string) => `appeared on ${node}`, moved: (from: string, to: string) => `moved from ${from} to ${to}`, lost: (node: string) => `is lost with ${node}`, gone: 'is deleted', login: (from: string) => `logged in from ${from}`,
 };

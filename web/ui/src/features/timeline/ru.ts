@@ -11,6 +11,7 @@ const ru: typeof en = {
   policy: (name, state, step) => `политика ${name}: ${{ proposed: 'предложена', stopped: 'остановлена', refused: 'отклонена' }[state] ?? `шаг ${step}`}`,
   second: (address, node) => `второй адрес ${address} на ${node}`, dns: (address) => `имя в DNS ведёт на ${address || 'её собственный адрес'}`,
   takeover: (from, to) => `связь с домашним сегментом через ${to} вместо ${from}`,
+  service: { began: 'запуск', changed: 'изменение', change_failed: 'изменение не удалось, всё осталось как было', transferred: 'передача другому клиенту', ended: 'остановка' },
   appeared: (node) => `новая машина на ${node}`, moved: (from, to) => `переезд с ${from} на ${to}`, lost: (node) => `потеряна вместе с ${node}`, gone: 'удалена', login: (from) => `вход с адреса ${from}`,
 };
 export default ru;

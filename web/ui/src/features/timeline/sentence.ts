@@ -1,3 +1,4 @@
+import { serviceHref } from '../../lib/services';
 import { own, t } from '../../lib/i18n.svelte';
 import { kindName } from '../../lib/incidents';
 import type { IconName } from '../../lib/icons';
@@ -39,6 +40,8 @@ export function sentenceOf(m: Moment): Sentence {
       return line('move', 'move', x.dns(m.address ?? ''));
     case 'takeover':
       return line('move', 'warn', x.takeover(node(m.before), node(m.node)));
+    case 'service':
+      return { ...line('globe', m.event === 'change_failed' ? 'warn' : 'muted', x.service[m.event ?? ''] ?? ''), to: serviceHref(m.kind ?? '', m.name ?? '') };
     case 'vm_new':
       return line('vms', 'muted', x.appeared(node(m.node)));
     case 'vm_moved':
