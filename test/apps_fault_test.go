@@ -37,6 +37,11 @@ func visit(t *testing.T, l *lab, addresses []string) (v *visitors, end func()) {
 	}
 	v = &visitors{l: l, url: "http://shop.test:" + port + "/",
 		names: []string{"--resolve", "shop.test:" + port + ":" + strings.Join(hosts, ",")}}
+	return v, v.start(t, 20*time.Millisecond, "--retry", "1", "--retry-all-errors", "--retry-delay", "1")
+}
+
+// start sends one visitor after the other, with these arguments for curl, until end is called.
+func (v *visitors) start(t *testing.T, pause time.Duration, args ...string) (end func()) {
 	stop := make(chan struct{})
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -44,16 +49,16 @@ func visit(t *testing.T, l *lab, addresses []string) (v *visitors, end func()) {
 			select {
 			case <-stop:
 				return
-			case <-time.After(20 * time.Millisecond):
+			case <-time.After(pause):
 			}
 			v.sent.Add(1)
-			if got, err := v.get(t, "--retry", "1", "--retry-all-errors", "--retry-delay", "1"); err != nil {
+			if got, err := v.get(t, args...); err != nil {
 				v.fails.Add(1)
 				v.last.Store(fmt.Sprintf("%q, %v", got, err))
 			}
 		}
 	})
-	return v, sync.OnceFunc(func() { close(stop); running.Wait() })
+	return sync.OnceFunc(func() { close(stop); running.Wait() })
 }
 
 func (v *visitors) get(t *testing.T, args ...string) (string, error) {
@@ -104,7 +109,7 @@ func (l *lab) backsOf(t *testing.T, app string) (running map[string]string, err 
 // TestSlowAppsGoOnThroughFaults: visitors come while the leader dies, all agents die, the services of all hosts die, and a front dies. In
 // the end, a host is removed while it is cut off from the network. It must stop its copy by itself.
 func TestSlowAppsGoOnThroughFaults(t *testing.T) {
-	l := newLab(t, fleet.Options{Prefix: "palappf", GuestsPerNode: -1, Config: "[apps]\nlisten = \":7710\"\n"})
+	l := newLab(t, fleet.Options{Prefix: "palappf", GuestsPerNode: -1, Config: appsConfig})
 	hosts := l.lend(t, "front1", "front2", "one", "two", "three")
 	site := filepath.Join(t.TempDir(), "shop.tar")
 	if err := fleet.WriteSite(site); err != nil {

@@ -12,6 +12,8 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 )
 
+const appsConfig = "[apps]\nlisten = \":7710\"\n"
+
 // palisade runs a command on the first node.
 func (l *lab) palisade(t *testing.T, args ...string) string {
 	t.Helper()
@@ -23,7 +25,13 @@ func (l *lab) palisade(t *testing.T, args ...string) string {
 }
 
 // lend makes machines join. Those whose names begin with "front" are fronts, and the others are backs behind routers.
-func (l *lab) lend(t *testing.T, names ...string) (machines []fleet.Lent) {
+func (l *lab) lend(t *testing.T, names ...string) []fleet.Lent {
+	t.Helper()
+	return l.lendWith(t, nil, names...)
+}
+
+// lendWith is lend with flags for "host join".
+func (l *lab) lendWith(t *testing.T, flags []string, names ...string) (machines []fleet.Lent) {
 	t.Helper()
 	for _, name := range names {
 		role := "back"
@@ -32,7 +40,10 @@ func (l *lab) lend(t *testing.T, names ...string) (machines []fleet.Lent) {
 		}
 		m, err := l.Lend(t.Context(), name, role == "back")
 		if err == nil {
-			err = l.JoinAsHost(t.Context(), m, l.palisade(t, "host", "invite", "--role", role))
+			err = l.OnLent(t.Context(), m, append(strings.Fields(l.palisade(t, "host", "invite", "--role", role))[1:], flags...)...)
+		}
+		if err == nil {
+			err = l.StartHost(m)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -45,7 +56,7 @@ func (l *lab) lend(t *testing.T, names ...string) (machines []fleet.Lent) {
 // TestAnAppRunsOnMachinesOfOthers: a front and two machines behind routers join with the output of "host invite". "app run" returns an
 // address that answers until the account is blocked. Then the machines leave.
 func TestAnAppRunsOnMachinesOfOthers(t *testing.T) {
-	l := newLab(t, fleet.Options{Prefix: "palapps", Nodes: 1, GuestsPerNode: -1, Config: "[apps]\nlisten = \":7710\"\n"})
+	l := newLab(t, fleet.Options{Prefix: "palapps", Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
 	palisade := func(args ...string) string { return l.palisade(t, args...) }
 	machines := l.lend(t, "one", "two", "front")
 	site := filepath.Join(t.TempDir(), "shop.tar")
@@ -83,13 +94,23 @@ func TestAnAppRunsOnMachinesOfOthers(t *testing.T) {
 		return nil
 	})
 
-	palisade("block", "add", "acct-1", "--account", "--reason", "unpaid")
-	l.Eventually(t, "a blocked account's app is off", func() error {
-		if got, err := visit(); err == nil {
-			return fmt.Errorf("a visitor reads %q", got)
+	listDisks := func() string {
+		out, _ := l.Exec(t.Context(), fleet.Outside, "sh", "-c", "ls -i "+filepath.Dir(machines[0].Dir)+"/*/places/*/disk*.img")
+		return string(out)
+	}
+	disks := listDisks()
+	palisade("block", "add", "acct-1", "--account", "--reason", "unpaid", "--kind", "redirect")
+	l.Eventually(t, "a blocked account's app shows why it is off", func() error {
+		if got, err := visit(); !strings.Contains(got, "Suspended") {
+			return fmt.Errorf("a visitor reads %q, %w", got, err)
 		}
 		return nil
 	})
+	l.Heal(t)
+	l.awaitBacks(t, "shop", 2)
+	if now := listDisks(); disks == "" || now != disks {
+		t.Errorf("before the block the disks were %q, and now they are %q", disks, now)
+	}
 	palisade("app", "stop", "shop")
 	for _, m := range machines {
 		if err := l.OnLent(t.Context(), m, "host", "leave"); err != nil {

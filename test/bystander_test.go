@@ -25,15 +25,16 @@ var customers = []string{"alice", "bob", "carol", "142", "dave", "erin"}
 
 func newHoster(t *testing.T, prefix string) *lab {
 	t.Helper()
-	return newLab(t, fleet.Options{Prefix: prefix, Hoster: true, Config: "[sense]\ncounters = \"tc\"\n"})
+	return newLab(t, fleet.Options{Prefix: prefix, Hoster: true, Config: "[sense]\ncounters = \"tc\"\n" + appsConfig})
 }
 
-// TestBystandersNoticeNothing does things to one customer after the other, see deeds. Each time, no other customer loses a packet or has
-// other settings, and what the API says of each VM is true of its packets. Nobody gets messages about others.
+// TestBystandersNoticeNothing does things to one customer after the other, see deeds. Each time, no other customer loses a packet or a
+// visitor or has other settings, and what the API says of each VM is true of its packets. Nobody gets messages about others.
 func TestBystandersNoticeNothing(t *testing.T) {
 	t.Parallel()
 	l := newHoster(t, "palby")
 	l.setUpCustomers(t)
+	apps := l.setUpApps(t)
 	rnd := rand.New(rand.NewPCG(*bystanderSeed, 52))
 	t.Logf("seed %d", *bystanderSeed)
 	for range *bystanderRounds {
@@ -42,7 +43,7 @@ func TestBystandersNoticeNothing(t *testing.T) {
 			d := all[i]
 			guests := slices.DeleteFunc(l.Guests(), func(g fleet.Guest) bool { return d.fits != nil && !d.fits(g) })
 			g := guests[rnd.IntN(len(guests))]
-			if !t.Run(d.name+" "+g.Name, func(t *testing.T) { l.watchBystanders(t, d, g) }) {
+			if !t.Run(d.name+" "+g.Name, func(t *testing.T) { l.watchBystanders(t, d, g, apps) }) {
 				return
 			}
 		}
@@ -72,7 +73,8 @@ func (l *lab) api(t *testing.T, method, path string, body, out any) {
 }
 
 // watchBystanders does one deed to a guest's customer, and undoes it.
-func (l *lab) watchBystanders(t *testing.T, d deed, g fleet.Guest) {
+func (l *lab) watchBystanders(t *testing.T, d deed, g fleet.Guest, apps map[string]string) {
+	checkApps := l.visitApps(t, apps, g.Owner)
 	f := l.Flows(t)
 	var others, own []*probe.Flow
 	paths := map[*rig.Path][]*probe.Flow{}
@@ -110,6 +112,7 @@ func (l *lab) watchBystanders(t *testing.T, d deed, g fleet.Guest) {
 	undo()
 	f.Passing(own)
 	f.Lossless(others)
+	checkApps()
 }
 
 // saidToBeCutOff returns the names of the guests that are cut off according to the API, in the order of the fleet. It checks that explain

@@ -56,7 +56,7 @@ func (f *Fleet) startSite(ctx context.Context) error {
 	if err := WriteSite(image); err != nil {
 		return err
 	}
-	address, err := f.Palisade(ctx, "app", "run", image, "--backs", "2", "--env", "GREETING=hello")
+	address, err := f.Palisade(ctx, "app", "run", image, "--backs", "2", "--disk", "64MiB", "--env", "GREETING=hello")
 	if err != nil {
 		return err
 	}
