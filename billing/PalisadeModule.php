@@ -67,6 +67,9 @@ final class PalisadeModule
                     $lifted = [];
                 }
                 $this->sayStillBlocked(array_merge([], ...array_column($lifted, 'still_blocked')));
+                if (in_array('restricted', array_column(array_column($lifted, 'restriction'), 'verdict'), true)) {
+                    $this->say($service['vm'] . ' is no longer cut off, but a part of its traffic stays blocked for another reason');
+                }
             }
         });
     }

@@ -15,10 +15,12 @@ const (
 	CutOff       RestrictionLevel = "full"    // nothing passes in either direction
 )
 
-// Restriction is the combined effect of all active blocks on a VM.
+// Restriction is the combined effect of all active blocks on a VM, an account or an address.
 type Restriction struct {
 	Level   RestrictionLevel
 	Effects []Effect // one for each block that View.Holding returns; none for a protected VM
+
+	free []netip.Prefix // the addresses that are not protected
 }
 
 // Effect is the effect of one block on a VM.
@@ -30,12 +32,15 @@ type Effect struct {
 
 // Restriction returns the effect of the active blocks on a VM. Protected addresses of the VM do not count, because kernels never block
 // them. A protected VM is never restricted. Neither is a VM that is gone, but its Effects have the blocks that would apply if it came back.
-func (v *View) Restriction(vm *VM) Restriction {
+func (v *View) Restriction(vm *VM) Restriction { return v.RestrictionAfter(vm, nil) }
+
+// RestrictionAfter returns the Restriction that a VM will have once some blocks are lifted.
+func (v *View) RestrictionAfter(vm *VM, lifted []*Block) Restriction {
 	r := Restriction{Level: Unrestricted}
 	if _, guarded := v.guards.get(vmGuardKey(vm.ID)); guarded {
 		return r
 	}
-	blocks := v.Holding(vm)
+	blocks := slices.DeleteFunc(v.Holding(vm), func(b *Block) bool { return hasBlock(lifted, b) })
 	if len(blocks) == 0 {
 		return r
 	}
@@ -45,33 +50,44 @@ func (v *View) Restriction(vm *VM) Restriction {
 		}
 		return r
 	}
-	r.Level = Restricted
-	free := v.freeAddresses(vm)
-	type stopped struct{ in, out bool }
-	var whole stopped
-	single := make([]stopped, len(free))
+	r.free = v.freeAddresses(vm)
 	for _, b := range blocks {
-		e := Effect{Block: b, Addresses: v.treated(vm, free, b)}
-		r.Effects = append(r.Effects, e)
-		if !b.Kind.CutsOff() {
-			continue
-		}
-		in, out := b.Direction != Out, b.Direction != In
-		if e.Addresses == nil {
-			whole.in, whole.out = whole.in || in, whole.out || out
-			continue
-		}
-		for i, p := range free {
-			if slices.Contains(e.Addresses, p) {
-				single[i].in, single[i].out = single[i].in || in, single[i].out || out
-			}
-		}
+		r.Effects = append(r.Effects, Effect{Block: b, Addresses: v.treated(vm, r.free, b)})
 	}
-	open := slices.ContainsFunc(single, func(s stopped) bool { return !s.in && !whole.in || !s.out && !whole.out })
-	if whole.in && whole.out || len(free) > 0 && !open {
-		r.Level = CutOff
-	}
+	r.setLevel()
 	return r
+}
+
+func hasBlock(list []*Block, b *Block) bool {
+	return slices.ContainsFunc(list, func(other *Block) bool { return other != nil && other.ID == b.ID })
+}
+
+func (r *Restriction) setLevel() {
+	cutsOff := func(b *Block) bool { return b.Kind.CutsOff() }
+	switch {
+	case len(r.Effects) == 0:
+		r.Level = Unrestricted
+	case r.Everywhere(In, cutsOff) && r.Everywhere(Out, cutsOff):
+		r.Level = CutOff
+	default:
+		r.Level = Restricted
+	}
+}
+
+// Everywhere reports whether each address has a block that passes a test and applies to a direction, In or Out.
+func (r *Restriction) Everywhere(d Direction, test func(*Block) bool) bool {
+	var covered []netip.Prefix
+	for _, e := range r.Effects {
+		opposite := e.Block.Direction != d && (e.Block.Direction == In || e.Block.Direction == Out)
+		switch {
+		case opposite || !test(e.Block):
+		case e.Addresses == nil:
+			return true
+		default:
+			covered = append(covered, e.Addresses...)
+		}
+	}
+	return len(r.free) > 0 && !slices.ContainsFunc(r.free, func(p netip.Prefix) bool { return !slices.Contains(covered, p) })
 }
 
 // treated returns the VM's addresses that a block covers completely, nil if it covers all packets of the VM.

@@ -24,6 +24,7 @@ func (s *Server) listAccounts(ctx context.Context, in *listInput) (*stateOutput[
 func (s *Server) wireAccount(ctx context.Context, v *fsm.View, a *fsm.Account) wire.Account {
 	out := wireAccount(v, a, callerOf(ctx).scope)
 	out.Services = s.servicesOf(a.ID)
+	out.Restriction = s.restrictionOf(&question{view: v, target: fsm.Target{Account: a.ID}, scope: callerOf(ctx).scope, members: s.silence()})
 	return out
 }
 

@@ -147,6 +147,7 @@ func (s *Server) written(ctx context.Context, res fsm.Result, blocks []*fsm.Bloc
 			if w.StillBlocked = s.stillBlocked(ctx, b, nil, replies); wait != 0 {
 				all = all && !held(w.StillBlocked)
 			}
+			w.Restriction = s.leftBy(ctx, b, nil, w.StillBlocked)
 			out = append(out, w)
 		}
 	}

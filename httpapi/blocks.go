@@ -187,6 +187,7 @@ func (s *Server) getBlock(ctx context.Context, in *getBlockInput) (*revisionOutp
 	replies := s.askBlocks(ctx, []string{b.ID})
 	s.receipts(&out.Body, b, replies)
 	out.Body.StillBlocked = s.stillBlocked(ctx, b, nil, replies)
+	out.Body.Restriction = s.leftBy(ctx, b, nil, out.Body.StillBlocked)
 	out.Body.Upstream = s.opts.Upstream.Routes(ctx, Fleet{s}, b, 0)
 	return out, nil
 }

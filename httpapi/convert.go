@@ -107,21 +107,13 @@ func (s *Server) wireVM(v *fsm.View, vm *fsm.VM, scope Scope, members []*reply) 
 	out.Addresses = each(slices.Compact(all), prefixText)
 	r := v.Restriction(vm)
 	out.Blocked = len(r.Effects) > 0
-	notInForce := s.notInForce(vm, &r, members)
-	var readable []fsm.Effect
 	for _, e := range r.Effects {
 		if mayRead(scope, e.Block) {
-			readable, out.Blocks = append(readable, e), append(out.Blocks, e.Block.ID)
+			out.Blocks = append(out.Blocks, e.Block.ID)
 		}
 	}
-	out.OtherReasons = len(readable) < len(r.Effects)
-	r.Effects = readable
-	out.Restriction = wireRestriction(&r, vm)
-	out.Restriction.NotInForce = notInForce
-	if r.Level != fsm.CutOff {
-		out.Restriction.NotLifted = s.notLifted(v, vm, members)
-	}
-	out.Restriction.WhyCode = whyCode(cmp.Or(out.Restriction.NotLifted, notInForce))
+	out.OtherReasons = len(out.Blocks) < len(r.Effects)
+	out.Restriction = s.verdict(&question{view: v, target: fsm.Target{VM: vm.ID}, scope: scope, members: members}, r, []*fsm.VM{vm})
 	if st, ok := s.opts.Backend.Sighting(vm.ID); ok && st.Epoch > vm.Epoch && st.Node != vm.Node {
 		out.Sighting = &wire.Sighting{Node: st.Node, Phase: string(st.Phase), Epoch: st.Epoch, At: st.At}
 	}

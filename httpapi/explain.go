@@ -131,7 +131,7 @@ func (s *Server) explainVM(ctx context.Context, v *fsm.View, ref string) (wire.E
 	shown := s.wireVM(v, vm, callerOf(ctx).scope, s.silence())
 	s.detail(ctx, vm, &shown)
 	out := wire.Explanation{VM: vm.ID, GuardedSource: shown.GuardedSource, SynProxy: shown.SynProxy, Details: shown.Details,
-		NotInForce: shown.Restriction.NotInForce, NotLifted: shown.Restriction.NotLifted}
+		Restriction: &shown.Restriction, NotInForce: shown.Restriction.NotInForce, NotLifted: shown.Restriction.NotLifted}
 	note, guarded := v.GuardedVMs()[vm.ID]
 	if guarded {
 		out.Guards = append(out.Guards, strings.TrimSuffix("VM "+vm.ID+": guard: "+note, ": "))

@@ -44,6 +44,8 @@ type objectInput[B any] struct {
 // Put returns a PUT route that stores its body as an object of the given kind. The path ends with {id}; the parameter "of" is a function
 // that checks the body and returns the id of the object. The answer has the object as it is stored: without secrets that the feature has
 // sealed.
+//
+// If *B has a method Warn(*fsm.View), that is called on the answer, to add what is not stored.
 func Put[B any](path, id, summary string, scope Scope, kind string, of func(f Fleet, id string, body *B) (object string, err error),
 	codes ...wire.Code) Route {
 	o := Operation{Method: http.MethodPut, Path: path, ID: id, Summary: summary, Scope: scope,
@@ -74,7 +76,11 @@ func Put[B any](path, id, summary string, scope Scope, kind string, of func(f Fl
 			return nil, Refuse(wire.CodeInternal, "the write was committed at index %d, but its result has no object", res.Index)
 		}
 		out := &objectOutput[B]{WriteHeaders: Wrote(res, res.Object.Revision)}
-		return out, json.Unmarshal([]byte(res.Object.Data), &out.Body)
+		err = json.Unmarshal([]byte(res.Object.Data), &out.Body)
+		if body, can := any(&out.Body).(interface{ Warn(*fsm.View) }); can {
+			body.Warn(f.View())
+		}
+		return out, err
 	})
 	r.settingKind = kind
 	return r

@@ -77,6 +77,7 @@ func (s *Server) outcome(
 			b.NotCutOff = s.notCutOff(res.Block, members) // VMs whose nodes can't enforce it now
 		}
 		b.StillBlocked = s.stillBlocked(ctx, res.Block, []*fsm.Block{res.Block}, members)
+		b.Restriction = s.leftBy(ctx, res.Block, []*fsm.Block{res.Block}, b.StillBlocked)
 		out.Block = &b
 	}
 	lifted := each(res.Items, func(r fsm.Result) *fsm.Block { return r.Block })
@@ -84,6 +85,7 @@ func (s *Server) outcome(
 		if b != nil {
 			shown := wireBlock(v, b)
 			shown.StillBlocked = s.stillBlocked(ctx, b, lifted, members)
+			shown.Restriction = s.leftBy(ctx, b, lifted, shown.StillBlocked)
 			out.Blocks = append(out.Blocks, shown)
 		}
 	}

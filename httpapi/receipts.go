@@ -298,6 +298,7 @@ func (s *Server) blockReceipts(ctx context.Context, in *blockReceiptsInput) (*bl
 	out.Body = wire.Receipts{Index: b.Index, Complete: s.receipts(&shown, b, replies)}
 	out.Body.Receipts, out.Body.Unconfirmed, out.Body.NotCutOff = shown.Receipts, shown.Unconfirmed, shown.NotCutOff
 	out.Body.StillBlocked = s.stillBlocked(ctx, b, nil, replies)
+	out.Body.Restriction = s.leftBy(ctx, b, nil, out.Body.StillBlocked)
 	out.Body.Complete = out.Body.Complete && !held(out.Body.StillBlocked)
 	out.Body.EnforcedIndex = s.lowestEnforced(slices.Values(each(replies, func(r *reply) string { return r.member.ID })))
 	return out, nil

@@ -10,13 +10,16 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// wireRestriction says what the active blocks do to a VM, in words and in fields.
-func wireRestriction(r *fsm.Restriction, vm *fsm.VM) wire.Restriction {
+// wireRestriction says what the active blocks do to some VMs, in words and in fields.
+func wireRestriction(r *fsm.Restriction, vms []*fsm.VM) wire.Restriction {
 	out := wire.Restriction{Level: string(r.Level), What: []string{}, Effects: []wire.Effect{}}
 	if r.Level != fsm.Restricted {
 		return out
 	}
-	all := vm.AllAddresses()
+	var all []netip.Prefix
+	for _, vm := range vms {
+		all = append(all, vm.AllAddresses()...)
+	}
 	for _, e := range r.Effects {
 		if e.Addresses != nil && len(e.Addresses) == 0 {
 			continue // it covers none of the VM's addresses completely

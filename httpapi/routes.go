@@ -136,6 +136,8 @@ func routes() []route {
 		{op: put("/v1/settings", "put-settings", "Replace the fleet's settings"), scope: ScopeAdmin, codes: []wire.Code{wire.CodeRevision},
 			add: do((*Server).putSettings)},
 
+		{op: get("/v1/restriction", "get-restriction", "Say whether a VM, an account or an address is cut off, and by which blocks"),
+			scope: ScopeViewer, billing: true, codes: named, add: do((*Server).getRestriction)},
 		{op: get("/v1/explain", "explain", "Say what each node does with a packet and why, or which blocks apply to a VM"), scope: ScopeViewer,
 			codes: named, add: do((*Server).explain)},
 

@@ -26,7 +26,7 @@ func sample(rt route) request {
 		q.path += "?q=web"
 	case "search-text":
 		q.body = `{"text":"web"}`
-	case "explain":
+	case "explain", "get-restriction":
 		q.path += "?vm=vm-1"
 	case "bulk-blocks":
 		q.body = `{"add":{"target":{"prefix":"203.0.113.9"}}}`

@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// stillBlocked returns the running VMs that a block was on and whose packets are still stopped: by other blocks, or by the VM's own node,
+// stillBlocked returns the running VMs that a block was on and that are still cut off: by other blocks, or by the VM's own node,
 // which may not know yet that the block is over. It is the reverse of notCutOff. lifting has blocks that the state still has as active
 // although they are about to be lifted. replies may be nil if no member was asked.
 func (s *Server) stillBlocked(ctx context.Context, b *fsm.Block, lifting []*fsm.Block, replies []*reply) (list []wire.StillBlocked) {
@@ -28,12 +28,10 @@ func (s *Server) stillBlocked(ctx context.Context, b *fsm.Block, lifting []*fsm.
 			continue
 		}
 		still := wire.StillBlocked{VM: vm.ID, Name: vm.Name, Node: vm.Node}
-		for _, e := range v.Restriction(vm).Effects {
-			switch {
-			case slices.ContainsFunc(lifting, func(l *fsm.Block) bool { return l != nil && l.ID == e.Block.ID }):
-			case mayRead(scope, e.Block):
-				still.By = append(still.By, wire.BlockedBy{Block: e.Block.ID, Reason: e.Block.Reason})
-			default:
+		for _, e := range cuttingOff(v.RestrictionAfter(vm, lifting)) {
+			if mayRead(scope, e.Block) {
+				still.By = append(still.By, blockedBy(e.Block))
+			} else {
 				still.OtherReasons = true
 			}
 		}
@@ -50,6 +48,14 @@ func (s *Server) stillBlocked(ctx context.Context, b *fsm.Block, lifting []*fsm.
 		}
 	}
 	return list
+}
+
+// cuttingOff returns the effects on a VM that is cut off, and none if some of its packets pass.
+func cuttingOff(r fsm.Restriction) []fsm.Effect {
+	if r.Level != fsm.CutOff {
+		return nil
+	}
+	return r.Effects
 }
 
 // held reports whether the node of a VM may still enforce a block that is over.

@@ -27,7 +27,7 @@ func mayUse() map[string]string {
 		"list-blocks": read + billed, "get-block": read + billed, "block-receipts": read + billed,
 		"add-block": write + billed, "lift-reason": write + billed, "bulk-blocks": write + billed, "sync-blocks": write + billed,
 		"patch-block": write + billed, "confirm-block": write + billed, "lift-block": write + billed,
-		"list-vms": read + billed, "get-vm": read + billed, "list-accounts": read + billed, "get-account": read + billed,
+		"get-restriction": read + billed, "list-vms": read + billed, "get-vm": read + billed, "list-accounts": read + billed, "get-account": read + billed,
 		"put-vm": write + billed, "forget-vm": write, "put-account": write + billed,
 		"search": read + billed, "search-text": read + billed, "drops": read, "block-drops": read + billed, "vm-drops": read + billed,
 		"overview": read, "schedule": read, "list-nodes": read, "get-node": read, "explain": read, "events": read + billed,

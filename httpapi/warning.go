@@ -43,6 +43,10 @@ func (s *Server) shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
 	if p := b.Target.Prefix; p.IsValid() && v.Private(p) && !b.State.Over() {
 		return blockWarning{wire.WarnPrivate, privateText(p, usersOf(v, p))}
 	}
+	if wrongWay(v, b) {
+		return blockWarning{wire.WarnWrongWay, fmt.Sprintf("no VM has %s, and the direction in applies only to what is sent to it; "+
+			"for packets from it, use the direction out", prefixText(b.Target.Prefix))}
+	}
 	if b.Target.VM == "" && b.Target.Account == "" || b.State.Over() {
 		return blockWarning{}
 	}
@@ -60,6 +64,17 @@ func (s *Server) shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
 	}
 	// An account without VMs is allowed, but usually a typing error.
 	return blockWarning{wire.WarnNoVM, fmt.Sprintf("account %s covers no VM now", b.Target.Account)}
+}
+
+// wrongWay reports whether a block against an attack leaves the packets of a stranger's address alone.
+func wrongWay(v *fsm.View, b *fsm.Block) bool {
+	if !b.Target.Prefix.IsValid() || b.Direction != fsm.In || b.Reason != fsm.ReasonAttack || b.State.Over() {
+		return false
+	}
+	for range v.VMsWithin(b.Target.Prefix) {
+		return false
+	}
+	return true
 }
 
 // cutsNobody says that a block is on a VM that is not there, and which VM has its name now. It returns "" for other blocks.

@@ -58,6 +58,9 @@ func (g *Globals) printAccount(a *client.Account) error {
 		g.printf("  protect  not blocked for unpaid before %s\n", local(a.DoNotBlockUntil))
 	}
 	g.printf("  blocked  %s\n", blockedBy(a.Blocks, a.OtherReasons))
+	if a.Restriction != nil {
+		g.printf("  in all   %s\n", cell(a.Restriction.Text()))
+	}
 	return nil
 }
 

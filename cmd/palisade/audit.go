@@ -27,6 +27,7 @@ type AuditLsCmd struct {
 	After   uint64 `placeholder:"SEQ" help:"Only records after this number."`
 	Actor   string `help:"Only records of this actor, for example token:billing."`
 	Object  string `help:"Only records about the object with this id."`
+	Search  string `help:"Only records with this text, or about the VM with this name or address, its blocks too."`
 	Action  string `help:"Only records of this action (block.add) or of one kind of object (block)."`
 	Outcome string `help:"Only records with this outcome: done, or the code of a refusal."`
 	Limit   int    `default:"50" help:"At most this many; 0 for all."`
@@ -35,8 +36,11 @@ type AuditLsCmd struct {
 
 func (c *AuditLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
 	records := api.Audit(ctx, client.AuditFilter{
-		After: c.After, Actor: c.Actor, Object: c.Object, Action: c.Action, Outcome: c.Outcome, Oldest: c.Oldest,
+		After: c.After, Actor: c.Actor, Object: c.Object, Action: c.Action, Outcome: c.Outcome, Oldest: c.Oldest, Search: c.Search,
 	})
+	if _, err := strconv.Atoi(strings.TrimPrefix(c.Object, "b")); c.Object != "" && (err != nil || c.Object[0] != 'b') {
+		defer g.notef("Blocks are objects of their own. To see those on %[1]s, too: palisade audit ls --search %[1]s\n", cell(c.Object))
+	}
 	some := func(yield func(client.AuditRecord, error) bool) {
 		n := 0
 		for r, err := range records {

@@ -254,10 +254,27 @@ func (c *BlockLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 		}
 		blocks.Items = append(blocks.Items, b)
 	}
+	if c.Target != "" {
+		defer c.noteOthers(ctx, g, api, blocks.Items)
+	}
 	if g.JSON() {
 		return g.PrintJSON(blocks)
 	}
 	return g.printBlocks(blocks.Items, c.State, time.Now())
+}
+
+// noteOthers says what applies to the target if the list does not have all of it, for example a block on the account of a VM.
+func (c *BlockLsCmd) noteOthers(ctx context.Context, g *Globals, api *client.Client, listed []client.Block) {
+	r, err := api.Restriction(ctx, c.target(c.Target))
+	if err != nil { // lists and networks have no restriction
+		return
+	}
+	for _, by := range slices.Concat(r.By, r.Planned) {
+		if !slices.ContainsFunc(listed, func(b client.Block) bool { return b.ID == by.Block }) {
+			g.notef("This list does not have all blocks that apply to %s, which is %s\n", cell(c.Target), cell(r.Text()))
+			return
+		}
+	}
 }
 
 // tableWidth is the largest width of the table of blocks, in characters.

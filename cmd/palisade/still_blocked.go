@@ -11,7 +11,7 @@ import (
 // mostNamed is the largest number of VMs that a warning names.
 const mostNamed = 5
 
-// stillBlocked says which VMs are still blocked by other blocks after one was lifted, "" if there are none.
+// stillBlocked says which VMs other blocks still cut off after one was lifted, or else how its target stays restricted; "" if it does not.
 func stillBlocked(b *client.Block) string {
 	var lines []string
 	for _, vm := range b.StillBlocked {
@@ -25,6 +25,9 @@ func stillBlocked(b *client.Block) string {
 		if len(by) > 0 {
 			lines = append(lines, fmt.Sprintf("%s is still blocked, by %s", cmp.Or(vm.Name, vm.VM), strings.Join(by, ", ")))
 		}
+	}
+	if r := b.Restriction; len(lines) == 0 && r != nil && r.Level != "none" {
+		return fmt.Sprintf("%s stays %s", targetText(b), r.Text())
 	}
 	return firstOf(lines)
 }

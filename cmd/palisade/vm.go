@@ -57,6 +57,9 @@ func briefRestriction(r *client.Restriction) string {
 	if r.NotLifted != "" {
 		return ": may still be cut off"
 	}
+	if r.Level == "none" {
+		return map[wire.Verdict]string{wire.VerdictPlanned: ": planned", wire.VerdictUncertain: ": not certain"}[r.Verdict]
+	}
 	return restrictionText(r)
 }
 
@@ -173,6 +176,10 @@ func restrictionText(r *client.Restriction) string {
 		return ": may still be cut off by a block that is over; " + cell(r.NotLifted)
 	}
 	switch r.Level {
+	case "none":
+		if r.Verdict == wire.VerdictPlanned || r.Verdict == wire.VerdictUncertain {
+			return ": " + cell(r.Text())
+		}
 	case "full":
 		return ": cut off"
 	case "partial":

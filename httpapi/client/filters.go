@@ -62,7 +62,8 @@ func (c *Client) VMs(ctx context.Context, f VMFilter) iter.Seq2[VM, error] {
 type AuditFilter struct {
 	After                          uint64 // only records after this number
 	Actor, Object, Action, Outcome string
-	Oldest                         bool // oldest first; else newest first
+	Oldest                         bool   // oldest first; else newest first
+	Search                         string // a text in the record, or the name or address of the VM that it is about
 }
 
 // Audit iterates over the records of the audit that the filter selects.
@@ -72,6 +73,7 @@ func (c *Client) Audit(ctx context.Context, f AuditFilter) iter.Seq2[AuditRecord
 	set(q, "object", f.Object)
 	set(q, "action", f.Action)
 	set(q, "outcome", f.Outcome)
+	set(q, "search", f.Search)
 	if f.After != 0 {
 		q.Set("after", strconv.FormatUint(f.After, 10))
 	}

@@ -130,6 +130,15 @@ func (c *Client) ExplainVM(ctx context.Context, vm string) (Explanation, error) 
 	return get[Explanation](ctx, c, "/v1/explain", url.Values{"vm": {vm}})
 }
 
+// Restriction says whether a VM, an account or a single address is cut off, and by which blocks.
+func (c *Client) Restriction(ctx context.Context, t Target) (Restriction, error) {
+	q := url.Values{}
+	set(q, "vm", t.VM)
+	set(q, "address", t.Prefix)
+	set(q, "account", t.Account)
+	return get[Restriction](ctx, c, "/v1/restriction", q)
+}
+
 // Accounts iterates over the accounts for which something is set, by id.
 func (c *Client) Accounts(ctx context.Context) iter.Seq2[Account, error] {
 	return all[Account](ctx, c, "/v1/accounts", url.Values{})

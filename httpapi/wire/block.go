@@ -51,32 +51,6 @@ type BlockPatch struct {
 	Confirm  bool                `json:"confirm,omitempty" doc:"true: confirm the block, so that it stays"`
 }
 
-// Restriction says how much of a VM's traffic is stopped.
-type Restriction struct {
-	Level string   `json:"level" enum:"none,partial,full" doc:"none: everything passes. partial: some ports, one direction, a rate, or some of its addresses. full: the VM is cut off"`
-	What  []string `json:"what" nullable:"false" doc:"For a partial restriction: what is stopped, for people" example:"mail out closed"`
-	// Effects and What have the same order: each text describes one effect.
-	Effects []Effect `json:"effects" nullable:"false" doc:"The same as what, for programs and other languages"`
-	// NotInForce is empty if the VM's node has confirmed the blocks, or may have done so.
-	NotInForce string `json:"not_in_force,omitempty" hide:"quotes" doc:"Why the VM's node may not enforce this yet, so that most of its packets may still pass"`
-	// NotLifted is empty if the VM's node has applied all lifts, or may have done so.
-	NotLifted string `json:"not_lifted,omitempty" hide:"quotes" doc:"Why the VM's node may still enforce a block that is over, so that the VM may be more restricted than level says"`
-	// WhyCode belongs to NotLifted or, if that is empty, to NotInForce.
-	WhyCode WhyCode `json:"why_code,omitempty" enum:"agent_silent,unconfirmed,no_member,unidentified" doc:"The kind of reason in not_lifted or, if that is absent, in not_in_force; absent if the reason is the text of a node"`
-}
-
-// Effect says which part of a VM's traffic one block stops.
-type Effect struct {
-	Kind      string `json:"kind" enum:"drop,reject,limit,ports,redirect,gate" doc:"What is stopped. limit: everything above the rate. ports: only these ports. gate: new connections above the rate. Others: everything"`
-	Direction string `json:"direction" enum:"both,in,out"`
-	Ports     []Port `json:"ports,omitempty" nullable:"false" doc:"Of kind ports"`
-	Rate      *Rate  `json:"rate,omitempty" doc:"Of kinds limit and gate"`
-	// Family and Addresses are both empty if the block applies to all of the VM's traffic.
-	Family        string   `json:"family,omitempty" enum:"ipv4,ipv6" doc:"The block applies to all addresses that the VM has in this family, and to no others"`
-	Addresses     []string `json:"addresses,omitempty" nullable:"false" doc:"The block applies only to these addresses of the VM; at most three are listed"`
-	MoreAddresses int      `json:"more_addresses,omitempty" doc:"Number of further addresses that the block applies to"`
-}
-
 // Optional is a field of a merge patch: absent, null (the zero Value), or a value.
 type Optional[T comparable] struct {
 	Set   bool
@@ -128,7 +102,8 @@ type Receipts struct {
 	Receipts      []Receipt      `json:"receipts" nullable:"false"`
 	Unconfirmed   []Unconfirmed  `json:"unconfirmed" nullable:"false"`
 	NotCutOff     []NotCutOff    `json:"not_cut_off,omitempty" nullable:"false" doc:"Running VMs that it applies to and whose packets may still pass"`
-	StillBlocked  []StillBlocked `json:"still_blocked,omitempty" nullable:"false" doc:"Running VMs that it applied to and whose packets are still stopped"`
+	StillBlocked  []StillBlocked `json:"still_blocked,omitempty" nullable:"false" doc:"Running VMs that it applied to and that are still cut off, or may be"`
+	Restriction   *Restriction   `json:"restriction,omitempty" doc:"Once the block is over: what is left on its VM, account or address"`
 	EnforcedIndex uint64         `json:"enforced_index" doc:"Lowest log index in the kernel of any node that has answered"`
 }
 

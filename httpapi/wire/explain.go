@@ -7,6 +7,7 @@ type Explanation struct {
 	Nodes         []NodeExplanation `json:"nodes,omitempty" nullable:"false" doc:"For a packet: what each node does with it if the packet passes there"`
 	Silent        []SilentNode      `json:"silent,omitempty" nullable:"false" doc:"Nodes that did not answer"`
 	VM            string            `json:"vm,omitempty" doc:"For a VM: its id"`
+	Restriction   *Restriction      `json:"restriction,omitempty" doc:"For a VM: whether it is cut off"`
 	Holds         []ExplainedHold   `json:"holds,omitempty" nullable:"false" doc:"For a VM: the blocks that apply to it, with the counters of all nodes that answered"`
 	Guards        []string          `json:"guards,omitempty" hide:"quotes" nullable:"false" doc:"For a VM: why blocks do not apply to it, or to some of its addresses"`
 	NotInForce    string            `json:"not_in_force,omitempty" hide:"quotes" doc:"For a VM: why its node may not enforce the blocks yet, so that most of its packets may still pass"`

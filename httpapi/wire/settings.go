@@ -12,8 +12,9 @@ type Account struct {
 	VMs             int       `json:"vms" doc:"How many VMs it owns"`
 	Blocks          []string  `json:"blocks" nullable:"false" doc:"Ids of the active blocks on the account itself"`
 	OtherReasons    bool      `json:"other_reasons,omitempty" doc:"It is also blocked for reasons that the caller's scope may not read"`
-	// Services is missing in events and dry runs.
-	Services []AccountService `json:"services,omitempty" doc:"What it has besides VMs"`
+	// Restriction and Services are missing in events and dry runs.
+	Restriction *Restriction     `json:"restriction,omitempty"`
+	Services    []AccountService `json:"services,omitempty" doc:"What it has besides VMs"`
 }
 
 // AccountService is something that an account has besides VMs, and that a block of the account cuts off.

@@ -72,9 +72,10 @@ type Block struct {
 	NotCutOff   []NotCutOff   `json:"not_cut_off,omitempty" nullable:"false" doc:"For an active block: running VMs that it applies to and whose packets may still pass, at most 100. A write that waits is answered with 202 while there are any"`
 	// StillBlocked is the reverse of NotCutOff. It is absent in lists.
 	StillBlocked []StillBlocked `json:"still_blocked,omitempty" nullable:"false" doc:"For a block that is over: running VMs that it applied to and whose packets are still stopped, at most 100. A write that waits is answered with 202 while one of them has why"`
+	Restriction  *Restriction   `json:"restriction,omitempty" doc:"Once the block is over: what is left on its VM, account or address"`
 	Warning      string         `json:"warning,omitempty" doc:"In answers to writes: a likely mistake of the caller, for example an account without VMs" example:"account act-1001 covers no VM now; accounts with a similar id: acct-1001"`
 	// WarningCode is for programs, which can't read Warning.
-	WarningCode WarningCode `json:"warning_code,omitempty" enum:"account_without_vms,target_gone,cuts_others,key_used,private_prefix" doc:"The kind of the warning. account_without_vms and target_gone: no VM is cut off now. cuts_others: other VMs are cut off, too. key_used: nothing was blocked, because an earlier block with the same Idempotency-Key is over"`
+	WarningCode WarningCode `json:"warning_code,omitempty" enum:"account_without_vms,target_gone,cuts_others,key_used,private_prefix,wrong_direction" doc:"The kind of the warning. account_without_vms and target_gone: no VM is cut off now. cuts_others: other VMs are cut off, too. wrong_direction: packets from the address pass. key_used: nothing was blocked, because an earlier block with the same Idempotency-Key is over"`
 	TargetGone  bool        `json:"target_gone,omitempty" doc:"The VM no longer exists: its hypervisor no longer has it, or it was forgotten"`
 	// Upstream is absent in lists.
 	Upstream []UpstreamRoute `json:"upstream,omitempty" nullable:"false" doc:"For a block with upstream: the routes by which routers outside of the fleet discard packets to the target"`
@@ -90,6 +91,7 @@ const (
 	WarnCutsOthers WarningCode = "cuts_others"
 	WarnKeyUsed    WarningCode = "key_used"
 	WarnPrivate    WarningCode = "private_prefix"
+	WarnWrongWay   WarningCode = "wrong_direction"
 )
 
 // NotCutOff is a running VM that a block is on, and whose packets may still pass.
@@ -113,7 +115,7 @@ const (
 	WhyUnidentified WhyCode = "unidentified"
 )
 
-// StillBlocked is a running VM that a block was on, and whose packets are still stopped although the block is over.
+// StillBlocked is a running VM that a block was on, and that is still cut off, or may be, although the block is over.
 type StillBlocked struct {
 	VM           string      `json:"vm"`
 	Name         string      `json:"name,omitempty"`

@@ -1,0 +1,155 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// mostBlocksNamed limits the lists of blocks in a restriction.
+const mostBlocksNamed = 20
+
+// question asks whether a target is cut off.
+type question struct {
+	view    *fsm.View
+	target  fsm.Target
+	scope   Scope
+	members []*reply
+	lifted  []*fsm.Block // blocks of a dry run that count as over
+}
+
+// restrictionOf answers a question, and is the only source of that answer. It returns nil for a list, a network or an unknown VM.
+func (s *Server) restrictionOf(q *question) *wire.Restriction {
+	r, vms, ok := q.view.RestrictionOf(q.target, q.lifted)
+	if !ok {
+		return nil
+	}
+	return new(s.verdict(q, r, vms))
+}
+
+// verdict completes what the state says of some VMs with what is known of their nodes.
+func (s *Server) verdict(q *question, r fsm.Restriction, vms []*fsm.VM) wire.Restriction {
+	readable := fsm.Restriction{Level: r.Level}
+	for _, e := range r.Effects {
+		if mayRead(q.scope, e.Block) {
+			readable.Effects = append(readable.Effects, e)
+		}
+	}
+	out := wireRestriction(&readable, vms)
+	for _, e := range readable.Effects[:min(len(readable.Effects), mostBlocksNamed)] {
+		out.By = append(out.By, blockedBy(e.Block))
+	}
+	for _, b := range q.view.Planned(q.target, vms) {
+		if mayRead(q.scope, b) && len(out.Planned) < mostBlocksNamed && !slices.ContainsFunc(q.lifted, sameBlock(b)) {
+			out.Planned, out.Starts = append(out.Planned, blockedBy(b)), cmp.Or(out.Starts, b.StartsAt)
+		}
+	}
+	runs := len(vms) == 0
+	for _, vm := range vms {
+		runs = runs || vm.State != fsm.VMStopped && vm.State != fsm.VMGone
+		if out.Node != "" {
+			continue
+		}
+		if q.target.VM == "" {
+			r = q.view.RestrictionAfter(vm, q.lifted)
+		}
+		s.addDoubt(q, &out, vm, &r)
+	}
+	switch {
+	case out.Node != "" || out.NotInForce != "":
+		out.Verdict = wire.VerdictUncertain
+	case readable.Level == fsm.CutOff:
+		out.Verdict = wire.VerdictCutOff
+	case readable.Level == fsm.Restricted:
+		out.Verdict = wire.VerdictRestricted
+	case len(out.Planned) > 0:
+		out.Verdict = wire.VerdictPlanned
+	case runs:
+		out.Verdict = wire.VerdictOnline
+	default:
+		out.Verdict = wire.VerdictStopped
+	}
+	return out
+}
+
+// addDoubt says why the packets of a VM may not be as its restriction r says. Nobody can say that a VM is online while its node is away.
+func (s *Server) addDoubt(q *question, out *wire.Restriction, vm *fsm.VM, r *fsm.Restriction) {
+	out.NotInForce = s.notInForce(vm, r, q.members)
+	if r.Level != fsm.CutOff {
+		out.NotLifted = s.notLifted(q.view, vm, q.members)
+	}
+	out.WhyCode = whyCode(cmp.Or(out.NotLifted, out.NotInForce))
+	node := replyOf(q.members, vm.Node)
+	away := vm.State == fsm.VMLost || (vm.State == fsm.VMRunning || vm.State == fsm.VMMigrating) && node != nil && !node.live()
+	switch {
+	case out.NotInForce != "" || out.NotLifted != "":
+		out.Node = vm.Node
+	case away && r.Level != fsm.CutOff:
+		out.Node, out.WhyCode = vm.Node, wire.WhyAgentSilent
+	}
+}
+
+func blockedBy(b *fsm.Block) wire.BlockedBy { return wire.BlockedBy{Block: b.ID, Reason: b.Reason} }
+
+func sameBlock(b *fsm.Block) func(*fsm.Block) bool {
+	return func(other *fsm.Block) bool { return other != nil && other.ID == b.ID }
+}
+
+// leftBy returns what is left on the target of a block that is over, nil for other blocks. still is the result of stillBlocked.
+func (s *Server) leftBy(ctx context.Context, b *fsm.Block, lifted []*fsm.Block, still []wire.StillBlocked) *wire.Restriction {
+	if !b.State.Over() {
+		return nil
+	}
+	r := s.restrictionOf(&question{s.opts.Backend.View(), b.Target, callerOf(ctx).scope, s.silence(), lifted})
+	if i := slices.IndexFunc(still, func(vm wire.StillBlocked) bool { return vm.Why != "" }); r != nil && i >= 0 {
+		r.Verdict, r.Node, r.NotLifted, r.WhyCode = wire.VerdictUncertain, still[i].Node, still[i].Why, still[i].WhyCode
+	}
+	return r
+}
+
+// Restriction says whether a VM, an account or an address is cut off. It returns nil for other targets, and for a VM that is not known.
+func (f Fleet) Restriction(ctx context.Context, t fsm.Target) *wire.Restriction {
+	return f.s.restrictionOf(&question{view: f.View(), target: t, scope: callerOf(ctx).scope, members: f.s.silence()})
+}
+
+type restrictionInput struct {
+	ReadInput
+	VM      string `query:"vm" maxLength:"255" doc:"Id of a VM, or a name that only one has"`
+	Address string `query:"address" maxLength:"64" doc:"A single address"`
+	Account string `query:"account" maxLength:"255"`
+}
+
+func (s *Server) getRestriction(ctx context.Context, in *restrictionInput) (*stateOutput[wire.Restriction], error) {
+	v, h, err := s.knownView(ctx, in.ReadInput)
+	if err != nil {
+		return nil, err
+	}
+	t := fsm.Target{Account: in.Account}
+	given := len(slices.DeleteFunc([]string{in.VM, in.Address, in.Account}, func(text string) bool { return text == "" }))
+	switch {
+	case given != 1:
+		return nil, RefuseField("query", nil, "want one of vm, address and account")
+	case in.VM != "":
+		vm, refused := v.ResolveVM("vm", in.VM)
+		if refused != nil {
+			return nil, Refusal(refused, sent{"vm": at("query.vm", in.VM)})
+		}
+		t.VM = vm.ID
+	case in.Address != "":
+		if p := (Fleet{s}).Needs(ctx, ScopeViewer, "address"); p != nil {
+			return nil, p
+		}
+		if t.Prefix, _ = ParsePrefix("address", in.Address); !t.Prefix.IsSingleIP() {
+			return nil, RefuseField("query.address", in.Address, "is not a single address, such as 192.0.2.7")
+		}
+	default:
+		if _, err := s.getAccount(ctx, &getAccountInput{ID: in.Account}); err != nil { // a typing error is not online
+			return nil, err
+		}
+	}
+	r := s.restrictionOf(&question{view: v, target: t, scope: callerOf(ctx).scope, members: s.silence()})
+	return &stateOutput[wire.Restriction]{h, *r}, nil
+}
