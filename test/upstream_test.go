@@ -57,7 +57,7 @@ protocol bgp nodes {
 		t.Errorf("the answer does not name the route: %s", out)
 	}
 	l.Eventually(t, "the router has the route from all nodes", func() error {
-		if out := l.must(t, last, "upstream"); strings.Count(out, "has it since ") != len(l.Nodes()) {
+		if out := l.must(t, last, "upstream"); strings.Count(out, "sent at ") != len(l.Nodes()) {
 			return errors.New(out)
 		}
 		return nil

@@ -21,10 +21,10 @@ func TestWhatRoutersDiscard(t *testing.T) {
 		{Route: "192.0.2.7/32 udp", Node: "n3", Peer: "198.51.100.3", Why: "connection refused"},
 		{Route: "192.0.2.8/32", Why: "no node announces it"},
 	}})
-	const want = `  upstream: router 198.51.100.1 discards 192.0.2.7/32, told by n1 +25.0 ms
+	const want = `  upstream: router 198.51.100.1 was sent 192.0.2.7/32 by n1 +25.0 ms
   upstream: router 198.51.100.2 is told to discard 192.0.2.7/32, and has not acknowledged it yet
   upstream: router 198.51.100.3 does not discard 192.0.2.7/32 udp: connection refused
-  upstream: nobody discards 192.0.2.8/32: no node announces it
+  upstream: no router was sent 192.0.2.8/32: no node announces it
 `
 	if out.String() != want {
 		t.Errorf("it says\n%s\nwant\n%s", out.String(), want)

@@ -241,13 +241,13 @@ func (g *Globals) printUpstream(b *client.Block) {
 	for _, r := range b.Upstream {
 		switch {
 		case r.Node == "":
-			g.printf("  upstream: nobody discards %s%s\n", cell(r.Route), because(r.Why))
+			g.printf("  upstream: no router was sent %s%s\n", cell(r.Route), because(r.Why))
 		case r.Why != "":
 			g.printf("  upstream: router %s does not discard %s%s\n", cell(r.Peer), cell(r.Route), because(r.Why))
 		case r.At.IsZero():
 			g.printf("  upstream: router %s is told to discard %s, and has not acknowledged it yet\n", cell(r.Peer), cell(r.Route))
 		default:
-			g.printf("  upstream: router %s discards %s, told by %s %s\n", cell(r.Peer), cell(r.Route), cell(r.Node), delay(b.Since, r.At))
+			g.printf("  upstream: router %s was sent %s by %s %s\n", cell(r.Peer), cell(r.Route), cell(r.Node), delay(b.Since, r.At))
 		}
 	}
 }

@@ -32,7 +32,7 @@ type output = feature.Output[Upstream]
 
 func routes() []httpapi.Route {
 	return []httpapi.Route{
-		httpapi.Get("/v1/upstream", "upstream", "Say which packets routers outside of the fleet discard", httpapi.ScopeViewer,
+		httpapi.Get("/v1/upstream", "upstream", "Say which routes were sent to routers outside of the fleet", httpapi.ScopeViewer,
 			func(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*output, error) { return show(ctx, f) }),
 		httpapi.Handle(httpapi.Operation{
 			Method: http.MethodPut, Path: "/v1/upstream", ID: "put-upstream", Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
@@ -177,7 +177,7 @@ func (n *NodeRouter) routes(by ...string) (out []wire.UpstreamRoute) {
 
 // VMRoutes is what the API's answers about a VM have under details.upstream.
 type VMRoutes struct {
-	Routes []wire.UpstreamRoute `json:"routes" nullable:"false" doc:"What routers outside of the fleet discard of the packets to this VM"`
+	Routes []wire.UpstreamRoute `json:"routes" nullable:"false" doc:"What routers outside of the fleet are asked to discard of the packets to this VM"`
 }
 
 func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMRoutes {

@@ -12,11 +12,11 @@ import (
 )
 
 type commands struct {
-	Upstream upstreamCmd `cmd:"" help:"Show what routers outside of the fleet discard. They help when an uplink is full."`
+	Upstream upstreamCmd `cmd:"" help:"Show what routers outside of the fleet are asked to discard. They help when an uplink is full."`
 }
 
 type upstreamCmd struct {
-	Ls    lsCmd    `cmd:"" default:"1" aliases:"list" help:"List the routers, and what they discard."`
+	Ls    lsCmd    `cmd:"" default:"1" aliases:"list" help:"List the routers, and the routes that were sent to them."`
 	Limit limitCmd `cmd:"" help:"Set how many routes are announced at most."`
 }
 
@@ -52,28 +52,28 @@ func list(t feature.Terminal, u *Upstream) error {
 		for _, r := range n.Routes {
 			state := r.Why
 			if !r.At.IsZero() {
-				state = "has it since " + r.At.Local().Format(time.DateTime)
+				state = "sent at " + r.At.Local().Format(time.DateTime)
 			}
 			rows = append(rows, []string{"", "", "", state, r.Route, strings.Join(r.By, ", ")})
 		}
 	}
-	if err := t.PrintTable([]string{"NODE", "ROUTER", "AS", "SESSION", "DISCARDS", "FOR"}, rows); err != nil {
+	if err := t.PrintTable([]string{"NODE", "ROUTER", "AS", "SESSION", "ROUTE", "FOR"}, rows); err != nil {
 		return err
 	}
-	t.Note("At most %d routes are announced.\n", u.MaxRoutes)
+	t.Note("At most %d routes are announced. BGP does not say whether a router accepts them: look there.\n", u.MaxRoutes)
 	return nil
 }
 
-// describe says in "palisade vm show" what routers discard of the packets to the VM.
+// describe says in "palisade vm show" which routes were sent for the VM.
 func describe(document json.RawMessage, date func(time.Time) string) (facts []feature.Fact) {
 	var of VMRoutes
 	if json.Unmarshal(document, &of) != nil {
 		return nil
 	}
 	for _, r := range of.Routes {
-		text := fmt.Sprintf("router %s does not discard %s: %s", r.Peer, r.Route, r.Why)
+		text := fmt.Sprintf("router %s was not sent %s: %s", r.Peer, r.Route, r.Why)
 		if !r.At.IsZero() {
-			text = fmt.Sprintf("router %s discards %s since %s", r.Peer, r.Route, date(r.At))
+			text = fmt.Sprintf("router %s was sent %s at %s", r.Peer, r.Route, date(r.At))
 		}
 		facts = append(facts, feature.Fact{Name: "upstream", Text: text})
 	}

@@ -19,10 +19,12 @@ type Config struct {
 	LocalAS uint32 `toml:"local_as"`
 	// PasswordFile holds the password of the session (TCP MD5) in one line, and must be readable for the agent only. Empty: no password.
 	PasswordFile string `toml:"password_file"`
+	// Source is the address from which the node connects. Empty: the one that its routes choose.
+	Source string `toml:"source"`
 	// NextHop and NextHop6 are the next hops of the routes. Empty: this node's address.
 	NextHop  string `toml:"next_hop"`
 	NextHop6 string `toml:"next_hop6"`
-	// Communities make the router discard what it has a route for, each written as "65535:666".
+	// Communities make the router discard what it has a route for, each written as "65535:666", or as "64500:0:666" if it is large.
 	Communities []string `toml:"communities"`
 }
 
@@ -38,13 +40,17 @@ const (
 // Validate implements feature.Config.
 func (c *Config) Validate() error {
 	if c.Peer == "" {
-		if c.PeerAS != 0 || c.LocalAS != 0 || c.PasswordFile != "" || c.NextHop != "" || c.NextHop6 != "" {
+		if c.PeerAS != 0 || c.LocalAS != 0 || c.PasswordFile != "" || c.NextHop != "" || c.NextHop6 != "" || c.Source != "" {
 			return errors.New("peer: is missing; write the address of the router")
 		}
 		return nil
 	}
-	if _, err := c.peer(); err != nil {
+	peer, err := c.peer()
+	if err != nil {
 		return err
+	}
+	if a := optional(c.Source); c.Source != "" && (!a.IsValid() || a.Is4() != peer.Addr().Is4()) {
+		return fmt.Errorf("source: %q is not an address of the same family as the peer's", c.Source)
 	}
 	switch {
 	case c.PeerAS == 0:
@@ -62,7 +68,7 @@ func (c *Config) Validate() error {
 	if a, err := netip.ParseAddr(c.NextHop6); c.NextHop6 != "" && (err != nil || !a.Is6() || a.Zone() != "") {
 		return fmt.Errorf("next_hop6: %q is not an IPv6 address", c.NextHop6)
 	}
-	_, err := c.communities()
+	_, _, err = c.communities()
 	return err
 }
 
@@ -93,18 +99,26 @@ func (c *Config) password() (string, error) {
 	return text, nil
 }
 
-// communities returns Communities as numbers.
-func (c *Config) communities() (all []uint32, err error) {
+// communities returns Communities as numbers: those of RFC 1997, and the large ones of RFC 8092.
+func (c *Config) communities() (plain []uint32, large [][3]uint32, err error) {
 	for _, text := range c.Communities {
-		high, low, _ := strings.Cut(text, ":")
-		as, err := strconv.ParseUint(high, 10, 16)
-		value, err2 := strconv.ParseUint(low, 10, 16)
-		if errors.Join(err, err2) != nil {
-			return nil, fmt.Errorf("communities: %q is not a community; want for example \"65535:666\"", text)
+		parts := strings.Split(text, ":")
+		bits, valid := map[int]int{2: 16, 3: 32}[len(parts)]
+		var numbers [3]uint32
+		for i := 0; valid && i < len(parts); i++ {
+			n, err := strconv.ParseUint(parts[i], 10, bits)
+			numbers[i], valid = uint32(n), err == nil //nolint:gosec // it has at most 32 bits
 		}
-		all = append(all, uint32(as<<16|value))
+		switch {
+		case !valid:
+			return nil, nil, fmt.Errorf(`communities: %q is not a community; want for example "65535:666" or "64500:0:666"`, text)
+		case len(parts) == 2:
+			plain = append(plain, numbers[0]<<16|numbers[1])
+		default:
+			large = append(large, numbers)
+		}
 	}
-	return all, nil
+	return plain, large, nil
 }
 
 // optional reads an address that Validate has checked. For an empty text, it returns the zero Addr.

@@ -74,10 +74,11 @@ func (k *keeper) run(ctx context.Context) error {
 
 func (k *keeper) newSpeaker() *speaker.Speaker {
 	peer, _ := k.cfg.peer() // Validate has checked all of this
-	communities, _ := k.cfg.communities()
+	communities, large, _ := k.cfg.communities()
 	return speaker.New(speaker.Options{
 		Peer: peer, PeerAS: k.cfg.PeerAS, LocalAS: k.cfg.LocalAS, Password: k.cfg.password,
 		NextHop4: optional(k.cfg.NextHop), NextHop6: optional(k.cfg.NextHop6), Communities: communities, Log: k.node.Log,
+		LargeCommunities: large, Source: optional(k.cfg.Source),
 	})
 }
 

@@ -155,7 +155,7 @@ func TestARouterDiscardsWhatABlockStops(t *testing.T) {
 	var vm wire.VMDetail
 	f.call("look", http.MethodGet, "/v1/vms/web", "", &vm)
 	facts := describe(vm.Details["upstream"], func(time.Time) string { return "now" })
-	if len(facts) != 2 || facts[0].Text != "router 127.0.0.1 discards 203.0.113.7/32 since now" {
+	if len(facts) != 2 || facts[0].Text != "router 127.0.0.1 was sent 203.0.113.7/32 at now" {
 		t.Errorf("vm show: %+v", facts)
 	}
 	f.Apply(fsm.LiftBlock{ID: one.ID}) // the block on the VM still needs the route

@@ -90,7 +90,16 @@ func (s *session) announce(r Route) (*bgp.BGPMessage, error) {
 		drop := bgp.NewPathAttributeExtendedCommunities([]bgp.ExtendedCommunityInterface{bgp.NewTrafficRateExtended(0, 0)})
 		return bgp.NewBGPUpdateMessage(nil, append(attributes, drop, reach), nil), err
 	}
-	attributes = append(attributes, bgp.NewPathAttributeCommunities(s.Communities))
+	if len(s.Communities) > 0 {
+		attributes = append(attributes, bgp.NewPathAttributeCommunities(s.Communities))
+	}
+	var large []*bgp.LargeCommunity
+	for _, c := range s.LargeCommunities {
+		large = append(large, bgp.NewLargeCommunity(c[0], c[1], c[2]))
+	}
+	if len(large) > 0 {
+		attributes = append(attributes, bgp.NewPathAttributeLargeCommunities(large))
+	}
 	if r.To.Is4() {
 		next, err := bgp.NewPathAttributeNextHop(s.nextHop(r))
 		return bgp.NewBGPUpdateMessage(nil, append(attributes, next), routes), err

@@ -46,31 +46,30 @@ func write(t *testing.T, path, text string) string {
 	return path
 }
 
+// example returns the manual's config for a router, with the addresses of the test network.
+func example(t *testing.T, router string) string {
+	t.Helper()
+	page, err := os.ReadFile("../../../docs/incidents.md")
+	_, text, found := strings.Cut(string(page), "```"+router+"\n")
+	if err != nil || !found {
+		t.Fatalf("the manual has no example for %s: %v", router, err)
+	}
+	text, _, _ = strings.Cut(text, "```")
+	return strings.NewReplacer("192.0.2.1 ", "10.8.0.1 ", "192.0.2.2 ", "10.8.0.2 ").Replace(text)
+}
+
 // bird runs BIRD, and returns the function that lists its routes.
 func bird(t *testing.T, n testnet.Namespace) (routes func() string) {
 	dir := t.TempDir()
 	control := filepath.Join(dir, "control")
 	daemon(t, n, "bird", "-f", "-s", control, "-P", filepath.Join(dir, "pid"), "-c", write(t, filepath.Join(dir, "bird.conf"), `
 router id 10.8.0.1;
-flow4 table rules4;
 protocol device { }
 protocol kernel { ipv4 { export all; }; }
 protocol kernel { ipv6 { export all; }; }
-filter discard {
-	if (65535, 666) ~ bgp_community && (net.len = 32 || net.len = 128) then { dest = RTD_BLACKHOLE; accept; }
-	reject;
-}
-protocol bgp node {
-	local 10.8.0.1 as 64500;
-	neighbor 10.8.0.2 as 65001;
-	password "s3cret";
-	ipv4 { import filter discard; export none; };
-	ipv6 { import filter discard; export none; };
-	flow4 { table rules4; import all; export none; };
-}
-`))
+`+example(t, "bird")))
 	return func() string {
-		out, _ := n.Try("", "birdc", "-r", "-s", control, "show", "route", "table", "all")
+		out, _ := n.Try("", "birdc", "-r", "-s", control, "show", "route", "table", "all", "all")
 		return out
 	}
 }
@@ -94,32 +93,7 @@ func frr(t *testing.T, n testnet.Namespace) (routes func() string) {
 	testnet.WaitFor(t, "zebra runs", func() bool { _, err := os.Stat(filepath.Join(dir, "zebra.api")); return err == nil })
 	daemon(t, n, "/usr/lib/frr/bgpd", append(common, "-i", filepath.Join(dir, "bgpd.pid"), "-f", write(t, filepath.Join(dir, "bgpd.conf"), `
 bgp route-map delay-timer 1
-router bgp 64500
- bgp router-id 10.8.0.1
- no bgp default ipv4-unicast
- no bgp ebgp-requires-policy
- neighbor 10.8.0.2 remote-as 65001
- neighbor 10.8.0.2 password s3cret
- neighbor 10.8.0.2 disable-connected-check
- address-family ipv4 unicast
-  neighbor 10.8.0.2 activate
-  neighbor 10.8.0.2 route-map discard in
- exit-address-family
- address-family ipv6 unicast
-  neighbor 10.8.0.2 activate
-  neighbor 10.8.0.2 route-map discard in
- exit-address-family
- address-family ipv4 flowspec
-  neighbor 10.8.0.2 activate
- exit-address-family
-exit
-bgp community-list standard discard permit blackhole
-route-map discard permit 10
- match community discard
- set ip next-hop 192.0.2.66
- set ipv6 next-hop global 100::1
-exit
-`))...)
+`+example(t, "frr")))...)
 	show := func(what ...string) string {
 		args := []string{"--vty_socket", dir}
 		for _, one := range what {
@@ -129,7 +103,7 @@ exit
 		return out
 	}
 	testnet.WaitFor(t, "bgpd runs", func() bool { return strings.Contains(show("neighbors"), "10.8.0.2") })
-	return func() string { return show("ipv4", "ipv6", "ipv4 flowspec detail") }
+	return func() string { return show("ipv4", "ipv4 10.7.0.2/32", "ipv6", "ipv4 flowspec detail") }
 }
 
 // TestRoutersDiscardTheFlood: the host of the test network plays the provider's router, and its routed guest plays the node that speaks BGP
@@ -140,8 +114,9 @@ func TestRoutersDiscardTheFlood(t *testing.T) {
 			b := testnet.New(t)
 			routes := start(t, b.Host.NS)
 			s := New(Options{
-				Peer: netip.MustParseAddrPort("10.8.0.1:179"), PeerAS: 64500, LocalAS: 65001, Password: password("s3cret"),
+				Peer: netip.MustParseAddrPort("10.8.0.1:179"), PeerAS: 64500, LocalAS: 64501, Password: password("s3cret"),
 				NextHop6: b.Routed.V6, Communities: []uint32{blackhole}, Log: slog.New(slog.DiscardHandler),
+				LargeCommunities: [][3]uint32{{64500, 0, 666}}, Source: b.Routed.V4,
 			})
 			ctx, cancel := context.WithCancel(t.Context())
 			done := make(chan struct{})
@@ -173,9 +148,10 @@ func TestRoutersDiscardTheFlood(t *testing.T) {
 			for _, f := range victim {
 				testnet.WaitFor(t, fmt.Sprint("the router discards ", f), func() bool { said = routes(); return !passes(f) })
 			}
-			testnet.WaitFor(t, "the router has the FlowSpec rule", func() bool {
+			testnet.WaitFor(t, "the router has the FlowSpec rule and the large community", func() bool {
 				text := routes()
-				return strings.Contains(text, "10.7.0.5") && strings.Contains(text, "53")
+				return strings.Contains(text, "10.7.0.5") && strings.Contains(text, "53") &&
+					(strings.Contains(text, "(64500, 0, 666)") || strings.Contains(text, "64500:0:666"))
 			})
 			discarded := victim[0].To.Received(victim[0].ID)
 			victim[0].Send(500)

@@ -44,6 +44,9 @@ func (s *Speaker) talk(ctx context.Context) error {
 		return err
 	}
 	dialer := net.Dialer{Timeout: openTimeout, Control: func(_, _ string, raw syscall.RawConn) error { return s.prepare(raw, password) }}
+	if s.Source.IsValid() {
+		dialer.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(s.Source, 0))
+	}
 	conn, err := dialer.DialContext(ctx, "tcp", s.Peer.String())
 	if err != nil {
 		return dialError(err)

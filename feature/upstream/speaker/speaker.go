@@ -26,6 +26,9 @@ type Options struct {
 	NextHop4, NextHop6 netip.Addr
 	Communities        []uint32 // of the routes, but not of FlowSpec rules
 	Log                *slog.Logger
+
+	LargeCommunities [][3]uint32
+	Source           netip.Addr // of the connection; if it is not valid, the kernel chooses
 }
 
 // retryPause is the time between the end of a session and the next attempt.
@@ -47,7 +50,7 @@ type Speaker struct {
 // Receipt says whether the peer has a route.
 type Receipt struct {
 	Route Route
-	At    time.Time // since when the peer has it: its kernel has acknowledged the message. Zero: it does not have it yet
+	At    time.Time // when the peer's kernel has acknowledged the message; zero: not yet. BGP never says that a route is accepted
 	Why   string    // why the peer does not have it
 }
 
