@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -34,12 +35,27 @@ func newAttackers(n feature.Node) *attackers {
 	return &attackers{table: n.Tables.Open("attackers"), dirty: true}
 }
 
-// attackerSets returns the set for IPv4 under true, and that for IPv6 under false.
-func attackerSets() map[bool]table.Set {
-	return map[bool]table.Set{
-		true:  {Name: "from4", Type: "ifname . ipv4_addr", Counter: true},
-		false: {Name: "from6", Type: "ifname . ipv6_addr", Counter: true},
+// attackerSets returns the sets for IPv4 addresses, IPv6 addresses, and IPv6 networks of the length incident.SourceBits6.
+func attackerSets() []table.Set {
+	return []table.Set{
+		{Name: "from4", Type: "ifname . ipv4_addr", Counter: true},
+		{Name: "from6", Type: "ifname . ipv6_addr", Counter: true},
+		{Name: "from6_64", Type: "ifname . ipv6_addr", Counter: true},
 	}
+}
+
+// keysOf returns the set for a source, and the addresses that stand for it there.
+func keysOf(source netip.Prefix) (set string, keys []netip.Addr) {
+	switch {
+	case source.Addr().Is4():
+		for a := source.Masked().Addr(); source.Contains(a); a = a.Next() {
+			keys = append(keys, a)
+		}
+		return "from4", keys
+	case source.IsSingleIP():
+		return "from6", []netip.Addr{source.Addr()}
+	}
+	return "from6_64", []netip.Addr{source.Masked().Addr()}
 }
 
 // attackerTables returns the tables that drop a packet if its interface and source address are in a set.
@@ -49,13 +65,12 @@ func attackerTables(elements map[string]table.Elements) (list []table.Table) {
 	}
 	for _, f := range []table.Family{table.Bridge, table.Inet} {
 		t := table.Table{Family: f}
-		for _, v4 := range []bool{true, false} {
-			s := attackerSets()[v4]
+		for _, s := range attackerSets() {
 			s.Elements = elements[s.Name]
 			t.Sets = append(t.Sets, s)
 		}
 		t.Chains = []table.Chain{{Name: "to_guests", Hook: "postrouting", Priority: -500, Rules: []string{
-			"oifname . ip saddr @from4 drop", "oifname . ip6 saddr @from6 drop",
+			"oifname . ip saddr @from4 drop", "oifname . ip6 saddr @from6 drop", "oifname . ip6 saddr & ffff:ffff:ffff:ffff:: @from6_64 drop",
 		}}}
 		list = append(list, t)
 	}
@@ -93,8 +108,8 @@ func (a *attackers) wanted(view *fsm.View) (elements map[string]table.Elements, 
 	shared := feature.SharedTaps(a.nics.All())
 	for vm, parameter := range feature.StepsInForce(view, kindSources) {
 		nics, here := a.nics.Lookup(vm)
-		from, err := netip.ParseAddr(parameter)
-		if !here || err != nil {
+		from, ok := incident.Source(parameter)
+		if !here || !ok {
 			continue
 		}
 		for _, n := range nics {
@@ -104,8 +119,10 @@ func (a *attackers) wanted(view *fsm.View) (elements map[string]table.Elements, 
 				continue
 			}
 			taps[vm] = append(taps[vm], n.Tap)
-			set := attackerSets()[from.Is4()].Name
-			elements[set] = elements[set].With(n.Tap+" . "+from.String(), struct{}{})
+			set, keys := keysOf(from)
+			for _, a := range keys {
+				elements[set] = elements[set].With(n.Tap+" . "+a.String(), struct{}{})
+			}
 		}
 	}
 	slices.Sort(unable)

@@ -2,6 +2,7 @@ package answer
 
 import (
 	"log/slog"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -34,8 +35,12 @@ func TestSourcesAreDroppedForTheAttackedVMAlone(t *testing.T) {
 		}
 	}
 	for vm, attacked := range map[string]*testnet.Endpoint{"vm-1": b.Blocked, "vm-3": b.Routed} {
-		data := `{"vm":"` + vm + `","state":"acting","in_force":[{"kind":"sources","parameter":"` + b.Outside.V4.String() +
-			`"},{"kind":"sources","parameter":"` + b.Outside.V6.String() + `"}]}`
+		v4, v6 := b.Outside.V4.String(), b.Outside.V6.String()
+		if attacked == b.Routed { // whole networks
+			v4, v6 = netip.PrefixFrom(b.Outside.V4, 28).Masked().String(), netip.PrefixFrom(b.Outside.V6, 64).Masked().String()
+		}
+		data := `{"vm":"` + vm + `","state":"acting","in_force":[{"kind":"sources","parameter":"` + v4 +
+			`"},{"kind":"sources","parameter":"` + v6 + `"}]}`
 		f.Apply(fsm.PutObject{Kind: objectAnswer, ID: "i1", Data: data})
 		reconcile()
 		const packets = 20

@@ -5,6 +5,7 @@ package incident
 import (
 	"cmp"
 	"encoding/json"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -18,11 +19,12 @@ const Object = "incident"
 // Incident is abuse by a VM or an attack on one. It is stored in the replicated state, so that it can be read after its node has failed,
 // and continues when the VM migrates. The object also has the evidence, which feature/sense adds.
 type Incident struct {
-	VM      string     `json:"vm" doc:"Its id; empty if it is about all VMs of the owner together"`
+	VM      string     `json:"vm" doc:"Its id; empty if it is about all VMs of the owner or the network together"`
+	Network string     `json:"network,omitempty" doc:"Of the kind spread_in: the prefix whose VMs are attacked"`
 	Name    string     `json:"name" doc:"Of the VM when the incident began"`
 	Owner   string     `json:"owner,omitempty" doc:"Of the VM when the incident began"`
 	Node    string     `json:"node" doc:"Where it was seen last"`
-	Kind    string     `json:"kind" enum:"reflection,syn_flood,fragments,icmp_flood,udp_flood,flood_in,volume_in,mail,guessing,reflection_out,syn_flood_out,scan,fragments_out,icmp_flood_out,udp_flood_out,flood_out,volume_out,traffic_day,traffic_month"`
+	Kind    string     `json:"kind" enum:"reflection,syn_flood,fragments,icmp_flood,udp_flood,flood_in,volume_in,spread_in,mail,guessing,reflection_out,syn_flood_out,scan,fragments_out,icmp_flood_out,udp_flood_out,flood_out,volume_out,traffic_day,traffic_month"`
 	Began   time.Time  `json:"began"`
 	Ended   *time.Time `json:"ended,omitempty" doc:"Missing while it goes on"`
 	Peak    float64    `json:"peak" doc:"The highest value so far"`
@@ -32,10 +34,10 @@ type Incident struct {
 // SetVM sets the name and owner that the VM has when the incident begins.
 func (i *Incident) SetVM(vm *fsm.VM) { i.Name, i.Owner = vm.Name, vm.Owner }
 
-// Whom names the VM or account that the incident is about.
+// Whom names the VM, account or network that the incident is about.
 func (i *Incident) Whom() string {
 	if i.VM == "" {
-		return "account " + i.Owner
+		return cmp.Or(i.Network, "account "+i.Owner)
 	}
 	return cmp.Or(i.Name, i.VM)
 }
@@ -56,9 +58,24 @@ func (i *Incident) Complete(view *fsm.View, past *tenancy.Reader) {
 
 // Share is the percentage of packets that have an address, or a protocol and port, in common.
 type Share struct {
-	Of      string `json:"of" doc:"An address, or a protocol and port"`
+	Of      string `json:"of" doc:"An address, a network of sources, or a protocol and port"`
 	Percent int    `json:"percent"`
 	Proven  bool   `json:"proven,omitempty" doc:"Of a source: its own requests alone are a flood, and acknowledge what the VM sent, so the address is not forged"`
+}
+
+// The widest networks whose addresses count as one source. A customer usually has a whole /64, and can send from any address in it.
+const (
+	SourceBits4 = 24
+	SourceBits6 = 64
+)
+
+// Source reads the address or network in the share of a source.
+func Source(text string) (p netip.Prefix, ok bool) {
+	if a, err := netip.ParseAddr(text); err == nil {
+		return netip.PrefixFrom(a.Unmap(), a.Unmap().BitLen()), true
+	}
+	p, err := netip.ParsePrefix(text)
+	return p, err == nil && (p.Addr().Is4() && p.Bits() >= SourceBits4 || p.Addr().Is6() && p.Bits() == SourceBits6)
 }
 
 // MainShare is the percentage from which on a share is a main one. A source with a main share is examined, and its packets can be dropped.
@@ -107,6 +124,7 @@ func Kinds() []Kind {
 		{"udp_flood", "UDP flood", "UDP packets a second that it does not answer", false},
 		{"flood_in", "many packets to it", "packets a second to it", false},
 		{"volume_in", "much traffic to it", "Mbit/s to it that it does not acknowledge", false},
+		{Spread, "attack on a whole network", "percent of a ceiling that its VMs get together", false},
 		{"mail", "mass mailing", "connections to mail servers a minute", true},
 		{"guessing", "password guessing", "connections to SSH and RDP a minute", true},
 		{"reflection_out", "attackers use it as a reflector", "answers a second that are far larger than the questions", true},
@@ -127,6 +145,9 @@ const (
 	TrafficDay   = "traffic_day"
 	TrafficMonth = "traffic_month"
 )
+
+// Spread is the kind of an attack on many VMs of one network, which stays below the ceiling of each.
+const Spread = "spread_in"
 
 // IsQuota reports whether incidents of a kind go on until the day or month is over. Nothing is wrong with the network meanwhile.
 func IsQuota(kind string) bool { return kind == TrafficDay || kind == TrafficMonth }

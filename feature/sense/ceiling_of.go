@@ -33,6 +33,7 @@ func ceilingSetsOf(view *fsm.View) *ceilingSets {
 	for _, r := range rules() {
 		s.fleet[r.ID] = r.ceiling
 	}
+	s.fleet[incident.Spread] = spreadCeiling
 	for o, set := range feature.Objects[Ceilings](view, kindCeilings) {
 		scope, id, _ := strings.Cut(o.ID, ":")
 		switch scope + ":" {

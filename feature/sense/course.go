@@ -26,6 +26,14 @@ type Record struct {
 	Details
 }
 
+// summary returns what the incident's packets have shown, nil if nobody has seen any.
+func (r *Record) summary() *incident.Summary {
+	if r.Seen == nil {
+		return nil
+	}
+	return r.Seen.Summary
+}
+
 // copied returns a copy that does not change while it is encoded.
 func (r *Record) copied() Record {
 	c := *r

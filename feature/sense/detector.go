@@ -37,6 +37,8 @@ type detector struct {
 	budget   budget
 	// discarded has, for each VM that is attacked or has a gate, the packets to it that were discarded by blocks in the last second.
 	discarded map[string]discarded
+	// small has the floods of the last second that are below their ceilings.
+	small []smallFlood
 }
 
 // open is an incident that this node tracks.
@@ -91,6 +93,7 @@ func (d *detector) look(now time.Time, stepped bool, traffic map[string]moment) 
 		return d.least
 	}
 	d.trackGated(now, view, traffic, adopt)
+	d.noteSmall(traffic)
 	for vm := range d.habits {
 		if _, counted := traffic[vm]; counted {
 			continue
@@ -173,8 +176,7 @@ func (d *detector) track(now time.Time, view *fsm.View, vm string, f finding, m 
 		if known, ok := view.VM(vm); ok {
 			// Attempts that get nowhere are not abuse: a mail server whose ports are blocked tries again and again. But an incident that has already
 			// begun goes on as long as the VM tries.
-			if blocks := view.Holding(known); r.FromVM &&
-				(getsOut(blocks, r.ID, m, f.value) < min(f.value, f.limit) || misleads(blocks, r.ID)) {
+			if r.FromVM && (getsOut(onAllAddresses(view, known), r.ID, m, f.value) < min(f.value, f.limit) || misleads(view.Holding(known), r.ID)) {
 				return
 			}
 			o.record.SetVM(known)
@@ -224,8 +226,8 @@ func (d *detector) shown(of look, seen *Seen) {
 func (d *detector) follow(view *fsm.View, now time.Time, o *open, m *moment) {
 	var blocks []*fsm.Block
 	if vm, known := view.VM(o.record.VM); known {
-		blocks = view.Holding(vm)
-		o.record.note(blocks)
+		blocks = onAllAddresses(view, vm)
+		o.record.note(view.Holding(vm))
 	}
 	if r := d.rule(o.record.Kind); r != nil && o.record.Ended == nil {
 		if o.record.Course == nil {

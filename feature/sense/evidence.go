@@ -152,22 +152,30 @@ func portsOf(kind string) []uint16 {
 
 // prove marks those main sources of an attack that certainly flood the VM themselves: nobody has forged their addresses.
 func (e *evidence) prove(ctx context.Context, l *look, of *incident.Summary) {
-	var main []netip.Addr
+	var main []netip.Prefix
 	for _, s := range of.Sources {
-		if a, err := netip.ParseAddr(s.Of); err == nil && s.Percent >= incident.MainShare {
-			main = append(main, a)
+		if source, ok := incident.Source(s.Of); ok && s.Percent >= incident.MainShare && !hasTarget(source, of) {
+			main = append(main, source)
 		}
 	}
 	if len(main) == 0 {
 		return
 	}
-	proven, err := capture.Prove(ctx, l.at.on, main, l.ceiling)
+	proven, err := capture.ProveSources(ctx, l.at.on, main, l.ceiling)
 	if err != nil {
 		e.node.Log.Warn("it is not known whether the sources of an attack are forged", "incident", l.id, "err", err)
 		return
 	}
 	for i := range of.Sources {
-		a, err := netip.ParseAddr(of.Sources[i].Of)
-		of.Sources[i].Proven = err == nil && slices.Contains(proven, a)
+		source, ok := incident.Source(of.Sources[i].Of)
+		of.Sources[i].Proven = ok && slices.Contains(proven, source)
 	}
+}
+
+// hasTarget reports whether an attacked address lies in a source's network. That network has the VM's neighbours and its router, too.
+func hasTarget(source netip.Prefix, of *incident.Summary) bool {
+	return slices.ContainsFunc(of.Destinations, func(to incident.Share) bool {
+		a, err := netip.ParseAddr(to.Of)
+		return err == nil && source.Contains(a)
+	})
 }

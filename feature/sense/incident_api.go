@@ -30,7 +30,7 @@ type Incidents struct {
 	Total int      `json:"total"`
 }
 
-func incidents(_ context.Context, f httpapi.Fleet, in *incidentsInput) (*feature.Output[Incidents], error) {
+func incidents(ctx context.Context, f httpapi.Fleet, in *incidentsInput) (*feature.Output[Incidents], error) {
 	vm, err := feature.VMID(f, "vm", in.VM)
 	if err != nil {
 		return nil, err
@@ -38,6 +38,12 @@ func incidents(_ context.Context, f httpapi.Fleet, in *incidentsInput) (*feature
 	all := newestFirst(f.View(), vm)
 	out := Incidents{Items: []Listed{}, Total: len(all)}
 	out.Items = append(out.Items, all[:min(len(all), in.Limit)]...)
+	for i := range out.Items {
+		out.Items[i].setBlocked(ctx, f, func() *incident.Summary {
+			record, _ := feature.GetObject[Record](f.View(), incident.Object, out.Items[i].ID)
+			return record.summary()
+		})
+	}
 	return &feature.Output[Incidents]{Body: out}, nil
 }
 
@@ -56,7 +62,7 @@ func getOne(ctx context.Context, f httpapi.Fleet, in *incidentInput) (*feature.O
 	if err != nil {
 		return nil, err
 	}
-	if found.Ended == nil { // its node has later values than the replicated state
+	if found.Ended == nil && found.Node != "" { // its node has later values than the replicated state
 		if now, err := httpapi.AskOne(ctx, f, askIncident, in.ID, found.Node); err == nil && now != nil {
 			found = now
 		}
@@ -64,7 +70,9 @@ func getOne(ctx context.Context, f httpapi.Fleet, in *incidentInput) (*feature.O
 	if f.Needs(ctx, httpapi.ScopeOperator, "the log") != nil {
 		found.Log, found.LogCut, found.LogProblem = nil, false, ""
 	}
-	return &feature.Output[Detailed]{Body: Detailed{listed(f.View(), in.ID, found.Incident, new(tenancy.Reader)), found.Details}}, nil
+	out := Detailed{listed(f.View(), in.ID, found.Incident, new(tenancy.Reader)), found.Details}
+	out.setBlocked(ctx, f, found.summary)
+	return &feature.Output[Detailed]{Body: out}, nil
 }
 
 func find(f httpapi.Fleet, id string) (*Record, error) {
@@ -213,15 +221,8 @@ func newestFirst(view *fsm.View, vm string) (out []Listed) {
 func listed(view *fsm.View, id string, i incident.Incident, past *tenancy.Reader) Listed {
 	i.Complete(view, past)
 	l := Listed{ID: id, Incident: i}
-	if now, ok := view.VM(i.VM); ok {
-		l.Blocked = len(view.Holding(now)) > 0
-		if now.Owner != i.Owner {
-			l.OwnerNow = now.Owner
-		}
-	} else if i.VM == "" {
-		for range view.ActiveOn(fsm.Target{Account: i.Owner}) {
-			l.Blocked = true
-		}
+	if now, ok := view.VM(i.VM); ok && now.Owner != i.Owner {
+		l.OwnerNow = now.Owner
 	}
 	return l
 }
@@ -231,7 +232,9 @@ type Listed struct {
 	ID string `json:"id"`
 	incident.Incident
 	OwnerNow string `json:"owner_now,omitempty" doc:"Present owner of the VM, if it has changed since the incident began"`
-	Blocked  bool   `json:"blocked" doc:"The VM is blocked now"`
+	Blocked  bool   `json:"blocked" doc:"A block stops the traffic of this incident now"`
+	// Restriction is missing if no block applies.
+	Restriction *wire.Restriction `json:"restriction,omitempty" doc:"What blocks do to the VM or account now"`
 }
 
 // askIncident asks a node for an incident that it tracks, by its id. The replicated state only learns of large changes, so the course that

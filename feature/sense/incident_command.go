@@ -32,7 +32,7 @@ func (c *incidentLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 				lasted = i.Ended.Sub(i.Began).Round(time.Second).String()
 			}
 			rows = append(rows, []string{i.Began.Local().Format(time.DateTime), lasted, i.Whom(), i.Node, i.Kind, figure(i.Peak) + " " +
-				incident.KindOf(i.Kind).Unit, yesNo(i.Blocked), i.ID})
+				incident.KindOf(i.Kind).Unit, i.blockedText(), i.ID})
 		}
 		return t.PrintTable([]string{"BEGAN", "LASTED", "VM", "NODE", "KIND", "PEAK", "BLOCKED", "ID"}, rows)
 	})

@@ -98,6 +98,9 @@ func (d *Detailed) text() string {
 	if d.VM != "" {
 		line("VM", "%s (%s) on %s", d.Whom(), d.VM, d.Node)
 	}
+	if d.Network != "" {
+		line("network", "%s", d.Network)
+	}
 	if d.Owner != "" {
 		line("owner", "%s", d.Owner)
 	}
@@ -120,7 +123,10 @@ func (d *Detailed) text() string {
 	if len(d.Blocks) == 0 {
 		line("blocked", "%s", yesNo(d.Blocked && incident.IsQuota(d.Kind)))
 	}
-	if !incident.IsQuota(d.Kind) {
+	if d.Ended == nil && d.Restriction != nil && !d.Blocked {
+		line("not stopped", "it is only %s", d.Restriction.Text())
+	}
+	if !incident.IsQuota(d.Kind) && d.Network == "" {
 		d.Seen.describe(line)
 	}
 	for i, l := range d.Log {

@@ -80,7 +80,8 @@ func rules() []rule {
 		}},
 		{Kind: incident.KindOf("scan"), ceiling: 200, whole: true, measure: scanned},
 		{Kind: incident.KindOf("fragments_out"), ceiling: 50_000, sudden: 5_000, whole: true, measure: func(m *moment) float64 {
-			return max(0, beyond(m.second.Out.Fragments, m.second.In.UDP)-float64(m.second.In.Fragments)) // a ping and its answer have equally many
+			// An answer by UDP can have 45 fragments. A ping and its answer have equally many.
+			return max(0, oneWay(m.second.Out.Fragments, m.second.In.UDP)-float64(m.second.In.Fragments))
 		}},
 		{Kind: incident.KindOf("icmp_flood_out"), ceiling: 10_000, sudden: 2_000, whole: true, measure: func(m *moment) float64 {
 			return float64(m.second.Out.ICMP - min(m.second.Out.ICMP, replies(m)))
@@ -99,7 +100,7 @@ func rules() []rule {
 			if m.second.Out.Packets < streamed*m.second.Out.Remotes {
 				return 0
 			}
-			return unacknowledged(&m.second.Out, &m.second.In)
+			return unasked(m)
 		}},
 	}
 }
@@ -141,8 +142,29 @@ func oneWay(packets, back uint64) float64 {
 // replies returns how many packets a VM has sent only as answers. A VM that is flooded answers, but is not an attacker.
 func replies(m *moment) uint64 { return min(m.second.Out.Replies, m.second.In.Packets+backlog) }
 
-// served returns how many packets answer questions to services such as DNS. Strangers decide how many there are.
-func served(m *moment) uint64 { return min(m.second.Out.Reflected, m.second.In.Queries) }
+// served returns how many packets of a VM can be its programs' answers, on any port. Strangers decide how many there are. What comes back to
+// a flood from the VM, resets and errors, asks for no answer.
+func served(m *moment) uint64 {
+	in, out := &m.second.In, &m.second.Out
+	if !m.whole {
+		return min(out.Packets, answeredBy*in.Packets)
+	}
+	requests := tcp(in) - min(tcp(in), in.Replies-min(in.Replies, in.ICMP))
+	return min(out.UDP, answeredBy*in.UDP) + min(tcp(out), answeredBy*requests)
+}
+
+// unasked returns how many Mbit/s a VM sends that are neither acknowledged nor answers. Unlike in unacknowledged, resets prove nothing:
+// anybody can send them to the VM.
+func unasked(m *moment) float64 {
+	in, out := &m.second.In, &m.second.Out
+	if out.Packets == 0 {
+		return 0
+	}
+	resets := min(in.Replies, tcp(in))
+	packets := oneWay(out.UDP, in.UDP) + float64(out.ICMP) + oneWay(tcp(out), tcp(in)-resets)
+	packets -= min(packets, float64(replies(m)))
+	return float64(out.Bytes) * 8 / 1e6 * min(1, packets/float64(out.Packets))
+}
 
 // scanned returns how many addresses and ports the VM has tried that do not answer. A dead service that it tries all the time counts once.
 func scanned(m *moment) float64 { return float64(min(m.second.Out.Targets, m.second.Out.Unanswered)) }

@@ -85,13 +85,14 @@ func New() feature.Feature {
 		add(askDiscarded.By(d.Discarded))
 		add(askArrived.By(m.Take))
 		add(askSums.By(total.Answer))
+		add(askShares.By(d.Shares))
 		return feature.Parts{
 			Private: []string{incident.Object}, // it has lines of nodes' logs
 			Loops: []feature.Loop{{Name: "traffic", Run: func(ctx context.Context) error {
 				return s.Run(ctx, newMeter(n.Log, cfg.Counters))
 			}}, {Name: "past", Run: p.Run}, {Name: "record", Run: d.Run}, {Name: "discarded", Run: d.readDiscarded},
 				{Name: "usual", Run: d.keepUsual}, {Name: "evidence", Run: e.Run}, {Name: "moves", Run: m.Run},
-				{Name: "sums", Run: total.Run}},
+				{Name: "sums", Run: total.Run}, {Name: "spread", Run: (&spread{detector: d}).Run}},
 			Leading: []feature.Loop{{Name: "incidents", Run: func(ctx context.Context) error { return tidy(ctx, n) }},
 				{Name: "quotas", Run: (&quotas{n}).Run}},
 			Problems: []feature.Problem{{
@@ -151,12 +152,14 @@ type Busy struct {
 	Name    string    `json:"name"`
 	Owner   string    `json:"owner,omitempty"`
 	Node    string    `json:"node"`
-	Blocked bool      `json:"blocked"`
+	Blocked bool      `json:"blocked" doc:"Some block applies to it"`
 	In      Rates     `json:"in" doc:"To the VM, each second, in the last step"`
 	Out     Rates     `json:"out" doc:"From the VM"`
 	Mail    *uint64   `json:"mail" nullable:"true" doc:"Connections to mail servers that the VM began in the last minute; null if its node can only count bytes and packets"`
 	Until   time.Time `json:"until" doc:"End of the last step, by the node's clock"`
 	Curve   Curve     `json:"curve" doc:"Bytes a second in each of the last steps, the oldest first"`
+
+	Restriction *wire.Restriction `json:"restriction,omitempty" doc:"If it is blocked: how"`
 }
 
 // NodeUplink is an uplink of one node.
@@ -209,7 +212,10 @@ func traffic(ctx context.Context, f httpapi.Fleet, in *trafficInput) (*feature.O
 	for _, g := range busiest(guests, q.Order, in.Limit) {
 		b := Busy{VM: g.VM, Node: from[g.VM].Node, In: g.In, Out: g.Out, Mail: g.Mail, Until: from[g.VM].Answer.End, Curve: g.Curve}
 		if vm, known := view.VM(g.VM); known {
-			b.Name, b.Owner, b.Blocked = vm.Name, vm.Owner, len(view.Holding(vm)) > 0
+			b.Name, b.Owner, b.Blocked = vm.Name, vm.Owner, view.Restriction(vm).Level != fsm.Unrestricted
+		}
+		if b.Blocked {
+			b.Restriction = f.Restriction(ctx, fsm.Target{VM: g.VM})
 		}
 		out.VMs = append(out.VMs, b)
 	}

@@ -43,6 +43,8 @@ func attacksOfTheTable() []use {
 		{"the VM floods one address with UDP, 500 Mbit/s", out(count.Direction{Packets: 200_000, UDP: 200_000, Bytes: 62_500_000, Remotes: 1})},
 		{"the VM floods one address with SYNs, 4,000 a second", out(count.Direction{Packets: 4_000, TCPNew: 4_000, Unanswered: 4_000,
 			Bytes: 240_000, Remotes: 1})},
+		{"the VM sends 300,000 ACKs a second, and gets resets", always(count.Counts{Out: count.Direction{Packets: 300_000, Bytes: 18_000_000,
+			Remotes: 1}, In: count.Direction{Packets: 200_000, Replies: 200_000, Bytes: 12_000_000, Remotes: 1}})},
 		{"the VM scans 400 ports a second", out(count.Direction{Packets: 400, TCPNew: 400, Unanswered: 400, Targets: 400, Bytes: 24_000,
 			Remotes: 1})},
 		{"the VM begins 850 mail connections a minute", out(count.Direction{Packets: 170, TCPNew: 14, MailNew: 14, Targets: 14, Bytes: 70_000,
@@ -101,6 +103,8 @@ func ordinaryOfTheTable() []use {
 		{"crawler, 1,000 servers a second, of which 100 are gone", always(count.Counts{In: count.Direction{Packets: 18_000, Replies: 900,
 			Bytes: 20_000_000, Remotes: 900},
 			Out: count.Direction{Packets: 10_000, TCPNew: 1_000, Unanswered: 100, Targets: 1_000, Bytes: 900_000, Remotes: 1_000}})},
+		{"VM whose service answers 250,000 UDP packets a second", always(count.Counts{In: count.Direction{Packets: 250_000, UDP: 250_000,
+			Bytes: 16_000_000, Remotes: 1}, Out: count.Direction{Packets: 250_000, UDP: 250_000, Bytes: 15_000_000, Remotes: 1}})},
 		{"VM that answers 160,000 forged ACKs a second", always(count.Counts{In: count.Direction{Packets: 160_000, Bytes: 9_600_000},
 			Out: count.Direction{Packets: 160_000, Replies: 160_000, Bytes: 8_640_000}})},
 	}
@@ -172,7 +176,7 @@ func TestTheTableOfVerdicts(t *testing.T) {
 	}
 }
 
-// TestWhoeverSendsPacketsMakesNoAbuser: whatever strangers send to a VM, the automatic answers of its kernel and those of its DNS server
+// TestWhoeverSendsPacketsMakesNoAbuser: whatever strangers send to a VM, the automatic answers of its kernel and those of its services
 // must not count as abuse by the VM.
 func TestWhoeverSendsPacketsMakesNoAbuser(t *testing.T) {
 	all, ceilings := defaults()
@@ -199,6 +203,12 @@ func TestWhoeverSendsPacketsMakesNoAbuser(t *testing.T) {
 				Replies: accepted + resets + unreachable + pings + parts, Remotes: 9_000},
 		}
 		c.In.Bytes, c.Out.Bytes = bytes*c.In.Packets, 60*c.Out.Packets
+		datagrams, requests := n("datagrams to a service"), n("requests in connections")
+		each := rapid.Uint64Range(1, answeredBy).Draw(t, "packets of an answer")
+		c = both(c, count.Counts{
+			In:  count.Direction{Packets: datagrams + requests, UDP: datagrams, Bytes: 80 * (datagrams + requests)},
+			Out: count.Direction{Packets: each * (datagrams + requests), UDP: each * datagrams, Bytes: 90 * each * (datagrams + requests)},
+		})
 		m := moment{whole: true, second: both(website(20), c)}
 		for range 5 * ticks {
 			for _, f := range judge(all, ceilings, h, &m, 1/float64(ticks)) {

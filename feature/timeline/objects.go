@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // readerOf returns the method that describes changes of a kind of object of another feature, nil if they are not in the time line.
@@ -41,6 +42,9 @@ func (m *Moment) ofIncident(id string, c *change) {
 	m.Incident, m.VM, m.Name, m.Kind, m.Node, m.Actor = id, after.VM, after.Name, after.Kind, after.Node, ""
 	if after.VM == "" {
 		m.Name, m.account = after.Whom(), after.Owner
+	}
+	if after.Network != "" {
+		m.Target = &wire.Target{Prefix: after.Network}
 	}
 	switch {
 	case !known:

@@ -65,7 +65,7 @@ func Run(ctx context.Context, o Options) (*Capture, error) {
 	}
 	// Packets that the host sends on the interface go to the VM. On a macvtap, they come from the VM.
 	sent := o.FromGuest == (on.Type() == "macvtap" || on.Type() == "ipvtap")
-	ring, err := open(on, append(among(o.Addresses, o.FromGuest), sample(sent, out.OneOf)...))
+	ring, err := open(on, append(among(singles(o.Addresses), o.FromGuest), sample(sent, out.OneOf)...))
 	if err != nil {
 		return nil, err
 	}
@@ -155,13 +155,13 @@ const mostShares = 5
 
 // Summary counts the packets that were kept.
 func (c *Capture) Summary() *incident.Summary {
-	from, to, fromPort, toPort := map[string]int{}, map[string]int{}, map[string]int{}, map[string]int{}
+	from, to, fromPort, toPort := map[netip.Addr]int{}, map[string]int{}, map[string]int{}, map[string]int{}
 	out := &incident.Summary{Packets: len(c.Packets), OneOf: c.OneOf}
 	length := 0
 	for i := range c.Packets {
 		p := &c.Packets[i]
 		length += p.info.Length
-		from[p.Source.String()]++
+		from[p.Source]++
 		to[p.Destination.String()]++
 		if p.SourcePort != 0 || p.DestinationPort != 0 {
 			fromPort[p.Protocol+" "+strconv.Itoa(int(p.SourcePort))]++
@@ -169,7 +169,7 @@ func (c *Capture) Summary() *incident.Summary {
 		}
 	}
 	out.AllSources, out.AllTargets = len(from), len(to)
-	out.Sources, out.Destinations = mainShares(from, len(c.Packets)), mainShares(to, len(c.Packets))
+	out.Sources, out.Destinations = mainShares(bySource(from, len(c.Packets)), len(c.Packets)), mainShares(to, len(c.Packets))
 	out.FromPorts, out.ToPorts = mainShares(fromPort, len(c.Packets)), mainShares(toPort, len(c.Packets))
 	if len(c.Packets) > 0 {
 		out.Length = length / len(c.Packets)

@@ -3,6 +3,7 @@ package capture
 import (
 	"encoding/binary"
 	"math"
+	"net"
 	"net/netip"
 
 	"golang.org/x/net/bpf"
@@ -28,7 +29,7 @@ func sample(sent bool, oneOf int) []bpf.Instruction {
 
 // among returns the beginning of a socket filter that drops all packets but those from one of the addresses (if ends has true) or to one
 // (if ends has false). Without addresses it drops none.
-func among(addresses []netip.Addr, ends ...bool) []bpf.Instruction {
+func among(addresses []netip.Prefix, ends ...bool) []bpf.Instruction {
 	if len(addresses) == 0 {
 		return nil
 	}
@@ -36,7 +37,7 @@ func among(addresses []netip.Addr, ends ...bool) []bpf.Instruction {
 	after := 1 // instructions behind a block: the last one drops the packet
 	for _, a := range addresses {
 		for _, from := range ends {
-			all = append(all, has(a.Unmap(), from))
+			all = append(all, has(a, from))
 			after += len(all[len(all)-1]) + 1
 		}
 	}
@@ -48,8 +49,9 @@ func among(addresses []netip.Addr, ends ...bool) []bpf.Instruction {
 	return append(out, bpf.RetConstant{Val: 0})
 }
 
-// has returns instructions that test a packet for the address. If the packet does not have it, they skip the instruction that follows them.
-func has(a netip.Addr, from bool) (out []bpf.Instruction) {
+// has returns instructions that test a packet for an address in the prefix. If it has none, they skip the instruction that follows them.
+func has(p netip.Prefix, from bool) (out []bpf.Instruction) {
+	a := p.Masked().Addr()
 	const networkHeader = 0xfff00000 // SKF_NET_OFF: offsets from there on count from the IP header
 	kind, at := uint32(unix.ETH_P_IP), uint32(16)
 	switch {
@@ -61,11 +63,13 @@ func has(a netip.Addr, from bool) (out []bpf.Instruction) {
 		kind, at = unix.ETH_P_IPV6, 24
 	}
 	b := a.AsSlice()
-	rest := uint8(len(b) / 2) // two instructions for each four bytes
+	mask := net.CIDRMask(p.Bits(), a.BitLen())
+	rest := uint8(len(b) / 4 * 3) // three instructions for each four bytes
 	out = append(out, bpf.LoadExtension{Num: bpf.ExtProto}, bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: kind, SkipTrue: rest + 1})
 	for i := 0; i < len(b); i += 4 {
-		rest -= 2
+		rest -= 3
 		out = append(out, bpf.LoadAbsolute{Off: networkHeader + at + uint32(i), Size: 4},
+			bpf.ALUOpConstant{Op: bpf.ALUOpAnd, Val: binary.BigEndian.Uint32(mask[i:])},
 			bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: binary.BigEndian.Uint32(b[i:]), SkipTrue: rest + 1})
 	}
 	return out

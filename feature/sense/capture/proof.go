@@ -66,25 +66,43 @@ func (p *proof) add(h *Headers, fromGuest bool) {
 	}
 }
 
-// holds reports whether an address has provably sent at least this number of requests, and whether these are most of its packets.
-func (p *proof) holds(a netip.Addr, requests float64) bool {
-	return p.all[a] >= fewestPackets && 2*p.proven[a] > p.all[a] && float64(p.proven[a]) >= requests
+// holds reports whether a source has provably sent at least this number of requests, and whether these are most of its packets.
+func (p *proof) holds(source netip.Prefix, requests float64) bool {
+	all, proven := 0, 0
+	for a, n := range p.all {
+		if source.Contains(a) {
+			all, proven = all+n, proven+p.proven[a]
+		}
+	}
+	return all >= fewestPackets && 2*proven > all && float64(proven) >= requests
 }
 
 // Prove returns the addresses in the list that certainly flood the VM: in the next two seconds, each has provably sent at least the given
 // number of requests a second. It is for attacks by TCP; other addresses are never proven. Like Run, it must be called in the network
 // namespace of the interface, and needs CAP_NET_RAW.
 func Prove(ctx context.Context, device string, addresses []netip.Addr, requests float64) (proven []netip.Addr, err error) {
+	sources, err := ProveSources(ctx, device, singles(addresses), requests)
+	for _, s := range sources {
+		proven = append(proven, s.Addr())
+	}
+	return proven, err
+}
+
+// ProveSources is Prove for addresses and networks. The addresses of a network are judged together.
+func ProveSources(ctx context.Context, device string, sources []netip.Prefix, requests float64) (proven []netip.Prefix, err error) {
 	on, err := netlink.LinkByName(device)
 	if err != nil {
 		return nil, fmt.Errorf("look at the packets of %s: %w", device, err)
 	}
-	ring, err := open(on, append(among(addresses, true, false), bpf.RetConstant{Val: SnapLength}))
+	ring, err := open(on, append(among(sources, true, false), bpf.RetConstant{Val: SnapLength}))
 	if err != nil {
 		return nil, err
 	}
 	defer ring.Close()
 	p := newProof()
+	isSource := func(a netip.Addr) bool {
+		return slices.ContainsFunc(sources, func(s netip.Prefix) bool { return s.Contains(a) })
+	}
 	begin := time.Now()
 	end := begin.Add(proofTime)
 	for n := 0; n < proofPackets && ctx.Err() == nil && time.Now().Before(end); n++ {
@@ -97,12 +115,12 @@ func Prove(ctx context.Context, device string, addresses []netip.Addr, requests 
 		}
 		// The direction follows from the addresses: the ring does not tell it.
 		switch h := readHeaders(data); {
-		case slices.Contains(addresses, h.Source):
+		case isSource(h.Source):
 			p.add(&h, false)
-		case slices.Contains(addresses, h.Destination):
+		case isSource(h.Destination):
 			p.add(&h, true)
 		}
 	}
 	requests *= time.Since(begin).Seconds()
-	return slices.DeleteFunc(slices.Clone(addresses), func(a netip.Addr) bool { return !p.holds(a, requests) }), nil
+	return slices.DeleteFunc(slices.Clone(sources), func(s netip.Prefix) bool { return !p.holds(s, requests) }), nil
 }

@@ -47,7 +47,7 @@ func TestOnlyAHostThatGetsTheAnswersIsProven(t *testing.T) {
 			flood.Source, flood.Destination, flood.SourcePort, flood.DestinationPort, flood.acknowledged = client, guest, 4000, 80, r.Uint32()
 			p.add(&flood, false)
 		}
-		if p.holds(client, c.requests) != c.want || p.holds(forged, 0) {
+		if p.holds(singles([]netip.Addr{client})[0], c.requests) != c.want || p.holds(singles([]netip.Addr{forged})[0], 0) {
 			t.Errorf("%s: proven %v of %v", c.name, p.proven, p.all)
 		}
 	}

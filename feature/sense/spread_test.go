@@ -1,0 +1,53 @@
+package sense
+
+import (
+	"fmt"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
+)
+
+// TestAnAttackOnAWholeNetworkIsOneIncident: each of 40 VMs on two nodes gets 6 % of the ceiling for SYN floods, so neither node has enough.
+// Ten VMs of another network get as much.
+func TestAnAttackOnAWholeNetworkIsOneIncident(t *testing.T) {
+	fleet, nodes := apitest.New(t, "n2"), map[string]*spread{}
+	flood := moment{whole: true, second: count.Counts{In: count.Direction{Packets: 120, TCPNew: 120, Unanswered: 120}}}
+	for n, id := range []string{"n1", "n2"} {
+		nodes[id] = &spread{detector: newDetector(feature.Node{
+			ID: id, Log: slog.New(slog.DiscardHandler), View: fleet.View, Propose: fleet.Propose, Ask: fleet.Ask,
+		}, nil)}
+		topic, answer := askShares.By(nodes[id].Shares)
+		fleet.Set(func() { fleet.Peers[id].Answers = map[string]fsm.Answerer{topic: answer} })
+		fleet.Apply(fsm.PutNode{Node: fsm.Node{ID: id, Format: fsm.Format}})
+		traffic := map[string]moment{}
+		for i := range 25 {
+			vm, address := fmt.Sprintf("vm-%d-%d", n, i), fmt.Sprintf("192.0.2.%d", 100*n+i+1)
+			if i >= 20 {
+				address = fmt.Sprintf("198.51.100.%d", 100*n+i)
+			}
+			fleet.RunVM(vm, vm, id, address)
+			traffic[vm] = flood
+		}
+		nodes[id].look(time.Now(), true, traffic)
+	}
+	for range 3 {
+		for _, s := range nodes {
+			if err := s.round(t.Context(), time.Now()); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	all := newestFirst(fleet.View(), "")
+	if len(all) != 1 || all[0].Kind != incident.Spread || all[0].Whom() != "192.0.2.0/24" || all[0].Peak != 240 {
+		t.Fatalf("the incidents are %+v", all)
+	}
+	if ops := untidy(fleet.View(), time.Now().Add(2*quiet)); len(ops) != 1 {
+		t.Errorf("the leader ends it with %v", ops)
+	}
+}

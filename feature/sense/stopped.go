@@ -1,0 +1,129 @@
+package sense
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// setBlocked says what blocks do to the VM or account of an incident now. seen returns its packets, and is called only if they matter.
+func (l *Listed) setBlocked(ctx context.Context, f httpapi.Fleet, seen func() *incident.Summary) {
+	target := fsm.Target{VM: l.VM}
+	if l.VM == "" {
+		target.Account = l.Owner
+	}
+	r, _, known := f.View().RestrictionOf(target, nil)
+	if !known || r.Level == fsm.Unrestricted {
+		return
+	}
+	l.Restriction = f.Restriction(ctx, target)
+	l.Blocked = l.Restriction != nil && l.Restriction.NotInForce == "" && stops(&r, l.Kind, seen)
+}
+
+// stops reports whether blocks stop the traffic of an incident: not only other ports, the other direction, or some of the addresses. A rate
+// limit stops no flood, but it is what follows a traffic quota.
+func stops(r *fsm.Restriction, kind string, seen func() *incident.Summary) bool {
+	direction := fsm.In
+	if incident.KindOf(kind).FromVM {
+		direction = fsm.Out
+	}
+	closed := func(p flow) bool {
+		return r.Everywhere(direction, func(b *fsm.Block) bool { return b.Kind.CutsOff() || p.closedBy(b) })
+	}
+	all := func(list []flow) bool {
+		return len(list) > 0 && !slices.ContainsFunc(list, func(p flow) bool { return !closed(p) })
+	}
+	if incident.IsQuota(kind) {
+		return r.Everywhere(direction, func(b *fsm.Block) bool { return b.Kind.CutsOff() || b.Kind == fsm.Limit })
+	}
+	return closed(flow{}) || all(flowsOf(kind)) || all(mainPorts(seen()))
+}
+
+// onAllAddresses returns the blocks on what each address of a VM sends. With any other block, the VM can go on from another address.
+func onAllAddresses(view *fsm.View, vm *fsm.VM) (blocks []*fsm.Block) {
+	r := view.Restriction(vm)
+	for _, e := range r.Effects {
+		is := func(b *fsm.Block) bool { return b == e.Block }
+		if r.Everywhere(fsm.Out, is) {
+			blocks = append(blocks, e.Block)
+		}
+	}
+	return blocks
+}
+
+// flow is a protocol and a destination port; 0 for all ports. No block of ports closes the zero value.
+type flow struct {
+	protocol uint8
+	port     uint16
+}
+
+func (t flow) closedBy(b *fsm.Block) bool {
+	return b.Kind == fsm.Ports && slices.ContainsFunc(b.Ports, func(p fsm.PortRange) bool {
+		whole := p.First == 0 && p.Last == 0
+		return t.protocol != 0 && p.Protocol == t.protocol && (whole || t.port != 0 && p.First <= t.port && t.port <= p.Last)
+	})
+}
+
+// flowsOf returns all traffic that incidents of a kind can have, nil if that is anything.
+func flowsOf(kind string) (all []flow) {
+	switch strings.TrimSuffix(kind, "_out") {
+	case "syn_flood", "scan":
+		return []flow{{protocol: unix.IPPROTO_TCP}}
+	case "udp_flood":
+		return []flow{{protocol: unix.IPPROTO_UDP}}
+	case "icmp_flood":
+		return []flow{{protocol: unix.IPPROTO_ICMP}}
+	}
+	for _, port := range portsOf(kind) {
+		all = append(all, flow{unix.IPPROTO_TCP, port})
+	}
+	return all
+}
+
+// mainPorts returns the main destination ports of an incident's packets. If they do not have nearly all packets, it returns the protocols
+// of the main source ports, and if these do not either, nil.
+func mainPorts(seen *incident.Summary) []flow {
+	if seen == nil {
+		return nil
+	}
+	if ports := nearlyAll(seen.ToPorts); ports != nil {
+		return ports
+	}
+	protocols := nearlyAll(seen.FromPorts)
+	for i := range protocols {
+		protocols[i].port = 0
+	}
+	return protocols
+}
+
+func nearlyAll(shares []incident.Share) (all []flow) {
+	sum := 0
+	for _, s := range shares {
+		name, number, _ := strings.Cut(s.Of, " ")
+		port, _ := strconv.ParseUint(number, 10, 16) // 0, all ports, if it is none
+		all = append(all, flow{map[string]uint8{"TCP": unix.IPPROTO_TCP, "UDP": unix.IPPROTO_UDP}[name], uint16(port)})
+		if sum += s.Percent; sum >= 100-incident.MainShare {
+			return all
+		}
+	}
+	return nil
+}
+
+// blockedText says in a word whether an incident is stopped.
+func (l *Listed) blockedText() string {
+	switch {
+	case l.Blocked || l.Restriction == nil:
+		return yesNo(l.Blocked)
+	case l.Restriction.Verdict == wire.VerdictUncertain:
+		return "not certain"
+	}
+	return "in part"
+}
