@@ -4,6 +4,7 @@ package answer
 
 import (
 	"context"
+	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
@@ -23,6 +24,10 @@ func New() feature.Feature {
 				Code: "policy_limit", Severity: fsm.Warning,
 				Advice: "See palisade answer ls: accept or decline each, or raise max_vms of the policy if it is right.",
 				Look:   w.problem,
+			}, {
+				Code: "policy_older", Severity: fsm.Warning,
+				Advice: "Set the policy again: as it is, to have it act on the new kinds, or with --on for the kinds that you mean.",
+				Look:   func(time.Time) string { text, _ := w.older.Load().(string); return text },
 			}, {
 				Code: "syn_proxy_impossible", Severity: fsm.Warning,
 				Advice: "Connection requests reach the VM as before. Limit them (palisade block add VM --direction in --rate 5000pps), or move the VM back.",

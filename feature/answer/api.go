@@ -75,6 +75,7 @@ func listPolicies(view *fsm.View, steps []feature.Step) Policies {
 		if vm, known := view.VM(p.VM); known {
 			p.VMName = vm.Name
 		}
+		p.Warn(view)
 		out.Items = append(out.Items, p)
 	}
 	for _, s := range steps {

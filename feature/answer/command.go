@@ -40,6 +40,9 @@ func (*policyLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 				scope = "account " + p.Account
 			}
 			on := cmp.Or(strings.Join(p.On, " "), "all kinds")
+			if p.Warning != "" {
+				t.Note("warning: policy %s: %s\n", p.Name, p.Warning)
+			}
 			var steps []string
 			for i := range p.Steps {
 				steps = append(steps, p.Steps[i].String())
@@ -84,6 +87,9 @@ func (c *policySetCmd) Run(ctx context.Context, t feature.Terminal) error {
 	}
 	if t.JSON() {
 		return t.PrintJSON(p)
+	}
+	if p.Warning != "" {
+		t.Note("warning: %s\n", p.Warning)
 	}
 	return t.PrintText("policy " + c.Name + " is set\n")
 }

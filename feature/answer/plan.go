@@ -71,7 +71,7 @@ func (s *situation) begin() decision {
 	if a.VM == "" {
 		a.Account = s.incident.Owner
 	}
-	if s.policy.Mode == modeAct {
+	if s.policy.Mode == modeAct && s.policy.knows(a.Kind) {
 		on := actedOn(s.answers, s.policy.Name, s.now.Add(-countedFor))
 		if len(on) >= s.policy.MaxVMs && !slices.Contains(on, a.target()) {
 			a.Why = fmt.Sprintf("the policy has acted on %d VMs within an hour, its max_vms", len(on))

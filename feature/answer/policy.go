@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/kinds"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -26,13 +27,16 @@ const (
 
 // Policy says what follows an incident.
 type Policy struct {
-	On      []string      `json:"on,omitempty" nullable:"false" maxItems:"32" doc:"Kinds of incidents; all but traffic_day and traffic_month if it is empty" example:"mail"`
+	On      []string      `json:"on,omitempty" nullable:"false" maxItems:"32" doc:"Kinds of incidents; if it is empty, all that exist now but traffic_day and traffic_month. For kinds of later releases it then only proposes" example:"mail"`
 	VM      string        `json:"vm,omitempty" minLength:"1" maxLength:"255" doc:"Only incidents of this VM: its id, or a name that only one has"`
 	Account string        `json:"account,omitempty" minLength:"1" maxLength:"255" doc:"Only incidents of VMs of this account"`
 	Mode    string        `json:"mode,omitempty" enum:"tell,propose,act" default:"tell" doc:"tell: no block; propose: somebody has to accept the blocks; act: they come by themselves"`
 	Steps   []StepRequest `json:"steps,omitempty" nullable:"false" maxItems:"8" doc:"Blocks on the VM, the mildest first"`
 	Lasts   string        `json:"lasts,omitempty" maxLength:"32" default:"10m" doc:"How long the blocks stay after the incident has ended: 1m to 24h. Twice as long if the incident comes back within a day, and so on, up to 24h"`
 	MaxVMs  int           `json:"max_vms,omitempty" minimum:"1" maximum:"10000" default:"10" doc:"The largest number of VMs on which the policy acts within an hour, in the whole fleet. Beyond that it only proposes"`
+
+	Generation int    `json:"generation,omitempty" doc:"Which kinds of incidents existed when it was set. It is ignored in requests"`
+	Warning    string `json:"warning,omitempty" doc:"What it can't do now. It is ignored in requests"`
 }
 
 // Limits and defaults of a policy. A block that a policy made ends within longestLasts if nobody renews it.
@@ -46,7 +50,11 @@ const (
 // check fills in defaults and returns the first mistake as a problem that names the field. steps are the kinds of steps that other features
 // add.
 func (p *Policy) check(steps []feature.Step) *wire.Problem {
+	p.Generation, p.Warning = kinds.Present(), ""
 	for i, kind := range p.On {
+		if kind == incident.Spread {
+			return httpapi.RefuseField(fmt.Sprintf("body.on[%d]", i), kind, "is about a whole network, and is left to people")
+		}
 		if incident.KindOf(kind).Unit == "" {
 			var all []string
 			for _, k := range incident.Kinds() {
@@ -106,9 +114,44 @@ func (p *Policy) lasts(before int) time.Duration {
 	return d
 }
 
+// knows reports whether the policy's author has meant a kind of incident.
+func (p *Policy) knows(kind string) bool { return len(p.On) > 0 || kinds.Known(p.Generation, kind) }
+
+// newKinds returns the kinds for which the policy only proposes although its mode is act.
+func (p *Policy) newKinds() []string {
+	if p.Mode != modeAct || len(p.On) > 0 {
+		return nil
+	}
+	return slices.DeleteFunc(kinds.Later(p.Generation), func(kind string) bool { return incident.IsQuota(kind) || kind == incident.Spread })
+}
+
+// Warn sets Warning; see httpapi.Put.
+func (p *Policy) Warn(view *fsm.View) {
+	if later := p.newKinds(); len(later) > 0 {
+		p.Warning = "it only proposes for kinds that are newer than it: " + strings.Join(later, ", ") + "; set it again to have it act on them"
+	}
+	for i := range p.Steps {
+		if op, invalid := p.Steps[i].block(wire.Target{VM: "any"}); p.Steps[i].isBlock() && invalid == nil && view.Readable(op) != nil {
+			p.Warning = fmt.Sprintf(`the step %s is left out until the upgrade is final, see "palisade upgrade"`, p.Steps[i].Kind)
+		}
+	}
+}
+
+// olderPolicies names the policies that only propose for new kinds of incidents, or returns "".
+func olderPolicies(view *fsm.View) string {
+	var texts []string
+	for _, p := range policies(view) {
+		if later := p.newKinds(); len(later) > 0 {
+			texts = append(texts, fmt.Sprintf("the policy %s is older than %s, and only proposes for these", p.Name, strings.Join(later, " and ")))
+		}
+	}
+	return strings.Join(texts, "; ")
+}
+
 // policies returns all policies of a state. It leaves out those that only a newer build can read.
 func policies(view *fsm.View) (out []NamedPolicy) {
 	for o, p := range feature.Objects[Policy](view, objectPolicy) {
+		p.Generation = kinds.Of(view, o, p.Generation)
 		out = append(out, NamedPolicy{Name: o.ID, Policy: p})
 	}
 	return out
@@ -125,6 +168,9 @@ func find(all []NamedPolicy, name string) *NamedPolicy {
 // choose returns the policy for an incident, or nil. The most specific one counts: one for the VM before one for its account before one for
 // all. Among those, one that names the kind counts before one for all kinds, and then the first by name.
 func choose(all []NamedPolicy, view *fsm.View, found *incident.Incident) *NamedPolicy {
+	if found.VM == "" && found.Owner == "" { // a step would hit all customers in a network
+		return nil
+	}
 	owner := ""
 	if found.VM == "" {
 		owner = found.Owner

@@ -97,20 +97,20 @@ func (s *StepRequest) checkAdded(steps []feature.Step, plain bool) *wire.Problem
 	return nil
 }
 
-// sources returns the addresses whose packets a step of kind sources drops; other kinds have none. It leaves out protected addresses, and
-// those from which somebody administers the fleet.
-func (s *StepRequest) sources(view *fsm.View, seen incident.Summary) (out []netip.Addr) {
+// sources returns the addresses and networks whose packets a step of kind sources drops; other kinds have none. It leaves out protected
+// ones, and those from which somebody administers the fleet.
+func (s *StepRequest) sources(view *fsm.View, seen incident.Summary) (out []netip.Prefix) {
 	if s.Kind != kindSources {
 		return nil
 	}
 	for _, from := range seen.Sources {
-		a, err := netip.ParseAddr(from.Of)
-		if err != nil || !from.Proven || from.Percent < incident.MainShare {
+		source, ok := incident.Source(from.Of)
+		if !ok || !from.Proven || from.Percent < incident.MainShare {
 			continue
 		}
-		drop := fsm.AddBlock{Target: fsm.Target{Prefix: netip.PrefixFrom(a, a.BitLen())}, Kind: fsm.Drop}
+		drop := fsm.AddBlock{Target: fsm.Target{Prefix: source}, Kind: fsm.Drop}
 		if refusal(view, drop) == nil {
-			out = append(out, a.Unmap())
+			out = append(out, source)
 		}
 	}
 	return out
@@ -167,4 +167,11 @@ func (s *StepRequest) block(on wire.Target) (fsm.AddBlock, *wire.Problem) {
 	return httpapi.BlockOp(&wire.BlockRequest{
 		Target: on, Kind: s.Kind, Direction: s.Direction, Rate: s.Rate, Ports: s.Ports, RedirectTo: s.RedirectTo,
 	})
+}
+
+func sourceText(p netip.Prefix) string {
+	if p.IsSingleIP() {
+		return p.Addr().String()
+	}
+	return p.String()
 }

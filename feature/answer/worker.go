@@ -29,11 +29,13 @@ const (
 type worker struct {
 	node    feature.Node
 	waiting atomic.Int64 // proposals made because a policy has reached its max_vms; 0 if this node does not lead
+	older   atomic.Value // the result of olderPolicies
 }
 
 // Run answers incidents until ctx ends.
 func (w *worker) Run(ctx context.Context) error {
 	defer w.waiting.Store(0)
+	defer w.older.Store("")
 	changes := w.node.Watch(w.node.View().Index())
 	for ctx.Err() == nil {
 		now := w.node.Now()
@@ -118,6 +120,7 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 		}
 	}
 	w.waiting.Store(waiting)
+	w.older.Store(olderPolicies(view))
 	return next, errors.Join(err, w.forget(ctx, orphans))
 }
 
@@ -219,7 +222,7 @@ func (w *worker) block(ctx context.Context, id string, step int, request *StepRe
 }
 
 // dropSources adds to an answer the sources whose packets to the VM are dropped. If there are none, the answer gets the reason.
-func (w *worker) dropSources(id string, a *Answer, sources []netip.Addr) {
+func (w *worker) dropSources(id string, a *Answer, sources []netip.Prefix) {
 	if len(sources) == 0 {
 		a.Why = "no sources: the addresses of all main sources may be forged, or can't be blocked"
 		return
@@ -227,7 +230,7 @@ func (w *worker) dropSources(id string, a *Answer, sources []netip.Addr) {
 	a.InForce = slices.Clone(a.InForce)
 	for _, from := range sources {
 		w.node.Log.Info("a policy drops a source of an attack on a VM", "policy", a.Policy, "incident", id, "vm", a.VM, "source", from)
-		a.InForce = append(a.InForce, feature.StepInForce{Kind: kindSources, Parameter: from.String()})
+		a.InForce = append(a.InForce, feature.StepInForce{Kind: kindSources, Parameter: sourceText(from)})
 	}
 }
 

@@ -83,11 +83,11 @@ func setup(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[Set
 		out.Recipients = append(out.Recipients, NamedRecipient{o.ID, r})
 	}
 	var have map[string]bool
-	for o, r := range feature.Objects[Rule](f.View(), kindRule) {
+	for id, r := range storedRules(f.View()) {
 		if have == nil && len(r.Owners) > 0 {
 			have = owners(f.View())
 		}
-		out.Rules = append(out.Rules, NamedRule{o.ID, r, r.warning(f.View(), have)})
+		out.Rules = append(out.Rules, NamedRule{id, r, r.warning(f.View(), have)})
 	}
 	return &feature.Output[Setup]{Body: out}, nil
 }

@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/kinds"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/feature/notify/gateway/chat"
 	"github.com/palisade/palisade/feature/notify/gateway/email"
@@ -140,6 +141,7 @@ var eventForm = regexp.MustCompile(
 	`^(incident|incident_over|decision|block_set|block_started|block_lifted|block_ended|problem|problem_over)(:[a-z0-9_-]{1,64})?$`)
 
 func checkRule(f httpapi.Fleet, id string, r *Rule) (object string, err error) {
+	r.Generation = kinds.Present()
 	for _, e := range r.Events {
 		kind := unknownIncident(e)
 		switch {

@@ -6,6 +6,7 @@ import (
 	"hash/fnv"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -58,6 +59,8 @@ type decider struct {
 	savedAt      time.Time       // when the progress was written
 	behind       bool            // events came after savedAt
 
+	older atomic.Value // the result of olderRules
+
 	mu      sync.Mutex
 	problem string
 }
@@ -71,6 +74,7 @@ func (d *decider) Problem() string {
 
 // Run decides until ctx ends.
 func (d *decider) Run(ctx context.Context) error {
+	defer d.older.Store("")
 	d.revision, d.round = 0, 0
 	for loop.Sleep(ctx, decideEvery) {
 		err := d.step(ctx, d.node.Now())
@@ -112,9 +116,10 @@ func (d *decider) step(ctx context.Context, now time.Time) error {
 	save := d.rulesVersion != rules || d.behind && now.Sub(d.savedAt) > saveEvery
 	if d.rulesVersion != rules {
 		d.rules = nil
-		for _, r := range feature.Objects[Rule](view, kindRule) {
+		for _, r := range storedRules(view) {
 			d.rules = append(d.rules, r)
 		}
+		d.older.Store(olderRules(view))
 	}
 	d.keep(found, &previous, now)
 

@@ -92,6 +92,9 @@ func (r *Rule) warning(view *fsm.View, owners map[string]bool) string {
 			missing = append(missing, "no caller "+caller)
 		}
 	}
+	if later := r.newKinds(); missing == nil && len(later) > 0 {
+		return "it leaves out kinds of incidents that are newer than it: " + strings.Join(later, ", ") + "; set it again to include them"
+	}
 	if missing == nil {
 		return ""
 	}

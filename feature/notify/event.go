@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -31,6 +32,7 @@ type Occurrence struct {
 	Index    uint64      `json:"index,omitempty" doc:"Log index at which the block changed, as in GET /v1/events"`
 	Target   string      `json:"target,omitempty" doc:"Target of the block: VM, address, account or list. For an incident: the account, if it is about all VMs of the account together"`
 	Blocked  bool        `json:"blocked,omitempty" doc:"After the end of a block: others still apply to the VM, or to a VM of the account"`
+	CutOff   bool        `json:"cut_off,omitempty" doc:"With blocked: nothing passes. Without it, the other blocks stop only a part of the traffic"`
 	By       string      `json:"by,omitempty" doc:"Who set or lifted the block"`
 	Starts   time.Time   `json:"starts,omitzero" doc:"Start of a block that was agreed for later, or of a time without a leader (problem no_quorum without a node)"`
 	Ends     time.Time   `json:"ends,omitzero" doc:"End of the block, or of a time without a leader"`
@@ -150,25 +152,21 @@ func (f *finder) ofBlock(view *fsm.View, b *fsm.Block, kind fsm.EventType) *Occu
 		if e.VM != "" {
 			f.setBlocked(view, b, e)
 		}
-		e.Blocked = !e.Former && stillBlocked(view, e.VM, b.Target.Account)
+		if !e.Former {
+			e.setLeft(view, e.VM, b.Target.Account)
+		}
 	}
 	return e
 }
 
-// stillBlocked reports whether blocks apply to a VM, or to a VM of an account if no VM is given.
-func stillBlocked(view *fsm.View, vm, account string) bool {
+// setLeft enters what other blocks still do to a VM, or to an account if no VM is given.
+func (e *Occurrence) setLeft(view *fsm.View, vm, account string) {
 	target := fsm.Target{VM: vm}
 	if vm == "" {
-		if target.Account = account; account == "" {
-			return false
-		}
+		target.Account = account
 	}
-	for vm := range view.Targeted(target) {
-		if view.Restriction(vm).Level != fsm.Unrestricted {
-			return true
-		}
-	}
-	return false
+	r, _, known := view.RestrictionOf(target, nil)
+	e.Blocked, e.CutOff = known && r.Level != fsm.Unrestricted, r.Level == fsm.CutOff
 }
 
 // blockOccurrences returns the events for a change of a block: one and, if the target is a network, one more for each further account with
@@ -194,7 +192,7 @@ func (f *finder) blockOccurrences(view *fsm.View, b *fsm.Block, kind fsm.EventTy
 			if period, known := f.past.Read(view).Then(vm.ID, b.CreatedAt); known && period.Owner != vm.Owner {
 				continue // the present owner was not told of the block
 			}
-			e.Blocked = stillBlocked(view, vm.ID, "")
+			e.setLeft(view, vm.ID, "")
 		}
 		e.Former, e.customer, e.key = false, true, first.key+" "+e.Owner
 		out = append(out, &e)
@@ -232,7 +230,7 @@ func (f *finder) incidentOccurrences(view *fsm.View, o *fsm.Object) []*Occurrenc
 	begin.setOwner(view, found.Name, found.Owner)
 	begin.Node = found.Node
 	if found.VM == "" {
-		begin.Target = "account " + begin.Owner
+		begin.Target = cmp.Or(found.Network, "account "+begin.Owner)
 	}
 	if found.Ended == nil {
 		return []*Occurrence{begin}

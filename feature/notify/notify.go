@@ -68,6 +68,10 @@ func New() feature.Feature {
 				Advice: "See palisade notify sent, and try the gateway with palisade notify test. Then send again what was given up: palisade notify retry --all.",
 				Look:   func(now time.Time) string { return s.Problem(now) },
 			}, {
+				Code: "notify_rule_older", Severity: fsm.Warning,
+				Advice: "Set the rule again: as it is, to include the new kinds, or with the kinds that you mean. See palisade notify rules.",
+				Look:   func(time.Time) string { text, _ := d.older.Load().(string); return text },
+			}, {
 				Code: "notify_undecided", Severity: fsm.Warning, After: 10 * time.Second,
 				Advice: "Nobody is told of new events until this ends. See the agent's log.",
 				Look:   func(time.Time) string { return d.Problem() },

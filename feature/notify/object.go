@@ -45,6 +45,8 @@ type Rule struct {
 	Nodes      []string `json:"nodes,omitempty" minItems:"1" maxItems:"50" doc:"Only events on these nodes"`
 	Days       string   `json:"days,omitempty" minLength:"1" maxLength:"27" example:"mon-fri" doc:"Only on these days of the recipient's week, such as mon-fri or sat,sun; a night belongs to the day on which it begins"`
 	Hours      string   `json:"hours,omitempty" minLength:"1" maxLength:"11" example:"08:00-20:00" doc:"Only between these times of the recipient's time zone, each day; 20:00-08:00 is the night"`
+
+	Generation int `json:"generation,omitempty" doc:"Which kinds of incidents existed when it was set: incident and incident_over mean only those. It is ignored in requests"`
 }
 
 // sealedGateway and sealedRecipient are the objects as the state stores them. The fields whose names begin with Sealed have the encrypted

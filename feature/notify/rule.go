@@ -2,14 +2,22 @@ package notify
 
 import (
 	"errors"
+	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/kinds"
+	"github.com/palisade/palisade/fsm"
 )
 
 // matches reports whether a rule selects an event. It does not look at the rule's recipients, days and hours.
 func (r *Rule) matches(e *Occurrence) bool {
-	named := slices.Contains(r.Events, e.Type) || slices.Contains(r.Events, e.Type+":"+e.Kind)
+	newer := isIncident(e.Type) && slices.Contains(r.newKinds(), e.Kind)
+	named := slices.Contains(r.Events, e.Type) && !newer || slices.Contains(r.Events, e.Type+":"+e.Kind)
 	if !named && (e.Type != decision || !r.wantsDecision(e.Kind)) && (!e.leaderless() || !r.wants(hourly, daily)) {
 		return false
 	}
@@ -23,6 +31,44 @@ func (r *Rule) matches(e *Occurrence) bool {
 		kind, _, _ := strings.Cut(caller, ":")
 		return slices.Contains(r.By, caller) || slices.Contains(r.By, kind)
 	})
+}
+
+// newKinds returns the kinds of incidents that the rule leaves out only because they are newer than it. Its Generation must be known, see
+// storedRules.
+func (r *Rule) newKinds() []string {
+	if r.Generation == 0 || !slices.ContainsFunc(r.Events, isIncident) {
+		return nil
+	}
+	return slices.DeleteFunc(kinds.Later(r.Generation), func(kind string) bool {
+		return kind == incident.Spread && len(r.Owners)+len(r.Nodes) > 0 // it has no account and no node
+	})
+}
+
+// storedRules iterates over the rules by id, each with its generation.
+func storedRules(view *fsm.View) iter.Seq2[string, Rule] {
+	return func(yield func(string, Rule) bool) {
+		for o, r := range feature.Objects[Rule](view, kindRule) {
+			if r.Generation = kinds.Of(view, o, r.Generation); !yield(o.ID, r) {
+				return
+			}
+		}
+	}
+}
+
+// olderRules names a rule that leaves out new kinds of incidents, or returns "".
+func olderRules(view *fsm.View) (text string) {
+	more := 0
+	for id, r := range storedRules(view) {
+		if later := r.newKinds(); len(later) > 0 && text == "" {
+			text = fmt.Sprintf("the rule %s is older than %s, and tells nobody of these", id, strings.Join(later, ", "))
+		} else if len(later) > 0 {
+			more++
+		}
+	}
+	if more > 0 {
+		text += fmt.Sprintf("; %d more rules are old, too", more)
+	}
+	return text
 }
 
 // wants reports whether a rule has an event of one of these types, of any kind.

@@ -42,6 +42,11 @@ func (s *screener) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err er
 	case why != "":
 		return nil, &fsm.Error{Code: fsm.CodeInvalid, Field: "data", Detail: why}, nil
 	}
+	if s.node.View().Writes() < sealsMoreFormat {
+		if refused, err := s.asBefore(p.ID, sealed); refused != nil || err != nil {
+			return nil, refused, err
+		}
+	}
 	return feature.PutObject(p.Kind, p.ID, sealed, p.IfRevision), nil, nil
 }
 

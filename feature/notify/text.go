@@ -143,7 +143,7 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 		name  string
 		given bool
 	}{
-		{"starts", !e.Starts.IsZero()}, {"ends", !e.Ends.IsZero()}, {"blocked", e.Blocked},
+		{"starts", !e.Starts.IsZero()}, {"ends", !e.Ends.IsZero()}, {"blocked", e.CutOff}, {"restricted", e.Blocked && !e.CutOff},
 		{"text", e.Text != "" && !byProgram}, {"details", e.Text != "" && byProgram},
 	} {
 		if part.given {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/kinds"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -12,7 +13,13 @@ import (
 
 type output = feature.Output[wire.Upgrade]
 
-func show(v *fsm.View) *output { return &output{Body: httpapi.UpgradeOf(v)} }
+func show(v *fsm.View) *output {
+	u := httpapi.UpgradeOf(v)
+	if u.State != wire.UpgradeFinal {
+		u.Lost = lost(v)
+	}
+	return &output{Body: u}
+}
 
 func routes() []httpapi.Route {
 	return []httpapi.Route{
@@ -34,6 +41,11 @@ func routes() []httpapi.Route {
 
 func finish(ctx context.Context, f httpapi.Fleet, in *httpapi.WriteInput) (*output, error) {
 	if u := f.View().Upgrade(); u.To > u.From {
+		if first := kinds.BeforeFinish(f.View()); first != nil && len(u.Behind) == 0 {
+			if _, err := f.Propose(ctx, httpapi.WriteInput{}, first, httpapi.Fields{}); err != nil {
+				return nil, err
+			}
+		}
 		if _, err := f.Propose(ctx, *in, fsm.FinishUpgrade{Format: u.To}, httpapi.Fields{}); err != nil {
 			return nil, err
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -47,6 +48,9 @@ func printState(t feature.Terminal, u *wire.Upgrade) error {
 	text := u.Text() + "\n"
 	if u.State == wire.UpgradeFinal && u.FinishAfter != wire.FinishNever {
 		text += fmt.Sprintf("Later upgrades become final automatically when all nodes have had the new version for %s.\n", u.FinishAfter)
+	}
+	if len(u.Lost) > 0 {
+		text += "The earlier version does not know these, so going back would stop them:\n  " + strings.Join(u.Lost, "\n  ") + "\n"
 	}
 	return t.PrintText(text)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/kinds"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -55,15 +56,25 @@ func (f *finisher) run(ctx context.Context) error {
 		if op == nil {
 			continue
 		}
-		res, err := f.node.Propose(ctx, fsm.Command{Actor: "node:" + f.node.ID, Op: op})
-		if err == nil && res.Err != nil {
-			err = res.Err
-		}
-		if err != nil {
+		if err := f.write(ctx, view, op); err != nil {
 			f.log.Warn("the upgrade can't be made final now; trying again", "err", err)
 		}
 	}
 	return nil
+}
+
+func (f *finisher) write(ctx context.Context, view *fsm.View, op fsm.Op) error {
+	_, finishes := op.(fsm.FinishUpgrade)
+	if first := kinds.BeforeFinish(view); finishes && first != nil {
+		if _, err := f.node.Commit(ctx, "node:"+f.node.ID, first); err != nil {
+			return err
+		}
+	}
+	res, err := f.node.Propose(ctx, fsm.Command{Actor: "node:" + f.node.ID, Op: op})
+	if err == nil && res.Err != nil {
+		err = res.Err
+	}
+	return err
 }
 
 // next returns what the leader has to write so that the upgrade becomes final in time, nil if there is nothing to do. The time is counted

@@ -1,0 +1,68 @@
+// Package kinds says which kinds of incidents a stored setting for "all kinds" means: those that existed when it was stored. So an upgrade
+// that adds a kind does not make a policy block, or a rule tell, what its author has never heard of.
+package kinds
+
+import (
+	"slices"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/fsm"
+)
+
+// generations has the kinds that each release has added. A release that adds kinds appends a line.
+func generations() [][]string {
+	return [][]string{
+		{
+			"reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "mail", "guessing", "reflection_out", "syn_flood_out",
+			"scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out",
+		},
+		{"volume_in", "volume_out", incident.TrafficDay, incident.TrafficMonth},
+		{incident.Spread},
+	}
+}
+
+// Present returns the generation of this build, which new settings store.
+func Present() int { return len(generations()) }
+
+// Later returns the kinds that were added after a generation.
+func Later(generation int) []string {
+	return slices.Concat(generations()[min(generation, Present()):]...)
+}
+
+// Known reports whether a kind existed in a generation.
+func Known(generation int, kind string) bool {
+	return slices.Contains(slices.Concat(generations()[:min(generation, Present())]...), kind)
+}
+
+// secondFormat is the command format of the release with the second generation.
+const secondFormat = 6
+
+// The object with an endOfFirst.
+const markKind, markID = "upgrade", "first-kinds"
+
+// endOfFirst says up to which log index a fleet had the first generation.
+type endOfFirst struct {
+	Index uint64 `json:"index"`
+}
+
+// Of returns the generation of an object. stored is the one in its data. The first two generations did not store it, so their objects are
+// told apart by the format that the fleet had when they were written.
+func Of(view *fsm.View, o *fsm.Object, stored int) int {
+	if stored > 0 {
+		return stored
+	}
+	if end, _ := feature.GetObject[endOfFirst](view, markKind, markID); view.Format() < secondFormat || o.Revision <= end.Index {
+		return 1
+	}
+	return 2
+}
+
+// BeforeFinish returns what must be written before an upgrade becomes final so that Of stays right, nil if there is nothing.
+func BeforeFinish(view *fsm.View) fsm.Op {
+	op := feature.PutObject(markKind, markID, endOfFirst{view.Index()}, 0)
+	if view.Format() >= secondFormat || view.Readable(op) != nil {
+		return nil
+	}
+	return op
+}
