@@ -1,5 +1,7 @@
 <script lang="ts">
   // The dialog for new blocks. It shows the effect of a block in advance, and after that where it is in force.
+  import { fitted } from '../lib/recipes';
+  import { severalText } from '../lib/restriction';
   import { untrack } from 'svelte';
   import { Again } from '../lib/again';
   import { ApiError, get, newKey, path, send } from '../lib/api';
@@ -62,6 +64,15 @@
   const isList = $derived(!!f.target?.list);
   $effect(() => {
     if (isList) f.kind = 'drop';
+  });
+  /** No VM has the target's addresses, as the last preview says. */
+  let stranger = $state(false);
+  $effect(() => {
+    const now = isList || (!!f.target?.prefix && (preview?.impact ? preview.impact.count_vms === 0 : untrack(() => stranger)));
+    untrack(() => {
+      if (now !== stranger) f = { ...f, ...fitted(f, now) };
+      stranger = now;
+    });
   });
   const chosen = $derived(pasted?.choices.filter((c) => c.on) ?? []);
   const req = $derived(requestOf(f));
@@ -160,7 +171,7 @@
     const of = await bulk(requests.map((add) => ({ add })), { key });
     const made = of.flatMap((r) => (r.block ? [r.block] : []));
     results = { sent, of };
-    if (made.length) undo = offerUnblock(made, t().block.severalDone(made.length));
+    if (made.length) undo = offerUnblock(made, severalText(made));
   }
   function submit(e: SubmitEvent) {
     e.preventDefault();
@@ -191,7 +202,7 @@
           {#if pasted}{#if warned}<p class="notice warn" data-warned={warned}><Icon name="warn" /><strong>{t().block.severalWarned(warned)}</strong></p>{/if}
           {:else}<Warnings block={preview?.would.block} impact={preview?.impact} target={f.target} />{/if}
         </div>
-        <Recipes bind:form={f} {billing} />
+        <Recipes bind:form={f} {billing} {stranger} />
         <details>
           <summary><span class="label">{t().block.details}</span> <span class="small muted" data-summary>{summaryOf(f)}</span></summary>
           <div class="stack more"><BlockDetails bind:form={f} {billing} list={isList} /></div>

@@ -1,11 +1,12 @@
 <script lang="ts">
   // Asks whether to lift a block, lifts it, and shows when all kernels have removed it. It is not part of a page, because the row from
   // which it was opened disappears with the block.
+  import Restriction from './Restriction.svelte';
   import { onMount } from 'svelte';
   import { get, newKey, path, send } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
   import { fleet } from '../lib/state.svelte';
-  import type { Block, Preview, StillBlocked } from '../lib/types';
+  import type { Block, Preview } from '../lib/types';
   import type { Toast } from '../lib/ui.svelte';
   import { offerBlock } from '../lib/undo';
   import Dialog from './Dialog.svelte';
@@ -27,8 +28,8 @@
   const word = $derived(at === 'pending' ? t().blocks.cancel : t().blocks.lift);
 
   let block = $state.raw<Block | null>(null);
-  // The result of a dry run: the VMs that stay blocked.
-  let still = $state.raw<StillBlocked[] | null>(null);
+  // The block after a dry run, which says what stays blocked.
+  let would = $state.raw<Block | undefined>();
   onMount(() => {
     const ctl = new AbortController();
     void (async () => {
@@ -36,7 +37,7 @@
         const b = (block = await get<Block>(path('blocks', id), undefined, { signal: ctl.signal }));
         if (b.state !== 'active') return;
         const preview = await send<Preview>('DELETE', path('blocks', id), undefined, { query: { dry_run: true }, signal: ctl.signal });
-        still = preview.would.block?.still_blocked ?? [];
+        would = preview.would.block;
       } catch {
         // The block can be lifted without the dry run.
       }
@@ -66,8 +67,9 @@
       <ReceiptList block={done} {began} />
     {:else}
       <p>{at === 'pending' ? t().blocks.cancelAsk : t().blocks.liftAsk(t().reasons[reason] ?? reason)}</p>
-      {#if still?.length}<StillBlockedVMs vms={still} {onclose} />
-      {:else if still && (block?.target.vm || block?.target.account)}<p class="notice" data-freed><Icon name="unlock" /><span>{t().blocks.freed}</span></p>{/if}
+      {#if would?.still_blocked?.length}<StillBlockedVMs vms={would.still_blocked} {onclose} />
+      {:else if would?.restriction?.level === 'partial'}<p class="notice warn" data-stays><Icon name="part" /><span>{t().restriction.stays} <Restriction of={would.restriction} /></span></p>
+      {:else if ['online', 'planned'].includes(would?.restriction?.verdict ?? '') && (block?.target.vm || block?.target.account)}<p class="notice" data-freed><Icon name="unlock" /><span>{t().blocks.freed}</span></p>{/if}
     {/if}
     {#if error}<Problem {error} />{/if}
   </div>

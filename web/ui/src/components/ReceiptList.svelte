@@ -1,5 +1,6 @@
 <script lang="ts">
   // The nodes that have a block in their kernels, and how long that took.
+  import Restriction from './Restriction.svelte';
   import { onMount } from 'svelte';
   import { get, path, pause } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
@@ -51,14 +52,15 @@
   });
   const lifted = $derived(block.state === 'lifted' || block.state === 'ended');
   const stops = $derived(['drop', 'reject', 'redirect'].includes(block.kind));
-  // The page says that a VM is online only if neither another block nor a node that does not answer can still cut it off.
-  const over = $derived((stops && !r?.still_blocked?.length && (block.target.vm || block.target.account) ? t().receipts.online : t().receipts.open)(visible(nameOf(block), 60)));
+  const online = $derived(stops && ['online', 'planned'].includes(r?.restriction?.verdict ?? '') && (block.target.vm || block.target.account));
+  const over = $derived((!block.since ? t().receipts.cancelled : online ? t().receipts.online : t().receipts.open)(visible(nameOf(block), 60)));
   const name = (id: string) => fleet.nodeName(id);
 </script>
 
 <div class="stack" aria-live="polite" data-receipts={r?.complete ? 'complete' : 'waiting'} data-over={lifted || undefined}>
   {#if !told}<NotCutOff vms={r ? r.not_cut_off : block.not_cut_off} kind={block.kind} />{/if}
-  {#if r?.still_blocked?.length}<StillBlocked vms={r.still_blocked} />{/if}
+  {#if r?.still_blocked?.length}<StillBlocked vms={r.still_blocked} />
+  {:else if r?.restriction?.level === 'partial'}<p class="notice warn" data-stays><Icon name="part" /><span>{t().restriction.stays} <Restriction of={r.restriction} /></span></p>{/if}
   {#if block.state === 'pending'}
     <p class="notice ok"><Icon name="clock" /><span>{t().receipts.agreed} <Time at={block.starts_at} /> (<Time at={block.starts_at} relative />)</span></p>
   {:else if r?.complete && !r.unconfirmed.some((x) => x.why)}

@@ -8,9 +8,9 @@
   import { fleet } from '../lib/state.svelte';
   import { visible } from '../lib/text';
   import type { Recipes } from '../lib/types';
-  let { form: f = $bindable(), billing }: { form: BlockForm; billing: boolean } = $props();
+  let { form: f = $bindable(), billing, stranger }: { form: BlockForm; billing: boolean; /** No VM has the target. */ stranger: boolean } = $props();
   const own = new Live(async (signal) => (fleet.sees('viewer') ? (await get<Recipes>('/v1/recipes', undefined, { signal })).items.map(ownRecipe) : []), { since: () => fleet.rev.objects });
-  const all = $derived([...recipes(), ...(own.value ?? [])].filter((r) => !billing || r.fill.reason === 'unpaid'));
+  const all = $derived([...recipes(stranger), ...(own.value ?? [])].filter((r) => !billing || r.fill.reason === 'unpaid'));
 </script>
 
 <fieldset class="field">

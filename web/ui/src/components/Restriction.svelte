@@ -1,5 +1,5 @@
 <script lang="ts">
-  // A badge that says how much of a VM is blocked. With brief, it does not list what is closed.
+  // A badge that says how much of a VM or an account is blocked. With brief, it does not list what is closed.
   import { t } from '../lib/i18n.svelte';
   import { stopped } from '../lib/restriction';
   import { whyOf } from '../lib/said';
@@ -12,6 +12,8 @@
 </script>
 
 {#if of.not_lifted}<span class="badge warn" data-not-lifted title={visible(whyOf({ why: of.not_lifted, why_code: of.why_code }), 300)}><Icon name="warn" />{texts.notLifted}</span>
+{:else if of.level === 'none' && of.verdict === 'uncertain'}<span class="badge warn" data-uncertain title={texts.away(visible(of.node ?? '', 60))}><Icon name="warn" />{texts.uncertain}</span>
+{:else if of.verdict === 'planned'}<span class="badge pending" data-restriction="planned"><Icon name="clock" />{texts.planned}</span>
 {:else if of.level === 'none'}<span class="none muted" data-restriction="none">{#if !brief}<Icon name="check" />{texts.none}{/if}</span>
 {:else}
   <!-- This badge comes first, because a narrow table hides the second one, and the VM would look as if it were cut off. -->

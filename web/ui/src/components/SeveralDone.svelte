@@ -1,5 +1,6 @@
 <script lang="ts">
   // The result of blocking several targets at once.
+  import { severalText } from '../lib/restriction';
   import type { Choice } from '../lib/choices';
   import { t } from '../lib/i18n.svelte';
   import { refusal, warningOf } from '../lib/said';
@@ -18,7 +19,7 @@
 </script>
 
 <div class="stack" data-several={made.length}>
-  {#if made.length}<p class="notice ok"><Icon name="check" /><strong>{t().block.severalDone(made.length)}</strong></p>{/if}
+  {#if made.length}<p class="notice ok"><Icon name="check" /><strong>{severalText(made)}</strong></p>{/if}
   {#if failed.length}
     <div class="notice bad" data-refused={failed.length}><Icon name="warn" /><div class="grow"><strong>{t().block.severalNot(failed.length)}</strong>
       <ul>{#each failed.slice(0, 50) as r (r.index)}<li><Name text={sent[r.index]?.name ?? ''} max={50} />: <Said text={refusal(r.problem!)} max={300} /></li>{/each}</ul></div></div>

@@ -38,8 +38,9 @@ const answers: Record<string, Partial<BlockForm>> = {
   traffic_month: { kind: 'limit', direction: 'both', rate: '10', rateUnit: 'mbit' },
 };
 
-/** Returns the subject of an incident: a VM, or an account if the incident is about all of its VMs together. */
-export function whom(i: Pick<Incident, 'vm' | 'name' | 'owner'>): { name: string; href: string; target: Target } {
+/** Returns the subject of an incident: a VM, or an account or network if the incident is about all of its VMs together. */
+export function whom(i: Pick<Incident, 'vm' | 'name' | 'owner' | 'network'>): { name: string; href: string; target: Target } {
+  if (i.network) return { name: i.network, href: `/vms?search=${encodeURIComponent(i.network)}`, target: { prefix: i.network } };
   if (i.vm) return { name: i.name || i.vm, href: href('vms', i.vm), target: { vm: i.vm } };
   const account = i.owner ?? '';
   return { name: `${t().vms.owner} ${account}`, href: href('accounts', account), target: { account } };

@@ -10,6 +10,7 @@ export interface components {
             id: string;
             note: string;
             other_reasons?: boolean;
+            restriction?: components["schemas"]["Restriction"];
             revision: number;
             services?: components["schemas"]["AccountService"][] | null;
             vms: number;
@@ -237,6 +238,7 @@ export interface components {
             reason: string;
             receipts?: components["schemas"]["Receipt"][];
             redirect_to?: string;
+            restriction?: components["schemas"]["Restriction"];
             revision: number;
             since?: string;
             started_at?: string;
@@ -251,7 +253,7 @@ export interface components {
             vm_name?: string;
             warning?: string;
             /** @enum {string} */
-            warning_code?: "account_without_vms" | "target_gone" | "cuts_others" | "key_used" | "private_prefix";
+            warning_code?: "account_without_vms" | "target_gone" | "cuts_others" | "key_used" | "private_prefix" | "wrong_direction";
         };
         BlockPatch: {
             confirm?: boolean;
@@ -324,6 +326,7 @@ export interface components {
             node: string;
             out: components["schemas"]["Rates"];
             owner?: string;
+            restriction?: components["schemas"]["Restriction"];
             until: string;
             vm: string;
         };
@@ -419,15 +422,17 @@ export interface components {
             ended?: string;
             id: string;
             /** @enum {string} */
-            kind: "reflection" | "syn_flood" | "fragments" | "icmp_flood" | "udp_flood" | "flood_in" | "volume_in" | "mail" | "guessing" | "reflection_out" | "syn_flood_out" | "scan" | "fragments_out" | "icmp_flood_out" | "udp_flood_out" | "flood_out" | "volume_out" | "traffic_day" | "traffic_month";
+            kind: "reflection" | "syn_flood" | "fragments" | "icmp_flood" | "udp_flood" | "flood_in" | "volume_in" | "spread_in" | "mail" | "guessing" | "reflection_out" | "syn_flood_out" | "scan" | "fragments_out" | "icmp_flood_out" | "udp_flood_out" | "flood_out" | "volume_out" | "traffic_day" | "traffic_month";
             log?: components["schemas"]["LogLine"][] | null;
             log_cut?: boolean;
             log_problem?: string;
             name: string;
+            network?: string;
             node: string;
             owner?: string;
             owner_now?: string;
             peak: number;
+            restriction?: components["schemas"]["Restriction"];
             seen?: components["schemas"]["Seen"];
             vm: string;
         };
@@ -536,6 +541,7 @@ export interface components {
             nodes?: components["schemas"]["NodeExplanation"][];
             not_in_force?: string;
             not_lifted?: string;
+            restriction?: components["schemas"]["Restriction"];
             silent?: components["schemas"]["SilentNode"][];
             syn_proxy?: components["schemas"]["SynProxy"];
             vm?: string;
@@ -859,12 +865,14 @@ export interface components {
             ended?: string;
             id: string;
             /** @enum {string} */
-            kind: "reflection" | "syn_flood" | "fragments" | "icmp_flood" | "udp_flood" | "flood_in" | "volume_in" | "mail" | "guessing" | "reflection_out" | "syn_flood_out" | "scan" | "fragments_out" | "icmp_flood_out" | "udp_flood_out" | "flood_out" | "volume_out" | "traffic_day" | "traffic_month";
+            kind: "reflection" | "syn_flood" | "fragments" | "icmp_flood" | "udp_flood" | "flood_in" | "volume_in" | "spread_in" | "mail" | "guessing" | "reflection_out" | "syn_flood_out" | "scan" | "fragments_out" | "icmp_flood_out" | "udp_flood_out" | "flood_out" | "volume_out" | "traffic_day" | "traffic_month";
             name: string;
+            network?: string;
             node: string;
             owner?: string;
             owner_now?: string;
             peak: number;
+            restriction?: components["schemas"]["Restriction"];
             vm: string;
         };
         ListedAnswer: {
@@ -1048,6 +1056,7 @@ export interface components {
         };
         NamedPolicy: {
             account?: string;
+            generation?: number;
             /** @default 10m */
             lasts: string;
             /** @default 10 */
@@ -1062,6 +1071,7 @@ export interface components {
             steps?: components["schemas"]["StepRequest"][];
             vm?: string;
             vm_name?: string;
+            warning?: string;
         };
         NamedRecipient: {
             address: string;
@@ -1080,6 +1090,7 @@ export interface components {
             by?: string[] | null;
             days?: string;
             events: string[];
+            generation?: number;
             hours?: string;
             id: string;
             nodes?: string[] | null;
@@ -1270,6 +1281,7 @@ export interface components {
             block?: string;
             blocked?: boolean;
             by?: string;
+            cut_off?: boolean;
             ends?: string;
             former?: boolean;
             incident?: string;
@@ -1404,6 +1416,7 @@ export interface components {
         };
         PolicyRequest: {
             account?: string;
+            generation?: number;
             /** @default 10m */
             lasts: string;
             /** @default 10 */
@@ -1416,6 +1429,7 @@ export interface components {
             on?: string[];
             steps?: components["schemas"]["StepRequest"][];
             vm?: string;
+            warning?: string;
         };
         Port: {
             from?: number;
@@ -1466,6 +1480,7 @@ export interface components {
             index: number;
             not_cut_off?: components["schemas"]["NotCutOff"][];
             receipts: components["schemas"]["Receipt"][];
+            restriction?: components["schemas"]["Restriction"];
             still_blocked?: components["schemas"]["StillBlocked"][];
             unconfirmed: components["schemas"]["Unconfirmed"][];
         };
@@ -1515,11 +1530,17 @@ export interface components {
             revision: string;
         };
         Restriction: {
+            by?: components["schemas"]["BlockedBy"][];
             effects: components["schemas"]["Effect"][];
             /** @enum {string} */
             level: "none" | "partial" | "full";
+            node?: string;
             not_in_force?: string;
             not_lifted?: string;
+            planned?: components["schemas"]["BlockedBy"][];
+            starts?: string;
+            /** @enum {string} */
+            verdict: "online" | "stopped" | "planned" | "restricted" | "cut_off" | "uncertain";
             what: string[];
             /** @enum {string} */
             why_code?: "agent_silent" | "unconfirmed" | "no_member" | "unidentified";
@@ -1537,6 +1558,7 @@ export interface components {
             by?: string[] | null;
             days?: string;
             events: string[];
+            generation?: number;
             hours?: string;
             nodes?: string[] | null;
             owners?: string[] | null;
@@ -1855,6 +1877,7 @@ export interface components {
             final_at?: string;
             finish_after: string;
             format: number;
+            lost?: string[] | null;
             next: number;
             /** @enum {string} */
             state: "final" | "rolling" | "waiting";
@@ -2103,11 +2126,11 @@ export const authorityStateValues: ReadonlyArray<FlattenedDeepRequired<component
 export const blockDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["direction"]> = ["both", "in", "out"];
 export const blockKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
 export const blockStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["state"]> = ["pending", "active", "lifted", "ended"];
-export const blockWarning_codeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["warning_code"]> = ["account_without_vms", "target_gone", "cuts_others", "key_used", "private_prefix"];
+export const blockWarning_codeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["warning_code"]> = ["account_without_vms", "target_gone", "cuts_others", "key_used", "private_prefix", "wrong_direction"];
 export const blockRequestDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BlockRequest"]["direction"]> = ["both", "in", "out"];
 export const blockRequestKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BlockRequest"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
 export const cardCoresModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["CardCores"]["mode"]> = ["off", "hash", "load", "other"];
-export const detailedKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Detailed"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month"];
+export const detailedKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Detailed"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "spread_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month"];
 export const dueWhatValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Due"]["what"]> = ["start", "end", "unconfirmed"];
 export const effectDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Effect"]["direction"]> = ["both", "in", "out"];
 export const effectFamilyValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Effect"]["family"]> = ["ipv4", "ipv6"];
@@ -2120,7 +2143,7 @@ export const invitationRoleValues: ReadonlyArray<FlattenedDeepRequired<component
 export const joinTokenStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["JoinToken"]["state"]> = ["open", "used", "expired"];
 export const libvirtAnswerStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["LibvirtAnswer"]["state"]> = ["armed", "not_ready", "refused", "noted"];
 export const libvirtHookOperationValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["LibvirtHook"]["operation"]> = ["migrate", "prepare", "release"];
-export const listedKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Listed"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month"];
+export const listedKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Listed"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "spread_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month"];
 export const listedAnswerStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedAnswer"]["state"]> = ["proposed", "acting", "over", "stopped", "refused", "outdated"];
 export const listedHostRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedHost"]["role"]> = ["back", "front"];
 export const listedHostStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedHost"]["state"]> = ["invited", "ready", "silent", "leaving", "gone"];
@@ -2154,6 +2177,7 @@ export const recipeRate_unitValues: ReadonlyArray<FlattenedDeepRequired<componen
 export const recipientChannelValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Recipient"]["channel"]> = ["email", "sms", "webhook", "chat"];
 export const recipientLanguageValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Recipient"]["language"]> = ["en", "ru"];
 export const restrictionLevelValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Restriction"]["level"]> = ["none", "partial", "full"];
+export const restrictionVerdictValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Restriction"]["verdict"]> = ["online", "stopped", "planned", "restricted", "cut_off", "uncertain"];
 export const restrictionWhy_codeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Restriction"]["why_code"]> = ["agent_silent", "unconfirmed", "no_member", "unidentified"];
 export const sessionFactorValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Session"]["factor"]> = ["code", "recovery"];
 export const sessionScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Session"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];

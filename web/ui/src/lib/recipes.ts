@@ -13,15 +13,26 @@ export interface Recipe {
 
 const whole: Filled = { kind: 'drop', direction: 'both', ports: '', start: '', end: '' };
 
-/** Recipes for common cases. The first one has the initial values of the dialog. */
-export function recipes(): Recipe[] {
+const attacked: Filled = { reason: 'attack', kind: 'limit', direction: 'in' };
+const attacker: Filled = { reason: 'attack', kind: 'drop', direction: 'both' };
+
+/** Recipes for common cases, for customers or for a stranger's address. The first one has the initial values of the dialog. */
+export function recipes(stranger = false): Recipe[] {
   const names = t().block.recipes;
+  const abuse = { id: 'abuse', name: names.abuse, fill: { ...whole, reason: 'abuse' } };
+  if (stranger) return [abuse, { id: 'attack', name: names.attacker, fill: { ...whole, ...attacker, end: '1d' } }];
   return [
-    { id: 'abuse', name: names.abuse, fill: { ...whole, reason: 'abuse' } },
+    abuse,
     { id: 'mail', name: names.mail, fill: { ...whole, reason: 'abuse', kind: 'ports', direction: 'out', ports: 'tcp/25, tcp/465, tcp/587' } },
     { id: 'unpaid', name: names.unpaid, fill: { ...whole, reason: 'unpaid', start: 'tomorrow 9:00' } },
-    { id: 'attack', name: names.attack, fill: { ...whole, reason: 'attack', kind: 'limit', direction: 'in', rate: '100', rateUnit: 'mbit', end: '1d' } },
+    { id: 'attack', name: names.attack, fill: { ...whole, ...attacked, rate: '100', rateUnit: 'mbit', end: '1d' } },
   ];
+}
+
+/** Returns what to change in a form against an attack once its target has turned out to be a stranger's address, or not to be one. */
+export function fitted(f: BlockForm, stranger: boolean): Filled {
+  const [wrong, right] = stranger ? [attacked, attacker] : [attacker, { ...attacked, rate: '100', rateUnit: 'mbit' as const }];
+  return fits(f, { id: '', name: '', fill: wrong }) ? right : {};
 }
 
 /** Whether the form has the values of a recipe. */

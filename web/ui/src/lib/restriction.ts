@@ -25,3 +25,9 @@ export function effectOf(b: Pick<Block, 'kind' | 'direction' | 'ports' | 'rate'>
 export function stopped(r: Restriction): string[] {
   return r.effects.map(effectText);
 }
+
+/** Says what several new blocks have done: nothing yet, if they are planned. */
+export function severalText(made: Block[]): string {
+  if (made.every((b) => b.state === 'pending')) return t().block.severalPlanned(made.length);
+  return t().block.severalDone(made.length);
+}

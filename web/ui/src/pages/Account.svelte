@@ -1,5 +1,6 @@
 <script lang="ts">
   // One account: its VMs, apps and blocks, and until when it can't be blocked for the reason unpaid.
+  import Restriction from '../components/Restriction.svelte';
   import BlockState from '../components/BlockState.svelte';
   import Do from '../components/Do.svelte';
   import Icon from '../components/Icon.svelte';
@@ -55,7 +56,7 @@
 </script>
 
 <div class="page">
-  <div class="title"><h1><Icon name="user" /><Name text={id} />{#if holds.some((b) => b.state === 'active')}<span class="badge blocked"><Icon name="ban" />{t().vms.held}</span>{/if}</h1>
+  <div class="title"><h1><Icon name="user" /><Name text={id} />{#if a?.restriction}<Restriction of={a.restriction} />{/if}</h1>
     <Do scope={fleet.blockScope} onclick={open}><Icon name="edit" />{t().common.edit}</Do>
     <Do look="main" scope={fleet.blockScope} onclick={() => ui.openBlock({ account: id }, id)}><Icon name="ban" />{t().block.open}</Do></div>
   {#if error}<Problem {error} again={() => live.soon()} />{/if}
@@ -68,7 +69,7 @@
         <ul>{#each holds as b (b.id)}<li class="row"><a href={href('blacklist', b.id)}>{b.id}</a><BlockState block={b} /><span class="grow">{t().reasons[b.reason] ?? b.reason} · {t().kinds[b.kind]}</span><Lift id={b.id} reason={b.reason} state={b.state} small /></li>{/each}</ul></section>
     {/if}
     <section class="panel"><header><h2>{t().nav.vms} <span class="badge num">{vms.total ?? vms.items.length}{vms.next && vms.total === undefined ? '+' : ''}</span></h2><a class="small" href="/vms?owner={encodeURIComponent(id)}">{t().common.all}</a></header>
-      {#if vms.items.length}<ul>{#each vms.items as v (v.id)}<li class="row"><a class="grow" href={href('vms', v.id)}><Name text={v.name || v.id} /></a>{#if v.blocked}<span class="badge blocked"><Icon name="ban" />{v.blocks.length || ''}</span>{/if}<span class="badge">{t().vmStates[v.state]}</span><Name text={v.node} max={24} /></li>{/each}</ul>
+      {#if vms.items.length}<ul>{#each vms.items as v (v.id)}<li class="row"><a class="grow" href={href('vms', v.id)}><Name text={v.name || v.id} /></a><Restriction of={v.restriction} brief /><span class="badge">{t().vmStates[v.state]}</span><Name text={v.node} max={24} /></li>{/each}</ul>
       {:else}<p class="muted body">{t().accounts.noVMs}</p>{/if}</section>
     {#if a?.services?.length}
       <section class="panel"><header><h2>{t().accounts.services} <span class="badge num">{a.services.length}</span></h2></header>

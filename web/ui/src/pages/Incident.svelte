@@ -1,5 +1,6 @@
 <script lang="ts">
   // One incident: what it is, how it went, where it came from, and what was done by whom.
+  import Restriction from '../components/Restriction.svelte';
   import Do from '../components/Do.svelte';
   import Icon from '../components/Icon.svelte';
   import Loading from '../components/Loading.svelte';
@@ -45,9 +46,9 @@
     <div class="title">
       <h1><Icon name="siren" />{kindName(i.kind)}: <a href={whom(i).href}><Name text={whom(i).name} /></a>
         <span class="badge {i.ended ? 'ok' : 'bad'}" data-open={!i.ended}>{i.ended ? t().incidents.over : t().incidents.goesOn}</span>
-        {#if i.blocked}<span class="badge blocked"><Icon name="ban" />{t().vms.held}</span>{/if}</h1>
+        {#if i.restriction}<Restriction of={i.restriction} />{/if}</h1>
       {#if i.seen?.bytes && fleet.sees('operator')}<a class="btn" href={path('incidents', i.id, 'packets')} download="{i.id}.pcap"><Icon name="down" />{t().incidents.packets(bytes(i.seen.bytes))}</a>{/if}
-      <Do look="main" scope={fleet.blockScope} label={`${t().block.open} ${visible(whom(i).name, 40)}`} onclick={() => ui.openBlock(whom(i).target, whom(i).name, answerTo(i))}><Icon name="ban" />{t().block.open}</Do>
+      {#if !i.network}<Do look="main" scope={fleet.blockScope} label={`${t().block.open} ${visible(whom(i).name, 40)}`} onclick={() => ui.openBlock(whom(i).target, whom(i).name, answerTo(i))}><Icon name="ban" />{t().block.open}</Do>{/if}
     </div>
     {#if live.error}<Problem error={live.error} />{/if}
     {#if t().incidents.what[i.kind]}<p class="notice {i.ended ? '' : 'warn'}"><Icon name="info" /><span>{t().incidents.what[i.kind]}</span></p>{/if}

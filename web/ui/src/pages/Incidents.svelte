@@ -19,7 +19,7 @@
   const kind = $derived(q.get('kind') ?? '');
   const node = $derived(q.get('node') ?? '');
   const search = $derived((q.get('search') ?? '').trim().toLowerCase());
-  const groups: Record<string, string[]> = { attacks, abuses, quotas };
+  const groups: Record<string, string[]> = { attacks: [...attacks, 'spread_in'], abuses, quotas };
   function fits(i: Incident): boolean {
     return (
       (!state || (state === 'open') === !i.ended) && (!kind || (groups[kind] ?? [kind]).includes(i.kind)) && (!node || i.node === node) &&

@@ -1,5 +1,6 @@
 <script lang="ts">
   // One node: its health, load and VMs, with buttons that take it out of service.
+  import Restriction from '../components/Restriction.svelte';
   import Wrong from '../components/Wrong.svelte';
   import Ask from '../components/Ask.svelte';
   import Do from '../components/Do.svelte';
@@ -66,7 +67,7 @@
       </section>
       <section class="panel">
         <header><h2>{t().nodes.vmsHere} <span class="badge num">{num(n.vms, language.lang)}</span></h2><a class="small" href="/vms?node={encodeURIComponent(n.id)}">{t().common.all}</a></header>
-        {#if vms.length}<ul class="vms">{#each vms.slice(0, 100) as v (v.id)}<li><a href={href('vms', v.id)}><Name text={v.name || v.id} /></a> {#if v.blocked}<span class="badge blocked"><Icon name="ban" />{v.blocks.length}</span>{/if}{#if v.state !== 'running'}{' '}<span class="badge">{t().vmStates[v.state]}</span>{/if}</li>{/each}</ul>
+        {#if vms.length}<ul class="vms">{#each vms.slice(0, 100) as v (v.id)}<li><a href={href('vms', v.id)}><Name text={v.name || v.id} /></a> <Restriction of={v.restriction} brief />{#if v.state !== 'running'}{' '}<span class="badge">{t().vmStates[v.state]}</span>{/if}</li>{/each}</ul>
         {:else}<p class="muted body">{t().map.noVMs}</p>{/if}
       </section>
     </div>

@@ -171,7 +171,7 @@
       {:else if vm.blocks.length && !why}
         <p class="body">{#each vm.blocks as b (b)}<a href={href('blacklist', b)}>{b}</a> {/each}</p>
       {:else if !vm.other_reasons}
-        <Empty icon="shield" title={t().vms.noHolds}>{t().vms.noHoldsMore}</Empty>
+        <Empty icon="shield" title={t().vms.noHolds}>{vm.restriction.verdict === 'uncertain' ? t().restriction.away(visible(fleet.nodeName(vm.node), 60)) : t().vms.noHoldsMore}</Empty>
       {/if}
       {#if why?.guards?.length}<div class="body"><ul class="small muted">{#each why.guards as g, i (i)}<li><Icon name="shield" /> <bdi>{visible(g, 200)}</bdi></li>{/each}</ul></div>{/if}
       {#if vm.pending?.length}<p class="body">{t().vms.pendingHolds} {#each vm.pending as b (b.id)}<a class="badge pending" href={href('blacklist', b.id)}>{b.id} · <Name text={t().reasons[b.reason] ?? b.reason} max={20} /> · <Time at={b.starts_at} relative /></a> {/each}</p>{/if}

@@ -73,6 +73,8 @@ export const own: Own = {
   warning: (b) => {
     const { id } = targetOf(b.target);
     switch (b.warning_code) {
+      case 'wrong_direction':
+        return 'Этого адреса нет ни у одной машины, а входящее направление касается только пакетов к нему. Для пакетов от него выберите исходящее.';
       case 'account_without_vms':
         return `У клиента ${id} сейчас нет машин. Проверьте, нет ли опечатки.`;
       case 'target_gone':
