@@ -95,8 +95,7 @@ func TestAnAppRunsOnMachinesOfOthers(t *testing.T) {
 	})
 
 	listDisks := func() string {
-		out, _ := l.Exec(t.Context(), fleet.Outside, "sh", "-c", "ls -i "+filepath.Dir(machines[0].Dir)+"/*/places/*/disk*.img")
-		return string(out)
+		return l.inside(t, fleet.Outside, "find", machines[0].Dir, machines[1].Dir, "-xdev", "-name", "disk.img", "-printf", "%i %p\n")
 	}
 	disks := listDisks()
 	palisade("block", "add", "acct-1", "--account", "--reason", "unpaid", "--kind", "redirect")

@@ -115,26 +115,6 @@ func (l *lab) watchBystanders(t *testing.T, d deed, g fleet.Guest, apps map[stri
 	checkApps()
 }
 
-// saidToBeCutOff returns the names of the guests that are cut off according to the API, in the order of the fleet. It checks that explain
-// agrees.
-func (l *lab) saidToBeCutOff(t *testing.T) (names []string) {
-	t.Helper()
-	for _, g := range l.Guests() {
-		vm, err := l.Clients["node-1"].VM(t.Context(), g.VM)
-		if err != nil {
-			t.Fatal(err)
-		}
-		why, err := l.Clients["node-1"].ExplainVM(t.Context(), g.VM)
-		if err != nil || (len(why.Holds) == 0) != (vm.Restriction.Level == "none") {
-			t.Errorf("the restriction of %s is %q, and explain says %+v, %v", g.Name, vm.Restriction.Level, why.Holds, err)
-		}
-		if vm.Restriction.Level == "full" {
-			names = append(names, g.Name)
-		}
-	}
-	return names
-}
-
 // settingsOfOthers returns a line for each VM of all other customers, with what is set for it.
 func (l *lab) settingsOfOthers(t *testing.T, owner string) (lines []string) {
 	t.Helper()
