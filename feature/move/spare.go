@@ -170,6 +170,9 @@ func (m *mover) findSpares(ctx context.Context, l *numbered) (err error) {
 		if !s.Uplink || len(updated.Spares) == 0 {
 			return nil // the spares are still in the segment, although they do not hear this home node
 		}
+		if heard, err := m.spareHears(ctx, l.Home, updated.Spares[0]); !heard { // it may have lost the segment since the search
+			return err
+		}
 		updated.Routers = nil // the segment has other routers now
 	}
 	updated.note(&s)
