@@ -13,6 +13,8 @@ import (
 
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/feature/apps/hostapi"
 )
 
 // Listening returns nil if the app accepts TCP connections on a port from outside its container. Otherwise the error says where the app
@@ -26,6 +28,7 @@ func (c *Container) Listening(port uint16) error {
 	}
 	for _, at := range all {
 		switch {
+		case at.Port() == hostapi.NotReadyPort: // the host listens there
 		case at.Port() != port:
 			others = append(others, strconv.Itoa(int(at.Port())))
 		case !at.Addr().Unmap().IsLoopback():
