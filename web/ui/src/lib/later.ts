@@ -2,6 +2,7 @@
 export const later = {
   access: () => import('../pages/Access.svelte'),
   audit: () => import('../pages/Audit.svelte'),
+  explain: () => import('../pages/Explain.svelte'),
   messages: () => import('../pages/Messages.svelte'),
   node: () => import('../pages/Node.svelte'),
   policies: () => import('../pages/Policies.svelte'),

@@ -3,7 +3,6 @@ import Later from '../components/Later.svelte';
 import Account from '../pages/Account.svelte';
 import Blacklist from '../pages/Blacklist.svelte';
 import BlockPage from '../pages/Block.svelte';
-import Explain from '../pages/Explain.svelte';
 import IncidentPage from '../pages/Incident.svelte';
 import Incidents from '../pages/Incidents.svelte';
 import Nodes from '../pages/Nodes.svelte';
@@ -135,7 +134,7 @@ function find(parts: string[]): Shown {
     case 'settings':
       return shown('settings', Later, { load: later.settings });
     case 'explain':
-      return shown('explain', Explain);
+      return shown('explain', Later, { load: later.explain });
   }
   return shown('missing', NotFound);
 }
