@@ -21,7 +21,7 @@ func TestEventsResume(t *testing.T) {
 	var n atomic.Int32
 	breaks := func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			after := 300 + int(n.Add(1))*97%900 // in bytes, so that it breaks at different places in the three events of an index
+			after := 300 + int(n.Add(1))*97%1200 // in bytes, so that it breaks at different places in the three events of an index
 			x, cancel := context.WithCancel(r.Context())
 			defer cancel()
 			next.ServeHTTP(&leaky{ResponseWriter: w, left: after, cut: cancel}, r.WithContext(x))
