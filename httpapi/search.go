@@ -100,7 +100,8 @@ func (s *Server) bestVMs(ctx context.Context, v *fsm.View, found []*fsm.VM, text
 }
 
 func ownersOf(vms []*fsm.VM, services []wire.AccountService) []string {
-	return append(each(vms, func(vm *fsm.VM) string { return vm.Owner }), each(services, func(s wire.AccountService) string { return s.Account })...)
+	owners := each(vms, func(vm *fsm.VM) string { return vm.Owner })
+	return append(owners, each(services, func(s wire.AccountService) string { return s.Account })...)
 }
 
 // findAccounts searches the owners of what was found, and the accounts for which something is set.

@@ -27,7 +27,8 @@ func TestOneAnswerSaysWhetherItIsCutOff(t *testing.T) {
 	lift(later)
 
 	mail := block(t, s, `{"target":{"vm":"web"},"kind":"ports","direction":"out","ports":[{"protocol":"tcp","from":25}],"reason":"abuse"}`)
-	want("mail closed", "restricted, restricted by "+mail+": mail out closed", "restricted, restricted by "+mail+": 203.0.113.7 mail", "restricted")
+	want("mail closed", "restricted, restricted by "+mail+": mail out closed",
+		"restricted, restricted by "+mail+": 203.0.113.7 mail", "restricted")
 	unpaid := block(t, s, `{"target":{"account":"acct-1"},"reason":"unpaid"}`)
 	block(t, s, `{"target":{"prefix":"198.51.100.0/24"}}`)
 	want("unpaid", "cut_off", "cut_off", "cut_off", "cut_off")

@@ -46,7 +46,8 @@ func (l *lab) verdictOn(t *testing.T, g fleet.Guest) wire.Verdict {
 		t.Fatal(err)
 	}
 	want := vm.Restriction
-	if r, err := api.Restriction(t.Context(), client.Target{VM: g.VM}); err != nil || r.Verdict != want.Verdict || !slices.Equal(r.By, want.By) {
+	r, err := api.Restriction(t.Context(), client.Target{VM: g.VM})
+	if err != nil || r.Verdict != want.Verdict || !slices.Equal(r.By, want.By) {
 		t.Errorf("%s is %s, and its restriction says %s, %v", g.Name, want.Text(), r.Text(), err)
 	}
 	if why, err := api.ExplainVM(t.Context(), g.VM); err != nil || why.Restriction.Verdict != want.Verdict || len(why.Holds) != len(want.By) {

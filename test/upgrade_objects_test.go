@@ -64,14 +64,15 @@ func TestSlowSettingsSurviveAnUpgradeAndTheWayBack(t *testing.T) {
 	}
 }
 
-func (l *lab) shownSettings(t *testing.T) (all string) {
+func (l *lab) shownSettings(t *testing.T) string {
 	t.Helper()
+	var all []string
 	for _, path := range []string{"/v1/notify", "/v1/policies", "/v1/ceilings"} {
 		var shown json.RawMessage
 		l.api(t, http.MethodGet, path, nil, &shown)
-		all += string(shown) + "\n"
+		all = append(all, string(shown))
 	}
-	return all
+	return strings.Join(all, "\n")
 }
 
 // newSettingsWait checks what is said of settings that the earlier release does not know.

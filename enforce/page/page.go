@@ -129,6 +129,7 @@ var source string
 //go:embed page.css
 var style string
 
+//nolint:gochecknoglobals // it is parsed once, and never changes
 var document = sync.OnceValue(func() *template.Template { return template.Must(template.New("page").Parse(source)) })
 
 // ServeHTTP answers any request with the page.

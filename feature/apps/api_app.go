@@ -105,7 +105,8 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 	case !known && b.Image == "":
 		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no app %s; a new one needs an image", httpapi.Echo(in.Name))
 	case !known:
-		a = &App{ID: in.Name, Fronts: 1, Backs: 1, Limits: hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30, Processes: 256, Files: 4096}}
+		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30, Processes: 256, Files: 4096}
+		a = &App{ID: in.Name, Fronts: 1, Backs: 1, Limits: limits}
 	case b.Account != nil && *b.Account != a.Account && (a.Account != "" || b.Image != ""):
 		return nil, otherAccount(a)
 	}

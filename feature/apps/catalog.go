@@ -208,7 +208,8 @@ func (k *keeper) Run(ctx context.Context) error {
 // concerns reports whether an event changes the catalog.
 func concerns(e *fsm.Event) bool {
 	if e.Object != nil {
-		return slices.Contains([]string{kindHost, kindApp, kindPlace, kindWeb, kindDomain, kindCertificate, kindRelease, kindVersion}, e.Object.Kind)
+		kinds := []string{kindHost, kindApp, kindPlace, kindWeb, kindDomain, kindCertificate, kindRelease, kindVersion}
+		return slices.Contains(kinds, e.Object.Kind)
 	}
 	return e.Block != nil && e.Block.Target.Account != "" || e.Node != nil || e.Fleet != nil || e.Settings != nil
 }

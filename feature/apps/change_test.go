@@ -60,7 +60,8 @@ func TestATransferKeepsNeitherVariablesNorOutput(t *testing.T) {
 	until(t, "the line is there", func() bool { return len(call[AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200).Items) == 1 })
 
 	status := call[AppStatus](b, "POST", "/v1/apps/shop/transfer", appTransfer{Account: "bob"}, 200)
-	if lines := call[AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200); status.Account != "bob" || len(b.shopVariables())+len(lines.Items) > 0 {
+	lines := call[AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200)
+	if status.Account != "bob" || len(b.shopVariables())+len(lines.Items) > 0 {
 		t.Errorf("the app is %+v, with %v and %v", status, b.shopVariables(), lines)
 	}
 	call[any](b, "POST", "/v1/apps/shop/rollback", appRollback{}, 409)
@@ -95,7 +96,8 @@ func TestAnAccountIsKnownByItsApps(t *testing.T) {
 	b.start(b.keeper.Run)
 	b.runShop()
 	until(t, "the catalog has the app", func() bool { return len(b.services("ann")) == 1 })
-	preview := call[wire.Preview](b, "POST", "/v1/blocks?dry_run=true", wire.BlockRequest{Target: wire.Target{Account: "ann"}, Reason: "unpaid"}, 200)
+	unpaid := wire.BlockRequest{Target: wire.Target{Account: "ann"}, Reason: "unpaid"}
+	preview := call[wire.Preview](b, "POST", "/v1/blocks?dry_run=true", unpaid, 200)
 	for where, got := range map[string][]wire.AccountService{
 		"account": call[wire.Account](b, "GET", "/v1/accounts/ann", nil, 200).Services,
 		"search":  call[wire.Found](b, "GET", "/v1/search?q=sho", nil, 200).Services,

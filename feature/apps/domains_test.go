@@ -265,8 +265,7 @@ func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 	}
 
 	// Other customers can't have the name, even after the app was stopped.
-	other := "acct-66"
-	call[AppStatus](b, "PUT", "/v1/apps/blog", AppRequest{Account: &other}, 200)
+	call[AppStatus](b, "POST", "/v1/apps/blog/transfer", appTransfer{Account: "acct-66"}, 200)
 	call[any](b, "PUT", "/v1/apps/blog/domains/www.example.org", nil, 409)
 	call[any](b, "PUT", "/v1/apps/blog/domains/shop.apps.example.net", nil, 422)
 

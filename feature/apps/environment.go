@@ -27,7 +27,7 @@ func environmentFault(e map[string]string) string {
 		case !variableName.MatchString(name) || looksEncoded(name, value):
 			return `has a variable whose name is not one: write NAME=VALUE, with letters, digits and "_" in NAME`
 		case strings.ContainsRune(value, 0):
-			return fmt.Sprintf("has a zero byte in the value of %s", name)
+			return "has a zero byte in the value of " + name
 		case strings.ContainsRune(value, utf8.RuneError): // also finds bytes that are not UTF-8, which JSON turns into this character
 			return fmt.Sprintf("has a value of %s that is not UTF-8; encode it, for example with base64", name)
 		}

@@ -207,7 +207,8 @@ func wantHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *homeNote,
 	case answer.Off:
 		return httpapi.Refuse(wire.CodeConflict, `%s has mode = "off" in [move]`, body.Node)
 	case answer.Why != "" || len(answer.Segments) == 0:
-		return httpapi.Refuse(wire.CodeConflict, "%s; name a bridge of %s, as in br0 or vmbr0/100", cmp.Or(answer.Why, "there is no segment"), body.Node)
+		return httpapi.Refuse(wire.CodeConflict, "%s; name a bridge of %s, as in br0 or vmbr0/100",
+			cmp.Or(answer.Why, "there is no segment"), body.Node)
 	}
 	for i := range answer.Segments {
 		s := &answer.Segments[i]

@@ -139,7 +139,7 @@ func (g *migrator) carryOut(ctx context.Context, move *Move, revision uint64) {
 		err = fmt.Errorf("it was not finished after %v; \"palisade vm show\" says where the VM runs", moveTimeout)
 	case err == nil:
 		err = g.outcome(ctx, move, "its hypervisor reports success")
-	case err != nil && r.begun() && g.outcome(ctx, move, "") == nil:
+	case r.begun() && g.outcome(ctx, move, "") == nil:
 		g.node.Log.Warn("a VM has migrated, but its hypervisor reports a problem", "vm", move.VM, "err", err)
 		err = nil
 	}

@@ -107,7 +107,7 @@ func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
 				return &homeAnswer{Why: err.Error()}
 			}
 			if !existing.hasPlace(port.place) {
-				s.Why = fmt.Sprintf("%s filters VLANs, and the VM's port has no VLAN for untagged frames", bridge)
+				s.Why = bridge + " filters VLANs, and the VM's port has no VLAN for untagged frames"
 			}
 			i, a.Segments = len(a.Segments), append(a.Segments, s)
 		}

@@ -142,8 +142,8 @@ func oneWay(packets, back uint64) float64 {
 // replies returns how many packets a VM has sent only as answers. A VM that is flooded answers, but is not an attacker.
 func replies(m *moment) uint64 { return min(m.second.Out.Replies, m.second.In.Packets+backlog) }
 
-// served returns how many packets of a VM can be its programs' answers, on any port. Strangers decide how many there are. What comes back to
-// a flood from the VM, resets and errors, asks for no answer.
+// served returns how many packets of a VM can be its programs' answers, on any port. Strangers decide how many there are. What comes back
+// to a flood from the VM, resets and errors, asks for no answer.
 func served(m *moment) uint64 {
 	in, out := &m.second.In, &m.second.Out
 	if !m.whole {

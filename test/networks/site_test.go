@@ -115,7 +115,8 @@ func ip(t *testing.T, ns string, lines ...string) {
 // in runs a command in a namespace, and returns its output.
 func in(t *testing.T, ns string, command ...string) string {
 	t.Helper()
-	out, err := exec.CommandContext(context.WithoutCancel(t.Context()), "ip", append([]string{"netns", "exec", ns}, command...)...).CombinedOutput()
+	args := append([]string{"netns", "exec", ns}, command...)
+	out, err := exec.CommandContext(context.WithoutCancel(t.Context()), "ip", args...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v in %s: %v\n%s", command, ns, err, out)
 	}

@@ -20,7 +20,8 @@ func TestTheManualHasTheTable(t *testing.T) {
 	const path, head = "../../docs/move.md", "| network | link | after the move | after a restart there | after the old node has failed |\n"
 	table := head + "|---|---|---|---|---|\n"
 	for _, k := range kinds {
-		table += fmt.Sprintf("| %s | %s | %s | %s | %s |\n", k.name, map[bool]string{true: "yes", false: "no"}[k.link], k.moved, k.restarted, k.alone)
+		table += fmt.Sprintf("| %s | %s | %s | %s | %s |\n", k.name, map[bool]string{true: "yes", false: "no"}[k.link],
+			k.moved, k.restarted, k.alone)
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {

@@ -30,7 +30,8 @@ func (c *Container) Exec(ctx context.Context, args []string) error {
 		}
 	}
 	_ = os.Remove(pidFile) // there is none before the first command
-	cmd := exec.CommandContext(ctx, c.runtime.program, "--root", c.runtime.state, "exec", "--process", processFile, "--pid-file", pidFile, c.o.ID)
+	cmd := exec.CommandContext(ctx, c.runtime.program, "--root", c.runtime.state,
+		"exec", "--process", processFile, "--pid-file", pidFile, c.o.ID)
 	// The command is killed, and not the runtime: if nobody waited for the command, the container could never end.
 	cmd.Cancel = func() error {
 		for range 100 {

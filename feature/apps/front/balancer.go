@@ -81,6 +81,8 @@ func (b *Balancer) SetTimeout(timeout time.Duration) {
 }
 
 // Set replaces the backs. A removed back finishes the requests that it has.
+//
+//nolint:contextcheck // the probes of a back last until a later call removes it
 func (b *Balancer) Set(backs []Back) {
 	b.lock.Lock()
 	defer b.lock.Unlock()

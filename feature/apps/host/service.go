@@ -132,7 +132,8 @@ func (s *Service) follow(ctx context.Context) (left bool, err error) {
 
 // take applies an answer of the fleet, which has new assignments or, about once a minute, the present ones.
 //
-// If a file can't be saved, for example on a full disk, the service goes on with what it has in memory, and tries again with the next answer.
+// If a file can't be saved, for example on a full disk, the service goes on with what it has in memory, and tries again with the next
+// answer.
 func (s *Service) take(ctx context.Context, a hostapi.Assignments) {
 	s.cleanImages() // first, so that images that were in use until now count as just used
 	s.dir.reserve()

@@ -64,7 +64,8 @@ func newChecker(wanted func() *Back, c *container.Container, link *tunnel.Tunnel
 		case want.Health == "" || want.Health == hostapi.HealthPort || len(want.Addresses) == 0:
 			// An app that has no other check is not restarted, because it may close its port on purpose.
 			const never = 1<<63 - 1
-			return check{run: func(context.Context) error { return listening() }, every: checkEvery, timeout: time.Minute, warmUp: never, sickFor: never}
+			isOpen := func(context.Context) error { return listening() }
+			return check{run: isOpen, every: checkEvery, timeout: time.Minute, warmUp: never, sickFor: never}
 		case want.Health == hostapi.HealthAuto && want.Config.Health != nil:
 			return commandCheck(want.Config.Health, c)
 		default:
@@ -157,7 +158,7 @@ func (k checker) run(ctx context.Context, results chan<- health) error {
 		}
 		switch failing = cmp.Or(failing, began); {
 		case ctx.Err() != nil:
-			return nil
+			return nil //nolint:nilerr // a check that was interrupted says nothing about the app
 		case err == nil:
 			state, failing = hostapi.Running, time.Time{}
 			send(health{state: state})

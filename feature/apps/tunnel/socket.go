@@ -17,8 +17,11 @@ func (t *Tunnel) Dial(ctx context.Context, to netip.AddrPort) (c net.Conn, err e
 
 // Listen opens a TCP port in the network namespace of the tunnel.
 func (t *Tunnel) Listen(at netip.AddrPort) (l net.Listener, err error) {
-	err = within(t.namespace, func() (err error) {
-		l, err = (&net.ListenConfig{}).Listen(context.Background(), "tcp", at.String())
+	err = within(t.namespace, func() error {
+		tcp, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(at))
+		if err == nil {
+			l = tcp
+		}
 		return err
 	})
 	return l, err
