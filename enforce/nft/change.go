@@ -171,17 +171,20 @@ func (k *Kernel) change(ctx context.Context, index uint64, addElements, removeEl
 		return err
 	}
 	// The kernel refuses a transaction that deletes a missing element.
-	p := k.plan(k.changesOf(add, false), k.changesOf(remove, true))
+	adding, removing := k.changesOf(add, false), k.changesOf(remove, true)
+	anyAdded, anyRemoved, differences := k.any.changes(adding, removing)
+	p := k.plan(slices.Concat(anyAdded, adding), slices.Concat(removing, anyRemoved)) // the first look never lacks a key
 	if err := k.grow(ctx, p.grow); err != nil {
 		return err
 	}
 	if err := k.write(ctx, p, index); err != nil {
 		return err
 	}
-	if err := k.readBack(ctx, index, add, remove); err != nil {
+	if err := k.readBack(ctx, index, append(add, anyAdded...), append(remove, anyRemoved...)); err != nil {
 		return err
 	}
 	k.record(p, index)
+	k.any.add(differences)
 	return nil
 }
 
@@ -250,7 +253,9 @@ func (k *Kernel) record(p plan, index uint64) {
 		}
 	}
 	for _, c := range p.add {
-		if _, ok := k.shadow[c.element]; !ok {
+		if c.base.class == anyClass {
+			count(c, 1)
+		} else if _, ok := k.shadow[c.element]; !ok {
 			k.shadow[c.element] = struct{}{}
 			if c.chain != "" {
 				k.jumps[c.place()] = c.element.Treatment
@@ -259,7 +264,9 @@ func (k *Kernel) record(p plan, index uint64) {
 		}
 	}
 	for _, c := range p.remove {
-		if _, ok := k.shadow[c.element]; ok {
+		if c.base.class == anyClass {
+			count(c, -1)
+		} else if _, ok := k.shadow[c.element]; ok {
 			delete(k.shadow, c.element)
 			if c.chain != "" {
 				delete(k.jumps, c.place())

@@ -149,6 +149,9 @@ func (k *Kernel) checkElements(ctx context.Context, list []enforce.Element, d *D
 		if c.base.kind != kindChain { // checkRules has compared its rules
 			changes = append(changes, c)
 		}
+		if set, has := anyOf(c.base); has { // without its key there, the element is not in force
+			changes = append(changes, change{element: e, base: set, key: c.key})
+		}
 	}
 	if _, err := k.connected(); err != nil {
 		return fmt.Errorf("check the kernel: %w", err)
@@ -165,7 +168,7 @@ func (k *Kernel) checkElements(ctx context.Context, list []enforce.Element, d *D
 				answers = answers[1:]
 			}
 		}
-		if !there {
+		if last := len(d.Missing) - 1; !there && (last < 0 || d.Missing[last] != c.element) {
 			d.Missing = append(d.Missing, c.element)
 		}
 	}

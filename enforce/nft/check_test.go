@@ -27,6 +27,7 @@ func TestCheckAndHeal(t *testing.T) {
 		{name: "a rule added", script: `insert rule bridge palisade prerouting accept`},
 		{name: "a chain with a policy", script: "add chain inet palisade output { type filter hook output priority -500; policy drop; }"},
 		{name: "the chain of a limit emptied", script: `flush chain inet palisade limit_in_b3_8000000bits`},
+		{name: "a key of the first look deleted", script: `delete element bridge palisade any_taps { "vnet1" }`},
 		{name: "a set emptied", script: "flush set bridge palisade a4_32"},
 		{name: "an element deleted in one table", script: `delete element inet palisade a4_32 { 10.7.0.2 }`},
 		{name: "an element deleted in both",

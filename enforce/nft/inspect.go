@@ -21,6 +21,7 @@ type inspection struct {
 	sets     map[setID]*liveSet // the sets that tables has
 	held     map[enforce.Element]struct{}
 	jumps    map[place]enforce.Treatment
+	any      anyCounts
 	index    uint64
 	// markerLost reports that there are elements but no log index.
 	markerLost bool
@@ -85,11 +86,12 @@ func inspect(families tables, r ruleset, sizes func(base) uint32) inspection {
 		present[b] = nil
 	}
 	for _, id := range sorted(maps.Keys(candidates)) {
-		if !in.readElements(id, candidates[id], present) {
+		if id.base.class != anyClass && !in.readElements(id, candidates[id], present) {
 			in.problem("set %s %s has other chains than that of the other table", id.family, candidates[id].name)
 			delete(candidates, id)
 		}
 	}
+	in.inspectAny(candidates, present)
 	for b, keys := range present {
 		for _, f := range families {
 			if b.in(f) {

@@ -36,6 +36,7 @@ type Kernel struct {
 	sets    map[setID]*liveSet
 	shadow  map[enforce.Element]struct{} // what the kernel was last seen to hold
 	jumps   map[place]enforce.Treatment  // the chains of those elements that have one
+	any     anyCounts                    // the keys in the sets for the first look
 	index   uint64                       // the log index whose blocks the kernel enforces
 	// want is nil unless a change has failed. Then it is what the kernel must hold, and shadow may be wrong.
 	want map[enforce.Element]struct{}
@@ -144,7 +145,7 @@ func (k *Kernel) load(ctx context.Context) (intact bool, err error) {
 		in := inspect(k.families, r, k.newSize)
 		if len(in.problems) == 0 {
 			k.verifiedAt, k.rest = at, time.Now().Add(restAfter(len(in.held)))
-			k.tables, k.sets, k.shadow, k.jumps, k.index = in.tables, in.sets, in.held, in.jumps, in.index
+			k.tables, k.sets, k.shadow, k.jumps, k.any, k.index = in.tables, in.sets, in.held, in.jumps, in.any, in.index
 			return intact && !in.markerLost, nil
 		}
 		intact, k.xdp.recorded = false, false
@@ -163,11 +164,18 @@ func (k *Kernel) load(ctx context.Context) (intact bool, err error) {
 }
 
 // newSize returns the size of a new set.
-func (k *Kernel) newSize(b base) uint32 { return min(firstSize, k.grownSize(b)) }
+func (k *Kernel) newSize(b base) uint32 {
+	if b.class == anyClass {
+		return k.opts.TapSize
+	}
+	return min(firstSize, k.grownSize(b))
+}
 
 // grownSize returns the least size of a set that replaces a full one.
 func (k *Kernel) grownSize(b base) uint32 {
 	switch {
+	case b.class == anyClass && b.kind == kindMAC: // it has all keys of the set of hardware addresses
+		return k.opts.ExactSize
 	case b.kind == kindTap, b.class != "":
 		return k.opts.TapSize
 	case b.masked():

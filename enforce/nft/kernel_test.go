@@ -208,6 +208,8 @@ func TestTampered(t *testing.T) {
 		{name: "an empty masked set", script: "add set bridge palisade a4_12 { type ipv4_addr; size 64; counter; }"},
 		{name: "an element that no packet matches", script: "add element bridge palisade a4_25 { 10.0.0.1 }"},
 		{name: "the marker's set replaced", script: "delete set inet palisade enforced\nadd set inet palisade enforced { type mark; }"},
+		{name: "a key of the first look deleted", script: `flush set bridge palisade any_macs`},
+		{name: "keys of the first look that an earlier release has left", script: `add element bridge palisade any_taps { "vnet9" }`},
 		{name: "one table deleted", script: `delete table bridge palisade`, lost: elements(mac("52:54:00:00:00:02"))},
 		{name: "everything deleted", script: `flush ruleset`, lost: story()},
 	} {

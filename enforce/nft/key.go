@@ -130,6 +130,9 @@ func terms(class string) (t enforce.Terms, ok bool) {
 	if class == "" {
 		return enforce.Treatment("").Terms()
 	}
+	if class == anyClass {
+		return enforce.Terms{Kind: anyKind}, true
+	}
 	for _, k := range []fsm.Kind{fsm.Ports, fsm.Limit} {
 		for _, d := range []fsm.Direction{fsm.In, fsm.Out} {
 			if t = (enforce.Terms{Kind: k, Direction: d}); class == t.Class() {
@@ -161,6 +164,9 @@ func (b base) masked() bool {
 // interface alone.
 func (b base) in(f family) bool {
 	t, _ := terms(b.class)
+	if t.Kind == anyKind {
+		return f == bridge || f == inet && b.kind != kindMAC
+	}
 	if f == arp {
 		return b.kind == kindTap && f.treats(t.Kind)
 	}

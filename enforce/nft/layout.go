@@ -235,7 +235,7 @@ func (c chain) dropFloods(s setList, kinds ...fsm.Kind) [][]expr.Any {
 
 // treatments returns the rules of a base chain, the strictest treatment first.
 func (c chain) treatments(s setList) [][]expr.Any {
-	var rules [][]expr.Any
+	rules := c.firstLook(s)
 	if c.unless != nil {
 		rules = append(rules, join(c.unless, verdict(expr.VerdictAccept, "")))
 	}

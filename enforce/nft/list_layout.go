@@ -190,6 +190,9 @@ func (c listChain) rules(sets []listSet) (rules [][]expr.Any) {
 				}
 			}
 		}
+		if c.family == inet && c.hook == unix.NF_INET_PRE_ROUTING && len(rules) > 0 { // a bridge has looked up what comes from it
+			rules = slices.Insert(rules, 0, join(kindIs(metaIIFKind, expr.CmpOpEq), verdict(expr.VerdictAccept, "")))
+		}
 		return c.withTagged(rules)
 	}
 	if c.hit {

@@ -100,6 +100,12 @@ func hasMark(mark uint32) []expr.Any {
 	return metaIs(expr.MetaKeyMARK, binary.NativeEndian.AppendUint32(nil, mark)...)
 }
 
+func lacksMark(mark uint32) []expr.Any {
+	return []expr.Any{
+		&expr.Meta{Key: expr.MetaKeyMARK, Register: unix.NFT_REG_1}, compare(expr.CmpOpNeq, binary.NativeEndian.AppendUint32(nil, mark)...),
+	}
+}
+
 func setMark(mark uint32) []expr.Any {
 	return []expr.Any{
 		&expr.Immediate{Register: unix.NFT_REG_1, Data: binary.NativeEndian.AppendUint32(nil, mark)},
@@ -151,25 +157,31 @@ func kindIs(key expr.MetaKey, op expr.CmpOp) []expr.Any {
 
 // find looks up a field of the packet in a set. If the set is a verdict map, the packet goes to the chain that the map has for it.
 func (c chain) find(n namedSet, m match) []expr.Any {
-	var list []expr.Any
-	switch m {
-	case inTap, gotTap:
-		list = append(list, &expr.Meta{Key: expr.MetaKeyIIFNAME, Register: unix.NFT_REG_1})
-	case outTap, sentTap:
-		list = append(list, &expr.Meta{Key: expr.MetaKeyOIFNAME, Register: unix.NFT_REG_1})
-	case sourceMAC:
-		list = append(list, load(expr.PayloadBaseLLHeader, 6, 6))
-	case destMAC:
-		list = append(list, load(expr.PayloadBaseLLHeader, 0, 6))
-	case source, dest:
-		b := n.id.base
-		list = append(append(c.depth.isProtocol(c.family, b.kind), c.depth.address(m, b.kind)), b.shorten(unix.NFT_REG_1)...)
+	var protocol []expr.Any
+	if m == source || m == dest {
+		protocol = c.depth.isProtocol(c.family, n.id.base.kind)
 	}
 	lookup := &expr.Lookup{SourceRegister: unix.NFT_REG_1, SetName: n.name}
 	if n.id.base.chained() {
 		lookup.IsDestRegSet, lookup.DestRegister = true, unix.NFT_REG_VERDICT
 	}
-	return append(list, lookup)
+	return append(join(protocol, c.field(n.id.base, m)), lookup)
+}
+
+// field loads a field of the packet as a key of a set.
+func (c chain) field(b base, m match) []expr.Any {
+	switch m {
+	case inTap, gotTap:
+		return []expr.Any{&expr.Meta{Key: expr.MetaKeyIIFNAME, Register: unix.NFT_REG_1}}
+	case outTap, sentTap:
+		return []expr.Any{&expr.Meta{Key: expr.MetaKeyOIFNAME, Register: unix.NFT_REG_1}}
+	case sourceMAC:
+		return []expr.Any{load(expr.PayloadBaseLLHeader, 6, 6)}
+	case destMAC:
+		return []expr.Any{load(expr.PayloadBaseLLHeader, 0, 6)}
+	default:
+		return append([]expr.Any{c.depth.address(m, b.kind)}, b.shorten(unix.NFT_REG_1)...)
+	}
 }
 
 // shorten masks the address in a register to the prefix length of the set.
