@@ -94,6 +94,14 @@ func TestAnAppRunsOnMachinesOfOthers(t *testing.T) {
 		return nil
 	})
 
+	l.Eventually(t, "the metrics have the app", func() error {
+		const want = `palisade_app_copies_healthy{account="acct-1",app="shop"} 2`
+		if !strings.Contains(string(l.raw(t, "node-1", "GET", "/metrics", "").body), want) {
+			return errors.New("they lack " + want)
+		}
+		return nil
+	})
+
 	listDisks := func() string {
 		return l.inside(t, fleet.Outside, "find", machines[0].Dir, machines[1].Dir, "-xdev", "-name", "disk.img", "-printf", "%i %p\n")
 	}
