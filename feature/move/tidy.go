@@ -39,7 +39,8 @@ func clientsMayCome(l *numbered, vm *fsm.VM, view *fsm.View, now time.Time) bool
 		return false
 	}
 	move, _ := feature.ReadObject[Move](o) // it changes when the DNS name has changed
-	return move.Second == l.Second.Address || now.Sub(o.ChangedAt) < lifetime || vm.Migration != nil && now.Sub(vm.Migration.ChangedAt) < lifetime
+	return move.Second == l.Second.Address || now.Sub(o.ChangedAt) < lifetime ||
+		vm.Migration != nil && now.Sub(vm.Migration.ChangedAt) < lifetime
 }
 
 func runs(vm *fsm.VM) bool { return vm.State == fsm.VMRunning || vm.State == fsm.VMMigrating }

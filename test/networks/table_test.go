@@ -18,11 +18,12 @@ var update = flag.Bool("update", false, "write the table of networks into docs/m
 // TestTheManualHasTheTable compares the manual with what the other tests of this file check.
 func TestTheManualHasTheTable(t *testing.T) {
 	const path, head = "../../docs/move.md", "| network | link | after the move | after a restart there | after the old node has failed |\n"
-	table := head + "|---|---|---|---|---|\n"
+	var rows strings.Builder
 	for _, k := range kinds {
-		table += fmt.Sprintf("| %s | %s | %s | %s | %s |\n", k.name, map[bool]string{true: "yes", false: "no"}[k.link],
+		fmt.Fprintf(&rows, "| %s | %s | %s | %s | %s |\n", k.name, map[bool]string{true: "yes", false: "no"}[k.link],
 			k.moved, k.restarted, k.alone)
 	}
+	table := head + "|---|---|---|---|---|\n" + rows.String()
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

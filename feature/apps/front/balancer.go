@@ -82,7 +82,7 @@ func (b *Balancer) SetTimeout(timeout time.Duration) {
 
 // Set replaces the backs. A removed back finishes the requests that it has.
 //
-//nolint:contextcheck // the probes of a back last until a later call removes it
+//nolint:contextcheck,nolintlint // the probes of a back last until a later call removes it
 func (b *Balancer) Set(backs []Back) {
 	b.lock.Lock()
 	defer b.lock.Unlock()
