@@ -252,17 +252,26 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 	}
 }
 
-// writes counts the commands, except for those that record the last use of a session or token. Any request can cause these, and the server
-// sends them in the background.
+// writes counts the commands, except for those that record when and from where a session or token was used. Any request can cause these,
+// and the server sends them in the background.
 func writes(proposed []fsm.Command) (n int) {
 	for _, c := range proposed {
-		switch c.Op.(type) {
-		case fsm.TouchSession, fsm.TouchToken:
-		default:
+		if !recordsUse(c.Op) {
 			n++
 		}
 	}
 	return n
+}
+
+func recordsUse(op fsm.Op) bool {
+	switch op := op.(type) {
+	case fsm.TouchSession, fsm.TouchToken:
+		return true
+	case fsm.Batch:
+		put, is := op.Ops[len(op.Ops)-1].(fsm.PutObject)
+		return is && put.Kind == "admin_address"
+	}
+	return false
 }
 
 // wasAnswered compares how a request was answered with what it should be.
