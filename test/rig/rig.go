@@ -32,7 +32,7 @@ type Binaries struct {
 
 // Build builds both binaries, or only the probe if PALISADE_BINARY is the path of a palisade binary.
 func Build(ctx context.Context) (b Binaries, err error) {
-	if b.Dir, err = os.MkdirTemp("/var/tmp", "palisade-test-"); err != nil {
+	if b.Dir, err = newDir(ctx, "/var/tmp"); err != nil {
 		return b, err
 	}
 	if err := os.Chmod(b.Dir, 0o711); err != nil { // containers run as other users, and reach their files through this directory
