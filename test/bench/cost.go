@@ -29,12 +29,14 @@ func (b *bench) cost(ctx context.Context) (err error) {
 	}()
 	for _, prefix := range []string{"palcostb", "palcosti", "palcostw"} {
 		o := fleet.Options{Prefix: prefix, Nodes: 1, GuestsPerNode: 5, RoutedGuests: 1}
-		if err := b.upOf(ctx, o); err != nil {
+		err := b.upOf(ctx, o)
+		if b.fleet != nil { // also one that is half built
+			nodes, b.fleet = append(nodes, &costNode{Fleet: b.fleet, outside: prefix + "-n0"}), nil
+		}
+		if err != nil {
 			return err
 		}
-		nodes = append(nodes, &costNode{Fleet: b.fleet, outside: prefix + "-n0"})
 	}
-	defer func() { b.fleet = nil }()
 	c := costs{bench: b, bare: nodes[0], ipset: nodes[1], ours: nodes[2]}
 	if err := errors.Join(c.bare.removePalisade(ctx), c.ipset.removePalisade(ctx)); err != nil {
 		return err
