@@ -20,17 +20,20 @@ const (
 	anyKind  fsm.Kind = anyClass
 )
 
-// anyOf returns the set for the first look that also has the keys of a set. There is none for addresses that are dropped both ways: there
-// can be very many, so the first look goes into their own sets. Nor is there one for sets that are read only after a hit in another.
+// anyOf returns the set for the first look that also has the keys of a set. There is none for sets that are read only after a hit in
+// another, nor for those that the first look reads itself.
 func anyOf(b base) (base, bool) {
 	t, _ := terms(b.class)
-	switch {
-	case b.kind == kindChain, t.Kind == anyKind, t.Kind == enforce.Bridge, t.Kind == enforce.Here:
-		return base{}, false
-	case b.class == "" && (b.kind == kind4 || b.kind == kind6):
+	if b.kind == kindChain || b.inFirstLook() || t.Kind == enforce.Bridge || t.Kind == enforce.Here {
 		return base{}, false
 	}
 	return base{class: anyClass, kind: b.kind, bits: b.bits}, true
+}
+
+// inFirstLook reports whether the first look reads this set. That includes the single addresses that are dropped both ways. There can be
+// very many of them, and a second copy of 100,000 would make the agent's start take nearly twice as long.
+func (b base) inFirstLook() bool {
+	return b.class == anyClass || b.class == "" && (b.kind == kind4 || b.kind == kind6) && !b.masked()
 }
 
 // anyCounts has, for each key in the sets for the first look, the number of elements with this key.
@@ -113,7 +116,7 @@ func (c chain) firstLook(s setList) (rules [][]expr.Any) {
 		return nil
 	}
 	accept := verdict(expr.VerdictAccept, "")
-	links, n := c.absent(s, func(b base) bool { return b.class == anyClass }, kindTap, kindMAC)
+	links, n := c.absent(s, base.inFirstLook, kindTap, kindMAC)
 	if !slices.Contains(c.matches, dest) {
 		if n == 0 {
 			return nil
@@ -132,7 +135,7 @@ func (c chain) firstLook(s setList) (rules [][]expr.Any) {
 		}
 	}
 	for _, k := range []kind{kind4, kind6} {
-		if addresses, n := c.absent(s, func(b base) bool { return b.class == anyClass || b.class == "" }, k); n <= mostLookups {
+		if addresses, n := c.absent(s, base.inFirstLook, k); n <= mostLookups {
 			rules = append(rules, join(isProtocol(c.family, k), addresses, links, accept))
 		}
 	}
@@ -140,15 +143,18 @@ func (c chain) firstLook(s setList) (rules [][]expr.Any) {
 }
 
 // absent returns the expressions that match a packet if its fields of some kinds are in none of the chosen sets, and the number of their
-// lookups. Destinations come first, so that a flood leaves the first look early. An inverted lookup leaves the counters of elements alone.
+// lookups. Destinations come first, so that a flood leaves the first look early. An address is loaded once, and masked to shorter and
+// shorter lengths: s has them in this order. An inverted lookup leaves the counters of elements alone.
 func (c chain) absent(s setList, chosen func(base) bool, kinds ...kind) (list []expr.Any, lookups int) {
 	for _, m := range []match{dest, source, destMAC, outTap, inTap, sourceMAC} {
+		load := c.field
 		for _, n := range s {
 			b := n.id.base
 			if n.id.family != c.family || !chosen(b) || !slices.Contains(kinds, b.kind) || !slices.Contains(c.matches, m) || !m.looksFor(b.kind) {
 				continue
 			}
-			list = append(append(list, c.field(b, m)...), &expr.Lookup{SourceRegister: unix.NFT_REG_1, SetName: n.name, Invert: true})
+			list = append(append(list, load(b, m)...), &expr.Lookup{SourceRegister: unix.NFT_REG_1, SetName: n.name, Invert: true})
+			load = func(b base, _ match) []expr.Any { return b.shorten(unix.NFT_REG_1) }
 			lookups++
 		}
 	}

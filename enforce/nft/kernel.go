@@ -174,9 +174,7 @@ func (k *Kernel) newSize(b base) uint32 {
 // grownSize returns the least size of a set that replaces a full one.
 func (k *Kernel) grownSize(b base) uint32 {
 	switch {
-	case b.class == anyClass && b.kind == kindMAC: // it has all keys of the set of hardware addresses
-		return k.opts.ExactSize
-	case b.kind == kindTap, b.class != "":
+	case b.kind == kindTap, b.class != "" && b.class != anyClass:
 		return k.opts.TapSize
 	case b.masked():
 		return k.opts.MaskedSize
