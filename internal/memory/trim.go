@@ -7,8 +7,6 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -18,20 +16,15 @@ const (
 	trimHeap    = 32 << 20 // with more live bytes, an extra collection costs too much CPU time for what it frees
 )
 
-// Trim keeps an idle agent small, until ctx ends. It runs beside Tune. When the process is idle for the first time, Trim gives back the
-// pages of the program's file, many of which only the start has needed. While the process is idle and its heap is small, Trim also collects
+// Trim keeps an idle agent small, until ctx ends. It runs beside Tune. While the process is idle and its heap is small, Trim collects
 // garbage early, unless GOGC is set in the environment.
 func Trim(ctx context.Context) {
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	var t trimmer
 	for loop.Sleep(ctx, trimEvery) {
 		metrics.Read(samples)
-		heap, program := t.update(samples[0].Value.Uint64(), samples[1].Value.Uint64())
-		if heap && os.Getenv("GOGC") == "" {
+		if t.due(samples[0].Value.Uint64(), samples[1].Value.Uint64()) && os.Getenv("GOGC") == "" {
 			debug.FreeOSMemory()
-		}
-		if program {
-			adviseProgram(unix.MADV_DONTNEED)
 		}
 	}
 }
@@ -40,19 +33,15 @@ func Trim(ctx context.Context) {
 type trimmer struct {
 	allocated   uint64 // bytes at the last update
 	collectedAt uint64 // value of allocated when the heap was last trimmed
-	started     bool   // the process has been idle
 }
 
-// update takes the live bytes and the bytes allocated since the start, once in trimEvery. It reports what to give back now.
-func (t *trimmer) update(alive, allocated uint64) (heap, program bool) {
+// due takes the live bytes and the bytes allocated since the start, once in trimEvery. It reports whether to collect garbage now.
+func (t *trimmer) due(alive, allocated uint64) bool {
 	rate := float64(allocated-t.allocated) / trimEvery.Seconds()
 	t.allocated = allocated
-	if rate >= idleFrom {
-		return false, false
+	if rate >= idleFrom || alive > trimHeap || allocated-t.collectedAt < trimGarbage {
+		return false
 	}
-	if heap = alive <= trimHeap && allocated-t.collectedAt >= trimGarbage; heap {
-		t.collectedAt = allocated
-	}
-	program, t.started = !t.started, true
-	return heap, program
+	t.collectedAt = allocated
+	return true
 }
