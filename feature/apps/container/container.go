@@ -112,8 +112,6 @@ func Create(ctx context.Context, o Options) (_ *Container, err error) {
 	if c.init, err = os.FindProcess(pid); err != nil {
 		return nil, err
 	}
-	// The app must not inherit a long timer slack from this process. After an error it still runs, and its timers may be late by that slack.
-	_ = os.WriteFile(fmt.Sprintf("/proc/%d/timerslack_ns", pid), []byte("50000"), 0)
 	go c.wait()
 	return c, nil
 }

@@ -4,13 +4,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature/apps/container"
 	"github.com/palisade/palisade/feature/apps/hostapi"
@@ -126,17 +123,6 @@ func TestAnAppRunsWithoutRightsOverItsHost(t *testing.T) {
 	}
 	if _, err := os.Stat(filepath.Join(root, "srv")); err == nil {
 		t.Error("the app has changed the image")
-	}
-}
-
-func TestAnAppHasTheUsualTimerSlack(t *testing.T) {
-	runtime.LockOSThread() // never unlocked, so that the thread ends with the test
-	if err := unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(time.Millisecond), 0, 0, 0); err != nil {
-		t.Fatal(err)
-	}
-	r := run(t, image(t), `read slack </proc/self/timerslack_ns; echo $slack`, nil)
-	if r.wait(t); r.output() != "50000" {
-		t.Errorf("the app's timer slack is %q ns", r.output())
 	}
 }
 

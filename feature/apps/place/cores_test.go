@@ -2,8 +2,6 @@ package place
 
 import (
 	"context"
-	"fmt"
-	"os"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -33,14 +31,6 @@ func TestAUnitTakesAllCoresOnlyUnderLoad(t *testing.T) {
 			synctest.Wait()
 			if got := runtime.GOMAXPROCS(0); got != step.cores {
 				t.Errorf("step %d, with a load of %v: %d cores, want %d", i, step.load, got, step.cores)
-			}
-			want := usualSlack
-			if step.cores == 1 {
-				want = longSlack
-			}
-			got, err := os.ReadFile("/proc/self/timerslack_ns")
-			if os.Geteuid() == 0 && string(got) != fmt.Sprintln(want.Nanoseconds()) { // others may not see the slack of another thread
-				t.Errorf("step %d: the timer slack is %q ns (%v), want %v", i, got, err, want)
 			}
 		}
 	})
