@@ -21,14 +21,15 @@ import (
 type kernelTables struct {
 	blocks   *nft.Kernel
 	lists    *nft.Lists
+	changes  *nft.Changes
 	declared *nft.Tables // tables that features declare
 }
 
 // openTables connects to the tables. If the kernel has no rules, it loads the saved ones. held describes the rules that the kernel has
 // then.
 func (w *wiring) openTables(ctx context.Context) (t *kernelTables, held nft.Held, err error) {
-	t = new(kernelTables)
 	changes := nft.NewChanges()
+	t = &kernelTables{changes: changes}
 	if t.blocks, t.lists, err = openBlocking(changes, w.log); err != nil {
 		return nil, held, err
 	}
@@ -101,6 +102,15 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 	w.plan.add(stageBoot, "boot ruleset", saver.Run)
 	w.plan.add(stageKernel, "enforcer", h.enforcer.Run)
 	w.plan.add(stageKernel, "lists", h.lists.Run)
+	if w.cfg.Nftables.Events {
+		w.plan.add(stageKernel, "events of nftables", func(ctx context.Context) error {
+			if err := t.changes.Listen(ctx, 0, h.enforcer.LookNow); err != nil {
+				log.Error("changes by other programs are only found by the regular checks", "err", err)
+				<-ctx.Done()
+			}
+			return nil
+		})
+	}
 	w.plan.add(stageKernel, "links", h.links.Run)
 	w.plan.add(stageKernel, "bridges", bridges.Run)
 	w.plan.add(stageKernel, "devices", h.devices.Run)

@@ -12,14 +12,35 @@ import (
 )
 
 // lookInterval is the time between two checks for changes by other programs. A check takes 8 us if nothing has changed, otherwise a
-// millisecond. So changes are found after 25 ms on average, and undone some milliseconds later. Subscribing to the kernel's notifications
-// would be no better: while a program listens, the kernel describes every element of every transaction, and a list can have a million.
+// millisecond. So changes are found after 25 ms on average, and undone some milliseconds later.
 const lookInterval = 50 * time.Millisecond
+
+// lookPause is the least time between two checks, so that a program which changes its rules all the time can't keep the agent busy.
+const lookPause = 10 * time.Millisecond
+
+// LookNow makes the enforcer check all tables for changes by other programs without waiting for the next regular check.
+func (e *Enforcer) LookNow() { loop.Wake(e.lookCh) }
 
 // watch restores the tables after changes by other programs, until ctx ends.
 func (e *Enforcer) watch(ctx context.Context) {
-	for loop.Sleep(ctx, e.interval) {
-		e.look(ctx)
+	tick := time.NewTicker(e.interval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			e.look(ctx)
+		case <-e.lookCh:
+			e.look(ctx) // blocks come before lists and features
+			if e.lists != nil {
+				loop.Wake(e.lists.lookCh)
+			}
+			for _, r := range e.reconcilers {
+				loop.Wake(r.lookCh)
+			}
+			loop.Sleep(ctx, lookPause)
+		}
 	}
 }
 

@@ -18,6 +18,7 @@ type keeper struct {
 	store    *fsm.Store
 	caughtUp <-chan struct{} // closed once the state was as new as the leader's
 	localCh  chan struct{}   // has an element after a change of enforce.Local
+	lookCh   chan struct{}   // has an element when the kernel is to be checked at once
 	interval time.Duration   // between two checks of the kernel
 	counting time.Duration   // between two readings of counters
 	alive    chan struct{}   // read by the loop, see Alive
@@ -26,7 +27,7 @@ type keeper struct {
 
 func newKeeper(store *fsm.Store, caughtUp <-chan struct{}) keeper {
 	return keeper{store: store, caughtUp: caughtUp, localCh: make(chan struct{}, 1), interval: lookInterval, counting: time.Second,
-		alive: make(chan struct{})}
+		lookCh: make(chan struct{}, 1), alive: make(chan struct{})}
 }
 
 // Alive returns nil as soon as the loop is ready for its next step. It returns an error when ctx ends.
@@ -69,7 +70,9 @@ func (k keeper) keep(ctx context.Context, t callbacks) {
 	defer check.Stop()
 	count := time.NewTicker(k.counting)
 	defer count.Stop()
+	lookNow := k.lookCh
 	if t.check == nil {
+		lookNow = nil
 		check.Stop()
 		count.Stop()
 	}
@@ -88,6 +91,8 @@ func (k keeper) keep(ctx context.Context, t callbacks) {
 			t.local()
 		case <-storeCaughtUp:
 			storeCaughtUp, goal = nil, k.store.View().Index()
+		case <-lookNow:
+			t.check(ctx)
 		case <-check.C:
 			if t.check(ctx) {
 				check.Reset(k.interval)

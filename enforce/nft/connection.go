@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 )
 
@@ -58,6 +59,8 @@ type Changes struct {
 	// again by a list that is loading before a waiting block has woken up.
 	turn chan struct{}
 	made uint32
+	// events is the socket of Listen while that runs.
+	events *netlink.Conn
 }
 
 // NewChanges returns a Changes for a process that has not changed any rules yet.
@@ -98,6 +101,7 @@ type committer func(context.Context, *batch) error
 // the rules.
 func (c *connection) commit(ctx context.Context, b *batch) error {
 	defer c.opts.Changes.take()()
+	defer c.opts.Changes.pauseEvents()()
 	return c.wire.commit(ctx, b)
 }
 
@@ -105,6 +109,7 @@ func (c *connection) commit(ctx context.Context, b *batch) error {
 // something, because the kernel does not count one without effect.
 func (c *connection) commitSure(ctx context.Context, b *batch) error {
 	defer c.opts.Changes.take()()
+	defer c.opts.Changes.pauseEvents()()
 	err := c.wire.commit(ctx, b)
 	if err == nil && b.len() > 0 {
 		c.opts.Changes.made++
