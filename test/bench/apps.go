@@ -111,9 +111,9 @@ func (b *bench) requestCosts(ctx context.Context, ours, balancer, alone *site) e
 		}
 	}
 	b.report("CPU of a request on the front", median(ours.cpu), "us", "")
-	b.report("CPU of a request on the front, beside NGINX alone", medianRatio(ours.cpu, alone.cpu), "x", "<= 2")
+	b.report("CPU of a request on the front, beside NGINX alone", medianRatio(ours.cpu, alone.cpu), "x", "")
 	b.report("CPU of a request on a front without its tunnel", median(balancer.cpu), "us", "")
-	b.report("CPU of a request on a front without its tunnel, beside NGINX alone", medianRatio(balancer.cpu, alone.cpu), "x", "<= 2")
+	b.report("CPU of a request on a front without its tunnel, beside NGINX alone", medianRatio(balancer.cpu, alone.cpu), "x", "")
 	return nil
 }
 

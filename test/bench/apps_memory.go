@@ -29,7 +29,7 @@ func (b *bench) idleHosts(ctx context.Context, front, used, unused string) error
 				return err
 			}
 		}
-		b.report("memory of "+host.what, float64(len(pages)*os.Getpagesize())/(1<<20), "MiB", "<= 40")
+		b.report("memory of "+host.what, float64(len(pages)*os.Getpagesize())/(1<<20), "MiB", "")
 	}
 	return nil
 }

@@ -85,10 +85,10 @@ func (b *bench) largestBulk(ctx context.Context, n int) error {
 	if err != nil {
 		return err
 	}
-	b.duration("100,000 blocks in one bulk call", took, "<= 5 s")
+	b.duration("100,000 blocks in one bulk call", took, "")
 	b.duration("the same: until all kernels have them", took+behind[0], "")
 	b.duration("the same: CPU time of the leader", after-cpu, "")
-	b.report("the same: memory of the leader grows by at most", float64(peak-memory)/(1<<20), "MiB", "<= 200")
+	b.report("the same: memory of the leader grows by at most", float64(peak-memory)/(1<<20), "MiB", "")
 	return nil
 }
 

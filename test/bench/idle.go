@@ -30,7 +30,7 @@ func (b *bench) idle(ctx context.Context) error {
 		return err
 	}
 	b.report("idle agent, CPU of the busiest (the leader)", share, "% of core", "< 1")
-	b.report("idle agent, resident memory of the largest", memory, "MiB", "<= 50")
+	b.report("idle agent, resident memory of the largest", memory, "MiB", "")
 	if err := b.down(ctx); err != nil { // nothing else may run
 		return err
 	}

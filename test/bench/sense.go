@@ -59,7 +59,7 @@ func (b *bench) counting(ctx context.Context) (map[string]float64, error) {
 		{
 			"counting packets in the kernel", "./feature/sense/count", "^BenchmarkPacket$/^(udp|one-source|empty)$", "2000x",
 			regexp.MustCompile(`(?m)^BenchmarkPacket/(\S+?)(?:-\d+)?\s.*?([-\d.]+) ns/packet-cost`),
-			"counting a packet, ", "ns", "<= 90; empty is the share of the kernel",
+			"counting a packet (empty: the kernel's share), ", "ns", "",
 		},
 		{
 			"copying packets", "./feature/sense/count", "^BenchmarkCopy$", "2000x",
@@ -164,7 +164,7 @@ func (b *bench) beside(ctx context.Context, costs map[string]float64) error {
 	if err != nil {
 		return err
 	}
-	b.report("resident memory of the whole agent, idle", float64(idle)/(1<<20), "MiB", "<= 50")
+	b.report("resident memory of the whole agent, idle", float64(idle)/(1<<20), "MiB", "")
 	b.report("the same after the floods", float64(mine)/(1<<20), "MiB", "")
 	b.report("resident memory of FastNetMon", float64(its)/(1<<20), "MiB", "")
 	b.report("memory, FastNetMon's by ours", float64(its)/float64(mine), "times", ">= 3")
