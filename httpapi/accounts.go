@@ -10,7 +10,7 @@ import (
 )
 
 // listAccounts lists the accounts for which something is set.
-func (s *Server) listAccounts(ctx context.Context, in *listInput) (*stateOutput[wire.Page[wire.Account]], error) {
+func (s *vmsResource) listAccounts(ctx context.Context, in *listInput) (*stateOutput[wire.Page[wire.Account]], error) {
 	v, h, err := s.knownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -21,7 +21,7 @@ func (s *Server) listAccounts(ctx context.Context, in *listInput) (*stateOutput[
 }
 
 // wireAccount converts an account for the caller, with its services.
-func (s *Server) wireAccount(ctx context.Context, v *fsm.View, a *fsm.Account) wire.Account {
+func (s *vmsResource) wireAccount(ctx context.Context, v *fsm.View, a *fsm.Account) wire.Account {
 	out := wireAccount(v, a, callerOf(ctx).scope)
 	out.Services = s.servicesOf(a.ID)
 	out.Restriction = s.restrictionOf(&question{view: v, target: fsm.Target{Account: a.ID}, scope: callerOf(ctx).scope, members: s.silence()})
@@ -34,7 +34,7 @@ type getAccountInput struct {
 }
 
 // getAccount also returns an account for which nothing is set, if it owns a VM or a service, or is blocked.
-func (s *Server) getAccount(ctx context.Context, in *getAccountInput) (*revisionOutput[wire.Account], error) {
+func (s *vmsResource) getAccount(ctx context.Context, in *getAccountInput) (*revisionOutput[wire.Account], error) {
 	v, h, err := s.knownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ type putAccountInput struct {
 	Body wire.AccountRequest
 }
 
-func (s *Server) putAccount(ctx context.Context, in *putAccountInput) (*objectOutput[wire.Account], error) {
+func (s *vmsResource) putAccount(ctx context.Context, in *putAccountInput) (*objectOutput[wire.Account], error) {
 	rev, err := in.Revision()
 	if err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func (s *Server) putAccount(ctx context.Context, in *putAccountInput) (*objectOu
 	}
 	res, err := s.propose(ctx, in.WriteInput, op, sent{
 		"id": at("path.id", in.ID), "note": at("body.note", nil), "if_revision": at("header.If-Match", in.IfMatch),
-	}.just)
+	})
 	if err != nil {
 		return nil, err
 	}

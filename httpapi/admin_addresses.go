@@ -34,7 +34,7 @@ func (t *addressTries) due(a fsm.Administrator, now time.Time) bool {
 
 // rememberAddress stores in the background that a token or user was used from an address, at most once a day for each address. Tokens,
 // users and sessions have a field for one address. So callers need this only once there is a second one.
-func (s *Server) rememberAddress(ctx context.Context, actor, from string, used time.Time) {
+func (s *Shared) rememberAddress(ctx context.Context, actor, from string, used time.Time) {
 	address, err := netip.ParseAddr(from)
 	if err != nil || address.IsLoopback() {
 		return

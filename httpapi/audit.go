@@ -6,76 +6,16 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"iter"
 	"net/http"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/danielgtaylor/huma/v2"
-
 	"github.com/palisade/palisade/audit"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 )
-
-// Audit is this node's copy of the audit log. Its methods are safe for concurrent use.
-type Audit interface {
-	// Read calls yield with the lines after a number, oldest first, until it returns false. If older lines were deleted, it begins with the
-	// oldest one that exists. A line is valid until yield returns.
-	Read(ctx context.Context, after uint64, yield func(line []byte) bool) error
-	// Verify checks the hash chain from the oldest line on disk to the newest one in the replicated state. A broken chain is returned as a
-	// Problem, not as an error.
-	Verify(ctx context.Context) (AuditCheck, error)
-}
-
-// AuditCheck is the result of Verify.
-type AuditCheck struct {
-	Problem        string
-	Records, First uint64
-	Written        uint64 // number of the newest record on disk
-	Chain          fsm.AuditChain
-	Gaps           [][2]uint64
-}
-
-// stateAudit is the audit of a node that only has the newest lines, in the replicated state.
-type stateAudit struct{ backend Backend }
-
-// Read implements Audit.
-func (a stateAudit) Read(_ context.Context, after uint64, yield func(line []byte) bool) error {
-	lines, _ := a.backend.View().AuditSince(after)
-	for line := range lines {
-		if !yield(line) {
-			break
-		}
-	}
-	return nil
-}
-
-// Verify implements Audit.
-func (a stateAudit) Verify(context.Context) (AuditCheck, error) {
-	lines, _ := a.backend.View().AuditSince(0)
-	return checkLines(lines), nil
-}
-
-// checkLines checks the hash chain of consecutive lines.
-func checkLines(lines iter.Seq[[]byte]) (out AuditCheck) {
-	for line := range lines {
-		if out.Records == 0 {
-			if before, err := fsm.AuditFrom(line); err == nil { // otherwise Next refuses the line, too
-				out.Chain, out.First = before, before.Seq+1
-			}
-		}
-		if err := out.Chain.Next(line); err != nil {
-			out.Problem = err.Error()
-			break
-		}
-		out.Records++
-	}
-	return out
-}
 
 // Bounds of one answer.
 const (
@@ -99,7 +39,7 @@ type listAuditInput struct {
 	Search  string `query:"search" maxLength:"255" doc:"Only records that contain this text, or are about the VM with this name or address"`
 }
 
-func (s *Server) listAudit(ctx context.Context, in *listAuditInput) (*bodyOutput[wire.Page[wire.AuditRecord]], error) {
+func (s *auditResource) listAudit(ctx context.Context, in *listAuditInput) (*bodyOutput[wire.Page[wire.AuditRecord]], error) {
 	last, err := decodeCursor("audit-"+in.Order, in.Cursor)
 	if err != nil {
 		return nil, err
@@ -133,7 +73,7 @@ func (s *Server) listAudit(ctx context.Context, in *listAuditInput) (*bodyOutput
 	return out, nil
 }
 
-func (s *Server) auditProblem(err error) error {
+func (s *auditResource) auditProblem(err error) error {
 	s.log.Error("can't read the audit", "err", err)
 	return Refuse(wire.CodeInternal, "the audit of this node can't be read: %s; another node may have it", firstLine(err))
 }
@@ -245,7 +185,7 @@ func (l *auditList) window(ctx context.Context, a Audit, begin, end uint64) (out
 
 // shownLine returns a function that removes from a line of the audit what callers with the scope may not read. The hash chain can still be
 // verified, because the line then has the hash of the record.
-func (s *Server) shownLine(scope Scope) func(line []byte) ([]byte, error) {
+func (s *auditResource) shownLine(scope Scope) func(line []byte) ([]byte, error) {
 	var private [][]byte
 	if !allows(scope, ScopeOperator) {
 		private = each(s.opts.Private, func(kind string) []byte { return []byte(`"object":"` + kind + `/`) })
@@ -282,19 +222,21 @@ type exportAuditInput struct {
 	To   uint64 `query:"to" doc:"Number of the last record; 0 for the newest"`
 }
 
-func (s *Server) addExportAudit(api huma.API, op huma.Operation) {
-	op.Description = "The records as they are stored, one on each line. prev has the SHA-256 of the line before, without its newline. " +
-		"`palisade audit verify FILE` checks it.\n\n" + op.Description
-	schema := api.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[wire.AuditRecord](), true, "AuditRecord")
-	op.Responses["200"] = &huma.Response{Description: "One AuditRecord on each line",
-		Content: map[string]*huma.MediaType{jsonLines: {Schema: schema}}}
-	huma.Register(api, op, func(ctx context.Context, in *exportAuditInput) (*raw, error) {
-		s.recordDownload(ctx, "audit", nil)
-		return answerWith(func(w http.ResponseWriter, _ *http.Request) { s.exportAudit(ctx, w, in) }), nil
-	})
+func (s *auditResource) exportRoute() Route {
+	return handle(Operation{Method: http.MethodGet, Path: "/v1/audit/export", ID: "export-audit", Scope: ScopeAuditor,
+		Summary: "Export the audit as JSON lines",
+		Description: "The records as they are stored, one on each line. prev has the SHA-256 of the line before, without its newline. " +
+			"`palisade audit verify FILE` checks it."},
+		s.beginExport, longAnswer, answers(Body{Description: "One AuditRecord on each line",
+			Types: map[string]any{jsonLines: wire.AuditRecord{}}}))
 }
 
-func (s *Server) exportAudit(ctx context.Context, w http.ResponseWriter, in *exportAuditInput) {
+func (s *auditResource) beginExport(ctx context.Context, in *exportAuditInput) (*raw, error) {
+	s.recordDownload(ctx, "audit", nil)
+	return answerWith(func(w http.ResponseWriter, _ *http.Request) { s.exportAudit(ctx, w, in) }), nil
+}
+
+func (s *auditResource) exportAudit(ctx context.Context, w http.ResponseWriter, in *exportAuditInput) {
 	rc := http.NewResponseController(w)
 	w.Header().Set("Content-Type", jsonLines)
 	var buf []byte
@@ -328,25 +270,27 @@ func (s *Server) exportAudit(ctx context.Context, w http.ResponseWriter, in *exp
 	panic(http.ErrAbortHandler) //nolint:forbidigo // net/http's own way to cut it, and the middleware passes it on
 }
 
-func (s *Server) addVerifyAudit(api huma.API, op huma.Operation) {
-	schema := api.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[wire.AuditCheck](), true, "AuditCheck")
-	op.Responses["200"] = &huma.Response{Description: "The result, also if the chain is broken",
-		Content: map[string]*huma.MediaType{"application/json": {Schema: schema}}}
-	huma.Register(api, op, func(ctx context.Context, _ *struct{}) (*raw, error) {
-		return answerWith(func(w http.ResponseWriter, _ *http.Request) {
-			_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(auditVerifyWait))
-			found, err := s.opts.Audit.Verify(ctx)
-			if err != nil {
-				writeError(w, s.auditProblem(err))
-				return
-			}
-			w.Header().Set("Content-Type", "application/json")
-			_ = marshalJSON(w, s.wireAuditCheck(&found))
-		}), nil
-	})
+func (s *auditResource) verifyRoute() Route {
+	return handle(Operation{Method: http.MethodGet, Path: "/v1/audit/verify", ID: "verify-audit", Scope: ScopeAuditor,
+		Summary: "Check this node's copy of the audit"},
+		s.verify, longAnswer, answers(Body{Description: "The result, also if the chain is broken",
+			Types: map[string]any{"application/json": wire.AuditCheck{}}}))
 }
 
-func (s *Server) wireAuditCheck(c *AuditCheck) wire.AuditCheck {
+func (s *auditResource) verify(ctx context.Context, _ *struct{}) (*raw, error) {
+	return answerWith(func(w http.ResponseWriter, _ *http.Request) {
+		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(auditVerifyWait))
+		found, err := s.opts.Audit.Verify(ctx)
+		if err != nil {
+			writeError(w, s.auditProblem(err))
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_ = marshalJSON(w, s.wireAuditCheck(&found))
+	}), nil
+}
+
+func (s *auditResource) wireAuditCheck(c *AuditCheck) wire.AuditCheck {
 	return wire.AuditCheck{
 		Node: s.opts.Backend.Status().Node, OK: c.Problem == "" && len(c.Gaps) == 0, Problem: c.Problem,
 		Records: c.Records, First: c.First, Last: c.Chain.Seq, Head: hex.EncodeToString(c.Chain.Head[:]), Written: c.Written,

@@ -82,7 +82,7 @@ func connContext(ctx context.Context, c net.Conn) context.Context {
 }
 
 // identify authenticates the caller. On the Unix socket the kernel tells the uid, so no token is needed.
-func (s *Server) identify(r *http.Request) (caller, *wire.Problem) {
+func (s *Shared) identify(r *http.Request) (caller, *wire.Problem) {
 	if p, ok := r.Context().Value(peerKey{}).(peer); ok {
 		c, refused := identifyPeer(p)
 		c.workAddress = r.Header.Get(wire.HeaderFrom)
@@ -143,11 +143,11 @@ func identifyPeer(p peer) (caller, *wire.Problem) {
 }
 
 // authorize returns the caller of a route as far as it is known, and a problem if the request is refused.
-func (s *Server) authorize(r *http.Request, rt *route) (caller, *wire.Problem) {
+func (s *Shared) authorize(r *http.Request, rt *Route) (caller, *wire.Problem) {
 	if rt.keyed != nil {
 		return s.identifyKeyed(r, rt.keyed)
 	}
-	if rt.scope == scopeOpen {
+	if rt.o.Scope == scopeOpen {
 		if changes(r) && rt.add != nil { // a login
 			return caller{from: hostOf(r.RemoteAddr)}, sameOrigin(r)
 		}
@@ -163,9 +163,9 @@ func (s *Server) authorize(r *http.Request, rt *route) (caller, *wire.Problem) {
 		}
 	}
 	switch {
-	case rt.scope == scopeLocal && c.local:
+	case rt.o.Scope == scopeLocal && c.local:
 		return c, nil
-	case rt.scope == scopeLocal:
+	case rt.o.Scope == scopeLocal:
 		return c, Refuse(wire.CodeForbidden, "only root on the node itself may ask for this, through the Unix socket")
 	case !rt.admits(c.scope):
 		return c, tooNarrow(&c, "this", rt.admits)
@@ -175,7 +175,7 @@ func (s *Server) authorize(r *http.Request, rt *route) (caller, *wire.Problem) {
 
 // clock returns the time with which the ends of tokens and sessions are compared. Either the state's time or this node's clock can be slow,
 // so the later one counts: nothing may stay valid for too long.
-func (s *Server) clock() time.Time {
+func (s *Shared) clock() time.Time {
 	now := s.now()
 	if t := s.opts.Backend.View().Time(); t.After(now) {
 		return t
@@ -208,7 +208,7 @@ func setupOf(v *fsm.View, se *fsm.Session) string {
 }
 
 // checkSetup refuses a request if its user must first choose a password or set up one-time codes, and the route is not needed for that.
-func (s *Server) checkSetup(c *caller, rt *route) *wire.Problem {
+func (s *Shared) checkSetup(c *caller, rt *Route) *wire.Problem {
 	if rt.setup || c.session == nil {
 		return nil
 	}
@@ -243,8 +243,8 @@ func allows(granted, needed Scope) bool {
 }
 
 // admits reports whether callers with this scope may use a route.
-func (rt *route) admits(granted Scope) bool {
-	return allows(granted, rt.scope) || (rt.billing || rt.billed) && granted == ScopeBilling
+func (rt *Route) admits(granted Scope) bool {
+	return allows(granted, rt.o.Scope) || (rt.billingInPart || rt.o.Billing) && granted == ScopeBilling
 }
 
 // covering returns a function that reports whether a scope covers the needed one. It is an argument for scopesThat.
@@ -270,4 +270,14 @@ func scopesThat(may func(Scope) bool) string {
 // tooNarrow returns the problem for a caller whose scope does not allow something. It names the scopes that do.
 func tooNarrow(c *caller, what string, may func(Scope) bool) *wire.Problem {
 	return Refuse(wire.CodeForbidden, "%s has scope %q; %s needs %s", c.actor, c.scope, what, scopesThat(may))
+}
+
+type callerKey struct{}
+
+// callerOf returns the caller of the request that a handler's context belongs to.
+func callerOf(ctx context.Context) *caller { return ctx.Value(callerKey{}).(*caller) }
+
+// withCaller returns the context of a request of a caller.
+func withCaller(ctx context.Context, c *caller) context.Context {
+	return context.WithValue(ctx, callerKey{}, c)
 }

@@ -10,11 +10,9 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
-type fleet = apitest.Fleet
+var _ Backend = (*apitest.Fleet)(nil)
 
-var _ Backend = (*fleet)(nil)
-
-func newFleet(t testing.TB, others ...string) *fleet { return apitest.New(t, others...) }
+func newFleet(t testing.TB, others ...string) *apitest.Fleet { return apitest.New(t, others...) }
 
 // The tokens of tests, by scope.
 const (
@@ -24,14 +22,14 @@ const (
 	metricsToken  = "metrics-secret-0123456789"
 )
 
-func testOptions(f *fleet) Options {
+func testOptions(f *apitest.Fleet) Options {
 	return Options{
 		Backend: f,
 		Version: "test",
 	}
 }
 
-func newServer(t testing.TB, f *fleet, change ...func(*Options)) *Server {
+func newServer(t testing.TB, f *apitest.Fleet, change ...func(*Options)) *Server {
 	t.Helper()
 	o := testOptions(f)
 	for _, c := range change {

@@ -14,11 +14,12 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 )
 
 // instant is a Backend whose writes cost nothing, so that the benchmarks measure only the API.
 type instant struct {
-	*fleet
+	*apitest.Fleet
 	n     atomic.Uint64
 	block fsm.Block
 }
@@ -30,10 +31,10 @@ func (f *instant) Propose(context.Context, fsm.Command) (fsm.Result, error) {
 }
 
 func newInstant(b *testing.B) *Server {
-	f := &instant{fleet: newFleet(b, "n2", "n3")}
+	f := &instant{Fleet: newFleet(b, "n2", "n3")}
 	f.block = fsm.Block{ID: "b17", Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Drop, Direction: fsm.Both, Reason: "abuse", Actor: "token:root",
 		State: fsm.BlockActive, CreatedAt: time.Now()}
-	o := testOptions(f.fleet)
+	o := testOptions(f.Fleet)
 	o.Backend = f
 	s, err := New(o)
 	if err != nil {

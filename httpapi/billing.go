@@ -103,7 +103,7 @@ func permit(c *caller, op fsm.Op, find func(id string) (*fsm.Block, error)) erro
 
 // finder returns the function with which permit looks up blocks. A block that this node does not know may have been created on another node
 // a moment ago. So the first such block of a request causes a strong read.
-func (s *Server) finder(ctx context.Context) func(id string) (*fsm.Block, error) {
+func (s *Shared) finder(ctx context.Context) func(id string) (*fsm.Block, error) {
 	v, strong := s.opts.Backend.View(), false
 	return func(id string) (*fsm.Block, error) {
 		if _, known := v.Block(id); !known && !strong {
@@ -125,4 +125,12 @@ func showBilling(c *caller, i *wire.Impact) {
 	i.Overlaps = slices.DeleteFunc(i.Overlaps, func(b wire.Block) bool {
 		return b.Reason != fsm.ReasonUnpaid || b.Target.VM == "" && b.Target.Account == ""
 	})
+}
+
+func findBlock(v *fsm.View, id string) (*fsm.Block, error) {
+	b, ok := v.Block(id)
+	if !ok {
+		return nil, notFound("path.id", id, "no such block; blocks that are over are forgotten after a time", "there is no block %q", id)
+	}
+	return b, nil
 }

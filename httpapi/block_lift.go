@@ -28,8 +28,8 @@ type liftReasonOutput struct {
 
 // liftReason lifts the blocks with one reason on exactly one target, or on an account and its VMs: all of them, or those that one caller
 // created.
-func (s *Server) liftReason(ctx context.Context, in *liftReasonInput) (*liftReasonOutput, error) {
-	wait, err := in.wait()
+func (s *blocksResource) liftReason(ctx context.Context, in *liftReasonInput) (*liftReasonOutput, error) {
+	wait, err := waitOf(in.WaitInput)
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ type lift struct {
 
 // liftOf lifts the blocks that l selects. If there are none, nothing is written, so that the same idempotency key can lift a block that
 // comes later.
-func (s *Server) liftOf(ctx context.Context, in WriteInput, l *lift, fields sent) (fsm.Result, error) {
+func (s *blocksResource) liftOf(ctx context.Context, in WriteInput, l *lift, fields sent) (fsm.Result, error) {
 	if err := permit(callerOf(ctx), l.LiftReason, nil); err != nil {
 		return fsm.Result{}, err
 	}
@@ -101,7 +101,7 @@ func (s *Server) liftOf(ctx context.Context, in WriteInput, l *lift, fields sent
 }
 
 // liftAsked calls tryLiftOf, and once more if the idempotency key was used for another command. A refusal is in the result.
-func (s *Server) liftAsked(ctx context.Context, in WriteInput, l *lift) (fsm.Result, error) {
+func (s *blocksResource) liftAsked(ctx context.Context, in WriteInput, l *lift) (fsm.Result, error) {
 	res, err := s.tryLiftOf(ctx, in, l)
 	if err == nil && keyReused(res) {
 		// An earlier attempt of the same request may have lifted the blocks just now. Then the second call finds its result.
@@ -112,7 +112,7 @@ func (s *Server) liftAsked(ctx context.Context, in WriteInput, l *lift) (fsm.Res
 
 // tryLiftOf looks the blocks up and lifts them by their ids, because no command of the log selects them by actor or by the account of their
 // VM. Target, reason and actor of a block never change, so the selection is still right when the command is applied.
-func (s *Server) tryLiftOf(ctx context.Context, in WriteInput, l *lift) (fsm.Result, error) {
+func (s *blocksResource) tryLiftOf(ctx context.Context, in WriteInput, l *lift) (fsm.Result, error) {
 	v, err := s.strongView(ctx)
 	if err != nil {
 		return fsm.Result{}, err
@@ -164,7 +164,7 @@ func (s *Server) tryLiftOf(ctx context.Context, in WriteInput, l *lift) (fsm.Res
 		return fsm.Result{Err: &fsm.Error{Code: fsm.CodeInvalid, Field: "target",
 			Detail: fmt.Sprintf("%d blocks would be lifted, at most %d are in one step; lift them by id", n, fsm.MaxBatchOps)}}, nil
 	case in.DryRun:
-		return fsm.Result{}, s.preview(ctx, lifts, false, sent{}.just)
+		return fsm.Result{}, s.preview(ctx, lifts, false, sent{})
 	}
 	res, err := s.commit(ctx, in.Key, lifts)
 	if err != nil || res.Err != nil {

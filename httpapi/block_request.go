@@ -19,13 +19,6 @@ const longestBlock = 3650 * 24 * time.Hour
 // such as last year's, is refused.
 const longPast = 24 * time.Hour
 
-func latestTime() time.Time { return time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC) }
-
-// protocolNames are the IP protocols that a Port can name.
-func protocolNames() map[string]uint8 {
-	return map[string]uint8{"icmp": 1, "tcp": 6, "udp": 17, "gre": 47, "esp": 50, "icmpv6": 58, "sctp": 132}
-}
-
 // targetOf parses a target. location is its place in the request: "body.target", or "query" for parameters. White space around its fields
 // is removed.
 func targetOf(location string, t wire.Target) (fsm.Target, *wire.Problem) {
@@ -145,13 +138,6 @@ func duration(location, text string) (time.Duration, *wire.Problem) {
 	return d, nil
 }
 
-func checkTime(location string, t time.Time) *wire.Problem {
-	if !t.IsZero() && (t.Year() < 1970 || t.After(latestTime())) {
-		return RefuseField(location, t.Format(time.RFC3339), "want a time from 1970 to 2099")
-	}
-	return nil
-}
-
 func portRange(p wire.Port) (fsm.PortRange, error) {
 	number, ok := protocolNames()[p.Protocol]
 	if !ok {
@@ -168,16 +154,6 @@ func portRange(p wire.Port) (fsm.PortRange, error) {
 		return fsm.PortRange{}, fmt.Errorf("%s: want ports from 1 to %d, the first not after the last", p, limit)
 	}
 	return fsm.PortRange{Protocol: number, First: uint16(p.From), Last: uint16(p.To)}, nil
-}
-
-func wirePort(r fsm.PortRange) wire.Port {
-	p := wire.Port{Protocol: strconv.Itoa(int(r.Protocol)), From: int(r.First), To: int(r.Last)}
-	for name, number := range protocolNames() {
-		if number == r.Protocol {
-			p.Protocol = name
-		}
-	}
-	return p
 }
 
 // patchOp converts a merge patch to an op.

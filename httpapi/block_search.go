@@ -21,13 +21,14 @@ type blockSearch struct {
 // mayReadNotes reports whether callers with the scope may read the notes of blocks, as the tag of wire.Block.Note says.
 func mayReadNotes(scope Scope) bool { return !restricted(scope) || scope == ScopeBilling }
 
-func (s *Server) newBlockSearch(ctx context.Context, text string) blockSearch {
+// forBlocks prepares a text that the caller has typed.
+func (x *vmIndex) forBlocks(ctx context.Context, text string) blockSearch {
 	q := blockSearch{text: searchText(text), vms: map[string]bool{}, owners: map[string]bool{}, notes: mayReadNotes(callerOf(ctx).scope)}
 	q.prefix = searchPrefix(q.text)
 	if _, isID := fsm.ParseBlockID(q.text); isID || q.text == "" {
 		return q // a block id such as b17 also occurs in many MAC addresses
 	}
-	v, found := s.index.find(ctx, newVMSearch(q.text, callerOf(ctx).scope))
+	v, found := x.find(ctx, newVMSearch(q.text, callerOf(ctx).scope))
 	take := func(vm *fsm.VM, found bool) {
 		q.vms[vm.ID] = q.vms[vm.ID] || found
 		if vm.Owner != "" {

@@ -22,8 +22,8 @@ type addBlockInput struct {
 	Body wire.BlockRequest
 }
 
-func (s *Server) addBlock(ctx context.Context, in *addBlockInput) (*blockOutput, error) {
-	wait, err := in.wait()
+func (s *blocksResource) addBlock(ctx context.Context, in *addBlockInput) (*blockOutput, error) {
+	wait, err := waitOf(in.WaitInput)
 	if err != nil {
 		return nil, err
 	}
@@ -32,11 +32,11 @@ func (s *Server) addBlock(ctx context.Context, in *addBlockInput) (*blockOutput,
 		return nil, p
 	}
 	if in.Body.Upstream && !s.opts.Backend.View().Answered(callerOf(ctx).actor, in.Key) {
-		if err := s.opts.Upstream.Check(ctx, Fleet{s}, op); err != nil {
+		if err := s.opts.Upstream.Check(ctx, s.Fleet(), op); err != nil {
 			return nil, err
 		}
 	}
-	res, err := s.propose(ctx, in.WriteInput, op, func() sent { return addFields(&in.Body) })
+	res, err := s.propose(ctx, in.WriteInput, op, addFields(&in.Body))
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ type patchBlockInput struct {
 }
 
 // patchBlock requires If-Match, because a caller who changes a time must know the present one.
-func (s *Server) patchBlock(ctx context.Context, in *patchBlockInput) (*blockOutput, error) {
+func (s *blocksResource) patchBlock(ctx context.Context, in *patchBlockInput) (*blockOutput, error) {
 	wait, rev, err := in.Change()
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func (s *Server) patchBlock(ctx context.Context, in *patchBlockInput) (*blockOut
 	}
 	fields := patchFields(in.ID, &in.Body)
 	fields["if_revision"] = at("header.If-Match", in.IfMatch)
-	res, err := s.propose(ctx, in.WriteInput, op, fields.just)
+	res, err := s.propose(ctx, in.WriteInput, op, fields)
 	if err != nil {
 		return nil, err
 	}
@@ -84,16 +84,16 @@ type oneBlockInput struct {
 	ID string `path:"id" maxLength:"64" example:"b17"`
 }
 
-func (s *Server) liftBlock(ctx context.Context, in *oneBlockInput) (*blockOutput, error) {
+func (s *blocksResource) liftBlock(ctx context.Context, in *oneBlockInput) (*blockOutput, error) {
 	return s.changeBlock(ctx, in, func(rev uint64) fsm.Op { return fsm.LiftBlock{ID: in.ID, IfRevision: rev} })
 }
 
-func (s *Server) confirmBlock(ctx context.Context, in *oneBlockInput) (*blockOutput, error) {
+func (s *blocksResource) confirmBlock(ctx context.Context, in *oneBlockInput) (*blockOutput, error) {
 	return s.changeBlock(ctx, in, func(rev uint64) fsm.Op { return fsm.PatchBlock{ID: in.ID, IfRevision: rev, Confirm: true} })
 }
 
 // changeBlock makes a write that has no body.
-func (s *Server) changeBlock(ctx context.Context, in *oneBlockInput, op func(revision uint64) fsm.Op) (*blockOutput, error) {
+func (s *blocksResource) changeBlock(ctx context.Context, in *oneBlockInput, op func(revision uint64) fsm.Op) (*blockOutput, error) {
 	wait, rev, err := in.Change()
 	if err != nil {
 		return nil, err
@@ -101,7 +101,7 @@ func (s *Server) changeBlock(ctx context.Context, in *oneBlockInput, op func(rev
 	res, err := s.propose(ctx, in.WriteInput, op(rev), sent{
 		"id":          at("path.id", in.ID),
 		"if_revision": at("header.If-Match", in.IfMatch),
-	}.just)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func (s *Server) changeBlock(ctx context.Context, in *oneBlockInput, op func(rev
 }
 
 // blockResult answers a write of a block. If requested, it first waits for receipts of the members.
-func (s *Server) blockResult(ctx context.Context, res fsm.Result, status int, wait time.Duration) (*blockOutput, error) {
+func (s *blocksResource) blockResult(ctx context.Context, res fsm.Result, status int, wait time.Duration) (*blockOutput, error) {
 	items, all := s.written(ctx, res, []*fsm.Block{res.Block}, wait)
 	if status == http.StatusCreated && res.Replayed && res.Block.State.Over() {
 		keyWarning(res.Block).addTo(&items[0])
@@ -122,7 +122,8 @@ func (s *Server) blockResult(ctx context.Context, res fsm.Result, status int, wa
 
 // written converts blocks that were just written, with receipts if wait is not 0. It also reports whether every live member has confirmed
 // all of them. If wait is 0, it always reports true.
-func (s *Server) written(ctx context.Context, res fsm.Result, blocks []*fsm.Block, wait time.Duration) (out []wire.Block, all bool) {
+func (s *blocksResource) written(ctx context.Context, res fsm.Result, blocks []*fsm.Block,
+	wait time.Duration) (out []wire.Block, all bool) {
 	all, end := true, time.Now().Add(wait)
 	out = make([]wire.Block, 0, len(blocks))
 	for some := range slices.Chunk(blocks, fsm.MaxQueryBlocks) {
@@ -156,7 +157,7 @@ func (s *Server) written(ctx context.Context, res fsm.Result, blocks []*fsm.Bloc
 
 // confirmed asks the members for receipts of the blocks until each live member has given all of them, or the time limit is reached. A
 // receipt counts only if the member has reached the given log index; 0 accepts any.
-func (s *Server) confirmed(ctx context.Context, index uint64, blocks []*fsm.Block, limit time.Duration) []*reply {
+func (s *blocksResource) confirmed(ctx context.Context, index uint64, blocks []*fsm.Block, limit time.Duration) []*reply {
 	q := fsm.Query{WaitIndex: index, Blocks: each(blocks, blockID)}
 	return s.gather(ctx, s.opts.Backend.Members(), q, limit, func(r *fsm.Report) bool {
 		return !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { _, ok := confirms(r, b); return !ok })

@@ -38,7 +38,7 @@ func (in TargetInput) target() wire.Target {
 	return wire.Target{VM: in.VM, Prefix: in.Prefix, Account: in.Account, List: in.List}
 }
 
-func (s *Server) listBlocks(ctx context.Context, in *listBlocksInput) (*stateOutput[wire.CountedPage[wire.Block]], error) {
+func (s *blocksResource) listBlocks(ctx context.Context, in *listBlocksInput) (*stateOutput[wire.CountedPage[wire.Block]], error) {
 	kind, desc := "block", in.Order == "desc"
 	if desc {
 		kind = "block-desc"
@@ -56,7 +56,7 @@ func (s *Server) listBlocks(ctx context.Context, in *listBlocksInput) (*stateOut
 		return nil, err
 	}
 	in.Actor = callerOf(ctx).named(in.Actor)
-	match := in.matcher(v, target, s.newBlockSearch(ctx, in.Search))
+	match := in.matcher(v, target, s.index.forBlocks(ctx, in.Search))
 	if in.Waits {
 		match = both(match, s.waits(ctx))
 	}
@@ -165,7 +165,7 @@ func (in *listBlocksInput) matcher(v *fsm.View, target fsm.Target, search blockS
 }
 
 // askBlocks asks every member once for its reports on the blocks.
-func (s *Server) askBlocks(ctx context.Context, ids []string) []*reply {
+func (s *blocksResource) askBlocks(ctx context.Context, ids []string) []*reply {
 	return s.ask(ctx, fsm.Query{Blocks: ids}, "")
 }
 
@@ -174,7 +174,7 @@ type getBlockInput struct {
 	ID string `path:"id" maxLength:"64" example:"b17"`
 }
 
-func (s *Server) getBlock(ctx context.Context, in *getBlockInput) (*revisionOutput[wire.Block], error) {
+func (s *blocksResource) getBlock(ctx context.Context, in *getBlockInput) (*revisionOutput[wire.Block], error) {
 	v, h, err := s.knownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -188,7 +188,7 @@ func (s *Server) getBlock(ctx context.Context, in *getBlockInput) (*revisionOutp
 	s.receipts(&out.Body, b, replies)
 	out.Body.StillBlocked = s.stillBlocked(ctx, b, nil, replies)
 	out.Body.Restriction = s.leftBy(ctx, b, nil, out.Body.StillBlocked)
-	out.Body.Upstream = s.opts.Upstream.Routes(ctx, Fleet{s}, b, 0)
+	out.Body.Upstream = s.opts.Upstream.Routes(ctx, s.Fleet(), b, 0)
 	return out, nil
 }
 
@@ -201,16 +201,8 @@ func readBlock(ctx context.Context, v *fsm.View, id string) (*fsm.Block, error) 
 	return b, err
 }
 
-func findBlock(v *fsm.View, id string) (*fsm.Block, error) {
-	b, ok := v.Block(id)
-	if !ok {
-		return nil, notFound("path.id", id, "no such block; blocks that are over are forgotten after a time", "there is no block %q", id)
-	}
-	return b, nil
-}
-
 // schedule lists the blocks that will start or end by themselves, soonest first.
-func (s *Server) schedule(ctx context.Context, in *listInput) (*stateOutput[wire.Page[wire.Due]], error) {
+func (s *blocksResource) schedule(ctx context.Context, in *listInput) (*stateOutput[wire.Page[wire.Due]], error) {
 	after, err := decodeCursor("due", in.Cursor)
 	if err != nil {
 		return nil, err

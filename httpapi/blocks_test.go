@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -85,24 +86,27 @@ func TestAddBlockShapes(t *testing.T) {
 
 func TestWaitEnforced(t *testing.T) {
 	for name, c := range map[string]struct {
-		script      func(f *fleet)
+		script      func(f *apitest.Fleet)
 		status      int
 		receipts    string
 		unconfirmed string
 		atLeast     time.Duration
 	}{
-		"all confirm": {func(*fleet) {}, 201, "n1 n2 n3", "", 0},
-		"one is dead": {func(f *fleet) { f.Peers["n3"].Hangs, f.Peers["n3"].Alive = true, false }, 201, "n1 n2", "n3", 0},
-		"one was not heard yet": {func(f *fleet) { p := f.Peers["n3"]; p.Alive, p.Awaited, p.Slow = false, true, 50*time.Millisecond },
+		"all confirm": {func(*apitest.Fleet) {}, 201, "n1 n2 n3", "", 0},
+		"one is dead": {func(f *apitest.Fleet) { f.Peers["n3"].Hangs, f.Peers["n3"].Alive = true, false }, 201, "n1 n2", "n3", 0},
+		"one was not heard yet": {func(f *apitest.Fleet) {
+			p := f.Peers["n3"]
+			p.Alive, p.Awaited, p.Slow = false, true, 50*time.Millisecond
+		},
 			201, "n1 n2 n3", "", 0},
-		"one is dead but answers": {func(f *fleet) { f.Peers["n3"].Alive = false; f.Peers["n2"].Stuck = 0 }, 201, "", "", 0},
-		"one refuses":             {func(f *fleet) { f.Peers["n2"].Down = true }, 201, "n1 n3", "n2", 0},
-		"one is alive and hangs":  {func(f *fleet) { f.Peers["n2"].Hangs = true }, 202, "n1 n3", "n2", 300 * time.Millisecond},
-		"one kernel is stuck":     {func(f *fleet) { f.Peers["n2"].Stuck = 1 }, 202, "n1 n3", "n2", 300 * time.Millisecond},
-		"own kernel is stuck": {func(f *fleet) { f.Peers["n1"].Hangs = true; f.Peers["n1"].Alive = false }, 202, "n2 n3", "n1",
+		"one is dead but answers": {func(f *apitest.Fleet) { f.Peers["n3"].Alive = false; f.Peers["n2"].Stuck = 0 }, 201, "", "", 0},
+		"one refuses":             {func(f *apitest.Fleet) { f.Peers["n2"].Down = true }, 201, "n1 n3", "n2", 0},
+		"one is alive and hangs":  {func(f *apitest.Fleet) { f.Peers["n2"].Hangs = true }, 202, "n1 n3", "n2", 300 * time.Millisecond},
+		"one kernel is stuck":     {func(f *apitest.Fleet) { f.Peers["n2"].Stuck = 1 }, 202, "n1 n3", "n2", 300 * time.Millisecond},
+		"own kernel is stuck": {func(f *apitest.Fleet) { f.Peers["n1"].Hangs = true; f.Peers["n1"].Alive = false }, 202, "n2 n3", "n1",
 			300 * time.Millisecond},
-		"one fails once, then confirms": {func(f *fleet) { f.Peers["n2"].FailOnce = errors.New("reset") }, 201, "n1 n2 n3", "", 0},
-		"one always fails": {func(f *fleet) { f.Peers["n2"].Fails = errors.New("reset") }, 202, "n1 n3", "n2",
+		"one fails once, then confirms": {func(f *apitest.Fleet) { f.Peers["n2"].FailOnce = errors.New("reset") }, 201, "n1 n2 n3", "", 0},
+		"one always fails": {func(f *apitest.Fleet) { f.Peers["n2"].Fails = errors.New("reset") }, 202, "n1 n3", "n2",
 			300 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -254,10 +258,10 @@ func TestSince(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newServer(t, newFleet(t))
 			if c.enforced != 0 {
-				s.memory.note("n2", &fsm.Report{Enforced: c.enforced}, c.reported)
+				s.shared.memory.note("n2", &fsm.Report{Enforced: c.enforced}, c.reported)
 			}
 			m := fsm.Member{ID: "n2", LastHeard: c.lastHeard, Alive: c.live}
-			if got := s.since(c.block, &m, c.live); !got.Equal(c.want) {
+			if got := s.shared.since(c.block, &m, c.live); !got.Equal(c.want) {
 				t.Errorf("since %v, want %v", got.Sub(changed), c.want.Sub(changed))
 			}
 		})

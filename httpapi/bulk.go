@@ -23,7 +23,6 @@ import (
 )
 
 const (
-	bulkReadTimeout  = time.Minute     // for the whole body
 	bulkWriteTimeout = 2 * time.Minute // until the answer is sent
 	// A chunk is one entry of the log. Chunks are small, so that other writes get a turn between them.
 	chunkOps   = 2_500
@@ -36,40 +35,41 @@ const (
 	answerBlockBytes = 64 << 10 // the answer is compressed in blocks of this size
 )
 
-const jsonLines = "application/jsonl"
-
 type bulkInput struct {
 	WriteInput
 	Atomic      bool   `query:"atomic" doc:"true: all elements or none, in one commit; at most 10,000 elements and 8 MB"`
 	ContentType string `header:"Content-Type" doc:"application/jsonl, application/x-ndjson or application/json"`
 }
 
-func (s *Server) addBulk(api huma.API, op huma.Operation) {
-	op.Description = "The body is one JSON object on each line: {\"add\":{…}} or just the body of POST /v1/blocks, {\"lift\":{\"id\":…}}, " +
-		"{\"lift\":{\"target\":{…},\"reason\":…}} or {\"patch\":{\"id\":…,…}}. The answer has a BulkResult on each line, in the same order: " +
-		"every element is done or refused by itself, in commits of up to 2,500. With atomic=true all are done, or none and the answer is 409. " +
-		"If a commit fails, the elements after it are not tried; the same request with the same Idempotency-Key goes on where it stopped.\n\n" +
-		op.Description
-	schemas := api.OpenAPI().Components.Schemas
-	element := schemas.Schema(reflect.TypeFor[wire.BulkOp](), true, "BulkOp")
-	result := schemas.Schema(reflect.TypeFor[wire.BulkResult](), true, "BulkResult")
-	op.Responses["200"] = &huma.Response{Description: "One BulkResult for each element",
-		Content: map[string]*huma.MediaType{jsonLines: {Schema: result}}}
-	aborted := op.Responses["409"]
-	aborted.Description += "; with atomic=true as a BulkResult for each element"
-	aborted.Content[jsonLines] = &huma.MediaType{Schema: result}
-	op.MaxBodyBytes = s.opts.MaxBulkBytes + 1
-	decoder := newBulkDecoder(&op, schemas)
-	huma.Register(api, op, func(ctx context.Context, in *bulkInput) (*raw, error) {
+func (s *blocksResource) bulkRoute() Route {
+	var decoder *bulkDecoder
+	describe := func(schemas huma.Registry, op *huma.Operation) {
+		result := schemas.Schema(reflect.TypeFor[wire.BulkResult](), true, "BulkResult")
+		op.Responses["200"] = &huma.Response{Description: "One BulkResult for each element",
+			Content: map[string]*huma.MediaType{jsonLines: {Schema: result}}}
+		aborted := op.Responses["409"]
+		aborted.Description += "; with atomic=true as a BulkResult for each element"
+		aborted.Content[jsonLines] = &huma.MediaType{Schema: result}
+		decoder = newBulkDecoder(op, schemas)
+	}
+	body := func(schemas huma.Registry) *huma.RequestBody {
+		element := schemas.Schema(reflect.TypeFor[wire.BulkOp](), true, "BulkOp")
+		return &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{jsonLines: {Schema: element}}}
+	}
+	answer := func(ctx context.Context, in *bulkInput) (*raw, error) {
 		if err := in.check(); err != nil {
 			return nil, err
 		}
 		return answerWith(func(w http.ResponseWriter, r *http.Request) { s.bulk(ctx, w, r, in, decoder) }), nil
-	})
-	// This comes after Register, because huma would otherwise read the body itself.
-	api.OpenAPI().Paths[op.Path].Post.RequestBody = &huma.RequestBody{
-		Required: true, Content: map[string]*huma.MediaType{jsonLines: {Schema: element}},
 	}
+	return handle(Operation{Method: http.MethodPost, Path: "/v1/blocks/bulk", ID: "bulk-blocks", Scope: ScopeOperator,
+		Summary: "Add, lift and change thousands of blocks",
+		Codes:   []wire.Code{wire.CodeAborted}, MaxBody: s.opts.MaxBulkBytes,
+		Description: "The body is one JSON object on each line: {\"add\":{…}} or just the body of POST /v1/blocks, {\"lift\":{\"id\":…}}, " +
+			"{\"lift\":{\"target\":{…},\"reason\":…}} or {\"patch\":{\"id\":…,…}}. The answer has a BulkResult on each line, in the same order: " +
+			"every element is done or refused by itself, in commits of up to 2,500. With atomic=true all are done, or none and the answer is 409. " +
+			"If a commit fails, the elements after it are not tried; the same request with the same Idempotency-Key goes on where it stopped."},
+		answer, billingInPart, documented(describe), readsItself(body))
 }
 
 func (in *bulkInput) check() error {
@@ -87,7 +87,7 @@ func (in *bulkInput) check() error {
 }
 
 // bulk commits elements in chunks once it has the whole body, and sends the answer at the end.
-func (s *Server) bulk(ctx context.Context, w http.ResponseWriter, r *http.Request, in *bulkInput, d *bulkDecoder) {
+func (s *blocksResource) bulk(ctx context.Context, w http.ResponseWriter, r *http.Request, in *bulkInput, d *bulkDecoder) {
 	rc, now := http.NewResponseController(w), time.Now()
 	// This fails only in tests, whose httptest.ResponseRecorder has no deadlines.
 	_ = errors.Join(rc.SetReadDeadline(now.Add(bulkReadTimeout)), rc.SetWriteDeadline(now.Add(bulkWriteTimeout)))
@@ -141,7 +141,7 @@ func (s *Server) bulk(ctx context.Context, w http.ResponseWriter, r *http.Reques
 
 // bulkRun is one bulk request.
 type bulkRun struct {
-	s   *Server
+	s   *blocksResource
 	ctx context.Context
 	in  *bulkInput
 	key string // of the request
@@ -377,22 +377,4 @@ func (b *bulkRun) answer(e element, out wire.Outcome, impact *wire.Impact) {
 		line.Problem.Errors = nil
 		_ = b.lines.Encode(line)
 	}
-}
-
-// problemIn returns the problem in an error of commit.
-func problemIn(err error) *wire.Problem {
-	if p, ok := errors.AsType[*wire.Problem](err); ok {
-		return p
-	}
-	return Refuse(wire.CodeInternal, "the write failed")
-}
-
-// writeError writes a problem and its headers without huma.
-func writeError(w http.ResponseWriter, err error) {
-	if he, ok := errors.AsType[huma.HeadersError](err); ok {
-		for name, values := range he.GetHeaders() {
-			w.Header()[name] = values
-		}
-	}
-	writeProblem(w, problemIn(err))
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"net/http"
 	"reflect"
 	"sync"
 
@@ -133,17 +132,6 @@ func (r *bulkReader) readLine() (line []byte, long, found bool) {
 		}
 		long = true
 	}
-}
-
-// readFault returns the problem for a body that could not be read to its end.
-func readFault(err error) *wire.Problem {
-	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
-		return Refuse(wire.CodeTooLarge, "the body has more than the %d bytes allowed; send it in parts", tooLarge.Limit)
-	}
-	if kind := (*text.KindError)(nil); errors.As(err, &kind) {
-		return Refuse(wire.CodeMediaType, "the body is not JSON lines: %s", kind)
-	}
-	return Refuse(wire.CodeRequestTimeout, "the body did not arrive whole within %s", bulkReadTimeout)
 }
 
 // bulkDecoder decodes lines by the same schemas as the bodies of single writes.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/go-chi/chi/v5"
@@ -53,20 +54,20 @@ type keyed struct {
 }
 
 // newKeyed adds the routes of callers to the API, and to a router of their own.
-func (s *Server) newKeyed(c *Callers) (*keyed, []route, error) {
+func (s *Shared) newKeyed(c *Callers) (*keyed, []Route, error) {
 	k := &keyed{Callers: c, mux: chi.NewMux()}
 	k.mux.NotFound(s.plain(func(w http.ResponseWriter, r *http.Request) {
 		writeProblem(w, Refuse(wire.CodeNotFound, "there is no %s here", Echo(r.URL.Path)))
 	}))
 	k.mux.MethodNotAllowed(s.plain(methodNotAllowed(k.mux)))
-	var routes []route
+	var routes []Route
 	for _, rt := range c.Routes {
-		if rt.scope != "" {
+		if rt.o.Scope != "" {
 			return nil, nil, fmt.Errorf("httpapi: %s %s is for callers of the kind %s, so it can't have the scope %s",
-				rt.op.Method, rt.op.Path, c.Kind, rt.scope)
+				rt.o.Method, rt.o.Path, c.Kind, rt.o.Scope)
 		}
 		rt.keyed = k
-		routes = append(routes, rt.route)
+		routes = append(routes, rt)
 	}
 	return k, routes, nil
 }
@@ -76,7 +77,7 @@ func (s *Server) newKeyed(c *Callers) (*keyed, []route, error) {
 const wrongKeyLife = time.Hour
 
 // identifyKeyed authenticates a caller by the keys of a feature. Wrong keys are limited as logins are, but by each node for itself.
-func (s *Server) identifyKeyed(r *http.Request, k *keyed) (caller, *wire.Problem) {
+func (s *Shared) identifyKeyed(r *http.Request, k *keyed) (caller, *wire.Problem) {
 	from := hostOf(r.RemoteAddr)
 	sum, p := bearerHash(r)
 	if p != nil {
@@ -97,3 +98,9 @@ func (s *Server) identifyKeyed(r *http.Request, k *keyed) (caller, *wire.Problem
 	}
 	return caller{}, Refuse(wire.CodeUnauthorized, "the fleet knows no %s with this key", k.Kind)
 }
+
+// sourceLimit limits the logins and wrong keys of one address, for all users.
+func sourceLimit() login.Limit { return login.Limit{Burst: 20, Every: 15 * time.Second} }
+
+// retryAfter returns a time to wait in whole seconds, rounded up.
+func retryAfter(wait time.Duration) string { return strconv.Itoa(int(wait/time.Second) + 1) }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -62,7 +63,7 @@ func takeReport(ctx context.Context, f Fleet, in *reportInput) (*workOutput, err
 }
 
 // admit gives a host a key.
-func admit(f *fleet, host string) (key, object string) {
+func admit(f *apitest.Fleet, host string) (key, object string) {
 	key, hash := NewToken()
 	object = hex.EncodeToString(hash[:])
 	f.Apply(fsm.PutObject{Kind: "hostkey", ID: object, Data: host})
@@ -88,12 +89,12 @@ func TestCallersOfAFeatureReachItsRoutesAlone(t *testing.T) {
 	for _, token := range []string{adminToken, viewerToken, "-", "plt_wrong"} { // tokens of the fleet's own people, no token, and a wrong key
 		refused(t, s, request{path: "/v1/hosts/self/work", token: token}, 401, wire.CodeUnauthorized)
 	}
-	for _, rt := range routes() {
-		if rt.scope == scopeOpen {
+	for _, rt := range routes(t) {
+		if rt.Scope == scopeOpen {
 			continue
 		}
-		path := strings.NewReplacer("{id}", "x", "{name}", "x", "{vm}", "x", "{prefix}", "192.0.2.0/24").Replace(rt.op.Path)
-		refused(t, s, request{method: rt.op.Method, path: path, token: one}, 401, wire.CodeUnauthorized)
+		path := strings.NewReplacer("{id}", "x", "{name}", "x", "{vm}", "x", "{prefix}", "192.0.2.0/24").Replace(rt.Path)
+		refused(t, s, request{method: rt.Method, path: path, token: one}, 401, wire.CodeUnauthorized)
 	}
 	if err := permit(&caller{actor: "host:h1", id: "h1"}, fsm.AddBlock{}, nil); err == nil {
 		t.Error("a host may add blocks")

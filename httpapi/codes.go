@@ -31,7 +31,7 @@ func localUser(c *caller) (string, *wire.Problem) {
 	return c.session.User, nil
 }
 
-func (s *Server) newCodes(ctx context.Context, _ *struct{}) (*bodyOutput[wire.CodeSecret], error) {
+func (s *accessResource) newCodes(ctx context.Context, _ *struct{}) (*bodyOutput[wire.CodeSecret], error) {
 	user, p := localUser(callerOf(ctx))
 	if p != nil {
 		return nil, p
@@ -47,7 +47,7 @@ type putCodesInput struct {
 
 // putCodes requires the password, so that an unattended browser is not enough, and a code, so that nobody is locked out by a secret that no
 // device has.
-func (s *Server) putCodes(ctx context.Context, in *putCodesInput) (*bodyOutput[wire.RecoveryCodes], error) {
+func (s *accessResource) putCodes(ctx context.Context, in *putCodesInput) (*bodyOutput[wire.RecoveryCodes], error) {
 	name, p := localUser(callerOf(ctx))
 	if p != nil {
 		return nil, p
@@ -78,7 +78,7 @@ type resetCodesInput struct {
 	Name string `path:"name" maxLength:"64" example:"ann"`
 }
 
-func (s *Server) resetCodes(ctx context.Context, in *resetCodesInput) (*deletedOutput, error) {
+func (s *accessResource) resetCodes(ctx context.Context, in *resetCodesInput) (*deletedOutput, error) {
 	return s.remove(ctx, in.WriteInput, in.MatchInput, sent{"user": at("path.name", in.Name)}, func(rev uint64) fsm.Op {
 		return fsm.PutCodes{User: in.Name, IfRevision: rev}
 	})
@@ -86,7 +86,8 @@ func (s *Server) resetCodes(ctx context.Context, in *resetCodesInput) (*deletedO
 
 // askCode adds the code that the user typed to the command that creates the session, if the user has one-time codes. It returns the tries
 // that it counted, which the caller must give back if the login succeeds.
-func (s *Server) askCode(ctx context.Context, user *fsm.User, typed, device string, op *fsm.CreateSession) (tries map[string]login.Limit,
+func (s *accessResource) askCode(ctx context.Context, user *fsm.User, typed, device string,
+	op *fsm.CreateSession) (tries map[string]login.Limit,
 	err error) {
 	if user.Codes.Since.IsZero() {
 		return nil, nil
@@ -157,9 +158,9 @@ func ScreenCodes(v *fsm.View, secrets Secrets, now time.Time, op fsm.Op) (instea
 }
 
 // codeRefused returns the answer for a login whose code was refused.
-func (s *Server) codeRefused(ctx context.Context, user string, refused *fsm.Error) error {
+func (s *accessResource) codeRefused(ctx context.Context, user string, refused *fsm.Error) error {
 	s.refusals.note(user, callerOf(ctx).from)
-	s.metrics.logins.WithLabelValues("refused").Inc()
+	s.logins.WithLabelValues("refused").Inc()
 	return Refuse(wire.CodeLoginRefused, "the code %s", refused.Detail)
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/pki"
@@ -27,7 +28,7 @@ func (k sealing) Open(kind, id string, sealed []byte) ([]byte, error) {
 }
 
 // screening makes the leader of a test fleet check one-time codes before it appends a command, as a real leader does.
-func screening(t *testing.T, f *fleet) {
+func screening(t *testing.T, f *apitest.Fleet) {
 	t.Helper()
 	key := sealing(pki.NewSecret())
 	f.Set(func() {

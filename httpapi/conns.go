@@ -100,8 +100,8 @@ func (cs *conns) drop(c net.Conn) {
 func (s *Server) countConns(cs *conns) func(net.Conn, http.ConnState) {
 	return func(c net.Conn, st http.ConnState) {
 		for _, c := range cs.note(c, st, time.Now()) {
-			s.metrics.refused.Inc()
-			s.asks.Go(func() { _ = c.Close() }) // closing TLS takes some seconds if the peer reads nothing
+			s.shared.metrics.refused.Inc()
+			s.shared.background.Go(func() { _ = c.Close() }) // closing TLS takes some seconds if the peer reads nothing
 		}
 	}
 }

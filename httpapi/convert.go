@@ -3,15 +3,19 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
+	"encoding/hex"
 	"errors"
 	"net/netip"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/pki"
 )
 
 // each converts all elements of a list.
@@ -78,7 +82,7 @@ func begun(b *fsm.Block) bool {
 
 // wireVM converts a VM for callers with the scope, with the blocks that apply to it in the view. members has a reply for each member, see
 // silence.
-func (s *Server) wireVM(v *fsm.View, vm *fsm.VM, scope Scope, members []*reply) wire.VM {
+func (s *Shared) wireVM(v *fsm.View, vm *fsm.VM, scope Scope, members []*reply) wire.VM {
 	out := wire.VM{
 		ID: vm.ID, Name: vm.Name, Kind: vm.Kind, Node: vm.Node, Destination: vm.Destination,
 		Owner: vm.Owner, DoNotBlockUntil: vm.DoNotBlockUntil, SourceGuard: cmp.Or(string(vm.SourceGuard), string(fsm.SourceReset)),
@@ -166,7 +170,7 @@ func wireAccount(v *fsm.View, a *fsm.Account, scope Scope) wire.Account {
 
 // wireNode combines what a node registered (nil if it never did), how the cluster sees it (nil if it is not a member), and what it
 // answered.
-func (s *Server) wireNode(n *fsm.Node, m *fsm.Member, r *reply) wire.Node {
+func (s *Shared) wireNode(n *fsm.Node, m *fsm.Member, r *reply) wire.Node {
 	out := wire.Node{Role: "follower", Addresses: []string{}}
 	if n != nil {
 		out.ID, out.Name, out.Version, out.Format, out.Revision = n.ID, n.Name, n.Version, n.Format, n.Revision
@@ -253,4 +257,97 @@ func wireSession(s *fsm.Session, now time.Time) wire.Session {
 		ID: s.ID, User: s.User, Scope: string(s.Scope), From: s.From, CreatedAt: s.CreatedAt, LastUsed: s.LastUsed,
 		ExpiresAt: s.ExpiresAt, Idle: s.Idle.String(), Expired: s.Expired(now), Factor: s.Factor,
 	}
+}
+
+func wirePort(r fsm.PortRange) wire.Port {
+	p := wire.Port{Protocol: strconv.Itoa(int(r.Protocol)), From: int(r.First), To: int(r.Last)}
+	for name, number := range protocolNames() {
+		if number == r.Protocol {
+			p.Protocol = name
+		}
+	}
+	return p
+}
+
+func wireJoinToken(t *fsm.JoinToken, now time.Time) wire.JoinToken {
+	state := "open"
+	switch {
+	case t.UsedBy != "":
+		state = "used"
+	case !now.Before(t.ExpiresAt):
+		state = "expired"
+	}
+	return wire.JoinToken{
+		ID: t.ID, Node: t.Node, Zone: t.Zone, Again: t.Again, State: state, CreatedAt: t.CreatedAt, ExpiresAt: t.ExpiresAt,
+		Actor: t.Actor, UsedBy: t.UsedBy, UsedAt: t.UsedAt,
+	}
+}
+
+func wireFleet(v *fsm.View, f *fsm.Fleet) wire.Fleet {
+	out := wire.Fleet{
+		ID: f.ID, Epoch: f.Epoch, FormedAt: f.FormedAt, Revision: f.Revision,
+		Authorities: []wire.Authority{}, Awaiting: append([]string{}, v.AwaitingCA()...),
+		GossipKeys: each(f.GossipKeys, func(k fsm.GossipKey) wire.GossipKey { return wire.GossipKey{ID: k.ID, State: string(k.State)} }),
+	}
+	if f.Since.Index != 0 {
+		out.Since = &wire.Epoch{At: f.Since.At, Node: f.Since.Node, How: string(f.Since.How), Settled: f.Since.Settled >= f.Epoch}
+	}
+	for _, ca := range f.CAs {
+		a := wire.Authority{SHA256: ca.ID, State: string(ca.State), Certificate: string(pki.EncodeChain([][]byte{ca.Certificate}))}
+		if cert, err := x509.ParseCertificate(ca.Certificate); err == nil {
+			h := pki.KeyHash(cert)
+			a.SHA256, a.NotAfter = hex.EncodeToString(h[:]), cert.NotAfter
+		}
+		out.Authorities = append(out.Authorities, a)
+	}
+	return out
+}
+
+func wireSettings(s *fsm.Settings) wire.Settings {
+	idle, lifetime := s.SessionTimes()
+	return wire.Settings{
+		SettingsRequest: wire.SettingsRequest{
+			MaxVMs: s.MaxVMs, MaxAddresses: s.MaxAddresses,
+			Redirect: wire.RedirectPage{Title: s.RedirectTitle, Text: s.RedirectText, Link: s.RedirectLink},
+			Voters:   s.WantedVoters(), ReplaceVoterAfter: s.VoterPatience().String(), SourceGuard: onOff(s.SourceGuard),
+			ForgetVMsAfter: s.KeepsGoneVMs().String(),
+			MinListShare:   s.ListShare(),
+			BillingGrace:   s.BillingPostpones().String(),
+			SessionIdle:    idle.String(), SessionLifetime: lifetime.String(), AdminCodes: onOff(s.AdminCodes),
+		},
+		Revision: s.Revision,
+	}
+}
+
+func wireImpact(v *fsm.View, i *fsm.Impact, block string) *wire.Impact {
+	out := &wire.Impact{
+		VMs: append([]string{}, i.VMs...), CountVMs: i.CountVMs, Nodes: append([]string{}, i.Nodes...), Addresses: i.Addresses,
+		Guards:   each(i.Guards, func(g fsm.GuardedPrefix) wire.Guarded { return wire.Guarded{Prefix: prefixText(g.Prefix), Why: g.Why} }),
+		Overlaps: []wire.Block{},
+	}
+	for _, id := range out.VMs {
+		name := id
+		if vm, known := v.VM(id); known {
+			name = cmp.Or(vm.Name, id)
+		}
+		out.Names = append(out.Names, name)
+	}
+	for _, b := range i.Overlaps {
+		if b.ID != block {
+			out.Overlaps = append(out.Overlaps, wireBlock(v, b))
+		}
+	}
+	return out
+}
+
+// protocolNames are the IP protocols that a Port can name.
+func protocolNames() map[string]uint8 {
+	return map[string]uint8{"icmp": 1, "tcp": 6, "udp": 17, "gre": 47, "esp": 50, "icmpv6": 58, "sctp": 132}
+}
+
+func onOff(on bool) string {
+	if on {
+		return string(fsm.SourceOn)
+	}
+	return string(fsm.SourceOff)
 }

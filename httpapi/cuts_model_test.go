@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -24,7 +25,7 @@ type guest struct {
 // cuts is a fleet with simulated kernels: kernels has the elements that each node compiled last. While the agent of a node is dead, its
 // elements stay as they are.
 type cuts struct {
-	*fleet
+	*apitest.Fleet
 	t       *testing.T
 	s       *Server
 	rnd     *rand.Rand
@@ -42,9 +43,9 @@ func TestWhatCutsAVMAgainstKernels(t *testing.T) {
 	cut, open, unknown := 0, 0, 0
 	for seed := range uint64(12) {
 		synctest.Test(t, func(t *testing.T) {
-			c := &cuts{fleet: newFleet(t, "n2", "n3"), t: t, rnd: rand.New(rand.NewPCG(seed, 37)), kernels: map[string][]enforce.Element{},
+			c := &cuts{Fleet: newFleet(t, "n2", "n3"), t: t, rnd: rand.New(rand.NewPCG(seed, 37)), kernels: map[string][]enforce.Element{},
 				dead: map[string]bool{}}
-			c.s = newServer(t, c.fleet)
+			c.s = newServer(t, c.Fleet)
 			for i := range 6 {
 				c.start(&guest{owner: fmt.Sprint("acct-", i%3), node: fmt.Sprint("n", i%3+1), nic: fsm.NIC{
 					MAC: fsm.MAC{2, 0, 0, 0, 0, byte(i)}, Tap: fmt.Sprint("tap", i),

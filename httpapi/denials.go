@@ -51,7 +51,7 @@ func (d *denials) note(of denial) {
 }
 
 // logDenials writes denied requests into the log until ctx ends.
-func (s *Server) logDenials(ctx context.Context) {
+func (s *Shared) logDenials(ctx context.Context) {
 	for {
 		select {
 		case <-s.denials.some:

@@ -42,7 +42,7 @@ func TestDeniedRequestsAreInTheLog(t *testing.T) {
 		s := newServer(t, newFleet(t), func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
-		go func() { defer close(done); s.logDenials(ctx) }()
+		go func() { defer close(done); s.shared.logDenials(ctx) }()
 		for range 400 {
 			refused(t, s, request{path: "/v1/tokens", token: operatorToken}, 403, wire.CodeForbidden)
 			refused(t, s, request{path: "/v1/vms/secret-vm", token: "plt_guessed"}, 401, wire.CodeUnauthorized)
@@ -64,7 +64,7 @@ func TestDeniedRequestsAreInTheLog(t *testing.T) {
 			t.Errorf("%d lines:\n%s", n, said)
 		}
 		for i := range 2 * maxDenials {
-			s.denials.note(denial{from: strconv.Itoa(i)})
+			s.shared.denials.note(denial{from: strconv.Itoa(i)})
 		}
 		cancel()
 		<-done

@@ -13,19 +13,20 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humachi"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // describe adds the scope and the problems of a route to the document. The types of its handler do not have them.
-func (rt route) describe(op *huma.Operation, schemas huma.Registry) {
-	codes := slices.Clone(rt.codes)
+func (rt Route) describe(op *huma.Operation, schemas huma.Registry) {
+	codes := slices.Clone(rt.o.Codes)
 	if rt.keyed != nil {
 		codes = append(codes, wire.CodeUnauthorized, wire.CodeTooManyLogins)
 		op.Security = []map[string][]string{{"token": {}}}
 		op.Description = strings.TrimSpace(op.Description +
 			"\n\nOnly for a " + rt.keyed.Kind + " with its own key, which it sends as a token. No scope allows it.")
-	} else if rt.scope != scopeOpen {
+	} else if rt.o.Scope != scopeOpen {
 		codes = append(codes, wire.CodeUnauthorized, wire.CodeForbidden)
 		op.Security = []map[string][]string{{"token": {}}, {"session": {}}}
 		op.Description = strings.TrimSpace(op.Description + "\n\nScope: " + strings.ReplaceAll(rt.scopeText(), `"`, "") + ".")
@@ -34,7 +35,7 @@ func (rt route) describe(op *huma.Operation, schemas huma.Registry) {
 	switch {
 	case op.Method != http.MethodGet:
 		codes = append(codes, wire.CodeKeyUsed, wire.CodeNoQuorum, wire.CodeUnknownOutcome)
-	case rt.scope == ScopeViewer && !rt.stream: // the caller can demand an answer with all earlier writes, which needs a quorum
+	case rt.o.Scope == ScopeViewer && !rt.stream: // the caller can demand an answer with all earlier writes, which needs a quorum
 		codes = append(codes, wire.CodeNoQuorum)
 	}
 	if op.Method == http.MethodPost || op.Method == http.MethodPut || op.Method == http.MethodPatch {
@@ -59,14 +60,14 @@ func (rt route) describe(op *huma.Operation, schemas huma.Registry) {
 }
 
 // scopeText describes who may use the route.
-func (rt route) scopeText() string {
+func (rt Route) scopeText() string {
 	switch {
-	case rt.scope == scopeAny:
+	case rt.o.Scope == scopeAny:
 		return "any"
-	case rt.scope == scopeLocal:
+	case rt.o.Scope == scopeLocal:
 		return "none; only root on the node itself, by the agent's Unix socket"
-	case rt.billing:
-		return scopesThat(func(s Scope) bool { return allows(s, rt.scope) }) + "; billing for what concerns unpaid VMs and accounts"
+	case rt.billingInPart:
+		return scopesThat(func(s Scope) bool { return allows(s, rt.o.Scope) }) + "; billing for what concerns unpaid VMs and accounts"
 	}
 	return scopesThat(rt.admits)
 }
@@ -215,23 +216,27 @@ func answerWith(write http.HandlerFunc) *raw {
 	}}
 }
 
-func (s *Server) addOpenAPI(api huma.API, op huma.Operation) {
-	op.Responses["200"] = &huma.Response{Description: "OpenAPI 3.1", Content: map[string]*huma.MediaType{"application/openapi+json": {}}}
-	huma.Register(api, op, func(context.Context, *struct{}) (*raw, error) {
-		doc, err := s.openapi()
-		if err != nil {
-			return nil, err
-		}
-		return answerWith(func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Content-Type", "application/openapi+json")
-			_, _ = w.Write(doc)
-		}), nil
-	})
+// ownRoutes returns the routes of the OpenAPI document and of the metrics.
+func (s *Shared) ownRoutes() []Route {
+	scrape := promhttp.HandlerFor(s.opts.Registry, promhttp.HandlerOpts{})
+	return []Route{
+		handle(Operation{Method: http.MethodGet, Path: "/openapi.json", ID: "openapi", Scope: scopeOpen,
+			Summary: "This document"},
+			s.serveDocument, answers(Body{Description: "OpenAPI 3.1", Types: map[string]any{"application/openapi+json": nil}})),
+		handle(Operation{Method: http.MethodGet, Path: "/metrics", ID: "metrics", Scope: ScopeMetrics,
+			Summary: "Prometheus metrics"},
+			func(context.Context, *struct{}) (*raw, error) { return answerWith(scrape.ServeHTTP), nil },
+			answers(Body{Description: "Prometheus text format", Types: map[string]any{"text/plain": nil}})),
+	}
 }
 
-func (s *Server) addMetrics(api huma.API, op huma.Operation) {
-	op.Responses["200"] = &huma.Response{Description: "Prometheus text format", Content: map[string]*huma.MediaType{"text/plain": {}}}
-	huma.Register(api, op, func(context.Context, *struct{}) (*raw, error) {
-		return answerWith(s.scrape.ServeHTTP), nil
-	})
+func (s *Shared) serveDocument(context.Context, *struct{}) (*raw, error) {
+	doc, err := s.openapi()
+	if err != nil {
+		return nil, err
+	}
+	return answerWith(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/openapi+json")
+		_, _ = w.Write(doc)
+	}), nil
 }

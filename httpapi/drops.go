@@ -35,7 +35,7 @@ type dropsInput struct {
 	Node string `query:"node" maxLength:"255" doc:"Only this node"`
 }
 
-func (s *Server) drops(ctx context.Context, in *dropsInput) (*bodyOutput[wire.Drops], error) {
+func (s *blocksResource) drops(ctx context.Context, in *dropsInput) (*bodyOutput[wire.Drops], error) {
 	span, coarse, err := in.span()
 	if err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ type blockDropsInput struct {
 	ID string `path:"id" maxLength:"64" example:"b17"`
 }
 
-func (s *Server) blockDrops(ctx context.Context, in *blockDropsInput) (*bodyOutput[wire.Drops], error) {
+func (s *blocksResource) blockDrops(ctx context.Context, in *blockDropsInput) (*bodyOutput[wire.Drops], error) {
 	span, coarse, err := in.span()
 	if err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ type vmDropsInput struct {
 	ID string `path:"id" maxLength:"255" doc:"VM id, or a name that only one VM has"`
 }
 
-func (s *Server) vmDrops(ctx context.Context, in *vmDropsInput) (*bodyOutput[wire.Drops], error) {
+func (s *blocksResource) vmDrops(ctx context.Context, in *vmDropsInput) (*bodyOutput[wire.Drops], error) {
 	span, coarse, err := in.span()
 	if err != nil {
 		return nil, err
@@ -91,7 +91,7 @@ func (s *Server) vmDrops(ctx context.Context, in *vmDropsInput) (*bodyOutput[wir
 }
 
 // plot asks all members, or only one, what they dropped, and puts their series on a common time axis.
-func (s *Server) plot(ctx context.Context, q fsm.DropsQuery, span time.Duration, node string) wire.Drops {
+func (s *blocksResource) plot(ctx context.Context, q fsm.DropsQuery, span time.Duration, node string) wire.Drops {
 	step := fsm.DropsFineStep
 	if q.Coarse {
 		step = fsm.DropsCoarseStep

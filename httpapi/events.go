@@ -38,34 +38,41 @@ func (in *eventsInput) after() (index uint64, given bool, err error) {
 	return index, true, nil
 }
 
-func (s *Server) addEvents(api huma.API, op huma.Operation) {
-	op.Description = "The id of an event is its log index; of several events with one index only the last has an id, so that " +
-		"resuming after it loses none. The event \"reset\" says that the feed no longer reaches back to where the client was: " +
-		"read everything again. Callers with the scope billing get the events of VMs, accounts and the blocks that they may read. Comments keep the connection alive. With live=true there is the event \"standing\" too, at the start, when " +
-		"something in it changes, and every 3 s: a client that hears nothing for longer is cut off. It has no id.\n\n" + op.Description
-	standing := api.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[wire.Standing](), true, "Standing")
-	schema := api.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[wire.Event](), true, "Event")
-	op.Responses["200"] = &huma.Response{
-		Description: "Server-sent events; the data of each is an Event, of \"standing\" a Standing",
-		Content:     map[string]*huma.MediaType{"text/event-stream": {Schema: &huma.Schema{OneOf: []*huma.Schema{schema, standing}}}},
+func (s *eventsResource) eventsRoute() Route {
+	describe := func(schemas huma.Registry, op *huma.Operation) {
+		standing := schemas.Schema(reflect.TypeFor[wire.Standing](), true, "Standing")
+		schema := schemas.Schema(reflect.TypeFor[wire.Event](), true, "Event")
+		op.Responses["200"] = &huma.Response{
+			Description: "Server-sent events; the data of each is an Event, of \"standing\" a Standing",
+			Content:     map[string]*huma.MediaType{"text/event-stream": {Schema: &huma.Schema{OneOf: []*huma.Schema{schema, standing}}}},
+		}
 	}
-	huma.Register(api, op, func(ctx context.Context, in *eventsInput) (*raw, error) {
-		after, given, err := in.after()
-		if err != nil {
-			return nil, err
-		}
-		if err := s.openStream(); err != nil {
-			return nil, err
-		}
-		return answerWith(func(w http.ResponseWriter, _ *http.Request) {
-			defer s.streams.Add(-1)
-			s.stream(ctx, w, after, given, in.Live)
-		}), nil
-	})
+	return handle(Operation{Method: http.MethodGet, Path: "/v1/events", ID: "events", Scope: ScopeViewer,
+		Summary: "Follow all changes (server-sent events)",
+		Codes:   []wire.Code{wire.CodeTooManyStreams},
+		Description: "The id of an event is its log index; of several events with one index only the last has an id, so that " +
+			"resuming after it loses none. The event \"reset\" says that the feed no longer reaches back to where the client was: " +
+			"read everything again. Callers with the scope billing get the events of VMs, accounts and the blocks that they may read. Comments keep the connection alive. With live=true there is the event \"standing\" too, at the start, when " +
+			"something in it changes, and every 3 s: a client that hears nothing for longer is cut off. It has no id."},
+		s.follow, billingInPart, longAnswer, documented(describe))
+}
+
+func (s *eventsResource) follow(ctx context.Context, in *eventsInput) (*raw, error) {
+	after, given, err := in.after()
+	if err != nil {
+		return nil, err
+	}
+	if err := s.openStream(); err != nil {
+		return nil, err
+	}
+	return answerWith(func(w http.ResponseWriter, _ *http.Request) {
+		defer s.streams.Add(-1)
+		s.stream(ctx, w, after, given, in.Live)
+	}), nil
 }
 
 // openStream counts a new stream, or refuses it if there are too many.
-func (s *Server) openStream() error {
+func (s *eventsResource) openStream() error {
 	select {
 	case <-s.closing:
 		return Refuse(wire.CodeShuttingDown, "this node is shutting down; another one answers")
@@ -81,7 +88,7 @@ func (s *Server) openStream() error {
 
 // stream sends events until the caller or the server ends the connection. A slow caller delays only its own goroutine: events are shared
 // and immutable, and a write that takes too long ends the stream.
-func (s *Server) stream(ctx context.Context, w http.ResponseWriter, after uint64, given, live bool) {
+func (s *eventsResource) stream(ctx context.Context, w http.ResponseWriter, after uint64, given, live bool) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() { // ends with the stream
@@ -171,7 +178,7 @@ func visible(events []*fsm.Event, scope Scope) []*fsm.Event {
 }
 
 // sendEvents writes events. Those of one log index come together, and only the last of them has an id.
-func (s *Server) sendEvents(out *sseWriter, v *fsm.View, events []*fsm.Event, scope Scope) error {
+func (s *eventsResource) sendEvents(out *sseWriter, v *fsm.View, events []*fsm.Event, scope Scope) error {
 	out.buf = out.buf[:0]
 	for i, e := range events {
 		id := uint64(0)
@@ -190,7 +197,7 @@ func (s *Server) sendEvents(out *sseWriter, v *fsm.View, events []*fsm.Event, sc
 	return out.flush()
 }
 
-func (s *Server) wireEvent(v *fsm.View, e *fsm.Event, scope Scope) wire.Event {
+func (s *eventsResource) wireEvent(v *fsm.View, e *fsm.Event, scope Scope) wire.Event {
 	out := wire.Event{Index: e.Index, At: e.Time, Type: string(e.Type), Actor: e.Actor}
 	switch {
 	case e.Block != nil:

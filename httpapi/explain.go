@@ -21,7 +21,7 @@ type explainInput struct {
 	Node     string `query:"node" maxLength:"255" doc:"Ask only this node"`
 }
 
-func (s *Server) explain(ctx context.Context, in *explainInput) (*stateOutput[wire.Explanation], error) {
+func (s *blocksResource) explain(ctx context.Context, in *explainInput) (*stateOutput[wire.Explanation], error) {
 	v, h, err := s.view(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func wireNodeExplanation(v *fsm.View, r *fsm.Report, e *fsm.Explanation, node st
 }
 
 // explainVM returns the blocks that apply to a VM.
-func (s *Server) explainVM(ctx context.Context, v *fsm.View, ref string) (wire.Explanation, error) {
+func (s *blocksResource) explainVM(ctx context.Context, v *fsm.View, ref string) (wire.Explanation, error) {
 	if err := stateMissing(v); err != nil {
 		return wire.Explanation{}, err
 	}

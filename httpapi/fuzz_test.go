@@ -12,12 +12,13 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // post sends any bytes as a body. The answer must be a success with one proposal, or a problem whose code fits the status, but no internal
 // error.
-func post(t *testing.T, s *Server, f *fleet, method, path string, body []byte, header ...string) *http.Response {
+func post(t *testing.T, s *Server, f *apitest.Fleet, method, path string, body []byte, header ...string) *http.Response {
 	t.Helper()
 	r := httptest.NewRequest(method, path, strings.NewReader(string(body)))
 	r.Header.Set("Authorization", "Bearer "+adminToken)

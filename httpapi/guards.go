@@ -18,7 +18,7 @@ type listGuardsInput struct {
 	All string `query:"all" enum:"true,false" doc:"true: also prefixes that are protected because they are reserved, or belong to nodes, each with the reason"`
 }
 
-func (s *Server) listGuards(ctx context.Context, in *listGuardsInput) (*stateOutput[wire.Page[wire.Guard]], error) {
+func (s *blocksResource) listGuards(ctx context.Context, in *listGuardsInput) (*stateOutput[wire.Page[wire.Guard]], error) {
 	after, err := decodeCursor("guard", in.Cursor)
 	if err != nil {
 		return nil, err
@@ -85,7 +85,7 @@ type addGuardInput struct {
 	Body wire.GuardRequest
 }
 
-func (s *Server) addGuard(ctx context.Context, in *addGuardInput) (*objectOutput[wire.Guard], error) {
+func (s *blocksResource) addGuard(ctx context.Context, in *addGuardInput) (*objectOutput[wire.Guard], error) {
 	in.Body.VM = text.Trim(in.Body.VM)
 	fields := sent{"prefix": at("body.prefix", in.Body.Prefix), "vm": at("body.vm", in.Body.VM), "note": at("body.note", nil)}
 	op := fsm.PutGuard{VM: in.Body.VM, Note: in.Body.Note}
@@ -99,7 +99,7 @@ func (s *Server) addGuard(ctx context.Context, in *addGuardInput) (*objectOutput
 		}
 		op.Prefix = p
 	}
-	res, err := s.propose(ctx, in.WriteInput, op, fields.just)
+	res, err := s.propose(ctx, in.WriteInput, op, fields)
 	if err != nil {
 		return nil, err
 	}
@@ -113,7 +113,7 @@ type removeGuardInput struct {
 	Prefix string `path:"prefix" maxLength:"64" example:"192.0.2.0/24"`
 }
 
-func (s *Server) removeGuard(ctx context.Context, in *removeGuardInput) (*deletedOutput, error) {
+func (s *blocksResource) removeGuard(ctx context.Context, in *removeGuardInput) (*deletedOutput, error) {
 	fields := sent{"prefix": at("path.prefix", in.Prefix)}
 	p, ferr := ParsePrefix("prefix", strings.TrimSuffix(in.Prefix, "/"))
 	if ferr != nil {
@@ -129,12 +129,12 @@ type removeVMGuardInput struct {
 	VM string `path:"vm" maxLength:"255" doc:"VM id, or a name that only one VM has"`
 }
 
-func (s *Server) removeVMGuard(ctx context.Context, in *removeVMGuardInput) (*deletedOutput, error) {
+func (s *blocksResource) removeVMGuard(ctx context.Context, in *removeVMGuardInput) (*deletedOutput, error) {
 	op := fsm.DeleteGuard{VM: text.Trim(in.VM)}
 	return s.deleteGuard(ctx, in.With(in.ForceInput), in.MatchInput, op, sent{"vm": at("path.vm", in.VM)})
 }
 
-func (s *Server) deleteGuard(ctx context.Context, in WriteInput, match MatchInput, op fsm.DeleteGuard,
+func (s *blocksResource) deleteGuard(ctx context.Context, in WriteInput, match MatchInput, op fsm.DeleteGuard,
 	fields sent) (*deletedOutput, error) {
 	if match.IfMatch != "" {
 		// An ignored condition would be worse than an error.

@@ -30,7 +30,7 @@ func hides(tag string, scope Scope) bool {
 }
 
 // hideFields is a huma transformer that removes what the caller may not read.
-func (s *Server) hideFields(ctx huma.Context, _ string, doc any) (any, error) {
+func (s *Shared) hideFields(ctx huma.Context, _ string, doc any) (any, error) {
 	return shownTo(callerOf(ctx.Context()).scope, doc), nil
 }
 

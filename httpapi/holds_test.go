@@ -348,7 +348,7 @@ func TestEventsOfHolds(t *testing.T) {
 	}
 	var got []string
 	for i := range events {
-		e := s.wireEvent(v, events[i], ScopeAdmin)
+		e := newEventsResource(s.shared).wireEvent(v, events[i], ScopeAdmin)
 		text := e.Type
 		switch {
 		case e.Account != nil:

@@ -62,8 +62,8 @@ func TestHugeBodies(t *testing.T) {
 	f := newFleet(t)
 	s := serve(t, f)
 	before := heap()
-	for _, rt := range routes() {
-		if rt.op.Method == http.MethodGet || rt.op.Method == http.MethodDelete {
+	for _, rt := range routes(t) {
+		if rt.Method == http.MethodGet || rt.Method == http.MethodDelete {
 			continue
 		}
 		for _, said := range []bool{true, false} {
@@ -84,13 +84,13 @@ func TestHugeBodies(t *testing.T) {
 			}
 			res, err := s.client.Do(r)
 			if err == nil {
-				if res.StatusCode/100 == 2 && rt.op.OperationID != "logout" {
+				if res.StatusCode/100 == 2 && rt.ID != "logout" {
 					t.Errorf("%s %s with 1 GiB is answered %d", q.method, q.path, res.StatusCode)
 				}
 				_ = res.Body.Close()
 			} // else the server has closed the connection while the client was sending, which is fine, too
 			const buffers = 24 << 20 // of the sockets, which the kernel enlarges on a busy machine
-			if taken := body.taken.Load(); taken > s.opts.MaxBulkBytes+buffers {
+			if taken := body.taken.Load(); taken > s.shared.opts.MaxBulkBytes+buffers {
 				t.Errorf("%s %s took %d MiB", q.method, q.path, taken>>20)
 			}
 		}
@@ -111,8 +111,8 @@ func TestEncodedBodiesAreRefused(t *testing.T) {
 	if err := z.Close(); err != nil {
 		t.Fatal(err)
 	}
-	for _, rt := range routes() {
-		if rt.op.Method == http.MethodGet || rt.scope == scopeOpen || rt.scope == scopeLocal {
+	for _, rt := range routes(t) {
+		if rt.Method == http.MethodGet || rt.Scope == scopeOpen || rt.Scope == scopeLocal {
 			continue // a local route: see TestTheHookIsAnsweredOnTheSocketAlone
 		}
 		for _, encoding := range []string{"gzip", "br", "deflate", "zstd", "identity, gzip", "GZIP"} {
@@ -263,7 +263,7 @@ func TestManySourcesOfIdleConnections(t *testing.T) {
 		}
 		open = append(open, c)
 	}
-	if s.streams.Load() != 1 {
+	if s.shared.streams.Load() != 1 {
 		t.Error("a stream was closed to make room")
 	}
 	e.close()

@@ -114,3 +114,5 @@ func stringEnd(data []byte, i int) int {
 	}
 	return -1
 }
+
+const jsonLines = "application/jsonl"

@@ -49,7 +49,7 @@ func presentKey(v *fsm.View, now time.Time, actor, key, part string) string {
 }
 
 // sendKeyed proposes an op under the present key (see presentKey) for a caller's key, and returns the present key, too.
-func (s *Server) sendKeyed(ctx context.Context, key, part string, op fsm.Op) (res fsm.Result, present string, err error) {
+func (s *Shared) sendKeyed(ctx context.Context, key, part string, op fsm.Op) (res fsm.Result, present string, err error) {
 	actor := callerOf(ctx).actor
 	view := s.opts.Backend.View()
 	present = presentKey(view, view.Time(), actor, key, part)
@@ -78,7 +78,7 @@ func keyReused(r fsm.Result) bool { return r.Err != nil && r.Err.Code == fsm.Cod
 
 // asItIsNow replaces the objects in a replayed result by their present state, because later requests may have changed them. The log index
 // stays that of the first request.
-func (s *Server) asItIsNow(ctx context.Context, r fsm.Result) fsm.Result {
+func (s *Shared) asItIsNow(ctx context.Context, r fsm.Result) fsm.Result {
 	v, err := s.strongView(ctx)
 	if err != nil { // quorum was lost just now: this node's state is the best there is
 		v = s.opts.Backend.View()

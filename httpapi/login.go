@@ -7,7 +7,6 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -18,14 +17,13 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// Limits for login attempts. There is none for a user as such, because anyone who knows the name could lock the user out. A device from
-// which the user has logged in before has a limit of its own, which nobody else can exhaust.
-func sourceLimit() login.Limit { return login.Limit{Burst: 20, Every: 15 * time.Second} } // of an address, for all users
-func pairLimit() login.Limit   { return login.Limit{Burst: 5, Every: time.Minute} }       // of an address, for one user
+// Limits for login attempts, besides the one for each address. There is none for a user as such, because anyone who knows the name could
+// lock the user out. A device from which the user has logged in before has a limit of its own, which nobody else can exhaust.
+func pairLimit() login.Limit   { return login.Limit{Burst: 5, Every: time.Minute} } // of an address, for one user
 func deviceLimit() login.Limit { return login.Limit{Burst: 10, Every: time.Minute} }
 
 // loginMethods tells the login page which methods to offer.
-func (s *Server) loginMethods(context.Context, *struct{}) (*bodyOutput[wire.LoginMethods], error) {
+func (s *accessResource) loginMethods(context.Context, *struct{}) (*bodyOutput[wire.LoginMethods], error) {
 	return &bodyOutput[wire.LoginMethods]{wire.LoginMethods{Password: true, OIDC: s.opts.OIDC != nil}}, nil
 }
 
@@ -40,7 +38,7 @@ type loginOutput struct {
 }
 
 // login checks a password and starts a session. A wrong name and a wrong password get the same answer after the same time.
-func (s *Server) login(ctx context.Context, in *loginInput) (*loginOutput, error) {
+func (s *accessResource) login(ctx context.Context, in *loginInput) (*loginOutput, error) {
 	user, knownDevice, err := s.checkPassword(ctx, in.Body.User, in.Body.Password, in.Device)
 	if err != nil {
 		return nil, err
@@ -71,7 +69,7 @@ func (s *Server) login(ctx context.Context, in *loginInput) (*loginOutput, error
 }
 
 // startSession starts a session for an authenticated user.
-func (s *Server) startSession(ctx context.Context, op fsm.CreateSession) (wire.Whoami, http.Cookie, error) {
+func (s *accessResource) startSession(ctx context.Context, op fsm.CreateSession) (wire.Whoami, http.Cookie, error) {
 	c := callerOf(ctx)
 	c.actor = actorOf(op.User)
 	text, hash := newSecret()
@@ -92,7 +90,7 @@ func (s *Server) startSession(ctx context.Context, op fsm.CreateSession) (wire.W
 		}
 		return wire.Whoami{}, http.Cookie{}, Refusal(res.Err, sent{})
 	}
-	s.metrics.logins.WithLabelValues("done").Inc()
+	s.logins.WithLabelValues("done").Inc()
 	s.rememberAddress(ctx, c.actor, c.from, s.clock()) // the session ends long before the week
 	c.session, c.scope = res.Session, res.Session.Scope
 	return s.wireWhoami(c), cookie(sessionCookie, text, lifetime), nil
@@ -110,7 +108,7 @@ func tooBusy() error {
 
 // checkPassword returns the user with this name and password, and whether the user has logged in from the device before. An error is the
 // wire.Problem to answer with.
-func (s *Server) checkPassword(ctx context.Context, name, password, device string) (user *fsm.User, known bool, err error) {
+func (s *accessResource) checkPassword(ctx context.Context, name, password, device string) (user *fsm.User, known bool, err error) {
 	from := callerOf(ctx).from
 	user, exists := s.opts.Backend.View().User(name)
 	hash := ""
@@ -130,22 +128,19 @@ func (s *Server) checkPassword(ctx context.Context, name, password, device strin
 	switch {
 	case errors.Is(err, login.ErrBusy), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		s.untry(context.WithoutCancel(ctx), limits) // nothing was tried
-		s.metrics.logins.WithLabelValues("busy").Inc()
+		s.logins.WithLabelValues("busy").Inc()
 		return nil, false, tooBusy()
 	case err != nil:
 		s.log.Error("a password could not be checked", "user", name, "error", err)
 		return nil, false, Refuse(wire.CodeInternal, "the password could not be checked")
 	case !ok:
 		s.refusals.note(refusedName(user), from)
-		s.metrics.logins.WithLabelValues("refused").Inc()
+		s.logins.WithLabelValues("refused").Inc()
 		return nil, false, loginRefused()
 	}
 	s.untry(ctx, limits) // only refused logins count
 	return user, known, nil
 }
-
-// retryAfter returns a time to wait in whole seconds, rounded up.
-func retryAfter(wait time.Duration) string { return strconv.Itoa(int(wait/time.Second) + 1) }
 
 // refusedName returns the user name for the audit. An unknown name is left out, because it may be a password.
 func refusedName(user *fsm.User) string {
@@ -161,7 +156,7 @@ type changePasswordInput struct {
 }
 
 // changePassword requires the old password, so that an unattended browser is not enough.
-func (s *Server) changePassword(ctx context.Context, in *changePasswordInput) (*cookiesOutput, error) {
+func (s *accessResource) changePassword(ctx context.Context, in *changePasswordInput) (*cookiesOutput, error) {
 	c := callerOf(ctx)
 	name, p := localUser(c)
 	if p != nil {
@@ -191,7 +186,7 @@ func (s *Server) changePassword(ctx context.Context, in *changePasswordInput) (*
 }
 
 // hashPassword checks and hashes a new password. An error is the wire.Problem to answer with.
-func (s *Server) hashPassword(ctx context.Context, location, password, user string) (string, error) {
+func (s *accessResource) hashPassword(ctx context.Context, location, password, user string) (string, error) {
 	if wrong := login.Check(password, user); wrong != "" {
 		return "", RefuseField(location, nil, "%s", wrong)
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -61,7 +62,7 @@ func (b *browser) login(t *testing.T, user, password string) *http.Response {
 	return b.do(t, "POST", "/v1/login", string(body))
 }
 
-func withUser(t *testing.T, name string, scope Scope) *fleet {
+func withUser(t *testing.T, name string, scope Scope) *apitest.Fleet {
 	f := newFleet(t)
 	f.Apply(fsm.PutUser{Name: name, Scope: scope, Password: walkPassword()})
 	return f
@@ -143,7 +144,7 @@ type auditLine struct {
 	}
 }
 
-func auditOf(t *testing.T, f *fleet) (out []auditLine) {
+func auditOf(t *testing.T, f *apitest.Fleet) (out []auditLine) {
 	t.Helper()
 	lines, _ := f.View().AuditSince(0)
 	for l := range lines {
@@ -382,7 +383,7 @@ func TestTheAuditIsNotFlooded(t *testing.T) {
 		s := newServer(t, f)
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan struct{})
-		go func() { defer close(done); s.tellRefusals(ctx) }()
+		go func() { defer close(done); s.access.tellRefusals(ctx) }()
 		records := func() (n, total int, first auditLine) {
 			for _, r := range auditOf(t, f) {
 				if r.Outcome == "refused" {
@@ -409,7 +410,7 @@ func TestTheAuditIsNotFlooded(t *testing.T) {
 			}
 		}
 		for i := range 3600 { // an hour of refused logins, each from another address
-			s.refusals.note("ann", fmt.Sprintf("198.51.%d.%d", i/256, i%256))
+			s.access.refusals.note("ann", fmt.Sprintf("198.51.%d.%d", i/256, i%256))
 			time.Sleep(time.Second)
 		}
 		stop()
@@ -443,7 +444,7 @@ func TestAStreamEndsWithItsSession(t *testing.T) {
 	from := strconv.FormatUint(f.View().Index(), 10)
 	session := openEvents(t, s, "/v1/events?from="+from, "", "Authorization", "", "Cookie", sessionCookie+"="+b.cookies[sessionCookie])
 	token := openEvents(t, s, "/v1/events?from="+from, "", "Authorization", "Bearer "+text)
-	waitFor(t, "the streams", func() bool { return s.streams.Load() == 2 })
+	waitFor(t, "the streams", func() bool { return s.shared.streams.Load() == 2 })
 	f.Apply(fsm.EndSessions{ID: who.Session.ID})
 	f.Apply(fsm.DeleteToken{Name: "short"})
 	f.Apply(fsm.PutGuard{Prefix: mustPrefix(t, "192.0.2.0/24"), Note: "CANARY"})
@@ -454,7 +455,7 @@ func TestAStreamEndsWithItsSession(t *testing.T) {
 			}
 		}
 	}
-	waitFor(t, "the end of the streams", func() bool { return s.streams.Load() == 0 })
+	waitFor(t, "the end of the streams", func() bool { return s.shared.streams.Load() == 0 })
 }
 
 // TestAFloodOfLoginsIsBounded: only a few passwords are checked at once, and a user on a known device can still log in.

@@ -14,10 +14,9 @@ type metrics struct {
 	requests *prometheus.CounterVec
 	seconds  *prometheus.HistogramVec
 	refused  prometheus.Counter
-	logins   *prometheus.CounterVec
 }
 
-func newMetrics(reg *prometheus.Registry, s *Server) *metrics {
+func newMetrics(reg *prometheus.Registry, s *Shared) *metrics {
 	to := promauto.With(reg)
 	to.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "palisade_http_streams",
@@ -37,13 +36,6 @@ func newMetrics(reg *prometheus.Registry, s *Server) *metrics {
 			Name: "palisade_http_connections_refused_total",
 			Help: "TCP connections closed because too many were open.",
 		}),
-		logins: to.NewCounterVec(prometheus.CounterOpts{
-			Name: "palisade_http_logins_total",
-			Help: "Logins, by outcome: done, refused (wrong), limited (tried too often), busy (too many at once).",
-		}, []string{"outcome"}),
-	}
-	for _, outcome := range []string{"done", "refused", "limited", "busy"} {
-		m.logins.WithLabelValues(outcome) // created at the start, because a rate would otherwise miss the first login
 	}
 	return m
 }

@@ -65,7 +65,7 @@ func (r *recorder) Write(b []byte) (int, error) {
 func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
 // guarded returns a handler that only accepts authorized callers, counts requests, and answers after a panic.
-func (s *Server) guarded(rt *route, rm *routeMetrics, next http.HandlerFunc) http.HandlerFunc {
+func (s *Shared) guarded(rt *Route, rm *routeMetrics, next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		start := time.Now()
 		rec := &recorder{ResponseWriter: w}
@@ -97,18 +97,18 @@ func (s *Server) guarded(rt *route, rm *routeMetrics, next http.HandlerFunc) htt
 			writeProblem(rec, RefuseField("path", nil, "the path is not valid UTF-8"))
 			return
 		}
-		if rt.scope != scopeOpen { // identity providers send parameters of their own
+		if rt.o.Scope != scopeOpen { // identity providers send parameters of their own
 			if p := checkQuery(r.URL.RawQuery, rt.mayLack); p != nil {
 				writeProblem(rec, p)
 				return
 			}
 		}
-		ctx := context.WithValue(r.Context(), callerKey{}, &c)
+		ctx := context.WithValue(withCaller(r.Context(), &c), fleetKey{}, s.Fleet())
 		next(rec, r.WithContext(ctx))
 	}
 }
 
-func (s *Server) finish(rec *recorder, r *http.Request, rm *routeMetrics, start time.Time) {
+func (s *Shared) finish(rec *recorder, r *http.Request, rm *routeMetrics, start time.Time) {
 	v := recover()
 	cause, _ := v.(error)
 	if v != nil && !errors.Is(cause, http.ErrAbortHandler) {
@@ -126,11 +126,11 @@ func (s *Server) finish(rec *recorder, r *http.Request, rm *routeMetrics, start 
 }
 
 // plain wraps handlers of requests for which there is no route. They reveal nothing, so anyone may call them.
-func (s *Server) plain(next http.HandlerFunc) http.HandlerFunc {
-	return s.guarded(&route{scope: scopeOpen}, s.metrics.route("none", "any", true), next)
+func (s *Shared) plain(next http.HandlerFunc) http.HandlerFunc {
+	return s.guarded(&Route{o: Operation{Scope: scopeOpen}}, s.metrics.route("none", "any", true), next)
 }
 
-func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
+func (s *Shared) notFound(w http.ResponseWriter, r *http.Request) {
 	writeProblem(w, Refuse(wire.CodeNotFound, "there is no %s; /openapi.json lists what there is", Echo(r.URL.Path)))
 }
 
@@ -152,7 +152,7 @@ func methodNotAllowed(mux *chi.Mux) http.HandlerFunc {
 // serveUI answers requests for which there is no route: with the web UI if there is one, else with a problem. The UI consists of static
 // files without secrets, so it needs no login. It sets its own headers for caching and content security. Paths under /v1 always get a
 // problem, so that a client with a wrong path notices.
-func (s *Server) serveUI(w http.ResponseWriter, r *http.Request) {
+func (s *Shared) serveUI(w http.ResponseWriter, r *http.Request) {
 	read := r.Method == http.MethodGet || r.Method == http.MethodHead
 	if s.opts.UI == nil || !read || r.URL.Path == "/v1" || strings.HasPrefix(r.URL.Path, "/v1/") {
 		s.notFound(w, r)

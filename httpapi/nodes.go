@@ -12,7 +12,7 @@ import (
 )
 
 // listNodes joins the registered nodes with the members: a node that has not registered yet and one that left the cluster are both shown.
-func (s *Server) listNodes(ctx context.Context, in *listInput) (*stateOutput[wire.Page[wire.Node]], error) {
+func (s *fleetResource) listNodes(ctx context.Context, in *listInput) (*stateOutput[wire.Page[wire.Node]], error) {
 	v, h, err := s.view(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -32,7 +32,7 @@ func (s *Server) listNodes(ctx context.Context, in *listInput) (*stateOutput[wir
 	return &stateOutput[wire.Page[wire.Node]]{h, p}, err
 }
 
-func (s *Server) joinNode(v *fsm.View, id string, r *reply, needed map[string][]string) wire.Node {
+func (s *fleetResource) joinNode(v *fsm.View, id string, r *reply, needed map[string][]string) wire.Node {
 	n, _ := v.Node(id)
 	var out wire.Node
 	if r == nil {
@@ -48,7 +48,7 @@ func (s *Server) joinNode(v *fsm.View, id string, r *reply, needed map[string][]
 }
 
 // replies asks one member, or all if node is empty, for their reports. It returns the replies by node id.
-func (s *Server) replies(ctx context.Context, node string) map[string]*reply {
+func (s *fleetResource) replies(ctx context.Context, node string) map[string]*reply {
 	out := map[string]*reply{}
 	for _, r := range s.ask(ctx, fsm.Query{}, node) {
 		out[r.member.ID] = r
@@ -61,7 +61,7 @@ type getNodeInput struct {
 	ID string `path:"id" maxLength:"255"`
 }
 
-func (s *Server) getNode(ctx context.Context, in *getNodeInput) (*revisionOutput[wire.Node], error) {
+func (s *fleetResource) getNode(ctx context.Context, in *getNodeInput) (*revisionOutput[wire.Node], error) {
 	v, h, err := s.view(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -78,16 +78,16 @@ func (s *Server) getNode(ctx context.Context, in *getNodeInput) (*revisionOutput
 	return out, nil
 }
 
-func (s *Server) drainNode(ctx context.Context, in *idInput) (*objectOutput[wire.Node], error) {
+func (s *fleetResource) drainNode(ctx context.Context, in *idInput) (*objectOutput[wire.Node], error) {
 	return s.leave(ctx, in.WriteInput, in.ID, fsm.DrainNode{ID: in.ID})
 }
 
-func (s *Server) undrainNode(ctx context.Context, in *idInput) (*objectOutput[wire.Node], error) {
+func (s *fleetResource) undrainNode(ctx context.Context, in *idInput) (*objectOutput[wire.Node], error) {
 	return s.leave(ctx, in.WriteInput, in.ID, fsm.DrainNode{ID: in.ID, Undo: true})
 }
 
-func (s *Server) leave(ctx context.Context, in WriteInput, id string, op fsm.Op) (*objectOutput[wire.Node], error) {
-	res, err := s.propose(ctx, in, op, sent{"id": at("path.id", id)}.just)
+func (s *fleetResource) leave(ctx context.Context, in WriteInput, id string, op fsm.Op) (*objectOutput[wire.Node], error) {
+	res, err := s.propose(ctx, in, op, sent{"id": at("path.id", id)})
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +101,7 @@ type retireInput struct {
 	Body wire.RetireRequest
 }
 
-func (s *Server) retireNode(ctx context.Context, in *retireInput) (*objectOutput[wire.Node], error) {
+func (s *fleetResource) retireNode(ctx context.Context, in *retireInput) (*objectOutput[wire.Node], error) {
 	if vms := s.opts.NeededBy(s.opts.Backend.View())[in.ID]; len(vms) > 0 && !in.Body.Force {
 		const shown = 5
 		named := strings.Join(vms[:min(len(vms), shown)], ", ")
@@ -119,8 +119,8 @@ type settleInput struct {
 	Body wire.SettleRequest
 }
 
-func (s *Server) settleEpoch(ctx context.Context, in *settleInput) (*objectOutput[wire.Settled], error) {
-	res, err := s.propose(ctx, in.WriteInput, fsm.SettleEpoch{Epoch: in.Body.Epoch}, sent{"epoch": at("body.epoch", in.Body.Epoch)}.just)
+func (s *fleetResource) settleEpoch(ctx context.Context, in *settleInput) (*objectOutput[wire.Settled], error) {
+	res, err := s.propose(ctx, in.WriteInput, fsm.SettleEpoch{Epoch: in.Body.Epoch}, sent{"epoch": at("body.epoch", in.Body.Epoch)})
 	if err != nil {
 		return nil, err
 	}

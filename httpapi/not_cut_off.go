@@ -41,7 +41,7 @@ const mostNotCutOff = 100
 
 // notCutOff returns the running VMs that an active block should cut off and does not. Other nodes drop what reaches them, but most packets
 // of a VM only pass its own node, so the receipt of that node decides.
-func (s *Server) notCutOff(b *fsm.Block, replies []*reply) (list []wire.NotCutOff) {
+func (s *Shared) notCutOff(b *fsm.Block, replies []*reply) (list []wire.NotCutOff) {
 	if b.State != fsm.BlockActive {
 		return nil
 	}
@@ -108,7 +108,7 @@ const neverHad = 10 * time.Second
 
 // withoutReceipt returns why a node possibly does not enforce a block, "" if it does. Kernels keep enforcing without an agent, so an
 // earlier confirmation still counts. The replies are in the order of the members' ids.
-func (s *Server) withoutReceipt(node string, b *fsm.Block, replies []*reply) string {
+func (s *Shared) withoutReceipt(node string, b *fsm.Block, replies []*reply) string {
 	r := replyOf(replies, node)
 	if r == nil {
 		return whyNoMember
@@ -146,7 +146,7 @@ func (s *Server) withoutReceipt(node string, b *fsm.Block, replies []*reply) str
 
 // notInForce returns why the blocks on a running VM are possibly not in force on its node, "" if there is no sign of that. It only uses
 // what this node knows already.
-func (s *Server) notInForce(vm *fsm.VM, r *fsm.Restriction, members []*reply) string {
+func (s *Shared) notInForce(vm *fsm.VM, r *fsm.Restriction, members []*reply) string {
 	if len(r.Effects) == 0 || vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating {
 		return ""
 	}
@@ -160,7 +160,7 @@ func (s *Server) notInForce(vm *fsm.VM, r *fsm.Restriction, members []*reply) st
 
 // changedAway returns whyChanged if somebody has given the VM another owner or other addresses since its node's agent was last heard: then
 // the node possibly does not treat the VM as the state says, even though no block has changed. Otherwise it returns "".
-func (s *Server) changedAway(vm *fsm.VM, members []*reply) string {
+func (s *Shared) changedAway(vm *fsm.VM, members []*reply) string {
 	m := replyOf(members, vm.Node)
 	if h := s.memory.of(vm.Node); m == nil || m.live() || h.at.IsZero() || vm.Revision <= h.enforced {
 		return ""

@@ -19,7 +19,7 @@ type lateLifts struct {
 
 // notLifted returns why the node of a running VM may still enforce blocks on it that are over, "" if there is no sign of that. It only uses
 // what this node knows already.
-func (s *Server) notLifted(v *fsm.View, vm *fsm.VM, members []*reply) string {
+func (s *Shared) notLifted(v *fsm.View, vm *fsm.VM, members []*reply) string {
 	if vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating {
 		return ""
 	}
@@ -43,7 +43,7 @@ func (s *Server) notLifted(v *fsm.View, vm *fsm.VM, members []*reply) string {
 
 // stoppedByLifted returns the VMs for which a node may still enforce a block that is over, each with the reason. It looks only at the nodes
 // in away, which are not alive.
-func (s *Server) stoppedByLifted(v *fsm.View, away []string, replies []*reply) map[string]string {
+func (s *Shared) stoppedByLifted(v *fsm.View, away []string, replies []*reply) map[string]string {
 	vms := map[string]string{}
 	for b := range v.Blocks("") {
 		if !b.State.Over() || !begun(b) {

@@ -28,7 +28,7 @@ type redirectOutput struct {
 	SetCookie []http.Cookie `header:"Set-Cookie"`
 }
 
-func (s *Server) beginOIDC(ctx context.Context, _ *struct{}) (*redirectOutput, error) {
+func (s *accessResource) beginOIDC(ctx context.Context, _ *struct{}) (*redirectOutput, error) {
 	if s.opts.OIDC == nil {
 		return nil, Refuse(wire.CodeNotFound, "no identity provider is configured on this node")
 	}
@@ -44,10 +44,8 @@ func (s *Server) beginOIDC(ctx context.Context, _ *struct{}) (*redirectOutput, e
 	return &redirectOutput{Status: http.StatusSeeOther, Location: to, SetCookie: []http.Cookie{c}}, nil
 }
 
-func (s *Server) addFinishOIDC(api huma.API, op huma.Operation) {
-	op.SkipValidateParams = true // providers add parameters of their own, which clients must ignore (RFC 6749, 4.1.2)
-	do((*Server).finishOIDC)(s, api, op)
-}
+// allowOtherParameters is for the callback: providers add parameters of their own, which clients must ignore (RFC 6749, 4.1.2).
+func allowOtherParameters(_ huma.Registry, op *huma.Operation) { op.SkipValidateParams = true }
 
 type finishOIDCInput struct {
 	Cookie string `cookie:"__Host-palisade-oidc" maxLength:"512"`
@@ -57,7 +55,7 @@ type finishOIDCInput struct {
 }
 
 // finishOIDC starts a session for the user whose identity the provider confirms.
-func (s *Server) finishOIDC(ctx context.Context, in *finishOIDCInput) (*redirectOutput, error) {
+func (s *accessResource) finishOIDC(ctx context.Context, in *finishOIDCInput) (*redirectOutput, error) {
 	if s.opts.OIDC == nil {
 		return nil, Refuse(wire.CodeNotFound, "no identity provider is configured on this node")
 	}
@@ -74,7 +72,7 @@ func (s *Server) finishOIDC(ctx context.Context, in *finishOIDCInput) (*redirect
 	user := fsm.ForeignUser + who.User
 	if who.Scope == "" {
 		s.refusals.note(user, callerOf(ctx).from)
-		s.metrics.logins.WithLabelValues("refused").Inc()
+		s.logins.WithLabelValues("refused").Inc()
 		return nil, Refuse(wire.CodeLoginRefused, "the identity provider knows you, but none of your groups has a scope here")
 	}
 	_, session, err := s.startSession(ctx, fsm.CreateSession{User: user, Scope: Scope(who.Scope)})
@@ -85,25 +83,25 @@ func (s *Server) finishOIDC(ctx context.Context, in *finishOIDCInput) (*redirect
 }
 
 // limitOIDC limits how often the clients of one source network make this node call the provider.
-func (s *Server) limitOIDC(ctx context.Context) error {
+func (s *accessResource) limitOIDC(ctx context.Context) error {
 	wait := s.limiter.Try(map[string]login.Limit{"oidc " + login.Source(callerOf(ctx).from): oidcLimit()})
 	if wait <= 0 {
 		return nil
 	}
-	s.metrics.logins.WithLabelValues("limited").Inc()
+	s.logins.WithLabelValues("limited").Inc()
 	return tooManyLogins(wait)
 }
 
 // oidcProblem returns the answer for a failed login. It only says whether this node is busy, the login was refused, or the provider can't
 // be asked; the details are in the log.
-func (s *Server) oidcProblem(ctx context.Context, err error) error {
+func (s *accessResource) oidcProblem(ctx context.Context, err error) error {
 	switch {
 	case errors.Is(err, login.ErrBusy):
-		s.metrics.logins.WithLabelValues("busy").Inc()
+		s.logins.WithLabelValues("busy").Inc()
 		return tooBusy()
 	case errors.Is(err, login.ErrRefused):
 		s.refusals.note("", callerOf(ctx).from)
-		s.metrics.logins.WithLabelValues("refused").Inc()
+		s.logins.WithLabelValues("refused").Inc()
 		s.log.Info("a login by the identity provider was refused", "from", callerOf(ctx).from, "error", err)
 		return Refuse(wire.CodeLoginRefused, "the login by the identity provider was refused; begin again at /v1/login/oidc")
 	}

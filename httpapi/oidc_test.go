@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -141,7 +142,7 @@ func (p *provider) signed(head, body []byte) string {
 }
 
 // newOIDCServer returns a server whose users log in by the provider.
-func newOIDCServer(t *testing.T, f *fleet, p *provider, change ...func(*login.OIDCOptions)) *Server {
+func newOIDCServer(t *testing.T, f *apitest.Fleet, p *provider, change ...func(*login.OIDCOptions)) *Server {
 	roots := x509.NewCertPool()
 	roots.AddCert(p.Certificate())
 	o := login.OIDCOptions{

@@ -122,3 +122,25 @@ type Backend interface {
 	// Sighting returns the newest hint of where a VM is.
 	Sighting(vm string) (fsm.Sighting, bool)
 }
+
+// Backups makes backups. Its methods are safe for concurrent use.
+type Backups interface {
+	// Backup prepares a backup of the present state, encrypted for the recipients. The returned function writes it as a stream. The error is
+	// an *fsm.Error: of the field "recipient", or with CodeConflict if this node can't make backups.
+	Backup(recipients []string) (write func(io.Writer) error, err error)
+}
+
+// noBackups is for a node that makes no backups.
+type noBackups struct{}
+
+// Backup implements Backups.
+func (noBackups) Backup([]string) (func(io.Writer) error, error) {
+	return nil, &fsm.Error{Code: fsm.CodeConflict, Detail: "this node makes no backups"}
+}
+
+// Rotations replaces the keys of the fleet. Both methods block until the rotation has begun. They return a refusal as an *fsm.Error, and
+// fsm.ErrUnavailable without a leader.
+type Rotations interface {
+	RotateCA(ctx context.Context, actor, from string) error
+	RotateGossipKey(ctx context.Context, actor, from string) error
+}

@@ -49,7 +49,7 @@ type overviewInput struct {
 }
 
 // overview counts the VMs of each node, because the UI draws nodes instead of a hundred thousand VMs.
-func (s *Server) overview(ctx context.Context, in *overviewInput) (*stateOutput[wire.Overview], error) {
+func (s *vmsResource) overview(ctx context.Context, in *overviewInput) (*stateOutput[wire.Overview], error) {
 	v, h, err := s.view(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -19,8 +18,9 @@ func (p *preview) Error() string { return "this was a dry run" }
 // GetStatus implements huma.StatusError.
 func (p *preview) GetStatus() int { return http.StatusOK }
 
-// preview returns what an op would do, by trying it on the state of this node.
-func (s *Server) preview(ctx context.Context, op fsm.Op, force bool, fields func() sent) error {
+// tryOp returns what an op would do, by trying it on the state of this node.
+func (s *blocksResource) tryOp(ctx context.Context, op fsm.Op, force bool, places sent) error {
+	fields := func() sent { return places }
 	v := s.opts.Backend.View()
 	c := s.command(ctx, "", op)
 	c.Time = s.now()
@@ -52,7 +52,7 @@ func (s *Server) preview(ctx context.Context, op fsm.Op, force bool, fields func
 
 // outcome returns the answer that a separate request with this op would get, but with a short warning. members has one empty reply for
 // each member, as the method silence returns them, because no member is asked.
-func (s *Server) outcome(
+func (s *blocksResource) outcome(
 	ctx context.Context, v *fsm.View, op fsm.Op, res fsm.Result, fields func() sent, members []*reply,
 ) wire.Outcome {
 	if res.Err != nil {
@@ -150,33 +150,12 @@ func subject(op fsm.Op) string {
 }
 
 // impactOf returns what a target includes, nil if the target can't be resolved. The given block is not listed as an overlap.
-func (s *Server) impactOf(v *fsm.View, t fsm.Target, block string) *wire.Impact {
+func (s *blocksResource) impactOf(v *fsm.View, t fsm.Target, block string) *wire.Impact {
 	i, refused := v.Impact(t)
 	if refused != nil {
 		return nil
 	}
 	out := wireImpact(v, &i, block)
 	out.Services = s.servicesOf(t.Account)
-	return out
-}
-
-func wireImpact(v *fsm.View, i *fsm.Impact, block string) *wire.Impact {
-	out := &wire.Impact{
-		VMs: append([]string{}, i.VMs...), CountVMs: i.CountVMs, Nodes: append([]string{}, i.Nodes...), Addresses: i.Addresses,
-		Guards:   each(i.Guards, func(g fsm.GuardedPrefix) wire.Guarded { return wire.Guarded{Prefix: prefixText(g.Prefix), Why: g.Why} }),
-		Overlaps: []wire.Block{},
-	}
-	for _, id := range out.VMs {
-		name := id
-		if vm, known := v.VM(id); known {
-			name = cmp.Or(vm.Name, id)
-		}
-		out.Names = append(out.Names, name)
-	}
-	for _, b := range i.Overlaps {
-		if b.ID != block {
-			out.Overlaps = append(out.Overlaps, wireBlock(v, b))
-		}
-	}
 	return out
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text"
 )
 
 const maxEcho = 256 // bytes of a wrong value that are sent back
@@ -123,9 +124,6 @@ func (f sent) isWrittenVM(field string) bool {
 	return strings.HasSuffix(location, ".vm") && (lifts || strings.HasPrefix(location, "body."))
 }
 
-// just returns f. It is for callers of propose that have the fields already.
-func (f sent) just() sent { return f }
-
 func at(location string, value any) wire.FieldError {
 	return wire.FieldError{Location: location, Value: value}
 }
@@ -171,7 +169,7 @@ func readable(detail string) string {
 
 // outcomeProblem returns the problem for an error of Propose or ReadIndex, in some cases with headers. given reports that the caller sent
 // the key, so there may have been an earlier attempt with it.
-func (s *Server) outcomeProblem(err error, key string, given bool) error {
+func (s *Shared) outcomeProblem(err error, key string, given bool) error {
 	switch {
 	case errors.Is(err, fsm.ErrUnavailable):
 		p := Refuse(wire.CodeNoQuorum, "%s; nothing was changed and reads still answer", err)
@@ -231,7 +229,7 @@ func writeProblem(w http.ResponseWriter, p *wire.Problem) {
 
 // rewriteErrors is a huma transformer that converts huma's own errors (decoding and validation) into problems with a code, without
 // repeating whole bodies.
-func (s *Server) rewriteErrors(ctx huma.Context, _ string, v any) (any, error) {
+func (s *Shared) rewriteErrors(ctx huma.Context, _ string, v any) (any, error) {
 	m, ok := v.(*huma.ErrorModel)
 	if !ok {
 		return v, nil
@@ -261,8 +259,8 @@ func (s *Server) rewriteErrors(ctx huma.Context, _ string, v any) (any, error) {
 func invalidProblem(op *huma.Operation, errs []*huma.ErrorDetail) *wire.Problem {
 	const limit = 20
 	p := Refuse(wire.CodeInvalid, "the request is not valid")
-	rt, _ := op.Metadata[routeKey].(route)
-	secret := rt.secret
+	rt, _ := op.Metadata[routeKey].(Route)
+	secret := rt.o.Secret
 	var text []string
 	for _, e := range errs[:min(len(errs), limit)] {
 		f := wire.FieldError{Location: e.Location, Message: e.Message, Value: e.Value}
@@ -330,4 +328,33 @@ func knownQuery(op *huma.Operation) string {
 		return "none"
 	}
 	return strings.Join(names, ", ")
+}
+
+// writeError writes a problem and its headers without huma.
+func writeError(w http.ResponseWriter, err error) {
+	if he, ok := errors.AsType[huma.HeadersError](err); ok {
+		for name, values := range he.GetHeaders() {
+			w.Header()[name] = values
+		}
+	}
+	writeProblem(w, problemIn(err))
+}
+
+// readFault returns the problem for a body that could not be read to its end.
+func readFault(err error) *wire.Problem {
+	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
+		return Refuse(wire.CodeTooLarge, "the body has more than the %d bytes allowed; send it in parts", tooLarge.Limit)
+	}
+	if kind := (*text.KindError)(nil); errors.As(err, &kind) {
+		return Refuse(wire.CodeMediaType, "the body is not JSON lines: %s", kind)
+	}
+	return Refuse(wire.CodeRequestTimeout, "the body did not arrive whole within %s", bulkReadTimeout)
+}
+
+// problemIn returns the problem in an error of commit.
+func problemIn(err error) *wire.Problem {
+	if p, ok := errors.AsType[*wire.Problem](err); ok {
+		return p
+	}
+	return Refuse(wire.CodeInternal, "the write failed")
 }

@@ -230,10 +230,10 @@ func TestEveryCodeHasAKind(t *testing.T) {
 	if p := Refusal(&fsm.Error{Code: "from_the_future", Detail: "x"}, nil); p.Status != 422 {
 		t.Errorf("an unknown refusal answers %d", p.Status)
 	}
-	for _, rt := range routes() {
-		for _, c := range rt.codes {
+	for _, rt := range routes(t) {
+		for _, c := range rt.Codes {
 			if status, _ := kindOf(c); status == 0 {
-				t.Errorf("%s: code %s has no kind", rt.op.Path, c)
+				t.Errorf("%s: code %s has no kind", rt.Path, c)
 			}
 		}
 	}

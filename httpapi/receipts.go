@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"errors"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -37,7 +38,7 @@ func (r *reply) live() bool {
 
 // ask asks one member once, or all if node is empty. It returns the replies in the order of the ids, after AskTimeout at the latest. If
 // node is not a member, there are no replies.
-func (s *Server) ask(ctx context.Context, q fsm.Query, node string) []*reply {
+func (s *Shared) ask(ctx context.Context, q fsm.Query, node string) []*reply {
 	members := s.opts.Backend.Members()
 	if node != "" {
 		members = s.member(node)
@@ -46,14 +47,14 @@ func (s *Server) ask(ctx context.Context, q fsm.Query, node string) []*reply {
 }
 
 // member returns the member with this id as a list, which is empty if there is none.
-func (s *Server) member(id string) []fsm.Member {
+func (s *Shared) member(id string) []fsm.Member {
 	return slices.DeleteFunc(slices.Clone(s.opts.Backend.Members()), func(m fsm.Member) bool { return m.ID != id })
 }
 
 // gather asks members in parallel. It returns when each live member has answered, or after limit. Members that gossip considers dead, or
 // that refuse the connection, are asked but not waited for. If enough is not nil, members are asked again after an error or an answer that
 // it does not accept. There is one reply for each member, in the order of their ids.
-func (s *Server) gather(ctx context.Context, members []fsm.Member, q fsm.Query, limit time.Duration,
+func (s *Shared) gather(ctx context.Context, members []fsm.Member, q fsm.Query, limit time.Duration,
 	enough func(*fsm.Report) bool) []*reply {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -65,7 +66,7 @@ func (s *Server) gather(ctx context.Context, members []fsm.Member, q fsm.Query, 
 	}
 	for _, m := range members {
 		replies[m.ID] = &reply{member: m}
-		s.asks.Go(func() { s.askOne(ctx, m, q, enough, got) })
+		s.background.Go(func() { s.askOne(ctx, m, q, enough, got) })
 	}
 	recheck := time.NewTicker(recheckAlive)
 	defer recheck.Stop()
@@ -112,7 +113,7 @@ func (s *Server) gather(ctx context.Context, members []fsm.Member, q fsm.Query, 
 func byMember(a, b *reply) int { return strings.Compare(a.member.ID, b.member.ID) }
 
 // askOne asks a member until its answer is enough, and sends one reply to got. It ends soon after ctx.
-func (s *Server) askOne(ctx context.Context, m fsm.Member, q fsm.Query, enough func(*fsm.Report) bool, got chan<- reply) {
+func (s *Shared) askOne(ctx context.Context, m fsm.Member, q fsm.Query, enough func(*fsm.Report) bool, got chan<- reply) {
 	r := reply{member: m}
 	for {
 		rep, err := s.opts.Backend.Ask(ctx, m.ID, q)
@@ -193,7 +194,7 @@ func changedAt(b *fsm.Block) time.Time {
 //     start.
 //
 // The time of the change is by the fleet's clock, the others are by this node's clock.
-func (s *Server) since(b *fsm.Block, m *fsm.Member, live bool) time.Time {
+func (s *Shared) since(b *fsm.Block, m *fsm.Member, live bool) time.Time {
 	t := changedAt(b)
 	changed := t
 	switch h := s.memory.of(m.ID); {
@@ -209,7 +210,7 @@ func (s *Server) since(b *fsm.Block, m *fsm.Member, live bool) time.Time {
 }
 
 // receipts adds to out where the block is in force, where not, and what it dropped. It reports whether every live member confirmed it.
-func (s *Server) receipts(out *wire.Block, b *fsm.Block, replies []*reply) (all bool) {
+func (s *Shared) receipts(out *wire.Block, b *fsm.Block, replies []*reply) (all bool) {
 	out.Counters = &wire.Counters{}
 	out.Receipts = []wire.Receipt{}
 	out.Unconfirmed = []wire.Unconfirmed{}
@@ -236,70 +237,22 @@ func (s *Server) receipts(out *wire.Block, b *fsm.Block, replies []*reply) (all 
 
 // unasked does the same as receipts without asking any member, for answers that do not wait. They show the block as unconfirmed
 // everywhere.
-func (s *Server) unasked(out *wire.Block, b *fsm.Block) { s.receipts(out, b, s.silence()) }
+func (s *Shared) unasked(out *wire.Block, b *fsm.Block) { s.receipts(out, b, s.silence()) }
 
 // silence returns an empty reply for each member, without asking any.
-func (s *Server) silence() []*reply {
+func (s *Shared) silence() []*reply {
 	replies := each(s.opts.Backend.Members(), func(m fsm.Member) *reply { return &reply{member: m, unasked: true} })
 	slices.SortFunc(replies, byMember)
 	return replies
 }
 
-type blockReceiptsInput struct {
-	ReadInput
-	ID   string `path:"id" maxLength:"64" example:"b17"`
-	Wait string `query:"wait" maxLength:"32" example:"5s" doc:"Answer as soon as every live node has confirmed the block, but after this time at the latest (100ms to 60s); without it, answer now"`
-}
-
-type blockReceiptsOutput struct {
-	ReadHeaders
-	ETag string `header:"ETag" doc:"Revision of the block"`
-	Body wire.Receipts
-}
-
-// withContent returns the block with the log index at which its effect last changed. A block on a list also changes its effect when the
-// content of the list changes.
-func withContent(v *fsm.View, b *fsm.Block) *fsm.Block {
-	l, _, ok := v.List(b.Target.List)
-	if !ok || b.State.Over() || l.Revision <= b.Index {
-		return b
-	}
-	out := *b
-	out.Index = l.Revision
-	return &out
-}
-
-// blockReceipts returns where the present state of a block is in force, for a list with its present content.
-func (s *Server) blockReceipts(ctx context.Context, in *blockReceiptsInput) (*blockReceiptsOutput, error) {
-	var wait time.Duration
-	if in.Wait != "" {
-		var err error
-		if wait, err = parseWait("query.wait", in.Wait); err != nil {
-			return nil, err
+// lowestEnforced returns the lowest log index in the kernels of the members that have ever answered.
+func (s *Shared) lowestEnforced(members iter.Seq[string]) (index uint64) {
+	first := true
+	for id := range members {
+		if h := s.memory.of(id); !h.at.IsZero() && (first || h.enforced < index) {
+			index, first = h.enforced, false
 		}
 	}
-	v, h, err := s.knownView(ctx, in.ReadInput)
-	if err != nil {
-		return nil, err
-	}
-	b, err := readBlock(ctx, v, in.ID)
-	if err != nil {
-		return nil, err
-	}
-	b = withContent(v, b)
-	var replies []*reply
-	if wait == 0 {
-		replies = s.askBlocks(ctx, []string{b.ID})
-	} else {
-		replies = s.confirmed(ctx, b.Index, []*fsm.Block{b}, wait)
-	}
-	shown := wireBlock(v, b)
-	out := &blockReceiptsOutput{ReadHeaders: h, ETag: ETag(b.Revision)}
-	out.Body = wire.Receipts{Index: b.Index, Complete: s.receipts(&shown, b, replies)}
-	out.Body.Receipts, out.Body.Unconfirmed, out.Body.NotCutOff = shown.Receipts, shown.Unconfirmed, shown.NotCutOff
-	out.Body.StillBlocked = s.stillBlocked(ctx, b, nil, replies)
-	out.Body.Restriction = s.leftBy(ctx, b, nil, out.Body.StillBlocked)
-	out.Body.Complete = out.Body.Complete && !held(out.Body.StillBlocked)
-	out.Body.EnforcedIndex = s.lowestEnforced(slices.Values(each(replies, func(r *reply) string { return r.member.ID })))
-	return out, nil
+	return index
 }

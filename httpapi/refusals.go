@@ -77,7 +77,7 @@ func (r *refusals) putBack(op fsm.RefusedLogins) {
 }
 
 // tellRefusals records refused logins in the audit until ctx ends.
-func (s *Server) tellRefusals(ctx context.Context) {
+func (s *accessResource) tellRefusals(ctx context.Context) {
 	defer func() { // a clean shutdown records what is left
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
@@ -114,7 +114,7 @@ func (s *Server) tellRefusals(ctx context.Context) {
 }
 
 // tell writes one record.
-func (s *Server) tell(ctx context.Context) {
+func (s *accessResource) tell(ctx context.Context) {
 	op := s.refusals.take()
 	if op.Total == 0 {
 		return

@@ -83,7 +83,7 @@ type ChangeInput struct {
 
 // Change returns how long to wait for receipts, and the revision that the object must have, 0 for any.
 func (in *ChangeInput) Change() (wait time.Duration, revision uint64, err error) {
-	if wait, err = in.wait(); err != nil {
+	if wait, err = waitOf(in.WaitInput); err != nil {
 		return 0, 0, err
 	}
 	revision, err = in.Revision()
@@ -98,7 +98,7 @@ type WriteHeaders struct {
 }
 
 // view returns the state for an answer, and the headers with its age.
-func (s *Server) view(ctx context.Context, in ReadInput) (*fsm.View, ReadHeaders, error) {
+func (s *Shared) view(ctx context.Context, in ReadInput) (*fsm.View, ReadHeaders, error) {
 	b := s.opts.Backend
 	if in.Consistency == "strong" {
 		v, err := s.strongView(ctx)
@@ -114,7 +114,7 @@ func (s *Server) view(ctx context.Context, in ReadInput) (*fsm.View, ReadHeaders
 }
 
 // knownView is view for answers about VMs and blocks. A node without any state must not answer that there are none.
-func (s *Server) knownView(ctx context.Context, in ReadInput) (*fsm.View, ReadHeaders, error) {
+func (s *Shared) knownView(ctx context.Context, in ReadInput) (*fsm.View, ReadHeaders, error) {
 	v, h, err := s.view(ctx, in)
 	if err == nil {
 		err = stateMissing(v)
@@ -132,7 +132,7 @@ func stateMissing(v *fsm.View) error {
 }
 
 // strongView returns a view with every write that was answered before the call.
-func (s *Server) strongView(ctx context.Context) (*fsm.View, error) {
+func (s *Shared) strongView(ctx context.Context) (*fsm.View, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.opts.ProposeTimeout)
 	defer cancel()
 	index, err := s.opts.Backend.ReadIndex(ctx)
@@ -155,16 +155,15 @@ func (s *Server) strongView(ctx context.Context) (*fsm.View, error) {
 }
 
 // age returns how old this node's state can be, in milliseconds; -1 if that is not known.
-func (s *Server) age(st fsm.Status) int64 {
+func (s *Shared) age(st fsm.Status) int64 {
 	if st.LastContact.IsZero() {
 		return -1
 	}
 	return max(0, s.now().Sub(st.LastContact).Milliseconds())
 }
 
-// propose commits an op for the caller, or with DryRun only tries it. An error is the wire.Problem to answer with, or a *preview. fields
-// returns the fields of the request; it is only called after a refusal.
-func (s *Server) propose(ctx context.Context, in WriteInput, op fsm.Op, fields func() sent) (fsm.Result, error) {
+// propose commits an op for the caller, or with DryRun only tries it. An error is the wire.Problem to answer with, or a *preview.
+func (s *Shared) propose(ctx context.Context, in WriteInput, op fsm.Op, fields sent) (fsm.Result, error) {
 	if err := permit(callerOf(ctx), op, s.finder(ctx)); err != nil {
 		return fsm.Result{}, err
 	}
@@ -172,7 +171,7 @@ func (s *Server) propose(ctx context.Context, in WriteInput, op fsm.Op, fields f
 		return fsm.Result{}, s.preview(ctx, op, in.force, fields)
 	}
 	if _, adds := op.(fsm.AddBlock); (adds || canWiden(op)) && !(Fleet{s}).Answered(ctx, in.Key) {
-		if p := s.newMistakeCheck(ctx, s.opts.Backend.View()).refusal(op, in.force, fields); p != nil {
+		if p := s.newMistakeCheck(ctx, s.opts.Backend.View()).refusal(op, in.force, func() sent { return fields }); p != nil {
 			return fsm.Result{}, p
 		}
 	}
@@ -181,7 +180,7 @@ func (s *Server) propose(ctx context.Context, in WriteInput, op fsm.Op, fields f
 		return fsm.Result{}, err
 	}
 	if res.Err != nil {
-		places := fields()
+		places := fields
 		places["key"] = at("header.Idempotency-Key", in.Key)
 		p := Refusal(res.Err, places)
 		p.Facts = factsOf(s.opts.Backend.View(), op, res.Err)
@@ -204,14 +203,14 @@ func answeredBefore(res fsm.Result, p *wire.Problem) error {
 }
 
 // remove answers a write that deletes an object. op gets the revision that the object must have, 0 for any.
-func (s *Server) remove(ctx context.Context, in WriteInput, match MatchInput, fields sent,
+func (s *Shared) remove(ctx context.Context, in WriteInput, match MatchInput, fields sent,
 	op func(revision uint64) fsm.Op) (*deletedOutput, error) {
 	rev, err := match.Revision()
 	if err != nil {
 		return nil, err
 	}
 	fields["if_revision"] = at("header.If-Match", match.IfMatch)
-	res, err := s.propose(ctx, in, op(rev), fields.just)
+	res, err := s.propose(ctx, in, op(rev), fields)
 	if err != nil {
 		return nil, err
 	}
@@ -220,13 +219,13 @@ func (s *Server) remove(ctx context.Context, in WriteInput, match MatchInput, fi
 
 // command returns an op as a command of the caller. It names VMs as View.CommandVM says: by id where Apply would not find the VM by its
 // name.
-func (s *Server) command(ctx context.Context, key string, op fsm.Op) fsm.Command {
+func (s *Shared) command(ctx context.Context, key string, op fsm.Op) fsm.Command {
 	c := callerOf(ctx)
 	return fsm.Command{Actor: c.actor, From: c.from, Key: key, Op: withVMs(op, s.opts.Backend.View().CommandVM)}
 }
 
 // commit proposes an op and returns its result, which may be a refusal. An error is the wire.Problem to answer with.
-func (s *Server) commit(ctx context.Context, key string, op fsm.Op) (fsm.Result, error) {
+func (s *Shared) commit(ctx context.Context, key string, op fsm.Op) (fsm.Result, error) {
 	if p := checkKey(key); p != nil {
 		return fsm.Result{}, p
 	}
@@ -247,7 +246,7 @@ func (s *Server) commit(ctx context.Context, key string, op fsm.Op) (fsm.Result,
 }
 
 // send proposes an op. The error is that of the backend.
-func (s *Server) send(ctx context.Context, key string, op fsm.Op) (fsm.Result, error) {
+func (s *Shared) send(ctx context.Context, key string, op fsm.Op) (fsm.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.opts.ProposeTimeout)
 	defer cancel()
 	c := s.command(ctx, key, op)
@@ -295,8 +294,8 @@ func (in MatchInput) Revision() (uint64, error) {
 	return 0, RefuseField("header.If-Match", in.IfMatch, `not an ETag of this API; send the ETag of a read, for example "17" with its quotes`)
 }
 
-// wait returns how long to wait for receipts, 0 for not at all.
-func (in WaitInput) wait() (time.Duration, error) {
+// waitOf returns how long to wait for receipts, 0 for not at all.
+func waitOf(in WaitInput) (time.Duration, error) {
 	if in.Wait == "" {
 		return 0, nil
 	}

@@ -29,7 +29,7 @@ func mayProtect(c *caller, before, after time.Time, may func(Scope) bool) *wire.
 
 // mayPostpone is mayProtect for an account. There, billing may choose a time that is not further ahead than the settings allow, unless
 // somebody else has set a later one.
-func (s *Server) mayPostpone(c *caller, before, after time.Time) *wire.Problem {
+func (s *Shared) mayPostpone(c *caller, before, after time.Time) *wire.Problem {
 	settings := s.opts.Backend.View().Settings()
 	limit := s.now().Add(settings.BillingPostpones())
 	p := mayProtect(c, before, after, func(granted Scope) bool {

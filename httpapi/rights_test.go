@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // tokenWith makes a token with a scope.
-func tokenWith(f *fleet, scope Scope) string {
+func tokenWith(f *apitest.Fleet, scope Scope) string {
 	text := string(scope) + "-secret-0123456789"
 	f.Apply(fsm.CreateToken{Name: string(scope), Scope: scope, Hash: sha256.Sum256([]byte(text))})
 	return text

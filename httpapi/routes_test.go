@@ -7,13 +7,28 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
+type route struct {
+	Operation
+	stream bool
+}
+
+// routes returns all routes of a server without features.
+func routes(t *testing.T) (all []route) {
+	t.Helper()
+	for _, rt := range newServer(t, newFleet(t)).shared.routes {
+		o, stream := operationOf(rt)
+		all = append(all, route{o, stream})
+	}
+	return all
+}
+
 // sample returns a valid request for a route.
 func sample(rt route) request {
 	path := strings.NewReplacer("{prefix}", "198.51.100.0/24", "{vm}", "vm-2", "{name}", "feed", "/v1/vms/{id}", "/v1/vms/vm-1",
 		"/v1/vms/{id}/", "/v1/vms/vm-1/", "/v1/nodes/{id}/", "/v1/nodes/n2/", "/v1/nodes/{id}", "/v1/nodes/n1",
-		"/v1/accounts/{id}", "/v1/accounts/alice", "{id}", "b1").Replace(rt.op.Path)
-	q := request{method: rt.op.Method, path: path}
-	switch rt.op.OperationID {
+		"/v1/accounts/{id}", "/v1/accounts/alice", "{id}", "b1").Replace(rt.Path)
+	q := request{method: rt.Method, path: path}
+	switch rt.ID {
 	case "libvirt-hook":
 		q.body = `{"guest":"web","operation":"migrate","xml":"<domain/>"}`
 	case "retire-node":

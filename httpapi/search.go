@@ -20,7 +20,7 @@ type searchInput struct {
 
 // search returns the VMs, accounts, addresses and other objects that a text may refer to, for the search box of the UI and for the target
 // of a block.
-func (s *Server) search(ctx context.Context, in *searchInput) (*stateOutput[wire.Found], error) {
+func (s *vmsResource) search(ctx context.Context, in *searchInput) (*stateOutput[wire.Found], error) {
 	_, h, err := s.knownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -56,14 +56,14 @@ func (s *Server) search(ctx context.Context, in *searchInput) (*stateOutput[wire
 }
 
 // findBlocks returns the block with this id, or else the open blocks that match the text, newest first.
-func (s *Server) findBlocks(ctx context.Context, v *fsm.View, text string, limit int) []wire.Block {
+func (s *vmsResource) findBlocks(ctx context.Context, v *fsm.View, text string, limit int) []wire.Block {
 	if b, ok := v.Block(text); ok {
 		if !billed(ctx, b) {
 			return []wire.Block{}
 		}
 		return []wire.Block{wireBlock(v, b)}
 	}
-	search := s.newBlockSearch(ctx, text)
+	search := s.index.forBlocks(ctx, text)
 	var found []*fsm.Block
 	for b := range v.Blocks("") {
 		if !b.State.Over() && billed(ctx, b) && search.finds(v, b) {
@@ -76,7 +76,7 @@ func (s *Server) findBlocks(ctx context.Context, v *fsm.View, text string, limit
 
 // bestVMs sorts exact matches first, then VMs whose name or id begins with the text. VMs that are gone come last, because another one may
 // have the name now.
-func (s *Server) bestVMs(ctx context.Context, v *fsm.View, found []*fsm.VM, text string, limit int) []wire.VM {
+func (s *vmsResource) bestVMs(ctx context.Context, v *fsm.View, found []*fsm.VM, text string, limit int) []wire.VM {
 	prefix := searchPrefix(text)
 	rank := func(vm *fsm.VM) int {
 		id, name := strings.ToLower(vm.ID), strings.ToLower(vm.Name)

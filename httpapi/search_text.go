@@ -23,7 +23,7 @@ type searchTextInput struct {
 
 // searchText returns the VMs, accounts and addresses that a text names, so that a person can paste a mail or a column
 // of a table instead of typing each of them.
-func (s *Server) searchText(ctx context.Context, in *searchTextInput) (*stateOutput[wire.Named], error) {
+func (s *vmsResource) searchText(ctx context.Context, in *searchTextInput) (*stateOutput[wire.Named], error) {
 	v, h, err := s.knownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func (s *Server) searchText(ctx context.Context, in *searchTextInput) (*stateOut
 
 // naming looks up what the mentions in a text refer to.
 type naming struct {
-	s       *Server
+	s       *vmsResource
 	v       *fsm.View
 	scope   Scope
 	members []*reply // see silence
@@ -138,7 +138,7 @@ func (n *naming) address(m mention) {
 
 // word finds the account and the VMs with exactly this id or name. If there are several, a person must choose.
 func (n *naming) word(m mention) {
-	meanings := (&syncNames{view: n.v, ids: true, names: true}).meanings(m.text)
+	meanings := vmsCalled(n.v, m.text, true, true)
 	_, isAccount := n.v.Account(m.text)
 	isAccount = isAccount || len(n.s.servicesOf(m.text)) > 0
 	for range n.v.VMsOf(m.text) {
@@ -156,8 +156,7 @@ func (n *naming) word(m mention) {
 			Text: m.text, Target: wire.Target{Account: m.text}, VMs: a.VMs, Blocked: len(a.Blocks) > 0, Sure: sure && len(meanings) == 0,
 		})
 	}
-	for _, t := range meanings {
-		vm, _ := n.v.VM(t.VM)
+	for _, vm := range meanings {
 		n.addVM(m, vm, sure && len(meanings) == 1 && !isAccount)
 	}
 	if len(meanings) == 0 && !isAccount && m.entry {

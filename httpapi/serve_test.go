@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -32,7 +33,7 @@ type served struct {
 	client *http.Client
 }
 
-func serve(t *testing.T, f *fleet, change ...func(*Options)) *served {
+func serve(t *testing.T, f *apitest.Fleet, change ...func(*Options)) *served {
 	t.Helper()
 	out := &served{Server: newServer(t, f, change...), socket: filepath.Join(t.TempDir(), "sock")}
 	tcp, err := net.Listen("tcp", "127.0.0.1:0")
@@ -367,7 +368,7 @@ func TestShutdown(t *testing.T) {
 	}()
 	<-entered
 	go func() {
-		<-s.closing
+		<-s.shared.closing
 		close(release)
 	}()
 	s.stop()
@@ -377,7 +378,7 @@ func TestShutdown(t *testing.T) {
 	if err := stream.drain(); err != nil {
 		t.Errorf("the stream ended with %v", err)
 	}
-	if n := s.streams.Load(); n != 0 {
+	if n := s.shared.streams.Load(); n != 0 {
 		t.Errorf("%d streams are left", n)
 	}
 }

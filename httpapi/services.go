@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -37,7 +38,7 @@ func (f Fleet) Services() []*Services { return f.s.opts.Services }
 // ServicesOf returns the services of an account, ordered by kind and name.
 func (f Fleet) ServicesOf(account string) []wire.AccountService { return f.s.servicesOf(account) }
 
-func (s *Server) servicesOf(account string) []wire.AccountService {
+func (s *Shared) servicesOf(account string) []wire.AccountService {
 	if account == "" {
 		return nil
 	}
@@ -45,7 +46,7 @@ func (s *Server) servicesOf(account string) []wire.AccountService {
 }
 
 // services is servicesOf, but returns all services for the account "".
-func (s *Server) services(account string) (all []wire.AccountService) {
+func (s *Shared) services(account string) (all []wire.AccountService) {
 	for _, kind := range s.opts.Services {
 		all = append(all, kind.Of(account)...)
 	}
@@ -56,9 +57,12 @@ func (s *Server) services(account string) (all []wire.AccountService) {
 }
 
 // findServices returns the services that have a text in their name, account or host names.
-func (s *Server) findServices(text string) []wire.AccountService {
+func (s *Shared) findServices(text string) []wire.AccountService {
 	return slices.DeleteFunc(s.services(""), func(found wire.AccountService) bool {
 		return !slices.ContainsFunc(append([]string{found.Name, found.Account}, found.Hosts...),
 			func(name string) bool { return containsFold(name, text) })
 	})
 }
+
+// containsFold reports whether s has the text, which must be in lower case, regardless of the case of s.
+func containsFold(s, text string) bool { return strings.Contains(strings.ToLower(s), text) }

@@ -15,7 +15,7 @@ type settingsOutput struct {
 	Body wire.Settings
 }
 
-func (s *Server) getSettings(ctx context.Context, in *ReadInput) (*settingsOutput, error) {
+func (s *fleetResource) getSettings(ctx context.Context, in *ReadInput) (*settingsOutput, error) {
 	v, h, err := s.view(ctx, *in)
 	if err != nil {
 		return nil, err
@@ -30,7 +30,7 @@ type putSettingsInput struct {
 	Body wire.SettingsRequest
 }
 
-func (s *Server) putSettings(ctx context.Context, in *putSettingsInput) (*objectOutput[wire.Settings], error) {
+func (s *fleetResource) putSettings(ctx context.Context, in *putSettingsInput) (*objectOutput[wire.Settings], error) {
 	rev, err := in.Revision()
 	if err != nil {
 		return nil, err
@@ -81,34 +81,11 @@ func (s *Server) putSettings(ctx context.Context, in *putSettingsInput) (*object
 		"session_idle":        at("body.session_idle", in.Body.SessionIdle),
 		"session_lifetime":    at("body.session_lifetime", in.Body.SessionLifetime),
 		"if_revision":         at("header.If-Match", in.IfMatch),
-	}.just)
+	})
 	if err != nil {
 		return nil, err
 	}
 	return &objectOutput[wire.Settings]{Wrote(res, res.Settings.Revision), wireSettings(res.Settings)}, nil
-}
-
-func onOff(on bool) string {
-	if on {
-		return string(fsm.SourceOn)
-	}
-	return string(fsm.SourceOff)
-}
-
-func wireSettings(s *fsm.Settings) wire.Settings {
-	idle, lifetime := s.SessionTimes()
-	return wire.Settings{
-		SettingsRequest: wire.SettingsRequest{
-			MaxVMs: s.MaxVMs, MaxAddresses: s.MaxAddresses,
-			Redirect: wire.RedirectPage{Title: s.RedirectTitle, Text: s.RedirectText, Link: s.RedirectLink},
-			Voters:   s.WantedVoters(), ReplaceVoterAfter: s.VoterPatience().String(), SourceGuard: onOff(s.SourceGuard),
-			ForgetVMsAfter: s.KeepsGoneVMs().String(),
-			MinListShare:   s.ListShare(),
-			BillingGrace:   s.BillingPostpones().String(),
-			SessionIdle:    idle.String(), SessionLifetime: lifetime.String(), AdminCodes: onOff(s.AdminCodes),
-		},
-		Revision: s.Revision,
-	}
 }
 
 // changedSpan returns the value that a duration setting has after a request. The value stays the same if the request leaves it out. The

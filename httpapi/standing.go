@@ -28,7 +28,7 @@ type fleetStatus struct {
 }
 
 // of returns the status of all members. It waits for their answers, at most AskTimeout.
-func (p *fleetStatus) of(ctx context.Context, s *Server) []wire.NodeStanding {
+func (p *fleetStatus) of(ctx context.Context, s *eventsResource) []wire.NodeStanding {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if every := max(standingLook, time.Duration(len(p.nodes))*standingEach); !p.at.IsZero() && time.Since(p.at) < every {
@@ -50,7 +50,7 @@ func (p *fleetStatus) of(ctx context.Context, s *Server) []wire.NodeStanding {
 
 // teller sends the status of the fleet to one stream.
 type teller struct {
-	s      *Server
+	s      *eventsResource
 	scope  Scope     // of the caller
 	next   time.Time // time of the next check
 	sentAt time.Time
@@ -111,7 +111,7 @@ func (t *teller) changed(nodes []wire.NodeStanding) (changed []wire.NodeStanding
 }
 
 // standing returns the status of this node, without the other members.
-func (s *Server) standing() wire.Standing {
+func (s *eventsResource) standing() wire.Standing {
 	st := s.opts.Backend.Status()
 	age := s.age(st)
 	v := s.opts.Backend.View()

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"cmp"
 	"context"
-	"iter"
 	"maps"
 	"net/http"
 	"slices"
@@ -15,7 +14,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-func (s *Server) status(ctx context.Context, in *ReadInput) (*stateOutput[wire.Status], error) {
+func (s *fleetResource) status(ctx context.Context, in *ReadInput) (*stateOutput[wire.Status], error) {
 	if !readsAll(callerOf(ctx).scope) {
 		return s.billedStatus(ctx, in)
 	}
@@ -58,7 +57,7 @@ func (s *Server) status(ctx context.Context, in *ReadInput) (*stateOutput[wire.S
 }
 
 // billedStatus returns what a billing system needs to know before it writes: whether there is a quorum, and how old the state is.
-func (s *Server) billedStatus(ctx context.Context, in *ReadInput) (*stateOutput[wire.Status], error) {
+func (s *fleetResource) billedStatus(ctx context.Context, in *ReadInput) (*stateOutput[wire.Status], error) {
 	v, h, err := s.view(ctx, *in)
 	if err != nil {
 		return nil, err
@@ -112,24 +111,13 @@ func silent(r *reply) wire.NodeProblem {
 	return p
 }
 
-// lowestEnforced returns the lowest log index in the kernels of the members that have ever answered.
-func (s *Server) lowestEnforced(members iter.Seq[string]) (index uint64) {
-	first := true
-	for id := range members {
-		if h := s.memory.of(id); !h.at.IsZero() && (first || h.enforced < index) {
-			index, first = h.enforced, false
-		}
-	}
-	return index
-}
-
 type healthzOutput struct {
 	Body struct {
 		Status string `json:"status" example:"ok"`
 	}
 }
 
-func (s *Server) healthz(context.Context, *struct{}) (*healthzOutput, error) {
+func (s *fleetResource) healthz(context.Context, *struct{}) (*healthzOutput, error) {
 	var out healthzOutput
 	out.Body.Status = "ok"
 	return &out, nil
@@ -143,7 +131,7 @@ type readyzOutput struct {
 
 // readyz checks that this node has contact with a quorum, has the current state, enforces it in its own kernel, and can read which VMs it
 // runs. Lists do not count: while one loads, which takes seconds on all nodes at once, the nodes are still usable.
-func (s *Server) readyz(ctx context.Context, _ *struct{}) (*readyzOutput, error) {
+func (s *fleetResource) readyz(ctx context.Context, _ *struct{}) (*readyzOutput, error) {
 	b := s.opts.Backend
 	st := b.Status()
 	var reasons []wire.FieldError

@@ -11,7 +11,8 @@ import (
 // stillBlocked returns the running VMs that a block was on and that are still cut off: by other blocks, or by the VM's own node,
 // which may not know yet that the block is over. It is the reverse of notCutOff. lifting has blocks that the state still has as active
 // although they are about to be lifted. replies may be nil if no member was asked.
-func (s *Server) stillBlocked(ctx context.Context, b *fsm.Block, lifting []*fsm.Block, replies []*reply) (list []wire.StillBlocked) {
+func (s *blocksResource) stillBlocked(ctx context.Context, b *fsm.Block, lifting []*fsm.Block,
+	replies []*reply) (list []wire.StillBlocked) {
 	if !b.State.Over() {
 		return nil
 	}
@@ -61,4 +62,16 @@ func cuttingOff(r fsm.Restriction) []fsm.Effect {
 // held reports whether the node of a VM may still enforce a block that is over.
 func held(list []wire.StillBlocked) bool {
 	return slices.ContainsFunc(list, func(vm wire.StillBlocked) bool { return vm.Why != "" })
+}
+
+// leftBy returns what is left on the target of a block that is over, nil for other blocks. still is the result of stillBlocked.
+func (s *blocksResource) leftBy(ctx context.Context, b *fsm.Block, lifted []*fsm.Block, still []wire.StillBlocked) *wire.Restriction {
+	if !b.State.Over() {
+		return nil
+	}
+	r := s.restrictionOf(&question{s.opts.Backend.View(), b.Target, callerOf(ctx).scope, s.silence(), lifted})
+	if i := slices.IndexFunc(still, func(vm wire.StillBlocked) bool { return vm.Why != "" }); r != nil && i >= 0 {
+		r.Verdict, r.Node, r.NotLifted, r.WhyCode = wire.VerdictUncertain, still[i].Node, still[i].Why, still[i].WhyCode
+	}
+	return r
 }

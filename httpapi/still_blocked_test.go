@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // liftLab returns a fleet with two VMs of one account on n3.
-func liftLab(t *testing.T) (*fleet, *Server) {
+func liftLab(t *testing.T) (*apitest.Fleet, *Server) {
 	t.Helper()
 	f := newFleet(t, "n2", "n3")
 	f.Apply(fsm.Batch{Ops: append(onNode("web", "n3", "52:54:00:00:00:01", "acct-1", "203.0.113.7"),

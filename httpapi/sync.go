@@ -54,19 +54,20 @@ type syncOutput struct {
 	Body wire.SyncResult
 }
 
-func (s *Server) addSync(api huma.API, op huma.Operation) {
-	op.Description = syncDescription + "\n\n" + op.Description
-	op.MaxBodyBytes = maxSyncBytes + 1
-	huma.Register(api, op, s.sync)
-	// This comes after Register, because huma would otherwise read the body itself. The list may be empty.
-	api.OpenAPI().Paths[op.Path].Put.RequestBody = &huma.RequestBody{
-		Content: map[string]*huma.MediaType{"text/plain": {Schema: &huma.Schema{Type: "string", Format: "binary"}}},
+func (s *blocksResource) syncRoute() Route {
+	body := func(huma.Registry) *huma.RequestBody { // the list may be empty
+		return &huma.RequestBody{Content: map[string]*huma.MediaType{"text/plain": {Schema: &huma.Schema{Type: "string", Format: "binary"}}}}
 	}
+	return handle(Operation{Method: http.MethodPut, Path: "/v1/sync/{reason}", ID: "sync-blocks", Scope: ScopeOperator,
+		Summary:     "Block exactly what a list names, for one reason",
+		Codes:       []wire.Code{wire.CodeTooMany},
+		Description: syncDescription, MaxBody: maxSyncBytes},
+		s.sync, billingInPart, readsItself(body))
 }
 
 // sync adds, changes and lifts blocks, so that the sync's open blocks for a reason are on exactly the targets that the lines name.
-func (s *Server) sync(ctx context.Context, in *syncInput) (*syncOutput, error) {
-	wait, err := in.wait()
+func (s *blocksResource) sync(ctx context.Context, in *syncInput) (*syncOutput, error) {
+	wait, err := waitOf(in.WaitInput)
 	if err != nil {
 		return nil, err
 	}

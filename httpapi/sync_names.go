@@ -21,7 +21,7 @@ type syncNames struct {
 	numbered map[string]string
 }
 
-func (s *Server) newSyncNames(v *fsm.View, in *syncInput) *syncNames {
+func (s *blocksResource) newSyncNames(v *fsm.View, in *syncInput) *syncNames {
 	anything := in.Names == "" && in.By == ""
 	vms := anything || in.Names == "vm" && in.By == ""
 	return &syncNames{
@@ -40,7 +40,7 @@ func (n *syncNames) meanings(line string) (all []fsm.Target) {
 			all = append(all, t)
 		}
 	}
-	for _, vm := range n.called(line) {
+	for _, vm := range vmsCalled(n.view, line, n.ids, n.names) {
 		add(fsm.Target{VM: vm.ID})
 	}
 	if n.accounts && n.isAccount(line) {
@@ -71,26 +71,6 @@ func (n *syncNames) prefix(line string) netip.Prefix {
 	}
 	p, _ := ParsePrefix("", line)
 	return p
-}
-
-// called returns the VMs with an id or a name. A name means the VMs that exist now, see fsm.View.ResolveVM.
-func (n *syncNames) called(line string) (vms []*fsm.VM) {
-	if n.names {
-		vms = slices.Collect(n.view.VMsNamed(line))
-		for _, absent := range [][]fsm.VMState{{fsm.VMGone}, {fsm.VMDeclared, fsm.VMLost}} {
-			isAbsent := func(vm *fsm.VM) bool { return slices.Contains(absent, vm.State) }
-			if slices.ContainsFunc(vms, func(vm *fsm.VM) bool { return !isAbsent(vm) }) {
-				vms = slices.DeleteFunc(vms, isAbsent)
-			}
-		}
-	}
-	// The id of a VM that was only declared can stand for the VM with that name, also in the command that adds the block.
-	if vm, known := n.view.VM(line); known && n.ids {
-		if resolved, _ := n.view.ResolveVM("", line); resolved == vm {
-			vms = append(vms, vm)
-		}
-	}
-	return vms
 }
 
 // isAccount reports whether the fleet knows an account: it owns VMs or services, something is set for it, or it is blocked.

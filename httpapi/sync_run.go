@@ -25,7 +25,7 @@ var errOvertaken = errors.New("the state has changed since the plan")
 
 // syncRun is one request to PUT /v1/sync/{reason}.
 type syncRun struct {
-	s    *Server
+	s    *blocksResource
 	ctx  context.Context
 	in   *syncInput
 	body string

@@ -13,13 +13,14 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // syncing sends lists for the reason unpaid as the actor token:staff, and reads the answers.
 type syncing struct {
 	*testing.T
-	f *fleet
+	f *apitest.Fleet
 	s *Server
 }
 

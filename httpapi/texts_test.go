@@ -72,8 +72,8 @@ func TestHostileTexts(t *testing.T) {
 			t.Errorf("%s %s %.100q: a control character comes back: %.300q", q.method, q.path, q.body, body)
 		}
 	}
-	for _, rt := range routes() {
-		if strings.HasPrefix(rt.op.OperationID, "logout") || rt.op.Path == "/v1/events" {
+	for _, rt := range routes(t) {
+		if strings.HasPrefix(rt.ID, "logout") || rt.Path == "/v1/events" {
 			continue
 		}
 		for _, evil := range hostileTexts {
@@ -95,7 +95,7 @@ func TestHostileTexts(t *testing.T) {
 					try(inner)
 				})
 			}
-			if front, rest, ok := strings.Cut(rt.op.Path, "{"); ok {
+			if front, rest, ok := strings.Cut(rt.Path, "{"); ok {
 				inner := q
 				inner.path = front + url.PathEscape(evil) + rest[strings.LastIndex(rest, "}")+1:]
 				try(inner)

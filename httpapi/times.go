@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // timeFields are the names of all fields of the API that are times. encoding/json leaves out zeros at the end of a time, so that 10:00:01Z
@@ -72,4 +74,13 @@ type filled struct {
 func (f filled) Write(doc []byte) (int, error) {
 	_, err := f.Writer.Write(f.times.fill(doc))
 	return len(doc), err
+}
+
+func latestTime() time.Time { return time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC) }
+
+func checkTime(location string, t time.Time) *wire.Problem {
+	if !t.IsZero() && (t.Year() < 1970 || t.After(latestTime())) {
+		return RefuseField(location, t.Format(time.RFC3339), "want a time from 1970 to 2099")
+	}
+	return nil
 }

@@ -42,7 +42,7 @@ func (u *tokenUses) due(t *fsm.Token, from string, now time.Time) bool {
 }
 
 // useToken refuses a token that may not be used from the caller's address. Otherwise it records the use.
-func (s *Server) useToken(r *http.Request, t *fsm.Token) (caller, *wire.Problem) {
+func (s *Shared) useToken(r *http.Request, t *fsm.Token) (caller, *wire.Problem) {
 	c := caller{actor: "token:" + t.Name, scope: t.Scope, from: hostOf(r.RemoteAddr), token: t}
 	if len(t.Sources) > 0 {
 		if a, err := netip.ParseAddr(c.from); err != nil || !within(t.Sources, a) {
@@ -64,13 +64,13 @@ func (s *Server) useToken(r *http.Request, t *fsm.Token) (caller, *wire.Problem)
 }
 
 // note commits a command in the background. If that fails, a later use tries again.
-func (s *Server) note(ctx context.Context, c fsm.Command) {
+func (s *Shared) note(ctx context.Context, c fsm.Command) {
 	select {
 	case <-s.closing:
 		return
 	default:
 	}
-	s.asks.Go(func() {
+	s.background.Go(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.opts.ProposeTimeout)
 		defer cancel()
 		if _, err := s.opts.Backend.Propose(ctx, c); err != nil {

@@ -55,13 +55,13 @@ func TestBoundTokens(t *testing.T) {
 		}
 	}
 	counted := 0
-	for of, n := range s.denials.counts {
+	for of, n := range s.shared.denials.counts {
 		if of.actor == "token:ci" && of.from == "198.51.100.1" {
 			counted += n
 		}
 	}
 	if counted != 3 {
-		t.Errorf("%d refusals from there are counted: %+v", counted, s.denials.counts)
+		t.Errorf("%d refusals from there are counted: %+v", counted, s.shared.denials.counts)
 	}
 }
 

@@ -20,7 +20,7 @@ func NewToken() (text string, hash [sha256.Size]byte) {
 	return text, sha256.Sum256([]byte(text))
 }
 
-func (s *Server) listTokens(ctx context.Context, in *listInput) (*stateOutput[wire.Page[wire.Token]], error) {
+func (s *accessResource) listTokens(ctx context.Context, in *listInput) (*stateOutput[wire.Page[wire.Token]], error) {
 	v, h, err := s.view(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -33,7 +33,7 @@ func (s *Server) listTokens(ctx context.Context, in *listInput) (*stateOutput[wi
 // createTokenInput has no Idempotency-Key, because the secret is not stored, so the first answer could not be repeated.
 type createTokenInput struct{ Body wire.TokenRequest }
 
-func (s *Server) createToken(ctx context.Context, in *createTokenInput) (*objectOutput[wire.NewToken], error) {
+func (s *accessResource) createToken(ctx context.Context, in *createTokenInput) (*objectOutput[wire.NewToken], error) {
 	if p := checkTime("body.expires_at", in.Body.ExpiresAt); p != nil {
 		return nil, p
 	}
@@ -50,7 +50,7 @@ func (s *Server) createToken(ctx context.Context, in *createTokenInput) (*object
 	res, err := s.propose(ctx, WriteInput{}, op, sent{
 		"name": at("body.name", in.Body.Name), "scope": at("body.scope", in.Body.Scope), "expires_at": at("body.expires_at", nil),
 		"sources": at("body.from", nil),
-	}.just)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ type deleteTokenInput struct {
 	Name string `path:"name" maxLength:"64" example:"billing"`
 }
 
-func (s *Server) deleteToken(ctx context.Context, in *deleteTokenInput) (*deletedOutput, error) {
+func (s *accessResource) deleteToken(ctx context.Context, in *deleteTokenInput) (*deletedOutput, error) {
 	return s.remove(ctx, in.WriteInput, in.MatchInput, sent{"name": at("path.name", in.Name)}, func(rev uint64) fsm.Op {
 		return fsm.DeleteToken{Name: in.Name, IfRevision: rev}
 	})

@@ -26,7 +26,7 @@ type TriesLeft struct {
 }
 
 // CountTries answers AskTries.
-func (s *Server) CountTries(_ context.Context, t Tries) *TriesLeft {
+func (s *accessResource) CountTries(_ context.Context, t Tries) *TriesLeft {
 	if t.Return {
 		s.limiter.Return(t.Limits)
 		return &TriesLeft{}
@@ -37,7 +37,7 @@ func (s *Server) CountTries(_ context.Context, t Tries) *TriesLeft {
 // try counts a login try against all limits. If one of them is used up, it records that and returns the problem. user is nil if no user
 // has the name. The leader counts for all nodes, but this node also counts for itself, because there may be no leader. Nobody can log in
 // then, but the answer to a try still tells whether the password was right.
-func (s *Server) try(ctx context.Context, limits map[string]login.Limit, user *fsm.User) error {
+func (s *accessResource) try(ctx context.Context, limits map[string]login.Limit, user *fsm.User) error {
 	hashed := hashKeys(limits)
 	wait := s.limiter.Try(hashed)
 	if wait <= 0 {
@@ -50,12 +50,12 @@ func (s *Server) try(ctx context.Context, limits map[string]login.Limit, user *f
 		return nil
 	}
 	s.refusals.note(refusedName(user), callerOf(ctx).from)
-	s.metrics.logins.WithLabelValues("limited").Inc()
+	s.logins.WithLabelValues("limited").Inc()
 	return tooManyLogins(wait)
 }
 
 // untry gives back the tries of a login that succeeded, or whose password was not checked.
-func (s *Server) untry(ctx context.Context, limits map[string]login.Limit) {
+func (s *accessResource) untry(ctx context.Context, limits map[string]login.Limit) {
 	if len(limits) == 0 {
 		return
 	}
@@ -65,12 +65,12 @@ func (s *Server) untry(ctx context.Context, limits map[string]login.Limit) {
 }
 
 // askLeader returns nil if this node leads, or if the leader has no answer.
-func (s *Server) askLeader(ctx context.Context, t Tries) *TriesLeft {
+func (s *accessResource) askLeader(ctx context.Context, t Tries) *TriesLeft {
 	st := s.opts.Backend.Status()
 	if st.Leader == "" || st.Leader == st.Node {
 		return nil
 	}
-	left, err := AskOne(ctx, Fleet{s}, AskTries, t, st.Leader)
+	left, err := AskOne(ctx, s.Fleet(), AskTries, t, st.Leader)
 	if err != nil {
 		s.log.Debug("the leader did not count a login", "error", err)
 	}

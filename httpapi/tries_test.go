@@ -13,12 +13,12 @@ import (
 
 // nodeOf is the node with this id in a fleet whose leader is n1, or that has no leader.
 type nodeOf struct {
-	*fleet
+	*apitest.Fleet
 	id string
 }
 
 func (n nodeOf) Status() fsm.Status {
-	st := n.fleet.Status()
+	st := n.Fleet.Status()
 	st.Node = n.id
 	return st
 }

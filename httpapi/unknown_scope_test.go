@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"strings"
@@ -22,22 +21,26 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 	f.Apply(fsm.PutGuard{VM: "vm-2", Note: "canary"})
 	f.Apply(fsm.DescribeList{Name: "feed", Note: new("canary")})
 	s := newServer(t, f)
+	index := newVMIndex(f)
+	blockRoutes, vmRoutes := newBlocksResource(s.shared, index), newVmsResource(s.shared, index)
 	const scope Scope = "partner"
 	c := &caller{actor: "token:partner", scope: scope}
-	ctx := context.WithValue(t.Context(), callerKey{}, c)
+	ctx := withCaller(t.Context(), c)
 
 	for name, answer := range map[string]func() (any, error){
 		"list-blocks": func() (any, error) {
-			return s.listBlocks(ctx, &listBlocksInput{PageInput: PageInput{Limit: 9}, State: "all"})
+			return blockRoutes.listBlocks(ctx, &listBlocksInput{PageInput: PageInput{Limit: 9}, State: "all"})
 		},
-		"get-block": func() (any, error) { return s.getBlock(ctx, &getBlockInput{ID: "b2"}) },
+		"get-block": func() (any, error) { return blockRoutes.getBlock(ctx, &getBlockInput{ID: "b2"}) },
 		"list-vms": func() (any, error) {
-			return s.listVMs(ctx, &listVMsInput{PageInput: PageInput{Limit: 9}, Sort: "id", Order: "asc"})
+			return vmRoutes.listVMs(ctx, &listVMsInput{PageInput: PageInput{Limit: 9}, Sort: "id", Order: "asc"})
 		},
-		"get-vm":      func() (any, error) { return s.getVM(ctx, &getVMInput{ID: "vm-1"}) },
-		"search":      func() (any, error) { return s.search(ctx, &searchInput{Query: "canary", Limit: 9}) },
-		"status":      func() (any, error) { return s.status(ctx, &ReadInput{}) },
-		"list-guards": func() (any, error) { return s.listGuards(ctx, &listGuardsInput{PageInput: PageInput{Limit: 9}}) },
+		"get-vm": func() (any, error) { return vmRoutes.getVM(ctx, &getVMInput{ID: "vm-1"}) },
+		"search": func() (any, error) { return vmRoutes.search(ctx, &searchInput{Query: "canary", Limit: 9}) },
+		"status": func() (any, error) { return newFleetResource(s.shared).status(ctx, &ReadInput{}) },
+		"list-guards": func() (any, error) {
+			return blockRoutes.listGuards(ctx, &listGuardsInput{PageInput: PageInput{Limit: 9}})
+		},
 	} {
 		out, err := answer()
 		if err != nil {
@@ -59,11 +62,11 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 	for _, op := range []fsm.Op{fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: fsm.ReasonUnpaid}, fsm.LiftBlock{ID: "b2"},
 		fsm.PutAccount{ID: "ann", KeepNote: true}} {
 		var p *wire.Problem
-		if err := permit(c, op, s.finder(ctx)); !errors.As(err, &p) || p.Code != wire.CodeForbidden {
+		if err := permit(c, op, s.shared.finder(ctx)); !errors.As(err, &p) || p.Code != wire.CodeForbidden {
 			t.Errorf("%T is allowed: %v", op, err)
 		}
 	}
-	if !newVMSearch("52:54:00", scope).plain || s.newBlockSearch(ctx, "canary").notes {
+	if !newVMSearch("52:54:00", scope).plain || index.forBlocks(ctx, "canary").notes {
 		t.Error("hardware addresses or notes can be searched")
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-func (s *Server) listUsers(ctx context.Context, in *listInput) (*stateOutput[wire.Page[wire.User]], error) {
+func (s *accessResource) listUsers(ctx context.Context, in *listInput) (*stateOutput[wire.Page[wire.User]], error) {
 	v, h, err := s.view(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -24,7 +24,7 @@ type getUserInput struct {
 	Name string `path:"name" maxLength:"64" example:"ann"`
 }
 
-func (s *Server) getUser(ctx context.Context, in *getUserInput) (*revisionOutput[wire.User], error) {
+func (s *accessResource) getUser(ctx context.Context, in *getUserInput) (*revisionOutput[wire.User], error) {
 	v, h, err := s.view(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -44,13 +44,13 @@ type putUserInput struct {
 	Body wire.UserRequest
 }
 
-func (s *Server) putUser(ctx context.Context, in *putUserInput) (*objectOutput[wire.User], error) {
+func (s *accessResource) putUser(ctx context.Context, in *putUserInput) (*objectOutput[wire.User], error) {
 	rev, err := in.Revision()
 	if err != nil {
 		return nil, err
 	}
 	_, exists := s.opts.Backend.View().User(in.Name)
-	if err := (Fleet{s}).MayCreate(ctx, in.CreateInput, "", exists, "a user "+in.Name); err != nil {
+	if err := s.Fleet().MayCreate(ctx, in.CreateInput, "", exists, "a user "+in.Name); err != nil {
 		return nil, err
 	}
 	op := fsm.PutUser{Name: in.Name, Scope: Scope(in.Body.Scope), IfRevision: rev, ChangePassword: in.Body.ChangePassword}
@@ -62,7 +62,7 @@ func (s *Server) putUser(ctx context.Context, in *putUserInput) (*objectOutput[w
 	res, err := s.propose(ctx, WriteInput{}, op, sent{
 		"name": at("path.name", in.Name), "scope": at("body.scope", in.Body.Scope), "password": at("body.password", nil),
 		"if_revision": at("header.If-Match", in.IfMatch),
-	}.just)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ type deleteUserInput struct {
 	Tokens bool   `query:"tokens" doc:"true: also delete the API tokens and join tokens that the user made, as GET shows them"`
 }
 
-func (s *Server) deleteUser(ctx context.Context, in *deleteUserInput) (*deletedOutput, error) {
+func (s *accessResource) deleteUser(ctx context.Context, in *deleteUserInput) (*deletedOutput, error) {
 	rev, err := in.Revision()
 	if err != nil {
 		return nil, err
@@ -86,7 +86,7 @@ func (s *Server) deleteUser(ctx context.Context, in *deleteUserInput) (*deletedO
 		op = deleteWith(fsm.DeleteUser{Name: in.Name, IfRevision: rev}, s.credentialsOf(s.opts.Backend.View()).madeBy(in.Name))
 	}
 	places := sent{"name": at("path.name", in.Name), "if_revision": at("header.If-Match", in.IfMatch)}
-	res, err := s.propose(ctx, in.WriteInput, op, places.just)
+	res, err := s.propose(ctx, in.WriteInput, op, places)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ type credentials struct{ tokens, joinTokens []string }
 type credentialsByActor map[string]credentials
 
 // credentialsOf reads all valid credentials of the fleet.
-func (s *Server) credentialsOf(v *fsm.View) credentialsByActor {
+func (s *accessResource) credentialsOf(v *fsm.View) credentialsByActor {
 	now, all := s.clock(), credentialsByActor{}
 	for t := range v.Tokens("") {
 		if !t.Expired(now) {

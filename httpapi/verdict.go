@@ -22,7 +22,7 @@ type question struct {
 }
 
 // restrictionOf answers a question, and is the only source of that answer. It returns nil for a list, a network or an unknown VM.
-func (s *Server) restrictionOf(q *question) *wire.Restriction {
+func (s *Shared) restrictionOf(q *question) *wire.Restriction {
 	r, vms, ok := q.view.RestrictionOf(q.target, q.lifted)
 	if !ok {
 		return nil
@@ -31,7 +31,7 @@ func (s *Server) restrictionOf(q *question) *wire.Restriction {
 }
 
 // verdict completes what the state says of some VMs with what is known of their nodes.
-func (s *Server) verdict(q *question, r fsm.Restriction, vms []*fsm.VM) wire.Restriction {
+func (s *Shared) verdict(q *question, r fsm.Restriction, vms []*fsm.VM) wire.Restriction {
 	readable := fsm.Restriction{Level: r.Level}
 	for _, e := range r.Effects {
 		if mayRead(q.scope, e.Block) {
@@ -76,7 +76,7 @@ func (s *Server) verdict(q *question, r fsm.Restriction, vms []*fsm.VM) wire.Res
 }
 
 // addDoubt says why the packets of a VM may not be as its restriction r says. Nobody can say that a VM is online while its node is away.
-func (s *Server) addDoubt(q *question, out *wire.Restriction, vm *fsm.VM, r *fsm.Restriction) {
+func (s *Shared) addDoubt(q *question, out *wire.Restriction, vm *fsm.VM, r *fsm.Restriction) {
 	out.NotInForce = s.notInForce(vm, r, q.members)
 	if r.Level != fsm.CutOff {
 		out.NotLifted = s.notLifted(q.view, vm, q.members)
@@ -98,58 +98,7 @@ func sameBlock(b *fsm.Block) func(*fsm.Block) bool {
 	return func(other *fsm.Block) bool { return other != nil && other.ID == b.ID }
 }
 
-// leftBy returns what is left on the target of a block that is over, nil for other blocks. still is the result of stillBlocked.
-func (s *Server) leftBy(ctx context.Context, b *fsm.Block, lifted []*fsm.Block, still []wire.StillBlocked) *wire.Restriction {
-	if !b.State.Over() {
-		return nil
-	}
-	r := s.restrictionOf(&question{s.opts.Backend.View(), b.Target, callerOf(ctx).scope, s.silence(), lifted})
-	if i := slices.IndexFunc(still, func(vm wire.StillBlocked) bool { return vm.Why != "" }); r != nil && i >= 0 {
-		r.Verdict, r.Node, r.NotLifted, r.WhyCode = wire.VerdictUncertain, still[i].Node, still[i].Why, still[i].WhyCode
-	}
-	return r
-}
-
 // Restriction says whether a VM, an account or an address is cut off. It returns nil for other targets, and for a VM that is not known.
 func (f Fleet) Restriction(ctx context.Context, t fsm.Target) *wire.Restriction {
 	return f.s.restrictionOf(&question{view: f.View(), target: t, scope: callerOf(ctx).scope, members: f.s.silence()})
-}
-
-type restrictionInput struct {
-	ReadInput
-	VM      string `query:"vm" maxLength:"255" doc:"Id of a VM, or a name that only one has"`
-	Address string `query:"address" maxLength:"64" doc:"A single address"`
-	Account string `query:"account" maxLength:"255"`
-}
-
-func (s *Server) getRestriction(ctx context.Context, in *restrictionInput) (*stateOutput[wire.Restriction], error) {
-	v, h, err := s.knownView(ctx, in.ReadInput)
-	if err != nil {
-		return nil, err
-	}
-	t := fsm.Target{Account: in.Account}
-	given := len(slices.DeleteFunc([]string{in.VM, in.Address, in.Account}, func(text string) bool { return text == "" }))
-	switch {
-	case given != 1:
-		return nil, RefuseField("query", nil, "want one of vm, address and account")
-	case in.VM != "":
-		vm, refused := v.ResolveVM("vm", in.VM)
-		if refused != nil {
-			return nil, Refusal(refused, sent{"vm": at("query.vm", in.VM)})
-		}
-		t.VM = vm.ID
-	case in.Address != "":
-		if p := (Fleet{s}).Needs(ctx, ScopeViewer, "address"); p != nil {
-			return nil, p
-		}
-		if t.Prefix, _ = ParsePrefix("address", in.Address); !t.Prefix.IsSingleIP() {
-			return nil, RefuseField("query.address", in.Address, "is not a single address, such as 192.0.2.7")
-		}
-	default:
-		if _, err := s.getAccount(ctx, &getAccountInput{ID: in.Account}); err != nil { // a typing error is not online
-			return nil, err
-		}
-	}
-	r := s.restrictionOf(&question{view: v, target: t, scope: callerOf(ctx).scope, members: s.silence()})
-	return &stateOutput[wire.Restriction]{h, *r}, nil
 }

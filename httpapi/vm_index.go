@@ -29,6 +29,9 @@ type vmIndex struct {
 	old     int // bytes of text in outdated records
 }
 
+// newVMIndex returns an empty index of the VMs in a node's state.
+func newVMIndex(b Backend) *vmIndex { return &vmIndex{feed: b.Watch, now: b.View} }
+
 type span struct{ start, end int }
 
 // written says where a record begins in the buffer, and which slot its VM has. The record may be outdated.

@@ -7,11 +7,12 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // reinstall makes a fleet in which guest4 was deleted and made anew: the VM vm104 is gone, vm404 has its name.
-func reinstall(t *testing.T, before func(s *Server)) (*fleet, *Server) {
+func reinstall(t *testing.T, before func(s *Server)) (*apitest.Fleet, *Server) {
 	t.Helper()
 	f := newFleet(t)
 	s := newServer(t, f)

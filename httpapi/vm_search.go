@@ -67,6 +67,3 @@ func (s *vmSearch) plainly(vm *fsm.VM) bool {
 func named(vm *fsm.VM, text string) bool {
 	return containsFold(vm.ID, text) || containsFold(vm.Name, text) || containsFold(vm.Owner, text)
 }
-
-// containsFold reports whether s has the text, which must be in lower case, regardless of the case of s.
-func containsFold(s, text string) bool { return strings.Contains(strings.ToLower(s), text) }

@@ -89,35 +89,8 @@ func TestVMsInEveryOrderAndOnPages(t *testing.T) {
 	}
 }
 
-func TestTheIndexFollowsTheState(t *testing.T) {
-	f := newFleet(t)
-	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
-	f.RunVM("vm-2", "db", "n1", "192.0.2.8")
-	s := newServer(t, f)
-	expect := func(text, want string) {
-		t.Helper()
-		if got := vmIDs(listed(t, s, "search="+text).Page); got != want {
-			t.Errorf("%q: %q, want %q", text, got, want)
-		}
-	}
-	expect("web", "vm-1")
-	for i := range 20 { // so that old records are thrown away
-		f.Apply(fsm.DeclareVM{ID: "vm-1", Name: fmt.Sprintf("name-%d", i), Owner: "alice"})
-		expect(fmt.Sprintf("name-%d", i), "vm-1")
-		expect("web", "")
-	}
-	expect("name-1", "vm-1")
-	expect("name-3", "")
-	f.Apply(fsm.DeclareVM{ID: "vm-3", Name: "web"})
-	expect("web", "vm-3")
-	expect("db", "vm-2")
-	if size := len(s.index.text); size > 1000 {
-		t.Errorf("the index of three VMs takes %d bytes", size)
-	}
-}
-
 // bigFleet is 100,000 VMs of 2,000 owners on 100 nodes, and 3,000 active blocks.
-func bigFleet(t testing.TB) *fleet {
+func bigFleet(t testing.TB) *apitest.Fleet {
 	f := newFleet(t)
 	var ops fsm.Batch
 	apply := func() { f.Apply(ops); ops.Ops = nil }

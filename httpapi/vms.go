@@ -25,7 +25,7 @@ type listVMsInput struct {
 	Order   string `query:"order" enum:"asc,desc" default:"asc"`
 }
 
-func (s *Server) listVMs(ctx context.Context, in *listVMsInput) (*stateOutput[wire.CountedPage[wire.VM]], error) {
+func (s *vmsResource) listVMs(ctx context.Context, in *listVMsInput) (*stateOutput[wire.CountedPage[wire.VM]], error) {
 	v, h, err := s.knownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ type getVMInput struct {
 	ID string `path:"id" maxLength:"255" doc:"VM id, or a name that only one VM has"`
 }
 
-func (s *Server) getVM(ctx context.Context, in *getVMInput) (*revisionOutput[wire.VMDetail], error) {
+func (s *vmsResource) getVM(ctx context.Context, in *getVMInput) (*revisionOutput[wire.VMDetail], error) {
 	v, h, err := s.knownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func (s *Server) getVM(ctx context.Context, in *getVMInput) (*revisionOutput[wir
 }
 
 // wireVMDetail converts a VM with its blocks, as far as the caller may read them, and its history.
-func (s *Server) wireVMDetail(ctx context.Context, v *fsm.View, vm *fsm.VM) wire.VMDetail {
+func (s *vmsResource) wireVMDetail(ctx context.Context, v *fsm.View, vm *fsm.VM) wire.VMDetail {
 	const limit = 50
 	out := wire.VMDetail{
 		VM:    s.wireVM(v, vm, callerOf(ctx).scope, s.silence()),
@@ -153,7 +153,7 @@ type putVMInput struct {
 	Body wire.VMRequest
 }
 
-func (s *Server) putVM(ctx context.Context, in *putVMInput) (*objectOutput[wire.VM], error) {
+func (s *vmsResource) putVM(ctx context.Context, in *putVMInput) (*objectOutput[wire.VM], error) {
 	rev, err := in.Revision()
 	if err != nil {
 		return nil, err
@@ -188,7 +188,7 @@ func (s *Server) putVM(ctx context.Context, in *putVMInput) (*objectOutput[wire.
 	if p := mayDeclare(callerOf(ctx), s.opts.Backend.View(), s.opts.Past, &op, s.clock()); p != nil {
 		return nil, p
 	}
-	res, err := s.propose(ctx, in.With(in.ForceInput), op, fields.just)
+	res, err := s.propose(ctx, in.With(in.ForceInput), op, fields)
 	if err != nil {
 		return nil, err
 	}
@@ -197,7 +197,7 @@ func (s *Server) putVM(ctx context.Context, in *putVMInput) (*objectOutput[wire.
 
 // declared returns the id of the VM that a declaration is for: the existing one with this id or name, or else a new one with this id. If a
 // new VM got the name of an existing one as its id, blocks that are meant for the existing VM would apply to the new one.
-func (s *Server) declared(ref string) (id string, p *wire.Problem) {
+func (s *vmsResource) declared(ref string) (id string, p *wire.Problem) {
 	vm, refused := s.opts.Backend.View().ResolveVM("id", ref)
 	switch {
 	case refused == nil && vm.State != fsm.VMGone:
@@ -214,7 +214,7 @@ type forgetVMInput struct {
 	ID string `path:"id" maxLength:"255" doc:"VM id, or a name that only one VM has"`
 }
 
-func (s *Server) forgetVM(ctx context.Context, in *forgetVMInput) (*deletedOutput, error) {
+func (s *vmsResource) forgetVM(ctx context.Context, in *forgetVMInput) (*deletedOutput, error) {
 	id, v := in.ID, s.opts.Backend.View() // a retry does not find the VM any more, but gets the first answer by its key
 	if _, known := v.VM(id); !known {
 		if vm, refused := v.ResolveVM("id", in.ID); refused == nil {
@@ -225,7 +225,7 @@ func (s *Server) forgetVM(ctx context.Context, in *forgetVMInput) (*deletedOutpu
 		func(rev uint64) fsm.Op { return fsm.ForgetVM{ID: id, IfRevision: rev} })
 }
 
-func (s *Server) libvirtHook(ctx context.Context, in *bodyOutput[wire.LibvirtHook]) (*bodyOutput[wire.LibvirtAnswer], error) {
+func (s *vmsResource) libvirtHook(ctx context.Context, in *bodyOutput[wire.LibvirtHook]) (*bodyOutput[wire.LibvirtAnswer], error) {
 	if s.opts.LibvirtHook == nil {
 		return &bodyOutput[wire.LibvirtAnswer]{wire.LibvirtAnswer{Allow: true, State: wire.HookNoted,
 			Reason: "this node does not learn from libvirt which VMs it runs (inventory.driver)"}}, nil

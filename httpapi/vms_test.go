@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -311,7 +312,7 @@ func TestStrongRead(t *testing.T) {
 	if p.Code != wire.CodeNoQuorum {
 		t.Errorf("got %+v", p)
 	}
-	s.opts.ProposeTimeout = 20 * time.Millisecond
+	s.shared.opts.ProposeTimeout = 20 * time.Millisecond
 	f.StrongRead = func(context.Context) (uint64, error) { return 1000, nil }
 	decode[wire.Problem](t, s.do(t, request{method: "GET", path: "/v1/vms?consistency=strong"}), 503)
 	decode[wire.Page[wire.VM]](t, s.do(t, request{method: "GET", path: "/v1/vms"}), 200)
@@ -320,18 +321,18 @@ func TestStrongRead(t *testing.T) {
 func TestReadyz(t *testing.T) {
 	ready := request{method: "GET", path: "/readyz", token: "-"}
 	for name, c := range map[string]struct {
-		script func(f *fleet)
+		script func(f *apitest.Fleet)
 		says   string // location of the reason; "" for ready
 	}{
-		"ready":         {func(*fleet) {}, ""},
-		"no quorum":     {func(f *fleet) { f.Standing.Quorum = false }, "quorum"},
-		"not caught up": {func(f *fleet) { f.Standing.CaughtUp = false }, "caught_up"},
-		"kernel behind": {func(f *fleet) { f.Peers["n1"].Stuck = 1 }, "enforced"},
-		"kernel sick":   {func(f *fleet) { f.Peers["n1"].Problem = "netlink: ENOBUFS" }, "enforced"},
-		"hypervisor down": {func(f *fleet) {
+		"ready":         {func(*apitest.Fleet) {}, ""},
+		"no quorum":     {func(f *apitest.Fleet) { f.Standing.Quorum = false }, "quorum"},
+		"not caught up": {func(f *apitest.Fleet) { f.Standing.CaughtUp = false }, "caught_up"},
+		"kernel behind": {func(f *apitest.Fleet) { f.Peers["n1"].Stuck = 1 }, "enforced"},
+		"kernel sick":   {func(f *apitest.Fleet) { f.Peers["n1"].Problem = "netlink: ENOBUFS" }, "enforced"},
+		"hypervisor down": {func(f *apitest.Fleet) {
 			f.Peers["n1"].Problems = []fsm.Problem{{Code: "clock_offset"}, {Code: codeInventoryFailing, Text: "no /run/libvirt"}}
 		}, "inventory"},
-		"another problem": {func(f *fleet) { f.Peers["n1"].Problems = []fsm.Problem{{Code: "clock_offset"}} }, ""},
+		"another problem": {func(f *apitest.Fleet) { f.Peers["n1"].Problems = []fsm.Problem{{Code: "clock_offset"}} }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFleet(t)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -79,13 +80,13 @@ func newSwapServer(t *testing.T, shut bool) (*Server, *swap) {
 		t.Fatal(err)
 	}
 	if shut {
-		s.shut()
+		s.shared.shut()
 	}
 	return s, b
 }
 
 // walked returns a fleet that has at least one object of each kind, and the credentials to try, valid and invalid ones.
-func walked(t *testing.T) (f *fleet, who []credential) {
+func walked(t *testing.T) (f *apitest.Fleet, who []credential) {
 	f = newFleet(t)
 	screening(t, f)
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
@@ -143,7 +144,7 @@ func walkPassword() string {
 // of the requests that the function sample returns.
 func walkSample(rt route) request {
 	q := sample(rt)
-	switch rt.op.OperationID {
+	switch rt.ID {
 	case "add-block":
 		q.body = `{"target":{"vm":"vm-1"},"reason":"unpaid"}`
 	case "create-join-token":
@@ -180,12 +181,12 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 	known := map[string]bool{}
 	open, backend := newSwapServer(t, false)
 	shut, shutBackend := newSwapServer(t, true)
-	for _, rt := range routes() {
-		id := rt.op.OperationID
+	for _, rt := range routes(t) {
+		id := rt.ID
 		known[id] = true
 		allowed, ok := table[id]
 		if !ok {
-			t.Errorf("%s %s (%s) has no line in mayUse: decide who may use it", rt.op.Method, rt.op.Path, id)
+			t.Errorf("%s %s (%s) has no line in mayUse: decide who may use it", rt.Method, rt.Path, id)
 			continue
 		}
 		for _, node := range []string{"leader", "follower"} {
@@ -197,13 +198,13 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 				if node == "follower" {
 					b = f.Follow()
 				}
-				open.asks.Wait() // the previous request may still be recording the last use of its session
-				shut.asks.Wait()
+				open.shared.background.Wait() // the previous request may still be recording the last use of its session
+				shut.shared.background.Wait()
 				backend.Backend, shutBackend.Backend = b, b
-				open.limiter = login.NewLimiter(time.Now) // so that earlier attempts to log in do not count
+				open.access.limiter = login.NewLimiter(time.Now) // so that earlier attempts to log in do not count
 				q := walkSample(rt)
 				q.token = c.token
-				if rt.op.OperationID == "patch-block" {
+				if rt.ID == "patch-block" {
 					q.header = map[string]string{"If-Match": `"6"`}
 				}
 				if c.cookie != "" {
@@ -234,7 +235,7 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 				if strings.Contains(allowed, "-") {
 					want = "admitted"
 				}
-				if c.bare && rt.op.Method != http.MethodGet {
+				if c.bare && rt.Method != http.MethodGet {
 					want = "forbidden"
 				}
 				check := fmt.Sprintf("%s: %s %s with %s", node, q.method, q.path, c.name)
@@ -307,23 +308,23 @@ func wasAnswered(t *testing.T, check string, res *http.Response, want, secret st
 //   - Only admins may change users, tokens and keys. Only admins and auditors may read these and the audit.
 //   - Auditors, viewers and the scope metrics may change nothing but their own session, password and codes.
 func TestTheTableIsNotGenerous(t *testing.T) {
-	for _, rt := range routes() {
-		allowed := mayUse()[rt.op.OperationID]
-		if rt.op.Method != http.MethodGet && strings.ContainsAny(allowed, "uvm-") {
-			switch rt.op.OperationID {
+	for _, rt := range routes(t) {
+		allowed := mayUse()[rt.ID]
+		if rt.Method != http.MethodGet && strings.ContainsAny(allowed, "uvm-") {
+			switch rt.ID {
 			case "login", "logout", "change-password", "new-codes", "put-codes", "end-session": // of the caller alone
 			case "search-text": // it only reads: the text is too long for a query
 			default:
-				t.Errorf("%s %s is open to %s", rt.op.Method, rt.op.Path, allowed)
+				t.Errorf("%s %s is open to %s", rt.Method, rt.Path, allowed)
 			}
 		}
-		protects := strings.HasPrefix(rt.op.Path, "/v1/guards") || rt.op.Path == "/v1/settings" || strings.HasSuffix(rt.op.Path, "/source")
-		if rt.op.Method != http.MethodGet && protects && allowed != "a" {
-			t.Errorf("%s %s is open to %s", rt.op.Method, rt.op.Path, allowed)
+		protects := strings.HasPrefix(rt.Path, "/v1/guards") || rt.Path == "/v1/settings" || strings.HasSuffix(rt.Path, "/source")
+		if rt.Method != http.MethodGet && protects && allowed != "a" {
+			t.Errorf("%s %s is open to %s", rt.Method, rt.Path, allowed)
 		}
 		for _, prefix := range []string{"/v1/tokens", "/v1/join-tokens", "/v1/ca", "/v1/gossip-key", "/v1/audit", "/v1/users"} {
-			if strings.HasPrefix(rt.op.Path, prefix) && allowed != "a" && (rt.op.Method != http.MethodGet || allowed != "au") {
-				t.Errorf("%s %s is open to %s", rt.op.Method, rt.op.Path, allowed)
+			if strings.HasPrefix(rt.Path, prefix) && allowed != "a" && (rt.Method != http.MethodGet || allowed != "au") {
+				t.Errorf("%s %s is open to %s", rt.Method, rt.Path, allowed)
 			}
 		}
 	}

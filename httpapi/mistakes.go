@@ -31,7 +31,7 @@ type mistakeCheck struct {
 	facts *wire.Facts
 }
 
-func (s *Server) newMistakeCheck(ctx context.Context, v *fsm.View) *mistakeCheck {
+func (s *Shared) newMistakeCheck(ctx context.Context, v *fsm.View) *mistakeCheck {
 	return &mistakeCheck{caller: callerOf(ctx), view: v, now: s.clock(), past: s.opts.Past, administrators: sync.OnceValue(v.Administrators)}
 }
 

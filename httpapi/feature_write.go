@@ -14,9 +14,6 @@ import (
 	"github.com/palisade/palisade/internal/loop"
 )
 
-// Fields maps the fields that the state machine names in a refusal to their places in the request: {"name": {Location: "path.name"}}.
-type Fields = sent
-
 // Wrote returns the headers of an answer to a write that gave an object this revision.
 func Wrote(res fsm.Result, revision uint64) WriteHeaders {
 	return WriteHeaders{ETag: ETag(revision), Index: res.Index, Replayed: replayed(res)}
@@ -78,22 +75,6 @@ func (f Fleet) Needs(ctx context.Context, scope Scope, what string) *wire.Proble
 // Caller returns the actor who sends the request, as the audit names it: "token:ann".
 func (f Fleet) Caller(ctx context.Context) string { return callerOf(ctx).actor }
 
-// BlockOp converts a request into the op that adds the block. It refuses force, and invalid values; the problem names the field of the
-// body.
-func BlockOp(b *wire.BlockRequest) (fsm.AddBlock, *wire.Problem) {
-	if b.Force {
-		return fsm.AddBlock{}, RefuseField("body.force", true, "is not possible here")
-	}
-	op, p := addOp(nil, b)
-	if p != nil {
-		return op, p
-	}
-	if refused := op.CheckTreatment(); refused != nil {
-		return op, Refusal(refused, addFields(b))
-	}
-	return op, nil
-}
-
 // Answered reports whether a write of the caller with this idempotency key was committed before.
 func (f Fleet) Answered(ctx context.Context, key string) bool {
 	return f.View().Answered(callerOf(ctx).actor, key)
@@ -101,8 +82,8 @@ func (f Fleet) Answered(ctx context.Context, key string) bool {
 
 // Propose commits an op in the name of the caller. In a dry run it only tries the op and returns the preview as an error, which the handler
 // passes on.
-func (f Fleet) Propose(ctx context.Context, in WriteInput, op fsm.Op, fields Fields) (fsm.Result, error) {
-	return f.s.propose(ctx, in, op, fields.just)
+func (f Fleet) Propose(ctx context.Context, in WriteInput, op fsm.Op, fields sent) (fsm.Result, error) {
+	return f.s.propose(ctx, in, op, fields)
 }
 
 // Commit commits an op that is one step of a write. The result may have a refusal.

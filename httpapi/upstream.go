@@ -24,7 +24,7 @@ type Upstream interface {
 const announceWait = time.Second
 
 // announce makes routers discard the packets that a block stops. The block is written already, so an error is a warning in the answer.
-func (s *Server) announce(ctx context.Context, b *fsm.Block, out *wire.Block) {
+func (s *Shared) announce(ctx context.Context, b *fsm.Block, out *wire.Block) {
 	if err := s.opts.Upstream.Announce(ctx, Fleet{s}, b); err != nil {
 		warning := "no router outside of the fleet was told of the block: " + err.Error()
 		if out.Warning != "" {

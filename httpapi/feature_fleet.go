@@ -2,89 +2,15 @@ package httpapi
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"net/http"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// Route is an API route that belongs to a feature.
-type Route struct{ route }
-
-// SettingKind returns the kind of the objects that a route of Put stores, "" for other routes.
-func (r Route) SettingKind() string { return r.settingKind }
-
-// WithSecrets returns the route as one whose requests may have secrets: problems then never repeat a value of the request.
-func (r Route) WithSecrets() Route {
-	r.secret = true
-	return r
-}
-
 // Fleet gives the handler of a feature's route access to the state and to the other nodes.
-type Fleet struct{ s *Server }
-
-// Get returns a GET route. The fields of In have path and query tags, and Out has a field Body. Callers need at least the given scope.
-func Get[In, Out any](path, id, summary string, scope Scope, answer func(ctx context.Context, f Fleet, in *In) (*Out, error),
-	codes ...wire.Code) Route {
-	return Handle(Operation{Method: http.MethodGet, Path: path, ID: id, Summary: summary, Scope: scope, Codes: codes}, answer)
-}
-
-// objectInput is the request of a Put route.
-type objectInput[B any] struct {
-	WriteInput
-	MatchInput
-	CreateInput
-	ID   string `path:"id" maxLength:"255"`
-	Body B
-}
-
-// Put returns a PUT route that stores its body as an object of the given kind. The path ends with {id}; the parameter "of" is a function
-// that checks the body and returns the id of the object. The answer has the object as it is stored: without secrets that the feature has
-// sealed.
-//
-// If *B has a method Warn(*fsm.View), that is called on the answer, to add what is not stored.
-func Put[B any](path, id, summary string, scope Scope, kind string, of func(f Fleet, id string, body *B) (object string, err error),
-	codes ...wire.Code) Route {
-	o := Operation{Method: http.MethodPut, Path: path, ID: id, Summary: summary, Scope: scope,
-		Codes: append([]wire.Code{wire.CodeRevision, wire.CodeUpgrade}, codes...)}
-	r := Handle(o, func(ctx context.Context, f Fleet, in *objectInput[B]) (*objectOutput[B], error) {
-		object, err := of(f, in.ID, &in.Body)
-		if err != nil {
-			return nil, err
-		}
-		rev, err := in.Revision()
-		if err != nil {
-			return nil, err
-		}
-		_, exists := f.View().Object(kind, object)
-		if err := f.MayCreate(ctx, in.CreateInput, in.Key, exists, "one named "+in.ID); err != nil {
-			return nil, err
-		}
-		data, err := json.Marshal(in.Body)
-		if err != nil {
-			return nil, err
-		}
-		res, err := f.s.propose(ctx, in.WriteInput, fsm.PutObject{Kind: kind, ID: object, Data: string(data), IfRevision: rev},
-			sent{"id": at("path.id", in.ID), "data": at("body", nil), "if_revision": at("header.If-Match", in.IfMatch)}.just)
-		if err != nil {
-			return nil, err
-		}
-		if res.Object == nil {
-			return nil, Refuse(wire.CodeInternal, "the write was committed at index %d, but its result has no object", res.Index)
-		}
-		out := &objectOutput[B]{WriteHeaders: Wrote(res, res.Object.Revision)}
-		err = json.Unmarshal([]byte(res.Object.Data), &out.Body)
-		if body, can := any(&out.Body).(interface{ Warn(*fsm.View) }); can {
-			body.Warn(f.View())
-		}
-		return out, err
-	})
-	r.settingKind = kind
-	return r
-}
+type Fleet struct{ s *Shared }
 
 // Closing returns a channel that is closed when the server ends. Handlers that wait for something then answer at once.
 func (f Fleet) Closing() <-chan struct{} { return f.s.closing }
@@ -150,3 +76,11 @@ func AskAll[Q, A any](ctx context.Context, f Fleet, question fsm.Question[Q, A],
 	}
 	return answers, silent, nil
 }
+
+// Fleet returns the server as features see it.
+func (s *Shared) Fleet() Fleet { return Fleet{s} }
+
+type fleetKey struct{}
+
+// fleetOf returns the Fleet of the request that a handler's context belongs to.
+func fleetOf(ctx context.Context) Fleet { return ctx.Value(fleetKey{}).(Fleet) }

@@ -35,7 +35,7 @@ func Detail[T any](describe func(ctx context.Context, f Fleet, vm *fsm.VM) *T, l
 }
 
 // detail adds the documents of all features to the answer about a VM.
-func (s *Server) detail(ctx context.Context, vm *fsm.VM, out *wire.VM) {
+func (s *Shared) detail(ctx context.Context, vm *fsm.VM, out *wire.VM) {
 	for _, name := range slices.Sorted(maps.Keys(s.opts.VMDetails)) {
 		document := s.opts.VMDetails[name].add(ctx, Fleet{s}, vm, out)
 		if document == nil {

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,9 +18,9 @@ func TestRepeatPausesAfterAFailure(t *testing.T) {
 			failures--
 			return fsm.ErrUnavailable
 		}
-		ctx := context.WithValue(t.Context(), callerKey{}, &caller{actor: "token:root"})
+		ctx := withCaller(t.Context(), &caller{actor: "token:root"})
 		start := time.Now()
-		_, err := Fleet{newServer(t, f)}.Repeat(ctx, fsm.PutAccount{ID: "a"})
+		_, err := newServer(t, f).shared.Fleet().Repeat(ctx, fsm.PutAccount{ID: "a"})
 		if took := time.Since(start); err != nil || took != 3*stepPause {
 			t.Errorf("three failures took %s, %v", took, err)
 		}

@@ -1,0 +1,48 @@
+package httpapi
+
+import (
+	"context"
+	"slices"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+type restrictionInput struct {
+	ReadInput
+	VM      string `query:"vm" maxLength:"255" doc:"Id of a VM, or a name that only one has"`
+	Address string `query:"address" maxLength:"64" doc:"A single address"`
+	Account string `query:"account" maxLength:"255"`
+}
+
+func (s *vmsResource) getRestriction(ctx context.Context, in *restrictionInput) (*stateOutput[wire.Restriction], error) {
+	v, h, err := s.knownView(ctx, in.ReadInput)
+	if err != nil {
+		return nil, err
+	}
+	t := fsm.Target{Account: in.Account}
+	given := len(slices.DeleteFunc([]string{in.VM, in.Address, in.Account}, func(text string) bool { return text == "" }))
+	switch {
+	case given != 1:
+		return nil, RefuseField("query", nil, "want one of vm, address and account")
+	case in.VM != "":
+		vm, refused := v.ResolveVM("vm", in.VM)
+		if refused != nil {
+			return nil, Refusal(refused, sent{"vm": at("query.vm", in.VM)})
+		}
+		t.VM = vm.ID
+	case in.Address != "":
+		if p := s.Fleet().Needs(ctx, ScopeViewer, "address"); p != nil {
+			return nil, p
+		}
+		if t.Prefix, _ = ParsePrefix("address", in.Address); !t.Prefix.IsSingleIP() {
+			return nil, RefuseField("query.address", in.Address, "is not a single address, such as 192.0.2.7")
+		}
+	default:
+		if _, err := s.getAccount(ctx, &getAccountInput{ID: in.Account}); err != nil { // a typing error is not online
+			return nil, err
+		}
+	}
+	r := s.restrictionOf(&question{view: v, target: t, scope: callerOf(ctx).scope, members: s.silence()})
+	return &stateOutput[wire.Restriction]{h, *r}, nil
+}

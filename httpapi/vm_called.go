@@ -1,0 +1,28 @@
+package httpapi
+
+import (
+	"slices"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// vmsCalled returns the VMs with this id or name, as far as ids and names are to count. A name means the VMs that exist now, see
+// fsm.View.ResolveVM.
+func vmsCalled(v *fsm.View, line string, ids, names bool) (vms []*fsm.VM) {
+	if names {
+		vms = slices.Collect(v.VMsNamed(line))
+		for _, absent := range [][]fsm.VMState{{fsm.VMGone}, {fsm.VMDeclared, fsm.VMLost}} {
+			isAbsent := func(vm *fsm.VM) bool { return slices.Contains(absent, vm.State) }
+			if slices.ContainsFunc(vms, func(vm *fsm.VM) bool { return !isAbsent(vm) }) {
+				vms = slices.DeleteFunc(vms, isAbsent)
+			}
+		}
+	}
+	// The id of a VM that was only declared can stand for the VM with that name, also in the command that adds the block.
+	if vm, known := v.VM(line); known && ids {
+		if resolved, _ := v.ResolveVM("", line); resolved == vm && !slices.Contains(vms, vm) {
+			vms = append(vms, vm)
+		}
+	}
+	return vms
+}
