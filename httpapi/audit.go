@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/audit"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -29,7 +30,7 @@ const (
 )
 
 type listAuditInput struct {
-	PageInput
+	api.PageInput
 	Order   string `query:"order" enum:"newest,oldest" default:"newest" doc:"What comes first"`
 	After   uint64 `query:"after" doc:"Only records after this number"`
 	Actor   string `query:"actor" maxLength:"255" doc:"Only records of this actor; me stands for the caller itself"`
@@ -39,43 +40,43 @@ type listAuditInput struct {
 	Search  string `query:"search" maxLength:"255" doc:"Only records that contain this text, or are about the VM with this name or address"`
 }
 
-func (s *auditResource) listAudit(ctx context.Context, in *listAuditInput) (*bodyOutput[wire.Page[wire.AuditRecord]], error) {
-	last, err := decodeCursor("audit-"+in.Order, in.Cursor)
+func (s *auditResource) listAudit(ctx context.Context, in *listAuditInput) (*api.BodyOutput[wire.Page[wire.AuditRecord]], error) {
+	last, err := api.DecodeCursor("audit-"+in.Order, in.Cursor)
 	if err != nil {
 		return nil, err
 	}
 	var seq uint64
 	if last != "" {
 		if seq, err = strconv.ParseUint(last, 10, 64); err != nil {
-			return nil, notACursor(in.Cursor)
+			return nil, api.NotACursor(in.Cursor)
 		}
 	}
-	in.Actor = callerOf(ctx).named(in.Actor)
+	in.Actor = api.CallerOf(ctx).Named(in.Actor)
 	list := auditList{
-		in: in, search: auditTerms(s.opts.Backend.View(), in.Search), show: s.shownLine(callerOf(ctx).scope), items: []wire.AuditRecord{},
+		in: in, search: auditTerms(s.Opts.Backend.View(), in.Search), show: s.shownLine(api.CallerOf(ctx).Scope), items: []wire.AuditRecord{},
 	}
 	if in.Order == "oldest" {
-		err = list.forward(ctx, s.opts.Audit, max(in.After, seq))
+		err = list.forward(ctx, s.Opts.Audit, max(in.After, seq))
 	} else {
-		end := s.opts.Backend.View().AuditHead().Seq
+		end := s.Opts.Backend.View().AuditHead().Seq
 		if seq != 0 {
 			end = min(end, seq-1)
 		}
-		err = list.back(ctx, s.opts.Audit, end)
+		err = list.back(ctx, s.Opts.Audit, end)
 	}
 	if err != nil {
 		return nil, s.auditProblem(err)
 	}
-	out := &bodyOutput[wire.Page[wire.AuditRecord]]{wire.Page[wire.AuditRecord]{Items: list.items}}
+	out := &api.BodyOutput[wire.Page[wire.AuditRecord]]{Body: wire.Page[wire.AuditRecord]{Items: list.items}}
 	if list.more {
-		out.Body.Next = new(encodeCursor("audit-"+in.Order, strconv.FormatUint(list.last, 10)))
+		out.Body.Next = new(api.EncodeCursor("audit-"+in.Order, strconv.FormatUint(list.last, 10)))
 	}
 	return out, nil
 }
 
 func (s *auditResource) auditProblem(err error) error {
-	s.log.Error("can't read the audit", "err", err)
-	return Refuse(wire.CodeInternal, "the audit of this node can't be read: %s; another node may have it", firstLine(err))
+	s.Log.Error("can't read the audit", "err", err)
+	return api.Refuse(wire.CodeInternal, "the audit of this node can't be read: %s; another node may have it", api.FirstLine(err))
 }
 
 // auditList collects one page.
@@ -107,7 +108,7 @@ func auditTerms(v *fsm.View, search string) []string {
 	return terms
 }
 
-func (l *auditList) forward(ctx context.Context, a Audit, after uint64) error {
+func (l *auditList) forward(ctx context.Context, a api.Audit, after uint64) error {
 	scanned := 0
 	var broken error
 	err := a.Read(ctx, after, func(line []byte) bool {
@@ -131,7 +132,7 @@ func (l *auditList) forward(ctx context.Context, a Audit, after uint64) error {
 }
 
 // back collects the records up to number end, newest first. It reads one window at a time, because the audit can only be read forwards.
-func (l *auditList) back(ctx context.Context, a Audit, end uint64) error {
+func (l *auditList) back(ctx context.Context, a api.Audit, end uint64) error {
 	size := uint64(auditWindow)
 	for scanned := 0; end > l.in.After; {
 		begin := max(l.in.After, end-min(end, size))
@@ -160,7 +161,7 @@ func (l *auditList) back(ctx context.Context, a Audit, end uint64) error {
 }
 
 // window returns the matching records from begin (not included) to end, and the number of all records in this range.
-func (l *auditList) window(ctx context.Context, a Audit, begin, end uint64) (out []wire.AuditRecord, seen int, err error) {
+func (l *auditList) window(ctx context.Context, a api.Audit, begin, end uint64) (out []wire.AuditRecord, seen int, err error) {
 	var broken error
 	err = a.Read(ctx, begin, func(line []byte) bool {
 		r, match, err := l.record(line)
@@ -185,10 +186,10 @@ func (l *auditList) window(ctx context.Context, a Audit, begin, end uint64) (out
 
 // shownLine returns a function that removes from a line of the audit what callers with the scope may not read. The hash chain can still be
 // verified, because the line then has the hash of the record.
-func (s *auditResource) shownLine(scope Scope) func(line []byte) ([]byte, error) {
+func (s *auditResource) shownLine(scope api.Scope) func(line []byte) ([]byte, error) {
 	var private [][]byte
-	if !allows(scope, ScopeOperator) {
-		private = each(s.opts.Private, func(kind string) []byte { return []byte(`"object":"` + kind + `/`) })
+	if !api.Allows(scope, api.ScopeOperator) {
+		private = api.Each(s.Opts.Private, func(kind string) []byte { return []byte(`"object":"` + kind + `/`) })
 	}
 	return func(line []byte) ([]byte, error) {
 		if slices.ContainsFunc(private, func(object []byte) bool { return bytes.Contains(line, object) }) {
@@ -222,26 +223,26 @@ type exportAuditInput struct {
 	To   uint64 `query:"to" doc:"Number of the last record; 0 for the newest"`
 }
 
-func (s *auditResource) exportRoute() Route {
-	return handle(Operation{Method: http.MethodGet, Path: "/v1/audit/export", ID: "export-audit", Scope: ScopeAuditor,
+func (s *auditResource) exportRoute() api.Route {
+	return api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/audit/export", ID: "export-audit", Scope: api.ScopeAuditor,
 		Summary: "Export the audit as JSON lines",
 		Description: "The records as they are stored, one on each line. prev has the SHA-256 of the line before, without its newline. " +
 			"`palisade audit verify FILE` checks it."},
-		s.beginExport, longAnswer, answers(Body{Description: "One AuditRecord on each line",
-			Types: map[string]any{jsonLines: wire.AuditRecord{}}}))
+		s.beginExport, api.LongAnswer, api.Answers(api.Body{Description: "One AuditRecord on each line",
+			Types: map[string]any{api.JsonLines: wire.AuditRecord{}}}))
 }
 
-func (s *auditResource) beginExport(ctx context.Context, in *exportAuditInput) (*raw, error) {
-	s.recordDownload(ctx, "audit", nil)
-	return answerWith(func(w http.ResponseWriter, _ *http.Request) { s.exportAudit(ctx, w, in) }), nil
+func (s *auditResource) beginExport(ctx context.Context, in *exportAuditInput) (*api.Raw, error) {
+	s.RecordDownload(ctx, "audit", nil)
+	return api.AnswerWith(func(w http.ResponseWriter, _ *http.Request) { s.exportAudit(ctx, w, in) }), nil
 }
 
 func (s *auditResource) exportAudit(ctx context.Context, w http.ResponseWriter, in *exportAuditInput) {
 	rc := http.NewResponseController(w)
-	w.Header().Set("Content-Type", jsonLines)
+	w.Header().Set("Content-Type", api.JsonLines)
 	var buf []byte
 	var failed error
-	show := s.shownLine(callerOf(ctx).scope)
+	show := s.shownLine(api.CallerOf(ctx).Scope)
 	flush := func() bool {
 		// This fails only in tests, whose httptest.ResponseRecorder has no deadlines.
 		_ = rc.SetWriteDeadline(time.Now().Add(auditExportWriter))
@@ -249,7 +250,7 @@ func (s *auditResource) exportAudit(ctx context.Context, w http.ResponseWriter, 
 		buf = buf[:0]
 		return failed == nil
 	}
-	err := s.opts.Audit.Read(ctx, max(in.From, 1)-1, func(line []byte) bool {
+	err := s.Opts.Audit.Read(ctx, max(in.From, 1)-1, func(line []byte) bool {
 		before, err := fsm.AuditFrom(line)
 		if err == nil && in.To != 0 && before.Seq >= in.To {
 			return false
@@ -264,36 +265,36 @@ func (s *auditResource) exportAudit(ctx context.Context, w http.ResponseWriter, 
 		return
 	}
 	if err != nil {
-		s.log.Error("can't read the audit", "err", err)
+		s.Log.Error("can't read the audit", "err", err)
 	}
 	// The connection is cut off, so that the caller does not take the answer for complete.
 	panic(http.ErrAbortHandler) //nolint:forbidigo // net/http's own way to cut it, and the middleware passes it on
 }
 
-func (s *auditResource) verifyRoute() Route {
-	return handle(Operation{Method: http.MethodGet, Path: "/v1/audit/verify", ID: "verify-audit", Scope: ScopeAuditor,
+func (s *auditResource) verifyRoute() api.Route {
+	return api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/audit/verify", ID: "verify-audit", Scope: api.ScopeAuditor,
 		Summary: "Check this node's copy of the audit"},
-		s.verify, longAnswer, answers(Body{Description: "The result, also if the chain is broken",
+		s.verify, api.LongAnswer, api.Answers(api.Body{Description: "The result, also if the chain is broken",
 			Types: map[string]any{"application/json": wire.AuditCheck{}}}))
 }
 
-func (s *auditResource) verify(ctx context.Context, _ *struct{}) (*raw, error) {
-	return answerWith(func(w http.ResponseWriter, _ *http.Request) {
+func (s *auditResource) verify(ctx context.Context, _ *struct{}) (*api.Raw, error) {
+	return api.AnswerWith(func(w http.ResponseWriter, _ *http.Request) {
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(auditVerifyWait))
-		found, err := s.opts.Audit.Verify(ctx)
+		found, err := s.Opts.Audit.Verify(ctx)
 		if err != nil {
-			writeError(w, s.auditProblem(err))
+			api.WriteError(w, s.auditProblem(err))
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		_ = marshalJSON(w, s.wireAuditCheck(&found))
+		_ = api.MarshalJSON(w, s.wireAuditCheck(&found))
 	}), nil
 }
 
-func (s *auditResource) wireAuditCheck(c *AuditCheck) wire.AuditCheck {
+func (s *auditResource) wireAuditCheck(c *api.AuditCheck) wire.AuditCheck {
 	return wire.AuditCheck{
-		Node: s.opts.Backend.Status().Node, OK: c.Problem == "" && len(c.Gaps) == 0, Problem: c.Problem,
+		Node: s.Opts.Backend.Status().Node, OK: c.Problem == "" && len(c.Gaps) == 0, Problem: c.Problem,
 		Records: c.Records, First: c.First, Last: c.Chain.Seq, Head: hex.EncodeToString(c.Chain.Head[:]), Written: c.Written,
-		Gaps: each(c.Gaps, func(g [2]uint64) wire.AuditGap { return wire.AuditGap{First: g[0], Last: g[1]} }),
+		Gaps: api.Each(c.Gaps, func(g [2]uint64) wire.AuditGap { return wire.AuditGap{First: g[0], Last: g[1]} }),
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/palisade/palisade/audit"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -122,7 +123,7 @@ func TestPagesOfTheAudit(t *testing.T) {
 		}
 	}
 	if res := s.do(t, request{path: "/v1/audit?order=newest&cursor=" +
-		encodeCursor("audit-oldest", "3")}); res.StatusCode != http.StatusUnprocessableEntity {
+		api.EncodeCursor("audit-oldest", "3")}); res.StatusCode != http.StatusUnprocessableEntity {
 		t.Errorf("a cursor of the other order: %d", res.StatusCode)
 	}
 }
@@ -163,19 +164,19 @@ func TestTheExportIsTheChain(t *testing.T) {
 }
 
 // failingAudit has a broken chain and a broken disk.
-type failingAudit struct{ stateAudit }
+type failingAudit struct{ api.StateAudit }
 
 func (failingAudit) Verify(context.Context) (AuditCheck, error) {
 	return AuditCheck{Problem: "record 3 was changed", Gaps: [][2]uint64{{5, 7}}}, nil
 }
 
 func (a failingAudit) Read(ctx context.Context, after uint64, yield func([]byte) bool) error {
-	return errors.Join(a.stateAudit.Read(ctx, after, yield), errors.New("input/output error"))
+	return errors.Join(a.StateAudit.Read(ctx, after, yield), errors.New("input/output error"))
 }
 
 func TestABrokenAudit(t *testing.T) {
 	f := newFleet(t)
-	s := newServer(t, f, func(o *Options) { o.Audit = failingAudit{stateAudit{f}} })
+	s := newServer(t, f, func(o *Options) { o.Audit = failingAudit{api.StateAudit{Backend: f}} })
 	f.Apply(fsm.PutAccount{ID: "a", Note: "1"})
 	var c wire.AuditCheck
 	if err := json.Unmarshal(answered(t, s.do(t, request{path: "/v1/audit/verify"})), &c); err != nil {
@@ -211,12 +212,12 @@ func TestAChangedRecordIsAProblem(t *testing.T) {
 	for line := range all {
 		lines = append(lines, bytes.Clone(line))
 	}
-	if c := checkLines(slices.Values(lines)); c.Problem != "" || c.Records != uint64(len(lines)) {
+	if c := api.CheckLines(slices.Values(lines)); c.Problem != "" || c.Records != uint64(len(lines)) {
 		t.Errorf("unchanged: %+v", c)
 	}
 	i := len(lines) - 2
 	lines[i] = bytes.Replace(lines[i], []byte("node:"), []byte("node;"), 1)
-	if c := checkLines(slices.Values(lines)); !strings.Contains(c.Problem, "was changed") || c.Records != uint64(len(lines)-1) {
+	if c := api.CheckLines(slices.Values(lines)); !strings.Contains(c.Problem, "was changed") || c.Records != uint64(len(lines)-1) {
 		t.Errorf("changed: %+v", c)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -23,32 +24,32 @@ type backupInput struct {
 	Recipient []string `query:"recipient,explode" required:"true" minItems:"1" maxItems:"16" doc:"Who can read it: an age recipient (age1…); several may be given"`
 }
 
-func (s *fleetResource) backupRoute() Route {
+func (s *fleetResource) backupRoute() api.Route {
 	describe := func(_ huma.Registry, op *huma.Operation) {
 		op.Responses["200"] = &huma.Response{Description: "An age file; one that was cut off can't be read",
 			Content: map[string]*huma.MediaType{ageType: {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}}
 	}
-	return handle(Operation{Method: http.MethodGet, Path: "/v1/backup", ID: "backup", Scope: ScopeAdmin,
+	return api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/backup", ID: "backup", Scope: api.ScopeAdmin,
 		Summary:     "Make a backup of the state, encrypted with age",
 		Codes:       []wire.Code{wire.CodeConflict},
 		Description: "One file with the state at one log index and the key of its secrets. `palisade backup` stores it, and `palisade restore` brings a fleet back from it."},
-		s.backup, longAnswer, documented(describe))
+		s.backup, api.LongAnswer, api.Documented(describe))
 }
 
-func (s *fleetResource) backup(ctx context.Context, in *backupInput) (*raw, error) {
-	write, err := s.opts.Backups.Backup(in.Recipient)
+func (s *fleetResource) backup(ctx context.Context, in *backupInput) (*api.Raw, error) {
+	write, err := s.Opts.Backups.Backup(in.Recipient)
 	if err != nil {
 		refused, ok := errors.AsType[*fsm.Error](err)
 		if !ok {
-			return nil, Refuse(wire.CodeInternal, "%s", err)
+			return nil, api.Refuse(wire.CodeInternal, "%s", err)
 		}
-		return nil, Refusal(refused, sent{"recipient": at("query.recipient", nil)})
+		return nil, api.Refusal(refused, api.Fields{"recipient": api.At("query.recipient", nil)})
 	}
-	s.recordDownload(ctx, "backup", in.Recipient)
-	return answerWith(func(w http.ResponseWriter, _ *http.Request) {
+	s.RecordDownload(ctx, "backup", in.Recipient)
+	return api.AnswerWith(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", ageType)
 		if err := write(&patient{w, http.NewResponseController(w)}); err != nil {
-			s.log.Error("a backup failed", "err", err)
+			s.Log.Error("a backup failed", "err", err)
 			// The connection is cut off, so that the caller does not take the backup for complete.
 			panic(http.ErrAbortHandler) //nolint:forbidigo // net/http's own way to cut it, and the middleware passes it on
 		}
@@ -73,25 +74,25 @@ type debugBundleInput struct {
 	Trace int `query:"trace" minimum:"0" maximum:"30" doc:"Length in seconds of an execution trace of the agent to add. The answer comes after that time"`
 }
 
-func (s *fleetResource) debugBundleRoute() Route {
-	return handle(Operation{Method: http.MethodGet, Path: "/v1/debug/bundle", ID: "debug-bundle", Scope: ScopeAdmin,
+func (s *fleetResource) debugBundleRoute() api.Route {
+	return api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/debug/bundle", ID: "debug-bundle", Scope: api.ScopeAdmin,
 		Summary: "Make a bundle with data for troubleshooting",
 		Description: "A gzipped tar with data about this node: status, config, metrics, recent log, goroutines, heap, rules. " +
 			"It has the names and addresses of VMs and nodes, but no secrets."},
-		s.beginDebugBundle, longAnswer, answers(Body{Description: "The bundle", Types: map[string]any{"application/gzip": nil}}))
+		s.beginDebugBundle, api.LongAnswer, api.Answers(api.Body{Description: "The bundle", Types: map[string]any{"application/gzip": nil}}))
 }
 
-func (s *fleetResource) beginDebugBundle(ctx context.Context, in *debugBundleInput) (*raw, error) {
-	if s.opts.DebugBundle == nil {
-		return nil, Refuse(wire.CodeNotFound, "this node makes no bundles")
+func (s *fleetResource) beginDebugBundle(ctx context.Context, in *debugBundleInput) (*api.Raw, error) {
+	if s.Opts.DebugBundle == nil {
+		return nil, api.Refuse(wire.CodeNotFound, "this node makes no bundles")
 	}
 	select {
 	case s.bundling <- struct{}{}: // one at a time: it costs memory and CPU
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	s.recordDownload(ctx, "debug", nil)
-	return answerWith(func(w http.ResponseWriter, _ *http.Request) {
+	s.RecordDownload(ctx, "debug", nil)
+	return api.AnswerWith(func(w http.ResponseWriter, _ *http.Request) {
 		defer func() { <-s.bundling }()
 		s.debugBundle(ctx, w, time.Duration(in.Trace)*time.Second)
 	}), nil
@@ -104,8 +105,8 @@ func (s *fleetResource) debugBundle(ctx context.Context, w http.ResponseWriter, 
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(debugBundleTime))
 	w.Header().Set("Content-Type", "application/gzip")
 	w.Header().Set("Content-Disposition", `attachment; filename="palisade-debug.tar.gz"`)
-	if err := s.opts.DebugBundle(ctx, w, traced); err != nil {
-		s.log.Error("the debug bundle was cut off", "err", err)
+	if err := s.Opts.DebugBundle(ctx, w, traced); err != nil {
+		s.Log.Error("the debug bundle was cut off", "err", err)
 		panic(http.ErrAbortHandler) //nolint:forbidigo // net/http's own way to cut it, and the middleware passes it on
 	}
 }

@@ -8,12 +8,13 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 type liftReasonInput struct {
-	WriteInput
-	WaitInput
+	api.WriteInput
+	api.WaitInput
 	TargetInput
 	Reason string `query:"reason" required:"true" minLength:"1" maxLength:"64" doc:"Only blocks with this reason are lifted"`
 	Actor  string `query:"actor" maxLength:"255" doc:"Only blocks that this caller created are lifted; me stands for the caller itself" example:"token:billing"`
@@ -22,14 +23,14 @@ type liftReasonInput struct {
 
 type liftReasonOutput struct {
 	Status int
-	WriteHeaders
+	api.WriteHeaders
 	Body wire.Page[wire.Block]
 }
 
 // liftReason lifts the blocks with one reason on exactly one target, or on an account and its VMs: all of them, or those that one caller
 // created.
 func (s *blocksResource) liftReason(ctx context.Context, in *liftReasonInput) (*liftReasonOutput, error) {
-	wait, err := waitOf(in.WaitInput)
+	wait, err := api.WaitOf(in.WaitInput)
 	if err != nil {
 		return nil, err
 	}
@@ -37,21 +38,21 @@ func (s *blocksResource) liftReason(ctx context.Context, in *liftReasonInput) (*
 	if p != nil {
 		return nil, p
 	}
-	in.Actor = callerOf(ctx).named(in.Actor)
+	in.Actor = api.CallerOf(ctx).Named(in.Actor)
 	l := lift{LiftReason: fsm.LiftReason{Target: t, Reason: in.Reason}, actor: in.Actor, vms: in.VMs == "true"}
 	if l.vms && t.Account == "" {
-		return nil, problemAt(wire.CodeInvalid, at("query.vms", in.VMs), "query.vms: goes with account alone")
+		return nil, api.ProblemAt(wire.CodeInvalid, api.At("query.vms", in.VMs), "query.vms: goes with account alone")
 	}
 	fields := targetFields("query", in.target())
-	fields["reason"] = at("query.reason", in.Reason)
-	fields["actor"] = at("query.actor", in.Actor)
-	fields[liftsTarget] = wire.FieldError{}
+	fields["reason"] = api.At("query.reason", in.Reason)
+	fields["actor"] = api.At("query.actor", in.Actor)
+	fields[api.LiftsTarget] = wire.FieldError{}
 	res, err := s.liftOf(ctx, in.WriteInput, &l, fields)
 	if err != nil {
 		return nil, err
 	}
-	blocks := each(res.Items, func(r fsm.Result) *fsm.Block { return r.Block })
-	out := &liftReasonOutput{Status: http.StatusOK, WriteHeaders: Wrote(res, 0)}
+	blocks := api.Each(res.Items, func(r fsm.Result) *fsm.Block { return r.Block })
+	out := &liftReasonOutput{Status: http.StatusOK, WriteHeaders: api.Wrote(res, 0)}
 	items, all := s.written(ctx, res, blocks, wait)
 	out.Body.Items = items
 	if !all {
@@ -81,19 +82,19 @@ type lift struct {
 
 // liftOf lifts the blocks that l selects. If there are none, nothing is written, so that the same idempotency key can lift a block that
 // comes later.
-func (s *blocksResource) liftOf(ctx context.Context, in WriteInput, l *lift, fields sent) (fsm.Result, error) {
-	if err := permit(callerOf(ctx), l.LiftReason, nil); err != nil {
+func (s *blocksResource) liftOf(ctx context.Context, in api.WriteInput, l *lift, fields api.Fields) (fsm.Result, error) {
+	if err := api.Permit(api.CallerOf(ctx), l.LiftReason, nil); err != nil {
 		return fsm.Result{}, err
 	}
-	if p := checkKey(in.Key); p != nil {
+	if p := api.CheckKey(in.Key); p != nil {
 		return fsm.Result{}, p
 	}
 	res, err := s.liftAsked(ctx, in, l)
 	if err != nil || res.Err == nil {
 		return res, err
 	}
-	fields["key"] = at("header.Idempotency-Key", in.Key)
-	p := Refusal(res.Err, fields)
+	fields["key"] = api.At("header.Idempotency-Key", in.Key)
+	p := api.Refusal(res.Err, fields)
 	if in.DryRun {
 		return fsm.Result{}, &preview{wire.Preview{Would: wire.Outcome{Status: p.Status, Problem: p}}}
 	}
@@ -101,9 +102,9 @@ func (s *blocksResource) liftOf(ctx context.Context, in WriteInput, l *lift, fie
 }
 
 // liftAsked calls tryLiftOf, and once more if the idempotency key was used for another command. A refusal is in the result.
-func (s *blocksResource) liftAsked(ctx context.Context, in WriteInput, l *lift) (fsm.Result, error) {
+func (s *blocksResource) liftAsked(ctx context.Context, in api.WriteInput, l *lift) (fsm.Result, error) {
 	res, err := s.tryLiftOf(ctx, in, l)
-	if err == nil && keyReused(res) {
+	if err == nil && api.KeyReused(res) {
 		// An earlier attempt of the same request may have lifted the blocks just now. Then the second call finds its result.
 		res, err = s.tryLiftOf(ctx, in, l)
 	}
@@ -112,8 +113,8 @@ func (s *blocksResource) liftAsked(ctx context.Context, in WriteInput, l *lift) 
 
 // tryLiftOf looks the blocks up and lifts them by their ids, because no command of the log selects them by actor or by the account of their
 // VM. Target, reason and actor of a block never change, so the selection is still right when the command is applied.
-func (s *blocksResource) tryLiftOf(ctx context.Context, in WriteInput, l *lift) (fsm.Result, error) {
-	v, err := s.strongView(ctx)
+func (s *blocksResource) tryLiftOf(ctx context.Context, in api.WriteInput, l *lift) (fsm.Result, error) {
+	v, err := s.StrongView(ctx)
 	if err != nil {
 		return fsm.Result{}, err
 	}
@@ -136,11 +137,11 @@ func (s *blocksResource) tryLiftOf(ctx context.Context, in WriteInput, l *lift) 
 	}
 	// A retry would find no blocks and send another command. So a known key is looked up first.
 	if in.Key != "" && !in.DryRun {
-		caller := callerOf(ctx).actor
-		done, known := v.Remembered(caller, presentKey(v, s.clock(), caller, in.Key, ""))
+		caller := api.CallerOf(ctx).Actor
+		done, known := v.Remembered(caller, api.PresentKey(v, s.Clock(), caller, in.Key, ""))
 		if done.Items = lifted(done.Items, selected); known && len(done.Items) > 0 {
 			done.Replayed = true
-			return presentResult(v, done), nil
+			return api.PresentResult(v, done), nil
 		}
 	}
 	var lifts fsm.Batch
@@ -164,14 +165,14 @@ func (s *blocksResource) tryLiftOf(ctx context.Context, in WriteInput, l *lift) 
 		return fsm.Result{Err: &fsm.Error{Code: fsm.CodeInvalid, Field: "target",
 			Detail: fmt.Sprintf("%d blocks would be lifted, at most %d are in one step; lift them by id", n, fsm.MaxBatchOps)}}, nil
 	case in.DryRun:
-		return fsm.Result{}, s.preview(ctx, lifts, false, sent{})
+		return fsm.Result{}, s.Preview(ctx, lifts, false, api.Fields{})
 	}
-	res, err := s.commit(ctx, in.Key, lifts)
+	res, err := s.Commit(ctx, in.Key, lifts)
 	if err != nil || res.Err != nil {
 		return res, err
 	}
 	if res.Replayed {
-		res = s.asItIsNow(ctx, res)
+		res = s.AsItIsNow(ctx, res)
 	}
 	if res.Items = lifted(res.Items, selected); len(res.Items) == 0 { // somebody else has lifted them
 		return nothing, nil

@@ -6,17 +6,18 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 type blockReceiptsInput struct {
-	ReadInput
+	api.ReadInput
 	ID   string `path:"id" maxLength:"64" example:"b17"`
 	Wait string `query:"wait" maxLength:"32" example:"5s" doc:"Answer as soon as every live node has confirmed the block, but after this time at the latest (100ms to 60s); without it, answer now"`
 }
 
 type blockReceiptsOutput struct {
-	ReadHeaders
+	api.ReadHeaders
 	ETag string `header:"ETag" doc:"Revision of the block"`
 	Body wire.Receipts
 }
@@ -38,11 +39,11 @@ func (s *blocksResource) blockReceipts(ctx context.Context, in *blockReceiptsInp
 	var wait time.Duration
 	if in.Wait != "" {
 		var err error
-		if wait, err = parseWait("query.wait", in.Wait); err != nil {
+		if wait, err = api.ParseWait("query.wait", in.Wait); err != nil {
 			return nil, err
 		}
 	}
-	v, h, err := s.knownView(ctx, in.ReadInput)
+	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
@@ -51,19 +52,19 @@ func (s *blocksResource) blockReceipts(ctx context.Context, in *blockReceiptsInp
 		return nil, err
 	}
 	b = withContent(v, b)
-	var replies []*reply
+	var replies []*api.Reply
 	if wait == 0 {
 		replies = s.askBlocks(ctx, []string{b.ID})
 	} else {
 		replies = s.confirmed(ctx, b.Index, []*fsm.Block{b}, wait)
 	}
-	shown := wireBlock(v, b)
-	out := &blockReceiptsOutput{ReadHeaders: h, ETag: ETag(b.Revision)}
-	out.Body = wire.Receipts{Index: b.Index, Complete: s.receipts(&shown, b, replies)}
+	shown := api.WireBlock(v, b)
+	out := &blockReceiptsOutput{ReadHeaders: h, ETag: api.ETag(b.Revision)}
+	out.Body = wire.Receipts{Index: b.Index, Complete: s.Receipts(&shown, b, replies)}
 	out.Body.Receipts, out.Body.Unconfirmed, out.Body.NotCutOff = shown.Receipts, shown.Unconfirmed, shown.NotCutOff
 	out.Body.StillBlocked = s.stillBlocked(ctx, b, nil, replies)
 	out.Body.Restriction = s.leftBy(ctx, b, nil, out.Body.StillBlocked)
 	out.Body.Complete = out.Body.Complete && !held(out.Body.StillBlocked)
-	out.Body.EnforcedIndex = s.lowestEnforced(slices.Values(each(replies, func(r *reply) string { return r.member.ID })))
+	out.Body.EnforcedIndex = s.LowestEnforced(slices.Values(api.Each(replies, func(r *api.Reply) string { return r.Member.ID })))
 	return out, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -32,13 +33,13 @@ func targetOf(location string, t wire.Target) (fsm.Target, *wire.Problem) {
 		}
 	}
 	if given != 1 {
-		return fsm.Target{}, RefuseField(location, t, "want exactly one of vm, prefix, account and list")
+		return fsm.Target{}, api.RefuseField(location, t, "want exactly one of vm, prefix, account and list")
 	}
 	out := fsm.Target{VM: t.VM, Account: t.Account, List: t.List}
 	if t.Prefix != "" {
-		p, ferr := ParsePrefix("target.prefix", t.Prefix)
+		p, ferr := api.ParsePrefix("target.prefix", t.Prefix)
 		if ferr != nil {
-			return fsm.Target{}, Refusal(ferr, targetFields(location, t))
+			return fsm.Target{}, api.Refusal(ferr, targetFields(location, t))
 		}
 		out.Prefix = p
 	}
@@ -46,37 +47,37 @@ func targetOf(location string, t wire.Target) (fsm.Target, *wire.Problem) {
 }
 
 // targetFields returns the places of a target in the request, for refusals.
-func targetFields(location string, t wire.Target) sent {
-	return sent{
-		"target.vm":      at(location+".vm", t.VM),
-		"target.prefix":  at(location+".prefix", t.Prefix),
-		"target.account": at(location+".account", t.Account),
-		"target.list":    at(location+".list", t.List),
-		"target":         at(location, t.String()),
+func targetFields(location string, t wire.Target) api.Fields {
+	return api.Fields{
+		"target.vm":      api.At(location+".vm", t.VM),
+		"target.prefix":  api.At(location+".prefix", t.Prefix),
+		"target.account": api.At(location+".account", t.Account),
+		"target.list":    api.At(location+".list", t.List),
+		"target":         api.At(location, t.String()),
 	}
 }
 
 // addFields returns the places of the fields in the request, for refusals.
-func addFields(b *wire.BlockRequest) sent {
+func addFields(b *wire.BlockRequest) api.Fields {
 	out := targetFields("body.target", b.Target)
 	for name, value := range map[string]any{
 		"kind": b.Kind, "direction": b.Direction, "rate": b.Rate, "ports": nil, "redirect_to": b.RedirectTo, "reason": b.Reason,
 		"note": nil, "starts_at": b.StartsAt, "ends_at": b.EndsAt, "duration": b.Duration, "confirm_within": b.ConfirmWithin,
 	} {
-		out[name] = at("body."+name, value)
+		out[name] = api.At("body."+name, value)
 	}
 	for i, p := range b.Ports {
 		field := "ports[" + strconv.Itoa(i) + "]"
-		out[field] = at("body."+field, p.String())
+		out[field] = api.At("body."+field, p.String())
 	}
 	return out
 }
 
 // addOp converts a request to an op.
-func addOp(c *caller, b *wire.BlockRequest) (op fsm.AddBlock, p *wire.Problem) {
-	if b.Force && !allows(c.scope, ScopeAdmin) {
-		return op, problemAt(wire.CodeForbidden, wire.FieldError{Location: "body.force", Message: "needs the scope admin", Value: true},
-			"%s, confirm_within does not", tooNarrow(c, "force", covering(ScopeAdmin)))
+func addOp(c *api.Caller, b *wire.BlockRequest) (op fsm.AddBlock, p *wire.Problem) {
+	if b.Force && !api.Allows(c.Scope, api.ScopeAdmin) {
+		return op, api.ProblemAt(wire.CodeForbidden, wire.FieldError{Location: "body.force", Message: "needs the scope admin", Value: true},
+			"%s, confirm_within does not", api.TooNarrow(c, "force", api.Covering(api.ScopeAdmin)))
 	}
 	op = fsm.AddBlock{
 		Kind: fsm.Kind(b.Kind), Direction: fsm.Direction(b.Direction), Reason: b.Reason, Note: b.Note,
@@ -87,7 +88,7 @@ func addOp(c *caller, b *wire.BlockRequest) (op fsm.AddBlock, p *wire.Problem) {
 	}
 	if b.Rate != nil {
 		if *b.Rate == (wire.Rate{}) {
-			return op, RefuseField("body.rate", nil,
+			return op, api.RefuseField("body.rate", nil,
 				"lets nothing pass; give bits_per_second or packets_per_second, or leave the rate away to drop everything")
 		}
 		op.Rate = fsm.Rate{Bits: b.Rate.BitsPerSecond, Packets: b.Rate.PacketsPerSecond}
@@ -95,26 +96,26 @@ func addOp(c *caller, b *wire.BlockRequest) (op fsm.AddBlock, p *wire.Problem) {
 	for i, port := range b.Ports {
 		r, err := portRange(port)
 		if err != nil {
-			return op, RefuseField("body.ports["+strconv.Itoa(i)+"]", port.String(), "%s", err)
+			return op, api.RefuseField("body.ports["+strconv.Itoa(i)+"]", port.String(), "%s", err)
 		}
 		op.Ports = append(op.Ports, r)
 	}
 	if b.RedirectTo != "" {
 		to, err := netip.ParseAddrPort(b.RedirectTo)
 		if err != nil {
-			return op, RefuseField("body.redirect_to", b.RedirectTo,
+			return op, api.RefuseField("body.redirect_to", b.RedirectTo,
 				`not the address and port of an HTTP server: want for example "192.0.2.1:80" or "[2001:db8::1]:80"`)
 		}
 		op.RedirectTo = netip.AddrPortFrom(to.Addr().Unmap(), to.Port())
 	}
-	if p = checkTime("body.starts_at", b.StartsAt); p != nil {
+	if p = api.CheckTime("body.starts_at", b.StartsAt); p != nil {
 		return op, p
 	}
 	if ago := time.Since(b.StartsAt); !b.StartsAt.IsZero() && ago > longPast {
-		return op, RefuseField("body.starts_at", b.StartsAt.Format(time.RFC3339),
+		return op, api.RefuseField("body.starts_at", b.StartsAt.Format(time.RFC3339),
 			"it is %d days ago; leave it out to block now", int(ago.Hours()/24))
 	}
-	if p = checkTime("body.ends_at", b.EndsAt); p != nil {
+	if p = api.CheckTime("body.ends_at", b.EndsAt); p != nil {
 		return op, p
 	}
 	if op.Duration, p = duration("body.duration", b.Duration); p != nil {
@@ -130,16 +131,16 @@ func duration(location, text string) (time.Duration, *wire.Problem) {
 	}
 	d, err := wire.ParseDuration(text)
 	if err != nil {
-		return 0, RefuseField(location, text, "%s", err)
+		return 0, api.RefuseField(location, text, "%s", err)
 	}
 	if d > longestBlock {
-		return 0, RefuseField(location, text, "at most 3650d is possible; a block without an end is lifted by hand")
+		return 0, api.RefuseField(location, text, "at most 3650d is possible; a block without an end is lifted by hand")
 	}
 	return d, nil
 }
 
 func portRange(p wire.Port) (fsm.PortRange, error) {
-	number, ok := protocolNames()[p.Protocol]
+	number, ok := api.ProtocolNames()[p.Protocol]
 	if !ok {
 		n, err := strconv.ParseUint(p.Protocol, 10, 8)
 		if err != nil || n == 0 {
@@ -168,24 +169,24 @@ func patchOp(id string, revision uint64, b *wire.BlockPatch) (fsm.PatchBlock, *w
 	if b.Note.Set {
 		op.Note = &b.Note.Value
 	}
-	if p := checkTime("body.starts_at", b.StartsAt.Value); p != nil {
+	if p := api.CheckTime("body.starts_at", b.StartsAt.Value); p != nil {
 		return op, p
 	}
-	if p := checkTime("body.ends_at", b.EndsAt.Value); p != nil {
+	if p := api.CheckTime("body.ends_at", b.EndsAt.Value); p != nil {
 		return op, p
 	}
 	if op.StartsAt == nil && op.EndsAt == nil && op.Note == nil && !op.Confirm {
-		return op, RefuseField("body", nil, "nothing to change: give starts_at, ends_at, note or confirm")
+		return op, api.RefuseField("body", nil, "nothing to change: give starts_at, ends_at, note or confirm")
 	}
 	return op, nil
 }
 
 // patchFields returns the places of the fields in a patch, for refusals.
-func patchFields(id string, b *wire.BlockPatch) sent {
-	return sent{
-		"id":        at("path.id", id),
-		"starts_at": at("body.starts_at", b.StartsAt.Value),
-		"ends_at":   at("body.ends_at", b.EndsAt.Value),
-		"note":      at("body.note", nil),
+func patchFields(id string, b *wire.BlockPatch) api.Fields {
+	return api.Fields{
+		"id":        api.At("path.id", id),
+		"starts_at": api.At("body.starts_at", b.StartsAt.Value),
+		"ends_at":   api.At("body.ends_at", b.EndsAt.Value),
+		"note":      api.At("body.note", nil),
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 )
 
 // blockSearch is a text for searching blocks. It matches texts of the block itself, an address that the block's prefix or list contains,
@@ -19,16 +20,16 @@ type blockSearch struct {
 }
 
 // mayReadNotes reports whether callers with the scope may read the notes of blocks, as the tag of wire.Block.Note says.
-func mayReadNotes(scope Scope) bool { return !restricted(scope) || scope == ScopeBilling }
+func mayReadNotes(scope api.Scope) bool { return !api.Restricted(scope) || scope == api.ScopeBilling }
 
 // forBlocks prepares a text that the caller has typed.
 func (x *vmIndex) forBlocks(ctx context.Context, text string) blockSearch {
-	q := blockSearch{text: searchText(text), vms: map[string]bool{}, owners: map[string]bool{}, notes: mayReadNotes(callerOf(ctx).scope)}
+	q := blockSearch{text: searchText(text), vms: map[string]bool{}, owners: map[string]bool{}, notes: mayReadNotes(api.CallerOf(ctx).Scope)}
 	q.prefix = searchPrefix(q.text)
 	if _, isID := fsm.ParseBlockID(q.text); isID || q.text == "" {
 		return q // a block id such as b17 also occurs in many MAC addresses
 	}
-	v, found := x.find(ctx, newVMSearch(q.text, callerOf(ctx).scope))
+	v, found := x.find(ctx, newVMSearch(q.text, api.CallerOf(ctx).Scope))
 	take := func(vm *fsm.VM, found bool) {
 		q.vms[vm.ID] = q.vms[vm.ID] || found
 		if vm.Owner != "" {
@@ -53,7 +54,7 @@ func (x *vmIndex) forBlocks(ctx context.Context, text string) blockSearch {
 
 // finds reports whether the text matches a block.
 func (q *blockSearch) finds(v *fsm.View, b *fsm.Block) bool {
-	if q.text == "" || q.notes && containsFold(b.Note, q.text) || blockHas(v, b, q.text) {
+	if q.text == "" || q.notes && api.ContainsFold(b.Note, q.text) || blockHas(v, b, q.text) {
 		return true
 	}
 	t := b.Target
@@ -85,13 +86,13 @@ func (q *blockSearch) finds(v *fsm.View, b *fsm.Block) bool {
 // blockHas reports whether a text in lower case matches the block's own texts, except its note.
 func blockHas(v *fsm.View, b *fsm.Block, text string) bool {
 	for _, s := range [...]string{b.ID, b.Target.VM, b.Target.Account, b.Target.List, b.Reason, b.Actor} {
-		if containsFold(s, text) {
+		if api.ContainsFold(s, text) {
 			return true
 		}
 	}
 	if b.Target.Prefix.IsValid() {
-		return strings.Contains(prefixText(b.Target.Prefix), text)
+		return strings.Contains(api.PrefixText(b.Target.Prefix), text)
 	}
 	vm, ok := v.VM(b.Target.VM)
-	return ok && containsFold(vm.Name, text)
+	return ok && api.ContainsFold(vm.Name, text)
 }

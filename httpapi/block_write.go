@@ -7,49 +7,50 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 type blockOutput struct {
 	Status int
-	WriteHeaders
+	api.WriteHeaders
 	Body wire.Block
 }
 
 type addBlockInput struct {
-	WriteInput
-	WaitInput
+	api.WriteInput
+	api.WaitInput
 	Body wire.BlockRequest
 }
 
 func (s *blocksResource) addBlock(ctx context.Context, in *addBlockInput) (*blockOutput, error) {
-	wait, err := waitOf(in.WaitInput)
+	wait, err := api.WaitOf(in.WaitInput)
 	if err != nil {
 		return nil, err
 	}
-	op, p := addOp(callerOf(ctx), &in.Body)
+	op, p := addOp(api.CallerOf(ctx), &in.Body)
 	if p != nil {
 		return nil, p
 	}
-	if in.Body.Upstream && !s.opts.Backend.View().Answered(callerOf(ctx).actor, in.Key) {
-		if err := s.opts.Upstream.Check(ctx, s.Fleet(), op); err != nil {
+	if in.Body.Upstream && !s.Opts.Backend.View().Answered(api.CallerOf(ctx).Actor, in.Key) {
+		if err := s.Opts.Upstream.Check(ctx, s.Fleet(), op); err != nil {
 			return nil, err
 		}
 	}
-	res, err := s.propose(ctx, in.WriteInput, op, addFields(&in.Body))
+	res, err := s.Propose(ctx, in.WriteInput, op, addFields(&in.Body))
 	if err != nil {
 		return nil, err
 	}
 	out, err := s.blockResult(ctx, res, http.StatusCreated, wait)
 	if err == nil && in.Body.Upstream {
-		s.announce(ctx, res.Block, &out.Body)
+		s.Announce(ctx, res.Block, &out.Body)
 	}
 	return out, err
 }
 
 type patchBlockInput struct {
-	WriteInput
-	ChangeInput
+	api.WriteInput
+	api.ChangeInput
 	ID   string `path:"id" maxLength:"64" example:"b17"`
 	Body wire.BlockPatch
 }
@@ -61,7 +62,7 @@ func (s *blocksResource) patchBlock(ctx context.Context, in *patchBlockInput) (*
 		return nil, err
 	}
 	if in.IfMatch == "" {
-		return nil, problemAt(wire.CodePrecondition,
+		return nil, api.ProblemAt(wire.CodePrecondition,
 			wire.FieldError{Location: "header.If-Match", Message: `is missing; for example "17", with its quotes`},
 			"header.If-Match: is missing; send the ETag of the block as you read it, so that nobody else's change is lost")
 	}
@@ -70,8 +71,8 @@ func (s *blocksResource) patchBlock(ctx context.Context, in *patchBlockInput) (*
 		return nil, p
 	}
 	fields := patchFields(in.ID, &in.Body)
-	fields["if_revision"] = at("header.If-Match", in.IfMatch)
-	res, err := s.propose(ctx, in.WriteInput, op, fields)
+	fields["if_revision"] = api.At("header.If-Match", in.IfMatch)
+	res, err := s.Propose(ctx, in.WriteInput, op, fields)
 	if err != nil {
 		return nil, err
 	}
@@ -79,8 +80,8 @@ func (s *blocksResource) patchBlock(ctx context.Context, in *patchBlockInput) (*
 }
 
 type oneBlockInput struct {
-	WriteInput
-	ChangeInput
+	api.WriteInput
+	api.ChangeInput
 	ID string `path:"id" maxLength:"64" example:"b17"`
 }
 
@@ -98,9 +99,9 @@ func (s *blocksResource) changeBlock(ctx context.Context, in *oneBlockInput, op 
 	if err != nil {
 		return nil, err
 	}
-	res, err := s.propose(ctx, in.WriteInput, op(rev), sent{
-		"id":          at("path.id", in.ID),
-		"if_revision": at("header.If-Match", in.IfMatch),
+	res, err := s.Propose(ctx, in.WriteInput, op(rev), api.Fields{
+		"id":          api.At("path.id", in.ID),
+		"if_revision": api.At("header.If-Match", in.IfMatch),
 	})
 	if err != nil {
 		return nil, err
@@ -117,7 +118,7 @@ func (s *blocksResource) blockResult(ctx context.Context, res fsm.Result, status
 	if !all {
 		status = http.StatusAccepted
 	}
-	return &blockOutput{status, Wrote(res, res.Block.Revision), items[0]}, nil
+	return &blockOutput{status, api.Wrote(res, res.Block.Revision), items[0]}, nil
 }
 
 // written converts blocks that were just written, with receipts if wait is not 0. It also reports whether every live member has confirmed
@@ -127,23 +128,23 @@ func (s *blocksResource) written(ctx context.Context, res fsm.Result, blocks []*
 	all, end := true, time.Now().Add(wait)
 	out = make([]wire.Block, 0, len(blocks))
 	for some := range slices.Chunk(blocks, fsm.MaxQueryBlocks) {
-		var replies []*reply
+		var replies []*api.Reply
 		if wait != 0 {
 			replies = s.confirmed(ctx, res.Index, some, time.Until(end))
 		}
-		now := s.opts.Backend.View()
+		now := s.Opts.Backend.View()
 		for _, b := range some {
-			w := wireBlock(now, b)
+			w := api.WireBlock(now, b)
 			s.warningOf(now, b).addTo(&w)
 			switch {
 			case wait == 0:
-				s.unasked(&w, b)
+				s.Unasked(&w, b)
 			case res.Replayed && b.Index > res.Index:
 				// The block has changed since the first request, so no node can confirm the result of that request.
-				s.unasked(&w, b)
+				s.Unasked(&w, b)
 				all = false
 			default:
-				all = s.receipts(&w, b, replies) && all
+				all = s.Receipts(&w, b, replies) && all
 			}
 			if w.StillBlocked = s.stillBlocked(ctx, b, nil, replies); wait != 0 {
 				all = all && !held(w.StillBlocked)
@@ -157,9 +158,9 @@ func (s *blocksResource) written(ctx context.Context, res fsm.Result, blocks []*
 
 // confirmed asks the members for receipts of the blocks until each live member has given all of them, or the time limit is reached. A
 // receipt counts only if the member has reached the given log index; 0 accepts any.
-func (s *blocksResource) confirmed(ctx context.Context, index uint64, blocks []*fsm.Block, limit time.Duration) []*reply {
-	q := fsm.Query{WaitIndex: index, Blocks: each(blocks, blockID)}
-	return s.gather(ctx, s.opts.Backend.Members(), q, limit, func(r *fsm.Report) bool {
-		return !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { _, ok := confirms(r, b); return !ok })
+func (s *blocksResource) confirmed(ctx context.Context, index uint64, blocks []*fsm.Block, limit time.Duration) []*api.Reply {
+	q := fsm.Query{WaitIndex: index, Blocks: api.Each(blocks, api.BlockID)}
+	return s.Gather(ctx, s.Opts.Backend.Members(), q, limit, func(r *fsm.Report) bool {
+		return !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { _, ok := api.Confirms(r, b); return !ok })
 	})
 }

@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 type listBlocksInput struct {
-	ReadInput
-	PageInput
+	api.ReadInput
+	api.PageInput
 	TargetInput
 	Reason string `query:"reason" maxLength:"64"`
 	Actor  string `query:"actor" maxLength:"255" doc:"Only blocks that this caller created; me stands for the caller itself" example:"me"`
@@ -38,16 +39,16 @@ func (in TargetInput) target() wire.Target {
 	return wire.Target{VM: in.VM, Prefix: in.Prefix, Account: in.Account, List: in.List}
 }
 
-func (s *blocksResource) listBlocks(ctx context.Context, in *listBlocksInput) (*stateOutput[wire.CountedPage[wire.Block]], error) {
+func (s *blocksResource) listBlocks(ctx context.Context, in *listBlocksInput) (*api.StateOutput[wire.CountedPage[wire.Block]], error) {
 	kind, desc := "block", in.Order == "desc"
 	if desc {
 		kind = "block-desc"
 	}
-	after, err := decodeCursor(kind, in.Cursor)
+	after, err := api.DecodeCursor(kind, in.Cursor)
 	if err != nil {
 		return nil, err
 	}
-	v, h, err := s.knownView(ctx, in.ReadInput)
+	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
@@ -55,27 +56,27 @@ func (s *blocksResource) listBlocks(ctx context.Context, in *listBlocksInput) (*
 	if err != nil {
 		return nil, err
 	}
-	in.Actor = callerOf(ctx).named(in.Actor)
+	in.Actor = api.CallerOf(ctx).Named(in.Actor)
 	match := in.matcher(v, target, s.index.forBlocks(ctx, in.Search))
 	if in.Waits {
 		match = both(match, s.waits(ctx))
 	}
 	total, counted := in.count(v)
-	counted = counted && readsAll(callerOf(ctx).scope) // callers with the scope billing do not see all blocks
+	counted = counted && api.ReadsAll(api.CallerOf(ctx).Scope) // callers with the scope billing do not see all blocks
 	last, isID := fsm.ParseBlockID(after)
 	begin := ""
 	if counted && isID {
 		begin = after
 	}
-	p, found, full := page[*fsm.Block]{kind: kind, limit: in.Limit}, 0, false
+	p, found, full := api.Page[*fsm.Block]{Kind: kind, Limit: in.Limit}, 0, false
 	for b := range in.candidates(v, target, begin) {
-		if !match(b) || !billed(ctx, b) {
+		if !match(b) || !api.Billed(ctx, b) {
 			continue
 		}
 		found++
 		number, _ := fsm.ParseBlockID(b.ID)
 		if past := after == "" || number > last && !desc || number < last && desc; past && !full {
-			full = !p.add(b.ID, func() *fsm.Block { return b })
+			full = !p.Add(b.ID, func() *fsm.Block { return b })
 		}
 		if full && counted { // if the state machine has no count, the loop must count the rest
 			break
@@ -84,16 +85,16 @@ func (s *blocksResource) listBlocks(ctx context.Context, in *listBlocksInput) (*
 	if !counted {
 		total = found
 	}
-	out := &stateOutput[wire.CountedPage[wire.Block]]{ReadHeaders: h}
-	out.Body.Page = wire.Page[wire.Block]{Items: make([]wire.Block, len(p.items)), Next: p.next}
+	out := &api.StateOutput[wire.CountedPage[wire.Block]]{ReadHeaders: h}
+	out.Body.Page = wire.Page[wire.Block]{Items: make([]wire.Block, len(p.Items)), Next: p.Next}
 	out.Body.Total = total
-	if len(p.items) == 0 {
+	if len(p.Items) == 0 {
 		return out, nil
 	}
-	replies := s.askBlocks(ctx, each(p.items, blockID))
-	for i, b := range p.items {
-		out.Body.Items[i] = wireBlock(v, b)
-		s.receipts(&out.Body.Items[i], b, replies)
+	replies := s.askBlocks(ctx, api.Each(p.Items, api.BlockID))
+	for i, b := range p.Items {
+		out.Body.Items[i] = api.WireBlock(v, b)
+		s.Receipts(&out.Body.Items[i], b, replies)
 	}
 	return out, nil
 }
@@ -111,7 +112,7 @@ func (in *listBlocksInput) blockTarget(v *fsm.View) (fsm.Target, error) {
 	if in.VM != "" {
 		vm, ferr := v.ResolveVM("target.vm", in.VM)
 		if ferr != nil {
-			return fsm.Target{}, Refusal(ferr, targetFields("query", sentTarget))
+			return fsm.Target{}, api.Refusal(ferr, targetFields("query", sentTarget))
 		}
 		target.VM = vm.ID
 	}
@@ -159,23 +160,23 @@ func (in *listBlocksInput) matcher(v *fsm.View, target fsm.Target, search blockS
 			(in.Actor == "" || b.Actor == in.Actor) &&
 			(in.Kind == "" || string(b.Kind) == in.Kind) &&
 			(target == fsm.Target{} || b.Target == target) &&
-			(in.Gone == "" || targetGone(v, b) == (in.Gone == "true")) &&
+			(in.Gone == "" || api.TargetGone(v, b) == (in.Gone == "true")) &&
 			search.finds(v, b)
 	}
 }
 
 // askBlocks asks every member once for its reports on the blocks.
-func (s *blocksResource) askBlocks(ctx context.Context, ids []string) []*reply {
-	return s.ask(ctx, fsm.Query{Blocks: ids}, "")
+func (s *blocksResource) askBlocks(ctx context.Context, ids []string) []*api.Reply {
+	return s.Ask(ctx, fsm.Query{Blocks: ids}, "")
 }
 
 type getBlockInput struct {
-	ReadInput
+	api.ReadInput
 	ID string `path:"id" maxLength:"64" example:"b17"`
 }
 
-func (s *blocksResource) getBlock(ctx context.Context, in *getBlockInput) (*revisionOutput[wire.Block], error) {
-	v, h, err := s.knownView(ctx, in.ReadInput)
+func (s *blocksResource) getBlock(ctx context.Context, in *getBlockInput) (*api.RevisionOutput[wire.Block], error) {
+	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
@@ -183,31 +184,31 @@ func (s *blocksResource) getBlock(ctx context.Context, in *getBlockInput) (*revi
 	if err != nil {
 		return nil, err
 	}
-	out := &revisionOutput[wire.Block]{h, ETag(b.Revision), wireBlock(v, b)}
+	out := &api.RevisionOutput[wire.Block]{ReadHeaders: h, ETag: api.ETag(b.Revision), Body: api.WireBlock(v, b)}
 	replies := s.askBlocks(ctx, []string{b.ID})
-	s.receipts(&out.Body, b, replies)
+	s.Receipts(&out.Body, b, replies)
 	out.Body.StillBlocked = s.stillBlocked(ctx, b, nil, replies)
 	out.Body.Restriction = s.leftBy(ctx, b, nil, out.Body.StillBlocked)
-	out.Body.Upstream = s.opts.Upstream.Routes(ctx, s.Fleet(), b, 0)
+	out.Body.Upstream = s.Opts.Upstream.Routes(ctx, s.Fleet(), b, 0)
 	return out, nil
 }
 
 // readBlock returns a block that the caller may read.
 func readBlock(ctx context.Context, v *fsm.View, id string) (*fsm.Block, error) {
-	b, err := findBlock(v, id)
-	if err == nil && !billed(ctx, b) {
-		return nil, notBillable(callerOf(ctx), ScopeViewer, "path.id", id)
+	b, err := api.FindBlock(v, id)
+	if err == nil && !api.Billed(ctx, b) {
+		return nil, api.NotBillable(api.CallerOf(ctx), api.ScopeViewer, "path.id", id)
 	}
 	return b, err
 }
 
 // schedule lists the blocks that will start or end by themselves, soonest first.
-func (s *blocksResource) schedule(ctx context.Context, in *listInput) (*stateOutput[wire.Page[wire.Due]], error) {
-	after, err := decodeCursor("due", in.Cursor)
+func (s *blocksResource) schedule(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.Due]], error) {
+	after, err := api.DecodeCursor("due", in.Cursor)
 	if err != nil {
 		return nil, err
 	}
-	v, h, err := s.knownView(ctx, in.ReadInput)
+	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
@@ -215,17 +216,17 @@ func (s *blocksResource) schedule(ctx context.Context, in *listInput) (*stateOut
 	if after != "" {
 		due, id, ok := parsePlace(after)
 		if !ok {
-			return nil, notACursor(in.Cursor)
+			return nil, api.NotACursor(in.Cursor)
 		}
 		seq = v.DueAfter(due, id)
 	}
-	p := page[wire.Due]{kind: "due", limit: in.Limit}
+	p := api.Page[wire.Due]{Kind: "due", Limit: in.Limit}
 	for b := range seq {
-		if !p.add(place(b), func() wire.Due { return wireDue(v, b) }) {
+		if !p.Add(place(b), func() wire.Due { return wireDue(v, b) }) {
 			break
 		}
 	}
-	return &stateOutput[wire.Page[wire.Due]]{h, p.wire()}, nil
+	return &api.StateOutput[wire.Page[wire.Due]]{ReadHeaders: h, Body: p.Wire()}, nil
 }
 
 // place returns the position of a block in the schedule, for a cursor.
@@ -239,7 +240,7 @@ func parsePlace(s string) (due time.Time, id string, ok bool) {
 }
 
 func wireDue(v *fsm.View, b *fsm.Block) wire.Due {
-	out := wire.Due{At: b.Due(), What: wire.DueEnd, Block: wireBlock(v, b)}
+	out := wire.Due{At: b.Due(), What: wire.DueEnd, Block: api.WireBlock(v, b)}
 	switch {
 	case b.State == fsm.BlockPending:
 		out.What = wire.DueStart

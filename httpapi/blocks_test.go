@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -222,11 +223,11 @@ func TestReceiptsCoverTheLastChange(t *testing.T) {
 		"before it":         {fsm.BlockReport{Enforced: true, Index: 9}, false},
 		"not in the kernel": {fsm.BlockReport{Enforced: false, Index: 11}, false},
 	} {
-		if _, got := confirms(&fsm.Report{Blocks: map[string]fsm.BlockReport{"b1": c.report}}, b); got != c.want {
+		if _, got := api.Confirms(&fsm.Report{Blocks: map[string]fsm.BlockReport{"b1": c.report}}, b); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
-	if _, got := confirms(&fsm.Report{Enforced: 99}, b); got {
+	if _, got := api.Confirms(&fsm.Report{Enforced: 99}, b); got {
 		t.Error("a report without the block confirms it")
 	}
 }
@@ -258,10 +259,10 @@ func TestSince(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newServer(t, newFleet(t))
 			if c.enforced != 0 {
-				s.shared.memory.note("n2", &fsm.Report{Enforced: c.enforced}, c.reported)
+				s.shared.Memory.Note("n2", &fsm.Report{Enforced: c.enforced}, c.reported)
 			}
 			m := fsm.Member{ID: "n2", LastHeard: c.lastHeard, Alive: c.live}
-			if got := s.shared.since(c.block, &m, c.live); !got.Equal(c.want) {
+			if got := s.shared.Since(c.block, &m, c.live); !got.Equal(c.want) {
 				t.Errorf("since %v, want %v", got.Sub(changed), c.want.Sub(changed))
 			}
 		})

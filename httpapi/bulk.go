@@ -18,6 +18,7 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -36,52 +37,52 @@ const (
 )
 
 type bulkInput struct {
-	WriteInput
+	api.WriteInput
 	Atomic      bool   `query:"atomic" doc:"true: all elements or none, in one commit; at most 10,000 elements and 8 MB"`
 	ContentType string `header:"Content-Type" doc:"application/jsonl, application/x-ndjson or application/json"`
 }
 
-func (s *blocksResource) bulkRoute() Route {
+func (s *blocksResource) bulkRoute() api.Route {
 	var decoder *bulkDecoder
 	describe := func(schemas huma.Registry, op *huma.Operation) {
 		result := schemas.Schema(reflect.TypeFor[wire.BulkResult](), true, "BulkResult")
 		op.Responses["200"] = &huma.Response{Description: "One BulkResult for each element",
-			Content: map[string]*huma.MediaType{jsonLines: {Schema: result}}}
+			Content: map[string]*huma.MediaType{api.JsonLines: {Schema: result}}}
 		aborted := op.Responses["409"]
 		aborted.Description += "; with atomic=true as a BulkResult for each element"
-		aborted.Content[jsonLines] = &huma.MediaType{Schema: result}
+		aborted.Content[api.JsonLines] = &huma.MediaType{Schema: result}
 		decoder = newBulkDecoder(op, schemas)
 	}
 	body := func(schemas huma.Registry) *huma.RequestBody {
 		element := schemas.Schema(reflect.TypeFor[wire.BulkOp](), true, "BulkOp")
-		return &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{jsonLines: {Schema: element}}}
+		return &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{api.JsonLines: {Schema: element}}}
 	}
-	answer := func(ctx context.Context, in *bulkInput) (*raw, error) {
+	answer := func(ctx context.Context, in *bulkInput) (*api.Raw, error) {
 		if err := in.check(); err != nil {
 			return nil, err
 		}
-		return answerWith(func(w http.ResponseWriter, r *http.Request) { s.bulk(ctx, w, r, in, decoder) }), nil
+		return api.AnswerWith(func(w http.ResponseWriter, r *http.Request) { s.bulk(ctx, w, r, in, decoder) }), nil
 	}
-	return handle(Operation{Method: http.MethodPost, Path: "/v1/blocks/bulk", ID: "bulk-blocks", Scope: ScopeOperator,
+	return api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/blocks/bulk", ID: "bulk-blocks", Scope: api.ScopeOperator,
 		Summary: "Add, lift and change thousands of blocks",
-		Codes:   []wire.Code{wire.CodeAborted}, MaxBody: s.opts.MaxBulkBytes,
+		Codes:   []wire.Code{wire.CodeAborted}, MaxBody: s.Opts.MaxBulkBytes,
 		Description: "The body is one JSON object on each line: {\"add\":{…}} or just the body of POST /v1/blocks, {\"lift\":{\"id\":…}}, " +
 			"{\"lift\":{\"target\":{…},\"reason\":…}} or {\"patch\":{\"id\":…,…}}. The answer has a BulkResult on each line, in the same order: " +
 			"every element is done or refused by itself, in commits of up to 2,500. With atomic=true all are done, or none and the answer is 409. " +
 			"If a commit fails, the elements after it are not tried; the same request with the same Idempotency-Key goes on where it stopped."},
-		answer, billingInPart, documented(describe), readsItself(body))
+		answer, api.BillingInPart, api.Documented(describe), api.ReadsItself(body))
 }
 
 func (in *bulkInput) check() error {
 	if len(in.Key) > maxBulkKey {
-		return RefuseField("header.Idempotency-Key", in.Key, "has %d bytes; of a bulk request at most %d are allowed", len(in.Key), maxBulkKey)
+		return api.RefuseField("header.Idempotency-Key", in.Key, "has %d bytes; of a bulk request at most %d are allowed", len(in.Key), maxBulkKey)
 	}
-	if p := checkKey(in.Key); p != nil {
+	if p := api.CheckKey(in.Key); p != nil {
 		return p
 	}
 	media, _, err := mime.ParseMediaType(in.ContentType)
-	if in.ContentType != "" && (err != nil || !slices.Contains([]string{jsonLines, "application/x-ndjson", "application/json"}, media)) {
-		return Refuse(wire.CodeMediaType, "Content-Type %q is not supported; send application/jsonl", Echo(in.ContentType))
+	if in.ContentType != "" && (err != nil || !slices.Contains([]string{api.JsonLines, "application/x-ndjson", "application/json"}, media)) {
+		return api.Refuse(wire.CodeMediaType, "Content-Type %q is not supported; send application/jsonl", api.Echo(in.ContentType))
 	}
 	return nil
 }
@@ -90,46 +91,47 @@ func (in *bulkInput) check() error {
 func (s *blocksResource) bulk(ctx context.Context, w http.ResponseWriter, r *http.Request, in *bulkInput, d *bulkDecoder) {
 	rc, now := http.NewResponseController(w), time.Now()
 	// This fails only in tests, whose httptest.ResponseRecorder has no deadlines.
-	_ = errors.Join(rc.SetReadDeadline(now.Add(bulkReadTimeout)), rc.SetWriteDeadline(now.Add(bulkWriteTimeout)))
-	limit := s.opts.MaxBulkBytes
+	_ = errors.Join(rc.SetReadDeadline(now.Add(api.BulkReadTimeout)), rc.SetWriteDeadline(now.Add(bulkWriteTimeout)))
+	limit := s.Opts.MaxBulkBytes
 	if in.Atomic {
 		limit = min(limit, atomicBytes)
 	}
 	if r.ContentLength > limit {
-		writeError(w, readFault(&http.MaxBytesError{Limit: limit}))
+		api.WriteError(w, api.ReadFault(&http.MaxBytesError{Limit: limit}))
 		return
 	}
 	b := &bulkRun{s: s, ctx: ctx, in: in, key: in.Key, status: http.StatusOK, replayed: true}
 	if b.key == "" {
-		b.key = newKey()
+		b.key = api.NewKey()
 	}
 	// The answer is kept compressed until it is sent: the results of 100,000 blocks have 30 MB, and their lines are nearly the same.
 	var answer parts
 	packer := s2.NewWriter(&answer, s2.WriterConcurrency(1), s2.WriterBlockSize(answerBlockBytes))
-	b.lines = json.NewEncoder(filled{packer, s.times}) // filled needs a whole line in each call of Write, as an Encoder does it
+	// filled needs a whole line in each call of Write, as an Encoder does it
+	b.lines = json.NewEncoder(api.Filled{Writer: packer, Times: s.Times})
 	b.lines.SetEscapeHTML(false)
 	body := bulkBody{limit: maxElements}
 	if in.Atomic {
 		body.limit = fsm.MaxBatchOps
 	}
 	if _, err := io.Copy(&body, text.NewLenientReader(http.MaxBytesReader(w, r.Body, limit))); err != nil {
-		writeError(w, readFault(err))
+		api.WriteError(w, api.ReadFault(err))
 		return
 	}
 	if p := body.refusal(in.Atomic); p != nil {
-		writeError(w, p)
+		api.WriteError(w, p)
 		return
 	}
 	reader := bulkReader{
-		lines: bufio.NewReaderSize(&body.text, maxBulkLine), decode: d, caller: callerOf(ctx), find: s.finder(ctx),
-		mistakes: s.newMistakeCheck(ctx, s.opts.Backend.View()),
+		lines: bufio.NewReaderSize(&body.text, maxBulkLine), decode: d, caller: api.CallerOf(ctx), find: s.Finder(ctx),
+		mistakes: s.NewMistakeCheck(ctx, s.Opts.Backend.View()),
 	}
 	if err := b.read(&reader); err != nil {
-		writeError(w, err)
+		api.WriteError(w, err)
 		return
 	}
 	h := w.Header()
-	h.Set("Content-Type", jsonLines)
+	h.Set("Content-Type", api.JsonLines)
 	h.Set("Palisade-Index", strconv.FormatUint(b.index, 10))
 	if b.replayed && b.index != 0 {
 		h.Set("Idempotency-Replayed", "true")
@@ -145,7 +147,7 @@ type bulkRun struct {
 	ctx context.Context
 	in  *bulkInput
 	key string // of the request
-	// present is the key of the chunks in the log. It differs from the request's key if that has expired, see presentKey.
+	// present is the key of the chunks in the log. It differs from the request's key if that has expired, see PresentKey.
 	present string
 
 	pending []element // read but not yet answered
@@ -171,7 +173,7 @@ func (b *bulkRun) read(r *bulkReader) error {
 				}
 				continue
 			}
-			e.problem = RefuseField("body.actor", e.actor, "does not go with atomic=true; lift the blocks by id")
+			e.problem = api.RefuseField("body.actor", e.actor, "does not go with atomic=true; lift the blocks by id")
 		}
 		b.pending, b.size = append(b.pending, e), b.size+e.size
 		if !b.in.Atomic && (len(b.pending) == chunkOps || b.size >= chunkBytes) {
@@ -181,7 +183,7 @@ func (b *bulkRun) read(r *bulkReader) error {
 		}
 	}
 	if empty {
-		return Refuse(wire.CodeInvalid, "the body has no element; send one JSON object on each line")
+		return api.Refuse(wire.CodeInvalid, "the body has no element; send one JSON object on each line")
 	}
 	return b.flush()
 }
@@ -215,13 +217,13 @@ func (b *bulkRun) liftAsked(e element) error {
 	if res.Err == nil {
 		b.index, b.replayed = res.Index, b.replayed && res.Replayed
 	}
-	b.answer(e, b.s.outcome(b.ctx, b.s.opts.Backend.View(), e.op, res, e.fields, b.s.silence()), nil)
+	b.answer(e, b.s.outcome(b.ctx, b.s.Opts.Backend.View(), e.op, res, e.fields, b.s.Silence()), nil)
 	return nil
 }
 
 // notTried returns the problem for elements after a commit that failed.
 func (b *bulkRun) notTried() *wire.Problem {
-	p := Refuse(wire.CodeAborted, "not tried, because an earlier commit of this request failed; send the same request again with the Idempotency-Key %s", b.key)
+	p := api.Refuse(wire.CodeAborted, "not tried, because an earlier commit of this request failed; send the same request again with the Idempotency-Key %s", b.key)
 	p.Instance = b.key
 	return p
 }
@@ -229,7 +231,7 @@ func (b *bulkRun) notTried() *wire.Problem {
 // failure returns the problem in the error of a commit, with a text about the whole request. The original text knows only this commit: it
 // can say that nothing was changed although earlier commits of the request were made, and does not always name the request's key.
 func (b *bulkRun) failure(err error) *wire.Problem {
-	p := problemIn(err)
+	p := api.ProblemIn(err)
 	outcome := "this commit changed nothing"
 	switch p.Code {
 	case wire.CodeNoQuorum, wire.CodeInternal:
@@ -264,7 +266,7 @@ func (b *bulkRun) flush() error {
 	switch {
 	case b.in.Atomic && refused:
 		b.status = http.StatusConflict
-		b.refuse(Refuse(wire.CodeAborted, "another element of this atomic request is not valid; nothing was changed"))
+		b.refuse(api.Refuse(wire.CodeAborted, "another element of this atomic request is not valid; nothing was changed"))
 		return nil
 	case b.stopped:
 		b.refuse(b.notTried())
@@ -273,7 +275,7 @@ func (b *bulkRun) flush() error {
 		b.refuse(nil)
 		return nil
 	}
-	view := b.s.opts.Backend.View()
+	view := b.s.Opts.Backend.View()
 	res, err := b.commit(view, fsm.Batch{Ops: ops, Atomic: b.in.Atomic})
 	if err != nil {
 		if b.index == 0 {
@@ -284,10 +286,10 @@ func (b *bulkRun) flush() error {
 		return nil
 	}
 	if !b.in.DryRun {
-		view = b.s.opts.Backend.View()
+		view = b.s.Opts.Backend.View()
 	}
 	if res.Replayed {
-		res = b.s.asItIsNow(b.ctx, res)
+		res = b.s.AsItIsNow(b.ctx, res)
 	}
 	b.results(view, res)
 	return nil
@@ -300,22 +302,22 @@ func (b *bulkRun) commit(v *fsm.View, batch fsm.Batch) (fsm.Result, error) {
 	b.chunks++
 	var res fsm.Result
 	if b.in.DryRun {
-		c := b.s.command(b.ctx, "", batch)
-		c.Time = b.s.now()
+		c := b.s.Command(b.ctx, "", batch)
+		c.Time = b.s.Now()
 		res, _ = v.Try(c)
 	} else {
 		var err error
 		if part == "#0" { // the first chunk decides for all whether the key has expired
-			res, b.present, err = b.s.sendKeyed(b.ctx, b.key, part, batch)
+			res, b.present, err = b.s.SendKeyed(b.ctx, b.key, part, batch)
 		} else {
-			res, err = b.s.send(b.ctx, b.present+part, batch)
+			res, err = b.s.Send(b.ctx, b.present+part, batch)
 		}
 		if err != nil {
-			return res, b.s.outcomeProblem(err, b.key, b.in.Key != "")
+			return res, b.s.OutcomeProblem(err, b.key, b.in.Key != "")
 		}
 	}
 	if res.Err != nil {
-		return res, Refusal(res.Err, sent{"key": at("header.Idempotency-Key", b.in.Key)})
+		return res, api.Refusal(res.Err, api.Fields{"key": api.At("header.Idempotency-Key", b.in.Key)})
 	}
 	if !b.in.DryRun {
 		b.index = res.Index
@@ -326,7 +328,7 @@ func (b *bulkRun) commit(v *fsm.View, batch fsm.Batch) (fsm.Result, error) {
 
 // results writes the results of the pending elements.
 func (b *bulkRun) results(v *fsm.View, res fsm.Result) {
-	next, replies := 0, b.s.silence()
+	next, replies := 0, b.s.Silence()
 	for _, e := range b.pending {
 		if e.problem != nil {
 			b.answer(e, wire.Outcome{Status: e.problem.Status, Problem: e.problem}, nil)
@@ -342,9 +344,9 @@ func (b *bulkRun) results(v *fsm.View, res fsm.Result) {
 		if op, ok := e.op.(fsm.AddBlock); ok && b.in.DryRun {
 			impact = b.s.impactOf(v, op.Target, "")
 			if impact != nil && item.Block != nil {
-				impact.ChangedHands = b.s.opts.Past.ChangedHands(v, item.Block.Target)
+				impact.ChangedHands = b.s.Opts.Past.ChangedHands(v, item.Block.Target)
 			}
-			showBilling(callerOf(b.ctx), impact)
+			api.ShowBilling(api.CallerOf(b.ctx), impact)
 			shorten(impact)
 		}
 		b.answer(e, out, impact)
@@ -371,7 +373,7 @@ func (b *bulkRun) refuse(p *wire.Problem) {
 }
 
 func (b *bulkRun) answer(e element, out wire.Outcome, impact *wire.Impact) {
-	line := shownTo(callerOf(b.ctx).scope, wire.BulkResult{Index: e.index, Line: e.line, Impact: impact, Outcome: out})
+	line := api.ShownTo(api.CallerOf(b.ctx).Scope, wire.BulkResult{Index: e.index, Line: e.line, Impact: impact, Outcome: out})
 	// Encoding can fail only for a value of the request that a problem quotes. Then the problem is sent without such values.
 	if b.lines.Encode(line) != nil {
 		line.Problem.Errors = nil

@@ -13,6 +13,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -50,18 +51,18 @@ func (b *bulkBody) refusal(atomic bool) *wire.Problem {
 	case b.n <= b.limit:
 		return nil
 	case atomic:
-		return Refuse(wire.CodeTooLarge,
+		return api.Refuse(wire.CodeTooLarge,
 			"the body has %d elements, an atomic request at most %d; nothing was changed; send it in parts, or without atomic", b.n, b.limit)
 	}
-	return Refuse(wire.CodeTooLarge, "the body has %d elements, a request at most %d; nothing was changed; send it in parts", b.n, b.limit)
+	return api.Refuse(wire.CodeTooLarge, "the body has %d elements, a request at most %d; nothing was changed; send it in parts", b.n, b.limit)
 }
 
 // element is one line of a bulk request: an op, or the problem with the line.
 type element struct {
 	index, line, size int
 	op                fsm.Op
-	actor             string      // of a LiftReason: only blocks that this caller created are lifted; "": all
-	fields            func() sent // of op, for its refusal
+	actor             string            // of a LiftReason: only blocks that this caller created are lifted; "": all
+	fields            func() api.Fields // of op, for its refusal
 	problem           *wire.Problem
 }
 
@@ -69,9 +70,9 @@ type element struct {
 type bulkReader struct {
 	lines    *bufio.Reader
 	decode   *bulkDecoder
-	caller   *caller
+	caller   *api.Caller
 	find     func(id string) (*fsm.Block, error)
-	mistakes *mistakeCheck
+	mistakes *api.MistakeCheck
 }
 
 // elements iterates over the lines of the request. Lines are decoded in advance, while the previous chunk is being committed. Permissions
@@ -99,7 +100,7 @@ func (r *bulkReader) decoded(yield func(element) bool) {
 		var e element
 		switch line = text.TrimBytes(line); {
 		case long:
-			e.problem = Refuse(wire.CodeTooLarge, "line %d has more than the %d bytes allowed", number, maxBulkLine)
+			e.problem = api.Refuse(wire.CodeTooLarge, "line %d has more than the %d bytes allowed", number, maxBulkLine)
 		case len(line) == 0:
 			continue
 		default:
@@ -114,11 +115,11 @@ func (r *bulkReader) decoded(yield func(element) bool) {
 
 // refusal returns why the caller may not do what an element asks for, nil if it may.
 func (r *bulkReader) refusal(e *element) *wire.Problem {
-	if err := permit(r.caller, e.op, r.find); err != nil {
-		return problemIn(err)
+	if err := api.Permit(r.caller, e.op, r.find); err != nil {
+		return api.ProblemIn(err)
 	}
 	if add, ok := e.op.(fsm.AddBlock); ok {
-		return r.mistakes.refusal(add, false, e.fields)
+		return r.mistakes.Refusal(add, false, e.fields)
 	}
 	return nil
 }
@@ -159,21 +160,21 @@ func newBulkDecoder(op *huma.Operation, schemas huma.Registry) *bulkDecoder {
 }
 
 // element decodes one line.
-func (d *bulkDecoder) element(c *caller, line []byte) element {
+func (d *bulkDecoder) element(c *api.Caller, line []byte) element {
 	var fields map[string]any
-	err := unmarshalJSON(line, &fields)
+	err := api.UnmarshalJSON(line, &fields)
 	if wrong := (*text.EncodingError)(nil); errors.As(err, &wrong) {
-		return element{problem: Refuse(wire.CodeMalformedJSON, "the line has the byte 0x%X, which is not UTF-8; send the body in UTF-8",
+		return element{problem: api.Refuse(wire.CodeMalformedJSON, "the line has the byte 0x%X, which is not UTF-8; send the body in UTF-8",
 			wrong.Byte)}
 	}
 	if err != nil || fields == nil {
-		return element{problem: Refuse(wire.CodeMalformedJSON, "the line is not one JSON object")}
+		return element{problem: api.Refuse(wire.CodeMalformedJSON, "the line is not one JSON object")}
 	}
 	verb, body := "add", lineBody{fields, line} // a line without a verb adds a block
 	for _, known := range []string{"add", "lift", "patch"} {
 		if inner, ok := fields[known]; ok {
 			if len(fields) != 1 {
-				return element{problem: RefuseField("body", nil, "want exactly one of add, lift and patch, and nothing beside it")}
+				return element{problem: api.RefuseField("body", nil, "want exactly one of add, lift and patch, and nothing beside it")}
 			}
 			var text map[string]json.RawMessage
 			_ = json.Unmarshal(line, &text) // can't fail: the line was decoded above
@@ -186,7 +187,7 @@ func (d *bulkDecoder) element(c *caller, line []byte) element {
 		if p := d.into(d.lift, body, &in); p != nil {
 			return element{problem: p}
 		}
-		in.Actor = c.named(in.Actor)
+		in.Actor = c.Named(in.Actor)
 		return liftElement(&in)
 	case "patch":
 		var in wire.BulkPatch
@@ -194,9 +195,9 @@ func (d *bulkDecoder) element(c *caller, line []byte) element {
 			return element{problem: p}
 		}
 		op, p := patchOp(in.ID, in.Revision, &in.BlockPatch)
-		return element{op: op, problem: p, fields: func() sent {
+		return element{op: op, problem: p, fields: func() api.Fields {
 			f := patchFields(in.ID, &in.BlockPatch)
-			f["id"], f["if_revision"] = at("body.id", in.ID), at("body.revision", in.Revision)
+			f["id"], f["if_revision"] = api.At("body.id", in.ID), api.At("body.revision", in.Revision)
 			return f
 		}}
 	}
@@ -205,34 +206,34 @@ func (d *bulkDecoder) element(c *caller, line []byte) element {
 		return element{problem: p}
 	}
 	if in.Upstream {
-		return element{problem: RefuseField("body.upstream", true, "is only possible for one block at a time, by POST /v1/blocks")}
+		return element{problem: api.RefuseField("body.upstream", true, "is only possible for one block at a time, by POST /v1/blocks")}
 	}
 	op, p := addOp(c, &in)
-	return element{op: op, problem: p, fields: func() sent { return addFields(&in) }}
+	return element{op: op, problem: p, fields: func() api.Fields { return addFields(&in) }}
 }
 
 func liftElement(in *wire.BulkLift) element {
 	switch {
 	case (in.ID == "") == (in.Target == nil):
-		return element{problem: RefuseField("body", nil, "want either id, or target and reason")}
+		return element{problem: api.RefuseField("body", nil, "want either id, or target and reason")}
 	case in.ID != "" && in.Reason != "":
-		return element{problem: RefuseField("body.reason", in.Reason, "belongs to a target, not to an id")}
+		return element{problem: api.RefuseField("body.reason", in.Reason, "belongs to a target, not to an id")}
 	case in.ID != "" && in.Actor != "":
-		return element{problem: RefuseField("body.actor", in.Actor, "belongs to a target, not to an id")}
+		return element{problem: api.RefuseField("body.actor", in.Actor, "belongs to a target, not to an id")}
 	case in.ID != "":
-		return element{op: fsm.LiftBlock{ID: in.ID, IfRevision: in.Revision}, fields: func() sent {
-			return sent{"id": at("body.id", in.ID), "if_revision": at("body.revision", in.Revision)}
+		return element{op: fsm.LiftBlock{ID: in.ID, IfRevision: in.Revision}, fields: func() api.Fields {
+			return api.Fields{"id": api.At("body.id", in.ID), "if_revision": api.At("body.revision", in.Revision)}
 		}}
 	case in.Revision != 0:
-		return element{problem: RefuseField("body.revision", in.Revision, "belongs to an id, not to a target")}
+		return element{problem: api.RefuseField("body.revision", in.Revision, "belongs to an id, not to a target")}
 	}
 	t, p := targetOf("body.target", *in.Target)
 	if p != nil {
 		return element{problem: p}
 	}
-	return element{op: fsm.LiftReason{Target: t, Reason: in.Reason}, actor: in.Actor, fields: func() sent {
+	return element{op: fsm.LiftReason{Target: t, Reason: in.Reason}, actor: in.Actor, fields: func() api.Fields {
 		f := targetFields("body.target", *in.Target)
-		f["reason"], f["actor"] = at("body.reason", in.Reason), at("body.actor", in.Actor)
+		f["reason"], f["actor"] = api.At("body.reason", in.Reason), api.At("body.actor", in.Actor)
 		return f
 	}}
 }
@@ -258,10 +259,10 @@ func (d *bulkDecoder) into(schema *huma.Schema, doc lineBody, out any) *wire.Pro
 				details = append(details, detail)
 			}
 		}
-		return invalidProblem(d.op, details)
+		return api.InvalidProblem(d.op, details)
 	}
 	if err := json.Unmarshal(doc.text, out); err != nil {
-		return Refuse(wire.CodeInvalid, "%s", fmt.Sprintf("body: %s", err))
+		return api.Refuse(wire.CodeInvalid, "%s", fmt.Sprintf("body: %s", err))
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -44,7 +45,7 @@ func hosts() *Callers {
 func showWork(ctx context.Context, f Fleet, _ *struct{}) (*workOutput, error) {
 	o, ok := f.View().Object("work", f.CallerID(ctx))
 	if !ok {
-		return nil, Refuse(wire.CodeNotFound, "there is nothing to do")
+		return nil, api.Refuse(wire.CodeNotFound, "there is nothing to do")
 	}
 	return &workOutput{work{o.Data}}, nil
 }
@@ -90,13 +91,13 @@ func TestCallersOfAFeatureReachItsRoutesAlone(t *testing.T) {
 		refused(t, s, request{path: "/v1/hosts/self/work", token: token}, 401, wire.CodeUnauthorized)
 	}
 	for _, rt := range routes(t) {
-		if rt.Scope == scopeOpen {
+		if rt.Scope == api.ScopeOpen {
 			continue
 		}
 		path := strings.NewReplacer("{id}", "x", "{name}", "x", "{vm}", "x", "{prefix}", "192.0.2.0/24").Replace(rt.Path)
 		refused(t, s, request{method: rt.Method, path: path, token: one}, 401, wire.CodeUnauthorized)
 	}
-	if err := permit(&caller{actor: "host:h1", id: "h1"}, fsm.AddBlock{}, nil); err == nil {
+	if err := api.Permit(&api.Caller{Actor: "host:h1", ID: "h1"}, fsm.AddBlock{}, nil); err == nil {
 		t.Error("a host may add blocks")
 	}
 	f.Apply(fsm.DeleteObject{Kind: "hostkey", ID: known})
@@ -125,7 +126,7 @@ func TestWrongKeysOfCallersAreLimited(t *testing.T) {
 			t.Fatalf("a wrong key again: %d", code)
 		}
 	}
-	for i := range sourceLimit().Burst - 1 {
+	for i := range api.SourceLimit().Burst - 1 {
 		if code := ask(here, "plt_guess"+strconv.Itoa(i)); code != 401 {
 			t.Fatalf("guess %d: %d", i, code)
 		}
@@ -133,7 +134,7 @@ func TestWrongKeysOfCallersAreLimited(t *testing.T) {
 	if a, b, c := ask(here, "plt_more"), ask(here, key), ask(elsewhere, key); a != 429 || b != 429 || c != 200 {
 		t.Errorf("after too many: another guess %d, a key from there %d, from elsewhere %d", a, b, c)
 	}
-	now = now.Add(sourceLimit().Every)
+	now = now.Add(api.SourceLimit().Every)
 	if code := ask(here, key); code != 200 {
 		t.Errorf("later: %d", code)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/pki"
@@ -24,20 +25,20 @@ const codesKind = "one-time codes"
 func codeLimit() login.Limit { return login.Limit{Burst: 10, Every: 5 * time.Minute} }
 
 // localUser returns the name of the caller, who must have logged in with a password.
-func localUser(c *caller) (string, *wire.Problem) {
-	if c.session == nil || strings.HasPrefix(c.session.User, fsm.ForeignUser) {
-		return "", Refuse(wire.CodeConflict, "%s has no password here", c.actor)
+func localUser(c *api.Caller) (string, *wire.Problem) {
+	if c.Session == nil || strings.HasPrefix(c.Session.User, fsm.ForeignUser) {
+		return "", api.Refuse(wire.CodeConflict, "%s has no password here", c.Actor)
 	}
-	return c.session.User, nil
+	return c.Session.User, nil
 }
 
-func (s *accessResource) newCodes(ctx context.Context, _ *struct{}) (*bodyOutput[wire.CodeSecret], error) {
-	user, p := localUser(callerOf(ctx))
+func (s *accessResource) newCodes(ctx context.Context, _ *struct{}) (*api.BodyOutput[wire.CodeSecret], error) {
+	user, p := localUser(api.CallerOf(ctx))
 	if p != nil {
 		return nil, p
 	}
 	secret := login.NewCodeSecret()
-	return &bodyOutput[wire.CodeSecret]{wire.CodeSecret{Secret: login.CodeText(secret), URI: login.CodeURI(secret, user)}}, nil
+	return &api.BodyOutput[wire.CodeSecret]{Body: wire.CodeSecret{Secret: login.CodeText(secret), URI: login.CodeURI(secret, user)}}, nil
 }
 
 type putCodesInput struct {
@@ -47,14 +48,14 @@ type putCodesInput struct {
 
 // putCodes requires the password, so that an unattended browser is not enough, and a code, so that nobody is locked out by a secret that no
 // device has.
-func (s *accessResource) putCodes(ctx context.Context, in *putCodesInput) (*bodyOutput[wire.RecoveryCodes], error) {
-	name, p := localUser(callerOf(ctx))
+func (s *accessResource) putCodes(ctx context.Context, in *putCodesInput) (*api.BodyOutput[wire.RecoveryCodes], error) {
+	name, p := localUser(api.CallerOf(ctx))
 	if p != nil {
 		return nil, p
 	}
 	secret, err := login.ParseCodeText(in.Body.Secret)
 	if err != nil || len(secret) < 16 || len(secret) > fsm.MaxCodeSecret {
-		return nil, RefuseField("body.secret", nil, "is not a secret that POST /v1/codes made")
+		return nil, api.RefuseField("body.secret", nil, "is not a secret that POST /v1/codes made")
 	}
 	user, _, err := s.checkPassword(ctx, name, in.Body.Password, in.Device)
 	if err != nil {
@@ -62,24 +63,24 @@ func (s *accessResource) putCodes(ctx context.Context, in *putCodesInput) (*body
 	}
 	codes, hashes := login.NewRecoveryCodes()
 	code, _ := login.Typed(in.Body.Code)
-	res, err := s.commit(ctx, "", fsm.PutCodes{User: name, Secret: secret, Code: code, Recovery: hashes, IfRevision: user.Revision})
+	res, err := s.Commit(ctx, "", fsm.PutCodes{User: name, Secret: secret, Code: code, Recovery: hashes, IfRevision: user.Revision})
 	if err != nil {
 		return nil, err
 	}
 	if res.Err != nil {
-		return nil, Refusal(res.Err, sent{"code": at("body.code", nil)})
+		return nil, api.Refusal(res.Err, api.Fields{"code": api.At("body.code", nil)})
 	}
-	return &bodyOutput[wire.RecoveryCodes]{wire.RecoveryCodes{Recovery: codes}}, nil
+	return &api.BodyOutput[wire.RecoveryCodes]{Body: wire.RecoveryCodes{Recovery: codes}}, nil
 }
 
 type resetCodesInput struct {
-	WriteInput
-	MatchInput
+	api.WriteInput
+	api.MatchInput
 	Name string `path:"name" maxLength:"64" example:"ann"`
 }
 
-func (s *accessResource) resetCodes(ctx context.Context, in *resetCodesInput) (*deletedOutput, error) {
-	return s.remove(ctx, in.WriteInput, in.MatchInput, sent{"user": at("path.name", in.Name)}, func(rev uint64) fsm.Op {
+func (s *accessResource) resetCodes(ctx context.Context, in *resetCodesInput) (*api.DeletedOutput, error) {
+	return s.Remove(ctx, in.WriteInput, in.MatchInput, api.Fields{"user": api.At("path.name", in.Name)}, func(rev uint64) fsm.Op {
 		return fsm.PutCodes{User: in.Name, IfRevision: rev}
 	})
 }
@@ -93,7 +94,7 @@ func (s *accessResource) askCode(ctx context.Context, user *fsm.User, typed, dev
 		return nil, nil
 	}
 	if typed == "" {
-		return nil, Refuse(wire.CodeCodeRequired, "the password is right; send a one-time code, too, or a recovery code")
+		return nil, api.Refuse(wire.CodeCodeRequired, "the password is right; send a one-time code, too, or a recovery code")
 	}
 	op.Code, op.Recovery = login.Typed(typed)
 	if op.Code == "" {
@@ -159,14 +160,14 @@ func ScreenCodes(v *fsm.View, secrets Secrets, now time.Time, op fsm.Op) (instea
 
 // codeRefused returns the answer for a login whose code was refused.
 func (s *accessResource) codeRefused(ctx context.Context, user string, refused *fsm.Error) error {
-	s.refusals.note(user, callerOf(ctx).from)
+	s.refusals.note(user, api.CallerOf(ctx).From)
 	s.logins.WithLabelValues("refused").Inc()
-	return Refuse(wire.CodeLoginRefused, "the code %s", refused.Detail)
+	return api.Refuse(wire.CodeLoginRefused, "the code %s", refused.Detail)
 }
 
 // tooManyLogins returns the answer for a login that was not tried.
 func tooManyLogins(wait time.Duration) error {
-	return huma.ErrorWithHeaders(Refuse(wire.CodeTooManyLogins, "too many logins were tried from here; try again in %s",
+	return huma.ErrorWithHeaders(api.Refuse(wire.CodeTooManyLogins, "too many logins were tried from here; try again in %s",
 		wait.Round(time.Second)),
-		http.Header{"Retry-After": {retryAfter(wait)}})
+		http.Header{"Retry-After": {api.RetryAfter(wait)}})
 }

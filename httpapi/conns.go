@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/login"
 )
 
@@ -52,7 +53,7 @@ func (cs *conns) note(c net.Conn, st http.ConnState, now time.Time) (shut []net.
 }
 
 func (cs *conns) admit(c net.Conn, now time.Time) (shut []net.Conn) {
-	source := login.Source(hostOf(c.RemoteAddr().String()))
+	source := login.Source(api.HostOf(c.RemoteAddr().String()))
 	if cs.sources[source] >= cs.limitOfSource {
 		return []net.Conn{c}
 	}
@@ -100,8 +101,8 @@ func (cs *conns) drop(c net.Conn) {
 func (s *Server) countConns(cs *conns) func(net.Conn, http.ConnState) {
 	return func(c net.Conn, st http.ConnState) {
 		for _, c := range cs.note(c, st, time.Now()) {
-			s.shared.metrics.refused.Inc()
-			s.shared.background.Go(func() { _ = c.Close() }) // closing TLS takes some seconds if the peer reads nothing
+			s.shared.Metrics.Refused.Inc()
+			s.shared.Background.Go(func() { _ = c.Close() }) // closing TLS takes some seconds if the peer reads nothing
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -42,7 +43,7 @@ func TestDeniedRequestsAreInTheLog(t *testing.T) {
 		s := newServer(t, newFleet(t), func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
-		go func() { defer close(done); s.shared.logDenials(ctx) }()
+		go func() { defer close(done); s.shared.LogDenials(ctx) }()
 		for range 400 {
 			refused(t, s, request{path: "/v1/tokens", token: operatorToken}, 403, wire.CodeForbidden)
 			refused(t, s, request{path: "/v1/vms/secret-vm", token: "plt_guessed"}, 401, wire.CodeUnauthorized)
@@ -51,7 +52,7 @@ func TestDeniedRequestsAreInTheLog(t *testing.T) {
 		if said := log.take(); said != "" {
 			t.Errorf("refusals were logged before the pause was over: %s", said)
 		}
-		time.Sleep(denialPause)
+		time.Sleep(api.DenialPause)
 		synctest.Wait()
 		said := log.take()
 		for _, want := range []string{"actor=token:staff from=192.0.2.1 method=GET route=/v1/tokens code=forbidden times=400",
@@ -63,13 +64,13 @@ func TestDeniedRequestsAreInTheLog(t *testing.T) {
 		if n := strings.Count(said, "\n"); n != 2 {
 			t.Errorf("%d lines:\n%s", n, said)
 		}
-		for i := range 2 * maxDenials {
-			s.shared.denials.note(denial{from: strconv.Itoa(i)})
+		for i := range 2 * api.MaxDenials {
+			s.shared.Denials.Note(api.Denial{From: strconv.Itoa(i)})
 		}
 		cancel()
 		<-done
 		said = log.take()
-		if n := strings.Count(said, "\n"); n != maxDenials+1 || !strings.Contains(said, "times=100") {
+		if n := strings.Count(said, "\n"); n != api.MaxDenials+1 || !strings.Contains(said, "times=100") {
 			t.Errorf("at the end %d lines", n)
 		}
 	})

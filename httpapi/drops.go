@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -25,7 +26,7 @@ type SinceInput struct {
 func (in SinceInput) span() (span time.Duration, coarse bool, err error) {
 	span, derr := wire.ParseDuration(in.Since)
 	if derr != nil || span < time.Minute || span > fsm.DropsCoarseSpan {
-		return 0, false, RefuseField("query.since", in.Since, "want a duration from 1m to 24h, for example 1h")
+		return 0, false, api.RefuseField("query.since", in.Since, "want a duration from 1m to 24h, for example 1h")
 	}
 	return span, span > fsm.DropsFineSpan, nil
 }
@@ -35,15 +36,15 @@ type dropsInput struct {
 	Node string `query:"node" maxLength:"255" doc:"Only this node"`
 }
 
-func (s *blocksResource) drops(ctx context.Context, in *dropsInput) (*bodyOutput[wire.Drops], error) {
+func (s *blocksResource) drops(ctx context.Context, in *dropsInput) (*api.BodyOutput[wire.Drops], error) {
 	span, coarse, err := in.span()
 	if err != nil {
 		return nil, err
 	}
-	if in.Node != "" && len(s.member(in.Node)) == 0 {
-		return nil, Refuse(wire.CodeNotFound, "there is no node %s", Echo(in.Node))
+	if in.Node != "" && len(s.Member(in.Node)) == 0 {
+		return nil, api.Refuse(wire.CodeNotFound, "there is no node %s", api.Echo(in.Node))
 	}
-	return &bodyOutput[wire.Drops]{s.plot(ctx, fsm.DropsQuery{Coarse: coarse}, span, in.Node)}, nil
+	return &api.BodyOutput[wire.Drops]{Body: s.plot(ctx, fsm.DropsQuery{Coarse: coarse}, span, in.Node)}, nil
 }
 
 type blockDropsInput struct {
@@ -51,16 +52,16 @@ type blockDropsInput struct {
 	ID string `path:"id" maxLength:"64" example:"b17"`
 }
 
-func (s *blocksResource) blockDrops(ctx context.Context, in *blockDropsInput) (*bodyOutput[wire.Drops], error) {
+func (s *blocksResource) blockDrops(ctx context.Context, in *blockDropsInput) (*api.BodyOutput[wire.Drops], error) {
 	span, coarse, err := in.span()
 	if err != nil {
 		return nil, err
 	}
-	b, err := readBlock(ctx, s.opts.Backend.View(), in.ID)
+	b, err := readBlock(ctx, s.Opts.Backend.View(), in.ID)
 	if err != nil {
 		return nil, err
 	}
-	return &bodyOutput[wire.Drops]{s.plot(ctx, fsm.DropsQuery{Blocks: []string{b.ID}, Coarse: coarse}, span, "")}, nil
+	return &api.BodyOutput[wire.Drops]{Body: s.plot(ctx, fsm.DropsQuery{Blocks: []string{b.ID}, Coarse: coarse}, span, "")}, nil
 }
 
 type vmDropsInput struct {
@@ -68,26 +69,26 @@ type vmDropsInput struct {
 	ID string `path:"id" maxLength:"255" doc:"VM id, or a name that only one VM has"`
 }
 
-func (s *blocksResource) vmDrops(ctx context.Context, in *vmDropsInput) (*bodyOutput[wire.Drops], error) {
+func (s *blocksResource) vmDrops(ctx context.Context, in *vmDropsInput) (*api.BodyOutput[wire.Drops], error) {
 	span, coarse, err := in.span()
 	if err != nil {
 		return nil, err
 	}
-	v := s.opts.Backend.View()
+	v := s.Opts.Backend.View()
 	vm, ferr := v.ResolveVM("id", in.ID)
 	if ferr != nil {
-		return nil, Refusal(ferr, sent{"id": at("path.id", in.ID)})
+		return nil, api.Refusal(ferr, api.Fields{"id": api.At("path.id", in.ID)})
 	}
 	q := fsm.DropsQuery{Coarse: coarse}
 	for _, b := range v.Holding(vm) {
-		if billed(ctx, b) && len(q.Blocks) < maxDropBlocks {
+		if api.Billed(ctx, b) && len(q.Blocks) < maxDropBlocks {
 			q.Blocks = append(q.Blocks, b.ID)
 		}
 	}
 	if len(q.Blocks) == 0 { // an empty list would mean all blocks
 		q.Blocks = []string{""}
 	}
-	return &bodyOutput[wire.Drops]{s.plot(ctx, q, span, "")}, nil
+	return &api.BodyOutput[wire.Drops]{Body: s.plot(ctx, q, span, "")}, nil
 }
 
 // plot asks all members, or only one, what they dropped, and puts their series on a common time axis.
@@ -96,21 +97,21 @@ func (s *blocksResource) plot(ctx context.Context, q fsm.DropsQuery, span time.D
 	if q.Coarse {
 		step = fsm.DropsCoarseStep
 	}
-	end := s.now().UTC().Truncate(step)
+	end := s.Now().UTC().Truncate(step)
 	out := wire.Drops{
 		Step: int(step / time.Second), Points: int(span / step), From: end.Add(-span.Truncate(step)),
 		Series: []wire.DropSeries{}, Known: []wire.KnownDrops{}, Silent: []wire.SilentNode{},
 	}
 	answers := map[string]*fsm.Drops{}
-	for _, r := range s.ask(ctx, fsm.AskDrops.Ask(q), node) {
-		switch id, d := r.member.ID, fsm.AskDrops.Answer(&r.report); {
-		case r.ok && d != nil && d.Step == step:
+	for _, r := range s.Ask(ctx, fsm.AskDrops.Ask(q), node) {
+		switch id, d := r.Member.ID, fsm.AskDrops.Answer(&r.Report); {
+		case r.Ok && d != nil && d.Step == step:
 			answers[id] = d
 			out.Known = append(out.Known, wire.KnownDrops{Node: id, From: d.End.Add(-time.Duration(d.Steps) * step).UTC()})
-		case r.ok:
+		case r.Ok:
 			out.Silent = append(out.Silent, wire.SilentNode{Node: id, Why: "it is of a version that does not keep it"})
 		default:
-			out.Silent = append(out.Silent, wire.SilentNode{Node: id, Why: "it " + noAnswer(r.err)})
+			out.Silent = append(out.Silent, wire.SilentNode{Node: id, Why: "it " + api.NoAnswer(r.Err)})
 		}
 	}
 	lead := leading(answers)

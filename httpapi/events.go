@@ -13,6 +13,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -33,12 +34,12 @@ func (in *eventsInput) after() (index uint64, given bool, err error) {
 	}
 	index, perr := strconv.ParseUint(value, 10, 64)
 	if perr != nil {
-		return 0, false, RefuseField(location, value, "want a log index: the id of an event, for example 17")
+		return 0, false, api.RefuseField(location, value, "want a log index: the id of an event, for example 17")
 	}
 	return index, true, nil
 }
 
-func (s *eventsResource) eventsRoute() Route {
+func (s *eventsResource) eventsRoute() api.Route {
 	describe := func(schemas huma.Registry, op *huma.Operation) {
 		standing := schemas.Schema(reflect.TypeFor[wire.Standing](), true, "Standing")
 		schema := schemas.Schema(reflect.TypeFor[wire.Event](), true, "Event")
@@ -47,17 +48,17 @@ func (s *eventsResource) eventsRoute() Route {
 			Content:     map[string]*huma.MediaType{"text/event-stream": {Schema: &huma.Schema{OneOf: []*huma.Schema{schema, standing}}}},
 		}
 	}
-	return handle(Operation{Method: http.MethodGet, Path: "/v1/events", ID: "events", Scope: ScopeViewer,
+	return api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/events", ID: "events", Scope: api.ScopeViewer,
 		Summary: "Follow all changes (server-sent events)",
 		Codes:   []wire.Code{wire.CodeTooManyStreams},
 		Description: "The id of an event is its log index; of several events with one index only the last has an id, so that " +
 			"resuming after it loses none. The event \"reset\" says that the feed no longer reaches back to where the client was: " +
 			"read everything again. Callers with the scope billing get the events of VMs, accounts and the blocks that they may read. Comments keep the connection alive. With live=true there is the event \"standing\" too, at the start, when " +
 			"something in it changes, and every 3 s: a client that hears nothing for longer is cut off. It has no id."},
-		s.follow, billingInPart, longAnswer, documented(describe))
+		s.follow, api.BillingInPart, api.LongAnswer, api.Documented(describe))
 }
 
-func (s *eventsResource) follow(ctx context.Context, in *eventsInput) (*raw, error) {
+func (s *eventsResource) follow(ctx context.Context, in *eventsInput) (*api.Raw, error) {
 	after, given, err := in.after()
 	if err != nil {
 		return nil, err
@@ -65,8 +66,8 @@ func (s *eventsResource) follow(ctx context.Context, in *eventsInput) (*raw, err
 	if err := s.openStream(); err != nil {
 		return nil, err
 	}
-	return answerWith(func(w http.ResponseWriter, _ *http.Request) {
-		defer s.streams.Add(-1)
+	return api.AnswerWith(func(w http.ResponseWriter, _ *http.Request) {
+		defer s.Streams.Add(-1)
 		s.stream(ctx, w, after, given, in.Live)
 	}), nil
 }
@@ -74,13 +75,13 @@ func (s *eventsResource) follow(ctx context.Context, in *eventsInput) (*raw, err
 // openStream counts a new stream, or refuses it if there are too many.
 func (s *eventsResource) openStream() error {
 	select {
-	case <-s.closing:
-		return Refuse(wire.CodeShuttingDown, "this node is shutting down; another one answers")
+	case <-s.Closing:
+		return api.Refuse(wire.CodeShuttingDown, "this node is shutting down; another one answers")
 	default:
 	}
-	if s.streams.Add(1) > int64(s.opts.MaxStreams) {
-		s.streams.Add(-1)
-		p := Refuse(wire.CodeTooManyStreams, "%d event streams are open, and no more are allowed", s.opts.MaxStreams)
+	if s.Streams.Add(1) > int64(s.Opts.MaxStreams) {
+		s.Streams.Add(-1)
+		p := api.Refuse(wire.CodeTooManyStreams, "%d event streams are open, and no more are allowed", s.Opts.MaxStreams)
 		return huma.ErrorWithHeaders(p, http.Header{"Retry-After": {"5"}})
 	}
 	return nil
@@ -93,7 +94,7 @@ func (s *eventsResource) stream(ctx context.Context, w http.ResponseWriter, afte
 	defer cancel()
 	go func() { // ends with the stream
 		select {
-		case <-s.closing:
+		case <-s.Closing:
 			cancel()
 		case <-ctx.Done():
 		}
@@ -101,8 +102,8 @@ func (s *eventsResource) stream(ctx context.Context, w http.ResponseWriter, afte
 	h := w.Header()
 	h.Set("Content-Type", "text/event-stream")
 	h.Set("X-Accel-Buffering", "no")
-	out := sseWriter{w: w, rc: http.NewResponseController(w), limit: s.opts.StreamWriteTimeout, times: s.times}
-	view := s.opts.Backend.View()
+	out := sseWriter{w: w, rc: http.NewResponseController(w), limit: s.Opts.StreamWriteTimeout, times: s.Times}
+	view := s.Opts.Backend.View()
 	if !given {
 		after = view.Index()
 	}
@@ -110,10 +111,10 @@ func (s *eventsResource) stream(ctx context.Context, w http.ResponseWriter, afte
 	if out.send("retry: 1000\nid: "+strconv.FormatUint(after, 10)+"\n\n") != nil {
 		return
 	}
-	watcher, scope := s.opts.Backend.Watch(after), callerOf(ctx).scope
+	watcher, scope := s.Opts.Backend.Watch(after), api.CallerOf(ctx).Scope
 	tell := teller{s: s, scope: scope}
 	for quiet := time.Now(); ; {
-		wait := s.opts.Heartbeat - time.Since(quiet)
+		wait := s.Opts.Heartbeat - time.Since(quiet)
 		if live {
 			if tell.tell(ctx, &out) != nil {
 				return
@@ -123,11 +124,11 @@ func (s *eventsResource) stream(ctx context.Context, w http.ResponseWriter, afte
 		beat, done := context.WithTimeout(ctx, wait)
 		v, events, err := watcher.Next(beat)
 		done()
-		if !s.stillValid(callerOf(ctx)) {
+		if !s.StillValid(api.CallerOf(ctx)) {
 			return
 		}
 		shown := visible(events, scope) // a caller that may read few events still needs heartbeats
-		due := len(shown) > 0 || time.Since(quiet) >= s.opts.Heartbeat
+		due := len(shown) > 0 || time.Since(quiet) >= s.Opts.Heartbeat
 		if due {
 			quiet = time.Now()
 		}
@@ -140,11 +141,11 @@ func (s *eventsResource) stream(ctx context.Context, w http.ResponseWriter, afte
 			return
 		case !due: // neither an event nor a heartbeat is due
 			err = nil
-		case s.opts.Backend.View().Index() < after:
+		case s.Opts.Backend.View().Index() < after:
 			// After a whole heartbeat, this node's state is still behind the index that the caller gave. So the index is from another fleet, or this
 			// node has lost state.
-			v = s.opts.Backend.View()
-			watcher = s.opts.Backend.Watch(v.Index())
+			v = s.Opts.Backend.View()
+			watcher = s.Opts.Backend.Watch(v.Index())
 			err = out.reset(v)
 		default:
 			err = out.send(": alive\n\n")
@@ -159,15 +160,15 @@ func (s *eventsResource) stream(ctx context.Context, w http.ResponseWriter, afte
 }
 
 // visible removes the events that callers with the scope may not read. The shared slice is not changed.
-func visible(events []*fsm.Event, scope Scope) []*fsm.Event {
+func visible(events []*fsm.Event, scope api.Scope) []*fsm.Event {
 	hidden := func(e *fsm.Event) bool {
 		switch {
 		case e.Token != nil || e.User != nil || e.Session != nil || e.Fleet != nil || e.JoinToken != nil:
-			return !allows(scope, ScopeAuditor)
-		case readsAll(scope):
+			return !api.Allows(scope, api.ScopeAuditor)
+		case api.ReadsAll(scope):
 			return false
-		case scope == ScopeBilling:
-			return e.VM == nil && e.Account == nil && (e.Block == nil || !mayRead(scope, e.Block))
+		case scope == api.ScopeBilling:
+			return e.VM == nil && e.Account == nil && (e.Block == nil || !api.MayRead(scope, e.Block))
 		}
 		return true
 	}
@@ -178,14 +179,14 @@ func visible(events []*fsm.Event, scope Scope) []*fsm.Event {
 }
 
 // sendEvents writes events. Those of one log index come together, and only the last of them has an id.
-func (s *eventsResource) sendEvents(out *sseWriter, v *fsm.View, events []*fsm.Event, scope Scope) error {
+func (s *eventsResource) sendEvents(out *sseWriter, v *fsm.View, events []*fsm.Event, scope api.Scope) error {
 	out.buf = out.buf[:0]
 	for i, e := range events {
 		id := uint64(0)
 		if i+1 == len(events) || events[i+1].Index != e.Index {
 			id = e.Index
 		}
-		if err := out.event(id, shownTo(scope, s.wireEvent(v, e, scope))); err != nil {
+		if err := out.event(id, api.ShownTo(scope, s.wireEvent(v, e, scope))); err != nil {
 			return err
 		}
 		if len(out.buf) > 64<<10 {
@@ -197,41 +198,41 @@ func (s *eventsResource) sendEvents(out *sseWriter, v *fsm.View, events []*fsm.E
 	return out.flush()
 }
 
-func (s *eventsResource) wireEvent(v *fsm.View, e *fsm.Event, scope Scope) wire.Event {
+func (s *eventsResource) wireEvent(v *fsm.View, e *fsm.Event, scope api.Scope) wire.Event {
 	out := wire.Event{Index: e.Index, At: e.Time, Type: string(e.Type), Actor: e.Actor}
 	switch {
 	case e.Block != nil:
-		out.Block = new(wireBlock(v, e.Block))
+		out.Block = new(api.WireBlock(v, e.Block))
 	case e.VM != nil:
-		out.VM = new(s.wireVM(v, e.VM, scope, s.silence()))
+		out.VM = new(s.WireVM(v, e.VM, scope, s.Silence()))
 	case e.Node != nil:
 		var member *fsm.Member
-		if found := s.member(e.Node.ID); len(found) > 0 {
+		if found := s.Member(e.Node.ID); len(found) > 0 {
 			member = &found[0]
 		}
-		out.Node = new(s.wireNode(e.Node, member, nil))
+		out.Node = new(s.WireNode(e.Node, member, nil))
 	case e.Guard != nil:
-		out.Guard = new(wireGuard(e.Guard))
+		out.Guard = new(api.WireGuard(e.Guard))
 	case e.Incident != nil:
 		out.Incident = new(wireIncident(e.Incident))
 	case e.Object != nil:
 		out.Object = &wire.Object{Kind: e.Object.Kind, ID: e.Object.ID, Revision: e.Object.Revision}
 	case e.Account != nil:
-		out.Account = new(wireAccount(v, e.Account, scope))
+		out.Account = new(api.WireAccount(v, e.Account, scope))
 	case e.Settings != nil:
-		out.Settings = new(wireSettings(e.Settings))
+		out.Settings = new(api.WireSettings(e.Settings))
 	case e.List != nil:
-		out.List = new(ShowList(v, e.List))
+		out.List = new(api.ShowList(v, e.List))
 	case e.Fleet != nil:
-		out.Fleet = new(wireFleet(v, e.Fleet))
+		out.Fleet = new(api.WireFleet(v, e.Fleet))
 	case e.JoinToken != nil:
-		out.JoinToken = new(wireJoinToken(e.JoinToken, s.clock()))
+		out.JoinToken = new(api.WireJoinToken(e.JoinToken, s.Clock()))
 	case e.Token != nil:
-		out.Token = new(wireToken(e.Token, s.clock()))
+		out.Token = new(api.WireToken(e.Token, s.Clock()))
 	case e.User != nil:
-		out.User = new(wireUser(e.User))
+		out.User = new(api.WireUser(e.User))
 	case e.Session != nil:
-		out.Session = new(wireSession(e.Session, s.clock()))
+		out.Session = new(api.WireSession(e.Session, s.Clock()))
 	}
 	return out
 }
@@ -248,7 +249,7 @@ type sseWriter struct {
 	w     http.ResponseWriter
 	rc    *http.ResponseController
 	limit time.Duration
-	times timeFields
+	times api.TimeFields
 	buf   []byte
 }
 
@@ -266,7 +267,7 @@ func (o *sseWriter) event(id uint64, e wire.Event) error {
 	o.buf = append(o.buf, "event: "...)
 	o.buf = append(o.buf, e.Type...)
 	o.buf = append(o.buf, "\ndata: "...)
-	o.buf = append(o.buf, o.times.fill(data)...) // JSON has no line breaks
+	o.buf = append(o.buf, o.times.Fill(data)...) // JSON has no line breaks
 	o.buf = append(o.buf, "\n\n"...)
 	return nil
 }

@@ -7,11 +7,12 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 type explainInput struct {
-	ReadInput
+	api.ReadInput
 	VM       string `query:"vm" maxLength:"255" doc:"Instead of a packet: a VM, by id or unique name"`
 	Src      string `query:"src" maxLength:"64" doc:"Source address"`
 	Dst      string `query:"dst" maxLength:"64" doc:"Destination address"`
@@ -21,15 +22,15 @@ type explainInput struct {
 	Node     string `query:"node" maxLength:"255" doc:"Ask only this node"`
 }
 
-func (s *blocksResource) explain(ctx context.Context, in *explainInput) (*stateOutput[wire.Explanation], error) {
-	v, h, err := s.view(ctx, in.ReadInput)
+func (s *blocksResource) explain(ctx context.Context, in *explainInput) (*api.StateOutput[wire.Explanation], error) {
+	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
-	out := &stateOutput[wire.Explanation]{ReadHeaders: h}
+	out := &api.StateOutput[wire.Explanation]{ReadHeaders: h}
 	if in.VM != "" {
 		if in.Src != "" || in.Dst != "" || in.Protocol != "" || in.Port != 0 || in.SrcPort != 0 || in.Node != "" {
-			return nil, RefuseField("query.vm", in.VM, "goes alone: either a VM or a packet is explained")
+			return nil, api.RefuseField("query.vm", in.VM, "goes alone: either a VM or a packet is explained")
 		}
 		out.Body, err = s.explainVM(ctx, v, in.VM)
 		return out, err
@@ -38,17 +39,17 @@ func (s *blocksResource) explain(ctx context.Context, in *explainInput) (*stateO
 	if err != nil {
 		return nil, err
 	}
-	if in.Node != "" && len(s.member(in.Node)) == 0 {
-		return nil, Refuse(wire.CodeNotFound, "there is no node %s", Echo(in.Node))
+	if in.Node != "" && len(s.Member(in.Node)) == 0 {
+		return nil, api.Refuse(wire.CodeNotFound, "there is no node %s", api.Echo(in.Node))
 	}
-	for _, r := range s.ask(ctx, fsm.AskExplain.Ask(p), in.Node) {
-		switch e := fsm.AskExplain.Answer(&r.report); {
-		case r.ok && e != nil:
-			out.Body.Nodes = append(out.Body.Nodes, wireNodeExplanation(v, &r.report, e, r.member.ID))
-		case r.ok:
-			out.Body.Silent = append(out.Body.Silent, wire.SilentNode{Node: r.member.ID, Why: "it is of a version that can't explain"})
+	for _, r := range s.Ask(ctx, fsm.AskExplain.Ask(p), in.Node) {
+		switch e := fsm.AskExplain.Answer(&r.Report); {
+		case r.Ok && e != nil:
+			out.Body.Nodes = append(out.Body.Nodes, wireNodeExplanation(v, &r.Report, e, r.Member.ID))
+		case r.Ok:
+			out.Body.Silent = append(out.Body.Silent, wire.SilentNode{Node: r.Member.ID, Why: "it is of a version that can't explain"})
 		default:
-			out.Body.Silent = append(out.Body.Silent, wire.SilentNode{Node: r.member.ID, Why: "it " + noAnswer(r.err)})
+			out.Body.Silent = append(out.Body.Silent, wire.SilentNode{Node: r.Member.ID, Why: "it " + api.NoAnswer(r.Err)})
 		}
 	}
 	return out, nil
@@ -57,7 +58,7 @@ func (s *blocksResource) explain(ctx context.Context, in *explainInput) (*stateO
 func (in *explainInput) packet() (fsm.Packet, error) {
 	p := fsm.Packet{SrcPort: uint16(in.SrcPort), DstPort: uint16(in.Port)}
 	if in.Src == "" && in.Dst == "" {
-		return p, RefuseField("query", nil, "want src, dst or both; or vm")
+		return p, api.RefuseField("query", nil, "want src, dst or both; or vm")
 	}
 	for _, f := range []struct {
 		name, text string
@@ -68,12 +69,12 @@ func (in *explainInput) packet() (fsm.Packet, error) {
 		}
 		a, err := netip.ParseAddr(f.text)
 		if err != nil || a.Zone() != "" {
-			return p, RefuseField("query."+f.name, f.text, "not an IPv4 or IPv6 address")
+			return p, api.RefuseField("query."+f.name, f.text, "not an IPv4 or IPv6 address")
 		}
 		*f.addr = a.Unmap()
 	}
 	if p.Src.IsValid() && p.Dst.IsValid() && p.Src.Is4() != p.Dst.Is4() {
-		return p, RefuseField("query.dst", in.Dst, "no packet goes from an address of one family to one of the other")
+		return p, api.RefuseField("query.dst", in.Dst, "no packet goes from an address of one family to one of the other")
 	}
 	protocol := in.Protocol
 	if protocol == "" && (in.Port != 0 || in.SrcPort != 0) {
@@ -82,11 +83,11 @@ func (in *explainInput) packet() (fsm.Packet, error) {
 	if protocol == "" {
 		return p, nil
 	}
-	number, known := protocolNames()[protocol]
+	number, known := api.ProtocolNames()[protocol]
 	if !known {
 		n, err := strconv.ParseUint(protocol, 10, 8)
 		if err != nil {
-			return p, RefuseField("query.proto", protocol, "want tcp, udp, icmp, icmpv6, sctp, or a protocol number")
+			return p, api.RefuseField("query.proto", protocol, "want tcp, udp, icmp, icmpv6, sctp, or a protocol number")
 		}
 		number = uint8(n)
 	}
@@ -111,7 +112,7 @@ func wireNodeExplanation(v *fsm.View, r *fsm.Report, e *fsm.Explanation, node st
 			Started: h.Started, Since: h.Since, Counters: wire.Counters{Packets: h.Packets, Bytes: h.Bytes},
 		}
 		if b, ok := v.Block(h.Block); ok { // this node may be behind
-			block := wireBlock(v, b)
+			block := api.WireBlock(v, b)
 			w.Target, w.Reason = block.Target, block.Reason
 		}
 		out.Holds = append(out.Holds, w)
@@ -121,15 +122,15 @@ func wireNodeExplanation(v *fsm.View, r *fsm.Report, e *fsm.Explanation, node st
 
 // explainVM returns the blocks that apply to a VM.
 func (s *blocksResource) explainVM(ctx context.Context, v *fsm.View, ref string) (wire.Explanation, error) {
-	if err := stateMissing(v); err != nil {
+	if err := api.StateMissing(v); err != nil {
 		return wire.Explanation{}, err
 	}
 	vm, refused := v.ResolveVM("vm", ref)
 	if refused != nil {
-		return wire.Explanation{}, Refusal(refused, sent{"vm": at("query.vm", ref)})
+		return wire.Explanation{}, api.Refusal(refused, api.Fields{"vm": api.At("query.vm", ref)})
 	}
-	shown := s.wireVM(v, vm, callerOf(ctx).scope, s.silence())
-	s.detail(ctx, vm, &shown)
+	shown := s.WireVM(v, vm, api.CallerOf(ctx).Scope, s.Silence())
+	s.Detail(ctx, vm, &shown)
 	out := wire.Explanation{VM: vm.ID, GuardedSource: shown.GuardedSource, SynProxy: shown.SynProxy, Details: shown.Details,
 		Restriction: &shown.Restriction, NotInForce: shown.Restriction.NotInForce, NotLifted: shown.Restriction.NotLifted}
 	note, guarded := v.GuardedVMs()[vm.ID]
@@ -139,7 +140,7 @@ func (s *blocksResource) explainVM(ctx context.Context, v *fsm.View, ref string)
 	for _, g := range v.GuardedPrefixes() {
 		for _, p := range vm.AllAddresses() {
 			if !guarded && g.Prefix.Overlaps(p) {
-				out.Guards = append(out.Guards, prefixText(g.Prefix)+": "+g.Why)
+				out.Guards = append(out.Guards, api.PrefixText(g.Prefix)+": "+g.Why)
 				break
 			}
 		}
@@ -147,18 +148,18 @@ func (s *blocksResource) explainVM(ctx context.Context, v *fsm.View, ref string)
 	blocks := v.Holding(vm)
 	counters := map[string]wire.Counters{}
 	if asked := blocks[:min(len(blocks), fsm.MaxQueryBlocks)]; len(asked) > 0 {
-		for _, r := range s.askBlocks(ctx, each(asked, blockID)) {
-			for id, b := range r.report.Blocks {
+		for _, r := range s.askBlocks(ctx, api.Each(asked, api.BlockID)) {
+			for id, b := range r.Report.Blocks {
 				c := counters[id]
 				counters[id] = wire.Counters{Packets: c.Packets + b.Packets, Bytes: c.Bytes + b.Bytes}
 			}
-			if !r.ok {
-				out.Silent = append(out.Silent, wire.SilentNode{Node: r.member.ID, Why: "its counters are missing: it did not answer"})
+			if !r.Ok {
+				out.Silent = append(out.Silent, wire.SilentNode{Node: r.Member.ID, Why: "its counters are missing: it did not answer"})
 			}
 		}
 	}
 	for _, b := range blocks {
-		w := wireBlock(v, b)
+		w := api.WireBlock(v, b)
 		out.Holds = append(out.Holds, wire.ExplainedHold{
 			Block: b.ID, Target: w.Target, Reason: w.Reason, Kind: w.Kind, Direction: w.Direction, By: holdsBy(vm, b), Treats: !guarded,
 			Since: b.Since(), Counters: counters[b.ID],
@@ -182,8 +183,8 @@ func holdsBy(vm *fsm.VM, b *fsm.Block) string {
 	case t.List != "":
 		return "an address in list " + t.List
 	case t.Prefix.IsSingleIP():
-		return "its address " + prefixText(t.Prefix)
+		return "its address " + api.PrefixText(t.Prefix)
 	default:
-		return "an address in " + prefixText(t.Prefix)
+		return "an address in " + api.PrefixText(t.Prefix)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 )
 
 func TestRepeatPausesAfterAFailure(t *testing.T) {
@@ -18,10 +19,10 @@ func TestRepeatPausesAfterAFailure(t *testing.T) {
 			failures--
 			return fsm.ErrUnavailable
 		}
-		ctx := withCaller(t.Context(), &caller{actor: "token:root"})
+		ctx := api.WithCaller(t.Context(), &api.Caller{Actor: "token:root"})
 		start := time.Now()
 		_, err := newServer(t, f).shared.Fleet().Repeat(ctx, fsm.PutAccount{ID: "a"})
-		if took := time.Since(start); err != nil || took != 3*stepPause {
+		if took := time.Since(start); err != nil || took != 3*api.StepPause {
 			t.Errorf("three failures took %s, %v", took, err)
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/pki"
 )
@@ -113,7 +114,7 @@ func TestRotationsAreShownUntilTheyEnd(t *testing.T) {
 func TestANodeThatIsNotReadySaysWhy(t *testing.T) {
 	for _, path := range []string{"/", "/v1/blocks", "/healthz"} {
 		w := httptest.NewRecorder()
-		NotReady("because").ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
+		api.NotReady("because").ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
 		if p := decode[wire.Problem](t, w.Result(), 503); p.Code != wire.CodeNotReady || p.Detail != "because" {
 			t.Errorf("%s: %+v", path, p)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -42,7 +43,7 @@ func post(t *testing.T, s *Server, f *apitest.Fleet, method, path string, body [
 		if err := json.Unmarshal(w.Body.Bytes(), &p); err != nil {
 			t.Fatalf("%v: %q", err, w.Body)
 		}
-		if status, _ := kindOf(p.Code); status != res.StatusCode || p.Code == wire.CodeInternal {
+		if status, _ := api.KindOf(p.Code); status != res.StatusCode || p.Code == wire.CodeInternal {
 			t.Fatalf("status %d, code %q: %s", res.StatusCode, p.Code, p.Detail)
 		}
 		if w.Body.Len() > 32<<10 {
@@ -103,14 +104,14 @@ func FuzzVMBody(f *testing.F) {
 }
 
 func FuzzCursor(f *testing.F) {
-	f.Add(encodeCursor("vm", "vm-1"))
+	f.Add(api.EncodeCursor("vm", "vm-1"))
 	f.Add("")
 	f.Add("dm06")
 	f.Add("dm06\r000") // an earlier version accepted this cursor, although no page returns it
 	f.Add("!!")
 	f.Fuzz(func(t *testing.T, cursor string) {
-		after, err := decodeCursor("vm", cursor)
-		if err == nil && cursor != "" && encodeCursor("vm", after) != cursor {
+		after, err := api.DecodeCursor("vm", cursor)
+		if err == nil && cursor != "" && api.EncodeCursor("vm", after) != cursor {
 			t.Fatalf("the cursor %q was accepted and means %q, but the API writes another cursor for that", cursor, after)
 		}
 		if err == nil && (after == "") != (cursor == "") {
@@ -225,9 +226,9 @@ func FuzzPatch(f *testing.F) {
 			b := add(t, s, `{"target":{"account":"a"},"starts_at":"2098-01-01T00:00:00Z"}`)
 			before, _ = fl.View().Block(b.ID)
 		}
-		post(t, s, fl, "PATCH", "/v1/blocks/"+before.ID, body, "If-Match", ETag(before.Revision))
+		post(t, s, fl, "PATCH", "/v1/blocks/"+before.ID, body, "If-Match", api.ETag(before.Revision))
 		after, _ := fl.View().Block(before.ID)
-		if after.Target != before.Target || after.Reason != before.Reason || after.Due().After(latestTime()) {
+		if after.Target != before.Target || after.Reason != before.Reason || after.Due().After(api.LatestTime()) {
 			t.Fatalf("%+v", after)
 		}
 		before = after

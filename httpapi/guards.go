@@ -8,37 +8,38 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
 )
 
 type listGuardsInput struct {
-	ReadInput
-	PageInput
+	api.ReadInput
+	api.PageInput
 	All string `query:"all" enum:"true,false" doc:"true: also prefixes that are protected because they are reserved, or belong to nodes, each with the reason"`
 }
 
-func (s *blocksResource) listGuards(ctx context.Context, in *listGuardsInput) (*stateOutput[wire.Page[wire.Guard]], error) {
-	after, err := decodeCursor("guard", in.Cursor)
+func (s *blocksResource) listGuards(ctx context.Context, in *listGuardsInput) (*api.StateOutput[wire.Page[wire.Guard]], error) {
+	after, err := api.DecodeCursor("guard", in.Cursor)
 	if err != nil {
 		return nil, err
 	}
-	v, h, err := s.knownView(ctx, in.ReadInput)
+	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
-	p := page[wire.Guard]{kind: "guard", limit: in.Limit}
+	p := api.Page[wire.Guard]{Kind: "guard", Limit: in.Limit}
 	// There are few guards, so each request goes through all of them. A cursor has the prefix and, if several guards have the same prefix, the
 	// reason.
 	guards := map[string]wire.Guard{}
 	if in.All == "true" {
 		for _, g := range v.GuardedPrefixes() {
-			text := prefixText(g.Prefix)
+			text := api.PrefixText(g.Prefix)
 			guards[cursorText(text+" "+g.Why)] = wire.Guard{Prefix: text, Why: g.Why}
 		}
 	}
 	for g := range v.Guards() {
-		w := wireGuard(g)
+		w := api.WireGuard(g)
 		if in.All == "true" {
 			if g.VM == "" {
 				continue // already among the prefixes
@@ -53,11 +54,11 @@ func (s *blocksResource) listGuards(ctx context.Context, in *listGuardsInput) (*
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(guards), compareGuards) {
 		// The guard in the cursor may have been removed since the last page.
-		if compareGuards(id, after) > 0 && !p.add(id, func() wire.Guard { return guards[id] }) {
+		if compareGuards(id, after) > 0 && !p.Add(id, func() wire.Guard { return guards[id] }) {
 			break
 		}
 	}
-	return &stateOutput[wire.Page[wire.Guard]]{h, p.wire()}, nil
+	return &api.StateOutput[wire.Page[wire.Guard]]{ReadHeaders: h, Body: p.Wire()}, nil
 }
 
 // compareGuards defines the order of the ids in listGuards: first the prefixes, then the VMs. An empty id comes before all others.
@@ -72,8 +73,8 @@ func compareGuards(a, b string) int {
 	case prefixB == "vm":
 		return -1
 	}
-	p, _ := ParsePrefix("", prefixA)
-	q, _ := ParsePrefix("", prefixB)
+	p, _ := api.ParsePrefix("", prefixA)
+	q, _ := api.ParsePrefix("", prefixB)
 	return cmp.Or(p.Compare(q), cmp.Compare(a, b))
 }
 
@@ -81,64 +82,65 @@ func compareGuards(a, b string) int {
 func cursorText(s string) string { return s[:min(len(s), fsm.MaxNameBytes)] }
 
 type addGuardInput struct {
-	WriteInput
+	api.WriteInput
 	Body wire.GuardRequest
 }
 
-func (s *blocksResource) addGuard(ctx context.Context, in *addGuardInput) (*objectOutput[wire.Guard], error) {
+func (s *blocksResource) addGuard(ctx context.Context, in *addGuardInput) (*api.ObjectOutput[wire.Guard], error) {
 	in.Body.VM = text.Trim(in.Body.VM)
-	fields := sent{"prefix": at("body.prefix", in.Body.Prefix), "vm": at("body.vm", in.Body.VM), "note": at("body.note", nil)}
+	fields := api.Fields{"prefix": api.At("body.prefix", in.Body.Prefix), "vm": api.At("body.vm", in.Body.VM), "note": api.At("body.note",
+		nil)}
 	op := fsm.PutGuard{VM: in.Body.VM, Note: in.Body.Note}
 	if (in.Body.Prefix == "") == (in.Body.VM == "") {
-		return nil, RefuseField("body", in.Body, "want exactly one of prefix and vm")
+		return nil, api.RefuseField("body", in.Body, "want exactly one of prefix and vm")
 	}
 	if in.Body.Prefix != "" {
-		p, ferr := ParsePrefix("prefix", in.Body.Prefix)
+		p, ferr := api.ParsePrefix("prefix", in.Body.Prefix)
 		if ferr != nil {
-			return nil, Refusal(ferr, fields)
+			return nil, api.Refusal(ferr, fields)
 		}
 		op.Prefix = p
 	}
-	res, err := s.propose(ctx, in.WriteInput, op, fields)
+	res, err := s.Propose(ctx, in.WriteInput, op, fields)
 	if err != nil {
 		return nil, err
 	}
-	return &objectOutput[wire.Guard]{Wrote(res, 0), wireGuard(res.Guard)}, nil
+	return &api.ObjectOutput[wire.Guard]{WriteHeaders: api.Wrote(res, 0), Body: api.WireGuard(res.Guard)}, nil
 }
 
 type removeGuardInput struct {
-	WriteInput
-	ForceInput
-	MatchInput
+	api.WriteInput
+	api.ForceInput
+	api.MatchInput
 	Prefix string `path:"prefix" maxLength:"64" example:"192.0.2.0/24"`
 }
 
-func (s *blocksResource) removeGuard(ctx context.Context, in *removeGuardInput) (*deletedOutput, error) {
-	fields := sent{"prefix": at("path.prefix", in.Prefix)}
-	p, ferr := ParsePrefix("prefix", strings.TrimSuffix(in.Prefix, "/"))
+func (s *blocksResource) removeGuard(ctx context.Context, in *removeGuardInput) (*api.DeletedOutput, error) {
+	fields := api.Fields{"prefix": api.At("path.prefix", in.Prefix)}
+	p, ferr := api.ParsePrefix("prefix", strings.TrimSuffix(in.Prefix, "/"))
 	if ferr != nil {
-		return nil, Refusal(ferr, fields)
+		return nil, api.Refusal(ferr, fields)
 	}
 	return s.deleteGuard(ctx, in.With(in.ForceInput), in.MatchInput, fsm.DeleteGuard{Prefix: p}, fields)
 }
 
 type removeVMGuardInput struct {
-	WriteInput
-	ForceInput
-	MatchInput
+	api.WriteInput
+	api.ForceInput
+	api.MatchInput
 	VM string `path:"vm" maxLength:"255" doc:"VM id, or a name that only one VM has"`
 }
 
-func (s *blocksResource) removeVMGuard(ctx context.Context, in *removeVMGuardInput) (*deletedOutput, error) {
+func (s *blocksResource) removeVMGuard(ctx context.Context, in *removeVMGuardInput) (*api.DeletedOutput, error) {
 	op := fsm.DeleteGuard{VM: text.Trim(in.VM)}
-	return s.deleteGuard(ctx, in.With(in.ForceInput), in.MatchInput, op, sent{"vm": at("path.vm", in.VM)})
+	return s.deleteGuard(ctx, in.With(in.ForceInput), in.MatchInput, op, api.Fields{"vm": api.At("path.vm", in.VM)})
 }
 
-func (s *blocksResource) deleteGuard(ctx context.Context, in WriteInput, match MatchInput, op fsm.DeleteGuard,
-	fields sent) (*deletedOutput, error) {
+func (s *blocksResource) deleteGuard(ctx context.Context, in api.WriteInput, match api.MatchInput, op fsm.DeleteGuard,
+	fields api.Fields) (*api.DeletedOutput, error) {
 	if match.IfMatch != "" {
 		// An ignored condition would be worse than an error.
-		return nil, RefuseField("header.If-Match", match.IfMatch, "guards have no conditional removal; send it without")
+		return nil, api.RefuseField("header.If-Match", match.IfMatch, "guards have no conditional removal; send it without")
 	}
-	return s.remove(ctx, in, match, fields, func(uint64) fsm.Op { return op })
+	return s.Remove(ctx, in, match, fields, func(uint64) fsm.Op { return op })
 }

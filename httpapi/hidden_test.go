@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -20,7 +21,7 @@ func TestTextsQuoteNothingHidden(t *testing.T) {
 		"VM a and VM b both have the hardware address 52:54:00:12:34:56":       "VM a and VM b both have the hardware address …",
 		"2001:db8::/32 overlaps 2001:db8::1, which can never be blocked (vpn)": "2001:db8::/32 overlaps 2001:db8::1, which can never be blocked (vpn)",
 	} {
-		if got := unquoted(text); got != want {
+		if got := api.Unquoted(text); got != want {
 			t.Errorf("%q became %q, want %q", text, got, want)
 		}
 	}
@@ -30,13 +31,13 @@ func TestTextsQuoteNothingHidden(t *testing.T) {
 func TestHidingChangesNoSharedDocument(t *testing.T) {
 	nics := []wire.NIC{{MAC: "52:54:00:12:34:56", Tap: "vnet3"}}
 	for _, scope := range []Scope{ScopeViewer, ScopeBilling} {
-		out := shownTo(scope, wire.VM{ID: "vm-1", NICs: nics})
+		out := api.ShownTo(scope, wire.VM{ID: "vm-1", NICs: nics})
 		if out.NICs[0].MAC != "" || out.NICs[0].Tap != "vnet3" || out.ID != "vm-1" || nics[0].MAC == "" {
 			t.Errorf("%s sees %+v of %+v", scope, out.NICs, nics)
 		}
 	}
 	for _, scope := range []Scope{ScopeAdmin, ScopeOperator, ScopeAuditor} {
-		if out := shownTo(scope, wire.VM{NICs: nics}); out.NICs[0].MAC == "" {
+		if out := api.ShownTo(scope, wire.VM{NICs: nics}); out.NICs[0].MAC == "" {
 			t.Errorf("%s sees no hardware address", scope)
 		}
 	}

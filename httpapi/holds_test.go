@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -158,7 +159,7 @@ func TestPatch(t *testing.T) {
 	s := newServer(t, f)
 	b := add(t, s, `{"target":{"prefix":"203.0.113.9"},"starts_at":"2090-01-01T00:00:00Z","ends_at":"2090-02-01T00:00:00Z","note":"old","confirm_within":"1h"}`)
 	patch := func(revision uint64, body string) request {
-		return request{method: "PATCH", path: "/v1/blocks/" + b.ID, body: body, header: map[string]string{"If-Match": ETag(revision)}}
+		return request{method: "PATCH", path: "/v1/blocks/" + b.ID, body: body, header: map[string]string{"If-Match": api.ETag(revision)}}
 	}
 	// A patch without If-Match is refused, whatever it changes.
 	q := patch(b.Revision, `{"note":"new"}`)
@@ -178,7 +179,7 @@ func TestPatch(t *testing.T) {
 	res := s.do(t, q)
 	tag := res.Header.Get("ETag")
 	got := decode[wire.Block](t, res, 200)
-	if got.Note != "" || !got.EndsAt.IsZero() || !got.StartsAt.Equal(b.StartsAt) || got.ConfirmBy.IsZero() || tag != ETag(got.Revision) {
+	if got.Note != "" || !got.EndsAt.IsZero() || !got.StartsAt.Equal(b.StartsAt) || got.ConfirmBy.IsZero() || tag != api.ETag(got.Revision) {
 		t.Errorf("%+v", got)
 	}
 	got = decode[wire.Block](t, s.do(t,
@@ -207,7 +208,8 @@ func TestConfirm(t *testing.T) {
 	if b.ConfirmBy.IsZero() || !got.ConfirmBy.IsZero() || nodes(got.Receipts) != "n1 n2" {
 		t.Errorf("%+v", got)
 	}
-	refused(t, s, request{method: "POST", path: "/v1/blocks/" + b.ID + "/confirm", header: map[string]string{"If-Match": ETag(b.Revision)}},
+	refused(t, s, request{method: "POST", path: "/v1/blocks/" + b.ID + "/confirm",
+		header: map[string]string{"If-Match": api.ETag(b.Revision)}},
 		412, wire.CodeRevision)
 	refused(t, s, request{method: "POST", path: "/v1/blocks/b99/confirm"}, 404, wire.CodeNotFound)
 }
@@ -316,7 +318,7 @@ func TestSchedule(t *testing.T) {
 			t.Errorf("limit %d: %v, want %v", limit, got, want)
 		}
 	}
-	for _, cursor := range []string{encodeCursor("due", "b1"), encodeCursor("due", "5 nope"), encodeCursor("block", "b1")} {
+	for _, cursor := range []string{api.EncodeCursor("due", "b1"), api.EncodeCursor("due", "5 nope"), api.EncodeCursor("block", "b1")} {
 		refused(t, s, request{method: "GET", path: "/v1/schedule?cursor=" + cursor}, 422, wire.CodeInvalid)
 	}
 }

@@ -26,6 +26,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/proptest"
 	"github.com/palisade/palisade/internal/text"
@@ -78,7 +79,7 @@ func TestHugeBodies(t *testing.T) {
 			}
 			r.Header.Set("Authorization", "Bearer "+adminToken)
 			r.Header.Set("Content-Type", "application/json")
-			r.Header.Set(csrfHeader, "1")
+			r.Header.Set(api.CsrfHeader, "1")
 			for k, v := range q.header {
 				r.Header.Set(k, v)
 			}
@@ -90,7 +91,7 @@ func TestHugeBodies(t *testing.T) {
 				_ = res.Body.Close()
 			} // else the server has closed the connection while the client was sending, which is fine, too
 			const buffers = 24 << 20 // of the sockets, which the kernel enlarges on a busy machine
-			if taken := body.taken.Load(); taken > s.shared.opts.MaxBulkBytes+buffers {
+			if taken := body.taken.Load(); taken > s.shared.Opts.MaxBulkBytes+buffers {
 				t.Errorf("%s %s took %d MiB", q.method, q.path, taken>>20)
 			}
 		}
@@ -112,12 +113,12 @@ func TestEncodedBodiesAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, rt := range routes(t) {
-		if rt.Method == http.MethodGet || rt.Scope == scopeOpen || rt.Scope == scopeLocal {
+		if rt.Method == http.MethodGet || rt.Scope == api.ScopeOpen || rt.Scope == api.ScopeLocal {
 			continue // a local route: see TestTheHookIsAnsweredOnTheSocketAlone
 		}
 		for _, encoding := range []string{"gzip", "br", "deflate", "zstd", "identity, gzip", "GZIP"} {
 			q := sample(rt)
-			q.body, q.header = bomb.String(), map[string]string{"Content-Encoding": encoding, csrfHeader: "1"}
+			q.body, q.header = bomb.String(), map[string]string{"Content-Encoding": encoding, api.CsrfHeader: "1"}
 			p := decode[wire.Problem](t, s.do(t, q), http.StatusUnsupportedMediaType)
 			if p.Code != wire.CodeMediaType {
 				t.Errorf("%s %s with %s: %+v", q.method, q.path, encoding, p)
@@ -171,7 +172,7 @@ func names(n int) string {
 	return b.String()
 }
 
-// TestCheckedJSONIsTheSame: checkJSON accepts all documents without repeated names and without deep nesting.
+// TestCheckedJSONIsTheSame: CheckJSON accepts all documents without repeated names and without deep nesting.
 func TestCheckedJSONIsTheSame(t *testing.T) {
 	proptest.Check(t, func(t *rapid.T) {
 		var doc func(depth int) *rapid.Generator[any]
@@ -189,7 +190,7 @@ func TestCheckedJSONIsTheSame(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := checkJSON(b); err != nil {
+		if err := api.CheckJSON(b); err != nil {
 			t.Fatalf("%s: %v", b, err)
 		}
 	})
@@ -201,7 +202,7 @@ func FuzzCheckJSON(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var v any
-		if unmarshalJSON(b, &v) != nil {
+		if api.UnmarshalJSON(b, &v) != nil {
 			return
 		}
 		if plain, err := text.Bytes(b); err != nil || !json.Valid(plain) {
@@ -263,7 +264,7 @@ func TestManySourcesOfIdleConnections(t *testing.T) {
 		}
 		open = append(open, c)
 	}
-	if s.shared.streams.Load() != 1 {
+	if s.shared.Streams.Load() != 1 {
 		t.Error("a stream was closed to make room")
 	}
 	e.close()
@@ -401,7 +402,7 @@ func TestHostileHeaders(t *testing.T) {
 		"POST /v1/blocks HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\nGET /v1/tokens HTTP/1.1\r\n\r\n",
 		"POST /v1/blocks HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\nContent-Length: 6\r\n\r\nhello",
 		"GET /v1/blocks HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + adminToken + "\r\nAuthorization: Bearer x\r\n\r\n",
-		"GET /v1/blocks HTTP/1.1\r\nHost: x\r\nCookie: " + sessionCookie + "=" + strings.Repeat("x", 9000) + "\r\n\r\n",
+		"GET /v1/blocks HTTP/1.1\r\nHost: x\r\nCookie: " + api.SessionCookie + "=" + strings.Repeat("x", 9000) + "\r\n\r\n",
 		"TRACE /v1/blocks HTTP/1.1\r\nHost: x\r\n\r\n", "CONNECT evil.example:80 HTTP/1.1\r\nHost: x\r\n\r\n",
 		"GET http://evil.example/v1/blocks HTTP/1.1\r\nHost: evil.example\r\n\r\n",
 	} {

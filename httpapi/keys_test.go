@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -24,7 +25,7 @@ func TestReplayTellsWhatIsNow(t *testing.T) {
 	res := s.do(t, suspend)
 	repeated := decode[wire.Block](t, res, 201)
 	if repeated.ID != first.ID || repeated.State != "lifted" || repeated.LiftedBy != "token:root" ||
-		res.Header.Get("ETag") != ETag(repeated.Revision) || repeated.Revision == first.Revision {
+		res.Header.Get("ETag") != api.ETag(repeated.Revision) || repeated.Revision == first.Revision {
 		t.Errorf("the VM is free, but the replay says %+v, ETag %s", repeated, res.Header.Get("ETag"))
 	}
 
@@ -90,7 +91,7 @@ func TestKeyOfABulkRequestEnds(t *testing.T) {
 // The replay of a request whose block the state has forgotten says that the block is over.
 func TestReplayOfAForgottenBlock(t *testing.T) {
 	v := newFleet(t).View()
-	if b := presentBlock(v, &fsm.Block{ID: "b1", State: fsm.BlockActive}); !b.State.Over() {
+	if b := api.PresentBlock(v, &fsm.Block{ID: "b1", State: fsm.BlockActive}); !b.State.Over() {
 		t.Errorf("a block that the state has forgotten is shown as %s", b.State)
 	}
 }

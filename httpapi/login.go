@@ -13,6 +13,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -23,8 +24,8 @@ func pairLimit() login.Limit   { return login.Limit{Burst: 5, Every: time.Minute
 func deviceLimit() login.Limit { return login.Limit{Burst: 10, Every: time.Minute} }
 
 // loginMethods tells the login page which methods to offer.
-func (s *accessResource) loginMethods(context.Context, *struct{}) (*bodyOutput[wire.LoginMethods], error) {
-	return &bodyOutput[wire.LoginMethods]{wire.LoginMethods{Password: true, OIDC: s.opts.OIDC != nil}}, nil
+func (s *accessResource) loginMethods(context.Context, *struct{}) (*api.BodyOutput[wire.LoginMethods], error) {
+	return &api.BodyOutput[wire.LoginMethods]{Body: wire.LoginMethods{Password: true, OIDC: s.Opts.OIDC != nil}}, nil
 }
 
 type loginInput struct {
@@ -44,7 +45,7 @@ func (s *accessResource) login(ctx context.Context, in *loginInput) (*loginOutpu
 		return nil, err
 	}
 	op := fsm.CreateSession{User: user.Name, UserRevision: user.Revision, Note: true}
-	if s.opts.Backend.View().Readable(op) != nil {
+	if s.Opts.Backend.View().Readable(op) != nil {
 		op.Note = false // nodes of an older build can't read it, and logins must work during an upgrade
 	}
 	trustedDevice := ""
@@ -70,14 +71,14 @@ func (s *accessResource) login(ctx context.Context, in *loginInput) (*loginOutpu
 
 // startSession starts a session for an authenticated user.
 func (s *accessResource) startSession(ctx context.Context, op fsm.CreateSession) (wire.Whoami, http.Cookie, error) {
-	c := callerOf(ctx)
-	c.actor = actorOf(op.User)
+	c := api.CallerOf(ctx)
+	c.Actor = api.ActorOf(op.User)
 	text, hash := newSecret()
 	op.ID, op.Hash = "s"+strings.ToLower(rand.Text()[:15]), hash
-	settings := s.opts.Backend.View().Settings()
+	settings := s.Opts.Backend.View().Settings()
 	idle, lifetime := settings.SessionTimes()
-	op.ExpiresAt, op.Idle = s.clock().Add(lifetime), idle
-	res, err := s.commit(ctx, "", op)
+	op.ExpiresAt, op.Idle = s.Clock().Add(lifetime), idle
+	res, err := s.Commit(ctx, "", op)
 	if err != nil {
 		return wire.Whoami{}, http.Cookie{}, err
 	}
@@ -88,36 +89,36 @@ func (s *accessResource) startSession(ctx context.Context, op fsm.CreateSession)
 		if res.Err.Field == "code" {
 			return wire.Whoami{}, http.Cookie{}, s.codeRefused(ctx, op.User, res.Err)
 		}
-		return wire.Whoami{}, http.Cookie{}, Refusal(res.Err, sent{})
+		return wire.Whoami{}, http.Cookie{}, api.Refusal(res.Err, api.Fields{})
 	}
 	s.logins.WithLabelValues("done").Inc()
-	s.rememberAddress(ctx, c.actor, c.from, s.clock()) // the session ends long before the week
-	c.session, c.scope = res.Session, res.Session.Scope
-	return s.wireWhoami(c), cookie(sessionCookie, text, lifetime), nil
+	s.RememberAddress(ctx, c.Actor, c.From, s.Clock()) // the session ends long before the week
+	c.Session, c.Scope = res.Session, res.Session.Scope
+	return s.wireWhoami(c), cookie(api.SessionCookie, text, lifetime), nil
 }
 
 func loginRefused() *wire.Problem {
-	return Refuse(wire.CodeLoginRefused, "the user name or the password is wrong")
+	return api.Refuse(wire.CodeLoginRefused, "the user name or the password is wrong")
 }
 
 // tooBusy returns the answer for a login that was not tried because too many others are being checked.
 func tooBusy() error {
-	return huma.ErrorWithHeaders(Refuse(wire.CodeTooManyLogins, "too many logins are tried at once; try again"),
+	return huma.ErrorWithHeaders(api.Refuse(wire.CodeTooManyLogins, "too many logins are tried at once; try again"),
 		http.Header{"Retry-After": {"1"}})
 }
 
 // checkPassword returns the user with this name and password, and whether the user has logged in from the device before. An error is the
 // wire.Problem to answer with.
 func (s *accessResource) checkPassword(ctx context.Context, name, password, device string) (user *fsm.User, known bool, err error) {
-	from := callerOf(ctx).from
-	user, exists := s.opts.Backend.View().User(name)
+	from := api.CallerOf(ctx).From
+	user, exists := s.Opts.Backend.View().User(name)
 	hash := ""
 	if exists {
 		hash = user.Password
 		known = device != "" && slices.Contains(user.Devices, sha256.Sum256([]byte(device)))
 	}
 	source := login.Source(from)
-	limits := map[string]login.Limit{"source " + source: sourceLimit(), "pair " + source + " " + name: pairLimit()}
+	limits := map[string]login.Limit{"source " + source: api.SourceLimit(), "pair " + source + " " + name: pairLimit()}
 	if known {
 		limits = map[string]login.Limit{"device " + device: deviceLimit()}
 	}
@@ -131,8 +132,8 @@ func (s *accessResource) checkPassword(ctx context.Context, name, password, devi
 		s.logins.WithLabelValues("busy").Inc()
 		return nil, false, tooBusy()
 	case err != nil:
-		s.log.Error("a password could not be checked", "user", name, "error", err)
-		return nil, false, Refuse(wire.CodeInternal, "the password could not be checked")
+		s.Log.Error("a password could not be checked", "user", name, "error", err)
+		return nil, false, api.Refuse(wire.CodeInternal, "the password could not be checked")
 	case !ok:
 		s.refusals.note(refusedName(user), from)
 		s.logins.WithLabelValues("refused").Inc()
@@ -157,7 +158,7 @@ type changePasswordInput struct {
 
 // changePassword requires the old password, so that an unattended browser is not enough.
 func (s *accessResource) changePassword(ctx context.Context, in *changePasswordInput) (*cookiesOutput, error) {
-	c := callerOf(ctx)
+	c := api.CallerOf(ctx)
 	name, p := localUser(c)
 	if p != nil {
 		return nil, p
@@ -167,28 +168,28 @@ func (s *accessResource) changePassword(ctx context.Context, in *changePasswordI
 		return nil, err
 	}
 	if in.Body.New == in.Body.Old {
-		return nil, RefuseField("body.new", nil, "is the old password; take another one")
+		return nil, api.RefuseField("body.new", nil, "is the old password; take another one")
 	}
 	hash, err := s.hashPassword(ctx, "body.new", in.Body.New, user.Name)
 	if err != nil {
 		return nil, err
 	}
 	op := fsm.PutUser{Name: user.Name, Password: hash, IfRevision: user.Revision}
-	res, err := s.commit(ctx, "", op)
+	res, err := s.Commit(ctx, "", op)
 	if err != nil {
 		return nil, err
 	}
 	if res.Err != nil {
-		return nil, Refusal(res.Err, sent{"password": at("body.new", nil)})
+		return nil, api.Refusal(res.Err, api.Fields{"password": api.At("body.new", nil)})
 	}
 	// The change has ended all sessions of the user.
-	return &cookiesOutput{SetCookie: []http.Cookie{cookie(sessionCookie, "", 0)}}, nil
+	return &cookiesOutput{SetCookie: []http.Cookie{cookie(api.SessionCookie, "", 0)}}, nil
 }
 
 // hashPassword checks and hashes a new password. An error is the wire.Problem to answer with.
 func (s *accessResource) hashPassword(ctx context.Context, location, password, user string) (string, error) {
 	if wrong := login.Check(password, user); wrong != "" {
-		return "", RefuseField(location, nil, "%s", wrong)
+		return "", api.RefuseField(location, nil, "%s", wrong)
 	}
 	hash, err := s.passwords.Hash(ctx, password)
 	if err != nil {

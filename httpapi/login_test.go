@@ -15,6 +15,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -34,7 +35,7 @@ func newBrowser(s *Server) *browser {
 
 func (b *browser) do(t *testing.T, method, path, body string) *http.Response {
 	t.Helper()
-	h := map[string]string{csrfHeader: "1", "Sec-Fetch-Site": "same-origin"}
+	h := map[string]string{api.CsrfHeader: "1", "Sec-Fetch-Site": "same-origin"}
 	var cookies []string
 	for k, v := range b.cookies {
 		cookies = append(cookies, k+"="+v)
@@ -80,7 +81,7 @@ func TestLoginAndLogout(t *testing.T) {
 	if m := decode[wire.LoginMethods](t, newBrowser(here).do(t, "GET", "/v1/login", ""), 200); !m.Password || m.OIDC {
 		t.Errorf("one can log in by %+v", m)
 	}
-	if who.CSRFHeader != csrfHeader || who.Node != "n1" || who.Version != "test" || !slices.Contains(who.May, "add-block") ||
+	if who.CSRFHeader != api.CsrfHeader || who.Node != "n1" || who.Version != "test" || !slices.Contains(who.May, "add-block") ||
 		slices.Contains(who.May, "add-guard") || !slices.Contains(who.May, "whoami") {
 		t.Fatalf("an operator is told %+v", who)
 	}
@@ -99,12 +100,12 @@ func TestLoginAndLogout(t *testing.T) {
 		t.Errorf("blocked by %q", made.Actor)
 	}
 	decode[wire.Problem](t, b.do(t, "PUT", "/v1/settings", `{"max_vms":1,"max_addresses":1,"redirect":{"title":"","text":"","link":""}}`), 403)
-	old := b.cookies[sessionCookie]
-	if res := b.do(t, "POST", "/v1/logout", ""); res.StatusCode != http.StatusNoContent || b.cookies[sessionCookie] != "" ||
+	old := b.cookies[api.SessionCookie]
+	if res := b.do(t, "POST", "/v1/logout", ""); res.StatusCode != http.StatusNoContent || b.cookies[api.SessionCookie] != "" ||
 		b.cookies[deviceCookie] == "" {
 		t.Fatalf("logout: %d, cookies %v", res.StatusCode, b.cookies)
 	}
-	b.cookies[sessionCookie] = old
+	b.cookies[api.SessionCookie] = old
 	decode[wire.Problem](t, b.do(t, "GET", "/v1/blocks", ""), 401)
 	// A second login from a device keeps the device's cookie. A logout with everywhere=true also ends the sessions of other browsers.
 	device := b.cookies[deviceCookie]
@@ -191,7 +192,7 @@ func TestForgedRequestsAreRefused(t *testing.T) {
 	for name, header := range map[string]map[string]string{
 		"another site":          {"Sec-Fetch-Site": "cross-site"},
 		"another subdomain":     {"Sec-Fetch-Site": "same-site"},
-		"a form of an old page": {"Sec-Fetch-Site": "", csrfHeader: ""},
+		"a form of an old page": {"Sec-Fetch-Site": "", api.CsrfHeader: ""},
 		"another origin":        {"Sec-Fetch-Site": "", "Origin": "https://evil.example"},
 		"no origin":             {"Sec-Fetch-Site": "", "Origin": "null"},
 	} {
@@ -442,9 +443,9 @@ func TestAStreamEndsWithItsSession(t *testing.T) {
 	b := newBrowser(s.Server)
 	who := decode[wire.Whoami](t, b.login(t, "ann", rightPassword), 200)
 	from := strconv.FormatUint(f.View().Index(), 10)
-	session := openEvents(t, s, "/v1/events?from="+from, "", "Authorization", "", "Cookie", sessionCookie+"="+b.cookies[sessionCookie])
+	session := openEvents(t, s, "/v1/events?from="+from, "", "Authorization", "", "Cookie", api.SessionCookie+"="+b.cookies[api.SessionCookie])
 	token := openEvents(t, s, "/v1/events?from="+from, "", "Authorization", "Bearer "+text)
-	waitFor(t, "the streams", func() bool { return s.shared.streams.Load() == 2 })
+	waitFor(t, "the streams", func() bool { return s.shared.Streams.Load() == 2 })
 	f.Apply(fsm.EndSessions{ID: who.Session.ID})
 	f.Apply(fsm.DeleteToken{Name: "short"})
 	f.Apply(fsm.PutGuard{Prefix: mustPrefix(t, "192.0.2.0/24"), Note: "CANARY"})
@@ -455,7 +456,7 @@ func TestAStreamEndsWithItsSession(t *testing.T) {
 			}
 		}
 	}
-	waitFor(t, "the end of the streams", func() bool { return s.shared.streams.Load() == 0 })
+	waitFor(t, "the end of the streams", func() bool { return s.shared.Streams.Load() == 0 })
 }
 
 // TestAFloodOfLoginsIsBounded: only a few passwords are checked at once, and a user on a known device can still log in.

@@ -9,6 +9,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -29,13 +30,13 @@ type redirectOutput struct {
 }
 
 func (s *accessResource) beginOIDC(ctx context.Context, _ *struct{}) (*redirectOutput, error) {
-	if s.opts.OIDC == nil {
-		return nil, Refuse(wire.CodeNotFound, "no identity provider is configured on this node")
+	if s.Opts.OIDC == nil {
+		return nil, api.Refuse(wire.CodeNotFound, "no identity provider is configured on this node")
 	}
 	if err := s.limitOIDC(ctx); err != nil {
 		return nil, err
 	}
-	to, value, err := s.opts.OIDC.Begin(ctx)
+	to, value, err := s.Opts.OIDC.Begin(ctx)
 	if err != nil {
 		return nil, s.oidcProblem(ctx, err)
 	}
@@ -56,8 +57,8 @@ type finishOIDCInput struct {
 
 // finishOIDC starts a session for the user whose identity the provider confirms.
 func (s *accessResource) finishOIDC(ctx context.Context, in *finishOIDCInput) (*redirectOutput, error) {
-	if s.opts.OIDC == nil {
-		return nil, Refuse(wire.CodeNotFound, "no identity provider is configured on this node")
+	if s.Opts.OIDC == nil {
+		return nil, api.Refuse(wire.CodeNotFound, "no identity provider is configured on this node")
 	}
 	if err := s.limitOIDC(ctx); err != nil {
 		return nil, err
@@ -65,17 +66,17 @@ func (s *accessResource) finishOIDC(ctx context.Context, in *finishOIDCInput) (*
 	if in.Error != "" || in.Code == "" {
 		return nil, s.oidcProblem(ctx, login.ErrRefused)
 	}
-	who, err := s.opts.OIDC.Finish(ctx, in.Cookie, in.State, in.Code)
+	who, err := s.Opts.OIDC.Finish(ctx, in.Cookie, in.State, in.Code)
 	if err != nil {
 		return nil, s.oidcProblem(ctx, err)
 	}
 	user := fsm.ForeignUser + who.User
 	if who.Scope == "" {
-		s.refusals.note(user, callerOf(ctx).from)
+		s.refusals.note(user, api.CallerOf(ctx).From)
 		s.logins.WithLabelValues("refused").Inc()
-		return nil, Refuse(wire.CodeLoginRefused, "the identity provider knows you, but none of your groups has a scope here")
+		return nil, api.Refuse(wire.CodeLoginRefused, "the identity provider knows you, but none of your groups has a scope here")
 	}
-	_, session, err := s.startSession(ctx, fsm.CreateSession{User: user, Scope: Scope(who.Scope)})
+	_, session, err := s.startSession(ctx, fsm.CreateSession{User: user, Scope: api.Scope(who.Scope)})
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +85,7 @@ func (s *accessResource) finishOIDC(ctx context.Context, in *finishOIDCInput) (*
 
 // limitOIDC limits how often the clients of one source network make this node call the provider.
 func (s *accessResource) limitOIDC(ctx context.Context) error {
-	wait := s.limiter.Try(map[string]login.Limit{"oidc " + login.Source(callerOf(ctx).from): oidcLimit()})
+	wait := s.limiter.Try(map[string]login.Limit{"oidc " + login.Source(api.CallerOf(ctx).From): oidcLimit()})
 	if wait <= 0 {
 		return nil
 	}
@@ -100,11 +101,11 @@ func (s *accessResource) oidcProblem(ctx context.Context, err error) error {
 		s.logins.WithLabelValues("busy").Inc()
 		return tooBusy()
 	case errors.Is(err, login.ErrRefused):
-		s.refusals.note("", callerOf(ctx).from)
+		s.refusals.note("", api.CallerOf(ctx).From)
 		s.logins.WithLabelValues("refused").Inc()
-		s.log.Info("a login by the identity provider was refused", "from", callerOf(ctx).from, "error", err)
-		return Refuse(wire.CodeLoginRefused, "the login by the identity provider was refused; begin again at /v1/login/oidc")
+		s.Log.Info("a login by the identity provider was refused", "from", api.CallerOf(ctx).From, "error", err)
+		return api.Refuse(wire.CodeLoginRefused, "the login by the identity provider was refused; begin again at /v1/login/oidc")
 	}
-	s.log.Warn("the identity provider can't be asked", "error", err)
-	return Refuse(wire.CodeProvider, "the identity provider can't be asked now")
+	s.Log.Warn("the identity provider can't be asked", "error", err)
+	return api.Refuse(wire.CodeProvider, "the identity provider can't be asked now")
 }

@@ -21,6 +21,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -200,9 +201,9 @@ func TestLoginByAProvider(t *testing.T) {
 	b := newBrowser(here)
 	path := visit(t, b, p)
 	b.s = there // the provider may send the browser to another node
-	b.header = map[string]string{"Sec-Fetch-Site": "cross-site", csrfHeader: ""}
+	b.header = map[string]string{"Sec-Fetch-Site": "cross-site", api.CsrfHeader: ""}
 	res := b.do(t, "GET", path, "")
-	if res.StatusCode != http.StatusSeeOther || res.Header.Get("Location") != "/" || b.cookies[sessionCookie] == "" ||
+	if res.StatusCode != http.StatusSeeOther || res.Header.Get("Location") != "/" || b.cookies[api.SessionCookie] == "" ||
 		b.cookies[oidcCookie] != "" {
 		body, _ := io.ReadAll(res.Body)
 		t.Fatalf("%d %s, cookies %v", res.StatusCode, body, b.cookies)
@@ -339,7 +340,7 @@ func TestHostileProviders(t *testing.T) {
 			for range f.View().Sessions("") {
 				sessions++
 			}
-			if (sessions == 1) != (status == 303) || (b.cookies[sessionCookie] != "") != (status == 303) {
+			if (sessions == 1) != (status == 303) || (b.cookies[api.SessionCookie] != "") != (status == 303) {
 				t.Errorf("%d sessions, cookies %v", sessions, b.cookies)
 			}
 		})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -44,17 +45,17 @@ func (o *fleetOverview) noOlderThan(v *fsm.View, now func() *fsm.View) wire.Over
 }
 
 type overviewInput struct {
-	ReadInput
+	api.ReadInput
 	VMs bool `query:"vms" doc:"true: also list each VM, in a short form"`
 }
 
 // overview counts the VMs of each node, because the UI draws nodes instead of a hundred thousand VMs.
-func (s *vmsResource) overview(ctx context.Context, in *overviewInput) (*stateOutput[wire.Overview], error) {
-	v, h, err := s.view(ctx, in.ReadInput)
+func (s *vmsResource) overview(ctx context.Context, in *overviewInput) (*api.StateOutput[wire.Overview], error) {
+	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
-	out := &stateOutput[wire.Overview]{ReadHeaders: h, Body: s.overviews.noOlderThan(v, s.opts.Backend.View)}
+	out := &api.StateOutput[wire.Overview]{ReadHeaders: h, Body: s.overviews.noOlderThan(v, s.Opts.Backend.View)}
 	out.Index = out.Body.Index
 	if in.VMs {
 		out.Body.VMs = nameVMs(v)

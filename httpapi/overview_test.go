@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -12,7 +13,7 @@ import (
 // was written before its request.
 func TestTheOverviewIsSharedAndNeverOld(t *testing.T) {
 	f := apitest.New(t)
-	s := newVmsResource(newShared(Options{Backend: f}), nil)
+	s := newVmsResource(api.NewShared(api.Options{Backend: f}), nil)
 	read := func() wire.Overview {
 		out, err := s.overview(t.Context(), &overviewInput{})
 		if err != nil || out.Index != out.Body.Index {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -19,31 +20,31 @@ func (p *preview) Error() string { return "this was a dry run" }
 func (p *preview) GetStatus() int { return http.StatusOK }
 
 // tryOp returns what an op would do, by trying it on the state of this node.
-func (s *blocksResource) tryOp(ctx context.Context, op fsm.Op, force bool, places sent) error {
-	fields := func() sent { return places }
-	v := s.opts.Backend.View()
-	c := s.command(ctx, "", op)
-	c.Time = s.now()
+func (s *blocksResource) tryOp(ctx context.Context, op fsm.Op, force bool, places api.Fields) error {
+	fields := func() api.Fields { return places }
+	v := s.Opts.Backend.View()
+	c := s.Command(ctx, "", op)
+	c.Time = s.Now()
 	res, _ := v.Try(c)
-	unwise := s.newMistakeCheck(ctx, v).refusal(op, force, fields) // a real write gets this check first, too
+	unwise := s.NewMistakeCheck(ctx, v).Refusal(op, force, fields) // a real write gets this check first, too
 	out := &preview{}
 	if unwise != nil {
 		out.Would = wire.Outcome{Status: unwise.Status, Problem: unwise}
 	} else {
-		out.Would = s.outcome(ctx, v, op, res, fields, s.silence())
+		out.Would = s.outcome(ctx, v, op, res, fields, s.Silence())
 	}
 	if b := out.Would.Block; b != nil {
 		s.warningOf(v, res.Block).addTo(b)
 	}
 	if t, ok := targetOfOp(v, op); ok {
 		out.Impact = s.impactOf(v, t, subject(op))
-		showBilling(callerOf(ctx), out.Impact)
+		api.ShowBilling(api.CallerOf(ctx), out.Impact)
 		if out.Impact != nil { // blocks that the op itself lifts are not overlaps
 			out.Impact.Overlaps = slices.DeleteFunc(out.Impact.Overlaps, func(b wire.Block) bool {
 				return slices.ContainsFunc(out.Would.Blocks, func(lifted wire.Block) bool { return lifted.ID == b.ID })
 			})
 			if _, adds := op.(fsm.AddBlock); adds && res.Block != nil {
-				out.Impact.ChangedHands = s.opts.Past.ChangedHands(v, res.Block.Target)
+				out.Impact.ChangedHands = s.Opts.Past.ChangedHands(v, res.Block.Target)
 			}
 		}
 	}
@@ -53,11 +54,11 @@ func (s *blocksResource) tryOp(ctx context.Context, op fsm.Op, force bool, place
 // outcome returns the answer that a separate request with this op would get, but with a short warning. members has one empty reply for
 // each member, as the method silence returns them, because no member is asked.
 func (s *blocksResource) outcome(
-	ctx context.Context, v *fsm.View, op fsm.Op, res fsm.Result, fields func() sent, members []*reply,
+	ctx context.Context, v *fsm.View, op fsm.Op, res fsm.Result, fields func() api.Fields, members []*api.Reply,
 ) wire.Outcome {
 	if res.Err != nil {
-		p := Refusal(res.Err, fields())
-		p.Facts = factsOf(v, op, res.Err)
+		p := api.Refusal(res.Err, fields())
+		p.Facts = api.FactsOf(v, op, res.Err)
 		return wire.Outcome{Status: p.Status, Problem: p}
 	}
 	out := wire.Outcome{Status: http.StatusOK}
@@ -68,41 +69,41 @@ func (s *blocksResource) outcome(
 		out.Status = http.StatusNoContent
 	}
 	if res.Block != nil {
-		b := wireBlock(v, res.Block)
+		b := api.WireBlock(v, res.Block)
 		s.shortWarning(v, res.Block).addTo(&b)
 		if _, adds := op.(fsm.AddBlock); adds {
 			if res.Replayed && res.Block.State.Over() {
 				keyWarning(res.Block).addTo(&b)
 			}
-			b.NotCutOff = s.notCutOff(res.Block, members) // VMs whose nodes can't enforce it now
+			b.NotCutOff = s.NotCutOff(res.Block, members) // VMs whose nodes can't enforce it now
 		}
 		b.StillBlocked = s.stillBlocked(ctx, res.Block, []*fsm.Block{res.Block}, members)
 		b.Restriction = s.leftBy(ctx, res.Block, []*fsm.Block{res.Block}, b.StillBlocked)
 		out.Block = &b
 	}
-	lifted := each(res.Items, func(r fsm.Result) *fsm.Block { return r.Block })
+	lifted := api.Each(res.Items, func(r fsm.Result) *fsm.Block { return r.Block })
 	for _, b := range lifted {
 		if b != nil {
-			shown := wireBlock(v, b)
+			shown := api.WireBlock(v, b)
 			shown.StillBlocked = s.stillBlocked(ctx, b, lifted, members)
 			shown.Restriction = s.leftBy(ctx, b, lifted, shown.StillBlocked)
 			out.Blocks = append(out.Blocks, shown)
 		}
 	}
 	if res.VM != nil {
-		out.VM = new(s.wireVM(v, res.VM, callerOf(ctx).scope, members))
+		out.VM = new(s.WireVM(v, res.VM, api.CallerOf(ctx).Scope, members))
 	}
 	if res.Guard != nil {
-		out.Guard = new(wireGuard(res.Guard))
+		out.Guard = new(api.WireGuard(res.Guard))
 	}
 	if res.Account != nil {
-		out.Account = new(wireAccount(v, res.Account, callerOf(ctx).scope))
+		out.Account = new(api.WireAccount(v, res.Account, api.CallerOf(ctx).Scope))
 	}
 	if res.List != nil {
-		out.List = new(ShowList(v, res.List))
+		out.List = new(api.ShowList(v, res.List))
 	}
 	if res.Settings != nil {
-		out.Settings = new(wireSettings(res.Settings))
+		out.Settings = new(api.WireSettings(res.Settings))
 	}
 	return out
 }
@@ -155,7 +156,7 @@ func (s *blocksResource) impactOf(v *fsm.View, t fsm.Target, block string) *wire
 	if refused != nil {
 		return nil
 	}
-	out := wireImpact(v, &i, block)
-	out.Services = s.servicesOf(t.Account)
+	out := api.WireImpact(v, &i, block)
+	out.Services = s.ServicesOf(t.Account)
 	return out
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -21,7 +22,7 @@ func TestDryRun(t *testing.T) {
 	s := newServer(t, f)
 	b1, _ := f.View().Block("b1")
 	hash, proposals := f.View().Hash(), len(f.Proposals())
-	match := map[string]string{"If-Match": ETag(b1.Revision)}
+	match := map[string]string{"If-Match": api.ETag(b1.Revision)}
 	for name, c := range map[string]struct {
 		q      request
 		status int

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -95,7 +96,7 @@ func TestBadInput(t *testing.T) {
 		"limit too high":     {get("/v1/blocks?limit=1001"), 422, wire.CodeInvalid, "query.limit", "1000"},
 		"limit is text":      {get("/v1/blocks?limit=many"), 422, wire.CodeInvalid, "query.limit", "integer"},
 		"nonsense cursor":    {get("/v1/vms?cursor=%21"), 422, wire.CodeInvalid, "query.cursor", "next of the page"},
-		"cursor of another list": {get("/v1/vms?cursor=" + encodeCursor("block", "b1")), 422, wire.CodeInvalid,
+		"cursor of another list": {get("/v1/vms?cursor=" + api.EncodeCursor("block", "b1")), 422, wire.CodeInvalid,
 			"query.cursor", "next of the page"},
 		"filter by both":          {get("/v1/blocks?vm=vm-1&prefix=10.0.0.1"), 422, wire.CodeInvalid, "query", "exactly one of"},
 		"filter by unknown VM":    {get("/v1/blocks?vm=nope"), 404, wire.CodeNotFound, "query.vm", "nope"},
@@ -216,23 +217,23 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
-// Every code of the state machine and of the OpenAPI document has a status and a title in kindOf.
+// Every code of the state machine and of the OpenAPI document has a status and a title in KindOf.
 func TestEveryCodeHasAKind(t *testing.T) {
 	for _, c := range []fsm.Code{fsm.CodeInvalid, fsm.CodeTooWide, fsm.CodeNotFound, fsm.CodeAmbiguous, fsm.CodeGuardConflict,
 		fsm.CodeConflict, fsm.CodeRevision, fsm.CodeKeyReused, fsm.CodeStale, fsm.CodeUnsupported, fsm.CodeUpgrade} {
-		if _, ok := codeOf(c); !ok {
+		if _, ok := api.CodeOf(c); !ok {
 			t.Errorf("code %s is not mapped", c)
 		}
-		if p := Refusal(&fsm.Error{Code: c, Detail: "x"}, nil); p.Status < 400 || p.Status > 499 || p.Title == "" {
+		if p := api.Refusal(&fsm.Error{Code: c, Detail: "x"}, nil); p.Status < 400 || p.Status > 499 || p.Title == "" {
 			t.Errorf("code %s: %+v", c, p)
 		}
 	}
-	if p := Refusal(&fsm.Error{Code: "from_the_future", Detail: "x"}, nil); p.Status != 422 {
+	if p := api.Refusal(&fsm.Error{Code: "from_the_future", Detail: "x"}, nil); p.Status != 422 {
 		t.Errorf("an unknown refusal answers %d", p.Status)
 	}
 	for _, rt := range routes(t) {
 		for _, c := range rt.Codes {
-			if status, _ := kindOf(c); status == 0 {
+			if status, _ := api.KindOf(c); status == 0 {
 				t.Errorf("%s: code %s has no kind", rt.Path, c)
 			}
 		}

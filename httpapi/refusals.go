@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -119,14 +120,14 @@ func (s *accessResource) tell(ctx context.Context) {
 	if op.Total == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.opts.ProposeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.Opts.ProposeTimeout)
 	defer cancel()
-	res, err := s.opts.Backend.Propose(ctx, fsm.Command{Actor: "node:" + s.opts.Backend.Status().Node, Key: newKey(), Op: op})
+	res, err := s.Opts.Backend.Propose(ctx, fsm.Command{Actor: "node:" + s.Opts.Backend.Status().Node, Key: api.NewKey(), Op: op})
 	switch {
 	case err != nil:
 		s.refusals.putBack(op)
-		s.log.Warn("refused logins are not yet in the audit", "logins", op.Total, "error", err)
+		s.Log.Warn("refused logins are not yet in the audit", "logins", op.Total, "error", err)
 	case res.Err != nil:
-		s.log.Error("refused logins could not be put into the audit", "logins", op.Total, "error", res.Err)
+		s.Log.Error("refused logins could not be put into the audit", "logins", op.Total, "error", res.Err)
 	}
 }

@@ -17,7 +17,7 @@ func (stateless) View() *fsm.View { return fsm.NewStore().View() }
 // TestANodeWithoutAStateListsNothing: an empty list of blocks would say that nothing is blocked.
 func TestANodeWithoutAStateListsNothing(t *testing.T) {
 	s := newServer(t, newFleet(t))
-	s.shared.opts.Backend = stateless{newFleet(t)}
+	s.shared.Opts.Backend = stateless{newFleet(t)}
 	resource := newBlocksResource(s.shared, nil)
 	_, list := resource.listBlocks(t.Context(), &listBlocksInput{PageInput: PageInput{Limit: 10}})
 	_, vm := resource.explain(t.Context(), &explainInput{VM: "guest"})

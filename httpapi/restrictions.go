@@ -5,18 +5,19 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 type restrictionInput struct {
-	ReadInput
+	api.ReadInput
 	VM      string `query:"vm" maxLength:"255" doc:"Id of a VM, or a name that only one has"`
 	Address string `query:"address" maxLength:"64" doc:"A single address"`
 	Account string `query:"account" maxLength:"255"`
 }
 
-func (s *vmsResource) getRestriction(ctx context.Context, in *restrictionInput) (*stateOutput[wire.Restriction], error) {
-	v, h, err := s.knownView(ctx, in.ReadInput)
+func (s *vmsResource) getRestriction(ctx context.Context, in *restrictionInput) (*api.StateOutput[wire.Restriction], error) {
+	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
@@ -24,25 +25,25 @@ func (s *vmsResource) getRestriction(ctx context.Context, in *restrictionInput) 
 	given := len(slices.DeleteFunc([]string{in.VM, in.Address, in.Account}, func(text string) bool { return text == "" }))
 	switch {
 	case given != 1:
-		return nil, RefuseField("query", nil, "want one of vm, address and account")
+		return nil, api.RefuseField("query", nil, "want one of vm, address and account")
 	case in.VM != "":
 		vm, refused := v.ResolveVM("vm", in.VM)
 		if refused != nil {
-			return nil, Refusal(refused, sent{"vm": at("query.vm", in.VM)})
+			return nil, api.Refusal(refused, api.Fields{"vm": api.At("query.vm", in.VM)})
 		}
 		t.VM = vm.ID
 	case in.Address != "":
-		if p := s.Fleet().Needs(ctx, ScopeViewer, "address"); p != nil {
+		if p := s.Fleet().Needs(ctx, api.ScopeViewer, "address"); p != nil {
 			return nil, p
 		}
-		if t.Prefix, _ = ParsePrefix("address", in.Address); !t.Prefix.IsSingleIP() {
-			return nil, RefuseField("query.address", in.Address, "is not a single address, such as 192.0.2.7")
+		if t.Prefix, _ = api.ParsePrefix("address", in.Address); !t.Prefix.IsSingleIP() {
+			return nil, api.RefuseField("query.address", in.Address, "is not a single address, such as 192.0.2.7")
 		}
 	default:
 		if _, err := s.getAccount(ctx, &getAccountInput{ID: in.Account}); err != nil { // a typing error is not online
 			return nil, err
 		}
 	}
-	r := s.restrictionOf(&question{view: v, target: t, scope: callerOf(ctx).scope, members: s.silence()})
-	return &stateOutput[wire.Restriction]{h, *r}, nil
+	r := s.RestrictionOf(&api.Question{View: v, Target: t, Scope: api.CallerOf(ctx).Scope, Members: s.Silence()})
+	return &api.StateOutput[wire.Restriction]{ReadHeaders: h, Body: *r}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -15,8 +16,8 @@ type route struct {
 // routes returns all routes of a server without features.
 func routes(t *testing.T) (all []route) {
 	t.Helper()
-	for _, rt := range newServer(t, newFleet(t)).shared.routes {
-		o, stream := operationOf(rt)
+	for _, rt := range newServer(t, newFleet(t)).shared.Routes {
+		o, stream := api.OperationOf(rt)
 		all = append(all, route{o, stream})
 	}
 	return all

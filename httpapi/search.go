@@ -9,46 +9,48 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 type searchInput struct {
-	ReadInput
+	api.ReadInput
 	Query string `query:"q" required:"true" minLength:"1" maxLength:"255" doc:"Any part of a name, an id or an address" example:"192.0.2.7"`
 	Limit int    `query:"limit" minimum:"1" maximum:"50" default:"10" doc:"Most results of each sort"`
 }
 
 // search returns the VMs, accounts, addresses and other objects that a text may refer to, for the search box of the UI and for the target
 // of a block.
-func (s *vmsResource) search(ctx context.Context, in *searchInput) (*stateOutput[wire.Found], error) {
-	_, h, err := s.knownView(ctx, in.ReadInput)
+func (s *vmsResource) search(ctx context.Context, in *searchInput) (*api.StateOutput[wire.Found], error) {
+	_, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
-	v, vms := s.index.find(ctx, newVMSearch(in.Query, callerOf(ctx).scope))
+	v, vms := s.index.find(ctx, newVMSearch(in.Query, api.CallerOf(ctx).Scope))
 	h.Index = v.Index()
 	text := searchText(in.Query)
-	services := s.findServices(text)
-	out := &stateOutput[wire.Found]{ReadHeaders: h, Body: wire.Found{
+	services := s.FindServices(text)
+	out := &api.StateOutput[wire.Found]{ReadHeaders: h, Body: wire.Found{
 		VMs: s.bestVMs(ctx, v, vms, text, in.Limit), Accounts: findAccounts(ctx, v, ownersOf(vms, services), text, in.Limit),
 		Addresses: []wire.FoundAddress{}, Nodes: []wire.FoundNode{}, Lists: []wire.FoundList{}, Blocks: []wire.Block{},
 	}}
 	out.Body.Blocks = s.findBlocks(ctx, v, text, in.Limit)
-	if !readsAll(callerOf(ctx).scope) {
+	if !api.ReadsAll(api.CallerOf(ctx).Scope) {
 		return out, nil // the scope billing may not read the rest
 	}
 	out.Body.Services = services[:min(len(services), in.Limit)]
 	out.Body.Addresses = findAddresses(v, text, in.Limit)
 	if prefix := searchPrefix(text); prefix.IsValid() {
-		out.Body.Addresses[0].Had = s.opts.Past.Had(v, prefix)
+		out.Body.Addresses[0].Had = s.Opts.Past.Had(v, prefix)
 	}
 	for n := range v.Nodes() {
-		if len(out.Body.Nodes) < in.Limit && n.Member() && (containsFold(n.ID, text) || containsFold(n.Name, text)) {
+		if len(out.Body.Nodes) < in.Limit && n.Member() && (api.ContainsFold(n.ID, text) || api.ContainsFold(n.Name, text)) {
 			out.Body.Nodes = append(out.Body.Nodes, wire.FoundNode{ID: n.ID, Name: n.Name})
 		}
 	}
 	for l := range v.Lists("") {
-		if len(out.Body.Lists) < in.Limit && (containsFold(l.Name, text) || !restricted(callerOf(ctx).scope) && containsFold(l.Note, text)) {
+		if len(out.Body.Lists) < in.Limit && (api.ContainsFold(l.Name, text) || !api.Restricted(api.CallerOf(ctx).Scope) &&
+			api.ContainsFold(l.Note, text)) {
 			out.Body.Lists = append(out.Body.Lists, wire.FoundList{Name: l.Name, Size: l.Size, Note: l.Note})
 		}
 	}
@@ -58,20 +60,20 @@ func (s *vmsResource) search(ctx context.Context, in *searchInput) (*stateOutput
 // findBlocks returns the block with this id, or else the open blocks that match the text, newest first.
 func (s *vmsResource) findBlocks(ctx context.Context, v *fsm.View, text string, limit int) []wire.Block {
 	if b, ok := v.Block(text); ok {
-		if !billed(ctx, b) {
+		if !api.Billed(ctx, b) {
 			return []wire.Block{}
 		}
-		return []wire.Block{wireBlock(v, b)}
+		return []wire.Block{api.WireBlock(v, b)}
 	}
 	search := s.index.forBlocks(ctx, text)
 	var found []*fsm.Block
 	for b := range v.Blocks("") {
-		if !b.State.Over() && billed(ctx, b) && search.finds(v, b) {
+		if !b.State.Over() && api.Billed(ctx, b) && search.finds(v, b) {
 			found = append(found, b)
 		}
 	}
 	slices.Reverse(found)
-	return each(found[:min(len(found), limit)], func(b *fsm.Block) wire.Block { return wireBlock(v, b) })
+	return api.Each(found[:min(len(found), limit)], func(b *fsm.Block) wire.Block { return api.WireBlock(v, b) })
 }
 
 // bestVMs sorts exact matches first, then VMs whose name or id begins with the text. VMs that are gone come last, because another one may
@@ -95,20 +97,20 @@ func (s *vmsResource) bestVMs(ctx context.Context, v *fsm.View, found []*fsm.VM,
 		p.add(vm)
 	}
 	p.cut()
-	members := s.silence()
-	return each(p.items, func(at placed) wire.VM { return s.wireVM(v, at.vm, callerOf(ctx).scope, members) })
+	members := s.Silence()
+	return api.Each(p.items, func(at placed) wire.VM { return s.WireVM(v, at.vm, api.CallerOf(ctx).Scope, members) })
 }
 
 func ownersOf(vms []*fsm.VM, services []wire.AccountService) []string {
-	owners := each(vms, func(vm *fsm.VM) string { return vm.Owner })
-	return append(owners, each(services, func(s wire.AccountService) string { return s.Account })...)
+	owners := api.Each(vms, func(vm *fsm.VM) string { return vm.Owner })
+	return append(owners, api.Each(services, func(s wire.AccountService) string { return s.Account })...)
 }
 
 // findAccounts searches the owners of what was found, and the accounts for which something is set.
 func findAccounts(ctx context.Context, v *fsm.View, owners []string, text string, limit int) []wire.FoundAccount {
 	ids := map[string]bool{}
 	take := func(id string) {
-		if id != "" && containsFold(id, text) {
+		if id != "" && api.ContainsFold(id, text) {
 			ids[id] = true
 		}
 	}
@@ -121,7 +123,7 @@ func findAccounts(ctx context.Context, v *fsm.View, owners []string, text string
 	sorted := slices.SortedFunc(maps.Keys(ids), func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) })
 	out := []wire.FoundAccount{}
 	for _, id := range sorted[:min(len(sorted), limit)] {
-		a := wireAccount(v, &fsm.Account{ID: id}, callerOf(ctx).scope)
+		a := api.WireAccount(v, &fsm.Account{ID: id}, api.CallerOf(ctx).Scope)
 		out = append(out, wire.FoundAccount{ID: id, VMs: a.VMs, Blocks: a.Blocks})
 	}
 	return out
@@ -153,7 +155,7 @@ func findAddresses(v *fsm.View, text string, limit int) []wire.FoundAddress {
 
 func foundAddress(v *fsm.View, p netip.Prefix) wire.FoundAddress {
 	const limit = 10
-	out := wire.FoundAddress{Prefix: prefixText(p), VMs: []string{}, Blocks: []string{}}
+	out := wire.FoundAddress{Prefix: api.PrefixText(p), VMs: []string{}, Blocks: []string{}}
 	for vm := range v.VMsWithin(p) {
 		if out.VMs = append(out.VMs, vm.ID); len(out.VMs) == limit {
 			break

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -220,7 +221,7 @@ func TestPagesOfBlocksHaveWhatTheFiltersSelect(t *testing.T) {
 				var want []string
 				for b := range v.Blocks("") {
 					onVM := b.Target.VM != "" // here, the filters vm=web and reason=unpaid select the same blocks
-					if (state == "all" || state == string(b.State)) && mayRead(scope, b) &&
+					if (state == "all" || state == string(b.State)) && api.MayRead(scope, b) &&
 						(filter == "" || onVM != strings.HasPrefix(filter, "&prefix")) {
 						want = append(want, b.ID)
 					}
@@ -233,7 +234,7 @@ func TestPagesOfBlocksHaveWhatTheFiltersSelect(t *testing.T) {
 						if next = p.Next; p.Total != len(want) {
 							t.Errorf("%s: %s: total %d, want %d", scope, query, p.Total, len(want))
 						}
-						got = append(got, each(p.Items, func(b wire.Block) string { return b.ID })...)
+						got = append(got, api.Each(p.Items, func(b wire.Block) string { return b.ID })...)
 					}
 					if !slices.Equal(got, want) {
 						t.Errorf("%s: %s: %v, want %v", scope, query, got, want)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text/table"
 )
@@ -17,19 +18,19 @@ const (
 )
 
 type searchTextInput struct {
-	ReadInput
+	api.ReadInput
 	Body wire.Text
 }
 
 // searchText returns the VMs, accounts and addresses that a text names, so that a person can paste a mail or a column
 // of a table instead of typing each of them.
-func (s *vmsResource) searchText(ctx context.Context, in *searchTextInput) (*stateOutput[wire.Named], error) {
-	v, h, err := s.knownView(ctx, in.ReadInput)
+func (s *vmsResource) searchText(ctx context.Context, in *searchTextInput) (*api.StateOutput[wire.Named], error) {
+	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
 	n := naming{
-		s: s, v: v, scope: callerOf(ctx).scope, members: s.silence(), phrases: phrasesOf(v),
+		s: s, v: v, scope: api.CallerOf(ctx).Scope, members: s.Silence(), phrases: phrasesOf(v),
 		looked: map[mention]bool{}, place: map[wire.Target]int{}, meant: map[string]bool{},
 		out: wire.Named{Items: []wire.NamedThing{}, Unknown: []string{}},
 	}
@@ -50,21 +51,21 @@ func (s *vmsResource) searchText(ctx context.Context, in *searchTextInput) (*sta
 			}
 		}
 	default:
-		return nil, RefuseField("body.column", chosen, "the text is not a table with this column; leave it out, and choose from columns")
+		return nil, api.RefuseField("body.column", chosen, "the text is not a table with this column; leave it out, and choose from columns")
 	}
 	n.doubtAccounts()
 	for i := range n.out.Items { // in a table, invoices and amounts have numbers like VMs, so a person must choose the column
 		n.out.Items[i].Sure = n.out.Items[i].Sure && (n.out.Columns == nil || chosen != 0)
 	}
-	return &stateOutput[wire.Named]{ReadHeaders: h, Body: n.out}, nil
+	return &api.StateOutput[wire.Named]{ReadHeaders: h, Body: n.out}, nil
 }
 
 // naming looks up what the mentions in a text refer to.
 type naming struct {
 	s       *vmsResource
 	v       *fsm.View
-	scope   Scope
-	members []*reply // see silence
+	scope   api.Scope
+	members []*api.Reply // see silence
 	phrases phrases
 	line    string              // the one that is being read
 	looked  map[mention]bool    // a log repeats the same address in each line
@@ -87,7 +88,7 @@ func (n *naming) columns(t *table.Table) (columns []wire.TextColumn) {
 	for _, i := range c.All() {
 		column := wire.TextColumn{Number: i + 1, Example: c.Example(i)}
 		if i < len(c.Names) {
-			column.Name, _ = Echo(c.Names[i]).(string)
+			column.Name, _ = api.Echo(c.Names[i]).(string)
 		}
 		if column.Example != "" {
 			columns = append(columns, column)
@@ -109,7 +110,7 @@ func (n *naming) read(part, line string, list bool) {
 		case n.looked[m]:
 			continue
 		case m.mac != fsm.MAC{}:
-			if restricted(n.scope) || !n.addVMs(m, slices.Collect(n.v.VMsWithHardware(m.mac))) {
+			if api.Restricted(n.scope) || !n.addVMs(m, slices.Collect(n.v.VMsWithHardware(m.mac))) {
 				n.unknown(m)
 			}
 		case m.prefix.IsValid():
@@ -128,7 +129,7 @@ func (n *naming) address(m mention) {
 	if m.prefix.IsSingleIP() && n.addVMs(m, vms) {
 		return
 	}
-	if !readsAll(n.scope) { // the scope billing can block only VMs and accounts
+	if !api.ReadsAll(n.scope) { // the scope billing can block only VMs and accounts
 		n.unknown(m)
 		return
 	}
@@ -140,7 +141,7 @@ func (n *naming) address(m mention) {
 func (n *naming) word(m mention) {
 	meanings := vmsCalled(n.v, m.text, true, true)
 	_, isAccount := n.v.Account(m.text)
-	isAccount = isAccount || len(n.s.servicesOf(m.text)) > 0
+	isAccount = isAccount || len(n.s.ServicesOf(m.text)) > 0
 	for range n.v.VMsOf(m.text) {
 		isAccount = true
 		break
@@ -150,7 +151,7 @@ func (n *naming) word(m mention) {
 		sure = m.ownLine
 	}
 	if isAccount {
-		a := wireAccount(n.v, &fsm.Account{ID: m.text}, n.scope)
+		a := api.WireAccount(n.v, &fsm.Account{ID: m.text}, n.scope)
 		n.meant[m.text] = n.meant[m.text] || m.entry
 		n.add(wire.NamedThing{
 			Text: m.text, Target: wire.Target{Account: m.text}, VMs: a.VMs, Blocked: len(a.Blocks) > 0, Sure: sure && len(meanings) == 0,
@@ -175,7 +176,7 @@ func (n *naming) addVMs(m mention, vms []*fsm.VM) bool {
 }
 
 func (n *naming) addVM(m mention, vm *fsm.VM, sure bool) {
-	shown := n.s.wireVM(n.v, vm, n.scope, n.members)
+	shown := n.s.WireVM(n.v, vm, n.scope, n.members)
 	n.add(wire.NamedThing{
 		Text: m.text, Target: wire.Target{VM: vm.ID}, Name: shown.Name, Owner: shown.Owner, VMs: 1, Blocked: shown.Blocked, Sure: sure,
 	})

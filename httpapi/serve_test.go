@@ -21,6 +21,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -125,15 +126,15 @@ func TestUnixSocketNeedsNoToken(t *testing.T) {
 // A process of another user is refused even if the mode of the socket admits it, because the kernel tells the server its uid.
 func TestUnixSocketRefusesOtherUsers(t *testing.T) {
 	for _, c := range []struct {
-		p    peer
+		p    api.Peer
 		want wire.Code
 	}{
-		{peer{uid: 0}, ""},
-		{peer{uid: uint32(os.Geteuid())}, ""},
-		{peer{uid: 65534}, wire.CodeForbidden},
-		{peer{uid: 0, err: errors.New("no credentials")}, wire.CodeForbidden},
+		{api.Peer{UID: 0}, ""},
+		{api.Peer{UID: uint32(os.Geteuid())}, ""},
+		{api.Peer{UID: 65534}, wire.CodeForbidden},
+		{api.Peer{UID: 0, Err: errors.New("no credentials")}, wire.CodeForbidden},
 	} {
-		_, p := identifyPeer(c.p)
+		_, p := api.IdentifyPeer(c.p)
 		if (p == nil) != (c.want == "") || (p != nil && p.Code != c.want) {
 			t.Errorf("%+v: %v", c.p, p)
 		}
@@ -368,7 +369,7 @@ func TestShutdown(t *testing.T) {
 	}()
 	<-entered
 	go func() {
-		<-s.shared.closing
+		<-s.shared.Closing
 		close(release)
 	}()
 	s.stop()
@@ -378,7 +379,7 @@ func TestShutdown(t *testing.T) {
 	if err := stream.drain(); err != nil {
 		t.Errorf("the stream ended with %v", err)
 	}
-	if n := s.shared.streams.Load(); n != 0 {
+	if n := s.shared.Streams.Load(); n != 0 {
 		t.Errorf("%d streams are left", n)
 	}
 }

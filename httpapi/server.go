@@ -13,6 +13,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/palisade/palisade/httpapi/internal/api"
 )
 
 const (
@@ -23,7 +25,7 @@ const (
 
 // Server answers the /v1 API. It is safe for concurrent use.
 type Server struct {
-	shared *Shared
+	shared *api.Shared
 	access *accessResource
 	conns  *conns
 }
@@ -34,10 +36,10 @@ func New(o Options) (*Server, error) {
 	if o.Backend == nil {
 		return nil, errors.New("httpapi: Options.Backend is missing")
 	}
-	shared := newShared(o)
-	s := &Server{shared: shared, access: newAccessResource(shared), conns: newConns(shared.opts.MaxConns, shared.opts.MaxConnsPerSource)}
+	shared := api.NewShared(o)
+	s := &Server{shared: shared, access: newAccessResource(shared), conns: newConns(shared.Opts.MaxConns, shared.Opts.MaxConnsPerSource)}
 	index := newVMIndex(o.Backend)
-	err := shared.mount(slices.Concat(newBlocksResource(shared, index).Routes(), newVmsResource(shared, index).Routes(),
+	err := shared.Mount(slices.Concat(newBlocksResource(shared, index).Routes(), newVmsResource(shared, index).Routes(),
 		newFleetResource(shared).Routes(), newAuditResource(shared).Routes(), newEventsResource(shared).Routes(), s.access.Routes()))
 	if err != nil {
 		return nil, err
@@ -46,7 +48,7 @@ func New(o Options) (*Server, error) {
 }
 
 // Handler returns the API as a handler. Requests that do not come through Serve need a token.
-func (s *Server) Handler() http.Handler { return s.shared.handler() }
+func (s *Server) Handler() http.Handler { return s.shared.Handler() }
 
 // CountTries answers AskTries.
 func (s *Server) CountTries(ctx context.Context, t Tries) *TriesLeft {
@@ -67,14 +69,14 @@ func (s *Server) Serve(ctx context.Context, tcp []net.Listener, unixSocket net.L
 	if unixSocket != nil {
 		serve[unixSocket] = srv
 	}
-	for ln, h := range s.shared.keyedHandlers() { // with its own limit of connections, so that these callers can't lock out the fleet's users
-		own := s.httpServer(base, h, newConns(s.shared.opts.MaxConns, s.shared.opts.MaxConnsPerSource))
+	for ln, h := range s.shared.KeyedHandlers() { // with its own limit of connections, so that these callers can't lock out the fleet's users
+		own := s.httpServer(base, h, newConns(s.shared.Opts.MaxConns, s.shared.Opts.MaxConnsPerSource))
 		servers, serve[ln] = append(servers, own), own
 	}
 	failed := make(chan error, len(serve))
 	var wg sync.WaitGroup
 	wg.Go(func() { s.access.tellRefusals(base) })
-	wg.Go(func() { s.shared.logDenials(base) })
+	wg.Go(func() { s.shared.LogDenials(base) })
 	for ln, srv := range serve {
 		wg.Go(func() { failed <- srv.Serve(ln) })
 	}
@@ -84,8 +86,8 @@ func (s *Server) Serve(ctx context.Context, tcp []net.Listener, unixSocket net.L
 	case err = <-failed:
 		err = fmt.Errorf("httpapi: %w", err)
 	}
-	s.shared.shut()
-	grace, stop := context.WithTimeout(base, s.shared.opts.ShutdownTimeout)
+	s.shared.Shut()
+	grace, stop := context.WithTimeout(base, s.shared.Opts.ShutdownTimeout)
 	defer stop()
 	cut := make([]error, len(servers))
 	var ending sync.WaitGroup
@@ -94,7 +96,7 @@ func (s *Server) Serve(ctx context.Context, tcp []net.Listener, unixSocket net.L
 	}
 	ending.Wait()
 	if serr := errors.Join(cut...); serr != nil {
-		s.shared.log.Warn("requests were cut off at shutdown", "error", serr)
+		s.shared.Log.Warn("requests were cut off at shutdown", "error", serr)
 		cancel()
 		for _, srv := range servers {
 			if cerr := srv.Close(); cerr != nil && !errors.Is(cerr, net.ErrClosed) {
@@ -104,22 +106,22 @@ func (s *Server) Serve(ctx context.Context, tcp []net.Listener, unixSocket net.L
 	}
 	cancel()
 	wg.Wait()
-	s.shared.background.Wait()
+	s.shared.Background.Wait()
 	return err
 }
 
 func (s *Server) httpServer(base context.Context, h http.Handler, cs *conns) *http.Server {
 	return &http.Server{
 		Handler:           h,
-		ReadHeaderTimeout: s.shared.opts.ReadHeaderTimeout,
-		ReadTimeout:       s.shared.opts.ReadTimeout,
-		WriteTimeout:      writeTimeout + maxWait,
-		IdleTimeout:       s.shared.opts.IdleTimeout,
+		ReadHeaderTimeout: s.shared.Opts.ReadHeaderTimeout,
+		ReadTimeout:       s.shared.Opts.ReadTimeout,
+		WriteTimeout:      writeTimeout + api.MaxWait,
+		IdleTimeout:       s.shared.Opts.IdleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
 		HTTP2:             &http.HTTP2Config{MaxConcurrentStreams: maxConcurrentStreams},
 		BaseContext:       func(net.Listener) context.Context { return base },
-		ConnContext:       connContext,
+		ConnContext:       api.ConnContext,
 		ConnState:         s.countConns(cs),
-		ErrorLog:          slog.NewLogLogger(s.shared.log.Handler(), slog.LevelDebug),
+		ErrorLog:          slog.NewLogLogger(s.shared.Log.Handler(), slog.LevelDebug),
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -41,23 +42,23 @@ func cookie(name, value string, age time.Duration) http.Cookie {
 	return c
 }
 
-func (s *accessResource) whoami(ctx context.Context, _ *struct{}) (*bodyOutput[wire.Whoami], error) {
-	return &bodyOutput[wire.Whoami]{s.wireWhoami(callerOf(ctx))}, nil
+func (s *accessResource) whoami(ctx context.Context, _ *struct{}) (*api.BodyOutput[wire.Whoami], error) {
+	return &api.BodyOutput[wire.Whoami]{Body: s.wireWhoami(api.CallerOf(ctx))}, nil
 }
 
-func (s *accessResource) wireWhoami(c *caller) wire.Whoami {
-	out := wire.Whoami{Actor: c.actor, Scope: string(c.scope), May: s.mayDo(c.scope), Node: s.opts.Backend.Status().Node,
-		Version: s.opts.Version}
-	v := s.opts.Backend.View()
+func (s *accessResource) wireWhoami(c *api.Caller) wire.Whoami {
+	out := wire.Whoami{Actor: c.Actor, Scope: string(c.Scope), May: s.MayDo(c.Scope), Node: s.Opts.Backend.Status().Node,
+		Version: s.Opts.Version}
+	v := s.Opts.Backend.View()
 	if f, ok := v.Fleet(); ok {
 		out.Fleet, out.Epoch = f.ID, f.Epoch
 	}
-	out.Setup = setupOf(v, c.session)
-	if c.session != nil {
-		se := wireSession(bounded(v, c.session), s.clock())
+	out.Setup = api.SetupOf(v, c.Session)
+	if c.Session != nil {
+		se := api.WireSession(api.Bounded(v, c.Session), s.Clock())
 		se.Current = true
-		out.Session, out.CSRFHeader = &se, csrfHeader
-		if user, ok := v.User(c.session.User); ok {
+		out.Session, out.CSRFHeader = &se, api.CsrfHeader
+		if user, ok := v.User(c.Session.User); ok {
 			out.CodesSince = user.Codes.Since
 		}
 	}
@@ -73,74 +74,74 @@ type cookiesOutput struct {
 }
 
 func (s *accessResource) logout(ctx context.Context, in *logoutInput) (*cookiesOutput, error) {
-	c := callerOf(ctx)
-	if c.session == nil {
-		return nil, Refuse(wire.CodeConflict, "%s has no session", c.actor)
+	c := api.CallerOf(ctx)
+	if c.Session == nil {
+		return nil, api.Refuse(wire.CodeConflict, "%s has no session", c.Actor)
 	}
-	op := fsm.EndSessions{ID: c.session.ID}
+	op := fsm.EndSessions{ID: c.Session.ID}
 	if in.Everywhere {
-		op = fsm.EndSessions{User: c.session.User}
+		op = fsm.EndSessions{User: c.Session.User}
 	}
-	res, err := s.commit(ctx, "", op)
+	res, err := s.Commit(ctx, "", op)
 	if err != nil {
 		return nil, err
 	}
 	if res.Err != nil && res.Err.Code != fsm.CodeNotFound { // not found: the session has ended meanwhile
-		return nil, Refusal(res.Err, sent{})
+		return nil, api.Refusal(res.Err, api.Fields{})
 	}
-	return &cookiesOutput{SetCookie: []http.Cookie{cookie(sessionCookie, "", 0)}}, nil
+	return &cookiesOutput{SetCookie: []http.Cookie{cookie(api.SessionCookie, "", 0)}}, nil
 }
 
 type listSessionsInput struct {
-	ReadInput
-	PageInput
+	api.ReadInput
+	api.PageInput
 	User string `query:"user" maxLength:"255" doc:"Only those of this user"`
 }
 
-func (s *accessResource) listSessions(ctx context.Context, in *listSessionsInput) (*stateOutput[wire.Page[wire.Session]], error) {
-	v, h, err := s.view(ctx, in.ReadInput)
+func (s *accessResource) listSessions(ctx context.Context, in *listSessionsInput) (*api.StateOutput[wire.Page[wire.Session]], error) {
+	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
-	c, now := callerOf(ctx), s.clock()
+	c, now := api.CallerOf(ctx), s.Clock()
 	var list []*fsm.Session
 	for se := range v.Sessions("") {
-		if (allows(c.scope, ScopeAuditor) || mine(c, se)) && (in.User == "" || se.User == in.User) {
+		if (api.Allows(c.Scope, api.ScopeAuditor) || mine(c, se)) && (in.User == "" || se.User == in.User) {
 			list = append(list, se)
 		}
 	}
 	id := func(se *fsm.Session) string { return se.ID }
-	p, err := Paginate(in.PageInput, "session", behind(slices.Values(list), id), id, func(se *fsm.Session) wire.Session {
-		out := wireSession(bounded(v, se), now)
-		out.Current = c.session != nil && c.session.ID == se.ID
+	p, err := api.Paginate(in.PageInput, "session", api.Behind(slices.Values(list), id), id, func(se *fsm.Session) wire.Session {
+		out := api.WireSession(api.Bounded(v, se), now)
+		out.Current = c.Session != nil && c.Session.ID == se.ID
 		return out
 	})
-	return &stateOutput[wire.Page[wire.Session]]{h, p}, err
+	return &api.StateOutput[wire.Page[wire.Session]]{ReadHeaders: h, Body: p}, err
 }
 
 // mine reports whether a caller may end a session.
-func mine(c *caller, se *fsm.Session) bool {
-	return allows(c.scope, ScopeAdmin) || c.session != nil && c.session.User == se.User
+func mine(c *api.Caller, se *fsm.Session) bool {
+	return api.Allows(c.Scope, api.ScopeAdmin) || c.Session != nil && c.Session.User == se.User
 }
 
 type endSessionInput struct {
 	ID string `path:"id" maxLength:"64"`
 }
 
-func (s *accessResource) endSession(ctx context.Context, in *endSessionInput) (*deletedOutput, error) {
-	fields := sent{"id": at("path.id", in.ID)}
-	if c := callerOf(ctx); !allows(c.scope, ScopeAdmin) {
+func (s *accessResource) endSession(ctx context.Context, in *endSessionInput) (*api.DeletedOutput, error) {
+	fields := api.Fields{"id": api.At("path.id", in.ID)}
+	if c := api.CallerOf(ctx); !api.Allows(c.Scope, api.ScopeAdmin) {
 		// This node knows the caller's own sessions: it has just authenticated the caller by one of them.
-		if se, ok := s.opts.Backend.View().Session(in.ID); !ok || !mine(c, se) {
-			return nil, Refusal(&fsm.Error{Code: fsm.CodeNotFound, Field: "id", Detail: "you have no session of this id"}, fields)
+		if se, ok := s.Opts.Backend.View().Session(in.ID); !ok || !mine(c, se) {
+			return nil, api.Refusal(&fsm.Error{Code: fsm.CodeNotFound, Field: "id", Detail: "you have no session of this id"}, fields)
 		}
 	}
-	res, err := s.commit(ctx, "", fsm.EndSessions{ID: in.ID})
+	res, err := s.Commit(ctx, "", fsm.EndSessions{ID: in.ID})
 	if err != nil {
 		return nil, err
 	}
 	if res.Err != nil {
-		return nil, Refusal(res.Err, fields)
+		return nil, api.Refusal(res.Err, fields)
 	}
-	return &deletedOutput{WriteHeaders{Index: res.Index}}, nil
+	return &api.DeletedOutput{WriteHeaders: api.WriteHeaders{Index: res.Index}}, nil
 }

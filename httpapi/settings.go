@@ -6,40 +6,41 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 type settingsOutput struct {
-	ReadHeaders
+	api.ReadHeaders
 	ETag string `header:"ETag" doc:"Absent if the settings were never changed"`
 	Body wire.Settings
 }
 
-func (s *fleetResource) getSettings(ctx context.Context, in *ReadInput) (*settingsOutput, error) {
-	v, h, err := s.view(ctx, *in)
+func (s *fleetResource) getSettings(ctx context.Context, in *api.ReadInput) (*settingsOutput, error) {
+	v, h, err := s.View(ctx, *in)
 	if err != nil {
 		return nil, err
 	}
 	st := v.Settings()
-	return &settingsOutput{h, ETag(st.Revision), wireSettings(&st)}, nil
+	return &settingsOutput{h, api.ETag(st.Revision), api.WireSettings(&st)}, nil
 }
 
 type putSettingsInput struct {
-	WriteInput
-	MatchInput
+	api.WriteInput
+	api.MatchInput
 	Body wire.SettingsRequest
 }
 
-func (s *fleetResource) putSettings(ctx context.Context, in *putSettingsInput) (*objectOutput[wire.Settings], error) {
+func (s *fleetResource) putSettings(ctx context.Context, in *putSettingsInput) (*api.ObjectOutput[wire.Settings], error) {
 	rev, err := in.Revision()
 	if err != nil {
 		return nil, err
 	}
 	page := in.Body.Redirect
 	after, p0 := changedSpan("body.replace_voter_after", in.Body.ReplaceVoterAfter, 0, 0)
-	view := s.opts.Backend.View()
+	view := s.Opts.Backend.View()
 	if !in.DryRun { // with an older view, fields that the request leaves out could lose a change that was just made
-		if newest, err := s.strongView(ctx); err == nil {
+		if newest, err := s.StrongView(ctx); err == nil {
 			view = newest
 		}
 	}
@@ -69,23 +70,23 @@ func (s *fleetResource) putSettings(ctx context.Context, in *putSettingsInput) (
 		RedirectTitle: page.Title, RedirectText: page.Text, RedirectLink: page.Link, SourceGuard: guard,
 		ForgetVMsAfter: forget, MinListShare: share, BillingGrace: grace, SessionIdle: idle, SessionLifetime: lifetime, AdminCodes: codes,
 	}}
-	res, err := s.propose(ctx, in.WriteInput, op, sent{
-		"redirect_title":      at("body.redirect.title", page.Title),
-		"redirect_text":       at("body.redirect.text", nil),
-		"redirect_link":       at("body.redirect.link", page.Link),
-		"voters":              at("body.voters", in.Body.Voters),
-		"replace_voter_after": at("body.replace_voter_after", in.Body.ReplaceVoterAfter),
-		"forget_vms_after":    at("body.forget_vms_after", in.Body.ForgetVMsAfter),
-		"min_list_share":      at("body.min_list_share", in.Body.MinListShare),
-		"billing_grace":       at("body.billing_grace", in.Body.BillingGrace),
-		"session_idle":        at("body.session_idle", in.Body.SessionIdle),
-		"session_lifetime":    at("body.session_lifetime", in.Body.SessionLifetime),
-		"if_revision":         at("header.If-Match", in.IfMatch),
+	res, err := s.Propose(ctx, in.WriteInput, op, api.Fields{
+		"redirect_title":      api.At("body.redirect.title", page.Title),
+		"redirect_text":       api.At("body.redirect.text", nil),
+		"redirect_link":       api.At("body.redirect.link", page.Link),
+		"voters":              api.At("body.voters", in.Body.Voters),
+		"replace_voter_after": api.At("body.replace_voter_after", in.Body.ReplaceVoterAfter),
+		"forget_vms_after":    api.At("body.forget_vms_after", in.Body.ForgetVMsAfter),
+		"min_list_share":      api.At("body.min_list_share", in.Body.MinListShare),
+		"billing_grace":       api.At("body.billing_grace", in.Body.BillingGrace),
+		"session_idle":        api.At("body.session_idle", in.Body.SessionIdle),
+		"session_lifetime":    api.At("body.session_lifetime", in.Body.SessionLifetime),
+		"if_revision":         api.At("header.If-Match", in.IfMatch),
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &objectOutput[wire.Settings]{Wrote(res, res.Settings.Revision), wireSettings(res.Settings)}, nil
+	return &api.ObjectOutput[wire.Settings]{WriteHeaders: api.Wrote(res, res.Settings.Revision), Body: api.WireSettings(res.Settings)}, nil
 }
 
 // changedSpan returns the value that a duration setting has after a request. The value stays the same if the request leaves it out. The
@@ -96,7 +97,7 @@ func changedSpan(location, text string, before, standard time.Duration) (time.Du
 	}
 	d, err := wire.ParseDuration(text)
 	if err != nil {
-		return 0, RefuseField(location, text, "%s", err)
+		return 0, api.RefuseField(location, text, "%s", err)
 	}
 	if d == standard {
 		return 0, nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -31,7 +32,7 @@ func TestAccounts(t *testing.T) {
 	if a.Note != "pays on Friday" || a.DoNotBlockUntil.Format(time.RFC3339) != "2089-12-31T23:00:00Z" || a.Actor != "token:root" {
 		t.Errorf("%+v", a)
 	}
-	refused(t, s, put(`{"note":"x"}`, "If-Match", ETag(a.Revision-1)), 412, wire.CodeRevision)
+	refused(t, s, put(`{"note":"x"}`, "If-Match", api.ETag(a.Revision-1)), 412, wire.CodeRevision)
 	refused(t, s, put(`{"do_not_block_until":"2400-01-01T00:00:00Z"}`), 422, wire.CodeInvalid)
 	refused(t, s, request{method: "POST", path: "/v1/blocks", body: `{"target":{"vm":"vm-1"},"reason":"unpaid"}`}, 409, wire.CodeDoNotBlock)
 

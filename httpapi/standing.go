@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -35,10 +36,10 @@ func (p *fleetStatus) of(ctx context.Context, s *eventsResource) []wire.NodeStan
 		return p.nodes
 	}
 	var nodes []wire.NodeStanding
-	for _, r := range s.ask(ctx, fsm.Query{}, "") {
-		n := s.wireNode(nil, &r.member, r)
+	for _, r := range s.Ask(ctx, fsm.Query{}, "") {
+		n := s.WireNode(nil, &r.Member, r)
 		nodes = append(nodes, wire.NodeStanding{
-			ID: n.ID, Alive: r.member.Alive || r.member.Self, Voter: n.Voter, Leader: n.Leader, Healthy: n.Healthy,
+			ID: n.ID, Alive: r.Member.Alive || r.Member.Self, Voter: n.Voter, Leader: n.Leader, Healthy: n.Healthy,
 			AppliedIndex: n.AppliedIndex, EnforcedIndex: n.EnforcedIndex, Problem: n.Problem,
 		})
 	}
@@ -51,7 +52,7 @@ func (p *fleetStatus) of(ctx context.Context, s *eventsResource) []wire.NodeStan
 // teller sends the status of the fleet to one stream.
 type teller struct {
 	s      *eventsResource
-	scope  Scope     // of the caller
+	scope  api.Scope // of the caller
 	next   time.Time // time of the next check
 	sentAt time.Time
 	last   wire.Standing
@@ -67,7 +68,7 @@ func (t *teller) tell(ctx context.Context, out *sseWriter) error {
 		return nil
 	}
 	var nodes []wire.NodeStanding
-	if readsAll(t.scope) { // others have no use for the state of single nodes
+	if api.ReadsAll(t.scope) { // others have no use for the state of single nodes
 		nodes = t.s.statuses.of(ctx, t.s)
 	}
 	t.next = time.Now().Add(standingLook)
@@ -78,7 +79,7 @@ func (t *teller) tell(ctx context.Context, out *sseWriter) error {
 		return nil
 	}
 	t.last, t.sentAt = now, time.Now()
-	data, err := json.Marshal(shownTo(t.scope, now))
+	data, err := json.Marshal(api.ShownTo(t.scope, now))
 	if err != nil {
 		return err
 	}
@@ -112,11 +113,11 @@ func (t *teller) changed(nodes []wire.NodeStanding) (changed []wire.NodeStanding
 
 // standing returns the status of this node, without the other members.
 func (s *eventsResource) standing() wire.Standing {
-	st := s.opts.Backend.Status()
-	age := s.age(st)
-	v := s.opts.Backend.View()
+	st := s.Opts.Backend.Status()
+	age := s.Age(st)
+	v := s.Opts.Backend.View()
 	out := wire.Standing{
-		Type: wire.EventStanding, At: s.now().UTC(), Node: st.Node, Version: s.opts.Version, Index: v.Index(), CommitIndex: st.CommitIndex,
+		Type: wire.EventStanding, At: s.Now().UTC(), Node: st.Node, Version: s.Opts.Version, Index: v.Index(), CommitIndex: st.CommitIndex,
 		Leader: st.Leader, Term: st.Term, Quorum: st.Quorum, CaughtUp: st.CaughtUp, AgeMS: age,
 	}
 	if f, ok := v.Fleet(); ok {

@@ -11,26 +11,27 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-func (s *fleetResource) status(ctx context.Context, in *ReadInput) (*stateOutput[wire.Status], error) {
-	if !readsAll(callerOf(ctx).scope) {
+func (s *fleetResource) status(ctx context.Context, in *api.ReadInput) (*api.StateOutput[wire.Status], error) {
+	if !api.ReadsAll(api.CallerOf(ctx).Scope) {
 		return s.billedStatus(ctx, in)
 	}
 	replies := s.replies(ctx, "")
-	v, h, err := s.view(ctx, *in)
+	v, h, err := s.View(ctx, *in)
 	if err != nil {
 		return nil, err
 	}
-	st := s.opts.Backend.Status()
+	st := s.Opts.Backend.Status()
 	body := wire.Status{
 		Node: st.Node, Leader: st.Leader, Quorum: st.Quorum, Term: st.Term,
 		Index: v.Index(), CommitIndex: st.CommitIndex, StateHash: v.Hash(),
-		AgeMS: h.Age, CaughtUp: st.CaughtUp, Version: s.opts.Version,
+		AgeMS: h.Age, CaughtUp: st.CaughtUp, Version: s.Opts.Version,
 		Counts: wire.Counts{VMs: v.CountVMs(), Blocks: v.CountBlocks(), ActiveBlocks: v.CountActive(), PendingBlocks: v.CountPending()},
 	}
-	if u := UpgradeOf(v); u.State != wire.UpgradeFinal {
+	if u := api.UpgradeOf(v); u.State != wire.UpgradeFinal {
 		body.Upgrade = &u
 	}
 	for range v.Members() {
@@ -42,29 +43,29 @@ func (s *fleetResource) status(ctx context.Context, in *ReadInput) (*stateOutput
 	for range v.Guards() {
 		body.Counts.Guards++
 	}
-	body.EnforcedIndex = s.lowestEnforced(maps.Keys(replies))
+	body.EnforcedIndex = s.LowestEnforced(maps.Keys(replies))
 	for id, r := range replies {
-		if r.member.Alive || r.member.Self {
+		if r.Member.Alive || r.Member.Self {
 			body.Counts.Alive++
 		}
-		if r.member.Self {
-			body.NodeEnforcedIndex = s.memory.of(id).enforced
+		if r.Member.Self {
+			body.NodeEnforcedIndex = s.Memory.Of(id).Enforced
 		}
 	}
-	body.NeededBy = s.opts.NeededBy(v)[st.Node]
+	body.NeededBy = s.Opts.NeededBy(v)[st.Node]
 	body.Problems = problems(replies)
-	return &stateOutput[wire.Status]{h, body}, nil
+	return &api.StateOutput[wire.Status]{ReadHeaders: h, Body: body}, nil
 }
 
 // billedStatus returns what a billing system needs to know before it writes: whether there is a quorum, and how old the state is.
-func (s *fleetResource) billedStatus(ctx context.Context, in *ReadInput) (*stateOutput[wire.Status], error) {
-	v, h, err := s.view(ctx, *in)
+func (s *fleetResource) billedStatus(ctx context.Context, in *api.ReadInput) (*api.StateOutput[wire.Status], error) {
+	v, h, err := s.View(ctx, *in)
 	if err != nil {
 		return nil, err
 	}
-	st := s.opts.Backend.Status()
-	return &stateOutput[wire.Status]{h, wire.Status{
-		Node: st.Node, Leader: st.Leader, Quorum: st.Quorum, Index: v.Index(), AgeMS: h.Age, CaughtUp: st.CaughtUp, Version: s.opts.Version,
+	st := s.Opts.Backend.Status()
+	return &api.StateOutput[wire.Status]{ReadHeaders: h, Body: wire.Status{
+		Node: st.Node, Leader: st.Leader, Quorum: st.Quorum, Index: v.Index(), AgeMS: h.Age, CaughtUp: st.CaughtUp, Version: s.Opts.Version,
 		Problems: []wire.NodeProblem{},
 	}}, nil
 }
@@ -77,13 +78,13 @@ const codeInventoryFailing = "inventory_failing"
 
 // problems returns the problems that members report, and one for each member that did not answer. Critical ones come first, then by node
 // and code.
-func problems(replies map[string]*reply) []wire.NodeProblem {
+func problems(replies map[string]*api.Reply) []wire.NodeProblem {
 	out := []wire.NodeProblem{}
 	for id, r := range replies {
-		if !r.ok {
+		if !r.Ok {
 			out = append(out, silent(r))
 		}
-		for _, p := range r.report.Problems {
+		for _, p := range r.Report.Problems {
 			if p.Code == codePeersSilent {
 				continue // silent members are listed one by one
 			}
@@ -97,15 +98,15 @@ func problems(replies map[string]*reply) []wire.NodeProblem {
 }
 
 // silent returns the problem for a member that did not answer.
-func silent(r *reply) wire.NodeProblem {
-	p := wire.NodeProblem{Node: r.member.ID, Code: wire.ProblemSilent, Severity: string(fsm.Warning), Since: r.member.LastHeard.UTC()}
+func silent(r *api.Reply) wire.NodeProblem {
+	p := wire.NodeProblem{Node: r.Member.ID, Code: wire.ProblemSilent, Severity: string(fsm.Warning), Since: r.Member.LastHeard.UTC()}
 	switch {
-	case r.refused:
+	case r.Refused:
 		p.Text = "its agent does not run"
-	case !r.member.Alive:
+	case !r.Member.Alive:
 		p.Text = "there is no contact with it"
 	default:
-		p.Text = "it " + noAnswer(r.err)
+		p.Text = "it " + api.NoAnswer(r.Err)
 	}
 	p.Text += ". Its kernel goes on enforcing what it has. Start its agent, or retire the node if it is gone for good."
 	return p
@@ -132,7 +133,7 @@ type readyzOutput struct {
 // readyz checks that this node has contact with a quorum, has the current state, enforces it in its own kernel, and can read which VMs it
 // runs. Lists do not count: while one loads, which takes seconds on all nodes at once, the nodes are still usable.
 func (s *fleetResource) readyz(ctx context.Context, _ *struct{}) (*readyzOutput, error) {
-	b := s.opts.Backend
+	b := s.Opts.Backend
 	st := b.Status()
 	var reasons []wire.FieldError
 	not := func(what, why string) { reasons = append(reasons, wire.FieldError{Location: what, Message: why}) }
@@ -143,7 +144,7 @@ func (s *fleetResource) readyz(ctx context.Context, _ *struct{}) (*readyzOutput,
 		not("caught_up", "not everything that the leader committed is applied yet")
 	}
 	want := b.View().Index()
-	actx, cancel := context.WithTimeout(ctx, s.opts.AskTimeout)
+	actx, cancel := context.WithTimeout(ctx, s.Opts.AskTimeout)
 	defer cancel()
 	switch r, err := b.Ask(actx, st.Node, fsm.Query{WaitIndex: want}); {
 	case err != nil:
@@ -164,8 +165,8 @@ func (s *fleetResource) readyz(ctx context.Context, _ *struct{}) (*readyzOutput,
 		out.Body.Ready = true
 		return &out, nil
 	}
-	text := each(reasons, func(r wire.FieldError) string { return r.Message })
-	p := Refuse(wire.CodeNotReady, "%s", strings.Join(text, "; "))
+	text := api.Each(reasons, func(r wire.FieldError) string { return r.Message })
+	p := api.Refuse(wire.CodeNotReady, "%s", strings.Join(text, "; "))
 	p.Errors = reasons
 	return nil, huma.ErrorWithHeaders(p, http.Header{"Retry-After": {"1"}})
 }

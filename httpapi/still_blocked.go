@@ -5,24 +5,25 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // stillBlocked returns the running VMs that a block was on and that are still cut off: by other blocks, or by the VM's own node,
-// which may not know yet that the block is over. It is the reverse of notCutOff. lifting has blocks that the state still has as active
+// which may not know yet that the block is over. It is the reverse of NotCutOff. lifting has blocks that the state still has as active
 // although they are about to be lifted. replies may be nil if no member was asked.
 func (s *blocksResource) stillBlocked(ctx context.Context, b *fsm.Block, lifting []*fsm.Block,
-	replies []*reply) (list []wire.StillBlocked) {
+	replies []*api.Reply) (list []wire.StillBlocked) {
 	if !b.State.Over() {
 		return nil
 	}
-	v, scope := s.opts.Backend.View(), callerOf(ctx).scope
+	v, scope := s.Opts.Backend.View(), api.CallerOf(ctx).Scope
 	if replies == nil {
-		replies = s.silence()
+		replies = s.Silence()
 	}
 	why := map[string]string{} // by node; "" for one that has confirmed that the block is over
 	for vm := range v.Targeted(b.Target) {
-		if len(list) == mostNotCutOff {
+		if len(list) == api.MostNotCutOff {
 			return list
 		}
 		if vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating {
@@ -30,19 +31,19 @@ func (s *blocksResource) stillBlocked(ctx context.Context, b *fsm.Block, lifting
 		}
 		still := wire.StillBlocked{VM: vm.ID, Name: vm.Name, Node: vm.Node}
 		for _, e := range cuttingOff(v.RestrictionAfter(vm, lifting)) {
-			if mayRead(scope, e.Block) {
-				still.By = append(still.By, blockedBy(e.Block))
+			if api.MayRead(scope, e.Block) {
+				still.By = append(still.By, api.BlockedBy(e.Block))
 			} else {
 				still.OtherReasons = true
 			}
 		}
-		if begun(b) { // else no kernel has had it
+		if api.Begun(b) { // else no kernel has had it
 			reason, known := why[vm.Node]
 			if !known {
-				reason = s.withoutReceipt(vm.Node, b, replies)
+				reason = s.WithoutReceipt(vm.Node, b, replies)
 				why[vm.Node] = reason
 			}
-			still.Why, still.WhyCode = reason, whyCode(reason)
+			still.Why, still.WhyCode = reason, api.WhyCode(reason)
 		}
 		if still.Why != "" || still.OtherReasons || len(still.By) > 0 {
 			list = append(list, still)
@@ -69,7 +70,8 @@ func (s *blocksResource) leftBy(ctx context.Context, b *fsm.Block, lifted []*fsm
 	if !b.State.Over() {
 		return nil
 	}
-	r := s.restrictionOf(&question{s.opts.Backend.View(), b.Target, callerOf(ctx).scope, s.silence(), lifted})
+	r := s.RestrictionOf(&api.Question{View: s.Opts.Backend.View(), Target: b.Target, Scope: api.CallerOf(ctx).Scope, Members: s.Silence(),
+		Lifted: lifted})
 	if i := slices.IndexFunc(still, func(vm wire.StillBlocked) bool { return vm.Why != "" }); r != nil && i >= 0 {
 		r.Verdict, r.Node, r.NotLifted, r.WhyCode = wire.VerdictUncertain, still[i].Node, still[i].Why, still[i].WhyCode
 	}

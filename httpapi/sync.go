@@ -11,6 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -26,7 +27,7 @@ const syncDescription = "The body has the id, name or address of a VM, or an acc
 	"Sending the same list again changes nothing, so a retry needs no Idempotency-Key."
 
 type syncInput struct {
-	WaitInput
+	api.WaitInput
 	Reason       string    `path:"reason" maxLength:"64" example:"unpaid"`
 	DryRun       bool      `query:"dry_run" doc:"true: change nothing and answer with what would happen"`
 	Names        string    `query:"names" enum:"vm,prefix,account" doc:"What the lines name. If it is missing, each line can name any of them, and a line that can mean two things is refused"`
@@ -50,35 +51,35 @@ func (in *syncInput) Resolve(ctx huma.Context) []error {
 
 type syncOutput struct {
 	Status int
-	ReadHeaders
+	api.ReadHeaders
 	Body wire.SyncResult
 }
 
-func (s *blocksResource) syncRoute() Route {
+func (s *blocksResource) syncRoute() api.Route {
 	body := func(huma.Registry) *huma.RequestBody { // the list may be empty
 		return &huma.RequestBody{Content: map[string]*huma.MediaType{"text/plain": {Schema: &huma.Schema{Type: "string", Format: "binary"}}}}
 	}
-	return handle(Operation{Method: http.MethodPut, Path: "/v1/sync/{reason}", ID: "sync-blocks", Scope: ScopeOperator,
+	return api.Handle(api.Operation{Method: http.MethodPut, Path: "/v1/sync/{reason}", ID: "sync-blocks", Scope: api.ScopeOperator,
 		Summary:     "Block exactly what a list names, for one reason",
 		Codes:       []wire.Code{wire.CodeTooMany},
 		Description: syncDescription, MaxBody: maxSyncBytes},
-		s.sync, billingInPart, readsItself(body))
+		s.sync, api.BillingInPart, api.ReadsItself(body))
 }
 
 // sync adds, changes and lifts blocks, so that the sync's open blocks for a reason are on exactly the targets that the lines name.
 func (s *blocksResource) sync(ctx context.Context, in *syncInput) (*syncOutput, error) {
-	wait, err := waitOf(in.WaitInput)
+	wait, err := api.WaitOf(in.WaitInput)
 	if err != nil {
 		return nil, err
 	}
-	like, p := in.block(callerOf(ctx))
+	like, p := in.block(api.CallerOf(ctx))
 	if p == nil {
-		p = in.check(callerOf(ctx))
+		p = in.check(api.CallerOf(ctx))
 	}
 	if p != nil {
 		return nil, p
 	}
-	_ = in.request.SetReadDeadline(time.Now().Add(bulkReadTimeout)) // fails only in tests, whose recorder has no deadlines
+	_ = in.request.SetReadDeadline(time.Now().Add(api.BulkReadTimeout)) // fails only in tests, whose recorder has no deadlines
 	body, p := readSyncBody(http.MaxBytesReader(nil, io.NopCloser(in.request.BodyReader()), maxSyncBytes))
 	if p != nil {
 		return nil, p
@@ -92,32 +93,32 @@ func (s *blocksResource) sync(ctx context.Context, in *syncInput) (*syncOutput, 
 	if !in.DryRun && !r.confirm(plan, cmp.Or(wait, syncWait)) && wait != 0 {
 		status = http.StatusAccepted
 	}
-	return &syncOutput{status, ReadHeaders{Index: r.index}, r.out}, nil
+	return &syncOutput{status, api.ReadHeaders{Index: r.index}, r.out}, nil
 }
 
 // check refuses parameters that contradict each other, and a reason that the caller can't block for.
-func (in *syncInput) check(c *caller) *wire.Problem {
+func (in *syncInput) check(c *api.Caller) *wire.Problem {
 	ofVMs := in.Names == "" || in.Names == "vm"
 	switch {
 	case in.By != "" && !ofVMs:
-		return RefuseField("query.by", in.By, "is for lists of VMs, and does not go with names=%s", in.Names)
+		return api.RefuseField("query.by", in.By, "is for lists of VMs, and does not go with names=%s", in.Names)
 	case in.OwnerColumn != "" && in.By == "" && in.Names != "vm":
-		return RefuseField("query.owner_column", in.OwnerColumn, "is for lists of VMs; give by=id, by=name or by=address")
-	case c.scope == ScopeBilling && in.Reason != fsm.ReasonUnpaid:
-		return notBillable(c, ScopeOperator, "path.reason", in.Reason)
+		return api.RefuseField("query.owner_column", in.OwnerColumn, "is for lists of VMs; give by=id, by=name or by=address")
+	case c.Scope == api.ScopeBilling && in.Reason != fsm.ReasonUnpaid:
+		return api.NotBillable(c, api.ScopeOperator, "path.reason", in.Reason)
 	case strings.Trim(in.Reason, "abcdefghijklmnopqrstuvwxyz0123456789_-") != "":
-		return RefuseField("path.reason", in.Reason, "%q has characters other than a-z 0-9 _ -", in.Reason)
+		return api.RefuseField("path.reason", in.Reason, "%q has characters other than a-z 0-9 _ -", in.Reason)
 	}
 	return nil
 }
 
 // block returns the op for the new blocks of the request, without a target.
-func (in *syncInput) block(c *caller) (fsm.AddBlock, *wire.Problem) {
+func (in *syncInput) block(c *api.Caller) (fsm.AddBlock, *wire.Problem) {
 	op, p := addOp(c, &wire.BlockRequest{
 		Target: wire.Target{Account: "any"}, Kind: in.Kind, Reason: in.Reason, Note: in.Note, EndsAt: in.EndsAt, Duration: in.Duration,
 	})
 	if p == nil && in.Duration != "" && !in.EndsAt.IsZero() {
-		p = RefuseField("body.duration", in.Duration, "is given together with ends_at; give one of them")
+		p = api.RefuseField("body.duration", in.Duration, "is given together with ends_at; give one of them")
 	}
 	if p != nil { // the values are in the query
 		for i := range p.Errors {

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/syncstate"
 	"github.com/palisade/palisade/internal/text/table"
@@ -70,8 +71,8 @@ func (m *syncMatch) target(l syncLine) (fsm.Target, *wire.Problem) {
 	case len(meanings) > 1:
 		p = m.ambiguous(l.text, meanings)
 	case table.IsNull(l.text) || l.title && table.IsTitle(l.text) && len(m.asked[syncstate.Digest(l.text)]) == 0:
-		p = problemAt(wire.CodeAmbiguous, at("body", l.text), "%q can mean %s, or be the header or an empty cell of a table; "+
-			"write the id, or put a header above it", Echo(l.text), meanings[0])
+		p = api.ProblemAt(wire.CodeAmbiguous, api.At("body", l.text), "%q can mean %s, or be the header or an empty cell of a table; "+
+			"write the id, or put a header above it", api.Echo(l.text), meanings[0])
 	default:
 		p = m.otherOwner(l, meanings[0], earlier)
 	}
@@ -123,10 +124,10 @@ func (m *syncMatch) otherOwner(l syncLine, t fsm.Target, earlier string) *wire.P
 	case owner == "" || want == "" || owner == want:
 		return nil
 	case l.owner == "":
-		return problemAt(wire.CodeConflict, at("body", l.text), "%q has meant a VM of account %q, which is gone, and would now mean VM %s of "+
-			"account %q; if that is right, lift the old block first", Echo(l.text), want, t.VM, owner)
+		return api.ProblemAt(wire.CodeConflict, api.At("body", l.text), "%q has meant a VM of account %q, which is gone, and would now mean VM %s of "+
+			"account %q; if that is right, lift the old block first", api.Echo(l.text), want, t.VM, owner)
 	}
-	return problemAt(wire.CodeConflict, at("body", l.text), "VM %s belongs to account %q, not to %q", t.VM, owner, Echo(want))
+	return api.ProblemAt(wire.CodeConflict, api.At("body", l.text), "VM %s belongs to account %q, not to %q", t.VM, owner, api.Echo(want))
 }
 
 // doubt notes what a refused line may mean: its meanings, and whatever has one of its words as id or name.

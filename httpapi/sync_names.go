@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -26,7 +27,7 @@ func (s *blocksResource) newSyncNames(v *fsm.View, in *syncInput) *syncNames {
 	vms := anything || in.Names == "vm" && in.By == ""
 	return &syncNames{
 		view: v, ids: vms || in.By == "id", names: vms || in.By == "name", addresses: vms || in.By == "address",
-		accounts: anything || in.Names == "account", prefixes: anything || in.Names == "prefix", servicesOf: s.servicesOf,
+		accounts: anything || in.Names == "account", prefixes: anything || in.Names == "prefix", servicesOf: s.ServicesOf,
 	}
 }
 
@@ -69,7 +70,7 @@ func (n *syncNames) prefix(line string) netip.Prefix {
 	if !strings.ContainsAny(line, ".:") {
 		return netip.Prefix{}
 	}
-	p, _ := ParsePrefix("", line)
+	p, _ := api.ParsePrefix("", line)
 	return p
 }
 
@@ -106,7 +107,7 @@ func isNumber(s string) bool { return s != "" && strings.Trim(s, "0123456789") =
 // unknown returns the refusal of a line that means nothing.
 func (n *syncNames) unknown(line string) *wire.Problem {
 	refuse := func(what string) *wire.Problem {
-		p := problemAt(wire.CodeVMNotFound, at("body.vm", line), "no VM has the %s %q", what, Echo(line))
+		p := api.ProblemAt(wire.CodeVMNotFound, api.At("body.vm", line), "no VM has the %s %q", what, api.Echo(line))
 		p.Cause = wire.CodeVMNotFound
 		return p
 	}
@@ -121,10 +122,10 @@ func (n *syncNames) unknown(line string) *wire.Problem {
 	case n.addresses:
 		p = refuse("address")
 	case n.accounts:
-		return RefuseField("body", line, "%q is not an account of this fleet, and does not look like the id of one", Echo(line))
+		return api.RefuseField("body", line, "%q is not an account of this fleet, and does not look like the id of one", api.Echo(line))
 	default:
-		_, refused := ParsePrefix("target.prefix", line)
-		return Refusal(refused, sent{"target.prefix": at("body", line)})
+		_, refused := api.ParsePrefix("target.prefix", line)
+		return api.Refusal(refused, api.Fields{"target.prefix": api.At("body", line)})
 	}
 	if id := n.vmNumbered(line); id != "" {
 		p.Detail += "; ids have the hypervisor's prefix, as in " + id
@@ -135,7 +136,7 @@ func (n *syncNames) unknown(line string) *wire.Problem {
 // ambiguous returns the refusal of a line with several meanings.
 func (n *syncNames) ambiguous(line string, meanings []fsm.Target) *wire.Problem {
 	const limit = 5
-	texts := each(meanings[:min(len(meanings), limit)], func(t fsm.Target) string {
+	texts := api.Each(meanings[:min(len(meanings), limit)], func(t fsm.Target) string {
 		if vm, known := n.view.VM(t.VM); known {
 			return "VM " + vm.ID + " (" + cmp.Or(vm.Name, "no name") + ")"
 		}
@@ -145,5 +146,5 @@ func (n *syncNames) ambiguous(line string, meanings []fsm.Target) *wire.Problem 
 	if slices.ContainsFunc(meanings, func(t fsm.Target) bool { return t.VM == "" }) {
 		code, advice = wire.CodeInvalid, "say what the lines name, with names=vm, names=account or names=prefix (--vm, --account, --prefix)"
 	}
-	return problemAt(code, at("body", line), "%q can mean %s; %s", Echo(line), strings.Join(texts, " or "), advice)
+	return api.ProblemAt(code, api.At("body", line), "%q can mean %s; %s", api.Echo(line), strings.Join(texts, " or "), advice)
 }

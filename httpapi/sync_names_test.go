@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/syncstate"
 )
@@ -171,7 +172,7 @@ func TestSyncRemovesDoubles(t *testing.T) {
 		decode[wire.Block](t, s.s.do(t, request{method: "POST", path: "/v1/blocks", body: body, token: operatorToken}), 201)
 	}
 	r := s.put("", "web")
-	if lifted := each(r.Results, func(r wire.BulkResult) string { return r.Block.ID }); !slices.Equal(lifted, []string{"b1", "b3"}) {
+	if lifted := api.Each(r.Results, func(r wire.BulkResult) string { return r.Block.ID }); !slices.Equal(lifted, []string{"b1", "b3"}) {
 		t.Errorf("lifted %q", lifted)
 	}
 }

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/syncstate"
 )
 
 // syncPlan decides which blocks a sync has to add, change and lift, so that its blocks match the lines of the request. It has no I/O.
 type syncPlan struct {
-	caller *caller
+	caller *api.Caller
 	view   *fsm.View
 	in     *syncInput
 	like   fsm.AddBlock // the op for new blocks, without a target
@@ -38,7 +39,7 @@ type syncPlan struct {
 }
 
 // read plans what the lines of a list need. It returns why the whole list is refused, nil if it is not.
-func (p *syncPlan) read(body string, names *syncNames, past Past) *wire.Problem {
+func (p *syncPlan) read(body string, names *syncNames, past api.Past) *wire.Problem {
 	p.own, p.wanted, p.newLines = map[fsm.Target][]*fsm.Block{}, map[fsm.Target]int{}, map[fsm.Target]string{}
 	p.present, p.stays, p.lines = map[string]bool{}, map[string]bool{}, map[string]string{}
 	p.match = newSyncMatch(names)
@@ -69,7 +70,7 @@ func (p *syncPlan) read(body string, names *syncNames, past Past) *wire.Problem 
 
 // recall finds the blocks of the sync, and the lines that asked for them. A block that no line is known for, because a single request has
 // made it, was asked for by the id of its VM or by the name that the VM had then.
-func (p *syncPlan) recall(past Past, listed func(fsm.Target) bool) {
+func (p *syncPlan) recall(past api.Past, listed func(fsm.Target) bool) {
 	clear(p.own)
 	clear(p.match.asked)
 	p.order = p.state.Own(listed)
@@ -113,11 +114,13 @@ func (p *syncPlan) add(l syncLine) {
 	p.wanted[t], p.newLines[t] = len(p.elements), syncstate.Digest(l.text)
 	op := p.like
 	op.Target = t
-	if err := permit(p.caller, op, nil); err != nil {
-		p.elements = append(p.elements, element{line: l.number, problem: problemIn(err)})
+	if err := api.Permit(p.caller, op, nil); err != nil {
+		p.elements = append(p.elements, element{line: l.number, problem: api.ProblemIn(err)})
 		return
 	}
-	fields := func() sent { return targetFields("body", wire.Target{VM: t.VM, Account: t.Account, Prefix: l.text}) }
+	fields := func() api.Fields {
+		return targetFields("body", wire.Target{VM: t.VM, Account: t.Account, Prefix: l.text})
+	}
 	p.elements = append(p.elements, element{line: l.number, size: len(op.Note), op: op, fields: fields})
 }
 
@@ -161,8 +164,8 @@ func (p *syncPlan) keep(l syncLine, b *fsm.Block) {
 		p.kept++
 		return
 	}
-	fields := func() sent {
-		return sent{"id": at("body", l.text), "ends_at": at("query.ends_at", p.in.EndsAt), "note": at("query.note", nil)}
+	fields := func() api.Fields {
+		return api.Fields{"id": api.At("body", l.text), "ends_at": api.At("query.ends_at", p.in.EndsAt), "note": api.At("query.note", nil)}
 	}
 	p.elements = append(p.elements, element{line: l.number, size: len(p.in.Note), op: op, fields: fields})
 }
@@ -193,7 +196,7 @@ func (p *syncPlan) lift() {
 		case !wanted && !gone:
 			p.freeing++
 		}
-		fields := func() sent { return sent{"id": at("body", b.ID)} }
+		fields := func() api.Fields { return api.Fields{"id": api.At("body", b.ID)} }
 		p.elements = append(p.elements, element{op: fsm.LiftBlock{ID: b.ID}, fields: fields})
 	}
 }
@@ -204,7 +207,7 @@ func (p *syncPlan) broken() *wire.Problem {
 	if !p.match.broken(p.entries, p.freeing > 0) {
 		return nil
 	}
-	refusal := Refuse(wire.CodeInvalid, "%d of %d lines name nothing that the fleet knows, so this may be the wrong file or the wrong "+
+	refusal := api.Refuse(wire.CodeInvalid, "%d of %d lines name nothing that the fleet knows, so this may be the wrong file or the wrong "+
 		"column; nothing was changed", p.entries-p.match.understood, p.entries)
 	for _, e := range p.elements {
 		if e.problem != nil && len(refusal.Errors) < examples {
@@ -224,6 +227,6 @@ func (p *syncPlan) liftsTooMany() *wire.Problem {
 		return nil
 	}
 	detail := fmt.Sprintf("%d of the %d blocks that %s has for %q would be lifted, which is more than half; nothing was changed. "+
-		"If the list is complete, allow it with allow_lifting=%d", p.freeing, p.holding, p.caller.actor, p.in.Reason, p.freeing)
-	return problemAt(wire.CodeTooMany, at("query.allow_lifting", allowed), "%s", detail)
+		"If the list is complete, allow it with allow_lifting=%d", p.freeing, p.holding, p.caller.Actor, p.in.Reason, p.freeing)
+	return api.ProblemAt(wire.CodeTooMany, api.At("query.allow_lifting", allowed), "%s", detail)
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
 	"github.com/palisade/palisade/internal/text/table"
@@ -41,17 +42,17 @@ func readSyncBody(body io.Reader) (string, *wire.Problem) {
 		case errors.Is(err, io.EOF):
 			return all.String(), nil
 		case errors.Is(err, bufio.ErrBufferFull):
-			return "", Refuse(wire.CodeTooLarge, "line %d has more than the %d bytes allowed; nothing was changed", number, maxBulkLine)
+			return "", api.Refuse(wire.CodeTooLarge, "line %d has more than the %d bytes allowed; nothing was changed", number, maxBulkLine)
 		case encoding || kind:
-			return "", Refuse(wire.CodeMediaType, "the body is not text in UTF-8: %s", err)
+			return "", api.Refuse(wire.CodeMediaType, "the body is not text in UTF-8: %s", err)
 		default:
-			return "", readFault(err)
+			return "", api.ReadFault(err)
 		}
 	}
 }
 
 func tooManyLines() *wire.Problem {
-	return Refuse(wire.CodeTooLarge, "the body has more than the %d lines with text that are allowed; nothing was changed", maxElements)
+	return api.Refuse(wire.CodeTooLarge, "the body has more than the %d lines with text that are allowed; nothing was changed", maxElements)
 }
 
 // clientError matches the beginning of what database clients, PHP and web servers print in place of a list.
@@ -62,8 +63,8 @@ func syncLines(body string, in *syncInput, known func(string) bool) ([]syncLine,
 	t := table.Read(body, func(line string) bool { return in.OwnerColumn == "" && known(line) })
 	for _, r := range t.Rows {
 		if line := text.Trim(r.Text); strings.ContainsAny(line, " <[") && clientError.MatchString(line) && !known(line) {
-			return nil, RefuseField("body", nil, "line %d is an error message, so the list may be incomplete: %q; nothing was changed",
-				r.Line, Echo(line))
+			return nil, api.RefuseField("body", nil, "line %d is an error message, so the list may be incomplete: %q; nothing was changed",
+				r.Line, api.Echo(line))
 		}
 	}
 	if t.Header == nil && len(t.Rows) > 0 && isHeader(t.Cells(nil, t.Rows[0]), in, known) {
@@ -119,12 +120,12 @@ func syncColumns(c table.Columns, in *syncInput, known func(string) bool) (colum
 	var err error
 	if owner = -1; in.OwnerColumn != "" {
 		if owner, err = c.Index(in.OwnerColumn); err != nil {
-			return 0, 0, RefuseField("query.owner_column", in.OwnerColumn, "%s; nothing was changed", err)
+			return 0, 0, api.RefuseField("query.owner_column", in.OwnerColumn, "%s; nothing was changed", err)
 		}
 	}
 	if in.Column != "" {
 		if column, err = c.Index(in.Column); err != nil {
-			return 0, 0, RefuseField("query.column", in.Column, "%s; nothing was changed", err)
+			return 0, 0, api.RefuseField("query.column", in.Column, "%s; nothing was changed", err)
 		}
 		return column, owner, nil
 	}
@@ -142,12 +143,12 @@ func syncColumns(c table.Columns, in *syncInput, known func(string) bool) (colum
 	}
 	switch candidates := having(known); len(candidates) {
 	case 0:
-		return 0, 0, RefuseField("body", nil, "the table has %s, and none has anything that the fleet knows; nothing was changed. "+
+		return 0, 0, api.RefuseField("body", nil, "the table has %s, and none has anything that the fleet knows; nothing was changed. "+
 			"Choose one with column=%s", c.Describe(filled), c.Name(filled[0]))
 	case 1:
 		return candidates[0], owner, nil
 	default:
-		return 0, 0, RefuseField("body", nil, "%s have names that the fleet knows; nothing was changed. Choose one with column=%s",
+		return 0, 0, api.RefuseField("body", nil, "%s have names that the fleet knows; nothing was changed. Choose one with column=%s",
 			c.Describe(candidates), c.Name(candidates[0]))
 	}
 }

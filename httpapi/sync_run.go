@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/syncstate"
 )
@@ -50,7 +51,7 @@ func (r *syncRun) run() (*syncPlan, error) {
 		}
 		return plan, err
 	}
-	return nil, Refuse(wire.CodeConflict, "others keep changing the blocks of this sync; send the request again")
+	return nil, api.Refuse(wire.CodeConflict, "others keep changing the blocks of this sync; send the request again")
 }
 
 func (r *syncRun) attempt() (*syncPlan, error) {
@@ -59,8 +60,8 @@ func (r *syncRun) attempt() (*syncPlan, error) {
 		return nil, err
 	}
 	r.index = max(r.index, v.Index())
-	c := callerOf(r.ctx)
-	state := syncstate.Read(v, c.actor, r.in.Reason)
+	c := api.CallerOf(r.ctx)
+	state := syncstate.Read(v, c.Actor, r.in.Reason)
 	if state.Revision == 0 && state.Writable() && !r.in.DryRun {
 		if _, err := r.write(state, nil); err != nil {
 			return nil, err
@@ -68,7 +69,7 @@ func (r *syncRun) attempt() (*syncPlan, error) {
 		return nil, errOvertaken // that write had no condition, so another sync may have come before it
 	}
 	plan := &syncPlan{caller: c, view: v, in: r.in, like: r.like, state: state}
-	refusal := plan.read(r.body, r.s.newSyncNames(v, r.in), r.s.opts.Past)
+	refusal := plan.read(r.body, r.s.newSyncNames(v, r.in), r.s.Opts.Past)
 	if refusal == nil {
 		r.tryChanges(v, plan.elements)
 		plan.lift()
@@ -100,25 +101,25 @@ func (r *syncRun) attempt() (*syncPlan, error) {
 // view returns the state to plan with. The changes depend on the present blocks, so it must not be older than that of other nodes.
 func (r *syncRun) view() (*fsm.View, error) {
 	if r.in.DryRun {
-		v, _, err := r.s.knownView(r.ctx, ReadInput{})
+		v, _, err := r.s.KnownView(r.ctx, api.ReadInput{})
 		return v, err
 	}
-	v, err := r.s.strongView(r.ctx)
+	v, err := r.s.StrongView(r.ctx)
 	if err != nil {
-		return nil, Refuse(wire.CodeNoQuorum, "the fleet has no quorum: this node does not reach a majority of the voters. "+
+		return nil, api.Refuse(wire.CodeNoQuorum, "the fleet has no quorum: this node does not reach a majority of the voters. "+
 			"Nothing was changed, and all blocks stay; palisade status says which nodes are missing")
 	}
-	return v, stateMissing(v)
+	return v, api.StateMissing(v)
 }
 
 // tryChanges finds out which new and changed blocks would be refused, before anything that they replace is lifted.
 func (r *syncRun) tryChanges(v *fsm.View, elements []element) {
 	var changes []*element
-	mistakes := r.s.newMistakeCheck(r.ctx, v)
+	mistakes := r.s.NewMistakeCheck(r.ctx, v)
 	for i := range elements {
 		e := &elements[i]
 		if add, adds := e.op.(fsm.AddBlock); adds {
-			e.problem = mistakes.refusal(add, false, e.fields)
+			e.problem = mistakes.Refusal(add, false, e.fields)
 		}
 		if e.problem == nil {
 			changes = append(changes, e)
@@ -132,8 +133,8 @@ func (r *syncRun) tryChanges(v *fsm.View, elements []element) {
 				refused = res.Items[i].Err
 			}
 			if refused != nil {
-				e.problem = Refusal(refused, e.fields())
-				e.problem.Facts = factsOf(v, e.op, refused)
+				e.problem = api.Refusal(refused, e.fields())
+				e.problem.Facts = api.FactsOf(v, e.op, refused)
 			}
 		}
 	}
@@ -149,13 +150,13 @@ func syncChunks(changes []*element) func(yield func([]*element) bool) {
 }
 
 func opsOf(changes []*element) []fsm.Op {
-	return each(changes, func(e *element) fsm.Op { return e.op })
+	return api.Each(changes, func(e *element) fsm.Op { return e.op })
 }
 
 // try returns the result that changes would have.
 func (r *syncRun) try(v *fsm.View, changes []*element) fsm.Result {
-	c := r.s.command(r.ctx, "", fsm.Batch{Ops: opsOf(changes)})
-	c.Time = r.s.now()
+	c := r.s.Command(r.ctx, "", fsm.Batch{Ops: opsOf(changes)})
+	c.Time = r.s.Now()
 	res, _ := v.Try(c)
 	return res
 }
@@ -174,7 +175,7 @@ func (r *syncRun) commit(plan *syncPlan) error {
 		if r.in.DryRun {
 			res := r.try(v, some)
 			if res.Err != nil {
-				return Refusal(res.Err, sent{})
+				return api.Refusal(res.Err, api.Fields{})
 			}
 			items = res.Items
 		} else {
@@ -182,9 +183,9 @@ func (r *syncRun) commit(plan *syncPlan) error {
 			if items, err = r.write(plan.state, opsOf(some)); err != nil {
 				return err
 			}
-			v = r.s.opts.Backend.View()
+			v = r.s.Opts.Backend.View()
 		}
-		members := r.s.silence()
+		members := r.s.Silence()
 		for i, e := range some {
 			r.count(plan, e.op, items[i].Block)
 			result := wire.BulkResult{Index: e.index, Line: e.line, Outcome: r.s.outcome(r.ctx, v, e.op, items[i], e.fields, members)}
@@ -220,18 +221,18 @@ func (r *syncRun) write(state *syncstate.State, ops []fsm.Op) ([]fsm.Result, err
 	if state.Writable() {
 		ops = slices.Insert(ops, 0, fsm.Op(state.Claim()))
 	}
-	res, err := r.s.send(r.ctx, syncstate.NewKey(), fsm.Batch{Ops: ops, Atomic: true})
+	res, err := r.s.Send(r.ctx, syncstate.NewKey(), fsm.Batch{Ops: ops, Atomic: true})
 	switch {
 	case errors.Is(err, fsm.ErrUnknown), errors.Is(err, context.DeadlineExceeded):
-		return nil, Refuse(wire.CodeUnknownOutcome, "%s; send the same list again, which is always safe", err)
+		return nil, api.Refuse(wire.CodeUnknownOutcome, "%s; send the same list again, which is always safe", err)
 	case err != nil:
-		return nil, r.s.outcomeProblem(err, "", false)
+		return nil, r.s.OutcomeProblem(err, "", false)
 	case res.Err != nil:
-		return nil, Refusal(res.Err, sent{})
+		return nil, api.Refusal(res.Err, api.Fields{})
 	}
 	for _, item := range res.Items {
 		if item.Err != nil && item.Err.Field == "kind" { // the state has no room for objects, and planning again would not help
-			return nil, Refusal(item.Err, sent{})
+			return nil, api.Refusal(item.Err, api.Fields{})
 		}
 	}
 	if res.Items[0].Err != nil {
@@ -276,7 +277,7 @@ func (r *syncRun) record(state *syncstate.State, ops []fsm.Op, refusal string) e
 // confirm asks the nodes for the receipts of the sync's blocks on VMs and accounts, also of those that it has kept, and of its last
 // change: kernels apply changes in order. It reports whether the packets of all these VMs are treated as the list says.
 func (r *syncRun) confirm(plan *syncPlan, wait time.Duration) bool {
-	v, end := r.s.opts.Backend.View(), time.Now().Add(wait)
+	v, end := r.s.Opts.Backend.View(), time.Now().Add(wait)
 	var blocks []*fsm.Block
 	for _, b := range slices.Concat(plan.order, r.changed) {
 		_, has := plan.lines[b.ID]
@@ -292,12 +293,12 @@ func (r *syncRun) confirm(plan *syncPlan, wait time.Duration) bool {
 	first := func(what string, listed int) bool {
 		seen := named[what]
 		named[what] = true
-		return !seen && listed < mostNotCutOff
+		return !seen && listed < api.MostNotCutOff
 	}
 	for some := range slices.Chunk(blocks, fsm.MaxQueryBlocks) {
 		replies := r.s.confirmed(r.ctx, r.index, some, time.Until(end))
 		for _, b := range some {
-			for _, vm := range r.s.notCutOff(b, replies) {
+			for _, vm := range r.s.NotCutOff(b, replies) {
 				if first("open "+vm.VM, len(r.out.NotCutOff)) {
 					r.out.NotCutOff = append(r.out.NotCutOff, vm)
 				}
@@ -308,9 +309,9 @@ func (r *syncRun) confirm(plan *syncPlan, wait time.Duration) bool {
 				}
 			}
 			for _, reply := range replies {
-				_, ok := confirms(&reply.report, b)
-				if !ok && reply.live() && begun(b) && first("node "+reply.member.ID, len(r.out.Unconfirmed)) {
-					r.out.Unconfirmed = append(r.out.Unconfirmed, reply.member.ID)
+				_, ok := api.Confirms(&reply.Report, b)
+				if !ok && reply.Live() && api.Begun(b) && first("node "+reply.Member.ID, len(r.out.Unconfirmed)) {
+					r.out.Unconfirmed = append(r.out.Unconfirmed, reply.Member.ID)
 				}
 			}
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -207,7 +208,7 @@ func TestALateListNamesItsOwnLimit(t *testing.T) {
 	r.Header.Set("Content-Type", "text/plain")
 	w := httptest.NewRecorder()
 	newServer(t, newFleet(t)).Handler().ServeHTTP(w, r)
-	if p := decode[wire.Problem](t, w.Result(), http.StatusRequestTimeout); !strings.Contains(p.Detail, bulkReadTimeout.String()) {
+	if p := decode[wire.Problem](t, w.Result(), http.StatusRequestTimeout); !strings.Contains(p.Detail, api.BulkReadTimeout.String()) {
 		t.Errorf("%+v", p)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -14,7 +15,7 @@ func TestNamesAreShownAsTheyAre(t *testing.T) {
 		`there is no user "\u0418\u0432\u0430\u043d"`: `there is no user "Иван"`,
 		`"a\\u0418" and "\u202e" and "\U0001f9d1"`:    `"a\u0418" and "\u202e" and "🧑"`,
 	} {
-		if got := readable(escaped); got != want {
+		if got := api.Readable(escaped); got != want {
 			t.Errorf("%s became %s, want %s", escaped, got, want)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"unicode"
 
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -81,7 +82,7 @@ func TestHostileTexts(t *testing.T) {
 			if q.header == nil {
 				q.header = map[string]string{}
 			}
-			q.header[csrfHeader] = "1"
+			q.header[api.CsrfHeader] = "1"
 			var doc any
 			if json.Unmarshal([]byte(q.body), &doc) == nil {
 				leaves(doc, nil, func(set func(any)) {

@@ -4,10 +4,12 @@ import (
 	"io"
 	"regexp"
 	"testing"
+
+	"github.com/palisade/palisade/httpapi/internal/api"
 )
 
 func TestTimesHaveNineDecimals(t *testing.T) {
-	f := timeFields{"at": true}
+	f := api.TimeFields{"at": true}
 	for in, want := range map[string]string{
 		`{"at":"2026-01-02T03:04:05Z"}`:                       `{"at":"2026-01-02T03:04:05.000000000Z"}`,
 		`{"at":"2026-01-02T03:04:05.5Z","n":1}`:               `{"at":"2026-01-02T03:04:05.500000000Z","n":1}`,
@@ -18,7 +20,7 @@ func TestTimesHaveNineDecimals(t *testing.T) {
 		`Z"`:                                                  `Z"`,
 		`{"at":"2026-01-02T03:04:05Z","at":"2026-01-02T03Z"}`: `{"at":"2026-01-02T03:04:05.000000000Z","at":"2026-01-02T03Z"}`,
 	} {
-		if got := string(f.fill([]byte(in))); got != want {
+		if got := string(f.Fill([]byte(in))); got != want {
 			t.Errorf("%s became %s", in, got)
 		}
 	}

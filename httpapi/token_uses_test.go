@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -55,13 +56,13 @@ func TestBoundTokens(t *testing.T) {
 		}
 	}
 	counted := 0
-	for of, n := range s.shared.denials.counts {
-		if of.actor == "token:ci" && of.from == "198.51.100.1" {
+	for of, n := range s.shared.Denials.Counts {
+		if of.Actor == "token:ci" && of.From == "198.51.100.1" {
 			counted += n
 		}
 	}
 	if counted != 3 {
-		t.Errorf("%d refusals from there are counted: %+v", counted, s.shared.denials.counts)
+		t.Errorf("%d refusals from there are counted: %+v", counted, s.shared.Denials.Counts)
 	}
 }
 
@@ -151,7 +152,7 @@ func TestSettingsBoundSessions(t *testing.T) {
 		}
 		time.Sleep(14 * time.Minute)
 		set(15*time.Minute, 0)
-		b.header = map[string]string{unattendedHeader: "1"} // requests of an unattended page do not keep the session alive
+		b.header = map[string]string{api.UnattendedHeader: "1"} // requests of an unattended page do not keep the session alive
 		if status() != 200 {
 			t.Error("a session ended after 14 minutes without use, want 15")
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -20,53 +21,54 @@ func NewToken() (text string, hash [sha256.Size]byte) {
 	return text, sha256.Sum256([]byte(text))
 }
 
-func (s *accessResource) listTokens(ctx context.Context, in *listInput) (*stateOutput[wire.Page[wire.Token]], error) {
-	v, h, err := s.view(ctx, in.ReadInput)
+func (s *accessResource) listTokens(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.Token]], error) {
+	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
-	p, err := Paginate(in.PageInput, "token", v.Tokens, func(t *fsm.Token) string { return t.Name },
-		func(t *fsm.Token) wire.Token { return wireToken(t, s.clock()) })
-	return &stateOutput[wire.Page[wire.Token]]{h, p}, err
+	p, err := api.Paginate(in.PageInput, "token", v.Tokens, func(t *fsm.Token) string { return t.Name },
+		func(t *fsm.Token) wire.Token { return api.WireToken(t, s.Clock()) })
+	return &api.StateOutput[wire.Page[wire.Token]]{ReadHeaders: h, Body: p}, err
 }
 
 // createTokenInput has no Idempotency-Key, because the secret is not stored, so the first answer could not be repeated.
 type createTokenInput struct{ Body wire.TokenRequest }
 
-func (s *accessResource) createToken(ctx context.Context, in *createTokenInput) (*objectOutput[wire.NewToken], error) {
-	if p := checkTime("body.expires_at", in.Body.ExpiresAt); p != nil {
+func (s *accessResource) createToken(ctx context.Context, in *createTokenInput) (*api.ObjectOutput[wire.NewToken], error) {
+	if p := api.CheckTime("body.expires_at", in.Body.ExpiresAt); p != nil {
 		return nil, p
 	}
 	text, hash := NewToken()
-	op := fsm.CreateToken{Name: in.Body.Name, Scope: Scope(in.Body.Scope), Hash: hash, ExpiresAt: in.Body.ExpiresAt}
+	op := fsm.CreateToken{Name: in.Body.Name, Scope: api.Scope(in.Body.Scope), Hash: hash, ExpiresAt: in.Body.ExpiresAt}
 	for i, from := range in.Body.From {
 		place := fmt.Sprintf("body.from[%d]", i)
-		p, refused := ParsePrefix(place, from)
+		p, refused := api.ParsePrefix(place, from)
 		if refused != nil {
-			return nil, RefuseField(place, from, "%s", refused.Detail)
+			return nil, api.RefuseField(place, from, "%s", refused.Detail)
 		}
 		op.Sources = append(op.Sources, p)
 	}
-	res, err := s.propose(ctx, WriteInput{}, op, sent{
-		"name": at("body.name", in.Body.Name), "scope": at("body.scope", in.Body.Scope), "expires_at": at("body.expires_at", nil),
-		"sources": at("body.from", nil),
+	res, err := s.Propose(ctx, api.WriteInput{}, op, api.Fields{
+		"name": api.At("body.name", in.Body.Name), "scope": api.At("body.scope", in.Body.Scope), "expires_at": api.At("body.expires_at", nil),
+		"sources": api.At("body.from", nil),
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &objectOutput[wire.NewToken]{
-		WriteHeaders{ETag: ETag(res.Token.Revision), Index: res.Index}, wire.NewToken{Token: wireToken(res.Token, s.clock()), Secret: text},
+	return &api.ObjectOutput[wire.NewToken]{
+		WriteHeaders: api.WriteHeaders{ETag: api.ETag(res.Token.Revision), Index: res.Index}, Body: wire.NewToken{Token: api.WireToken(res.Token,
+			s.Clock()), Secret: text},
 	}, nil
 }
 
 type deleteTokenInput struct {
-	WriteInput
-	MatchInput
+	api.WriteInput
+	api.MatchInput
 	Name string `path:"name" maxLength:"64" example:"billing"`
 }
 
-func (s *accessResource) deleteToken(ctx context.Context, in *deleteTokenInput) (*deletedOutput, error) {
-	return s.remove(ctx, in.WriteInput, in.MatchInput, sent{"name": at("path.name", in.Name)}, func(rev uint64) fsm.Op {
+func (s *accessResource) deleteToken(ctx context.Context, in *deleteTokenInput) (*api.DeletedOutput, error) {
+	return s.Remove(ctx, in.WriteInput, in.MatchInput, api.Fields{"name": api.At("path.name", in.Name)}, func(rev uint64) fsm.Op {
 		return fsm.DeleteToken{Name: in.Name, IfRevision: rev}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/login"
 )
 
@@ -49,7 +50,7 @@ func (s *accessResource) try(ctx context.Context, limits map[string]login.Limit,
 	if wait <= 0 {
 		return nil
 	}
-	s.refusals.note(refusedName(user), callerOf(ctx).from)
+	s.refusals.note(refusedName(user), api.CallerOf(ctx).From)
 	s.logins.WithLabelValues("limited").Inc()
 	return tooManyLogins(wait)
 }
@@ -66,13 +67,13 @@ func (s *accessResource) untry(ctx context.Context, limits map[string]login.Limi
 
 // askLeader returns nil if this node leads, or if the leader has no answer.
 func (s *accessResource) askLeader(ctx context.Context, t Tries) *TriesLeft {
-	st := s.opts.Backend.Status()
+	st := s.Opts.Backend.Status()
 	if st.Leader == "" || st.Leader == st.Node {
 		return nil
 	}
-	left, err := AskOne(ctx, s.Fleet(), AskTries, t, st.Leader)
+	left, err := api.AskOne(ctx, s.Fleet(), AskTries, t, st.Leader)
 	if err != nil {
-		s.log.Debug("the leader did not count a login", "error", err)
+		s.Log.Debug("the leader did not count a login", "error", err)
 	}
 	return left
 }

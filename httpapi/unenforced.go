@@ -5,21 +5,22 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 )
 
 // waits asks all members once for the log indexes that their kernels have reached. It returns a function that reports whether any of these
 // kernels may lack the last change of a block. That function asks nobody, so it can be called for all blocks.
 func (s *blocksResource) waits(ctx context.Context) func(*fsm.Block) bool {
-	replies := s.ask(ctx, fsm.Query{}, "")
+	replies := s.Ask(ctx, fsm.Query{}, "")
 	return func(b *fsm.Block) bool {
-		return begun(b) && slices.ContainsFunc(replies, func(r *reply) bool {
+		return api.Begun(b) && slices.ContainsFunc(replies, func(r *api.Reply) bool {
 			switch {
-			case !r.ok:
-				return s.withoutReceipt(r.member.ID, b, replies) != ""
+			case !r.Ok:
+				return s.WithoutReceipt(r.Member.ID, b, replies) != ""
 			case b.Target.List != "":
-				return r.report.Enforced < b.Index
+				return r.Report.Enforced < b.Index
 			}
-			return r.report.EnforcedBlocks < b.Index
+			return r.Report.EnforcedBlocks < b.Index
 		})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -24,8 +25,8 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 	index := newVMIndex(f)
 	blockRoutes, vmRoutes := newBlocksResource(s.shared, index), newVmsResource(s.shared, index)
 	const scope Scope = "partner"
-	c := &caller{actor: "token:partner", scope: scope}
-	ctx := withCaller(t.Context(), c)
+	c := &api.Caller{Actor: "token:partner", Scope: scope}
+	ctx := api.WithCaller(t.Context(), c)
 
 	for name, answer := range map[string]func() (any, error){
 		"list-blocks": func() (any, error) {
@@ -46,7 +47,7 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 		if err != nil {
 			continue
 		}
-		text, _ := json.Marshal(shownTo(scope, out))
+		text, _ := json.Marshal(api.ShownTo(scope, out))
 		for _, secret := range []string{"canary", "52:54:00", `"abuse"`, `"id":"b1"`, `"id":"b2"`, `"StateHash":"`} {
 			if strings.Contains(string(text), secret) {
 				t.Errorf("%s shows %s to a caller with an unknown scope: %s", name, secret, text)
@@ -62,7 +63,7 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 	for _, op := range []fsm.Op{fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: fsm.ReasonUnpaid}, fsm.LiftBlock{ID: "b2"},
 		fsm.PutAccount{ID: "ann", KeepNote: true}} {
 		var p *wire.Problem
-		if err := permit(c, op, s.shared.finder(ctx)); !errors.As(err, &p) || p.Code != wire.CodeForbidden {
+		if err := api.Permit(c, op, s.shared.Finder(ctx)); !errors.As(err, &p) || p.Code != wire.CodeForbidden {
 			t.Errorf("%T is allowed: %v", op, err)
 		}
 	}

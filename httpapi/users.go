@@ -5,97 +5,99 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-func (s *accessResource) listUsers(ctx context.Context, in *listInput) (*stateOutput[wire.Page[wire.User]], error) {
-	v, h, err := s.view(ctx, in.ReadInput)
+func (s *accessResource) listUsers(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.User]], error) {
+	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
 	all := s.credentialsOf(v)
-	p, err := Paginate(in.PageInput, "user", v.Users, func(u *fsm.User) string { return u.Name },
+	p, err := api.Paginate(in.PageInput, "user", v.Users, func(u *fsm.User) string { return u.Name },
 		func(u *fsm.User) wire.User { return showUser(all, u) })
-	return &stateOutput[wire.Page[wire.User]]{h, p}, err
+	return &api.StateOutput[wire.Page[wire.User]]{ReadHeaders: h, Body: p}, err
 }
 
 type getUserInput struct {
-	ReadInput
+	api.ReadInput
 	Name string `path:"name" maxLength:"64" example:"ann"`
 }
 
-func (s *accessResource) getUser(ctx context.Context, in *getUserInput) (*revisionOutput[wire.User], error) {
-	v, h, err := s.view(ctx, in.ReadInput)
+func (s *accessResource) getUser(ctx context.Context, in *getUserInput) (*api.RevisionOutput[wire.User], error) {
+	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
 	u, ok := v.User(in.Name)
 	if !ok {
-		return nil, notFound("path.name", in.Name, "no such user", "there is no user %q", Echo(in.Name))
+		return nil, api.NotFound("path.name", in.Name, "no such user", "there is no user %q", api.Echo(in.Name))
 	}
-	return &revisionOutput[wire.User]{h, ETag(u.Revision), showUser(s.credentialsOf(v), u)}, nil
+	return &api.RevisionOutput[wire.User]{ReadHeaders: h, ETag: api.ETag(u.Revision), Body: showUser(s.credentialsOf(v), u)}, nil
 }
 
 // putUserInput has no Idempotency-Key: the hash of a password differs each time, and repeating the request is safe.
 type putUserInput struct {
-	MatchInput
-	CreateInput
+	api.MatchInput
+	api.CreateInput
 	Name string `path:"name" maxLength:"64" example:"ann"`
 	Body wire.UserRequest
 }
 
-func (s *accessResource) putUser(ctx context.Context, in *putUserInput) (*objectOutput[wire.User], error) {
+func (s *accessResource) putUser(ctx context.Context, in *putUserInput) (*api.ObjectOutput[wire.User], error) {
 	rev, err := in.Revision()
 	if err != nil {
 		return nil, err
 	}
-	_, exists := s.opts.Backend.View().User(in.Name)
+	_, exists := s.Opts.Backend.View().User(in.Name)
 	if err := s.Fleet().MayCreate(ctx, in.CreateInput, "", exists, "a user "+in.Name); err != nil {
 		return nil, err
 	}
-	op := fsm.PutUser{Name: in.Name, Scope: Scope(in.Body.Scope), IfRevision: rev, ChangePassword: in.Body.ChangePassword}
+	op := fsm.PutUser{Name: in.Name, Scope: api.Scope(in.Body.Scope), IfRevision: rev, ChangePassword: in.Body.ChangePassword}
 	if in.Body.Password != "" {
 		if op.Password, err = s.hashPassword(ctx, "body.password", in.Body.Password, in.Name); err != nil {
 			return nil, err
 		}
 	}
-	res, err := s.propose(ctx, WriteInput{}, op, sent{
-		"name": at("path.name", in.Name), "scope": at("body.scope", in.Body.Scope), "password": at("body.password", nil),
-		"if_revision": at("header.If-Match", in.IfMatch),
+	res, err := s.Propose(ctx, api.WriteInput{}, op, api.Fields{
+		"name": api.At("path.name", in.Name), "scope": api.At("body.scope", in.Body.Scope), "password": api.At("body.password", nil),
+		"if_revision": api.At("header.If-Match", in.IfMatch),
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &objectOutput[wire.User]{WriteHeaders{ETag: ETag(res.User.Revision), Index: res.Index}, wireUser(res.User)}, nil
+	return &api.ObjectOutput[wire.User]{WriteHeaders: api.WriteHeaders{ETag: api.ETag(res.User.Revision), Index: res.Index},
+		Body: api.WireUser(res.User)}, nil
 }
 
 type deleteUserInput struct {
-	WriteInput
-	MatchInput
+	api.WriteInput
+	api.MatchInput
 	Name   string `path:"name" maxLength:"64" example:"ann"`
 	Tokens bool   `query:"tokens" doc:"true: also delete the API tokens and join tokens that the user made, as GET shows them"`
 }
 
-func (s *accessResource) deleteUser(ctx context.Context, in *deleteUserInput) (*deletedOutput, error) {
+func (s *accessResource) deleteUser(ctx context.Context, in *deleteUserInput) (*api.DeletedOutput, error) {
 	rev, err := in.Revision()
 	if err != nil {
 		return nil, err
 	}
 	var op fsm.Op = fsm.DeleteUser{Name: in.Name, IfRevision: rev}
 	if in.Tokens {
-		op = deleteWith(fsm.DeleteUser{Name: in.Name, IfRevision: rev}, s.credentialsOf(s.opts.Backend.View()).madeBy(in.Name))
+		op = deleteWith(fsm.DeleteUser{Name: in.Name, IfRevision: rev}, s.credentialsOf(s.Opts.Backend.View()).madeBy(in.Name))
 	}
-	places := sent{"name": at("path.name", in.Name), "if_revision": at("header.If-Match", in.IfMatch)}
-	res, err := s.propose(ctx, in.WriteInput, op, places)
+	places := api.Fields{"name": api.At("path.name", in.Name), "if_revision": api.At("header.If-Match", in.IfMatch)}
+	res, err := s.Propose(ctx, in.WriteInput, op, places)
 	if err != nil {
 		return nil, err
 	}
 	for _, item := range res.Items {
 		if item.Err != nil && item.Err.Code != fsm.CodeAborted {
-			return nil, Refusal(item.Err, places)
+			return nil, api.Refusal(item.Err, places)
 		}
 	}
-	return &deletedOutput{Wrote(res, 0)}, nil
+	return &api.DeletedOutput{WriteHeaders: api.Wrote(res, 0)}, nil
 }
 
 // credentials are the tokens and join tokens that an actor created.
@@ -106,7 +108,7 @@ type credentialsByActor map[string]credentials
 
 // credentialsOf reads all valid credentials of the fleet.
 func (s *accessResource) credentialsOf(v *fsm.View) credentialsByActor {
-	now, all := s.clock(), credentialsByActor{}
+	now, all := s.Clock(), credentialsByActor{}
 	for t := range v.Tokens("") {
 		if !t.Expired(now) {
 			c := all[t.Actor]
@@ -115,7 +117,7 @@ func (s *accessResource) credentialsOf(v *fsm.View) credentialsByActor {
 		}
 	}
 	for t := range v.JoinTokens() {
-		if wireJoinToken(t, now).State == "open" {
+		if api.WireJoinToken(t, now).State == "open" {
 			c := all[t.Actor]
 			c.joinTokens = append(c.joinTokens, t.ID)
 			all[t.Actor] = c
@@ -127,7 +129,7 @@ func (s *accessResource) credentialsOf(v *fsm.View) credentialsByActor {
 // madeBy returns the credentials that a user created, together with those that were created with these tokens. They stay valid when the
 // user is deleted.
 func (all credentialsByActor) madeBy(user string) (out credentials) {
-	actors := []string{actorOf(user)}
+	actors := []string{api.ActorOf(user)}
 	for i := 0; i < len(actors); i++ { // actors grows in the loop
 		made := all[actors[i]]
 		out.joinTokens = append(out.joinTokens, made.joinTokens...)
@@ -144,7 +146,7 @@ func (all credentialsByActor) madeBy(user string) (out credentials) {
 
 // showUser returns a user with the credentials that would stay valid if the user was deleted.
 func showUser(all credentialsByActor, u *fsm.User) wire.User {
-	out, made := wireUser(u), all.madeBy(u.Name)
+	out, made := api.WireUser(u), all.madeBy(u.Name)
 	out.Tokens, out.JoinTokens = made.tokens, made.joinTokens
 	return out
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 )
 
 // vmIndex finds VMs by any part of their texts. All texts are in one buffer with a record for each VM, which is searched as a whole. The
@@ -30,7 +31,7 @@ type vmIndex struct {
 }
 
 // newVMIndex returns an empty index of the VMs in a node's state.
-func newVMIndex(b Backend) *vmIndex { return &vmIndex{feed: b.Watch, now: b.View} }
+func newVMIndex(b api.Backend) *vmIndex { return &vmIndex{feed: b.Watch, now: b.View} }
 
 type span struct{ start, end int }
 
@@ -174,6 +175,6 @@ func (x *vmIndex) write(vm *fsm.VM) {
 		}
 	}
 	for _, p := range vm.Declared {
-		x.text = append(append(x.text, prefixText(p)...), end)
+		x.text = append(append(x.text, api.PrefixText(p)...), end)
 	}
 }

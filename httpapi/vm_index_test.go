@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/api"
 )
 
 func TestTheIndexFollowsTheState(t *testing.T) {
@@ -16,8 +17,8 @@ func TestTheIndexFollowsTheState(t *testing.T) {
 	index := newVMIndex(f)
 	expect := func(text, want string) {
 		t.Helper()
-		_, found := index.find(t.Context(), newVMSearch(text, ScopeAdmin))
-		if got := strings.Join(each(found, func(vm *fsm.VM) string { return vm.ID }), " "); got != want {
+		_, found := index.find(t.Context(), newVMSearch(text, api.ScopeAdmin))
+		if got := strings.Join(api.Each(found, func(vm *fsm.VM) string { return vm.ID }), " "); got != want {
 			t.Errorf("%q: %q, want %q", text, got, want)
 		}
 	}

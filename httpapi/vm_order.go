@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 )
 
 // vmPlace is the position of a VM in an order. Ids make it unique.
@@ -65,14 +66,14 @@ func (o *vmOrder) kind() string {
 
 func (o *vmOrder) cursor(p vmPlace) string {
 	if o.by == "id" {
-		return encodeCursor(o.kind(), p.id)
+		return api.EncodeCursor(o.kind(), p.id)
 	}
-	return encodeCursor(o.kind(), strconv.Itoa(p.holds)+":"+strconv.Itoa(len(p.text))+":"+p.text+p.id)
+	return api.EncodeCursor(o.kind(), strconv.Itoa(p.holds)+":"+strconv.Itoa(len(p.text))+":"+p.text+p.id)
 }
 
 // after returns the position in a cursor. given is false for an empty cursor.
 func (o *vmOrder) after(cursor string) (p vmPlace, given bool, err error) {
-	text, err := decodeCursor(o.kind(), cursor)
+	text, err := api.DecodeCursor(o.kind(), cursor)
 	if err != nil || text == "" {
 		return p, false, err
 	}
@@ -84,7 +85,7 @@ func (o *vmOrder) after(cursor string) (p vmPlace, given bool, err error) {
 	n, nerr := strconv.Atoi(length)
 	var herr error
 	if p.holds, herr = strconv.Atoi(holds); herr != nil || nerr != nil || n < 0 || n > len(rest) {
-		return p, false, notACursor(cursor)
+		return p, false, api.NotACursor(cursor)
 	}
 	p.text, p.id = rest[:n], rest[n:]
 	return p, true, nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -25,10 +26,10 @@ type searchWord struct {
 // maxSearchWords limits the cost of one request.
 const maxSearchWords = 8
 
-func newVMSearch(text string, scope Scope) vmSearch {
-	s := vmSearch{plain: restricted(scope)}
+func newVMSearch(text string, scope api.Scope) vmSearch {
+	s := vmSearch{plain: api.Restricted(scope)}
 	words := strings.Fields(searchText(text))
-	s.words = each(words[:min(len(words), maxSearchWords)], func(w string) searchWord { return searchWord{w, searchPrefix(w)} })
+	s.words = api.Each(words[:min(len(words), maxSearchWords)], func(w string) searchWord { return searchWord{w, searchPrefix(w)} })
 	return s
 }
 
@@ -59,11 +60,11 @@ func searchPrefix(w string) netip.Prefix {
 func (s *vmSearch) plainly(vm *fsm.VM) bool {
 	return !slices.ContainsFunc(s.words, func(w searchWord) bool {
 		return !w.prefix.IsValid() && !named(vm, w.text) &&
-			!slices.ContainsFunc(vm.AllAddresses(), func(p netip.Prefix) bool { return strings.Contains(prefixText(p), w.text) })
+			!slices.ContainsFunc(vm.AllAddresses(), func(p netip.Prefix) bool { return strings.Contains(api.PrefixText(p), w.text) })
 	})
 }
 
 // named reports whether the id, the name or the owner of a VM has the text.
 func named(vm *fsm.VM, text string) bool {
-	return containsFold(vm.ID, text) || containsFold(vm.Name, text) || containsFold(vm.Owner, text)
+	return api.ContainsFold(vm.ID, text) || api.ContainsFold(vm.Name, text) || api.ContainsFold(vm.Owner, text)
 }

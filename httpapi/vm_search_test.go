@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -82,7 +83,7 @@ func TestVMsInEveryOrderAndOnPages(t *testing.T) {
 	}
 	first := listed(t, s, "sort=name&limit=1")
 	for _, bad := range []string{"sort=owner&cursor=" + *first.Next, "cursor=" + *first.Next, "sort=name&cursor=" +
-		encodeCursor("vm-name", "0:99:x"), "sort=name&cursor=" + encodeCursor("vm-name", "x")} {
+		api.EncodeCursor("vm-name", "0:99:x"), "sort=name&cursor=" + api.EncodeCursor("vm-name", "x")} {
 		if p := decode[wire.Problem](t, s.do(t, request{method: "GET", path: "/v1/vms?" + bad}), 422); p.Errors[0].Location != "query.cursor" {
 			t.Errorf("%s: %+v", bad, p)
 		}

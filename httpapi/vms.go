@@ -8,13 +8,14 @@ import (
 	"strconv"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
 )
 
 type listVMsInput struct {
-	ReadInput
-	PageInput
+	api.ReadInput
+	api.PageInput
 	Search  string `query:"search" maxLength:"255" doc:"Only VMs that match each word: in the id, name, owner or MAC, or at the beginning of an address. A complete address or CIDR finds the VMs that have it" example:"192.0.2.7"`
 	Node    string `query:"node" maxLength:"255" doc:"Only VMs on this node, or migrating to it"`
 	Owner   string `query:"owner" maxLength:"255"`
@@ -25,12 +26,12 @@ type listVMsInput struct {
 	Order   string `query:"order" enum:"asc,desc" default:"asc"`
 }
 
-func (s *vmsResource) listVMs(ctx context.Context, in *listVMsInput) (*stateOutput[wire.CountedPage[wire.VM]], error) {
-	v, h, err := s.knownView(ctx, in.ReadInput)
+func (s *vmsResource) listVMs(ctx context.Context, in *listVMsInput) (*api.StateOutput[wire.CountedPage[wire.VM]], error) {
+	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
-	holds := &holdCount{view: v, anyIsOne: !readsAll(callerOf(ctx).scope)}
+	holds := &holdCount{view: v, anyIsOne: !api.ReadsAll(api.CallerOf(ctx).Scope)}
 	order := &vmOrder{by: in.Sort, desc: in.Order == "desc", holds: holds}
 	p := vmPage{order: order, limit: in.Limit}
 	if p.from, p.begun, err = order.after(in.Cursor); err != nil {
@@ -47,7 +48,7 @@ func (s *vmsResource) listVMs(ctx context.Context, in *listVMsInput) (*stateOutp
 		candidates := in.candidates(v)
 		if in.Search != "" || candidates == nil {
 			var found []*fsm.VM
-			v, found = s.index.find(ctx, newVMSearch(in.Search, callerOf(ctx).scope)) // a view that is as new or newer
+			v, found = s.index.find(ctx, newVMSearch(in.Search, api.CallerOf(ctx).Scope)) // a view that is as new or newer
 			holds.view, h.Index, candidates = v, v.Index(), slices.Values(found)
 		}
 		for vm := range candidates {
@@ -57,9 +58,9 @@ func (s *vmsResource) listVMs(ctx context.Context, in *listVMsInput) (*stateOutp
 		}
 	}
 	p.cut()
-	out := &stateOutput[wire.CountedPage[wire.VM]]{ReadHeaders: h}
-	members := s.silence()
-	out.Body.Items = each(p.items, func(at placed) wire.VM { return s.wireVM(v, at.vm, callerOf(ctx).scope, members) })
+	out := &api.StateOutput[wire.CountedPage[wire.VM]]{ReadHeaders: h}
+	members := s.Silence()
+	out.Body.Items = api.Each(p.items, func(at placed) wire.VM { return s.WireVM(v, at.vm, api.CallerOf(ctx).Scope, members) })
 	out.Body.Total = p.total
 	if p.after > len(p.items) {
 		out.Body.Next = new(order.cursor(p.items[len(p.items)-1].vmPlace))
@@ -90,32 +91,32 @@ func (in *listVMsInput) keeps(vm *fsm.VM) bool {
 }
 
 type getVMInput struct {
-	ReadInput
+	api.ReadInput
 	ID string `path:"id" maxLength:"255" doc:"VM id, or a name that only one VM has"`
 }
 
-func (s *vmsResource) getVM(ctx context.Context, in *getVMInput) (*revisionOutput[wire.VMDetail], error) {
-	v, h, err := s.knownView(ctx, in.ReadInput)
+func (s *vmsResource) getVM(ctx context.Context, in *getVMInput) (*api.RevisionOutput[wire.VMDetail], error) {
+	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
 	vm, ferr := v.ResolveVM("id", in.ID)
 	if ferr != nil {
-		return nil, Refusal(ferr, sent{"id": at("path.id", in.ID)})
+		return nil, api.Refusal(ferr, api.Fields{"id": api.At("path.id", in.ID)})
 	}
-	return &revisionOutput[wire.VMDetail]{h, ETag(vm.Revision), s.wireVMDetail(ctx, v, vm)}, nil
+	return &api.RevisionOutput[wire.VMDetail]{ReadHeaders: h, ETag: api.ETag(vm.Revision), Body: s.wireVMDetail(ctx, v, vm)}, nil
 }
 
 // wireVMDetail converts a VM with its blocks, as far as the caller may read them, and its history.
 func (s *vmsResource) wireVMDetail(ctx context.Context, v *fsm.View, vm *fsm.VM) wire.VMDetail {
 	const limit = 50
 	out := wire.VMDetail{
-		VM:    s.wireVM(v, vm, callerOf(ctx).scope, s.silence()),
+		VM:    s.WireVM(v, vm, api.CallerOf(ctx).Scope, s.Silence()),
 		Holds: []wire.Block{}, Pending: []wire.Block{}, History: []wire.VMMove{},
 	}
 	for _, b := range v.Holding(vm) {
-		if billed(ctx, b) {
-			out.Holds = append(out.Holds, wireBlock(v, b))
+		if api.Billed(ctx, b) {
+			out.Holds = append(out.Holds, api.WireBlock(v, b))
 		}
 	}
 	targets := []fsm.Target{{VM: vm.ID}}
@@ -124,14 +125,14 @@ func (s *vmsResource) wireVMDetail(ctx context.Context, v *fsm.View, vm *fsm.VM)
 	}
 	for _, t := range targets {
 		for b := range v.OpenOn(t) {
-			if b.State == fsm.BlockPending && billed(ctx, b) {
-				out.Pending = append(out.Pending, wireBlock(v, b))
+			if b.State == fsm.BlockPending && api.Billed(ctx, b) {
+				out.Pending = append(out.Pending, api.WireBlock(v, b))
 			}
 		}
 	}
 	moves, since := v.History(vm.ID, limit+1)
 	out.HistorySince = since
-	s.detail(ctx, vm, &out.VM)
+	s.Detail(ctx, vm, &out.VM)
 	for i, e := range moves {
 		m := wire.VMMove{At: e.Time, Index: e.Index, Type: string(e.Type), Node: e.VM.Node, Destination: e.VM.Destination,
 			State: string(e.VM.State)}
@@ -146,20 +147,20 @@ func (s *vmsResource) wireVMDetail(ctx context.Context, v *fsm.View, vm *fsm.VM)
 }
 
 type putVMInput struct {
-	WriteInput
-	ForceInput
-	MatchInput
+	api.WriteInput
+	api.ForceInput
+	api.MatchInput
 	ID   string `path:"id" maxLength:"255" doc:"VM id, or a name that only one VM has. Without such a VM, one with this id is created"`
 	Body wire.VMRequest
 }
 
-func (s *vmsResource) putVM(ctx context.Context, in *putVMInput) (*objectOutput[wire.VM], error) {
+func (s *vmsResource) putVM(ctx context.Context, in *putVMInput) (*api.ObjectOutput[wire.VM], error) {
 	rev, err := in.Revision()
 	if err != nil {
 		return nil, err
 	}
 	if n := len(in.Body.Addresses); n > fsm.MaxVMAddresses {
-		return nil, RefuseField("body.addresses", n, "%d addresses; a VM has at most %d", n, fsm.MaxVMAddresses)
+		return nil, api.RefuseField("body.addresses", n, "%d addresses; a VM has at most %d", n, fsm.MaxVMAddresses)
 	}
 	in.ID = text.Trim(in.ID)
 	id, refused := s.declared(in.ID)
@@ -170,65 +171,66 @@ func (s *vmsResource) putVM(ctx context.Context, in *putVMInput) (*objectOutput[
 		ID: id, Name: in.Body.Name, Owner: text.Trim(in.Body.Owner), DoNotBlockUntil: in.Body.DoNotBlockUntil,
 		SourceGuard: fsm.SourceGuard(in.Body.SourceGuard), IfRevision: rev, Addresses: make([]netip.Prefix, 0, len(in.Body.Addresses)),
 	}
-	fields := sent{
-		"id":          at("path.id", in.ID),
-		"name":        at("body.name", in.Body.Name),
-		"owner":       at("body.owner", in.Body.Owner),
-		"if_revision": at("header.If-Match", in.IfMatch),
+	fields := api.Fields{
+		"id":          api.At("path.id", in.ID),
+		"name":        api.At("body.name", in.Body.Name),
+		"owner":       api.At("body.owner", in.Body.Owner),
+		"if_revision": api.At("header.If-Match", in.IfMatch),
 	}
 	for i, a := range in.Body.Addresses {
 		field := "addresses[" + strconv.Itoa(i) + "]"
-		fields[field] = at("body."+field, a)
-		p, ferr := ParsePrefix(field, a)
+		fields[field] = api.At("body."+field, a)
+		p, ferr := api.ParsePrefix(field, a)
 		if ferr != nil {
-			return nil, Refusal(ferr, fields)
+			return nil, api.Refusal(ferr, fields)
 		}
 		op.Addresses = append(op.Addresses, p)
 	}
-	if p := mayDeclare(callerOf(ctx), s.opts.Backend.View(), s.opts.Past, &op, s.clock()); p != nil {
+	if p := api.MayDeclare(api.CallerOf(ctx), s.Opts.Backend.View(), s.Opts.Past, &op, s.Clock()); p != nil {
 		return nil, p
 	}
-	res, err := s.propose(ctx, in.With(in.ForceInput), op, fields)
+	res, err := s.Propose(ctx, in.With(in.ForceInput), op, fields)
 	if err != nil {
 		return nil, err
 	}
-	return &objectOutput[wire.VM]{Wrote(res, res.VM.Revision), s.wireVM(s.opts.Backend.View(), res.VM, callerOf(ctx).scope, s.silence())}, nil
+	return &api.ObjectOutput[wire.VM]{WriteHeaders: api.Wrote(res, res.VM.Revision), Body: s.WireVM(s.Opts.Backend.View(), res.VM,
+		api.CallerOf(ctx).Scope, s.Silence())}, nil
 }
 
 // declared returns the id of the VM that a declaration is for: the existing one with this id or name, or else a new one with this id. If a
 // new VM got the name of an existing one as its id, blocks that are meant for the existing VM would apply to the new one.
 func (s *vmsResource) declared(ref string) (id string, p *wire.Problem) {
-	vm, refused := s.opts.Backend.View().ResolveVM("id", ref)
+	vm, refused := s.Opts.Backend.View().ResolveVM("id", ref)
 	switch {
 	case refused == nil && vm.State != fsm.VMGone:
 		return vm.ID, nil
 	case refused != nil && refused.Code == fsm.CodeAmbiguous:
-		return "", Refusal(refused, sent{"id": at("path.id", ref)})
+		return "", api.Refusal(refused, api.Fields{"id": api.At("path.id", ref)})
 	}
 	return ref, nil // also if a VM that is gone has this id
 }
 
 type forgetVMInput struct {
-	WriteInput
-	MatchInput
+	api.WriteInput
+	api.MatchInput
 	ID string `path:"id" maxLength:"255" doc:"VM id, or a name that only one VM has"`
 }
 
-func (s *vmsResource) forgetVM(ctx context.Context, in *forgetVMInput) (*deletedOutput, error) {
-	id, v := in.ID, s.opts.Backend.View() // a retry does not find the VM any more, but gets the first answer by its key
+func (s *vmsResource) forgetVM(ctx context.Context, in *forgetVMInput) (*api.DeletedOutput, error) {
+	id, v := in.ID, s.Opts.Backend.View() // a retry does not find the VM any more, but gets the first answer by its key
 	if _, known := v.VM(id); !known {
 		if vm, refused := v.ResolveVM("id", in.ID); refused == nil {
 			id = vm.ID
 		}
 	}
-	return s.remove(ctx, in.WriteInput, in.MatchInput, sent{"id": at("path.id", in.ID)},
+	return s.Remove(ctx, in.WriteInput, in.MatchInput, api.Fields{"id": api.At("path.id", in.ID)},
 		func(rev uint64) fsm.Op { return fsm.ForgetVM{ID: id, IfRevision: rev} })
 }
 
-func (s *vmsResource) libvirtHook(ctx context.Context, in *bodyOutput[wire.LibvirtHook]) (*bodyOutput[wire.LibvirtAnswer], error) {
-	if s.opts.LibvirtHook == nil {
-		return &bodyOutput[wire.LibvirtAnswer]{wire.LibvirtAnswer{Allow: true, State: wire.HookNoted,
+func (s *vmsResource) libvirtHook(ctx context.Context, in *api.BodyOutput[wire.LibvirtHook]) (*api.BodyOutput[wire.LibvirtAnswer], error) {
+	if s.Opts.LibvirtHook == nil {
+		return &api.BodyOutput[wire.LibvirtAnswer]{Body: wire.LibvirtAnswer{Allow: true, State: wire.HookNoted,
 			Reason: "this node does not learn from libvirt which VMs it runs (inventory.driver)"}}, nil
 	}
-	return &bodyOutput[wire.LibvirtAnswer]{s.opts.LibvirtHook(ctx, in.Body)}, nil
+	return &api.BodyOutput[wire.LibvirtAnswer]{Body: s.Opts.LibvirtHook(ctx, in.Body)}, nil
 }

@@ -3,65 +3,66 @@ package httpapi
 import (
 	"net/http"
 
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // vmsResource answers the routes of VMs, accounts and the search. It is safe for concurrent use.
 type vmsResource struct {
-	*Shared
+	*api.Shared
 	index     *vmIndex
 	overviews fleetOverview
 }
 
 // newVmsResource returns the resource of a server.
-func newVmsResource(shared *Shared, index *vmIndex) *vmsResource {
+func newVmsResource(shared *api.Shared, index *vmIndex) *vmsResource {
 	return &vmsResource{Shared: shared, index: index}
 }
 
 // Routes returns the routes, with the scope that each needs.
-func (s *vmsResource) Routes() []Route {
-	return []Route{
-		handle(Operation{Method: http.MethodGet, Path: "/v1/search", ID: "search", Scope: ScopeViewer,
+func (s *vmsResource) Routes() []api.Route {
+	return []api.Route{
+		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/search", ID: "search", Scope: api.ScopeViewer,
 			Summary: "Find VMs, addresses, nodes, lists, accounts and blocks by any part of their names"},
-			s.search, billingInPart),
-		handle(Operation{Method: http.MethodPost, Path: "/v1/search", ID: "search-text", Scope: ScopeViewer,
+			s.search, api.BillingInPart),
+		api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/search", ID: "search-text", Scope: api.ScopeViewer,
 			Summary: "Find the VMs, accounts and addresses that a text names: a mail, a log, a column"},
-			s.searchText, billingInPart),
-		handle(Operation{Method: http.MethodGet, Path: "/v1/overview", ID: "overview", Scope: ScopeViewer,
+			s.searchText, api.BillingInPart),
+		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/overview", ID: "overview", Scope: api.ScopeViewer,
 			Summary: "Count the VMs of each node"},
 			s.overview),
-		handle(Operation{Method: http.MethodGet, Path: "/v1/vms", ID: "list-vms", Scope: ScopeViewer,
+		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/vms", ID: "list-vms", Scope: api.ScopeViewer,
 			Summary: "List VMs"},
-			s.listVMs, billingInPart),
-		handle(Operation{Method: http.MethodGet, Path: "/v1/vms/{id}", ID: "get-vm", Scope: ScopeViewer,
+			s.listVMs, api.BillingInPart),
+		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/vms/{id}", ID: "get-vm", Scope: api.ScopeViewer,
 			Summary: "Show a VM, by id or by a name that only one has",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous}},
-			s.getVM, billingInPart),
-		handle(Operation{Method: http.MethodPut, Path: "/v1/vms/{id}", ID: "put-vm", Scope: ScopeOperator,
+			s.getVM, api.BillingInPart),
+		api.Handle(api.Operation{Method: http.MethodPut, Path: "/v1/vms/{id}", ID: "put-vm", Scope: api.ScopeOperator,
 			Summary: "Declare a VM's name, owner and addresses",
 			Codes:   []wire.Code{wire.CodeRevision, wire.CodeTooWide, wire.CodeGuardConflict, wire.CodeTooMany}},
-			s.putVM, billingInPart),
-		handle(Operation{Method: http.MethodDelete, Path: "/v1/vms/{id}", ID: "forget-vm", Scope: ScopeOperator,
+			s.putVM, api.BillingInPart),
+		api.Handle(api.Operation{Method: http.MethodDelete, Path: "/v1/vms/{id}", ID: "forget-vm", Scope: api.ScopeOperator,
 			Summary: "Remove a VM that does not run from the registry; blocks on it stay",
 			Status:  http.StatusNoContent, Codes: []wire.Code{wire.CodeRevision, wire.CodeGuardConflict, wire.CodeUpgrade, wire.CodeNotFound,
 				wire.CodeAmbiguous}},
 			s.forgetVM),
-		handle(Operation{Method: http.MethodGet, Path: "/v1/accounts", ID: "list-accounts", Scope: ScopeViewer,
+		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/accounts", ID: "list-accounts", Scope: api.ScopeViewer,
 			Summary: "List the accounts for which something is set"},
-			s.listAccounts, billingInPart),
-		handle(Operation{Method: http.MethodGet, Path: "/v1/accounts/{id}", ID: "get-account", Scope: ScopeViewer,
+			s.listAccounts, api.BillingInPart),
+		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/accounts/{id}", ID: "get-account", Scope: api.ScopeViewer,
 			Summary: "Show an account",
 			Codes:   []wire.Code{wire.CodeNotFound}},
-			s.getAccount, billingInPart),
-		handle(Operation{Method: http.MethodPut, Path: "/v1/accounts/{id}", ID: "put-account", Scope: ScopeOperator,
+			s.getAccount, api.BillingInPart),
+		api.Handle(api.Operation{Method: http.MethodPut, Path: "/v1/accounts/{id}", ID: "put-account", Scope: api.ScopeOperator,
 			Summary: "Set the note of an account, and the time before which it is not blocked for unpaid",
 			Codes:   []wire.Code{wire.CodeRevision}},
-			s.putAccount, billingInPart),
-		handle(Operation{Method: http.MethodGet, Path: "/v1/restriction", ID: "get-restriction", Scope: ScopeViewer,
+			s.putAccount, api.BillingInPart),
+		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/restriction", ID: "get-restriction", Scope: api.ScopeViewer,
 			Summary: "Say whether a VM, an account or an address is cut off, and by which blocks",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous}},
-			s.getRestriction, billingInPart),
-		handle(Operation{Method: http.MethodPost, Path: "/v1/local/libvirt", ID: "libvirt-hook", Scope: scopeLocal,
+			s.getRestriction, api.BillingInPart),
+		api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/local/libvirt", ID: "libvirt-hook", Scope: api.ScopeLocal,
 			Summary: "Ask whether a VM may migrate to this node; only on the Unix socket, for libvirt's hook"},
 			s.libvirtHook),
 	}

@@ -312,7 +312,7 @@ func TestStrongRead(t *testing.T) {
 	if p.Code != wire.CodeNoQuorum {
 		t.Errorf("got %+v", p)
 	}
-	s.shared.opts.ProposeTimeout = 20 * time.Millisecond
+	s.shared.Opts.ProposeTimeout = 20 * time.Millisecond
 	f.StrongRead = func(context.Context) (uint64, error) { return 1000, nil }
 	decode[wire.Problem](t, s.do(t, request{method: "GET", path: "/v1/vms?consistency=strong"}), 503)
 	decode[wire.Page[wire.VM]](t, s.do(t, request{method: "GET", path: "/v1/vms"}), 200)

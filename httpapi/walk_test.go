@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -65,7 +66,7 @@ type credential struct {
 	class  string // letter in mayUse; "-" if the credential is not valid
 	token  string // "-": none
 	cookie string // of a session
-	bare   bool   // the request lacks csrfHeader, as one that another site has forged
+	bare   bool   // the request lacks CsrfHeader, as one that another site has forged
 }
 
 // swap is a backend that can be replaced while its server stays, because a new server for each request would take too long.
@@ -80,7 +81,7 @@ func newSwapServer(t *testing.T, shut bool) (*Server, *swap) {
 		t.Fatal(err)
 	}
 	if shut {
-		s.shared.shut()
+		s.shared.Shut()
 	}
 	return s, b
 }
@@ -198,8 +199,8 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 				if node == "follower" {
 					b = f.Follow()
 				}
-				open.shared.background.Wait() // the previous request may still be recording the last use of its session
-				shut.shared.background.Wait()
+				open.shared.Background.Wait() // the previous request may still be recording the last use of its session
+				shut.shared.Background.Wait()
 				backend.Backend, shutBackend.Backend = b, b
 				open.access.limiter = login.NewLimiter(time.Now) // so that earlier attempts to log in do not count
 				q := walkSample(rt)
@@ -212,13 +213,13 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 					if q.header == nil {
 						q.header = map[string]string{}
 					}
-					q.header["Cookie"] = sessionCookie + "=" + c.cookie
+					q.header["Cookie"] = api.SessionCookie + "=" + c.cookie
 				}
 				if !c.bare {
 					if q.header == nil {
 						q.header = map[string]string{}
 					}
-					q.header[csrfHeader] = "1"
+					q.header[api.CsrfHeader] = "1"
 				}
 				if rt.stream {
 					s = shut
@@ -329,10 +330,12 @@ func TestTheTableIsNotGenerous(t *testing.T) {
 		}
 	}
 	for _, bad := range [][2]Scope{
-		{"", ScopeViewer}, {ScopeAdmin, ""}, {ScopeAdmin, "root"}, {"root", scopeAny}, {ScopeMetrics, ScopeViewer}, {ScopeOperator, ScopeAdmin},
-		{ScopeViewer, ScopeOperator}, {ScopeBilling, ScopeOperator}, {ScopeBilling, ScopeViewer}, {ScopeBilling, ScopeMetrics}, {"", scopeAny},
+		{"", ScopeViewer}, {ScopeAdmin, ""}, {ScopeAdmin, "root"}, {"root", api.ScopeAny}, {ScopeMetrics, ScopeViewer},
+		{ScopeOperator, ScopeAdmin},
+		{ScopeViewer, ScopeOperator}, {ScopeBilling, ScopeOperator}, {ScopeBilling, ScopeViewer}, {ScopeBilling, ScopeMetrics},
+		{"", api.ScopeAny},
 	} {
-		if allows(bad[0], bad[1]) {
+		if api.Allows(bad[0], bad[1]) {
 			t.Errorf("%q is allowed what needs %q", bad[0], bad[1])
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -41,11 +42,11 @@ func keyWarning(b *fsm.Block) blockWarning {
 // each element of a bulk request.
 func (s *blocksResource) shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
 	if p := b.Target.Prefix; p.IsValid() && v.Private(p) && !b.State.Over() {
-		return blockWarning{wire.WarnPrivate, privateText(p, usersOf(v, p))}
+		return blockWarning{wire.WarnPrivate, api.PrivateText(p, api.UsersOf(v, p))}
 	}
 	if wrongWay(v, b) {
 		return blockWarning{wire.WarnWrongWay, fmt.Sprintf("no VM has %s, and the direction in applies only to what is sent to it; "+
-			"for packets from it, use the direction out", prefixText(b.Target.Prefix))}
+			"for packets from it, use the direction out", api.PrefixText(b.Target.Prefix))}
 	}
 	if b.Target.VM == "" && b.Target.Account == "" || b.State.Over() {
 		return blockWarning{}
@@ -59,7 +60,7 @@ func (s *blocksResource) shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
 		}
 		return blockWarning{}
 	}
-	if b.Target.Account == "" || b.Kind.CutsOff() && len(s.servicesOf(b.Target.Account)) > 0 {
+	if b.Target.Account == "" || b.Kind.CutsOff() && len(s.ServicesOf(b.Target.Account)) > 0 {
 		return blockWarning{}
 	}
 	// An account without VMs is allowed, but usually a typing error.

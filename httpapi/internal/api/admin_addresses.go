@@ -1,0 +1,50 @@
+package api
+
+import (
+	"context"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// maxAddressesOfActor limits the addresses that are remembered of one token or user, and with it the entries that reading can add to the
+// log.
+const maxAddressesOfActor = 32
+
+// addressTries records when this node last tried to store each address, so that requests do not repeat a write that is on its way.
+type addressTries struct {
+	mu sync.Mutex
+	at map[fsm.Administrator]time.Time
+}
+
+func (t *addressTries) due(a fsm.Administrator, now time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if now.Sub(t.at[a]) < time.Minute {
+		return false
+	}
+	if t.at == nil || len(t.at) >= fsm.MaxObjectsOfKind {
+		t.at = map[fsm.Administrator]time.Time{}
+	}
+	t.at[a] = now
+	return true
+}
+
+// RememberAddress stores in the background that a token or user was used from an address, at most once a day for each address. Tokens,
+// users and sessions have a field for one address. So callers need this only once there is a second one.
+func (s *Shared) RememberAddress(ctx context.Context, actor, from string, used time.Time) {
+	address, err := netip.ParseAddr(from)
+	if err != nil || address.IsLoopback() {
+		return
+	}
+	v, a := s.Opts.Backend.View(), fsm.Administrator{Address: address.Unmap().WithZone(""), Actor: actor}
+	put, needed := v.RememberAdministrator(a, used)
+	if !needed || v.Readable(put) != nil || !s.addressTries.due(a, s.Clock()) {
+		return
+	}
+	if ops := v.MakeRoomFor(put, actor, maxAddressesOfActor); len(ops) > 0 {
+		s.note(ctx, fsm.Command{Actor: actor, Op: fsm.Batch{Ops: ops}})
+	}
+}

@@ -1,0 +1,136 @@
+package api
+
+import (
+	"context"
+	"slices"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// A caller with the scope billing may read and write blocks with the reason unpaid on VMs and accounts, and set the owners of VMs. It may
+// also set do_not_block_until of accounts, but not further ahead than Settings.BillingGrace allows. The table of routes says which routes
+// it may use. The functions in this file check ops; those in rights.go check fields.
+
+// billable reports whether the scope billing covers a block.
+func billable(b *fsm.Block) bool {
+	return b.Reason == fsm.ReasonUnpaid && (b.Target.VM != "" || b.Target.Account != "")
+}
+
+// ReadsAll reports whether callers with the scope may read the whole state, apart from hidden fields. Billing may read a part of it.
+func ReadsAll(scope Scope) bool { return Allows(scope, ScopeViewer) }
+
+// MayRead reports whether callers with the scope may read a block. A caller with the scope billing learns of other blocks only that they
+// exist.
+func MayRead(scope Scope, b *fsm.Block) bool {
+	return ReadsAll(scope) || scope == ScopeBilling && billable(b)
+}
+
+// Billed reports whether the caller may read a block.
+func Billed(ctx context.Context, b *fsm.Block) bool { return MayRead(CallerOf(ctx).Scope, b) }
+
+// NotBillable returns the problem for a caller with the scope billing who asks for something that needs another scope. location is where
+// the request has the reason or id; "" if there is no single place.
+func NotBillable(c *Caller, needed Scope, location string, value any) *wire.Problem {
+	p := Refuse(wire.CodeForbidden,
+		"%s has scope %q, which is for blocks of the reason unpaid on VMs and accounts, and for owners of VMs; this needs %s",
+		c.Actor, c.Scope, scopesThat(Covering(needed)))
+	if location == "" {
+		return p
+	}
+	p.Errors = []wire.FieldError{{Location: location, Message: "is not for the scope billing", Value: Echo(value)}}
+	return p
+}
+
+// Permit returns why the caller may not do an op, nil if it may. find looks up a block. Reason and target of a block never change, and its
+// id is never reused, so the result is still right when the op is applied.
+func Permit(c *Caller, op fsm.Op, find func(id string) (*fsm.Block, error)) error {
+	switch {
+	case Allows(c.Scope, ScopeOperator): // authorize has checked the scope of the route
+		return nil
+	case c.ID != "": // see Callers
+		return permitKeyed(c, op)
+	case c.Scope != ScopeBilling:
+		return TooNarrow(c, "this", Covering(ScopeOperator))
+	}
+	one := func(id string) error {
+		b, err := find(id)
+		if err != nil {
+			return err
+		}
+		if !billable(b) {
+			return NotBillable(c, ScopeOperator, "", nil)
+		}
+		return nil
+	}
+	switch op := op.(type) {
+	case fsm.AddBlock:
+		switch {
+		case op.Target.VM == "" && op.Target.Account == "":
+			return NotBillable(c, ScopeOperator, "body.target", op.Target.String())
+		case op.Reason != fsm.ReasonUnpaid:
+			return NotBillable(c, ScopeOperator, "body.reason", op.Reason)
+		case op.RedirectTo.IsValid():
+			// A redirect could send a customer's visitors to any server.
+			return NotBillable(c, ScopeOperator, "body.redirect_to", op.RedirectTo.String())
+		case op.Force:
+			return NotBillable(c, ScopeAdmin, "body.force", true)
+		}
+		return nil
+	case fsm.LiftReason:
+		switch {
+		case op.Target.VM == "" && op.Target.Account == "":
+			return NotBillable(c, ScopeOperator, "", nil)
+		case op.Reason != fsm.ReasonUnpaid:
+			return NotBillable(c, ScopeOperator, "", nil)
+		}
+		return nil
+	case fsm.LiftBlock:
+		return one(op.ID)
+	case fsm.PatchBlock:
+		return one(op.ID)
+	case fsm.PutAccount:
+		if op.KeepNote {
+			return nil // MayPostpone has checked the time
+		}
+	case fsm.DeclareVM:
+		if op.OwnerOnly {
+			return nil
+		}
+	}
+	return NotBillable(c, ScopeOperator, "", nil) // fail closed, also for ops that are added later
+}
+
+// Finder returns the function with which permit looks up blocks. A block that this node does not know may have been created on another node
+// a moment ago. So the first such block of a request causes a strong read.
+func (s *Shared) Finder(ctx context.Context) func(id string) (*fsm.Block, error) {
+	v, strong := s.Opts.Backend.View(), false
+	return func(id string) (*fsm.Block, error) {
+		if _, known := v.Block(id); !known && !strong {
+			now, err := s.StrongView(ctx)
+			if err != nil {
+				return nil, err
+			}
+			v, strong = now, true
+		}
+		return FindBlock(v, id)
+	}
+}
+
+// ShowBilling removes from an impact what the caller may not read.
+func ShowBilling(c *Caller, i *wire.Impact) {
+	if i == nil || ReadsAll(c.Scope) {
+		return
+	}
+	i.Overlaps = slices.DeleteFunc(i.Overlaps, func(b wire.Block) bool {
+		return b.Reason != fsm.ReasonUnpaid || b.Target.VM == "" && b.Target.Account == ""
+	})
+}
+
+func FindBlock(v *fsm.View, id string) (*fsm.Block, error) {
+	b, ok := v.Block(id)
+	if !ok {
+		return nil, NotFound("path.id", id, "no such block; blocks that are over are forgotten after a time", "there is no block %q", id)
+	}
+	return b, nil
+}

@@ -1,0 +1,136 @@
+package api
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// Somebody who has stolen a token of the scope billing could cut off every customer. So there is a limit for the number of accounts that a
+// caller with that scope can block within an hour.
+
+// ObjectBilling is the kind of the object with the limit that an administrator has set. Its id is BillingLimit, and its data a BillingRate.
+const (
+	ObjectBilling = "billing"
+	BillingLimit  = "limit"
+)
+
+// BillingRate says how many accounts a caller with the scope billing may block.
+type BillingRate struct {
+	AccountsPerHour int `json:"accounts_per_hour" minimum:"1" maximum:"1000000" doc:"How many accounts one caller with the scope billing may block within an hour. By default a quarter of the accounts that have VMs, but at least 100"`
+}
+
+// BillingRateOf returns the limit that is in force.
+func BillingRateOf(v *fsm.View) BillingRate {
+	var rate BillingRate
+	if o, known := v.Object(ObjectBilling, BillingLimit); known && json.Unmarshal([]byte(o.Data), &rate) == nil && rate.AccountsPerHour > 0 {
+		return rate
+	}
+	const least, part = 100, 4
+	accounts := map[string]bool{}
+	for vm := range v.VMs("") {
+		accounts[cmp.Or(vm.Owner, "VM "+vm.ID)] = true
+	}
+	return BillingRate{max(least, len(accounts)/part)}
+}
+
+// billingHour is the time in which the blocks of a caller with the scope billing count together.
+const billingHour = time.Hour
+
+// BlockedByBilling returns the accounts that each caller has blocked for ReasonUnpaid within the hour before now. former is what
+// Past.FormerOwners returns for the beginning of that hour.
+func BlockedByBilling(v *fsm.View, former map[string]string, now time.Time) map[string]map[string]bool {
+	out := map[string]map[string]bool{}
+	add := func(actor string, accounts map[string]bool) {
+		if out[actor] == nil {
+			out[actor] = map[string]bool{}
+		}
+		maps.Copy(out[actor], accounts)
+	}
+	for b := range v.BlocksBefore("") {
+		if now.Sub(b.CreatedAt) >= billingHour {
+			break
+		}
+		if billable(b) {
+			add(b.Actor, accountsOf(v, former, b.Target))
+		}
+	}
+	for id := range former { // a VM that was given to an account that had been blocked before is cut off, too
+		vm, known := v.VM(id)
+		if !known || vm.Owner == "" {
+			continue
+		}
+		for b := range v.OpenOn(fsm.Target{Account: vm.Owner}) {
+			if billable(b) {
+				add(b.Actor, accountsOf(v, former, fsm.Target{VM: id}))
+			}
+		}
+	}
+	return out
+}
+
+// accountsOf returns the accounts that a block cuts off. A VM counts for its former owner, because somebody could give the VMs of many
+// accounts to one, and block that. A VM without an owner counts as an account of its own.
+func accountsOf(v *fsm.View, former map[string]string, t fsm.Target) map[string]bool {
+	accounts := map[string]bool{}
+	if t.Account != "" {
+		accounts[t.Account] = true
+	} else if vm, refused := v.ResolveVM("vm", t.VM); refused == nil {
+		t.VM = vm.ID
+	} else {
+		accounts["VM "+t.VM] = true
+	}
+	for vm := range v.Targeted(t) {
+		owner, changed := former[vm.ID]
+		if !changed {
+			owner = vm.Owner
+		}
+		accounts[cmp.Or(owner, "VM "+vm.ID)] = true
+	}
+	return accounts
+}
+
+// exceedsRate returns a refusal if a caller with the scope billing would block more accounts than allowed. The blocks of one request count
+// together.
+func (p *MistakeCheck) exceedsRate(add fsm.AddBlock) *fsm.Error {
+	if p.caller.Scope != ScopeBilling {
+		return nil
+	}
+	if p.accounts == nil {
+		p.maxAccounts, p.former = BillingRateOf(p.view).AccountsPerHour, p.past.FormerOwners(p.view, p.now.Add(-billingHour))
+		if p.accounts = BlockedByBilling(p.view, p.former, p.now)[p.caller.Actor]; p.accounts == nil {
+			p.accounts = map[string]bool{}
+		}
+	}
+	more := accountsOf(p.view, p.former, add.Target)
+	maps.DeleteFunc(more, func(account string, _ bool) bool { return p.accounts[account] })
+	if len(more) > 0 && len(p.accounts)+len(more) > p.maxAccounts {
+		p.facts = &wire.Facts{Accounts: len(p.accounts)}
+		return &fsm.Error{Code: fsm.CodeTooMany, Field: "target", Detail: fmt.Sprintf(
+			"%s has blocked %d accounts within an hour, and this would cut off %d more, which is not allowed; "+
+				"an admin can allow more: palisade account limit NUMBER", p.caller.Actor, len(p.accounts), len(more))}
+	}
+	maps.Copy(p.accounts, more)
+	return nil
+}
+
+// mayCutOff refuses to give a VM to an account that is blocked for ReasonUnpaid, if the caller who blocked it has reached the limit:
+// this would cut off the VM, too.
+func mayCutOff(v *fsm.View, past Past, account string, now time.Time) *wire.Problem {
+	for b := range v.OpenOn(fsm.Target{Account: account}) {
+		if !billable(b) {
+			continue
+		}
+		blocked := BlockedByBilling(v, past.FormerOwners(v, now.Add(-billingHour)), now)[b.Actor]
+		if len(blocked) >= BillingRateOf(v).AccountsPerHour {
+			return Refuse(wire.CodeTooMany, "account %s is blocked, so this would cut off the VM, and %d accounts were blocked within an hour; "+
+				"an admin can allow more: palisade account limit NUMBER", account, len(blocked))
+		}
+	}
+	return nil
+}

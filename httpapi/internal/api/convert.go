@@ -1,0 +1,353 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"encoding/hex"
+	"errors"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/pki"
+)
+
+// Each converts all elements of a list.
+func Each[E, T any](list []E, convert func(E) T) []T {
+	out := make([]T, 0, len(list))
+	for _, e := range list {
+		out = append(out, convert(e))
+	}
+	return out
+}
+
+func BlockID(b *fsm.Block) string { return b.ID }
+
+// PrefixText returns the text of a prefix, for a single address without the prefix length.
+func PrefixText(p netip.Prefix) string {
+	if p.IsSingleIP() {
+		return p.Addr().String()
+	}
+	return p.String()
+}
+
+// WireBlock converts a block for the API. It takes the name of the VM from the view.
+func WireBlock(v *fsm.View, b *fsm.Block) wire.Block {
+	out := wire.Block{
+		ID: b.ID, Reason: b.Reason, Note: b.Note, Actor: b.Actor,
+		Target: wire.Target{VM: b.Target.VM, Account: b.Target.Account, List: b.Target.List},
+		Kind:   string(b.Kind), Direction: string(b.Direction), State: string(b.State),
+		Ports: Each(b.Ports, wirePort), Index: b.Index, Revision: b.Revision,
+		CreatedAt: b.CreatedAt, StartsAt: b.StartsAt, EndsAt: b.EndsAt, ConfirmBy: b.ConfirmBy,
+		StartedAt: b.StartedAt, LiftedAt: b.LiftedAt, LiftedBy: b.LiftedBy,
+	}
+	if b.Target.Prefix.IsValid() {
+		out.Target.Prefix = PrefixText(b.Target.Prefix)
+	}
+	if vm, ok := v.VM(b.Target.VM); ok {
+		out.VMName = vm.Name
+	}
+	out.TargetGone = TargetGone(v, b)
+	if b.Rate != (fsm.Rate{}) {
+		out.Rate = &wire.Rate{BitsPerSecond: b.Rate.Bits, PacketsPerSecond: b.Rate.Packets}
+	}
+	if b.RedirectTo.IsValid() {
+		out.RedirectTo = b.RedirectTo.String()
+	}
+	if Begun(b) {
+		out.Since = b.Since()
+	}
+	return out
+}
+
+// TargetGone reports whether a block is on a VM that its hypervisor no longer has, or that was forgotten.
+func TargetGone(v *fsm.View, b *fsm.Block) bool {
+	if b.Target.VM == "" {
+		return false
+	}
+	vm, ok := v.VM(b.Target.VM)
+	return !ok || vm.State == fsm.VMGone
+}
+
+// Begun reports whether the block is or was active. A pending block that was cancelled never was.
+func Begun(b *fsm.Block) bool {
+	return b.State != fsm.BlockPending && (b.StartsAt.IsZero() || !b.StartedAt.IsZero())
+}
+
+// WireVM converts a VM for callers with the scope, with the blocks that apply to it in the view. members has a reply for each member, see
+// silence.
+func (s *Shared) WireVM(v *fsm.View, vm *fsm.VM, scope Scope, members []*Reply) wire.VM {
+	out := wire.VM{
+		ID: vm.ID, Name: vm.Name, Kind: vm.Kind, Node: vm.Node, Destination: vm.Destination,
+		Owner: vm.Owner, DoNotBlockUntil: vm.DoNotBlockUntil, SourceGuard: cmp.Or(string(vm.SourceGuard), string(fsm.SourceReset)),
+		State: string(vm.State), GoneAt: vm.GoneAt, Epoch: vm.Epoch, Revision: vm.Revision,
+		NICs:     make([]wire.NIC, 0, len(vm.NICs)),
+		Declared: Each(vm.Declared, PrefixText),
+		Blocks:   []string{},
+	}
+	if m := vm.Migration; m != nil {
+		out.Migration = &wire.Migration{Phase: string(m.Phase), From: m.From, To: m.To, Cold: m.Cold,
+			StartedAt: m.StartedAt, ChangedAt: m.ChangedAt}
+	}
+	all := slices.Clone(vm.DeclaredInUse())
+	for _, n := range vm.NICs {
+		nic := wire.NIC{MAC: n.MAC.String(), Tap: n.Tap, Network: n.Network, Enforceable: n.Enforceable(),
+			Addresses: make([]string, 0, len(n.Addresses))}
+		for _, a := range n.Addresses {
+			nic.Addresses = append(nic.Addresses, a.String())
+			all = append(all, netip.PrefixFrom(a, a.BitLen()))
+		}
+		if !n.Hinted() {
+			out.NICs = append(out.NICs, nic)
+		}
+	}
+	slices.SortFunc(all, netip.Prefix.Compare)
+	out.Addresses = Each(slices.Compact(all), PrefixText)
+	r := v.Restriction(vm)
+	out.Blocked = len(r.Effects) > 0
+	for _, e := range r.Effects {
+		if MayRead(scope, e.Block) {
+			out.Blocks = append(out.Blocks, e.Block.ID)
+		}
+	}
+	out.OtherReasons = len(out.Blocks) < len(r.Effects)
+	out.Restriction = s.verdict(&Question{View: v, Target: fsm.Target{VM: vm.ID}, Scope: scope, Members: members}, r, []*fsm.VM{vm})
+	if st, ok := s.Opts.Backend.Sighting(vm.ID); ok && st.Epoch > vm.Epoch && st.Node != vm.Node {
+		out.Sighting = &wire.Sighting{Node: st.Node, Phase: string(st.Phase), Epoch: st.Epoch, At: st.At}
+	}
+	return out
+}
+
+func WireGuard(g *fsm.Guard) wire.Guard {
+	out := wire.Guard{VM: g.VM, Note: g.Note, Actor: g.Actor, Revision: g.Revision, Removed: g.Revision == 0}
+	if g.VM == "" {
+		out.Prefix = PrefixText(g.Prefix)
+	}
+	return out
+}
+
+// ShowList returns a list as the API shows it, without the outcome of its last load.
+func ShowList(v *fsm.View, l *fsm.List) wire.List {
+	out := wire.List{
+		Name: l.Name, Owner: l.Owner, Note: l.Note, Origin: l.Origin, Size: l.Size, Hash: l.Hash,
+		LoadedAt: l.LoadedAt, Actor: l.Actor, Revision: l.Revision, Blocks: []string{},
+	}
+	for b := range v.HeldLists() {
+		if b.Target.List == l.Name {
+			out.Blocks = append(out.Blocks, b.ID)
+		}
+	}
+	if l.Source != (fsm.ListSource{}) {
+		out.Source = &wire.ListSource{URL: l.Source.URL, Interval: l.Source.Interval.String(), MaxBytes: l.Source.MaxBytes,
+			Column: l.Source.Column}
+	}
+	return out
+}
+
+// WireAccount converts an account for callers with the scope.
+func WireAccount(v *fsm.View, a *fsm.Account, scope Scope) wire.Account {
+	out := wire.Account{
+		ID: a.ID, DoNotBlockUntil: a.DoNotBlockUntil, Note: a.Note, Actor: a.Actor, Revision: a.Revision, Blocks: []string{},
+	}
+	for range v.VMsOf(a.ID) {
+		out.VMs++
+	}
+	for b := range v.ActiveOn(fsm.Target{Account: a.ID}) {
+		if MayRead(scope, b) {
+			out.Blocks = append(out.Blocks, b.ID)
+		} else {
+			out.OtherReasons = true
+		}
+	}
+	return out
+}
+
+// WireNode combines what a node registered (nil if it never did), how the cluster sees it (nil if it is not a member), and what it
+// answered.
+func (s *Shared) WireNode(n *fsm.Node, m *fsm.Member, r *Reply) wire.Node {
+	out := wire.Node{Role: "follower", Addresses: []string{}}
+	if n != nil {
+		out.ID, out.Name, out.Version, out.Format, out.Revision = n.ID, n.Name, n.Version, n.Format, n.Revision
+		out.Addresses = Each(n.Addresses, netip.Addr.String)
+		out.Membership = wire.Membership{
+			Address: n.Address, Gossip: n.Gossip, API: n.API, Zone: n.Zone, State: string(n.State), JoinedAt: n.JoinedAt,
+		}
+		if n.Serial != 0 {
+			out.Certificate = &wire.Certificate{Serial: n.Serial, NotAfter: n.NotAfter, Confirmed: n.Confirmed == n.Serial}
+		}
+	}
+	if n != nil && !n.Member() {
+		out.Problem = "retired"
+		return out
+	}
+	if m == nil {
+		out.Problem = "not a member of the cluster"
+		return out
+	}
+	out.ID = m.ID
+	out.Name = cmp.Or(out.Name, m.Name)
+	out.Voter, out.Leader, out.LastHeard = m.Voter, m.Leader, m.LastHeard
+	switch {
+	case m.Leader:
+		out.Role = "leader"
+	case m.Voter:
+		out.Role = "voter"
+	}
+	if r == nil { // for events, members are not asked
+		return out
+	}
+	known := s.Memory.Of(m.ID)
+	out.AppliedIndex, out.EnforcedIndex = known.applied, known.Enforced
+	switch {
+	case r.Ok:
+		out.Version = r.Report.Version
+		out.Problem = cmp.Or(r.Report.Problem, r.Report.Warning)
+		out.Healthy = r.Report.Problem == "" && (m.Alive || m.Self)
+		if r.Report.ClockKnown {
+			out.ClockOffsetMS = new(float64(r.Report.ClockOffset.Microseconds()) / 1e3)
+		}
+	case !m.Alive:
+		out.Problem = "no contact"
+	default:
+		out.Problem = NoAnswer(r.Err)
+	}
+	return out
+}
+
+// NoAnswer describes why a member did not answer. A nil err means that the time limit was reached.
+func NoAnswer(err error) string {
+	var call *url.Error // its text names an internal request, of which the caller knows nothing
+	switch {
+	case err == nil || errors.Is(err, context.DeadlineExceeded):
+		return "did not answer in time"
+	case errors.As(err, &call):
+		err = call.Err
+	}
+	return "did not answer: " + FirstLine(err)
+}
+
+func FirstLine(err error) string {
+	line, _, _ := strings.Cut(err.Error(), "\n")
+	return line
+}
+
+func WireToken(t *fsm.Token, now time.Time) wire.Token {
+	return wire.Token{
+		Name: t.Name, Scope: string(t.Scope), ExpiresAt: t.ExpiresAt, Expired: t.Expired(now),
+		CreatedAt: t.CreatedAt, Actor: t.Actor, Revision: t.Revision, From: Each(t.Sources, netip.Prefix.String),
+		LastUsed: t.LastUsed, LastFrom: t.LastFrom,
+	}
+}
+
+func WireUser(u *fsm.User) wire.User {
+	return wire.User{
+		Name: u.Name, Scope: string(u.Scope), CreatedAt: u.CreatedAt, Actor: u.Actor, Revision: u.Revision,
+		ChangePassword: u.ChangePassword, CodesSince: u.Codes.Since, LastLogin: u.LastLogin, LastFrom: u.LastFrom,
+	}
+}
+
+func WireSession(s *fsm.Session, now time.Time) wire.Session {
+	return wire.Session{
+		ID: s.ID, User: s.User, Scope: string(s.Scope), From: s.From, CreatedAt: s.CreatedAt, LastUsed: s.LastUsed,
+		ExpiresAt: s.ExpiresAt, Idle: s.Idle.String(), Expired: s.Expired(now), Factor: s.Factor,
+	}
+}
+
+func wirePort(r fsm.PortRange) wire.Port {
+	p := wire.Port{Protocol: strconv.Itoa(int(r.Protocol)), From: int(r.First), To: int(r.Last)}
+	for name, number := range ProtocolNames() {
+		if number == r.Protocol {
+			p.Protocol = name
+		}
+	}
+	return p
+}
+
+func WireJoinToken(t *fsm.JoinToken, now time.Time) wire.JoinToken {
+	state := "open"
+	switch {
+	case t.UsedBy != "":
+		state = "used"
+	case !now.Before(t.ExpiresAt):
+		state = "expired"
+	}
+	return wire.JoinToken{
+		ID: t.ID, Node: t.Node, Zone: t.Zone, Again: t.Again, State: state, CreatedAt: t.CreatedAt, ExpiresAt: t.ExpiresAt,
+		Actor: t.Actor, UsedBy: t.UsedBy, UsedAt: t.UsedAt,
+	}
+}
+
+func WireFleet(v *fsm.View, f *fsm.Fleet) wire.Fleet {
+	out := wire.Fleet{
+		ID: f.ID, Epoch: f.Epoch, FormedAt: f.FormedAt, Revision: f.Revision,
+		Authorities: []wire.Authority{}, Awaiting: append([]string{}, v.AwaitingCA()...),
+		GossipKeys: Each(f.GossipKeys, func(k fsm.GossipKey) wire.GossipKey { return wire.GossipKey{ID: k.ID, State: string(k.State)} }),
+	}
+	if f.Since.Index != 0 {
+		out.Since = &wire.Epoch{At: f.Since.At, Node: f.Since.Node, How: string(f.Since.How), Settled: f.Since.Settled >= f.Epoch}
+	}
+	for _, ca := range f.CAs {
+		a := wire.Authority{SHA256: ca.ID, State: string(ca.State), Certificate: string(pki.EncodeChain([][]byte{ca.Certificate}))}
+		if cert, err := x509.ParseCertificate(ca.Certificate); err == nil {
+			h := pki.KeyHash(cert)
+			a.SHA256, a.NotAfter = hex.EncodeToString(h[:]), cert.NotAfter
+		}
+		out.Authorities = append(out.Authorities, a)
+	}
+	return out
+}
+
+func WireSettings(s *fsm.Settings) wire.Settings {
+	idle, lifetime := s.SessionTimes()
+	return wire.Settings{
+		SettingsRequest: wire.SettingsRequest{
+			MaxVMs: s.MaxVMs, MaxAddresses: s.MaxAddresses,
+			Redirect: wire.RedirectPage{Title: s.RedirectTitle, Text: s.RedirectText, Link: s.RedirectLink},
+			Voters:   s.WantedVoters(), ReplaceVoterAfter: s.VoterPatience().String(), SourceGuard: onOff(s.SourceGuard),
+			ForgetVMsAfter: s.KeepsGoneVMs().String(),
+			MinListShare:   s.ListShare(),
+			BillingGrace:   s.BillingPostpones().String(),
+			SessionIdle:    idle.String(), SessionLifetime: lifetime.String(), AdminCodes: onOff(s.AdminCodes),
+		},
+		Revision: s.Revision,
+	}
+}
+
+func WireImpact(v *fsm.View, i *fsm.Impact, block string) *wire.Impact {
+	out := &wire.Impact{
+		VMs: append([]string{}, i.VMs...), CountVMs: i.CountVMs, Nodes: append([]string{}, i.Nodes...), Addresses: i.Addresses,
+		Guards:   Each(i.Guards, func(g fsm.GuardedPrefix) wire.Guarded { return wire.Guarded{Prefix: PrefixText(g.Prefix), Why: g.Why} }),
+		Overlaps: []wire.Block{},
+	}
+	for _, id := range out.VMs {
+		name := id
+		if vm, known := v.VM(id); known {
+			name = cmp.Or(vm.Name, id)
+		}
+		out.Names = append(out.Names, name)
+	}
+	for _, b := range i.Overlaps {
+		if b.ID != block {
+			out.Overlaps = append(out.Overlaps, WireBlock(v, b))
+		}
+	}
+	return out
+}
+
+// ProtocolNames are the IP protocols that a Port can name.
+func ProtocolNames() map[string]uint8 {
+	return map[string]uint8{"icmp": 1, "tcp": 6, "udp": 17, "gre": 47, "esp": 50, "icmpv6": 58, "sctp": 132}
+}
+
+func onOff(on bool) string {
+	if on {
+		return string(fsm.SourceOn)
+	}
+	return string(fsm.SourceOff)
+}

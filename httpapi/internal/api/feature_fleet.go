@@ -1,0 +1,86 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// Fleet gives the handler of a feature's route access to the state and to the other nodes.
+type Fleet struct{ s *Shared }
+
+// Closing returns a channel that is closed when the server ends. Handlers that wait for something then answer at once.
+func (f Fleet) Closing() <-chan struct{} { return f.s.Closing }
+
+// View returns the replicated state that this node has now.
+func (f Fleet) View() *fsm.View { return f.s.Opts.Backend.View() }
+
+// Audit returns the audit on this node. Not every scope may read all of it.
+func (f Fleet) Audit() Audit { return f.s.Opts.Audit }
+
+// ResolveVM returns the VM with this id or unique name. The error names the parameter and can be returned to the caller as it is.
+func (f Fleet) ResolveVM(parameter, ref string) (*fsm.VM, error) {
+	vm, refused := f.View().ResolveVM(parameter, ref)
+	if refused != nil {
+		return nil, Refusal(refused, Fields{parameter: At("query."+parameter, ref)})
+	}
+	return vm, nil
+}
+
+// AskOne asks one node and waits up to AskTimeout for its answer, which is nil if the node has none. The text of the error continues a
+// sentence about the node: "did not answer in time".
+func AskOne[Q, A any](ctx context.Context, f Fleet, question fsm.Question[Q, A], q Q, node string) (*A, error) {
+	return AskOneFor(ctx, f, f.s.Opts.AskTimeout, question, q, node)
+}
+
+// AskOneFor is AskOne for long answers, with a limit of its own.
+func AskOneFor[Q, A any](ctx context.Context, f Fleet, limit time.Duration, question fsm.Question[Q, A], q Q, node string) (*A, error) {
+	replies := f.s.Gather(ctx, f.s.Member(node), question.Ask(q), limit, nil)
+	switch {
+	case len(replies) == 0:
+		return nil, errors.New("is not reached")
+	case !replies[0].Ok:
+		return nil, errors.New(NoAnswer(replies[0].Err))
+	}
+	return question.Answer(&replies[0].Report), nil
+}
+
+// Answered is the answer of one node.
+type Answered[A any] struct {
+	Node   string
+	Answer *A
+}
+
+// AskAll asks all nodes, or only the named one, and waits up to AskTimeout for their answers. Nodes without an answer are returned in
+// silent, with the reason: they did not reply, or have no answer to this question.
+func AskAll[Q, A any](ctx context.Context, f Fleet, question fsm.Question[Q, A], q Q, node string) (answers []Answered[A],
+	silent []wire.SilentNode, err error) {
+	if node != "" && len(f.s.Member(node)) == 0 {
+		return nil, nil, Refuse(wire.CodeNotFound, "there is no node %s", Echo(node))
+	}
+	silent = []wire.SilentNode{}
+	for _, r := range f.s.Ask(ctx, question.Ask(q), node) {
+		a := question.Answer(&r.Report)
+		switch {
+		case a != nil:
+			answers = append(answers, Answered[A]{r.Member.ID, a})
+		case r.Ok:
+			silent = append(silent, wire.SilentNode{Node: r.Member.ID,
+				Why: "it does not know: it has another version, or this is switched off there"})
+		default:
+			silent = append(silent, wire.SilentNode{Node: r.Member.ID, Why: "it " + NoAnswer(r.Err)})
+		}
+	}
+	return answers, silent, nil
+}
+
+// Fleet returns the server as features see it.
+func (s *Shared) Fleet() Fleet { return Fleet{s} }
+
+type fleetKey struct{}
+
+// FleetOf returns the Fleet of the request that a handler's context belongs to.
+func FleetOf(ctx context.Context) Fleet { return ctx.Value(fleetKey{}).(Fleet) }

@@ -1,0 +1,169 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// Reasons why a node possibly does not enforce what the state says.
+const (
+	whySilent       = "its agent does not answer; start it there: systemctl start palisade"
+	whySilentSince  = "its agent does not answer, and whether its kernel has the block is not known; start it there: systemctl start palisade"
+	whyChanged      = "the VM was changed, and its agent does not answer since; start it there: systemctl start palisade"
+	whyUnconfirmed  = "its agent has not confirmed it yet"
+	whyNoMember     = "that node is no longer a member of the fleet"
+	whyUnidentified = "no interface and no address of it is known: declare its addresses, or see why its hypervisor reports none"
+)
+
+// WhyCode returns the code of one of these reasons, "" for any other, which is a text from a node.
+func WhyCode(why string) wire.WhyCode {
+	switch why {
+	case whySilent, whySilentSince, whyChanged:
+		return wire.WhyAgentSilent
+	case whyUnconfirmed:
+		return wire.WhyUnconfirmed
+	case whyNoMember:
+		return wire.WhyNoMember
+	case whyUnidentified:
+		return wire.WhyUnidentified
+	}
+	return ""
+}
+
+// MostNotCutOff limits how many VMs are listed for one block.
+const MostNotCutOff = 100
+
+// NotCutOff returns the running VMs that an active block should cut off and does not. Other nodes drop what reaches them, but most packets
+// of a VM only pass its own node, so the receipt of that node decides.
+func (s *Shared) NotCutOff(b *fsm.Block, replies []*Reply) (list []wire.NotCutOff) {
+	if b.State != fsm.BlockActive {
+		return nil
+	}
+	// The VMs that an address or a list covers take time to find, so they are looked for only if some node has not confirmed the block.
+	byAddress := b.Target.VM == "" && b.Target.Account == ""
+	if byAddress && !slices.ContainsFunc(replies, func(r *Reply) bool { return s.WithoutReceipt(r.Member.ID, b, replies) != "" }) {
+		return nil
+	}
+	v := s.Opts.Backend.View()
+	_, written := v.Block(b.ID) // false in a dry run, whose block is not in the state
+	why := map[string]string{}  // by node; "" if it enforces the block
+	for vm := range v.Targeted(b.Target) {
+		if len(list) == MostNotCutOff {
+			return list
+		}
+		if vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating {
+			continue
+		}
+		if byAddress && written && !slices.ContainsFunc(v.Holding(vm), func(held *fsm.Block) bool { return held.ID == b.ID }) {
+			continue // the block covers only addresses of the VM that are protected
+		}
+		reason, known := why[vm.Node]
+		if !known {
+			reason = s.WithoutReceipt(vm.Node, b, replies)
+			why[vm.Node] = reason
+		}
+		reason = cmp.Or(unseen(vm, b), reason)
+		if reason != "" {
+			list = append(list, wire.NotCutOff{VM: vm.ID, Name: vm.Name, Node: vm.Node, Why: reason, WhyCode: WhyCode(reason)})
+		}
+	}
+	return list
+}
+
+// unseen returns why no node can enforce the block on the VM completely: its packets are not recognized, or do not pass the node's kernel.
+// It returns "" if a node can.
+func unseen(vm *fsm.VM, b *fsm.Block) string {
+	if !vm.Identified() {
+		return whyUnidentified
+	}
+	if b.Target.VM == "" && b.Target.Account == "" {
+		return "" // the block is on an address, and it is seldom known which interface has that
+	}
+	for _, n := range vm.NICs {
+		if !n.Enforceable() {
+			return fmt.Sprintf("its interface %v is on a network (%s) whose packets do not pass the node's kernel", n.MAC, n.Network)
+		}
+	}
+	return ""
+}
+
+// replyOf returns the reply of a member, nil if there is none. The replies are in the order of the members' ids.
+func replyOf(replies []*Reply, member string) *Reply {
+	i, found := slices.BinarySearchFunc(replies, member, func(r *Reply, id string) int { return strings.Compare(r.Member.ID, id) })
+	if !found {
+		return nil
+	}
+	return replies[i]
+}
+
+// neverHad is a safety margin: if gossip last heard of a node that long before a block began, the node's agent can't have received the
+// block.
+const neverHad = 10 * time.Second
+
+// WithoutReceipt returns why a node possibly does not enforce a block, "" if it does. Kernels keep enforcing without an agent, so an
+// earlier confirmation still counts. The replies are in the order of the members' ids.
+func (s *Shared) WithoutReceipt(node string, b *fsm.Block, replies []*Reply) string {
+	r := replyOf(replies, node)
+	if r == nil {
+		return whyNoMember
+	}
+	if r.Ok {
+		if _, ok := Confirms(&r.Report, b); ok {
+			return ""
+		}
+		if open := r.Report.Blocks[b.ID].Open; open != "" {
+			return open
+		}
+		return whyUnconfirmed
+	}
+	switch h := s.Memory.Of(node); {
+	case !h.at.IsZero() && h.Enforced >= b.Index:
+		return ""
+	case !r.Live() && r.Member.LastHeard.After(changedAt(b).Add(time.Second)): // it was alive for long enough to apply the change
+		return ""
+	case b.State.Over() && !r.Live() && r.Member.LastHeard.Add(neverHad).Before(b.Since()): // its kernel never had the block
+		return ""
+	case h.at.IsZero() && changedAt(b).Before(s.began): // it may have confirmed the change before this agent was restarted
+		if r.Live() {
+			return ""
+		}
+		return whySilentSince
+	}
+	switch {
+	case r.Live() && r.unasked:
+		return ""
+	case r.Live() && r.Err == nil:
+		return whyUnconfirmed
+	}
+	return whySilent
+}
+
+// notInForce returns why the blocks on a running VM are possibly not in force on its node, "" if there is no sign of that. It only uses
+// what this node knows already.
+func (s *Shared) notInForce(vm *fsm.VM, r *fsm.Restriction, members []*Reply) string {
+	if len(r.Effects) == 0 || vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating {
+		return ""
+	}
+	for _, e := range r.Effects {
+		if why := cmp.Or(unseen(vm, e.Block), s.WithoutReceipt(vm.Node, e.Block, members)); why != "" {
+			return why
+		}
+	}
+	return s.changedAway(vm, members)
+}
+
+// changedAway returns whyChanged if somebody has given the VM another owner or other addresses since its node's agent was last heard: then
+// the node possibly does not treat the VM as the state says, even though no block has changed. Otherwise it returns "".
+func (s *Shared) changedAway(vm *fsm.VM, members []*Reply) string {
+	m := replyOf(members, vm.Node)
+	if h := s.Memory.Of(vm.Node); m == nil || m.Live() || h.at.IsZero() || vm.Revision <= h.Enforced {
+		return ""
+	}
+	return whyChanged
+}

@@ -1,0 +1,68 @@
+package api
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// lateLifts has the VMs whose nodes may still enforce a block that is over: the reverse of notInForce. The state has no index of such
+// blocks by VM. So as long as a member is not alive, they are searched for once in each new state. It is safe for concurrent use.
+type lateLifts struct {
+	mu    sync.Mutex
+	index uint64   // of the state that was searched for such blocks
+	away  []string // members that were not alive then
+	vms   map[string]string
+}
+
+// notLifted returns why the node of a running VM may still enforce blocks on it that are over, "" if there is no sign of that. It only uses
+// what this node knows already.
+func (s *Shared) notLifted(v *fsm.View, vm *fsm.VM, members []*Reply) string {
+	if vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating {
+		return ""
+	}
+	if m := replyOf(members, vm.Node); m == nil || m.Live() {
+		return ""
+	}
+	var away []string
+	for _, m := range members {
+		if !m.Live() {
+			away = append(away, m.Member.ID)
+		}
+	}
+	l := &s.lifts
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.vms == nil || l.index != v.Index() || !slices.Equal(l.away, away) {
+		l.index, l.away, l.vms = v.Index(), away, s.stoppedByLifted(v, away, members)
+	}
+	return cmp.Or(l.vms[vm.ID], s.changedAway(vm, members))
+}
+
+// stoppedByLifted returns the VMs for which a node may still enforce a block that is over, each with the reason. It looks only at the nodes
+// in away, which are not alive.
+func (s *Shared) stoppedByLifted(v *fsm.View, away []string, replies []*Reply) map[string]string {
+	vms := map[string]string{}
+	for b := range v.Blocks("") {
+		if !b.State.Over() || !Begun(b) {
+			continue
+		}
+		why := map[string]string{}
+		for _, node := range away {
+			if reason := s.WithoutReceipt(node, b, replies); reason != "" {
+				why[node] = reason
+			}
+		}
+		if len(why) == 0 {
+			continue
+		}
+		for vm := range v.Targeted(b.Target) {
+			if reason := why[vm.Node]; reason != "" {
+				vms[vm.ID] = reason
+			}
+		}
+	}
+	return vms
+}

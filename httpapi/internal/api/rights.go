@@ -1,0 +1,152 @@
+package api
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// Some fields of a VM or an account need another scope than the route that writes them. The functions in this file refuse only changes of
+// these fields, so that callers can send back what is set. They compare the request with the state of this node, which may be a moment old.
+
+// mayProtect refuses a change of do_not_block_until, unless may is true for the scope of the caller.
+func mayProtect(c *Caller, before, after time.Time, may func(Scope) bool) *wire.Problem {
+	if p := CheckTime("body.do_not_block_until", after); p != nil {
+		return p
+	}
+	if before.Equal(after) || may(c.Scope) {
+		return nil
+	}
+	return ProblemAt(wire.CodeForbidden, wire.FieldError{Location: "body.do_not_block_until", Message: "send what is set",
+		Value: after.Format(time.RFC3339)},
+		"%s", TooNarrow(c, "to change do_not_block_until", may))
+}
+
+// MayPostpone is mayProtect for an account. There, billing may choose a time that is not further ahead than the settings allow, unless
+// somebody else has set a later one.
+func (s *Shared) MayPostpone(c *Caller, before, after time.Time) *wire.Problem {
+	settings := s.Opts.Backend.View().Settings()
+	limit := s.Now().Add(settings.BillingPostpones())
+	p := mayProtect(c, before, after, func(granted Scope) bool {
+		return granted == ScopeAdmin || granted == ScopeBilling && !before.After(limit) && !after.After(limit)
+	})
+	if p != nil && c.Scope == ScopeBilling {
+		p.Detail += "; billing may choose and change times until " + limit.UTC().Format(time.RFC3339) + ", see billing_grace in the settings"
+	}
+	return p
+}
+
+// MayDeclare refuses changes of a VM that the caller may not make. For the scope billing, it reduces the op to a change of the owner.
+func MayDeclare(c *Caller, v *fsm.View, past Past, op *fsm.DeclareVM, now time.Time) *wire.Problem {
+	vm, known := v.VM(op.ID)
+	if !known {
+		vm = &fsm.VM{}
+	}
+	if c.Scope == ScopeBilling {
+		if p := mayOwn(c, v, past, vm, op); p != nil || op.Owner == vm.Owner {
+			return p
+		}
+		return mayCutOff(v, past, op.Owner, now)
+	}
+	if p := mayBind(c, vm.SourceGuard, op.SourceGuard); p != nil {
+		return p
+	}
+	if p := mayProtect(c, vm.DoNotBlockUntil, op.DoNotBlockUntil, Covering(ScopeAdmin)); p != nil {
+		return p
+	}
+	if _, guarded := v.GuardedVMs()[op.ID]; guarded {
+		return mayGuard(c, vm.Declared, op.Addresses)
+	}
+	return nil
+}
+
+// mayOwn lets billing change the owner of a VM and nothing else. Even the owner can't be changed if the old or the new one is blocked for
+// another reason than unpaid, because that would free the VM or cut it off. The same holds if one of them has a policy of its own, unless
+// the VM is new.
+func mayOwn(c *Caller, v *fsm.View, past Past, vm *fsm.VM, op *fsm.DeclareVM) *wire.Problem {
+	switch {
+	case op.Name != "" && op.Name != vm.Name:
+		return NotBillable(c, ScopeOperator, "body.name", op.Name)
+	case len(op.Addresses) > 0 && !sameAddresses(op.Addresses, vm.Declared):
+		return NotBillable(c, ScopeOperator, "body.addresses", nil)
+	case !op.DoNotBlockUntil.IsZero() && !op.DoNotBlockUntil.Equal(vm.DoNotBlockUntil):
+		return NotBillable(c, ScopeAdmin, "body.do_not_block_until", op.DoNotBlockUntil.Format(time.RFC3339))
+	}
+	if p := mayBind(c, vm.SourceGuard, op.SourceGuard); p != nil {
+		return p
+	}
+	for _, account := range []string{vm.Owner, op.Owner} {
+		if account == "" || vm.Owner == op.Owner {
+			continue
+		}
+		for b := range v.OpenOn(fsm.Target{Account: account}) {
+			if !billable(b) {
+				return ProblemAt(wire.CodeForbidden,
+					wire.FieldError{Location: "body.owner", Message: "is or was an account that is blocked for another reason", Value: op.Owner},
+					"account %s is blocked for another reason; %s", account, TooNarrow(c, "to give it a VM or take one from it", Covering(ScopeOperator)))
+			}
+		}
+		if hasPolicy(v, account) && hadOwner(v, past, vm) {
+			field := wire.FieldError{Location: "body.owner", Message: "is or was an account with a policy of its own", Value: op.Owner}
+			return ProblemAt(wire.CodeForbidden, field, "account %s has a policy of its own, which says what follows an incident; %s",
+				account, TooNarrow(c, "to choose for which VMs it counts", Covering(ScopeOperator)))
+		}
+	}
+	*op = fsm.DeclareVM{ID: op.ID, Owner: op.Owner, IfRevision: op.IfRevision, OwnerOnly: true}
+	return nil
+}
+
+// policyKind is the kind of the objects that say what follows an incident, see feature/answer.
+const policyKind = "policy"
+
+// hasPolicy reports whether there is a policy for the VMs of one account.
+func hasPolicy(v *fsm.View, account string) bool {
+	for o := range v.Objects(policyKind) {
+		var policy struct{ Account string }
+		if json.Unmarshal([]byte(o.Data), &policy) == nil && policy.Account == account {
+			return true
+		}
+	}
+	return false
+}
+
+// hadOwner reports whether a VM has an owner, or had one lately. Billing may choose the first owner of a new VM, even an account with a
+// policy.
+func hadOwner(v *fsm.View, past Past, vm *fsm.VM) bool {
+	return vm.Owner != "" || slices.ContainsFunc(past.ChangedHands(v, fsm.Target{VM: vm.ID}), func(t wire.Tenancy) bool {
+		return t.VM == vm.ID && t.Owner != ""
+	})
+}
+
+// mayGuard refuses a change of a protected VM's addresses by a caller who may not set guards, because the new addresses could not be
+// blocked any more.
+func mayGuard(c *Caller, before, after []netip.Prefix) *wire.Problem {
+	if Allows(c.Scope, ScopeAdmin) || sameAddresses(before, after) {
+		return nil
+	}
+	return ProblemAt(wire.CodeForbidden,
+		wire.FieldError{Location: "body.addresses", Message: "only an admin may change them; send what is set"},
+		"%s", TooNarrow(c, "to change the addresses of a protected VM", Covering(ScopeAdmin)))
+}
+
+func sameAddresses(a, b []netip.Prefix) bool {
+	other := func(in []netip.Prefix) func(netip.Prefix) bool {
+		return func(p netip.Prefix) bool { return !slices.Contains(in, p) }
+	}
+	return !slices.ContainsFunc(a, other(b)) && !slices.ContainsFunc(b, other(a))
+}
+
+// mayBind refuses a change of source_guard by a caller without the scope admin, which is also needed to change this setting for the fleet.
+func mayBind(c *Caller, before, after fsm.SourceGuard) *wire.Problem {
+	if after == "" || after == cmp.Or(before, fsm.SourceReset) || Allows(c.Scope, ScopeAdmin) {
+		return nil
+	}
+	return ProblemAt(wire.CodeForbidden,
+		wire.FieldError{Location: "body.source_guard", Message: "only an admin may change it; leave it out", Value: string(after)},
+		"%s", TooNarrow(c, "to change source_guard", Covering(ScopeAdmin)))
+}

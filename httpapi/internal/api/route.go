@@ -1,0 +1,151 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"reflect"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// Operation describes a route.
+type Operation struct {
+	Method, Path string
+	ID, Summary  string // for the OpenAPI document
+	Description  string // optional
+	Status       int    // of success; 200 if it is 0
+	Scope        Scope  // that callers need at least; "" for Callers.Routes
+	Codes        []wire.Code
+	MaxBody      int64 // in bytes; 0 for the general limit
+	Secret       bool  // the request may have a secret, so problems never repeat its values
+	Billing      bool  // the scope billing may use it as well
+}
+
+// Body describes a body in the OpenAPI document.
+type Body struct {
+	Description string
+	// Types maps each media type to a value of the Go type that it encodes; nil for text.
+	Types map[string]any
+}
+
+func (b *Body) content(schemas huma.Registry) map[string]*huma.MediaType {
+	out := map[string]*huma.MediaType{}
+	for media, of := range b.Types {
+		out[media] = &huma.MediaType{}
+		if of != nil {
+			t := reflect.TypeOf(of)
+			out[media].Schema = schemas.Schema(t, true, t.Name())
+		}
+	}
+	return out
+}
+
+// Route is a route of the API.
+type Route struct {
+	o Operation
+	// keyed is set if only a feature's own callers may use the route, see Callers. Then the scope is empty.
+	keyed *keyed
+	// The options of handle set these.
+	billingInPart, setup, stream, mayLack bool
+	settingKind                           string
+	document                              []func(huma.Registry, *huma.Operation)
+	body                                  func(huma.Registry) *huma.RequestBody
+	add                                   func(huma.API, huma.Operation)
+}
+
+// SettingKind returns the kind of the objects that a route of Put stores, "" for other routes.
+func (rt Route) SettingKind() string { return rt.settingKind }
+
+// WithSecrets returns the route as one whose requests may have secrets: problems then never repeat a value of the request.
+func (rt Route) WithSecrets() Route {
+	rt.o.Secret = true
+	return rt
+}
+
+// OperationOf returns the description of a route, and whether it has the option LongAnswer.
+func OperationOf(rt Route) (o Operation, long bool) { return rt.o, rt.stream }
+
+// Handle returns a route that decodes the request into In and encodes Out. Their fields have huma's tags; a field Body is the body.
+func Handle[In, Out any](o Operation, answer func(context.Context, *In) (*Out, error), options ...RouteOption) Route {
+	rt := Route{o: o, add: func(api huma.API, op huma.Operation) { huma.Register(api, op, answer) }}
+	for _, set := range options {
+		set(&rt)
+	}
+	return rt
+}
+
+// RouteOption is an option of handle.
+type RouteOption func(*Route)
+
+// BillingInPart admits callers with the scope billing, too. The functions permit and MayRead decide what they may do and see there.
+func BillingInPart(rt *Route) { rt.billingInPart = true }
+
+// DuringSetup admits users who must first choose a password or set up one-time codes.
+func DuringSetup(rt *Route) { rt.setup = true }
+
+// LongAnswer is for answers that can be long or take long, such as events and exports. They are not compressed, and their duration is not
+// measured.
+func LongAnswer(rt *Route) { rt.stream = true }
+
+// EmptyParameters is for routes whose parameters are not filters. For these, an empty parameter is the same as none.
+func EmptyParameters(rt *Route) { rt.mayLack = true }
+
+// StoresSetting names the kind of the objects that a route stores, see Route.SettingKind.
+func StoresSetting(kind string) RouteOption { return func(rt *Route) { rt.settingKind = kind } }
+
+// Documented lets a route complete its operation before that is registered.
+func Documented(complete func(huma.Registry, *huma.Operation)) RouteOption {
+	return func(rt *Route) { rt.document = append(rt.document, complete) }
+}
+
+// Answers describes an answer that the handler writes itself, see AnswerWith.
+func Answers(b Body) RouteOption {
+	return Documented(func(schemas huma.Registry, op *huma.Operation) {
+		op.Responses["200"] = &huma.Response{Description: b.Description, Content: b.content(schemas)}
+	})
+}
+
+// ReadsItself describes a request body that the handler reads itself.
+func ReadsItself(body func(huma.Registry) *huma.RequestBody) RouteOption {
+	return func(rt *Route) { rt.body = body }
+}
+
+// Takes is ReadsItself for a required body. It does nothing for one without types.
+func Takes(b Body) RouteOption {
+	if len(b.Types) == 0 {
+		return func(*Route) {}
+	}
+	return ReadsItself(func(schemas huma.Registry) *huma.RequestBody {
+		return &huma.RequestBody{Required: true, Description: b.Description, Content: b.content(schemas)}
+	})
+}
+
+// register adds the route to the router and to the OpenAPI document.
+func (rt Route) register(s *Shared, api huma.API) {
+	o, schemas := rt.o, api.OpenAPI().Components.Schemas
+	op := huma.Operation{
+		Method: o.Method, Path: o.Path, OperationID: o.ID, Summary: o.Summary, DefaultStatus: cmp.Or(o.Status, http.StatusOK),
+		Metadata: map[string]any{routeKey: rt}, BodyReadTimeout: s.Opts.ReadTimeout,
+		MaxBodyBytes: cmp.Or(o.MaxBody, MaxBodyBytes) + 1, // huma refuses a body of exactly the limit
+	}
+	rt.describe(&op, schemas)
+	if o.Description != "" {
+		op.Description = o.Description + "\n\n" + op.Description
+	}
+	for _, complete := range rt.document {
+		complete(schemas, &op)
+	}
+	rt.add(api, op)
+	if rt.body == nil {
+		return
+	}
+	path := api.OpenAPI().Paths[op.Path] // huma would read a body that is described before it registers the route
+	for _, made := range []*huma.Operation{path.Put, path.Post, path.Patch} {
+		if made != nil && made.OperationID == o.ID {
+			made.RequestBody = rt.body(schemas)
+		}
+	}
+}

@@ -1,0 +1,155 @@
+package api
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+	"github.com/go-chi/chi/v5"
+	"github.com/klauspost/compress/gzhttp"
+
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+const routeKey = "route" // in huma.Operation.Metadata
+
+// newCompression returns a wrapper of handlers that compresses large JSON answers if the caller accepts it. The first page of 2,900 VMs has
+// 630 KB, compressed 40 KB. It is only for reads, whose answers have no secrets. Nevertheless it randomizes their length, against the
+// BREACH attack.
+func newCompression() (func(http.Handler) http.HandlerFunc, error) {
+	return gzhttp.NewWrapper(gzhttp.MinSize(4<<10), gzhttp.CompressionLevel(gzip.BestSpeed),
+		gzhttp.ContentTypes([]string{"application/json"}), gzhttp.RandomJitter(32, 0, false))
+}
+
+// humaConfig disables everything that huma serves by itself, so that only our table adds routes.
+func (s *Shared) humaConfig() huma.Config {
+	cfg := huma.DefaultConfig("Palisade", "v1")
+	cfg.OpenAPIPath, cfg.DocsPath, cfg.SchemasPath = "", "", ""
+	cfg.CreateHooks = nil
+	cfg.RejectUnknownQueryParameters = true
+	cfg.Transformers = []huma.Transformer{s.rewriteErrors, s.hideFields}
+	cfg.Formats = map[string]huma.Format{
+		"application/json":         {Marshal: s.marshal, Unmarshal: UnmarshalJSON},
+		"json":                     {Unmarshal: UnmarshalJSON}, // of application/merge-patch+json
+		"application/problem+json": {Marshal: MarshalJSON},
+	}
+	return cfg
+}
+
+// marshal writes one document with nine decimals in its times.
+func (s *Shared) marshal(w io.Writer, v any) error {
+	var b bytes.Buffer
+	if err := MarshalJSON(&b, v); err != nil {
+		return err
+	}
+	_, err := w.Write(s.Times.Fill(b.Bytes()))
+	return err
+}
+
+// MarshalJSON writes one document and a newline.
+func MarshalJSON(w io.Writer, v any) error {
+	enc := json.NewEncoder(w)
+	enc.SetEscapeHTML(false)
+	return enc.Encode(v)
+}
+
+// adapter adds huma's operations to the router, with authorization.
+type adapter struct {
+	s        *Shared
+	compress func(http.Handler) http.HandlerFunc
+}
+
+// Handle implements huma.Adapter.
+func (a *adapter) Handle(op *huma.Operation, h func(huma.Context)) {
+	rt := op.Metadata[routeKey].(Route)
+	path := op.Path
+	tail := strings.HasSuffix(path, "/{prefix}") // a prefix has a slash in it
+	if tail {
+		path = strings.TrimSuffix(path, "{prefix}") + "*"
+	}
+	rm := a.s.Metrics.route(op.Path, op.Method, rt.stream)
+	next := func(w http.ResponseWriter, r *http.Request) {
+		if limit := op.MaxBodyBytes - 1; r.ContentLength > limit { // before any of the body is read
+			writeProblem(w, Refuse(wire.CodeTooLarge, "the body has %d bytes, more than the %d bytes allowed; nothing was changed",
+				r.ContentLength, limit))
+			return
+		}
+		if tail {
+			r.SetPathValue("prefix", chi.URLParam(r, "*"))
+		}
+		h(newContext(op, w, r))
+	}
+	if op.Method == http.MethodGet && !rt.stream {
+		next = a.compress(http.HandlerFunc(next))
+	}
+	handler := a.s.guarded(&rt, rm, next)
+	a.s.mux.MethodFunc(op.Method, path, handler)
+	if rt.keyed != nil {
+		rt.keyed.mux.MethodFunc(op.Method, path, handler)
+	}
+}
+
+// ServeHTTP implements huma.Adapter.
+func (a *adapter) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.s.mux.ServeHTTP(w, r) }
+
+// Mount adds the routes of all resources, and those of the features in the options. Call it once.
+func (s *Shared) Mount(routes []Route) error {
+	s.mux, s.Routes = chi.NewMux(), append(routes, s.ownRoutes()...)
+	s.mux.NotFound(s.plain(s.serveUI))
+	s.mux.MethodNotAllowed(s.plain(methodNotAllowed(s.mux)))
+	compress, err := newCompression()
+	if err != nil {
+		return fmt.Errorf("httpapi: %w", err)
+	}
+	api := huma.NewAPI(s.humaConfig(), &adapter{s, compress})
+	for _, rt := range slices.Concat(s.Routes, s.Opts.Routes) {
+		rt.register(s, api)
+	}
+	for _, c := range s.Opts.Callers {
+		k, routes, err := s.newKeyed(c)
+		if err != nil {
+			return err
+		}
+		s.callers = append(s.callers, k)
+		for _, rt := range routes {
+			rt.register(s, api)
+		}
+	}
+	describeDetails(api.OpenAPI().Components.Schemas, s.Opts.VMDetails)
+	s.Times = timeFieldsOf(api.OpenAPI().Components.Schemas)
+	s.openapi = document(api.OpenAPI())
+	return nil
+}
+
+// Handler returns the handler of all routes.
+func (s *Shared) Handler() http.Handler { return viaProxies(s.Opts.Proxies, drain(s.mux)) }
+
+// KeyedHandlers returns the listeners of Options.Callers, each with a handler of only their routes.
+func (s *Shared) KeyedHandlers() map[net.Listener]http.Handler {
+	all := map[net.Listener]http.Handler{}
+	for _, k := range s.callers {
+		if k.Listener != nil {
+			all[k.Listener] = viaProxies(s.Opts.Proxies, drain(k.mux))
+		}
+	}
+	return all
+}
+
+// MayDo returns the operations that a scope allows.
+func (s *Shared) MayDo(scope Scope) []string {
+	ids := []string{}
+	for _, rt := range s.Routes {
+		if rt.o.Scope == ScopeOpen || rt.admits(scope) {
+			ids = append(ids, rt.o.ID)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}

@@ -1,0 +1,68 @@
+package api
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// Services are things of one kind that accounts have besides VMs, such as apps. A block of an account cuts them off; the feature sees to
+// that. They appear in accounts, previews, syncs, the search and the time line.
+type Services struct {
+	// Kind is also that of the feature's objects that have a service each, with the service's name as their id.
+	Kind string
+	// Of returns the services of an account, or all if account is "". It must be quick.
+	Of func(account string) []wire.AccountService
+	// Change describes a change of such an object by its data, which is "" if the object does not exist. The event is "" if the change does
+	// not belong in the time line.
+	Change func(before, after string) (event ServiceEvent, account string)
+}
+
+// ServiceEvent is what has happened to a service.
+type ServiceEvent string
+
+// The events of services.
+const (
+	ServiceBegan        ServiceEvent = "began"
+	ServiceChanged      ServiceEvent = "changed"
+	ServiceChangeFailed ServiceEvent = "change_failed"
+	ServiceTransferred  ServiceEvent = "transferred"
+	ServiceEnded        ServiceEvent = "ended"
+)
+
+// Services returns the kinds of services that the features of this build have.
+func (f Fleet) Services() []*Services { return f.s.Opts.Services }
+
+// ServicesOf returns the services of an account, ordered by kind and name.
+func (f Fleet) ServicesOf(account string) []wire.AccountService { return f.s.ServicesOf(account) }
+
+func (s *Shared) ServicesOf(account string) []wire.AccountService {
+	if account == "" {
+		return nil
+	}
+	return s.services(account)
+}
+
+// services is ServicesOf, but returns all services for the account "".
+func (s *Shared) services(account string) (all []wire.AccountService) {
+	for _, kind := range s.Opts.Services {
+		all = append(all, kind.Of(account)...)
+	}
+	slices.SortFunc(all, func(a, b wire.AccountService) int {
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
+	})
+	return all
+}
+
+// FindServices returns the services that have a text in their name, account or host names.
+func (s *Shared) FindServices(text string) []wire.AccountService {
+	return slices.DeleteFunc(s.services(""), func(found wire.AccountService) bool {
+		return !slices.ContainsFunc(append([]string{found.Name, found.Account}, found.Hosts...),
+			func(name string) bool { return ContainsFold(name, text) })
+	})
+}
+
+// ContainsFold reports whether s has the text, which must be in lower case, regardless of the case of s.
+func ContainsFold(s, text string) bool { return strings.Contains(strings.ToLower(s), text) }

@@ -1,0 +1,80 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// pauseOfUses is the shortest time between two records of the use of a token. Without it, a token that is used from several addresses would
+// cause a record with each request.
+const pauseOfUses = time.Hour
+
+// tokenUses records when this node last tried to store the use of each token.
+type tokenUses struct {
+	mu    sync.Mutex
+	tried map[string]time.Time
+}
+
+// due reports whether the use of a token should be recorded: once a day, and when the address has changed.
+func (u *tokenUses) due(t *fsm.Token, from string, now time.Time) bool {
+	const day = 24 * time.Hour
+	same := from == t.LastFrom && now.Truncate(day).Equal(t.LastUsed.Truncate(day))
+	if same || now.Sub(t.LastUsed) < pauseOfUses {
+		return false
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if now.Sub(u.tried[t.Name]) < time.Minute {
+		return false
+	}
+	if u.tried == nil || len(u.tried) >= fsm.MaxTokens {
+		u.tried = map[string]time.Time{}
+	}
+	u.tried[t.Name] = now
+	return true
+}
+
+// useToken refuses a token that may not be used from the caller's address. Otherwise it records the use.
+func (s *Shared) useToken(r *http.Request, t *fsm.Token) (Caller, *wire.Problem) {
+	c := Caller{Actor: "token:" + t.Name, Scope: t.Scope, From: HostOf(r.RemoteAddr), token: t}
+	if len(t.Sources) > 0 {
+		if a, err := netip.ParseAddr(c.From); err != nil || !within(t.Sources, a) {
+			return c, Refuse(wire.CodeForbidden, "the token %s may be used from %s, not from %s", t.Name,
+				strings.Join(Each(t.Sources, netip.Prefix.String), ", "), c.From)
+		}
+	}
+	if t.LastFrom != "" && t.LastFrom != c.From {
+		s.RememberAddress(r.Context(), c.Actor, t.LastFrom, t.LastUsed) // before the token forgets it
+		s.RememberAddress(r.Context(), c.Actor, c.From, s.Clock())
+	}
+	if s.tokenUses.due(t, c.From, s.Clock()) {
+		op := fsm.TouchToken{Name: t.Name}
+		if s.Opts.Backend.View().Readable(op) == nil { // uses are only recorded once all nodes are upgraded
+			s.note(r.Context(), fsm.Command{Actor: c.Actor, From: c.From, Op: op})
+		}
+	}
+	return c, nil
+}
+
+// note commits a command in the background. If that fails, a later use tries again.
+func (s *Shared) note(ctx context.Context, c fsm.Command) {
+	select {
+	case <-s.Closing:
+		return
+	default:
+	}
+	s.Background.Go(func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.Opts.ProposeTimeout)
+		defer cancel()
+		if _, err := s.Opts.Backend.Propose(ctx, c); err != nil {
+			s.Log.Debug("a use was not recorded", "actor", c.Actor, "error", err)
+		}
+	})
+}

@@ -1,0 +1,55 @@
+package api
+
+import (
+	"encoding/json"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// Objects of the kind ObjectUpgrade. feature/upgrade writes them.
+const (
+	ObjectUpgrade = "upgrade"
+	UpgradeTimer  = "timer" // a wire.UpgradeTimer; without it, upgrades become final after finishAfter
+	UpgradeReady  = "ready" // a ReadyUpgrade, while all nodes have a new version and the upgrade is not final
+)
+
+const finishAfter = "7d"
+
+// ReadyUpgrade says since when all nodes can read a command format.
+type ReadyUpgrade struct {
+	Format uint32    `json:"format"`
+	Since  time.Time `json:"since"`
+}
+
+// UpgradeOf returns how far an upgrade of the fleet is, and when it becomes final by itself. The first release can't read the objects with
+// that time, so an upgrade from the first release always waits for an administrator.
+func UpgradeOf(v *fsm.View) wire.Upgrade {
+	u := v.Upgrade()
+	out := wire.Upgrade{State: wire.UpgradeWaiting, Format: u.From, Next: u.To, Behind: []string{}}
+	for _, n := range u.Behind {
+		out.Behind, out.State = append(out.Behind, n.ID), wire.UpgradeRolling
+	}
+	if u.From == u.To {
+		out.State = wire.UpgradeFinal
+	}
+	out.FinishAfter = finishAfter
+	readObject(v, UpgradeTimer, &out.UpgradeTimer)
+	if v.Readable(fsm.PutObject{}) != nil {
+		out.FinishAfter = wire.FinishNever
+	}
+	var ready ReadyUpgrade
+	readObject(v, UpgradeReady, &ready)
+	if after, err := wire.ParseDuration(out.FinishAfter); err == nil && out.State == wire.UpgradeWaiting && ready.Format == u.To {
+		out.FinalAt = ready.Since.Add(after)
+	}
+	return out
+}
+
+// readObject decodes an object into out. If the object does not exist, or this build can't read it, out keeps its value.
+func readObject(v *fsm.View, id string, out any) {
+	if o, known := v.Object(ObjectUpgrade, id); known {
+		_ = json.Unmarshal([]byte(o.Data), out)
+	}
+}

@@ -1,0 +1,104 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// mostBlocksNamed limits the lists of blocks in a restriction.
+const mostBlocksNamed = 20
+
+// Question asks whether a target is cut off.
+type Question struct {
+	View    *fsm.View
+	Target  fsm.Target
+	Scope   Scope
+	Members []*Reply
+	Lifted  []*fsm.Block // blocks of a dry run that count as over
+}
+
+// RestrictionOf answers a question, and is the only source of that answer. It returns nil for a list, a network or an unknown VM.
+func (s *Shared) RestrictionOf(q *Question) *wire.Restriction {
+	r, vms, ok := q.View.RestrictionOf(q.Target, q.Lifted)
+	if !ok {
+		return nil
+	}
+	return new(s.verdict(q, r, vms))
+}
+
+// verdict completes what the state says of some VMs with what is known of their nodes.
+func (s *Shared) verdict(q *Question, r fsm.Restriction, vms []*fsm.VM) wire.Restriction {
+	readable := fsm.Restriction{Level: r.Level}
+	for _, e := range r.Effects {
+		if MayRead(q.Scope, e.Block) {
+			readable.Effects = append(readable.Effects, e)
+		}
+	}
+	out := wireRestriction(&readable, vms)
+	for _, e := range readable.Effects[:min(len(readable.Effects), mostBlocksNamed)] {
+		out.By = append(out.By, BlockedBy(e.Block))
+	}
+	for _, b := range q.View.Planned(q.Target, vms) {
+		if MayRead(q.Scope, b) && len(out.Planned) < mostBlocksNamed && !slices.ContainsFunc(q.Lifted, sameBlock(b)) {
+			out.Planned, out.Starts = append(out.Planned, BlockedBy(b)), cmp.Or(out.Starts, b.StartsAt)
+		}
+	}
+	runs := len(vms) == 0
+	for _, vm := range vms {
+		runs = runs || vm.State != fsm.VMStopped && vm.State != fsm.VMGone
+		if out.Node != "" {
+			continue
+		}
+		if q.Target.VM == "" {
+			r = q.View.RestrictionAfter(vm, q.Lifted)
+		}
+		s.addDoubt(q, &out, vm, &r)
+	}
+	switch {
+	case out.Node != "" || out.NotInForce != "":
+		out.Verdict = wire.VerdictUncertain
+	case readable.Level == fsm.CutOff:
+		out.Verdict = wire.VerdictCutOff
+	case readable.Level == fsm.Restricted:
+		out.Verdict = wire.VerdictRestricted
+	case len(out.Planned) > 0:
+		out.Verdict = wire.VerdictPlanned
+	case runs:
+		out.Verdict = wire.VerdictOnline
+	default:
+		out.Verdict = wire.VerdictStopped
+	}
+	return out
+}
+
+// addDoubt says why the packets of a VM may not be as its restriction r says. Nobody can say that a VM is online while its node is away.
+func (s *Shared) addDoubt(q *Question, out *wire.Restriction, vm *fsm.VM, r *fsm.Restriction) {
+	out.NotInForce = s.notInForce(vm, r, q.Members)
+	if r.Level != fsm.CutOff {
+		out.NotLifted = s.notLifted(q.View, vm, q.Members)
+	}
+	out.WhyCode = WhyCode(cmp.Or(out.NotLifted, out.NotInForce))
+	node := replyOf(q.Members, vm.Node)
+	away := vm.State == fsm.VMLost || (vm.State == fsm.VMRunning || vm.State == fsm.VMMigrating) && node != nil && !node.Live()
+	switch {
+	case out.NotInForce != "" || out.NotLifted != "":
+		out.Node = vm.Node
+	case away && r.Level != fsm.CutOff:
+		out.Node, out.WhyCode = vm.Node, wire.WhyAgentSilent
+	}
+}
+
+func BlockedBy(b *fsm.Block) wire.BlockedBy { return wire.BlockedBy{Block: b.ID, Reason: b.Reason} }
+
+func sameBlock(b *fsm.Block) func(*fsm.Block) bool {
+	return func(other *fsm.Block) bool { return other != nil && other.ID == b.ID }
+}
+
+// Restriction says whether a VM, an account or an address is cut off. It returns nil for other targets, and for a VM that is not known.
+func (f Fleet) Restriction(ctx context.Context, t fsm.Target) *wire.Restriction {
+	return f.s.RestrictionOf(&Question{View: f.View(), Target: t, Scope: CallerOf(ctx).Scope, Members: f.s.Silence()})
+}

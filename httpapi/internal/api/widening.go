@@ -1,0 +1,56 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// ForceInput is part of writes that are no blocks, but can widen existing ones.
+type ForceInput struct {
+	Force bool `query:"force" doc:"true: do it even if a block then cuts off an address from which the fleet is administered"`
+}
+
+// With returns the options of a write, with those of force.
+func (in *WriteInput) With(force ForceInput) WriteInput {
+	out := *in
+	out.force = force.Force
+	return out
+}
+
+// canWiden reports whether an op can make existing blocks apply to more addresses.
+func canWiden(op fsm.Op) bool {
+	switch op := op.(type) {
+	case fsm.DeclareVM, fsm.DeleteGuard:
+		return true
+	case fsm.PutObject:
+		return op.Kind == fsm.ObjectNetwork
+	}
+	return false
+}
+
+// widens refuses an op after which an existing block would cut off an address from which the fleet is administered, as a new block would be
+// refused.
+func (p *MistakeCheck) widens(op fsm.Op) *fsm.Error {
+	if p.view.CountActive()+p.view.CountPending() == 0 {
+		return nil
+	}
+	after := p.view.After(fsm.Command{Actor: p.caller.Actor, Time: p.view.Time(), Op: op})
+	var by *fsm.Block
+	refused := p.strands(func(some []fsm.Administrator) (fsm.Administrator, bool) {
+		i := slices.IndexFunc(some, func(a fsm.Administrator) bool {
+			by = after.NewlyStops(p.view, a.Address)
+			return by != nil
+		})
+		if i < 0 {
+			return fsm.Administrator{}, false
+		}
+		return some[i], true
+	})
+	if refused != nil {
+		refused.Field = ""
+		refused.Detail += fmt.Sprintf(", because block %s would apply to it; protect the address first, lift the block, or use force", by.ID)
+	}
+	return refused
+}
