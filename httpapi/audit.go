@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/audit"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -92,12 +93,12 @@ type auditList struct {
 // auditTerms returns the texts to search for: a record matches if it has one of them. Records of blocks name a VM by its id, while people
 // search for its name or address.
 func auditTerms(v *fsm.View, search string) []string {
-	text := searchText(search)
+	text := lookup.Text(search)
 	if text == "" {
 		return nil
 	}
 	terms := []string{text}
-	if p := searchPrefix(text); p.IsValid() {
+	if p := lookup.Prefix(text); p.IsValid() {
 		for vm := range v.VMsWithin(p) {
 			terms = append(terms, `"`+strings.ToLower(vm.ID)+`"`)
 		}

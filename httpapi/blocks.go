@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -57,7 +58,7 @@ func (s *blocksResource) listBlocks(ctx context.Context, in *listBlocksInput) (*
 		return nil, err
 	}
 	in.Actor = api.CallerOf(ctx).Named(in.Actor)
-	match := in.matcher(v, target, s.index.forBlocks(ctx, in.Search))
+	match := in.matcher(v, target, s.index.ForBlocks(ctx, in.Search))
 	if in.Waits {
 		match = both(match, s.waits(ctx))
 	}
@@ -153,7 +154,7 @@ func (in *listBlocksInput) candidates(v *fsm.View, target fsm.Target, after stri
 }
 
 // matcher returns the function that applies the filters.
-func (in *listBlocksInput) matcher(v *fsm.View, target fsm.Target, search blockSearch) func(*fsm.Block) bool {
+func (in *listBlocksInput) matcher(v *fsm.View, target fsm.Target, search lookup.BlockSearch) func(*fsm.Block) bool {
 	return func(b *fsm.Block) bool {
 		return (in.State == "all" || string(b.State) == in.State) &&
 			(in.Reason == "" || b.Reason == in.Reason) &&
@@ -161,7 +162,7 @@ func (in *listBlocksInput) matcher(v *fsm.View, target fsm.Target, search blockS
 			(in.Kind == "" || string(b.Kind) == in.Kind) &&
 			(target == fsm.Target{} || b.Target == target) &&
 			(in.Gone == "" || api.TargetGone(v, b) == (in.Gone == "true")) &&
-			search.finds(v, b)
+			search.Finds(v, b)
 	}
 }
 

@@ -4,17 +4,18 @@ import (
 	"net/http"
 
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // blocksResource answers the routes of blocks, bulk requests, syncs, protection and explanations. It is safe for concurrent use.
 type blocksResource struct {
 	*api.Shared
-	index *vmIndex
+	index *lookup.Index
 }
 
 // newBlocksResource returns the resource of a server.
-func newBlocksResource(shared *api.Shared, index *vmIndex) *blocksResource {
+func newBlocksResource(shared *api.Shared, index *lookup.Index) *blocksResource {
 	s := &blocksResource{Shared: shared, index: index}
 	shared.Preview = s.tryOp
 	return s

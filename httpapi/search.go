@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -26,9 +27,9 @@ func (s *vmsResource) search(ctx context.Context, in *searchInput) (*api.StateOu
 	if err != nil {
 		return nil, err
 	}
-	v, vms := s.index.find(ctx, newVMSearch(in.Query, api.CallerOf(ctx).Scope))
+	v, vms := s.index.Find(ctx, lookup.NewVMSearch(in.Query, api.CallerOf(ctx).Scope))
 	h.Index = v.Index()
-	text := searchText(in.Query)
+	text := lookup.Text(in.Query)
 	services := s.FindServices(text)
 	out := &api.StateOutput[wire.Found]{ReadHeaders: h, Body: wire.Found{
 		VMs: s.bestVMs(ctx, v, vms, text, in.Limit), Accounts: findAccounts(ctx, v, ownersOf(vms, services), text, in.Limit),
@@ -40,7 +41,7 @@ func (s *vmsResource) search(ctx context.Context, in *searchInput) (*api.StateOu
 	}
 	out.Body.Services = services[:min(len(services), in.Limit)]
 	out.Body.Addresses = findAddresses(v, text, in.Limit)
-	if prefix := searchPrefix(text); prefix.IsValid() {
+	if prefix := lookup.Prefix(text); prefix.IsValid() {
 		out.Body.Addresses[0].Had = s.Opts.Past.Had(v, prefix)
 	}
 	for n := range v.Nodes() {
@@ -65,10 +66,10 @@ func (s *vmsResource) findBlocks(ctx context.Context, v *fsm.View, text string, 
 		}
 		return []wire.Block{api.WireBlock(v, b)}
 	}
-	search := s.index.forBlocks(ctx, text)
+	search := s.index.ForBlocks(ctx, text)
 	var found []*fsm.Block
 	for b := range v.Blocks("") {
-		if !b.State.Over() && api.Billed(ctx, b) && search.finds(v, b) {
+		if !b.State.Over() && api.Billed(ctx, b) && search.Finds(v, b) {
 			found = append(found, b)
 		}
 	}
@@ -79,7 +80,7 @@ func (s *vmsResource) findBlocks(ctx context.Context, v *fsm.View, text string, 
 // bestVMs sorts exact matches first, then VMs whose name or id begins with the text. VMs that are gone come last, because another one may
 // have the name now.
 func (s *vmsResource) bestVMs(ctx context.Context, v *fsm.View, found []*fsm.VM, text string, limit int) []wire.VM {
-	prefix := searchPrefix(text)
+	prefix := lookup.Prefix(text)
 	rank := func(vm *fsm.VM) int {
 		id, name := strings.ToLower(vm.ID), strings.ToLower(vm.Name)
 		switch {
@@ -132,7 +133,7 @@ func findAccounts(ctx context.Context, v *fsm.View, owners []string, text string
 // findAddresses returns the address or prefix in the text, and blocked ones that begin with the text.
 func findAddresses(v *fsm.View, text string, limit int) []wire.FoundAddress {
 	out := []wire.FoundAddress{}
-	prefix := searchPrefix(text)
+	prefix := lookup.Prefix(text)
 	if prefix.IsValid() {
 		out = append(out, foundAddress(v, prefix))
 	}

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/lookup"
 )
 
 // mention is a part of a text that may name something: a hardware address, an address or a network, or else a word.
@@ -157,7 +158,7 @@ func readAddress(s string) mention {
 		return mention{text: s, mac: fsm.MAC(mac)}
 	}
 	s = strings.TrimSuffix(s, ":") // "2001:db8::7: spam"
-	if p := searchPrefix(s); p.IsValid() && p.Bits() > 0 {
+	if p := lookup.Prefix(s); p.IsValid() && p.Bits() > 0 {
 		return mention{text: s, prefix: p}
 	}
 	return mention{}

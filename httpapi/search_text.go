@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text/table"
 )
@@ -22,7 +23,7 @@ type searchTextInput struct {
 	Body wire.Text
 }
 
-// searchText returns the VMs, accounts and addresses that a text names, so that a person can paste a mail or a column
+// Text returns the VMs, accounts and addresses that a text names, so that a person can paste a mail or a column
 // of a table instead of typing each of them.
 func (s *vmsResource) searchText(ctx context.Context, in *searchTextInput) (*api.StateOutput[wire.Named], error) {
 	v, h, err := s.KnownView(ctx, in.ReadInput)
@@ -139,7 +140,7 @@ func (n *naming) address(m mention) {
 
 // word finds the account and the VMs with exactly this id or name. If there are several, a person must choose.
 func (n *naming) word(m mention) {
-	meanings := vmsCalled(n.v, m.text, true, true)
+	meanings := lookup.VMsCalled(n.v, m.text, true, true)
 	_, isAccount := n.v.Account(m.text)
 	isAccount = isAccount || len(n.s.ServicesOf(m.text)) > 0
 	for range n.v.VMsOf(m.text) {

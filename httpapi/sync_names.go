@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -41,7 +42,7 @@ func (n *syncNames) meanings(line string) (all []fsm.Target) {
 			all = append(all, t)
 		}
 	}
-	for _, vm := range vmsCalled(n.view, line, n.ids, n.names) {
+	for _, vm := range lookup.VMsCalled(n.view, line, n.ids, n.names) {
 		add(fsm.Target{VM: vm.ID})
 	}
 	if n.accounts && n.isAccount(line) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -22,7 +23,7 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 	f.Apply(fsm.PutGuard{VM: "vm-2", Note: "canary"})
 	f.Apply(fsm.DescribeList{Name: "feed", Note: new("canary")})
 	s := newServer(t, f)
-	index := newVMIndex(f)
+	index := lookup.NewIndex(f)
 	blockRoutes, vmRoutes := newBlocksResource(s.shared, index), newVmsResource(s.shared, index)
 	const scope Scope = "partner"
 	c := &api.Caller{Actor: "token:partner", Scope: scope}
@@ -67,7 +68,7 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 			t.Errorf("%T is allowed: %v", op, err)
 		}
 	}
-	if !newVMSearch("52:54:00", scope).plain || index.forBlocks(ctx, "canary").notes {
+	if !lookup.NewVMSearch("52:54:00", scope).Plain || index.ForBlocks(ctx, "canary").Notes {
 		t.Error("hardware addresses or notes can be searched")
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -48,7 +49,7 @@ func (s *vmsResource) listVMs(ctx context.Context, in *listVMsInput) (*api.State
 		candidates := in.candidates(v)
 		if in.Search != "" || candidates == nil {
 			var found []*fsm.VM
-			v, found = s.index.find(ctx, newVMSearch(in.Search, api.CallerOf(ctx).Scope)) // a view that is as new or newer
+			v, found = s.index.Find(ctx, lookup.NewVMSearch(in.Search, api.CallerOf(ctx).Scope)) // a view that is as new or newer
 			holds.view, h.Index, candidates = v, v.Index(), slices.Values(found)
 		}
 		for vm := range candidates {

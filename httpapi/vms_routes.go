@@ -4,18 +4,19 @@ import (
 	"net/http"
 
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // vmsResource answers the routes of VMs, accounts and the search. It is safe for concurrent use.
 type vmsResource struct {
 	*api.Shared
-	index     *vmIndex
+	index     *lookup.Index
 	overviews fleetOverview
 }
 
 // newVmsResource returns the resource of a server.
-func newVmsResource(shared *api.Shared, index *vmIndex) *vmsResource {
+func newVmsResource(shared *api.Shared, index *lookup.Index) *vmsResource {
 	return &vmsResource{Shared: shared, index: index}
 }
 

@@ -1,4 +1,4 @@
-package httpapi
+package lookup
 
 import (
 	"fmt"
@@ -14,10 +14,10 @@ func TestTheIndexFollowsTheState(t *testing.T) {
 	f := apitest.New(t)
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
 	f.RunVM("vm-2", "db", "n1", "192.0.2.8")
-	index := newVMIndex(f)
+	index := NewIndex(f)
 	expect := func(text, want string) {
 		t.Helper()
-		_, found := index.find(t.Context(), newVMSearch(text, api.ScopeAdmin))
+		_, found := index.Find(t.Context(), NewVMSearch(text, api.ScopeAdmin))
 		if got := strings.Join(api.Each(found, func(vm *fsm.VM) string { return vm.ID }), " "); got != want {
 			t.Errorf("%q: %q, want %q", text, got, want)
 		}

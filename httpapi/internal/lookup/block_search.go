@@ -1,4 +1,4 @@
-package httpapi
+package lookup
 
 import (
 	"context"
@@ -9,27 +9,27 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 )
 
-// blockSearch is a text for searching blocks. It matches texts of the block itself, an address that the block's prefix or list contains,
+// BlockSearch is a text for searching blocks. It matches texts of the block itself, an address that the block's prefix or list contains,
 // and the name, account, addresses and MACs of a VM that the block is on.
-type blockSearch struct {
+type BlockSearch struct {
 	text   string          // lower case
 	prefix netip.Prefix    // valid if the text is a whole address or prefix
 	vms    map[string]bool // by id: true if the text matches the VM, false if it only shares an address with one that matches
 	owners map[string]bool // of all those VMs
-	notes  bool            // the caller may read them
+	Notes  bool            // the caller may read them
 }
 
 // mayReadNotes reports whether callers with the scope may read the notes of blocks, as the tag of wire.Block.Note says.
 func mayReadNotes(scope api.Scope) bool { return !api.Restricted(scope) || scope == api.ScopeBilling }
 
-// forBlocks prepares a text that the caller has typed.
-func (x *vmIndex) forBlocks(ctx context.Context, text string) blockSearch {
-	q := blockSearch{text: searchText(text), vms: map[string]bool{}, owners: map[string]bool{}, notes: mayReadNotes(api.CallerOf(ctx).Scope)}
-	q.prefix = searchPrefix(q.text)
+// ForBlocks prepares a text that the caller has typed.
+func (x *Index) ForBlocks(ctx context.Context, text string) BlockSearch {
+	q := BlockSearch{text: Text(text), vms: map[string]bool{}, owners: map[string]bool{}, Notes: mayReadNotes(api.CallerOf(ctx).Scope)}
+	q.prefix = Prefix(q.text)
 	if _, isID := fsm.ParseBlockID(q.text); isID || q.text == "" {
 		return q // a block id such as b17 also occurs in many MAC addresses
 	}
-	v, found := x.find(ctx, newVMSearch(q.text, api.CallerOf(ctx).Scope))
+	v, found := x.Find(ctx, NewVMSearch(q.text, api.CallerOf(ctx).Scope))
 	take := func(vm *fsm.VM, found bool) {
 		q.vms[vm.ID] = q.vms[vm.ID] || found
 		if vm.Owner != "" {
@@ -52,9 +52,9 @@ func (x *vmIndex) forBlocks(ctx context.Context, text string) blockSearch {
 	return q
 }
 
-// finds reports whether the text matches a block.
-func (q *blockSearch) finds(v *fsm.View, b *fsm.Block) bool {
-	if q.text == "" || q.notes && api.ContainsFold(b.Note, q.text) || blockHas(v, b, q.text) {
+// Finds reports whether the text matches a block.
+func (q *BlockSearch) Finds(v *fsm.View, b *fsm.Block) bool {
+	if q.text == "" || q.Notes && api.ContainsFold(b.Note, q.text) || blockHas(v, b, q.text) {
 		return true
 	}
 	t := b.Target

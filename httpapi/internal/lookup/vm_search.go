@@ -1,4 +1,4 @@
-package httpapi
+package lookup
 
 import (
 	"net"
@@ -11,11 +11,11 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// vmSearch is the text that a person typed: words that must all match, each anywhere in the id, the name, the owner, a MAC or an address,
+// VMSearch is the text that a person typed: words that must all match, each anywhere in the id, the name, the owner, a MAC or an address,
 // regardless of case. A complete address or prefix matches the VMs that have it, declared or observed.
-type vmSearch struct {
+type VMSearch struct {
 	words []searchWord
-	plain bool // hardware addresses do not match: the caller may not read them
+	Plain bool // hardware addresses do not match: the caller may not read them
 }
 
 type searchWord struct {
@@ -26,16 +26,16 @@ type searchWord struct {
 // maxSearchWords limits the cost of one request.
 const maxSearchWords = 8
 
-func newVMSearch(text string, scope api.Scope) vmSearch {
-	s := vmSearch{plain: api.Restricted(scope)}
-	words := strings.Fields(searchText(text))
-	s.words = api.Each(words[:min(len(words), maxSearchWords)], func(w string) searchWord { return searchWord{w, searchPrefix(w)} })
+func NewVMSearch(text string, scope api.Scope) VMSearch {
+	s := VMSearch{Plain: api.Restricted(scope)}
+	words := strings.Fields(Text(text))
+	s.words = api.Each(words[:min(len(words), maxSearchWords)], func(w string) searchWord { return searchWord{w, Prefix(w)} })
 	return s
 }
 
-// searchText normalizes typed text for comparison: lower case, and colons in a MAC address that was written as 52-54-00-5A-00-03 or
+// Text normalizes typed text for comparison: lower case, and colons in a MAC address that was written as 52-54-00-5A-00-03 or
 // 5254.005a.0003.
-func searchText(typed string) string {
+func Text(typed string) string {
 	text := strings.ToLower(text.Trim(typed))
 	if mac, err := net.ParseMAC(text); err == nil && len(mac) == len(fsm.MAC{}) {
 		return mac.String()
@@ -43,8 +43,8 @@ func searchText(typed string) string {
 	return text
 }
 
-// searchPrefix returns the complete address or prefix in w, without host bits; an invalid one if there is none.
-func searchPrefix(w string) netip.Prefix {
+// Prefix returns the complete address or prefix in w, without host bits; an invalid one if there is none.
+func Prefix(w string) netip.Prefix {
 	if a, err := netip.ParseAddr(w); err == nil && a.Zone() == "" {
 		a = a.Unmap()
 		return netip.PrefixFrom(a, a.BitLen())
@@ -57,7 +57,7 @@ func searchPrefix(w string) netip.Prefix {
 }
 
 // plainly reports whether all words match something of the VM other than a hardware address.
-func (s *vmSearch) plainly(vm *fsm.VM) bool {
+func (s *VMSearch) plainly(vm *fsm.VM) bool {
 	return !slices.ContainsFunc(s.words, func(w searchWord) bool {
 		return !w.prefix.IsValid() && !named(vm, w.text) &&
 			!slices.ContainsFunc(vm.AllAddresses(), func(p netip.Prefix) bool { return strings.Contains(api.PrefixText(p), w.text) })

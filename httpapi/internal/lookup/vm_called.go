@@ -1,4 +1,4 @@
-package httpapi
+package lookup
 
 import (
 	"slices"
@@ -6,9 +6,9 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// vmsCalled returns the VMs with this id or name, as far as ids and names are to count. A name means the VMs that exist now, see
+// VMsCalled returns the VMs with this id or name, as far as ids and names are to count. A name means the VMs that exist now, see
 // fsm.View.ResolveVM.
-func vmsCalled(v *fsm.View, line string, ids, names bool) (vms []*fsm.VM) {
+func VMsCalled(v *fsm.View, line string, ids, names bool) (vms []*fsm.VM) {
 	if names {
 		vms = slices.Collect(v.VMsNamed(line))
 		for _, absent := range [][]fsm.VMState{{fsm.VMGone}, {fsm.VMDeclared, fsm.VMLost}} {

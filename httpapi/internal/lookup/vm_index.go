@@ -1,4 +1,5 @@
-package httpapi
+// Package lookup finds VMs and blocks by the texts that people type.
+package lookup
 
 import (
 	"bytes"
@@ -11,11 +12,11 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 )
 
-// vmIndex finds VMs by any part of their texts. All texts are in one buffer with a record for each VM, which is searched as a whole. The
+// Index finds VMs by any part of their texts. All texts are in one buffer with a record for each VM, which is searched as a whole. The
 // first search builds it, and later ones first apply the changes since the last search: a changed VM gets a new record at the end, and the
 // buffer is built again once half of it is outdated. For 100,000 VMs it needs 15 MB, with outdated records up to half as much again. It is
 // safe for concurrent use; searches run one after the other.
-type vmIndex struct {
+type Index struct {
 	feed func(from uint64) *fsm.Watcher
 	now  func() *fsm.View
 
@@ -30,16 +31,16 @@ type vmIndex struct {
 	old     int // bytes of text in outdated records
 }
 
-// newVMIndex returns an empty index of the VMs in a node's state.
-func newVMIndex(b api.Backend) *vmIndex { return &vmIndex{feed: b.Watch, now: b.View} }
+// NewIndex returns an empty index of the VMs in a node's state.
+func NewIndex(b api.Backend) *Index { return &Index{feed: b.Watch, now: b.View} }
 
 type span struct{ start, end int }
 
 // written says where a record begins in the buffer, and which slot its VM has. The record may be outdated.
 type written struct{ start, slot int }
 
-// find returns the VMs that match all words, in no particular order, and the current view, which they come from.
-func (x *vmIndex) find(ctx context.Context, s vmSearch) (*fsm.View, []*fsm.VM) {
+// Find returns the VMs that match all words, in no particular order, and the current view, which they come from.
+func (x *Index) Find(ctx context.Context, s VMSearch) (*fsm.View, []*fsm.VM) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.refresh(ctx)
@@ -54,14 +55,14 @@ func (x *vmIndex) find(ctx context.Context, s vmSearch) (*fsm.View, []*fsm.VM) {
 			found = append(found, x.vms[slot])
 		}
 	}
-	if s.plain {
+	if s.Plain {
 		found = slices.DeleteFunc(found, func(vm *fsm.VM) bool { return !s.plainly(vm) })
 	}
 	return x.view, found
 }
 
 // with returns the slots of the VMs that match the word.
-func (x *vmIndex) with(w searchWord) (slots []int) {
+func (x *Index) with(w searchWord) (slots []int) {
 	if w.prefix.IsValid() {
 		for vm := range x.view.VMsWithin(w.prefix) {
 			slots = append(slots, x.slots[vm.ID])
@@ -93,7 +94,7 @@ func (x *vmIndex) with(w searchWord) (slots []int) {
 }
 
 // has reports whether a VM matches the word.
-func (x *vmIndex) has(slot int, w searchWord) bool {
+func (x *Index) has(slot int, w searchWord) bool {
 	if w.prefix.IsValid() {
 		vm := x.vms[slot]
 		return named(vm, w.text) || slices.ContainsFunc(vm.AllAddresses(), w.prefix.Overlaps)
@@ -102,7 +103,7 @@ func (x *vmIndex) has(slot int, w searchWord) bool {
 }
 
 // refresh updates the index to the current view. The caller holds mu.
-func (x *vmIndex) refresh(ctx context.Context) {
+func (x *Index) refresh(ctx context.Context) {
 	if x.watcher == nil {
 		x.view = x.now()
 		x.watcher = x.feed(x.view.Index())
@@ -134,7 +135,7 @@ func (x *vmIndex) refresh(ctx context.Context) {
 	}
 }
 
-func (x *vmIndex) rebuild() {
+func (x *Index) rebuild() {
 	x.slots, x.text, x.old = make(map[string]int, x.view.CountVMs()), x.text[:0], 0
 	x.vms, x.spans, x.order = x.vms[:0], x.spans[:0], x.order[:0]
 	for vm := range x.view.VMs("") {
@@ -143,7 +144,7 @@ func (x *vmIndex) rebuild() {
 }
 
 // put writes the record of a VM, unless it is unchanged.
-func (x *vmIndex) put(vm *fsm.VM) {
+func (x *Index) put(vm *fsm.VM) {
 	slot, known := x.slots[vm.ID]
 	switch {
 	case !known:
@@ -163,7 +164,7 @@ func (x *vmIndex) put(vm *fsm.VM) {
 }
 
 // write appends the record. A space, which no word has, follows each text, so that no word matches across two texts.
-func (x *vmIndex) write(vm *fsm.VM) {
+func (x *Index) write(vm *fsm.VM) {
 	const end = ' '
 	for _, s := range [...]string{vm.ID, vm.Name, vm.Owner} {
 		x.text = append(append(x.text, strings.ToLower(s)...), end)
