@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/internal/fleet"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -40,7 +41,7 @@ func TestBackupIsStreamedWholeOrNotAtAll(t *testing.T) {
 	refused(t, s, request{method: "GET", path: "/v1/backup?recipient=age1x", token: operatorToken}, 403, wire.CodeForbidden)
 	res := s.do(t, request{method: "GET", path: "/v1/backup?recipient=age1x&recipient=age1y"})
 	if body, _ := io.ReadAll(res.Body); res.StatusCode != http.StatusOK || string(body) != b.text ||
-		res.Header.Get("Content-Type") != ageType {
+		res.Header.Get("Content-Type") != fleet.AgeType {
 		t.Errorf("%d, %d bytes, %s", res.StatusCode, len(body), res.Header.Get("Content-Type"))
 	}
 	if len(b.asked) != 2 || b.asked[1] != "age1y" {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/fleet"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -19,7 +20,7 @@ func TestStatusShowsProblems(t *testing.T) {
 	s := newServer(t, f)
 	since := time.Date(2026, 11, 23, 1, 2, 3, 0, time.UTC)
 	f.Set(func() {
-		f.Peers["n1"].Problems = []fsm.Problem{{Code: codePeersSilent, Severity: fsm.Warning, Since: since, Text: "n3"},
+		f.Peers["n1"].Problems = []fsm.Problem{{Code: fleet.CodePeersSilent, Severity: fsm.Warning, Since: since, Text: "n3"},
 			{Code: "clock_offset", Severity: fsm.Warning, Since: since, Text: "late. Do."}}
 		f.Peers["n2"].Problems = []fsm.Problem{{Code: "kernel_drift", Severity: fsm.Critical, Since: since, Text: "flushed"}}
 		f.Peers["n3"].Down, f.Peers["n3"].LastHeard = true, since

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/fleet"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -39,7 +40,7 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 		},
 		"get-vm": func() (any, error) { return vmRoutes.getVM(ctx, &getVMInput{ID: "vm-1"}) },
 		"search": func() (any, error) { return vmRoutes.search(ctx, &searchInput{Query: "canary", Limit: 9}) },
-		"status": func() (any, error) { return newFleetResource(s.shared).status(ctx, &ReadInput{}) },
+		"status": func() (any, error) { return fleet.New(s.shared).Status(ctx, &ReadInput{}) },
 		"list-guards": func() (any, error) {
 			return blockRoutes.listGuards(ctx, &listGuardsInput{PageInput: PageInput{Limit: 9}})
 		},

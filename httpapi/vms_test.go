@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/fleet"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -330,7 +331,7 @@ func TestReadyz(t *testing.T) {
 		"kernel behind": {func(f *apitest.Fleet) { f.Peers["n1"].Stuck = 1 }, "enforced"},
 		"kernel sick":   {func(f *apitest.Fleet) { f.Peers["n1"].Problem = "netlink: ENOBUFS" }, "enforced"},
 		"hypervisor down": {func(f *apitest.Fleet) {
-			f.Peers["n1"].Problems = []fsm.Problem{{Code: "clock_offset"}, {Code: codeInventoryFailing, Text: "no /run/libvirt"}}
+			f.Peers["n1"].Problems = []fsm.Problem{{Code: "clock_offset"}, {Code: fleet.CodeInventoryFailing, Text: "no /run/libvirt"}}
 		}, "inventory"},
 		"another problem": {func(f *apitest.Fleet) { f.Peers["n1"].Problems = []fsm.Problem{{Code: "clock_offset"}} }, ""},
 	} {

@@ -1,4 +1,4 @@
-package httpapi
+package fleet
 
 import (
 	"cmp"
@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-func (s *fleetResource) status(ctx context.Context, in *api.ReadInput) (*api.StateOutput[wire.Status], error) {
+func (s *Resource) Status(ctx context.Context, in *api.ReadInput) (*api.StateOutput[wire.Status], error) {
 	if !api.ReadsAll(api.CallerOf(ctx).Scope) {
 		return s.billedStatus(ctx, in)
 	}
@@ -58,7 +58,7 @@ func (s *fleetResource) status(ctx context.Context, in *api.ReadInput) (*api.Sta
 }
 
 // billedStatus returns what a billing system needs to know before it writes: whether there is a quorum, and how old the state is.
-func (s *fleetResource) billedStatus(ctx context.Context, in *api.ReadInput) (*api.StateOutput[wire.Status], error) {
+func (s *Resource) billedStatus(ctx context.Context, in *api.ReadInput) (*api.StateOutput[wire.Status], error) {
 	v, h, err := s.View(ctx, *in)
 	if err != nil {
 		return nil, err
@@ -70,11 +70,11 @@ func (s *fleetResource) billedStatus(ctx context.Context, in *api.ReadInput) (*a
 	}}, nil
 }
 
-// codePeersSilent is the problem that the leader reports for members without contact.
-const codePeersSilent = "peers_silent"
+// CodePeersSilent is the problem that the leader reports for members without contact.
+const CodePeersSilent = "peers_silent"
 
-// codeInventoryFailing is the problem of a node that can't find out which VMs it runs.
-const codeInventoryFailing = "inventory_failing"
+// CodeInventoryFailing is the problem of a node that can't find out which VMs it runs.
+const CodeInventoryFailing = "inventory_failing"
 
 // problems returns the problems that members report, and one for each member that did not answer. Critical ones come first, then by node
 // and code.
@@ -85,7 +85,7 @@ func problems(replies map[string]*api.Reply) []wire.NodeProblem {
 			out = append(out, silent(r))
 		}
 		for _, p := range r.Report.Problems {
-			if p.Code == codePeersSilent {
+			if p.Code == CodePeersSilent {
 				continue // silent members are listed one by one
 			}
 			out = append(out, wire.NodeProblem{Node: id, Code: p.Code, Severity: string(p.Severity), Since: p.Since, Text: p.Text})
@@ -118,7 +118,7 @@ type healthzOutput struct {
 	}
 }
 
-func (s *fleetResource) healthz(context.Context, *struct{}) (*healthzOutput, error) {
+func (s *Resource) healthz(context.Context, *struct{}) (*healthzOutput, error) {
 	var out healthzOutput
 	out.Body.Status = "ok"
 	return &out, nil
@@ -132,7 +132,7 @@ type readyzOutput struct {
 
 // readyz checks that this node has contact with a quorum, has the current state, enforces it in its own kernel, and can read which VMs it
 // runs. Lists do not count: while one loads, which takes seconds on all nodes at once, the nodes are still usable.
-func (s *fleetResource) readyz(ctx context.Context, _ *struct{}) (*readyzOutput, error) {
+func (s *Resource) readyz(ctx context.Context, _ *struct{}) (*readyzOutput, error) {
 	b := s.Opts.Backend
 	st := b.Status()
 	var reasons []wire.FieldError
@@ -155,7 +155,7 @@ func (s *fleetResource) readyz(ctx context.Context, _ *struct{}) (*readyzOutput,
 		not("enforced", "the kernel is behind the state")
 	default:
 		for _, p := range r.Problems {
-			if p.Code == codeInventoryFailing {
+			if p.Code == CodeInventoryFailing {
 				not("inventory", "this node can't read which VMs it runs") // the reason is not public, and this route needs no token
 			}
 		}

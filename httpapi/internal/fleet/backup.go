@@ -1,4 +1,4 @@
-package httpapi
+package fleet
 
 import (
 	"context"
@@ -14,8 +14,8 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// ageType is the media type of files that age has encrypted.
-const ageType = "application/age-encryption"
+// AgeType is the media type of files that age has encrypted.
+const AgeType = "application/age-encryption"
 
 // backupWait is the time limit for writing one piece of a backup.
 const backupWait = 30 * time.Second
@@ -24,10 +24,10 @@ type backupInput struct {
 	Recipient []string `query:"recipient,explode" required:"true" minItems:"1" maxItems:"16" doc:"Who can read it: an age recipient (age1…); several may be given"`
 }
 
-func (s *fleetResource) backupRoute() api.Route {
+func (s *Resource) backupRoute() api.Route {
 	describe := func(_ huma.Registry, op *huma.Operation) {
 		op.Responses["200"] = &huma.Response{Description: "An age file; one that was cut off can't be read",
-			Content: map[string]*huma.MediaType{ageType: {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}}
+			Content: map[string]*huma.MediaType{AgeType: {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}}
 	}
 	return api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/backup", ID: "backup", Scope: api.ScopeAdmin,
 		Summary:     "Make a backup of the state, encrypted with age",
@@ -36,7 +36,7 @@ func (s *fleetResource) backupRoute() api.Route {
 		s.backup, api.LongAnswer, api.Documented(describe))
 }
 
-func (s *fleetResource) backup(ctx context.Context, in *backupInput) (*api.Raw, error) {
+func (s *Resource) backup(ctx context.Context, in *backupInput) (*api.Raw, error) {
 	write, err := s.Opts.Backups.Backup(in.Recipient)
 	if err != nil {
 		refused, ok := errors.AsType[*fsm.Error](err)
@@ -47,7 +47,7 @@ func (s *fleetResource) backup(ctx context.Context, in *backupInput) (*api.Raw, 
 	}
 	s.RecordDownload(ctx, "backup", in.Recipient)
 	return api.AnswerWith(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", ageType)
+		w.Header().Set("Content-Type", AgeType)
 		if err := write(&patient{w, http.NewResponseController(w)}); err != nil {
 			s.Log.Error("a backup failed", "err", err)
 			// The connection is cut off, so that the caller does not take the backup for complete.
@@ -74,7 +74,7 @@ type debugBundleInput struct {
 	Trace int `query:"trace" minimum:"0" maximum:"30" doc:"Length in seconds of an execution trace of the agent to add. The answer comes after that time"`
 }
 
-func (s *fleetResource) debugBundleRoute() api.Route {
+func (s *Resource) debugBundleRoute() api.Route {
 	return api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/debug/bundle", ID: "debug-bundle", Scope: api.ScopeAdmin,
 		Summary: "Make a bundle with data for troubleshooting",
 		Description: "A gzipped tar with data about this node: status, config, metrics, recent log, goroutines, heap, rules. " +
@@ -82,7 +82,7 @@ func (s *fleetResource) debugBundleRoute() api.Route {
 		s.beginDebugBundle, api.LongAnswer, api.Answers(api.Body{Description: "The bundle", Types: map[string]any{"application/gzip": nil}}))
 }
 
-func (s *fleetResource) beginDebugBundle(ctx context.Context, in *debugBundleInput) (*api.Raw, error) {
+func (s *Resource) beginDebugBundle(ctx context.Context, in *debugBundleInput) (*api.Raw, error) {
 	if s.Opts.DebugBundle == nil {
 		return nil, api.Refuse(wire.CodeNotFound, "this node makes no bundles")
 	}
@@ -98,7 +98,7 @@ func (s *fleetResource) beginDebugBundle(ctx context.Context, in *debugBundleInp
 	}), nil
 }
 
-func (s *fleetResource) debugBundle(ctx context.Context, w http.ResponseWriter, traced time.Duration) {
+func (s *Resource) debugBundle(ctx context.Context, w http.ResponseWriter, traced time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, debugBundleTime)
 	defer cancel()
 	// This fails only in tests, whose httptest.ResponseRecorder has no deadlines.

@@ -1,4 +1,4 @@
-package httpapi
+package fleet
 
 import (
 	"cmp"
@@ -16,7 +16,7 @@ type settingsOutput struct {
 	Body wire.Settings
 }
 
-func (s *fleetResource) getSettings(ctx context.Context, in *api.ReadInput) (*settingsOutput, error) {
+func (s *Resource) getSettings(ctx context.Context, in *api.ReadInput) (*settingsOutput, error) {
 	v, h, err := s.View(ctx, *in)
 	if err != nil {
 		return nil, err
@@ -31,7 +31,7 @@ type putSettingsInput struct {
 	Body wire.SettingsRequest
 }
 
-func (s *fleetResource) putSettings(ctx context.Context, in *putSettingsInput) (*api.ObjectOutput[wire.Settings], error) {
+func (s *Resource) putSettings(ctx context.Context, in *putSettingsInput) (*api.ObjectOutput[wire.Settings], error) {
 	rev, err := in.Revision()
 	if err != nil {
 		return nil, err

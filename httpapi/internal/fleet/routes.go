@@ -1,4 +1,5 @@
-package httpapi
+// Package fleet is the resource of the HTTP API for nodes, settings, the status, certificates and backups.
+package fleet
 
 import (
 	"net/http"
@@ -7,19 +8,19 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// fleetResource answers the routes of nodes, settings, the status, certificates and backups. It is safe for concurrent use.
-type fleetResource struct {
+// Resource answers the routes of nodes, settings, the status, certificates and backups. It is safe for concurrent use.
+type Resource struct {
 	*api.Shared
 	bundling chan struct{} // holds one token while a debug bundle is made
 }
 
-// newFleetResource returns the resource of a server.
-func newFleetResource(shared *api.Shared) *fleetResource {
-	return &fleetResource{Shared: shared, bundling: make(chan struct{}, 1)}
+// New returns the resource of a server.
+func New(shared *api.Shared) *Resource {
+	return &Resource{Shared: shared, bundling: make(chan struct{}, 1)}
 }
 
 // Routes returns the routes, with the scope that each needs.
-func (s *fleetResource) Routes() []api.Route {
+func (s *Resource) Routes() []api.Route {
 	return []api.Route{
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/nodes", ID: "list-nodes", Scope: api.ScopeViewer,
 			Summary: "List nodes"},
@@ -37,7 +38,7 @@ func (s *fleetResource) Routes() []api.Route {
 			s.putSettings),
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/status", ID: "status", Scope: api.ScopeViewer,
 			Summary: "Show the status of this node, and of the fleet as it sees it"},
-			s.status, api.BillingInPart),
+			s.Status, api.BillingInPart),
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/healthz", ID: "healthz", Scope: api.ScopeOpen,
 			Summary: "Says that the process is alive"},
 			s.healthz),

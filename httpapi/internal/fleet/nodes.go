@@ -1,4 +1,4 @@
-package httpapi
+package fleet
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 )
 
 // listNodes joins the registered nodes with the members: a node that has not registered yet and one that left the cluster are both shown.
-func (s *fleetResource) listNodes(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.Node]], error) {
+func (s *Resource) listNodes(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.Node]], error) {
 	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -33,7 +33,7 @@ func (s *fleetResource) listNodes(ctx context.Context, in *api.ListInput) (*api.
 	return &api.StateOutput[wire.Page[wire.Node]]{ReadHeaders: h, Body: p}, err
 }
 
-func (s *fleetResource) joinNode(v *fsm.View, id string, r *api.Reply, needed map[string][]string) wire.Node {
+func (s *Resource) joinNode(v *fsm.View, id string, r *api.Reply, needed map[string][]string) wire.Node {
 	n, _ := v.Node(id)
 	var out wire.Node
 	if r == nil {
@@ -49,7 +49,7 @@ func (s *fleetResource) joinNode(v *fsm.View, id string, r *api.Reply, needed ma
 }
 
 // replies asks one member, or all if node is empty, for their reports. It returns the replies by node id.
-func (s *fleetResource) replies(ctx context.Context, node string) map[string]*api.Reply {
+func (s *Resource) replies(ctx context.Context, node string) map[string]*api.Reply {
 	out := map[string]*api.Reply{}
 	for _, r := range s.Ask(ctx, fsm.Query{}, node) {
 		out[r.Member.ID] = r
@@ -62,7 +62,7 @@ type getNodeInput struct {
 	ID string `path:"id" maxLength:"255"`
 }
 
-func (s *fleetResource) getNode(ctx context.Context, in *getNodeInput) (*api.RevisionOutput[wire.Node], error) {
+func (s *Resource) getNode(ctx context.Context, in *getNodeInput) (*api.RevisionOutput[wire.Node], error) {
 	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -79,15 +79,15 @@ func (s *fleetResource) getNode(ctx context.Context, in *getNodeInput) (*api.Rev
 	return out, nil
 }
 
-func (s *fleetResource) drainNode(ctx context.Context, in *api.IdInput) (*api.ObjectOutput[wire.Node], error) {
+func (s *Resource) drainNode(ctx context.Context, in *api.IdInput) (*api.ObjectOutput[wire.Node], error) {
 	return s.leave(ctx, in.WriteInput, in.ID, fsm.DrainNode{ID: in.ID})
 }
 
-func (s *fleetResource) undrainNode(ctx context.Context, in *api.IdInput) (*api.ObjectOutput[wire.Node], error) {
+func (s *Resource) undrainNode(ctx context.Context, in *api.IdInput) (*api.ObjectOutput[wire.Node], error) {
 	return s.leave(ctx, in.WriteInput, in.ID, fsm.DrainNode{ID: in.ID, Undo: true})
 }
 
-func (s *fleetResource) leave(ctx context.Context, in api.WriteInput, id string, op fsm.Op) (*api.ObjectOutput[wire.Node], error) {
+func (s *Resource) leave(ctx context.Context, in api.WriteInput, id string, op fsm.Op) (*api.ObjectOutput[wire.Node], error) {
 	res, err := s.Propose(ctx, in, op, api.Fields{"id": api.At("path.id", id)})
 	if err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ type retireInput struct {
 	Body wire.RetireRequest
 }
 
-func (s *fleetResource) retireNode(ctx context.Context, in *retireInput) (*api.ObjectOutput[wire.Node], error) {
+func (s *Resource) retireNode(ctx context.Context, in *retireInput) (*api.ObjectOutput[wire.Node], error) {
 	if vms := s.Opts.NeededBy(s.Opts.Backend.View())[in.ID]; len(vms) > 0 && !in.Body.Force {
 		const shown = 5
 		named := strings.Join(vms[:min(len(vms), shown)], ", ")
@@ -121,7 +121,7 @@ type settleInput struct {
 	Body wire.SettleRequest
 }
 
-func (s *fleetResource) settleEpoch(ctx context.Context, in *settleInput) (*api.ObjectOutput[wire.Settled], error) {
+func (s *Resource) settleEpoch(ctx context.Context, in *settleInput) (*api.ObjectOutput[wire.Settled], error) {
 	res, err := s.Propose(ctx, in.WriteInput, fsm.SettleEpoch{Epoch: in.Body.Epoch}, api.Fields{"epoch": api.At("body.epoch", in.Body.Epoch)})
 	if err != nil {
 		return nil, err

@@ -1,4 +1,4 @@
-package httpapi
+package fleet
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/pki"
 )
 
-func (s *fleetResource) listJoinTokens(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.JoinToken]], error) {
+func (s *Resource) listJoinTokens(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.JoinToken]], error) {
 	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -28,7 +28,7 @@ const defaultJoinTokenTTL = 15 * time.Minute
 // createJoinTokenInput has no Idempotency-Key, because the secret is not stored, so the first answer could not be repeated.
 type createJoinTokenInput struct{ Body wire.JoinTokenRequest }
 
-func (s *fleetResource) createJoinToken(ctx context.Context, in *createJoinTokenInput) (*api.ObjectOutput[wire.NewJoinToken], error) {
+func (s *Resource) createJoinToken(ctx context.Context, in *createJoinTokenInput) (*api.ObjectOutput[wire.NewJoinToken], error) {
 	ttl := defaultJoinTokenTTL
 	if in.Body.TTL != "" {
 		var err error
@@ -59,7 +59,7 @@ func (s *fleetResource) createJoinToken(ctx context.Context, in *createJoinToken
 
 // newJoinToken returns a token with the hash of the authority that is current on this node. A newer authority that this node does not know
 // yet does no harm, because members present all trusted ones.
-func (s *fleetResource) newJoinToken() (pki.JoinToken, error) {
+func (s *Resource) newJoinToken() (pki.JoinToken, error) {
 	f, ok := s.Opts.Backend.View().Fleet()
 	if !ok {
 		return pki.JoinToken{}, noFleet()
@@ -76,12 +76,12 @@ func noFleet() error {
 	return api.Refuse(wire.CodeNotFound, "this node does not know of a fleet yet")
 }
 
-func (s *fleetResource) deleteJoinToken(ctx context.Context, in *api.IdInput) (*api.DeletedOutput, error) {
+func (s *Resource) deleteJoinToken(ctx context.Context, in *api.IdInput) (*api.DeletedOutput, error) {
 	return s.Remove(ctx, in.WriteInput, api.MatchInput{}, api.Fields{"id": api.At("path.id", in.ID)},
 		func(uint64) fsm.Op { return fsm.DeleteJoinToken{ID: in.ID} })
 }
 
-func (s *fleetResource) getFleet(ctx context.Context, in *api.ReadInput) (*api.RevisionOutput[wire.Fleet], error) {
+func (s *Resource) getFleet(ctx context.Context, in *api.ReadInput) (*api.RevisionOutput[wire.Fleet], error) {
 	v, h, err := s.View(ctx, *in)
 	if err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func (s *fleetResource) getFleet(ctx context.Context, in *api.ReadInput) (*api.R
 }
 
 // rotate returns the handler that begins a rotation and answers with the fleet in this node's state.
-func (s *fleetResource) rotate(begin func(r api.Rotations, ctx context.Context, actor, from string) error) func(context.Context,
+func (s *Resource) rotate(begin func(r api.Rotations, ctx context.Context, actor, from string) error) func(context.Context,
 	*struct{}) (*api.BodyOutput[wire.Fleet], error) {
 	return func(ctx context.Context, _ *struct{}) (*api.BodyOutput[wire.Fleet], error) {
 		ctx, cancel := context.WithTimeout(ctx, s.Opts.ProposeTimeout)
@@ -113,7 +113,7 @@ func (s *fleetResource) rotate(begin func(r api.Rotations, ctx context.Context, 
 }
 
 // rotationProblem is OutcomeProblem for rotations. They need no idempotency key, because there is only one at a time.
-func (s *fleetResource) rotationProblem(err error) error {
+func (s *Resource) rotationProblem(err error) error {
 	if refused, ok := errors.AsType[*fsm.Error](err); ok {
 		return api.Refusal(refused, nil)
 	}
