@@ -1,4 +1,4 @@
-package httpapi
+package audit
 
 import (
 	"bytes"
@@ -41,7 +41,7 @@ type listAuditInput struct {
 	Search  string `query:"search" maxLength:"255" doc:"Only records that contain this text, or are about the VM with this name or address"`
 }
 
-func (s *auditResource) listAudit(ctx context.Context, in *listAuditInput) (*api.BodyOutput[wire.Page[wire.AuditRecord]], error) {
+func (s *Resource) listAudit(ctx context.Context, in *listAuditInput) (*api.BodyOutput[wire.Page[wire.AuditRecord]], error) {
 	last, err := api.DecodeCursor("audit-"+in.Order, in.Cursor)
 	if err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ func (s *auditResource) listAudit(ctx context.Context, in *listAuditInput) (*api
 	return out, nil
 }
 
-func (s *auditResource) auditProblem(err error) error {
+func (s *Resource) auditProblem(err error) error {
 	s.Log.Error("can't read the audit", "err", err)
 	return api.Refuse(wire.CodeInternal, "the audit of this node can't be read: %s; another node may have it", api.FirstLine(err))
 }
@@ -187,7 +187,7 @@ func (l *auditList) window(ctx context.Context, a api.Audit, begin, end uint64) 
 
 // shownLine returns a function that removes from a line of the audit what callers with the scope may not read. The hash chain can still be
 // verified, because the line then has the hash of the record.
-func (s *auditResource) shownLine(scope api.Scope) func(line []byte) ([]byte, error) {
+func (s *Resource) shownLine(scope api.Scope) func(line []byte) ([]byte, error) {
 	var private [][]byte
 	if !api.Allows(scope, api.ScopeOperator) {
 		private = api.Each(s.Opts.Private, func(kind string) []byte { return []byte(`"object":"` + kind + `/`) })
@@ -224,7 +224,7 @@ type exportAuditInput struct {
 	To   uint64 `query:"to" doc:"Number of the last record; 0 for the newest"`
 }
 
-func (s *auditResource) exportRoute() api.Route {
+func (s *Resource) exportRoute() api.Route {
 	return api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/audit/export", ID: "export-audit", Scope: api.ScopeAuditor,
 		Summary: "Export the audit as JSON lines",
 		Description: "The records as they are stored, one on each line. prev has the SHA-256 of the line before, without its newline. " +
@@ -233,12 +233,12 @@ func (s *auditResource) exportRoute() api.Route {
 			Types: map[string]any{api.JsonLines: wire.AuditRecord{}}}))
 }
 
-func (s *auditResource) beginExport(ctx context.Context, in *exportAuditInput) (*api.Raw, error) {
+func (s *Resource) beginExport(ctx context.Context, in *exportAuditInput) (*api.Raw, error) {
 	s.RecordDownload(ctx, "audit", nil)
 	return api.AnswerWith(func(w http.ResponseWriter, _ *http.Request) { s.exportAudit(ctx, w, in) }), nil
 }
 
-func (s *auditResource) exportAudit(ctx context.Context, w http.ResponseWriter, in *exportAuditInput) {
+func (s *Resource) exportAudit(ctx context.Context, w http.ResponseWriter, in *exportAuditInput) {
 	rc := http.NewResponseController(w)
 	w.Header().Set("Content-Type", api.JsonLines)
 	var buf []byte
@@ -272,14 +272,14 @@ func (s *auditResource) exportAudit(ctx context.Context, w http.ResponseWriter, 
 	panic(http.ErrAbortHandler) //nolint:forbidigo // net/http's own way to cut it, and the middleware passes it on
 }
 
-func (s *auditResource) verifyRoute() api.Route {
+func (s *Resource) verifyRoute() api.Route {
 	return api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/audit/verify", ID: "verify-audit", Scope: api.ScopeAuditor,
 		Summary: "Check this node's copy of the audit"},
 		s.verify, api.LongAnswer, api.Answers(api.Body{Description: "The result, also if the chain is broken",
 			Types: map[string]any{"application/json": wire.AuditCheck{}}}))
 }
 
-func (s *auditResource) verify(ctx context.Context, _ *struct{}) (*api.Raw, error) {
+func (s *Resource) verify(ctx context.Context, _ *struct{}) (*api.Raw, error) {
 	return api.AnswerWith(func(w http.ResponseWriter, _ *http.Request) {
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(auditVerifyWait))
 		found, err := s.Opts.Audit.Verify(ctx)
@@ -292,7 +292,7 @@ func (s *auditResource) verify(ctx context.Context, _ *struct{}) (*api.Raw, erro
 	}), nil
 }
 
-func (s *auditResource) wireAuditCheck(c *api.AuditCheck) wire.AuditCheck {
+func (s *Resource) wireAuditCheck(c *api.AuditCheck) wire.AuditCheck {
 	return wire.AuditCheck{
 		Node: s.Opts.Backend.Status().Node, OK: c.Problem == "" && len(c.Gaps) == 0, Problem: c.Problem,
 		Records: c.Records, First: c.First, Last: c.Chain.Seq, Head: hex.EncodeToString(c.Chain.Head[:]), Written: c.Written,

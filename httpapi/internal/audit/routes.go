@@ -1,4 +1,5 @@
-package httpapi
+// Package audit is the resource of the HTTP API for the audit.
+package audit
 
 import (
 	"net/http"
@@ -6,18 +7,18 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 )
 
-// auditResource answers the routes of the audit. It is safe for concurrent use.
-type auditResource struct {
+// Resource answers the routes of the audit. It is safe for concurrent use.
+type Resource struct {
 	*api.Shared
 }
 
-// newAuditResource returns the resource of a server.
-func newAuditResource(shared *api.Shared) *auditResource {
-	return &auditResource{Shared: shared}
+// New returns the resource of a server.
+func New(shared *api.Shared) *Resource {
+	return &Resource{Shared: shared}
 }
 
 // Routes returns the routes, with the scope that each needs.
-func (s *auditResource) Routes() []api.Route {
+func (s *Resource) Routes() []api.Route {
 	return []api.Route{
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/audit", ID: "list-audit", Scope: api.ScopeAuditor,
 			Summary: "List the records of the audit"},
