@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/events"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -125,8 +126,8 @@ func FuzzLastEventID(f *testing.F) {
 		f.Add(s, s)
 	}
 	f.Fuzz(func(t *testing.T, header, query string) {
-		in := eventsInput{LastEventID: header, From: query}
-		index, given, err := in.after()
+		in := events.EventsInput{LastEventID: header, From: query}
+		index, given, err := in.After()
 		switch {
 		case err != nil:
 			if p, ok := errors.AsType[*wire.Problem](err); !ok || p.Code != wire.CodeInvalid {

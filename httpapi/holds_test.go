@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/events"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -344,13 +345,13 @@ func TestEventsOfHolds(t *testing.T) {
 	f.Apply(fsm.AddBlock{Target: fsm.Target{Account: "acct-42"}, StartsAt: time.Now().Add(time.Hour)})
 	b, _ := f.View().Block("b1")
 	f.Apply(fsm.FireBlock{ID: "b1", Revision: b.Revision, At: b.Due()})
-	v, events, err := f.Watch(1).Next(t.Context())
+	v, happened, err := f.Watch(1).Next(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	var got []string
-	for i := range events {
-		e := newEventsResource(s.shared).wireEvent(v, events[i], ScopeAdmin)
+	for i := range happened {
+		e := events.New(s.shared).WireEvent(v, happened[i], ScopeAdmin)
 		text := e.Type
 		switch {
 		case e.Account != nil:

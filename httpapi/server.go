@@ -16,6 +16,7 @@ import (
 
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/audit"
+	"github.com/palisade/palisade/httpapi/internal/events"
 	"github.com/palisade/palisade/httpapi/internal/fleet"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 )
@@ -43,7 +44,7 @@ func New(o Options) (*Server, error) {
 	s := &Server{shared: shared, access: newAccessResource(shared), conns: newConns(shared.Opts.MaxConns, shared.Opts.MaxConnsPerSource)}
 	index := lookup.NewIndex(o.Backend)
 	err := shared.Mount(slices.Concat(newBlocksResource(shared, index).Routes(), newVmsResource(shared, index).Routes(),
-		fleet.New(shared).Routes(), audit.New(shared).Routes(), newEventsResource(shared).Routes(), s.access.Routes()))
+		fleet.New(shared).Routes(), audit.New(shared).Routes(), events.New(shared).Routes(), s.access.Routes()))
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/events"
 	"github.com/palisade/palisade/httpapi/internal/fleet"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -58,7 +59,7 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 	}
 
 	unpaid := &fsm.Block{Target: fsm.Target{VM: "vm-1"}, Reason: fsm.ReasonUnpaid}
-	if seen := visible([]*fsm.Event{{VM: &fsm.VM{}}, {Block: unpaid}, {Guard: &fsm.Guard{}}, {Settings: &fsm.Settings{}}},
+	if seen := events.Visible([]*fsm.Event{{VM: &fsm.VM{}}, {Block: unpaid}, {Guard: &fsm.Guard{}}, {Settings: &fsm.Settings{}}},
 		scope); len(seen) > 0 {
 		t.Errorf("%d events are shown", len(seen))
 	}

@@ -1,4 +1,4 @@
-package httpapi
+package events
 
 import (
 	"context"
@@ -29,7 +29,7 @@ type fleetStatus struct {
 }
 
 // of returns the status of all members. It waits for their answers, at most AskTimeout.
-func (p *fleetStatus) of(ctx context.Context, s *eventsResource) []wire.NodeStanding {
+func (p *fleetStatus) of(ctx context.Context, s *Resource) []wire.NodeStanding {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if every := max(standingLook, time.Duration(len(p.nodes))*standingEach); !p.at.IsZero() && time.Since(p.at) < every {
@@ -51,7 +51,7 @@ func (p *fleetStatus) of(ctx context.Context, s *eventsResource) []wire.NodeStan
 
 // teller sends the status of the fleet to one stream.
 type teller struct {
-	s      *eventsResource
+	s      *Resource
 	scope  api.Scope // of the caller
 	next   time.Time // time of the next check
 	sentAt time.Time
@@ -112,7 +112,7 @@ func (t *teller) changed(nodes []wire.NodeStanding) (changed []wire.NodeStanding
 }
 
 // standing returns the status of this node, without the other members.
-func (s *eventsResource) standing() wire.Standing {
+func (s *Resource) standing() wire.Standing {
 	st := s.Opts.Backend.Status()
 	age := s.Age(st)
 	v := s.Opts.Backend.View()

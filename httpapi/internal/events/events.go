@@ -1,4 +1,4 @@
-package httpapi
+package events
 
 import (
 	"context"
@@ -17,14 +17,14 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-type eventsInput struct {
+type EventsInput struct {
 	LastEventID string `header:"Last-Event-ID" maxLength:"20" doc:"Log index after which the stream continues; it has precedence over from"`
 	From        string `query:"from" maxLength:"20" doc:"Log index after which the stream starts; without it, it starts with the next change"`
 	Live        bool   `query:"live" doc:"true: also send the status of the nodes, as events of the type standing"`
 }
 
-// after returns the log index after which the stream starts.
-func (in *eventsInput) after() (index uint64, given bool, err error) {
+// After returns the log index after which the stream starts.
+func (in *EventsInput) After() (index uint64, given bool, err error) {
 	location, value := "header.Last-Event-ID", in.LastEventID
 	if value == "" {
 		location, value = "query.from", in.From
@@ -39,7 +39,7 @@ func (in *eventsInput) after() (index uint64, given bool, err error) {
 	return index, true, nil
 }
 
-func (s *eventsResource) eventsRoute() api.Route {
+func (s *Resource) eventsRoute() api.Route {
 	describe := func(schemas huma.Registry, op *huma.Operation) {
 		standing := schemas.Schema(reflect.TypeFor[wire.Standing](), true, "Standing")
 		schema := schemas.Schema(reflect.TypeFor[wire.Event](), true, "Event")
@@ -58,8 +58,8 @@ func (s *eventsResource) eventsRoute() api.Route {
 		s.follow, api.BillingInPart, api.LongAnswer, api.Documented(describe))
 }
 
-func (s *eventsResource) follow(ctx context.Context, in *eventsInput) (*api.Raw, error) {
-	after, given, err := in.after()
+func (s *Resource) follow(ctx context.Context, in *EventsInput) (*api.Raw, error) {
+	after, given, err := in.After()
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func (s *eventsResource) follow(ctx context.Context, in *eventsInput) (*api.Raw,
 }
 
 // openStream counts a new stream, or refuses it if there are too many.
-func (s *eventsResource) openStream() error {
+func (s *Resource) openStream() error {
 	select {
 	case <-s.Closing:
 		return api.Refuse(wire.CodeShuttingDown, "this node is shutting down; another one answers")
@@ -89,7 +89,7 @@ func (s *eventsResource) openStream() error {
 
 // stream sends events until the caller or the server ends the connection. A slow caller delays only its own goroutine: events are shared
 // and immutable, and a write that takes too long ends the stream.
-func (s *eventsResource) stream(ctx context.Context, w http.ResponseWriter, after uint64, given, live bool) {
+func (s *Resource) stream(ctx context.Context, w http.ResponseWriter, after uint64, given, live bool) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() { // ends with the stream
@@ -127,7 +127,7 @@ func (s *eventsResource) stream(ctx context.Context, w http.ResponseWriter, afte
 		if !s.StillValid(api.CallerOf(ctx)) {
 			return
 		}
-		shown := visible(events, scope) // a caller that may read few events still needs heartbeats
+		shown := Visible(events, scope) // a caller that may read few events still needs heartbeats
 		due := len(shown) > 0 || time.Since(quiet) >= s.Opts.Heartbeat
 		if due {
 			quiet = time.Now()
@@ -159,8 +159,8 @@ func (s *eventsResource) stream(ctx context.Context, w http.ResponseWriter, afte
 	}
 }
 
-// visible removes the events that callers with the scope may not read. The shared slice is not changed.
-func visible(events []*fsm.Event, scope api.Scope) []*fsm.Event {
+// Visible removes the events that callers with the scope may not read. The shared slice is not changed.
+func Visible(events []*fsm.Event, scope api.Scope) []*fsm.Event {
 	hidden := func(e *fsm.Event) bool {
 		switch {
 		case e.Token != nil || e.User != nil || e.Session != nil || e.Fleet != nil || e.JoinToken != nil:
@@ -179,14 +179,14 @@ func visible(events []*fsm.Event, scope api.Scope) []*fsm.Event {
 }
 
 // sendEvents writes events. Those of one log index come together, and only the last of them has an id.
-func (s *eventsResource) sendEvents(out *sseWriter, v *fsm.View, events []*fsm.Event, scope api.Scope) error {
+func (s *Resource) sendEvents(out *sseWriter, v *fsm.View, events []*fsm.Event, scope api.Scope) error {
 	out.buf = out.buf[:0]
 	for i, e := range events {
 		id := uint64(0)
 		if i+1 == len(events) || events[i+1].Index != e.Index {
 			id = e.Index
 		}
-		if err := out.event(id, api.ShownTo(scope, s.wireEvent(v, e, scope))); err != nil {
+		if err := out.event(id, api.ShownTo(scope, s.WireEvent(v, e, scope))); err != nil {
 			return err
 		}
 		if len(out.buf) > 64<<10 {
@@ -198,7 +198,7 @@ func (s *eventsResource) sendEvents(out *sseWriter, v *fsm.View, events []*fsm.E
 	return out.flush()
 }
 
-func (s *eventsResource) wireEvent(v *fsm.View, e *fsm.Event, scope api.Scope) wire.Event {
+func (s *Resource) WireEvent(v *fsm.View, e *fsm.Event, scope api.Scope) wire.Event {
 	out := wire.Event{Index: e.Index, At: e.Time, Type: string(e.Type), Actor: e.Actor}
 	switch {
 	case e.Block != nil:
