@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/access"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -65,7 +66,7 @@ func takeReport(ctx context.Context, f Fleet, in *reportInput) (*workOutput, err
 
 // admit gives a host a key.
 func admit(f *apitest.Fleet, host string) (key, object string) {
-	key, hash := NewToken()
+	key, hash := access.NewToken()
 	object = hex.EncodeToString(hash[:])
 	f.Apply(fsm.PutObject{Kind: "hostkey", ID: object, Data: host})
 	return key, object

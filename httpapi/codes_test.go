@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/access"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/pki"
@@ -32,7 +33,7 @@ func screening(t *testing.T, f *apitest.Fleet) {
 	t.Helper()
 	key := sealing(pki.NewSecret())
 	f.Set(func() {
-		f.Screen = func(op fsm.Op) (fsm.Op, *fsm.Error, error) { return ScreenCodes(f.View(), key, time.Now(), op) }
+		f.Screen = func(op fsm.Op) (fsm.Op, *fsm.Error, error) { return access.ScreenCodes(f.View(), key, time.Now(), op) }
 	})
 }
 

@@ -2,12 +2,14 @@ package httpapi
 
 import (
 	"context"
+	"crypto/sha256"
 	"iter"
 	"net/http"
 	"net/netip"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/access"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -131,4 +133,16 @@ func BodyFault(err error) *wire.Problem {
 // functions in legacy copy the document into fields that the answer had before it had details.
 func Detail[T any](describe func(ctx context.Context, f Fleet, vm *fsm.VM) *T, legacy ...func(out *wire.VM, document *T)) *VMDetail {
 	return api.Detail(describe, legacy...)
+}
+
+// ScreenCodes checks the one-time code in an op before the leader appends it to the log, and removes the secrets from the op. instead is
+// the op to append, nil if op needs no change. refused says why op is refused. err means that this node can't decide.
+func ScreenCodes(v *fsm.View, secrets Secrets, now time.Time, op fsm.Op) (instead fsm.Op, refused *fsm.Error, err error) {
+	return access.ScreenCodes(v, secrets, now, op)
+}
+
+// NewToken returns the text of a new token, and its hash for the fleet (fsm.CreateToken). The text has 256 random bits, so SHA-256 is
+// enough against guessing.
+func NewToken() (text string, hash [sha256.Size]byte) {
+	return access.NewToken()
 }

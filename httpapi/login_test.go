@@ -15,6 +15,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/access"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -102,15 +103,15 @@ func TestLoginAndLogout(t *testing.T) {
 	decode[wire.Problem](t, b.do(t, "PUT", "/v1/settings", `{"max_vms":1,"max_addresses":1,"redirect":{"title":"","text":"","link":""}}`), 403)
 	old := b.cookies[api.SessionCookie]
 	if res := b.do(t, "POST", "/v1/logout", ""); res.StatusCode != http.StatusNoContent || b.cookies[api.SessionCookie] != "" ||
-		b.cookies[deviceCookie] == "" {
+		b.cookies[access.DeviceCookie] == "" {
 		t.Fatalf("logout: %d, cookies %v", res.StatusCode, b.cookies)
 	}
 	b.cookies[api.SessionCookie] = old
 	decode[wire.Problem](t, b.do(t, "GET", "/v1/blocks", ""), 401)
 	// A second login from a device keeps the device's cookie. A logout with everywhere=true also ends the sessions of other browsers.
-	device := b.cookies[deviceCookie]
+	device := b.cookies[access.DeviceCookie]
 	decode[wire.Whoami](t, b.login(t, "ann", rightPassword), 200)
-	if b.cookies[deviceCookie] != device {
+	if b.cookies[access.DeviceCookie] != device {
 		t.Error("the second login replaced the cookie of a known device")
 	}
 	other := newBrowser(here)
@@ -384,7 +385,7 @@ func TestTheAuditIsNotFlooded(t *testing.T) {
 		s := newServer(t, f)
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan struct{})
-		go func() { defer close(done); s.access.tellRefusals(ctx) }()
+		go func() { defer close(done); s.access.TellRefusals(ctx) }()
 		records := func() (n, total int, first auditLine) {
 			for _, r := range auditOf(t, f) {
 				if r.Outcome == "refused" {
@@ -411,7 +412,7 @@ func TestTheAuditIsNotFlooded(t *testing.T) {
 			}
 		}
 		for i := range 3600 { // an hour of refused logins, each from another address
-			s.access.refusals.note("ann", fmt.Sprintf("198.51.%d.%d", i/256, i%256))
+			s.access.Refusals.Note("ann", fmt.Sprintf("198.51.%d.%d", i/256, i%256))
 			time.Sleep(time.Second)
 		}
 		stop()
@@ -424,9 +425,9 @@ func TestTheAuditIsNotFlooded(t *testing.T) {
 
 // TestToTellAgainNeverWaits: note and again do not block, even if nobody receives the signal.
 func TestToTellAgainNeverWaits(t *testing.T) {
-	r := newRefusals()
+	r := access.NewRefusals()
 	done := make(chan struct{})
-	go func() { r.note("ann", "192.0.2.1"); r.again(); r.again(); close(done) }()
+	go func() { r.Note("ann", "192.0.2.1"); r.Again(); r.Again(); close(done) }()
 	select {
 	case <-done:
 	case <-time.After(10 * time.Second):
@@ -437,7 +438,7 @@ func TestToTellAgainNeverWaits(t *testing.T) {
 // TestAStreamEndsWithItsSession: an event stream sends nothing after its session or token has ended.
 func TestAStreamEndsWithItsSession(t *testing.T) {
 	f := withUser(t, "ann", ScopeViewer)
-	text, hash := NewToken()
+	text, hash := access.NewToken()
 	f.Apply(fsm.CreateToken{Name: "short", Scope: ScopeViewer, Hash: hash})
 	s := serve(t, f)
 	b := newBrowser(s.Server)

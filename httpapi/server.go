@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/httpapi/internal/access"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/audit"
 	"github.com/palisade/palisade/httpapi/internal/events"
@@ -30,7 +31,7 @@ const (
 // Server answers the /v1 API. It is safe for concurrent use.
 type Server struct {
 	shared *api.Shared
-	access *accessResource
+	access *access.Resource
 	conns  *conns
 }
 
@@ -41,7 +42,7 @@ func New(o Options) (*Server, error) {
 		return nil, errors.New("httpapi: Options.Backend is missing")
 	}
 	shared := api.NewShared(o)
-	s := &Server{shared: shared, access: newAccessResource(shared), conns: newConns(shared.Opts.MaxConns, shared.Opts.MaxConnsPerSource)}
+	s := &Server{shared: shared, access: access.New(shared), conns: newConns(shared.Opts.MaxConns, shared.Opts.MaxConnsPerSource)}
 	index := lookup.NewIndex(o.Backend)
 	err := shared.Mount(slices.Concat(newBlocksResource(shared, index).Routes(), newVmsResource(shared, index).Routes(),
 		fleet.New(shared).Routes(), audit.New(shared).Routes(), events.New(shared).Routes(), s.access.Routes()))
@@ -79,7 +80,7 @@ func (s *Server) Serve(ctx context.Context, tcp []net.Listener, unixSocket net.L
 	}
 	failed := make(chan error, len(serve))
 	var wg sync.WaitGroup
-	wg.Go(func() { s.access.tellRefusals(base) })
+	wg.Go(func() { s.access.TellRefusals(base) })
 	wg.Go(func() { s.shared.LogDenials(base) })
 	for ln, srv := range serve {
 		wg.Go(func() { failed <- srv.Serve(ln) })

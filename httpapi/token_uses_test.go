@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/access"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -72,7 +73,7 @@ func TestUsesOfTokensAreSeldomWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t)
 		s := newServer(t, f)
-		text, hash := NewToken()
+		text, hash := access.NewToken()
 		f.Apply(fsm.CreateToken{Name: "ci", Scope: ScopeViewer, Hash: hash})
 		writes := func(from string, times int) int {
 			t.Helper()

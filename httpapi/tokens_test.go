@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/access"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -53,7 +54,7 @@ func TestTokensAreShownOnceAndWorkAtOnce(t *testing.T) {
 // TestTokensExpire: a token has expired as soon as either this node's clock or the time of the state has reached its end.
 func TestTokensExpire(t *testing.T) {
 	f := newFleet(t)
-	text, hash := NewToken()
+	text, hash := access.NewToken()
 	end := time.Now().Add(time.Hour)
 	f.Apply(fsm.CreateToken{Name: "short", Scope: ScopeAdmin, Hash: hash, ExpiresAt: end})
 	var now time.Time

@@ -1,6 +1,9 @@
 package httpapi
 
-import "github.com/palisade/palisade/httpapi/internal/api"
+import (
+	"github.com/palisade/palisade/httpapi/internal/access"
+	"github.com/palisade/palisade/httpapi/internal/api"
+)
 
 // Scope is what a caller may do.
 type Scope = api.Scope
@@ -131,3 +134,16 @@ type Upstream = api.Upstream
 
 // Fields maps the fields that the state machine names in a refusal to their places in the request: {"name": {Location: "path.name"}}.
 type Fields = api.Fields
+
+// Secrets seals secrets for the replicated state, see feature.Secrets.
+type Secrets = access.Secrets
+
+// AskTries asks the leader to count login tries for the whole fleet, so that nobody gets more tries by using several nodes.
+const AskTries = access.AskTries
+
+// Tries has the limits that a login try counts against. Their keys are hashed, because they contain the user names that people typed, and
+// somebody may have typed a password there.
+type Tries = access.Tries
+
+// TriesLeft is the answer to Tries.
+type TriesLeft = access.TriesLeft

@@ -202,7 +202,7 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 				open.shared.Background.Wait() // the previous request may still be recording the last use of its session
 				shut.shared.Background.Wait()
 				backend.Backend, shutBackend.Backend = b, b
-				open.access.limiter = login.NewLimiter(time.Now) // so that earlier attempts to log in do not count
+				open.access.Limiter = login.NewLimiter(time.Now) // so that earlier attempts to log in do not count
 				q := walkSample(rt)
 				q.token = c.token
 				if rt.ID == "patch-block" {

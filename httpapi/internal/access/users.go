@@ -1,4 +1,4 @@
-package httpapi
+package access
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-func (s *accessResource) listUsers(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.User]], error) {
+func (s *Resource) listUsers(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.User]], error) {
 	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -25,7 +25,7 @@ type getUserInput struct {
 	Name string `path:"name" maxLength:"64" example:"ann"`
 }
 
-func (s *accessResource) getUser(ctx context.Context, in *getUserInput) (*api.RevisionOutput[wire.User], error) {
+func (s *Resource) getUser(ctx context.Context, in *getUserInput) (*api.RevisionOutput[wire.User], error) {
 	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -45,7 +45,7 @@ type putUserInput struct {
 	Body wire.UserRequest
 }
 
-func (s *accessResource) putUser(ctx context.Context, in *putUserInput) (*api.ObjectOutput[wire.User], error) {
+func (s *Resource) putUser(ctx context.Context, in *putUserInput) (*api.ObjectOutput[wire.User], error) {
 	rev, err := in.Revision()
 	if err != nil {
 		return nil, err
@@ -78,7 +78,7 @@ type deleteUserInput struct {
 	Tokens bool   `query:"tokens" doc:"true: also delete the API tokens and join tokens that the user made, as GET shows them"`
 }
 
-func (s *accessResource) deleteUser(ctx context.Context, in *deleteUserInput) (*api.DeletedOutput, error) {
+func (s *Resource) deleteUser(ctx context.Context, in *deleteUserInput) (*api.DeletedOutput, error) {
 	rev, err := in.Revision()
 	if err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ type credentials struct{ tokens, joinTokens []string }
 type credentialsByActor map[string]credentials
 
 // credentialsOf reads all valid credentials of the fleet.
-func (s *accessResource) credentialsOf(v *fsm.View) credentialsByActor {
+func (s *Resource) credentialsOf(v *fsm.View) credentialsByActor {
 	now, all := s.Clock(), credentialsByActor{}
 	for t := range v.Tokens("") {
 		if !t.Expired(now) {

@@ -1,4 +1,4 @@
-package httpapi
+package access
 
 import (
 	"context"
@@ -17,9 +17,9 @@ import (
 // A session is a random secret in a browser cookie. The replicated state has its hash, so that every node accepts it.
 
 const (
-	// deviceCookie identifies a browser from which a user has logged in before (OWASP, "Slow Down Online Guessing Attacks with Device
+	// DeviceCookie identifies a browser from which a user has logged in before (OWASP, "Slow Down Online Guessing Attacks with Device
 	// Cookies"). Login attempts from there have a limit of their own.
-	deviceCookie = "__Host-palisade-device"
+	DeviceCookie = "__Host-palisade-device"
 	deviceAge    = 365 * 24 * time.Hour
 )
 
@@ -42,11 +42,11 @@ func cookie(name, value string, age time.Duration) http.Cookie {
 	return c
 }
 
-func (s *accessResource) whoami(ctx context.Context, _ *struct{}) (*api.BodyOutput[wire.Whoami], error) {
+func (s *Resource) whoami(ctx context.Context, _ *struct{}) (*api.BodyOutput[wire.Whoami], error) {
 	return &api.BodyOutput[wire.Whoami]{Body: s.wireWhoami(api.CallerOf(ctx))}, nil
 }
 
-func (s *accessResource) wireWhoami(c *api.Caller) wire.Whoami {
+func (s *Resource) wireWhoami(c *api.Caller) wire.Whoami {
 	out := wire.Whoami{Actor: c.Actor, Scope: string(c.Scope), May: s.MayDo(c.Scope), Node: s.Opts.Backend.Status().Node,
 		Version: s.Opts.Version}
 	v := s.Opts.Backend.View()
@@ -73,7 +73,7 @@ type cookiesOutput struct {
 	SetCookie []http.Cookie `header:"Set-Cookie"`
 }
 
-func (s *accessResource) logout(ctx context.Context, in *logoutInput) (*cookiesOutput, error) {
+func (s *Resource) logout(ctx context.Context, in *logoutInput) (*cookiesOutput, error) {
 	c := api.CallerOf(ctx)
 	if c.Session == nil {
 		return nil, api.Refuse(wire.CodeConflict, "%s has no session", c.Actor)
@@ -98,7 +98,7 @@ type listSessionsInput struct {
 	User string `query:"user" maxLength:"255" doc:"Only those of this user"`
 }
 
-func (s *accessResource) listSessions(ctx context.Context, in *listSessionsInput) (*api.StateOutput[wire.Page[wire.Session]], error) {
+func (s *Resource) listSessions(ctx context.Context, in *listSessionsInput) (*api.StateOutput[wire.Page[wire.Session]], error) {
 	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -128,7 +128,7 @@ type endSessionInput struct {
 	ID string `path:"id" maxLength:"64"`
 }
 
-func (s *accessResource) endSession(ctx context.Context, in *endSessionInput) (*api.DeletedOutput, error) {
+func (s *Resource) endSession(ctx context.Context, in *endSessionInput) (*api.DeletedOutput, error) {
 	fields := api.Fields{"id": api.At("path.id", in.ID)}
 	if c := api.CallerOf(ctx); !api.Allows(c.Scope, api.ScopeAdmin) {
 		// This node knows the caller's own sessions: it has just authenticated the caller by one of them.

@@ -1,4 +1,5 @@
-package httpapi
+// Package access is the resource of the HTTP API for logins, sessions, users and tokens.
+package access
 
 import (
 	"net/http"
@@ -11,17 +12,17 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// accessResource answers the routes of logins, sessions, users and tokens. It is safe for concurrent use.
-type accessResource struct {
+// Resource answers the routes of logins, sessions, users and tokens. It is safe for concurrent use.
+type Resource struct {
 	*api.Shared
 	passwords *login.Passwords
-	limiter   *login.Limiter
-	refusals  *refusals
+	Limiter   *login.Limiter
+	Refusals  *Refusals
 	logins    *prometheus.CounterVec
 }
 
-// newAccessResource returns the resource of a server.
-func newAccessResource(shared *api.Shared) *accessResource {
+// New returns the resource of a server.
+func New(shared *api.Shared) *Resource {
 	logins := promauto.With(shared.Opts.Registry).NewCounterVec(prometheus.CounterOpts{
 		Name: "palisade_http_logins_total",
 		Help: "Logins, by outcome: done, refused (wrong), limited (tried too often), busy (too many at once).",
@@ -29,12 +30,12 @@ func newAccessResource(shared *api.Shared) *accessResource {
 	for _, outcome := range []string{"done", "refused", "limited", "busy"} {
 		logins.WithLabelValues(outcome) // created at the start, because a rate would otherwise miss the first login
 	}
-	return &accessResource{Shared: shared, passwords: login.NewPasswords(), limiter: login.NewLimiter(shared.Now), refusals: newRefusals(),
+	return &Resource{Shared: shared, passwords: login.NewPasswords(), Limiter: login.NewLimiter(shared.Now), Refusals: NewRefusals(),
 		logins: logins}
 }
 
 // Routes returns the routes, with the scope that each needs.
-func (s *accessResource) Routes() []api.Route {
+func (s *Resource) Routes() []api.Route {
 	return []api.Route{
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/tokens", ID: "list-tokens", Scope: api.ScopeAuditor,
 			Summary: "List the API tokens"},

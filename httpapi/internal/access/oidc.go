@@ -1,4 +1,4 @@
-package httpapi
+package access
 
 import (
 	"context"
@@ -14,10 +14,10 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// oidcCookie holds the state, the nonce and the PKCE verifier of one login. The browser that began the login must send the cookie when the
+// OidcCookie holds the state, the nonce and the PKCE verifier of one login. The browser that began the login must send the cookie when the
 // provider redirects back, so its SameSite attribute can't be Strict.
 const (
-	oidcCookie    = "__Host-palisade-oidc"
+	OidcCookie    = "__Host-palisade-oidc"
 	oidcCookieAge = 10 * time.Minute
 )
 
@@ -29,7 +29,7 @@ type redirectOutput struct {
 	SetCookie []http.Cookie `header:"Set-Cookie"`
 }
 
-func (s *accessResource) beginOIDC(ctx context.Context, _ *struct{}) (*redirectOutput, error) {
+func (s *Resource) beginOIDC(ctx context.Context, _ *struct{}) (*redirectOutput, error) {
 	if s.Opts.OIDC == nil {
 		return nil, api.Refuse(wire.CodeNotFound, "no identity provider is configured on this node")
 	}
@@ -40,7 +40,7 @@ func (s *accessResource) beginOIDC(ctx context.Context, _ *struct{}) (*redirectO
 	if err != nil {
 		return nil, s.oidcProblem(ctx, err)
 	}
-	c := cookie(oidcCookie, value, oidcCookieAge)
+	c := cookie(OidcCookie, value, oidcCookieAge)
 	c.SameSite = http.SameSiteLaxMode
 	return &redirectOutput{Status: http.StatusSeeOther, Location: to, SetCookie: []http.Cookie{c}}, nil
 }
@@ -56,7 +56,7 @@ type finishOIDCInput struct {
 }
 
 // finishOIDC starts a session for the user whose identity the provider confirms.
-func (s *accessResource) finishOIDC(ctx context.Context, in *finishOIDCInput) (*redirectOutput, error) {
+func (s *Resource) finishOIDC(ctx context.Context, in *finishOIDCInput) (*redirectOutput, error) {
 	if s.Opts.OIDC == nil {
 		return nil, api.Refuse(wire.CodeNotFound, "no identity provider is configured on this node")
 	}
@@ -72,7 +72,7 @@ func (s *accessResource) finishOIDC(ctx context.Context, in *finishOIDCInput) (*
 	}
 	user := fsm.ForeignUser + who.User
 	if who.Scope == "" {
-		s.refusals.note(user, api.CallerOf(ctx).From)
+		s.Refusals.Note(user, api.CallerOf(ctx).From)
 		s.logins.WithLabelValues("refused").Inc()
 		return nil, api.Refuse(wire.CodeLoginRefused, "the identity provider knows you, but none of your groups has a scope here")
 	}
@@ -80,12 +80,12 @@ func (s *accessResource) finishOIDC(ctx context.Context, in *finishOIDCInput) (*
 	if err != nil {
 		return nil, err
 	}
-	return &redirectOutput{Status: http.StatusSeeOther, Location: "/", SetCookie: []http.Cookie{session, cookie(oidcCookie, "", 0)}}, nil
+	return &redirectOutput{Status: http.StatusSeeOther, Location: "/", SetCookie: []http.Cookie{session, cookie(OidcCookie, "", 0)}}, nil
 }
 
 // limitOIDC limits how often the clients of one source network make this node call the provider.
-func (s *accessResource) limitOIDC(ctx context.Context) error {
-	wait := s.limiter.Try(map[string]login.Limit{"oidc " + login.Source(api.CallerOf(ctx).From): oidcLimit()})
+func (s *Resource) limitOIDC(ctx context.Context) error {
+	wait := s.Limiter.Try(map[string]login.Limit{"oidc " + login.Source(api.CallerOf(ctx).From): oidcLimit()})
 	if wait <= 0 {
 		return nil
 	}
@@ -95,13 +95,13 @@ func (s *accessResource) limitOIDC(ctx context.Context) error {
 
 // oidcProblem returns the answer for a failed login. It only says whether this node is busy, the login was refused, or the provider can't
 // be asked; the details are in the log.
-func (s *accessResource) oidcProblem(ctx context.Context, err error) error {
+func (s *Resource) oidcProblem(ctx context.Context, err error) error {
 	switch {
 	case errors.Is(err, login.ErrBusy):
 		s.logins.WithLabelValues("busy").Inc()
 		return tooBusy()
 	case errors.Is(err, login.ErrRefused):
-		s.refusals.note("", api.CallerOf(ctx).From)
+		s.Refusals.Note("", api.CallerOf(ctx).From)
 		s.logins.WithLabelValues("refused").Inc()
 		s.Log.Info("a login by the identity provider was refused", "from", api.CallerOf(ctx).From, "error", err)
 		return api.Refuse(wire.CodeLoginRefused, "the login by the identity provider was refused; begin again at /v1/login/oidc")

@@ -1,4 +1,4 @@
-package httpapi
+package access
 
 import (
 	"context"
@@ -32,7 +32,7 @@ func localUser(c *api.Caller) (string, *wire.Problem) {
 	return c.Session.User, nil
 }
 
-func (s *accessResource) newCodes(ctx context.Context, _ *struct{}) (*api.BodyOutput[wire.CodeSecret], error) {
+func (s *Resource) newCodes(ctx context.Context, _ *struct{}) (*api.BodyOutput[wire.CodeSecret], error) {
 	user, p := localUser(api.CallerOf(ctx))
 	if p != nil {
 		return nil, p
@@ -48,7 +48,7 @@ type putCodesInput struct {
 
 // putCodes requires the password, so that an unattended browser is not enough, and a code, so that nobody is locked out by a secret that no
 // device has.
-func (s *accessResource) putCodes(ctx context.Context, in *putCodesInput) (*api.BodyOutput[wire.RecoveryCodes], error) {
+func (s *Resource) putCodes(ctx context.Context, in *putCodesInput) (*api.BodyOutput[wire.RecoveryCodes], error) {
 	name, p := localUser(api.CallerOf(ctx))
 	if p != nil {
 		return nil, p
@@ -79,7 +79,7 @@ type resetCodesInput struct {
 	Name string `path:"name" maxLength:"64" example:"ann"`
 }
 
-func (s *accessResource) resetCodes(ctx context.Context, in *resetCodesInput) (*api.DeletedOutput, error) {
+func (s *Resource) resetCodes(ctx context.Context, in *resetCodesInput) (*api.DeletedOutput, error) {
 	return s.Remove(ctx, in.WriteInput, in.MatchInput, api.Fields{"user": api.At("path.name", in.Name)}, func(rev uint64) fsm.Op {
 		return fsm.PutCodes{User: in.Name, IfRevision: rev}
 	})
@@ -87,7 +87,7 @@ func (s *accessResource) resetCodes(ctx context.Context, in *resetCodesInput) (*
 
 // askCode adds the code that the user typed to the command that creates the session, if the user has one-time codes. It returns the tries
 // that it counted, which the caller must give back if the login succeeds.
-func (s *accessResource) askCode(ctx context.Context, user *fsm.User, typed, device string,
+func (s *Resource) askCode(ctx context.Context, user *fsm.User, typed, device string,
 	op *fsm.CreateSession) (tries map[string]login.Limit,
 	err error) {
 	if user.Codes.Since.IsZero() {
@@ -159,8 +159,8 @@ func ScreenCodes(v *fsm.View, secrets Secrets, now time.Time, op fsm.Op) (instea
 }
 
 // codeRefused returns the answer for a login whose code was refused.
-func (s *accessResource) codeRefused(ctx context.Context, user string, refused *fsm.Error) error {
-	s.refusals.note(user, api.CallerOf(ctx).From)
+func (s *Resource) codeRefused(ctx context.Context, user string, refused *fsm.Error) error {
+	s.Refusals.Note(user, api.CallerOf(ctx).From)
 	s.logins.WithLabelValues("refused").Inc()
 	return api.Refuse(wire.CodeLoginRefused, "the code %s", refused.Detail)
 }

@@ -1,4 +1,4 @@
-package httpapi
+package access
 
 import (
 	"context"
@@ -21,7 +21,7 @@ func NewToken() (text string, hash [sha256.Size]byte) {
 	return text, sha256.Sum256([]byte(text))
 }
 
-func (s *accessResource) listTokens(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.Token]], error) {
+func (s *Resource) listTokens(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.Token]], error) {
 	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -34,7 +34,7 @@ func (s *accessResource) listTokens(ctx context.Context, in *api.ListInput) (*ap
 // createTokenInput has no Idempotency-Key, because the secret is not stored, so the first answer could not be repeated.
 type createTokenInput struct{ Body wire.TokenRequest }
 
-func (s *accessResource) createToken(ctx context.Context, in *createTokenInput) (*api.ObjectOutput[wire.NewToken], error) {
+func (s *Resource) createToken(ctx context.Context, in *createTokenInput) (*api.ObjectOutput[wire.NewToken], error) {
 	if p := api.CheckTime("body.expires_at", in.Body.ExpiresAt); p != nil {
 		return nil, p
 	}
@@ -67,7 +67,7 @@ type deleteTokenInput struct {
 	Name string `path:"name" maxLength:"64" example:"billing"`
 }
 
-func (s *accessResource) deleteToken(ctx context.Context, in *deleteTokenInput) (*api.DeletedOutput, error) {
+func (s *Resource) deleteToken(ctx context.Context, in *deleteTokenInput) (*api.DeletedOutput, error) {
 	return s.Remove(ctx, in.WriteInput, in.MatchInput, api.Fields{"name": api.At("path.name", in.Name)}, func(rev uint64) fsm.Op {
 		return fsm.DeleteToken{Name: in.Name, IfRevision: rev}
 	})

@@ -1,4 +1,4 @@
-package httpapi
+package access
 
 import (
 	"context"
@@ -24,7 +24,7 @@ func pairLimit() login.Limit   { return login.Limit{Burst: 5, Every: time.Minute
 func deviceLimit() login.Limit { return login.Limit{Burst: 10, Every: time.Minute} }
 
 // loginMethods tells the login page which methods to offer.
-func (s *accessResource) loginMethods(context.Context, *struct{}) (*api.BodyOutput[wire.LoginMethods], error) {
+func (s *Resource) loginMethods(context.Context, *struct{}) (*api.BodyOutput[wire.LoginMethods], error) {
 	return &api.BodyOutput[wire.LoginMethods]{Body: wire.LoginMethods{Password: true, OIDC: s.Opts.OIDC != nil}}, nil
 }
 
@@ -39,7 +39,7 @@ type loginOutput struct {
 }
 
 // login checks a password and starts a session. A wrong name and a wrong password get the same answer after the same time.
-func (s *accessResource) login(ctx context.Context, in *loginInput) (*loginOutput, error) {
+func (s *Resource) login(ctx context.Context, in *loginInput) (*loginOutput, error) {
 	user, knownDevice, err := s.checkPassword(ctx, in.Body.User, in.Body.Password, in.Device)
 	if err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func (s *accessResource) login(ctx context.Context, in *loginInput) (*loginOutpu
 	var trusted []http.Cookie
 	if !knownDevice {
 		text, hash := newSecret()
-		op.Device, trusted = hash, []http.Cookie{cookie(deviceCookie, text, deviceAge)}
+		op.Device, trusted = hash, []http.Cookie{cookie(DeviceCookie, text, deviceAge)}
 	}
 	who, session, err := s.startSession(ctx, op)
 	if err != nil {
@@ -70,7 +70,7 @@ func (s *accessResource) login(ctx context.Context, in *loginInput) (*loginOutpu
 }
 
 // startSession starts a session for an authenticated user.
-func (s *accessResource) startSession(ctx context.Context, op fsm.CreateSession) (wire.Whoami, http.Cookie, error) {
+func (s *Resource) startSession(ctx context.Context, op fsm.CreateSession) (wire.Whoami, http.Cookie, error) {
 	c := api.CallerOf(ctx)
 	c.Actor = api.ActorOf(op.User)
 	text, hash := newSecret()
@@ -109,7 +109,7 @@ func tooBusy() error {
 
 // checkPassword returns the user with this name and password, and whether the user has logged in from the device before. An error is the
 // wire.Problem to answer with.
-func (s *accessResource) checkPassword(ctx context.Context, name, password, device string) (user *fsm.User, known bool, err error) {
+func (s *Resource) checkPassword(ctx context.Context, name, password, device string) (user *fsm.User, known bool, err error) {
 	from := api.CallerOf(ctx).From
 	user, exists := s.Opts.Backend.View().User(name)
 	hash := ""
@@ -135,7 +135,7 @@ func (s *accessResource) checkPassword(ctx context.Context, name, password, devi
 		s.Log.Error("a password could not be checked", "user", name, "error", err)
 		return nil, false, api.Refuse(wire.CodeInternal, "the password could not be checked")
 	case !ok:
-		s.refusals.note(refusedName(user), from)
+		s.Refusals.Note(refusedName(user), from)
 		s.logins.WithLabelValues("refused").Inc()
 		return nil, false, loginRefused()
 	}
@@ -157,7 +157,7 @@ type changePasswordInput struct {
 }
 
 // changePassword requires the old password, so that an unattended browser is not enough.
-func (s *accessResource) changePassword(ctx context.Context, in *changePasswordInput) (*cookiesOutput, error) {
+func (s *Resource) changePassword(ctx context.Context, in *changePasswordInput) (*cookiesOutput, error) {
 	c := api.CallerOf(ctx)
 	name, p := localUser(c)
 	if p != nil {
@@ -187,7 +187,7 @@ func (s *accessResource) changePassword(ctx context.Context, in *changePasswordI
 }
 
 // hashPassword checks and hashes a new password. An error is the wire.Problem to answer with.
-func (s *accessResource) hashPassword(ctx context.Context, location, password, user string) (string, error) {
+func (s *Resource) hashPassword(ctx context.Context, location, password, user string) (string, error) {
 	if wrong := login.Check(password, user); wrong != "" {
 		return "", api.RefuseField(location, nil, "%s", wrong)
 	}

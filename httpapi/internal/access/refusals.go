@@ -1,4 +1,4 @@
-package httpapi
+package access
 
 import (
 	"cmp"
@@ -20,19 +20,19 @@ const (
 	longestPause   = 5 * time.Minute
 )
 
-// refusals collects refused logins. It is safe for concurrent use. Its memory is limited.
-type refusals struct {
+// Refusals collects refused logins. It is safe for concurrent use. Its memory is limited.
+type Refusals struct {
 	mu     sync.Mutex
 	total  uint64
 	counts map[fsm.RefusedLogin]uint64 // the Count in the keys is 0
 	some   chan struct{}               // has a capacity of 1; a value says that there is something to record
 }
 
-func newRefusals() *refusals {
-	return &refusals{counts: map[fsm.RefusedLogin]uint64{}, some: make(chan struct{}, 1)}
+func NewRefusals() *Refusals {
+	return &Refusals{counts: map[fsm.RefusedLogin]uint64{}, some: make(chan struct{}, 1)}
 }
 
-func (r *refusals) note(user, from string) {
+func (r *Refusals) Note(user, from string) {
 	const limit = 1024
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -41,14 +41,14 @@ func (r *refusals) note(user, from string) {
 	if _, known := r.counts[k]; known || len(r.counts) < limit {
 		r.counts[k]++
 	}
-	r.again()
+	r.Again()
 }
 
-// again wakes tellRefusals.
-func (r *refusals) again() { loop.Wake(r.some) }
+// Again wakes TellRefusals.
+func (r *Refusals) Again() { loop.Wake(r.some) }
 
 // take returns and removes the collected logins, the most frequent first.
-func (r *refusals) take() (op fsm.RefusedLogins) {
+func (r *Refusals) take() (op fsm.RefusedLogins) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	op.Total = r.total
@@ -66,7 +66,7 @@ func (r *refusals) take() (op fsm.RefusedLogins) {
 }
 
 // putBack adds logins that take has removed, but that could not be recorded, to the collected ones again.
-func (r *refusals) putBack(op fsm.RefusedLogins) {
+func (r *Refusals) putBack(op fsm.RefusedLogins) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.total += op.Total
@@ -77,8 +77,8 @@ func (r *refusals) putBack(op fsm.RefusedLogins) {
 	}
 }
 
-// tellRefusals records refused logins in the audit until ctx ends.
-func (s *accessResource) tellRefusals(ctx context.Context) {
+// TellRefusals records refused logins in the audit until ctx ends.
+func (s *Resource) TellRefusals(ctx context.Context) {
 	defer func() { // a clean shutdown records what is left
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
@@ -94,7 +94,7 @@ func (s *accessResource) tellRefusals(ctx context.Context) {
 		case <-quiet.C:
 			pause = firstPause
 			continue
-		case <-s.refusals.some:
+		case <-s.Refusals.some:
 			quiet.Stop()
 		}
 		if !loop.Sleep(ctx, gatherRefusals) {
@@ -105,9 +105,9 @@ func (s *accessResource) tellRefusals(ctx context.Context) {
 			return
 		}
 		select {
-		case <-s.refusals.some: // the attempts go on
+		case <-s.Refusals.some: // the attempts go on
 			pause = min(2*pause, longestPause)
-			s.refusals.again()
+			s.Refusals.Again()
 		default:
 			pause = firstPause
 		}
@@ -115,8 +115,8 @@ func (s *accessResource) tellRefusals(ctx context.Context) {
 }
 
 // tell writes one record.
-func (s *accessResource) tell(ctx context.Context) {
-	op := s.refusals.take()
+func (s *Resource) tell(ctx context.Context) {
+	op := s.Refusals.take()
 	if op.Total == 0 {
 		return
 	}
@@ -125,7 +125,7 @@ func (s *accessResource) tell(ctx context.Context) {
 	res, err := s.Opts.Backend.Propose(ctx, fsm.Command{Actor: "node:" + s.Opts.Backend.Status().Node, Key: api.NewKey(), Op: op})
 	switch {
 	case err != nil:
-		s.refusals.putBack(op)
+		s.Refusals.putBack(op)
 		s.Log.Warn("refused logins are not yet in the audit", "logins", op.Total, "error", err)
 	case res.Err != nil:
 		s.Log.Error("refused logins could not be put into the audit", "logins", op.Total, "error", res.Err)

@@ -1,4 +1,4 @@
-package httpapi
+package access
 
 import (
 	"context"
@@ -27,46 +27,46 @@ type TriesLeft struct {
 }
 
 // CountTries answers AskTries.
-func (s *accessResource) CountTries(_ context.Context, t Tries) *TriesLeft {
+func (s *Resource) CountTries(_ context.Context, t Tries) *TriesLeft {
 	if t.Return {
-		s.limiter.Return(t.Limits)
+		s.Limiter.Return(t.Limits)
 		return &TriesLeft{}
 	}
-	return &TriesLeft{Wait: s.limiter.Try(t.Limits)}
+	return &TriesLeft{Wait: s.Limiter.Try(t.Limits)}
 }
 
 // try counts a login try against all limits. If one of them is used up, it records that and returns the problem. user is nil if no user
 // has the name. The leader counts for all nodes, but this node also counts for itself, because there may be no leader. Nobody can log in
 // then, but the answer to a try still tells whether the password was right.
-func (s *accessResource) try(ctx context.Context, limits map[string]login.Limit, user *fsm.User) error {
+func (s *Resource) try(ctx context.Context, limits map[string]login.Limit, user *fsm.User) error {
 	hashed := hashKeys(limits)
-	wait := s.limiter.Try(hashed)
+	wait := s.Limiter.Try(hashed)
 	if wait <= 0 {
 		if left := s.askLeader(ctx, Tries{Limits: hashed}); left != nil && left.Wait > 0 {
-			s.limiter.Return(hashed)
+			s.Limiter.Return(hashed)
 			wait = left.Wait
 		}
 	}
 	if wait <= 0 {
 		return nil
 	}
-	s.refusals.note(refusedName(user), api.CallerOf(ctx).From)
+	s.Refusals.Note(refusedName(user), api.CallerOf(ctx).From)
 	s.logins.WithLabelValues("limited").Inc()
 	return tooManyLogins(wait)
 }
 
 // untry gives back the tries of a login that succeeded, or whose password was not checked.
-func (s *accessResource) untry(ctx context.Context, limits map[string]login.Limit) {
+func (s *Resource) untry(ctx context.Context, limits map[string]login.Limit) {
 	if len(limits) == 0 {
 		return
 	}
 	hashed := hashKeys(limits)
-	s.limiter.Return(hashed)
+	s.Limiter.Return(hashed)
 	s.askLeader(ctx, Tries{Limits: hashed, Return: true})
 }
 
 // askLeader returns nil if this node leads, or if the leader has no answer.
-func (s *accessResource) askLeader(ctx context.Context, t Tries) *TriesLeft {
+func (s *Resource) askLeader(ctx context.Context, t Tries) *TriesLeft {
 	st := s.Opts.Backend.Status()
 	if st.Leader == "" || st.Leader == st.Node {
 		return nil
