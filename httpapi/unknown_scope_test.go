@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/events"
 	"github.com/palisade/palisade/httpapi/internal/fleet"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
+	"github.com/palisade/palisade/httpapi/internal/vms"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -26,7 +27,7 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 	f.Apply(fsm.DescribeList{Name: "feed", Note: new("canary")})
 	s := newServer(t, f)
 	index := lookup.NewIndex(f)
-	blockRoutes, vmRoutes := newBlocksResource(s.shared, index), newVmsResource(s.shared, index)
+	blockRoutes, vmRoutes := newBlocksResource(s.shared, index), vms.New(s.shared, index)
 	const scope Scope = "partner"
 	c := &api.Caller{Actor: "token:partner", Scope: scope}
 	ctx := api.WithCaller(t.Context(), c)
@@ -37,10 +38,10 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 		},
 		"get-block": func() (any, error) { return blockRoutes.getBlock(ctx, &getBlockInput{ID: "b2"}) },
 		"list-vms": func() (any, error) {
-			return vmRoutes.listVMs(ctx, &listVMsInput{PageInput: PageInput{Limit: 9}, Sort: "id", Order: "asc"})
+			return vmRoutes.ListVMs(ctx, &vms.ListVMsInput{PageInput: PageInput{Limit: 9}, Sort: "id", Order: "asc"})
 		},
-		"get-vm": func() (any, error) { return vmRoutes.getVM(ctx, &getVMInput{ID: "vm-1"}) },
-		"search": func() (any, error) { return vmRoutes.search(ctx, &searchInput{Query: "canary", Limit: 9}) },
+		"get-vm": func() (any, error) { return vmRoutes.GetVM(ctx, &vms.GetVMInput{ID: "vm-1"}) },
+		"search": func() (any, error) { return vmRoutes.Search(ctx, &vms.SearchInput{Query: "canary", Limit: 9}) },
 		"status": func() (any, error) { return fleet.New(s.shared).Status(ctx, &ReadInput{}) },
 		"list-guards": func() (any, error) {
 			return blockRoutes.listGuards(ctx, &listGuardsInput{PageInput: PageInput{Limit: 9}})

@@ -1,4 +1,4 @@
-package httpapi
+package vms
 
 import (
 	"context"
@@ -50,7 +50,7 @@ type overviewInput struct {
 }
 
 // overview counts the VMs of each node, because the UI draws nodes instead of a hundred thousand VMs.
-func (s *vmsResource) overview(ctx context.Context, in *overviewInput) (*api.StateOutput[wire.Overview], error) {
+func (s *Resource) overview(ctx context.Context, in *overviewInput) (*api.StateOutput[wire.Overview], error) {
 	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err

@@ -1,4 +1,4 @@
-package httpapi
+package vms
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 )
 
 // listAccounts lists the accounts for which something is set.
-func (s *vmsResource) listAccounts(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.Account]], error) {
+func (s *Resource) listAccounts(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.Account]], error) {
 	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -22,7 +22,7 @@ func (s *vmsResource) listAccounts(ctx context.Context, in *api.ListInput) (*api
 }
 
 // WireAccount converts an account for the caller, with its services.
-func (s *vmsResource) wireAccount(ctx context.Context, v *fsm.View, a *fsm.Account) wire.Account {
+func (s *Resource) wireAccount(ctx context.Context, v *fsm.View, a *fsm.Account) wire.Account {
 	out := api.WireAccount(v, a, api.CallerOf(ctx).Scope)
 	out.Services = s.ServicesOf(a.ID)
 	out.Restriction = s.RestrictionOf(&api.Question{View: v, Target: fsm.Target{Account: a.ID}, Scope: api.CallerOf(ctx).Scope,
@@ -36,7 +36,7 @@ type getAccountInput struct {
 }
 
 // getAccount also returns an account for which nothing is set, if it owns a VM or a service, or is blocked.
-func (s *vmsResource) getAccount(ctx context.Context, in *getAccountInput) (*api.RevisionOutput[wire.Account], error) {
+func (s *Resource) getAccount(ctx context.Context, in *getAccountInput) (*api.RevisionOutput[wire.Account], error) {
 	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -60,7 +60,7 @@ type putAccountInput struct {
 	Body wire.AccountRequest
 }
 
-func (s *vmsResource) putAccount(ctx context.Context, in *putAccountInput) (*api.ObjectOutput[wire.Account], error) {
+func (s *Resource) putAccount(ctx context.Context, in *putAccountInput) (*api.ObjectOutput[wire.Account], error) {
 	rev, err := in.Revision()
 	if err != nil {
 		return nil, err

@@ -1,4 +1,4 @@
-package httpapi
+package vms
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-type listVMsInput struct {
+type ListVMsInput struct {
 	api.ReadInput
 	api.PageInput
 	Search  string `query:"search" maxLength:"255" doc:"Only VMs that match each word: in the id, name, owner or MAC, or at the beginning of an address. A complete address or CIDR finds the VMs that have it" example:"192.0.2.7"`
@@ -27,7 +27,7 @@ type listVMsInput struct {
 	Order   string `query:"order" enum:"asc,desc" default:"asc"`
 }
 
-func (s *vmsResource) listVMs(ctx context.Context, in *listVMsInput) (*api.StateOutput[wire.CountedPage[wire.VM]], error) {
+func (s *Resource) ListVMs(ctx context.Context, in *ListVMsInput) (*api.StateOutput[wire.CountedPage[wire.VM]], error) {
 	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -70,13 +70,13 @@ func (s *vmsResource) listVMs(ctx context.Context, in *listVMsInput) (*api.State
 }
 
 // all reports whether every VM is requested, by id. That is the order in which they are stored, so only one page is read.
-func (in *listVMsInput) all() bool {
+func (in *ListVMsInput) all() bool {
 	return in.Search == "" && in.Node == "" && in.Owner == "" && in.Name == "" && in.State == "" && in.Blocked == "" &&
 		in.Sort == "id" && in.Order == "asc"
 }
 
 // candidates iterates over the VMs on the requested node or, without one, those of the requested owner. It returns nil if neither is given.
-func (in *listVMsInput) candidates(v *fsm.View) iter.Seq[*fsm.VM] {
+func (in *ListVMsInput) candidates(v *fsm.View) iter.Seq[*fsm.VM] {
 	switch {
 	case in.Node != "":
 		return v.VMsOn(in.Node)
@@ -86,17 +86,17 @@ func (in *listVMsInput) candidates(v *fsm.View) iter.Seq[*fsm.VM] {
 	return nil
 }
 
-func (in *listVMsInput) keeps(vm *fsm.VM) bool {
+func (in *ListVMsInput) keeps(vm *fsm.VM) bool {
 	return (in.Node == "" || vm.Node == in.Node || vm.Destination == in.Node) && (in.Owner == "" || vm.Owner == in.Owner) &&
 		(in.Name == "" || vm.Name == in.Name) && (in.State == "" || string(vm.State) == in.State)
 }
 
-type getVMInput struct {
+type GetVMInput struct {
 	api.ReadInput
 	ID string `path:"id" maxLength:"255" doc:"VM id, or a name that only one VM has"`
 }
 
-func (s *vmsResource) getVM(ctx context.Context, in *getVMInput) (*api.RevisionOutput[wire.VMDetail], error) {
+func (s *Resource) GetVM(ctx context.Context, in *GetVMInput) (*api.RevisionOutput[wire.VMDetail], error) {
 	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -109,7 +109,7 @@ func (s *vmsResource) getVM(ctx context.Context, in *getVMInput) (*api.RevisionO
 }
 
 // wireVMDetail converts a VM with its blocks, as far as the caller may read them, and its history.
-func (s *vmsResource) wireVMDetail(ctx context.Context, v *fsm.View, vm *fsm.VM) wire.VMDetail {
+func (s *Resource) wireVMDetail(ctx context.Context, v *fsm.View, vm *fsm.VM) wire.VMDetail {
 	const limit = 50
 	out := wire.VMDetail{
 		VM:    s.WireVM(v, vm, api.CallerOf(ctx).Scope, s.Silence()),
@@ -155,7 +155,7 @@ type putVMInput struct {
 	Body wire.VMRequest
 }
 
-func (s *vmsResource) putVM(ctx context.Context, in *putVMInput) (*api.ObjectOutput[wire.VM], error) {
+func (s *Resource) putVM(ctx context.Context, in *putVMInput) (*api.ObjectOutput[wire.VM], error) {
 	rev, err := in.Revision()
 	if err != nil {
 		return nil, err
@@ -200,7 +200,7 @@ func (s *vmsResource) putVM(ctx context.Context, in *putVMInput) (*api.ObjectOut
 
 // declared returns the id of the VM that a declaration is for: the existing one with this id or name, or else a new one with this id. If a
 // new VM got the name of an existing one as its id, blocks that are meant for the existing VM would apply to the new one.
-func (s *vmsResource) declared(ref string) (id string, p *wire.Problem) {
+func (s *Resource) declared(ref string) (id string, p *wire.Problem) {
 	vm, refused := s.Opts.Backend.View().ResolveVM("id", ref)
 	switch {
 	case refused == nil && vm.State != fsm.VMGone:
@@ -217,7 +217,7 @@ type forgetVMInput struct {
 	ID string `path:"id" maxLength:"255" doc:"VM id, or a name that only one VM has"`
 }
 
-func (s *vmsResource) forgetVM(ctx context.Context, in *forgetVMInput) (*api.DeletedOutput, error) {
+func (s *Resource) forgetVM(ctx context.Context, in *forgetVMInput) (*api.DeletedOutput, error) {
 	id, v := in.ID, s.Opts.Backend.View() // a retry does not find the VM any more, but gets the first answer by its key
 	if _, known := v.VM(id); !known {
 		if vm, refused := v.ResolveVM("id", in.ID); refused == nil {
@@ -228,7 +228,7 @@ func (s *vmsResource) forgetVM(ctx context.Context, in *forgetVMInput) (*api.Del
 		func(rev uint64) fsm.Op { return fsm.ForgetVM{ID: id, IfRevision: rev} })
 }
 
-func (s *vmsResource) libvirtHook(ctx context.Context, in *api.BodyOutput[wire.LibvirtHook]) (*api.BodyOutput[wire.LibvirtAnswer], error) {
+func (s *Resource) libvirtHook(ctx context.Context, in *api.BodyOutput[wire.LibvirtHook]) (*api.BodyOutput[wire.LibvirtAnswer], error) {
 	if s.Opts.LibvirtHook == nil {
 		return &api.BodyOutput[wire.LibvirtAnswer]{Body: wire.LibvirtAnswer{Allow: true, State: wire.HookNoted,
 			Reason: "this node does not learn from libvirt which VMs it runs (inventory.driver)"}}, nil

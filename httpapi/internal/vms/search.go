@@ -1,4 +1,4 @@
-package httpapi
+package vms
 
 import (
 	"cmp"
@@ -14,15 +14,15 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-type searchInput struct {
+type SearchInput struct {
 	api.ReadInput
 	Query string `query:"q" required:"true" minLength:"1" maxLength:"255" doc:"Any part of a name, an id or an address" example:"192.0.2.7"`
 	Limit int    `query:"limit" minimum:"1" maximum:"50" default:"10" doc:"Most results of each sort"`
 }
 
-// search returns the VMs, accounts, addresses and other objects that a text may refer to, for the search box of the UI and for the target
+// Search returns the VMs, accounts, addresses and other objects that a text may refer to, for the search box of the UI and for the target
 // of a block.
-func (s *vmsResource) search(ctx context.Context, in *searchInput) (*api.StateOutput[wire.Found], error) {
+func (s *Resource) Search(ctx context.Context, in *SearchInput) (*api.StateOutput[wire.Found], error) {
 	_, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func (s *vmsResource) search(ctx context.Context, in *searchInput) (*api.StateOu
 }
 
 // findBlocks returns the block with this id, or else the open blocks that match the text, newest first.
-func (s *vmsResource) findBlocks(ctx context.Context, v *fsm.View, text string, limit int) []wire.Block {
+func (s *Resource) findBlocks(ctx context.Context, v *fsm.View, text string, limit int) []wire.Block {
 	if b, ok := v.Block(text); ok {
 		if !api.Billed(ctx, b) {
 			return []wire.Block{}
@@ -79,7 +79,7 @@ func (s *vmsResource) findBlocks(ctx context.Context, v *fsm.View, text string, 
 
 // bestVMs sorts exact matches first, then VMs whose name or id begins with the text. VMs that are gone come last, because another one may
 // have the name now.
-func (s *vmsResource) bestVMs(ctx context.Context, v *fsm.View, found []*fsm.VM, text string, limit int) []wire.VM {
+func (s *Resource) bestVMs(ctx context.Context, v *fsm.View, found []*fsm.VM, text string, limit int) []wire.VM {
 	prefix := lookup.Prefix(text)
 	rank := func(vm *fsm.VM) int {
 		id, name := strings.ToLower(vm.ID), strings.ToLower(vm.Name)

@@ -1,4 +1,4 @@
-package httpapi
+package vms
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 // was written before its request.
 func TestTheOverviewIsSharedAndNeverOld(t *testing.T) {
 	f := apitest.New(t)
-	s := newVmsResource(api.NewShared(api.Options{Backend: f}), nil)
+	s := New(api.NewShared(api.Options{Backend: f}), nil)
 	read := func() wire.Overview {
 		out, err := s.overview(t.Context(), &overviewInput{})
 		if err != nil || out.Index != out.Body.Index {

@@ -1,4 +1,4 @@
-package httpapi
+package vms
 
 import (
 	"context"
@@ -25,7 +25,7 @@ type searchTextInput struct {
 
 // Text returns the VMs, accounts and addresses that a text names, so that a person can paste a mail or a column
 // of a table instead of typing each of them.
-func (s *vmsResource) searchText(ctx context.Context, in *searchTextInput) (*api.StateOutput[wire.Named], error) {
+func (s *Resource) searchText(ctx context.Context, in *searchTextInput) (*api.StateOutput[wire.Named], error) {
 	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (s *vmsResource) searchText(ctx context.Context, in *searchTextInput) (*api
 
 // naming looks up what the mentions in a text refer to.
 type naming struct {
-	s       *vmsResource
+	s       *Resource
 	v       *fsm.View
 	scope   api.Scope
 	members []*api.Reply // see silence

@@ -1,4 +1,5 @@
-package httpapi
+// Package vms is the resource of the HTTP API for VMs, accounts and the search.
+package vms
 
 import (
 	"net/http"
@@ -8,24 +9,24 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// vmsResource answers the routes of VMs, accounts and the search. It is safe for concurrent use.
-type vmsResource struct {
+// Resource answers the routes of VMs, accounts and the search. It is safe for concurrent use.
+type Resource struct {
 	*api.Shared
 	index     *lookup.Index
 	overviews fleetOverview
 }
 
-// newVmsResource returns the resource of a server.
-func newVmsResource(shared *api.Shared, index *lookup.Index) *vmsResource {
-	return &vmsResource{Shared: shared, index: index}
+// New returns the resource of a server.
+func New(shared *api.Shared, index *lookup.Index) *Resource {
+	return &Resource{Shared: shared, index: index}
 }
 
 // Routes returns the routes, with the scope that each needs.
-func (s *vmsResource) Routes() []api.Route {
+func (s *Resource) Routes() []api.Route {
 	return []api.Route{
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/search", ID: "search", Scope: api.ScopeViewer,
 			Summary: "Find VMs, addresses, nodes, lists, accounts and blocks by any part of their names"},
-			s.search, api.BillingInPart),
+			s.Search, api.BillingInPart),
 		api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/search", ID: "search-text", Scope: api.ScopeViewer,
 			Summary: "Find the VMs, accounts and addresses that a text names: a mail, a log, a column"},
 			s.searchText, api.BillingInPart),
@@ -34,11 +35,11 @@ func (s *vmsResource) Routes() []api.Route {
 			s.overview),
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/vms", ID: "list-vms", Scope: api.ScopeViewer,
 			Summary: "List VMs"},
-			s.listVMs, api.BillingInPart),
+			s.ListVMs, api.BillingInPart),
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/vms/{id}", ID: "get-vm", Scope: api.ScopeViewer,
 			Summary: "Show a VM, by id or by a name that only one has",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous}},
-			s.getVM, api.BillingInPart),
+			s.GetVM, api.BillingInPart),
 		api.Handle(api.Operation{Method: http.MethodPut, Path: "/v1/vms/{id}", ID: "put-vm", Scope: api.ScopeOperator,
 			Summary: "Declare a VM's name, owner and addresses",
 			Codes:   []wire.Code{wire.CodeRevision, wire.CodeTooWide, wire.CodeGuardConflict, wire.CodeTooMany}},

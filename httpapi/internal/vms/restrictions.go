@@ -1,4 +1,4 @@
-package httpapi
+package vms
 
 import (
 	"context"
@@ -16,7 +16,7 @@ type restrictionInput struct {
 	Account string `query:"account" maxLength:"255"`
 }
 
-func (s *vmsResource) getRestriction(ctx context.Context, in *restrictionInput) (*api.StateOutput[wire.Restriction], error) {
+func (s *Resource) getRestriction(ctx context.Context, in *restrictionInput) (*api.StateOutput[wire.Restriction], error) {
 	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
