@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/blocks"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -89,7 +90,7 @@ func TestBulk(t *testing.T) {
 		{`{"lift":{"id":"b2","reason":"x"}}`, "invalid", "body.reason"},
 		{`[]`, "malformed_json", ""},
 		{`{"target"`, "malformed_json", ""},
-		{`{"note":"` + strings.Repeat("a", maxBulkLine) + `"}`, "body_too_large", ""},
+		{`{"note":"` + strings.Repeat("a", blocks.MaxBulkLine) + `"}`, "body_too_large", ""},
 		{`{"target":{"prefix":"203.0.113.6"}}`, "201", ""},
 	}
 	var body, want []string
@@ -194,7 +195,7 @@ func TestBulkAtomic(t *testing.T) {
 func TestBulkChunksAndKeys(t *testing.T) {
 	f := newFleet(t)
 	s := newServer(t, f)
-	const count = 2*chunkOps + 17
+	const count = 2*blocks.ChunkOps + 17
 	body := prefixes(count)
 	before := len(f.Proposals())
 	got, res := bulk(t, s, "", body, 200, "Idempotency-Key", "night-1")
@@ -217,7 +218,7 @@ func TestBulkChunksAndKeys(t *testing.T) {
 	q := request{method: "POST", path: "/v1/blocks/bulk", body: prefixes(1), header: map[string]string{"Content-Type": "application/jsonl",
 		"Idempotency-Key": "night-1"}}
 	refused(t, s, q, 422, wire.CodeKeyUsed)
-	q.header["Idempotency-Key"] = strings.Repeat("k", maxBulkKey+1)
+	q.header["Idempotency-Key"] = strings.Repeat("k", blocks.MaxBulkKey+1)
 	refused(t, s, q, 422, wire.CodeInvalid)
 	q.header["Idempotency-Key"] = "k\tk"
 	refused(t, s, q, 422, wire.CodeInvalid)
@@ -240,7 +241,7 @@ func TestBulkGoesOnAfterAFailure(t *testing.T) {
 	for name, fail := range map[string]error{"no_quorum": fsm.ErrUnavailable, "outcome_unknown": fsm.ErrUnknown} {
 		f := newFleet(t)
 		s := newServer(t, f)
-		body := prefixes(3*chunkOps + 1)
+		body := prefixes(3*blocks.ChunkOps + 1)
 		f.Set(func() {
 			f.FailWith = func(c fsm.Command) error {
 				if c.Key == "k#1" {
@@ -251,13 +252,14 @@ func TestBulkGoesOnAfterAFailure(t *testing.T) {
 		})
 		got, _ := bulk(t, s, "", body, 200, "Idempotency-Key", "k")
 		at := func(i int) string { return codes(got[i : i+1]) }
-		if at(0) != "201" || at(chunkOps) != name || at(2*chunkOps) != "aborted" || at(3*chunkOps) != "aborted" ||
-			f.View().CountBlocks() != chunkOps {
-			t.Errorf("%s: %s %s %s %s, %d blocks", name, at(0), at(chunkOps), at(2*chunkOps), at(3*chunkOps), f.View().CountBlocks())
+		if at(0) != "201" || at(blocks.ChunkOps) != name || at(2*blocks.ChunkOps) != "aborted" || at(3*blocks.ChunkOps) != "aborted" ||
+			f.View().CountBlocks() != blocks.ChunkOps {
+			t.Errorf("%s: %s %s %s %s, %d blocks", name, at(0), at(blocks.ChunkOps), at(2*blocks.ChunkOps), at(3*blocks.ChunkOps),
+				f.View().CountBlocks())
 		}
 		f.Set(func() { f.FailWith = nil })
 		got, _ = bulk(t, s, "", body, 200, "Idempotency-Key", "k")
-		if at(3*chunkOps) != "201" || f.View().CountBlocks() != 3*chunkOps+1 {
+		if at(3*blocks.ChunkOps) != "201" || f.View().CountBlocks() != 3*blocks.ChunkOps+1 {
 			t.Errorf("%s: %d blocks after the retry", name, f.View().CountBlocks())
 		}
 		// If the first commit fails, the whole request is answered with its error.
@@ -281,7 +283,7 @@ func TestBulkWithoutAKeyNamesOne(t *testing.T) {
 		at   int    // the element of that commit
 		done int    // blocks before the failure, with the one that is lifted
 	}{
-		"second commit":           {prefixes(2*chunkOps + 1), "#1", chunkOps, chunkOps + 1},
+		"second commit":           {prefixes(2*blocks.ChunkOps + 1), "#1", blocks.ChunkOps, blocks.ChunkOps + 1},
 		"lift by actor":           {prefixes(1) + lift + prefixes(1), "#lift1", 1, 2},
 		"lift by actor, at first": {lift + prefixes(1), "#lift0", -1, 1},
 	} {
@@ -366,7 +368,7 @@ func TestBulkBadRequests(t *testing.T) {
 func TestBulkOfTooManyElements(t *testing.T) {
 	f := newFleet(t)
 	s := newServer(t, f)
-	q := request{method: "POST", path: "/v1/blocks/bulk", body: prefixes(1) + strings.Repeat("{}\n", maxElements),
+	q := request{method: "POST", path: "/v1/blocks/bulk", body: prefixes(1) + strings.Repeat("{}\n", blocks.MaxElements),
 		header: map[string]string{"Content-Type": "application/jsonl"}}
 	p := refused(t, s, q, 413, wire.CodeTooLarge)
 	if !strings.Contains(p.Detail, "the body has 100001 elements") || len(f.Proposals()) != 0 {
@@ -392,7 +394,7 @@ func TestBulkCutOff(t *testing.T) {
 			_ = res.Body.Close()
 		}
 	}()
-	if _, err := io.WriteString(w, prefixes(chunkOps+5)); err != nil {
+	if _, err := io.WriteString(w, prefixes(blocks.ChunkOps+5)); err != nil {
 		t.Fatal(err)
 	}
 	_ = w.CloseWithError(errors.New("gone"))

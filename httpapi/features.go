@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/access"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/blocks"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -20,12 +21,12 @@ func BlockOp(b *wire.BlockRequest) (fsm.AddBlock, *wire.Problem) {
 	if b.Force {
 		return fsm.AddBlock{}, api.RefuseField("body.force", true, "is not possible here")
 	}
-	op, p := addOp(nil, b)
+	op, p := blocks.AddOp(nil, b)
 	if p != nil {
 		return op, p
 	}
 	if refused := op.CheckTreatment(); refused != nil {
-		return op, api.Refusal(refused, addFields(b))
+		return op, api.Refusal(refused, blocks.AddFields(b))
 	}
 	return op, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/blocks"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -69,7 +70,7 @@ func TestRefusalIsNotRememberedForEver(t *testing.T) {
 func TestKeyOfABulkRequestEnds(t *testing.T) {
 	f := newFleet(t)
 	s := newServer(t, f)
-	body := prefixes(chunkOps + 1)
+	body := prefixes(blocks.ChunkOps + 1)
 	send := func() ([]wire.BulkResult, string) {
 		got, res := bulk(t, s, "", body, 200, "Idempotency-Key", "night-1")
 		return got, res.Header.Get("Idempotency-Replayed")
@@ -82,7 +83,7 @@ func TestKeyOfABulkRequestEnds(t *testing.T) {
 	f.Later(day + time.Minute)
 	for _, want := range []string{"", "true"} {
 		got, replayed := send()
-		if last := got[chunkOps]; replayed != want || last.Block.ID != fsm.FormatBlockID(2*(chunkOps+1)) {
+		if last := got[blocks.ChunkOps]; replayed != want || last.Block.ID != fsm.FormatBlockID(2*(blocks.ChunkOps+1)) {
 			t.Errorf("after a day: replayed %q, want %q: %+v", replayed, want, last.Block)
 		}
 	}

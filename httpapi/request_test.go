@@ -6,6 +6,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/internal/blocks"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -18,9 +19,9 @@ func (stateless) View() *fsm.View { return fsm.NewStore().View() }
 func TestANodeWithoutAStateListsNothing(t *testing.T) {
 	s := newServer(t, newFleet(t))
 	s.shared.Opts.Backend = stateless{newFleet(t)}
-	resource := newBlocksResource(s.shared, nil)
-	_, list := resource.listBlocks(t.Context(), &listBlocksInput{PageInput: PageInput{Limit: 10}})
-	_, vm := resource.explain(t.Context(), &explainInput{VM: "guest"})
+	resource := blocks.New(s.shared, nil)
+	_, list := resource.ListBlocks(t.Context(), &blocks.ListBlocksInput{PageInput: PageInput{Limit: 10}})
+	_, vm := resource.Explain(t.Context(), &blocks.ExplainInput{VM: "guest"})
 	for _, err := range []error{list, vm} {
 		if p := (*wire.Problem)(nil); !errors.As(err, &p) || p.Code != wire.CodeNotReady {
 			t.Errorf("got %v", err)

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"github.com/palisade/palisade/httpapi/internal/access"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/blocks"
 )
 
 // Scope is what a caller may do.
@@ -147,3 +148,9 @@ type Tries = access.Tries
 
 // TriesLeft is the answer to Tries.
 type TriesLeft = access.TriesLeft
+
+// TargetInput names one target in the parameters of a request.
+type TargetInput = blocks.TargetInput
+
+// SinceInput is how far back a plot goes.
+type SinceInput = blocks.SinceInput

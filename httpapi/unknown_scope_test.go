@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/blocks"
 	"github.com/palisade/palisade/httpapi/internal/events"
 	"github.com/palisade/palisade/httpapi/internal/fleet"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
@@ -27,16 +28,16 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 	f.Apply(fsm.DescribeList{Name: "feed", Note: new("canary")})
 	s := newServer(t, f)
 	index := lookup.NewIndex(f)
-	blockRoutes, vmRoutes := newBlocksResource(s.shared, index), vms.New(s.shared, index)
+	blockRoutes, vmRoutes := blocks.New(s.shared, index), vms.New(s.shared, index)
 	const scope Scope = "partner"
 	c := &api.Caller{Actor: "token:partner", Scope: scope}
 	ctx := api.WithCaller(t.Context(), c)
 
 	for name, answer := range map[string]func() (any, error){
 		"list-blocks": func() (any, error) {
-			return blockRoutes.listBlocks(ctx, &listBlocksInput{PageInput: PageInput{Limit: 9}, State: "all"})
+			return blockRoutes.ListBlocks(ctx, &blocks.ListBlocksInput{PageInput: PageInput{Limit: 9}, State: "all"})
 		},
-		"get-block": func() (any, error) { return blockRoutes.getBlock(ctx, &getBlockInput{ID: "b2"}) },
+		"get-block": func() (any, error) { return blockRoutes.GetBlock(ctx, &blocks.GetBlockInput{ID: "b2"}) },
 		"list-vms": func() (any, error) {
 			return vmRoutes.ListVMs(ctx, &vms.ListVMsInput{PageInput: PageInput{Limit: 9}, Sort: "id", Order: "asc"})
 		},
@@ -44,7 +45,7 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 		"search": func() (any, error) { return vmRoutes.Search(ctx, &vms.SearchInput{Query: "canary", Limit: 9}) },
 		"status": func() (any, error) { return fleet.New(s.shared).Status(ctx, &ReadInput{}) },
 		"list-guards": func() (any, error) {
-			return blockRoutes.listGuards(ctx, &listGuardsInput{PageInput: PageInput{Limit: 9}})
+			return blockRoutes.ListGuards(ctx, &blocks.ListGuardsInput{PageInput: PageInput{Limit: 9}})
 		},
 	} {
 		out, err := answer()

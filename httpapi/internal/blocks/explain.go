@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-type explainInput struct {
+type ExplainInput struct {
 	api.ReadInput
 	VM       string `query:"vm" maxLength:"255" doc:"Instead of a packet: a VM, by id or unique name"`
 	Src      string `query:"src" maxLength:"64" doc:"Source address"`
@@ -22,7 +22,7 @@ type explainInput struct {
 	Node     string `query:"node" maxLength:"255" doc:"Ask only this node"`
 }
 
-func (s *blocksResource) explain(ctx context.Context, in *explainInput) (*api.StateOutput[wire.Explanation], error) {
+func (s *Resource) Explain(ctx context.Context, in *ExplainInput) (*api.StateOutput[wire.Explanation], error) {
 	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func (s *blocksResource) explain(ctx context.Context, in *explainInput) (*api.St
 	return out, nil
 }
 
-func (in *explainInput) packet() (fsm.Packet, error) {
+func (in *ExplainInput) packet() (fsm.Packet, error) {
 	p := fsm.Packet{SrcPort: uint16(in.SrcPort), DstPort: uint16(in.Port)}
 	if in.Src == "" && in.Dst == "" {
 		return p, api.RefuseField("query", nil, "want src, dst or both; or vm")
@@ -121,7 +121,7 @@ func wireNodeExplanation(v *fsm.View, r *fsm.Report, e *fsm.Explanation, node st
 }
 
 // explainVM returns the blocks that apply to a VM.
-func (s *blocksResource) explainVM(ctx context.Context, v *fsm.View, ref string) (wire.Explanation, error) {
+func (s *Resource) explainVM(ctx context.Context, v *fsm.View, ref string) (wire.Explanation, error) {
 	if err := api.StateMissing(v); err != nil {
 		return wire.Explanation{}, err
 	}

@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"context"
@@ -20,7 +20,7 @@ func (p *preview) Error() string { return "this was a dry run" }
 func (p *preview) GetStatus() int { return http.StatusOK }
 
 // tryOp returns what an op would do, by trying it on the state of this node.
-func (s *blocksResource) tryOp(ctx context.Context, op fsm.Op, force bool, places api.Fields) error {
+func (s *Resource) tryOp(ctx context.Context, op fsm.Op, force bool, places api.Fields) error {
 	fields := func() api.Fields { return places }
 	v := s.Opts.Backend.View()
 	c := s.Command(ctx, "", op)
@@ -53,7 +53,7 @@ func (s *blocksResource) tryOp(ctx context.Context, op fsm.Op, force bool, place
 
 // outcome returns the answer that a separate request with this op would get, but with a short warning. members has one empty reply for
 // each member, as the method silence returns them, because no member is asked.
-func (s *blocksResource) outcome(
+func (s *Resource) outcome(
 	ctx context.Context, v *fsm.View, op fsm.Op, res fsm.Result, fields func() api.Fields, members []*api.Reply,
 ) wire.Outcome {
 	if res.Err != nil {
@@ -151,7 +151,7 @@ func subject(op fsm.Op) string {
 }
 
 // impactOf returns what a target includes, nil if the target can't be resolved. The given block is not listed as an overlap.
-func (s *blocksResource) impactOf(v *fsm.View, t fsm.Target, block string) *wire.Impact {
+func (s *Resource) impactOf(v *fsm.View, t fsm.Target, block string) *wire.Impact {
 	i, refused := v.Impact(t)
 	if refused != nil {
 		return nil

@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"cmp"
@@ -57,8 +57,8 @@ func targetFields(location string, t wire.Target) api.Fields {
 	}
 }
 
-// addFields returns the places of the fields in the request, for refusals.
-func addFields(b *wire.BlockRequest) api.Fields {
+// AddFields returns the places of the fields in the request, for refusals.
+func AddFields(b *wire.BlockRequest) api.Fields {
 	out := targetFields("body.target", b.Target)
 	for name, value := range map[string]any{
 		"kind": b.Kind, "direction": b.Direction, "rate": b.Rate, "ports": nil, "redirect_to": b.RedirectTo, "reason": b.Reason,
@@ -73,8 +73,8 @@ func addFields(b *wire.BlockRequest) api.Fields {
 	return out
 }
 
-// addOp converts a request to an op.
-func addOp(c *api.Caller, b *wire.BlockRequest) (op fsm.AddBlock, p *wire.Problem) {
+// AddOp converts a request to an op.
+func AddOp(c *api.Caller, b *wire.BlockRequest) (op fsm.AddBlock, p *wire.Problem) {
 	if b.Force && !api.Allows(c.Scope, api.ScopeAdmin) {
 		return op, api.ProblemAt(wire.CodeForbidden, wire.FieldError{Location: "body.force", Message: "needs the scope admin", Value: true},
 			"%s, confirm_within does not", api.TooNarrow(c, "force", api.Covering(api.ScopeAdmin)))

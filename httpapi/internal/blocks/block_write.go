@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"context"
@@ -23,12 +23,12 @@ type addBlockInput struct {
 	Body wire.BlockRequest
 }
 
-func (s *blocksResource) addBlock(ctx context.Context, in *addBlockInput) (*blockOutput, error) {
+func (s *Resource) addBlock(ctx context.Context, in *addBlockInput) (*blockOutput, error) {
 	wait, err := api.WaitOf(in.WaitInput)
 	if err != nil {
 		return nil, err
 	}
-	op, p := addOp(api.CallerOf(ctx), &in.Body)
+	op, p := AddOp(api.CallerOf(ctx), &in.Body)
 	if p != nil {
 		return nil, p
 	}
@@ -37,7 +37,7 @@ func (s *blocksResource) addBlock(ctx context.Context, in *addBlockInput) (*bloc
 			return nil, err
 		}
 	}
-	res, err := s.Propose(ctx, in.WriteInput, op, addFields(&in.Body))
+	res, err := s.Propose(ctx, in.WriteInput, op, AddFields(&in.Body))
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ type patchBlockInput struct {
 }
 
 // patchBlock requires If-Match, because a caller who changes a time must know the present one.
-func (s *blocksResource) patchBlock(ctx context.Context, in *patchBlockInput) (*blockOutput, error) {
+func (s *Resource) patchBlock(ctx context.Context, in *patchBlockInput) (*blockOutput, error) {
 	wait, rev, err := in.Change()
 	if err != nil {
 		return nil, err
@@ -85,16 +85,16 @@ type oneBlockInput struct {
 	ID string `path:"id" maxLength:"64" example:"b17"`
 }
 
-func (s *blocksResource) liftBlock(ctx context.Context, in *oneBlockInput) (*blockOutput, error) {
+func (s *Resource) liftBlock(ctx context.Context, in *oneBlockInput) (*blockOutput, error) {
 	return s.changeBlock(ctx, in, func(rev uint64) fsm.Op { return fsm.LiftBlock{ID: in.ID, IfRevision: rev} })
 }
 
-func (s *blocksResource) confirmBlock(ctx context.Context, in *oneBlockInput) (*blockOutput, error) {
+func (s *Resource) confirmBlock(ctx context.Context, in *oneBlockInput) (*blockOutput, error) {
 	return s.changeBlock(ctx, in, func(rev uint64) fsm.Op { return fsm.PatchBlock{ID: in.ID, IfRevision: rev, Confirm: true} })
 }
 
 // changeBlock makes a write that has no body.
-func (s *blocksResource) changeBlock(ctx context.Context, in *oneBlockInput, op func(revision uint64) fsm.Op) (*blockOutput, error) {
+func (s *Resource) changeBlock(ctx context.Context, in *oneBlockInput, op func(revision uint64) fsm.Op) (*blockOutput, error) {
 	wait, rev, err := in.Change()
 	if err != nil {
 		return nil, err
@@ -110,7 +110,7 @@ func (s *blocksResource) changeBlock(ctx context.Context, in *oneBlockInput, op 
 }
 
 // blockResult answers a write of a block. If requested, it first waits for receipts of the members.
-func (s *blocksResource) blockResult(ctx context.Context, res fsm.Result, status int, wait time.Duration) (*blockOutput, error) {
+func (s *Resource) blockResult(ctx context.Context, res fsm.Result, status int, wait time.Duration) (*blockOutput, error) {
 	items, all := s.written(ctx, res, []*fsm.Block{res.Block}, wait)
 	if status == http.StatusCreated && res.Replayed && res.Block.State.Over() {
 		keyWarning(res.Block).addTo(&items[0])
@@ -123,7 +123,7 @@ func (s *blocksResource) blockResult(ctx context.Context, res fsm.Result, status
 
 // written converts blocks that were just written, with receipts if wait is not 0. It also reports whether every live member has confirmed
 // all of them. If wait is 0, it always reports true.
-func (s *blocksResource) written(ctx context.Context, res fsm.Result, blocks []*fsm.Block,
+func (s *Resource) written(ctx context.Context, res fsm.Result, blocks []*fsm.Block,
 	wait time.Duration) (out []wire.Block, all bool) {
 	all, end := true, time.Now().Add(wait)
 	out = make([]wire.Block, 0, len(blocks))
@@ -158,7 +158,7 @@ func (s *blocksResource) written(ctx context.Context, res fsm.Result, blocks []*
 
 // confirmed asks the members for receipts of the blocks until each live member has given all of them, or the time limit is reached. A
 // receipt counts only if the member has reached the given log index; 0 accepts any.
-func (s *blocksResource) confirmed(ctx context.Context, index uint64, blocks []*fsm.Block, limit time.Duration) []*api.Reply {
+func (s *Resource) confirmed(ctx context.Context, index uint64, blocks []*fsm.Block, limit time.Duration) []*api.Reply {
 	q := fsm.Query{WaitIndex: index, Blocks: api.Each(blocks, api.BlockID)}
 	return s.Gather(ctx, s.Opts.Backend.Members(), q, limit, func(r *fsm.Report) bool {
 		return !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { _, ok := api.Confirms(r, b); return !ok })

@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"bufio"
@@ -26,12 +26,12 @@ import (
 const (
 	bulkWriteTimeout = 2 * time.Minute // until the answer is sent
 	// A chunk is one entry of the log. Chunks are small, so that other writes get a turn between them.
-	chunkOps   = 2_500
+	ChunkOps   = 2_500
 	chunkBytes = 4 << 20
 	// An atomic request is one entry, whatever its size.
 	atomicBytes = 8_000_000
-	maxElements = 100_000 // of a request, whose answer is kept in memory until the end
-	maxBulkKey  = 240     // leaves room for the number of a chunk
+	MaxElements = 100_000 // of a request, whose answer is kept in memory until the end
+	MaxBulkKey  = 240     // leaves room for the number of a chunk
 
 	answerBlockBytes = 64 << 10 // the answer is compressed in blocks of this size
 )
@@ -42,7 +42,7 @@ type bulkInput struct {
 	ContentType string `header:"Content-Type" doc:"application/jsonl, application/x-ndjson or application/json"`
 }
 
-func (s *blocksResource) bulkRoute() api.Route {
+func (s *Resource) bulkRoute() api.Route {
 	var decoder *bulkDecoder
 	describe := func(schemas huma.Registry, op *huma.Operation) {
 		result := schemas.Schema(reflect.TypeFor[wire.BulkResult](), true, "BulkResult")
@@ -74,8 +74,8 @@ func (s *blocksResource) bulkRoute() api.Route {
 }
 
 func (in *bulkInput) check() error {
-	if len(in.Key) > maxBulkKey {
-		return api.RefuseField("header.Idempotency-Key", in.Key, "has %d bytes; of a bulk request at most %d are allowed", len(in.Key), maxBulkKey)
+	if len(in.Key) > MaxBulkKey {
+		return api.RefuseField("header.Idempotency-Key", in.Key, "has %d bytes; of a bulk request at most %d are allowed", len(in.Key), MaxBulkKey)
 	}
 	if p := api.CheckKey(in.Key); p != nil {
 		return p
@@ -88,7 +88,7 @@ func (in *bulkInput) check() error {
 }
 
 // bulk commits elements in chunks once it has the whole body, and sends the answer at the end.
-func (s *blocksResource) bulk(ctx context.Context, w http.ResponseWriter, r *http.Request, in *bulkInput, d *bulkDecoder) {
+func (s *Resource) bulk(ctx context.Context, w http.ResponseWriter, r *http.Request, in *bulkInput, d *bulkDecoder) {
 	rc, now := http.NewResponseController(w), time.Now()
 	// This fails only in tests, whose httptest.ResponseRecorder has no deadlines.
 	_ = errors.Join(rc.SetReadDeadline(now.Add(api.BulkReadTimeout)), rc.SetWriteDeadline(now.Add(bulkWriteTimeout)))
@@ -110,7 +110,7 @@ func (s *blocksResource) bulk(ctx context.Context, w http.ResponseWriter, r *htt
 	// filled needs a whole line in each call of Write, as an Encoder does it
 	b.lines = json.NewEncoder(api.Filled{Writer: packer, Times: s.Times})
 	b.lines.SetEscapeHTML(false)
-	body := bulkBody{limit: maxElements}
+	body := bulkBody{limit: MaxElements}
 	if in.Atomic {
 		body.limit = fsm.MaxBatchOps
 	}
@@ -123,7 +123,7 @@ func (s *blocksResource) bulk(ctx context.Context, w http.ResponseWriter, r *htt
 		return
 	}
 	reader := bulkReader{
-		lines: bufio.NewReaderSize(&body.text, maxBulkLine), decode: d, caller: api.CallerOf(ctx), find: s.Finder(ctx),
+		lines: bufio.NewReaderSize(&body.text, MaxBulkLine), decode: d, caller: api.CallerOf(ctx), find: s.Finder(ctx),
 		mistakes: s.NewMistakeCheck(ctx, s.Opts.Backend.View()),
 	}
 	if err := b.read(&reader); err != nil {
@@ -143,7 +143,7 @@ func (s *blocksResource) bulk(ctx context.Context, w http.ResponseWriter, r *htt
 
 // bulkRun is one bulk request.
 type bulkRun struct {
-	s   *blocksResource
+	s   *Resource
 	ctx context.Context
 	in  *bulkInput
 	key string // of the request
@@ -176,7 +176,7 @@ func (b *bulkRun) read(r *bulkReader) error {
 			e.problem = api.RefuseField("body.actor", e.actor, "does not go with atomic=true; lift the blocks by id")
 		}
 		b.pending, b.size = append(b.pending, e), b.size+e.size
-		if !b.in.Atomic && (len(b.pending) == chunkOps || b.size >= chunkBytes) {
+		if !b.in.Atomic && (len(b.pending) == ChunkOps || b.size >= chunkBytes) {
 			if err := b.flush(); err != nil {
 				return err
 			}

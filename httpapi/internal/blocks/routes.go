@@ -1,4 +1,5 @@
-package httpapi
+// Package blocks is the resource of the HTTP API for blocks, bulk requests, syncs, protection and explanations.
+package blocks
 
 import (
 	"net/http"
@@ -8,26 +9,26 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// blocksResource answers the routes of blocks, bulk requests, syncs, protection and explanations. It is safe for concurrent use.
-type blocksResource struct {
+// Resource answers the routes of blocks, bulk requests, syncs, protection and explanations. It is safe for concurrent use.
+type Resource struct {
 	*api.Shared
 	index *lookup.Index
 }
 
-// newBlocksResource returns the resource of a server.
-func newBlocksResource(shared *api.Shared, index *lookup.Index) *blocksResource {
-	s := &blocksResource{Shared: shared, index: index}
+// New returns the resource of a server.
+func New(shared *api.Shared, index *lookup.Index) *Resource {
+	s := &Resource{Shared: shared, index: index}
 	shared.Preview = s.tryOp
 	return s
 }
 
 // Routes returns the routes, with the scope that each needs.
-func (s *blocksResource) Routes() []api.Route {
+func (s *Resource) Routes() []api.Route {
 	return []api.Route{
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/blocks", ID: "list-blocks", Scope: api.ScopeViewer,
 			Summary: "List blocks",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous}},
-			s.listBlocks, api.BillingInPart),
+			s.ListBlocks, api.BillingInPart),
 		api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/blocks", ID: "add-block", Scope: api.ScopeOperator,
 			Summary: "Block a VM, a prefix, an account or a list, now or later",
 			Status:  http.StatusCreated, Codes: []wire.Code{wire.CodeNotFound, wire.CodeVMNotFound, wire.CodeAmbiguous, wire.CodeGuardConflict,
@@ -41,7 +42,7 @@ func (s *blocksResource) Routes() []api.Route {
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/blocks/{id}", ID: "get-block", Scope: api.ScopeViewer,
 			Summary: "Show a block, where it is in force and what it dropped",
 			Codes:   []wire.Code{wire.CodeNotFound}},
-			s.getBlock, api.BillingInPart),
+			s.GetBlock, api.BillingInPart),
 		api.Handle(api.Operation{Method: http.MethodPatch, Path: "/v1/blocks/{id}", ID: "patch-block", Scope: api.ScopeOperator,
 			Summary: "Change the times or the note of a block, or confirm it (JSON merge patch)",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodePrecondition, wire.CodeDoNotBlock}},
@@ -64,7 +65,7 @@ func (s *blocksResource) Routes() []api.Route {
 			s.schedule),
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/guards", ID: "list-guards", Scope: api.ScopeViewer,
 			Summary: "List protected prefixes and VMs, which can never be blocked"},
-			s.listGuards),
+			s.ListGuards),
 		api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/guards", ID: "add-guard", Scope: api.ScopeAdmin,
 			Summary: "Protect a prefix or a VM against blocks",
 			Status:  http.StatusCreated, Codes: []wire.Code{wire.CodeConflict, wire.CodeVMNotFound, wire.CodeAmbiguous}},
@@ -80,7 +81,7 @@ func (s *blocksResource) Routes() []api.Route {
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/explain", ID: "explain", Scope: api.ScopeViewer,
 			Summary: "Say what each node does with a packet and why, or which blocks apply to a VM",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous}},
-			s.explain),
+			s.Explain),
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/drops", ID: "drops", Scope: api.ScopeViewer,
 			Summary: "Show how much the nodes have dropped lately, by reason",
 			Codes:   []wire.Code{wire.CodeNotFound}},

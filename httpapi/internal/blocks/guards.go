@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"cmp"
@@ -13,13 +13,13 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-type listGuardsInput struct {
+type ListGuardsInput struct {
 	api.ReadInput
 	api.PageInput
 	All string `query:"all" enum:"true,false" doc:"true: also prefixes that are protected because they are reserved, or belong to nodes, each with the reason"`
 }
 
-func (s *blocksResource) listGuards(ctx context.Context, in *listGuardsInput) (*api.StateOutput[wire.Page[wire.Guard]], error) {
+func (s *Resource) ListGuards(ctx context.Context, in *ListGuardsInput) (*api.StateOutput[wire.Page[wire.Guard]], error) {
 	after, err := api.DecodeCursor("guard", in.Cursor)
 	if err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func (s *blocksResource) listGuards(ctx context.Context, in *listGuardsInput) (*
 	return &api.StateOutput[wire.Page[wire.Guard]]{ReadHeaders: h, Body: p.Wire()}, nil
 }
 
-// compareGuards defines the order of the ids in listGuards: first the prefixes, then the VMs. An empty id comes before all others.
+// compareGuards defines the order of the ids in ListGuards: first the prefixes, then the VMs. An empty id comes before all others.
 func compareGuards(a, b string) int {
 	prefixA, restA, _ := strings.Cut(a, " ")
 	prefixB, restB, _ := strings.Cut(b, " ")
@@ -86,7 +86,7 @@ type addGuardInput struct {
 	Body wire.GuardRequest
 }
 
-func (s *blocksResource) addGuard(ctx context.Context, in *addGuardInput) (*api.ObjectOutput[wire.Guard], error) {
+func (s *Resource) addGuard(ctx context.Context, in *addGuardInput) (*api.ObjectOutput[wire.Guard], error) {
 	in.Body.VM = text.Trim(in.Body.VM)
 	fields := api.Fields{"prefix": api.At("body.prefix", in.Body.Prefix), "vm": api.At("body.vm", in.Body.VM), "note": api.At("body.note",
 		nil)}
@@ -115,7 +115,7 @@ type removeGuardInput struct {
 	Prefix string `path:"prefix" maxLength:"64" example:"192.0.2.0/24"`
 }
 
-func (s *blocksResource) removeGuard(ctx context.Context, in *removeGuardInput) (*api.DeletedOutput, error) {
+func (s *Resource) removeGuard(ctx context.Context, in *removeGuardInput) (*api.DeletedOutput, error) {
 	fields := api.Fields{"prefix": api.At("path.prefix", in.Prefix)}
 	p, ferr := api.ParsePrefix("prefix", strings.TrimSuffix(in.Prefix, "/"))
 	if ferr != nil {
@@ -131,12 +131,12 @@ type removeVMGuardInput struct {
 	VM string `path:"vm" maxLength:"255" doc:"VM id, or a name that only one VM has"`
 }
 
-func (s *blocksResource) removeVMGuard(ctx context.Context, in *removeVMGuardInput) (*api.DeletedOutput, error) {
+func (s *Resource) removeVMGuard(ctx context.Context, in *removeVMGuardInput) (*api.DeletedOutput, error) {
 	op := fsm.DeleteGuard{VM: text.Trim(in.VM)}
 	return s.deleteGuard(ctx, in.With(in.ForceInput), in.MatchInput, op, api.Fields{"vm": api.At("path.vm", in.VM)})
 }
 
-func (s *blocksResource) deleteGuard(ctx context.Context, in api.WriteInput, match api.MatchInput, op fsm.DeleteGuard,
+func (s *Resource) deleteGuard(ctx context.Context, in api.WriteInput, match api.MatchInput, op fsm.DeleteGuard,
 	fields api.Fields) (*api.DeletedOutput, error) {
 	if match.IfMatch != "" {
 		// An ignored condition would be worse than an error.

@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"cmp"
@@ -12,8 +12,8 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// mostDropNodes is how many nodes have series of their own in one answer. The drops of all others, which dropped less, are added up.
-const mostDropNodes = 16
+// MostDropNodes is how many nodes have series of their own in one answer. The drops of all others, which dropped less, are added up.
+const MostDropNodes = 16
 
 // maxDropBlocks limits the blocks of one VM whose series are asked for.
 const maxDropBlocks = 100
@@ -36,7 +36,7 @@ type dropsInput struct {
 	Node string `query:"node" maxLength:"255" doc:"Only this node"`
 }
 
-func (s *blocksResource) drops(ctx context.Context, in *dropsInput) (*api.BodyOutput[wire.Drops], error) {
+func (s *Resource) drops(ctx context.Context, in *dropsInput) (*api.BodyOutput[wire.Drops], error) {
 	span, coarse, err := in.span()
 	if err != nil {
 		return nil, err
@@ -52,7 +52,7 @@ type blockDropsInput struct {
 	ID string `path:"id" maxLength:"64" example:"b17"`
 }
 
-func (s *blocksResource) blockDrops(ctx context.Context, in *blockDropsInput) (*api.BodyOutput[wire.Drops], error) {
+func (s *Resource) blockDrops(ctx context.Context, in *blockDropsInput) (*api.BodyOutput[wire.Drops], error) {
 	span, coarse, err := in.span()
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ type vmDropsInput struct {
 	ID string `path:"id" maxLength:"255" doc:"VM id, or a name that only one VM has"`
 }
 
-func (s *blocksResource) vmDrops(ctx context.Context, in *vmDropsInput) (*api.BodyOutput[wire.Drops], error) {
+func (s *Resource) vmDrops(ctx context.Context, in *vmDropsInput) (*api.BodyOutput[wire.Drops], error) {
 	span, coarse, err := in.span()
 	if err != nil {
 		return nil, err
@@ -92,7 +92,7 @@ func (s *blocksResource) vmDrops(ctx context.Context, in *vmDropsInput) (*api.Bo
 }
 
 // plot asks all members, or only one, what they dropped, and puts their series on a common time axis.
-func (s *blocksResource) plot(ctx context.Context, q fsm.DropsQuery, span time.Duration, node string) wire.Drops {
+func (s *Resource) plot(ctx context.Context, q fsm.DropsQuery, span time.Duration, node string) wire.Drops {
 	step := fsm.DropsFineStep
 	if q.Coarse {
 		step = fsm.DropsCoarseStep
@@ -138,7 +138,7 @@ func (s *blocksResource) plot(ctx context.Context, q fsm.DropsQuery, span time.D
 	return out
 }
 
-// leading returns the nodes that dropped the most packets, at most mostDropNodes of them.
+// leading returns the nodes that dropped the most packets, at most MostDropNodes of them.
 func leading(answers map[string]*fsm.Drops) map[string]bool {
 	total := map[string]uint64{}
 	for id, d := range answers {
@@ -150,7 +150,7 @@ func leading(answers map[string]*fsm.Drops) map[string]bool {
 	}
 	ids := slices.SortedFunc(maps.Keys(total), func(a, b string) int { return cmp.Or(cmp.Compare(total[b], total[a]), cmp.Compare(a, b)) })
 	lead := map[string]bool{}
-	for _, id := range ids[:min(len(ids), mostDropNodes)] {
+	for _, id := range ids[:min(len(ids), MostDropNodes)] {
 		lead[id] = true
 	}
 	return lead

@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"context"
@@ -26,7 +26,7 @@ var errOvertaken = errors.New("the state has changed since the plan")
 
 // syncRun is one request to PUT /v1/sync/{reason}.
 type syncRun struct {
-	s    *blocksResource
+	s    *Resource
 	ctx  context.Context
 	in   *syncInput
 	body string

@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 
 // waits asks all members once for the log indexes that their kernels have reached. It returns a function that reports whether any of these
 // kernels may lack the last change of a block. That function asks nobody, so it can be called for all blocks.
-func (s *blocksResource) waits(ctx context.Context) func(*fsm.Block) bool {
+func (s *Resource) waits(ctx context.Context) func(*fsm.Block) bool {
 	replies := s.Ask(ctx, fsm.Query{}, "")
 	return func(b *fsm.Block) bool {
 		return api.Begun(b) && slices.ContainsFunc(replies, func(r *api.Reply) bool {

@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"bufio"
@@ -18,7 +18,7 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-const maxBulkLine = 64 << 10 // bytes; a request with the longest note has some 30 KiB at most
+const MaxBulkLine = 64 << 10 // bytes; a request with the longest note has some 30 KiB at most
 
 // bulkBody collects the body of a bulk request. It counts the elements as they arrive, and discards the text once there are too many.
 type bulkBody struct {
@@ -79,7 +79,7 @@ type bulkReader struct {
 // are checked only after that commit, because a line may refer to a block that the previous chunk adds.
 func (r *bulkReader) elements() iter.Seq[element] {
 	return func(yield func(element) bool) {
-		for e := range ahead(r.decoded, chunkOps) {
+		for e := range ahead(r.decoded, ChunkOps) {
 			if e.problem == nil {
 				e.problem = r.refusal(&e)
 			}
@@ -100,7 +100,7 @@ func (r *bulkReader) decoded(yield func(element) bool) {
 		var e element
 		switch line = text.TrimBytes(line); {
 		case long:
-			e.problem = api.Refuse(wire.CodeTooLarge, "line %d has more than the %d bytes allowed", number, maxBulkLine)
+			e.problem = api.Refuse(wire.CodeTooLarge, "line %d has more than the %d bytes allowed", number, MaxBulkLine)
 		case len(line) == 0:
 			continue
 		default:
@@ -208,8 +208,8 @@ func (d *bulkDecoder) element(c *api.Caller, line []byte) element {
 	if in.Upstream {
 		return element{problem: api.RefuseField("body.upstream", true, "is only possible for one block at a time, by POST /v1/blocks")}
 	}
-	op, p := addOp(c, &in)
-	return element{op: op, problem: p, fields: func() api.Fields { return addFields(&in) }}
+	op, p := AddOp(c, &in)
+	return element{op: op, problem: p, fields: func() api.Fields { return AddFields(&in) }}
 }
 
 func liftElement(in *wire.BulkLift) element {

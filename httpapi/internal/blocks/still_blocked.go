@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 // stillBlocked returns the running VMs that a block was on and that are still cut off: by other blocks, or by the VM's own node,
 // which may not know yet that the block is over. It is the reverse of NotCutOff. lifting has blocks that the state still has as active
 // although they are about to be lifted. replies may be nil if no member was asked.
-func (s *blocksResource) stillBlocked(ctx context.Context, b *fsm.Block, lifting []*fsm.Block,
+func (s *Resource) stillBlocked(ctx context.Context, b *fsm.Block, lifting []*fsm.Block,
 	replies []*api.Reply) (list []wire.StillBlocked) {
 	if !b.State.Over() {
 		return nil
@@ -66,7 +66,7 @@ func held(list []wire.StillBlocked) bool {
 }
 
 // leftBy returns what is left on the target of a block that is over, nil for other blocks. still is the result of stillBlocked.
-func (s *blocksResource) leftBy(ctx context.Context, b *fsm.Block, lifted []*fsm.Block, still []wire.StillBlocked) *wire.Restriction {
+func (s *Resource) leftBy(ctx context.Context, b *fsm.Block, lifted []*fsm.Block, still []wire.StillBlocked) *wire.Restriction {
 	if !b.State.Over() {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"cmp"
@@ -29,7 +29,7 @@ type liftReasonOutput struct {
 
 // liftReason lifts the blocks with one reason on exactly one target, or on an account and its VMs: all of them, or those that one caller
 // created.
-func (s *blocksResource) liftReason(ctx context.Context, in *liftReasonInput) (*liftReasonOutput, error) {
+func (s *Resource) liftReason(ctx context.Context, in *liftReasonInput) (*liftReasonOutput, error) {
 	wait, err := api.WaitOf(in.WaitInput)
 	if err != nil {
 		return nil, err
@@ -82,7 +82,7 @@ type lift struct {
 
 // liftOf lifts the blocks that l selects. If there are none, nothing is written, so that the same idempotency key can lift a block that
 // comes later.
-func (s *blocksResource) liftOf(ctx context.Context, in api.WriteInput, l *lift, fields api.Fields) (fsm.Result, error) {
+func (s *Resource) liftOf(ctx context.Context, in api.WriteInput, l *lift, fields api.Fields) (fsm.Result, error) {
 	if err := api.Permit(api.CallerOf(ctx), l.LiftReason, nil); err != nil {
 		return fsm.Result{}, err
 	}
@@ -102,7 +102,7 @@ func (s *blocksResource) liftOf(ctx context.Context, in api.WriteInput, l *lift,
 }
 
 // liftAsked calls tryLiftOf, and once more if the idempotency key was used for another command. A refusal is in the result.
-func (s *blocksResource) liftAsked(ctx context.Context, in api.WriteInput, l *lift) (fsm.Result, error) {
+func (s *Resource) liftAsked(ctx context.Context, in api.WriteInput, l *lift) (fsm.Result, error) {
 	res, err := s.tryLiftOf(ctx, in, l)
 	if err == nil && api.KeyReused(res) {
 		// An earlier attempt of the same request may have lifted the blocks just now. Then the second call finds its result.
@@ -113,7 +113,7 @@ func (s *blocksResource) liftAsked(ctx context.Context, in api.WriteInput, l *li
 
 // tryLiftOf looks the blocks up and lifts them by their ids, because no command of the log selects them by actor or by the account of their
 // VM. Target, reason and actor of a block never change, so the selection is still right when the command is applied.
-func (s *blocksResource) tryLiftOf(ctx context.Context, in api.WriteInput, l *lift) (fsm.Result, error) {
+func (s *Resource) tryLiftOf(ctx context.Context, in api.WriteInput, l *lift) (fsm.Result, error) {
 	v, err := s.StrongView(ctx)
 	if err != nil {
 		return fsm.Result{}, err

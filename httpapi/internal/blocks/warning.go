@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"cmp"
@@ -21,7 +21,7 @@ type blockWarning struct {
 func (w blockWarning) addTo(b *wire.Block) { b.Warning, b.WarningCode = w.text, w.code }
 
 // warningOf returns the warning about a block.
-func (s *blocksResource) warningOf(v *fsm.View, b *fsm.Block) blockWarning {
+func (s *Resource) warningOf(v *fsm.View, b *fsm.Block) blockWarning {
 	w := s.shortWarning(v, b)
 	if w.code != wire.WarnNoVM {
 		return w
@@ -40,7 +40,7 @@ func keyWarning(b *fsm.Block) blockWarning {
 
 // shortWarning is warningOf without the accounts that have a similar id. Finding those takes a loop over all VMs, which is too slow for
 // each element of a bulk request.
-func (s *blocksResource) shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
+func (s *Resource) shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
 	if p := b.Target.Prefix; p.IsValid() && v.Private(p) && !b.State.Over() {
 		return blockWarning{wire.WarnPrivate, api.PrivateText(p, api.UsersOf(v, p))}
 	}

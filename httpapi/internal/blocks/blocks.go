@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-type listBlocksInput struct {
+type ListBlocksInput struct {
 	api.ReadInput
 	api.PageInput
 	TargetInput
@@ -40,7 +40,7 @@ func (in TargetInput) target() wire.Target {
 	return wire.Target{VM: in.VM, Prefix: in.Prefix, Account: in.Account, List: in.List}
 }
 
-func (s *blocksResource) listBlocks(ctx context.Context, in *listBlocksInput) (*api.StateOutput[wire.CountedPage[wire.Block]], error) {
+func (s *Resource) ListBlocks(ctx context.Context, in *ListBlocksInput) (*api.StateOutput[wire.CountedPage[wire.Block]], error) {
 	kind, desc := "block", in.Order == "desc"
 	if desc {
 		kind = "block-desc"
@@ -101,7 +101,7 @@ func (s *blocksResource) listBlocks(ctx context.Context, in *listBlocksInput) (*
 }
 
 // blockTarget returns the target of the filter, the zero Target if there is none.
-func (in *listBlocksInput) blockTarget(v *fsm.View) (fsm.Target, error) {
+func (in *ListBlocksInput) blockTarget(v *fsm.View) (fsm.Target, error) {
 	sentTarget := in.target()
 	if sentTarget == (wire.Target{}) {
 		return fsm.Target{}, nil
@@ -122,8 +122,8 @@ func (in *listBlocksInput) blockTarget(v *fsm.View) (fsm.Target, error) {
 
 // count returns how many blocks a request selects by their state alone. counted is false if the request has other filters, or the state
 // machine has no count for that state.
-func (in *listBlocksInput) count(v *fsm.View) (n int, counted bool) {
-	if *in != (listBlocksInput{ReadInput: in.ReadInput, PageInput: in.PageInput, State: in.State, Order: in.Order}) {
+func (in *ListBlocksInput) count(v *fsm.View) (n int, counted bool) {
+	if *in != (ListBlocksInput{ReadInput: in.ReadInput, PageInput: in.PageInput, State: in.State, Order: in.Order}) {
 		return 0, false
 	}
 	switch in.State {
@@ -138,7 +138,7 @@ func (in *listBlocksInput) count(v *fsm.View) (n int, counted bool) {
 }
 
 // candidates iterates over the blocks that the filters may select, in the order of the answer, after the given id ("" for all).
-func (in *listBlocksInput) candidates(v *fsm.View, target fsm.Target, after string) iter.Seq[*fsm.Block] {
+func (in *ListBlocksInput) candidates(v *fsm.View, target fsm.Target, after string) iter.Seq[*fsm.Block] {
 	desc := in.Order == "desc"
 	if open := in.State == string(fsm.BlockActive) || in.State == string(fsm.BlockPending); open && target != (fsm.Target{}) {
 		on := slices.Collect(v.OpenOn(target)) // within each state, in the order of creation
@@ -154,7 +154,7 @@ func (in *listBlocksInput) candidates(v *fsm.View, target fsm.Target, after stri
 }
 
 // matcher returns the function that applies the filters.
-func (in *listBlocksInput) matcher(v *fsm.View, target fsm.Target, search lookup.BlockSearch) func(*fsm.Block) bool {
+func (in *ListBlocksInput) matcher(v *fsm.View, target fsm.Target, search lookup.BlockSearch) func(*fsm.Block) bool {
 	return func(b *fsm.Block) bool {
 		return (in.State == "all" || string(b.State) == in.State) &&
 			(in.Reason == "" || b.Reason == in.Reason) &&
@@ -167,16 +167,16 @@ func (in *listBlocksInput) matcher(v *fsm.View, target fsm.Target, search lookup
 }
 
 // askBlocks asks every member once for its reports on the blocks.
-func (s *blocksResource) askBlocks(ctx context.Context, ids []string) []*api.Reply {
+func (s *Resource) askBlocks(ctx context.Context, ids []string) []*api.Reply {
 	return s.Ask(ctx, fsm.Query{Blocks: ids}, "")
 }
 
-type getBlockInput struct {
+type GetBlockInput struct {
 	api.ReadInput
 	ID string `path:"id" maxLength:"64" example:"b17"`
 }
 
-func (s *blocksResource) getBlock(ctx context.Context, in *getBlockInput) (*api.RevisionOutput[wire.Block], error) {
+func (s *Resource) GetBlock(ctx context.Context, in *GetBlockInput) (*api.RevisionOutput[wire.Block], error) {
 	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -204,7 +204,7 @@ func readBlock(ctx context.Context, v *fsm.View, id string) (*fsm.Block, error) 
 }
 
 // schedule lists the blocks that will start or end by themselves, soonest first.
-func (s *blocksResource) schedule(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.Due]], error) {
+func (s *Resource) schedule(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.Due]], error) {
 	after, err := api.DecodeCursor("due", in.Cursor)
 	if err != nil {
 		return nil, err

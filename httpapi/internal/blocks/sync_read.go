@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"bufio"
@@ -26,7 +26,7 @@ type syncLine struct {
 func readSyncBody(body io.Reader) (string, *wire.Problem) {
 	const frame = 10 // lines of a table that are no entries
 	var all strings.Builder
-	in := bufio.NewReaderSize(text.NewReader(body), maxBulkLine)
+	in := bufio.NewReaderSize(text.NewReader(body), MaxBulkLine)
 	for number, entries := 1, 0; ; number++ {
 		line, err := in.ReadSlice('\n')
 		all.Write(line)
@@ -36,13 +36,13 @@ func readSyncBody(body io.Reader) (string, *wire.Problem) {
 		_, encoding := errors.AsType[*text.EncodingError](err)
 		_, kind := errors.AsType[*text.KindError](err)
 		switch {
-		case entries > maxElements+frame:
+		case entries > MaxElements+frame:
 			return "", tooManyLines()
 		case err == nil:
 		case errors.Is(err, io.EOF):
 			return all.String(), nil
 		case errors.Is(err, bufio.ErrBufferFull):
-			return "", api.Refuse(wire.CodeTooLarge, "line %d has more than the %d bytes allowed; nothing was changed", number, maxBulkLine)
+			return "", api.Refuse(wire.CodeTooLarge, "line %d has more than the %d bytes allowed; nothing was changed", number, MaxBulkLine)
 		case encoding || kind:
 			return "", api.Refuse(wire.CodeMediaType, "the body is not text in UTF-8: %s", err)
 		default:
@@ -52,7 +52,7 @@ func readSyncBody(body io.Reader) (string, *wire.Problem) {
 }
 
 func tooManyLines() *wire.Problem {
-	return api.Refuse(wire.CodeTooLarge, "the body has more than the %d lines with text that are allowed; nothing was changed", maxElements)
+	return api.Refuse(wire.CodeTooLarge, "the body has more than the %d lines with text that are allowed; nothing was changed", MaxElements)
 }
 
 // clientError matches the beginning of what database clients, PHP and web servers print in place of a list.
@@ -70,7 +70,7 @@ func syncLines(body string, in *syncInput, known func(string) bool) ([]syncLine,
 	if t.Header == nil && len(t.Rows) > 0 && isHeader(t.Cells(nil, t.Rows[0]), in, known) {
 		t.TakeHeader()
 	}
-	if len(t.Rows) > maxElements {
+	if len(t.Rows) > MaxElements {
 		return nil, tooManyLines()
 	}
 	if len(t.Rows) == 0 {

@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"cmp"
@@ -23,7 +23,7 @@ type syncNames struct {
 	numbered map[string]string
 }
 
-func (s *blocksResource) newSyncNames(v *fsm.View, in *syncInput) *syncNames {
+func (s *Resource) newSyncNames(v *fsm.View, in *syncInput) *syncNames {
 	anything := in.Names == "" && in.By == ""
 	vms := anything || in.Names == "vm" && in.By == ""
 	return &syncNames{

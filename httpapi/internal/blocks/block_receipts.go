@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"context"
@@ -35,7 +35,7 @@ func withContent(v *fsm.View, b *fsm.Block) *fsm.Block {
 }
 
 // blockReceipts returns where the present state of a block is in force, for a list with its present content.
-func (s *blocksResource) blockReceipts(ctx context.Context, in *blockReceiptsInput) (*blockReceiptsOutput, error) {
+func (s *Resource) blockReceipts(ctx context.Context, in *blockReceiptsInput) (*blockReceiptsOutput, error) {
 	var wait time.Duration
 	if in.Wait != "" {
 		var err error

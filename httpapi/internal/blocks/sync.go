@@ -1,4 +1,4 @@
-package httpapi
+package blocks
 
 import (
 	"cmp"
@@ -55,7 +55,7 @@ type syncOutput struct {
 	Body wire.SyncResult
 }
 
-func (s *blocksResource) syncRoute() api.Route {
+func (s *Resource) syncRoute() api.Route {
 	body := func(huma.Registry) *huma.RequestBody { // the list may be empty
 		return &huma.RequestBody{Content: map[string]*huma.MediaType{"text/plain": {Schema: &huma.Schema{Type: "string", Format: "binary"}}}}
 	}
@@ -67,7 +67,7 @@ func (s *blocksResource) syncRoute() api.Route {
 }
 
 // sync adds, changes and lifts blocks, so that the sync's open blocks for a reason are on exactly the targets that the lines name.
-func (s *blocksResource) sync(ctx context.Context, in *syncInput) (*syncOutput, error) {
+func (s *Resource) sync(ctx context.Context, in *syncInput) (*syncOutput, error) {
 	wait, err := api.WaitOf(in.WaitInput)
 	if err != nil {
 		return nil, err
@@ -114,7 +114,7 @@ func (in *syncInput) check(c *api.Caller) *wire.Problem {
 
 // block returns the op for the new blocks of the request, without a target.
 func (in *syncInput) block(c *api.Caller) (fsm.AddBlock, *wire.Problem) {
-	op, p := addOp(c, &wire.BlockRequest{
+	op, p := AddOp(c, &wire.BlockRequest{
 		Target: wire.Target{Account: "any"}, Kind: in.Kind, Reason: in.Reason, Note: in.Note, EndsAt: in.EndsAt, Duration: in.Duration,
 	})
 	if p == nil && in.Duration != "" && !in.EndsAt.IsZero() {
