@@ -105,7 +105,8 @@ func (c *Cluster) issueNode(view *fsm.View, n *fsm.Node, request []byte, now tim
 // toLeader sends a request to the leader, and tries again while there is none, until ctx ends. If this node leads, own answers the request.
 func toLeader[Q, R proto.Message](ctx context.Context, c *Cluster, verb peer.Verb[Q, R], req Q,
 	own func(ctx context.Context, id string, req Q) (R, error)) (R, error) {
-	for pause := retryFirst; ; pause = min(2*pause, retryMost) {
+	pause := leaderBackoff()
+	for {
 		var none R
 		err := errNoLeader
 		if id := c.leaderHint(); id != "" {
@@ -123,7 +124,7 @@ func toLeader[Q, R proto.Message](ctx context.Context, c *Cluster, verb peer.Ver
 			}
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(pause.Next()):
 		case <-ctx.Done():
 			return none, fmt.Errorf("%w: %w", ctx.Err(), err)
 		case <-c.stopping.Done():

@@ -57,7 +57,8 @@ func (c *Cluster) propose(ctx context.Context, cmd fsm.Command) (fsm.Result, err
 
 	patience := time.Now().Add(c.patience())
 	maybe := false // an earlier attempt may have been appended
-	for pause := retryFirst; ; pause = min(2*pause, retryMost) {
+	pause := leaderBackoff()
+	for {
 		o := c.attempt(ctx, cmd, data)
 		switch o.kind {
 		case done:
@@ -81,7 +82,7 @@ func (c *Cluster) propose(ctx context.Context, cmd fsm.Command) (fsm.Result, err
 			maybe = true
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(pause.Next()):
 		case <-ctx.Done():
 		case <-c.stopping.Done():
 			return fsm.Result{}, ended(maybe, fmt.Errorf("this node stops: %w", o.err))
@@ -91,6 +92,8 @@ func (c *Cluster) propose(ctx context.Context, cmd fsm.Command) (fsm.Result, err
 		}
 	}
 }
+
+func leaderBackoff() loop.Backoff { return loop.Backoff{First: retryFirst, Longest: retryMost} }
 
 func encodeCommand(cmd fsm.Command) ([]byte, error) {
 	data, err := fsm.MarshalCommand(cmd)

@@ -21,7 +21,8 @@ func (c *Cluster) ReadIndex(ctx context.Context) (uint64, error) {
 	ctx, cancel := c.withDeadline(ctx)
 	defer cancel()
 	patience := time.Now().Add(c.patience())
-	for pause := retryFirst; ; pause = min(2*pause, retryMost) {
+	pause := leaderBackoff()
+	for {
 		index, err := c.readIndex(ctx)
 		if err == nil {
 			if err := c.applier.Wait(ctx, index); err != nil {
@@ -36,7 +37,7 @@ func (c *Cluster) ReadIndex(ctx context.Context) (uint64, error) {
 			return 0, fmt.Errorf("%w: %w", fsm.ErrUnavailable, err)
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(pause.Next()):
 		case <-ctx.Done():
 		case <-c.stopping.Done():
 			return 0, fmt.Errorf("%w: this node stops: %w", fsm.ErrUnavailable, err)

@@ -241,7 +241,7 @@ func (c *Cluster) Facts() map[string]string {
 
 // proveCommits asks the leader to confirm its commit index whenever that is needed, until ctx ends. See transport.LeaderCommits.
 func (c *Cluster) proveCommits(ctx context.Context, feed *transport.LeaderCommits) {
-	pause := retryFirst
+	pause := leaderBackoff()
 	for {
 		select {
 		case <-feed.Unproven:
@@ -251,7 +251,7 @@ func (c *Cluster) proveCommits(ctx context.Context, feed *transport.LeaderCommit
 		term, silence, missing := feed.Missing()
 		leader := c.leader()
 		if !missing || leader == "" || leader == c.id { // the next message of a leader wakes this loop again
-			pause = retryFirst
+			pause.Reset()
 			continue
 		}
 		index, err := c.confirmed(ctx, leader)
@@ -261,10 +261,9 @@ func (c *Cluster) proveCommits(ctx context.Context, feed *transport.LeaderCommit
 			continue
 		}
 		// A new leader can't confirm anything before its barrier.
-		if !loop.Sleep(ctx, pause) {
+		if !loop.Sleep(ctx, pause.Next()) {
 			return
 		}
-		pause = min(2*pause, retryMost)
 		feed.AskForProof()
 	}
 }

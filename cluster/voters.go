@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/cluster/quorum"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
 )
 
 const (
@@ -222,7 +223,7 @@ func (t *voterManager) canBeStaged(ctx context.Context, id string) bool {
 		return false
 	}
 	// Nodes that do not answer cost a timeout each, so they are asked less and less often. Otherwise healthy ones would never be asked.
-	t.skipUntil[id] = time.Now().Add(min(askedAgain<<min(t.failedCalls[id], 16), skipTime))
+	t.skipUntil[id] = time.Now().Add(loop.Doubled(askedAgain, t.failedCalls[id], skipTime))
 	t.failedCalls[id]++
 	return false
 }

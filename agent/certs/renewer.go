@@ -106,7 +106,7 @@ func (r *Renewer) tend(ctx context.Context) time.Duration {
 		r.failures = 0
 		return r.untilDue()
 	}
-	pause := min(retryMin<<min(r.failures, 16), retryMax)
+	pause := loop.Doubled(retryMin, r.failures, retryMax)
 	r.failures++
 	r.report(ctx, err, pause)
 	return pause

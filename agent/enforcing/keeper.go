@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
 )
 
 // keeper runs a loop that keeps tables in this node's kernel equal to the state. Blocks, lists and features each have one, so that a list
@@ -76,7 +77,7 @@ func (k keeper) keep(ctx context.Context, t callbacks) {
 		check.Stop()
 		count.Stop()
 	}
-	wait := retryKernelMin
+	wait := loop.Backoff{First: retryKernelMin, Longest: retryKernelMax}
 	// The store's changes reach the loop one after the other, so the loop catches up with the leader later than the store does.
 	storeCaughtUp, caughtUp, goal := k.caughtUp, false, uint64(math.MaxUint64)
 	var seen *fsm.View
@@ -114,11 +115,10 @@ func (k keeper) keep(ctx context.Context, t callbacks) {
 				return
 			}
 			t.failed(err)
-			retry.Reset(wait)
-			wait = min(2*wait, retryKernelMax)
+			retry.Reset(wait.Next())
 			continue
 		}
-		wait = retryKernelMin
+		wait.Reset()
 	}
 }
 

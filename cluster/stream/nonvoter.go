@@ -116,7 +116,8 @@ func (f *NonVoter) Run(ctx context.Context) error {
 	defer f.log.close()
 	wg.Go(func() { f.prove(ctx) })
 	wg.Go(func() { f.scout(ctx) })
-	for pause := searchFirst; ; {
+	pause := loop.Backoff{First: searchFirst, Longest: searchMost}
+	for {
 		began := time.Now()
 		l, err := f.finder.find(ctx, *f.log.last.Load(), f.opts.Server.Room(), f.candidates(), "", func(*peerpb.FollowBeat) bool { return true })
 		if err == nil {
@@ -132,12 +133,11 @@ func (f *NonVoter) Run(ctx context.Context) error {
 			f.opts.Logger.Info("looking for another upstream", "why", err, "index", f.Index())
 		}
 		if time.Since(began) > searchMost {
-			pause = searchFirst // it was connected for a while
+			pause.Reset() // it was connected for a while
 		}
-		if !loop.Sleep(ctx, pause/2+rand.N(pause)) {
+		if !loop.Sleep(ctx, loop.Jitter(pause.Next())) {
 			return nil
 		}
-		pause = min(2*pause, searchMost)
 	}
 }
 

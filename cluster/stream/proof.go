@@ -2,7 +2,6 @@ package stream
 
 import (
 	"context"
-	"math/rand/v2"
 	"time"
 
 	"github.com/palisade/palisade/cluster/internal/peerpb"
@@ -44,7 +43,8 @@ func (f *NonVoter) prove(ctx context.Context) {
 	p := &prover{NonVoter: f}
 	tick := time.NewTicker(f.opts.Heartbeat / 2)
 	defer tick.Stop()
-	for pause := searchFirst; ; {
+	pause := loop.Backoff{First: searchFirst, Longest: searchMost}
+	for {
 		k := f.view.now()
 		if p.due(&k) {
 			begin, last := time.Now(), f.Index()
@@ -53,13 +53,13 @@ func (f *NonVoter) prove(ctx context.Context) {
 			cancel()
 			if err == nil {
 				f.view.prove(resp.GetIndex(), k.gap, resp.GetLeader(), begin)
-				p.asked, p.last, pause = begin, last, searchFirst
+				p.asked, p.last = begin, last
+				pause.Reset()
 				continue
 			}
-			if !loop.Sleep(ctx, pause/2+rand.N(pause)) {
+			if !loop.Sleep(ctx, loop.Jitter(pause.Next())) {
 				return
 			}
-			pause = min(2*pause, searchMost)
 			continue
 		}
 		select {

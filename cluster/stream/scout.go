@@ -16,7 +16,7 @@ import (
 func (f *NonVoter) scout(ctx context.Context) {
 	far := time.Now().Add(scoutEvery/2 + rand.N(scoutEvery)) // when to look for an upstream that is nearer to a voter
 	retryAt := time.Now()                                    // the earliest time to look for a more current upstream
-	rest, owed := scoutFirst, uint64(0)
+	rest, owed := loop.Backoff{First: scoutFirst, Longest: scoutEvery}, uint64(0)
 	for loop.Sleep(ctx, scoutFirst/2+rand.N(scoutFirst)) {
 		k, index := f.view.now(), f.Index()
 		if !k.Attached {
@@ -33,10 +33,11 @@ func (f *NonVoter) scout(ctx context.Context) {
 		case (stale || slow) && now.After(retryAt):
 			accept = func(b *peerpb.FollowBeat) bool { return stale || b.GetIndex() >= owed }
 			ask = f.candidates()
-			retryAt, rest = now.Add(rest), min(2*rest, scoutEvery) // more and more rarely, because there may be no better one
+			retryAt = now.Add(rest.Next()) // more and more rarely, because there may be no better one
 		case stale || slow:
 		case now.After(far):
-			far, rest = now.Add(scoutEvery/2+rand.N(scoutEvery)), scoutFirst
+			far = now.Add(loop.Jitter(scoutEvery))
+			rest.Reset()
 			if len(k.Path) > 1 {
 				ask = f.nearer(ctx, len(k.Path))
 			}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/outbound"
 )
 
@@ -275,8 +276,7 @@ func (l *loader) update(ctx context.Context, name string, f *feed, now time.Time
 // pause returns for how long the source is not asked again after an attempt.
 func (f *feed) pause() time.Duration {
 	if f.silent > 0 {
-		const maxDoublings = 10 // more than any interval needs
-		return min(f.source.Interval, retryInterval<<min(f.silent-1, maxDoublings))
+		return loop.Doubled(retryInterval, f.silent-1, f.source.Interval)
 	}
 	return max(f.source.Interval, f.retryAfter)
 }

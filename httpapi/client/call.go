@@ -69,7 +69,7 @@ func (c *Client) do(ctx context.Context, q call) (answer, error) {
 		}
 	}
 	start := time.Now()
-	backoff := firstBackoff
+	backoff := loop.Backoff{First: firstBackoff, Longest: longestBackoff}
 	open := false // an attempt may have been committed
 	foreign := 0  // answers that wrap errForeign
 	for {
@@ -91,7 +91,8 @@ func (c *Client) do(ctx context.Context, q call) (answer, error) {
 		} else if coversEarlier(p) {
 			open = false
 		}
-		pause = max(pause, backoff/2+mathrand.N(backoff/2+1))
+		most := backoff.Next()
+		pause = max(pause, most/2+mathrand.N(most/2+1))
 		late := c.retryFor != 0 && time.Since(start)+pause > c.retryFor
 		unsafe := open && q.key == "" // another attempt could take effect twice, or be refused because of the first
 		if !retry || unsafe || late || !loop.Sleep(ctx, pause) {
@@ -100,7 +101,6 @@ func (c *Client) do(ctx context.Context, q call) (answer, error) {
 			}
 			return answer{}, err
 		}
-		backoff = min(2*backoff, longestBackoff)
 	}
 }
 

@@ -35,7 +35,7 @@ func (c *Client) Events(ctx context.Context, after *uint64) iter.Seq2[Event, err
 		if after != nil {
 			s.id = strconv.FormatUint(*after, 10)
 		}
-		start, backoff := time.Now(), firstBackoff
+		start, backoff := time.Now(), loop.Backoff{First: firstBackoff, Longest: longestBackoff}
 		foreign := 0 // connections in a row that ended with errForeign
 		for {
 			base := c.base()
@@ -52,12 +52,13 @@ func (c *Client) Events(ctx context.Context, after *uint64) iter.Seq2[Event, err
 			}
 			if s.alive {
 				s.alive = false
-				start, backoff = time.Now(), firstBackoff
+				start = time.Now()
+				backoff.Reset()
 			}
 			if retry {
 				c.leave(base)
 			}
-			pause = max(pause, backoff)
+			pause = max(pause, backoff.Next())
 			late := c.retryFor != 0 && time.Since(start)+pause > c.retryFor
 			if !retry || late || !loop.Sleep(ctx, pause) {
 				if ctx.Err() != nil {
@@ -66,7 +67,6 @@ func (c *Client) Events(ctx context.Context, after *uint64) iter.Seq2[Event, err
 				yield(Event{}, err)
 				return
 			}
-			backoff = min(2*backoff, longestBackoff)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/configtype"
+	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -78,8 +79,7 @@ func New(o Options) *Driver {
 
 // Run implements inventory.Driver.
 func (d *Driver) Run(ctx context.Context, report func(inventory.Report)) error {
-	const first = 100 * time.Millisecond
-	backoff, quiet := first, false
+	backoff, quiet := loop.Backoff{First: 100 * time.Millisecond, Longest: d.opt.MaxBackoff}, false
 	for {
 		listed, err := d.session(ctx, report)
 		if ctx.Err() != nil {
@@ -87,18 +87,16 @@ func (d *Driver) Run(ctx context.Context, report func(inventory.Report)) error {
 		}
 		d.Failed(fmt.Errorf("libvirt at %s: %w", d.opt.Socket, err))
 		if listed {
-			backoff, quiet = first, false
+			backoff.Reset()
+			quiet = false
 		}
 		if !quiet {
 			quiet = true
 			d.log.Warn("no connection to libvirt; the last known VMs stay in force", "error", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !loop.Sleep(ctx, backoff.Next()) {
 			return nil
-		case <-time.After(backoff):
 		}
-		backoff = min(2*backoff, d.opt.MaxBackoff)
 	}
 }
 

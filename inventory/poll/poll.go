@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -94,7 +95,7 @@ func (d *Driver) Run(ctx context.Context, report func(inventory.Report)) error {
 	defer watch.close()
 	follow := follower{look: d.opt.Follow, hints: watch.hints, log: d.log}
 	defer follow.start(ctx)()
-	backoff := firstBackoff
+	backoff := loop.Backoff{First: firstBackoff, Longest: maxBackoff}
 	var after []time.Duration // pauses before the looks that follow a hint
 	for {
 		watch.add()
@@ -115,7 +116,7 @@ func (d *Driver) Run(ctx context.Context, report func(inventory.Report)) error {
 		if listed.IsZero() {
 			listed = time.Now()
 		} else if time.Since(listed) > maxBackoff { // the program has followed changes for some time
-			backoff = firstBackoff
+			backoff.Reset()
 		}
 		least := max(listed.Sub(begun), leastPause)
 		pause := d.opt.Interval
@@ -125,10 +126,9 @@ func (d *Driver) Run(ctx context.Context, report func(inventory.Report)) error {
 		switch {
 		case err != nil:
 			d.failed(err)
-			pause = backoff
-			backoff = min(2*backoff, maxBackoff)
+			pause = backoff.Next()
 		default:
-			backoff = firstBackoff
+			backoff.Reset()
 			if len(after) > 0 {
 				pause, after = after[0], after[1:]
 			}

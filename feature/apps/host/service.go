@@ -101,7 +101,8 @@ func (s *Service) follow(ctx context.Context) (left bool, err error) {
 		return s.stop(ctx)
 	}
 	var refused time.Time // since when the fleet does not know this host
-	for pause := firstRetry; ; {
+	pause := loop.Backoff{First: firstRetry, Longest: longestRetry}
+	for {
 		a, err := s.client.Assignments(ctx, s.want.Revision)
 		if ctx.Err() != nil {
 			return false, nil //nolint:nilerr // the caller sees that ctx has ended
@@ -118,11 +119,10 @@ func (s *Service) follow(ctx context.Context) (left bool, err error) {
 		}
 		if err != nil {
 			s.Log.Warn("ask the fleet for assignments", "err", err)
-			loop.Sleep(ctx, pause)
-			pause = min(2*pause, longestRetry)
+			loop.Sleep(ctx, pause.Next())
 			continue
 		}
-		pause = firstRetry
+		pause.Reset()
 		s.take(ctx, *a)
 		if a.Left {
 			return s.stop(ctx)

@@ -52,7 +52,7 @@ func (u *unit) wake() { loop.Wake(u.woken) }
 // ctx ends, the process goes on by itself.
 func (u *unit) run(ctx context.Context) bool {
 	defer close(u.done)
-	pause := time.Duration(0)
+	pause := loop.Backoff{First: 50 * time.Millisecond, Longest: retryUnit}
 	for ctx.Err() == nil {
 		begin := time.Now()
 		ended, err := u.talk(ctx)
@@ -63,14 +63,13 @@ func (u *unit) run(ctx context.Context) bool {
 			u.failed(err)
 		}
 		if time.Since(begin) > retryUnit {
-			pause = 0 // the process ran well for a while
+			pause.Reset() // the process ran well for a while
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(pause.Next()):
 		case <-u.woken:
 		case <-ctx.Done():
 		}
-		pause = min(2*pause+100*time.Millisecond, retryUnit)
 	}
 	return false
 }

@@ -129,24 +129,24 @@ func (b *back) used() hostapi.Used {
 
 func (b *back) run(ctx context.Context) {
 	defer b.unlink()
-	for pause := firstPause; ctx.Err() == nil; {
+	pause := loop.Backoff{First: firstPause, Longest: longestPause}
+	for ctx.Err() == nil {
 		begin := time.Now()
 		err := b.start(ctx, b.wanted())
 		if err == nil || ctx.Err() != nil { // there are new orders, or ctx has ended
-			pause = firstPause
+			pause.Reset()
 			continue
 		}
 		b.crashed(err)
 		if time.Since(begin) > longestPause {
-			pause = firstPause
+			pause.Reset()
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(pause.Next()):
 		case <-b.wake:
-			pause = firstPause
+			pause.Reset()
 		case <-ctx.Done():
 		}
-		pause = min(2*pause, longestPause)
 	}
 }
 

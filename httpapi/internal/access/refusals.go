@@ -84,7 +84,7 @@ func (s *Resource) TellRefusals(ctx context.Context) {
 		defer cancel()
 		s.tell(last)
 	}()
-	pause := firstPause
+	pause := loop.Backoff{First: firstPause, Longest: longestPause}
 	for {
 		quiet := time.NewTimer(2 * longestPause)
 		select {
@@ -92,7 +92,7 @@ func (s *Resource) TellRefusals(ctx context.Context) {
 			quiet.Stop()
 			return
 		case <-quiet.C:
-			pause = firstPause
+			pause.Reset()
 			continue
 		case <-s.Refusals.some:
 			quiet.Stop()
@@ -101,15 +101,14 @@ func (s *Resource) TellRefusals(ctx context.Context) {
 			return
 		}
 		s.tell(ctx)
-		if !loop.Sleep(ctx, pause) {
+		if !loop.Sleep(ctx, pause.Next()) {
 			return
 		}
 		select {
 		case <-s.Refusals.some: // the attempts go on
-			pause = min(2*pause, longestPause)
 			s.Refusals.Again()
 		default:
-			pause = firstPause
+			pause.Reset()
 		}
 	}
 }
