@@ -8,8 +8,6 @@ import (
 	"net"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/palisade/palisade/cluster/gossip"
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/members"
@@ -100,37 +98,6 @@ func (c *Cluster) issueNode(view *fsm.View, n *fsm.Node, request []byte, now tim
 		return nil, err
 	}
 	return a.Chain(leaf), nil
-}
-
-// toLeader sends a request to the leader, and tries again while there is none, until ctx ends. If this node leads, own answers the request.
-func toLeader[Q, R proto.Message](ctx context.Context, c *Cluster, verb peer.Verb[Q, R], req Q,
-	own func(ctx context.Context, id string, req Q) (R, error)) (R, error) {
-	pause := leaderBackoff()
-	for {
-		var none R
-		err := errNoLeader
-		if id := c.leaderHint(); id != "" {
-			var resp R
-			if id == c.id {
-				resp, err = own(ctx, id, req)
-			} else {
-				resp, err = verb.Call(ctx, c.rpc, id, req)
-			}
-			if err == nil {
-				return resp, nil
-			}
-			if !errors.Is(err, fsm.ErrUnavailable) && !errors.Is(err, peer.ErrNotSent) {
-				return none, err
-			}
-		}
-		select {
-		case <-time.After(pause.Next()):
-		case <-ctx.Done():
-			return none, fmt.Errorf("%w: %w", ctx.Err(), err)
-		case <-c.stopping.Done():
-			return none, fmt.Errorf("%w: this node stops: %w", fsm.ErrUnavailable, err)
-		}
-	}
 }
 
 // Limits for joining nodes, because everyone who reaches the peer port can claim to be one.

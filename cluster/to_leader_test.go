@@ -3,11 +3,12 @@ package cluster
 import (
 	"context"
 	"errors"
+	"github.com/palisade/palisade/cluster/internal/peerpb"
+	"github.com/palisade/palisade/cluster/peer"
+	"github.com/palisade/palisade/fsm"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/palisade/palisade/fsm"
 )
 
 func TestNoCallWaitsForALeaderThatLostItsPower(t *testing.T) {
@@ -30,6 +31,11 @@ func TestNoCallWaitsForALeaderThatLostItsPower(t *testing.T) {
 		"a write with a key goes to the new leader": {propose("k"), nil},
 		"a write without a key is not sent again":   {propose(""), fsm.ErrUnknown},
 		"a read goes to the new leader":             {read, nil},
+		"a request that can be repeated, too": {func(ctx context.Context, c *Cluster) error {
+			_, err := toLeader(ctx, c, peer.ReadIndex, &peerpb.ReadIndexRequest{}, c.onReadIndex)
+			return err
+		}, nil},
+		"a rotation is not begun twice": {func(ctx context.Context, c *Cluster) error { return c.RotateGossipKey(ctx, "test", "") }, fsm.ErrUnknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
