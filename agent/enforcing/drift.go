@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/agent/watchdog"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // lookInterval is the time between two checks for changes by other programs. A check takes 8 us if nothing has changed, otherwise a
@@ -91,9 +92,8 @@ func (e *Enforcer) Differs(ctx context.Context) (string, error) {
 func differs(d nft.Difference) string {
 	var parts []string
 	const limit = 3
-	parts = append(parts, d.Problems[:min(len(d.Problems), limit)]...)
-	if n := len(d.Problems) - limit; n > 0 {
-		parts = append(parts, fmt.Sprintf("and %d more", n))
+	if len(d.Problems) > 0 {
+		parts = append(parts, text.FirstFew(d.Problems, limit, ", "))
 	}
 	if n := len(d.Missing); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d elements missing", n))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/text"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -258,14 +259,5 @@ func (o *Observer) ReusedIDs() string {
 		texts = append(texts, fmt.Sprintf("VM %s came back with other network cards, and is still blocked by %s", id,
 			strings.Join(blocks, ", ")))
 	}
-	return firstFew(texts)
-}
-
-// firstFew joins the first texts of a list for a message, and says how many more there are.
-func firstFew(texts []string) string {
-	const limit = 3
-	if more := len(texts) - limit; more > 0 {
-		texts = append(texts[:limit:limit], fmt.Sprintf("%d more", more))
-	}
-	return strings.Join(texts, "; ")
+	return text.FirstFew(texts, 3, "; ")
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/text"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -95,5 +96,5 @@ func (o *Observer) Unprepared() string {
 			}
 		}
 	}
-	return firstFew(problems)
+	return text.FirstFew(problems, 3, "; ")
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/text"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -26,7 +27,7 @@ func (o *Observer) RunningTwice() string {
 		}
 		texts = append(texts, fmt.Sprintf("VM %s runs on %s (%s) and on %s (%s)", vm.ID, o.node, vm.Name, known.Node, known.Name))
 	}
-	return firstFew(texts)
+	return text.FirstFew(texts, 3, "; ")
 }
 
 // elsewhere reports whether the registry has a VM running on another node.

@@ -2,13 +2,13 @@ package watchdog
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/text"
 )
 
 func (v *Vitals) noQuorum(now time.Time) string {
@@ -152,11 +152,7 @@ func (v *Vitals) peersSilent(time.Time) string {
 		return ""
 	}
 	const limit = 5
-	more := ""
-	if n := len(silent) - limit; n > 0 {
-		silent, more = silent[:limit], fmt.Sprintf(" and %d more", n)
-	}
-	return "not alive by gossip: " + strings.Join(silent, ", ") + more
+	return "not alive by gossip: " + text.FirstFew(silent, limit, ", ")
 }
 
 func (v *Vitals) certificateExpiring(now time.Time) string {

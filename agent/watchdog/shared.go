@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // sharedInterval is the shortest time between two comparisons, which cost a few lookups for each VM on this node.
@@ -28,16 +28,7 @@ func (s *Shared) Problem(now time.Time) string {
 	if s.looked.IsZero() || now.Sub(s.looked) >= sharedInterval {
 		s.looked, s.found = now, append(sharedOn(s.Store.View(), s.Node), s.Refused()...)
 	}
-	return firstFew(s.found)
-}
-
-// firstFew joins the first texts of a list for a message, and says how many more there are.
-func firstFew(texts []string) string {
-	const limit = 3
-	if more := len(texts) - limit; more > 0 {
-		texts = append(texts[:limit:limit], fmt.Sprintf("%d more", more))
-	}
-	return strings.Join(texts, "; ")
+	return text.FirstFew(s.found, 3, "; ")
 }
 
 // sharedOn returns a text for each pair of VMs that share an address, at least one of them on the node. If many VMs share one address, each

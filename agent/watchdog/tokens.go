@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // tokenNotice is how long before its end a token is reported. A token counts as in use for the same time after its last use.
@@ -23,7 +24,7 @@ func TokensEnding(v *fsm.View, now time.Time) string {
 		}
 		lines = append(lines, fmt.Sprintf("the token %s, which is in use, %s on %s", t.Name, verb, t.ExpiresAt.UTC().Format(time.DateOnly)))
 	}
-	return firstFew(lines)
+	return text.FirstFew(lines, 3, "; ")
 }
 
 // tokenEnding reports a problem on the leader only: one node of the fleet is enough.

@@ -6,20 +6,19 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // clean replaces control characters in text that comes from elsewhere, so that it can't control the terminal. Line breaks stay.
 func clean(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r != '\n' && (unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)) {
-			return '\uFFFD'
-		}
-		return r
-	}, s)
+	lines := strings.Split(s, "\n")
+	for i, line := range lines {
+		lines[i] = text.OneLine(line, utf8.RuneError)
+	}
+	return strings.Join(lines, "\n")
 }
 
 // cell returns text that is clean and on one line. Empty text becomes "-", so that columns can be told apart.
@@ -171,12 +170,7 @@ func what(b *client.Block) string {
 }
 
 // some joins the first items of a list, and says how many more there are.
-func some(list []string, limit int) string {
-	if len(list) <= limit {
-		return strings.Join(list, ", ")
-	}
-	return fmt.Sprintf("%s, and %d more", strings.Join(list[:limit], ", "), len(list)-limit)
-}
+func some(list []string, limit int) string { return text.FirstFew(list, limit, ", ") }
 
 // delay returns how long after the block's change a node's kernel had it, to a tenth of a millisecond. If that is negative or longer than
 // ten seconds, it returns the time itself, because an agent that was restarted may know only when it found the block in the kernel.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/text"
 )
 
 const (
@@ -101,10 +102,7 @@ func (m *mover) testPath(ctx context.Context, l *numbered, silent bool) (why str
 // describe says which VMs a broken path cuts off, and why.
 func (o outage) describe(home Home) string {
 	const shown = 3
-	vms := strings.Join(o.vms[:min(len(o.vms), shown)], ", ")
-	if len(o.vms) > shown {
-		vms += fmt.Sprintf(" and %d more", len(o.vms)-shown)
-	}
+	vms := text.FirstFew(o.vms, shown, ", ")
 	return fmt.Sprintf("%s can't reach %s of %s any more: %s", vms, home.Bridge, home.Node, o.why)
 }
 

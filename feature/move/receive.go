@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // receive connects guests that Arriving has not connected: they have started here, or the agent did not run when they came. It also
@@ -184,8 +185,5 @@ func (m *mover) doubts(now time.Time) string {
 			}
 		}
 	}
-	if len(texts) > shown {
-		texts = append(texts[:shown], fmt.Sprintf("and %d more", len(texts)-shown))
-	}
-	return strings.Join(texts, "; ")
+	return text.FirstFew(texts, shown, "; ")
 }

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // Occurrence is an event that people or programs get messages about.
@@ -86,12 +86,7 @@ const (
 
 // line makes text from elsewhere harmless: one line, without characters that hide or reorder others, and not too long.
 func line(s string, limit int) string {
-	s = strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || r == '\u2028' || r == '\u2029' {
-			return ' '
-		}
-		return r
-	}, strings.ToValidUTF8(s, "\uFFFD"))
+	s = text.OneLine(s, ' ')
 	if r := []rune(s); len(r) > limit {
 		s = string(r[:limit-1]) + "…"
 	}

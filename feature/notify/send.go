@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/outbound"
+	"github.com/palisade/palisade/internal/text"
 )
 
 const (
@@ -276,10 +276,7 @@ func (s *sender) Problem(now time.Time) string {
 		texts = append(texts, fmt.Sprintf("messages given up in the last day: %d, the last one %s", lost, last))
 	}
 	const limit = 2
-	if n := len(texts); n > limit {
-		texts = append(texts[:limit], fmt.Sprintf("and %d more", n-limit))
-	}
-	return strings.Join(texts, "; ")
+	return text.FirstFew(texts, limit, "; ")
 }
 
 const (

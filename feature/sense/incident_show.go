@@ -19,6 +19,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/internal/text"
 )
 
 type incidentShowCmd struct {
@@ -86,12 +87,7 @@ func (d *Detailed) text() string {
 	var out strings.Builder
 	w := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)
 	line := func(what, format string, args ...any) {
-		fmt.Fprintf(w, "%s\t%s\n", what, strings.Map(func(r rune) rune { // names come from customers and may have control characters
-			if unicode.IsControl(r) {
-				return unicode.ReplacementChar
-			}
-			return r
-		}, fmt.Sprintf(format, args...)))
+		fmt.Fprintf(w, "%s\t%s\n", what, text.OneLine(fmt.Sprintf(format, args...), unicode.ReplacementChar)) // customers choose names
 	}
 	line("incident", "%s", d.ID)
 	line("kind", "%s (%s)", kind.Name, d.Kind)

@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/text"
 )
 
 const (
@@ -43,8 +42,8 @@ func (w *worker) run(ctx context.Context) error {
 			if repeat {
 				continue
 			}
-			text, asked := problem(w.belongings(w.node.View()), w.node.Now())
-			w.open.Store(text)
+			message, asked := problem(w.belongings(w.node.View()), w.node.Now())
+			w.open.Store(message)
 			if look = asked; err != nil && ctx.Err() == nil {
 				w.node.Log.Warn("blocks, owner or settings of a VM could not be transferred to its successor yet; trying again", "err", err)
 				look, pause = true, retryPause
@@ -83,7 +82,7 @@ func (w *worker) round(ctx context.Context) (changed bool, err error) {
 
 // problem names the VMs whose predecessors had blocks, an owner or settings, "" if there are none. asked reports whether any question is
 // open. While one is, the text can change without a change of the state, because of ownerPatience.
-func problem(b *belongings, now time.Time) (text string, asked bool) {
+func problem(b *belongings, now time.Time) (message string, asked bool) {
 	const limit = 3
 	var texts []string
 	for _, s := range successors(b) {
@@ -94,8 +93,5 @@ func problem(b *belongings, now time.Time) (text string, asked bool) {
 			texts = append(texts, s.text())
 		}
 	}
-	if len(texts) > limit {
-		texts = append(texts[:limit], fmt.Sprintf("%d more", len(texts)-limit))
-	}
-	return strings.Join(texts, "; "), asked
+	return text.FirstFew(texts, limit, "; "), asked
 }

@@ -1,12 +1,11 @@
 package upgrade
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // novelty is something that objects can have since a format.
@@ -63,11 +62,8 @@ func lost(view *fsm.View) (lines []string) {
 				ids = append(ids, o.ID)
 			}
 		}
-		if len(ids) > named {
-			ids = append(ids[:named], fmt.Sprintf("and %d more", len(ids)-named))
-		}
 		if len(ids) > 0 {
-			lines = append(lines, n.what+": "+strings.Join(ids, ", "))
+			lines = append(lines, n.what+": "+text.FirstFew(ids, named, ", "))
 		}
 	}
 	return lines

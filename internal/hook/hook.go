@@ -12,9 +12,9 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"strings"
 	"time"
-	"unicode"
+
+	"github.com/palisade/palisade/internal/text"
 )
 
 // Call has the arguments with which libvirt calls its hook for QEMU guests.
@@ -47,18 +47,10 @@ func Parse(args []string) (Call, bool) {
 // because libvirt would take it for the domain's new XML.
 func (c Call) Exit(ctx context.Context, stdin io.Reader, stderr io.Writer) int {
 	if err := c.Decide(ctx, stdin); err != nil {
-		fmt.Fprintln(stderr, "palisade:", strings.Map(printable, err.Error()))
+		fmt.Fprintln(stderr, "palisade:", text.OneLine(err.Error(), ' '))
 		return 1
 	}
 	return 0
-}
-
-// printable replaces control characters in texts that a guest's owner may have chosen, because they could change a terminal.
-func printable(r rune) rune {
-	if unicode.IsPrint(r) {
-		return r
-	}
-	return ' '
 }
 
 const (

@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"time"
 	"unicode"
+
+	"github.com/palisade/palisade/internal/text"
 )
 
 // MaxBytes limits the size of one listing.
@@ -138,17 +140,9 @@ func (t *tail) Write(p []byte) (int, error) {
 func (t *tail) explain(err error) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	text := strings.TrimSpace(strings.Map(func(r rune) rune {
-		if r == '\n' || r == '\t' {
-			return ' '
-		}
-		if !unicode.IsPrint(r) {
-			return unicode.ReplacementChar
-		}
-		return r
-	}, strings.ToValidUTF8(string(t.text), "\ufffd")))
-	if text == "" {
+	said := strings.TrimSpace(text.OneLine(string(t.text), unicode.ReplacementChar))
+	if said == "" {
 		return err
 	}
-	return fmt.Errorf("%w: %s", err, text)
+	return fmt.Errorf("%w: %s", err, said)
 }

@@ -6,8 +6,9 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
+
+	"github.com/palisade/palisade/internal/text"
 )
 
 // Limits of a report. Report.Clean enforces them.
@@ -118,16 +119,7 @@ func CleanLine(s string) string { return cleanText(s, maxReason) }
 
 // cleanText returns at most limit bytes of valid UTF-8 without control characters and invisible ones that change the direction of writing.
 func cleanText(s string, limit int) string {
-	s = strings.Map(func(r rune) rune {
-		switch {
-		case r == '\n' || r == '\t':
-			return ' '
-		case r == utf8.RuneError || unicode.IsControl(r) || unicode.Is(unicode.Cf, r):
-			return -1
-		}
-		return r
-	}, s[:min(len(s), 4*limit)])
-	s = strings.TrimSpace(s)
+	s = strings.TrimSpace(text.OneLine(s[:min(len(s), 4*limit)], -1))
 	if len(s) <= limit {
 		return s
 	}

@@ -2,13 +2,12 @@ package api
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // UsersOf returns the sorted accounts whose VMs have a known address in a prefix. A VM without an owner is listed by itself.
@@ -23,14 +22,11 @@ func UsersOf(v *fsm.View, p netip.Prefix) []string {
 // PrivateText says whose networks a block on a private prefix hits. The hypervisors do not know all addresses, so there may be more.
 func PrivateText(p netip.Prefix, users []string) string {
 	const limit = 5
-	text := PrefixText(p) + " is private: the block applies in every customer's network that uses it, on all nodes"
-	if more := len(users) - limit; more > 0 {
-		users = append(users[:limit:limit], fmt.Sprintf("%d more", more))
-	}
+	said := PrefixText(p) + " is private: the block applies in every customer's network that uses it, on all nodes"
 	if len(users) > 0 {
-		text += "; known to use it: " + strings.Join(users, ", ")
+		said += "; known to use it: " + text.FirstFew(users, limit, ", ")
 	}
-	return text
+	return said
 }
 
 // hitsSeveral refuses a block on a private prefix that several customers use: most likely only one of them is meant.

@@ -2,14 +2,13 @@ package fleet
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // listNodes joins the registered nodes with the members: a node that has not registered yet and one that left the cluster are both shown.
@@ -106,10 +105,7 @@ type retireInput struct {
 func (s *Resource) retireNode(ctx context.Context, in *retireInput) (*api.ObjectOutput[wire.Node], error) {
 	if vms := s.Opts.NeededBy(s.Opts.Backend.View())[in.ID]; len(vms) > 0 && !in.Body.Force {
 		const shown = 5
-		named := strings.Join(vms[:min(len(vms), shown)], ", ")
-		if len(vms) > shown {
-			named += fmt.Sprintf(" and %d more", len(vms)-shown)
-		}
+		named := text.FirstFew(vms, shown, ", ")
 		return nil, api.Refuse(wire.CodeConflict, "VMs on other nodes reach their network through %s: %s. Drain it so that another node takes over, "+
 			"migrate them home, or use force if the node is gone for good", in.ID, named)
 	}
