@@ -3,8 +3,6 @@ package guests
 
 import (
 	"context"
-	"encoding/binary"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -16,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/packetsock"
 )
 
 // Announcer announces guests to bridges and switches once their hardware addresses are no longer blocked. A guest that migrates while it
@@ -122,7 +121,7 @@ func announce(tap string, mac fsm.MAC) error {
 	}); err != nil {
 		return fmt.Errorf("forward %v to %s: %w", mac, tap, err)
 	}
-	return broadcast(master, rarp(mac))
+	return packetsock.Send(master, rarp(mac))
 }
 
 // rarp is a reverse ARP request of a host for itself (RFC 903), padded to the minimum length of a frame.
@@ -132,18 +131,4 @@ func rarp(mac fsm.MAC) []byte {
 		[]byte{0, 1, 8, 0, 6, 4, 0, 3}, // Ethernet, IPv4, reverse request
 		mac[:], make([]byte, 4), mac[:], make([]byte, 4), make([]byte, 18),
 	)
-}
-
-// broadcast sends one whole frame from an interface.
-func broadcast(index int, frame []byte) (err error) {
-	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return fmt.Errorf("packet socket: %w", err)
-	}
-	defer func() { err = errors.Join(err, unix.Close(fd)) }()
-	to := &unix.SockaddrLinklayer{Protocol: binary.NativeEndian.Uint16(frame[12:]), Ifindex: index, Halen: 6}
-	if err := unix.Sendto(fd, frame, 0, to); err != nil {
-		return fmt.Errorf("send to interface %d: %w", index, err)
-	}
-	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/packetsock"
 )
 
 // listenFor waits until the guest announces itself from its tap, which shows that it runs: with the RARP request that QEMU sends at the end
@@ -37,24 +38,15 @@ func openAnnouncements(tap string, mac fsm.MAC) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("interface %s: %w", tap, err)
 	}
-	// With protocol 0 the socket receives nothing until it is bound, and by then the filter is in place.
-	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
+	filter, err := announcementFilter(mac)
 	if err != nil {
-		return nil, fmt.Errorf("packet socket: %w", err)
+		return nil, fmt.Errorf("packet filter: %w", err)
 	}
-	sock := os.NewFile(uintptr(fd), "packets of "+tap)
-	if err := filterAnnouncements(fd, mac); err != nil {
-		return nil, errors.Join(fmt.Errorf("packet filter: %w", err), sock.Close())
-	}
-	all := binary.NativeEndian.Uint16([]byte{unix.ETH_P_ALL >> 8, unix.ETH_P_ALL & 0xff})
-	if err := unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: all, Ifindex: port.Index}); err != nil {
-		return nil, errors.Join(fmt.Errorf("bind to %s: %w", tap, err), sock.Close())
-	}
-	return sock, nil
+	return packetsock.Listen(packetsock.Options{Protocol: unix.ETH_P_ALL, Index: port.Index, Filter: filter})
 }
 
-// filterAnnouncements accepts only the announcements of the guest with this hardware address.
-func filterAnnouncements(fd int, mac fsm.MAC) error {
+// announcementFilter accepts only the announcements of the guest with this hardware address.
+func announcementFilter(mac fsm.MAC) ([]unix.SockFilter, error) {
 	const outgoing, rarp, arp, ipv6, icmp6, advertisement, solicited = 4, 0x8035, 0x0806, 0x86dd, 58, 136, 0x40
 	raw, err := bpf.Assemble([]bpf.Instruction{
 		bpf.LoadExtension{Num: bpf.ExtType},
@@ -81,12 +73,11 @@ func filterAnnouncements(fd int, mac fsm.MAC) error {
 		bpf.RetConstant{Val: 0},
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	program := make([]unix.SockFilter, len(raw))
 	for i, r := range raw {
 		program[i] = unix.SockFilter{Code: r.Op, Jt: r.Jt, Jf: r.Jf, K: r.K}
 	}
-	return unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER,
-		&unix.SockFprog{Len: uint16(len(program)), Filter: &program[0]})
+	return program, nil
 }

@@ -3,7 +3,6 @@ package fleet
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -13,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/palisade/palisade/internal/packetsock"
 )
 
 // addLight makes a light guest on its node, and announces it.
@@ -281,11 +280,6 @@ func rarp(g Guest) error {
 		if err != nil {
 			return err
 		}
-		fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC, 0)
-		if err != nil {
-			return fmt.Errorf("packet socket: %w", err)
-		}
-		defer func() { _ = unix.Close(fd) }()
 		etherType := []byte{0x80, 0x35}
 		frame := slices.Concat(
 			[]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff}, mac, etherType,
@@ -293,8 +287,7 @@ func rarp(g Guest) error {
 			mac, make([]byte, 4), mac, make([]byte, 4),
 			make([]byte, 18), // padding to the smallest frame size
 		)
-		to := &unix.SockaddrLinklayer{Protocol: binary.NativeEndian.Uint16(etherType), Ifindex: dev.Index, Halen: 6}
-		if err := unix.Sendto(fd, frame, 0, to); err != nil {
+		if err := packetsock.Send(dev.Index, frame); err != nil {
 			return fmt.Errorf("announce %s: %w", g.VM, err)
 		}
 		return nil

@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/namespace"
 )
 
 // sysctls returns the settings of every namespace, which are set before it has an interface. With them, addresses are usable at once,
@@ -82,29 +83,12 @@ func numbered(lines []string) string {
 // Inside runs a function in another network namespace. It uses a thread of its own, which ends afterwards, so nothing else ever runs in
 // that namespace by mistake.
 func Inside(ns string, f func() error) error {
-	done := make(chan error)
-	go func() {
-		runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
-		if unix.Gettid() == os.Getpid() {
-			// The first thread of a process can't end, and its namespace counts as that of the whole process. This goroutine keeps the first thread
-			// while it waits, so the next attempt gets another one.
-			done <- Inside(ns, f)
-			runtime.UnlockOSThread()
-			return
-		}
-		done <- func() error {
-			fd, err := unix.Open(nsPath(ns), unix.O_RDONLY|unix.O_CLOEXEC, 0)
-			if err != nil {
-				return fmt.Errorf("network namespace %s: %w", ns, err)
-			}
-			defer func() { _ = unix.Close(fd) }()
-			if err := unix.Setns(fd, unix.CLONE_NEWNET); err != nil {
-				return fmt.Errorf("network namespace %s: %w", ns, err)
-			}
-			return f()
-		}()
-	}()
-	return <-done
+	fd, err := unix.Open(nsPath(ns), unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return fmt.Errorf("network namespace %s: %w", ns, err)
+	}
+	defer func() { _ = unix.Close(fd) }()
+	return namespace.Do(fd, f)
 }
 
 // accepts returns an error unless a TCP port accepts connections from a network namespace.

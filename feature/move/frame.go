@@ -3,7 +3,6 @@ package move
 import (
 	"crypto/rand"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/packetsock"
 )
 
 // To find out whether two bridges are in the same segment, one node broadcasts a frame in its bridge, and the other listens in its own.
@@ -54,22 +54,17 @@ func announce(name string, vm fsm.MAC) error {
 type frameFrom = func(from net.HardwareAddr) []byte
 
 // send sends frames from an interface.
-func send(name string, frames ...frameFrom) (err error) {
+func send(name string, frames ...frameFrom) error {
 	dev, err := net.InterfaceByName(name)
 	if err != nil {
 		return fmt.Errorf("interface %s: %w", name, err)
 	}
-	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC, 0) // protocol 0 receives nothing
-	if err != nil {
-		return fmt.Errorf("packet socket: %w", err)
+	whole := make([][]byte, len(frames))
+	for i, frame := range frames {
+		whole[i] = frame(dev.HardwareAddr)
 	}
-	defer func() { err = errors.Join(err, unix.Close(fd)) }()
-	for _, frame := range frames {
-		f := frame(dev.HardwareAddr)
-		to := &unix.SockaddrLinklayer{Protocol: binary.NativeEndian.Uint16(f[typeOffset:]), Ifindex: dev.Index, Halen: 6}
-		if err := unix.Sendto(fd, f, 0, to); err != nil {
-			return fmt.Errorf("send from %s: %w", name, err)
-		}
+	if err := packetsock.Send(dev.Index, whole...); err != nil {
+		return fmt.Errorf("interface %s: %w", name, err)
 	}
 	return nil
 }

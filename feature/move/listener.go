@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/packetsock"
 )
 
 // listener receives the frames of one EtherType on all bridges of the node, and on interfaces that are in none.
@@ -30,30 +32,24 @@ func (i interfaces) listen() (*listener, error) { return listen(etherType, i.fil
 // listen returns a listener. With onPorts, it also receives frames on the ports of bridges, with their VLAN tags. Then the kernel runs its
 // filter for every packet that arrives at the node, so only nodes with bridges that filter VLANs use that.
 func listen(protocol uint16, onPorts bool) (*listener, error) {
-	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
-	if err != nil {
-		return nil, fmt.Errorf("packet socket: %w", err)
-	}
+	o := packetsock.Options{Protocol: protocol}
 	if onPorts {
-		filter := []unix.SockFilter{
+		o.Protocol, o.Filter = unix.ETH_P_ALL, []unix.SockFilter{
 			{Code: unix.BPF_LD | unix.BPF_H | unix.BPF_ABS, K: typeOffset}, // the kernel has taken the tag out of the frame
 			{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: uint32(protocol), Jf: 1},
 			{Code: unix.BPF_RET | unix.BPF_K, K: smallest},
 			{Code: unix.BPF_RET | unix.BPF_K},
 		}
-		err = errors.Join(
-			unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}),
-			unix.SetsockoptInt(fd, unix.SOL_PACKET, unix.PACKET_AUXDATA, 1))
-		_ = unix.SetsockoptInt(fd, unix.SOL_PACKET, unix.PACKET_IGNORE_OUTGOING, 1) // only saves work; old kernels lack it
-		protocol = unix.ETH_P_ALL
+		o.Prepare = func(fd int) error {
+			_ = unix.SetsockoptInt(fd, unix.SOL_PACKET, unix.PACKET_IGNORE_OUTGOING, 1) // only saves work; old kernels lack it
+			return unix.SetsockoptInt(fd, unix.SOL_PACKET, unix.PACKET_AUXDATA, 1)
+		}
 	}
-	if err == nil {
-		err = unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: bigEndian(protocol)})
-	}
+	socket, err := packetsock.Listen(o)
 	if err != nil {
-		return nil, fmt.Errorf("packet socket: %w", errors.Join(err, unix.Close(fd)))
+		return nil, err
 	}
-	return &listener{os.NewFile(uintptr(fd), "frames"), onPorts}, nil
+	return &listener{socket, onPorts}, nil
 }
 
 // listenOn returns a listener for all frames that arrive at one interface.
@@ -62,14 +58,11 @@ func listenOn(name string) (*listener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("interface %s: %w", name, err)
 	}
-	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
+	socket, err := packetsock.Listen(packetsock.Options{Protocol: unix.ETH_P_ALL, Index: dev.Index})
 	if err != nil {
-		return nil, fmt.Errorf("packet socket: %w", err)
+		return nil, err
 	}
-	if err := unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: bigEndian(unix.ETH_P_ALL), Ifindex: dev.Index}); err != nil {
-		return nil, fmt.Errorf("packet socket: %w", errors.Join(err, unix.Close(fd)))
-	}
-	return &listener{socket: os.NewFile(uintptr(fd), name)}, nil
+	return &listener{socket: socket}, nil
 }
 
 func (l *listener) Close() error { return l.socket.Close() }

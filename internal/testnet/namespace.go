@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/namespace"
 )
 
 // Namespace is a network namespace that lives as long as its descriptor.
@@ -90,16 +92,7 @@ func (n Namespace) Try(input, name string, args ...string) (string, error) {
 // Do runs a function on a thread in the namespace. Sockets that the function opens belong to the namespace.
 func (n Namespace) Do(f func() error) {
 	n.t.Helper()
-	done := make(chan error)
-	go func() {
-		runtime.LockOSThread()
-		if err := unix.Setns(n.FD, unix.CLONE_NEWNET); err != nil {
-			done <- err
-			return
-		}
-		done <- f()
-	}()
-	if err := <-done; err != nil {
+	if err := namespace.Do(n.FD, f); err != nil {
 		n.t.Fatal(err)
 	}
 }

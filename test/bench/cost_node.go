@@ -7,13 +7,10 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"os"
-	"runtime"
 	"strings"
 	"time"
 
 	"golang.org/x/net/ipv4"
-	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/deploy/fleet"
 )
@@ -51,20 +48,10 @@ func (n *costNode) close(ctx context.Context) (err error) {
 
 // inNetns calls open in a network namespace. A socket stays in the namespace in which it was opened.
 func inNetns[T any](name string, open func() (T, error)) (socket T, err error) {
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		runtime.LockOSThread() // never unlocked, so that the thread ends here
-		var ns *os.File
-		if ns, err = os.Open("/run/netns/" + name); err != nil {
-			return
-		}
-		defer func() { _ = ns.Close() }()
-		if err = unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET); err == nil { //nolint:gosec // a file descriptor
-			socket, err = open()
-		}
-	}()
-	<-done
+	err = fleet.Inside(name, func() (err error) {
+		socket, err = open()
+		return err
+	})
 	return socket, err
 }
 

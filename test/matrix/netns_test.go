@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/namespace"
 )
 
 // netNS is a network namespace that lives as long as its descriptor.
@@ -48,12 +50,9 @@ func inThread(t testing.TB, f func() error) {
 // do runs a function on a thread in the namespace; sockets that it opens belong there.
 func (n netNS) do(f func() error) {
 	n.t.Helper()
-	inThread(n.t, func() error {
-		if err := unix.Setns(n.fd, unix.CLONE_NEWNET); err != nil {
-			return os.NewSyscallError("setns", err)
-		}
-		return f()
-	})
+	if err := namespace.Do(n.fd, f); err != nil {
+		n.t.Fatal(err)
+	}
 }
 
 func (n netNS) path() string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), n.fd) }

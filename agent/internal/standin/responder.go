@@ -2,7 +2,6 @@ package standin
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"net/netip"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/packetsock"
 )
 
 const (
@@ -69,21 +69,7 @@ func respond(ctx context.Context, p protocol, macOf func(netip.Addr) (fsm.MAC, b
 
 // listen opens a packet socket for the frames of a protocol that reach the node's own stack. Frames that only pass a bridge do not.
 func listen(p protocol) (*os.File, error) {
-	networkOrder := binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, p.etherType))
-	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, int(networkOrder))
-	if err != nil {
-		return nil, fmt.Errorf("open a packet socket: %w", err)
-	}
-	socket := os.NewFile(uintptr(fd), p.name)
-	if p.filter == nil {
-		return socket, nil
-	}
-	program := &unix.SockFprog{Len: uint16(len(p.filter)), Filter: &p.filter[0]}
-	if err := unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, program); err != nil {
-		_ = socket.Close()
-		return nil, fmt.Errorf("filter a packet socket: %w", err)
-	}
-	return socket, nil
+	return packetsock.Listen(packetsock.Options{Protocol: p.etherType, Filter: p.filter})
 }
 
 // bridgesFor reports whether VMs are reached by their own MAC addresses on an interface. That is so on a bridge, unless the node answers

@@ -6,26 +6,16 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"runtime"
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/namespace"
 )
 
 // within runs f on a thread in a network namespace. Sockets that f opens belong to the namespace, also when other threads use them.
-func within(namespace *os.File, f func() error) error {
-	done := make(chan error)
-	go func() {
-		runtime.LockOSThread() // never unlocked, so that the thread ends with the goroutine
-		if err := unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET); err != nil {
-			done <- fmt.Errorf("enter the network namespace: %w", err)
-			return
-		}
-		done <- f()
-	}()
-	return <-done
-}
+func within(ns *os.File, f func() error) error { return namespace.Do(int(ns.Fd()), f) }
 
 // configure gives the device its addresses and routes, and brings it up.
 func configure(namespace *os.File, o Options) error {

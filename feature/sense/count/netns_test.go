@@ -14,6 +14,8 @@ import (
 
 	"github.com/cilium/ebpf"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/namespace"
 )
 
 // netNS is a network namespace that lives as long as its descriptor.
@@ -55,12 +57,9 @@ func onThread(t testing.TB, f func() error) {
 // do runs a function on a thread in the namespace; sockets that it opens belong there.
 func (n netNS) do(f func() error) {
 	n.t.Helper()
-	onThread(n.t, func() error {
-		if err := unix.Setns(n.fd, unix.CLONE_NEWNET); err != nil {
-			return err
-		}
-		return f()
-	})
+	if err := namespace.Do(n.fd, f); err != nil {
+		n.t.Fatal(err)
+	}
 }
 
 func (n netNS) path() string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), n.fd) }
