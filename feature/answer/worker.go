@@ -36,7 +36,7 @@ type worker struct {
 func (w *worker) Run(ctx context.Context) error {
 	defer w.waiting.Store(0)
 	defer w.older.Store("")
-	changes := w.node.Watch(w.node.View().Index())
+	waitForChange := w.node.Waiter(concerns)
 	for ctx.Err() == nil {
 		now := w.node.Now()
 		next, err := w.round(ctx, now)
@@ -48,25 +48,9 @@ func (w *worker) Run(ctx context.Context) error {
 		if !next.IsZero() {
 			wait = max(next.Sub(w.node.Now()), time.Millisecond)
 		}
-		waitForChange(ctx, changes, wait)
+		waitForChange(ctx, wait)
 	}
 	return nil
-}
-
-// waitForChange waits until an incident, a policy, an answer or a policy's block has changed, but no longer than limit, if that is not
-// zero.
-func waitForChange(ctx context.Context, changes *fsm.Watcher, limit time.Duration) {
-	if limit > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, limit)
-		defer cancel()
-	}
-	for {
-		_, events, err := changes.Next(ctx)
-		if err != nil || slices.ContainsFunc(events, concerns) { // ErrCompacted: anything may have changed
-			return
-		}
-	}
 }
 
 func concerns(e *fsm.Event) bool {

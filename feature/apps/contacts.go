@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
 )
@@ -112,27 +113,7 @@ func newer(all, more map[string]contact) {
 
 // askOthers asks all other nodes at the same time, and returns the answers that come in time, by node.
 func askOthers[Q, A any](ctx context.Context, s *service, question fsm.Question[Q, A], q Q) map[string]*A {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	var lock sync.Mutex
-	var asked sync.WaitGroup
-	all := map[string]*A{}
-	for n := range s.node.View().Members() {
-		if n.ID == s.node.ID {
-			continue
-		}
-		asked.Go(func() {
-			report, err := s.node.Ask(ctx, n.ID, question.Ask(q))
-			if err != nil {
-				return // a node that is down has nothing new
-			}
-			if a := question.Answer(&report); a != nil {
-				lock.Lock()
-				defer lock.Unlock()
-				all[n.ID] = a
-			}
-		})
-	}
-	asked.Wait()
+	all := feature.AskAll(ctx, &s.node, askTimeout, question, q)
+	delete(all, s.node.ID)
 	return all
 }

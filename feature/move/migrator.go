@@ -72,7 +72,7 @@ func (g *migrator) Run(ctx context.Context) error {
 	case <-g.node.CaughtUp:
 	}
 	begun := map[string]time.Time{} // Move.Began of the last move of each VM that was begun here
-	changes := g.node.Watch(g.node.View().Index())
+	wait := g.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == objectMove })
 	for ctx.Err() == nil {
 		for o, move := range feature.Objects[Move](g.node.View(), objectMove) {
 			if move.From == g.node.ID && move.open() && !begun[move.VM].Equal(move.Began) {
@@ -80,13 +80,7 @@ func (g *migrator) Run(ctx context.Context) error {
 				g.moves.Go(func() { g.carryOut(ctx, &move, o.Revision) })
 			}
 		}
-		isMove := func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == objectMove }
-		for {
-			_, events, err := changes.Next(ctx)
-			if err != nil || slices.ContainsFunc(events, isMove) {
-				break
-			}
-		}
+		wait(ctx, 0)
 	}
 	return nil
 }
@@ -227,7 +221,7 @@ func (r *recorder) persist(ctx context.Context) error {
 
 // follow records the phases of the migration until it is settled or ctx ends.
 func (r *recorder) follow(ctx context.Context) {
-	changes := r.node.Watch(r.node.View().Index())
+	wait := r.node.Waiter(func(e *fsm.Event) bool { return e.VM != nil })
 	for {
 		vm, known := r.node.View().VM(r.move.VM)
 		if known && vm.Migration != nil && (r.before == nil || !vm.Migration.StartedAt.Equal(r.before.StartedAt)) {
@@ -242,7 +236,7 @@ func (r *recorder) follow(ctx context.Context) {
 				return
 			}
 		}
-		if _, _, err := changes.Next(ctx); err != nil && !errors.Is(err, fsm.ErrCompacted) {
+		if wait(ctx, 0); ctx.Err() != nil {
 			return
 		}
 	}

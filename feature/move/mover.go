@@ -2,9 +2,7 @@ package move
 
 import (
 	"context"
-	"errors"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -75,12 +73,19 @@ func (m *mover) Run(ctx context.Context) error {
 	defer m.tasks.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	changes := m.node.Watch(m.node.View().Index())
+	wait := m.node.Waiter(func(e *fsm.Event) bool {
+		return e.VM != nil || e.Object != nil && (e.Object.Kind == Object || e.Object.Kind == objectHome)
+	})
 	m.node.Links.Subscribe(func([]links.Change) {
 		m.ports.changed()
 		loop.Wake(m.wake)
 	})
-	go m.follow(ctx, changes)
+	go func() {
+		for ctx.Err() == nil {
+			wait(ctx, 0)
+			loop.Wake(m.wake)
+		}
+	}()
 	tick := time.NewTicker(checkInterval)
 	defer tick.Stop()
 	select {
@@ -98,21 +103,6 @@ func (m *mover) Run(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// follow wakes Run after changes of VMs and links.
-func (m *mover) follow(ctx context.Context, changes *fsm.Watcher) {
-	for {
-		_, events, err := changes.Next(ctx)
-		if err != nil && !errors.Is(err, fsm.ErrCompacted) {
-			return
-		}
-		if err != nil || slices.ContainsFunc(events, func(e *fsm.Event) bool {
-			return e.VM != nil || e.Object != nil && (e.Object.Kind == Object || e.Object.Kind == objectHome)
-		}) {
-			loop.Wake(m.wake)
-		}
-	}
 }
 
 // caughtUp reports whether the state is at least as new as what this node has done. Before that, nothing may be removed.

@@ -3,7 +3,6 @@ package move
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -142,14 +141,14 @@ func cardsInForce(view *fsm.View, l *numbered) []fsm.MAC {
 
 // commit changes the state in the name of this node, and waits until this node has the change. Otherwise it would do the same again.
 func (m *mover) commit(ctx context.Context, ops ...fsm.Op) error {
-	changes := m.node.Watch(m.node.View().Index())
+	wait := m.node.Waiter(anyChange)
 	res, err := m.node.Commit(ctx, "node:"+m.node.ID, ops...)
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	for err == nil && m.node.View().Index() < res.Index {
-		if _, _, waited := changes.Next(ctx); waited != nil && !errors.Is(waited, fsm.ErrCompacted) {
-			break
-		}
+	for err == nil && m.node.View().Index() < res.Index && ctx.Err() == nil {
+		wait(ctx, 0)
 	}
 	return err
 }
+
+func anyChange(*fsm.Event) bool { return true }

@@ -83,7 +83,7 @@ func (a *alone) look(ctx context.Context, now time.Time) {
 // another node hears a leader, which sends messages, or another node comes first by its id and tells them.
 func (a *alone) leaderlessSince(ctx context.Context) (since time.Time) {
 	led, first := false, ""
-	askAll(ctx, &a.node, askTimeout, askCanSend.Ask(struct{}{}), func(id string, report *fsm.Report, err error) {
+	a.node.AskEach(ctx, askTimeout, askCanSend.Ask(struct{}{}), func(id string, report *fsm.Report, err error) {
 		if err != nil {
 			return
 		}

@@ -39,7 +39,7 @@ func (s *sender) begin(ctx context.Context) {
 	due := pending(s.messages(s.node.View()), s.node.Now())
 	s.mu.Unlock()
 	if len(due) > 0 {
-		askAll(ctx, &s.node, handoverTimeout, askHandled.Ask(struct{}{}), func(node string, report *fsm.Report, err error) {
+		s.node.AskEach(ctx, handoverTimeout, askHandled.Ask(struct{}{}), func(node string, report *fsm.Report, err error) {
 			if err != nil || node == s.node.ID {
 				return // the node is dead or cut off, or is this one
 			}

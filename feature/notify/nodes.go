@@ -89,7 +89,7 @@ func needed(view *fsm.View) bool {
 // ask asks all nodes at the same time.
 func (w *watch) ask(ctx context.Context, previous condition) condition {
 	answers := condition{}
-	askAll(ctx, &w.node, askTimeout, askLoad.Ask(struct{}{}), func(id string, report *fsm.Report, err error) {
+	w.node.AskEach(ctx, askTimeout, askLoad.Ask(struct{}{}), func(id string, report *fsm.Report, err error) {
 		c := nodeCondition{heard: true, problems: report.Problems, load: askLoad.Answer(report)}
 		if err != nil {
 			c = previous[id]
@@ -100,23 +100,6 @@ func (w *watch) ask(ctx context.Context, previous condition) condition {
 		answers[id] = c
 	})
 	return answers
-}
-
-// askAll asks all nodes at the same time, and calls take with one answer after the other.
-func askAll(ctx context.Context, n *feature.Node, timeout time.Duration, q fsm.Query, take func(id string, report *fsm.Report, err error)) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	var all sync.WaitGroup
-	var mu sync.Mutex
-	for member := range n.View().Members() {
-		all.Go(func() {
-			report, err := n.Ask(ctx, member.ID, q)
-			mu.Lock()
-			defer mu.Unlock()
-			take(member.ID, &report, err)
-		})
-	}
-	all.Wait()
 }
 
 const (

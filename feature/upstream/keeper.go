@@ -90,7 +90,7 @@ func (k *keeper) follow(ctx context.Context, s *speaker.Speaker) {
 	}
 	var last *basis
 	var sure time.Time // when the state was last without doubt
-	changes := k.node.Watch(k.node.View().Index())
+	wait := k.node.Waiter(concerns)
 	for ctx.Err() == nil {
 		view := k.node.View()
 		now := basis{view.Index(), k.node.Doubt()}
@@ -104,19 +104,7 @@ func (k *keeper) follow(ctx context.Context, s *speaker.Speaker) {
 			k.announce(s, view, now.doubt)
 			last = &now
 		}
-		k.wait(ctx, changes)
-	}
-}
-
-// wait returns after a change that can matter for routes, or else after lookEvery: other changes can wait that long.
-func (k *keeper) wait(ctx context.Context, changes *fsm.Watcher) {
-	ctx, cancel := context.WithTimeout(ctx, lookEvery)
-	defer cancel()
-	for {
-		_, events, err := changes.Next(ctx)
-		if err != nil || slices.ContainsFunc(events, concerns) {
-			return
-		}
+		wait(ctx, lookEvery) // other changes can wait that long
 	}
 }
 
