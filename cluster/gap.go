@@ -32,8 +32,8 @@ func (c *Cluster) Leaderless(after uint64, least time.Duration) iter.Seq2[time.T
 		}
 		for range maxTerms {
 			term := read(last).Term
-			begun := func(i int) bool { return read(oldest+uint64(i)).Term >= term } //nolint:gosec // from 0 on
-			first := oldest + uint64(sort.Search(int(last-oldest), begun))           //nolint:gosec // from 0 on
+			begun := func(i int) bool { return read(oldest+uint64(i)).Term >= term }
+			first := oldest + uint64(sort.Search(int(last-oldest), begun))
 			if first <= max(after, oldest) {
 				return
 			}

@@ -50,7 +50,7 @@ func packet(t *testing.T, key, msg []byte) []byte { t.Helper(); return crypt(t, 
 
 func gossipStream(t *testing.T, key, msg []byte) []byte {
 	t.Helper()
-	head := binary.BigEndian.AppendUint32([]byte{gossipEncrypt}, uint32(1+12+len(msg)+16)) //nolint:gosec // small
+	head := binary.BigEndian.AppendUint32([]byte{gossipEncrypt}, uint32(1+12+len(msg)+16))
 	return append(head, crypt(t, key, msg, head)...)
 }
 
@@ -62,9 +62,9 @@ func pack(fields ...any) []byte {
 		case string:
 			b = append(append(b, 0xda, byte(len(v)>>8), byte(len(v))), v...)
 		case []byte:
-			b = append(binary.BigEndian.AppendUint32(append(b, 0xdb), uint32(len(v))), v...) //nolint:gosec // small
+			b = append(binary.BigEndian.AppendUint32(append(b, 0xdb), uint32(len(v))), v...)
 		case int:
-			b = binary.BigEndian.AppendUint64(append(b, 0xd3), uint64(v)) //nolint:gosec // as it is
+			b = binary.BigEndian.AppendUint64(append(b, 0xd3), uint64(v))
 		case bool:
 			b = append(b, 0xc2)
 		}

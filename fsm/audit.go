@@ -87,7 +87,7 @@ func (v *View) AuditSince(seq uint64) (lines iter.Seq[[]byte], complete bool) {
 	l := &v.audit
 	newer := 0
 	if seq < l.head.Seq {
-		newer = int(min(l.head.Seq-seq, uint64(len(l.lines)))) //nolint:gosec // at most the number of lines
+		newer = int(min(l.head.Seq-seq, uint64(len(l.lines))))
 	}
 	wanted := l.lines[len(l.lines)-newer:]
 	return func(yield func([]byte) bool) {

@@ -30,6 +30,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/proptest"
 	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // heap returns the memory that the heap and the stacks use after a garbage collection.
@@ -233,7 +234,7 @@ func TestIdleConnections(t *testing.T) {
 		}
 	}
 	decode[struct{}](t, s.get(t, "/healthz"), 200) // from another source
-	waitFor(t, "the end of the idle connections", func() bool { return s.conns.count() <= 1 && runtime.NumGoroutine() < before+20 })
+	wait.Until(t, "the end of the idle connections", func() bool { return s.conns.count() <= 1 && runtime.NumGoroutine() < before+20 })
 }
 
 // TestManySourcesOfIdleConnections: when all places are taken by many sources, idle ones make room.
@@ -271,7 +272,7 @@ func TestManySourcesOfIdleConnections(t *testing.T) {
 	for _, c := range open {
 		_ = c.Close()
 	}
-	waitFor(t, "the connections to be given back", func() bool { return s.conns.count() <= 1 })
+	wait.Until(t, "the connections to be given back", func() bool { return s.conns.count() <= 1 })
 }
 
 // serveTLS is serve over TLS, with a new certificate.
@@ -339,10 +340,10 @@ func TestHandshakesThatHang(t *testing.T) {
 		_ = c.Close()
 		<-stop
 	}
-	waitFor(t, "the connections to be given back", func() bool { return s.conns.count() == 0 })
+	wait.Until(t, "the connections to be given back", func() bool { return s.conns.count() == 0 })
 	// TLS 1.2 is refused, and the server still answers others.
 	if _, err := tls.Dial("tcp", addr,
-		&tls.Config{RootCAs: roots, MaxVersion: tls.VersionTLS12}); err == nil { //nolint:gosec // that is the test
+		&tls.Config{RootCAs: roots, MaxVersion: tls.VersionTLS12}); err == nil {
 		t.Error("TLS 1.2 is spoken")
 	}
 	tr := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true}

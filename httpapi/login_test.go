@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/access"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 const rightPassword = "a password of the walk" // walkPassword is its hash
@@ -446,7 +447,7 @@ func TestAStreamEndsWithItsSession(t *testing.T) {
 	from := strconv.FormatUint(f.View().Index(), 10)
 	session := openEvents(t, s, "/v1/events?from="+from, "", "Authorization", "", "Cookie", api.SessionCookie+"="+b.cookies[api.SessionCookie])
 	token := openEvents(t, s, "/v1/events?from="+from, "", "Authorization", "Bearer "+text)
-	waitFor(t, "the streams", func() bool { return s.shared.Streams.Load() == 2 })
+	wait.Until(t, "the streams", func() bool { return s.shared.Streams.Load() == 2 })
 	f.Apply(fsm.EndSessions{ID: who.Session.ID})
 	f.Apply(fsm.DeleteToken{Name: "short"})
 	f.Apply(fsm.PutGuard{Prefix: mustPrefix(t, "192.0.2.0/24"), Note: "CANARY"})
@@ -457,7 +458,7 @@ func TestAStreamEndsWithItsSession(t *testing.T) {
 			}
 		}
 	}
-	waitFor(t, "the end of the streams", func() bool { return s.shared.Streams.Load() == 0 })
+	wait.Until(t, "the end of the streams", func() bool { return s.shared.Streams.Load() == 0 })
 }
 
 // TestAFloodOfLoginsIsBounded: only a few passwords are checked at once, and a user on a known device can still log in.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 func TestBlockReceipts(t *testing.T) {
@@ -28,7 +29,7 @@ func TestBlockReceipts(t *testing.T) {
 	// The wait ends as soon as the last node has confirmed the block.
 	done := make(chan wire.Receipts, 1)
 	go func() { done <- get("?wait=60s") }()
-	waitFor(t, "the question", func() bool {
+	wait.Until(t, "the question", func() bool {
 		asked := false
 		f.Set(func() { asked = f.Peers["n2"].LastAsk.WaitIndex == 4 })
 		return asked

@@ -23,6 +23,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // served is a server on real listeners.
@@ -334,17 +335,8 @@ func TestTooMuch(t *testing.T) {
 	for _, c := range open {
 		_ = c.Close()
 	}
-	waitFor(t, "the connections to be given back", func() bool { return s.conns.count() == 0 })
+	wait.Until(t, "the connections to be given back", func() bool { return s.conns.count() == 0 })
 	decode[struct{}](t, s.get(t, "/healthz"), 200)
-}
-
-func waitFor(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !cond(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("waited in vain for %s", what)
-		}
-	}
 }
 
 // Requests in flight are answered when the server stops; streams end.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // sse is a client of the events stream.
@@ -85,7 +86,7 @@ func TestEvents(t *testing.T) {
 	f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: mustPrefix(t, "203.0.113.1")}})
 	s := serve(t, f, func(o *Options) { o.Heartbeat = 30 * time.Millisecond })
 	e := openEvents(t, s, "/v1/events", "")
-	waitFor(t, "the stream", func() bool { return s.shared.Streams.Load() == 1 })
+	wait.Until(t, "the stream", func() bool { return s.shared.Streams.Load() == 1 })
 	// Three changes under one index: only the last has an id.
 	f.Apply(fsm.Batch{Ops: []fsm.Op{
 		fsm.DeclareVM{ID: "vm-1", Name: "web"},
@@ -127,7 +128,7 @@ func TestEvents(t *testing.T) {
 		t.Errorf("after heartbeats: %+v", m)
 	}
 	e.close()
-	waitFor(t, "the stream to be given back", func() bool { return s.shared.Streams.Load() == 0 })
+	wait.Until(t, "the stream to be given back", func() bool { return s.shared.Streams.Load() == 0 })
 }
 
 // A client that was cut off anywhere resumes without losing an event.
@@ -231,7 +232,7 @@ func TestEventsSlowClient(t *testing.T) {
 	if _, err := io.WriteString(c, "GET /v1/events HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer "+viewerToken+"\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the stream", func() bool { return s.shared.Streams.Load() == 1 })
+	wait.Until(t, "the stream", func() bool { return s.shared.Streams.Load() == 1 })
 	good := openEvents(t, s, "/v1/events", "")
 	res := s.get(t, "/v1/events")
 	p := decode[wire.Problem](t, res, 503)
@@ -260,7 +261,7 @@ func TestBillingFollowsItsAccounts(t *testing.T) {
 	f := newFleet(t, "n2")
 	s := serve(t, f, func(o *Options) { o.Heartbeat = 30 * time.Millisecond })
 	e := openEvents(t, s, "/v1/events", "", "Authorization", "Bearer "+tokenWith(f, ScopeBilling))
-	waitFor(t, "the stream", func() bool { return s.shared.Streams.Load() == 1 })
+	wait.Until(t, "the stream", func() bool { return s.shared.Streams.Load() == 1 })
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
 	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: "abuse", Note: "CANARY"})
 	f.Apply(fsm.PutGuard{Prefix: mustPrefix(t, "198.51.100.0/24"), Note: "CANARY"})

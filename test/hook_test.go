@@ -35,7 +35,7 @@ func TestSlowTheHookIsQuick(t *testing.T) {
 	l.Block(t, leader, client.Target{VM: guest})
 	program := filepath.Join(t.TempDir(), "hook")
 	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-o", program,
-		module+"cmd/libvirt-hook") //nolint:gosec // the test's own
+		module+"cmd/libvirt-hook")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -55,7 +55,7 @@ func TestSlowTheHookIsQuick(t *testing.T) {
 	for range times { // in turn, so that other work on the machine slows down both
 		measure(inProcess, func() error { return call.Decide(t.Context(), strings.NewReader(xml)) })
 		measure(asProcess, func() error {
-			cmd := exec.CommandContext(t.Context(), program, "--config", call.Config, "web", "migrate", "begin", "-") //nolint:gosec // built above
+			cmd := exec.CommandContext(t.Context(), program, "--config", call.Config, "web", "migrate", "begin", "-")
 			cmd.Stdin = strings.NewReader(xml)
 			return cmd.Run()
 		})

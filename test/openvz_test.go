@@ -58,7 +58,7 @@ type openvz struct {
 func (o *openvz) run(argv ...string) {
 	o.t.Helper()
 	if out, err := exec.CommandContext(context.Background(), argv[0],
-		argv[1:]...).CombinedOutput(); err != nil { //nolint:gosec // the test's own
+		argv[1:]...).CombinedOutput(); err != nil {
 		o.t.Fatalf("%v: %v\n%s", argv, err, out)
 	}
 }
@@ -74,7 +74,7 @@ func (o *openvz) ip(ns string, lines ...string) {
 func (o *openvz) netns(name string) {
 	o.t.Helper()
 	o.run("ip", "netns", "add", name)
-	o.t.Cleanup(func() { _ = exec.CommandContext(context.Background(), "ip", "netns", "del", name).Run() }) //nolint:gosec // the test's own
+	o.t.Cleanup(func() { _ = exec.CommandContext(context.Background(), "ip", "netns", "del", name).Run() })
 	o.ip(name, "link set lo up")
 }
 
@@ -166,7 +166,7 @@ func (o *openvz) prepare(node string) {
 		program := filepath.Join(dir, o.tool)
 		text := "#!/bin/sh\n[ \"$*\" = '" + strings.Join(o.arguments(), " ") + "' ] || { echo \"what is $*?\" >&2; exit 1; }\nwhile [ -e " +
 			filepath.Join(dir, "slow") + " ]; do sleep 0.1; done\nexec cat " + filepath.Join(dir, "list.json") + "\n"
-		if err := os.WriteFile(program, []byte(text), 0o700); err != nil { //nolint:gosec // it is run
+		if err := os.WriteFile(program, []byte(text), 0o700); err != nil {
 			o.t.Fatal(err)
 		}
 		source = fmt.Sprintf("command = [%q, \"%s\"]", program, strings.Join(o.arguments(), `", "`))

@@ -33,6 +33,7 @@ import (
 	"github.com/palisade/palisade/feature/sense"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/internal/testnet"
 )
 
@@ -204,13 +205,12 @@ func detectAndAnswer(t *testing.T) {
 	}
 	tables := nft.NewTables(nft.Options{NetNS: ns})
 	defer func() { _ = tables.Close() }()
-	node := feature.Node{
-		ID: "n1", Log: slog.New(slog.NewTextHandler(os.Stdout, nil)), Now: time.Now, DataDir: t.TempDir(), View: fleet.View, Watch: fleet.Watch,
-		Propose: fleet.Propose, Ask: fleet.Ask,
-		Guests: func() iter.Seq2[string, []fsm.NIC] { return maps.All(nics) }, Publish: func(*feature.Samples) {},
+	node := featuretest.Node(fleet, feature.Node{
+		Log: slog.New(slog.NewTextHandler(os.Stdout, nil)), DataDir: t.TempDir(),
+		Guests: func() iter.Seq2[string, []fsm.NIC] { return maps.All(nics) },
 		Steps:  func() []feature.Step { return nil },
 		Tables: feature.Tables{New: func(name string) feature.Table { return tables.Open(name) }}, Proxied: tables.Proxied(),
-	}
+	})
 	ctx, end := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	for _, f := range []feature.Feature{sense.New(), answer.New()} {

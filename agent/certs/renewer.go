@@ -211,7 +211,7 @@ func (r *Renewer) spread() time.Duration {
 		members++
 	}
 	longest := min(time.Duration(members)*spreadEach, spreadMost)
-	return time.Duration(rand.Int64N(int64(longest) + 1)) //nolint:gosec // no secret
+	return time.Duration(rand.Int64N(int64(longest) + 1))
 }
 
 // await returns after the pause. If the last attempt succeeded, it returns earlier when the state has a change of the fleet's keys that is

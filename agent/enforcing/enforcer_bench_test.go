@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/agent/enforcing/kerneltest"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 type bench struct {
@@ -79,13 +80,7 @@ func (b *bench) block(prefix string) *fsm.Block {
 
 func (b *bench) eventually(what string, cond func() bool) {
 	b.t.Helper()
-	deadline := time.Now().Add(time.Minute) // the machine may be busy
-	for !cond() {
-		if time.Now().After(deadline) {
-			b.t.Fatalf("not within a minute: %s", what)
-		}
-		time.Sleep(time.Millisecond)
-	}
+	wait.Until(b.t, what, cond)
 }
 
 func (b *bench) waitEnforced(index uint64) {

@@ -15,15 +15,12 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 func waitUntil(t *testing.T, ok func() bool) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the condition was not met within a minute")
-		}
-	}
+	wait.Until(t, "the condition", ok)
 }
 
 // reconciled is a feature without real tables. It records the log index of the state that it was last asked to reconcile.

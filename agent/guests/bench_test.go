@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/palisade/palisade/agent/enforcing/kerneltest"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/fsmtest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // bench has a state, and an enforcer that follows it with a kernel in memory.
@@ -55,11 +55,5 @@ func (b *bench) run() {
 
 func (b *bench) eventually(what string, cond func() bool) {
 	b.t.Helper()
-	deadline := time.Now().Add(time.Minute) // the machine may be busy
-	for !cond() {
-		if time.Now().After(deadline) {
-			b.t.Fatalf("not within a minute: %s", what)
-		}
-		time.Sleep(time.Millisecond)
-	}
+	wait.Until(b.t, what, cond)
 }

@@ -10,13 +10,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestDeviceList: on a node with guests on every kind of network, only interfaces that need chains of their own are devices.
@@ -143,7 +143,7 @@ func TestDevicesAreTold(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() { done <- d.Run(ctx) }()
-	eventually(t, "the problem is told", func() bool { return strings.Contains(d.Problem(), "no family netdev") })
+	wait.Until(t, "the problem is told", func() bool { return strings.Contains(d.Problem(), "no family netdev") })
 	monitor.Set(links.Link{Index: 5, Name: "macvtap0", Kind: "macvtap"})
 	if open := d.WithNew(nil); len(open) != 1 || open["macvtap0"] == nil {
 		t.Errorf("before the kernel knows of a device, not enforced are %v", open)
@@ -151,9 +151,9 @@ func TestDevicesAreTold(t *testing.T) {
 	k.mu.Lock()
 	k.err = nil
 	k.mu.Unlock()
-	eventually(t, "the device is told", func() bool { k.mu.Lock(); defer k.mu.Unlock(); return len(k.got) == 1 })
-	eventually(t, "it is enforced", func() bool { return len(d.WithNew(nil)) == 0 })
-	eventually(t, "the problem is over", func() bool { return d.Problem() == "" })
+	wait.Until(t, "the device is told", func() bool { k.mu.Lock(); defer k.mu.Unlock(); return len(k.got) == 1 })
+	wait.Until(t, "it is enforced", func() bool { return len(d.WithNew(nil)) == 0 })
+	wait.Until(t, "the problem is over", func() bool { return d.Problem() == "" })
 	k.mu.Lock()
 	k.loose = map[string]error{"vnet3": errors.New("no CAP_BPF")}
 	k.mu.Unlock()
@@ -163,14 +163,5 @@ func TestDevicesAreTold(t *testing.T) {
 	cancel()
 	if err := <-done; err != nil {
 		t.Error(err)
-	}
-}
-
-func eventually(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	for late := time.Now().Add(10 * time.Second); !condition(); time.Sleep(time.Millisecond) {
-		if time.Now().After(late) {
-			t.Fatalf("not within 10 s: %s", what)
-		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/enforce/boot"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 func element(s string) enforce.Element { return enforce.Element{Prefix: netip.MustParsePrefix(s)} }
@@ -71,17 +72,7 @@ func (b *savedBench) apply(index uint64, add, remove []string) {
 
 func (b *savedBench) eventually(what string, ok func() error) {
 	b.t.Helper()
-	deadline := time.Now().Add(20 * time.Second)
-	for {
-		err := ok()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			b.t.Fatalf("%s: %v", what, err)
-		}
-		time.Sleep(time.Millisecond)
-	}
+	wait.Succeeds(b.t, what, ok)
 }
 
 // reads waits until the files have this content.

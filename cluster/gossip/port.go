@@ -180,7 +180,7 @@ func (s *stream) head(v byte) bool {
 		return v == version
 	case headLen - 1:
 		s.long = s.long<<8 | uint32(v)
-		return s.long > leastCrypt && s.long < uint32(s.limit) //nolint:gosec // far below
+		return s.long > leastCrypt && s.long < uint32(s.limit)
 	default:
 		s.long = s.long<<8 | uint32(v)
 		return true

@@ -44,7 +44,7 @@ func WriteMessage(w io.Writer, m proto.Message) error {
 	if err != nil {
 		return fmt.Errorf("encode: %w", err)
 	}
-	binary.BigEndian.PutUint32(buf, uint32(len(buf)-4)) //nolint:gosec // far below
+	binary.BigEndian.PutUint32(buf, uint32(len(buf)-4))
 	_, err = w.Write(buf)
 	return err
 }

@@ -159,7 +159,7 @@ func encodeEntry(l *raft.Log) *peerpb.FollowEntry {
 // decodeEntry checks the checksum of an entry.
 func decodeEntry(m *peerpb.FollowEntry) (*raft.Log, error) {
 	l := &raft.Log{
-		Index: m.GetIndex(), Term: m.GetTerm(), Type: raft.LogType(m.GetType()), Data: m.GetData(), //nolint:gosec // sealed
+		Index: m.GetIndex(), Term: m.GetTerm(), Type: raft.LogType(m.GetType()), Data: m.GetData(),
 		AppendedAt: peerpb.Time(m.GetAppendedUnixNano()),
 	}
 	if want := logstore.Checksum(l); string(want) != string(m.GetSeal()) {

@@ -7,13 +7,13 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 // TestFeaturesReadTheObjectsOfARelease: the state hash proves that the objects are unchanged, but not that features still understand them.
@@ -37,10 +37,9 @@ func TestFeaturesReadTheObjectsOfARelease(t *testing.T) {
 	}
 	options := httpapi.Options{Backend: f}
 	for _, each := range features() {
-		node := feature.Node{
-			ID: "n1", DataDir: t.TempDir(), Log: slog.New(slog.DiscardHandler), View: f.View, Now: time.Now,
-			Steps: func() []feature.Step { return nil },
-		}
+		node := featuretest.Node(f, feature.Node{
+			DataDir: t.TempDir(),
+		})
 		options.Routes = append(options.Routes, each.New(node).Routes...)
 	}
 	s, err := httpapi.New(options)

@@ -17,7 +17,7 @@ func TestReleaseInstalledFromGitRuns(t *testing.T) {
 	dir := t.TempDir()
 	goInstall(t, dir)
 	out, err := exec.CommandContext(t.Context(), filepath.Join(dir, "palisade"),
-		"version").CombinedOutput() //nolint:gosec // built by this test
+		"version").CombinedOutput()
 	if err != nil || !strings.HasPrefix(string(out), "palisade "+release+" ") {
 		t.Errorf("the installed command says %q, %v; want version %s", out, err, release)
 	}

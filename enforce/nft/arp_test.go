@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // arpWatch counts the ARP packets that reach a namespace's own stack.
@@ -59,10 +59,10 @@ func TestARPWithoutABridge(t *testing.T) {
 			before := dropped(t, k, held)
 			heard(way.at)
 			if !way.cut {
-				testnet.WaitFor(t, string(c.treatment)+": ARP passes "+way.name, func() bool { way.ask(); return heard(way.at) })
+				wait.Until(t, string(c.treatment)+": ARP passes "+way.name, func() bool { way.ask(); return heard(way.at) })
 				continue
 			}
-			testnet.WaitFor(t, string(c.treatment)+": ARP is dropped "+way.name, func() bool { way.ask(); return dropped(t, k, held) >= before+3 })
+			wait.Until(t, string(c.treatment)+": ARP is dropped "+way.name, func() bool { way.ask(); return dropped(t, k, held) >= before+3 })
 			if heard(way.at) {
 				t.Errorf("%q: ARP passes %s", c.treatment, way.name)
 			}
@@ -73,7 +73,7 @@ func TestARPWithoutABridge(t *testing.T) {
 		ask func()
 		at  netNS
 	}{{fromGuest, host}, {toGuest, guest}} {
-		testnet.WaitFor(t, "ARP passes after the holds", func() bool { way.ask(); return heard(way.at) })
+		wait.Until(t, "ARP passes after the holds", func() bool { way.ask(); return heard(way.at) })
 	}
 }
 
@@ -144,7 +144,7 @@ func TestFloodsDoNotCount(t *testing.T) {
 		n.Run("ip", "neigh", "replace", "10.7.0.77", "dev", dev, "nud", "none", "use")
 		n.Run("ip", "neigh", "del", "10.7.0.77", "dev", dev)
 	}
-	testnet.WaitFor(t, "the guest hears its segment", func() bool { broadcast(b.Innocent.NS, "eth0"); return heard(guest) })
+	wait.Until(t, "the guest hears its segment", func() bool { broadcast(b.Innocent.NS, "eth0"); return heard(guest) })
 	for i, treatment := range []enforce.Treatment{"in", ""} {
 		held := as(treatment, tap("vnet1"), mac("52:54:00:00:00:02"), prefix("10.7.0.2"))
 		sum := func() (n uint64) {
@@ -160,18 +160,18 @@ func TestFloodsDoNotCount(t *testing.T) {
 		apply(t, k, uint64(2*i+1), held, nil)
 		heard(guest)
 		for range 3 {
-			testnet.WaitFor(t, "the node hears the segment", func() bool { broadcast(b.Innocent.NS, "eth0"); return heard(host) })
+			wait.Until(t, "the node hears the segment", func() bool { broadcast(b.Innocent.NS, "eth0"); return heard(host) })
 			broadcast(host, "br0")
 		}
 		if n := sum(); n != 0 || heard(guest) {
 			t.Errorf("%q: broadcasts count as %d packets, or the guest heard them", treatment, n)
 		}
 		to := b.Flow(b.Innocent, b.Blocked, false)
-		testnet.WaitFor(t, "what is sent to the guest counts", func() bool { to.Send(1); return sum() >= 3 })
+		wait.Until(t, "what is sent to the guest counts", func() bool { to.Send(1); return sum() >= 3 })
 		if before := sum(); treatment == "" {
-			testnet.WaitFor(t, "what the guest sends counts", func() bool { broadcast(guest, "eth0"); return sum() >= before+3 })
+			wait.Until(t, "what the guest sends counts", func() bool { broadcast(guest, "eth0"); return sum() >= before+3 })
 		}
 		apply(t, k, uint64(2*i+2), nil, held)
-		testnet.WaitFor(t, "the guest hears its segment again", func() bool { broadcast(b.Innocent.NS, "eth0"); return heard(guest) })
+		wait.Until(t, "the guest hears its segment again", func() bool { broadcast(b.Innocent.NS, "eth0"); return heard(guest) })
 	}
 }

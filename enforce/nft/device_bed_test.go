@@ -18,7 +18,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // station sends and receives frames at one end: through the descriptor that QEMU would have for a guest's interface, a packet socket in
@@ -286,7 +286,7 @@ func (b *deviceBed) open(t *testing.T) {
 			}
 			b.numbers++
 			payload := binary.BigEndian.AppendUint64([]byte(marker), b.numbers)
-			testnet.WaitFor(t, "frames pass from "+from.name+" to "+to.name, func() bool {
+			wait.Until(t, "frames pass from "+from.name+" to "+to.name, func() bool {
 				if from.own != nil {
 					from.own(to, payload)
 				} else {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/internal/openvswitch"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 func newMacvtapBed(t *testing.T) (b *deviceBed, blocked, innocent *station) {
@@ -136,7 +136,7 @@ func TestDevicesTampered(t *testing.T) {
 			t.Fatalf("%s: before: %+v, %v", c.name, d, err)
 		}
 		b.host.Run("sh", "-c", c.command)
-		testnet.WaitFor(t, "found: "+c.name, func() bool {
+		wait.Until(t, "found: "+c.name, func() bool {
 			d, err := k.Check(t.Context())
 			if err != nil {
 				t.Fatal(err)
@@ -337,7 +337,7 @@ func TestDevicesRefused(t *testing.T) {
 	if err := owner.close(); err != nil { // its table is deleted with it
 		t.Fatal(err)
 	}
-	testnet.WaitFor(t, "the devices are enforced", func() bool {
+	wait.Until(t, "the devices are enforced", func() bool {
 		b.set(t, k)
 		return len(k.Unenforced()) == 0
 	})
@@ -382,8 +382,8 @@ func TestDevicesPartial(t *testing.T) {
 				}
 				burst(kind, from, to, id)
 				burst(kind, innocent, outside, id+1)
-				testnet.WaitFor(t, what+": the innocent's frames", func() bool { return outside.received(id+1) == each })
-				testnet.WaitFor(t, what+": what passes", func() bool { return to.received(id) >= wantLeast })
+				wait.Until(t, what+": the innocent's frames", func() bool { return outside.received(id+1) == each })
+				wait.Until(t, what+": what passes", func() bool { return to.received(id) >= wantLeast })
 				if n := to.received(id); n > wantMost {
 					t.Errorf("%s: %d frames passed, want at most %d", what, n, wantMost)
 				}

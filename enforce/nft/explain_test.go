@@ -13,7 +13,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 const (
@@ -116,7 +116,7 @@ func (h *holds) compare(held []*fsm.Block, seen map[fsm.Verdict]int) {
 	}
 	for _, f := range flows {
 		if verdicts[f].Verdict == fsm.VerdictPass {
-			testnet.WaitFor(h.t, fmt.Sprintf("%s%v arrived", what, f), func() bool { return f.Lost() == 0 })
+			wait.Until(h.t, fmt.Sprintf("%s%v arrived", what, f), func() bool { return f.Lost() == 0 })
 		}
 	}
 	for _, f := range flows {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestSlowUnderLoad blocks a guest, and makes all kinds of other changes while packets flow to and from this guest and others. No packet of
@@ -97,7 +98,7 @@ func TestSlowUnderLoad(t *testing.T) {
 			innocent := []*flow{b.Flow(b.Innocent, b.Outside, false), b.Flow(b.Outside, b.Innocent, true), b.Flow(b.Routed, b.Innocent, false)}
 			before := count()
 			stop := testnet.Flood(append(blocked, innocent...)...)
-			testnet.WaitFor(t, "packets flow", func() bool { return innocent[0].To.Received(innocent[0].ID) > 0 })
+			wait.Until(t, "packets flow", func() bool { return innocent[0].To.Received(innocent[0].ID) > 0 })
 			for start := time.Now(); time.Since(start) < time.Second; {
 				c.do()
 			}

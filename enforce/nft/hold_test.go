@@ -21,7 +21,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/page"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // holds is the testbed with a replicated state. The guest of each endpoint is a VM with an account.
@@ -157,7 +157,7 @@ func (h *holds) checkCut(what string, isCut func(*flow) bool) {
 	}
 	for _, f := range flows {
 		if !isCut(f) {
-			testnet.WaitFor(h.t, fmt.Sprintf("%s: %v arrived", what, f), func() bool { return f.Lost() == 0 })
+			wait.Until(h.t, fmt.Sprintf("%s: %v arrived", what, f), func() bool { return f.Lost() == 0 })
 		}
 	}
 	for _, f := range flows {
@@ -327,10 +327,10 @@ func TestLimitHolds(t *testing.T) {
 			}
 			for _, f := range flows {
 				if !isLimited(f) {
-					testnet.WaitFor(h.t, fmt.Sprintf("%s: %v arrived", what, f), func() bool { return f.Lost() == 0 })
+					wait.Until(h.t, fmt.Sprintf("%s: %v arrived", what, f), func() bool { return f.Lost() == 0 })
 				}
 			}
-			testnet.WaitFor(h.t, fmt.Sprintf("%s: %d packets of each limited kind arrived", what, burst),
+			wait.Until(h.t, fmt.Sprintf("%s: %d packets of each limited kind arrived", what, burst),
 				func() bool { return count() >= burst*9/10 })
 			took := time.Since(start).Seconds()
 			for b, n := range got {

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // listed reports which frames a list with the guest's addresses drops.
@@ -273,7 +273,7 @@ func TestListsOnDevicesRefused(t *testing.T) {
 	if err := owner.close(); err != nil { // its table is deleted with it
 		t.Fatal(err)
 	}
-	testnet.WaitFor(t, "lists hold on devices", func() bool {
+	wait.Until(t, "lists hold on devices", func() bool {
 		setListDevices(t, k, b.devices)
 		bring(t, k, s.change())
 		return len(k.Unenforced()) == 0

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // listState is a replicated state with lists.
@@ -159,7 +160,7 @@ func TestListPackets(t *testing.T) {
 		}
 		for _, f := range flows {
 			if !dropped(f) {
-				testnet.WaitFor(t, what+": all of "+f.String()+" arrived", func() bool { return f.Lost() == 0 })
+				wait.Until(t, what+": all of "+f.String()+" arrived", func() bool { return f.Lost() == 0 })
 			}
 		}
 		for _, f := range flows {
@@ -260,7 +261,7 @@ func TestListHits(t *testing.T) {
 		}
 		clear(sum)
 		for addr, n := range want {
-			testnet.WaitFor(t, fmt.Sprintf("round %d: %d packets from %s are counted", round, n, addr),
+			wait.Until(t, fmt.Sprintf("round %d: %d packets from %s are counted", round, n, addr),
 				func() bool { read(); return sum[addr] >= n })
 		}
 		if read(); sum[b.Blocked.V4] != want[b.Blocked.V4] || len(want) != 2 {
@@ -310,7 +311,7 @@ func TestMoreHitsThanAreCounted(t *testing.T) {
 		if f.From == b.Blocked && !f.V6 {
 			continue
 		}
-		testnet.WaitFor(t, "all of "+f.String()+" arrived", func() bool { return f.Lost() == 0 })
+		wait.Until(t, "all of "+f.String()+" arrived", func() bool { return f.Lost() == 0 })
 	}
 	for _, f := range flows {
 		if f.From == b.Blocked && !f.V6 && f.To.Received(f.ID) > 0 {
@@ -373,7 +374,7 @@ func TestSlowListReplacedUnderLoad(t *testing.T) {
 		}
 	}
 	for _, f := range innocent {
-		testnet.WaitFor(t, "all of "+f.String()+" arrived", func() bool { return f.Lost() == 0 })
+		wait.Until(t, "all of "+f.String()+" arrived", func() bool { return f.Lost() == 0 })
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestEveryPath blocks by each kind of element, and sends packets on every path.
@@ -70,17 +71,17 @@ func TestConntrack(t *testing.T) {
 	k := adopted(t, b.Host.NS)
 	victim := newStream(t, b.Outside, b.Blocked)
 	innocent := newStream(t, b.Outside, b.Innocent)
-	testnet.WaitFor(t, "both flows run", func() bool { return victim.back.Load() > 1000 && innocent.back.Load() > 1000 })
+	wait.Until(t, "both flows run", func() bool { return victim.back.Load() > 1000 && innocent.back.Load() > 1000 })
 
 	apply(t, k, 1, elements(prefix("10.7.0.2")), nil)
 	time.Sleep(200 * time.Millisecond) // for packets that had passed the hook but were not read yet
 	cut, other := victim.back.Load(), innocent.back.Load()
-	testnet.WaitFor(t, "the innocent flow goes on", func() bool { return innocent.back.Load() > other+10_000 })
+	wait.Until(t, "the innocent flow goes on", func() bool { return innocent.back.Load() > other+10_000 })
 	if n := victim.back.Load() - cut; n != 0 {
 		t.Errorf("the blocked flow had %d bytes more", n)
 	}
 	apply(t, k, 2, nil, elements(prefix("10.7.0.2")))
-	testnet.WaitFor(t, "the flow lives again", func() bool { return victim.back.Load() > cut+1000 })
+	wait.Until(t, "the flow lives again", func() bool { return victim.back.Load() > cut+1000 })
 }
 
 // stream is a TCP connection to a server that echoes. back counts the bytes that have returned to the client.
@@ -161,14 +162,14 @@ func TestNAT(t *testing.T) {
 		for _, f := range append(flows, other) {
 			f.Send(10)
 		}
-		testnet.WaitFor(t, "the innocent's packets are there", func() bool { return other.Lost() == 0 })
+		wait.Until(t, "the innocent's packets are there", func() bool { return other.Lost() == 0 })
 		for _, f := range flows {
 			to := f.To
 			if to == public {
 				to = b.Routed
 			}
 			if pass {
-				testnet.WaitFor(t, what, func() bool { return to.Received(f.ID) == f.Sent })
+				wait.Until(t, what, func() bool { return to.Received(f.ID) == f.Sent })
 			} else if n := to.Received(f.ID); n > 0 {
 				t.Errorf("%s: %v: %d packets leaked", what, f, n)
 			}

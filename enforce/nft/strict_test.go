@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestStrictest puts blocks of several kinds on one guest and on the prefix around it. The strictest one must apply, and after it is lifted
@@ -90,7 +90,7 @@ func TestTwoLimits(t *testing.T) {
 	}
 	measure("both", 50)
 	h.lift(narrow)
-	testnet.WaitFor(t, "the bucket of the other is full again", func() bool {
+	wait.Until(t, "the bucket of the other is full again", func() bool {
 		f := h.Flow(h.Blocked, h.Outside, true)
 		f.Send(1)
 		time.Sleep(10 * time.Millisecond)
@@ -114,7 +114,7 @@ func TestLimitCountsOnce(t *testing.T) {
 		}
 		f := h.Flow(h.Routed, h.Outside, false)
 		f.Send(150)
-		testnet.WaitFor(t, "the routed guest has all of its own rate", func() bool { return f.Lost() == 0 })
+		wait.Until(t, "the routed guest has all of its own rate", func() bool { return f.Lost() == 0 })
 		apply(t, h.kernel, h.index, nil, list)
 	}
 }
@@ -254,7 +254,7 @@ func TestRedirectCutsConnections(t *testing.T) {
 	for _, e := range []*endpoint{h.Blocked, h.Routed} {
 		for name, target := range targets(e) {
 			s := newStreamAt(t, h.Outside, e, 80)
-			testnet.WaitFor(t, "the connection lives", func() bool { return s.back.Load() > 1000 })
+			wait.Until(t, "the connection lives", func() bool { return s.back.Load() > 1000 })
 			held := h.commit(blocks(target, fsm.AddBlock{Kind: fsm.Redirect})...)
 			there := s.there.Load()
 			time.Sleep(700 * time.Millisecond)        // TCP sends lost data again after 200 ms, and 400 ms later

@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 // fleet has a state with three VMs of the account alice, and the API's routes for policies.
@@ -92,8 +93,8 @@ func (f *fleet) incident(id, vm, kind string, ended bool) {
 // lead runs the leader's loop until stop is called.
 func (f *fleet) lead() (w *worker, stop func()) {
 	ctx, cancel := context.WithCancel(f.t.Context())
-	w = &worker{node: feature.Node{ID: "n1", Log: slog.New(slog.NewTextHandler(f.t.Output(), nil)), View: f.View, Watch: f.Watch,
-		Propose: f.Propose, Ask: f.Ask, Now: time.Now, Steps: steps}}
+	w = &worker{node: featuretest.Node(f, feature.Node{Log: slog.New(slog.NewTextHandler(f.t.Output(), nil)),
+		Steps: steps})}
 	done := make(chan error)
 	go func() { done <- w.Run(ctx) }()
 	return w, func() {

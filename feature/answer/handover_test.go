@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 // TestProxiedConnectionsFollowTheVM checks that the destination of a migration copies connections from the source while the VM migrates and
@@ -23,14 +24,14 @@ func TestProxiedConnectionsFollowTheVM(t *testing.T) {
 		f := newFleet(t)
 		log := slog.New(slog.NewTextHandler(t.Output(), nil))
 		old := &fakeKernel{serves: []string{"ann"}, tables: []table.Table{rules(nil, nil)}}
-		topic, answerer := askProxied.By(newProxy(old.node(feature.Node{ID: "n1", Log: log, View: f.View})).Proxied)
+		topic, answerer := askProxied.By(newProxy(old.node(featuretest.Node(f, feature.Node{Log: log}))).Proxied)
 		from := &apitest.Member{Answers: map[string]fsm.Answerer{topic: answerer}}
 		f.Set(func() { f.Peers["n1"] = from })
 
 		kernel, nics := &fakeKernel{}, map[string][]fsm.NIC{}
-		p := newProxy(kernel.node(feature.Node{
-			ID: "n2", Log: log, View: f.View, Ask: f.Ask, Guests: func() iter.Seq2[string, []fsm.NIC] { return maps.All(nics) },
-		}))
+		p := newProxy(kernel.node(featuretest.Node(f, feature.Node{
+			ID: "n2", Log: log, Guests: func() iter.Seq2[string, []fsm.NIC] { return maps.All(nics) },
+		})))
 		second := func(want string) {
 			t.Helper()
 			s := feature.State{View: f.View(), Reset: true, CaughtUp: true, Local: enforce.Local{Reported: true, NICs: enforce.MapOf(nics)}}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // withSynProxies runs a test with IPv4 and with IPv6. to is the address of the routed guest. Each call of node opens the table of the
@@ -97,7 +98,7 @@ func TestASYNFloodDoesNotReachTheVM(t *testing.T) {
 		for _, c := range during {
 			_ = c.Close()
 		}
-		testnet.WaitFor(t, "the table is gone", release)
+		wait.Until(t, "the table is gone", release)
 		testnet.Transfers(t, "without the table", old...)
 	})
 }

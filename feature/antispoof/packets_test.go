@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // guardOf returns a guard over the tables in a namespace, which it has read.
@@ -237,7 +238,7 @@ func TestRestrictionsSurviveRestartsAndOtherPrograms(t *testing.T) {
 		"flush ruleset",
 	} {
 		n.Run("nft", harm)
-		testnet.WaitFor(t, harm+" is found", func() bool { return restarted.Check(t.Context()) != nil })
+		wait.Until(t, harm+" is found", func() bool { return restarted.Check(t.Context()) != nil })
 		bind(t, restarted, 9, nil, nil)
 		if now := n.Run("nft", "list", "ruleset"); len(now) != len(whole) { // the order of sets may differ
 			t.Errorf("%s: then\n%s\nwant\n%s", harm, now, whole)

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestAnAppRunsOnLentMachines tests the fleet's side: two machines join, an app is uploaded and placed, and its account is blocked.
@@ -33,7 +34,7 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 		Environment: map[string]string{"PASSWORD": "s3cret"}}, 200)
 	var status AppStatus
 	show := func() AppStatus { status = call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200); return status }
-	until(t, "the app runs", func() bool {
+	wait.Until(t, "the app runs", func() bool {
 		for _, m := range []*machine{front, back} {
 			if _, revision := splitRevision(m.want.Revision); b.keeper.now().assignments(m.id).Revision != revision {
 				m.follow()
@@ -83,7 +84,7 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 	}
 	call[any](b, "DELETE", "/v1/apps/shop", nil, 204)
 	call[any](b, "GET", "/v1/apps/shop", nil, 404)
-	until(t, "its places are deleted", func() bool { return len(b.keeper.now().places) == 0 })
+	wait.Until(t, "its places are deleted", func() bool { return len(b.keeper.now().places) == 0 })
 }
 
 // TestAnEmptyEnvironmentRemovesAllVariables, and one that is missing in the request keeps them.
@@ -235,7 +236,7 @@ func (b *bed) plan1(hosts ...*machine) {
 	}
 	for _, m := range hosts {
 		index := b.View().Index() // with the keys that the hosts before have reported
-		until(b.t, "the catalog is new", func() bool { return b.keeper.seen.Load() >= index })
+		wait.Until(b.t, "the catalog is new", func() bool { return b.keeper.seen.Load() >= index })
 		m.follow()
 	}
 }

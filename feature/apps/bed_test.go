@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -24,6 +23,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -61,11 +61,11 @@ func newBed(t testing.TB) *bed {
 	if err := cfg.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	b.service = newService(feature.Node{
-		ID: "n1", DataDir: t.TempDir(), Log: slog.New(slog.DiscardHandler), View: b.View, Watch: b.Watch,
-		Propose: b.Propose, Ask: b.Ask, Now: b.now,
+	b.service = newService(featuretest.Node(b, feature.Node{
+		DataDir: t.TempDir(),
+		Now:     b.now,
 		Secrets: secrets{make([]byte, pki.KeyBytes)},
-	}, cfg)
+	}), cfg)
 	answers := map[string]fsm.Answerer{}
 	b.answerTo(answers)
 	b.Set(func() { b.Screen, b.Peers["n1"].Answers = b.screen, answers })
@@ -269,14 +269,4 @@ func pack(t testing.TB, files ...string) *bytes.Buffer {
 		t.Fatal(err)
 	}
 	return b
-}
-
-// until calls try until it returns true.
-func until(t testing.TB, what string, try func() bool) {
-	t.Helper()
-	for end := time.Now().Add(20 * time.Second); !try(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%s: not within 20 s", what)
-		}
-	}
 }

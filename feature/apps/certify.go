@@ -60,7 +60,7 @@ func (i *issuer) certify(ctx context.Context, c *catalog, wanted map[string][]st
 		if key == nil {
 			continue
 		}
-		turn := uint64(now.Unix()) / uint64(askRenewalEvery/time.Second) //nolint:gosec // after 1970
+		turn := uint64(now.Unix()) / uint64(askRenewalEvery/time.Second)
 		i.try(ctx, forRenewal+name, job{name: name, revision: turn}, func(ctx context.Context) error { return i.ask(ctx, c, certificate) })
 		hosts, changed, err := c.share(certificate, key, wanted[name])
 		if err == nil && changed {
@@ -104,7 +104,7 @@ func (i *issuer) issue(ctx context.Context, c *catalog, name string, hosts []str
 	}
 	before := job{name: name}
 	if previous := c.certificates[name]; previous != nil {
-		before.revision = uint64(previous.Renew.Unix()) //nolint:gosec // after 1970
+		before.revision = uint64(previous.Renew.Unix())
 	}
 	i.try(ctx, forCertificate+name, before, func(ctx context.Context) error {
 		authority, err := i.authority(&c.web)

@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // runShop makes the app shop of the account ann, with a password and the port 9000. It returns the digest of its image.
@@ -57,7 +58,7 @@ func TestATransferKeepsNeitherVariablesNorOutput(t *testing.T) {
 	if err := back.Report(t.Context(), hostapi.Report{Places: []hostapi.Place{old}}); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "the line is there", func() bool { return len(call[AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200).Items) == 1 })
+	wait.Until(t, "the line is there", func() bool { return len(call[AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200).Items) == 1 })
 
 	status := call[AppStatus](b, "POST", "/v1/apps/shop/transfer", appTransfer{Account: "bob"}, 200)
 	lines := call[AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200)
@@ -95,7 +96,7 @@ func TestAnAccountIsKnownByItsApps(t *testing.T) {
 	b := newBed(t)
 	b.start(b.keeper.Run)
 	b.runShop()
-	until(t, "the catalog has the app", func() bool { return len(b.services("ann")) == 1 })
+	wait.Until(t, "the catalog has the app", func() bool { return len(b.services("ann")) == 1 })
 	unpaid := wire.BlockRequest{Target: wire.Target{Account: "ann"}, Reason: "unpaid"}
 	preview := call[wire.Preview](b, "POST", "/v1/blocks?dry_run=true", unpaid, 200)
 	for where, got := range map[string][]wire.AccountService{

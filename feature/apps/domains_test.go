@@ -17,6 +17,7 @@ import (
 	fronts "github.com/palisade/palisade/feature/apps/front"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // webFront is a front with real sites, at ports of this machine.
@@ -149,7 +150,7 @@ func (s *street) work(t *testing.T) AppStatus {
 // named waits until the app "shop" answers at its name, and returns the authorities that verify its certificate.
 func (s *street) named(t *testing.T) *x509.CertPool {
 	t.Helper()
-	until(t, "the app answers at its name", func() bool {
+	wait.Until(t, "the app answers at its name", func() bool {
 		return s.work(t).State == "running" && strings.Join(s.status.Addresses, " ") == "https://shop.apps.example.net/"
 	})
 	roots := x509.NewCertPool()
@@ -222,7 +223,7 @@ func TestSlowAnAppHasACertificateOfItsOwn(t *testing.T) {
 func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 	s := newStreet(t, true)
 	b, w, authority := s.bed, s.front, s.Authority
-	until(t, "the first certificate is there before any app", func() bool { return len(b.keeper.now().certificates) == 1 })
+	wait.Until(t, "the first certificate is there before any app", func() bool { return len(b.keeper.now().certificates) == 1 })
 	account := "acct-42"
 	for _, name := range []string{"shop", "blog"} {
 		call[AppStatus](b, "PUT", "/v1/apps/"+name, AppRequest{Image: s.image, Account: &account}, 200)
@@ -243,7 +244,7 @@ func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 	if d.Record != "www.example.org. CNAME shop.apps.example.net." || d.State != "waiting" {
 		t.Errorf("the new domain is %+v", d)
 	}
-	until(t, "it says what it waits for", func() bool {
+	wait.Until(t, "it says what it waits for", func() bool {
 		return strings.Contains(work().Domains[1].Reason, "its DNS record does not lead to this app")
 	})
 	authority.Alias(t, "www.example.org", "blog.apps.example.net")
@@ -253,7 +254,7 @@ func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 		t.Error("a name whose DNS record leads to another app was assigned to a front")
 	}
 	authority.Alias(t, "www.example.org", "shop.apps.example.net")
-	until(t, "it answers", func() bool { b.later(time.Second); return work().Domains[1].State == "ready" })
+	wait.Until(t, "it answers", func() bool { b.later(time.Second); return work().Domains[1].State == "ready" })
 	got, first := w.visit(t, "www.example.org", roots)
 	if got != "shop HTTP/2.0" {
 		t.Errorf("a visitor of the customer's name reads %q", got)
@@ -270,14 +271,14 @@ func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 	call[any](b, "PUT", "/v1/apps/blog/domains/shop.apps.example.net", nil, 422)
 
 	b.later(80 * 24 * time.Hour)
-	until(t, "the certificate was renewed", func() bool {
+	wait.Until(t, "the certificate was renewed", func() bool {
 		work()
 		_, now := w.visit(t, "www.example.org", roots)
 		return now != nil && !now.Equal(first)
 	})
 	call[any](b, "DELETE", "/v1/apps/shop", nil, 204)
-	until(t, "the name is kept for the account", func() bool { return !b.keeper.now().domains["www.example.org"].Free.IsZero() })
+	wait.Until(t, "the name is kept for the account", func() bool { return !b.keeper.now().domains["www.example.org"].Free.IsZero() })
 	call[any](b, "PUT", "/v1/apps/blog/domains/www.example.org", nil, 409)
 	b.later(keepName + time.Hour)
-	until(t, "the name is free", func() bool { return b.keeper.now().domains["www.example.org"] == nil })
+	wait.Until(t, "the name is free", func() bool { return b.keeper.now().domains["www.example.org"] == nil })
 }

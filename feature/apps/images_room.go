@@ -16,7 +16,7 @@ var errFull = errors.New("there is no room for the image on this node's disk")
 func freeBytes(dir string) (int64, error) {
 	var disk unix.Statfs_t
 	err := unix.Statfs(dir, &disk)
-	return int64(disk.Bavail) * disk.Bsize, err //nolint:gosec // below 8 EB
+	return int64(disk.Bavail) * disk.Bsize, err
 }
 
 // room returns errFull unless the disk has room for size bytes beside what is spare.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestANewVersionThatFailsGoesBack: the old copies go on, people can read the output of the new one, and the next version gets another
@@ -46,12 +47,12 @@ func TestANewVersionThatFailsGoesBack(t *testing.T) {
 		}
 	}
 	put(good.Digest, 1)
-	until(t, "it runs", func() bool { return work().State == "running" })
+	wait.Until(t, "it runs", func() bool { return work().State == "running" })
 	place := status.Places[1].ID
-	until(t, "it is known to work", func() bool { _, known := b.View().Object(kindRelease, "shop"); return known })
+	wait.Until(t, "it is known to work", func() bool { _, known := b.View().Object(kindRelease, "shop"); return known })
 
 	put(bad.Digest, 2)
-	until(t, "it has gone back", func() bool { b.later(time.Second); return work().Failed != nil && len(status.Places) == 2 })
+	wait.Until(t, "it has gone back", func() bool { b.later(time.Second); return work().Failed != nil && len(status.Places) == 2 })
 	if status.Version != 1 || status.Image != good.Digest || status.State != "running" || status.Places[1].ID != place ||
 		status.Reason != "version 2 does not start, so version 1 keeps running: the app ended (exit code 1)" {
 		t.Errorf("the app is %+v", status)
@@ -62,5 +63,5 @@ func TestANewVersionThatFailsGoesBack(t *testing.T) {
 	}
 	put(bad.Digest, 3) // once more, on purpose
 	put(good.Digest, 4)
-	until(t, "it runs again", func() bool { return work().State == "running" && status.Failed == nil && status.Reason == "" })
+	wait.Until(t, "it runs again", func() bool { return work().State == "running" && status.Failed == nil && status.Reason == "" })
 }

@@ -127,7 +127,7 @@ type App struct {
 }
 
 // tunnelPort returns the UDP port of the app's tunnels on its fronts.
-func (a *App) tunnelPort() uint16 { return uint16(firstTunnelPort + a.Number) } //nolint:gosec // at most maxApps
+func (a *App) tunnelPort() uint16 { return uint16(firstTunnelPort + a.Number) }
 
 // dns returns the address at which containers find a name server. No machine has this address: fronts send packets for it on to a real name
 // server.
@@ -248,6 +248,6 @@ func newID(prefix string) string { return prefix + strings.ToLower(rand.Text()[:
 func hostIn(p netip.Prefix, n int) netip.Addr {
 	a := p.Masked().Addr().As4()
 	v := uint32(a[0])<<24 | uint32(a[1])<<16 | uint32(a[2])<<8 | uint32(a[3])
-	v += uint32(n) //nolint:gosec // a small number
+	v += uint32(n)
 	return netip.AddrFrom4([4]byte{byte(v >> 24), byte(v >> 16), byte(v >> 8), byte(v)})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // bed is a node whose kernel follows a state that the test writes.
@@ -183,7 +184,7 @@ func TestAGateGoesOnWhenTheVMHasLeft(t *testing.T) {
 	if len(b.closed) != 1 || !b.closed["pv7"] {
 		t.Errorf("gates are closed at %v", b.closed)
 	}
-	testnet.WaitFor(t, "the bridge forwards to the link", func() bool { client.Send(1); return client.To.Received(client.ID) > 0 })
+	wait.Until(t, "the bridge forwards to the link", func() bool { client.Send(1); return client.To.Received(client.ID) > 0 })
 	before := client.Lost()
 	flood.Send(1000)
 	client.Send(1000)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -17,6 +16,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 // fakeHypervisor migrates VMs by changing the state.
@@ -62,10 +62,9 @@ func TestAMoveThatSomebodyAsksFor(t *testing.T) {
 		host, cfg := &fakeHypervisor{f: f}, &Config{}
 		caughtUp := make(chan struct{})
 		close(caughtUp)
-		n := feature.Node{
-			ID: "n1", Log: slog.New(slog.DiscardHandler), View: f.View, Watch: f.Watch, Propose: f.Propose, Now: time.Now,
+		n := featuretest.Node(f, feature.Node{
 			CaughtUp: caughtUp, Hypervisor: host,
-		}
+		})
 		g := newMigrator(n, cfg)
 		topic, can := askMigrate.By(g.Can)
 		f.Peers["n1"].Answers = map[string]fsm.Answerer{topic: can}
@@ -161,10 +160,9 @@ func TestEachMoveEnds(t *testing.T) {
 					return nil
 				}
 				c.host.f = f
-				g := newMigrator(feature.Node{
-					ID: "n1", Log: slog.New(slog.DiscardHandler), View: f.View, Watch: f.Watch, Propose: f.Propose, Now: time.Now,
+				g := newMigrator(featuretest.Node(f, feature.Node{
 					CaughtUp: caughtUp, Hypervisor: &c.host,
-				}, &Config{Migrate: true})
+				}), &Config{Migrate: true})
 				ctx, stop := context.WithCancel(t.Context())
 				done := make(chan error)
 				go func() { done <- g.Run(ctx) }()
@@ -206,7 +204,7 @@ func TestOldMoves(t *testing.T) {
 			c.move.VM = id
 			f.Apply(feature.PutObject(objectMove, id, c.move, 0))
 		}
-		g := newMigrator(feature.Node{ID: "n1", Log: slog.New(slog.DiscardHandler), View: f.View, Propose: f.Propose, Now: time.Now}, &Config{})
+		g := newMigrator(featuretest.Node(f, feature.Node{}), &Config{})
 		ctx, stop := context.WithTimeout(t.Context(), 3*time.Hour+time.Minute)
 		defer stop()
 		if err := g.tidy(ctx); err != nil {
@@ -231,7 +229,7 @@ func TestAPolicyProposesAMove(t *testing.T) {
 		f.Peers[id].Answers = map[string]fsm.Answerer{topic: room}
 	}
 	f.RunVM("vm-1", "web", "n1")
-	n := feature.Node{ID: "n1", View: f.View, Propose: f.Propose, Ask: f.Ask, Now: time.Now, Hypervisor: &fakeHypervisor{f: f}}
+	n := featuretest.Node(f, feature.Node{Hypervisor: &fakeHypervisor{f: f}})
 	g := newMigrator(n, &Config{Migrate: true})
 	topic, can := askMigrate.By(g.Can)
 	f.Peers["n1"].Answers[topic] = can

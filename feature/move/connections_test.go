@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/internal/links"
 )
 
@@ -63,7 +64,7 @@ func TestConnectionsAreCopiedBeforeAGuestArrives(t *testing.T) {
 				f.Peers["a"].Answers, f.Peers["a"].Hangs = map[string]fsm.Answerer{topic: answer}, c.sourceHangs
 				added, log := &addedConnections{}, slog.New(slog.DiscardHandler)
 				m := &mover{
-					node:     feature.Node{ID: "b", View: f.View, Ask: f.Ask, Links: links.New(log), Connections: added, Log: log},
+					node:     featuretest.Node(f, feature.Node{ID: "b", Links: links.New(log), Connections: added, Log: log}),
 					outcomes: map[string]outcome{}, busy: map[string]bool{},
 				}
 				m.free = sync.NewCond(&m.mu)

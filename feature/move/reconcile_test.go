@@ -1,7 +1,6 @@
 package move
 
 import (
-	"log/slog"
 	"net"
 	"os/exec"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 // An agent may start just after its guest has migrated away. Its old state still shows the guest on this node, and the guest's tap still
@@ -19,7 +19,7 @@ func TestAGuestIsAnnouncedOnlyFromACurrentState(t *testing.T) {
 	b.awaitForwarding(t)
 	f.RunVM("web", "web", "b")
 	m := &mover{announced: map[fsm.MAC]uint32{},
-		node: feature.Node{ID: "b", View: f.View, CaughtUp: caughtUp, Log: slog.New(slog.DiscardHandler)}}
+		node: featuretest.Node(f, feature.Node{ID: "b", CaughtUp: caughtUp})}
 	learned := func() bool {
 		err := b.away.Do(func() error {
 			m.announce(have([]string{"ps7"}, map[string]string{"tap0": "ps7"}), map[string][]fsm.NIC{"web": {{MAC: web, Tap: "tap0"}}})

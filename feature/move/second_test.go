@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/nstest"
 )
@@ -153,12 +154,12 @@ func (b *bed) reconcile(t *testing.T, f *apitest.Fleet, nics []fsm.NIC) *mover {
 	t.Cleanup(func() { _ = rules.Close() })
 	caughtUp := make(chan struct{})
 	close(caughtUp)
-	m := newMover(feature.Node{
-		ID: "b", Log: slog.New(slog.DiscardHandler), View: f.View, Watch: f.Watch, Propose: f.Propose, Now: time.Now, CaughtUp: caughtUp,
+	m := newMover(featuretest.Node(f, feature.Node{
+		ID: "b", CaughtUp: caughtUp,
 		Links:  links.New(slog.New(slog.DiscardHandler)),
 		Tables: feature.Tables{New: func(name string) feature.Table { return rules.Open(name) }},
 		Guests: func() iter.Seq2[string, []fsm.NIC] { return maps.All(map[string][]fsm.NIC{"web": nics}) },
-	}, &Config{Pool: []string{"10.7.0.70/32"}})
+	}), &Config{Pool: []string{"10.7.0.70/32"}})
 	m.kernel = kernelOf(t, b.away)
 	for range 2 { // the address first, then the cable
 		present, err := m.kernel.LinkList()
@@ -261,7 +262,7 @@ func TestASecondAddressStaysInItsNetwork(t *testing.T) {
 	l.Second = &Second{Address: netip.MustParseAddr("198.51.100.65"), Bridge: "br0"}
 	f.Apply(feature.PutObject(Object, l.id(), l.Link, 0))
 	for node, want := range map[string]bool{"n2": true, "n3": false} {
-		m := &mover{node: feature.Node{ID: node, View: f.View, Links: links.New(slog.New(slog.DiscardHandler))}}
+		m := &mover{node: featuretest.Node(f, feature.Node{ID: node, Links: links.New(slog.New(slog.DiscardHandler))})}
 		homes, err := m.homes(t.Context(), feature.Guest{ID: "vm-1", NICs: []fsm.NIC{{MAC: apitest.MAC("vm-1")}}})
 		if err != nil || len(homes) != 1 || homes[0].Second != nil != want {
 			t.Errorf("on %s the VM gets the links %+v, %v", node, homes, err)

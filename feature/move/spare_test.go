@@ -2,7 +2,6 @@ package move
 
 import (
 	"context"
-	"log/slog"
 	"net/netip"
 	"slices"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 // segmentOfThree returns the mover of node b, in a fleet where c and d hear what the home node a broadcasts.
@@ -23,7 +23,7 @@ func segmentOfThree(t *testing.T) (*mover, *apitest.Fleet) {
 	}
 	topic, answer := askSend.By(func(context.Context, sendQuestion) *sendAnswer { return &sendAnswer{} })
 	f.Peers["a"].Answers = map[string]fsm.Answerer{topic: answer}
-	node := feature.Node{ID: "b", View: f.View, Ask: f.Ask, Propose: f.Propose, Now: time.Now, Log: slog.New(slog.DiscardHandler)}
+	node := featuretest.Node(f, feature.Node{ID: "b"})
 	return &mover{node: node, cfg: &Config{Address: "10.0.2.1"}}, f
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/internal/fsmtest"
 	"github.com/palisade/palisade/internal/nstest"
 )
@@ -121,7 +122,7 @@ func TestBothEndsNeedOneKindOfAddress(t *testing.T) {
 	}
 	topic, answer := askSend.By(func(context.Context, sendQuestion) *sendAnswer { return &sendAnswer{} })
 	f.Peers["a"].Answers = map[string]fsm.Answerer{topic: answer}
-	m := &mover{node: feature.Node{ID: "b", View: f.View, Ask: f.Ask, Now: time.Now}, cfg: &Config{Address: "fd00::2"}}
+	m := &mover{node: featuretest.Node(f, feature.Node{ID: "b"}), cfg: &Config{Address: "fd00::2"}}
 
 	l := linkTo(7, "b", 1)
 	if spares, err := m.spares(t.Context(), &l, time.Minute); err != nil || len(spares) != 1 || spares[0].Node != "c" {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -44,11 +44,10 @@ func (s secrets) Open(kind, id string, sealed []byte) ([]byte, error) {
 func newBed(t *testing.T) *bed {
 	t.Helper()
 	b := &bed{Fleet: apitest.New(t, "n2"), t: t, now: time.Now()}
-	b.node = feature.Node{
-		ID: "n1", Log: slog.New(slog.DiscardHandler), View: b.View, Watch: b.Watch, Propose: b.Propose, Ask: b.Ask, Now: time.Now,
+	b.node = featuretest.Node(b, feature.Node{
 		Guests:  func() iter.Seq2[string, []fsm.NIC] { return func(func(string, []fsm.NIC) bool) {} },
 		Secrets: secrets{make([]byte, pki.KeyBytes)},
-	}
+	})
 	s, err := httpapi.New(httpapi.Options{Backend: b, Version: "test", Routes: routes()})
 	if err != nil {
 		t.Fatal(err)

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -21,6 +20,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 // bed is a fleet whose nodes write the history when the test lets them lead.
@@ -46,9 +46,9 @@ func newBed(t *testing.T) *bed {
 }
 
 func (b *bed) keeper(id string) *keeper {
-	return &keeper{node: feature.Node{
-		ID: id, Log: slog.New(slog.DiscardHandler), View: b.View, Watch: b.Watch, Propose: b.Propose, Now: time.Now,
-	}}
+	return &keeper{node: featuretest.Node(b, feature.Node{
+		ID: id,
+	})}
 }
 
 // lead lets a node lead until it has written all that there is.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // BenchmarkRecord has one node write samples into a MariaDB server on this machine: first as fast as possible, then 10,000 rows a second.
@@ -24,7 +25,7 @@ func BenchmarkRecord(b *testing.B) {
 		}
 	}
 	wait := func(rows uint64) {
-		until(b, "all rows are written", func() error {
+		wait.Succeeds(b, "all rows are written", func() error {
 			if got := a.state(); got.Written != rows || got.Lost != 0 {
 				return fmt.Errorf("%+v", got)
 			}

@@ -116,7 +116,7 @@ func (c *Config) clientTLS() (*tls.Config, error) {
 		return nil, fmt.Errorf("record.ca_file: %w", err)
 	}
 	if c.TLS == tlsVerifyCA {
-		out.InsecureSkipVerify = true //nolint:gosec // VerifyConnection checks all but the name
+		out.InsecureSkipVerify = true
 		out.VerifyConnection = func(s tls.ConnectionState) error {
 			between := x509.NewCertPool()
 			for _, c := range s.PeerCertificates[1:] {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestTheDiskOfTheDatabaseIsFull lets a server run out of space on a file system of its own.
@@ -36,7 +37,7 @@ func TestTheDiskOfTheDatabaseIsFull(t *testing.T) {
 	for i := range batches {
 		a.traffic(minute.Add(time.Duration(i)*time.Minute), batchRows)
 	}
-	until(t, "the agent says that the disk is full", func() error {
+	wait.Succeeds(t, "the agent says that the disk is full", func() error {
 		if got := a.state(); got.Error == "" || got.Waiting == 0 {
 			return fmt.Errorf("%+v", got)
 		}

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/palisade/palisade/internal/mariadb"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // server is a MariaDB server for one test.
@@ -122,24 +122,7 @@ func (s *server) stop() {
 // until waits for something that must come.
 func (s *server) until(what string, try func() error) {
 	s.t.Helper()
-	until(s.t, what, try)
-}
-
-func until(t testing.TB, what string, try func() error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	for {
-		err := try()
-		if err == nil {
-			return
-		}
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
-			t.Fatalf("%s: %v", what, err)
-		}
-	}
+	wait.Succeeds(s.t, what, try)
 }
 
 // query returns the rows of a query, with "|" between values and a line for each row.

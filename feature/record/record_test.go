@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // agent runs the feature as the agent of a node does.
@@ -164,7 +165,7 @@ func TestNothingIsLostOrDoubledWhileTheDatabaseIsAway(t *testing.T) {
 		a.traffic(minute.Add(time.Duration(i)*time.Minute), vms) // the first minute is in the database already
 	}
 	other.traffic(minute, 1)
-	until(t, "the samples are on the disk", func() error {
+	wait.Succeeds(t, "the samples are on the disk", func() error {
 		if got := a.state(); got.Waiting != 5*vms || got.Error == "" || got.Lag <= 0 || a.problem("record_held") == "" {
 			return fmt.Errorf("%+v, problem %q", got, a.problem("record_held"))
 		}
@@ -179,7 +180,7 @@ func TestNothingIsLostOrDoubledWhileTheDatabaseIsAway(t *testing.T) {
 	s.has("1|1|1|1", sum, "n2")
 	s.has(s.query(sums), strings.ReplaceAll(sums, "traffic", "traffic_hours"))
 	s.has("active", "SELECT state FROM blocks")
-	until(t, "nothing waits", func() error {
+	wait.Succeeds(t, "nothing waits", func() error {
 		if got := a.state(); got.Waiting != 0 || got.Error != "" || got.Lost != 0 || got.Written != 5*vms || a.problem("record_held")+
 			a.problem("record_lost") != "" {
 			return fmt.Errorf("%+v", got)
@@ -215,7 +216,7 @@ func TestSamplesBeyondTheSpoolAreCounted(t *testing.T) {
 	for i := range 4 {
 		a.traffic(minute.Add(time.Duration(i)*time.Minute), 10) // 400 bytes
 	}
-	until(t, "two minutes are kept", func() error {
+	wait.Succeeds(t, "two minutes are kept", func() error {
 		if got := a.state(); got.Waiting != 20 || got.Lost != 20 || !strings.Contains(a.problem("record_lost"), "20 rows of samples were lost") {
 			return fmt.Errorf("%+v, problem %q", got, a.problem("record_lost"))
 		}

@@ -26,6 +26,7 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 // ownNetwork gives the calling test a network namespace of its own: it runs the test again in a child process with a new namespace. It
@@ -148,11 +149,10 @@ func load(t *testing.T, fromPort int, arrived func() int64, enough func() bool) 
 // start runs the whole feature on a node with the given guests until the test ends.
 func start(t *testing.T, fleet *apitest.Fleet, guests map[string][]fsm.NIC) feature.Parts {
 	t.Helper()
-	parts := New().New(feature.Node{
-		Now: time.Now,
-		ID:  "n1", Log: slog.New(slog.NewTextHandler(t.Output(), nil)), View: fleet.View, Propose: fleet.Propose, DataDir: t.TempDir(),
-		Guests: func() iter.Seq2[string, []fsm.NIC] { return maps.All(guests) }, Publish: func(*feature.Samples) {},
-	})
+	parts := New().New(featuretest.Node(fleet, feature.Node{
+		ID: "n1", Log: slog.New(slog.NewTextHandler(t.Output(), nil)), DataDir: t.TempDir(),
+		Guests: func() iter.Seq2[string, []fsm.NIC] { return maps.All(guests) },
+	}))
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error)
 	for _, l := range parts.Loops {

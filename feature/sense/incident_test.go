@@ -3,7 +3,6 @@ package sense
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"math"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 // watched is a test node with a detector that writes into the state of a simulated fleet.
@@ -31,7 +31,7 @@ type watched struct {
 func watch(fleet *apitest.Fleet, id string, begin time.Time) *watched {
 	w := &watched{node: newNode(), fleet: fleet, looks: make(chan look, 9)}
 	w.end = begin
-	w.detector = newDetector(feature.Node{ID: id, Log: slog.New(slog.DiscardHandler), View: fleet.View,
+	w.detector = newDetector(featuretest.Node(fleet, feature.Node{ID: id,
 		Propose: func(ctx context.Context, c fsm.Command) (fsm.Result, error) {
 			if w.cut {
 				return fsm.Result{}, fsm.ErrUnavailable
@@ -40,7 +40,7 @@ func watch(fleet *apitest.Fleet, id string, begin time.Time) *watched {
 				return fsm.Result{Err: &fsm.Error{Code: fsm.CodeUpgrade}}, nil
 			}
 			return fleet.Propose(ctx, c)
-		}}, w.looks)
+		}}), w.looks)
 	w.judge = w.detector.look
 	return w
 }
@@ -344,10 +344,10 @@ func TestTheHomeNodeDiscardsToo(t *testing.T) {
 		link := feature.Link{VM: "vm-1", Home: feature.LinkEnd{Node: "home"}, Away: feature.LinkEnd{Node: "n1"}}
 		fleet.Apply(feature.PutObject(feature.ObjectLink, "7", link, 0))
 		node := func(id string, rate float64) *detector {
-			return newDetector(feature.Node{ID: id, View: fleet.View, Ask: fleet.Ask,
+			return newDetector(featuretest.Node(fleet, feature.Node{ID: id,
 				Discarded: func(context.Context, string) ([]feature.Discarded, error) {
 					return []feature.Discarded{{Kind: fsm.Gate, Direction: fsm.In, Packets: uint64(rate * time.Since(began).Seconds())}}, nil
-				}}, nil)
+				}}), nil)
 		}
 		topic, answer := askDiscarded.By(node("home", 4_400).Discarded)
 		fleet.Peers["home"].Answers = map[string]fsm.Answerer{topic: answer}

@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 // BenchmarkLooking shows how much of a core the whole feature uses for reading the counters and judging them, not for counting. An op is a
@@ -126,10 +127,8 @@ func benchmarkLooking(b *testing.B, vms int) {
 		nics[id] = []fsm.NIC{{Tap: fmt.Sprint("tap", i)}}
 		fleet.RunVM(id, id, "n1", fmt.Sprintf("10.0.%d.%d", i>>8, i&255))
 	}
-	node := feature.Node{
-		Now: time.Now,
-		ID:  "n1", Log: slog.New(slog.DiscardHandler), View: fleet.View, Propose: fleet.Propose, DataDir: b.TempDir(),
-		Publish: func(*feature.Samples) {},
+	node := featuretest.Node(fleet, feature.Node{
+		ID: "n1", DataDir: b.TempDir(),
 		Guests: func() iter.Seq2[string, []fsm.NIC] {
 			return func(yield func(string, []fsm.NIC) bool) {
 				for id, n := range nics {
@@ -139,7 +138,7 @@ func benchmarkLooking(b *testing.B, vms int) {
 				}
 			}
 		},
-	}
+	})
 	ctx, stop := context.WithCancel(b.Context())
 	ended := make(chan error)
 	parts := New().New(node)

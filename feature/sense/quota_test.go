@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -17,6 +16,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 // ledger is a fleet with two nodes. Both add up the traffic of VMs, and the leader compares the sums with the ceilings.
@@ -37,7 +37,7 @@ func newLedger(t *testing.T) *ledger {
 		l.Apply(fsm.DeclareVM{ID: vm, Owner: owner})
 	}
 	for _, node := range []string{"n1", "n2"} {
-		l.sums[node] = newSums(feature.Node{ID: node, Log: slog.New(slog.DiscardHandler), View: l.View, DataDir: t.TempDir()})
+		l.sums[node] = newSums(featuretest.Node(l, feature.Node{ID: node, DataDir: t.TempDir()}))
 		l.Set(func() {
 			topic, answer := askSums.By(func(ctx context.Context, q struct{}) *totals { return l.sums[node].Answer(ctx, q) })
 			l.Peers[node].Answers = map[string]fsm.Answerer{topic: answer}
@@ -76,7 +76,7 @@ func (l *ledger) ceiling(of string, set Ceilings) {
 func (l *ledger) want(when string, want ...string) {
 	l.t.Helper()
 	for range 2 { // the second check must not change anything
-		if err := (&quotas{feature.Node{ID: "n1", Log: slog.New(slog.DiscardHandler), View: l.View, Propose: l.Propose, Ask: l.Ask}}).round(
+		if err := (&quotas{featuretest.Node(l, feature.Node{})}).round(
 			l.t.Context(), l.now); err != nil {
 			l.t.Fatal(err)
 		}

@@ -2,7 +2,6 @@ package sense
 
 import (
 	"fmt"
-	"log/slog"
 	"testing"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 // TestAFloodOfIncidentsDoesNotFillTheLog attacks all VMs of a node at once.
@@ -23,7 +23,7 @@ func TestAFloodOfIncidentsDoesNotFillTheLog(t *testing.T) {
 		attacked[vm], quietly[vm] = moment{whole: true, second: count.Counts{In: count.Direction{Packets: 50_000, ICMP: 50_000}}},
 			moment{whole: true}
 	}
-	d := newDetector(feature.Node{ID: "n1", Log: slog.New(slog.DiscardHandler), View: fleet.View, Propose: fleet.Propose}, make(chan look, 1))
+	d := newDetector(featuretest.Node(fleet, feature.Node{}), make(chan look, 1))
 	now := time.Unix(1_700_000_000, 0)
 	begin := now
 	pass := func(seconds int, traffic map[string]moment) {
@@ -103,7 +103,7 @@ func TestAnIncidentEndsWhileThereIsNoRoomForOthers(t *testing.T) {
 	fleet.RunVM("vm-1", "web", "n1", "10.0.0.1")
 	fleet.RunVM("vm-2", "mail", "n1", "10.0.0.2")
 	attacked := moment{whole: true, second: count.Counts{In: count.Direction{Packets: 50_000, ICMP: 50_000}}}
-	d := newDetector(feature.Node{ID: "n1", Log: slog.New(slog.DiscardHandler), View: fleet.View, Propose: fleet.Propose}, make(chan look, 1))
+	d := newDetector(featuretest.Node(fleet, feature.Node{}), make(chan look, 1))
 	now := time.Unix(1_700_000_000, 0)
 	pass := func(seconds int, traffic map[string]moment) {
 		for range seconds {

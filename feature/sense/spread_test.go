@@ -2,7 +2,6 @@ package sense
 
 import (
 	"fmt"
-	"log/slog"
 	"testing"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 // TestAnAttackOnAWholeNetworkIsOneIncident: each of 40 VMs on two nodes gets 6 % of the ceiling for SYN floods, so neither node has enough.
@@ -19,9 +19,9 @@ func TestAnAttackOnAWholeNetworkIsOneIncident(t *testing.T) {
 	fleet, nodes := apitest.New(t, "n2"), map[string]*spread{}
 	flood := moment{whole: true, second: count.Counts{In: count.Direction{Packets: 120, TCPNew: 120, Unanswered: 120}}}
 	for n, id := range []string{"n1", "n2"} {
-		nodes[id] = &spread{detector: newDetector(feature.Node{
-			ID: id, Log: slog.New(slog.DiscardHandler), View: fleet.View, Propose: fleet.Propose, Ask: fleet.Ask,
-		}, nil)}
+		nodes[id] = &spread{detector: newDetector(featuretest.Node(fleet, feature.Node{
+			ID: id,
+		}), nil)}
 		topic, answer := askShares.By(nodes[id].Shares)
 		fleet.Set(func() { fleet.Peers[id].Answers = map[string]fsm.Answerer{topic: answer} })
 		fleet.Apply(fsm.PutNode{Node: fsm.Node{ID: id, Format: fsm.Format}})

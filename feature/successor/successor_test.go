@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http/httptest"
 	"net/netip"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 // bed is a fleet whose leader has the feature.
@@ -41,8 +41,8 @@ func run(t *testing.T, test func(b *bed)) {
 // lead ends the present leader, and starts another one without its memory.
 func (b *bed) lead() {
 	b.end()
-	n := feature.Node{ID: "n1", Log: slog.New(slog.DiscardHandler), View: b.View, Watch: b.Watch, Propose: b.Propose, Now: time.Now,
-		SettingKinds: func() []string { return []string{"ceilings", "policy"} }}
+	n := featuretest.Node(b, feature.Node{
+		SettingKinds: func() []string { return []string{"ceilings", "policy"} }})
 	b.work = &worker{node: n, memory: newMemory()}
 	ctx, cancel := context.WithCancel(b.t.Context())
 	ended := make(chan error)

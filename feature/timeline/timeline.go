@@ -186,7 +186,7 @@ func (w *walk) lastUntil(ctx context.Context, head uint64) (uint64, error) {
 	var broken error
 	n := sort.Search(int(head), func(i int) bool {
 		later := true
-		err := w.audit.Read(ctx, uint64(i), func(line []byte) bool { //nolint:gosec // not negative
+		err := w.audit.Read(ctx, uint64(i), func(line []byte) bool {
 			r, err := readHead(line)
 			broken = errors.Join(broken, err)
 			later = r.Time.After(w.until)
@@ -195,5 +195,5 @@ func (w *walk) lastUntil(ctx context.Context, head uint64) (uint64, error) {
 		broken = errors.Join(broken, err)
 		return later
 	})
-	return uint64(n), broken //nolint:gosec // not negative
+	return uint64(n), broken
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"log/slog"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -16,6 +15,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 // TestFinish: an upgrade can't be finished while a node has an older version. To finish it a second time changes nothing.
@@ -91,7 +91,7 @@ func TestAnUpgradeFinishesByItself(t *testing.T) {
 			if c.timer != "" {
 				f.Apply(feature.PutObject(httpapi.ObjectUpgrade, httpapi.UpgradeTimer, wire.UpgradeTimer{FinishAfter: c.timer}, 0))
 			}
-			n := feature.Node{ID: "n1", Log: slog.New(slog.DiscardHandler), View: f.View, Propose: f.Propose, Now: time.Now}
+			n := featuretest.Node(f, feature.Node{})
 			work := &finisher{node: n, log: n.Log}
 			ctx, cancel := context.WithCancel(t.Context())
 			ended := make(chan error)

@@ -107,7 +107,7 @@ func (c *Config) communities() (plain []uint32, large [][3]uint32, err error) {
 		var numbers [3]uint32
 		for i := 0; valid && i < len(parts); i++ {
 			n, err := strconv.ParseUint(parts[i], 10, bits)
-			numbers[i], valid = uint32(n), err == nil //nolint:gosec // it has at most 32 bits
+			numbers[i], valid = uint32(n), err == nil
 		}
 		switch {
 		case !valid:

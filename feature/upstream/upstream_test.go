@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"io"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -21,7 +20,8 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // fleet has the VM web with two addresses on n1, and the API with the routes of this feature.
@@ -40,10 +40,9 @@ func newFleet(t *testing.T, cfg *Config) *fleet {
 	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1"}})
 	f.RunVM("vm-1", "web", "n1", "203.0.113.7", "203.0.113.8")
 	f.RunVM("vm-2", "mail", "n1", "203.0.113.9")
-	f.node = feature.Node{
-		ID: "n1", Log: slog.New(slog.DiscardHandler), View: f.View, Watch: f.Watch, Propose: f.Propose, Ask: f.Ask,
+	f.node = featuretest.Node(f, feature.Node{
 		Doubt: func() string { return f.doubt() },
-	}
+	})
 	upstream := New()
 	*upstream.Config.(*Config) = *cfg
 	if err := cfg.Validate(); err != nil {
@@ -104,7 +103,7 @@ func routed(t *testing.T) (*Config, *routertest.Router) {
 // has waits until the router has routes for exactly these addresses or FlowSpec rules.
 func has(t *testing.T, r *routertest.Router, want ...string) {
 	t.Helper()
-	testnet.WaitFor(t, "the router has "+strings.Join(want, ", "), func() bool {
+	wait.Until(t, "the router has "+strings.Join(want, ", "), func() bool {
 		var got []string
 		for line := range strings.Lines(r.Routes()) {
 			route, _, _ := strings.Cut(line, ", ")
@@ -119,7 +118,7 @@ func has(t *testing.T, r *routertest.Router, want ...string) {
 func TestARouterDiscardsWhatABlockStops(t *testing.T) {
 	cfg, r := routed(t)
 	f := newFleet(t, cfg)
-	testnet.WaitFor(t, "there is a session", func() bool {
+	wait.Until(t, "there is a session", func() bool {
 		var all Upstream
 		f.call("look", http.MethodGet, "/v1/upstream", "", &all)
 		return len(all.Nodes) == 1 && all.Nodes[0].Why == ""
@@ -171,7 +170,7 @@ func TestARouterDiscardsWhatABlockStops(t *testing.T) {
 func TestWhatIsNotAnnounced(t *testing.T) {
 	cfg, r := routed(t)
 	f := newFleet(t, cfg)
-	testnet.WaitFor(t, "the node has a router", func() bool { nodes := f.node; return (&keeper{node: nodes}).anySpeaker(t.Context()) })
+	wait.Until(t, "the node has a router", func() bool { nodes := f.node; return (&keeper{node: nodes}).anySpeaker(t.Context()) })
 	if code := f.call("root", http.MethodPut, "/v1/upstream", `{"max_routes":1}`, nil); code != http.StatusOK {
 		t.Fatalf("the limit can't be set: %d", code)
 	}
@@ -227,9 +226,9 @@ func TestRoutesGoWhenTheStateCantBeTrusted(t *testing.T) {
 		b := f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: single("203.0.113.7")}}).Block
 		f.Apply(feature.PutObject(kindMark, b.ID, struct{}{}, 0))
 		doubt := "its state is behind the leader's"
-		k := &keeper{cfg: defaults(), node: feature.Node{
-			Log: slog.New(slog.DiscardHandler), View: f.View, Watch: f.Watch, Doubt: func() string { return doubt },
-		}}
+		k := &keeper{cfg: defaults(), node: featuretest.Node(f, feature.Node{
+			Doubt: func() string { return doubt },
+		})}
 		s := speaker.New(speaker.Options{Log: k.node.Log})
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})

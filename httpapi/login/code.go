@@ -3,7 +3,7 @@ package login
 import (
 	"crypto/hmac"
 	"crypto/rand"
-	"crypto/sha1" //nolint:gosec // what RFC 6238 says and apps support; HMAC does not need a hash without collisions
+	"crypto/sha1"
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/base32"
@@ -50,7 +50,7 @@ func CodeURI(secret []byte, user string) string {
 // CheckCode returns the time step of a one-time code, if the code is right for the present step, or for the step before or after it: clocks
 // differ.
 func CheckCode(secret []byte, code string, now time.Time) (step uint64, ok bool) {
-	at := uint64(now.Unix() / int64(codeStep/time.Second)) //nolint:gosec // after 1970
+	at := uint64(now.Unix() / int64(codeStep/time.Second))
 	for _, s := range []uint64{at - 1, at, at + 1} {
 		if subtle.ConstantTimeCompare([]byte(CodeAt(secret, s)), []byte(code)) == 1 {
 			step, ok = s, true

@@ -79,7 +79,7 @@ func (d Debian) Run(t *testing.T, tests string) string {
 	}
 	root, image := t.TempDir(), filepath.Join(t.TempDir(), "initrd")
 	for name, script := range map[string]string{"init": debianInit, "tests": fmt.Sprintf(debianTests, strings.Join(d.Modules, " "), tests)} {
-		if err := os.WriteFile(filepath.Join(root, name), []byte(script), 0o700); err != nil { //nolint:gosec // it is run
+		if err := os.WriteFile(filepath.Join(root, name), []byte(script), 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}

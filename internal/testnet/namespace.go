@@ -9,7 +9,6 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -94,15 +93,5 @@ func (n Namespace) Do(f func() error) {
 	n.t.Helper()
 	if err := namespace.Do(n.FD, f); err != nil {
 		n.t.Fatal(err)
-	}
-}
-
-// WaitFor waits until ok returns true, at most 10 s.
-func WaitFor(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("after 10 s: not yet %s", what)
-		}
 	}
 }

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // Port is the UDP port on which endpoints receive the datagrams of a Flow.
@@ -73,7 +75,7 @@ addr add fd07::1/64 dev br0 nodad
 	}
 	// Carriers come up, and bridge ports begin to forward, some time after the commands have returned.
 	for _, f := range b.EveryPath() {
-		WaitFor(t, "all paths are open", func() bool { f.Send(1); return f.To.Received(f.ID) > 0 })
+		wait.Until(t, "all paths are open", func() bool { f.Send(1); return f.To.Received(f.ID) > 0 })
 	}
 	return b
 }
@@ -194,7 +196,7 @@ func (f *Flow) Send(n int) {
 // Arrived waits until at least that many packets have arrived, and returns their number.
 func (f *Flow) Arrived(t testing.TB, least int) int {
 	t.Helper()
-	WaitFor(t, fmt.Sprintf("%d packets arrived of %v", least, f), func() bool { return f.To.Received(f.ID) >= least })
+	wait.Until(t, fmt.Sprintf("%d packets arrived of %v", least, f), func() bool { return f.To.Received(f.ID) >= least })
 	return f.To.Received(f.ID)
 }
 

@@ -48,7 +48,7 @@ func (a *api) call(ctx context.Context, method, path string, form url.Values, da
 	req.Header.Set("Authorization", "PVEAPIToken="+strings.TrimSpace(string(token)))
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	secure := &tls.Config{
-		MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, //nolint:gosec // verify does it
+		MinVersion: tls.VersionTLS12, InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) error { return a.verify(s.PeerCertificates, req.URL.Hostname()) },
 	}
 	client := http.Client{Transport: &http.Transport{TLSClientConfig: secure, DisableKeepAlives: true}}

@@ -191,7 +191,7 @@ func (c *costs) blockList(ctx context.Context, name string, prefixes []netip.Pre
 
 // randomPrefixes returns IPv4 prefixes of nine lengths. In a long list nearly all are single addresses, or they would cover each other.
 func randomPrefixes(n int) (all []netip.Prefix) {
-	rnd := rand.New(rand.NewPCG(1, uint64(n))) //nolint:gosec // no secret
+	rnd := rand.New(rand.NewPCG(1, uint64(n)))
 	for i := range n {
 		bits := 32
 		if i < 20_000 {

@@ -85,7 +85,7 @@ func (n *costNode) open(ctx context.Context, w way) (*costFlow, error) {
 			return nil, err
 		}
 	}
-	own := net.UDPAddrFromAddrPort(netip.AddrPortFrom(a, uint16(9000+len(n.flows)))) //nolint:gosec // there are a dozen
+	own := net.UDPAddrFromAddrPort(netip.AddrPortFrom(a, uint16(9000+len(n.flows))))
 	outer, err := inNetns(n.outside, func() (*net.UDPConn, error) { return net.DialUDP("udp", nil, own) })
 	if err != nil {
 		return nil, err

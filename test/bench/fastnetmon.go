@@ -40,7 +40,7 @@ func (b *bench) startFastNetMon(ctx context.Context, node string) (*fastNetMon, 
 	if err := errors.Join(
 		os.Mkdir(dir, 0o700),
 		os.WriteFile(at("notify"), []byte("#!/bin/sh\n[ \"$4\" != ban ] || date +%s%N >> "+f.alarms+"\ncat > /dev/null\n"),
-			0o700), //nolint:gosec // it is run
+			0o700),
 		os.WriteFile(at("networks"), []byte(networks.String()), 0o600),
 		os.WriteFile(at("none"), nil, 0o600),
 		os.WriteFile(f.alarms, nil, 0o600),

@@ -173,7 +173,7 @@ func run(ctx context.Context, o options) (err error) {
 			return err
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(o.dir)) }()
-		if err := os.Chmod(o.dir, 0o711); err != nil { //nolint:gosec // root in a container is nobody here, and must get to its files
+		if err := os.Chmod(o.dir, 0o711); err != nil {
 			return err
 		}
 	}

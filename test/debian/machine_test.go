@@ -241,7 +241,7 @@ func (m *machine) must(argv ...string) string {
 // write writes a file to the disk.
 func (m *machine) write(path, content string) {
 	m.t.Helper()
-	if err := os.WriteFile(filepath.Join(m.root, path), []byte(content), 0o644); err != nil { //nolint:gosec // a disk of the test's own
+	if err := os.WriteFile(filepath.Join(m.root, path), []byte(content), 0o644); err != nil {
 		m.t.Fatal(err)
 	}
 }

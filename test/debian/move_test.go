@@ -139,7 +139,7 @@ func (g guest) report(t *testing.T, n node, phase string) {
 	text := fmt.Sprintf(`{"id":%q,"name":%[1]q,"kind":"netns","phase":%q,"nics":[{"mac":%q,"tap":%q,"addresses":[%q]}]}`,
 		g.id(), phase, g.mac(), g.tap(), g.address(2))
 	draft := filepath.Join(n.vms, "draft")
-	if err := os.WriteFile(draft, []byte(text), 0o644); err != nil { //nolint:gosec // the user palisade reads it
+	if err := os.WriteFile(draft, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	must(t, "mv", draft, filepath.Join(n.vms, g.id()+".json"))

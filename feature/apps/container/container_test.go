@@ -18,7 +18,7 @@ func image(t *testing.T) string {
 	t.Helper()
 	root := t.TempDir()
 	for dir := root; dir != "/tmp" && dir != "/"; dir = filepath.Dir(dir) {
-		if err := os.Chmod(dir, 0o755); err != nil { //nolint:gosec // the container's root is nobody here
+		if err := os.Chmod(dir, 0o755); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -31,10 +31,10 @@ func image(t *testing.T) string {
 		"etc/group": []byte("root:x:0:\nweb:x:33:\nlogs:x:44:web\n"),
 	} {
 		file := filepath.Join(root, name)
-		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil { //nolint:gosec // as above
+		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(file, data, 0o755); err != nil { //nolint:gosec // as above
+		if err := os.WriteFile(file, data, 0o755); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -158,7 +158,7 @@ func TestLimitsHold(t *testing.T) {
 func TestAnAppThatDoesNotStartSaysWhy(t *testing.T) {
 	root := image(t)
 	if err := os.WriteFile(filepath.Join(root, "bin/broken"), []byte("\x7fELFnot for this machine"),
-		0o755); err != nil { //nolint:gosec // as above
+		0o755); err != nil {
 		t.Fatal(err)
 	}
 	for program, want := range map[string]string{"/no/such": "no such file", "/etc": "", "broken": "exec format error"} {

@@ -70,7 +70,7 @@ func room(file string, size int64) (missing int64, err error) {
 		return 0, fmt.Errorf("the app's disk: %w", err)
 	}
 	missing = size - info.Blocks*512
-	if free := int64(machine.Bavail) * machine.Bsize; missing > 0 && free < missing+spareDisk { //nolint:gosec // less than 8 EB
+	if free := int64(machine.Bavail) * machine.Bsize; missing > 0 && free < missing+spareDisk {
 		return missing, fmt.Errorf("the disk of this machine is full: it has %d MiB free, and the app needs %d MiB", free>>20, missing>>20+1)
 	}
 	return missing, nil
@@ -86,7 +86,7 @@ func reserve(file string, size int64) error {
 		return err
 	}
 	defer f.Close()
-	if err := unix.Fallocate(int(f.Fd()), 0, 0, size); err != nil && !errors.Is(err, unix.EOPNOTSUPP) { //nolint:gosec // a file descriptor
+	if err := unix.Fallocate(int(f.Fd()), 0, 0, size); err != nil && !errors.Is(err, unix.EOPNOTSUPP) {
 		return fmt.Errorf("reserve the app's disk: %w", err)
 	}
 	return nil
@@ -146,7 +146,7 @@ func (d disk) statfs() (used, free int64) {
 	if err := unix.Statfs(d.folder(), &s); err != nil {
 		return 0, 0
 	}
-	return int64(s.Blocks-s.Bfree) * s.Bsize, int64(s.Bavail) * s.Bsize //nolint:gosec // disks are smaller than 8 EB
+	return int64(s.Blocks-s.Bfree) * s.Bsize, int64(s.Bavail) * s.Bsize
 }
 
 func (d disk) full() bool {

@@ -58,7 +58,7 @@ func askListeners(namespace string) ([]netip.AddrPort, error) {
 		return nil, err
 	}
 	defer file.Close()
-	c, err := netlink.Dial(unix.NETLINK_SOCK_DIAG, &netlink.Config{NetNS: int(file.Fd())}) //nolint:gosec // a file descriptor
+	c, err := netlink.Dial(unix.NETLINK_SOCK_DIAG, &netlink.Config{NetNS: int(file.Fd())})
 	if err != nil {
 		return nil, err
 	}

@@ -104,7 +104,7 @@ func mounts(o Options) ([]specs.Mount, error) {
 		"hostname":    o.ID + "\n",
 	} {
 		file := filepath.Join(o.Dir, name)
-		if err := os.WriteFile(file, []byte(text), 0o644); err != nil { //nolint:gosec // the container's users read it
+		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 			return nil, err
 		}
 		all = append(all, specs.Mount{Destination: "/etc/" + name, Type: "bind", Source: file,

@@ -49,7 +49,7 @@ func (c Command) Remove(ctx context.Context, name, value string) {
 func (c Command) run(ctx context.Context, args ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, commandTime)
 	defer cancel()
-	program := exec.CommandContext(ctx, c[0], append(c[1:len(c):len(c)], args...)...) //nolint:gosec // the operator's own config
+	program := exec.CommandContext(ctx, c[0], append(c[1:len(c):len(c)], args...)...)
 	program.WaitDelay = outputTime
 	out, err := program.CombinedOutput()
 	if err != nil {

@@ -44,7 +44,7 @@ func (z *zone) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 				z.txt = append(z.txt, text)
 			}
 		}
-		m.SetTsig(q.IsTsig().Hdr.Name, dns.HmacSHA256, 300, int64(q.IsTsig().TimeSigned)) //nolint:gosec // a time
+		m.SetTsig(q.IsTsig().Hdr.Name, dns.HmacSHA256, 300, int64(q.IsTsig().TimeSigned))
 	}
 	_ = w.WriteMsg(m)
 }

@@ -24,7 +24,7 @@ func (a *Authority) RenewAt(ctx context.Context, leaf *x509.Certificate, planned
 	switch {
 	case err == nil && planned.IsZero() && begin.Before(leaf.NotBefore.Add(life/3)): // a suggestion this early is ignored
 	case err == nil && (planned.Before(begin) || planned.After(end)):
-		return begin.Add(rand.N(end.Sub(begin))) //nolint:gosec // no secret
+		return begin.Add(rand.N(end.Sub(begin)))
 	case !planned.IsZero():
 		return planned
 	}

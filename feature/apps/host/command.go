@@ -141,7 +141,7 @@ func (c *statusCmd) Run(ctx context.Context, t feature.Terminal) error {
 		u := p.Used
 		rows = append(rows, []string{
 			p.ID, s.Apps[p.ID], string(p.State), fmt.Sprintf("%.0f s",
-				u.CPU), size(u.Memory).String(), size(u.Disk).String(), size(u.Sent).String(), p.Reason, //nolint:gosec // below 8 EB
+				u.CPU), size(u.Memory).String(), size(u.Disk).String(), size(u.Sent).String(), p.Reason,
 		})
 	}
 	if err := t.PrintTable([]string{"PLACE", "APP", "STATE", "CPU TIME", "MEMORY", "DISK", "SENT", "REASON"}, rows); err != nil {

@@ -11,5 +11,5 @@ type Size = size
 
 // UsageTexts returns core-hours, GiB-hours of memory and what was sent, for a table.
 func UsageTexts(u hostapi.Usage) []string {
-	return []string{fmt.Sprintf("%.2f", u.CoreHours), fmt.Sprintf("%.2f", u.MemoryHours), size(u.Sent).String()} //nolint:gosec // below 8 EB
+	return []string{fmt.Sprintf("%.2f", u.CoreHours), fmt.Sprintf("%.2f", u.MemoryHours), size(u.Sent).String()}
 }

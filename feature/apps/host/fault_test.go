@@ -19,6 +19,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/place"
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // behindRouter returns a machine in a home network, whose router hides it from the front.
@@ -99,9 +100,9 @@ func TestSlowNoRequestIsLostWhenABackFails(t *testing.T) {
 		}
 		return len(seen) == 2 && !seen[""]
 	}
-	until(t, "both backs answer", bothUp)
+	wait.Until(t, "both backs answer", bothUp)
 
-	until(t, "the front has noted where its backs are", func() bool {
+	wait.Until(t, "the front has noted where its backs are", func() bool {
 		b, err := os.ReadFile(filepath.Join(front.dir, "fronts", "endpoints.json"))
 		return err == nil && bytes.Count(b, []byte("198.51.100.2")) == 2
 	})
@@ -109,7 +110,7 @@ func TestSlowNoRequestIsLostWhenABackFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	begin := time.Now()
-	until(t, "the front's new process reaches its backs", bothUp)
+	wait.Until(t, "the front's new process reaches its backs", bothUp)
 	if took := time.Since(begin); took > 10*time.Second { // unless the front calls its backs, they notice its restart only after 15 s
 		t.Errorf("the front was back after %v, so it did not call its backs", took)
 	}
@@ -152,15 +153,15 @@ func TestSlowNoRequestIsLostWhenABackFails(t *testing.T) {
 	}
 
 	firstRouter.IP("link set out down")
-	until(t, "the front has left out the first back", failed)
+	wait.Until(t, "the front has left out the first back", failed)
 	firstRouter.IP("link set out up")
-	until(t, "the first back is in use again", func() bool { return !failed() })
+	wait.Until(t, "the first back is in use again", func() bool { return !failed() })
 	count("a back was cut off")
 
 	if err := syscall.Kill(unitOf(t, filepath.Join(first.dir, "places", "b1")), syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "a new container answers in the place of the first", func() bool {
+	wait.Until(t, "a new container answers in the place of the first", func() bool {
 		answer := get(t, frontNS, site)
 		if !strings.HasPrefix(answer, "hello") {
 			t.Errorf("a visitor got %q", answer)

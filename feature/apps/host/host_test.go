@@ -34,6 +34,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/image"
 	"github.com/palisade/palisade/feature/apps/place"
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestMain also runs what the tests need as programs of their own: the service, the units that it starts, and the app in the container.
@@ -219,17 +220,6 @@ func (m *machine) place(id string) (p hostapi.Place) {
 	return p
 }
 
-func until(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	begin := time.Now()
-	defer func() { t.Logf("%v: %s", time.Since(begin).Round(time.Millisecond), what) }()
-	for deadline := time.Now().Add(60 * time.Second); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("not within a minute: " + what)
-		}
-	}
-}
-
 func addr(s string) netip.Addr { return netip.MustParseAddr(s) }
 
 func assignment(id string, image hostapi.Image) hostapi.Back {
@@ -260,7 +250,7 @@ func TestTheFleetHearsWhyAnAppDoesNotRun(t *testing.T) {
 		"no-port":   "the assignment has no port",
 		"too-large": "with this app, the fleet would use more of this machine than its owner lends",
 	} {
-		until(t, want, func() bool { return m.place(id).State == hostapi.Failed })
+		wait.Until(t, want, func() bool { return m.place(id).State == hostapi.Failed })
 		if got := m.place(id).Reason; got != want {
 			t.Errorf("%s: %q, want %q", id, got, want)
 		}
@@ -277,7 +267,7 @@ func (m *machine) empty(t *testing.T) {
 			t.Logf("left on the machine:\n%s", out)
 		}
 	})
-	until(t, "nothing is left on the machine", func() bool {
+	wait.Until(t, "nothing is left on the machine", func() bool {
 		left, err := os.ReadDir(m.dir)
 		return err == nil && len(left) == 1 && left[0].Name() == "lock"
 	})
@@ -316,11 +306,11 @@ func run(t *testing.T, front *machine, backs ...*machine) time.Time {
 		})
 	}
 	none := hostapi.Key{}
-	until(t, "the front has reported the key of its tunnel", func() bool { return front.place("f1").Key != none })
+	wait.Until(t, "the front has reported the key of its tunnel", func() bool { return front.place("f1").Key != none })
 	way := hostapi.FrontPeer{ID: "f1", Key: front.place("f1").Key, Endpoint: netip.MustParseAddrPort("198.51.100.10:51820"),
 		Addresses: []netip.Addr{addr("10.77.1.1"), addr("fd77::1")}}
 	for i, m := range backs {
-		until(t, "the back has reported the key of its tunnel", func() bool { return m.place(id(i)).Key != none })
+		wait.Until(t, "the back has reported the key of its tunnel", func() bool { return m.place(id(i)).Key != none })
 		m.Do(func() { m.Want.Backs[0].Fronts = []hostapi.FrontPeer{way} })
 		peer := hostapi.BackPeer{ID: id(i), Key: m.place(id(i)).Key, Addresses: []netip.Addr{address(i), address6(i)}, Port: 5000}
 		front.Do(func() { front.Want.Fronts[0].Backs = append(front.Want.Fronts[0].Backs, peer) })
@@ -351,7 +341,7 @@ func TestAVisitorIsAnsweredByAContainerOnAnotherMachine(t *testing.T) {
 
 	begin := run(t, front, back)
 	answer := ""
-	until(t, "a visitor gets an answer", func() bool {
+	wait.Until(t, "a visitor gets an answer", func() bool {
 		answer = get(t, backNS, site)
 		return strings.HasPrefix(answer, "hello for 198.51.100.20 since ")
 	})
@@ -368,7 +358,7 @@ func TestAVisitorIsAnsweredByAContainerOnAnotherMachine(t *testing.T) {
 	if got := get(t, backNS, site+"?fetch=[2001:db8::20]:9000"); got != "2001:db8::10" {
 		t.Errorf("over IPv6, the app reaches the internet as %q", got)
 	}
-	until(t, "the fleet knows that both run, and has the app's output", func() bool {
+	wait.Until(t, "the fleet knows that both run, and has the app's output", func() bool {
 		lines := 0
 		back.Do(func() { lines = len(back.Lines["b1"]) })
 		return back.place("b1").State == hostapi.Running && front.place("f1").State == hostapi.Running && lines == 1
@@ -382,7 +372,7 @@ func TestAVisitorIsAnsweredByAContainerOnAnotherMachine(t *testing.T) {
 	}
 	stopBack, stopFront = back.start(t), front.start(t)
 	back.Do(func() { back.Places = map[string]hostapi.Place{} })
-	until(t, "the new service has reported", func() bool {
+	wait.Until(t, "the new service has reported", func() bool {
 		return back.place("b1").State == hostapi.Running &&
 			back.place("b1").Used.CPU > 0
 	})
@@ -405,7 +395,7 @@ func TestAVisitorIsAnsweredByAContainerOnAnotherMachine(t *testing.T) {
 		t.Fatal(err)
 	}
 	stopBack = back.start(t)
-	until(t, "the app is paused", func() bool { return back.place("b1").State == hostapi.Paused })
+	wait.Until(t, "the app is paused", func() bool { return back.place("b1").State == hostapi.Paused })
 	if program, err := os.Readlink("/proc/" + string(app) + "/exe"); err == nil {
 		t.Errorf("the app of a paused machine still runs: %s", program)
 	}
@@ -415,7 +405,7 @@ func TestAVisitorIsAnsweredByAContainerOnAnotherMachine(t *testing.T) {
 	if err := owner.Resume.Run(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "the app answers again", func() bool { return strings.HasPrefix(get(t, backNS, site), "hello") })
+	wait.Until(t, "the app answers again", func() bool { return strings.HasPrefix(get(t, backNS, site), "hello") })
 	leave(t, front, back)
 }
 

@@ -81,7 +81,7 @@ func (i *images) get(ctx context.Context, want hostapi.Image) (_ string, _ image
 			_ = os.RemoveAll(folder)
 		}
 	}()
-	if err := os.MkdirAll(root, 0o755); err != nil { //nolint:gosec // the container's users pass through it
+	if err := os.MkdirAll(root, 0o755); err != nil {
 		return "", c, err
 	}
 	file := filepath.Join(folder, "file")

@@ -30,7 +30,7 @@ func offer(d dir, o hostapi.Offer) (hostapi.Offer, error) {
 	}
 	machine := hostapi.Offer{
 		CPU: float64(runtime.NumCPU()), Memory: int64(memory.Totalram) * int64(memory.Unit),
-		Disk: int64(disk.Bavail) * disk.Bsize, //nolint:gosec // less than 8 EB
+		Disk: int64(disk.Bavail) * disk.Bsize,
 	}
 	for _, v := range []struct {
 		name            string
@@ -128,14 +128,14 @@ func tryBack(ctx context.Context, d dir) (err error) {
 	defer func() {
 		err = errors.Join(err, container.Remove(context.WithoutCancel(ctx), id, folder+"/box"), os.RemoveAll(folder))
 	}()
-	if err := os.MkdirAll(folder+"/image/bin", 0o755); err != nil { //nolint:gosec // the container's users read it
+	if err := os.MkdirAll(folder+"/image/bin", 0o755); err != nil {
 		return err
 	}
 	program, err := os.ReadFile("/proc/self/exe")
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(folder+"/image/bin/test", program, 0o755); err != nil { //nolint:gosec // as above
+	if err := os.WriteFile(folder+"/image/bin/test", program, 0o755); err != nil {
 		return err
 	}
 	var output strings.Builder

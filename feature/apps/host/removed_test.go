@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestSlowAHostThatIsCutOffStopsItsAppsAfterLong: the app goes on while the fleet is silent, ends after the stated time, and comes back
@@ -32,7 +33,7 @@ func TestSlowAHostThatIsCutOffStopsItsAppsAfterLong(t *testing.T) {
 		m.Want.Backs = []hostapi.Back{want}
 	})
 	running := func() bool { return m.place("b1").State == hostapi.Running }
-	until(t, "the app runs", running)
+	wait.Until(t, "the app runs", running)
 	pid, err := os.ReadFile(filepath.Join(m.dir, "places", "b1", "box", "pid"))
 	if err != nil {
 		t.Fatal(err)
@@ -40,7 +41,7 @@ func TestSlowAHostThatIsCutOffStopsItsAppsAfterLong(t *testing.T) {
 
 	ns.IP("link set lo down")
 	begin := time.Now()
-	until(t, "the app has ended by itself", func() bool {
+	wait.Until(t, "the app has ended by itself", func() bool {
 		_, err := os.Stat("/proc/" + strings.TrimSpace(string(pid)))
 		return err != nil
 	})
@@ -49,7 +50,7 @@ func TestSlowAHostThatIsCutOffStopsItsAppsAfterLong(t *testing.T) {
 	}
 	m.Do(func() { m.Places = map[string]hostapi.Place{} })
 	ns.IP("link set lo up")
-	until(t, "the app runs again", running)
+	wait.Until(t, "the app runs again", running)
 
 	m.Do(func() { m.Joined.Token = hostapi.Hash{1} })
 	m.empty(t)

@@ -49,7 +49,7 @@ func install(ctx context.Context, d dir) error {
 		return err
 	}
 	escape := strings.NewReplacer("%", "%%", `\`, `\\`, `"`, `\"`)
-	if err := os.WriteFile(unitFile, fmt.Appendf(nil, unitText, escape.Replace(self)), 0o644); err != nil { //nolint:gosec // no secret
+	if err := os.WriteFile(unitFile, fmt.Appendf(nil, unitText, escape.Replace(self)), 0o644); err != nil {
 		return err
 	}
 	for _, args := range [][]string{{"daemon-reload"}, {"enable", "--quiet", "--now", unitName}} {

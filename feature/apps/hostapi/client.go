@@ -46,7 +46,7 @@ func New(a Access) *Client {
 		TLSClientConfig: &tls.Config{
 			MinVersion: tls.VersionTLS13,
 			// Nodes are verified by their authority and not by a name, because hosts may call them through routers and proxies with other addresses.
-			InsecureSkipVerify: true, //nolint:gosec // VerifyConnection checks the chain
+			InsecureSkipVerify: true,
 			VerifyConnection: func(s tls.ConnectionState) error {
 				c.lock.Lock()
 				defer c.lock.Unlock()

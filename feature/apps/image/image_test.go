@@ -246,7 +246,7 @@ func unpack(t testing.TB, layers ...[]file) (string, error) {
 	}
 	parent := t.TempDir()
 	dir := filepath.Join(parent, "root")
-	if err := os.Mkdir(dir, 0o755); err != nil { //nolint:gosec // as hosts do it
+	if err := os.Mkdir(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(filepath.Join(parent, "victim"), []byte("untouched"), 0o600); err != nil {

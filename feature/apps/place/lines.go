@@ -22,7 +22,7 @@ func (l *lines) add(text string) {
 	l.lock.Lock()
 	defer l.lock.Unlock()
 	now := time.Now()
-	number := uint64(now.UnixMicro()) //nolint:gosec // it is after 1970. So numbers grow also when this process is started again
+	number := uint64(now.UnixMicro())
 	if n := len(l.all); n > 0 {
 		number = max(number, l.all[n-1].Number+1)
 	}

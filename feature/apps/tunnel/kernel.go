@@ -33,7 +33,7 @@ type kernel struct {
 // the namespace of the calling thread. The kernel loads the module wireguard by itself.
 func openKernel(namespace *os.File, o Options) (engine, error) {
 	attrs := netlink.NewLinkAttrs()
-	attrs.Name, attrs.MTU, attrs.Namespace = o.Name, MTU, netlink.NsFd(namespace.Fd()) //nolint:gosec // a file descriptor
+	attrs.Name, attrs.MTU, attrs.Namespace = o.Name, MTU, netlink.NsFd(namespace.Fd())
 	if err := netlink.LinkAdd(&netlink.Wireguard{LinkAttrs: attrs}); errors.Is(err, unix.EOPNOTSUPP) {
 		return nil, errors.New("the kernel has no module wireguard")
 	} else if err != nil {
@@ -101,7 +101,7 @@ func (k *kernel) peers() (map[hostapi.Key]PeerState, error) {
 	all := map[hostapi.Key]PeerState{}
 	for _, p := range d.Peers {
 		s := PeerState{Handshake: p.LastHandshakeTime}
-		s.Sent, s.Received = uint64(p.TransmitBytes), uint64(p.ReceiveBytes) //nolint:gosec // not negative
+		s.Sent, s.Received = uint64(p.TransmitBytes), uint64(p.ReceiveBytes)
 		if p.Endpoint != nil && p.Endpoint.AddrPort() != k.self {
 			s.Endpoint = p.Endpoint.AddrPort()
 		}

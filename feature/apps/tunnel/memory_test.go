@@ -26,7 +26,7 @@ func TestDevicesLeaveMemoryForTheRest(t *testing.T) {
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	if used, limit := int64(m.Sys-m.HeapReleased), debug.SetMemoryLimit(-1); used > limit-spare/2 { //nolint:gosec // some MB
+	if used, limit := int64(m.Sys-m.HeapReleased), debug.SetMemoryLimit(-1); used > limit-spare/2 {
 		t.Errorf("%d devices use %d of %d bytes", len(devices), used, limit)
 	}
 	for _, d := range devices {

@@ -51,7 +51,7 @@ func AnswerProbes(ctx context.Context) error {
 			continue
 		}
 		answer := append([]byte(reply), b[len(question):len(question)+idBytes]...)
-		_, _ = c.WriteTo(binary.BigEndian.AppendUint16(answer, uint16(n)), from) //nolint:gosec // at most the size of b
+		_, _ = c.WriteTo(binary.BigEndian.AppendUint16(answer, uint16(n)), from)
 	}
 }
 
@@ -140,7 +140,7 @@ func probe(c *net.UDPConn, size int, wait time.Duration) (time.Duration, error) 
 	if _, err := c.Write(q); err != nil {
 		return 0, err
 	}
-	want := binary.BigEndian.AppendUint16(slices.Concat([]byte(reply), id), uint16(size)) //nolint:gosec // at most that of a packet
+	want := binary.BigEndian.AppendUint16(slices.Concat([]byte(reply), id), uint16(size))
 	for b := make([]byte, smallest); ; {
 		n, err := c.Read(b)
 		if err != nil {

@@ -36,7 +36,7 @@ func (t *Tunnel) SetRate(rate int64) error {
 	}
 	err = h.QdiscReplace(&netlink.Tbf{
 		QdiscAttrs: attrs, Rate: uint64(rate), Buffer: netlink.Xmittime(uint64(rate),
-			burst), Limit: uint32(min(burst+rate/delay, math.MaxUint32)), //nolint:gosec // checked
+			burst), Limit: uint32(min(burst+rate/delay, math.MaxUint32)),
 	})
 	if err != nil {
 		return fmt.Errorf("limit what the app sends: %w", err)

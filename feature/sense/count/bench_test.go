@@ -13,6 +13,8 @@ import (
 	"github.com/cilium/ebpf"
 	"github.com/cilium/ebpf/asm"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // BenchmarkPacket shows what counting adds to a packet on its way into a guest. The packets to the ports of one bridge are counted, those
@@ -122,7 +124,7 @@ func newBridge(b *testing.B, host netNS, name string, ports int, f []byte) *brid
 		fmt.Fprintf(&batch, "link add %[1]s%[2]d type ifb\nlink set %[1]s%[2]d master %[1]s up\n", name, i)
 	}
 	host.run(batch.String(), "ip", "-batch", "-")
-	waitFor(b, "all ports forward", func() bool {
+	wait.Until(b, "all ports forward", func() bool {
 		return strings.Count(host.run("", "bridge", "link"), "master "+name+" state forwarding") == ports
 	})
 	s := &bridge{b: b, messages: make([]message, burst/ports)}

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/internal/openvswitch"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // cable is the file behind a tap, macvtap or tun interface of the host. For the interface of a guest, QEMU has this file open: what it
@@ -117,7 +118,7 @@ func TestGuestsBehindOneInterface(t *testing.T) {
 			}
 		}
 		arrived, size := map[string]uint64{}, map[string]uint64{}
-		waitFor(t, "all have arrived", func() bool {
+		wait.Until(t, "all have arrived", func() bool {
 			for _, p := range venet.read() {
 				to, _ := netip.AddrFromSlice(p[16:20])
 				if p[0]>>4 == 6 {
@@ -254,11 +255,11 @@ neigh add 10.1.0.2 lladdr 52:54:00:00:20:09 dev up0
 				}
 				return got
 			}
-			waitFor(t, "packets pass", func() bool { // a switch may need a while
+			wait.Until(t, "packets pass", func() bool { // a switch may need a while
 				outside.send(toGuest)
 				return arrived() > 0
 			})
-			waitFor(t, "all of these have passed", func() bool { before := arrived(); waitQuiet(tap); return arrived() == before })
+			wait.Until(t, "all of these have passed", func() bool { before := arrived(); waitQuiet(tap); return arrived() == before })
 			m, tapIndex := host.open(), host.index("guest")
 			host.do(func() error { return m.Attach(tapIndex, c.kind) })
 			got = 0
@@ -269,7 +270,7 @@ neigh add 10.1.0.2 lladdr 52:54:00:00:20:09 dev up0
 			for range in {
 				outside.send(toGuest)
 			}
-			waitFor(t, "all have arrived", func() bool { return arrived() == in })
+			wait.Until(t, "all have arrived", func() bool { return arrived() == in })
 			if n := outside.wait(out); n != out {
 				t.Errorf("%d packets arrived outside, %d were sent", n, out)
 			}

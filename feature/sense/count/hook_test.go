@@ -16,6 +16,8 @@ import (
 	"github.com/cilium/ebpf/asm"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // attachAndWait is an environment variable with the index of an interface. If it is set, this test binary counts packets there until it is
@@ -123,7 +125,7 @@ func testFiltersOfOthers(t *testing.T, onlyTC bool) {
 	for range packets {
 		n.a.send(frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(0))))
 	}
-	waitFor(t, "all are counted", func() bool { return m.read()[n.a.tap].Out.UDP == packets })
+	wait.Until(t, "all are counted", func() bool { return m.read()[n.a.tap].Out.UDP == packets })
 	if c := m.read()[n.b.tap]; c.In.Packets != 0 {
 		t.Errorf("the other filter drops all, but some went on: %+v", c)
 	}

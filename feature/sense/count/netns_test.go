@@ -10,12 +10,12 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/cilium/ebpf"
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/internal/namespace"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // netNS is a network namespace that lives as long as its descriptor.
@@ -180,7 +180,7 @@ func newNode(t testing.TB) *node {
 	n.host.run("link add br0 type bridge mcast_snooping 0\nlink set br0 up\n", "ip", "-batch", "-")
 	n.a, n.b = n.plug("tap0", "02:00:00:00:00:0a"), n.plug("tap1", "02:00:00:00:00:0b")
 	// The ports of the bridge begin to forward a while after they are up.
-	waitFor(t, "the bridge forwards", func() bool {
+	wait.Until(t, "the bridge forwards", func() bool {
 		n.a.send([]byte("\xff\xff\xff\xff\xff\xff\x02\x00\x00\x00\x00\x0a\x88\xb5hello"))
 		frames, _ := n.b.received()
 		return frames > 0
@@ -251,19 +251,10 @@ func (g guest) received() (frames, bytes uint64) {
 // wait waits until that many frames have come to the guest since the last call, and returns how many have.
 func (g guest) wait(least uint64) (frames uint64) {
 	g.t.Helper()
-	waitFor(g.t, fmt.Sprintf("%d frames arrived", least), func() bool {
+	wait.Until(g.t, fmt.Sprintf("%d frames arrived", least), func() bool {
 		more, _ := g.received()
 		frames += more
 		return frames >= least
 	})
 	return frames
-}
-
-func waitFor(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("after 10 s: not yet %s", what)
-		}
-	}
 }

@@ -44,7 +44,7 @@ func TestSlowDebiansKernel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(root, "init"), self, 0o700); err != nil { //nolint:gosec // it is run
+	if err := os.WriteFile(filepath.Join(root, "init"), self, 0o700); err != nil {
 		t.Fatal(err)
 	}
 	pack := exec.CommandContext(t.Context(), "cpio", "-o", "-H", "newc", "--quiet", "-F", image)

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // AS is the router's AS number.
@@ -58,7 +58,7 @@ func New(t testing.TB, o Options) *Router {
 		t.Fatal(err)
 	}
 	t.Cleanup(r.Stop)
-	testnet.WaitFor(t, "BIRD listens", func() bool {
+	wait.Until(t, "BIRD listens", func() bool {
 		out, err := r.ask("show protocols neighbour")
 		return err == nil && strings.Contains(out, "Passive")
 	})

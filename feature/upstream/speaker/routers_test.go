@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // daemon runs a program in a namespace until the test ends.
@@ -90,7 +91,7 @@ func frr(t *testing.T, n testnet.Namespace) (routes func() string) {
 	common := []string{"--vty_socket", dir, "-z", filepath.Join(dir, "zebra.api"), "--log", "stdout", "-P", "0"}
 	empty := write(t, filepath.Join(dir, "zebra.conf"), "")
 	daemon(t, n, "/usr/lib/frr/zebra", append(common, "-i", filepath.Join(dir, "zebra.pid"), "-f", empty)...)
-	testnet.WaitFor(t, "zebra runs", func() bool { _, err := os.Stat(filepath.Join(dir, "zebra.api")); return err == nil })
+	wait.Until(t, "zebra runs", func() bool { _, err := os.Stat(filepath.Join(dir, "zebra.api")); return err == nil })
 	daemon(t, n, "/usr/lib/frr/bgpd", append(common, "-i", filepath.Join(dir, "bgpd.pid"), "-f", write(t, filepath.Join(dir, "bgpd.conf"), `
 bgp route-map delay-timer 1
 `+example(t, "frr")))...)
@@ -102,7 +103,7 @@ bgp route-map delay-timer 1
 		out, _ := n.Try("", "vtysh", args...)
 		return out
 	}
-	testnet.WaitFor(t, "bgpd runs", func() bool { return strings.Contains(show("neighbors"), "10.8.0.2") })
+	wait.Until(t, "bgpd runs", func() bool { return strings.Contains(show("neighbors"), "10.8.0.2") })
 	return func() string { return show("ipv4", "ipv4 10.7.0.2/32", "ipv6", "ipv4 flowspec detail") }
 }
 
@@ -141,14 +142,14 @@ func TestRoutersDiscardTheFlood(t *testing.T) {
 			}
 			rule := Route{To: b.Innocent.V4, Protocol: 17, First: 53, Last: 53}
 			s.Announce([]Route{{To: b.Blocked.V4}, {To: b.Blocked.V6}, rule})
-			testnet.WaitFor(t, "each route has its receipt", func() bool {
+			wait.Until(t, "each route has its receipt", func() bool {
 				receipts := s.Receipts()
 				return len(receipts) == 3 && !slices.ContainsFunc(receipts, func(r Receipt) bool { return r.At.IsZero() })
 			})
 			for _, f := range victim {
-				testnet.WaitFor(t, fmt.Sprint("the router discards ", f), func() bool { said = routes(); return !passes(f) })
+				wait.Until(t, fmt.Sprint("the router discards ", f), func() bool { said = routes(); return !passes(f) })
 			}
-			testnet.WaitFor(t, "the router has the FlowSpec rule and the large community", func() bool {
+			wait.Until(t, "the router has the FlowSpec rule and the large community", func() bool {
 				text := routes()
 				return strings.Contains(text, "10.7.0.5") && strings.Contains(text, "53") &&
 					(strings.Contains(text, "(64500, 0, 666)") || strings.Contains(text, "64500:0:666"))
@@ -160,9 +161,9 @@ func TestRoutersDiscardTheFlood(t *testing.T) {
 				t.Errorf("%d of 500 packets reached another VM, and %d the victim", got, victim[0].To.Received(victim[0].ID)-discarded)
 			}
 			s.Announce([]Route{{To: b.Blocked.V6}})
-			testnet.WaitFor(t, "the victim is back after the withdrawal", func() bool { return passes(victim[0]) })
+			wait.Until(t, "the victim is back after the withdrawal", func() bool { return passes(victim[0]) })
 			stop()
-			testnet.WaitFor(t, "the router forgets the rest with the session", func() bool { return passes(victim[1]) })
+			wait.Until(t, "the router forgets the rest with the session", func() bool { return passes(victim[1]) })
 		})
 	}
 }

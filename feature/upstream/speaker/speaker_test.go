@@ -13,7 +13,7 @@ import (
 	"github.com/osrg/gobgp/v4/pkg/packet/bgp"
 
 	"github.com/palisade/palisade/feature/upstream/routertest"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 const blackhole = 65535<<16 | 666
@@ -85,7 +85,7 @@ func TestRoutesComeAndGo(t *testing.T) {
 		"flow6 { dst 2001:db8::7/128; next header 6; dport 100..200; }"+discard)
 	const all = "2001:db8::7/128: had\n2001:db8::7/128 tcp/100-200: had\n" +
 		"203.0.113.7/32: had\n203.0.113.7/32 udp: had\n203.0.113.7/32 udp/53: had"
-	testnet.WaitFor(t, "the router has acknowledged all", func() bool { return receipts(s) == all })
+	wait.Until(t, "the router has acknowledged all", func() bool { return receipts(s) == all })
 	s.Announce([]Route{{To: v4, Protocol: 17}})
 	has(t, r, "flow4 { dst 203.0.113.7/32; proto 17; }"+discard)
 	s.Announce(nil)
@@ -107,7 +107,7 @@ func TestAPeerThatTakesLess(t *testing.T) {
 	has(t, r, "203.0.113.7/32, origin: IGP, as_path:, next_hop: 127.0.0.1, local_pref: 200, community: (65535,666)")
 	const want = "2001:db8::7/128: there is no next hop for IPv6\n" +
 		"203.0.113.7/32: had\n203.0.113.7/32 udp: the peer has not negotiated FlowSpec for IPv4"
-	testnet.WaitFor(t, "all receipts are there", func() bool { return receipts(s) == want })
+	wait.Until(t, "all receipts are there", func() bool { return receipts(s) == want })
 	s.Announce(nil)
 	has(t, r)
 }
@@ -129,7 +129,7 @@ func TestWhyThereIsNoSession(t *testing.T) {
 	} {
 		s, stop := speak(t, Options{Peer: c.peer, PeerAS: c.theirs, LocalAS: c.own})
 		s.Announce([]Route{{To: v4}})
-		testnet.WaitFor(t, "a session, or the reason: "+c.want, func() bool {
+		wait.Until(t, "a session, or the reason: "+c.want, func() bool {
 			since, why := s.Session()
 			return since.IsZero() == (c.want != "") && strings.Contains(why, c.want)
 		})
@@ -185,5 +185,5 @@ func TestAPeerWithoutAHoldTimeIsRefused(t *testing.T) {
 		}
 	}()
 	s, _ := speak(t, Options{Peer: l.Addr().(*net.TCPAddr).AddrPort(), PeerAS: 64500, LocalAS: 65001})
-	testnet.WaitFor(t, "the session is refused", func() bool { _, why := s.Session(); return strings.Contains(why, "hold time of 0 s") })
+	wait.Until(t, "the session is refused", func() bool { _, why := s.Session(); return strings.Contains(why, "hold time of 0 s") })
 }

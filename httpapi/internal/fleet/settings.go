@@ -66,7 +66,7 @@ func (s *Resource) putSettings(ctx context.Context, in *putSettingsInput) (*api.
 	codes := in.Body.AdminCodes == "on" || in.Body.AdminCodes == "" && before.AdminCodes
 	op := fsm.PutSettings{IfRevision: rev, Settings: fsm.Settings{
 		MaxVMs: in.Body.MaxVMs, MaxAddresses: in.Body.MaxAddresses,
-		Voters: uint32(in.Body.Voters), ReplaceVoterAfter: after, //nolint:gosec // one of four numbers
+		Voters: uint32(in.Body.Voters), ReplaceVoterAfter: after,
 		RedirectTitle: page.Title, RedirectText: page.Text, RedirectLink: page.Link, SourceGuard: guard,
 		ForgetVMsAfter: forget, MinListShare: share, BillingGrace: grace, SessionIdle: idle, SessionLifetime: lifetime, AdminCodes: codes,
 	}}

@@ -33,7 +33,7 @@ func main() {
 func run(endpoints []string, writers, connections, size int, duration time.Duration) error {
 	var secured *tls.Config
 	if strings.HasPrefix(endpoints[0], "https:") {
-		secured = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // the members made their certificates themselves
+		secured = &tls.Config{InsecureSkipVerify: true}
 	}
 	clients := make([]*clientv3.Client, connections)
 	for i := range clients {

@@ -1,0 +1,55 @@
+// Package featuretest gives the tests of features a node that is wired as the agent does it.
+package featuretest
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"log/slog"
+	"maps"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+)
+
+// Fleet is the replicated state and the other nodes, such as an apitest.Fleet.
+type Fleet interface {
+	View() *fsm.View
+	Watch(from uint64) *fsm.Watcher
+	Propose(ctx context.Context, c fsm.Command) (fsm.Result, error)
+	Ask(ctx context.Context, node string, q fsm.Query) (fsm.Report, error)
+}
+
+// Node returns n as a healthy member of a fleet, without guests. It keeps what n has already, and its id is n1 unless n has one.
+func Node(f Fleet, n feature.Node) feature.Node {
+	caughtUp := make(chan struct{})
+	close(caughtUp)
+	n.ID, n.Log = cmp.Or(n.ID, "n1"), cmp.Or(n.Log, slog.New(slog.DiscardHandler))
+	n.Metrics, n.CaughtUp = cmp.Or[prometheus.Registerer](n.Metrics, prometheus.NewRegistry()), cmp.Or(n.CaughtUp, caughtUp)
+	n.View, n.Watch = f.View, f.Watch
+	if n.Propose == nil {
+		n.Propose = f.Propose
+	}
+	if n.Ask == nil {
+		n.Ask = f.Ask
+	}
+	if n.Now == nil {
+		n.Now = time.Now
+	}
+	if n.Doubt == nil {
+		n.Doubt = func() string { return "" }
+	}
+	if n.Guests == nil {
+		n.Guests = func() iter.Seq2[string, []fsm.NIC] { return maps.All(map[string][]fsm.NIC{}) }
+	}
+	if n.Publish == nil {
+		n.Publish = func(*feature.Samples) {}
+	}
+	if n.Steps == nil {
+		n.Steps = func() []feature.Step { return nil }
+	}
+	return n
+}
