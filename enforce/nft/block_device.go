@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // SetDevices sets the list of all devices whose packets reach neither a bridge nor this node's own network stack, and returns when their
@@ -51,7 +52,7 @@ func (k *Kernel) dropDevices(ctx context.Context) error {
 	}
 	b := k.writer()
 	b.clear(netdev)
-	if err := k.commit(ctx, &b.batch); err != nil {
+	if err := k.commit(ctx, &b.Batch); err != nil {
 		return err
 	}
 	maps.DeleteFunc(k.sets, func(id setID, _ *liveSet) bool { return id.family == netdev })
@@ -85,7 +86,7 @@ func (k *Kernel) addDevices(ctx context.Context) (*nftTable, error) {
 			treatments = append(treatments, e.Treatment)
 			continue
 		}
-		elements.put(deviceTables(), c.base, element{key: c.key, chain: c.chain})
+		elements.put(deviceTables(), c.base, nfnetlink.Element{Key: c.key, Chain: c.chain})
 	}
 	have := k.tables.clone()
 	maps.Copy(have, newTables(deviceTables()))
@@ -93,7 +94,7 @@ func (k *Kernel) addDevices(ctx context.Context) (*nftTable, error) {
 
 	b := &writer{table: k.opts.Table, families: deviceTables()}
 	b.clear(netdev) // after refused changes, an old table may be left, with blocks that were lifted since
-	if err := k.commit(ctx, &b.batch); err != nil {
+	if err := k.commit(ctx, &b.Batch); err != nil {
 		return nil, err
 	}
 	in := inspection{families: deviceTables(), want: want.with(declareTreatments(deviceTables(), treatments)), sets: sets, lacking: elements}

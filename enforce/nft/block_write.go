@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // write commits a plan, in a single transaction if it is small enough.
@@ -43,7 +44,7 @@ func (k *Kernel) write(ctx context.Context, p plan, index uint64) error {
 			if room == 0 {
 				// commitSure requires that the transaction changes something. It does: each added element was missing, and each deleted one was
 				// present.
-				if err := k.commitSure(ctx, &b.batch); err != nil {
+				if err := k.commitSure(ctx, &b.Batch); err != nil {
 					return err
 				}
 				b, room = k.writer(), k.opts.ChunkElements
@@ -55,7 +56,7 @@ func (k *Kernel) write(ctx context.Context, p plan, index uint64) error {
 				if c.base.kind == kindChain {
 					treatments = append(treatments, c.element.Treatment)
 				} else {
-					g.put(k.families, c.base, element{key: c.key, chain: c.chain})
+					g.put(k.families, c.base, nfnetlink.Element{Key: c.key, Chain: c.chain})
 				}
 			}
 			if part.gone {
@@ -86,7 +87,7 @@ func (k *Kernel) write(ctx context.Context, p plan, index uint64) error {
 		b.setMarker(index, "")
 		commit = k.commitSure
 	}
-	if err := commit(ctx, &b.batch); err != nil {
+	if err := commit(ctx, &b.Batch); err != nil {
 		return err
 	}
 	k.sets, k.tables = after, want
@@ -104,10 +105,10 @@ func (k *Kernel) deleteElements(b *writer, g grouped, with, after map[setID]*liv
 }
 
 // grouped holds elements by set.
-type grouped map[setID][]element
+type grouped map[setID][]nfnetlink.Element
 
 // put adds one element to its set in each table.
-func (g grouped) put(families tables, b base, e element) {
+func (g grouped) put(families tables, b base, e nfnetlink.Element) {
 	for _, f := range families {
 		if b.in(f) {
 			id := setID{f, b}
@@ -121,7 +122,7 @@ func (k *Kernel) readBack(ctx context.Context, index uint64, add, remove []chang
 	queries := k.queries(k.queries(nil, add, false), remove, true)
 	if index != 0 {
 		marker := markerKey(index)
-		queries = append(queries, query{family: k.families.home(), set: markerSet, key: marker[:8]})
+		queries = append(queries, nfnetlink.Query{Family: k.families.home(), Set: markerSet, Key: marker[:8]})
 	}
 	if err := k.confirm(ctx, queries); err != nil {
 		return err
@@ -154,7 +155,7 @@ func (k *Kernel) readBackChains(ctx context.Context, list []change, want bool) e
 }
 
 // queries appends, for each change, a query for each set that holds the element, or held it before it was deleted (gone).
-func (k *Kernel) queries(list []query, changes []change, gone bool) []query {
+func (k *Kernel) queries(list []nfnetlink.Query, changes []change, gone bool) []nfnetlink.Query {
 	list = slices.Grow(list, len(changes)*len(k.families))
 	for i := range changes {
 		c := &changes[i]
@@ -162,9 +163,9 @@ func (k *Kernel) queries(list []query, changes []change, gone bool) []query {
 			if c.base.kind == kindChain || !c.base.in(f) {
 				continue
 			}
-			q := query{family: f, set: c.base.name(1), key: c.key[:c.base.keyLen()], gone: gone, chain: c.chain}
+			q := nfnetlink.Query{Family: f, Set: c.base.name(1), Key: c.key[:c.base.keyLen()], Gone: gone, Chain: c.chain}
 			if s := k.sets[setID{f, c.base}]; s != nil {
-				q.set = s.name
+				q.Set = s.name
 			}
 			list = append(list, q)
 		}
@@ -177,7 +178,7 @@ func (k *Kernel) queries(list []query, changes []change, gone bool) []query {
 func (k *Kernel) repair(ctx context.Context, in inspection, commit committer) error {
 	b := &writer{table: k.opts.Table, families: in.families}
 	have := b.create(in.have, in.want)
-	if err := commit(ctx, &b.batch); err != nil {
+	if err := commit(ctx, &b.Batch); err != nil {
 		return err
 	}
 	for id, list := range in.lacking {
@@ -192,19 +193,19 @@ func (k *Kernel) repair(ctx context.Context, in inspection, commit committer) er
 			b.deleteElements(tables{j.id.family}, j.set, j.id.base.keyLen(), j.elements)
 		}
 	}
-	return commit(ctx, &b.batch)
+	return commit(ctx, &b.Batch)
 }
 
 // loadSet adds elements to one set, in several transactions if there are many, and reads them back.
-func (k *Kernel) loadSet(ctx context.Context, id setID, set string, list []element, commit committer) error {
-	queries := make([]query, len(list))
+func (k *Kernel) loadSet(ctx context.Context, id setID, set string, list []nfnetlink.Element, commit committer) error {
+	queries := make([]nfnetlink.Query, len(list))
 	for i := range list {
-		queries[i] = query{family: id.family, set: set, key: list[i].key[:id.base.keyLen()], chain: list[i].chain}
+		queries[i] = nfnetlink.Query{Family: id.family, Set: set, Key: list[i].Key[:id.base.keyLen()], Chain: list[i].Chain}
 	}
 	for chunk := range slices.Chunk(list, k.opts.ChunkElements) {
 		b := k.writer()
 		b.addElements(tables{id.family}, set, id.base.keyLen(), chunk)
-		if err := commit(ctx, &b.batch); err != nil {
+		if err := commit(ctx, &b.Batch); err != nil {
 			return err
 		}
 	}
@@ -241,7 +242,7 @@ func (k *Kernel) grow(ctx context.Context, need map[setID]int) error {
 		bigger[id] = s
 		k.opts.Logger.InfoContext(ctx, "an nftables set grows", "family", id.family, "set", s.name, "size", s.size)
 		if err := k.wire.elements(ctx, id.family, k.opts.Table, old.name,
-			func(e element) { elements[id] = append(elements[id], e) }); err != nil {
+			func(e nfnetlink.Element) { elements[id] = append(elements[id], e) }); err != nil {
 			return err
 		}
 	}

@@ -156,7 +156,7 @@ func (k *Kernel) checkElements(ctx context.Context, list []enforce.Element, d *D
 	if _, err := k.connected(); err != nil {
 		return fmt.Errorf("check the kernel: %w", err)
 	}
-	answers, err := k.wire.get(ctx, k.opts.Table, k.queries(nil, changes, false))
+	answers, err := k.wire.Get(ctx, k.opts.Table, k.queries(nil, changes, false))
 	if err != nil {
 		return fmt.Errorf("check the kernel: %w", k.failed(err))
 	}
@@ -164,7 +164,7 @@ func (k *Kernel) checkElements(ctx context.Context, list []enforce.Element, d *D
 		there := true
 		for _, f := range k.families {
 			if c.base.in(f) {
-				there = there && answers[0].found && answers[0].chain == c.chain
+				there = there && answers[0].Found && answers[0].Chain == c.chain
 				answers = answers[1:]
 			}
 		}

@@ -7,7 +7,20 @@ import (
 
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
+
+// wire is a netlink socket with the methods that read our tables.
+type wire struct{ *nfnetlink.Conn }
+
+func dial(netNS, bufferBytes int) (*wire, error) {
+	conn, err := nfnetlink.Dial(netNS, bufferBytes)
+	if err != nil {
+		return nil, err
+	}
+	return &wire{conn}, nil
+}
 
 // connection is a netlink connection that is opened on first use and again after an error.
 type connection struct {
@@ -17,7 +30,7 @@ type connection struct {
 
 func (c *connection) connected() (*wire, error) {
 	if c.wire == nil {
-		w, err := dial(c.opts)
+		w, err := dial(c.opts.NetNS, c.opts.BufferBytes)
 		if err != nil {
 			return nil, err
 		}
@@ -32,14 +45,14 @@ func (c *connection) hangUp() error {
 	if w == nil {
 		return nil
 	}
-	return w.close()
+	return w.Close()
 }
 
 // failed closes the connection after an error, because a late answer could be taken for the answer to another request. It returns the error
 // with a hint for the operator.
 func (c *connection) failed(err error) error {
 	if errors.Is(err, unix.ENOBUFS) || errors.Is(err, unix.EMSGSIZE) {
-		c.opts.BufferBytes = min(max(c.opts.BufferBytes*16, 4<<20), bufferBytesMost)
+		c.opts.BufferBytes = min(max(c.opts.BufferBytes*16, 4<<20), nfnetlink.BufferBytesMost)
 	}
 	err = errors.Join(err, c.hangUp())
 	switch {
@@ -90,28 +103,28 @@ func (c *connection) now(ctx context.Context) (moment, error) {
 		return moment{}, err
 	}
 	defer c.opts.Changes.take()()
-	generation, err := w.generation(ctx)
+	generation, err := w.Generation(ctx)
 	return moment{generation, c.opts.Changes.made}, err
 }
 
 // committer commits a transaction.
-type committer func(context.Context, *batch) error
+type committer func(context.Context, *nfnetlink.Batch) error
 
 // commit commits a transaction that the caller does not verify completely, so it counts like one by another program: the next Check reads
 // the rules.
-func (c *connection) commit(ctx context.Context, b *batch) error {
+func (c *connection) commit(ctx context.Context, b *nfnetlink.Batch) error {
 	defer c.opts.Changes.take()()
 	defer c.opts.Changes.pauseEvents()()
-	return c.wire.commit(ctx, b)
+	return c.wire.Commit(ctx, b)
 }
 
 // commitSure commits a transaction that the caller reads back, so that the next Check does not have to. The transaction must change
 // something, because the kernel does not count one without effect.
-func (c *connection) commitSure(ctx context.Context, b *batch) error {
+func (c *connection) commitSure(ctx context.Context, b *nfnetlink.Batch) error {
 	defer c.opts.Changes.take()()
 	defer c.opts.Changes.pauseEvents()()
-	err := c.wire.commit(ctx, b)
-	if err == nil && b.len() > 0 {
+	err := c.wire.Commit(ctx, b)
+	if err == nil && b.Len() > 0 {
 		c.opts.Changes.made++
 	}
 	return err

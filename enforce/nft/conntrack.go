@@ -12,6 +12,8 @@ import (
 	"github.com/mdlayher/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // Constants of the kernel's netlink interface to conntrack that package nl lacks. The comments have their names in the kernel's headers.
@@ -100,7 +102,7 @@ func (k *Connections) list(ctx context.Context, of []netip.Prefix) (all [][]byte
 		if err != nil {
 			break
 		}
-		err = w.dumpOf(ctx, unix.NFNL_SUBSYS_CTNETLINK, nl.IPCTNL_MSG_CT_GET, q.family, q.attrs, func(b []byte) {
+		err = w.DumpOf(ctx, unix.NFNL_SUBSYS_CTNETLINK, nl.IPCTNL_MSG_CT_GET, q.family, q.attrs, func(b []byte) {
 			if id := string(identity(b)); k.wants(b, of) && !seen[id] {
 				seen[id], all = true, append(all, slices.Clone(b))
 			}
@@ -123,7 +125,7 @@ const fewAddresses = 4
 // all entries.
 func (k *Connections) queries(of []netip.Prefix) (list []ctQuery) {
 	if k.proxied { // few other connections have translated sequence numbers
-		return []ctQuery{{unix.AF_UNSPEC, appendUint32(appendUint32(nil, nl.CTA_STATUS, ctSequenceAdjusted),
+		return []ctQuery{{unix.AF_UNSPEC, nfnetlink.AppendUint32(nfnetlink.AppendUint32(nil, nl.CTA_STATUS, ctSequenceAdjusted),
 			attrCtStatusMask, ctSequenceAdjusted)}}
 	}
 	if len(of) > fewAddresses || slices.ContainsFunc(of, func(p netip.Prefix) bool { return !p.IsSingleIP() }) {
@@ -135,11 +137,12 @@ func (k *Connections) queries(of []netip.Prefix) (list []ctQuery) {
 			f, source = unix.AF_INET6, nl.CTA_IP_V6_SRC
 		}
 		for i, flag := range []uint32{ctFilterSource, ctFilterDest} { // the destination's attribute has the next number
-			b, filter := openNest(nil, attrCtFilter)
-			b = closeNest(appendAttr(b, attrCtFilterOrig, binary.NativeEndian.AppendUint32(nil, flag)), filter)
-			b, tuple := openNest(b, nl.CTA_TUPLE_ORIG)
-			b, ip := openNest(b, nl.CTA_TUPLE_IP)
-			list = append(list, ctQuery{f, closeNest(closeNest(appendAttr(b, source+uint16(i), p.Addr().AsSlice()), ip), tuple)})
+			b, filter := nfnetlink.OpenNest(nil, attrCtFilter)
+			b = nfnetlink.CloseNest(nfnetlink.AppendAttr(b, attrCtFilterOrig, binary.NativeEndian.AppendUint32(nil, flag)), filter)
+			b, tuple := nfnetlink.OpenNest(b, nl.CTA_TUPLE_ORIG)
+			b, ip := nfnetlink.OpenNest(b, nl.CTA_TUPLE_IP)
+			list = append(list, ctQuery{f, nfnetlink.CloseNest(nfnetlink.CloseNest(nfnetlink.AppendAttr(b, source+uint16(i), p.Addr().AsSlice()),
+				ip), tuple)})
 		}
 	}
 	return list
@@ -153,16 +156,16 @@ func (k *Connections) wants(entry []byte, of []netip.Prefix) bool {
 	if !slices.ContainsFunc(of, func(p netip.Prefix) bool { return p.Contains(from) || p.Contains(to) }) {
 		return false
 	}
-	status, _ := findAttr(entry, nl.CTA_STATUS)
-	_, proxied := findAttr(entry, attrCtSynProxy)
-	return attrUint32(status)&ctTranslated == 0 && (proxied || !k.proxied)
+	status, _ := nfnetlink.FindAttr(entry, nl.CTA_STATUS)
+	_, proxied := nfnetlink.FindAttr(entry, attrCtSynProxy)
+	return nfnetlink.AttrUint32(status)&ctTranslated == 0 && (proxied || !k.proxied)
 }
 
 // ends returns the addresses of the client and of the server in an entry. They are not valid if it can't be read.
 func ends(entry []byte) (from, to netip.Addr) {
-	tuple, _ := findAttr(entry, nl.CTA_TUPLE_ORIG)
-	ip, _ := findAttr(tuple, nl.CTA_TUPLE_IP)
-	for typ, v := range attrs(ip) {
+	tuple, _ := nfnetlink.FindAttr(entry, nl.CTA_TUPLE_ORIG)
+	ip, _ := nfnetlink.FindAttr(tuple, nl.CTA_TUPLE_IP)
+	for typ, v := range nfnetlink.Attrs(ip) {
 		a, _ := netip.AddrFromSlice(v)
 		if typ == nl.CTA_IP_V4_SRC || typ == nl.CTA_IP_V6_SRC {
 			from = a
@@ -176,8 +179,8 @@ func ends(entry []byte) (from, to netip.Addr) {
 func (k *Connections) add(ctx context.Context, entry []byte, replace bool) error {
 	if !replace {
 		have, found, err := k.get(ctx, entry)
-		_, adjusted := findAttr(have, attrCtAdjust)
-		_, adjusts := findAttr(entry, attrCtAdjust)
+		_, adjusted := nfnetlink.FindAttr(have, attrCtAdjust)
+		_, adjusts := nfnetlink.FindAttr(entry, attrCtAdjust)
 		if err != nil {
 			return err
 		}
@@ -189,12 +192,12 @@ func (k *Connections) add(ctx context.Context, entry []byte, replace bool) error
 		return err
 	}
 	var content []byte
-	for typ, v := range attrs(entry) {
+	for typ, v := range nfnetlink.Attrs(entry) {
 		switch typ {
 		case nl.CTA_TUPLE_ORIG, nl.CTA_TUPLE_REPLY, nl.CTA_PROTOINFO, attrCtAdjust, attrCtAdjustReply, attrCtSynProxy:
-			content = appendAttr(content, typ|unix.NLA_F_NESTED, v)
+			content = nfnetlink.AppendAttr(content, typ|unix.NLA_F_NESTED, v)
 		case nl.CTA_STATUS, nl.CTA_TIMEOUT, nl.CTA_MARK, nl.CTA_ZONE:
-			content = appendAttr(content, typ, v)
+			content = nfnetlink.AppendAttr(content, typ, v)
 		}
 	}
 	acceptAnySequence(content)
@@ -206,9 +209,9 @@ func (k *Connections) add(ctx context.Context, entry []byte, replace bool) error
 // seen. So for a new entry it would guess them from the first packet, and treat packets that don't fit as invalid: the connection would
 // hang.
 func acceptAnySequence(content []byte) {
-	info, _ := findAttr(content, nl.CTA_PROTOINFO)
-	tcp, _ := findAttr(info, nl.CTA_PROTOINFO_TCP)
-	for typ, v := range attrs(tcp) {
+	info, _ := nfnetlink.FindAttr(content, nl.CTA_PROTOINFO)
+	tcp, _ := nfnetlink.FindAttr(info, nl.CTA_PROTOINFO_TCP)
+	for typ, v := range nfnetlink.Attrs(tcp) {
 		if (typ == nl.CTA_PROTOINFO_TCP_FLAGS_ORIGINAL || typ == nl.CTA_PROTOINFO_TCP_FLAGS_REPLY) && len(v) == 2 {
 			v[0], v[1] = v[0]|tcpBeLiberal, 0xff // the second byte is the mask of the flags to set, which the kernel lists as 0
 		}
@@ -218,17 +221,17 @@ func acceptAnySequence(content []byte) {
 // loosen makes the kernel accept every sequence number of a TCP connection that it already tracks. The kernel's own entry (have) may be
 // from an earlier stay of the VM. Then its numbers are out of date, and the kernel would treat all packets as invalid.
 func (k *Connections) loosen(ctx context.Context, entry, have []byte) error {
-	info, _ := findAttr(have, nl.CTA_PROTOINFO)
-	tcp, isTCP := findAttr(info, nl.CTA_PROTOINFO_TCP)
-	if flags, _ := findAttr(tcp, nl.CTA_PROTOINFO_TCP_FLAGS_ORIGINAL); !isTCP || len(flags) > 0 && flags[0]&tcpBeLiberal != 0 {
+	info, _ := nfnetlink.FindAttr(have, nl.CTA_PROTOINFO)
+	tcp, isTCP := nfnetlink.FindAttr(info, nl.CTA_PROTOINFO_TCP)
+	if flags, _ := nfnetlink.FindAttr(tcp, nl.CTA_PROTOINFO_TCP_FLAGS_ORIGINAL); !isTCP || len(flags) > 0 && flags[0]&tcpBeLiberal != 0 {
 		return nil
 	}
-	content, outer := openNest(identity(entry), nl.CTA_PROTOINFO)
-	content, inner := openNest(content, nl.CTA_PROTOINFO_TCP)
+	content, outer := nfnetlink.OpenNest(identity(entry), nl.CTA_PROTOINFO)
+	content, inner := nfnetlink.OpenNest(content, nl.CTA_PROTOINFO_TCP)
 	for _, direction := range []uint16{nl.CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, nl.CTA_PROTOINFO_TCP_FLAGS_REPLY} {
-		content = appendAttr(content, direction, []byte{tcpBeLiberal, tcpBeLiberal}) // the flag, and the mask of the flags to set
+		content = nfnetlink.AppendAttr(content, direction, []byte{tcpBeLiberal, tcpBeLiberal}) // the flag, and the mask of the flags to set
 	}
-	_, err := k.ask(ctx, nl.IPCTNL_MSG_CT_NEW, netlink.Acknowledge, entry, closeNest(closeNest(content, inner), outer))
+	_, err := k.ask(ctx, nl.IPCTNL_MSG_CT_NEW, netlink.Acknowledge, entry, nfnetlink.CloseNest(nfnetlink.CloseNest(content, inner), outer))
 	if errors.Is(err, unix.ENOENT) { // the connection has just ended
 		return nil
 	}
@@ -254,10 +257,10 @@ func (k *Connections) remove(ctx context.Context, entry []byte) error {
 
 // identity returns the attributes by which the kernel finds an entry.
 func identity(entry []byte) []byte {
-	tuple, _ := findAttr(entry, nl.CTA_TUPLE_ORIG)
-	b := appendAttr(nil, nl.CTA_TUPLE_ORIG|unix.NLA_F_NESTED, tuple)
-	if zone, ok := findAttr(entry, nl.CTA_ZONE); ok {
-		b = appendAttr(b, nl.CTA_ZONE, zone)
+	tuple, _ := nfnetlink.FindAttr(entry, nl.CTA_TUPLE_ORIG)
+	b := nfnetlink.AppendAttr(nil, nl.CTA_TUPLE_ORIG|unix.NLA_F_NESTED, tuple)
+	if zone, ok := nfnetlink.FindAttr(entry, nl.CTA_ZONE); ok {
+		b = nfnetlink.AppendAttr(b, nl.CTA_ZONE, zone)
 	}
 	return b
 }
@@ -268,25 +271,25 @@ func (k *Connections) ask(ctx context.Context, typ uint16, flags netlink.HeaderF
 	if err != nil {
 		return nil, err
 	}
-	if err := w.deadline(ctx); err != nil {
+	if err := w.Deadline(ctx); err != nil {
 		return nil, err
 	}
 	f := family(unix.AF_INET)
 	if _, to := ends(entry); to.Is6() {
 		f = unix.AF_INET6
 	}
-	m := message(unix.NFNL_SUBSYS_CTNETLINK, typ, flags, f, content)
+	m := nfnetlink.Message(unix.NFNL_SUBSYS_CTNETLINK, typ, flags, f, content)
 	m.Header.Length = uint32(unix.NLMSG_HDRLEN + len(m.Data))
 	request, err := m.MarshalBinary()
 	if err != nil {
 		return nil, err
 	}
-	if err := w.send(request); err != nil {
+	if err := w.Send(request); err != nil {
 		return nil, err
 	}
-	err = w.answers("conntrack", func(h netlink.Header, data []byte) (done bool, err error) {
+	err = w.Answers("conntrack", func(h netlink.Header, data []byte) (done bool, err error) {
 		if h.Type == netlink.Error {
-			return true, errorIn(data)
+			return true, nfnetlink.ErrorIn(data)
 		}
 		answer = data
 		return true, nil

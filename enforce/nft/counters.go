@@ -53,7 +53,7 @@ func (k *Kernel) Counters(ctx context.Context, elements []enforce.Element) (map[
 }
 
 func (k *Kernel) countSets(ctx context.Context, asked []change, counters map[enforce.Element]enforce.Counter) error {
-	answers, err := k.wire.get(ctx, k.opts.Table, k.queries(nil, asked, false))
+	answers, err := k.wire.Get(ctx, k.opts.Table, k.queries(nil, asked, false))
 	if err != nil {
 		return err
 	}
@@ -66,8 +66,8 @@ func (k *Kernel) countSets(ctx context.Context, asked []change, counters map[enf
 			}
 			a := answers[0]
 			answers = answers[1:]
-			sum = sum.Plus(a.counter)
-			found = found || a.found
+			sum = sum.Plus(a.Counter)
+			found = found || a.Found
 		}
 		if found {
 			counters[c.element] = sum

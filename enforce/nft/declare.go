@@ -137,7 +137,7 @@ func (d *declaration) find(r ruleset) (found *declaration, problem string) {
 		}
 		have := make(map[string]struct{}, len(set.elements))
 		for _, e := range set.elements {
-			if text, err := d.types[at].Element(e.key[:set.keyLen]); err == nil {
+			if text, err := d.types[at].Element(e.Key[:set.keyLen]); err == nil {
 				have[text] = struct{}{}
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/table"
 )
 
@@ -52,10 +53,10 @@ func (t *Table) bring(ctx context.Context, want *declaration) error {
 	}
 	w := t.writer()
 	queries, err := w.bring(have, want)
-	if err != nil || w.len() == 0 {
+	if err != nil || w.Len() == 0 {
 		return err
 	}
-	if err := t.commitSure(ctx, &w.batch); err != nil {
+	if err := t.commitSure(ctx, &w.Batch); err != nil {
 		return err
 	}
 	if err := t.confirm(ctx, queries); err != nil {
@@ -72,7 +73,7 @@ func (t *Table) bring(ctx context.Context, want *declaration) error {
 }
 
 // bring adds the difference between two declarations to a transaction, and returns the queries that verify its elements.
-func (b *writer) bring(have, want *declaration) (queries []query, err error) {
+func (b *writer) bring(have, want *declaration) (queries []nfnetlink.Query, err error) {
 	if !have.tables.fits(want.tables) {
 		for f, t := range have.tables {
 			if t.exists {
@@ -85,16 +86,16 @@ func (b *writer) bring(have, want *declaration) (queries []query, err error) {
 	for _, f := range b.families {
 		for _, name := range inOrder(want.tables.of(f).sets) {
 			at := nameIn{f, name}
-			var add, remove []element
+			var add, remove []nfnetlink.Element
 			for text := range enforce.Changed(have.elements[at], want.elements[at], func(struct{}, struct{}) bool { return true }) {
 				bytes, err := want.types[at].Key(text)
 				if err != nil || len(bytes) > len(key{}) {
 					return nil, fmt.Errorf("set %s %s: %w", f, name, cmp.Or(err, errLongKey))
 				}
-				e := element{}
-				copy(e.key[:], bytes)
+				e := nfnetlink.Element{}
+				copy(e.Key[:], bytes)
 				_, wanted := want.elements[at].Lookup(text)
-				if queries = append(queries, query{family: f, set: name, key: bytes, gone: !wanted}); wanted {
+				if queries = append(queries, nfnetlink.Query{Family: f, Set: name, Key: bytes, Gone: !wanted}); wanted {
 					add = append(add, e)
 				} else {
 					remove = append(remove, e)

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/nft/syntax"
 	"github.com/palisade/palisade/enforce/table"
 )
@@ -61,8 +62,8 @@ func (t *Table) list(ctx context.Context, found map[string]map[string]struct{}) 
 			if !known || set.flags&unix.NFT_SET_EVAL != 0 {
 				continue
 			}
-			err := t.wire.elements(ctx, f, t.opts.Table, name, func(e element) {
-				if text, err := typ.Element(e.key[:min(int(set.keyLen), len(e.key))]); err == nil {
+			err := t.wire.elements(ctx, f, t.opts.Table, name, func(e nfnetlink.Element) {
+				if text, err := typ.Element(e.Key[:min(int(set.keyLen), len(e.Key))]); err == nil {
 					found[name][text] = struct{}{}
 				}
 			})
@@ -88,9 +89,9 @@ func (t *Table) Counters(ctx context.Context, set string) (map[string]enforce.Co
 			continue
 		}
 		n := t.held.tables[at.family].sets[set].keyLen
-		err = w.elements(ctx, at.family, t.opts.Table, set, func(e element) {
-			if text, err := typ.Element(e.key[:n]); err == nil {
-				counters[text] = counters[text].Plus(e.counter)
+		err = w.elements(ctx, at.family, t.opts.Table, set, func(e nfnetlink.Element) {
+			if text, err := typ.Element(e.Key[:n]); err == nil {
+				counters[text] = counters[text].Plus(e.Counter)
 			}
 		})
 	}

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // devices has what a Kernel or Lists must know about devices whose packets reach neither a bridge nor the node's own network stack. The
@@ -75,7 +77,7 @@ func (d *devices) tolerate(ctx context.Context, err error) error {
 
 // isRefusal reports whether the kernel refused a transaction, as opposed to a failed exchange with it.
 func isRefusal(err error) bool {
-	_, refused := errors.AsType[*refusedError](err)
+	_, refused := errors.AsType[*nfnetlink.RefusedError](err)
 	return refused || errors.Is(err, errNotKept)
 }
 

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/internal/openvswitch"
 	"github.com/palisade/palisade/internal/wait"
 )
@@ -296,11 +297,11 @@ func TestDeviceRecreated(t *testing.T) {
 func TestDevicesRefused(t *testing.T) {
 	b, blocked, innocent := newMacvtapBed(t)
 	var owner *wire
-	b.host.Do(func() (err error) { owner, err = dial(Options{BufferBytes: 1 << 20}); return err })
-	var own batch
-	a := appendUint32(appendString(nil, unix.NFTA_TABLE_NAME, "palisade"), unix.NFTA_TABLE_FLAGS, 0x2) // NFT_TABLE_F_OWNER
-	own.add(unix.NFT_MSG_NEWTABLE, netlink.Create, netdev, "own the table of devices", a)
-	if err := owner.commit(t.Context(), &own); err != nil {
+	b.host.Do(func() (err error) { owner, err = dial(0, 1<<20); return err })
+	var own nfnetlink.Batch
+	a := nfnetlink.AppendUint32(nfnetlink.AppendString(nil, unix.NFTA_TABLE_NAME, "palisade"), unix.NFTA_TABLE_FLAGS, 0x2) // NFT_TABLE_F_OWNER
+	own.Add(unix.NFT_MSG_NEWTABLE, netlink.Create, netdev, "own the table of devices", a)
+	if err := owner.Commit(t.Context(), &own); err != nil {
 		t.Fatal(err)
 	}
 	k := adopted(t, b.host)
@@ -334,7 +335,7 @@ func TestDevicesRefused(t *testing.T) {
 		t.Errorf("after a restart, the unenforced devices are %v, want 2", k.Unenforced())
 	}
 
-	if err := owner.close(); err != nil { // its table is deleted with it
+	if err := owner.Close(); err != nil { // its table is deleted with it
 		t.Fatal(err)
 	}
 	wait.Until(t, "the devices are enforced", func() bool {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -164,14 +165,14 @@ func (k *Kernel) recordPrograms(ctx context.Context) error {
 	}
 	b := &writer{table: k.opts.Table, families: deviceTables()}
 	b.addSet(netdev, programSet, newSet(nftables.TypeMark))
-	var list []element
+	var list []nfnetlink.Element
 	for id := range k.xdp.ours {
-		var e element
-		binary.NativeEndian.PutUint32(e.key[:], id)
+		var e nfnetlink.Element
+		binary.NativeEndian.PutUint32(e.Key[:], id)
 		list = append(list, e)
 	}
 	b.addElements(deviceTables(), programSet, 4, list)
-	if err := h.commit(ctx, &b.batch); err != nil {
+	if err := h.commit(ctx, &b.Batch); err != nil {
 		k.xdp.recorded = false
 		return h.failed(err)
 	}
@@ -189,8 +190,8 @@ func (k *Kernel) readPrograms(ctx context.Context) error {
 		return err
 	}
 	ours := make(map[uint32]bool)
-	err = w.dump(ctx, unix.NFT_MSG_GETSETELEM, netdev, appendElementList(nil, k.opts.Table, programSet), func(b []byte) {
-		eachElement(b, func(e element) { ours[binary.NativeEndian.Uint32(e.key[:])] = true })
+	err = w.Dump(ctx, unix.NFT_MSG_GETSETELEM, netdev, nfnetlink.AppendElementList(nil, k.opts.Table, programSet), func(b []byte) {
+		nfnetlink.EachElement(b, func(e nfnetlink.Element) { ours[binary.NativeEndian.Uint32(e.Key[:])] = true })
 	})
 	if err != nil && !errors.Is(err, unix.ENOENT) {
 		return h.failed(err)

@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // driver keeps the tables of one name in the kernel as they are declared. There is one for blocks, one for lists and one for each feature
@@ -53,15 +55,15 @@ func (d *driver) read(ctx context.Context, elements func(set string) bool, enoug
 }
 
 // confirm asks the kernel for elements, and returns an error unless each is present or absent as its query says.
-func (d *driver) confirm(ctx context.Context, queries []query) error {
-	answers, err := d.wire.get(ctx, d.opts.Table, queries)
+func (d *driver) confirm(ctx context.Context, queries []nfnetlink.Query) error {
+	answers, err := d.wire.Get(ctx, d.opts.Table, queries)
 	if err != nil {
 		return err
 	}
 	for i, a := range answers {
-		if q := queries[i]; a.found == q.gone || a.found && a.chain != q.chain {
-			return fmt.Errorf("read back: element %x of set %s %s: there %t, want %t; chain %q, want %q", q.key, q.family, q.set, a.found,
-				!q.gone, a.chain, q.chain)
+		if q := queries[i]; a.Found == q.Gone || a.Found && a.Chain != q.Chain {
+			return fmt.Errorf("read back: element %x of set %s %s: there %t, want %t; chain %q, want %q", q.Key, q.Family, q.Set, a.Found,
+				!q.Gone, a.Chain, q.Chain)
 		}
 	}
 	return nil
@@ -102,7 +104,8 @@ func (d *driver) exists(ctx context.Context, families tables) (bool, error) {
 		return false, err
 	}
 	for _, f := range families {
-		if _, found, err := w.ask(ctx, unix.NFT_MSG_GETTABLE, f, appendString(nil, unix.NFTA_TABLE_NAME, d.opts.Table)); err != nil || found {
+		if _, found, err := w.Ask(ctx, unix.NFT_MSG_GETTABLE, f, nfnetlink.AppendString(nil, unix.NFTA_TABLE_NAME, d.opts.Table)); err != nil ||
+			found {
 			return found, err
 		}
 	}
@@ -137,23 +140,23 @@ func (d *driver) supports(ctx context.Context, f family) (bool, error) {
 	return true, nil
 }
 
-// try asks whether the kernel would accept tables. If not, the error is a refusedError. Nothing changes, because the transaction ends with
+// try asks whether the kernel would accept tables. If not, the error is a RefusedError. Nothing changes, because the transaction ends with
 // a message that the kernel always refuses. It uses a connection of its own, since more refusals may follow the first one.
 func (c *connection) try(ctx context.Context, want ruleset) error {
-	w, err := dial(c.opts)
+	w, err := dial(c.opts.NetNS, c.opts.BufferBytes)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = w.close() }()
+	defer func() { _ = w.Close() }()
 	b := &writer{table: c.opts.Table + "_probe", families: slices.Collect(maps.Keys(want))}
 	b.replace(b.create(nil, want), want)
-	last := b.len()
+	last := b.Len()
 	b.deleteSet(b.families.home(), "none")
-	err = w.commit(ctx, &b.batch)
+	err = w.Commit(ctx, &b.Batch)
 	if err == nil {
 		return errors.New("the kernel took a transaction that it had to refuse")
 	}
-	if refused, ok := errors.AsType[*refusedError](err); ok && refused.message == last {
+	if refused, ok := errors.AsType[*nfnetlink.RefusedError](err); ok && refused.Message == last {
 		return nil
 	}
 	return err

@@ -5,11 +5,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/fsm"
 )
 
-// family is the nf_tables family of one of our tables.
-type family uint8
+type family = nfnetlink.Family
 
 const (
 	bridge family = unix.NFPROTO_BRIDGE
@@ -17,19 +17,6 @@ const (
 	inet   family = unix.NFPROTO_INET
 	netdev family = unix.NFPROTO_NETDEV
 )
-
-func (f family) String() string {
-	switch f {
-	case bridge:
-		return "bridge"
-	case arp:
-		return "arp"
-	case netdev:
-		return "netdev"
-	default:
-		return "inet"
-	}
-}
 
 // tables are the families of the tables of one driver. These tables change together, in one transaction. The table of the last family has
 // the index marker (markerSet).
@@ -44,12 +31,12 @@ func (t tables) without(f family) tables {
 
 // with returns the families that support a kind of block.
 func (t tables) with(k fsm.Kind) tables {
-	return slices.DeleteFunc(slices.Clone(t), func(f family) bool { return !f.treats(k) })
+	return slices.DeleteFunc(slices.Clone(t), func(f family) bool { return !treats(f, k) })
 }
 
 // treats reports whether a family supports a kind of block. ARP packets have no ports, and ARP must work for a guest whose visitors get an
 // answer from the node.
-func (f family) treats(k fsm.Kind) bool { return f != arp || k == fsm.Drop || k == fsm.Limit }
+func treats(f family, k fsm.Kind) bool { return f != arp || k == fsm.Drop || k == fsm.Limit }
 
 // nodeTables are the families for blocks, and listTables those for lists. Both have deviceTables as well while there are devices whose
 // packets reach none of them.

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -96,12 +97,12 @@ func (in *inspection) inspectAny(candidates map[setID]candidate, present map[bas
 			continue
 		}
 		keys := present[id.base]
-		if slices.ContainsFunc(c.state.elements, func(e element) bool { _, wanted := keys[e.key]; return !wanted }) {
+		if slices.ContainsFunc(c.state.elements, func(e nfnetlink.Element) bool { _, wanted := keys[e.Key]; return !wanted }) {
 			delete(candidates, id)
 			continue
 		}
 		for _, e := range c.state.elements {
-			keys[e.key] = presence{families: keys[e.key].families | id.family.bit()}
+			keys[e.Key] = presence{families: keys[e.Key].families | familyBit(id.family)}
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // Flowtable is a flowtable of another program. Packets of its flows pass between its devices without reaching any rule.
@@ -54,7 +56,7 @@ func (k *Kernel) Flowtables(ctx context.Context) ([]Flowtable, error) {
 		family family
 		name   string
 	}{{inet, "inet"}, {unix.NFPROTO_IPV4, "ip"}, {unix.NFPROTO_IPV6, "ip6"}} {
-		err := w.dump(ctx, unix.NFT_MSG_GETFLOWTABLE, f.family, nil, func(b []byte) {
+		err := w.Dump(ctx, unix.NFT_MSG_GETFLOWTABLE, f.family, nil, func(b []byte) {
 			t := parseFlowtable(b)
 			t.Family = f.name
 			list = append(list, t)
@@ -70,20 +72,20 @@ func (k *Kernel) Flowtables(ctx context.Context) ([]Flowtable, error) {
 }
 
 func parseFlowtable(b []byte) (t Flowtable) {
-	for typ, v := range attrs(b) {
+	for typ, v := range nfnetlink.Attrs(b) {
 		switch typ {
 		case attrFlowtableTable:
-			t.Table = attrText(v)
+			t.Table = nfnetlink.AttrText(v)
 		case attrFlowtableName:
-			t.Name = attrText(v)
+			t.Name = nfnetlink.AttrText(v)
 		case attrFlowtableHook:
-			devices, _ := findAttr(v, attrFlowtableDevices)
-			for typ, v := range attrs(devices) {
+			devices, _ := nfnetlink.FindAttr(v, attrFlowtableDevices)
+			for typ, v := range nfnetlink.Attrs(devices) {
 				switch typ {
 				case attrDeviceName:
-					t.Devices = append(t.Devices, attrText(v))
+					t.Devices = append(t.Devices, nfnetlink.AttrText(v))
 				case attrDevicePrefix:
-					t.Devices = append(t.Devices, attrText(v)+"*")
+					t.Devices = append(t.Devices, nfnetlink.AttrText(v)+"*")
 				}
 			}
 		}

@@ -5,19 +5,21 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 func TestParseFlowtable(t *testing.T) {
-	b := appendString(nil, attrFlowtableTable, "filter")
-	b = appendString(b, attrFlowtableName, "fast")
-	b, hook := openNest(b, attrFlowtableHook)
-	b = appendUint32(b, 1, unix.NF_NETDEV_INGRESS) // NFTA_FLOWTABLE_HOOK_NUM
-	b = appendUint32(b, 2, 0)                      // NFTA_FLOWTABLE_HOOK_PRIORITY
-	b, devices := openNest(b, attrFlowtableDevices)
-	b = appendString(b, attrDeviceName, "eth0")
-	b = appendString(b, attrDevicePrefix, "vnet")
-	b = closeNest(closeNest(b, devices), hook)
-	b = appendUint32(b, 4, 1) // NFTA_FLOWTABLE_USE
+	b := nfnetlink.AppendString(nil, attrFlowtableTable, "filter")
+	b = nfnetlink.AppendString(b, attrFlowtableName, "fast")
+	b, hook := nfnetlink.OpenNest(b, attrFlowtableHook)
+	b = nfnetlink.AppendUint32(b, 1, unix.NF_NETDEV_INGRESS) // NFTA_FLOWTABLE_HOOK_NUM
+	b = nfnetlink.AppendUint32(b, 2, 0)                      // NFTA_FLOWTABLE_HOOK_PRIORITY
+	b, devices := nfnetlink.OpenNest(b, attrFlowtableDevices)
+	b = nfnetlink.AppendString(b, attrDeviceName, "eth0")
+	b = nfnetlink.AppendString(b, attrDevicePrefix, "vnet")
+	b = nfnetlink.CloseNest(nfnetlink.CloseNest(b, devices), hook)
+	b = nfnetlink.AppendUint32(b, 4, 1) // NFTA_FLOWTABLE_USE
 	want := Flowtable{Table: "filter", Name: "fast", Devices: []string{"eth0", "vnet*"}}
 	if got := parseFlowtable(b); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

@@ -110,7 +110,7 @@ func (h *hooks) fix(ctx context.Context, fixes map[Device]hookFix) error {
 		}
 		b := writer{table: h.opts.Table, families: deviceTables()}
 		b.replace(b.create(fix.have, fix.want), fix.want)
-		err := h.commit(ctx, &b.batch)
+		err := h.commit(ctx, &b.Batch)
 		if err == nil {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // inspection has the elements of blocks that were found in a ruleset, and the tables that are needed to enforce all of them.
@@ -40,7 +41,7 @@ type nameIn struct {
 type setElements struct {
 	id       setID
 	set      string
-	elements []element
+	elements []nfnetlink.Element
 }
 
 // presence has the tables that hold an element, and its chain.
@@ -152,12 +153,12 @@ func (in *inspection) pick(f family, candidates map[setID]candidate, newest map[
 // lookupSets iterates over the sets that a rule looks into.
 func lookupSets(rule []byte) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		for _, one := range attrs(rule) {
-			if name, _ := findAttr(one, unix.NFTA_EXPR_NAME); attrText(name) != "lookup" {
+		for _, one := range nfnetlink.Attrs(rule) {
+			if name, _ := nfnetlink.FindAttr(one, unix.NFTA_EXPR_NAME); nfnetlink.AttrText(name) != "lookup" {
 				continue
 			}
-			data, _ := findAttr(one, unix.NFTA_EXPR_DATA)
-			if set, ok := findAttr(data, unix.NFTA_LOOKUP_SET); ok && !yield(attrText(set)) {
+			data, _ := nfnetlink.FindAttr(one, unix.NFTA_EXPR_DATA)
+			if set, ok := nfnetlink.FindAttr(data, unix.NFTA_LOOKUP_SET); ok && !yield(nfnetlink.AttrText(set)) {
 				return
 			}
 		}
@@ -168,7 +169,7 @@ func lookupSets(rule []byte) iter.Seq[string] {
 func (in *inspection) readElements(id setID, c candidate, present map[base]map[key]presence) bool {
 	keys := present[id.base]
 	for _, e := range c.state.elements {
-		if known, ok := keys[e.key]; ok && known.chain != e.chain {
+		if known, ok := keys[e.Key]; ok && known.chain != e.Chain {
 			return false
 		}
 	}
@@ -176,17 +177,17 @@ func (in *inspection) readElements(id setID, c candidate, present map[base]map[k
 		keys = make(map[key]presence, len(c.state.elements))
 		present[id.base] = keys
 	}
-	var junk []element
+	var junk []nfnetlink.Element
 	for _, e := range c.state.elements {
-		el, ok := elementOf(id.base, e.key, e.chain)
+		el, ok := elementOf(id.base, e.Key, e.Chain)
 		if !ok {
 			junk = append(junk, e)
 			continue
 		}
-		keys[e.key] = presence{keys[e.key].families | id.family.bit(), e.chain}
+		keys[e.Key] = presence{keys[e.Key].families | familyBit(id.family), e.Chain}
 		in.held[el] = struct{}{}
 		if id.base.chained() {
-			in.jumps[place{id.base, e.key}] = el.Treatment
+			in.jumps[place{id.base, e.Key}] = el.Treatment
 		}
 	}
 	if len(junk) > 0 {
@@ -196,8 +197,8 @@ func (in *inspection) readElements(id setID, c candidate, present map[base]map[k
 	return true
 }
 
-// bit returns the bit that stands for the family. Eight bits are enough, because the numbers of all families are below eight.
-func (f family) bit() uint8 { return 1 << f }
+// familyBit returns the bit that stands for the family. Eight bits are enough, because the numbers of all families are below eight.
+func familyBit(f family) uint8 { return 1 << f }
 
 // chooseGeneration decides whether the set c can stay in use. If not, a new generation replaces it and takes over its counters. In both
 // cases chooseGeneration records the elements that must be added.
@@ -214,7 +215,7 @@ func (in *inspection) chooseGeneration(id setID, c candidate, found bool, newest
 		if found {
 			in.problem("set %s %s has flags %#x, size %d, counters: %t", id.family, c.name, c.state.flags, c.state.size, c.state.counter)
 			for _, e := range c.state.elements {
-				if _, ok := keys[e.key]; ok {
+				if _, ok := keys[e.Key]; ok {
 					in.lacking[id] = append(in.lacking[id], e)
 				}
 			}
@@ -224,8 +225,8 @@ func (in *inspection) chooseGeneration(id setID, c candidate, found bool, newest
 	}
 	missing := 0
 	for k, p := range keys {
-		if p.families&id.family.bit() == 0 {
-			in.lacking[id] = append(in.lacking[id], element{key: k, chain: p.chain})
+		if p.families&familyBit(id.family) == 0 {
+			in.lacking[id] = append(in.lacking[id], nfnetlink.Element{Key: k, Chain: p.chain})
 			missing++
 		}
 	}

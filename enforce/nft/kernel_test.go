@@ -422,12 +422,12 @@ func TestConnectionLost(t *testing.T) {
 	n := newNetNS(t)
 	k := adopted(t, n)
 	apply(t, k, 1, story(), nil)
-	if err := k.wire.close(); err != nil {
+	if err := k.wire.Close(); err != nil {
 		t.Fatal(err)
 	}
 	apply(t, k, 2, elements(prefix("203.0.113.9")), nil)
 	verify(t, k)
-	if err := k.wire.close(); err != nil {
+	if err := k.wire.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if c, err := k.Counters(t.Context(), story()); err != nil || len(c) != len(story()) {

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -168,7 +169,7 @@ func (b base) in(f family) bool {
 		return f == bridge || f == inet && b.kind != kindMAC
 	}
 	if f == arp {
-		return b.kind == kindTap && f.treats(t.Kind)
+		return b.kind == kindTap && treats(f, t.Kind)
 	}
 	if f == bridge || b.class == "" {
 		return f != inet || b.kind != kindMAC
@@ -202,9 +203,6 @@ func (k kind) dataType() nftables.SetDatatype {
 		return nftables.TypeIP6Addr
 	}
 }
-
-// key is an element as its set stores it, padded with zeros. The longest key is an interface with an IPv6 address.
-type key [32]byte
 
 // place is the location of an element in the kernel. For an element with a chain, keyOf returns the first slot.
 type place struct {
@@ -263,7 +261,7 @@ func keyOf(e enforce.Element) (base, key, error) {
 func elementOf(b base, k key, chain string) (e enforce.Element, ok bool) {
 	switch b.kind {
 	case kindTap:
-		e.Tap = attrText(k[:])
+		e.Tap = nfnetlink.AttrText(k[:])
 	case kindMAC:
 		e.MAC = fsm.MAC(k[:len(e.MAC)])
 	case kind4:
@@ -279,3 +277,5 @@ func elementOf(b base, k key, chain string) (e enforce.Element, ok bool) {
 	back, same, err := keyOf(e)
 	return e, err == nil && back == b && same == k
 }
+
+type key = nfnetlink.Key

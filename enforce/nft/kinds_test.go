@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // as returns elements with a treatment. If the treatment has a chain, the element of the chain is added.
@@ -145,7 +146,7 @@ func TestMissing(t *testing.T) {
 	wrong := newTables(tables{bridge})
 	wrong[bridge].chains["first"] = &nftChain{sort: "nat", hook: unix.NF_INET_PRE_ROUTING, policy: policyAccept} // no bridge supports NAT
 	err := k.try(t.Context(), wrong)
-	if refused := (*refusedError)(nil); !errors.As(err, &refused) {
+	if refused := (*nfnetlink.RefusedError)(nil); !errors.As(err, &refused) {
 		t.Errorf("a chain that the kernel can't have: %v", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/wait"
 )
@@ -246,11 +247,12 @@ func TestDeviceComesWhileListsLoad(t *testing.T) {
 func TestListsOnDevicesRefused(t *testing.T) {
 	b, blocked, _ := newMacvtapBed(t)
 	var owner *wire
-	b.host.Do(func() (err error) { owner, err = dial(Options{BufferBytes: 1 << 20}); return err })
-	var own batch
-	a := appendUint32(appendString(nil, unix.NFTA_TABLE_NAME, "palisade_lists"), unix.NFTA_TABLE_FLAGS, 0x2) // NFT_TABLE_F_OWNER
-	own.add(unix.NFT_MSG_NEWTABLE, netlink.Create, netdev, "own the table of lists on devices", a)
-	if err := owner.commit(t.Context(), &own); err != nil {
+	b.host.Do(func() (err error) { owner, err = dial(0, 1<<20); return err })
+	var own nfnetlink.Batch
+	// NFT_TABLE_F_OWNER
+	a := nfnetlink.AppendUint32(nfnetlink.AppendString(nil, unix.NFTA_TABLE_NAME, "palisade_lists"), unix.NFTA_TABLE_FLAGS, 0x2)
+	own.Add(unix.NFT_MSG_NEWTABLE, netlink.Create, netdev, "own the table of lists on devices", a)
+	if err := owner.Commit(t.Context(), &own); err != nil {
 		t.Fatal(err)
 	}
 	k := openLists(t, b.host)
@@ -270,7 +272,7 @@ func TestListsOnDevicesRefused(t *testing.T) {
 	if open := k.Unenforced(); !errors.Is(open[blocked.tap], unix.EPERM) || len(open) != 2 {
 		t.Errorf("the unenforced devices are %v, want both, refused with EPERM", open)
 	}
-	if err := owner.close(); err != nil { // its table is deleted with it
+	if err := owner.Close(); err != nil { // its table is deleted with it
 		t.Fatal(err)
 	}
 	wait.Until(t, "lists hold on devices", func() bool {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // For each address, the kernel counts the packets that lists drop. The dropped packets themselves add their addresses to the sets that
@@ -86,14 +87,14 @@ func (k *Lists) hits(ctx context.Context) ([]Hit, error) {
 			continue
 		}
 		n := base{kind: c.kind}.keyLen()
-		err := w.elements(ctx, c.family, k.opts.Table, hitSet(c.look, c.kind), func(e element) {
-			at := hitKey{c.family, c.look, c.kind, e.key}
-			counted[at] = e.counter
-			more := e.counter.Since(k.counted[at]) // everything, if the address had timed out in between
+		err := w.elements(ctx, c.family, k.opts.Table, hitSet(c.look, c.kind), func(e nfnetlink.Element) {
+			at := hitKey{c.family, c.look, c.kind, e.Key}
+			counted[at] = e.Counter
+			more := e.Counter.Since(k.counted[at]) // everything, if the address had timed out in between
 			if more.Packets == 0 {
 				return
 			}
-			addr, _ := netip.AddrFromSlice(e.key[:n])
+			addr, _ := netip.AddrFromSlice(e.Key[:n])
 			hits = append(hits, Hit{addr, c.look == source, more.Packets, more.Bytes})
 		})
 		if err != nil {

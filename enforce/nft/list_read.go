@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // errTampered is returned when the tables of lists are not as Lists left them.
@@ -122,7 +123,7 @@ func (in *foundLists) sortOut(families tables, s listSet, looked map[nameIn]bool
 
 // spots asks the kernel for n random elements of the lists, and reports whether it has all of them.
 func (k *Lists) spots(ctx context.Context, l *enforce.Lists, sets map[listBase]*liveSet, n int) (bool, error) {
-	var queries []query
+	var queries []nfnetlink.Query
 	for e := range l.Some(n, rand.Uint64()) {
 		b, key := keyOfList(e)
 		s := sets[b]
@@ -130,12 +131,12 @@ func (k *Lists) spots(ctx context.Context, l *enforce.Lists, sets map[listBase]*
 			return false, nil
 		}
 		for _, f := range k.families {
-			queries = append(queries, query{family: f, set: s.name, key: key[:b.base.keyLen()]})
+			queries = append(queries, nfnetlink.Query{Family: f, Set: s.name, Key: key[:b.base.keyLen()]})
 		}
 	}
-	answers, err := k.wire.get(ctx, k.opts.Table, queries)
+	answers, err := k.wire.Get(ctx, k.opts.Table, queries)
 	if err != nil {
 		return false, err
 	}
-	return !slices.ContainsFunc(answers, func(a answer) bool { return !a.found }), nil
+	return !slices.ContainsFunc(answers, func(a nfnetlink.Answer) bool { return !a.Found }), nil
 }

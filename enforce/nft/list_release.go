@@ -10,6 +10,7 @@ import (
 	"go4.org/netipx"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -46,7 +47,7 @@ func (k *Lists) release(ctx context.Context, guards []netip.Prefix) error {
 			return err
 		}
 	}
-	gone := make(map[nameIn][]element)
+	gone := make(map[nameIn][]nfnetlink.Element)
 	around := make(map[listBase][]key)
 	for _, s := range inForce(k.live, k.legacy) {
 		found, err := k.overlapping(ctx, s, guards)
@@ -56,7 +57,7 @@ func (k *Lists) release(ctx context.Context, guards []netip.Prefix) error {
 		for p, families := range found {
 			b, key := keyOfList(enforce.ListElement{Direction: s.base.direction, Prefix: p})
 			for _, f := range families {
-				gone[nameIn{f, s.name}] = append(gone[nameIn{f, s.name}], element{key: key})
+				gone[nameIn{f, s.name}] = append(gone[nameIn{f, s.name}], nfnetlink.Element{Key: key})
 			}
 			holes := slices.DeleteFunc(slices.Clone(guards), func(g netip.Prefix) bool { return !g.Overlaps(p) })
 			slices.SortFunc(holes, netip.Prefix.Compare)
@@ -106,7 +107,7 @@ func (k *Lists) release(ctx context.Context, guards []netip.Prefix) error {
 func (k *Lists) overlapping(ctx context.Context, s listSet, guards []netip.Prefix) (map[netip.Prefix][]family, error) {
 	asked := make(map[netip.Prefix]bool)
 	var prefixes []netip.Prefix // the prefix of each query
-	var queries []query
+	var queries []nfnetlink.Query
 	for _, g := range guards {
 		for p := range s.base.near(g) {
 			if asked[p] {
@@ -115,15 +116,15 @@ func (k *Lists) overlapping(ctx context.Context, s listSet, guards []netip.Prefi
 			asked[p] = true
 			_, key := keyOfList(enforce.ListElement{Direction: s.base.direction, Prefix: p})
 			for _, f := range k.families {
-				prefixes, queries = append(prefixes, p), append(queries, query{family: f, set: s.name, key: key[:s.base.base.keyLen()]})
+				prefixes, queries = append(prefixes, p), append(queries, nfnetlink.Query{Family: f, Set: s.name, Key: key[:s.base.base.keyLen()]})
 			}
 		}
 	}
-	answers, err := k.wire.get(ctx, k.opts.Table, queries)
+	answers, err := k.wire.Get(ctx, k.opts.Table, queries)
 	found := make(map[netip.Prefix][]family)
 	for i, a := range answers {
-		if a.found {
-			found[prefixes[i]] = append(found[prefixes[i]], queries[i].family)
+		if a.Found {
+			found[prefixes[i]] = append(found[prefixes[i]], queries[i].Family)
 		}
 	}
 	return found, err

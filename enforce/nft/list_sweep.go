@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // waste has large sets that no rule looks into any more. They are emptied before they are deleted: the kernel takes 0.1 to 0.2 s to free a
@@ -76,13 +77,13 @@ func (k *Lists) sweep(ctx context.Context, at **waste) error {
 	if old == nil {
 		return nil
 	}
-	some, n := make(map[listBase][]element), 0
+	some, n := make(map[listBase][]nfnetlink.Element), 0
 	for e := range eachOnce(old.had) {
 		b, key := keyOfList(e)
 		if old.sets[b] == nil {
 			continue
 		}
-		some[b] = append(some[b], element{key: key})
+		some[b] = append(some[b], nfnetlink.Element{Key: key})
 		if n++; n < k.opts.ChunkElements {
 			continue
 		}
@@ -103,7 +104,7 @@ func (k *Lists) sweep(ctx context.Context, at **waste) error {
 
 // remove deletes the elements in some from the sets of the waste. If some is nil, it deletes all that is left of the waste. more is false
 // if there is nothing left to do: the waste is gone, or the next Bring will delete it.
-func (k *Lists) remove(ctx context.Context, at **waste, old *waste, some map[listBase][]element) (more bool, err error) {
+func (k *Lists) remove(ctx context.Context, at **waste, old *waste, some map[listBase][]nfnetlink.Element) (more bool, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if *at != old {

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testnet"
 	"github.com/palisade/palisade/internal/wait"
@@ -122,8 +123,8 @@ func readKernel(t interface{ Fatal(args ...any) }, n netNS) (foundLists, map[fam
 	for _, f := range []family{bridge, inet} {
 		all[f] = map[enforce.ListElement]bool{}
 		for _, s := range in.used {
-			err := k.wire.elements(context.Background(), f, k.opts.Table, s.name, func(e element) {
-				a, _ := netip.AddrFromSlice(e.key[:s.base.base.keyLen()])
+			err := k.wire.elements(context.Background(), f, k.opts.Table, s.name, func(e nfnetlink.Element) {
+				a, _ := netip.AddrFromSlice(e.Key[:s.base.base.keyLen()])
 				p := netip.PrefixFrom(a, int(s.base.base.bits))
 				if p != p.Masked() {
 					t.Fatal("a set has a prefix with bits set beyond its length, which matches no packet: " + p.String())

@@ -5,6 +5,8 @@ import (
 	"math/bits"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // listWriter writes changes of lists in transactions of limited size, so that an urgent change waits for at most one of them.
@@ -13,44 +15,45 @@ type listWriter struct {
 	k       *Lists
 	ctx     context.Context
 	room    int // elements that still fit
-	add     map[listBase][]element
-	remove  map[listBase][]element
+	add     map[listBase][]nfnetlink.Element
+	remove  map[listBase][]nfnetlink.Element
 	sets    map[listBase]*liveSet
-	queries []query // read back the first and the last element of each message
-	err     error   // the first error; nothing is written after it
+	queries []nfnetlink.Query // read back the first and the last element of each message
+	err     error             // the first error; nothing is written after it
 }
 
 func (k *Lists) begin(ctx context.Context, sets map[listBase]*liveSet) *listWriter {
 	return &listWriter{
 		writer: *k.writer(), k: k, ctx: ctx, room: k.opts.ChunkElements, sets: sets,
-		add: make(map[listBase][]element), remove: make(map[listBase][]element),
+		add: make(map[listBase][]nfnetlink.Element), remove: make(map[listBase][]nfnetlink.Element),
 	}
 }
 
 // put adds an element to w.add or w.remove, and commits if the transaction is full.
-func (w *listWriter) put(into map[listBase][]element, b listBase, k key) {
-	into[b] = append(into[b], element{key: k})
+func (w *listWriter) put(into map[listBase][]nfnetlink.Element, b listBase, k key) {
+	into[b] = append(into[b], nfnetlink.Element{Key: k})
 	w.spend(1)
 }
 
 // flush commits the transaction and reads back samples of its elements. The next Check verifies the rules.
 func (w *listWriter) flush() { w.send(w.k.commit) }
 
-func (w *listWriter) send(commit func(context.Context, *batch) error) {
+func (w *listWriter) send(commit func(context.Context, *nfnetlink.Batch) error) {
 	w.gather(w.add, w.addElements, false)
 	w.gather(w.remove, w.deleteElements, true)
 	if w.err == nil {
-		w.err = commit(w.ctx, &w.batch)
+		w.err = commit(w.ctx, &w.Batch)
 	}
 	if w.err == nil {
 		w.err = w.k.confirm(w.ctx, w.queries)
 	}
-	w.batch = batch{data: w.data[:0], what: w.what[:0]}
+	w.Batch = nfnetlink.Batch{Data: w.Data[:0], What: w.What[:0]}
 	w.names, w.room, w.queries = 0, w.k.opts.ChunkElements, w.queries[:0]
 }
 
 // gather puts elements into the transaction.
-func (w *listWriter) gather(of map[listBase][]element, put func(in tables, set string, keyLen int, list []element), gone bool) {
+func (w *listWriter) gather(of map[listBase][]nfnetlink.Element, put func(in tables, set string, keyLen int, list []nfnetlink.Element),
+	gone bool) {
 	for b, list := range of {
 		if len(list) == 0 {
 			continue
@@ -58,11 +61,12 @@ func (w *listWriter) gather(of map[listBase][]element, put func(in tables, set s
 		of[b] = list[:0] // the next transaction reuses the memory
 		set, n := w.sets[b].name, b.base.keyLen()
 		put(w.families, set, n, list)
-		for first := 0; first < len(list); first += elementsPerMessage {
-			last := min(first+elementsPerMessage, len(list)) - 1
+		for first := 0; first < len(list); first += nfnetlink.ElementsPerMessage {
+			last := min(first+nfnetlink.ElementsPerMessage, len(list)) - 1
 			for _, f := range w.families {
 				w.queries = append(w.queries,
-					query{family: f, set: set, key: list[first].key[:n], gone: gone}, query{family: f, set: set, key: list[last].key[:n], gone: gone})
+					nfnetlink.Query{Family: f, Set: set, Key: list[first].Key[:n], Gone: gone}, nfnetlink.Query{Family: f, Set: set,
+						Key: list[last].Key[:n], Gone: gone})
 			}
 		}
 	}
@@ -84,7 +88,7 @@ func (w *listWriter) spend(elements int) {
 func (w *listWriter) addListSet(b listBase, s *liveSet) {
 	for _, f := range w.families {
 		if n := s.block(); n > 0 && w.err == nil {
-			_ = w.k.wire.touchMemory(n) // only an optimization
+			_ = w.k.wire.TouchMemory(n) // only an optimization
 		} else if n := 8 << bits.Len(uint(s.size*4/3-1)); n >= 4<<20 {
 			touchPages(n)
 		}
@@ -108,7 +112,7 @@ func (s *liveSet) block() int {
 	return 0
 }
 
-// touchPages is touchMemory for sets that the kernel builds from separate pages. The kernel reuses pages that were freed last.
+// touchPages is TouchMemory for sets that the kernel builds from separate pages. The kernel reuses pages that were freed last.
 func touchPages(n int) {
 	if m, err := unix.Mmap(-1, 0, n, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS|unix.MAP_POPULATE); err == nil {
 		_ = unix.Munmap(m)

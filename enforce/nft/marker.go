@@ -8,6 +8,8 @@ import (
 
 	"github.com/google/nftables"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // markerSet is the name of a set with a single element: the log index whose state the tables enforce. Only one of the driver's tables has
@@ -21,9 +23,9 @@ func markerSpec() *nftSet {
 
 // setMarker replaces the log index in the marker set. note is appended to the comment that nft shows beside it.
 func (b *writer) setMarker(index uint64, note string) {
-	b.add(unix.NFT_MSG_DELSETELEM, 0, b.families.home(), "flush the index marker", appendElementList(nil, b.table, markerSet))
+	b.Add(unix.NFT_MSG_DELSETELEM, 0, b.families.home(), "flush the index marker", nfnetlink.AppendElementList(nil, b.table, markerSet))
 	b.addElements(tables{b.families.home()}, markerSet, 8,
-		[]element{{key: markerKey(index), comment: fmt.Sprintf("log index %d%s", index, note)}})
+		[]nfnetlink.Element{{Key: markerKey(index), Comment: fmt.Sprintf("log index %d%s", index, note)}})
 }
 
 func markerKey(index uint64) (k key) {
@@ -40,13 +42,13 @@ func markerIndex(k key) uint64 {
 // kernel never goes back to an earlier index.
 func (r ruleset) index(families tables) (index uint64) {
 	for _, e := range r.markers(families) {
-		index = max(index, markerIndex(e.key))
+		index = max(index, markerIndex(e.Key))
 	}
 	return index
 }
 
 // markers returns the elements of the marker set, none if another program changed its type.
-func (r ruleset) markers(families tables) []element {
+func (r ruleset) markers(families tables) []nfnetlink.Element {
 	if s := r.of(families.home()).sets[markerSet]; s != nil && s.sameType(markerSpec()) {
 		return s.elements
 	}
@@ -71,9 +73,9 @@ func (m listMarker) note() string {
 // index and has a hash.
 func readListMarker(r ruleset, families tables) (m listMarker) {
 	for _, e := range r.markers(families) {
-		if index := markerIndex(e.key); index >= m.index {
+		if index := markerIndex(e.Key); index >= m.index {
 			m = listMarker{index: index}
-			text, ok := strings.CutPrefix(e.comment, fmt.Sprintf("log index %d, content ", index))
+			text, ok := strings.CutPrefix(e.Comment, fmt.Sprintf("log index %d, content ", index))
 			if hash, err := hex.DecodeString(text); ok && err == nil && len(hash) == len(m.hash) {
 				copy(m.hash[:], hash)
 			}

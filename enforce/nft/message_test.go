@@ -7,34 +7,36 @@ import (
 
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 func TestCutMessage(t *testing.T) {
-	first := appendQuery(nil, 7, "palisade", query{family: inet, set: "a4_32", key: []byte{192, 0, 2, 1}})
-	both := appendQuery(first, 8, "palisade", query{family: bridge, set: "macs", key: []byte{1, 2, 3, 4, 5, 6}})
+	first := nfnetlink.AppendQuery(nil, 7, "palisade", nfnetlink.Query{Family: inet, Set: "a4_32", Key: []byte{192, 0, 2, 1}})
+	both := nfnetlink.AppendQuery(first, 8, "palisade", nfnetlink.Query{Family: bridge, Set: "macs", Key: []byte{1, 2, 3, 4, 5, 6}})
 
-	h, data, rest, err := cutMessage(both)
+	h, data, rest, err := nfnetlink.CutMessage(both)
 	if err != nil || h.Sequence != 7 || len(rest) != len(both)-len(first) {
 		t.Fatalf("got sequence %d, %d bytes left, error %v", h.Sequence, len(rest), err)
 	}
-	var got []element
-	eachElement(data, func(e element) { got = append(got, e) })
-	if want := (element{key: key{192, 0, 2, 1}}); len(got) != 1 || got[0] != want {
+	var got []nfnetlink.Element
+	nfnetlink.EachElement(data, func(e nfnetlink.Element) { got = append(got, e) })
+	if want := (nfnetlink.Element{Key: key{192, 0, 2, 1}}); len(got) != 1 || got[0] != want {
 		t.Errorf("got elements %v, want %v", got, want)
 	}
-	if h, _, rest, err = cutMessage(rest); err != nil || h.Sequence != 8 || len(rest) != 0 {
+	if h, _, rest, err = nfnetlink.CutMessage(rest); err != nil || h.Sequence != 8 || len(rest) != 0 {
 		t.Errorf("second: got sequence %d, %d bytes left, error %v", h.Sequence, len(rest), err)
 	}
 
 	for n := range first {
-		if _, _, _, err := cutMessage(first[:n]); err == nil {
+		if _, _, _, err := nfnetlink.CutMessage(first[:n]); err == nil {
 			t.Errorf("the first %d of %d bytes were taken for a message", n, len(first))
 		}
 	}
-	for _, length := range []uint32{0, messageHeader - 1, uint32(len(first)) + 1, 1<<32 - 1} {
+	for _, length := range []uint32{0, nfnetlink.MessageHeader - 1, uint32(len(first)) + 1, 1<<32 - 1} {
 		b := append([]byte(nil), first...)
 		binary.NativeEndian.PutUint32(b, length)
-		if _, _, _, err := cutMessage(b); err == nil {
+		if _, _, _, err := nfnetlink.CutMessage(b); err == nil {
 			t.Errorf("cutMessage accepted a header that gives the length %d, in a message of %d bytes", length, len(first))
 		}
 	}
@@ -43,7 +45,8 @@ func TestCutMessage(t *testing.T) {
 	missing = binary.NativeEndian.AppendUint16(missing, uint16(netlink.Error))
 	missing = append(missing, make([]byte, 10)...)
 	missing = binary.NativeEndian.AppendUint32(missing, ^uint32(unix.ENOENT)+1)
-	if h, data, _, err = cutMessage(missing); err != nil || h.Type != netlink.Error || !errors.Is(errorIn(data), unix.ENOENT) {
+	if h, data, _, err = nfnetlink.CutMessage(missing); err != nil || h.Type != netlink.Error || !errors.Is(nfnetlink.ErrorIn(data),
+		unix.ENOENT) {
 		t.Errorf("got type %d, data %x, error %v", h.Type, data, err)
 	}
 }
@@ -58,7 +61,7 @@ func TestTouchMemory(t *testing.T) {
 			t.Errorf("a set of %d takes a block of %d, want %d", size, block, want)
 		}
 		if block > 0 {
-			if err := k.wire.touchMemory(block); err != nil {
+			if err := k.wire.TouchMemory(block); err != nil {
 				t.Error(err)
 			}
 		}

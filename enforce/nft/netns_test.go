@@ -65,7 +65,7 @@ func generation(t testing.TB, k *Kernel) uint32 {
 	t.Helper()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	g, err := k.wire.generation(t.Context())
+	g, err := k.wire.Generation(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

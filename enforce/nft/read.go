@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // readAttempts limits how often reading starts again because another program changed rules meanwhile.
@@ -17,8 +18,9 @@ const readAttempts = 4
 // read reads the tables of one name, with the elements of the wanted sets, and passes them to enough. If any program has committed a
 // transaction meanwhile, it reads again, unless enough returns true. After readAttempts, the last result counts, even if other programs
 // still change rules. It can only be wrong if they have changed our own tables.
-func (w *wire) read(ctx context.Context, families tables, table string, elements func(set string) bool, enough func(ruleset) bool) error {
-	before, err := w.generation(ctx)
+func (w *wire) read(ctx context.Context, families tables, table string, elements func(set string) bool,
+	enough func(ruleset) bool) error {
+	before, err := w.Generation(ctx)
 	if err != nil {
 		return err
 	}
@@ -32,7 +34,7 @@ func (w *wire) read(ctx context.Context, families tables, table string, elements
 		if enough(r) {
 			return nil
 		}
-		after, err := w.generation(ctx)
+		after, err := w.Generation(ctx)
 		if err != nil || after == before || attempt == readAttempts {
 			return err
 		}
@@ -49,12 +51,12 @@ func onlyMarker(set string) bool { return set == markerSet }
 func (w *wire) readTable(ctx context.Context, f family, table string, elements func(set string) bool,
 	sizes map[string]int) (*nftTable, error) {
 	t := newTables(tables{f})[f]
-	answer, found, err := w.ask(ctx, unix.NFT_MSG_GETTABLE, f, appendString(nil, unix.NFTA_TABLE_NAME, table))
+	answer, found, err := w.Ask(ctx, unix.NFT_MSG_GETTABLE, f, nfnetlink.AppendString(nil, unix.NFTA_TABLE_NAME, table))
 	if t.exists = found; err != nil || !found {
 		return t, err
 	}
-	flags, _ := findAttr(answer, unix.NFTA_TABLE_FLAGS)
-	t.flags = attrUint32(flags)
+	flags, _ := nfnetlink.FindAttr(answer, unix.NFTA_TABLE_FLAGS)
+	t.flags = nfnetlink.AttrUint32(flags)
 	for _, read := range []func(context.Context, family, string, *nftTable) error{w.readChains, w.readRules, w.readSets} {
 		if err := read(ctx, f, table, t); err != nil {
 			return nil, err
@@ -64,8 +66,8 @@ func (w *wire) readTable(ctx context.Context, f family, table string, elements f
 		if !elements(name) {
 			continue
 		}
-		s.elements = make([]element, 0, sizes[name])
-		err := w.elements(ctx, f, table, name, func(e element) {
+		s.elements = make([]nfnetlink.Element, 0, sizes[name])
+		err := w.elements(ctx, f, table, name, func(e nfnetlink.Element) {
 			if len(s.elements) == cap(s.elements) {
 				s.elements = slices.Grow(s.elements, len(s.elements)+1) // append alone would copy a large slice more often
 			}
@@ -80,8 +82,9 @@ func (w *wire) readTable(ctx context.Context, f family, table string, elements f
 }
 
 // elements calls each with every element of a set. The kernel takes quadratic time for it: 6 s for 300,000 elements.
-func (w *wire) elements(ctx context.Context, f family, table, set string, each func(element)) error {
-	err := w.dump(ctx, unix.NFT_MSG_GETSETELEM, f, appendElementList(nil, table, set), func(b []byte) { eachElement(b, each) })
+func (w *wire) elements(ctx context.Context, f family, table, set string, each func(nfnetlink.Element)) error {
+	err := w.Dump(ctx, unix.NFT_MSG_GETSETELEM, f, nfnetlink.AppendElementList(nil, table, set),
+		func(b []byte) { nfnetlink.EachElement(b, each) })
 	if err != nil {
 		return fmt.Errorf("read set %s %s: %w", f, set, err)
 	}
@@ -89,29 +92,29 @@ func (w *wire) elements(ctx context.Context, f family, table, set string, each f
 }
 
 func (w *wire) readChains(ctx context.Context, f family, table string, t *nftTable) error {
-	request := appendString(nil, unix.NFTA_CHAIN_TABLE, table)
-	return w.dump(ctx, unix.NFT_MSG_GETCHAIN, f, request, func(b []byte) {
+	request := nfnetlink.AppendString(nil, unix.NFTA_CHAIN_TABLE, table)
+	return w.Dump(ctx, unix.NFT_MSG_GETCHAIN, f, request, func(b []byte) {
 		var of, name string
 		var c nftChain
-		for typ, v := range attrs(b) {
+		for typ, v := range nfnetlink.Attrs(b) {
 			switch typ {
 			case unix.NFTA_CHAIN_TABLE:
-				of = attrText(v)
+				of = nfnetlink.AttrText(v)
 			case unix.NFTA_CHAIN_NAME:
-				name = attrText(v)
+				name = nfnetlink.AttrText(v)
 			case unix.NFTA_CHAIN_TYPE:
-				c.sort = attrText(v)
+				c.sort = nfnetlink.AttrText(v)
 			case unix.NFTA_CHAIN_POLICY:
-				c.policy = attrUint32(v)
+				c.policy = nfnetlink.AttrUint32(v)
 			case unix.NFTA_CHAIN_HOOK:
-				for typ, v := range attrs(v) {
+				for typ, v := range nfnetlink.Attrs(v) {
 					switch typ {
 					case unix.NFTA_HOOK_HOOKNUM:
-						c.hook = attrUint32(v)
+						c.hook = nfnetlink.AttrUint32(v)
 					case unix.NFTA_HOOK_PRIORITY:
-						c.prio = int32(attrUint32(v))
+						c.prio = int32(nfnetlink.AttrUint32(v))
 					case unix.NFTA_HOOK_DEV:
-						c.device = attrText(v)
+						c.device = nfnetlink.AttrText(v)
 					}
 				}
 			}
@@ -123,28 +126,28 @@ func (w *wire) readChains(ctx context.Context, f family, table string, t *nftTab
 }
 
 func (w *wire) readRules(ctx context.Context, f family, table string, t *nftTable) error {
-	return w.dumpRules(ctx, f, table, appendString(nil, unix.NFTA_RULE_TABLE, table), t)
+	return w.dumpRules(ctx, f, table, nfnetlink.AppendString(nil, unix.NFTA_RULE_TABLE, table), t)
 }
 
 // readChain returns the rules of one chain, none if there is no such chain.
 func (w *wire) readChain(ctx context.Context, f family, table, chain string) (*nftChain, error) {
 	t := &nftTable{chains: map[string]*nftChain{chain: {}}}
-	request := appendString(nil, unix.NFTA_RULE_TABLE, table)
-	err := w.dumpRules(ctx, f, table, appendString(request, unix.NFTA_RULE_CHAIN, chain), t)
+	request := nfnetlink.AppendString(nil, unix.NFTA_RULE_TABLE, table)
+	err := w.dumpRules(ctx, f, table, nfnetlink.AppendString(request, unix.NFTA_RULE_CHAIN, chain), t)
 	return t.chains[chain], err
 }
 
 func (w *wire) dumpRules(ctx context.Context, f family, table string, request []byte, t *nftTable) error {
-	return w.dump(ctx, unix.NFT_MSG_GETRULE, f, request, func(b []byte) {
+	return w.Dump(ctx, unix.NFT_MSG_GETRULE, f, request, func(b []byte) {
 		var of, name string
 		var rule []byte
 		var counter enforce.Counter
-		for typ, v := range attrs(b) {
+		for typ, v := range nfnetlink.Attrs(b) {
 			switch typ {
 			case unix.NFTA_RULE_TABLE:
-				of = attrText(v)
+				of = nfnetlink.AttrText(v)
 			case unix.NFTA_RULE_CHAIN:
-				name = attrText(v)
+				name = nfnetlink.AttrText(v)
 			case unix.NFTA_RULE_EXPRESSIONS:
 				rule, counter = parseRule(f, v)
 			}
@@ -157,34 +160,34 @@ func (w *wire) dumpRules(ctx context.Context, f family, table string, request []
 }
 
 func (w *wire) readSets(ctx context.Context, f family, table string, t *nftTable) error {
-	request := appendString(nil, unix.NFTA_SET_TABLE, table)
-	return w.dump(ctx, unix.NFT_MSG_GETSET, f, request, func(b []byte) {
+	request := nfnetlink.AppendString(nil, unix.NFTA_SET_TABLE, table)
+	return w.Dump(ctx, unix.NFT_MSG_GETSET, f, request, func(b []byte) {
 		var of, name string
 		var s nftSet
-		for typ, v := range attrs(b) {
+		for typ, v := range nfnetlink.Attrs(b) {
 			switch typ {
 			case unix.NFTA_SET_TABLE:
-				of = attrText(v)
+				of = nfnetlink.AttrText(v)
 			case unix.NFTA_SET_NAME:
-				name = attrText(v)
+				name = nfnetlink.AttrText(v)
 			case unix.NFTA_SET_FLAGS:
-				s.flags = attrUint32(v)
+				s.flags = nfnetlink.AttrUint32(v)
 			case unix.NFTA_SET_KEY_TYPE:
-				s.keyType = attrUint32(v)
+				s.keyType = nfnetlink.AttrUint32(v)
 			case unix.NFTA_SET_KEY_LEN:
-				s.keyLen = attrUint32(v)
+				s.keyLen = nfnetlink.AttrUint32(v)
 			case unix.NFTA_SET_TIMEOUT:
-				s.timeout = time.Duration(attrUint64(v)) * time.Millisecond
+				s.timeout = time.Duration(nfnetlink.AttrUint64(v)) * time.Millisecond
 			case unix.NFTA_SET_DESC:
-				for typ, v := range attrs(v) {
+				for typ, v := range nfnetlink.Attrs(v) {
 					if typ == unix.NFTA_SET_DESC_SIZE {
-						s.size = attrUint32(v)
+						s.size = nfnetlink.AttrUint32(v)
 					}
 				}
-			case attrSetExpr:
-				for typ, v := range attrs(v) {
+			case nfnetlink.AttrSetExpr:
+				for typ, v := range nfnetlink.Attrs(v) {
 					if typ == unix.NFTA_EXPR_NAME {
-						s.counter = attrText(v) == "counter"
+						s.counter = nfnetlink.AttrText(v) == "counter"
 					}
 				}
 			}

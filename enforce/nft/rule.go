@@ -9,6 +9,7 @@ import (
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -240,15 +241,15 @@ func dropIn(f family) []expr.Any {
 type forward struct{ expr.Any }
 
 func (forward) encode() []byte {
-	b := appendString(nil, unix.NFTA_EXPR_NAME, "fwd")
-	b, nest := openNest(b, unix.NFTA_EXPR_DATA)
-	return closeNest(appendUint32(b, unix.NFTA_FWD_SREG_DEV, unix.NFT_REG_1), nest)
+	b := nfnetlink.AppendString(nil, unix.NFTA_EXPR_NAME, "fwd")
+	b, nest := nfnetlink.OpenNest(b, unix.NFTA_EXPR_DATA)
+	return nfnetlink.CloseNest(nfnetlink.AppendUint32(b, unix.NFTA_FWD_SREG_DEV, unix.NFT_REG_1), nest)
 }
 
 // isForward reports whether the kernel's description of a `fwd` expression is that of forward.
 func isForward(data []byte) bool {
-	register, _ := findAttr(data, unix.NFTA_FWD_SREG_DEV)
-	return len(register) == 4 && attrUint32(register) == unix.NFT_REG_1
+	register, _ := nfnetlink.FindAttr(data, unix.NFTA_FWD_SREG_DEV)
+	return len(register) == 4 && nfnetlink.AttrUint32(register) == unix.NFT_REG_1
 }
 
 // jumps returns a rule for each test that calls a chain.

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // marshalRule encodes the expressions of a rule as the content of NFTA_RULE_EXPRESSIONS.
@@ -14,14 +15,14 @@ func marshalRule(f family, list []expr.Any) ([]byte, error) {
 	var b []byte
 	for _, e := range list {
 		if f, ok := e.(forward); ok {
-			b = appendAttr(b, unix.NFTA_LIST_ELEM|unix.NLA_F_NESTED, f.encode())
+			b = nfnetlink.AppendAttr(b, unix.NFTA_LIST_ELEM|unix.NLA_F_NESTED, f.encode())
 			continue
 		}
 		one, err := expr.Marshal(byte(f), e)
 		if err != nil {
 			return nil, fmt.Errorf("encode %T: %w", e, err)
 		}
-		b = appendAttr(b, unix.NFTA_LIST_ELEM|unix.NLA_F_NESTED, one)
+		b = nfnetlink.AppendAttr(b, unix.NFTA_LIST_ELEM|unix.NLA_F_NESTED, one)
 	}
 	return b, nil
 }
@@ -39,13 +40,13 @@ func marshalRules(f family, rules [][]expr.Any) [][]byte {
 // for a rule that can't be ours. counter is the sum of the counters in the rule, which are encoded as zero.
 func parseRule(f family, b []byte) (encoded []byte, counter enforce.Counter) {
 	var list []expr.Any
-	for _, one := range attrs(b) {
+	for _, one := range nfnetlink.Attrs(b) {
 		var name string
 		var data []byte
-		for typ, v := range attrs(one) {
+		for typ, v := range nfnetlink.Attrs(one) {
 			switch typ {
 			case unix.NFTA_EXPR_NAME:
-				name = attrText(v)
+				name = nfnetlink.AttrText(v)
 			case unix.NFTA_EXPR_DATA:
 				data = v
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/google/nftables"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // ruleset is a set of tables with one name, by family. Wanted tables are declared as a ruleset, and those in the kernel are read as one, so
@@ -47,7 +48,7 @@ type nftSet struct {
 	counter         bool          // each element counts its packets
 	timeout         time.Duration // how long after its last update an element is forgotten
 
-	elements []element // only in sets read from the kernel, and only if the elements were asked for
+	elements []nfnetlink.Element // only in sets read from the kernel, and only if the elements were asked for
 }
 
 // newTables returns a ruleset of empty tables.

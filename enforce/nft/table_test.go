@@ -45,7 +45,7 @@ func TestDeclaredTables(t *testing.T) {
 		w := d.writer()
 		have := read()
 		w.replace(w.create(have, want), want)
-		if err := d.commit(t.Context(), &w.batch); err != nil {
+		if err := d.commit(t.Context(), &w.Batch); err != nil {
 			t.Fatalf("%s: %v", change, err)
 		}
 		have = read()
@@ -54,8 +54,8 @@ func TestDeclaredTables(t *testing.T) {
 		}
 		w = d.writer()
 		w.replace(w.create(have, want), want)
-		if w.len() > 0 {
-			t.Errorf("%s: a second comparison finds more to write: %q", change, w.what)
+		if w.Len() > 0 {
+			t.Errorf("%s: a second comparison finds more to write: %q", change, w.What)
 		}
 	}
 }
@@ -67,7 +67,7 @@ func TestInvalidRule(t *testing.T) {
 	w.addTable(inet)
 	w.addChain(inet, "empty", &nftChain{})
 	w.addRules(inet, "empty", [][]byte{nil})
-	if err := k.commit(t.Context(), &w.batch); err == nil {
+	if err := k.commit(t.Context(), &w.Batch); err == nil {
 		t.Error("the chain was committed without its rule")
 	}
 	if exists, err := k.exists(t.Context(), listTables()); exists || err != nil {

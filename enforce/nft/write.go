@@ -9,11 +9,13 @@ import (
 	"github.com/google/nftables"
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // writer adds changes of our tables to a transaction.
 type writer struct {
-	batch
+	nfnetlink.Batch
 	table    string
 	families tables
 	names    int    // number of sets created in this batch
@@ -22,13 +24,14 @@ type writer struct {
 
 func (b *writer) addTable(f family) {
 	// With the flags, a table that another program made dormant becomes active.
-	a := appendUint32(appendString(nil, unix.NFTA_TABLE_NAME, b.table), unix.NFTA_TABLE_FLAGS, 0)
-	b.add(unix.NFT_MSG_NEWTABLE, netlink.Create, f, fmt.Sprintf("add table %s %s", f, b.table), a)
+	a := nfnetlink.AppendUint32(nfnetlink.AppendString(nil, unix.NFTA_TABLE_NAME, b.table), unix.NFTA_TABLE_FLAGS, 0)
+	b.Add(unix.NFT_MSG_NEWTABLE, netlink.Create, f, fmt.Sprintf("add table %s %s", f, b.table), a)
 }
 
 // deleteTable deletes a table with its content. If the table is missing, the kernel refuses the batch.
 func (b *writer) deleteTable(f family) {
-	b.add(unix.NFT_MSG_DELTABLE, 0, f, fmt.Sprintf("delete table %s %s", f, b.table), appendString(nil, unix.NFTA_TABLE_NAME, b.table))
+	b.Add(unix.NFT_MSG_DELTABLE, 0, f, fmt.Sprintf("delete table %s %s", f, b.table), nfnetlink.AppendString(nil, unix.NFTA_TABLE_NAME,
+		b.table))
 }
 
 // addChain creates a chain without rules.
@@ -36,100 +39,100 @@ func (b *writer) addChain(f family, name string, c *nftChain) {
 	a := b.object(unix.NFTA_CHAIN_NAME, name)
 	if c.sort != "" {
 		var hook int
-		a, hook = openNest(a, unix.NFTA_CHAIN_HOOK)
-		a = appendUint32(a, unix.NFTA_HOOK_HOOKNUM, c.hook)
-		a = appendUint32(a, unix.NFTA_HOOK_PRIORITY, uint32(c.prio))
+		a, hook = nfnetlink.OpenNest(a, unix.NFTA_CHAIN_HOOK)
+		a = nfnetlink.AppendUint32(a, unix.NFTA_HOOK_HOOKNUM, c.hook)
+		a = nfnetlink.AppendUint32(a, unix.NFTA_HOOK_PRIORITY, uint32(c.prio))
 		if c.device != "" {
-			a = appendString(a, unix.NFTA_HOOK_DEV, c.device)
+			a = nfnetlink.AppendString(a, unix.NFTA_HOOK_DEV, c.device)
 		}
-		a = closeNest(a, hook)
-		a = appendUint32(a, unix.NFTA_CHAIN_POLICY, c.policy)
-		a = appendString(a, unix.NFTA_CHAIN_TYPE, c.sort)
+		a = nfnetlink.CloseNest(a, hook)
+		a = nfnetlink.AppendUint32(a, unix.NFTA_CHAIN_POLICY, c.policy)
+		a = nfnetlink.AppendString(a, unix.NFTA_CHAIN_TYPE, c.sort)
 	}
-	b.add(unix.NFT_MSG_NEWCHAIN, netlink.Create, f, fmt.Sprintf("add chain %s %s %s", f, b.table, name), a)
+	b.Add(unix.NFT_MSG_NEWCHAIN, netlink.Create, f, fmt.Sprintf("add chain %s %s %s", f, b.table, name), a)
 }
 
 func (b *writer) deleteChain(f family, name string) {
-	b.add(unix.NFT_MSG_DELCHAIN, 0, f, fmt.Sprintf("delete chain %s %s %s", f, b.table, name), b.object(unix.NFTA_CHAIN_NAME, name))
+	b.Add(unix.NFT_MSG_DELCHAIN, 0, f, fmt.Sprintf("delete chain %s %s %s", f, b.table, name), b.object(unix.NFTA_CHAIN_NAME, name))
 }
 
 // flushRules deletes all rules of a chain, in the transaction that adds the new ones.
 func (b *writer) flushRules(f family, chain string) {
-	b.add(unix.NFT_MSG_DELRULE, 0, f, fmt.Sprintf("flush chain %s %s %s", f, b.table, chain), b.object(unix.NFTA_RULE_CHAIN, chain))
+	b.Add(unix.NFT_MSG_DELRULE, 0, f, fmt.Sprintf("flush chain %s %s %s", f, b.table, chain), b.object(unix.NFTA_RULE_CHAIN, chain))
 }
 
 // addRules appends rules to a chain.
 func (b *writer) addRules(f family, chain string, rules [][]byte) {
 	for i, r := range rules {
 		if r == nil { // without it, packets could pass
-			b.invalid = fmt.Errorf("a rule of %s %s %s can't be encoded", f, b.table, chain)
+			b.Invalid = fmt.Errorf("a rule of %s %s %s can't be encoded", f, b.table, chain)
 		}
-		a := appendAttr(b.object(unix.NFTA_RULE_CHAIN, chain), unix.NFTA_RULE_EXPRESSIONS|unix.NLA_F_NESTED, r)
-		b.add(unix.NFT_MSG_NEWRULE, netlink.Create|netlink.Append, f, fmt.Sprintf("add rule %d to %s %s %s", i+1, f, b.table, chain), a)
+		a := nfnetlink.AppendAttr(b.object(unix.NFTA_RULE_CHAIN, chain), unix.NFTA_RULE_EXPRESSIONS|unix.NLA_F_NESTED, r)
+		b.Add(unix.NFT_MSG_NEWRULE, netlink.Create|netlink.Append, f, fmt.Sprintf("add rule %d to %s %s %s", i+1, f, b.table, chain), a)
 	}
 }
 
 // object starts the attributes of a message about a chain, a set, or the rules of a chain. typ is the attribute type of the name. The
 // attribute type of the table is the same in all these messages.
 func (b *writer) object(typ uint16, name string) []byte {
-	return appendString(appendString(nil, unix.NFTA_CHAIN_TABLE, b.table), typ, name)
+	return nfnetlink.AppendString(nfnetlink.AppendString(nil, unix.NFTA_CHAIN_TABLE, b.table), typ, name)
 }
 
 func (b *writer) addSet(f family, name string, s *nftSet) {
 	b.names++
 	a := b.object(unix.NFTA_SET_NAME, name)
-	a = appendUint32(a, unix.NFTA_SET_FLAGS, s.flags)
-	a = appendUint32(a, unix.NFTA_SET_KEY_TYPE, s.keyType)
-	a = appendUint32(a, unix.NFTA_SET_KEY_LEN, s.keyLen)
-	a = appendUint32(a, unix.NFTA_SET_ID, uint32(b.names)) // required, and unique in the batch
+	a = nfnetlink.AppendUint32(a, unix.NFTA_SET_FLAGS, s.flags)
+	a = nfnetlink.AppendUint32(a, unix.NFTA_SET_KEY_TYPE, s.keyType)
+	a = nfnetlink.AppendUint32(a, unix.NFTA_SET_KEY_LEN, s.keyLen)
+	a = nfnetlink.AppendUint32(a, unix.NFTA_SET_ID, uint32(b.names)) // required, and unique in the batch
 	if s.flags&unix.NFT_SET_MAP != 0 {
-		a = appendUint32(a, unix.NFTA_SET_DATA_TYPE, unix.NFT_DATA_VERDICT)
+		a = nfnetlink.AppendUint32(a, unix.NFTA_SET_DATA_TYPE, unix.NFT_DATA_VERDICT)
 	}
 	if s.keyType == nftables.TypeIFName.GetNFTMagic() {
 		// Without this, "nft list" shows names backwards. 1 is the byte order of the host.
-		a = appendAttr(a, unix.NFTA_SET_USERDATA, binary.NativeEndian.AppendUint32([]byte{attrSetByteOrder, 4}, 1))
+		a = nfnetlink.AppendAttr(a, unix.NFTA_SET_USERDATA, binary.NativeEndian.AppendUint32([]byte{nfnetlink.AttrSetByteOrder, 4}, 1))
 	}
 	if s.timeout > 0 {
-		a = appendUint64(a, unix.NFTA_SET_TIMEOUT, uint64(s.timeout.Milliseconds()))
+		a = nfnetlink.AppendUint64(a, unix.NFTA_SET_TIMEOUT, uint64(s.timeout.Milliseconds()))
 	}
 	if s.size > 0 {
 		var desc int
-		a, desc = openNest(a, unix.NFTA_SET_DESC)
-		a = closeNest(appendUint32(a, unix.NFTA_SET_DESC_SIZE, s.size), desc)
+		a, desc = nfnetlink.OpenNest(a, unix.NFTA_SET_DESC)
+		a = nfnetlink.CloseNest(nfnetlink.AppendUint32(a, unix.NFTA_SET_DESC_SIZE, s.size), desc)
 	}
 	if s.counter {
 		var counter, data int
-		a, counter = openNest(a, attrSetExpr)
-		a = appendString(a, unix.NFTA_EXPR_NAME, "counter")
-		a, data = openNest(a, unix.NFTA_EXPR_DATA)
-		a = closeNest(closeNest(a, data), counter)
+		a, counter = nfnetlink.OpenNest(a, nfnetlink.AttrSetExpr)
+		a = nfnetlink.AppendString(a, unix.NFTA_EXPR_NAME, "counter")
+		a, data = nfnetlink.OpenNest(a, unix.NFTA_EXPR_DATA)
+		a = nfnetlink.CloseNest(nfnetlink.CloseNest(a, data), counter)
 	}
-	b.add(unix.NFT_MSG_NEWSET, netlink.Create, f, fmt.Sprintf("add set %s %s %s of size %d", f, b.table, name, s.size), a)
+	b.Add(unix.NFT_MSG_NEWSET, netlink.Create, f, fmt.Sprintf("add set %s %s %s of size %d", f, b.table, name, s.size), a)
 }
 
 func (b *writer) deleteSet(f family, name string) {
-	b.add(unix.NFT_MSG_DELSET, 0, f, fmt.Sprintf("delete set %s %s %s", f, b.table, name), b.object(unix.NFTA_SET_NAME, name))
+	b.Add(unix.NFT_MSG_DELSET, 0, f, fmt.Sprintf("delete set %s %s %s", f, b.table, name), b.object(unix.NFTA_SET_NAME, name))
 }
 
 // addElements adds elements to a set of each of the tables. Existing elements stay as they are.
-func (b *writer) addElements(in tables, set string, keyLen int, list []element) {
+func (b *writer) addElements(in tables, set string, keyLen int, list []nfnetlink.Element) {
 	b.elements(unix.NFT_MSG_NEWSETELEM, netlink.Create, "add elements to", in, set, keyLen, list)
 }
 
 // deleteElements deletes elements. If one is missing, the kernel refuses the batch.
-func (b *writer) deleteElements(in tables, set string, keyLen int, list []element) {
+func (b *writer) deleteElements(in tables, set string, keyLen int, list []nfnetlink.Element) {
 	b.elements(unix.NFT_MSG_DELSETELEM, 0, "delete elements of", in, set, keyLen, list)
 }
 
-func (b *writer) elements(typ uint16, flags netlink.HeaderFlags, verb string, in tables, set string, keyLen int, list []element) {
-	for some := range slices.Chunk(list, elementsPerMessage) {
-		a, nest := openNest(appendElementList(b.attrs[:0], b.table, set), unix.NFTA_SET_ELEM_LIST_ELEMENTS)
+func (b *writer) elements(typ uint16, flags netlink.HeaderFlags, verb string, in tables, set string, keyLen int, list []nfnetlink.Element) {
+	for some := range slices.Chunk(list, nfnetlink.ElementsPerMessage) {
+		a, nest := nfnetlink.OpenNest(nfnetlink.AppendElementList(b.attrs[:0], b.table, set), unix.NFTA_SET_ELEM_LIST_ELEMENTS)
 		for i := range some {
-			a = appendElement(a, some[i].key[:keyLen], &some[i])
+			a = nfnetlink.AppendElement(a, some[i].Key[:keyLen], &some[i])
 		}
-		b.attrs = closeNest(a, nest)
+		b.attrs = nfnetlink.CloseNest(a, nest)
 		for _, f := range in {
-			b.add(typ, flags, f, fmt.Sprintf("%s set %s %s %s", verb, f, b.table, set), b.attrs)
+			b.Add(typ, flags, f, fmt.Sprintf("%s set %s %s %s", verb, f, b.table, set), b.attrs)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	rtnetlink "github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/internal/netdump"
 )
 
@@ -78,10 +79,10 @@ func (c *xdpDropper) detach(index int) error {
 }
 
 func (c *xdpDropper) set(index int, fd int32, flags uint32) error {
-	a, nest := openNest(ifInfo(index), unix.IFLA_XDP)
-	a = appendAttr(a, unix.IFLA_XDP_FD, binary.NativeEndian.AppendUint32(nil, uint32(fd)))
-	a = appendAttr(a, unix.IFLA_XDP_FLAGS, binary.NativeEndian.AppendUint32(nil, flags))
-	_, err := c.route(unix.RTM_SETLINK, netlink.Acknowledge, closeNest(a, nest))
+	a, nest := nfnetlink.OpenNest(ifInfo(index), unix.IFLA_XDP)
+	a = nfnetlink.AppendAttr(a, unix.IFLA_XDP_FD, binary.NativeEndian.AppendUint32(nil, uint32(fd)))
+	a = nfnetlink.AppendAttr(a, unix.IFLA_XDP_FLAGS, binary.NativeEndian.AppendUint32(nil, flags))
+	_, err := c.route(unix.RTM_SETLINK, netlink.Acknowledge, nfnetlink.CloseNest(a, nest))
 	return err
 }
 
@@ -130,7 +131,7 @@ func (n links) route(typ netlink.HeaderType, flags netlink.HeaderFlags, data []b
 		return nil, fmt.Errorf("open a netlink socket: %w", err)
 	}
 	defer func() { err = errors.Join(err, nl.Close()) }()
-	if err := nl.SetDeadline(time.Now().Add(exchangeTimeout)); err != nil {
+	if err := nl.SetDeadline(time.Now().Add(nfnetlink.ExchangeTimeout)); err != nil {
 		return nil, err
 	}
 	return netdump.Execute(nl, netlink.Message{Header: netlink.Header{Type: typ, Flags: netlink.Request | flags}, Data: data})

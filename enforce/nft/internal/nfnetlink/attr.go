@@ -1,4 +1,4 @@
-package nft
+package nfnetlink
 
 import (
 	"encoding/binary"
@@ -12,9 +12,9 @@ import (
 
 // Attribute types that golang.org/x/sys/unix does not name.
 const (
-	attrSetExpr      = 17 // NFTA_SET_EXPR
+	AttrSetExpr      = 17 // NFTA_SET_EXPR
 	attrElemComment  = 0  // NFTNL_UDATA_SET_ELEM_COMMENT
-	attrSetByteOrder = 0  // NFTNL_UDATA_SET_KEYBYTEORDER
+	AttrSetByteOrder = 0  // NFTNL_UDATA_SET_KEYBYTEORDER
 )
 
 const (
@@ -24,7 +24,8 @@ const (
 
 func aligned(n int) int { return (n + 3) &^ 3 }
 
-func appendAttr(b []byte, typ uint16, data []byte) []byte {
+// AppendAttr appends an attribute with its padding.
+func AppendAttr(b []byte, typ uint16, data []byte) []byte {
 	b = binary.NativeEndian.AppendUint16(b, uint16(attrHeader+len(data)))
 	b = binary.NativeEndian.AppendUint16(b, typ)
 	b = append(b, data...)
@@ -34,7 +35,8 @@ func appendAttr(b []byte, typ uint16, data []byte) []byte {
 	return b
 }
 
-func appendString(b []byte, typ uint16, s string) []byte {
+// AppendString appends an attribute with a text and its closing zero.
+func AppendString(b []byte, typ uint16, s string) []byte {
 	b = binary.NativeEndian.AppendUint16(b, uint16(attrHeader+len(s)+1))
 	b = binary.NativeEndian.AppendUint16(b, typ)
 	b = append(b, s...)
@@ -45,28 +47,31 @@ func appendString(b []byte, typ uint16, s string) []byte {
 	return b
 }
 
-func appendUint32(b []byte, typ uint16, v uint32) []byte {
-	return appendAttr(b, typ, binary.BigEndian.AppendUint32(nil, v))
+// AppendUint32 appends an attribute with a number in network byte order.
+func AppendUint32(b []byte, typ uint16, v uint32) []byte {
+	return AppendAttr(b, typ, binary.BigEndian.AppendUint32(nil, v))
 }
 
-func appendUint64(b []byte, typ uint16, v uint64) []byte {
-	return appendAttr(b, typ, binary.BigEndian.AppendUint64(nil, v))
+// AppendUint64 is AppendUint32 for 64 bits.
+func AppendUint64(b []byte, typ uint16, v uint64) []byte {
+	return AppendAttr(b, typ, binary.BigEndian.AppendUint64(nil, v))
 }
 
-// openNest starts a nested attribute and returns its offset. closeNest takes the offset and ends the attribute.
-func openNest(b []byte, typ uint16) ([]byte, int) {
+// OpenNest starts a nested attribute and returns its offset. CloseNest takes the offset and ends the attribute.
+func OpenNest(b []byte, typ uint16) ([]byte, int) {
 	start := len(b)
 	b = binary.NativeEndian.AppendUint16(b, 0)
 	return binary.NativeEndian.AppendUint16(b, typ|unix.NLA_F_NESTED), start
 }
 
-func closeNest(b []byte, start int) []byte {
+// CloseNest writes the length of the nested attribute that OpenNest began at start.
+func CloseNest(b []byte, start int) []byte {
 	binary.NativeEndian.PutUint16(b[start:], uint16(len(b)-start))
 	return b
 }
 
-// attrs iterates over the attributes in b. It stops at the first one that is longer than the rest of b.
-func attrs(b []byte) iter.Seq2[uint16, []byte] {
+// Attrs iterates over the attributes in b. It stops at the first one that is longer than the rest of b.
+func Attrs(b []byte) iter.Seq2[uint16, []byte] {
 	return func(yield func(uint16, []byte) bool) {
 		for rest := b; ; {
 			typ, v, after, ok := cutAttr(rest)
@@ -91,8 +96,8 @@ func cutAttr(b []byte) (typ uint16, v, rest []byte, ok bool) {
 	return binary.NativeEndian.Uint16(b[2:]) & attrTypes, b[attrHeader:n], b[min(aligned(n), len(b)):], true
 }
 
-// findAttr returns the first attribute of a type.
-func findAttr(b []byte, want uint16) (v []byte, ok bool) {
+// FindAttr returns the first attribute of a type.
+func FindAttr(b []byte, want uint16) (v []byte, ok bool) {
 	for {
 		typ, v, rest, ok := cutAttr(b)
 		if !ok || typ == want {
@@ -102,18 +107,21 @@ func findAttr(b []byte, want uint16) (v []byte, ok bool) {
 	}
 }
 
-func attrUint32(b []byte) uint32 {
+// AttrUint32 decodes the data of an attribute in network byte order.
+func AttrUint32(b []byte) uint32 {
 	if len(b) < 4 {
 		return 0
 	}
 	return binary.BigEndian.Uint32(b)
 }
 
-func attrUint64(b []byte) uint64 {
+// AttrUint64 is AttrUint32 for 64 bits.
+func AttrUint64(b []byte) uint64 {
 	if len(b) < 8 {
 		return 0
 	}
 	return binary.BigEndian.Uint64(b)
 }
 
-func attrText(b []byte) string { return unix.ByteSliceToString(b) }
+// AttrText decodes the data of an attribute up to its closing zero.
+func AttrText(b []byte) string { return unix.ByteSliceToString(b) }
