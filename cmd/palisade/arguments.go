@@ -8,6 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/help"
 	"github.com/palisade/palisade/internal/configtype"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -38,7 +39,7 @@ func checkEncoding(args []string) error {
 func cleanArguments(kctx *kong.Context) error {
 	usage := "palisade"
 	if n := kctx.Selected(); n != nil {
-		usage = aliases.ReplaceAllString(n.FullPath(), "")
+		usage = help.PathOf(n)
 	}
 	for _, p := range kctx.Path {
 		switch {

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/palisade/palisade/cmd/palisade/internal/help"
 )
 
 // Every example in a help text must be a command line that parses.
@@ -26,9 +28,9 @@ func TestExamplesInHelp(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	left := details()
+	left := help.Details()
 	for _, n := range p.Model.Leaves(false) {
-		delete(left, strings.TrimPrefix(aliases.ReplaceAllString(n.FullPath(), ""), "palisade "))
+		delete(left, strings.TrimPrefix(help.PathOf(n), "palisade "))
 	}
 	if len(left) > 0 {
 		t.Errorf("there are help texts for commands that do not exist: %v", left)

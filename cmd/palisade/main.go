@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/signal"
 	"reflect"
-	"regexp"
 	"runtime"
 	"runtime/debug"
 	"syscall"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/help"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -172,7 +172,7 @@ func newParser(c *cli, stdout, stderr io.Writer) (*kong.Kong, error) {
 		kong.Vars{"kinds": wire.Kinds, "version": versionText()},
 		kong.Writers(stdout, stderr),
 		kong.BindToProvider((*Globals).Client),
-		kong.PostBuild(addDetails),
+		kong.PostBuild(help.AddDetails),
 		kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(decodeDuration)),
 		kong.Exit(func(code int) { panic(exit(code)) }), //nolint:forbidigo // kong goes on if this returns; run recovers it
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
@@ -186,15 +186,12 @@ func (e usageError) Unwrap() error { return e.error }
 
 func usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
 
-// aliases matches the aliases that kong writes behind the name of a command.
-var aliases = regexp.MustCompile(` \([^)]*\)`)
-
 func usageOf(err error) error {
 	var parse *kong.ParseError
 	if errors.As(err, &parse) && parse.Context != nil {
 		path := "palisade"
 		if n := parse.Context.Selected(); n != nil {
-			path = aliases.ReplaceAllString(n.FullPath(), "")
+			path = help.PathOf(n)
 		}
 		return usagef("%w (see %s --help)", err, path)
 	}

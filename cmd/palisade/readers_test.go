@@ -149,7 +149,7 @@ func TestEveryFieldHasReaders(t *testing.T) {
 		for field := range d.Components.Schemas[doc].Properties {
 			name := doc + "." + field
 			if known[name] = true; table.fields[name] == "" {
-				t.Errorf("%s has no line in testdata/readers.txt: decide who may read it, and see httpapi/hidden.go", name)
+				t.Errorf("%s has no line in testdata/readers.txt: decide who may read it, and see httpapi/internal/api/hidden.go", name)
 			}
 		}
 	}

@@ -1,24 +1,26 @@
-package main
+// Package help makes the long help texts, the manual page and the completion scripts from the grammar of the command line.
+package help
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/alecthomas/kong"
 )
 
-// addDetails adds the texts that --help prints below the flags of a command.
-func addDetails(k *kong.Kong) error {
-	texts := details()
+// AddDetails adds the texts that --help prints below the flags of a command.
+func AddDetails(k *kong.Kong) error {
+	texts := Details()
 	for _, n := range k.Model.Leaves(false) {
-		if text, ok := texts[strings.TrimPrefix(aliases.ReplaceAllString(n.FullPath(), ""), "palisade ")]; ok {
+		if text, ok := texts[strings.TrimPrefix(PathOf(n), "palisade ")]; ok {
 			n.Detail = text
 		}
 	}
 	return nil
 }
 
-// details returns the texts for addDetails, by command. Kong keeps indented lines as they are.
-func details() map[string]string {
+// Details returns the texts for AddDetails, by command. Kong keeps indented lines as they are.
+func Details() map[string]string {
 	return map[string]string{
 		"block add": `Examples:
 
@@ -181,3 +183,9 @@ Example:
     palisade restore fleet.age --identity key.txt --confirm-losses 3`,
 	}
 }
+
+// aliases matches the aliases that kong writes behind the name of a command.
+var aliases = regexp.MustCompile(` \([^)]*\)`)
+
+// PathOf returns the words of a command, from the name of the program on, without aliases.
+func PathOf(n *kong.Node) string { return aliases.ReplaceAllString(n.FullPath(), "") }

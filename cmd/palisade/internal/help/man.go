@@ -1,4 +1,4 @@
-package main
+package help
 
 import (
 	"fmt"
@@ -9,19 +9,10 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// ManCmd prints the manual page, made from the same grammar that parses the command line.
-type ManCmd struct{}
-
-func (c *ManCmd) Run(g *Globals, parser *kong.Kong) error {
-	var page strings.Builder
-	manPage(&page, parser.Model.Node)
-	_, err := io.WriteString(g.Stdout, page.String())
-	return err
-}
-
-func manPage(w io.Writer, root *kong.Node) {
+// ManPage writes the manual page. The second paragraph of description has the exit codes.
+func ManPage(w io.Writer, root *kong.Node, description, version string) {
 	about, codes, _ := strings.Cut(description, "\n\n")
-	fmt.Fprintf(w, ".TH PALISADE 1 \"\" %s \"User Commands\"\n", manQuote("palisade "+buildVersion()))
+	fmt.Fprintf(w, ".TH PALISADE 1 \"\" %s \"User Commands\"\n", manQuote("palisade "+version))
 	fmt.Fprintf(w, ".SH NAME\npalisade \\- blocks virtual machines and addresses on every node of a fleet\n")
 	fmt.Fprintf(w, ".SH SYNOPSIS\n.B palisade\n.I COMMAND\n[\\fIFLAGS\\fR]\n")
 	fmt.Fprintf(w, ".SH DESCRIPTION\n%s\n", manText(about))

@@ -1,4 +1,4 @@
-package main
+package help
 
 import (
 	"fmt"
@@ -10,15 +10,11 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// CompletionCmd prints a completion script, made from the same grammar that parses the command line.
-type CompletionCmd struct {
-	Shell string `arg:"" enum:"bash,zsh,fish" help:"bash, zsh or fish. For bash: source <(palisade completion bash)"`
-}
-
-func (c *CompletionCmd) Run(g *Globals, parser *kong.Kong) error {
-	nodes := completions(parser.Model.Node, "", nil)
+// CompletionScript returns the script for bash, zsh or fish.
+func CompletionScript(root *kong.Node, shell string) string {
+	nodes := completions(root, "", nil)
 	var script strings.Builder
-	switch c.Shell {
+	switch shell {
 	case "fish":
 		fishCompletion(&script, nodes)
 	case "zsh":
@@ -27,8 +23,7 @@ func (c *CompletionCmd) Run(g *Globals, parser *kong.Kong) error {
 	default:
 		bashCompletion(&script, nodes)
 	}
-	_, err := io.WriteString(g.Stdout, script.String())
-	return err
+	return script.String()
 }
 
 // completion has the subcommands and flags that can follow one command.
