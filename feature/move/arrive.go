@@ -85,7 +85,7 @@ func (m *mover) arrive(ctx context.Context, g feature.Guest) error {
 }
 
 // join connects a guest with one of its home segments, unless this node is in that segment or there is an objection.
-func (m *mover) join(ctx context.Context, l *numbered, g feature.Guest, o *outcome) error {
+func (m *mover) join(ctx context.Context, l *storedLink, g feature.Guest, o *outcome) error {
 	if l.leadsHome(m.node.ID) {
 		o.noLink(l, nil)
 		return nil
@@ -133,7 +133,7 @@ func (m *mover) join(ctx context.Context, l *numbered, g feature.Guest, o *outco
 }
 
 // noLink records that the cards of a link get none here. against is nil if they need none.
-func (o *outcome) noLink(l *numbered, against *objection) {
+func (o *outcome) noLink(l *storedLink, against *objection) {
 	o.unlinked = o.unlinked || !l.first || l.former != nil
 	if l.kept {
 		o.ended = append(o.ended, l.MACs...)
@@ -150,7 +150,7 @@ func (o *outcome) noLink(l *numbered, against *objection) {
 
 // inSegmentOf reports whether a place of this node is in the segment of a link; if place is "", any may be. If the home node does not
 // answer, the first spare that is proven takes its place in the link.
-func (m *mover) inSegmentOf(ctx context.Context, l *numbered, place string) (here bool, err error) {
+func (m *mover) inSegmentOf(ctx context.Context, l *storedLink, place string) (here bool, err error) {
 	tagged := false
 	on := func(existing interfaces, at ingress) bool {
 		entered := existing.entered(at)

@@ -22,7 +22,7 @@ import (
 const renewAfter = idleTime / 3
 
 // connect returns nil once a link works. It puts a new one into the replicated state if there is none to this node.
-func (m *mover) connect(ctx context.Context, l *numbered) error {
+func (m *mover) connect(ctx context.Context, l *storedLink) error {
 	if l.Away.Node != m.node.ID && l.Gateway == nil && len(l.Spares) == 0 {
 		l.Spares = m.firstSpares(ctx, *l)
 	}
@@ -39,7 +39,7 @@ func (m *mover) connect(ctx context.Context, l *numbered) error {
 }
 
 // store puts a new link into the replicated state if there is none to this node, or renews the existing one.
-func (m *mover) store(ctx context.Context, l *numbered) error {
+func (m *mover) store(ctx context.Context, l *storedLink) error {
 	now := m.node.Now().UTC().Truncate(time.Millisecond)
 	isNew := l.Away.Node != m.node.ID
 	if isNew {
@@ -65,7 +65,7 @@ func (m *mover) store(ctx context.Context, l *numbered) error {
 }
 
 // put stores a link. Unless ifRevision is 0, the stored link must still have that revision.
-func (m *mover) put(ctx context.Context, l *numbered, ifRevision uint64) error {
+func (m *mover) put(ctx context.Context, l *storedLink, ifRevision uint64) error {
 	key := newToken() // the failed home node may be the leader, and only a command with a key is sent again to the next one
 	cmd := fsm.Command{Actor: "node:" + m.node.ID, Key: hex.EncodeToString(key[:]), Op: feature.PutObject(Object, l.id(), l.Link, ifRevision)}
 	res, err := m.node.Propose(ctx, cmd)
@@ -75,7 +75,7 @@ func (m *mover) put(ctx context.Context, l *numbered, ifRevision uint64) error {
 // amendLink changes a link as the state has it now. It tries again if another change comes between, and does nothing if the link is gone.
 func (m *mover) amendLink(ctx context.Context, number uint32, change func(*Link)) (err error) {
 	for range rounds {
-		found := of(stored(m.node.View()), func(l *numbered) bool { return l.number == number })
+		found := filterLinks(stored(m.node.View()), func(l *storedLink) bool { return l.number == number })
 		if len(found) == 0 {
 			return nil
 		}
@@ -100,7 +100,7 @@ func refusal(e *fsm.Error) error {
 const againPause = 10 * time.Millisecond
 
 // test returns nil once frames pass the link in both directions.
-func (m *mover) test(ctx context.Context, l *numbered) error {
+func (m *mover) test(ctx context.Context, l *storedLink) error {
 	socket, err := listen(etherType, false)
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func (m *mover) test(ctx context.Context, l *numbered) error {
 }
 
 // heardAtHome returns nil if the home node receives what this node sends into the link.
-func (m *mover) heardAtHome(ctx context.Context, l *numbered) error {
+func (m *mover) heardAtHome(ctx context.Context, l *storedLink) error {
 	q := l.hearAtHome()
 	heard, err := m.arrives(ctx, l.Home.Node, q, func() error { return send(l.segmentName(), q.Token.frame) })
 	if err == nil && !heard {
@@ -136,7 +136,7 @@ func (m *mover) heardAtHome(ctx context.Context, l *numbered) error {
 }
 
 // hearAtHome returns a question that lets the home node listen for a new token where frames leave the link.
-func (l *numbered) hearAtHome() hearQuestion {
+func (l *storedLink) hearAtHome() hearQuestion {
 	q := hearQuestion{Token: newToken()}
 	if l.Gateway != nil {
 		q.Link = l.number
@@ -144,11 +144,11 @@ func (l *numbered) hearAtHome() hearQuestion {
 	return q
 }
 
-func (l *numbered) nothingArrivesAtHome() error {
+func (l *storedLink) nothingArrivesAtHome() error {
 	return fmt.Errorf("no packet from here arrives at UDP port %d of %s", l.Port, l.Home.Address)
 }
 
-func (l *numbered) nothingArrivesHere() error {
+func (l *storedLink) nothingArrivesHere() error {
 	return fmt.Errorf("no packet from UDP port %d of %s arrives here", l.Port, l.Home.Address)
 }
 
@@ -162,7 +162,7 @@ func (m *mover) freeNumber() (uint32, error) {
 			return 0, err
 		}
 		number := uint32(n.Uint64()) + 1
-		if !slices.ContainsFunc(taken, func(l numbered) bool { return l.number == number }) {
+		if !slices.ContainsFunc(taken, func(l storedLink) bool { return l.number == number }) {
 			return number, nil
 		}
 	}

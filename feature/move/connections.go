@@ -75,7 +75,7 @@ func (m *mover) copyConnections(ctx context.Context) error {
 
 // leftLately reports whether the VM of a link has just migrated from its home node. Proxmox VE then deletes the VM's entries there,
 // although its packets go on passing that node.
-func leftLately(view *fsm.View, l *numbered, now time.Time) bool {
+func leftLately(view *fsm.View, l *storedLink, now time.Time) bool {
 	const longest = 5 * time.Minute // the source's QEMU ends first, which may wait for fstrim or a SPICE client
 	vm, known := view.VM(l.VM)
 	if !known || vm.Node != l.Away.Node || vm.Migration == nil || vm.Migration.From != l.Home.Node {

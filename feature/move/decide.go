@@ -90,7 +90,7 @@ func (e *evidence) ofAnotherSubnet(router neighbour) bool {
 
 // weigh returns why a card gets no link although this node does not hear its home segment, or nil. It notes in the link what the home
 // node sees. place is where the card is on this node, "" if that is not known yet.
-func (m *mover) weigh(ctx context.Context, l *numbered, place string) (*objection, error) {
+func (m *mover) weigh(ctx context.Context, l *storedLink, place string) (*objection, error) {
 	if l.choice == never {
 		return &objection{Why: fmt.Sprintf("bridges in [move] of %s excludes %s", l.Home.Node, l.Home.Bridge)}, nil
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -20,9 +21,9 @@ import (
 // VMLinks is the part of a VM's document that this feature adds. It is for VMs that run outside of their home segment, that would lose
 // their connections if they migrated to another subnet, or that were moved on request.
 type VMLinks struct {
-	Links []VMLink `json:"links" nullable:"false" doc:"One for each of its home segments, if it runs outside of them"`
-	Stuck string   `json:"stuck,omitempty" hide:"quotes" doc:"Why the VM would lose its connections if it migrated to another subnet now"`
-	Moved *Move    `json:"moved,omitempty" doc:"Its last move by Palisade"`
+	Links []VMLink      `json:"links" nullable:"false" doc:"One for each of its home segments, if it runs outside of them"`
+	Stuck string        `json:"stuck,omitempty" hide:"quotes" doc:"Why the VM would lose its connections if it migrated to another subnet now"`
+	Moved *migrate.Move `json:"moved,omitempty" doc:"Its last move by Palisade"`
 	// Unlinked and Kept are about interfaces without a link.
 	Unlinked []VMUnlinked `json:"unlinked,omitempty" doc:"Interfaces that got no link when the VM came to its node, although that node does not hear their old segment"`
 	Kept     []VMKeptHome `json:"kept,omitempty" doc:"Homes of interfaces that get a link when the VM runs, unless it runs in that segment"`
@@ -83,18 +84,18 @@ func (m *mover) states(_ context.Context, vm string) *map[string]linkState {
 	return &out
 }
 
-// present returns the links through which VMs are connected: the newest for each segment of a VM, if they lead to the node where the VM
+// activeLinks returns the links through which VMs are connected: the newest for each segment of a VM, if they lead to the node where the VM
 // is.
-func present(v *fsm.View) []numbered {
-	byVM := map[string][]numbered{}
+func activeLinks(v *fsm.View) []storedLink {
+	byVM := map[string][]storedLink{}
 	for _, l := range slices.Backward(inForce(v, stored(v))) {
 		vm, known := v.VM(l.VM)
-		replaced := slices.ContainsFunc(byVM[l.VM], func(newer numbered) bool { return shareMACs(&l, &newer) })
+		replaced := slices.ContainsFunc(byVM[l.VM], func(newer storedLink) bool { return shareMACs(&l, &newer) })
 		if known && vm.State != fsm.VMGone && vm.Node == l.Away.Node && !replaced {
 			byVM[l.VM] = append(byVM[l.VM], l)
 		}
 	}
-	var all []numbered
+	var all []storedLink
 	for _, vm := range slices.Sorted(maps.Keys(byVM)) {
 		all = append(all, byVM[vm]...)
 	}
@@ -104,7 +105,7 @@ func present(v *fsm.View) []numbered {
 // detail returns the document about a VM; nil if the VM runs in its own segments, can leave them, and was never moved on request.
 func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
 	view, out := f.View(), cmp.Or(segments(ctx, f, vm), &VMLinks{Links: []VMLink{}})
-	if move, moved := feature.GetObject[Move](view, objectMove, vm.ID); moved {
+	if move, moved := feature.GetObject[migrate.Move](view, migrate.Object, vm.ID); moved {
 		out.Moved = &move
 	}
 	for _, o := range offersOf(view, vm) {
@@ -138,7 +139,7 @@ func macTexts(macs []fsm.MAC) []string {
 
 // segments returns the part of the document that is about the VM's home segments. It is nil if the VM runs there and can leave them.
 func segments(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
-	links := of(present(f.View()), func(l *numbered) bool { return l.VM == vm.ID })
+	links := filterLinks(activeLinks(f.View()), func(l *storedLink) bool { return l.VM == vm.ID })
 	if len(links) == 0 {
 		if why := stuck(ctx, f, vm); why != "" {
 			return &VMLinks{Links: []VMLink{}, Stuck: why}
@@ -247,7 +248,7 @@ func describe(document json.RawMessage, date func(time.Time) string) []feature.F
 		facts = append(facts, feature.Fact{Name: "home", Text: text})
 	}
 	if d.Moved != nil {
-		facts = append(facts, feature.Fact{Name: "moved", Text: d.Moved.text(date)})
+		facts = append(facts, feature.Fact{Name: "moved", Text: d.Moved.Text(date)})
 	}
 	return facts
 }
@@ -255,7 +256,7 @@ func describe(document json.RawMessage, date func(time.Time) string) []feature.F
 // neededBy returns, by home node, the VMs that run elsewhere and whose packets pass that node.
 func neededBy(v *fsm.View) map[string][]string {
 	vms := map[string][]string{}
-	for _, l := range present(v) {
+	for _, l := range activeLinks(v) {
 		vms[l.Home.Node] = append(vms[l.Home.Node], l.VM)
 	}
 	return vms

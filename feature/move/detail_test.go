@@ -53,7 +53,7 @@ func TestShownLinks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := apitest.New(t, "n2", "n3")
 			f.RunVM("vm-1", "web", "n2", "192.0.2.7")
-			for _, l := range []numbered{old, current} {
+			for _, l := range []storedLink{old, current} {
 				f.Apply(feature.PutObject(Object, l.id(), l.Link, 0))
 			}
 			c.change(f)

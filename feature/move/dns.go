@@ -14,6 +14,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/dnsupdate"
 )
@@ -104,7 +105,7 @@ const leadPause = 10 * time.Second
 
 // update is a change that the DNS name of a VM needs.
 type update struct {
-	move     Move
+	move     migrate.Move
 	revision uint64     // of the object that has the move
 	second   netip.Addr // second address to which the name leads afterwards; not valid if it leads to none
 	address  netip.Addr // for the name; not valid if the VM does not exist any more
@@ -112,9 +113,9 @@ type update struct {
 
 // updates returns the changes of DNS that a node has to make after moves from it and to it. A name leads to the VM's second address if the
 // VM has one, otherwise to its own.
-func updates(node string, view *fsm.View, all []numbered, now time.Time) (list []update) {
-	for o, move := range feature.Objects[Move](view, objectMove) {
-		if move.open() || move.To != node && (move.From != node || now.Sub(move.Ended) < leadPause) {
+func updates(node string, view *fsm.View, all []storedLink, now time.Time) (list []update) {
+	for o, move := range feature.Objects[migrate.Move](view, migrate.Object) {
+		if move.Open() || move.To != node && (move.From != node || now.Sub(move.Ended) < leadPause) {
 			continue
 		}
 		u := update{move: move, revision: o.Revision}
@@ -129,7 +130,7 @@ func updates(node string, view *fsm.View, all []numbered, now time.Time) (list [
 				}
 			}
 			if u.address = u.second; !u.address.IsValid() {
-				u.address = addressOf(view, vm.ID)
+				u.address = migrate.AddressOf(view, vm.ID)
 			}
 		}
 		if u.second != move.Second && (u.address.IsValid() || !known) {
@@ -140,7 +141,7 @@ func updates(node string, view *fsm.View, all []numbered, now time.Time) (list [
 }
 
 // leadClients updates the DNS names of VMs that were moved to this node or away from it.
-func (m *mover) leadClients(ctx context.Context, all []numbered) {
+func (m *mover) leadClients(ctx context.Context, all []storedLink) {
 	if !m.cfg.DNS.on() {
 		return
 	}
@@ -152,7 +153,7 @@ func (m *mover) leadClients(ctx context.Context, all []numbered) {
 			}
 			m.node.Log.Info("changed the DNS name of a VM", "vm", vm, "address", u.address)
 			u.move.Second = u.second
-			_, err := m.node.Commit(ctx, "node:"+m.node.ID, feature.PutObject(objectMove, vm, u.move, u.revision))
+			_, err := m.node.Commit(ctx, "node:"+m.node.ID, feature.PutObject(migrate.Object, vm, u.move, u.revision))
 			return err
 		})
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
@@ -99,35 +100,35 @@ func TestDNSFollowsTheVM(t *testing.T) {
 	own, here, there := netip.MustParseAddr("192.0.2.7"), netip.MustParseAddr("198.51.100.65"), netip.MustParseAddr("203.0.113.65")
 	for name, c := range map[string]struct {
 		runsOn string // "": the registry does not know the VM
-		move   Move
+		move   migrate.Move
 		link   netip.Addr    // the second address on the node where the VM runs
 		age    time.Duration // of the end of the move
 		want   []netip.Addr  // to which n2 points the name; the zero address removes it
 	}{
-		"arrived with a second address": {"n2", Move{From: "n1", To: "n2"}, there, 0, []netip.Addr{there}},
-		"up to date":                    {"n2", Move{From: "n1", To: "n2", Second: there}, there, time.Hour, nil},
-		"gone home by virsh":            {"n1", Move{From: "n1", To: "n2", Second: there}, netip.Addr{}, time.Hour, []netip.Addr{own}},
-		"just moved home":               {"n1", Move{From: "n2", To: "n1", Second: there}, netip.Addr{}, 0, nil},
-		"moved home, and n1 has no DNS": {"n1", Move{From: "n2", To: "n1", Second: there}, netip.Addr{}, time.Minute, []netip.Addr{own}},
-		"moved on":                      {"n3", Move{From: "n2", To: "n3", Second: there}, here, time.Minute, []netip.Addr{here}},
-		"forgotten":                     {"", Move{From: "n1", To: "n2", Second: there}, netip.Addr{}, time.Hour, []netip.Addr{{}}},
-		"forgotten, without a name":     {"", Move{From: "n1", To: "n2"}, netip.Addr{}, time.Hour, nil},
-		"of other nodes":                {"n3", Move{From: "n1", To: "n3"}, here, time.Hour, nil},
+		"arrived with a second address": {"n2", migrate.Move{From: "n1", To: "n2"}, there, 0, []netip.Addr{there}},
+		"up to date":                    {"n2", migrate.Move{From: "n1", To: "n2", Second: there}, there, time.Hour, nil},
+		"gone home by virsh":            {"n1", migrate.Move{From: "n1", To: "n2", Second: there}, netip.Addr{}, time.Hour, []netip.Addr{own}},
+		"just moved home":               {"n1", migrate.Move{From: "n2", To: "n1", Second: there}, netip.Addr{}, 0, nil},
+		"moved home, and n1 has no DNS": {"n1", migrate.Move{From: "n2", To: "n1", Second: there}, netip.Addr{}, time.Minute, []netip.Addr{own}},
+		"moved on":                      {"n3", migrate.Move{From: "n2", To: "n3", Second: there}, here, time.Minute, []netip.Addr{here}},
+		"forgotten":                     {"", migrate.Move{From: "n1", To: "n2", Second: there}, netip.Addr{}, time.Hour, []netip.Addr{{}}},
+		"forgotten, without a name":     {"", migrate.Move{From: "n1", To: "n2"}, netip.Addr{}, time.Hour, nil},
+		"of other nodes":                {"n3", migrate.Move{From: "n1", To: "n3"}, here, time.Hour, nil},
 	} {
 		f := apitest.New(t)
 		now := time.Now()
 		if c.runsOn != "" {
 			f.RunVM("vm-1", "web", c.runsOn, own.String())
 		}
-		c.move.VM, c.move.State, c.move.Ended = "vm-1", moveDone, now.Add(-c.age)
-		f.Apply(feature.PutObject(objectMove, "vm-1", c.move, 0))
+		c.move.VM, c.move.State, c.move.Ended = "vm-1", migrate.Done, now.Add(-c.age)
+		f.Apply(feature.PutObject(migrate.Object, "vm-1", c.move, 0))
 		l := linkTo(7, c.runsOn, 1)
 		l.VM = "vm-1"
 		if c.link.IsValid() {
 			l.Second = &Second{Address: c.link}
 		}
 		var got []netip.Addr
-		for _, u := range updates("n2", f.View(), []numbered{l}, now) {
+		for _, u := range updates("n2", f.View(), []storedLink{l}, now) {
 			got = append(got, u.address)
 		}
 		if !slices.Equal(got, c.want) {

@@ -22,7 +22,7 @@ import (
 type passed struct{ ipv4, ipv6 bool }
 
 // passesFirewall returns an error if the bridge of a link does not forward what the VM's usual bridge on this node does.
-func (m *mover) passesFirewall(ctx context.Context, l *numbered) error {
+func (m *mover) passesFirewall(ctx context.Context, l *storedLink) error {
 	m.setTesting(l.number, true)
 	defer m.setTesting(l.number, false)                                         // reconcile removes the veth pair
 	for !newInterfaces(m.node.Links.All()).named[l.tunnelName()].HasCarrier() { // reconcile makes it after the bridge

@@ -18,9 +18,9 @@ import (
 // skip an nftables rule that changes this flag.
 
 // allowFragments gives the filter to the tunnels in this node's bridges that need it, and takes it from the others.
-func (m *mover) allowFragments(all []numbered, rooms map[uint32]room, existing interfaces) (failed error) {
+func (m *mover) allowFragments(all []storedLink, rooms map[uint32]room, existing interfaces) (failed error) {
 	has := map[int]bool{}
-	for _, l := range of(all, func(l *numbered) bool { return l.Home.Node == m.node.ID && l.Gateway == nil }) {
+	for _, l := range filterLinks(all, func(l *storedLink) bool { return l.Home.Node == m.node.ID && l.Gateway == nil }) {
 		index, r := existing.named[l.tunnelName()].Index, rooms[l.number]
 		if index == 0 {
 			continue

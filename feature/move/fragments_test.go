@@ -33,7 +33,7 @@ func TestLargeSegmentsPassInFragments(t *testing.T) {
 	set := func(r room) bool {
 		t.Helper()
 		if err := b.home.Do(func() error {
-			return errors.Join(asInstalled(), m.allowFragments([]numbered{b.link}, map[uint32]room{7: r}, existing))
+			return errors.Join(asInstalled(), m.allowFragments([]storedLink{b.link}, map[uint32]room{7: r}, existing))
 		}); err != nil {
 			t.Fatal(err)
 		}

@@ -141,7 +141,7 @@ func (k kernel) Uplink() (index int, daemon bool, err error) {
 // Free removes a VM's host interface from this node's own network, before it becomes a port of the link's bridge. If libvirt has made this
 // interface and the one on the home node, both have the same hardware address, which is that of the VM's gateway. The bridge would then
 // keep what the VM sends to its gateway, so Free changes the address.
-func (k kernel) Free(port string, l *numbered) error {
+func (k kernel) Free(port string, l *storedLink) error {
 	link, err := k.LinkByName(port)
 	if err != nil {
 		return fmt.Errorf("interface %s: %w", port, err)

@@ -18,7 +18,7 @@ import (
 const forwardTime, forwardPause = 1500 * time.Millisecond, 10 * time.Millisecond
 
 // Forwards reports which packets a bridge forwards. It leaves the link's veth pair for tests in that bridge.
-func (k kernel) Forwards(ctx context.Context, l *numbered, bridge string) (got passed, err error) {
+func (k kernel) Forwards(ctx context.Context, l *storedLink, bridge string) (got passed, err error) {
 	port, tester := testPortPrefix+l.id(), testerPrefix+l.id()
 	if err := k.Make(device{name: tester, number: l.number, peer: port}); err != nil {
 		return got, err
@@ -63,7 +63,7 @@ func (k kernel) Forwards(ctx context.Context, l *numbered, bridge string) (got p
 
 // testPackets returns a frame that is not IP, and UDP packets between addresses for documentation and to the VM's own addresses: a
 // firewall may accept only those. The bridge learns their MAC address at the test port, so it sends them nowhere else.
-func testPackets(l *numbered) (frames []frameFrom) {
+func testPackets(l *storedLink) (frames []frameFrom) {
 	host := hardware(l.number, macTestHost)
 	add := func(kind uint16, payload []byte) {
 		frame := slices.Concat(host, host, binary.BigEndian.AppendUint16(nil, kind), payload, make([]byte, smallest))

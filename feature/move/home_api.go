@@ -159,7 +159,7 @@ func endHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *homeNote, 
 	for _, mac := range cards {
 		note.end(vm, all, mac, place)
 	}
-	for _, l := range present(f.View()) {
+	for _, l := range activeLinks(f.View()) {
 		for _, mac := range cards {
 			e := note.ending(l.number, mac)
 			if l.VM != vm.ID || e == nil || vm.State != fsm.VMRunning {
@@ -220,7 +220,7 @@ func wantHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *homeNote,
 		}
 		l := answer.linkTo(view, vm.ID, body.Node, s)
 		l.Wanted, l.Since = true, now
-		for _, old := range present(view) {
+		for _, old := range activeLinks(view) {
 			if old.VM == vm.ID && slices.Contains(old.MACs, s.MACs[0]) {
 				l.Plugged, l.Settings = old.Plugged, old.Settings
 			}
@@ -231,10 +231,10 @@ func wantHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *homeNote,
 }
 
 // undoHome puts back the note about a VM, and removes the VM's links that are not among the earlier ones.
-func undoHome(ctx context.Context, f httpapi.Fleet, vm string, before *homeNote, earlier []numbered) error {
+func undoHome(ctx context.Context, f httpapi.Fleet, vm string, before *homeNote, earlier []storedLink) error {
 	ops := []fsm.Op{feature.PutObject(objectHome, vm, before, 0)}
 	for _, l := range stored(f.View()) {
-		if l.VM == vm && !slices.ContainsFunc(earlier, func(o numbered) bool { return o.number == l.number }) {
+		if l.VM == vm && !slices.ContainsFunc(earlier, func(o storedLink) bool { return o.number == l.number }) {
 			ops = append(ops, fsm.DeleteObject{Kind: Object, ID: l.id()})
 		}
 	}
@@ -275,10 +275,10 @@ func awaitCards(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, cards []fsm.MA
 		if states.Why != "" && len(note.Kept) > 0 {
 			return states.Why
 		}
-		links := present(view)
+		links := activeLinks(view)
 		open := slices.ContainsFunc(cards, func(mac fsm.MAC) bool {
 			var want uint32
-			if own := of(links, func(l *numbered) bool { return l.VM == vm.ID && slices.Contains(l.MACs, mac) }); len(own) > 0 {
+			if own := filterLinks(links, func(l *storedLink) bool { return l.VM == vm.ID && slices.Contains(l.MACs, mac) }); len(own) > 0 {
 				want = own[0].number
 			}
 			return states.Links[mac] != want || slices.ContainsFunc(note.Kept, func(l Link) bool { return slices.Contains(l.MACs, mac) })

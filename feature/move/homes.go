@@ -12,13 +12,13 @@ import (
 
 // homes returns a link for each home segment of a guest: the stored one, or a new one without an away node. If the guest's old node
 // can't name the others, homes returns the stored ones with the error.
-func (m *mover) homes(ctx context.Context, g feature.Guest) ([]numbered, error) {
+func (m *mover) homes(ctx context.Context, g feature.Guest) ([]storedLink, error) {
 	view := m.node.View()
 	existing, err := m.lookAtVLANs()
 	if err != nil {
 		return nil, err
 	}
-	var homes []numbered
+	var homes []storedLink
 	open := map[fsm.MAC]string{} // interfaces without a link, and their places here; the guest's old node must name their home segments
 	var routed []fsm.MAC         // those of them that the old node routes, and that are in no bridge there
 	for _, n := range g.NICs {
@@ -62,7 +62,7 @@ func (m *mover) homes(ctx context.Context, g feature.Guest) ([]numbered, error) 
 	}
 	for i := range answer.Segments {
 		s := &answer.Segments[i]
-		homes = append(homes, numbered{
+		homes = append(homes, storedLink{
 			Link: answer.linkTo(view, g.ID, g.From, s), first: true, former: formerHome(view, g, s.MACs), choice: s.Choice, impossible: s.Why,
 		})
 	}
@@ -71,17 +71,17 @@ func (m *mover) homes(ctx context.Context, g feature.Guest) ([]numbered, error) 
 
 // knownHomes returns the links and kept homes of a VM that arrives at a node, the best last: a kept home, because an admin may have set it,
 // then a link to this node, then the newest.
-func knownHomes(view *fsm.View, vm, node string) []numbered {
-	all := inForce(view, of(stored(view), func(l *numbered) bool { return l.VM == vm }))
+func knownHomes(view *fsm.View, vm, node string) []storedLink {
+	all := inForce(view, filterLinks(stored(view), func(l *storedLink) bool { return l.VM == vm }))
 	known := slices.Concat(
-		of(all, func(l *numbered) bool { return l.Away.Node != node }),
-		of(all, func(l *numbered) bool { return l.Away.Node == node && !outdated(l, all, view) }),
+		filterLinks(all, func(l *storedLink) bool { return l.Away.Node != node }),
+		filterLinks(all, func(l *storedLink) bool { return l.Away.Node == node && !outdated(l, all, view) }),
 	)
 	note, _ := noteOf(view, vm)
 	for _, kept := range note.Kept {
-		made := of(all, func(l *numbered) bool { return l.Away.Node == node && l.madeFrom(&kept) })
+		made := filterLinks(all, func(l *storedLink) bool { return l.Away.Node == node && l.madeFrom(&kept) })
 		if kept.Away = (End{}); len(made) == 0 {
-			made = []numbered{{Link: kept, kept: true}}
+			made = []storedLink{{Link: kept, kept: true}}
 		}
 		known = append(known, made...)
 	}
@@ -89,7 +89,7 @@ func knownHomes(view *fsm.View, vm, node string) []numbered {
 }
 
 // madeFrom reports whether a link is the result of an earlier attempt to connect a kept home.
-func (l *numbered) madeFrom(kept *Link) bool {
+func (l *storedLink) madeFrom(kept *Link) bool {
 	return slices.Equal(l.MACs, kept.MACs) && l.Since.After(kept.Since) && kept.leadsHome(l.Home.Node)
 }
 
@@ -115,12 +115,12 @@ func formerHome(view *fsm.View, g feature.Guest, macs []fsm.MAC) *Home {
 
 // outdated reports whether a link is left from an earlier stay of its VM, and the VM's present link has another home node. The old home
 // node has then probably failed, so the link would never work again.
-func outdated(l *numbered, all []numbered, view *fsm.View) bool {
+func outdated(l *storedLink, all []storedLink, view *fsm.View) bool {
 	vm, known := view.VM(l.VM)
 	if !known || vm.Node == l.Away.Node {
 		return false
 	}
-	present := of(all, func(o *numbered) bool { return o.VM == l.VM && o.Away.Node == vm.Node && shareMACs(l, o) })
+	present := filterLinks(all, func(o *storedLink) bool { return o.VM == l.VM && o.Away.Node == vm.Node && shareMACs(l, o) })
 	return len(present) > 0 && present[len(present)-1].Home.Node != l.Home.Node
 }
 

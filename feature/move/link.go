@@ -66,8 +66,8 @@ type Home struct {
 	Wiring string `json:"wiring,omitempty"`
 }
 
-// numbered is a link as the replicated state has it.
-type numbered struct {
+// storedLink is a link as the replicated state has it.
+type storedLink struct {
 	Link
 	number   uint32 // the VXLAN network identifier; every link has a new one, so that no node hears packets of an earlier link
 	revision uint64
@@ -85,22 +85,22 @@ type numbered struct {
 const maxNumber = 1<<24 - 1
 
 // stored returns all links, ordered by age: the oldest first.
-func stored(v *fsm.View) []numbered {
-	var all []numbered
+func stored(v *fsm.View) []storedLink {
+	var all []storedLink
 	for o, l := range feature.Objects[Link](v, Object) {
 		if n, err := strconv.ParseUint(o.ID, 10, 32); err == nil && n > 0 && n <= maxNumber {
-			all = append(all, numbered{Link: l, number: uint32(n), revision: o.Revision, changed: o.ChangedAt})
+			all = append(all, storedLink{Link: l, number: uint32(n), revision: o.Revision, changed: o.ChangedAt})
 		}
 	}
-	slices.SortFunc(all, func(a, b numbered) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.number, b.number)) })
+	slices.SortFunc(all, func(a, b storedLink) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.number, b.number)) })
 	return all
 }
 
-func (l numbered) id() string { return strconv.FormatUint(uint64(l.number), 10) }
+func (l storedLink) id() string { return strconv.FormatUint(uint64(l.number), 10) }
 
-// of returns the links that fulfil a condition.
-func of(all []numbered, matches func(*numbered) bool) []numbered {
-	var some []numbered
+// filterLinks returns the links that fulfil a condition.
+func filterLinks(all []storedLink, matches func(*storedLink) bool) []storedLink {
+	var some []storedLink
 	for i := range all {
 		if matches(&all[i]) {
 			some = append(some, all[i])
@@ -110,12 +110,12 @@ func of(all []numbered, matches func(*numbered) bool) []numbered {
 }
 
 // shareMACs reports whether two links of a VM have an interface of the VM in common.
-func shareMACs(a, b *numbered) bool {
+func shareMACs(a, b *storedLink) bool {
 	return slices.ContainsFunc(a.MACs, func(mac fsm.MAC) bool { return slices.Contains(b.MACs, mac) })
 }
 
 // entry returns the node and the interface from which frames enter the link at home.
-func (l *numbered) entry() Home {
+func (l *storedLink) entry() Home {
 	home := l.Home
 	if l.Gateway != nil {
 		home.Bridge = l.tunnelName()
@@ -136,7 +136,7 @@ func (l *Link) setHome(home Home) {
 }
 
 // correct sets the address of this node's end of a link, and on the home node also the port. It reports whether they have changed.
-func (l *numbered) correct(node string, address netip.Addr, port uint16) bool {
+func (l *storedLink) correct(node string, address netip.Addr, port uint16) bool {
 	before := l.Link
 	if l.Away.Node == node {
 		l.Away.Address = address

@@ -15,7 +15,7 @@ type senders struct {
 	ports     []uint16     // to which they send VXLAN packets
 }
 
-func sendersOf(view *fsm.View, all []numbered) senders {
+func sendersOf(view *fsm.View, all []storedLink) senders {
 	var s senders
 	seen := map[string]bool{}
 	for i := range all {
@@ -39,7 +39,7 @@ const wireGuardData = "meta l4proto udp @th,64,32 0x4000000"
 // These packets usually leave a home node through the home bridge, and the tunnels are ports of that bridge. If the bridge has not learned
 // the router's MAC address, it floods each packet to all ports, and every tunnel encapsulates it again. If the switch floods, too, two home
 // nodes in one segment do the same with each other's packets.
-func noLoops(links []*numbered, from senders) table.Table {
+func noLoops(links []*storedLink, from senders) table.Table {
 	var tunnels, guests, ports []string
 	homes, away := map[bool][]string{}, map[bool][]string{} // key: whether the address is IPv6
 	for _, l := range links {

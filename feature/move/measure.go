@@ -17,7 +17,7 @@ import (
 const usualMTU = 1500
 
 // room returns the packet sizes of a link whose home is this node. Until they are measured, it assumes a path with usualMTU.
-func (m *mover) room(ctx context.Context, l *numbered, existing interfaces) room {
+func (m *mover) room(ctx context.Context, l *storedLink, existing interfaces) room {
 	m.mu.Lock()
 	r, measured := m.rooms[l.number]
 	m.mu.Unlock()
@@ -44,7 +44,7 @@ func (m *mover) limit(tunnel string) int {
 
 // measure finds out how the largest packets of a VM pass a link, from the home node to the away node. It notes no result while not even
 // small packets pass; room then calls it again.
-func (m *mover) measure(ctx context.Context, l *numbered) error {
+func (m *mover) measure(ctx context.Context, l *storedLink) error {
 	largest := frameHead + l.MTU
 	intoTunnel := func(frame []byte) error { return send(l.tunnelName(), func(net.HardwareAddr) []byte { return frame }) }
 	if works, err := m.passes(ctx, l, rounds, smallest, intoTunnel); !works {
@@ -77,7 +77,7 @@ func (m *mover) measure(ctx context.Context, l *numbered) error {
 }
 
 // passes calls send with a test frame of the given size in bytes, and reports whether the away node of the link receives that frame.
-func (m *mover) passes(ctx context.Context, l *numbered, attempts, size int, send func(frame []byte) error) (bool, error) {
+func (m *mover) passes(ctx context.Context, l *storedLink, attempts, size int, send func(frame []byte) error) (bool, error) {
 	q := hearQuestion{Token: newToken(), Link: l.number}
 	frame := q.Token.frame(hardware(l.number, macGuest)) // VXLAN drops what seems to come from its own interface
 	copy(frame, hardware(l.number, macBridge))           // sent to the link's own bridge, because the VM need not see it
@@ -86,7 +86,7 @@ func (m *mover) passes(ctx context.Context, l *numbered, attempts, size int, sen
 }
 
 // sendWhole sends a frame through a link, as the kernel does, but in a packet that no router may fragment.
-func sendWhole(l *numbered, frame []byte) error {
+func sendWhole(l *storedLink, frame []byte) error {
 	level, option, probe := unix.IPPROTO_IP, unix.IP_MTU_DISCOVER, unix.IP_PMTUDISC_PROBE
 	if l.Away.Address.Is6() {
 		level, option, probe = unix.IPPROTO_IPV6, unix.IPV6_MTU_DISCOVER, unix.IPV6_PMTUDISC_PROBE

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 )
@@ -60,27 +61,29 @@ func (c *Config) Validate() error {
 	return c.DNS.validate()
 }
 
+func (c *Config) migrates() bool { return c.Migrate && c.Mode != off }
+
 // New returns the feature.
 func New() feature.Feature {
 	cfg := &Config{Mode: on, Port: defaultPort}
 	commands := map[string]any{"vm": &vmCommands{}}
 	return feature.Feature{Name: "move", Config: cfg, Describe: describe, Subcommands: commands, New: func(n feature.Node) feature.Parts {
-		return parts(newMover(n, cfg), newMigrator(n, cfg))
+		return parts(newMover(n, cfg), migrate.New(n, cfg.migrates))
 	}}
 }
 
-func parts(m *mover, moves *migrator) feature.Parts {
+func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 	// These parts work on the state of the whole fleet, so each node has them, even one that makes no links.
 	p := feature.Parts{
-		Leading:  []feature.Loop{{Name: "links", Run: m.tidy}, {Name: "old moves", Run: moves.tidy}},
+		Leading:  []feature.Loop{{Name: "links", Run: m.tidy}, {Name: "old moves", Run: moves.Tidy}},
 		Answers:  map[string]fsm.Answerer{},
 		VMDetail: httpapi.Detail(detail),
-		Routes:   append(moveRoutes(m.node), homeRoute(m.node)),
-		Steps:    []feature.Step{moves.step()},
+		Routes:   append(migrate.Routes(m.node), homeRoute(m.node)),
+		Steps:    []feature.Step{(&moveStep{m.node}).step()},
 		NeededBy: neededBy,
 	}
 	answer := func(topic string, by fsm.Answerer) { p.Answers[topic] = by }
-	answer(askMigrate.By(moves.Can))
+	answer(migrate.AskMigrate.By(moves.Can))
 	if m.cfg.Mode == off {
 		answer(askHome.By(func(context.Context, homeQuestion) *homeAnswer { return &homeAnswer{Off: true} }))
 		return p
@@ -113,4 +116,9 @@ func parts(m *mover, moves *migrator) feature.Parts {
 		Look:   func(time.Time) string { return m.extras.Failing() },
 	}}
 	return p
+}
+
+type vmCommands struct {
+	Move migrate.Command `cmd:"" help:"Migrate a running VM to another node, by its hypervisor."`
+	Home homeCmd         `cmd:"" help:"Connect a VM with the segment of another node by a link, or end its link."`
 }

@@ -110,7 +110,7 @@ func (n *homeNote) keep(l Link) {
 }
 
 // end ends the home of a card, with all of its links. place is as in ending; "" stands for where the hypervisor has put the card.
-func (n *homeNote) end(vm *fsm.VM, all []numbered, mac fsm.MAC, place string) {
+func (n *homeNote) end(vm *fsm.VM, all []storedLink, mac fsm.MAC, place string) {
 	n.forget(mac)
 	n.Settled = stayOf(vm)
 	for _, l := range all {
@@ -125,7 +125,7 @@ func withoutMACs(all, removed []fsm.MAC) []fsm.MAC {
 }
 
 // inForce returns the links without the cards for which they have ended, and without those that have no card left.
-func inForce(view *fsm.View, all []numbered) (links []numbered) {
+func inForce(view *fsm.View, all []storedLink) (links []storedLink) {
 	for _, l := range all {
 		if l.MACs = cardsInForce(view, &l); len(l.MACs) > 0 {
 			links = append(links, l)
@@ -134,7 +134,7 @@ func inForce(view *fsm.View, all []numbered) (links []numbered) {
 	return links
 }
 
-func cardsInForce(view *fsm.View, l *numbered) []fsm.MAC {
+func cardsInForce(view *fsm.View, l *storedLink) []fsm.MAC {
 	note, _ := noteOf(view, l.VM)
 	return slices.DeleteFunc(slices.Clone(l.MACs), func(mac fsm.MAC) bool { return note.ending(l.number, mac) != nil })
 }

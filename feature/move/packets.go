@@ -19,7 +19,7 @@ const (
 
 // segmentSize returns the largest TCP segment that passes a link in one packet, if the path takes packets of pathMTU bytes. It is 0 if all
 // packets of the VM fit.
-func segmentSize(l *numbered, pathMTU int) int {
+func segmentSize(l *storedLink, pathMTU int) int {
 	overhead := overhead4
 	if l.Home.Address.Is6() {
 		overhead = overhead6
@@ -37,9 +37,9 @@ type room struct {
 }
 
 // tables returns the rules for packets of links. rooms has the packet sizes of the links whose home is this node.
-func tables(node string, all []numbered, rooms map[uint32]room, from senders) []table.Table {
+func tables(node string, all []storedLink, rooms map[uint32]room, from senders) []table.Table {
 	var names, tunnels, segments []string
-	var bridged []*numbered                                 // links whose tunnels are in this node's own bridges
+	var bridged []*storedLink                               // links whose tunnels are in this node's own bridges
 	ends := map[bool][]string{}                             // key: whether the address is IPv6
 	small, routed := map[int][]string{}, map[int][]string{} // by segment size: tunnels that are ports of a bridge, and others
 	for i := range all {
@@ -95,7 +95,7 @@ func tables(node string, all []numbered, rooms map[uint32]room, from senders) []
 
 // fixMACs adds rules to a table for links whose VM had a port that is locked or does not learn. Only the VM's own addresses, and those of
 // the link, may then come out of the tunnel.
-func fixMACs(t table.Table, links []*numbered) table.Table {
+func fixMACs(t table.Table, links []*storedLink) table.Table {
 	var tunnels, allowed []string
 	for _, l := range links {
 		if !l.Settings.FixedMACs {

@@ -16,7 +16,7 @@ import (
 // bed has a link between two nodes, with an outer network in between to which another host is connected, too. The VM is at the away node,
 // and has a neighbour in its home segment.
 type bed struct {
-	link                             numbered
+	link                             storedLink
 	senders                          senders
 	home, away, other, vm, neighbour nstest.NS
 }
@@ -49,7 +49,7 @@ func newBed(t *testing.T) *bed {
 		k := kernelOf(t, ns)
 		if err := ns.Do(func() error {
 			err := asInstalled()
-			for _, d := range devices(node, []numbered{b.link}) {
+			for _, d := range devices(node, []storedLink{b.link}) {
 				err = errors.Join(err, k.Make(d))
 			}
 			return err
@@ -76,7 +76,7 @@ func (b *bed) filter(t *testing.T, r room) {
 		t.Cleanup(func() { _ = all.Close() })
 		if err := ns.Do(func() error {
 			own := all.Open("move")
-			err := own.Apply(t.Context(), tables(node, []numbered{b.link}, map[uint32]room{b.link.number: r}, b.senders)...)
+			err := own.Apply(t.Context(), tables(node, []storedLink{b.link}, map[uint32]room{b.link.number: r}, b.senders)...)
 			return errors.Join(err, own.Check(t.Context()))
 		}); err != nil {
 			t.Fatal(err)

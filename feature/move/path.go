@@ -33,7 +33,7 @@ type outage struct {
 func (m *mover) watchPaths(ctx context.Context) error {
 	received := map[uint32]uint64{} // by link: how many packets its tunnel had received at the last test
 	for pause := pathInterval; loop.Sleep(ctx, pause); {
-		paths := map[Home][]numbered{}
+		paths := map[Home][]storedLink{}
 		for _, l := range inUse(m.node.ID, stored(m.node.View()), newInterfaces(m.node.Links.All())) {
 			paths[l.Home] = append(paths[l.Home], l)
 		}
@@ -75,7 +75,7 @@ func (m *mover) watchPaths(ctx context.Context) error {
 //
 // The direction to this node needs a broadcast. So it is tested only if the link is silent: if its tunnel has received nothing since the
 // last test.
-func (m *mover) testPath(ctx context.Context, l *numbered, silent bool) (why string) {
+func (m *mover) testPath(ctx context.Context, l *storedLink, silent bool) (why string) {
 	ctx, cancel := context.WithTimeout(ctx, pathTime)
 	defer cancel()
 	q := l.hearAtHome()

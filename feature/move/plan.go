@@ -52,10 +52,10 @@ const (
 	testerPrefix   = "pr"
 )
 
-func (l *numbered) tunnelName() string  { return tunnelPrefix + l.id() }
-func (l *numbered) segmentName() string { return segmentPrefix + l.id() }
-func (l *numbered) cableName() string   { return cablePrefix + l.id() }
-func (l *numbered) plugName() string    { return plugPrefix + l.id() }
+func (l *storedLink) tunnelName() string  { return tunnelPrefix + l.id() }
+func (l *storedLink) segmentName() string { return segmentPrefix + l.id() }
+func (l *storedLink) cableName() string   { return cablePrefix + l.id() }
+func (l *storedLink) plugName() string    { return plugPrefix + l.id() }
 
 // numberOf returns the number of the link that an interface belongs to by its name, 0 if it belongs to none.
 func numberOf(name string) uint32 {
@@ -70,7 +70,7 @@ func numberOf(name string) uint32 {
 }
 
 // devices returns the interfaces that a node needs for its links, masters before their ports.
-func devices(node string, all []numbered) []device {
+func devices(node string, all []storedLink) []device {
 	var need []device
 	for i := range all {
 		l := &all[i]
@@ -164,18 +164,18 @@ type placement struct{ port, bridge string }
 // link until works reports that the new one does: otherwise a failed takeover would cost the VM a connection that it still has. A port
 // that is in no bridge is left to its hypervisor, unless it is among the abandoned ones.
 func placements(
-	node string, all []numbered, existing interfaces, guests map[string][]fsm.NIC, abandoned []string, works func(number uint32) bool,
+	node string, all []storedLink, existing interfaces, guests map[string][]fsm.NIC, abandoned []string, works func(number uint32) bool,
 ) []placement {
 	var wrong []placement
 	for vm, nics := range guests {
 		for _, n := range nics {
 			port := existing.port(n.Tap)
-			mine := of(all, func(l *numbered) bool { return l.Away.Node == node && l.VM == vm && slices.Contains(l.MACs, n.MAC) })
+			mine := filterLinks(all, func(l *storedLink) bool { return l.Away.Node == node && l.VM == vm && slices.Contains(l.MACs, n.MAC) })
 			if len(mine) == 0 {
 				continue
 			}
 			in, best := existing.master(port), mine[len(mine)-1]
-			present := slices.IndexFunc(mine, func(l numbered) bool { return l.segmentName() == in })
+			present := slices.IndexFunc(mine, func(l storedLink) bool { return l.segmentName() == in })
 			routed := best.Gateway != nil && existing.has(port) // such a VM's interface is never put into a bridge by its hypervisor
 			movable := in != "" || routed || slices.Contains(abandoned, port)
 			if !movable || best.segmentName() == in || present >= 0 && !works(best.number) {

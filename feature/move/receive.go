@@ -69,7 +69,7 @@ func inBridges(existing interfaces, nics []fsm.NIC) bool {
 // situation is what a node knows at one moment.
 type situation struct {
 	view     *fsm.View
-	links    []numbered
+	links    []storedLink
 	existing interfaces
 	now      time.Time
 }
@@ -89,9 +89,9 @@ func (s *situation) needsArrival(vm *fsm.VM, nics []fsm.NIC, decided bool) (from
 	if decided || note.Settled.is(stayOf(vm)) {
 		return "", false
 	}
-	links := inForce(s.view, of(s.links, func(l *numbered) bool { return l.VM == vm.ID && hasCard(l.MACs) }))
-	return "", slices.ContainsFunc(links, func(l numbered) bool {
-		return !slices.ContainsFunc(links, func(o numbered) bool { return o.Away.Node == vm.Node && shareMACs(&l, &o) })
+	links := inForce(s.view, filterLinks(s.links, func(l *storedLink) bool { return l.VM == vm.ID && hasCard(l.MACs) }))
+	return "", slices.ContainsFunc(links, func(l storedLink) bool {
+		return !slices.ContainsFunc(links, func(o storedLink) bool { return o.Away.Node == vm.Node && shareMACs(&l, &o) })
 	})
 }
 
@@ -103,10 +103,11 @@ func cameLately(vm *fsm.VM, now time.Time) bool {
 
 // lost reports whether a guest is connected to a link that the state does not have. Two nodes may have chosen the same number, or the
 // state comes from a backup.
-func lost(all []numbered, note *homeNote, existing interfaces, nics []fsm.NIC) bool {
+func lost(all []storedLink, note *homeNote, existing interfaces, nics []fsm.NIC) bool {
 	return slices.ContainsFunc(nics, func(n fsm.NIC) bool {
 		number := numberOf(existing.master(existing.port(n.Tap)))
-		return number != 0 && note.ending(number, n.MAC) == nil && !slices.ContainsFunc(all, func(l numbered) bool { return l.number == number })
+		return number != 0 && note.ending(number, n.MAC) == nil && !slices.ContainsFunc(all,
+			func(l storedLink) bool { return l.number == number })
 	})
 }
 

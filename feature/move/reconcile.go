@@ -18,7 +18,7 @@ func (m *mover) reconcile(ctx context.Context) {
 	view := m.node.View()
 	all := uniqueSeconds(stored(view))
 	existing := newInterfaces(m.node.Links.All())
-	mine := inForce(view, of(all, func(l *numbered) bool { return l.Away.Node == m.node.ID }))
+	mine := inForce(view, filterLinks(all, func(l *storedLink) bool { return l.Away.Node == m.node.ID }))
 	failed := m.ports.fill(&existing, len(mine) > 0)
 	m.giveSecond(ctx, inForce(view, all))
 	all, err := m.translate(ctx, all, existing)
@@ -58,7 +58,7 @@ func (m *mover) reconcile(ctx context.Context) {
 }
 
 // filter brings the rules and tc filters for packets of links up to date.
-func (m *mover) filter(ctx context.Context, all []numbered, existing interfaces) error {
+func (m *mover) filter(ctx context.Context, all []storedLink, existing interfaces) error {
 	rooms := map[uint32]room{}
 	from := sendersOf(m.node.View(), all)
 	var about strings.Builder
@@ -101,7 +101,7 @@ func (m *mover) verify(ctx context.Context) {
 	}
 	m.ways, m.fragmenting = "", nil // so that reconcile sets the routes anew, and looks at the tc filters
 	all := stored(m.node.View())
-	plain := onlySeconds(all, func(*numbered) bool { return false }) // reconcile makes cables, after their rules
+	plain := onlySeconds(all, func(*storedLink) bool { return false }) // reconcile makes cables, after their rules
 	if err := m.repair(devices(m.node.ID, plain)); err != nil {
 		m.node.Log.Warn("an interface of a link is not as it should be; trying again", "err", err)
 	}
@@ -151,7 +151,7 @@ func (m *mover) announce(existing interfaces, guests map[string][]fsm.NIC) {
 				delete(m.announced, n.MAC)
 			case m.announced[n.MAC] == number, !known || vm.State != fsm.VMRunning || vm.Node != m.node.ID: // it may still run on another node
 			default:
-				l := numbered{number: number}
+				l := storedLink{number: number}
 				if err := announce(l.tunnelName(), n.MAC); err != nil {
 					m.node.Log.Warn("a VM's home segment does not know yet where the VM is", "vm", id, "err", err)
 					continue
@@ -163,15 +163,15 @@ func (m *mover) announce(existing interfaces, guests map[string][]fsm.NIC) {
 }
 
 // inUse returns the links to this node through which a guest is connected.
-func inUse(node string, all []numbered, existing interfaces) []numbered {
-	return of(all, func(l *numbered) bool { return l.Away.Node == node && existing.guests(l.segmentName()) })
+func inUse(node string, all []storedLink, existing interfaces) []storedLink {
+	return filterLinks(all, func(l *storedLink) bool { return l.Away.Node == node && existing.guests(l.segmentName()) })
 }
 
 // superseded returns the links to this node that a VM here does not use because it has another one for the same interfaces.
-func superseded(node string, all []numbered, existing interfaces, now time.Time) []numbered {
+func superseded(node string, all []storedLink, existing interfaces, now time.Time) []storedLink {
 	used := inUse(node, all, existing)
-	return of(all, func(l *numbered) bool {
+	return filterLinks(all, func(l *storedLink) bool {
 		return l.Away.Node == node && now.Sub(l.changed) >= idleTime && !existing.guests(l.segmentName()) &&
-			slices.ContainsFunc(used, func(o numbered) bool { return o.VM == l.VM && shareMACs(l, &o) })
+			slices.ContainsFunc(used, func(o storedLink) bool { return o.VM == l.VM && shareMACs(l, &o) })
 	})
 }

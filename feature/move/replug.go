@@ -50,12 +50,13 @@ func hasVLAN(p bridgeport.Port) bool { return p.PVID != 0 && !p.Only(bridgeport.
 
 // followAdmins notes what hypervisors and admins do with the ports of guests that have links to this node. It returns the guests without
 // the cards that must stay where they are.
-func (m *mover) followAdmins(ctx context.Context, links []numbered, existing interfaces, guests map[string][]fsm.NIC) map[string][]fsm.NIC {
+func (m *mover) followAdmins(ctx context.Context, links []storedLink, existing interfaces,
+	guests map[string][]fsm.NIC) map[string][]fsm.NIC {
 	before, movable := m.plugs, maps.Clone(guests)
 	m.plugs = plugs{first: map[uint32]string{}, linked: map[card]bool{}, new: map[int]time.Time{}}
 	for vm, nics := range guests {
 		for _, n := range nics {
-			own := of(links, func(l *numbered) bool { return l.VM == vm && slices.Contains(l.MACs, n.MAC) })
+			own := filterLinks(links, func(l *storedLink) bool { return l.VM == vm && slices.Contains(l.MACs, n.MAC) })
 			if len(own) > 0 && !m.followCard(ctx, &own[len(own)-1], existing, n, &before) {
 				movable[vm] = slices.DeleteFunc(slices.Clone(movable[vm]), func(o fsm.NIC) bool { return o.MAC == n.MAC })
 			}
@@ -65,7 +66,7 @@ func (m *mover) followAdmins(ctx context.Context, links []numbered, existing int
 }
 
 // followCard is followAdmins for one card. It reports whether the card may be put into the bridge of its link.
-func (m *mover) followCard(ctx context.Context, l *numbered, existing interfaces, n fsm.NIC, before *plugs) bool {
+func (m *mover) followCard(ctx context.Context, l *storedLink, existing interfaces, n fsm.NIC, before *plugs) bool {
 	port, c := existing.port(n.Tap), card{l.VM, n.MAC}
 	index, place := existing.named[port].Index, existing.placeOf(port)
 	wasLinked := before.linked[c] && index != 0

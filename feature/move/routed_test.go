@@ -19,7 +19,7 @@ func TestWays(t *testing.T) {
 	one, two, bridged := linkTo(7, "b", 1), linkTo(8, "c", 2), linkTo(9, "b", 3)
 	one.Gateway, two.Gateway = g, g
 	bridged.MACs = []fsm.MAC{mail}
-	all := []numbered{one, two, bridged}
+	all := []storedLink{one, two, bridged}
 	for name, c := range map[string]struct {
 		node, at string
 		here     bool
@@ -34,7 +34,7 @@ func TestWays(t *testing.T) {
 		"seen from a node that is away": {"b", "b", true, nil},
 	} {
 		var got []string
-		for _, w := range ways(c.node, all, func(string) string { return c.at }, func(*numbered) bool { return c.here }) {
+		for _, w := range ways(c.node, all, func(string) string { return c.at }, func(*storedLink) bool { return c.here }) {
 			got = append(got, w.tunnel)
 		}
 		if !reflect.DeepEqual(got, c.want) {
@@ -108,7 +108,7 @@ func TestARoutedVMKeepsItsGateway(t *testing.T) {
 		b.home.IP("route replace 10.5.0.0/16 via 10.9.0.3 proto bgp")
 	}
 	for range 2 { // the second call finds nothing to change
-		must(b.home, func() error { return errors.Join(asInstalled(), home.Make(devices("a", []numbered{l})[0])) })
+		must(b.home, func() error { return errors.Join(asInstalled(), home.Make(devices("a", []storedLink{l})[0])) })
 	}
 	if err := away.Free("tap0", &l); err != nil {
 		t.Fatal(err)
@@ -132,7 +132,7 @@ func TestARoutedVMKeepsItsGateway(t *testing.T) {
 		at string
 		vm nstest.NS
 	}{{"a", returned}, {"b", b.vm}, {"a", returned}} {
-		list := ways("a", []numbered{l}, func(string) string { return c.at }, func(*numbered) bool { return true })
+		list := ways("a", []storedLink{l}, func(string) string { return c.at }, func(*storedLink) bool { return true })
 		if err := home.SetWays(list, true); err != nil {
 			t.Fatal(err)
 		}

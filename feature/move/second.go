@@ -12,6 +12,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -55,14 +56,14 @@ func (k kernel) Router() (router, error) {
 
 // routerMAC is the MAC address at which the VM sees the router. The router's real one is not used, because it may equal that of the VM's
 // gateway at home: routers with VRRP often have the same one.
-func (l *numbered) routerMAC() fsm.MAC { return fsm.MAC(hardware(l.number, macRouter)) }
+func (l *storedLink) routerMAC() fsm.MAC { return fsm.MAC(hardware(l.number, macRouter)) }
 
 // secondSize limits the connections of a second address that are remembered, and secondTime is how long an idle one is remembered.
 const secondSize, secondTime = 131072, 10 * time.Minute
 
 // translations returns the tables that translate between second addresses and the VMs' own ones. On the node to which a VM has
 // gone from its second address, they lead the VM's answers back to the node that translates.
-func translations(node string, all []numbered, r router, view *fsm.View) []table.Table {
+func translations(node string, all []storedLink, r router, view *fsm.View) []table.Table {
 	const (
 		from = "meta l4proto . ip saddr . th sport . th dport"
 		to   = "meta l4proto . ip daddr . th dport . th sport"
@@ -71,7 +72,7 @@ func translations(node string, all []numbered, r router, view *fsm.View) []table
 	in, out := table.Chain{Name: "in", Hook: "prerouting", Priority: -300}, table.Chain{Name: "out", Hook: "postrouting", Priority: 300}
 	for i := range all {
 		l := &all[i]
-		own := addressOf(view, l.VM)
+		own := migrate.AddressOf(view, l.VM)
 		if l.Second == nil || !own.IsValid() {
 			continue
 		}
@@ -122,25 +123,25 @@ func translations(node string, all []numbered, r router, view *fsm.View) []table
 
 // translate brings the rules for second addresses up to date. It returns the links with only those second addresses that have rules: a
 // cable without rules would join both networks. So cables are made after their rules, and removed before them.
-func (m *mover) translate(ctx context.Context, all []numbered, existing interfaces) ([]numbered, error) {
-	wired := func(l *numbered) bool { return existing.has(l.cableName()) } // then it has rules already
+func (m *mover) translate(ctx context.Context, all []storedLink, existing interfaces) ([]storedLink, error) {
+	wired := func(l *storedLink) bool { return existing.has(l.cableName()) } // then it has rules already
 	if !m.caughtUp() {
 		return onlySeconds(all, wired), nil // the state may be older than what exists
 	}
 	var r router
-	if len(of(all, func(l *numbered) bool { return l.Second != nil && l.Away.Node == m.node.ID })) > 0 {
+	if len(filterLinks(all, func(l *storedLink) bool { return l.Second != nil && l.Away.Node == m.node.ID })) > 0 {
 		var err error
 		if r, err = m.kernel.Router(); err != nil {
 			return onlySeconds(all, wired), fmt.Errorf("second addresses of VMs: %w", err)
 		}
 	}
 	view := m.node.View()
-	all = onlySeconds(all, func(l *numbered) bool {
-		return l.Away.Node != m.node.ID || l.Second.Bridge == r.bridge && addressOf(view, l.VM).IsValid() && !yields(l, all, existing)
+	all = onlySeconds(all, func(l *storedLink) bool {
+		return l.Away.Node != m.node.ID || l.Second.Bridge == r.bridge && migrate.AddressOf(view, l.VM).IsValid() && !yields(l, all, existing)
 	})
 	var failed error
 	for name := range existing.named {
-		needed := func(l numbered) bool {
+		needed := func(l storedLink) bool {
 			return l.number == numberOf(name) && l.Second != nil && l.Away.Node == m.node.ID
 		}
 		if isCable(name) && !slices.ContainsFunc(all, needed) {
@@ -162,15 +163,15 @@ func (m *mover) translate(ctx context.Context, all []numbered, existing interfac
 
 // yields reports whether another link to the same node serves the second address of a link. After a takeover both have the address, and
 // only the link with the VM in its bridge may answer for it.
-func yields(l *numbered, all []numbered, existing interfaces) bool {
-	return !existing.guests(l.segmentName()) && slices.ContainsFunc(all, func(o numbered) bool {
+func yields(l *storedLink, all []storedLink, existing interfaces) bool {
+	return !existing.guests(l.segmentName()) && slices.ContainsFunc(all, func(o storedLink) bool {
 		return o.number != l.number && o.Away == l.Away && o.Second != nil && *o.Second == *l.Second &&
 			(existing.guests(o.segmentName()) || o.Since.After(l.Since))
 	})
 }
 
 // onlySeconds returns the links, with only those second addresses that fulfil a condition.
-func onlySeconds(all []numbered, matches func(*numbered) bool) []numbered {
+func onlySeconds(all []storedLink, matches func(*storedLink) bool) []storedLink {
 	all = slices.Clone(all)
 	for i := range all {
 		if l := &all[i]; l.Second != nil && !matches(l) {

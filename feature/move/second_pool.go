@@ -7,6 +7,7 @@ import (
 	"net/netip"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -32,7 +33,7 @@ func unused(view *fsm.View, pool []netip.Prefix) (left []netip.Addr) {
 			taken[l.Second.Address] = true
 		}
 	}
-	for _, move := range feature.Objects[Move](view, objectMove) {
+	for _, move := range feature.Objects[migrate.Move](view, migrate.Object) {
 		taken[move.Second] = true
 	}
 	for _, p := range pool {
@@ -51,29 +52,29 @@ func unused(view *fsm.View, pool []netip.Prefix) (left []netip.Addr) {
 
 // uniqueSeconds leaves out second addresses that another VM has, too: nodes with the same pool may choose one at the same moment. Then the
 // link with the lowest number keeps the address, and giveSecond gives the other VM a new one.
-func uniqueSeconds(all []numbered) []numbered {
-	owners := map[netip.Addr]*numbered{}
+func uniqueSeconds(all []storedLink) []storedLink {
+	owners := map[netip.Addr]*storedLink{}
 	for i := range all {
 		if l := &all[i]; l.Second != nil && (owners[l.Second.Address] == nil || l.number < owners[l.Second.Address].number) {
 			owners[l.Second.Address] = l
 		}
 	}
-	return onlySeconds(all, func(l *numbered) bool { return owners[l.Second.Address].VM == l.VM })
+	return onlySeconds(all, func(l *storedLink) bool { return owners[l.Second.Address].VM == l.VM })
 }
 
 // grant is a second address for the VM of a link, or the reason why the VM gets none.
 type grant struct {
-	numbered
+	storedLink
 	address netip.Addr
 	why     string // "" if there is an address
 }
 
 // grants returns a grant for each VM that was moved to a node on request, and that has a link but no second address yet.
-func grants(node string, view *fsm.View, all []numbered, pool []netip.Prefix) (list []grant) {
+func grants(node string, view *fsm.View, all []storedLink, pool []netip.Prefix) (list []grant) {
 	for _, l := range all {
-		move, asked := feature.GetObject[Move](view, objectMove, l.VM)
-		if l.Away.Node == node && l.Second == nil && l.Gateway == nil && asked && move.To == node && move.State != moveFailed {
-			list = append(list, grant{numbered: l})
+		move, asked := feature.GetObject[migrate.Move](view, migrate.Object, l.VM)
+		if l.Away.Node == node && l.Second == nil && l.Gateway == nil && asked && move.To == node && move.State != migrate.Failed {
+			list = append(list, grant{storedLink: l})
 		}
 	}
 	if len(list) == 0 {
@@ -82,7 +83,7 @@ func grants(node string, view *fsm.View, all []numbered, pool []netip.Prefix) (l
 	left := unused(view, pool)
 	for i := range list {
 		switch g := &list[i]; {
-		case !addressOf(view, g.VM).IsValid():
+		case !migrate.AddressOf(view, g.VM).IsValid():
 			g.why = "its own IPv4 address is not known"
 		case len(left) == 0:
 			g.why = "the pool of [move] has no free address"
@@ -94,7 +95,7 @@ func grants(node string, view *fsm.View, all []numbered, pool []netip.Prefix) (l
 }
 
 // giveSecond gives addresses of this node's pool to VMs.
-func (m *mover) giveSecond(ctx context.Context, all []numbered) {
+func (m *mover) giveSecond(ctx context.Context, all []storedLink) {
 	pool, _ := m.cfg.pool()
 	if len(pool) == 0 || !m.caughtUp() {
 		return

@@ -29,8 +29,8 @@ func (m *mover) standInForRouters(ctx context.Context) error {
 
 // standIn answers while this node has second addresses.
 func (m *mover) standIn(ctx context.Context) error {
-	withSecond := func() []numbered {
-		return of(stored(m.node.View()), func(l *numbered) bool { return l.Away.Node == m.node.ID && l.Second != nil })
+	withSecond := func() []storedLink {
+		return filterLinks(stored(m.node.View()), func(l *storedLink) bool { return l.Away.Node == m.node.ID && l.Second != nil })
 	}
 	if len(m.cfg.Pool) == 0 || len(withSecond()) == 0 {
 		return nil
@@ -50,7 +50,7 @@ func (m *mover) standIn(ctx context.Context) error {
 		err = socket.Read(time.Now().Add(checkInterval), func(at ingress, frame []byte) bool {
 			request, ok := parseARP(frame)
 			bridge := existing.indexed[at.index].Name
-			i := slices.IndexFunc(links, func(l numbered) bool { return l.number == numberOf(bridge) })
+			i := slices.IndexFunc(links, func(l storedLink) bool { return l.number == numberOf(bridge) })
 			if !ok || request.operation != arpRequest || i < 0 || !slices.Contains(links[i].MACs, request.sender.MAC) {
 				return false
 			}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/featuretest"
@@ -62,7 +63,7 @@ func TestASecondAddressLeadsToTheVM(t *testing.T) {
 	f := apitest.New(t)
 	f.Apply(fsm.ObserveVM{ID: "web", Name: "web", Node: "b", Phase: fsm.PhaseRunning, Epoch: 1, NICs: nics})
 	f.Apply(feature.PutObject(Object, b.link.id(), b.link.Link, 0))
-	f.Apply(feature.PutObject(objectMove, "web", Move{VM: "web", From: "a", To: "b", State: moveDone}, 0))
+	f.Apply(feature.PutObject(migrate.Object, "web", migrate.Move{VM: "web", From: "a", To: "b", State: migrate.Done}, 0))
 	m := b.reconcile(t, f, nics)
 	if mtu, err := m.kernel.MTU("br1"); err != nil || mtu != 9000 {
 		t.Errorf("the node's own bridge has the MTU %d, want 9000; %v", mtu, err)
@@ -130,13 +131,14 @@ func TestASecondAddressLeadsToTheVM(t *testing.T) {
 
 // TestOneLinkServesASecondAddress: after a takeover, two links have the address.
 func TestOneLinkServesASecondAddress(t *testing.T) {
-	all := []numbered{linkTo(7, "b", 1), linkTo(8, "b", 2)}
+	all := []storedLink{linkTo(7, "b", 1), linkTo(8, "b", 2)}
 	for i := range all {
 		all[i].Second = &Second{Address: netip.MustParseAddr("10.7.0.70"), Bridge: "br1"}
 	}
 	for in, want := range map[string]uint32{"ps7": 7, "ps8": 8, "br0": 8} {
 		existing := have([]string{"br0", "ps7", "ps8"}, map[string]string{"vnet0": in})
-		if serving := of(all, func(l *numbered) bool { return !yields(l, all, existing) }); len(serving) != 1 || serving[0].number != want {
+		if serving := filterLinks(all, func(l *storedLink) bool { return !yields(l, all, existing) }); len(serving) != 1 ||
+			serving[0].number != want {
 			t.Errorf("with the VM in %s, the links %+v serve, want %d", in, serving, want)
 		}
 	}
@@ -185,7 +187,7 @@ func TestNoCableWithoutRules(t *testing.T) {
 	l := linkTo(7, "b", 1)
 	l.Second = &Second{Address: netip.MustParseAddr("10.7.0.70"), Bridge: "br1"}
 	for has, want := range map[bool]int{false: 2, true: 4} {
-		kept := onlySeconds([]numbered{l}, func(*numbered) bool { return has })
+		kept := onlySeconds([]storedLink{l}, func(*storedLink) bool { return has })
 		if n := len(devices("b", kept)); n != want {
 			t.Errorf("with rules %v, the link has %d interfaces, want %d", has, n, want)
 		}
@@ -199,7 +201,7 @@ func TestNoCableWithoutRules(t *testing.T) {
 func TestGrants(t *testing.T) {
 	f := apitest.New(t)
 	f.RunVM("other", "other", "n1", "198.51.100.64")
-	var all []numbered
+	var all []storedLink
 	for i, id := range []string{"vm-0", "vm-1", "vm-2", "vm-3", "vm-4"} {
 		addresses := []string{fmt.Sprint("192.0.2.", i)}
 		if id == "vm-2" {
@@ -213,11 +215,11 @@ func TestGrants(t *testing.T) {
 		}
 		all = append(all, l)
 		f.Apply(feature.PutObject(Object, l.id(), l.Link, 0))
-		f.Apply(feature.PutObject(objectMove, id, Move{VM: id, To: "n1", State: moveDone}, 0))
+		f.Apply(feature.PutObject(migrate.Object, id, migrate.Move{VM: id, To: "n1", State: migrate.Done}, 0))
 	}
 	// DNS still leads clients of a VM that is gone to its second address.
-	gone := Move{VM: "gone", To: "n2", State: moveDone, Second: netip.MustParseAddr("198.51.100.66")}
-	f.Apply(feature.PutObject(objectMove, "gone", gone, 0))
+	gone := migrate.Move{VM: "gone", To: "n2", State: migrate.Done, Second: netip.MustParseAddr("198.51.100.66")}
+	f.Apply(feature.PutObject(migrate.Object, "gone", gone, 0))
 	pool, err := (&Config{Pool: []string{"198.51.100.64/29"}}).pool()
 	if err != nil {
 		t.Fatal(err)
@@ -247,7 +249,7 @@ func TestAnAddressIsGivenOnce(t *testing.T) {
 	first, later, renewed := linkTo(9, "n1", 1), linkTo(8, "n2", 2), linkTo(10, "n2", 3)
 	first.VM, later.VM, renewed.VM = "vm-1", "vm-2", "vm-2"
 	first.Second, later.Second, renewed.Second = second, second, second
-	unique := uniqueSeconds([]numbered{first, later, renewed})
+	unique := uniqueSeconds([]storedLink{first, later, renewed})
 	if unique[0].Second != nil || unique[1].Second == nil || unique[2].Second == nil {
 		t.Errorf("the links have the addresses %v, %v and %v", unique[0].Second, unique[1].Second, unique[2].Second)
 	}

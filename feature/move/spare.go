@@ -24,7 +24,7 @@ const (
 )
 
 // candidates returns the nodes that may be in the segment of a home node, those with the closest addresses first.
-func candidates(view *fsm.View, l *numbered) []string {
+func candidates(view *fsm.View, l *storedLink) []string {
 	type candidate struct {
 		node   string
 		common int // leading bits of the addresses that are equal
@@ -62,7 +62,7 @@ func common(a, b netip.Addr) int {
 
 // spares returns the nodes that could replace a link's home node: those whose bridge receives a broadcast of the home node. A known spare
 // that does not answer within the limit is kept, at the end of the list, because its agent may only be restarting.
-func (m *mover) spares(ctx context.Context, l *numbered, limit time.Duration) ([]Home, error) {
+func (m *mover) spares(ctx context.Context, l *storedLink, limit time.Duration) ([]Home, error) {
 	listening, stop := context.WithTimeout(ctx, limit)
 	defer stop()
 	t, nodes := newToken(), candidates(m.node.View(), l)
@@ -104,7 +104,7 @@ func (l *Link) credible(spare Home) bool { return spare.Wiring != "" || spare.Br
 
 // prove returns nil if a spare is still in the segment of a link. The best proof is a frame of the home node. Without one, the spare must
 // have the same uplinks as when it last heard the home node, and one of the segment's routers must answer there.
-func (m *mover) prove(ctx context.Context, l *numbered, spare Home, homeWorks bool) error {
+func (m *mover) prove(ctx context.Context, l *storedLink, spare Home, homeWorks bool) error {
 	if !l.credible(spare) {
 		return fmt.Errorf("%s of %s is not proven to be in the segment", spare.Bridge, spare.Node)
 	}
@@ -145,7 +145,7 @@ func (m *mover) spareHears(ctx context.Context, home, spare Home) (bool, error) 
 
 // firstSpares looks for the spares of a new link before the VM arrives. The search needs the home node, so it is too late once that node
 // has failed. The search is short, because the migration waits for it; watchHomes later finds spares that it missed.
-func (m *mover) firstSpares(ctx context.Context, l numbered) []Home {
+func (m *mover) firstSpares(ctx context.Context, l storedLink) []Home {
 	l.Away = End{Node: m.node.ID}
 	spares, _ := m.spares(ctx, &l, firstSparesTime) // m.test reports it later if the home node does not answer
 	if len(spares) == 0 && len(candidates(m.node.View(), &l)) > 0 {
@@ -155,7 +155,7 @@ func (m *mover) firstSpares(ctx context.Context, l numbered) []Home {
 }
 
 // findSpares keeps the spares of a link up to date, and what is known of its segment.
-func (m *mover) findSpares(ctx context.Context, l *numbered) (err error) {
+func (m *mover) findSpares(ctx context.Context, l *storedLink) (err error) {
 	updated := *l
 	if updated.Spares, err = m.spares(ctx, l, sparesTime); err != nil {
 		return err

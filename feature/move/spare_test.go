@@ -45,10 +45,10 @@ func nodesOf(homes []Home) (nodes []string) {
 func TestANewLinkHasItsSpares(t *testing.T) {
 	address := netip.MustParseAddr("10.0.1.3")
 	c, d := Home{End: End{"c", address}, Bridge: "br0"}, Home{End: End{"d", address}, Bridge: "br0"}
-	takeOver := func(m *mover, ctx context.Context, l *numbered) error { return m.takeOver(ctx, l, dead) }
+	takeOver := func(m *mover, ctx context.Context, l *storedLink) error { return m.takeOver(ctx, l, dead) }
 	for name, tc := range map[string]struct {
 		earlier []Home // the spares of the link that the VM had before
-		create  func(*mover, context.Context, *numbered) error
+		create  func(*mover, context.Context, *storedLink) error
 		want    []string
 	}{
 		"the VM leaves its segment": {nil, (*mover).connect, []string{"c", "d"}},
@@ -57,7 +57,7 @@ func TestANewLinkHasItsSpares(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m, f := segmentOfThree(t)
-			var first []numbered
+			var first []storedLink
 			m.node.Propose = func(ctx context.Context, c fsm.Command) (fsm.Result, error) {
 				if _, err := f.Propose(ctx, c); err != nil {
 					t.Error(err)

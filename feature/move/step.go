@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -24,8 +25,11 @@ const (
 	fullUplink = 50
 )
 
+// moveStep is the step of policies that moves a VM.
+type moveStep struct{ node feature.Node }
+
 // step is the step of policies that moves a VM.
-func (g *migrator) step() feature.Step {
+func (g *moveStep) step() feature.Step {
 	return feature.Step{
 		Kind: "move",
 		Help: "Moves the VM to the node in the parameter or, without one, to a node in another network that has room. " +
@@ -42,13 +46,14 @@ func (g *migrator) step() feature.Step {
 
 // take moves a VM that is attacked to a node that has room. The flood still goes to the VM's own address, and so to its home node. Clients
 // can avoid that node only if the VM gets a second address. Without one, people have to decide whether the move helps.
-func (g *migrator) take(ctx context.Context, incident, id, to string) error {
+func (g *moveStep) take(ctx context.Context, incident, id, to string) error {
 	view := g.node.View()
 	vm, known := view.VM(id)
 	if !known {
 		return fmt.Errorf("there is no VM %s", id)
 	}
-	if move, moved := feature.GetObject[Move](view, objectMove, id); moved && move.Incident == incident && move.State != moveFailed {
+	if move, moved := feature.GetObject[migrate.Move](view, migrate.Object, id); moved && move.Incident == incident &&
+		move.State != migrate.Failed {
 		return nil // an earlier leader has done this
 	}
 	if err := mayMove(view, vm, g.node.Now()); err != nil {
@@ -70,33 +75,33 @@ func (g *migrator) take(ctx context.Context, incident, id, to string) error {
 		return fmt.Errorf("the move is only proposed, because the VM would have no second address there, and the flood follows its own. "+
 			"To move it, run palisade vm move %s %s", cmp.Or(vm.Name, id), to)
 	}
-	move, revision, err := plan(view, vm, to, g.node.Now().UTC())
+	move, revision, err := migrate.Plan(view, vm, to, g.node.Now().UTC())
 	if err != nil {
 		return err
 	}
 	move.By, move.Incident = "policy", incident
-	_, err = g.node.Commit(ctx, "node:"+g.node.ID, feature.PutObject(objectMove, id, move, revision))
+	_, err = g.node.Commit(ctx, "node:"+g.node.ID, feature.PutObject(migrate.Object, id, move, revision))
 	return err
 }
 
 // ask asks the VM's node whether it can move the VM.
-func (g *migrator) ask(ctx context.Context, vm *fsm.VM) (*canMigrate, error) {
-	report, err := g.node.Ask(ctx, vm.Node, askMigrate.Ask(vm.ID))
+func (g *moveStep) ask(ctx context.Context, vm *fsm.VM) (*migrate.CanMigrate, error) {
+	report, err := g.node.Ask(ctx, vm.Node, migrate.AskMigrate.Ask(vm.ID))
 	if err != nil {
 		return nil, err
 	}
-	answer := askMigrate.Answer(&report)
-	return answer, answer.refusal(vm.Node)
+	answer := migrate.AskMigrate.Answer(&report)
+	return answer, answer.Refusal(vm.Node)
 }
 
 // mayMove returns why a policy must not move a VM now, or nil.
 func mayMove(view *fsm.View, vm *fsm.VM, now time.Time) error {
 	moves := 0
-	for _, move := range feature.Objects[Move](view, objectMove) {
+	for _, move := range feature.Objects[migrate.Move](view, migrate.Object) {
 		switch {
-		case move.underWay(now):
+		case move.UnderWay(now):
 			moves++
-		case move.VM == vm.ID && move.State == moveDone && now.Sub(move.Ended) < restTime:
+		case move.VM == vm.ID && move.State == migrate.Done && now.Sub(move.Ended) < restTime:
 			return fmt.Errorf("it was moved to %s at %s, and stays there for an hour", move.To, move.Ended.Format(time.TimeOnly))
 		}
 	}
@@ -112,8 +117,8 @@ func mayMove(view *fsm.View, vm *fsm.VM, now time.Time) error {
 // busyNodes returns the nodes from which and to which VMs are being moved, with the id of the VM.
 func busyNodes(view *fsm.View, now time.Time) map[string]string {
 	busy := map[string]string{}
-	for _, move := range feature.Objects[Move](view, objectMove) {
-		if move.underWay(now) {
+	for _, move := range feature.Objects[migrate.Move](view, migrate.Object) {
+		if move.UnderWay(now) {
 			busy[move.From], busy[move.To] = move.VM, move.VM
 		}
 	}
@@ -144,18 +149,18 @@ func elsewhere(view *fsm.View, from string) (nodes []string) {
 }
 
 // choose returns the first node that has room for the VM. It prefers nodes where the VM gets a second address.
-func (g *migrator) choose(ctx context.Context, vm *fsm.VM, nodes []string, memory uint64) (to string, second bool, err error) {
+func (g *moveStep) choose(ctx context.Context, vm *fsm.VM, nodes []string, memory uint64) (to string, second bool, err error) {
 	if len(nodes) == 0 {
 		return "", false, errors.New("there is no other node to which the VM could move")
 	}
 	view := g.node.View()
 	whys, seconds, busy := make([]error, len(nodes)), make([]bool, len(nodes)), busyNodes(view, g.node.Now())
 	routed := slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return network(view, vm.ID, n) == fsm.NetworkRouted })
-	canHaveSecond := !routed && addressOf(view, vm.ID).IsValid()
+	canHaveSecond := !routed && migrate.AddressOf(view, vm.ID).IsValid()
 	var asked sync.WaitGroup
 	for i, to := range nodes {
 		asked.Go(func() {
-			if _, _, whys[i] = plan(view, vm, to, g.node.Now()); whys[i] == nil && busy[to] != "" {
+			if _, _, whys[i] = migrate.Plan(view, vm, to, g.node.Now()); whys[i] == nil && busy[to] != "" {
 				whys[i] = fmt.Errorf("%s is busy with the move of VM %s", to, busy[to])
 			}
 			if whys[i] != nil {

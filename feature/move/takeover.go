@@ -94,7 +94,7 @@ const (
 
 // remedyFor returns what must be done for a link that a VM uses. failed and leaving are about its home node, and looked is the time since
 // spares were looked for. Spares come first if the home node is drained, because it can still help to find them.
-func remedyFor(l *numbered, failed, leaving bool, looked time.Duration) remedy {
+func remedyFor(l *storedLink, failed, leaving bool, looked time.Duration) remedy {
 	switch {
 	case !failed && l.Gateway == nil && (looked > spareLifetime || len(l.Spares) == 0 && looked > spareInterval):
 		return newSpares
@@ -155,7 +155,7 @@ func (m *mover) answers(ctx context.Context, home *fsm.Node) bool {
 }
 
 // inSegment returns false if the home node of a link says that it has lost the segment.
-func (m *mover) inSegment(ctx context.Context, l *numbered) bool {
+func (m *mover) inSegment(ctx context.Context, l *storedLink) bool {
 	ctx, cancel := context.WithTimeout(ctx, takeoverTime)
 	defer cancel()
 	view := m.node.View()
@@ -182,7 +182,7 @@ const (
 )
 
 // takeOver connects a VM through the first spare that is proven and works. The old link is removed later, see superseded.
-func (m *mover) takeOver(ctx context.Context, l *numbered, why trouble) error {
+func (m *mover) takeOver(ctx context.Context, l *storedLink, why trouble) error {
 	lost := fmt.Sprintf("%s, which connects VM %s with its home segment, %s", l.Home.Node, l.VM, why)
 	failed := errors.New(lost + ", and no other node there is known")
 	for _, spare := range l.Spares {
@@ -205,8 +205,8 @@ func (m *mover) takeOver(ctx context.Context, l *numbered, why trouble) error {
 }
 
 // replaceHome makes a link to a spare, and removes it again if it does not work.
-func (m *mover) replaceHome(ctx context.Context, l *numbered, spare Home) error {
-	replacement := numbered{Link: l.Link}
+func (m *mover) replaceHome(ctx context.Context, l *storedLink, spare Home) error {
+	replacement := storedLink{Link: l.Link}
 	replacement.Away = End{}
 	replacement.setHome(spare)
 	if err := m.store(ctx, &replacement); err != nil { // waits for a new leader if the home node was the leader

@@ -47,7 +47,7 @@ func TestWhatALinkNeeds(t *testing.T) {
 	routed.Gateway = &Gateway{}
 	const never = time.Duration(1<<63 - 1)
 	for name, c := range map[string]struct {
-		link            numbered
+		link            storedLink
 		failed, leaving bool
 		looked          time.Duration
 		want            remedy
@@ -70,7 +70,7 @@ func TestSuperseded(t *testing.T) {
 	old, current := linkTo(7, "b", 1), linkTo(8, "b", 2)
 	other := linkTo(9, "b", 1) // for another interface of the VM, which is not here yet
 	other.MACs = []fsm.MAC{mail}
-	all, now := []numbered{old, other, current}, time.Now()
+	all, now := []storedLink{old, other, current}, time.Now()
 	numbers := func(node string, ports map[string]string, now time.Time) (n []uint32) {
 		for _, l := range superseded(node, all, have([]string{"br0", "ps7", "ps8", "ps9"}, ports), now) {
 			n = append(n, l.number)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -16,7 +17,7 @@ import (
 const idleTime = 30 * time.Second
 
 // deletable reports whether a link can be deleted.
-func deletable(l *numbered, view *fsm.View, now time.Time) bool {
+func deletable(l *storedLink, view *fsm.View, now time.Time) bool {
 	if now.Sub(l.changed) < idleTime {
 		return false
 	}
@@ -32,13 +33,13 @@ func deletable(l *numbered, view *fsm.View, now time.Time) bool {
 }
 
 // clientsMayCome reports whether DNS may still lead clients to the second address of a link that its VM has left.
-func clientsMayCome(l *numbered, vm *fsm.VM, view *fsm.View, now time.Time) bool {
+func clientsMayCome(l *storedLink, vm *fsm.VM, view *fsm.View, now time.Time) bool {
 	const lifetime = recordTTL*time.Second + idleTime
-	o, moved := view.Object(objectMove, vm.ID)
+	o, moved := view.Object(migrate.Object, vm.ID)
 	if l.Second == nil || !moved || !runs(vm) {
 		return false
 	}
-	move, _ := feature.ReadObject[Move](o) // it changes when the DNS name has changed
+	move, _ := feature.ReadObject[migrate.Move](o) // it changes when the DNS name has changed
 	return move.Second == l.Second.Address || now.Sub(o.ChangedAt) < lifetime ||
 		vm.Migration != nil && now.Sub(vm.Migration.ChangedAt) < lifetime
 }
@@ -63,7 +64,7 @@ func (m *mover) tidy(ctx context.Context) error {
 		for o := range m.node.View().Objects(objectHome) {
 			commit(tidyNote(o.ID, all, m.node.View(), m.node.Now()))
 		}
-		if time.Since(swept) < tidyInterval {
+		if time.Since(swept) < migrate.TidyInterval {
 			continue
 		}
 		swept = time.Now()
@@ -77,7 +78,7 @@ func (m *mover) tidy(ctx context.Context) error {
 }
 
 // tidyLink returns the changes that a link needs.
-func tidyLink(l *numbered, all []numbered, view *fsm.View, now time.Time) []fsm.Op {
+func tidyLink(l *storedLink, all []storedLink, view *fsm.View, now time.Time) []fsm.Op {
 	remove := []fsm.Op{fsm.DeleteObject{Kind: Object, ID: l.id(), IfRevision: l.revision}}
 	vm, known := view.VM(l.VM)
 	left := *l
@@ -88,7 +89,7 @@ func tidyLink(l *numbered, all []numbered, view *fsm.View, now time.Time) []fsm.
 		}
 		return nil
 	}
-	replaced := slices.ContainsFunc(all, func(o numbered) bool {
+	replaced := slices.ContainsFunc(all, func(o storedLink) bool {
 		return o.number != l.number && o.VM == l.VM && shareMACs(l, &o) && o.Since.After(l.Since)
 	})
 	if inherited, found := inherit(view, &left.Link); found && !replaced {
@@ -106,9 +107,9 @@ func tidyLink(l *numbered, all []numbered, view *fsm.View, now time.Time) []fsm.
 }
 
 // needsKeeping reports whether the cards of a link that is deleted would be left without a home.
-func needsKeeping(l *numbered, all []numbered, vm *fsm.VM, view *fsm.View) bool {
+func needsKeeping(l *storedLink, all []storedLink, vm *fsm.VM, view *fsm.View) bool {
 	note, _ := noteOf(view, vm.ID)
-	connected := slices.ContainsFunc(all, func(o numbered) bool {
+	connected := slices.ContainsFunc(all, func(o storedLink) bool {
 		return o.number != l.number && o.VM == l.VM && shareMACs(l, &o) && o.Away.Node == vm.Node && vm.State != fsm.VMGone
 	})
 	return !connected && !l.leadsHome(vm.Node) && (vm.Node == l.Away.Node || !note.Settled.is(stayOf(vm)))
@@ -121,7 +122,7 @@ func keepOp(view *fsm.View, l *Link) fsm.Op {
 }
 
 // tidyNote returns the changes that the note about a VM needs.
-func tidyNote(id string, all []numbered, view *fsm.View, now time.Time) []fsm.Op {
+func tidyNote(id string, all []storedLink, view *fsm.View, now time.Time) []fsm.Op {
 	o, found := view.Object(objectHome, id)
 	if !found {
 		return nil
@@ -140,7 +141,7 @@ func tidyNote(id string, all []numbered, view *fsm.View, now time.Time) []fsm.Op
 	}
 	_, known := view.VM(id)
 	ends := slices.ContainsFunc(note.Ended, func(e ending) bool {
-		return slices.ContainsFunc(all, func(l numbered) bool { return l.number == e.Link })
+		return slices.ContainsFunc(all, func(l storedLink) bool { return l.number == e.Link })
 	})
 	if now.Sub(o.ChangedAt) < recent || known && (len(note.Kept) > 0 || ends) {
 		return nil
@@ -149,7 +150,7 @@ func tidyNote(id string, all []numbered, view *fsm.View, now time.Time) []fsm.Op
 }
 
 // remove deletes a link from the replicated state, unless it was renewed.
-func (m *mover) remove(ctx context.Context, l *numbered) error {
+func (m *mover) remove(ctx context.Context, l *storedLink) error {
 	res, err := m.node.Propose(ctx,
 		fsm.Command{Actor: "node:" + m.node.ID, Op: fsm.DeleteObject{Kind: Object, ID: l.id(), IfRevision: l.revision}})
 	if res.Err != nil && res.Err.Code == fsm.CodeNotFound {

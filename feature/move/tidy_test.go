@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/fsmtest"
 )
@@ -67,7 +68,7 @@ func TestALinkStaysForDNS(t *testing.T) {
 		s.Apply(fsm.PutNode{Node: fsm.Node{ID: "b"}})
 		s.Apply(fsm.ObserveVM{ID: "web", Name: "web", Kind: "kvm", Node: "a", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{{MAC: web}}})
 		s.Apply(feature.PutObject(Object, l.id(), l.Link, 0))
-		s.Apply(feature.PutObject(objectMove, "web", Move{VM: "web", Second: l.Second.Address}, 0))
+		s.Apply(feature.PutObject(migrate.Object, "web", migrate.Move{VM: "web", Second: l.Second.Address}, 0))
 		after := func(d time.Duration) bool {
 			time.Sleep(d)
 			return deletable(&stored(s.View())[0], s.View(), time.Now())
@@ -75,7 +76,7 @@ func TestALinkStaysForDNS(t *testing.T) {
 		if after(time.Hour) {
 			t.Error("the link goes while DNS leads to its second address")
 		}
-		s.Apply(feature.PutObject(objectMove, "web", Move{VM: "web"}, 0))
+		s.Apply(feature.PutObject(migrate.Object, "web", migrate.Move{VM: "web"}, 0))
 		if after(recordTTL*time.Second) || !after(idleTime) {
 			t.Error("the link does not go just after the record has expired")
 		}

@@ -1,4 +1,4 @@
-package move
+package migrate
 
 import (
 	"context"
@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/net/icmp"
+	"golang.org/x/net/ipv4"
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
@@ -22,8 +24,8 @@ const (
 	echo      = 8
 )
 
-// addressOf returns an IPv4 address of a VM, the zero Addr if it has none.
-func addressOf(view *fsm.View, id string) netip.Addr {
+// AddressOf returns an IPv4 address of a VM, the zero Addr if it has none.
+func AddressOf(view *fsm.View, id string) netip.Addr {
 	if vm, known := view.VM(id); known {
 		for _, p := range vm.OwnAddresses() {
 			if p.IsSingleIP() && p.Addr().Is4() {
@@ -77,11 +79,9 @@ func newPinger(ctx context.Context, to netip.Addr) *pinger {
 
 // echoRequest returns an ICMP echo request.
 func echoRequest(id, number uint16) []byte {
-	b := []byte{echo, 0, 0, 0, 0, 0, 0, 0}
-	binary.BigEndian.PutUint16(b[4:], id)
-	binary.BigEndian.PutUint16(b[6:], number)
-	binary.BigEndian.PutUint16(b[2:], checksum(b))
-	return b
+	request := icmp.Message{Type: ipv4.ICMPTypeEcho, Body: &icmp.Echo{ID: int(id), Seq: int(number)}}
+	packet, _ := request.Marshal(nil) // fails only for other types of messages
+	return packet
 }
 
 func (p *pinger) receive(conn net.PacketConn, from netip.Addr, id uint16) {

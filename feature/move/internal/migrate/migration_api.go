@@ -1,4 +1,4 @@
-package move
+package migrate
 
 import (
 	"cmp"
@@ -23,13 +23,14 @@ type moveInput struct {
 }
 
 // MoveRequest is the body of POST /v1/vms/{id}/move.
-type MoveRequest struct { //nolint:revive // the name of its schema in the OpenAPI document
+type MoveRequest struct {
 	To string `json:"to" minLength:"1" maxLength:"255" doc:"Id of the node" example:"node-7"`
 }
 
 type moveOutput = feature.Output[Move]
 
-func moveRoutes(n feature.Node) []httpapi.Route {
+// Routes returns the routes that ask for a move and show it.
+func Routes(n feature.Node) []httpapi.Route {
 	codes := []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade}
 	return []httpapi.Route{
 		httpapi.Handle(httpapi.Operation{
@@ -47,7 +48,7 @@ func moveRoutes(n feature.Node) []httpapi.Route {
 				if err != nil {
 					return nil, err
 				}
-				move, known := feature.GetObject[Move](f.View(), objectMove, vm.ID)
+				move, known := feature.GetObject[Move](f.View(), Object, vm.ID)
 				if !known {
 					return nil, httpapi.Refuse(wire.CodeNotFound, "nobody has asked Palisade to move VM %s in the last 30 days", vm.ID)
 				}
@@ -61,27 +62,27 @@ func postMove(ctx context.Context, f httpapi.Fleet, in *moveInput, now time.Time
 	if err != nil {
 		return nil, err
 	}
-	move, revision, why := plan(f.View(), vm, in.Body.To, now)
+	move, revision, why := Plan(f.View(), vm, in.Body.To, now)
 	if why != nil {
 		return nil, httpapi.Refuse(wire.CodeConflict, "%s", why)
 	}
-	answer, err := httpapi.AskOne(ctx, f, askMigrate, vm.ID, vm.Node)
+	answer, err := httpapi.AskOne(ctx, f, AskMigrate, vm.ID, vm.Node)
 	if err != nil {
 		return nil, httpapi.Refuse(wire.CodeConflict, "%s, where the VM runs, %s", vm.Node, err)
 	}
-	if why := answer.refusal(vm.Node); why != nil {
+	if why := answer.Refusal(vm.Node); why != nil {
 		return nil, httpapi.Refuse(wire.CodeConflict, "%s", why)
 	}
 	move.By = f.Caller(ctx)
-	if _, err := f.Propose(ctx, in.WriteInput, feature.PutObject(objectMove, vm.ID, move, revision), httpapi.Fields{}); err != nil {
+	if _, err := f.Propose(ctx, in.WriteInput, feature.PutObject(Object, vm.ID, move, revision), httpapi.Fields{}); err != nil {
 		return nil, err
 	}
 	return &moveOutput{Body: move}, nil
 }
 
-// plan returns a new move of a VM to a node, with the revision of the object that has the VM's last move. The error says why the move is
+// Plan returns a new move of a VM to a node, with the revision of the object that has the VM's last move. The error says why the move is
 // not possible.
-func plan(view *fsm.View, vm *fsm.VM, to string, now time.Time) (move Move, revision uint64, why error) {
+func Plan(view *fsm.View, vm *fsm.VM, to string, now time.Time) (move Move, revision uint64, why error) {
 	node, known := view.Node(to)
 	switch {
 	case vm.State != fsm.VMRunning:
@@ -93,10 +94,10 @@ func plan(view *fsm.View, vm *fsm.VM, to string, now time.Time) (move Move, revi
 	case vm.Node == to:
 		return move, 0, fmt.Errorf("VM %s runs on %s already", vm.ID, to)
 	}
-	move = Move{VM: vm.ID, From: vm.Node, To: to, State: moveAsked, Began: now, Phases: []MovePhase{}}
-	if o, moved := view.Object(objectMove, vm.ID); moved {
+	move = Move{VM: vm.ID, From: vm.Node, To: to, State: Asked, Began: now, Phases: []MovePhase{}}
+	if o, moved := view.Object(Object, vm.ID); moved {
 		last, _ := feature.ReadObject[Move](o)
-		if last.underWay(now) {
+		if last.UnderWay(now) {
 			return move, 0, fmt.Errorf("VM %s is on its way to %s", vm.ID, last.To)
 		}
 		revision, move.Second = o.Revision, last.Second
@@ -104,26 +105,22 @@ func plan(view *fsm.View, vm *fsm.VM, to string, now time.Time) (move Move, revi
 	return move, revision, nil
 }
 
-type vmCommands struct {
-	Move moveCmd `cmd:"" help:"Migrate a running VM to another node, by its hypervisor."`
-	Home homeCmd `cmd:"" help:"Connect a VM with the segment of another node by a link, or end its link."`
-}
-
-type moveCmd struct {
+// Command is `palisade vm move`.
+type Command struct {
 	VM     string `arg:"" name:"vm" sets:"id" help:"Its id, or a name that only one VM has."`
 	Node   string `arg:"" name:"node" sets:"to" help:"Id of the new node."`
 	NoWait bool   `help:"Do not wait for the end of the migration."`
 }
 
 // Run implements kong's command.
-func (c *moveCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *Command) Run(ctx context.Context, t feature.Terminal) error {
 	path := "/v1/vms/" + url.PathEscape(c.VM) + "/move"
 	var move Move
 	if err := t.Send(ctx, http.MethodPost, path, MoveRequest{To: c.Node}, &move); err != nil {
 		return err
 	}
 	began, shown := move.Began, 0
-	for move.open() && !c.NoWait && loop.Sleep(ctx, 200*time.Millisecond) {
+	for move.Open() && !c.NoWait && loop.Sleep(ctx, 200*time.Millisecond) {
 		if err := t.Get(ctx, path, nil, &move); err != nil {
 			return err
 		}
@@ -144,11 +141,11 @@ func (c *moveCmd) Run(ctx context.Context, t feature.Terminal) error {
 		}
 	}
 	switch {
-	case move.State == moveFailed:
+	case move.State == Failed:
 		return fmt.Errorf("VM %s was not moved to %s: %s", c.VM, move.To, move.Why)
 	case t.JSON():
 		return nil
-	case move.open():
+	case move.Open():
 		return t.PrintText(fmt.Sprintf("%s is migrating to %s\n", c.VM, move.To))
 	}
 	text := fmt.Sprintf("%s runs on %s. It took %.1f s", c.VM, move.To, move.Ended.Sub(move.Began).Seconds())

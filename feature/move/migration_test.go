@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -65,14 +66,14 @@ func TestAMoveThatSomebodyAsksFor(t *testing.T) {
 		n := featuretest.Node(f, feature.Node{
 			CaughtUp: caughtUp, Hypervisor: host,
 		})
-		g := newMigrator(n, cfg)
-		topic, can := askMigrate.By(g.Can)
+		g := migrate.New(n, cfg.migrates)
+		topic, can := migrate.AskMigrate.By(g.Can)
 		f.Peers["n1"].Answers = map[string]fsm.Answerer{topic: can}
-		s, err := httpapi.New(httpapi.Options{Backend: f, Version: "test", Routes: moveRoutes(n)})
+		s, err := httpapi.New(httpapi.Options{Backend: f, Version: "test", Routes: migrate.Routes(n)})
 		if err != nil {
 			t.Fatal(err)
 		}
-		call := func(method, body string) (move Move, answer string) {
+		call := func(method, body string) (move migrate.Move, answer string) {
 			t.Helper()
 			r, w := httptest.NewRequest(method, "/v1/vms/web/move", strings.NewReader(body)), httptest.NewRecorder()
 			r.Header.Set("Authorization", "Bearer "+apitest.Tokens()["root"])
@@ -100,13 +101,13 @@ func TestAMoveThatSomebodyAsksFor(t *testing.T) {
 				t.Errorf("a move to %s: %s", c.to, answer)
 			}
 		}
-		if _, moved := f.View().Object(objectMove, "vm-1"); moved {
+		if _, moved := f.View().Object(migrate.Object, "vm-1"); moved {
 			t.Error("a refused move is in the state")
 		}
 		host.fail = errors.New("no space")
 		call(http.MethodPost, `{"to":"n2"}`)
 		synctest.Wait()
-		if move, _ := call(http.MethodGet, ""); move.State != moveFailed || move.Why != "no space" {
+		if move, _ := call(http.MethodGet, ""); move.State != migrate.Failed || move.Why != "no space" {
 			t.Errorf("a move that fails: %+v", move)
 		}
 		host.fail = nil
@@ -119,7 +120,7 @@ func TestAMoveThatSomebodyAsksFor(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		synctest.Wait()
 		move, _ := call(http.MethodGet, "")
-		if took := move.Ended.Sub(move.Began).Round(time.Second); move.State != moveDone || took != 2*time.Second || len(move.Phases) != 2 {
+		if took := move.Ended.Sub(move.Began).Round(time.Second); move.State != migrate.Done || took != 2*time.Second || len(move.Phases) != 2 {
 			t.Errorf("a move: %+v", move)
 		}
 	})
@@ -135,22 +136,24 @@ func TestEachMoveEnds(t *testing.T) {
 		silence time.Duration // how long the fleet has no leader
 		want    string        // "": the VM has moved
 	}{
-		"no leader when it begins and ends": {state: moveAsked, runsOn: "n1", silence: time.Minute},
-		"no leader for too long":            {state: moveAsked, runsOn: "n1", silence: time.Hour, want: "n1 did not begin within 5m0s"},
-		"restart, the VM has arrived":       {state: moveMigrating, age: time.Minute, runsOn: "n2"},
-		"restart, the VM is still here":     {state: moveMigrating, age: time.Minute, runsOn: "n1", want: "the VM has not arrived"},
-		"a start long after the request":    {state: moveAsked, age: time.Hour, runsOn: "n1", want: "n1 did not begin within 5m0s"},
-		"an error after the arrival":        {state: moveAsked, runsOn: "n1", host: fakeHypervisor{problems: errors.New("migration problems")}},
-		"success, and the VM is still here": {state: moveAsked, runsOn: "n1", host: fakeHypervisor{queues: true}, want: "has not arrived"},
-		"a migration without an end":        {state: moveAsked, runsOn: "n1", host: fakeHypervisor{hangs: true}, want: "not finished after 1h"},
+		"no leader when it begins and ends": {state: migrate.Asked, runsOn: "n1", silence: time.Minute},
+		"no leader for too long":            {state: migrate.Asked, runsOn: "n1", silence: time.Hour, want: "n1 did not begin within 5m0s"},
+		"restart, the VM has arrived":       {state: migrate.Migrating, age: time.Minute, runsOn: "n2"},
+		"restart, the VM is still here":     {state: migrate.Migrating, age: time.Minute, runsOn: "n1", want: "the VM has not arrived"},
+		"a start long after the request":    {state: migrate.Asked, age: time.Hour, runsOn: "n1", want: "n1 did not begin within 5m0s"},
+		"an error after the arrival": {state: migrate.Asked, runsOn: "n1",
+			host: fakeHypervisor{problems: errors.New("migration problems")}},
+		"success, and the VM is still here": {state: migrate.Asked, runsOn: "n1", host: fakeHypervisor{queues: true}, want: "has not arrived"},
+		"a migration without an end": {state: migrate.Asked, runsOn: "n1", host: fakeHypervisor{hangs: true},
+			want: "not finished after 1h"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := apitest.New(t, "n1", "n2")
 				f.Apply(fsm.PutNode{Node: fsm.Node{ID: "n2", Format: fsm.Format}})
 				f.RunVM("vm-1", "web", c.runsOn)
-				f.Apply(feature.PutObject(objectMove, "vm-1",
-					Move{VM: "vm-1", From: "n1", To: "n2", State: c.state, Began: time.Now().Add(-c.age)}, 0))
+				f.Apply(feature.PutObject(migrate.Object, "vm-1",
+					migrate.Move{VM: "vm-1", From: "n1", To: "n2", State: c.state, Began: time.Now().Add(-c.age)}, 0))
 				caughtUp, began := make(chan struct{}), time.Now()
 				close(caughtUp)
 				f.FailWith = func(fsm.Command) error {
@@ -160,9 +163,9 @@ func TestEachMoveEnds(t *testing.T) {
 					return nil
 				}
 				c.host.f = f
-				g := newMigrator(featuretest.Node(f, feature.Node{
+				g := migrate.New(featuretest.Node(f, feature.Node{
 					CaughtUp: caughtUp, Hypervisor: &c.host,
-				}), &Config{Migrate: true})
+				}), (&Config{Migrate: true}).migrates)
 				ctx, stop := context.WithCancel(t.Context())
 				done := make(chan error)
 				go func() { done <- g.Run(ctx) }()
@@ -171,8 +174,8 @@ func TestEachMoveEnds(t *testing.T) {
 				if err := <-done; err != nil {
 					t.Error(err)
 				}
-				move, _ := feature.GetObject[Move](f.View(), objectMove, "vm-1")
-				state := map[bool]string{true: moveDone, false: moveFailed}[c.want == ""]
+				move, _ := feature.GetObject[migrate.Move](f.View(), migrate.Object, "vm-1")
+				state := map[bool]string{true: migrate.Done, false: migrate.Failed}[c.want == ""]
 				if move.State != state || !strings.Contains(move.Why, c.want) {
 					t.Errorf("the move is %s, %q, want %s, %q", move.State, move.Why, state, c.want)
 				}
@@ -187,31 +190,31 @@ func TestOldMoves(t *testing.T) {
 		f := apitest.New(t, "n1")
 		now, second := time.Now(), netip.MustParseAddr("198.51.100.65")
 		moves := map[string]struct {
-			move Move
+			move migrate.Move
 			want string // its state three hours later; "": it was deleted
 		}{
-			"recent":           {Move{State: moveDone, Began: now}, moveDone},
-			"old":              {Move{State: moveDone, Began: now.Add(-keepMoves)}, ""},
-			"old.needed":       {Move{State: moveDone, Began: now.Add(-keepMoves), Second: second}, moveDone},
-			"of.a.failed.node": {Move{State: moveMigrating, Began: now}, moveFailed},
-			"gone":             {Move{State: moveDone, Began: now}, ""},
-			"gone.needed":      {Move{State: moveDone, Began: now, Second: second}, moveDone},
+			"recent":           {migrate.Move{State: migrate.Done, Began: now}, migrate.Done},
+			"old":              {migrate.Move{State: migrate.Done, Began: now.Add(-migrate.KeepMoves)}, ""},
+			"old.needed":       {migrate.Move{State: migrate.Done, Began: now.Add(-migrate.KeepMoves), Second: second}, migrate.Done},
+			"of.a.failed.node": {migrate.Move{State: migrate.Migrating, Began: now}, migrate.Failed},
+			"gone":             {migrate.Move{State: migrate.Done, Began: now}, ""},
+			"gone.needed":      {migrate.Move{State: migrate.Done, Began: now, Second: second}, migrate.Done},
 		}
 		for id, c := range moves {
 			if !strings.HasPrefix(id, "gone") {
 				f.Apply(fsm.ObserveVM{ID: id, Name: id, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
 			}
 			c.move.VM = id
-			f.Apply(feature.PutObject(objectMove, id, c.move, 0))
+			f.Apply(feature.PutObject(migrate.Object, id, c.move, 0))
 		}
-		g := newMigrator(featuretest.Node(f, feature.Node{}), &Config{})
+		g := migrate.New(featuretest.Node(f, feature.Node{}), (&Config{}).migrates)
 		ctx, stop := context.WithTimeout(t.Context(), 3*time.Hour+time.Minute)
 		defer stop()
-		if err := g.tidy(ctx); err != nil {
+		if err := g.Tidy(ctx); err != nil {
 			t.Fatal(err)
 		}
 		for id, c := range moves {
-			if move, _ := feature.GetObject[Move](f.View(), objectMove, id); move.State != c.want {
+			if move, _ := feature.GetObject[migrate.Move](f.View(), migrate.Object, id); move.State != c.want {
 				t.Errorf("the move %q is %q, want %q", id, move.State, c.want)
 			}
 		}
@@ -230,15 +233,15 @@ func TestAPolicyProposesAMove(t *testing.T) {
 	}
 	f.RunVM("vm-1", "web", "n1")
 	n := featuretest.Node(f, feature.Node{Hypervisor: &fakeHypervisor{f: f}})
-	g := newMigrator(n, &Config{Migrate: true})
-	topic, can := askMigrate.By(g.Can)
+	g := migrate.New(n, (&Config{Migrate: true}).migrates)
+	topic, can := migrate.AskMigrate.By(g.Can)
 	f.Peers["n1"].Answers[topic] = can
-	if err := g.step().Check("n9"); err == nil {
+	if err := (&moveStep{n}).step().Check("n9"); err == nil {
 		t.Error("the step accepts a node that does not exist")
 	}
 	propose := func(want string) {
 		t.Helper()
-		if err := g.step().Take(t.Context(), "i1", "vm-1", ""); err == nil || !strings.Contains(err.Error(), want) {
+		if err := (&moveStep{n}).step().Take(t.Context(), "i1", "vm-1", ""); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
 	}
@@ -246,35 +249,35 @@ func TestAPolicyProposesAMove(t *testing.T) {
 	free["n2"] = capacity{Memory: 4 << 30}
 	propose("palisade vm move web n2") // in another network
 	move := func(vm, from, to, state string, ended time.Time) {
-		f.Apply(feature.PutObject(objectMove, vm, Move{VM: vm, From: from, To: to, State: state, Began: time.Now(), Ended: ended}, 0))
+		f.Apply(feature.PutObject(migrate.Object, vm, migrate.Move{VM: vm, From: from, To: to, State: state, Began: time.Now(), Ended: ended}, 0))
 	}
-	move("vm-2", "n2", "n5", moveMigrating, time.Time{})
+	move("vm-2", "n2", "n5", migrate.Migrating, time.Time{})
 	propose("palisade vm move web n3")
-	move("vm-3", "n6", "n7", moveMigrating, time.Time{})
+	move("vm-3", "n6", "n7", migrate.Migrating, time.Time{})
 	propose("2 other VMs are being moved")
-	move("vm-2", "n2", "n1", moveMigrating, time.Time{})
+	move("vm-2", "n2", "n1", migrate.Migrating, time.Time{})
 	propose("n1 is busy with the move of VM vm-2")
-	move("vm-2", "n2", "n1", moveDone, time.Now())
-	move("vm-1", "n1", "n2", moveFailed, time.Now()) // the VM has not been moved
+	move("vm-2", "n2", "n1", migrate.Done, time.Now())
+	move("vm-1", "n1", "n2", migrate.Failed, time.Now()) // the VM has not been moved
 	propose("palisade vm move web n2")
-	move("vm-1", "n2", "n1", moveDone, time.Now().Add(-time.Minute))
+	move("vm-1", "n2", "n1", migrate.Done, time.Now().Add(-time.Minute))
 	propose("stays there for an hour")
 
-	f.Apply(fsm.DeleteObject{Kind: objectMove, ID: "vm-1"})
-	f.Apply(fsm.DeleteObject{Kind: objectMove, ID: "vm-3"})
+	f.Apply(fsm.DeleteObject{Kind: migrate.Object, ID: "vm-1"})
+	f.Apply(fsm.DeleteObject{Kind: migrate.Object, ID: "vm-3"})
 	free["n3"] = capacity{Memory: 4 << 30, Second: 3}
 	propose("palisade vm move web n2") // n3 can't translate the VM's address, which is not known
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
 	for range 2 { // a new leader repeats the step if the last one failed before it recorded the step
-		if err := g.step().Take(t.Context(), "i1", "vm-1", ""); err != nil {
+		if err := (&moveStep{n}).step().Take(t.Context(), "i1", "vm-1", ""); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if move, _ := feature.GetObject[Move](f.View(), objectMove, "vm-1"); move.To != "n3" || move.State != moveAsked || move.Incident != "i1" {
+	if move, _ := feature.GetObject[migrate.Move](f.View(), migrate.Object, "vm-1"); move.To != "n3" || move.State != migrate.Asked || move.Incident != "i1" {
 		t.Errorf("the move to a node with a second address is %+v", move)
 	}
 	vm, _ := f.View().VM("vm-1")
-	if _, _, err := g.choose(t.Context(), vm, nil, 0); err == nil || !strings.Contains(err.Error(), "no other node") {
+	if _, _, err := (&moveStep{n}).choose(t.Context(), vm, nil, 0); err == nil || !strings.Contains(err.Error(), "no other node") {
 		t.Errorf("without another node: %v", err)
 	}
 }

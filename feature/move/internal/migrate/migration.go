@@ -1,4 +1,4 @@
-package move
+package migrate
 
 import (
 	"fmt"
@@ -8,15 +8,15 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// objectMove is the kind of the objects that describe moves. The id of such an object is the id of the VM, so only the last move is stored.
-const objectMove = "move"
+// Object is the kind of the objects that describe moves. The id of such an object is the id of the VM, so only the last move is stored.
+const Object = "move"
 
 // States of a move.
 const (
-	moveAsked     = "asked"     // the VM's node has not begun the migration yet
-	moveMigrating = "migrating" // the hypervisor migrates the VM
-	moveDone      = "done"      // the VM runs on the new node
-	moveFailed    = "failed"    // the VM still runs on the old node, unless Why says that this is not known
+	Asked     = "asked"     // the VM's node has not begun the migration yet
+	Migrating = "migrating" // the hypervisor migrates the VM
+	Done      = "done"      // the VM runs on the new node
+	Failed    = "failed"    // the VM still runs on the old node, unless Why says that this is not known
 )
 
 // Move is a migration that somebody asked Palisade for.
@@ -39,24 +39,24 @@ type Move struct {
 }
 
 // MovePhase is a phase of a migration that the VM has reached.
-type MovePhase struct { //nolint:revive // the name of its schema in the OpenAPI document
+type MovePhase struct {
 	Phase   fsm.MigrationPhase `json:"phase" enum:"arming,armed,live,settled,aborted" doc:"arming: announced to the new node; armed: that node enforces all blocks of the VM; live: the VM runs there; settled: it has left the old node"`
 	AfterMS int64              `json:"after_ms" doc:"Milliseconds since the move began"`
 }
 
-// open reports whether the outcome of the move has not been recorded yet.
-func (m *Move) open() bool { return m.State == moveAsked || m.State == moveMigrating }
+// Open reports whether the outcome of the move has not been recorded yet.
+func (m *Move) Open() bool { return m.State == Asked || m.State == Migrating }
 
-// underWay reports whether the VM may still be migrating. If an older move is still open, its node has failed.
-func (m *Move) underWay(now time.Time) bool { return m.open() && now.Sub(m.Began) < moveTimeout }
+// UnderWay reports whether the VM may still be migrating. If an older move is still open, its node has failed.
+func (m *Move) UnderWay(now time.Time) bool { return m.Open() && now.Sub(m.Began) < moveTimeout }
 
-// text describes the move for people.
-func (m *Move) text(date func(time.Time) string) string {
+// Text describes the move for people.
+func (m *Move) Text(date func(time.Time) string) string {
 	text := fmt.Sprintf("to %s at %s, by %s", m.To, date(m.Began), m.By)
 	switch {
-	case m.open():
+	case m.Open():
 		return text + "; still migrating"
-	case m.State == moveFailed:
+	case m.State == Failed:
 		return text + "; failed: " + m.Why
 	}
 	text += fmt.Sprintf("; it took %.1f s", m.Ended.Sub(m.Began).Seconds())
@@ -66,8 +66,8 @@ func (m *Move) text(date func(time.Time) string) string {
 	return text
 }
 
-// keepMoves is how long the last move of a VM is shown.
-const keepMoves = 30 * 24 * time.Hour
+// KeepMoves is how long the last move of a VM is shown.
+const KeepMoves = 30 * 24 * time.Hour
 
 // obsolete reports whether a move can be deleted.
 func (m *Move) obsolete(view *fsm.View, now time.Time) bool {
@@ -78,5 +78,5 @@ func (m *Move) obsolete(view *fsm.View, now time.Time) bool {
 	case !known && !m.Second.IsValid():
 		return true
 	}
-	return now.Sub(m.Began) > keepMoves
+	return now.Sub(m.Began) > KeepMoves
 }

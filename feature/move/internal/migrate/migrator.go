@@ -1,4 +1,5 @@
-package move
+// Package migrate carries out `palisade vm move`: it asks the hypervisor to migrate a VM, and records how that went.
+package migrate
 
 import (
 	"context"
@@ -18,18 +19,20 @@ const (
 	startTimeout = 5 * time.Minute
 	// moveTimeout is the longest time for a migration.
 	moveTimeout = time.Hour
+	// writePause is the time between two attempts to record a move.
+	writePause = 500 * time.Millisecond
 	// arrivalTime is how long the fleet may need to notice that a VM has arrived.
 	arrivalTime = 15 * time.Second
 )
 
-// canMigrate is the answer to askMigrate.
-type canMigrate struct {
+// CanMigrate is the answer to AskMigrate.
+type CanMigrate struct {
 	Why    string `json:"why"`    // why the node can't; "" if it can
 	Memory uint64 `json:"memory"` // of the VM, in bytes; 0 if unknown
 }
 
-// refusal returns why a node can't migrate a VM, given the node's answer, or nil. There is no answer from nodes with an older build.
-func (c *canMigrate) refusal(node string) error {
+// Refusal returns why a node can't migrate a VM, given the node's answer, or nil. There is no answer from nodes with an older build.
+func (c *CanMigrate) Refusal(node string) error {
 	switch {
 	case c == nil:
 		return fmt.Errorf("the version of %s can't move VMs", node)
@@ -39,32 +42,35 @@ func (c *canMigrate) refusal(node string) error {
 	return nil
 }
 
-// askMigrate asks the node of a VM whether it may ask its hypervisor to migrate the VM. The question is the VM's id.
-const askMigrate fsm.Question[string, canMigrate] = "migrate"
+// AskMigrate asks the node of a VM whether it may ask its hypervisor to migrate the VM. The question is the VM's id.
+const AskMigrate fsm.Question[string, CanMigrate] = "migrate"
 
-// migrator carries out the moves of VMs that run on this node.
-type migrator struct {
-	node  feature.Node
-	cfg   *Config
-	moves sync.WaitGroup
+// Migrator carries out the moves of VMs that run on this node.
+type Migrator struct {
+	node    feature.Node
+	allowed func() bool // by the config
+	moves   sync.WaitGroup
 }
 
-func newMigrator(n feature.Node, cfg *Config) *migrator { return &migrator{node: n, cfg: cfg} }
+// New returns the migrator of a node. allowed says whether its config lets it migrate VMs.
+func New(n feature.Node, allowed func() bool) *Migrator {
+	return &Migrator{node: n, allowed: allowed}
+}
 
-// Can answers askMigrate.
-func (g *migrator) Can(ctx context.Context, vm string) *canMigrate {
-	if !g.cfg.Migrate || g.cfg.Mode == off {
-		return &canMigrate{Why: `its config does not have [move] migrate = true, or has mode = "off"`}
+// Can answers AskMigrate.
+func (g *Migrator) Can(ctx context.Context, vm string) *CanMigrate {
+	if !g.allowed() {
+		return &CanMigrate{Why: `its config does not have [move] migrate = true, or has mode = "off"`}
 	}
 	size, err := g.node.Hypervisor.Memory(ctx, vm)
 	if err != nil {
-		return &canMigrate{Why: err.Error()}
+		return &CanMigrate{Why: err.Error()}
 	}
-	return &canMigrate{Memory: size}
+	return &CanMigrate{Memory: size}
 }
 
 // Run carries out the moves in the replicated state, until ctx ends.
-func (g *migrator) Run(ctx context.Context) error {
+func (g *Migrator) Run(ctx context.Context) error {
 	defer g.moves.Wait()
 	select {
 	case <-ctx.Done():
@@ -72,10 +78,10 @@ func (g *migrator) Run(ctx context.Context) error {
 	case <-g.node.CaughtUp:
 	}
 	begun := map[string]time.Time{} // Move.Began of the last move of each VM that was begun here
-	wait := g.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == objectMove })
+	wait := g.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == Object })
 	for ctx.Err() == nil {
-		for o, move := range feature.Objects[Move](g.node.View(), objectMove) {
-			if move.From == g.node.ID && move.open() && !begun[move.VM].Equal(move.Began) {
+		for o, move := range feature.Objects[Move](g.node.View(), Object) {
+			if move.From == g.node.ID && move.Open() && !begun[move.VM].Equal(move.Began) {
 				begun[move.VM] = move.Began
 				g.moves.Go(func() { g.carryOut(ctx, &move, o.Revision) })
 			}
@@ -86,9 +92,9 @@ func (g *migrator) Run(ctx context.Context) error {
 }
 
 // carryOut migrates a VM and writes the outcome. If the agent stops meanwhile, its next start goes on with the move.
-func (g *migrator) carryOut(ctx context.Context, move *Move, revision uint64) {
+func (g *Migrator) carryOut(ctx context.Context, move *Move, revision uint64) {
 	r := &recorder{node: &g.node, move: *move, revision: revision, began: time.Now().Add(move.Began.Sub(g.node.Now()))}
-	if move.State == moveMigrating {
+	if move.State == Migrating {
 		r.end(ctx, g.outcome(ctx, move, "the agent was restarted meanwhile"), nil)
 		return
 	}
@@ -100,7 +106,7 @@ func (g *migrator) carryOut(ctx context.Context, move *Move, revision uint64) {
 	if vm, known := g.node.View().VM(move.VM); known {
 		r.before = vm.Migration
 	}
-	r.move.State = moveMigrating
+	r.move.State = Migrating
 	if err := r.persist(ctx); err != nil {
 		g.node.Log.Warn("a VM is not moved, because the replicated state can't record the move", "vm", move.VM, "err", err)
 		return
@@ -110,7 +116,7 @@ func (g *migrator) carryOut(ctx context.Context, move *Move, revision uint64) {
 		return
 	}
 	g.node.Log.Info("moving a VM", "vm", move.VM, "to", move.To, "by", move.By)
-	ping := newPinger(ctx, addressOf(g.node.View(), move.VM))
+	ping := newPinger(ctx, AddressOf(g.node.View(), move.VM))
 	followed := make(chan struct{})
 	following, stop := context.WithCancel(ctx)
 	go func() {
@@ -142,13 +148,13 @@ func (g *migrator) carryOut(ctx context.Context, move *Move, revision uint64) {
 
 // outcome waits until the registry shows how a migration has ended. What the hypervisor reports does not count. outcome returns nil if the
 // VM has arrived, and otherwise an error that begins with the circumstance.
-func (g *migrator) outcome(ctx context.Context, move *Move, circumstance string) error {
+func (g *Migrator) outcome(ctx context.Context, move *Move, circumstance string) error {
 	for last := time.Now(); ; { // when the VM was last seen to migrate
 		vm, known := g.node.View().VM(move.VM)
 		switch {
 		case known && vm.State == fsm.VMRunning && vm.Node == move.To:
 			return nil
-		case known && vm.State == fsm.VMMigrating && move.underWay(g.node.Now()):
+		case known && vm.State == fsm.VMMigrating && move.UnderWay(g.node.Now()):
 			last = time.Now()
 		case time.Since(last) > arrivalTime:
 			return fmt.Errorf(`%s, but the VM has not arrived; "palisade vm show" says where it runs`, circumstance)
@@ -159,21 +165,21 @@ func (g *migrator) outcome(ctx context.Context, move *Move, circumstance string)
 	}
 }
 
-// tidyInterval is the time between two searches for old moves.
-const tidyInterval = time.Hour
+// TidyInterval is the time between two searches for old moves.
+const TidyInterval = time.Hour
 
-// tidy deletes old moves, and marks a move as failed if its node has not reported the outcome. It runs on the leader.
-func (g *migrator) tidy(ctx context.Context) error {
-	for loop.Sleep(ctx, tidyInterval) {
+// Tidy deletes old moves, and marks a move as failed if its node has not reported the outcome. It runs on the leader.
+func (g *Migrator) Tidy(ctx context.Context) error {
+	for loop.Sleep(ctx, TidyInterval) {
 		view, now := g.node.View(), g.node.Now()
-		for o, move := range feature.Objects[Move](view, objectMove) {
+		for o, move := range feature.Objects[Move](view, Object) {
 			var op fsm.Op
 			switch {
 			case move.obsolete(view, now):
-				op = fsm.DeleteObject{Kind: objectMove, ID: o.ID, IfRevision: o.Revision}
-			case move.open() && now.Sub(move.Began) > 2*moveTimeout:
-				move.State, move.Ended, move.Why = moveFailed, now.UTC(), move.From+" has not reported how it ended"
-				op = feature.PutObject(objectMove, o.ID, move, o.Revision)
+				op = fsm.DeleteObject{Kind: Object, ID: o.ID, IfRevision: o.Revision}
+			case move.Open() && now.Sub(move.Began) > 2*moveTimeout:
+				move.State, move.Ended, move.Why = Failed, now.UTC(), move.From+" has not reported how it ended"
+				op = feature.PutObject(Object, o.ID, move, o.Revision)
 			default:
 				continue
 			}
@@ -196,12 +202,12 @@ type recorder struct {
 
 func (r *recorder) write(ctx context.Context) error {
 	// An earlier write may have succeeded although its answer was lost.
-	if o, known := r.node.View().Object(objectMove, r.move.VM); known && o.Revision > r.revision {
+	if o, known := r.node.View().Object(Object, r.move.VM); known && o.Revision > r.revision {
 		if stored, ok := feature.ReadObject[Move](o); ok && stored.Began.Equal(r.move.Began) {
 			r.revision = o.Revision
 		}
 	}
-	res, err := r.node.Commit(ctx, "node:"+r.node.ID, feature.PutObject(objectMove, r.move.VM, r.move, r.revision))
+	res, err := r.node.Commit(ctx, "node:"+r.node.ID, feature.PutObject(Object, r.move.VM, r.move, r.revision))
 	if err == nil && res.Items[0].Object != nil {
 		r.revision = res.Items[0].Object.Revision
 	}
@@ -213,7 +219,7 @@ func (r *recorder) write(ctx context.Context) error {
 func (r *recorder) persist(ctx context.Context) error {
 	for {
 		err := r.write(ctx)
-		if _, refused := errors.AsType[*fsm.Error](err); err == nil || refused || !loop.Sleep(ctx, retryPause) {
+		if _, refused := errors.AsType[*fsm.Error](err); err == nil || refused || !loop.Sleep(ctx, writePause) {
 			return err
 		}
 	}
@@ -250,12 +256,12 @@ func (r *recorder) begun() bool {
 
 // end writes the outcome of the move. silence is nil if it was not measured.
 func (r *recorder) end(ctx context.Context, failed error, silence *time.Duration) {
-	r.move.State, r.move.Ended = moveDone, r.move.Began.Add(time.Since(r.began))
+	r.move.State, r.move.Ended = Done, r.move.Began.Add(time.Since(r.began))
 	if silence != nil {
 		r.move.SilenceMS = new(float64(*silence) / float64(time.Millisecond))
 	}
 	if failed != nil {
-		r.move.State, r.move.Why = moveFailed, failed.Error()
+		r.move.State, r.move.Why = Failed, failed.Error()
 	}
 	if ctx.Err() != nil {
 		return // the agent stops, and its next start writes the outcome

@@ -1,4 +1,4 @@
-package move
+package migrate
 
 import (
 	"encoding/binary"

@@ -29,8 +29,8 @@ type way struct {
 
 // ways returns the routes that a node needs for VMs that it routes and that are elsewhere. where returns the node on which a VM runs, and
 // here reports whether this node has the interface of the VM that a link is for.
-func ways(node string, all []numbered, where func(vm string) string, here func(*numbered) bool) []way {
-	routed := of(all, func(l *numbered) bool { return l.Home.Node == node && l.Gateway != nil })
+func ways(node string, all []storedLink, where func(vm string) string, here func(*storedLink) bool) []way {
+	routed := filterLinks(all, func(l *storedLink) bool { return l.Home.Node == node && l.Gateway != nil })
 	var list []way
 	for i := range routed {
 		l := &routed[i]
@@ -53,7 +53,7 @@ func ways(node string, all []numbered, where func(vm string) string, here func(*
 
 // route sets the routes to VMs that this node routes and that are elsewhere. For VMs here that other nodes route, it removes the host
 // interfaces from this node's own network.
-func (m *mover) route(all []numbered, existing interfaces, guests map[string][]fsm.NIC) error {
+func (m *mover) route(all []storedLink, existing interfaces, guests map[string][]fsm.NIC) error {
 	view, taps := m.node.View(), map[fsm.MAC]string{}
 	for _, nics := range guests {
 		for _, n := range nics {
@@ -73,9 +73,9 @@ func (m *mover) route(all []numbered, existing interfaces, guests map[string][]f
 	for name, l := range existing.named {
 		gateways[l.MAC] = gateways[l.MAC] || numberOf(name) == 0
 	}
-	here := func(l *numbered) bool { return taps[l.MACs[0]] != "" || gateways[l.Gateway.MAC] }
+	here := func(l *storedLink) bool { return taps[l.MACs[0]] != "" || gateways[l.Gateway.MAC] }
 	current := m.caughtUp() // an old state may say that a VM is away although it has come back
-	list := ways(m.node.ID, of(all, func(l *numbered) bool { return current || l.Gateway == nil || !here(l) }), where, here)
+	list := ways(m.node.ID, filterLinks(all, func(l *storedLink) bool { return current || l.Gateway == nil || !here(l) }), where, here)
 	var about strings.Builder
 	fmt.Fprintln(&about, "current:", current)
 	for i := range list {
@@ -88,7 +88,7 @@ func (m *mover) route(all []numbered, existing interfaces, guests map[string][]f
 			m.ways = key
 		}
 	}
-	for _, l := range of(all, func(l *numbered) bool { return l.Away.Node == m.node.ID && l.Gateway != nil }) {
+	for _, l := range filterLinks(all, func(l *storedLink) bool { return l.Away.Node == m.node.ID && l.Gateway != nil }) {
 		if tap := taps[l.MACs[0]]; tap != "" {
 			failed = errors.Join(failed, m.kernel.Free(tap, &l))
 		}
