@@ -8,17 +8,18 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 )
 
 // count attaches eBPF programs to the interfaces of the wanted spots (places where packets of VMs can be counted), detaches them from
 // interfaces that no VM uses any more, and reads the counts. links has the interfaces of this node by name.
-func (m *meter) count(want map[string]spot, links map[string]netlink.Link) (map[int]*count.Counts, error) {
+func (m *meter) count(want map[string]detect.Spot, links map[string]netlink.Link) (map[int]*count.Counts, error) {
 	kinds := map[int]count.Kind{} // of the programs that are wanted, by ifindex
 	for _, s := range want {
-		link, exists := links[s.on]
+		link, exists := links[s.On]
 		switch {
 		case !exists:
-		case s.addresses != nil:
+		case s.Addresses != nil:
 			kinds[link.Attrs().Index] = count.Shared
 		default:
 			kinds[link.Attrs().Index] = kindOf(link)
@@ -60,10 +61,10 @@ func (m *meter) count(want map[string]spot, links map[string]netlink.Link) (map[
 }
 
 // share tells the counter the addresses of VMs that share an interface.
-func (m *meter) share(want map[string]spot) {
+func (m *meter) share(want map[string]detect.Spot) {
 	for key, s := range m.sharers {
 		// Unshare is called before Share, because another VM may have the addresses now.
-		if wanted, still := want[key]; !still || s.err != nil || !slices.Equal(wanted.addresses, s.addresses) {
+		if wanted, still := want[key]; !still || s.err != nil || !slices.Equal(wanted.Addresses, s.Addresses) {
 			if err := m.counter.Unshare(s.number); err != nil {
 				m.log.Warn("an address of a VM that left is still counted", "err", err)
 			}
@@ -71,10 +72,10 @@ func (m *meter) share(want map[string]spot) {
 		}
 	}
 	for key, s := range want {
-		if _, known := m.sharers[key]; known || s.addresses == nil {
+		if _, known := m.sharers[key]; known || s.Addresses == nil {
 			continue
 		}
-		number, err := m.counter.Share(s.addresses)
+		number, err := m.counter.Share(s.Addresses)
 		m.sharers[key] = sharer{s, number, err}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -53,7 +54,7 @@ func ceilingsOf(view *fsm.View, vm string) Ceilings {
 }
 
 // byRule returns the ceilings in the order of the rules.
-func (c Ceilings) byRule(all []rule) (out []float64) {
+func (c Ceilings) byRule(all []detect.Rule) (out []float64) {
 	for _, r := range all {
 		out = append(out, c[r.ID])
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -30,8 +31,8 @@ func ceilingSetsOf(view *fsm.View) *ceilingSets {
 	for _, k := range incident.Kinds() {
 		s.fleet[k.ID] = 0
 	}
-	for _, r := range rules() {
-		s.fleet[r.ID] = r.ceiling
+	for _, r := range detect.Rules() {
+		s.fleet[r.ID] = r.Ceiling
 	}
 	s.fleet[incident.Spread] = spreadCeiling
 	for o, set := range feature.Objects[Ceilings](view, kindCeilings) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -18,7 +19,7 @@ const adoptEvery = 10
 // detector judges the traffic of this node's VMs and tracks their incidents. Its methods are safe for concurrent use.
 type detector struct {
 	node  feature.Node
-	rules []rule
+	rules []detect.Rule
 	wake  chan struct{} // something is to be written
 	looks chan<- look   // requests to look at packets
 	moved chan struct{} // something is in left
@@ -27,13 +28,13 @@ type detector struct {
 	mu       sync.Mutex
 	last     time.Time // when look was called last
 	steps    int
-	passed   float64              // steps since the first call of look
-	ceilings map[string][]float64 // by VM, in the order of the rules, for VMs with ceilings of their own; under "" those of the fleet
-	index    uint64               // log index of the state from which the ceilings were read
-	least    uint64               // packets a second; with fewer, only ceilings for a whole minute can be reached
-	habits   map[string]*habit    // by VM
-	left     map[string]*habit    // of VMs that have moved to other nodes, until takeLeft
-	open     map[[2]string]*open  // by VM and kind
+	passed   float64                  // steps since the first call of look
+	ceilings map[string][]float64     // by VM, in the order of the rules, for VMs with ceilings of their own; under "" those of the fleet
+	index    uint64                   // log index of the state from which the ceilings were read
+	least    uint64                   // packets a second; with fewer, only ceilings for a whole minute can be reached
+	habits   map[string]*detect.Habit // by VM
+	left     map[string]*detect.Habit // of VMs that have moved to other nodes, until takeLeft
+	open     map[[2]string]*open      // by VM and kind
 	budget   budget
 	// discarded has, for each VM that is attacked or has a gate, the packets to it that were discarded by blocks in the last second.
 	discarded map[string]discarded
@@ -51,14 +52,14 @@ type open struct {
 }
 
 func newDetector(n feature.Node, looks chan<- look) *detector {
-	return &detector{node: n, rules: rules(), wake: make(chan struct{}, 1), moved: make(chan struct{}, 1), looks: looks,
-		habits: map[string]*habit{}, left: map[string]*habit{}, open: map[[2]string]*open{}, discarded: map[string]discarded{},
+	return &detector{node: n, rules: detect.Rules(), wake: make(chan struct{}, 1), moved: make(chan struct{}, 1), looks: looks,
+		habits: map[string]*detect.Habit{}, left: map[string]*detect.Habit{}, open: map[[2]string]*open{}, discarded: map[string]discarded{},
 		budget: budget{left: maxWrites}}
 }
 
 // look judges the traffic of VMs on this node. stepped says that a step has ended since the last call. Then traffic has all VMs. Otherwise
 // it needs only those with at least as many packets a second as the last call returned.
-func (d *detector) look(now time.Time, stepped bool, traffic map[string]moment) (least uint64) {
+func (d *detector) look(now time.Time, stepped bool, traffic map[string]detect.Moment) (least uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	view := d.node.View()
@@ -75,17 +76,17 @@ func (d *detector) look(now time.Time, stepped bool, traffic map[string]moment) 
 	adopt := sync.OnceFunc(func() { // once at most, because it reads all incidents
 		d.adopt(view, now, func(i *incident.Incident) bool { _, here := traffic[i.VM]; return here })
 	})
-	var m moment // one variable for all VMs, because it is allocated on the heap
+	var m detect.Moment // one variable for all VMs, because it is allocated on the heap
 	for vm := range traffic {
 		m = traffic[vm]
 		h := d.habits[vm]
 		if h == nil {
-			h = &habit{}
+			h = &detect.Habit{}
 			d.habits[vm] = h
 		}
-		h.rest(min(1, d.passed-passed-h.at))
-		h.at = d.passed
-		for _, f := range judge(d.rules, d.ceilingsOf(vm), h, &m, passed) {
+		h.Rest(min(1, d.passed-passed-h.At))
+		h.At = d.passed
+		for _, f := range detect.Judge(d.rules, d.ceilingsOf(vm), h, &m, passed) {
 			d.track(now, view, vm, f, &m, adopt)
 		}
 	}
@@ -143,16 +144,16 @@ func (d *detector) readCeilings(view *fsm.View) {
 	least := math.Inf(1)
 	for _, ceilings := range d.ceilings {
 		for i, r := range d.rules {
-			if ceilings[i] == 0 || r.minute {
+			if ceilings[i] == 0 || r.Minute {
 				continue
 			}
-			if r.mbit { // as a number of packets of the greatest usual length
+			if r.Mbit { // as a number of packets of the greatest usual length
 				least = min(least, ceilings[i]*1e6/8/1514)
 				continue
 			}
 			least = min(least, ceilings[i])
-			if r.sudden > 0 {
-				least = min(least, r.sudden)
+			if r.Sudden > 0 {
+				least = min(least, r.Sudden)
 			}
 		}
 	}
@@ -160,8 +161,8 @@ func (d *detector) readCeilings(view *fsm.View) {
 }
 
 // track begins an incident or continues it. adopt takes over the incidents of VMs that have come from other nodes.
-func (d *detector) track(now time.Time, view *fsm.View, vm string, f finding, m *moment, adopt func()) {
-	r := &d.rules[f.rule]
+func (d *detector) track(now time.Time, view *fsm.View, vm string, f detect.Finding, m *detect.Moment, adopt func()) {
+	r := &d.rules[f.Rule]
 	key := [2]string{vm, r.ID}
 	if d.open[key] == nil { // it may have begun on another node
 		adopt()
@@ -172,20 +173,20 @@ func (d *detector) track(now time.Time, view *fsm.View, vm string, f finding, m 
 	}
 	if o == nil {
 		o = &open{id: incidentID(now, vm, r.ID)}
-		o.record.Incident = incident.Incident{VM: vm, Kind: r.ID, Began: now.UTC(), Ceiling: f.limit}
+		o.record.Incident = incident.Incident{VM: vm, Kind: r.ID, Began: now.UTC(), Ceiling: f.Limit}
 		if known, ok := view.VM(vm); ok {
 			// Attempts that get nowhere are not abuse: a mail server whose ports are blocked tries again and again. But an incident that has already
 			// begun goes on as long as the VM tries.
-			if r.FromVM && (getsOut(onAllAddresses(view, known), r.ID, m, f.value) < min(f.value, f.limit) || misleads(view.Holding(known), r.ID)) {
+			if r.FromVM && (getsOut(onAllAddresses(view, known), r.ID, m, f.Value) < min(f.Value, f.Limit) || misleads(view.Holding(known), r.ID)) {
 				return
 			}
 			o.record.SetVM(known)
 		}
 		d.open[key] = o
-		d.node.Log.Warn("a VM is part of an incident", "vm", vm, "kind", r.ID, "value", fmt.Sprintf("%.0f %s", f.value, r.Unit), "ceiling",
-			f.limit)
+		d.node.Log.Warn("a VM is part of an incident", "vm", vm, "kind", r.ID, "value", fmt.Sprintf("%.0f %s", f.Value, r.Unit), "ceiling",
+			f.Limit)
 	}
-	o.last, o.record.Ended, o.record.Node, o.record.Peak = now, nil, d.node.ID, max(o.record.Peak, f.value)
+	o.last, o.record.Ended, o.record.Node, o.record.Peak = now, nil, d.node.ID, max(o.record.Peak, f.Value)
 	d.lookAt(o, r, m)
 	if o.written == nil {
 		d.wakeIfDue()
@@ -194,17 +195,17 @@ func (d *detector) track(now time.Time, view *fsm.View, vm string, f finding, m 
 
 // lookAt asks for a look at the packets of an incident. Each node looks once, until one has seen packets: an earlier node may have lost the
 // VM to a migration before it saw any.
-func (d *detector) lookAt(o *open, r *rule, m *moment) {
+func (d *detector) lookAt(o *open, r *detect.Rule, m *detect.Moment) {
 	if o.looked || o.record.Seen != nil && o.record.Seen.Summary != nil {
 		return
 	}
 	o.looked = true
-	rate := m.second.In.Packets
+	rate := m.Second.In.Packets
 	if r.FromVM {
-		rate = m.second.Out.Packets
+		rate = m.Second.Out.Packets
 	}
 	select {
-	case d.looks <- look{id: o.id, kind: r.ID, at: m.at, out: r.FromVM, rate: float64(rate), ceiling: o.record.Ceiling}:
+	case d.looks <- look{id: o.id, kind: r.ID, at: m.At, out: r.FromVM, rate: float64(rate), ceiling: o.record.Ceiling}:
 	default:
 		o.record.Seen = &Seen{At: d.last.UTC(), Node: d.node.ID, Problem: "the node looked at the packets of other incidents"}
 	}
@@ -223,7 +224,7 @@ func (d *detector) shown(of look, seen *Seen) {
 }
 
 // follow adds the values of the last second to an incident, and ends the incident after a quiet time.
-func (d *detector) follow(view *fsm.View, now time.Time, o *open, m *moment) {
+func (d *detector) follow(view *fsm.View, now time.Time, o *open, m *detect.Moment) {
 	var blocks []*fsm.Block
 	if vm, known := view.VM(o.record.VM); known {
 		blocks = onAllAddresses(view, vm)
@@ -233,7 +234,7 @@ func (d *detector) follow(view *fsm.View, now time.Time, o *open, m *moment) {
 		if o.record.Course == nil {
 			o.record.Course = &Course{}
 		}
-		tried := r.measure(m)
+		tried := r.Measure(m)
 		passed := tried
 		if s, some := d.discarded[o.record.VM]; some && !r.FromVM {
 			if tried += s.of(o, r, m, passed); tried >= o.record.Ceiling && tried > passed {
@@ -252,18 +253,18 @@ func (d *detector) follow(view *fsm.View, now time.Time, o *open, m *moment) {
 // rename changes the kind of an incident that began less than two seconds ago to the more specific kind in f, and returns the incident; nil
 // if there is none to rename. While a flood grows, it can reach the ceiling of a general kind, such as "scan", before the ceiling of its
 // own kind.
-func (d *detector) rename(now time.Time, vm string, f finding) *open {
-	specific := &d.rules[f.rule]
-	for i := f.rule + 1; i < len(d.rules); i++ {
+func (d *detector) rename(now time.Time, vm string, f detect.Finding) *open {
+	specific := &d.rules[f.Rule]
+	for i := f.Rule + 1; i < len(d.rules); i++ {
 		general := &d.rules[i]
 		key := [2]string{vm, general.ID}
 		o := d.open[key]
-		if o == nil || general.FromVM != specific.FromVM || general.minute || now.Sub(o.record.Began) > 2*step {
+		if o == nil || general.FromVM != specific.FromVM || general.Minute || now.Sub(o.record.Began) > 2*step {
 			continue
 		}
 		delete(d.open, key)
 		d.open[[2]string{vm, specific.ID}] = o
-		o.record.Kind, o.record.Ceiling, o.record.Peak = specific.ID, f.limit, f.value
+		o.record.Kind, o.record.Ceiling, o.record.Peak = specific.ID, f.Limit, f.Value
 		o.looked, o.record.Seen = false, nil // the node has looked for packets of the general kind
 		return o
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -26,8 +27,8 @@ type amount struct{ packets, bytes float64 }
 func (a *amount) add(packets, bytes float64) { a.packets, a.bytes = a.packets+packets, a.bytes+bytes }
 
 // in returns an amount in the unit of a rule.
-func (a amount) in(r *rule) float64 {
-	if r.mbit {
+func (a amount) in(r *detect.Rule) float64 {
+	if r.Mbit {
 		return a.bytes * 8 / 1e6
 	}
 	return a.packets
@@ -38,14 +39,14 @@ const fewPackets = 50
 
 // of returns how much of an attack was discarded, in the unit of the rule. passed is the value that the rule has measured for the packets
 // that blocks let through.
-func (s *discarded) of(o *open, r *rule, m *moment, passed float64) float64 {
-	in := &m.second.In
+func (s *discarded) of(o *open, r *detect.Rule, m *detect.Moment, passed float64) float64 {
+	in := &m.Second.In
 	out := 0.0
 	// A rate limit lets the same share of each kind of packets through. So the kinds have the same shares among the discarded packets.
 	if all := (amount{float64(in.Packets), float64(in.Bytes)}).in(r); in.Packets >= fewPackets && all > 0 {
 		out = s.limited.in(r) * min(1, passed/all)
 	}
-	cut := s.cut.in(r) + max(0, s.both.in(r)-amount{float64(m.second.Out.Packets), float64(m.second.Out.Bytes)}.in(r))
+	cut := s.cut.in(r) + max(0, s.both.in(r)-amount{float64(m.Second.Out.Packets), float64(m.Second.Out.Bytes)}.in(r))
 	if cut >= o.record.Peak/remainder { // a smaller amount comes from clients that try again after the attack
 		out += cut
 	}
@@ -204,8 +205,8 @@ func (d *detector) attacked() (vms []string) {
 }
 
 // rule returns the rule for a kind, or nil.
-func (d *detector) rule(kind string) *rule {
-	if i := slices.IndexFunc(d.rules, func(r rule) bool { return r.ID == kind }); i >= 0 {
+func (d *detector) rule(kind string) *detect.Rule {
+	if i := slices.IndexFunc(d.rules, func(r detect.Rule) bool { return r.ID == kind }); i >= 0 {
 		return &d.rules[i]
 	}
 	return nil
@@ -214,7 +215,7 @@ func (d *detector) rule(kind string) *rule {
 // getsOut returns how much of a kind of abuse gets past the blocks. tried is the value that the rule has measured, which counts all ports
 // of the kind together. If only some of these ports are closed, getsOut subtracts all connections without an answer, because any of them
 // may have gone to a closed port. So the result can be too low then, but not too high.
-func getsOut(blocks []*fsm.Block, kind string, m *moment, tried float64) float64 {
+func getsOut(blocks []*fsm.Block, kind string, m *detect.Moment, tried float64) float64 {
 	ports := portsOf(kind)
 	left := slices.Clone(ports)
 	for _, b := range blocks {
@@ -237,7 +238,7 @@ func getsOut(blocks []*fsm.Block, kind string, m *moment, tried float64) float64
 	case 0:
 		return 0
 	}
-	return max(0, tried-float64(m.unanswered))
+	return max(0, tried-float64(m.Unanswered))
 }
 
 // misleads reports whether one of the blocks drops answers to the VM. Then its ordinary traffic can look like this kind of abuse, because

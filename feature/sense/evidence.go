@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/sense/capture"
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -37,7 +38,7 @@ const (
 // look is a request to look at the packets of an incident.
 type look struct {
 	id, kind string
-	at       spot
+	at       detect.Spot
 	out      bool
 	rate     float64 // all packets of the VM in that direction, a second
 	ceiling  float64 // the least value that counts as an incident
@@ -87,7 +88,7 @@ func (e *evidence) Run(ctx context.Context) error {
 
 func (e *evidence) look(ctx context.Context, l look) *Seen {
 	out := &Seen{At: time.Now().UTC(), Node: e.node.ID}
-	got, err := capture.Run(ctx, capture.Options{Interface: l.at.on, Addresses: l.at.addresses, FromGuest: l.out,
+	got, err := capture.Run(ctx, capture.Options{Interface: l.at.On, Addresses: l.at.Addresses, FromGuest: l.out,
 		Rate: l.rate, Keep: partOf(l.kind)})
 	switch {
 	case err != nil:
@@ -161,7 +162,7 @@ func (e *evidence) prove(ctx context.Context, l *look, of *incident.Summary) {
 	if len(main) == 0 {
 		return
 	}
-	proven, err := capture.ProveSources(ctx, l.at.on, main, l.ceiling)
+	proven, err := capture.ProveSources(ctx, l.at.On, main, l.ceiling)
 	if err != nil {
 		e.node.Log.Warn("it is not known whether the sources of an attack are forged", "incident", l.id, "err", err)
 		return

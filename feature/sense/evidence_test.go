@@ -26,7 +26,7 @@ func TestAnIncidentKeepsItsEvidenceWhenItsVMMoves(t *testing.T) {
 	flood := count.Counts{In: count.Direction{Packets: 40_000, UDP: 40_000, Reflected: 40_000, Bytes: 40_000_000}}
 	one.has(t, 20, flood)
 	asked := <-one.looks
-	if len(one.looks) != 0 || asked.kind != "reflection" || asked.at.on != "tap0" || asked.out || asked.rate < 10_000 {
+	if len(one.looks) != 0 || asked.kind != "reflection" || asked.at.On != "tap0" || asked.out || asked.rate < 10_000 {
 		t.Errorf("the detector asked for the look %+v at packets, and for %d more; want one at reflected packets on tap0", asked, len(one.looks))
 	}
 	one.detector.shown(asked, &Seen{Node: "n2", Bytes: 3,

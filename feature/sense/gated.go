@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -20,20 +21,20 @@ func gateRate(view *fsm.View, vm *fsm.VM) (lowest uint64) {
 
 // behindGate returns the rule that applies to a VM if the packets that its gate discards are counted, too. The gate lets the flood through
 // up to its rate, so those packets show its kind. If they show none, it is a flood of any packets.
-func behindGate(all []rule, ceilings []float64, m *moment, gated amount, rate uint64) (f finding, applies bool) {
-	f.rule = slices.IndexFunc(all, func(r rule) bool { return !r.FromVM && !r.whole })
+func behindGate(all []detect.Rule, ceilings []float64, m *detect.Moment, gated amount, rate uint64) (f detect.Finding, applies bool) {
+	f.Rule = slices.IndexFunc(all, func(r detect.Rule) bool { return !r.FromVM && !r.Whole })
 	most := min(fewPackets, float64(rate)/2)
 	for i := range all {
-		if r := &all[i]; !r.FromVM && r.whole && !r.mbit && m.whole && r.measure(m) > most {
-			f.rule, most = i, r.measure(m)
+		if r := &all[i]; !r.FromVM && r.Whole && !r.Mbit && m.Whole && r.Measure(m) > most {
+			f.Rule, most = i, r.Measure(m)
 		}
 	}
-	f.value, f.limit = all[f.rule].measure(m)+gated.packets, ceilings[f.rule]
-	return f, f.limit > 0 && f.value >= f.limit
+	f.Value, f.Limit = all[f.Rule].Measure(m)+gated.packets, ceilings[f.Rule]
+	return f, f.Limit > 0 && f.Value >= f.Limit
 }
 
 // trackGated begins incidents for floods that gates keep from their VMs. The caller holds mu.
-func (d *detector) trackGated(now time.Time, view *fsm.View, traffic map[string]moment, adopt func()) {
+func (d *detector) trackGated(now time.Time, view *fsm.View, traffic map[string]detect.Moment, adopt func()) {
 	for id, s := range d.discarded {
 		m, here := traffic[id]
 		vm, known := view.VM(id)
@@ -50,7 +51,7 @@ func (d *detector) trackGated(now time.Time, view *fsm.View, traffic map[string]
 
 // underAttack reports whether a VM has an incident of packets to it that has not ended. The caller holds mu.
 func (d *detector) underAttack(vm string) bool {
-	return slices.ContainsFunc(d.rules, func(r rule) bool {
+	return slices.ContainsFunc(d.rules, func(r detect.Rule) bool {
 		o := d.open[[2]string{vm, r.ID}]
 		return !r.FromVM && o != nil && o.record.Ended == nil
 	})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/series"
@@ -103,9 +104,9 @@ func (d *detector) takeLeft() (all []handover) {
 }
 
 // handover returns what is usual for a VM, without its traffic. The caller holds mu.
-func (d *detector) handover(vm string, h *habit) handover {
-	p := handover{VM: vm, Steps: h.steps, Usual: map[string]float64{}}
-	for i, v := range h.usual {
+func (d *detector) handover(vm string, h *detect.Habit) handover {
+	p := handover{VM: vm, Steps: h.Steps, Usual: map[string]float64{}}
+	for i, v := range h.Usual {
 		if v > 0 {
 			p.Usual[d.rules[i].ID] = v
 		}
@@ -119,13 +120,13 @@ func (d *detector) addUsual(p *handover) {
 	defer d.mu.Unlock()
 	h := d.habits[p.VM]
 	if h == nil {
-		h = &habit{}
+		h = &detect.Habit{}
 		d.habits[p.VM] = h
 	}
-	h.prepare(d.rules)
-	h.steps += p.Steps
+	h.Prepare(d.rules)
+	h.Steps += p.Steps
 	for i, r := range d.rules {
-		h.usual[i] = max(h.usual[i], p.Usual[r.ID])
+		h.Usual[i] = max(h.Usual[i], p.Usual[r.ID])
 	}
 }
 
@@ -140,7 +141,7 @@ func (s *sampler) withTraffic(p handover) handover {
 	delete(s.left, p.VM)
 	p.End, p.Whole = h.End, true
 	for _, i := range h.Items {
-		p.Traffic, p.Whole = append(p.Traffic, i.Counts), p.Whole && i.whole
+		p.Traffic, p.Whole = append(p.Traffic, i.Counts), p.Whole && i.Whole
 	}
 	return p
 }
@@ -154,11 +155,11 @@ func (s *sampler) addTraffic(p *handover) bool {
 	if h == nil {
 		return false
 	}
-	all := series.Ring[sample]{Step: step, Size: curveSteps}
+	all := series.Ring[detect.Sample]{Step: step, Size: curveSteps}
 	earlier := series.Ring[count.Counts]{Step: step, Items: p.Traffic, End: p.End}
 	for i, c := range p.Traffic {
 		if at := earlier.Time(i); at.Before(h.Time(0)) { // the nodes' clocks may differ
-			all.Add(at, sample{whole: p.Whole, Counts: c})
+			all.Add(at, detect.Sample{Whole: p.Whole, Counts: c})
 		}
 	}
 	for i, c := range h.Items {

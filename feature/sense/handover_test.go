@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
@@ -24,7 +25,7 @@ func TestWhatIsUsualMovesWithTheVM(t *testing.T) {
 	old.guests["vm-1"] = []string{"tap0"}
 	mails := website(20)
 	mails.Out.MailNew = 1
-	old.has(t, learnSteps+60, mails)
+	old.has(t, detect.LearnSteps+60, mails)
 	fleet.Apply(fsm.ObserveVM{ID: "vm-1", Node: "n2", Phase: fsm.PhaseRunning, Epoch: 2})
 	delete(old.guests, "vm-1")
 	old.has(t, 1, count.Counts{})

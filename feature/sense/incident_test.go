@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/featuretest"
@@ -63,7 +64,7 @@ func (w *watched) ticks(t *testing.T, n int, each count.Counts) {
 	counts := w.counts["tap0"]
 	for i := range n {
 		w.counts["tap0"] = reading{whole: true,
-			Counts: count.Counts{In: plus(counts.In, part(each.In, i+1)), Out: plus(counts.Out, part(each.Out, i+1))}}
+			Counts: count.Counts{In: detect.Plus(counts.In, part(each.In, i+1)), Out: detect.Plus(counts.Out, part(each.Out, i+1))}}
 		w.end = w.end.Add(tick)
 		w.layout = layoutOf(w.sampler.guests())
 		w.note(w.end, !stepOf(w.end).Equal(w.sampler.end), w.read())
@@ -223,7 +224,7 @@ func TestQuietGuestsAreJudgedOnceAStep(t *testing.T) {
 			w := watch(fleet, "n1", time.Unix(1_700_000_000, 0))
 			w.guests["vm-1"] = []string{"tap0"}
 			within := 0
-			w.judge = func(end time.Time, stepped bool, now map[string]moment) uint64 {
+			w.judge = func(end time.Time, stepped bool, now map[string]detect.Moment) uint64 {
 				if !stepped {
 					within += len(now)
 				}
@@ -233,7 +234,7 @@ func TestQuietGuestsAreJudgedOnceAStep(t *testing.T) {
 				}
 				return least
 			}
-			w.has(t, learnSteps+60, website(1))
+			w.has(t, detect.LearnSteps+60, website(1))
 			if judged := within > ticks; judged != all {
 				t.Errorf("a quiet guest was judged %d times within steps", within)
 			}

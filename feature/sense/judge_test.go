@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
@@ -35,35 +36,35 @@ func website(connections uint64) count.Counts {
 }
 
 func both(a, b count.Counts) count.Counts {
-	return count.Counts{In: plus(a.In, b.In), Out: plus(a.Out, b.Out)}
+	return count.Counts{In: detect.Plus(a.In, b.In), Out: detect.Plus(a.Out, b.Out)}
 }
 
 // ordinary returns shapes of traffic that is not an attack. Each draws its parameters from t, and returns a function with the traffic of a
 // VM in second i, and its connections to mail servers and logins in the minute before.
-func ordinary() map[string]func(t *rapid.T) func(i int) moment {
-	second := func(c count.Counts) moment { return moment{whole: true, second: c} }
+func ordinary() map[string]func(t *rapid.T) func(i int) detect.Moment {
+	second := func(c count.Counts) detect.Moment { return detect.Moment{Whole: true, Second: c} }
 	upTo := func(t *rapid.T, name string, low, high uint64) uint64 {
 		return rapid.Uint64Range(low, high).Draw(t, name)
 	}
-	return map[string]func(t *rapid.T) func(i int) moment{
-		"backup": func(t *rapid.T) func(int) moment {
+	return map[string]func(t *rapid.T) func(i int) detect.Moment{
+		"backup": func(t *rapid.T) func(int) detect.Moment {
 			out, in := transfer(upTo(t, "Mbit/s", 100, 25_000), upTo(t, "acknowledged every", 2, 44))
-			return func(int) moment { return second(count.Counts{In: in, Out: out}) }
+			return func(int) detect.Moment { return second(count.Counts{In: in, Out: out}) }
 		},
-		"backup through a tunnel, and back": func(t *rapid.T) func(int) moment { // WireGuard or OpenVPN: all of it is UDP
+		"backup through a tunnel, and back": func(t *rapid.T) func(int) detect.Moment { // WireGuard or OpenVPN: all of it is UDP
 			data, acks := transfer(upTo(t, "Mbit/s", 10, 10_000), upTo(t, "acknowledged every", 2, 44))
 			data.UDP, acks.UDP = data.Packets, acks.Packets
-			return func(i int) moment {
+			return func(i int) detect.Moment {
 				if i < 300 {
 					return second(count.Counts{In: acks, Out: data})
 				}
 				return second(count.Counts{In: data, Out: acks})
 			}
 		},
-		"speed test": func(t *rapid.T) func(int) moment {
+		"speed test": func(t *rapid.T) func(int) detect.Moment {
 			data, acks := transfer(upTo(t, "Mbit/s", 100, 10_000), upTo(t, "acknowledged every", 2, 44))
 			data.TCPNew, acks.TCPNew = 0, 16
-			return func(i int) moment {
+			return func(i int) detect.Moment {
 				switch i / 15 % 4 {
 				case 0:
 					return second(count.Counts{In: data, Out: acks})
@@ -73,76 +74,77 @@ func ordinary() map[string]func(t *rapid.T) func(i int) moment {
 				return second(count.Counts{})
 			}
 		},
-		"video over HTTPS and QUIC": func(t *rapid.T) func(int) moment {
+		"video over HTTPS and QUIC": func(t *rapid.T) func(int) detect.Moment {
 			viewers := upTo(t, "viewers", 1, 3_000)
 			quic := viewers / 2 * 400 // 5 Mbit/s each
 			out, in := transfer(viewers*5/2, 2)
 			out.Remotes, in.Remotes = viewers, viewers
 			acks := quic / upTo(t, "acknowledged every", 2, 10)
-			return func(int) moment {
+			return func(int) detect.Moment {
 				return second(both(count.Counts{In: in, Out: out}, count.Counts{In: count.Direction{Packets: acks, UDP: acks, Bytes: 80 * acks},
 					Out: count.Direction{Packets: quic, UDP: quic, Bytes: 1300 * quic}}))
 			}
 		},
-		"video by RTP": func(t *rapid.T) func(int) moment { // the receivers hardly answer
+		"video by RTP": func(t *rapid.T) func(int) detect.Moment { // the receivers hardly answer
 			viewers := upTo(t, "viewers", 1, 350)
 			packets := 400 * viewers
-			return func(int) moment {
+			return func(int) detect.Moment {
 				return second(count.Counts{In: count.Direction{Packets: viewers, UDP: viewers, Bytes: 90 * viewers, Remotes: viewers},
 					Out: count.Direction{Packets: packets, UDP: packets, Bytes: 1_250 * packets, Remotes: viewers}})
 			}
 		},
-		"DNS server": func(t *rapid.T) func(int) moment {
+		"DNS server": func(t *rapid.T) func(int) detect.Moment {
 			n, size := upTo(t, "questions", 10, 140_000), upTo(t, "bytes of an answer", 100, 450)
-			return func(int) moment {
+			return func(int) detect.Moment {
 				return second(count.Counts{In: count.Direction{Packets: n, UDP: n, Bytes: 80 * n, Queries: n, Remotes: n / 3},
 					Out: count.Direction{Packets: n, UDP: n, Bytes: size * n, Reflected: n, Fragments: n / 200, Remotes: n / 3}})
 			}
 		},
-		"DNS resolver": func(t *rapid.T) func(int) moment { // some of its questions get no answer
+		"DNS resolver": func(t *rapid.T) func(int) detect.Moment { // some of its questions get no answer
 			n := upTo(t, "questions", 10, 40_000)
 			lost := n / upTo(t, "one is lost of", 5, 100)
-			return func(int) moment {
+			return func(int) detect.Moment {
 				return second(count.Counts{In: count.Direction{Packets: 2*n - lost, UDP: 2*n - lost, Bytes: 200 * n, Queries: n,
 					Reflected: n - lost, Remotes: n / 9},
 					Out: count.Direction{Packets: 2 * n, UDP: 2 * n, Bytes: 200 * n, Queries: n, Reflected: n, Remotes: n / 9}})
 			}
 		},
-		"newsletter": func(t *rapid.T) func(int) moment { // one that was not announced; a mail server uses a connection for many recipients
+		"newsletter": func(t *rapid.T) func(int) detect.Moment {
+			// one that was not announced; a mail server uses a connection for many recipients
 			mails := upTo(t, "connections a minute", 1, 99)
-			return func(int) moment { m := second(website(5)); m.mail = mails; return m }
+			return func(int) detect.Moment { m := second(website(5)); m.Mail = mails; return m }
 		},
-		"web server that becomes popular": func(t *rapid.T) func(int) moment {
+		"web server that becomes popular": func(t *rapid.T) func(int) detect.Moment {
 			quiet, busy, at := upTo(t, "connections", 0, 100), upTo(t, "later", 100, 6_000), int(upTo(t, "when", 0, 600))
-			return func(i int) moment {
+			return func(i int) detect.Moment {
 				if i < at {
 					return second(website(quiet))
 				}
 				return second(website(busy))
 			}
 		},
-		"clients of a dead database": func(t *rapid.T) func(int) moment { // they try again at once, and their kernels repeat each try
+		"clients of a dead database": func(t *rapid.T) func(int) detect.Moment { // they try again at once, and their kernels repeat each try
 			n := upTo(t, "connections", 1, 1_500)
-			return func(int) moment {
+			return func(int) detect.Moment {
 				return second(both(website(50), count.Counts{Out: count.Direction{Packets: 4 * n, TCPNew: n, Unanswered: n, Repeated: 3 * n,
 					Targets: 1, Bytes: 240 * n, Remotes: 1}}))
 			}
 		},
-		"crawler": func(t *rapid.T) func(int) moment { // some of the servers are gone
+		"crawler": func(t *rapid.T) func(int) detect.Moment { // some of the servers are gone
 			n := upTo(t, "servers", 1, 1_500)
 			lost := n / upTo(t, "one is gone of", 8, 100)
-			return func(int) moment {
+			return func(int) detect.Moment {
 				return second(count.Counts{In: count.Direction{Packets: 20 * (n - lost), Bytes: 20_000 * n, Remotes: n, Replies: n - lost},
 					Out: count.Direction{Packets: 10 * n, TCPNew: n, Unanswered: lost, Repeated: 3 * lost, Targets: n, Bytes: 900 * n, Remotes: n}})
 			}
 		},
-		"shop that is too popular": func(t *rapid.T) func(int) moment { // clients that are not served try again after 1, 3, 7 and 15 s
+		"shop that is too popular": func(t *rapid.T) func(int) detect.Moment { // clients that are not served try again after 1, 3, 7 and 15 s
 			served, wanted, grows := upTo(t, "served", 100, 3_000), upTo(t, "wanted", 100, 6_000), upTo(t, "seconds until then", 8, 60)
 			refused := func(i int) uint64 {
 				now := min(wanted, wanted*uint64(max(0, i))/grows)
 				return now - min(now, served)
 			}
-			return func(i int) moment {
+			return func(i int) detect.Moment {
 				lost, repeated := refused(i), uint64(0)
 				for _, after := range []int{1, 3, 7, 15} {
 					repeated += refused(i - after)
@@ -151,41 +153,41 @@ func ordinary() map[string]func(t *rapid.T) func(i int) moment {
 					Unanswered: lost, Repeated: repeated, Targets: lost, Bytes: 60 * (lost + repeated), Remotes: lost}}))
 			}
 		},
-		"video to one receiver": func(t *rapid.T) func(int) moment { // by RTP or as a transport stream, without an answer
+		"video to one receiver": func(t *rapid.T) func(int) detect.Moment { // by RTP or as a transport stream, without an answer
 			packets := upTo(t, "Mbit/s", 1, 200) * 1_000_000 / 8 / 1_358
-			return func(i int) moment {
+			return func(i int) detect.Moment {
 				return second(both(website(5), count.Counts{Out: count.Direction{Packets: packets, UDP: packets, Bytes: 1_358 * packets, Remotes: 1}}))
 			}
 		},
-		"victim that answers": func(t *rapid.T) func(int) moment { // the flood stays below the ceilings for attacks on a VM
+		"victim that answers": func(t *rapid.T) func(int) detect.Moment { // the flood stays below the ceilings for attacks on a VM
 			n := upTo(t, "packets", 1, 290_000)
-			return func(int) moment {
+			return func(int) detect.Moment {
 				return second(count.Counts{In: count.Direction{Packets: n, Bytes: 60 * n, Remotes: n}, Out: count.Direction{Packets: n, Bytes: 54 * n,
 					Replies: n, Remotes: n}})
 			}
 		},
-		"administration and monitoring": func(t *rapid.T) func(int) moment {
+		"administration and monitoring": func(t *rapid.T) func(int) detect.Moment {
 			pings, logins := upTo(t, "pings", 0, 1_500), upTo(t, "logins a minute", 0, 250)
-			return func(int) moment {
+			return func(int) detect.Moment {
 				m := second(count.Counts{In: count.Direction{Packets: pings, ICMP: pings},
 					Out: count.Direction{Packets: pings, ICMP: pings, Unanswered: 20, TCPNew: 100}})
-				m.logins = logins
+				m.Logins = logins
 				return m
 			}
 		},
-		"scanned by a stranger": func(t *rapid.T) func(int) moment { // as every public address is
+		"scanned by a stranger": func(t *rapid.T) func(int) detect.Moment { // as every public address is
 			n := upTo(t, "ports a second", 1, 450)
-			return func(int) moment {
+			return func(int) detect.Moment {
 				return second(count.Counts{In: count.Direction{Packets: n, TCPNew: n, Unanswered: n, Bytes: 60 * n}})
 			}
 		},
 	}
 }
 
-func defaults() (all []rule, ceilings []float64) {
-	all = rules()
+func defaults() (all []detect.Rule, ceilings []float64) {
+	all = detect.Rules()
 	for _, r := range all {
-		ceilings = append(ceilings, r.ceiling)
+		ceilings = append(ceilings, r.Ceiling)
 	}
 	return all, ceilings
 }
@@ -197,17 +199,17 @@ func TestOrdinaryTrafficIsNoIncident(t *testing.T) {
 	for name, shape := range ordinary() {
 		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {
 			at := shape(t)
-			h := &habit{}
+			h := &detect.Habit{}
 			if rapid.Bool().Draw(t, "known as quiet") {
-				quietVM := moment{whole: true, second: website(2)}
-				for range learnSteps + 1 {
-					judge(all, ceilings, h, &quietVM, 1)
+				quietVM := detect.Moment{Whole: true, Second: website(2)}
+				for range detect.LearnSteps + 1 {
+					detect.Judge(all, ceilings, h, &quietVM, 1)
 				}
 			}
 			for i := range 600 * ticks {
 				m := at(i / ticks)
-				if found := judge(all, ceilings, h, &m, 1/float64(ticks)); len(found) > 0 {
-					t.Fatalf("after %d s it is called %s: %.0f, limit %.0f", i/ticks, all[found[0].rule].ID, found[0].value, found[0].limit)
+				if found := detect.Judge(all, ceilings, h, &m, 1/float64(ticks)); len(found) > 0 {
+					t.Fatalf("after %d s it is called %s: %.0f, limit %.0f", i/ticks, all[found[0].Rule].ID, found[0].Value, found[0].Limit)
 				}
 			}
 		}))
@@ -234,38 +236,39 @@ func TestAnAnnouncedNewsletter(t *testing.T) {
 // TestPublishedAttacks: with the default ceilings, a quiet VM with the traffic of a published attack has an incident within two seconds.
 func TestPublishedAttacks(t *testing.T) {
 	all, ceilings := defaults()
-	spam := moment{whole: true, second: website(20), mail: 850}
+	spam := detect.Moment{Whole: true, Second: website(20), Mail: 850}
 	for _, c := range []struct {
 		name, kind string
-		has        moment
+		has        detect.Moment
 	}{
 		{"SYN flood of 22,300 packets a second", "syn_flood",
-			moment{second: count.Counts{In: count.Direction{Packets: 22_300, TCPNew: 22_300, Unanswered: 22_300, Bytes: 1_400_000}}}},
+			detect.Moment{Second: count.Counts{In: count.Direction{Packets: 22_300, TCPNew: 22_300, Unanswered: 22_300, Bytes: 1_400_000}}}},
 		{"4,000 answers of NTP and DVRs", "reflection",
-			moment{second: count.Counts{In: count.Direction{Packets: 4_000, UDP: 4_000, Reflected: 4_000, Bytes: 1_900_000}}}},
+			detect.Moment{Second: count.Counts{In: count.Direction{Packets: 4_000, UDP: 4_000, Reflected: 4_000, Bytes: 1_900_000}}}},
 		{"SYN/ACKs of 7,000 web servers", "reflection",
-			moment{second: count.Counts{In: count.Direction{Packets: 7_000, Strays: 7_000, Bytes: 420_000}}}},
+			detect.Moment{Second: count.Counts{In: count.Direction{Packets: 7_000, Strays: 7_000, Bytes: 420_000}}}},
 		{"spam at the rate at which hosters suspend", "mail", spam},
 		{"the scan of a botnet for open SSH ports", "guessing",
-			moment{second: count.Counts{Out: count.Direction{Packets: 150, TCPNew: 150, LoginNew: 150, Unanswered: 140}}, logins: 9_000}},
-		{"a flood of small packets from a VM", "udp_flood_out", moment{second: count.Counts{Out: count.Direction{Packets: 10_000, UDP: 10_000,
-			Bytes: 5_000_000, Remotes: 1}}}},
-		{"a flood of 500 Mbit/s from a VM", "udp_flood_out", moment{second: count.Counts{Out: count.Direction{Packets: 44_500, UDP: 44_500,
+			detect.Moment{Second: count.Counts{Out: count.Direction{Packets: 150, TCPNew: 150, LoginNew: 150, Unanswered: 140}}, Logins: 9_000}},
+		{"a flood of small packets from a VM", "udp_flood_out",
+			detect.Moment{Second: count.Counts{Out: count.Direction{Packets: 10_000, UDP: 10_000,
+				Bytes: 5_000_000, Remotes: 1}}}},
+		{"a flood of 500 Mbit/s from a VM", "udp_flood_out", detect.Moment{Second: count.Counts{Out: count.Direction{Packets: 44_500, UDP: 44_500,
 			Bytes: 62_500_000, Remotes: 1}}}},
-		{"320 Mbit/s of UDP", "volume_in", moment{second: count.Counts{In: count.Direction{Packets: 28_000, UDP: 28_000, Bytes: 40_000_000,
+		{"320 Mbit/s of UDP", "volume_in", detect.Moment{Second: count.Counts{In: count.Direction{Packets: 28_000, UDP: 28_000, Bytes: 40_000_000,
 			Remotes: 9_000}}}},
 		{"a flood of 1 Gbit/s from a VM", "udp_flood_out",
-			moment{second: count.Counts{Out: count.Direction{Packets: 120_000, UDP: 120_000, Bytes: 125_000_000, Remotes: 1}}}},
+			detect.Moment{Second: count.Counts{Out: count.Direction{Packets: 120_000, UDP: 120_000, Bytes: 125_000_000, Remotes: 1}}}},
 	} {
-		h, quiet := &habit{}, moment{whole: true, second: website(20)}
-		for range learnSteps + 1 {
-			judge(all, ceilings, h, &quiet, 1)
+		h, quiet := &detect.Habit{}, detect.Moment{Whole: true, Second: website(20)}
+		for range detect.LearnSteps + 1 {
+			detect.Judge(all, ceilings, h, &quiet, 1)
 		}
-		c.has.whole = true
+		c.has.Whole = true
 		found := ""
 		for range 2 * ticks {
-			for _, f := range judge(all, ceilings, h, &c.has, 1/float64(ticks)) {
-				found = all[f.rule].ID
+			for _, f := range detect.Judge(all, ceilings, h, &c.has, 1/float64(ticks)) {
+				found = all[f.Rule].ID
 			}
 		}
 		if found != c.kind {
@@ -346,8 +349,8 @@ func TestFloodsAreNamedWithinASecond(t *testing.T) {
 func TestSuddenFloodsGoOn(t *testing.T) {
 	fleet := apitest.New(t)
 	sudden := map[string]float64{}
-	for _, r := range rules() {
-		sudden[r.ID] = r.sudden
+	for _, r := range detect.Rules() {
+		sudden[r.ID] = r.Sudden
 	}
 	for i, f := range floods() {
 		if sudden[f.kind] == 0 {
@@ -357,7 +360,7 @@ func TestSuddenFloodsGoOn(t *testing.T) {
 		fleet.RunVM(vm, vm, "n1", fmt.Sprint("192.0.2.", 1+i))
 		w := watch(fleet, "n1", time.Unix(1_700_000_000, 0))
 		w.guests[vm] = []string{"tap0"}
-		w.detector.habits[vm] = &habit{steps: learnSteps}
+		w.detector.habits[vm] = &detect.Habit{Steps: detect.LearnSteps}
 		site := website(2)
 		w.has(t, 60, site)
 		n := uint64(3 * sudden[f.kind])
@@ -400,11 +403,11 @@ func TestCeilingsLieBetweenOrdinaryUseAndAttacks(t *testing.T) {
 		"flood_out":      {100_000, 300_000},
 	} {
 		judged := func(n uint64) string {
-			m := moment{whole: true, second: count.Counts{In: grow(shapes[kind].In, n), Out: grow(shapes[kind].Out, n)}}
-			m.mail, m.logins = m.second.Out.MailNew, m.second.Out.LoginNew
+			m := detect.Moment{Whole: true, Second: count.Counts{In: grow(shapes[kind].In, n), Out: grow(shapes[kind].Out, n)}}
+			m.Mail, m.Logins = m.Second.Out.MailNew, m.Second.Out.LoginNew
 			var found []string
-			for _, f := range judge(all, ceilings, &habit{}, &m, 1) {
-				found = append(found, all[f.rule].ID)
+			for _, f := range detect.Judge(all, ceilings, &detect.Habit{}, &m, 1) {
+				found = append(found, all[f.Rule].ID)
 			}
 			return strings.Join(found, ", ")
 		}
@@ -439,34 +442,34 @@ func (w *watched) kinds() string {
 // none before its usual traffic is known.
 func TestAChangeBelowTheCeiling(t *testing.T) {
 	all, ceilings := defaults()
-	fragments := moment{whole: true,
-		second: count.Counts{In: count.Direction{Packets: 20_000, UDP: 20_000, Fragments: 20_000, Bytes: 30_000_000}}}
-	site := moment{whole: true, second: website(20)}
+	fragments := detect.Moment{Whole: true,
+		Second: count.Counts{In: count.Direction{Packets: 20_000, UDP: 20_000, Fragments: 20_000, Bytes: 30_000_000}}}
+	site := detect.Moment{Whole: true, Second: website(20)}
 	for _, c := range []struct {
 		name   string
-		before moment
+		before detect.Moment
 		steps  int
 		found  bool
 	}{
-		{"quiet", site, learnSteps, true},
-		{"not known for long enough", site, learnSteps / 2, false},
-		{"usual", fragments, learnSteps, false},
+		{"quiet", site, detect.LearnSteps, true},
+		{"not known for long enough", site, detect.LearnSteps / 2, false},
+		{"usual", fragments, detect.LearnSteps, false},
 	} {
-		h := &habit{}
+		h := &detect.Habit{}
 		for range c.steps {
-			judge(all, ceilings, h, &c.before, 1)
+			detect.Judge(all, ceilings, h, &c.before, 1)
 		}
 		for range 3 {
-			judge(all, ceilings, h, &fragments, 1)
+			detect.Judge(all, ceilings, h, &fragments, 1)
 		}
-		if found := judge(all, ceilings, h, &fragments, 1); (len(found) == 1 && all[found[0].rule].ID == "fragments") != c.found {
+		if found := detect.Judge(all, ceilings, h, &fragments, 1); (len(found) == 1 && all[found[0].Rule].ID == "fragments") != c.found {
 			t.Errorf("%s: %+v", c.name, found)
 		}
 		if !c.found {
 			continue
 		}
 		lasts := 0
-		for len(judge(all, ceilings, h, &fragments, 1)) > 0 {
+		for len(detect.Judge(all, ceilings, h, &fragments, 1)) > 0 {
 			if lasts++; lasts > 24*3600 {
 				t.Fatal("a flood that goes on for a day is still an incident, although it should have become usual")
 			}

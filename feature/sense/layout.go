@@ -3,29 +3,23 @@ package sense
 import (
 	"iter"
 	"maps"
-	"net/netip"
 	"slices"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 )
 
-// spot is where this node can count packets of a VM: an interface that is the VM's own, or addresses behind one that VMs share.
-type spot struct {
-	on        string       // the interface of the host
-	addresses []netip.Addr // of the VM; nil if the interface is its own
-}
-
 // layout says where the packets of all VMs on this node pass. It does not change once it is made.
 type layout struct {
-	spots map[string]spot     // by key
-	of    map[string][]string // keys by VM
-	blind map[string]string   // VMs with an interface whose packets can't be counted, with the reason
+	spots map[string]detect.Spot // by key
+	of    map[string][]string    // keys by VM
+	blind map[string]string      // VMs with an interface whose packets can't be counted, with the reason
 }
 
 // same reports whether two layouts are equal.
 func (l *layout) same(as *layout) bool {
-	return maps.EqualFunc(l.spots, as.spots, func(a, b spot) bool { return a.on == b.on && slices.Equal(a.addresses, b.addresses) }) &&
+	return maps.EqualFunc(l.spots, as.spots, func(a, b detect.Spot) bool { return a.On == b.On && slices.Equal(a.Addresses, b.Addresses) }) &&
 		maps.EqualFunc(l.of, as.of, slices.Equal) && maps.Equal(l.blind, as.blind)
 }
 
@@ -34,7 +28,7 @@ const venet = "venet0"
 
 // layoutOf returns the layout of the given VMs. Keys of spots are names of interfaces, or a VM's id and the name of an interface.
 func layoutOf(guests iter.Seq2[string, []fsm.NIC]) *layout {
-	out := &layout{spots: map[string]spot{}, of: map[string][]string{}, blind: map[string]string{}}
+	out := &layout{spots: map[string]detect.Spot{}, of: map[string][]string{}, blind: map[string]string{}}
 	shared := feature.SharedTaps(guests)
 	shared[venet] = true
 	for id, nics := range guests {
@@ -50,19 +44,19 @@ func layoutOf(guests iter.Seq2[string, []fsm.NIC]) *layout {
 					out.blind[id] = why
 				}
 			case !shared[on]:
-				out.put(id, on, spot{on: on})
+				out.put(id, on, detect.Spot{On: on})
 			case len(n.Addresses) == 0:
 				out.blind[id] = "it shares the interface " + on + " with other VMs, and no address of it is known"
 			default:
 				key := id + " " + on
-				out.put(id, key, spot{on, append(slices.Clip(out.spots[key].addresses), n.Addresses...)})
+				out.put(id, key, detect.Spot{On: on, Addresses: append(slices.Clip(out.spots[key].Addresses), n.Addresses...)})
 			}
 		}
 	}
 	return out
 }
 
-func (l *layout) put(vm, key string, s spot) {
+func (l *layout) put(vm, key string, s detect.Spot) {
 	if _, known := l.spots[key]; !known {
 		l.of[vm] = append(l.of[vm], key)
 	}

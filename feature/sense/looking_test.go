@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/featuretest"
@@ -69,9 +70,9 @@ func BenchmarkUplinks(b *testing.B) {
 	taps(b, 500)
 	run(b, "ip", "link", "add", "eth0", "type", "veth", "peer", "name", "outside", "netns", strconv.Itoa(childOfOwn(b)))
 	run(b, "ip", "link", "set", "eth0", "master", "br0", "up")
-	spots := map[string]spot{}
+	spots := map[string]detect.Spot{}
 	for i := range 500 {
-		spots[fmt.Sprint("tap", i)] = spot{on: fmt.Sprint("tap", i)}
+		spots[fmt.Sprint("tap", i)] = detect.Spot{On: fmt.Sprint("tap", i)}
 	}
 	m := newMeter(slog.New(slog.DiscardHandler), byEBPF)
 	defer m.Close()

@@ -8,6 +8,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/internal/netdump"
 )
 
@@ -69,7 +70,7 @@ const listAgain = 10 * time.Second
 
 // sharer is a VM that shares an interface.
 type sharer struct {
-	spot
+	detect.Spot
 	number int   // the key of its counts, from count.Meter
 	err    error // why it is not counted; nil if it is
 }
@@ -155,7 +156,7 @@ func (m *meter) again(l *layout, read func(*count.Meter) (map[int]*count.Counts,
 }
 
 // anew lists the interfaces of the node, attaches eBPF programs to new ones, and reads them.
-func (m *meter) anew(want map[string]spot) (*readings, error) {
+func (m *meter) anew(want map[string]detect.Spot) (*readings, error) {
 	links, err := netdump.Whole(netlink.LinkList)
 	if err != nil {
 		return nil, fmt.Errorf("can't read the counters of interfaces: %w", err)
@@ -172,13 +173,13 @@ func (m *meter) anew(want map[string]spot) (*readings, error) {
 	}
 	out := &readings{make(map[string]int, len(want)), make([]reading, 0, len(want))}
 	for key, s := range want {
-		on, exists := there[s.on]
+		on, exists := there[s.On]
 		if !exists {
 			continue
 		}
-		if s.addresses != nil {
+		if s.Addresses != nil {
 			if why := m.blindness(on, key); why != "" {
-				out.add(key, reading{blind: "it shares the interface " + s.on + " with other VMs, and " + why})
+				out.add(key, reading{blind: "it shares the interface " + s.On + " with other VMs, and " + why})
 				continue
 			}
 			number := m.sharers[key].number
@@ -235,17 +236,6 @@ func minus(now, earlier count.Direction) count.Direction {
 		MailNew: now.MailNew - earlier.MailNew, LoginNew: now.LoginNew - earlier.LoginNew, Reflected: now.Reflected - earlier.Reflected,
 		Queries: now.Queries - earlier.Queries, Strays: now.Strays - earlier.Strays, Replies: now.Replies - earlier.Replies,
 		Remotes: now.Remotes, // counts only since the last reading anyway
-	}
-}
-
-func plus(a, b count.Direction) count.Direction {
-	return count.Direction{
-		Packets: a.Packets + b.Packets, Bytes: a.Bytes + b.Bytes, TCPNew: a.TCPNew + b.TCPNew,
-		Unanswered: a.Unanswered + b.Unanswered, Repeated: a.Repeated + b.Repeated, Targets: a.Targets + b.Targets,
-		UDP: a.UDP + b.UDP, ICMP: a.ICMP + b.ICMP, Fragments: a.Fragments + b.Fragments,
-		MailNew: a.MailNew + b.MailNew, LoginNew: a.LoginNew + b.LoginNew, Reflected: a.Reflected + b.Reflected,
-		Queries: a.Queries + b.Queries, Strays: a.Strays + b.Strays, Replies: a.Replies + b.Replies,
-		Remotes: a.Remotes + b.Remotes,
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/series"
@@ -53,8 +54,8 @@ func (v *volume) add(part *volume, share float32) {
 }
 
 // volumeOf returns the traffic of a sample. The zero sample stands for a step in which the VM was not counted.
-func volumeOf(s *sample) volume {
-	v := volume{known: *s != sample{}, whole: s.whole}
+func volumeOf(s *detect.Sample) volume {
+	v := volume{known: *s != detect.Sample{}, whole: s.Whole}
 	for c, n := range [columns]uint64{s.In.Bytes, s.Out.Bytes, s.In.Packets, s.Out.Packets, s.In.TCPNew, s.Out.TCPNew, s.Out.MailNew} {
 		v.values[c] = float32(perSecond(n))
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -25,7 +26,8 @@ type remembering struct {
 func (r *remembering) seconds(n int, each uint64) {
 	for range n {
 		counts := r.counts["tap0"]
-		r.counts["tap0"] = reading{whole: true, Counts: count.Counts{Out: plus(counts.Out, count.Direction{Packets: 1, Bytes: each, MailNew: 1})}}
+		r.counts["tap0"] = reading{whole: true, Counts: count.Counts{Out: detect.Plus(counts.Out, count.Direction{Packets: 1, Bytes: each,
+			MailNew: 1})}}
 		r.pass(nil)
 		if r.end.Truncate(fineStep).Equal(r.end) {
 			r.past.add(r.end, r.during(r.end))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/featuretest"
@@ -16,17 +17,17 @@ import (
 func TestAFloodOfIncidentsDoesNotFillTheLog(t *testing.T) {
 	fleet := apitest.New(t)
 	const vms = 200
-	attacked, quietly := map[string]moment{}, map[string]moment{}
+	attacked, quietly := map[string]detect.Moment{}, map[string]detect.Moment{}
 	for i := range vms {
 		vm := fmt.Sprintf("vm-%03d", i)
 		fleet.RunVM(vm, vm, "n1", fmt.Sprintf("10.0.0.%d", i+1))
-		attacked[vm], quietly[vm] = moment{whole: true, second: count.Counts{In: count.Direction{Packets: 50_000, ICMP: 50_000}}},
-			moment{whole: true}
+		attacked[vm], quietly[vm] = detect.Moment{Whole: true, Second: count.Counts{In: count.Direction{Packets: 50_000, ICMP: 50_000}}},
+			detect.Moment{Whole: true}
 	}
 	d := newDetector(featuretest.Node(fleet, feature.Node{}), make(chan look, 1))
 	now := time.Unix(1_700_000_000, 0)
 	begin := now
-	pass := func(seconds int, traffic map[string]moment) {
+	pass := func(seconds int, traffic map[string]detect.Moment) {
 		for range seconds {
 			now = now.Add(step)
 			d.look(now, true, traffic)
@@ -85,9 +86,9 @@ func TestResetsRestartsAndMovesAreNoIncident(t *testing.T) {
 // BenchmarkLook judges 500 busy VMs once, as a node does five times a second.
 func BenchmarkLook(b *testing.B) {
 	d := newDetector(feature.Node{ID: "n1", View: func() *fsm.View { return fsm.NewStore().View() }}, make(chan look, 1))
-	traffic := map[string]moment{}
+	traffic := map[string]detect.Moment{}
 	for i := range 500 {
-		traffic[fmt.Sprint("vm-", i)] = moment{whole: true, second: website(uint64(i))}
+		traffic[fmt.Sprint("vm-", i)] = detect.Moment{Whole: true, Second: website(uint64(i))}
 	}
 	now := time.Unix(1_700_000_000, 0)
 	for b.Loop() {
@@ -102,10 +103,10 @@ func TestAnIncidentEndsWhileThereIsNoRoomForOthers(t *testing.T) {
 	fleet := apitest.New(t)
 	fleet.RunVM("vm-1", "web", "n1", "10.0.0.1")
 	fleet.RunVM("vm-2", "mail", "n1", "10.0.0.2")
-	attacked := moment{whole: true, second: count.Counts{In: count.Direction{Packets: 50_000, ICMP: 50_000}}}
+	attacked := detect.Moment{Whole: true, Second: count.Counts{In: count.Direction{Packets: 50_000, ICMP: 50_000}}}
 	d := newDetector(featuretest.Node(fleet, feature.Node{}), make(chan look, 1))
 	now := time.Unix(1_700_000_000, 0)
-	pass := func(seconds int, traffic map[string]moment) {
+	pass := func(seconds int, traffic map[string]detect.Moment) {
 		for range seconds {
 			now = now.Add(step)
 			d.look(now, true, traffic)
@@ -114,7 +115,7 @@ func TestAnIncidentEndsWhileThereIsNoRoomForOthers(t *testing.T) {
 			}
 		}
 	}
-	pass(10, map[string]moment{"vm-1": attacked, "vm-2": {whole: true}})
+	pass(10, map[string]detect.Moment{"vm-1": attacked, "vm-2": {Whole: true}})
 	refused := 0
 	fleet.Set(func() {
 		fleet.Screen = func(op fsm.Op) (fsm.Op, *fsm.Error, error) {
@@ -127,12 +128,12 @@ func TestAnIncidentEndsWhileThereIsNoRoomForOthers(t *testing.T) {
 			return nil, nil, nil
 		}
 	})
-	pass(10*60, map[string]moment{"vm-1": {whole: true}, "vm-2": attacked})
+	pass(10*60, map[string]detect.Moment{"vm-1": {Whole: true}, "vm-2": attacked})
 	if all := newestFirst(fleet.View(), ""); len(all) != 1 || all[0].VM != "vm-1" || all[0].Ended == nil || refused == 0 {
 		t.Errorf("%d refused, and the incidents are %+v", refused, all)
 	}
 	fleet.Set(func() { fleet.Screen = nil })
-	pass(1, map[string]moment{"vm-1": {whole: true}, "vm-2": attacked})
+	pass(1, map[string]detect.Moment{"vm-1": {Whole: true}, "vm-2": attacked})
 	if all := newestFirst(fleet.View(), ""); len(all) != 2 {
 		t.Errorf("once there is room: %+v", all)
 	}

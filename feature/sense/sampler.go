@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/series"
@@ -32,7 +33,7 @@ type sampler struct {
 	guests func() iter.Seq2[string, []fsm.NIC]
 	// judge is called after each tick with the traffic of the last second, without mu held. stepped says that a step has ended. Then now has
 	// all VMs. Otherwise it has only those with at least as many packets as the last call returned.
-	judge   func(end time.Time, stepped bool, now map[string]moment) (least uint64)
+	judge   func(end time.Time, stepped bool, now map[string]detect.Moment) (least uint64)
 	uplinks *uplinks
 
 	minute minute
@@ -48,15 +49,9 @@ type sampler struct {
 	blind  map[string]string   // VMs that can't be counted, with the reason
 }
 
-// sample is the traffic of one VM in one step.
-type sample struct {
-	whole bool // false: only Packets and Bytes are known
-	count.Counts
-}
-
 // history has the samples of a VM.
 type history struct {
-	series.Ring[sample]
+	series.Ring[detect.Sample]
 	mail, logins uint64 // connections that it began in the last minute
 	unanswered   uint64 // the same to any port, if nobody answered
 }
@@ -78,7 +73,7 @@ type round struct {
 func newSampler(log *slog.Logger, guests func() iter.Seq2[string, []fsm.NIC], u *uplinks) *sampler {
 	return &sampler{
 		log: log, guests: guests, uplinks: u, before: &readings{}, known: map[string]*history{}, left: map[string]*history{},
-		judge: func(time.Time, bool, map[string]moment) uint64 { return 0 }, minute: minute{publish: func(*feature.Samples) {}},
+		judge: func(time.Time, bool, map[string]detect.Moment) uint64 { return 0 }, minute: minute{publish: func(*feature.Samples) {}},
 	}
 }
 
@@ -136,11 +131,11 @@ func (s *sampler) note(at time.Time, stepped bool, now *readings) {
 
 // moments returns the traffic since the oldest recent reading: for all VMs if a step has ended, else only for VMs with enough packets
 // to be judged.
-func (s *sampler) moments(at time.Time, stepped bool, now *readings) map[string]moment {
+func (s *sampler) moments(at time.Time, stepped bool, now *readings) map[string]detect.Moment {
 	earlier := s.recent[0]
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	out := map[string]moment{}
+	out := map[string]detect.Moment{}
 	for id, spots := range s.layout.of {
 		if !stepped && packetsOf(spots, now, earlier.of) < s.least {
 			continue
@@ -153,9 +148,9 @@ func (s *sampler) moments(at time.Time, stepped bool, now *readings) map[string]
 			// On a busy machine a reading may be late, so the traffic is scaled down to one step. It is never scaled up after an early reading.
 			late := max(1, at.Sub(earlier.at).Seconds()/step.Seconds())
 			begun, _, _ := between(spots, now, s.before) // since the last step
-			out[id] = moment{
-				whole: passed.whole, at: s.layout.spots[main], second: count.Counts{In: shrink(passed.In, late), Out: shrink(passed.Out, late)},
-				mail: h.mail + begun.Out.MailNew, logins: h.logins + begun.Out.LoginNew, unanswered: h.unanswered + begun.Out.Unanswered,
+			out[id] = detect.Moment{
+				Whole: passed.Whole, At: s.layout.spots[main], Second: count.Counts{In: shrink(passed.In, late), Out: shrink(passed.Out, late)},
+				Mail: h.mail + begun.Out.MailNew, Logins: h.logins + begun.Out.LoginNew, Unanswered: h.unanswered + begun.Out.Unanswered,
 			}
 		}
 	}
@@ -174,8 +169,8 @@ func packetsOf(spots []string, now, before *readings) (n uint64) {
 
 // between returns the traffic of a VM between two readings of its spots, and the key of the spot with the most packets. A new spot has
 // no earlier reading and is left out.
-func between(spots []string, now, before *readings) (passed sample, main string, seen bool) {
-	passed.whole = true
+func between(spots []string, now, before *readings) (passed detect.Sample, main string, seen bool) {
+	passed.Whole = true
 	var highest uint64
 	for _, key := range spots {
 		latest, earlier := now.of(key), before.of(key)
@@ -183,11 +178,11 @@ func between(spots []string, now, before *readings) (passed sample, main string,
 			continue
 		}
 		c, _ := latest.since(earlier)
-		seen, passed.whole = true, passed.whole && latest.whole
+		seen, passed.Whole = true, passed.Whole && latest.whole
 		if n := c.In.Packets + c.Out.Packets; n >= highest {
 			highest, main = n, key
 		}
-		passed.In, passed.Out = plus(passed.In, c.In), plus(passed.Out, c.Out)
+		passed.In, passed.Out = detect.Plus(passed.In, c.In), detect.Plus(passed.Out, c.Out)
 	}
 	return passed, main, seen
 }
@@ -215,7 +210,7 @@ func (s *sampler) take(end time.Time, now *readings) {
 		s.minute.add(id, &passed)
 		h := s.known[id]
 		if h == nil {
-			h = &history{Ring: series.Ring[sample]{Step: step, Size: curveSteps}}
+			h = &history{Ring: series.Ring[detect.Sample]{Step: step, Size: curveSteps}}
 			s.known[id] = h
 		}
 		h.Add(end, passed)
@@ -286,7 +281,7 @@ func (s *sampler) busiest(in bool) (vm string, highest Rates) {
 func guestOf(id string, h *history) Guest {
 	last := h.Items[len(h.Items)-1]
 	g := Guest{VM: id, In: ratesOf(last.In), Out: ratesOf(last.Out)}
-	if last.whole {
+	if last.Whole {
 		mail := h.mail
 		g.Mail = &mail
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -52,7 +53,7 @@ func newNode() *node {
 func (n *node) pass(more map[string]uint64) {
 	for tap, bytes := range more {
 		r := n.counts[tap]
-		r.Out = plus(r.Out, count.Direction{Bytes: bytes, Packets: 1})
+		r.Out = detect.Plus(r.Out, count.Direction{Bytes: bytes, Packets: 1})
 		n.counts[tap] = r
 	}
 	n.end = n.end.Add(step)
@@ -134,8 +135,8 @@ func TestLayout(t *testing.T) {
 			t.Errorf("%s is counted at %v, want %v", vm, l.of[vm], keys)
 		}
 	}
-	if s := l.spots["container venet0"]; s.on != venet || !slices.Equal(s.addresses, []netip.Addr{v4, v6}) ||
-		l.spots["tap0"].addresses != nil {
+	if s := l.spots["container venet0"]; s.On != venet || !slices.Equal(s.Addresses, []netip.Addr{v4, v6}) ||
+		l.spots["tap0"].Addresses != nil {
 		t.Errorf("%+v", l.spots)
 	}
 	if len(l.of) != 4 || len(l.blind) != 2 || !strings.Contains(l.blind["two"], "no address") || !strings.Contains(l.blind["card"], "SR-IOV") {
@@ -228,14 +229,14 @@ func TestTheClockIsSetBack(t *testing.T) {
 	n := newNode()
 	n.guests["a"] = []string{"tap0"}
 	highest := uint64(0)
-	n.judge = func(_ time.Time, _ bool, now map[string]moment) uint64 {
-		highest = max(highest, now["a"].mail)
+	n.judge = func(_ time.Time, _ bool, now map[string]detect.Moment) uint64 {
+		highest = max(highest, now["a"].Mail)
 		return 0
 	}
 	send := func(steps int) {
 		for range steps {
 			r := n.counts["tap0"]
-			r.whole, r.Out = true, plus(r.Out, count.Direction{Packets: 3, TCPNew: 1, MailNew: 1})
+			r.whole, r.Out = true, detect.Plus(r.Out, count.Direction{Packets: 3, TCPNew: 1, MailNew: 1})
 			n.counts["tap0"] = r
 			n.pass(nil)
 		}

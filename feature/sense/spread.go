@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -30,19 +31,19 @@ type smallFlood struct {
 }
 
 // noteSmall remembers the small floods of a step. The kind flood_in is left out, because it counts ordinary packets. The caller holds mu.
-func (d *detector) noteSmall(traffic map[string]moment) {
+func (d *detector) noteSmall(traffic map[string]detect.Moment) {
 	d.small = d.small[:0]
-	var m moment // one variable for all VMs, because it is allocated on the heap
+	var m detect.Moment // one variable for all VMs, because it is allocated on the heap
 	for vm := range traffic {
-		if m = traffic[vm]; !m.whole || m.second.In.Packets == 0 {
+		if m = traffic[vm]; !m.Whole || m.Second.In.Packets == 0 {
 			continue
 		}
 		for i, ceiling := range d.ceilingsOf(vm) {
 			r := &d.rules[i]
-			if r.FromVM || !r.whole || ceiling == 0 {
+			if r.FromVM || !r.Whole || ceiling == 0 {
 				continue
 			}
-			if percent := 100 * r.measure(&m) / ceiling; percent >= leastPercent && !d.underAttack(vm) {
+			if percent := 100 * r.Measure(&m) / ceiling; percent >= leastPercent && !d.underAttack(vm) {
 				d.small = append(d.small, smallFlood{vm, r.ID, min(percent, 100)})
 			}
 		}

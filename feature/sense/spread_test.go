@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/featuretest"
@@ -17,7 +18,7 @@ import (
 // Ten VMs of another network get as much.
 func TestAnAttackOnAWholeNetworkIsOneIncident(t *testing.T) {
 	fleet, nodes := apitest.New(t, "n2"), map[string]*spread{}
-	flood := moment{whole: true, second: count.Counts{In: count.Direction{Packets: 120, TCPNew: 120, Unanswered: 120}}}
+	flood := detect.Moment{Whole: true, Second: count.Counts{In: count.Direction{Packets: 120, TCPNew: 120, Unanswered: 120}}}
 	for n, id := range []string{"n1", "n2"} {
 		nodes[id] = &spread{detector: newDetector(featuretest.Node(fleet, feature.Node{
 			ID: id,
@@ -25,7 +26,7 @@ func TestAnAttackOnAWholeNetworkIsOneIncident(t *testing.T) {
 		topic, answer := askShares.By(nodes[id].Shares)
 		fleet.Set(func() { fleet.Peers[id].Answers = map[string]fsm.Answerer{topic: answer} })
 		fleet.Apply(fsm.PutNode{Node: fsm.Node{ID: id, Format: fsm.Format}})
-		traffic := map[string]moment{}
+		traffic := map[string]detect.Moment{}
 		for i := range 25 {
 			vm, address := fmt.Sprintf("vm-%d-%d", n, i), fmt.Sprintf("192.0.2.%d", 100*n+i+1)
 			if i >= 20 {

@@ -7,6 +7,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/internal/netdump"
 )
 
@@ -21,7 +22,7 @@ type uplinkReading struct {
 }
 
 // Uplinks reads the counters of the uplinks. It must be called after Read, with the same spots.
-func (m *meter) Uplinks(now time.Time, guests map[string]spot) (map[string]uplinkReading, error) {
+func (m *meter) Uplinks(now time.Time, guests map[string]detect.Spot) (map[string]uplinkReading, error) {
 	if since := now.Sub(m.searched); since < 0 || since >= uplinksEvery {
 		m.searched = now
 		if err := m.findUplinks(guests); err != nil {
@@ -44,14 +45,14 @@ func (m *meter) Uplinks(now time.Time, guests map[string]spot) (map[string]uplin
 }
 
 // findUplinks looks for the uplinks, and attaches the eBPF programs to them where possible.
-func (m *meter) findUplinks(guests map[string]spot) error {
+func (m *meter) findUplinks(guests map[string]detect.Spot) error {
 	links, err := netdump.Whole(netlink.LinkList)
 	if err != nil {
 		return err
 	}
 	own := map[string]bool{}
 	for _, s := range guests {
-		own[s.on] = true
+		own[s.On] = true
 	}
 	found := map[string]int{}
 	for _, l := range uplinksOf(links, own, routed()) {

@@ -10,6 +10,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 )
 
 // links builds a list of interfaces. The index of an interface is its position in the list, beginning with 1.
@@ -111,7 +112,7 @@ func TestAFullUplinkIsAProblem(t *testing.T) {
 	pass := func(steps int, part float64) string {
 		for range steps {
 			now = now.Add(step)
-			total.In = plus(total.In, count.Direction{Bytes: uint64(part * 1e9 / 8), Packets: 100})
+			total.In = detect.Plus(total.In, count.Direction{Bytes: uint64(part * 1e9 / 8), Packets: 100})
 			total.lostIn += 3
 			u.take(now, map[string]uplinkReading{"eno1": total})
 		}

@@ -3,6 +3,8 @@ package sense
 import (
 	"context"
 	"time"
+
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 )
 
 const (
@@ -32,7 +34,7 @@ func (d *detector) learn(old *usualOf, now time.Time) {
 	}
 	for i := range old.VMs {
 		for kind := range old.VMs[i].Usual {
-			old.VMs[i].Usual[kind] *= fade(age.Seconds() / step.Seconds())
+			old.VMs[i].Usual[kind] *= detect.Fade(age.Seconds() / step.Seconds())
 		}
 		d.addUsual(&old.VMs[i])
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -34,7 +35,7 @@ func TestWhatIsUsualSurvivesARestart(t *testing.T) {
 			ended := make(chan error)
 			go func() { ended <- w.detector.keepUsual(ctx) }()
 			synctest.Wait()
-			before := map[bool]int{true: learnSteps + 1, false: 5}[i == 0]
+			before := map[bool]int{true: detect.LearnSteps + 1, false: 5}[i == 0]
 			w.has(t, before, website(2))
 			if i > 0 {
 				w.has(t, 2, count.Counts{In: count.Direction{Packets: 3_000, ICMP: 3_000, Bytes: 300_000}})
@@ -51,7 +52,8 @@ func TestWhatIsUsualSurvivesARestart(t *testing.T) {
 		t.Errorf("before and after the restart there was %q", kinds)
 	}
 	d := newDetector(watch(fleet, "n1", time.Now()).detector.node, nil)
-	if d.learn(&usualOf{At: time.Now().Add(-2 * oldUsual), VMs: []handover{{VM: "vm-1", Steps: learnSteps}}}, time.Now()); len(d.habits) != 0 {
+	if d.learn(&usualOf{At: time.Now().Add(-2 * oldUsual), VMs: []handover{{VM: "vm-1", Steps: detect.LearnSteps}}},
+		time.Now()); len(d.habits) != 0 {
 		t.Errorf("the detector has learned the usual traffic of %d VMs from a file that is too old", len(d.habits))
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/proptest"
 )
@@ -118,7 +119,7 @@ func verdict(t *testing.T, u *use, seconds int) string {
 	fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")
 	w := watch(fleet, "n1", time.Unix(1_700_000_000, 0))
 	w.guests["vm-1"] = []string{"tap0"}
-	w.detector.habits["vm-1"] = &habit{steps: learnSteps}
+	w.detector.habits["vm-1"] = &detect.Habit{Steps: detect.LearnSteps}
 	w.has(t, 30, website(5))
 	for i := range seconds {
 		has := both(website(5), u.has(i))
@@ -181,11 +182,11 @@ func TestTheTableOfVerdicts(t *testing.T) {
 func TestWhoeverSendsPacketsMakesNoAbuser(t *testing.T) {
 	all, ceilings := defaults()
 	proptest.Check(t, func(t *rapid.T) {
-		h := &habit{}
-		quiet := moment{whole: true, second: website(20)}
+		h := &detect.Habit{}
+		quiet := detect.Moment{Whole: true, Second: website(20)}
 		if rapid.Bool().Draw(t, "known as quiet") {
-			for range learnSteps + 1 {
-				judge(all, ceilings, h, &quiet, 1)
+			for range detect.LearnSteps + 1 {
+				detect.Judge(all, ceilings, h, &quiet, 1)
 			}
 		}
 		n := func(name string) uint64 { return rapid.Uint64Range(0, 2_000_000).Draw(t, name) }
@@ -204,16 +205,16 @@ func TestWhoeverSendsPacketsMakesNoAbuser(t *testing.T) {
 		}
 		c.In.Bytes, c.Out.Bytes = bytes*c.In.Packets, 60*c.Out.Packets
 		datagrams, requests := n("datagrams to a service"), n("requests in connections")
-		each := rapid.Uint64Range(1, answeredBy).Draw(t, "packets of an answer")
+		each := rapid.Uint64Range(1, detect.AnsweredBy).Draw(t, "packets of an answer")
 		c = both(c, count.Counts{
 			In:  count.Direction{Packets: datagrams + requests, UDP: datagrams, Bytes: 80 * (datagrams + requests)},
 			Out: count.Direction{Packets: each * (datagrams + requests), UDP: each * datagrams, Bytes: 90 * each * (datagrams + requests)},
 		})
-		m := moment{whole: true, second: both(website(20), c)}
+		m := detect.Moment{Whole: true, Second: both(website(20), c)}
 		for range 5 * ticks {
-			for _, f := range judge(all, ceilings, h, &m, 1/float64(ticks)) {
-				if all[f.rule].FromVM {
-					t.Fatalf("the victim is called %s: %.0f, limit %.0f", all[f.rule].ID, f.value, f.limit)
+			for _, f := range detect.Judge(all, ceilings, h, &m, 1/float64(ticks)) {
+				if all[f.Rule].FromVM {
+					t.Fatalf("the victim is called %s: %.0f, limit %.0f", all[f.Rule].ID, f.Value, f.Limit)
 				}
 			}
 		}

@@ -1,10 +1,11 @@
-package sense
+// Package detect decides whether the traffic of a VM is an incident. It does no I/O.
+package detect
 
 import "math"
 
 const (
-	// learnSteps is the number of steps after which a VM's usual traffic is known: ten minutes.
-	learnSteps = 600
+	// LearnSteps is the number of steps after which a VM's usual traffic is known: ten minutes.
+	LearnSteps = 600
 	// unusual is how many times as high as the usual value a value must be to count as a sudden change.
 	unusual = 5
 	// fadeSteps is the number of steps after which half of a highest value is forgotten: a day. What a VM does each night stays usual.
@@ -16,10 +17,10 @@ const (
 	adaptSteps = 6 * 3600
 )
 
-// habit has the values that are usual for a VM, by rule. Until it has seen learnSteps, only ceilings count.
-type habit struct {
-	steps float64
-	usual []float64 // the highest values, which fade
+// Habit has the values that are usual for a VM, by rule. Until it has seen LearnSteps, only ceilings count.
+type Habit struct {
+	Steps float64
+	Usual []float64 // the highest values, which fade
 	// excess is how far and how long a value has been above what is usual: a cumulative sum (Page, 1954). It reaches 1 within a step at twice
 	// the limit, and within minutes at a little more than the limit.
 	excess []float64
@@ -27,73 +28,74 @@ type habit struct {
 	// period after theirs.
 	recent [2][]float64
 	passed float64 // steps of this period
-	at     float64 // value of detector.passed when the VM was judged last
+	At     float64 // value of detector.passed when the VM was judged last
 }
 
-func (h *habit) prepare(all []rule) {
-	if h.usual == nil {
-		h.usual, h.excess = make([]float64, len(all)), make([]float64, len(all))
+// Prepare makes room for the state of each rule.
+func (h *Habit) Prepare(all []Rule) {
+	if h.Usual == nil {
+		h.Usual, h.excess = make([]float64, len(all)), make([]float64, len(all))
 		h.recent = [2][]float64{make([]float64, len(all)), make([]float64, len(all))}
 	}
 }
 
 // pass advances the time by some steps. At the end of a period, the ordinary values of the period before become usual.
-func (h *habit) pass(steps float64) {
-	h.steps += steps
+func (h *Habit) pass(steps float64) {
+	h.Steps += steps
 	if h.passed += steps; h.passed < settleSteps {
 		return
 	}
 	h.passed = 0
 	now, before := h.recent[0], h.recent[1]
 	for i, v := range before {
-		h.usual[i] = max(h.usual[i], v)
+		h.Usual[i] = max(h.Usual[i], v)
 	}
 	clear(before)
 	h.recent = [2][]float64{before, now}
 }
 
-// rest lets steps pass in which the VM had too little traffic to be judged.
-func (h *habit) rest(steps float64) {
-	if steps <= 0 || h.usual == nil {
+// Rest lets steps pass in which the VM had too little traffic to be judged.
+func (h *Habit) Rest(steps float64) {
+	if steps <= 0 || h.Usual == nil {
 		return
 	}
 	h.pass(steps)
-	for i := range h.usual {
-		h.usual[i] *= fade(steps)
+	for i := range h.Usual {
+		h.Usual[i] *= Fade(steps)
 		h.excess[i] = max(0, h.excess[i]-steps)
 	}
 }
 
-// fade returns which part of a highest value is left after some steps, nearly 2^(-steps/fadeSteps).
-func fade(steps float64) float64 { return 1 - math.Ln2/fadeSteps*steps }
+// Fade returns which part of a highest value is left after some steps, nearly 2^(-steps/fadeSteps).
+func Fade(steps float64) float64 { return 1 - math.Ln2/fadeSteps*steps }
 
-// finding says that a rule applies.
-type finding struct {
-	rule  int // index in rules()
-	value float64
-	limit float64 // the value from which on the rule applies: the ceiling, or a lower one if such traffic is unusual for the VM
+// Finding says that a rule applies.
+type Finding struct {
+	Rule  int // index in rules()
+	Value float64
+	Limit float64 // the value from which on the rule applies: the ceiling, or a lower one if such traffic is unusual for the VM
 }
 
-// judge returns which rules apply to the traffic of a VM, and updates h. ceilings are in the order of the rules; passed is the time since
+// Judge returns which rules apply to the traffic of a VM, and updates h. ceilings are in the order of the rules; passed is the time since
 // the last call, in steps. The result depends on nothing else.
-func judge(all []rule, ceilings []float64, h *habit, m *moment, passed float64) (found []finding) {
-	h.prepare(all)
+func Judge(all []Rule, ceilings []float64, h *Habit, m *Moment, passed float64) (found []Finding) {
+	h.Prepare(all)
 	h.pass(passed)
 	var explained [2]float64 // packets that an earlier rule has explained, by direction
 	for i := range all {
 		r := &all[i]
 		ceiling := ceilings[i]
-		if ceiling == 0 || r.whole && !m.whole {
+		if ceiling == 0 || r.Whole && !m.Whole {
 			continue
 		}
-		value, limit := r.measure(m), ceiling
+		value, limit := r.Measure(m), ceiling
 		exceeded := value >= ceiling
-		if r.sudden > 0 && r.sudden < ceiling {
-			usual := min(ceiling, max(r.sudden, unusual*h.usual[i]))
+		if r.Sudden > 0 && r.Sudden < ceiling {
+			usual := min(ceiling, max(r.Sudden, unusual*h.Usual[i]))
 			if r.streams != nil && r.streams(m) {
 				usual = min(ceiling, 4*usual)
 			}
-			if h.steps < learnSteps {
+			if h.Steps < LearnSteps {
 				usual = ceiling
 			}
 			h.excess[i] = min(2, max(0, h.excess[i]+(value/usual-1)*passed))
@@ -106,29 +108,29 @@ func judge(all []rule, ceilings []float64, h *habit, m *moment, passed float64) 
 		if r.FromVM {
 			way = 1
 		}
-		if !exceeded || explained[way] >= value/2 || r.mbit && explained[way] > 0 {
+		if !exceeded || explained[way] >= value/2 || r.Mbit && explained[way] > 0 {
 			continue
 		}
-		if !r.minute && !r.mbit {
+		if !r.Minute && !r.Mbit {
 			explained[way] += value
 		}
 		if r.with != nil {
 			explained[way] += r.with(m)
 		}
-		found = append(found, finding{i, value, limit})
+		found = append(found, Finding{i, value, limit})
 	}
 	return found
 }
 
 // learn lets a value become usual: soon if it is ordinary, else slowly.
-func (h *habit) learn(i int, value float64, ordinary bool, passed float64) {
+func (h *Habit) learn(i int, value float64, ordinary bool, passed float64) {
 	if ordinary {
-		h.usual[i] *= fade(passed)
+		h.Usual[i] *= Fade(passed)
 		h.recent[0][i] = max(h.recent[0][i], value)
 		return
 	}
 	h.recent[0][i], h.recent[1][i] = 0, 0
-	if value > h.usual[i] {
-		h.usual[i] += (value - h.usual[i]) * passed / adaptSteps
+	if value > h.Usual[i] {
+		h.Usual[i] += (value - h.Usual[i]) * passed / adaptSteps
 	}
 }
