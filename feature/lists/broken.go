@@ -37,9 +37,9 @@ func broken(v *fsm.View, name string, set fsm.PrefixSet, text *parser) *fsm.Erro
 	}
 }
 
-// unwise checks new content that people write. It refuses what broken refuses, and also addresses from which the fleet is administered. In
-// the content of feeds, such addresses are left out instead, see spare.
-func unwise(ctx context.Context, f httpapi.Fleet, v *fsm.View, c change) *fsm.Error {
+// checkContent checks new content that people write. It refuses what broken refuses, and also addresses from which the fleet is
+// administered. In the content of feeds, such addresses are left out instead, see spare.
+func checkContent(ctx context.Context, f httpapi.Fleet, v *fsm.View, c change) *fsm.Error {
 	return cmp.Or(broken(v, c.name, c.set, c.text), f.Strands(ctx, v, c.name, c.set))
 }
 

@@ -92,7 +92,7 @@ func compare(v *fsm.View, old, set fsm.PrefixSet) wire.ListResult {
 	return out
 }
 
-// preview completes the answer to a dry run. refused is the result of unwise.
+// preview completes the answer to a dry run. refused is the result of checkContent.
 func (w *written) preview(v *fsm.View, c change, refused *fsm.Error, force bool) {
 	w.result.DryRun = true
 	if refused := cmp.Or(refused, v.Widened(c.name, c.set)); refused != nil && !force {

@@ -71,7 +71,7 @@ func TestWithoutARouterTheLoopWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error, 1)
-		go func() { ended <- (&keeper{cfg: defaults()}).run(ctx) }()
+		go func() { ended <- (&announcer{cfg: defaults()}).run(ctx) }()
 		synctest.Wait()
 		select {
 		case err := <-ended:

@@ -20,7 +20,7 @@ import (
 // stepKind is the kind of the step that this feature adds to policies.
 const stepKind = "upstream"
 
-func (k *keeper) step() feature.Step {
+func (k *announcer) step() feature.Step {
 	return feature.Step{
 		Kind: stepKind,
 		Help: "routers outside of the fleet discard what comes to the attacked address: all of it, or the ports in the parameter, as in udp/53",
@@ -33,7 +33,7 @@ func (k *keeper) step() feature.Step {
 }
 
 // take checks whether the step is possible. The routes follow from the state, see claims.
-func (k *keeper) take(ctx context.Context, id, vm, parameter string) error {
+func (k *announcer) take(ctx context.Context, id, vm, parameter string) error {
 	view := k.node.View()
 	found, known := feature.GetObject[incident.Incident](view, incident.Object, id)
 	target := fsm.Target{VM: vm}
@@ -72,7 +72,7 @@ var errNoSpeaker = errors.New("no node that answers speaks BGP with a router; se
 const askWait = time.Second
 
 // anySpeaker reports whether a node that answers has a router.
-func (k *keeper) anySpeaker(ctx context.Context) bool {
+func (k *announcer) anySpeaker(ctx context.Context) bool {
 	for _, r := range feature.AskAll(ctx, &k.node, askWait, askState, struct{}{}) {
 		if r.Peer != "" {
 			return true

@@ -15,7 +15,7 @@ import (
 func New() feature.Feature {
 	cfg := defaults()
 	return feature.Feature{Name: "upstream", Config: cfg, Commands: &commands{}, Describe: describe, New: func(n feature.Node) feature.Parts {
-		k := &keeper{node: n, cfg: cfg}
+		k := &announcer{node: n, cfg: cfg}
 		topic, answer := askState.By(k.answer)
 		return feature.Parts{
 			Loops:   []feature.Loop{{Name: "BGP", Run: k.run}},

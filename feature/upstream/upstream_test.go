@@ -170,7 +170,7 @@ func TestARouterDiscardsWhatABlockStops(t *testing.T) {
 func TestWhatIsNotAnnounced(t *testing.T) {
 	cfg, r := routed(t)
 	f := newFleet(t, cfg)
-	wait.Until(t, "the node has a router", func() bool { nodes := f.node; return (&keeper{node: nodes}).anySpeaker(t.Context()) })
+	wait.Until(t, "the node has a router", func() bool { nodes := f.node; return (&announcer{node: nodes}).anySpeaker(t.Context()) })
 	if code := f.call("root", http.MethodPut, "/v1/upstream", `{"max_routes":1}`, nil); code != http.StatusOK {
 		t.Fatalf("the limit can't be set: %d", code)
 	}
@@ -226,7 +226,7 @@ func TestRoutesGoWhenTheStateCantBeTrusted(t *testing.T) {
 		b := f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: single("203.0.113.7")}}).Block
 		f.Apply(feature.PutObject(kindMark, b.ID, struct{}{}, 0))
 		doubt := "its state is behind the leader's"
-		k := &keeper{cfg: defaults(), node: featuretest.Node(f, feature.Node{
+		k := &announcer{cfg: defaults(), node: featuretest.Node(f, feature.Node{
 			Doubt: func() string { return doubt },
 		})}
 		s := speaker.New(speaker.Options{Log: k.node.Log})
@@ -299,7 +299,7 @@ func TestAPolicyAnnouncesTheAttackedAddress(t *testing.T) {
 	f.Apply(feature.PutObject(feature.ObjectAnswer, "i1", map[string]any{"vm": "vm-1"}, 0))
 	want("after the end of the first", "203.0.113.9/32 udp")
 
-	k := &keeper{node: f.node}
+	k := &announcer{node: f.node}
 	put("i3", "scan", "vm-1", seen)
 	const noAttack = "only possible for attacks on a VM"
 	for id, why := range map[string]string{"i1": errNoSpeaker.Error(), "i3": noAttack, "i9": noAttack} {

@@ -12,12 +12,12 @@ import (
 )
 
 // change updates the owner's wishes in the file that the service watches.
-func (f folder) change(c func(w *wishes)) error {
+func (f folder) change(c func(w *ownerSettings)) error {
 	d := dir(f.State)
 	if _, err := d.membership(); err != nil {
 		return err
 	}
-	w, err := d.wishes()
+	w, err := d.ownerSettings()
 	if err != nil {
 		return err
 	}
@@ -32,13 +32,13 @@ func (f folder) change(c func(w *wishes)) error {
 type pauseCmd struct{ folder }
 
 func (c *pauseCmd) Run(context.Context, feature.Terminal) error {
-	return c.change(func(w *wishes) { w.Paused = true })
+	return c.change(func(w *ownerSettings) { w.Paused = true })
 }
 
 type resumeCmd struct{ folder }
 
 func (c *resumeCmd) Run(context.Context, feature.Terminal) error {
-	return c.change(func(w *wishes) { w.Paused = false })
+	return c.change(func(w *ownerSettings) { w.Paused = false })
 }
 
 type limitCmd struct {
@@ -49,8 +49,8 @@ type limitCmd struct {
 }
 
 func (c *limitCmd) Run(_ context.Context, t feature.Terminal) error {
-	var now wishes
-	if err := c.change(func(w *wishes) {
+	var now ownerSettings
+	if err := c.change(func(w *ownerSettings) {
 		if c.Upload != nil {
 			w.Upload = int64(*c.Upload)
 		}
@@ -78,7 +78,7 @@ type refuseCmd struct {
 }
 
 func (c *refuseCmd) Run(context.Context, feature.Terminal) error {
-	return c.change(func(w *wishes) {
+	return c.change(func(w *ownerSettings) {
 		w.Refused = slices.DeleteFunc(w.Refused, func(a string) bool { return a == c.App })
 		if !c.Undo {
 			w.Refused = append(w.Refused, c.App)

@@ -27,11 +27,11 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 	if err := errors.Join(err, b.Check()); err != nil {
 		return place.Orders{}, err
 	}
-	w, err := s.dir.wishes()
+	w, err := s.dir.ownerSettings()
 	if err != nil {
 		return place.Orders{}, err
 	}
-	if b.Idle = cmp.Or(s.abandoned(), w.idle(b.App, s.state.traffic())); b.Idle != "" {
+	if b.Idle = cmp.Or(s.abandoned(), w.whyStopped(b.App, s.state.traffic())); b.Idle != "" {
 		b.Suspended = false // the owner's word counts even after the block has ended
 		return place.Orders{Back: &b}, nil
 	}

@@ -72,7 +72,7 @@ func (s *Service) Run(ctx context.Context) error {
 		s.apply(ctx)
 	}
 	s.ended.Go(func() { s.state.report(ctx, s.client) })
-	s.ended.Go(func() { s.obey(ctx) })
+	s.ended.Go(func() { s.watchSettings(ctx) })
 	if s.member.Role == hostapi.RoleFront {
 		s.ended.Go(func() { s.answerProbes(ctx) })
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/palisade/palisade/internal/loop"
 )
 
-// wishes are the owner's settings for a lent machine. The service notices within a second when their file changes.
-type wishes struct {
+// ownerSettings are the owner's settings for a lent machine. The service notices within a second when their file changes.
+type ownerSettings struct {
 	Paused  bool     `json:"paused"`
 	Upload  int64    `json:"upload"`  // bytes a second that all apps together may send; 0: no limit
 	Month   int64    `json:"month"`   // bytes a month that they may send and receive; 0: no limit
@@ -23,7 +23,7 @@ type wishes struct {
 
 const wishesFile = "owner.json"
 
-func (d dir) wishes() (w wishes, err error) {
+func (d dir) ownerSettings() (w ownerSettings, err error) {
 	b, err := os.ReadFile(d.file(wishesFile))
 	if errors.Is(err, os.ErrNotExist) {
 		return w, nil
@@ -37,8 +37,8 @@ func (d dir) wishes() (w wishes, err error) {
 	return w, nil
 }
 
-// idle says why an app may not run now, "" if it may.
-func (w wishes) idle(app string, traffic uint64) string {
+// whyStopped says why an app may not run now, "" if it may.
+func (w ownerSettings) whyStopped(app string, traffic uint64) string {
 	switch {
 	case w.Paused:
 		return "the owner of this machine has paused it"
@@ -50,9 +50,9 @@ func (w wishes) idle(app string, traffic uint64) string {
 	return ""
 }
 
-// obey wakes the units when the owner's wishes change, the traffic of the month is used up, or the fleet is silent for too long.
-func (s *Service) obey(ctx context.Context) {
-	var w wishes
+// watchSettings wakes the units when the owner's wishes change, the traffic of the month is used up, or the fleet is silent for too long.
+func (s *Service) watchSettings(ctx context.Context) {
+	var w ownerSettings
 	var last time.Time
 	var usedUp, silent bool
 	for loop.Sleep(ctx, time.Second) {
@@ -62,7 +62,7 @@ func (s *Service) obey(ctx context.Context) {
 		}
 		if !changed.Equal(last) {
 			var err error
-			if w, err = s.dir.wishes(); err != nil {
+			if w, err = s.dir.ownerSettings(); err != nil {
 				s.Log.Warn("read the owner's settings", "err", err)
 			}
 		}

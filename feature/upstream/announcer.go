@@ -24,8 +24,8 @@ const (
 	tidyEvery = time.Minute
 )
 
-// keeper makes the router of this node discard the packets that the state asks it to discard.
-type keeper struct {
+// announcer makes the router of this node discard the packets that the state asks it to discard.
+type announcer struct {
 	node feature.Node
 	cfg  *Config
 
@@ -56,7 +56,7 @@ type RouterRoute struct {
 const askState fsm.Question[struct{}, Router] = "upstream"
 
 // run speaks to the router until ctx ends.
-func (k *keeper) run(ctx context.Context) error {
+func (k *announcer) run(ctx context.Context) error {
 	if k.cfg.Peer == "" {
 		<-ctx.Done() // a loop that returns earlier ends the agent
 		return nil
@@ -72,7 +72,7 @@ func (k *keeper) run(ctx context.Context) error {
 	return nil
 }
 
-func (k *keeper) newSpeaker() *speaker.Speaker {
+func (k *announcer) newSpeaker() *speaker.Speaker {
 	peer, _ := k.cfg.peer() // Validate has checked all of this
 	communities, large, _ := k.cfg.communities()
 	return speaker.New(speaker.Options{
@@ -83,7 +83,7 @@ func (k *keeper) newSpeaker() *speaker.Speaker {
 }
 
 // follow announces what the state asks for until ctx ends.
-func (k *keeper) follow(ctx context.Context, s *speaker.Speaker) {
+func (k *announcer) follow(ctx context.Context, s *speaker.Speaker) {
 	type basis struct { // everything from which the announced routes follow
 		index uint64
 		doubt string // "" if the state is trusted
@@ -116,7 +116,7 @@ func concerns(e *fsm.Event) bool {
 }
 
 // announce gives the speaker the routes of a state, or none if there is a doubt about the state.
-func (k *keeper) announce(s *speaker.Speaker, view *fsm.View, doubt string) {
+func (k *announcer) announce(s *speaker.Speaker, view *fsm.View, doubt string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	by := map[speaker.Route][]string{}
@@ -138,7 +138,7 @@ func (k *keeper) announce(s *speaker.Speaker, view *fsm.View, doubt string) {
 }
 
 // answer answers askState. If this node has no router, the answer has no peer.
-func (k *keeper) answer(context.Context, struct{}) *Router {
+func (k *announcer) answer(context.Context, struct{}) *Router {
 	if s := k.state(); s != nil {
 		return s
 	}
@@ -146,7 +146,7 @@ func (k *keeper) answer(context.Context, struct{}) *Router {
 }
 
 // state returns the state of this node's router, nil if it has none.
-func (k *keeper) state() *Router {
+func (k *announcer) state() *Router {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.speaker == nil {
@@ -163,7 +163,7 @@ func (k *keeper) state() *Router {
 }
 
 // problem says what keeps routes from the router, or returns "".
-func (k *keeper) problem(time.Time) string {
+func (k *announcer) problem(time.Time) string {
 	s := k.state()
 	if s == nil {
 		return ""
@@ -185,7 +185,7 @@ func (k *keeper) problem(time.Time) string {
 }
 
 // tidy deletes marks of blocks that are over. It runs on the leader.
-func (k *keeper) tidy(ctx context.Context) error {
+func (k *announcer) tidy(ctx context.Context) error {
 	for loop.Sleep(ctx, tidyEvery) {
 		view := k.node.View()
 		var ops []fsm.Op

@@ -19,15 +19,16 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi"
 )
 
-// program is wireguard-go in this process, with a TUN device.
-type program struct{ dev *device.Device }
+// userspaceEngine is wireguard-go in this process, with a TUN device.
+type userspaceEngine struct{ dev *device.Device }
 
 func openProgram(namespace *os.File, o Options) (engine, error) {
 	link, err := createIn(namespace, o.Name)
 	if err != nil {
 		return nil, err
 	}
-	p := program{device.NewDevice(steady(yieldingDevice{link}), yieldingBind{conn.NewDefaultBind(), o.Port == 0}, logger(o.Log, o.Name))}
+	p := userspaceEngine{device.NewDevice(steady(yieldingDevice{link}), yieldingBind{conn.NewDefaultBind(), o.Port == 0},
+		logger(o.Log, o.Name))}
 	allow(deviceHeap)
 	err = p.dev.IpcSet(fmt.Sprintf("private_key=%s\nlisten_port=%d\n", hex.EncodeToString(o.Key.Bytes()), o.Port))
 	if err == nil {
@@ -73,7 +74,7 @@ func steady(dev tun.Device) steadyDevice {
 func (s steadyDevice) Events() <-chan tun.Event { return s.events }
 func (s steadyDevice) MTU() (int, error)        { return MTU, nil }
 
-func (p program) close() error {
+func (p userspaceEngine) close() error {
 	p.dev.Close()
 	allow(-deviceHeap)
 	return nil
@@ -102,7 +103,7 @@ func logger(log *slog.Logger, name string) *device.Logger {
 	}}
 }
 
-func (p program) change(peers []change) error {
+func (p userspaceEngine) change(peers []change) error {
 	var b strings.Builder
 	for _, c := range peers {
 		fmt.Fprintf(&b, "public_key=%s\n", hex.EncodeToString(c.Key[:]))
@@ -121,7 +122,7 @@ func (p program) change(peers []change) error {
 	return p.dev.IpcSet(b.String())
 }
 
-func (p program) peers() (map[hostapi.Key]PeerState, error) {
+func (p userspaceEngine) peers() (map[hostapi.Key]PeerState, error) {
 	text, err := p.dev.IpcGet()
 	if err != nil {
 		return nil, err
