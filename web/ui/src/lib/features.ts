@@ -1,7 +1,7 @@
 // What features add to the page. Each feature has a folder src/features/NAME, whose index.ts exports a Feature. NAME is also the first part
 // of the feature's paths.
 import type { Component } from 'svelte';
-import type { Lang } from './i18n.svelte';
+import type { Lang } from './languages';
 import type { IconName } from './icons';
 import type { Scope } from './types';
 

@@ -1,8 +1,8 @@
 import { en, type Texts } from '../texts/en';
 import { features, type FeatureTexts } from './features';
+import { languages, type Lang } from './languages';
 
-export const languages = { en: 'English', ru: 'Русский' } as const;
-export type Lang = keyof typeof languages;
+export { languages, type Lang };
 
 export function kept(key: string): string | null {
   try {
