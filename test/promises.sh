@@ -16,9 +16,37 @@ module=$(go list -m)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
+apidiff=$(go -C test/tools tool -n apidiff)
+
+# A type that has moved below internal keeps its name as an alias, so programs notice nothing. But apidiff takes it for another type, and
+# does not look into it. So without_moves leaves out these reports, and moved_types compares such types with their new packages.
+without_moves() {
+	awk '{
+		line = $0
+		gsub(/[a-z\/]+\/internal\/[a-z]+\./, "", line)
+		gsub(/(httpapi|feature\/move)\./, "", line)
+		gsub(/\[A any\]/, "[A]", line)
+		sub(/ sent(\)| to )/, " Fields&", line); sub(/ Fields sent/, " Fields", line) # Fields was an alias of sent
+		if (!match(line, /: changed from /)) { print; next }
+		split(substr(line, RSTART + RLENGTH), types, " to ")
+		if (types[1] != types[2]) print
+	}'
+}
+
+moved_types() {
+	local now public before names
+	for now in httpapi/internal/api httpapi/internal/access httpapi/internal/blocks feature/move/internal/migrate; do
+		public=${now%/internal/*}
+		before=$([ -d "$source/$now" ] && echo "$now" || echo "$public")
+		[ -d "$source/$before" ] || continue
+		names=$(sed -nE "s/^type ([A-Z]\w*).* = ${now##*/}\..*/\1/p" "$public"/*.go | paste -sd'|')
+		(cd "$source" && "$apidiff" -allow-internal -w "$work/moved" "$module/$before")
+		"$apidiff" -allow-internal -incompatible "$work/moved" "$module/$now" | sed -E "s|$module/||g" |
+			sed -nE "/^- \w+: removed$/d; s#^- (\(?\*?($names)\b)#$public.\1#p"
+	done
+}
+
 go_names() { # apidiff leaves out packages below internal. fsm.Format and wire.Kinds grow by design
-	local apidiff
-	apidiff=$(go -C test/tools tool -n apidiff)
 	(cd "$source" && "$apidiff" -m -w "$work/api" "$module")
 	"$apidiff" -m -incompatible "$work/api" "$module" 2> "$work/log" | sed -E "s|^- (package )?($module/\|\./)?||; s|$module/||g" |
 		sed -E '/^(test|cmd)[/.:]/d; /^(fsm\.Format|httpapi\/wire\.Kinds): value changed/d' || { cat "$work/log" >&2; return 1; }
@@ -33,7 +61,7 @@ lists() { # tests compare these lists with the build. So it remains to check tha
 	git diff --unified=0 "$release" -- '*/testdata/promised-*.txt' | sed -nE 's/^-([^-].*)/\1: removed/p'
 }
 
-{ go_names; http_api; lists; } > "$work/found"
+{ { go_names; moved_types; } | without_moves; http_api; lists; } > "$work/found"
 known=test/broken/${release:0:7}.txt
 [ -e "$known" ] || known=/dev/null
 if ! diff <(sed '/^#/d' "$known" | sort) <(sort -u "$work/found") > "$work/diff"; then
