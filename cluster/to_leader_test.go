@@ -3,12 +3,13 @@ package cluster
 import (
 	"context"
 	"errors"
-	"github.com/palisade/palisade/cluster/internal/peerpb"
-	"github.com/palisade/palisade/cluster/peer"
-	"github.com/palisade/palisade/fsm"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/palisade/palisade/cluster/internal/peerpb"
+	"github.com/palisade/palisade/cluster/peer"
+	"github.com/palisade/palisade/fsm"
 )
 
 func TestNoCallWaitsForALeaderThatLostItsPower(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 func TestBackoffDoublesUpToItsLimit(t *testing.T) {
 	b := loop.Backoff{First: time.Second, Longest: 5 * time.Second}
 	for range 2 {
-		for i, want := range []time.Duration{1, 2, 4, 5, 5} {
-			if got := b.Next(); got != want*time.Second {
-				t.Errorf("pause %d is %v, want %d s", i, got, want)
+		for i, want := range []float64{1, 2, 4, 5, 5} {
+			if got := b.Next(); got.Seconds() != want {
+				t.Errorf("pause %d is %v, want %v s", i, got, want)
 			}
 		}
 		b.Reset()

@@ -28,10 +28,12 @@ type Refusals struct {
 	some   chan struct{}               // has a capacity of 1; a value says that there is something to record
 }
 
+// NewRefusals returns an empty list of refused logins.
 func NewRefusals() *Refusals {
 	return &Refusals{counts: map[fsm.RefusedLogin]uint64{}, some: make(chan struct{}, 1)}
 }
 
+// Note counts a refused login.
 func (r *Refusals) Note(user, from string) {
 	const limit = 1024
 	r.mu.Lock()

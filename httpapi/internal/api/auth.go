@@ -132,6 +132,7 @@ func HostOf(address string) string {
 	return address
 }
 
+// IdentifyPeer admits root and the agent's own user on the Unix socket.
 func IdentifyPeer(p Peer) (Caller, *wire.Problem) {
 	if p.Err != nil {
 		return Caller{}, Refuse(wire.CodeForbidden, "the kernel did not tell who calls on the Unix socket")

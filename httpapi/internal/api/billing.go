@@ -127,6 +127,7 @@ func ShowBilling(c *Caller, i *wire.Impact) {
 	})
 }
 
+// FindBlock returns the block with an id, or the problem to answer with.
 func FindBlock(v *fsm.View, id string) (*fsm.Block, error) {
 	b, ok := v.Block(id)
 	if !ok {

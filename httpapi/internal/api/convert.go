@@ -27,6 +27,7 @@ func Each[E, T any](list []E, convert func(E) T) []T {
 	return out
 }
 
+// BlockID returns the id of a block, as an argument for Each.
 func BlockID(b *fsm.Block) string { return b.ID }
 
 // PrefixText returns the text of a prefix, for a single address without the prefix length.
@@ -124,6 +125,7 @@ func (s *Shared) WireVM(v *fsm.View, vm *fsm.VM, scope Scope, members []*Reply) 
 	return out
 }
 
+// WireGuard converts a protected prefix or VM for the API.
 func WireGuard(g *fsm.Guard) wire.Guard {
 	out := wire.Guard{VM: g.VM, Note: g.Note, Actor: g.Actor, Revision: g.Revision, Removed: g.Revision == 0}
 	if g.VM == "" {
@@ -232,11 +234,13 @@ func NoAnswer(err error) string {
 	return "did not answer: " + FirstLine(err)
 }
 
+// FirstLine returns the first line of an error's text.
 func FirstLine(err error) string {
 	line, _, _ := strings.Cut(err.Error(), "\n")
 	return line
 }
 
+// WireToken converts a token for the API, without its hash.
 func WireToken(t *fsm.Token, now time.Time) wire.Token {
 	return wire.Token{
 		Name: t.Name, Scope: string(t.Scope), ExpiresAt: t.ExpiresAt, Expired: t.Expired(now),
@@ -245,6 +249,7 @@ func WireToken(t *fsm.Token, now time.Time) wire.Token {
 	}
 }
 
+// WireUser converts a user for the API, without secrets.
 func WireUser(u *fsm.User) wire.User {
 	return wire.User{
 		Name: u.Name, Scope: string(u.Scope), CreatedAt: u.CreatedAt, Actor: u.Actor, Revision: u.Revision,
@@ -252,6 +257,7 @@ func WireUser(u *fsm.User) wire.User {
 	}
 }
 
+// WireSession converts a session for the API, without its hash.
 func WireSession(s *fsm.Session, now time.Time) wire.Session {
 	return wire.Session{
 		ID: s.ID, User: s.User, Scope: string(s.Scope), From: s.From, CreatedAt: s.CreatedAt, LastUsed: s.LastUsed,
@@ -269,6 +275,7 @@ func wirePort(r fsm.PortRange) wire.Port {
 	return p
 }
 
+// WireJoinToken converts a join token for the API, without its hash.
 func WireJoinToken(t *fsm.JoinToken, now time.Time) wire.JoinToken {
 	state := "open"
 	switch {
@@ -283,6 +290,7 @@ func WireJoinToken(t *fsm.JoinToken, now time.Time) wire.JoinToken {
 	}
 }
 
+// WireFleet converts the fleet's authorities and keys for the API, without secrets.
 func WireFleet(v *fsm.View, f *fsm.Fleet) wire.Fleet {
 	out := wire.Fleet{
 		ID: f.ID, Epoch: f.Epoch, FormedAt: f.FormedAt, Revision: f.Revision,
@@ -303,6 +311,7 @@ func WireFleet(v *fsm.View, f *fsm.Fleet) wire.Fleet {
 	return out
 }
 
+// WireSettings converts the fleet's settings for the API.
 func WireSettings(s *fsm.Settings) wire.Settings {
 	idle, lifetime := s.SessionTimes()
 	return wire.Settings{
@@ -319,6 +328,7 @@ func WireSettings(s *fsm.Settings) wire.Settings {
 	}
 }
 
+// WireImpact converts the impact of a block for the API. The block with the given id does not count as an overlap.
 func WireImpact(v *fsm.View, i *fsm.Impact, block string) *wire.Impact {
 	out := &wire.Impact{
 		VMs: append([]string{}, i.VMs...), CountVMs: i.CountVMs, Nodes: append([]string{}, i.Nodes...), Addresses: i.Addresses,

@@ -209,6 +209,7 @@ func describeHidden(schema *huma.Schema, t reflect.Type) {
 // Raw is the output of a route that writes its answer itself, see AnswerWith.
 type Raw struct{ Body func(huma.Context) }
 
+// AnswerWith returns the output of a handler that writes its answer itself.
 func AnswerWith(write http.HandlerFunc) *Raw {
 	return &Raw{Body: func(c huma.Context) {
 		r, w := humachi.Unwrap(c)

@@ -115,4 +115,5 @@ func stringEnd(data []byte, i int) int {
 	return -1
 }
 
-const JsonLines = "application/jsonl"
+// JSONLines is the media type of documents with one JSON object on each line.
+const JSONLines = "application/jsonl"

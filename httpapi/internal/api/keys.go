@@ -74,6 +74,7 @@ func (s *Shared) SendKeyed(ctx context.Context, key, part string, op fsm.Op) (re
 	return res, present, err
 }
 
+// KeyReused reports whether a command was refused because its key belongs to another one.
 func KeyReused(r fsm.Result) bool { return r.Err != nil && r.Err.Code == fsm.CodeKeyReused }
 
 // AsItIsNow replaces the objects in a replayed result by their present state, because later requests may have changed them. The log index
@@ -86,6 +87,7 @@ func (s *Shared) AsItIsNow(ctx context.Context, r fsm.Result) fsm.Result {
 	return PresentResult(v, r)
 }
 
+// PresentResult returns a stored result with its objects as they are in a view.
 func PresentResult(v *fsm.View, r fsm.Result) fsm.Result {
 	if r.Block != nil {
 		r.Block = PresentBlock(v, r.Block)

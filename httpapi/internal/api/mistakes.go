@@ -31,12 +31,13 @@ type MistakeCheck struct {
 	facts *wire.Facts
 }
 
+// NewMistakeCheck returns a check for the ops of one request.
 func (s *Shared) NewMistakeCheck(ctx context.Context, v *fsm.View) *MistakeCheck {
 	return &MistakeCheck{caller: CallerOf(ctx), view: v, now: s.Clock(), past: s.Opts.Past, administrators: sync.OnceValue(v.Administrators)}
 }
 
-// unwise returns the refusal of a block, nil if there is none.
-func (p *MistakeCheck) unwise(add fsm.AddBlock) *fsm.Error {
+// blockRefusal returns the refusal of a block, nil if there is none.
+func (p *MistakeCheck) blockRefusal(add fsm.AddBlock) *fsm.Error {
 	p.facts = nil
 	if refused := p.view.Inhabited(add); refused != nil {
 		return refused
@@ -55,7 +56,7 @@ func (p *MistakeCheck) unwise(add fsm.AddBlock) *fsm.Error {
 func (p *MistakeCheck) Refusal(op fsm.Op, force bool, fields func() Fields) *wire.Problem {
 	var refused *fsm.Error
 	if add, adds := op.(fsm.AddBlock); adds {
-		refused = p.unwise(add)
+		refused = p.blockRefusal(add)
 	} else if canWiden(op) && (!force || p.caller.Scope == ScopeBilling) {
 		refused = p.widens(op)
 	}

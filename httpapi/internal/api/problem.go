@@ -124,6 +124,7 @@ func (f Fields) isWrittenVM(field string) bool {
 	return strings.HasSuffix(location, ".vm") && (lifts || strings.HasPrefix(location, "body."))
 }
 
+// At names a value of the request by its location.
 func At(location string, value any) wire.FieldError {
 	return wire.FieldError{Location: location, Value: value}
 }
@@ -256,6 +257,7 @@ func (s *Shared) rewriteErrors(ctx huma.Context, _ string, v any) (any, error) {
 	return p, nil
 }
 
+// InvalidProblem converts the errors of huma's validation.
 func InvalidProblem(op *huma.Operation, errs []*huma.ErrorDetail) *wire.Problem {
 	const limit = 20
 	p := Refuse(wire.CodeInvalid, "the request is not valid")

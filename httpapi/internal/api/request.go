@@ -262,8 +262,10 @@ func (s *Shared) Send(ctx context.Context, key string, op fsm.Op) (fsm.Result, e
 	return res, nil
 }
 
+// NewKey returns an idempotency key for a request without one.
 func NewKey() string { return "auto-" + rand.Text() }
 
+// CheckKey refuses an idempotency key that is not printable ASCII.
 func CheckKey(key string) *wire.Problem {
 	if i := strings.IndexFunc(key, func(r rune) bool { return r < ' ' || r > '~' }); i >= 0 {
 		return RefuseField("header.Idempotency-Key", key, "byte %d is not printable ASCII", i)
@@ -304,6 +306,7 @@ func WaitOf(in WaitInput) (time.Duration, error) {
 // MaxWait is the longest time that a request can wait for receipts.
 const MaxWait = time.Minute
 
+// ParseWait parses how long a request waits for receipts.
 func ParseWait(location, text string) (time.Duration, error) {
 	d, err := wire.ParseDuration(text)
 	if err != nil || d < 100*time.Millisecond || d > MaxWait {
@@ -341,6 +344,7 @@ func DecodeCursor(kind, cursor string) (after string, err error) {
 	return "", NotACursor(cursor)
 }
 
+// NotACursor returns the problem for a cursor that belongs to no page of this list.
 func NotACursor(cursor string) error {
 	return RefuseField("query.cursor", cursor, "not a cursor of this list; send the next of the page before, or none")
 }
@@ -365,6 +369,7 @@ func (p *Page[T]) Add(id string, item func() T) bool {
 	return true
 }
 
+// Wire converts the page for the API.
 func (p *Page[T]) Wire() wire.Page[T] {
 	if p.Items == nil {
 		p.Items = []T{}

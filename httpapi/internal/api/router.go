@@ -101,7 +101,7 @@ func (a *adapter) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.s.mux.Se
 
 // Mount adds the routes of all resources, and those of the features in the options. Call it once.
 func (s *Shared) Mount(routes []Route) error {
-	s.mux, s.Routes = chi.NewMux(), append(routes, s.ownRoutes()...)
+	s.mux, s.Routes = chi.NewMux(), slices.Concat(routes, s.ownRoutes())
 	s.mux.NotFound(s.plain(s.serveUI))
 	s.mux.MethodNotAllowed(s.plain(methodNotAllowed(s.mux)))
 	compress, err := newCompression()

@@ -38,6 +38,7 @@ func (f Fleet) Services() []*Services { return f.s.Opts.Services }
 // ServicesOf returns the services of an account, ordered by kind and name.
 func (f Fleet) ServicesOf(account string) []wire.AccountService { return f.s.ServicesOf(account) }
 
+// ServicesOf returns the services of an account, ordered by kind and name.
 func (s *Shared) ServicesOf(account string) []wire.AccountService {
 	if account == "" {
 		return nil

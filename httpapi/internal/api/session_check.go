@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
+// SessionCookie has a session's random secret. The replicated state has its hash, so that every node accepts it.
 const SessionCookie = "__Host-palisade"
 
 // CsrfHeader is required on every changing request that is authenticated by a cookie. A page of another origin can only send it after a

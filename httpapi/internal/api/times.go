@@ -76,8 +76,10 @@ func (f Filled) Write(doc []byte) (int, error) {
 	return len(doc), err
 }
 
+// LatestTime returns the first time that requests may no longer name.
 func LatestTime() time.Time { return time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC) }
 
+// CheckTime refuses a time that the state can't hold.
 func CheckTime(location string, t time.Time) *wire.Problem {
 	if !t.IsZero() && (t.Year() < 1970 || t.After(LatestTime())) {
 		return RefuseField(location, t.Format(time.RFC3339), "want a time from 1970 to 2099")

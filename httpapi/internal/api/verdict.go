@@ -92,6 +92,7 @@ func (s *Shared) addDoubt(q *Question, out *wire.Restriction, vm *fsm.VM, r *fsm
 	}
 }
 
+// BlockedBy names a block and its reason.
 func BlockedBy(b *fsm.Block) wire.BlockedBy { return wire.BlockedBy{Block: b.ID, Reason: b.Reason} }
 
 func sameBlock(b *fsm.Block) func(*fsm.Block) bool {

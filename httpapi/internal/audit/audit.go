@@ -230,7 +230,7 @@ func (s *Resource) exportRoute() api.Route {
 		Description: "The records as they are stored, one on each line. prev has the SHA-256 of the line before, without its newline. " +
 			"`palisade audit verify FILE` checks it."},
 		s.beginExport, api.LongAnswer, api.Answers(api.Body{Description: "One AuditRecord on each line",
-			Types: map[string]any{api.JsonLines: wire.AuditRecord{}}}))
+			Types: map[string]any{api.JSONLines: wire.AuditRecord{}}}))
 }
 
 func (s *Resource) beginExport(ctx context.Context, in *exportAuditInput) (*api.Raw, error) {
@@ -240,7 +240,7 @@ func (s *Resource) beginExport(ctx context.Context, in *exportAuditInput) (*api.
 
 func (s *Resource) exportAudit(ctx context.Context, w http.ResponseWriter, in *exportAuditInput) {
 	rc := http.NewResponseController(w)
-	w.Header().Set("Content-Type", api.JsonLines)
+	w.Header().Set("Content-Type", api.JSONLines)
 	var buf []byte
 	var failed error
 	show := s.shownLine(api.CallerOf(ctx).Scope)

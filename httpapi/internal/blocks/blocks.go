@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
+// ListBlocksInput is the request of GET /v1/blocks.
 type ListBlocksInput struct {
 	api.ReadInput
 	api.PageInput
@@ -40,6 +41,7 @@ func (in TargetInput) target() wire.Target {
 	return wire.Target{VM: in.VM, Prefix: in.Prefix, Account: in.Account, List: in.List}
 }
 
+// ListBlocks answers GET /v1/blocks.
 func (s *Resource) ListBlocks(ctx context.Context, in *ListBlocksInput) (*api.StateOutput[wire.CountedPage[wire.Block]], error) {
 	kind, desc := "block", in.Order == "desc"
 	if desc {
@@ -171,11 +173,13 @@ func (s *Resource) askBlocks(ctx context.Context, ids []string) []*api.Reply {
 	return s.Ask(ctx, fsm.Query{Blocks: ids}, "")
 }
 
+// GetBlockInput is the request of GET /v1/blocks/{id}.
 type GetBlockInput struct {
 	api.ReadInput
 	ID string `path:"id" maxLength:"64" example:"b17"`
 }
 
+// GetBlock answers GET /v1/blocks/{id}.
 func (s *Resource) GetBlock(ctx context.Context, in *GetBlockInput) (*api.RevisionOutput[wire.Block], error) {
 	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {

@@ -47,15 +47,15 @@ func (s *Resource) bulkRoute() api.Route {
 	describe := func(schemas huma.Registry, op *huma.Operation) {
 		result := schemas.Schema(reflect.TypeFor[wire.BulkResult](), true, "BulkResult")
 		op.Responses["200"] = &huma.Response{Description: "One BulkResult for each element",
-			Content: map[string]*huma.MediaType{api.JsonLines: {Schema: result}}}
+			Content: map[string]*huma.MediaType{api.JSONLines: {Schema: result}}}
 		aborted := op.Responses["409"]
 		aborted.Description += "; with atomic=true as a BulkResult for each element"
-		aborted.Content[api.JsonLines] = &huma.MediaType{Schema: result}
+		aborted.Content[api.JSONLines] = &huma.MediaType{Schema: result}
 		decoder = newBulkDecoder(op, schemas)
 	}
 	body := func(schemas huma.Registry) *huma.RequestBody {
 		element := schemas.Schema(reflect.TypeFor[wire.BulkOp](), true, "BulkOp")
-		return &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{api.JsonLines: {Schema: element}}}
+		return &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{api.JSONLines: {Schema: element}}}
 	}
 	answer := func(ctx context.Context, in *bulkInput) (*api.Raw, error) {
 		if err := in.check(); err != nil {
@@ -81,7 +81,7 @@ func (in *bulkInput) check() error {
 		return p
 	}
 	media, _, err := mime.ParseMediaType(in.ContentType)
-	if in.ContentType != "" && (err != nil || !slices.Contains([]string{api.JsonLines, "application/x-ndjson", "application/json"}, media)) {
+	if in.ContentType != "" && (err != nil || !slices.Contains([]string{api.JSONLines, "application/x-ndjson", "application/json"}, media)) {
 		return api.Refuse(wire.CodeMediaType, "Content-Type %q is not supported; send application/jsonl", api.Echo(in.ContentType))
 	}
 	return nil
@@ -131,7 +131,7 @@ func (s *Resource) bulk(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		return
 	}
 	h := w.Header()
-	h.Set("Content-Type", api.JsonLines)
+	h.Set("Content-Type", api.JSONLines)
 	h.Set("Palisade-Index", strconv.FormatUint(b.index, 10))
 	if b.replayed && b.index != 0 {
 		h.Set("Idempotency-Replayed", "true")

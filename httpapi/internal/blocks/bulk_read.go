@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
+// MaxBulkLine limits a line of a bulk request.
 const MaxBulkLine = 64 << 10 // bytes; a request with the longest note has some 30 KiB at most
 
 // bulkBody collects the body of a bulk request. It counts the elements as they arrive, and discards the text once there are too many.

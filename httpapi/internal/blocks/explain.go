@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
+// ExplainInput is the request of GET /v1/explain.
 type ExplainInput struct {
 	api.ReadInput
 	VM       string `query:"vm" maxLength:"255" doc:"Instead of a packet: a VM, by id or unique name"`
@@ -22,6 +23,7 @@ type ExplainInput struct {
 	Node     string `query:"node" maxLength:"255" doc:"Ask only this node"`
 }
 
+// Explain answers GET /v1/explain.
 func (s *Resource) Explain(ctx context.Context, in *ExplainInput) (*api.StateOutput[wire.Explanation], error) {
 	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {

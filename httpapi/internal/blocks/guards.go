@@ -13,12 +13,14 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
+// ListGuardsInput is the request of GET /v1/guards.
 type ListGuardsInput struct {
 	api.ReadInput
 	api.PageInput
 	All string `query:"all" enum:"true,false" doc:"true: also prefixes that are protected because they are reserved, or belong to nodes, each with the reason"`
 }
 
+// ListGuards answers GET /v1/guards.
 func (s *Resource) ListGuards(ctx context.Context, in *ListGuardsInput) (*api.StateOutput[wire.Page[wire.Guard]], error) {
 	after, err := api.DecodeCursor("guard", in.Cursor)
 	if err != nil {

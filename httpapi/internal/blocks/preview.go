@@ -26,10 +26,10 @@ func (s *Resource) tryOp(ctx context.Context, op fsm.Op, force bool, places api.
 	c := s.Command(ctx, "", op)
 	c.Time = s.Now()
 	res, _ := v.Try(c)
-	unwise := s.NewMistakeCheck(ctx, v).Refusal(op, force, fields) // a real write gets this check first, too
+	mistake := s.NewMistakeCheck(ctx, v).Refusal(op, force, fields) // a real write gets this check first, too
 	out := &preview{}
-	if unwise != nil {
-		out.Would = wire.Outcome{Status: unwise.Status, Problem: unwise}
+	if mistake != nil {
+		out.Would = wire.Outcome{Status: mistake.Status, Problem: mistake}
 	} else {
 		out.Would = s.outcome(ctx, v, op, res, fields, s.Silence())
 	}

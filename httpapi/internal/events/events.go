@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
+// EventsInput is the request of GET /v1/events.
 type EventsInput struct {
 	LastEventID string `header:"Last-Event-ID" maxLength:"20" doc:"Log index after which the stream continues; it has precedence over from"`
 	From        string `query:"from" maxLength:"20" doc:"Log index after which the stream starts; without it, it starts with the next change"`
@@ -198,6 +199,7 @@ func (s *Resource) sendEvents(out *sseWriter, v *fsm.View, events []*fsm.Event, 
 	return out.flush()
 }
 
+// WireEvent converts an event for callers with a scope.
 func (s *Resource) WireEvent(v *fsm.View, e *fsm.Event, scope api.Scope) wire.Event {
 	out := wire.Event{Index: e.Index, At: e.Time, Type: string(e.Type), Actor: e.Actor}
 	switch {

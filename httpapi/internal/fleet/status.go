@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
+// Status answers GET /v1/status.
 func (s *Resource) Status(ctx context.Context, in *api.ReadInput) (*api.StateOutput[wire.Status], error) {
 	if !api.ReadsAll(api.CallerOf(ctx).Scope) {
 		return s.billedStatus(ctx, in)

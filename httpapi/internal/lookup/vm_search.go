@@ -26,6 +26,7 @@ type searchWord struct {
 // maxSearchWords limits the cost of one request.
 const maxSearchWords = 8
 
+// NewVMSearch prepares a text that a caller with this scope has typed.
 func NewVMSearch(text string, scope api.Scope) VMSearch {
 	s := VMSearch{Plain: api.Restricted(scope)}
 	words := strings.Fields(Text(text))

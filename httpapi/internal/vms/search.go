@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
+// SearchInput is the request of GET /v1/search.
 type SearchInput struct {
 	api.ReadInput
 	Query string `query:"q" required:"true" minLength:"1" maxLength:"255" doc:"Any part of a name, an id or an address" example:"192.0.2.7"`

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
+// ListVMsInput is the request of GET /v1/vms.
 type ListVMsInput struct {
 	api.ReadInput
 	api.PageInput
@@ -27,6 +28,7 @@ type ListVMsInput struct {
 	Order   string `query:"order" enum:"asc,desc" default:"asc"`
 }
 
+// ListVMs answers GET /v1/vms.
 func (s *Resource) ListVMs(ctx context.Context, in *ListVMsInput) (*api.StateOutput[wire.CountedPage[wire.VM]], error) {
 	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
@@ -91,11 +93,13 @@ func (in *ListVMsInput) keeps(vm *fsm.VM) bool {
 		(in.Name == "" || vm.Name == in.Name) && (in.State == "" || string(vm.State) == in.State)
 }
 
+// GetVMInput is the request of GET /v1/vms/{id}.
 type GetVMInput struct {
 	api.ReadInput
 	ID string `path:"id" maxLength:"255" doc:"VM id, or a name that only one VM has"`
 }
 
+// GetVM answers GET /v1/vms/{id}.
 func (s *Resource) GetVM(ctx context.Context, in *GetVMInput) (*api.RevisionOutput[wire.VMDetail], error) {
 	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
