@@ -180,8 +180,11 @@ func (c *leaveCmd) Run(ctx context.Context, t feature.Terminal) error {
 		t.Note("This machine's apps now move to other hosts. Afterwards, its containers and keys are deleted.\n")
 	}
 	err = s.Run(ctx)
-	if errors.Is(err, errRuns) {
+	switch {
+	case errors.Is(err, errRuns):
 		err = d.awaitRemoval(ctx)
+	case errors.Is(err, errNoHost): // the service was quicker, and has removed everything
+		err = nil
 	}
 	if err != nil || ctx.Err() != nil {
 		return err // the service goes on with the removal
