@@ -126,7 +126,7 @@ func FuzzLastEventID(f *testing.F) {
 		f.Add(s, s)
 	}
 	f.Fuzz(func(t *testing.T, header, query string) {
-		in := events.EventsInput{LastEventID: header, From: query}
+		in := events.Input{LastEventID: header, From: query}
 		index, given, err := in.After()
 		switch {
 		case err != nil:

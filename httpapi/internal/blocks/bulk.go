@@ -25,13 +25,14 @@ import (
 
 const (
 	bulkWriteTimeout = 2 * time.Minute // until the answer is sent
-	// A chunk is one entry of the log. Chunks are small, so that other writes get a turn between them.
+	// ChunkOps limits a chunk, which is one entry of the log. Chunks are small, so that other writes get a turn between them.
 	ChunkOps   = 2_500
 	chunkBytes = 4 << 20
 	// An atomic request is one entry, whatever its size.
 	atomicBytes = 8_000_000
-	MaxElements = 100_000 // of a request, whose answer is kept in memory until the end
-	MaxBulkKey  = 240     // leaves room for the number of a chunk
+	// MaxElements limits a request, whose answer is kept in memory until the end.
+	MaxElements = 100_000
+	MaxBulkKey  = 240 // leaves room for the number of a chunk
 
 	answerBlockBytes = 64 << 10 // the answer is compressed in blocks of this size
 )

@@ -17,15 +17,15 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// EventsInput is the request of GET /v1/events.
-type EventsInput struct {
+// Input is the request of GET /v1/events.
+type Input struct {
 	LastEventID string `header:"Last-Event-ID" maxLength:"20" doc:"Log index after which the stream continues; it has precedence over from"`
 	From        string `query:"from" maxLength:"20" doc:"Log index after which the stream starts; without it, it starts with the next change"`
 	Live        bool   `query:"live" doc:"true: also send the status of the nodes, as events of the type standing"`
 }
 
 // After returns the log index after which the stream starts.
-func (in *EventsInput) After() (index uint64, given bool, err error) {
+func (in *Input) After() (index uint64, given bool, err error) {
 	location, value := "header.Last-Event-ID", in.LastEventID
 	if value == "" {
 		location, value = "query.from", in.From
@@ -59,7 +59,7 @@ func (s *Resource) eventsRoute() api.Route {
 		s.follow, api.BillingInPart, api.LongAnswer, api.Documented(describe))
 }
 
-func (s *Resource) follow(ctx context.Context, in *EventsInput) (*api.Raw, error) {
+func (s *Resource) follow(ctx context.Context, in *Input) (*api.Raw, error) {
 	after, given, err := in.After()
 	if err != nil {
 		return nil, err
