@@ -32,7 +32,8 @@ const (
 	atomicBytes = 8_000_000
 	// MaxElements limits a request, whose answer is kept in memory until the end.
 	MaxElements = 100_000
-	MaxBulkKey  = 240 // leaves room for the number of a chunk
+	// MaxBulkKey limits the idempotency key, which needs room for the number of a chunk.
+	MaxBulkKey = 240
 
 	answerBlockBytes = 64 << 10 // the answer is compressed in blocks of this size
 )
