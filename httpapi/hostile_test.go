@@ -80,7 +80,7 @@ func TestHugeBodies(t *testing.T) {
 			}
 			r.Header.Set("Authorization", "Bearer "+adminToken)
 			r.Header.Set("Content-Type", "application/json")
-			r.Header.Set(api.CsrfHeader, "1")
+			r.Header.Set(api.CSRFHeader, "1")
 			for k, v := range q.header {
 				r.Header.Set(k, v)
 			}
@@ -119,7 +119,7 @@ func TestEncodedBodiesAreRefused(t *testing.T) {
 		}
 		for _, encoding := range []string{"gzip", "br", "deflate", "zstd", "identity, gzip", "GZIP"} {
 			q := sample(rt)
-			q.body, q.header = bomb.String(), map[string]string{"Content-Encoding": encoding, api.CsrfHeader: "1"}
+			q.body, q.header = bomb.String(), map[string]string{"Content-Encoding": encoding, api.CSRFHeader: "1"}
 			p := decode[wire.Problem](t, s.do(t, q), http.StatusUnsupportedMediaType)
 			if p.Code != wire.CodeMediaType {
 				t.Errorf("%s %s with %s: %+v", q.method, q.path, encoding, p)

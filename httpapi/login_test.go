@@ -37,7 +37,7 @@ func newBrowser(s *Server) *browser {
 
 func (b *browser) do(t *testing.T, method, path, body string) *http.Response {
 	t.Helper()
-	h := map[string]string{api.CsrfHeader: "1", "Sec-Fetch-Site": "same-origin"}
+	h := map[string]string{api.CSRFHeader: "1", "Sec-Fetch-Site": "same-origin"}
 	var cookies []string
 	for k, v := range b.cookies {
 		cookies = append(cookies, k+"="+v)
@@ -83,7 +83,7 @@ func TestLoginAndLogout(t *testing.T) {
 	if m := decode[wire.LoginMethods](t, newBrowser(here).do(t, "GET", "/v1/login", ""), 200); !m.Password || m.OIDC {
 		t.Errorf("one can log in by %+v", m)
 	}
-	if who.CSRFHeader != api.CsrfHeader || who.Node != "n1" || who.Version != "test" || !slices.Contains(who.May, "add-block") ||
+	if who.CSRFHeader != api.CSRFHeader || who.Node != "n1" || who.Version != "test" || !slices.Contains(who.May, "add-block") ||
 		slices.Contains(who.May, "add-guard") || !slices.Contains(who.May, "whoami") {
 		t.Fatalf("an operator is told %+v", who)
 	}
@@ -194,7 +194,7 @@ func TestForgedRequestsAreRefused(t *testing.T) {
 	for name, header := range map[string]map[string]string{
 		"another site":          {"Sec-Fetch-Site": "cross-site"},
 		"another subdomain":     {"Sec-Fetch-Site": "same-site"},
-		"a form of an old page": {"Sec-Fetch-Site": "", api.CsrfHeader: ""},
+		"a form of an old page": {"Sec-Fetch-Site": "", api.CSRFHeader: ""},
 		"another origin":        {"Sec-Fetch-Site": "", "Origin": "https://evil.example"},
 		"no origin":             {"Sec-Fetch-Site": "", "Origin": "null"},
 	} {

@@ -178,7 +178,7 @@ func visit(t *testing.T, b *browser, p *provider) string {
 		t.Fatalf("it sends the browser to %s", to)
 	}
 	for _, c := range res.Cookies() {
-		if c.Name == access.OidcCookie && (!c.Secure || !c.HttpOnly || c.SameSite != http.SameSiteLaxMode || strings.Contains(to.String(),
+		if c.Name == access.OIDCCookie && (!c.Secure || !c.HttpOnly || c.SameSite != http.SameSiteLaxMode || strings.Contains(to.String(),
 			c.Value)) {
 			t.Errorf("cookie %s", c)
 		}
@@ -203,10 +203,10 @@ func TestLoginByAProvider(t *testing.T) {
 	b := newBrowser(here)
 	path := visit(t, b, p)
 	b.s = there // the provider may send the browser to another node
-	b.header = map[string]string{"Sec-Fetch-Site": "cross-site", api.CsrfHeader: ""}
+	b.header = map[string]string{"Sec-Fetch-Site": "cross-site", api.CSRFHeader: ""}
 	res := b.do(t, "GET", path, "")
 	if res.StatusCode != http.StatusSeeOther || res.Header.Get("Location") != "/" || b.cookies[api.SessionCookie] == "" ||
-		b.cookies[access.OidcCookie] != "" {
+		b.cookies[access.OIDCCookie] != "" {
 		body, _ := io.ReadAll(res.Body)
 		t.Fatalf("%d %s, cookies %v", res.StatusCode, body, b.cookies)
 	}
@@ -287,16 +287,16 @@ func TestHostileProviders(t *testing.T) {
 		"no state":        {path: func(s string) string { s, _, _ = strings.Cut(s, "?"); return s + "?code=x" }},
 		"wrong code":      {path: func(s string) string { return strings.Replace(s, "code=", "code=x", 1) }},
 		"an error":        {path: func(s string) string { return s + "&error=access_denied&error_description=%3Cscript%3E" }},
-		"no cookie":       {cookie: func(b *browser) { delete(b.cookies, access.OidcCookie) }},
-		"a forged cookie": {cookie: func(b *browser) { b.cookies[access.OidcCookie] = "a.b.c.d" }},
+		"no cookie":       {cookie: func(b *browser) { delete(b.cookies, access.OIDCCookie) }},
+		"a forged cookie": {cookie: func(b *browser) { b.cookies[access.OIDCCookie] = "a.b.c.d" }},
 		"an old cookie": {cookie: func(b *browser) {
-			c := b.cookies[access.OidcCookie]
-			b.cookies[access.OidcCookie] = c[:strings.LastIndex(c, ".")] + ".1700000000"
+			c := b.cookies[access.OIDCCookie]
+			b.cookies[access.OIDCCookie] = c[:strings.LastIndex(c, ".")] + ".1700000000"
 		}},
 		"another verifier": {cookie: func(b *browser) {
-			c := strings.Split(b.cookies[access.OidcCookie], ".")
+			c := strings.Split(b.cookies[access.OIDCCookie], ".")
 			c[2] = strings.Repeat("x", 43)
-			b.cookies[access.OidcCookie] = strings.Join(c, ".")
+			b.cookies[access.OIDCCookie] = strings.Join(c, ".")
 		}},
 		"wrong secret":     {opts: func(o *login.OIDCOptions) { o.ClientSecret = "wrong" }},
 		"untrusted TLS":    {opts: func(o *login.OIDCOptions) { o.RootCAs = x509.NewCertPool() }, status: 502},
@@ -356,7 +356,7 @@ func TestAStateIsGoodOnce(t *testing.T) {
 	s := newOIDCServer(t, f, p)
 	b, thief := newBrowser(s), newBrowser(s)
 	path := visit(t, b, p)
-	thief.cookies[access.OidcCookie] = b.cookies[access.OidcCookie]
+	thief.cookies[access.OIDCCookie] = b.cookies[access.OIDCCookie]
 	if res := b.do(t, "GET", path, ""); res.StatusCode != http.StatusSeeOther {
 		t.Fatalf("%d", res.StatusCode)
 	}

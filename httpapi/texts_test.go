@@ -82,7 +82,7 @@ func TestHostileTexts(t *testing.T) {
 			if q.header == nil {
 				q.header = map[string]string{}
 			}
-			q.header[api.CsrfHeader] = "1"
+			q.header[api.CSRFHeader] = "1"
 			var doc any
 			if json.Unmarshal([]byte(q.body), &doc) == nil {
 				leaves(doc, nil, func(set func(any)) {

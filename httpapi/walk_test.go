@@ -66,7 +66,7 @@ type credential struct {
 	class  string // letter in mayUse; "-" if the credential is not valid
 	token  string // "-": none
 	cookie string // of a session
-	bare   bool   // the request lacks CsrfHeader, as one that another site has forged
+	bare   bool   // the request lacks CSRFHeader, as one that another site has forged
 }
 
 // swap is a backend that can be replaced while its server stays, because a new server for each request would take too long.
@@ -219,7 +219,7 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 					if q.header == nil {
 						q.header = map[string]string{}
 					}
-					q.header[api.CsrfHeader] = "1"
+					q.header[api.CSRFHeader] = "1"
 				}
 				if rt.stream {
 					s = shut

@@ -14,10 +14,10 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// OidcCookie holds the state, the nonce and the PKCE verifier of one login. The browser that began the login must send the cookie when the
+// OIDCCookie holds the state, the nonce and the PKCE verifier of one login. The browser that began the login must send the cookie when the
 // provider redirects back, so its SameSite attribute can't be Strict.
 const (
-	OidcCookie    = "__Host-palisade-oidc"
+	OIDCCookie    = "__Host-palisade-oidc"
 	oidcCookieAge = 10 * time.Minute
 )
 
@@ -40,7 +40,7 @@ func (s *Resource) beginOIDC(ctx context.Context, _ *struct{}) (*redirectOutput,
 	if err != nil {
 		return nil, s.oidcProblem(ctx, err)
 	}
-	c := cookie(OidcCookie, value, oidcCookieAge)
+	c := cookie(OIDCCookie, value, oidcCookieAge)
 	c.SameSite = http.SameSiteLaxMode
 	return &redirectOutput{Status: http.StatusSeeOther, Location: to, SetCookie: []http.Cookie{c}}, nil
 }
@@ -80,7 +80,7 @@ func (s *Resource) finishOIDC(ctx context.Context, in *finishOIDCInput) (*redire
 	if err != nil {
 		return nil, err
 	}
-	return &redirectOutput{Status: http.StatusSeeOther, Location: "/", SetCookie: []http.Cookie{session, cookie(OidcCookie, "", 0)}}, nil
+	return &redirectOutput{Status: http.StatusSeeOther, Location: "/", SetCookie: []http.Cookie{session, cookie(OIDCCookie, "", 0)}}, nil
 }
 
 // limitOIDC limits how often the clients of one source network make this node call the provider.

@@ -57,7 +57,7 @@ func (s *Resource) wireWhoami(c *api.Caller) wire.Whoami {
 	if c.Session != nil {
 		se := api.WireSession(api.Bounded(v, c.Session), s.Clock())
 		se.Current = true
-		out.Session, out.CSRFHeader = &se, api.CsrfHeader
+		out.Session, out.CSRFHeader = &se, api.CSRFHeader
 		if user, ok := v.User(c.Session.User); ok {
 			out.CodesSince = user.Codes.Since
 		}

@@ -82,7 +82,7 @@ func document(o *huma.OpenAPI) func() ([]byte, error) {
 		Description: "An API token. Callers on the Unix socket need none.",
 	}, "session": {
 		Type: "apiKey", In: "cookie", Name: SessionCookie,
-		Description: "Set by a login. With it, every request but GET needs the header " + CsrfHeader + ": 1.",
+		Description: "Set by a login. With it, every request but GET needs the header " + CSRFHeader + ": 1.",
 	}}
 	// huma registers its own error model, which no answer uses.
 	delete(o.Components.Schemas.Map(), "ErrorModel")

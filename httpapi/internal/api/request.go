@@ -385,8 +385,8 @@ type ListInput struct {
 	PageInput
 }
 
-// IdInput is a write request that has only the id of an object.
-type IdInput struct {
+// IDInput is a write request that has only the id of an object.
+type IDInput struct {
 	WriteInput
 	ID string `path:"id" maxLength:"255"`
 }

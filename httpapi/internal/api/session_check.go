@@ -14,9 +14,9 @@ import (
 // SessionCookie has a session's random secret. The replicated state has its hash, so that every node accepts it.
 const SessionCookie = "__Host-palisade"
 
-// CsrfHeader is required on every changing request that is authenticated by a cookie. A page of another origin can only send it after a
+// CSRFHeader is required on every changing request that is authenticated by a cookie. A page of another origin can only send it after a
 // CORS preflight, which is never allowed.
-const CsrfHeader = "Palisade-CSRF"
+const CSRFHeader = "Palisade-CSRF"
 
 // uses records when sessions were last used on this node. A node without quorum can't update the state, but its users can continue.
 type uses struct {
@@ -139,8 +139,8 @@ func sameOrigin(r *http.Request) *wire.Problem {
 	if err := http.NewCrossOriginProtection().Check(r); err != nil {
 		return Refuse(wire.CodeCrossOrigin, "the browser says that another site sent this request")
 	}
-	if r.Header.Get(CsrfHeader) == "" {
-		return Refuse(wire.CodeCrossOrigin, "a request that is authorized by a cookie needs the header %s: 1", CsrfHeader)
+	if r.Header.Get(CSRFHeader) == "" {
+		return Refuse(wire.CodeCrossOrigin, "a request that is authorized by a cookie needs the header %s: 1", CSRFHeader)
 	}
 	return nil
 }

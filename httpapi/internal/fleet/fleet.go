@@ -76,7 +76,7 @@ func noFleet() error {
 	return api.Refuse(wire.CodeNotFound, "this node does not know of a fleet yet")
 }
 
-func (s *Resource) deleteJoinToken(ctx context.Context, in *api.IdInput) (*api.DeletedOutput, error) {
+func (s *Resource) deleteJoinToken(ctx context.Context, in *api.IDInput) (*api.DeletedOutput, error) {
 	return s.Remove(ctx, in.WriteInput, api.MatchInput{}, api.Fields{"id": api.At("path.id", in.ID)},
 		func(uint64) fsm.Op { return fsm.DeleteJoinToken{ID: in.ID} })
 }
