@@ -41,8 +41,8 @@ func BillingRateOf(v *fsm.View) BillingRate {
 	return api.BillingRateOf(v)
 }
 
-// BlockedByBilling returns the accounts that each caller has blocked for ReasonUnpaid within the hour before now. former is what
-// Past.FormerOwners returns for the beginning of that hour.
+// BlockedByBilling returns, for each caller, the accounts that it has blocked with the reason unpaid in the last hour. former maps VMs
+// that changed hands in that hour to their earlier owners; see Past.FormerOwners.
 func BlockedByBilling(v *fsm.View, former map[string]string, now time.Time) map[string]map[string]bool {
 	return api.BlockedByBilling(v, former, now)
 }

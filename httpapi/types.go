@@ -86,7 +86,7 @@ const (
 	BillingLimit  = api.BillingLimit
 )
 
-// BillingRate says how many accounts a caller with the scope billing may block.
+// BillingRate limits how many accounts one billing system may block in an hour.
 type BillingRate = api.BillingRate
 
 // Objects of the kind ObjectUpgrade. feature/upgrade writes them.

@@ -75,7 +75,7 @@ func (l *lab) shownSettings(t *testing.T) string {
 	return strings.Join(all, "\n")
 }
 
-// newSettingsWait checks what is said of settings that the earlier release does not know.
+// newSettingsWait checks the answers to an admin who uses settings that the earlier release does not know.
 func (l *lab) newSettingsWait(t *testing.T) {
 	t.Helper()
 	var policy struct{ Warning string }

@@ -263,7 +263,7 @@ func (c *BlockLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 	return g.printBlocks(blocks.Items, c.State, time.Now())
 }
 
-// noteOthers says what applies to the target if the list does not have all of it, for example a block on the account of a VM.
+// noteOthers prints a note if blocks that are not listed also apply to the target, such as a block on the VM's account.
 func (c *BlockLsCmd) noteOthers(ctx context.Context, g *Globals, api *client.Client, listed []client.Block) {
 	r, err := api.Restriction(ctx, c.target(c.Target))
 	if err != nil { // lists and networks have no restriction

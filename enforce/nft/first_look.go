@@ -32,7 +32,7 @@ func anyOf(b base) (base, bool) {
 }
 
 // inFirstLook reports whether the first look reads this set. That includes the single addresses that are dropped both ways. There can be
-// very many of them, and a second copy of 100,000 would make the agent's start take nearly twice as long.
+// very many of them, and the agent would have to read a second copy of them at each start.
 func (b base) inFirstLook() bool {
 	return b.class == anyClass || b.class == "" && (b.kind == kind4 || b.kind == kind6) && !b.masked()
 }

@@ -20,7 +20,7 @@ const (
 	BillingLimit  = "limit"
 )
 
-// BillingRate says how many accounts a caller with the scope billing may block.
+// BillingRate limits how many accounts one billing system may block in an hour.
 type BillingRate struct {
 	AccountsPerHour int `json:"accounts_per_hour" minimum:"1" maximum:"1000000" doc:"How many accounts one caller with the scope billing may block within an hour. By default a quarter of the accounts that have VMs, but at least 100"`
 }
@@ -42,8 +42,8 @@ func BillingRateOf(v *fsm.View) BillingRate {
 // billingHour is the time in which the blocks of a caller with the scope billing count together.
 const billingHour = time.Hour
 
-// BlockedByBilling returns the accounts that each caller has blocked for ReasonUnpaid within the hour before now. former is what
-// Past.FormerOwners returns for the beginning of that hour.
+// BlockedByBilling returns, for each caller, the accounts that it has blocked with the reason unpaid in the last hour. former maps VMs
+// that changed hands in that hour to their earlier owners; see Past.FormerOwners.
 func BlockedByBilling(v *fsm.View, former map[string]string, now time.Time) map[string]map[string]bool {
 	out := map[string]map[string]bool{}
 	add := func(actor string, accounts map[string]bool) {

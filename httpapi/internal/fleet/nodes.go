@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// listNodes joins the registered nodes with the members: a node that has not registered yet and one that left the cluster are both shown.
+// listNodes lists the nodes in the replicated state, also those that have left, and cluster members that are not in the state yet.
 func (s *Resource) listNodes(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.Node]], error) {
 	v, h, err := s.View(ctx, in.ReadInput)
 	if err != nil {
