@@ -89,7 +89,9 @@ func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
 	if err != nil {
 		return &homeAnswer{Why: err.Error()}
 	}
-	m.remember(existing, maps.Collect(m.node.Guests()))
+	guests := maps.Collect(m.node.Guests())
+	m.remember(existing, guests)
+	q.correct(existing, guests[q.VM])
 	for mac, named := range q.NICs {
 		port := m.portOf(q.VM, mac)
 		if port.place == "" || q.Exact && named != "" {
@@ -124,6 +126,22 @@ func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
 		}
 	}
 	return a
+}
+
+// correct moves the interfaces that are in a bridge from Routed to NICs. A new tap is in no bridge for a moment, and the state may still
+// say so.
+func (q *homeQuestion) correct(existing interfaces, nics []fsm.NIC) {
+	bridged := map[fsm.MAC]string{}
+	maps.Copy(bridged, q.NICs)
+	var routed []fsm.MAC
+	for _, mac := range q.Routed {
+		if existing.placeOf(existing.portOfCards(nics, []fsm.MAC{mac})) != "" {
+			bridged[mac] = ""
+		} else {
+			routed = append(routed, mac)
+		}
+	}
+	q.NICs, q.Routed = bridged, routed
 }
 
 // routed returns the segment of a VM's interface that this node routes. It is nil if packets to the VM need not pass this node.

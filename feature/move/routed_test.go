@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/nstest"
 )
 
@@ -166,4 +167,15 @@ func requests(t *testing.T, host nstest.NS) (n int) {
 		}
 	}
 	return n
+}
+
+func TestACardInABridgeIsNotTakenForRouted(t *testing.T) {
+	existing := newInterfaces([]links.Link{
+		{Index: 1, Name: "br0", Kind: "bridge"}, {Index: 2, Name: "tap0", Master: 1, MasterKind: "bridge"}, {Index: 3, Name: "tap1"},
+	})
+	q := homeQuestion{Routed: []fsm.MAC{web, mail}}
+	q.correct(existing, []fsm.NIC{{MAC: web, Tap: "tap0"}, {MAC: mail, Tap: "tap1"}})
+	if want := (homeQuestion{NICs: map[fsm.MAC]string{web: ""}, Routed: []fsm.MAC{mail}}); !reflect.DeepEqual(q, want) {
+		t.Errorf("%+v, want %+v", q, want)
+	}
 }
