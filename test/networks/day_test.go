@@ -214,7 +214,8 @@ func TestSlowALinkKeepsWhatTheHosterSet(t *testing.T) {
 	})
 
 	t.Run("the home bridge loses its uplink", func(t *testing.T) {
-		ip(t, s.router, "link add public up type bridge", "addr add 10.120.0.254/24 dev public")
+		// Without an address of its own, the bridge may take that of the port that is unplugged below, where the router still answers ARP.
+		ip(t, s.router, "link add public address 02:00:00:00:99:02 up type bridge", "addr add 10.120.0.254/24 dev public")
 		for _, node := range nodes[:2] {
 			s.cable(t, node, "eth1", "public")
 			ip(t, s.ns(node), "link add public0 up type bridge", "link set eth1 master public0")
