@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -250,15 +251,12 @@ func (m *machine) write(path, content string) {
 func (m *machine) rules() string {
 	m.t.Helper()
 	out := must(m.t, "ip", "netns", "exec", machineNS, "nft", "-s", "list", "ruleset")
-	var kept []string
-	for line := range strings.Lines(rig.Without(out, rig.Changing()...)) {
-		// The rules that are loaded at boot have no taps. The agent adds only the tap of its canary on this machine, so leave that out.
-		if !strings.Contains(line, `elements = { "palcan`) {
-			kept = append(kept, line)
-		}
-	}
-	return strings.Join(kept, "")
+	return ofCanaryTap.ReplaceAllString(rig.Without(out, rig.Changing()...), "")
 }
+
+// ofCanaryTap matches what the tap of the agent's canary adds to the rules: its element, and the first look at taps. The rules that are
+// loaded at boot have no taps, and this machine has no others.
+var ofCanaryTap = regexp.MustCompile(`\t+elements = \{ "palcan.*\n|\tset any_taps \{(?s:.*?)\n\t\}\n\n|[io]ifname != @any_taps `)
 
 func (m *machine) eventually(what string, ok func() error) {
 	m.t.Helper()
