@@ -89,6 +89,7 @@ for name in "${queue[@]}"; do
 done
 wait
 slowest
+grep -hs '^=== FAIL' "$results"/*.log # once more, where a shortened log still has them
 count() { cat "$results"/*.result | grep -c "^$1"; }
 echo "the tier $tier took $SECONDS s"
 echo "$(count passed) passed, $(count FAILED) failed, $(count SKIPPED) skipped"
