@@ -322,6 +322,9 @@ func (g *Globals) printBlocks(blocks []client.Block, state string, now time.Time
 	if unless {
 		g.printf("* unless it is confirmed before\n")
 	}
+	if len(blocks) > 0 {
+		g.notef("times are in %s\n", now.Local().Format("MST (-07:00)")) // the table has no room for the zone
+	}
 	return nil
 }
 

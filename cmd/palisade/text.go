@@ -91,14 +91,14 @@ func (t *table) row(cells ...string) {
 func (t *table) flush() error { return t.w.Flush() }
 
 // localLayout is the layout in which times are shown. Users can type times in it, too.
-const localLayout = "2006-01-02 15:04:05Z07:00"
+const localLayout = text.TimeLayout
 
 // local writes a time for people, with their zone.
 func local(t time.Time) string {
 	if t.IsZero() {
 		return "never"
 	}
-	return t.Local().Format(localLayout)
+	return text.Time(t)
 }
 
 // brief writes a time for a table: without year and seconds if it is in the present year, otherwise only the date.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/internal/text"
 )
 
 type commands struct {
@@ -121,7 +122,7 @@ func (p *PolicyPreview) print(t feature.Terminal) error {
 		case what == "":
 			what = "nothing"
 		}
-		rows = append(rows, []string{w.Began.Local().Format(time.DateTime), end, w.whom(), w.Kind, what})
+		rows = append(rows, []string{text.Time(w.Began), end, w.whom(), w.Kind, what})
 	}
 	if err := t.PrintTable([]string{"BEGAN", "LASTED", "VM", "KIND", "THE POLICY WOULD"}, rows); err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/internal/text"
 )
 
 type commands struct {
@@ -47,7 +48,7 @@ func (c *inviteCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if t.JSON() {
 		return t.PrintJSON(invitation)
 	}
-	t.Note("Type this as root on the machine. It works once, until %s:\n", invitation.Until.Local().Format("15:04"))
+	t.Note("Type this as root on the machine. It works once, until %s:\n", text.Time(invitation.Until))
 	return t.PrintText("palisade host join " + invitation.Token + "\n")
 }
 
@@ -187,11 +188,11 @@ func (c *logsCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if t.JSON() {
 		return t.PrintJSON(lines)
 	}
-	var text strings.Builder
+	var out strings.Builder
 	for _, l := range lines.Items {
-		fmt.Fprintf(&text, "%s %s %s\n", l.Time.Local().Format(time.DateTime), l.Place, l.Text)
+		fmt.Fprintf(&out, "%s %s %s\n", text.Time(l.Time), l.Place, l.Text)
 	}
-	return t.PrintText(text.String())
+	return t.PrintText(out.String())
 }
 
 // read gets the newest lines, and with --all the earlier ones, page by page.

@@ -3,9 +3,9 @@ package networks
 import (
 	"context"
 	"net/http"
-	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/internal/text"
 )
 
 type commands struct {
@@ -48,7 +48,7 @@ func printNetworks(t feature.Terminal, all *networks) error {
 		if n.Shared {
 			use = "shared"
 		}
-		rows = append(rows, []string{n.Prefix, use, n.Actor, n.Since.Local().Format(time.DateTime)})
+		rows = append(rows, []string{n.Prefix, use, n.Actor, text.Time(n.Since)})
 	}
 	if err := t.PrintTable([]string{"NETWORK", "IS", "SET BY", "SINCE"}, rows); err != nil {
 		return err

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/internal/text"
@@ -145,7 +144,7 @@ func (c *sentCmd) Run(ctx context.Context, t feature.Terminal) error {
 		var rows [][]string
 		for _, m := range all.Items {
 			subject, answer := cmp.Or(m.Subject, fmt.Sprintf("%d events", m.Count)), cmp.Or(m.Problem, m.Answer)
-			rows = append(rows, []string{m.Created.Local().Format(time.DateTime), m.State, m.Recipient, subject, answer, m.ID})
+			rows = append(rows, []string{text.Time(m.Created), m.State, m.Recipient, subject, answer, m.ID})
 		}
 		return t.PrintTable([]string{"DECIDED", "STATE", "TO", "SAYS", "ANSWER", "ID"}, rows)
 	})

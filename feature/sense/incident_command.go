@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/internal/text"
 )
 
 type incidentCmd struct {
@@ -31,7 +32,7 @@ func (c *incidentLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 			if i.Ended != nil {
 				lasted = i.Ended.Sub(i.Began).Round(time.Second).String()
 			}
-			rows = append(rows, []string{i.Began.Local().Format(time.DateTime), lasted, i.Whom(), i.Node, i.Kind, figure(i.Peak) + " " +
+			rows = append(rows, []string{text.Time(i.Began), lasted, i.Whom(), i.Node, i.Kind, figure(i.Peak) + " " +
 				incident.KindOf(i.Kind).Unit, i.blockedText(), i.ID})
 		}
 		return t.PrintTable([]string{"BEGAN", "LASTED", "VM", "NODE", "KIND", "PEAK", "BLOCKED", "ID"}, rows)

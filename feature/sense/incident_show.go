@@ -82,7 +82,7 @@ func (d *Detailed) text() string {
 	kind := incident.KindOf(d.Kind)
 	lasted := "goes on"
 	if d.Ended != nil {
-		lasted = fmt.Sprintf("%s, for %v", d.Ended.Local().Format(time.DateTime), d.Ended.Sub(d.Began).Round(time.Second))
+		lasted = fmt.Sprintf("%s, for %v", text.Time(*d.Ended), d.Ended.Sub(d.Began).Round(time.Second))
 	}
 	var out strings.Builder
 	w := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)
@@ -103,7 +103,7 @@ func (d *Detailed) text() string {
 	if d.OwnerNow != "" {
 		line("now of", "%s", d.OwnerNow)
 	}
-	line("began", "%s", d.Began.Local().Format(time.DateTime))
+	line("began", "%s", text.Time(d.Began))
 	line("ended", "%s", lasted)
 	line("peak", "%s %s; from %s on it is an incident", figure(d.Peak), kind.Unit, figure(d.Ceiling))
 	if d.Course != nil {
@@ -114,7 +114,7 @@ func (d *Detailed) text() string {
 		}
 	}
 	for _, b := range d.Blocks {
-		line("blocked", "%s, %s by %s, since %s: %s", b.Block, b.Kind, b.By, b.Since.Local().Format(time.DateTime), b.Reason)
+		line("blocked", "%s, %s by %s, since %s: %s", b.Block, b.Kind, b.By, text.Time(b.Since), b.Reason)
 	}
 	if len(d.Blocks) == 0 {
 		line("blocked", "%s", yesNo(d.Blocked && incident.IsQuota(d.Kind)))

@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/internal/text"
 )
 
 type commands struct {
@@ -78,7 +78,7 @@ func list(t feature.Terminal, s *Successors) error {
 	for _, i := range s.Items {
 		rows = append(rows, []string{
 			cmp.Or(i.Name, i.VM), i.VM, i.Gone, strings.Join(i.Blocks, ", "), i.Owner, strings.Join(i.Same, ", "),
-			i.Since.Local().Format(time.DateTime), i.State, strings.Join(i.Settings, ", "),
+			text.Time(i.Since), i.State, strings.Join(i.Settings, ", "),
 		})
 	}
 	head := []string{"NAME", "VM", "REPLACES", "OLD BLOCKS", "OLD OWNER", "SAME", "SINCE", "STATE", "OLD SETTINGS"}

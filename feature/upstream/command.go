@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/internal/text"
 )
 
 type commands struct {
@@ -46,13 +47,13 @@ func list(t feature.Terminal, u *Upstream) error {
 	for _, n := range u.Nodes {
 		session := n.Why
 		if session == "" {
-			session = "since " + n.Since.Local().Format(time.DateTime)
+			session = "since " + text.Time(n.Since)
 		}
 		rows = append(rows, []string{n.Node, n.Peer, strconv.FormatUint(uint64(n.PeerAS), 10), session, "", ""})
 		for _, r := range n.Routes {
 			state := r.Why
 			if !r.At.IsZero() {
-				state = "sent at " + r.At.Local().Format(time.DateTime)
+				state = "sent at " + text.Time(r.At)
 			}
 			rows = append(rows, []string{"", "", "", state, r.Route, strings.Join(r.By, ", ")})
 		}

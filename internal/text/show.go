@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 )
 
@@ -29,3 +30,9 @@ func FirstFew(list []string, limit int, separator string) string {
 	}
 	return strings.Join(list, separator)
 }
+
+// TimeLayout is the one form in which commands show times.
+const TimeLayout = "2006-01-02 15:04:05Z07:00"
+
+// Time writes a time for people: in the zone of this machine, with its offset.
+func Time(t time.Time) string { return t.Local().Format(TimeLayout) }
