@@ -12,14 +12,17 @@ import (
 )
 
 // wire is a netlink socket with the methods that read our tables.
-type wire struct{ *nfnetlink.Conn }
+type wire struct {
+	*nfnetlink.Conn
+	dormant func() bool // see Options.Dormant; may be nil
+}
 
 func dial(netNS, bufferBytes int) (*wire, error) {
 	conn, err := nfnetlink.Dial(netNS, bufferBytes)
 	if err != nil {
 		return nil, err
 	}
-	return &wire{conn}, nil
+	return &wire{Conn: conn}, nil
 }
 
 // connection is a netlink connection that is opened on first use and again after an error.
@@ -34,7 +37,7 @@ func (c *connection) connected() (*wire, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.wire = w
+		c.wire, w.dormant = w, c.opts.Dormant
 	}
 	return c.wire, nil
 }

@@ -23,6 +23,9 @@ const programSet = "programs"
 // can stop all frames of a guest or none.
 func (k *Kernel) mustNotSend() map[string]bool {
 	cut := make(map[string]bool)
+	if k.opts.dormant() {
+		return cut
+	}
 	for e := range k.shadow {
 		if e.Tap == "" {
 			continue
@@ -163,7 +166,7 @@ func (k *Kernel) recordPrograms(ctx context.Context) error {
 	if _, err := h.connected(); err != nil {
 		return err
 	}
-	b := &writer{table: k.opts.Table, families: deviceTables()}
+	b := &writer{table: k.opts.Table, dormant: k.opts.Dormant, families: deviceTables()}
 	b.addSet(netdev, programSet, newSet(nftables.TypeMark))
 	var list []nfnetlink.Element
 	for id := range k.xdp.ours {

@@ -43,7 +43,9 @@ func (d *driver) Close() error {
 	return d.hangUp()
 }
 
-func (d *driver) writer() *writer { return &writer{table: d.opts.Table, families: d.families} }
+func (d *driver) writer() *writer {
+	return &writer{table: d.opts.Table, dormant: d.opts.Dormant, families: d.families}
+}
 
 // read reads the tables and passes them to the callback enough. It reads the elements only of sets for which the callback elements returns
 // true. It reads again if any program changed rules meanwhile, unless enough returns true. It returns the moment before the first reading.

@@ -18,13 +18,18 @@ type writer struct {
 	nfnetlink.Batch
 	table    string
 	families tables
-	names    int    // number of sets created in this batch
-	attrs    []byte // of the last message about elements; the next one reuses the memory
+	dormant  func() bool // whether the tables that are added are dormant; may be nil
+	names    int         // number of sets created in this batch
+	attrs    []byte      // of the last message about elements; the next one reuses the memory
 }
 
 func (b *writer) addTable(f family) {
 	// With the flags, a table that another program made dormant becomes active.
-	a := nfnetlink.AppendUint32(nfnetlink.AppendString(nil, unix.NFTA_TABLE_NAME, b.table), unix.NFTA_TABLE_FLAGS, 0)
+	var flags uint32
+	if b.dormant != nil && b.dormant() {
+		flags = unix.NFT_TABLE_F_DORMANT
+	}
+	a := nfnetlink.AppendUint32(nfnetlink.AppendString(nil, unix.NFTA_TABLE_NAME, b.table), unix.NFTA_TABLE_FLAGS, flags)
 	b.Add(unix.NFT_MSG_NEWTABLE, netlink.Create, f, fmt.Sprintf("add table %s %s", f, b.table), a)
 }
 

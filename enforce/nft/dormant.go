@@ -1,0 +1,49 @@
+package nft
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+)
+
+// A dormant table keeps its rules and elements, but no packet reaches it.
+
+func (o *Options) dormant() bool { return o.Dormant != nil && o.Dormant() }
+
+// SetDormant makes the table of the options and all tables NAME_… dormant, or active again, in one transaction. It leaves those alone for
+// whose names spared returns true. It needs no driver; those that run must have Options.Dormant, or they undo it.
+func SetDormant(ctx context.Context, o Options, dormant bool, spared func(table string) bool) (err error) {
+	c := connection{}
+	if c.opts, err = o.withDefaults("palisade", 1); err != nil {
+		return err
+	}
+	w, err := c.connected()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.hangUp() }()
+	b := &writer{dormant: func() bool { return dormant }}
+	for _, f := range []family{bridge, arp, inet, netdev} {
+		err := w.Dump(ctx, unix.NFT_MSG_GETTABLE, f, nil, func(table []byte) {
+			name, _ := nfnetlink.FindAttr(table, unix.NFTA_TABLE_NAME)
+			flags, _ := nfnetlink.FindAttr(table, unix.NFTA_TABLE_FLAGS)
+			b.table = nfnetlink.AttrText(name)
+			ours := b.table == c.opts.Table || strings.HasPrefix(b.table, c.opts.Table+"_")
+			is := nfnetlink.AttrUint32(flags)&unix.NFT_TABLE_F_DORMANT != 0
+			if ours && !spared(b.table) && is != dormant {
+				b.addTable(f)
+			}
+		})
+		if err != nil {
+			return fmt.Errorf("list the tables of family %s: %w", f, c.failed(err))
+		}
+	}
+	if err := c.commit(ctx, &b.Batch); err != nil {
+		return fmt.Errorf("change the tables: %w", c.failed(err))
+	}
+	return nil
+}
