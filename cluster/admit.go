@@ -35,8 +35,11 @@ func (c *Cluster) onAdmit(ctx context.Context, _ string, req *peerpb.AdmitReques
 	if err != nil {
 		return nil, err
 	}
+	c.admitting.Lock() // so that two nodes do not choose the same place of a token
+	defer c.admitting.Unlock()
 	op, refused := admission(req)
 	if refused == nil {
+		op.Token = placeOf(c.store.View(), op.Token, op.Hash, op.Node.ID)
 		op.Node.NotAfter = pki.NodeTerms{Lifetime: c.opts.Lifetime}.NotAfter(now)
 		refused = c.store.View().CheckAdmission(op, now) // a request without a valid token must not get into the log
 	}
@@ -109,7 +112,7 @@ const (
 )
 
 // answerJoin answers one node that wants to join: one request, one answer. This node forwards the request to the leader, with the secret of
-// the join token. A compromised member could use that secret first, but a token admits only one node.
+// the join token. A compromised member could use that secret first, but a token admits only so many nodes.
 func (c *Cluster) answerJoin(conn net.Conn) {
 	ctx, cancel := context.WithTimeout(c.callCtx, joinTime)
 	defer cancel()
@@ -121,6 +124,10 @@ func (c *Cluster) answerJoin(conn net.Conn) {
 		return
 	}
 	req.From = members.RemoteHost(conn)
+	if resp := c.callBack(ctx, req); resp != nil {
+		_ = peer.WriteMessage(conn, resp) // the machine reports that it got no answer
+		return
+	}
 	resp, err := toLeader(ctx, c, peer.Admit, req, c.onAdmit)
 	switch {
 	case err != nil:

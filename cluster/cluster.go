@@ -72,6 +72,8 @@ type Cluster struct {
 	calls      sync.WaitGroup                  // of forwarders
 	callCtx    context.Context                 //nolint:containedctx // ends the calls that this node has under way
 	endCalls   context.CancelFunc
+
+	admitting sync.Mutex // held by the leader while it admits a node
 }
 
 // gossiper is the part of gossip.Gossip that the cluster needs.

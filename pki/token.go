@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"strings"
 )
 
@@ -23,9 +24,10 @@ var ErrToken = errors.New("this is not a valid join token")
 
 // JoinToken admits one node to a fleet once, and tells the node which fleet is the right one. Only Text and Secret return its secret.
 type JoinToken struct {
-	id     [tokenIDBytes]byte
-	secret [secretBytes]byte
-	pin    [sha256.Size]byte
+	id        [tokenIDBytes]byte
+	secret    [secretBytes]byte
+	pin       [sha256.Size]byte
+	addresses string // of members, with commas; may be empty
 }
 
 // NewJoinToken makes a token for the fleet whose authority has this KeyHash.
@@ -42,6 +44,11 @@ func ParseJoinToken(text string) (JoinToken, error) {
 	if !ok {
 		return JoinToken{}, fmt.Errorf("%w: a join token begins with %s", ErrToken, tokenPrefix)
 	}
+	encoded, members, hasMembers := strings.Cut(encoded, ".")
+	addresses, err := base64.RawURLEncoding.Strict().DecodeString(members)
+	if hasMembers && (err != nil || !validAddresses(string(addresses)) || strings.ContainsAny(members, "\r\n")) {
+		return JoinToken{}, fmt.Errorf("%w: the addresses at its end can't be read; was it cut?", ErrToken)
+	}
 	// The decoder would skip line breaks inside the text. The check of the length refuses them, so that each token has only one text.
 	if want := base64.RawURLEncoding.EncodedLen(tokenBytes); len(encoded) != want {
 		return JoinToken{}, fmt.Errorf("%w: it has %d characters after %s, a join token has %d; was it cut?",
@@ -51,7 +58,7 @@ func ParseJoinToken(text string) (JoinToken, error) {
 	if err != nil || len(raw) != tokenBytes {
 		return JoinToken{}, fmt.Errorf("%w: it has characters other than A-Z a-z 0-9 - _, or was changed", ErrToken)
 	}
-	var t JoinToken
+	t := JoinToken{addresses: strings.TrimSuffix(string(addresses), ",")}
 	n := copy(t.id[:], raw)
 	n += copy(t.secret[:], raw[n:])
 	copy(t.pin[:], raw[n:])
@@ -61,7 +68,32 @@ func ParseJoinToken(text string) (JoinToken, error) {
 // Text is the whole token with its secret.
 func (t JoinToken) Text() string {
 	raw := bytes.Join([][]byte{t.id[:], t.secret[:], t.pin[:]}, nil)
-	return tokenPrefix + base64.RawURLEncoding.EncodeToString(raw)
+	text := tokenPrefix + base64.RawURLEncoding.EncodeToString(raw)
+	if t.addresses == "" {
+		return text
+	}
+	return text + "." + base64.RawURLEncoding.EncodeToString([]byte(t.addresses+",")) // the last comma shows that nothing was cut off
+}
+
+func validAddresses(list string) bool {
+	list, whole := strings.CutSuffix(list, ",")
+	for address := range strings.SplitSeq(list, ",") {
+		if _, _, err := net.SplitHostPort(address); err != nil {
+			return false
+		}
+	}
+	return whole
+}
+
+// WithAddresses returns the token with the peer addresses of members, so that a node needs nothing else to join.
+func (t JoinToken) WithAddresses(addresses []string) JoinToken {
+	t.addresses = strings.Join(addresses, ",")
+	return t
+}
+
+// Addresses returns what WithAddresses has added.
+func (t JoinToken) Addresses() []string {
+	return strings.FieldsFunc(t.addresses, func(r rune) bool { return r == ',' })
 }
 
 // ID names the token among those of its fleet, in hex. It is not secret.

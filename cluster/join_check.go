@@ -1,0 +1,110 @@
+package cluster
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/palisade/palisade/cluster/internal/peerpb"
+	"github.com/palisade/palisade/fsm"
+)
+
+// A machine that wants to join can first ask a member to call it back. That is a request for admission without a key, so nothing is
+// admitted and the token is not used up. A member with an older build refuses it as invalid.
+
+const (
+	codeCalledBack = "called_back" // of the refusal that carries the result
+	callBackTime   = 2 * time.Second
+)
+
+// CallBack is what a member has found out about a machine that wants to join.
+type CallBack struct {
+	Gossip string    `json:"gossip"` // the member's own address for gossip
+	Time   time.Time `json:"time"`   // by the member's clock, when it answered
+	// Errors of connections to the machine's two TCP ports; empty if they were made. A datagram was sent to its gossip port, too.
+	PeerError   string `json:"peer_error,omitempty"`
+	GossipError string `json:"gossip_error,omitempty"`
+}
+
+// AskForCallBack makes the member at o.Remote connect to o.Address and o.Gossip. The result is nil if the member does not do that: its
+// build is older, or the token is not valid.
+func AskForCallBack(ctx context.Context, o JoinOptions) (*CallBack, error) {
+	resp, err := askToJoin(ctx, o.Remote, o.Token.Pin(), "", &peerpb.AdmitRequest{
+		Token: o.Token.ID(), Secret: o.Token.Secret(), Node: o.Node, Address: o.Address, Gossip: o.Gossip,
+	})
+	if err != nil || resp.GetRefusal().GetCode() != codeCalledBack {
+		return nil, err
+	}
+	var out CallBack
+	return &out, json.Unmarshal([]byte(resp.GetRefusal().GetDetail()), &out)
+}
+
+// callBack answers AskForCallBack. It returns nil for other requests, and unless the token could admit a node: nobody else may make this
+// node connect anywhere.
+func (c *Cluster) callBack(ctx context.Context, req *peerpb.AdmitRequest) *peerpb.AdmitResponse {
+	if len(req.GetRequest()) > 0 {
+		return nil
+	}
+	view, hash := c.store.View(), sha256.Sum256(req.GetSecret())
+	t, known := view.JoinToken(placeOf(view, req.GetToken(), hash, ""))
+	self, isMember := view.Node(c.id)
+	if !known || !isMember || t.Hash != hash || t.UsedBy != "" || time.Now().After(t.ExpiresAt) {
+		return nil
+	}
+	out := CallBack{Gossip: self.Gossip}
+	var calls sync.WaitGroup
+	calls.Go(func() { out.PeerError = call(ctx, "tcp", req.GetAddress()) })
+	calls.Go(func() { out.GossipError = call(ctx, "tcp", req.GetGossip()) })
+	for range 3 { // one may get lost
+		call(ctx, "udp", req.GetGossip())
+	}
+	calls.Wait()
+	out.Time = time.Now()
+	detail, _ := json.Marshal(out) // plain data can always be encoded
+	return &peerpb.AdmitResponse{Refusal: &peerpb.Refusal{Code: codeCalledBack, Detail: string(detail)}}
+}
+
+// call connects to an address and returns the text of the error, "" if there is none. Only over UDP it sends something.
+func call(ctx context.Context, network, address string) string {
+	conn, err := (&net.Dialer{Timeout: callBackTime}).DialContext(ctx, network, address)
+	if op, is := errors.AsType[*net.OpError](err); is {
+		err = op.Err
+	}
+	if err != nil {
+		return err.Error()
+	}
+	defer conn.Close()
+	if network == "udp" {
+		_, _ = conn.Write([]byte("palisade check")) // the receiver finds out whether it arrives
+	}
+	return ""
+}
+
+// placeOf returns the id of the token with which a node is to be admitted. A token for several nodes is stored as one token for each, all
+// with the same hash. So the state needs no count, and older builds can read it. A node that asks again gets the one that it has used.
+func placeOf(view *fsm.View, id string, hash [sha256.Size]byte, node string) string {
+	free := ""
+	if n, known := view.Node(node); known && n.State == fsm.NodeRetired { // a reinstalled machine is another node
+		node = ""
+	}
+	if first, known := view.JoinToken(id); !known || first.Hash != hash {
+		return id
+	}
+	for t := range view.JoinTokens() {
+		switch {
+		case t.Hash != hash:
+		case t.UsedBy != "" && t.UsedBy == node:
+			return t.ID
+		case t.UsedBy == "" && free == "":
+			free = t.ID
+		}
+	}
+	if free == "" {
+		return id
+	}
+	return free
+}
