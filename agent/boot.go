@@ -11,6 +11,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/palisade/palisade/agent/enforcing"
+	"github.com/palisade/palisade/agent/internal/passive"
 	"github.com/palisade/palisade/agent/ruleset"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
@@ -31,21 +32,22 @@ func BootConfig(path string, features ...feature.Feature) (Config, error) {
 	var lenient struct {
 		DataDir string `toml:"data_dir"`
 		Node    struct {
-			Guards []configtype.Network `toml:"guards"`
+			Guards    []configtype.Network `toml:"guards"`
+			WatchOnly bool                 `toml:"watch_only"`
 		} `toml:"node"`
 	}
 	b, _ := hook.ReadConfig(path) // err already says why the file can't be read. Text in another encoding is mostly in comments
 	if toml.Unmarshal(bytes.ToValidUTF8(b, []byte("?")), &lenient) != nil {
 		lenient.Node.Guards = nil // they may be incomplete after an error
 	}
-	cfg = Config{DataDir: lenient.DataDir, Node: NodeConfig{Guards: lenient.Node.Guards}}
+	cfg = Config{DataDir: lenient.DataDir, Node: NodeConfig{Guards: lenient.Node.Guards, WatchOnly: lenient.Node.WatchOnly}}
 	cfg.setDefaults()
 	return cfg, err
 }
 
 // Boot loads the saved rules into a kernel that has no rules of Palisade; see ruleset.Load.
 func Boot(ctx context.Context, cfg Config, log *slog.Logger) (ruleset.Loaded, error) {
-	kernel, lists, err := openBlocking(nft.NewChanges(), log)
+	kernel, lists, err := openBlocking(nft.Options{Changes: nft.NewChanges(), Dormant: cfg.passiveFiles().Passive, Logger: log})
 	if err != nil {
 		return ruleset.Loaded{}, err
 	}
@@ -53,17 +55,18 @@ func Boot(ctx context.Context, cfg Config, log *slog.Logger) (ruleset.Loaded, er
 	return loadSaved(ctx, cfg, kernel, lists, log)
 }
 
-func tables(room string, changes *nft.Changes, log *slog.Logger) nft.Options {
-	return nft.Options{Logger: log.With("room", room), Changes: changes}
+func tables(room string, o nft.Options) nft.Options {
+	o.Logger = o.Logger.With("room", room)
+	return o
 }
 
 // openBlocking connects to the kernel's tables of blocks and of lists.
-func openBlocking(changes *nft.Changes, log *slog.Logger) (*nft.Kernel, *nft.Lists, error) {
-	kernel, err := nft.Open(tables("kernel", changes, log))
+func openBlocking(o nft.Options) (*nft.Kernel, *nft.Lists, error) {
+	kernel, err := nft.Open(tables("kernel", o))
 	if err != nil {
 		return nil, nil, fmt.Errorf("open nftables: %w", err)
 	}
-	lists, err := nft.OpenLists(tables("lists", changes, log))
+	lists, err := nft.OpenLists(tables("lists", o))
 	if err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("open nftables for lists: %w", err), kernel.Close())
 	}
@@ -105,4 +108,32 @@ func (k savedLists) Bring(ctx context.Context, c nft.ListChange) error {
 		k.saver.Brought(c)
 	}
 	return err
+}
+
+// passiveKernel makes the tables dormant, if they are to be, before it changes blocks.
+type passiveKernel struct {
+	enforcing.Kernel
+	passive *passive.Switch
+}
+
+// Apply changes the kernel.
+func (k passiveKernel) Apply(ctx context.Context, d enforce.Delta) error {
+	if err := k.passive.Follow(ctx); err != nil {
+		return err
+	}
+	return k.Kernel.Apply(ctx, d)
+}
+
+// passiveLists does the same for lists.
+type passiveLists struct {
+	enforcing.ListKernel
+	passive *passive.Switch
+}
+
+// Bring changes the kernel.
+func (k passiveLists) Bring(ctx context.Context, c nft.ListChange) error {
+	if err := k.passive.Follow(ctx); err != nil {
+		return err
+	}
+	return k.ListKernel.Bring(ctx, c)
 }

@@ -77,7 +77,7 @@ func TestBootContinuesAnInterruptedLoad(t *testing.T) {
 	if err := errors.Join(w.Begin(saved), w.Close(), boot.WriteLists(cfg.bootDir(), lists, 4)); err != nil {
 		t.Fatal(err)
 	}
-	kernel, listKernel, err := openBlocking(nft.NewChanges(), log)
+	kernel, listKernel, err := openBlocking(nft.Options{Changes: nft.NewChanges(), Logger: log})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -44,6 +44,8 @@ type NodeConfig struct {
 	Name string `toml:"name"` // defaults to ID
 	// Guards are prefixes that no node may block, in addition to those that are protected automatically.
 	Guards []configtype.Network `toml:"guards"`
+	// WatchOnly makes this node touch no packet, whatever the fleet's setting is.
+	WatchOnly bool `toml:"watch_only"`
 }
 
 // ClusterConfig configures how this node communicates with the others.
@@ -175,6 +177,11 @@ func LoadConfig(path string, features ...feature.Feature) (Config, error) {
 		return Config{}, fmt.Errorf("%s: %w", path, err)
 	}
 	return cfg, nil
+}
+
+// ParseConfig is LoadConfig for the text of a file.
+func ParseConfig(text string, features ...feature.Feature) (Config, error) {
+	return parseConfig([]byte(text), features...)
 }
 
 // bareValue matches a line whose value lacks quotation marks and looks like a word, an address, a path or a duration. In a list, it looks

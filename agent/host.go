@@ -6,6 +6,7 @@ import (
 
 	"github.com/palisade/palisade/agent/enforcing"
 	"github.com/palisade/palisade/agent/guests"
+	"github.com/palisade/palisade/agent/internal/passive"
 	"github.com/palisade/palisade/agent/links"
 	"github.com/palisade/palisade/agent/ruleset"
 	"github.com/palisade/palisade/agent/watchdog"
@@ -22,6 +23,8 @@ type kernelTables struct {
 	blocks   *nft.Kernel
 	lists    *nft.Lists
 	changes  *nft.Changes
+	passive  *passive.Switch
+	ofLinks  *nft.Tables // those tables of features that are never dormant
 	declared *nft.Tables // tables that features declare
 }
 
@@ -29,8 +32,9 @@ type kernelTables struct {
 // then.
 func (w *wiring) openTables(ctx context.Context) (t *kernelTables, held nft.Held, err error) {
 	changes := nft.NewChanges()
-	t = &kernelTables{changes: changes}
-	if t.blocks, t.lists, err = openBlocking(changes, w.log); err != nil {
+	t = &kernelTables{changes: changes, passive: w.newPassive(changes, w.log.With("room", "passive"))}
+	o := nft.Options{Changes: changes, Dormant: t.passive.Dormant, Logger: w.log}
+	if t.blocks, t.lists, err = openBlocking(o); err != nil {
 		return nil, held, err
 	}
 	w.plan.closeLater(t.blocks, t.lists)
@@ -45,13 +49,20 @@ func (w *wiring) openTables(ctx context.Context) (t *kernelTables, held nft.Held
 		}
 	}
 	w.log.Info("adopted the kernel's rules", "index", held.Index, "elements", len(held.Elements), "intact", held.Intact)
-	t.declared = nft.NewTables(tables("tables", changes, w.log))
-	w.plan.closeLater(t.declared)
+	t.declared = nft.NewTables(tables("tables", o))
+	o.Dormant = nil
+	t.ofLinks = nft.NewTables(tables("tables", o))
+	w.plan.closeLater(t.declared, t.ofLinks)
 	return t, held, nil
 }
 
 func (t *kernelTables) forFeatures() feature.Tables {
-	return feature.Tables{New: func(name string) feature.Table { return t.declared.Open(name) }}
+	return feature.Tables{New: func(name string) feature.Table {
+		if passive.OfLinks("palisade_" + name) {
+			return t.ofLinks.Open(name)
+		}
+		return t.declared.Open(name)
+	}}
 }
 
 // host has the parts that enforce blocks and lists on this node, and those that watch its network interfaces.
@@ -76,18 +87,22 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 		probed = canary.Elements()
 	}
 	h.lists = enforcing.NewLists(enforcing.ListsOptions{
-		Store: m.store, CaughtUp: m.caughtUp, Kernel: savedLists{t.lists, saver}, TimesDir: w.cfg.bootDir(), Intact: held.Intact,
+		Store: m.store, CaughtUp: m.caughtUp, Kernel: passiveLists{savedLists{t.lists, saver}, t.passive}, TimesDir: w.cfg.bootDir(),
+		Intact:    held.Intact,
 		Loose:     func() map[string]error { return h.devices.WithNew(t.lists.Unenforced()) },
 		Incidents: incidents, Registry: w.metrics, Logger: log.With("room", "lists"),
 	})
 	var announcer *guests.Announcer
 	pages := &pager{
-		log: log.With("room", "page"), port: w.cfg.Redirect.Port, node: w.cfg.Node.ID, store: m.store, changed: make(chan struct{}, 1),
+		log: log.With("room", "page"), port: w.cfg.Redirect.Port, node: w.cfg.Node.ID, store: m.store, dormant: t.passive.Dormant,
+		changed: make(chan struct{}, 1),
 	}
 	h.enforcer = enforcing.New(enforcing.Options{
-		Node: w.cfg.Node.ID, Store: m.store, CaughtUp: m.caughtUp, Kernel: savedKernel{t.blocks, saver}, Held: held, TimesDir: w.cfg.bootDir(),
-		Lists: h.lists, Missing: missing, Canary: probed, Now: m.now, ShowPage: pages.show, Venet: w.cfg.Inventory.hasOpenVZ(),
+		Node: w.cfg.Node.ID, Store: m.store, CaughtUp: m.caughtUp, Kernel: passiveKernel{savedKernel{t.blocks, saver}, t.passive}, Held: held,
+		TimesDir: w.cfg.bootDir(),
+		Lists:    h.lists, Missing: missing, Canary: probed, Now: m.now, ShowPage: pages.show, Venet: w.cfg.Inventory.hasOpenVZ(),
 		Loose:     func() map[string]error { return h.devices.WithNew(t.blocks.Unenforced()) },
+		Passive:   t.passive.Why,
 		Freed:     func(macs []fsm.MAC) { announcer.Freed(macs) },
 		Incidents: incidents, Registry: w.metrics, Logger: log.With("room", "enforcer"),
 	})
@@ -119,7 +134,7 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 	w.plan.add(stageFleet, "incidents", incidents.Run)
 	w.vitals.BootRuleset = saver.Warning
 	w.addPager(ctx, pages, h.enforcer)
-	w.newCanary(h.enforcer, incidents)
+	w.newCanary(h.enforcer, incidents, t.passive)
 	return h, nil
 }
 
@@ -133,9 +148,9 @@ func (w *wiring) addPager(ctx context.Context, p *pager, e *enforcing.Enforcer) 
 }
 
 // newCanary creates the canary, which tests whether the kernel drops blocked packets.
-func (w *wiring) newCanary(e *enforcing.Enforcer, incidents *watchdog.Incidents) {
+func (w *wiring) newCanary(e *enforcing.Enforcer, incidents *watchdog.Incidents, p *passive.Switch) {
 	o := watchdog.CanaryOptions{
-		Ready: func() bool { enforced, _ := e.Standing(); return enforced > 0 }, Tell: incidents.Tell, Registry: w.metrics,
+		Ready: func() bool { enforced, _ := e.Standing(); return enforced > 0 && !p.Dormant() }, Tell: incidents.Tell, Registry: w.metrics,
 		Logger: w.log.With("room", "canary"),
 	}
 	if w.cfg.Canary.Mode == canaryOn {

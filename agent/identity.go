@@ -43,7 +43,7 @@ func (a *Agent) awaitIdentity(ctx context.Context, manager *service) (*cluster.I
 	if !coming(err) {
 		return id, err
 	}
-	const advice = `this node belongs to no fleet yet: "palisade init" forms a new one, "palisade join ADDRESS --token-file FILE" joins one`
+	const advice = `this node belongs to no fleet yet: "palisade init" forms a new one, "palisade join TOKEN" joins one`
 	stop, err := a.answerOnly(ctx, manager, advice)
 	if err != nil {
 		return nil, err

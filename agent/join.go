@@ -118,6 +118,12 @@ func (e *RefusedError) Error() string { return e.Err.Error() }
 // Unwrap returns the cause.
 func (e *RefusedError) Unwrap() error { return e.Err }
 
+// Retired reports whether the node was refused because a retired node had its id.
+func (e *RefusedError) Retired() bool {
+	refused, is := errors.AsType[*fsm.Error](e.Err)
+	return is && refused.Code == fsm.CodeNodeRetired
+}
+
 // Join makes this node a member of a fleet. An agent that is already running continues with it. The call can be repeated safely, also after
 // a lost answer. The error is a *RefusedError if the fleet was reached and did not admit the node.
 func Join(ctx context.Context, cfg Config, o JoinOptions) (Joined, error) {

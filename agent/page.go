@@ -21,6 +21,7 @@ import (
 // pager serves the web page to which blocks of kind redirect send visitors. Its port is open only while there are such visitors. If the
 // port can't be opened, these blocks drop all packets, because a block must not let packets pass that it can't redirect.
 type pager struct {
+	dormant  func() bool // no visitor is sent to the page now
 	log      *slog.Logger
 	port     uint16
 	store    *fsm.Store
@@ -147,7 +148,7 @@ func (p *pager) serve(ctx context.Context) error {
 	standing.Go(func() {
 		standin.Run(ctx, standin.Options{
 			Node: p.node, Store: p.store, Logger: p.log, SetAbsent: p.setAbsent,
-			Redirected: func(a netip.Addr) bool { _, ok := p.lookup(a); return ok },
+			Redirected: func(a netip.Addr) bool { _, ok := p.lookup(a); return ok && !p.dormant() },
 		})
 	})
 	if err = server.Serve(ctx, listeners...); ctx.Err() != nil {

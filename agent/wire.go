@@ -68,7 +68,7 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 	}
 	w.newRegistrar(id, h, observer, l.own)
 	w.newScheduler(h)
-	health := w.newWatchdog(h, features.checks)
+	health := w.newWatchdog(h, append(t.passive.Problems(), features.checks...))
 
 	report := &reporter{
 		node: a.cfg.Node.ID, version: a.version, log: a.log,

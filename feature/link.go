@@ -32,3 +32,6 @@ func LinksOf(view *fsm.View) (all []Link) {
 
 // TunnelPrefix precedes the number of a link in the name of its interface.
 const TunnelPrefix = "pv"
+
+// LinkAlias is the alias of the interfaces of a link, in front of the id of its VM.
+const LinkAlias = "Palisade: VM "

@@ -45,6 +45,7 @@ type Enforcer struct {
 	freed    func([]fsm.MAC)             // called with MAC addresses that are no longer blocked; must not block; may be nil
 	lists    *Lists                      // receives changes of local; may be nil
 	loose    func() map[string]error     // returns the interfaces on which blocks can't be enforced
+	passive  func() string               // see Options.Passive
 	watchers []func(enforce.Local)       // receive changes of local
 	showPage func(context.Context, bool) // see Options.ShowPage
 	// reconcilers keep the tables of features equal to the state. All are added before the agent starts.
@@ -115,6 +116,8 @@ type Options struct {
 	// ShowPage is called with true before a change of the kernel if it will send visitors to this node's page, and with false after a change
 	// if it sends none. It may be nil.
 	ShowPage func(ctx context.Context, wanted bool)
+	// Passive returns why the tables are dormant, "" if they are not. It may be nil.
+	Passive func() string
 	// TimesDir is the directory in which the agent saves since when each block is in force, for the next agent process; empty to save nothing.
 	TimesDir string
 	// Incidents receives changes that other programs make to the rules; may be nil.
@@ -156,6 +159,9 @@ func New(o Options) *Enforcer {
 		drift: watchdog.NewDrift(o.Registry, "blocks"), loose: o.Loose, clock: o.Now, showPage: o.ShowPage,
 	}
 	e.urgent = true
+	if e.passive = o.Passive; e.passive == nil {
+		e.passive = func() string { return "" }
+	}
 	if e.loose == nil {
 		e.loose = func() map[string]error { return nil }
 	}

@@ -18,6 +18,9 @@ func (e *Enforcer) Explain(ctx context.Context, p fsm.Packet) *fsm.Explanation {
 	if why := e.unsure(view.Index()); why != "" && out.Verdict == fsm.VerdictPass {
 		out.Verdict, out.Why = fsm.VerdictUnknown, why
 	}
+	if why := e.passive(); why != "" && out.Verdict != fsm.VerdictPass {
+		out.Verdict, out.Why = fsm.VerdictPass, why+"; otherwise: "+string(out.Verdict)
+	}
 	for i := range out.Holds[:min(len(out.Holds), maxExplainedCounters)] {
 		h := &out.Holds[i]
 		if b, ok := view.Block(h.Block); ok {

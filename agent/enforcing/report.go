@@ -48,6 +48,9 @@ func (e *Enforcer) Report(ctx context.Context, q fsm.Query) fsm.Report {
 // Receipt reports whether this node's kernel enforces a block, since when, and what it dropped. If the counters can't be read, the rest of
 // the receipt is still valid.
 func (e *Enforcer) Receipt(ctx context.Context, view *fsm.View, b *fsm.Block) fsm.BlockReport {
+	if why := e.passive(); why != "" && b.State == fsm.BlockActive {
+		return fsm.BlockReport{Open: why}
+	}
 	if b.Target.List != "" {
 		return e.lists.Receipt(view, b)
 	}

@@ -118,7 +118,11 @@ func (c *Canary) probe(ctx context.Context) (err error) {
 		if err != nil || ctx.Err() != nil {
 			return err
 		}
-		c.count(f)
+		if !c.Ready() { // the rules are out of the path on purpose
+			f.Passed, f.Blind = nil, nil
+		} else {
+			c.count(f)
+		}
 		if blind++; len(f.Blind) == 0 {
 			blind = 0
 		}

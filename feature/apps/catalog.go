@@ -94,7 +94,7 @@ func (c *catalog) add(p *Place) {
 // readBlocks finds out what the blocks on an account mean for its apps. Only blocks that cut off matter. The others apply to addresses of
 // VMs, which apps do not have.
 func (c *catalog) readBlocks(v *fsm.View, account string) {
-	if account == "" {
+	if account == "" || v.WatchOnly() {
 		return
 	}
 	for b := range v.ActiveOn(fsm.Target{Account: account}) {
@@ -208,7 +208,7 @@ func (k *keeper) Run(ctx context.Context) error {
 // concerns reports whether an event changes the catalog.
 func concerns(e *fsm.Event) bool {
 	if e.Object != nil {
-		kinds := []string{kindHost, kindApp, kindPlace, kindWeb, kindDomain, kindCertificate, kindRelease, kindVersion}
+		kinds := []string{kindHost, kindApp, kindPlace, kindWeb, kindDomain, kindCertificate, kindRelease, kindVersion, fsm.ObjectPassive}
 		return slices.Contains(kinds, e.Object.Kind)
 	}
 	return e.Block != nil && e.Block.Target.Account != "" || e.Node != nil || e.Fleet != nil || e.Settings != nil

@@ -107,6 +107,9 @@ func (m *mover) weigh(ctx context.Context, l *storedLink, place string) (*object
 	if l.Wanted {
 		return nil, nil
 	}
+	if p, passive := m.node.View().Passive(m.node.ID); l.first && passive && !p.Bypass {
+		return &objection{Why: m.node.ID + " only watches", Doubt: true}, nil
+	}
 	e.atHome.Routers = l.Routers // a home node that has lost its uplink finds none
 	if e.here, err = m.survey(surveyQuestion{Place: m.likelyPlace(place, l.Home.Bridge), Routers: l.Routers}); err != nil {
 		return nil, err

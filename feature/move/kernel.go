@@ -98,7 +98,7 @@ func (k kernel) Make(d device) error {
 			return fmt.Errorf("make %s: %w", d.name, err)
 		}
 		if existing = link; d.note != "" {
-			_ = k.LinkSetAlias(existing, d.note) // only for people who read the list of interfaces
+			_ = k.LinkSetAlias(existing, d.note) // only for people, also in the output of "palisade node bypass"
 		}
 	}
 	// Without an address of its own, the interface sends nothing into the VM's segment.

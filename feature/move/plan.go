@@ -74,7 +74,7 @@ func devices(node string, all []storedLink) []device {
 	var need []device
 	for i := range all {
 		l := &all[i]
-		pv := device{name: l.tunnelName(), number: l.number, mtu: l.MTU, note: "Palisade: VM " + l.VM}
+		pv := device{name: l.tunnelName(), number: l.number, mtu: l.MTU, note: feature.LinkAlias + l.VM}
 		switch node {
 		case l.Away.Node:
 			pv.master, pv.path = l.segmentName(), path{local: l.Away.Address, remote: l.Home.Address, port: l.Port}

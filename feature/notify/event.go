@@ -167,6 +167,9 @@ func (e *Occurrence) setLeft(view *fsm.View, vm, account string) {
 // blockOccurrences returns the events for a change of a block: one and, if the target is a network, one more for each further account with
 // VMs in it.
 func (f *finder) blockOccurrences(view *fsm.View, b *fsm.Block, kind fsm.EventType) []*Occurrence {
+	if view.WatchOnly() { // nobody is cut off, so nobody is told that
+		return nil
+	}
 	first := f.ofBlock(view, b, kind)
 	if first == nil {
 		return nil

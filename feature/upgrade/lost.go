@@ -41,6 +41,7 @@ func novelties() []novelty {
 		{6, "app", "apps", nil},
 		{6, "link", "links of VMs to their home segments", nil},
 		{6, "upstream", "routes for blocks", nil},
+		{6, fsm.ObjectPassive, "watch only and bypass, so that all blocks come into force", nil},
 		{6, "recipe", "recipes", nil},
 		{6, "network", "shared and private networks", nil},
 		{6, "notify-recipient", "chats", func(f *fields) bool { return f.Channel == "chat" }},

@@ -100,6 +100,9 @@ func (k *announcer) follow(ctx context.Context, s *speaker.Speaker) {
 		if time.Since(sure) < patience {
 			now.doubt = ""
 		}
+		if view.WatchOnly() {
+			now.doubt = "the fleet only watches"
+		}
 		if last == nil || *last != now {
 			k.announce(s, view, now.doubt)
 			last = &now
@@ -110,7 +113,7 @@ func (k *announcer) follow(ctx context.Context, s *speaker.Speaker) {
 
 func concerns(e *fsm.Event) bool {
 	if e.Object != nil {
-		return slices.Contains([]string{kindMark, kindLimit, feature.ObjectAnswer}, e.Object.Kind)
+		return slices.Contains([]string{kindMark, kindLimit, feature.ObjectAnswer, fsm.ObjectPassive}, e.Object.Kind)
 	}
 	return e.Block != nil && e.Block.State.Over()
 }
@@ -125,7 +128,7 @@ func (k *announcer) announce(s *speaker.Speaker, view *fsm.View, doubt string) {
 	} else {
 		k.doubt = "the node announces nothing, because " + doubt
 		if len(k.by) > 0 {
-			k.node.Log.Warn("routes are withdrawn: this node's state can't be trusted", "why", doubt)
+			k.node.Log.Warn("routes are withdrawn", "why", doubt)
 		}
 	}
 	s.Announce(slices.Collect(maps.Keys(by)))

@@ -14,6 +14,8 @@ type JoinToken struct {
 	Actor     string    `json:"actor" doc:"Who created it"`
 	UsedBy    string    `json:"used_by,omitempty" doc:"The node that it admitted"`
 	UsedAt    time.Time `json:"used_at,omitzero"`
+	Uses      int       `json:"uses,omitempty" doc:"How many nodes it admits; absent if one. It is open until all have joined"`
+	Used      int       `json:"used,omitempty" doc:"How many of these have joined. used_by names one of them"`
 }
 
 // NewJoinToken is a join token that was just created.
@@ -27,6 +29,7 @@ type NewJoinToken struct {
 type JoinTokenRequest struct {
 	Node string `json:"node,omitempty" minLength:"1" maxLength:"255" doc:"The only node id that it admits; without it, any"`
 	Zone string `json:"zone,omitempty" maxLength:"64" doc:"Zone of the node that it admits; without it, the node chooses"`
+	Uses int    `json:"uses,omitempty" minimum:"1" maximum:"200" doc:"How many nodes it admits; one without it"`
 	// Again is for a member whose certificate has expired.
 	Again bool   `json:"again,omitempty" doc:"Gives the member node a new certificate for the key that it has, instead of admitting a new one"`
 	TTL   string `json:"ttl,omitempty" example:"15m" maxLength:"32" doc:"How long it can be used, at most 7 days; 15 minutes without it"`

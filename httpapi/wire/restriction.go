@@ -16,6 +16,8 @@ const (
 	VerdictRestricted Verdict = "restricted"
 	VerdictCutOff     Verdict = "cut_off"
 	VerdictUncertain  Verdict = "uncertain"
+	// VerdictNotEnforced is of a target that would be restricted, if its node did not only watch or were not bypassed.
+	VerdictNotEnforced Verdict = "not_enforced"
 )
 
 // Restriction says how much of the traffic of a VM, an account or an address is stopped, and by which blocks.
@@ -31,7 +33,7 @@ type Restriction struct {
 	// WhyCode belongs to NotLifted or, if that is empty, to NotInForce.
 	WhyCode WhyCode `json:"why_code,omitempty" enum:"agent_silent,unconfirmed,no_member,unidentified" doc:"The kind of reason in not_lifted or, if that is absent, in not_in_force; absent if the reason is the text of a node"`
 
-	Verdict Verdict `json:"verdict" enum:"online,stopped,planned,restricted,cut_off,uncertain" doc:"online: nothing blocks it. stopped: nothing blocks it, and it does not run. planned: a block starts later. restricted: see what. cut_off: nothing passes. uncertain: its node may not do what level says"`
+	Verdict Verdict `json:"verdict" enum:"online,stopped,planned,restricted,cut_off,uncertain,not_enforced" doc:"online: nothing blocks it. stopped: nothing blocks it, and it does not run. planned: a block starts later. restricted: see what. cut_off: nothing passes. uncertain: its node may not do what level says. not_enforced: it would be as level says, but its node only watches or is bypassed"`
 	// By and Planned have at most 20 blocks each, and only those that the caller may read.
 	By      []BlockedBy `json:"by,omitempty" nullable:"false" doc:"The active blocks that apply to it; at most 20"`
 	Planned []BlockedBy `json:"planned,omitempty" nullable:"false" doc:"The blocks that start later, the earliest first; at most 20"`
@@ -61,7 +63,10 @@ func (r *Restriction) Text() string {
 		state = "online"
 	}
 	if len(r.Planned) > 0 {
-		state += "; will be blocked" + by(r.Planned) + " from " + r.Starts.Local().Format("2006-01-02 15:04")
+		state += "; will be blocked" + by(r.Planned) + " from " + r.Starts.Local().Format("2006-01-02 15:04:05Z07:00")
+	}
+	if r.Verdict == VerdictNotEnforced {
+		return "would be " + state
 	}
 	if r.Verdict == VerdictUncertain {
 		return "meant to be " + state + "; not certain because of " + r.Node

@@ -113,6 +113,9 @@ func (s *Shared) WithoutReceipt(node string, b *fsm.Block, replies []*Reply) str
 	if r == nil {
 		return whyNoMember
 	}
+	if p, passive := s.Opts.Backend.View().Passive(node); passive && b.State == fsm.BlockActive {
+		return p.Why()
+	}
 	if r.Ok {
 		if _, ok := Confirms(&r.Report, b); ok {
 			return ""

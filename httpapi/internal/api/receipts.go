@@ -120,7 +120,7 @@ func (s *Shared) askOne(ctx context.Context, m fsm.Member, q fsm.Query, enough f
 		if err == nil {
 			s.Memory.Note(m.ID, &rep, s.Now())
 			r.Report, r.Ok, r.Err = rep, true, nil
-			if enough == nil || enough(&rep) {
+			if _, passive := s.Opts.Backend.View().Passive(m.ID); enough == nil || enough(&rep) || passive && rep.Applied >= q.WaitIndex {
 				break
 			}
 		} else {

@@ -58,7 +58,13 @@ func (s *Shared) verdict(q *Question, r fsm.Restriction, vms []*fsm.VM) wire.Res
 		}
 		s.addDoubt(q, &out, vm, &r)
 	}
+	_, passive := q.View.Passive(out.Node)
+	if len(vms) == 0 && readable.Level != fsm.Unrestricted && q.View.WatchOnly() { // an address that no VM has
+		passive, out.NotInForce = true, fsm.Passive{}.Why()
+	}
 	switch {
+	case passive && out.NotInForce != "":
+		out.Verdict = wire.VerdictNotEnforced
 	case out.Node != "" || out.NotInForce != "":
 		out.Verdict = wire.VerdictUncertain
 	case readable.Level == fsm.CutOff:

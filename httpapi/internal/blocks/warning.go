@@ -41,6 +41,9 @@ func keyWarning(b *fsm.Block) blockWarning {
 // shortWarning is warningOf without the accounts that have a similar id. Finding those takes a loop over all VMs, which is too slow for
 // each element of a bulk request.
 func (s *Resource) shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
+	if v.WatchOnly() && !b.State.Over() {
+		return blockWarning{text: "the fleet only watches, so this block touches no packet; to enforce: palisade watch-only off"}
+	}
 	if p := b.Target.Prefix; p.IsValid() && v.Private(p) && !b.State.Over() {
 		return blockWarning{wire.WarnPrivate, api.PrivateText(p, api.UsersOf(v, p))}
 	}

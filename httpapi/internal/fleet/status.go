@@ -54,7 +54,7 @@ func (s *Resource) Status(ctx context.Context, in *api.ReadInput) (*api.StateOut
 		}
 	}
 	body.NeededBy = s.Opts.NeededBy(v)[st.Node]
-	body.Problems = problems(replies)
+	body.Problems = problems(replies, st.Quorum)
 	return &api.StateOutput[wire.Status]{ReadHeaders: h, Body: body}, nil
 }
 
@@ -79,11 +79,11 @@ const CodeInventoryFailing = "inventory_failing"
 
 // problems returns the problems that members report, and one for each member that did not answer. Critical ones come first, then by node
 // and code.
-func problems(replies map[string]*api.Reply) []wire.NodeProblem {
+func problems(replies map[string]*api.Reply, quorum bool) []wire.NodeProblem {
 	out := []wire.NodeProblem{}
 	for id, r := range replies {
 		if !r.Ok {
-			out = append(out, silent(r))
+			out = append(out, silent(r, quorum))
 		}
 		for _, p := range r.Report.Problems {
 			if p.Code == CodePeersSilent {
@@ -99,7 +99,7 @@ func problems(replies map[string]*api.Reply) []wire.NodeProblem {
 }
 
 // silent returns the problem for a member that did not answer.
-func silent(r *api.Reply) wire.NodeProblem {
+func silent(r *api.Reply, quorum bool) wire.NodeProblem {
 	p := wire.NodeProblem{Node: r.Member.ID, Code: wire.ProblemSilent, Severity: string(fsm.Warning), Since: r.Member.LastHeard.UTC()}
 	switch {
 	case r.Refused:
@@ -108,6 +108,10 @@ func silent(r *api.Reply) wire.NodeProblem {
 		p.Text = "there is no contact with it"
 	default:
 		p.Text = "it " + api.NoAnswer(r.Err)
+	}
+	if !quorum && !r.Refused { // this node may be the one that is cut off
+		p.Text += ". This node has no quorum, so the fault may be here: run palisade check, and look at its firewall."
+		return p
 	}
 	p.Text += ". Its kernel goes on enforcing what it has. Start its agent, or retire the node if it is gone for good."
 	return p

@@ -13,6 +13,7 @@
 
 {#if of.not_lifted}<span class="badge warn" data-not-lifted title={visible(whyOf({ why: of.not_lifted, why_code: of.why_code }), 300)}><Icon name="warn" />{texts.notLifted}</span>
 {:else if of.level === 'none' && of.verdict === 'uncertain'}<span class="badge warn" data-uncertain title={texts.away(visible(of.node ?? '', 60))}><Icon name="warn" />{texts.uncertain}</span>
+{:else if of.verdict === 'not_enforced'}<span class="badge open" data-restriction="not_enforced" title={visible(of.not_in_force ?? '', 300)}><Icon name="warn" />{texts.wouldBe(texts[of.level])}</span>
 {:else if of.verdict === 'planned'}<span class="badge pending" data-restriction="planned"><Icon name="clock" />{texts.planned}</span>
 {:else if of.level === 'none'}<span class="none muted" data-restriction="none">{#if !brief}<Icon name="check" />{texts.none}{/if}</span>
 {:else}

@@ -765,14 +765,17 @@ export interface components {
             node?: string;
             /** @enum {string} */
             state: "open" | "used" | "expired";
+            used?: number;
             used_at?: string;
             used_by?: string;
+            uses?: number;
             zone?: string;
         };
         JoinTokenRequest: {
             again?: boolean;
             node?: string;
             ttl?: string;
+            uses?: number;
             zone?: string;
         };
         KnownDrops: {
@@ -1134,8 +1137,10 @@ export interface components {
             /** @enum {string} */
             state: "open" | "used" | "expired";
             token: string;
+            used?: number;
             used_at?: string;
             used_by?: string;
+            uses?: number;
             zone?: string;
         };
         NewToken: {
@@ -1540,7 +1545,7 @@ export interface components {
             planned?: components["schemas"]["BlockedBy"][];
             starts?: string;
             /** @enum {string} */
-            verdict: "online" | "stopped" | "planned" | "restricted" | "cut_off" | "uncertain";
+            verdict: "online" | "stopped" | "planned" | "restricted" | "cut_off" | "uncertain" | "not_enforced";
             what: string[];
             /** @enum {string} */
             why_code?: "agent_silent" | "unconfirmed" | "no_member" | "unidentified";
@@ -2070,6 +2075,15 @@ export interface components {
             macs: string[];
             why: string;
         };
+        WatchOnly: {
+            bypassed: string[];
+            enforcing: string[];
+            on: boolean;
+            watching: string[];
+        };
+        WatchOnlyRequest: {
+            on: boolean;
+        };
         Whoami: {
             actor: string;
             codes_since?: string;
@@ -2177,7 +2191,7 @@ export const recipeRate_unitValues: ReadonlyArray<FlattenedDeepRequired<componen
 export const recipientChannelValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Recipient"]["channel"]> = ["email", "sms", "webhook", "chat"];
 export const recipientLanguageValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Recipient"]["language"]> = ["en", "ru"];
 export const restrictionLevelValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Restriction"]["level"]> = ["none", "partial", "full"];
-export const restrictionVerdictValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Restriction"]["verdict"]> = ["online", "stopped", "planned", "restricted", "cut_off", "uncertain"];
+export const restrictionVerdictValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Restriction"]["verdict"]> = ["online", "stopped", "planned", "restricted", "cut_off", "uncertain", "not_enforced"];
 export const restrictionWhy_codeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Restriction"]["why_code"]> = ["agent_silent", "unconfirmed", "no_member", "unidentified"];
 export const sessionFactorValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Session"]["factor"]> = ["code", "recovery"];
 export const sessionScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Session"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];
@@ -2462,6 +2476,8 @@ export type VMOverview = components["schemas"]["VMOverview"];
 export type VMRequest = components["schemas"]["VMRequest"];
 export type VMRoutes = components["schemas"]["VMRoutes"];
 export type VMUnlinked = components["schemas"]["VMUnlinked"];
+export type WatchOnly = components["schemas"]["WatchOnly"];
+export type WatchOnlyRequest = components["schemas"]["WatchOnlyRequest"];
 export type Whoami = components["schemas"]["Whoami"];
 export type Would = components["schemas"]["Would"];
 export type WouldBlock = components["schemas"]["WouldBlock"];

@@ -110,7 +110,7 @@ export const en = {
   targets: { vm: 'VM', prefix: 'Address', account: 'Account', list: 'List' },
   states: { active: 'active', pending: 'planned', lifted: 'unblocked', ended: 'ended' },
   vmStates: { declared: 'declared', running: 'running', migrating: 'migrating', stopped: 'stopped', lost: 'lost', gone: 'gone' },
-  restriction: { none: 'not restricted', partial: 'partly blocked', full: 'cut off', notYet: 'not in force yet', notLifted: 'may still be cut off', planned: 'will be blocked', uncertain: 'not certain', away: (node: string) => `${node} does not answer, so nobody knows whether packets pass.`, stays: 'It stays restricted:' },
+  restriction: { none: 'not restricted', partial: 'partly blocked', full: 'cut off', notYet: 'not in force yet', wouldBe: (what: string) => `would be ${what}`, notLifted: 'may still be cut off', planned: 'will be blocked', uncertain: 'not certain', away: (node: string) => `${node} does not answer, so nobody knows whether packets pass.`, stays: 'It stays restricted:' },
   effects: {
     mail: 'mail', more: (n: number) => `${n} more ${plural(n, 'address', 'addresses')}`, of: (where: string, text: string) => `${where} ${text}`,
     closed: { both: 'closed', in: 'incoming closed', out: 'outgoing closed' }, gate: 'new connections limited', ports: (what: string, way: 'both' | 'in' | 'out') => `${{ both: '', in: 'incoming ', out: 'outgoing ' }[way]}${what} closed`,
