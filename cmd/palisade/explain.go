@@ -10,16 +10,24 @@ import (
 
 // ExplainCmd says what happens to a packet, or which blocks apply to a VM.
 type ExplainCmd struct {
-	VM    string `help:"Instead of a packet: list the blocks that apply to this VM (id or unique name)."`
-	Src   string `placeholder:"ADDRESS" help:"Source of the packet."`
-	Dst   string `placeholder:"ADDRESS" help:"Destination of the packet."`
-	Proto string `help:"tcp, udp, icmp, icmpv6, sctp, or a protocol number; tcp if a port is given."`
-	Port  uint16 `help:"Destination port."`
-	Sport uint16 `help:"Source port."`
-	Node  string `help:"Ask only this node."`
+	Target string `arg:"" optional:"" help:"A VM, as with --vm, or an address, as with --dst."`
+	VM     string `help:"Instead of a packet: list the blocks that apply to this VM (id or unique name)."`
+	Src    string `placeholder:"ADDRESS" help:"Source of the packet."`
+	Dst    string `placeholder:"ADDRESS" help:"Destination of the packet."`
+	Proto  string `help:"tcp, udp, icmp, icmpv6, sctp, or a protocol number; tcp if a port is given."`
+	Port   uint16 `help:"Destination port."`
+	Sport  uint16 `help:"Source port."`
+	Node   string `help:"Ask only this node."`
 }
 
 func (c *ExplainCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+	switch t := (&Sort{}).target(c.Target); {
+	case c.Target == "":
+	case c.VM != "" || c.Dst != "":
+		return usagef("give either a target, or --vm or --dst")
+	default:
+		c.VM, c.Dst = t.VM, t.Prefix
+	}
 	switch {
 	case c.VM != "" && (c.Src != "" || c.Dst != ""):
 		return usagef("give either --vm or a packet (--src, --dst)")

@@ -32,6 +32,7 @@ import (
 	"github.com/palisade/palisade/feature/timeline"
 	"github.com/palisade/palisade/feature/upgrade"
 	"github.com/palisade/palisade/feature/upstream"
+	"github.com/palisade/palisade/feature/watch"
 	"github.com/palisade/palisade/httpapi/client"
 )
 
@@ -40,7 +41,7 @@ func features() []feature.Feature {
 	return []feature.Feature{
 		answer.New(), antispoof.New(), apps.New(), billing.New(), gate.New(), health.New(), lists.New(), move.New(), networks.New(),
 		notify.New(), owners.New(), recipes.New(), record.New(), sense.New(), spread.New(), successor.New(), timeline.New(), upgrade.New(),
-		upstream.New(),
+		upstream.New(), watch.New(),
 	}
 }
 

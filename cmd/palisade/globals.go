@@ -23,9 +23,10 @@ import (
 // Globals has the flags of every command, and the command's input and outputs.
 type Globals struct {
 	Output    string        `short:"o" enum:"text,json" default:"text" group:"Of every command:" help:"Form of the output: text or json."`
+	AsJSON    bool          `name:"json" group:"Of every command:" help:"The same as -o json."`
 	Socket    string        `default:"/run/palisade/palisade.sock" env:"PALISADE_SOCKET" placeholder:"PATH" group:"Of every command:" help:"Unix socket of the agent (default ${default})."`
 	Server    []string      `sep:"none" env:"PALISADE_SERVER" placeholder:"URL" group:"Of every command:" help:"Call a node over TCP instead, for example https://192.0.2.1:8440. Give it for several nodes, or with commas: the next one is asked if one does not answer."`
-	TokenFile string        `placeholder:"FILE" group:"Of every command:" help:"File with the token for --server (or $$PALISADE_TOKEN_FILE); of join, with the join token. A token is never an argument: others on the machine could read it."`
+	TokenFile string        `placeholder:"FILE" group:"Of every command:" help:"File with the token for --server (or $$PALISADE_TOKEN_FILE); of join, with the join token. Others on the machine could read an argument."`
 	CAFile    string        `name:"ca" aliases:"ca-file" placeholder:"FILE" group:"Of every command:" help:"Certificates (PEM) that verify --server; else those of the system."`
 	RetryFor  time.Duration `default:"5s" group:"Of every command:" help:"How long to try again while there is no quorum or no connection."`
 
@@ -37,7 +38,7 @@ type Globals struct {
 }
 
 // JSON says whether the output is to be JSON.
-func (g *Globals) JSON() bool { return g.Output == "json" }
+func (g *Globals) JSON() bool { return g.Output == "json" || g.AsJSON }
 
 // Client returns a client of the node that the flags name.
 func (g *Globals) Client() (*client.Client, error) {

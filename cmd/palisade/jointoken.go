@@ -1,8 +1,8 @@
 package main
 
 import (
-	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/palisade/palisade/httpapi/client"
@@ -11,7 +11,7 @@ import (
 // JoinTokenCmd has the commands for join tokens.
 type JoinTokenCmd struct {
 	Ls     JoinTokenLsCmd     `cmd:"" aliases:"list" help:"List the join tokens."`
-	Create JoinTokenCreateCmd `cmd:"" help:"Create a join token, which admits one node once."`
+	Create JoinTokenCreateCmd `cmd:"" help:"Create a join token, which admits one node, or as many as --uses says."`
 	Rm     JoinTokenRmCmd     `cmd:"" aliases:"remove" help:"Delete join tokens."`
 }
 
@@ -24,6 +24,9 @@ func (c *JoinTokenLsCmd) Run(ctx context.Context, g *Globals, api *client.Client
 			if t.Again {
 				t.Node += " (again)"
 			}
+			if t.Uses > 1 {
+				t.UsedBy = fmt.Sprintf("%d of %d nodes", t.Used, t.Uses)
+			}
 			return []string{t.ID, t.State, t.Node, t.Zone, local(t.ExpiresAt), t.UsedBy, t.Actor}
 		})
 }
@@ -33,18 +36,19 @@ type JoinTokenCreateCmd struct {
 	Node  string        `help:"The only node id that it admits; without it, any."`
 	Zone  string        `help:"Zone of the node that it admits; without it, the node chooses."`
 	Again bool          `help:"Not for a new node, but for the member --node, whose certificate has ended: it gets a new one for the key that it has."`
+	Uses  int           `placeholder:"N" help:"How many nodes it admits, at most 200; one without it."`
 	TTL   time.Duration `name:"ttl" default:"15m" help:"How long it can be used, at most 168h."`
 }
 
 func (c *JoinTokenCreateCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	t, err := api.CreateJoinToken(ctx, client.JoinTokenRequest{Node: c.Node, Zone: c.Zone, Again: c.Again, TTL: c.TTL.String()})
+	t, err := api.CreateJoinToken(ctx, client.JoinTokenRequest{Node: c.Node, Zone: c.Zone, Again: c.Again, Uses: c.Uses, TTL: c.TTL.String()})
 	return show(g, t, err, func(t *client.NewJoinToken) error {
 		g.printf("%s\n", cell(t.Token))
 		node := "the new node"
 		if c.Again {
 			node = c.Node
 		}
-		g.notef("until %s; on %s: palisade join %s --token-file FILE\n", local(t.ExpiresAt), cell(node), cell(cmp.Or(t.Address, "ADDRESS")))
+		g.notef("until %s; on %s: palisade join TOKEN, or palisade join --token-file FILE\n", local(t.ExpiresAt), cell(node))
 		return nil
 	})
 }

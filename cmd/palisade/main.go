@@ -12,6 +12,7 @@ import (
 	"reflect"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"syscall"
 	"time"
 
@@ -61,6 +62,7 @@ type cli struct {
 	Agent    AgentCmd    `cmd:"" help:"Run the peer of this node."`
 	Boot     BootCmd     `cmd:"" help:"Load this node's last ruleset into an empty kernel, before the network starts."`
 	Block    BlockCmd    `cmd:"" help:"Block VMs, addresses, accounts and lists, now or later; list and lift blocks."`
+	Unblock  UnblockCmd  `cmd:"" help:"Lift the only block on a VM, an address or an account; if there are several, list them."`
 	Schedule ScheduleCmd `cmd:"" help:"List the blocks that will start or end by themselves, soonest first."`
 	VM       VMCmd       `cmd:"" name:"vm" help:"Show and declare VMs."`
 	Account  AccountCmd  `cmd:"" help:"Show and set accounts."`
@@ -79,6 +81,7 @@ type cli struct {
 
 	Init      InitCmd      `cmd:"" help:"Form a new fleet, with this node as its first."`
 	Join      JoinCmd      `cmd:"" help:"Join this node to a fleet."`
+	Check     CheckCmd     `cmd:"" help:"Try this machine: addresses, ports, kernel, hypervisor, clock, firewalls."`
 	JoinToken JoinTokenCmd `cmd:"" help:"Show, create and delete tokens that admit nodes."`
 	CA        CACmd        `cmd:"" name:"ca" help:"Show and rotate the fleet's certificate authority."`
 	GossipKey GossipKeyCmd `cmd:"" help:"Rotate the key of the gossip."`
@@ -145,6 +148,17 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int
 	if err := checkEncoding(args); err != nil {
 		return c.fail(stderr, err)
 	}
+	if len(args) == 0 {
+		help.Overview(stdout)
+		return exitUsage
+	}
+	if slices.Equal(args, []string{"help", "--all"}) || slices.Equal(args, []string{"--help", "--all"}) {
+		help.All(stdout, parser.Model.Node)
+		return exitOK
+	}
+	if args, err = help.Respell(parser.Model.Node, args); err != nil {
+		return c.fail(stderr, usageError{err})
+	}
 	kctx, err := parser.Parse(args)
 	if err != nil {
 		return c.fail(stderr, usageOf(err))
@@ -175,8 +189,17 @@ func newParser(c *cli, stdout, stderr io.Writer) (*kong.Kong, error) {
 		kong.PostBuild(help.AddDetails),
 		kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(decodeDuration)),
 		kong.Exit(func(code int) { panic(exit(code)) }), //nolint:forbidigo // kong goes on if this returns; run recovers it
+		kong.Help(printHelp),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
 	)
+}
+
+func printHelp(o kong.HelpOptions, kctx *kong.Context) error {
+	if kctx.Selected() != nil {
+		return kong.DefaultHelpPrinter(o, kctx)
+	}
+	help.Overview(kctx.Stdout)
+	return nil
 }
 
 // usageError is the error of a command line that can't be parsed, or whose arguments don't go together.

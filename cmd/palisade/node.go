@@ -21,6 +21,7 @@ type NodeCmd struct {
 	Show    NodeShowCmd    `cmd:"" help:"Show a node."`
 	Drain   NodeDrainCmd   `cmd:"" help:"Take a node out of the voters, and show its VMs."`
 	Undrain NodeUndrainCmd `cmd:"" help:"Let a node be a voter again."`
+	Bypass  NodeBypassCmd  `cmd:"" help:"In an emergency: take Palisade out of this node's packet path, also without agent or quorum."`
 	Retire  NodeRetireCmd  `cmd:"" help:"Remove a node from the fleet for ever."`
 
 	kong.Plugins // commands that features add
@@ -31,12 +32,20 @@ type NodeLsCmd struct{}
 
 func (c *NodeLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
 	head := []string{"ID", "ROLE", "STATE", "HEALTHY", "APPLIED", "ENFORCED", "CLOCK", "CERTIFICATE", "VMS", "VERSION", "ADDRESSES", "PROBLEM"}
+	critical := map[string]bool{}
+	if !g.JSON() {
+		s, _ := api.Status(ctx) // after an error, the list has its own
+		for _, p := range s.Problems {
+			critical[p.Node] = critical[p.Node] || p.Severity == "critical"
+		}
+	}
 	return printList(g, api.Nodes(ctx), head, func(n client.Node) []string {
 		role, clock, certificate := n.Role, clockText(n.ClockOffsetMS), certificateText(&n)
 		if n.State == "retired" {
 			role, clock, certificate = "-", "-", "-"
 		}
-		return []string{n.ID, role, n.State, yes(n.Healthy), strconv.FormatUint(n.AppliedIndex, 10), strconv.FormatUint(n.EnforcedIndex, 10),
+		return []string{n.ID, role, n.State, yes(n.Healthy && !critical[n.ID]), strconv.FormatUint(n.AppliedIndex, 10),
+			strconv.FormatUint(n.EnforcedIndex, 10),
 			clock, certificate, strconv.Itoa(n.VMs), n.Version, some(n.Addresses, 2), n.Problem}
 	})
 }
@@ -101,77 +110,12 @@ func yes(b bool) string {
 	return "no"
 }
 
-// StatCmd shows the status of the node that answers.
-type StatCmd struct{}
-
-func (c *StatCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	s, err := api.Status(ctx)
-	return show(g, s, err, g.printStatus)
-}
-
-func (g *Globals) printStatus(s *client.Status) error {
-	quorum := "yes"
-	if !s.Quorum {
-		quorum = "NO: nothing can be written; everything that is blocked stays blocked"
-	}
-	g.printf("node      %s (%s)\n", cell(s.Node), cell(s.Version))
-	g.printf("quorum    %s\n", quorum)
-	if s.StateHash == "" { // the caller may not see the nodes, for example a billing system
-		g.printf("state     %s\n", age(s.AgeMS))
-		return nil
-	}
-	g.printf("leader    %s, term %d\n", cell(cmp.Or(s.Leader, "unknown")), s.Term)
-	behind := fmt.Sprintf("of %d committed", s.CommitIndex)
-	if s.CaughtUp { // the commit index may be higher, because an idle leader writes entries without a command
-		behind = "with all that is committed"
-	}
-	g.printf("state     index %d %s, %s; hash %.16s\n", s.Index, behind, age(s.AgeMS), s.StateHash)
-	g.printf("kernel    index %d here, %d on the slowest node\n", s.NodeEnforcedIndex, s.EnforcedIndex)
-	n := s.Counts
-	lost := ""
-	if n.LostVMs > 0 {
-		lost = fmt.Sprintf(" (%d LOST with retired nodes)", n.LostVMs)
-	}
-	g.printf("fleet     %s (%d alive), %s%s, %s, %d pending, %s\n", count(n.Nodes, "node"), n.Alive, count(n.VMs, "VM"), lost,
-		count(n.ActiveBlocks, "active block"), n.PendingBlocks, count(n.Guards, "protected target"))
-	if len(s.NeededBy) > 0 {
-		g.printf("needed by %s\n", neededText(s.NeededBy))
-	}
-	if s.Upgrade != nil {
-		g.printf("upgrade   %s\n", cell(s.Upgrade.Text()))
-	}
-	g.printProblems(s.Problems)
-	return nil
-}
-
-func (g *Globals) printProblems(list []client.NodeProblem) {
-	if len(list) == 0 {
-		g.printf("problems  none\n")
-		return
-	}
-	g.printf("problems  %d\n", len(list))
-	for _, p := range list {
-		since := ""
-		if !p.Since.IsZero() {
-			since = " since " + local(p.Since)
-		}
-		g.printf("  %s  %s  %s%s\n      %s\n", p.Severity, cell(p.Node), p.Code, since, cell(p.Text))
-	}
-}
-
 // clockText returns by how much a node's clock is ahead.
 func clockText(ms *float64) string {
 	if ms == nil {
 		return "unknown"
 	}
 	return fmt.Sprintf("%+.1f ms", math.Round(*ms*10)/10+0) // adding zero turns -0 into 0
-}
-
-func age(ms int64) string {
-	if ms < 0 {
-		return "of unknown age"
-	}
-	return (time.Duration(ms) * time.Millisecond).String() + " old"
 }
 
 // EventCmd follows the changes.

@@ -28,6 +28,9 @@ func usages(path string, n *kong.Node) []string {
 	if n.Leaf() {
 		lines = append(lines, path+" needs "+required(n))
 	}
+	if path == "palisade join" { // what needs nothing works with the argument, too
+		lines = append(lines, path+" needs ARG")
+	}
 	for i, arg := range n.Positional {
 		lines = append(lines, valueLines(path+strings.Repeat(" ARG", i+1), arg)...)
 	}

@@ -24,7 +24,7 @@ func TestFilesAreReadHoweverTheyWereSaved(t *testing.T) {
 	const token = "plt_0123456789abcdef"
 	g := &Globals{TokenFile: path}
 	texttest.Case[string]{Sample: token + "\n", Want: token, Read: saved(g.token)}.Check(t)
-	texttest.Case[string]{Sample: token + "\n", Want: token, Read: saved(func() (string, error) { return (&JoinCmd{}).token(g) })}.Check(t)
+	texttest.Case[string]{Sample: token + "\n", Want: token, Read: saved(func() (string, error) { return g.joinToken("") })}.Check(t)
 
 	const password = "correct horse " + texttest.Name
 	const spaces = "white space around the password"

@@ -32,7 +32,7 @@ type fleetKey struct{}
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:   "testdata/script",
-		Setup: func(e *testscript.Env) error { return setup(t, e) },
+		Setup: func(e *testscript.Env) error { return setUpScript(t, e) },
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits,
 			"fleet": breakFleet,
@@ -40,7 +40,7 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-func setup(t *testing.T, e *testscript.Env) error {
+func setUpScript(t *testing.T, e *testscript.Env) error {
 	f := apitest.New(t, "n2", "n3")
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7", "2001:db8::7")
 	f.RunVM("vm-02", "twin", "n2", "192.0.2.8")

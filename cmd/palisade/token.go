@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,13 +45,24 @@ const firstToken = "init"
 
 // TokenCreateCmd creates a token. Only the secret goes to standard output, so that it can be written to a file without being shown.
 type TokenCreateCmd struct {
-	Name    string   `arg:"" help:"Name: what the token does appears in the audit as token:NAME."`
-	Scope   string   `required:"" enum:"admin,operator,billing,auditor,viewer,metrics" help:"What it may do: admin, operator, billing, auditor, viewer or metrics."`
-	From    []string `placeholder:"NETWORK" help:"Addresses and networks that it may be used from, like 203.0.113.0/24; without it, from anywhere."`
-	Expires *expiry  `sets:"expires_at" placeholder:"TIME" help:"When it ends: +90d from now, a time like 2026-01-31T08:00:00+01:00, or never. Without it, after a year."`
+	Name      string   `arg:"" help:"Name: what the token does appears in the audit as token:NAME."`
+	Scope     string   `required:"" enum:"admin,operator,billing,auditor,viewer,metrics" help:"What it may do: admin, operator, billing, auditor, viewer or metrics."`
+	From      []string `placeholder:"NETWORK" help:"Addresses and networks that it may be used from, like 203.0.113.0/24; without it, from anywhere."`
+	Expires   *expiry  `sets:"expires_at" placeholder:"TIME" help:"When it ends: +90d from now, a time like 2026-01-31T08:00:00+01:00, or never. Without it, after a year."`
+	IfMissing bool     `help:"If a valid token has this name, scope and --from, say so and exit with 0; no secret is printed."`
 }
 
 func (c *TokenCreateCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+	if c.IfMissing {
+		for t, err := range api.Tokens(ctx) {
+			if err != nil {
+				return err
+			}
+			if t.Name == c.Name && t.Scope == c.Scope && !t.Expired && c.sameSources(t.From) {
+				return g.alreadySo("there is a token " + c.Name)
+			}
+		}
+	}
 	ends := time.Now().AddDate(1, 0, 0)
 	if c.Expires != nil {
 		ends = c.Expires.Time
@@ -62,6 +75,20 @@ func (c *TokenCreateCmd) Run(ctx context.Context, g *Globals, api *client.Client
 		}
 		return nil
 	})
+}
+
+// sameSources reports whether a token may be used from the same networks as the one that is asked for.
+func (c *TokenCreateCmd) sameSources(from []string) bool {
+	normal := func(list []string) (out []string) {
+		for _, text := range list {
+			if a, err := netip.ParseAddr(text); err == nil {
+				text = netip.PrefixFrom(a, a.BitLen()).String()
+			}
+			out = append(out, strings.ToLower(text))
+		}
+		return slices.Sorted(slices.Values(out))
+	}
+	return slices.Equal(normal(from), normal(c.From))
 }
 
 // day shows the day of a time, "" if there is none.

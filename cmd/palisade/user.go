@@ -81,11 +81,14 @@ type UserAddCmd struct {
 	Name  string `arg:"" help:"Name: what the user does appears in the audit as user:NAME."`
 	Scope string `required:"" enum:"admin,operator,billing,auditor,viewer,metrics" help:"What the user may do: admin, operator, billing, auditor, viewer or metrics."`
 	PasswordFlags
+	IfMissing bool `help:"If the user exists with this scope, say so and exit with 0; the password stays."`
 }
 
 // Run implements the command. A user that exists is left alone.
 func (c *UserAddCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	switch _, err := api.User(ctx, c.Name); {
+	switch u, err := api.User(ctx, c.Name); {
+	case err == nil && c.IfMissing && u.Scope == c.Scope:
+		return g.alreadySo("there is a user " + c.Name)
 	case err == nil:
 		return usagef("there is a user %q; passwd and scope change it", c.Name)
 	case !isNotFound(err):

@@ -51,6 +51,9 @@ func (c *VMLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error
 
 // briefRestriction returns a shorter restrictionText for tables. It omits the reason why a block is not in force, which "vm show" prints.
 func briefRestriction(r *client.Restriction) string {
+	if r.Verdict == wire.VerdictNotEnforced {
+		return ": not enforced"
+	}
 	if r.NotInForce != "" {
 		return ": NOT in force yet"
 	}
@@ -169,6 +172,9 @@ func proxyText(p *client.SynProxy) string {
 
 // restrictionText returns text to append to the blocks of a VM: what they stop.
 func restrictionText(r *client.Restriction) string {
+	if r.Verdict == wire.VerdictNotEnforced {
+		return ": " + cell(r.Text()) + "; " + cell(r.Node) + ": " + cell(r.NotInForce)
+	}
 	if r.NotInForce != "" {
 		return ": NOT in force on its node yet; " + cell(r.NotInForce)
 	}

@@ -92,13 +92,14 @@ replaces the list nevertheless, unless it is refused.`,
     palisade init --zone rack-1`,
 		"join": `The token comes from a member: palisade join-token create. Examples:
 
+    palisade join --token-file kvm7.join
+    palisade join - --zone rack-2
     palisade join 10.0.0.1:7420 --token-file kvm7.join
-    palisade join 10.0.0.1 --token-file - --zone rack-2
 
 A node that was away until its certificate ended gets a new one in the same way, with a token made with --again.`,
 		"join-token create": `Only the token is printed to standard output. Examples:
 
-    palisade join-token create
+    palisade join-token create --uses 40
     palisade join-token create --node kvm7 --zone rack-2 --ttl 1h
     palisade join-token create --node kvm7 --again
 

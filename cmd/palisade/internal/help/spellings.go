@@ -1,0 +1,105 @@
+package help
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+)
+
+// Respell returns a command line with the words that the grammar has for those that people try first: "tokens new" becomes "token create",
+// "block guest1" becomes "block add guest1", and "vms" becomes "vm ls". A line that the grammar knows stays as it is. If a word can only
+// be answered by a hint, that is the error.
+func Respell(root *kong.Node, args []string) ([]string, error) {
+	args = slices.Clone(args)
+	n, i := root, nextWord(root, args, 0)
+	if i < len(args) && args[i] == "help" {
+		args = append(slices.Delete(args, i, i+1), "--help")
+		i = nextWord(root, args, i)
+	}
+	plural := i < len(args) && args[i] == "blocks" // only the singular is a verb
+	for ; i < len(args) && !n.Leaf(); i = nextWord(root, args, i+1) {
+		child := childFor(n, args[i])
+		switch hint := hints()[PathOf(n)+" "+args[i]]; {
+		case child != nil && n.DefaultCmd != nil && child.Name != args[i]: // the word may be an argument
+			return args, nil
+		case child != nil:
+			n, args[i] = child, child.Name
+		case hint != "":
+			return nil, errors.New(hint)
+		case PathOf(n) == "palisade block" && plural:
+			return slices.Insert(args, wordAfter(args, "block"), "ls"), nil
+		case PathOf(n) == "palisade block":
+			return slices.Insert(args, wordAfter(args, "block"), "add"), nil
+		default:
+			return args, nil
+		}
+	}
+	switch {
+	case n.Leaf() || n.DefaultCmd != nil || slices.Contains(args, "--help") || slices.Contains(args, "-h"):
+		return args, nil
+	case PathOf(n) == "palisade block" && !plural: // a script's variable may be empty, so this must not succeed
+		return nil, errors.New("say what to block: palisade block TARGET. To list blocks: palisade blocks. For more: palisade help block")
+	case n != root && childFor(n, "ls") != nil:
+		return slices.Insert(args, wordAfter(args, n.Name), childFor(n, "ls").Name), nil
+	case n == root && slices.Contains(args, "--version"):
+		return args, nil
+	}
+	return append(args, "--help"), nil
+}
+
+func wordAfter(args []string, word string) int { return slices.Index(args, word) + 1 }
+
+// nextWord returns the index of the first argument from i on that is neither a flag nor the value of one of the program's own flags.
+func nextWord(root *kong.Node, args []string, i int) int {
+	for ; i < len(args) && strings.HasPrefix(args[i], "-"); i++ {
+		if slices.ContainsFunc(root.Flags, func(f *kong.Flag) bool {
+			named := args[i] == "--"+f.Name || args[i] == "-"+string(f.Short) || slices.Contains(f.Aliases, strings.TrimLeft(args[i], "-"))
+			return named && !f.IsBool()
+		}) {
+			i++
+		}
+	}
+	return i
+}
+
+// childFor returns the subcommand that a word means, nil if there is none.
+func childFor(n *kong.Node, word string) *kong.Node {
+	tries := []string{word}
+	for _, same := range [][]string{{"add", "create", "new"}, {"rm", "remove", "delete", "del"}, {"ls", "list"}, {"show", "get", "info"}} {
+		if slices.Contains(same, word) && n.Parent != nil {
+			tries = append(tries, same...)
+		}
+	}
+	if PathOf(n) == "palisade block" && slices.Contains(tries, "rm") {
+		tries = append(tries, "lift")
+	}
+	if n.Parent == nil {
+		tries = append(tries, strings.TrimSuffix(word, "s"), strings.TrimSuffix(word, "ies")+"y", word+"s")
+	}
+	for _, try := range tries {
+		for _, child := range n.Children {
+			if child.Name == try || slices.Contains(child.Aliases, try) {
+				return child
+			}
+		}
+	}
+	return nil
+}
+
+// hints returns the answers to words that could mean several things, or whose command does more than the word says.
+func hints() map[string]string {
+	const (
+		allow = "to lift a block: palisade unblock TARGET. To protect an address or a VM from all blocks: palisade guard add TARGET"
+		add   = "a node adds itself. Here: palisade join-token create. Then on the new machine: palisade join TOKEN"
+		leave = "to remove a node for ever: palisade node drain NODE, then palisade node retire NODE"
+		block = "to cut off a VM or an address: palisade block TARGET"
+	)
+	return map[string]string{
+		"palisade allow": allow, "palisade whitelist": allow, "palisade allowlist": allow,
+		"palisade node add": add, "palisade node create": add, "palisade node join": add,
+		"palisade node rm": leave, "palisade node remove": leave, "palisade node delete": leave,
+		"palisade ban": block, "palisade suspend": block, "palisade blacklist": block, "palisade deny": block,
+	}
+}

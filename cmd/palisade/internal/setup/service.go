@@ -1,0 +1,25 @@
+package setup
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+)
+
+// ConfigOfService is the config file that the package's service reads.
+const ConfigOfService = "/etc/palisade/palisade.toml"
+
+// StartService starts the agent, if systemd runs it with this config. It reports whether that is so. An agent that runs goes on.
+func StartService(ctx context.Context, config string) (bool, error) {
+	if _, err := os.Stat("/run/systemd/system"); err != nil || config != ConfigOfService {
+		return false, nil //nolint:nilerr // this machine has no systemd
+	}
+	if exec.CommandContext(ctx, "systemctl", "cat", "palisade.service").Run() != nil {
+		return false, nil //nolint:nilerr // the package is not installed
+	}
+	if out, err := exec.CommandContext(ctx, "systemctl", "start", "palisade.service").CombinedOutput(); err != nil {
+		return false, fmt.Errorf("start the agent: %w: %s", err, out)
+	}
+	return true, nil
+}

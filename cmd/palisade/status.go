@@ -1,0 +1,109 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/loop"
+)
+
+// StatCmd shows the status of the node that answers.
+type StatCmd struct {
+	Wait    bool          `help:"Wait until this node is well: it has a quorum, its kernel is up to date, and it has no critical problem."`
+	Timeout time.Duration `default:"2m" help:"How long to wait."`
+}
+
+func (c *StatCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+	s, err := api.Status(ctx)
+	for end := time.Now().Add(c.Timeout); c.Wait && mayPass(err) && (err != nil || unwell(&s) != ""); {
+		if time.Now().After(end) || !loop.Sleep(ctx, 200*time.Millisecond) {
+			return errors.Join(show(g, s, err, g.printStatus), fmt.Errorf("this node is not well after %v: %s", c.Timeout, unwell(&s)))
+		}
+		s, err = api.Status(ctx)
+	}
+	return show(g, s, err, g.printStatus)
+}
+
+// mayPass reports whether waiting can help against an error.
+func mayPass(err error) bool { return err == nil || exitCode(err) == exitUnavailable }
+
+// unwell returns what is wrong with the node that has answered, "" if nothing is.
+func unwell(s *client.Status) string {
+	critical := slices.IndexFunc(s.Problems, func(p client.NodeProblem) bool { return p.Node == s.Node && p.Severity == "critical" })
+	switch {
+	case s.Node == "":
+		return "its agent does not answer"
+	case !s.Quorum || !s.CaughtUp:
+		return "it has not caught up with a leader"
+	case s.StateHash != "" && s.NodeEnforcedIndex < s.Index: // not every caller may see the kernel's index
+		return "its kernel is behind"
+	case critical >= 0:
+		return s.Problems[critical].Text
+	}
+	return ""
+}
+
+func (g *Globals) printStatus(s *client.Status) error {
+	quorum := "yes"
+	if !s.Quorum {
+		quorum = "NO: nothing can be written; everything that is blocked stays blocked"
+	}
+	g.printf("node      %s (%s)\n", cell(s.Node), cell(s.Version))
+	g.printf("quorum    %s\n", quorum)
+	if s.StateHash == "" { // the caller may not see the nodes, for example a billing system
+		g.printf("state     %s\n", age(s.AgeMS))
+		return nil
+	}
+	g.printf("leader    %s, term %d\n", cell(cmp.Or(s.Leader, "unknown")), s.Term)
+	behind := fmt.Sprintf("of %d committed", s.CommitIndex)
+	if s.CaughtUp { // the commit index may be higher, because an idle leader writes entries without a command
+		behind = "with all that is committed"
+	}
+	g.printf("state     index %d %s, %s; hash %.16s\n", s.Index, behind, age(s.AgeMS), s.StateHash)
+	g.printf("kernel    index %d here, %d on the slowest node\n", s.NodeEnforcedIndex, s.EnforcedIndex)
+	n := s.Counts
+	lost := ""
+	if n.LostVMs > 0 {
+		lost = fmt.Sprintf(" (%d LOST with retired nodes)", n.LostVMs)
+	}
+	g.printf("fleet     %s (%d alive), %s%s, %s, %d pending, %s\n", count(n.Nodes, "node"), n.Alive, count(n.VMs, "VM"), lost,
+		count(n.ActiveBlocks, "active block"), n.PendingBlocks, count(n.Guards, "protected target"))
+	if n.Nodes == 2 {
+		g.printf("          %s\n", twoNodes)
+	}
+	if len(s.NeededBy) > 0 {
+		g.printf("needed by %s\n", neededText(s.NeededBy))
+	}
+	if s.Upgrade != nil {
+		g.printf("upgrade   %s\n", cell(s.Upgrade.Text()))
+	}
+	g.printProblems(s.Problems)
+	return nil
+}
+
+func (g *Globals) printProblems(list []client.NodeProblem) {
+	if len(list) == 0 {
+		g.printf("problems  none\n")
+		return
+	}
+	g.printf("problems  %d\n", len(list))
+	for _, p := range list {
+		since := ""
+		if !p.Since.IsZero() {
+			since = " since " + local(p.Since)
+		}
+		g.printf("  %s  %s  %s%s\n      %s\n", p.Severity, cell(p.Node), p.Code, since, cell(p.Text))
+	}
+}
+
+func age(ms int64) string {
+	if ms < 0 {
+		return "of unknown age"
+	}
+	return (time.Duration(ms) * time.Millisecond).String() + " old"
+}
