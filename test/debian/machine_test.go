@@ -41,7 +41,7 @@ type machine struct {
 // directory's name depends on them.
 func base(t *testing.T) string {
 	t.Helper()
-	const release, packages = "bookworm", "systemd,systemd-sysv,dbus,iproute2,nftables,procps,man-db,rpm"
+	const release, packages = "bookworm", "systemd,systemd-sysv,dbus,iproute2,nftables,procps,man-db,rpm,python3"
 	dir, err := filepath.Abs(fmt.Sprintf("../../.cache/debian-%s-%08x", release, crc32.ChecksumIEEE([]byte(packages))))
 	if err != nil {
 		t.Fatal(err)
@@ -82,8 +82,8 @@ func command(argv ...string) (string, error) {
 	return out.String(), nil
 }
 
-// newMachine creates the disk and the network of the machine, which does not run yet.
-func newMachine(t *testing.T) *machine {
+// newDisk creates a machine without a network, which does not run yet.
+func newDisk(t *testing.T) *machine {
 	t.Helper()
 	lower := base(t)
 	dir := t.TempDir()
@@ -93,9 +93,6 @@ func newMachine(t *testing.T) *machine {
 		if t.Failed() {
 			t.Logf("console:\n%s", m.console())
 		}
-		for _, ns := range []string{machineNS, guestNS, outsideNS, wireNS} {
-			_, _ = command("ip", "netns", "del", ns)
-		}
 		must(t, "umount", m.root)
 	})
 	for _, d := range []string{"upper", "work", "root"} {
@@ -104,8 +101,20 @@ func newMachine(t *testing.T) *machine {
 		}
 	}
 	must(t, "mount", "-t", "overlay", "overlay", "-o", fmt.Sprintf("lowerdir=%s,upperdir=%s/upper,workdir=%s/work", lower, dir, dir), m.root)
-	m.wires()
 	must(t, "mkdir", "-p", filepath.Join(m.root, "var/log/journal")) // kept between starts
+	return m
+}
+
+// newMachine creates the disk and the network of the machine, which does not run yet.
+func newMachine(t *testing.T) *machine {
+	t.Helper()
+	t.Cleanup(func() {
+		for _, ns := range []string{machineNS, guestNS, outsideNS, wireNS} {
+			_, _ = command("ip", "netns", "del", ns)
+		}
+	})
+	m := newDisk(t)
+	m.wires()
 	m.write("/etc/systemd/system/test-network.service", `[Unit]
 DefaultDependencies=no
 After=network-pre.target
@@ -164,6 +173,12 @@ func (m *machine) start() {
 			i, i, i, machineNS))...)
 		must(m.t, strings.Fields(fmt.Sprintf("ip -n %s link set m%d master sw%d up", wireNS, i, i))...)
 	}
+	m.boot("paldeb", machineNS)
+}
+
+// boot starts systemd in a network namespace. name must differ between machines that run at the same time.
+func (m *machine) boot(name, ns string) {
+	m.t.Helper()
 	console, err := os.OpenFile(m.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		m.t.Fatal(err)
@@ -172,9 +187,9 @@ func (m *machine) start() {
 	// Systemd needs the unified hierarchy of control groups, even if this machine uses the old ones.
 	script := fmt.Sprintf(`set -e
 if [ ! -e /sys/fs/cgroup/cgroup.controllers ]; then umount -R /sys/fs/cgroup; mount -t cgroup2 none /sys/fs/cgroup; fi
-mkdir -p /sys/fs/cgroup/paldeb
-echo $$ > /sys/fs/cgroup/paldeb/cgroup.procs
-exec systemd-nspawn -q -D %s --register=no --keep-unit -M paldeb --network-namespace-path=/run/netns/%s --capability=CAP_NET_ADMIN,CAP_NET_RAW,CAP_BPF --system-call-filter=bpf --console=pipe --boot systemd.log_target=console`, m.root, machineNS)
+mkdir -p /sys/fs/cgroup/%[3]s
+echo $$ > /sys/fs/cgroup/%[3]s/cgroup.procs
+exec systemd-nspawn -q -D %[1]s --register=no --keep-unit -M %[3]s --network-namespace-path=/run/netns/%[2]s --capability=CAP_NET_ADMIN,CAP_NET_RAW,CAP_BPF --system-call-filter=bpf --console=pipe --boot systemd.log_target=console`, m.root, ns, name)
 	m.run = exec.Command("unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", script)
 	m.run.Stdout, m.run.Stderr = console, console
 	if err := m.run.Start(); err != nil {

@@ -1,0 +1,10 @@
+# palisade_package, which has no default, is the .deb or .rpm on the machine that runs Ansible.
+
+# These count only when a machine becomes a node. Empty values are found as "palisade init" and "palisade join" do it.
+palisade_id: ""
+palisade_address: ""
+palisade_zone: ""
+palisade_watch_only: false
+
+# The hosts of one fleet.
+palisade_hosts: "{{ groups['palisade'] }}"

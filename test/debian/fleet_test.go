@@ -1,0 +1,147 @@
+package debian
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/palisade/palisade/test/rig"
+)
+
+// bootThree starts the machines kvm1 to kvm3 in one network.
+func bootThree(t *testing.T) (all []*machine) {
+	t.Helper()
+	const wire = "paldeb-switch"
+	addNamespace := func(name string) {
+		_, _ = command("ip", "netns", "del", name)
+		must(t, "ip", "netns", "add", name)
+		t.Cleanup(func() { _, _ = command("ip", "netns", "del", name) })
+	}
+	addNamespace(wire)
+	must(t, "ip", "-n", wire, "link", "add", "sw", "up", "type", "bridge")
+	for i := 1; i <= 3; i++ {
+		name := fmt.Sprintf("kvm%d", i)
+		ns := "paldeb-" + name
+		addNamespace(ns)
+		for _, line := range []string{
+			fmt.Sprintf("ip -n %s link add m%d up master sw type veth peer name eth0 netns %s", wire, i, ns),
+			fmt.Sprintf("ip -n %s addr add 10.99.3.%d/24 dev eth0", ns, i),
+			fmt.Sprintf("ip -n %s link set eth0 up", ns),
+		} {
+			must(t, strings.Fields(line)...)
+		}
+		m := newDisk(t)
+		m.write("/etc/hostname", name+"\n")
+		m.boot("paldeb-"+name, ns)
+		all = append(all, m)
+	}
+	return all
+}
+
+func packTwo(t *testing.T) (first, second string) {
+	t.Helper()
+	built, err := rig.Build(t.Context())
+	t.Cleanup(func() { _ = os.RemoveAll(built.Dir) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return pack(t, t.TempDir(), built.Palisade, "1.0.0"), pack(t, t.TempDir(), built.Palisade, "1.0.1")
+}
+
+// TestSlowThreeMachinesBecomeAFleet does it by hand with two commands on each, removes it as the manual says, and does it again with
+// Ansible.
+func TestSlowThreeMachinesBecomeAFleet(t *testing.T) {
+	machines := bootThree(t)
+	first, second := packTwo(t)
+	isFleet := func(want ...string) {
+		t.Helper()
+		nodes := machines[0].must("palisade", "nodes")
+		for _, id := range want {
+			if !regexp.MustCompile(`(?m)^` + id + ` +\w+ +active +yes `).MatchString(nodes) {
+				t.Fatalf("%s is not a healthy member:\n%s", id, nodes)
+			}
+		}
+	}
+	token := ""
+	for i, m := range machines {
+		must(t, "cp", first, filepath.Join(m.root, "var/p.deb"))
+		m.must("dpkg", "-i", "/var/p.deb")
+		if i > 0 {
+			t.Log(m.must("palisade", "join", token))
+			continue
+		}
+		t.Log(m.must("palisade", "init"))
+		token = strings.TrimSpace(m.must("palisade", "join-token", "create", "--uses", "40"))
+	}
+	isFleet("kvm1", "kvm2", "kvm3")
+	machines[1].must("palisade", "join", token, "--if-missing")
+	machines[1].must("palisade", "check")
+
+	machines[2].remove(machines[0], "kvm3")
+	machines[2].must("dpkg", "-i", "/var/p.deb")
+	machines[2].must("palisade", "join", token)
+	isFleet("kvm1", "kvm2", "kvm3-2")
+	if out := machines[0].must("palisade", "node", "show", "kvm3-2"); !strings.HasPrefix(out, "kvm3-2  kvm3  ") {
+		t.Errorf("the reinstalled machine does not have its old name:\n%s", out)
+	}
+
+	for _, m := range machines {
+		m.must("dpkg", "-P", "palisade")
+	}
+	for _, run := range []struct {
+		deb     string
+		changes bool
+	}{{first, true}, {first, false}, {second, true}} {
+		out := playbook(t, machines, run.deb)
+		if unchanged := strings.Count(out, " changed=0 "); unchanged != map[bool]int{true: 0, false: 3}[run.changes] {
+			t.Fatalf("%d machines were not changed:\n%s", unchanged, out)
+		}
+		isFleet("kvm1", "kvm2", "kvm3")
+	}
+	if version := machines[2].must("dpkg-query", "-W", "-f", "${Version}", "palisade"); version != "1.0.1" {
+		t.Errorf("after the upgrade the version is %s", version)
+	}
+}
+
+// remove runs the commands of "Remove it" in docs/start.md, and checks that nothing is left in the kernel.
+func (m *machine) remove(member *machine, id string) {
+	m.t.Helper()
+	page, err := os.ReadFile("../../docs/start.md")
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(page), "## Remove it")
+	scripts := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, 2)
+	member.must("sh", "-ec", strings.ReplaceAll(scripts[0][1], "NODE", id))
+	m.must("ip", "link", "add", "ps7", "type", "bridge") // as the link of a moved VM has it
+	m.must("ip", "link", "set", "ps7", "alias", "Palisade: VM web")
+	m.must("sh", "-ec", scripts[1][1])
+	if left := m.must("sh", "-c", "nft list tables; ip -o link; ip rule"); regexp.MustCompile(`(?i)pal|4789`).MatchString(
+		strings.ReplaceAll(left, "paldeb", "")) {
+		m.t.Errorf("after the removal, the kernel has:\n%s", left)
+	}
+}
+
+// playbook runs the playbook of deploy/ansible. A script enters the machines in the place of ssh.
+func playbook(t *testing.T, machines []*machine, deb string) string {
+	t.Helper()
+	dir := t.TempDir()
+	inventory := "[palisade]\n"
+	for i, m := range machines {
+		inventory += fmt.Sprintf("kvm%d ansible_host=%d ansible_user=root ansible_python_interpreter=/usr/bin/python3\n", i+1, m.init)
+	}
+	const enter = `#!/bin/bash
+exec nsenter -t "${@: -2:1}" -m -u -i -n -p -r -w -- env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin sh -c "${@: -1}"
+`
+	for name, content := range map[string]string{"inventory": inventory, "enter": enter} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return must(t, "env", "LC_ALL=C.UTF-8", "ANSIBLE_HOME="+dir, "ANSIBLE_SSH_EXECUTABLE="+filepath.Join(dir, "enter"),
+		"ANSIBLE_SSH_TRANSFER_METHOD=piped", "ANSIBLE_PIPELINING=1", "ansible-playbook", "-i", filepath.Join(dir, "inventory"),
+		"../../deploy/ansible/palisade.yml", "-e", "palisade_package="+deb)
+}
