@@ -159,6 +159,12 @@ func TestNothingIsLostOrDoubledWhileTheDatabaseIsAway(t *testing.T) {
 	const sums = "SELECT vm, node, SUM(bytes_in), SUM(mail_out) FROM traffic GROUP BY vm, node ORDER BY vm, node"
 	a.traffic(minute, vms)
 	s.has(fmt.Sprintf("%d|%[1]d|1|%[1]d", vms), sum, "n1")
+	wait.Succeeds(t, "the agent knows that all is written", func() error {
+		if got := a.state(); got.Waiting != 0 {
+			return fmt.Errorf("%+v", got)
+		}
+		return nil
+	})
 
 	s.stop()
 	for i := range 5 {
