@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -48,7 +49,7 @@ func TestTheTableOfBlocksFits(t *testing.T) {
 	}
 	for _, state := range []string{"active", "all"} {
 		var out bytes.Buffer
-		if err := (&Globals{Stdout: &out}).printBlocks(blocks, state, now); err != nil {
+		if err := (&Globals{Stdout: &out, Stderr: io.Discard}).printBlocks(blocks, state, now); err != nil {
 			t.Fatal(err)
 		}
 		for line := range strings.Lines(out.String()) {
