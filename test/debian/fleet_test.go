@@ -129,14 +129,15 @@ func (m *machine) remove(member *machine, id string) {
 func playbook(t *testing.T, machines []*machine, deb string) string {
 	t.Helper()
 	dir := t.TempDir()
-	inventory := "[palisade]\n"
+	var inventory strings.Builder
+	inventory.WriteString("[palisade]\n")
 	for i, m := range machines {
-		inventory += fmt.Sprintf("kvm%d ansible_host=%d ansible_user=root ansible_python_interpreter=/usr/bin/python3\n", i+1, m.init)
+		fmt.Fprintf(&inventory, "kvm%d ansible_host=%d ansible_user=root ansible_python_interpreter=/usr/bin/python3\n", i+1, m.init)
 	}
 	const enter = `#!/bin/bash
 exec nsenter -t "${@: -2:1}" -m -u -i -n -p -r -w -- env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin sh -c "${@: -1}"
 `
-	for name, content := range map[string]string{"inventory": inventory, "enter": enter} {
+	for name, content := range map[string]string{"inventory": inventory.String(), "enter": enter} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o700); err != nil {
 			t.Fatal(err)
 		}

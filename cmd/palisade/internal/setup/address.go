@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -56,7 +57,7 @@ func OnlyAddress() (netip.Addr, error) {
 func Reach(ctx context.Context, members []string) (member string, from netip.Addr, err error) {
 	for _, m := range members {
 		if _, _, noPort := net.SplitHostPort(m); noPort != nil {
-			m = net.JoinHostPort(strings.Trim(m, "[]"), fmt.Sprint(peerPort))
+			m = net.JoinHostPort(strings.Trim(m, "[]"), strconv.Itoa(peerPort))
 		}
 		if from, err = connect(ctx, m); err == nil {
 			return m, from, nil
