@@ -47,7 +47,7 @@ func BootConfig(path string, features ...feature.Feature) (Config, error) {
 
 // Boot loads the saved rules into a kernel that has no rules of Palisade; see ruleset.Load.
 func Boot(ctx context.Context, cfg Config, log *slog.Logger) (ruleset.Loaded, error) {
-	kernel, lists, err := openBlocking(nft.Options{Changes: nft.NewChanges(), Dormant: cfg.passiveFiles().Passive, Logger: log})
+	kernel, lists, err := openBlocking(nft.Options{Changes: nft.NewChanges(), Dormancy: cfg.passiveFiles(), Logger: log})
 	if err != nil {
 		return ruleset.Loaded{}, err
 	}

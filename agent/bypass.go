@@ -36,7 +36,7 @@ func Bypass(ctx context.Context, cfg Config) (vms []string, err error) {
 // EndBypass undoes Bypass. It reports whether there was one, and whether the node enforces now: it may only watch.
 func EndBypass(ctx context.Context, cfg Config) (was, enforces bool, err error) {
 	was, err = cfg.passiveFiles().EndBypass(ctx)
-	return was, !cfg.passiveFiles().Passive(), err
+	return was, !cfg.passiveFiles().Dormant(), err
 }
 
 func (w *wiring) newPassive(changes *nft.Changes, log *slog.Logger) *passive.Switch {

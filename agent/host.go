@@ -33,7 +33,7 @@ type kernelTables struct {
 func (w *wiring) openTables(ctx context.Context) (t *kernelTables, held nft.Held, err error) {
 	changes := nft.NewChanges()
 	t = &kernelTables{changes: changes, passive: w.newPassive(changes, w.log.With("room", "passive"))}
-	o := nft.Options{Changes: changes, Dormant: t.passive.Dormant, Logger: w.log}
+	o := nft.Options{Changes: changes, Dormancy: t.passive, Logger: w.log}
 	if t.blocks, t.lists, err = openBlocking(o); err != nil {
 		return nil, held, err
 	}
@@ -50,7 +50,7 @@ func (w *wiring) openTables(ctx context.Context) (t *kernelTables, held nft.Held
 	}
 	w.log.Info("adopted the kernel's rules", "index", held.Index, "elements", len(held.Elements), "intact", held.Intact)
 	t.declared = nft.NewTables(tables("tables", o))
-	o.Dormant = nil
+	o.Dormancy = nil
 	t.ofLinks = nft.NewTables(tables("tables", o))
 	w.plan.closeLater(t.declared, t.ofLinks)
 	return t, held, nil

@@ -111,7 +111,7 @@ func (p *RestorePlan) readDisk(fleet string) (*fsm.View, error) {
 
 // readKernel returns elements in this node's kernel that neither the backup nor the state on the disk accounts for.
 func (p *RestorePlan) readKernel(ctx context.Context, from, to *fsm.View) ([]recovery.Loss, error) {
-	kernel, lists, err := openBlocking(nft.Options{Changes: nft.NewChanges(), Dormant: p.cfg.passiveFiles().Passive, Logger: p.log})
+	kernel, lists, err := openBlocking(nft.Options{Changes: nft.NewChanges(), Dormancy: p.cfg.passiveFiles(), Logger: p.log})
 	if err != nil {
 		return nil, err
 	}

@@ -92,7 +92,7 @@ func (k *Kernel) addDevices(ctx context.Context) (*nftTable, error) {
 	maps.Copy(have, newTables(deviceTables()))
 	want := declareBlocks(append(deviceTables(), k.families...), have, k.sets, sets)
 
-	b := &writer{table: k.opts.Table, dormant: k.opts.Dormant, families: deviceTables()}
+	b := &writer{table: k.opts.Table, dormant: k.opts.dormant, families: deviceTables()}
 	b.clear(netdev) // after refused changes, an old table may be left, with blocks that were lifted since
 	if err := k.commit(ctx, &b.Batch); err != nil {
 		return nil, err

@@ -176,7 +176,7 @@ func (k *Kernel) queries(list []nfnetlink.Query, changes []change, gone bool) []
 // repair corrects the tables as an inspection requires: first all additions, then, in one transaction, the new rules and the deletion of
 // what these no longer need. commit is k.commit or k.commitSure.
 func (k *Kernel) repair(ctx context.Context, in inspection, commit committer) error {
-	b := &writer{table: k.opts.Table, dormant: k.opts.Dormant, families: in.families}
+	b := &writer{table: k.opts.Table, dormant: k.opts.dormant, families: in.families}
 	have := b.create(in.have, in.want)
 	if err := commit(ctx, &b.Batch); err != nil {
 		return err
@@ -186,7 +186,7 @@ func (k *Kernel) repair(ctx context.Context, in inspection, commit committer) er
 			return fmt.Errorf("load set %s %s: %w", id.family, in.sets[id].name, err)
 		}
 	}
-	b = &writer{table: k.opts.Table, dormant: k.opts.Dormant, families: in.families}
+	b = &writer{table: k.opts.Table, dormant: k.opts.dormant, families: in.families}
 	b.replace(have, in.want)
 	for _, j := range in.junk {
 		if in.sets[j.id] != nil && in.sets[j.id].name == j.set { // otherwise they are deleted with their set

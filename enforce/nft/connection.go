@@ -14,7 +14,7 @@ import (
 // wire is a netlink socket with the methods that read our tables.
 type wire struct {
 	*nfnetlink.Conn
-	dormant func() bool // see Options.Dormant; may be nil
+	dormancy Dormancy // may be nil
 }
 
 func dial(netNS, bufferBytes int) (*wire, error) {
@@ -37,7 +37,7 @@ func (c *connection) connected() (*wire, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.wire, w.dormant = w, c.opts.Dormant
+		c.wire, w.dormancy = w, c.opts.Dormancy
 	}
 	return c.wire, nil
 }

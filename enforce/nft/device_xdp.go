@@ -166,7 +166,7 @@ func (k *Kernel) recordPrograms(ctx context.Context) error {
 	if _, err := h.connected(); err != nil {
 		return err
 	}
-	b := &writer{table: k.opts.Table, dormant: k.opts.Dormant, families: deviceTables()}
+	b := &writer{table: k.opts.Table, dormant: k.opts.dormant, families: deviceTables()}
 	b.addSet(netdev, programSet, newSet(nftables.TypeMark))
 	var list []nfnetlink.Element
 	for id := range k.xdp.ours {

@@ -10,12 +10,14 @@ import (
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
-// A dormant table keeps its rules and elements, but no packet reaches it.
+// Dormancy tells whether the tables are dormant, or about to be; see SetDormant. A dormant table keeps its rules and elements, but no
+// packet reaches it.
+type Dormancy interface{ Dormant() bool }
 
-func (o *Options) dormant() bool { return o.Dormant != nil && o.Dormant() }
+func (o *Options) dormant() bool { return o.Dormancy != nil && o.Dormancy.Dormant() }
 
 // SetDormant makes the table of the options and all tables NAME_… dormant, or active again, in one transaction. It leaves those alone for
-// whose names spared returns true. It needs no driver; those that run must have Options.Dormant, or they undo it.
+// whose names spared returns true. It needs no driver; those that run must have Options.Dormancy, or they undo it.
 func SetDormant(ctx context.Context, o Options, dormant bool, spared func(table string) bool) (err error) {
 	c := connection{}
 	if c.opts, err = o.withDefaults("palisade", 1); err != nil {

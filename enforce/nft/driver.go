@@ -44,7 +44,7 @@ func (d *driver) Close() error {
 }
 
 func (d *driver) writer() *writer {
-	return &writer{table: d.opts.Table, dormant: d.opts.Dormant, families: d.families}
+	return &writer{table: d.opts.Table, dormant: d.opts.dormant, families: d.families}
 }
 
 // read reads the tables and passes them to the callback enough. It reads the elements only of sets for which the callback elements returns

@@ -25,8 +25,8 @@ type Options struct {
 	ChunkElements int
 	// BufferBytes is the size of the socket's receive buffer and of its send buffer. Default 4 MiB.
 	BufferBytes int
-	// Dormant reports whether the tables are dormant, or about to be; see SetDormant. New tables are then made dormant. Default: never.
-	Dormant func() bool
+	// Dormancy decides whether new tables are made dormant. Default: never.
+	Dormancy Dormancy
 	// Changes is shared by every Kernel, Lists and Tables that works in the namespace. Default: a new one.
 	Changes *Changes
 }

@@ -57,7 +57,7 @@ func (w *wire) readTable(ctx context.Context, f family, table string, elements f
 	}
 	flags, _ := nfnetlink.FindAttr(answer, unix.NFTA_TABLE_FLAGS)
 	t.flags = nfnetlink.AttrUint32(flags)
-	if t.flags == unix.NFT_TABLE_F_DORMANT && w.dormant != nil && w.dormant() {
+	if t.flags == unix.NFT_TABLE_F_DORMANT && w.dormancy != nil && w.dormancy.Dormant() {
 		t.flags = 0 // as wanted
 	}
 	for _, read := range []func(context.Context, family, string, *nftTable) error{w.readChains, w.readRules, w.readSets} {

@@ -71,8 +71,8 @@ func syncDir(root *os.Root) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-// Passive reports whether the tables must be dormant, as far as the disk knows.
-func (f Files) Passive() bool { return f.WatchOnly || f.has(bypassFile) || f.has(watchFile) }
+// Dormant reports whether the tables must be dormant, as far as the disk knows.
+func (f Files) Dormant() bool { return f.WatchOnly || f.has(bypassFile) || f.has(watchFile) }
 
 // OfLinks reports whether a table belongs to the links of moved VMs. These stay active, because the VMs have no other way to their network.
 func OfLinks(table string) bool { return table == "palisade_move" || table == "palisade_second" }
@@ -93,5 +93,5 @@ func (f Files) EndBypass(ctx context.Context) (was bool, err error) {
 	if was = err == nil; !was && !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}
-	return was, nft.SetDormant(ctx, nft.Options{}, f.Passive(), OfLinks)
+	return was, nft.SetDormant(ctx, nft.Options{}, f.Dormant(), OfLinks)
 }

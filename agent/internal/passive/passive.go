@@ -38,7 +38,7 @@ type Switch struct {
 // New returns a switch that has changed nothing yet.
 func New(o Options) *Switch {
 	s := &Switch{Options: o, began: time.Now().UTC().Truncate(time.Millisecond)}
-	s.dormant.Store(o.Files.Passive())
+	s.dormant.Store(o.Files.Dormant())
 	return s
 }
 
