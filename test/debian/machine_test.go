@@ -271,7 +271,8 @@ func (m *machine) rules() string {
 
 // ofCanaryTap matches what the tap of the agent's canary adds to the rules: its element, and the first look at taps. The rules that are
 // loaded at boot have no taps, and this machine has no others.
-var ofCanaryTap = regexp.MustCompile(`\t+elements = \{ "palcan.*\n|\tset any_taps \{(?s:.*?)\n\t\}\n\n|[io]ifname != @any_taps `)
+var ofCanaryTap = regexp.MustCompile(`\t+elements = \{ "palcan.*\n|\tset any_taps \{(?s:.*?)\n\t\}\n\n|` +
+	`\t+[io]ifname != @any_taps accept\n|[io]ifname != @any_taps `)
 
 func (m *machine) eventually(what string, ok func() error) {
 	m.t.Helper()

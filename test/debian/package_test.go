@@ -98,7 +98,7 @@ func TestSlowPackage(t *testing.T) {
 	m.start()
 
 	output := m.must("dpkg", "-i", first)
-	if !strings.Contains(output, "set node.id") {
+	if !strings.Contains(output, "palisade init") {
 		t.Errorf("the installation does not say how to go on:\n%s", output)
 	}
 	m.files()
