@@ -37,10 +37,16 @@ type link struct {
 
 func (l *lab) links(t testing.TB, guest string) []link {
 	t.Helper()
+	return l.linksAt(t, "node-2", guest)
+}
+
+// linksAt returns the links of a guest as one node knows them.
+func (l *lab) linksAt(t testing.TB, node, guest string) []link {
+	t.Helper()
 	var vm struct {
 		Details struct{ Move struct{ Links []link } }
 	}
-	if err := l.Clients["node-2"].Get(t.Context(), "/v1/vms/"+guest, nil, &vm); err != nil {
+	if err := l.Clients[node].Get(t.Context(), "/v1/vms/"+guest, nil, &vm); err != nil {
 		t.Fatal(err)
 	}
 	return vm.Details.Move.Links

@@ -171,7 +171,10 @@ func TestSlowAGuestReturnsAfterItsHomeNodeFailed(t *testing.T) {
 	clients := f.Clients("guest1", "guest4")
 	f.Passing(clients.All())
 	l.Move(t, "guest1", "node-3")
-	l.awaitSpare(t, "guest1")
+	l.Eventually(t, "the next node knows a spare", func() error {
+		links := l.linksAt(t, "node-4", "guest1")
+		return errorUnless(len(links) == 1 && len(links[0].Spares) > 0, fmt.Sprint(links))
+	})
 	l.Move(t, "guest1", "node-4")
 	if links := l.links(t, "guest1"); len(links) != 1 || len(links[0].Spares) == 0 {
 		t.Errorf("the guest has arrived, and no node could take over yet: %+v", links)
