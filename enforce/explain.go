@@ -142,11 +142,12 @@ func (e *explainer) end(addr netip.Addr, d fsm.Direction) {
 			if !exclusive {
 				e.only = guestAddress{vm.ID, addr}
 			}
-			if here || !guarded && !counts && !e.byInterface {
+			if (here || !guarded && !counts && !e.byInterface) && (!b.PublicOnly || e.filtered(vm)) {
 				e.add(b, d, addr.String()+" of VM "+vm.ID)
 			}
 		}
 		e.muted, e.byInterface, e.only = false, false, guestAddress{}
+		e.ofAllVMs(vm, addr, d)
 	}
 	if guarded {
 		return
@@ -162,6 +163,31 @@ func (e *explainer) end(addr netip.Addr, d fsm.Direction) {
 			if p, ok := set.Covering(single); ok {
 				e.add(b, d, p.String()+" in list "+b.Target.List)
 			}
+		}
+	}
+}
+
+// filtered reports whether a VM is on this node, and its packets pass the rules of features.
+func (e *explainer) filtered(vm *fsm.VM) bool {
+	nics := e.local.NICs.Get(vm.ID)
+	return len(nics) > 0 && !slices.ContainsFunc(nics, fsm.NIC.OnDevice)
+}
+
+// ofAllVMs finds the blocks on all VMs that apply to a VM at one end of the packet.
+func (e *explainer) ofAllVMs(vm *fsm.VM, addr netip.Addr, d fsm.Direction) {
+	if !e.filtered(vm) {
+		return
+	}
+	remote := map[fsm.Direction]netip.Addr{fsm.Out: e.packet.Dst, fsm.In: e.packet.Src}[d].Unmap()
+	for b := range e.view.OpenOn(fsm.Target{AllVMs: true}) {
+		exceptions := e.view.Exceptions()
+		i := slices.IndexFunc(exceptions, func(x fsm.Exception) bool {
+			return x.Block == b.ID && (x.Covers(vm) || x.RemotePrefix().Contains(remote))
+		})
+		if i < 0 {
+			e.add(b, d, addr.String()+" of VM "+vm.ID)
+		} else {
+			e.say(fmt.Sprintf("%s: exception %s from block %s on all VMs", addr, exceptions[i].ID, b.ID))
 		}
 	}
 }
@@ -261,6 +287,8 @@ func (e *explainer) add(b *fsm.Block, d fsm.Direction, by string) {
 	}
 	answered := e.packet.Protocol == protocolTCP && !e.guarded && !e.byInterface && (!b.Target.Prefix.IsValid() || e.visited())
 	switch {
+	case b.PublicOnly && e.packet.Src.IsValid() && e.packet.Dst.IsValid() && !e.view.Public(e.packet.Src, e.packet.Dst):
+		h.rank, h.Treats = rankIdle, false
 	case kind != fsm.Drop && e.muted && d == fsm.Out:
 		h.Kind, h.rank, h.verdict, h.why = fsm.Drop, rankDrop, fsm.VerdictDrop,
 			"everything that the VM sends is dropped, because nothing less can be enforced on its network (openvswitch-userspace)"

@@ -37,6 +37,8 @@ func (l Local) inForce(b *fsm.Block) bool {
 // better than blocking nothing.
 func (l Local) kindOf(b *fsm.Block) fsm.Kind {
 	switch {
+	case b.OfFeature():
+		return b.Kind
 	case slices.Contains(l.Missing, b.Kind),
 		b.Kind == fsm.Redirect && l.PagePort == 0,
 		b.Kind == fsm.Limit && (b.Rate.Bits > 0) == (b.Rate.Packets > 0),
@@ -63,7 +65,7 @@ func (l Local) treat(b *fsm.Block, id identity) []Element {
 		}
 	}
 	kind := l.kindOf(b)
-	if kind == fsm.Gate { // feature/gate enforces it
+	if kind == fsm.Gate || b.OfFeature() { // features enforce these
 		return nil
 	}
 	if kind == fsm.Drop {

@@ -81,8 +81,8 @@ func (c *Compiler) expandOnce(p part, b *fsm.Block) []Element {
 // account.
 func (c *Compiler) identify(p part) (id identity) {
 	switch vm, known := c.view.VM(p.vm); {
-	case p.target.List != "":
-		return id // lists have tables of their own
+	case p.target.List != "", p.target.AllVMs:
+		return id // these have tables of their own
 	case p.vm == "":
 		id.prefixes = c.guards.without(nil, p.target.Prefix)
 		id.once = id.prefixes

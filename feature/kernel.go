@@ -94,6 +94,9 @@ type Reconciler struct {
 	Check func(ctx context.Context) error
 	Empty func() bool               // reports whether the kernel holds no rules that another program could remove
 	Count func(ctx context.Context) // reads counters, once a second
+	// Receipt, if set, completes the receipt of a block whose rules are in these tables (see fsm.Block.OfFeature), and leaves others alone.
+	// It may be called at any time. Such blocks count as enforced only after Reconcile has had them.
+	Receipt func(ctx context.Context, b *fsm.Block, r *fsm.BlockReport)
 }
 
 // State is the state to which Reconcile brings the kernel.

@@ -12,7 +12,7 @@ func (op AddBlock) apply(a *applier) Result {
 	b := &Block{
 		Kind: cmp.Or(op.Kind, Drop), Direction: cmp.Or(op.Direction, Both), Rate: op.Rate, RedirectTo: op.RedirectTo,
 		Reason: cmp.Or(op.Reason, ReasonManual), Note: op.Note, Actor: a.actor, State: BlockActive,
-		CreatedAt: a.Time(), Index: a.index,
+		CreatedAt: a.Time(), Index: a.index, PublicOnly: op.PublicOnly,
 	}
 	var refused *Error
 	if refused = first(checkWord("reason", b.Reason), checkNote(b.Note)); refused != nil {
@@ -22,6 +22,9 @@ func (op AddBlock) apply(a *applier) Result {
 		return Result{Err: refused}
 	}
 	if b.Ports, refused = checkParameters(b, op.Ports); refused != nil {
+		return Result{Err: refused}
+	}
+	if refused = a.checkAllVMs(b); refused != nil {
 		return Result{Err: refused}
 	}
 	start, refused := a.setTimes(b, op)
@@ -84,6 +87,8 @@ func (a *applier) blockTarget(t Target) (Target, *Error) {
 		return Target{}, &Error{CodeInvalid, "target", detail}
 	}
 	switch {
+	case t.AllVMs:
+		return t, nil
 	case t.VM != "":
 		vm, refused := a.resolveVM("target.vm", t.VM)
 		if refused != nil {

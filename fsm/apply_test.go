@@ -220,7 +220,7 @@ func TestWhatANewerBuildWroteHalts(t *testing.T) {
 	target := message(1, message(2, []byte{198, 51, 100, 7, 32}))
 	op := func(content ...byte) []byte { return message(addBlock, append(slices.Clone(target), content...)) }
 	cases := map[string][]byte{
-		"version":         protowire.AppendVarint(protowire.AppendTag(append([]byte{}, valid...), 1, protowire.VarintType), 7),
+		"version":         protowire.AppendVarint(protowire.AppendTag(append([]byte{}, valid...), 1, protowire.VarintType), 99),
 		"envelope field":  field(append([]byte{}, valid...), 60),
 		"op":              written(message(99, nil)),
 		"op in a batch":   written(message(batch, message(1, message(99, nil)))),

@@ -16,8 +16,10 @@ type Block struct {
 	Rate       Rate           `pb:"16/inline,omitzero" audit:"rate"` // of Limit and Gate
 	Ports      []PortRange    `pb:"16/3" audit:"ports"`              // of Ports, sorted
 	RedirectTo netip.AddrPort `pb:"16/4" audit:"redirect_to"`        // of Redirect: the HTTP server for visitors; zero: the node's own page
-	Reason     string         `pb:"5,intern" audit:"reason"`
-	Note       string         `pb:"6" audit:"note"`
+	// PublicOnly is set if a Limit slows only the public traffic of VMs; see View.Public. feature/quota enforces it.
+	PublicOnly bool   `pb:"34,since=7" audit:"public_only"`
+	Reason     string `pb:"5,intern" audit:"reason"`
+	Note       string `pb:"6" audit:"note"`
 	// StartsAt is the agreed start of a block that was delayed, zero for one that started at once.
 	StartsAt time.Time `pb:"14" audit:"starts_at"`
 	// EndsAt is the agreed end, zero if the block only ends when it is lifted.
@@ -42,11 +44,16 @@ type Target struct {
 	Prefix  netip.Prefix `pb:"2" audit:"prefix"`         // masked; a single address is a /32 or /128
 	Account string       `pb:"3,intern" audit:"account"` // every VM with this Owner, now and later
 	List    string       `pb:"4,intern" audit:"list"`    // name of a List: every prefix in it, now and later
+	// AllVMs is every VM, now and later, unless it has an Exception. feature/allvms enforces such a block. It is a rule of the hoster, so
+	// it is no part of a VM's Restriction.
+	AllVMs bool `pb:"5,since=7" audit:"all_vms"`
 }
 
-// String returns the target for people: a VM id, "account ID", "list NAME", or the prefix (a single address without its length).
+// String returns the target for people: a VM id, "account ID", "list NAME", "all VMs", or the prefix (a single address without its length).
 func (t Target) String() string {
 	switch {
+	case t.AllVMs:
+		return "all VMs"
 	case t.VM != "":
 		return t.VM
 	case t.Account != "":
@@ -63,7 +70,7 @@ func (t Target) String() string {
 }
 
 func (t Target) given() (n int) {
-	for _, set := range []bool{t.VM != "", t.Prefix.IsValid(), t.Account != "", t.List != ""} {
+	for _, set := range []bool{t.VM != "", t.Prefix.IsValid(), t.Account != "", t.List != "", t.AllVMs} {
 		if set {
 			n++
 		}

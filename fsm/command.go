@@ -48,6 +48,7 @@ type AddBlock struct {
 	// ConfirmWithin, if not zero, ends the block that long after its start unless it is confirmed.
 	ConfirmWithin time.Duration `pb:"9" audit:"confirm_within"`
 	Force         bool          `pb:"10" audit:"force"`
+	PublicOnly    bool          `pb:"11,since=7" audit:"public_only"`
 }
 
 // LiftBlock ends an active block or cancels a pending one. Lifting one that is over is refused with CodeConflict.

@@ -31,7 +31,7 @@ func newOp(op Op) uint32 {
 		return 4
 	case AddBlock:
 		if op.Kind == Gate {
-			return 6
+			return max(6, codec().Since(op))
 		}
 	case FinishUpgrade:
 		return max(5, op.Format)

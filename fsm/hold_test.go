@@ -250,6 +250,20 @@ func TestAGateIsForVMs(t *testing.T) {
 	}
 }
 
+func TestOnlyPortsAndRatesAreRestrictedForAllVMs(t *testing.T) {
+	log, all := newLog(NewStore()), Target{AllVMs: true}
+	for _, kind := range []Kind{Drop, Reject, Redirect, Gate} {
+		log.refused(t, AddBlock{Target: all, Kind: kind}, CodeInvalid, "kind")
+	}
+	for _, ports := range [][]PortRange{{{6, 0, 0}}, {{58, 0, 0}}, {{17, 1, 65535}}, {{6, 1, 6000}, {6, 7000, 12000}}} {
+		log.refused(t, AddBlock{Target: all, Kind: Ports, Ports: ports}, CodeInvalid, "ports")
+	}
+	for port := range uint16(maxBlocksOnAllVMs) {
+		log.ok(t, AddBlock{Target: all, Kind: Ports, Ports: []PortRange{{6, 25 + port, 25 + port}}})
+	}
+	log.refused(t, AddBlock{Target: all, Kind: Limit, Rate: Rate{Bits: 1e9}}, CodeConflict, "target")
+}
+
 // TestAtomicBatch: if an op is refused, nothing of the batch takes effect, and only the result of that op has the reason.
 func TestAtomicBatch(t *testing.T) {
 	s := NewStore()

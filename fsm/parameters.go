@@ -33,6 +33,8 @@ func checkParameters(b *Block, ports []PortRange) ([]PortRange, *Error) {
 	switch {
 	case b.Target.List != "" && b.Kind != Drop:
 		return nil, &Error{CodeInvalid, "kind", "a list can only have blocks of kind drop; other kinds are for a VM, a prefix or an account"}
+	case b.PublicOnly && (b.Kind != Limit || b.Target.VM == "" && b.Target.Account == ""):
+		return nil, &Error{CodeInvalid, "public_only", "belongs to a limit of a VM or an account"}
 	case b.Kind != Limit && b.Kind != Gate && b.Rate != Rate{}:
 		return nil, wrong("rate", Limit)
 	case b.Kind != Ports && len(ports) > 0:

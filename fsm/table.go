@@ -174,6 +174,8 @@ func targetKey(t Target) []byte {
 		return named('a', t.Account)
 	case t.List != "":
 		return named('l', t.List)
+	case t.AllVMs:
+		return named('e', "")
 	}
 	return appendPrefixKey(append(make([]byte, 0, 3+t.Prefix.Addr().BitLen()/8+8), 'p'), t.Prefix)
 }

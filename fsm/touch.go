@@ -51,6 +51,8 @@ func (s *state) vmsIn(t Target) iter.Seq[*VM] {
 		return s.VMsOf(t.Account)
 	case t.Prefix.IsValid():
 		return s.VMsWithin(t.Prefix)
+	case t.AllVMs: // such a block cuts off nobody
+		return func(func(*VM) bool) {}
 	}
 	set, _ := s.contents.get([]byte(t.List))
 	return s.vmsListed(set)

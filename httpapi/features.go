@@ -31,6 +31,11 @@ func BlockOp(b *wire.BlockRequest) (fsm.AddBlock, *wire.Problem) {
 	return op, nil
 }
 
+// EffectOf says what a block does to a VM, in fields and in words.
+func EffectOf(b *fsm.Block) (wire.Effect, string) {
+	return api.EffectOf(b)
+}
+
 // ETag returns the ETag of a revision, "" for revision 0, which an object has while nothing is set.
 func ETag(revision uint64) string {
 	return api.ETag(revision)

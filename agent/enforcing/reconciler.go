@@ -7,6 +7,7 @@ import (
 	"github.com/palisade/palisade/agent/watchdog"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -17,7 +18,7 @@ type reconciler struct {
 	log   *slog.Logger
 	drift *watchdog.Drift
 
-	standing // only its problem is used; its mu guards what follows
+	standing // its mu guards what follows
 	local    enforce.Local
 }
 
@@ -81,7 +82,7 @@ func (r *reconciler) Run(ctx context.Context) error {
 				return err
 			}
 			due = false
-			r.behind("")
+			r.reached(&s)
 			r.drift.Undone()
 			return nil
 		},
@@ -92,6 +93,27 @@ func (r *reconciler) Run(ctx context.Context) error {
 		},
 	})
 	return nil
+}
+
+// reached records that the kernel has a state. Features change nothing until the node has caught up and knows its VMs.
+func (r *reconciler) reached(s *feature.State) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.problem = ""
+	if s.CaughtUp && s.Local.Reported {
+		r.enforced = s.View.Index()
+		r.advance()
+	}
+}
+
+// complete lets the feature complete the receipt of a block.
+func (r *reconciler) complete(ctx context.Context, b *fsm.Block, report *fsm.BlockReport) {
+	if r.Receipt == nil {
+		return
+	}
+	enforced, _ := r.Standing()
+	report.Enforced = report.Enforced && enforced >= b.Index
+	r.Receipt(ctx, b, report)
 }
 
 // check reports whether another program changed the tables.

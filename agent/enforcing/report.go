@@ -3,6 +3,7 @@ package enforcing
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -17,6 +18,7 @@ func (e *Enforcer) Report(ctx context.Context, q fsm.Query) fsm.Report {
 		if holdsLists(e.store.View(), q.Blocks) {
 			_ = e.lists.WaitEnforced(ctx, q.WaitIndex)
 		}
+		e.awaitFeatures(ctx, q)
 	}
 	view := e.store.View()
 	rep := fsm.Report{At: time.Now(), Applied: view.Index(), Hash: view.Hash()}
@@ -58,5 +60,23 @@ func (e *Enforcer) Receipt(ctx context.Context, view *fsm.View, b *fsm.Block) fs
 	if err != nil {
 		e.log.Warn("can't read the counters of a block", "block", b.ID, "err", err)
 	}
+	if b.OfFeature() {
+		for _, r := range e.reconcilers {
+			r.complete(ctx, b, &report)
+		}
+	}
 	return report
+}
+
+// awaitFeatures waits for the tables of features, if these have the rules of a block in the query.
+func (e *Enforcer) awaitFeatures(ctx context.Context, q fsm.Query) {
+	view := e.store.View()
+	if !slices.ContainsFunc(q.Blocks, func(id string) bool { b, known := view.Block(id); return known && b.OfFeature() }) {
+		return
+	}
+	for _, r := range e.reconcilers {
+		if r.Receipt != nil {
+			_ = r.WaitEnforced(ctx, q.WaitIndex)
+		}
+	}
 }

@@ -86,8 +86,10 @@ func (s *Sort) target(text string) client.Target {
 
 // BlockAddCmd blocks a target.
 type BlockAddCmd struct {
-	Target string `arg:"" help:"Address, CIDR, VM id, or a name that only one VM has; an account or list with its flag."`
+	Target string `arg:"" optional:"" help:"Address, CIDR, VM id, or a name that only one VM has; an account or list with its flag."`
 	Sort
+	AllVMs     bool   `name:"all-vms" xor:"sort" help:"Instead of TARGET: every VM, now and later. Only with --port or --rate; see block except."`
+	PublicOnly bool   `help:"With --rate: do not slow traffic between private addresses."`
 	Kind       string `enum:",${kinds}" default:"" placeholder:"KIND" help:"One of ${kinds}; drop if not given and not implied by --rate, --port or --redirect-to."`
 	Direction  string `enum:"both,in,out" default:"both" help:"Seen from the target: both, in (to it) or out (from it). Packets from an attacker have the direction out, if the attacker is TARGET."`
 	Rate       rate   `placeholder:"RATE" help:"Slow down to this rate in each direction, for example 10mbit or 5000pps."`
@@ -122,6 +124,10 @@ func (c *BlockAddCmd) kind() string {
 
 func (c *BlockAddCmd) Run(ctx context.Context, g *Globals) error {
 	switch kind := c.kind(); {
+	case c.Target == "" && !c.AllVMs:
+		return usagef("<target> is empty (see palisade block add --help)")
+	case c.Target != "" && c.AllVMs:
+		return usagef("give either a target or --all-vms")
 	case kind == "limit" && !c.Rate.given():
 		return usagef("--kind limit needs --rate, for example 10mbit or 5000pps")
 	case kind == "ports" && len(c.Port) == 0:
@@ -134,8 +140,9 @@ func (c *BlockAddCmd) Run(ctx context.Context, g *Globals) error {
 	req := client.BlockRequest{
 		Target: c.target(c.Target), Kind: c.kind(), Direction: c.Direction, RedirectTo: c.RedirectTo,
 		Reason: c.Reason, Note: c.Note, StartsAt: c.At.Time, EndsAt: c.Until.Time, Duration: string(c.For),
-		ConfirmWithin: string(c.ConfirmWithin), Force: c.Force, Upstream: c.Upstream,
+		ConfirmWithin: string(c.ConfirmWithin), Force: c.Force, Upstream: c.Upstream, PublicOnly: c.PublicOnly,
 	}
+	req.Target.AllVMs = c.AllVMs
 	if c.Rate.given() {
 		req.Rate = (*client.Rate)(&c.Rate)
 	}

@@ -28,7 +28,7 @@ func usages(path string, n *kong.Node) []string {
 	if n.Leaf() {
 		lines = append(lines, path+" needs "+required(n))
 	}
-	if path == "palisade join" { // what needs nothing works with the argument, too
+	if path == "palisade join" || path == "palisade block add" { // what needs nothing works with the argument, too
 		lines = append(lines, path+" needs ARG")
 	}
 	for i, arg := range n.Positional {

@@ -153,6 +153,9 @@ func what(b *client.Block) string {
 	if b.Rate != nil {
 		words = append(words, b.Rate.String())
 	}
+	if b.PublicOnly {
+		words = append(words, "public")
+	}
 	if len(b.Ports) > 0 {
 		ports := make([]string, len(b.Ports))
 		for i, p := range b.Ports {

@@ -193,6 +193,8 @@ func (f *facts) addBlock(b *fsm.Block) {
 		row.TargetType, row.Target = "account", t.Account
 	case t.List != "":
 		row.TargetType, row.Target = "list", t.List
+	case t.AllVMs:
+		row.TargetType, row.Target = "all_vms", t.String()
 	default:
 		row.TargetType, row.Target = "prefix", t.String()
 	}

@@ -10,7 +10,7 @@ const Kinds = "drop, reject, limit, ports, redirect, gate"
 
 // BlockRequest is the body of POST /v1/blocks.
 type BlockRequest struct {
-	Target     Target `json:"target" doc:"Exactly one of vm, prefix, account and list"`
+	Target     Target `json:"target" doc:"Exactly one of vm, prefix, account, list and all_vms"`
 	Kind       string `json:"kind,omitempty" enum:"drop,reject,limit,ports,redirect,gate" doc:"drop if empty"`
 	Direction  string `json:"direction,omitempty" enum:"both,in,out" doc:"Seen from the target; both if empty"`
 	Rate       *Rate  `json:"rate,omitempty" doc:"For kind limit: the rate that passes in each direction. For kind gate: packets of new connections; 100 per second if it is empty"`
@@ -25,6 +25,8 @@ type BlockRequest struct {
 	// ConfirmWithin and Force are the two ways to block more than the settings allow.
 	ConfirmWithin string `json:"confirm_within,omitempty" minLength:"1" maxLength:"32" doc:"It ends by itself this long after its start, unless somebody confirms it before" example:"10m"`
 	Force         bool   `json:"force,omitempty" doc:"Allows a block that is wider than the settings allow, or that cuts off an administrator; needs the scope admin"`
+
+	PublicOnly bool `json:"public_only,omitempty" doc:"For kind limit on a VM or an account: traffic between private addresses is not slowed"`
 
 	Upstream bool `json:"upstream,omitempty" doc:"Routers outside of the fleet discard packets to the target, too; see docs/incidents.md. Needs the scope operator"`
 }

@@ -16,10 +16,16 @@ type Target struct {
 	// Account and List include what belongs to them now and later.
 	Account string `json:"account,omitempty" maxLength:"255" doc:"Every VM with this owner, now and later"`
 	List    string `json:"list,omitempty" maxLength:"255" doc:"Every prefix of the list with this name, now and later"`
+	AllVMs  bool   `json:"all_vms,omitempty" doc:"Every VM, now and later, unless it has an exception. Only for the kinds ports and limit; needs the scope admin"`
 }
 
 // String returns the field that is set.
-func (t Target) String() string { return cmp.Or(t.VM, t.Prefix, t.Account, t.List) }
+func (t Target) String() string {
+	if t.AllVMs {
+		return "all VMs"
+	}
+	return cmp.Or(t.VM, t.Prefix, t.Account, t.List)
+}
 
 // Counters are the packets dropped for a block, summed over the nodes that answered.
 type Counters struct {
@@ -54,6 +60,7 @@ type Block struct {
 	Direction   string        `json:"direction" enum:"both,in,out" example:"both" doc:"Seen from the target"`
 	Rate        *Rate         `json:"rate,omitempty" doc:"Of kinds limit and gate"`
 	Ports       []Port        `json:"ports,omitempty" nullable:"false" doc:"Of kind ports"`
+	PublicOnly  bool          `json:"public_only,omitempty" doc:"Of kind limit: traffic between private addresses is not slowed"`
 	RedirectTo  string        `json:"redirect_to,omitempty" doc:"For kind redirect: the HTTP server that answers visitors; absent: the node itself"`
 	State       string        `json:"state" enum:"pending,active,lifted,ended" doc:"lifted: by somebody, also before its start; ended: by itself"`
 	Index       uint64        `json:"index" doc:"Log index at which the state last changed"`

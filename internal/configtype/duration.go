@@ -24,7 +24,7 @@ func (d *Duration) UnmarshalText(text []byte) (err error) {
 // MarshalText implements encoding.TextMarshaler.
 func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
-var days = regexp.MustCompile(`^([0-9]{1,6})d`)
+var days = regexp.MustCompile(`^([0-9]{1,6})([dy])`)
 
 // ParseDuration reads a positive duration in the syntax of Go with days in front: "90s", "72h", "7d", "1d12h". Units may be capital
 // letters, except M, because people may mean months or minutes by it.
@@ -37,6 +37,9 @@ func ParseDuration(s string) (time.Duration, error) {
 	rest := strings.ToLower(s)
 	if m := days.FindStringSubmatch(rest); m != nil {
 		n, err := strconv.ParseInt(m[1], 10, 64)
+		if m[2] == "y" {
+			n *= 365
+		}
 		if err != nil || n > math.MaxInt64/int64(24*time.Hour) {
 			return 0, bad
 		}

@@ -97,9 +97,20 @@ func Permit(c *Caller, op fsm.Op, find func(id string) (*fsm.Block, error)) erro
 		if op.OwnerOnly {
 			return nil
 		}
+	case fsm.PutObject:
+		if soldByBilling(op.Kind) {
+			return nil
+		}
+	case fsm.DeleteObject:
+		if soldByBilling(op.Kind) {
+			return nil
+		}
 	}
 	return NotBillable(c, ScopeOperator, "", nil) // fail closed, also for ops that are added later
 }
+
+// soldByBilling reports whether billing may write objects of a kind, as far as the routes of their feature let it.
+func soldByBilling(kind string) bool { return kind == fsm.ObjectQuota || kind == fsm.ObjectException }
 
 // Finder returns the function with which permit looks up blocks. A block that this node does not know may have been created on another node
 // a moment ago. So the first such block of a request causes a strong read.

@@ -42,11 +42,11 @@ func PrefixText(p netip.Prefix) string {
 func WireBlock(v *fsm.View, b *fsm.Block) wire.Block {
 	out := wire.Block{
 		ID: b.ID, Reason: b.Reason, Note: b.Note, Actor: b.Actor,
-		Target: wire.Target{VM: b.Target.VM, Account: b.Target.Account, List: b.Target.List},
+		Target: wire.Target{VM: b.Target.VM, Account: b.Target.Account, List: b.Target.List, AllVMs: b.Target.AllVMs},
 		Kind:   string(b.Kind), Direction: string(b.Direction), State: string(b.State),
 		Ports: Each(b.Ports, wirePort), Index: b.Index, Revision: b.Revision,
 		CreatedAt: b.CreatedAt, StartsAt: b.StartsAt, EndsAt: b.EndsAt, ConfirmBy: b.ConfirmBy,
-		StartedAt: b.StartedAt, LiftedAt: b.LiftedAt, LiftedBy: b.LiftedBy,
+		StartedAt: b.StartedAt, LiftedAt: b.LiftedAt, LiftedBy: b.LiftedBy, PublicOnly: b.PublicOnly,
 	}
 	if b.Target.Prefix.IsValid() {
 		out.Target.Prefix = PrefixText(b.Target.Prefix)

@@ -32,6 +32,12 @@ func wireRestriction(r *fsm.Restriction, vms []*fsm.VM) wire.Restriction {
 	return out
 }
 
+// EffectOf says what a block does to a VM, in fields and in words.
+func EffectOf(b *fsm.Block) (wire.Effect, string) {
+	effect := wireEffect(&fsm.Effect{Block: b}, nil)
+	return effect, effectText(b, &effect)
+}
+
 // wireEffect describes what a block does to a VM that has these addresses.
 func wireEffect(e *fsm.Effect, all []netip.Prefix) wire.Effect {
 	b := e.Block
@@ -57,7 +63,9 @@ func effectText(b *fsm.Block, e *wire.Effect) string {
 	var text string
 	switch b.Kind {
 	case fsm.Limit:
-		text = rateText(b.Rate)
+		if text = rateText(b.Rate); b.PublicOnly {
+			text += " of public traffic"
+		}
 	case fsm.Gate:
 		text = "new connections limited"
 	case fsm.Ports:

@@ -22,6 +22,8 @@ type Operation struct {
 	MaxBody      int64 // in bytes; 0 for the general limit
 	Secret       bool  // the request may have a secret, so problems never repeat its values
 	Billing      bool  // the scope billing may use it as well
+	// Setting is the kind of the objects that the route stores, if they follow a VM through a reinstallation.
+	Setting string
 }
 
 // Body describes a body in the OpenAPI document.
@@ -50,14 +52,13 @@ type Route struct {
 	keyed *keyed
 	// The options of handle set these.
 	billingInPart, setup, stream, mayLack bool
-	settingKind                           string
 	document                              []func(huma.Registry, *huma.Operation)
 	body                                  func(huma.Registry) *huma.RequestBody
 	add                                   func(huma.API, huma.Operation)
 }
 
-// SettingKind returns the kind of the objects that a route of Put stores, "" for other routes.
-func (rt Route) SettingKind() string { return rt.settingKind }
+// SettingKind returns the kind of the objects that a route of Put stores, and Operation.Setting for other routes.
+func (rt Route) SettingKind() string { return rt.o.Setting }
 
 // WithSecrets returns the route as one whose requests may have secrets: problems then never repeat a value of the request.
 func (rt Route) WithSecrets() Route {
@@ -94,7 +95,7 @@ func LongAnswer(rt *Route) { rt.stream = true }
 func EmptyParameters(rt *Route) { rt.mayLack = true }
 
 // StoresSetting names the kind of the objects that a route stores, see Route.SettingKind.
-func StoresSetting(kind string) RouteOption { return func(rt *Route) { rt.settingKind = kind } }
+func StoresSetting(kind string) RouteOption { return func(rt *Route) { rt.o.Setting = kind } }
 
 // Documented lets a route complete its operation before that is registered.
 func Documented(complete func(huma.Registry, *huma.Operation)) RouteOption {

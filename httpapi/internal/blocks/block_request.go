@@ -32,10 +32,13 @@ func targetOf(location string, t wire.Target) (fsm.Target, *wire.Problem) {
 			given++
 		}
 	}
+	if t.AllVMs {
+		given++
+	}
 	if given != 1 {
 		return fsm.Target{}, api.RefuseField(location, t, "want exactly one of vm, prefix, account and list")
 	}
-	out := fsm.Target{VM: t.VM, Account: t.Account, List: t.List}
+	out := fsm.Target{VM: t.VM, Account: t.Account, List: t.List, AllVMs: t.AllVMs}
 	if t.Prefix != "" {
 		p, ferr := api.ParsePrefix("target.prefix", t.Prefix)
 		if ferr != nil {
@@ -63,6 +66,7 @@ func AddFields(b *wire.BlockRequest) api.Fields {
 	for name, value := range map[string]any{
 		"kind": b.Kind, "direction": b.Direction, "rate": b.Rate, "ports": nil, "redirect_to": b.RedirectTo, "reason": b.Reason,
 		"note": nil, "starts_at": b.StartsAt, "ends_at": b.EndsAt, "duration": b.Duration, "confirm_within": b.ConfirmWithin,
+		"public_only": b.PublicOnly,
 	} {
 		out[name] = api.At("body."+name, value)
 	}
@@ -79,9 +83,14 @@ func AddOp(c *api.Caller, b *wire.BlockRequest) (op fsm.AddBlock, p *wire.Proble
 		return op, api.ProblemAt(wire.CodeForbidden, wire.FieldError{Location: "body.force", Message: "needs the scope admin", Value: true},
 			"%s, confirm_within does not", api.TooNarrow(c, "force", api.Covering(api.ScopeAdmin)))
 	}
+	if b.Target.AllVMs && (c == nil || !api.Allows(c.Scope, api.ScopeAdmin)) {
+		return op, api.ProblemAt(wire.CodeForbidden, wire.FieldError{Location: "body.target.all_vms", Message: "needs the scope admin",
+			Value: true},
+			"a block on all VMs needs the scope admin")
+	}
 	op = fsm.AddBlock{
 		Kind: fsm.Kind(b.Kind), Direction: fsm.Direction(b.Direction), Reason: b.Reason, Note: b.Note,
-		StartsAt: b.StartsAt, EndsAt: b.EndsAt, Force: b.Force,
+		StartsAt: b.StartsAt, EndsAt: b.EndsAt, Force: b.Force, PublicOnly: b.PublicOnly,
 	}
 	if op.Target, p = targetOf("body.target", b.Target); p != nil {
 		return op, p

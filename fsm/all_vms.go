@@ -1,0 +1,80 @@
+package fsm
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// Limits of blocks on all VMs. Every packet passes a rule for each of their port ranges, and a mistake cuts off all customers.
+const (
+	maxBlocksOnAllVMs = 16
+	maxPortsOfAllVMs  = 10_000 // of one protocol, in one block
+)
+
+// checkAllVMs refuses a block on all VMs that does more than to close some ports or to limit a rate.
+func (a *applier) checkAllVMs(b *Block) *Error {
+	const tcp, udp, icmpv6 = 6, 17, 58
+	if !b.Target.AllVMs {
+		return nil
+	}
+	if b.Kind != Ports && b.Kind != Limit {
+		return &Error{CodeInvalid, "kind", "only ports and rates can be restricted for all VMs, never everything"}
+	}
+	closed := map[uint8]int{}
+	for _, p := range b.Ports {
+		closed[p.Protocol] += int(p.Last-p.First) + 1
+		if p.Last == 0 && slices.Contains([]uint8{tcp, udp, icmpv6}, p.Protocol) || closed[p.Protocol] > maxPortsOfAllVMs {
+			return &Error{CodeInvalid, "ports", fmt.Sprintf(
+				"would cut off all VMs; name at most %d ports of TCP or UDP, and leave ICMPv6 open", maxPortsOfAllVMs)}
+		}
+	}
+	if len(slices.Collect(a.OpenOn(b.Target))) >= maxBlocksOnAllVMs {
+		return &Error{CodeConflict, "target", fmt.Sprintf("%d blocks are on all VMs already; lift one", maxBlocksOnAllVMs)}
+	}
+	return nil
+}
+
+// ObjectException is the kind of the objects that hold an Exception. Only views read them.
+const ObjectException = "exception"
+
+// Exception exempts a VM, an account or a remote network from one block on all VMs. Exactly one of VM, Account and Remote is set.
+type Exception struct {
+	ID        string    `json:"id"`
+	Block     string    `json:"block"`
+	VM        string    `json:"vm,omitempty" doc:"Its id"`
+	Owner     string    `json:"owner,omitempty" doc:"Of the VM when the exception was made. It ends when the VM gets another one"`
+	Account   string    `json:"account,omitempty"`
+	Remote    string    `json:"remote,omitempty" doc:"A network that all VMs may reach, such as that of the hoster's relay"`
+	Actor     string    `json:"actor" doc:"Who made it"`
+	Note      string    `json:"note,omitempty" hide:"viewer"`
+	CreatedAt time.Time `json:"created_at"`
+	EndsAt    time.Time `json:"ends_at,omitzero"`
+}
+
+// Covers reports whether the exception is for a VM.
+func (e *Exception) Covers(vm *VM) bool {
+	return e.VM == vm.ID && e.Owner == vm.Owner || e.Account != "" && e.Account == vm.Owner
+}
+
+// RemotePrefix returns Remote. It is not valid for other exceptions.
+func (e *Exception) RemotePrefix() netip.Prefix {
+	p, _ := netip.ParsePrefix(e.Remote)
+	return p
+}
+
+// Exceptions returns the exceptions from all blocks. The leader removes those whose end has come.
+func (v *View) Exceptions() (all []Exception) {
+	for o := range v.Objects(ObjectException) {
+		var e Exception
+		if json.Unmarshal([]byte(o.Data), &e) == nil {
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// OfFeature reports whether a feature has the rules of the block, and reports whether they are in force.
+func (b *Block) OfFeature() bool { return b.Target.AllVMs || b.PublicOnly }
