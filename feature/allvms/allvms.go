@@ -1,0 +1,31 @@
+// Package allvms enforces blocks on all VMs, such as port 25 closed for everybody, and keeps the exceptions from them. See
+// docs/all-vms.md.
+package allvms
+
+import (
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+)
+
+const maxExceptions = 10_000
+
+// New returns the feature.
+func New() feature.Feature {
+	return feature.Feature{
+		Name: "allvms", Subcommands: map[string]any{"block": &commands{}}, Describe: describe,
+		New: func(n feature.Node) feature.Parts {
+			k := newKeeper(n)
+			return feature.Parts{
+				Reconcilers: []feature.Reconciler{{
+					Tables: "allvms", Title: "blocks on all VMs", Reconcile: k.Reconcile, Check: k.Check, Empty: k.Empty, Count: k.Review,
+					Receipt: k.Receipt,
+				}},
+				Leading:    []feature.Loop{{Name: "exceptions", Run: (&ender{n}).Run}},
+				Routes:     routes(),
+				VMDetail:   httpapi.Detail(detail),
+				MaxObjects: map[string]int{fsm.ObjectException: maxExceptions},
+			}
+		},
+	}
+}

@@ -1,0 +1,229 @@
+package allvms
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text"
+)
+
+const (
+	path = "/v1/exceptions"
+	// objectForSale is the kind of the objects that let billing make exceptions. Each has the id of a block.
+	objectForSale = "exceptions_for_sale"
+	// maxRemotes limits the remote networks of a block, because each is a rule.
+	maxRemotes = 32
+	// The widest remote networks.
+	widest4, widest6 = 16, 32
+)
+
+func routes() []httpapi.Route {
+	return []httpapi.Route{
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodGet, Path: path, ID: "list-exceptions", Scope: httpapi.ScopeViewer, Billing: true,
+			Summary: "List the exceptions from blocks on all VMs; billing sees only its own",
+		}, list),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodPost, Path: path, ID: "add-exception", Status: http.StatusCreated, Scope: httpapi.ScopeOperator, Billing: true,
+			Summary: "Exempt a VM, an account or a remote network from a block on all VMs", Setting: fsm.ObjectException,
+			Codes: []wire.Code{wire.CodeNotFound, wire.CodeVMNotFound, wire.CodeAmbiguous, wire.CodeConflict},
+		}, add),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-exception", Scope: httpapi.ScopeOperator, Billing: true,
+			Summary: "End an exception; billing can end only its own", Codes: []wire.Code{wire.CodeNotFound},
+		}, remove),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodPut, Path: "/v1/blocks/{id}/billing", ID: "put-block-billing", Scope: httpapi.ScopeAdmin,
+			Summary: "Say whether billing may make exceptions from a block on all VMs", Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict},
+		}, sell),
+	}
+}
+
+func isBilling(ctx context.Context, f httpapi.Fleet) bool {
+	return f.Needs(ctx, httpapi.ScopeViewer, "") != nil
+}
+
+type listInput struct {
+	Block string `query:"block" maxLength:"32" doc:"Only those from this block"`
+}
+
+type exceptionList struct {
+	Items   []fsm.Exception `json:"items" nullable:"false"`
+	ForSale []string        `json:"for_sale" nullable:"false" doc:"The blocks from which billing may make exceptions"`
+}
+
+func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[exceptionList], error) {
+	view, out := f.View(), exceptionList{Items: []fsm.Exception{}, ForSale: []string{}}
+	onlyOwn := isBilling(ctx, f)
+	for _, e := range view.Exceptions() {
+		if (in.Block == "" || e.Block == in.Block) && (!onlyOwn || e.Actor == f.Caller(ctx)) {
+			out.Items = append(out.Items, e)
+		}
+	}
+	slices.SortFunc(out.Items, func(a, b fsm.Exception) int { return a.CreatedAt.Compare(b.CreatedAt) })
+	for o := range view.Objects(objectForSale) {
+		out.ForSale = append(out.ForSale, o.ID)
+	}
+	return &feature.Output[exceptionList]{Body: out}, nil
+}
+
+type exceptionRequest struct {
+	Block    string `json:"block" maxLength:"32" example:"b7"`
+	VM       string `json:"vm,omitempty" maxLength:"255" doc:"Its id, or a name that only one VM has. Give exactly one of vm, account and remote"`
+	Account  string `json:"account,omitempty" maxLength:"255" doc:"Every VM with this owner, now and later"`
+	Remote   string `json:"remote,omitempty" maxLength:"64" doc:"An address or network that all VMs may reach. Not for billing"`
+	Note     string `json:"note,omitempty" maxLength:"1024"`
+	Duration string `json:"duration,omitempty" minLength:"1" maxLength:"32" example:"1y" doc:"It ends by itself after this time"`
+}
+
+type addInput struct {
+	httpapi.WriteInput
+	Body exceptionRequest
+}
+
+type exceptionOutput = feature.Output[fsm.Exception]
+
+func add(ctx context.Context, f httpapi.Fleet, in *addInput) (*exceptionOutput, error) {
+	view, err := f.ReadStrong(ctx)
+	if err != nil {
+		return nil, err
+	}
+	_, forSale := view.Object(objectForSale, in.Body.Block)
+	if isBilling(ctx, f) && (!forSale || in.Body.Remote != "") {
+		return nil, httpapi.Refuse(wire.CodeForbidden,
+			"billing can exempt only VMs and accounts, and only after an admin has run: palisade block except BLOCK --billing allow")
+	}
+	if err := checkBlock(view, in.Body.Block); err != nil {
+		return nil, err
+	}
+	e, err := in.Body.exception(f, f.Caller(ctx), time.Now().UTC())
+	if err != nil {
+		return nil, err
+	}
+	remotes := 0
+	for _, o := range view.Exceptions() {
+		if same := o.Block == e.Block && o.Actor == e.Actor && whom(&o) == whom(&e) && o.Owner == e.Owner; same && f.Answered(ctx, in.Key) {
+			return &exceptionOutput{Body: o}, nil
+		} else if same {
+			return nil, httpapi.Refuse(wire.CodeConflict, "you have made this exception already, as %s; to change it, remove it first", o.ID)
+		}
+		if o.Block == e.Block && o.Remote != "" {
+			remotes++
+		}
+	}
+	if e.Remote != "" && remotes >= maxRemotes {
+		return nil, httpapi.Refuse(wire.CodeConflict, "%s has %d remote networks already; name wider ones", e.Block, maxRemotes)
+	}
+	_, err = f.Propose(ctx, in.WriteInput, feature.PutObject(fsm.ObjectException, e.ID, e, 0), httpapi.Fields{})
+	return &exceptionOutput{Body: e}, err
+}
+
+func checkBlock(view *fsm.View, id string) error {
+	switch b, known := view.Block(id); {
+	case !known:
+		return httpapi.Refuse(wire.CodeNotFound, "there is no block %s", httpapi.Echo(id))
+	case !b.Target.AllVMs || b.State.Over():
+		return httpapi.Refuse(wire.CodeConflict, "%s is over, or is not on all VMs; only such blocks have exceptions", b.ID)
+	}
+	return nil
+}
+
+func (r *exceptionRequest) exception(f httpapi.Fleet, actor string, now time.Time) (fsm.Exception, error) {
+	e := fsm.Exception{Block: r.Block, Account: text.Trim(r.Account), Actor: actor, Note: r.Note, CreatedAt: now}
+	if len(slices.DeleteFunc([]string{r.VM, e.Account, r.Remote}, func(s string) bool { return s == "" })) != 1 {
+		return e, httpapi.RefuseField("body", nil, "want exactly one of vm, account and remote")
+	}
+	if r.VM != "" {
+		vm, err := f.ResolveVM("vm", r.VM)
+		if err != nil {
+			return e, err
+		}
+		e.VM, e.Owner = vm.ID, vm.Owner
+	}
+	if r.Remote != "" {
+		p, refused := httpapi.ParsePrefix("remote", r.Remote)
+		if refused != nil {
+			return e, httpapi.RefuseField("body.remote", r.Remote, "%s", refused.Detail)
+		}
+		if p.Bits() < widest4 || p.Addr().Is6() && p.Bits() < widest6 {
+			return e, httpapi.RefuseField("body.remote", r.Remote, "is too wide: at most /%d for IPv4, and /%d for IPv6", widest4, widest6)
+		}
+		e.Remote = p.String()
+	}
+	if r.Duration != "" {
+		d, err := wire.ParseDuration(r.Duration)
+		if err != nil {
+			return e, httpapi.RefuseField("body.duration", r.Duration, "%s", err)
+		}
+		e.EndsAt = now.Add(d)
+	}
+	hash := sha256.Sum256(fmt.Append(nil, whom(&e), actor, now.UnixNano()))
+	e.ID = fmt.Sprintf("%s-%x", e.Block, hash[:5])
+	return e, nil
+}
+
+// whom names what an exception is for.
+func whom(e *fsm.Exception) string {
+	switch {
+	case e.Account != "":
+		return "account " + e.Account
+	case e.Remote != "":
+		return "remote " + e.Remote
+	}
+	return cmp.Or(e.VM, "nobody")
+}
+
+type removeInput struct {
+	httpapi.WriteInput
+	ID string `path:"id" maxLength:"64"`
+}
+
+func remove(ctx context.Context, f httpapi.Fleet, in *removeInput) (*exceptionOutput, error) {
+	view, err := f.ReadStrong(ctx)
+	if err != nil {
+		return nil, err
+	}
+	e, known := feature.GetObject[fsm.Exception](view, fsm.ObjectException, in.ID)
+	if !known || isBilling(ctx, f) && e.Actor != f.Caller(ctx) {
+		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no exception %s", httpapi.Echo(in.ID))
+	}
+	_, err = f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: fsm.ObjectException, ID: e.ID}, httpapi.Fields{})
+	return &exceptionOutput{Body: e}, err
+}
+
+type blockBilling struct {
+	Allowed bool `json:"allowed" doc:"Billing may make exceptions. false ends none that it has made"`
+}
+
+type sellInput struct {
+	httpapi.WriteInput
+	ID   string `path:"id" maxLength:"32"`
+	Body blockBilling
+}
+
+func sell(ctx context.Context, f httpapi.Fleet, in *sellInput) (*feature.Output[blockBilling], error) {
+	view, err := f.ReadStrong(ctx)
+	if err == nil {
+		err = checkBlock(view, in.ID)
+	}
+	if err != nil {
+		return nil, err
+	}
+	switch _, allowed := view.Object(objectForSale, in.ID); {
+	case allowed == in.Body.Allowed:
+	case allowed:
+		_, err = f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: objectForSale, ID: in.ID}, httpapi.Fields{})
+	default:
+		_, err = f.Propose(ctx, in.WriteInput, feature.PutObject(objectForSale, in.ID, in.Body, 0), httpapi.Fields{})
+	}
+	return &feature.Output[blockBilling]{Body: in.Body}, err
+}

@@ -1,0 +1,99 @@
+package allvms
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/text"
+)
+
+type commands struct {
+	Except     exceptCmd `cmd:"" help:"Exempt a VM, an account or a relay from a block on all VMs."`
+	Exceptions listCmd   `cmd:"" help:"List the exceptions from blocks on all VMs."`
+	Unexcept   removeCmd `cmd:"" help:"End an exception."`
+}
+
+type exceptCmd struct {
+	Block   string `arg:"" help:"Id of a block on all VMs."`
+	Target  string `arg:"" optional:"" help:"VM id, or a name that only one VM has; an account or a remote network with its flag."`
+	Account bool   `xor:"sort" help:"TARGET is an account: all VMs that it owns, now and later."`
+	Remote  bool   `xor:"sort" help:"TARGET is an address or CIDR that all VMs may reach, such as your relay."`
+	Note    string `help:"Why, for people."`
+	For     string `sets:"duration" placeholder:"DURATION" help:"End by itself after this time, for example 30d or 1y."`
+	Billing string `xor:"sort" enum:",allow,deny" default:"" placeholder:"allow|deny" help:"Instead of TARGET: whether billing may make exceptions."`
+}
+
+func (c *exceptCmd) Run(ctx context.Context, t feature.Terminal) error {
+	if (c.Target == "") == (c.Billing == "") {
+		return errors.New("give either a target, as in: palisade block except b7 mail1, or --billing")
+	}
+	if c.Billing != "" {
+		now := blockBilling{Allowed: c.Billing == "allow"}
+		err := t.Put(ctx, "/v1/blocks/"+url.PathEscape(c.Block)+"/billing", now, nil)
+		may := map[bool]string{true: "may", false: "may not"}[now.Allowed]
+		return report(t, err, now, fmt.Sprintf("billing %s make exceptions from %s", may, c.Block))
+	}
+	request := exceptionRequest{Block: c.Block, Note: c.Note, Duration: c.For}
+	switch {
+	case c.Account:
+		request.Account = c.Target
+	case c.Remote:
+		request.Remote = c.Target
+	default:
+		request.VM = c.Target
+	}
+	var e fsm.Exception
+	err := t.Send(ctx, http.MethodPost, path, request, &e)
+	line := fmt.Sprintf("%s  %s is exempt from %s", e.ID, whom(&e), e.Block)
+	if !e.EndsAt.IsZero() {
+		line += " until " + text.Time(e.EndsAt)
+	}
+	return report(t, err, e, line)
+}
+
+// report prints the result of a request that has not failed.
+func report(t feature.Terminal, err error, document any, line string) error {
+	switch {
+	case err != nil:
+		return err
+	case t.JSON():
+		return t.PrintJSON(document)
+	}
+	return t.PrintText(line + "\n")
+}
+
+type listCmd struct {
+	Block string `arg:"" optional:"" help:"Only those from this block."`
+}
+
+func (c *listCmd) Run(ctx context.Context, t feature.Terminal) error {
+	return feature.Show(ctx, t, path, map[string]string{"block": c.Block}, func(all *exceptionList) error {
+		var rows [][]string
+		for _, e := range all.Items {
+			until := ""
+			if !e.EndsAt.IsZero() {
+				until = text.Time(e.EndsAt)
+			}
+			rows = append(rows, []string{e.ID, whom(&e), e.Actor, until, e.Note})
+		}
+		for _, block := range all.ForSale {
+			t.Note("billing may make exceptions from %s\n", block)
+		}
+		return t.PrintTable([]string{"ID", "FOR", "BY", "UNTIL", "NOTE"}, rows)
+	})
+}
+
+type removeCmd struct {
+	ID string `arg:"" help:"Id of the exception, as palisade block exceptions shows it."`
+}
+
+func (c *removeCmd) Run(ctx context.Context, t feature.Terminal) error {
+	var e fsm.Exception
+	err := t.Send(ctx, http.MethodDelete, path+"/"+url.PathEscape(c.ID), nil, &e)
+	return report(t, err, e, fmt.Sprintf("%s  the exception of %s from %s has ended", e.ID, whom(&e), e.Block))
+}

@@ -1,0 +1,80 @@
+package allvms
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/guestset"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// blocksOnAll says what the blocks on all VMs mean for one VM.
+type blocksOnAll struct {
+	Blocks []blockOnAll `json:"blocks" nullable:"false"`
+}
+
+type blockOnAll struct {
+	Block      string          `json:"block"`
+	What       string          `json:"what" example:"mail out closed"`
+	Effect     wire.Effect     `json:"effect"`
+	Applies    bool            `json:"applies" doc:"The VM has no exception, and is not protected"`
+	NotInForce string          `json:"not_in_force,omitempty" hide:"quotes" doc:"Why its packets pass although the block applies"`
+	Exceptions []fsm.Exception `json:"exceptions" nullable:"false" doc:"Those of the VM and its account"`
+}
+
+// detail returns nil if no block on all VMs is active.
+func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *blocksOnAll {
+	view := f.View()
+	blocks := slices.Collect(view.ActiveOn(fsm.Target{AllVMs: true}))
+	if len(blocks) == 0 || isBilling(ctx, f) {
+		return nil
+	}
+	own := slices.DeleteFunc(view.Exceptions(), func(e fsm.Exception) bool { return !e.Covers(vm) })
+	_, protected := view.GuardedVMs()[vm.ID]
+	out := &blocksOnAll{}
+	for _, b := range blocks {
+		one := blockOnAll{Block: b.ID, Exceptions: []fsm.Exception{}}
+		one.Effect, one.What = httpapi.EffectOf(b)
+		for _, e := range own {
+			if e.Block == b.ID {
+				one.Exceptions = append(one.Exceptions, e)
+			}
+		}
+		if one.Applies = !protected && len(one.Exceptions) == 0; one.Applies {
+			one.NotInForce = guestset.Unseen(vm.NICs)
+			if p, passive := view.Passive(vm.Node); passive {
+				one.NotInForce = p.Why()
+			}
+		}
+		out.Blocks = append(out.Blocks, one)
+	}
+	return out
+}
+
+func describe(document json.RawMessage, date func(time.Time) string) (facts []feature.Fact) {
+	var all blocksOnAll
+	_ = json.Unmarshal(document, &all) // a document of another version says less
+	for _, b := range all.Blocks {
+		text := fmt.Sprintf("%s, as for all VMs (%s)", b.What, b.Block)
+		switch {
+		case len(b.Exceptions) > 0:
+			e := b.Exceptions[0]
+			text = fmt.Sprintf("exempt from %s (%s), by %s", b.Block, b.What, e.Actor)
+			if !e.EndsAt.IsZero() {
+				text += " until " + date(e.EndsAt)
+			}
+		case !b.Applies:
+			text = fmt.Sprintf("exempt from %s (%s), because it is protected", b.Block, b.What)
+		case b.NotInForce != "":
+			text += "; NOT in force: " + b.NotInForce
+		}
+		facts = append(facts, feature.Fact{Name: "all VMs", Text: text})
+	}
+	return facts
+}

@@ -1,0 +1,60 @@
+package allvms
+
+import (
+	"context"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+)
+
+// ender removes exceptions that are over. It runs on the leader.
+type ender struct{ node feature.Node }
+
+// Run works until ctx ends.
+func (e *ender) Run(ctx context.Context) error {
+	const retry = time.Second
+	some := false // there are exceptions
+	wait := e.node.Waiter(func(ev *fsm.Event) bool {
+		return ofException(ev) || ev.Block != nil && ev.Block.Target.AllVMs || some && ev.VM != nil
+	})
+	for ctx.Err() == nil {
+		view := e.node.View()
+		all := view.Exceptions()
+		some = len(all) > 0
+		ops, next := over(view, all, e.node.Now())
+		if len(ops) > 0 {
+			if _, err := e.node.Commit(ctx, "node:"+e.node.ID, ops[:min(len(ops), fsm.MaxBatchOps)]...); err != nil && ctx.Err() == nil {
+				e.node.Log.Warn("exceptions that are over are not removed; trying again", "err", err)
+			}
+			next = retry
+		}
+		wait(ctx, next)
+	}
+	return nil
+}
+
+// over returns the ops that remove what is over, and how long it is until the next end.
+func over(view *fsm.View, all []fsm.Exception, now time.Time) (ops []fsm.Op, next time.Duration) {
+	next = time.Hour
+	ended := func(block string) bool {
+		b, known := view.Block(block)
+		return !known || b.State.Over()
+	}
+	for _, e := range all {
+		vm, known := view.VM(e.VM)
+		sold := e.VM != "" && (!known || vm.Owner != e.Owner)
+		switch {
+		case ended(e.Block), sold, !e.EndsAt.IsZero() && !e.EndsAt.After(now):
+			ops = append(ops, fsm.DeleteObject{Kind: fsm.ObjectException, ID: e.ID})
+		case !e.EndsAt.IsZero():
+			next = min(next, e.EndsAt.Sub(now))
+		}
+	}
+	for o := range view.Objects(objectForSale) {
+		if ended(o.ID) {
+			ops = append(ops, fsm.DeleteObject{Kind: objectForSale, ID: o.ID})
+		}
+	}
+	return ops, next
+}

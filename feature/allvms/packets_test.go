@@ -1,0 +1,202 @@
+package allvms
+
+import (
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft"
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/guestset"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/testnet"
+)
+
+// bed is a node whose kernel follows a state that the test writes. Its uplink is a veth, as the interfaces of its VMs are.
+type bed struct {
+	*testnet.Net
+	*keeper
+	t     *testing.T
+	fleet *apitest.Fleet
+	now   time.Time
+	nics  map[string][]fsm.NIC
+}
+
+func newBed(t *testing.T) *bed {
+	t.Helper()
+	b := &bed{t: t, Net: testnet.New(t), fleet: apitest.New(t), now: time.Now(), nics: map[string][]fsm.NIC{}}
+	tables := nft.NewTables(nft.Options{NetNS: b.Host.NS.FD})
+	t.Cleanup(func() { _ = tables.Close() })
+	b.keeper = newKeeper(featuretest.Node(b.fleet, feature.Node{
+		Links: links.New(slog.New(slog.DiscardHandler)), Now: func() time.Time { return b.now },
+		Tables: feature.Tables{New: func(name string) feature.Table { return tables.Open(name) }},
+	}))
+	b.run("bridged", fsm.NIC{MAC: fsm.MAC{2, 1}, Tap: "vnet1", Network: fsm.NetworkBridge})
+	b.run("routed", fsm.NIC{MAC: fsm.MAC{2, 3}, Tap: "rt0", Network: fsm.NetworkRouted})
+	b.sees("up0", "vnet1", "rt0")
+	return b
+}
+
+func (b *bed) run(id string, nic fsm.NIC) {
+	b.nics[id] = []fsm.NIC{nic}
+	b.fleet.Apply(fsm.ObserveVM{ID: id, NICs: b.nics[id], Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
+}
+
+// sees says which interfaces the agent knows.
+func (b *bed) sees(names ...string) {
+	var all []links.Link
+	for i, name := range names {
+		all = append(all, links.Link{Index: i + 1, Name: name, Kind: "veth", MAC: fsm.MAC{2}})
+	}
+	b.node.Links.Set(all...)
+}
+
+func (b *bed) reconcile() {
+	b.t.Helper()
+	here := enforce.Local{Node: "n1", Reported: true, NICs: enforce.MapOf(b.nics)}
+	if err := b.Reconcile(b.t.Context(), feature.State{View: b.fleet.View(), Reset: true, CaughtUp: true, Local: here}); err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+func (b *bed) except(e fsm.Exception) {
+	b.t.Helper()
+	e.ID = fmt.Sprint("e", b.fleet.View().Index())
+	b.fleet.Apply(feature.PutObject(fsm.ObjectException, e.ID, e, 0))
+	b.reconcile()
+}
+
+// check sends packets on every path. None may arrive on the paths that are closed, and all on the others.
+func (b *bed) check(what string, closed func(*testnet.Flow) bool) {
+	b.t.Helper()
+	flows := b.EveryPath()
+	for _, f := range flows {
+		f.Send(20)
+	}
+	for _, f := range flows {
+		if !closed(f) {
+			f.Arrived(b.t, f.Sent)
+		}
+	}
+	for _, f := range flows {
+		if closed(f) && f.Lost() != f.Sent {
+			b.t.Errorf("%s: %d packets of %v have arrived", what, f.Sent-f.Lost(), f)
+		}
+	}
+}
+
+func from(senders ...*testnet.Endpoint) func(*testnet.Flow) bool {
+	return func(f *testnet.Flow) bool { return slices.Contains(senders, f.From) }
+}
+
+func closePort(d fsm.Direction) fsm.AddBlock {
+	return fsm.AddBlock{
+		Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Direction: d, Ports: []fsm.PortRange{{Protocol: 17, First: testnet.Port,
+			Last: testnet.Port}},
+	}
+}
+
+func TestAPortIsClosedForAllVMsAndNotForTheNode(t *testing.T) {
+	b := newBed(t)
+	block := b.fleet.Apply(closePort(fsm.Out)).Block
+	b.reconcile()
+	b.check("a VM that the agent has not seen yet", from(b.Blocked, b.Innocent, b.Routed))
+	var receipt fsm.BlockReport
+	if b.Receipt(t.Context(), block, &receipt); receipt.Packets != 3*4*2*20 {
+		t.Errorf("%d dropped packets are counted", receipt.Packets)
+	}
+
+	b.sees("up0", "vnet1", "rt0", "vnet2")
+	b.Review(t.Context())
+	b.check("its hypervisor is slow", from(b.Blocked, b.Innocent, b.Routed))
+	b.now = b.now.Add(claimTime)
+	b.Review(t.Context())
+	b.check("it is a container of the node", from(b.Blocked, b.Routed))
+	b.run("late", fsm.NIC{MAC: fsm.MAC{2, 2}, Tap: "vnet2", Network: fsm.NetworkBridge})
+
+	b.fleet.Apply(fsm.DeclareVM{ID: "bridged", Owner: "ann"})
+	b.except(fsm.Exception{Block: block.ID, VM: "bridged", Owner: "ann"})
+	b.except(fsm.Exception{Block: "b99", VM: "late"})
+	b.check("an exception", from(b.Innocent, b.Routed))
+	b.fleet.Apply(fsm.DeclareVM{ID: "bridged", Owner: "bob"})
+	b.fleet.Apply(fsm.DeclareVM{ID: "routed", Owner: "carol"})
+	b.except(fsm.Exception{Block: block.ID, Account: "carol"})
+	b.check("a sale, and an account", from(b.Blocked, b.Innocent))
+
+	b.except(fsm.Exception{Block: block.ID, Remote: b.Outside.V6.String() + "/128"})
+	b.check("a relay", func(f *testnet.Flow) bool { return from(b.Blocked, b.Innocent)(f) && (f.To != b.Outside || !f.V6) })
+
+	b.fleet.Apply(fsm.LiftBlock{ID: block.ID})
+	b.fleet.Apply(closePort(fsm.In))
+	b.reconcile()
+	b.check("the other direction", func(f *testnet.Flow) bool { return f.To != b.Host && f.To != b.Outside })
+}
+
+func TestContainersOnOneInterfaceHaveTheirOwnExceptions(t *testing.T) {
+	b := newBed(t)
+	b.run("routed", fsm.NIC{MAC: fsm.MAC{2, 3}, Tap: "rt0", Addresses: []netip.Addr{b.Routed.V4}})
+	b.run("twin", fsm.NIC{MAC: fsm.MAC{2, 4}, Tap: "rt0", Addresses: []netip.Addr{b.Routed.V6}})
+	block := b.fleet.Apply(closePort(fsm.Out)).Block
+	b.except(fsm.Exception{Block: block.ID, VM: "twin"})
+	b.check("one of two", func(f *testnet.Flow) bool { return from(b.Blocked, b.Innocent)(f) || f.From == b.Routed && !f.V6 })
+}
+
+func TestEachVMHasTheRateForItself(t *testing.T) {
+	const rate, sent = 20, 200
+	b := newBed(t)
+	b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Limit, Direction: fsm.Out, Rate: fsm.Rate{Packets: rate}})
+	b.reconcile()
+	for _, vm := range []*testnet.Endpoint{b.Blocked, b.Routed} {
+		f, node, began := b.Flow(vm, b.Outside, false), b.Flow(b.Host, b.Outside, false), time.Now()
+		f.Send(sent)
+		node.Send(sent)
+		node.Arrived(t, sent)
+		if got, most := f.Arrived(t, rate/2), rate*(2+time.Since(began).Seconds()); float64(got) > most {
+			t.Errorf("%d packets of %v have arrived, want at most %.0f", got, f, most)
+		}
+	}
+}
+
+func TestRulesDoNotGrowWithVMs(t *testing.T) {
+	rules := func(vms int) (n int) {
+		p := plan{blocks: []block{{Block: &fsm.Block{ID: "b1", Kind: fsm.Ports, Direction: fsm.Out, Ports: closePort(fsm.Out).Ports}}}}
+		for i := range vms {
+			p.taps = append(p.taps, fmt.Sprint("vnet", i))
+			p.blocks[0].exempt = append(p.blocks[0].exempt, guestset.Member{Key: guestset.ByInterface, Element: p.taps[i]})
+		}
+		for _, c := range p.tables()[0].Chains {
+			if n += len(c.Rules); c.Hook != "" && len(c.Rules) != 1 {
+				t.Errorf("a free packet meets the rules %q", c.Rules)
+			}
+		}
+		return n
+	}
+	if few, many := rules(10), rules(100_000); few != many {
+		t.Errorf("%d rules for ten VMs, and %d for 100,000", few, many)
+	}
+}
+
+func TestExceptionsEnd(t *testing.T) {
+	f, now := apitest.New(t), time.Now()
+	f.RunVM("web", "web", "n1")
+	f.Apply(fsm.DeclareVM{ID: "web", Owner: "ann"})
+	id := f.Apply(closePort(fsm.Out)).Block.ID
+	ops, next := over(f.View(), []fsm.Exception{
+		{ID: "stays", Block: id, VM: "web", Owner: "ann", EndsAt: now.Add(time.Minute)}, {ID: "due", Block: id, Account: "ann", EndsAt: now},
+		{ID: "sold", Block: id, VM: "web", Owner: "bob"}, {ID: "forgotten", Block: id, VM: "old"}, {ID: "lifted", Block: "b99", Account: "ann"},
+	}, now)
+	var ended []string
+	for _, op := range ops {
+		ended = append(ended, op.(fsm.DeleteObject).ID)
+	}
+	if want := []string{"due", "sold", "forgotten", "lifted"}; !slices.Equal(ended, want) || next != time.Minute {
+		t.Errorf("%q end, and the next in %v", ended, next)
+	}
+}
