@@ -13,6 +13,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/allvms"
 	"github.com/palisade/palisade/feature/answer"
 	"github.com/palisade/palisade/feature/antispoof"
 	"github.com/palisade/palisade/feature/apps"
@@ -24,6 +25,7 @@ import (
 	"github.com/palisade/palisade/feature/networks"
 	"github.com/palisade/palisade/feature/notify"
 	"github.com/palisade/palisade/feature/owners"
+	"github.com/palisade/palisade/feature/quota"
 	"github.com/palisade/palisade/feature/recipes"
 	"github.com/palisade/palisade/feature/record"
 	"github.com/palisade/palisade/feature/sense"
@@ -39,8 +41,9 @@ import (
 // features returns all features of this build.
 func features() []feature.Feature {
 	return []feature.Feature{
-		answer.New(), antispoof.New(), apps.New(), billing.New(), gate.New(), health.New(), lists.New(), move.New(), networks.New(),
-		notify.New(), owners.New(), recipes.New(), record.New(), sense.New(), spread.New(), successor.New(), timeline.New(), upgrade.New(),
+		allvms.New(), answer.New(), antispoof.New(), apps.New(), billing.New(), gate.New(), health.New(), lists.New(), move.New(), networks.New(),
+		notify.New(), owners.New(), quota.New(), recipes.New(), record.New(), sense.New(), spread.New(), successor.New(), timeline.New(),
+		upgrade.New(),
 		upstream.New(), watch.New(),
 	}
 }

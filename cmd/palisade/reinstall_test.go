@@ -11,7 +11,7 @@ import (
 )
 
 // TestEverySettingOfAVMFollowsIt finds the routes that write something about one VM. What they store must follow the VM through a
-// reinstallation. It does if the route is one of httpapi.Put, see feature.Node.SettingKinds. Other routes need a line here.
+// reinstallation. It does if the route names the kind of its objects, see feature.Node.SettingKinds. Other routes need a line here.
 func TestEverySettingOfAVMFollowsIt(t *testing.T) {
 	others := map[string]string{
 		"put-vm":         "feature/successor transfers each field",
@@ -26,9 +26,9 @@ func TestEverySettingOfAVMFollowsIt(t *testing.T) {
 			kinds = append(kinds, r.SettingKind())
 		}
 	}
-	for route, kind := range map[string]string{"put-policy": "policy", "put-ceilings": "ceilings"} {
+	for route, kind := range map[string]string{"put-policy": "policy", "put-ceilings": "ceilings", "add-exception": "exception"} {
 		if slices.Contains(kinds, kind) {
-			others[route] = "a route of httpapi.Put"
+			others[route] = "its route names the kind"
 		}
 	}
 	for _, route := range writesAboutAVM(t) {

@@ -177,6 +177,10 @@ func (w *worker) block(ctx context.Context, id string, step int, request *StepRe
 	switch {
 	case incident.IsQuota(a.Kind):
 		op.Reason = "traffic"
+		public := op
+		if public.PublicOnly = op.Kind == fsm.Limit; w.node.View().Readable(public) == nil { // else the upgrade is not final yet
+			op = public
+		}
 	case kind.FromVM:
 		op.Reason = fsm.ReasonAbuse
 	}

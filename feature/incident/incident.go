@@ -5,6 +5,8 @@ package incident
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
+	"hash/fnv"
 	"net/netip"
 	"slices"
 	"time"
@@ -24,11 +26,18 @@ type Incident struct {
 	Name    string     `json:"name" doc:"Of the VM when the incident began"`
 	Owner   string     `json:"owner,omitempty" doc:"Of the VM when the incident began"`
 	Node    string     `json:"node" doc:"Where it was seen last"`
-	Kind    string     `json:"kind" enum:"reflection,syn_flood,fragments,icmp_flood,udp_flood,flood_in,volume_in,spread_in,mail,guessing,reflection_out,syn_flood_out,scan,fragments_out,icmp_flood_out,udp_flood_out,flood_out,volume_out,traffic_day,traffic_month"`
+	Kind    string     `json:"kind" enum:"reflection,syn_flood,fragments,icmp_flood,udp_flood,flood_in,volume_in,spread_in,mail,guessing,reflection_out,syn_flood_out,scan,fragments_out,icmp_flood_out,udp_flood_out,flood_out,volume_out,traffic_day,traffic_month,quota_near,quota_used"`
 	Began   time.Time  `json:"began"`
 	Ended   *time.Time `json:"ended,omitempty" doc:"Missing while it goes on"`
 	Peak    float64    `json:"peak" doc:"The highest value so far"`
 	Ceiling float64    `json:"ceiling" doc:"From which value on it is one: the ceiling, or less for a VM that never has such traffic"`
+}
+
+// ID returns an id that begins with the time, so that incidents are stored in the order in which they began.
+func ID(at time.Time, vm, kind string) string {
+	h := fnv.New32a()
+	_, _ = h.Write([]byte(vm + "\x00" + kind)) // never fails
+	return fmt.Sprintf("%s-%08x", at.UTC().Format("20060102-150405"), h.Sum32())
 }
 
 // SetVM sets the name and owner that the VM has when the incident begins.
@@ -137,6 +146,8 @@ func Kinds() []Kind {
 		{"volume_out", "much traffic from it", "Mbit/s to few addresses that nobody acknowledges", true},
 		{TrafficDay, "daily traffic above its ceiling", "GB in a day", true},
 		{TrafficMonth, "monthly traffic above its ceiling", "GB in a month", true},
+		{QuotaNear, "80 % of the traffic quota is used", "GB", true},
+		{QuotaUsed, "the traffic quota is used up", "GB", true},
 	}
 }
 
@@ -146,11 +157,19 @@ const (
 	TrafficMonth = "traffic_month"
 )
 
+// Kinds of incidents that say that a VM or an account has used most of its traffic quota, or all of it. feature/quota writes them.
+const (
+	QuotaNear = "quota_near"
+	QuotaUsed = "quota_used"
+)
+
 // Spread is the kind of an attack on many VMs of one network, which stays below the ceiling of each.
 const Spread = "spread_in"
 
 // IsQuota reports whether incidents of a kind go on until the day or month is over. Nothing is wrong with the network meanwhile.
-func IsQuota(kind string) bool { return kind == TrafficDay || kind == TrafficMonth }
+func IsQuota(kind string) bool {
+	return slices.Contains([]string{TrafficDay, TrafficMonth, QuotaNear, QuotaUsed}, kind)
+}
 
 // Provable reports whether packets of an attack of this kind can prove their source address. Packets of established connections can,
 // because they acknowledge answers that only this address received.

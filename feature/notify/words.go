@@ -123,6 +123,9 @@ func russian() words {
 		"kind flood_out":      "слишком много пакетов от неё",
 		"kind traffic_day":    "трафик за день выше предела",
 		"kind traffic_month":  "трафик за месяц выше предела",
+		"kind quota_near":     "израсходовано 80 % квоты трафика",
+		"kind quota_used":     "квота трафика исчерпана",
+		"kind quota":          "квота трафика исчерпана",
 		"kind traffic":        "слишком много трафика",
 		"kind unpaid":         "неоплата",
 		"kind abuse":          "злоупотребление",
@@ -136,6 +139,7 @@ func russian() words {
 		"unit guessing": "соединений/мин", "unit reflection_out": "пакетов/с", "unit syn_flood_out": "соединений/с", "unit scan": "соединений/с",
 		"unit fragments_out": "пакетов/с", "unit icmp_flood_out": "пакетов/с", "unit udp_flood_out": "пакетов/с", "unit flood_out": "пакетов/с",
 		"unit volume_out": "Мбит/с", "unit traffic_day": "ГБ за день", "unit traffic_month": "ГБ за месяц",
+		"unit quota_near": "ГБ", "unit quota_used": "ГБ",
 		"unit B": "Б", "unit kB": "кБ", "unit MB": "МБ", "unit GB": "ГБ", "unit TB": "ТБ",
 	}
 	for code, name := range russianProblems() {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 )
@@ -18,7 +19,7 @@ type Ceilings map[string]float64
 
 // Ceilings are stored as objects: one for the fleet, and one for each account, prefix and VM with ceilings of its own.
 const (
-	kindCeilings = "ceilings"
+	kindCeilings = usage.ObjectCeilings
 	ofFleet      = "fleet"
 	ofAccount    = "account:"   // in front of its name
 	ofPrefix     = "prefix:"    // in front of the prefix, with _ instead of /, which ids can't have

@@ -172,7 +172,7 @@ func (d *detector) track(now time.Time, view *fsm.View, vm string, f detect.Find
 		o = d.rename(now, vm, f)
 	}
 	if o == nil {
-		o = &open{id: incidentID(now, vm, r.ID)}
+		o = &open{id: incident.ID(now, vm, r.ID)}
 		o.record.Incident = incident.Incident{VM: vm, Kind: r.ID, Began: now.UTC(), Ceiling: f.Limit}
 		if known, ok := view.VM(vm); ok {
 			// Attempts that get nowhere are not abuse: a mail server whose ports are blocked tries again and again. But an incident that has already

@@ -3,8 +3,6 @@ package sense
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"hash/fnv"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -195,13 +193,6 @@ func ceilingsObject(f httpapi.Fleet, id string, body *Ceilings) (string, error) 
 
 // quiet is how long the value must stay below the ceiling until the incident ends.
 const quiet = time.Minute
-
-// incidentID returns an id that begins with the time, so that incidents are stored in the order in which they began.
-func incidentID(at time.Time, vm, kind string) string {
-	h := fnv.New32a()
-	_, _ = h.Write([]byte(vm + "\x00" + kind)) // never fails
-	return fmt.Sprintf("%s-%08x", at.UTC().Format("20060102-150405"), h.Sum32())
-}
 
 // newestFirst returns the incidents of a VM, or of all VMs if vm is empty. Open incidents come before ended ones, and in both groups the
 // newest comes first.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -39,8 +40,10 @@ func (q *quotas) round(ctx context.Context, now time.Time) error {
 	ceilings := quotasOf(view)
 	used := map[subject]float64{}
 	if len(ceilings) > 0 { // the traffic of a node that does not answer counts as soon as the node answers again
-		for _, sums := range feature.AskAll(ctx, &q.node, quotaTimeout, askSums, struct{}{}) {
-			addSums(used, sums.Of, now)
+		for _, question := range sumQuestions() {
+			for _, sums := range feature.AskAll(ctx, &q.node, quotaTimeout, question, struct{}{}) {
+				addSums(used, sums.Of, now)
+			}
 		}
 	}
 	ops := changes(view, ceilings, used, now)
@@ -53,10 +56,15 @@ func (q *quotas) round(ctx context.Context, now time.Time) error {
 	return err // what was refused is due again in the next round
 }
 
+// sumQuestions returns the questions whose answers add up to the traffic of VMs.
+func sumQuestions() []fsm.Question[struct{}, usage.Totals] {
+	return []fsm.Question[struct{}, usage.Totals]{usage.AskPublic, askSums}
+}
+
 // addSums adds the sums of a node for the present day and month, in GB.
-func addSums(to map[subject]float64, sums map[string]sum, now time.Time) {
+func addSums(to map[subject]float64, sums map[string]usage.Sum, now time.Time) {
 	for kind, total := range sums {
-		if !total.Begin.Equal(begin(kind, now)) {
+		if !total.Begin.Equal(usage.Begin(kind, now)) {
 			continue
 		}
 		for owner, vms := range total.Bytes {
@@ -121,11 +129,11 @@ const grown = 1.1
 func changes(view *fsm.View, ceilings, used map[subject]float64, now time.Time) (ops []fsm.Op) {
 	reported := map[subject]bool{}
 	for o, record := range feature.Objects[Record](view, incident.Object) {
-		if !incident.IsQuota(record.Kind) {
+		if record.Kind != incident.TrafficDay && record.Kind != incident.TrafficMonth {
 			continue
 		}
 		of := subject{record.Kind, record.VM, record.Owner}
-		from, ceiling := begin(record.Kind, now), ceilings[of]
+		from, ceiling := usage.Begin(record.Kind, now), ceilings[of]
 		switch {
 		case record.Began.Before(from):
 			if record.Ended == nil { // the day or month is over
@@ -157,7 +165,7 @@ func changes(view *fsm.View, ceilings, used map[subject]float64, now time.Time) 
 			record.SetVM(vm)
 			record.Node = vm.Node
 		}
-		ops = append(ops, feature.PutObject(incident.Object, incidentID(now, of.vm+"\x00"+of.owner, of.kind), record, 0))
+		ops = append(ops, feature.PutObject(incident.Object, incident.ID(now, of.vm+"\x00"+of.owner, of.kind), record, 0))
 	}
 	return ops
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -33,13 +34,14 @@ func newLedger(t *testing.T) *ledger {
 	l.Form()
 	l.Admit("n2")
 	for vm, owner := range map[string]string{"web": "alice", "db": "alice", "shop": "bob"} {
-		l.RunVM(vm, vm, "n1")
+		nic := fsm.NIC{MAC: apitest.MAC(vm), Tap: "macvtap0", Network: fsm.NetworkMacvtap} // feature/quota can't count it
+		l.Apply(fsm.ObserveVM{ID: vm, Name: vm, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{nic}})
 		l.Apply(fsm.DeclareVM{ID: vm, Owner: owner})
 	}
 	for _, node := range []string{"n1", "n2"} {
 		l.sums[node] = newSums(featuretest.Node(l, feature.Node{ID: node, DataDir: t.TempDir()}))
 		l.Set(func() {
-			topic, answer := askSums.By(func(ctx context.Context, q struct{}) *totals { return l.sums[node].Answer(ctx, q) })
+			topic, answer := askSums.By(func(ctx context.Context, q struct{}) *usage.Totals { return l.sums[node].Answer(ctx, q) })
 			l.Peers[node].Answers = map[string]fsm.Answerer{topic: answer}
 		})
 	}
@@ -122,6 +124,21 @@ func TestTrafficOfAMonth(t *testing.T) {
 	l.now = time.Date(2027, 1, 1, 0, 1, 0, 0, time.UTC)
 	l.use("n2", "web", 5)
 	l.want("a new month", "traffic_month of web: 16 over", "traffic_month of web: 21 over")
+}
+
+func TestPublicTrafficCountsInPlaceOfTheSamples(t *testing.T) {
+	l := newLedger(t)
+	l.RunVM("mail", "mail", "n1")
+	l.Set(func() {
+		topic, answer := usage.AskPublic.By(func(context.Context, struct{}) *usage.Totals {
+			month := usage.Sum{Begin: usage.Begin(incident.TrafficMonth, l.now), Bytes: map[string]map[string]uint64{"": {"mail": 12e9}}}
+			return &usage.Totals{Of: map[string]usage.Sum{incident.TrafficMonth: month}}
+		})
+		l.Peers["n1"].Answers[topic] = answer
+	})
+	l.ceiling(ofFleet, Ceilings{incident.TrafficMonth: 10})
+	l.use("n1", "mail", 50)
+	l.want("with a backup over the private network", "traffic_month of mail: 12")
 }
 
 // TestTrafficOfAnAccount: the ceiling of an account applies to the traffic of all its VMs together.

@@ -165,7 +165,7 @@ func (s *spread) round(ctx context.Context, now time.Time) error {
 // spreadOps begins or continues the incident of a network. Nodes that begin it within the same minute give it the same id.
 func spreadOps(view *fsm.View, sum *share, now time.Time) []fsm.Op {
 	network := sum.Network.String()
-	id, revision := incidentID(now.Truncate(time.Minute), network, incident.Spread), uint64(0)
+	id, revision := incident.ID(now.Truncate(time.Minute), network, incident.Spread), uint64(0)
 	record := Record{Incident: incident.Incident{Network: network, Kind: incident.Spread, Began: now.UTC(), Ceiling: sum.Ceiling}}
 	for o, stored := range feature.Objects[Record](view, incident.Object) {
 		if stored.Network != network || stored.Ended != nil {

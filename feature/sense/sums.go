@@ -5,83 +5,63 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/guestset"
+	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
 )
 
 // sumsFile has the sums of a node.
 const sumsFile = "traffic.json"
 
-// begin returns when the day or the month of a time began, by UTC.
-func begin(kind string, at time.Time) time.Time {
-	year, month, day := at.UTC().Date()
-	if kind == incident.TrafficMonth {
-		day = 1
-	}
-	return time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
-}
-
-// sum is the traffic of VMs on this node since a day or a month began. The traffic of a VM before it moved here is in the sum of its old
-// node.
-type sum struct {
-	Begin time.Time `json:"begin"`
-	// Bytes has the bytes to and from each VM, by the account that owned it at that time, and then by the id of the VM.
-	Bytes map[string]map[string]uint64 `json:"bytes"`
-}
-
-// sums adds up the traffic of the present day and month. Its methods are safe for concurrent use.
+// sums has the traffic for which there are no counts of public traffic: see usage.Wanted and guestset.Unseen. It adds up the
+// present day and month. Its methods are safe for concurrent use.
 type sums struct {
 	node feature.Node
 
 	mu sync.Mutex
-	of map[string]*sum // by the kind of incident that they are for
+	of map[string]*usage.Sum // by the kind of incident that they are for
 }
 
 func newSums(n feature.Node) *sums {
-	return &sums{node: n, of: map[string]*sum{incident.TrafficDay: {}, incident.TrafficMonth: {}}}
+	return &sums{node: n, of: map[string]*usage.Sum{incident.TrafficDay: {}, incident.TrafficMonth: {}}}
 }
 
 // take adds the traffic of a minute, see minute.samples.
 func (s *sums) take(all *feature.Samples) {
 	view := s.node.View()
+	counted := usage.Wanted(view)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for kind, total := range s.of {
-		if from := begin(kind, all.Begin); !from.Equal(total.Begin) {
-			*total = sum{Begin: from, Bytes: map[string]map[string]uint64{}}
+		if from := usage.Begin(kind, all.Begin); !from.Equal(total.Begin) {
+			*total = usage.Sum{Begin: from, Bytes: map[string]map[string]uint64{}}
 		}
 		for _, row := range all.Rows {
-			owner := ""
+			owner, exact := "", false
 			if vm, known := view.VM(row.ID); known {
-				owner = vm.Owner
+				owner, exact = vm.Owner, counted && len(guestset.Of(vm.NICs, nil)) > 0
 			}
-			if total.Bytes[owner] == nil {
-				total.Bytes[owner] = map[string]uint64{}
+			if !exact {
+				total.Add(owner, row.ID, uint64(row.Values[bytesIn])+uint64(row.Values[bytesOut]))
 			}
-			total.Bytes[owner][row.ID] += uint64(row.Values[bytesIn]) + uint64(row.Values[bytesOut])
 		}
 	}
 }
 
-// totals is a node's answer about its sums, and the content of sumsFile.
-type totals struct {
-	Of map[string]sum `json:"of"` // by the kind of incident that they are for
-}
-
 // askSums asks a node for its sums.
-const askSums fsm.Question[struct{}, totals] = "traffic_sums"
+const askSums fsm.Question[struct{}, usage.Totals] = "traffic_sums"
 
 // Answer answers askSums.
-func (s *sums) Answer(context.Context, struct{}) *totals {
+func (s *sums) Answer(context.Context, struct{}) *usage.Totals {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.inherit(s.node.View())
-	out := totals{map[string]sum{}}
+	out := usage.Totals{Of: map[string]usage.Sum{}}
 	for kind, total := range s.of {
-		copied := sum{total.Begin, map[string]map[string]uint64{}}
+		copied := usage.Sum{Begin: total.Begin, Bytes: map[string]map[string]uint64{}}
 		for owner, vms := range total.Bytes {
 			copied.Bytes[owner] = maps.Clone(vms)
 		}
@@ -106,11 +86,12 @@ func (s *sums) inherit(view *fsm.View) {
 
 // Run saves the sums until ctx ends, after it has added those of an earlier start of the agent.
 func (s *sums) Run(ctx context.Context) error {
-	return keep(ctx, s.node, sumsFile, "traffic of VMs in this day and month", s.add, func() totals { return *s.Answer(ctx, struct{}{}) })
+	return keep(ctx, s.node, sumsFile, "traffic of VMs in this day and month", s.add,
+		func() usage.Totals { return *s.Answer(ctx, struct{}{}) })
 }
 
 // add adds the sums of an earlier start of the agent to those since this start.
-func (s *sums) add(old totals) {
+func (s *sums) add(old usage.Totals) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for kind, total := range s.of {

@@ -35,13 +35,17 @@ func trafficSums(ctx context.Context, f httpapi.Fleet, in *sumsInput) (*feature.
 		}
 		of.vm, of.owner = vm.ID, vm.Owner
 	}
-	answers, silent, err := httpapi.AskAll(ctx, f, askSums, struct{}{}, "")
-	if err != nil {
-		return nil, err
-	}
 	all := map[subject]float64{}
-	for _, a := range answers {
-		addSums(all, a.Answer.Of, time.Now())
+	var silent []wire.SilentNode // at the last question, which older versions know too
+	for _, question := range sumQuestions() {
+		answers, missing, err := httpapi.AskAll(ctx, f, question, struct{}{}, "")
+		if err != nil {
+			return nil, err
+		}
+		for _, a := range answers {
+			addSums(all, a.Answer.Of, time.Now())
+		}
+		silent = missing
 	}
 	return &feature.Output[TrafficSums]{Body: TrafficSums{
 		Day: all[subject{incident.TrafficDay, of.vm, of.owner}], Month: all[subject{incident.TrafficMonth, of.vm, of.owner}], Silent: silent,

@@ -18,7 +18,7 @@ func generations() [][]string {
 			"scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out",
 		},
 		{"volume_in", "volume_out", incident.TrafficDay, incident.TrafficMonth},
-		{incident.Spread},
+		{incident.Spread, incident.QuotaNear, incident.QuotaUsed},
 	}
 }
 

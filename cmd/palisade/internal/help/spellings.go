@@ -39,6 +39,8 @@ func Respell(root *kong.Node, args []string) ([]string, error) {
 	switch {
 	case n.Leaf() || n.DefaultCmd != nil || slices.Contains(args, "--help") || slices.Contains(args, "-h"):
 		return args, nil
+	case PathOf(n) == "palisade block" && !plural && slices.Contains(args, "--all-vms"):
+		return slices.Insert(args, wordAfter(args, "block"), "add"), nil
 	case PathOf(n) == "palisade block" && !plural: // a script's variable may be empty, so this must not succeed
 		return nil, errors.New("say what to block: palisade block TARGET. To list blocks: palisade blocks. For more: palisade help block")
 	case n != root && childFor(n, "ls") != nil:

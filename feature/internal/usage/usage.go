@@ -1,0 +1,60 @@
+// Package usage has what feature/quota, which counts the public traffic of VMs, shares with feature/sense, whose ceilings for a day and a
+// month apply to these counts.
+package usage
+
+import (
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/fsm"
+)
+
+// ObjectCeilings is the kind of the objects that hold ceilings.
+const ObjectCeilings = "ceilings"
+
+// Wanted reports whether nodes count public traffic. They count it for all VMs or for none, so that a VM has its traffic from before it
+// got a quota, or before it was recognized as reinstalled.
+func Wanted(view *fsm.View) bool {
+	for range view.Objects(fsm.ObjectQuota) {
+		return true
+	}
+	for _, set := range feature.Objects[map[string]float64](view, ObjectCeilings) {
+		if set[incident.TrafficDay] > 0 || set[incident.TrafficMonth] > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// Begin returns when the day (incident.TrafficDay) or the month (incident.TrafficMonth) of a time began, by UTC.
+func Begin(kind string, at time.Time) time.Time {
+	year, month, day := at.UTC().Date()
+	if kind == incident.TrafficMonth {
+		day = 1
+	}
+	return time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
+}
+
+// Sum is the traffic of VMs on one node since a day or a month began.
+type Sum struct {
+	Begin time.Time `json:"begin"`
+	// Bytes has the bytes to and from each VM, by the account that owned it at that time, and then by the id of the VM.
+	Bytes map[string]map[string]uint64 `json:"bytes"`
+}
+
+// Add adds traffic of a VM.
+func (s *Sum) Add(owner, vm string, bytes uint64) {
+	if s.Bytes[owner] == nil {
+		s.Bytes[owner] = map[string]uint64{}
+	}
+	s.Bytes[owner][vm] += bytes
+}
+
+// Totals are the sums of a node.
+type Totals struct {
+	Of map[string]Sum `json:"of"` // by the kind of incident that they are for
+}
+
+// AskPublic asks a node for the public traffic that it has counted.
+const AskPublic fsm.Question[struct{}, Totals] = "public_traffic_sums"

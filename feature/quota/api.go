@@ -1,0 +1,177 @@
+package quota
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+const (
+	path      = "/v1/quotas"
+	ofAccount = "account:"
+	// maxAdditions and maxResets keep a quota within the size of an object. Those of earlier periods are forgotten first.
+	maxAdditions, maxResets = 60, 2 * keptPeriods
+)
+
+func routes() []httpapi.Route {
+	on := func(method, below, id, summary string) httpapi.Operation {
+		o := httpapi.Operation{
+			Method: method, Path: path + below, ID: id, Summary: summary, Scope: httpapi.ScopeViewer, Billing: true,
+			Codes: []wire.Code{wire.CodeNotFound, wire.CodeVMNotFound, wire.CodeAmbiguous},
+		}
+		if method != http.MethodGet {
+			o.Scope, o.Codes = httpapi.ScopeOperator, append(o.Codes, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade)
+		}
+		if method == http.MethodPut {
+			o.Setting = fsm.ObjectQuota
+		}
+		return o
+	}
+	return []httpapi.Route{
+		httpapi.Handle(on(http.MethodGet, "", "list-quotas", "List the traffic quotas, with what is used of them"), list),
+		httpapi.Handle(on(http.MethodGet, "/{id}", "get-quota", "Show a traffic quota and its present period"), get),
+		httpapi.Handle(on(http.MethodPut, "/{id}", "put-quota", "Set the traffic quota of a VM or an account; what is used stays"), put),
+		httpapi.Handle(on(http.MethodDelete, "/{id}", "delete-quota", "Remove a traffic quota, and the block that it has made"), remove),
+		httpapi.Handle(on(http.MethodPost, "/{id}/additions", "add-traffic", "Add traffic to the present period of a quota"), add),
+		httpapi.Handle(on(http.MethodPost, "/{id}/reset", "reset-quota", "Begin a new period of a quota now"), reset),
+		httpapi.Handle(on(http.MethodGet, "/{id}/periods", "quota-periods", "Show the last 13 periods of a quota, by day"), periods),
+		httpapi.Handle(on(http.MethodGet, "/{id}/periods.csv", "quota-periods-csv", "Get the last 13 periods of a quota as CSV"), periodsCSV),
+	}
+}
+
+// trafficQuota is a quota as the API shows it.
+type trafficQuota struct {
+	ID      string      `json:"id" example:"vm:vm101"`
+	VM      string      `json:"vm,omitempty"`
+	Account string      `json:"account,omitempty"`
+	Terms   quotaTerms  `json:"terms"`
+	Period  quotaPeriod `json:"period" doc:"The present one. Lists have only its times, used and allowed"`
+	Refused string      `json:"refused,omitempty" hide:"quotes" doc:"Why its limit or block could not be made"`
+}
+
+func (q *quota) show(p quotaPeriod) trafficQuota {
+	p.Days = nil
+	out := trafficQuota{ID: q.id, VM: q.vm, Account: q.Account, Terms: q.quotaTerms, Period: p, Refused: q.Reached.Refused}
+	if q.vm == "" {
+		out.ID = ofAccount + q.Account
+	}
+	return out
+}
+
+type output = feature.Output[trafficQuota]
+
+func present(ctx context.Context, f httpapi.Fleet, q *quota) (*output, error) {
+	last, err := history(ctx, f, q, 1)
+	if err != nil {
+		return nil, err
+	}
+	return &output{Body: q.show(last[0])}, nil
+}
+
+type quotaList struct {
+	Items  []trafficQuota    `json:"items" nullable:"false"`
+	Silent []wire.SilentNode `json:"silent" nullable:"false" doc:"Nodes that did not answer: the traffic that they have counted is missing"`
+}
+
+func list(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[quotaList], error) {
+	answered, silent, err := httpapi.AskAll(ctx, f, askUsed, struct{}{}, "")
+	if err != nil {
+		return nil, err
+	}
+	answers := map[string]*usedAnswer{}
+	for _, a := range answered {
+		answers[a.Node] = a.Answer
+	}
+	view, now, out := f.View(), time.Now(), quotaList{Items: []trafficQuota{}, Silent: silent}
+	for _, q := range loadAll(view) {
+		if p := q.periodAt(now); feature.Successor(view, q.vm) == q.vm {
+			out.Items = append(out.Items, q.show(quotaPeriod{
+				Start: p.start, End: p.end, Used: q.used(answers, now), Allowed: q.allowed(p), Incomplete: []string{},
+			}))
+		}
+	}
+	slices.SortFunc(out.Items, func(a, b trafficQuota) int { return cmp.Compare(a.ID, b.ID) })
+	return &feature.Output[quotaList]{Body: out}, nil
+}
+
+// requestID names a quota in a request.
+type requestID string
+
+type idInput struct {
+	ID requestID `path:"id" maxLength:"300" doc:"vm: and the id or unique name of a VM, or account: and an account"`
+}
+
+// find returns the quota that a request names. It has no revision if it is not set yet.
+func (in requestID) find(f httpapi.Fleet, view *fsm.View) (*quota, error) {
+	var id string
+	account, isAccount := strings.CutPrefix(string(in), ofAccount)
+	switch name, isVM := strings.CutPrefix(string(in), feature.OfVM); {
+	case isVM:
+		vm, err := f.ResolveVM("id", name)
+		if err != nil {
+			return nil, err
+		}
+		id, account = feature.OfVM+vm.ID, ""
+	case isAccount && account != "":
+		id = accountID(account)
+	default:
+		return nil, httpapi.RefuseField("path.id", string(in), "want vm:NAME or account:NAME")
+	}
+	if q, known := load(view, id); known {
+		return q, nil
+	}
+	q := &quota{Account: account}
+	q.identify(view, id, 0)
+	return q, nil
+}
+
+// existing is find for a quota that must be set.
+func (in requestID) existing(f httpapi.Fleet, view *fsm.View) (*quota, error) {
+	q, err := in.find(f, view)
+	if err == nil && q.revision == 0 {
+		return nil, httpapi.Refuse(wire.CodeNotFound, "%s has no quota", httpapi.Echo(string(in)))
+	}
+	return q, err
+}
+
+func get(ctx context.Context, f httpapi.Fleet, in *idInput) (*output, error) {
+	q, err := in.ID.existing(f, f.View())
+	if err != nil {
+		return nil, err
+	}
+	return present(ctx, f, q)
+}
+
+type periodList struct {
+	Items []quotaPeriod `json:"items" nullable:"false" doc:"The present one first"`
+}
+
+func periods(ctx context.Context, f httpapi.Fleet, in *idInput) (*feature.Output[periodList], error) {
+	q, err := in.ID.existing(f, f.View())
+	if err != nil {
+		return nil, err
+	}
+	items, err := history(ctx, f, q, keptPeriods)
+	return &feature.Output[periodList]{Body: periodList{items}}, err
+}
+
+type csvOutput struct {
+	ContentType string `header:"Content-Type"`
+	Body        []byte
+}
+
+func periodsCSV(ctx context.Context, f httpapi.Fleet, in *idInput) (*csvOutput, error) {
+	all, err := periods(ctx, f, in)
+	if err != nil {
+		return nil, err
+	}
+	return &csvOutput{"text/csv; charset=utf-8", asCSV(all.Body.Items)}, nil
+}

@@ -1,0 +1,130 @@
+package quota
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// changeInput is a request without a body that changes a quota.
+type changeInput struct {
+	httpapi.WriteInput
+	ID requestID `path:"id" maxLength:"300" doc:"vm: and the id or unique name of a VM, or account: and an account"`
+}
+
+// errSoAlready means that a request has nothing to change.
+var errSoAlready = errors.New("it is so already")
+
+// change reads a quota, lets edit change it, and writes it back. A repeated request changes nothing.
+func (in changeInput) change(ctx context.Context, f httpapi.Fleet, create bool, edit func(*quota, time.Time) error) (*output, error) {
+	view, err := f.ReadStrong(ctx)
+	if err != nil {
+		return nil, err
+	}
+	find := in.ID.existing
+	if create {
+		find = in.ID.find
+	}
+	q, err := find(f, view)
+	if err != nil {
+		return nil, err
+	}
+	if refused := view.Readable(fsm.AddBlock{PublicOnly: true}); refused != nil { // earlier builds count nothing
+		return nil, httpapi.Refusal(refused, httpapi.Fields{})
+	}
+	if !f.Answered(ctx, in.Key) {
+		if err = edit(q, time.Now().UTC().Truncate(time.Millisecond)); err == nil {
+			_, err = f.Propose(ctx, in.WriteInput, q.put(), httpapi.Fields{})
+		}
+	}
+	if err != nil && !errors.Is(err, errSoAlready) {
+		return nil, err
+	}
+	return present(ctx, f, q)
+}
+
+type putInput struct {
+	httpapi.WriteInput
+	ID   requestID `path:"id" maxLength:"300" doc:"vm: and the id or unique name of a VM, or account: and an account"`
+	Body quotaTerms
+}
+
+func put(ctx context.Context, f httpapi.Fleet, in *putInput) (*output, error) {
+	t := in.Body
+	t.Counts, t.Day, t.Zone, t.Then = cmp.Or(t.Counts, countBoth), cmp.Or(t.Day, 1), cmp.Or(t.Zone, "UTC"), cmp.Or(t.Then, thenBill)
+	_, noZone := time.LoadLocation(t.Zone)
+	switch {
+	case noZone != nil || t.Zone == "Local":
+		return nil, httpapi.RefuseField("body.zone", t.Zone, `is no time zone: want for example "Europe/Berlin" or "UTC"`)
+	case t.Then != thenLimit && t.Rate != 0:
+		return nil, httpapi.RefuseField("body.bits_per_second", t.Rate, "belongs to then: limit")
+	case t.Then == thenLimit && (t.Rate < fsm.MinRateBits || t.Rate > fsm.MaxRateBits):
+		return nil, httpapi.RefuseField("body.bits_per_second", t.Rate, "a limit needs a rate from %d to %d bit/s", fsm.MinRateBits,
+			uint64(fsm.MaxRateBits))
+	}
+	return changeInput{in.WriteInput, in.ID}.change(ctx, f, true, func(q *quota, _ time.Time) error {
+		if q.quotaTerms == t {
+			return errSoAlready
+		}
+		q.quotaTerms = t
+		return nil
+	})
+}
+
+type additionRequest struct {
+	Bytes     uint64 `json:"bytes" minimum:"1" maximum:"100000000000000000"`
+	Reference string `json:"reference,omitempty" maxLength:"64" doc:"Of the order. Traffic with the same reference is added only once"`
+}
+
+type addInput struct {
+	httpapi.WriteInput
+	ID   requestID `path:"id" maxLength:"300" doc:"vm: and the id or unique name of a VM, or account: and an account"`
+	Body additionRequest
+}
+
+func add(ctx context.Context, f httpapi.Fleet, in *addInput) (*output, error) {
+	return changeInput{in.WriteInput, in.ID}.change(ctx, f, false, func(q *quota, now time.Time) error {
+		same := slices.IndexFunc(q.Additions, func(a addition) bool { return a.Reference != "" && a.Reference == in.Body.Reference })
+		switch {
+		case same >= 0 && q.Additions[same].Bytes == in.Body.Bytes:
+			return errSoAlready
+		case same >= 0:
+			return httpapi.Refuse(wire.CodeConflict, "%d bytes were added with this reference before", q.Additions[same].Bytes)
+		case len(q.Additions) >= maxAdditions && q.periodAt(now).has(q.Additions[0].At):
+			return httpapi.Refuse(wire.CodeConflict, "traffic was added %d times in this period; raise the quota instead", maxAdditions)
+		}
+		q.Additions = append(q.Additions, addition{At: now, Bytes: in.Body.Bytes, Owner: q.owner, Reference: in.Body.Reference})
+		q.Additions = q.Additions[max(0, len(q.Additions)-maxAdditions):]
+		return nil
+	})
+}
+
+func reset(ctx context.Context, f httpapi.Fleet, in *changeInput) (*output, error) {
+	return in.change(ctx, f, false, func(q *quota, now time.Time) error {
+		q.Resets = append(q.Resets, now)
+		slices.SortFunc(q.Resets, time.Time.Compare) // the clocks of nodes differ
+		q.Resets = q.Resets[max(0, len(q.Resets)-maxResets):]
+		return nil
+	})
+}
+
+func remove(ctx context.Context, f httpapi.Fleet, in *changeInput) (*output, error) {
+	view, err := f.ReadStrong(ctx)
+	if err != nil {
+		return nil, err
+	}
+	q, err := in.ID.existing(f, view)
+	if err == nil {
+		_, err = f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: fsm.ObjectQuota, ID: q.id}, httpapi.Fields{})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return present(ctx, f, q)
+}

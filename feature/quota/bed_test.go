@@ -1,0 +1,199 @@
+package quota
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft"
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/testnet"
+)
+
+// bed has the nodes n1 and n2 in one kernel, each with its own tables, and a clock that the test sets.
+type bed struct {
+	*testnet.Net
+	t     *testing.T
+	fleet *apitest.Fleet
+	now   time.Time
+	nodes map[string]*testNode
+}
+
+type testNode struct {
+	*meter // nil while its agent does not run
+	tables *nft.Tables
+	dir    string
+	nics   map[string][]fsm.NIC
+}
+
+func newBed(t *testing.T) *bed {
+	t.Helper()
+	b := &bed{Net: testnet.New(t), t: t, fleet: apitest.New(t, "n2"), nodes: map[string]*testNode{}}
+	b.fleet.Form()
+	b.fleet.Admit("n2")
+	b.now = time.Date(time.Now().Year()+1, time.January, 16, 12, 0, 0, 0, time.UTC)
+	for _, id := range []string{"n1", "n2"} {
+		b.nodes[id] = &testNode{dir: t.TempDir(), nics: map[string][]fsm.NIC{}}
+		b.start(id)
+	}
+	return b
+}
+
+func (b *bed) node(id string) feature.Node {
+	return featuretest.Node(b.fleet, feature.Node{
+		ID: id, DataDir: b.nodes[id].dir, Now: func() time.Time { return b.now }, Ask: b.ask, Log: slog.New(slog.DiscardHandler),
+		Tables: feature.Tables{New: func(name string) feature.Table { return b.nodes[id].tables.Open(name + id) }},
+	})
+}
+
+func (b *bed) ask(ctx context.Context, node string, q fsm.Query) (fsm.Report, error) {
+	m := b.nodes[node].meter
+	if m == nil {
+		return fsm.Report{}, errors.New("its agent does not run")
+	}
+	report := fsm.Report{Answers: map[string][]byte{}}
+	for topic, body := range q.Questions {
+		report.Answers[topic], _ = m.answers()[topic](ctx, body)
+	}
+	return report, nil
+}
+
+// start starts an agent. One that runs is killed.
+func (b *bed) start(id string) {
+	tables := nft.NewTables(nft.Options{NetNS: b.Host.NS.FD})
+	b.t.Cleanup(func() { _ = tables.Close() })
+	b.nodes[id].tables = tables
+	b.nodes[id].meter = newMeter(b.node(id))
+	b.reconcile()
+}
+
+// run makes a VM the only one with an interface.
+func (b *bed) run(vm, node, owner string, nic fsm.NIC) {
+	for _, n := range b.nodes {
+		for id, nics := range n.nics {
+			if nics[0].Tap == nic.Tap {
+				delete(n.nics, id)
+			}
+		}
+	}
+	b.nodes[node].nics[vm] = []fsm.NIC{nic}
+	if _, known := b.fleet.View().VM(vm); !known {
+		b.fleet.Apply(fsm.ObserveVM{ID: vm, NICs: []fsm.NIC{nic}, Node: node, Phase: fsm.PhaseRunning, Epoch: 1})
+	}
+	b.fleet.Apply(fsm.DeclareVM{ID: vm, Owner: owner})
+	b.reconcile()
+}
+
+func (b *bed) reconcile() {
+	b.t.Helper()
+	for id, n := range b.nodes {
+		if n.meter == nil {
+			continue
+		}
+		here := enforce.Local{Node: id, Reported: true, NICs: enforce.MapOf(n.nics)}
+		if err := n.Reconcile(b.t.Context(), feature.State{View: b.fleet.View(), Reset: true, CaughtUp: true, Local: here}); err != nil {
+			b.t.Fatal(err)
+		}
+	}
+}
+
+// pass lets time pass, after the nodes have booked what was sent. Then a new leader judges.
+func (b *bed) pass(d time.Duration) {
+	b.t.Helper()
+	for _, step := range []time.Duration{readEvery, readEvery, d - 2*readEvery} {
+		b.now = b.now.Add(step)
+		for _, n := range b.nodes {
+			if n.meter != nil {
+				n.Count(b.t.Context())
+			}
+		}
+	}
+	if _, err := (&judge{b.node("n1")}).round(b.t.Context()); err != nil {
+		b.t.Fatal(err)
+	}
+	b.reconcile()
+}
+
+func (b *bed) change(id string, edit func(*quota)) {
+	q, known := load(b.fleet.View(), id)
+	if !known {
+		q = &quota{}
+		q.identify(b.fleet.View(), id, 0)
+	}
+	edit(q)
+	b.fleet.Apply(q.put())
+	b.reconcile()
+}
+
+func (b *bed) private(networks ...string) {
+	for _, n := range networks {
+		b.fleet.Apply(fsm.Network{Prefix: netip.MustParsePrefix(n)}.Put())
+	}
+	b.reconcile()
+}
+
+// periods returns what the API would, the present period first.
+func (b *bed) periods(id string) (all []quotaPeriod) {
+	q, _ := load(b.fleet.View(), id)
+	n := b.node("n1")
+	answers := feature.AskAll(b.t.Context(), &n, time.Minute, askRows, rowsQuestion{VMs: q.VMs, Account: q.Account})
+	for _, p := range q.lastPeriods(b.now, keptPeriods) {
+		all = append(all, q.sum(b.fleet.View(), p, answers))
+	}
+	return all
+}
+
+// blocks returns the kinds of the active blocks.
+func (b *bed) blocks() (kinds []fsm.Kind) {
+	for block := range b.fleet.View().Blocks("") {
+		if block.State == fsm.BlockActive {
+			kinds = append(kinds, block.Kind)
+		}
+	}
+	return kinds
+}
+
+// ownCounters returns what a guest has counted on its card.
+func (b *bed) ownCounters(guest *testnet.Endpoint) traffic {
+	var cards []struct {
+		Stats64 struct{ RX, TX struct{ Bytes uint64 } }
+	}
+	if err := json.Unmarshal([]byte(guest.NS.Run("ip", "-s", "-j", "link", "show", "eth0")), &cards); err != nil {
+		b.t.Fatal(err)
+	}
+	return traffic{In: cards[0].Stats64.RX.Bytes, Out: cards[0].Stats64.TX.Bytes}
+}
+
+// during returns what a guest has counted while a function ran.
+func (b *bed) during(guest *testnet.Endpoint, do func()) traffic {
+	before := b.ownCounters(guest)
+	do()
+	after := b.ownCounters(guest)
+	return traffic{In: after.In - before.In, Out: after.Out - before.Out}
+}
+
+// visit sends about 3 MB to a guest, which sends them back.
+func (b *bed) visit(visitor *testnet.Endpoint, guest netip.Addr) {
+	c := visitor.Connects(b.t, guest, 80)
+	for range 10 {
+		testnet.Transfers(b.t, "a visit", c)
+	}
+	_ = c.Close()
+}
+
+func agrees(t *testing.T, what string, p quotaPeriod, own traffic) {
+	t.Helper()
+	for _, pair := range [][2]uint64{{p.In, own.In}, {p.Out, own.Out}} {
+		if max(pair[0], pair[1])-min(pair[0], pair[1]) > pair[1]/1000 {
+			t.Errorf("%s: the sums are %d in and %d out, the guest has counted %+v", what, p.In, p.Out, own)
+		}
+	}
+}

@@ -1,0 +1,98 @@
+package quota
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/fsm"
+)
+
+// detectTime is longer than it takes until an attack is an incident.
+const detectTime = 3 * time.Second
+
+// rowOf returns the row for the traffic that a VM has from now on.
+func rowOf(view *fsm.View, id string, now time.Time) rowKey {
+	key, from := rowKey{VM: id}, now.UTC().Truncate(24*time.Hour)
+	if vm, known := view.VM(id); known {
+		key.Owner = vm.Owner
+	}
+	for _, q := range quotasOf(view, id, key.Owner) {
+		year, month, day := now.In(q.location()).Date()
+		from = slices.MaxFunc([]time.Time{from, midnight(year, month, day, q.location()), q.periodAt(now).start}, time.Time.Compare)
+	}
+	key.From = from.UnixMilli()
+	return key
+}
+
+// take books the difference between the kernel's counters and the last readings.
+func (l *ledger) take(counters map[string]map[class]uint64, view *fsm.View, now time.Time) {
+	for element, r := range l.open.Readings {
+		more := map[class]uint64{}
+		for c, bytes := range counters[element] {
+			if bytes >= r.Bytes[c] { // else the counter has begun anew
+				bytes -= r.Bytes[c]
+			}
+			if bytes > 0 {
+				more[c] = bytes
+			}
+		}
+		if more[sent] > 0 {
+			l.row(r.Row).Out += more[sent]
+			delete(more, sent)
+		}
+		if len(more) > 0 {
+			l.open.Unbooked = append(l.open.Unbooked, unbooked{Row: r.Row, From: r.At, Until: now, Bytes: more})
+		}
+		r.Bytes, r.At, r.Row = counters[element], now, rowOf(view, r.Row.VM, now)
+	}
+	if len(l.open.Unbooked) == 0 {
+		return
+	}
+	attacks := attacksSince(view, slices.MinFunc(l.open.Unbooked, func(a, b unbooked) int { return a.From.Compare(b.From) }).From)
+	l.open.Unbooked = slices.DeleteFunc(l.open.Unbooked, func(u unbooked) bool {
+		due := now.Sub(u.Until).Abs() >= detectTime
+		if due {
+			l.book(&u, view, attacks)
+		}
+		return due
+	})
+}
+
+// attacksSince returns the attacks that had not ended at a time.
+func attacksSince(view *fsm.View, t time.Time) (attacks []incident.Incident) {
+	for o := range view.Objects(incident.Object) {
+		if i, ok := feature.ReadObject[incident.Incident](o); ok && !incident.KindOf(i.Kind).FromVM && (i.Ended == nil || i.Ended.After(t)) {
+			attacks = append(attacks, i)
+		}
+	}
+	return attacks
+}
+
+// book books traffic, but not the classes of packets that an attack at the same time can have caused.
+func (l *ledger) book(u *unbooked, view *fsm.View, attacks []incident.Incident) {
+	for i := range attacks {
+		a := &attacks[i]
+		if a.Began.After(u.Until.Add(detectTime)) || a.Ended != nil && a.Ended.Before(u.From) || !hits(view, a, u.Row.VM) {
+			continue
+		}
+		delete(u.Bytes, gotOther)
+		delete(u.Bytes, replies)
+		if !slices.Contains([]string{"reflection", "icmp_flood", "udp_flood"}, a.Kind) {
+			delete(u.Bytes, gotTCP)
+		}
+	}
+	if len(u.Bytes) > 0 {
+		r := l.row(u.Row)
+		r.traffic = r.plus(traffic{In: u.Bytes[gotTCP] + u.Bytes[gotOther], Out: u.Bytes[replies]})
+	}
+}
+
+// hits reports whether an attack is on a VM, or on its network.
+func hits(view *fsm.View, a *incident.Incident, id string) bool {
+	network, err := netip.ParsePrefix(a.Network)
+	vm, known := view.VM(id)
+	return a.VM == id || err == nil && known && slices.ContainsFunc(vm.OwnAddresses(), network.Overlaps)
+}

@@ -1,0 +1,171 @@
+package quota
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text"
+)
+
+type commands struct {
+	Quota quotaCmd `cmd:"" help:"Set and show how much public traffic a VM or an account may have in a month."`
+}
+
+type quotaCmd struct {
+	Set     setCmd     `cmd:"" help:"Set a quota, with all its terms. What is used stays."`
+	Ls      listCmd    `cmd:"" aliases:"list" help:"List the quotas."`
+	Show    showCmd    `cmd:"" help:"Show a quota, and what is used of it."`
+	Extend  extendCmd  `cmd:"" help:"Add traffic to the present period. A limit ends within seconds."`
+	Reset   resetCmd   `cmd:"" help:"Begin a new period now."`
+	History historyCmd `cmd:"" help:"Show the last 13 periods; by day as JSON or CSV."`
+	Rm      removeCmd  `cmd:"" help:"Remove a quota, and the block that it has made."`
+}
+
+type whose struct {
+	Target  string `arg:"" help:"VM id, or a name that only one VM has; an account with its flag."`
+	Account bool   `help:"TARGET is an account, whose VMs share the quota."`
+}
+
+func (w *whose) path() string {
+	if w.Account {
+		return path + "/" + url.PathEscape(ofAccount+w.Target)
+	}
+	return path + "/" + url.PathEscape(feature.OfVM+w.Target)
+}
+
+type setCmd struct {
+	whose
+	Size   size   `arg:"" sets:"bytes" help:"In each period, for example 500GB, 1.5TB or 1TiB."`
+	Counts string `enum:"out,in,both,larger" default:"both" help:"What counts: out (from the VMs), in, both, or the larger of the two."`
+	Day    int    `default:"1" help:"A period begins on this day of each month."`
+	Zone   string `default:"UTC" help:"Time zone of the days, for example Europe/Berlin."`
+	Then   string `default:"bill" sets:"bits_per_second" placeholder:"bill|block|RATE" help:"What follows when it is used up: only a message, a block, or a rate for public traffic, such as 10mbit."`
+}
+
+func (c *setCmd) Run(ctx context.Context, t feature.Terminal) error {
+	terms := quotaTerms{Bytes: uint64(c.Size), Counts: c.Counts, Day: c.Day, Zone: c.Zone, Then: c.Then}
+	if c.Then != thenBill && c.Then != thenBlock {
+		rate, err := wire.ParseRate(strings.TrimPrefix(c.Then, thenLimit+" "))
+		if err != nil || rate.BitsPerSecond == 0 {
+			return fmt.Errorf("--then %q: want bill, block, or a rate such as 10mbit", c.Then)
+		}
+		terms.Then, terms.Rate = thenLimit, rate.BitsPerSecond
+	}
+	if c.Day < 1 {
+		return errors.New("--day: want a day of the month, from 1 to 31")
+	}
+	return send(ctx, t, http.MethodPut, c.path(), terms)
+}
+
+// send makes a request, and prints the quota in its answer.
+func send(ctx context.Context, t feature.Terminal, method, path string, body any) error {
+	var q trafficQuota
+	switch err := t.Send(ctx, method, path, body, &q); {
+	case err != nil:
+		return err
+	case t.JSON():
+		return t.PrintJSON(q)
+	case method == http.MethodDelete:
+		return t.PrintText(q.ID + " has no quota any more\n")
+	}
+	return t.PrintText(q.text())
+}
+
+func (q *trafficQuota) text() string {
+	var out strings.Builder
+	fmt.Fprintf(&out, "%s  %s\n", q.ID, q.usedText())
+	line := func(name, format string, args ...any) {
+		fmt.Fprintf(&out, "  %-11s %s\n", name, fmt.Sprintf(format, args...))
+	}
+	line("period", "%s to %s (day %d, %s)", text.Time(q.Period.Start), text.Time(q.Period.End), q.Terms.Day, q.Terms.Zone)
+	line("traffic", "%v out, %v in; counts: %s", size(q.Period.Out), size(q.Period.In), q.Terms.Counts)
+	line("then", "%s", q.Terms.thenText())
+	if q.Refused != "" {
+		line("NOT done", "%s", q.Refused)
+	}
+	for _, why := range q.Period.Incomplete {
+		line("incomplete", "%s", why)
+	}
+	return out.String()
+}
+
+type showCmd struct{ whose }
+
+func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
+	return feature.Show(ctx, t, c.path(), nil, func(q *trafficQuota) error { return t.PrintText(q.text()) })
+}
+
+type listCmd struct{}
+
+func (c *listCmd) Run(ctx context.Context, t feature.Terminal) error {
+	return feature.Show(ctx, t, path, nil, func(all *quotaList) error {
+		var rows [][]string
+		for _, q := range all.Items {
+			percent := strconv.Itoa(int(100*float64(q.Period.Used)/float64(q.Period.Allowed))) + " %"
+			rows = append(rows, []string{
+				q.ID, size(q.Period.Used).String(), size(q.Period.Allowed).String(), percent, q.Terms.Counts, text.Time(q.Period.End),
+				q.Terms.thenText(),
+			})
+		}
+		for _, s := range all.Silent {
+			t.Note("the traffic on %s is missing: %s\n", s.Node, s.Why)
+		}
+		return t.PrintTable([]string{"OF", "USED", "QUOTA", "SHARE", "COUNTS", "UNTIL", "THEN"}, rows)
+	})
+}
+
+type extendCmd struct {
+	whose
+	Size      size   `arg:"" sets:"bytes" help:"For example 500GB."`
+	Reference string `help:"Of the order. Traffic with the same reference is added only once."`
+}
+
+func (c *extendCmd) Run(ctx context.Context, t feature.Terminal) error {
+	return send(ctx, t, http.MethodPost, c.path()+"/additions", additionRequest{Bytes: uint64(c.Size), Reference: c.Reference})
+}
+
+type resetCmd struct{ whose }
+
+func (c *resetCmd) Run(ctx context.Context, t feature.Terminal) error {
+	return send(ctx, t, http.MethodPost, c.path()+"/reset", nil)
+}
+
+type removeCmd struct{ whose }
+
+func (c *removeCmd) Run(ctx context.Context, t feature.Terminal) error {
+	return send(ctx, t, http.MethodDelete, c.path(), nil)
+}
+
+type historyCmd struct {
+	whose
+	CSV bool `name:"csv" help:"Print a line for each day, VM and owner."`
+}
+
+func (c *historyCmd) Run(ctx context.Context, t feature.Terminal) error {
+	if c.CSV {
+		var file bytes.Buffer
+		if err := t.Download(ctx, c.path()+"/periods.csv", &file); err != nil {
+			return err
+		}
+		return t.PrintText(file.String())
+	}
+	return feature.Show(ctx, t, c.path()+"/periods", nil, func(all *periodList) error {
+		var rows [][]string
+		for i, p := range all.Items {
+			if i == 0 || len(p.Days) > 0 {
+				rows = append(rows, []string{
+					text.Time(p.Start), size(p.Out).String(), size(p.In).String(), size(p.Used).String(), text.FirstFew(p.Incomplete, 1, "; "),
+				})
+			}
+		}
+		return t.PrintTable([]string{"FROM", "OUT", "IN", "USED", "INCOMPLETE"}, rows)
+	})
+}

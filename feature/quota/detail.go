@@ -1,0 +1,60 @@
+package quota
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// vmQuotas are the quotas that the traffic of a VM counts for.
+type vmQuotas struct {
+	Quotas []trafficQuota `json:"quotas" nullable:"false" doc:"Its own, and that of its account"`
+}
+
+// detail returns nil if a VM has no quota.
+func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *vmQuotas {
+	var out vmQuotas
+	for _, q := range quotasOf(f.View(), vm.ID, vm.Owner) {
+		if shown, err := present(ctx, f, q); err == nil {
+			out.Quotas = append(out.Quotas, shown.Body)
+		}
+	}
+	if len(out.Quotas) == 0 {
+		return nil
+	}
+	return &out
+}
+
+func describe(document json.RawMessage, date func(time.Time) string) (facts []feature.Fact) {
+	var all vmQuotas
+	_ = json.Unmarshal(document, &all) // a document of another version says less
+	for _, q := range all.Quotas {
+		text := q.usedText() + " until " + date(q.Period.End)
+		if q.Account != "" {
+			text += ", shared by account " + q.Account
+		}
+		facts = append(facts, feature.Fact{Name: "quota", Text: text + "; then " + q.Terms.thenText()})
+	}
+	return facts
+}
+
+func (q *trafficQuota) usedText() string {
+	least := ""
+	if len(q.Period.Incomplete) > 0 {
+		least = "at least "
+	}
+	return fmt.Sprintf("%s%v of %v used", least, size(q.Period.Used), size(q.Period.Allowed))
+}
+
+func (t *quotaTerms) thenText() string {
+	if t.Then == thenLimit {
+		return "limit " + wire.Rate{BitsPerSecond: t.Rate}.String()
+	}
+	return t.Then
+}

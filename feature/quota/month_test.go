@@ -1,0 +1,193 @@
+package quota
+
+import (
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testnet"
+)
+
+const day = 24 * time.Hour
+
+func bridged() fsm.NIC { return fsm.NIC{MAC: fsm.MAC{2, 1}, Tap: "vnet1", Network: fsm.NetworkBridge} }
+func routed() fsm.NIC  { return fsm.NIC{MAC: fsm.MAC{2, 3}, Tap: "rt0", Network: fsm.NetworkRouted} }
+
+// TestAMonthInFastTime has 3 MB in each direction on each day, from the 16th on. The quota's periods begin on the 15th.
+func TestAMonthInFastTime(t *testing.T) {
+	b := newBed(t)
+	guest, id := b.Blocked, "vm:web"
+	guest.Echoes(t, 80)
+	b.private("10.7.0.0/24", "fd07::/64")
+	b.run("web", "n1", "ann", bridged())
+	b.change(id, func(q *quota) {
+		q.quotaTerms = quotaTerms{Bytes: 60e6, Counts: countOut, Day: 15, Zone: "Asia/Kolkata", Then: thenLimit, Rate: 10e9}
+	})
+	var own traffic
+	for n := range 30 {
+		switch n {
+		case 2: // a stranger's packets, and a backup
+			flood := b.Flow(b.Outside, guest, false)
+			for range 50 {
+				flood.Send(100)
+				flood.Arrived(t, flood.Sent)
+			}
+			b.visit(b.Innocent, guest.V4)
+			b.visit(b.Innocent, guest.V6)
+		case 4: // an attack over TCP
+			b.visit(b.Outside, guest.V4)
+			attack := incident.Incident{VM: "web", Kind: "flood_in", Began: b.now.Add(time.Second), Ended: new(b.now.Add(2 * time.Second))}
+			b.fleet.Apply(feature.PutObject(incident.Object, "attack", attack, 0))
+			before := b.periods(id)[0]
+			b.pass(time.Minute)
+			own.Out += b.periods(id)[0].Out - before.Out // what a program on the VM sends is its own
+		case 6:
+			b.nodes["n1"].meter = nil
+		case 8:
+			b.start("n1")
+		case 10:
+			b.run("web", "n2", "ann", bridged())
+		case 12: // a reinstallation, which is recognized a day later
+			b.run("web2", "n2", "", bridged())
+		case 13:
+			old, _ := b.fleet.View().Object(fsm.ObjectQuota, id)
+			id = "vm:web2"
+			b.fleet.Apply(fsm.PutObject{Kind: fsm.ObjectQuota, ID: id, Data: old.Data})
+			b.fleet.Apply(fsm.PutObject{Kind: feature.ObjectSuccessor, ID: "web", Data: `{"state":"followed","vm":"web2"}`})
+			b.fleet.Apply(fsm.ObserveVM{ID: "web", Node: "n1", Phase: fsm.PhaseRemoved, Epoch: 2})
+			b.run("web2", "n2", "ann", bridged())
+		case 15: // killed before it has saved what it has booked
+			own = own.plus(b.during(guest, func() { b.visit(b.Outside, guest.V4) }))
+			b.now = b.now.Add(readEvery)
+			b.nodes["n2"].Count(t.Context())
+			b.start("n2")
+		case 21:
+			b.nodes["n1"].meter = nil // its share of the sum is missing, which must not lift the limit
+		case 23:
+			b.change(id, func(q *quota) { q.Additions = []addition{{At: b.now, Bytes: 30e6, Owner: "ann"}} })
+		case 24:
+			b.start("n1")
+		}
+		to := guest.V4
+		if n%2 == 1 {
+			to = guest.V6
+		}
+		own = own.plus(b.during(guest, func() { b.visit(b.Outside, to) }))
+		b.pass(day)
+		// The 20th visit, with the two on days 4 and 15, uses up the quota, and the 30th one what was bought. Then the period is over.
+		if limited := n >= 17 && n < 23 || n >= 27 && n < 29; limited != slices.Equal(b.blocks(), []fsm.Kind{fsm.Limit}) {
+			t.Fatalf("after day %d the blocks are %q; used: %d", n, b.blocks(), b.periods(id)[0].Used)
+		}
+	}
+	periods := b.periods(id)
+	agrees(t, "the month", periods[1], own)
+	if got := periods[1]; got.Used != got.Out || got.Allowed != 90e6 || len(got.Days) < 28 || periods[0].Used != 0 ||
+		periods[0].Allowed != 60e6 {
+		t.Errorf("the month is %+v\nand the next one %+v", got, periods[0])
+	}
+	if got := periods[1].Incomplete; len(got) != 1 || !strings.Contains(got[0], "counting began") {
+		t.Errorf("it is incomplete because %q", got)
+	}
+	var told []string
+	for _, i := range feature.Objects[incident.Incident](b.fleet.View(), incident.Object) {
+		if incident.IsQuota(i.Kind) && i.Ended != nil {
+			told = append(told, strings.TrimPrefix(i.Kind, "quota_"))
+		}
+	}
+	if want := []string{"near", "used", "near", "used"}; !slices.Equal(told, want) {
+		t.Errorf("the incidents that have ended are %q, want %q", told, want)
+	}
+}
+
+func TestAnAccountSharesItsQuotaAndASaleEndsThat(t *testing.T) {
+	b := newBed(t)
+	id := accountID("ann")
+	b.Blocked.Echoes(t, 80)
+	b.Routed.Echoes(t, 80)
+	b.change(id, func(q *quota) {
+		q.Account, q.quotaTerms = "ann", quotaTerms{Bytes: 10e6, Counts: countBoth, Then: thenBlock}
+	})
+	b.run("web", "n1", "ann", bridged())
+	b.run("mail", "n2", "ann", routed())
+	own := b.during(b.Blocked, func() { b.visit(b.Outside, b.Blocked.V4) })
+	b.run("web", "n1", "bob", bridged())
+	b.visit(b.Outside, b.Blocked.V4)
+	if b.pass(time.Minute); len(b.blocks()) > 0 {
+		t.Fatal("the traffic of the buyer counts for the seller")
+	}
+	own = own.plus(b.during(b.Routed, func() { b.visit(b.Outside, b.Routed.V6) }))
+	if b.pass(time.Minute); !slices.Equal(b.blocks(), []fsm.Kind{fsm.Drop}) {
+		t.Fatalf("the blocks are %q", b.blocks())
+	}
+	agrees(t, "both VMs", b.periods(id)[0], own)
+
+	b.fleet.Apply(fsm.LiftBlock{ID: "b1"})
+	if b.pass(time.Minute); len(b.blocks()) > 0 {
+		t.Error("the block is back after an admin has lifted it")
+	}
+	b.change(id, func(q *quota) { q.Resets = []time.Time{b.now} })
+	own = b.during(b.Routed, func() { b.visit(b.Outside, b.Routed.V4) })
+	b.pass(time.Minute)
+	agrees(t, "after a reset", b.periods(id)[0], own)
+}
+
+func TestOnlyPublicTrafficIsSlowed(t *testing.T) {
+	const rate, sent = 20, 200
+	b := newBed(t)
+	b.private("10.7.0.0/24", "fd07::/64")
+	b.fleet.Apply(fsm.Network{Prefix: netip.PrefixFrom(b.Host.V4, 32), Shared: true}.Put())
+	b.run("web", "n1", "ann", bridged())
+	b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Kind: fsm.Limit, Rate: fsm.Rate{Packets: rate}, PublicOnly: true})
+	b.reconcile()
+	for _, v6 := range []bool{false, true} {
+		began := time.Now()
+		public := []*testnet.Flow{b.Flow(b.Blocked, b.Outside, v6), b.Flow(b.Outside, b.Blocked, v6), b.Flow(b.Blocked, b.Host, false)}
+		free := []*testnet.Flow{b.Flow(b.Blocked, b.Innocent, v6), b.Flow(b.Innocent, b.Blocked, v6), b.Flow(b.Innocent, b.Outside, v6)}
+		for _, f := range slices.Concat(public, free) {
+			f.Send(sent)
+		}
+		for _, f := range free {
+			f.Arrived(t, sent)
+		}
+		for _, f := range public {
+			if got, most := f.Sent-f.Lost(), rate*(2+time.Since(began).Seconds()); float64(got) > most {
+				t.Errorf("%d packets of %v have arrived, want at most %.0f", got, f, most)
+			}
+		}
+	}
+}
+
+func TestWhatIsLostIsSaid(t *testing.T) {
+	b := newBed(t)
+	b.Blocked.Echoes(t, 80)
+	b.change("vm:web", func(q *quota) { q.quotaTerms = quotaTerms{Bytes: 1e12, Counts: countBoth, Then: thenBill} })
+	b.run("web", "n1", "ann", bridged())
+	visit := func() traffic { return b.during(b.Blocked, func() { b.visit(b.Outside, b.Blocked.V4) }) }
+	own := visit()
+	b.pass(time.Minute)
+	b.Host.NS.Run("nft", "flush", "ruleset") // a restart of the node
+	b.start("n1")
+	own = own.plus(visit()).plus(visit())
+	b.pass(day)
+	got := b.periods("vm:web")[0]
+	if agrees(t, "after a restart", got, own); len(got.Incomplete) != 1 || !strings.Contains(got.Incomplete[0], "counters were lost") {
+		t.Errorf("it is incomplete because %q", got.Incomplete)
+	}
+
+	b.pass(time.Minute)
+	pages, _ := filepath.Glob(filepath.Join(b.nodes["n1"].dir, "*", "*.json"))
+	if err := os.WriteFile(pages[0], []byte("{"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b.start("n1")
+	if got := b.periods("vm:web")[0].Incomplete; !strings.Contains(strings.Join(got, " "), "is damaged") {
+		t.Errorf("with a damaged file it is incomplete because %q", got)
+	}
+}

@@ -1,0 +1,41 @@
+// Package quota counts the public traffic of VMs, and carries out the traffic quotas of VMs and accounts. See docs/quotas.md and DESIGN.md.
+package quota
+
+import (
+	_ "time/tzdata" // nodes may have no time zones installed, and all must agree on them
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/usage"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+)
+
+const maxQuotas = 20_000
+
+// New returns the feature.
+func New() feature.Feature {
+	return feature.Feature{Name: "quota", Commands: &commands{}, Describe: describe, New: func(n feature.Node) feature.Parts {
+		m := newMeter(n)
+		return feature.Parts{
+			Reconcilers: []feature.Reconciler{{
+				Tables: "traffic", Title: "counters of public traffic", Reconcile: m.Reconcile, Check: m.Check, Empty: m.Empty, Count: m.Count,
+				Receipt: m.Receipt,
+			}},
+			Loops:      []feature.Loop{{Name: "ledger", Run: m.saveAtEnd}},
+			Leading:    []feature.Loop{{Name: "quotas", Run: (&judge{n}).Run}},
+			Answers:    m.answers(),
+			Routes:     routes(),
+			VMDetail:   httpapi.Detail(detail),
+			MaxObjects: map[string]int{fsm.ObjectQuota: maxQuotas},
+		}
+	}}
+}
+
+func (m *meter) answers() map[string]fsm.Answerer {
+	answers := map[string]fsm.Answerer{}
+	add := func(topic string, answer fsm.Answerer) { answers[topic] = answer }
+	add(askUsed.By(m.used))
+	add(askRows.By(m.rows))
+	add(usage.AskPublic.By(m.totals))
+	return answers
+}

@@ -1,0 +1,214 @@
+package quota
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+)
+
+// What counts, and what follows when a quota is used up.
+const (
+	countOut, countIn, countBoth, countLarger = "out", "in", "both", "larger"
+	thenBill, thenLimit, thenBlock            = "bill", "limit", "block"
+)
+
+// keptPeriods is how many periods can be read, the present one included.
+const keptPeriods = 13
+
+// quotaTerms are what the customer has bought.
+type quotaTerms struct {
+	Bytes  uint64 `json:"bytes" minimum:"1" maximum:"1000000000000000000" doc:"In each period"`
+	Counts string `json:"counts,omitempty" enum:"out,in,both,larger" doc:"out is from the VMs; both if empty"`
+	Day    int    `json:"day,omitempty" minimum:"1" maximum:"31" doc:"A period begins on this day of each month, or on the last day of a shorter month; 1 if absent"`
+	Zone   string `json:"zone,omitempty" maxLength:"64" example:"Europe/Berlin" doc:"Days begin at midnight there; UTC if empty"`
+	Then   string `json:"then,omitempty" enum:"bill,limit,block" doc:"What follows when it is used up. bill, or empty: only a message"`
+	Rate   uint64 `json:"bits_per_second,omitempty" doc:"For limit: the rate of public traffic, for each interface and direction"`
+}
+
+// addition is traffic that was bought for one period.
+type addition struct {
+	At        time.Time `json:"at"`
+	Bytes     uint64    `json:"bytes"`
+	Owner     string    `json:"owner,omitempty"`
+	Reference string    `json:"reference,omitempty"`
+}
+
+// quota is an object of the kind fsm.ObjectQuota. The id of a VM's quota is feature.OfVM and the VM's id, so a reinstalled VM gets a copy.
+type quota struct {
+	quotaTerms
+	Account string `json:"account,omitempty"`
+	// VMs are the VMs whose traffic counts for a VM's quota: the VM, and those that it has replaced.
+	VMs       []string    `json:"vms,omitempty"`
+	Resets    []time.Time `json:"resets,omitempty"` // each begins a period; the oldest first
+	Additions []addition  `json:"additions,omitempty"`
+	Reached   reached     `json:"reached,omitzero"`
+
+	id       string
+	revision uint64
+	vm       string // "" for an account
+	owner    string // whose traffic counts now
+}
+
+// reached is what the leader has found and done in a period.
+type reached struct {
+	Sum     sumKey `json:"sum"`
+	Bytes   uint64 `json:"bytes"`             // the sum is at least this, also while nodes are silent
+	Kind    string `json:"kind"`              // of the incident that was begun
+	Then    string `json:"then,omitempty"`    // what was done about it; see quota.consequence
+	Refused string `json:"refused,omitempty"` // why that block could not be made
+}
+
+// sumKey says what a sum is of. With the same key, a sum only grows.
+type sumKey struct {
+	Start  int64  `json:"start"` // of the period, in Unix milliseconds
+	Owner  string `json:"owner,omitempty"`
+	Counts string `json:"counts"`
+}
+
+// accountID returns the id of an account's quota. Names of accounts can have characters that ids can't.
+func accountID(account string) string {
+	hash := sha256.Sum256([]byte(account))
+	return fmt.Sprintf("account:%x", hash[:12])
+}
+
+// load returns the quota with an id.
+func load(view *fsm.View, id string) (*quota, bool) {
+	o, known := view.Object(fsm.ObjectQuota, id)
+	if !known {
+		return nil, false
+	}
+	q, ok := feature.ReadObject[quota](o)
+	q.identify(view, o.ID, o.Revision)
+	return &q, ok
+}
+
+func (q *quota) identify(view *fsm.View, id string, revision uint64) {
+	q.id, q.revision, q.owner = id, revision, q.Account
+	if vm, ofVM := strings.CutPrefix(id, feature.OfVM); ofVM {
+		if q.vm = vm; !slices.Contains(q.VMs, vm) {
+			q.VMs = append(q.VMs, vm)
+		}
+		if known, there := view.VM(vm); there {
+			q.owner = known.Owner
+		}
+	}
+}
+
+// loadAll returns all quotas, by their ids.
+func loadAll(view *fsm.View) (all []*quota) {
+	for o, q := range feature.Objects[quota](view, fsm.ObjectQuota) {
+		q.identify(view, o.ID, o.Revision)
+		all = append(all, &q)
+	}
+	return all
+}
+
+// quotasOf returns the quotas that a VM's traffic counts for: its own, and that of its account.
+func quotasOf(view *fsm.View, vm, owner string) (all []*quota) {
+	for _, id := range []string{feature.OfVM + vm, accountID(owner)} {
+		if q, known := load(view, id); known {
+			all = append(all, q)
+		}
+	}
+	return all
+}
+
+func (q *quota) put() fsm.PutObject { return feature.PutObject(fsm.ObjectQuota, q.id, q, q.revision) }
+
+func (q *quota) target() fsm.Target { return fsm.Target{VM: q.vm, Account: q.Account} }
+
+// zones has the time zones that were read, by name.
+var zones sync.Map //nolint:gochecknoglobals // reading a zone takes a file, and they never change
+
+// location returns the quota's zone. One that only a newer build knows is taken as UTC.
+func (t *quotaTerms) location() *time.Location {
+	if known, ok := zones.Load(t.Zone); ok {
+		zone, _ := known.(*time.Location)
+		return zone
+	}
+	zone, err := time.LoadLocation(t.Zone)
+	if err != nil {
+		zone = time.UTC
+	}
+	zones.Store(t.Zone, zone)
+	return zone
+}
+
+// midnight returns the beginning of a day. Where the clocks skip midnight, that is the first moment of the day.
+func midnight(year int, month time.Month, day int, zone *time.Location) time.Time {
+	t := time.Date(year, month, day, 0, 0, 0, 0, zone)
+	if t.Hour() > 12 { // the day before
+		_, t = t.ZoneBounds()
+	}
+	return t
+}
+
+// period is the time from start on and before end.
+type period struct{ start, end time.Time }
+
+func (p period) has(t time.Time) bool { return !t.Before(p.start) && t.Before(p.end) }
+
+// periodAt returns the period that a time is in.
+func (q *quota) periodAt(t time.Time) period {
+	zone := q.location()
+	year, month, _ := t.In(zone).Date()
+	begins := func(month time.Month) time.Time {
+		days := time.Date(year, month+1, 0, 0, 0, 0, 0, time.UTC).Day()
+		return midnight(year, month, min(cmp.Or(q.Day, 1), days), zone)
+	}
+	if t.Before(begins(month)) {
+		month--
+	}
+	p := period{begins(month), begins(month + 1)}
+	for _, reset := range q.Resets {
+		if p.has(reset) && reset.After(t) {
+			p.end = reset.In(zone)
+		} else if p.has(reset) {
+			p.start = reset.In(zone)
+		}
+	}
+	return p
+}
+
+func (q *quota) keyAt(t time.Time) sumKey {
+	return sumKey{q.periodAt(t).start.UnixMilli(), q.owner, q.Counts}
+}
+
+// allowed returns how much the present owner may use in a period.
+func (q *quota) allowed(p period) uint64 {
+	sum := q.Bytes
+	for _, a := range q.Additions {
+		if p.has(a.At) && a.Owner == q.owner {
+			sum += a.Bytes
+		}
+	}
+	return sum
+}
+
+// traffic is an amount of bytes, seen from the VM.
+type traffic struct {
+	In  uint64 `json:"in"`
+	Out uint64 `json:"out"`
+}
+
+func (t traffic) plus(o traffic) traffic { return traffic{t.In + o.In, t.Out + o.Out} }
+
+// counted returns how much of some traffic counts.
+func (t *quotaTerms) counted(of traffic) uint64 {
+	switch t.Counts {
+	case countOut:
+		return of.Out
+	case countIn:
+		return of.In
+	case countLarger:
+		return max(of.In, of.Out)
+	}
+	return of.In + of.Out
+}
