@@ -158,6 +158,87 @@ final class Palisade
         return $this->all($end, '/v1/blocks', ['reason' => $this->reason, 'actor' => 'me'] + ($vm === null ? [] : $this->target($vm, [], $end)));
     }
 
+    /**
+     * Sets the traffic quota of a VM, or with "account" of an account. What is used stays.
+     *
+     * @param array{bytes: int, counts?: string, day?: int, zone?: string, then?: string, bits_per_second?: int} $terms see docs/quotas.md
+     * @param array{by?: string, owner?: string, account?: bool, key?: string} $options as for suspend()
+     *
+     * @return array the quota. Its "period" has "used" and "allowed" in bytes, and "incomplete" with the reasons why traffic may be missing
+     */
+    public function setQuota(string $vm, array $terms, array $options = []): array
+    {
+        return $this->onQuota('PUT', $vm, '', $terms, $options);
+    }
+
+    /** Returns a quota as setQuota() does. Without one, the problem is "not_found". */
+    public function quota(string $vm, array $options = []): array
+    {
+        return $this->onQuota('GET', $vm, '', null, $options);
+    }
+
+    /** Returns all quotas, by "vm:" and the id of the VM, or "account:" and the account. */
+    public function quotas(): array
+    {
+        return array_column($this->call($this->deadline(), 'GET', '/v1/quotas')['items'], null, 'id');
+    }
+
+    /** Adds traffic to the present period, only once for each reference, such as the number of the order. A limit ends within seconds. */
+    public function addTraffic(string $vm, int $bytes, string $reference, array $options = []): array
+    {
+        return $this->onQuota('POST', $vm, '/additions', ['bytes' => $bytes, 'reference' => $reference], $options);
+    }
+
+    /** Begins a new period of a quota now. */
+    public function resetQuota(string $vm, array $options = []): array
+    {
+        return $this->onQuota('POST', $vm, '/reset', null, $options);
+    }
+
+    /** Removes a quota, and the block that it has made. */
+    public function removeQuota(string $vm, array $options = []): array
+    {
+        return $this->onQuota('DELETE', $vm, '', null, $options);
+    }
+
+    /** Returns the last 13 periods of a quota, the present one first, each with its "days". */
+    public function periods(string $vm, array $options = []): array
+    {
+        return $this->onQuota('GET', $vm, '/periods', null, $options)['items'];
+    }
+
+    /**
+     * Exempts a VM, or with "account" an account, from a block on all VMs. An admin must have allowed that for the block.
+     *
+     * @param array{by?: string, owner?: string, account?: bool, note?: string, duration?: string, key?: string} $options
+     *
+     * @return array the exception. Keep its "id" for endException()
+     */
+    public function addException(string $block, string $vm, array $options = []): array
+    {
+        $end = $this->deadline();
+        $body = ['block' => $block] + $this->target($vm, $options, $end) + array_intersect_key($options, array_flip(['note', 'duration']));
+
+        return $this->call($end, 'POST', '/v1/exceptions', [], json_encode($body, JSON_INVALID_UTF8_SUBSTITUTE), $options['key'] ?? null);
+    }
+
+    /** Ends an exception that this caller has made. */
+    public function endException(string $id): array
+    {
+        return $this->call($this->deadline(), 'DELETE', '/v1/exceptions/' . rawurlencode($id));
+    }
+
+    /** Sends a request about the quota of a VM or an account. */
+    private function onQuota(string $method, string $name, string $below, ?array $body, array $options): array
+    {
+        $end = $this->deadline();
+        $target = $this->target($name, $options, $end);
+        $path = '/v1/quotas/' . key($target) . ':' . rawurlencode(current($target)) . $below;
+        $json = $body === null ? null : json_encode($body, JSON_INVALID_UTF8_SUBSTITUTE);
+
+        return $this->call($end, $method, $path, [], $json, $options['key'] ?? null);
+    }
+
     /** Returns when a call that begins now must end. */
     private function deadline(): float
     {

@@ -12,7 +12,7 @@ interface PalisadeServices
      * @param int[] $products
      * @param string|null $field has the VM of a service; null: none is read
      *
-     * @return array<array{id: int, client: string, suspended: bool, vm: string}>
+     * @return array<array{id: int, product: int, client: string, suspended: bool, vm: string}>
      */
     public function services(array $products, ?string $field, ?int $id): array;
 }
@@ -30,7 +30,7 @@ final class PalisadeModule
 
     public function __construct(array $config, PalisadeServices $system, callable $log)
     {
-        $this->config = $config + ['products' => [], 'field' => '', 'by' => '', 'vm_prefix' => '', 'account_prefix' => ''];
+        $this->config = $config + ['products' => [], 'field' => '', 'by' => '', 'vm_prefix' => '', 'account_prefix' => '', 'quotas' => []];
         $this->system = $system;
         $this->log = $log;
     }
@@ -87,6 +87,34 @@ final class PalisadeModule
             }
             $this->sayStillBlocked($done['still_blocked'] ?? []);
         });
+        if ($this->config['quotas'] !== []) {
+            $this->attempt('to compare the traffic quotas', fn () => $this->sendQuotas());
+        }
+    }
+
+    /** Gives each VM the quota of its product. The VMs of other products keep what they have. */
+    private function sendQuotas(): void
+    {
+        $palisade = new Palisade($this->config);
+        $set = $palisade->quotas();
+        foreach ($this->withVM($this->services(null), false) as $service) {
+            $terms = $this->config['quotas'][$service['product']] ?? null;
+            $terms = $terms instanceof Closure ? $terms($service['id']) : $terms;
+            if ($terms === null) {
+                continue;
+            }
+            try {
+                $id = $this->config['by'] === 'id' ? $service['vm'] : $palisade->vm($service['vm'], $this->exactly($service))['id'];
+                if ($terms + ['counts' => 'both', 'day' => 1, 'zone' => 'UTC', 'then' => 'bill'] != ($set["vm:$id"]['terms'] ?? [])) {
+                    $palisade->setQuota($id, $terms, ['by' => 'id'] + $this->exactly($service));
+                }
+            } catch (PalisadeError $e) {
+                if ($e->again) {
+                    throw $e;
+                }
+                $this->say("service {$service['id']} does not have the quota of its product: " . $e->getMessage());
+            }
+        }
     }
 
     /**

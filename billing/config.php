@@ -26,6 +26,11 @@ return [
     // What the owners of VMs have before the number of the client, such as 'acct-'. A VM of another owner is refused.
     'account_prefix' => '',
 
+    // The traffic quotas of products, by their numbers; each cron job sets those that differ. See docs/quotas.md. For example:
+    //     3 => ['bytes' => 2 * 10 ** 12, 'counts' => 'out', 'then' => 'limit', 'bits_per_second' => 10 ** 7],
+    // Or your own function, which gets the number of the service and can return its billing day, too: static fn (int $service): ?array => ...
+    'quotas' => [],
+
     // So many VMs may be unblocked at once. More of them, if they are more than half, are only unblocked by hand: the database may be broken.
     'allow_lifting' => 5,
 

@@ -25,7 +25,7 @@ final class PalisadeFossBillingOrders implements PalisadeServices
     {
         // All releases have $di['pdo']. Those after 0.8.5 do not have $di['db'].
         $rows = $this->di['pdo']->prepare(sprintf(
-            'SELECT o.id, o.client_id, o.status,
+            'SELECT o.id, o.product_id, o.client_id, o.status,
             (SELECT m.value FROM client_order_meta m WHERE m.client_order_id = o.id AND m.name = ? ORDER BY m.id LIMIT 1) AS vm
             FROM client_order o WHERE o.product_id IN (%s) AND %s ORDER BY o.id',
             implode(',', $products),
@@ -34,7 +34,8 @@ final class PalisadeFossBillingOrders implements PalisadeServices
         $rows->execute([(string) $field]);
 
         return array_map(static fn (array $row): array => [
-            'id' => (int) $row['id'], 'client' => (string) $row['client_id'], 'suspended' => $row['status'] === 'suspended', 'vm' => (string) $row['vm'],
+            'id' => (int) $row['id'], 'product' => (int) $row['product_id'], 'client' => (string) $row['client_id'],
+            'suspended' => $row['status'] === 'suspended', 'vm' => (string) $row['vm'],
         ], $rows->fetchAll(PDO::FETCH_ASSOC));
     }
 

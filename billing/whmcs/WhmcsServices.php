@@ -19,7 +19,7 @@ final class PalisadeWhmcsServices implements PalisadeServices
         $pdo = WHMCS\Database\Capsule::connection()->getPdo();
         $fields = $field === null || $field === self::ADDRESS ? [0] : $this->fields($pdo, $products, $field);
         $rows = $pdo->query(sprintf(
-            'SELECT h.id, h.userid, h.domainstatus, h.dedicatedip, v.value FROM tblhosting h
+            'SELECT h.id, h.packageid, h.userid, h.domainstatus, h.dedicatedip, v.value FROM tblhosting h
             LEFT JOIN tblcustomfields f ON f.relid = h.packageid AND f.id IN (%s)
             LEFT JOIN tblcustomfieldsvalues v ON v.fieldid = f.id AND v.relid = h.id
             WHERE h.packageid IN (%s) AND %s ORDER BY h.id',
@@ -30,6 +30,7 @@ final class PalisadeWhmcsServices implements PalisadeServices
 
         return array_map(static fn (array $row): array => [
             'id' => (int) $row['id'],
+            'product' => (int) $row['packageid'],
             'client' => (string) $row['userid'],
             'suspended' => $row['domainstatus'] === 'Suspended',
             'vm' => (string) $row[$field === self::ADDRESS ? 'dedicatedip' : 'value'],
