@@ -14,7 +14,8 @@
 
 <span class="target">
   <Icon name={hitIcons[subject.kind]} label={t().targets[subject.kind]} />
-  {#if subject.kind === 'vm'}<a href={href('vms', subject.id)}><Name text={name || subject.id} /></a>
+  {#if target.all_vms}{t().allVMs.name}
+  {:else if subject.kind === 'vm'}<a href={href('vms', subject.id)}><Name text={name || subject.id} /></a>
   {:else if subject.kind === 'account'}<a href={href('accounts', subject.id)}><Name text={subject.id} /></a>
   {:else if subject.kind === 'list'}<a href={href('lists', subject.id)}><Name text={subject.id} /></a>
   {:else}<Name text={short(subject.id)} mono />{/if}{#if gone}{' '}<span class="badge gone" data-gone><Icon name="x" />{t().blocks.gone}</span>{/if}

@@ -1,6 +1,7 @@
 /** Pages that not everybody opens, and parts of pages. They are loaded when they are opened, so that the first page stays small. */
 export const later = {
   access: () => import('../pages/Access.svelte'),
+  account: () => import('../pages/Account.svelte'),
   audit: () => import('../pages/Audit.svelte'),
   explain: () => import('../pages/Explain.svelte'),
   messages: () => import('../pages/Messages.svelte'),
@@ -8,6 +9,9 @@ export const later = {
   policies: () => import('../pages/Policies.svelte'),
   setup: () => import('../pages/Setup.svelte'),
   settings: () => import('../pages/Settings.svelte'),
+  traffic: () => import('../pages/Traffic.svelte'),
   cells: () => import('../components/FleetCells.svelte'),
+  allVMs: () => import('../components/AllVMsPanel.svelte'),
+  quota: () => import('../components/QuotaPanel.svelte'),
   moments: () => import('../features/timeline/Panel.svelte'),
 };

@@ -29,6 +29,10 @@ export interface components {
             help: string;
             kind: string;
         };
+        AdditionRequest: {
+            bytes: number;
+            reference?: string;
+        };
         Answers: {
             items: components["schemas"]["ListedAnswer"][];
         };
@@ -234,6 +238,7 @@ export interface components {
             not_cut_off?: components["schemas"]["NotCutOff"][];
             note: string;
             ports?: components["schemas"]["Port"][];
+            public_only?: boolean;
             rate?: components["schemas"]["Rate"];
             reason: string;
             receipts?: components["schemas"]["Receipt"][];
@@ -255,6 +260,17 @@ export interface components {
             /** @enum {string} */
             warning_code?: "account_without_vms" | "target_gone" | "cuts_others" | "key_used" | "private_prefix" | "wrong_direction";
         };
+        BlockBilling: {
+            allowed: boolean;
+        };
+        BlockOnAll: {
+            applies: boolean;
+            block: string;
+            effect: components["schemas"]["Effect"];
+            exceptions: components["schemas"]["Exception"][];
+            not_in_force?: string;
+            what: string;
+        };
         BlockPatch: {
             confirm?: boolean;
             ends_at?: string | null;
@@ -272,6 +288,7 @@ export interface components {
             kind?: "drop" | "reject" | "limit" | "ports" | "redirect" | "gate";
             note?: string;
             ports?: (string | components["schemas"]["Port"])[];
+            public_only?: boolean;
             rate?: components["schemas"]["Rate"];
             reason?: string;
             redirect_to?: string;
@@ -282,6 +299,9 @@ export interface components {
         BlockedBy: {
             block: string;
             reason: string;
+        };
+        BlocksOnAll: {
+            blocks: components["schemas"]["BlockOnAll"][];
         };
         BulkLift: {
             actor?: string;
@@ -422,7 +442,7 @@ export interface components {
             ended?: string;
             id: string;
             /** @enum {string} */
-            kind: "reflection" | "syn_flood" | "fragments" | "icmp_flood" | "udp_flood" | "flood_in" | "volume_in" | "spread_in" | "mail" | "guessing" | "reflection_out" | "syn_flood_out" | "scan" | "fragments_out" | "icmp_flood_out" | "udp_flood_out" | "flood_out" | "volume_out" | "traffic_day" | "traffic_month";
+            kind: "reflection" | "syn_flood" | "fragments" | "icmp_flood" | "udp_flood" | "flood_in" | "volume_in" | "spread_in" | "mail" | "guessing" | "reflection_out" | "syn_flood_out" | "scan" | "fragments_out" | "icmp_flood_out" | "udp_flood_out" | "flood_out" | "volume_out" | "traffic_day" | "traffic_month" | "quota_near" | "quota_used";
             log?: components["schemas"]["LogLine"][] | null;
             log_cut?: boolean;
             log_problem?: string;
@@ -437,10 +457,12 @@ export interface components {
             vm: string;
         };
         Details: {
+            allvms?: components["schemas"]["BlocksOnAll"];
             answer?: components["schemas"]["VMAnswers"];
             antispoof?: components["schemas"]["SourceGuard"];
             move?: components["schemas"]["VMLinks"];
             owners?: components["schemas"]["PastOwners"];
+            quota?: components["schemas"]["VmQuotas"];
             upstream?: components["schemas"]["VMRoutes"];
         };
         Disk: {
@@ -519,6 +541,30 @@ export interface components {
             type: string;
             user?: components["schemas"]["User"];
             vm?: components["schemas"]["VM"];
+        };
+        Exception: {
+            account?: string;
+            actor: string;
+            block: string;
+            created_at: string;
+            ends_at?: string;
+            id: string;
+            note?: string;
+            owner?: string;
+            remote?: string;
+            vm?: string;
+        };
+        ExceptionList: {
+            for_sale: string[];
+            items: components["schemas"]["Exception"][];
+        };
+        ExceptionRequest: {
+            account?: string;
+            block: string;
+            duration?: string;
+            note?: string;
+            remote?: string;
+            vm?: string;
         };
         ExplainedHold: {
             block: string;
@@ -868,7 +914,7 @@ export interface components {
             ended?: string;
             id: string;
             /** @enum {string} */
-            kind: "reflection" | "syn_flood" | "fragments" | "icmp_flood" | "udp_flood" | "flood_in" | "volume_in" | "spread_in" | "mail" | "guessing" | "reflection_out" | "syn_flood_out" | "scan" | "fragments_out" | "icmp_flood_out" | "udp_flood_out" | "flood_out" | "volume_out" | "traffic_day" | "traffic_month";
+            kind: "reflection" | "syn_flood" | "fragments" | "icmp_flood" | "udp_flood" | "flood_in" | "volume_in" | "spread_in" | "mail" | "guessing" | "reflection_out" | "syn_flood_out" | "scan" | "fragments_out" | "icmp_flood_out" | "udp_flood_out" | "flood_out" | "volume_out" | "traffic_day" | "traffic_month" | "quota_near" | "quota_used";
             name: string;
             network?: string;
             node: string;
@@ -1397,6 +1443,9 @@ export interface components {
             silent: components["schemas"]["SilentNode"][];
             step: number;
         };
+        PeriodList: {
+            items: components["schemas"]["QuotaPeriod"][];
+        };
         Place: {
             backs?: components["schemas"]["BackState"][] | null;
             crash?: string;
@@ -1461,6 +1510,37 @@ export interface components {
             status: number;
             title: string;
             type: string;
+        };
+        QuotaDay: {
+            bytes_in: number;
+            bytes_out: number;
+            day: string;
+            owner?: string;
+            vm: string;
+        };
+        QuotaList: {
+            items: components["schemas"]["TrafficQuota"][];
+            silent: components["schemas"]["SilentNode"][];
+        };
+        QuotaPeriod: {
+            allowed: number;
+            bytes_in: number;
+            bytes_out: number;
+            days?: components["schemas"]["QuotaDay"][];
+            end: string;
+            incomplete: string[];
+            start: string;
+            used: number;
+        };
+        QuotaTerms: {
+            bits_per_second?: number;
+            bytes: number;
+            /** @enum {string} */
+            counts?: "out" | "in" | "both" | "larger";
+            day?: number;
+            /** @enum {string} */
+            then?: "bill" | "limit" | "block";
+            zone?: string;
         };
         Rate: {
             bits_per_second?: number;
@@ -1795,6 +1875,7 @@ export interface components {
         };
         Target: {
             account?: string;
+            all_vms?: boolean;
             list?: string;
             prefix?: string;
             vm?: string;
@@ -1855,6 +1936,14 @@ export interface components {
             uncounted: components["schemas"]["Uncounted"][];
             uplinks: components["schemas"]["NodeUplink"][];
             vms: components["schemas"]["Busy"][];
+        };
+        TrafficQuota: {
+            account?: string;
+            id: string;
+            period: components["schemas"]["QuotaPeriod"];
+            refused?: string;
+            terms: components["schemas"]["QuotaTerms"];
+            vm?: string;
         };
         TrafficSums: {
             day: number;
@@ -2075,6 +2164,9 @@ export interface components {
             macs: string[];
             why: string;
         };
+        VmQuotas: {
+            quotas: components["schemas"]["TrafficQuota"][];
+        };
         WatchOnly: {
             bypassed: string[];
             enforcing: string[];
@@ -2144,7 +2236,7 @@ export const blockWarning_codeValues: ReadonlyArray<FlattenedDeepRequired<compon
 export const blockRequestDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BlockRequest"]["direction"]> = ["both", "in", "out"];
 export const blockRequestKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BlockRequest"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
 export const cardCoresModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["CardCores"]["mode"]> = ["off", "hash", "load", "other"];
-export const detailedKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Detailed"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "spread_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month"];
+export const detailedKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Detailed"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "spread_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month", "quota_near", "quota_used"];
 export const dueWhatValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Due"]["what"]> = ["start", "end", "unconfirmed"];
 export const effectDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Effect"]["direction"]> = ["both", "in", "out"];
 export const effectFamilyValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Effect"]["family"]> = ["ipv4", "ipv6"];
@@ -2157,7 +2249,7 @@ export const invitationRoleValues: ReadonlyArray<FlattenedDeepRequired<component
 export const joinTokenStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["JoinToken"]["state"]> = ["open", "used", "expired"];
 export const libvirtAnswerStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["LibvirtAnswer"]["state"]> = ["armed", "not_ready", "refused", "noted"];
 export const libvirtHookOperationValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["LibvirtHook"]["operation"]> = ["migrate", "prepare", "release"];
-export const listedKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Listed"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "spread_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month"];
+export const listedKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Listed"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "spread_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month", "quota_near", "quota_used"];
 export const listedAnswerStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedAnswer"]["state"]> = ["proposed", "acting", "over", "stopped", "refused", "outdated"];
 export const listedHostRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedHost"]["role"]> = ["back", "front"];
 export const listedHostStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedHost"]["state"]> = ["invited", "ready", "silent", "leaving", "gone"];
@@ -2185,6 +2277,8 @@ export const notCutOffWhy_codeValues: ReadonlyArray<FlattenedDeepRequired<compon
 export const occurrenceTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Occurrence"]["type"]> = ["incident", "incident_over", "decision", "block_set", "block_started", "block_lifted", "block_ended", "problem", "problem_over", "hourly", "daily", "test"];
 export const policyRequestModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["PolicyRequest"]["mode"]> = ["tell", "propose", "act"];
 export const problemCauseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Problem"]["cause"]> = ["vm_not_found"];
+export const quotaTermsCountsValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["QuotaTerms"]["counts"]> = ["out", "in", "both", "larger"];
+export const quotaTermsThenValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["QuotaTerms"]["then"]> = ["bill", "limit", "block"];
 export const recipeDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Recipe"]["direction"]> = ["both", "in", "out"];
 export const recipeKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Recipe"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
 export const recipeRate_unitValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Recipe"]["rate_unit"]> = ["mbit", "kbit", "pps"];
@@ -2226,6 +2320,7 @@ export type Account = components["schemas"]["Account"];
 export type AccountRequest = components["schemas"]["AccountRequest"];
 export type AccountService = components["schemas"]["AccountService"];
 export type AddedStep = components["schemas"]["AddedStep"];
+export type AdditionRequest = components["schemas"]["AdditionRequest"];
 export type Answers = components["schemas"]["Answers"];
 export type AppDomain = components["schemas"]["AppDomain"];
 export type AppLine = components["schemas"]["AppLine"];
@@ -2250,9 +2345,12 @@ export type BackState = components["schemas"]["BackState"];
 export type Backlog = components["schemas"]["Backlog"];
 export type BillingRate = components["schemas"]["BillingRate"];
 export type Block = components["schemas"]["Block"];
+export type BlockBilling = components["schemas"]["BlockBilling"];
+export type BlockOnAll = components["schemas"]["BlockOnAll"];
 export type BlockPatch = components["schemas"]["BlockPatch"];
 export type BlockRequest = components["schemas"]["BlockRequest"];
 export type BlockedBy = components["schemas"]["BlockedBy"];
+export type BlocksOnAll = components["schemas"]["BlocksOnAll"];
 export type BulkLift = components["schemas"]["BulkLift"];
 export type BulkOp = components["schemas"]["BulkOp"];
 export type BulkPatch = components["schemas"]["BulkPatch"];
@@ -2284,6 +2382,9 @@ export type Effect = components["schemas"]["Effect"];
 export type Egress = components["schemas"]["Egress"];
 export type Epoch = components["schemas"]["Epoch"];
 export type Event = components["schemas"]["Event"];
+export type Exception = components["schemas"]["Exception"];
+export type ExceptionList = components["schemas"]["ExceptionList"];
+export type ExceptionRequest = components["schemas"]["ExceptionRequest"];
 export type ExplainedHold = components["schemas"]["ExplainedHold"];
 export type Explanation = components["schemas"]["Explanation"];
 export type Facts = components["schemas"]["Facts"];
@@ -2392,6 +2493,7 @@ export type PasswordRequest = components["schemas"]["PasswordRequest"];
 export type PastOwners = components["schemas"]["PastOwners"];
 export type PastRates = components["schemas"]["PastRates"];
 export type PastTraffic = components["schemas"]["PastTraffic"];
+export type PeriodList = components["schemas"]["PeriodList"];
 export type Place = components["schemas"]["Place"];
 export type Policies = components["schemas"]["Policies"];
 export type PolicyPreview = components["schemas"]["PolicyPreview"];
@@ -2400,6 +2502,10 @@ export type Port = components["schemas"]["Port"];
 export type Pressure = components["schemas"]["Pressure"];
 export type Preview = components["schemas"]["Preview"];
 export type Problem = components["schemas"]["Problem"];
+export type QuotaDay = components["schemas"]["QuotaDay"];
+export type QuotaList = components["schemas"]["QuotaList"];
+export type QuotaPeriod = components["schemas"]["QuotaPeriod"];
+export type QuotaTerms = components["schemas"]["QuotaTerms"];
 export type Rate = components["schemas"]["Rate"];
 export type Rates = components["schemas"]["Rates"];
 export type ReadyzOutputBody = components["schemas"]["ReadyzOutputBody"];
@@ -2450,6 +2556,7 @@ export type Timeline = components["schemas"]["Timeline"];
 export type Token = components["schemas"]["Token"];
 export type TokenRequest = components["schemas"]["TokenRequest"];
 export type Traffic = components["schemas"]["Traffic"];
+export type TrafficQuota = components["schemas"]["TrafficQuota"];
 export type TrafficSums = components["schemas"]["TrafficSums"];
 export type Unconfirmed = components["schemas"]["Unconfirmed"];
 export type Uncounted = components["schemas"]["Uncounted"];
@@ -2476,6 +2583,7 @@ export type VMOverview = components["schemas"]["VMOverview"];
 export type VMRequest = components["schemas"]["VMRequest"];
 export type VMRoutes = components["schemas"]["VMRoutes"];
 export type VMUnlinked = components["schemas"]["VMUnlinked"];
+export type VmQuotas = components["schemas"]["VmQuotas"];
 export type WatchOnly = components["schemas"]["WatchOnly"];
 export type WatchOnlyRequest = components["schemas"]["WatchOnlyRequest"];
 export type Whoami = components["schemas"]["Whoami"];

@@ -1,6 +1,5 @@
 import type { Component } from 'svelte';
 import Later from '../components/Later.svelte';
-import Account from '../pages/Account.svelte';
 import Blacklist from '../pages/Blacklist.svelte';
 import BlockPage from '../pages/Block.svelte';
 import IncidentPage from '../pages/Incident.svelte';
@@ -9,7 +8,6 @@ import Nodes from '../pages/Nodes.svelte';
 import NotAllowed from '../pages/NotAllowed.svelte';
 import NotFound from '../pages/NotFound.svelte';
 import Overview from '../pages/Overview.svelte';
-import Traffic from '../pages/Traffic.svelte';
 import VMPage from '../pages/VM.svelte';
 import VMs from '../pages/VMs.svelte';
 import { features, type Feature } from './features';
@@ -108,7 +106,7 @@ function find(parts: string[]): Shown {
       case 'incidents':
         return shown('incidents', IncidentPage, { id: second });
       case 'accounts':
-        return shown('vms', Account, { id: second });
+        return shown('vms', Later, { load: later.account, id: second });
     }
     return shown('missing', NotFound);
   }
@@ -116,7 +114,7 @@ function find(parts: string[]): Shown {
     case 'vms':
       return shown('vms', VMs);
     case 'traffic':
-      return shown('traffic', Traffic);
+      return shown('traffic', Later, { load: later.traffic });
     case 'incidents':
       return shown('incidents', Incidents);
     case 'policies':

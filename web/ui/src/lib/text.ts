@@ -21,6 +21,7 @@ export function oneLine(note: string): string {
 
 /** The name or id of a target, and which kind it is. */
 export function targetOf(t: Target): { kind: 'vm' | 'prefix' | 'account' | 'list'; id: string } {
+  if (t.all_vms) return { kind: 'vm', id: '*' };
   if (t.vm) return { kind: 'vm', id: t.vm };
   if (t.account) return { kind: 'account', id: t.account };
   if (t.list) return { kind: 'list', id: t.list };

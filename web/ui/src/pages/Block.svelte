@@ -41,7 +41,7 @@
       {#if open}
         <Do {scope} onclick={() => (edit = true)}><Icon name="edit" />{t().blocks.times}</Do>
         <Lift id={b.id} reason={b.reason} state={b.state} />
-      {:else}<BlockAgain block={b} />{/if}
+      {:else if !b.target.all_vms && !b.public_only}<BlockAgain block={b} />{/if}
     </div>
     {#if error}<Problem {error} />{/if}
     <NotCutOff vms={b.not_cut_off} kind={b.kind} />
@@ -52,7 +52,7 @@
         <header><h2>{t().blocks.what}</h2></header>
         <dl class="facts body">
           <dt>{t().blocks.target}</dt><dd><TargetName target={b.target} name={b.vm_name} gone={b.target_gone} /></dd>
-          <dt>{t().blocks.kind}</dt><dd>{t().kinds[b.kind]} <span class="mono">{does(b)}</span> · {t().directions[b.direction]}</dd>
+          <dt>{t().blocks.kind}</dt><dd>{t().kinds[b.kind]} <span class="mono">{does(b)}</span> · {t().directions[b.direction]}{#if b.public_only}{' '}· {t().quota.publicOnly}{/if}</dd>
           <dt>{t().blocks.reason}</dt><dd><Name text={t().reasons[b.reason] ?? b.reason} /></dd>
           {#if b.note}<dt>{t().block.note}</dt><dd><Name text={b.note} max={4096} lines /></dd>{/if}
           <dt>{t().blocks.actor}</dt><dd><Name text={who(b.actor)} /></dd>

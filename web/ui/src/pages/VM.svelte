@@ -170,12 +170,16 @@
         <ul>{#each vm.holds as b (b.id)}<li class="row hold"><a href={href('blacklist', b.id)}>{b.id}</a><BlockState block={b} /><span class="grow"><Name text={t().reasons[b.reason] ?? b.reason} max={30} /> · {t().kinds[b.kind]}</span>{#if fleet.sees('operator') || b.reason === 'unpaid'}<Lift id={b.id} reason={b.reason} small />{/if}</li>{/each}</ul>
       {:else if vm.blocks.length && !why}
         <p class="body">{#each vm.blocks as b (b)}<a href={href('blacklist', b)}>{b}</a> {/each}</p>
+      {:else if !vm.other_reasons && vm.details?.allvms?.blocks.some((b) => b.applies) && vm.restriction.verdict !== 'uncertain'}
+        <p class="body muted">{t().allVMs.onlyThese}</p>
       {:else if !vm.other_reasons}
         <Empty icon="shield" title={t().vms.noHolds}>{vm.restriction.verdict === 'uncertain' ? t().restriction.away(visible(fleet.nodeName(vm.node), 60)) : t().vms.noHoldsMore}</Empty>
       {/if}
       {#if why?.guards?.length}<div class="body"><ul class="small muted">{#each why.guards as g, i (i)}<li><Icon name="shield" /> <bdi>{visible(g, 200)}</bdi></li>{/each}</ul></div>{/if}
       {#if vm.pending?.length}<p class="body">{t().vms.pendingHolds} {#each vm.pending as b (b.id)}<a class="badge pending" href={href('blacklist', b.id)}>{b.id} · <Name text={t().reasons[b.reason] ?? b.reason} max={20} /> · <Time at={b.starts_at} relative /></a> {/each}</p>{/if}
     </section>
+    {#if vm.details?.allvms}<Later load={later.allVMs} vm={vm.id} blocks={vm.details.allvms.blocks} onchange={() => live.soon()} />{/if}
+    {#each vm.details?.quota?.quotas ?? [] as quota (quota.id)}<Later load={later.quota} {quota} onchange={() => live.soon()} />{/each}
     {#if fleet.sees('viewer')}
       <TrafficPanel vm={vm.id} holds={vm.holds ?? []} />
       <IncidentsPanel vm={vm.id} />

@@ -103,6 +103,26 @@ export const en = {
     other: 'Other subnets', stuck: 'It would lose its connections there.',
     needed: 'These VMs run elsewhere and lose their network if this node stops and no other takes over:',
   },
+  allVMs: {
+    name: 'All VMs', title: 'Closed for all VMs', onlyThese: 'Nothing but what is closed for all VMs.',
+    asForAll: (what: string) => `${what}, as for all`, exempt: (what: string) => `This VM is exempt from: ${what}`,
+    open: 'Make an exception', openMore: (what: string) => `This VM is exempt from “${what}” until the exception ends, or the VM is sold.`,
+    howLong: 'For', durations: { '': 'As long as its owner has it', '1d': '1 day', '30d': '30 days', '1y': '1 year' },
+    end: 'End the exception', endVM: 'The block applies to this VM again.', endAccount: 'The block applies to all VMs of the account again.',
+  },
+  quota: {
+    title: 'Traffic quota', ofAccount: (account: string) => `Traffic quota of account ${account}`, days: 'By day (CSV)',
+    used: (used: string, all: string, least: boolean) => `${least ? 'At least ' : ''}${used} of ${all} used`,
+    counts: {
+      out: 'Outgoing public traffic counts.', in: 'Incoming public traffic counts.', both: 'Public traffic counts in both directions.',
+      larger: 'The larger direction of public traffic counts.',
+    },
+    then: {
+      bill: () => 'When it is used up, there is only a message.', block: () => 'When it is used up, the VM is cut off.',
+      limit: (rate: string) => `When it is used up, public traffic is slowed to ${rate}.`,
+    },
+    next: 'The next period begins:', add: 'Add traffic', gigabytes: 'GB for this period', publicOnly: 'only public traffic',
+  },
   source: {
     title: 'Anti-spoofing', choices: { inherit: 'as in the settings', on: 'on', off: 'off' }, hint: 'The VM can only use its registered MAC and IP addresses.',
     bound: 'limited to its addresses', macs: 'limited to its MAC addresses only', not: 'not in force', dropped: (n: number) => `${plural(n, 'packet', 'packets')} dropped`,
@@ -127,7 +147,7 @@ export const en = {
   },
   directions: { both: 'both ways', in: 'incoming', out: 'outgoing' } as Record<string, string>,
   directionHints: { both: 'To and from the target.', in: 'Only what is sent to the target.', out: 'Only what the target sends.' },
-  reasons: { unpaid: 'unpaid', abuse: 'abuse', attack: 'attack', maintenance: 'maintenance', legal: 'legal', manual: 'manual' } as Record<string, string>,
+  reasons: { quota: 'quota used up', unpaid: 'unpaid', abuse: 'abuse', attack: 'attack', maintenance: 'maintenance', legal: 'legal', manual: 'manual' } as Record<string, string>,
   scopes: {
     viewer: 'Reads VMs, blocks, nodes and lists, without notes and MAC addresses.', operator: 'Reads all but the audit and access. Blocks and unblocks, changes lists, declares VMs.',
     billing: 'Blocks and unblocks VMs and accounts for the reason unpaid, and sets who owns a VM.', auditor: 'Reads what a viewer reads, with notes; also the audit and who has access. Changes nothing.',
@@ -226,18 +246,19 @@ export const en = {
       udp_flood_out: 'The VM floods others with UDP packets. It is probably hacked.', icmp_flood_out: 'The VM floods others with pings.', fragments_out: 'The VM floods others with pieces of packets.',
       flood_out: 'The VM sends more packets than its ceiling allows. It may be an attack, or only very busy.',
       spread_in: 'Many VMs of this network get small floods, each below its ceiling. Together they can fill an uplink: ask your provider to filter them.', volume_in: 'The VM gets much traffic that it does not acknowledge. It is probably a flood of large packets.', volume_out: 'The VM sends much traffic that nobody acknowledges. It is probably a flood of large packets.',
+      quota_near: 'Most of the traffic quota of this period is used.', quota_used: 'The traffic quota is used up. It is over when traffic is added, or the period ends.',
       traffic_day: 'More traffic since midnight (UTC) than the ceiling allows. It is over at the next midnight.', traffic_month: 'More traffic since the first of the month (UTC) than the ceiling allows. It is over when the month is.',
     } as Record<string, string>,
     kinds: {
       reflection: 'Reflected flood', syn_flood: 'SYN flood', fragments: 'Flood of fragments', icmp_flood: 'ICMP flood', udp_flood: 'UDP flood', flood_in: 'Many packets to it', spread_in: 'Attack on a whole network', volume_in: 'Much traffic to it',
       mail: 'Mass mailing', guessing: 'Password guessing', reflection_out: 'Used as a reflector', syn_flood_out: 'SYN flood from it', scan: 'Port scan',
       fragments_out: 'Fragments from it', icmp_flood_out: 'ICMP flood from it', udp_flood_out: 'UDP flood from it', flood_out: 'Many packets from it', volume_out: 'Much traffic from it',
-      traffic_day: 'Daily traffic', traffic_month: 'Monthly traffic',
+      quota_near: '80 % of the quota', quota_used: 'Quota used up', traffic_day: 'Daily traffic', traffic_month: 'Monthly traffic',
     } as Record<string, string>,
     units: {
       reflection: 'packets/s', syn_flood: 'connections/s', fragments: 'packets/s', icmp_flood: 'packets/s', udp_flood: 'packets/s', flood_in: 'packets/s', spread_in: '% of a ceiling', volume_in: 'Mbit/s',
       mail: 'connections/min', guessing: 'connections/min', reflection_out: 'packets/s', syn_flood_out: 'connections/s', scan: 'unanswered/s',
-      fragments_out: 'packets/s', icmp_flood_out: 'packets/s', udp_flood_out: 'packets/s', flood_out: 'packets/s', volume_out: 'Mbit/s', traffic_day: 'GB', traffic_month: 'GB',
+      fragments_out: 'packets/s', icmp_flood_out: 'packets/s', udp_flood_out: 'packets/s', flood_out: 'packets/s', volume_out: 'Mbit/s', traffic_day: 'GB', traffic_month: 'GB', quota_near: 'GB', quota_used: 'GB',
     } as Record<string, string>,
   },
   policies: {

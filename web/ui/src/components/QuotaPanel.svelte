@@ -1,0 +1,52 @@
+<script lang="ts">
+  // A traffic quota: how much of it is used, what follows, and a button that adds traffic.
+  import { path, send } from '../lib/api';
+  import { t } from '../lib/i18n.svelte';
+  import { fleet } from '../lib/state.svelte';
+  import { bytes, rateText, visible } from '../lib/text';
+  import type { TrafficQuota } from '../lib/types';
+  import Ask from './Ask.svelte';
+  import Do from './Do.svelte';
+  import Icon from './Icon.svelte';
+  import Meter from './Meter.svelte';
+  import Time from './Time.svelte';
+  let { quota, onchange }: { quota: TrafficQuota; onchange: () => void } = $props();
+  const period = $derived(quota.period);
+  const used = $derived(t().quota.used(bytes(period.used), bytes(period.allowed), period.incomplete.length > 0));
+  let adding = $state(false);
+  let gigabytes = $state(100);
+  async function add(key: string) {
+    await send('POST', path('quotas', quota.id, 'additions'), { bytes: Math.round(gigabytes * 1e9) }, { key });
+    onchange();
+  }
+</script>
+
+<section class="panel" data-quota={quota.id}>
+  <header>
+    <h2>{quota.account ? t().quota.ofAccount(visible(quota.account, 40)) : t().quota.title}</h2>
+    <a class="small" href={path('quotas', quota.id, 'periods.csv')} download="traffic.csv">{t().quota.days}</a>
+  </header>
+  <div class="body stack">
+    <div class="row">
+      <strong class="grow">{used}</strong>
+      <Do scope={fleet.blockScope} onclick={() => (adding = true)}>{t().quota.add}</Do>
+    </div>
+    <Meter value={(100 * period.used) / period.allowed} label={used} />
+    <p class="small muted">
+      {t().quota.counts[quota.terms.counts ?? 'both']}
+      {t().quota.then[quota.terms.then ?? 'bill'](rateText({ bits_per_second: quota.terms.bits_per_second ?? 0 }))}
+      {t().quota.next} <Time at={period.end} />
+    </p>
+    {#each [...(quota.refused ? [quota.refused] : []), ...period.incomplete.slice(0, 3)] as why (why)}
+      <p class="small warn"><Icon name="warn" /> <bdi>{visible(why, 300)}</bdi></p>
+    {/each}
+  </div>
+</section>
+{#if adding}
+  <Ask title={t().quota.add} word={t().quota.add} scope={fleet.blockScope} run={add} onclose={() => (adding = false)}>
+    <div class="field">
+      <label for="q-add">{t().quota.gigabytes}</label>
+      <input id="q-add" type="number" min="0.001" step="any" required bind:value={gigabytes} />
+    </div>
+  </Ask>
+{/if}
