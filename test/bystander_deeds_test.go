@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
@@ -38,6 +39,8 @@ func deeds() []deed {
 		{name: "a pasted log names", fits: func(g fleet.Guest) bool { return !g.DHCP }, do: blockPasted},
 		{name: "a policy blocks", fits: func(g fleet.Guest) bool { return g.Bridge == "" }, do: blockByPolicy},
 		{name: "an app is run over another by the owner of", do: deployOverOthers},
+		{name: "a quota cuts off", fits: func(g fleet.Guest) bool { return g.DHCP }, do: blockByQuota},
+		{name: "mail is closed for all but", do: closeMail},
 		{name: "the panel suspends", do: suspend},
 		{name: "the panel reinstalls", do: reinstall},
 		{name: "a migration moves the blocked", fits: func(g fleet.Guest) bool { return g.DHCP }, do: blockByCommand, then: migrate},
@@ -142,6 +145,29 @@ func blockByPolicy(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 		l.api(t, http.MethodDelete, "/v1/policies/scans", nil, nil)
 		l.Heal(t)
 	}
+}
+
+// blockByQuota gives a guest a quota that its traffic uses up at once.
+func blockByQuota(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
+	l.palisade(t, "quota", "set", g.VM, "1kB", "--then", "block")
+	cutOff := func(want bool) {
+		l.Eventually(t, "the quota is carried out", func() error {
+			return errorUnless((l.verdictOn(t, g) == wire.VerdictCutOff) == want, l.palisade(t, "quota", "show", g.VM))
+		})
+	}
+	cutOff(true)
+	l.awaitEnforced(t)
+	return []string{g.Name}, func() {
+		l.palisade(t, "quota", "extend", g.VM, "1TB")
+		cutOff(false)
+		l.palisade(t, "quota", "rm", g.VM)
+	}
+}
+
+func closeMail(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
+	id := strings.Fields(l.palisade(t, "block", "add", "--all-vms", "--port", "smtp", "--direction", "out", "--wait", "--timeout", "20s"))[0]
+	l.palisade(t, "block", "except", id, g.VM)
+	return nil, l.liftAll(t)
 }
 
 func suspend(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {

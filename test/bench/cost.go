@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
@@ -20,7 +21,17 @@ import (
 const costRounds = 9
 
 // cost measures what Palisade costs packets that it does not block, beside the same node without it and one with ipset.
-func (b *bench) cost(ctx context.Context) (err error) {
+func (b *bench) cost(ctx context.Context) error {
+	return b.costAfter(ctx, (*costs).withoutBlocks, (*costs).besideBlocks, (*costs).ofFlood, (*costs).besideAMillion)
+}
+
+// costOfProducts measures what a block on all VMs and a quota add to these packets.
+func (b *bench) costOfProducts(ctx context.Context) error {
+	return b.costAfter(ctx, (*costs).withoutBlocks, (*costs).withMailClosed, (*costs).withAQuota)
+}
+
+// costAfter makes the three nodes, and runs steps on them.
+func (b *bench) costAfter(ctx context.Context, steps ...func(*costs, context.Context) error) (err error) {
 	var nodes []*costNode
 	defer func() {
 		for _, n := range nodes {
@@ -41,8 +52,8 @@ func (b *bench) cost(ctx context.Context) (err error) {
 	if err := errors.Join(c.bare.removePalisade(ctx), c.ipset.removePalisade(ctx)); err != nil {
 		return err
 	}
-	for _, step := range []func(context.Context) error{c.withoutBlocks, c.besideBlocks, c.ofFlood, c.besideAMillion} {
-		if err := step(ctx); err != nil {
+	for _, step := range steps {
+		if err := step(&c, ctx); err != nil {
 			return err
 		}
 	}
@@ -57,6 +68,27 @@ type costs struct {
 
 func (c *costs) withoutBlocks(ctx context.Context) error {
 	return c.onEachPath(ctx, "nothing blocked", c.ours, "<= 1.10")
+}
+
+func (c *costs) withMailClosed(ctx context.Context) error {
+	if _, err := c.ours.Palisade(ctx, "block", "add", "--all-vms", "--port", "smtp", "--direction", "out", "--wait"); err != nil {
+		return err
+	}
+	return c.onEachPath(ctx, "mail closed for all VMs", c.ours, "<= 1.30")
+}
+
+func (c *costs) withAQuota(ctx context.Context) error {
+	if _, err := c.ours.Palisade(ctx, "quota", "set", c.ours.Guests()[freeGuest].VM, "100TB"); err != nil {
+		return err
+	}
+	err := fleet.Until(ctx, time.Minute, 50*time.Millisecond, func() error {
+		_, err := c.ours.Exec(ctx, costHost, "nft", "list", "table", "inet", "palisade_traffic")
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return c.onEachPath(ctx, "the same with a quota", c.ours, "")
 }
 
 func (c *costs) besideBlocks(ctx context.Context) error {
