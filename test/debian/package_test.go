@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -325,8 +326,10 @@ func (m *machine) sandbox() {
 	if got := m.property("palisade.service", "OOMScoreAdjust"); got != "-900" {
 		m.t.Errorf("OOMScoreAdjust is %s", got)
 	}
-	if got := strings.TrimSpace(m.must("ps", "-o", "ni=", "-p", m.property("palisade.service", "MainPID"))); got != "-5" {
-		m.t.Errorf("the agent's niceness is %s", got)
+	// The thread that loads lists has a lower priority, and it can be the main thread.
+	threads := strings.Fields(m.must("ps", "-L", "-o", "ni=", "-p", m.property("palisade.service", "MainPID")))
+	if others := slices.DeleteFunc(slices.Clone(threads), func(n string) bool { return n == "-5" }); len(others) > 1 || len(threads) < 2 {
+		m.t.Errorf("the agent's threads have the niceness %v", threads)
 	}
 	if got := strings.TrimSpace(m.must("stat", "-c", "%a %U", "/run/palisade/palisade.sock")); got != "600 palisade" {
 		m.t.Errorf("the socket has %s", got)
