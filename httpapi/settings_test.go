@@ -159,3 +159,27 @@ func TestVMGuards(t *testing.T) {
 	}
 	refused(t, s, request{method: "DELETE", path: "/v1/guards/vm/web"}, 404, wire.CodeNotFound)
 }
+
+func TestAllAccountsAreListedInPages(t *testing.T) {
+	f := newFleet(t)
+	for vm, owner := range map[string]string{"vm-1": "ann", "vm-2": "ann", "vm-3": "ann-2", "vm-4": "Zoe", "vm-5": "carl"} {
+		f.Apply(fsm.DeclareVM{ID: vm, Owner: owner})
+	}
+	f.Apply(fsm.PutAccount{ID: "bob", Note: "has no VM"})
+	f.Apply(fsm.PutAccount{ID: "carl", Note: "has one"})
+	s := newServer(t, f)
+	for query, want := range map[string]string{"": "bob carl", "all=true": "Zoe ann ann-2 bob carl", "all=true&search=O": "Zoe bob"} {
+		var ids []string
+		for cursor := new(""); cursor != nil; {
+			page := decode[wire.Page[wire.Account]](t, s.do(t, request{method: "GET", path: "/v1/accounts?limit=2&" + query + "&cursor=" +
+				*cursor}), 200)
+			for _, a := range page.Items {
+				ids = append(ids, a.ID)
+			}
+			cursor = page.Next
+		}
+		if got := strings.Join(ids, " "); got != want {
+			t.Errorf("%q: %s, want %s", query, got, want)
+		}
+	}
+}

@@ -60,10 +60,10 @@ type Problem struct { //nolint:errname // RFC 9457 calls it a problem
 	Cause    Code         `json:"cause,omitempty" enum:"vm_not_found" doc:"vm_not_found if a VM does not exist. code has the same value only in some routes; in others it is not_found"`
 	Instance string       `json:"instance,omitempty" doc:"The Idempotency-Key of the request, where a retry needs it"`
 	Errors   []FieldError `json:"errors,omitempty" nullable:"false"`
-	Facts    *Facts       `json:"facts,omitempty" doc:"The values behind the refusal of a block, for programs with texts of their own"`
+	Facts    *Facts       `json:"facts,omitempty" doc:"The values behind the refusal of a block or a login, for programs with texts of their own"`
 }
 
-// Facts are the values behind the refusal of a block. The code decides which fields are set.
+// Facts are the values behind the refusal of a block or a login. The code decides which fields are set.
 type Facts struct {
 	Protected     string    `json:"protected,omitempty" doc:"guard_conflict: the protected prefix that the target overlaps"`
 	Until         time.Time `json:"until,omitzero" doc:"do_not_block: before this time the target is not to be blocked"`
@@ -72,6 +72,8 @@ type Facts struct {
 	Administrator string    `json:"administrator,omitempty" doc:"too_many: the block would cut off somebody who administers the fleet from this address"`
 	Own           bool      `json:"own,omitempty" doc:"The administrator is the caller"`
 	Accounts      int       `json:"accounts,omitempty" doc:"too_many: the caller has blocked so many accounts within an hour, and may block no more"`
+	Voters        int       `json:"voters,omitempty" doc:"no_quorum, of a login: how many nodes have a vote"`
+	VotersAlive   int       `json:"voters_alive,omitempty" doc:"How many of them this node reaches"`
 }
 
 // Error returns the detail.

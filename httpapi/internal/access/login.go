@@ -80,7 +80,7 @@ func (s *Resource) startSession(ctx context.Context, op fsm.CreateSession) (wire
 	op.ExpiresAt, op.Idle = s.Clock().Add(lifetime), idle
 	res, err := s.Commit(ctx, "", op)
 	if err != nil {
-		return wire.Whoami{}, http.Cookie{}, err
+		return wire.Whoami{}, http.Cookie{}, s.withoutQuorum(err)
 	}
 	if res.Err != nil {
 		if res.Err.Code == fsm.CodeRevision || res.Err.Code == fsm.CodeNotFound {
@@ -95,6 +95,28 @@ func (s *Resource) startSession(ctx context.Context, op fsm.CreateSession) (wire
 	s.RememberAddress(ctx, c.Actor, c.From, s.Clock()) // the session ends long before the week
 	c.Session, c.Scope = res.Session, res.Session.Scope
 	return s.wireWhoami(c), cookie(api.SessionCookie, text, lifetime), nil
+}
+
+// withoutQuorum replaces the error of a login by one that says how many voters answer, if this node has no quorum. Only somebody who has
+// given the right password gets it.
+func (s *Resource) withoutQuorum(err error) error {
+	if s.Opts.Backend.Status().Quorum {
+		return err
+	}
+	facts := &wire.Facts{}
+	for _, m := range s.Opts.Backend.Members() {
+		if !m.Voter {
+			continue
+		}
+		if facts.Voters++; m.Alive || m.Self {
+			facts.VotersAlive++
+		}
+	}
+	p := api.Refuse(wire.CodeNoQuorum, "nobody can log in now: this node reaches %d of the %d nodes with a vote, and needs %d. "+
+		"All blocks stay in force. Try the page of another node, or start the missing nodes; palisade status, as root on this node, names them",
+		facts.VotersAlive, facts.Voters, facts.Voters/2+1)
+	p.Facts = facts
+	return huma.ErrorWithHeaders(p, http.Header{"Retry-After": {"1"}})
 }
 
 func loginRefused() *wire.Problem {

@@ -2,6 +2,9 @@ package vms
 
 import (
 	"context"
+	"iter"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -10,15 +13,53 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// listAccounts lists the accounts for which something is set.
-func (s *Resource) listAccounts(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.Account]], error) {
+type listAccountsInput struct {
+	api.ReadInput
+	api.PageInput
+	All    bool   `query:"all" doc:"Also those for which nothing is set, if they own a VM or a service"`
+	Search string `query:"search" maxLength:"255" doc:"Only those whose id contains this text, in any case"`
+}
+
+// listAccounts lists the accounts for which something is set, or all.
+func (s *Resource) listAccounts(ctx context.Context, in *listAccountsInput) (*api.StateOutput[wire.Page[wire.Account]], error) {
 	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
-	p, err := api.Paginate(in.PageInput, "account", v.Accounts, func(a *fsm.Account) string { return a.ID },
-		func(a *fsm.Account) wire.Account { return s.wireAccount(ctx, v, a) })
+	list := func(after string) iter.Seq[string] { return slices.Values(s.accountIDs(v, in, after)) }
+	p, err := api.Paginate(in.PageInput, "account", list, func(id string) string { return id }, func(id string) wire.Account {
+		a, known := v.Account(id)
+		if !known {
+			a = &fsm.Account{ID: id}
+		}
+		return s.wireAccount(ctx, v, a)
+	})
 	return &api.StateOutput[wire.Page[wire.Account]]{ReadHeaders: h, Body: p}, err
+}
+
+// accountIDs returns, in order, enough ids for the page behind an id.
+func (s *Resource) accountIDs(v *fsm.View, in *listAccountsInput, after string) (ids []string) {
+	search, taken := strings.ToLower(text.Trim(in.Search)), 0
+	take := func(id string) (more bool) {
+		if id > after && strings.Contains(strings.ToLower(id), search) {
+			ids, taken = append(ids, id), taken+1
+		}
+		return taken <= in.Limit
+	}
+	for a := range v.Accounts(after) {
+		if !take(a.ID) {
+			break
+		}
+	}
+	if taken = 0; !in.All {
+		return ids
+	}
+	v.Owners(after)(take)
+	for _, service := range s.ServicesOf("") {
+		take(service.Account)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 // WireAccount converts an account for the caller, with its services.
