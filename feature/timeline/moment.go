@@ -15,15 +15,15 @@ import (
 
 // Moment is something that happened. Fields that do not apply to its type are absent.
 type Moment struct {
-	ID     string       `json:"id" doc:"Number of its record in the audit"`
+	ID     string       `json:"id" doc:"Number of its record in the audit. If a record has several moments, a suffix tells them apart"`
 	At     time.Time    `json:"at"`
-	Type   string       `json:"type" enum:"incident_began,incident_ended,block_set,block_agreed,block_started,block_changed,block_lifted,block_ended,vm_new,vm_moved,vm_lost,vm_gone,problem,login,policy,second_address,dns,takeover,service"`
+	Type   string       `json:"type" enum:"incident_began,incident_ended,block_set,block_agreed,block_started,block_changed,block_lifted,block_ended,vm_new,vm_moved,vm_lost,vm_gone,problem,login,policy,second_address,dns,takeover,service,problem_over,agent_killed,no_quorum,node_joined,node_drained,node_undrained,node_retired,host,owner"`
 	Actor  string       `json:"actor,omitempty" doc:"Who did it"`
 	VM     string       `json:"vm,omitempty" doc:"Id of the VM"`
-	Name   string       `json:"name,omitempty" doc:"Name of the VM or service"`
+	Name   string       `json:"name,omitempty" doc:"Name of the VM, service or host"`
 	Block  string       `json:"block,omitempty" doc:"Id of the block"`
 	Target *wire.Target `json:"target,omitempty" doc:"Of the block"`
-	Kind   string       `json:"kind,omitempty" doc:"Of the block, incident or service. For a policy: proposed, acting, stopped or refused"`
+	Kind   string       `json:"kind,omitempty" doc:"Of the block, incident or service, or the code of a problem. For a policy: proposed, acting, stopped or refused"`
 	Reason string       `json:"reason,omitempty" doc:"Of the block"`
 	Note   string       `json:"note,omitempty" hide:"viewer,billing" doc:"Of the block"`
 	// Incident is the id of the incident.
@@ -32,12 +32,20 @@ type Moment struct {
 	Before   string `json:"before,omitempty" doc:"Node on which the VM was before, or from which another has taken over"`
 	From     string `json:"from,omitempty" doc:"Address from which somebody logged in"`
 	Text     string `json:"text,omitempty" doc:"Of a problem"`
-	Event    string `json:"event,omitempty" enum:"began,changed,change_failed,transferred,ended" doc:"What has happened to the service"`
+	Event    string `json:"event,omitempty" enum:"began,changed,change_failed,transferred,ended" doc:"What has happened to the service or host"`
 	Policy   string `json:"policy,omitempty" doc:"Name of the policy"`
 	Step     int    `json:"step,omitempty" doc:"How many steps of the policy are taken"`
 	Address  string `json:"address,omitempty" doc:"The VM's second address. For dns it is missing if the name leads to the VM's own address again"`
+	// Owner and Former are set for the type owner.
+	Owner  string    `json:"owner,omitempty" doc:"The VM's new account"`
+	Former string    `json:"former,omitempty" doc:"The VM's account before"`
+	Began  time.Time `json:"began,omitzero" doc:"Of a problem that is over, or of a time without quorum. For agent_killed: when it started again"`
+	Ended  time.Time `json:"ended,omitzero" doc:"Of a time without quorum"`
+	Count  int       `json:"count,omitempty" doc:"With group=true: for how many blocks of a bulk action it stands, if for several. The other fields are of the last one"`
 
 	seq     uint64
+	index   uint64        // of its log entry; with Count, of the earliest one
+	first   time.Time     // with Count: when the earliest one happened
 	account string        // of a service, or of an incident that is about all VMs of an account together
 	had     *wire.Tenancy // who had the VM then, nil if that is not known
 }
@@ -45,6 +53,7 @@ type Moment struct {
 // head is what every record of the audit has.
 type head struct {
 	Seq    uint64    `json:"seq"`
+	Index  uint64    `json:"index"`
 	Time   time.Time `json:"time"`
 	Actor  string    `json:"actor"`
 	From   string    `json:"from"`
@@ -71,6 +80,8 @@ type state struct {
 	State  string      `json:"state"`
 	Name   string      `json:"name"`
 	Node   string      `json:"node"`
+	Owner  string      `json:"owner"`
+	Code   string      `json:"code"`
 	Text   string      `json:"text"`
 	Data   string      `json:"data"`
 }
@@ -79,6 +90,26 @@ type change struct {
 	Before  *state `json:"before"`
 	After   *state `json:"after"`
 	Outcome string `json:"outcome"`
+}
+
+// moments returns the moments that a record of the audit describes, and that belong in the answer.
+func (w *walk) moments(r head, line []byte) []Moment {
+	if node, ok := strings.CutPrefix(r.Object, kindTrouble+"/"); ok && r.Action == "object.put" {
+		var c change
+		if r.Time.After(w.until) || !w.about.includes(&Moment{}) || json.Unmarshal(line, &c) != nil || c.Outcome != "done" {
+			return nil
+		}
+		return ofTrouble(r.moment(), node, &c)
+	}
+	if m, counts := w.moment(r, line); counts {
+		return []Moment{m}
+	}
+	return nil
+}
+
+// moment returns the fields that every moment has.
+func (r head) moment() Moment {
+	return Moment{ID: strconv.FormatUint(r.Seq, 10), At: r.Time, Actor: r.Actor, seq: r.Seq, index: r.Index}
 }
 
 // moment returns the moment that a record of the audit describes. counts is false if it does not belong in the answer.
@@ -92,14 +123,14 @@ func (w *walk) moment(r head, line []byte) (m Moment, counts bool) {
 	}
 	isObject := r.Action == "object.put" && ofObject != nil
 	isLogin := r.Action == "session.login" && w.logins
-	if r.Time.After(w.until) || !isObject && !isLogin && group != "block" && group != "vm" && r.Action != "incident.report" {
+	if r.Time.After(w.until) || !isObject && !isLogin && !slices.Contains([]string{"block", "vm", "node", "incident"}, group) {
 		return m, false
 	}
 	var c change
 	if json.Unmarshal(line, &c) != nil || c.Outcome != "done" || c.After == nil {
 		return m, false
 	}
-	m = Moment{ID: strconv.FormatUint(r.Seq, 10), At: r.Time, Actor: r.Actor, seq: r.Seq}
+	m = r.moment()
 	switch {
 	case isObject:
 		ofObject(&m, id, &c)
@@ -107,8 +138,10 @@ func (w *walk) moment(r head, line []byte) (m Moment, counts bool) {
 		m.ofBlock(r, &c)
 	case group == "vm":
 		m.ofVM(r, &c)
-	case r.Action == "incident.report":
-		m.Type, m.Node, m.Text = "problem", c.After.Node, c.After.Text
+	case group == "node":
+		m.ofNode(r)
+	case group == "incident":
+		m.Type, m.Node, m.Kind, m.Text = "problem", cmp.Or(c.After.Node, r.Object), c.After.Code, c.After.Text
 	default:
 		m.Type, m.From = "login", r.From
 	}
@@ -137,7 +170,7 @@ func (m *Moment) ofBlock(r head, c *change) {
 	}
 }
 
-// ofVM leaves out changes that are neither a move nor the beginning or end of a VM.
+// ofVM leaves out changes other than a move, a new owner, and the beginning or end of a VM.
 func (m *Moment) ofVM(r head, c *change) {
 	after := c.After
 	m.VM, m.Name, m.Node = r.Object, after.Name, after.Node
@@ -150,5 +183,7 @@ func (m *Moment) ofVM(r head, c *change) {
 		m.Type = "vm_gone"
 	case c.Before.Node != "" && c.Before.Node != after.Node:
 		m.Type, m.Before = "vm_moved", c.Before.Node
+	case c.Before.Owner != after.Owner:
+		m.Type, m.Node, m.Owner, m.Former = "owner", "", after.Owner, c.Before.Owner
 	}
 }

@@ -3,7 +3,6 @@ package timeline
 import (
 	"cmp"
 	"encoding/json"
-	"strconv"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
@@ -22,6 +21,10 @@ func readerOf(kind string) func(m *Moment, id string, c *change) {
 		return (*Moment).ofLink
 	case "move":
 		return (*Moment).ofMove
+	case "app_host":
+		return (*Moment).ofHost
+	case kindLeaderless:
+		return (*Moment).ofOutage
 	}
 	return nil
 }
@@ -127,8 +130,7 @@ func ofService(kind *httpapi.Services, name string, r head, line []byte) (m Mome
 	if event == "" {
 		return m
 	}
-	return Moment{
-		ID: strconv.FormatUint(r.Seq, 10), At: r.Time, Actor: r.Actor, Type: "service", Kind: kind.Kind, Name: name, Event: string(event),
-		seq: r.Seq, account: account,
-	}
+	m = r.moment()
+	m.Type, m.Kind, m.Name, m.Event, m.account = "service", kind.Kind, name, string(event), account
+	return m
 }

@@ -122,6 +122,8 @@ func (s *subject) addPrefix(v *fsm.View, p netip.Prefix) {
 // includesVM reports whether a moment in the life of a VM is about the subject.
 func (s *subject) includesVM(m *Moment) bool {
 	switch {
+	case s.account != "" && (m.Owner == s.account || m.Former == s.account):
+		return true
 	case s.vms[m.VM], s.has[m.VM] && (m.had == nil || m.had.Until.IsZero()):
 		return true
 	case m.had == nil:

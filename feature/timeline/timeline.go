@@ -1,5 +1,5 @@
-// Package timeline tells what happened in a stretch of time: incidents, blocks, moves of VMs, problems and logins. It is a view of the
-// audit, and keeps nothing itself.
+// Package timeline tells what happened in a stretch of time: incidents, blocks, changes of VMs, nodes and apps, problems and logins. It
+// is a view of the audit, to which it adds what is wrong with nodes.
 package timeline
 
 import (
@@ -20,11 +20,18 @@ import (
 
 // New returns the feature.
 func New() feature.Feature {
-	return feature.Feature{Name: "timeline", New: func(feature.Node) feature.Parts {
-		return feature.Parts{Routes: []httpapi.Route{httpapi.Get(
-			"/v1/timeline", "timeline", "Say what happened: incidents, blocks, moves of VMs, problems and logins, the latest first",
-			httpapi.ScopeViewer, list, wire.CodeAmbiguous,
-		)}}
+	return feature.Feature{Name: "timeline", New: func(n feature.Node) feature.Parts {
+		m := &marker{node: n}
+		topic, answer := askRun.By(m.answer)
+		return feature.Parts{
+			Routes: []httpapi.Route{httpapi.Get(
+				"/v1/timeline", "timeline", "Say what happened: incidents, blocks, moves of VMs, problems and logins, the latest first",
+				httpapi.ScopeViewer, list, wire.CodeAmbiguous,
+			)},
+			Loops:   []feature.Loop{{Name: "run marker", Run: m.Run}},
+			Leading: []feature.Loop{{Name: "trouble of nodes", Run: (&witness{node: n}).Run}},
+			Answers: map[string]fsm.Answerer{topic: answer},
+		}
 	}}
 }
 
@@ -36,6 +43,7 @@ type listInput struct {
 	Address string `query:"address" maxLength:"64" doc:"Only what is about this address or prefix, or a VM that has an address in it"`
 	Actor   string `query:"actor" maxLength:"255" doc:"Only what this person or program did: user:ann, or ann"`
 	Search  string `query:"search" maxLength:"255" doc:"Only what is about the VM, account, address or actor that this text names"`
+	Group   bool   `query:"group" doc:"The blocks of a bulk action are one moment, with a count"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 	Cursor  string `query:"cursor" maxLength:"20" doc:"Value of next in the page before"`
 }
@@ -67,7 +75,7 @@ func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[
 		return nil, err
 	}
 	w := walk{audit: f.Audit(), view: f.View(), past: f.Past(), about: about, since: since, until: until, limit: in.Limit}
-	w.services, w.logins = f.Services(), f.Needs(ctx, httpapi.ScopeAuditor, "logins") == nil
+	w.group, w.services, w.logins = in.Group, f.Services(), f.Needs(ctx, httpapi.ScopeAuditor, "logins") == nil
 	end := w.view.AuditHead().Seq
 	switch {
 	case in.Cursor != "":
@@ -123,6 +131,7 @@ type walk struct {
 	services     []*httpapi.Services
 	about        subject
 	logins       bool // the caller may see them
+	group        bool // see listInput.Group
 	since, until time.Time
 	limit        int
 	items        []Moment
@@ -149,19 +158,14 @@ func (w *walk) back(ctx context.Context, end uint64) (next uint64, err error) {
 				complete = true // the windows before this one are older
 				return true
 			}
-			if m, ok := w.moment(r, line); ok {
-				found = append(found, m)
-			}
+			found = append(found, w.moments(r, line)...)
 			return true
 		})
 		if err := errors.Join(err, broken); err != nil {
 			return 0, err
 		}
-		for i, m := range slices.Backward(found) {
-			if len(w.items) == w.limit {
-				return found[i].seq, nil
-			}
-			w.items = append(w.items, m)
+		if next := w.take(found); next > 0 {
+			return next, nil
 		}
 		end = begin
 		if complete {
@@ -175,6 +179,21 @@ func (w *walk) back(ctx context.Context, end uint64) (next uint64, err error) {
 		}
 	}
 	return 0, nil
+}
+
+// take adds moments to the answer, the last one first. If the answer is full, it returns the number of the record with the next one.
+func (w *walk) take(found []Moment) (next uint64) {
+	for _, m := range slices.Backward(found) {
+		last := len(w.items) - 1
+		switch {
+		case w.group && last >= 0 && w.items[last].absorb(&m):
+		case len(w.items) >= w.limit && w.items[last].seq != m.seq: // a page does not end within a record
+			return m.seq
+		default:
+			w.items = append(w.items, m)
+		}
+	}
+	return 0
 }
 
 // lastUntil returns the number of the last record that is not after until. It can use a binary search, because later records have later

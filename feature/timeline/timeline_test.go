@@ -106,7 +106,7 @@ func TestTheAnswerToAnAttackIsTold(t *testing.T) {
 		b.Apply(fsm.PutObject{Kind: o[0], ID: o[1], Data: o[2]})
 	}
 	got, _ := b.get("vm=web", "root")
-	const want = "vm_new web n1, policy web i1, policy web i1, second_address web n4, dns web, takeover web n1 n2, dns web"
+	const want = "vm_new web n1, owner web, policy web i1, policy web i1, second_address web n4, dns web, takeover web n1 n2, dns web"
 	if summary(got) != want || got.Items[0].Address != "" || got.Items[2].Address != "198.51.100.64" || got.Items[4].Step != 1 {
 		t.Errorf("%s\nwant %s\n%+v", summary(got), want, got.Items)
 	}
@@ -127,8 +127,8 @@ func TestTheNightIsTold(t *testing.T) {
 	b.Apply(fsm.LiftBlock{ID: "b1"})
 	b.Apply(fsm.ObserveVM{ID: "vm-2", Name: "db", Kind: "netns", Node: "n2", Phase: fsm.PhaseRunning, Epoch: 2})
 
-	const all = "vm_new web n1, vm_new db n1, incident_began web i1 n1, block_set web b1, incident_ended web i1 n1, block_agreed b2, block_set b3, block_lifted web b1, vm_moved db n1 n2"
-	const web = "vm_new web n1, incident_began web i1 n1, block_set web b1, incident_ended web i1 n1, block_agreed b2, block_lifted web b1"
+	const all = "node_joined n1, vm_new web n1, vm_new db n1, owner web, incident_began web i1 n1, block_set web b1, incident_ended web i1 n1, block_agreed b2, block_set b3, block_lifted web b1, vm_moved db n1 n2"
+	const web = "vm_new web n1, owner web, incident_began web i1 n1, block_set web b1, incident_ended web i1 n1, block_agreed b2, block_lifted web b1"
 	for query, want := range map[string]string{
 		"": all, "since=12h": all, "vm=web": web, "search=192.0.2.7": web, "search=acct-1": web,
 		"account=acct-2":       "block_set b3",
@@ -158,7 +158,7 @@ func TestTheNightIsTold(t *testing.T) {
 	if got := summary(Timeline{Items: pages}); got != all {
 		t.Errorf("in pages: %q", got)
 	}
-	if m := pages[len(pages)-4]; m.Note != "scans" || m.Actor == "" {
+	if m := pages[len(pages)-6]; m.Note != "scans" || m.Actor == "" {
 		t.Errorf("the block is told as %+v", m)
 	}
 }
@@ -174,9 +174,9 @@ func TestWhatAnAnswerIsAbout(t *testing.T) {
 	b.Apply(fsm.RetireNode{ID: "n2", Force: true})
 	b.Apply(fsm.DeclareVM{ID: "vm-3", Owner: "acct-3"})
 	for query, want := range map[string]string{
-		"account=acct-1": "vm_new web n1, incident_began account acct-1 i1",
+		"account=acct-1": "vm_new web n1, owner web, incident_began account acct-1 i1",
 		"search=db":      "vm_new db n1, vm_new db n1",
-		"vm=mail":        "vm_new mail n2, vm_lost mail n2",
+		"vm=mail":        "vm_new mail n2, vm_lost mail n2, owner mail",
 		"vm=forgotten":   "",
 	} {
 		if got, status := b.get(query, "root"); status != http.StatusOK || summary(got) != want {
@@ -200,9 +200,9 @@ func TestWhatHappenedIsOfWhoeverHadTheVM(t *testing.T) {
 		{VM: "vm-1", Name: "shop", Owner: "acct-1", Addresses: []string{"198.51.100.7"}, Until: sold},
 		{VM: "vm-1", Name: "web", Owner: "buyer", Addresses: []string{"192.0.2.7"}, From: sold},
 	}
-	const before, after = "vm_new shop n1, block_set shop b1", "block_lifted web b1"
+	const before, after = "vm_new shop n1, owner shop, block_set shop b1", "block_lifted web b1, owner web"
 	for query, want := range map[string]string{
-		"account=acct-1": before, "account=buyer": after, "address=198.51.100.7": before, "address=192.0.2.7": after,
+		"account=acct-1": before + ", owner web", "account=buyer": after, "address=198.51.100.7": before, "address=192.0.2.7": after,
 		"vm=vm-1": before + ", " + after,
 	} {
 		if got, status := b.get(query, "root"); status != http.StatusOK || summary(got) != want {

@@ -1,0 +1,19 @@
+package timeline
+
+import "time"
+
+// bulkGap is longer than the time between two log entries of one bulk request.
+const bulkGap = 2 * time.Second
+
+// absorb counts an earlier moment as a part of m, if both are of one bulk action. It reports whether they are.
+func (m *Moment) absorb(earlier *Moment) bool {
+	alike := m.Block != "" && m.Type == earlier.Type && m.Actor == earlier.Actor && m.Reason == earlier.Reason && m.Kind == earlier.Kind
+	if !alike || earlier.index != m.index && (m.Count == 0 || m.first.Sub(earlier.At) > bulkGap) {
+		return false
+	}
+	if m.Note != earlier.Note {
+		m.Note = ""
+	}
+	m.Count, m.index, m.first = max(m.Count, 1)+1, earlier.index, earlier.At
+	return true
+}

@@ -1,0 +1,186 @@
+package timeline
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/text"
+)
+
+// What is wrong with nodes is not in the replicated state, and so would not be in the audit. The leader writes it into these objects.
+const (
+	kindTrouble    = "node_trouble" // a trouble, by the id of its node
+	kindLeaderless = "leaderless"   // an outage; there is only the last one, with the id lastOutage
+	lastOutage     = "last"
+)
+
+const (
+	askEvery   = 15 * time.Second
+	askTimeout = 3 * time.Second
+	// leastOutage is longer than an election, and than the time between two log entries of a leader that has nothing to write.
+	leastOutage = 30 * time.Second
+	// provenAfter is how long an agent may need to report a problem that was there before it started.
+	provenAfter = 11 * time.Minute
+)
+
+// trouble is what was last found on a node.
+type trouble struct {
+	Problems map[string]problem `json:"problems,omitempty"` // by code
+	// Restarted is when its agent last started after it had been killed, or after the node had lost power.
+	Restarted time.Time `json:"restarted,omitzero"`
+}
+
+type problem struct {
+	Text  string    `json:"text"`
+	Found time.Time `json:"found"`
+}
+
+// outage is a time without a leader.
+type outage struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to"`
+}
+
+// askRun asks a node about the present run of its agent.
+const askRun fsm.Question[struct{}, agentRun] = "agent_run"
+
+type agentRun struct {
+	Started time.Time `json:"started"`
+	Killed  bool      `json:"killed"` // the run before it had no orderly end
+}
+
+const markerFile = "running"
+
+// marker keeps a file for as long as the agent runs. If the file is there at a start, the agent was killed.
+type marker struct {
+	node feature.Node
+	run  atomic.Pointer[agentRun]
+}
+
+// Run works until ctx ends.
+func (m *marker) Run(ctx context.Context) error {
+	file := filepath.Join(m.node.DataDir, markerFile)
+	_, err := os.Stat(file)
+	m.run.Store(&agentRun{Started: m.node.Now().UTC(), Killed: err == nil})
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		m.node.Log.Warn("if this agent is killed, the time line will not say so", "err", err)
+	}
+	<-ctx.Done()
+	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		m.node.Log.Warn("the time line will take this end of the agent for a kill", "err", err)
+	}
+	return nil
+}
+
+func (m *marker) answer(context.Context, struct{}) *agentRun { return m.run.Load() }
+
+// witness writes down what is wrong with nodes. It runs on the leader.
+type witness struct {
+	node   feature.Node
+	missed map[string]bool // the nodes that did not answer in the last round
+}
+
+// Run works until ctx ends.
+func (w *witness) Run(ctx context.Context) error {
+	w.missed = nil
+	for outages := true; loop.Sleep(ctx, askEvery); {
+		err := w.round(ctx, outages)
+		if outages = outages && err != nil; err != nil && ctx.Err() == nil {
+			w.node.Log.Warn("problems of nodes are missing in the time line; trying again", "err", err)
+		}
+	}
+	return nil
+}
+
+// round asks all nodes, and writes what has changed. With outages, it also looks for a time without a leader.
+func (w *witness) round(ctx context.Context, outages bool) error {
+	view := w.node.View()
+	if view.Readable(fsm.PutObject{Kind: kindTrouble}) != nil {
+		return nil //nolint:nilerr // nodes with an older build can't read objects
+	}
+	var ops []fsm.Op
+	if outages {
+		ops = w.lastOutage(view)
+	}
+	missed := map[string]bool{}
+	w.node.AskEach(ctx, askTimeout, askRun.Ask(struct{}{}), func(id string, report *fsm.Report, err error) {
+		before, _ := feature.GetObject[trouble](view, kindTrouble, id)
+		now := before
+		switch missed[id] = err != nil; {
+		case err == nil:
+			now = before.after(report, w.node.Now().UTC())
+		case w.missed[id]: // a restart of its agent takes less than two rounds
+			now = before.silent(w.node.Now().UTC())
+		}
+		if !now.Restarted.Equal(before.Restarted) || !maps.Equal(now.Problems, before.Problems) {
+			ops = append(ops, feature.PutObject(kindTrouble, id, now, 0))
+		}
+	})
+	w.missed = missed
+	for o := range view.Objects(kindTrouble) {
+		if n, known := view.Node(o.ID); !known || !n.Member() {
+			ops = append(ops, fsm.DeleteObject{Kind: kindTrouble, ID: o.ID})
+		}
+	}
+	if len(ops) == 0 || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	_, err := w.node.Commit(ctx, "node:"+w.node.ID, ops...)
+	return err
+}
+
+// lastOutage returns the op that stores the last time without a leader, unless it is stored or long ago.
+func (w *witness) lastOutage(view *fsm.View) []fsm.Op {
+	stored, _ := feature.GetObject[outage](view, kindLeaderless, lastOutage)
+	for from, to := range w.node.Leaderless(0, leastOutage) {
+		if to.After(stored.To) && w.node.Now().Sub(to) < time.Hour {
+			return []fsm.Op{feature.PutObject(kindLeaderless, lastOutage, outage{from.UTC(), to.UTC()}, 0)}
+		}
+		break
+	}
+	return nil
+}
+
+// silent returns the trouble of a node that does not answer.
+func (t trouble) silent(now time.Time) trouble {
+	if _, known := t.Problems[wire.ProblemSilent]; known {
+		return t
+	}
+	problems := map[string]problem{wire.ProblemSilent: {"it does not answer", now}}
+	maps.Copy(problems, t.Problems)
+	return trouble{problems, t.Restarted}
+}
+
+// after returns the trouble of a node that has answered.
+func (t trouble) after(report *fsm.Report, now time.Time) trouble {
+	next, run := trouble{map[string]problem{}, t.Restarted}, askRun.Answer(report)
+	if run != nil && run.Killed {
+		next.Restarted = run.Started
+	}
+	for code, p := range t.Problems {
+		if run != nil && code != wire.ProblemSilent && p.Found.Before(run.Started) && now.Sub(run.Started) < provenAfter {
+			next.Problems[code] = p
+		}
+	}
+	for _, p := range report.Problems {
+		if p.Code == "peers_silent" || p.Code == "no_quorum" { // silent nodes and outages have their own moments
+			continue
+		}
+		found, known := t.Problems[p.Code]
+		if !known {
+			found = problem{text.OneLine(p.Text, ' '), now}
+		}
+		next.Problems[p.Code] = found
+	}
+	return next
+}
