@@ -71,10 +71,10 @@ func staff(rules []Rule, e *Occurrence) map[string]bool {
 	return out
 }
 
-// forCustomers returns the event without its text: notes of blocks are for the staff.
+// forCustomers returns the event without what is for the staff: notes of blocks, names of policies, and the page.
 func (e *Occurrence) forCustomers() *Occurrence {
 	out := *e
-	out.Text = ""
+	out.Text, out.Policy, out.Done, out.Link = "", "", "", ""
 	return &out
 }
 

@@ -137,6 +137,9 @@ func (d *decider) step(ctx context.Context, now time.Time) error {
 		d.round = round
 		return nil
 	}
+	for _, e := range d.undecided {
+		e.setAnswer(view)
+	}
 	notices, announced := address(view, d.rules, append(slices.Clone(d.undecided), problems...), now)
 	notices = append(notices, reports...)
 	ops := nodes.remember(view, problems, announced)

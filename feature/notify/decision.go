@@ -3,10 +3,12 @@ package notify
 import (
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
 )
 
 // proposal has those fields of a policy's answer to an incident that this package reads.
@@ -18,6 +20,7 @@ type proposal struct {
 	State  string    `json:"state"`
 	Since  time.Time `json:"since"`
 	Why    string    `json:"why"`
+	Blocks []string  `json:"blocks"`
 }
 
 // proposed is the state of an answer that somebody has to accept.
@@ -42,10 +45,37 @@ func decisionOf(view *fsm.View, o *fsm.Object) *Occurrence {
 		e.Owner = line(p.Owner, maxName)
 		e.Target = "account " + e.Owner
 	}
-	if at := pageAddress(view, e.Node); at != "" {
-		e.Link = "https://" + at + "/incidents/" + url.PathEscape(o.ID)
-	}
+	e.setLink(view)
 	return e
+}
+
+// setLink enters the page of the event's incident.
+func (e *Occurrence) setLink(view *fsm.View) {
+	if at := pageAddress(view, e.Node); at != "" {
+		e.Link = "https://" + at + "/incidents/" + url.PathEscape(e.Incident)
+	}
+}
+
+// setAnswer enters the page of an incident that has begun, and what a policy has done about it by now.
+func (e *Occurrence) setAnswer(view *fsm.View) {
+	if e.Type != incidentBegun {
+		return
+	}
+	e.setLink(view)
+	answer, _ := feature.GetObject[proposal](view, feature.ObjectAnswer, e.Incident)
+	var done []string
+	for _, id := range answer.Blocks {
+		if b, known := view.Block(id); known && b.State == fsm.BlockActive && !view.WatchOnly() {
+			_, what := httpapi.EffectOf(b)
+			if b.Target.Prefix.IsValid() {
+				what = "attackers blocked"
+			}
+			done = append(done, what)
+		}
+	}
+	if len(done) > 0 {
+		e.Policy, e.Done = answer.Policy, line(strings.Join(slices.Compact(done), ", "), maxText)
+	}
 }
 
 // pageAddress returns the address of the web page on a node. If that node does not serve the page, it returns the address of the first

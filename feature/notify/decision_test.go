@@ -48,3 +48,23 @@ func TestAPolicyThatWaitsTellsWhoDecides(t *testing.T) {
 		}
 	}
 }
+
+// TestAMessageSaysWhatAPolicyHasDone: customers get neither the name of the policy nor the address of the management page.
+func TestAMessageSaysWhatAPolicyHasDone(t *testing.T) {
+	b := newBed(t)
+	b.RunVM("101", "shop", "n1", "192.0.2.7")
+	mail := fsm.AddBlock{Target: fsm.Target{VM: "101"}, Kind: fsm.Ports, Direction: fsm.Out,
+		Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
+	b.Apply(feature.PutObject(feature.ObjectAnswer, "i1", proposal{Policy: "spam", Blocks: []string{b.Apply(mail).Block.ID}}, 0))
+	e := &Occurrence{Type: incidentBegun, Kind: "mail", VM: "101", Incident: "i1"}
+	e.setAnswer(b.View())
+	e.Link = "https://192.0.2.1:8440/incidents/i1"
+	subject, text := write(&Message{Count: 1, Events: []Occurrence{*e}}, &Recipient{Channel: gateway.Email})
+	if !strings.HasSuffix(subject, "Policy spam has acted: mail out closed") || !strings.HasSuffix(text, " "+e.Link+"\n") {
+		t.Errorf("subject %q, text %q", subject, text)
+	}
+	_, text = write(&Message{Count: 1, Events: []Occurrence{*e.forCustomers()}}, &Recipient{Channel: gateway.Email})
+	if strings.Contains(text, "Policy") || strings.Contains(text, "https:") {
+		t.Errorf("a customer gets %q", text)
+	}
+}

@@ -37,8 +37,9 @@ type Occurrence struct {
 	Starts   time.Time   `json:"starts,omitzero" doc:"Start of a block that was agreed for later, or of a time without a leader (problem no_quorum without a node)"`
 	Ends     time.Time   `json:"ends,omitzero" doc:"End of the block, or of a time without a leader"`
 	Text     string      `json:"text,omitempty" doc:"Note of the block, or description of the problem"`
-	Policy   string      `json:"policy,omitempty" doc:"Policy that waits for a decision"`
-	Link     string      `json:"link,omitempty" doc:"Page on which somebody can decide"`
+	Policy   string      `json:"policy,omitempty" doc:"Policy that waits for a decision, or that has answered the incident"`
+	Done     string      `json:"done,omitempty" doc:"What the policy's blocks do" example:"mail out closed"`
+	Link     string      `json:"link,omitempty" doc:"Page of the incident. Customers do not get it"`
 	State    *FleetState `json:"state,omitempty" doc:"State of the fleet, in hourly and daily messages"`
 
 	// customer says that the event is only for rules that name its account. A block on a network has one such event for each further account

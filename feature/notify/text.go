@@ -45,6 +45,9 @@ func write(m *Message, to *Recipient) (subject, text string) {
 	for i, l := range lines {
 		if i < len(m.Events) {
 			l = m.Events[i].At.In(zone).Format("2006-01-02 15:04:05 MST") + "  " + l
+			if e := &m.Events[i]; e.Type == incidentBegun && e.Link != "" { // subjects and SMS have no room for it
+				l += " " + e.Link
+			}
 		}
 		if to.Channel == gateway.Chat && i > 0 && out.Len()+len(l) >= maxChat {
 			break
@@ -121,7 +124,7 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 	values := map[string]string{
 		"kind": kind, "target": target, "node": e.Node, "by": e.By, "text": e.Text, "unit": w["unit "+e.Kind],
 		"peak":   strconv.FormatFloat(e.Peak, 'f', 0, 64),
-		"policy": e.Policy, "incident": e.Incident, "link": "", "starts": stamp(e.Starts, zone), "ends": stamp(e.Ends, zone),
+		"policy": e.Policy, "done": e.Done, "incident": e.Incident, "link": "", "starts": stamp(e.Starts, zone), "ends": stamp(e.Ends, zone),
 	}
 	if e.Link != "" {
 		values["link"] = " " + e.Link
@@ -144,7 +147,7 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 		given bool
 	}{
 		{"starts", !e.Starts.IsZero()}, {"ends", !e.Ends.IsZero()}, {"blocked", e.CutOff}, {"restricted", e.Blocked && !e.CutOff},
-		{"text", e.Text != "" && !byProgram}, {"details", e.Text != "" && byProgram},
+		{"text", e.Text != "" && !byProgram}, {"details", e.Text != "" && byProgram}, {"done", e.Done != ""},
 	} {
 		if part.given {
 			out.WriteString(w.fill(part.name, values))

@@ -25,6 +25,7 @@ func english() words {
 		"details":    ". {text}", // the text of a node or a policy, which is in English
 		"account":    "account",
 		"list":       "list",
+		"done":       ". Policy {policy} has acted: {done}",
 		"former":     "{owner}, who no longer has it",
 		"starts":     ", from {starts}",
 		"ends":       ", until {ends}",
@@ -78,6 +79,7 @@ func russian() words {
 		"details":    ". Подробности: palisade status",
 		"account":    "клиент",
 		"list":       "список",
+		"done":       ". Политика {policy} уже действует: {done}",
 		"former":     "{owner}, больше не владелец",
 		"starts":     ", с {starts}",
 		"ends":       ", до {ends}",
