@@ -44,6 +44,10 @@ func routes() []httpapi.Route {
 		httpapi.Handle(on(http.MethodPost, "/{id}/reset", "reset-quota", "Begin a new period of a quota now"), reset),
 		httpapi.Handle(on(http.MethodGet, "/{id}/periods", "quota-periods", "Show the last 13 periods of a quota, by day"), periods),
 		httpapi.Handle(on(http.MethodGet, "/{id}/periods.csv", "quota-periods-csv", "Get the last 13 periods of a quota as CSV"), periodsCSV),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodGet, Path: "/v1/traffic-usage", ID: "traffic-usage", Scope: httpapi.ScopeViewer, Billing: true,
+			Summary: "List the public traffic of all VMs in a month, for bills",
+		}, monthUsage),
 	}
 }
 
@@ -81,7 +85,11 @@ type quotaList struct {
 	Silent []wire.SilentNode `json:"silent" nullable:"false" doc:"Nodes that did not answer: the traffic that they have counted is missing"`
 }
 
-func list(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[quotaList], error) {
+type listInput struct {
+	Account string `query:"account" maxLength:"255" doc:"Only the quotas of this account and its VMs"`
+}
+
+func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[quotaList], error) {
 	answered, silent, err := httpapi.AskAll(ctx, f, askUsed, struct{}{}, "")
 	if err != nil {
 		return nil, err
@@ -92,7 +100,7 @@ func list(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[qu
 	}
 	view, now, out := f.View(), time.Now(), quotaList{Items: []trafficQuota{}, Silent: silent}
 	for _, q := range loadAll(view) {
-		if p := q.periodAt(now); feature.Successor(view, q.vm) == q.vm {
+		if p := q.periodAt(now); feature.Successor(view, q.vm) == q.vm && (in.Account == "" || q.owner == in.Account) {
 			out.Items = append(out.Items, q.show(quotaPeriod{
 				Start: p.start, End: p.end, Used: q.used(answers, now), Allowed: q.allowed(p), Incomplete: []string{},
 			}))

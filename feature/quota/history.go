@@ -73,7 +73,7 @@ func (q *quota) lastPeriods(now time.Time, count int) []period {
 
 // sum adds up the rows that the nodes have of a period.
 func (q *quota) sum(view *fsm.View, p period, answers map[string]*rowsAnswer) quotaPeriod {
-	out := quotaPeriod{Start: p.start, End: p.end, Allowed: q.allowed(p), Incomplete: []string{}}
+	out := quotaPeriod{Start: p.start, End: p.end, Allowed: q.allowed(p), Incomplete: lostOf(view, p, answers)}
 	days, owners := map[quotaDay]traffic{}, traffic{}
 	for node, a := range answers {
 		for i := range a.Rows {
@@ -90,16 +90,6 @@ func (q *quota) sum(view *fsm.View, p period, answers map[string]*rowsAnswer) qu
 				out.Incomplete = append(out.Incomplete, fmt.Sprintf("%s: VM %s: %s", node, r.VM, r.Gap))
 			}
 		}
-		for _, day := range a.Damaged {
-			if dayOf(p.start) <= day && day <= dayOf(p.end) {
-				out.Incomplete = append(out.Incomplete, fmt.Sprintf("%s: its file for %s is damaged", node, day))
-			}
-		}
-	}
-	for n := range view.Nodes() {
-		if n.State == fsm.NodeRetired && n.RetiredAt.After(p.start) {
-			out.Incomplete = append(out.Incomplete, n.ID+": it was retired, with what it had counted")
-		}
 	}
 	for day, t := range days {
 		day.In, day.Out = t.In, t.Out
@@ -111,6 +101,25 @@ func (q *quota) sum(view *fsm.View, p period, answers map[string]*rowsAnswer) qu
 	slices.Sort(out.Incomplete)
 	out.Used, out.Incomplete = q.counted(owners), slices.Compact(out.Incomplete)
 	return out
+}
+
+// lostOf says which sums of nodes are lost for a period.
+func lostOf(view *fsm.View, p period, answers map[string]*rowsAnswer) []string {
+	lost := []string{}
+	for node, a := range answers {
+		for _, day := range a.Damaged {
+			if dayOf(p.start) <= day && day <= dayOf(p.end) {
+				lost = append(lost, fmt.Sprintf("%s: its file for %s is damaged", node, day))
+			}
+		}
+	}
+	for n := range view.Nodes() {
+		if n.State == fsm.NodeRetired && n.RetiredAt.After(p.start) {
+			lost = append(lost, n.ID+": it was retired, with what it had counted")
+		}
+	}
+	slices.Sort(lost)
+	return lost
 }
 
 // uncounted names the VMs whose traffic is not counted now.

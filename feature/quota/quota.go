@@ -36,6 +36,7 @@ func (m *meter) answers() map[string]fsm.Answerer {
 	add := func(topic string, answer fsm.Answerer) { answers[topic] = answer }
 	add(askUsed.By(m.used))
 	add(askRows.By(m.rows))
+	add(askMonth.By(m.month))
 	add(usage.AskPublic.By(m.totals))
 	return answers
 }
