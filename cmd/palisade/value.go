@@ -44,13 +44,35 @@ func parseTime(s string, now time.Time) (time.Time, error) {
 	if in, ok := map[string]int{"yesterday": -1, "today": 0, "tomorrow": 1}[day]; ok {
 		typed = now.AddDate(0, 0, in).Format(time.DateOnly) + " " + clock
 	}
+	if t, ok := nextTime(typed, now); ok {
+		return t, nil
+	}
 	for _, layout := range []string{"2006-01-02 15:04", "2006-01-02t15:04", time.DateTime, "2.1.2006 15:04"} {
 		if t, err := time.ParseInLocation(layout, typed, now.Location()); err == nil {
 			return t, nil
 		}
 	}
 	return time.Time{}, fmt.Errorf(
-		`%q is not a valid time: want for example "2h" from now, "tomorrow 9:00" or "2026-12-24 09:00" in local time, or "2026-12-24T09:00:00+01:00"`, s)
+		`%q is not a valid time: want for example "2h" from now, "tomorrow 9:00", "monday 9:00", "1 Jan 9:00" or "2026-12-24 09:00" in local time, or "2026-12-24T09:00:00+01:00"`, s)
+}
+
+// nextTime reads "monday 9:00" and "1 jan 9:00" as the next such time after now.
+func nextTime(typed string, now time.Time) (time.Time, bool) {
+	const fourYears = 4 * 366 // until the next 29 February
+	day, clock := typed, ""
+	if i := strings.LastIndex(typed, " "); i > 0 {
+		day, clock = strings.TrimPrefix(typed[:i], "0"), typed[i+1:]
+	}
+	at, err := time.Parse("15:04", clock)
+	for ahead := 0; err == nil && ahead < fourYears; ahead++ {
+		t := time.Date(now.Year(), now.Month(), now.Day()+ahead, at.Hour(), at.Minute(), 0, 0, now.Location())
+		for _, layout := range []string{"Monday", "Mon", "2 Jan", "2 January", "Jan 2", "January 2"} {
+			if t.After(now) && strings.EqualFold(t.Format(layout), day) {
+				return t, true
+			}
+		}
+	}
+	return time.Time{}, false
 }
 
 // span is a duration on the command line, with days; it is sent as it was typed.
