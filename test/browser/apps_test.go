@@ -70,6 +70,18 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.click("Run")
 	b.until("the new version runs, and the old one has ended", says("main pre", "good day")+" && "+
 		`document.querySelectorAll('main .cards tbody tr').length === 2 && `+ways+" === 2")
+	b.click("Variables")
+	b.write("#v-set", "GREETING=good night")
+	b.click("Save")
+	b.until("a variable is changed without an upload, and the log ends with the newest line",
+		`(text => text.indexOf('good night') > text.indexOf('good day'))(document.querySelector('main pre').innerText) && `+
+			`document.querySelectorAll('main .cards tbody tr').length === 2`)
+	b.write("[data-log] input", "NIGHT")
+	b.until("the log is searched", says("main pre", "good night")+" && !"+says("main pre", "good day"))
+	b.shoot("app-versions")
+	b.click("Go back to version 2")
+	b.click("Go back")
+	b.until("that is a new version", says("[data-versions] strong", "Version 4"))
 	b.until("the page tells what it has used", `document.querySelector('[data-usage]')`)
 	b.click("Stop")
 	b.click("Stop")

@@ -62,19 +62,5 @@ func TestSlowAFloodIsShownInSmallSteps(t *testing.T) {
 	b.until("the newest hundred are shown",
 		`document.querySelectorAll('tr[data-block]').length === 100 && document.querySelector('tr[data-block]').innerText.includes('198.18.0.150')`)
 	expectAtMost(25)
-
-	l.Heal(t)
-	b.visit("/")
-	b.until("the overview is shown", `document.querySelector('.feed li')`)
-	b.until("what was before has been shown", `document.querySelectorAll('.feed li').length === 40 && !document.querySelector('.flights')`)
-	watch(".feed li")
-	flood(t, l, 400)
-	b.until("the newest events are shown", `document.querySelector('.feed li').innerText.includes('198.18.1.150')`)
-	expectAtMost(20)
-	var rows int
-	b.js(`document.querySelectorAll('.feed li').length`, &rows)
-	if rows > 40 {
-		t.Errorf("the overview lists %d events, want at most 40", rows)
-	}
 	b.quiet()
 }

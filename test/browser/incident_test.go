@@ -33,7 +33,7 @@ func TestAnIncidentIsAnsweredOnItsPage(t *testing.T) {
 
 	b := open(t, l, "node-1")
 	b.login("operator")
-	b.until("the overview shows it by itself", `document.querySelector('[data-incidents] [data-incident]')?.innerText.includes('guest6')`)
+	b.until("the overview shows it by itself", `document.querySelector('[data-need=incident]')?.innerText.includes('guest6')`)
 	b.visit("/incidents?state=open&kind=mail&search=guest6")
 	b.until("the list has it", `document.querySelectorAll('main [data-incident]').length === 1`)
 	b.shoot("incidents")

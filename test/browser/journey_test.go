@@ -68,9 +68,7 @@ func TestAnAdminBlocksAGuest(t *testing.T) {
 	b.until("its page is open", `document.querySelector('h1')?.innerText.includes('guest1')`)
 
 	b.press("b")
-	b.write("#block-target", "guest1")
-	b.until("the target is offered", `document.querySelector('#target-hits [role=option][aria-selected=true]')?.innerText.includes('guest1')`)
-	b.press(kb.Enter)
+	b.until("the dialog has the VM of the page", says("dialog [data-target]", "guest1"))
 	b.until("the target is chosen", `document.querySelector('[data-target]')`)
 	b.until("what it would touch is shown", `document.querySelector('[data-preview=ready]')?.innerText.includes('1')`)
 	b.shoot("block-dialog")
@@ -143,12 +141,9 @@ func TestSlowAColleagueFollowsABlock(t *testing.T) {
 	b.click("Close")
 	b.until("the dialog closes", `!document.querySelector('dialog[open]')`)
 	b.click("Change")
-	b.js(`(document.querySelector('#e-end').focus(), true)`, new(bool))
-	b.press(kb.Backspace)
-	b.until("a part of the end is missing", `document.querySelector('#e-end').validity.badInput`)
-	b.click("Save")
-	b.until("that is not saved as a block without an end",
-		`document.querySelector('dialog[open] #e-end:invalid') && !document.querySelector('dialog[open] footer [aria-busy]')`)
+	b.write("#e-end", " or so")
+	b.until("a text that is no time is not saved as a block without an end",
+		`document.querySelector('dialog[open] footer .main').title === 'This is not a time'`)
 	b.click("Cancel")
 	b.visit("/blacklist/schedule")
 	b.until("the unblock is on the schedule", fmt.Sprintf(`document.querySelector('main').innerText.includes(%q)`, block))
@@ -256,7 +251,7 @@ func TestSlowAViewerOnlyLooks(t *testing.T) {
 		b.visit(path)
 		b.until(path+" is shown", `document.querySelector('h1, h2')`)
 		var offered bool
-		b.js(`!!document.querySelector('dialog[open]') || [...document.querySelectorAll('button')].some(e => /^(Block|Unblock|Import|Drain|Retire|Add a node|Save)\b/.test(e.getAttribute('aria-label') ?? e.textContent.trim()))`, &offered)
+		b.js(`!!document.querySelector('dialog[open]') || [...document.querySelectorAll('button')].some(e => /^(Block|Unblock|Import|Drain|Retire|Add a node|Save$)\b/.test(e.getAttribute('aria-label') ?? e.textContent.trim()))`, &offered)
 		if offered {
 			b.shoot("viewer-is-offered")
 			t.Errorf("%s offers a viewer what it may not do", path)

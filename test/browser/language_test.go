@@ -42,7 +42,7 @@ func TestSlowWhatIsStoppedInRussian(t *testing.T) {
 	l.Lift(t, "node-1", lifted.ID)
 	b.size(1280, 800, false)
 	for _, path := range []string{"/", "/vms", "/vms/" + id(t, l, "guest4"), "/blacklist?state=all", "/blacklist/" + lifted.ID, "/nodes",
-		"/policies", "/settings"} {
+		"/policies", "/settings", "/accounts", "/bills", "/timeline"} {
 		b.visit(path)
 		b.until(path+" is shown", shown)
 		b.wholeWords(path)

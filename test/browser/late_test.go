@@ -53,9 +53,9 @@ func (h *holding) release(actions ...chromedp.Action) {
 	h.b.run("let the requests go", append(actions, fetch.Disable())...)
 }
 
-// heardOf is a JavaScript expression: the list of events has more than n events of a block.
-func heardOf(block string, n int) string {
-	return fmt.Sprintf(`document.querySelectorAll('.feed a[href="/blacklist/%s"]').length > %d`, block, n)
+// heardOf is a JavaScript expression: the page has got the event of a block or, with "Unblock", that of its end.
+func heardOf(block, what string) string {
+	return fmt.Sprintf(`document.querySelector('.flight:has(a[href="/blacklist/%s"]) .badge')?.textContent === %q`, block, what)
 }
 
 // TestSlowAPageMissesNoEvent: after an event, the page requests the VMs again. The event must not be lost if that request fails, or if an
@@ -75,10 +75,6 @@ func TestSlowAPageMissesNoEvent(t *testing.T) {
 		prefixes++
 		l.Block(t, "node-1", client.Target{Prefix: fmt.Sprintf("203.0.113.%d/32", prefixes)})
 	}
-	events := func(block string) (n int) {
-		b.js(fmt.Sprintf(`document.querySelectorAll('.feed a[href="/blacklist/%s"]').length`, block), &n)
-		return n
-	}
 	read := `performance.getEntriesByType('resource').filter(e => e.name.includes('/v1/vms')).length`
 	frames := `new Promise(r => requestAnimationFrame(() => requestAnimationFrame(() => r(true))))`
 
@@ -87,9 +83,8 @@ func TestSlowAPageMissesNoEvent(t *testing.T) {
 	h := b.hold("*/v1/vms*", fetch.RequestStageResponse)
 	stir()
 	h.next("the page reads the VMs after a block")
-	n := events(block.ID)
 	l.Lift(t, "node-1", block.ID)
-	b.until("the page hears of the lift while it reads", heardOf(block.ID, n))
+	b.until("the page hears of the lift while it reads", heardOf(block.ID, "Unblock"))
 	h.release()
 	b.until("the guest is free, though the answer was of before", "!"+held(vm))
 
@@ -130,7 +125,7 @@ func TestSlowABusyPictureGoesOn(t *testing.T) {
 	t.Cleanup(func() { l.Heal(t) })
 	b := open(t, l, "node-1")
 	b.login("operator")
-	b.until("the overview is shown", `document.querySelector('.feed li')`)
+	b.until("the overview is shown", `document.querySelector('[data-vm]')`)
 	h := b.hold("*/v1/schedule*", fetch.RequestStageResponse)
 	due, err := l.Clients["node-3"].AddBlock(t.Context(),
 		client.BlockRequest{Target: client.Target{VM: "guest3"}, StartsAt: time.Now().Add(2 * time.Hour)}, client.Write{})
@@ -140,7 +135,7 @@ func TestSlowABusyPictureGoesOn(t *testing.T) {
 	for i := range 2 {
 		answer := h.next("the page reads what is due")
 		block, _ := l.Block(t, "node-2", client.Target{Prefix: fmt.Sprintf("203.0.113.%d/32", 200+i)})
-		b.until("the page hears of a block meanwhile", heardOf(block.ID, 0))
+		b.until("the page hears of a block meanwhile", heardOf(block.ID, "Block"))
 		b.run("let the answer go", fetch.ContinueRequest(answer))
 	}
 	h.next("the page reads again, because that was of before")

@@ -4,8 +4,6 @@ import (
 	"context"
 	"testing"
 
-	"github.com/chromedp/chromedp/kb"
-
 	"github.com/palisade/palisade/httpapi/client"
 )
 
@@ -38,9 +36,6 @@ func TestSlowABlockWarnsOfTheFormerOwner(t *testing.T) {
 	b.until("the page names the former owner", says(`[data-past=vm] [data-had]`, "acct-seller"))
 	b.shoot("vm-sold")
 	b.press("b")
-	b.write("#block-target", address(t, l, "guest5"))
-	b.until("the VM is offered", says("#target-hits [aria-selected=true]", "guest5"))
-	b.press(kb.Enter)
 	b.until("the dialog warns", says("dialog[open] [data-changed-hands]", "acct-seller"))
 	b.shoot("block-sold")
 	b.click("Cancel")

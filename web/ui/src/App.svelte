@@ -43,7 +43,7 @@
   <a class="skip" href="#main" onclick={(e) => { e.preventDefault(); document.getElementById('main')?.focus(); }}>{t().nav.skip}</a>
   <div class="shell">
     <Header />
-    <Rail current={page.nav} />
+    <Rail page={page.nav} />
     <main class="page-main" class:old={fleet.link === 'lost'} id="main" tabindex="-1">
       <Banners />
       {#key page.key}<Page {...page.props} />{/key}

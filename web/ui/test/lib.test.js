@@ -57,9 +57,23 @@ test('no text is missing in Russian', async () => {
   assert.deepEqual(codes.filter((code) => !ru.errors.codes[code]), []);
 });
 
-test('the list of events has no bookkeeping, and each record once', async () => {
-  const { newest } = await vite.ssrLoadModule('/src/lib/news.ts');
-  const about = (kind, id) => ({ object: { kind, id } });
-  const events = [about('app_place', 'x7'), about('app', 'shop'), about('link', '8123'), { vm: { id: '101' } }, about('app', 'shop')];
-  assert.deepEqual(newest(events), [events[1], events[3]]);
+test('weekdays and days of a month are the next ones', async () => {
+  const { addressAt, when } = await vite.ssrLoadModule('/src/lib/when.ts');
+  const monday = new Date(2026, 11, 21, 18, 30);
+  assert.deepEqual(when('monday 9:00', monday), new Date(2026, 11, 28, 9, 0));
+  assert.deepEqual(when('Mon 19:00', monday), new Date(2026, 11, 21, 19, 0));
+  for (const text of ['1 Jan 9:00', 'January 1 9:00', '1 января 9:00']) assert.deepEqual(when(text, monday), new Date(2027, 0, 1, 9, 0), text);
+  for (const text of ['monday', '31 feb 9:00', 'mond 9:00', '1 jan 2027 9:00']) assert.equal(when(text, monday), null, text);
+  assert.equal(addressAt('192.0.2.7 monday 9:00', monday), null);
+});
+
+test('in CSV, text stays text', async () => {
+  const { csv } = await vite.ssrLoadModule('/src/lib/csv.ts');
+  assert.equal(csv([['=1+1', ' @x', 'a,"b"\n', -5, undefined]]), `\ufeff"'=1+1","' @x","a,""b""\n",-5,\r\n`);
+});
+
+test('the curves of uplinks are added up from their end', async () => {
+  const { ofAllUplinks } = await vite.ssrLoadModule('/src/lib/traffic.ts');
+  const uplinks = [{ curve: { in: [1, 2], out: [0, 0] } }, { curve: { in: [10], out: [1] } }];
+  assert.deepEqual(ofAllUplinks({ uplinks, step: 2 }, 100), [[98, 100], [8, 96], [0, 8]]);
 });

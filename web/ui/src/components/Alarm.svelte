@@ -19,6 +19,7 @@
   }, { since: () => fleet.rev.objects + fleet.rev.reset, gapMs: 3_000 });
   function take(open: Incident[]) {
     alarm.open = open;
+    alarm.loaded = true;
     if (known && alarm.wanted) for (const i of open) if (!known.has(i.id)) call(i);
     known = new Set(open.map((i) => i.id));
   }
@@ -30,5 +31,8 @@
       note.close();
     };
   }
-  $effect(() => () => (alarm.open = []));
+  $effect(() => () => {
+    alarm.open = [];
+    alarm.loaded = false;
+  });
 </script>

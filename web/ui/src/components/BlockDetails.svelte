@@ -36,7 +36,7 @@
 {#if f.kind !== 'gate'}<fieldset class="field">
   <legend class="label">{t().block.direction}</legend>
   <div class="seg">
-    {#each directions as d (d)}<label><input type="radio" name="direction" value={d} bind:group={f.direction} /><span>{t().directions[d]}</span></label>{/each}
+    {#each directions as d (d)}<label><input type="radio" name="direction" value={d} bind:group={f.direction} /><span>{(f.target?.prefix || list ? t().directionsOfAddress : t().directions)[d]}</span></label>{/each}
   </div>
   <span class="hint">{t().directionHints[f.direction]}</span>
 </fieldset>{/if}

@@ -2,8 +2,9 @@
   // Changes the times and the note of a block. It shows the effect before the change, and then which kernels have it.
   import { untrack } from 'svelte';
   import { ApiError, newKey, path, send } from '../lib/api';
-  import { t } from '../lib/i18n.svelte';
-  import { fromField, toField } from '../lib/time';
+  import { language, t } from '../lib/i18n.svelte';
+  import { toField, withWeekday } from '../lib/time';
+  import { when } from '../lib/when';
   import type { Block, BlockPatch, Preview } from '../lib/types';
   import { refusal } from '../lib/said';
   import { ui } from '../lib/ui.svelte';
@@ -17,22 +18,24 @@
   import Said from './Said.svelte';
   let { block, onclose, ondone }: { block: Block; onclose: () => void; ondone: (b: Block) => void } = $props();
   const original = untrack(() => block);
-  const field = (s: string | undefined) => (s ? toField(new Date(s)) : '');
+  const field = (s: string | undefined) => (s ? toField(new Date(s)).replace('T', ' ') : '');
+  const timeOf = (text: string) => when(text)?.toISOString() ?? null;
+  const told = (text: string, ifEmpty: string) => (!text.trim() ? ifEmpty : timeOf(text) ? withWeekday(timeOf(text)!, language.lang) : `${t().block.noTime}. ${t().block.timeHint}`);
   let starts = $state(field(original.starts_at));
   let ends = $state(field(original.ends_at));
-  let startField = $state<HTMLInputElement>();
-  let endField = $state<HTMLInputElement>();
   let note = $state(original.note);
   let error = $state.raw<unknown>(null);
   let busy = $state(false);
   const patch = $derived.by(() => {
     const p: BlockPatch = {};
-    if (original.state === 'pending' && starts !== field(original.starts_at)) p.starts_at = fromField(starts) || null;
-    if (ends !== field(original.ends_at)) p.ends_at = fromField(ends) || null;
+    if (original.state === 'pending' && starts !== field(original.starts_at)) p.starts_at = timeOf(starts);
+    if (ends !== field(original.ends_at)) p.ends_at = timeOf(ends);
     if (note !== original.note) p.note = note || null;
     return p;
   });
-  const changed = $derived(Object.keys(patch).length > 0);
+  // A text that is no time must not be saved as "at once" or "until unblocked".
+  const unreadable = $derived([starts, ends].some((text) => text.trim() && !timeOf(text)));
+  const changed = $derived(Object.keys(patch).length > 0 && !unreadable);
   const how = { revision: original.revision, contentType: 'application/merge-patch+json' };
 
   let done = $state.raw<Block | null>(null);
@@ -58,8 +61,6 @@
   let began = $state(0);
   let key = newKey(); // a second try has the same key, so that it takes effect only once
   async function save() {
-    // While a date is half filled in, the value of its field is empty. That would mean "start at once" or "until lifted", so the browser refuses it here and says why.
-    if (startField?.reportValidity() === false || endField?.reportValidity() === false) return;
     busy = true;
     error = null;
     began = performance.now();
@@ -75,21 +76,17 @@
     }
     busy = false;
   }
-  function never() {
-    ends = '';
-    if (endField) endField.value = ''; // also what is half filled in
-  }
-  const plus = (ms: number) => (ends = toField(new Date((fromField(ends) ? Date.parse(fromField(ends)) : Date.now()) + ms)));
+  const plus = (ms: number) => (ends = field(new Date((when(ends)?.getTime() ?? Date.now()) + ms).toISOString()));
 </script>
 
 <Dialog title={t().blocks.editTitle(original.id)} {onclose}>
   <div class="stack">
     {#if done}<ReceiptList block={done} {began} />
     {:else}
-    {#if original.state === 'pending'}<div class="field"><label for="e-start">{t().block.start}</label><input id="e-start" type="datetime-local" bind:this={startField} bind:value={starts} /><span class="hint">{t().blocks.startHint}</span></div>{/if}
+    {#if original.state === 'pending'}<div class="field"><label for="e-start">{t().block.start}</label><input id="e-start" type="text" maxlength="60" spellcheck="false" placeholder={t().block.timeHint} bind:value={starts} /><span class="hint">{told(starts, t().blocks.startHint)}</span></div>{/if}
     <div class="field">
-      <label for="e-end">{t().block.end}</label><input id="e-end" type="datetime-local" bind:this={endField} bind:value={ends} /><span class="hint">{t().blocks.endHint}</span>
-      <div class="row"><button type="button" class="btn small" onclick={() => plus(3_600_000)}>+1 {t().time.units[1]}</button><button type="button" class="btn small" onclick={() => plus(86_400_000)}>+1 {t().time.units[0]}</button><button type="button" class="btn small" onclick={() => plus(7 * 86_400_000)}>+7 {t().time.units[0]}</button><button type="button" class="btn small" onclick={never}>{t().block.ends['']}</button></div>
+      <label for="e-end">{t().block.end}</label><input id="e-end" type="text" maxlength="60" spellcheck="false" placeholder={t().block.timeHint} bind:value={ends} /><span class="hint">{told(ends, t().blocks.endHint)}</span>
+      <div class="row"><button type="button" class="btn small" onclick={() => plus(3_600_000)}>+1 {t().time.units[1]}</button><button type="button" class="btn small" onclick={() => plus(86_400_000)}>+1 {t().time.units[0]}</button><button type="button" class="btn small" onclick={() => plus(7 * 86_400_000)}>+7 {t().time.units[0]}</button><button type="button" class="btn small" onclick={() => (ends = '')}>{t().block.ends['']}</button></div>
     </div>
     <div class="field"><label for="e-note">{t().block.note}</label><textarea id="e-note" rows="3" maxlength="4096" bind:value={note}></textarea></div>
     {#if changed && preview}
@@ -103,7 +100,7 @@
     {#if done}<button type="button" class="btn main" onclick={onclose}>{t().common.close}</button>
     {:else}
       <button type="button" class="btn" onclick={onclose}>{t().common.cancel}</button>
-      <Do look="main" scope={fleet.liftScope(original.reason)} {busy} why={changed ? '' : t().blocks.nothingChanged} onclick={save}>{t().common.save}</Do>
+      <Do look="main" scope={fleet.liftScope(original.reason)} {busy} why={unreadable ? t().block.noTime : changed ? '' : t().blocks.nothingChanged} onclick={save}>{t().common.save}</Do>
     {/if}
   {/snippet}
 </Dialog>

@@ -2,7 +2,7 @@
   // When a block starts and ends. Users choose one of the usual times, or type one as on the command line.
   import type { BlockForm } from '../lib/blockForm';
   import { language, t } from '../lib/i18n.svelte';
-  import { local } from '../lib/time';
+  import { withWeekday } from '../lib/time';
   import { lengthOf, when } from '../lib/when';
   let { form: f = $bindable() }: { form: BlockForm } = $props();
   const usual = { start: ['', '1h', 'tomorrow 9:00'], end: ['', '1h', '6h', '1d', '7d'] };
@@ -11,7 +11,7 @@
   const names = $derived({ start: t().block.starts, end: t().block.ends } as Record<(typeof fields)[number], Record<string, string>>);
   function told(text: string): string {
     const at = when(text);
-    return at ? local(at.toISOString(), language.lang) : t().block.noTime;
+    return at ? withWeekday(at.toISOString(), language.lang) : t().block.noTime;
   }
 </script>
 

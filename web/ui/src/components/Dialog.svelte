@@ -7,7 +7,9 @@
   const id = $props.id();
   let el: HTMLDialogElement;
   function key(e: KeyboardEvent) {
-    if (e.key !== 'Enter' || !(e.ctrlKey || e.metaKey)) return;
+    // The focus is on the body when the element that had it has disappeared.
+    const mine = e.target === document.body ? [...document.querySelectorAll('dialog[open]')].at(-1) === el : el.contains(e.target as Node);
+    if (e.key !== 'Enter' || !(e.ctrlKey || e.metaKey) || !mine) return;
     e.preventDefault();
     el.querySelector<HTMLElement>('footer .btn.main, footer .btn.danger')?.click();
   }
@@ -28,7 +30,9 @@
   });
 </script>
 
-<dialog bind:this={el} class:wide aria-labelledby="{id}-title" onkeydown={key} oncancel={(e) => { e.preventDefault(); onclose(); }}>
+<svelte:window onkeydown={key} />
+
+<dialog bind:this={el} class:wide aria-labelledby="{id}-title" oncancel={(e) => { e.preventDefault(); onclose(); }}>
   <header>
     <h2 id="{id}-title">{title}</h2>
     <button type="button" class="btn quiet icon-only" onclick={onclose} aria-label={t().common.close}><Icon name="x" /></button>

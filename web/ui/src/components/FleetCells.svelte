@@ -3,7 +3,7 @@
   import { untrack } from 'svelte';
   import { alarm } from '../lib/alarm.svelte';
   import { get } from '../lib/api';
-  import { cellAt, layOut } from '../lib/cells';
+  import { cellAt, labelsOf, layOut } from '../lib/cells';
   import { language, look, t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
   import { href, router } from '../lib/router.svelte';
@@ -11,6 +11,9 @@
   import { num, visible } from '../lib/text';
   import type { Overview, Traffic, VMOverview } from '../lib/types';
   const height = 300;
+  /** The names of the groups are to the right of the cells. */
+  const labelWidth = 110;
+  const labelHeight = 15;
   let width = $state(800);
   let canvas: HTMLCanvasElement | undefined = $state();
   let group = $state<'node' | 'owner'>('node');
@@ -19,7 +22,7 @@
   const vms = new Live(async (signal) => (await get<Overview>('/v1/overview', { vms: true }, { signal, timeoutMs: 30_000 })).vms ?? [], { since: () => fleet.rev.vms + fleet.rev.blocks, gapMs: 5_000 }); // the answer has several megabytes
   const busy = new Live(async (signal) => (colour === 'traffic' ? new Map((await get<Traffic>('/v1/traffic', { limit: 500 }, { signal })).vms.map((v) => [v.vm, v.in.bytes + v.out.bytes])) : null), { of: () => colour, since: () => 0, everyMs: 5000 });
   const sorted = $derived([...(vms.value ?? [])].sort((a, b) => (a[group] ?? '').localeCompare(b[group] ?? '') || (a.name || a.id).localeCompare(b.name || b.id)));
-  const plan = $derived(layOut(sorted.map((v) => v[group] ?? ''), width, height));
+  const plan = $derived(layOut(sorted.map((v) => v[group] ?? ''), width - labelWidth, height));
   const inIncident = $derived(new Set(alarm.open.map((i) => i.vm)));
 
   function paint(v: VMOverview): string {
@@ -56,6 +59,12 @@
         ctx.fillRect((at % plan.columns) * plan.size, Math.floor(at / plan.columns) * plan.size, plan.size - gap, plan.size - gap);
       }
     }
+    ctx.font = `12px ${style.fontFamily}`;
+    ctx.textBaseline = 'top';
+    ctx.fillStyle = style.getPropertyValue('--muted');
+    for (const { name, y } of labelsOf(plan, sorted.map((v) => v[group] ?? ''), labelHeight)) {
+      if (y + labelHeight <= height) ctx.fillText(visible(name, 14) || '–', width - labelWidth + 8, y, labelWidth - 8);
+    }
   });
   function find(e: MouseEvent): VMOverview | null {
     const i = untrack(() => cellAt(plan, e.offsetX, e.offsetY));
@@ -71,6 +80,9 @@
     <canvas
       bind:this={canvas} {height} data-cells={sorted.length} class:on={under}
       onmousemove={(e) => (under = find(e))} onmouseleave={() => (under = null)} onclick={(e) => { const v = find(e); if (v) router.go(href('vms', v.id)); }}>{t().cells.all(num(sorted.length, language.lang))}</canvas>
+    <ul class="row small muted legend" aria-label={t().map.legend}>
+      {#each Object.entries(t().cells.legend[colour]) as [name, text] (name)}<li><span class="key {name}"></span>{text}</li>{/each}
+    </ul>
     <p class="small muted" data-under>{#if under}<strong><bdi>{visible(under.name || under.id, 60)}</bdi></strong> {[under.owner, under.node].filter(Boolean).map((x) => visible(x ?? '', 40)).join(' · ')} {under.level ? `· ${t().restriction[under.level]}` : ''}{:else}<a href="/vms">{t().cells.all(num(sorted.length, language.lang))}</a>{/if}</p>
   </div>
 </section>
@@ -79,5 +91,12 @@
   select { width: auto; }
   canvas { width: 100%; height: 300px; display: block; }
   canvas.on { cursor: pointer; }
-  p { padding-top: 8px; }
+  p, .legend { padding-top: 8px; }
+  .legend { gap: 4px 14px; }
+  .key { display: inline-block; width: 9px; height: 9px; margin-right: 5px; border-radius: 2px; background: var(--calm); }
+  .key.held { background: var(--held); }
+  .key.accent { background: var(--accent); }
+  .key.warn { background: var(--warn); }
+  .key.bad { background: var(--bad); }
+  .key.line { background: var(--line); }
 </style>

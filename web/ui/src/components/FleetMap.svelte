@@ -90,10 +90,9 @@
         <header>
           <span class="health {n.healthy ? 'ok' : 'bad'}"><Icon name={n.healthy ? 'check' : 'warn'} label={n.healthy ? t().nodes.healthy : t().nodes.unhealthy} /></span>
           <a href={href('nodes', n.id)} class="name"><Name text={n.name || n.id} max={30} /></a>
-          <span class="badge {n.leader ? 'accent' : ''}">{#if n.leader}<Icon name="star" />{/if}{t().roles[n.role]}</span>
         </header>
         <div class="sub small muted">
-          {#if n.id === fleet.status?.node}<b>{t().nodes.here}</b>{' · '}{/if}{#if n.zone}<Name text={n.zone} max={20} />{' · '}{/if}{t().map.vms(num(n.vms, language.lang))}{#if n.state && n.state !== 'active'} · <b class="warn">{t().nodeStates[n.state]}</b>{/if}
+          {#if n.zone}<Name text={n.zone} max={20} />{' · '}{/if}{t().map.vms(num(n.vms, language.lang))}{#if n.state && n.state !== 'active'} · <b class="warn">{t().nodeStates[n.state]}</b>{/if}
           <span class="kernel"><UpToDate node={n} /></span>
         </div>
         {#if !n.healthy && (n.problem || n.last_heard)}<p class="small bad">{#if n.problem}<Said text={n.problem} max={160} />{:else if n.last_heard}{t().map.silent(span(Date.now() - Date.parse(n.last_heard), t().time.units))}{/if}</p>{/if}

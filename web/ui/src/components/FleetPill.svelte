@@ -1,5 +1,5 @@
 <script lang="ts">
-  // The state of the fleet in one line: its health, the leader, and the node that this page is connected to.
+  // The state of the fleet in one line: its health, and the node that this page is connected to.
   import { t } from '../lib/i18n.svelte';
   import { fleet } from '../lib/state.svelte';
   import { span } from '../lib/time';
@@ -21,7 +21,7 @@
     <span class="dot"></span>
     <span class="word">{word}</span>
     {#if s}
-      <span class="more muted">{t().pill.leader} <b>{name(s.leader) || '–'}</b> · {t().pill.here} <b>{name(s.node)}</b>{#if s.age_ms > 1000}&nbsp;· {t().pill.behind(span(s.age_ms, t().time.units))}{/if}</span>
+      <span class="more muted">{t().pill.here} <b>{name(s.node)}</b>{#if s.age_ms > 1000}&nbsp;· {t().pill.behind(span(s.age_ms, t().time.units))}{/if}</span>
     {/if}
   </a>
 {/if}

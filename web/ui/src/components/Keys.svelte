@@ -9,7 +9,7 @@
   import Dialog from './Dialog.svelte';
   let help = $state(false);
   let leader = -Infinity;
-  const letters: Record<string, string> = { o: '/', v: '/vms', f: '/traffic', i: '/incidents', p: '/policies', m: '/messages', b: '/blacklist', s: '/blacklist/schedule', n: '/nodes', a: '/audit', c: '/access', t: '/settings', e: '/explain', ...Object.fromEntries(features.map((f) => [f.letter, `/${f.name}`])) };
+  const letters: Record<string, string> = { o: '/', u: '/accounts', v: '/vms', f: '/traffic', i: '/incidents', p: '/policies', m: '/messages', b: '/blacklist', s: '/blacklist/schedule', n: '/nodes', a: '/audit', c: '/access', t: '/settings', e: '/explain', ...Object.fromEntries(features.map((f) => [f.letter, `/${f.name}`])) };
   /** All shortcuts, with those that features add after the last "g …". */
   const list = $derived.by(() => {
     const all = t().keys.list;
@@ -45,7 +45,7 @@
       if (!fleet.sees(scope)) return;
       const not = whyNot(scope);
       if (not) ui.say(not, 'bad');
-      else ui.openBlock();
+      else ui.blockSubject();
     } else if (pressed === 'g') {
       leader = performance.now();
     } else if (pressed === '?') {

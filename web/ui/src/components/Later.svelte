@@ -1,10 +1,13 @@
 <script lang="ts">
   // A page, or a part of one, that is loaded when it is opened.
   import type { Component } from 'svelte';
+  import { t } from '../lib/i18n.svelte';
   import Loading from './Loading.svelte';
   import Problem from './Problem.svelte';
   // eslint-disable-next-line @typescript-eslint/no-explicit-any
   const { load, ...props }: { load: () => Promise<{ default: Component<any> }>; [prop: string]: unknown } = $props();
 </script>
 
-{#await load()}<Loading />{:then { default: Page }}<Page {...props} />{:catch error}<Problem {error} again={() => location.reload()} />{/await}
+{#await load()}<Loading />
+{:then { default: Page }}<Page {...props} />
+{:catch}<Problem error={t().common.notLoaded} again={() => location.reload()} />{/await}

@@ -49,7 +49,7 @@
       cursor: { points: { size: 6 }, drag: { x: !!stretch, y: false, setScale: false }, bind: { dblclick: () => () => (stretch?.show(), null) } },
       scales: { x: { range: () => ends }, y: { range: (_u, _min, max) => [0, Math.max(4, max * 1.1)] } },
       axes: [
-        { ...axis, size: 30, incrs: [1, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200, 86400], values: (_u, v, _axis, _space, step) => axisTimes(v, step, language.lang) },
+        { ...axis, size: 30, space: 70, incrs: [1, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200, 86400], values: (_u, v, _axis, _space, step) => axisTimes(v, step, language.lang) },
         { ...axis, size: 56, values: (_u, v) => v.map((x) => si(x).trim()) },
       ],
       series: [

@@ -3,11 +3,15 @@
   import { clock } from '../lib/clock.svelte';
   import { language, t } from '../lib/i18n.svelte';
   import { Paged } from '../lib/paged.svelte';
+  import { effectOf } from '../lib/restriction';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
-  import { local } from '../lib/time';
+  import { local, withWeekday } from '../lib/time';
   import { nameOf, visible } from '../lib/text';
-  import type { Due } from '../lib/types';
+  import type { Block, Due } from '../lib/types';
+  import { who } from '../lib/who';
+  import BlockEdit from './BlockEdit.svelte';
+  import Do from './Do.svelte';
   import Empty from './Empty.svelte';
   import Lift from './Lift.svelte';
   import Loading from './Loading.svelte';
@@ -18,6 +22,7 @@
   const list = new Paged<Due>('/v1/schedule', 200, () => fleet.rev.blocks);
   void list.load({});
   const words = (d: Due) => `${t().due[d.what]}: ${visible(nameOf(d.block), 40)} · ${local(d.at, language.lang)}`;
+  let editing = $state.raw<Block | null>(null);
   const hours = [1, 6, 24, 168, 720];
   let span = $state(0); // 0: chosen automatically for the next entries
   const reach = $derived.by(() => {
@@ -61,20 +66,29 @@
   </section>
   <section class="panel scroll">
     <table class="cards">
-      <thead><tr><th>{t().due.at}</th><th>{t().due.whatHead}</th><th>{t().blocks.target}</th><th>{t().blocks.reason}</th><th>{t().blocks.actor}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
+      <thead><tr><th>{t().due.at}</th><th>{t().due.whatHead}</th><th>{t().blocks.target}</th><th>{t().blocks.kind}</th><th>{t().blocks.until}</th><th>{t().blocks.reason}</th><th>{t().blocks.actor}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
       <tbody>
         {#each list.items as d (d.block.id + d.what)}
-          <tr><td data-label={t().due.at}><span><Time at={d.at} relative /> <span class="small muted"><Time at={d.at} /></span></span></td><td data-label={t().due.whatHead}><span class="badge {d.what === 'start' ? 'pending' : d.what === 'end' ? '' : 'warn'}">{t().due[d.what]}</span></td>
-            <td data-label={t().blocks.target}><span><TargetName target={d.block.target} name={d.block.vm_name} /> <a class="small muted" href={href('blacklist', d.block.id)}>{d.block.id}</a></span></td><td data-label={t().blocks.reason}>{t().reasons[d.block.reason] ?? visible(d.block.reason, 24)}</td><td data-label={t().blocks.actor}><bdi>{visible(d.block.actor, 24)}</bdi></td>
-            <td class="actions"><Lift id={d.block.id} reason={d.block.reason} state={d.block.state} small /></td></tr>
+          <tr><td data-label={t().due.at}><span>{withWeekday(d.at, language.lang)}<br /><span class="small muted"><Time at={d.at} relative /></span></span></td><td data-label={t().due.whatHead}><span class="badge {d.what === 'start' ? 'pending' : d.what === 'end' ? '' : 'warn'}">{t().due[d.what]}</span></td>
+            <td data-label={t().blocks.target} class="target"><span><TargetName target={d.block.target} name={d.block.vm_name} /> <a class="small muted" href={href('blacklist', d.block.id)}>{d.block.id}</a></span></td>
+            <td data-label={t().blocks.kind}>{effectOf(d.block)}</td>
+            <td data-label={t().blocks.until}>{d.block.ends_at ? withWeekday(d.block.ends_at, language.lang) : t().block.ends['']}</td>
+            <td data-label={t().blocks.reason}>{t().reasons[d.block.reason] ?? visible(d.block.reason, 24)}</td><td data-label={t().blocks.actor} class="nowrap"><bdi>{who(d.block.actor)}</bdi></td>
+            <td class="actions">
+              <Do look="small" scope={fleet.liftScope(d.block.reason)} label={t().blocks.editTitle(d.block.id)} onclick={() => (editing = d.block)}>{t().blocks.times}</Do>
+              <Lift id={d.block.id} reason={d.block.reason} state={d.block.state} small />
+            </td></tr>
         {/each}
       </tbody>
     </table>
     <More {list} />
   </section>
 {/if}
+{#if editing}<BlockEdit block={editing} ondone={() => list.soon()} onclose={() => (editing = null)} />{/if}
 
 <style>
+  .target { min-width: 170px; }
+  .actions :global(.btn) { vertical-align: middle; }
   .line { display: block; width: 100%; min-height: 90px; padding: 4px 8px; }
   .axis { stroke: var(--line-strong); stroke-width: 1.500; }
   .stem { stroke: var(--line); }

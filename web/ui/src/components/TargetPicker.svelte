@@ -1,6 +1,6 @@
 <script lang="ts">
   // Chooses what to block by any part of its name or address. A pasted mail, log or column can name several things.
-  import { untrack } from 'svelte';
+  import { tick, untrack } from 'svelte';
   import { hasSeveral, hitsIn, namedIn, type Pasted } from '../lib/choices';
   import { asTarget, findTargets, hitIcons, typedPrefix, type Hit } from '../lib/find';
   import { t } from '../lib/i18n.svelte';
@@ -48,12 +48,16 @@
   $effect(() => {
     if (!target) input?.focus();
   });
+  let chosen: HTMLElement | undefined = $state();
+  /** The field disappears with a choice, and the keys must still reach the dialog. */
+  const keepFocus = () => void tick().then(() => chosen?.focus());
   function choose(h: Hit | undefined) {
     const subject = h && asTarget(h);
     if (!subject || !h) return;
     target = subject;
     name = h.name;
     q = '';
+    keepFocus();
   }
   /** Looks up the VMs, accounts and addresses in a text. A single one that is surely meant is chosen at once; others are shown in a list. */
   async function read(text: string) {
@@ -70,6 +74,7 @@
     }
     target = first.target;
     name = first.name;
+    keepFocus();
   }
   async function paste(e: ClipboardEvent) {
     const text = e.clipboardData?.getData('text') ?? '';
@@ -96,7 +101,7 @@
   <label for="block-target">{t().block.target}</label>
   {#if target}
     {@const subject = targetOf(target)}
-    <div class="chosen" data-target={subject.id}>
+    <div class="chosen" tabindex="-1" bind:this={chosen} data-target={subject.id}>
       <Icon name={hitIcons[subject.kind]} label={t().targets[subject.kind]} /><span class="grow"><strong><Name text={name || short(subject.id)} /></strong>{#if name && name !== subject.id && short(subject.id) !== name}{' '}<span class="muted small"><Name text={subject.id} max={30} /></span>{/if} <span class="muted small">{t().targets[subject.kind]}</span></span>
       <button type="button" id="block-target" class="btn small" onclick={() => { target = undefined; name = ''; }}>{t().block.other}</button>
     </div>

@@ -1,22 +1,34 @@
 <script lang="ts">
-  // Says that nodes can still go back to the version before an upgrade, and until when.
+  // Says that nodes can still go back to the version before an upgrade, with the button that makes the upgrade final.
+  import { send } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
   import { fleet } from '../lib/state.svelte';
-  import Icon from './Icon.svelte';
+  import Ask from './Ask.svelte';
+  import Do from './Do.svelte';
   import Name from './Name.svelte';
+  import Need from './Need.svelte';
   import Time from './Time.svelte';
   const upgrade = $derived(fleet.status?.upgrade);
+  const maxNamed = 12;
+  let asking = $state(false);
+  async function finish(key: string) {
+    await send('POST', '/v1/upgrade/finish', undefined, { key });
+    await fleet.readStanding();
+  }
 </script>
 
 {#if upgrade}
-  <div class="notice" data-upgrade={upgrade.state}>
-    <Icon name="info" />
-    <div class="grow">
-      {#if upgrade.state === 'rolling'}
-        {t().upgrade.rolling} {#each upgrade.behind.slice(0, 12) as id, i (id)}{i ? ', ' : ''}<Name text={id} />{/each}{upgrade.behind.length > 12 ? ' …' : ''}
-      {:else}
-        {upgrade.final_at ? t().upgrade.until : t().upgrade.waiting} {#if upgrade.final_at}<Time at={upgrade.final_at} />.{/if} {t().upgrade.finish} <code>palisade upgrade finish</code>
-      {/if}
-    </div>
-  </div>
+  <Need icon="info" look="" kind="upgrade">
+    {#if upgrade.state === 'rolling'}
+      {t().upgrade.rolling}
+      {#each upgrade.behind.slice(0, maxNamed) as id, i (id)}{i ? ', ' : ''}<Name text={id} />{/each}{upgrade.behind.length > maxNamed ? ' …' : ''}
+    {:else if upgrade.final_at}{t().upgrade.until} <Time at={upgrade.final_at} />.
+    {:else}{t().upgrade.waiting}{/if}
+    {#snippet buttons()}
+      {#if upgrade.state === 'waiting'}<Do scope="admin" onclick={() => (asking = true)}>{t().upgrade.finish}</Do>{/if}
+    {/snippet}
+  </Need>
+{/if}
+{#if asking}
+  <Ask title={t().upgrade.finish} word={t().upgrade.finish} run={finish} onclose={() => (asking = false)}><p>{t().upgrade.finishAsk}</p></Ask>
 {/if}

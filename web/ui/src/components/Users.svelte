@@ -19,7 +19,7 @@
   let edit = $state.raw<{ user: User | null } | null>(null);
   let gone = $state.raw<User | null>(null);
   let name = $state('');
-  let scope = $state<Scope>('operator');
+  let scope = $state<Scope>('viewer');
   let password = $state('');
   let change = $state(false);
   let lost = $state.raw<User | null>(null);
@@ -32,7 +32,7 @@
 </script>
 
 <ListPanel {list} title={t().access.users}>
-  {#snippet actions()}<Do scope="admin" onclick={() => { name = password = ''; scope = 'operator'; change = true; edit = { user: null }; }}><Icon name="plus" />{t().access.addUser}</Do>{/snippet}
+  {#snippet actions()}<Do scope="admin" onclick={() => { name = password = ''; scope = 'viewer'; change = true; edit = { user: null }; }}><Icon name="plus" />{t().access.addUser}</Do>{/snippet}
   {#snippet empty()}<Empty icon="user" title={t().access.noUsers}>{t().access.noUsersMore}</Empty>{/snippet}
   <thead><tr><th>{t().access.name}</th><th>{t().user.scope}</th><th>{t().access.lastLogin}</th><th>{t().codes.title}</th><th>{t().access.created}</th><th>{t().access.by}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
   <tbody>{#each list.items as u (u.name)}<tr><td data-label={t().access.name}><strong><Name text={u.name} /></strong></td><td data-label={t().user.scope}><span class="badge">{u.scope}</span></td><td data-label={t().access.lastLogin}>{#if u.last_login}<span><Time at={u.last_login} relative /> <Name text={u.last_from ?? ''} max={40} /></span>{:else}–{/if}</td><td data-label={t().codes.title}>{#if u.codes_since}<Do look="small" scope="admin" label={`${t().codes.reset} ${u.name}`} onclick={() => (lost = u)}>{t().codes.reset}</Do>{:else}–{/if}</td><td data-label={t().access.created}><Time at={u.created_at} /></td><td data-label={t().access.by}><Name text={who(u.actor)} max={30} /></td>

@@ -4,6 +4,8 @@ import type { Incident } from './incidents';
 /** The open incidents. Alarm.svelte keeps them current. */
 class AlarmState {
   open = $state.raw<Incident[]>([]);
+  /** They were read at least once. */
+  loaded = $state(false);
   /** The open incidents and the latest ones that are over, by id. */
   recent = $state.raw(new Map<string, Incident>());
   /** Whether this browser shows a notification for each new incident. */

@@ -94,6 +94,7 @@ export function summaryOf(f: BlockForm): string {
   const units = { mbit: x.bits[2], kbit: x.bits[1], pps: x.pps };
   const what = { ports: f.ports, limit: `${f.rate} ${units[f.rateUnit]}`, gate: `${f.gateRate} ${x.pps}`, drop: '', reject: '', redirect: '' }[f.kind] ?? '';
   return [
-    [t().kinds[f.kind], what].filter(Boolean).join(' '), t().directions[f.direction], t().reasons[f.reason] ?? f.reason, f.start || x.now, f.end || x.ends[''],
+    [t().kinds[f.kind], what].filter(Boolean).join(' '), (f.target?.prefix || f.target?.list ? t().directionsOfAddress : t().directions)[f.direction],
+    t().reasons[f.reason] ?? f.reason, f.start || x.now, f.end || x.ends[''],
   ].join(' · ');
 }

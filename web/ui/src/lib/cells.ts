@@ -34,3 +34,13 @@ export function cellAt(p: Plan, x: number, y: number): number {
   }
   return -1;
 }
+
+/** Returns the names of groups with the height of their first cell, as many as fit below each other. */
+export function labelsOf(p: Plan, groups: string[], lineHeight: number): { name: string; y: number }[] {
+  const labels: { name: string; y: number }[] = [];
+  groups.forEach((name, i) => {
+    const y = Math.floor(p.places[i]! / p.columns) * p.size;
+    if (name !== groups[i - 1] && y >= (labels.at(-1)?.y ?? -lineHeight) + lineHeight) labels.push({ name, y });
+  });
+  return labels;
+}

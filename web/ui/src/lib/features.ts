@@ -9,14 +9,14 @@ export interface Feature {
   icon: IconName;
   /** The scope that a user needs to see it in the menu. */
   scope: Scope;
-  /** The entry of the menu after which it comes: a page of pages.ts, or another feature. */
+  /** The entry of the menu after which it comes: a page of pages.ts, or another feature. It is in the same group. */
   after: string;
   /** The key that opens its page when it is pressed after g. */
   letter?: string;
   /** The pages /NAME and /NAME/ID. They are loaded when they are opened, so that the first page stays small. */
   page: () => Promise<{ default: Component }>;
   one?: () => Promise<{ default: Component<{ id: string }> }>;
-  /** Kinds of its records. The list of events shows them by its name and icon. */
+  /** Kinds of its records. Services of these kinds link to its pages. */
   objects?: string[];
   /** English comes with the page. Components read their texts by own() of i18n.svelte.ts. */
   texts: { en: FeatureTexts } & Record<Exclude<Lang, 'en'>, () => Promise<{ default: FeatureTexts }>>;

@@ -600,6 +600,8 @@ export interface components {
             own?: boolean;
             protected?: string;
             until?: string;
+            voters?: number;
+            voters_alive?: number;
         };
         FailedVersion: {
             at: string;
@@ -1041,9 +1043,13 @@ export interface components {
             address?: string;
             at: string;
             before?: string;
+            began?: string;
             block?: string;
+            count?: number;
+            ended?: string;
             /** @enum {string} */
             event?: "began" | "changed" | "change_failed" | "transferred" | "ended";
+            former?: string;
             from?: string;
             id: string;
             incident?: string;
@@ -1051,13 +1057,14 @@ export interface components {
             name?: string;
             node?: string;
             note?: string;
+            owner?: string;
             policy?: string;
             reason?: string;
             step?: number;
             target?: components["schemas"]["Target"];
             text?: string;
             /** @enum {string} */
-            type: "incident_began" | "incident_ended" | "block_set" | "block_agreed" | "block_started" | "block_changed" | "block_lifted" | "block_ended" | "vm_new" | "vm_moved" | "vm_lost" | "vm_gone" | "problem" | "login" | "policy" | "second_address" | "dns" | "takeover" | "service";
+            type: "incident_began" | "incident_ended" | "block_set" | "block_agreed" | "block_started" | "block_changed" | "block_lifted" | "block_ended" | "vm_new" | "vm_moved" | "vm_lost" | "vm_gone" | "problem" | "login" | "policy" | "second_address" | "dns" | "takeover" | "service" | "problem_over" | "agent_killed" | "no_quorum" | "node_joined" | "node_drained" | "node_undrained" | "node_retired" | "host" | "owner";
             vm?: string;
         };
         Move: {
@@ -1333,6 +1340,7 @@ export interface components {
             blocked?: boolean;
             by?: string;
             cut_off?: boolean;
+            done?: string;
             ends?: string;
             former?: boolean;
             incident?: string;
@@ -1937,6 +1945,20 @@ export interface components {
             uplinks: components["schemas"]["NodeUplink"][];
             vms: components["schemas"]["Busy"][];
         };
+        TrafficOfMonth: {
+            counting: boolean;
+            incomplete: string[];
+            items: components["schemas"]["TrafficOfVM"][];
+            month: string;
+        };
+        TrafficOfVM: {
+            account?: string;
+            bytes_in: number;
+            bytes_out: number;
+            incomplete?: string;
+            name?: string;
+            vm: string;
+        };
         TrafficQuota: {
             account?: string;
             id: string;
@@ -2261,7 +2283,7 @@ export const listedRecipeRate_unitValues: ReadonlyArray<FlattenedDeepRequired<co
 export const logLineFromValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["LogLine"]["from"]> = ["kernel", "agent"];
 export const migrationPhaseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Migration"]["phase"]> = ["arming", "armed", "live", "settled", "aborted"];
 export const momentEventValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["event"]> = ["began", "changed", "change_failed", "transferred", "ended"];
-export const momentTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["type"]> = ["incident_began", "incident_ended", "block_set", "block_agreed", "block_started", "block_changed", "block_lifted", "block_ended", "vm_new", "vm_moved", "vm_lost", "vm_gone", "problem", "login", "policy", "second_address", "dns", "takeover", "service"];
+export const momentTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["type"]> = ["incident_began", "incident_ended", "block_set", "block_agreed", "block_started", "block_changed", "block_lifted", "block_ended", "vm_new", "vm_moved", "vm_lost", "vm_gone", "problem", "login", "policy", "second_address", "dns", "takeover", "service", "problem_over", "agent_killed", "no_quorum", "node_joined", "node_drained", "node_undrained", "node_retired", "host", "owner"];
 export const moveStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Move"]["state"]> = ["asked", "migrating", "done", "failed"];
 export const movePhasePhaseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["MovePhase"]["phase"]> = ["arming", "armed", "live", "settled", "aborted"];
 export const namedPolicyModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NamedPolicy"]["mode"]> = ["tell", "propose", "act"];
@@ -2556,6 +2578,8 @@ export type Timeline = components["schemas"]["Timeline"];
 export type Token = components["schemas"]["Token"];
 export type TokenRequest = components["schemas"]["TokenRequest"];
 export type Traffic = components["schemas"]["Traffic"];
+export type TrafficOfMonth = components["schemas"]["TrafficOfMonth"];
+export type TrafficOfVM = components["schemas"]["TrafficOfVM"];
 export type TrafficQuota = components["schemas"]["TrafficQuota"];
 export type TrafficSums = components["schemas"]["TrafficSums"];
 export type Unconfirmed = components["schemas"]["Unconfirmed"];

@@ -4,7 +4,6 @@ import Blacklist from '../pages/Blacklist.svelte';
 import BlockPage from '../pages/Block.svelte';
 import IncidentPage from '../pages/Incident.svelte';
 import Incidents from '../pages/Incidents.svelte';
-import Nodes from '../pages/Nodes.svelte';
 import NotAllowed from '../pages/NotAllowed.svelte';
 import NotFound from '../pages/NotFound.svelte';
 import Overview from '../pages/Overview.svelte';
@@ -19,36 +18,44 @@ import type { Scope } from './types';
 import type { Texts } from '../texts/en';
 
 /** A page that is not of a feature. */
-type Central = Exclude<keyof Texts['nav'], 'label' | 'skip' | 'more' | 'keys' | 'short'>;
+type Central = Exclude<keyof Texts['nav'], 'label' | 'skip' | 'more' | 'keys' | 'short' | 'groups'>;
 /** The name of a central page or of a feature. */
 export type Nav = string;
+
+export const groups = ['now', 'customers', 'protection', 'fleet'] as const;
 
 interface Place {
   nav: Nav;
   to: string;
   icon: IconName;
   scope: Scope;
+  /** Where it is in the menu. Without a group, only other pages and the search lead to it. */
+  group?: (typeof groups)[number] | undefined;
 }
 
 const central: (Place & { nav: Exclude<Central, 'explain' | 'missing'> })[] = [
-  { nav: 'overview', to: '/', icon: 'overview', scope: 'viewer' },
-  { nav: 'vms', to: '/vms', icon: 'vms', scope: 'billing' },
-  { nav: 'traffic', to: '/traffic', icon: 'pulse', scope: 'viewer' },
-  { nav: 'incidents', to: '/incidents', icon: 'siren', scope: 'viewer' },
-  { nav: 'policies', to: '/policies', icon: 'gavel', scope: 'viewer' },
-  { nav: 'messages', to: '/messages', icon: 'mail', scope: 'operator' },
-  { nav: 'blacklist', to: '/blacklist', icon: 'ban', scope: 'billing' },
-  { nav: 'nodes', to: '/nodes', icon: 'nodes', scope: 'viewer' },
+  { nav: 'overview', to: '/', icon: 'overview', scope: 'viewer', group: 'now' },
+  { nav: 'incidents', to: '/incidents', icon: 'siren', scope: 'viewer', group: 'now' },
+  { nav: 'traffic', to: '/traffic', icon: 'pulse', scope: 'viewer', group: 'now' },
+  { nav: 'accounts', to: '/accounts', icon: 'user', scope: 'billing', group: 'customers' },
+  { nav: 'vms', to: '/vms', icon: 'vms', scope: 'billing', group: 'customers' },
+  { nav: 'blacklist', to: '/blacklist', icon: 'ban', scope: 'billing', group: 'protection' },
+  { nav: 'policies', to: '/policies', icon: 'gavel', scope: 'viewer', group: 'protection' },
+  { nav: 'messages', to: '/messages', icon: 'mail', scope: 'operator', group: 'protection' },
+  { nav: 'nodes', to: '/nodes', icon: 'nodes', scope: 'viewer', group: 'fleet' },
+  { nav: 'access', to: '/access', icon: 'access', scope: 'metrics', group: 'fleet' },
+  { nav: 'settings', to: '/settings', icon: 'settings', scope: 'viewer', group: 'fleet' },
   { nav: 'audit', to: '/audit', icon: 'audit', scope: 'auditor' },
-  { nav: 'access', to: '/access', icon: 'access', scope: 'metrics' },
-  { nav: 'settings', to: '/settings', icon: 'settings', scope: 'viewer' },
 ];
 
+/** Returns an entry of the menu, and behind it the features that follow it. */
+function withFeatures(p: Place): Place[] {
+  const next = features.filter((f) => f.after === p.nav);
+  return [p, ...next.flatMap((f) => withFeatures({ nav: f.name, to: `/${f.name}`, icon: f.icon, scope: f.scope, group: p.group }))];
+}
+
 /** The entries of the menu, each with the scope that a user needs to see it. */
-export const places = features.reduce<Place[]>(
-  (all, f) => all.toSpliced(all.findIndex((p) => p.nav === f.after) + 1, 0, { nav: f.name, to: `/${f.name}`, icon: f.icon, scope: f.scope }),
-  central,
-);
+export const places = central.flatMap(withFeatures);
 
 /** Returns the name of a page in the menu. */
 export function title(nav: Nav, length?: 'short'): string {
@@ -106,11 +113,13 @@ function find(parts: string[]): Shown {
       case 'incidents':
         return shown('incidents', IncidentPage, { id: second });
       case 'accounts':
-        return shown('vms', Later, { load: later.account, id: second });
+        return shown('accounts', Later, { load: later.account, id: second });
     }
     return shown('missing', NotFound);
   }
   switch (first) {
+    case 'accounts':
+      return shown('accounts', Later, { load: later.accounts });
     case 'vms':
       return shown('vms', VMs);
     case 'traffic':
@@ -124,7 +133,7 @@ function find(parts: string[]): Shown {
     case 'blacklist':
       return shown('blacklist', Blacklist);
     case 'nodes':
-      return shown('nodes', Nodes);
+      return shown('nodes', Later, { load: later.nodes });
     case 'audit':
       return shown('audit', Later, { load: later.audit });
     case 'access':

@@ -6,7 +6,6 @@ import type { Block, Due, FleetEvent, Node, NodeCounts, Page, Receipt, Scope, St
 
 /** With more VMs than this, the picture of the fleet shows only their number on each node. */
 export const maxDrawn = 3_000;
-const maxFeed = 300;
 const maxInFlight = 12;
 /** The shortest time between two updates of the page, in ms. */
 const flushMs = 250;
@@ -40,7 +39,6 @@ class FleetStore {
   /** All VMs, if there are at most maxDrawn of them. */
   vms = $state.raw<Map<string, VM>>(new Map());
   drawn = $state(false);
-  feed = $state.raw<FleetEvent[]>([]);
   inFlight = $state.raw<InFlight[]>([]);
   due = $state.raw<Due[]>([]);
   /**
@@ -83,9 +81,6 @@ class FleetStore {
   });
   /** Log index of the last event that was shown. */
   private shown = 0;
-  /** Log index at the login. Events up to it are only for the list of events. */
-  private past = 0;
-  private received = 0;
 
   /** The log index of some seconds ago, which all kernels should have by now. */
   steady = $state(0);
@@ -121,7 +116,6 @@ class FleetStore {
     this.who = null;
     this.loaded = false;
     this.vms = new Map();
-    this.feed = [];
     this.inFlight = [];
     this.status = null;
     this.nodes = [];
@@ -136,27 +130,18 @@ class FleetStore {
       this.loaded = true;
       return; // billing: no events
     }
-    let guessed = true;
     const stream: EventStream = new EventStream({
       events: (batch) => {
         this.heard();
-        for (const e of batch) e.n = ++this.received;
         this.queue.push(...batch);
         this.schedule();
       },
       standing: (s) => this.stand(s),
       reset: (index, restored) => {
-        // recent() only guessed the first index, and the node no longer has events that old. So the page has missed nothing.
-        if (!restored && guessed && !this.feed.length) {
-          this.picture.want(index);
-          return;
-        }
-        this.past = Math.min(this.past, index);
         this.shown = 0;
         if (restored) {
           // The restore has undone the latest events, and their log indexes and ids may now belong to others.
           this.queue = [];
-          this.feed = [];
           this.inFlight = [];
         }
         if (restored || !this.restarted) this.restarted = restored ? 'restored' : 'gap';
@@ -164,27 +149,25 @@ class FleetStore {
         this.readAll(index);
       },
       link: (state, error) => {
-        if (state === 'lost') guessed = false;
         if (state === 'live') {
           this.heard();
-          if (!this.loaded || this.link !== 'live') this.readAll(Math.max(this.past, stream.lastIndex ?? 0));
+          if (!this.loaded || this.link !== 'live') this.readAll(stream.lastIndex ?? 0);
         }
         if (state !== 'connecting' || this.link !== 'lost') this.link = state;
         this.linkError = error ?? '';
       },
       unauthorized: () => void this.begin(),
     });
-    void this.recent(stream, ctl.signal);
+    void this.listen(stream, ctl.signal);
     void this.poll(ctl.signal);
   }
 
-  /** Starts the stream a little before the present, so that the list of events is not empty. */
-  private async recent(stream: EventStream, signal: AbortSignal): Promise<void> {
+  /** Starts the stream at the node's present log index. */
+  private async listen(stream: EventStream, signal: AbortSignal): Promise<void> {
     try {
       const s = await get<Status>('/v1/status', undefined, { signal });
       this.status = s;
-      this.past = s.index;
-      stream.lastIndex = Math.max(0, s.index - 60);
+      stream.lastIndex = s.index;
     } catch {
       // Then the stream starts at the present.
     }
@@ -325,7 +308,6 @@ class FleetStore {
     let flight: InFlight[] | null = null;
     let nodes = false;
     for (const e of batch) {
-      if (e.index <= this.past) continue; // only for the list of events, because the data that were read are newer
       this.shown = Math.max(this.shown, e.index);
       if (e.vm) {
         this.rev.vms++;
@@ -361,8 +343,6 @@ class FleetStore {
       this.rev.nodes++;
       void this.readStanding();
     }
-    const news = batch.filter((e) => !e.object?.kind.startsWith('tenancy')); // these follow from other events, which the list has
-    this.feed = [...news.slice(-maxFeed).reverse(), ...this.feed].slice(0, maxFeed);
     if (this.status && last.index > this.status.index) this.status = { ...this.status, index: last.index };
     this.landed();
   }
@@ -464,6 +444,11 @@ export async function readPages<T>(p: string, query: Record<string, string | num
     if (data.total !== undefined) out.total = data.total;
     if (!data.next || out.items.length >= max || enough?.(data.total ?? 0)) return out;
   }
+}
+
+/** Reads all pages of a list. */
+export async function readAllPages<T>(p: string, query: Parameters<typeof readPages>[1] = {}): Promise<T[]> {
+  return (await readPages<T>(p, query, Infinity)).items;
 }
 
 export const fleet = new FleetStore();

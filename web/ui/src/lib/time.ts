@@ -16,6 +16,26 @@ export function local(text: string, lang: string): string {
   return format(lang, today ? { hour: '2-digit', minute: '2-digit', second: '2-digit' } : { year: 'numeric', month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit' }).format(d);
 }
 
+/** Like local, but without seconds. */
+export function toTheMinute(text: string, lang: string): string {
+  const d = new Date(text);
+  return d.toDateString() === new Date().toDateString() ? format(lang, { hour: '2-digit', minute: '2-digit' }).format(d) : local(text, lang);
+}
+
+/** Local date and time with the day of the week and the zone, for what is planned. */
+export function withWeekday(text: string, lang: string): string {
+  const d = new Date(text);
+  const year = d.getFullYear() === new Date().getFullYear() ? {} : ({ year: 'numeric' } as const);
+  return format(lang, { weekday: 'short', day: 'numeric', month: 'short', ...year, hour: '2-digit', minute: '2-digit', timeZoneName: 'short' }).format(d);
+}
+
+/** Writes a duration of the API as people do: 5m for 5m0s, 30d for 720h0m0s. */
+export function briefDuration(duration: string): string {
+  const brief = duration.replace(/(\d[hm])0s$/, '$1').replace(/(\dh)0m$/, '$1');
+  const hours = Number(/^(\d+)h$/.exec(brief)?.[1]);
+  return hours > 24 && hours % 24 === 0 ? `${hours / 24}d` : brief;
+}
+
 /** The local time of day, in the page's language. */
 export function clockTime(text: string, lang: string): string {
   return format(lang, { hour: '2-digit', minute: '2-digit', second: '2-digit' }).format(new Date(text));

@@ -45,3 +45,11 @@ export function plotted(p: PastTraffic, measure: Measure): Values[] {
 
 /** Converts bytes per second to a text in bits per second, such as 43.9 Mbit/s. */
 export const bits = (bytes: number) => si(8 * bytes) + 'bit/s';
+
+/** Rows for a plot: times, then the bits a second that came in and went out on all uplinks. Their curves end at the same time. */
+export function ofAllUplinks(traffic: Pick<Traffic, 'uplinks' | 'step'>, end: number): number[][] {
+  const length = Math.max(0, ...traffic.uplinks.map((u) => u.curve.in.length));
+  const row = (value: (back: number) => number) => Array.from({ length }, (_, i) => value(length - 1 - i));
+  const sum = (way: 'in' | 'out') => row((back) => traffic.uplinks.reduce((n, u) => n + 8 * (u.curve[way].at(-1 - back) ?? 0), 0));
+  return [row((back) => end - back * traffic.step), sum('in'), sum('out')];
+}

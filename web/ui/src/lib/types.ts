@@ -10,8 +10,8 @@ export type Move = api.VMMove;
 export type SearchResult = api.Found;
 export type NodeCounts = api.NodeOverview;
 
-/** An event of /v1/events. The page numbers events in n as they arrive, because several can have the same log index. */
-export type FleetEvent = api.Event & { n?: number };
+/** An event of /v1/events. */
+export type FleetEvent = api.Event;
 
 /** A VM from a list, or from /v1/vms/ID, which has more fields. */
 export type VM = api.VM & Partial<Omit<api.VMDetail, keyof api.VM>>;

@@ -25,11 +25,18 @@ class Ui {
   block = $state.raw<{ target?: Target; label?: string; fill?: Partial<BlockForm>; several?: Pasted } | null>(null);
   /** Set while the dialog for lifting a block is open. */
   lift = $state.raw<{ id: string; reason: string; state: string } | null>(null);
+  /** The VM or account that the present page is about. The block dialog begins with it. */
+  subject: { target: Target; label: string } | null = null;
   toasts = $state.raw<Toast[]>([]);
   private next = 1;
 
   openBlock(target?: Target, label?: string, fill?: Partial<BlockForm>): void {
     this.block = { ...(target ? { target } : {}), ...(label ? { label } : {}), ...(fill ? { fill } : {}) };
+  }
+
+  /** Opens the block dialog for the subject of the page, or empty if it has none. */
+  blockSubject(): void {
+    this.openBlock(this.subject?.target, this.subject?.label);
   }
 
   /** Opens the block dialog with several targets to choose from. */
@@ -68,6 +75,14 @@ class Ui {
 }
 
 export const ui = new Ui();
+
+/** Names the subject of a page for as long as the calling component is shown. */
+export function pageIsAbout(subject: () => Ui['subject']): void {
+  $effect(() => {
+    ui.subject = subject();
+    return () => (ui.subject = null);
+  });
+}
 
 /** Why the user can't make a change now; empty if nothing prevents it. */
 export function whyNot(scope: Scope = 'operator'): string {

@@ -1,5 +1,6 @@
 <script lang="ts">
-  // One account: its VMs, apps and blocks, and until when it can't be blocked for the reason unpaid.
+  // One account: whether it is online and why not, its VMs, apps, blocks and quota, and what has happened to it.
+  import Allowances from '../components/Allowances.svelte';
   import Restriction from '../components/Restriction.svelte';
   import BlockState from '../components/BlockState.svelte';
   import Do from '../components/Do.svelte';
@@ -11,31 +12,28 @@
   import Problem from '../components/Problem.svelte';
   import Time from '../components/Time.svelte';
   import Ask from '../components/Ask.svelte';
-  import { ApiError, get, path, send } from '../lib/api';
+  import TargetName from '../components/TargetName.svelte';
+  import Verdict from '../components/Verdict.svelte';
+  import { readAccount } from '../lib/account';
+  import { path, send } from '../lib/api';
   import { serviceHref } from '../lib/services';
-  import { t } from '../lib/i18n.svelte';
+  import { language, t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
   import { later } from '../lib/later';
+  import { effectOf } from '../lib/restriction';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
-  import { fromField, toField } from '../lib/time';
-  import type { Account, Block, Page, VM } from '../lib/types';
-  import { ui } from '../lib/ui.svelte';
+  import { oneLine } from '../lib/text';
+  import { fromField, toField, withWeekday } from '../lib/time';
+  import type { Account } from '../lib/types';
+  import { pageIsAbout, ui } from '../lib/ui.svelte';
   let { id }: { id: string } = $props();
-  const live = new Live(async (signal) => {
-    const holds = (state: string) => get<Page<Block>>('/v1/blocks', { account: id, state, limit: 200 }, { signal });
-    const [account, vms, active, pending] = await Promise.all([
-      get<Account>(path('accounts', id), undefined, { signal }).catch((e: ApiError) => { if (e.status === 404) return null; throw e; }),
-      get<Page<VM>>('/v1/vms', { owner: id, limit: 200 }, { signal }),
-      holds('active'),
-      holds('pending'),
-    ]);
-    return { account, vms, holds: [...active.items, ...pending.items] };
-  }, { of: () => id, since: () => fleet.rev.blocks + fleet.rev.vms });
+  const live = new Live((signal) => readAccount(id, signal), { of: () => id, since: () => fleet.rev.blocks + fleet.rev.vms + fleet.rev.objects, everyMs: 10_000 });
+  pageIsAbout(() => ({ target: { account: id }, label: id }));
   const error = $derived(live.error);
   const a = $derived(live.value?.account ?? null);
   const vms = $derived(live.value?.vms ?? { items: [], next: null });
-  const holds = $derived(live.value?.holds ?? []);
+  const blocks = $derived(live.value?.blocks ?? []);
   const billing = $derived(fleet.who?.scope === 'billing');
   let edit = $state(false);
   let note = $state('');
@@ -62,12 +60,8 @@
   {#if error}<Problem {error} again={() => live.soon()} />{/if}
   {#if !live.value}{#if !error}<Loading />{/if}
   {:else}
+    {#if a?.restriction}<Verdict subject={{ account: id }} of={a.restriction} {blocks} otherReasons={a.other_reasons} />{/if}
     {#if a?.do_not_block_until || a?.note}<section class="panel"><dl class="facts body">{#if a.do_not_block_until}<dt>{t().vms.doNotBlock}</dt><dd><Time at={a.do_not_block_until} /> (<Time at={a.do_not_block_until} relative />)</dd>{/if}{#if a.note}<dt>{t().block.note}</dt><dd><Name text={a.note} max={4096} lines /></dd>{/if}</dl></section>{/if}
-    {#if a?.other_reasons}<p class="notice warn"><Icon name="ban" /><span>{t().vms.otherReasons}</span></p>{/if}
-    {#if holds.length}
-      <section class="panel"><header><h2>{t().accounts.holds}</h2></header>
-        <ul>{#each holds as b (b.id)}<li class="row"><a href={href('blacklist', b.id)}>{b.id}</a><BlockState block={b} /><span class="grow">{t().reasons[b.reason] ?? b.reason} · {t().kinds[b.kind]}</span><Lift id={b.id} reason={b.reason} state={b.state} small /></li>{/each}</ul></section>
-    {/if}
     <section class="panel"><header><h2>{t().nav.vms} <span class="badge num">{vms.total ?? vms.items.length}{vms.next && vms.total === undefined ? '+' : ''}</span></h2><a class="small" href="/vms?owner={encodeURIComponent(id)}">{t().common.all}</a></header>
       {#if vms.items.length}<ul>{#each vms.items as v (v.id)}<li class="row"><a class="grow" href={href('vms', v.id)}><Name text={v.name || v.id} /></a><Restriction of={v.restriction} brief /><span class="badge">{t().vmStates[v.state]}</span><Name text={v.node} max={24} /></li>{/each}</ul>
       {:else}<p class="muted body">{t().accounts.noVMs}</p>{/if}</section>
@@ -75,6 +69,29 @@
       <section class="panel"><header><h2>{t().accounts.services} <span class="badge num">{a.services.length}</span></h2></header>
         <ul>{#each a.services as s (s.kind + s.name)}<li class="row"><a class="grow" href={serviceHref(s.kind, s.name)}><Name text={s.name} /></a><span class="muted small"><Name text={s.hosts?.join(', ') ?? ''} max={80} /></span></li>{/each}</ul></section>
     {/if}
+    {#each ['active', 'pending'] as const as state (state)}
+      {@const some = blocks.filter((b) => b.state === state)}
+      {#if some.length}
+        <section class="panel" data-blocks={state}>
+          <header><h2>{t().accounts[state]}</h2></header>
+          <ul>
+            {#each some as b (b.id)}
+              <li class="row">
+                <a href={href('blacklist', b.id)}>{b.id}</a><BlockState block={b} /><TargetName target={b.target} name={b.vm_name} />
+                <span class="grow">
+                  {effectOf(b)} · {t().reasons[b.reason] ?? b.reason}
+                  {#if state === 'pending' && b.starts_at}· {withWeekday(b.starts_at, language.lang)}{/if}
+                  <span class="small muted"><Name text={oneLine(b.note)} max={70} /></span>
+                </span>
+                <Lift id={b.id} reason={b.reason} state={b.state} small />
+              </li>
+            {/each}
+          </ul>
+        </section>
+      {/if}
+    {/each}
+    <Allowances of={{ account: id }} quotas={live.value.quotas} onchange={() => live.soon()} />
+    <p><a href="/bills?account={encodeURIComponent(id)}">{t().accounts.use}</a></p>
     {#if fleet.sees('viewer')}<Later load={later.moments} account={id} />{/if}
     {#if edit}
       <Ask title={t().common.edit} word={t().common.save} scope={fleet.blockScope} run={save} onclose={() => (edit = false)}>

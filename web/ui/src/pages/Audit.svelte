@@ -18,7 +18,7 @@
   const q = $derived(router.query);
   const query = $derived({ search: q.get('search') ?? undefined, order: q.get('order') ?? 'newest', actor: q.get('actor') ?? undefined, object: q.get('object') ?? undefined, action: q.get('action') ?? undefined, outcome: q.get('outcome') ?? undefined });
   // If the list begins with the oldest records, new ones belong at its end. So it is only read again if it begins with the newest.
-  const list = new Paged<AuditRecord>('/v1/audit', 100, () => (query.order === 'newest' ? (fleet.feed[0]?.index ?? 0) : 0));
+  const list = new Paged<AuditRecord>('/v1/audit', 100, () => (query.order === 'newest' ? (fleet.status?.index ?? 0) : 0));
   let open = $state(0);
   let check = $state.raw<AuditCheck | null>(null);
   let checking = $state(false);

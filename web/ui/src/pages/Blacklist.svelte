@@ -12,18 +12,20 @@
   import More from '../components/More.svelte';
   import Name from '../components/Name.svelte';
   import Problem from '../components/Problem.svelte';
+  import SaveCSV from '../components/SaveCSV.svelte';
   import Schedule from '../components/Schedule.svelte';
   import TargetName from '../components/TargetName.svelte';
   import Time from '../components/Time.svelte';
   import Waits from '../components/Waits.svelte';
   import { reasons } from '../lib/blockForm';
+  import { ofBlocks, ofSchedule } from '../lib/columns';
   import { Gradual } from '../lib/gradual.svelte';
   import { language, t } from '../lib/i18n.svelte';
   import { Paged } from '../lib/paged.svelte';
   import { href, router } from '../lib/router.svelte';
-  import { fleet } from '../lib/state.svelte';
+  import { fleet, readAllPages } from '../lib/state.svelte';
   import { does, num, oneLine } from '../lib/text';
-  import { kinds, type Block } from '../lib/types';
+  import { kinds, type Block, type Due } from '../lib/types';
   import { who } from '../lib/who';
   import { ui } from '../lib/ui.svelte';
   let { tab = '' }: { tab?: string } = $props();
@@ -60,6 +62,8 @@
 <div class="page">
   <div class="title">
     <h1>{t().nav.blacklist}</h1>
+    {#if tab === 'schedule'}<SaveCSV name="schedule" read={() => readAllPages<Due>('/v1/schedule')} columns={ofSchedule} />
+    {:else}<SaveCSV name="blocks" read={() => readAllPages<Block>('/v1/blocks', query)} columns={ofBlocks} />{/if}
     {#if fleet.sees('viewer')}<a class="btn" href="/explain"><Icon name="route" />{t().explain.open}</a>{/if}
     <Do look="main" scope={fleet.blockScope} onclick={() => ui.openBlock()}><Icon name="ban" />{t().block.open}</Do>
   </div>

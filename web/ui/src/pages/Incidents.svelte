@@ -4,7 +4,10 @@
   import IncidentRows from '../components/IncidentRows.svelte';
   import Loading from '../components/Loading.svelte';
   import Problem from '../components/Problem.svelte';
+  import SaveCSV from '../components/SaveCSV.svelte';
+  import Thresholds from '../components/Thresholds.svelte';
   import { get } from '../lib/api';
+  import { ofIncidents } from '../lib/columns';
   import { abuses, attacks, kindName, quotas, type Incident } from '../lib/incidents';
   import type { Incidents } from '../lib/types';
   import { language, t } from '../lib/i18n.svelte';
@@ -42,6 +45,8 @@
     <div class="seg small" role="group" aria-label={t().incidents.state}>
       {#each ['', 'open', 'ended'] as const as s (s)}<label><input type="radio" name="state" checked={state === s} onchange={() => router.filter({ state: s })} /><span>{t().incidents.states[s]}</span></label>{/each}
     </div>
+    <Thresholds id="fleet" />
+    <SaveCSV name="incidents" read={() => items} columns={ofIncidents} />
   </div>
   <div class="row filters" role="search">
     <label class="grow"><span class="sr">{t().incidents.search}</span><input type="search" placeholder={t().incidents.search} value={q.get('search') ?? ''} maxlength="255" spellcheck="false" oninput={(e) => typed(e.currentTarget.value)} /></label>

@@ -9,6 +9,7 @@
   import Loading from '../components/Loading.svelte';
   import Name from '../components/Name.svelte';
   import Problem from '../components/Problem.svelte';
+  import Routers from '../components/Routers.svelte';
   import Time from '../components/Time.svelte';
   import UpToDate from '../components/UpToDate.svelte';
   import { get, path, send } from '../lib/api';
@@ -81,7 +82,7 @@
     {#if fleet.nodes.length < 3}
       <p class="notice"><Icon name="info" /><span>{t().nodes.few(fleet.nodes.length)}</span></p>
     {/if}
-    {#if fleet.sees('viewer')}<RecordPanel />{/if}
+    {#if fleet.sees('viewer')}<Routers /><RecordPanel />{/if}
     {#if error}<Problem {error} />{/if}
     {#if joins.length}
       <section class="panel scroll">

@@ -1,6 +1,7 @@
 <script lang="ts">
   // The settings of the fleet, its saved recipes, and its protected prefixes and VMs.
   import { untrack } from 'svelte';
+  import Automatic from '../components/Automatic.svelte';
   import Do from '../components/Do.svelte';
   import Guards from '../components/Guards.svelte';
   import RecipesPanel from '../components/RecipesPanel.svelte';
@@ -9,6 +10,7 @@
   import { get, send } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
   import { fleet } from '../lib/state.svelte';
+  import { briefDuration } from '../lib/time';
   import { ui } from '../lib/ui.svelte';
 
   interface Settings {
@@ -33,11 +35,9 @@
   let error = $state.raw<unknown>(null);
   let busy = $state(false);
   const changed = $derived(s && stored && JSON.stringify(s) !== JSON.stringify(stored));
-  /** 5m0s is written as 5m. */
-  const short = (duration: string) => duration.replace(/(\d[hm])0s$/, '$1').replace(/(\dh)0m$/, '$1');
   function brief(x: Settings): Settings {
     const out = { ...x };
-    for (const k of ['replace_voter_after', 'forget_vms_after', 'billing_grace', 'session_idle', 'session_lifetime'] as const) if (x[k]) out[k] = short(x[k]);
+    for (const k of ['replace_voter_after', 'forget_vms_after', 'billing_grace', 'session_idle', 'session_lifetime'] as const) if (x[k]) out[k] = briefDuration(x[k]);
     return out;
   }
   async function load() {
@@ -113,6 +113,7 @@
     {#if error}<Problem {error} />{/if}
     {#if mine}<div class="row"><Do look="main" scope="admin" {busy} why={changed ? '' : t().blocks.nothingChanged} onclick={save}>{t().common.save}</Do>{#if changed}<button type="button" class="btn" onclick={() => void load()}>{t().settings.undo}</button>{/if}</div>{/if}
   {/if}
+  <Automatic />
   <RecipesPanel />
   <Guards />
 </div>

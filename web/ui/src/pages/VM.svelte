@@ -22,6 +22,7 @@
   import StillBlocked from '../components/StillBlocked.svelte';
   import Time from '../components/Time.svelte';
   import TrafficPanel from '../components/TrafficPanel.svelte';
+  import Verdict from '../components/Verdict.svelte';
   import VMEdit from '../components/VMEdit.svelte';
   import { get, path, send } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
@@ -31,7 +32,7 @@
   import { fleet } from '../lib/state.svelte';
   import { bytes, portText, short, visible } from '../lib/text';
   import type { Explanation, VM } from '../lib/types';
-  import { ui } from '../lib/ui.svelte';
+  import { pageIsAbout, ui } from '../lib/ui.svelte';
   let { id }: { id: string } = $props();
   const live = new Live((signal) => get<VM>(path('vms', id), undefined, { signal }), {
     of: () => id, since: () => fleet.rev.vms + fleet.rev.blocks, everyMs: 4000, // no event says that its node has confirmed a block
@@ -42,6 +43,7 @@
   });
   const vm = $derived(live.value);
   const why = $derived(explained.value);
+  pageIsAbout(() => vm && { target: { vm: vm.id }, label: vm.name || vm.id });
   const code = $derived(vm?.restriction.why_code ? { why_code: vm.restriction.why_code } : {});
   const error = $derived(live.error ?? explained.error);
   let edit = $state(false);
@@ -68,6 +70,7 @@
       {#if !runs}<Do onclick={() => (forget = true)}><Icon name="trash" />{t().vms.forget}</Do>{/if}
       <Do look="main" scope={fleet.blockScope} onclick={() => vm && ui.openBlock({ vm: vm.id }, vm.name || vm.id)}><Icon name="ban" />{t().block.open}</Do>
     </div>
+    <Verdict subject={{ vm: vm.id }} of={vm.restriction} blocks={[...(vm.holds ?? []), ...(vm.pending ?? [])]} otherReasons={vm.other_reasons} />
     {#if error}<Problem {error} />{/if}
     {#if vm.restriction.not_in_force}<NotCutOff vms={[{ vm: vm.id, name: vm.name, node: vm.node, why: vm.restriction.not_in_force, ...(vm.restriction.not_lifted ? {} : code) }]} kind={vm.restriction.level === 'full' ? 'drop' : 'ports'} />{/if}
     {#if vm.restriction.not_lifted}<StillBlocked vms={[{ vm: vm.id, name: vm.name, node: vm.node, why: vm.restriction.not_lifted, ...code }]} />{/if}
@@ -179,7 +182,7 @@
       {#if vm.pending?.length}<p class="body">{t().vms.pendingHolds} {#each vm.pending as b (b.id)}<a class="badge pending" href={href('blacklist', b.id)}>{b.id} · <Name text={t().reasons[b.reason] ?? b.reason} max={20} /> · <Time at={b.starts_at} relative /></a> {/each}</p>{/if}
     </section>
     {#if vm.details?.allvms}<Later load={later.allVMs} vm={vm.id} blocks={vm.details.allvms.blocks} onchange={() => live.soon()} />{/if}
-    {#each vm.details?.quota?.quotas ?? [] as quota (quota.id)}<Later load={later.quota} {quota} onchange={() => live.soon()} />{/each}
+    <Later load={later.allowances} of={{ vm: vm.id }} quotas={vm.details?.quota?.quotas ?? []} onchange={() => live.soon()} />
     {#if fleet.sees('viewer')}
       <TrafficPanel vm={vm.id} holds={vm.holds ?? []} />
       <IncidentsPanel vm={vm.id} />

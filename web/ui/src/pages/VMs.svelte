@@ -9,11 +9,13 @@
   import Problem from '../components/Problem.svelte';
   import Do from '../components/Do.svelte';
   import Restriction from '../components/Restriction.svelte';
+  import SaveCSV from '../components/SaveCSV.svelte';
   import type { Choice } from '../lib/choices';
+  import { ofVMs } from '../lib/columns';
   import { language, t } from '../lib/i18n.svelte';
   import { Paged } from '../lib/paged.svelte';
   import { href, router } from '../lib/router.svelte';
-  import { fleet } from '../lib/state.svelte';
+  import { fleet, readAllPages } from '../lib/state.svelte';
   import { num, short } from '../lib/text';
   import type { VM, VMState } from '../lib/types';
   import { ui } from '../lib/ui.svelte';
@@ -110,7 +112,8 @@
 </script>
 
 <div class="page">
-  <div class="title"><h1>{t().nav.vms} {#if list.total !== undefined}<span class="badge num">{num(list.total, language.lang)}</span>{/if}</h1></div>
+  <div class="title"><h1>{t().nav.vms} {#if list.total !== undefined}<span class="badge num">{num(list.total, language.lang)}</span>{/if}</h1>
+    <SaveCSV name="vms" read={() => readAllPages<VM>('/v1/vms', query)} columns={ofVMs} /></div>
   <div class="row filters" role="search">
     <label class="grow wide"><span class="sr">{t().vms.search}</span><input type="search" bind:value={search} oninput={typed} placeholder={t().vms.search} maxlength="255" spellcheck="false" /></label>
     <label><span class="sr">{t().vms.node}</span><select value={q.get('node') ?? ''} onchange={(e) => router.filter({ node: e.currentTarget.value })}><option value="">{t().vms.allNodes}</option>{#each fleet.nodes as n (n.id)}<option value={n.id}>{n.name || n.id}</option>{/each}</select></label>

@@ -5,17 +5,19 @@ const plural = (n: number, one: string, many: string) => (n === 1 ? one : many);
 
 export const en = {
   common: {
+    csv: 'Save as CSV', notLoaded: 'This part of the page could not be loaded.',
     actions: 'Actions', again: 'Try again', all: 'All', back: 'Back', cancel: 'Cancel', close: 'Close', copied: 'Copied', copy: 'Copy', delete: 'Delete', deleteTitle: (name: string) => `Delete ${name}?`,
     edit: 'Edit', loading: 'Loading …', slow: 'This takes longer than it should. The node may be busy or out of reach.', messages: 'Messages', more: 'Show more', never: 'never', save: 'Save', schedule: 'the schedule',
     shown: (n: string, total: string) => (total ? `${n} of ${total}` : `${n} shown`),
   },
   nav: {
+    groups: { now: 'Now', customers: 'Customers', protection: 'Protection', fleet: 'Fleet' },
     label: 'Pages', skip: 'Skip to the content', more: 'More', keys: 'Keys: ?',
-    overview: 'Overview', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Messages', blacklist: 'Blocks', nodes: 'Nodes', audit: 'Audit', access: 'Access', settings: 'Settings', explain: 'Test a packet', missing: 'Not found',
-    short: { overview: 'Overview', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Messages', blacklist: 'Blocks', nodes: 'Nodes', audit: 'Audit', access: 'Access', settings: 'Settings' },
+    overview: 'Needs you', accounts: 'Accounts', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Messages', blacklist: 'Blocks', nodes: 'Nodes', audit: 'Audit', access: 'Access', settings: 'Settings', explain: 'Test a packet', missing: 'Not found',
+    short: { overview: 'Needs you', accounts: 'Accounts', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Messages', blacklist: 'Blocks', nodes: 'Nodes', audit: 'Audit', access: 'Access', settings: 'Settings' },
   },
-  missing: { title: 'There is no such page', go: 'Go to the overview' },
-  notAllowed: { title: (scope: string) => `Your scope is ${scope}`, scrape: 'A monitoring system reads /metrics with a token of its own: an admin makes it with palisade token create NAME --scope metrics.' },
+  missing: { title: 'There is no such page', go: 'Go to the first page' },
+  notAllowed: { title: (scope: string) => `Your role is ${scope}`, scrape: 'A monitoring system reads /metrics with a token of its own: an admin makes it with palisade token create NAME --scope metrics.' },
   time: {
     units: ['d', 'h', 'min', 's', 'ms'] as readonly [string, string, string, string, string],
     now: 'now',
@@ -24,7 +26,7 @@ export const en = {
   },
   theme: { label: 'Look', auto: 'As the system', light: 'Light', dark: 'Dark', change: (current: string, next: string) => `Look: ${current}. Change to: ${next}` },
   alarm: { want: 'Notify me of incidents here', refused: 'The browser does not allow notifications from this page.', on: (name: string) => `on ${name}` },
-  user: { menu: 'Account and settings', scope: 'Scope', language: 'Language', mine: 'My account', logout: 'Log out', everywhere: 'Log out everywhere' },
+  user: { menu: 'Account and settings', scope: 'Role', language: 'Language', mine: 'My account', logout: 'Log out', everywhere: 'Log out everywhere' },
   login: {
     title: 'Log in', where: (host: string) => `You are at ${host}. Every node of the fleet knows the same users.`, user: 'User', password: 'Password', go: 'Log in', busy: 'Logging in …',
     oidc: 'Log in with the identity provider', first: 'No user yet? On a node, as root:', cookie: 'The browser kept no cookie. Open the page over https and allow cookies.',
@@ -33,13 +35,13 @@ export const en = {
   keys: {
     title: 'Keys',
     list: [
-      ['/ Ctrl+K', 'Search: things, pages, actions such as block guest3 mail 1d'], ['b', 'Block something'], ['Ctrl+Enter', 'Press the main button of a dialog'], ['g o', 'Overview'], ['g v', 'VMs'], ['g f', 'Traffic'], ['g i', 'Incidents'], ['g p', 'Policies'], ['g m', 'Messages'], ['g b', 'Blocks'], ['g s', 'Schedule'], ['g n', 'Nodes'], ['g a', 'Audit'], ['g c', 'Access'], ['g t', 'Settings'],
+      ['/ Ctrl+K', 'Search: things, pages, actions such as block guest3 mail 1d'], ['b', 'Block something, or the VM or account of the page'], ['Ctrl+Enter', 'Press the main button of a dialog'], ['g o', 'Needs you'], ['g u', 'Accounts'], ['g v', 'VMs'], ['g f', 'Traffic'], ['g i', 'Incidents'], ['g p', 'Policies'], ['g m', 'Messages'], ['g b', 'Blocks'], ['g s', 'Schedule'], ['g n', 'Nodes'], ['g a', 'Audit'], ['g c', 'Access'], ['g t', 'Settings'],
       ['g e', 'Test a packet'], ['↑ ↓ Enter', 'Move in the table of VMs, open one'], ['Esc', 'Close'], ['?', 'These keys'],
     ] as [string, string][],
   },
   pill: {
     connecting: 'Connecting', lost: 'No connection', noQuorum: 'No quorum', ok: 'Healthy', problems: (n: number) => `${n} ${plural(n, 'problem', 'problems')}`,
-    leader: 'leader', here: 'here', behind: (s: string) => `${s} old`, title: (age: string) => `At most ${age} old`,
+    here: 'seen from', behind: (s: string) => `${s} old`, title: (age: string) => `At most ${age} old`,
   },
   banner: {
     lost: (node: string) => `This page has lost ${node || 'its node'}.`,
@@ -49,14 +51,15 @@ export const en = {
     quorumMore: (age: string) => `It is cut off from most voters, so nothing can be changed here.${age ? ` The picture is ${age} old.` : ''} All blocks stay in force in every kernel, agreed blocks still start on time, and nothing is unblocked. Try a node on the other side.`,
     stale: (node: string) => `${node} is behind the fleet.`,
     staleMore: (age: string) => (age ? `What you see may be ${age} old.` : 'It has not heard of a leader since its start; what you see may be old.'),
-    restored: 'The fleet was restored or recovered meanwhile. This page began anew: what it showed before may not be so any more.', reread: 'This page was away for longer than its node remembers. Everything was read again; the list of events has a gap.',
+    restored: 'The fleet was restored or recovered meanwhile. This page began anew: what it showed before may not be so any more.', reread: 'This page was away for longer than its node remembers. Everything was read again.',
     load: 'Not everything could be read.',
   },
   upgrade: {
     rolling: 'The upgrade of the fleet is not final: each node can go back. Still on an older version:', waiting: 'The upgrade of the fleet is not final: each node can go back.',
-    until: 'The upgrade of the fleet is not final: each node can go back until', finish: 'To make it final now:',
+    until: 'The upgrade of the fleet is not final: each node can go back until', finish: 'Finish the upgrade',
+    finishAsk: 'After this, no node can go back to the earlier version.', after: 'Upgrades become final by themselves after', afterHint: 'For example 7d, or never',
   },
-  overview: { problems: 'Problems', moreProblems: (n: number) => `${n} more` },
+  overview: { problems: 'Problems' },
   numbers: {
     vms: 'VMs', active: 'Active blocks', due: 'Due next', nodes: 'Healthy nodes', incidents: 'Open incidents', noIncidents: 'nothing to do', lost: (n: number) => `${n} lost`, onNodes: (n: number) => `on ${n} ${plural(n, 'node', 'nodes')}`,
     pending: (n: number) => `${n} planned`, nothingDue: 'nothing is due', allHealthy: 'all are healthy', notHealthy: (n: number) => `${n} ${plural(n, 'is', 'are')} not`,
@@ -67,33 +70,27 @@ export const en = {
     bar: (n: number, held: number, moving: number, lost: number) => `${n} VMs: ${held} blocked, ${moving} migrating, ${lost} lost`,
   },
   cells: {
+    legend: {
+      level: { calm: 'running', held: 'cut off', accent: 'partly blocked', warn: 'lost', line: 'not running' },
+      traffic: { calm: 'below 1 Mbit/s', accent: 'below 100 Mbit/s', warn: 'more' }, incident: { calm: 'no incident', bad: 'open incident' },
+    },
     title: 'All VMs', group: 'Group by', groups: { node: 'by node', owner: 'by account' }, colour: 'Colour', colours: { level: 'Blocked', traffic: 'Traffic', incident: 'Incidents' }, all: (n: string) => `${n} VMs`,
   },
-  feed: { title: 'Events', pause: 'Pause', goOn: 'Go on', empty: 'Nothing has happened since this page was opened. Changes appear here as they happen.' },
   flight: { title: 'Taking effect', block: 'Block', lift: 'Unblock', all: (n: number) => `on all ${n} nodes`, waiting: (n: number, of: number) => `on ${n} of ${of} nodes, waiting for`, notBlocked: 'not in force yet', notLifted: 'may still be in force' },
   drops: { title: 'Packets dropped per second', by: 'Group by', reason: 'Reason', node: 'Node', none: 'Nothing was dropped', silent: (n: string) => `No figures from: ${n}` },
   plot: {
     range: 'Time in sight', earlier: 'Earlier', later: 'Later', closer: 'Zoom in', wider: 'Zoom out', back: 'Back to all', cursor: 'values at a time',
   },
   events: {
-    'block.added': 'is blocked', 'block.agreed': 'will be blocked', 'block.started': 'is blocked now', 'block.changed': 'block changed', 'block.lifted': 'block lifted', 'block.ended': 'block ended as agreed', 'block.unconfirmed': 'block ended: nobody confirmed it', 'block.forgotten': 'old block forgotten',
     'vm.declared': 'account and addresses set', 'vm.observed': 'started on', 'vm.migrating': 'migrates', 'vm.moved': 'is now on', 'vm.migration': 'migrates', 'vm.lost': 'is lost with', 'vm.forgotten': 'is forgotten',
-    'node.changed': 'changed', 'node.admitted': 'joined', 'node.renewed': 'renewed its certificate', 'node.drained': 'is drained', 'node.undrained': 'is back in service', 'node.retired': 'is retired',
-    'guard.added': 'is protected', 'guard.removed': 'is no longer protected', 'account.changed': 'changed', 'settings.changed': 'changed', 'list.changed': 'changed', 'list.removed': 'is deleted',
-    'fleet.formed': 'is formed', 'fleet.ca_started': 'rotates its authority', 'fleet.ca_finished': 'has a new authority', 'fleet.gossip_key_changed': 'changes its gossip key', 'fleet.recovered': 'was recovered', 'fleet.restored': 'was restored', 'fleet.settled': 'lets nodes remove leftover blocks', 'fleet.upgraded': 'has finished its upgrade',
-    'join_token.created': 'join token made', 'join_token.used': 'join token used', 'join_token.deleted': 'join token deleted', 'join_token.forgotten': 'join token forgotten',
-    'token.created': 'token made', 'token.deleted': 'token deleted', 'user.created': 'user created', 'user.changed': 'user changed', 'user.deleted': 'user deleted', 'session.started': 'logged in', 'session.ended': 'logged out', 'session.forgotten': 'session ended',
-    'incident.reported': 'reports', 'object.changed': 'changed', 'object.removed': 'removed',
-    fleet: 'Fleet',
   } as Record<string, string>,
   migration: {
     title: 'Migration', since: 'since', cold: 'switched off', nowhere: 'elsewhere',
-    phases: { arming: 'arming', armed: 'armed', live: 'live', settled: 'settled', aborted: 'aborted' },
+    phases: { arming: 'preparing', armed: 'ready', live: 'running there', settled: 'done', aborted: 'aborted' },
     more: {
       arming: 'Announced. The destination has not yet confirmed that its kernel has all blocks of the VM.', armed: 'The destination’s kernel has all blocks of the VM.',
       live: 'It runs at the destination, with the same blocks.', settled: 'The migration is over.', aborted: 'It failed: the VM is where it was.',
     },
-    events: { arming: 'is announced to migrate', armed: 'can arrive: its blocks are there', live: 'runs at its destination', settled: 'has migrated', aborted: 'did not migrate' },
   },
   links: {
     home: 'Home segment', through: 'its packets pass this node since', cost: (ms: string) => `which adds ${ms} ms`, spares: (nodes: string) => `If it fails, another takes over: ${nodes}`, alone: 'If it fails, no other node can take over.',
@@ -111,6 +108,10 @@ export const en = {
     end: 'End the exception', endVM: 'The block applies to this VM again.', endAccount: 'The block applies to all VMs of the account again.',
   },
   quota: {
+    set: 'Set a traffic quota', change: 'Change the quota', size: 'GB in each period', whatCounts: 'What counts', day: 'A period begins on this day of the month',
+    whenUsed: 'When it is used up', choices: { bill: 'Only a message', limit: 'Slow down', block: 'Cut off' },
+    reset: 'Begin a new period', resetAsk: 'Nothing is used in it yet, and a limit or block of the quota ends.',
+    remove: 'Remove the quota', removeAsk: 'A limit or block of the quota ends.',
     title: 'Traffic quota', ofAccount: (account: string) => `Traffic quota of account ${account}`, days: 'By day (CSV)',
     used: (used: string, all: string, least: boolean) => `${least ? 'At least ' : ''}${used} of ${all} used`,
     counts: {
@@ -129,7 +130,7 @@ export const en = {
   },
   targets: { vm: 'VM', prefix: 'Address', account: 'Account', list: 'List' },
   states: { active: 'active', pending: 'planned', lifted: 'unblocked', ended: 'ended' },
-  vmStates: { declared: 'declared', running: 'running', migrating: 'migrating', stopped: 'stopped', lost: 'lost', gone: 'gone' },
+  vmStates: { declared: 'set by hand', running: 'running', migrating: 'migrating', stopped: 'stopped', lost: 'lost', gone: 'gone' },
   restriction: { none: 'not restricted', partial: 'partly blocked', full: 'cut off', notYet: 'not in force yet', wouldBe: (what: string) => `would be ${what}`, notLifted: 'may still be cut off', planned: 'will be blocked', uncertain: 'not certain', away: (node: string) => `${node} does not answer, so nobody knows whether packets pass.`, stays: 'It stays restricted:' },
   effects: {
     mail: 'mail', more: (n: number) => `${n} more ${plural(n, 'address', 'addresses')}`, of: (where: string, text: string) => `${where} ${text}`,
@@ -146,6 +147,7 @@ export const en = {
     gate: 'For an attacked VM: clients that it has answered go on, new ones pass up to a rate, the rest is discarded.',
   },
   directions: { both: 'both ways', in: 'incoming', out: 'outgoing' } as Record<string, string>,
+  directionsOfAddress: { both: 'both ways', in: 'to it', out: 'from it' },
   directionHints: { both: 'To and from the target.', in: 'Only what is sent to the target.', out: 'Only what the target sends.' },
   reasons: { quota: 'quota used up', unpaid: 'unpaid', abuse: 'abuse', attack: 'attack', maintenance: 'maintenance', legal: 'legal', manual: 'manual' } as Record<string, string>,
   scopes: {
@@ -160,16 +162,15 @@ export const en = {
     none: 'No VM fits the filters', clear: 'Clear the filters', empty: 'No VMs yet',
     emptyMore: 'Nodes report the VMs that run on them by themselves, from libvirt or OpenVZ. A VM appears here as soon as it starts; one that does not run yet can be declared with palisade vm set.',
     blockOne: (name: string) => `Block ${name}`, blockChosen: (n: number) => `Block ${n}`, id: 'Id', kind: 'Kind', tap: 'Interface', network: 'Network', unenforceable: (nics: string) => `The packets of ${nics} do not pass the node’s kernel, so blocks of this VM have no effect there.`, about: 'VM', doNotBlock: 'Not blocked for unpaid before', doNotBlockHint: 'Blocks for the reason unpaid that start before this time are refused.',
-    history: 'Moves', noHistory: 'This node has no record of its moves.', holdsTitle: 'Blocked by', noHolds: 'Not blocked', noHoldsMore: 'No block stops its packets now. Press b to block something.', pendingHolds: 'Planned:',
+    history: 'Moves', noHistory: 'This node has no record of its moves.', holdsTitle: 'Blocked by', noHolds: 'Not blocked', noHoldsMore: 'No block stops its packets now. Press b to block it.', pendingHolds: 'Planned:',
     lostMore: 'It was last seen on a node that was retired, and may not exist any more. Blocks on it stay in force everywhere.', sighting: (node: string, phase: string) => `Just seen on ${node} (${phase}); this page will follow.`,
-    successor: 'VM deleted or replaced',
     goneMore: 'Its hypervisor no longer has it, and its addresses are free for other VMs. Blocks on it stay, and apply again if it comes back. Gone',
     forget: 'Forget', forgetTitle: (name: string) => `Forget ${name}?`, forgetAsk: 'The fleet forgets the VM, its owner and its declared addresses. Blocks on it stay, and apply again if it comes back.', forgetBlocks: 'Blocked by:', forgotten: (name: string) => `${name} is forgotten.`,
     editTitle: 'Declare the VM', declared: 'Addresses and prefixes routed to it', declaredHint: 'One on each line. Addresses that nodes observe need not be here.',
   },
   block: {
     open: 'Block', title: 'Block', target: 'What', targetHint: 'Name, address or account; or paste a mail, a log, a column', other: 'Change', reason: 'Why', kind: 'How', direction: 'Direction', ports: 'Ports', rate: 'Rate', unit: 'Unit', pps: 'packets/s', bits: ['bit/s', 'kbit/s', 'Mbit/s', 'Gbit/s'],
-    newConnections: 'New connections a second', redirectTo: 'HTTP server that answers', ownPage: 'the node’s own page', start: 'Starts', now: 'now', starts: { '': 'now', '1h': 'in 1 h', 'tomorrow 9:00': 'tomorrow 9:00' }, at: 'at …', end: 'Ends', ends: { '': 'until unblocked', '1h': 'after 1 h', '6h': 'after 6 h', '1d': 'after 1 d', '7d': 'after 7 d' }, timeHint: 'For example 2h, tomorrow 9:00 or 2026-12-24 09:00', noTime: 'This is not a time',
+    newConnections: 'New connections a second', redirectTo: 'HTTP server that answers', ownPage: 'the node’s own page', start: 'Starts', now: 'now', starts: { '': 'now', '1h': 'in 1 h', 'tomorrow 9:00': 'tomorrow 9:00' }, at: 'at …', end: 'Ends', ends: { '': 'until unblocked', '1h': 'after 1 h', '6h': 'after 6 h', '1d': 'after 1 d', '7d': 'after 7 d' }, timeHint: 'For example 2h, monday 9:00 or 1 Jan 9:00', noTime: 'This is not a time',
     recipe: 'What to do', keep: 'Keep this as a recipe named', kept: (name: string) => `${name} is among the recipes.`, ownRecipes: 'Own recipes for blocks', ownRecipesMore: 'None yet. Fill in the block dialog, and keep it under Details.', recipes: { abuse: 'Cut off: abuse', mail: 'Close outgoing mail', unpaid: 'Unpaid, from tomorrow 9:00', attack: 'Under attack', attacker: 'It attacks us' }, details: 'Details',
     whichColumn: 'This is a table. Which column names what to block?', column: (n: number) => `Column ${n}`, severalWarned: (n: number) => `${n} of them ${plural(n, 'has', 'have')} a warning: see the list.`,
     several: (on: number, of: number) => `${on} of ${of} chosen`, unknown: (n: number) => `${n} not found:`, nothing: 'Nothing in this text is a VM, an account or an address of the fleet.', goSeveral: (n: number) => `Block ${n} now`, severalPlanned: (n: number) => `${n} will be blocked.`, severalDone: (n: number) => `${n} ${plural(n, 'is', 'are')} blocked.`, severalNot: (n: number) => `${n} can’t be blocked:`,
@@ -224,8 +225,9 @@ export const en = {
     uncounted: (n: number) => `${n} ${plural(n, 'VM', 'VMs')} can’t be counted:`,
   },
   incidents: {
-    title: 'Incidents', one: 'Incident', kind: 'Kind', peak: 'Peak', began: 'Began', ended: 'Ended', goesOn: 'goes on', over: 'over', lasted: 'Lasted', ceiling: 'Ceiling',
-    state: 'State', states: { '': 'All', open: 'Ongoing', ended: 'Over' }, search: 'VM, account or id', anyKind: 'Any kind', groups: { attacks: 'Attacks on a VM', abuses: 'Abuse by a VM', quotas: 'Traffic above a ceiling' } as Record<string, string>,
+    thresholds: 'Thresholds', thresholdsMore: 'From these values on, traffic is an incident. 0 switches a kind off.',
+    title: 'Incidents', one: 'Incident', kind: 'Kind', peak: 'Peak', began: 'Began', ended: 'Ended', goesOn: 'goes on', over: 'over', lasted: 'Lasted', ceiling: 'Threshold',
+    state: 'State', states: { '': 'All', open: 'Ongoing', ended: 'Over' }, search: 'VM, account or id', anyKind: 'Any kind', groups: { attacks: 'Attacks on a VM', abuses: 'Abuse by a VM', quotas: 'Traffic above a threshold' } as Record<string, string>,
     none: 'No incident fits the filters', empty: 'No incidents', emptyMore: 'Nodes watch the traffic of their VMs. Attacks on a VM and abuse by one appear here by themselves.',
     about: 'Incident', course: 'How it went', noCourse: 'It was too short for a curve.', happened: 'What happened', nothingDone: 'Nothing has been blocked.',
     story: {
@@ -239,15 +241,15 @@ export const en = {
       reflection: 'Other servers send this VM answers that it never asked for. The attacker is hidden behind them. Closing UDP stops most of it and leaves the web and SSH open.',
       syn_flood: 'Somebody begins more connections than this VM can answer. The source addresses are usually forged, so blocking them does not help.',
       fragments: 'The VM gets pieces of packets that fit no traffic of its own.', icmp_flood: 'The VM gets far more pings than anybody needs. Closing ICMP stops them and does no harm.',
-      udp_flood: 'The VM gets masses of UDP packets and does not answer. Closing UDP leaves the web and SSH open.', flood_in: 'The VM gets more packets than its ceiling allows. It may be an attack, or only very busy.',
+      udp_flood: 'The VM gets masses of UDP packets and does not answer. Closing UDP leaves the web and SSH open.', flood_in: 'The VM gets more packets than its threshold allows. It may be an attack, or only very busy.',
       mail: 'The VM sends mail to very many servers. It is probably hacked, or sends a newsletter that nobody announced. Closing its mail ports stops it and nothing else.',
       guessing: 'The VM tries to log in to other servers again and again. It is probably hacked.', reflection_out: 'Attackers use a service on this VM to flood others. Its owner should close the service to strangers.',
       scan: 'The VM tries many addresses or ports that do not answer. It is probably hacked.', syn_flood_out: 'The VM attacks others with connections that lead to nothing. It is probably hacked.',
       udp_flood_out: 'The VM floods others with UDP packets. It is probably hacked.', icmp_flood_out: 'The VM floods others with pings.', fragments_out: 'The VM floods others with pieces of packets.',
-      flood_out: 'The VM sends more packets than its ceiling allows. It may be an attack, or only very busy.',
-      spread_in: 'Many VMs of this network get small floods, each below its ceiling. Together they can fill an uplink: ask your provider to filter them.', volume_in: 'The VM gets much traffic that it does not acknowledge. It is probably a flood of large packets.', volume_out: 'The VM sends much traffic that nobody acknowledges. It is probably a flood of large packets.',
+      flood_out: 'The VM sends more packets than its threshold allows. It may be an attack, or only very busy.',
+      spread_in: 'Many VMs of this network get small floods, each below its threshold. Together they can fill an uplink: ask your provider to filter them.', volume_in: 'The VM gets much traffic that it does not acknowledge. It is probably a flood of large packets.', volume_out: 'The VM sends much traffic that nobody acknowledges. It is probably a flood of large packets.',
       quota_near: 'Most of the traffic quota of this period is used.', quota_used: 'The traffic quota is used up. It is over when traffic is added, or the period ends.',
-      traffic_day: 'More traffic since midnight (UTC) than the ceiling allows. It is over at the next midnight.', traffic_month: 'More traffic since the first of the month (UTC) than the ceiling allows. It is over when the month is.',
+      traffic_day: 'More traffic since midnight (UTC) than the threshold allows. It is over at the next midnight.', traffic_month: 'More traffic since the first of the month (UTC) than the threshold allows. It is over when the month is.',
     } as Record<string, string>,
     kinds: {
       reflection: 'Reflected flood', syn_flood: 'SYN flood', fragments: 'Flood of fragments', icmp_flood: 'ICMP flood', udp_flood: 'UDP flood', flood_in: 'Many packets to it', spread_in: 'Attack on a whole network', volume_in: 'Much traffic to it',
@@ -256,7 +258,7 @@ export const en = {
       quota_near: '80 % of the quota', quota_used: 'Quota used up', traffic_day: 'Daily traffic', traffic_month: 'Monthly traffic',
     } as Record<string, string>,
     units: {
-      reflection: 'packets/s', syn_flood: 'connections/s', fragments: 'packets/s', icmp_flood: 'packets/s', udp_flood: 'packets/s', flood_in: 'packets/s', spread_in: '% of a ceiling', volume_in: 'Mbit/s',
+      reflection: 'packets/s', syn_flood: 'connections/s', fragments: 'packets/s', icmp_flood: 'packets/s', udp_flood: 'packets/s', flood_in: 'packets/s', spread_in: '% of a threshold', volume_in: 'Mbit/s',
       mail: 'connections/min', guessing: 'connections/min', reflection_out: 'packets/s', syn_flood_out: 'connections/s', scan: 'unanswered/s',
       fragments_out: 'packets/s', icmp_flood_out: 'packets/s', udp_flood_out: 'packets/s', flood_out: 'packets/s', volume_out: 'Mbit/s', traffic_day: 'GB', traffic_month: 'GB', quota_near: 'GB', quota_used: 'GB',
     } as Record<string, string>,
@@ -268,7 +270,7 @@ export const en = {
     on: 'Incidents', anyIncident: 'Any incident', onHint: 'None chosen: any incident.', whom: 'Which VMs', whoms: { all: 'All VMs', vm: 'One VM', account: 'One account' }, whoHint: 'Name or id',
     mode: 'What follows', modes: { tell: 'Nothing', propose: 'A proposal', act: 'Blocks' } as Record<string, string>,
     modeHints: {
-      tell: 'The incident is listed, and no other policy answers it. Use this to exempt a VM.', propose: 'The blocks are proposed here and on the overview. One button puts them in force.', act: 'The blocks come by themselves, on all nodes, within seconds.',
+      tell: 'The incident is listed, and no other policy answers it. Use this to exempt a VM.', propose: 'The blocks are proposed here and under “Needs you”. One button puts them in force.', act: 'The blocks come by themselves, on all nodes, within seconds.',
     } as Record<string, string>,
     attackedPorts: 'The ports that are attacked', parameter: 'Parameter', what: 'Blocks', block: 'Block', addStep: 'If that is not enough …', goesOnFor: 'If it still goes on after', afterTime: (s: string) => `After ${s}:`,
     steps: { drop: 'Cut off', gate: 'Gate', limit: 'Limit to', ports: 'Close ports', sources: 'Drop the attackers', synproxy: 'SYN proxy', reject: 'Reject', redirect: 'Redirect' } as Record<string, string>,
@@ -284,7 +286,7 @@ export const en = {
   },
   notify: {
     first: { title: 'Be told in three steps', whom: 'Who is told of incidents and problems?', server: 'Which mail server sends it?', test: 'See whether it arrives.', go: 'Save and send a test', missing: 'The address or the mail server is missing.' },
-    forgetTitle: (to: string) => `Forget the message to ${to}?`, forgetAsk: 'It is not sent any more, and is no longer listed.', objects: 'Who is told', message: 'Message', messages: 'What was sent', state: 'State', states: { waiting: 'waits', sent: 'sent', failed: 'not sent' } as Record<string, string>, to: 'To', subject: 'About', when: 'When', answer: 'Answer', again: 'Tried again', retry: 'Send again',
+    forgetTitle: (to: string) => `Forget the message to ${to}?`, forgetAsk: 'It is not sent any more, and is no longer listed.', message: 'Message', messages: 'What was sent', state: 'State', states: { waiting: 'waits', sent: 'sent', failed: 'not sent' } as Record<string, string>, to: 'To', subject: 'About', when: 'When', answer: 'Answer', again: 'Tried again', retry: 'Send again',
     topics: { incident: 'Incidents', decision: 'Decisions', block: 'Blocks', problem: 'Problems', report: 'State of the fleet', test: 'Test' } as Record<string, string>, count: (n: string) => `${n} events`,
     none: 'No messages yet', noneMore: 'What is sent to people and programs is listed here, with the answer of the gateway.', noneSuch: 'There are none',
     recipients: 'Recipients', addRecipient: 'Add a recipient', noRecipients: 'No recipients yet', noRecipientsMore: 'A recipient is a person with an e-mail address or a phone, a chat, or a program that gets webhooks.',
@@ -344,7 +346,7 @@ export const en = {
   access: {
     mine: 'You', name: 'Name', since: 'Since', expires: 'Ends', from: 'From', used: 'Last used', current: 'this one', end: 'End', by: 'By', created: 'Created', create: 'Create', password: 'Change the password', old: 'Old password', new: 'New password', passwordHint: 'At least 12 characters.', keepPassword: 'Empty: it stays. A new one ends all sessions of the user.', passwordDone: 'The password is changed.', mustChange: 'Must choose another password at the next login', lastLogin: 'Last login', onlyFrom: 'Only from', onlyFromHint: 'Addresses and networks; empty: from anywhere.',
     users: 'Users', addUser: 'Add a user', noUsers: 'No users', noUsersMore: 'People log in here with a password; programs use tokens.', deleteUser: (n: string) => `Delete ${n}?`, deleteUserAsk: 'All sessions of the user end at once, on every node.',
-    tokens: 'API tokens', addToken: 'Make a token', noTokens: 'No tokens', noTokensMore: 'Give each program a token of its own, with the narrowest scope and an end.', deleteToken: (n: string) => `Delete the token ${n}?`, deleteTokenAsk: 'Whoever uses it is refused at once, on every node.', expired: 'expired', expiresHint: 'Empty: never.', secretTitle: 'The new token', secretOnce: 'It is shown here and never again. Keep it where only its program reads it.',
+    tokens: 'API tokens', addToken: 'Make a token', noTokens: 'No tokens', noTokensMore: 'Give each program a token of its own, with the narrowest role and an end.', deleteToken: (n: string) => `Delete the token ${n}?`, deleteTokenAsk: 'Whoever uses it is refused at once, on every node.', expired: 'expired', expiresHint: 'Empty: never.', secretTitle: 'The new token', secretOnce: 'It is shown here and never again. Keep it where only its program reads it.',
     sessions: 'Sessions', mySessions: 'Your sessions', noSessions: 'Nobody is logged in with a browser.',
   },
   codes: {
@@ -355,17 +357,47 @@ export const en = {
     choose: 'Choose your password', chooseMore: 'Somebody else knows the one you have.', loginAgain: 'The password is changed. Log in with it.',
   },
   settings: {
+    automatic: 'Without asking',
     logins: 'Logins', idle: 'A session ends without use after', idleHint: 'At 1h an open page counts as use; at any other time somebody must touch it.', lifetime: 'A session ends in any case after', adminCodes: 'Admins need one-time codes',
-    saved: 'The settings are saved.', undo: 'Undo', limits: 'Limits', limitsMore: 'A block that touches more needs a confirmation or force.', maxVMs: 'VMs that one block may touch', maxAddresses: 'Addresses that one block may touch', maxAddressesHint: 'IPv6 counts in /64 networks.', listShare: 'Smallest new content of a blocked list, in percent', grace: 'Billing may keep an account from being blocked for', graceHint: 'How far ahead the scope billing may set that an account is not blocked for unpaid, for example 14d.', listShareHint: 'Less than that looks like a broken file and is refused, unless an admin insists.', voters: 'Voters', replace: 'An unreachable node with a vote is replaced after', forget: 'A VM that is gone is forgotten after',
+    saved: 'The settings are saved.', undo: 'Undo', limits: 'Limits', limitsMore: 'A block that touches more needs a confirmation or force.', maxVMs: 'VMs that one block may touch', maxAddresses: 'Addresses that one block may touch', maxAddressesHint: 'IPv6 counts in /64 networks.', listShare: 'Smallest new content of a blocked list, in percent', grace: 'Billing may keep an account from being blocked for', graceHint: 'How far ahead the role billing may set that an account is not blocked for unpaid, for example 14d.', listShareHint: 'Less than that looks like a broken file and is refused, unless an admin insists.', voters: 'Voters', replace: 'An unreachable node with a vote is replaced after', forget: 'A VM that is gone is forgotten after',
     page: 'The “suspended” page', pageMore: 'Visitors of a redirected VM see it.', title: 'Title', text: 'Text', link: 'Link',
   },
   guards: {
     title: 'Protected: never blocked', all: 'also those of the fleet itself', add: 'Protect something', what: 'What', who: 'By', empty: 'You have protected nothing', emptyMore: 'Nobody can block a protected address or VM: your monitoring, your own shop, a payment provider. The nodes’ own addresses are always protected.',
     which: 'Choose a VM or an address.', added: 'It is protected.', remove: (x: string) => `End the protection of ${x}?`, removeAsk: 'It can be blocked again. Blocks that cover it take effect at once.',
   },
-  accounts: { holds: 'Blocks on the account', noVMs: 'No VM has this owner.', services: 'Apps' },
+  accounts: {
+    search: 'Search accounts', empty: 'No accounts yet', emptyMore: 'An account appears as soon as a VM or an app has it as its owner. Billing sets that, or Edit on the page of a VM.',
+    active: 'Blocks', pending: 'Planned', use: 'What the account has used, by month',
+    noVMs: 'No VM has this owner.', services: 'Apps',
+  },
+  needs: {
+    quiet: 'All quiet.', lastIncident: (at: string) => `No incident since ${at}.`, past: 'What happened', more: (n: number) => `and ${n} more`,
+    stop: 'Stop it', stopped: 'a block stops it', look: 'Look at it',
+    traffic: 'Traffic of the fleet', busiest: 'The busiest VMs', in: 'Incoming', out: 'Outgoing',
+  },
+  verdict: {
+    title: 'Whether it is online',
+    headlines: {
+      online: 'Online. Nothing blocks it.', stopped: 'Nothing blocks it, but nothing runs.', planned: 'Online now, but a block is planned.',
+      restricted: 'Partly blocked.', cut_off: 'Cut off.', uncertain: 'It is not certain whether packets pass.', not_enforced: 'Online: its node only watches.',
+    },
+    since: (what: string, at: string, reason: string) => `${what} since ${at} for ${reason}`,
+    planned: (what: string, at: string, reason: string) => `planned from ${at}: ${what} for ${reason}`,
+    until: (text: string, at: string) => `${text}, until ${at}`,
+  },
+  successors: {
+    asks: (gone: string, same: string) => `may be a reinstallation of ${gone}: both have the same ${same}.`,
+    gets: (what: string) => `If so, it gets: ${what}.`, owner: (account: string) => `the account ${account}`, blocks: (ids: string) => `the blocks ${ids}`, settings: 'the settings',
+    same: { mac: 'MAC address', name: 'name', address: 'IP address' }, accept: 'Accept', decline: 'It is another VM',
+    decided: { accept: (vm: string) => `${vm} takes the place of the old VM.`, decline: (vm: string) => `${vm} gets nothing of the old VM.` },
+    follow: 'A new VM replaces a deleted one if it has the same', followMore: 'It then gets the blocks, the account and the settings of the old one. In other cases you are asked.',
+  },
+  routers: {
+    title: 'Routers outside', router: 'Router', session: 'Session began', routes: 'What it discards', most: 'Routes at most',
+  },
   errors: {
-    scope: (need: string, have: string) => `Your scope is ${have}; this needs ${need}.`, cutOff: 'This page has no connection to its node. It tries again by itself.', noQuorumNow: 'This node has no quorum: nothing can be changed here now. Use a node on the other side, or wait.', other: 'Try again; if it stays, look at the log of the node.',
+    scope: (need: string, have: string) => `Your role is ${have}; this needs ${need}.`, cutOff: 'This page has no connection to its node. It tries again by itself.', noQuorumNow: 'This node has no quorum: nothing can be changed here now. Use a node on the other side, or wait.', other: 'Try again; if it stays, look at the log of the node.',
     retryAfter: (s: number) => `Try again in ${s} s.`,
     mayBeDone: {
       once: 'The change may have been made. Press the button again: it will not be made twice.', twice: 'The change may have been made. Look before you try again, or it may be made twice.',
@@ -387,7 +419,7 @@ export const en = {
       too_many_logins: { title: 'Too many tries', todo: 'Wait a little.' },
       setup_required: { title: 'Something else must be done first', todo: 'Reload the page.' },
       login_refused: { title: 'The name or the password is wrong', todo: 'Mind the keyboard layout and Caps Lock.' },
-      forbidden: { title: 'Your scope does not allow it', todo: 'Ask an admin.' },
+      forbidden: { title: 'Your role does not allow it', todo: 'Ask an admin.' },
       not_found: { title: 'It does not exist', todo: 'Maybe it was deleted; search for it above.' },
       cross_origin: { title: 'The browser says that another site sent it', todo: 'Reload the page and try again.' },
       upgrade_pending: { title: 'Not every node is new enough', todo: 'Upgrade the others first.' },

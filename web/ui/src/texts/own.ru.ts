@@ -32,6 +32,11 @@ function tooMany({ administrator, own, accounts, max_vms, max_addresses }: NonNu
   return undefined;
 }
 
+function noQuorum(alive: number, voters: number): string {
+  return `Сейчас войти нельзя: из ${voters} узлов с голосом доступно ${alive}, а нужно ${Math.floor(voters / 2) + 1}. Все блокировки действуют. ` +
+    'Откройте страницу другого узла или запустите недостающие узлы; их назовёт palisade status от root на этом узле.';
+}
+
 /** What the server refuses or warns of, in Russian. */
 export const own: Own = {
   problems,
@@ -48,6 +53,8 @@ export const own: Own = {
         if (field === 'vm') return `Машина ${sent} под защитой: её нельзя заблокировать.`;
         if (!p.facts?.protected) return undefined;
         return short(sent) === short(p.facts.protected) ? `Адрес ${short(sent)} под защитой: его нельзя заблокировать.` : `В ${sent} есть то, что нельзя блокировать: ${short(p.facts.protected)}.`;
+      case 'no_quorum':
+        return p.facts?.voters ? noQuorum(p.facts.voters_alive ?? 0, p.facts.voters) : undefined;
       case 'too_many':
         return p.facts && tooMany(p.facts);
       case 'do_not_block':

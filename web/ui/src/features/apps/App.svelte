@@ -14,21 +14,21 @@
   import { href, router } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { bytes, num, visible } from '../../lib/text';
-  import { local } from '../../lib/time';
   import type { AppStatus } from '../../lib/types';
   import { en } from './en';
   import Lines from './Lines.svelte';
   import Run from './Run.svelte';
   import { size } from './shown';
   import State from './State.svelte';
+  import Variables from './Variables.svelte';
+  import Versions from './Versions.svelte';
   import Ways from './Ways.svelte';
   let { id: name }: { id: string } = $props();
   const texts = $derived(own(en));
   const live = new Live((signal) => get<AppStatus>(path('apps', name), undefined, { signal }), { of: () => name, since: () => fleet.rev.objects, everyMs: 2_000 });
   const a = $derived(live.value);
   const stopped = $derived(a && live.error instanceof ApiError && live.error.status === 404);
-  let act = $state<'' | 'update' | 'rollback' | 'scale' | 'domain' | 'stop'>('');
-  let earlier = $state(0);
+  let act = $state<'' | 'update' | 'variables' | 'scale' | 'domain' | 'stop'>('');
   let domain = $state('');
   let dropping = $state('');
   let backs = $state<number | null>(1);
@@ -45,7 +45,7 @@
       <h1><Icon name="globe" /><Name text={a.name} /> <State state={a.state} /></h1>
       {#if !stopped}
         <Do onclick={() => (act = 'update')}><Icon name="upload" />{texts.update}</Do>
-        {#if a.earlier_versions?.length}<Do onclick={() => { earlier = a.earlier_versions![0]!.version; act = 'rollback'; }}><Icon name="clock" />{texts.rollback}</Do>{/if}
+        <Do onclick={() => (act = 'variables')}><Icon name="edit" />{texts.variables}</Do>
         <Do onclick={() => { backs = a.backs; fronts = a.fronts; act = 'scale'; }}><Icon name="nodes" />{texts.scale}</Do>
         {#if a.domains?.length}<Do onclick={() => { domain = ''; act = 'domain'; }}><Icon name="plus" />{texts.addDomain}</Do>{/if}
         <Do look="danger" onclick={() => (act = 'stop')}><Icon name="trash" />{texts.stop}</Do>
@@ -98,13 +98,9 @@
       </table></div>
     </section>
     {#if fleet.sees('operator') && !stopped}<Lines app={a} />{/if}
+    {#if a.earlier_versions?.length && !stopped}<Versions app={a} />{/if}
     {#if act === 'update'}<Run name={a.name} onclose={() => (act = '')} />
-    {:else if act === 'rollback'}
-      <Ask title={texts.rollback} word={texts.rollback} scope="operator" run={(key) => send('POST', path('apps', a.name, 'rollback'), { version: earlier }, { key })} onclose={() => (act = '')}>
-        <p>{texts.rollbackMore}</p>
-        <div class="field"><label for="r-version">{texts.version}</label>
-          <select id="r-version" bind:value={earlier}>{#each a.earlier_versions ?? [] as v (v.version)}<option value={v.version}>{v.version}{v.since ? ` · ${local(v.since, language.lang)}` : ''}</option>{/each}</select></div>
-      </Ask>
+    {:else if act === 'variables'}<Variables app={a} onclose={() => (act = '')} />
     {:else if act === 'scale'}
       <Ask title={texts.scale} word={texts.scale} scope="operator" run={(key) => send('PUT', path('apps', a.name), { backs: backs ?? a.backs, fronts: fronts ?? a.fronts }, { key })} onclose={() => (act = '')}>
         <p>{texts.scaleMore}</p>

@@ -10,6 +10,7 @@
   import { visible } from '../../lib/text';
   import type { AppRequest, StoredImage } from '../../lib/types';
   import { en } from './en';
+  import { readVariables } from './shown';
   let { name: fixed = '', onclose }: { /** of the app that gets a new version */ name?: string; onclose: () => void } = $props();
   const texts = $derived(own(en));
   let file = $state.raw<File | null>(null);
@@ -26,8 +27,7 @@
   let error = $state.raw<unknown>(null);
   const stop = new AbortController(); // closing the dialog cancels the upload
   $effect(() => () => stop.abort());
-  const lines = $derived(env.split('\n').filter((l) => l.trim()));
-  const badLine = $derived(lines.find((l) => !l.includes('=')));
+  const { variables, bad: badLine } = $derived(readVariables(env));
   const missing = $derived(!file ? texts.needFile : !name.trim() ? texts.needName : badLine !== undefined ? texts.badLine(visible(badLine, 40)) : '');
 
   function choose(f: File | undefined) {
@@ -45,7 +45,7 @@
       const body: AppRequest = { image: image.digest };
       if (!fixed) body.backs = backs ?? 1;
       if (account.trim()) body.account = account.trim();
-      if (lines.length) body.set_variables = Object.fromEntries(lines.map((l) => [l.slice(0, l.indexOf('=')).trim(), l.slice(l.indexOf('=') + 1)]));
+      if (env.trim()) body.set_variables = variables;
       if (port) body.port = port;
       if (memory) body.memory = memory * 2 ** 20;
       if (cpu) body.cpu = cpu;

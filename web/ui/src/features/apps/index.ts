@@ -4,9 +4,9 @@ import { en } from './en';
 export const feature: Feature = {
   icon: 'globe',
   scope: 'viewer',
-  after: 'nodes',
+  after: 'vms',
   letter: 'w',
-  objects: ['app', 'app_host', 'app_web', 'app_domain', 'app_certificate'],
+  objects: ['app'],
   page: () => import('./Apps.svelte'),
   one: () => import('./App.svelte'),
   texts: { en, ru: () => import('./ru') },

@@ -29,7 +29,7 @@
           {#if s.to}<a href={s.to}><Name text={s.subject} max={50} /></a>{:else}<strong><Name text={s.subject} max={50} /></strong>{/if}
           {#if s.more}<a class="what" href={s.more}>{s.text}</a>{:else}<bdi>{s.text}</bdi>{/if}
           {#if s.why}<bdi class="muted">({s.why})</bdi>{/if}
-          {#if m.actor && m.type !== 'login' && !m.type.startsWith('vm_') && m.type !== 'problem'}<span class="muted small">{x.by(who(m.actor))}</span>{/if}
+          {#if m.actor && m.type !== 'login' && !m.type.startsWith('vm_') && m.type !== 'problem' && m.type !== 'host'}<span class="muted small">{x.by(who(m.actor))}</span>{/if}
         </div>
       </li>
     {/each}

@@ -1,6 +1,7 @@
 <script lang="ts">
   // The events in a time range, which can be filtered by a VM, an account, an address or a person.
-  import { language, own } from '../../lib/i18n.svelte';
+  import { language, own, t } from '../../lib/i18n.svelte';
+  import Icon from '../../components/Icon.svelte';
   import Loading from '../../components/Loading.svelte';
   import { Paged } from '../../lib/paged.svelte';
   import { router } from '../../lib/router.svelte';
@@ -16,7 +17,7 @@
   const until = $derived(q.get('until') ?? '');
   const search = $derived(q.get('search') ?? '');
   const list = new Paged<Moment>('/v1/timeline', 200, () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.objects + fleet.rev.access);
-  $effect(() => void list.load({ since, until, search }));
+  $effect(() => void list.load({ since, until, search, group: true }));
   const ranges = ['1h', '12h', '1d', '7d'];
   let other = $state(false);
   const given = $derived(other || !!until || !ranges.includes(since));
@@ -27,7 +28,8 @@
   }
   /** Sets a filter from a time in the syntax of the command line. */
   function set(field: 'since' | 'until', input: HTMLInputElement) {
-    const at = when(input.value);
+    const read = when(input.value);
+    const at = read && read.getTime() <= Date.now() + 86_400_000 ? read : null; // "monday" would be the next one
     input.setCustomValidity(input.value.trim() && !at ? x.noTime : '');
     if (input.reportValidity()) router.filter({ [field]: at ? at.toISOString() : '' });
   }
@@ -35,7 +37,7 @@
 </script>
 
 <div class="page">
-  <div class="title"><h1>{x.title}</h1></div>
+  <div class="title"><h1>{x.title}</h1>{#if fleet.sees('auditor')}<a class="btn" href="/audit"><Icon name="audit" />{t().nav.audit}</a>{/if}</div>
   <div class="row" role="search">
     <label class="grow wide"><span class="sr">{x.search}</span><input type="search" placeholder={x.search} value={search} maxlength="255" spellcheck="false" oninput={(e) => typed(e.currentTarget.value)} /></label>
     <div class="seg" role="group" aria-label={x.range}>

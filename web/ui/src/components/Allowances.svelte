@@ -1,0 +1,20 @@
+<script lang="ts">
+  // How much traffic a VM or an account may have: its quotas, and the thresholds of incidents.
+  import { t } from '../lib/i18n.svelte';
+  import { fleet } from '../lib/state.svelte';
+  import type { TrafficQuota } from '../lib/types';
+  import Do from './Do.svelte';
+  import QuotaEdit from './QuotaEdit.svelte';
+  import QuotaPanel from './QuotaPanel.svelte';
+  import Thresholds from './Thresholds.svelte';
+  let { of, quotas, onchange }: { of: { vm: string } | { account: string }; quotas: TrafficQuota[]; onchange: () => void } = $props();
+  const id = $derived('vm' in of ? `vm:${of.vm}` : `account:${of.account}`);
+  let adding = $state(false);
+</script>
+
+{#each quotas as quota (quota.id)}<QuotaPanel {quota} {onchange} />{/each}
+<div class="row">
+  {#if !quotas.some((q) => q.id === id)}<Do scope={fleet.blockScope} onclick={() => (adding = true)}>{t().quota.set}</Do>{/if}
+  {#if fleet.sees('viewer')}<Thresholds {id} query={of} />{/if}
+</div>
+{#if adding}<QuotaEdit {id} ondone={onchange} onclose={() => (adding = false)} />{/if}

@@ -1,0 +1,20 @@
+<script lang="ts">
+  // One line of the list of what needs the user, with its buttons.
+  import type { Snippet } from 'svelte';
+  import type { IconName } from '../lib/icons';
+  import Icon from './Icon.svelte';
+  let { icon, look = 'warn', kind, children, buttons }: { icon: IconName; look?: string; kind: string; children: Snippet; buttons: Snippet } = $props();
+</script>
+
+<div class="notice {look}" data-need={kind}>
+  <Icon name={icon} />
+  <div class="grow row">
+    <div class="grow text">{@render children()}</div>
+    {@render buttons()}
+  </div>
+</div>
+
+<style>
+  .notice { align-items: center; }
+  .text { flex-basis: 260px; }
+</style>

@@ -1,0 +1,42 @@
+<script lang="ts">
+  // The versions of an app, each earlier one with a button that goes back to it.
+  import Ask from '../../components/Ask.svelte';
+  import Do from '../../components/Do.svelte';
+  import Name from '../../components/Name.svelte';
+  import Time from '../../components/Time.svelte';
+  import { path, send } from '../../lib/api';
+  import { own } from '../../lib/i18n.svelte';
+  import type { AppStatus } from '../../lib/types';
+  import { en } from './en';
+  let { app }: { app: AppStatus } = $props();
+  const texts = $derived(own(en));
+  let wanted = $state(0);
+  const goBack = (key: string) => send('POST', path('apps', app.name, 'rollback'), { version: wanted }, { key });
+</script>
+
+<section class="panel" data-versions>
+  <header><h2>{texts.versions}</h2></header>
+  <ul>
+    <li class="row">
+      <strong>{texts.version} {app.version}</strong>
+      <span class="grow mono small"><Name text={app.image} max={26} /></span>
+      <span class="badge accent">{texts.present}</span>
+    </li>
+    {#each app.earlier_versions ?? [] as v (v.version)}
+      <li class="row">
+        <span>{texts.version} {v.version}</span>
+        <span class="grow mono small"><Name text={v.image} max={26} /></span>
+        {#if v.since}<Time at={v.since} />{/if}
+        <Do look="small" label={texts.backTo(v.version)} onclick={() => (wanted = v.version)}>{texts.rollback}</Do>
+      </li>
+    {/each}
+  </ul>
+</section>
+{#if wanted}
+  <Ask title={texts.backTo(wanted)} word={texts.rollback} scope="operator" run={goBack} onclose={() => (wanted = 0)}><p>{texts.rollbackMore}</p></Ask>
+{/if}
+
+<style>
+  li { padding: 7px 14px; border-bottom: 1px solid var(--line); }
+  li:last-child { border-bottom: 0; }
+</style>
