@@ -89,9 +89,9 @@ for name in "${queue[@]}"; do
 done
 wait
 slowest
-# Once more, where a shortened log still has them: each failed test with its last two messages.
-[ "$jobs" = 1 ] || awk '/^=== FAIL|^DONE/ { printf "%s%s", before, last; before = last = ""; failed = /^=== FAIL/; if (failed) print }
-	failed && /_test\.go:[0-9]+: / { before = last; last = substr($0, 1, 300) "\n" }' "$results"/*.log
+# Once more, where a shortened log still has them: each failed test with its first messages.
+[ "$jobs" = 1 ] || awk '/^=== FAIL/ { left = 8; print } /^DONE/ { left = 0 }
+	left && /_test\.go:[0-9]+: / { print substr($0, 1, 300); left-- }' "$results"/*.log
 count() { cat "$results"/*.result | grep -c "^$1"; }
 echo "the tier $tier took $SECONDS s"
 echo "$(count passed) passed, $(count FAILED) failed, $(count SKIPPED) skipped"
