@@ -62,7 +62,7 @@ func mayImport() map[string][]string {
 		"feature/spread":      {"fsm", "feature", "httpapi", "httpapi/wire", "internal/cores", "internal/files", "internal/loop"},
 		"feature/successor":   {"fsm", "feature", "httpapi", "httpapi/wire", "internal/loop", "internal/text"},
 		"feature/tenancy":     {"fsm"},
-		"feature/timeline":    {"fsm", "feature", "feature/incident", "httpapi", "httpapi/wire"},
+		"feature/timeline":    {"fsm", "feature", "feature/incident", "httpapi", "httpapi/wire", "internal/loop", "internal/text"},
 		"feature/upgrade":     {"fsm", "feature", "feature/internal/kinds", "httpapi", "httpapi/wire", "internal/loop", "internal/text"},
 		"feature/upstream": {"fsm", "feature", "feature/incident", "httpapi", "httpapi/wire", "internal/files", "internal/loop",
 			"internal/text"},
