@@ -9,6 +9,7 @@ import (
 
 	"github.com/chromedp/cdproto/fetch"
 	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
@@ -176,10 +177,29 @@ func TestSlowTheNightLeavesItsLines(t *testing.T) {
 func TestSlowATabOutlivesAnUpgrade(t *testing.T) {
 	b := open(t, lab(t), "node-1")
 	b.login("viewer")
-	b.js(`(window.old = true, (real => window.fetch = (to, how) => to === '/' ? Promise.resolve(new Response('another build')) : real(to, how))(fetch), true)`,
-		new(bool))
+	b.js(`(() => {
+		const real = fetch, index = new Promise(done => window.answer = () => done(new Response('another build')));
+		window.fetch = (to, how) => to === '/' ? index : real(to, how);
+		return window.old = true;
+	})()`, new(bool))
 	h := b.hold("*/assets/Settings-*.js", fetch.RequestStageRequest)
+	loads := make(chan struct{}, 100)
+	chromedp.ListenTarget(b.ctx, func(ev any) {
+		if _, loaded := ev.(*page.EventLoadEventFired); loaded {
+			loads <- struct{}{}
+		}
+	})
 	b.click("Settings")
 	h.release(fetch.FulfillRequest(h.next("the page asks for its old part"), 404))
-	b.until("the tab has loaded the page anew", `!window.old && document.querySelector('#s-vms')`)
+	b.until("the page says that a part is missing", says("[role=alert]", "could not be loaded"))
+	b.js(`(setTimeout(window.answer, 100), true)`, new(bool))
+	select { // nothing can be evaluated while the tab loads
+	case <-loads:
+	case <-time.After(patience):
+		t.Fatal("the tab does not load the page anew")
+	}
+	b.until("it has the page that was asked for", `!window.old && document.querySelector('#s-vms')`)
+	if len(loads) > 0 {
+		t.Errorf("it has loaded the page %d more times", len(loads))
+	}
 }

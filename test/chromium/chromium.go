@@ -68,7 +68,9 @@ func (b *Browser) Window(listen func(any)) (page context.Context, end func() err
 	page, cancel := chromedp.NewContext(b.Page, chromedp.WithTargetID(id))
 	end = func() error {
 		cancel()
-		return target.DisposeBrowserContext(profile).Do(all) // also closes the window
+		limited, stop := context.WithTimeout(all, time.Minute)
+		defer stop()
+		return target.DisposeBrowserContext(profile).Do(limited) // also closes the window
 	}
 	if listen != nil {
 		chromedp.ListenTarget(page, listen)
