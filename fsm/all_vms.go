@@ -76,5 +76,5 @@ func (v *View) Exceptions() (all []Exception) {
 	return all
 }
 
-// OfFeature reports whether a feature has the rules of the block, and reports whether they are in force.
+// OfFeature reports whether the block is enforced by a feature's own tables. That feature then also gives its receipts.
 func (b *Block) OfFeature() bool { return b.Target.AllVMs || b.PublicOnly }

@@ -49,14 +49,14 @@ func decisionOf(view *fsm.View, o *fsm.Object) *Occurrence {
 	return e
 }
 
-// setLink enters the page of the event's incident.
+// setLink sets Link to the URL of the incident's page.
 func (e *Occurrence) setLink(view *fsm.View) {
 	if at := pageAddress(view, e.Node); at != "" {
 		e.Link = "https://" + at + "/incidents/" + url.PathEscape(e.Incident)
 	}
 }
 
-// setAnswer enters the page of an incident that has begun, and what a policy has done about it by now.
+// setAnswer completes the event of a new incident with its link, and with what a policy has done about it by now.
 func (e *Occurrence) setAnswer(view *fsm.View) {
 	if e.Type != incidentBegun {
 		return
