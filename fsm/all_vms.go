@@ -37,7 +37,7 @@ func (a *applier) checkAllVMs(b *Block) *Error {
 	return nil
 }
 
-// ObjectException is the kind of the objects that hold an Exception. Only views read them.
+// ObjectException is the kind of the objects that hold an Exception. Applying a command never depends on them.
 const ObjectException = "exception"
 
 // Exception exempts a VM, an account or a remote network from one block on all VMs. Exactly one of VM, Account and Remote is set.

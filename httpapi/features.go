@@ -31,7 +31,7 @@ func BlockOp(b *wire.BlockRequest) (fsm.AddBlock, *wire.Problem) {
 	return op, nil
 }
 
-// EffectOf says what a block does to a VM, in fields and in words.
+// EffectOf returns what a block does to a VM, both as a wire.Effect and as English text, such as "mail out closed".
 func EffectOf(b *fsm.Block) (wire.Effect, string) {
 	return api.EffectOf(b)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// ender removes exceptions that are over. It runs on the leader.
+// ender deletes an exception when its time is up, its block has ended, or its VM was sold. It runs on the leader.
 type ender struct{ node feature.Node }
 
 // Run works until ctx ends.

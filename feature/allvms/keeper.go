@@ -146,7 +146,7 @@ func ofNode(l links.Link, bridge string) bool {
 	return l.MAC == fsm.MAC{} || notOfVMs.MatchString(l.Name) || ofContainers.MatchString(bridge)
 }
 
-// Review lets go of new interfaces that have turned out to belong to no VM.
+// Review stops applying the blocks to new interfaces that have turned out to belong to no VM.
 func (k *keeper) Review(ctx context.Context) {
 	if k.dirty || len(k.plan.blocks) == 0 {
 		return

@@ -62,7 +62,7 @@ func (p *plan) tables() []table.Table {
 	return []table.Table{bridged, routed}
 }
 
-// matches returns the tests for the packets that a block is about. They are all that other packets meet.
+// matches returns the match expressions for the packets of a block. Other packets are tested only against these.
 func matches(b *fsm.Block) (tests []string) {
 	if b.Kind == fsm.Limit {
 		return []string{"meta l4proto != icmpv6", "meta l4proto icmpv6 @nh,56,8 != 255"} // neither ARP nor neighbour discovery
@@ -80,7 +80,7 @@ func matches(b *fsm.Block) (tests []string) {
 	return tests
 }
 
-// selection returns rules that send the packets of VMs without an exception to another chain.
+// selection returns the rules that send a packet to the chain next if it belongs to a VM that has no exception.
 func (b *block) selection(d fsm.Direction, exempt guestset.Set, next string) []string {
 	name, kind, remote := "iifname", "meta iifkind", "daddr"
 	if d == fsm.In {

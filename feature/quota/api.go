@@ -141,7 +141,7 @@ func (in requestID) find(f httpapi.Fleet, view *fsm.View) (*quota, error) {
 	return q, nil
 }
 
-// existing is find for a quota that must be set.
+// existing is like find, but returns an error if the quota is not set.
 func (in requestID) existing(f httpapi.Fleet, view *fsm.View) (*quota, error) {
 	q, err := in.find(f, view)
 	if err == nil && q.revision == 0 {

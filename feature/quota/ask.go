@@ -21,7 +21,7 @@ type usedAnswer struct {
 	Of map[string]nodeSum `json:"of"` // by the id of the quota; those without traffic on the node are missing
 }
 
-// nodeSum says what it is of, because the node's state or clock may differ from those of the node that asks.
+// nodeSum is one node's share of a quota. It names its period and owner, because the node's state or clock may differ from the leader's.
 type nodeSum struct {
 	Key sumKey `json:"key"`
 	traffic

@@ -18,7 +18,7 @@ import (
 	"github.com/palisade/palisade/internal/testnet"
 )
 
-// bed has the nodes n1 and n2 in one kernel, each with its own tables, and a clock that the test sets.
+// bed is the test setup: the nodes n1 and n2 share one network namespace, but have their own tables. The test sets the clock.
 type bed struct {
 	*testnet.Net
 	t     *testing.T

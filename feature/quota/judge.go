@@ -18,7 +18,7 @@ const (
 	// judgePause keeps a billing system that sets thousands of quotas from causing a round for each.
 	judgePause = 500 * time.Millisecond
 	askTimeout = 2 * time.Second
-	// actor makes the blocks for quotas that are used up, and they have this reason.
+	// The actor and the reason of the blocks that are made when a quota is used up.
 	actor, reason = "quota:used-up", "quota"
 	gigabyte      = 1e9
 )
@@ -51,7 +51,7 @@ type standing struct {
 	incidents []*fsm.Object
 }
 
-// round reports whether there are quotas.
+// round checks every quota once. some reports whether there are any.
 func (j *judge) round(ctx context.Context) (some bool, failed error) {
 	view := j.node.View()
 	quotas, done := loadAll(view), standingOf(view)
@@ -144,7 +144,7 @@ func kindAt(used, allowed uint64) string {
 	return ""
 }
 
-// consequence names the block that follows in a period, so that a change of the terms can be seen. It is "" if none follows.
+// consequence describes the block for a used-up quota, "" if there is none. If the description changes, the block is replaced.
 func (q *quota) consequence(p period) string {
 	if q.Then == thenBill {
 		return ""

@@ -17,7 +17,7 @@ import (
 	"github.com/palisade/palisade/internal/files"
 )
 
-// keptTime is long enough for keptPeriods.
+// keptTime is how long the ledger keeps rows. It covers keptPeriods.
 const keptTime = (keptPeriods + 1) * 31 * 24 * time.Hour
 
 // rowKey says whose traffic a row has. A new row begins at each time where a day or a period begins for the VM.
@@ -164,7 +164,7 @@ func (l *ledger) forget(before time.Time) (err error) {
 	return err
 }
 
-// members returns what the readings are of.
+// members returns the interfaces and addresses that have a reading.
 func (l *ledger) members() (all []guestset.Member) {
 	for r := range maps.Values(l.open.Readings) {
 		all = append(all, r.Member)

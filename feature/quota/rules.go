@@ -25,7 +25,7 @@ const (
 
 func classes() []class { return []class{sent, replies, gotTCP, gotOther} }
 
-// A VM counts as having asked for packets of an address for askedTime. A node remembers askedSize such addresses of each family.
+// After a VM has sent to an address, packets from there count for askedTime. A node remembers askedSize addresses of each family.
 const (
 	askedTime = 10 * time.Minute
 	askedSize = 1 << 18
@@ -44,7 +44,7 @@ type limit struct {
 	members []guestset.Member
 }
 
-// ipOf has the words of nftables for both families of addresses.
+// ipOf has the nftables keywords of one address family, and its link-local prefix.
 type ipOf struct{ name, address, local string }
 
 func families() []ipOf {

@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// What counts, and what follows when a quota is used up.
+// The values of quotaTerms.Counts and quotaTerms.Then.
 const (
 	countOut, countIn, countBoth, countLarger = "out", "in", "both", "larger"
 	thenBill, thenLimit, thenBlock            = "bill", "limit", "block"
@@ -65,7 +65,7 @@ type reached struct {
 	Refused string `json:"refused,omitempty"` // why that block could not be made
 }
 
-// sumKey says what a sum is of. With the same key, a sum only grows.
+// sumKey is the period, owner and directions of a sum. With the same key, a sum only grows.
 type sumKey struct {
 	Start  int64  `json:"start"` // of the period, in Unix milliseconds
 	Owner  string `json:"owner,omitempty"`

@@ -30,7 +30,7 @@ func (b *bench) costOfProducts(ctx context.Context) error {
 	return b.costAfter(ctx, (*costs).withoutBlocks, (*costs).withMailClosed, (*costs).withAQuota)
 }
 
-// costAfter makes the three nodes, and runs steps on them.
+// costAfter starts three nodes (without a filter, with ipset, with Palisade) and runs the measurements on them.
 func (b *bench) costAfter(ctx context.Context, steps ...func(*costs, context.Context) error) (err error) {
 	var nodes []*costNode
 	defer func() {

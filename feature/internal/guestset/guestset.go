@@ -47,7 +47,7 @@ func (k Key) setType() string {
 	return map[Key]string{ByInterface: "ifname", ByIPv4: "ifname . ipv4_addr", ByIPv6: "ifname . ipv6_addr"}[k]
 }
 
-// Member is a value of a key that belongs to one VM.
+// Member is a set element that identifies one VM: an interface name, or an interface name and an address.
 type Member struct {
 	Key     Key
 	Element string
@@ -122,8 +122,7 @@ func (s Set) Rules(d fsm.Direction, action string) (rules []string) {
 	return rules
 }
 
-// Above returns the part of a rule that matches the packets above the rate of a block, for each value of a key by itself, and the set that
-// it needs.
+// Above returns a match expression for packets above the rate of a block, and the set that holds a separate meter for each VM.
 func Above(b *fsm.Block, k Key, d fsm.Direction) (match string, meter table.Set) {
 	const burst = "128 kbytes" // a packet that an interface has merged from many could otherwise never pass a low limit
 	rate := fmt.Sprintf("%[1]d/second burst %[1]d packets", b.Rate.Packets)

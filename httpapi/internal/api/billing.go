@@ -109,7 +109,7 @@ func Permit(c *Caller, op fsm.Op, find func(id string) (*fsm.Block, error)) erro
 	return NotBillable(c, ScopeOperator, "", nil) // fail closed, also for ops that are added later
 }
 
-// soldByBilling reports whether billing may write objects of a kind, as far as the routes of their feature let it.
+// soldByBilling reports whether the scope billing may write objects of this kind. Their routes may restrict it further.
 func soldByBilling(kind string) bool { return kind == fsm.ObjectQuota || kind == fsm.ObjectException }
 
 // Finder returns the function with which permit looks up blocks. A block that this node does not know may have been created on another node

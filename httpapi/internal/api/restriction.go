@@ -32,7 +32,7 @@ func wireRestriction(r *fsm.Restriction, vms []*fsm.VM) wire.Restriction {
 	return out
 }
 
-// EffectOf says what a block does to a VM, in fields and in words.
+// EffectOf returns what a block does to a VM, both as a wire.Effect and as English text, such as "mail out closed".
 func EffectOf(b *fsm.Block) (wire.Effect, string) {
 	effect := wireEffect(&fsm.Effect{Block: b}, nil)
 	return effect, effectText(b, &effect)

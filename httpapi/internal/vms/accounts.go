@@ -37,7 +37,7 @@ func (s *Resource) listAccounts(ctx context.Context, in *listAccountsInput) (*ap
 	return &api.StateOutput[wire.Page[wire.Account]]{ReadHeaders: h, Body: p}, err
 }
 
-// accountIDs returns, in order, enough ids for the page behind an id.
+// accountIDs returns sorted ids that are greater than after: more than one page of them, if there are that many.
 func (s *Resource) accountIDs(v *fsm.View, in *listAccountsInput, after string) (ids []string) {
 	search, taken := strings.ToLower(text.Trim(in.Search)), 0
 	take := func(id string) (more bool) {
