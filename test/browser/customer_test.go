@@ -54,7 +54,7 @@ func TestSlowASupportCall(t *testing.T) {
 	})
 	b.click("Set a traffic quota")
 	b.click("Save")
-	b.until("the quota is shown", says("[data-quota]", "of 1 TB used"))
+	b.until("the quota says what its sum lacks", says("[data-quota]", "of 1 TB used")+" && "+says("[data-quota]", "counting began"))
 	b.shoot("account")
 	b.axe(axe(t), "an account")
 	b.phone(t, "account-phone")

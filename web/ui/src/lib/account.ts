@@ -1,8 +1,20 @@
 import { ApiError, get, path } from './api';
-import type { Account, Block, Page, QuotaList, VM } from './types';
+import type { Account, Block, Page, QuotaList, TrafficQuota, VM } from './types';
 
 /** How many blocks on an account's VMs and addresses are read. Each takes a request. */
 const maxOthers = 20;
+
+/** How many quotas are read one by one. Each request asks all nodes. */
+const maxWhole = 3;
+
+/** Reads the quotas of an account and its VMs. Only a quota that is read by itself has all reasons why its sum may be too low. */
+async function readQuotas(account: string, signal: AbortSignal): Promise<TrafficQuota[]> {
+  const list = await get<QuotaList>('/v1/quotas', { account }, { signal });
+  const incomplete = list.silent.map((s) => `${s.node}: ${s.why}`);
+  const listed = list.items.map((q) => ({ ...q, period: { ...q.period, incomplete } }));
+  const whole = async (q: TrafficQuota) => (await get<TrafficQuota>(path('quotas', q.id), undefined, { signal }).catch(orNull)) ?? q;
+  return Promise.all(listed.map((q, i) => (i < maxWhole ? whole(q) : q)));
+}
 
 /** Takes "not found" for an answer. */
 function orNull(e: unknown): null {
@@ -18,7 +30,7 @@ export async function readAccount(id: string, signal: AbortSignal) {
     get<Page<VM>>('/v1/vms', { owner: id, limit: 200 }, { signal }),
     own('active'),
     own('pending'),
-    get<QuotaList>('/v1/quotas', { account: id }, { signal }),
+    readQuotas(id, signal),
   ]);
   const blocks = [...active.items, ...pending.items];
   const restrictions = [account?.restriction, ...vms.items.map((v) => v.restriction)];
@@ -26,5 +38,5 @@ export async function readAccount(id: string, signal: AbortSignal) {
   for (const b of blocks) ids.delete(b.id);
   const others = await Promise.all([...ids].slice(0, maxOthers).map((b) => get<Block>(path('blocks', b), undefined, { signal }).catch(orNull)));
   const open = others.filter((b): b is Block => b?.state === 'active' || b?.state === 'pending');
-  return { account, vms, quotas: quotas.items, blocks: [...blocks, ...open] };
+  return { account, vms, quotas, blocks: [...blocks, ...open] };
 }
