@@ -326,9 +326,10 @@ func (m *machine) sandbox() {
 	if got := m.property("palisade.service", "OOMScoreAdjust"); got != "-900" {
 		m.t.Errorf("OOMScoreAdjust is %s", got)
 	}
-	// The few threads that work on lists have a lower priority, and the main thread can be one of them.
+	// The two threads that work on lists add 5 to their niceness, and the main thread can be one of them.
 	threads := strings.Fields(m.must("ps", "-L", "-o", "ni=", "-p", m.property("palisade.service", "MainPID")))
-	if others := slices.DeleteFunc(slices.Clone(threads), func(n string) bool { return n == "-5" }); 2*len(others) >= len(threads) {
+	others := slices.DeleteFunc(slices.Clone(threads), func(n string) bool { return n == "-5" })
+	if len(threads) <= 2 || !slices.Contains([]string{"", "0", "0 0"}, strings.Join(others, " ")) {
 		m.t.Errorf("the agent's threads have the niceness %v", threads)
 	}
 	if got := strings.TrimSpace(m.must("stat", "-c", "%a %U", "/run/palisade/palisade.sock")); got != "600 palisade" {
