@@ -33,6 +33,7 @@ func TestFormAndProposeAnywhere(t *testing.T) {
 	}
 	f.agree(last)
 	for _, n := range f.nodes {
+		f.await(n.id+" says that it has caught up", func() bool { return n.c.Status().CaughtUp }) // its state has the entry a moment earlier
 		s := n.c.Status()
 		if s.Node != n.id || s.Leader != f.leader().id || !s.Quorum || !s.CaughtUp || s.Term == 0 || s.Applied != last {
 			t.Errorf("status of %s: %+v", n.id, s)
