@@ -152,7 +152,12 @@ func blockByQuota(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 	l.palisade(t, "quota", "set", g.VM, "1kB", "--then", "block")
 	cutOff := func(want bool) {
 		l.Eventually(t, "the quota is carried out", func() error {
-			return errorUnless((l.verdictOn(t, g) == wire.VerdictCutOff) == want, l.palisade(t, "quota", "show", g.VM))
+			// One request only: while the verdict changes, two routes that are asked one after the other may disagree.
+			vm, err := l.Clients["node-1"].VM(t.Context(), g.VM)
+			if err != nil {
+				return err
+			}
+			return errorUnless((vm.Restriction.Verdict == wire.VerdictCutOff) == want, l.palisade(t, "quota", "show", g.VM))
 		})
 	}
 	cutOff(true)
