@@ -50,6 +50,7 @@ require (
 )
 
 require (
+	github.com/emersion/go-message v0.18.2
 	github.com/google/go-containerregistry v0.22.1
 	github.com/miekg/dns v1.1.73
 	github.com/moby/profiles/seccomp v0.3.0
