@@ -12,10 +12,10 @@ func (op AddBlock) apply(a *applier) Result {
 	b := &Block{
 		Kind: cmp.Or(op.Kind, Drop), Direction: cmp.Or(op.Direction, Both), Rate: op.Rate, RedirectTo: op.RedirectTo,
 		Reason: cmp.Or(op.Reason, ReasonManual), Note: op.Note, Actor: a.actor, State: BlockActive,
-		CreatedAt: a.Time(), Index: a.index, PublicOnly: op.PublicOnly,
+		CreatedAt: a.Time(), Index: a.index, PublicOnly: op.PublicOnly, PublicNote: op.PublicNote,
 	}
 	var refused *Error
-	if refused = first(checkWord("reason", b.Reason), checkNote(b.Note)); refused != nil {
+	if refused = first(checkWord("reason", b.Reason), checkNote(b.Note), checkPublicNote(b.PublicNote)); refused != nil {
 		return Result{Err: refused}
 	}
 	if b.Target, refused = a.blockTarget(op.Target); refused != nil {

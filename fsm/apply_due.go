@@ -22,6 +22,12 @@ func (op PatchBlock) apply(a *applier) Result {
 		}
 		b.Note = *op.Note
 	}
+	if op.PublicNote != nil {
+		if refused := checkPublicNote(*op.PublicNote); refused != nil {
+			return Result{Err: refused}
+		}
+		b.PublicNote = *op.PublicNote
+	}
 	if op.Confirm {
 		b.ConfirmBy = time.Time{}
 	}

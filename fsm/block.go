@@ -20,6 +20,8 @@ type Block struct {
 	PublicOnly bool   `pb:"34,since=7" audit:"public_only"`
 	Reason     string `pb:"5,intern" audit:"reason"`
 	Note       string `pb:"6" audit:"note"`
+	// PublicNote is for the customer, who never sees Note.
+	PublicNote string `pb:"35,since=7" audit:"public_note"`
 	// StartsAt is the agreed start of a block that was delayed, zero for one that started at once.
 	StartsAt time.Time `pb:"14" audit:"starts_at"`
 	// EndsAt is the agreed end, zero if the block only ends when it is lifted.

@@ -39,6 +39,10 @@ func checkNote(s string) *Error {
 	return checkText("note", strings.ReplaceAll(s, "\n", " "), MaxNoteBytes)
 }
 
+func checkPublicNote(s string) *Error {
+	return checkText("public_note", strings.ReplaceAll(s, "\n", " "), MaxNoteBytes)
+}
+
 func checkID(field, s string) *Error { return checkName(field, s, maxIDBytes, "._:-") }
 
 // checkAccessName checks the name of a token or user, or the id of a session. Colons are not allowed: an actor is written as "user:ann", so

@@ -49,6 +49,7 @@ type AddBlock struct {
 	ConfirmWithin time.Duration `pb:"9" audit:"confirm_within"`
 	Force         bool          `pb:"10" audit:"force"`
 	PublicOnly    bool          `pb:"11,since=7" audit:"public_only"`
+	PublicNote    string        `pb:"12,since=7" audit:"public_note"`
 }
 
 // LiftBlock ends an active block or cancels a pending one. Lifting one that is over is refused with CodeConflict.
@@ -72,6 +73,7 @@ type PatchBlock struct {
 	StartsAt   *time.Time `pb:"3" audit:"starts_at"` // zero: at once
 	EndsAt     *time.Time `pb:"4" audit:"ends_at"`   // zero: never by itself
 	Note       *string    `pb:"5" audit:"note"`
+	PublicNote *string    `pb:"7,since=7" audit:"public_note"`
 	Confirm    bool       `pb:"6" audit:"confirm"` // the block needs no confirmation any more
 	IfRevision uint64     `pb:"2" audit:"if_revision"`
 }

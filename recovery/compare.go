@@ -149,6 +149,7 @@ func (c *comparison) hold(b *fsm.Block) (ops []fsm.Op) {
 	return append(ops, fsm.AddBlock{
 		Target: b.Target, Kind: b.Kind, Direction: b.Direction, Rate: b.Rate, Ports: b.Ports, RedirectTo: b.RedirectTo,
 		Reason: b.Reason, Note: carried(b.Note, b.ID), StartsAt: b.StartsAt, EndsAt: end(b), Force: true, PublicOnly: b.PublicOnly,
+		PublicNote: b.PublicNote,
 	})
 }
 

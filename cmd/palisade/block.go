@@ -96,7 +96,8 @@ type BlockAddCmd struct {
 	Port       []port `sets:"ports" placeholder:"PORT" help:"Drop only these destination ports, for example tcp/25, smtp, udp/1000-2000 or icmp. Can be repeated."`
 	RedirectTo string `placeholder:"ADDRESS:PORT" help:"Show visitors a page of this HTTP server instead of the node's own page."`
 	Reason     string `default:"manual" complete:"unpaid abuse attack maintenance legal manual" help:"Why, for machines: unpaid, abuse, attack, maintenance, legal, manual or another word. Blocks with different reasons are lifted independently of each other."`
-	Note       string `clear:"" help:"Why, for people."`
+	Note       string `clear:"" help:"Why, for the staff."`
+	PublicNote string `clear:"" help:"Why, and what to do, for the customer's page."`
 
 	At            moment `sets:"starts_at" placeholder:"TIME" help:"Start then: 2h from now, tomorrow 9:00 or 2026-01-31 08:00."`
 	For           span   `sets:"duration" xor:"end" placeholder:"DURATION" help:"End by itself this long after the start, for example 72h or 7d."`
@@ -139,7 +140,7 @@ func (c *BlockAddCmd) Run(ctx context.Context, g *Globals) error {
 	}
 	req := client.BlockRequest{
 		Target: c.target(c.Target), Kind: c.kind(), Direction: c.Direction, RedirectTo: c.RedirectTo,
-		Reason: c.Reason, Note: c.Note, StartsAt: c.At.Time, EndsAt: c.Until.Time, Duration: string(c.For),
+		Reason: c.Reason, Note: c.Note, PublicNote: c.PublicNote, StartsAt: c.At.Time, EndsAt: c.Until.Time, Duration: string(c.For),
 		ConfirmWithin: string(c.ConfirmWithin), Force: c.Force, Upstream: c.Upstream, PublicOnly: c.PublicOnly,
 	}
 	req.Target.AllVMs = c.AllVMs

@@ -14,20 +14,21 @@ import (
 
 // BlockEditCmd changes a block that is not over.
 type BlockEditCmd struct {
-	ID       string  `arg:"" help:"Id of the block, for example b17."`
-	At       moment  `sets:"starts_at" placeholder:"TIME" help:"Start then, if it is pending: +2h from now, or a time like 2026-01-31T08:00:00+01:00; now to start at once."`
-	For      span    `sets:"ends_at" xor:"end" placeholder:"DURATION" help:"End by itself this long after the start."`
-	Until    moment  `sets:"ends_at" xor:"end" placeholder:"TIME" help:"End by itself then."`
-	NoEnd    bool    `xor:"end" help:"Never end by itself; lift it by hand."`
-	Note     *string `clear:"" help:"Another note."`
-	Revision uint64  `sets:"If-Match,if_revision" placeholder:"N" help:"Only if the block still has this revision. Without it, the command reads the block first, and changes it only if nobody else has changed it in between."`
+	ID         string  `arg:"" help:"Id of the block, for example b17."`
+	At         moment  `sets:"starts_at" placeholder:"TIME" help:"Start then, if it is pending: +2h from now, or a time like 2026-01-31T08:00:00+01:00; now to start at once."`
+	For        span    `sets:"ends_at" xor:"end" placeholder:"DURATION" help:"End by itself this long after the start."`
+	Until      moment  `sets:"ends_at" xor:"end" placeholder:"TIME" help:"End by itself then."`
+	NoEnd      bool    `xor:"end" help:"Never end by itself; lift it by hand."`
+	Note       *string `clear:"" help:"Another note."`
+	PublicNote *string `clear:"" help:"Another note for the customer's page."`
+	Revision   uint64  `sets:"If-Match,if_revision" placeholder:"N" help:"Only if the block still has this revision. Without it, the command reads the block first, and changes it only if nobody else has changed it in between."`
 	Waiting
 }
 
 // Run implements the command. It reads the block, and changes it only if nobody else has changed it in between.
 func (c *BlockEditCmd) Run(ctx context.Context, g *Globals) error {
-	if c.At.IsZero() && c.For == "" && c.Until.IsZero() && !c.NoEnd && c.Note == nil {
-		return usagef("nothing to change: give --at, --for, --until, --no-end or --note")
+	if c.At.IsZero() && c.For == "" && c.Until.IsZero() && !c.NoEnd && c.Note == nil && c.PublicNote == nil {
+		return usagef("nothing to change: give --at, --for, --until, --no-end, --note or --public-note")
 	}
 	api, err := g.Client()
 	if err != nil {
@@ -66,6 +67,9 @@ func (c *BlockEditCmd) patch(b *client.Block) client.BlockPatch {
 			start = c.At.Time
 		}
 		p.EndsAt = wire.Given(start.Add(c.For.duration()))
+	}
+	if c.PublicNote != nil {
+		p.PublicNote = wire.Given(*c.PublicNote)
 	}
 	if c.Note != nil {
 		p.Note = wire.Given(*c.Note)

@@ -191,6 +191,9 @@ func (g *Globals) printBlock(b *client.Block) {
 	if b.Note != "" {
 		g.printf("  note: %s\n", cell(b.Note))
 	}
+	if b.PublicNote != "" {
+		g.printf("  public note: %s\n", cell(b.PublicNote))
+	}
 	if b.TargetGone && (b.State == "active" || b.State == "pending") {
 		g.printf("  cuts nobody: the VM is gone\n")
 	}

@@ -17,7 +17,8 @@ type BlockRequest struct {
 	Ports      []Port `json:"ports,omitempty" nullable:"false" minItems:"1" maxItems:"16" doc:"For kind ports: the ports that are closed. Short forms are \"tcp/25\", \"udp/1000-2000\" and \"icmp\""`
 	RedirectTo string `json:"redirect_to,omitempty" maxLength:"64" doc:"For kind redirect: the HTTP server that answers visitors; empty: the node itself" example:"192.0.2.1:80"`
 	Reason     string `json:"reason,omitempty" maxLength:"64" doc:"Why, for machines; \"manual\" if empty. Blocks with different reasons are lifted independently of each other" example:"unpaid"`
-	Note       string `json:"note,omitempty" maxLength:"4096" doc:"Why, for people"`
+	Note       string `json:"note,omitempty" maxLength:"4096" doc:"Why, for the staff"`
+	PublicNote string `json:"public_note,omitempty" maxLength:"4096" doc:"Why, and what to do, for the customer's page"`
 
 	StartsAt time.Time `json:"starts_at,omitzero" doc:"When it starts; at once if absent or not in the future"`
 	EndsAt   time.Time `json:"ends_at,omitzero" doc:"When it ends by itself"`
@@ -47,10 +48,11 @@ type OfKind struct {
 
 // BlockPatch is the body of PATCH /v1/blocks/{id}, a JSON merge patch (RFC 7396): what is absent stays.
 type BlockPatch struct {
-	StartsAt Optional[time.Time] `json:"starts_at,omitzero" doc:"Only for a pending block; null or a past time: start now"`
-	EndsAt   Optional[time.Time] `json:"ends_at,omitzero" doc:"null: it does not end by itself; a past time: end now"`
-	Note     Optional[string]    `json:"note,omitzero" maxLength:"4096" doc:"null clears it"`
-	Confirm  bool                `json:"confirm,omitempty" doc:"true: confirm the block, so that it stays"`
+	StartsAt   Optional[time.Time] `json:"starts_at,omitzero" doc:"Only for a pending block; null or a past time: start now"`
+	EndsAt     Optional[time.Time] `json:"ends_at,omitzero" doc:"null: it does not end by itself; a past time: end now"`
+	Note       Optional[string]    `json:"note,omitzero" maxLength:"4096" doc:"null clears it"`
+	PublicNote Optional[string]    `json:"public_note,omitzero" maxLength:"4096" doc:"null clears it"`
+	Confirm    bool                `json:"confirm,omitempty" doc:"true: confirm the block, so that it stays"`
 }
 
 // Optional is a field of a merge patch: absent, null (the zero Value), or a value.

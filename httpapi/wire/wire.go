@@ -55,6 +55,7 @@ type Block struct {
 	VMName      string        `json:"vm_name,omitempty" doc:"Name of the target VM, if it has one"`
 	Reason      string        `json:"reason"`
 	Note        string        `json:"note" hide:"viewer"`
+	PublicNote  string        `json:"public_note,omitempty" doc:"What the customer reads on his page"`
 	Actor       string        `json:"actor" doc:"Who asked for it: token:NAME, unix:UID or node:ID"`
 	Kind        string        `json:"kind" enum:"drop,reject,limit,ports,redirect,gate" example:"drop"`
 	Direction   string        `json:"direction" enum:"both,in,out" example:"both" doc:"Seen from the target"`

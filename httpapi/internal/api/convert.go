@@ -41,7 +41,7 @@ func PrefixText(p netip.Prefix) string {
 // WireBlock converts a block for the API. It takes the name of the VM from the view.
 func WireBlock(v *fsm.View, b *fsm.Block) wire.Block {
 	out := wire.Block{
-		ID: b.ID, Reason: b.Reason, Note: b.Note, Actor: b.Actor,
+		ID: b.ID, Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote, Actor: b.Actor,
 		Target: wire.Target{VM: b.Target.VM, Account: b.Target.Account, List: b.Target.List, AllVMs: b.Target.AllVMs},
 		Kind:   string(b.Kind), Direction: string(b.Direction), State: string(b.State),
 		Ports: Each(b.Ports, wirePort), Index: b.Index, Revision: b.Revision,

@@ -66,7 +66,7 @@ func AddFields(b *wire.BlockRequest) api.Fields {
 	for name, value := range map[string]any{
 		"kind": b.Kind, "direction": b.Direction, "rate": b.Rate, "ports": nil, "redirect_to": b.RedirectTo, "reason": b.Reason,
 		"note": nil, "starts_at": b.StartsAt, "ends_at": b.EndsAt, "duration": b.Duration, "confirm_within": b.ConfirmWithin,
-		"public_only": b.PublicOnly,
+		"public_only": b.PublicOnly, "public_note": nil,
 	} {
 		out[name] = api.At("body."+name, value)
 	}
@@ -89,7 +89,7 @@ func AddOp(c *api.Caller, b *wire.BlockRequest) (op fsm.AddBlock, p *wire.Proble
 			"a block on all VMs needs the scope admin")
 	}
 	op = fsm.AddBlock{
-		Kind: fsm.Kind(b.Kind), Direction: fsm.Direction(b.Direction), Reason: b.Reason, Note: b.Note,
+		Kind: fsm.Kind(b.Kind), Direction: fsm.Direction(b.Direction), Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote,
 		StartsAt: b.StartsAt, EndsAt: b.EndsAt, Force: b.Force, PublicOnly: b.PublicOnly,
 	}
 	if op.Target, p = targetOf("body.target", b.Target); p != nil {
@@ -178,14 +178,17 @@ func patchOp(id string, revision uint64, b *wire.BlockPatch) (fsm.PatchBlock, *w
 	if b.Note.Set {
 		op.Note = &b.Note.Value
 	}
+	if b.PublicNote.Set {
+		op.PublicNote = &b.PublicNote.Value
+	}
 	if p := api.CheckTime("body.starts_at", b.StartsAt.Value); p != nil {
 		return op, p
 	}
 	if p := api.CheckTime("body.ends_at", b.EndsAt.Value); p != nil {
 		return op, p
 	}
-	if op.StartsAt == nil && op.EndsAt == nil && op.Note == nil && !op.Confirm {
-		return op, api.RefuseField("body", nil, "nothing to change: give starts_at, ends_at, note or confirm")
+	if op.StartsAt == nil && op.EndsAt == nil && op.Note == nil && op.PublicNote == nil && !op.Confirm {
+		return op, api.RefuseField("body", nil, "nothing to change: give starts_at, ends_at, note, public_note or confirm")
 	}
 	return op, nil
 }
@@ -193,9 +196,10 @@ func patchOp(id string, revision uint64, b *wire.BlockPatch) (fsm.PatchBlock, *w
 // patchFields returns the places of the fields in a patch, for refusals.
 func patchFields(id string, b *wire.BlockPatch) api.Fields {
 	return api.Fields{
-		"id":        api.At("path.id", id),
-		"starts_at": api.At("body.starts_at", b.StartsAt.Value),
-		"ends_at":   api.At("body.ends_at", b.EndsAt.Value),
-		"note":      api.At("body.note", nil),
+		"id":          api.At("path.id", id),
+		"starts_at":   api.At("body.starts_at", b.StartsAt.Value),
+		"ends_at":     api.At("body.ends_at", b.EndsAt.Value),
+		"note":        api.At("body.note", nil),
+		"public_note": api.At("body.public_note", nil),
 	}
 }
