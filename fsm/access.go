@@ -22,11 +22,13 @@ const (
 	ScopeAuditor Scope = "auditor"
 	ScopeViewer  Scope = "viewer"  // reads the state of the fleet without notes and hardware addresses, and changes nothing
 	ScopeMetrics Scope = "metrics" // /metrics
+	// ScopeReporter hands in abuse reports, and can do nothing else. It is for the program that reads the abuse mailbox.
+	ScopeReporter Scope = "reporter"
 )
 
 // Scopes lists every scope, the widest first.
 func Scopes() []Scope {
-	return []Scope{ScopeAdmin, ScopeOperator, ScopeBilling, ScopeAuditor, ScopeViewer, ScopeMetrics}
+	return []Scope{ScopeAdmin, ScopeOperator, ScopeBilling, ScopeAuditor, ScopeViewer, ScopeMetrics, ScopeReporter}
 }
 
 // Limits of access. They limit memory and the cost of one login.

@@ -43,8 +43,12 @@ func newOp(op Op) uint32 {
 		scope = op.Scope
 	}
 	since := codec().Since(op)
-	if scope == ScopeAuditor {
+	switch scope {
+	case ScopeAuditor:
 		return max(since, 4)
+	case ScopeReporter:
+		return max(since, 7)
+	default:
+		return since
 	}
-	return since
 }

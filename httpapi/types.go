@@ -17,6 +17,7 @@ const (
 	ScopeAuditor  = api.ScopeAuditor
 	ScopeViewer   = api.ScopeViewer
 	ScopeMetrics  = api.ScopeMetrics
+	ScopeReporter = api.ScopeReporter
 )
 
 // Options configure a Server. Backend is required; a limit of 0 stands for the default in its comment.

@@ -234,8 +234,8 @@ func Allows(granted, needed Scope) bool {
 		return granted == ScopeAdmin || granted == ScopeOperator || granted == ScopeAuditor || granted == ScopeViewer || granted == needed
 	case ScopeAuditor:
 		return granted == ScopeAdmin || granted == ScopeAuditor
-	case ScopeOperator:
-		return granted == ScopeAdmin || granted == ScopeOperator
+	case ScopeOperator, ScopeReporter:
+		return granted == ScopeAdmin || granted == ScopeOperator || granted == needed
 	case ScopeAdmin:
 		return granted == ScopeAdmin
 	case ScopeBilling: // no route requires it: the table of routes marks those that it may use

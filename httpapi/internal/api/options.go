@@ -27,6 +27,7 @@ const (
 	ScopeAuditor  = fsm.ScopeAuditor
 	ScopeViewer   = fsm.ScopeViewer
 	ScopeMetrics  = fsm.ScopeMetrics
+	ScopeReporter = fsm.ScopeReporter
 )
 
 // Options configure a Server. Backend is required; a limit of 0 stands for the default in its comment.
