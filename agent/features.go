@@ -63,22 +63,23 @@ func validateFeatures(features []feature.Feature) (errs []error) {
 
 // featureParts collects the parts of all features.
 type featureParts struct {
-	checks   []feature.Problem
-	routes   []httpapi.Route
-	private  []string // see feature.Parts.Private
-	details  map[string]*httpapi.VMDetail
-	needed   []func(*fsm.View) map[string][]string
-	screens  []func(fsm.Op) (fsm.Op, *fsm.Error, error)
-	samples  []func(*feature.Samples)
-	arrivals []func(context.Context, feature.Guest) error // see feature.Parts.Arriving
-	answers  answers
-	steps    []feature.Step
-	past     httpapi.Past
-	routers  httpapi.Upstream
-	callers  []callersOf
-	host     hypervisor
-	services []*httpapi.Services
-	discards []discardedOf // see feature.Parts.Discarded
+	checks    []feature.Problem
+	routes    []httpapi.Route
+	private   []string // see feature.Parts.Private
+	details   map[string]*httpapi.VMDetail
+	needed    []func(*fsm.View) map[string][]string
+	screens   []func(fsm.Op) (fsm.Op, *fsm.Error, error)
+	samples   []func(*feature.Samples)
+	arrivals  []func(context.Context, feature.Guest) error // see feature.Parts.Arriving
+	answers   answers
+	steps     []feature.Step
+	past      httpapi.Past
+	routers   httpapi.Upstream
+	callers   []callersOf
+	customers *httpapi.Customers
+	host      hypervisor
+	services  []*httpapi.Services
+	discards  []discardedOf // see feature.Parts.Discarded
 }
 
 // settingKinds implements feature.Node.SettingKinds.
@@ -200,6 +201,7 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 		if p.Callers != nil {
 			out.callers = append(out.callers, callersOf{p.Callers, f.Name, p.Listen})
 		}
+		out.customers = cmp.Or(p.Customers, out.customers)
 		if p.Services != nil {
 			out.services = append(out.services, p.Services)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/coreos/go-systemd/v22/activation"
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/agent/certs"
 	"github.com/palisade/palisade/httpapi"
 )
 
@@ -79,6 +80,24 @@ func listenCallers(ctx context.Context, features []callersOf, conf *tls.Config) 
 		all = append(all, c.Callers)
 	}
 	return all, undo, nil
+}
+
+// listenCustomers opens the listener for the hoster's customers, if the config file asks for one. conf is used unless the listener has a
+// certificate of its own.
+func (w *wiring) listenCustomers(ctx context.Context, c *httpapi.Customers, conf *tls.Config) error {
+	if c == nil || c.Address == "" {
+		return nil
+	}
+	if c.TLSCert != "" {
+		conf = certs.TLS(certs.NewFile(w.log.With("room", "customer"), c.TLSCert, c.TLSKey).Get)
+	}
+	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", c.Address)
+	if err != nil {
+		return fmt.Errorf("customer.listen: %w", err)
+	}
+	c.Listener = tls.NewListener(ln, conf)
+	w.plan.undo = append(w.plan.undo, func() { _ = ln.Close() })
+	return nil
 }
 
 // listenSocket opens the Unix socket for the local command line, which only root can use. It replaces the socket file of a process that has

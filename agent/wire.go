@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"net/netip"
 	"path/filepath"
@@ -89,12 +90,15 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 		return nil, err
 	}
 	w.plan.undo = append(w.plan.undo, hangUp)
+	if err := w.listenCustomers(ctx, features.customers, l.tls); err != nil {
+		return nil, err
+	}
 	m := w.member
 	api, err := httpapi.New(httpapi.Options{
 		Backend: backend{m.store, m.cluster, m.sightings}, Audit: audit, DebugBundle: bundle.Write, LibvirtHook: a.libvirtHook(observer),
 		Backups: &backups{node: a.cfg.Node.ID, version: a.version, store: m.store, members: m.cluster.Members, sealKey: id.SealKey},
 		Routes:  features.routes, Private: features.private, Callers: callers, NeededBy: features.neededBy, VMDetails: features.details,
-		Past: features.past, Upstream: features.routers, Services: features.services,
+		Past: features.past, Upstream: features.routers, Services: features.services, Customers: features.customers,
 		UI: web.Handler(), OIDC: provider, Proxies: configtype.Prefixes(a.cfg.API.Proxies),
 		Registry: w.metrics, Logger: a.log.With("room", "api"), Version: a.version,
 	})
@@ -114,6 +118,7 @@ type listeners struct {
 	// own is the certificate that the fleet's authority has signed. The listeners for callers of features use it, and those of the API
 	// unless the administrator has configured another.
 	own *certs.Fleet
+	tls *tls.Config // of the API
 }
 
 func (w *wiring) openListeners(ctx context.Context) (l listeners, err error) {
@@ -128,7 +133,8 @@ func (w *wiring) openListeners(ctx context.Context) (l listeners, err error) {
 		return l, err
 	}
 	w.plan.undo = append(w.plan.undo, func() { _ = l.socket.Close() })
-	if l.tcp, err = listenAPI(ctx, w.cfg.API.Listen, certs.TLS(certificate), w.passed); err != nil {
+	l.tls = certs.TLS(certificate)
+	if l.tcp, err = listenAPI(ctx, w.cfg.API.Listen, l.tls, w.passed); err != nil {
 		return l, err
 	}
 	w.plan.undo = append(w.plan.undo, func() { closeAll(l.tcp) })

@@ -201,7 +201,8 @@ type Parts struct {
 	Callers *httpapi.Callers
 	// Listen is the address of a listener that serves only the routes of Callers, with a certificate of the fleet's authority. It comes from
 	// the key listen of the feature's section in the config file. "": only the API's own listeners serve them.
-	Listen string
+	Listen    string
+	Customers *httpapi.Customers // the listener for the hoster's customers; only one feature sets it
 	// NeededBy returns, for each node, the VMs on other nodes whose packets pass through it. Admins see them before they stop the node.
 	NeededBy func(v *fsm.View) map[string][]string
 	// Discarded returns what the feature has discarded of a VM's packets on this node.

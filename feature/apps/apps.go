@@ -117,7 +117,7 @@ func New() feature.Feature {
 			Listen:     cfg.Listen,
 			Screen:     s.screen,
 			MaxObjects: map[string]int{kindUsage: maxLedgers, kindVersion: (keptVersions + 1) * maxApps},
-			Services:   &httpapi.Services{Kind: kindApp, Of: s.services, Change: describeChange},
+			Services:   &httpapi.Services{Kind: kindApp, Of: s.services, Running: s.running, Change: describeChange},
 		}
 	}}
 }

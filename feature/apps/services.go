@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"context"
 	"maps"
 	"slices"
 
@@ -21,6 +22,17 @@ func (s *service) services(account string) (all []wire.AccountService) {
 		all = append(all, wire.AccountService{Kind: kindApp, Name: a.ID, Account: a.Account, Hosts: c.names(a)})
 	}
 	return all
+}
+
+// running implements httpapi.Services.Running.
+func (s *service) running(ctx context.Context, account string) (names []string) {
+	p := s.present(ctx)
+	for _, a := range p.ofAccount[account] {
+		if s.status(p, a, leaderAnswer{}).State == "running" {
+			names = append(names, a.ID)
+		}
+	}
+	return names
 }
 
 // describeChange implements httpapi.Services.Change.

@@ -46,6 +46,7 @@ type Options struct {
 	Proxies   []netip.Prefix       // whose header X-Forwarded-For is trusted
 	Routes    []Route              // of features
 	Callers   []*Callers           // of features
+	Customers *Customers           // of a feature; nil if there is none
 	VMDetails map[string]*VMDetail // of features, by their names
 	// Private has the kinds of objects whose content auditors must not see when they read the audit.
 	Private []string

@@ -108,6 +108,9 @@ func (s *Shared) Mount(routes []Route) error {
 	if err != nil {
 		return fmt.Errorf("httpapi: %w", err)
 	}
+	if s.Opts.Customers != nil {
+		s.callers = append(s.callers, s.newCustomers(s.Opts.Customers))
+	}
 	api := huma.NewAPI(s.humaConfig(), &adapter{s, compress})
 	for _, rt := range slices.Concat(s.Routes, s.Opts.Routes) {
 		rt.register(s, api)
@@ -131,7 +134,7 @@ func (s *Shared) Mount(routes []Route) error {
 // Handler returns the handler of all routes.
 func (s *Shared) Handler() http.Handler { return viaProxies(s.Opts.Proxies, drain(s.mux)) }
 
-// KeyedHandlers returns the listeners of Options.Callers, each with a handler of only their routes.
+// KeyedHandlers returns the listeners of Options.Callers and Options.Customers, each with a handler of only their routes.
 func (s *Shared) KeyedHandlers() map[net.Listener]http.Handler {
 	all := map[net.Listener]http.Handler{}
 	for _, k := range s.callers {

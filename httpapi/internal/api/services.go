@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 
@@ -15,6 +16,8 @@ type Services struct {
 	Kind string
 	// Of returns the services of an account, or all if account is "". It must be quick.
 	Of func(account string) []wire.AccountService
+	// Running returns the names of those services of an account that work now.
+	Running func(ctx context.Context, account string) []string
 	// Change describes a change of such an object by its data, which is "" if the object does not exist. The event is "" if the change does
 	// not belong in the time line.
 	Change func(before, after string) (event ServiceEvent, account string)

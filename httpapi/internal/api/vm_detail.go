@@ -53,6 +53,20 @@ func (s *Shared) Detail(ctx context.Context, vm *fsm.VM, out *wire.VM) {
 	}
 }
 
+// VMDetail returns the document that a feature has about a VM, with all its fields, as JSON. It returns nil if there is none.
+func (f Fleet) VMDetail(ctx context.Context, feature string, vm *fsm.VM) json.RawMessage {
+	detail := f.s.Opts.VMDetails[feature]
+	if detail == nil {
+		return nil
+	}
+	document := detail.add(ctx, f, vm, &wire.VM{})
+	if document == nil {
+		return nil
+	}
+	data, _ := json.Marshal(document) // plain data can always be encoded
+	return data
+}
+
 // describeDetails puts the types of the features' documents into the OpenAPI document. Package wire does not know them.
 func describeDetails(schemas huma.Registry, details map[string]*VMDetail) {
 	all := &huma.Schema{Type: huma.TypeObject, Description: "What features say about a VM, by the name of the feature",
