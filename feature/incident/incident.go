@@ -26,11 +26,12 @@ type Incident struct {
 	Name    string     `json:"name" doc:"Of the VM when the incident began"`
 	Owner   string     `json:"owner,omitempty" doc:"Of the VM when the incident began"`
 	Node    string     `json:"node" doc:"Where it was seen last"`
-	Kind    string     `json:"kind" enum:"reflection,syn_flood,fragments,icmp_flood,udp_flood,flood_in,volume_in,spread_in,mail,guessing,reflection_out,syn_flood_out,scan,fragments_out,icmp_flood_out,udp_flood_out,flood_out,volume_out,traffic_day,traffic_month,quota_near,quota_used"`
+	Kind    string     `json:"kind" enum:"reflection,syn_flood,fragments,icmp_flood,udp_flood,flood_in,volume_in,spread_in,mail,guessing,reflection_out,syn_flood_out,scan,fragments_out,icmp_flood_out,udp_flood_out,flood_out,volume_out,traffic_day,traffic_month,quota_near,quota_used,report_guessing,report_mail,report_scan,report_flood,report_phishing,report_malware,report_copyright,report_child_abuse,report_other"`
 	Began   time.Time  `json:"began"`
 	Ended   *time.Time `json:"ended,omitempty" doc:"Missing while it goes on"`
 	Peak    float64    `json:"peak" doc:"The highest value so far"`
 	Ceiling float64    `json:"ceiling" doc:"From which value on it is one: the ceiling, or less for a VM that never has such traffic"`
+	Case    *Case      `json:"case,omitempty" doc:"Only of the kinds that begin with report_"`
 }
 
 // ID returns an id that begins with the time, so that incidents are stored in the order in which they began.
@@ -123,7 +124,7 @@ type Kind struct {
 	FromVM bool   // abuse by the VM; else an attack on it
 }
 
-// Kinds returns all kinds, attacks first, each group from special to general.
+// Kinds returns the kinds that Palisade finds by itself, attacks first, each group from special to general.
 func Kinds() []Kind {
 	return []Kind{
 		{"reflection", "reflected flood", "answers a second that it never asked for", false},
@@ -177,7 +178,7 @@ func Provable(kind string) bool { return kind == "flood_in" }
 
 // KindOf returns a kind by its id. A kind that only a newer build knows has no unit, and its id as the name.
 func KindOf(id string) Kind {
-	all := Kinds()
+	all := AllKinds()
 	if i := slices.IndexFunc(all, func(k Kind) bool { return k.ID == id }); i >= 0 {
 		return all[i]
 	}

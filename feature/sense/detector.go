@@ -275,7 +275,7 @@ func (d *detector) rename(now time.Time, vm string, f detect.Finding) *open {
 // restarted.
 func (d *detector) adopt(view *fsm.View, now time.Time, mine func(*incident.Incident) bool) {
 	for o, i := range feature.Objects[Record](view, incident.Object) {
-		if i.Ended != nil || incident.IsQuota(i.Kind) || !mine(&i.Incident) {
+		if i.Ended != nil || incident.IsQuota(i.Kind) || incident.IsReport(i.Kind) || !mine(&i.Incident) {
 			continue
 		}
 		if key := [2]string{i.VM, i.Kind}; d.open[key] == nil {

@@ -32,8 +32,11 @@ func (c *incidentLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 			if i.Ended != nil {
 				lasted = i.Ended.Sub(i.Began).Round(time.Second).String()
 			}
-			rows = append(rows, []string{text.Time(i.Began), lasted, i.Whom(), i.Node, i.Kind, figure(i.Peak) + " " +
-				incident.KindOf(i.Kind).Unit, i.blockedText(), i.ID})
+			peak := figure(i.Peak) + " " + incident.KindOf(i.Kind).Unit
+			if i.Case != nil {
+				peak = i.CheckText()
+			}
+			rows = append(rows, []string{text.Time(i.Began), lasted, i.Whom(), i.Node, i.Kind, peak, i.blockedText(), i.ID})
 		}
 		return t.PrintTable([]string{"BEGAN", "LASTED", "VM", "NODE", "KIND", "PEAK", "BLOCKED", "ID"}, rows)
 	})

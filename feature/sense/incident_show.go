@@ -105,7 +105,12 @@ func (d *Detailed) text() string {
 	}
 	line("began", "%s", text.Time(d.Began))
 	line("ended", "%s", lasted)
-	line("peak", "%s %s; from %s on it is an incident", figure(d.Peak), kind.Unit, figure(d.Ceiling))
+	if d.Case != nil {
+		line("check", "%s", d.CheckText())
+		line("reports", "palisade report ls --case %s", d.ID)
+	} else {
+		line("peak", "%s %s; from %s on it is an incident", figure(d.Peak), kind.Unit, figure(d.Ceiling))
+	}
 	if d.Course != nil {
 		highest := max(1, slices.Max(append([]float64{0}, d.Course.Values...)))
 		line("course", "%s  one value for %d s", curve(d.Course.Values, highest), d.Course.Every)
@@ -122,7 +127,7 @@ func (d *Detailed) text() string {
 	if d.Ended == nil && d.Restriction != nil && !d.Blocked {
 		line("not stopped", "it is only %s", d.Restriction.Text())
 	}
-	if !incident.IsQuota(d.Kind) && d.Network == "" {
+	if !incident.IsQuota(d.Kind) && d.Network == "" && d.Case == nil {
 		d.Seen.describe(line)
 	}
 	for i, l := range d.Log {

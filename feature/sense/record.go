@@ -191,7 +191,8 @@ func tidy(ctx context.Context, n feature.Node) error {
 }
 
 func untidy(view *fsm.View, now time.Time) (ops []fsm.Op) {
-	all := slices.Collect(view.Objects(incident.Object))
+	// feature/report ends and deletes its cases itself. So no number of reports pushes out another incident.
+	all := slices.DeleteFunc(slices.Collect(view.Objects(incident.Object)), func(o *fsm.Object) bool { return incident.IsCaseID(o.ID) })
 	for _, o := range all[:max(0, len(all)-maxIncidents)] {
 		if record, ok := feature.ReadObject[incident.Incident](o); ok && incident.IsQuota(record.Kind) && record.Ended == nil {
 			continue // the next round of quotas would begin the incident anew

@@ -74,6 +74,7 @@ func (t flow) closedBy(b *fsm.Block) bool {
 
 // flowsOf returns all traffic that incidents of a kind can have, nil if that is anything.
 func flowsOf(kind string) (all []flow) {
+	kind = strings.TrimPrefix(kind, incident.Reported)
 	switch strings.TrimSuffix(kind, "_out") {
 	case "syn_flood", "scan":
 		return []flow{{protocol: unix.IPPROTO_TCP}}

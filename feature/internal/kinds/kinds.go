@@ -18,7 +18,10 @@ func generations() [][]string {
 			"scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out",
 		},
 		{"volume_in", "volume_out", incident.TrafficDay, incident.TrafficMonth},
-		{incident.Spread, incident.QuotaNear, incident.QuotaUsed},
+		{
+			incident.Spread, incident.QuotaNear, incident.QuotaUsed, "report_guessing", "report_mail", "report_scan", "report_flood",
+			"report_phishing", "report_malware", "report_copyright", "report_child_abuse", "report_other",
+		},
 	}
 }
 
