@@ -29,6 +29,8 @@ const (
 	connectionsIn // this and the following ones are only known for whole samples, see reading
 	connectionsOut
 	mailOut
+	loginsOut
+	scannedOut
 	columns int = iota
 )
 
@@ -56,7 +58,10 @@ func (v *volume) add(part *volume, share float32) {
 // volumeOf returns the traffic of a sample. The zero sample stands for a step in which the VM was not counted.
 func volumeOf(s *detect.Sample) volume {
 	v := volume{known: *s != detect.Sample{}, whole: s.Whole}
-	for c, n := range [columns]uint64{s.In.Bytes, s.Out.Bytes, s.In.Packets, s.Out.Packets, s.In.TCPNew, s.Out.TCPNew, s.Out.MailNew} {
+	for c, n := range [columns]uint64{
+		s.In.Bytes, s.Out.Bytes, s.In.Packets, s.Out.Packets, s.In.TCPNew, s.Out.TCPNew, s.Out.MailNew, s.Out.LoginNew,
+		min(s.Out.Targets, s.Out.Unanswered),
+	} {
 		v.values[c] = float32(perSecond(n))
 	}
 	return v
@@ -70,7 +75,7 @@ type past struct {
 	of     map[string]*memory // by VM
 }
 
-// memory has the past of one VM: 20 KB when it is full.
+// memory has the past of one VM: 26 KB when it is full.
 type memory struct{ fine, coarse series.Ring[volume] }
 
 func newPast(latest *sampler) *past { return &past{latest: latest, of: map[string]*memory{}} }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -81,6 +82,7 @@ func New() feature.Feature {
 		add(askTop.By(s.Top))
 		add(askPackets.By(e.Packets))
 		add(askPast.By(p.Answer))
+		add(usage.AskActivity.By((&activity{past: p, view: n.View, now: n.Now}).Answer))
 		add(askIncident.By(d.Current))
 		add(askDiscarded.By(d.Discarded))
 		add(askArrived.By(m.Take))

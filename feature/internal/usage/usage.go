@@ -1,5 +1,5 @@
-// Package usage has what feature/quota, which counts the public traffic of VMs, shares with feature/sense, whose ceilings for a day and a
-// month apply to these counts.
+// Package usage has the counts that features share: the public traffic that feature/quota counts, to which the ceilings of feature/sense
+// for a day and a month apply, and the connections that feature/sense counts, with which feature/report checks abuse reports.
 package usage
 
 import (

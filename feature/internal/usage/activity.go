@@ -1,0 +1,29 @@
+package usage
+
+import (
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// Span names the connections of a VM in a time, by the voters' clocks.
+type Span struct {
+	VM       string
+	Kind     string // the kind of incident whose connections are meant: guessing, mail or scan
+	From, To time.Time
+}
+
+// Activity is what a node has counted in a Span. It knows the last 24 hours, but nothing from before the start of its agent.
+type Activity struct {
+	Steps   []Step  // those that overlap the span and were counted, the oldest first
+	Ceiling float64 // of the kind for this VM, in connections a second; 0 if the kind is switched off
+}
+
+// Step has the connections that a VM began in some seconds or minutes.
+type Step struct {
+	Begin, End time.Time
+	Count      float64
+}
+
+// AskActivity asks a node for the activity in each span.
+const AskActivity fsm.Question[[]Span, []Activity] = "activity"
