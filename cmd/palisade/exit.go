@@ -74,6 +74,13 @@ func (e severalError) Error() string { return errors.Join(e...).Error() }
 
 func (e severalError) Unwrap() []error { return e }
 
+// exitCoder is the error of a feature's command that has an exit code of its own.
+type exitCoder interface {
+	error
+	ExitCode() int
+	Unwrap() error // which the error of a child process does not have
+}
+
 // hasType reports whether an error, or one that it wraps, has the type E.
 func hasType[E error](err error) bool {
 	_, ok := errors.AsType[E](err)
@@ -89,6 +96,9 @@ func isNotFound(err error) bool {
 func exitCode(err error) int {
 	if several, ok := errors.AsType[severalError](err); ok {
 		err = several[len(several)-1]
+	}
+	if own, ok := errors.AsType[exitCoder](err); ok {
+		return own.ExitCode()
 	}
 	var problem *client.Problem
 	switch {

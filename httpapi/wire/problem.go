@@ -18,6 +18,7 @@ const (
 	CodeSetupRequired  Code = "setup_required"        // 403 the user must choose a password or set up one-time codes first
 	CodeCrossOrigin    Code = "cross_origin"          // 403 authorized by a cookie, and maybe sent by another site
 	CodeTooManyLogins  Code = "too_many_logins"       // 429 try again later
+	CodeTooManyReports Code = "too_many_reports"      // 429 try again later
 	CodeForbidden      Code = "forbidden"             // 403 the caller's scope does not allow it
 	CodeNotFound       Code = "not_found"             // 404 what the URL names does not exist
 	CodeVMNotFound     Code = "vm_not_found"          // 404 a VM named inside the request does not exist

@@ -40,6 +40,7 @@ func KindOf(code wire.Code) (status int, title string) {
 		{wire.CodeSetupRequired, http.StatusForbidden, "Something else must be done first"},
 		{wire.CodeCrossOrigin, http.StatusForbidden, "The request may come from another site"},
 		{wire.CodeTooManyLogins, http.StatusTooManyRequests, "Too many logins"},
+		{wire.CodeTooManyReports, http.StatusTooManyRequests, "Too many reports"},
 		{wire.CodeForbidden, http.StatusForbidden, "The caller may not do this"},
 		{wire.CodeNotFound, http.StatusNotFound, "Not found"},
 		{wire.CodeVMNotFound, http.StatusNotFound, "The VM does not exist"},

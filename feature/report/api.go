@@ -1,0 +1,195 @@
+package report
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/netip"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/report/internal/parse"
+	"github.com/palisade/palisade/feature/report/internal/record"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+const settingsPath = "/v1/report-settings"
+
+func (d *desk) routes() []httpapi.Route {
+	post := func(path, id, summary string) httpapi.Operation {
+		return httpapi.Operation{
+			Method: http.MethodPost, Path: path, ID: id, Summary: summary, Scope: httpapi.ScopeOperator,
+			Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
+		}
+	}
+	return []httpapi.Route{
+		httpapi.Stream(httpapi.Streaming{
+			Operation: httpapi.Operation{
+				Method: http.MethodPost, Path: "/v1/reports", ID: "add-report", Summary: "Hand in an abuse report", Scope: httpapi.ScopeReporter,
+				MaxBody: parse.MaxBytes, Codes: []wire.Code{wire.CodeTooManyReports, wire.CodeUpgrade},
+			},
+			Request: httpapi.Body{Description: "A mail, XARF, or lines of a log", Types: map[string]any{"application/octet-stream": nil}},
+			Response: httpapi.Body{
+				Description: "The report is stored. The scope reporter gets only its id", Types: map[string]any{"application/json": takenReport{}},
+			},
+			ReadTimeout: time.Minute,
+		}, d.add),
+		httpapi.Get("/v1/reports", "list-reports", "List abuse reports, the newest first", httpapi.ScopeOperator, list),
+		httpapi.Get("/v1/reports/{id}", "get-report", "Show an abuse report with its text", httpapi.ScopeOperator, show, wire.CodeNotFound),
+		httpapi.Handle(post("/v1/reports/{id}/assign", "assign-report", "Say which address and time a report is about, and check it"), assign),
+		httpapi.Handle(post("/v1/reports/{id}/dismiss", "dismiss-report", "Say that nothing has to be done about a report"), dismiss),
+		httpapi.Handle(post("/v1/incidents/{id}/confirm", "confirm-case", "Confirm a case that no measurement has confirmed: its policy follows"),
+			changeCase(func(i *incident.Incident, by string) { i.Case.ConfirmedBy = by })),
+		httpapi.Handle(post("/v1/incidents/{id}/close", "close-case", "Close a case; the blocks of its policy end by themselves"),
+			changeCase(func(i *incident.Incident, by string) { i.Case.ClosedBy, i.Ended = by, new(d.node.Now().UTC()) })),
+		httpapi.Get(settingsPath, "report-settings", "Show how long reports are kept, and when their cases are closed", httpapi.ScopeViewer,
+			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[reportSettings], error) {
+				return &feature.Output[reportSettings]{Body: settingsOf(f.View())}, nil
+			}),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodPatch, Path: settingsPath, ID: "patch-report-settings", Scope: httpapi.ScopeAdmin,
+			Summary: "Set how long reports are kept, and when their cases are closed", Codes: []wire.Code{wire.CodeUpgrade},
+		}, putSettings),
+	}
+}
+
+// takenReport is the answer to a new report.
+type takenReport struct {
+	ID     string              `json:"id"`
+	Report *record.AbuseReport `json:"report,omitempty" doc:"Missing for the scope reporter, which must not learn who has an address"`
+}
+
+// leaderOf returns the leader, if the fleet can take reports now.
+func leaderOf(ctx context.Context, f httpapi.Fleet) (string, error) {
+	view, err := f.ReadStrong(ctx) // an old state may not know that a VM was sold
+	if err != nil {
+		return "", err
+	}
+	// A leader of an earlier release would take a case for a measured incident, and a policy could block for a forged report.
+	if refused := view.Readable(fsm.CreateToken{Scope: fsm.ScopeReporter}); refused != nil {
+		return "", httpapi.Refusal(refused, nil)
+	}
+	return f.Leader(), nil
+}
+
+func (d *desk) add(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.ResponseWriter, r *http.Request) error {
+	select {
+	case d.turn <- struct{}{}:
+		defer func() { <-d.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	data, err := io.ReadAll(r.Body)
+	if problem := httpapi.BodyFault(err); problem != nil {
+		return problem
+	} else if err != nil {
+		return err
+	}
+	leader, err := leaderOf(ctx, f)
+	if err != nil {
+		return err
+	}
+	report, err := d.take(ctx, data, leader)
+	if err != nil {
+		return err
+	}
+	out := takenReport{ID: report.ID}
+	if f.Needs(ctx, httpapi.ScopeOperator, "") == nil {
+		out.Report = &report
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(out) // the report is stored, even if the caller has gone
+	return nil
+}
+
+type idInput struct {
+	ID string `path:"id" maxLength:"255"`
+}
+
+// assignment is the body of POST /v1/reports/{id}/assign.
+type assignment struct {
+	Address string    `json:"address" maxLength:"64" example:"192.0.2.7"`
+	At      time.Time `json:"at" doc:"When the abuse happened"`
+	Kind    string    `json:"kind,omitempty" enum:"guessing,mail,scan,flood,phishing,malware,copyright,child_abuse,other" doc:"By default as the report was read"`
+}
+
+type assignInput struct {
+	ID   string `path:"id" maxLength:"255"`
+	Body assignment
+}
+
+func assign(ctx context.Context, f httpapi.Fleet, in *assignInput) (*feature.Output[record.AbuseReport], error) {
+	address, err := netip.ParseAddr(in.Body.Address)
+	if err != nil {
+		return nil, httpapi.RefuseField("body.address", in.Body.Address, "is not one IPv4 or IPv6 address")
+	}
+	return decide(ctx, f, decision{ID: in.ID, Address: address.Unmap(), At: in.Body.At, Kind: in.Body.Kind})
+}
+
+func dismiss(ctx context.Context, f httpapi.Fleet, in *idInput) (*feature.Output[record.AbuseReport], error) {
+	return decide(ctx, f, decision{ID: in.ID})
+}
+
+// decide passes a decision to each node that has the report. A mail server may have handed it to two.
+func decide(ctx context.Context, f httpapi.Fleet, q decision) (out *feature.Output[record.AbuseReport], err error) {
+	if q.Leader, err = leaderOf(ctx, f); err != nil {
+		return nil, err
+	}
+	copies, err := find(ctx, f, q.ID)
+	q.By = f.Caller(ctx)
+	for _, r := range copies {
+		answer, err := httpapi.AskOneFor(ctx, f, askTimeout+fileTimeout, askDecide, q, r.Node)
+		switch {
+		case err != nil || answer == nil || answer.Report == nil && answer.Problem == nil:
+			return nil, httpapi.Refuse(wire.CodeNotReady, "%s, which keeps the report, did not answer; try again", r.Node)
+		case answer.Problem != nil:
+			return nil, answer.Problem
+		}
+		out = &feature.Output[record.AbuseReport]{Body: *answer.Report}
+	}
+	return out, err
+}
+
+type caseInput struct {
+	httpapi.WriteInput
+	ID string `path:"id" maxLength:"255" doc:"Id of the incident"`
+}
+
+// changedCase is the answer to a change of a case.
+type changedCase struct {
+	ID string `json:"id"`
+	incident.Incident
+}
+
+// changeCase returns the handler of a route by which a person changes an open case.
+func changeCase(change func(i *incident.Incident, by string)) func(context.Context, httpapi.Fleet, *caseInput) (
+	*feature.Output[changedCase], error) {
+	return func(ctx context.Context, f httpapi.Fleet, in *caseInput) (*feature.Output[changedCase], error) {
+		view, err := f.ReadStrong(ctx)
+		if err != nil {
+			return nil, err
+		}
+		o, known := view.Object(incident.Object, in.ID)
+		if !known {
+			return nil, httpapi.Refuse(wire.CodeNotFound, "there is no incident %s", httpapi.Echo(in.ID))
+		}
+		i, _ := feature.ReadObject[incident.Incident](o)
+		switch {
+		case i.Case == nil:
+			return nil, httpapi.Refuse(wire.CodeConflict, "this incident was measured, not reported; it ends by itself")
+		case f.Answered(ctx, in.Key):
+			return &feature.Output[changedCase]{Body: changedCase{in.ID, i}}, nil
+		case i.Ended != nil:
+			return nil, httpapi.Refuse(wire.CodeConflict, "the case is closed already")
+		}
+		change(&i, f.Caller(ctx))
+		if _, err := f.Propose(ctx, in.WriteInput, feature.PutObject(incident.Object, in.ID, i, o.Revision), nil); err != nil {
+			return nil, err
+		}
+		return &feature.Output[changedCase]{Body: changedCase{in.ID, i}}, nil
+	}
+}

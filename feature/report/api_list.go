@@ -1,0 +1,110 @@
+package report
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/report/internal/record"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+type listInput struct {
+	Result  string `query:"result" enum:"confirmed,not_seen,not_measurable,not_ours,former_owner,unclear,dismissed" doc:"Only reports with this result"`
+	Case    string `query:"case" maxLength:"255" doc:"Only the reports of this incident"`
+	Account string `query:"account" maxLength:"255" doc:"Only reports about VMs that this account had at that time"`
+	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
+}
+
+// reportList is the body of GET /v1/reports.
+type reportList struct {
+	Items  []record.AbuseReport `json:"items" nullable:"false"`
+	Total  int                  `json:"total"`
+	Silent []wire.SilentNode    `json:"silent" nullable:"false" doc:"Nodes that did not answer: the reports that they keep are missing"`
+}
+
+// askList asks a node for the newest of its reports.
+const askList fsm.Question[listInput, reportList] = "report_list"
+
+// List answers askList.
+func (d *desk) List(_ context.Context, q listInput) *reportList {
+	all, err := d.store.list(func(r *record.AbuseReport) bool {
+		return cmp.Or(q.Result, r.Result) == r.Result && cmp.Or(q.Case, r.Case) == r.Case && cmp.Or(q.Account, r.Owner) == r.Owner
+	})
+	if err != nil {
+		d.node.Log.Warn("abuse reports can't be read", "err", err)
+		return nil
+	}
+	return &reportList{Items: newest(all, q.Limit), Total: len(all)}
+}
+
+func newest(all []record.AbuseReport, limit int) []record.AbuseReport {
+	slices.SortFunc(all, func(a, b record.AbuseReport) int {
+		return cmp.Or(b.Received.Compare(a.Received), strings.Compare(a.ID, b.ID))
+	})
+	return append([]record.AbuseReport{}, all[:min(len(all), limit)]...)
+}
+
+func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[reportList], error) {
+	answers, silent, err := httpapi.AskAll(ctx, f, askList, *in, "")
+	if err != nil {
+		return nil, err
+	}
+	out, listed := reportList{Silent: silent}, map[string]bool{}
+	for _, a := range answers {
+		out.Total += a.Answer.Total
+		for _, r := range a.Answer.Items {
+			if listed[r.ID] {
+				out.Total--
+				continue
+			}
+			out.Items, listed[r.ID] = append(out.Items, r), true
+		}
+	}
+	out.Items = newest(out.Items, in.Limit)
+	return &feature.Output[reportList]{Body: out}, nil
+}
+
+// askOne asks a node for a report, by its id. The answer is empty if the node does not have it.
+const askOne fsm.Question[string, []record.WholeReport] = "report_one"
+
+// One answers askOne.
+func (d *desk) One(_ context.Context, id string) *[]record.WholeReport {
+	r, err := d.store.whole(id)
+	switch {
+	case err != nil:
+		d.node.Log.Warn("an abuse report can't be read", "err", err)
+		return nil
+	case r == nil:
+		return &[]record.WholeReport{}
+	}
+	return &[]record.WholeReport{*r}
+}
+
+// find returns a report from each node that has it, or an error if none has.
+func find(ctx context.Context, f httpapi.Fleet, id string) (copies []record.WholeReport, err error) {
+	answers, silent, err := httpapi.AskAll(ctx, f, askOne, id, "")
+	for _, a := range answers {
+		copies = append(copies, *a.Answer...)
+	}
+	switch {
+	case err != nil || len(copies) > 0:
+		return copies, err
+	case len(silent) > 0:
+		return nil, httpapi.Refuse(wire.CodeNotReady, "no node that answers has this report; %s did not answer", silent[0].Node)
+	}
+	return nil, httpapi.Refuse(wire.CodeNotFound, "there is no report %s; reports are deleted after %d days", httpapi.Echo(id),
+		settingsOf(f.View()).KeepDays)
+}
+
+func show(ctx context.Context, f httpapi.Fleet, in *idInput) (*feature.Output[record.WholeReport], error) {
+	copies, err := find(ctx, f, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	return &feature.Output[record.WholeReport]{Body: copies[0]}, nil
+}

@@ -1,0 +1,134 @@
+package report
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/fsm"
+)
+
+const (
+	// maxOpen is the number of open cases, and maxUnfounded that of those among them that only reports stand behind. Further reports are kept
+	// without a case. So forged reports can't take the room of confirmed ones.
+	maxOpen, maxUnfounded = 2000, 500
+	// maxClosed is the number of closed cases that are kept.
+	maxClosed = 1000
+
+	fileTimeout = 7 * time.Second
+)
+
+// filing is a checked report, as far as its case needs it.
+type filing struct {
+	VM, Owner, Kind string
+	Measurement     measurement
+}
+
+// filed is the answer to a filing.
+type filed struct {
+	Case   string // "" if there is no room for another case, or if the VM has just been sold
+	Failed bool
+}
+
+// askFile has the leader add a report to its case. Only the leader writes new cases, so that two nodes can't open the same one twice.
+const askFile fsm.Question[filing, filed] = "report_file"
+
+// cases writes cases into the replicated state.
+type cases struct {
+	node feature.Node
+	mu   sync.Mutex
+	read map[string]storedCase // by id; decoding all cases for each report would be slow
+}
+
+// storedCase is a case as the replicated state has it.
+type storedCase struct {
+	incident.Incident
+	id       string
+	revision uint64
+}
+
+// changed returns a copy that may be changed.
+func (c storedCase) changed() storedCase {
+	c.Case = new(*c.Case)
+	return c
+}
+
+func (c *storedCase) put() fsm.Op {
+	return feature.PutObject(incident.Object, c.id, c.Incident, c.revision)
+}
+
+// all returns the cases of a state, the oldest first. The caller holds mu.
+func (c *cases) all(view *fsm.View) (all []storedCase) {
+	read := make(map[string]storedCase, len(c.read))
+	for o := range view.Objects(incident.Object) {
+		if !incident.IsCaseID(o.ID) {
+			continue
+		}
+		known := c.read[o.ID]
+		if known.revision != o.Revision {
+			i, _ := feature.ReadObject[incident.Incident](o)
+			known = storedCase{i, o.ID, o.Revision}
+		}
+		if read[o.ID] = known; known.Case != nil {
+			all = append(all, known)
+		}
+	}
+	c.read = read
+	return all
+}
+
+// File answers askFile. It writes only if the report adds something to its case, so a night of reports hardly reaches the log.
+func (c *cases) File(ctx context.Context, f filing) *filed {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	view, now := c.node.View(), c.node.Now().UTC()
+	if !stillHas(view, f.Owner, f.VM) {
+		return &filed{}
+	}
+	open, unfounded := 0, 0
+	for _, known := range c.all(view) {
+		same := known.VM == f.VM && known.Owner == f.Owner && known.Kind == f.Kind
+		switch {
+		case same && known.Ended == nil:
+			return c.join(ctx, known.changed(), &f.Measurement, now)
+		case same && f.Measurement.To.Before(*known.Ended) && !better(f.Measurement.Check, known.Case.Check):
+			return &filed{Case: known.id} // reports keep coming for days after the abuse is over
+		case known.Ended == nil && known.Founded():
+			open++
+		case known.Ended == nil:
+			open, unfounded = open+1, unfounded+1
+		}
+	}
+	if open >= maxOpen || unfounded >= maxUnfounded && f.Measurement.Check != incident.Confirmed {
+		return &filed{}
+	}
+	vm, _ := view.VM(f.VM)
+	made := storedCase{id: incident.CaseID(now, f.VM, f.Kind)}
+	made.Incident = incident.Incident{VM: vm.ID, Node: vm.Node, Kind: f.Kind, Began: now, Case: &incident.Case{LastReport: now}}
+	made.SetVM(vm)
+	f.Measurement.enter(&made.Incident)
+	return c.write(ctx, &made)
+}
+
+func (c *cases) join(ctx context.Context, open storedCase, m *measurement, now time.Time) *filed {
+	if better(m.Check, open.Case.Check) {
+		m.enter(&open.Incident)
+	} else if now.Sub(open.Case.LastReport) < time.Hour {
+		return &filed{Case: open.id}
+	}
+	open.Case.LastReport = now
+	return c.write(ctx, &open)
+}
+
+func (c *cases) write(ctx context.Context, changed *storedCase) *filed {
+	if _, err := c.node.Commit(ctx, "node:"+c.node.ID, changed.put()); err != nil {
+		c.node.Log.Warn("an abuse report was not added to its case", "case", changed.id, "err", err)
+		return &filed{Failed: true}
+	}
+	return &filed{Case: changed.id}
+}
+
+// kindOfCase returns the kind of the incident for a kind of report.
+func kindOfCase(kind string) string { return incident.Reported + kind }

@@ -1,0 +1,231 @@
+package report
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/report/internal/parse"
+	"github.com/palisade/palisade/feature/report/internal/record"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text"
+)
+
+type commands struct {
+	Report struct {
+		Add      addCmd      `cmd:"" help:"Hand in a report: a mail, XARF, or lines of a log. Ends with 75 if it should be tried again later."`
+		Ls       lsCmd       `cmd:"" aliases:"list" help:"List reports, the newest first."`
+		Show     showCmd     `cmd:"" help:"Show a report with its text."`
+		Assign   assignCmd   `cmd:"" help:"Say which address and time an unclear report is about."`
+		Dismiss  dismissCmd  `cmd:"" help:"Say that nothing has to be done about a report."`
+		Confirm  confirmCmd  `cmd:"" help:"Confirm a case that no measurement has confirmed. The customer is told, and its policy follows."`
+		Close    closeCmd    `cmd:"" help:"Close a case. The blocks of its policy end by themselves."`
+		Settings settingsCmd `cmd:"" help:"Show or set how long reports are kept, and when their cases are closed."`
+	} `cmd:"" help:"Hand in abuse reports, and see what the nodes have counted at that time."`
+}
+
+type addCmd struct {
+	File string `arg:"" help:"The report; - for standard input."`
+}
+
+// laterError is the error of a report that the fleet may take later. Mail servers keep a mail whose program ends with its exit code, and
+// send all others back to the sender.
+type laterError struct{ error }
+
+func (e laterError) Unwrap() error { return e.error }
+
+// ExitCode returns EX_TEMPFAIL of sysexits.h.
+func (laterError) ExitCode() int { return 75 }
+
+func (c *addCmd) Run(ctx context.Context, t feature.Terminal) error {
+	data, err := c.read()
+	if err != nil {
+		return err
+	}
+	var taken takenReport
+	err = t.Upload(ctx, "/v1/reports", bytes.NewReader(data), &taken)
+	switch problem, refused := errors.AsType[*wire.Problem](err); {
+	case refused && problem.Code == wire.CodeInvalid:
+		return err
+	case err != nil: // also a wrong token: that is the hoster's mistake, and no reason to lose a report
+		return laterError{err}
+	case t.JSON():
+		return t.PrintJSON(taken)
+	case taken.Report == nil:
+		return t.PrintText("report " + taken.ID + " is stored\n")
+	}
+	return printReport(t, taken.Report)
+}
+
+func (c *addCmd) read() ([]byte, error) {
+	file := os.Stdin
+	if c.File != "-" {
+		var err error
+		if file, err = os.Open(c.File); err != nil {
+			return nil, err
+		}
+		defer file.Close()
+	}
+	data, err := io.ReadAll(io.LimitReader(file, parse.MaxBytes+1))
+	if err == nil && len(data) > parse.MaxBytes {
+		err = fmt.Errorf("the report has more than %d MB; send it without its attachments", parse.MaxBytes/1_000_000)
+	}
+	return data, err
+}
+
+func resultText(r *record.AbuseReport) string {
+	return strings.NewReplacer("not_measurable", "can't be measured", "not_ours", "not ours then", "_", " ").Replace(r.Result)
+}
+
+func whom(r *record.AbuseReport) string {
+	if r.Owner == "" {
+		return cmp.Or(r.Name, r.VM)
+	}
+	return fmt.Sprintf("%s of %s", cmp.Or(r.Name, r.VM), r.Owner)
+}
+
+func printReport(t feature.Terminal, r *record.AbuseReport) error {
+	if t.JSON() {
+		return t.PrintJSON(r)
+	}
+	at, next := "", ""
+	if !r.At.IsZero() {
+		at = text.Time(r.At)
+	}
+	if r.Result == record.Unclear {
+		next = "palisade report assign " + r.ID + " ADDRESS TIME, or palisade report dismiss " + r.ID
+	}
+	var out strings.Builder
+	for _, line := range [][2]string{
+		{"report", r.ID}, {"from", r.Sender}, {"subject", r.Subject}, {"kind", r.Kind}, {"address", r.Address}, {"time", at}, {"VM", whom(r)},
+		{"result", strings.TrimSuffix(resultText(r)+": "+r.Why, ": ")}, {"decided by", r.DecidedBy}, {"case", r.Case}, {"next", next},
+	} {
+		if line[1] != "" {
+			fmt.Fprintf(&out, "%-11s %s\n", line[0], text.OneLine(line[1], ' '))
+		}
+	}
+	return t.PrintText(out.String())
+}
+
+type lsCmd struct {
+	Result  string `enum:",confirmed,not_seen,not_measurable,not_ours,former_owner,unclear,dismissed" default:"" placeholder:"RESULT" help:"Only these: confirmed, not_seen, not_measurable, not_ours, former_owner, unclear or dismissed."`
+	Case    string `placeholder:"INCIDENT" help:"Only the reports of this case."`
+	Account string `help:"Only reports about VMs that this account had at that time."`
+}
+
+func (c *lsCmd) Run(ctx context.Context, t feature.Terminal) error {
+	query := map[string]string{"result": c.Result, "case": c.Case, "account": c.Account, "limit": "1000"}
+	return feature.Show(ctx, t, "/v1/reports", query, func(all *reportList) error {
+		var rows [][]string
+		for i := range all.Items {
+			r := &all.Items[i]
+			rows = append(rows, []string{r.ID, text.Time(r.Received), r.Sender, r.Kind, r.Address, whom(r), resultText(r), r.Case})
+		}
+		if all.Total > len(rows) {
+			t.Note("these are the newest %d of %d\n", len(rows), all.Total)
+		}
+		for _, silent := range all.Silent {
+			t.Note("the reports that %s keeps are missing: %s\n", silent.Node, silent.Why)
+		}
+		return t.PrintTable([]string{"ID", "RECEIVED", "FROM", "KIND", "ADDRESS", "VM", "RESULT", "CASE"}, rows)
+	})
+}
+
+func reportPath(id string) string { return "/v1/reports/" + url.PathEscape(id) }
+
+type showCmd struct {
+	ID string `arg:"" help:"As in: palisade report ls"`
+}
+
+func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
+	return feature.Show(ctx, t, reportPath(c.ID), nil, func(r *record.WholeReport) error {
+		if err := printReport(t, &r.AbuseReport); err != nil || r.Text == "" {
+			return err
+		}
+		return t.PrintText("\n> " + strings.ReplaceAll(strings.TrimSpace(r.Text), "\n", "\n> ") + "\n")
+	})
+}
+
+type assignCmd struct {
+	ID      string `arg:"" help:"As in: palisade report ls"`
+	Address string `arg:"" help:"Our address that the report is about."`
+	Time    string `arg:"" help:"When the abuse happened, with its zone: 2026-01-31T14:05:00+03:00."`
+	Kind    string `enum:",guessing,mail,scan,flood,phishing,malware,copyright,child_abuse,other" default:"" placeholder:"KIND" help:"If it was not read right: guessing, mail, scan, flood, phishing, malware, copyright, child_abuse or other."`
+}
+
+func (c *assignCmd) Run(ctx context.Context, t feature.Terminal) error {
+	at, err := time.Parse(time.RFC3339, strings.Replace(c.Time, " ", "T", 1))
+	if err != nil {
+		return fmt.Errorf("%q is not a time with its zone, such as 2026-01-31T14:05:00+03:00", c.Time)
+	}
+	var r record.AbuseReport
+	if err := t.Send(ctx, http.MethodPost, reportPath(c.ID)+"/assign", assignment{Address: c.Address, At: at, Kind: c.Kind}, &r); err != nil {
+		return err
+	}
+	return printReport(t, &r)
+}
+
+type dismissCmd struct {
+	IDs []string `arg:"" name:"id" help:"As in: palisade report ls"`
+}
+
+func (c *dismissCmd) Run(ctx context.Context, t feature.Terminal) error {
+	for _, id := range c.IDs {
+		if err := t.Send(ctx, http.MethodPost, reportPath(id)+"/dismiss", nil, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+type caseCmd struct {
+	Case string `arg:"" help:"Id of the incident, as in: palisade incident ls"`
+}
+
+func (c *caseCmd) change(ctx context.Context, t feature.Terminal, verb, done string) error {
+	var i changedCase
+	if err := t.Send(ctx, http.MethodPost, "/v1/incidents/"+url.PathEscape(c.Case)+"/"+verb, nil, &i); err != nil {
+		return err
+	}
+	if t.JSON() {
+		return t.PrintJSON(i)
+	}
+	return t.PrintText(fmt.Sprintf("the case of %s is %s\n", text.OneLine(i.Whom(), ' '), done))
+}
+
+type confirmCmd struct{ caseCmd }
+
+func (c *confirmCmd) Run(ctx context.Context, t feature.Terminal) error {
+	return c.change(ctx, t, "confirm", "confirmed")
+}
+
+type closeCmd struct{ caseCmd }
+
+func (c *closeCmd) Run(ctx context.Context, t feature.Terminal) error {
+	return c.change(ctx, t, "close", "closed")
+}
+
+type settingsCmd struct {
+	KeepDays int    `placeholder:"DAYS" help:"After how many days a report is deleted; 30 by default."`
+	Quiet    string `placeholder:"DURATION" help:"How long the abuse must have stopped until its case is closed; 1h by default."`
+}
+
+func (c *settingsCmd) Run(ctx context.Context, t feature.Terminal) error {
+	if *c != (settingsCmd{}) {
+		if err := t.Send(ctx, http.MethodPatch, settingsPath, reportSettings{KeepDays: c.KeepDays, Quiet: c.Quiet}, nil); err != nil {
+			return err
+		}
+	}
+	return feature.Show(ctx, t, settingsPath, nil, func(s *reportSettings) error {
+		return t.PrintText(fmt.Sprintf("reports are kept for %d days; a case is closed when it has been quiet for %s\n", s.KeepDays, s.Quiet))
+	})
+}

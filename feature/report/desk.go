@@ -1,0 +1,199 @@
+package report
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/usage"
+	"github.com/palisade/palisade/feature/report/internal/parse"
+	"github.com/palisade/palisade/feature/report/internal/record"
+	"github.com/palisade/palisade/feature/tenancy"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/login"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/loop"
+)
+
+// desk takes in the reports that come to this node, and keeps them.
+type desk struct {
+	node    feature.Node
+	store   *store
+	past    tenancy.Reader
+	senders *login.Limiter
+	turn    chan struct{} // one report is read at a time, so that a flood of them takes one core and little memory
+}
+
+func newDesk(n feature.Node, s *store) *desk {
+	return &desk{node: n, store: s, senders: login.NewLimiter(time.Now), turn: make(chan struct{}, 1)}
+}
+
+// senderLimit is the rate of reports from one domain: 1,800 an hour, after a burst.
+func senderLimit() login.Limit { return login.Limit{Burst: 200, Every: 2 * time.Second} }
+
+// take reads a report, checks it, adds it to its case and stores it. The same report is taken only once. Errors are problems of the API.
+func (d *desk) take(ctx context.Context, data []byte, leader string) (record.AbuseReport, error) {
+	sum := sha256.Sum256(data)
+	id := hex.EncodeToString(sum[:8])
+	if known, err := d.store.get(id); err != nil || known != nil {
+		return valueOf(known), err
+	}
+	read, err := parse.Read(data, d.node.Now())
+	if err != nil {
+		return record.AbuseReport{}, httpapi.Refuse(wire.CodeInvalid, "%s", err)
+	}
+	domain := strings.ToLower(read.Sender[strings.LastIndex(read.Sender, "@")+1:])
+	if wait := d.senders.Try(map[string]login.Limit{domain: senderLimit()}); wait > 0 {
+		return record.AbuseReport{}, httpapi.Refuse(wire.CodeTooManyReports, "too many reports come from this sender; try again in %s",
+			wait.Round(time.Second)+time.Second)
+	}
+	r := record.AbuseReport{
+		ID: id, Node: d.node.ID, Received: d.node.Now().UTC(), Format: read.Format, Kind: string(read.Kind), Sender: read.Sender,
+		Subject: read.Subject,
+	}
+	holders := d.registry()
+	if c, none := holders.claimOf(read.Mentions); none != nil {
+		r.Finding = *none
+	} else if r.Finding, err = d.examine(ctx, r.Kind, examination{holders, c, clockError, leader}); err != nil {
+		return r, err
+	}
+	if err := d.store.add(&r, read.Text); errors.Is(err, errFull) {
+		return r, httpapi.Refuse(wire.CodeNotReady, "%s", err)
+	} else if err != nil {
+		return r, err
+	}
+	return r, nil
+}
+
+func valueOf(r *record.AbuseReport) record.AbuseReport {
+	if r == nil {
+		return record.AbuseReport{}
+	}
+	return *r
+}
+
+func (d *desk) registry() *registry {
+	view := d.node.View()
+	return &registry{view: view, history: d.past.Read(view), now: d.node.Now()}
+}
+
+// examination is a claim that is to be checked.
+type examination struct {
+	*registry
+	claim
+	margin time.Duration // see registry.holder
+	leader string
+}
+
+// examine finds the VM of a claim, compares the claim with what was counted, and has the leader add it to a case.
+func (d *desk) examine(ctx context.Context, kind string, e examination) (record.Finding, error) {
+	f, held := e.holder(e.claim, e.margin)
+	if f.Result != "" {
+		return f, nil
+	}
+	span := usage.Span{VM: f.VM, Kind: kind, From: e.first.Add(-window / 2), To: e.last.Add(window / 2)}
+	if !held.Earlier && span.From.Before(held.At) { // what the VM did before is not this owner's doing
+		span.From = held.At
+	}
+	m := measurement{Check: incident.NotMeasurable, Why: "counts of packets can't show this kind of abuse", From: e.first, To: e.last}
+	switch {
+	case counted(kind):
+		m = measure(&span, activityOf(ctx, &d.node, span))
+	case kind == string(parse.Flood):
+		m = measureFlood(e.view, &span, e.now)
+	}
+	f.Result, f.Why = string(m.Check), m.text(kind)
+
+	ctx, cancel := context.WithTimeout(ctx, fileTimeout)
+	defer cancel()
+	report, err := d.node.Ask(ctx, e.leader, askFile.Ask(filing{VM: f.VM, Owner: f.Owner, Kind: kindOfCase(kind), Measurement: m}))
+	answer := askFile.Answer(&report)
+	if err != nil || answer == nil || answer.Failed {
+		return f, httpapi.Refuse(wire.CodeNoQuorum, "the leader could not add the report to a case; send it again")
+	}
+	f.Case = answer.Case
+	return f, nil
+}
+
+// activityOf asks all nodes, because the VM may have run on any of them.
+func activityOf(ctx context.Context, n *feature.Node, span usage.Span) (all []usage.Activity) {
+	for _, answer := range feature.AskAll(ctx, n, askTimeout, usage.AskActivity, []usage.Span{span}) {
+		all = append(all, *answer...)
+	}
+	return all
+}
+
+// decision is what a person has decided about a report. Without an address, the report is dismissed.
+type decision struct {
+	ID, By, Leader string
+	Address        netip.Addr
+	At             time.Time
+	Kind           string // "": as the report says
+}
+
+// decided is the answer to a decision. Both fields are nil if the node does not have the report.
+type decided struct {
+	Report  *record.AbuseReport
+	Problem *wire.Problem
+}
+
+// askDecide has the node that keeps a report carry out a decision.
+const askDecide fsm.Question[decision, decided] = "report_decide"
+
+// Decide answers askDecide.
+func (d *desk) Decide(ctx context.Context, q decision) *decided {
+	r, err := d.store.get(q.ID)
+	if err == nil && r != nil {
+		err = d.decide(ctx, r, &q)
+	}
+	if problem, refused := errors.AsType[*wire.Problem](err); refused {
+		return &decided{Problem: problem}
+	} else if err != nil {
+		return &decided{Problem: httpapi.Refuse(wire.CodeInternal, "%s: %s", d.node.ID, err)}
+	}
+	return &decided{Report: r}
+}
+
+func (d *desk) decide(ctx context.Context, r *record.AbuseReport, q *decision) (err error) {
+	r.DecidedBy = q.By
+	if !q.Address.IsValid() {
+		r.Result, r.Why = record.Dismissed, ""
+		return d.store.update(r)
+	}
+	if q.Kind != "" && r.Kind != string(parse.ChildAbuse) {
+		r.Kind = q.Kind
+	}
+	if r.Finding, err = d.examine(ctx, r.Kind, examination{d.registry(), claim{q.Address, q.At, q.At}, 0, q.Leader}); err != nil {
+		return err
+	}
+	if r.Result == record.Unclear {
+		return httpapi.Refuse(wire.CodeConflict, "%s. If you know whose it is, block the VM yourself, and dismiss the report", r.Why)
+	}
+	return d.store.update(r)
+}
+
+// expire deletes old reports until ctx ends.
+func (d *desk) expire(ctx context.Context) error {
+	select {
+	case <-d.node.CaughtUp: // the settings may keep reports for longer than the default
+	case <-ctx.Done():
+		return nil
+	}
+	wait := d.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == kindSettings })
+	for ctx.Err() == nil {
+		if err := d.store.expire(d.node.Now().AddDate(0, 0, -settingsOf(d.node.View()).KeepDays)); err != nil {
+			d.node.Log.Warn("old abuse reports can't be deleted", "err", err)
+		}
+		if loop.Sleep(ctx, time.Second) {
+			wait(ctx, time.Hour)
+		}
+	}
+	return nil
+}

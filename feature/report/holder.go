@@ -1,0 +1,126 @@
+package report
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/report/internal/parse"
+	"github.com/palisade/palisade/feature/report/internal/record"
+	"github.com/palisade/palisade/feature/tenancy"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/text"
+)
+
+// clockError is how wrong the clock of a reporter may be. If an address changed hands that near to a report's time, a person decides.
+const clockError = time.Minute
+
+// claim says that an address has done something between two times.
+type claim struct {
+	address     netip.Addr
+	first, last time.Time
+}
+
+// registry says who had an address when.
+type registry struct {
+	view    *fsm.View
+	history *tenancy.History
+	now     time.Time
+}
+
+// claimOf returns the only claim of a report about an address of the fleet. If there is none, the finding says why.
+func (r *registry) claimOf(mentions []parse.Mention) (claim, *record.Finding) {
+	var ours []parse.Mention
+	var names []string
+	for _, m := range mentions {
+		if r.ever(m.Address) {
+			ours, names = append(ours, m), append(names, m.Address.String())
+		}
+	}
+	switch {
+	case len(mentions) == 0:
+		return claim{}, &record.Finding{Result: record.Unclear, Why: "it names no address"}
+	case len(ours) == 0:
+		return claim{}, &record.Finding{Result: record.NotOurs, Why: "no VM has had an address that it names"}
+	case len(ours) > 1:
+		return claim{}, &record.Finding{Result: record.Unclear, Why: "it names several of our addresses: " + text.FirstFew(names, 5, ", ")}
+	case ours[0].First.IsZero():
+		return claim{}, &record.Finding{Result: record.Unclear, Address: names[0], Why: "it names no time"}
+	case ours[0].NoZone:
+		why := fmt.Sprintf("it does not say in which zone %s is", ours[0].First.Format(time.DateTime))
+		return claim{}, &record.Finding{Result: record.Unclear, Address: names[0], Why: why}
+	}
+	return claim{ours[0].Address, ours[0].First, ours[0].Last}, nil
+}
+
+// ever reports whether a VM or a node has had an address. A private address does not count: a stranger's log means his own network by it.
+func (r *registry) ever(address netip.Addr) bool {
+	return !r.view.Private(single(address)) && (len(r.history.Had(single(address))) > 0 || r.nodeWith(address) != "")
+}
+
+func (r *registry) nodeWith(address netip.Addr) string {
+	for n := range r.view.Members() {
+		if slices.Contains(n.Addresses, address) {
+			return n.ID
+		}
+	}
+	return ""
+}
+
+func single(address netip.Addr) netip.Prefix { return netip.PrefixFrom(address, address.BitLen()) }
+
+// holder finds the VM that had the address of a claim, and the time in which the VM had it under the same owner. The result of the finding
+// is empty if this owner still has the VM. margin is how wrong the times of the claim may be.
+func (r *registry) holder(c claim, margin time.Duration) (f record.Finding, held tenancy.Period) {
+	f = record.Finding{Address: c.address.String(), At: c.first.UTC()}
+	periods := r.holders(c, margin)
+	progress, _ := feature.GetObject[tenancy.Progress](r.view, tenancy.ProgressObject, tenancy.ProgressID)
+	switch node := r.nodeWith(c.address); {
+	case c.first.After(r.now.Add(clockError)):
+		f.Result, f.Why = record.Unclear, "its time is in the future"
+	case node != "":
+		f.Result, f.Why = record.Unclear, fmt.Sprintf("this is an address of the node %s, whose VMs may share it", node)
+	case len(periods) > 1:
+		f.Result, f.Why = record.Unclear, "several VMs or owners had the address at about that time"
+	case c.first.Before(progress.Since) || len(periods) == 1 && periods[0].Earlier && c.first.Before(periods[0].At):
+		if len(periods) == 0 || margin > 0 { // a person who names the time may know more than the history
+			f.Result, f.Why = record.Unclear, "the history of addresses does not reach back that far"
+		}
+	case len(periods) == 0:
+		f.Result, f.Why = record.NotOurs, "no VM had the address at that time"
+	case !periods[0].Includes(c.first) || !periods[0].Includes(c.last):
+		f.Result, f.Why = record.Unclear, "a VM had the address only for a part of that time"
+	}
+	if f.Result != "" {
+		return f, held
+	}
+	held = periods[0]
+	f.VM, f.Name, f.Owner = held.VM, held.Name, held.Owner
+	if !stillHas(r.view, held.Owner, held.VM) {
+		f.Result, f.Why = record.FormerOwner, "the VM has been sold or deleted since"
+	}
+	return f, held
+}
+
+// holders returns the periods that overlap a claim, one for each VM and owner. A new name of the VM does not begin another one.
+func (r *registry) holders(c claim, margin time.Duration) (all []tenancy.Period) {
+	for _, p := range r.history.Had(single(c.address)) { // the latest first
+		last := len(all) - 1
+		if last >= 0 && all[last].VM == p.VM && all[last].Owner == p.Owner && all[last].At.Equal(p.Until) {
+			all[last].At, all[last].Earlier = p.At, p.Earlier
+		} else {
+			all = append(all, p)
+		}
+	}
+	return slices.DeleteFunc(all, func(p tenancy.Period) bool {
+		return !p.Earlier && p.At.After(c.last.Add(margin)) || !p.Until.IsZero() && !p.Until.After(c.first.Add(-margin))
+	})
+}
+
+// stillHas reports whether a VM exists and belongs to an owner.
+func stillHas(view *fsm.View, owner, id string) bool {
+	vm, known := view.VM(id)
+	return known && vm.State != fsm.VMGone && vm.Owner == owner
+}

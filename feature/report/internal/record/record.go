@@ -1,0 +1,43 @@
+// Package record has the abuse reports as nodes store them and the API shows them.
+package record
+
+import "time"
+
+// Results of reports, besides those of incident.Check.
+const (
+	NotOurs     = "not_ours"     // no VM of the fleet had the address at that time
+	FormerOwner = "former_owner" // the VM has been sold or deleted since
+	Unclear     = "unclear"      // a person has to decide
+	Dismissed   = "dismissed"    // by a person
+)
+
+// AbuseReport is a report without its text.
+type AbuseReport struct {
+	ID       string    `json:"id"`
+	Node     string    `json:"node" doc:"The node that keeps it"`
+	Received time.Time `json:"received"`
+	Format   string    `json:"format" enum:"arf,xarf3,xarf4,plain"`
+	Kind     string    `json:"kind" enum:"guessing,mail,scan,flood,phishing,malware,copyright,child_abuse,other"`
+	Sender   string    `json:"sender,omitempty" doc:"As the report says; nobody has checked it"`
+	Subject  string    `json:"subject,omitempty"`
+	Finding
+	DecidedBy string `json:"decided_by,omitempty" doc:"The person who has assigned or dismissed it"`
+}
+
+// Finding is what the fleet knows about the claim of a report.
+type Finding struct {
+	Result  string    `json:"result" enum:"confirmed,not_seen,not_measurable,not_ours,former_owner,unclear,dismissed" doc:"unclear: a person has to decide. former_owner: the VM has been sold or deleted since"`
+	Why     string    `json:"why,omitempty" doc:"What the result rests on, for people"`
+	Address string    `json:"address,omitempty"`
+	At      time.Time `json:"at,omitzero" doc:"The first time that the report names for the address"`
+	VM      string    `json:"vm,omitempty" doc:"The VM that had the address then"`
+	Name    string    `json:"name,omitempty" doc:"Its name then"`
+	Owner   string    `json:"owner,omitempty" doc:"Its owner then"`
+	Case    string    `json:"case,omitempty" doc:"Id of the incident that has the report"`
+}
+
+// WholeReport is a report with its text.
+type WholeReport struct {
+	AbuseReport
+	Text string `json:"text" doc:"A stranger's text, without markup and attachments; at most 256 KiB. Empty for child_abuse"`
+}

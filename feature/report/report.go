@@ -1,0 +1,58 @@
+// Package report takes in abuse reports, checks them against what the nodes have counted, and keeps one incident, a case, for each VM and
+// kind of abuse. See docs/reports.md and DESIGN.md.
+package report
+
+import (
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+)
+
+// config is the section [report] of the config file.
+type config struct {
+	// MaxBytes limits the reports that this node keeps.
+	MaxBytes int64 `toml:"max_bytes"`
+}
+
+// Validate implements feature.Config.
+func (c *config) Validate() error {
+	if c.MaxBytes < 1<<20 {
+		return fmt.Errorf("max_bytes: %d is less than 1 MiB", c.MaxBytes)
+	}
+	return nil
+}
+
+// New returns the feature.
+func New() feature.Feature {
+	cfg := &config{MaxBytes: 256 << 20}
+	return feature.Feature{Name: "report", Config: cfg, Commands: &commands{}, New: func(n feature.Node) feature.Parts {
+		files := &store{dir: filepath.Join(n.DataDir, "reports"), limit: cfg.MaxBytes}
+		all := &cases{node: n}
+		d := newDesk(n, files)
+		answers := map[string]fsm.Answerer{}
+		add := func(topic string, answer fsm.Answerer) { answers[topic] = answer }
+		add(askFile.By(all.File))
+		add(askList.By(d.List))
+		add(askOne.By(d.One))
+		add(askDecide.By(d.Decide))
+		return feature.Parts{
+			Loops:   []feature.Loop{{Name: "expiry", Run: d.expire}},
+			Leading: []feature.Loop{{Name: "cases", Run: (&watcher{cases: all}).Run}},
+			Answers: answers,
+			Routes:  d.routes(),
+			Problems: []feature.Problem{{
+				Code: "reports_waiting", Severity: fsm.Warning,
+				Advice: "See palisade report ls --result unclear. Assign each to an address and a time, or dismiss it.",
+				Look: func(time.Time) string {
+					if n := files.waiting(); n > 0 {
+						return fmt.Sprintf("abuse reports that wait for a person: %d", n)
+					}
+					return ""
+				},
+			}},
+		}
+	}}
+}

@@ -1,0 +1,200 @@
+package report
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/customers"
+	"github.com/palisade/palisade/feature/internal/usage"
+	"github.com/palisade/palisade/feature/report/internal/parse"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
+)
+
+const (
+	watchEvery = 5 * time.Second
+	// recent is the time whose connections say whether the abuse goes on.
+	recent = time.Minute
+	// countDelay is how long it takes until a node can tell of a connection.
+	countDelay = 20 * time.Second
+	// unfoundedFor is how long after its last report a case stays open that nobody has confirmed.
+	unfoundedFor = 7 * 24 * time.Hour
+)
+
+// watcher follows the open cases, and closes them when they are quiet. It runs on the leader.
+type watcher struct {
+	cases *cases
+	// active has, by the id of a confirmed case, the last time at which its abuse was seen or can't be ruled out. A new leader knows no
+	// earlier time than its own start, so it closes a case later, never sooner.
+	active map[string]time.Time
+}
+
+// Run watches until ctx ends.
+func (w *watcher) Run(ctx context.Context) error {
+	n := &w.cases.node
+	w.active = map[string]time.Time{}
+	wait := n.Waiter(func(e *fsm.Event) bool { return e.Object != nil && incident.IsCaseID(e.Object.ID) })
+	for ctx.Err() == nil {
+		open, err := w.round(ctx)
+		if err != nil && ctx.Err() == nil {
+			n.Log.Warn("cases of abuse reports are not up to date; trying again", "err", err)
+		}
+		if loop.Sleep(ctx, watchEvery) && !open && err == nil {
+			wait(ctx, 0)
+		}
+	}
+	return nil
+}
+
+// round looks at every case once. open reports whether any is open.
+func (w *watcher) round(ctx context.Context) (open bool, err error) {
+	n := &w.cases.node
+	view, now := n.View(), n.Now().UTC()
+	w.cases.mu.Lock()
+	all := w.cases.all(view)
+	w.cases.mu.Unlock()
+	var ops []fsm.Op
+	closed := slices.DeleteFunc(slices.Clone(all), func(c storedCase) bool { return c.Ended == nil })
+	for _, c := range closed[:max(0, len(closed)-maxClosed)] {
+		ops = append(ops, fsm.DeleteObject{Kind: incident.Object, ID: c.id, IfRevision: c.revision})
+	}
+	all = slices.DeleteFunc(all, func(c storedCase) bool { return c.Ended != nil })
+	counts, active := ask(ctx, n, spansOf(view, all, now)), map[string]time.Time{}
+	for _, c := range all {
+		l := look{view: view, now: now, activity: counts[c.id], active: w.active[c.id]}
+		next := c.changed()
+		l.follow(&next)
+		if active[c.id] = l.active; next.Ended != nil || *next.Case != *c.Case {
+			ops = append(ops, next.put())
+		}
+	}
+	w.active = active
+	if len(ops) > 0 { // not atomic: a case that has changed meanwhile waits for the next round
+		_, err = n.Propose(ctx, fsm.Command{Actor: "node:" + n.ID, Op: fsm.Batch{Ops: ops[:min(len(ops), fsm.MaxBatchOps)]}})
+	}
+	return len(all) > 0, err
+}
+
+// spanOf returns the time of which a case needs the counts. ok is false if it needs none.
+func spanOf(c *storedCase, now time.Time) (span usage.Span, ok bool) {
+	span = usage.Span{VM: c.VM, Kind: strings.TrimPrefix(c.Kind, incident.Reported), From: now.Add(-recent), To: now}
+	if c.Case.Check == incident.Confirmed {
+		return span, true
+	}
+	span.From, span.To = c.Case.From, c.Case.To // a report can come before the minutes around its time are over
+	return span, now.Before(span.To.Add(countDelay)) && (counted(span.Kind) || span.Kind == string(parse.Flood))
+}
+
+// spansOf returns the spans that the nodes are asked for, by node and case.
+func spansOf(view *fsm.View, open []storedCase, now time.Time) map[string]map[string]usage.Span {
+	all := map[string]map[string]usage.Span{}
+	for i := range open {
+		vm, known := view.VM(open[i].VM)
+		if span, ok := spanOf(&open[i], now); ok && known && counted(span.Kind) {
+			if all[vm.Node] == nil {
+				all[vm.Node] = map[string]usage.Span{}
+			}
+			all[vm.Node][open[i].id] = span
+		}
+	}
+	return all
+}
+
+// ask returns the activity by case. Cases on nodes that do not answer are missing.
+func ask(ctx context.Context, n *feature.Node, spans map[string]map[string]usage.Span) map[string]usage.Activity {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	all := map[string]usage.Activity{}
+	var mu sync.Mutex
+	var asked sync.WaitGroup
+	for node, byCase := range spans {
+		asked.Go(func() {
+			ids := slices.Collect(maps.Keys(byCase))
+			var question []usage.Span
+			for _, id := range ids {
+				question = append(question, byCase[id])
+			}
+			report, err := n.Ask(ctx, node, usage.AskActivity.Ask(question))
+			mu.Lock()
+			defer mu.Unlock()
+			if answer := usage.AskActivity.Answer(&report); err == nil && answer != nil && len(*answer) == len(ids) {
+				for i, id := range ids {
+					all[id] = (*answer)[i]
+				}
+			}
+		})
+	}
+	asked.Wait()
+	return all
+}
+
+// look is what one round knows of a case.
+type look struct {
+	view     *fsm.View
+	now      time.Time
+	activity usage.Activity // in the span of the case
+	active   time.Time      // see watcher.active
+}
+
+// follow brings a case up to date.
+func (l *look) follow(c *storedCase) {
+	span, measurable := spanOf(c, l.now)
+	switch {
+	case !stillHas(l.view, c.Owner, c.VM), !c.Founded() && l.now.Sub(c.Case.LastReport) > unfoundedFor:
+		c.Ended = &l.now
+	case c.Case.Check == incident.Confirmed:
+		l.watch(c, span)
+	case measurable:
+		m := measure(&span, []usage.Activity{l.activity})
+		if !counted(span.Kind) {
+			m = measureFlood(l.view, &span, l.now)
+		}
+		if m.Check == incident.Confirmed {
+			m.enter(&c.Incident)
+		}
+	}
+}
+
+// watch notes that the abuse of a confirmed case has returned, or closes the case if it has been quiet for long enough.
+func (l *look) watch(c *storedCase, span usage.Span) {
+	if fixed, said := feature.GetObject[customers.Fixed](l.view, customers.KindFixed, c.id); said && !c.Case.Returned.After(fixed.At) {
+		if _, seen := l.lastSeen(span, fixed.At); seen {
+			c.Case.Returned = l.now
+		}
+	}
+	vm, _ := l.view.VM(c.VM)
+	last, seen := l.lastSeen(span, time.Time{})
+	switch uncounted := counted(span.Kind) && len(l.activity.Steps) == 0 && vm.State != fsm.VMStopped; {
+	case uncounted || l.active.IsZero():
+		l.active = l.now
+	case seen && last.After(l.active):
+		l.active = last
+	}
+	if l.now.Sub(l.active) >= settingsOf(l.view).quiet() {
+		c.Ended = &l.now
+	}
+}
+
+// lastSeen returns until when the abuse was seen in a span. It counts only what began after a time.
+func (l *look) lastSeen(span usage.Span, after time.Time) (last time.Time, seen bool) {
+	if !counted(span.Kind) {
+		if !after.IsZero() {
+			span.From = after.Add(recent + countDelay) // the incident of a flood ends a minute after its last packet
+		}
+		m := measureFlood(l.view, &span, l.now)
+		return m.To, m.Check == incident.Confirmed
+	}
+	sum := 0.0
+	for _, s := range l.activity.Steps {
+		if s.Count > 0 && !s.Begin.Before(after) {
+			sum, last = sum+s.Count, s.End
+		}
+	}
+	return last, l.activity.Ceiling > 0 && sum >= l.activity.Ceiling*share*recent.Seconds()
+}
