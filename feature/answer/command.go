@@ -48,6 +48,9 @@ func (*policyLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 			for i := range p.Steps {
 				steps = append(steps, p.Steps[i].String())
 			}
+			if p.Trial {
+				steps = append(steps, "with trials")
+			}
 			rows = append(rows, []string{p.Name, on, scope, p.Mode, strings.Join(steps, "; "), p.Lasts, strconv.Itoa(p.MaxVMs)})
 		}
 		return t.PrintTable([]string{"NAME", "ON", "OF", "MODE", "STEPS", "LASTS", "MAX VMS"}, rows)
@@ -56,18 +59,19 @@ func (*policyLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 type policySetCmd struct {
 	Name    string   `arg:"" help:"Name of the policy."`
-	On      []string `placeholder:"KIND" help:"Kinds of incidents, as in palisade incident ceilings. Without any: all but traffic_day and traffic_month."`
+	On      []string `placeholder:"KIND" help:"Kinds of incidents, as in palisade incident ceilings. Or of reports, such as report_guessing. Without any: all but those about traffic quotas and reports."`
 	VM      string   `placeholder:"VM" xor:"whom" help:"Only incidents of this VM: its id, or a name that only one has."`
 	Account string   `placeholder:"ID" xor:"whom" help:"Only incidents of VMs of this account."`
 	Mode    string   `enum:"tell,propose,act" default:"propose" help:"tell: no block; propose: somebody accepts the blocks (palisade answer accept); act: they come by themselves."`
-	Step    []string `sets:"steps" sep:"none" placeholder:"STEP" help:"What the policy does. A block: \"drop\", \"limit 10mbit out\", \"ports tcp/25,tcp/465 out\". Or \"sources\" to drop the packets of proven attackers, or \"synproxy 443\" to have the VM's node answer connection requests. A step such as \"+5m drop\" follows if the incident still lasts after five minutes. Can be repeated."`
+	Step    []string `sets:"steps" sep:"none" placeholder:"STEP" help:"What the policy does. A block: \"drop\", \"limit 10mbit out\", \"ports tcp/25,tcp/465 out\". Or \"abused\" to close the ports that the incident is about, \"sources\" to drop the packets of proven attackers, or \"synproxy 443\" to have the VM's node answer connection requests. A step such as \"+5m drop\" follows if the incident still lasts after five minutes. Can be repeated."`
 	Lasts   string   `default:"10m" placeholder:"DURATION" help:"How long blocks stay after the incident, 1m to 24h."`
 	MaxVMs  int      `name:"max-vms" default:"10" help:"The largest number of VMs on which the policy acts within an hour. Beyond that it only proposes."`
+	Trial   bool     `help:"When the customer says on his page that he has fixed the abuse, lift the blocks until it returns."`
 	DryRun  bool     `help:"Change nothing; show what the policy would have done in the last day."`
 }
 
 func (c *policySetCmd) Run(ctx context.Context, t feature.Terminal) error {
-	p := Policy{On: c.On, VM: c.VM, Account: c.Account, Mode: c.Mode, Lasts: c.Lasts, MaxVMs: c.MaxVMs}
+	p := Policy{On: c.On, VM: c.VM, Account: c.Account, Mode: c.Mode, Lasts: c.Lasts, MaxVMs: c.MaxVMs, Trial: c.Trial}
 	for _, text := range c.Step {
 		s, err := parseStep(text)
 		if err != nil {
@@ -173,6 +177,13 @@ func (l *ListedAnswer) row() []string {
 			steps = append(steps, l.Steps[i].String())
 		}
 		blocks = "would be: " + strings.Join(steps, "; ")
+	}
+	switch {
+	case l.State != stateActing:
+	case l.OnTrial:
+		blocks = "on trial since " + text.Time(l.trialBegan())
+	case !l.Deadline.IsZero():
+		blocks = "none before " + text.Time(l.Deadline)
 	}
 	if l.By != "" {
 		why = strings.TrimSpace("by " + l.By + " " + why)

@@ -31,6 +31,7 @@ type situation struct {
 	seen     incident.Summary
 	looked   bool // seen is known
 	now      time.Time
+	fixed    time.Time // when the customer said that he has fixed it; zero if he has not
 }
 
 // decision says what has to happen next for an incident: either take is set, or ops and answer are to be written.
@@ -44,9 +45,13 @@ type decision struct {
 // decide returns what has to happen next for an incident. It is a pure function, so that a new leader comes to the same decisions as the
 // one before.
 func decide(s *situation) decision {
-	switch {
-	case s.answer == nil:
+	if s.answer == nil {
 		return s.begin()
+	}
+	if d, due := s.trial(); due {
+		return d
+	}
+	switch {
 	case s.answer.State == stateProposed && s.incident.Ended != nil:
 		a := *s.answer
 		a.State = stateOutdated
@@ -120,14 +125,24 @@ func (s *situation) goOn() decision {
 		return decision{answer: &a}
 	}
 	if s.incident.Ended != nil {
-		a.State = stateOver
+		a.State, a.Deadline = stateOver, time.Time{}
 		return decision{answer: &a, ops: s.moveEnd(&a, s.incident.Ended.Add(s.lasts(&a)))}
 	}
 	ahead := s.ahead(&a)
-	if renew := a.Until.Add(-ahead / 2); !s.now.Before(renew) {
+	renew := a.Until.Add(-ahead / 2)
+	if !s.now.Before(renew) {
 		return decision{answer: &a, ops: s.moveEnd(&a, s.now.Add(ahead))}
 	}
-	out := decision{at: a.Until.Add(-ahead / 2)}
+	if s.setTimes(&a) {
+		return decision{answer: &a}
+	}
+	out := decision{at: renew}
+	if a.OnTrial {
+		if faded := a.trialBegan().Add(fadesWithin); faded.After(s.now) && faded.Before(renew) {
+			out.at = faded
+		}
+		return out
+	}
 	if n := a.Taken; n < len(s.policy.Steps) {
 		after, _ := s.policy.Steps[n].after()
 		due := a.Since.Add(after)
@@ -142,6 +157,23 @@ func (s *situation) goOn() decision {
 		}
 	}
 	return out
+}
+
+// setTimes enters what the customer's page says of an answer that acts: the deadline, and from when a trial is possible. It reports whether
+// one of them has changed.
+func (s *situation) setTimes(a *Answer) (changed bool) {
+	deadline, trialFrom := time.Time{}, a.TrialFrom
+	if len(s.policy.Steps) > 0 && a.Taken == 0 && !a.OnTrial {
+		if after, _ := s.policy.Steps[0].after(); s.now.Before(a.Since.Add(after)) {
+			deadline = a.Since.Add(after)
+		}
+	}
+	if trialFrom.IsZero() || !s.policy.Trial {
+		trialFrom = s.trialFrom(a)
+	}
+	changed = !deadline.Equal(a.Deadline) || !trialFrom.Equal(a.TrialFrom)
+	a.Deadline, a.TrialFrom = deadline, trialFrom
+	return changed
 }
 
 // anyEnded reports whether a block of the answer has ended at the time that the policy had set.

@@ -27,13 +27,14 @@ const (
 
 // Policy says what follows an incident.
 type Policy struct {
-	On      []string      `json:"on,omitempty" nullable:"false" maxItems:"32" doc:"Kinds of incidents; if it is empty, all that exist now but traffic_day and traffic_month. For kinds of later releases it then only proposes" example:"mail"`
+	On      []string      `json:"on,omitempty" nullable:"false" maxItems:"32" doc:"Kinds of incidents; if it is empty, all that exist now but those about traffic quotas and reports. For kinds of later releases it then only proposes" example:"mail"`
 	VM      string        `json:"vm,omitempty" minLength:"1" maxLength:"255" doc:"Only incidents of this VM: its id, or a name that only one has"`
 	Account string        `json:"account,omitempty" minLength:"1" maxLength:"255" doc:"Only incidents of VMs of this account"`
 	Mode    string        `json:"mode,omitempty" enum:"tell,propose,act" default:"tell" doc:"tell: no block; propose: somebody has to accept the blocks; act: they come by themselves"`
 	Steps   []StepRequest `json:"steps,omitempty" nullable:"false" maxItems:"8" doc:"Blocks on the VM, the mildest first"`
 	Lasts   string        `json:"lasts,omitempty" maxLength:"32" default:"10m" doc:"How long the blocks stay after the incident has ended: 1m to 24h. Twice as long if the incident comes back within a day, and so on, up to 24h"`
 	MaxVMs  int           `json:"max_vms,omitempty" minimum:"1" maximum:"10000" default:"10" doc:"The largest number of VMs on which the policy acts within an hour, in the whole fleet. Beyond that it only proposes"`
+	Trial   bool          `json:"trial,omitempty" doc:"When the customer says that he has fixed the abuse, its blocks are lifted until the abuse returns"`
 
 	Generation int    `json:"generation,omitempty" doc:"Which kinds of incidents existed when it was set. It is ignored in requests"`
 	Warning    string `json:"warning,omitempty" doc:"What it can't do now. It is ignored in requests"`
@@ -55,9 +56,9 @@ func (p *Policy) check(steps []feature.Step) *wire.Problem {
 		if kind == incident.Spread {
 			return httpapi.RefuseField(fmt.Sprintf("body.on[%d]", i), kind, "is about a whole network, and is left to people")
 		}
-		if incident.KindOf(kind).Unit == "" {
+		if incident.KindOf(kind).Name == kind {
 			var all []string
-			for _, k := range incident.Kinds() {
+			for _, k := range incident.AllKinds() {
 				all = append(all, k.ID)
 			}
 			return httpapi.RefuseField(fmt.Sprintf("body.on[%d]", i), kind, "there is no such kind of incident; the kinds are %s",
@@ -84,8 +85,9 @@ func (p *Policy) check(steps []feature.Step) *wire.Problem {
 		switch {
 		case err != nil:
 			return httpapi.RefuseField(at+".after", s.After, "%s", err)
-		case i == 0 && after != 0:
-			return httpapi.RefuseField(at+".after", s.After, "must be empty: the first step is taken at once")
+		case i == 0 && after != 0 && !p.onReports():
+			return httpapi.RefuseField(at+".after", s.After,
+				"must be empty: the first step is taken at once, unless the policy is only about reports")
 		case after < last:
 			return httpapi.RefuseField(at+".after", s.After, "must not be shorter than %s, the time of the step before it", last)
 		}
@@ -99,6 +101,15 @@ func (p *Policy) check(steps []feature.Step) *wire.Problem {
 	}
 	return nil
 }
+
+// onReports reports whether the policy is about reported abuse and nothing else.
+func (p *Policy) onReports() bool {
+	return len(p.On) > 0 && !slices.ContainsFunc(p.On, func(kind string) bool { return !incident.IsReport(kind) })
+}
+
+// mustBeNamed reports whether policies for all kinds leave out a kind. They are for attacks, and must not block a customer who has only
+// used much traffic, or give him no time to answer a report.
+func mustBeNamed(kind string) bool { return incident.IsQuota(kind) || incident.IsReport(kind) }
 
 // lasts returns how long blocks stay after an incident. before is how often the policy has acted on the same target in the last day.
 func (p *Policy) lasts(before int) time.Duration {
@@ -122,7 +133,7 @@ func (p *Policy) newKinds() []string {
 	if p.Mode != modeAct || len(p.On) > 0 {
 		return nil
 	}
-	return slices.DeleteFunc(kinds.Later(p.Generation), func(kind string) bool { return incident.IsQuota(kind) || kind == incident.Spread })
+	return slices.DeleteFunc(kinds.Later(p.Generation), func(kind string) bool { return mustBeNamed(kind) || kind == incident.Spread })
 }
 
 // Warn sets Warning; see httpapi.Put.
@@ -131,7 +142,7 @@ func (p *Policy) Warn(view *fsm.View) {
 		p.Warning = "it only proposes for kinds that are newer than it: " + strings.Join(later, ", ") + "; set it again to have it act on them"
 	}
 	for i := range p.Steps {
-		if op, invalid := p.Steps[i].block(wire.Target{VM: "any"}); p.Steps[i].isBlock() && invalid == nil && view.Readable(op) != nil {
+		if op, invalid := p.Steps[i].block(wire.Target{VM: "any"}, anyKind); p.Steps[i].isBlock() && invalid == nil && view.Readable(op) != nil {
 			p.Warning = fmt.Sprintf(`the step %s is left out until the upgrade is final, see "palisade upgrade"`, p.Steps[i].Kind)
 		}
 	}
@@ -165,10 +176,19 @@ func find(all []NamedPolicy, name string) *NamedPolicy {
 	return nil
 }
 
+// sold reports whether a case is about a VM that has another owner now.
+func sold(view *fsm.View, found *incident.Incident) bool {
+	vm, known := view.VM(found.VM)
+	return found.Case != nil && known && vm.Owner != found.Owner
+}
+
 // choose returns the policy for an incident, or nil. The most specific one counts: one for the VM before one for its account before one for
 // all. Among those, one that names the kind counts before one for all kinds, and then the first by name.
 func choose(all []NamedPolicy, view *fsm.View, found *incident.Incident) *NamedPolicy {
 	if found.VM == "" && found.Owner == "" { // a step would hit all customers in a network
+		return nil
+	}
+	if !found.Founded() || sold(view, found) { // a report alone never blocks
 		return nil
 	}
 	owner := ""
@@ -184,7 +204,7 @@ func choose(all []NamedPolicy, view *fsm.View, found *incident.Incident) *NamedP
 		switch {
 		case p.VM != "" && p.VM != found.VM, p.Account != "" && p.Account != owner, len(p.On) > 0 && !slices.Contains(p.On, found.Kind):
 			continue
-		case len(p.On) == 0 && incident.IsQuota(found.Kind): // a policy for attacks must not block a customer who has only used much traffic
+		case len(p.On) == 0 && mustBeNamed(found.Kind):
 			continue
 		}
 		r := 0

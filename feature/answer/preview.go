@@ -94,8 +94,10 @@ func (w *Would) takeSteps(view *fsm.View, s *situation, a *Answer, now time.Time
 			break
 		}
 		switch {
+		case step.leftOut(w.Kind):
+			continue
 		case step.isBlock():
-			op, invalid := step.block(a.target())
+			op, invalid := step.block(a.target(), w.Kind)
 			if invalid != nil {
 				w.Refused = invalid.Detail
 				return

@@ -18,8 +18,8 @@ import (
 
 // StepRequest is a step of a policy: a block that it puts on a VM, or something else that follows an incident.
 type StepRequest struct {
-	After      string      `json:"after,omitempty" maxLength:"32" doc:"Take the step so long after the first one, if the incident still lasts then; empty: at once" example:"5m"`
-	Kind       string      `json:"kind" maxLength:"64" doc:"A kind of block on the VM: drop, reject, limit, ports, redirect or gate; or sources: drop the packets to the VM from the main sources of the attack, if their addresses are certainly not forged; or synproxy: the VM's node answers connection requests for it; or a kind that a feature adds, as GET /v1/policies lists them" example:"drop"`
+	After      string      `json:"after,omitempty" maxLength:"32" doc:"Take the step so long after the policy has begun to act, if the incident still lasts then; empty: at once. Only policies about reports can delay their first step: that is the deadline" example:"5m"`
+	Kind       string      `json:"kind" maxLength:"64" doc:"A kind of block on the VM: drop, reject, limit, ports, redirect or gate; or abused: close the ports that the kind of incident is about; or sources: drop the packets to the VM from the main sources of the attack, if their addresses are certainly not forged; or synproxy: the VM's node answers connection requests for it; or a kind that a feature adds, as GET /v1/policies lists them" example:"drop"`
 	Direction  string      `json:"direction,omitempty" enum:"both,in,out" doc:"Seen from the VM; both if it is empty"`
 	Rate       *wire.Rate  `json:"rate,omitempty" doc:"For the kinds limit and gate"`
 	Ports      []wire.Port `json:"ports,omitempty" nullable:"false" maxItems:"16" doc:"For the kinds ports and synproxy. Without ports, synproxy answers at the TCP ports that are attacked"`
@@ -39,10 +39,16 @@ const (
 	// requests. All other kinds are kinds of blocks, or added by features.
 	kindSources  = "sources"
 	kindSynProxy = "synproxy"
+	// kindAbused is a block of the ports that the kind of the incident is about.
+	kindAbused = "abused"
+	// anyKind is a kind of incident for which every step is possible.
+	anyKind = "mail"
 )
 
 // builtIn returns the kinds of steps that this package has.
-func builtIn() []string { return append(strings.Split(wire.Kinds, ", "), kindSources, kindSynProxy) }
+func builtIn() []string {
+	return append(strings.Split(wire.Kinds, ", "), kindSources, kindSynProxy, kindAbused)
+}
 
 // added reports whether the step is of a kind that a feature adds.
 func (s *StepRequest) added() bool { return !slices.Contains(builtIn(), s.Kind) }
@@ -70,8 +76,8 @@ func (s *StepRequest) check(steps []feature.Step) *wire.Problem {
 		return httpapi.RefuseField("body.parameter", s.Parameter, "%s has none", s.Kind)
 	case s.Kind == kindSynProxy:
 		return s.checkSynProxy()
-	case s.Kind != kindSources:
-		_, refused := s.block(wire.Target{VM: "any"})
+	case s.Kind != kindSources && s.Kind != kindAbused:
+		_, refused := s.block(wire.Target{VM: "any"}, anyKind)
 		return refused
 	case !plain:
 		return httpapi.RefuseField("body.kind", s.Kind, "has no direction and no parameters")
@@ -133,7 +139,7 @@ func (s *StepRequest) checkSynProxy() *wire.Problem {
 			return httpapi.RefuseField(fmt.Sprintf("body.ports[%d]", i), p.String(), `is not a TCP port, which looks like "tcp/443"`)
 		}
 	}
-	_, refused := (&StepRequest{Kind: "ports", Ports: s.Ports}).block(wire.Target{VM: "any"})
+	_, refused := (&StepRequest{Kind: "ports", Ports: s.Ports}).block(wire.Target{VM: "any"}, anyKind)
 	return refused
 }
 
@@ -162,8 +168,35 @@ func refusal(view *fsm.View, op fsm.AddBlock) *fsm.Error {
 	return cmp.Or(leftToPeople(view, op), res.Err)
 }
 
-// block returns the block of a step on a VM or account.
-func (s *StepRequest) block(on wire.Target) (fsm.AddBlock, *wire.Problem) {
+// abusedPorts returns the TCP ports that a kind of incident is about, and their direction; none if it can be about any.
+func abusedPorts(kind string) (ports []wire.Port, direction string) {
+	var numbers []int
+	switch strings.TrimPrefix(kind, incident.Reported) {
+	case "guessing":
+		numbers, direction = []int{22, 3389}, "out"
+	case "mail":
+		numbers, direction = []int{25, 465, 587}, "out"
+	case "phishing", "malware":
+		numbers, direction = []int{80, 443}, "in"
+	}
+	for _, n := range numbers {
+		ports = append(ports, wire.Port{Protocol: "tcp", From: n, To: n})
+	}
+	return ports, direction
+}
+
+// leftOut reports whether the step does nothing about a kind of incident.
+func (s *StepRequest) leftOut(kind string) bool {
+	ports, _ := abusedPorts(kind)
+	return s.Kind == kindAbused && ports == nil
+}
+
+// block returns the block of a step on a VM or account, for a kind of incident.
+func (s *StepRequest) block(on wire.Target, kind string) (fsm.AddBlock, *wire.Problem) {
+	if s.Kind == kindAbused {
+		ports, direction := abusedPorts(kind)
+		return httpapi.BlockOp(&wire.BlockRequest{Target: on, Kind: string(fsm.Ports), Direction: direction, Ports: ports})
+	}
 	return httpapi.BlockOp(&wire.BlockRequest{
 		Target: on, Kind: s.Kind, Direction: s.Direction, Rate: s.Rate, Ports: s.Ports, RedirectTo: s.RedirectTo,
 	})

@@ -46,7 +46,7 @@ func parseStep(text string) (s StepRequest, err error) {
 		if len(words) > 0 {
 			s.Ports, err = parsePorts(take(whatever), "tcp/")
 		}
-	case "drop", "reject", kindSources:
+	case "drop", "reject", kindSources, kindAbused:
 	case "":
 		err = errors.New("has no kind")
 	default: // a feature's kind, or a mistake that the API will refuse. A parameter keeps its capital letters, because it can be a name.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -55,7 +56,7 @@ func (w *worker) Run(ctx context.Context) error {
 
 func concerns(e *fsm.Event) bool {
 	if e.Object != nil {
-		return slices.Contains([]string{incident.Object, objectPolicy, objectAnswer}, e.Object.Kind)
+		return slices.Contains([]string{incident.Object, objectPolicy, objectAnswer, customers.KindFixed}, e.Object.Kind)
 	}
 	return e.Block != nil && strings.HasPrefix(e.Block.Actor, byPolicy)
 }
@@ -74,7 +75,11 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 			delete(known, id) // begin a new answer: the policy was deleted and created again, or the incident outlasted the old answer
 		}
 		if a, answered := known[id]; answered {
-			s.answer, s.policy = &a, find(all, a.Policy)
+			if s.answer, s.policy = &a, find(all, a.Policy); sold(view, &found) {
+				s.policy = nil
+			}
+			fixed, _ := feature.GetObject[customers.Fixed](view, customers.KindFixed, id)
+			s.fixed = fixed.At
 			if stored, ok := view.Object(objectAnswer, id); ok {
 				s.revision = stored.Revision
 			}
@@ -148,6 +153,8 @@ func (w *worker) take(ctx context.Context, s *situation) (*Answer, error) {
 	a.Taken++
 	request := &s.policy.Steps[step]
 	switch {
+	case request.leftOut(a.Kind):
+		a.Why = fmt.Sprintf("no %s: this kind of incident is not about certain ports", kindAbused)
 	case request.isBlock():
 		if err := w.block(ctx, s.id, step, request, &a); err != nil {
 			return nil, err
@@ -167,7 +174,7 @@ func (w *worker) take(ctx context.Context, s *situation) (*Answer, error) {
 // block makes the block of a step and adds its id to an answer. If the block is not possible, the answer gets the reason. block returns an
 // error if the outcome is not known.
 func (w *worker) block(ctx context.Context, id string, step int, request *StepRequest, a *Answer) error {
-	op, invalid := request.block(a.target())
+	op, invalid := request.block(a.target(), a.Kind)
 	if invalid != nil { // a newer build wrote the policy
 		a.State, a.Why = stateRefused, invalid.Detail
 		return nil //nolint:nilerr // the answer has the reason
@@ -189,6 +196,9 @@ func (w *worker) block(ctx context.Context, id string, step int, request *StepRe
 	var made *fsm.Block
 	if refused == nil {
 		key := fmt.Sprintf("%s/%d/%d/%s", id, step, a.Until.Unix(), op.Target)
+		if len(a.Trials) > 0 { // the block of this step from before the trial was lifted
+			key += fmt.Sprint("/", a.trialBegan().Unix())
+		}
 		res, err := w.node.Propose(ctx, fsm.Command{Actor: byPolicy + a.Policy, Key: key, Op: op})
 		if err != nil {
 			return err

@@ -1,0 +1,86 @@
+package answer
+
+import (
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
+)
+
+const (
+	// trialPause is how long after a trial the next one has to wait. It doubles with each further trial within rememberedFor.
+	trialPause = time.Hour
+	// fadesWithin is how long a measured incident can go on after its abuse has stopped: its value counts a minute, and must then be low for
+	// another one.
+	fadesWithin = 150 * time.Second
+)
+
+// trialFrom returns from when the customer can have a trial, or the zero time if he never can. A trial needs abuse that Palisade can watch.
+func (s *situation) trialFrom(a *Answer) time.Time {
+	watched := incident.KindOf(a.Kind).FromVM && !incident.IsQuota(a.Kind) && (s.incident.Case == nil ||
+		s.incident.Case.Check == incident.Confirmed)
+	if s.policy == nil || !s.policy.Trial || !watched {
+		return time.Time{}
+	}
+	trials := slices.Clone(a.Trials)
+	for id, other := range s.answers {
+		if id != s.id && other.target() == a.target() {
+			trials = append(trials, other.Trials...)
+		}
+	}
+	trials = slices.DeleteFunc(trials, func(t time.Time) bool { return s.now.Sub(t) > rememberedFor })
+	if len(trials) == 0 {
+		return a.Since
+	}
+	return slices.MaxFunc(trials, time.Time.Compare).Add(loop.Doubled(trialPause, len(trials)-1, rememberedFor))
+}
+
+// trial begins a trial when the customer says that he has fixed it, and ends the trial when the abuse returns. ok is false if neither is
+// due.
+func (s *situation) trial() (d decision, ok bool) {
+	a := *s.answer
+	switch {
+	case a.State != stateActing && a.State != stateOver:
+		return d, false
+	case a.OnTrial && a.State == stateActing && s.returned():
+		a.OnTrial, a.Taken = false, 0 // all steps that are due are taken again
+		return decision{answer: &a}, true
+	case a.OnTrial || a.TrialFrom.IsZero() || s.fixed.Before(a.TrialFrom) || s.policy == nil || !s.policy.Trial:
+		return d, false
+	}
+	if _, changed := s.changedByOthers(); changed || a.State == stateOver && !s.now.Before(a.Until) {
+		return d, false // a block whose end a person has set is his
+	}
+	for _, id := range a.Blocks {
+		if b, known := s.block(id); known && !b.State.Over() {
+			d.ops = append(d.ops, fsm.LiftBlock{ID: id, IfRevision: b.Revision})
+		}
+	}
+	a.OnTrial, a.Blocks, a.Trials = true, nil, append(slices.Clone(a.Trials[max(0, len(a.Trials)-maxTrials+1):]), s.fixed)
+	a.TrialFrom = s.trialFrom(&a)
+	a.end()
+	d.answer = &a
+	return d, true
+}
+
+// maxTrials is the number of trials that an answer remembers. With their pauses, fewer fit into rememberedFor.
+const maxTrials = 8
+
+// trialBegan returns when the last trial began.
+func (a *Answer) trialBegan() time.Time {
+	if len(a.Trials) == 0 {
+		return time.Time{}
+	}
+	return a.Trials[len(a.Trials)-1]
+}
+
+// returned reports whether the abuse was seen during the trial.
+func (s *situation) returned() bool {
+	began := s.answer.trialBegan()
+	if s.incident.Case != nil {
+		return s.incident.Ended == nil && s.incident.Case.Returned.After(began)
+	}
+	return s.incident.Ended == nil && !s.now.Before(began.Add(fadesWithin))
+}
