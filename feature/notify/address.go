@@ -74,7 +74,7 @@ func staff(rules []Rule, e *Occurrence) map[string]bool {
 // forCustomers returns the event without what is for the staff: notes of blocks, names of policies, and the page.
 func (e *Occurrence) forCustomers() *Occurrence {
 	out := *e
-	out.Text, out.Policy, out.Done, out.Link = "", "", "", ""
+	out.Text, out.Policy, out.Done, out.Link, out.ToOwner = "", "", "", "", true
 	return &out
 }
 

@@ -212,7 +212,7 @@ func (d *decider) collect(ctx context.Context, view *fsm.View) (*fsm.View, []*Oc
 func (d *decider) keep(found []*Occurrence, previous *progress, now time.Time) {
 	d.behind = d.behind || len(found) > 0
 	for _, e := range found {
-		if d.known[e.key] || e.Type == incidentBegun && slices.Contains(previous.Announced, hash(e.Incident)) {
+		if d.known[e.key] || e.Type == incidentBegun && slices.Contains(previous.Announced, e.announcement()) {
 			continue // an incident is written again while it grows, but nobody is told twice
 		}
 		if e.Type == decision && slices.Contains(previous.Announced, hash(e.key)) {
@@ -242,11 +242,11 @@ func remember(view *fsm.View, before []uint32, events []*Occurrence, announced m
 	for _, e := range events {
 		switch {
 		case e.Type == incidentBegun && announced[e]:
-			hashes = append(hashes, hash(e.Incident))
+			hashes = append(hashes, e.announcement())
 		case e.Type == decision && announced[e]:
 			hashes = append(hashes, hash(e.key))
 		case e.Type == incidentOver:
-			hashes = slices.DeleteFunc(hashes, func(h uint32) bool { return h == hash(e.Incident) })
+			hashes = slices.DeleteFunc(hashes, func(h uint32) bool { return h == hash(e.Incident) || h == hash(e.Incident+unfounded) })
 		}
 	}
 	if len(hashes) > maxAnnounced { // the hash of an incident stays if no rule matches its end
@@ -261,7 +261,7 @@ func openHashes(view *fsm.View) map[uint32]bool {
 	out := map[uint32]bool{}
 	for o, i := range feature.Objects[incident.Incident](view, incident.Object) {
 		if i.Ended == nil {
-			out[hash(o.ID)] = true
+			out[hash(o.ID)], out[hash(o.ID+unfounded)] = true, true
 		}
 	}
 	for o := range view.Objects(feature.ObjectAnswer) {

@@ -13,14 +13,15 @@ import (
 
 // proposal has those fields of a policy's answer to an incident that this package reads.
 type proposal struct {
-	VM     string    `json:"vm"`
-	Owner  string    `json:"account"` // set if the incident is about all VMs of this account
-	Kind   string    `json:"kind"`
-	Policy string    `json:"policy"`
-	State  string    `json:"state"`
-	Since  time.Time `json:"since"`
-	Why    string    `json:"why"`
-	Blocks []string  `json:"blocks"`
+	VM       string    `json:"vm"`
+	Owner    string    `json:"account"` // set if the incident is about all VMs of this account
+	Kind     string    `json:"kind"`
+	Policy   string    `json:"policy"`
+	State    string    `json:"state"`
+	Since    time.Time `json:"since"`
+	Why      string    `json:"why"`
+	Blocks   []string  `json:"blocks"`
+	Deadline time.Time `json:"deadline"`
 }
 
 // proposed is the state of an answer that somebody has to accept.
@@ -63,6 +64,7 @@ func (e *Occurrence) setAnswer(view *fsm.View) {
 	}
 	e.setLink(view)
 	answer, _ := feature.GetObject[proposal](view, feature.ObjectAnswer, e.Incident)
+	e.Starts = answer.Deadline
 	var done []string
 	for _, id := range answer.Blocks {
 		if b, known := view.Block(id); known && b.State == fsm.BlockActive && !view.WatchOnly() {

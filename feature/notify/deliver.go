@@ -5,10 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/fsm"
 )
 
 // delivery says which gateway took a message, and what it answered.
@@ -35,6 +39,7 @@ func (s *sender) deliver(ctx context.Context, id string, m *Message, first bool)
 		return delivery{}, &gateway.RefusedError{Answer: "there is no recipient " + m.Recipient}
 	}
 	to, _ := feature.ReadObject[sealedRecipient](o)
+	m = s.withLinks(view, m)
 	subject, text := write(m, &to.Recipient)
 	result := delivery{subject: subject}
 	letter := gateway.Message{ID: id, At: m.Created, To: to.Address, Subject: subject, Text: text}
@@ -85,6 +90,27 @@ func (s *sender) deliver(ctx context.Context, id string, m *Message, first bool)
 		return delivery{}, &gateway.RefusedError{Answer: answer, Reaction: reaction}
 	}
 	return delivery{}, &gateway.LaterError{Answer: answer, After: after} // a gateway that has not refused the message may take it later
+}
+
+// withLinks returns a copy of a message in which the events for a customer have the link to his page, if the fleet has such pages.
+func (s *sender) withLinks(view *fsm.View, m *Message) *Message {
+	out, links := *m, map[string]string{}
+	out.Events = slices.Clone(m.Events)
+	for i := range out.Events {
+		e := &out.Events[i]
+		if !e.ToOwner || e.Owner == "" || strings.HasSuffix(e.Owner, "…") { // a shortened id may be that of another account
+			continue
+		}
+		if _, made := links[e.Owner]; !made {
+			link, err := customers.NewLink(view, s.node.Secrets, e.Owner, s.node.Now())
+			if err != nil && !errors.Is(err, customers.ErrNoSite) {
+				s.node.Log.Warn("a message to a customer has no link to his page", "err", err)
+			}
+			links[e.Owner] = link.URL
+		}
+		e.CustomerLink = links[e.Owner]
+	}
+	return &out
 }
 
 // Document is the body of a webhook.

@@ -17,7 +17,7 @@ func isIncident(event string) bool {
 // returns "".
 func unknownIncident(event string) string {
 	of, kind, _ := strings.Cut(event, ":")
-	if !isIncident(of) || slices.ContainsFunc(incident.Kinds(), func(k incident.Kind) bool { return k.ID == kind }) {
+	if !isIncident(of) || slices.ContainsFunc(incident.AllKinds(), func(k incident.Kind) bool { return k.ID == kind }) {
 		return ""
 	}
 	return kind
@@ -25,7 +25,7 @@ func unknownIncident(event string) string {
 
 func incidentKinds() string {
 	var out []string
-	for _, k := range incident.Kinds() {
+	for _, k := range incident.AllKinds() {
 		out = append(out, k.ID)
 	}
 	return strings.Join(out, ", ")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/text"
@@ -15,7 +16,7 @@ import (
 
 // Occurrence is an event that people or programs get messages about.
 type Occurrence struct {
-	Type string    `json:"type" enum:"incident,incident_over,decision,block_set,block_started,block_lifted,block_ended,problem,problem_over,hourly,daily,test"`
+	Type string    `json:"type" enum:"incident,incident_over,incident_fixed,decision,block_set,block_started,block_lifted,block_ended,problem,problem_over,hourly,daily,test"`
 	At   time.Time `json:"at"`
 	Kind string    `json:"kind,omitempty" doc:"Kind of the incident, reason of the block, or code of the problem"`
 
@@ -34,7 +35,7 @@ type Occurrence struct {
 	Blocked  bool        `json:"blocked,omitempty" doc:"After the end of a block: others still apply to the VM, or to a VM of the account"`
 	CutOff   bool        `json:"cut_off,omitempty" doc:"With blocked: nothing passes. Without it, the other blocks stop only a part of the traffic"`
 	By       string      `json:"by,omitempty" doc:"Who set or lifted the block"`
-	Starts   time.Time   `json:"starts,omitzero" doc:"Start of a block that was agreed for later, or of a time without a leader (problem no_quorum without a node)"`
+	Starts   time.Time   `json:"starts,omitzero" doc:"Start of a block that was agreed for later, or the deadline of an incident, or the start of a time without a leader (problem no_quorum without a node)"`
 	Ends     time.Time   `json:"ends,omitzero" doc:"End of the block, or of a time without a leader"`
 	Text     string      `json:"text,omitempty" doc:"Note of the block, or description of the problem"`
 	Policy   string      `json:"policy,omitempty" doc:"Policy that waits for a decision, or that has answered the incident"`
@@ -42,9 +43,17 @@ type Occurrence struct {
 	Link     string      `json:"link,omitempty" doc:"Page of the incident. Customers do not get it"`
 	State    *FleetState `json:"state,omitempty" doc:"State of the fleet, in hourly and daily messages"`
 
+	Check incident.Check `json:"check,omitempty" enum:"confirmed,not_seen,not_measurable" doc:"Of reported abuse: what the node's counts say"`
+	// ToOwner is set if the recipient gets the event as a customer. The link to his page is made when the message is sent, because it must not
+	// be in the replicated state.
+	ToOwner      bool   `json:"to_owner,omitempty" doc:"The recipient gets it by a rule for single accounts"`
+	CustomerLink string `json:"customer_link,omitempty" doc:"The account's page; only in webhooks, with to_owner"`
+
 	// customer says that the event is only for rules that name its account. A block on a network has one such event for each further account
 	// with VMs in it, but rules for all accounts must match only once.
 	customer bool
+	// staffOnly says that no rule for single accounts matches the event.
+	staffOnly bool
 
 	creator string // who set the block, if it has ended by itself
 
@@ -55,7 +64,8 @@ type Occurrence struct {
 const (
 	incidentBegun = "incident"
 	incidentOver  = "incident_over"
-	decision      = "decision" // a policy waits for somebody's decision
+	incidentFixed = "incident_fixed" // the customer says so, of an incident or a block
+	decision      = "decision"       // a policy waits for somebody's decision
 	blockSet      = "block_set"
 	blockStarted  = "block_started" // at the agreed time
 	blockLifted   = "block_lifted"
@@ -227,7 +237,13 @@ func (f *finder) incidentOccurrences(view *fsm.View, o *fsm.Object) []*Occurrenc
 		key: incidentBegun + " " + o.ID}
 	found.Complete(view, &f.past)
 	begin.setOwner(view, found.Name, found.Owner)
-	begin.Node = found.Node
+	begin.Node, begin.staffOnly = found.Node, !found.ForCustomer()
+	if found.Case != nil {
+		begin.Check = found.Case.Check
+	}
+	if !found.Founded() { // it is announced again when it is confirmed
+		begin.key += unfounded
+	}
 	if found.VM == "" {
 		begin.Target = cmp.Or(found.Network, "account "+begin.Owner)
 	}
@@ -239,6 +255,34 @@ func (f *finder) incidentOccurrences(view *fsm.View, o *fsm.Object) []*Occurrenc
 	return []*Occurrence{begin, &end}
 }
 
+// unfounded ends the key of the event that a case has begun which nobody has confirmed yet.
+const unfounded = " unfounded"
+
+// announcement returns the hash by which the decider remembers that an incident was in a message.
+func (e *Occurrence) announcement() uint32 { return hash(strings.TrimPrefix(e.key, incidentBegun+" ")) }
+
+// fixedOf returns an event if the object says that a customer has fixed something, otherwise nil.
+func fixedOf(view *fsm.View, o *fsm.Object) *Occurrence {
+	if o.Kind != customers.KindFixed {
+		return nil
+	}
+	fixed, _ := feature.ReadObject[customers.Fixed](o)
+	e := &Occurrence{
+		Type: incidentFixed, At: fixed.At, Kind: fixed.Kind, Incident: fixed.Incident, Block: fixed.Block, staffOnly: true,
+		key: incidentFixed + " " + o.ID + " " + fixed.At.Format(time.RFC3339Nano),
+	}
+	if vm, known := view.VM(fixed.VM); known {
+		e.setVM(vm)
+	} else {
+		e.Owner = line(fixed.Account, maxName)
+		e.Target = "account " + e.Owner
+	}
+	if e.Incident != "" {
+		e.setLink(view)
+	}
+	return e
+}
+
 // changes returns what people may be told of, from events of the change feed.
 func (f *finder) changes(view *fsm.View, feed []*fsm.Event) (out []*Occurrence) {
 	for _, c := range feed {
@@ -247,7 +291,7 @@ func (f *finder) changes(view *fsm.View, feed []*fsm.Event) (out []*Occurrence) 
 			out = append(out, f.blockOccurrences(view, c.Block, c.Type)...)
 		case c.Type == fsm.EventObjectChanged:
 			out = append(out, f.incidentOccurrences(view, c.Object)...)
-			if e := decisionOf(view, c.Object); e != nil {
+			if e := cmp.Or(decisionOf(view, c.Object), fixedOf(view, c.Object)); e != nil {
 				out = append(out, e)
 			}
 		}
@@ -278,9 +322,11 @@ func (f *finder) changedSince(view *fsm.View, index uint64) (out []*Occurrence) 
 			out = append(out, f.incidentOccurrences(view, o)...)
 		}
 	}
-	for o := range view.Objects(feature.ObjectAnswer) {
-		if e := decisionOf(view, o); e != nil && o.Revision > index {
-			out = append(out, e)
+	for _, kind := range []string{feature.ObjectAnswer, customers.KindFixed} {
+		for o := range view.Objects(kind) {
+			if e := cmp.Or(decisionOf(view, o), fixedOf(view, o)); e != nil && o.Revision > index {
+				out = append(out, e)
+			}
 		}
 	}
 	return out

@@ -4,6 +4,7 @@ package notify
 // instead, and say where to read more.
 func russianProblems() map[string]string {
 	return map[string]string{
+		"reports_waiting":       "жалобы ждут решения",
 		"app_certificate":       "приложению не выдан сертификат",
 		"app_crashing":          "приложение падает снова и снова",
 		"policy_older":          "политика старше некоторых видов инцидентов и для них только предлагает",

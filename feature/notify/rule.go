@@ -18,10 +18,15 @@ import (
 func (r *Rule) matches(e *Occurrence) bool {
 	newer := isIncident(e.Type) && slices.Contains(r.newKinds(), e.Kind)
 	named := slices.Contains(r.Events, e.Type) && !newer || slices.Contains(r.Events, e.Type+":"+e.Kind)
+	if e.Type == incidentFixed { // for all who were told of what is fixed
+		named = slices.ContainsFunc([]string{incidentBegun, blockSet}, func(t string) bool {
+			return slices.Contains(r.Events, t) || slices.Contains(r.Events, t+":"+e.Kind)
+		})
+	}
 	if !named && (e.Type != decision || !r.wantsDecision(e.Kind)) && (!e.leaderless() || !r.wants(hourly, daily)) {
 		return false
 	}
-	if e.customer && len(r.Owners) == 0 {
+	if e.customer && len(r.Owners) == 0 || e.staffOnly && len(r.Owners) > 0 {
 		return false
 	}
 	if len(r.Owners) > 0 && (e.Former || !slices.Contains(r.Owners, e.Owner)) || len(r.Nodes) > 0 && !slices.Contains(r.Nodes, e.Node) {

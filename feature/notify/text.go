@@ -3,10 +3,12 @@ package notify
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
 )
@@ -38,14 +40,14 @@ func write(m *Message, to *Recipient) (subject, text string) {
 		subject = words.fill("many "+m.Topic, map[string]string{"count": strconv.Itoa(count), "first": lines[0]})
 	}
 	if to.Channel == gateway.SMS {
-		return subject, line(subject, maxSMS)
+		return subject, strings.Join(append([]string{line(subject, maxSMS)}, m.customerLinks(1)...), " ")
 	}
 	var out strings.Builder
 	shown := 0
 	for i, l := range lines {
 		if i < len(m.Events) {
 			l = m.Events[i].At.In(zone).Format("2006-01-02 15:04:05 MST") + "  " + l
-			if e := &m.Events[i]; e.Type == incidentBegun && e.Link != "" { // subjects and SMS have no room for it
+			if e := &m.Events[i]; (e.Type == incidentBegun || e.Type == incidentFixed) && e.Link != "" { // subjects and SMS have no room for it
 				l += " " + e.Link
 			}
 		}
@@ -58,7 +60,24 @@ func write(m *Message, to *Recipient) (subject, text string) {
 	if more := m.Count - shown; more > 0 {
 		out.WriteString(words.fill("more", map[string]string{"count": strconv.Itoa(more)}) + "\n")
 	}
+	limit := listed
+	if to.Channel == gateway.Chat { // its length is limited
+		limit = 1
+	}
+	for _, link := range m.customerLinks(limit) {
+		out.WriteString("\n" + words.fill("page", map[string]string{"link": link}) + "\n")
+	}
 	return subject, out.String()
+}
+
+// customerLinks returns the first different links to customers' pages.
+func (m *Message) customerLinks(limit int) (links []string) {
+	for i := range m.Events {
+		if link := m.Events[i].CustomerLink; link != "" && !slices.Contains(links, link) && len(links) < limit {
+			links = append(links, link)
+		}
+	}
+	return links
 }
 
 // eventCount returns how many events a message tells of. The begin and the end of one incident count as one.
@@ -136,6 +155,10 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 	if e.VM == "" && e.Target != "" && w[text+" account"] != "" {
 		text += " account"
 	}
+	if e.Check != "" {
+		text += " case"
+		values["check"] = w.fill(checkText(e), values)
+	}
 	if text == blockEnded && e.By == fsm.ByNoConfirmation {
 		text = unconfirmed
 	}
@@ -146,7 +169,8 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 		name  string
 		given bool
 	}{
-		{"starts", !e.Starts.IsZero()}, {"ends", !e.Ends.IsZero()}, {"blocked", e.CutOff}, {"restricted", e.Blocked && !e.CutOff},
+		{"starts", !e.Starts.IsZero() && e.Incident == ""}, {"deadline", !e.Starts.IsZero() && e.Incident != ""},
+		{"ends", !e.Ends.IsZero()}, {"blocked", e.CutOff}, {"restricted", e.Blocked && !e.CutOff},
 		{"text", e.Text != "" && !byProgram}, {"details", e.Text != "" && byProgram}, {"done", e.Done != ""},
 	} {
 		if part.given {
@@ -154,6 +178,17 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 		}
 	}
 	return out.String()
+}
+
+// checkText returns the key of the text that says what is known of reported abuse.
+func checkText(e *Occurrence) string {
+	switch {
+	case e.Check == incident.Confirmed && e.Peak > 0:
+		return "check counted"
+	case e.ToOwner: // a person has confirmed it, or he would not be told
+		return "check confirmed"
+	}
+	return "check " + string(e.Check)
 }
 
 func stamp(t time.Time, zone *time.Location) string { return t.In(zone).Format("2006-01-02 15:04 MST") }

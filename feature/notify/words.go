@@ -1,12 +1,27 @@
 package notify
 
-import "github.com/palisade/palisade/feature/incident"
+import (
+	"maps"
+
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/kinds"
+)
 
 func english() words {
 	out := words{
 		incidentBegun: "{kind}: VM {target} on {node}, up to {peak} {unit}",
 		incidentOver:  "over: {kind}, VM {target} on {node}, up to {peak} {unit}",
 		decision:      "policy {policy} waits for you: palisade answer accept {incident} (or decline){link} ({kind}, VM {target})",
+
+		"incident case":        "{kind}: VM {target}; {check}",
+		"incident_over case":   "closed: {kind}, VM {target}",
+		"check counted":        "confirmed: {peak} {unit}",
+		"check confirmed":      "confirmed",
+		"check not_seen":       "its node has not seen it",
+		"check not_measurable": "it can't be measured",
+		"deadline":             ". Unless it stops, the VM will be restricted at {starts}",
+		incidentFixed:          "the customer says that he has fixed it: {kind}, {target}",
+		"page":                 "Your page says what is restricted, and what to do: {link}",
 
 		"incident account":      "{kind}: {target}, {peak} {unit}",
 		"incident_over account": "over: {kind}, {target}, {peak} {unit}",
@@ -50,7 +65,7 @@ func english() words {
 		"normal":     ". Within the norm.",
 		"not normal": ". NOT within the norm: {incidents} incidents, {problems} problems",
 	}
-	for _, k := range incident.Kinds() {
+	for _, k := range incident.AllKinds() {
 		out["kind "+k.ID], out["unit "+k.ID] = k.Name, k.Unit
 	}
 	return out
@@ -61,6 +76,16 @@ func russian() words {
 		incidentBegun: "{kind}: ВМ {target} на {node}, до {peak} {unit}",
 		incidentOver:  "закончилось: {kind}, ВМ {target} на {node}, до {peak} {unit}",
 		decision:      "политика {policy} ждёт вас: palisade answer accept {incident} (или decline){link} ({kind}, ВМ {target})",
+
+		"incident case":        "{kind}: ВМ {target}; {check}",
+		"incident_over case":   "закрыто: {kind}, ВМ {target}",
+		"check counted":        "подтверждено: {peak} {unit}",
+		"check confirmed":      "подтверждено",
+		"check not_seen":       "узел этого не видел",
+		"check not_measurable": "это нельзя измерить",
+		"deadline":             ". Если это не прекратится, ВМ будет ограничена {starts}",
+		incidentFixed:          "клиент сообщает, что всё исправил: {kind}, {target}",
+		"page":                 "Что ограничено и что делать, написано на вашей странице: {link}",
 
 		"incident account":      "{kind}: {target}, {peak} {unit}",
 		"incident_over account": "закончилось: {kind}, {target}, {peak} {unit}",
@@ -104,46 +129,18 @@ func russian() words {
 		"normal":     ". В пределах нормы.",
 		"not normal": ". НЕ в норме: инцидентов: {incidents}, проблем: {problems}",
 
-		"kind reflection":     "отражённая атака",
-		"kind syn_flood":      "SYN-флуд",
-		"kind fragments":      "флуд фрагментами",
-		"kind icmp_flood":     "ICMP-флуд",
-		"kind udp_flood":      "UDP-флуд",
-		"kind flood_in":       "слишком много пакетов к ней",
-		"kind spread_in":      "атака на всю сеть",
-		"unit spread_in":      "% от порога",
-		"kind volume_in":      "слишком большой трафик к ней",
-		"kind volume_out":     "слишком большой трафик от неё",
-		"kind mail":           "массовая рассылка почты",
-		"kind guessing":       "подбор паролей",
-		"kind reflection_out": "используется как отражатель",
-		"kind syn_flood_out":  "исходящий SYN-флуд",
-		"kind scan":           "сканирование портов",
-		"kind fragments_out":  "исходящий флуд фрагментами",
-		"kind icmp_flood_out": "исходящий ICMP-флуд",
-		"kind udp_flood_out":  "исходящий UDP-флуд",
-		"kind flood_out":      "слишком много пакетов от неё",
-		"kind traffic_day":    "трафик за день выше предела",
-		"kind traffic_month":  "трафик за месяц выше предела",
-		"kind quota_near":     "израсходовано 80 % квоты трафика",
-		"kind quota_used":     "квота трафика исчерпана",
-		"kind quota":          "квота трафика исчерпана",
-		"kind traffic":        "слишком много трафика",
-		"kind unpaid":         "неоплата",
-		"kind abuse":          "злоупотребление",
-		"kind attack":         "атака",
-		"kind maintenance":    "работы",
-		"kind legal":          "требование закона",
-		"kind manual":         "вручную",
+		"kind quota":       "квота трафика исчерпана",
+		"kind traffic":     "слишком много трафика",
+		"kind unpaid":      "неоплата",
+		"kind abuse":       "злоупотребление",
+		"kind attack":      "атака",
+		"kind maintenance": "работы",
+		"kind legal":       "требование закона",
+		"kind manual":      "вручную",
 
-		"unit reflection": "пакетов/с", "unit syn_flood": "соединений/с", "unit fragments": "пакетов/с", "unit icmp_flood": "пакетов/с",
-		"unit udp_flood": "пакетов/с", "unit flood_in": "пакетов/с", "unit volume_in": "Мбит/с", "unit mail": "соединений/мин",
-		"unit guessing": "соединений/мин", "unit reflection_out": "пакетов/с", "unit syn_flood_out": "соединений/с", "unit scan": "соединений/с",
-		"unit fragments_out": "пакетов/с", "unit icmp_flood_out": "пакетов/с", "unit udp_flood_out": "пакетов/с", "unit flood_out": "пакетов/с",
-		"unit volume_out": "Мбит/с", "unit traffic_day": "ГБ за день", "unit traffic_month": "ГБ за месяц",
-		"unit quota_near": "ГБ", "unit quota_used": "ГБ",
 		"unit B": "Б", "unit kB": "кБ", "unit MB": "МБ", "unit GB": "ГБ", "unit TB": "ТБ",
 	}
+	maps.Copy(out, kinds.Russian())
 	for code, name := range russianProblems() {
 		out["kind "+code] = name
 	}
