@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/feature/antispoof"
 	"github.com/palisade/palisade/feature/apps"
 	"github.com/palisade/palisade/feature/billing"
+	"github.com/palisade/palisade/feature/customer"
 	"github.com/palisade/palisade/feature/gate"
 	"github.com/palisade/palisade/feature/health"
 	"github.com/palisade/palisade/feature/lists"
@@ -28,6 +29,7 @@ import (
 	"github.com/palisade/palisade/feature/quota"
 	"github.com/palisade/palisade/feature/recipes"
 	"github.com/palisade/palisade/feature/record"
+	"github.com/palisade/palisade/feature/report"
 	"github.com/palisade/palisade/feature/sense"
 	"github.com/palisade/palisade/feature/spread"
 	"github.com/palisade/palisade/feature/successor"
@@ -41,10 +43,9 @@ import (
 // features returns all features of this build.
 func features() []feature.Feature {
 	return []feature.Feature{
-		allvms.New(), answer.New(), antispoof.New(), apps.New(), billing.New(), gate.New(), health.New(), lists.New(), move.New(), networks.New(),
-		notify.New(), owners.New(), quota.New(), recipes.New(), record.New(), sense.New(), spread.New(), successor.New(), timeline.New(),
-		upgrade.New(),
-		upstream.New(), watch.New(),
+		allvms.New(), answer.New(), antispoof.New(), apps.New(), billing.New(), customer.New(), gate.New(), health.New(), lists.New(),
+		move.New(), networks.New(), notify.New(), owners.New(), quota.New(), recipes.New(), record.New(), report.New(), sense.New(),
+		spread.New(), successor.New(), timeline.New(), upgrade.New(), upstream.New(), watch.New(),
 	}
 }
 

@@ -23,9 +23,9 @@ func groups() []group {
 			{"block", "cut off a VM, an address or an account, now or later"}, {"unblock", "lift a block"},
 			{"explain", "say what blocks a VM, or what happens to a packet"},
 		}, []string{"schedule", "list", "guard"}},
-		{"Customers", [][2]string{{"vm", "list, show and move VMs"}}, []string{"account", "quota", "network", "app", "host"}},
+		{"Customers", [][2]string{{"vm", "list, show and move VMs"}}, []string{"account", "customer", "quota", "network", "app", "host"}},
 		{"Attacks and abuse", [][2]string{{"incident", "list attacks and abuse"}},
-			[]string{"traffic", "policy", "answer", "notify", "upstream"}},
+			[]string{"traffic", "report", "policy", "answer", "notify", "upstream"}},
 		{"Fleet", [][2]string{
 			{"status", "show whether all is well"}, {"node", "list nodes; bypass Palisade in an emergency"},
 		}, []string{"health", "events", "audit", "settings", "backup", "upgrade"}},

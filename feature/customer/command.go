@@ -1,0 +1,76 @@
+package customer
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/customers"
+	"github.com/palisade/palisade/internal/text"
+)
+
+type commands struct {
+	Customer struct {
+		Site   siteCmd   `cmd:"" help:"Show or set where and under which name customers see their pages."`
+		Link   linkCmd   `cmd:"" help:"Print a link to the page of an account."`
+		Revoke revokeCmd `cmd:"" help:"Revoke all links that were made for an account so far."`
+	} `cmd:"" help:"Give customers their own page."`
+}
+
+type siteCmd struct {
+	URL       string  `name:"url" help:"Where customers reach customer.listen, such as https://status.example.net."`
+	Name      string  `help:"Your company's name, as customers know it."`
+	Contact   *string `clear:"" help:"How customers reach your staff, such as support@example.net."`
+	ValidDays int     `placeholder:"DAYS" help:"How long a link works, up to 90; 14 by default."`
+}
+
+func (c *siteCmd) Run(ctx context.Context, t feature.Terminal) error {
+	var site customers.Site
+	if err := t.Get(ctx, sitePath, nil, &site); err != nil {
+		return err
+	}
+	if *c != (siteCmd{}) {
+		site.URL, site.Name, site.ValidDays = cmp.Or(c.URL, site.URL), cmp.Or(c.Name, site.Name), cmp.Or(c.ValidDays, site.ValidDays)
+		site.Contact = *cmp.Or(c.Contact, &site.Contact)
+		if err := t.Put(ctx, sitePath, site, &site); err != nil {
+			return err
+		}
+	}
+	switch {
+	case t.JSON():
+		return t.PrintJSON(site)
+	case site.URL == "":
+		return t.PrintText("customers have no pages yet; give --url and --name\n")
+	}
+	return t.PrintTable([]string{"URL", "NAME", "CONTACT", "VALID DAYS"},
+		[][]string{{site.URL, site.Name, site.Contact, strconv.Itoa(site.ValidDays)}})
+}
+
+type accountCmd struct {
+	Account string `arg:"" help:"Id of the account."`
+}
+
+func (c *accountCmd) path(of string) string { return "/v1/accounts/" + url.PathEscape(c.Account) + of }
+
+type linkCmd struct{ accountCmd }
+
+func (c *linkCmd) Run(ctx context.Context, t feature.Terminal) error {
+	var link customers.Link
+	if err := t.Send(ctx, http.MethodPost, c.path("/links"), nil, &link); err != nil {
+		return err
+	}
+	if t.JSON() {
+		return t.PrintJSON(link)
+	}
+	t.Note("It works until %s.\n", text.Time(link.ExpiresAt))
+	return t.PrintText(link.URL + "\n")
+}
+
+type revokeCmd struct{ accountCmd }
+
+func (c *revokeCmd) Run(ctx context.Context, t feature.Terminal) error {
+	return t.Send(ctx, http.MethodDelete, c.path("/links"), nil, nil)
+}

@@ -1,0 +1,78 @@
+// Package customer serves the hoster's customers at a listener of their own: a page for each account, behind a signed link. See
+// docs/customers.md.
+package customer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/customers"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/login"
+	"github.com/palisade/palisade/internal/loop"
+)
+
+// config is the section [customer] of the config file.
+type config struct {
+	// Listen is the address of the customers' listener, for example ":8443". Empty: this node has none.
+	Listen string `toml:"listen"`
+	// TLSCert and TLSKey are the files of its certificate. Empty: that of the API.
+	TLSCert string `toml:"tls_cert"`
+	TLSKey  string `toml:"tls_key"`
+}
+
+// Validate implements feature.Config.
+func (c *config) Validate() error {
+	if _, port, err := net.SplitHostPort(c.Listen); c.Listen != "" && (err != nil || port == "") {
+		return fmt.Errorf(`listen: %q has no port; write it as in ":8443"`, c.Listen)
+	}
+	if (c.TLSCert == "") != (c.TLSKey == "") {
+		return errors.New("tls_cert: tls_cert and tls_key go together")
+	}
+	return nil
+}
+
+// New returns the feature.
+func New() feature.Feature {
+	cfg := &config{}
+	return feature.Feature{Name: "customer", Config: cfg, Commands: &commands{}, New: func(n feature.Node) feature.Parts {
+		s := &signer{node: n}
+		p := &pages{node: n, visits: login.NewLimiter(time.Now)}
+		topic, sign := askLink.By(s.Link)
+		return feature.Parts{
+			Leading:   []feature.Loop{{Name: "tidy", Run: func(ctx context.Context) error { return tidy(ctx, &n) }}},
+			Answers:   map[string]fsm.Answerer{topic: sign},
+			Routes:    linkRoutes(n.Now),
+			Customers: &httpapi.Customers{Page: p.serve, Address: cfg.Listen, TLSCert: cfg.TLSCert, TLSKey: cfg.TLSKey},
+		}
+	}}
+}
+
+// keepFixed is how long the fleet remembers that a customer has said that he has fixed something.
+const keepFixed = 7 * 24 * time.Hour
+
+// tidy deletes objects that no longer matter, until ctx ends.
+func tidy(ctx context.Context, n *feature.Node) error {
+	for loop.Sleep(ctx, time.Hour) {
+		var ops []fsm.Op
+		for kind, keep := range map[string]time.Duration{customers.KindFixed: keepFixed, customers.KindRevoked: customers.MaxValid + time.Hour} {
+			for o := range n.View().Objects(kind) {
+				if n.Now().Sub(o.ChangedAt) > keep && len(ops) < fsm.MaxBatchOps {
+					ops = append(ops, fsm.DeleteObject{Kind: kind, ID: o.ID, IfRevision: o.Revision})
+				}
+			}
+		}
+		if len(ops) == 0 {
+			continue
+		}
+		if _, err := n.Commit(ctx, "node:"+n.ID, ops...); err != nil && ctx.Err() == nil {
+			n.Log.Warn("old records of customers stay for now", "err", err)
+		}
+	}
+	return nil
+}

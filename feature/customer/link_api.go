@@ -1,0 +1,144 @@
+package customer
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/customers"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+const (
+	sitePath = "/v1/customer-site"
+	// signTimeout includes the write of the fleet's first key.
+	signTimeout = 7 * time.Second
+)
+
+func linkRoutes(now func() time.Time) []httpapi.Route {
+	return []httpapi.Route{
+		httpapi.Get(sitePath, "customer-site", "Show the settings of the customers' pages; url is empty if there are none", httpapi.ScopeViewer,
+			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[customers.Site], error) {
+				site, _ := feature.GetObject[customers.Site](f.View(), customers.KindSite, customers.Fleet)
+				return &feature.Output[customers.Site]{Body: site}, nil
+			}),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodPut, Path: sitePath, ID: "put-customer-site", Summary: "Set where and under which name customers see their pages",
+			Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+		}, putSite),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodPost, Path: "/v1/accounts/{id}/links", ID: "create-customer-link", Scope: httpapi.ScopeOperator, Billing: true,
+			Summary: "Make a link to the page of an account", Codes: []wire.Code{wire.CodeConflict},
+		}, func(ctx context.Context, f httpapi.Fleet, in *accountInput) (*feature.Output[customers.Link], error) {
+			link, err := linkFor(ctx, f, in.ID)
+			return &feature.Output[customers.Link]{Body: link}, err
+		}),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodDelete, Path: "/v1/accounts/{id}/links", ID: "revoke-customer-links", Scope: httpapi.ScopeOperator,
+			Summary: "Revoke all links that were made for an account so far", Status: http.StatusNoContent, Codes: []wire.Code{wire.CodeUpgrade},
+		}, func(ctx context.Context, f httpapi.Fleet, in *revokeInput) (*struct{}, error) {
+			revoked := customers.Revoked{Account: in.ID, Until: now().UTC().Add(time.Second)} // the leader's clock may be a little ahead
+			_, err := f.Propose(ctx, in.WriteInput, feature.PutObject(customers.KindRevoked, customers.AccountID(in.ID), revoked, 0), nil)
+			return nil, err
+		}),
+	}
+}
+
+type accountInput struct {
+	ID string `path:"id" maxLength:"255" doc:"The account"`
+}
+
+type revokeInput struct {
+	httpapi.WriteInput
+	ID string `path:"id" maxLength:"255" doc:"The account"`
+}
+
+type siteInput struct {
+	httpapi.WriteInput
+	Body customers.Site
+}
+
+func putSite(ctx context.Context, f httpapi.Fleet, in *siteInput) (*feature.Output[customers.Site], error) {
+	site := in.Body
+	site.URL = strings.TrimSuffix(site.URL, "/")
+	if u, err := url.Parse(site.URL); err != nil || u.Host == "" || site.URL != "https://"+u.Host {
+		return nil, httpapi.RefuseField("body.url", site.URL, "want https and a host without a path, such as https://status.example.net")
+	}
+	if strings.TrimSpace(site.Name) == "" {
+		return nil, httpapi.RefuseField("body.name", site.Name, "is missing: customers must see whose page it is")
+	}
+	// A leader of an earlier release would neither sign links nor put them into messages.
+	if refused := f.View().Readable(fsm.AddBlock{PublicNote: "any"}); refused != nil {
+		return nil, httpapi.Refusal(refused, nil)
+	}
+	if _, err := f.Propose(ctx, in.WriteInput, feature.PutObject(customers.KindSite, customers.Fleet, site, 0), nil); err != nil {
+		return nil, err
+	}
+	_, err := linkFor(ctx, f, "any") // has the leader make the key, which messages need
+	return &feature.Output[customers.Site]{Body: site}, err
+}
+
+// signed is the answer to askLink.
+type signed struct {
+	Link   customers.Link
+	NoSite bool
+}
+
+// askLink asks the leader for a link to the page of an account. Other nodes may not have the key.
+const askLink fsm.Question[string, signed] = "customer_link"
+
+func linkFor(ctx context.Context, f httpapi.Fleet, account string) (customers.Link, error) {
+	answer, err := httpapi.AskOneFor(ctx, f, signTimeout, askLink, account, f.Leader())
+	switch {
+	case err != nil || answer == nil:
+		return customers.Link{}, httpapi.Refuse(wire.CodeNoQuorum, "the leader, which signs links, did not answer; try again")
+	case answer.NoSite:
+		return customers.Link{}, httpapi.Refuse(wire.CodeConflict, "%s", customers.ErrNoSite)
+	}
+	return answer.Link, nil
+}
+
+// signer makes links.
+type signer struct {
+	node feature.Node
+	mu   sync.Mutex // so that only one key is made
+}
+
+// Link answers askLink.
+func (s *signer) Link(ctx context.Context, account string) *signed {
+	var link customers.Link
+	err := s.makeKey(ctx)
+	if err == nil {
+		link, err = customers.NewLink(s.node.View(), s.node.Secrets, account, s.node.Now())
+	}
+	if err != nil && !errors.Is(err, customers.ErrNoSite) {
+		s.node.Log.Warn("a link for a customer can't be made", "err", err)
+		return nil
+	}
+	return &signed{Link: link, NoSite: err != nil}
+}
+
+// makeKey gives a fleet with pages its key, unless it has one.
+func (s *signer) makeKey(ctx context.Context) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	view := s.node.View()
+	if _, wanted := view.Object(customers.KindSite, customers.Fleet); !wanted {
+		return customers.ErrNoSite
+	}
+	if _, made := view.Object(customers.KindKey, customers.Fleet); made {
+		return nil
+	}
+	key, err := customers.NewKey(s.node.Secrets)
+	if err == nil {
+		_, err = s.node.Commit(ctx, "node:"+s.node.ID, feature.PutObject(customers.KindKey, customers.Fleet, key, 0))
+	}
+	return err
+}

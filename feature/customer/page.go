@@ -1,0 +1,157 @@
+package customer
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/feature/internal/customers"
+	"github.com/palisade/palisade/feature/tenancy"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// maxListed is the number of VMs, and of incidents, that a page lists.
+const maxListed = 100
+
+// accountPage is all that a customer reads. Only texts that were made for him get here, never a block or an incident as a whole.
+type accountPage struct {
+	Account   string
+	Sentence  string
+	Tone      string // good, warn or bad
+	Blocks    []card // in force
+	Planned   []card
+	Things    []thing // VMs and apps
+	More      string  // says how many VMs are not listed
+	Quotas    []quota
+	Incidents []card
+	At        string
+
+	offers []customers.Fixed // what he can say that he has fixed
+}
+
+// card describes a block or an incident.
+type card struct {
+	Title string
+	Facts [][2]string // a name and a text
+	Fixed string      // the value of its button; "" for none
+	Hint  string      // what the button does, or has done
+}
+
+func (c *card) add(name, text string) {
+	if text != "" {
+		c.Facts = append(c.Facts, [2]string{name, text})
+	}
+}
+
+// thing is a VM or an app.
+type thing struct {
+	Name, Addresses, State, Tone string
+	verdict                      wire.Verdict
+}
+
+// visit makes the page of an account.
+type visit struct {
+	fleet   httpapi.Fleet
+	view    *fsm.View
+	history *tenancy.History
+	account string
+	words   words
+	now     time.Time
+
+	vms []*fsm.VM
+	out accountPage
+}
+
+func (v *visit) page(ctx context.Context) *accountPage {
+	v.out = accountPage{Account: v.account, At: stamp(v.now)}
+	for vm := range v.view.VMsOf(v.account) {
+		if vm.State != fsm.VMGone {
+			v.vms = append(v.vms, vm)
+		}
+	}
+	slices.SortFunc(v.vms, func(a, b *fsm.VM) int { return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID)) })
+	v.addThings(ctx)
+	v.addBlocks(v.addIncidents())
+	v.addQuotas(ctx)
+	v.sum()
+	return &v.out
+}
+
+func nameOf(vm *fsm.VM) string { return cmp.Or(vm.Name, vm.ID) }
+
+func stamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
+
+func (v *visit) addThings(ctx context.Context) {
+	for _, vm := range v.vms {
+		var addresses []string
+		for _, p := range vm.OwnAddresses() {
+			if !p.Addr().IsLinkLocalUnicast() && len(addresses) < 4 {
+				addresses = append(addresses, fsm.Target{Prefix: p}.String())
+			}
+		}
+		if r := v.fleet.Restriction(ctx, fsm.Target{VM: vm.ID}); r != nil {
+			v.addThing(nameOf(vm), strings.Join(addresses, ", "), r.Verdict)
+		}
+	}
+	stopped := false
+	for b := range v.view.ActiveOn(fsm.Target{Account: v.account}) {
+		stopped = stopped || b.Kind.CutsOff() && b.Direction != fsm.Out && !v.view.WatchOnly()
+	}
+	for _, kind := range v.fleet.Services() {
+		services := kind.Of(v.account)
+		if len(services) == 0 {
+			continue
+		}
+		running := kind.Running(ctx, v.account)
+		for _, s := range services {
+			verdict := wire.VerdictStopped
+			if stopped {
+				verdict = wire.VerdictCutOff
+			} else if slices.Contains(running, s.Name) {
+				verdict = wire.VerdictOnline
+			}
+			v.addThing(v.words.fill("app", "name", s.Name), strings.Join(s.Hosts, ", "), verdict)
+		}
+	}
+}
+
+func (v *visit) addThing(name, addresses string, verdict wire.Verdict) {
+	if verdict == wire.VerdictPlanned || verdict == wire.VerdictNotEnforced { // its packets pass
+		verdict = wire.VerdictOnline
+	}
+	v.out.Things = append(v.out.Things, thing{name, addresses, v.words[string(verdict)], toneOf(verdict), verdict})
+}
+
+func toneOf(verdict wire.Verdict) string {
+	return cmp.Or(map[wire.Verdict]string{wire.VerdictOnline: "good", wire.VerdictCutOff: "bad"}[verdict], "warn")
+}
+
+// sum says in one sentence whether everything is online, and puts what is not at the top of the list.
+func (v *visit) sum() {
+	order := []wire.Verdict{wire.VerdictCutOff, wire.VerdictRestricted, wire.VerdictUncertain, wire.VerdictStopped, wire.VerdictOnline}
+	all := v.out.Things
+	slices.SortStableFunc(all, func(a, b thing) int { return slices.Index(order, a.verdict) - slices.Index(order, b.verdict) })
+	if len(all) == 0 {
+		v.out.Sentence, v.out.Tone = v.words["nothing"], "warn"
+		return
+	}
+	worst := all[0].verdict
+	count := len(slices.DeleteFunc(slices.Clone(all), func(t thing) bool { return t.verdict != worst }))
+	form := "some "
+	switch count {
+	case 1:
+		form = "one "
+	case len(all):
+		form = "all "
+	}
+	v.out.Tone = toneOf(worst)
+	v.out.Sentence = v.words.fill(form+string(worst), "name", all[0].Name, "count", strconv.Itoa(count), "all", strconv.Itoa(len(all)))
+	if len(all) > maxListed {
+		v.out.Things, v.out.More = all[:maxListed], v.words.fill("more", "count", strconv.Itoa(len(all)-maxListed))
+	}
+}

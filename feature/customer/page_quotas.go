@@ -1,0 +1,83 @@
+package customer
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+)
+
+// maxQuotas is the number of VMs whose quotas a page shows. Each one asks all nodes.
+const maxQuotas = 20
+
+// quota says how much of a traffic quota is used.
+type quota struct {
+	Name, Text    string
+	Used, Allowed uint64
+}
+
+// quotaDetail has the fields that the page reads of feature/quota's document about a VM.
+type quotaDetail struct {
+	Quotas []struct {
+		ID     string `json:"id"`
+		VM     string `json:"vm"`
+		Period struct {
+			End        time.Time `json:"end"`
+			Used       uint64    `json:"used"`
+			Allowed    uint64    `json:"allowed"`
+			Incomplete []string  `json:"incomplete"`
+		} `json:"period"`
+	} `json:"quotas"`
+}
+
+func (v *visit) addQuotas(ctx context.Context) {
+	var vms []*fsm.VM
+	for i, vm := range v.vms { // any VM has the account's quota, too
+		if _, own := v.view.Object(fsm.ObjectQuota, feature.OfVM+vm.ID); (own || i == 0) && len(vms) < maxQuotas {
+			vms = append(vms, vm)
+		}
+	}
+	details := make([]quotaDetail, len(vms))
+	var asked sync.WaitGroup
+	for i, vm := range vms {
+		asked.Go(func() { _ = json.Unmarshal(v.fleet.VMDetail(ctx, "quota", vm), &details[i]) }) // without a quota there is no document
+	}
+	asked.Wait()
+	listed := map[string]bool{}
+	for i, d := range details {
+		for _, q := range d.Quotas {
+			if listed[q.ID] {
+				continue
+			}
+			listed[q.ID] = true
+			name, form, p := nameOf(vms[i]), "used", &q.Period
+			if q.VM == "" {
+				name = v.words["all VMs"]
+			}
+			if len(p.Incomplete) > 0 {
+				form = "used at least"
+			}
+			text := v.words.fill(form, "used", v.size(p.Used), "allowed", v.size(p.Allowed), "end", stamp(p.End))
+			v.out.Quotas = append(v.out.Quotas, quota{Name: name, Text: text, Used: min(p.Used, p.Allowed), Allowed: p.Allowed})
+		}
+	}
+}
+
+// size writes an amount of traffic with a decimal unit, as quotas are sold.
+func (v *visit) size(bytes uint64) string {
+	amount, units := float64(bytes), strings.Fields(v.words["units"])
+	for ; amount >= 999.5 && len(units) > 1; units = units[1:] {
+		amount /= 1000
+	}
+	number := strconv.FormatFloat(amount, 'g', 3, 64)
+	if amount >= 999.5 {
+		number = strconv.FormatFloat(amount, 'f', 0, 64)
+	}
+	return strings.Replace(number, ".", cmp.Or(v.words["point"], "."), 1) + " " + units[0]
+}

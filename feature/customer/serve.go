@@ -1,0 +1,139 @@
+package customer
+
+import (
+	"bytes"
+	"crypto/sha256"
+	_ "embed"
+	"encoding/base64"
+	"html/template"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/text/language"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/customers"
+	"github.com/palisade/palisade/feature/tenancy"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/login"
+)
+
+var (
+	//go:embed page.html
+	pageHTML string
+	//go:embed page.css
+	pageCSS string
+)
+
+// pages serves the customers' pages.
+type pages struct {
+	node   feature.Node
+	past   tenancy.Reader
+	visits *login.Limiter
+
+	parse    sync.Once
+	template *template.Template
+}
+
+// visitLimit is the rate of requests for one account. A page asks other nodes, so a link must not be a way to keep them busy.
+func visitLimit() login.Limit { return login.Limit{Burst: 60, Every: time.Second} }
+
+// document is the data of page.html.
+type document struct {
+	Words words
+	Site  customers.Site
+	Style template.CSS
+	// Notice is the whole content of a page that shows no account.
+	Notice string
+	*accountPage
+}
+
+// section is a heading with its cards.
+type section struct {
+	Title string
+	Cards []card
+}
+
+// Sections returns the sections that have cards.
+func (d *document) Sections() []section {
+	all := []section{{d.Words["blocks"], d.Blocks}, {d.Words["planned"], d.Planned}, {d.Words["incidents"], d.Incidents}}
+	return slices.DeleteFunc(all, func(s section) bool { return len(s.Cards) == 0 })
+}
+
+// serve implements httpapi.Customers.Page.
+func (p *pages) serve(f httpapi.Fleet, w http.ResponseWriter, r *http.Request) {
+	view := f.View()
+	d := document{Words: wordsFor(r), Style: template.CSS(pageCSS)} //nolint:gosec // our own file
+	d.Site, _ = feature.GetObject[customers.Site](view, customers.KindSite, customers.Fleet)
+	part, isLink := strings.CutPrefix(r.URL.Path, customers.PagePath)
+	account, valid := customers.AccountOf(view, part, p.node.Now())
+	status := http.StatusOK
+	switch {
+	case p.node.Doubt() != "": // this node may not know of a revocation, a sale or a block
+		status, d.Notice = http.StatusServiceUnavailable, d.Words["unavailable"]
+	case !isLink || !valid:
+		status, d.Notice = http.StatusNotFound, d.Words["expired"]
+	case p.visits.Try(map[string]login.Limit{account: visitLimit()}) > 0:
+		status, d.Notice = http.StatusTooManyRequests, d.Words["unavailable"]
+	default:
+		v := &visit{fleet: f, view: view, history: p.past.Read(view), account: account, words: d.Words, now: p.node.Now()}
+		d.accountPage = v.page(r.Context())
+	}
+	if d.accountPage != nil && r.Method == http.MethodPost {
+		if p.sayFixed(r, d.accountPage) {
+			w.Header().Set("Location", "?lang="+d.Words["lang"])
+			w.WriteHeader(http.StatusSeeOther)
+			return
+		}
+		status, d.Notice, d.accountPage = http.StatusServiceUnavailable, d.Words["unavailable"], nil
+	}
+	p.write(w, status, &d)
+}
+
+// sayFixed records that the customer has pressed "I have fixed it". It takes only what his page offers now, and ignores anything else.
+func (p *pages) sayFixed(r *http.Request, page *accountPage) (ok bool) {
+	r.Body = http.MaxBytesReader(nil, r.Body, 1<<10)
+	id := r.PostFormValue("fixed")
+	i := slices.IndexFunc(page.offers, func(f customers.Fixed) bool { return f.Incident+f.Block == id })
+	if i < 0 {
+		return true
+	}
+	fixed := page.offers[i]
+	fixed.At = p.node.Now().UTC()
+	_, err := p.node.Commit(r.Context(), "customer:"+fixed.Account, feature.PutObject(customers.KindFixed, id, fixed, 0))
+	if err != nil {
+		p.node.Log.Warn("a customer's word that he has fixed something is not recorded", "err", err)
+	}
+	return err == nil
+}
+
+func (p *pages) write(w http.ResponseWriter, status int, d *document) {
+	p.parse.Do(func() { p.template = template.Must(template.New("page").Parse(pageHTML)) })
+	var page bytes.Buffer
+	if err := p.template.Execute(&page, d); err != nil {
+		p.node.Log.Error("a customer's page can't be made", "err", err)
+		w.WriteHeader(http.StatusInternalServerError)
+		return
+	}
+	style := sha256.Sum256([]byte(pageCSS))
+	h := w.Header()
+	h.Set("Content-Type", "text/html; charset=utf-8")
+	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'sha256-"+base64.StdEncoding.EncodeToString(style[:])+
+		"'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'")
+	h.Set("Referrer-Policy", "no-referrer") // the address is the key
+	h.Set("X-Robots-Tag", "noindex")
+	w.WriteHeader(status)
+	_, _ = w.Write(page.Bytes()) // the visitor may have gone
+}
+
+// wordsFor returns the words of the language that a visitor has chosen, or else that his browser prefers.
+func wordsFor(r *http.Request) words {
+	offered := language.NewMatcher([]language.Tag{language.English, language.Russian})
+	if _, i := language.MatchStrings(offered, r.URL.Query().Get("lang"), r.Header.Get("Accept-Language")); i == 1 {
+		return russian()
+	}
+	return english()
+}
