@@ -208,6 +208,7 @@
           <div class="stack more"><BlockDetails bind:form={f} {billing} list={isList} /></div>
         </details>
         <div class="field"><label for="b-note">{t().block.note}</label><textarea id="b-note" rows="2" maxlength="4096" bind:value={f.note} placeholder={t().block.noteHint}></textarea></div>
+        <div class="field"><label for="b-public">{t().block.publicNote}</label><textarea id="b-public" rows="2" maxlength="4096" bind:value={f.publicNote} placeholder={t().block.publicNoteHint}></textarea></div>
       </div>
       <div class="side stack" aria-live="polite" data-preview={looking ? 'busy' : preview || trial.length ? 'ready' : previewError ? 'error' : 'none'}>
         <h3>{t().block.impact}</h3>

@@ -1,5 +1,5 @@
 <script lang="ts">
-  // Changes the times and the note of a block. It shows the effect before the change, and then which kernels have it.
+  // Changes the times and the notes of a block. It shows the effect before the change, and then which kernels have it.
   import { untrack } from 'svelte';
   import { ApiError, newKey, path, send } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
@@ -24,6 +24,7 @@
   let starts = $state(field(original.starts_at));
   let ends = $state(field(original.ends_at));
   let note = $state(original.note);
+  let publicNote = $state(original.public_note ?? '');
   let error = $state.raw<unknown>(null);
   let busy = $state(false);
   const patch = $derived.by(() => {
@@ -31,6 +32,7 @@
     if (original.state === 'pending' && starts !== field(original.starts_at)) p.starts_at = timeOf(starts);
     if (ends !== field(original.ends_at)) p.ends_at = timeOf(ends);
     if (note !== original.note) p.note = note || null;
+    if (publicNote !== (original.public_note ?? '')) p.public_note = publicNote || null;
     return p;
   });
   // A text that is no time must not be saved as "at once" or "until unblocked".
@@ -89,6 +91,7 @@
       <div class="row"><button type="button" class="btn small" onclick={() => plus(3_600_000)}>+1 {t().time.units[1]}</button><button type="button" class="btn small" onclick={() => plus(86_400_000)}>+1 {t().time.units[0]}</button><button type="button" class="btn small" onclick={() => plus(7 * 86_400_000)}>+7 {t().time.units[0]}</button><button type="button" class="btn small" onclick={() => (ends = '')}>{t().block.ends['']}</button></div>
     </div>
     <div class="field"><label for="e-note">{t().block.note}</label><textarea id="e-note" rows="3" maxlength="4096" bind:value={note}></textarea></div>
+    <div class="field"><label for="e-public">{t().block.publicNote}</label><textarea id="e-public" rows="3" maxlength="4096" bind:value={publicNote} placeholder={t().block.publicNoteHint}></textarea></div>
     {#if changed && preview}
       <div class="stack" aria-live="polite" data-preview="ready"><strong class="small">{t().block.impact}</strong><Impact impact={preview.impact} target={original.target} />
         {#if refused}<p class="notice bad"><Icon name="warn" /><Said text={refusal(refused)} /></p>{/if}</div>

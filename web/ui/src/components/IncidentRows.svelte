@@ -1,7 +1,7 @@
 <script lang="ts">
   // A table of incidents. Each leads to its page, and has a button that blocks the VM if no block stops the incident's traffic yet.
   import Restriction from './Restriction.svelte';
-  import { answerTo, kindName, whom, type Incident } from '../lib/incidents';
+  import { answerTo, checkText, kindName, whom, type Incident } from '../lib/incidents';
   import { language, t } from '../lib/i18n.svelte';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
@@ -24,7 +24,7 @@
       <td data-label={t().incidents.kind}><a class="badge {i.ended ? '' : 'bad'}" href={href('incidents', i.id)}>{#if !i.ended}<Icon name="warn" />{/if}{kindName(i.kind)}</a></td>
       {#if vm}<td data-label={t().vms.columns.name}><span><a href={whom(i).href}><Name text={whom(i).name} /></a>{#if i.restriction}{' '}<Restriction of={i.restriction} brief />{/if}</span></td>{/if}
       <td data-label={t().vms.node}>{#if i.node}<a href={href('nodes', i.node)}><Name text={i.node} max={30} /></a>{:else}–{/if}</td>
-      <td data-label={t().incidents.peak} class="right num">{num(Math.round(i.peak), language.lang)} {t().incidents.units[i.kind] ?? ''}</td>
+      <td data-label={i.case ? t().incidents.check : t().incidents.peak} class="right" class:num={!i.case}>{#if i.case}<bdi>{checkText(i)}</bdi>{:else}{num(Math.round(i.peak), language.lang)} {t().incidents.units[i.kind] ?? ''}{/if}</td>
       <td data-label={t().incidents.began}><Time at={i.began} relative /></td>
       <td data-label={t().incidents.ended}>{#if i.ended}<Time at={i.ended} relative />{:else}{t().incidents.goesOn}{/if}</td>
       <td class="actions">{#if !i.ended && !i.blocked && !i.network}<Do look="small main" scope={fleet.blockScope} label={`${t().block.open} ${visible(whom(i).name, 40)}: ${kindName(i.kind)}`} onclick={() => ui.openBlock(whom(i).target, whom(i).name, answerTo(i))}><Icon name="ban" />{t().block.open}</Do>{/if}</td>

@@ -3,7 +3,7 @@
   import { alarm } from '../lib/alarm.svelte';
   import { get } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
-  import { answerTo, kindName, quotas, whom } from '../lib/incidents';
+  import { answerTo, checkText, kindName, quotas, whom } from '../lib/incidents';
   import { Live } from '../lib/live.svelte';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
@@ -52,9 +52,9 @@
   {#each incidents.slice(0, maxLines) as i (i.id)}
     <Need icon="siren" look={i.blocked ? '' : 'bad'} kind="incident">
       <a href={href('incidents', i.id)}><strong>{kindName(i.kind)}: <Name text={whom(i).name} max={40} /></strong></a>
-      <Time at={i.began} relative />{#if i.blocked}{' '}· {t().needs.stopped}{/if}
+      <Time at={i.began} relative />{#if i.case}{' '}· <bdi>{checkText(i)}</bdi>{/if}{#if i.blocked}{' '}· {t().needs.stopped}{/if}
       {#snippet buttons()}
-        {#if !i.blocked && !i.network}
+        {#if !i.blocked && !i.network && !i.case}
           <Do look="main" label={`${t().block.open} ${visible(whom(i).name, 40)}: ${kindName(i.kind)}`} onclick={() => ui.openBlock(whom(i).target, whom(i).name, answerTo(i))}>
             <Icon name="ban" />{t().needs.stop}
           </Do>
@@ -72,7 +72,7 @@
   {#each problems.slice(0, maxLines) as p, i (p.node + p.code + i)}
     <Need icon="warn" look={p.severity === 'critical' ? 'bad' : 'warn'} kind="problem">
       <strong><Name text={p.node} /></strong> <Wrong {p} /> <code class="muted small">{p.code}</code>
-      {#snippet buttons()}<a class="btn" href={href('nodes', p.node)}>{t().needs.look}</a>{/snippet}
+      {#snippet buttons()}<a class="btn" href={p.code === 'reports_waiting' && fleet.sees('operator') ? '/reports?result=unclear' : href('nodes', p.node)}>{t().needs.look}</a>{/snippet}
     </Need>
   {/each}
   {#if problems.length > maxLines}<a href="/nodes">{t().needs.more(problems.length - maxLines)}</a>{/if}

@@ -1,8 +1,8 @@
 <script lang="ts">
   import { t } from '../lib/i18n.svelte';
   import type { Scope } from '../lib/types';
-  let { scope = $bindable() }: { scope: Scope } = $props();
-  const all: Scope[] = ['viewer', 'operator', 'billing', 'auditor', 'admin', 'metrics'];
+  let { scope = $bindable(), token = false }: { scope: Scope; /** Only tokens can have the scope reporter. */ token?: boolean } = $props();
+  const all = $derived<Scope[]>(['viewer', 'operator', 'billing', 'auditor', 'admin', 'metrics', ...(token ? ['reporter' as const] : [])]);
 </script>
 
 <fieldset class="field">

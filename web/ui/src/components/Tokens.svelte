@@ -44,7 +44,7 @@
 {#if making}
   <Ask title={t().access.addToken} word={t().access.create} run={make} onclose={() => (making = false)}>
     <div class="field"><label for="t-name">{t().access.name}</label><input id="t-name" type="text" maxlength="64" autocomplete="off" bind:value={name} /></div>
-    <ScopeField bind:scope />
+    <ScopeField bind:scope token />
     <div class="field"><label for="t-exp">{t().access.expires}</label><input id="t-exp" type="datetime-local" bind:value={expires} /><span class="hint">{t().access.expiresHint}</span></div>
     <div class="field"><label for="t-from">{t().access.onlyFrom}</label><input id="t-from" type="text" maxlength="1000" autocomplete="off" placeholder="203.0.113.0/24" bind:value={from} /><span class="hint">{t().access.onlyFromHint}</span></div>
   </Ask>

@@ -14,6 +14,7 @@ export interface BlockForm {
   redirectTo: string;
   reason: string;
   note: string;
+  publicNote: string;
   /** When it starts, as on the command line: 1h, tomorrow 9:00. Empty: now. */
   start: string;
   /** When it ends, or how long it lasts. Empty: when somebody unblocks. */
@@ -27,7 +28,7 @@ export const reasons = ['abuse', 'attack', 'unpaid', 'maintenance', 'legal', 'ma
 
 export function emptyForm(target: Target | undefined, reason: string): BlockForm {
   return {
-    target, kind: 'drop', direction: 'both', ports: '', rate: '10', rateUnit: 'mbit', gateRate: '100', redirectTo: '', reason, note: '',
+    target, kind: 'drop', direction: 'both', ports: '', rate: '10', rateUnit: 'mbit', gateRate: '100', redirectTo: '', reason, note: '', publicNote: '',
     start: '', end: '', confirmWithin: '', force: false, upstream: false,
   };
 }
@@ -68,6 +69,7 @@ export function requestOf(f: BlockForm): BlockRequest | null {
   if (!f.target || !f.reason || !times) return null;
   const r: BlockRequest = { target: f.target, kind: f.kind, direction: f.direction, reason: f.reason, ...times };
   if (f.note.trim()) r.note = f.note.trim();
+  if (f.publicNote.trim()) r.public_note = f.publicNote.trim();
   if (f.kind === 'ports') {
     r.ports = f.ports.split(/[\s,]+/).filter(Boolean);
     if (!r.ports.length) return null;

@@ -1,11 +1,12 @@
 import { get, path } from './api';
 import type { BlockForm } from './blockForm';
-import { t } from './i18n.svelte';
+import { language, t } from './i18n.svelte';
 import type { IconName } from './icons';
 import type { Bar } from './lanes';
 import { href } from './router.svelte';
-import { visible } from './text';
+import { num, visible } from './text';
 import type { Block, Detailed, Listed, Move, Target, VM } from './types';
+import { who } from './who';
 
 /** Abuse by a VM, or an attack on one. */
 export type Incident = Listed;
@@ -17,8 +18,18 @@ export type IncidentDetails = Detailed;
 export const attacks = ['reflection', 'syn_flood', 'fragments', 'icmp_flood', 'udp_flood', 'flood_in', 'volume_in'];
 export const abuses = ['mail', 'guessing', 'scan', 'syn_flood_out', 'udp_flood_out', 'icmp_flood_out', 'fragments_out', 'reflection_out', 'flood_out', 'volume_out'];
 export const quotas = ['traffic_day', 'traffic_month', 'quota_near', 'quota_used'];
+/** Kinds of cases: abuse that strangers have reported. They have no ceilings. */
+export const reported = ['guessing', 'mail', 'scan', 'flood', 'phishing', 'malware', 'copyright', 'child_abuse', 'other'].map((k) => `report_${k}`);
 
 export const kindName = (kind: string) => t().incidents.kinds[kind] ?? kind;
+
+/** What is known of a case: "confirmed: 4,210 connections to SSH and RDP in five minutes". Empty for other incidents. */
+export function checkText({ case: c, kind, peak }: Pick<Incident, 'case' | 'kind' | 'peak'>): string {
+  if (!c) return '';
+  const x = t().incidents;
+  const count = x.units[kind] && c.check !== 'not_measurable' ? `: ${num(Math.round(peak), language.lang)} ${x.units[kind]}` : '';
+  return x.checks[c.check] + count + (c.confirmed_by ? `; ${x.confirmedBy(visible(who(c.confirmed_by), 40))}` : '');
+}
 
 /**
  * What the block dialog proposes for each kind of incident: the mildest block that stops it. A VM that is attacked is not cut off,
@@ -38,6 +49,8 @@ const answers: Record<string, Partial<BlockForm>> = {
   traffic_month: { kind: 'limit', direction: 'both', rate: '10', rateUnit: 'mbit' },
 };
 
+const answerOf = (kind: string) => answers[kind.replace('report_', '')] ?? {};
+
 /** Returns the subject of an incident: a VM, or an account or network if the incident is about all of its VMs together. */
 export function whom(i: Pick<Incident, 'vm' | 'name' | 'owner' | 'network'>): { name: string; href: string; target: Target } {
   if (i.network) return { name: i.network, href: `/vms?search=${encodeURIComponent(i.network)}`, target: { prefix: i.network } };
@@ -49,7 +62,7 @@ export function whom(i: Pick<Incident, 'vm' | 'name' | 'owner' | 'network'>): { 
 /** Returns the values of the block dialog for an incident. */
 export function answerTo(i: Pick<Incident, 'id' | 'kind'>): Partial<BlockForm> {
   const reason = quotas.includes(i.kind) ? 'manual' : attacks.includes(i.kind) ? 'attack' : 'abuse';
-  return { reason, note: `${kindName(i.kind)}, ${i.id}`, end: '1d', ...answers[i.kind] };
+  return { reason, note: `${kindName(i.kind)}, ${i.id}`, end: '1d', ...answerOf(i.kind) };
 }
 
 /**
@@ -58,7 +71,7 @@ export function answerTo(i: Pick<Incident, 'id' | 'kind'>): Partial<BlockForm> {
  * attack.
  */
 export function answerToAll(kinds: string[]): Partial<BlockForm> {
-  const all = (kinds.length ? kinds : [...attacks, ...abuses]).map((kind) => answers[kind] ?? {});
+  const all = (kinds.length ? kinds : [...attacks, ...abuses]).map(answerOf);
   if (new Set(all.map((a) => JSON.stringify(a))).size === 1) return all[0]!;
   const attacked = kinds.filter((kind) => attacks.includes(kind)).length;
   if (kinds.length && !attacked) return {};
@@ -112,7 +125,7 @@ export interface Chapter {
 /** What happened, in the order of time. */
 export function chaptersOf({ details, blocks, moves, asked, seconds }: Story): Chapter[] {
   const x = t().incidents.story;
-  const out: Chapter[] = [{ at: details.began, icon: 'siren', look: 'bad', text: x.began(kindName(details.kind)) }];
+  const out: Chapter[] = [{ at: details.began, icon: 'siren', look: 'bad', text: details.case ? kindName(details.kind) : x.began(kindName(details.kind)) }];
   if (details.seen) out.push({ at: details.seen.at, icon: 'search', look: 'muted', text: details.seen.packets ? x.looked(details.seen.packets, visible(details.seen.node, 40)) : x.notLooked(visible(details.seen.problem ?? '', 200)) });
   for (const m of moves) out.push({ at: m.at, icon: 'move', look: 'move', text: x.moved(visible(m.node ?? '', 40)) });
   if (asked) out.push({ at: asked.began, icon: 'move', look: 'move', text: x.asked(visible(asked.to, 40)), by: asked.by });
@@ -125,7 +138,7 @@ export function chaptersOf({ details, blocks, moves, asked, seconds }: Story): C
     if (now?.lifted_at) out.push({ at: now.lifted_at, icon: 'unlock', look: 'ok', text: x.lifted(b.block), by: now.lifted_by ?? '', href: to });
     else if (now?.state === 'ended' && now.ends_at) out.push({ at: now.ends_at, icon: 'unlock', look: 'ok', text: x.over(b.block), href: to });
   }
-  if (details.ended) out.push({ at: details.ended, icon: 'check', look: 'ok', text: x.ended });
+  if (details.ended) out.push({ at: details.ended, icon: 'check', look: 'ok', text: details.case ? x.closed : x.ended });
   return out.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
 }
 

@@ -15,5 +15,6 @@ export const later = {
   cells: () => import('../components/FleetCells.svelte'),
   allVMs: () => import('../components/AllVMsPanel.svelte'),
   allowances: () => import('../components/Allowances.svelte'),
+  case: () => import('../features/reports/Case.svelte'),
   moments: () => import('../features/timeline/Panel.svelte'),
 };

@@ -3,6 +3,27 @@ export type paths = Record<string, never>;
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
+        AbuseReport: {
+            address?: string;
+            at?: string;
+            case?: string;
+            decided_by?: string;
+            /** @enum {string} */
+            format: "arf" | "xarf3" | "xarf4" | "plain";
+            id: string;
+            /** @enum {string} */
+            kind: "guessing" | "mail" | "scan" | "flood" | "phishing" | "malware" | "copyright" | "child_abuse" | "other";
+            name?: string;
+            node: string;
+            owner?: string;
+            received: string;
+            /** @enum {string} */
+            result: "confirmed" | "not_seen" | "not_measurable" | "not_ours" | "former_owner" | "unclear" | "dismissed";
+            sender?: string;
+            subject?: string;
+            vm?: string;
+            why?: string;
+        };
         Account: {
             actor: string;
             blocks: string[];
@@ -132,6 +153,12 @@ export interface components {
             since?: string;
             version: number;
         };
+        Assignment: {
+            address: string;
+            at: string;
+            /** @enum {string} */
+            kind?: "guessing" | "mail" | "scan" | "flood" | "phishing" | "malware" | "copyright" | "child_abuse" | "other";
+        };
         Assignments: {
             backs?: components["schemas"]["Back"][] | null;
             certificates?: components["schemas"]["SiteCertificate"][] | null;
@@ -238,6 +265,7 @@ export interface components {
             not_cut_off?: components["schemas"]["NotCutOff"][];
             note: string;
             ports?: components["schemas"]["Port"][];
+            public_note?: string;
             public_only?: boolean;
             rate?: components["schemas"]["Rate"];
             reason: string;
@@ -275,6 +303,7 @@ export interface components {
             confirm?: boolean;
             ends_at?: string | null;
             note?: string | null;
+            public_note?: string | null;
             starts_at?: string | null;
         };
         BlockRequest: {
@@ -288,6 +317,7 @@ export interface components {
             kind?: "drop" | "reject" | "limit" | "ports" | "redirect" | "gate";
             note?: string;
             ports?: (string | components["schemas"]["Port"])[];
+            public_note?: string;
             public_only?: boolean;
             rate?: components["schemas"]["Rate"];
             reason?: string;
@@ -320,6 +350,7 @@ export interface components {
             ends_at?: string | null;
             id: string;
             note?: string | null;
+            public_note?: string | null;
             revision?: number;
             starts_at?: string | null;
         };
@@ -366,10 +397,35 @@ export interface components {
             name: string;
             queues: number;
         };
+        Case: {
+            /** @enum {string} */
+            check: "confirmed" | "not_seen" | "not_measurable";
+            closed_by?: string;
+            confirmed_by?: string;
+            from: string;
+            last_report: string;
+            returned?: string;
+            to: string;
+        };
         Certificate: {
             confirmed: boolean;
             not_after: string;
             serial: number;
+        };
+        ChangedCase: {
+            began: string;
+            case?: components["schemas"]["Case"];
+            ceiling: number;
+            ended?: string;
+            id: string;
+            /** @enum {string} */
+            kind: "reflection" | "syn_flood" | "fragments" | "icmp_flood" | "udp_flood" | "flood_in" | "volume_in" | "spread_in" | "mail" | "guessing" | "reflection_out" | "syn_flood_out" | "scan" | "fragments_out" | "icmp_flood_out" | "udp_flood_out" | "flood_out" | "volume_out" | "traffic_day" | "traffic_month" | "quota_near" | "quota_used" | "report_guessing" | "report_mail" | "report_scan" | "report_flood" | "report_phishing" | "report_malware" | "report_copyright" | "report_child_abuse" | "report_other";
+            name: string;
+            network?: string;
+            node: string;
+            owner?: string;
+            peak: number;
+            vm: string;
         };
         CodeSecret: {
             secret: string;
@@ -437,12 +493,13 @@ export interface components {
             began: string;
             blocked: boolean;
             blocks?: components["schemas"]["Held"][] | null;
+            case?: components["schemas"]["Case"];
             ceiling: number;
             course?: components["schemas"]["Course"];
             ended?: string;
             id: string;
             /** @enum {string} */
-            kind: "reflection" | "syn_flood" | "fragments" | "icmp_flood" | "udp_flood" | "flood_in" | "volume_in" | "spread_in" | "mail" | "guessing" | "reflection_out" | "syn_flood_out" | "scan" | "fragments_out" | "icmp_flood_out" | "udp_flood_out" | "flood_out" | "volume_out" | "traffic_day" | "traffic_month" | "quota_near" | "quota_used";
+            kind: "reflection" | "syn_flood" | "fragments" | "icmp_flood" | "udp_flood" | "flood_in" | "volume_in" | "spread_in" | "mail" | "guessing" | "reflection_out" | "syn_flood_out" | "scan" | "fragments_out" | "icmp_flood_out" | "udp_flood_out" | "flood_out" | "volume_out" | "traffic_day" | "traffic_month" | "quota_near" | "quota_used" | "report_guessing" | "report_mail" | "report_scan" | "report_flood" | "report_phishing" | "report_malware" | "report_copyright" | "report_child_abuse" | "report_other";
             log?: components["schemas"]["LogLine"][] | null;
             log_cut?: boolean;
             log_problem?: string;
@@ -854,6 +911,10 @@ export interface components {
             text: string;
             time: string;
         };
+        Link: {
+            expires_at: string;
+            url: string;
+        };
         List: {
             actor: string;
             blocks: string[];
@@ -912,11 +973,12 @@ export interface components {
         Listed: {
             began: string;
             blocked: boolean;
+            case?: components["schemas"]["Case"];
             ceiling: number;
             ended?: string;
             id: string;
             /** @enum {string} */
-            kind: "reflection" | "syn_flood" | "fragments" | "icmp_flood" | "udp_flood" | "flood_in" | "volume_in" | "spread_in" | "mail" | "guessing" | "reflection_out" | "syn_flood_out" | "scan" | "fragments_out" | "icmp_flood_out" | "udp_flood_out" | "flood_out" | "volume_out" | "traffic_day" | "traffic_month" | "quota_near" | "quota_used";
+            kind: "reflection" | "syn_flood" | "fragments" | "icmp_flood" | "udp_flood" | "flood_in" | "volume_in" | "spread_in" | "mail" | "guessing" | "reflection_out" | "syn_flood_out" | "scan" | "fragments_out" | "icmp_flood_out" | "udp_flood_out" | "flood_out" | "volume_out" | "traffic_day" | "traffic_month" | "quota_near" | "quota_used" | "report_guessing" | "report_mail" | "report_scan" | "report_flood" | "report_phishing" | "report_malware" | "report_copyright" | "report_child_abuse" | "report_other";
             name: string;
             network?: string;
             node: string;
@@ -930,11 +992,13 @@ export interface components {
             account?: string;
             blocks?: string[];
             by?: string;
+            deadline?: string;
             goes_on: boolean;
             in_force?: components["schemas"]["StepInForce"][];
             incident: string;
             kind: string;
             name: string;
+            on_trial?: boolean;
             owner?: string;
             policy: string;
             since: string;
@@ -943,6 +1007,8 @@ export interface components {
             steps: components["schemas"]["StepRequest"][];
             syn_proxy?: components["schemas"]["Port"][];
             taken?: number;
+            trial_from?: string;
+            trials?: string[];
             until?: string;
             vm: string;
             why?: string;
@@ -1125,6 +1191,7 @@ export interface components {
             name: string;
             on?: string[];
             steps?: components["schemas"]["StepRequest"][];
+            trial?: boolean;
             vm?: string;
             vm_name?: string;
             warning?: string;
@@ -1207,7 +1274,7 @@ export interface components {
             name: string;
             revision: number;
             /** @enum {string} */
-            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics";
+            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics" | "reporter";
             secret: string;
         };
         Node: {
@@ -1339,6 +1406,9 @@ export interface components {
             block?: string;
             blocked?: boolean;
             by?: string;
+            /** @enum {string} */
+            check?: "confirmed" | "not_seen" | "not_measurable";
+            customer_link?: string;
             cut_off?: boolean;
             done?: string;
             ends?: string;
@@ -1356,8 +1426,9 @@ export interface components {
             state?: components["schemas"]["FleetState"];
             target?: string;
             text?: string;
+            to_owner?: boolean;
             /** @enum {string} */
-            type: "incident" | "incident_over" | "decision" | "block_set" | "block_started" | "block_lifted" | "block_ended" | "problem" | "problem_over" | "hourly" | "daily" | "test";
+            type: "incident" | "incident_over" | "incident_fixed" | "decision" | "block_set" | "block_started" | "block_lifted" | "block_ended" | "problem" | "problem_over" | "hourly" | "daily" | "test";
             vm?: string;
         };
         Offer: {
@@ -1490,6 +1561,7 @@ export interface components {
             mode: "tell" | "propose" | "act";
             on?: string[];
             steps?: components["schemas"]["StepRequest"][];
+            trial?: boolean;
             vm?: string;
             warning?: string;
         };
@@ -1622,6 +1694,15 @@ export interface components {
             places: components["schemas"]["Place"][] | null;
             revision: string;
         };
+        ReportList: {
+            items: components["schemas"]["AbuseReport"][];
+            silent: components["schemas"]["SilentNode"][];
+            total: number;
+        };
+        ReportSettings: {
+            keep_days?: number;
+            quiet?: string;
+        };
         Restriction: {
             by?: components["schemas"]["BlockedBy"][];
             effects: components["schemas"]["Effect"][];
@@ -1753,6 +1834,13 @@ export interface components {
             node: string;
             why: string;
         };
+        Site: {
+            contact?: string;
+            name: string;
+            url: string;
+            /** @default 14 */
+            valid_days: number;
+        };
         SiteCertificate: {
             chain: string[] | null;
             id: string;
@@ -1881,6 +1969,10 @@ export interface components {
             still_blocked?: components["schemas"]["StillBlocked"][];
             unconfirmed?: string[];
         };
+        TakenReport: {
+            id: string;
+            report?: components["schemas"]["AbuseReport"];
+        };
         Target: {
             account?: string;
             all_vms?: boolean;
@@ -1928,14 +2020,14 @@ export interface components {
             name: string;
             revision: number;
             /** @enum {string} */
-            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics";
+            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics" | "reporter";
         };
         TokenRequest: {
             expires_at?: string;
             from?: string[];
             name: string;
             /** @enum {string} */
-            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics";
+            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics" | "reporter";
         };
         Traffic: {
             all: number;
@@ -2207,11 +2299,33 @@ export interface components {
             may: string[];
             node: string;
             /** @enum {string} */
-            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics";
+            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics" | "reporter";
             session?: components["schemas"]["Session"];
             /** @enum {string} */
             setup?: "password" | "codes";
             version: string;
+        };
+        WholeReport: {
+            address?: string;
+            at?: string;
+            case?: string;
+            decided_by?: string;
+            /** @enum {string} */
+            format: "arf" | "xarf3" | "xarf4" | "plain";
+            id: string;
+            /** @enum {string} */
+            kind: "guessing" | "mail" | "scan" | "flood" | "phishing" | "malware" | "copyright" | "child_abuse" | "other";
+            name?: string;
+            node: string;
+            owner?: string;
+            received: string;
+            /** @enum {string} */
+            result: "confirmed" | "not_seen" | "not_measurable" | "not_ours" | "former_owner" | "unclear" | "dismissed";
+            sender?: string;
+            subject?: string;
+            text: string;
+            vm?: string;
+            why?: string;
         };
         Would: {
             account?: string;
@@ -2246,10 +2360,14 @@ type ReadonlyArray<T> = [
 ] extends [
     unknown[]
 ] ? Readonly<Exclude<T, undefined>> : Readonly<Exclude<T, undefined>[]>;
+export const abuseReportFormatValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AbuseReport"]["format"]> = ["arf", "xarf3", "xarf4", "plain"];
+export const abuseReportKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AbuseReport"]["kind"]> = ["guessing", "mail", "scan", "flood", "phishing", "malware", "copyright", "child_abuse", "other"];
+export const abuseReportResultValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AbuseReport"]["result"]> = ["confirmed", "not_seen", "not_measurable", "not_ours", "former_owner", "unclear", "dismissed"];
 export const appDomainStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppDomain"]["state"]> = ["waiting", "ready"];
 export const appPlaceRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppPlace"]["role"]> = ["back", "front"];
 export const appPlaceStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppPlace"]["state"]> = ["waiting", "starting", "fetching", "running", "failed", "paused", "silent", "ending"];
 export const appStatusStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppStatus"]["state"]> = ["starting", "running", "failed", "blocked"];
+export const assignmentKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Assignment"]["kind"]> = ["guessing", "mail", "scan", "flood", "phishing", "malware", "copyright", "child_abuse", "other"];
 export const authorityStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Authority"]["state"]> = ["current", "trusted"];
 export const blockDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["direction"]> = ["both", "in", "out"];
 export const blockKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
@@ -2258,7 +2376,9 @@ export const blockWarning_codeValues: ReadonlyArray<FlattenedDeepRequired<compon
 export const blockRequestDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BlockRequest"]["direction"]> = ["both", "in", "out"];
 export const blockRequestKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BlockRequest"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
 export const cardCoresModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["CardCores"]["mode"]> = ["off", "hash", "load", "other"];
-export const detailedKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Detailed"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "spread_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month", "quota_near", "quota_used"];
+export const caseCheckValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Case"]["check"]> = ["confirmed", "not_seen", "not_measurable"];
+export const changedCaseKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ChangedCase"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "spread_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month", "quota_near", "quota_used", "report_guessing", "report_mail", "report_scan", "report_flood", "report_phishing", "report_malware", "report_copyright", "report_child_abuse", "report_other"];
+export const detailedKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Detailed"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "spread_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month", "quota_near", "quota_used", "report_guessing", "report_mail", "report_scan", "report_flood", "report_phishing", "report_malware", "report_copyright", "report_child_abuse", "report_other"];
 export const dueWhatValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Due"]["what"]> = ["start", "end", "unconfirmed"];
 export const effectDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Effect"]["direction"]> = ["both", "in", "out"];
 export const effectFamilyValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Effect"]["family"]> = ["ipv4", "ipv6"];
@@ -2271,7 +2391,7 @@ export const invitationRoleValues: ReadonlyArray<FlattenedDeepRequired<component
 export const joinTokenStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["JoinToken"]["state"]> = ["open", "used", "expired"];
 export const libvirtAnswerStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["LibvirtAnswer"]["state"]> = ["armed", "not_ready", "refused", "noted"];
 export const libvirtHookOperationValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["LibvirtHook"]["operation"]> = ["migrate", "prepare", "release"];
-export const listedKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Listed"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "spread_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month", "quota_near", "quota_used"];
+export const listedKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Listed"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "spread_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month", "quota_near", "quota_used", "report_guessing", "report_mail", "report_scan", "report_flood", "report_phishing", "report_malware", "report_copyright", "report_child_abuse", "report_other"];
 export const listedAnswerStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedAnswer"]["state"]> = ["proposed", "acting", "over", "stopped", "refused", "outdated"];
 export const listedHostRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedHost"]["role"]> = ["back", "front"];
 export const listedHostStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedHost"]["state"]> = ["invited", "ready", "silent", "leaving", "gone"];
@@ -2290,13 +2410,14 @@ export const namedPolicyModeValues: ReadonlyArray<FlattenedDeepRequired<componen
 export const namedRecipientChannelValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NamedRecipient"]["channel"]> = ["email", "sms", "webhook", "chat"];
 export const namedRecipientLanguageValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NamedRecipient"]["language"]> = ["en", "ru"];
 export const newJoinTokenStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NewJoinToken"]["state"]> = ["open", "used", "expired"];
-export const newTokenScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NewToken"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];
+export const newTokenScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NewToken"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter"];
 export const nodeRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Node"]["role"]> = ["leader", "voter", "follower"];
 export const nodeStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Node"]["state"]> = ["active", "drained", "retired"];
 export const nodeExplanationVerdictValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NodeExplanation"]["verdict"]> = ["pass", "drop", "reject", "redirect", "limit", "unknown"];
 export const nodeProblemSeverityValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NodeProblem"]["severity"]> = ["critical", "warning"];
 export const notCutOffWhy_codeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NotCutOff"]["why_code"]> = ["agent_silent", "unconfirmed", "no_member", "unidentified"];
-export const occurrenceTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Occurrence"]["type"]> = ["incident", "incident_over", "decision", "block_set", "block_started", "block_lifted", "block_ended", "problem", "problem_over", "hourly", "daily", "test"];
+export const occurrenceCheckValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Occurrence"]["check"]> = ["confirmed", "not_seen", "not_measurable"];
+export const occurrenceTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Occurrence"]["type"]> = ["incident", "incident_over", "incident_fixed", "decision", "block_set", "block_started", "block_lifted", "block_ended", "problem", "problem_over", "hourly", "daily", "test"];
 export const policyRequestModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["PolicyRequest"]["mode"]> = ["tell", "propose", "act"];
 export const problemCauseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Problem"]["cause"]> = ["vm_not_found"];
 export const quotaTermsCountsValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["QuotaTerms"]["counts"]> = ["out", "in", "both", "larger"];
@@ -2323,8 +2444,8 @@ export const stillBlockedWhy_codeValues: ReadonlyArray<FlattenedDeepRequired<com
 export const successorSameValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Successor"]["same"]> = ["name", "mac", "address"];
 export const successorStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Successor"]["state"]> = ["asked", "following", "followed", "declined"];
 export const successorsFollowValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Successors"]["follow"]> = ["name", "mac", "address"];
-export const tokenScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Token"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];
-export const tokenRequestScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["TokenRequest"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];
+export const tokenScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Token"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter"];
+export const tokenRequestScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["TokenRequest"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter"];
 export const upgradeStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Upgrade"]["state"]> = ["final", "rolling", "waiting"];
 export const userScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["User"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];
 export const userRequestScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["UserRequest"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];
@@ -2335,9 +2456,13 @@ export const vMDetailStateValues: ReadonlyArray<FlattenedDeepRequired<components
 export const vMMoveTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VMMove"]["type"]> = ["vm.declared", "vm.observed", "vm.migrating", "vm.migration", "vm.moved", "vm.lost"];
 export const vMOverviewLevelValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VMOverview"]["level"]> = ["partial", "full"];
 export const vMRequestSource_guardValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VMRequest"]["source_guard"]> = ["on", "off", "inherit"];
-export const whoamiScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Whoami"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];
+export const whoamiScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Whoami"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter"];
 export const whoamiSetupValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Whoami"]["setup"]> = ["password", "codes"];
+export const wholeReportFormatValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["WholeReport"]["format"]> = ["arf", "xarf3", "xarf4", "plain"];
+export const wholeReportKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["WholeReport"]["kind"]> = ["guessing", "mail", "scan", "flood", "phishing", "malware", "copyright", "child_abuse", "other"];
+export const wholeReportResultValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["WholeReport"]["result"]> = ["confirmed", "not_seen", "not_measurable", "not_ours", "former_owner", "unclear", "dismissed"];
 export type operations = Record<string, never>;
+export type AbuseReport = components["schemas"]["AbuseReport"];
 export type Account = components["schemas"]["Account"];
 export type AccountRequest = components["schemas"]["AccountRequest"];
 export type AccountService = components["schemas"]["AccountService"];
@@ -2355,6 +2480,7 @@ export type AppStatus = components["schemas"]["AppStatus"];
 export type AppTransfer = components["schemas"]["AppTransfer"];
 export type AppUsage = components["schemas"]["AppUsage"];
 export type AppVersion = components["schemas"]["AppVersion"];
+export type Assignment = components["schemas"]["Assignment"];
 export type Assignments = components["schemas"]["Assignments"];
 export type AuditCheck = components["schemas"]["AuditCheck"];
 export type AuditGap = components["schemas"]["AuditGap"];
@@ -2380,7 +2506,9 @@ export type BulkResult = components["schemas"]["BulkResult"];
 export type Busy = components["schemas"]["Busy"];
 export type CPU = components["schemas"]["CPU"];
 export type CardCores = components["schemas"]["CardCores"];
+export type Case = components["schemas"]["Case"];
 export type Certificate = components["schemas"]["Certificate"];
+export type ChangedCase = components["schemas"]["ChangedCase"];
 export type CodeSecret = components["schemas"]["CodeSecret"];
 export type CodesRequest = components["schemas"]["CodesRequest"];
 export type Conntrack = components["schemas"]["Conntrack"];
@@ -2448,6 +2576,7 @@ export type LibvirtAnswer = components["schemas"]["LibvirtAnswer"];
 export type LibvirtHook = components["schemas"]["LibvirtHook"];
 export type Limits = components["schemas"]["Limits"];
 export type Line = components["schemas"]["Line"];
+export type Link = components["schemas"]["Link"];
 export type List = components["schemas"]["List"];
 export type ListPatchRequest = components["schemas"]["ListPatchRequest"];
 export type ListPrefixesRequest = components["schemas"]["ListPrefixesRequest"];
@@ -2539,6 +2668,8 @@ export type Recipient = components["schemas"]["Recipient"];
 export type RecoveryCodes = components["schemas"]["RecoveryCodes"];
 export type RedirectPage = components["schemas"]["RedirectPage"];
 export type Report = components["schemas"]["Report"];
+export type ReportList = components["schemas"]["ReportList"];
+export type ReportSettings = components["schemas"]["ReportSettings"];
 export type Restriction = components["schemas"]["Restriction"];
 export type RetireRequest = components["schemas"]["RetireRequest"];
 export type RouterRoute = components["schemas"]["RouterRoute"];
@@ -2554,6 +2685,7 @@ export type Setup = components["schemas"]["Setup"];
 export type Share = components["schemas"]["Share"];
 export type Sighting = components["schemas"]["Sighting"];
 export type SilentNode = components["schemas"]["SilentNode"];
+export type Site = components["schemas"]["Site"];
 export type SiteCertificate = components["schemas"]["SiteCertificate"];
 export type SourceGuard = components["schemas"]["SourceGuard"];
 export type Space = components["schemas"]["Space"];
@@ -2569,6 +2701,7 @@ export type Successors = components["schemas"]["Successors"];
 export type Suspension = components["schemas"]["Suspension"];
 export type SynProxy = components["schemas"]["SynProxy"];
 export type SyncResult = components["schemas"]["SyncResult"];
+export type TakenReport = components["schemas"]["TakenReport"];
 export type Target = components["schemas"]["Target"];
 export type Tenancy = components["schemas"]["Tenancy"];
 export type TestResult = components["schemas"]["TestResult"];
@@ -2611,5 +2744,6 @@ export type VmQuotas = components["schemas"]["VmQuotas"];
 export type WatchOnly = components["schemas"]["WatchOnly"];
 export type WatchOnlyRequest = components["schemas"]["WatchOnlyRequest"];
 export type Whoami = components["schemas"]["Whoami"];
+export type WholeReport = components["schemas"]["WholeReport"];
 export type Would = components["schemas"]["Would"];
 export type WouldBlock = components["schemas"]["WouldBlock"];

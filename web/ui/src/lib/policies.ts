@@ -1,12 +1,12 @@
 import { t } from './i18n.svelte';
-import { answerToAll, kindName } from './incidents';
+import { answerToAll, kindName, reported } from './incidents';
 import { does, portText, visible } from './text';
 import type { Direction, ListedAnswer, NamedPolicy, StepRequest } from './types';
 
 /** Kinds of steps. Features add others, which have a parameter instead of the other fields. */
-export const stepKinds = ['drop', 'gate', 'limit', 'ports', 'sources', 'synproxy', 'reject', 'redirect'];
+export const stepKinds = ['drop', 'gate', 'limit', 'ports', 'abused', 'sources', 'synproxy', 'reject', 'redirect'];
 /** Whether a step of this kind can be limited to one direction. */
-export const hasDirection = (kind: string) => stepKinds.includes(kind) && !['gate', 'sources', 'synproxy'].includes(kind);
+export const hasDirection = (kind: string) => stepKinds.includes(kind) && !['gate', 'abused', 'sources', 'synproxy'].includes(kind);
 
 /** One block that a policy puts on a VM. */
 export type Step = StepRequest;
@@ -60,8 +60,12 @@ export interface StepForm { after: string; kind: string; parameter: string; dire
 
 export const newStep = (): StepForm => ({ after: '', kind: 'drop', parameter: '', direction: 'both', ports: '', rate: '10', unit: 'mbit', redirectTo: '' });
 
+/** Whether a policy is only about reports. Only then may its first step wait, which gives the customer a deadline. */
+export const onReports = (kinds: string[]) => kinds.length > 0 && kinds.every((kind) => reported.includes(kind));
+
 /** The first step of a new policy for these kinds of incidents. */
 export function firstStep(kinds: string[]): StepForm {
+  if (onReports(kinds)) return { ...newStep(), kind: 'abused' };
   const { kind = 'drop', direction = 'both', ports = '', rate = '10', rateUnit } = answerToAll(kinds);
   return { ...newStep(), kind, direction, ports, rate, unit: rateUnit === 'pps' ? 'pps' : 'mbit' };
 }
@@ -74,9 +78,9 @@ export function formOf(s: Step): StepForm {
   };
 }
 
-export function stepOf(f: StepForm, first: boolean): Step {
+export function stepOf(f: StepForm, atOnce: boolean): Step {
   const s: Step = { kind: f.kind };
-  if (!first && f.after.trim()) s.after = f.after.trim();
+  if (!atOnce && f.after.trim()) s.after = f.after.trim();
   if (!stepKinds.includes(f.kind) && f.parameter.trim()) s.parameter = f.parameter.trim();
   if (hasDirection(f.kind) && f.direction !== 'both') s.direction = f.direction;
   const ports = f.ports.split(/[\s,]+/).filter(Boolean);

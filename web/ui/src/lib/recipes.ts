@@ -3,7 +3,7 @@ import { t } from './i18n.svelte';
 import type { ListedRecipe, Recipe as StoredRecipe } from './types';
 
 /** The fields of the block dialog that a recipe fills in. */
-export type Filled = Partial<Omit<BlockForm, 'target' | 'note' | 'confirmWithin' | 'force'>>;
+export type Filled = Partial<Omit<BlockForm, 'target' | 'note' | 'publicNote' | 'confirmWithin' | 'force'>>;
 
 export interface Recipe {
   id: string;

@@ -32,7 +32,7 @@ function label(field: string): string {
   const last = field.replace(/\[\d+\]/g, '').split('.').pop() ?? field;
   const names: Record<string, string> = {
     target: x.blocks.target, prefix: x.targets.prefix, vm: x.targets.vm, account: x.targets.account, list: x.targets.list, owner: x.vms.owner, addresses: x.vms.columns.addresses,
-    kind: x.block.kind, direction: x.block.direction, ports: x.block.ports, rate: x.block.rate, reason: x.block.reason, note: x.block.note, redirect_to: x.block.redirectTo,
+    kind: x.block.kind, direction: x.block.direction, ports: x.block.ports, rate: x.block.rate, reason: x.block.reason, note: x.block.note, public_note: x.block.publicNote, redirect_to: x.block.redirectTo,
     starts_at: x.block.start, ends_at: x.block.end, duration: x.block.end, confirm_within: x.block.confirmWithin, force: x.block.force, name: x.access.name, user: x.login.user,
     password: x.login.password, code: x.codes.code, new: x.access.new, old: x.access.old, scope: x.user.scope, expires_at: x.access.expires, zone: x.nodes.zone, ttl: x.join.ttl, url: 'URL',
     src: x.explain.src, dst: x.explain.dst, port: x.explain.port,

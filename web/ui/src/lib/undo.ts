@@ -13,7 +13,7 @@ function again(b: Block): BlockRequest {
   return {
     target: b.target, kind: b.kind, direction: b.direction, reason: b.reason,
     ...(b.note ? { note: b.note } : {}), ...(b.rate ? { rate: b.rate } : {}), ...(b.ports?.length ? { ports: b.ports.map(portText) } : {}), ...(b.redirect_to ? { redirect_to: b.redirect_to } : {}),
-    ...(b.public_only ? { public_only: true } : {}),
+    ...(b.public_only ? { public_only: true } : {}), ...(b.public_note ? { public_note: b.public_note } : {}),
     ...(starts ? { starts_at: starts } : {}), ...(ends ? { ends_at: ends } : {}), ...(confirm ? { confirm_within: `${Math.ceil((Date.parse(confirm) - Date.now()) / 1000)}s` } : {}),
     ...(fleet.sees('admin') ? { force: true } : {}), // a wide block needs force, and this one was allowed a moment ago
   };

@@ -3,6 +3,7 @@
   import Allowances from '../components/Allowances.svelte';
   import Restriction from '../components/Restriction.svelte';
   import BlockState from '../components/BlockState.svelte';
+  import CustomerLink from '../components/CustomerLink.svelte';
   import Do from '../components/Do.svelte';
   import Icon from '../components/Icon.svelte';
   import Later from '../components/Later.svelte';
@@ -91,6 +92,7 @@
       {/if}
     {/each}
     <Allowances of={{ account: id }} quotas={live.value.quotas} onchange={() => live.soon()} />
+    {#if fleet.sees('billing')}<CustomerLink account={id} />{/if}
     <p><a href="/bills?account={encodeURIComponent(id)}">{t().accounts.use}</a></p>
     {#if fleet.sees('viewer')}<Later load={later.moments} account={id} />{/if}
     {#if edit}

@@ -55,6 +55,7 @@
           <dt>{t().blocks.kind}</dt><dd>{t().kinds[b.kind]} <span class="mono">{does(b)}</span> · {t().directions[b.direction]}{#if b.public_only}{' '}· {t().quota.publicOnly}{/if}</dd>
           <dt>{t().blocks.reason}</dt><dd><Name text={t().reasons[b.reason] ?? b.reason} /></dd>
           {#if b.note}<dt>{t().block.note}</dt><dd><Name text={b.note} max={4096} lines /></dd>{/if}
+          {#if b.public_note}<dt>{t().block.publicNote}</dt><dd><Name text={b.public_note} max={4096} lines /></dd>{/if}
           <dt>{t().blocks.actor}</dt><dd><Name text={who(b.actor)} /></dd>
           <dt>{t().blocks.created}</dt><dd><Time at={b.created_at} /></dd>
           {#if b.starts_at}<dt>{t().block.start}</dt><dd><Time at={b.starts_at} /></dd>{/if}

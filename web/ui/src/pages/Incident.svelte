@@ -3,6 +3,7 @@
   import Restriction from '../components/Restriction.svelte';
   import Do from '../components/Do.svelte';
   import Icon from '../components/Icon.svelte';
+  import Later from '../components/Later.svelte';
   import Loading from '../components/Loading.svelte';
   import Name from '../components/Name.svelte';
   import Problem from '../components/Problem.svelte';
@@ -13,6 +14,7 @@
   import { path } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
   import { answerTo, attacks, barOfBlock, chaptersOf, kindName, quotas, readStory, whom } from '../lib/incidents';
+  import { later } from '../lib/later';
   import { Live } from '../lib/live.svelte';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
@@ -26,8 +28,10 @@
   const story = $derived(live.value);
   const i = $derived(story?.details);
   const unit = $derived(i ? (t().incidents.units[i.kind] ?? '') : '');
+  /** Whether it has a curve and packets. */
+  const measured = $derived(!!i && !i.case && !quotas.includes(i.kind));
   const began = $derived(i ? Date.parse(i.began) / 1000 : 0);
-  const lasted = $derived(i ? (i.ended ? Date.parse(i.ended) / 1000 - began : quotas.includes(i.kind) ? Date.now() / 1000 - began : (i.course?.values.length ?? 0) * (i.course?.every ?? 1)) : 0);
+  const lasted = $derived(i ? (i.ended ? Date.parse(i.ended) / 1000 - began : !measured ? Date.now() / 1000 - began : (i.course?.values.length ?? 0) * (i.course?.every ?? 1)) : 0);
   const data = $derived.by(() => {
     if (!i?.course) return [];
     const { every, values } = i.course;
@@ -53,7 +57,8 @@
     {#if live.error}<Problem error={live.error} />{/if}
     {#if t().incidents.what[i.kind]}<p class="notice {i.ended ? '' : 'warn'}"><Icon name="info" /><span>{t().incidents.what[i.kind]}</span></p>{/if}
     <Proposals incident={i.id} />
-    {#if !quotas.includes(i.kind)}<section class="panel">
+    {#if i.case}<Later load={later.case} incident={i} of={i.case} onchange={() => live.soon()} />{/if}
+    {#if measured}<section class="panel">
       <header><h2>{t().incidents.course}</h2><TimeBar {stretch} lengths={[]} /></header>
       <div class="body">
         {#if i.course}
@@ -70,8 +75,10 @@
           <dt>{t().incidents.began}</dt><dd><Time at={i.began} /> (<Time at={i.began} relative />)</dd>
           <dt>{t().incidents.ended}</dt><dd>{#if i.ended}<Time at={i.ended} />{:else}{t().incidents.goesOn}{/if}</dd>
           <dt>{t().incidents.lasted}</dt><dd class="num">{span(Math.max(1, Math.round(lasted)) * 1000, t().time.units)}</dd>
-          <dt>{t().incidents.peak}</dt><dd class="num">{count(i.peak)} {unit}</dd>
-          <dt>{t().incidents.ceiling}</dt><dd class="num">{count(i.ceiling)} {unit}</dd>
+          {#if !i.case}
+            <dt>{t().incidents.peak}</dt><dd class="num">{count(i.peak)} {unit}</dd>
+            <dt>{t().incidents.ceiling}</dt><dd class="num">{count(i.ceiling)} {unit}</dd>
+          {/if}
           <dt>{t().vms.id}</dt><dd class="mono">{i.id}</dd>
         </dl>
       </section>
@@ -87,7 +94,7 @@
         {#if !i.blocks?.length}<p class="muted small body">{t().incidents.nothingDone}</p>{/if}
       </section>
     </div>
-    {#if !quotas.includes(i.kind)}<section class="panel">
+    {#if measured}<section class="panel">
       <header><h2>{t().incidents.seen}</h2></header>
       <div class="body stack">
         {#if i.seen?.packets}

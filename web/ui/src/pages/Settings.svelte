@@ -2,6 +2,7 @@
   // The settings of the fleet, its saved recipes, and its protected prefixes and VMs.
   import { untrack } from 'svelte';
   import Automatic from '../components/Automatic.svelte';
+  import CustomerSite from '../components/CustomerSite.svelte';
   import Do from '../components/Do.svelte';
   import Guards from '../components/Guards.svelte';
   import RecipesPanel from '../components/RecipesPanel.svelte';
@@ -114,6 +115,7 @@
     {#if mine}<div class="row"><Do look="main" scope="admin" {busy} why={changed ? '' : t().blocks.nothingChanged} onclick={save}>{t().common.save}</Do>{#if changed}<button type="button" class="btn" onclick={() => void load()}>{t().settings.undo}</button>{/if}</div>{/if}
   {/if}
   <Automatic />
+  <CustomerSite />
   <RecipesPanel />
   <Guards />
 </div>

@@ -13,6 +13,7 @@
   import Empty from '../Empty.svelte';
   import Name from '../Name.svelte';
   import Time from '../Time.svelte';
+  import Deadline from './Deadline.svelte';
   import { who } from '../../lib/who';
   const live = new Live((signal) => get<{ items: Answer[] }>('/v1/answers', undefined, { signal }), { since: () => fleet.rev.objects });
   const all = $derived((live.value?.items ?? []).filter((a) => a.state !== 'proposed'));
@@ -32,7 +33,7 @@
           <td data-label={t().incidents.one}><a href={href('incidents', a.incident)}>{kindName(a.kind)}</a></td>
           <td data-label={t().vms.columns.name}><a href={a.vm ? href('vms', a.vm) : href('accounts', a.account ?? '')}><Name text={nameOf(a)} max={40} /></a></td>
           <td data-label={t().policies.policy}><Name text={a.policy} max={40} /></td>
-          <td data-label={t().incidents.state}><span><span class="badge {looks[a.state]}">{t().policies.states[a.state]}</span>{#if a.by}{' '}<span class="small muted"><Name text={who(a.by)} max={40} /></span>{/if}{#if a.why}<br /><span class="small muted"><Name text={a.why} max={160} /></span>{/if}</span></td>
+          <td data-label={t().incidents.state}><span><span class="badge {looks[a.state]}">{t().policies.states[a.state]}</span>{#if a.by}{' '}<span class="small muted"><Name text={who(a.by)} max={40} /></span>{/if}<Deadline answer={a} />{#if a.why}<br /><span class="small muted"><Name text={a.why} max={160} /></span>{/if}</span></td>
           <td data-label={t().policies.what}><span>{#each a.blocks ?? [] as b (b)}<a href={href('blacklist', b)}>{b}</a> {:else}{#if !a.syn_proxy && !a.in_force}–{/if}{/each}{#if a.syn_proxy}{t().policies.steps['synproxy']} {a.syn_proxy.map(portText).join(', ')} {/if}{#each a.in_force ?? [] as s (s.kind + s.parameter)}<bdi>{stepText(s)}</bdi> {/each}</span></td>
           <td data-label={t().incidents.began}><Time at={a.since} relative /></td>
           <td class="actions">{#if a.state === 'acting'}<Do look="small" label={`${t().policies.stop} ${visible(nameOf(a), 40)}`} onclick={() => (stop = a)}>{t().policies.stop}</Do>{/if}</td>

@@ -3,8 +3,8 @@
   import { untrack } from 'svelte';
   import { path, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
-  import { abuses, attacks, kindName, quotas } from '../../lib/incidents';
-  import { firstStep, formOf, modes, nameOf, stepOf, type Policy, type StepForm } from '../../lib/policies';
+  import { abuses, attacks, kindName, quotas, reported } from '../../lib/incidents';
+  import { firstStep, formOf, modes, nameOf, onReports, stepOf, type Policy, type StepForm } from '../../lib/policies';
   import type { AddedStep, PolicyPreview } from '../../lib/types';
   import { visible } from '../../lib/text';
   import Ask from '../Ask.svelte';
@@ -31,9 +31,10 @@
   });
   let lasts = $state(original?.lasts ?? '10m');
   let maxVMs = $state(original?.max_vms ?? 10);
+  let trial = $state(original?.trial ?? false);
   const body = $derived({
     mode, ...(on.length ? { on } : {}), ...(whom === 'vm' ? { vm: who.trim() } : whom === 'account' ? { account: who.trim() } : {}),
-    ...(mode === 'tell' ? {} : { steps: steps.map((s, i) => stepOf(s, i === 0)), lasts, max_vms: maxVMs }),
+    ...(mode === 'tell' ? {} : { steps: steps.map((s, i) => stepOf(s, i === 0 && !onReports(on))), lasts, max_vms: maxVMs, ...(trial ? { trial } : {}) }),
   });
   const text = $derived(whom !== 'all' && !who.trim() ? '' : JSON.stringify(body));
   let preview = $state.raw<PolicyPreview | null>(null);
@@ -63,7 +64,7 @@
   {#if !original}<div class="field"><label for="p-name">{t().access.name}</label><input id="p-name" type="text" maxlength="64" autocomplete="off" placeholder="spam" bind:value={name} /></div>{/if}
   <fieldset class="field">
     <legend class="label">{t().policies.on}</legend>
-    {#each [['attacks', attacks], ['abuses', abuses], ['quotas', quotas]] as const as [group, kinds] (group)}
+    {#each [['attacks', attacks], ['abuses', abuses], ['quotas', quotas], ['reported', reported]] as const as [group, kinds] (group)}
       <details open={kinds.some((k) => original?.on?.includes(k))}><summary>{t().incidents.groups[group]}</summary><div class="checks">{#each kinds as k (k)}<label class="check"><input type="checkbox" bind:group={on} value={k} />{kindName(k)}</label>{/each}</div></details>
     {/each}
     <span class="hint">{on.length ? on.map(kindName).join(', ') : t().policies.onHint}</span>
@@ -79,12 +80,13 @@
     <span class="hint">{t().policies.modeHints[mode]}</span>
   </fieldset>
   {#if mode !== 'tell'}
-    <Steps bind:steps {added} attacked={!on.length || on.some((k) => attacks.includes(k))} />
+    <Steps bind:steps {added} deadline={onReports(on)} attacked={!on.length || on.some((k) => attacks.includes(k))} />
     <div class="row two">
       <div class="field"><label for="p-lasts">{t().policies.lasts}</label><input id="p-lasts" type="text" maxlength="32" bind:value={lasts} /></div>
       <div class="field"><label for="p-max">{t().policies.maxVMs}</label><input id="p-max" type="number" min="1" max="10000" bind:value={maxVMs} /></div>
     </div>
     <span class="small muted">{t().policies.limitsHint}</span>
+    <label class="check"><input type="checkbox" name="trial" bind:checked={trial} />{t().policies.trial}</label>
   {/if}
   <section class="preview" aria-live="polite" data-preview={refused ? 'refused' : preview ? 'ready' : 'none'}>
     <h3>{t().policies.lastDay}</h3>

@@ -4,7 +4,7 @@
   import { hasDirection, newStep, stepKinds, type StepForm } from '../../lib/policies';
   import type { AddedStep, Direction } from '../../lib/types';
   import Icon from '../Icon.svelte';
-  let { steps = $bindable(), added, attacked }: { steps: StepForm[]; added: AddedStep[]; /** The VM may be the victim of the incident. */ attacked: boolean } = $props();
+  let { steps = $bindable(), added, attacked, deadline }: { steps: StepForm[]; added: AddedStep[]; /** The VM may be the victim of the incident. */ attacked: boolean; /** The first step may wait. */ deadline: boolean } = $props();
   const directions: Direction[] = ['both', 'in', 'out'];
   const maxSteps = 8;
   const hint = (kind: string) => t().policies.stepHints[kind] ?? added.find((a) => a.kind === kind)?.help;
@@ -17,7 +17,7 @@
       {@const n = i + 1}
       <li>
         <div class="row">
-          {#if i}<label class="after"><span class="small muted">{t().policies.goesOnFor}</span><input type="text" maxlength="32" placeholder="10m" bind:value={s.after} /></label>{/if}
+          {#if i || deadline}<label class="after"><span class="small muted">{i ? t().policies.goesOnFor : t().policies.deadline}</span><input type="text" maxlength="32" placeholder={i ? '10m' : '24h'} bind:value={s.after} /></label>{/if}
           <select aria-label="{t().policies.block} {n}" bind:value={s.kind}>{#each [...stepKinds, ...added.map((a) => a.kind)] as k (k)}<option value={k}>{t().policies.steps[k] ?? k}</option>{/each}</select>
           {#if hasDirection(s.kind)}<select aria-label="{t().block.direction} {n}" bind:value={s.direction}>{#each directions as d (d)}<option value={d}>{t().directions[d]}</option>{/each}</select>{/if}
           {#if steps.length > 1}<button type="button" class="btn icon-only" aria-label="{t().common.delete} {n}" onclick={() => steps.splice(i, 1)}><Icon name="trash" /></button>{/if}

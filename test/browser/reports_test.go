@@ -1,0 +1,58 @@
+package browser
+
+import (
+	"testing"
+	"time"
+)
+
+// TestAnUnclearReportBecomesACase pastes a report that names no address and has HTML in it. The page shows it as text; a person assigns
+// it to a guest, confirms its case, and closes it.
+func TestAnUnclearReportBecomesACase(t *testing.T) {
+	l := lab(t)
+	const markup = `<img src=x onerror=alert(1)><a href="https://example.net/">log in</a>`
+	b := open(t, l, "node-1")
+	b.login("operator")
+	b.visit("/reports")
+	b.click("Add a report")
+	b.write("#r-text", "One of your servers has a phishing page: "+markup)
+	b.click("Check it")
+	b.until("the report is unclear, and its markup is text",
+		`document.querySelector('h1 [data-result=unclear]') && document.querySelector('[data-text]').childElementCount === 0 && `+
+			says("[data-text]", markup))
+	b.shoot("report")
+	var report string
+	b.js(`location.pathname`, &report)
+
+	b.visit("/reports")
+	b.click("Show them")
+	b.until("it is among the unclear ones", `document.querySelector('[data-report]') && !document.querySelector('[data-unclear]')`)
+	b.shoot("reports")
+	b.size(360, 740, true)
+	b.fits("/reports", 360)
+	b.shoot("reports-phone")
+	b.size(1440, 900, false)
+
+	b.visit(report)
+	b.click("Assign")
+	b.write("#r-address", address(t, l, "guest3"))
+	b.write("#r-at", time.Now().In(time.FixedZone("", 3*60*60)).Format(time.DateTime))
+	b.click("Assign")
+	b.until("a time without a zone is not guessed", says("dialog[open]", "The time needs"))
+	b.write("#r-at", " +03:00")
+	b.click("Assign")
+	b.until("it names the guest", `document.querySelector('h1 [data-result=not_measurable]') && `+says("main", "guest3"))
+
+	b.js(`(document.querySelector('main dd a[href^="/incidents/"]').click(), true)`, new(bool))
+	b.until("the case has the report, and no plot", says("[data-case]", "can’t be measured")+
+		` && document.querySelector('[data-report]') && !document.querySelector('main canvas')`)
+	b.shoot("case")
+	b.click("Confirm")
+	b.until("it asks first", says("dialog[open]", "may block the VM"))
+	b.click("Confirm")
+	b.until("the case says who has confirmed it", says("[data-case]", "confirmed by operator")+` && !document.querySelector('dialog[open]')`)
+	b.click("Close the case")
+	b.until("it asks first", says("dialog[open]", "No further blocks"))
+	b.click("Close the case")
+	b.until("the case is over", `document.querySelector('[data-open=false]')`)
+	b.quiet()
+}

@@ -1,0 +1,1 @@
+const e={nav:"Жалобы",fields:{keep_days:"Дни"}};export{e as default};

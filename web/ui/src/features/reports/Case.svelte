@@ -1,0 +1,56 @@
+<script lang="ts">
+  // The part of an incident's page that only reported abuse has: the check, the decisions of a person, and the reports.
+  import Ask from '../../components/Ask.svelte';
+  import Do from '../../components/Do.svelte';
+  import Icon from '../../components/Icon.svelte';
+  import Name from '../../components/Name.svelte';
+  import Deadline from '../../components/policy/Deadline.svelte';
+  import Problem from '../../components/Problem.svelte';
+  import Time from '../../components/Time.svelte';
+  import { get, path, send } from '../../lib/api';
+  import { own, t } from '../../lib/i18n.svelte';
+  import { checkText, type IncidentDetails } from '../../lib/incidents';
+  import { Live } from '../../lib/live.svelte';
+  import type { Answer } from '../../lib/policies';
+  import { fleet } from '../../lib/state.svelte';
+  import type { Case, ReportList } from '../../lib/types';
+  import { who } from '../../lib/who';
+  import { en } from './en';
+  import Rows from './Rows.svelte';
+  import { reportTexts } from './texts';
+  let { incident: i, of, onchange }: { incident: IncidentDetails; of: Case; onchange: () => void } = $props();
+  const texts = $derived(reportTexts());
+  const changes = { of: () => i.id, since: () => fleet.rev.objects };
+  const reports = new Live(async (signal) => (fleet.sees('operator') ? get<ReportList>('/v1/reports', { case: i.id }, { signal }) : null), { ...changes, everyMs: 10_000 });
+  const answers = new Live((signal) => get<{ items: Answer[] }>('/v1/answers', undefined, { signal }), changes);
+  const answer = $derived(answers.value?.items.find((a) => a.incident === i.id));
+  const unfounded = $derived(!i.ended && of.check !== 'confirmed' && !of.confirmed_by);
+  let asked = $state<'confirm' | 'close' | null>(null);
+  const change = (what: string) => (key: string) => send('POST', path('incidents', i.id, what), undefined, { key }).then(onchange);
+</script>
+
+<section class="panel" data-case={of.check}>
+  <header>
+    <h2>{texts.case}</h2>
+    {#if unfounded}<Do onclick={() => (asked = 'confirm')}><Icon name="check" />{texts.confirm}</Do>{/if}
+    {#if !i.ended}<Do onclick={() => (asked = 'close')}><Icon name="x" />{texts.close}</Do>{/if}
+  </header>
+  <dl class="facts body">
+    <dt>{texts.result}</dt><dd><strong><bdi>{checkText(i)}</bdi></strong>{#if unfounded}<br /><span class="muted">{texts.unfounded}</span>{/if}</dd>
+    {#if of.check !== 'not_measurable'}<dt>{texts.checked}</dt><dd><Time at={of.from} /> – <Time at={of.to} /></dd>{/if}
+    <dt>{texts.lastReport}</dt><dd><Time at={of.last_report} /></dd>
+    {#if answer}<dt>{t().policies.policy}</dt><dd><Name text={answer.policy} />: {t().policies.states[answer.state]}<Deadline {answer} /></dd>{/if}
+    {#if of.returned}<dt>{texts.returned}</dt><dd><Time at={of.returned} /></dd>{/if}
+    {#if of.closed_by}<dt>{texts.closedBy}</dt><dd><Name text={who(of.closed_by)} /></dd>{/if}
+  </dl>
+</section>
+{#each [answers, reports] as live, n (n)}{#if live.error}<Problem error={live.error} again={() => live.soon()} />{/if}{/each}
+{#if reports.value}
+  <section class="panel">
+    <header><h2>{own(en).nav}</h2></header>
+    <Rows list={reports.value} />
+    {#if !reports.value.items.length}<p class="muted body">{texts.empty}</p>{/if}
+  </section>
+{/if}
+{#if asked === 'confirm'}<Ask title={texts.confirmTitle} word={texts.confirm} scope="operator" run={change('confirm')} onclose={() => (asked = null)}><p>{texts.confirmAsk}</p></Ask>
+{:else if asked}<Ask title={texts.close} word={texts.close} scope="operator" run={change('close')} onclose={() => (asked = null)}><p>{texts.closeAsk}</p></Ask>{/if}

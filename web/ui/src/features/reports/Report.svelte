@@ -1,0 +1,77 @@
+<script lang="ts">
+  // One report: what the fleet has found out, and its text. Nothing in the text becomes a link or markup.
+  import Ask from '../../components/Ask.svelte';
+  import Do from '../../components/Do.svelte';
+  import Icon from '../../components/Icon.svelte';
+  import Loading from '../../components/Loading.svelte';
+  import Name from '../../components/Name.svelte';
+  import Problem from '../../components/Problem.svelte';
+  import Time from '../../components/Time.svelte';
+  import { get, path, send } from '../../lib/api';
+  import { t } from '../../lib/i18n.svelte';
+  import { kindName, reported } from '../../lib/incidents';
+  import { Live } from '../../lib/live.svelte';
+  import { href } from '../../lib/router.svelte';
+  import { visible } from '../../lib/text';
+  import type { WholeReport } from '../../lib/types';
+  import { who } from '../../lib/who';
+  import Result from './Result.svelte';
+  import { reportTexts } from './texts';
+  import { zoned } from './zoned';
+  let { id }: { id: string } = $props();
+  const texts = $derived(reportTexts());
+  const live = new Live((signal) => get<WholeReport>(path('reports', id), undefined, { signal }), { of: () => id, since: () => 0, everyMs: 30_000 });
+  const r = $derived(live.value);
+  let form = $state<{ address: string; at: string; kind: string } | null>(null);
+  let dismissing = $state(false);
+  const decide = (what: string, body?: unknown) => send('POST', path('reports', id, what), body).then(() => live.soon());
+  async function assign() {
+    if (!form) return;
+    const at = zoned(form.at);
+    if (!at) throw texts.noTime;
+    await decide('assign', { address: form.address.trim(), at, kind: form.kind.replace('report_', '') });
+  }
+</script>
+
+<div class="page">
+  {#if live.error}<Problem error={live.error} again={() => live.soon()} />{/if}
+  {#if !r}{#if !live.error}<Loading />{/if}
+  {:else}
+    <div class="title">
+      <h1><Icon name="chat" />{kindName(`report_${r.kind}`)} <Result of={r.result} /></h1>
+      {#if r.result !== 'dismissed'}<Do onclick={() => (dismissing = true)}><Icon name="x" />{texts.dismiss}</Do>{/if}
+      <Do look={r.result === 'unclear' ? 'main' : ''} onclick={() => (form = { address: r.address ?? '', at: r.at ?? '', kind: `report_${r.kind}` })}><Icon name="edit" />{texts.assign}</Do>
+    </div>
+    <section class="panel"><dl class="facts body">
+      {#if r.why}<dt>{texts.result}</dt><dd lang="en"><Name text={r.why} max={400} /></dd>{/if}
+      {#if r.case}<dt>{texts.case}</dt><dd><a class="mono" href={href('incidents', r.case)}>{r.case}</a></dd>{/if}
+      {#if r.address}<dt>{texts.address}</dt><dd><Name text={r.address} mono /></dd>{/if}
+      {#if r.at}<dt>{texts.at}</dt><dd><Time at={r.at} /></dd>{/if}
+      {#if r.vm}<dt>{t().targets.vm}</dt><dd><a href={href('vms', r.vm)}><Name text={r.name || r.vm} /></a></dd>{/if}
+      {#if r.owner}<dt>{t().vms.owner}</dt><dd><a href={href('accounts', r.owner)}><Name text={r.owner} /></a></dd>{/if}
+      {#if r.decided_by}<dt>{texts.decidedBy}</dt><dd><Name text={who(r.decided_by)} /></dd>{/if}
+      {#if r.sender}<dt>{texts.sender}</dt><dd><Name text={r.sender} max={200} /> <span class="muted">({texts.unchecked})</span></dd>{/if}
+      {#if r.subject}<dt>{texts.subject}</dt><dd><Name text={r.subject} max={300} /></dd>{/if}
+      <dt>{texts.received}</dt><dd><Time at={r.received} /> (<Time at={r.received} relative />)</dd>
+      <dt>{texts.keptBy}</dt><dd><a href={href('nodes', r.node)}><Name text={r.node} /></a></dd>
+    </dl></section>
+    <section class="panel">
+      <header><h2>{texts.text}</h2>{#if r.text}<span class="small muted">{texts.textMore}</span>{/if}</header>
+      {#if r.text}<pre class="body" data-text>{visible(r.text.replaceAll('\r\n', '\n').replaceAll('\t', '    '), Infinity, true)}</pre>{:else}<p class="muted body">{texts.noText}</p>{/if}
+    </section>
+  {/if}
+</div>
+{#if form}
+  <Ask title={texts.assign} word={texts.assign} scope="operator" run={assign} onclose={() => (form = null)}>
+    <p class="muted">{texts.assignMore}</p>
+    <div class="field"><label for="r-address">{texts.address}</label><input id="r-address" type="text" class="mono" maxlength="64" autocomplete="off" required bind:value={form.address} /></div>
+    <div class="field"><label for="r-at">{texts.at}</label><input id="r-at" type="text" class="mono" maxlength="64" autocomplete="off" required bind:value={form.at} /><span class="hint">{texts.atHint}</span></div>
+    <div class="field"><label for="r-kind">{t().incidents.kind}</label><select id="r-kind" disabled={r?.kind === 'child_abuse'} bind:value={form.kind}>{#each reported as k (k)}<option value={k}>{kindName(k)}</option>{/each}</select></div>
+  </Ask>
+{:else if dismissing}
+  <Ask title={texts.dismiss} word={texts.dismiss} scope="operator" run={() => decide('dismiss')} onclose={() => (dismissing = false)}><p>{texts.dismissAsk}</p></Ask>
+{/if}
+
+<style>
+  pre { white-space: pre-wrap; overflow-wrap: anywhere; }
+</style>

@@ -1,0 +1,34 @@
+<script lang="ts">
+  // A table of reports, and the nodes whose reports are missing in it.
+  import Icon from '../../components/Icon.svelte';
+  import Name from '../../components/Name.svelte';
+  import Time from '../../components/Time.svelte';
+  import { Gradual } from '../../lib/gradual.svelte';
+  import { language, t } from '../../lib/i18n.svelte';
+  import { kindName } from '../../lib/incidents';
+  import { href } from '../../lib/router.svelte';
+  import { num } from '../../lib/text';
+  import type { ReportList } from '../../lib/types';
+  import Result from './Result.svelte';
+  import { reportTexts } from './texts';
+  let { list }: { list: ReportList } = $props();
+  const texts = $derived(reportTexts());
+  const shown = new Gradual(() => list.items, (r) => r.id);
+</script>
+
+{#if list.silent.length}<div class="body"><p class="notice warn"><Icon name="warn" /><span>{texts.silent} <Name text={list.silent.map((s) => s.node).join(', ')} max={300} /></span></p></div>{/if}
+{#if list.items.length}
+  <div class="scroll"><table class="cards">
+    <thead><tr><th>{texts.one}</th><th>{texts.result}</th><th>{texts.address}</th><th>{texts.sender}</th><th>{texts.received}</th></tr></thead>
+    <tbody>{#each shown.rows as r (r.id)}
+      <tr data-report={r.id}>
+        <td data-label={texts.one}><span><a href={href('reports', r.id)}><strong>{kindName(`report_${r.kind}`)}</strong></a>{#if r.subject}<br /><span class="small muted"><Name text={r.subject} /></span>{/if}</span></td>
+        <td data-label={texts.result}><span><Result of={r.result} />{#if r.why}<br /><span class="small muted" lang="en"><Name text={r.why} max={120} /></span>{/if}</span></td>
+        <td data-label={texts.address}><span><Name text={r.address ?? '–'} mono />{#if r.vm}<br /><a href={href('vms', r.vm)}><Name text={r.name || r.vm} max={40} /></a>{/if}</span></td>
+        <td data-label={texts.sender}><Name text={r.sender ?? '–'} max={40} /></td>
+        <td data-label={texts.received}><Time at={r.received} relative /></td>
+      </tr>
+    {/each}</tbody>
+  </table></div>
+  <p class="small muted body">{t().common.shown(num(list.items.length, language.lang), num(list.total, language.lang))}</p>
+{/if}

@@ -1,0 +1,12 @@
+import type { Feature } from '../../lib/features';
+import { en } from './en';
+
+export const feature: Feature = {
+  icon: 'chat',
+  scope: 'operator',
+  after: 'incidents',
+  letter: 'r',
+  page: () => import('./Reports.svelte'),
+  one: () => import('./Report.svelte'),
+  texts: { en, ru: () => import('./ru') },
+};
