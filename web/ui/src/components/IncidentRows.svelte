@@ -16,7 +16,7 @@
 
 <div class="scroll"><table class="cards">
   <thead><tr>
-    <th>{t().incidents.kind}</th>{#if vm}<th>{t().vms.columns.name}</th>{/if}<th>{t().vms.node}</th><th class="right">{t().incidents.peak}</th><th>{t().incidents.began}</th><th>{t().incidents.ended}</th>
+    <th>{t().incidents.kind}</th>{#if vm}<th>{t().vms.columns.name}</th>{/if}<th>{t().vms.node}</th><th class="right">{t().incidents.peak}{items.some((i) => i.case) ? ` / ${t().incidents.check}` : ''}</th><th>{t().incidents.began}</th><th>{t().incidents.ended}</th>
     <th><span class="sr">{t().common.actions}</span></th>
   </tr></thead>
   <tbody>{#each items as i (i.id)}

@@ -65,7 +65,7 @@ export const onReports = (kinds: string[]) => kinds.length > 0 && kinds.every((k
 
 /** The first step of a new policy for these kinds of incidents. */
 export function firstStep(kinds: string[]): StepForm {
-  if (onReports(kinds)) return { ...newStep(), kind: 'abused' };
+  if (onReports(kinds) && kinds.some((k) => answerToAll([k]).ports)) return { ...newStep(), kind: 'abused' };
   const { kind = 'drop', direction = 'both', ports = '', rate = '10', rateUnit } = answerToAll(kinds);
   return { ...newStep(), kind, direction, ports, rate, unit: rateUnit === 'pps' ? 'pps' : 'mbit' };
 }

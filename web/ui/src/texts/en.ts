@@ -259,7 +259,7 @@ export const en = {
       fragments_out: 'Fragments from it', icmp_flood_out: 'ICMP flood from it', udp_flood_out: 'UDP flood from it', flood_out: 'Many packets from it', volume_out: 'Much traffic from it',
       quota_near: '80 % of the quota', quota_used: 'Quota used up', traffic_day: 'Daily traffic', traffic_month: 'Monthly traffic',
       report_guessing: 'Reported password guessing', report_mail: 'Reported spam', report_scan: 'Reported port scan', report_flood: 'Reported flood', report_phishing: 'Reported phishing',
-      report_malware: 'Reported malware', report_copyright: 'Reported copyright infringement', report_child_abuse: 'Reported child abuse', report_other: 'Reported abuse',
+      report_malware: 'Reported malware', report_copyright: 'Reported copyright infringement', report_child_abuse: 'Reported child abuse', report_other: 'Other reported abuse',
     } as Record<string, string>,
     units: {
       reflection: 'packets/s', syn_flood: 'connections/s', fragments: 'packets/s', icmp_flood: 'packets/s', udp_flood: 'packets/s', flood_in: 'packets/s', spread_in: '% of a threshold', volume_in: 'Mbit/s',

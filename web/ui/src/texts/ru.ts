@@ -261,7 +261,7 @@ export const ru: Texts = {
       fragments_out: 'Фрагменты от машины', icmp_flood_out: 'ICMP-флуд от машины', udp_flood_out: 'UDP-флуд от машины', flood_out: 'Много пакетов от машины', volume_out: 'Большой трафик от машины',
       quota_near: '80 % квоты', quota_used: 'Квота исчерпана', traffic_day: 'Трафик за день', traffic_month: 'Трафик за месяц',
       report_guessing: 'Жалоба на подбор паролей', report_mail: 'Жалоба на спам', report_scan: 'Жалоба на сканирование портов', report_flood: 'Жалоба на флуд', report_phishing: 'Жалоба на фишинг',
-      report_malware: 'Жалоба на вредоносные программы', report_copyright: 'Жалоба на нарушение авторских прав', report_child_abuse: 'Жалоба на насилие над детьми', report_other: 'Жалоба',
+      report_malware: 'Жалоба на вредоносные программы', report_copyright: 'Жалоба на нарушение авторских прав', report_child_abuse: 'Жалоба на насилие над детьми', report_other: 'Другая жалоба',
     },
     units: {
       reflection: 'пакетов/с', syn_flood: 'соединений/с', fragments: 'пакетов/с', icmp_flood: 'пакетов/с', udp_flood: 'пакетов/с', flood_in: 'пакетов/с', spread_in: '% от порога', volume_in: 'Мбит/с',

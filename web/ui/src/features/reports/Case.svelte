@@ -39,7 +39,7 @@
     <dt>{texts.result}</dt><dd><strong><bdi>{checkText(i)}</bdi></strong>{#if unfounded}<br /><span class="muted">{texts.unfounded}</span>{/if}</dd>
     {#if of.check !== 'not_measurable'}<dt>{texts.checked}</dt><dd><Time at={of.from} /> – <Time at={of.to} /></dd>{/if}
     <dt>{texts.lastReport}</dt><dd><Time at={of.last_report} /></dd>
-    {#if answer}<dt>{t().policies.policy}</dt><dd><Name text={answer.policy} />: {t().policies.states[answer.state]}<Deadline {answer} /></dd>{/if}
+    {#if answer}<dt>{t().policies.policy}</dt><dd><Name text={answer.policy} />{#if !answer.deadline && !answer.on_trial}: {t().policies.states[answer.state]}{/if}<Deadline {answer} /></dd>{/if}
     {#if of.returned}<dt>{texts.returned}</dt><dd><Time at={of.returned} /></dd>{/if}
     {#if of.closed_by}<dt>{texts.closedBy}</dt><dd><Name text={who(of.closed_by)} /></dd>{/if}
   </dl>
