@@ -178,7 +178,7 @@ func refine(schemas huma.Registry) {
 		}
 	}
 	for _, name := range []string{"BlockPatch", "BulkPatch"} {
-		for field, format := range map[string]string{"starts_at": "date-time", "ends_at": "date-time", "note": ""} {
+		for field, format := range map[string]string{"starts_at": "date-time", "ends_at": "date-time", "note": "", "public_note": ""} {
 			old := all[name].Properties[field]
 			nullable := &huma.Schema{Type: huma.TypeString, Nullable: true, Format: format, Description: old.Description, MaxLength: old.MaxLength}
 			nullable.PrecomputeMessages()
