@@ -37,6 +37,9 @@ type addCmd struct {
 	File string `arg:"" help:"The report; - for standard input."`
 }
 
+// addTimeout ends the command long before a mail server would kill it, and return the mail to its sender.
+const addTimeout = 2 * time.Minute
+
 // laterError is the error of a report that the fleet may take later. Mail servers keep a mail whose program ends with its exit code, and
 // send all others back to the sender.
 type laterError struct{ error }
@@ -51,6 +54,8 @@ func (c *addCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, addTimeout)
+	defer cancel()
 	var taken takenReport
 	err = t.Upload(ctx, "/v1/reports", bytes.NewReader(data), &taken)
 	switch problem, refused := errors.AsType[*wire.Problem](err); {

@@ -38,6 +38,8 @@ type entry struct {
 // diskBlock is the unit in which files take room on a disk.
 const diskBlock = 4 << 10
 
+func onDisk(size int) int64 { return int64(size/diskBlock+1) * diskBlock }
+
 var errFull = errors.New("this node has no room for more reports: decide those that wait, or raise report.max_bytes")
 
 func (s *store) path(id string) string { return filepath.Join(s.dir, id+".json") }
@@ -71,7 +73,7 @@ func (s *store) read(id string) (r record.WholeReport, size int, err error) {
 
 func (s *store) remember(r *record.AbuseReport, size int) {
 	s.forget(r.ID)
-	e := &entry{*r, int64(size/diskBlock+1) * diskBlock}
+	e := &entry{*r, onDisk(size)}
 	s.entries[r.ID], s.bytes = e, s.bytes+e.bytes
 	if r.Result == record.Unclear {
 		s.unclear.Add(1)
@@ -98,7 +100,7 @@ func (s *store) add(r *record.AbuseReport, text string) error {
 	if err := errors.Join(s.load(), os.MkdirAll(s.dir, 0o700)); err != nil {
 		return err
 	}
-	if err := s.makeRoom(int64(len(text)) + diskBlock); err != nil {
+	if err := s.makeRoom(onDisk(len(text))); err != nil {
 		return err
 	}
 	return s.write(&record.WholeReport{AbuseReport: *r, Text: text})

@@ -484,7 +484,7 @@ func TestAChangeBelowTheCeiling(t *testing.T) {
 func TestKindsAreDocumented(t *testing.T) {
 	field, _ := reflect.TypeFor[incident.Incident]().FieldByName("Kind")
 	var kinds []string
-	for _, k := range incident.Kinds() {
+	for _, k := range incident.AllKinds() {
 		kinds = append(kinds, k.ID)
 	}
 	if got := field.Tag.Get("enum"); got != strings.Join(kinds, ",") {

@@ -53,3 +53,16 @@ func Node(f Fleet, n feature.Node) feature.Node {
 	}
 	return n
 }
+
+// Answer answers a query as an agent with these answers does. Unlike those of an apitest.Member, they may propose and ask.
+func Answer(ctx context.Context, answers map[string]fsm.Answerer, q fsm.Query) fsm.Report {
+	r := fsm.Report{Answers: map[string][]byte{}}
+	for topic, body := range q.Questions {
+		if answer := answers[topic]; answer != nil {
+			if data, err := answer(ctx, body); err == nil && data != nil {
+				r.Answers[topic] = data
+			}
+		}
+	}
+	return r
+}
