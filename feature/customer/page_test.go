@@ -1,0 +1,210 @@
+package customer
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/customers"
+	"github.com/palisade/palisade/feature/tenancy"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
+)
+
+// plainSecrets seals nothing.
+type plainSecrets struct{}
+
+func (plainSecrets) Seal(_, _ string, secret []byte) ([]byte, error) { return secret, nil }
+func (plainSecrets) Open(_, _ string, sealed []byte) ([]byte, error) { return sealed, nil }
+
+// bed is a fleet in which alice has web and db, and bob has shop.
+type bed struct {
+	*apitest.Fleet
+	answers map[string]fsm.Answerer
+	t       *testing.T
+	api     http.Handler
+	site    string
+	later   atomic.Int64 // how far the node's clock is ahead
+	history []tenancy.Change
+}
+
+func newBed(t *testing.T) *bed {
+	b := &bed{Fleet: apitest.New(t), t: t}
+	b.Form()
+	b.give("web", "alice", "192.0.2.1")
+	b.give("db", "alice", "192.0.2.2")
+	b.give("shop", "bob", "192.0.2.3")
+	now := func() time.Time { return time.Now().Add(time.Duration(b.later.Load())) }
+	parts := New().New(featuretest.Node(b, feature.Node{Secrets: plainSecrets{}, Now: now}))
+	b.answers = parts.Answers
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	parts.Customers.Listener, b.site = ln, "http://"+ln.Addr().String()
+	server, err := httpapi.New(httpapi.Options{Backend: b, Routes: parts.Routes, Customers: parts.Customers})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan error)
+	go func() { done <- server.Serve(ctx, nil, nil) }()
+	t.Cleanup(func() { cancel(); <-done })
+	b.api = server.Handler()
+	if w := b.call(http.MethodPut, sitePath, `{"url":"https://status.example.net/","name":"Example <Hosting>"}`); w.Code != http.StatusOK {
+		t.Fatal(w.Body)
+	}
+	return b
+}
+
+func (b *bed) give(vm, owner, address string) {
+	b.RunVM(vm, vm, "n1", address)
+	b.Apply(fsm.DeclareVM{ID: vm, Owner: owner})
+	known, _ := b.View().VM(vm)
+	c := tenancy.Of(known)
+	c.At, c.Index = b.View().Time(), b.View().Index()
+	b.history = append(b.history, c)
+	b.Apply(feature.PutObject(tenancy.Object, "1", b.history, 0))
+}
+
+func (b *bed) Ask(ctx context.Context, _ string, q fsm.Query) (fsm.Report, error) {
+	return featuretest.Answer(ctx, b.answers, q), nil
+}
+
+func (b *bed) call(method, path, body string) *httptest.ResponseRecorder {
+	r := httptest.NewRequest(method, path, strings.NewReader(body))
+	r.Header.Set("Authorization", "Bearer "+apitest.Tokens()["root"])
+	r.Header.Set("Content-Type", "application/json")
+	w := httptest.NewRecorder()
+	b.api.ServeHTTP(w, r)
+	return w
+}
+
+// link returns the path of a new link.
+func (b *bed) link(account string) string {
+	var link customers.Link
+	if err := json.Unmarshal(b.call(http.MethodPost, "/v1/accounts/"+account+"/links", "").Body.Bytes(), &link); err != nil || link.URL == "" {
+		b.t.Fatal(link, err)
+	}
+	return strings.TrimPrefix(link.URL, "https://status.example.net")
+}
+
+// visit gets a page, or posts a form to it.
+func (b *bed) visit(path, form string) (int, string) {
+	b.t.Helper()
+	r, _ := http.NewRequestWithContext(b.t.Context(), map[bool]string{true: "GET", false: "POST"}[form == ""], b.site+path,
+		strings.NewReader(form))
+	r.Header.Set("Authorization", "Bearer "+apitest.Tokens()["root"])
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	res, err := http.DefaultClient.Do(r)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	defer res.Body.Close()
+	page, _ := io.ReadAll(res.Body)
+	return res.StatusCode, string(page)
+}
+
+// shows checks the page of an account. A text that begins with "!" must not be on it.
+func (b *bed) shows(account string, texts ...string) {
+	b.t.Helper()
+	_, page := b.visit(b.link(account), "")
+	for _, text := range texts {
+		if text, hidden := strings.CutPrefix(text, "!"); strings.Contains(page, text) == hidden {
+			b.t.Errorf("%q is wrong on the page of %s:\n%s", text, account, page[strings.Index(page, "<body>"):])
+		}
+	}
+}
+
+func TestALinkEnds(t *testing.T) {
+	b := newBed(t)
+	alice, bob := b.link("alice"), b.link("bob")
+	want := func(what, path string, status int) {
+		t.Helper()
+		if got, page := b.visit(path, ""); got != status || strings.Contains(page, "192.0.2.") != (status == http.StatusOK) {
+			t.Errorf("%s: %d, want %d", what, got, status)
+		}
+	}
+	want("a new link", alice, http.StatusOK)
+	want("the signature of another account", bob[:20]+alice[20:], http.StatusNotFound)
+	want("the API, even with a token", "/v1/vms", http.StatusNotFound)
+	if w := b.call(http.MethodGet, alice, ""); w.Code != http.StatusNotFound {
+		t.Errorf("the API's listener answers a link with %d", w.Code)
+	}
+	b.call(http.MethodDelete, "/v1/accounts/alice/links", "")
+	want("a revoked link", alice, http.StatusNotFound)
+	want("a link from after the revocation", b.link("alice"), http.StatusOK)
+	want("the link of another account", bob, http.StatusOK)
+	b.later.Store(int64(14 * 24 * time.Hour))
+	want("after 14 days", bob, http.StatusNotFound)
+}
+
+func TestThePageSaysWhatIsRestricted(t *testing.T) {
+	b := newBed(t)
+	b.shows("alice", "All your VMs and apps are online.", "Example &lt;Hosting&gt;", "!shop", "!<script")
+	b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Reason: "abuse", Note: "STAFF", PublicNote: "<i>Ticket 7</i>"})
+	b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "db"}, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}, Reason: "troublemaker"})
+	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: "alice"}, Reason: "unpaid", StartsAt: time.Now().Add(time.Hour)})
+	b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}})
+	b.shows("alice", "web is cut off from the network.", "&lt;i&gt;Ticket 7", "What is planned", "A bill is not paid.",
+		"db: traffic is limited",
+		"closed ports tcp/25", "!STAFF", "!troublemaker")
+	b.shows("bob", "shop is online.", "This applies to all our customers.", "!Ticket", "!bill", "!web")
+}
+
+func TestThePageKeepsTheSecretsOfOthers(t *testing.T) {
+	b := newBed(t)
+	b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Reason: "unpaid", PublicNote: "ALICE owes"})
+	b.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.1/32")}, Reason: "legal", PublicNote: "ALICE is sued"})
+	for id, i := range map[string]incident.Incident{
+		"measured": {VM: "web", Owner: "alice", Kind: "mail", Peak: 4711},
+		"forged":   {VM: "db", Owner: "alice", Kind: "report_scan", Case: &incident.Case{Check: incident.NotSeen}},
+		"police":   {VM: "db", Owner: "alice", Kind: "report_child_abuse", Case: &incident.Case{ConfirmedBy: "user:ann"}},
+	} {
+		b.Apply(feature.PutObject(incident.Object, id, i, 0))
+	}
+	b.shows("alice", "ALICE owes", "ALICE is sued", "4711", "!port scan", "!child")
+	b.Later(time.Second)
+	b.give("web", "bob", "192.0.2.1")
+	b.shows("bob", "web is cut off", "!ALICE", "!bill", "!legal", "!4711")
+	b.shows("alice", "db is online", "4711", "!I have fixed it")
+}
+
+func TestIHaveFixedIt(t *testing.T) {
+	b := newBed(t)
+	abuse := b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Reason: "abuse"}).Block.ID
+	unpaid := b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Reason: "unpaid"}).Block.ID
+	before := len(b.Proposals())
+	b.visit(b.link("bob"), "fixed="+abuse)
+	b.visit(b.link("alice"), "fixed="+unpaid)
+	for range 3 {
+		if status, page := b.visit(b.link("alice"), "fixed="+abuse); status != http.StatusOK || !strings.Contains(page, "You told us") {
+			t.Errorf("%d %s", status, page)
+		}
+	}
+	fixed, _ := feature.GetObject[customers.Fixed](b.View(), customers.KindFixed, abuse)
+	if n := len(b.Proposals()) - before; n != 1 || fixed.Account != "alice" || fixed.VM != "web" {
+		t.Errorf("%d entries in the log, and %+v", n, fixed)
+	}
+}
+
+func TestBothLanguagesHaveAllWords(t *testing.T) {
+	en, ru := english(), russian()
+	for key, text := range en {
+		if (text == "") != (ru[key] == "") || strings.Count(text, "{") != strings.Count(ru[key], "{") {
+			t.Errorf("%s is %q in English, and %q in Russian", key, text, ru[key])
+		}
+	}
+}
