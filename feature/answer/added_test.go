@@ -39,7 +39,7 @@ func TestAFeatureAddsAStep(t *testing.T) {
 		f := newFleet(t)
 		var p wire.Problem
 		if f.call("root", http.MethodPut, "/v1/policies/typo", `{"mode":"act","steps":[{"kind":"cary"}]}`, &p); !strings.Contains(p.Detail,
-			"sources, synproxy, carry") {
+			"sources, synproxy, abused, carry") {
 			t.Errorf("an unknown step: %+v", p)
 		}
 		var planned PolicyPreview
