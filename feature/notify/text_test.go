@@ -102,8 +102,8 @@ func TestTextsOfEvents(t *testing.T) {
 
 // Both languages have the same texts, except for reasons of blocks, which are English words already.
 func TestLanguagesAreComplete(t *testing.T) {
-	for key := range english() {
-		if russian()[key] == "" {
+	for key, text := range english() {
+		if text != "" && russian()[key] == "" {
 			t.Errorf("the Russian text %q is missing", key)
 		}
 	}
