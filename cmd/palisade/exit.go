@@ -77,8 +77,7 @@ func (e severalError) Unwrap() []error { return e }
 // exitCoder is the error of a feature's command that has an exit code of its own.
 type exitCoder interface {
 	error
-	ExitCode() int
-	Unwrap() error // which the error of a child process does not have
+	CommandExitCode() int // not ExitCode, which errors of kong and of child processes have, too
 }
 
 // hasType reports whether an error, or one that it wraps, has the type E.
@@ -98,7 +97,7 @@ func exitCode(err error) int {
 		err = several[len(several)-1]
 	}
 	if own, ok := errors.AsType[exitCoder](err); ok {
-		return own.ExitCode()
+		return own.CommandExitCode()
 	}
 	var problem *client.Problem
 	switch {

@@ -46,8 +46,8 @@ type laterError struct{ error }
 
 func (e laterError) Unwrap() error { return e.error }
 
-// ExitCode returns EX_TEMPFAIL of sysexits.h.
-func (laterError) ExitCode() int { return 75 }
+// CommandExitCode returns EX_TEMPFAIL of sysexits.h.
+func (laterError) CommandExitCode() int { return 75 }
 
 func (c *addCmd) Run(ctx context.Context, t feature.Terminal) error {
 	data, err := c.read()
