@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -58,7 +59,10 @@ func (d *desk) take(ctx context.Context, data []byte, leader string) (record.Abu
 		ID: id, Node: d.node.ID, Received: d.node.Now().UTC(), Format: read.Format, Kind: string(read.Kind), Sender: read.Sender,
 		Subject: read.Subject,
 	}
-	holders := d.registry()
+	holders, err := d.registry(ctx, read.Mentions)
+	if err != nil {
+		return r, err
+	}
 	if c, none := holders.claimOf(read.Mentions); none != nil {
 		r.Finding = *none
 	} else if r.Finding, err = d.examine(ctx, r.Kind, examination{holders, c, clockError, leader}); err != nil {
@@ -79,9 +83,23 @@ func valueOf(r *record.AbuseReport) record.AbuseReport {
 	return *r
 }
 
-func (d *desk) registry() *registry {
-	view := d.node.View()
-	return &registry{view: view, history: d.past.Read(view), now: d.node.Now()}
+// historyWait is how long a report waits for the history of an address that has just changed hands.
+const historyWait = 5 * time.Second
+
+// registry returns a state whose history is up to date for the addresses of a report.
+func (d *desk) registry(ctx context.Context, mentions []parse.Mention) (*registry, error) {
+	ctx, cancel := context.WithTimeout(ctx, historyWait)
+	defer cancel()
+	wait := d.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == tenancy.Object })
+	for ctx.Err() == nil {
+		view := d.node.View()
+		r := &registry{view: view, history: d.past.Read(view), now: d.node.Now()}
+		if !slices.ContainsFunc(mentions, func(m parse.Mention) bool { return !view.Private(single(m.Address)) && !r.upToDate(m.Address) }) {
+			return r, nil
+		}
+		wait(ctx, 0)
+	}
+	return nil, httpapi.Refuse(wire.CodeNotReady, "the history of addresses is behind; try again")
 }
 
 // examination is a claim that is to be checked.
@@ -170,7 +188,11 @@ func (d *desk) decide(ctx context.Context, r *record.AbuseReport, q *decision) (
 	if q.Kind != "" && r.Kind != string(parse.ChildAbuse) {
 		r.Kind = q.Kind
 	}
-	if r.Finding, err = d.examine(ctx, r.Kind, examination{d.registry(), claim{q.Address, q.At, q.At}, 0, q.Leader}); err != nil {
+	holders, err := d.registry(ctx, []parse.Mention{{Address: q.Address}})
+	if err != nil {
+		return err
+	}
+	if r.Finding, err = d.examine(ctx, r.Kind, examination{holders, claim{q.Address, q.At, q.At}, 0, q.Leader}); err != nil {
 		return err
 	}
 	if r.Result == record.Unclear {

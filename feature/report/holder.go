@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -28,6 +29,22 @@ type registry struct {
 	view    *fsm.View
 	history *tenancy.History
 	now     time.Time
+}
+
+// upToDate reports whether the history has the VMs and owners that an address has now. It follows the registry of VMs by a second or two.
+func (r *registry) upToDate(address netip.Addr) bool {
+	now, recorded := map[string]string{}, map[string]string{}
+	for vm := range r.view.VMsWithin(single(address)) {
+		if slices.ContainsFunc(tenancy.Of(vm).Addresses, single(address).Overlaps) {
+			now[vm.ID] = vm.Owner
+		}
+	}
+	for _, p := range r.history.Had(single(address)) {
+		if p.Until.IsZero() {
+			recorded[p.VM] = p.Owner
+		}
+	}
+	return maps.Equal(now, recorded)
 }
 
 // claimOf returns the only claim of a report about an address of the fleet. If there is none, the finding says why.

@@ -256,6 +256,9 @@ func TestASaleEndsTheCase(t *testing.T) {
 		if i := b.caseOf(r); i.Ended == nil || i.Owner != "alice" {
 			t.Errorf("%+v", i)
 		}
+		if code := b.call(http.MethodPost, "/v1/reports", logLine("192.0.2.1", 0), nil); code != http.StatusServiceUnavailable {
+			t.Errorf("%d for a report while the history lacks the sale", code)
+		}
 	})
 }
 
