@@ -100,6 +100,8 @@ func spansOf(view *fsm.View, open []storedCase, now time.Time) map[string]map[st
 			if all[vm.Node] == nil {
 				all[vm.Node] = map[string]usage.Span{}
 			}
+			answer, _ := feature.GetObject[customers.Answer](view, feature.ObjectAnswer, open[i].id)
+			span.Blocked = open[i].Case.Check == incident.Confirmed && len(answer.Blocks) > 0
 			all[vm.Node][open[i].id] = span
 		}
 	}

@@ -50,7 +50,11 @@ func (p *past) steps(span *usage.Span, c column, behind time.Duration) (all []us
 	for i := range ring.Items {
 		end := ring.Time(i).Add(behind)
 		if begin := end.Add(-ring.Step); ring.Items[i].knows(c) && end.After(span.From) && begin.Before(span.To) {
-			all = append(all, usage.Step{Begin: begin, End: end, Count: float64(ring.Items[i].values[c]) * ring.Step.Seconds()})
+			rate := ring.Items[i].values[c]
+			if span.Blocked {
+				rate = max(rate, ring.Items[i].values[unansweredOut])
+			}
+			all = append(all, usage.Step{Begin: begin, End: end, Count: float64(rate) * ring.Step.Seconds()})
 		}
 	}
 	return all

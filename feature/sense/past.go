@@ -31,6 +31,7 @@ const (
 	mailOut
 	loginsOut
 	scannedOut
+	unansweredOut
 	columns int = iota
 )
 
@@ -60,7 +61,7 @@ func volumeOf(s *detect.Sample) volume {
 	v := volume{known: *s != detect.Sample{}, whole: s.Whole}
 	for c, n := range [columns]uint64{
 		s.In.Bytes, s.Out.Bytes, s.In.Packets, s.Out.Packets, s.In.TCPNew, s.Out.TCPNew, s.Out.MailNew, s.Out.LoginNew,
-		min(s.Out.Targets, s.Out.Unanswered),
+		min(s.Out.Targets, s.Out.Unanswered), s.Out.Unanswered,
 	} {
 		v.values[c] = float32(perSecond(n))
 	}
@@ -75,7 +76,7 @@ type past struct {
 	of     map[string]*memory // by VM
 }
 
-// memory has the past of one VM: 26 KB when it is full.
+// memory has the past of one VM: 28 KB when it is full.
 type memory struct{ fine, coarse series.Ring[volume] }
 
 func newPast(latest *sampler) *past { return &past{latest: latest, of: map[string]*memory{}} }

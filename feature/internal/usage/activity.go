@@ -11,6 +11,9 @@ type Span struct {
 	VM       string
 	Kind     string // the kind of incident whose connections are meant: guessing, mail or scan
 	From, To time.Time
+	// Blocked says that a block drops these connections. Those to one server that does not answer count only once a minute, so then all
+	// connections without an answer count instead, if they are more.
+	Blocked bool
 }
 
 // Activity is what a node has counted in a Span. It knows the last 24 hours, but nothing from before the start of its agent.
