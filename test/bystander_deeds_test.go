@@ -1,6 +1,7 @@
 package test
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -8,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
@@ -38,6 +40,7 @@ func deeds() []deed {
 		{name: "WHMCS suspends", do: suspendInWHMCS},
 		{name: "a pasted log names", fits: func(g fleet.Guest) bool { return !g.DHCP }, do: blockPasted},
 		{name: "a policy blocks", fits: func(g fleet.Guest) bool { return g.Bridge == "" }, do: blockByPolicy},
+		{name: "a report that a person confirms blocks", fits: func(g fleet.Guest) bool { return g.Bridge == "" }, do: blockByReport},
 		{name: "an app is run over another by the owner of", do: deployOverOthers},
 		{name: "a quota cuts off", fits: func(g fleet.Guest) bool { return g.DHCP }, do: blockByQuota},
 		{name: "mail is closed for all but", do: closeMail},
@@ -133,6 +136,31 @@ func blockByPolicy(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 		t.Fatal(err)
 	}
 	defer func(scan *exec.Cmd) { _, _ = scan.Process.Kill(), scan.Wait() }(scan)
+	l.awaitBlocked(t, g)
+	return []string{g.Name}, func() {
+		l.api(t, http.MethodDelete, "/v1/policies/scans", nil, nil)
+		l.Heal(t)
+	}
+}
+
+// blockByReport hands in a report without an address. A person says whose it is and confirms it, and the policy blocks.
+func blockByReport(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
+	l.palisade(t, "policy", "set", "reports", "--on", "report_phishing", "--mode", "act", "--step", "drop", "--max-vms", "10000")
+	id := strings.Fields(l.on(t, "node-1", "phishing at a site of "+g.Name+", ticket "+rand.Text(), 0, "report", "add", "-"))[1]
+	var report struct{ Case string }
+	l.api(t, http.MethodPost, "/v1/reports/"+id+"/assign", map[string]any{"address": g.Addresses[0], "at": time.Now()}, &report)
+	l.palisade(t, "report", "confirm", report.Case)
+	l.awaitBlocked(t, g)
+	return []string{g.Name}, func() {
+		l.palisade(t, "report", "close", report.Case)
+		l.api(t, http.MethodDelete, "/v1/policies/reports", nil, nil)
+		l.Heal(t)
+	}
+}
+
+// awaitBlocked waits until a policy has blocked a guest, and all nodes enforce that.
+func (l *lab) awaitBlocked(t *testing.T, g fleet.Guest) {
+	t.Helper()
 	l.Eventually(t, "the policy blocks "+g.Name, func() error {
 		vm, err := l.Clients["node-1"].VM(t.Context(), g.VM)
 		if err == nil && !vm.Blocked {
@@ -141,10 +169,6 @@ func blockByPolicy(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 		return err
 	})
 	l.awaitEnforced(t)
-	return []string{g.Name}, func() {
-		l.api(t, http.MethodDelete, "/v1/policies/scans", nil, nil)
-		l.Heal(t)
-	}
 }
 
 // blockByQuota gives a guest a quota that its traffic uses up at once.
