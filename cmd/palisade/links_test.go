@@ -2,6 +2,7 @@ package main
 
 import (
 	"io/fs"
+	"maps"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ var (
 	fenced  = regexp.MustCompile("(?ms)^```.*?^```")
 	inline  = regexp.MustCompile("`[^`\n]*`")
 	linked  = regexp.MustCompile(`\]\(([^()\s]+)\)`)
+	mention = regexp.MustCompile(`(https?://[^\s"'()]*)?\b(docs/[\w-]+\.md)(?:#([\w-]+))?`)
 	heading = regexp.MustCompile(`(?m)^#+ +(.*)$`)
 	dropped = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
@@ -28,25 +30,25 @@ func anchors(text string) map[string]bool {
 	return out
 }
 
-// moved reports whether the text of a page is now on another page, to which this one only links.
-func moved(text string) bool { return strings.HasPrefix(text, "This page has moved: ") }
-
-// TestLinksInGuides follows every link of every page of the repository that leads to a file or a heading in it.
-func TestLinksInGuides(t *testing.T) {
+// repository returns the root of the checkout, and the text of its files by their paths, without what is built or downloaded.
+func repository(t *testing.T) (root string, files map[string]string) {
+	t.Helper()
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
-	pages := map[string]string{}
+	files = map[string]string{}
 	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
+		if err != nil || path == root {
 			return err
-		case d.IsDir() && (strings.HasPrefix(d.Name(), ".") || d.Name() == "node_modules" || d.Name() == "bin" || d.Name() == "dist"):
+		}
+		hidden := strings.HasPrefix(d.Name(), ".") && d.Name() != ".ci"
+		switch {
+		case d.IsDir() && (hidden || d.Name() == "node_modules" || d.Name() == "bin" || d.Name() == "dist"):
 			return fs.SkipDir
-		case strings.HasSuffix(path, ".md"):
+		case d.Type().IsRegular():
 			b, err := os.ReadFile(path)
-			pages[path] = string(b)
+			files[path] = string(b)
 			return err
 		}
 		return nil
@@ -54,6 +56,42 @@ func TestLinksInGuides(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return root, files
+}
+
+// TestLinksInCode follows every mention of a page of the manual: in comments, messages, the config file, alert rules and the web page.
+func TestLinksInCode(t *testing.T) {
+	root, files := repository(t)
+	mentions := 0
+	for path, text := range files {
+		name, _ := filepath.Rel(root, path)
+		for line := range strings.Lines(text) {
+			if !strings.Contains(line, "docs/") {
+				continue
+			}
+			for _, m := range mention.FindAllStringSubmatch(line, -1) {
+				site, page, anchor := m[1], m[2], m[3]
+				if site != "" && !strings.HasPrefix(site, "https://github.com/palisade/palisade/") {
+					continue // the manual of another project
+				}
+				mentions++
+				if to, exists := files[filepath.Join(root, page)]; !exists {
+					t.Errorf("%s: there is no page %s", name, page)
+				} else if anchor != "" && !anchors(to)[anchor] {
+					t.Errorf("%s: %s has no heading #%s", name, page, anchor)
+				}
+			}
+		}
+	}
+	if mentions < 100 {
+		t.Errorf("only %d mentions were found", mentions)
+	}
+}
+
+// TestLinksInGuides follows every link of every page of the repository that leads to a file or a heading in it.
+func TestLinksInGuides(t *testing.T) {
+	root, pages := repository(t)
+	maps.DeleteFunc(pages, func(path, _ string) bool { return !strings.HasSuffix(path, ".md") })
 	links := 0
 	for page, text := range pages {
 		name, _ := filepath.Rel(root, page)
@@ -75,8 +113,6 @@ func TestLinksInGuides(t *testing.T) {
 				t.Errorf("%s: the link %s leads nowhere: %v", name, m[1], err)
 			} else if to, isPage := pages[target]; u.Fragment != "" && isPage && !anchors(to)[u.Fragment] {
 				t.Errorf("%s: the link %s: there is no such heading", name, m[1])
-			} else if isPage && moved(to) {
-				t.Errorf("%s: the link %s leads to a page that has moved", name, m[1])
 			}
 		}
 	}
@@ -89,7 +125,7 @@ func TestLinksInGuides(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, guide := range guides {
-		if !moved(pages[guide]) && !strings.Contains(pages[filepath.Join(root, "README.md")], "(docs/"+filepath.Base(guide)) {
+		if !strings.Contains(pages[filepath.Join(root, "README.md")], "(docs/"+filepath.Base(guide)) {
 			t.Errorf("README.md has no link to docs/%s", filepath.Base(guide))
 		}
 	}
