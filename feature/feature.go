@@ -248,7 +248,7 @@ type Loop struct {
 }
 
 // Problem is a check of the node's health. While Look returns a text, the problem is shown in "palisade status", on the web page and in the
-// metrics. docs/operating.md documents every problem.
+// metrics. docs/problems.md documents every problem.
 type Problem struct {
 	Code     string
 	Severity fsm.Severity

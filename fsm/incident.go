@@ -12,7 +12,7 @@ const MaxIncidentBytes = 1024
 // Lasting conditions are Problems.
 type Incident struct {
 	Node     string    `pb:"1,intern"`
-	Code     string    `pb:"2,intern" audit:"code"` // code of the problem, see docs/operating.md
+	Code     string    `pb:"2,intern" audit:"code"` // code of the problem, see docs/problems.md
 	Severity Severity  `pb:"3,intern" audit:"severity"`
 	Text     string    `pb:"4" audit:"text"` // what happened
 	At       time.Time `pb:"5" audit:"at"`   // when, by the node's clock

@@ -58,7 +58,7 @@ const (
 
 // Problem is a condition on a node that its watchdog has found and that still exists.
 type Problem struct {
-	Code     string // one of the agent's list, see docs/operating.md
+	Code     string // one of the agent's list, see docs/problems.md
 	Severity Severity
 	Since    time.Time // clock of the node that noticed it
 	Text     string    // what is wrong, and what to do

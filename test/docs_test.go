@@ -17,13 +17,15 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 )
 
-// manual has the pages with commands for a running fleet, in the order of the README, and the blocks that each page leaves.
+// manual has the pages with commands for a running fleet, in the order in which they run, and the blocks that each page leaves.
 var manual = []struct{ page, leaves string }{
 	{"start.md", ""},
-	{"operating.md", "unpaid drop active"},
+	{"operating.md", ""},
+	{"api.md", "unpaid drop active"},
+	{"monitoring.md", ""},
 	{"blocks.md", "abuse ports lifted, abuse ports lifted, unpaid redirect lifted, attack limit lifted, attack drop active, attack drop active, attack drop active, " +
 		"abuse drop lifted, abuse drop active, abuse drop lifted, abuse limit lifted, abuse drop active, abuse drop lifted, abuse limit lifted, legal drop lifted"},
-	{"incidents.md", ""},
+	{"policies.md", ""},
 	{"access.md", "unpaid drop lifted"},
 }
 

@@ -29,9 +29,9 @@ import (
 )
 
 const (
-	rulesDir    = "../deploy/prometheus"
-	dashboard   = "../deploy/grafana/palisade.json"
-	operatingMD = "../docs/operating.md"
+	rulesDir     = "../deploy/prometheus"
+	dashboard    = "../deploy/grafana/palisade.json"
+	monitoringMD = "../docs/monitoring.md"
 )
 
 func read(t *testing.T, path string) string {
@@ -62,7 +62,7 @@ func TestSlowAlertRules(t *testing.T) {
 func TestAlertRules(t *testing.T) {
 	promtool(t, nil, "check", "rules", "palisade.rules.yml")
 	rules, tests, docs := read(t, filepath.Join(rulesDir, "palisade.rules.yml")), read(t, filepath.Join(rulesDir, "palisade.rules_test.yml")),
-		read(t, operatingMD)
+		read(t, monitoringMD)
 	names := regexp.MustCompile(`(?m)alert: (\w+)$`).FindAllStringSubmatch(rules, -1)
 	for _, m := range names {
 		for what, in := range map[string]string{
@@ -73,7 +73,7 @@ func TestAlertRules(t *testing.T) {
 			}
 		}
 	}
-	if led := strings.Count(rules, "/docs/operating.md#alerts\n"); led != len(names) {
+	if led := strings.Count(rules, "/docs/monitoring.md#alerts\n"); led != len(names) {
 		t.Errorf("%d alerts, %d lead to the docs", len(names), led)
 	}
 	if described := strings.Count(docs, "\n| `Palisade"); described != len(names) || len(names) == 0 {
@@ -357,15 +357,15 @@ func documented(t *testing.T, metrics string) {
 		slices.Sort(out)
 		return slices.Compact(out)
 	}
-	scraped, docs := names(`(?m)^# TYPE (palisade_\w+) `, metrics), names("(?m)^\\| `(palisade_\\w+)`", read(t, operatingMD))
+	scraped, docs := names(`(?m)^# TYPE (palisade_\w+) `, metrics), names("(?m)^\\| `(palisade_\\w+)`", read(t, monitoringMD))
 	for _, name := range scraped {
 		if !slices.Contains(docs, name) {
-			t.Errorf("docs/operating.md has no line for %s", name)
+			t.Errorf("docs/monitoring.md has no line for %s", name)
 		}
 	}
 	for _, name := range docs {
 		if !slices.Contains(scraped, name) {
-			t.Errorf("docs/operating.md has %s, but a node does not export it, even after operations of every kind", name)
+			t.Errorf("docs/monitoring.md has %s, but a node does not export it, even after operations of every kind", name)
 		}
 	}
 }

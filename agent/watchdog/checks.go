@@ -74,7 +74,7 @@ type Vitals struct {
 	TokensEnding     func(now time.Time) string
 }
 
-// Checks returns the checks of a node. docs/operating.md has a line for each.
+// Checks returns the checks of a node. docs/problems.md has a line for each.
 func (v *Vitals) Checks(reg prometheus.Registerer) []feature.Problem {
 	l := newLags(reg)
 	return []feature.Problem{

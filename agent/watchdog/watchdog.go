@@ -40,7 +40,7 @@ func New(log *slog.Logger, reg prometheus.Registerer, checks []feature.Problem, 
 	w := &Watchdog{
 		log: log, checks: checks, refresh: refresh, begun: map[string]time.Time{}, open: map[string]fsm.Problem{},
 		gauge: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "palisade_problem",
-			Help: "1 while the node has the problem, by its code; see docs/operating.md."}, []string{"code", "severity"}),
+			Help: "1 while the node has the problem, by its code; see docs/problems.md."}, []string{"code", "severity"}),
 	}
 	reg.MustRegister(w.gauge)
 	for _, c := range checks {

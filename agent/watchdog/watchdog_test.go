@@ -165,7 +165,7 @@ func TestEachProblemBeginsAndEnds(t *testing.T) {
 			p.Certificate = func() (time.Time, time.Time) { return lasting(10*time.Minute, 2*time.Minute) }
 		}, text: "ends on 2000-01-01"},
 	}
-	docs, err := os.ReadFile("../../docs/operating.md")
+	docs, err := os.ReadFile("../../docs/problems.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -178,7 +178,7 @@ func TestEachProblemBeginsAndEnds(t *testing.T) {
 		}
 		if line := fmt.Sprintf("\n| `%s` | %s | ", c.Code, c.Severity); !strings.Contains(string(docs), line) ||
 			!strings.Contains(string(docs), "| "+c.Advice+" |\n") {
-			t.Errorf("docs/operating.md does not say %q, or not what to do: %s", line, c.Advice)
+			t.Errorf("docs/problems.md does not say %q, or not what to do: %s", line, c.Advice)
 		}
 		t.Run(c.Code, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -1,4 +1,4 @@
-# Alert rules for a fleet that is scraped under the job name palisade. docs/operating.md says how, and what to do.
+# Alert rules for a fleet that is scraped under the job name palisade. docs/monitoring.md says how, and what to do.
 groups:
   - name: palisade
     rules:
@@ -11,7 +11,7 @@ groups:
           summary: 'The agent of {{ $labels.instance }} can''t be reached'
           description: 'Prometheus can''t scrape it. Its kernel goes on enforcing the blocks that it has, but receives no changes.'
           runbook: 'Check whether the agent runs (`systemctl status palisade`, `journalctl -u palisade`), and start it. If the host is gone for good: `palisade node retire`.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeNoLeader
         expr: 'sum by (job) (palisade_cluster_is_leader) == 0'
         for: 30s
@@ -21,7 +21,7 @@ groups:
           summary: 'No node leads the fleet'
           description: 'Nothing can be changed. All blocks stay in force.'
           runbook: 'A majority of the voters must run, and must reach each other on the peer port. `palisade status` on each voter shows which nodes it reaches. If the majority is lost for good: `palisade recover`.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeNoQuorum
         expr: 'palisade_cluster_has_quorum == 0'
         for: 1m
@@ -31,7 +31,7 @@ groups:
           summary: '{{ $labels.instance }} has no contact to a leader'
           description: 'The node is cut off, or the fleet has no majority. The node answers reads with an old state and refuses writes. Its kernel goes on enforcing.'
           runbook: 'If other nodes have a leader, check the network between this node and them. Otherwise follow the advice for PalisadeNoLeader.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeCannotCommit
         expr: 'palisade_cluster_commit_stall_seconds > 0'
         labels:
@@ -40,7 +40,7 @@ groups:
           summary: 'The leader {{ $labels.instance }} can''t commit'
           description: 'Its writes have not been committed for {{ $value | humanizeDuration }}. After 10 s, the process ends itself so that another node can lead.'
           runbook: 'Check the disks of the other voters (PalisadeSlowDisk) and the network between the voters.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeKernelBehind
         expr: 'palisade_lag_seconds{part="kernel"} > 5'
         for: 15s
@@ -50,7 +50,7 @@ groups:
           summary: 'The kernel of {{ $labels.instance }} is behind the state'
           description: 'Changes of the last {{ $value | humanizeDuration }} are not in force on this node.'
           runbook: '`palisade node show` and the agent''s log show the error of nftables. The agent retries all the time.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeStateBehind
         expr: 'palisade_lag_seconds{part="state"} > 10 and on (instance, job) palisade_cluster_has_quorum == 1'
         for: 15s
@@ -60,7 +60,7 @@ groups:
           summary: '{{ $labels.instance }} is behind the leader'
           description: 'Its state is {{ $value | humanizeDuration }} old, so blocks reach its kernel late.'
           runbook: 'Check the node''s CPU and disk, and its network for packet loss. The node catches up by itself.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeListsBehind
         expr: 'palisade_lag_seconds{part="lists"} > 60'
         for: 30s
@@ -70,7 +70,7 @@ groups:
           summary: '{{ $labels.instance }} enforces old versions of lists'
           description: 'Changes of lists from the last {{ $value | humanizeDuration }} are not in force there.'
           runbook: 'A list of a million prefixes takes seconds. If it takes longer, the agent''s log shows the error of nftables.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeRulesChanged
         expr: 'increase(palisade_kernel_drift_found_total[10m]) > 0'
         labels:
@@ -79,7 +79,7 @@ groups:
           summary: 'Another program changed Palisade''s rules on {{ $labels.instance }}'
           description: 'The rules of {{ $labels.tables }} were changed. The agent restored them within about a tenth of a second. Until then, blocked packets may have passed.'
           runbook: 'Find the program that flushes nftables, for example a firewall service that restarts, or a script with `nft flush ruleset`. It must not change the tables named `palisade`. `palisade status` shows what was changed.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeRulesNotRestored
         expr: 'palisade_kernel_drift_found_total > palisade_kernel_drift_healed_total'
         for: 10s
@@ -89,7 +89,7 @@ groups:
           summary: 'Rules that another program changed on {{ $labels.instance }} can''t be restored'
           description: 'Blocked packets may pass on this node.'
           runbook: 'The agent''s log shows the error. Usual reasons are a missing capability (`CAP_NET_ADMIN`), tables that belong to another program, or a kernel without nf_tables.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeCanaryPasses
         expr: 'palisade_problem{code="canary_passes"} == 1'
         labels:
@@ -98,7 +98,7 @@ groups:
           summary: 'Blocked packets pass on {{ $labels.instance }}'
           description: 'The node sends itself test packets that its kernel must drop. They arrived twice in a row.'
           runbook: 'Either something leads packets past the rules (XDP, tc, a flowtable, or a netdev chain that forwards), or the rules do not work. Check `tc filter`, `ip link` and `nft list ruleset`. Until this is solved, stop blocked VMs by other means.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeCanarySilent
         expr: 'palisade_problem{code="canary_failing"} == 1 or time() - (palisade_canary_proven_timestamp_seconds > 0) > 300'
         for: 5m
@@ -108,7 +108,7 @@ groups:
           summary: '{{ $labels.instance }} can''t verify that it drops blocked packets'
           description: 'Its test packets could not be sent, or those that are not blocked did not arrive either.'
           runbook: 'See the agent''s log. Usual reasons are a firewall that drops all frames of bridges, or another program''s interface named `palcanary`.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeKernelFailures
         expr: 'increase(palisade_kernel_failures_total[5m]) > 3'
         labels:
@@ -117,7 +117,7 @@ groups:
           summary: '{{ $labels.instance }} can''t change its kernel''s rules'
           description: '{{ $value | humanize }} changes failed in 5 minutes and were retried.'
           runbook: 'See the agent''s log.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeSlowToKernel
         expr: 'histogram_quantile(0.99, sum by (le, instance, job) (rate(palisade_commit_to_kernel_seconds_bucket[5m]))) > 0.5'
         for: 5m
@@ -127,7 +127,7 @@ groups:
           summary: 'Blocks reach the kernel of {{ $labels.instance }} slowly'
           description: 'One in a hundred changes took more than {{ $value | humanizeDuration }} from the leader to this kernel.'
           runbook: 'Compare this with the times of writes and of the disk on the dashboard. The cause is the disk, the network, or this node''s CPU.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeWritesUnknown
         expr: 'increase(palisade_cluster_propose_seconds_count{outcome="unknown"}[10m]) > 0'
         labels:
@@ -136,7 +136,7 @@ groups:
           summary: 'Writes on {{ $labels.instance }} ended without a known outcome'
           description: 'The callers were informed. A retry with the same idempotency key is safe.'
           runbook: 'This happens if a leader fails during a write. Frequent causes are the network or the disks of the voters.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeSlowDisk
         expr: 'histogram_quantile(0.99, sum by (le, instance, job) (rate(palisade_cluster_log_append_seconds_bucket[5m]))) > 0.1 or palisade_cluster_store_slowest_seconds > 1'
         for: 1m
@@ -146,7 +146,7 @@ groups:
           summary: 'The disk of {{ $labels.instance }} is slow'
           description: 'Writing entries of the log took {{ $value | humanizeDuration }}. If a write takes 5 s, the process ends itself so that another node can lead.'
           runbook: 'Check the disk of `data_dir` (`iostat -x 1`, SMART). It should be used by nothing else, and not be a network disk.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeInventoryFailing
         expr: 'palisade_inventory_readable == 0'
         for: 1m
@@ -156,7 +156,7 @@ groups:
           summary: '{{ $labels.instance }} can''t read which VMs run on it'
           description: 'The fleet does not learn of VMs that start there, so blocks of their accounts do not apply to them. All earlier blocks stay in force.'
           runbook: 'Check that the hypervisor runs, and that the agent has the right to read from it. `palisade status` and the agent''s log show the error.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeClockOffset
         expr: 'abs(palisade_clock_offset_seconds) > 0.5'
         for: 2m
@@ -166,7 +166,7 @@ groups:
           summary: 'The clock of {{ $labels.instance }} is wrong'
           description: 'It differs from the voters'' clocks by {{ $value | humanizeDuration }}. This ends no block early. But if the node is cut off, it starts scheduled blocks at the wrong time.'
           runbook: 'Synchronize the clock by NTP: `timedatectl`, `chronyc tracking`.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadePeersSilent
         expr: 'palisade_cluster_peers - palisade_cluster_peers_alive > 0 and on (instance, job) palisade_cluster_is_leader == 1'
         for: 2m
@@ -176,7 +176,7 @@ groups:
           summary: 'The leader has no contact to {{ $value }} nodes'
           description: 'Their kernels go on enforcing the blocks that they have, but receive no changes.'
           runbook: '`palisade status` names them. Start their agents, repair the network, or retire nodes that are gone for good.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeElections
         expr: 'changes(palisade_cluster_term[15m]) > 5'
         labels:
@@ -185,7 +185,7 @@ groups:
           summary: 'The fleet of {{ $labels.instance }} elects new leaders often'
           description: 'There were {{ $value | humanize }} elections in 15 minutes.'
           runbook: 'Usual causes are packet loss or delay between voters, too little CPU time, or a slow disk of the leader.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeCertificateExpiring
         expr: 'palisade_certificate_expiry_timestamp_seconds - time() < 0.2 * palisade_certificate_lifetime_seconds'
         for: 5m
@@ -195,7 +195,7 @@ groups:
           summary: 'The certificate of {{ $labels.instance }} ends soon'
           description: 'It ends in {{ $value | humanizeDuration }}. After that, the other nodes refuse connections from this one. The certificate should have been renewed after two thirds of its lifetime.'
           runbook: 'The agent''s log shows why the renewal fails. The node must be able to reach the leader.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeAuditFailing
         expr: 'palisade_audit_failing == 1'
         for: 5m
@@ -205,7 +205,7 @@ groups:
           summary: '{{ $labels.instance }} can''t write its audit'
           description: 'The other nodes still record all changes.'
           runbook: 'Check the disk of `data_dir/audit`.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeListLoads
         expr: 'increase(palisade_list_load_failures_total[1h]) > 2'
         labels:
@@ -214,7 +214,7 @@ groups:
           summary: 'Lists can''t be loaded from their sources'
           description: 'The lists stay as they are.'
           runbook: '`palisade list show NAME` shows the error.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeDueTimesLate
         expr: 'histogram_quantile(0.9, sum by (le, job) (rate(palisade_fire_lateness_seconds_bucket[15m]))) > 2'
         labels:
@@ -223,7 +223,7 @@ groups:
           summary: 'Blocks start or end late'
           description: 'One in ten scheduled starts and ends was more than {{ $value | humanizeDuration }} late.'
           runbook: 'At that time, the fleet had no leader, or the leader did not know the time of a majority of the voters. See PalisadeNoLeader and PalisadeClockOffset.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeServerErrors
         expr: 'sum by (job, instance) (rate(palisade_http_requests_total{code=~"5.."}[5m])) / sum by (job, instance) (rate(palisade_http_requests_total[5m])) > 0.05'
         for: 5m
@@ -233,7 +233,7 @@ groups:
           summary: 'The API of {{ $labels.instance }} returns errors'
           description: '{{ $value | humanizePercentage }} of the requests get a status of 500 or more.'
           runbook: '503 means that there is no quorum, 504 that the outcome of a write is unknown, and 500 that Palisade has a fault: see the log, and send us a debug bundle.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeLoginsRefused
         expr: 'sum by (job) (rate(palisade_http_logins_total{outcome=~"refused|limited"}[5m])) > 1'
         for: 5m
@@ -243,7 +243,7 @@ groups:
           summary: 'Somebody may be guessing passwords'
           description: '{{ $value | humanize }} logins a second are refused.'
           runbook: 'The audit shows the user names and the addresses of the attempts.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeProblem
         expr: 'palisade_problem == 1'
         for: 2m
@@ -253,7 +253,7 @@ groups:
           summary: '{{ $labels.instance }} has the problem {{ $labels.code }}'
           description: '`palisade status` explains the problem and what to do.'
           runbook: 'See the list of problems.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeMixedVersions
         expr: 'count by (job) (count by (job, version) (palisade_build_info)) > 1'
         for: 2h
@@ -263,4 +263,4 @@ groups:
           summary: 'Nodes have run different versions for two hours'
           description: 'New features can be used only when all nodes have the new version.'
           runbook: 'Finish the upgrade.'
-          runbook_url: https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts

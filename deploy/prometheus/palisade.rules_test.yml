@@ -15,7 +15,7 @@ tests:
             exp_annotations:
               description: 'Prometheus can''t scrape it. Its kernel goes on enforcing the blocks that it has, but receives no changes.'
               runbook: 'Check whether the agent runs (`systemctl status palisade`, `journalctl -u palisade`), and start it. If the host is gone for good: `palisade node retire`.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The agent of n1:8440 can''t be reached'
   - name: PalisadeNodeDown does not fire
     interval: 15s
@@ -39,7 +39,7 @@ tests:
             exp_annotations:
               description: 'Nothing can be changed. All blocks stay in force.'
               runbook: 'A majority of the voters must run, and must reach each other on the peer port. `palisade status` on each voter shows which nodes it reaches. If the majority is lost for good: `palisade recover`.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'No node leads the fleet'
   - name: PalisadeNoLeader does not fire
     interval: 15s
@@ -63,7 +63,7 @@ tests:
             exp_annotations:
               description: 'The node is cut off, or the fleet has no majority. The node answers reads with an old state and refuses writes. Its kernel goes on enforcing.'
               runbook: 'If other nodes have a leader, check the network between this node and them. Otherwise follow the advice for PalisadeNoLeader.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'n1:8440 has no contact to a leader'
   - name: PalisadeNoQuorum does not fire
     interval: 15s
@@ -87,7 +87,7 @@ tests:
             exp_annotations:
               description: 'Its writes have not been committed for 6s. After 10 s, the process ends itself so that another node can lead.'
               runbook: 'Check the disks of the other voters (PalisadeSlowDisk) and the network between the voters.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The leader n1:8440 can''t commit'
   - name: PalisadeCannotCommit does not fire
     interval: 15s
@@ -111,7 +111,7 @@ tests:
             exp_annotations:
               description: 'Changes of the last 5m 0s are not in force on this node.'
               runbook: '`palisade node show` and the agent''s log show the error of nftables. The agent retries all the time.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The kernel of n1:8440 is behind the state'
   - name: PalisadeKernelBehind does not fire
     interval: 15s
@@ -137,7 +137,7 @@ tests:
             exp_annotations:
               description: 'Its state is 5m 20s old, so blocks reach its kernel late.'
               runbook: 'Check the node''s CPU and disk, and its network for packet loss. The node catches up by itself.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'n1:8440 is behind the leader'
   - name: PalisadeStateBehind does not fire
     interval: 15s
@@ -163,7 +163,7 @@ tests:
             exp_annotations:
               description: 'Changes of lists from the last 5m 0s are not in force there.'
               runbook: 'A list of a million prefixes takes seconds. If it takes longer, the agent''s log shows the error of nftables.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'n1:8440 enforces old versions of lists'
   - name: PalisadeListsBehind does not fire
     interval: 15s
@@ -187,7 +187,7 @@ tests:
             exp_annotations:
               description: 'The rules of blocks were changed. The agent restored them within about a tenth of a second. Until then, blocked packets may have passed.'
               runbook: 'Find the program that flushes nftables, for example a firewall service that restarts, or a script with `nft flush ruleset`. It must not change the tables named `palisade`. `palisade status` shows what was changed.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'Another program changed Palisade''s rules on n1:8440'
   - name: PalisadeRulesChanged does not fire
     interval: 15s
@@ -213,7 +213,7 @@ tests:
             exp_annotations:
               description: 'Blocked packets may pass on this node.'
               runbook: 'The agent''s log shows the error. Usual reasons are a missing capability (`CAP_NET_ADMIN`), tables that belong to another program, or a kernel without nf_tables.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'Rules that another program changed on n1:8440 can''t be restored'
   - name: PalisadeRulesNotRestored does not fire
     interval: 15s
@@ -239,7 +239,7 @@ tests:
             exp_annotations:
               description: 'The node sends itself test packets that its kernel must drop. They arrived twice in a row.'
               runbook: 'Either something leads packets past the rules (XDP, tc, a flowtable, or a netdev chain that forwards), or the rules do not work. Check `tc filter`, `ip link` and `nft list ruleset`. Until this is solved, stop blocked VMs by other means.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'Blocked packets pass on n1:8440'
   - name: PalisadeCanaryPasses does not fire
     interval: 15s
@@ -263,7 +263,7 @@ tests:
             exp_annotations:
               description: 'Its test packets could not be sent, or those that are not blocked did not arrive either.'
               runbook: 'See the agent''s log. Usual reasons are a firewall that drops all frames of bridges, or another program''s interface named `palcanary`.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'n1:8440 can''t verify that it drops blocked packets'
   - name: PalisadeCanarySilent does not fire
     interval: 15s
@@ -289,7 +289,7 @@ tests:
             exp_annotations:
               description: '40 changes failed in 5 minutes and were retried.'
               runbook: 'See the agent''s log.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'n1:8440 can''t change its kernel''s rules'
   - name: PalisadeKernelFailures does not fire
     interval: 15s
@@ -317,7 +317,7 @@ tests:
             exp_annotations:
               description: 'One in a hundred changes took more than 995ms from the leader to this kernel.'
               runbook: 'Compare this with the times of writes and of the disk on the dashboard. The cause is the disk, the network, or this node''s CPU.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'Blocks reach the kernel of n1:8440 slowly'
   - name: PalisadeSlowToKernel does not fire
     interval: 15s
@@ -345,7 +345,7 @@ tests:
             exp_annotations:
               description: 'The callers were informed. A retry with the same idempotency key is safe.'
               runbook: 'This happens if a leader fails during a write. Frequent causes are the network or the disks of the voters.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'Writes on n1:8440 ended without a known outcome'
   - name: PalisadeWritesUnknown does not fire
     interval: 15s
@@ -369,7 +369,7 @@ tests:
             exp_annotations:
               description: 'Writing entries of the log took 3s. If a write takes 5 s, the process ends itself so that another node can lead.'
               runbook: 'Check the disk of `data_dir` (`iostat -x 1`, SMART). It should be used by nothing else, and not be a network disk.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The disk of n1:8440 is slow'
   - name: PalisadeSlowDisk does not fire
     interval: 15s
@@ -393,7 +393,7 @@ tests:
             exp_annotations:
               description: 'The fleet does not learn of VMs that start there, so blocks of their accounts do not apply to them. All earlier blocks stay in force.'
               runbook: 'Check that the hypervisor runs, and that the agent has the right to read from it. `palisade status` and the agent''s log show the error.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'n1:8440 can''t read which VMs run on it'
   - name: PalisadeInventoryFailing does not fire
     interval: 15s
@@ -417,7 +417,7 @@ tests:
             exp_annotations:
               description: 'It differs from the voters'' clocks by 2s. This ends no block early. But if the node is cut off, it starts scheduled blocks at the wrong time.'
               runbook: 'Synchronize the clock by NTP: `timedatectl`, `chronyc tracking`.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The clock of n1:8440 is wrong'
   - name: PalisadeClockOffset does not fire
     interval: 15s
@@ -445,7 +445,7 @@ tests:
             exp_annotations:
               description: 'Their kernels go on enforcing the blocks that they have, but receive no changes.'
               runbook: '`palisade status` names them. Start their agents, repair the network, or retire nodes that are gone for good.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The leader has no contact to 1 nodes'
   - name: PalisadePeersSilent does not fire
     interval: 15s
@@ -473,7 +473,7 @@ tests:
             exp_annotations:
               description: 'There were 20 elections in 15 minutes.'
               runbook: 'Usual causes are packet loss or delay between voters, too little CPU time, or a slow disk of the leader.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The fleet of n1:8440 elects new leaders often'
   - name: PalisadeElections does not fire
     interval: 15s
@@ -499,7 +499,7 @@ tests:
             exp_annotations:
               description: 'It ends in 9d 22h 55m 0s. After that, the other nodes refuse connections from this one. The certificate should have been renewed after two thirds of its lifetime.'
               runbook: 'The agent''s log shows why the renewal fails. The node must be able to reach the leader.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The certificate of n1:8440 ends soon'
   - name: PalisadeCertificateExpiring does not fire
     interval: 60s
@@ -525,7 +525,7 @@ tests:
             exp_annotations:
               description: 'The other nodes still record all changes.'
               runbook: 'Check the disk of `data_dir/audit`.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'n1:8440 can''t write its audit'
   - name: PalisadeAuditFailing does not fire
     interval: 15s
@@ -549,7 +549,7 @@ tests:
             exp_annotations:
               description: 'The lists stay as they are.'
               runbook: '`palisade list show NAME` shows the error.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'Lists can''t be loaded from their sources'
   - name: PalisadeListLoads does not fire
     interval: 15s
@@ -577,7 +577,7 @@ tests:
             exp_annotations:
               description: 'One in ten scheduled starts and ends was more than 7.4s late.'
               runbook: 'At that time, the fleet had no leader, or the leader did not know the time of a majority of the voters. See PalisadeNoLeader and PalisadeClockOffset.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'Blocks start or end late'
   - name: PalisadeDueTimesLate does not fire
     interval: 15s
@@ -607,7 +607,7 @@ tests:
             exp_annotations:
               description: '10% of the requests get a status of 500 or more.'
               runbook: '503 means that there is no quorum, 504 that the outcome of a write is unknown, and 500 that Palisade has a fault: see the log, and send us a debug bundle.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The API of n1:8440 returns errors'
   - name: PalisadeServerErrors does not fire
     interval: 15s
@@ -633,7 +633,7 @@ tests:
             exp_annotations:
               description: '4 logins a second are refused.'
               runbook: 'The audit shows the user names and the addresses of the attempts.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'Somebody may be guessing passwords'
   - name: PalisadeLoginsRefused does not fire
     interval: 15s
@@ -657,7 +657,7 @@ tests:
             exp_annotations:
               description: '`palisade status` explains the problem and what to do.'
               runbook: 'See the list of problems.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'n1:8440 has the problem gossip_late'
   - name: PalisadeProblem does not fire
     interval: 15s
@@ -683,7 +683,7 @@ tests:
             exp_annotations:
               description: 'New features can be used only when all nodes have the new version.'
               runbook: 'Finish the upgrade.'
-              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/operating.md#alerts'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'Nodes have run different versions for two hours'
   - name: PalisadeMixedVersions does not fire
     interval: 60s

@@ -80,7 +80,7 @@ func TestEveryProblem(t *testing.T) {
 		"conntrack_full":  {func(f *Figures) { f.Conntrack.Entries = 262_000 }, "100 %"},
 		"service_down":    {func(f *Figures) { f.Services[0] = Service{Name: "libvirtd", State: "failed", Down: true} }, "libvirtd is failed"},
 	}
-	problemsMD, healthMD := read(t, "../../docs/operating.md"), read(t, "../../docs/nodes.md")
+	problemsMD, healthMD := read(t, "../../docs/problems.md"), read(t, "../../docs/nodes.md")
 	norms := defaults().Norms
 	f := figures()
 	byDefault := map[string]bool{}
@@ -102,7 +102,7 @@ func TestEveryProblem(t *testing.T) {
 			t.Errorf("docs/nodes.md does not say %q", lasting)
 		}
 		if !strings.Contains(problemsMD, "\n| `"+r.code+"` | warning | ") || !strings.Contains(problemsMD, "| "+r.advice+" |\n") {
-			t.Errorf("docs/operating.md does not have %s, or not its advice: %s", r.code, r.advice)
+			t.Errorf("docs/problems.md does not have %s, or not its advice: %s", r.code, r.advice)
 		}
 		i, known := ill[r.code]
 		if !known {

@@ -114,10 +114,10 @@ func TestLanguagesAreComplete(t *testing.T) {
 	}
 }
 
-// TestEachProblemHasARussianName reads the codes of all problems from docs/operating.md. The web page has texts of its own, which also say
+// TestEachProblemHasARussianName reads the codes of all problems from docs/problems.md. The web page has texts of its own, which also say
 // what to do.
 func TestEachProblemHasARussianName(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/operating.md")
+	guide, err := os.ReadFile("../../docs/problems.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -92,7 +92,7 @@ func newMeter(log *slog.Logger, counters string) *meter {
 
 // giveUp ends counting by eBPF programs. Only the statistics of interfaces are left.
 func (m *meter) giveUp(err error) {
-	m.log.Warn("only bytes and packets of VMs are counted; mail, connections and SYN floods are not (see counters in docs/incidents.md)",
+	m.log.Warn("only bytes and packets of VMs are counted; mail, connections and SYN floods are not (see counters in docs/traffic.md)",
 		"err", err)
 	m.Close()
 	m.counter, m.counts, m.why = nil, nil, "its log says why"

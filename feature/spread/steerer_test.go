@@ -143,14 +143,14 @@ func TestAMaskThatCannotBeSet(t *testing.T) {
 }
 
 func TestTheProblemIsDocumented(t *testing.T) {
-	docs, err := os.ReadFile("../../docs/operating.md")
+	docs, err := os.ReadFile("../../docs/problems.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, p := range New().New(feature.Node{}).Problems {
 		if line := fmt.Sprintf("\n| `%s` | %s | ", p.Code, p.Severity); !strings.Contains(string(docs), line) ||
 			!strings.Contains(string(docs), "| "+p.Advice+" |\n") {
-			t.Errorf("docs/operating.md does not have %s, or not its advice", p.Code)
+			t.Errorf("docs/problems.md does not have %s, or not its advice", p.Code)
 		}
 	}
 }

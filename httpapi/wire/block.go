@@ -29,7 +29,7 @@ type BlockRequest struct {
 
 	PublicOnly bool `json:"public_only,omitempty" doc:"For kind limit on a VM or an account: traffic between private addresses is not slowed"`
 
-	Upstream bool `json:"upstream,omitempty" doc:"Routers outside of the fleet discard packets to the target, too; see docs/incidents.md. Needs the scope operator"`
+	Upstream bool `json:"upstream,omitempty" doc:"Routers outside of the fleet discard packets to the target, too; see docs/upstream.md. Needs the scope operator"`
 }
 
 // UpstreamRoute is a route by which a router outside of the fleet discards packets.

@@ -300,7 +300,7 @@ type Status struct {
 // Incident is something that happened on a node, reported by the node itself.
 type Incident struct {
 	Node     string    `json:"node"`
-	Code     string    `json:"code" doc:"Code of the problem, see docs/operating.md" example:"kernel_drift"`
+	Code     string    `json:"code" doc:"Code of the problem, see docs/problems.md" example:"kernel_drift"`
 	Severity string    `json:"severity" enum:"critical,warning"`
 	Text     string    `json:"text" hide:"quotes" doc:"What happened"`
 	At       time.Time `json:"at" doc:"When, by the node's clock"`
@@ -311,7 +311,7 @@ type Incident struct {
 // NodeProblem is a problem that a node has now.
 type NodeProblem struct {
 	Node     string    `json:"node"`
-	Code     string    `json:"code" example:"clock_offset" doc:"Stable code, see docs/operating.md"`
+	Code     string    `json:"code" example:"clock_offset" doc:"Stable code, see docs/problems.md"`
 	Severity string    `json:"severity" enum:"critical,warning"`
 	Since    time.Time `json:"since,omitzero" doc:"By the clock of the node that noticed it"`
 	Text     string    `json:"text" hide:"quotes" doc:"What is wrong, and what to do"`
