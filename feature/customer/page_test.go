@@ -61,7 +61,12 @@ func newBed(t *testing.T) *bed {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error)
 	go func() { done <- server.Serve(ctx, nil, nil) }()
-	t.Cleanup(func() { cancel(); <-done })
+	t.Cleanup(func() {
+		cancel()
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+	})
 	b.api = server.Handler()
 	if w := b.call(http.MethodPut, sitePath, `{"url":"https://status.example.net/","name":"Example <Hosting>"}`); w.Code != http.StatusOK {
 		t.Fatal(w.Body)
@@ -123,7 +128,7 @@ func (b *bed) shows(account string, texts ...string) {
 	_, page := b.visit(b.link(account), "")
 	for _, text := range texts {
 		if text, hidden := strings.CutPrefix(text, "!"); strings.Contains(page, text) == hidden {
-			b.t.Errorf("%q is wrong on the page of %s:\n%s", text, account, page[strings.Index(page, "<body>"):])
+			b.t.Errorf("%q is wrong on the page of %s:\n%s", text, account, page)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -32,7 +33,9 @@ const askList fsm.Question[listInput, reportList] = "report_list"
 
 // List answers askList.
 func (d *desk) List(_ context.Context, q listInput) *reportList {
+	view := d.node.View()
 	all, err := d.store.list(func(r *record.AbuseReport) bool {
+		update(view, r)
 		return cmp.Or(q.Result, r.Result) == r.Result && cmp.Or(q.Case, r.Case) == r.Case && cmp.Or(q.Account, r.Owner) == r.Owner
 	})
 	if err != nil {
@@ -40,6 +43,18 @@ func (d *desk) List(_ context.Context, q listInput) *reportList {
 		return nil
 	}
 	return &reportList{Items: newest(all, q.Limit), Total: len(all)}
+}
+
+// update confirms a report that came before the connections around its time were counted, if its case has been confirmed by these.
+func update(view *fsm.View, r *record.AbuseReport) {
+	if r.Case == "" || r.Result == string(incident.Confirmed) || r.DecidedBy != "" || r.Received.Sub(r.At) > window {
+		return
+	}
+	i, _ := feature.GetObject[incident.Incident](view, incident.Object, r.Case)
+	if i.Case != nil && i.Case.Check == incident.Confirmed && !r.At.Before(i.Case.From) && !r.At.After(i.Case.To) {
+		m := measurement{Check: incident.Confirmed, Count: i.Peak}
+		r.Result, r.Why = string(m.Check), m.text(r.Kind)
+	}
 }
 
 func newest(all []record.AbuseReport, limit int) []record.AbuseReport {
@@ -82,6 +97,7 @@ func (d *desk) One(_ context.Context, id string) *[]record.WholeReport {
 	case r == nil:
 		return &[]record.WholeReport{}
 	}
+	update(d.node.View(), &r.AbuseReport)
 	return &[]record.WholeReport{*r}
 }
 

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -217,6 +218,9 @@ func TestACaseIsClosedWhenItIsQuiet(t *testing.T) {
 		if i := b.caseOf(r); r.Result != "not_seen" || i.Case.Check != incident.Confirmed || i.Ended != nil {
 			t.Fatalf("a report that came with the first connection is %s, and its case %+v", r.Result, i.Case)
 		}
+		if b.call(http.MethodGet, "/v1/reports/"+r.ID, "", &r); r.Result != "confirmed" {
+			t.Errorf("the report that its case confirms is %s", r.Result)
+		}
 		b.connects("vm-1", time.Now(), 0)
 		b.Apply(feature.PutObject(customers.KindFixed, r.Case, customers.Fixed{At: time.Now()}, 0))
 		time.Sleep(30 * time.Minute)
@@ -312,7 +316,7 @@ func TestForgedReportsLeaveRoomForConfirmedOnes(t *testing.T) {
 func TestAFullStoreKeepsWhatWaits(t *testing.T) {
 	s := &store{dir: t.TempDir(), limit: 10 * diskBlock}
 	add := func(n int, result string) error {
-		return s.add(&record.AbuseReport{ID: fmt.Sprint(n), Received: time.Unix(int64(n), 0), Finding: record.Finding{Result: result}}, "text")
+		return s.add(&record.AbuseReport{ID: strconv.Itoa(n), Received: time.Unix(int64(n), 0), Finding: record.Finding{Result: result}}, "text")
 	}
 	for n := range 30 {
 		if err := add(n, []string{record.Unclear, record.NotOurs, record.NotOurs}[n%3]); (err != nil) != (n > 27) {

@@ -190,14 +190,14 @@ func (s *store) whole(id string) (*record.WholeReport, error) {
 	return &r, err
 }
 
-// list returns the reports that pass a test, in no particular order.
+// list returns the reports that pass a test, in no particular order. The test gets a copy, which it may change.
 func (s *store) list(wanted func(*record.AbuseReport) bool) (all []record.AbuseReport, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	err = s.load()
 	for _, e := range s.entries {
-		if wanted(&e.AbuseReport) {
-			all = append(all, e.AbuseReport)
+		if r := e.AbuseReport; wanted(&r) {
+			all = append(all, r)
 		}
 	}
 	return all, err

@@ -15,23 +15,24 @@ import (
 func today() time.Time { return time.Date(2027, 1, 2, 12, 0, 0, 0, time.UTC) }
 
 func summary(r Report) string {
-	out := fmt.Sprint(r.Format, " ", r.Kind)
+	var out strings.Builder
+	fmt.Fprint(&out, r.Format, " ", r.Kind)
 	if r.Port != 0 {
-		out += fmt.Sprint(" port ", r.Port)
+		fmt.Fprint(&out, " port ", r.Port)
 	}
 	for _, m := range r.Mentions {
-		out += "; " + m.Address.String()
+		out.WriteString("; " + m.Address.String())
 		if !m.First.IsZero() {
-			out += " " + m.First.UTC().Format(time.DateTime)
+			out.WriteString(" " + m.First.UTC().Format(time.DateTime))
 		}
 		if !m.Last.Equal(m.First) {
-			out += " to " + m.Last.UTC().Format(time.TimeOnly)
+			out.WriteString(" to " + m.Last.UTC().Format(time.TimeOnly))
 		}
 		if m.NoZone {
-			out += " in some zone"
+			out.WriteString(" in some zone")
 		}
 	}
-	return out
+	return out.String()
 }
 
 func multipart(boundary string, parts ...string) string {
@@ -75,9 +76,10 @@ func samples() map[string][2]string {
 		"XARF 4 in a mail": {multipart("a", "Content-Type: application/json\n\n"+json4), "xarf4 guessing port 22; 2001:db8::7 2027-01-01 10:00:00"},
 		"XARF 3": {"\ufeff" + `{"Version":"3","Report":{"ReportType":"PortScan","Date":"2027-01-01T10:00:00Z","SourceIp":"192.0.2.7"}}`,
 			"xarf3 scan; 192.0.2.7 2027-01-01 10:00:00"},
-		"ARF":                     {arf("Source-IP: 192.0.2.7\nArrival-Date: Fri, 1 Jan 2027 11:00:00 +0100", "X: y"), spam},
-		"ARF with a zone name":    {arf("Received-Date: Fri, 1 Jan 2027 02:00:00 PST", "Received: from x (x [192.0.2.7])"+hop), spam},
-		"ARF, forwarded":          {multipart("b", "\nPlease look.", "Content-Type: message/rfc822\n\n"+arf("", "Received: from x ([192.0.2.7])"+hop)), spam},
+		"ARF":                  {arf("Source-IP: 192.0.2.7\nArrival-Date: Fri, 1 Jan 2027 11:00:00 +0100", "X: y"), spam},
+		"ARF with a zone name": {arf("Received-Date: Fri, 1 Jan 2027 02:00:00 PST", "Received: from x (x [192.0.2.7])"+hop), spam},
+		"ARF, forwarded": {multipart("b", "\nPlease look.",
+			"Content-Type: message/rfc822\n\n"+arf("", "Received: from x ([192.0.2.7])"+hop)), spam},
 		"a forged greeting":       {arf("", "Received: from 198.51.100.9 (EHLO 198.51.100.9) (192.0.2.7)"+hop), spam},
 		"a forged greeting, Exim": {arf("", "Received: from [192.0.2.7] (helo=[198.51.100.9])"+hop), spam},
 		"only a greeting":         {arf("", "Received: from [198.51.100.9]"+hop+"\nReceived: from x ([198.51.100.9])"+hop), "arf mail"},
@@ -97,7 +99,7 @@ func TestWhatReportsClaim(t *testing.T) {
 
 func TestNothingOfChildAbuseIsKept(t *testing.T) {
 	for _, report := range []string{
-		"From: a@example.net\nSubject: CSAM at http://192.0.2.7/x\n\nhttp://192.0.2.7/x",
+		"From: a@example.net\nSubject: CSAM at http://192.0.2.7/\n\nhttp://192.0.2.7/x",
 		`{"xarf_version":"4.0.0","source_identifier":"192.0.2.7","type":"csem","url":"http://192.0.2.7/x"}`,
 	} {
 		if r, _ := Read([]byte(report), today()); r.Kind != ChildAbuse || r.Text+r.Subject != "" || len(r.Mentions) != 1 {
