@@ -2,6 +2,7 @@ package customer
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,7 +24,11 @@ const (
 // addIncidents lists the account's incidents, the newest first. It returns the blocks that policies have made for them.
 func (v *visit) addIncidents() (byPolicy map[string]bool) {
 	byPolicy = map[string]bool{}
+	owner, _ := json.Marshal(v.account) // a string can always be encoded
 	for _, o := range slices.Backward(slices.Collect(v.view.Objects(incident.Object))) {
+		if !strings.Contains(o.Data, string(owner)) { // decoding the incidents of all accounts would be slow
+			continue
+		}
 		i, _ := feature.ReadObject[incident.Incident](o)
 		if i.Owner != v.account || !i.ForCustomer() || incident.IsQuota(i.Kind) || i.Ended != nil && v.now.Sub(*i.Ended) > shownFor {
 			continue
