@@ -10,18 +10,18 @@ import (
 	"time"
 )
 
-// objectAdminAddress is the kind of the objects that remember further addresses of tokens and users. Their ids are hashes, because every
-// viewer sees them in events.
+// objectAdminAddress is the kind of the objects that store the addresses from which a token or user was used, beyond the one address in
+// its own record. The ids of these objects are hashes, because every viewer sees the ids in events.
 const objectAdminAddress = "admin_address"
 
-// adminAddress is the data of such an object.
+// adminAddress is the data of an object of the kind objectAdminAddress.
 type adminAddress struct {
 	Actor   string     `json:"actor"`
 	Address netip.Addr `json:"address"`
 	Until   time.Time  `json:"until"` // the end of the day of its last use, plus administratorTime
 }
 
-// adminAddresses iterates over the objects, and their data.
+// adminAddresses iterates over the objects of the kind objectAdminAddress, each with its decoded data.
 func (v *View) adminAddresses() iter.Seq2[*Object, adminAddress] {
 	return func(yield func(*Object, adminAddress) bool) {
 		for o := range v.Objects(objectAdminAddress) {
@@ -44,8 +44,8 @@ func (v *View) counts(a adminAddress) bool {
 	return exists && v.Time().Before(a.Until)
 }
 
-// RememberAdministrator returns the op that adds an address to Administrators, for a week after its use. needed is false if the state has
-// it for that long already.
+// RememberAdministrator returns the op that adds an address to Administrators, until a week after the end of the day (UTC) of its use.
+// needed is false if the state already has the address for that long, or if it lacks the address and that time has passed.
 func (v *View) RememberAdministrator(a Administrator, used time.Time) (op PutObject, needed bool) {
 	const day = 24 * time.Hour
 	sum := sha256.Sum256([]byte(a.Actor + " " + a.Address.String()))
@@ -59,8 +59,8 @@ func (v *View) RememberAdministrator(a Administrator, used time.Time) (op PutObj
 	return op, v.Time().Before(now.Until)
 }
 
-// MakeRoomFor returns an op of RememberAdministrator, after ops that delete addresses which no longer count. It returns none if the actor
-// has limit other addresses.
+// MakeRoomFor returns ops that delete the addresses which no longer count, followed by put, an op from RememberAdministrator. It returns
+// nil if the actor already has at least limit other addresses.
 func (v *View) MakeRoomFor(put PutObject, actor string, limit int) (ops []Op) {
 	others := 0
 	for o, a := range v.adminAddresses() {

@@ -12,22 +12,22 @@ type DrainNode struct {
 }
 
 // RetireNode ends the membership of a node for ever: its certificates are refused, and its id is never admitted again. The VMs that were
-// last seen there become lost. It is refused with CodeConflict if no other node could vote, even with Force, and without Force also if the
-// node is not drained.
+// last seen there become lost. It is refused with CodeConflict if no other node could vote, even with Force. Without Force, the node must
+// also be drained.
 type RetireNode struct {
 	ID    string `pb:"1,intern"`
 	Force bool   `pb:"2" audit:"force"`
 }
 
-// Epoch has when and how the fleet continued after a loss. It is zero for a fleet that never lost its state.
+// Epoch records when and how the fleet continued after a loss. It is zero for a fleet that never lost its state.
 type Epoch struct {
 	At   time.Time `pb:"10" audit:"epoch_at"`
 	Node string    `pb:"11,intern" audit:"epoch_node"` // from which the fleet continued
 	How  EpochHow  `pb:"12" audit:"epoch_how"`
 	// Index is the log index of the epoch's first entry. Elements that a kernel got at a lower index are from before the epoch.
 	Index uint64 `pb:"14" audit:"epoch_index"`
-	// Settled is the epoch up to which nodes may remove elements that their kernels have from before the epoch and that the state does not
-	// know.
+	// Settled is the last epoch for which SettleEpoch was applied. Nodes may remove kernel elements from before that epoch that the state
+	// does not know.
 	Settled uint64 `pb:"13" audit:"epoch_settled"`
 }
 
@@ -44,8 +44,8 @@ const (
 // meaning. A backup may be months old, and one bulk request adds 100,000 blocks.
 const EpochBlockGap = 1_000_000_000
 
-// EpochIndexGap is how many log indexes a new epoch skips. The kernels of all nodes then have lower indexes, which shows that their
-// elements are from before the loss. A fleet with 1,000 writes a second needs 30 years for as many entries.
+// EpochIndexGap is how many log indexes a new epoch skips. Every index that a kernel has stored is then lower than the new ones, which
+// shows that its elements are from before the loss. A fleet with 1,000 writes a second needs 30 years for as many entries.
 const EpochIndexGap = 1_000_000_000_000
 
 // BeginEpoch is the first entry of a fleet that continues from one node. It is never proposed: the command that recovers or restores a
@@ -54,7 +54,7 @@ type BeginEpoch struct {
 	Fleet string   `pb:"1"` // must be the fleet's id
 	Epoch uint64   `pb:"2"` // must be higher than the fleet's
 	How   EpochHow `pb:"3,required"`
-	Node  string   `pb:"4,intern"` // a member, or the one that Admit admits
+	Node  string   `pb:"4,intern"` // an existing member, or the node that Admit makes a member
 	// Address, Gossip and API are the new addresses of Node; an empty one stays as it was.
 	Address string `pb:"5"`
 	Gossip  string `pb:"6"`

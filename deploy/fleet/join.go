@@ -45,7 +45,7 @@ func (n Node) PeerAddress() string {
 	return netip.AddrPortFrom(netip.MustParseAddr(n.Addresses[0]), peerPort).String()
 }
 
-// enroll makes a node a member. The first one runs palisade init. The others run palisade join, with a token from a member's agent.
+// enroll makes a node a member. The first node runs palisade init. The others run palisade join, with a token from a member's agent.
 func (f *Fleet) enroll(ctx context.Context, node string) error {
 	n, err := f.Node(node)
 	if err != nil || n.enrolled() {

@@ -56,7 +56,7 @@ func (c *exceptCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return report(t, err, e, line)
 }
 
-// report prints the result of a request that has not failed.
+// report returns err if the request has failed. Otherwise it prints document as JSON, or line as text.
 func report(t feature.Terminal, err error, document any, line string) error {
 	switch {
 	case err != nil:

@@ -19,7 +19,7 @@ import (
 type capacity struct {
 	Memory uint64 `json:"memory"` // free memory, in bytes
 	Uplink int    `json:"uplink"` // load of the uplink, in percent; 0 if its speed is unknown
-	Second int    `json:"second"` // number of unused addresses in the pool
+	Second int    `json:"second"` // number of unused addresses in the pool of second addresses
 }
 
 // askCapacity asks a node for its capacity.

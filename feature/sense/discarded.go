@@ -13,8 +13,8 @@ import (
 	"github.com/palisade/palisade/internal/loop"
 )
 
-// discarded counts the packets to a VM that were discarded by blocks, in all or per second. These packets are missing in the counters at
-// the VM's interface. Packets from a VM are not missing, because they are counted before blocks apply.
+// discarded counts the packets to a VM that were discarded by blocks, as a total or per second. These packets are missing from the
+// counters at the VM's interface. Packets from a VM are not missing, because they are counted before blocks apply.
 type discarded struct {
 	limited amount // by rate limits, which discard a share of all packets
 	cut     amount // by other blocks, which discard all packets that match them
@@ -42,7 +42,7 @@ const fewPackets = 50
 func (s *discarded) of(o *open, r *detect.Rule, m *detect.Moment, passed float64) float64 {
 	in := &m.Second.In
 	out := 0.0
-	// A rate limit lets the same share of each kind of packets through. So the kinds have the same shares among the discarded packets.
+	// A rate limit lets the same share of each kind of packets through. So the discarded packets have the same mix as those that pass.
 	if all := (amount{float64(in.Packets), float64(in.Bytes)}).in(r); in.Packets >= fewPackets && all > 0 {
 		out = s.limited.in(r) * min(1, passed/all)
 	}
@@ -56,7 +56,7 @@ func (s *discarded) of(o *open, r *detect.Rule, m *detect.Moment, passed float64
 // remainder says when an attack that does not reach the VM has ended: when it falls below its peak divided by this number.
 const remainder = 10
 
-// askDiscarded asks a node what it has discarded of the packets of some VMs. Packets to a VM in another subnet pass its home node first,
+// askDiscarded asks a node how many packets of the given VMs it has discarded. Packets to a VM in another subnet pass its home node first,
 // and blocks there keep them from the VM's own node.
 const askDiscarded fsm.Question[[]string, map[string][]feature.Discarded] = "discarded"
 
@@ -131,7 +131,8 @@ func (d *detector) readOnce(ctx context.Context, readings map[discardCounter]dis
 	}
 }
 
-// counters returns, by node, the VMs whose discarded packets count: those here that are attacked or have a gate.
+// counters returns, by node, the VMs whose discarded packets that node is asked for: the VMs on this node that are attacked or have a
+// gate. A VM from another subnet is also listed under its home node.
 func (d *detector) counters() map[string][]string {
 	view, vms := d.node.View(), d.attacked()
 	for vm := range view.VMsOn(d.node.ID) {

@@ -10,12 +10,12 @@ type LibvirtHook struct {
 // The values of LibvirtAnswer.State.
 const (
 	HookArmed    = "armed"     // the kernel has all blocks that apply to the VM, as was checked by reading them back
-	HookNotReady = "not_ready" // the node can't tell whether it knows all that is blocked
-	HookRefused  = "refused"   // the kernel does not have all blocks that apply, or the VM's XML can't be read
+	HookNotReady = "not_ready" // the node may not know all blocks
+	HookRefused  = "refused"   // the kernel lacks a block that applies, a feature is not ready for the VM, or its XML can't be read
 	HookNoted    = "noted"     // the hook only reported something, and needs no permission
 )
 
-// LibvirtAnswer reports whether the VM may migrate to this node.
+// LibvirtAnswer reports whether the VM may migrate to this node. For prepare and release, Allow is always true.
 type LibvirtAnswer struct {
 	Allow  bool   `json:"allow"`
 	State  string `json:"state" enum:"armed,not_ready,refused,noted" doc:"armed: the kernel has all blocks that apply to the VM, which was checked by reading them back. not_ready: the node may not know all blocks; its configuration decides whether the VM may come. refused: the kernel lacks a block, or the VM's XML can't be read"`

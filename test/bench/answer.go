@@ -12,8 +12,8 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 )
 
-// answer measures the time from the first packet of a flood until the kernels of all three nodes have the block with which a policy
-// responds.
+// answer measures the time from the first packet of a flood until the kernels of all three nodes have the block that a policy makes in
+// response.
 func (b *bench) answer(ctx context.Context) error {
 	const floods = 5
 	if err := errors.Join(b.down(ctx),
@@ -44,7 +44,8 @@ func (b *bench) answer(ctx context.Context) error {
 	return nil
 }
 
-// flood sends packets from one guest to another until a policy has blocked the receiver, and returns how long that took.
+// flood sends packets from one guest to another until a policy has blocked the receiver, and returns the time until the last node
+// confirmed the block. It then deletes the policy.
 func (b *bench) flood(ctx context.Context, from string, to fleet.GuestStatus) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

@@ -35,18 +35,18 @@ type Options struct {
 	Backend Backend
 	Audit   Audit   // if nil, only the records in the replicated state
 	Backups Backups // none, if nil
-	// DebugBundle writes a debug bundle: a gzipped tar without secrets. It has an execution trace of the length traced, unless that is 0. If
-	// DebugBundle is nil, the API has no debug bundles.
+	// DebugBundle writes a debug bundle: a gzipped tar without secrets. It includes an execution trace that lasts for traced, unless
+	// traced is 0. If DebugBundle is nil, the API has no debug bundles.
 	DebugBundle func(ctx context.Context, w io.Writer, traced time.Duration) error
 	// LibvirtHook answers libvirt's hook: whether a guest may migrate to this node. It takes no longer than the node's configuration allows.
 	// nil admits all guests.
 	LibvirtHook func(ctx context.Context, call wire.LibvirtHook) wire.LibvirtAnswer
 	// UI answers GET and HEAD of every path that is not a route and not under /v1, without authentication; nil if there is none.
 	UI        http.Handler
-	Proxies   []netip.Prefix       // whose header X-Forwarded-For is trusted
+	Proxies   []netip.Prefix       // proxies whose X-Forwarded-For header is trusted
 	Routes    []Route              // of features
 	Callers   []*Callers           // of features
-	Customers *Customers           // of a feature; nil if there is none
+	Customers *Customers           // the listener for customers' pages, from a feature; may be nil
 	VMDetails map[string]*VMDetail // of features, by their names
 	// Private has the kinds of objects whose content auditors must not see when they read the audit.
 	Private []string
@@ -54,8 +54,8 @@ type Options struct {
 	Services []*Services
 	// NeededBy returns, by node, the VMs of other nodes whose packets pass that node. If the function is nil, there are no such VMs.
 	NeededBy func(*fsm.View) map[string][]string
-	Past     Past                 // of a feature; nil if there is none
-	Upstream Upstream             // of a feature; nil if there is none
+	Past     Past                 // earlier owners of VMs and addresses, from a feature; may be nil
+	Upstream Upstream             // routers outside of the fleet, from a feature; may be nil
 	OIDC     *login.OIDC          // logs users in by an identity provider, if not nil
 	Registry *prometheus.Registry // of /metrics; a new one if nil
 	Logger   *slog.Logger         // discards if nil
@@ -64,7 +64,7 @@ type Options struct {
 
 	MaxBulkBytes       int64         // of a bulk request, 64 MiB
 	MaxConns           int           // open TCP connections, 1024; the Unix socket is not counted
-	MaxConnsPerSource  int           // of them, from one address or IPv6 /64 network, 256
+	MaxConnsPerSource  int           // open TCP connections from one address or IPv6 /64 network, 256
 	MaxStreams         int           // event streams, 256
 	ReadHeaderTimeout  time.Duration // 5 s
 	ReadTimeout        time.Duration // of a whole request, 10 s
@@ -112,7 +112,7 @@ type Backend interface {
 	// Propose commits a command and returns its result, or fsm.ErrUnavailable or fsm.ErrUnknown. It blocks until the outcome is known or ctx
 	// ends.
 	Propose(ctx context.Context, c fsm.Command) (fsm.Result, error)
-	// Ask asks one member, this node included. Errors of the connection unwrap to syscall errors.
+	// Ask asks one member, this node included. Connection errors unwrap to syscall errors.
 	Ask(ctx context.Context, node string, q fsm.Query) (fsm.Report, error)
 	// Members lists all peers, this node included.
 	Members() []fsm.Member
@@ -128,7 +128,7 @@ type Backend interface {
 // Backups makes backups. Its methods are safe for concurrent use.
 type Backups interface {
 	// Backup prepares a backup of the present state, encrypted for the recipients. The returned function writes it as a stream. The error is
-	// an *fsm.Error: of the field "recipient", or with CodeConflict if this node can't make backups.
+	// an *fsm.Error, either about the field "recipient", or with CodeConflict if this node can't make backups.
 	Backup(recipients []string) (write func(io.Writer) error, err error)
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// Separators are the characters that stand between the cells of a row.
+// Separators are the characters that can separate the cells of a row.
 const Separators = "\t;,|"
 
 // Rows iterates over the rows of a text. Cells in quotation marks can have line breaks.
@@ -23,8 +23,8 @@ func Rows(text string, separator byte) iter.Seq[string] {
 	}
 }
 
-// RowEnd returns where the first row of a text ends: at a line break outside of quotation marks. A quotation mark that is not closed, or in
-// the middle of a cell, is a character like others.
+// RowEnd returns where the first row of a text ends: at a line break outside of quotation marks. A quotation mark that is not closed, or
+// that is in the middle of a cell, is an ordinary character.
 func RowEnd(text string, separator byte) int {
 	line := strings.IndexByte(text, '\n')
 	if line < 0 {
@@ -53,7 +53,7 @@ func RowEnd(text string, separator byte) int {
 
 func spaces(s string) int { return len(s) - len(strings.TrimLeft(s, " ")) }
 
-// Split appends the cells of a row to room[:0]. A cell can be in quotation marks, which are doubled inside it.
+// Split appends the cells of a row to room[:0]. A cell can be quoted; two quotation marks inside it stand for one.
 func Split(room []string, line string, separator byte) []string {
 	cells := room[:0]
 	for {
