@@ -32,6 +32,7 @@ type situation struct {
 	looked   bool // seen is known
 	now      time.Time
 	fixed    time.Time // when the customer said that he has fixed it; zero if he has not
+	sold     bool      // the incident is a case, and its VM has another owner now
 }
 
 // decision says what has to happen next for an incident: either take is set, or ops and answer are to be written.
@@ -47,6 +48,12 @@ type decision struct {
 func decide(s *situation) decision {
 	if s.answer == nil {
 		return s.begin()
+	}
+	if s.sold && (s.answer.open() || len(s.answer.Blocks) > 0 && s.answer.State == stateOver) { // the buyer has done nothing
+		a := *s.answer
+		ops := s.lift(&a)
+		a.State, a.Deadline = stateOver, time.Time{}
+		return decision{answer: &a, ops: ops}
 	}
 	if d, due := s.trial(); due {
 		return d
@@ -199,6 +206,18 @@ func (s *situation) changedByOthers() (by string, changed bool) {
 		}
 	}
 	return "", false
+}
+
+// lift ends all steps of an answer, and returns the ops that lift its blocks.
+func (s *situation) lift(a *Answer) (ops []fsm.Op) {
+	for _, id := range a.Blocks {
+		if b, known := s.block(id); known && !b.State.Over() {
+			ops = append(ops, fsm.LiftBlock{ID: id, IfRevision: b.Revision})
+		}
+	}
+	a.Blocks = nil
+	a.end()
+	return ops
 }
 
 // endOf returns a time as blocks and answers store it.

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/incident"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -53,14 +52,9 @@ func (s *situation) trial() (d decision, ok bool) {
 	if _, changed := s.changedByOthers(); changed || a.State == stateOver && !s.now.Before(a.Until) {
 		return d, false // a block whose end a person has set is his
 	}
-	for _, id := range a.Blocks {
-		if b, known := s.block(id); known && !b.State.Over() {
-			d.ops = append(d.ops, fsm.LiftBlock{ID: id, IfRevision: b.Revision})
-		}
-	}
-	a.OnTrial, a.Blocks, a.Trials = true, nil, append(slices.Clone(a.Trials[max(0, len(a.Trials)-maxTrials+1):]), s.fixed)
+	d.ops = s.lift(&a)
+	a.OnTrial, a.Trials = true, append(slices.Clone(a.Trials[max(0, len(a.Trials)-maxTrials+1):]), s.fixed)
 	a.TrialFrom = s.trialFrom(&a)
-	a.end()
 	d.answer = &a
 	return d, true
 }

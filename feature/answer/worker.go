@@ -75,7 +75,7 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 			delete(known, id) // begin a new answer: the policy was deleted and created again, or the incident outlasted the old answer
 		}
 		if a, answered := known[id]; answered {
-			if s.answer, s.policy = &a, find(all, a.Policy); sold(view, &found) {
+			if s.answer, s.policy, s.sold = &a, find(all, a.Policy), sold(view, &found); s.sold {
 				s.policy = nil
 			}
 			fixed, _ := feature.GetObject[customers.Fixed](view, customers.KindFixed, id)
