@@ -83,6 +83,11 @@ func (v *visit) own(b *fsm.Block) bool {
 	return false
 }
 
+// sharesNetwork reports whether the prefix of a block has VMs of other accounts.
+func (v *visit) sharesNetwork(b *fsm.Block) bool {
+	return slices.ContainsFunc(slices.Collect(v.view.VMsWithin(b.Target.Prefix)), func(vm *fsm.VM) bool { return vm.Owner != v.account })
+}
+
 // hadThen reports whether the account has a VM, and had it when a block was made.
 func (v *visit) hadThen(id string, b *fsm.Block) bool {
 	vm, known := v.view.VM(id)
@@ -110,7 +115,7 @@ func (v *visit) blockCard(b *fsm.Block, vms []*fsm.VM) card {
 		if note = b.PublicNote; v.words["why "+b.Reason] != "" { // other reasons are words of the staff
 			reason = b.Reason
 		}
-	case b.Target.List != "" || b.Target.Prefix.IsValid() && len(slices.Collect(v.view.VMsWithin(b.Target.Prefix))) > len(vms):
+	case b.Target.List != "" || b.Target.Prefix.IsValid() && !b.Target.Prefix.IsSingleIP() && v.sharesNetwork(b):
 		note = b.PublicNote // it was written for all whom the block hits
 	}
 	if b.State == fsm.BlockPending {

@@ -181,6 +181,8 @@ func TestThePageKeepsTheSecretsOfOthers(t *testing.T) {
 		b.Apply(feature.PutObject(incident.Object, id, i, 0))
 	}
 	b.shows("alice", "ALICE owes", "ALICE is sued", "4711", "!port scan", "!child")
+	b.give("twin", "carol", "192.0.2.1")
+	b.shows("carol", "twin (192.0.2.1)", "!ALICE", "!bill", "!legal")
 	b.Later(time.Second)
 	b.give("web", "bob", "192.0.2.1")
 	b.shows("bob", "web is cut off", "!ALICE", "!bill", "!legal", "!4711")
