@@ -1,8 +1,10 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -78,8 +80,25 @@ func (c *Client) Download(ctx context.Context, path string, w io.Writer) error {
 // uploadTimeout is how long an upload may take, with the server's work on it.
 const uploadTimeout = 2 * time.Hour
 
-// Upload sends a file with POST while it reads it. out points to where the answer goes. An upload is not retried.
-func (c *Client) Upload(ctx context.Context, path string, file io.Reader, out any) error {
+// Upload sends a file with POST while it reads it. out points to where the answer goes. An upload is not retried, except that
+// a *bytes.Reader goes to the next node if one answers that it is not available.
+func (c *Client) Upload(ctx context.Context, path string, file io.Reader, out any) (err error) {
+	data, inMemory := file.(*bytes.Reader)
+	if !inMemory {
+		return c.upload(ctx, path, file, out)
+	}
+	for range c.bases {
+		again := *data
+		err = c.upload(ctx, path, &again, out)
+		if p, refused := errors.AsType[*Problem](err); !refused || p.Status != http.StatusServiceUnavailable {
+			break
+		}
+		c.leave(c.base())
+	}
+	return err
+}
+
+func (c *Client) upload(ctx context.Context, path string, file io.Reader, out any) error {
 	return c.reach(func() error {
 		_, _, err := c.attempt(ctx, call{method: http.MethodPost, path: path, text: file, media: "application/octet-stream",
 			wait: uploadTimeout, out: out}, nil)
