@@ -113,7 +113,10 @@ func (c *cases) File(ctx context.Context, f filing) *filed {
 }
 
 func (c *cases) join(ctx context.Context, open storedCase, m *measurement, now time.Time) *filed {
-	if better(m.Check, open.Case.Check) {
+	// The watcher checks the time of a case again until its minutes are counted. A fresh report must get that chance, too.
+	pending := func(to time.Time) bool { return now.Before(to.Add(countDelay)) }
+	fresh := open.Case.Check != incident.Confirmed && m.Enough > 0 && pending(m.To) && !pending(open.Case.To)
+	if fresh || better(m.Check, open.Case.Check) {
 		m.enter(&open.Incident)
 	} else if now.Sub(open.Case.LastReport) < time.Hour {
 		return &filed{Case: open.id}

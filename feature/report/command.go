@@ -38,7 +38,7 @@ type addCmd struct {
 }
 
 // addTimeout ends the command long before a mail server would kill it, and return the mail to its sender.
-const addTimeout = 2 * time.Minute
+const addTimeout = time.Minute
 
 // laterError is the error of a report that the fleet may take later. Mail servers keep a mail whose program ends with its exit code, and
 // send all others back to the sender.

@@ -117,13 +117,13 @@ func (d *desk) examine(ctx context.Context, kind string, e examination) (record.
 		return f, nil
 	}
 	span := usage.Span{VM: f.VM, Kind: kind, From: e.first.Add(-window / 2), To: e.last.Add(window / 2)}
-	if !held.Earlier && span.From.Before(held.At) { // what the VM did before is not this owner's doing
+	if span.From.Before(held.At) { // what the VM did before is not this owner's doing
 		span.From = held.At
 	}
 	m := measurement{Check: incident.NotMeasurable, Why: "counts of packets can't show this kind of abuse", From: e.first, To: e.last}
 	switch {
 	case counted(kind):
-		m = measure(&span, activityOf(ctx, &d.node, span))
+		m = measure(&span, activityOf(ctx, &d.node, span), held.At)
 	case kind == string(parse.Flood):
 		m = measureFlood(e.view, &span, e.now)
 	}
@@ -180,6 +180,9 @@ func (d *desk) Decide(ctx context.Context, q decision) *decided {
 }
 
 func (d *desk) decide(ctx context.Context, r *record.AbuseReport, q *decision) (err error) {
+	if i, has := feature.GetObject[incident.Incident](d.node.View(), incident.Object, r.Case); has && i.Ended == nil && i.Founded() {
+		return httpapi.Refuse(wire.CodeConflict, `its case is confirmed, and its policy would go on; run "palisade report close %s" first`, r.Case)
+	}
 	r.DecidedBy = q.By
 	if !q.Address.IsValid() {
 		r.Result, r.Why = record.Dismissed, ""

@@ -95,7 +95,7 @@ func (r *registry) holder(c claim, margin time.Duration) (f record.Finding, held
 	periods := r.holders(c, margin)
 	progress, _ := feature.GetObject[tenancy.Progress](r.view, tenancy.ProgressObject, tenancy.ProgressID)
 	switch node := r.nodeWith(c.address); {
-	case c.first.After(r.now.Add(clockError)):
+	case c.last.After(r.now.Add(clockError)):
 		f.Result, f.Why = record.Unclear, "its time is in the future"
 	case node != "":
 		f.Result, f.Why = record.Unclear, fmt.Sprintf("this is an address of the node %s, whose VMs may share it", node)

@@ -33,13 +33,15 @@ type measurement struct {
 // counted reports whether nodes count the connections of a kind of report.
 func counted(kind string) bool { return kind == "guessing" || kind == "mail" || kind == "scan" }
 
-// measure finds the busiest window in what the nodes have counted of a span.
-func measure(span *usage.Span, answers []usage.Activity) measurement {
+// measure finds the busiest window in what the nodes have counted of a span. It leaves out steps that begin before a time, which may have
+// the connections of another owner.
+func measure(span *usage.Span, answers []usage.Activity, notBefore time.Time) measurement {
 	m := measurement{Check: incident.NotSeen, From: span.From, To: span.To}
 	var steps []usage.Step
 	for _, a := range answers {
 		steps, m.Enough = append(steps, a.Steps...), max(m.Enough, a.Ceiling*share*window.Seconds())
 	}
+	steps = slices.DeleteFunc(steps, func(s usage.Step) bool { return s.Begin.Before(notBefore) })
 	slices.SortFunc(steps, func(a, b usage.Step) int { return a.End.Compare(b.End) })
 	first, sum, end := 0, 0.0, span.To
 	for _, s := range steps {
@@ -64,6 +66,7 @@ func measure(span *usage.Span, answers []usage.Activity) measurement {
 // measureFlood looks for a flood that the fleet has found by itself. Below its ceilings, a flood can't be told from streams and games.
 func measureFlood(view *fsm.View, span *usage.Span, now time.Time) measurement {
 	m := measurement{Check: incident.NotSeen, From: span.From, To: span.To}
+	vm, known := view.VM(span.VM)
 	for o := range view.Objects(incident.Object) {
 		if incident.IsCaseID(o.ID) {
 			continue
@@ -73,7 +76,7 @@ func measureFlood(view *fsm.View, span *usage.Span, now time.Time) measurement {
 		if i.Ended != nil {
 			end = *i.Ended
 		}
-		if i.VM == span.VM && strings.HasSuffix(i.Kind, "_out") && i.Began.Before(span.To) && end.After(span.From) {
+		if known && i.VM == vm.ID && i.Owner == vm.Owner && strings.HasSuffix(i.Kind, "_out") && i.Began.Before(span.To) && end.After(span.From) {
 			m.Check, m.From, m.To = incident.Confirmed, i.Began, end
 		}
 	}

@@ -162,6 +162,7 @@ func TestWhatAReportComesTo(t *testing.T) {
 			{logLine("192.0.2.1", 48*time.Hour) + logLine("192.0.2.1", ago), "unclear   : a VM had the address only for a part"},
 			{logLine("192.0.2.1", 30*24*time.Hour), "unclear   : the history of addresses"},
 			{logLine("192.0.2.1", -time.Hour), "unclear   : its time is in the future"},
+			{logLine("192.0.2.2", ago) + logLine("192.0.2.2", -time.Hour), "unclear   : its time is in the future"},
 			{logLine("198.51.100.7", ago), "not_ours"},
 			{logLine("10.0.0.4", ago), "not_ours"},
 			{logLine("192.0.2.1", ago) + logLine("192.0.2.2", ago), "unclear   : it names several of our addresses"},
@@ -198,6 +199,9 @@ func TestAPersonDecides(t *testing.T) {
 		if b.call(http.MethodGet, "/v1/reports?result=unclear", "", &waiting); waiting.Total != 0 {
 			t.Errorf("these still wait: %+v", waiting)
 		}
+		if code := b.call(http.MethodPost, "/v1/reports/"+r.ID+"/dismiss", "", nil); code != http.StatusConflict {
+			t.Errorf("%d for dismissing a report whose case goes on", code)
+		}
 		time.Sleep(3 * time.Hour)
 		if i := b.caseOf(r); !i.Founded() || i.Ended != nil {
 			t.Errorf("a case that can't be measured must wait for a person: %+v", i)
@@ -212,6 +216,7 @@ func TestAPersonDecides(t *testing.T) {
 func TestACaseIsClosedWhenItIsQuiet(t *testing.T) {
 	inBed(t, func(t *testing.T, b *bed) {
 		b.connects("vm-1", time.Time{}, 0)
+		b.add(logLine("192.0.2.1", time.Hour)) // forged
 		b.connects("vm-1", time.Now(), 100)
 		r := b.add(logLine("192.0.2.1", 0))
 		time.Sleep(2 * time.Hour)
@@ -264,6 +269,15 @@ func TestASaleEndsTheCase(t *testing.T) {
 			t.Errorf("%d for a report while the history lacks the sale", code)
 		}
 	})
+}
+
+func TestTheSellersConnectionsConfirmNothing(t *testing.T) {
+	sale := time.Date(2026, 1, 31, 12, 3, 0, 0, time.UTC)
+	at := func(minutes time.Duration) time.Time { return sale.Add(minutes * time.Minute) }
+	counts := []usage.Activity{{Ceiling: 5, Steps: []usage.Step{{Begin: at(-3), End: at(2), Count: 4000}, {Begin: at(2), End: at(7)}}}}
+	if m := measure(&usage.Span{From: sale, To: at(4)}, counts, sale); m.Check != incident.NotSeen {
+		t.Errorf("%+v", m)
+	}
 }
 
 func TestReportsStayOutOfTheLog(t *testing.T) {
@@ -319,12 +333,12 @@ func TestAFullStoreKeepsWhatWaits(t *testing.T) {
 		return s.add(&record.AbuseReport{ID: strconv.Itoa(n), Received: time.Unix(int64(n), 0), Finding: record.Finding{Result: result}}, "text")
 	}
 	for n := range 30 {
-		if err := add(n, []string{record.Unclear, record.NotOurs, record.NotOurs}[n%3]); (err != nil) != (n > 27) {
+		if err := add(n, []string{record.Unclear, record.NotOurs, record.NotOurs}[n%3]); (err != nil) != (n%3 == 0 && n > 12) {
 			t.Errorf("report %d: %v", n, err)
 		}
 	}
 	again := &store{dir: s.dir, limit: s.limit}
-	if r, err := again.whole("0"); err != nil || r == nil || r.Text != "text" || again.waiting() != 10 {
+	if r, err := again.whole("0"); err != nil || r == nil || r.Text != "text" || again.waiting() != 5 {
 		t.Errorf("after a restart %d wait, and the first is %+v, %v", again.waiting(), r, err)
 	}
 	if r, _ := again.whole("../" + filepath.Base(s.dir) + "/0"); r != nil {

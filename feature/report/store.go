@@ -24,10 +24,11 @@ type store struct {
 	dir   string
 	limit int64 // bytes on the disk
 
-	mu      sync.Mutex
-	entries map[string]*entry // by id; nil until the directory was read
-	bytes   int64
-	unclear atomic.Int64
+	mu           sync.Mutex
+	entries      map[string]*entry // by id; nil until the directory was read
+	bytes        int64
+	unclearBytes int64
+	unclear      atomic.Int64
 }
 
 type entry struct {
@@ -77,6 +78,7 @@ func (s *store) remember(r *record.AbuseReport, size int) {
 	s.entries[r.ID], s.bytes = e, s.bytes+e.bytes
 	if r.Result == record.Unclear {
 		s.unclear.Add(1)
+		s.unclearBytes += e.bytes
 	}
 }
 
@@ -86,6 +88,7 @@ func (s *store) forget(id string) {
 		delete(s.entries, id)
 		if e.Result == record.Unclear {
 			s.unclear.Add(-1)
+			s.unclearBytes -= e.bytes
 		}
 	}
 }
@@ -99,6 +102,9 @@ func (s *store) add(r *record.AbuseReport, text string) error {
 	defer s.mu.Unlock()
 	if err := errors.Join(s.load(), os.MkdirAll(s.dir, 0o700)); err != nil {
 		return err
+	}
+	if r.Result == record.Unclear && s.unclearBytes+onDisk(len(text)) > s.limit/2 { // they stay, and must leave room for the others
+		return errFull
 	}
 	if err := s.makeRoom(onDisk(len(text))); err != nil {
 		return err

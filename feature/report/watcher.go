@@ -153,7 +153,7 @@ func (l *look) follow(c *storedCase) {
 	case c.Case.Check == incident.Confirmed:
 		l.watch(c, span)
 	case measurable:
-		m := measure(&span, []usage.Activity{l.activity})
+		m := measure(&span, []usage.Activity{l.activity}, span.From)
 		if !counted(span.Kind) {
 			m = measureFlood(l.view, &span, l.now)
 		}
