@@ -72,7 +72,7 @@ func (d *abuseDesk) connectMailbox() {
 	d.inbox = &postfixtest.Server{
 		Dir: dir, Address: free.Addr().String(),
 		Settings: "mydestination = hoster.example\nalias_maps = texthash:" + dir + "/aliases\nbiff = no\n" +
-			"queue_run_delay = 1s\nminimal_backoff_time = 1s\nmaximal_backoff_time = 1s",
+			"queue_run_delay = 1s\nminimal_backoff_time = 8s\nmaximal_backoff_time = 8s", // a retry that finds the mail still locked waits a minute
 		Command: func(ctx context.Context, argv ...string) (*exec.Cmd, error) {
 			return exec.CommandContext(ctx, argv[0], argv[1:]...), nil
 		},
