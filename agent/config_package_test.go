@@ -9,11 +9,13 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/feature/apps"
+	"github.com/palisade/palisade/feature/customer"
 	"github.com/palisade/palisade/feature/health"
 	"github.com/palisade/palisade/feature/lists"
 	"github.com/palisade/palisade/feature/move"
 	"github.com/palisade/palisade/feature/notify"
 	"github.com/palisade/palisade/feature/record"
+	"github.com/palisade/palisade/feature/report"
 	"github.com/palisade/palisade/feature/sense"
 	"github.com/palisade/palisade/feature/spread"
 	"github.com/palisade/palisade/feature/upstream"
@@ -53,7 +55,7 @@ func TestTheConfigOfThePackage(t *testing.T) {
 	text = regexp.MustCompile(`(?m)^([a-z_]+ = )""  # for example (".+")$`).ReplaceAllString(text, "$1$2")
 	text = strings.Replace(text, "\nid = \"\"", "\nid = \"n1\"", 1)
 	cfg, err := parseConfig([]byte(text), apps.New(), health.New(), lists.New(), move.New(), notify.New(), record.New(), sense.New(),
-		spread.New(), upstream.New())
+		spread.New(), upstream.New(), customer.New(), report.New())
 	if err != nil {
 		t.Fatalf("with all commented-out keys active: %v", err)
 	}

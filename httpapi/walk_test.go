@@ -21,7 +21,7 @@ import (
 
 // mayUse returns who may use each route, by the id of its operation. The routes say so themselves, but a mistake there would go unnoticed:
 // whoever adds a route, or opens one to another scope, must confirm it here. Each letter is a scope: "a" admin, "o" operator, "b" billing,
-// "u" auditor, "v" viewer, "m" metrics. "-" is a caller without valid credentials.
+// "u" auditor, "v" viewer, "m" metrics, "r" reporter. "-" is a caller without valid credentials.
 func mayUse() map[string]string {
 	const read, write = "aouv", "ao"
 	const billed = "b"
@@ -39,16 +39,16 @@ func mayUse() map[string]string {
 		"get-settings": read, "put-settings": "a",
 		"list-audit": "au", "export-audit": "au", "verify-audit": "au", "debug-bundle": "a", "backup": "a",
 		"drain-node": "a", "undrain-node": "a", "retire-node": "a", "settle-epoch": "a",
-		"login": "aobuvm-", "login-methods": "aobuvm-", "login-oidc": "aobuvm-", "login-oidc-callback": "aobuvm-",
-		"logout": "aobuvm", "whoami": "aobuvm", "list-sessions": "aobuvm", "end-session": "aobuvm", "change-password": "aobuvm",
-		"new-codes": "aobuvm", "put-codes": "aobuvm", "reset-codes": "a",
+		"login": "aobuvmr-", "login-methods": "aobuvmr-", "login-oidc": "aobuvmr-", "login-oidc-callback": "aobuvmr-",
+		"logout": "aobuvmr", "whoami": "aobuvmr", "list-sessions": "aobuvmr", "end-session": "aobuvmr", "change-password": "aobuvmr",
+		"new-codes": "aobuvmr", "put-codes": "aobuvmr", "reset-codes": "a",
 		"list-users": "au", "get-user": "au", "put-user": "a", "delete-user": "a",
 		"list-tokens": "au", "create-token": "a", "delete-token": "a",
 		"list-join-tokens": "au", "create-join-token": "a", "delete-join-token": "a",
 		"get-ca": "au", "rotate-ca": "a", "rotate-gossip-key": "a",
 		"metrics":      "aouvm",
 		"libvirt-hook": "", // by the Unix socket alone, see hook_test.go
-		"openapi":      "aobuvm-", "healthz": "aobuvm-", "readyz": "aobuvm-",
+		"openapi":      "aobuvmr-", "healthz": "aobuvmr-", "readyz": "aobuvmr-",
 	}
 }
 

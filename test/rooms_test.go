@@ -29,7 +29,7 @@ func mayImport() map[string][]string {
 		"billing/zip":       {"billing"},
 		"feature/billing":   {"fsm", "feature", "feature/tenancy", "httpapi", "httpapi/wire", "internal/loop", "internal/syncstate"},
 		"feature":           {"fsm", "httpapi", "enforce", "enforce/table", "internal/links"},
-		"feature/answer": {"fsm", "feature", "feature/internal/customers", "enforce", "enforce/table", "feature/incident",
+		"feature/answer": {"fsm", "feature", "internal/loop", "feature/internal/customers", "enforce", "enforce/table", "feature/incident",
 			"feature/internal/kinds", "feature/tenancy",
 			"httpapi", "httpapi/wire", "internal/text"},
 		"feature/allvms": {"fsm", "feature", "enforce", "enforce/table", "feature/internal/guestset", "httpapi", "httpapi/wire", "internal/links",
