@@ -83,13 +83,17 @@ func (e *Endpoint) FloodSYN(t *testing.T, to netip.Addr, port uint16) (stop func
 	var done sync.WaitGroup
 	done.Go(func() {
 		defer func() { _ = unix.Close(fd) }()
+		const each, burst = 200 * time.Microsecond, 500
+		last := time.Now()
 		for tick := time.NewTicker(2 * time.Millisecond); ; {
 			select {
 			case <-end:
 				return
 			case <-tick.C:
 			}
-			for range 10 {
+			due := min(time.Since(last)/each, burst) // a busy machine skips ticks, and the flood must still reach its ceiling
+			last = time.Now()
+			for range due {
 				packet := forgedSYN(to, port)
 				var err error
 				if to.Is6() {
