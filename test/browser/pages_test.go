@@ -12,6 +12,7 @@ import (
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
@@ -242,8 +243,10 @@ func (b *tab) axe(source, where string) {
 	if b.js(`!!window.axe`, &loaded); !loaded {
 		b.run("load axe-core", page.SetBypassCSP(true), chromedp.Evaluate(source+";0", new(int)))
 	}
-	b.js(`axe.run(document, {resultTypes: ['violations'], runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa']}).then(r => r.violations)`,
-		&found)
+	// axe-core computes for a long time, and several tabs run it at once beside other stages of the suite.
+	b.runWithin(5*patience, "run axe-core on "+where, chromedp.Evaluate(
+		`axe.run(document, {resultTypes: ['violations'], runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa']}).then(r => r.violations)`,
+		&found, func(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }))
 	for _, v := range found {
 		if v.Impact != "serious" && v.Impact != "critical" {
 			continue

@@ -96,7 +96,12 @@ func (b *tab) quiet() {
 
 func (b *tab) run(what string, actions ...chromedp.Action) {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, patience)
+	b.runWithin(patience, what, actions...)
+}
+
+func (b *tab) runWithin(limit time.Duration, what string, actions ...chromedp.Action) {
+	b.t.Helper()
+	ctx, cancel := context.WithTimeout(b.ctx, limit)
 	defer cancel()
 	if err := chromedp.Run(ctx, actions...); err != nil {
 		b.shootFailure()
