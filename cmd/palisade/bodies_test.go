@@ -92,7 +92,7 @@ func TestSlowLimitsComeBeforeTheCost(t *testing.T) {
 	const budget = 100 << 20
 	defer debug.SetGCPercent(debug.SetGCPercent(50))
 	f, tokens := walkedFleet(t)
-	s, err := httpapi.New(withFeatures(httpapi.Options{Backend: f}))
+	s, err := httpapi.New(withFeatures(t, httpapi.Options{Backend: f}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi"
@@ -16,10 +17,15 @@ import (
 var update = flag.Bool("update", false, "write docs/openapi.json, and add to the lists of what is promised")
 
 // withFeatures adds the API parts of all features to the options of a server.
-func withFeatures(o httpapi.Options) httpapi.Options {
+func withFeatures(t *testing.T, o httpapi.Options) httpapi.Options {
+	t.Helper()
 	o.VMDetails = map[string]*httpapi.VMDetail{}
 	for _, f := range features() {
-		p := f.New(feature.Node{Steps: func() []feature.Step { return nil }}) // the routes of policies call this function
+		node := feature.Node{Steps: func() []feature.Step { return nil }} // the routes of policies call this function
+		if f.Name == "report" {                                           // it keeps what it is sent on the node's disk
+			node.DataDir, node.Now, node.View, node.Watch = t.TempDir(), time.Now, o.Backend.View, o.Backend.Watch
+		}
+		p := f.New(node)
 		o.Routes = append(o.Routes, p.Routes...)
 		o.Private = append(o.Private, p.Private...)
 		if p.Callers != nil {
@@ -37,7 +43,7 @@ func withFeatures(o httpapi.Options) httpapi.Options {
 
 func TestOpenAPIDocumentIsCurrent(t *testing.T) {
 	const path = "../../docs/openapi.json"
-	s, err := httpapi.New(withFeatures(httpapi.Options{Backend: apitest.New(t)}))
+	s, err := httpapi.New(withFeatures(t, httpapi.Options{Backend: apitest.New(t)}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -247,7 +247,7 @@ func TestWhoReadsWhat(t *testing.T) {
 		_, err := io.WriteString(w, operatorsOnly)
 		return err
 	}
-	s, err := httpapi.New(withFeatures(httpapi.Options{Backend: f, AskTimeout: time.Second, DebugBundle: bundle}))
+	s, err := httpapi.New(withFeatures(t, httpapi.Options{Backend: f, AskTimeout: time.Second, DebugBundle: bundle}))
 	if err != nil {
 		t.Fatal(err)
 	}
