@@ -273,7 +273,7 @@ func TestASaleEndsTheCase(t *testing.T) {
 
 func TestTheSellersConnectionsConfirmNothing(t *testing.T) {
 	sale := time.Date(2026, 1, 31, 12, 3, 0, 0, time.UTC)
-	at := func(minutes time.Duration) time.Time { return sale.Add(minutes * time.Minute) }
+	at := func(minutes int) time.Time { return sale.Add(time.Duration(minutes) * time.Minute) }
 	counts := []usage.Activity{{Ceiling: 5, Steps: []usage.Step{{Begin: at(-3), End: at(2), Count: 4000}, {Begin: at(2), End: at(7)}}}}
 	if m := measure(&usage.Span{From: sale, To: at(4)}, counts, sale); m.Check != incident.NotSeen {
 		t.Errorf("%+v", m)
