@@ -16,7 +16,8 @@ const (
 	fadesWithin = 150 * time.Second
 )
 
-// trialFrom returns from when the customer can have a trial, or the zero time if he never can. A trial needs abuse that Palisade can watch.
+// trialFrom returns the earliest time at which the customer can start a trial. It returns the zero time if the policy allows no trials, or
+// if Palisade could not measure whether the abuse returns.
 func (s *situation) trialFrom(a *Answer) time.Time {
 	watched := incident.KindOf(a.Kind).FromVM && !incident.IsQuota(a.Kind) && (s.incident.Case == nil ||
 		s.incident.Case.Check == incident.Confirmed)

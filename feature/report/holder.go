@@ -52,7 +52,7 @@ func (r *registry) claimOf(mentions []parse.Mention) (claim, *record.Finding) {
 	var ours []parse.Mention
 	var names []string
 	for _, m := range mentions {
-		if r.ever(m.Address) {
+		if r.everOurs(m.Address) {
 			ours, names = append(ours, m), append(names, m.Address.String())
 		}
 	}
@@ -72,8 +72,9 @@ func (r *registry) claimOf(mentions []parse.Mention) (claim, *record.Finding) {
 	return claim{ours[0].Address, ours[0].First, ours[0].Last}, nil
 }
 
-// ever reports whether a VM or a node has had an address. A private address does not count: a stranger's log means his own network by it.
-func (r *registry) ever(address netip.Addr) bool {
+// everOurs reports whether a VM or a node has ever had an address. Private addresses do not count: in a report, they belong to the
+// reporter's own network.
+func (r *registry) everOurs(address netip.Addr) bool {
 	return !r.view.Private(single(address)) && (len(r.history.Had(single(address))) > 0 || r.nodeWith(address) != "")
 }
 
@@ -88,8 +89,8 @@ func (r *registry) nodeWith(address netip.Addr) string {
 
 func single(address netip.Addr) netip.Prefix { return netip.PrefixFrom(address, address.BitLen()) }
 
-// holder finds the VM that had the address of a claim, and the time in which the VM had it under the same owner. The result of the finding
-// is empty if this owner still has the VM. margin is how wrong the times of the claim may be.
+// holder finds the VM that had the address of a claim, and the period in which it had the address under one owner. f.Result stays empty if
+// that owner still has the VM, so that the claim can be measured. margin is the largest error that the reporter's clock may have.
 func (r *registry) holder(c claim, margin time.Duration) (f record.Finding, held tenancy.Period) {
 	f = record.Finding{Address: c.address.String(), At: c.first.UTC()}
 	periods := r.holders(c, margin)

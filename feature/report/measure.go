@@ -83,13 +83,13 @@ func measureFlood(view *fsm.View, span *usage.Span, now time.Time) measurement {
 	return m
 }
 
-// better reports whether a check says more against a VM than another one.
+// better reports whether a check is stronger evidence of abuse than another one.
 func better(check, than incident.Check) bool {
 	order := []incident.Check{incident.NotSeen, incident.NotMeasurable, incident.Confirmed}
 	return slices.Index(order, check) > slices.Index(order, than)
 }
 
-// enter writes a measurement into a case.
+// enter copies the result, the count and the times of a measurement into a case.
 func (m *measurement) enter(i *incident.Incident) {
 	i.Peak, i.Ceiling = float64(int64(m.Count+0.5)), m.Enough
 	i.Case.Check, i.Case.From, i.Case.To = m.Check, m.From.UTC(), m.To.UTC()

@@ -108,7 +108,8 @@ func spansOf(view *fsm.View, open []storedCase, now time.Time) map[string]map[st
 	return all
 }
 
-// ask returns the activity by case. Cases on nodes that do not answer are missing.
+// ask asks each node for the counts of its spans, and returns them by the id of the case.
+// Cases on nodes that do not answer are missing.
 func ask(ctx context.Context, n *feature.Node, spans map[string]map[string]usage.Span) map[string]usage.Activity {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()

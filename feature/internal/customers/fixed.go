@@ -2,7 +2,7 @@ package customers
 
 import "time"
 
-// KindFixed is the kind of the objects with a Fixed. Their ids are those of the incidents or blocks.
+// KindFixed is the kind of the objects that hold a Fixed. Such an object has the id of the incident or block that the customer has fixed.
 const KindFixed = "customer-fixed"
 
 // Fixed records that a customer has pressed "I have fixed it". Either Incident or Block is set.

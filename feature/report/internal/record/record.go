@@ -3,7 +3,7 @@ package record
 
 import "time"
 
-// Results of reports, besides those of incident.Check.
+// Values of Finding.Result for reports that were not compared with any counts. The other values are those of incident.Check.
 const (
 	NotOurs     = "not_ours"     // no VM of the fleet had the address at that time
 	FormerOwner = "former_owner" // the VM has been sold or deleted since
