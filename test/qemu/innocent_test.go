@@ -61,15 +61,12 @@ func TestSlowAnInnocentGuestMigrates(t *testing.T) {
 	var wg sync.WaitGroup
 	for i, fl := range moving {
 		wg.Go(func() {
-			r, err := fl.Stop(3 * time.Second)
-			if err != nil {
-				t.Error(err)
-			}
+			r, networks := w.stopEchoes(t, fl, clients[i])
 			lost := rig.Gaps(r)
 			t.Logf("%s: lost %d of %d packets, was silent for %v; libvirt counts %v of downtime", fl.Name, len(r.Lost()), r.Sent,
 				silence(lost), downtime)
 			// A guest with little CPU time may itself be silent at any time.
-			checkGaps(t, fl.Name, rig.Gaps(w.networks(r, clients[i])), moves, pauses)
+			checkGaps(t, fl.Name, rig.Gaps(networks), moves, pauses)
 		})
 	}
 	wg.Wait()

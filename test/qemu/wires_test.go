@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -312,21 +313,32 @@ func (w *wires) restored(t *testing.T, l *lab, node string, since time.Time) (to
 	return took
 }
 
-// networks returns the report of a flow of echoes without the losses that the guest itself has caused. A packet that was delivered to the
-// guest's tap counts as received, unless the guest echoed it and the echo was lost.
-func (w *wires) networks(r probe.Report, client netip.Addr) probe.Report {
+// stopEchoes stops a flow of echoes. It returns the flow's report, and the same report without the losses that the guest itself has caused.
+func (w *wires) stopEchoes(t *testing.T, fl *probe.Flow, client netip.Addr) (all, networks probe.Report) {
+	t.Helper()
+	stopped := time.Now()
+	all, err := fl.Stop(3 * time.Second)
+	if err != nil {
+		t.Errorf("%s: %v", fl.Name, err)
+	}
+	return all, w.withoutGuestsLosses(all, client, stopped)
+}
+
+// withoutGuestsLosses counts a packet as received if it was delivered to the guest's tap, unless the guest echoed it and the echo was lost.
+// An echo after the flow was stopped can't count as lost: a guest with little CPU time may send it when the client no longer listens.
+func (w *wires) withoutGuestsLosses(r probe.Report, client netip.Addr, stopped time.Time) probe.Report {
 	arrived := make(map[uint64]bool, len(r.Received))
 	for _, p := range r.Received {
 		arrived[p.Seq] = true
 	}
-	out := probe.Report{Sent: r.Sent}
+	out := probe.Report{Sent: r.Sent, Failed: r.Failed}
 	delivered, answered := map[uint64]int64{}, map[uint64]bool{}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, f := range w.frames {
 		switch {
 		case f.client != client || !isTap(f.dev):
-		case f.fromGuest && !f.passed:
+		case f.fromGuest && !f.passed && f.at.Before(stopped):
 			answered[f.seq] = true
 		case !f.fromGuest && f.passed:
 			delivered[f.seq] = f.at.UnixNano()
@@ -340,6 +352,20 @@ func (w *wires) networks(r probe.Report, client netip.Addr) probe.Report {
 	return out
 }
 
+func TestALateEchoIsNoLossOfTheNetwork(t *testing.T) {
+	client, stopped := netip.MustParseAddr("192.0.2.1"), time.Now()
+	w := &wires{}
+	for seq, echoed := range []time.Duration{-2 * time.Second, -time.Second, 4 * time.Second} {
+		packet := numbered{client, uint64(seq)}
+		w.frames = append(w.frames, frame{at: stopped.Add(-time.Minute), dev: "vnet0", passed: true, numbered: packet},
+			frame{at: stopped.Add(echoed), dev: "vnet0", fromGuest: true, numbered: packet})
+	}
+	r := probe.Report{Sent: 4, Received: []probe.Packet{{Seq: 0}}}
+	if lost := w.withoutGuestsLosses(r, client, stopped).Lost(); !slices.Equal(lost, []uint64{1, 3}) {
+		t.Errorf("lost %v, want 1, whose echo did not arrive, and 3, which did not reach the tap", lost)
+	}
+}
+
 // lossless stops flows with a guest that is not blocked, and checks that the network lost none of their packets. The flows must have begun
 // after w.
 func (w *wires) lossless(t *testing.T, flows []*probe.Flow, clients []netip.Addr) {
@@ -347,12 +373,10 @@ func (w *wires) lossless(t *testing.T, flows []*probe.Flow, clients []netip.Addr
 	var wg sync.WaitGroup
 	for i, fl := range flows {
 		wg.Go(func() {
-			r, err := fl.Stop(3 * time.Second)
-			if err != nil {
-				t.Errorf("%s: %v", fl.Name, err)
-			}
-			if lost := w.networks(r, clients[i]).Lost(); len(lost) > 0 || r.Sent < 50 {
-				t.Errorf("%s, innocent: the network lost %d of %d packets, first %v", fl.Name, len(lost), r.Sent, lost[:min(len(lost), 5)])
+			_, r := w.stopEchoes(t, fl, clients[i])
+			if lost := r.Lost(); len(lost) > 0 || r.Sent < 50 {
+				t.Errorf("%s, innocent: the network lost %d of %d packets (%d refused by the sender's kernel), first %v", fl.Name, len(lost),
+					r.Sent, r.Failed, lost[:min(len(lost), 5)])
 			}
 		})
 	}
