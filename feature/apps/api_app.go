@@ -78,6 +78,8 @@ type AppRequest struct {
 	Health         string            `json:"health,omitempty" doc:"A path that a healthy copy answers with a status below 400; port if an open port is enough; auto, the default, for the image's HEALTHCHECK or else a status below 500 for /"`
 	Timeout        int               `json:"timeout,omitempty" doc:"Seconds that the app may take to begin an answer; 60 by default"`
 	StopFirst      bool              `json:"stop_first,omitempty" doc:"If no host has room for both versions, end the last copy of the old one first. The app is down meanwhile"`
+
+	Sticky *bool `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one copy; true by default"`
 }
 
 type putAppInput struct {
@@ -106,7 +108,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no app %s; a new one needs an image", httpapi.Echo(in.Name))
 	case !known:
 		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30, Processes: 256, Files: 4096}
-		a = &App{ID: in.Name, Fronts: 1, Backs: 1, Limits: limits}
+		a = &App{ID: in.Name, Fronts: 1, Backs: 1, Limits: limits, Sticky: checkFinal(v) == nil}
 	case b.Account != nil && *b.Account != a.Account && (a.Account != "" || b.Image != ""):
 		return nil, otherAccount(a)
 	}
@@ -114,6 +116,9 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 		if err := s.checkLeader(ctx, f); err != nil {
 			return nil, err
 		}
+	}
+	if err := checkFinal(v); err != nil && b.needsFinal() {
+		return nil, err
 	}
 	listen := a.Listen
 	if err := s.change(ctx, a, b); err != nil {
@@ -127,6 +132,9 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 	}
 	return s.storeApp(ctx, f, in.WriteInput, a)
 }
+
+// needsFinal reports whether a request has settings that the nodes of the last release would drop, see checkFinal.
+func (b *AppRequest) needsFinal() bool { return b.Sticky != nil && *b.Sticky }
 
 // otherAccount refuses a change of an app for an account that does not have it.
 func otherAccount(a *App) error {
@@ -184,6 +192,9 @@ func (s *service) change(ctx context.Context, a *App, b *AppRequest) error {
 	}
 	if b.Account != nil {
 		a.Account = *b.Account
+	}
+	if b.Sticky != nil {
+		a.Sticky = *b.Sticky
 	}
 	for _, name := range b.UnsetVariables {
 		if _, set := b.SetVariables[name]; set || !slices.Contains(a.Variables, name) {

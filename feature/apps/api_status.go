@@ -46,6 +46,7 @@ type AppStatus struct {
 	Earlier []AppVersion `json:"earlier_versions,omitempty" doc:"Versions to which it can be rolled back, the newest first"`
 	Health  string       `json:"health" doc:"auto, port, or a path"`
 	Timeout int          `json:"timeout" doc:"Seconds that it may take to begin an answer"`
+	Sticky  bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one copy"`
 }
 
 // AppVersion is a version of an app that has worked.
@@ -114,7 +115,7 @@ func (s *service) status(p *plan, a *App, leader leaderAnswer) AppStatus {
 		Name: a.ID, Account: a.Account, State: "starting", Addresses: []string{}, Fronts: p.frontsOf(a), Backs: a.Backs, Image: a.Image.Digest,
 		Version: a.Version, Port: a.Port, Limits: a.Limits, Variables: a.Variables, Places: []AppPlace{}, Reason: leader.short[a.ID],
 		Domains: p.appDomains(a, leader.waits), Failed: a.Failed, Serving: []int{}, Earlier: versionsOf(p.earlier(a)),
-		Health: cmp.Or(a.Health, hostapi.HealthPort), Timeout: int(hostapi.TimeoutOf(a.Timeout).Seconds()),
+		Health: cmp.Or(a.Health, hostapi.HealthPort), Timeout: int(hostapi.TimeoutOf(a.Timeout).Seconds()), Sticky: a.Sticky,
 	}
 	serves, failed := false, ""
 	for _, place := range p.ofApp[a.ID] {
@@ -128,6 +129,9 @@ func (s *service) status(p *plan, a *App, leader leaderAnswer) AppStatus {
 		}
 		if !place.Front || !p.runs(place) {
 			continue
+		}
+		if a.Sticky && a.Backs > 1 && p.lastReport(place).Level == 0 {
+			out.Reason = cmp.Or(out.Reason, "a front runs an earlier version of Palisade, which does not keep visitors with one copy")
 		}
 		for _, at := range p.hosts[place.Host].addresses() {
 			out.Addresses = append(out.Addresses, "http://"+net.JoinHostPort(at.String(), strconv.Itoa(int(a.Listen)))+"/")

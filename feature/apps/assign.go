@@ -73,6 +73,9 @@ func (c *catalog) frontOf(a *App, p *Place) hostapi.Front {
 			Blocked: c.silenced[a.Account] != nil},
 		Backs: []hostapi.BackPeer{}, Domains: c.names(a), Timeout: a.Timeout,
 	}
+	if a.Sticky {
+		f.Cookie = "palisade_" + a.ID // browsers send the cookies of one address to all of its ports, and so to other apps
+	}
 	if b := c.stopped[a.Account]; b != nil {
 		if f.Suspended = (&hostapi.Suspension{}); b.Kind == fsm.Redirect {
 			f.Suspended = &c.page

@@ -109,3 +109,17 @@ func TestAnAccountIsKnownByItsApps(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyNewAppsAreStickyByDefault(t *testing.T) {
+	b := newBed(t)
+	b.start(b.keeper.Run)
+	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
+	b.runShop()
+	if b.plan1(front, back); front.want.Fronts[0].Cookie != "palisade_shop" {
+		t.Errorf("the front gets %+v", front.want.Fronts)
+	}
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Sticky: new(false)}, 200)
+	if status := call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Backs: 2}, 200); status.Sticky || status.Version != 1 {
+		t.Errorf("after another change, the app is %+v", status)
+	}
+}

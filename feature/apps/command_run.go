@@ -33,6 +33,7 @@ type runCmd struct {
 	Unset     []string      `sep:"none" placeholder:"NAME" help:"Environment variable to remove."`
 	Health    string        `placeholder:"PATH" help:"Path that a healthy copy answers, such as /up; or port, if an open port is enough. By default the image's HEALTHCHECK, or any status below 500."`
 	Timeout   time.Duration `sets:"timeout" help:"How long the app may take to begin an answer; 60s by default."`
+	Sticky    *bool         `negatable:"" help:"Keep each visitor with one copy, by a cookie; on by default for a new app."`
 	StopFirst bool          `help:"If no host has room for both versions, end the last old copy first. The app is down meanwhile."`
 	CPU       float64       `name:"cpu" placeholder:"CORES" help:"Cores of each copy; 0.5 by default."`
 	Memory    host.Size     `placeholder:"SIZE" help:"Memory of each copy; 256MiB by default."`
@@ -50,6 +51,7 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, mayCreate bool) er
 	body := AppRequest{
 		Fronts: c.Fronts, Backs: c.Backs, Port: c.Port, Listen: c.Listen, CPU: c.CPU, Memory: int64(c.Memory), Disk: int64(c.Disk),
 		UnsetVariables: c.Unset, Health: c.Health, Timeout: int(math.Ceil(c.Timeout.Seconds())), StopFirst: c.StopFirst,
+		Sticky: c.Sticky,
 	}
 	if c.Account != "" {
 		body.Account = &c.Account

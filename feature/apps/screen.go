@@ -101,3 +101,12 @@ func (s *service) checkLeader(ctx context.Context, f httpapi.Fleet) error {
 	}
 	return nil
 }
+
+// checkFinal refuses settings that came with format 7 until the upgrade to it is final. A node of an earlier release would drop them when it
+// changes the app, and would not tell them to its hosts.
+func checkFinal(v *fsm.View) error {
+	if refused := v.Readable(fsm.AddBlock{PublicNote: "any"}); refused != nil { // an op of that format
+		return httpapi.Refusal(refused, nil)
+	}
+	return nil
+}

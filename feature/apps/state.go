@@ -115,6 +115,8 @@ type App struct {
 
 	Health  string `json:"health,omitempty"`  // see hostapi.Back; empty in an app that has not changed since there are health checks
 	Timeout int    `json:"timeout,omitempty"` // see hostapi.Back
+	// Sticky is true if a cookie keeps each visitor with one copy.
+	Sticky bool `json:"sticky,omitempty"`
 	// StopFirst is true if the last working copy may end to make room for this version.
 	StopFirst bool `json:"stop_first,omitempty"`
 	// Tenure tells the app from earlier ones with its name, and from its time with another account. The ids of its places begin with it.

@@ -57,6 +57,7 @@ type Balancer struct {
 	transports atomic.Pointer[transports]
 
 	lock     sync.Mutex
+	cookie   string // see SetCookie
 	backs    []*back
 	turn     uint64
 	requests uint64    // answered
@@ -125,12 +126,12 @@ var errNoBack = errors.New("no back can take the request")
 
 // begin returns the back whose turn it is, or nil if every one was tried. Backs that are not ready or failed lately are left out, but if
 // none is better, the one that failed longest ago is taken: a site must not be down because all of its backs are busy or had one bad
-// request.
-func (b *Balancer) begin(tried []*back) *back {
+// request. The back with the id previous, which the visitor had before, goes first while it works.
+func (b *Balancer) begin(tried []*back, previous string) *back {
 	b.lock.Lock()
 	defer b.lock.Unlock()
 	now := time.Now()
-	var best *back
+	var best, own *back
 	for _, k := range b.backs {
 		if k.Drain || slices.Contains(tried, k) {
 			continue
@@ -138,6 +139,14 @@ func (b *Balancer) begin(tried []*back) *back {
 		if best == nil || order(k, best, now) < 0 {
 			best = k
 		}
+		if k.ID == previous {
+			own = k
+		}
+	}
+	if own != nil && own.keepsVisitors(best) {
+		own.used = now // its turn stays, so that new visitors are spread evenly however busy the others are
+		own.open++
+		return own
 	}
 	if best != nil {
 		b.turn++

@@ -106,7 +106,8 @@ func (t *retrier) RoundTrip(r *http.Request) (*http.Response, error) {
 	err = errNoBack
 	var tried []*back
 	body := &onceBody{ReadCloser: r.Body}
-	for k := t.begin(tried); k != nil; k = t.begin(tried) {
+	visitor := t.affinityOf(r)
+	for k := t.begin(tried, visitor.back); k != nil; k = t.begin(tried, visitor.back) {
 		tried = append(tried, k)
 		q, to := r.WithContext(r.Context()), *r.URL // the rest is shared, because the transport does not change it
 		q.URL, to.Host = &to, k.Address.String()
@@ -119,6 +120,7 @@ func (t *retrier) RoundTrip(r *http.Request) (*http.Response, error) {
 		sent := time.Now()
 		if answer, err = transports.of(r).RoundTrip(q); err == nil {
 			t.answered(k, true)
+			visitor.remember(answer, k, r.TLS != nil)
 			answer.Body = t.follow(r.Context(), answer.Body, k)
 			return answer, nil
 		}

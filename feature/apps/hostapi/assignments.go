@@ -142,6 +142,8 @@ type Front struct {
 	Egress    Egress         `json:"egress"`
 	Backs     []BackPeer     `json:"backs"`             // those whose keys are known
 	Timeout   int            `json:"timeout,omitempty"` // as in Back
+	// Cookie is the name of the cookie that keeps a visitor with one back. Empty: requests go to all backs in turn.
+	Cookie string `json:"cookie,omitempty"`
 	// Suspended is set while the app's account is blocked.
 	Suspended *Suspension `json:"suspended,omitempty"`
 }

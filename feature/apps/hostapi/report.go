@@ -19,6 +19,11 @@ const (
 	maxLines       = 500 // log lines of a place in one report
 )
 
+// Level grows when hosts learn work that earlier builds would ignore or do wrongly. Those builds report none.
+//
+//	1: Front.Cookie
+const Level = 1
+
 // Report is what a host says about its places. It comes from a machine that somebody else owns: the fleet must call Clean, and must not
 // trust what the report says.
 type Report struct {
@@ -60,6 +65,9 @@ type Place struct {
 	// Crashes is how often the app has ended or was restarted in the last 10 minutes, and Crash is the last reason.
 	Crashes int    `json:"crashes,omitempty"`
 	Crash   string `json:"crash,omitempty"`
+
+	// Level is that of the process that runs the place, which goes on when the host's service is upgraded.
+	Level int `json:"level,omitempty"`
 }
 
 // DomainState is a host name that a front answers.

@@ -281,6 +281,7 @@ func (f *fronts) connect(p *frontPlace, w Front) error {
 	}
 	err := p.link.SetPeers(peers)
 	p.balancer.SetTimeout(hostapi.TimeoutOf(w.Timeout))
+	p.balancer.SetCookie(w.Cookie)
 	p.balancer.Set(backs)
 	return err
 }

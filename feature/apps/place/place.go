@@ -160,6 +160,9 @@ func (u *unit) talk(ctx context.Context, c net.Conn) {
 			continue
 		}
 		places := u.runner.places(last)
+		for i := range places {
+			places[i].Level = hostapi.Level
+		}
 		if err := to.Encode(places); err != nil {
 			return // the service has gone; the next one gets the lines again
 		}

@@ -1,0 +1,45 @@
+package front
+
+import "net/http"
+
+// SetCookie sets the name of the cookie that keeps a visitor with one back; "" for none. The cookie has the id of the back, which is the
+// same on all fronts.
+func (b *Balancer) SetCookie(name string) {
+	b.lock.Lock()
+	defer b.lock.Unlock()
+	b.cookie = name
+}
+
+// affinity is the cookie of one request.
+type affinity struct {
+	cookie string // its name; "" if the app has none
+	back   string // id of the back that the visitor had before, if any
+}
+
+func (b *Balancer) affinityOf(r *http.Request) affinity {
+	b.lock.Lock()
+	a := affinity{cookie: b.cookie}
+	b.lock.Unlock()
+	if c, err := r.Cookie(a.cookie); err == nil {
+		a.back = c.Value
+	}
+	return a
+}
+
+// remember gives the visitor a cookie for the back that has answered, unless he has it.
+func (a affinity) remember(answer *http.Response, k *back, secure bool) {
+	if a.cookie == "" || a.back == k.ID {
+		return
+	}
+	c := http.Cookie{Name: a.cookie, Value: k.ID, Path: "/", HttpOnly: true, Secure: secure}
+	if secure { // visitors who return from a payment or a login elsewhere need their back, too. Browsers allow that only over HTTPS
+		c.SameSite = http.SameSiteNoneMode
+	}
+	answer.Header.Add("Set-Cookie", c.String())
+}
+
+// keepsVisitors reports whether a back gets the requests of its own visitors, although best is next in turn. A request that has failed is
+// no reason to send them away: they would lose their sessions.
+func (k *back) keepsVisitors(best *back) bool {
+	return !k.probed && (!k.unready || best.unready)
+}

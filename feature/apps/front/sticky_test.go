@@ -1,0 +1,49 @@
+package front_test
+
+import (
+	"io"
+	"net/http"
+	"net/http/cookiejar"
+	"testing"
+)
+
+func TestAVisitorStaysWithHisBack(t *testing.T) {
+	named := func(id string) *app {
+		return newApp(t, id, func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/crash" {
+				hangUp(w, r)
+				return
+			}
+			_, _ = io.WriteString(w, id)
+		})
+	}
+	a, b, c := named("a"), named("b"), named("c")
+	first, one := serve(t, a.Back, b.Back, c.Back)
+	second, two := serve(t, c.Back, b.Back, a.Back)
+	first.SetCookie("copy")
+	second.SetCookie("copy")
+	jar, _ := cookiejar.New(nil)
+	visit := func(when, want string) {
+		t.Helper()
+		for _, url := range []string{one.URL, two.URL, one.URL, two.URL} {
+			answer, err := (&http.Client{Jar: jar}).Get(url)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got, _ := io.ReadAll(answer.Body)
+			if _ = answer.Body.Close(); string(got) != want {
+				t.Fatalf("%s: the visitor gets %q, want %q", when, got, want)
+			}
+		}
+	}
+	visit("through both fronts", "a")
+	if _, got := send(t, "GET", one.URL, ""); got != "b" {
+		t.Errorf("a new visitor gets %q, want the next back", got)
+	}
+	for range 2 {
+		send(t, "POST", one.URL+"/crash", "x") // to c, then to a
+	}
+	visit("after another visitor's request has failed there", "a")
+	a.Close()
+	visit("when his back is gone", "b")
+}
