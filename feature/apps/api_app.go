@@ -79,7 +79,9 @@ type AppRequest struct {
 	Timeout        int               `json:"timeout,omitempty" doc:"Seconds that the app may take to begin an answer; 60 by default"`
 	StopFirst      bool              `json:"stop_first,omitempty" doc:"If no host has room for both versions, end the last copy of the old one first. The app is down meanwhile"`
 
-	Sticky *bool `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one copy; true by default"`
+	Sticky *bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one copy; true by default"`
+	Link   []linkRequest `json:"link,omitempty" maxItems:"128" doc:"Ports of VMs that the app is to reach. Its other links stay"`
+	Unlink []string      `json:"unlink,omitempty" maxItems:"8" doc:"Names of links to remove"`
 }
 
 type putAppInput struct {
@@ -124,6 +126,9 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 	if err := s.change(ctx, a, b); err != nil {
 		return nil, err
 	}
+	if err := changeLinks(v, a, b); err != nil {
+		return nil, err
+	}
 	if web, _ := feature.GetObject[Web](v, kindWeb, webID); b.Listen == securePort && web.Domain != "" {
 		return nil, httpapi.RefuseField("body.listen", b.Listen, "is the port of all host names; choose another one")
 	}
@@ -134,7 +139,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 }
 
 // needsFinal reports whether a request has settings that the nodes of the last release would drop, see checkFinal.
-func (b *AppRequest) needsFinal() bool { return b.Sticky != nil && *b.Sticky }
+func (b *AppRequest) needsFinal() bool { return b.Sticky != nil && *b.Sticky || len(b.Link) > 0 }
 
 // otherAccount refuses a change of an app for an account that does not have it.
 func otherAccount(a *App) error {

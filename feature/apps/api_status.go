@@ -47,6 +47,7 @@ type AppStatus struct {
 	Health  string       `json:"health" doc:"auto, port, or a path"`
 	Timeout int          `json:"timeout" doc:"Seconds that it may take to begin an answer"`
 	Sticky  bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one copy"`
+	Links   []appLink    `json:"links,omitempty" doc:"VMs that it reaches. Only in the answer of GET /v1/apps/{name}"`
 }
 
 // AppVersion is a version of an app that has worked.
@@ -84,6 +85,7 @@ func (s *service) showApp(ctx context.Context, f httpapi.Fleet, in *appInput) (*
 		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no app %s", httpapi.Echo(in.Name))
 	}
 	out := s.status(p, a, askLeader(ctx, f))
+	out.Links = s.linksOf(ctx, f, p, a)
 	out.Usage = sum(s.usage(ctx, f, s.month()), func(u *UsedThere) bool { return u.App == a.ID && u.Account == a.Account })
 	return &feature.Output[AppStatus]{Body: out}, nil
 }

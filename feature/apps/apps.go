@@ -85,6 +85,7 @@ type service struct {
 	placer  *placer
 	issuer  *issuer
 	counter *counter
+	linker  *linker
 }
 
 // New returns the feature.
@@ -98,7 +99,7 @@ func New() feature.Feature {
 		answers := map[string]fsm.Answerer{}
 		s.answerTo(answers)
 		return feature.Parts{
-			Loops: []feature.Loop{{Name: "catalog", Run: s.keeper.Run}, {Name: "files", Run: s.files}},
+			Loops: []feature.Loop{{Name: "catalog", Run: s.keeper.Run}, {Name: "files", Run: s.files}, {Name: "links", Run: s.linker.Run}},
 			Leading: []feature.Loop{{Name: "placement", Run: s.placer.Run}, {Name: "certificates", Run: s.issuer.Run},
 				{Name: "usage", Run: s.counter.Run}},
 			Answers: answers,
@@ -130,6 +131,7 @@ func newService(n feature.Node, cfg *Config) *service {
 	s.placer = &placer{service: s}
 	s.issuer = newIssuer(s)
 	s.counter = newCounter(s)
+	s.linker = &linker{service: s, table: n.Tables.Open("app_links")}
 	return s
 }
 
@@ -141,5 +143,6 @@ func (s *service) answerTo(answers map[string]fsm.Answerer) {
 	add(askReasons.By(s.placer.answer))
 	add(askWaits.By(s.issuer.answer))
 	add(askSettings.By(func(context.Context, struct{}) *bool { return new(true) }))
+	add(askLinks.By(s.linker.answer))
 	add(askUsage.By(s.counter.answer))
 }

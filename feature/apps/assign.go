@@ -48,21 +48,27 @@ func (c *catalog) backOf(a *App, p *Place) hostapi.Back {
 	b := hostapi.Back{
 		ID: p.ID, App: a.ID, Image: p.Image, Port: p.Port, Environment: p.Environment, Limits: p.Limits,
 		Addresses: p.prefixes(a), DNS: a.dns(), Fronts: []hostapi.FrontPeer{}, Health: p.Health, Timeout: a.Timeout,
-		Suspended: c.stopped[a.Account] != nil,
+		Suspended: c.stopped[a.Account] != nil, Names: a.linkNames(),
 	}
 	if b.Suspended {
 		return b // a host of an earlier version lets the container run, but without a tunnel
 	}
+	b.Fronts = append(b.Fronts, c.frontPeers(a)...)
+	return b
+}
+
+// frontPeers returns the fronts of an app whose keys are known.
+func (c *catalog) frontPeers(a *App) (peers []hostapi.FrontPeer) {
 	for _, f := range c.ofApp[a.ID] {
 		h := c.hosts[f.Host]
 		if !f.Front || f.Key == (hostapi.Key{}) || h == nil || !h.Address.IsValid() {
 			continue
 		}
-		b.Fronts = append(b.Fronts, hostapi.FrontPeer{
+		peers = append(peers, hostapi.FrontPeer{
 			ID: f.ID, Key: f.Key, Endpoint: netip.AddrPortFrom(h.Address, a.tunnelPort()), Addresses: f.addresses(),
 		})
 	}
-	return b
+	return peers
 }
 
 func (c *catalog) frontOf(a *App, p *Place) hostapi.Front {
@@ -82,6 +88,7 @@ func (c *catalog) frontOf(a *App, p *Place) hostapi.Front {
 		}
 		return f
 	}
+	f.Links = c.linkPeers(a)
 	for _, b := range c.ofApp[a.ID] {
 		if b.Front || b.Key == (hostapi.Key{}) || c.hosts[b.Host] == nil || a.disowns(b) { // no packet goes to a host that was removed
 			continue

@@ -214,7 +214,7 @@ func (m *machine) follow() {
 // tell reports that everything works, unless says changes that.
 func (m *machine) tell() {
 	m.b.t.Helper()
-	r := hostapi.Report{Revision: m.want.Revision}
+	r := hostapi.Report{Revision: m.want.Revision, Level: hostapi.Level}
 	for _, b := range m.want.Backs {
 		p := m.place(b.ID)
 		if m.says != nil {
@@ -238,7 +238,7 @@ func (m *machine) place(id string) hostapi.Place {
 	if _, known := m.keys[id]; !known {
 		m.keys[id] = sha256.Sum256([]byte(id))
 	}
-	return hostapi.Place{ID: id, Key: m.keys[id], State: hostapi.Running}
+	return hostapi.Place{ID: id, Key: m.keys[id], State: hostapi.Running, Level: hostapi.Level}
 }
 
 // archive is an image as "docker save" makes it, with one file.

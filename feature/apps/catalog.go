@@ -38,6 +38,10 @@ type catalog struct {
 	domainsOf    map[string][]*Domain // by app, sorted by name
 	certificates map[string]*Certificate
 
+	linkKeys   map[string]hostapi.Key // by linkID
+	linkedVMs  map[string]bool        // by id
+	endedLinks map[string]bool        // has every link by linkID; true if its VM was sold or deleted
+
 	nodes     []string       // host:port that hosts can call
 	pins      []hostapi.Hash // of the fleet's authorities, by which hosts recognize nodes
 	forbidden []netip.Prefix // the nodes' own public addresses, which containers must not reach
@@ -79,6 +83,7 @@ func readCatalog(v *fsm.View, cfg *Config) *catalog {
 	}
 	c.readNodes(v, cfg)
 	c.readWeb(v)
+	c.readLinks(v)
 	return c
 }
 
@@ -196,7 +201,7 @@ func (k *keeper) Run(ctx context.Context) error {
 	for {
 		v, events, err := changes.Next(ctx)
 		switch {
-		case errors.Is(err, fsm.ErrCompacted), err == nil && slices.ContainsFunc(events, concerns):
+		case errors.Is(err, fsm.ErrCompacted), err == nil && slices.ContainsFunc(events, k.now().concerns):
 			k.set(v)
 		case err != nil:
 			return nil //nolint:nilerr // the agent ends
@@ -206,10 +211,14 @@ func (k *keeper) Run(ctx context.Context) error {
 }
 
 // concerns reports whether an event changes the catalog.
-func concerns(e *fsm.Event) bool {
+func (c *catalog) concerns(e *fsm.Event) bool {
 	if e.Object != nil {
-		kinds := []string{kindHost, kindApp, kindPlace, kindWeb, kindDomain, kindCertificate, kindRelease, kindVersion, fsm.ObjectPassive}
+		kinds := []string{kindHost, kindApp, kindPlace, kindWeb, kindDomain, kindCertificate, kindRelease, kindVersion, kindLinkKey,
+			fsm.ObjectPassive}
 		return slices.Contains(kinds, e.Object.Kind)
+	}
+	if e.VM != nil && c.linkedVMs[e.VM.ID] {
+		return true
 	}
 	return e.Block != nil && e.Block.Target.Account != "" || e.Node != nil || e.Fleet != nil || e.Settings != nil
 }

@@ -47,6 +47,11 @@ func (p *plan) failsAlone(place *Place) bool {
 		})
 }
 
+// outdated reports whether the process that runs a place is of a build that can't do what its app needs.
+func (p *plan) outdated(a *App, place *Place) bool {
+	return p.runs(place) && p.lastReport(place).Level < a.level()
+}
+
 // choose returns the host for another place of an app: the one with the most free memory among those that fit. good has the places of the
 // app that stay. free returns what a host has left. If no host fits, choose returns the reason.
 func (p *plan) choose(a *App, isFront bool, good []*Place, free func(*Host) hostapi.Offer) (*Host, string) {
@@ -93,6 +98,9 @@ func (p *plan) unfit(a *App, h *Host, good []*Place) string {
 		return "silent"
 	case h.Role == back && a.Arch != "" && h.Arch != a.Arch:
 		return "with another processor than " + a.Arch
+	case p.contacts[h.ID].Level < a.level(),
+		h.Role == front && slices.ContainsFunc(p.onHost[h.ID], func(place *Place) bool { return p.outdated(a, place) }): // one process runs all
+		return "with an earlier version of Palisade"
 	}
 	for _, place := range p.onHost[h.ID] {
 		switch {

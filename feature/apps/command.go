@@ -3,6 +3,7 @@ package apps
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -103,6 +104,8 @@ type appCmd struct {
 	Logs     logsCmd     `cmd:"" help:"Show the last lines that an app has written."`
 	Scale    scaleCmd    `cmd:"" help:"Change on how many hosts an app runs."`
 	Domain   domainCmd   `cmd:"" help:"Add and remove host names of customers at which an app answers."`
+	Link     linkCmd     `cmd:"" help:"Let an app reach a port of a VM of its account, privately."`
+	Unlink   unlinkCmd   `cmd:"" help:"End the link from an app to a VM."`
 	Usage    usageCmd    `cmd:"" help:"Show what apps have used in a month, for bills."`
 	Stop     stopCmd     `cmd:"" help:"Stop an app and delete it with all that it has written."`
 }
@@ -167,7 +170,7 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 		if err := t.PrintTable([]string{"PLACE", "ROLE", "HOST", "STATE", "MEMORY", "CPU TIME", "REASON"}, rows); err != nil {
 			return err
 		}
-		if err := showDomains(t, a.Domains); err != nil || a.Failed == nil {
+		if err := errors.Join(showDomains(t, a.Domains), showLinks(t, a.Links)); err != nil || a.Failed == nil {
 			return err
 		}
 		return t.PrintText("\n" + a.failure(ctx, t) + "\n")

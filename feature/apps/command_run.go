@@ -31,6 +31,7 @@ type runCmd struct {
 	Listen    uint16        `help:"Port for visitors; chosen by the fleet by default."`
 	Env       []string      `sep:"none" placeholder:"NAME=VALUE" help:"Environment variable of the app. NAME alone passes on the value of your own variable. The app's other variables stay."`
 	Unset     []string      `sep:"none" placeholder:"NAME" help:"Environment variable to remove."`
+	Link      []string      `sep:"none" placeholder:"VM:PORT" help:"Port of a VM that the app reaches, as with app link."`
 	Health    string        `placeholder:"PATH" help:"Path that a healthy copy answers, such as /up; or port, if an open port is enough. By default the image's HEALTHCHECK, or any status below 500."`
 	Timeout   time.Duration `sets:"timeout" help:"How long the app may take to begin an answer; 60s by default."`
 	Sticky    *bool         `negatable:"" help:"Keep each visitor with one copy, by a cookie; on by default for a new app."`
@@ -58,6 +59,9 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, mayCreate bool) er
 	}
 	var err error
 	if body.SetVariables, err = variables(c.Env); err != nil {
+		return err
+	}
+	if body.Link, err = parseLinks(c.Link...); err != nil {
 		return err
 	}
 	name, archive := c.Name, c.Image

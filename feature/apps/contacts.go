@@ -20,6 +20,7 @@ type contact struct {
 	// Places has the last report about each place of the host, without log lines. It can be wrong or forged, because the host is somebody
 	// else's machine.
 	Places map[string]hostapi.Place `json:"places,omitempty"`
+	Level  int                      `json:"level,omitempty"` // see hostapi.Report
 	// Reported is when the host sent Places. Heard can be later, because not every call has a report.
 	Reported time.Time `json:"reported,omitzero"`
 	// Since has, for each running place, the time since when it has been healthy without a break.
@@ -32,7 +33,7 @@ func (c contact) next(from netip.Addr, now time.Time, places map[string]hostapi.
 		c.Heard, c.From = now, from
 		return c
 	}
-	next := contact{Heard: now, From: from, Places: places, Reported: now, Since: map[string]time.Time{}}
+	next := contact{Heard: now, From: from, Places: places, Level: c.Level, Reported: now, Since: map[string]time.Time{}}
 	for id, p := range places {
 		if p.State != hostapi.Running || p.Sick {
 			continue
@@ -64,6 +65,15 @@ func (c *contacts) note(host string, from netip.Addr, now time.Time, places map[
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	c.all[host] = c.all[host].next(from, now, places)
+}
+
+// noteLevel records the level in a host's report.
+func (c *contacts) noteLevel(host string, level int) {
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	known := c.all[host]
+	known.Level = level
+	c.all[host] = known
 }
 
 // forget removes hosts that were deleted.
@@ -105,7 +115,7 @@ func newer(all, more map[string]contact) {
 			last.Heard, last.From = c.Heard, c.From
 		}
 		if c.Reported.After(last.Reported) {
-			last.Reported, last.Places, last.Since = c.Reported, c.Places, c.Since
+			last.Reported, last.Places, last.Since, last.Level = c.Reported, c.Places, c.Since, c.Level
 		}
 		all[host] = last
 	}

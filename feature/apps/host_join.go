@@ -131,6 +131,7 @@ func (s *service) report(ctx context.Context, f httpapi.Fleet, _ *struct{}, w ht
 		p.Backs, p.Domains = knownBacks(c, place, p.Backs), knownDomains(c, place, p.Domains)
 		places[p.ID] = p
 	}
+	s.live.noteLevel(host, q.Level)
 	s.live.note(host, addressOf(r), now, places)
 	w.WriteHeader(http.StatusNoContent)
 	return nil

@@ -60,6 +60,7 @@ func (p *plan) run() {
 			p.ops[id] = append(p.ops[id], fsm.DeleteObject{Kind: kindRelease, ID: id})
 		}
 	}
+	p.forgetLinkKeys()
 	for id := range p.versions {
 		p.forgetVersions(id, func(int, *Release) bool { return p.apps[id] == nil })
 	}
@@ -69,6 +70,10 @@ func (p *plan) run() {
 		switch {
 		case a.Number == 0:
 			p.number(a)
+		case len(p.lastingLinks(a)) < len(a.Links): // so that they do not come back with the VM
+			changed := *a
+			changed.Links = p.lastingLinks(a)
+			p.ops[id] = append(p.ops[id], feature.PutObject(kindApp, id, changed, a.revision))
 		case p.stopped[a.Account] != nil: // its backs stay with their disks, and its fronts may show a page
 			p.side(a, true)
 		default:
@@ -173,7 +178,8 @@ func (p *plan) place(a *App, h *Host, front bool) (*Place, error) {
 	}
 	for used := true; used; n++ {
 		place.Address = hostIn(a.Network, n)
-		used = slices.ContainsFunc(p.ofApp[a.ID], func(other *Place) bool { return other.Address == place.Address })
+		used = n >= firstLinkAt && n < firstLinkAt+maxLinks ||
+			slices.ContainsFunc(p.ofApp[a.ID], func(other *Place) bool { return other.Address == place.Address })
 	}
 	// The tunnel has IPv6 only if one of the app's fronts has an IPv6 address.
 	leads := func(f *Place) bool { return f.Front && p.hosts[f.Host] != nil && p.hosts[f.Host].Address6.IsValid() }

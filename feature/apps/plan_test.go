@@ -23,6 +23,7 @@ type world struct {
 	cfg      *Config
 	contacts map[string]contact
 	off      map[string]bool
+	earlier  map[string]bool          // hosts whose build has no hostapi.Level
 	broken   map[int]bool             // versions of the app that do not start
 	states   map[string]hostapi.State // by host, what it reports about all of its apps; without a state, they run
 	crashes  bool                     // containers of version 3 run for 2 of 4 seconds
@@ -35,7 +36,7 @@ func newWorld(t *testing.T) *world {
 		t.Fatal(err)
 	}
 	return &world{Fleet: apitest.New(t), t: t, now: time.Now(), cfg: cfg, contacts: map[string]contact{}, off: map[string]bool{},
-		broken: map[int]bool{}, states: map[string]hostapi.State{}}
+		earlier: map[string]bool{}, broken: map[int]bool{}, states: map[string]hostapi.State{}}
 }
 
 func (w *world) host(id string, role Role, change func(*Host)) {
@@ -65,7 +66,10 @@ func (w *world) pass(d time.Duration) {
 			if w.off[id] {
 				continue
 			}
-			reports := map[string]hostapi.Place{}
+			reports, last := map[string]hostapi.Place{}, w.contacts[id]
+			if last.Level = hostapi.Level; w.earlier[id] {
+				last.Level = 0
+			}
 			for _, p := range c.onHost[id] {
 				if p.Key == (hostapi.Key{}) {
 					copy(p.Key[:], p.ID)
@@ -78,7 +82,7 @@ func (w *world) pass(d time.Duration) {
 				if w.states[id] != "" {
 					state = w.states[id]
 				}
-				report := hostapi.Place{ID: p.ID, State: state}
+				report := hostapi.Place{ID: p.ID, State: state, Level: last.Level}
 				for _, b := range c.ofApp[p.App] {
 					if p.Front && !b.Front {
 						report.Backs = append(report.Backs, hostapi.BackState{ID: b.ID, Up: true})
@@ -86,7 +90,7 @@ func (w *world) pass(d time.Duration) {
 				}
 				reports[p.ID] = report
 			}
-			w.contacts[id] = w.contacts[id].next(w.contacts[id].From, w.now, reports)
+			w.contacts[id] = last.next(last.From, w.now, reports)
 		}
 		w.last = &plan{catalog: readCatalog(w.View(), w.cfg), contacts: w.contacts, now: w.now, network: w.cfg.Network,
 			seal: func(*App, *Host, string) ([]byte, error) { return nil, nil }}

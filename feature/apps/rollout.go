@@ -53,7 +53,7 @@ func (p *plan) sort(a *App, front bool, want int) (good, old []*Place) {
 			continue
 		}
 		h := p.hosts[place.Host]
-		usable := h != nil && h.State == ready && !p.lost(h.ID) && !p.pausedByOwner(place) && !p.failsAlone(place)
+		usable := h != nil && h.State == ready && !p.lost(h.ID) && !p.pausedByOwner(place) && !p.failsAlone(place) && !p.outdated(a, place)
 		switch {
 		case place.Trial && place.Version != a.Version: // its version was given up, and it has no visitors
 			p.remove(a.ID, place)

@@ -116,7 +116,8 @@ type App struct {
 	Health  string `json:"health,omitempty"`  // see hostapi.Back; empty in an app that has not changed since there are health checks
 	Timeout int    `json:"timeout,omitempty"` // see hostapi.Back
 	// Sticky is true if a cookie keeps each visitor with one copy.
-	Sticky bool `json:"sticky,omitempty"`
+	Sticky bool     `json:"sticky,omitempty"`
+	Links  []vmLink `json:"links,omitempty"`
 	// StopFirst is true if the last working copy may end to make room for this version.
 	StopFirst bool `json:"stop_first,omitempty"`
 	// Tenure tells the app from earlier ones with its name, and from its time with another account. The ids of its places begin with it.
@@ -126,6 +127,14 @@ type App struct {
 	// Number is unique among apps. Network and the port of the tunnels follow from it. The leader chooses it. 0: not yet.
 	Number  int          `json:"number,omitempty"`
 	Network netip.Prefix `json:"network,omitzero"`
+}
+
+// level returns the hostapi.Level that the hosts of an app must have.
+func (a *App) level() int {
+	if len(a.Links) > 0 {
+		return 1
+	}
+	return 0
 }
 
 // tunnelPort returns the UDP port of the app's tunnels on its fronts.

@@ -41,9 +41,10 @@ type Options struct {
 	Image string // folder with the image's files; they are not changed, so containers can share them
 	Program
 	Limits  hostapi.Limits
-	DNS     string         // address of the name server
-	Address netip.Addr     // to which the container's host name resolves; by default one of its loopback
-	Output  func(s string) // is called with each line that the app writes, by one goroutine at a time
+	DNS     string                // address of the name server
+	Address netip.Addr            // to which the container's host name resolves; by default one of its loopback
+	Names   map[string]netip.Addr // more host names that the app can resolve
+	Output  func(s string)        // is called with each line that the app writes, by one goroutine at a time
 }
 
 // Container is a created container.

@@ -94,13 +94,9 @@ func mounts(o Options) ([]specs.Mount, error) {
 		mount("/sys", "sysfs", "nosuid", "noexec", "nodev", "ro"),
 		mount("/sys/fs/cgroup", "cgroup", "nosuid", "noexec", "nodev", "relatime", "ro"), // Java and Node.js read their memory limit there
 	}
-	own := "127.0.1.1"
-	if o.Address.IsValid() { // Next.js, for one, listens at the address of $HOSTNAME
-		own = o.Address.String()
-	}
 	for name, text := range map[string]string{
 		"resolv.conf": "nameserver " + o.DNS + "\noptions timeout:2 attempts:3\n",
-		"hosts":       "127.0.0.1 localhost\n::1 localhost ip6-localhost\n" + own + " " + o.ID + "\n",
+		"hosts":       hostsFile(o),
 		"hostname":    o.ID + "\n",
 	} {
 		file := filepath.Join(o.Dir, name)

@@ -20,6 +20,7 @@ import (
 type Way struct {
 	Device string // must begin with DevicePrefix
 	hostapi.Egress
+	Links []hostapi.LinkPeer
 }
 
 // SetWays lets containers reach the internet, and nothing else, and makes this machine forward their packets. listen are the addresses of

@@ -71,12 +71,34 @@ func ruleset(ways []Way, public, listen []string, closed bool) string {
 	if closed {
 		line("jump %s", closedChain)
 	}
+	for _, w := range ways {
+		links(line, w)
+	}
 	line("oifname %s ct state != { established, related } drop", apps)
 	for _, w := range ways {
 		line("iifname %q jump %s", w.Device, chain(w))
 	}
 	line("iifname %s drop\n}\n}", apps) // from a new device that has no rules yet
 	return b.String()
+}
+
+// linkRate is how many bytes a second the containers of an app may send to one VM.
+const linkRate = 12_500_000
+
+// links writes the rules for the VMs that an app is linked to. Their packets come and go through the same device. They get this front's
+// address on the way, so that answers come back here.
+func links(line func(string, ...any), w Way) {
+	if w.Blocked {
+		return
+	}
+	within := fmt.Sprintf("iifname %[1]q oifname %[1]q", w.Device)
+	for _, l := range w.Links {
+		line("%s ip daddr %s limit rate over %d bytes/second drop", within, l.Address, linkRate)
+		for _, port := range l.Ports {
+			line("%s ip daddr %s tcp dport %d accept", within, l.Address, port)
+			line("%s ip saddr %s tcp sport %d ct state established accept", within, l.Address, port)
+		}
+	}
 }
 
 func chain(w Way) string { return "from_" + strings.TrimPrefix(w.Device, DevicePrefix) }

@@ -205,7 +205,7 @@ func (s *state) now() Status {
 	s.lock.Lock()
 	defer s.lock.Unlock()
 	now := s.status
-	now.Now.Places = nil
+	now.Now.Places, now.Now.Level = nil, hostapi.Level
 	for _, id := range slices.Sorted(maps.Keys(s.places)) {
 		p := *s.places[id]
 		p.Log, p.Backs = slices.Clone(p.Log), slices.Clone(p.Backs)

@@ -54,7 +54,7 @@ type SiteCertificate struct {
 // KeyVariable is the name of the private key in what Seal encrypts.
 const KeyVariable = "key"
 
-// Back is a container that this host runs. If anything but Fronts, Health and Timeout changes, the host starts a new container.
+// Back is a container that this host runs. If anything but Fronts, Names, Health and Timeout changes, the host starts a new container.
 // Environment only counts as changed if its decrypted content differs.
 type Back struct {
 	ID    string `json:"id"` // of this place; letters, digits and "-", at most 40; never used again
@@ -70,6 +70,9 @@ type Back struct {
 	DNS       netip.Addr     `json:"dns"` // the name server in the container's resolv.conf; fronts forward the questions, see Egress
 	// Fronts whose keys are known. The first one is the container's way to the internet.
 	Fronts []FrontPeer `json:"fronts"`
+	// Names are host names that the container resolves besides those of DNS: the VMs to which the app is linked.
+	Names map[string]netip.Addr `json:"names,omitempty"`
+
 	// Health says how the host finds out whether the app works: HealthAuto, HealthPort, or a path to request. Empty: HealthPort.
 	Health string `json:"health,omitempty"`
 	// Timeout is how many seconds the app may take to begin an answer. 0: DefaultTimeout.
@@ -142,6 +145,7 @@ type Front struct {
 	Egress    Egress         `json:"egress"`
 	Backs     []BackPeer     `json:"backs"`             // those whose keys are known
 	Timeout   int            `json:"timeout,omitempty"` // as in Back
+	Links     []LinkPeer     `json:"links,omitempty"`
 	// Cookie is the name of the cookie that keeps a visitor with one back. Empty: requests go to all backs in turn.
 	Cookie string `json:"cookie,omitempty"`
 	// Suspended is set while the app's account is blocked.
@@ -173,4 +177,11 @@ type BackPeer struct {
 	Port      uint16       `json:"port"`
 	// Drain: the back finishes the requests that it has and gets no new ones. Place.Backs says how many are left.
 	Drain bool `json:"drain,omitempty"`
+}
+
+// LinkPeer is a VM to which an app is linked, as the app's fronts see it. The VM's node calls the front as a back does.
+type LinkPeer struct {
+	Key     Key        `json:"key"`
+	Address netip.Addr `json:"address"` // in the tunnel, IPv4
+	Ports   []uint16   `json:"ports"`   // TCP ports at Address that the backs may reach
 }

@@ -30,6 +30,11 @@ func (f *Front) Check() error {
 	if f.Listen == "" || f.Tunnel == 0 || len(f.Addresses) == 0 || !f.Egress.DNS.IsValid() {
 		return errors.New("the assignment lacks where to listen, the tunnel's port or address, or the name server")
 	}
+	for _, l := range f.Links {
+		if !l.Address.Is4() || len(l.Ports) == 0 {
+			return errors.New("the assignment has a link without an address or a port")
+		}
+	}
 	for _, b := range f.Backs {
 		if b.Port == 0 || !reachable(b.Addresses) {
 			return fmt.Errorf("the assignment does not say where the back %s is", b.ID)

@@ -21,7 +21,7 @@ const (
 
 // Level grows when hosts learn work that earlier builds would ignore or do wrongly. Those builds report none.
 //
-//	1: Front.Cookie
+//	1: Front.Cookie, Front.Links, Back.Names
 const Level = 1
 
 // Report is what a host says about its places. It comes from a machine that somebody else owns: the fleet must call Clean, and must not
@@ -30,6 +30,7 @@ type Report struct {
 	// Revision of the assignments that this host acts by.
 	Revision string  `json:"revision"`
 	Places   []Place `json:"places"`
+	Level    int     `json:"level,omitempty"` // of the host's service, and so of the places that it starts from now on
 }
 
 // State of a place.

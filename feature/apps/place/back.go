@@ -189,8 +189,8 @@ func (b *back) start(ctx context.Context, want *Back) error {
 	}
 	o := container.Options{
 		ID: want.ID, Dir: b.box(), Image: want.Files, Limits: want.Limits, DNS: want.DNS.String(),
-		Address: want.Addresses[0].Addr(),
-		Output:  func(s string) { b.lines.add(s); b.changed() },
+		Address: want.Addresses[0].Addr(), Names: want.Names,
+		Output: func(s string) { b.lines.add(s); b.changed() },
 		Program: container.Program{Args: want.Config.Args, Env: want.Config.Env, Dir: want.Config.Dir, User: want.Config.User,
 			Stop: want.Config.Stop},
 	}
@@ -294,7 +294,7 @@ func (b *back) follow(ctx context.Context, want *Back, c *container.Container, w
 				c.Stop(grace)
 				return nil
 			}
-			if err := errors.Join(w.set(next.Fronts), w.link.SetRate(next.Upload)); err != nil {
+			if err := errors.Join(w.set(next.Fronts), w.link.SetRate(next.Upload), c.SetNames(next.Names)); err != nil {
 				return err
 			}
 		case next := <-results:
@@ -323,7 +323,7 @@ func (b *back) follow(ctx context.Context, want *Back, c *container.Container, w
 func sameApp(a, b *Back) bool {
 	x, y := *a, *b
 	for _, o := range []*Back{&x, &y} {
-		o.Fronts, o.Upload, o.Health, o.Timeout = nil, 0, "", 0
+		o.Fronts, o.Names, o.Upload, o.Health, o.Timeout = nil, nil, 0, "", 0
 		o.Image.Unpacked = 0 // a node of an earlier version leaves it out
 		o.Environment = nil  // each encryption of the same content gives other bytes
 	}

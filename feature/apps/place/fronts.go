@@ -140,7 +140,7 @@ func (f *fronts) apply(ctx context.Context, orders Orders) {
 	var ways []front.Way
 	var listen []string
 	for _, w := range want {
-		ways = append(ways, front.Way{Device: front.Device(w.ID), Egress: w.Egress})
+		ways = append(ways, front.Way{Device: front.Device(w.ID), Egress: w.Egress, Links: w.Links})
 		listen = append(listen, w.Listen)
 		for _, site := range f.sites.DomainSites(&w.Front, nil) {
 			if !slices.Contains(listen, site.Listen) {
@@ -278,6 +278,9 @@ func (f *fronts) connect(p *frontPlace, w Front) error {
 				NotReady: netip.AddrPortFrom(b.Addresses[0], hostapi.NotReadyPort),
 			})
 		}
+	}
+	for _, l := range w.Links {
+		peers = append(peers, tunnel.Peer{Key: l.Key, Endpoint: f.endpoints[l.Key.String()], Allowed: hosts([]netip.Addr{l.Address})})
 	}
 	err := p.link.SetPeers(peers)
 	p.balancer.SetTimeout(hostapi.TimeoutOf(w.Timeout))

@@ -27,10 +27,14 @@ func openProgram(namespace *os.File, o Options) (engine, error) {
 	if err != nil {
 		return nil, err
 	}
+	return runProgram(link, o)
+}
+
+func runProgram(link tun.Device, o Options) (engine, error) {
 	p := userspaceEngine{device.NewDevice(steady(yieldingDevice{link}), yieldingBind{conn.NewDefaultBind(), o.Port == 0},
 		logger(o.Log, o.Name))}
 	allow(deviceHeap)
-	err = p.dev.IpcSet(fmt.Sprintf("private_key=%s\nlisten_port=%d\n", hex.EncodeToString(o.Key.Bytes()), o.Port))
+	err := p.dev.IpcSet(fmt.Sprintf("private_key=%s\nlisten_port=%d\n", hex.EncodeToString(o.Key.Bytes()), o.Port))
 	if err == nil {
 		err = p.dev.Up() // opens the UDP socket in the namespace of the calling thread
 	}

@@ -1,0 +1,158 @@
+package apps
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// linkRequest adds a port of a VM to the links of an app.
+type linkRequest struct {
+	VM      string     `json:"vm" maxLength:"255" doc:"Id or name of a VM of the app's account"`
+	Port    uint16     `json:"port" minimum:"1" doc:"TCP"`
+	Address netip.Addr `json:"address,omitzero" doc:"IPv4 address of the VM; needed if it has several"`
+	Name    string     `json:"name,omitempty" maxLength:"255" doc:"Host name at which the app reaches the VM; by default the value of vm"`
+}
+
+func (r *linkRequest) hostName() string { return strings.ToLower(cmp.Or(r.Name, r.VM)) }
+
+// appLink is a VM that an app reaches.
+type appLink struct {
+	Name    string       `json:"name" doc:"Host name in the app's containers"`
+	VM      string       `json:"vm"`
+	Address netip.Addr   `json:"address" doc:"Of the VM"`
+	Ports   []uint16     `json:"ports" nullable:"false"`
+	From    netip.Prefix `json:"from,omitzero" doc:"Where the app's connections come from, as the VM sees them. No other app has these addresses"`
+	State   string       `json:"state" enum:"waiting,ready,blocked"`
+	Reason  string       `json:"reason,omitempty"`
+}
+
+var linkName = regexp.MustCompile(`^[a-z]([a-z0-9.-]{0,61}[a-z0-9])?$`)
+
+// changeLinks applies the fields Link and Unlink of a request.
+func changeLinks(v *fsm.View, a *App, b *AppRequest) error {
+	for _, name := range b.Unlink {
+		i := slices.IndexFunc(a.Links, func(l vmLink) bool { return l.Name == strings.ToLower(name) })
+		if i < 0 {
+			return httpapi.Refuse(wire.CodeNotFound, "the app %s has no link %s", a.ID, httpapi.Echo(name))
+		}
+		a.Links = slices.Delete(a.Links, i, i+1)
+	}
+	for _, r := range b.Link {
+		if err := a.link(v, r); err != nil {
+			return httpapi.RefuseField("body.link", r.VM, "%s", err)
+		}
+	}
+	return nil
+}
+
+func (a *App) link(v *fsm.View, r linkRequest) error {
+	vm, err := ownVM(v, a.Account, r.VM)
+	if err != nil {
+		return err
+	}
+	l := vmLink{Name: r.hostName(), VM: vm.ID}
+	i := slices.IndexFunc(a.Links, func(other vmLink) bool { return other.Name == l.Name })
+	if i >= 0 {
+		r.Address = cmp.Or(r.Address, a.Links[i].Address)
+	}
+	if l.Address, err = addressIn(vm, r.Address); err != nil {
+		return err
+	}
+	same := slices.IndexFunc(a.Links, func(other vmLink) bool { return other.VM == l.VM && other.Address == l.Address })
+	switch {
+	case !linkName.MatchString(l.Name) || l.Name == "localhost":
+		return fmt.Errorf("needs a host name of letters, digits and hyphens, as in db=%s:%d", vm.ID, r.Port)
+	case i != same && i >= 0:
+		return fmt.Errorf("can't have the name %s, which leads to %s at %s; unlink that first", l.Name, a.Links[i].VM, a.Links[i].Address)
+	case i != same:
+		return fmt.Errorf("is linked as %s already; use that name", a.Links[same].Name)
+	case i < 0 && len(a.Links) == maxLinks, i >= 0 && len(a.Links[i].Ports) == maxLinkPorts:
+		return fmt.Errorf("is too much: an app can have %d links with %d ports each", maxLinks, maxLinkPorts)
+	case i < 0:
+		for slices.ContainsFunc(a.Links, func(other vmLink) bool { return other.Slot == l.Slot }) {
+			l.Slot++
+		}
+		i, a.Links = len(a.Links), append(a.Links, l)
+	}
+	a.Links[i].Ports = slices.Compact(slices.Sorted(slices.Values(append(a.Links[i].Ports, r.Port))))
+	return nil
+}
+
+// ownVM finds a VM among those of an account. What other accounts have changes neither the result nor the error.
+func ownVM(v *fsm.View, account, name string) (*fsm.VM, error) {
+	found := slices.Collect(v.VMsNamed(name))
+	if vm, known := v.VM(name); known && !slices.Contains(found, vm) {
+		found = append(found, vm)
+	}
+	found = slices.DeleteFunc(found, func(vm *fsm.VM) bool { return account == "" || vm.Owner != account || vm.State == fsm.VMGone })
+	switch len(found) {
+	case 0:
+		return nil, fmt.Errorf("is not a VM of the app's account (%s)", cmp.Or(account, "it has none"))
+	case 1:
+		return found[0], nil
+	}
+	return nil, fmt.Errorf("stands for several VMs, such as %s and %s; give an id", found[0].ID, found[1].ID)
+}
+
+// addressIn returns the chosen address if the VM has it, or its only one if none is chosen.
+func addressIn(vm *fsm.VM, chosen netip.Addr) (netip.Addr, error) {
+	all := slices.DeleteFunc(vm.AllAddresses(), func(p netip.Prefix) bool { return !p.Addr().Is4() })
+	switch {
+	case slices.ContainsFunc(all, func(p netip.Prefix) bool { return p.Contains(chosen) }):
+		return chosen, nil
+	case len(all) == 0:
+		return chosen, fmt.Errorf("has no IPv4 address that the fleet knows; declare one for %s", vm.ID)
+	case len(all) == 1 && all[0].IsSingleIP() && !chosen.IsValid():
+		return all[0].Addr(), nil
+	}
+	return chosen, fmt.Errorf("has the IPv4 addresses %v; choose one of them, as in VM@%s:PORT", all, all[0].Addr())
+}
+
+// linksOf returns the links of an app, with what the nodes of their VMs say.
+func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *plan, a *App) (all []appLink) {
+	v := f.View()
+	for _, l := range a.Links {
+		vm := linkedVM(v, a, l)
+		if vm == nil {
+			continue
+		}
+		shown := appLink{Name: l.Name, VM: l.VM, Address: l.Address, Ports: l.Ports, From: a.Network, State: "waiting"}
+		policy, _ := linkPolicy(v, a, l, p.now)
+		switch {
+		case len(policy.Ports) < len(l.Ports):
+			shown.State, shown.Reason = "blocked", "a block holds on the VM, or on one of these ports"
+		case vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating:
+			shown.Reason = "the VM is " + string(vm.State)
+		case slices.ContainsFunc(p.ofApp[a.ID], func(place *Place) bool { return p.outdated(a, place) }):
+			shown.Reason = "a host of the app runs an earlier version of Palisade"
+		default:
+			if shown.Reason = askLink(ctx, f, vm.Node, linkID(a, l)); shown.Reason == "" {
+				shown.State = "ready"
+			}
+		}
+		all = append(all, shown)
+	}
+	return all
+}
+
+// askLink returns why a link does not work on the node of its VM, or "".
+func askLink(ctx context.Context, f httpapi.Fleet, node, id string) string {
+	faults, err := httpapi.AskOne(ctx, f, askLinks, struct{}{}, node)
+	if err != nil || faults == nil {
+		return "the VM's node does not answer"
+	}
+	if fault, known := (*faults)[id]; known {
+		return hostapi.CleanLine(fault)
+	}
+	return "the VM's node has not opened the link yet"
+}

@@ -1,0 +1,79 @@
+package apps
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/vmport"
+	"github.com/palisade/palisade/feature/apps/tunnel"
+	"github.com/palisade/palisade/fsm"
+)
+
+// linkEnd is a link on the node of its VM. Like a back, it calls the app's fronts, so the node needs no open port.
+type linkEnd struct {
+	node   *feature.Node
+	spec   linkSpec
+	key    hostapi.Key // public; the private one is only in the tunnel
+	tunnel *tunnel.Tunnel
+	opened time.Time
+	called time.Time // when call last began handshakes anew
+
+	lock    sync.Mutex
+	view    *fsm.View // by which allowed was computed
+	allowed vmport.Policy
+	until   time.Time
+}
+
+func openLinkEnd(n *feature.Node, spec linkSpec) (*linkEnd, error) {
+	private, err := hostapi.NewPrivateKey()
+	if err != nil {
+		return nil, err
+	}
+	e := &linkEnd{node: n, spec: spec, key: hostapi.Public(private), opened: time.Now()}
+	relay, err := vmport.Open(spec.options, e.policy)
+	if err != nil {
+		return nil, err
+	}
+	e.tunnel, err = tunnel.OpenRelay(tunnel.Options{Name: linkID(spec.app, spec.link), Key: private, Log: n.Log}, relay)
+	return e, err
+}
+
+// policy looks at the newest state for each packet, so that none passes after this node has reported a block or a sale.
+func (e *linkEnd) policy() vmport.Policy {
+	e.lock.Lock()
+	defer e.lock.Unlock()
+	if v := e.node.View(); v != e.view || !e.until.IsZero() && !e.node.Now().Before(e.until) {
+		e.view = v
+		e.allowed, e.until = linkPolicy(v, e.spec.app, e.spec.link, e.node.Now())
+	}
+	return e.allowed
+}
+
+// call sets the fronts. It returns an error unless each of them has answered lately.
+func (e *linkEnd) call(fronts []tunnel.Peer) error {
+	const maxHandshakeAge, eagerFor = 200 * time.Second, 5 * time.Second // handshakes are 2 minutes apart
+	states := e.tunnel.Peers()
+	silent := func(f tunnel.Peer) bool { return time.Since(states[f.Key].Handshake) > maxHandshakeAge }
+	// The first handshake comes before the fronts know the new key, and WireGuard would repeat it only after 5 seconds.
+	if time.Since(e.opened) < eagerFor && time.Since(e.called) >= linkEvery {
+		e.called = time.Now()
+		if err := e.tunnel.SetPeers(slices.DeleteFunc(slices.Clone(fronts), silent)); err != nil {
+			return err
+		}
+	}
+	if err := e.tunnel.SetPeers(fronts); err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(fronts, silent); i >= 0 {
+		return fmt.Errorf("the VM's node has no tunnel to the front at %s yet", fronts[i].Endpoint.Addr())
+	}
+	if len(fronts) == 0 {
+		return errors.New("the app has no front yet")
+	}
+	return nil
+}

@@ -1,0 +1,202 @@
+package apps
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"reflect"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/vmport"
+	"github.com/palisade/palisade/feature/apps/tunnel"
+	"github.com/palisade/palisade/fsm"
+)
+
+// linkEvery is how often a node compares its links with the state and the kernel, besides after changes.
+const linkEvery = time.Second
+
+// askLinks asks a node for the links to its VMs, by linkID: why each one does not work, or "".
+const askLinks fsm.Question[struct{}, map[string]string] = "app_links"
+
+// linker runs the ends of the links to the VMs on this node.
+type linker struct {
+	*service
+	table  feature.Table
+	faults atomic.Pointer[map[string]string] // see askLinks
+
+	// Only Run uses these.
+	ends    map[string]*linkEnd
+	rules   []string
+	applied bool // the kernel has rules
+}
+
+// linkSpec is all that an end is opened with.
+type linkSpec struct {
+	app     *App // only its name and account
+	link    vmLink
+	options vmport.Options
+	taps    []string
+}
+
+func (k *linker) answer(context.Context, struct{}) *map[string]string { return k.faults.Load() }
+
+// Run keeps the ends equal to the state until ctx ends. It opens none by a state that may be old: the VM may have been sold since.
+func (k *linker) Run(ctx context.Context) error {
+	select {
+	case <-k.node.CaughtUp:
+	case <-ctx.Done():
+		return nil
+	}
+	k.ends = map[string]*linkEnd{}
+	defer k.closeOthers(nil)
+	for ctx.Err() == nil {
+		c := k.keeper.now()
+		k.pass(ctx, c)
+		select {
+		case <-c.next:
+		case <-time.After(linkEvery):
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+func (k *linker) pass(ctx context.Context, c *catalog) {
+	wanted, faults := k.wanted(c)
+	defer k.faults.Store(&faults)
+	if err := k.dropAnswers(ctx, wanted); err != nil { // fail closed: the answers would leave the node without encryption
+		for id := range wanted {
+			faults[id] = "the VM's node can't set its rules: " + err.Error()
+		}
+		wanted = nil
+	}
+	k.closeOthers(wanted)
+	for id, spec := range wanted {
+		faults[id] = ""
+		if err := k.connect(ctx, c, id, spec); err != nil {
+			faults[id] = err.Error()
+		}
+	}
+}
+
+// wanted returns the links to VMs that run here, and why others to VMs of this node can't work.
+func (k *linker) wanted(c *catalog) (wanted map[string]linkSpec, faults map[string]string) {
+	wanted, faults = map[string]linkSpec{}, map[string]string{}
+	v := k.node.View()
+	var here *guestInterfaces
+	for _, a := range c.apps {
+		for _, l := range a.Links {
+			if vm := linkedVM(v, a, l); vm == nil || vm.Node != k.node.ID || !a.Network.IsValid() {
+				continue
+			}
+			if here == nil {
+				here = k.guestInterfaces()
+			}
+			spec := linkSpec{app: &App{ID: a.ID, Account: a.Account}, link: l,
+				options: vmport.Options{Address: l.Address, Alias: a.alias(l), Network: a.Network, MTU: tunnel.MTU}}
+			if err := here.attach(&spec); err != nil {
+				faults[linkID(a, l)] = err.Error()
+			} else {
+				wanted[linkID(a, l)] = spec
+			}
+		}
+	}
+	return wanted, faults
+}
+
+// guestInterfaces describes the interfaces of the VMs on this node.
+type guestInterfaces struct {
+	nics    map[string][]fsm.NIC // by VM
+	shared  map[string]bool      // by name
+	indexes map[string]int       // by name
+}
+
+func (k *linker) guestInterfaces() *guestInterfaces {
+	g := &guestInterfaces{nics: maps.Collect(k.node.Guests()), shared: feature.SharedTaps(k.node.Guests()), indexes: map[string]int{}}
+	for _, l := range k.node.Links.All() {
+		g.indexes[l.Name] = l.Index
+	}
+	return g
+}
+
+// attach adds the VM's interfaces to a spec, first the one that has the link's address. If none has it, as with a declared address, the
+// first card of the VM takes the packets.
+func (g *guestInterfaces) attach(spec *linkSpec) error {
+	nics := slices.DeleteFunc(slices.Clone(g.nics[spec.link.VM]), func(n fsm.NIC) bool {
+		return !slices.Contains([]string{"", fsm.NetworkBridge, fsm.NetworkRouted}, n.Network) || n.MAC == fsm.MAC{} || g.shared[n.Tap] ||
+			g.indexes[n.Tap] == 0
+	})
+	if len(nics) == 0 {
+		return errors.New("the VM does not run, or has no bridged or routed network card of its own")
+	}
+	lacks := func(n fsm.NIC) bool { return !slices.Contains(n.Addresses, spec.link.Address) }
+	slices.SortStableFunc(nics, func(a, b fsm.NIC) int { return compareBool(lacks(a), lacks(b)) })
+	spec.options.MAC = nics[0].MAC
+	for _, n := range nics {
+		spec.taps, spec.options.Taps = append(spec.taps, n.Tap), append(spec.options.Taps, g.indexes[n.Tap])
+	}
+	return nil
+}
+
+// dropAnswers keeps what VMs answer to their apps out of the node's networks. The ends read those packets before any rule.
+func (k *linker) dropAnswers(ctx context.Context, wanted map[string]linkSpec) error {
+	var rules []string
+	for _, spec := range wanted {
+		for _, tap := range spec.taps {
+			for _, port := range spec.link.Ports {
+				rules = append(rules, fmt.Sprintf("iifname %q ip daddr %s tcp sport %d drop", tap, spec.options.Network, port))
+			}
+		}
+	}
+	slices.Sort(rules)
+	if k.table == nil || k.applied && slices.Equal(rules, k.rules) && (rules == nil || k.table.Check(ctx) == nil) {
+		return nil
+	}
+	var tables []table.Table
+	if rules != nil {
+		const priority = -450 // behind blocks
+		chains := []table.Chain{{Name: "answers", Hook: "prerouting", Priority: priority, Rules: rules}}
+		tables = []table.Table{{Family: table.Bridge, Chains: chains}, {Family: table.Inet, Chains: chains}}
+	}
+	err := k.table.Apply(ctx, tables...)
+	k.rules, k.applied = rules, err == nil
+	return err
+}
+
+// closeOthers closes the ends that are not wanted as they are.
+func (k *linker) closeOthers(wanted map[string]linkSpec) {
+	for id, e := range k.ends {
+		if !reflect.DeepEqual(e.spec, wanted[id]) {
+			e.tunnel.Close()
+			delete(k.ends, id)
+		}
+	}
+}
+
+// connect opens an end if need be, tells the fleet its key, and calls the app's fronts. It returns why the link does not work yet.
+func (k *linker) connect(ctx context.Context, c *catalog, id string, spec linkSpec) error {
+	e := k.ends[id]
+	if e == nil {
+		var err error
+		if e, err = openLinkEnd(&k.node, spec); err != nil { //nolint:contextcheck // it lasts until closeOthers
+			return err
+		}
+		k.ends[id] = e
+	}
+	if stored, _ := feature.GetObject[linkKey](k.node.View(), kindLinkKey, id); stored.Key != e.key {
+		if _, err := k.node.Commit(ctx, "node:"+k.node.ID, feature.PutObject(kindLinkKey, id, linkKey{e.key}, 0)); err != nil {
+			return fmt.Errorf("the VM's node can't store the key of its tunnel: %w", err)
+		}
+	}
+	var peers []tunnel.Peer
+	for _, f := range c.frontPeers(c.apps[spec.app.ID]) {
+		peers = append(peers, tunnel.Peer{Key: f.Key, Endpoint: f.Endpoint, Allowed: []netip.Prefix{netip.PrefixFrom(f.Addresses[0], 32)}})
+	}
+	return e.call(peers)
+}
