@@ -81,8 +81,8 @@ type WriteHeaders = api.WriteHeaders
 // fleet's own people, a feature has other routes.
 type Callers = api.Callers
 
-// Customers describes the listener for the hoster's customers. It serves their pages and nothing of the API, and the API's own listeners
-// serve no such page.
+// Customers describes the listener for the hoster's customers. It serves their pages, and the routes with Operation.Customers to callers
+// who have the token of an account. The API's own listeners serve no such page and accept no such token.
 type Customers = api.Customers
 
 // ObjectBilling is the kind of the object with the limit that an administrator has set. Its id is BillingLimit, and its data a BillingRate.

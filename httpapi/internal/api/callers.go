@@ -36,11 +36,18 @@ type Callers struct {
 // CallerID returns the id of the caller of one of Callers.Routes, as Find has returned it.
 func (f Fleet) CallerID(ctx context.Context) string { return CallerOf(ctx).ID }
 
-// permitKeyed refuses an op that a feature proposes for one of its Callers, unless the op only writes or deletes an object. So no mistake
+// permitKeyed refuses an op that a feature proposes for one of its Callers, unless the op only writes or deletes objects. So no mistake
 // in a feature lets a stranger's machine block a VM.
 func permitKeyed(c *Caller, op fsm.Op) error {
-	switch op.(type) {
+	switch op := op.(type) {
 	case fsm.PutObject, fsm.DeleteObject:
+		return nil
+	case fsm.Batch:
+		for _, part := range op.Ops {
+			if err := permitKeyed(c, part); err != nil {
+				return err
+			}
+		}
 		return nil
 	default:
 		return Refuse(wire.CodeForbidden, "%s may not change this", c.Actor)
@@ -50,7 +57,8 @@ func permitKeyed(c *Caller, op fsm.Op) error {
 // keyed is a set of Callers with a router that has only their routes.
 type keyed struct {
 	*Callers
-	mux *chi.Mux
+	mux      *chi.Mux
+	requests *login.Limiter // of customers; nil for other callers
 }
 
 // newKeyed adds the routes of callers to the API, and to a router of their own.
@@ -88,7 +96,7 @@ func (s *Shared) identifyKeyed(r *http.Request, k *keyed) (Caller, *wire.Problem
 		return Caller{}, Refuse(wire.CodeTooManyLogins, "too many wrong keys were sent from here; try again in %s", wait.Round(time.Second))
 	}
 	if id := k.Find(s.Opts.Backend.View(), sum); id != "" {
-		return Caller{Actor: k.Kind + ":" + id, ID: id, From: from}, nil
+		return Caller{Actor: k.Kind + ":" + id, ID: id, From: from}, k.pace(r, id)
 	}
 	if !s.Opts.Backend.Status().CaughtUp {
 		return Caller{}, Refuse(wire.CodeNotReady, "this node does not have the fleet's state yet, and does not know the key")

@@ -1,17 +1,26 @@
 package api
 
 import (
+	"context"
+	"crypto/sha256"
 	"net"
 	"net/http"
+	"time"
 
 	"github.com/go-chi/chi/v5"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/login"
+	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// Customers describes the listener for the hoster's customers. It serves their pages and nothing of the API, and the API's own listeners
-// serve no such page.
+// Customers describes the listener for the hoster's customers. It serves their pages, and the routes with Operation.Customers to callers
+// who have the token of an account. The API's own listeners serve no such page and accept no such token.
 type Customers struct {
-	// Page answers all requests. It authenticates them itself.
+	// Page answers all requests for which there is no route. It authenticates them itself.
 	Page func(f Fleet, w http.ResponseWriter, r *http.Request)
+	// Find returns the account whose token has this SHA-256 hash, or "" if there is none. It is called for each request.
+	Find func(view *fsm.View, hash [sha256.Size]byte) (account string)
 
 	// Address is where to listen; "" for nowhere. TLSCert and TLSKey are the files of the certificate; "" for that of the API.
 	Address, TLSCert, TLSKey string
@@ -19,9 +28,39 @@ type Customers struct {
 	Listener net.Listener
 }
 
-// newCustomers returns the router of the customers' listener.
+// kindCustomer precedes the account in the actor of a customer.
+const kindCustomer = "customer"
+
+// Customer returns the account whose token the caller has sent, or "" if the caller is not a customer. The handler of a route with
+// Operation.Customers must keep such a caller to what this account has.
+func (f Fleet) Customer(ctx context.Context) string {
+	if c := CallerOf(ctx); c.Actor == kindCustomer+":"+c.ID {
+		return c.ID
+	}
+	return ""
+}
+
+// newCustomers returns the router of the customers' listener, still without routes.
 func (s *Shared) newCustomers(c *Customers) *keyed {
-	k := &keyed{Callers: &Callers{Listener: c.Listener}, mux: chi.NewMux()}
-	k.mux.Handle("/*", s.plain(func(w http.ResponseWriter, r *http.Request) { c.Page(s.Fleet(), w, r) }))
+	k := &keyed{Callers: &Callers{Kind: kindCustomer, Find: c.Find, Listener: c.Listener}, mux: chi.NewMux(),
+		requests: login.NewLimiter(s.Opts.Now)}
+	page := s.plain(func(w http.ResponseWriter, r *http.Request) { c.Page(s.Fleet(), w, r) })
+	k.mux.NotFound(page)
+	k.mux.MethodNotAllowed(page)
 	return k
+}
+
+// pace refuses a customer's request if he has sent too many to this node. Otherwise he could fill the raft log, or keep the nodes busy.
+func (k *keyed) pace(r *http.Request, account string) *wire.Problem {
+	if k.requests == nil {
+		return nil
+	}
+	kind, limit := "requests", login.Limit{Burst: 600, Every: 50 * time.Millisecond}
+	if changes(r) {
+		kind, limit = "changes", login.Limit{Burst: 60, Every: 5 * time.Second}
+	}
+	if wait := k.requests.Try(map[string]login.Limit{kind + " " + account: limit}); wait > 0 {
+		return Refuse(wire.CodeTooMany, "the account has sent too many %s; try again in %s s", kind, RetryAfter(wait))
+	}
+	return nil
 }

@@ -22,6 +22,7 @@ type Operation struct {
 	MaxBody      int64 // in bytes; 0 for the general limit
 	Secret       bool  // the request may have a secret, so problems never repeat its values
 	Billing      bool  // the scope billing may use it as well
+	Customers    bool  // customers may use it as well, at their own listener; see Fleet.Customer
 	// Setting is the kind of the objects that the route stores, if they follow a VM through a reinstallation.
 	Setting string
 }

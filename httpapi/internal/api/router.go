@@ -62,8 +62,9 @@ func MarshalJSON(w io.Writer, v any) error {
 
 // adapter adds huma's operations to the router, with authorization.
 type adapter struct {
-	s        *Shared
-	compress func(http.Handler) http.HandlerFunc
+	s         *Shared
+	compress  func(http.Handler) http.HandlerFunc
+	customers *keyed // nil if no feature serves customers
 }
 
 // Handle implements huma.Adapter.
@@ -94,6 +95,11 @@ func (a *adapter) Handle(op *huma.Operation, h func(huma.Context)) {
 	if rt.keyed != nil {
 		rt.keyed.mux.MethodFunc(op.Method, path, handler)
 	}
+	if rt.o.Customers && a.customers != nil {
+		theirs := rt
+		theirs.keyed = a.customers
+		a.customers.mux.MethodFunc(op.Method, path, a.s.guarded(&theirs, rm, next))
+	}
 }
 
 // ServeHTTP implements huma.Adapter.
@@ -108,10 +114,12 @@ func (s *Shared) Mount(routes []Route) error {
 	if err != nil {
 		return fmt.Errorf("httpapi: %w", err)
 	}
+	router := &adapter{s: s, compress: compress}
 	if s.Opts.Customers != nil {
-		s.callers = append(s.callers, s.newCustomers(s.Opts.Customers))
+		router.customers = s.newCustomers(s.Opts.Customers)
+		s.callers = append(s.callers, router.customers)
 	}
-	api := huma.NewAPI(s.humaConfig(), &adapter{s, compress})
+	api := huma.NewAPI(s.humaConfig(), router)
 	for _, rt := range slices.Concat(s.Routes, s.Opts.Routes) {
 		rt.register(s, api)
 	}
