@@ -31,9 +31,22 @@ type uploadInput struct {
 	Name string `query:"name" maxLength:"255" doc:"The image to take, if the archive has several"`
 }
 
-func (s *service) upload(ctx context.Context, _ httpapi.Fleet, in *uploadInput, w http.ResponseWriter, r *http.Request) error {
+func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, w http.ResponseWriter, r *http.Request) error {
+	customer := f.Customer(ctx)
+	if customer != "" {
+		done, err := s.admitUpload(f.View(), customer)
+		if err != nil {
+			return err
+		}
+		defer done()
+	}
 	stored, config, err := s.images.add(ctx, r.Body, r.ContentLength, in.Name, s.arch())
+	if err == nil && customer != "" {
+		err = s.noteUpload(ctx, f, stored)
+	}
 	switch {
+	case errors.Is(err, errFull) && customer != "":
+		return httpapi.Refuse(wire.CodeConflict, "%s", errFull)
 	case errors.Is(err, errFull):
 		return httpapi.Refuse(wire.CodeConflict, "%s", err)
 	case errors.Is(err, errArchive):
@@ -102,12 +115,17 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 		return nil, err
 	}
 	b, known := &in.Body, a != nil
+	if customer := f.Customer(ctx); customer != "" {
+		if err := s.admitChange(v, customer, in.Name, a, b); err != nil {
+			return nil, err
+		}
+	}
 	if err := f.MayCreate(ctx, in.CreateInput, in.Key, known, "an app "+in.Name); err != nil {
 		return nil, err
 	}
 	switch {
 	case !known && b.Image == "":
-		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no app %s; a new one needs an image", httpapi.Echo(in.Name))
+		return nil, errNeedsImage(in.Name)
 	case !known:
 		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30, Processes: 256, Files: 4096}
 		a = &App{ID: in.Name, Fronts: 1, Backs: 1, Limits: limits, Sticky: checkFinal(v) == nil}
@@ -140,6 +158,14 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 
 // needsFinal reports whether a request has settings that the nodes of the last release would drop, see checkFinal.
 func (b *AppRequest) needsFinal() bool { return b.Sticky != nil && *b.Sticky || len(b.Link) > 0 }
+
+func errNeedsImage(name string) error {
+	return httpapi.Refuse(wire.CodeNotFound, "there is no app %s; a new one needs an image", httpapi.Echo(name))
+}
+
+func errNotStored(digest string) error {
+	return httpapi.RefuseField("body.image", digest, "is not stored; upload it first")
+}
 
 // otherAccount refuses a change of an app for an account that does not have it.
 func otherAccount(a *App) error {
@@ -174,15 +200,21 @@ func (s *service) storeApp(ctx context.Context, f httpapi.Fleet, in httpapi.Writ
 		}
 		return nil, httpapi.RefuseField(location, nil, "%s", why)
 	}
-	res, err := f.Propose(ctx, in, feature.PutObject(kindApp, a.ID, a, a.revision),
-		httpapi.Fields{"environment": {Location: "body.environment"}, "listen": {Location: "body.listen", Value: a.Listen}})
+	var res fsm.Result
+	var err error
+	if f.Customer(ctx) != "" {
+		res, err = s.proposeWithinQuota(ctx, f, in, a)
+	} else {
+		res, err = f.Propose(ctx, in, feature.PutObject(kindApp, a.ID, a, a.revision),
+			httpapi.Fields{"environment": {Location: "body.environment"}, "listen": {Location: "body.listen", Value: a.Listen}})
+	}
 	if err != nil {
 		return nil, err
 	}
 	p := s.present(ctx)
 	written, _ := feature.ReadObject[App](res.Object) // the catalog may not have it yet, or have a later one
 	written.ID = a.ID
-	return &putAppOutput{httpapi.Wrote(res, res.Object.Revision), s.status(p, &written, leaderAnswer{})}, nil
+	return &putAppOutput{httpapi.Wrote(res, res.Object.Revision), s.statusFor(ctx, f, p, &written, leaderAnswer{})}, nil
 }
 
 // change applies a request to an app.
@@ -223,7 +255,7 @@ func (s *service) change(ctx context.Context, a *App, b *AppRequest) error {
 func (s *service) setImage(ctx context.Context, a *App, digest string) error {
 	stored, config, err := s.describeImage(ctx, digest)
 	if errors.Is(err, errNoImage) || errors.Is(err, fs.ErrNotExist) {
-		return httpapi.RefuseField("body.image", digest, "is not stored; upload it first")
+		return errNotStored(digest)
 	}
 	if err != nil {
 		return err
@@ -265,7 +297,11 @@ type stopInput struct {
 type stopOutput struct{ httpapi.WriteHeaders }
 
 func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *stopInput) (*stopOutput, error) {
-	res, err := f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: kindApp, ID: in.Name},
+	revision, err := ownApp(ctx, f, in.Name)
+	if err != nil {
+		return nil, err
+	}
+	res, err := f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: kindApp, ID: in.Name, IfRevision: revision},
 		httpapi.Fields{"id": {Location: "path.name", Value: in.Name}})
 	if err != nil {
 		return nil, err

@@ -78,8 +78,8 @@ func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInpu
 	a := c.apps[in.Name]
 	name, fault := domain.Name(in.Domain)
 	switch {
-	case a == nil:
-		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no app %s", httpapi.Echo(in.Name))
+	case a == nil || !mayUse(ctx, f, a.Account):
+		return nil, errNoApp(in.Name)
 	case c.web.Domain == "":
 		return nil, httpapi.Refuse(wire.CodeConflict,
 			"the fleet has no domain that names could lead to: set apps.domain in the config file of the nodes")
@@ -87,6 +87,11 @@ func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInpu
 		return nil, httpapi.RefuseField("path.domain", in.Domain, "%s", fault)
 	case name == c.web.Domain || strings.HasSuffix(name, "."+c.web.Domain):
 		return nil, httpapi.RefuseField("path.domain", in.Domain, "belongs to the fleet, which gives each app a name below %s", c.web.Domain)
+	}
+	if f.Customer(ctx) != "" {
+		if err := s.admitDomain(ctx, c, a, name); err != nil {
+			return nil, err
+		}
 	}
 	d := Domain{App: a.ID, Account: a.Account}
 	if previous := c.domains[name]; previous != nil {
@@ -119,7 +124,8 @@ type noDomainOutput struct{ httpapi.WriteHeaders }
 
 func (s *service) removeDomain(ctx context.Context, f httpapi.Fleet, in *domainInput) (*noDomainOutput, error) {
 	name, fault := domain.Name(in.Domain)
-	if d, known := feature.GetObject[Domain](f.View(), kindDomain, name); fault != nil || !known || d.App != in.Name {
+	c := readCatalog(f.View(), s.cfg)
+	if d := c.domains[name]; fault != nil || d == nil || d.App != in.Name || !mayUse(ctx, f, c.accountOf(d)) {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "the app %s has no domain %s", httpapi.Echo(in.Name), httpapi.Echo(in.Domain))
 	}
 	res, err := f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: kindDomain, ID: name}, nil)

@@ -28,8 +28,8 @@ func (s *service) existingApp(ctx context.Context, f httpapi.Fleet, name string)
 	switch {
 	case err != nil:
 		return nil, nil, err
-	case a == nil:
-		return nil, nil, httpapi.Refuse(wire.CodeNotFound, "there is no app %s", httpapi.Echo(name))
+	case a == nil || !mayUse(ctx, f, a.Account):
+		return nil, nil, errNoApp(name)
 	}
 	return readCatalog(v, s.cfg), a, s.checkLeader(ctx, f)
 }

@@ -2,7 +2,6 @@ package apps
 
 import (
 	"context"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -17,58 +16,6 @@ import (
 
 // tokenLife is how long a join token can be used.
 const tokenLife = time.Hour
-
-func (s *service) routes() []httpapi.Route {
-	const admin, operator, viewer = httpapi.ScopeAdmin, httpapi.ScopeOperator, httpapi.ScopeViewer
-	op := func(method, path, id, summary string, scope httpapi.Scope, codes ...wire.Code) httpapi.Operation {
-		return httpapi.Operation{Method: method, Path: path, ID: id, Summary: summary, Scope: scope, Codes: append(codes, wire.CodeNoQuorum)}
-	}
-	put := op(http.MethodPut, "/v1/apps/{name}", "put-app", "Run an app on machines that others own, or change it", operator,
-		wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade)
-	transfer := op(http.MethodPost, "/v1/apps/{name}/transfer", "transfer-app",
-		"Give an app to another account, without its variables, output and earlier versions", operator,
-		wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade)
-	put.Secret, transfer.Secret = true, true
-	remove := op(http.MethodDelete, "/v1/hosts/{id}", "remove-host", "Remove a host, once others have taken over its apps", admin,
-		wire.CodeNotFound, wire.CodeConflict)
-	stop := op(http.MethodDelete, "/v1/apps/{name}", "stop-app", "Stop an app and delete it with all that it has written", operator,
-		wire.CodeNotFound)
-	removeDomain := op(http.MethodDelete, "/v1/apps/{name}/domains/{domain}", "remove-app-domain", "Remove a host name from an app", operator,
-		wire.CodeNotFound)
-	remove.Status, stop.Status, removeDomain.Status = http.StatusNoContent, http.StatusNoContent, http.StatusNoContent
-	upload := op(http.MethodPost, "/v1/app-images", "add-app-image", "Store a container image from an archive of docker save", operator,
-		wire.CodeConflict)
-	upload.MaxBody = s.cfg.MaxImageBytes
-	usage := op(http.MethodGet, "/v1/app-usage", "app-usage", "List what apps have used in a month, for bills", viewer)
-	usage.Billing = true
-	return []httpapi.Route{
-		httpapi.Handle(usage, s.showUsage),
-		httpapi.Get("/v1/hosts", "list-hosts", "List machines that others own and lend to the fleet", viewer, s.listHosts),
-		httpapi.Handle(op(http.MethodPost, "/v1/hosts", "invite-host", "Make a token with which one machine can join", admin, wire.CodeConflict,
-			wire.CodeUpgrade), s.invite),
-		httpapi.Handle(remove, s.removeHost),
-		httpapi.Get("/v1/apps", "list-apps", "List apps that run on machines that others own", viewer, s.listApps),
-		httpapi.Get("/v1/apps/{name}", "show-app", "Show an app and where it runs", viewer, s.showApp, wire.CodeNotFound),
-		httpapi.Handle(put, s.putApp),
-		httpapi.Handle(stop, s.stopApp),
-		httpapi.Handle(transfer, s.transferApp),
-		httpapi.Handle(op(http.MethodPost, "/v1/apps/{name}/rollback", "roll-back-app", "Go back to an earlier version of an app", operator,
-			wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade), s.rollBack),
-		httpapi.Handle(op(http.MethodPut, "/v1/apps/{name}/domains/{domain}", "add-app-domain",
-			"Let an app answer at a host name of a customer, once DNS leads the name to the app", operator, wire.CodeNotFound, wire.CodeConflict,
-			wire.CodeUpgrade), s.addDomain),
-		httpapi.Handle(removeDomain, s.removeDomain),
-		httpapi.Get("/v1/apps/{name}/logs", "app-logs", "Show the last lines that an app has written", operator, s.showLogs, wire.CodeNotFound),
-		httpapi.Stream(httpapi.Streaming{
-			Operation: upload,
-			Request: httpapi.Body{
-				Description: "An archive of docker or podman, also compressed with gzip or zstd", Types: map[string]any{"application/x-tar": nil},
-			},
-			Response:    httpapi.Body{Types: map[string]any{"application/json": StoredImage{}}},
-			ReadTimeout: time.Hour, WriteTimeout: time.Hour + 10*time.Minute,
-		}, s.upload),
-	}
-}
 
 // HostList is the body of GET /v1/hosts.
 type HostList struct {

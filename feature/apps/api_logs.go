@@ -7,7 +7,6 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/httpapi/wire"
 )
 
 type logsInput struct {
@@ -31,10 +30,13 @@ type AppLine struct {
 	Text  string    `json:"text"`
 }
 
-func (s *service) showLogs(ctx context.Context, _ httpapi.Fleet, in *logsInput) (*feature.Output[AppLines], error) {
+func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) (*feature.Output[AppLines], error) {
 	limit := min(in.Limit, maxLines)
 	q := linesQuery{App: in.Name, Since: in.Since, Limit: limit + 1, Place: in.Place} // one more line shows that there are earlier ones
 	a, known := feature.GetObject[App](s.node.View(), kindApp, in.Name)
+	if !mayUse(ctx, f, a.Account) { // also of an app that was stopped: its lines do not say whose they are
+		return nil, errNoApp(in.Name)
+	}
 	if known {
 		q.Prefix = a.placePrefix()
 	}
@@ -51,7 +53,7 @@ func (s *service) showLogs(ctx context.Context, _ httpapi.Fleet, in *logsInput) 
 		all = append(all, slices.DeleteFunc(*lines, func(l line) bool { return !q.matches(l) })...) // earlier versions ignore q.Before
 	}
 	if !known && len(all) == 0 {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no app %s", httpapi.Echo(in.Name))
+		return nil, errNoApp(in.Name)
 	}
 	out := AppLines{Items: []AppLine{}}
 	if all = newest(all, q.Limit); len(all) > limit {

@@ -14,7 +14,6 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // AppList is the body of GET /v1/apps.
@@ -73,7 +72,9 @@ func (s *service) listApps(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*
 	p, leader := s.present(ctx), askLeader(ctx, f)
 	out := AppList{Items: []AppStatus{}}
 	for _, name := range slices.Sorted(maps.Keys(p.apps)) {
-		out.Items = append(out.Items, s.status(p, p.apps[name], leader))
+		if a := p.apps[name]; mayUse(ctx, f, a.Account) {
+			out.Items = append(out.Items, s.statusFor(ctx, f, p, a, leader))
+		}
 	}
 	return &feature.Output[AppList]{Body: out}, nil
 }
@@ -81,10 +82,10 @@ func (s *service) listApps(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*
 func (s *service) showApp(ctx context.Context, f httpapi.Fleet, in *appInput) (*feature.Output[AppStatus], error) {
 	p := s.present(ctx)
 	a := p.apps[in.Name]
-	if a == nil {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no app %s", httpapi.Echo(in.Name))
+	if a == nil || !mayUse(ctx, f, a.Account) {
+		return nil, errNoApp(in.Name)
 	}
-	out := s.status(p, a, askLeader(ctx, f))
+	out := s.statusFor(ctx, f, p, a, askLeader(ctx, f))
 	out.Links = s.linksOf(ctx, f, p, a)
 	out.Usage = sum(s.usage(ctx, f, s.month()), func(u *UsedThere) bool { return u.App == a.ID && u.Account == a.Account })
 	return &feature.Output[AppStatus]{Body: out}, nil

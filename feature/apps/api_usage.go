@@ -110,10 +110,17 @@ func (s *service) showUsage(ctx context.Context, f httpapi.Fleet, in *usageInput
 	if !aMonth.MatchString(out.Month) {
 		return nil, httpapi.RefuseField("query.month", in.Month, "is not a month, such as 2026-12")
 	}
-	out.Items = slices.DeleteFunc(s.usage(ctx, f, out.Month), func(u UsedThere) bool { return in.Account != "" && u.Account != in.Account })
+	account, err := askedAccount(ctx, f, in.Account)
+	if err != nil {
+		return nil, err
+	}
+	out.Items = slices.DeleteFunc(s.usage(ctx, f, out.Month), func(u UsedThere) bool { return account != "" && u.Account != account })
 	slices.SortFunc(out.Items, func(a, b UsedThere) int {
 		return cmp.Or(strings.Compare(a.Account, b.Account), strings.Compare(a.App, b.App), strings.Compare(a.Host, b.Host))
 	})
+	if f.Customer(ctx) != "" {
+		out.Items = withoutHosts(out.Items)
+	}
 	return &feature.Output[UsageList]{Body: out}, nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/netip"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -86,6 +87,8 @@ type service struct {
 	issuer  *issuer
 	counter *counter
 	linker  *linker
+
+	uploading sync.Map // has the accounts of the customers who send an image to this node now
 }
 
 // New returns the feature.

@@ -31,8 +31,9 @@ import (
 type bed struct {
 	*apitest.Fleet
 	*service
-	t   testing.TB
-	api http.Handler
+	t         testing.TB
+	api       http.Handler
+	customers string // URL of their listener, at which the name of an account is its token
 
 	lock  sync.Mutex
 	ahead time.Duration // how far the fleet's clock is ahead of this machine's
@@ -69,7 +70,17 @@ func newBed(t testing.TB) *bed {
 	answers := map[string]fsm.Answerer{}
 	b.answerTo(answers)
 	b.Set(func() { b.Screen, b.Peers["n1"].Answers = b.screen, answers })
+	forCustomers, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.customers = "http://" + forCustomers.Addr().String()
+	accounts := map[[sha256.Size]byte]string{sha256.Sum256([]byte("ann")): "ann", sha256.Sum256([]byte("bob")): "bob"}
 	s, err := httpapi.New(httpapi.Options{
+		Customers: &httpapi.Customers{
+			Listener: forCustomers, Page: func(_ httpapi.Fleet, w http.ResponseWriter, r *http.Request) { http.NotFound(w, r) },
+			Find: func(_ *fsm.View, hash [sha256.Size]byte) string { return accounts[hash] },
+		},
 		Backend: b, Version: "test", Routes: b.routes(),
 		Services: []*httpapi.Services{{Kind: kindApp, Of: b.services, Change: describeChange}},
 		Callers:  []*httpapi.Callers{{Kind: "host", Find: findHost, Routes: b.hostRoutes(), Listener: tls.NewListener(l, certify(t, authority))}},

@@ -107,6 +107,7 @@ type appCmd struct {
 	Link     linkCmd     `cmd:"" help:"Let an app reach a port of a VM of its account, privately."`
 	Unlink   unlinkCmd   `cmd:"" help:"End the link from an app to a VM."`
 	Usage    usageCmd    `cmd:"" help:"Show what apps have used in a month, for bills."`
+	Quota    quotaCmd    `cmd:"" help:"Show or set how much an account may run with its own token."`
 	Stop     stopCmd     `cmd:"" help:"Stop an app and delete it with all that it has written."`
 }
 

@@ -17,7 +17,12 @@ type commands struct {
 		Site   siteCmd   `cmd:"" help:"Show or set where and under which name customers see their pages."`
 		Link   linkCmd   `cmd:"" help:"Print a link to the page of an account."`
 		Revoke revokeCmd `cmd:"" help:"Revoke all links that were made for an account so far."`
-	} `cmd:"" help:"Give customers their own page."`
+		Token  struct {
+			Create tokenCreateCmd `cmd:"" help:"Make a token, and print it this once."`
+			Ls     tokenLsCmd     `cmd:"" aliases:"list" help:"List the tokens of an account."`
+			Rm     tokenRmCmd     `cmd:"" help:"Delete a token."`
+		} `cmd:"" help:"Tokens with which customers manage their own apps."`
+	} `cmd:"" help:"Give customers their own page, and tokens for their apps."`
 }
 
 type siteCmd struct {
@@ -73,4 +78,39 @@ type revokeCmd struct{ accountCmd }
 
 func (c *revokeCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return t.Send(ctx, http.MethodDelete, c.path("/links"), nil, nil)
+}
+
+type tokenCreateCmd struct{ accountCmd }
+
+func (c *tokenCreateCmd) Run(ctx context.Context, t feature.Terminal) error {
+	var made newAccountToken
+	if err := t.Send(ctx, http.MethodPost, c.path("/tokens"), nil, &made); err != nil {
+		return err
+	}
+	if t.JSON() {
+		return t.PrintJSON(made)
+	}
+	t.Note("The token has the id %s. \"palisade app quota\" says how much the account may run with it.\n", made.ID)
+	return t.PrintText(made.Token + "\n")
+}
+
+type tokenLsCmd struct{ accountCmd }
+
+func (c *tokenLsCmd) Run(ctx context.Context, t feature.Terminal) error {
+	return feature.Show(ctx, t, c.path("/tokens"), nil, func(all *accountTokens) error {
+		var rows [][]string
+		for _, token := range all.Items {
+			rows = append(rows, []string{token.ID, text.Time(token.CreatedAt), token.Actor})
+		}
+		return t.PrintTable([]string{"ID", "CREATED", "BY"}, rows)
+	})
+}
+
+type tokenRmCmd struct {
+	accountCmd
+	ID string `arg:"" help:"As in: palisade customer token ls"`
+}
+
+func (c *tokenRmCmd) Run(ctx context.Context, t feature.Terminal) error {
+	return t.Send(ctx, http.MethodDelete, c.path("/tokens/"+url.PathEscape(c.ID)), nil, nil)
 }

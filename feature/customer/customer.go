@@ -1,5 +1,5 @@
-// Package customer serves the hoster's customers at a listener of their own: a page for each account, behind a signed link. See
-// docs/customers.md.
+// Package customer serves the hoster's customers at a listener of their own: a page for each account, behind a signed link, and the routes
+// that the token of an account may use. See docs/customers.md.
 package customer
 
 import (
@@ -47,8 +47,8 @@ func New() feature.Feature {
 		return feature.Parts{
 			Leading:   []feature.Loop{{Name: "tidy", Run: func(ctx context.Context) error { return tidy(ctx, &n) }}},
 			Answers:   map[string]fsm.Answerer{topic: sign},
-			Routes:    linkRoutes(n.Now),
-			Customers: &httpapi.Customers{Page: p.serve, Address: cfg.Listen, TLSCert: cfg.TLSCert, TLSKey: cfg.TLSKey},
+			Routes:    append(linkRoutes(n.Now), tokenRoutes()...),
+			Customers: &httpapi.Customers{Page: p.serve, Find: findToken, Address: cfg.Listen, TLSCert: cfg.TLSCert, TLSKey: cfg.TLSKey},
 		}
 	}}
 }

@@ -1,0 +1,55 @@
+package apps
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"strconv"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/host"
+)
+
+type quotaCmd struct {
+	Account string     `arg:"" optional:"" help:"Account; a customer leaves it out."`
+	Apps    *int       `help:"How many apps it may have."`
+	CPU     *float64   `name:"cpu" placeholder:"CORES" help:"Cores of all copies."`
+	Memory  *host.Size `placeholder:"SIZE" help:"Memory of all copies."`
+	Disk    *host.Size `placeholder:"SIZE" help:"Disk of all copies, each with its image."`
+}
+
+func (c *quotaCmd) Run(ctx context.Context, t feature.Terminal) error {
+	if c.Apps != nil || c.CPU != nil || c.Memory != nil || c.Disk != nil {
+		if err := c.set(ctx, t); err != nil {
+			return err
+		}
+	}
+	return feature.Show(ctx, t, "/v1/app-quota", map[string]string{"account": c.Account}, func(q *appQuotaStatus) error {
+		row := func(name string, q appQuota) []string {
+			return []string{name, strconv.Itoa(q.Apps), strconv.FormatFloat(q.CPU, 'f', -1, 32), host.Size(q.Memory).String(), host.Size(q.Disk).String()}
+		}
+		return t.PrintTable([]string{"", "APPS", "CORES", "MEMORY", "DISK"}, [][]string{row("quota", q.Limit), row("taken", q.Taken)})
+	})
+}
+
+// set changes the figures that were given, and keeps the others.
+func (c *quotaCmd) set(ctx context.Context, t feature.Terminal) error {
+	if c.Account == "" {
+		return errors.New("give the account whose quota is to change")
+	}
+	var now appQuotaStatus
+	if err := t.Get(ctx, "/v1/app-quota", url.Values{"account": {c.Account}}, &now); err != nil {
+		return err
+	}
+	q := now.Limit
+	q.Apps, q.CPU = orElse(c.Apps, q.Apps), orElse(c.CPU, q.CPU)
+	q.Memory, q.Disk = int64(orElse(c.Memory, host.Size(q.Memory))), int64(orElse(c.Disk, host.Size(q.Disk)))
+	return t.Put(ctx, "/v1/accounts/"+url.PathEscape(c.Account)+"/app-quota", q, nil)
+}
+
+func orElse[T any](given *T, otherwise T) T {
+	if given == nil {
+		return otherwise
+	}
+	return *given
+}

@@ -1,0 +1,186 @@
+package apps
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/palisade/palisade/feature/apps/domain"
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// The functions in this file keep a caller with the token of an account to what that account has. They let staff do everything.
+
+const (
+	maxUploads         = 30 // of a customer within unusedFor
+	maxCustomerDomains = 20 // of one app
+)
+
+// mayUse reports whether the caller may see and change what an account has.
+func mayUse(ctx context.Context, f httpapi.Fleet, account string) bool {
+	return f.Customer(ctx) == "" || f.Customer(ctx) == account
+}
+
+// errNoApp is also the answer about the app of another account.
+func errNoApp(name string) error {
+	return httpapi.Refuse(wire.CodeNotFound, "there is no app %s", httpapi.Echo(name))
+}
+
+// askedAccount returns the account that a request is about: for a customer his own.
+func askedAccount(ctx context.Context, f httpapi.Fleet, asked string) (string, error) {
+	if asked != "" && !mayUse(ctx, f, asked) {
+		return "", httpapi.Refuse(wire.CodeForbidden, "this token is for the account %s", f.Customer(ctx))
+	}
+	return cmp.Or(asked, f.Customer(ctx)), nil
+}
+
+// admitChange refuses what a customer may not ask for, and gives his request his account. a is nil for a new app.
+func (s *service) admitChange(v *fsm.View, account, name string, a *App, b *AppRequest) error {
+	c := readCatalog(v, s.cfg)
+	taken := a != nil && a.Account != account ||
+		a == nil && slices.ContainsFunc(c.domainsOf[name], func(d *Domain) bool { return d.Account != account }) // DNS still leads to the name
+	switch {
+	case b.Account != nil && *b.Account != account:
+		return httpapi.Refuse(wire.CodeForbidden, "this token is for the account %s", account)
+	case b.Listen != 0 && (taken || a == nil || b.Listen != a.Listen):
+		return httpapi.Refuse(wire.CodeForbidden, "the fleet chooses the port for visitors; leave it out")
+	case b.Image != "" && !c.hasImage(account, b.Image) &&
+		!slices.ContainsFunc(readQuota(v, account, s.node.Now()).Uploads, func(u upload) bool { return u.Digest == b.Image }):
+		return errNotStored(b.Image)
+	case taken && b.Image == "":
+		return errNeedsImage(name)
+	case taken: // names are a part of host names, so all accounts share them
+		return httpapi.Refuse(wire.CodeConflict, "the name %s is taken; give the app another one", httpapi.Echo(name))
+	}
+	b.Account = &account
+	return nil
+}
+
+// hasImage reports whether an app of an account runs an image, or can be rolled back to it.
+func (c *catalog) hasImage(account, digest string) bool {
+	return slices.ContainsFunc(c.ofAccount[account], func(a *App) bool {
+		return a.Image.Digest == digest || slices.ContainsFunc(c.earlier(a), func(r *Release) bool { return r.Image.Digest == digest })
+	})
+}
+
+// admitUpload keeps a customer from filling the disks of nodes. The caller must call done unless there is an error.
+func (s *service) admitUpload(v *fsm.View, account string) (done func(), err error) {
+	q, c := readQuota(v, account, s.node.Now()), readCatalog(v, s.cfg)
+	unused := int64(0)
+	for _, u := range q.Uploads {
+		if !c.hasImage(account, u.Digest) {
+			unused += u.Size
+		}
+	}
+	switch {
+	case q.revision == 0:
+		return nil, errNoQuota()
+	case len(q.Uploads) >= maxUploads || unused >= q.Disk:
+		return nil, httpapi.Refuse(wire.CodeConflict, "the account has uploaded as many images as it may in an hour")
+	}
+	if _, busy := s.uploading.LoadOrStore(account, true); busy {
+		return nil, httpapi.Refuse(wire.CodeConflict, "another upload of the account is not finished yet")
+	}
+	return func() { s.uploading.Delete(account) }, nil
+}
+
+// noteUpload lets a customer use an image that he has uploaded.
+func (s *service) noteUpload(ctx context.Context, f httpapi.Fleet, image hostapi.Image) error {
+	v, err := f.ReadStrong(ctx)
+	if err != nil {
+		return err
+	}
+	q := readQuota(v, f.Customer(ctx), s.node.Now())
+	q.Uploads = slices.DeleteFunc(q.Uploads, func(u upload) bool { return u.Digest == image.Digest })
+	q.Uploads = append(q.Uploads, upload{image.Digest, image.Size, s.node.Now()})
+	_, err = s.node.Commit(ctx, f.Caller(ctx), q.put(f.Customer(ctx)))
+	return problem(err)
+}
+
+// admitDomain refuses a host name that a customer may not add to his app. He can take it from another account only if that has not proven it,
+// and DNS leads to his app already. So nobody can block a name by adding it first, or again and again.
+func (s *service) admitDomain(ctx context.Context, c *catalog, a *App, name string) error {
+	previous := c.domains[name]
+	switch {
+	case (previous == nil || previous.App != a.ID) && len(c.domainsOf[a.ID]) >= maxCustomerDomains:
+		return httpapi.Refuse(wire.CodeConflict, "an app can have %d host names; remove one first", maxCustomerDomains)
+	case previous == nil || c.accountOf(previous) == a.Account:
+		return nil
+	case !previous.Proven.IsZero() || !previous.Free.IsZero():
+		return httpapi.Refuse(wire.CodeConflict, "%s is taken; ask the hoster if it is yours", name)
+	case (&domain.Resolver{Server: s.cfg.Resolver}).Leads(ctx, name, c.ownName(a)) != nil:
+		return httpapi.Refuse(wire.CodeConflict, "set this DNS record first: %s. CNAME %s.", name, c.ownName(a))
+	}
+	return nil
+}
+
+// accountOf returns the account that has a host name. After a transfer, the name's own field follows a moment later.
+func (c *catalog) accountOf(d *Domain) string {
+	if a := c.apps[d.App]; a != nil && d.Free.IsZero() {
+		return a.Account
+	}
+	return d.Account
+}
+
+// noRoom is what a customer is told in place of what the hosts lack.
+const noRoom = "the fleet has no room for it now; ask for less, try --stop-first for a new version, or ask the hoster"
+
+// statusFor returns the status of an app as the caller may see it. A customer learns nothing about hosts, other apps and blocks.
+func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *plan, a *App, leader leaderAnswer) AppStatus {
+	if f.Customer(ctx) == "" {
+		return s.status(p, a, leader)
+	}
+	if leader.short[a.ID] != "" {
+		leader.short = map[string]string{a.ID: noRoom}
+	}
+	if a.Failed != nil && a.Failed.Place == "" {
+		shown := *a
+		shown.Failed = &FailedVersion{Version: a.Failed.Version, Reason: noRoom, At: a.Failed.At}
+		a = &shown
+	}
+	out := s.status(p, a, leader)
+	for i := range out.Places {
+		out.Reason = strings.ReplaceAll(out.Reason, " on host "+out.Places[i].Host, "")
+		if out.Places[i].Host, out.Places[i].HostName = "", ""; out.Places[i].Role == front { // it serves other apps, too
+			out.Reason, out.Places[i].Reason = strings.TrimSuffix(out.Reason, out.Places[i].Reason), ""
+		}
+	}
+	if out.Reason == "front: " {
+		out.Reason = "a front does not work"
+	}
+	if out.State == "blocked" {
+		out.Reason = "the account is blocked"
+	}
+	return out
+}
+
+// withoutHosts adds up the usage of each app. The items must be of one account, and sorted by app.
+func withoutHosts(items []UsedThere) []UsedThere {
+	sums := []UsedThere{}
+	for _, u := range items {
+		if len(sums) == 0 || sums[len(sums)-1].App != u.App {
+			sums = append(sums, UsedThere{App: u.App, Account: u.Account})
+		}
+		sums[len(sums)-1].Add(u.Usage)
+	}
+	return sums
+}
+
+// ownApp returns the revision of an app that the caller may use, and 0 for staff.
+func ownApp(ctx context.Context, f httpapi.Fleet, name string) (revision uint64, err error) {
+	if f.Customer(ctx) == "" {
+		return 0, nil
+	}
+	_, a, err := readApp(ctx, f, name)
+	if err != nil {
+		return 0, err
+	}
+	if a == nil || !mayUse(ctx, f, a.Account) {
+		return 0, errNoApp(name)
+	}
+	return a.revision, nil
+}

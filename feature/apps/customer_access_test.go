@@ -1,0 +1,133 @@
+package apps
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/httpapi/apitest"
+)
+
+// send calls the customers' listener.
+func (b *bed) send(token, method, path string, body any) (status int, answer string) {
+	r, ok := body.(io.Reader)
+	if !ok && body != nil {
+		text, _ := json.Marshal(body)
+		r = bytes.NewReader(text)
+	}
+	q, _ := http.NewRequestWithContext(b.t.Context(), method, b.customers+path, r)
+	q.Header.Set("Authorization", "Bearer "+token)
+	q.Header.Set("Content-Type", "application/json")
+	res, err := http.DefaultClient.Do(q)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer res.Body.Close()
+	text, _ := io.ReadAll(res.Body)
+	return res.StatusCode, string(text)
+}
+
+// as is send that fails unless the answer has this status.
+func (b *bed) as(token, method, path string, body any, want int) string {
+	b.t.Helper()
+	status, answer := b.send(token, method, path, body)
+	if status != want {
+		b.t.Fatalf("%s: %s %s: %d, want %d: %s", token, method, path, status, want, answer)
+	}
+	return answer
+}
+
+// admit gives an account a quota, and returns the digest of an image that it has uploaded.
+func (b *bed) admit(account string, q appQuota) string {
+	b.t.Helper()
+	call[any](b, "PUT", "/v1/accounts/"+account+"/app-quota", q, 204)
+	var stored StoredImage
+	if err := json.Unmarshal([]byte(b.as(account, "POST", "/v1/app-images", archive(b.t, account), 200)), &stored); err != nil {
+		b.t.Fatal(err)
+	}
+	return stored.Digest
+}
+
+func TestACustomerReachesNothingOfAnother(t *testing.T) {
+	b := newBed(t)
+	b.start(b.keeper.Run)
+	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
+	anns := b.runShop()
+	b.plan1(front, back)
+	b.Apply(feature.PutObject(kindWeb, webID, Web{Domain: "apps.example.net"}, 0))
+	b.Apply(feature.PutObject(kindDomain, "www.example.org", Domain{App: "shop", Account: "ann", Proven: time.Now()}, 0))
+	b.Apply(feature.PutObject(kindUsage, b.month()+"."+back.id, Ledger{Name: "m", Entries: []Entry{{App: "shop", Account: "ann"}}}, 0))
+	bobs := b.admit("bob", appQuota{Apps: 2, CPU: 9, Memory: 9 << 30, Disk: 9 << 30})
+	b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Image: bobs}, 200)
+	before := b.View().Index()
+	for _, q := range []struct {
+		method, path string
+		body         any
+	}{
+		{"GET", "", nil}, {"GET", "/logs", nil}, {"PUT", "", AppRequest{Backs: 2}}, {"DELETE", "", nil}, {"POST", "/rollback", appRollback{}},
+		{"PUT", "/domains/a.example.org", nil}, {"DELETE", "/domains/www.example.org", nil}, {"POST", "/transfer", appTransfer{Account: "bob"}},
+	} {
+		foreign, missing := b.as("bob", q.method, "/v1/apps/shop"+q.path, q.body, 404), b.as("bob", q.method, "/v1/apps/none"+q.path, q.body, 404)
+		if strings.ReplaceAll(foreign, "shop", "none") != missing {
+			t.Errorf("%s %s tells ann's app from one that does not exist: %s %s", q.method, q.path, foreign, missing)
+		}
+	}
+	told := b.as("bob", "PUT", "/v1/apps/shop", AppRequest{Image: bobs}, 409) +
+		b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Image: anns}, 422) +
+		b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Listen: 9000}, 403) +
+		b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Account: new("")}, 403)
+	told = strings.Replace(told, "name shop", "", 1) + b.as("bob", "PUT", "/v1/apps/blog/domains/www.example.org", nil, 409) +
+		b.as("bob", "GET", "/v1/apps", nil, 200) + b.as("bob", "GET", "/v1/app-usage", nil, 200) +
+		b.as("bob", "GET", "/v1/app-usage?account=ann", nil, 403) + b.as("bob", "GET", "/v1/app-quota?account=ann", nil, 403)
+	if strings.Contains(told, "shop") || strings.Contains(told, "ann") || b.View().Index() != before {
+		t.Errorf("bob has changed something, or was told %s", told)
+	}
+	own := b.as("ann", "GET", "/v1/apps/shop", nil, 200) + b.as("ann", "GET", "/v1/app-usage", nil, 200)
+	if strings.Contains(own, back.id) || strings.Contains(own, front.id) || strings.Contains(own, "host_name") {
+		t.Errorf("ann sees hosts: %s", own)
+	}
+	b.as("bob", "GET", "/v1/hosts", nil, 404)
+	b.as("bob", "PUT", "/v1/accounts/bob/app-quota", appQuota{Apps: 99}, 404)
+	b.as(apitest.Tokens()["root"], "GET", "/v1/apps", nil, 401)
+	call[any](b, "GET", "/v1/apps", nil, 401, "Authorization", "Bearer bob")
+	b.as("bob", "DELETE", "/v1/apps/blog", nil, 204)
+}
+
+func TestACustomerStaysWithinHisQuota(t *testing.T) {
+	b := newBed(t)
+	b.as("ann", "POST", "/v1/app-images", archive(t, "ann"), 403)
+	image := b.admit("ann", appQuota{Apps: 1, CPU: 1, Memory: 1 << 30, Disk: 3 << 30})
+	var all sync.WaitGroup
+	for _, name := range []string{"a", "b", "c", "d", "e", "f"} {
+		all.Go(func() { b.send("ann", "PUT", "/v1/apps/"+name, AppRequest{Image: image}) })
+	}
+	all.Wait()
+	apps := call[AppList](b, "GET", "/v1/apps", nil, 200).Items
+	if len(apps) != 1 || apps[0].Account != "ann" {
+		t.Fatalf("six requests at a time have made %+v", apps)
+	}
+	path := appPath(apps[0].Name)
+	for what, r := range map[string]AppRequest{"cores": {Backs: 3}, "memory": {Memory: 2 << 30}, "disk": {Disk: 3 << 30}} {
+		if answer := b.as("ann", "PUT", path, r, 409); !strings.Contains(answer, what) {
+			t.Errorf("too much %s: %s", what, answer)
+		}
+	}
+	call[any](b, "PUT", path, AppRequest{Backs: 4}, 200)
+	b.as("ann", "PUT", path, AppRequest{Backs: 3}, 200) // still beyond the quota, but less so
+	answer := ""
+	for range 100 {
+		_, answer = b.send("ann", "PUT", path, AppRequest{Backs: 1})
+	}
+	if !strings.Contains(answer, "too many changes") {
+		t.Errorf("the last of 100 changes: %s", answer)
+	}
+	b.admit("bob", appQuota{Disk: 1})
+	b.as("bob", "POST", "/v1/app-images", archive(t, "more"), 409)
+}

@@ -1,0 +1,158 @@
+package apps
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/host"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// kindQuota is the kind of the objects with a storedQuota, by account.
+const kindQuota = "app_quota"
+
+// appQuota is an amount of apps: what an account may run with its own token, or what it runs.
+type appQuota struct {
+	Apps   int     `json:"apps" minimum:"0"`
+	CPU    float64 `json:"cpu" minimum:"0" doc:"Cores of all copies"`
+	Memory int64   `json:"memory" minimum:"0" doc:"Bytes of all copies"`
+	Disk   int64   `json:"disk" minimum:"0" doc:"Bytes of all copies, each with its image"`
+}
+
+// storedQuota is written with every change that a customer makes, so that two changes at a time can't both take what is left.
+type storedQuota struct {
+	appQuota
+	revision uint64
+	Uploads  []upload `json:"uploads,omitempty"`
+}
+
+// upload is an image that a customer has sent lately. It proves that the image is his.
+type upload struct {
+	Digest string    `json:"digest"`
+	Size   int64     `json:"size"`
+	At     time.Time `json:"at"`
+}
+
+// readQuota returns the quota of an account, with only the uploads that nodes still keep. It is zero if the account has none.
+func readQuota(v *fsm.View, account string, now time.Time) (q storedQuota) {
+	if o, known := v.Object(kindQuota, account); known {
+		q, _ = feature.ReadObject[storedQuota](o)
+		q.revision = o.Revision
+	}
+	q.Uploads = slices.DeleteFunc(q.Uploads, func(u upload) bool { return now.Sub(u.At) > unusedFor })
+	return q
+}
+
+func (q *storedQuota) put(account string) fsm.Op {
+	return feature.PutObject(kindQuota, account, q, q.revision)
+}
+
+// taken returns what apps count against a quota. An app counts with its last release if that is larger, because it may go back to it.
+func (c *catalog) taken(apps []*App) (sum appQuota) {
+	for _, a := range apps {
+		l, disk := a.Limits, a.Limits.Disk+a.Image.Space()
+		if r := c.releases[a.ID]; r != nil && a.revision > 0 && r.Version >= a.First {
+			l.CPU, l.Memory, disk = max(l.CPU, r.Limits.CPU), max(l.Memory, r.Limits.Memory), max(disk, r.Limits.Disk+r.Image.Space())
+		}
+		sum.Apps, sum.CPU = sum.Apps+1, sum.CPU+l.CPU*float64(a.Backs)
+		sum.Memory, sum.Disk = sum.Memory+l.Memory*int64(a.Backs), sum.Disk+disk*int64(a.Backs)
+	}
+	return sum
+}
+
+// checkQuota refuses a new or changed app that takes its account beyond the quota. An account that is beyond it already may still make
+// changes that take no more.
+func (c *catalog) checkQuota(limit appQuota, a *App) error {
+	const rounding = 1e-9 // error of adding floats
+	apps := c.ofAccount[a.Account]
+	others := slices.DeleteFunc(slices.Clone(apps), func(other *App) bool { return other.ID == a.ID })
+	before, after := c.taken(apps), c.taken(append(others, a))
+	var what string
+	switch {
+	case after.Apps > max(limit.Apps, before.Apps):
+		what = fmt.Sprintf("%d apps, and its quota is %d", after.Apps, limit.Apps)
+	case after.CPU > max(limit.CPU, before.CPU)+rounding:
+		what = fmt.Sprintf("%.4g cores, and its quota is %.4g", after.CPU, limit.CPU)
+	case after.Memory > max(limit.Memory, before.Memory):
+		what = fmt.Sprintf("%s of memory, and its quota is %s", host.Size(after.Memory), host.Size(limit.Memory))
+	case after.Disk > max(limit.Disk, before.Disk):
+		what = fmt.Sprintf("%s of disk, and its quota is %s", host.Size(after.Disk), host.Size(limit.Disk))
+	default:
+		return nil
+	}
+	return httpapi.Refuse(wire.CodeConflict, "the account would have %s", what)
+}
+
+// proposeWithinQuota writes the app of a customer, unless it needs more than his quota.
+func (s *service) proposeWithinQuota(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, a *App) (fsm.Result, error) {
+	v := f.View() // it has what readApp has read
+	q := readQuota(v, a.Account, s.node.Now())
+	if q.revision == 0 {
+		return fsm.Result{}, errNoQuota()
+	}
+	if err := readCatalog(v, s.cfg).checkQuota(q.appQuota, a); err != nil {
+		return fsm.Result{}, err
+	}
+	ops := []fsm.Op{feature.PutObject(kindApp, a.ID, a, a.revision), q.put(a.Account)}
+	res, err := f.Propose(ctx, in, fsm.Batch{Ops: ops, Atomic: true}, httpapi.Fields{})
+	if err != nil {
+		return res, err
+	}
+	for _, item := range res.Items {
+		if item.Err != nil && item.Err.Code != fsm.CodeAborted {
+			return res, problem(item.Err)
+		}
+	}
+	res.Object = res.Items[0].Object
+	return res, nil
+}
+
+func errNoQuota() error {
+	return httpapi.Refuse(wire.CodeForbidden, "the account has no quota for apps; ask the hoster for one")
+}
+
+// appQuotaStatus is the body of GET /v1/app-quota.
+type appQuotaStatus struct {
+	Account string   `json:"account"`
+	Limit   appQuota `json:"limit" doc:"What the account may run with its own token. Staff may give it more"`
+	Taken   appQuota `json:"taken"`
+}
+
+type quotaInput struct {
+	Account string `query:"account" maxLength:"255" doc:"Customers may leave it out"`
+}
+
+func (s *service) showQuota(ctx context.Context, f httpapi.Fleet, in *quotaInput) (*feature.Output[appQuotaStatus], error) {
+	account, err := askedAccount(ctx, f, in.Account)
+	if err != nil {
+		return nil, err
+	}
+	if account == "" {
+		return nil, httpapi.RefuseField("query.account", "", "is missing")
+	}
+	v := f.View()
+	c := readCatalog(v, s.cfg)
+	out := appQuotaStatus{account, readQuota(v, account, s.node.Now()).appQuota, c.taken(c.ofAccount[account])}
+	return &feature.Output[appQuotaStatus]{Body: out}, nil
+}
+
+type setQuotaInput struct {
+	httpapi.WriteInput
+	ID   string `path:"id" maxLength:"255" doc:"The account"`
+	Body appQuota
+}
+
+func (s *service) setQuota(ctx context.Context, f httpapi.Fleet, in *setQuotaInput) (*stopOutput, error) {
+	q := readQuota(f.View(), in.ID, s.node.Now())
+	q.appQuota, q.revision = in.Body, 0 // a busy customer must not keep an admin from lowering it
+	res, err := f.Propose(ctx, in.WriteInput, q.put(in.ID), httpapi.Fields{})
+	if err != nil {
+		return nil, err
+	}
+	return &stopOutput{httpapi.Wrote(res, 0)}, nil
+}

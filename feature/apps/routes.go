@@ -1,0 +1,83 @@
+package apps
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+func operation(method, path, id, summary string, scope httpapi.Scope, codes ...wire.Code) httpapi.Operation {
+	o := httpapi.Operation{Method: method, Path: path, ID: id, Summary: summary, Scope: scope, Codes: append(codes, wire.CodeNoQuorum)}
+	if method == http.MethodDelete {
+		o.Status = http.StatusNoContent
+	}
+	return o
+}
+
+// routes returns the routes for people.
+func (s *service) routes() []httpapi.Route {
+	const admin, operator, viewer = httpapi.ScopeAdmin, httpapi.ScopeOperator, httpapi.ScopeViewer
+	transfer := operation(http.MethodPost, "/v1/apps/{name}/transfer", "transfer-app",
+		"Give an app to another account, without its variables, output and earlier versions", operator,
+		wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade)
+	transfer.Secret = true
+	quota := operation(http.MethodPut, "/v1/accounts/{id}/app-quota", "set-app-quota", "Set how much an account may run with its own token", admin)
+	quota.Status = http.StatusNoContent
+	return append(s.customerRoutes(),
+		httpapi.Get("/v1/hosts", "list-hosts", "List machines that others own and lend to the fleet", viewer, s.listHosts),
+		httpapi.Handle(operation(http.MethodPost, "/v1/hosts", "invite-host", "Make a token with which one machine can join", admin,
+			wire.CodeConflict, wire.CodeUpgrade), s.invite),
+		httpapi.Handle(operation(http.MethodDelete, "/v1/hosts/{id}", "remove-host", "Remove a host, once others have taken over its apps", admin,
+			wire.CodeNotFound, wire.CodeConflict), s.removeHost),
+		httpapi.Handle(transfer, s.transferApp),
+		httpapi.Handle(quota, s.setQuota),
+	)
+}
+
+// customerRoutes returns the routes that the token of an account may use as well. Each handler keeps such a caller to his own apps, see
+// customer_access.go.
+func (s *service) customerRoutes() []httpapi.Route {
+	const operator, viewer = httpapi.ScopeOperator, httpapi.ScopeViewer
+	op := func(method, path, id, summary string, scope httpapi.Scope, codes ...wire.Code) httpapi.Operation {
+		o := operation(method, path, id, summary, scope, codes...)
+		o.Customers = true
+		return o
+	}
+	get := func(path, id, summary string, scope httpapi.Scope, codes ...wire.Code) httpapi.Operation {
+		return httpapi.Operation{Method: http.MethodGet, Path: path, ID: id, Summary: summary, Scope: scope, Codes: codes, Customers: true}
+	}
+	put := op(http.MethodPut, "/v1/apps/{name}", "put-app", "Run an app on machines that others own, or change it", operator,
+		wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade)
+	upload := op(http.MethodPost, "/v1/app-images", "add-app-image", "Store a container image from an archive of docker save", operator,
+		wire.CodeConflict)
+	usage := op(http.MethodGet, "/v1/app-usage", "app-usage", "List what apps have used in a month, for bills", viewer)
+	put.Secret, upload.MaxBody, usage.Billing = true, s.cfg.MaxImageBytes, true
+	return []httpapi.Route{
+		httpapi.Handle(usage, s.showUsage),
+		httpapi.Handle(get("/v1/app-quota", "app-quota", "Show how much an account may run with its own token, and runs", viewer), s.showQuota),
+		httpapi.Handle(get("/v1/apps", "list-apps", "List apps that run on machines that others own", viewer), s.listApps),
+		httpapi.Handle(get("/v1/apps/{name}", "show-app", "Show an app and where it runs", viewer, wire.CodeNotFound), s.showApp),
+		httpapi.Handle(put, s.putApp),
+		httpapi.Handle(op(http.MethodDelete, "/v1/apps/{name}", "stop-app", "Stop an app and delete it with all that it has written", operator,
+			wire.CodeNotFound), s.stopApp),
+		httpapi.Handle(op(http.MethodPost, "/v1/apps/{name}/rollback", "roll-back-app", "Go back to an earlier version of an app", operator,
+			wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade), s.rollBack),
+		httpapi.Handle(op(http.MethodPut, "/v1/apps/{name}/domains/{domain}", "add-app-domain",
+			"Let an app answer at a host name of a customer, once DNS leads the name to the app", operator, wire.CodeNotFound, wire.CodeConflict,
+			wire.CodeUpgrade), s.addDomain),
+		httpapi.Handle(op(http.MethodDelete, "/v1/apps/{name}/domains/{domain}", "remove-app-domain", "Remove a host name from an app", operator,
+			wire.CodeNotFound), s.removeDomain),
+		httpapi.Handle(get("/v1/apps/{name}/logs", "app-logs", "Show the last lines that an app has written", operator, wire.CodeNotFound),
+			s.showLogs),
+		httpapi.Stream(httpapi.Streaming{
+			Operation: upload,
+			Request: httpapi.Body{
+				Description: "An archive of docker or podman, also compressed with gzip or zstd", Types: map[string]any{"application/x-tar": nil},
+			},
+			Response:    httpapi.Body{Types: map[string]any{"application/json": StoredImage{}}},
+			ReadTimeout: time.Hour, WriteTimeout: time.Hour + 10*time.Minute,
+		}, s.upload),
+	}
+}

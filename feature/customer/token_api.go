@@ -1,0 +1,103 @@
+package customer
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"net/http"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// kindToken is the kind of the objects with an accountToken. Their ids are the hashes of the tokens, in hexadecimal digits.
+const kindToken = "customer-token"
+
+// accountToken lets a customer manage the apps of one account.
+type accountToken struct {
+	ID        string    `json:"id" doc:"Names it in the API; not secret"`
+	Account   string    `json:"account"`
+	Actor     string    `json:"actor" doc:"Who made it"`
+	CreatedAt time.Time `json:"created_at"`
+}
+
+// newAccountToken is the answer to POST /v1/accounts/{id}/tokens.
+type newAccountToken struct {
+	ID    string `json:"id" doc:"Names it in the API; not secret"`
+	Token string `json:"token" doc:"It is shown only this once"`
+}
+
+// accountTokens is the body of GET /v1/accounts/{id}/tokens.
+type accountTokens struct {
+	Items []accountToken `json:"items" nullable:"false"`
+}
+
+// findToken implements httpapi.Customers.Find.
+func findToken(view *fsm.View, hash [sha256.Size]byte) string {
+	t, _ := feature.GetObject[accountToken](view, kindToken, hex.EncodeToString(hash[:]))
+	return t.Account
+}
+
+func tokenRoutes() []httpapi.Route {
+	const path = "/v1/accounts/{id}/tokens"
+	return []httpapi.Route{
+		httpapi.Get(path, "list-account-tokens", "List the tokens of an account", httpapi.ScopeAuditor, listTokens),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodPost, Path: path, ID: "create-account-token", Scope: httpapi.ScopeAdmin, Status: http.StatusCreated,
+			Summary: "Make a token with which a customer manages his own apps, at the customers' listener",
+			Codes:   []wire.Code{wire.CodeConflict, wire.CodeUpgrade},
+		}, createToken),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodDelete, Path: path + "/{token}", ID: "delete-account-token", Summary: "Delete a token of an account",
+			Scope: httpapi.ScopeAdmin, Status: http.StatusNoContent, Codes: []wire.Code{wire.CodeNotFound},
+		}, deleteToken),
+	}
+}
+
+func listTokens(_ context.Context, f httpapi.Fleet, in *accountInput) (*feature.Output[accountTokens], error) {
+	out := accountTokens{Items: []accountToken{}}
+	for _, t := range feature.Objects[accountToken](f.View(), kindToken) {
+		if t.Account == in.ID {
+			out.Items = append(out.Items, t)
+		}
+	}
+	return &feature.Output[accountTokens]{Body: out}, nil
+}
+
+// createToken takes no idempotency key: the answer to a retry could not have the same token.
+func createToken(ctx context.Context, f httpapi.Fleet, in *accountInput) (*feature.Output[newAccountToken], error) {
+	// A leader of an earlier release would store what the customer changes only in part.
+	if refused := f.View().Readable(fsm.AddBlock{PublicNote: "any"}); refused != nil {
+		return nil, httpapi.Refusal(refused, nil)
+	}
+	text, hash := httpapi.NewToken()
+	id := hex.EncodeToString(hash[:])
+	t := accountToken{ID: id[:12], Account: in.ID, Actor: f.Caller(ctx), CreatedAt: time.Now().UTC()}
+	if _, err := f.Propose(ctx, httpapi.WriteInput{}, feature.PutObject(kindToken, id, t, 0), nil); err != nil {
+		return nil, err
+	}
+	return &feature.Output[newAccountToken]{Body: newAccountToken{t.ID, text}}, nil
+}
+
+type tokenInput struct {
+	httpapi.WriteInput
+	ID    string `path:"id" maxLength:"255" doc:"The account"`
+	Token string `path:"token" maxLength:"64" doc:"The id of the token"`
+}
+
+func deleteToken(ctx context.Context, f httpapi.Fleet, in *tokenInput) (*struct{}, error) {
+	view, err := f.ReadStrong(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for o, t := range feature.Objects[accountToken](view, kindToken) {
+		if t.Account == in.ID && t.ID == in.Token {
+			_, err := f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: kindToken, ID: o.ID}, nil)
+			return nil, err
+		}
+	}
+	return nil, httpapi.Refuse(wire.CodeNotFound, "the account %s has no token %s", httpapi.Echo(in.ID), httpapi.Echo(in.Token))
+}
