@@ -25,9 +25,10 @@ type AppLines struct {
 
 // AppLine is a line that an app has written.
 type AppLine struct {
-	Place string    `json:"place" doc:"Id of the copy that wrote it"`
-	Time  time.Time `json:"time"`
-	Text  string    `json:"text"`
+	Place  string    `json:"place" doc:"Id of the copy that wrote it"`
+	Time   time.Time `json:"time"`
+	Text   string    `json:"text"`
+	Number uint64    `json:"number,omitempty" doc:"Grows from line to line of a copy"`
 }
 
 func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) (*feature.Output[AppLines], error) {
@@ -61,7 +62,7 @@ func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) 
 		out.Next = new(all[0].cursor())
 	}
 	for _, l := range all {
-		out.Items = append(out.Items, AppLine{Place: l.Place, Time: l.Time, Text: l.Text})
+		out.Items = append(out.Items, AppLine{Place: l.Place, Time: l.Time, Text: l.Text, Number: l.Number})
 	}
 	return &feature.Output[AppLines]{Body: out}, nil
 }

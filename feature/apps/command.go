@@ -178,52 +178,6 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 	})
 }
 
-type logsCmd struct {
-	Name  string        `arg:"" help:"App."`
-	Since time.Duration `placeholder:"TIME" help:"Only the lines of the last 10m, for example."`
-	Limit int           `default:"200" help:"How many lines, 5000 at most."`
-	All   bool          `help:"All lines that are kept, whatever --limit says."`
-}
-
-func (c *logsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	lines, err := c.read(ctx, t)
-	if err != nil {
-		return err
-	}
-	if t.JSON() {
-		return t.PrintJSON(lines)
-	}
-	var out strings.Builder
-	for _, l := range lines.Items {
-		fmt.Fprintf(&out, "%s %s %s\n", text.Time(l.Time), l.Place, l.Text)
-	}
-	return t.PrintText(out.String())
-}
-
-// read gets the newest lines, and with --all the earlier ones, page by page.
-func (c *logsCmd) read(ctx context.Context, t feature.Terminal) (AppLines, error) {
-	query := url.Values{"limit": {strconv.Itoa(c.Limit)}}
-	if c.All {
-		query.Set("limit", strconv.Itoa(maxLines))
-	}
-	if c.Since != 0 {
-		query.Set("since", time.Now().Add(-c.Since).Format(time.RFC3339))
-	}
-	var later []AppLine
-	for {
-		var page AppLines
-		if err := t.Get(ctx, appPath(c.Name)+"/logs", query, &page); err != nil {
-			return AppLines{}, err
-		}
-		page.Items = append(page.Items, later...)
-		if !c.All || page.Next == nil {
-			return page, nil
-		}
-		later = page.Items
-		query.Set("cursor", *page.Next)
-	}
-}
-
 type stopCmd struct {
 	Name string `arg:"" help:"App."`
 }
