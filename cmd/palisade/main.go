@@ -168,7 +168,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int
 		return c.fail(stderr, err)
 	}
 	kctx.BindTo(ctx, (*context.Context)(nil))
-	kctx.Bind(&c.Globals, parser)
+	kctx.Bind(&c.Globals, parser, feature.Arguments(args))
 	kctx.BindTo(&c.Globals, (*feature.Terminal)(nil))
 	if err := kctx.Run(); err != nil {
 		return c.fail(stderr, err)

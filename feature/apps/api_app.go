@@ -95,6 +95,10 @@ type AppRequest struct {
 	Sticky *bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one copy; true by default"`
 	Link   []linkRequest `json:"link,omitempty" maxItems:"128" doc:"Ports of VMs that the app is to reach. Its other links stay"`
 	Unlink []string      `json:"unlink,omitempty" maxItems:"8" doc:"Names of links to remove"`
+
+	Worker  bool      `json:"worker,omitempty" doc:"The app has no port and no visitors. Only for a new app"`
+	Command *[]string `json:"command,omitempty" maxItems:"256" doc:"Replaces the image's ENTRYPOINT and CMD; an empty list goes back to them"`
+	Before  []string  `json:"before,omitempty" maxItems:"256" doc:"A command that runs once with the new version, which starts only if it succeeds"`
 }
 
 type putAppInput struct {
@@ -128,7 +132,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 		return nil, errNeedsImage(in.Name)
 	case !known:
 		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30, Processes: 256, Files: 4096}
-		a = &App{ID: in.Name, Fronts: 1, Backs: 1, Limits: limits, Sticky: checkFinal(v) == nil}
+		a = &App{ID: in.Name, Fronts: 1, Backs: 1, Limits: limits, Worker: b.Worker, Sticky: !b.Worker && checkFinal(v) == nil}
 	case b.Account != nil && *b.Account != a.Account && (a.Account != "" || b.Image != ""):
 		return nil, otherAccount(a)
 	}
@@ -157,7 +161,9 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 }
 
 // needsFinal reports whether a request has settings that the nodes of the last release would drop, see checkFinal.
-func (b *AppRequest) needsFinal() bool { return b.Sticky != nil && *b.Sticky || len(b.Link) > 0 }
+func (b *AppRequest) needsFinal() bool {
+	return b.Sticky != nil && *b.Sticky || len(b.Link) > 0 || b.Worker || b.Command != nil || len(b.Before) > 0
+}
 
 func errNeedsImage(name string) error {
 	return httpapi.Refuse(wire.CodeNotFound, "there is no app %s; a new one needs an image", httpapi.Echo(name))
@@ -219,6 +225,18 @@ func (s *service) storeApp(ctx context.Context, f httpapi.Fleet, in httpapi.Writ
 
 // change applies a request to an app.
 func (s *service) change(ctx context.Context, a *App, b *AppRequest) error {
+	switch {
+	case b.Worker && !a.Worker:
+		return httpapi.RefuseField("body.worker", true, "is only for a new app; give the worker a name of its own")
+	case a.Worker && (b.Port != 0 || b.Listen != 0):
+		return httpapi.RefuseField("body.port", b.Port, "can't be set, because a worker has no port")
+	}
+	if b.Command != nil {
+		a.Command = *b.Command
+	}
+	if len(b.Before) > 0 {
+		a.Before = &firstTask{Command: b.Before, Asked: s.node.Now()}
+	}
 	if b.Image != "" {
 		a.Failed = nil
 	}
@@ -248,6 +266,9 @@ func (s *service) change(ctx context.Context, a *App, b *AppRequest) error {
 	a.Port, a.Listen = cmp.Or(b.Port, a.Port), cmp.Or(b.Listen, a.Listen)
 	a.Limits.CPU, a.Limits.Memory, a.Limits.Disk = cmp.Or(b.CPU, a.Limits.CPU), cmp.Or(b.Memory, a.Limits.Memory), cmp.Or(b.Disk,
 		a.Limits.Disk)
+	if a.Worker {
+		a.Port = 0 // whatever its image and its variables say
+	}
 	return nil
 }
 

@@ -80,6 +80,8 @@ func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInpu
 	switch {
 	case a == nil || !mayUse(ctx, f, a.Account):
 		return nil, errNoApp(in.Name)
+	case a.Worker:
+		return nil, httpapi.Refuse(wire.CodeConflict, "%s is a worker, and has no visitors", a.ID)
 	case c.web.Domain == "":
 		return nil, httpapi.Refuse(wire.CodeConflict,
 			"the fleet has no domain that names could lead to: set apps.domain in the config file of the nodes")

@@ -44,7 +44,7 @@ func (s *service) transferApp(ctx context.Context, f httpapi.Fleet, in *transfer
 		return nil, httpapi.Refuse(wire.CodeConflict, "the app %s belongs to this account already", a.ID)
 	}
 	a.Account, a.Tenure, a.Sealed, a.Variables, a.Set = in.Body.Account, newTenure(), nil, nil, in.Body.Environment
-	a.Links = nil
+	a.Links, a.Before = nil, nil
 	return s.storeApp(ctx, f, in.WriteInput, a)
 }
 

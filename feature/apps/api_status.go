@@ -47,6 +47,10 @@ type AppStatus struct {
 	Timeout int          `json:"timeout" doc:"Seconds that it may take to begin an answer"`
 	Sticky  bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one copy"`
 	Links   []appLink    `json:"links,omitempty" doc:"VMs that it reaches. Only in the answer of GET /v1/apps/{name}"`
+
+	Worker  bool      `json:"worker,omitempty" doc:"It has no port and no visitors"`
+	Command []string  `json:"command,omitempty" doc:"What it runs in place of the image's ENTRYPOINT and CMD"`
+	Tasks   []appTask `json:"tasks,omitempty" doc:"Its last tasks, oldest first"`
 }
 
 // AppVersion is a version of an app that has worked.
@@ -119,6 +123,7 @@ func (s *service) status(p *plan, a *App, leader leaderAnswer) AppStatus {
 		Version: a.Version, Port: a.Port, Limits: a.Limits, Variables: a.Variables, Places: []AppPlace{}, Reason: leader.short[a.ID],
 		Domains: p.appDomains(a, leader.waits), Failed: a.Failed, Serving: []int{}, Earlier: versionsOf(p.earlier(a)),
 		Health: cmp.Or(a.Health, hostapi.HealthPort), Timeout: int(hostapi.TimeoutOf(a.Timeout).Seconds()), Sticky: a.Sticky,
+		Worker: a.Worker, Command: a.Command,
 	}
 	serves, failed := false, ""
 	for _, place := range p.ofApp[a.ID] {
@@ -137,7 +142,9 @@ func (s *service) status(p *plan, a *App, leader leaderAnswer) AppStatus {
 			out.Reason = cmp.Or(out.Reason, "a front runs an earlier version of Palisade, which does not keep visitors with one copy")
 		}
 		for _, at := range p.hosts[place.Host].addresses() {
-			out.Addresses = append(out.Addresses, "http://"+net.JoinHostPort(at.String(), strconv.Itoa(int(a.Listen)))+"/")
+			if !a.Worker {
+				out.Addresses = append(out.Addresses, "http://"+net.JoinHostPort(at.String(), strconv.Itoa(int(a.Listen)))+"/")
+			}
 		}
 		for _, b := range p.lastReport(place).Backs {
 			if back := p.places[b.ID]; b.Up && !b.Drain && back != nil && !back.Trial && p.runs(back) && !a.disowns(back) {
@@ -172,6 +179,7 @@ func (s *service) status(p *plan, a *App, leader leaderAnswer) AppStatus {
 	case failed != "":
 		out.State, out.Reason = "failed", failed
 	}
+	p.addTasks(&out, a)
 	return out
 }
 

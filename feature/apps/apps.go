@@ -120,7 +120,7 @@ func New() feature.Feature {
 			Callers:    &httpapi.Callers{Kind: "host", Find: findHost, Routes: s.hostRoutes()},
 			Listen:     cfg.Listen,
 			Screen:     s.screen,
-			MaxObjects: map[string]int{kindUsage: maxLedgers, kindVersion: (keptVersions + 1) * maxApps},
+			MaxObjects: map[string]int{kindUsage: maxLedgers, kindVersion: (keptVersions + 1) * maxApps, kindTask: (keptTasks + 2) * maxApps},
 			Services:   &httpapi.Services{Kind: kindApp, Of: s.services, Running: s.running, Change: describeChange},
 		}
 	}}

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"net/netip"
+	"slices"
 	"strconv"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
@@ -48,7 +49,7 @@ func (c *catalog) backOf(a *App, p *Place) hostapi.Back {
 	b := hostapi.Back{
 		ID: p.ID, App: a.ID, Image: p.Image, Port: p.Port, Environment: p.Environment, Limits: p.Limits,
 		Addresses: p.prefixes(a), DNS: a.dns(), Fronts: []hostapi.FrontPeer{}, Health: p.Health, Timeout: a.Timeout,
-		Suspended: c.stopped[a.Account] != nil, Names: a.linkNames(),
+		Suspended: c.stopped[a.Account] != nil, Names: a.linkNames(), Command: p.Command, Worker: a.Worker, Once: p.Once,
 	}
 	if b.Suspended {
 		return b // a host of an earlier version lets the container run, but without a tunnel
@@ -77,7 +78,7 @@ func (c *catalog) frontOf(a *App, p *Place) hostapi.Front {
 		Addresses: p.prefixes(a),
 		Egress: hostapi.Egress{DNS: a.dns(), Rate: egressRate, Open: egressOpen, Forbidden: c.forbidden,
 			Blocked: c.silenced[a.Account] != nil},
-		Backs: []hostapi.BackPeer{}, Domains: c.names(a), Timeout: a.Timeout,
+		Backs: []hostapi.BackPeer{}, Domains: c.names(a), Timeout: a.Timeout, Worker: a.Worker,
 	}
 	if a.Sticky {
 		f.Cookie = "palisade_" + a.ID // browsers send the cookies of one address to all of its ports, and so to other apps
@@ -89,12 +90,12 @@ func (c *catalog) frontOf(a *App, p *Place) hostapi.Front {
 		return f
 	}
 	f.Links = c.linkPeers(a)
-	for _, b := range c.ofApp[a.ID] {
+	for _, b := range slices.Concat(c.ofApp[a.ID], c.taskPlaces[a.ID]) {
 		if b.Front || b.Key == (hostapi.Key{}) || c.hosts[b.Host] == nil || a.disowns(b) { // no packet goes to a host that was removed
 			continue
 		}
 		f.Backs = append(f.Backs, hostapi.BackPeer{ID: b.ID, Key: b.Key, Addresses: b.addresses(), Port: b.Port,
-			Drain: !b.Drain.IsZero() || b.Trial})
+			Drain: !b.Drain.IsZero() || b.Trial || b.Once})
 	}
 	return f
 }

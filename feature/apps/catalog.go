@@ -23,7 +23,7 @@ type catalog struct {
 	apps   map[string]*App
 	places map[string]*Place
 	onHost map[string][]*Place
-	ofApp  map[string][]*Place
+	ofApp  map[string][]*Place    // without those of tasks
 	holder map[hostapi.Key]string // id of the place by the public key of its tunnel
 	// stopped has the accounts whose apps must not run, with the block. silenced has those whose containers may answer requests but reach
 	// nothing themselves.
@@ -37,6 +37,9 @@ type catalog struct {
 	domains      map[string]*Domain   // by name
 	domainsOf    map[string][]*Domain // by app, sorted by name
 	certificates map[string]*Certificate
+
+	tasks      map[string][]*appTask // by app, oldest first
+	taskPlaces map[string][]*Place   // by app
 
 	linkKeys   map[string]hostapi.Key // by linkID
 	linkedVMs  map[string]bool        // by id
@@ -52,7 +55,7 @@ type catalog struct {
 func readCatalog(v *fsm.View, cfg *Config) *catalog {
 	c := &catalog{
 		hosts: map[string]*Host{}, apps: map[string]*App{}, places: map[string]*Place{},
-		onHost: map[string][]*Place{}, ofApp: map[string][]*Place{},
+		onHost: map[string][]*Place{}, ofApp: map[string][]*Place{}, taskPlaces: map[string][]*Place{},
 		holder: map[hostapi.Key]string{}, stopped: map[string]*fsm.Block{}, silenced: map[string]*fsm.Block{}, next: make(chan struct{}),
 		releases: map[string]*Release{}, versions: map[string][]*Release{}, ofAccount: map[string][]*App{},
 	}
@@ -84,13 +87,18 @@ func readCatalog(v *fsm.View, cfg *Config) *catalog {
 	c.readNodes(v, cfg)
 	c.readWeb(v)
 	c.readLinks(v)
+	c.readTasks(v)
 	return c
 }
 
 func (c *catalog) add(p *Place) {
 	c.places[p.ID] = p
 	c.onHost[p.Host] = append(c.onHost[p.Host], p)
-	c.ofApp[p.App] = append(c.ofApp[p.App], p)
+	if p.Once {
+		c.taskPlaces[p.App] = append(c.taskPlaces[p.App], p)
+	} else {
+		c.ofApp[p.App] = append(c.ofApp[p.App], p)
+	}
 	if p.Key != (hostapi.Key{}) {
 		c.holder[p.Key] = p.ID
 	}
@@ -214,7 +222,7 @@ func (k *keeper) Run(ctx context.Context) error {
 func (c *catalog) concerns(e *fsm.Event) bool {
 	if e.Object != nil {
 		kinds := []string{kindHost, kindApp, kindPlace, kindWeb, kindDomain, kindCertificate, kindRelease, kindVersion, kindLinkKey,
-			fsm.ObjectPassive}
+			kindTask, fsm.ObjectPassive}
 		return slices.Contains(kinds, e.Object.Kind)
 	}
 	if e.VM != nil && c.linkedVMs[e.VM.ID] {

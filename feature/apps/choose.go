@@ -49,12 +49,17 @@ func (p *plan) failsAlone(place *Place) bool {
 
 // outdated reports whether the process that runs a place is of a build that can't do what its app needs.
 func (p *plan) outdated(a *App, place *Place) bool {
-	return p.runs(place) && p.lastReport(place).Level < a.level()
+	return p.runs(place) && p.lastReport(place).Level < a.level(place.Front)
 }
 
 // choose returns the host for another place of an app: the one with the most free memory among those that fit. good has the places of the
 // app that stay. free returns what a host has left. If no host fits, choose returns the reason.
 func (p *plan) choose(a *App, isFront bool, good []*Place, free func(*Host) hostapi.Offer) (*Host, string) {
+	return p.chooseAmong(a, isFront, free, func(h *Host) string { return p.unfit(a, h, good) })
+}
+
+// chooseAmong is choose with another test than unfit.
+func (p *plan) chooseAmong(a *App, isFront bool, free func(*Host) hostapi.Offer, unfit func(*Host) string) (*Host, string) {
 	role := roleOf(isFront)
 	var best *Host
 	mostMemory, why := int64(-1), map[string]int{}
@@ -64,7 +69,7 @@ func (p *plan) choose(a *App, isFront bool, good []*Place, free func(*Host) host
 			continue
 		}
 		left := free(h)
-		fault := p.unfit(a, h, good)
+		fault := unfit(h)
 		if fault == "" && !isFront {
 			fault = p.lacks(h, left, a)
 		}
@@ -88,6 +93,8 @@ func (p *plan) choose(a *App, isFront bool, good []*Place, free func(*Host) host
 	return nil, "no other host can take it: " + strings.Join(parts, ", ")
 }
 
+const tooOld = "with an earlier version of Palisade"
+
 // unfit says why a host can't run another place of an app whose places in good stay. The text is printed after a number of hosts, as in "2
 // silent".
 func (p *plan) unfit(a *App, h *Host, good []*Place) string {
@@ -98,9 +105,9 @@ func (p *plan) unfit(a *App, h *Host, good []*Place) string {
 		return "silent"
 	case h.Role == back && a.Arch != "" && h.Arch != a.Arch:
 		return "with another processor than " + a.Arch
-	case p.contacts[h.ID].Level < a.level(),
+	case p.contacts[h.ID].Level < a.level(h.Role == front),
 		h.Role == front && slices.ContainsFunc(p.onHost[h.ID], func(place *Place) bool { return p.outdated(a, place) }): // one process runs all
-		return "with an earlier version of Palisade"
+		return tooOld
 	}
 	for _, place := range p.onHost[h.ID] {
 		switch {

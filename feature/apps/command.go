@@ -102,6 +102,7 @@ type appCmd struct {
 	Ls       appLsCmd    `cmd:"" aliases:"list" help:"List the apps."`
 	Show     showCmd     `cmd:"" help:"Show an app and where it runs."`
 	Logs     logsCmd     `cmd:"" help:"Show the last lines that an app has written."`
+	Task     taskCmd     `cmd:"" help:"Run a command once with the image, variables and links of an app. Ends with its exit code."`
 	Scale    scaleCmd    `cmd:"" help:"Change on how many hosts an app runs."`
 	Domain   domainCmd   `cmd:"" help:"Add and remove host names of customers at which an app answers."`
 	Link     linkCmd     `cmd:"" help:"Let an app reach a port of a VM of its account, privately."`
@@ -155,7 +156,7 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 			{"version", strconv.Itoa(a.Version)}, {"port", strconv.Itoa(int(a.Port))}, {"each copy",
 				offerText(hostapi.Offer{CPU: l.CPU, Memory: l.Memory, Disk: l.Disk})},
 			{"health check", a.Health}, {"timeout", fmt.Sprintf("%d s", a.Timeout)}, {"earlier versions", versionList(a.Earlier)},
-			{"same copy for a visitor", strconv.FormatBool(a.Sticky)},
+			{"same copy for a visitor", strconv.FormatBool(a.Sticky)}, {"command", strings.Join(a.Command, " ")},
 			{"variables", strings.Join(a.Variables, " ")}, {"this month", usageText(a.Usage)}, nil,
 		}); err != nil {
 			return err
@@ -171,7 +172,7 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 		if err := t.PrintTable([]string{"PLACE", "ROLE", "HOST", "STATE", "MEMORY", "CPU TIME", "REASON"}, rows); err != nil {
 			return err
 		}
-		if err := errors.Join(showDomains(t, a.Domains), showLinks(t, a.Links)); err != nil || a.Failed == nil {
+		if err := errors.Join(showDomains(t, a.Domains), showLinks(t, a.Links), showTasks(t, a.Tasks)); err != nil || a.Failed == nil {
 			return err
 		}
 		return t.PrintText("\n" + a.failure(ctx, t) + "\n")

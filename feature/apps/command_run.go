@@ -22,6 +22,7 @@ import (
 type runCmd struct {
 	Image     string        `arg:"" help:"An archive that \"docker save shop > shop.tar\" has made, or the name of the app to change."`
 	Next      string        `arg:"" optional:"" name:"new-image" help:"After the name of an app: the archive with its new version."`
+	Command   []string      `arg:"" optional:"" help:"After --: the program and its arguments, in place of the image's ENTRYPOINT and CMD."`
 	Name      string        `help:"Name of the app; by default that of the file."`
 	Tag       string        `help:"The image to take, if the archive has several."`
 	Fronts    int           `help:"On how many fronts visitors reach it; 1 by default."`
@@ -32,6 +33,9 @@ type runCmd struct {
 	Env       []string      `sep:"none" placeholder:"NAME=VALUE" help:"Environment variable of the app. NAME alone passes on the value of your own variable. The app's other variables stay."`
 	Unset     []string      `sep:"none" placeholder:"NAME" help:"Environment variable to remove."`
 	Link      []string      `sep:"none" placeholder:"VM:PORT" help:"Port of a VM that the app reaches, as with app link."`
+	Worker    bool          `help:"The new app has no port and no visitors."`
+	NoCommand bool          `help:"Run the image's own command again."`
+	Before    string        `placeholder:"COMMAND" help:"Run this once with the new version first, such as a migration. If it fails, the old version stays."`
 	Health    string        `placeholder:"PATH" help:"Path that a healthy copy answers, such as /up; or port, if an open port is enough. By default the image's HEALTHCHECK, or any status below 500."`
 	Timeout   time.Duration `sets:"timeout" help:"How long the app may take to begin an answer; 60s by default."`
 	Sticky    *bool         `negatable:"" help:"Keep each visitor with one copy, by a cookie; on by default for a new app."`
@@ -44,21 +48,49 @@ type runCmd struct {
 
 type updateCmd struct{ runCmd }
 
-func (c *updateCmd) Run(ctx context.Context, t feature.Terminal) error { return c.run(ctx, t, false) }
+func (c *updateCmd) Run(ctx context.Context, t feature.Terminal, typed feature.Arguments) error {
+	return c.run(ctx, t, typed, false)
+}
 
-func (c *runCmd) Run(ctx context.Context, t feature.Terminal) error { return c.run(ctx, t, true) }
+func (c *runCmd) Run(ctx context.Context, t feature.Terminal, typed feature.Arguments) error {
+	return c.run(ctx, t, typed, true)
+}
 
-func (c *runCmd) run(ctx context.Context, t feature.Terminal, mayCreate bool) error {
+// command returns the value for AppRequest.Command. The parser does not say where "--" was, and may have taken the first word after it for
+// the new image.
+func (c *runCmd) command(typed feature.Arguments) (*[]string, error) {
+	words := afterDashes(typed)
+	switch {
+	case len(c.Command) == 0 && (len(words) != 1 || c.Next == ""): // also if "--" stands before the image
+		if c.NoCommand {
+			return &[]string{}, nil
+		}
+		return nil, nil //nolint:nilnil // the app keeps its command
+	case len(words) == len(c.Command)+1 && !c.NoCommand:
+		c.Next = ""
+	case len(words) != len(c.Command) || c.NoCommand:
+		return nil, errors.New("write a command last, after --, and without --no-command: palisade app run shop.tar -- php worker.php")
+	}
+	return &words, nil
+}
+
+func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Arguments, mayCreate bool) error {
 	body := AppRequest{
 		Fronts: c.Fronts, Backs: c.Backs, Port: c.Port, Listen: c.Listen, CPU: c.CPU, Memory: int64(c.Memory), Disk: int64(c.Disk),
 		UnsetVariables: c.Unset, Health: c.Health, Timeout: int(math.Ceil(c.Timeout.Seconds())), StopFirst: c.StopFirst,
-		Sticky: c.Sticky,
+		Sticky: c.Sticky, Worker: c.Worker,
 	}
 	if c.Account != "" {
 		body.Account = &c.Account
 	}
 	var err error
 	if body.SetVariables, err = variables(c.Env); err != nil {
+		return err
+	}
+	if body.Command, err = c.command(typed); err != nil {
+		return err
+	}
+	if body.Before, err = splitCommand(c.Before); err != nil {
 		return err
 	}
 	if body.Link, err = parseLinks(c.Link...); err != nil {

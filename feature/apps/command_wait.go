@@ -118,6 +118,9 @@ func printRunning(t feature.Terminal, status *AppStatus) error {
 			cmp.Or(status.Domains[0].Reason, "its certificate was not issued yet"))
 	}
 	t.Note("What the app writes to its disk is lost with every change of the app, and when a host leaves.\n")
+	if status.Worker {
+		return nil
+	}
 	return t.PrintText(strings.Join(status.Addresses, "\n") + "\n")
 }
 

@@ -155,7 +155,7 @@ func (p *plan) waits() bool {
 		return true
 	}
 	for _, a := range p.apps {
-		if r := p.releases[a.ID]; (r == nil || r.Version != a.Version) && p.stopped[a.Account] == nil {
+		if r := p.releases[a.ID]; (r == nil || r.Version != a.Version) && p.stopped[a.Account] == nil || p.openTask(a) != nil {
 			return true
 		}
 	}

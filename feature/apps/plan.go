@@ -61,6 +61,7 @@ func (p *plan) run() {
 		}
 	}
 	p.forgetLinkKeys()
+	p.forgetTasks()
 	for id := range p.versions {
 		p.forgetVersions(id, func(int, *Release) bool { return p.apps[id] == nil })
 	}
@@ -76,8 +77,14 @@ func (p *plan) run() {
 			p.ops[id] = append(p.ops[id], feature.PutObject(kindApp, id, changed, a.revision))
 		case p.stopped[a.Account] != nil: // its backs stay with their disks, and its fronts may show a page
 			p.side(a, true)
+			p.runTask(a)
+		case a.Before != nil:
+			p.side(a, true)
+			p.runTask(a)
+			p.runBefore(a)
 		default:
 			p.side(a, true)
+			p.runTask(a)
 			p.side(a, false)
 			p.judge(a)
 		}
@@ -135,7 +142,7 @@ func (p *plan) number(a *App) {
 // them.
 func (p *plan) frontsOf(a *App) int {
 	all := 0
-	if p.web.Domain != "" {
+	if p.web.Domain != "" && !a.Worker {
 		for _, h := range p.hosts {
 			if h.Role == front && h.State == ready && !p.lost(h.ID) {
 				all++
@@ -171,31 +178,40 @@ func roleOf(isFront bool) Role {
 
 // place puts an app on a host.
 func (p *plan) place(a *App, h *Host, front bool) (*Place, error) {
-	place := &Place{ID: newID(a.placePrefix()), App: a.ID, Host: h.ID, Front: front, Made: p.now}
-	n := firstBackAt
-	if front {
+	place := &Place{ID: newID(a.placePrefix()), Front: front}
+	if !front {
+		place.Command = a.Command
+		place.Trial = slices.ContainsFunc(p.serving(a), func(other *Place) bool { return other.Version != a.Version })
+	}
+	return place, p.put(a, h, place)
+}
+
+// put completes a new place of an app on a host, and stores it.
+func (p *plan) put(a *App, h *Host, place *Place) error {
+	place.App, place.Host, place.Made = a.ID, h.ID, p.now
+	n, others := firstBackAt, slices.Concat(p.ofApp[a.ID], p.taskPlaces[a.ID])
+	if place.Front {
 		n = 1
 	}
 	for used := true; used; n++ {
 		place.Address = hostIn(a.Network, n)
 		used = n >= firstLinkAt && n < firstLinkAt+maxLinks ||
-			slices.ContainsFunc(p.ofApp[a.ID], func(other *Place) bool { return other.Address == place.Address })
+			slices.ContainsFunc(others, func(other *Place) bool { return other.Address == place.Address })
 	}
 	// The tunnel has IPv6 only if one of the app's fronts has an IPv6 address.
 	leads := func(f *Place) bool { return f.Front && p.hosts[f.Host] != nil && p.hosts[f.Host].Address6.IsValid() }
 	place.IPv6 = leads(place) || slices.ContainsFunc(p.ofApp[a.ID], leads)
-	if !front {
+	if !place.Front {
 		place.Version, place.Image, place.Port, place.Limits = a.Version, a.Image, a.Port, a.Limits
 		place.Health = a.Health
-		place.Trial = slices.ContainsFunc(p.serving(a), func(other *Place) bool { return other.Version != a.Version })
 		var err error
 		if place.Environment, err = p.seal(a, h, place.ID); err != nil {
-			return nil, fmt.Errorf("its environment can't be encrypted for a host: %w", err)
+			return fmt.Errorf("its environment can't be encrypted for a host: %w", err)
 		}
 	}
 	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindPlace, place.ID, place, 0))
 	p.add(place)
-	return place, nil
+	return nil
 }
 
 // host deletes expired invitations and hosts that have left, and marks a leaving host as gone once nothing runs there.

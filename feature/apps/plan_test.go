@@ -27,6 +27,7 @@ type world struct {
 	broken   map[int]bool             // versions of the app that do not start
 	states   map[string]hostapi.State // by host, what it reports about all of its apps; without a state, they run
 	crashes  bool                     // containers of version 3 run for 2 of 4 seconds
+	exit     *int                     // of tasks; nil while they run
 	last     *plan
 }
 
@@ -83,6 +84,9 @@ func (w *world) pass(d time.Duration) {
 					state = w.states[id]
 				}
 				report := hostapi.Place{ID: p.ID, State: state, Level: last.Level}
+				if p.Once && w.exit != nil {
+					report.State, report.Exit = hostapi.Ended, w.exit
+				}
 				for _, b := range c.ofApp[p.App] {
 					if p.Front && !b.Front {
 						report.Backs = append(report.Backs, hostapi.BackState{ID: b.ID, Up: true})

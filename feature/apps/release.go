@@ -41,16 +41,17 @@ type Release struct {
 	Variables []string       `json:"variables,omitempty"`
 	Health    string         `json:"health,omitempty"`
 	At        time.Time      `json:"at,omitzero"` // when it was first known to work
+	Command   []string       `json:"command,omitempty"`
 }
 
 func (a *App) release(at time.Time) Release {
-	return Release{a.Version, a.Image, a.Arch, a.Port, a.Limits, a.Sealed, a.Variables, a.Health, at}
+	return Release{a.Version, a.Image, a.Arch, a.Port, a.Limits, a.Sealed, a.Variables, a.Health, at, a.Command}
 }
 
 // returnTo changes an app back to the version in a release.
 func (a *App) returnTo(r *Release) {
 	a.Version, a.Image, a.Arch, a.Port, a.Limits, a.Sealed, a.Variables = r.Version, r.Image, r.Arch, r.Port, r.Limits, r.Sealed, r.Variables
-	a.Health, a.StopFirst = r.Health, false
+	a.Health, a.Command, a.StopFirst, a.Before = r.Health, r.Command, false, nil
 }
 
 // FailedVersion is a version of an app that did not start, so that the app has gone back to the one before.

@@ -71,6 +71,10 @@ func (s *service) customerRoutes() []httpapi.Route {
 			wire.CodeNotFound), s.removeDomain),
 		httpapi.Handle(get("/v1/apps/{name}/logs", "app-logs", "Show the last lines that an app has written", operator, wire.CodeNotFound),
 			s.showLogs),
+		httpapi.Handle(op(http.MethodPost, "/v1/apps/{name}/tasks", "start-app-task", "Run a command once, with the image and variables of an app",
+			operator, wire.CodeNotFound, wire.CodeConflict, wire.CodeUpgrade), s.startTask),
+		httpapi.Handle(op(http.MethodDelete, "/v1/apps/{name}/tasks", "cancel-app-task", "End the task of an app that runs", operator,
+			wire.CodeNotFound, wire.CodeRevision), s.cancelTask),
 		httpapi.Stream(httpapi.Streaming{
 			Operation: upload,
 			Request: httpapi.Body{

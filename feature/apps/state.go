@@ -118,6 +118,11 @@ type App struct {
 	// Sticky is true if a cookie keeps each visitor with one copy.
 	Sticky bool     `json:"sticky,omitempty"`
 	Links  []vmLink `json:"links,omitempty"`
+	// Worker is true for an app without a port. It never changes.
+	Worker  bool     `json:"worker,omitempty"`
+	Command []string `json:"command,omitempty"` // see hostapi.Back
+	// Before must succeed before this version starts. The leader removes it then; until then, later versions inherit it.
+	Before *firstTask `json:"before,omitempty"`
 	// StopFirst is true if the last working copy may end to make room for this version.
 	StopFirst bool `json:"stop_first,omitempty"`
 	// Tenure tells the app from earlier ones with its name, and from its time with another account. The ids of its places begin with it.
@@ -129,9 +134,9 @@ type App struct {
 	Network netip.Prefix `json:"network,omitzero"`
 }
 
-// level returns the hostapi.Level that the hosts of an app must have.
-func (a *App) level() int {
-	if len(a.Links) > 0 {
+// level returns the hostapi.Level that the fronts or the backs of an app must have.
+func (a *App) level(front bool) int {
+	if len(a.Links) > 0 || a.Worker || len(a.Command) > 0 && !front {
 		return 1
 	}
 	return 0
@@ -167,7 +172,9 @@ type Place struct {
 	Environment []byte         `json:"environment,omitempty"` // encrypted for the host
 	Health      string         `json:"health,omitempty"`
 	// Trial is true while a copy of a new version gets no requests, because it has not shown yet that it works.
-	Trial bool `json:"trial,omitempty"`
+	Trial   bool     `json:"trial,omitempty"`
+	Command []string `json:"command,omitempty"`
+	Once    bool     `json:"once,omitempty"` // it is the place of an appTask, and no copy
 }
 
 // placePrefix returns how the ids of an app's places begin.
@@ -222,7 +229,13 @@ func (a *App) fault(name string) (field, why string) {
 		return "fronts", fmt.Sprintf("is %d; give 1 to %d", a.Fronts, maxFronts)
 	case a.Backs < 1 || a.Backs > maxBacks:
 		return "backs", fmt.Sprintf("is %d; give 1 to %d", a.Backs, maxBacks)
-	case a.Port == 0:
+	case a.Worker && strings.HasPrefix(a.Health, "/"):
+		return "health", "can't be a path, because a worker has no port"
+	case commandFault(a.Command) != "":
+		return "command", commandFault(a.Command)
+	case a.Before != nil && commandFault(a.Before.Command) != "":
+		return "before", commandFault(a.Before.Command)
+	case a.Port == 0 && !a.Worker:
 		return "port", "is missing: the image does not say at which port the app listens"
 	case len(a.Account) > 255 || strings.ContainsFunc(a.Account, unicode.IsControl):
 		return "account", "is not the id of an account"

@@ -148,7 +148,7 @@ func (c *catalog) ownName(a *App) string {
 // names returns the host names at which visitors reach an app: the fleet's first, then those that customers have proven.
 func (c *catalog) names(a *App) []string {
 	var all []string
-	if own := c.ownName(a); own != "" {
+	if own := c.ownName(a); own != "" && !a.Worker {
 		all = append(all, own)
 	}
 	for _, d := range c.domainsOf[a.ID] {

@@ -59,6 +59,7 @@ type Container struct {
 
 	done chan struct{} // closed when the app has ended and exit is set
 	exit error
+	code int
 }
 
 // Create prepares a container and its namespaces. The app does not run yet. Files that it wrote in an earlier container with the same Dir
@@ -132,9 +133,17 @@ func (c *Container) Done() <-chan struct{} { return c.done }
 // Err says why the app has ended, in one line for people. Call it after Done is closed.
 func (c *Container) Err() error { return c.exit }
 
+// ExitCode returns the app's exit code; after a signal, 128 plus its number, as shells do. Call it after Done is closed.
+func (c *Container) ExitCode() int { return c.code }
+
 func (c *Container) wait() {
 	defer close(c.done)
 	state, err := c.init.Wait()
+	if c.code = state.ExitCode(); err == nil {
+		if w, ok := state.Sys().(syscall.WaitStatus); ok && w.Signaled() {
+			c.code = 128 + int(w.Signal())
+		}
+	}
 	last := plain(c.output.last())
 	limits := c.o.Limits
 	switch {

@@ -193,7 +193,9 @@ func shorten(r *hostapi.Report) (rest bool) {
 		log := r.Places[i].Log
 		for j, l := range log {
 			if left -= len(l.Text); left < 0 {
-				r.Places[i].Log, rest = log[:j], true
+				if r.Places[i].Log, rest = log[:j], true; r.Places[i].State == hostapi.Ended { // the fleet would not wait for the rest
+					r.Places[i].State = hostapi.Running
+				}
 				break
 			}
 		}

@@ -70,6 +70,12 @@ type Back struct {
 	DNS       netip.Addr     `json:"dns"` // the name server in the container's resolv.conf; fronts forward the questions, see Egress
 	// Fronts whose keys are known. The first one is the container's way to the internet.
 	Fronts []FrontPeer `json:"fronts"`
+	// Command replaces the ENTRYPOINT and CMD of the image, unless it is empty.
+	Command []string `json:"command,omitempty"`
+	Worker  bool     `json:"worker,omitempty"` // the app has no Port
+	// Once is true for a task: the host starts it only once, whatever happens, and then reports the state Ended.
+	Once bool `json:"once,omitempty"`
+
 	// Names are host names that the container resolves besides those of DNS: the VMs to which the app is linked.
 	Names map[string]netip.Addr `json:"names,omitempty"`
 
@@ -145,6 +151,7 @@ type Front struct {
 	Egress    Egress         `json:"egress"`
 	Backs     []BackPeer     `json:"backs"`             // those whose keys are known
 	Timeout   int            `json:"timeout,omitempty"` // as in Back
+	Worker    bool           `json:"worker,omitempty"`  // the app has no visitors and its backs no port; the front is only their way out
 	Links     []LinkPeer     `json:"links,omitempty"`
 	// Cookie is the name of the cookie that keeps a visitor with one back. Empty: requests go to all backs in turn.
 	Cookie string `json:"cookie,omitempty"`

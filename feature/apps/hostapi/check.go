@@ -10,7 +10,7 @@ import (
 func (b *Back) Check() error {
 	l := b.Limits
 	switch {
-	case b.Port == 0:
+	case b.Port == 0 && !b.Worker:
 		return errors.New("the assignment has no port")
 	case len(b.Addresses) == 0 || !b.DNS.IsValid():
 		return errors.New("the assignment has no address in the tunnel, or no name server")
@@ -36,7 +36,7 @@ func (f *Front) Check() error {
 		}
 	}
 	for _, b := range f.Backs {
-		if b.Port == 0 || !reachable(b.Addresses) {
+		if b.Port == 0 && !f.Worker || !reachable(b.Addresses) {
 			return fmt.Errorf("the assignment does not say where the back %s is", b.ID)
 		}
 	}

@@ -21,7 +21,7 @@ const (
 
 // Level grows when hosts learn work that earlier builds would ignore or do wrongly. Those builds report none.
 //
-//	1: Front.Cookie, Front.Links, Back.Names
+//	1: Cookie, Links and Worker of Front; Names, Command, Worker and Once of Back
 const Level = 1
 
 // Report is what a host says about its places. It comes from a machine that somebody else owns: the fleet must call Clean, and must not
@@ -43,6 +43,7 @@ const (
 	Running  State = "running"  // a back: its container runs and has passed a health check. A front: it takes requests
 	Failed   State = "failed"   // Reason says why; the host tries again after a pause
 	Paused   State = "paused"   // the host's owner does not let it run now: see Reason
+	Ended    State = "ended"    // a task: with Exit, or else Reason says why it did not come to its own end
 )
 
 // Place is a back or a front of this host.
@@ -66,6 +67,8 @@ type Place struct {
 	// Crashes is how often the app has ended or was restarted in the last 10 minutes, and Crash is the last reason.
 	Crashes int    `json:"crashes,omitempty"`
 	Crash   string `json:"crash,omitempty"`
+
+	Exit *int `json:"exit,omitempty"` // the exit code of a task
 
 	// Level is that of the process that runs the place, which goes on when the host's service is upgraded.
 	Level int `json:"level,omitempty"`
@@ -109,7 +112,7 @@ type BackState struct {
 func (r *Report) Clean() error {
 	for i := range r.Places {
 		p := &r.Places[i]
-		if !slices.Contains([]State{Starting, Fetching, Running, Failed, Paused}, p.State) {
+		if !slices.Contains([]State{Starting, Fetching, Running, Failed, Paused, Ended}, p.State) {
 			return fmt.Errorf("places[%d].state: %q is not a state", i, CleanLine(p.State.short()))
 		}
 		p.Reason, p.Crash = CleanLine(p.Reason), CleanLine(p.Crash)

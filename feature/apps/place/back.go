@@ -129,6 +129,10 @@ func (b *back) used() hostapi.Used {
 
 func (b *back) run(ctx context.Context) {
 	defer b.unlink()
+	if b.wanted().Once {
+		b.runTask(ctx)
+		return
+	}
 	pause := loop.Backoff{First: firstPause, Longest: longestPause}
 	for ctx.Err() == nil {
 		begin := time.Now()
@@ -194,7 +198,12 @@ func (b *back) start(ctx context.Context, want *Back) error {
 		Program: container.Program{Args: want.Config.Args, Env: want.Config.Env, Dir: want.Config.Dir, User: want.Config.User,
 			Stop: want.Config.Stop},
 	}
-	o.Env = append(o.Env[:len(o.Env):len(o.Env)], fmt.Sprintf("PORT=%d", want.Port)) // many apps read their port from this variable
+	if len(want.Command) > 0 {
+		o.Args = want.Command
+	}
+	if o.Env = slices.Clip(o.Env); want.Port != 0 {
+		o.Env = append(o.Env, fmt.Sprintf("PORT=%d", want.Port)) // many apps read their port from this variable
+	}
 	for name, value := range want.Secrets {
 		o.Env = append(o.Env, name+"="+value)
 	}
@@ -231,6 +240,11 @@ func (b *back) start(ctx context.Context, want *Back) error {
 	w := &ways{link: link, log: b.log}
 	if err := errors.Join(w.set(want.Fronts), link.SetRate(want.Upload)); err != nil {
 		return err
+	}
+	if want.Once {
+		if err := b.beginTask(ctx, w); err != nil {
+			return err
+		}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -281,7 +295,7 @@ func (b *back) follow(ctx context.Context, want *Back, c *container.Container, w
 			c.Stop(grace)
 			return nil
 		case <-c.Done():
-			return c.Err()
+			return exitError{c.Err(), c.ExitCode()}
 		case err := <-incurable:
 			if err != nil {
 				b.report(hostapi.Failed, err.Error())

@@ -141,6 +141,9 @@ func (f *fronts) apply(ctx context.Context, orders Orders) {
 	var listen []string
 	for _, w := range want {
 		ways = append(ways, front.Way{Device: front.Device(w.ID), Egress: w.Egress, Links: w.Links})
+		if w.Worker {
+			continue
+		}
 		listen = append(listen, w.Listen)
 		for _, site := range f.sites.DomainSites(&w.Front, nil) {
 			if !slices.Contains(listen, site.Listen) {
@@ -175,7 +178,7 @@ func (f *fronts) apply(ctx context.Context, orders Orders) {
 			p.domains = append(p.domains, hostapi.DomainState{Name: name, Secure: f.sites.Secure(name)})
 		}
 		var handler http.Handler = p.balancer
-		if s := w.Suspended; s != nil && s.Title == "" {
+		if s := w.Suspended; w.Worker || s != nil && s.Title == "" {
 			continue
 		} else if s != nil {
 			handler = page.Hold{Title: s.Title, Text: s.Text, Link: s.Link}

@@ -23,6 +23,8 @@ const (
 	pollEvery = 20 * time.Millisecond // until the port is open
 	// patience is how long an app gets to open its port before its state says why it can't be reached.
 	patience = 5 * time.Second
+	// workerTime is how long an app without a port must have run until it counts as started.
+	workerTime = 3 * time.Second
 	// checkEvery is the pause between two requests to a healthy app, and recheckEvery that after a check has failed.
 	checkEvery, recheckEvery = 5 * time.Second, time.Second
 	// slowAfter is how long a request may be unanswered until other copies get the visitors. The copy may only be busy, so it is restarted
@@ -57,11 +59,20 @@ type checker struct {
 }
 
 func newChecker(wanted func() *Back, c *container.Container, link *tunnel.Tunnel) checker {
-	port := wanted().Port
-	listening := func() error { return c.Listening(port) }
+	first, began := wanted(), time.Now()
+	listening := func() error {
+		switch {
+		case first.Worker && !first.Once && time.Since(began) < workerTime:
+			return errors.New("it has just started")
+		case first.Worker || first.Once:
+			return nil
+		}
+		return c.Listening(first.Port)
+	}
 	return checker{listening: listening, check: func() check {
 		switch want := wanted(); {
-		case want.Health == "" || want.Health == hostapi.HealthPort || len(want.Addresses) == 0:
+		case want.Health == "" || want.Health == hostapi.HealthPort || len(want.Addresses) == 0 || want.Once,
+			want.Worker && want.Config.Health == nil:
 			// An app that has no other check is not restarted, because it may close its port on purpose.
 			const never = 1<<63 - 1
 			isOpen := func(context.Context) error { return listening() }

@@ -1,0 +1,81 @@
+package apps
+
+import (
+	"context"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// taskRequest is the body of POST /v1/apps/{name}/tasks.
+type taskRequest struct {
+	Command []string `json:"command" nullable:"false" minItems:"1" maxItems:"256" doc:"The program and its arguments, in place of the image's ENTRYPOINT and CMD"`
+}
+
+type taskInput struct {
+	httpapi.WriteInput
+	Name string `path:"name" maxLength:"255"`
+	Body taskRequest
+}
+
+type taskOutput struct {
+	httpapi.WriteHeaders
+	Body appTask
+}
+
+func (s *service) startTask(ctx context.Context, f httpapi.Fleet, in *taskInput) (*taskOutput, error) {
+	c, a, err := s.existingApp(ctx, f, in.Name)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkFinal(f.View()); err != nil {
+		return nil, err
+	}
+	if why := commandFault(in.Body.Command); why != "" {
+		return nil, httpapi.RefuseField("body.command", nil, "%s", why)
+	}
+	if c.openTask(a) != nil || a.Before != nil && c.taskBefore(a) == nil {
+		return nil, httpapi.Refuse(wire.CodeConflict, `a task of %[1]s has not ended yet; "palisade app task %[1]s --cancel" ends it`, a.ID)
+	}
+	// A retry with the same idempotency key has another id, and is refused. So the command does not run twice.
+	t := appTask{ID: newID(a.placePrefix()), App: a.ID, Command: in.Body.Command, Version: a.Version, Asked: s.node.Now()}
+	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(kindTask, t.ID, t, 0), httpapi.Fields{})
+	if err != nil {
+		return nil, err
+	}
+	return &taskOutput{httpapi.Wrote(res, 0), t}, nil
+}
+
+func (s *service) cancelTask(ctx context.Context, f httpapi.Fleet, in *stopInput) (*stopOutput, error) {
+	c, a, err := s.existingApp(ctx, f, in.Name)
+	if err != nil {
+		return nil, err
+	}
+	t := c.openTask(a)
+	if t == nil {
+		return nil, httpapi.Refuse(wire.CodeNotFound, "no task of %s runs", a.ID)
+	}
+	t.Ended, t.Reason = s.node.Now(), "was cancelled; it may have run in part"
+	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(kindTask, t.ID, t, t.revision), httpapi.Fields{})
+	if err != nil {
+		return nil, err
+	}
+	return &stopOutput{httpapi.Wrote(res, 0)}, nil
+}
+
+// addTasks adds the tasks of an app to its status, and what App.Before means for the app.
+func (p *plan) addTasks(out *AppStatus, a *App) {
+	for _, t := range p.tasksOf(a) {
+		out.Tasks = append(out.Tasks, *t)
+	}
+	switch t := p.taskBefore(a); {
+	case a.Before == nil || out.State == "blocked":
+	case t == nil || t.Ended.IsZero() || t.succeeded():
+		out.Reason = "the new version waits for the command before it"
+	case out.State == "running":
+		out.Reason = t.failure()
+	default:
+		out.State, out.Reason = "failed", t.failure()
+	}
+}

@@ -1,0 +1,87 @@
+package apps
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+)
+
+// migrating returns a world in which version 1 runs on a, and the command before version 2 on b.
+func migrating(t *testing.T) *world {
+	w := newWorld(t)
+	w.host("f", front, nil)
+	w.host("a", back, nil)
+	w.app(func(*App) {})
+	w.pass(5 * time.Second)
+	w.host("b", back, nil)
+	w.app(func(a *App) { a.Version, a.Before = 2, &firstTask{Command: []string{"migrate"}} })
+	w.pass(time.Minute)
+	if w.want("while the command runs", "a:1 b:2", ""); len(w.last.taskPlaces["shop"]) != 1 {
+		t.Fatal("the new version has started in place of the task")
+	}
+	return w
+}
+
+func TestAVersionStartsOnlyAfterItsCommandHasSucceeded(t *testing.T) {
+	for name, c := range map[string]struct {
+		event         func(*world)
+		runs, failure string
+	}{
+		"it succeeds":      {func(w *world) { w.exit = new(0) }, "b:2", ""},
+		"it fails":         {func(w *world) { w.exit = new(3) }, "a:1", "exit code 3"},
+		"its host is lost": {func(w *world) { w.off["b"] = true }, "a:1", "may have run in part"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := migrating(t)
+			c.event(w)
+			w.pass(2 * replaceAfter)
+			w.want("afterwards", c.runs, "")
+			a := w.last.apps["shop"]
+			if a.Before != nil || (a.Failed == nil) != (c.failure == "") || a.Failed != nil && !strings.Contains(a.Failed.Reason, c.failure) {
+				t.Errorf("the app has %+v and %+v", a.Before, a.Failed)
+			}
+			if tasks := w.last.tasks["shop"]; len(tasks) != 1 || len(w.last.taskPlaces["shop"]) > 0 {
+				t.Errorf("the app has %d tasks, or one still has its place", len(tasks))
+			}
+		})
+	}
+}
+
+func TestALaterChangeDoesNotSkipTheCommand(t *testing.T) {
+	b := newBed(t)
+	b.runShop()
+	for i, r := range []AppRequest{{Before: []string{"migrate"}}, {Backs: 2}, {Memory: 1 << 30}, {Before: []string{"migrate"}}} {
+		call[any](b, "PUT", "/v1/apps/shop", r, 200)
+		if a := b.shop(); a.Before == nil || a.Version != []int{2, 2, 3, 4}[i] {
+			t.Errorf("after %+v, version %d has %v", r, a.Version, a.Before)
+		}
+	}
+}
+
+func TestTheCommandFollowsTheDashes(t *testing.T) {
+	for _, c := range []struct{ typed, want string }{
+		{"shop.tar", " <nil>"}, {"shop new.tar", "new.tar <nil>"}, {"-- shop new.tar", "new.tar <nil>"}, {"-- shop.tar", " <nil>"},
+		{"shop.tar -- work", " &[work]"}, {"shop -- work -v", " &[work -v]"}, {"shop new.tar -- work", "new.tar &[work]"},
+		{"shop new.tar work", "error"},
+	} {
+		words := append(strings.Fields(strings.Replace(c.typed, "-- ", "", 1)), "")
+		parsed := runCmd{Next: words[1], Command: words[min(2, len(words)-1) : len(words)-1]}
+		command, err := parsed.command(feature.Arguments(strings.Fields(c.typed)))
+		got := fmt.Sprintf("%s %v", parsed.Next, command)
+		if err != nil {
+			got = "error"
+		}
+		if got != c.want {
+			t.Errorf("app run %s: %q, want %q", c.typed, got, c.want)
+		}
+	}
+	if words, err := splitCommand(`sh -c 'a && b' "c d"`); fmt.Sprintf("%q", words) != `["sh" "-c" "a && b" "c d"]` {
+		t.Errorf("%q, %v", words, err)
+	}
+	if words, err := splitCommand("migrate && seed"); err == nil {
+		t.Errorf("a command for a shell becomes %q", words)
+	}
+}

@@ -1,0 +1,41 @@
+package test
+
+import (
+	"errors"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/palisade/palisade/deploy/fleet"
+)
+
+// TestSlowWorkersAndTasks runs a site's image as a worker, and commands beside it.
+func TestSlowWorkersAndTasks(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, fleet.Options{Prefix: "paltask", Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
+	l.lend(t, "front", "one")
+	if out := l.palisade(t, "app", "run", siteNamed(t, "mailer"), "--worker", "--disk", "64MiB", "--cpu", "0.2", "--env", "QUEUE=mail",
+		"--before", "/bin/busybox echo prepared", "--", "/bin/busybox", "sh", "-c", "echo working on $QUEUE; /bin/busybox sleep 999"); out != "" {
+		t.Errorf("a worker has the address %q", out)
+	}
+	logs := l.palisade(t, "app", "logs", "mailer")
+	if _, after, _ := strings.Cut(logs, "prepared"); !strings.Contains(after, "working on mail") || strings.Contains(after, "prepared") {
+		t.Errorf("the worker has written %q", logs)
+	}
+
+	node := l.Nodes()[0]
+	out, err := exec.CommandContext(t.Context(), l.Binary(node.Name), "--socket", node.Socket,
+		"app", "task", "mailer", "--", "/bin/busybox", "sh", "-c", "echo $QUEUE; echo done; exit 42").Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 42 || string(out) != "mail\ndone\n" {
+		t.Errorf("a task prints %q, and ends with %v", out, err)
+	}
+	if _, err := l.Palisade(t.Context(), "app", "task", "mailer", "--", "/no/such"); err == nil || !strings.Contains(err.Error(), "/no/such") {
+		t.Errorf("a task whose program is missing: %v", err)
+	}
+
+	_, err = l.Palisade(t.Context(), "app", "update", "mailer", "--env", "QUEUE=new", "--before", "/bin/busybox ls /no/table")
+	if logs := l.palisade(t, "app", "logs", "mailer"); err == nil || !strings.Contains(err.Error(), "/no/table") ||
+		strings.Count(logs, "working on") != 1 {
+		t.Errorf("an update whose command fails: %v; the worker has written %q", err, logs)
+	}
+}
