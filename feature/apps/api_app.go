@@ -21,10 +21,11 @@ import (
 
 // StoredImage is the answer to an upload.
 type StoredImage struct {
-	Digest string   `json:"digest" doc:"For PUT /v1/apps/{name}"`
-	Size   int64    `json:"size"`
-	Arch   string   `json:"arch" doc:"Processor type that it is for"`
-	Ports  []uint16 `json:"ports,omitempty" doc:"Ports that the image exposes"`
+	Digest  string   `json:"digest" doc:"For PUT /v1/apps/{name}"`
+	Size    int64    `json:"size"`
+	Arch    string   `json:"arch" doc:"Processor type that it is for"`
+	Ports   []uint16 `json:"ports,omitempty" doc:"Ports that the image exposes"`
+	Volumes []string `json:"volumes,omitempty" doc:"Folders that the image declares with VOLUME"`
 }
 
 type uploadInput struct {
@@ -57,7 +58,7 @@ func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, 
 		}
 		return err
 	}
-	return write(w, StoredImage{Digest: stored.Digest, Size: stored.Size, Arch: config.Arch, Ports: config.Ports})
+	return write(w, StoredImage{Digest: stored.Digest, Size: stored.Size, Arch: config.Arch, Ports: config.Ports, Volumes: config.Volumes})
 }
 
 // arch returns the processor type of most backs, the hosts that run the apps. An uploaded image must be for it.
@@ -99,6 +100,8 @@ type AppRequest struct {
 	Worker  bool      `json:"worker,omitempty" doc:"The app has no port and no visitors. Only for a new app"`
 	Command *[]string `json:"command,omitempty" maxItems:"256" doc:"Replaces the image's ENTRYPOINT and CMD; an empty list goes back to them"`
 	Before  []string  `json:"before,omitempty" maxItems:"256" doc:"A command that runs once with the new version, which starts only if it succeeds"`
+
+	Volume *volumeSpec `json:"volume,omitempty" doc:"A folder that stays through updates, for an app with one copy. It can't be changed or removed"`
 }
 
 type putAppInput struct {
@@ -151,6 +154,9 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 	if err := changeLinks(v, a, b); err != nil {
 		return nil, err
 	}
+	if err := s.changeVolume(a, b.Volume); err != nil {
+		return nil, err
+	}
 	if web, _ := feature.GetObject[Web](v, kindWeb, webID); b.Listen == securePort && web.Domain != "" {
 		return nil, httpapi.RefuseField("body.listen", b.Listen, "is the port of all host names; choose another one")
 	}
@@ -162,7 +168,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 
 // needsFinal reports whether a request has settings that the nodes of the last release would drop, see checkFinal.
 func (b *AppRequest) needsFinal() bool {
-	return b.Sticky != nil && *b.Sticky || len(b.Link) > 0 || b.Worker || b.Command != nil || len(b.Before) > 0
+	return b.Sticky != nil && *b.Sticky || len(b.Link) > 0 || b.Worker || b.Command != nil || len(b.Before) > 0 || b.Volume != nil
 }
 
 func errNeedsImage(name string) error {

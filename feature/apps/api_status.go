@@ -48,9 +48,10 @@ type AppStatus struct {
 	Sticky  bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one copy"`
 	Links   []appLink    `json:"links,omitempty" doc:"VMs that it reaches. Only in the answer of GET /v1/apps/{name}"`
 
-	Worker  bool      `json:"worker,omitempty" doc:"It has no port and no visitors"`
-	Command []string  `json:"command,omitempty" doc:"What it runs in place of the image's ENTRYPOINT and CMD"`
-	Tasks   []appTask `json:"tasks,omitempty" doc:"Its last tasks, oldest first"`
+	Worker  bool       `json:"worker,omitempty" doc:"It has no port and no visitors"`
+	Command []string   `json:"command,omitempty" doc:"What it runs in place of the image's ENTRYPOINT and CMD"`
+	Tasks   []appTask  `json:"tasks,omitempty" doc:"Its last tasks, oldest first"`
+	Volume  *appVolume `json:"volume,omitempty"`
 }
 
 // AppVersion is a version of an app that has worked.
@@ -123,7 +124,7 @@ func (s *service) status(p *plan, a *App, leader leaderAnswer) AppStatus {
 		Version: a.Version, Port: a.Port, Limits: a.Limits, Variables: a.Variables, Places: []AppPlace{}, Reason: leader.short[a.ID],
 		Domains: p.appDomains(a, leader.waits), Failed: a.Failed, Serving: []int{}, Earlier: versionsOf(p.earlier(a)),
 		Health: cmp.Or(a.Health, hostapi.HealthPort), Timeout: int(hostapi.TimeoutOf(a.Timeout).Seconds()), Sticky: a.Sticky,
-		Worker: a.Worker, Command: a.Command,
+		Worker: a.Worker, Command: a.Command, Volume: p.volumeStatus(a),
 	}
 	serves, failed := false, ""
 	for _, place := range p.ofApp[a.ID] {
@@ -184,7 +185,8 @@ func (s *service) status(p *plan, a *App, leader leaderAnswer) AppStatus {
 }
 
 func (p *plan) show(place *Place) AppPlace {
-	report, known := p.contacts[place.Host].Places[place.ID]
+	_, known := p.contacts[place.Host].Places[place.ID]
+	report := p.lastReport(place)
 	out := AppPlace{ID: place.ID, Host: place.Host, Role: roleOf(place.Front), State: string(report.State), Reason: report.Reason,
 		Version: place.Version,
 		Used:    report.Used}

@@ -35,6 +35,9 @@ func (s *service) startTask(ctx context.Context, f httpapi.Fleet, in *taskInput)
 	if why := commandFault(in.Body.Command); why != "" {
 		return nil, httpapi.RefuseField("body.command", nil, "%s", why)
 	}
+	if a.Volume.Path != "" {
+		return nil, httpapi.Refuse(wire.CodeConflict, "%s has a volume, which a task would not see", a.ID)
+	}
 	if c.openTask(a) != nil || a.Before != nil && c.taskBefore(a) == nil {
 		return nil, httpapi.Refuse(wire.CodeConflict, `a task of %[1]s has not ended yet; "palisade app task %[1]s --cancel" ends it`, a.ID)
 	}

@@ -51,6 +51,7 @@ func (c *catalog) backOf(a *App, p *Place) hostapi.Back {
 		Addresses: p.prefixes(a), DNS: a.dns(), Fronts: []hostapi.FrontPeer{}, Health: p.Health, Timeout: a.Timeout,
 		Suspended: c.stopped[a.Account] != nil, Names: a.linkNames(), Command: p.Command, Worker: a.Worker, Once: p.Once,
 	}
+	c.assignVolume(a, p, &b)
 	if b.Suspended {
 		return b // a host of an earlier version lets the container run, but without a tunnel
 	}
@@ -95,7 +96,7 @@ func (c *catalog) frontOf(a *App, p *Place) hostapi.Front {
 			continue
 		}
 		f.Backs = append(f.Backs, hostapi.BackPeer{ID: b.ID, Key: b.Key, Addresses: b.addresses(), Port: b.Port,
-			Drain: !b.Drain.IsZero() || b.Trial || b.Once})
+			Drain: !b.Drain.IsZero() || b.Trial || b.Once || b.Volume > 0 && b.ID != c.volumeOf(a).Place})
 	}
 	return f
 }

@@ -256,7 +256,8 @@ func (m *machine) place(id string) hostapi.Place {
 func archive(t testing.TB, content string) *bytes.Buffer {
 	t.Helper()
 	layer := pack(t, "index.html", content)
-	config := fmt.Sprintf(`{"architecture":"amd64","os":"linux","config":{"Cmd":["/serve"],"ExposedPorts":{"8080/tcp":{}}},
+	config := fmt.Sprintf(`{"architecture":"amd64","os":"linux","config":{"Cmd":["/serve"],"ExposedPorts":{"8080/tcp":{}},
+		"Volumes":{"/data/files":{},"/database":{}}},
 		"rootfs":{"type":"layers","diff_ids":["sha256:%x"]}}`,
 		sha256.Sum256(layer.Bytes()))
 	return pack(t, "layer.tar", layer.String(), "config.json", config, "manifest.json",

@@ -39,6 +39,7 @@ type catalog struct {
 	certificates map[string]*Certificate
 
 	tasks      map[string][]*appTask // by app, oldest first
+	volumes    map[string]*volume    // by app
 	taskPlaces map[string][]*Place   // by app
 
 	linkKeys   map[string]hostapi.Key // by linkID
@@ -88,6 +89,7 @@ func readCatalog(v *fsm.View, cfg *Config) *catalog {
 	c.readWeb(v)
 	c.readLinks(v)
 	c.readTasks(v)
+	c.readVolumes(v)
 	return c
 }
 
@@ -222,7 +224,7 @@ func (k *keeper) Run(ctx context.Context) error {
 func (c *catalog) concerns(e *fsm.Event) bool {
 	if e.Object != nil {
 		kinds := []string{kindHost, kindApp, kindPlace, kindWeb, kindDomain, kindCertificate, kindRelease, kindVersion, kindLinkKey,
-			kindTask, fsm.ObjectPassive}
+			kindTask, kindVolume, fsm.ObjectPassive}
 		return slices.Contains(kinds, e.Object.Kind)
 	}
 	if e.VM != nil && c.linkedVMs[e.VM.ID] {

@@ -26,7 +26,13 @@ func (p *plan) silence(host string) time.Duration {
 }
 
 // lastReport returns the last report of a host about a place.
-func (p *plan) lastReport(place *Place) hostapi.Place { return p.contacts[place.Host].Places[place.ID] }
+func (p *plan) lastReport(place *Place) hostapi.Place {
+	report := p.contacts[place.Host].Places[place.ID]
+	if place.Volume > 0 && report.Version != place.Version && report.Version != 0 { // it is about the version before
+		return hostapi.Place{ID: place.ID, State: hostapi.Starting, Level: report.Level}
+	}
+	return report
+}
 
 // runs reports whether a place serves, as its host says.
 func (p *plan) runs(place *Place) bool {
@@ -160,7 +166,7 @@ func offerLeft(h *Host, places []*Place) hostapi.Offer {
 	for _, place := range places {
 		left.CPU -= place.Limits.CPU
 		left.Memory -= place.Limits.Memory
-		if left.Disk -= place.Limits.Disk; !images[place.Image.Digest] { // a host unpacks each image once
+		if left.Disk -= place.Limits.Disk + place.Volume; !images[place.Image.Digest] { // a host unpacks each image once
 			left.Disk, images[place.Image.Digest] = left.Disk-place.Image.Space(), true
 		}
 	}
@@ -170,6 +176,7 @@ func offerLeft(h *Host, places []*Place) hostapi.Offer {
 // lacks says what a host lacks for a copy of an app, if it has that much left; "" if nothing.
 func (p *plan) lacks(h *Host, left hostapi.Offer, a *App) string {
 	l := a.Limits
+	l.Disk += a.Volume.Size
 	// The image of one of the app's own copies may be about to go, see leftWithout.
 	if !slices.ContainsFunc(p.onHost[h.ID], func(place *Place) bool {
 		return place.Image.Digest == a.Image.Digest && (place.App != a.ID || left == p.left(h))

@@ -107,6 +107,7 @@ type appCmd struct {
 	Domain   domainCmd   `cmd:"" help:"Add and remove host names of customers at which an app answers."`
 	Link     linkCmd     `cmd:"" help:"Let an app reach a port of a VM of its account, privately."`
 	Unlink   unlinkCmd   `cmd:"" help:"End the link from an app to a VM."`
+	Volume   volumeCmd   `cmd:"" help:"Save and load the volume of an app."`
 	Usage    usageCmd    `cmd:"" help:"Show what apps have used in a month, for bills."`
 	Quota    quotaCmd    `cmd:"" help:"Show or set how much an account may run with its own token."`
 	Stop     stopCmd     `cmd:"" help:"Stop an app and delete it with all that it has written."`
@@ -157,6 +158,7 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 				offerText(hostapi.Offer{CPU: l.CPU, Memory: l.Memory, Disk: l.Disk})},
 			{"health check", a.Health}, {"timeout", fmt.Sprintf("%d s", a.Timeout)}, {"earlier versions", versionList(a.Earlier)},
 			{"same copy for a visitor", strconv.FormatBool(a.Sticky)}, {"command", strings.Join(a.Command, " ")},
+			{"volume", a.Volume.text()},
 			{"variables", strings.Join(a.Variables, " ")}, {"this month", usageText(a.Usage)}, nil,
 		}); err != nil {
 			return err

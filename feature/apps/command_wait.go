@@ -117,7 +117,11 @@ func printRunning(t feature.Terminal, status *AppStatus) error {
 		t.Note("It does not answer at https://%s/ yet: %s\n", status.Domains[0].Name,
 			cmp.Or(status.Domains[0].Reason, "its certificate was not issued yet"))
 	}
-	t.Note("What the app writes to its disk is lost with every change of the app, and when a host leaves.\n")
+	if status.Volume != nil {
+		t.Note("Only %s stays through updates. It is on one host: keep copies with palisade app volume save.\n", status.Volume.Path)
+	} else {
+		t.Note("What the app writes to its disk is lost with every change of the app, and when a host leaves.\n")
+	}
 	if status.Worker {
 		return nil
 	}

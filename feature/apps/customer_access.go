@@ -134,7 +134,7 @@ func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *plan, a *Ap
 	if f.Customer(ctx) == "" {
 		return s.status(p, a, leader)
 	}
-	if leader.short[a.ID] != "" {
+	if why := leader.short[a.ID]; why != "" && why != volumeLost {
 		leader.short = map[string]string{a.ID: noRoom}
 	}
 	if a.Failed != nil && a.Failed.Place == "" {

@@ -74,6 +74,7 @@ func TestACustomerReachesNothingOfAnother(t *testing.T) {
 		{"GET", "", nil}, {"GET", "/logs", nil}, {"PUT", "", AppRequest{Backs: 2}}, {"DELETE", "", nil}, {"POST", "/rollback", appRollback{}},
 		{"PUT", "/domains/a.example.org", nil}, {"DELETE", "/domains/www.example.org", nil}, {"POST", "/transfer", appTransfer{Account: "bob"}},
 		{"POST", "/tasks", taskRequest{[]string{"env"}}}, {"DELETE", "/tasks", nil},
+		{"POST", "/volume/save", nil}, {"POST", "/volume/load", nil}, {"GET", "/volume/saved/j1", nil},
 	} {
 		foreign, missing := b.as("bob", q.method, "/v1/apps/shop"+q.path, q.body, 404), b.as("bob", q.method, "/v1/apps/none"+q.path, q.body, 404)
 		if strings.ReplaceAll(foreign, "shop", "none") != missing {

@@ -55,6 +55,11 @@ func (s *service) usedImages(c *catalog) map[string]bool {
 	for _, p := range c.places {
 		used[p.Image.Digest] = true
 	}
+	for _, v := range c.volumes {
+		if v.Job != nil {
+			used[v.Job.Archive.Digest] = true
+		}
+	}
 	for _, kind := range []string{kindRelease, kindVersion} {
 		for _, r := range feature.Objects[Release](s.node.View(), kind) {
 			used[r.Image.Digest] = true

@@ -45,7 +45,13 @@ func (s *service) hostRoutes() []httpapi.Route {
 	op := func(method, path, id, summary string) httpapi.Operation {
 		return httpapi.Operation{Method: method, Path: "/v1/host/" + path, ID: id, Summary: summary, MaxBody: hostapi.MaxReportBytes}
 	}
+	volume := op(http.MethodPut, "volumes/{job}", "host-volume", "Send the files of a volume that this host is to save")
+	volume.MaxBody = s.cfg.MaxImageBytes
 	return []httpapi.Route{
+		httpapi.Stream(httpapi.Streaming{
+			Operation: volume, Request: httpapi.Body{Types: map[string]any{"application/octet-stream": nil}},
+			ReadTimeout: time.Hour, WriteTimeout: time.Hour + 10*time.Minute,
+		}, s.takeVolume),
 		httpapi.Stream(httpapi.Streaming{
 			Operation: op(http.MethodPost, "join", "host-join", "Join the fleet with a machine that others own; the key is that of the join token"),
 			Request:   jsonOf(hostapi.JoinRequest{}), Response: jsonOf(hostapi.JoinAnswer{}),
@@ -153,8 +159,10 @@ func (s *service) sendImage(ctx context.Context, f httpapi.Fleet, in *digestInpu
 	}
 	c := s.keeper.now()
 	for _, p := range c.onHost[host] {
-		if a := c.apps[p.App]; !p.Front && p.Image.Digest == in.Digest && a != nil && c.stopped[a.Account] == nil {
-			file, err := s.openImage(ctx, p.Image.Digest)
+		a, v := c.apps[p.App], c.volumes[p.App]
+		if !p.Front && p.Image.Digest == in.Digest && a != nil && c.stopped[a.Account] == nil ||
+			v != nil && v.Place == p.ID && v.loads() && v.Job.Archive.Digest == in.Digest {
+			file, err := s.openImage(ctx, in.Digest)
 			if err != nil {
 				return httpapi.Refuse(wire.CodeNotReady, "this node can't get the image now: %s", err)
 			}

@@ -260,3 +260,18 @@ func describe(f *os.File) (int64, image.Config, error) {
 	}
 	return info.Size(), c, json.NewDecoder(t).Decode(&c)
 }
+
+// addFile stores a file as it is.
+func (i *images) addFile(content io.Reader) (stored hostapi.Image, err error) {
+	out, remove, err := i.create(0)
+	if err != nil {
+		return stored, err
+	}
+	defer remove()
+	sum := sha256.New()
+	if stored.Size, err = io.Copy(io.MultiWriter(i.Guarded(out), sum), content); err != nil {
+		return stored, err
+	}
+	stored.Digest = "sha256:" + hex.EncodeToString(sum.Sum(nil))
+	return stored, i.keep(out, stored.Digest)
+}

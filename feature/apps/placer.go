@@ -155,7 +155,8 @@ func (p *plan) waits() bool {
 		return true
 	}
 	for _, a := range p.apps {
-		if r := p.releases[a.ID]; (r == nil || r.Version != a.Version) && p.stopped[a.Account] == nil || p.openTask(a) != nil {
+		if r := p.releases[a.ID]; (r == nil || r.Version != a.Version) && p.stopped[a.Account] == nil || p.openTask(a) != nil ||
+			p.volumeOf(a).Job != nil {
 			return true
 		}
 	}

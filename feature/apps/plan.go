@@ -62,6 +62,11 @@ func (p *plan) run() {
 	}
 	p.forgetLinkKeys()
 	p.forgetTasks()
+	for id := range p.volumes {
+		if a := p.apps[id]; a == nil || a.Volume.Path == "" {
+			p.ops[id] = append(p.ops[id], fsm.DeleteObject{Kind: kindVolume, ID: id})
+		}
+	}
 	for id := range p.versions {
 		p.forgetVersions(id, func(int, *Release) bool { return p.apps[id] == nil })
 	}
@@ -75,6 +80,12 @@ func (p *plan) run() {
 			changed := *a
 			changed.Links = p.lastingLinks(a)
 			p.ops[id] = append(p.ops[id], feature.PutObject(kindApp, id, changed, a.revision))
+		case a.Volume.Path != "":
+			p.side(a, true)
+			p.runTask(a) // one from before the app had its volume
+			if p.keepVolume(a); p.stopped[a.Account] == nil {
+				p.judge(a)
+			}
 		case p.stopped[a.Account] != nil: // its backs stay with their disks, and its fronts may show a page
 			p.side(a, true)
 			p.runTask(a)
@@ -202,15 +213,21 @@ func (p *plan) put(a *App, h *Host, place *Place) error {
 	leads := func(f *Place) bool { return f.Front && p.hosts[f.Host] != nil && p.hosts[f.Host].Address6.IsValid() }
 	place.IPv6 = leads(place) || slices.ContainsFunc(p.ofApp[a.ID], leads)
 	if !place.Front {
-		place.Version, place.Image, place.Port, place.Limits = a.Version, a.Image, a.Port, a.Limits
-		place.Health = a.Health
-		var err error
-		if place.Environment, err = p.seal(a, h, place.ID); err != nil {
-			return fmt.Errorf("its environment can't be encrypted for a host: %w", err)
+		if err := p.setVersion(a, h, place); err != nil {
+			return err
 		}
 	}
 	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindPlace, place.ID, place, 0))
 	p.add(place)
+	return nil
+}
+
+// setVersion gives a back what it needs of the app's present version.
+func (p *plan) setVersion(a *App, h *Host, place *Place) (err error) {
+	place.Version, place.Image, place.Port, place.Limits, place.Health = a.Version, a.Image, a.Port, a.Limits, a.Health
+	if place.Environment, err = p.seal(a, h, place.ID); err != nil {
+		return fmt.Errorf("its environment can't be encrypted for a host: %w", err)
+	}
 	return nil
 }
 
@@ -226,7 +243,10 @@ func (p *plan) host(h *Host) {
 	case h.State == invited && p.now.Sub(h.Until) > keepInvited, h.State == gone && p.now.Sub(h.Leaving) > keepGone:
 		remove()
 	case h.State == leaving && p.now.Sub(h.Leaving) > leavePatience:
-		p.remove(h.ID, slices.Clone(p.onHost[h.ID])...)
+		p.remove(h.ID, slices.DeleteFunc(slices.Clone(p.onHost[h.ID]), func(place *Place) bool { return place.Volume > 0 })...)
+		if len(p.onHost[h.ID]) > 0 { // the host would delete a volume that it has not handed over
+			return
+		}
 		fallthrough
 	case h.State == leaving && len(p.onHost[h.ID]) == 0:
 		changed := *h

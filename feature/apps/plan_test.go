@@ -23,11 +23,12 @@ type world struct {
 	cfg      *Config
 	contacts map[string]contact
 	off      map[string]bool
-	earlier  map[string]bool          // hosts whose build has no hostapi.Level
-	broken   map[int]bool             // versions of the app that do not start
-	states   map[string]hostapi.State // by host, what it reports about all of its apps; without a state, they run
-	crashes  bool                     // containers of version 3 run for 2 of 4 seconds
-	exit     *int                     // of tasks; nil while they run
+	earlier  map[string]bool                // hosts whose build has no hostapi.Level
+	broken   map[int]bool                   // versions of the app that do not start
+	states   map[string]hostapi.State       // by host, what it reports about all of its apps; without a state, they run
+	crashes  bool                           // containers of version 3 run for 2 of 4 seconds
+	exit     *int                           // of tasks; nil while they run
+	volumes  map[string]hostapi.VolumeState // by host
 	last     *plan
 }
 
@@ -37,7 +38,7 @@ func newWorld(t *testing.T) *world {
 		t.Fatal(err)
 	}
 	return &world{Fleet: apitest.New(t), t: t, now: time.Now(), cfg: cfg, contacts: map[string]contact{}, off: map[string]bool{},
-		earlier: map[string]bool{}, broken: map[int]bool{}, states: map[string]hostapi.State{}}
+		volumes: map[string]hostapi.VolumeState{}, earlier: map[string]bool{}, broken: map[int]bool{}, states: map[string]hostapi.State{}}
 }
 
 func (w *world) host(id string, role Role, change func(*Host)) {
@@ -83,7 +84,7 @@ func (w *world) pass(d time.Duration) {
 				if w.states[id] != "" {
 					state = w.states[id]
 				}
-				report := hostapi.Place{ID: p.ID, State: state, Level: last.Level}
+				report := hostapi.Place{ID: p.ID, State: state, Level: last.Level, Volume: w.volumes[id]}
 				if p.Once && w.exit != nil {
 					report.State, report.Exit = hostapi.Ended, w.exit
 				}

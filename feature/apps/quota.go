@@ -60,7 +60,7 @@ func (c *catalog) taken(apps []*App) (sum appQuota) {
 			l.CPU, l.Memory, disk = max(l.CPU, r.Limits.CPU), max(l.Memory, r.Limits.Memory), max(disk, r.Limits.Disk+r.Image.Space())
 		}
 		sum.Apps, sum.CPU = sum.Apps+1, sum.CPU+l.CPU*float64(a.Backs)
-		sum.Memory, sum.Disk = sum.Memory+l.Memory*int64(a.Backs), sum.Disk+disk*int64(a.Backs)
+		sum.Memory, sum.Disk = sum.Memory+l.Memory*int64(a.Backs), sum.Disk+disk*int64(a.Backs)+a.Volume.Size
 	}
 	return sum
 }

@@ -97,6 +97,7 @@ func (p *plan) proven(a *App, place *Place) bool {
 		return false
 	}
 	replaces := slices.ContainsFunc(p.serving(a), func(other *Place) bool { return other.Version != a.Version })
+	replaces = replaces || place.Volume > 0 && p.releases[a.ID] != nil // the old version has ended, but the app can still go back to it
 	released := p.releases[a.ID] != nil && p.releases[a.ID].Version == a.Version
 	return !replaces || released || p.now.Sub(p.contacts[place.Host].Since[place.ID]) >= stableAfter
 }

@@ -53,6 +53,9 @@ func (s *service) customerRoutes() []httpapi.Route {
 	upload := op(http.MethodPost, "/v1/app-images", "add-app-image", "Store a container image from an archive of docker save", operator,
 		wire.CodeConflict)
 	usage := op(http.MethodGet, "/v1/app-usage", "app-usage", "List what apps have used in a month, for bills", viewer)
+	load := op(http.MethodPost, "/v1/apps/{name}/volume/load", "load-app-volume", "Begin to replace the files in the volume of an app", operator,
+		wire.CodeNotFound, wire.CodeConflict)
+	load.MaxBody = s.cfg.MaxImageBytes
 	put.Secret, upload.MaxBody, usage.Billing = true, s.cfg.MaxImageBytes, true
 	return []httpapi.Route{
 		httpapi.Handle(usage, s.showUsage),
@@ -75,6 +78,18 @@ func (s *service) customerRoutes() []httpapi.Route {
 			operator, wire.CodeNotFound, wire.CodeConflict, wire.CodeUpgrade), s.startTask),
 		httpapi.Handle(op(http.MethodDelete, "/v1/apps/{name}/tasks", "cancel-app-task", "End the task of an app that runs", operator,
 			wire.CodeNotFound, wire.CodeRevision), s.cancelTask),
+		httpapi.Handle(op(http.MethodPost, "/v1/apps/{name}/volume/save", "save-app-volume", "Begin to copy the volume of an app to a node",
+			operator, wire.CodeNotFound, wire.CodeConflict), s.saveVolume),
+		httpapi.Stream(httpapi.Streaming{
+			Operation: get("/v1/apps/{name}/volume/saved/{job}", "get-app-volume", "Get the copy of a volume, within an hour", operator,
+				wire.CodeNotFound, wire.CodeConflict),
+			Response: httpapi.Body{Types: map[string]any{"application/gzip": nil}}, WriteTimeout: time.Hour,
+		}, s.sendVolume),
+		httpapi.Stream(httpapi.Streaming{
+			Operation: load, Request: httpapi.Body{Description: "A tar archive, also with gzip", Types: map[string]any{"application/x-tar": nil}},
+			Response:    httpapi.Body{Types: map[string]any{"application/json": appVolume{}}},
+			ReadTimeout: time.Hour, WriteTimeout: time.Hour + 10*time.Minute,
+		}, s.loadVolume),
 		httpapi.Stream(httpapi.Streaming{
 			Operation: upload,
 			Request: httpapi.Body{

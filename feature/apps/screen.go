@@ -86,7 +86,7 @@ func portTaken(view *fsm.View, a *App, before uint16) string {
 func sameContainer(a, b *App) bool {
 	return a.Image.Digest == b.Image.Digest && a.Port == b.Port && a.Limits == b.Limits && slices.Equal(a.Sealed, b.Sealed) &&
 		cmp.Or(a.Health, hostapi.HealthPort) == cmp.Or(b.Health, hostapi.HealthPort) && slices.Equal(a.Command, b.Command) &&
-		(a.Before == nil || b.Before != nil && a.Before.Asked.Equal(b.Before.Asked))
+		a.Volume == b.Volume && (a.Before == nil || b.Before != nil && a.Before.Asked.Equal(b.Before.Asked))
 }
 
 // askSettings asks whether a node's version knows health checks, transfers and changes of single variables. Any answer means yes.

@@ -123,6 +123,7 @@ type App struct {
 	Command []string `json:"command,omitempty"` // see hostapi.Back
 	// Before must succeed before this version starts. The leader removes it then; until then, later versions inherit it.
 	Before *firstTask `json:"before,omitempty"`
+	Volume volumeSpec `json:"volume,omitzero"`
 	// StopFirst is true if the last working copy may end to make room for this version.
 	StopFirst bool `json:"stop_first,omitempty"`
 	// Tenure tells the app from earlier ones with its name, and from its time with another account. The ids of its places begin with it.
@@ -136,7 +137,7 @@ type App struct {
 
 // level returns the hostapi.Level that the fronts or the backs of an app must have.
 func (a *App) level(front bool) int {
-	if len(a.Links) > 0 || a.Worker || len(a.Command) > 0 && !front {
+	if len(a.Links) > 0 || a.Worker || !front && (len(a.Command) > 0 || a.Volume.Path != "") {
 		return 1
 	}
 	return 0
@@ -174,7 +175,8 @@ type Place struct {
 	// Trial is true while a copy of a new version gets no requests, because it has not shown yet that it works.
 	Trial   bool     `json:"trial,omitempty"`
 	Command []string `json:"command,omitempty"`
-	Once    bool     `json:"once,omitempty"` // it is the place of an appTask, and no copy
+	Once    bool     `json:"once,omitempty"`   // it is the place of an appTask, and no copy
+	Volume  int64    `json:"volume,omitempty"` // bytes
 }
 
 // placePrefix returns how the ids of an app's places begin.

@@ -44,6 +44,7 @@ type Options struct {
 	DNS     string                // address of the name server
 	Address netip.Addr            // to which the container's host name resolves; by default one of its loopback
 	Names   map[string]netip.Addr // more host names that the app can resolve
+	Folders map[string]string     // folders of this machine that the app can write to, by their path in the container
 	Output  func(s string)        // is called with each line that the app writes, by one goroutine at a time
 }
 

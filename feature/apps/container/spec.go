@@ -94,6 +94,9 @@ func mounts(o Options) ([]specs.Mount, error) {
 		mount("/sys", "sysfs", "nosuid", "noexec", "nodev", "ro"),
 		mount("/sys/fs/cgroup", "cgroup", "nosuid", "noexec", "nodev", "relatime", "ro"), // Java and Node.js read their memory limit there
 	}
+	for path, folder := range o.Folders {
+		all = append(all, specs.Mount{Destination: path, Type: "bind", Source: folder, Options: []string{"bind", "nosuid", "nodev"}})
+	}
 	for name, text := range map[string]string{
 		"resolv.conf": "nameserver " + o.DNS + "\noptions timeout:2 attempts:3\n",
 		"hosts":       hostsFile(o),

@@ -56,6 +56,9 @@ func (l lent) covers(backs []hostapi.Back) error {
 func diskOf(backs []hostapi.Back) (bytes int64) {
 	images := map[string]bool{}
 	for _, b := range backs {
+		if b.Volume != nil {
+			bytes += b.Volume.Size
+		}
 		if bytes += b.Limits.Disk; !images[b.Image.Digest] {
 			bytes, images[b.Image.Digest] = bytes+b.Image.Space(), true
 		}

@@ -31,6 +31,12 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 	if err != nil {
 		return place.Orders{}, err
 	}
+	if b.Volume != nil { // first: a host that is paused still hands its volumes over
+		if b.Idle, err = s.tendVolume(ctx, b.Back); err != nil || b.Idle != "" {
+			return place.Orders{Back: &b}, err
+		}
+		b.Volume = &hostapi.Volume{Path: b.Volume.Path, Size: b.Volume.Size, Create: b.Volume.Create} // the end of a job must not restart the app
+	}
 	if b.Idle = cmp.Or(s.abandoned(), w.whyStopped(b.App, s.state.traffic())); b.Idle != "" {
 		b.Suspended = false // the owner's word counts even after the block has ended
 		return place.Orders{Back: &b}, nil
@@ -62,7 +68,11 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 	if b.Files, b.Config, err = s.images.get(ctx, b.Image); err != nil {
 		return place.Orders{}, err
 	}
-	return place.Orders{Back: &b}, nil
+	if b.Volume != nil {
+		err = s.createVolume(ctx, &b)
+		b.Volume.Create = false
+	}
+	return place.Orders{Back: &b}, err
 }
 
 func (s *Service) fronts() (place.Orders, error) {

@@ -26,6 +26,7 @@ func (s *Service) remove(ctx context.Context, id string, u *unit) {
 		u.end()
 		<-u.done
 	}
+	s.endJob(id, "")
 	for ctx.Err() == nil {
 		err := place.Remove(ctx, id, s.dir.place(id))
 		if err == nil {

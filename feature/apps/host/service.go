@@ -40,8 +40,9 @@ type Service struct {
 	ended   sync.WaitGroup
 	unsaved bool // the files do not have the present assignments
 
-	lock sync.Mutex // for units and want, which only Run's own goroutine changes
+	lock sync.Mutex // for jobs, and for units and want, which only Run's own goroutine changes
 	want hostapi.Assignments
+	jobs map[string]*volumeJob // by place
 }
 
 // Run works until ctx ends, and then leaves the apps running. It returns nil once this host has left its fleet.
@@ -62,7 +63,7 @@ func (s *Service) Run(ctx context.Context) error {
 	s.client = hostapi.New(s.member.Access)
 	s.images = &images{dir: s.dir, client: s.client}
 	s.state = newState(s.dir, s.member)
-	s.units, s.old = map[string]*unit{}, map[string]bool{}
+	s.units, s.old, s.jobs = map[string]*unit{}, map[string]bool{}, map[string]*volumeJob{}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if b, err := os.ReadFile(s.dir.file("assignments.json")); err == nil { // apps run also while the fleet can't be reached
@@ -78,7 +79,11 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 	left, err := s.follow(ctx)
 	cancel()
-	s.ended.Wait() // nobody writes files any more
+	s.ended.Wait()
+	for place := range s.jobs {
+		s.endJob(place, "")
+	}
+	// Nobody writes files any more.
 	if left && err == nil {
 		err = s.dir.forget()
 	}

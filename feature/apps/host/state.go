@@ -120,8 +120,16 @@ func (s *state) update(places []hostapi.Place) {
 			}
 			s.status.Month.add(since(p.Used, now.Used))
 			log := slices.Concat(p.Log, now.Log)
-			now.Key, now.Log = p.Key, log[max(0, len(log)-keepLines):]
+			now.Key, now.Volume, now.Log = p.Key, p.Volume, log[max(0, len(log)-keepLines):]
 			*p = now
+		}
+	})
+}
+
+func (s *state) setVolume(id string, v hostapi.VolumeState) {
+	s.change(func() {
+		if p := s.places[id]; p != nil {
+			p.Volume = v
 		}
 	})
 }

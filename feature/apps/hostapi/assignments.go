@@ -4,6 +4,7 @@
 //	GET  /v1/host/assignments?after=REVISION -> Assignments, as soon as their revision is not REVISION, or after WaitFor
 //	GET  /v1/host/images/DIGEST              -> the image's file; a request with Range continues it
 //	POST /v1/host/report                     Report -> 204
+//	PUT  /v1/host/volumes/JOB                the files of a volume, see Volume.Save -> 204
 //	GET  /v1/host/usage                      -> HostUsage
 //	POST /v1/host/leave                      -> 204; the host goes on until its assignments say that it has left
 //
@@ -75,6 +76,10 @@ type Back struct {
 	Worker  bool     `json:"worker,omitempty"` // the app has no Port
 	// Once is true for a task: the host starts it only once, whatever happens, and then reports the state Ended.
 	Once bool `json:"once,omitempty"`
+
+	// Volume is set for an app whose data stays. Its place takes each new version itself; Version tells them apart, see Place.Version.
+	Volume  *Volume `json:"volume,omitempty"`
+	Version int     `json:"version,omitempty"`
 
 	// Names are host names that the container resolves besides those of DNS: the VMs to which the app is linked.
 	Names map[string]netip.Addr `json:"names,omitempty"`

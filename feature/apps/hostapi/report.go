@@ -21,7 +21,7 @@ const (
 
 // Level grows when hosts learn work that earlier builds would ignore or do wrongly. Those builds report none.
 //
-//	1: Cookie, Links and Worker of Front; Names, Command, Worker and Once of Back
+//	1: Cookie, Links and Worker of Front; Names, Command, Worker, Once and Volume of Back
 const Level = 1
 
 // Report is what a host says about its places. It comes from a machine that somebody else owns: the fleet must call Clean, and must not
@@ -70,6 +70,10 @@ type Place struct {
 
 	Exit *int `json:"exit,omitempty"` // the exit code of a task
 
+	// Version is the Back.Version that State is about.
+	Version int         `json:"version,omitempty"`
+	Volume  VolumeState `json:"volume,omitzero"`
+
 	// Level is that of the process that runs the place, which goes on when the host's service is upgraded.
 	Level int `json:"level,omitempty"`
 }
@@ -116,6 +120,7 @@ func (r *Report) Clean() error {
 			return fmt.Errorf("places[%d].state: %q is not a state", i, CleanLine(p.State.short()))
 		}
 		p.Reason, p.Crash = CleanLine(p.Reason), CleanLine(p.Crash)
+		p.Volume.Job, p.Volume.Fault = CleanLine(p.Volume.Job), CleanLine(p.Volume.Fault)
 		p.Log = p.Log[max(0, len(p.Log)-maxLines):]
 		for j := range p.Log {
 			p.Log[j].Text = cleanText(p.Log[j].Text, maxLine)

@@ -3,6 +3,7 @@ package image
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,7 +26,8 @@ type Config struct {
 	// Unpacked is how many bytes the files of all layers take on a disk, at most.
 	Unpacked int64 `json:"unpacked,omitempty"`
 	// Health is the image's HEALTHCHECK, nil if it has none.
-	Health *HealthCheck `json:"health,omitempty"`
+	Health  *HealthCheck `json:"health,omitempty"`
+	Volumes []string     `json:"volumes,omitempty"` // the paths of its VOLUME instructions
 }
 
 // HealthCheck is a command that succeeds in a healthy container. Values that are 0 have Docker's defaults.
@@ -79,7 +81,7 @@ func configOf(img v1.Image, arch string) (Config, error) {
 		}
 	}
 	slices.Sort(c.Ports)
-	c.Health = healthOf(&f.Config)
+	c.Health, c.Volumes = healthOf(&f.Config), slices.Sorted(maps.Keys(f.Config.Volumes))
 	for _, d := range f.RootFS.DiffIDs {
 		c.Layers = append(c.Layers, d.String())
 	}

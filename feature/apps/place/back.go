@@ -172,11 +172,19 @@ const box = "box"
 
 // Remove deletes what a back has left in its folder. Its unit must have ended.
 func Remove(ctx context.Context, id, dir string) error {
-	return errors.Join(container.Remove(ctx, id, filepath.Join(dir, box)), os.RemoveAll(dir))
+	return errors.Join(container.Remove(ctx, id, filepath.Join(dir, box)), container.Volume(dir).Unmount(), os.RemoveAll(dir))
 }
+
+// End kills the container that a crashed unit with this folder has left.
+func End(ctx context.Context, id, dir string) { container.End(ctx, id, filepath.Join(dir, box)) }
 
 // start runs the app until it ends, which is an error, or until the orders need another container.
 func (b *back) start(ctx context.Context, want *Back) error {
+	b.lock.Lock()
+	if b.place.Version != want.Version { // what is known so far is of another version
+		b.place.Version, b.place.State, b.place.Crash, b.crashes = want.Version, hostapi.Starting, "", nil
+	}
+	b.lock.Unlock()
 	if want.Idle != "" {
 		container.End(ctx, want.ID, b.box()) // an earlier process may have crashed and left the app running, with its tunnel
 		b.report(hostapi.Paused, want.Idle)
@@ -188,12 +196,28 @@ func (b *back) start(ctx context.Context, want *Back) error {
 	}
 	b.report(hostapi.Starting, "")
 	b.unlink()
+	if want.Volume == nil {
+		return b.runContainer(ctx, want, nil)
+	}
+	volume := container.Volume(b.dir)
+	lock, err := volume.Lock()
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	End(ctx, want.ID, b.dir)
+	return volume.Use(ctx, func(folder string) error {
+		return b.runContainer(ctx, want, map[string]string{want.Volume.Path: folder})
+	})
+}
+
+func (b *back) runContainer(ctx context.Context, want *Back, folders map[string]string) error {
 	if err := b.keepDisk(ctx, want); err != nil {
 		return err
 	}
 	o := container.Options{
 		ID: want.ID, Dir: b.box(), Image: want.Files, Limits: want.Limits, DNS: want.DNS.String(),
-		Address: want.Addresses[0].Addr(), Names: want.Names,
+		Address: want.Addresses[0].Addr(), Names: want.Names, Folders: folders,
 		Output: func(s string) { b.lines.add(s); b.changed() },
 		Program: container.Program{Args: want.Config.Args, Env: want.Config.Env, Dir: want.Config.Dir, User: want.Config.User,
 			Stop: want.Config.Stop},

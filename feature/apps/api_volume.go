@@ -1,0 +1,201 @@
+package apps
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// appVolume is the volume in the status of an app.
+type appVolume struct {
+	Path string        `json:"path"`
+	Size int64         `json:"size" doc:"Bytes"`
+	Job  string        `json:"job,omitempty" doc:"Id of the job that saves, loads or moves it now. The app is stopped meanwhile"`
+	Last *volumeResult `json:"last,omitempty" doc:"The last job that has ended"`
+}
+
+func (c *catalog) volumeStatus(a *App) *appVolume {
+	if a.Volume.Path == "" {
+		return nil
+	}
+	v, out := c.volumeOf(a), &appVolume{Path: a.Volume.Path, Size: a.Volume.Size}
+	if v.Job != nil {
+		out.Job = v.Job.ID
+	}
+	if v.Last.Job != "" {
+		out.Last = &v.Last
+	}
+	return out
+}
+
+// changeVolume applies the field Volume of a request, after all others.
+func (s *service) changeVolume(a *App, asked *volumeSpec) error {
+	if asked != nil {
+		next := volumeSpec{asked.Path, cmp.Or(asked.Size, a.Volume.Size, min(1<<30, s.cfg.MaxImageBytes))}
+		if a.Volume.Path != "" && next != a.Volume {
+			return httpapi.RefuseField("body.volume", asked.Path, "can't be changed; save it, and load it into a new app")
+		}
+		a.Volume = next
+	}
+	largest := s.cfg.MaxImageBytes
+	if asked == nil {
+		largest = max(largest, a.Volume.Size) // the setting may have been lowered
+	}
+	if why := a.volumeFault(largest); why != "" {
+		return httpapi.RefuseField("body.volume", a.Volume.Path, "%s", why)
+	}
+	return nil
+}
+
+// idleVolume returns an app with its volume, unless that has a job.
+func (s *service) idleVolume(ctx context.Context, f httpapi.Fleet, name string) (*App, volume, error) {
+	c, a, err := s.existingApp(ctx, f, name)
+	if err != nil {
+		return nil, volume{}, err
+	}
+	switch v := c.volumeOf(a); {
+	case v.Place == "":
+		return nil, v, httpapi.Refuse(wire.CodeConflict, "the app %s has no volume, or no host for it yet", a.ID)
+	case v.Job != nil:
+		return nil, v, httpapi.Refuse(wire.CodeConflict, "the volume of %s is being copied; try again afterwards", a.ID)
+	default:
+		return a, v, nil
+	}
+}
+
+// startJob stores a job for the volume of an app. fill returns the archive to load, or only the size of the one that will be saved.
+func (s *service) startJob(ctx context.Context, f httpapi.Fleet, name string, fill func(*App) (hostapi.Image, error)) (*appVolume, error) {
+	a, _, err := s.idleVolume(ctx, f, name)
+	if err != nil {
+		return nil, err
+	}
+	if f.Customer(ctx) != "" { // archives take room on nodes, as images do
+		done, err := s.admitUpload(f.View(), a.Account)
+		if err != nil {
+			return nil, err
+		}
+		defer done()
+	}
+	job := &volumeJob{ID: newID("j")}
+	archive, err := fill(a)
+	if err == nil && f.Customer(ctx) != "" {
+		err = s.noteUpload(ctx, f, hostapi.Image{Digest: job.ID, Size: archive.Size})
+	}
+	if err != nil {
+		return nil, err
+	}
+	now, v, err := s.idleVolume(ctx, f, name) // an upload takes long
+	if err != nil || now.Tenure != a.Tenure {
+		return nil, cmp.Or(err, errNoApp(name))
+	}
+	if v.Job, job.Asked = job, s.node.Now(); archive.Digest != "" {
+		job.Archive, v.Made = archive, true
+	}
+	_, err = s.node.Commit(ctx, f.Caller(ctx), v.put(a.ID))
+	return &appVolume{Path: a.Volume.Path, Size: a.Volume.Size, Job: job.ID}, problem(err)
+}
+
+func (s *service) saveVolume(ctx context.Context, f httpapi.Fleet, in *appInput) (*feature.Output[*appVolume], error) {
+	out, err := s.startJob(ctx, f, in.Name, func(a *App) (hostapi.Image, error) { return hostapi.Image{Size: a.Volume.Size}, nil })
+	return &feature.Output[*appVolume]{Body: out}, err
+}
+
+func (s *service) loadVolume(ctx context.Context, f httpapi.Fleet, in *appInput, w http.ResponseWriter, r *http.Request) error {
+	out, err := s.startJob(ctx, f, in.Name, func(*App) (hostapi.Image, error) { return s.storeArchive(r.Body) })
+	if err != nil {
+		return err
+	}
+	return write(w, out)
+}
+
+// storeArchive stores the archive of a volume beside the images, so that nodes and hosts can fetch it in the same way.
+func (s *service) storeArchive(body io.Reader) (hostapi.Image, error) {
+	archive, err := s.images.addFile(body)
+	switch p := httpapi.BodyFault(err); {
+	case p != nil:
+		return archive, p
+	case errors.Is(err, errFull):
+		return archive, httpapi.Refuse(wire.CodeConflict, "there is no room for the volume on this node's disk")
+	case err == nil && archive.Size == 0:
+		return archive, httpapi.Refuse(wire.CodeInvalid, "the archive is empty")
+	}
+	return archive, err
+}
+
+type savedInput struct {
+	Name string `path:"name" maxLength:"255"`
+	Job  string `path:"job" maxLength:"64" doc:"The last job of the volume, which has saved it"`
+}
+
+func (s *service) sendVolume(ctx context.Context, f httpapi.Fleet, in *savedInput, w http.ResponseWriter, r *http.Request) error {
+	a, v, err := s.idleVolume(ctx, f, in.Name)
+	if err != nil {
+		return err
+	}
+	file, err := s.openImage(ctx, v.Saved.Digest)
+	if err == nil {
+		defer file.Close()
+	}
+	if err != nil || v.Last.Job != in.Job || v.Saved.Digest == "" {
+		return httpapi.Refuse(wire.CodeNotFound, "this copy of the volume of %s is not kept any more; save it again", a.ID)
+	}
+	w.Header().Set("Content-Type", "application/gzip")
+	http.ServeContent(w, r, "", time.Time{}, file)
+	return nil
+}
+
+type jobInput struct {
+	Job string `path:"job" maxLength:"64"`
+}
+
+// takeVolume takes the archive of a volume from the host that was told to save it.
+func (s *service) takeVolume(ctx context.Context, f httpapi.Fleet, in *jobInput, w http.ResponseWriter, r *http.Request) error {
+	host, err := caller(ctx, f)
+	if err != nil {
+		return err
+	}
+	if _, _, err := s.savedBy(ctx, f, host, in.Job); err != nil {
+		return err
+	}
+	archive, err := s.storeArchive(r.Body)
+	if err != nil {
+		return err
+	}
+	app, v, err := s.savedBy(ctx, f, host, in.Job)
+	if err != nil {
+		return err
+	}
+	if v.Job.Archive = archive; !v.Job.Move {
+		v.end(s.node.Now(), "")
+		v.Saved = archive
+	}
+	if _, err := s.node.Commit(ctx, "host:"+host, v.put(app)); err != nil {
+		return problem(err)
+	}
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// savedBy returns the volume that a host is to save in a job.
+func (s *service) savedBy(ctx context.Context, f httpapi.Fleet, host, job string) (app string, v volume, err error) {
+	var view *fsm.View
+	if view, err = f.ReadStrong(ctx); err != nil {
+		return "", v, err
+	}
+	c := readCatalog(view, s.cfg)
+	for _, p := range c.onHost[host] {
+		if v := c.volumes[p.App]; v != nil && v.Place == p.ID && v.Job != nil && v.Job.ID == job && v.Job.Archive.Digest == "" {
+			return p.App, *v, nil
+		}
+	}
+	return "", v, httpapi.Refuse(wire.CodeNotFound, "this host has no job %s", httpapi.Echo(job))
+}

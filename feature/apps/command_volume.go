@@ -1,0 +1,106 @@
+package apps
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/host"
+	"github.com/palisade/palisade/internal/loop"
+)
+
+type volumeCmd struct {
+	Save volumeSaveCmd `cmd:"" help:"Copy the volume into a file. The app is stopped while its host sends it."`
+	Load volumeLoadCmd `cmd:"" help:"Replace all files of the volume by those of an archive. If its host is lost, another one takes over."`
+}
+
+type volumeSaveCmd struct {
+	Name string `arg:"" help:"App."`
+	File string `arg:"" help:"The archive to write, such as data.tar.gz."`
+}
+
+func (c *volumeSaveCmd) Run(ctx context.Context, t feature.Terminal) error {
+	f, err := os.CreateTemp(filepath.Dir(c.File), filepath.Base(c.File)+".*") // an earlier copy stays until this one is whole
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	defer f.Close()
+	var v appVolume
+	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/volume/save", nil, &v); err != nil {
+		return err
+	}
+	if err := awaitJob(ctx, t, c.Name, v.Job); err != nil {
+		return fmt.Errorf("the volume was not saved: %w", err)
+	}
+	if err := errors.Join(t.Download(ctx, appPath(c.Name)+"/volume/saved/"+v.Job, f), f.Sync()); err != nil {
+		return err
+	}
+	return os.Rename(f.Name(), c.File)
+}
+
+type volumeLoadCmd struct {
+	Name string `arg:"" help:"App."`
+	File string `arg:"" help:"A tar archive, also with gzip."`
+}
+
+func (c *volumeLoadCmd) Run(ctx context.Context, t feature.Terminal) error {
+	f, err := os.Open(c.File)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	var v appVolume
+	if err := t.Upload(ctx, appPath(c.Name)+"/volume/load", f, &v); err != nil {
+		return err
+	}
+	if err := awaitJob(ctx, t, c.Name, v.Job); err != nil {
+		return fmt.Errorf("load the volume: %w", err)
+	}
+	return nil
+}
+
+// awaitJob waits until a job for the volume of an app has ended. Meanwhile it prints what the app waits for.
+func awaitJob(ctx context.Context, t feature.Terminal, app, job string) error {
+	for shown, seen := "", false; loop.Sleep(ctx, askEvery); {
+		var status AppStatus
+		if err := t.Get(ctx, appPath(app), nil, &status); err != nil {
+			return err
+		}
+		switch v := status.Volume; {
+		case v != nil && v.Last != nil && v.Last.Job == job && v.Last.Fault != "":
+			return errors.New(v.Last.Fault)
+		case v != nil && v.Last != nil && v.Last.Job == job:
+			return nil
+		case v == nil || seen && v.Job != job:
+			return errors.New("the app has changed meanwhile, so the outcome is unknown")
+		case status.Reason != shown && status.Reason != "":
+			shown = status.Reason
+			t.Note("%s\n", shown)
+		default:
+			seen = seen || v.Job == job
+		}
+	}
+	return ctx.Err()
+}
+
+// warnOfVolumes says which folders an image wants to keep, and the app will lose.
+func warnOfVolumes(t feature.Terminal, declared []string, kept *appVolume) {
+	for _, path := range declared {
+		if kept == nil || !strings.HasPrefix(path+"/", kept.Path+"/") {
+			t.Note("Warning: the image declares VOLUME %q, but what the app writes there is lost with each update. See --volume.\n", path)
+		}
+	}
+}
+
+func (v *appVolume) text() string {
+	if v == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s, %s", v.Path, host.Size(v.Size))
+}

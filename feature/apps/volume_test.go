@@ -1,0 +1,98 @@
+package apps
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/hostapi"
+)
+
+// withVolume returns a world in which the app's volume is on a, and b is free.
+func withVolume(t *testing.T) *world {
+	w := newWorld(t)
+	w.host("f", front, nil)
+	w.host("a", back, nil)
+	w.volumes["a"] = hostapi.VolumeState{Exists: true}
+	w.app(func(a *App) { a.Volume = volumeSpec{"/data", 1 << 30} })
+	w.pass(5 * time.Second)
+	w.host("b", back, nil)
+	return w
+}
+
+// volumeOn returns what a host is told about the volume.
+func (w *world) volumeOn(host string) hostapi.Volume {
+	return *readCatalog(w.View(), w.cfg).assignments(host).Backs[0].Volume
+}
+
+func TestAVolumeStaysOnItsHost(t *testing.T) {
+	w := withVolume(t)
+	place := w.last.volumes["shop"].Place
+	w.app(func(a *App) { a.Version = 2 })
+	w.pass(time.Minute)
+	w.want("after an update", "a:2", "")
+	w.states["a"] = hostapi.Paused
+	w.pass(time.Minute)
+	w.want("its owner pauses the host", "a:2", "has paused it")
+	w.off["a"] = true
+	w.pass(time.Hour)
+	w.want("the host is lost", "a:2", "volume is lost")
+	if w.last.volumes["shop"].Place != place || w.volumeOn("a").Create {
+		t.Error("the app has another place, or may start with an empty volume")
+	}
+}
+
+func TestALeavingHostKeepsAVolumeUntilAnotherHasIt(t *testing.T) {
+	w := withVolume(t)
+	w.Apply(feature.PutObject(kindHost, "a", Host{Role: back, State: leaving, Leaving: w.now, Arch: "amd64"}, 0))
+	for _, fault := range []string{"the disk is full", ""} {
+		w.pass(leavePatience + time.Minute)
+		v := w.last.volumes["shop"]
+		if told := w.volumeOn("a"); told.Save == "" || !told.Hold {
+			t.Fatalf("the host that leaves is told %+v", told)
+		}
+		v.Job.Archive.Digest = "sha256:1"
+		w.Apply(v.put("shop"))
+		w.pass(time.Minute)
+		if told := w.volumeOn("b"); told.Load == "" || !told.Hold || told.Create || !w.volumeOn("a").Hold {
+			t.Fatalf("the next host is told %+v", told)
+		}
+		w.volumes["b"] = hostapi.VolumeState{Job: v.Job.ID, Fault: fault}
+		if w.pass(5 * time.Second); fault != "" {
+			w.want("the next host has failed", "a:1", fault)
+		}
+	}
+	if w.want("the next host has the volume", "b:1", ""); w.volumeOn("b").Hold || w.last.hosts["a"].State != gone {
+		t.Error("the app does not start again, or the host can't leave")
+	}
+}
+
+func TestWhatWouldLoseTheDataOfAVolumeIsRefused(t *testing.T) {
+	b := newBed(t)
+	b.runShop()
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Volume: &volumeSpec{Path: "/proc/x"}}, 422)
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Volume: &volumeSpec{Path: "/data"}}, 200)
+	for _, r := range []AppRequest{{Backs: 2}, {Volume: &volumeSpec{Path: "/other"}}, {Before: []string{"migrate"}}} {
+		call[any](b, "PUT", "/v1/apps/shop", r, 422)
+	}
+	call[any](b, "POST", "/v1/apps/shop/transfer", appTransfer{Account: "bob"}, 409)
+	call[any](b, "POST", "/v1/apps/shop/tasks", taskRequest{[]string{"migrate"}}, 409)
+}
+
+// notes is a terminal that collects notes.
+type notes struct {
+	feature.Terminal
+	strings.Builder
+}
+
+func (n *notes) Note(format string, args ...any) { fmt.Fprintf(n, format, args...) }
+
+func TestAVolumeOfTheImageThatIsNotKeptGetsAWarning(t *testing.T) {
+	var n notes
+	declared := call[StoredImage](newBed(t), "POST", "/v1/app-images", archive(t, "hello"), 200).Volumes
+	if warnOfVolumes(&n, declared, &appVolume{Path: "/data"}); !strings.Contains(n.String(), "/database") || strings.Contains(n.String(), "/data/") {
+		t.Errorf("the warning is %q", n.String())
+	}
+}
