@@ -6,12 +6,13 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
@@ -106,16 +107,9 @@ func TestACustomerStaysWithinHisQuota(t *testing.T) {
 	b := newBed(t)
 	b.as("ann", "POST", "/v1/app-images", archive(t, "ann"), 403)
 	image := b.admit("ann", appQuota{Apps: 1, CPU: 1, Memory: 1 << 30, Disk: 3 << 30})
-	var all sync.WaitGroup
-	for _, name := range []string{"a", "b", "c", "d", "e", "f"} {
-		all.Go(func() { b.send("ann", "PUT", "/v1/apps/"+name, AppRequest{Image: image}) })
-	}
-	all.Wait()
-	apps := call[AppList](b, "GET", "/v1/apps", nil, 200).Items
-	if len(apps) != 1 || apps[0].Account != "ann" {
-		t.Fatalf("six requests at a time have made %+v", apps)
-	}
-	path := appPath(apps[0].Name)
+	const path = "/v1/apps/shop"
+	b.as("ann", "PUT", path, AppRequest{Image: image}, 200)
+	b.as("ann", "PUT", "/v1/apps/second", AppRequest{Image: image}, 409)
 	for what, r := range map[string]AppRequest{"cores": {Backs: 3}, "memory": {Memory: 2 << 30}, "disk": {Disk: 3 << 30}} {
 		if answer := b.as("ann", "PUT", path, r, 409); !strings.Contains(answer, what) {
 			t.Errorf("too much %s: %s", what, answer)
@@ -132,4 +126,30 @@ func TestACustomerStaysWithinHisQuota(t *testing.T) {
 	}
 	b.admit("bob", appQuota{Disk: 1})
 	b.as("bob", "POST", "/v1/app-images", archive(t, "more"), 409)
+}
+
+func TestOfTwoChangesAtATimeOnlyOneTakesWhatIsLeft(t *testing.T) {
+	b := newBed(t)
+	quota := appQuota{Apps: 9, CPU: 2, Memory: 9 << 30, Disk: 9 << 30}
+	b.admit("bob", quota)
+	image := b.admit("ann", quota)
+	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Image: image}, 200)
+	b.as("ann", "PUT", "/v1/apps/blog", AppRequest{Image: image}, 200)
+	apps := readCatalog(b.View(), b.cfg).apps
+	apps["shop"].Backs, apps["blog"].Backs = 3, 3
+	for what, both := range map[string][]*App{
+		"cores": {apps["shop"], apps["blog"]}, "name": {{ID: "new", Account: "ann"}, {ID: "new", Account: "bob"}},
+	} {
+		before := b.View()
+		for i, a := range both {
+			ops, err := b.withinQuota(before, a)
+			if err != nil {
+				t.Fatal(err)
+			}
+			refused := slices.ContainsFunc(b.Apply(fsm.Batch{Ops: ops, Atomic: true}).Items, func(r fsm.Result) bool { return r.Err != nil })
+			if refused != (i == 1) {
+				t.Errorf("request %d for the same %s: refused is %v", i+1, what, refused)
+			}
+		}
+	}
 }

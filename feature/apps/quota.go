@@ -16,6 +16,10 @@ import (
 // kindQuota is the kind of the objects with a storedQuota, by account.
 const kindQuota = "app_quota"
 
+// One object of kindCreated is written whenever a customer creates an app. No op can require that an object does not exist, so without it,
+// two customers could create the same name at a time, and the second one would get the app of the first.
+const kindCreated, createdID = "app_created", "by_customers"
+
 // appQuota is an amount of apps: what an account may run with its own token, or what it runs.
 type appQuota struct {
 	Apps   int     `json:"apps" minimum:"0"`
@@ -29,6 +33,7 @@ type storedQuota struct {
 	appQuota
 	revision uint64
 	Uploads  []upload `json:"uploads,omitempty"`
+	Replaces uint64   `json:"replaces,omitempty"` // a revision: an object that is written with the same data would keep its own
 }
 
 // upload is an image that a customer has sent lately. It proves that the image is his.
@@ -49,6 +54,7 @@ func readQuota(v *fsm.View, account string, now time.Time) (q storedQuota) {
 }
 
 func (q *storedQuota) put(account string) fsm.Op {
+	q.Replaces = q.revision
 	return feature.PutObject(kindQuota, account, q, q.revision)
 }
 
@@ -88,17 +94,29 @@ func (c *catalog) checkQuota(limit appQuota, a *App) error {
 	return httpapi.Refuse(wire.CodeConflict, "the account would have %s", what)
 }
 
-// proposeWithinQuota writes the app of a customer, unless it needs more than his quota.
-func (s *service) proposeWithinQuota(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, a *App) (fsm.Result, error) {
-	v := f.View() // it has what readApp has read
-	q := readQuota(v, a.Account, s.node.Now())
-	if q.revision == 0 {
-		return fsm.Result{}, errNoQuota()
-	}
-	if err := readCatalog(v, s.cfg).checkQuota(q.appQuota, a); err != nil {
-		return fsm.Result{}, err
+// withinQuota returns the ops that write the app of a customer, unless it needs more than his quota. They fail if the state has changed in a
+// way that matters.
+func (s *service) withinQuota(v *fsm.View, a *App) ([]fsm.Op, error) {
+	q, c := readQuota(v, a.Account, s.node.Now()), readCatalog(v, s.cfg)
+	created, known := v.Object(kindCreated, createdID)
+	if q.revision == 0 || !known {
+		return nil, errNoQuota()
 	}
 	ops := []fsm.Op{feature.PutObject(kindApp, a.ID, a, a.revision), q.put(a.Account)}
+	if a.revision == 0 {
+		if c.apps[a.ID] != nil {
+			return nil, problem(&fsm.Error{Code: fsm.CodeRevision})
+		}
+		ops = append(ops, feature.PutObject(kindCreated, createdID, map[string]uint64{"replaces": created.Revision}, created.Revision))
+	}
+	return ops, c.checkQuota(q.appQuota, a)
+}
+
+func (s *service) proposeWithinQuota(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, a *App) (fsm.Result, error) {
+	ops, err := s.withinQuota(f.View(), a)
+	if err != nil {
+		return fsm.Result{}, err
+	}
 	res, err := f.Propose(ctx, in, fsm.Batch{Ops: ops, Atomic: true}, httpapi.Fields{})
 	if err != nil {
 		return res, err
@@ -148,6 +166,11 @@ type setQuotaInput struct {
 }
 
 func (s *service) setQuota(ctx context.Context, f httpapi.Fleet, in *setQuotaInput) (*stopOutput, error) {
+	if _, known := f.View().Object(kindCreated, createdID); !known {
+		if _, err := s.node.Commit(ctx, f.Caller(ctx), feature.PutObject(kindCreated, createdID, struct{}{}, 0)); err != nil {
+			return nil, problem(err)
+		}
+	}
 	q := readQuota(f.View(), in.ID, s.node.Now())
 	q.appQuota, q.revision = in.Body, 0 // a busy customer must not keep an admin from lowering it
 	res, err := f.Propose(ctx, in.WriteInput, q.put(in.ID), httpapi.Fields{})
