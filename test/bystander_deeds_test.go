@@ -42,6 +42,7 @@ func deeds() []deed {
 		{name: "a policy blocks", fits: func(g fleet.Guest) bool { return g.Bridge == "" }, do: blockByPolicy},
 		{name: "a report that a person confirms blocks", fits: func(g fleet.Guest) bool { return g.Bridge == "" }, do: blockByReport},
 		{name: "an app is run over another by the owner of", do: deployOverOthers},
+		{name: "an app is linked to", fits: func(g fleet.Guest) bool { return len(g.Cards) > 0 }, do: linkApp},
 		{name: "a quota cuts off", fits: func(g fleet.Guest) bool { return g.DHCP }, do: blockByQuota},
 		{name: "mail is closed for all but", do: closeMail},
 		{name: "the panel suspends", do: suspend},
