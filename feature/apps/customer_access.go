@@ -127,7 +127,7 @@ func (c *catalog) accountOf(d *Domain) string {
 }
 
 // noRoom is what a customer is told in place of what the hosts lack.
-const noRoom = "the fleet has no room for it now; ask for less, try --stop-first for a new version, or ask the hoster"
+const noRoom = "the fleet has too few hosts that can run it now; ask for less, try --stop-first for a new version, or ask the hoster"
 
 // statusFor returns the status of an app as the caller may see it. A customer learns nothing about hosts, other apps and blocks.
 func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *plan, a *App, leader leaderAnswer) AppStatus {
