@@ -61,8 +61,8 @@ type Terminal interface {
 	Note(format string, args ...any) // beside the output, to standard error
 }
 
-// Arguments are the words of the command line as they were typed. The method Run of a command may have them as a third parameter, to find out
-// which of them follow "--".
+// Arguments are the words of the command line as they were typed. The method Run of a command may have them as a third parameter, to
+// find out which of them follow "--".
 type Arguments []string
 
 // Show gets a document. It prints the document if the flags select JSON, and calls show otherwise. Empty values of query are left out.

@@ -42,7 +42,8 @@ func phpImage(t *testing.T) string {
 	}
 	settings := "session.save_path=/tmp\nextension=" + strings.Join(extensions, "\nextension=") + "\n"
 	return debianImage(t, "shop", []string{"/usr/bin/php", "-c", "/php.ini", "-S", "0.0.0.0:8080", "/shop.php"},
-		map[string]string{"shop.php": phpShop, "migrate.php": phpMigration, "php.ini": settings}, append(extensions, "/usr/share/zoneinfo/UTC")...)
+		map[string]string{"shop.php": phpShop, "migrate.php": phpMigration, "php.ini": settings},
+		append(extensions, "/usr/share/zoneinfo/UTC")...)
 }
 
 // customer gives an account a quota and a token. It returns a function that runs commands with that token, from the internet.
@@ -121,8 +122,11 @@ func TestSlowACustomerRunsAShopWithHisOwnDatabase(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	for want, args := range map[string][]string{
-		"there is no app": {"app", "logs", "shop"}, "is taken": {"app", "run", image}, "is not a VM of": {"app", "link", "other", vm.Name + ":3306"},
-		"SQLSTATE[HY000] [2002]": {"app", "task", "other", "--", "/usr/bin/php", "-c", "/php.ini", "/migrate.php", "DELETE FROM orders", "10.64.1.240"},
+		"there is no app": {"app", "logs", "shop"},
+		"is taken":        {"app", "run", image},
+		"is not a VM of":  {"app", "link", "other", vm.Name + ":3306"},
+		"SQLSTATE[HY000] [2002]": {"app", "task", "other", "--", "/usr/bin/php", "-c", "/php.ini", "/migrate.php",
+			"DELETE FROM orders", "10.64.1.240"},
 	} {
 		if out, err := bob(args...); err == nil || !strings.Contains(out, want) {
 			t.Errorf("bob's %q: %v, %s", args, err, out)

@@ -44,7 +44,8 @@ func (s *service) transferApp(ctx context.Context, f httpapi.Fleet, in *transfer
 		return nil, httpapi.Refuse(wire.CodeConflict, "the app %s belongs to this account already", a.ID)
 	}
 	if a.Volume.Path != "" {
-		return nil, httpapi.Refuse(wire.CodeConflict, "%s would lose its volume; save that, and load it into a new app of the other account", a.ID)
+		return nil, httpapi.Refuse(wire.CodeConflict,
+			"%s would lose its volume; save that, and load it into a new app of the other account", a.ID)
 	}
 	a.Account, a.Tenure, a.Sealed, a.Variables, a.Set = in.Body.Account, newTenure(), nil, nil, in.Body.Environment
 	a.Links, a.Before = nil, nil

@@ -84,7 +84,8 @@ func showLinks(t feature.Terminal, links []appLink) error {
 	}
 	var rows [][]string
 	for _, l := range links {
-		rows = append(rows, []string{l.Name, l.VM, l.Address.String(), strings.Trim(fmt.Sprint(l.Ports), "[]"), l.From.String(), l.State, l.Reason})
+		rows = append(rows, []string{l.Name, l.VM, l.Address.String(), strings.Trim(fmt.Sprint(l.Ports), "[]"),
+			l.From.String(), l.State, l.Reason})
 	}
 	if err := t.PrintText("\n"); err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/url"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,12 +35,12 @@ func TestFollowingPrintsEachLineOnce(t *testing.T) {
 	reads := func(limit int, want string) {
 		t.Helper()
 		lines, err := r.read(t.Context(), limit)
-		got := ""
+		var got strings.Builder
 		for _, l := range lines.Items {
-			got += l.Text + " "
+			got.WriteString(l.Text + " ")
 		}
-		if got != want {
-			t.Errorf("it reads %q (%v), want %q", got, err, want)
+		if got.String() != want {
+			t.Errorf("it reads %q (%v), want %q", got.String(), err, want)
 		}
 	}
 	write("p1", 1, "old")

@@ -26,7 +26,8 @@ func (c *quotaCmd) Run(ctx context.Context, t feature.Terminal) error {
 	}
 	return feature.Show(ctx, t, "/v1/app-quota", map[string]string{"account": c.Account}, func(q *appQuotaStatus) error {
 		row := func(name string, q appQuota) []string {
-			return []string{name, strconv.Itoa(q.Apps), strconv.FormatFloat(q.CPU, 'f', -1, 32), host.Size(q.Memory).String(), host.Size(q.Disk).String()}
+			return []string{name, strconv.Itoa(q.Apps), strconv.FormatFloat(q.CPU, 'f', -1, 32),
+				host.Size(q.Memory).String(), host.Size(q.Disk).String()}
 		}
 		return t.PrintTable([]string{"", "APPS", "CORES", "MEMORY", "DISK"}, [][]string{row("quota", q.Limit), row("taken", q.Taken)})
 	})

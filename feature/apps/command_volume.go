@@ -29,7 +29,7 @@ func (c *volumeSaveCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name())
+	defer func() { _ = os.Remove(f.Name()) }() // unless it was renamed
 	defer f.Close()
 	var v appVolume
 	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/volume/save", nil, &v); err != nil {

@@ -39,7 +39,8 @@ func (c contact) next(from netip.Addr, now time.Time, places map[string]hostapi.
 			continue
 		}
 		next.Since[id] = now
-		if since, ran := c.Since[id]; ran && p.Version == c.Places[id].Version && p.Crashes <= c.Places[id].Crashes && now.Sub(c.Reported) < silentAfter {
+		since, ran := c.Since[id]
+		if ran && p.Version == c.Places[id].Version && p.Crashes <= c.Places[id].Crashes && now.Sub(c.Reported) < silentAfter {
 			next.Since[id] = since // after a silence, another node may have heard of a failure
 		}
 	}

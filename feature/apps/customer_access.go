@@ -101,8 +101,8 @@ func (s *service) noteUpload(ctx context.Context, f httpapi.Fleet, image hostapi
 	return problem(err)
 }
 
-// admitDomain refuses a host name that a customer may not add to his app. He can take it from another account only if that has not proven it,
-// and DNS leads to his app already. So nobody can block a name by adding it first, or again and again.
+// admitDomain refuses a host name that a customer may not add to his app. He can take it from another account only if that has not
+// proven it, and DNS leads to his app already. So nobody can block a name by adding it first, or again and again.
 func (s *service) admitDomain(ctx context.Context, c *catalog, a *App, name string) error {
 	previous := c.domains[name]
 	switch {

@@ -94,8 +94,8 @@ func (c *catalog) checkQuota(limit appQuota, a *App) error {
 	return httpapi.Refuse(wire.CodeConflict, "the account would have %s", what)
 }
 
-// withinQuota returns the ops that write the app of a customer, unless it needs more than his quota. They fail if the state has changed in a
-// way that matters.
+// withinQuota returns the ops that write the app of a customer, unless it needs more than his quota. They fail if the state has changed
+// in a way that matters.
 func (s *service) withinQuota(v *fsm.View, a *App) ([]fsm.Op, error) {
 	q, c := readQuota(v, a.Account, s.node.Now()), readCatalog(v, s.cfg)
 	created, known := v.Object(kindCreated, createdID)

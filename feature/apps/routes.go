@@ -23,7 +23,8 @@ func (s *service) routes() []httpapi.Route {
 		"Give an app to another account, without its variables, output and earlier versions", operator,
 		wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade)
 	transfer.Secret = true
-	quota := operation(http.MethodPut, "/v1/accounts/{id}/app-quota", "set-app-quota", "Set how much an account may run with its own token", admin)
+	quota := operation(http.MethodPut, "/v1/accounts/{id}/app-quota", "set-app-quota",
+		"Set how much an account may run with its own token", admin)
 	quota.Status = http.StatusNoContent
 	return append(s.customerRoutes(),
 		httpapi.Get("/v1/hosts", "list-hosts", "List machines that others own and lend to the fleet", viewer, s.listHosts),
@@ -53,8 +54,8 @@ func (s *service) customerRoutes() []httpapi.Route {
 	upload := op(http.MethodPost, "/v1/app-images", "add-app-image", "Store a container image from an archive of docker save", operator,
 		wire.CodeConflict)
 	usage := op(http.MethodGet, "/v1/app-usage", "app-usage", "List what apps have used in a month, for bills", viewer)
-	load := op(http.MethodPost, "/v1/apps/{name}/volume/load", "load-app-volume", "Begin to replace the files in the volume of an app", operator,
-		wire.CodeNotFound, wire.CodeConflict)
+	load := op(http.MethodPost, "/v1/apps/{name}/volume/load", "load-app-volume", "Begin to replace the files in the volume of an app",
+		operator, wire.CodeNotFound, wire.CodeConflict)
 	load.MaxBody = s.cfg.MaxImageBytes
 	put.Secret, upload.MaxBody, usage.Billing = true, s.cfg.MaxImageBytes, true
 	return []httpapi.Route{
@@ -74,8 +75,9 @@ func (s *service) customerRoutes() []httpapi.Route {
 			wire.CodeNotFound), s.removeDomain),
 		httpapi.Handle(get("/v1/apps/{name}/logs", "app-logs", "Show the last lines that an app has written", operator, wire.CodeNotFound),
 			s.showLogs),
-		httpapi.Handle(op(http.MethodPost, "/v1/apps/{name}/tasks", "start-app-task", "Run a command once, with the image and variables of an app",
-			operator, wire.CodeNotFound, wire.CodeConflict, wire.CodeUpgrade), s.startTask),
+		httpapi.Handle(op(http.MethodPost, "/v1/apps/{name}/tasks", "start-app-task",
+			"Run a command once, with the image and variables of an app", operator, wire.CodeNotFound, wire.CodeConflict, wire.CodeUpgrade),
+			s.startTask),
 		httpapi.Handle(op(http.MethodDelete, "/v1/apps/{name}/tasks", "cancel-app-task", "End the task of an app that runs", operator,
 			wire.CodeNotFound, wire.CodeRevision), s.cancelTask),
 		httpapi.Handle(op(http.MethodPost, "/v1/apps/{name}/volume/save", "save-app-volume", "Begin to copy the volume of an app to a node",

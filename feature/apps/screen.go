@@ -85,8 +85,9 @@ func portTaken(view *fsm.View, a *App, before uint16) string {
 // sameContainer reports whether a change of an app from b to a needs no new version. A new App.Before needs one.
 func sameContainer(a, b *App) bool {
 	return a.Image.Digest == b.Image.Digest && a.Port == b.Port && a.Limits == b.Limits && slices.Equal(a.Sealed, b.Sealed) &&
-		cmp.Or(a.Health, hostapi.HealthPort) == cmp.Or(b.Health, hostapi.HealthPort) && slices.Equal(a.Command, b.Command) &&
-		a.Volume == b.Volume && (a.Before == nil || b.Before != nil && a.Before.Asked.Equal(b.Before.Asked))
+		cmp.Or(a.Health, hostapi.HealthPort) == cmp.Or(b.Health, hostapi.HealthPort) &&
+		slices.Equal(a.Command, b.Command) && a.Volume == b.Volume &&
+		(a.Before == nil || b.Before != nil && a.Before.Asked.Equal(b.Before.Asked))
 }
 
 // askSettings asks whether a node's version knows health checks, transfers and changes of single variables. Any answer means yes.
@@ -104,8 +105,8 @@ func (s *service) checkLeader(ctx context.Context, f httpapi.Fleet) error {
 	return nil
 }
 
-// checkFinal refuses settings that came with format 7 until the upgrade to it is final. A node of an earlier release would drop them when it
-// changes the app, and would not tell them to its hosts.
+// checkFinal refuses settings that came with format 7 until the upgrade to it is final. A node of an earlier release would drop them
+// when it changes the app, and would not tell them to its hosts.
 func checkFinal(v *fsm.View) error {
 	if refused := v.Readable(fsm.AddBlock{PublicNote: "any"}); refused != nil { // an op of that format
 		return httpapi.Refusal(refused, nil)

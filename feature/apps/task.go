@@ -72,7 +72,9 @@ func (c *catalog) readTasks(v *fsm.View) {
 
 // tasksOf returns the tasks of an app, oldest first, without those of an earlier owner.
 func (c *catalog) tasksOf(a *App) []*appTask {
-	return slices.DeleteFunc(slices.Clone(c.tasks[a.ID]), func(t *appTask) bool { return t.Version < a.First || !strings.HasPrefix(t.ID, a.placePrefix()) })
+	return slices.DeleteFunc(slices.Clone(c.tasks[a.ID]), func(t *appTask) bool {
+		return t.Version < a.First || !strings.HasPrefix(t.ID, a.placePrefix())
+	})
 }
 
 // openTask returns the task of an app that runs, or is next; nil if there is none. An app runs one task at a time.

@@ -139,7 +139,9 @@ func (p *plan) keepVolume(a *App) {
 		p.ops[a.ID] = append(p.ops[a.ID], v.put(a.ID))
 	}
 	if v.Place != "" {
-		p.remove(a.ID, slices.DeleteFunc(slices.Clone(p.ofApp[a.ID]), func(o *Place) bool { return o.Front || o.ID == v.Place || o.ID == v.Old })...)
+		p.remove(a.ID, slices.DeleteFunc(slices.Clone(p.ofApp[a.ID]), func(o *Place) bool {
+			return o.Front || o.ID == v.Place || o.ID == v.Old
+		})...)
 	}
 }
 
@@ -175,8 +177,8 @@ func (p *plan) followJob(a *App, v *volume, place *Place) {
 	}
 }
 
-// beginMove has a leaving host hand over its volume, if another host can take it. The app runs on until then, and for a while after a move has
-// failed.
+// beginMove has a leaving host hand over its volume, if another host can take it. The app runs on until then, and for a while after a
+// move has failed.
 func (p *plan) beginMove(a *App, v *volume, place *Place) {
 	switch {
 	case p.hosts[place.Host].State == ready && p.pausedByOwner(place) && p.now.Sub(v.Last.At) > silentAfter:

@@ -92,7 +92,8 @@ func (n *notes) Note(format string, args ...any) { fmt.Fprintf(n, format, args..
 func TestAVolumeOfTheImageThatIsNotKeptGetsAWarning(t *testing.T) {
 	var n notes
 	declared := call[StoredImage](newBed(t), "POST", "/v1/app-images", archive(t, "hello"), 200).Volumes
-	if warnOfVolumes(&n, declared, &appVolume{Path: "/data"}); !strings.Contains(n.String(), "/database") || strings.Contains(n.String(), "/data/") {
+	warnOfVolumes(&n, declared, &appVolume{Path: "/data"})
+	if !strings.Contains(n.String(), "/database") || strings.Contains(n.String(), "/data/") {
 		t.Errorf("the warning is %q", n.String())
 	}
 }

@@ -16,11 +16,11 @@ func hostsFile(o Options) string {
 	if o.Address.IsValid() { // Next.js, for one, listens at the address of $HOSTNAME
 		own = o.Address.String()
 	}
-	text := "127.0.0.1 localhost\n::1 localhost ip6-localhost\n" + own + " " + o.ID + "\n"
+	text := []byte("127.0.0.1 localhost\n::1 localhost ip6-localhost\n" + own + " " + o.ID + "\n")
 	for _, name := range slices.Sorted(maps.Keys(o.Names)) {
-		text += fmt.Sprintf("%s %s\n", o.Names[name], name)
+		text = fmt.Appendf(text, "%s %s\n", o.Names[name], name)
 	}
-	return text
+	return string(text)
 }
 
 // SetNames replaces Options.Names while the app runs. It is not safe for concurrent use.

@@ -56,7 +56,7 @@ func (v Volume) Replace(ctx context.Context, size int64, fill func(folder string
 	if err := errors.Join(next.unmount(), os.RemoveAll(next.dir), os.MkdirAll(next.dir, 0o711), os.MkdirAll(v.disk().dir, 0o711)); err != nil {
 		return err
 	}
-	defer os.RemoveAll(next.dir)
+	defer func() { _ = os.RemoveAll(next.dir) }() // the next call tries again
 	if err := next.format(ctx, size); err != nil {
 		return err
 	}
@@ -86,7 +86,8 @@ func (d disk) mounted(ctx context.Context, f func(folder string) error) error {
 	if err := errors.Join(d.unmount(), os.MkdirAll(d.folder(), 0o711)); err != nil {
 		return err
 	}
-	if out, err := exec.CommandContext(ctx, "mount", "-o", "loop,nodev,nosuid,noinit_itable", d.file(), d.folder()).CombinedOutput(); err != nil {
+	mount := exec.CommandContext(ctx, "mount", "-o", "loop,nodev,nosuid,noinit_itable", d.file(), d.folder())
+	if out, err := mount.CombinedOutput(); err != nil {
 		return fmt.Errorf("mount the app's volume: %s", strings.TrimSpace(string(out)))
 	}
 	err := f(filepath.Join(d.folder(), "data")) // so that the app does not see lost+found

@@ -1,5 +1,5 @@
-// Package tarball copies the files of a volume to and from a tar archive. Neither the folder nor the archive is trusted: every path goes through
-// os.Root. Owners, modes, times and links are kept; devices, pipes and sockets are left out.
+// Package tarball copies the files of a volume to and from a tar archive. Neither the folder nor the archive is trusted: every path goes
+// through os.Root. Owners, modes, times and links are kept; devices, pipes and sockets are left out.
 package tarball
 
 import (

@@ -24,7 +24,8 @@ func TestFilesKeepOwnersModesAndLinks(t *testing.T) {
 	from, to := emptyRoot(t), emptyRoot(t)
 	var archive bytes.Buffer
 	if err := errors.Join(from.Mkdir("db", 0o700), from.WriteFile("db/.wh.rows", []byte("rows"), 0o640), from.Chown("db/.wh.rows", 1033, 1034),
-		from.Link("db/.wh.rows", "same"), from.Symlink("/etc/hostname", "link"), Pack(from, &archive, 1000), Unpack(&archive, to, 2000)); err != nil {
+		from.Link("db/.wh.rows", "same"), from.Symlink("/etc/hostname", "link"),
+		Pack(from, &archive, 1000), Unpack(&archive, to, 2000)); err != nil {
 		t.Fatal(err)
 	}
 	info, err := to.Stat("same")

@@ -64,7 +64,8 @@ func checksum(sum uint32, b []byte) uint16 {
 	return ^uint16(sum)
 }
 
-// segments returns copies of at most mtu bytes each, with checksums. A VM leaves this to its network card, too, and sends up to 64 KiB at once.
+// segments returns copies of at most mtu bytes each, with checksums. A VM leaves this to its network card, too, and sends up to
+// 64 KiB at once.
 func (p packet) segments(mtu int) (all []packet) {
 	headers, data := p[:p.dataAt()], p[p.dataAt():]
 	for done := 0; done == 0 || done < len(data); done += mtu - len(headers) {

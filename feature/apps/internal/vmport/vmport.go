@@ -21,8 +21,8 @@ import (
 
 // Options say whose packets a Relay passes.
 type Options struct {
-	// Taps are the indexes of the VM's interfaces on this node. Packets for the VM go into the first one, to the address MAC. The VM may answer
-	// through any of them.
+	// Taps are the indexes of the VM's interfaces on this node. Packets for the VM go into the first one, to the address MAC. The VM may
+	// answer through any of them.
 	Taps    []int
 	MAC     fsm.MAC
 	Address netip.Addr   // of the VM
@@ -95,7 +95,8 @@ func filter(o Options) []unix.SockFilter {
 	}
 }
 
-// receive takes the VM's answers from one interface. It pauses beyond the rate, so that a flood is dropped by the kernel and costs no time here.
+// receive takes the VM's answers from one interface. It pauses beyond the rate, so that a flood is dropped by the kernel and
+// costs no time here.
 func (r *Relay) receive(ctx context.Context, socket *os.File) {
 	frame := make([]byte, largestFrame)
 	for ctx.Err() == nil {
