@@ -1,6 +1,7 @@
 package test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -53,12 +54,21 @@ func TestSlowAVolumeKeepsItsData(t *testing.T) {
 	}
 	refused("archive", "app", "volume", "load", "diary", damaged)
 	shows("after a damaged archive", "image 1 2 2 2 2 ")
+	l.palisade(t, "block", "add", "ann", "--account", "--reason", "unpaid")
+	l.Eventually(t, "the block has stopped the app", func() error {
+		if shown := l.palisade(t, "app", "show", "diary"); !strings.Contains(shown, "its account is blocked") {
+			return errors.New(shown)
+		}
+		return nil
+	})
+	l.Heal(t)
+	shows("after a block", "image 1 2 2 2 2 2 ")
 
 	l.lend(t, "two")
 	if err := l.OnLent(t.Context(), machines[1], "host", "leave"); err != nil {
 		t.Fatal(err)
 	}
-	shows("after its host has left", "image 1 2 2 2 2 2 ")
+	shows("after its host has left", "image 1 2 2 2 2 2 2 ")
 
 	l.lend(t, "three")
 	var app struct{ Places []struct{ Host, Role string } }
@@ -66,7 +76,7 @@ func TestSlowAVolumeKeepsItsData(t *testing.T) {
 	l.palisade(t, "host", "rm", "--now", app.Places[1].Host)
 	l.Eventually(t, "the app waits for a person", func() error {
 		if shown := l.palisade(t, "app", "show", "diary"); !strings.Contains(shown, "volume is lost") {
-			return fmt.Errorf("%s", shown)
+			return errors.New(shown)
 		}
 		return nil
 	})

@@ -2,11 +2,14 @@ package apps
 
 import (
 	"fmt"
+	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/hostapi"
 )
 
 // migrating returns a world in which version 1 runs on a, and the command before version 2 on b.
@@ -84,4 +87,26 @@ func TestTheCommandFollowsTheDashes(t *testing.T) {
 	if words, err := splitCommand("migrate && seed"); err == nil {
 		t.Errorf("a command for a shell becomes %q", words)
 	}
+}
+
+func TestAnAppHasOneTaskUntilThatIsCancelled(t *testing.T) {
+	b := newBed(t)
+	b.start(b.keeper.Run)
+	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
+	b.runShop()
+	b.plan1(front, back)
+	const path = "/v1/apps/shop/tasks"
+	task := call[appTask](b, "POST", path, taskRequest{[]string{"report"}}, 200)
+	call[any](b, "POST", path, taskRequest{[]string{"report"}}, 409)
+	runs := func() bool {
+		b.plan1(back)
+		return slices.ContainsFunc(back.want.Backs, func(p hostapi.Back) bool { return p.ID == task.ID && p.Once })
+	}
+	if !runs() {
+		t.Fatalf("the host gets %+v", back.want.Backs)
+	}
+	if call[any](b, "DELETE", path, nil, 204); runs() {
+		t.Error("the task goes on")
+	}
+	call[any](b, "POST", path, taskRequest{[]string{"report"}}, 200)
 }
