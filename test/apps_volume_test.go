@@ -73,7 +73,10 @@ func TestSlowAVolumeKeepsItsData(t *testing.T) {
 	l.lend(t, "three")
 	var app struct{ Places []struct{ Host, Role string } }
 	l.api(t, "GET", "/v1/apps/diary", nil, &app)
-	l.palisade(t, "host", "rm", "--now", app.Places[1].Host)
+	if _, err := l.Palisade(t.Context(), "host", "rm", "--now", app.Places[1].Host); err == nil || !strings.Contains(err.Error(), "diary") {
+		t.Errorf("removing the host with the volume at once: %v, want a refusal that names the app", err)
+	}
+	l.palisade(t, "host", "rm", "--now", "--delete-volumes", app.Places[1].Host)
 	l.Eventually(t, "the app waits for a person", func() error {
 		if shown := l.palisade(t, "app", "show", "diary"); !strings.Contains(shown, "volume is lost") {
 			return errors.New(shown)

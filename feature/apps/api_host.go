@@ -112,6 +112,8 @@ func (s *service) invite(ctx context.Context, f httpapi.Fleet, in *inviteInput) 
 type removeHostInput struct {
 	ID  string `path:"id" maxLength:"255"`
 	Now bool   `query:"now" doc:"true: remove the host at once, without waiting until others have taken over its apps"`
+
+	DeleteVolumes bool `query:"delete_volumes" doc:"true: with now, remove the host even if the volumes of apps are lost with it"`
 }
 
 type noOutput struct{}
@@ -124,6 +126,10 @@ func (s *service) removeHost(ctx context.Context, f httpapi.Fleet, in *removeHos
 	h, _ := feature.ReadObject[Host](o)
 	if !in.Now && (h.State == ready || h.State == leaving) {
 		return &noOutput{}, s.sendAway(ctx, f.Caller(ctx), in.ID)
+	}
+	if apps := readCatalog(f.View(), s.cfg).volumesOn(in.ID); len(apps) > 0 && !in.DeleteVolumes {
+		return nil, httpapi.Refuse(wire.CodeConflict, "the volumes of these apps would be lost with the host: %s. Without --now, it hands "+
+			"them over first; with --delete-volumes, they are deleted", strings.Join(apps, ", "))
 	}
 	ops := []fsm.Op{fsm.DeleteObject{Kind: kindHost, ID: in.ID, IfRevision: o.Revision},
 		fsm.DeleteObject{Kind: kindKey, ID: keyID(h.Invitation)}}

@@ -84,12 +84,19 @@ func offerText(o hostapi.Offer) string {
 type hostRemoveCmd struct {
 	ID  string `arg:"" help:"Host."`
 	Now bool   `help:"Do not wait until others have taken over its apps."`
+
+	DeleteVolumes bool `help:"With --now: remove it even if the volumes of apps are lost with it."`
 }
 
 func (c *hostRemoveCmd) Run(ctx context.Context, t feature.Terminal) error {
 	path := "/v1/hosts/" + url.PathEscape(c.ID)
-	if c.Now {
+	switch {
+	case c.Now && c.DeleteVolumes:
+		path += "?now=true&delete_volumes=true"
+	case c.Now:
 		path += "?now=true"
+	case c.DeleteVolumes:
+		return errors.New("--delete-volumes needs --now; without both, the host hands its volumes over")
 	}
 	return t.Send(ctx, http.MethodDelete, path, nil, nil)
 }

@@ -96,6 +96,17 @@ func (c *catalog) volumeOf(a *App) volume {
 	}
 }
 
+// volumesOn returns the names of the apps whose data is only on this host, sorted.
+func (c *catalog) volumesOn(host string) (apps []string) {
+	for _, p := range c.onHost[host] {
+		if v := c.volumes[p.App]; v != nil && p.ID == cmp.Or(v.Old, v.Place) {
+			apps = append(apps, p.App)
+		}
+	}
+	slices.Sort(apps)
+	return apps
+}
+
 // assignVolume adds the volume to the assignment of a back that has one.
 func (c *catalog) assignVolume(a *App, p *Place, b *hostapi.Back) {
 	if p.Volume == 0 {

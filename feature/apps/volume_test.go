@@ -60,6 +60,9 @@ func TestALeavingHostKeepsAVolumeUntilAnotherHasIt(t *testing.T) {
 			t.Fatalf("the next host is told %+v", told)
 		}
 		w.volumes["b"] = hostapi.VolumeState{Job: v.Job.ID, Fault: fault}
+		if c := readCatalog(w.View(), w.cfg); len(c.volumesOn("a")) != 1 || len(c.volumesOn("b")) != 0 {
+			t.Errorf("before the next host has loaded it, the data counts as on a: %v, on b: %v", c.volumesOn("a"), c.volumesOn("b"))
+		}
 		if w.pass(5 * time.Second); fault != "" {
 			w.want("the next host has failed", "a:1", fault)
 		}
