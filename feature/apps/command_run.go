@@ -1,10 +1,12 @@
 package apps
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"net/http"
 	"net/url"
@@ -64,7 +66,7 @@ func (c *runCmd) Run(ctx context.Context, t feature.Terminal, typed feature.Argu
 func (c *runCmd) command(typed feature.Arguments) (*[]string, error) {
 	words := afterDashes(typed)
 	switch {
-	case len(c.Command) == 0 && (len(words) != 1 || c.Next == ""): // also if "--" stands before the image
+	case len(c.Command) == 0 && (len(words) != 1 || c.Next == "" || isArchive(c.Next)): // also if "--" stands before the image
 		if c.NoCommand {
 			return &[]string{}, nil
 		}
@@ -145,6 +147,22 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Argu
 func isFile(name string) bool {
 	info, err := os.Stat(name)
 	return err == nil && !info.IsDir()
+}
+
+// isArchive reports whether name is a pipe, or a file that begins like a tar archive, plain or compressed. No program does.
+func isArchive(name string) bool {
+	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() {
+		return err == nil && info.Mode()&os.ModeNamedPipe != 0 // reading a pipe would take its first bytes away
+	}
+	f, err := os.Open(name)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	const gzip, zstd, tar, tarAt = "\x1f\x8b", "\x28\xb5\x2f\xfd", "ustar", 257
+	start := make([]byte, tarAt+len(tar))
+	_, _ = io.ReadFull(f, start) // a shorter file leaves zeros
+	return bytes.HasPrefix(start, []byte(gzip)) || bytes.HasPrefix(start, []byte(zstd)) || string(start[tarAt:]) == tar
 }
 
 // nameOf makes the name of an app from that of a file: "Shop_1.tar.gz" is "shop-1".

@@ -3,6 +3,7 @@ package apps
 import (
 	"fmt"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -65,10 +66,16 @@ func TestALaterChangeDoesNotSkipTheCommand(t *testing.T) {
 }
 
 func TestTheCommandFollowsTheDashes(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for name, content := range map[string][]byte{"-new.tar": archive(t, "hello").Bytes(), "work": []byte("#!/bin/sh\n")} {
+		if err := os.WriteFile(name, content, 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
 	for _, c := range []struct{ typed, want string }{
 		{"shop.tar", " <nil>"}, {"shop new.tar", "new.tar <nil>"}, {"-- shop new.tar", "new.tar <nil>"}, {"-- shop.tar", " <nil>"},
 		{"shop.tar -- work", " &[work]"}, {"shop -- work -v", " &[work -v]"}, {"shop new.tar -- work", "new.tar &[work]"},
-		{"shop new.tar work", "error"},
+		{"shop new.tar work", "error"}, {"shop -- -new.tar", "-new.tar <nil>"}, {"shop -- work", " &[work]"},
 	} {
 		words := append(strings.Fields(strings.Replace(c.typed, "-- ", "", 1)), "")
 		parsed := runCmd{Next: words[1], Command: words[min(2, len(words)-1) : len(words)-1]}
