@@ -96,6 +96,17 @@ func TestSlowAnAppReachesOnlyItsOwnVMs(t *testing.T) {
 	l.Heal(t)
 	must(gets("alice", "db:5432/", "alice-web"))
 
+	// While the fleet only watches, the VM's answers still go into the tunnel alone. The node would route them to its own gateway.
+	node := l.guest(t, "alice-web").Node
+	l.run(t, node, "nft", `add table inet leaks; add chain inet leaks all { type filter hook prerouting priority 0; }; `+
+		`add rule inet leaks all tcp sport 5432 counter`)
+	l.palisade(t, "watch-only", "on")
+	must(gets("alice", "db:5432/", "alice-web"))
+	if counted, err := l.Exec(t.Context(), node, "nft", "list table inet leaks"); err != nil || !strings.Contains(string(counted), "packets 0 ") {
+		t.Errorf("answers to the app have reached the node's own stack: %s, %v", counted, err)
+	}
+	l.palisade(t, "watch-only", "off")
+
 	l.api(t, "PUT", "/v1/vms/"+l.guest(t, "alice-web").VM, map[string]string{"owner": "bob"}, nil)
 	must(gets("alice", "db:5432/", "unreachable"))
 	must(gets("bob", "db:5432/", "bob-web"))

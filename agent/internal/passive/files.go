@@ -74,8 +74,11 @@ func syncDir(root *os.Root) error {
 // Dormant reports whether the tables must be dormant, as far as the disk knows.
 func (f Files) Dormant() bool { return f.WatchOnly || f.has(bypassFile) || f.has(watchFile) }
 
-// OfLinks reports whether a table belongs to the links of moved VMs. These stay active, because the VMs have no other way to their network.
-func OfLinks(table string) bool { return table == "palisade_move" || table == "palisade_second" }
+// OfLinks reports whether a table belongs to the links of moved VMs, or of apps. These tables stay active: a moved VM has no other way to
+// its network, and what a VM answers to an app would leave the node without encryption.
+func OfLinks(table string) bool {
+	return table == "palisade_move" || table == "palisade_second" || table == "palisade_app_links"
+}
 
 // Bypass takes Palisade out of the packet path. If the mark can't be written, the tables become dormant all the same, for as long as no
 // agent runs.
