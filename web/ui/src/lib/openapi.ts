@@ -46,6 +46,15 @@ export interface components {
             kind: string;
             name: string;
         };
+        AccountToken: {
+            account: string;
+            actor: string;
+            created_at: string;
+            id: string;
+        };
+        AccountTokens: {
+            items: components["schemas"]["AccountToken"][];
+        };
         AddedStep: {
             help: string;
             kind: string;
@@ -65,6 +74,7 @@ export interface components {
             state: "waiting" | "ready";
         };
         AppLine: {
+            number?: number;
             place: string;
             text: string;
             time: string;
@@ -72,6 +82,16 @@ export interface components {
         AppLines: {
             items: components["schemas"]["AppLine"][];
             next: string | null;
+        };
+        AppLink: {
+            address: string;
+            from?: string;
+            name: string;
+            ports: number[];
+            reason?: string;
+            /** @enum {string} */
+            state: "waiting" | "ready" | "blocked";
+            vm: string;
         };
         AppList: {
             items: components["schemas"]["AppStatus"][];
@@ -88,9 +108,22 @@ export interface components {
             used: components["schemas"]["Used"];
             version?: number;
         };
+        AppQuota: {
+            apps: number;
+            cpu: number;
+            disk: number;
+            memory: number;
+        };
+        AppQuotaStatus: {
+            account: string;
+            limit: components["schemas"]["AppQuota"];
+            taken: components["schemas"]["AppQuota"];
+        };
         AppRequest: {
             account?: string;
             backs?: number;
+            before?: string[] | null;
+            command?: string[];
             cpu?: number;
             disk?: number;
             environment?: {
@@ -99,15 +132,20 @@ export interface components {
             fronts?: number;
             health?: string;
             image?: string;
+            link?: components["schemas"]["LinkRequest"][] | null;
             listen?: number;
             memory?: number;
             port?: number;
             set_variables?: {
                 [key: string]: string;
             };
+            sticky?: boolean;
             stop_first?: boolean;
             timeout?: number;
+            unlink?: string[] | null;
             unset_variables?: string[] | null;
+            volume?: components["schemas"]["VolumeSpec"];
+            worker?: boolean;
         };
         AppRollback: {
             stop_first?: boolean;
@@ -117,6 +155,7 @@ export interface components {
             account?: string;
             addresses: string[];
             backs: number;
+            command?: string[] | null;
             domains?: components["schemas"]["AppDomain"][] | null;
             earlier_versions?: components["schemas"]["AppVersion"][] | null;
             failed?: components["schemas"]["FailedVersion"];
@@ -124,6 +163,7 @@ export interface components {
             health: string;
             image: string;
             limits: components["schemas"]["Limits"];
+            links?: components["schemas"]["AppLink"][] | null;
             name: string;
             places: components["schemas"]["AppPlace"][];
             port: number;
@@ -131,9 +171,24 @@ export interface components {
             serving: number[];
             /** @enum {string} */
             state: "starting" | "running" | "failed" | "blocked";
+            sticky?: boolean;
+            tasks?: components["schemas"]["AppTask"][] | null;
             timeout: number;
             usage?: components["schemas"]["Usage"];
             variables?: string[] | null;
+            version: number;
+            volume?: components["schemas"]["AppVolume"];
+            worker?: boolean;
+        };
+        AppTask: {
+            app: string;
+            asked: string;
+            command: string[];
+            ended?: string;
+            exit_code?: number;
+            id: string;
+            placed?: boolean;
+            reason?: string;
             version: number;
         };
         AppTransfer: {
@@ -152,6 +207,12 @@ export interface components {
             image: string;
             since?: string;
             version: number;
+        };
+        AppVolume: {
+            job?: string;
+            last?: components["schemas"]["VolumeResult"];
+            path: string;
+            size: number;
         };
         Assignment: {
             address: string;
@@ -214,6 +275,7 @@ export interface components {
         Back: {
             addresses: string[] | null;
             app: string;
+            command?: string[] | null;
             dns: string;
             environment?: string;
             fronts: components["schemas"]["FrontPeer"][] | null;
@@ -221,9 +283,16 @@ export interface components {
             id: string;
             image: components["schemas"]["Image"];
             limits: components["schemas"]["Limits"];
+            names?: {
+                [key: string]: string;
+            };
+            once?: boolean;
             port: number;
             suspended?: boolean;
             timeout?: number;
+            version?: number;
+            volume?: components["schemas"]["Volume"];
+            worker?: boolean;
         };
         BackPeer: {
             addresses: string[] | null;
@@ -732,14 +801,17 @@ export interface components {
             addresses: string[] | null;
             app: string;
             backs: components["schemas"]["BackPeer"][] | null;
+            cookie?: string;
             domains?: string[] | null;
             egress: components["schemas"]["Egress"];
             id: string;
+            links?: components["schemas"]["LinkPeer"][] | null;
             listen: string;
             names?: string[] | null;
             suspended?: components["schemas"]["Suspension"];
             timeout?: number;
             tunnel: number;
+            worker?: boolean;
         };
         FrontPeer: {
             addresses: string[] | null;
@@ -914,6 +986,17 @@ export interface components {
         Link: {
             expires_at: string;
             url: string;
+        };
+        LinkPeer: {
+            address: string;
+            key: string;
+            ports: number[] | null;
+        };
+        LinkRequest: {
+            address?: string;
+            name?: string;
+            port: number;
+            vm: string;
         };
         List: {
             actor: string;
@@ -1246,6 +1329,10 @@ export interface components {
         Networks: {
             items: components["schemas"]["ListedNetwork"][];
         };
+        NewAccountToken: {
+            id: string;
+            token: string;
+        };
         NewJoinToken: {
             actor: string;
             address: string;
@@ -1530,14 +1617,18 @@ export interface components {
             crash?: string;
             crashes?: number;
             domains?: components["schemas"]["DomainState"][] | null;
+            exit?: number;
             id: string;
             key: string;
+            level?: number;
             log?: components["schemas"]["Line"][] | null;
             reason?: string;
             sick?: boolean;
             state: string;
             suspended?: boolean;
             used: components["schemas"]["Used"];
+            version?: number;
+            volume?: components["schemas"]["VolumeState"];
         };
         Policies: {
             items: components["schemas"]["NamedPolicy"][];
@@ -1691,6 +1782,7 @@ export interface components {
             title: string;
         };
         Report: {
+            level?: number;
             places: components["schemas"]["Place"][] | null;
             revision: string;
         };
@@ -1927,6 +2019,7 @@ export interface components {
             digest: string;
             ports?: number[] | null;
             size: number;
+            volumes?: string[] | null;
         };
         Successor: {
             blocks: string[];
@@ -1979,6 +2072,9 @@ export interface components {
             list?: string;
             prefix?: string;
             vm?: string;
+        };
+        TaskRequest: {
+            command: string[];
         };
         Tenancy: {
             addresses: string[];
@@ -2281,6 +2377,29 @@ export interface components {
         VmQuotas: {
             quotas: components["schemas"]["TrafficQuota"][];
         };
+        Volume: {
+            archive?: components["schemas"]["Image"];
+            create?: boolean;
+            hold?: boolean;
+            load?: string;
+            path: string;
+            save?: string;
+            size: number;
+        };
+        VolumeResult: {
+            at: string;
+            fault?: string;
+            job: string;
+        };
+        VolumeSpec: {
+            path: string;
+            size?: number;
+        };
+        VolumeState: {
+            exists?: boolean;
+            fault?: string;
+            job?: string;
+        };
         WatchOnly: {
             bypassed: string[];
             enforcing: string[];
@@ -2364,6 +2483,7 @@ export const abuseReportFormatValues: ReadonlyArray<FlattenedDeepRequired<compon
 export const abuseReportKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AbuseReport"]["kind"]> = ["guessing", "mail", "scan", "flood", "phishing", "malware", "copyright", "child_abuse", "other"];
 export const abuseReportResultValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AbuseReport"]["result"]> = ["confirmed", "not_seen", "not_measurable", "not_ours", "former_owner", "unclear", "dismissed"];
 export const appDomainStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppDomain"]["state"]> = ["waiting", "ready"];
+export const appLinkStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppLink"]["state"]> = ["waiting", "ready", "blocked"];
 export const appPlaceRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppPlace"]["role"]> = ["back", "front"];
 export const appPlaceStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppPlace"]["state"]> = ["waiting", "starting", "fetching", "running", "failed", "paused", "silent", "ending"];
 export const appStatusStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppStatus"]["state"]> = ["starting", "running", "failed", "blocked"];
@@ -2466,20 +2586,27 @@ export type AbuseReport = components["schemas"]["AbuseReport"];
 export type Account = components["schemas"]["Account"];
 export type AccountRequest = components["schemas"]["AccountRequest"];
 export type AccountService = components["schemas"]["AccountService"];
+export type AccountToken = components["schemas"]["AccountToken"];
+export type AccountTokens = components["schemas"]["AccountTokens"];
 export type AddedStep = components["schemas"]["AddedStep"];
 export type AdditionRequest = components["schemas"]["AdditionRequest"];
 export type Answers = components["schemas"]["Answers"];
 export type AppDomain = components["schemas"]["AppDomain"];
 export type AppLine = components["schemas"]["AppLine"];
 export type AppLines = components["schemas"]["AppLines"];
+export type AppLink = components["schemas"]["AppLink"];
 export type AppList = components["schemas"]["AppList"];
 export type AppPlace = components["schemas"]["AppPlace"];
+export type AppQuota = components["schemas"]["AppQuota"];
+export type AppQuotaStatus = components["schemas"]["AppQuotaStatus"];
 export type AppRequest = components["schemas"]["AppRequest"];
 export type AppRollback = components["schemas"]["AppRollback"];
 export type AppStatus = components["schemas"]["AppStatus"];
+export type AppTask = components["schemas"]["AppTask"];
 export type AppTransfer = components["schemas"]["AppTransfer"];
 export type AppUsage = components["schemas"]["AppUsage"];
 export type AppVersion = components["schemas"]["AppVersion"];
+export type AppVolume = components["schemas"]["AppVolume"];
 export type Assignment = components["schemas"]["Assignment"];
 export type Assignments = components["schemas"]["Assignments"];
 export type AuditCheck = components["schemas"]["AuditCheck"];
@@ -2577,6 +2704,8 @@ export type LibvirtHook = components["schemas"]["LibvirtHook"];
 export type Limits = components["schemas"]["Limits"];
 export type Line = components["schemas"]["Line"];
 export type Link = components["schemas"]["Link"];
+export type LinkPeer = components["schemas"]["LinkPeer"];
+export type LinkRequest = components["schemas"]["LinkRequest"];
 export type List = components["schemas"]["List"];
 export type ListPatchRequest = components["schemas"]["ListPatchRequest"];
 export type ListPrefixesRequest = components["schemas"]["ListPrefixesRequest"];
@@ -2610,6 +2739,7 @@ export type NamedThing = components["schemas"]["NamedThing"];
 export type Network = components["schemas"]["Network"];
 export type NetworkCard = components["schemas"]["NetworkCard"];
 export type Networks = components["schemas"]["Networks"];
+export type NewAccountToken = components["schemas"]["NewAccountToken"];
 export type NewJoinToken = components["schemas"]["NewJoinToken"];
 export type NewToken = components["schemas"]["NewToken"];
 export type Node = components["schemas"]["Node"];
@@ -2703,6 +2833,7 @@ export type SynProxy = components["schemas"]["SynProxy"];
 export type SyncResult = components["schemas"]["SyncResult"];
 export type TakenReport = components["schemas"]["TakenReport"];
 export type Target = components["schemas"]["Target"];
+export type TaskRequest = components["schemas"]["TaskRequest"];
 export type Tenancy = components["schemas"]["Tenancy"];
 export type TestResult = components["schemas"]["TestResult"];
 export type Text = components["schemas"]["Text"];
@@ -2741,6 +2872,10 @@ export type VMRequest = components["schemas"]["VMRequest"];
 export type VMRoutes = components["schemas"]["VMRoutes"];
 export type VMUnlinked = components["schemas"]["VMUnlinked"];
 export type VmQuotas = components["schemas"]["VmQuotas"];
+export type Volume = components["schemas"]["Volume"];
+export type VolumeResult = components["schemas"]["VolumeResult"];
+export type VolumeSpec = components["schemas"]["VolumeSpec"];
+export type VolumeState = components["schemas"]["VolumeState"];
 export type WatchOnly = components["schemas"]["WatchOnly"];
 export type WatchOnlyRequest = components["schemas"]["WatchOnlyRequest"];
 export type Whoami = components["schemas"]["Whoami"];

@@ -17,9 +17,11 @@
   import type { AppStatus } from '../../lib/types';
   import { en } from './en';
   import Lines from './Lines.svelte';
+  import Links from './Links.svelte';
   import Run from './Run.svelte';
   import { size } from './shown';
   import State from './State.svelte';
+  import Tasks from './Tasks.svelte';
   import Variables from './Variables.svelte';
   import Versions from './Versions.svelte';
   import Ways from './Ways.svelte';
@@ -73,7 +75,10 @@
           {#if a.account}<dt>{texts.account}</dt><dd><a href={href('accounts', a.account)}><Name text={a.account} /></a></dd>{/if}
           <dt>{texts.version}</dt><dd class="num">{a.version}</dd>
           <dt>{texts.each}</dt><dd>{texts.cores(n(a.limits.cpu))}, {texts.ram(size(a.limits.memory))}, {texts.disk(size(a.limits.disk))}</dd>
-          <dt>{texts.port}</dt><dd class="num">{a.port}</dd>
+          <dt>{texts.port}</dt>{#if a.worker}<dd>{texts.worker}</dd>{:else}<dd class="num">{a.port}</dd>{/if}
+          {#if a.command?.length}<dt>{texts.command}</dt><dd class="mono"><Name text={a.command.join(' ')} max={200} /></dd>{/if}
+          {#if a.backs > 1 && !a.worker}<dt>{texts.visitors}</dt><dd>{a.sticky ? texts.sticky : texts.inTurn}</dd>{/if}
+          {#if a.volume}<dt>{texts.volume}</dt><dd data-volume><span class="mono"><Name text={a.volume.path} max={60} /></span>, {size(a.volume.size)}</dd>{/if}
           <dt>{texts.health}</dt><dd>{#if a.health.startsWith('/')}<span class="mono"><Name text={a.health} max={60} /></span>{:else}{texts.healths[a.health]}{/if}</dd>
           {#if a.usage}<dt>{texts.month}</dt><dd data-usage>{texts.used(hours(a.usage.core_hours), hours(a.usage.memory_gib_hours), bytes(a.usage.sent))}</dd>{/if}
           {#if a.variables?.length}<dt>{texts.variables}</dt><dd class="mono"><Name text={a.variables.join(' ')} max={400} /></dd>{/if}
@@ -97,9 +102,11 @@
         {/each}</tbody>
       </table></div>
     </section>
+    {#if a.links?.length && !stopped}<Links app={a} />{/if}
+    {#if a.tasks?.length && !stopped}<Tasks app={a} />{/if}
     {#if fleet.sees('operator') && !stopped}<Lines app={a} />{/if}
     {#if a.earlier_versions?.length && !stopped}<Versions app={a} />{/if}
-    {#if act === 'update'}<Run name={a.name} onclose={() => (act = '')} />
+    {#if act === 'update'}<Run name={a.name} volume={!!a.volume} onclose={() => (act = '')} />
     {:else if act === 'variables'}<Variables app={a} onclose={() => (act = '')} />
     {:else if act === 'scale'}
       <Ask title={texts.scale} word={texts.scale} scope="operator" run={(key) => send('PUT', path('apps', a.name), { backs: backs ?? a.backs, fronts: fronts ?? a.fronts }, { key })} onclose={() => (act = '')}>
@@ -113,7 +120,7 @@
         <div class="field"><label for="d-name">{texts.domainName}</label><input id="d-name" type="text" maxlength="253" placeholder="www.example.org" autocapitalize="none" spellcheck="false" bind:value={domain} /></div>
       </Ask>
     {:else if act === 'stop'}
-      <Ask title={texts.stopTitle(visible(a.name, 40))} word={texts.stop} danger scope="operator" run={(key) => send('DELETE', path('apps', a.name), undefined, { key }).then(() => router.go('/apps'))} onclose={() => (act = '')}><p>{texts.stopAsk}</p></Ask>
+      <Ask title={texts.stopTitle(visible(a.name, 40))} word={texts.stop} danger scope="operator" run={(key) => send('DELETE', path('apps', a.name), undefined, { key }).then(() => router.go('/apps'))} onclose={() => (act = '')}><p>{texts.stopAsk}</p>{#if a.volume}<p class="notice bad"><Icon name="warn" />{texts.stopVolume}</p>{/if}</Ask>
     {/if}
     {#if dropping}
       <Ask title={texts.dropTitle(visible(dropping, 60))} word={texts.remove} danger scope="operator" run={(key) => send('DELETE', path('apps', a.name, 'domains', dropping), undefined, { key })} onclose={() => (dropping = '')}><p>{texts.dropAsk}</p></Ask>

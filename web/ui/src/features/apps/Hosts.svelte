@@ -21,6 +21,7 @@
   let inviting = $state(false);
   let removing = $state.raw<ListedHost | null>(null);
   let now = $state(false);
+  let deleteVolumes = $state(false);
   const n = (x: number) => num(Math.round(x * 100) / 100, language.lang);
 </script>
 
@@ -41,7 +42,7 @@
           <td data-label={texts.apps}>{#if h.apps.length}<span>{#each h.apps as a, i (i)}{i ? ', ' : ''}<a href={href('apps', a)}><Name text={a} /></a>{/each}</span>{/if}</td>
           <td data-label={texts.month} class="small num">{#if h.usage}<span>{texts.used(n(h.usage.core_hours), n(h.usage.memory_gib_hours), bytes(h.usage.sent))}</span>{/if}</td>
           <td data-label={texts.heard}><Time at={h.heard} relative /></td>
-          <td class="actions"><Do scope="admin" look="small" onclick={() => { now = false; removing = h; }}><Icon name="trash" />{texts.remove}</Do></td>
+          <td class="actions"><Do scope="admin" look="small" onclick={() => { now = deleteVolumes = false; removing = h; }}><Icon name="trash" />{texts.remove}</Do></td>
         </tr>
       {/each}</tbody>
     </table></div>
@@ -50,8 +51,9 @@
 {#if inviting}<Invite {hosts} onclose={() => (inviting = false)} />{/if}
 {#if removing}
   {@const h = removing}
-  <Ask title={texts.removeTitle(hostName(h))} word={texts.remove} danger run={() => send('DELETE', path('hosts', h.id), undefined, { query: { now: now || undefined } })} onclose={() => (removing = null)}>
+  <Ask title={texts.removeTitle(hostName(h))} word={texts.remove} danger run={() => send('DELETE', path('hosts', h.id), undefined, { query: { now: now || undefined, delete_volumes: (now && deleteVolumes) || undefined } })} onclose={() => (removing = null)}>
     {#if h.state === 'ready' || h.state === 'silent' || h.state === 'leaving'}<p>{texts.removeAsk}</p><label class="check"><input type="checkbox" bind:checked={now} />{texts.removeNow}</label>{/if}
+    {#if now && h.role === 'back'}<label class="check"><input type="checkbox" bind:checked={deleteVolumes} />{texts.deleteVolumes}</label>{/if}
   </Ask>
 {/if}
 

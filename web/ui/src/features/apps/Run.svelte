@@ -11,7 +11,7 @@
   import type { AppRequest, StoredImage } from '../../lib/types';
   import { en } from './en';
   import { readVariables } from './shown';
-  let { name: fixed = '', onclose }: { /** of the app that gets a new version */ name?: string; onclose: () => void } = $props();
+  let { name: fixed = '', volume = false, onclose }: { /** of the app that gets a new version */ name?: string; /** that app has one */ volume?: boolean; onclose: () => void } = $props();
   const texts = $derived(own(en));
   let file = $state.raw<File | null>(null);
   let name = $state(untrack(() => fixed));
@@ -62,7 +62,7 @@
 
 <Dialog title={fixed ? texts.updateTitle(visible(fixed, 40)) : texts.run} {onclose}>
   <div class="stack">
-    {#if fixed}<p>{texts.updateMore}</p>{/if}
+    {#if fixed}<p>{volume ? texts.withVolume : texts.updateMore}</p>{/if}
     <div class="field"><label for="a-file">{texts.file}</label><input id="a-file" type="file" onchange={(e) => choose(e.currentTarget.files?.[0])} /></div>
     {#if !fixed}
       <div class="field"><label for="a-name">{texts.name}</label><input id="a-name" type="text" maxlength="63" autocapitalize="none" spellcheck="false" bind:value={name} /></div>

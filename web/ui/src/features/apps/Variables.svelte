@@ -21,7 +21,7 @@
 </script>
 
 <Ask title={texts.variables} word={t().common.save} scope="operator" run={save} {onclose}>
-  <p>{texts.variablesMore}</p>
+  <p>{texts.variablesMore} {app.volume ? texts.withVolume : texts.servesOn}</p>
   <div class="field">
     <label for="v-set">{texts.env}</label>
     <textarea id="v-set" class="mono" rows="4" spellcheck="false" bind:value={text}></textarea>

@@ -33,7 +33,7 @@
   </ul>
 </section>
 {#if wanted}
-  <Ask title={texts.backTo(wanted)} word={texts.rollback} scope="operator" run={goBack} onclose={() => (wanted = 0)}><p>{texts.rollbackMore}</p></Ask>
+  <Ask title={texts.backTo(wanted)} word={texts.rollback} scope="operator" run={goBack} onclose={() => (wanted = 0)}><p>{texts.rollbackMore} {app.volume ? texts.withVolume : texts.servesOn}</p></Ask>
 {/if}
 
 <style>
