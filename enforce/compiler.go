@@ -21,7 +21,7 @@ type Compiler struct {
 	refs map[Element]int
 	// answers counts the references to elements of reject and redirect blocks, whose packets the node answers.
 	answers int
-	pages   int // those of them that have the kind Page
+	pages   int // the part of answers that refers to elements of kind Page
 	resets  int
 }
 
@@ -137,8 +137,8 @@ func (c *Compiler) Update(v *fsm.View, events []*fsm.Event, l Local) Delta {
 	return c.delta(before)
 }
 
-// changedTargets returns the targets of the blocks in the events, and of those that are in only one of the sets of blocks that this node
-// has started by itself. The value is true if one of these blocks is a redirect.
+// changedTargets returns the targets of the blocks in the events, and of the blocks that are in only one of started and startedNow (see
+// Local.Started). The value is true if one of these blocks is a redirect.
 func changedTargets(v *fsm.View, events []*fsm.Event, started, startedNow map[string]struct{}) map[fsm.Target]bool {
 	targets := make(map[fsm.Target]bool, len(events))
 	put := func(b *fsm.Block) { targets[b.Target] = targets[b.Target] || b.Kind == fsm.Redirect }
@@ -182,8 +182,8 @@ func (c *Compiler) touchesGuards(v *fsm.View, events []*fsm.Event, vms map[strin
 	return slices.ContainsFunc(events, func(e *fsm.Event) bool { return e.Node != nil || e.Guard != nil })
 }
 
-// sameAddress iterates over the parts of the VMs that have one of the VM's addresses, if it matters to this node who else has that address:
-// see droppedHere. Parts can be repeated.
+// sameAddress iterates over the parts of all VMs that share an address with vm, because droppedHere depends on which VMs have an address.
+// Private addresses only count on a node with venet. Parts can be repeated.
 func sameAddress(v *fsm.View, l Local, vm *fsm.VM) iter.Seq[part] {
 	return func(yield func(part) bool) {
 		for _, p := range vm.OwnAddresses() {
@@ -219,7 +219,7 @@ func redirectedAround(v *fsm.View, l Local, vm *fsm.VM) iter.Seq[fsm.Target] {
 	}
 }
 
-// replace compiles one of the parts that are kept in c.parts again. See exchange for before.
+// replace recompiles a part that is kept in c.parts. It passes before on to exchange.
 func (c *Compiler) replace(p part, before map[Element]bool) {
 	var now []Element
 	switch {
@@ -236,8 +236,8 @@ func (c *Compiler) replace(p part, before map[Element]bool) {
 	}
 }
 
-// exchange counts the elements that a part needs now instead of its old ones. Unless before is nil, exchange records in it whether each
-// affected element was held.
+// exchange moves the references of a part from its old elements to those that it needs now. Unless before is nil, exchange records in it
+// whether each affected element was held.
 func (c *Compiler) exchange(old, now []Element, before map[Element]bool) {
 	note := func(e Element) {
 		if _, ok := before[e]; !ok && before != nil {
@@ -254,7 +254,7 @@ func (c *Compiler) exchange(old, now []Element, before map[Element]bool) {
 	}
 }
 
-// replaceAll compiles all parts without a target again. They have elements only if there are reject or redirect blocks.
+// replaceAll recompiles all parts that have no target. They have elements only if there are reject or redirect blocks.
 func (c *Compiler) replaceAll(before map[Element]bool) {
 	for vm := range c.local.NICs.All() {
 		c.replace(part{vm: vm}, before)

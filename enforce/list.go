@@ -46,7 +46,7 @@ type heldList struct {
 	set       fsm.PrefixSet
 }
 
-// TouchesLists reports whether CompileLists may have another result for the other Local. Of the guests here, only protected ones matter.
+// TouchesLists reports whether CompileLists may have another result for the other Local. Of the local guests, only protected ones matter.
 func (l Local) TouchesLists(v *fsm.View, o Local) bool {
 	if !slices.Equal(l.Guards, o.Guards) || !maps.Equal(l.Started, o.Started) || !slices.Equal(l.Missing, o.Missing) ||
 		l.PagePort != o.PagePort {
@@ -258,7 +258,7 @@ func (c *changer) change(d fsm.Direction, name string, set fsm.PrefixSet) bool {
 	old := &Lists{held: slices.Clone(c.now.held), guards: c.now.guards}
 	c.now.held[i].set = set
 	for p, added := range fsm.Diff(old.held[i].set, set) {
-		without := c.now // lacks the element, unless another list has it, too: then nothing changes
+		without := c.now // the content that lacks p; if another list has the element, nothing changes
 		if added {
 			without = old
 		}

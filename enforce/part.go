@@ -120,8 +120,8 @@ func (c *Compiler) identify(p part) (id identity) {
 }
 
 // droppedHere returns a function that reports whether this node drops an address of a VM for a block on the target, which is the VM or its
-// account. Addresses that other machines may use are left to the VM's taps and MAC addresses, see fsm.View.Exclusive. A failover address is
-// dropped with the account, because all its VMs belong to that.
+// account. Addresses that other machines may use are left to the VM's taps and MAC addresses, see fsm.View.Exclusive. A block on the
+// account does drop a failover address, because all VMs with that address belong to the account.
 func droppedHere(v *fsm.View, l Local, t fsm.Target, id string) func(netip.Prefix) bool {
 	vm, known := v.VM(id)
 	if !known {

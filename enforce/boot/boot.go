@@ -103,8 +103,8 @@ func nameOf(dir, kind string, generation uint64) string {
 }
 
 // newest calls read with the content of the newest file of a kind. If that file is damaged, it goes on with the previous one. The error is
-// ErrNone if there is no file, and a *DamagedError if none could be read. Otherwise damaged has the newer files that could not be read, or
-// is nil.
+// ErrNone if there is no file, and a *DamagedError if none could be read. Otherwise damaged lists the newer files that could not be read;
+// it is nil if there are none.
 func newest(dir, kind string, read func(content []byte) error) (file string, damaged, err error) {
 	numbers, err := generations(dir, kind)
 	if err != nil {

@@ -151,7 +151,7 @@ func (c *Canary) overBridge(ctx context.Context, f *Flight) error {
 		{BridgeMAC, portFree, frame{mac: blockedMAC(), from: free4()}},
 		{BridgeIPv4, portFree, frame{mac: freeMAC(), from: blocked4()}},
 		{BridgeIPv6, portFree, frame{mac: freeMAC(), from: blocked6()}},
-		{"", portFree, frame{mac: freeMAC(), from: free4(), free: true}}, // sent last: when they have arrived, the others would have, too
+		{"", portFree, frame{mac: freeMAC(), from: free4(), free: true}}, // sent last, so they arrive after any blocked frame that leaks
 		{"", portFree, frame{mac: freeMAC(), from: free6(), free: true}},
 	}
 	if err := c.links.check(); err != nil {

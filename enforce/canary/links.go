@@ -127,8 +127,7 @@ func create(l netlink.Link) error {
 	return prepare(l)
 }
 
-// prepare marks an interface as ours. It also prevents that the interface gets an IPv6 address, because the node would send packets from
-// it.
+// prepare marks an interface as ours. It also keeps the interface from getting an IPv6 address, from which the node would send packets.
 func prepare(l netlink.Link) error {
 	const none = 1 // IN6_ADDR_GEN_MODE_NONE
 	if err := netlink.LinkSetAlias(l, alias); err != nil {
@@ -161,8 +160,8 @@ func removeLinks() error {
 	return nil
 }
 
-// ours reports whether an interface with one of the names was created by an earlier process, even if that ended before it had marked the
-// interface.
+// ours reports whether an interface with one of the canary's names was created by an earlier process, even if that process ended before it
+// could mark the interface.
 func ours(name string, l netlink.Link) bool {
 	a, kind := l.Attrs(), "veth"
 	if name == bridgeName {
@@ -178,14 +177,14 @@ func (l *links) close() error {
 			errs = append(errs, unix.Close(fd))
 		}
 	}
-	l.out, l.in = -1, -1 // a second call must not close files that have got these numbers since
+	l.out, l.in = -1, -1 // a second call must not close descriptors that have been reused since
 	if len(l.ends) > 0 {
 		errs = append(errs, removeLinks())
 	}
 	return errors.Join(errs...)
 }
 
-// send sends a frame into a port, like the guest behind it would.
+// send sends a frame into a port, as a guest behind the port would.
 func (l *links) send(port string, frame []byte) error {
 	to := &unix.SockaddrLinklayer{Protocol: binary.NativeEndian.Uint16(frame[12:]), Ifindex: l.ends[port], Halen: 6}
 	if err := unix.Sendto(l.out, frame, 0, to); err != nil {

@@ -79,7 +79,7 @@ func (c chain) spec(place int, s setList) *nftChain {
 	return &nftChain{place: place, sort: c.sort, hook: c.hook, prio: c.priority, policy: policyAccept, rules: rules}
 }
 
-// spec declares a set of blocks. Each element counts what it drops; those of the first look drop nothing.
+// spec declares a set of blocks. Each element counts what it drops. The sets of class anyClass drop nothing, so they have no counters.
 func (b base) spec(place int, size uint32) *nftSet {
 	s := newSet(b.kind.dataType())
 	s.place, s.flags, s.size, s.counter = place, b.flags(), size, b.class != anyClass

@@ -173,7 +173,7 @@ func (k *Kernel) change(ctx context.Context, index uint64, addElements, removeEl
 	// The kernel refuses a transaction that deletes a missing element.
 	adding, removing := k.changesOf(add, false), k.changesOf(remove, true)
 	anyAdded, anyRemoved, differences := k.any.changes(adding, removing)
-	p := k.plan(slices.Concat(anyAdded, adding), slices.Concat(removing, anyRemoved)) // the first look never lacks a key
+	p := k.plan(slices.Concat(anyAdded, adding), slices.Concat(removing, anyRemoved)) // the first look gains keys first and loses them last
 	if err := k.grow(ctx, p.grow); err != nil {
 		return err
 	}

@@ -38,8 +38,8 @@ const (
 	hookEgress  = 1
 )
 
-// deviceChains returns the chains that the base chains of single devices call. Their names must stay the same from version to version: a
-// version leaves chains alone that it does not know, and could then not delete the sets that these chains use.
+// deviceChains returns the chains that the base chains of single devices call. Their names must stay the same across releases: a release
+// does not touch chains that it does not know, so it could not delete the sets that they use.
 func deviceChains() []chain {
 	addresses := []match{source, dest}
 	frames := append([]match{sourceMAC, destMAC}, addresses...)
@@ -94,8 +94,8 @@ func (c chain) onEgress(s setList) [][]expr.Any {
 	)
 }
 
-// onTaggedEgress returns the rules for the addresses in frames with tags that leave through a device. Limits of packets that the kernel has
-// parsed are left to the calling chain, which knows whether they were counted on ingress.
+// onTaggedEgress returns the rules for the addresses in frames with tags that leave through a device. Packets that the kernel has parsed
+// are rate-limited by the calling chain, which knows whether they were counted on ingress.
 func (c chain) onTaggedEgress(s setList) [][]expr.Any {
 	return slices.Concat(
 		c.drops(s, fsm.Drop, fsm.Reject, fsm.Redirect),

@@ -16,8 +16,8 @@ type Dormancy interface{ Dormant() bool }
 
 func (o *Options) dormant() bool { return o.Dormancy != nil && o.Dormancy.Dormant() }
 
-// SetDormant makes the table of the options and all tables NAME_… dormant, or active again, in one transaction. It leaves those alone for
-// whose names spared returns true. It needs no driver; those that run must have Options.Dormancy, or they undo it.
+// SetDormant makes the tables named o.Table, and those whose names begin with o.Table + "_", dormant or active again, in one transaction.
+// It skips tables for which spared returns true. It needs no driver, but running drivers undo the change unless they have Options.Dormancy.
 func SetDormant(ctx context.Context, o Options, dormant bool, spared func(table string) bool) (err error) {
 	c := connection{}
 	if c.opts, err = o.withDefaults("palisade", 1); err != nil {

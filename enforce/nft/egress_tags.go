@@ -23,13 +23,14 @@ func beginsWithTag() [][]expr.Any {
 	return [][]expr.Any{etherTypeIs(0, unix.ETH_P_8021Q), etherTypeIs(0, unix.ETH_P_8021AD)}
 }
 
-// isParsed matches packets whose transport header the kernel has found already. It does not parse these a second time.
+// isParsed matches packets whose transport header the kernel has found already, and which it therefore does not parse again.
 func isParsed() []expr.Any {
 	return []expr.Any{load(expr.PayloadBaseTransportHeader, 0, 1), compare(expr.CmpOpGte, 0)}
 }
 
-// portsOnDevices adapts the rules of a block of ports to devices. They judge packets that the kernel has parsed. Of the others, those with
-// tags are discarded because their ports can't be read, unless they are later fragments. Then the same rules judge what is left.
+// portsOnDevices adapts the rules of a block of ports to devices. The rules first apply to packets that the kernel has parsed. Unparsed
+// packets with VLAN tags are then discarded because their ports can't be read, unless they are later fragments. Finally the same rules
+// apply to the remaining packets.
 func portsOnDevices(rules [][]expr.Any, discard []expr.Any) (adapted [][]expr.Any) {
 	for _, rule := range rules {
 		adapted = append(adapted, join(isParsed(), rule))

@@ -30,7 +30,7 @@ func (c *Changes) Listen(ctx context.Context, netNS int, notice func()) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case err != nil && !errors.Is(err, unix.ENOBUFS): // lost events are news of a change, too
+		case err != nil && !errors.Is(err, unix.ENOBUFS): // lost events also mean that rules have changed
 			return fmt.Errorf("read the events of nftables: %w", err)
 		}
 		notice()

@@ -38,8 +38,8 @@ func (t tables) with(k fsm.Kind) tables {
 // answer from the node.
 func treats(f family, k fsm.Kind) bool { return f != arp || k == fsm.Drop || k == fsm.Limit }
 
-// nodeTables are the families for blocks, and listTables those for lists. Both have deviceTables as well while there are devices whose
-// packets reach none of them.
+// nodeTables are the families for blocks, and listTables those for lists. deviceTables is added to both while there are devices whose
+// packets reach none of these families.
 func nodeTables() tables   { return tables{bridge, arp, inet} }
 func listTables() tables   { return tables{bridge, inet} }
 func deviceTables() tables { return tables{netdev} }

@@ -10,8 +10,8 @@ import (
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
-// Firewalls returns the tables of other programs that close this node's ports unless they are opened: that of firewalld, and those with a
-// chain for input whose policy is drop.
+// Firewalls returns the names of other programs' tables that close this node's ports by default: the table of firewalld, and tables with an
+// input chain whose policy is drop.
 func (k *Kernel) Firewalls(ctx context.Context) (names []string, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -11,9 +11,9 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Nearly all packets concern no block. So each base chain begins with a first look, which accepts a packet if none of its fields is in any
-// set. For that, the sets of class anyClass have the keys of all treatments together. They follow from the other sets, and only the driver
-// knows them.
+// Nearly all packets concern no block. So each base chain begins with a fast path, the "first look", which accepts a packet if none of its
+// fields is in any set. It reads the sets of class anyClass, which hold the union of the keys of all treatments. The driver derives them
+// from the other sets; its callers never see them.
 
 // anyClass is the class of the sets for the first look, and anyKind the kind in their terms.
 const (
@@ -21,8 +21,8 @@ const (
 	anyKind  fsm.Kind = anyClass
 )
 
-// anyOf returns the set for the first look that also has the keys of a set. There is none for sets that are read only after a hit in
-// another, nor for those that the first look reads itself.
+// anyOf returns the set of class anyClass that has a copy of the keys of b. There is none if b is read only after a hit in another set, or
+// if the first look reads b directly.
 func anyOf(b base) (base, bool) {
 	t, _ := terms(b.class)
 	if b.kind == kindChain || b.inFirstLook() || t.Kind == enforce.Bridge || t.Kind == enforce.Here {
@@ -31,8 +31,8 @@ func anyOf(b base) (base, bool) {
 	return base{class: anyClass, kind: b.kind, bits: b.bits}, true
 }
 
-// inFirstLook reports whether the first look reads this set. That includes the single addresses that are dropped both ways. There can be
-// very many of them, and the agent would have to read a second copy of them at each start.
+// inFirstLook reports whether the first look reads this set. Besides the sets of class anyClass, it reads those of single addresses that
+// are dropped both ways: there can be very many of these, and a copy would have to be read again at each start of the agent.
 func (b base) inFirstLook() bool {
 	return b.class == anyClass || b.class == "" && (b.kind == kind4 || b.kind == kind6) && !b.masked()
 }
@@ -46,7 +46,7 @@ func (c anyCounts) count(b base, k key, by int) {
 	}
 }
 
-// changes returns what follows for the sets of the first look from changes of other sets, and the differences of the counts.
+// changes returns the keys that the sets of the first look gain and lose when other sets change, and by how much each count changes.
 func (c anyCounts) changes(add, remove []change) (added, removed []change, differences anyCounts) {
 	differences = anyCounts{}
 	seen := make(map[enforce.Element]bool, len(add)+len(remove))
@@ -111,7 +111,8 @@ func (in *inspection) inspectAny(candidates map[setID]candidate, present map[bas
 // all packets of that IP version go through all rules.
 const mostLookups = 32
 
-// firstLook returns the rules that accept packets which no block concerns. Frames that are not IP, or have more tags, go on to all rules.
+// firstLook returns the rules that accept packets which no block concerns. Frames that are not IP, or have several VLAN tags, go on to all
+// rules.
 func (c chain) firstLook(s setList) (rules [][]expr.Any) {
 	if c.sort == "" || c.unless != nil {
 		return nil
@@ -125,10 +126,11 @@ func (c chain) firstLook(s setList) (rules [][]expr.Any) {
 		return [][]expr.Any{join(links, accept)}
 	}
 	if c.family == inet && c.hook == unix.NF_INET_PRE_ROUTING {
-		if s.has(fsm.Reject, enforce.Page) { // a bridge hands these up, and may have found them by a hardware address
+		if s.has(fsm.Reject, enforce.Page) { // a bridge marks frames to reject, and may have matched them by MAC address
 			accept = join(lacksMark(markReject), accept)
 		}
-		// What a bridge has passed up, or shows to br_netfilter, it has judged. Only answers are left to do here.
+		// Packets from a bridge, also those that br_netfilter shows here, have passed the bridge's rules. At most they still need an
+		// answer.
 		for _, k := range []kind{kind4, kind6} {
 			if addresses, n := c.absent(s, func(b base) bool { return b.class == anyClass }, k); n <= mostLookups {
 				rules = append(rules, join(isProtocol(c.family, k), kindIs(metaIIFKind, expr.CmpOpEq), addresses, accept))
@@ -143,9 +145,9 @@ func (c chain) firstLook(s setList) (rules [][]expr.Any) {
 	return rules
 }
 
-// absent returns the expressions that match a packet if its fields of some kinds are in none of the chosen sets, and the number of their
-// lookups. Destinations come first, so that a flood leaves the first look early. An address is loaded once, and masked to shorter and
-// shorter lengths: s has them in this order. An inverted lookup leaves the counters of elements alone.
+// absent returns expressions that match a packet which is in none of the chosen sets of the given kinds, and the number of their lookups.
+// Destinations come first, so that a flood leaves the first look early. An address is loaded once, and masked to shorter and shorter
+// lengths: s has them in this order. An inverted lookup leaves the counters of elements alone.
 func (c chain) absent(s setList, chosen func(base) bool, kinds ...kind) (list []expr.Any, lookups int) {
 	for _, m := range []match{dest, source, destMAC, outTap, inTap, sourceMAC} {
 		load := c.field

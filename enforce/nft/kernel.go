@@ -49,7 +49,7 @@ type Kernel struct {
 	asker asker
 }
 
-// Open connects to the kernel. It changes nothing. Call Adopt next; only Exists, Index, Missing and Flowtables may be called
+// Open connects to the kernel. It changes nothing. Call Adopt next; only Exists, Index, Missing, Firewalls and Flowtables may be called
 // before.
 func Open(o Options) (*Kernel, error) {
 	k := &Kernel{driver: driver{families: nodeTables()}}

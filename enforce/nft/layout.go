@@ -38,8 +38,8 @@ type chain struct {
 	// through it or leaves through it, and an address in the first chain that a packet reaches.
 	limits []match
 	unless []expr.Any // condition under which the chain accepts a packet before it looks at any set
-	// floods is the one of the matches that finds flooded frames: those that a bridge or switch sends to all interfaces, because they are
-	// broadcasts or it does not know the port of their destination. Frames to the guest itself are found by its hardware address.
+	// floods is the match that finds flooded frames: those that a bridge or switch sends to all interfaces, because they are broadcasts or
+	// it does not know the port of their destination. Frames to the guest itself are found by its hardware address.
 	floods match
 	depth  depth // where the IP header is
 	// tagged is the chain for frames with more VLAN tags than the kernel removes.
@@ -209,9 +209,9 @@ func (c chain) drops(s setList, kinds ...fsm.Kind) (rules [][]expr.Any) {
 	return rules
 }
 
-// dropFloods returns the last rules of a chain, which drop flooded frames to interfaces in sets of these kinds. Nobody has sent these
-// frames to the guest, so they do not count: an inverted lookup leaves the counters of elements alone. Frames to other interfaces leave the
-// chain before the drop.
+// dropFloods returns the last rules of a chain, which drop flooded frames to interfaces in sets of these kinds. These frames were not
+// addressed to the guest, so they are not counted: an inverted lookup leaves the counters of elements alone. Frames to other interfaces
+// leave the chain before the drop.
 func (c chain) dropFloods(s setList, kinds ...fsm.Kind) [][]expr.Any {
 	if c.floods == 0 {
 		return nil

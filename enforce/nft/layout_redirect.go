@@ -13,7 +13,7 @@ import (
 // A visitor's packets keep the address of the VM. They get the port of the page and a mark, by which routing delivers them to this node.
 // The page's answers get port 80 back as they leave. Neither step needs to know the connection.
 
-// dhcp returns the rules that let a redirected guest keep its lease. It may not answer others as a DHCP server.
+// dhcp returns the rules that let a redirected guest keep its lease. They do not let the guest act as a DHCP server.
 func (c chain) dhcp(s setList) (rules [][]expr.Any) {
 	leave := verdict(expr.VerdictReturn, "")
 	senders := slices.DeleteFunc(slices.Clone(c.matches), func(m match) bool { return m.direction() != fsm.Out })
@@ -82,7 +82,8 @@ func (c chain) redirects(s setList, refused []expr.Any) (rules [][]expr.Any) {
 }
 
 // visits returns the rules for requests that are routed here, or that a bridge has handed up. With br_netfilter, frames that only pass a
-// bridge come through the same chain, and stay unchanged. So do all on a firewall bridge of Proxmox VE: the next bridge hands them up.
+// bridge come through the same chain, and stay unchanged. All frames on a firewall bridge of Proxmox VE stay unchanged, too, because the
+// next bridge hands them up.
 func (c chain) visits(s setList) [][]expr.Any {
 	pass := func(test []expr.Any) [][]expr.Any {
 		return c.look(s, enforce.Page, join(test, toHTTP()), always(verdict(expr.VerdictReturn, "")), dest)

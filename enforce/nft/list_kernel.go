@@ -29,7 +29,7 @@ type Lists struct {
 	damaged foundLists                 // what the kernel has while tables is nil
 	unused  []nameIn                   // sets that the next Bring deletes
 	counted map[hitKey]enforce.Counter // what Hits has returned
-	// Sweep frees both: waste has sets that were replaced, abandoned has the table of devices that are gone.
+	// Sweep frees both: waste has sets that were replaced, abandoned has the sets in the table of devices once the last device is gone.
 	waste, abandoned *waste
 }
 

@@ -62,8 +62,8 @@ func (b listBase) looks(m match) bool {
 	return m == source && b.direction != fsm.In || m == dest && b.direction != fsm.Out
 }
 
-// listChain is a chain of the tables of lists. A base chain sends the packets of each protocol to chains that look up an address. Chains
-// with a look have no hook.
+// listChain is a chain of the tables of lists. A base chain sends the packets of each protocol to chains that look up an address. These
+// lookup chains have the field look set, and no hook.
 type listChain struct {
 	family   family
 	name     string
@@ -72,7 +72,7 @@ type listChain struct {
 	matches  []match
 	look     match // of a chain that a base chain calls: the field that it looks up
 	kind     kind  // of such a chain: IPv4 or IPv6
-	hit      bool  // a chain with a look calls this one for the packets that it has found, to count and drop them
+	hit      bool  // this chain counts and drops the packets that a lookup chain has found
 	depth    depth // where the IP header is
 	// tagged is the depth of the address in frames with more VLAN tags than the kernel removes. There is a chain for them.
 	tagged depth
@@ -190,7 +190,7 @@ func (c listChain) rules(sets []listSet) (rules [][]expr.Any) {
 				}
 			}
 		}
-		if c.family == inet && c.hook == unix.NF_INET_PRE_ROUTING && len(rules) > 0 { // a bridge has looked up what comes from it
+		if c.family == inet && c.hook == unix.NF_INET_PRE_ROUTING && len(rules) > 0 { // packets from a bridge were looked up there
 			rules = slices.Insert(rules, 0, join(kindIs(metaIIFKind, expr.CmpOpEq), verdict(expr.VerdictAccept, "")))
 		}
 		return c.withTagged(rules)

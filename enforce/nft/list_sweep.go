@@ -102,8 +102,8 @@ func (k *Lists) sweep(ctx context.Context, at **waste) error {
 	return err
 }
 
-// remove deletes the elements in some from the sets of the waste. If some is nil, it deletes all that is left of the waste. more is false
-// if there is nothing left to do: the waste is gone, or the next Bring will delete it.
+// remove deletes the given elements (some) from the sets of old. If some is nil, it deletes all that is left of old. more is false if there
+// is nothing left to do: the sets are gone, or the next Bring will delete them.
 func (k *Lists) remove(ctx context.Context, at **waste, old *waste, some map[listBase][]nfnetlink.Element) (more bool, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -58,7 +58,7 @@ func (w *wire) readTable(ctx context.Context, f family, table string, elements f
 	flags, _ := nfnetlink.FindAttr(answer, unix.NFTA_TABLE_FLAGS)
 	t.flags = nfnetlink.AttrUint32(flags)
 	if t.flags == unix.NFT_TABLE_F_DORMANT && w.dormancy != nil && w.dormancy.Dormant() {
-		t.flags = 0 // as wanted
+		t.flags = 0 // dormant on purpose, so this is not a difference
 	}
 	for _, read := range []func(context.Context, family, string, *nftTable) error{w.readChains, w.readRules, w.readSets} {
 		if err := read(ctx, f, table, t); err != nil {

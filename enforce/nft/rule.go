@@ -151,7 +151,7 @@ const (
 	metaOIFKind expr.MetaKey = 27 // NFT_META_OIFKIND
 )
 
-// kindIs tests whether an interface is a bridge (expr.CmpOpEq) or is none (expr.CmpOpNeq).
+// kindIs tests whether an interface is a bridge (expr.CmpOpEq) or not (expr.CmpOpNeq).
 func kindIs(key expr.MetaKey, op expr.CmpOp) []expr.Any {
 	return []expr.Any{&expr.Meta{Key: key, Register: unix.NFT_REG_1}, compare(op, interfaceName("bridge")...)}
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/palisade/palisade/internal/netdump"
 )
 
-// xdpDropper attaches a program that drops every frame to interfaces whose frames are read from packet sockets. XDP comes before packet
-// sockets, also in generic mode. The program stays attached when the process ends.
+// xdpDropper attaches a drop-all program to interfaces whose frames are read from packet sockets. XDP comes before packet sockets, also in
+// generic mode. The program stays attached when the process ends.
 type xdpDropper struct {
 	links
 	program  *ebpf.Program   // nil until it is needed

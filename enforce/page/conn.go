@@ -34,7 +34,7 @@ func (l *listener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		wanted, err := l.server.opts.wanted(c)
-		if err == nil && wanted == local(c) { // without NAT, only the address tells a visitor from somebody who calls this port itself
+		if err == nil && wanted == local(c) { // without NAT, only the address distinguishes a visitor from a direct connection to this port
 			if _, redirected := l.server.opts.Lookup(wanted.Addr()); !redirected {
 				err = errNotRedirected
 			}

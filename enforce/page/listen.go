@@ -31,7 +31,7 @@ func Listen(ctx context.Context, port uint16) (listeners []net.Listener, err err
 		l, err := listenFor(ctx, family, port)
 		switch {
 		case errors.Is(err, unix.EAFNOSUPPORT), errors.Is(err, unix.EADDRNOTAVAIL):
-		case family == unix.AF_INET6 && errors.Is(err, unix.EACCES): // the answer to a route while IPv6 is switched off
+		case family == unix.AF_INET6 && errors.Is(err, unix.EACCES): // the error of adding a route while IPv6 is disabled
 		case err != nil:
 			for _, open := range listeners {
 				_ = open.Close()
@@ -81,8 +81,9 @@ func listenFor(ctx context.Context, family int, port uint16) (net.Listener, erro
 	return routedListener{l, sync.OnceFunc(unroute)}, nil
 }
 
-// route makes all marked packets to the port local. The rule names the port, because with src_valid_mark or tcp_fwmark_accept the kernel
-// also uses the mark to route the answers. If an agent is killed, its rule stays until the next page is closed, and matches only visitors.
+// route makes the kernel deliver all marked packets for the port to this node. The rule names the port, because with src_valid_mark or
+// tcp_fwmark_accept the kernel also uses the mark to route the answers. If an agent is killed, its rule stays until the next page is
+// closed, and matches only visitors.
 func route(family int, port uint16) (unroute func(), err error) {
 	h, err := netlink.NewHandle(unix.NETLINK_ROUTE) // stays in this namespace, whichever thread removes the rule
 	if err != nil {

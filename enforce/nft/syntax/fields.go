@@ -130,7 +130,7 @@ func writable(f field) field {
 	return f
 }
 
-// maxSegmentSize is the TCP option by which both ends say how much they take in a segment.
+// maxSegmentSize is the TCP option by which each end announces the largest segment that it accepts (MSS).
 func maxSegmentSize() field {
 	const option = 2 // TCPOPT_MAXSEG
 	return field{

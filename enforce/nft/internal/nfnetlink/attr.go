@@ -84,7 +84,7 @@ func Attrs(b []byte) iter.Seq2[uint16, []byte] {
 }
 
 // cutAttr splits the first attribute off. ok is false if there is none, or if it is longer than b. A loop over cutAttr allocates nothing,
-// while nested loops over attrs do.
+// while nested loops over Attrs do.
 func cutAttr(b []byte) (typ uint16, v, rest []byte, ok bool) {
 	if len(b) < attrHeader {
 		return 0, nil, nil, false

@@ -144,7 +144,7 @@ func (w *Conn) Commit(ctx context.Context, b *Batch) error {
 	})
 }
 
-// Answers calls each for every message that arrives, until each returns true or an error. Errors in receiving begin with what.
+// Answers passes every message that arrives to the callback each, until it returns true or an error. what is the prefix of receive errors.
 func (w *Conn) Answers(what string, each func(h netlink.Header, data []byte) (done bool, err error)) error {
 	var result error // of each; it may be an EAGAIN from the kernel's answer, for which retryCall must not wait
 	// One call reads all datagrams that are there, because each element that is read back comes in a datagram of its own.
@@ -172,10 +172,10 @@ func (w *Conn) Answers(what string, each func(h netlink.Header, data []byte) (do
 	return result
 }
 
-// TouchMemory makes the kernel allocate, touch and free a block of memory, which the next transaction then gets for a new set. Inside a
-// transaction this would keep everyone from changing rules: 4 MiB take 8 ms in a virtual machine whose host provides memory page by page.
-// The message has no effect, but the kernel copies it into a block of the same kind (measured with Linux 6.18). Errors can be ignored: in a
-// container the system's limit on messages may be too low.
+// TouchMemory makes the kernel allocate, touch and free a block of memory, which the next transaction then gets for a new set. If the
+// memory were first touched inside the transaction, no program could change rules meanwhile: 4 MiB take 8 ms in a virtual machine whose
+// host provides memory page by page. The message has no effect, but the kernel copies it into a block of the same kind (measured with Linux
+// 6.18). Errors can be ignored: in a container the system's limit on messages may be too low.
 func (w *Conn) TouchMemory(block int) error {
 	n := block - 8<<10 // room for what the kernel adds to the message
 	part := make([]byte, min(n, readBytes))
@@ -195,7 +195,7 @@ func (w *Conn) Dump(ctx context.Context, typ uint16, f Family, request []byte, e
 	return w.DumpOf(ctx, unix.NFNL_SUBSYS_NFTABLES, typ, f, request, each)
 }
 
-// DumpOf is dump for any subsystem of netfilter.
+// DumpOf is Dump for any subsystem of netfilter.
 func (w *Conn) DumpOf(ctx context.Context, subsystem, typ uint16, f Family, request []byte, each func(attrs []byte)) error {
 	if err := w.Deadline(ctx); err != nil {
 		return err
@@ -255,7 +255,7 @@ type Query struct {
 	Family Family
 	Set    string
 	Key    []byte
-	// driver.confirm expects that the element is absent (gone), or that it has this chain in a verdict map.
+	// Gone and Chain are the answer that the caller expects: the element is absent, or it is present and, in a verdict map, has this chain.
 	Gone  bool
 	Chain string
 }
@@ -280,8 +280,8 @@ func (w *Conn) Get(ctx context.Context, table string, queries []Query) ([]Answer
 	return answers, nil
 }
 
-// getSome does not use the netlink package. Under load this exchange is most of the cost of a change, and so it allocates nothing. The
-// kernel has put all answers into the receive buffer before the write returns.
+// getSome avoids the netlink package in order to allocate nothing: under load this exchange is most of the cost of a change. The kernel has
+// put all answers into the receive buffer before the write returns.
 func (w *Conn) getSome(ctx context.Context, table string, queries []Query, answers []Answer) error {
 	if err := w.Deadline(ctx); err != nil {
 		return err
