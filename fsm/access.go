@@ -12,8 +12,8 @@ type Scope string
 // The scopes.
 const (
 	ScopeAdmin Scope = "admin" // everything
-	// ScopeOperator reads everything but the audit and access, and adds and lifts blocks. It can't use force, and can't change settings or
-	// what protects from blocks: protected prefixes and VMs, and do_not_block_until.
+	// ScopeOperator reads everything except the audit and who has access, and adds and lifts blocks. It can't use force, and can't change
+	// settings, protected prefixes, protected VMs or do_not_block_until.
 	ScopeOperator Scope = "operator"
 	// ScopeBilling adds, changes and lifts blocks of ReasonUnpaid on VMs and accounts, and reads what is needed for that.
 	ScopeBilling Scope = "billing"
@@ -160,7 +160,7 @@ type CreateSession struct {
 	Code     string   `pb:"9,since=4"`
 	Step     uint64   `pb:"10,since=4"`
 	Recovery [32]byte `pb:"11,since=4"` // SHA-256 of a recovery code
-	// Note records the login as the last one of the User.
+	// Note, if set, records this login in LastLogin and LastFrom of the User.
 	Note bool `pb:"12,since=4"`
 }
 

@@ -83,7 +83,8 @@ func (v *View) Drops(t Target, some []Administrator) (Administrator, bool) {
 	return Administrator{}, false
 }
 
-// NewlyStops returns an open block that cuts off an address in this view, and did not in an earlier one. It returns nil if there is none.
+// NewlyStops returns an active or pending block that cuts off an address in this view, provided that no block did in the earlier view.
+// Otherwise it returns nil.
 func (v *View) NewlyStops(earlier *View, a netip.Addr) *Block {
 	if now := v.stopping(a); len(now) > 0 && len(earlier.stopping(a)) == 0 {
 		return now[0]
@@ -91,7 +92,7 @@ func (v *View) NewlyStops(earlier *View, a netip.Addr) *Block {
 	return nil
 }
 
-// stopping returns the open blocks that cut off an address on all nodes.
+// stopping returns the active and pending blocks that cut off an address on all nodes.
 func (v *View) stopping(a netip.Addr) []*Block {
 	single := netip.PrefixFrom(a, a.BitLen())
 	if v.Protects(a) {

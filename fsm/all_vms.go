@@ -14,7 +14,7 @@ const (
 	maxPortsOfAllVMs  = 10_000 // of one protocol, in one block
 )
 
-// checkAllVMs refuses a block on all VMs that does more than to close some ports or to limit a rate.
+// checkAllVMs refuses a block on all VMs that does more than close some ports or limit a rate.
 func (a *applier) checkAllVMs(b *Block) *Error {
 	const tcp, udp, icmpv6 = 6, 17, 58
 	if !b.Target.AllVMs {
@@ -59,13 +59,13 @@ func (e *Exception) Covers(vm *VM) bool {
 	return e.VM == vm.ID && e.Owner == vm.Owner || e.Account != "" && e.Account == vm.Owner
 }
 
-// RemotePrefix returns Remote. It is not valid for other exceptions.
+// RemotePrefix returns Remote as a prefix. The result is invalid if the exception is for a VM or an account.
 func (e *Exception) RemotePrefix() netip.Prefix {
 	p, _ := netip.ParsePrefix(e.Remote)
 	return p
 }
 
-// Exceptions returns the exceptions from all blocks. The leader removes those whose end has come.
+// Exceptions returns the exceptions of all blocks. The leader removes those that have expired.
 func (v *View) Exceptions() (all []Exception) {
 	for o := range v.Objects(ObjectException) {
 		var e Exception

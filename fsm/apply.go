@@ -114,8 +114,8 @@ func (v *View) Try(c Command) (Result, []*Event) {
 	return result, a.eventsFrom(0)
 }
 
-// After returns the View that applying the command to this one would give, as Try does. It is for questions about VMs, blocks and objects:
-// it lacks the history, and never changes.
+// After returns the View that applying the command to this one would give, as Try does. Use the result only to look up VMs, blocks and
+// objects: it lacks the history, and no later View supersedes it.
 func (v *View) After(c Command) *View {
 	_, a := v.try(c)
 	if a == nil {

@@ -120,7 +120,7 @@ func (s *state) checkAdmission(op *AdmitNode) (token *JoinToken, admitted *Node,
 		return nil, nil, noFleet()
 	}
 	t, ok := s.joinTokens.get([]byte(op.Token))
-	if !ok || t.Hash != op.Hash { // the same text for both: ids are not secret, and knowing one must not help
+	if !ok || t.Hash != op.Hash { // one refusal for both, so that it does not reveal whether a token id exists
 		return no(CodeTokenUnknown, "token", "this fleet has no such join token: it belongs to another fleet, was deleted, or expired more than a day ago"+create)
 	}
 	if t.UsedBy != "" {

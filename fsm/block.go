@@ -47,7 +47,7 @@ type Target struct {
 	Account string       `pb:"3,intern" audit:"account"` // every VM with this Owner, now and later
 	List    string       `pb:"4,intern" audit:"list"`    // name of a List: every prefix in it, now and later
 	// AllVMs is every VM, now and later, unless it has an Exception. feature/allvms enforces such a block. It is a rule of the hoster, so
-	// it is no part of a VM's Restriction.
+	// it is not part of a VM's Restriction.
 	AllVMs bool `pb:"5,since=7" audit:"all_vms"`
 }
 
@@ -123,8 +123,8 @@ func directions() []Direction { return []Direction{Both, In, Out} }
 // Rate is what a block of kind Limit allows in one direction: exactly one field is set. For a Gate, Packets is the rate at which packets of
 // new connections pass; zero stands for DefaultGateRate.
 type Rate struct {
-	Bits    uint64 `pb:"1" audit:"bits_per_second"`    // a second, counted with the network header
-	Packets uint64 `pb:"2" audit:"packets_per_second"` // a second
+	Bits    uint64 `pb:"1" audit:"bits_per_second"`    // per second, counted with the network header
+	Packets uint64 `pb:"2" audit:"packets_per_second"` // per second
 }
 
 // PortRange is a range of destination ports to which a block of kind Ports drops packets.

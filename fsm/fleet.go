@@ -26,7 +26,7 @@ type Fleet struct {
 type CA struct {
 	ID          string  `pb:"1" audit:"id"` // SHA-256 of its public key, hex
 	Certificate []byte  `pb:"2"`            // DER, self-signed
-	Cross       []byte  `pb:"3"`            // DER, its name and key signed by the authority before; empty for the first
+	Cross       []byte  `pb:"3"`            // DER, its name and key signed by the previous authority; empty for the first
 	SealedKey   []byte  `pb:"4"`            // only while it is current
 	State       CAState `pb:"5" audit:"state"`
 	// Index is the log index at which the authority became current, 0 for the first one. Certificates with a higher serial were signed by

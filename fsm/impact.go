@@ -15,7 +15,7 @@ type Impact struct {
 	CountVMs  int
 	Nodes     []string // ids of the nodes on which those VMs run or arrive, sorted
 	Addresses uint64   // number in the prefix or list, or declared for the VMs; for IPv6, the number of /64 networks
-	// Guards are the protected prefixes because of which a block is refused, or which it leaves out.
+	// Guards are the protected prefixes that overlap the target. A block is either refused because of them, or leaves them out.
 	Guards []GuardedPrefix
 	// Overlaps are active and pending blocks that also apply to the target or a part of it, at most 1,000.
 	Overlaps []*Block

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Inhabited refuses a block on a list that has a whole private network in which VMs or nodes of the fleet live, unless the request has
+// Inhabited refuses a block on a list that contains a whole private network in which the fleet has VMs or nodes, unless the request has
 // force or a confirmation period. Apply does not check it, because nodes with an older build would decide differently.
 func (v *View) Inhabited(op AddBlock) *Error {
 	if op.Target.List == "" || op.Force || op.ConfirmWithin > 0 {

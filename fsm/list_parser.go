@@ -24,7 +24,7 @@ type ListProblem struct {
 // ListParser collects the entries of a list and the invalid ones. The zero value is ready to use, by one goroutine.
 type ListParser struct {
 	Problems []ListProblem // the first MaxListProblems
-	Bad      int           // all of them
+	Bad      int           // number of all invalid entries
 	Reserved int           // prefixes that were left out, because no host can have their addresses
 	builder  PrefixSetBuilder
 	except   []netip.Prefix
@@ -64,7 +64,7 @@ func (p *ListParser) Add(line int, text string, prefixes []netip.Prefix) error {
 	return nil
 }
 
-// Except leaves addresses out of the wider entries around them.
+// Except excludes prefixes from the wider entries that contain them.
 func (p *ListParser) Except(line int, _ string, prefixes []netip.Prefix) error {
 	p.except = append(p.except, prefixes...)
 	return p.count(line, len(prefixes))
@@ -76,7 +76,7 @@ func (p *ListParser) Refuse(line int, text, why string) error {
 	return p.count(line, 1)
 }
 
-// Comment notes a comment.
+// Comment records a comment line. Only the first one that is not empty is kept.
 func (p *ListParser) Comment(line int, text string) {
 	if p.comment.Line == 0 && text != "" {
 		p.comment = ListProblem{Line: line, Text: oneLine(text)}

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// ObjectPassive is the kind of the objects that say where blocks are not enforced. The one with the id PassiveFleet asks all nodes to only
-// watch. Each node that has really stopped enforcing writes one of its own, see PassiveNode. Older builds ignore both, and go on enforcing.
+// ObjectPassive is the kind of the objects that say where blocks are not enforced. The one with the id PassiveFleet puts all nodes into
+// watch-only mode. Each node that has really stopped enforcing writes one of its own, see PassiveNode. Older builds ignore both, and go on
+// enforcing.
 const ObjectPassive = "passive"
 
 // PassiveFleet is the id of the fleet's object of the kind ObjectPassive.
@@ -29,13 +30,13 @@ func (p Passive) Why() string {
 	return "it only watches, and touches no packet"
 }
 
-// WatchOnly reports whether the whole fleet is to only watch.
+// WatchOnly reports whether the whole fleet is set to watch-only mode.
 func (v *View) WatchOnly() bool {
 	_, set := v.Object(ObjectPassive, PassiveFleet)
 	return set
 }
 
-// Passive returns what a node has reported if it enforces nothing.
+// Passive returns a node's report that it enforces nothing, false if there is none.
 func (v *View) Passive(node string) (p Passive, is bool) {
 	o, is := v.Object(ObjectPassive, PassiveNode(node))
 	return p, is && json.Unmarshal([]byte(o.Data), &p) == nil

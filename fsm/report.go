@@ -153,7 +153,7 @@ type Explanation struct {
 	Why     string // for people
 	// Holds has the blocks that match the packet, the strictest first. The first one with Treats decides.
 	Holds []ExplainedHold
-	// Guards is the reason why other blocks do not apply: the protected prefix or VM, and who protects it.
+	// Guards has the reasons why other blocks do not apply: each names the protected prefix or VM, and who protects it.
 	Guards []string
 }
 

@@ -74,7 +74,7 @@ func (r *Restriction) setLevel() {
 	}
 }
 
-// Everywhere reports whether each address has a block that passes a test and applies to a direction, In or Out.
+// Everywhere reports whether every unprotected address is covered, in direction d (In or Out), by a block for which test returns true.
 func (r *Restriction) Everywhere(d Direction, test func(*Block) bool) bool {
 	var covered []netip.Prefix
 	for _, e := range r.Effects {

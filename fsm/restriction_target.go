@@ -27,7 +27,7 @@ func (v *View) RestrictionOf(t Target, lifted []*Block) (r Restriction, vms []*V
 				vms, parts = append(vms, vm), append(parts, v.RestrictionAfter(vm, lifted).withinAccount(t.Account))
 			}
 		}
-		if len(vms) == 0 { // it may have apps
+		if len(vms) == 0 { // an account without VMs may still have apps
 			parts = append(parts, v.RestrictionAfter(&VM{ID: standIn, Owner: t.Account}, lifted))
 		}
 	case t.Prefix.IsSingleIP():
@@ -45,7 +45,8 @@ func (v *View) RestrictionOf(t Target, lifted []*Block) (r Restriction, vms []*V
 	return combined(parts), vms, true
 }
 
-// withinAccount names the addresses in the effects of a VM's own blocks, because the account's other VMs do not have these blocks.
+// withinAccount limits the effects of blocks that are not on the account to this VM's addresses, because they need not apply to the
+// account's other VMs.
 func (r Restriction) withinAccount(account string) Restriction {
 	for i, e := range r.Effects {
 		if e.Addresses == nil && e.Block.Target.Account != account {

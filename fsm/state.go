@@ -27,7 +27,7 @@ type state struct {
 	names  table[*VM]   // by name and id; VMs without a name are absent
 	places table[*VM]   // by node or destination, and id
 	owners table[*VM]   // by owner and id; VMs without an owner are absent
-	// hardware are the VMs by the last five bytes of the hardware addresses of their interfaces, and id.
+	// hardware has the VMs by the last five bytes of each of their MAC addresses, and by id.
 	hardware table[*VM]
 	// addresses has the addresses of all VMs, by prefix and VM id.
 	addresses table[located]

@@ -93,7 +93,7 @@ func (t *table[T]) from(key []byte) iter.Seq[T] {
 	return func(yield func(T) bool) { t.eachFrom(key, yield) }
 }
 
-// eachFrom calls each for the objects of from, until it returns false. Unlike an iterator, it allocates no memory.
+// eachFrom is from with a callback, and stops when the callback returns false. Unlike an iterator, it allocates no memory.
 func (t *table[T]) eachFrom(key []byte, each func(T) bool) {
 	t.current().AscendGreaterOrEqual(pair[T]{key: key}, func(p pair[T]) bool { return each(p.value) })
 }
@@ -106,7 +106,7 @@ func (t *table[T]) under(prefix []byte) iter.Seq[T] {
 	return func(yield func(T) bool) { t.eachUnder(prefix, yield) }
 }
 
-// eachUnder is to under what eachFrom is to from. It returns false if each did.
+// eachUnder is under with a callback, like eachFrom. It returns false if the callback did.
 func (t *table[T]) eachUnder(prefix []byte, each func(T) bool) (all bool) {
 	all = true
 	t.current().AscendGreaterOrEqual(pair[T]{key: prefix}, func(p pair[T]) bool {

@@ -32,8 +32,8 @@ func (v *View) Format() uint32 { return max(v.format, 1) }
 
 // Writes returns the highest format that new entries may have. This is the format of the log, which only FinishUpgrade raises: until then,
 // each node can return to the build that it had before. While the fleet has a build that does not know FinishUpgrade, the highest format
-// that all nodes read is allowed, too. A state without nodes has not received those of its fleet yet: then Writes returns the highest
-// format that this build reads.
+// that all nodes read is allowed, too. If the state has no nodes, because it has not received them from the fleet yet, Writes returns the
+// highest format that this build reads.
 func (v *View) Writes() uint32 {
 	lowest, highest := v.reads()
 	switch {

@@ -33,9 +33,9 @@ func (v *View) ExclusiveAddresses(vm *VM) []netip.Prefix {
 	return slices.DeleteFunc(vm.OwnAddresses(), func(p netip.Prefix) bool { return !v.Exclusive(vm, p) })
 }
 
-// BareAddresses returns the addresses of interfaces that the VM's node can recognize by nothing else: it knows no tap, and packets do not
-// come with the interface's MAC address. Examples are a container on venet, and a routed VM that arrives before its tap exists. The node
-// must drop these addresses to block the VM, even if they are not exclusive. local has the VM's interfaces on that node.
+// BareAddresses returns the addresses of interfaces that the VM's node can recognize only by IP address: it knows no tap, and packets do
+// not come with the interface's MAC address. Examples are a container on venet, and a routed VM that arrives before its tap exists. The
+// node must drop these addresses to block the VM, even if they are not exclusive. local has the VM's interfaces on that node.
 func (vm *VM) BareAddresses(local []NIC) (bare []netip.Prefix) {
 	all := slices.DeleteFunc(slices.Concat(local, vm.NICs), NIC.Hinted)
 	recognized := func(n NIC) bool {

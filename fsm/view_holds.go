@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// Holding returns the active blocks that drop packets of the VM, in the order of their creation. Kernels drop by address and
-// hardware address. So these are the blocks on the VM, on its account, on a list or prefix that overlaps one of its addresses, and
-// on another VM, or its account, that has the same hardware address, or an address that is dropped on this VM's node (see Exclusive).
+// Holding returns the active blocks that drop packets of the VM, in the order of their creation. Kernels drop by address and hardware
+// address. So these are the blocks on the VM, on its account, and on a list or prefix that overlaps one of its addresses. Blocks on another
+// VM or its account count, too, if the two VMs share a hardware address, or an address that is dropped on this VM's node (see Exclusive).
 // Protected addresses are ignored.
 //
 // The cost depends on the VM's addresses and the prefix lengths in use, not on the number of blocks.

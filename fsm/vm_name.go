@@ -38,7 +38,7 @@ func (v *View) ResolveVM(field, ref string) (*VM, *Error) {
 // VMsNamed iterates over the VMs with this name, by id, also those that are gone.
 func (v *View) VMsNamed(name string) iter.Seq[*VM] { return v.names.under(groupKey(name)) }
 
-// present is the presence of a VM that a hypervisor has.
+// present is the rank that presence gives to a VM that exists on a hypervisor.
 const present = 2
 
 // presence ranks states by how certain it is that the VM exists.

@@ -29,7 +29,7 @@ func (j *JSON) Key(k string) {
 	}
 }
 
-// Open begins an object or a list with its bracket, Close ends it.
+// Open writes the bracket that begins an object or a list.
 func (j *JSON) Open(k string, bracket byte) {
 	j.Key(k)
 	j.B = append(j.B, bracket)
