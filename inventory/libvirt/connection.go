@@ -27,9 +27,9 @@ type ref struct {
 
 func refOf(d golibvirt.Domain) ref { return ref{id: uuid(d.UUID), name: d.Name, dom: d} }
 
-// connection is one connection to libvirt. One goroutine makes all calls, except the questions about jobs. If a call takes longer than the
-// timeout, the connection is closed. The library can miss that a connection was lost while it was being made, so the socket is watched
-// instead.
+// connection is one connection to libvirt. One goroutine makes all calls, except those for job statistics (see question). If a call takes
+// longer than the timeout, the connection is closed. The library can miss that a connection was lost while it was being made, so the socket
+// itself is watched (see watchedConn).
 type connection struct {
 	rpc     *golibvirt.Libvirt
 	sock    *watchedConn
@@ -201,7 +201,7 @@ func (c *connection) state(r ref, needsJob func(state) bool) (state, error) {
 }
 
 const (
-	// jobPatience is how long receiving waits until libvirt refuses the statistics of a job. On a busy node, that can take a while.
+	// jobPatience is how long the method receiving waits for libvirt's answer about a job. On a busy node, that can take a while.
 	jobPatience = time.Second
 	// maxAsked limits the open questions. libvirt reads at most five requests of one client at a time, of any kind.
 	maxAsked = 3

@@ -245,7 +245,7 @@ func (d *Driver) look(c *connection, r ref, reconnected bool) error {
 	before, known := d.known[r.id]
 	ran := known && before.vm.Phase == fsm.PhaseRunning
 	s, err := c.state(r, func(s state) bool {
-		// The question about the job is slow while a domain leaves, and is not needed if the domain was seen to run.
+		// The call for job statistics is slow while a domain leaves, and is not needed if the domain was seen to run.
 		return s.ambiguous() && (reconnected || !ran || c.asked[r.id] != nil)
 	})
 	var text string

@@ -149,8 +149,8 @@ func events(r io.Reader, hint func()) error {
 	lines := bufio.NewReaderSize(r, 4<<10)
 	hint()
 	for {
-		// A customer can't cause this text, because quotation marks in names are escaped. Events about the progress of tasks have numbers
-		// as types.
+		// A customer can't forge the texts that are matched below, because quotation marks in names are escaped. Events about the progress
+		// of tasks have numeric types, so they cause no hint.
 		line, err := lines.ReadSlice('\n')
 		if bytes.Contains(line, []byte(`"event_type": "VM_`)) {
 			hint()

@@ -69,8 +69,8 @@ func (a *api) call(ctx context.Context, method, path string, form url.Values, da
 	}{data})
 }
 
-// verify accepts the certificate that this node's files have, whatever its names are: a node serves its public certificate on 127.0.0.1,
-// too. Any other certificate must be valid for the host, by the authority of the cluster or one of the system.
+// verify accepts this node's own certificate, as found in its files, regardless of the names in it: a node serves its public certificate on
+// 127.0.0.1, too. Any other certificate must be valid for the host, and signed by the cluster's CA or one that the system trusts.
 func (a *api) verify(chain []*x509.Certificate, host string) error {
 	for _, name := range []string{"pveproxy-ssl.pem", "pve-ssl.pem"} {
 		text, _ := os.ReadFile(filepath.Join(a.node.dir, "local", name))

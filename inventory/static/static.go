@@ -158,8 +158,8 @@ func (d *Driver) follow(ctx context.Context, w *fsnotify.Watcher, tick <-chan ti
 	}
 }
 
-// judge records whether all VMs are known. err is the error of reading the directory. A bad file whose earlier content was good is no
-// problem: its VM is known.
+// judge updates the driver's Health by whether all VMs are known. err is the error of reading the directory. A bad file whose earlier
+// content was good is not a failure, because its VM is known.
 func (d *Driver) judge(err error) {
 	if err != nil {
 		err = fmt.Errorf("%s: %w", d.dir, err)
@@ -286,8 +286,8 @@ func (d *Driver) complain(name, problem string) {
 
 var errUnchanged = errors.New("unchanged")
 
-// racy is the age from which on the stamp of a file can be trusted. Two writes within one tick of the file system's clock can leave the
-// same stamp.
+// racy is how old a file must be before its stamp can be trusted. Two writes within one tick of the file system's clock can leave the same
+// stamp.
 const racy = 2 * time.Second
 
 // read returns the content of a regular file of at most MaxFileBytes, or errUnchanged if its stamp is still the given one.
