@@ -11,8 +11,8 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// openNamedFiles reads each file that the config of the agent and its features names. The agent reads many of them only when it needs
-// them, which may be in an attack.
+// openNamedFiles reads each file that the config of the agent and its features names. The agent itself reads many of them only when it
+// needs them, so an unreadable file might otherwise go unnoticed until an attack.
 func openNamedFiles(cfg any, features []feature.Feature) error {
 	failed := openFiles("", reflect.ValueOf(cfg))
 	for _, f := range features {

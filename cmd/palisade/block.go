@@ -274,7 +274,7 @@ func (c *BlockLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 // noteOthers prints a note if blocks that are not listed also apply to the target, such as a block on the VM's account.
 func (c *BlockLsCmd) noteOthers(ctx context.Context, g *Globals, api *client.Client, listed []client.Block) {
 	r, err := api.Restriction(ctx, c.target(c.Target))
-	if err != nil { // lists and networks have no restriction
+	if err != nil { // the API reports no restriction for lists and networks
 		return
 	}
 	for _, by := range slices.Concat(r.By, r.Planned) {

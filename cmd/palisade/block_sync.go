@@ -107,7 +107,7 @@ func (c *BlockSyncCmd) print(g *Globals, r *client.SyncResult) {
 	if left > 0 {
 		g.printf("and %d more; -o json shows all\n", left)
 	}
-	if warnOfLines(g, r.Results); r.DryRun { // else that is the error of the command
+	if warnOfLines(g, r.Results); r.DryRun { // in a real run, the command's error names these VMs
 		warnNotCutOff(g, r.Results)
 	}
 	if others := stillBlocked(&client.Block{StillBlocked: r.StillBlocked}); others != "" {

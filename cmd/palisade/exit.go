@@ -66,8 +66,8 @@ type cutsNobodyError string
 
 func (e cutsNobodyError) Error() string { return "nobody is cut off: " + string(e) }
 
-// severalError holds the errors of a command that was given several names. A command stops at an error that the next name would have, too,
-// so the last one decides the exit code.
+// severalError holds the errors of a command that was given several names. The last error decides the exit code, because a command stops at
+// an error that would repeat for the next name.
 type severalError []error
 
 func (e severalError) Error() string { return errors.Join(e...).Error() }

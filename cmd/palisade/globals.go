@@ -54,7 +54,7 @@ func (g *Globals) Client() (*client.Client, error) {
 		return client.New(o)
 	}
 	for _, url := range strings.Split(strings.Join(g.Server, ","), ",") {
-		if url == "" { // over the socket, the command would have all rights, so an empty variable must not lead there
+		if url == "" { // an empty variable must not fall back to the socket, where the command would have all rights
 			return nil, usagef("--server (or PALISADE_SERVER) is empty; without it this node's socket is called")
 		}
 		o.URLs = append(o.URLs, url)
@@ -99,7 +99,7 @@ func (g *Globals) open(path string) (io.ReadCloser, error) {
 }
 
 // oneLine reads a secret from the file that a flag names. Secrets are never arguments, because others on the machine could read them.
-// Exactly one line of the file must have text. oneLine returns it with the spaces around it.
+// Exactly one line of the file must have text. oneLine returns that line without trimming it.
 func (g *Globals) oneLine(flag, path, what string) (string, error) {
 	b, err := g.readSecret(path)
 	if err == nil {

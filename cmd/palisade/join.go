@@ -61,7 +61,7 @@ func (c *JoinCmd) Run(ctx context.Context, g *Globals) error {
 	return c.join(ctx, g, n, agent.JoinOptions{Remote: member, Token: token, Name: c.Name, Zone: c.Zone})
 }
 
-// meet tells a member where to look for the others.
+// meet gives this node, which is already a member, another address at which to look for its fleet.
 func meet(g *Globals, cfg agent.Config, address string) error {
 	if err := agent.Meet(cfg, address); err != nil {
 		return err
@@ -73,7 +73,7 @@ func meet(g *Globals, cfg agent.Config, address string) error {
 	return nil
 }
 
-// reachFleet returns a member that answers, the given one or one of those in the token, and this machine's address on the way to it.
+// reachFleet returns a member that answers, the given one or one of those in the token, and the local address of the connection to it.
 func reachFleet(ctx context.Context, given, token string) (member string, from netip.Addr, err error) {
 	members, err := agent.TokenAddresses(token)
 	switch {

@@ -34,7 +34,7 @@ func (c *NodeLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) err
 	head := []string{"ID", "ROLE", "STATE", "HEALTHY", "APPLIED", "ENFORCED", "CLOCK", "CERTIFICATE", "VMS", "VERSION", "ADDRESSES", "PROBLEM"}
 	critical := map[string]bool{}
 	if !g.JSON() {
-		s, _ := api.Status(ctx) // after an error, the list has its own
+		s, _ := api.Status(ctx) // if the API fails, the request for the list below reports it
 		for _, p := range s.Problems {
 			critical[p.Node] = critical[p.Node] || p.Severity == "critical"
 		}

@@ -103,7 +103,7 @@ func (f *joinFlags) check(ctx context.Context, g *Globals, o setup.Options) erro
 	return nil
 }
 
-// alreadyMember answers --if-missing.
+// alreadyMember handles --if-missing on a node that is already a member: it only makes sure that the service runs.
 func (f *joinFlags) alreadyMember(ctx context.Context, g *Globals, n *newNode) error {
 	if _, err := setup.StartService(ctx, f.Config); err != nil {
 		return err
@@ -135,7 +135,7 @@ func (g *Globals) printFindings(found []setup.Finding) {
 	}
 }
 
-// CheckCmd tries this machine.
+// CheckCmd tests whether this machine can work as a node.
 type CheckCmd struct {
 	newNodeFlags
 	Token string `arg:"" optional:"" help:"Before joining: a join token, or - to read it from the input. A member then tries this machine's ports; the token is not used up."`

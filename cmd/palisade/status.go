@@ -29,7 +29,7 @@ func (c *StatCmd) Run(ctx context.Context, g *Globals, api *client.Client) error
 	return show(g, s, err, g.printStatus)
 }
 
-// mayPass reports whether waiting can help against an error.
+// mayPass reports whether it is worth waiting: err is nil or may be temporary.
 func mayPass(err error) bool { return err == nil || exitCode(err) == exitUnavailable }
 
 // unwell returns what is wrong with the node that has answered, "" if nothing is.

@@ -11,7 +11,8 @@ import (
 // mostNamed is the largest number of VMs that a warning names.
 const mostNamed = 5
 
-// stillBlocked says which VMs other blocks still cut off after one was lifted, or else how its target stays restricted; "" if it does not.
+// stillBlocked names the VMs that other blocks still cut off after b was lifted. If there are none, it says how the target of b stays
+// restricted. It returns "" if the target is not restricted.
 func stillBlocked(b *client.Block) string {
 	var lines []string
 	for _, vm := range b.StillBlocked {

@@ -132,7 +132,7 @@ func count[N int | uint64](n N, thing string) string {
 	return fmt.Sprintf("%d %s", n, thing)
 }
 
-// blockedBy names the blocks on something. Callers with the scope billing learn only that there are others.
+// blockedBy names the blocks on a target. Callers with the scope billing learn only that there are blocks for other reasons, not their ids.
 func blockedBy(ids []string, otherReasons bool) string {
 	switch {
 	case len(ids) == 0 && otherReasons:

@@ -185,7 +185,7 @@ Example:
 	}
 }
 
-// aliases matches the aliases that kong writes behind the name of a command.
+// aliases matches the aliases that kong writes after the name of a command.
 var aliases = regexp.MustCompile(` \([^)]*\)`)
 
 // PathOf returns the words of a command, from the name of the program on, without aliases.

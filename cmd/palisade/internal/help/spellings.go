@@ -8,9 +8,9 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// Respell returns a command line with the words that the grammar has for those that people try first: "tokens new" becomes "token create",
-// "block guest1" becomes "block add guest1", and "vms" becomes "vm ls". A line that the grammar knows stays as it is. If a word can only
-// be answered by a hint, that is the error.
+// Respell rewrites common guesses into the commands that the grammar has: "tokens new" becomes "token create", "block guest1" becomes
+// "block add guest1", and "vms" becomes "vm ls". A line that the grammar knows stays as it is. For a word that has an entry in hints, the
+// error is that hint.
 func Respell(root *kong.Node, args []string) ([]string, error) {
 	args = slices.Clone(args)
 	n, i := root, nextWord(root, args, 0)
@@ -90,7 +90,7 @@ func childFor(n *kong.Node, word string) *kong.Node {
 	return nil
 }
 
-// hints returns the answers to words that could mean several things, or whose command does more than the word says.
+// hints returns the error messages for words that could mean several things, or whose command does more than the word says.
 func hints() map[string]string {
 	const (
 		allow = "to lift a block: palisade unblock TARGET. To protect an address or a VM from all blocks: palisade guard add TARGET"

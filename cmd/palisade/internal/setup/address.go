@@ -44,7 +44,8 @@ func listed(addresses []netip.Addr) string {
 	return strings.ReplaceAll(strings.Trim(fmt.Sprint(addresses), "[]"), " ", ", ")
 }
 
-// OnlyAddress returns this machine's address. If it has several, the admin must choose: only he knows which network the nodes share.
+// OnlyAddress returns this machine's address. If it has several, the admin must choose, because nobody else knows which network the nodes
+// share.
 func OnlyAddress() (netip.Addr, error) {
 	all := ownAddresses()
 	if len(all) != 1 {

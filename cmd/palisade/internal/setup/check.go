@@ -20,7 +20,7 @@ import (
 type Finding struct {
 	Check  string `json:"check"`
 	Result Result `json:"result"`
-	Text   string `json:"text"` // what was found; with the cure, unless all is well
+	Text   string `json:"text"` // what was found; for a problem, also how to fix it
 }
 
 // Result says whether the node can work.
@@ -36,7 +36,8 @@ const (
 // Options say what is checked.
 type Options struct {
 	Config agent.Config
-	// Member and Token are of the fleet that the node is to join; both may be empty. The member calls back.
+	// Member and Token are an address and a join token of the fleet that the node is to join; both may be empty. With a token, the member
+	// is asked to connect back to this node's ports.
 	Member, Token string
 	// Peers are TCP addresses of other members, which this node must reach.
 	Peers []string
@@ -53,7 +54,8 @@ func (c *checker) add(check string, result Result, format string, args ...any) {
 	c.found = append(c.found, Finding{check, result, fmt.Sprintf(format, args...)})
 }
 
-// Check tries the machine, and changes nothing. While it runs, it listens on those ports of the node that are free.
+// Check tests whether this machine can work as a node, and changes nothing. While it runs, it listens on those ports of the node that are
+// free.
 func Check(ctx context.Context, o Options) []Finding {
 	c := &checker{Options: o}
 	if c.addresses(ctx) && o.Token != "" {
@@ -82,7 +84,7 @@ func (c *checker) addresses(ctx context.Context) bool {
 		switch {
 		case failed == nil:
 			c.listeners = append(c.listeners, l)
-		case errors.Is(failed, unix.EADDRINUSE) && err == nil: // by the agent
+		case errors.Is(failed, unix.EADDRINUSE) && err == nil: // the running agent has the port
 		case errors.Is(failed, unix.EADDRINUSE):
 			c.add("address", Failed, "another program uses %s; stop it (ss -tulpn names it), or give %s another port", address, key)
 		case errors.Is(failed, unix.EADDRNOTAVAIL):

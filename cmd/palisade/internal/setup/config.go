@@ -40,7 +40,7 @@ type Blank struct {
 	driver any
 }
 
-// ReadBlank returns a config file that is missing or has no node.id. It returns nil for any other, also for one that can't be read.
+// ReadBlank returns a Blank if the config file is missing or has no node.id. It returns nil otherwise, also if the file can't be read.
 func ReadBlank(path string) *Blank {
 	b, err := hook.ReadConfig(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -76,7 +76,7 @@ func (b *Blank) Filled(v Values) string {
 	return text
 }
 
-// set gives a key a value, if it is missing or has the value blank.
+// set sets a key in a section of the TOML text, if the key is missing or its present value equals blank.
 func set(text, section, key, blank, value string) string {
 	head := regexp.MustCompile(`(?m)^[ \t]*\[` + section + `\].*(\n|$)`).FindStringIndex(text)
 	if head == nil {

@@ -10,7 +10,8 @@ import (
 // ConfigOfService is the config file that the package's service reads.
 const ConfigOfService = "/etc/palisade/palisade.toml"
 
-// StartService starts the agent, if systemd runs it with this config. It reports whether that is so. An agent that runs goes on.
+// StartService starts the agent if it is installed as a systemd service that reads this config, and reports whether it is. A running agent
+// is not restarted.
 func StartService(ctx context.Context, config string) (bool, error) {
 	if _, err := os.Stat("/run/systemd/system"); err != nil || config != ConfigOfService {
 		return false, nil //nolint:nilerr // this machine has no systemd
