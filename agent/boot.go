@@ -36,7 +36,7 @@ func BootConfig(path string, features ...feature.Feature) (Config, error) {
 			WatchOnly bool                 `toml:"watch_only"`
 		} `toml:"node"`
 	}
-	b, _ := hook.ReadConfig(path) // err already says why the file can't be read. Text in another encoding is mostly in comments
+	b, _ := hook.ReadConfig(path) // err already reports a failure to read. Invalid UTF-8, usually in comments, is replaced below
 	if toml.Unmarshal(bytes.ToValidUTF8(b, []byte("?")), &lenient) != nil {
 		lenient.Node.Guards = nil // they may be incomplete after an error
 	}
@@ -110,7 +110,7 @@ func (k savedLists) Bring(ctx context.Context, c nft.ListChange) error {
 	return err
 }
 
-// passiveKernel makes the tables dormant, if they are to be, before it changes blocks.
+// passiveKernel makes the tables dormant or active, as the passive.Switch requires, before it changes blocks.
 type passiveKernel struct {
 	enforcing.Kernel
 	passive *passive.Switch
@@ -124,7 +124,7 @@ func (k passiveKernel) Apply(ctx context.Context, d enforce.Delta) error {
 	return k.Kernel.Apply(ctx, d)
 }
 
-// passiveLists does the same for lists.
+// passiveLists makes the tables dormant or active, as the passive.Switch requires, before it changes lists.
 type passiveLists struct {
 	enforcing.ListKernel
 	passive *passive.Switch

@@ -18,8 +18,8 @@ func (c *Config) passiveFiles() passive.Files {
 	return passive.Files{Dir: c.DataDir, WatchOnly: c.Node.WatchOnly}
 }
 
-// Bypass takes Palisade out of this node's packet path until EndBypass, whether or not the agent runs. It returns the ids of the moved VMs
-// whose links pass this node. These links stay.
+// Bypass takes Palisade out of this node's packet path until EndBypass, whether or not the agent runs. It returns the ids of the VMs that
+// have moved to another subnet and whose links pass through this node. These links keep working.
 func Bypass(ctx context.Context, cfg Config) (vms []string, err error) {
 	if err := cfg.passiveFiles().Bypass(ctx); err != nil {
 		return nil, err
@@ -33,7 +33,7 @@ func Bypass(ctx context.Context, cfg Config) (vms []string, err error) {
 	return vms, err
 }
 
-// EndBypass undoes Bypass. It reports whether there was one, and whether the node enforces now: it may only watch.
+// EndBypass undoes Bypass. It reports whether the node was bypassed, and whether it enforces now, which it does not in watch-only mode.
 func EndBypass(ctx context.Context, cfg Config) (was, enforces bool, err error) {
 	was, err = cfg.passiveFiles().EndBypass(ctx)
 	return was, !cfg.passiveFiles().Dormant(), err

@@ -55,8 +55,8 @@ type ClusterConfig struct {
 	// Advertise is the address, without a port, where the other nodes reach this one. The default is the address of Listen. The ports are
 	// those of Listen and Gossip.
 	Advertise string `toml:"advertise"`
-	// CertificateLifetime is the lifetime of the certificates that this node issues while it leads. Default 90 days. A certificate is renewed
-	// after two thirds of its lifetime. A node whose certificate ends while it is offline has to join again.
+	// CertificateLifetime is the lifetime of the certificates that this node issues while it leads. Default 90 days. A certificate is
+	// renewed after two thirds of its lifetime. A node whose certificate ends while it is offline has to join again.
 	CertificateLifetime configtype.Duration `toml:"certificate_lifetime"`
 }
 
@@ -100,9 +100,9 @@ func (c *Config) advertisedAPI() string {
 
 // APIConfig configures the HTTP API.
 type APIConfig struct {
-	// Listen is an address:port, or empty for none. Sockets that a service manager passes under the name "api" are used as well. All of these
-	// sockets use TLS. The certificate and its key are in the files TLSCert and TLSKey, which are read again when they change. Without these
-	// files, the fleet's own authority signs a certificate.
+	// Listen is an address:port, or empty for none. Sockets that a service manager passes under the name "api" are used as well. All of
+	// these sockets use TLS. The certificate and its key are in the files TLSCert and TLSKey, which are read again when they change.
+	// Without these files, the fleet's own authority signs a certificate.
 	Listen string `toml:"listen"`
 	// Advertise is the host:port where browsers and programs reach this node's API. The web pages of the other nodes link to it. The
 	// default is Listen. If Listen means all addresses (such as 0.0.0.0), the default is the cluster's address with the port of Listen. If

@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/pki"
 )
 
-// TokenAddresses returns the peer addresses of members that a join token has. The error wraps ErrToken.
+// TokenAddresses returns the members' peer addresses that a join token contains. The error wraps ErrToken.
 func TokenAddresses(token string) ([]string, error) {
 	t, err := pki.ParseJoinToken(token)
 	return t.Addresses(), err

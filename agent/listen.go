@@ -28,7 +28,7 @@ func activated() []*os.File {
 		_ = os.Setenv("LISTEN_PID", strconv.Itoa(os.Getpid()))
 	}
 	return slices.DeleteFunc(activation.Files(true), func(f *os.File) bool {
-		if f.Name() == "api" || strings.HasPrefix(f.Name(), "LISTEN_FD_") { // the second is activation's name for sockets without one
+		if f.Name() == "api" || strings.HasPrefix(f.Name(), "LISTEN_FD_") { // package activation calls unnamed sockets LISTEN_FD_n
 			return false
 		}
 		_ = f.Close()

@@ -18,16 +18,16 @@ import (
 	"github.com/palisade/palisade/internal/loop"
 )
 
-// pager serves the web page to which blocks of kind redirect send visitors. Its port is open only while there are such visitors. If the
-// port can't be opened, these blocks drop all packets, because a block must not let packets pass that it can't redirect.
+// pager serves the web page to which blocks of kind redirect send visitors. Its port is open only while the kernel has such redirects. If
+// the port can't be opened, these blocks drop all packets, because a block must not let packets pass that it can't redirect.
 type pager struct {
-	dormant  func() bool // no visitor is sent to the page now
+	dormant  func() bool // reports whether the tables are dormant, so that no visitor is redirected
 	log      *slog.Logger
 	port     uint16
 	store    *fsm.Store
 	enforcer *enforcing.Enforcer
 	node     string
-	changed  chan struct{} // has an element if Run has to start or stop serving
+	changed  chan struct{} // signals that Run has to start or stop serving
 
 	portMu    sync.Mutex     // guards the following three fields
 	listeners []net.Listener // nil while the port is closed
@@ -54,7 +54,7 @@ const (
 )
 
 // probe tells the enforcer whether the port is free. It is called before the enforcer runs, so that the kernel's rules need no change when
-// the agent is restarted. It leaves routing alone: after its first rule, the kernel routes all packets a little slower.
+// the agent is restarted. It adds no routing rule, because the kernel routes all packets a little slower once a rule was added.
 func (p *pager) probe(ctx context.Context) {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", ":"+strconv.Itoa(int(p.port)))
 	if err == nil {
@@ -79,8 +79,8 @@ func (p *pager) listen(ctx context.Context) []net.Listener {
 	return listeners
 }
 
-// show opens the port, or closes it. The enforcer calls it before the kernel sends visitors here, and after it has stopped to. Visitors who
-// connect before Run has started wait until it answers them.
+// show opens the port, or closes it. The enforcer calls it before the kernel sends visitors here, and after the kernel has stopped doing
+// so. Visitors who connect before Run has started wait until Run serves them.
 func (p *pager) show(ctx context.Context, wanted bool) {
 	p.portMu.Lock()
 	defer p.portMu.Unlock()
@@ -97,7 +97,7 @@ func (p *pager) show(ctx context.Context, wanted bool) {
 	}
 }
 
-// Run serves the page while the port is open, until ctx ends. While the port is in use, it tries again.
+// Run serves the page while the port is open, until ctx ends. While another program has the port, Run keeps trying to open it.
 func (p *pager) Run(ctx context.Context) error {
 	defer p.close(ctx)
 	for ctx.Err() == nil {

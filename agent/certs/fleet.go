@@ -24,8 +24,8 @@ type Fleet struct {
 	cur atomic.Pointer[tls.Certificate]
 
 	key *ecdsa.PrivateKey
-	// asked has the names and addresses of the last request. While they stay the same, no new certificate is requested for them, even if the
-	// leader left some of them out of the certificate.
+	// asked has the names and addresses of the last request. While they stay the same, no new certificate is requested for them, even if
+	// the leader left some of them out of the certificate.
 	asked []string
 }
 

@@ -72,8 +72,8 @@ type Source struct {
 	List func(block string) enforce.Counter
 	// Before returns the counters of a block's elements at the time when the block began.
 	Before func(block string) Counters
-	// Ready reports whether the state and the VMs of this node are known. The Meter starts to count only then. It leaves out what the kernel
-	// counted before, because an earlier process has reported that.
+	// Ready reports whether the state and the VMs of this node are known. The Meter starts to count only then. It leaves out what the
+	// kernel counted before, because an earlier process has reported that.
 	Ready func() bool
 }
 

@@ -113,12 +113,13 @@ type Options struct {
 	Freed    func([]fsm.MAC)         // called with MAC addresses that are no longer blocked; must not block; may be nil
 	Now      func() time.Time        // the fleet's clock, by which log entries are stamped; time.Now if nil
 	Held     nft.Held                // what the kernel contains before Run
-	// ShowPage is called with true before a change of the kernel if it will send visitors to this node's page, and with false after a change
-	// if it sends none. It may be nil.
+	// ShowPage is called with true before a change of the kernel if it will send visitors to this node's page, and with false after a
+	// change if it sends none. It may be nil.
 	ShowPage func(ctx context.Context, wanted bool)
 	// Passive returns why the tables are dormant, "" if they are not. It may be nil.
 	Passive func() string
-	// TimesDir is the directory in which the agent saves since when each block is in force, for the next agent process; empty to save nothing.
+	// TimesDir is the directory in which the agent saves since when each block is in force, for the next agent process; empty to save
+	// nothing.
 	TimesDir string
 	// Incidents receives changes that other programs make to the rules; may be nil.
 	Incidents *watchdog.Incidents

@@ -43,7 +43,7 @@ func helps(treatment enforce.Treatment) bool {
 }
 
 // keepUnknown reports whether a kernel with this log index may have blocks that this fleet's state does not know, which must stay. from and
-// until complete the message about them.
+// until are phrases for the problem text: where the blocks come from, and how long they stay.
 func keepUnknown(view *fsm.View, index uint64) (from, until string, keep bool) {
 	if f, keep := unsettled(view, index); keep {
 		return fmt.Sprintf("from before epoch %d", f.Epoch), `until blocked again or removed by "palisade settle"`, true

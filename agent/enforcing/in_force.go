@@ -10,8 +10,8 @@ import (
 
 // inForce records since when each block has been in this node's kernel. It is guarded by the mu of the struct that embeds it.
 type inForce struct {
-	// startAt is when the kernel first matched the state; zero until then. It is older than this process if the previous agent process left an
-	// intact kernel and its saved times.
+	// startAt is when the kernel first matched the state; zero until then. It is older than this process if the previous agent process left
+	// an intact kernel and its saved times.
 	startAt time.Time
 	since   map[string]receipt // receipts of the blocks that came or changed after startAt, by id
 	// earlier has the startAt of the previous agent process, and the last log index for which that process recorded times.

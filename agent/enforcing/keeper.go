@@ -18,8 +18,8 @@ import (
 type keeper struct {
 	store    *fsm.Store
 	caughtUp <-chan struct{} // closed once the state was as new as the leader's
-	localCh  chan struct{}   // has an element after a change of enforce.Local
-	lookCh   chan struct{}   // has an element when the kernel is to be checked at once
+	localCh  chan struct{}   // signals a change of enforce.Local
+	lookCh   chan struct{}   // signals that the kernel is to be checked at once
 	interval time.Duration   // between two checks of the kernel
 	counting time.Duration   // between two readings of counters
 	alive    chan struct{}   // read by the loop, see Alive
@@ -49,7 +49,7 @@ type callbacks struct {
 	changed  func(b batch)                           // the state has changed
 	local    func()                                  // enforce.Local has changed
 	caughtUp func()                                  // the loop has caught up with the leader
-	check    func(ctx context.Context) (tables bool) // looks for changes by other programs; false if there are no tables to check; may be nil
+	check    func(ctx context.Context) (tables bool) // looks for changes by other programs; false if there are no tables; may be nil
 	count    func(ctx context.Context)               // reads counters; may be nil if check is nil
 	step     func(ctx context.Context) error         // makes the kernel equal to the state
 	failed   func(err error)                         // step returned an error and will be called again

@@ -43,7 +43,7 @@ type Lists struct {
 	kernel  ListKernel
 	metrics listMetrics
 	drift   *watchdog.Drift
-	brought chan struct{}           // has an element after lists were brought to the kernel
+	brought chan struct{}           // signals that lists were written to the kernel
 	loose   func() map[string]error // interfaces of guests on which lists have no effect
 
 	standing // of the lists; its mu guards all fields below

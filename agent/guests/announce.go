@@ -82,8 +82,8 @@ func (a *Announcer) rounds(ctx context.Context, macs map[fsm.MAC]struct{}) {
 				if _, freed := macs[n.MAC]; !freed || n.Tap == "" {
 					continue
 				}
-				// A migrating guest announces itself at its destination. A late announcement by the node that it leaves would misdirect its traffic.
-				// An announcement for a guest that uses the address of a node or of a protected VM would misdirect theirs.
+				// A migrating guest announces itself at its destination. A late announcement by the node that it leaves would misdirect its
+				// traffic. An announcement for a guest that uses the address of a node or of a protected VM would misdirect theirs.
 				known, ok := view.VM(vm)
 				if _, foreign := protected[n.MAC]; !ok || known.State != fsm.VMRunning || known.Node != a.node || foreign {
 					continue

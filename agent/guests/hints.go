@@ -129,7 +129,7 @@ func (h *hinted) takes(view *fsm.View, known *fsm.VM, id string, a netip.Addr, a
 }
 
 // otherWith returns another VM that has an address, and whether it was declared for that VM. It prefers a VM for which the address was
-// declared. A private address can be everybody's, and VMs of the same account can share a failover address: neither counts.
+// declared. It ignores private addresses, which any customer may use, and VMs of the same account, which may share a failover address.
 func otherWith(view *fsm.View, known *fsm.VM, id string, a netip.Addr) (other *fsm.VM, declared bool) {
 	single := netip.PrefixFrom(a, a.BitLen())
 	if view.Private(single) {

@@ -40,7 +40,7 @@ func (o *Observer) followView(ctx context.Context, w *fsm.Watcher) {
 	}
 }
 
-// concerns reports whether a VM is on this node, or the state says so. The caller holds mu.
+// concerns reports whether a VM is on this node, or the state shows it on this node or migrating to or from it. The caller holds mu.
 func (o *Observer) concerns(vm *fsm.VM) bool {
 	_, here := findVM(o.vms, vm.ID)
 	return here || vm.Node == o.node || vm.Destination == o.node || leftFrom(vm, o.node)

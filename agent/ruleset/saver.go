@@ -91,7 +91,7 @@ func (s *Saver) Run(ctx context.Context) error {
 	case <-s.caughtUp:
 	case <-ctx.Done():
 		select {
-		case <-s.caughtUp: // both have happened: the last changes are still written
+		case <-s.caughtUp: // ctx has ended, but the state has caught up: write the last changes
 		default:
 			return nil
 		}

@@ -17,8 +17,8 @@ const (
 	measureInterval = 30 * time.Second       // between measurements on the leader
 	stampTrust      = 2 * time.Minute        // how long stamps rely on the last measurement
 	readingTrust    = time.Hour              // how long the last reading of a silent voter's clock counts
-	// maxDrift is how far the wall clock may drift from the monotonic clock. A larger difference means that somebody has set the wall clock,
-	// so earlier measurements are void.
+	// maxDrift is how far the wall clock may drift from the monotonic clock. A larger difference means that somebody has set the wall
+	// clock, so earlier measurements are void.
 	maxDrift = 500 * time.Millisecond
 	// maxDoubt is the largest distance between the bounds of the fleet's time at which commands are still stamped. Time in the replicated
 	// state never runs backwards, so a clock that is years ahead must not set that time while another voter is silent.
@@ -133,7 +133,7 @@ func steady(earlier, now time.Time, age time.Duration) bool {
 }
 
 // Measure asks the voters for their clocks, and reports whether a majority answered. It returns when all voters have answered, or after a
-// quarter of a second, or as soon as the clocks of a majority have reached the time enough, if that is not zero.
+// quarter of a second, or as soon as the clocks of a majority have reached the time given in the parameter enough, unless that is zero.
 func (c *Clock) Measure(ctx context.Context, enough time.Time) bool {
 	select {
 	case c.turn <- struct{}{}:

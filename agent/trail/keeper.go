@@ -45,7 +45,7 @@ type Keeper struct {
 	mu   sync.Mutex
 	disk *audit.Log // nil until it could be opened
 
-	problem atomic.Pointer[error] // why the trail is not written; not guarded by mu, which can be held for minutes while old files are copied
+	problem atomic.Pointer[error] // why the trail is not written; not guarded by mu, which copying old files can hold for minutes
 
 	// missingSince is when Run found that this node lacks records that another node may have; zero if it lacks none.
 	missingSince time.Time

@@ -118,7 +118,7 @@ func (c *Canary) probe(ctx context.Context) (err error) {
 		if err != nil || ctx.Err() != nil {
 			return err
 		}
-		if !c.Ready() { // the rules are out of the path on purpose
+		if !c.Ready() { // the tables are dormant, so packets are meant to pass
 			f.Passed, f.Blind = nil, nil
 		} else {
 			c.count(f)

@@ -22,8 +22,8 @@ const (
 	// clockMost is the largest clock offset that is not reported. A node without a leader starts pending blocks by its own clock. With NTP,
 	// clocks differ by milliseconds.
 	clockMost = time.Second
-	// storeSlow is the longest call to the store that is not reported. Normally fdatasync takes milliseconds. If a call takes 5 s, the process
-	// ends itself.
+	// storeSlow is the longest call to the store that is not reported. Normally fdatasync takes milliseconds. If a call takes 5 s, the
+	// process ends itself.
 	storeSlow = time.Second
 	// gossipLate is memberlist's health score (0 to 8) above which this node answers most probes too late.
 	gossipLate     = 3

@@ -138,7 +138,7 @@ func (v *Vitals) gossipLate(time.Time) string {
 	return ""
 }
 
-// peersSilent reports a problem on the leader only: one node of the fleet is enough.
+// peersSilent names the members that are not alive. Only the leader reports them, so that not every node has the same problem.
 func (v *Vitals) peersSilent(time.Time) string {
 	var silent []string
 	leads := false

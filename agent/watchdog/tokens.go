@@ -8,10 +8,10 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// tokenNotice is how long before its end a token is reported. A token counts as in use for the same time after its last use.
+// tokenNotice is how long before its expiry a token is reported. A token counts as in use for the same time after its last use.
 const tokenNotice = 30 * 24 * time.Hour
 
-// TokensEnding names the API tokens that are in use and end soon or have just ended, "" if there are none.
+// TokensEnding names the API tokens that are in use and expire soon or have just expired, "" if there are none.
 func TokensEnding(v *fsm.View, now time.Time) string {
 	var lines []string
 	for t := range v.Tokens("") {
@@ -27,7 +27,7 @@ func TokensEnding(v *fsm.View, now time.Time) string {
 	return text.FirstFew(lines, 3, "; ")
 }
 
-// tokenEnding reports a problem on the leader only: one node of the fleet is enough.
+// tokenEnding returns the result of TokensEnding on the leader only, so that not every node reports the same problem.
 func (v *Vitals) tokenEnding(now time.Time) string {
 	for _, m := range v.Members() {
 		if m.Self && m.Leader {

@@ -13,16 +13,16 @@ import (
 
 // Empty files in the data directory say that the node is passive, also at boot and without an agent.
 const (
-	bypassFile = "bypass"       // made by root; its time is the begin of the bypass
-	endedFile  = "bypass.ended" // the same file after the end, until the audit has the bypass
-	watchFile  = "watch-only"   // made by the agent while the fleet only watches
+	bypassFile = "bypass"       // created by root; its modification time is when the bypass began
+	endedFile  = "bypass.ended" // bypassFile, renamed when the bypass ends; kept until the audit has recorded the bypass
+	watchFile  = "watch-only"   // created by the agent while the fleet is in watch-only mode
 )
 
-// Files are the marks of a node in its data directory. Root writes there although the directory is the agent's, so no link is followed out
-// of it.
+// Files manages the marker files in a node's data directory. Root writes them although the agent's user owns the directory, so Files
+// follows no symbolic link out of the directory.
 type Files struct {
 	Dir       string
-	WatchOnly bool // the node's config says so
+	WatchOnly bool // watch_only is set in the node's config
 }
 
 func (f Files) since(name string) (time.Time, bool) {
@@ -46,7 +46,7 @@ func (f Files) in(do func(*os.Root) error) error {
 	return errors.Join(do(root), root.Close())
 }
 
-// set makes or removes a file, so that this survives a loss of power.
+// set creates or removes a marker file, and syncs the directory so that the change survives a power cut.
 func (f Files) set(name string, wanted bool) error {
 	if f.has(name) == wanted {
 		return nil
@@ -71,7 +71,7 @@ func syncDir(root *os.Root) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-// Dormant reports whether the tables must be dormant, as far as the disk knows.
+// Dormant reports whether the tables must be dormant according to the marker files and the node's config.
 func (f Files) Dormant() bool { return f.WatchOnly || f.has(bypassFile) || f.has(watchFile) }
 
 // OfLinks reports whether a table belongs to the links of moved VMs, or of apps. These tables stay active: a moved VM has no other way to
@@ -80,8 +80,8 @@ func OfLinks(table string) bool {
 	return table == "palisade_move" || table == "palisade_second" || table == "palisade_app_links"
 }
 
-// Bypass takes Palisade out of the packet path. If the mark can't be written, the tables become dormant all the same, for as long as no
-// agent runs.
+// Bypass takes Palisade out of the packet path. If the marker file can't be written, the tables still become dormant, but a running agent
+// makes them active again.
 func (f Files) Bypass(ctx context.Context) error {
 	marked := f.set(bypassFile, true)
 	if marked != nil {
@@ -90,7 +90,7 @@ func (f Files) Bypass(ctx context.Context) error {
 	return errors.Join(marked, nft.SetDormant(ctx, nft.Options{}, true, OfLinks))
 }
 
-// EndBypass undoes Bypass. It reports whether there was one.
+// EndBypass undoes Bypass. It reports whether the node was bypassed.
 func (f Files) EndBypass(ctx context.Context) (was bool, err error) {
 	err = f.in(func(root *os.Root) error { return errors.Join(root.Rename(bypassFile, endedFile), syncDir(root)) })
 	if was = err == nil; !was && !errors.Is(err, fs.ErrNotExist) {

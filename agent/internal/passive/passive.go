@@ -1,5 +1,5 @@
-// Package passive keeps a node from touching packets while it only watches, or while root has bypassed Palisade. The tables are kept as
-// always, but are dormant. So they cost a packet nothing, and all blocks are in force at once when that ends.
+// Package passive keeps a node from touching packets in watch-only mode, or while root has bypassed Palisade. The nftables tables are kept
+// up to date, but are dormant. So they do not slow packets down, and all blocks are in force as soon as the tables are active again.
 package passive
 
 import (
@@ -27,11 +27,12 @@ type Options struct {
 	Dormancy func(ctx context.Context, dormant bool) error // makes the tables dormant or active
 }
 
-// Switch makes the kernel follow the files and the fleet's setting, and tells the fleet. It is safe for concurrent use.
+// Switch makes the kernel follow the marker files and the fleet's watch-only setting, and reports the result to the fleet. It is safe for
+// concurrent use.
 type Switch struct {
 	Options
 	mu      sync.Mutex  // held while the kernel is changed
-	dormant atomic.Bool // the tables may be
+	dormant atomic.Bool // whether the tables were last set dormant; at the start, Files.Dormant
 	began   time.Time
 }
 
@@ -51,7 +52,8 @@ func (s *Switch) caughtUp() bool {
 	}
 }
 
-// wanted returns why the node is to be passive. An old state must not end that, so the file counts until the state has caught up.
+// wanted returns why and whether the node should be passive. An outdated state must not end watch-only mode, so watchFile counts until the
+// state has caught up.
 func (s *Switch) wanted() (p fsm.Passive, is bool) {
 	if since, bypassed := s.Files.since(bypassFile); bypassed {
 		return fsm.Passive{Bypass: true, Since: since}, true
@@ -59,7 +61,7 @@ func (s *Switch) wanted() (p fsm.Passive, is bool) {
 	return fsm.Passive{Since: s.began}, s.Files.WatchOnly || s.Node.View().WatchOnly() || !s.caughtUp() && s.Files.has(watchFile)
 }
 
-// Dormant reports whether the tables are dormant, or are to be.
+// Dormant reports whether the tables are dormant, or are about to become so.
 func (s *Switch) Dormant() bool { return s.Why() != "" }
 
 // Why returns why this node enforces nothing, "" if it does.
@@ -70,7 +72,8 @@ func (s *Switch) Why() string {
 	return ""
 }
 
-// Follow changes the kernel if it is not as wanted. Call it before blocks are written, so that none is in force for a moment.
+// Follow makes the tables dormant or active, if that is needed. Call it before blocks are written, so that a passive node does not enforce
+// them even for a moment.
 func (s *Switch) Follow(ctx context.Context) error { return s.follow(ctx, false) }
 
 func (s *Switch) follow(ctx context.Context, verify bool) error {
@@ -96,7 +99,7 @@ func (s *Switch) Run(ctx context.Context) error {
 	var reporting sync.WaitGroup
 	defer reporting.Wait()
 	changed := make(chan struct{}, 1)
-	reporting.Go(func() { // by itself, because it waits while there is no quorum
+	reporting.Go(func() { // in its own goroutine, because report blocks while there is no quorum
 		for {
 			select {
 			case <-ctx.Done():
@@ -123,7 +126,7 @@ func (s *Switch) Run(ctx context.Context) error {
 	return nil
 }
 
-// report makes this node's object say what the kernel does. That also puts each change into the audit.
+// report records in the replicated state (fsm.ObjectPassive) whether this node is passive. That also puts each change into the audit.
 func (s *Switch) report(ctx context.Context) error {
 	id, actor := fsm.PassiveNode(s.Node.ID), "node:"+s.Node.ID
 	put := func(p fsm.Passive) error {
@@ -133,7 +136,7 @@ func (s *Switch) report(ctx context.Context) error {
 	}
 	told, isTold := s.Node.View().Passive(s.Node.ID)
 	if since, ended := s.Files.since(endedFile); ended {
-		if !told.Since.Equal(since) { // it began and ended without agent or quorum
+		if !told.Since.Equal(since) { // the bypass began and ended while no agent ran or there was no quorum
 			if err := put(fsm.Passive{Bypass: true, Since: since}); err != nil {
 				return err
 			}

@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// question asks for the MAC address of target.
+// question is an ARP request or a neighbour solicitation: it asks for the MAC address of target.
 type question struct {
 	target, sender netip.Addr
 	senderMAC      fsm.MAC
@@ -20,11 +20,11 @@ type question struct {
 type protocol struct {
 	name      string
 	etherType uint16
-	filter    []unix.SockFilter // leaves all other frames of this type in the kernel; may be nil
-	// proxySetting is the path of the setting by which the kernel answers for routed VMs, with %s for the interface.
+	filter    []unix.SockFilter // socket filter that discards other frames of this EtherType; may be nil
+	// proxySetting is the path of the proxy ARP or proxy NDP sysctl, by which the kernel answers for routed VMs, with %s for the interface.
 	proxySetting string
-	// parse reads a frame. ok is false if it is no question, or only tests whether an address is free: a VM that starts must find its own
-	// address free.
+	// parse reads a frame. ok is false if the frame is not a question, or only tests whether an address is free: a VM that starts must find
+	// its own address free.
 	parse  func(frame []byte) (q question, ok bool)
 	answer func(q question, mac fsm.MAC) []byte
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/palisade/palisade/internal/netdump"
 )
 
-// groups keeps this node in the multicast groups to which questions for IPv6 addresses are sent. Bridges and switches that snoop multicast
-// pass a question only to the members of its group.
+// groups keeps this node in the multicast groups to which IPv6 neighbour solicitations are sent. Bridges and switches that snoop multicast
+// pass a solicitation only to the members of its group.
 type groups struct {
 	log    *slog.Logger
 	joined map[[16]byte]bool
-	socket int // is the member while joined is not empty
+	socket int // holds the group memberships; open while joined is not empty
 }
 
 // join joins the groups of these addresses on all bridges, and leaves all others.

@@ -35,7 +35,7 @@ func respond(ctx context.Context, p protocol, macOf func(netip.Addr) (fsm.MAC, b
 		return err
 	}
 	frame, answered := make([]byte, maxFrame), map[question]time.Time{}
-	err = raw.Read(func(fd uintptr) bool { // never done: it ends when the socket is closed
+	err = raw.Read(func(fd uintptr) bool { // always returns false, so Read ends only when the socket is closed
 		for ctx.Err() == nil {
 			n, from, err := unix.Recvfrom(int(fd), frame, 0)
 			if err != nil {
@@ -43,7 +43,7 @@ func respond(ctx context.Context, p protocol, macOf func(netip.Addr) (fsm.MAC, b
 			}
 			link, _ := from.(*unix.SockaddrLinklayer)
 			q, ok := p.parse(frame[:n])
-			// Frames of a VLAN in which the node has no interface count as another host's.
+			// The kernel marks frames of a VLAN in which the node has no interface as PACKET_OTHERHOST.
 			if !ok || link == nil || link.Pkttype == unix.PACKET_OTHERHOST || time.Since(answered[q]) < answerPause {
 				continue
 			}
@@ -56,13 +56,13 @@ func respond(ctx context.Context, p protocol, macOf func(netip.Addr) (fsm.MAC, b
 			}
 			if answered[q] = time.Now(); bridgesFor(p, link.Ifindex) {
 				to := &unix.SockaddrLinklayer{Ifindex: link.Ifindex, Protocol: link.Protocol}
-				_ = unix.Sendto(int(fd), p.answer(q, mac), 0, to) // the sender asks again
+				_ = unix.Sendto(int(fd), p.answer(q, mac), 0, to) // after an error, the sender asks again
 			}
 		}
 		return false
 	})
 	if ctx.Err() != nil {
-		return nil // the socket was closed for that reason
+		return nil // the socket was closed because ctx has ended
 	}
 	return err
 }
@@ -72,8 +72,8 @@ func listen(p protocol) (*os.File, error) {
 	return packetsock.Listen(packetsock.Options{Protocol: p.etherType, Filter: p.filter})
 }
 
-// bridgesFor reports whether VMs are reached by their own MAC addresses on an interface. That is so on a bridge, unless the node answers
-// there for VMs that it routes: the VM's MAC address in the router's cache would then keep it offline.
+// bridgesFor reports whether VMs are reached by their own MAC addresses on an interface. That is so on a bridge, unless the bridge does
+// proxy ARP or NDP for routed VMs: such a VM would be unreachable while the router has cached the VM's own MAC address.
 func bridgesFor(p protocol, index int) bool {
 	link, err := netlink.LinkByIndex(index)
 	if err != nil || !isMainBridge(link) {

@@ -75,7 +75,7 @@ type standIn struct {
 	homes atomic.Pointer[map[string]string] // see homesOf
 }
 
-// homesOf returns, for each VM in another subnet, the node through which it reaches its own.
+// homesOf returns, for each VM that runs outside its home subnet, the node through which it reaches that subnet.
 func homesOf(view *fsm.View) map[string]string {
 	homes := map[string]string{}
 	for _, l := range feature.LinksOf(view) {
