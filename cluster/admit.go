@@ -35,7 +35,7 @@ func (c *Cluster) onAdmit(ctx context.Context, _ string, req *peerpb.AdmitReques
 	if err != nil {
 		return nil, err
 	}
-	c.admitting.Lock() // so that two nodes do not choose the same place of a token
+	c.admitting.Lock() // so that placeOf does not give two nodes the same unused token
 	defer c.admitting.Unlock()
 	op, refused := admission(req)
 	if refused == nil {
@@ -112,7 +112,7 @@ const (
 )
 
 // answerJoin answers one node that wants to join: one request, one answer. This node forwards the request to the leader, with the secret of
-// the join token. A compromised member could use that secret first, but a token admits only so many nodes.
+// the join token. A compromised member could use that secret first, but a token admits only a limited number of nodes.
 func (c *Cluster) answerJoin(conn net.Conn) {
 	ctx, cancel := context.WithTimeout(c.callCtx, joinTime)
 	defer cancel()
@@ -125,7 +125,7 @@ func (c *Cluster) answerJoin(conn net.Conn) {
 	}
 	req.From = members.RemoteHost(conn)
 	if resp := c.callBack(ctx, req); resp != nil {
-		_ = peer.WriteMessage(conn, resp) // the machine reports that it got no answer
+		_ = peer.WriteMessage(conn, resp) // after an error, the joining machine reports that it got no answer
 		return
 	}
 	resp, err := toLeader(ctx, c, peer.Admit, req, c.onAdmit)

@@ -95,7 +95,7 @@ type running struct {
 	began      time.Time
 	// inflight counts the calls to raft that must end before it is shut down.
 	inflight tally
-	// changing is a lock on raft's members: it is full while they are being changed, or must not be changed. See holdMembers.
+	// changing is a lock on raft's members: it is held while they are being changed, and while they must not change. See holdMembers.
 	changing chan struct{}
 	formats  *formats
 	// transferred is set once this process has tried to hand over its leadership. Raft can get stuck when that is repeated.

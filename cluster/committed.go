@@ -18,12 +18,13 @@ import (
 // another sync.
 
 const (
-	// committedQuiet is how often a voter looks for newly committed entries. It writes their index when no more follow, so that the write does
-	// not delay a client that sends one command after the other.
+	// committedQuiet is how often a voter looks for newly committed entries. It writes their index when no more follow, so that the write
+	// does not delay a client that sends one command after the other.
 	committedQuiet = 250 * time.Millisecond
 	// committedBusy is the longest time between two writes of the index while commands are committed without a pause.
 	committedBusy = 2 * time.Second
-	// committedIdle is the longest time between two writes while the leader commits only barriers, whose times show how recent the state is.
+	// committedIdle is the longest time between two writes while the leader commits only barriers, whose times show how recent the state
+	// is.
 	committedIdle = 30 * time.Second
 )
 

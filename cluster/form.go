@@ -100,7 +100,7 @@ func formIn(dir string, o FormOptions) (Joined, error) {
 		return Joined{}, fmt.Errorf("keep the seal key: %w", err)
 	}
 	joined, err := settle(filepath.Join(dir, identity.DirName), fleet.cred, state.View(), fleet.seal, identity.About{})
-	joined.Index = 0 // the node formed the fleet, no member has admitted it
+	joined.Index = 0 // the node formed the fleet, so no member has admitted it
 	return joined, err
 }
 

@@ -17,7 +17,7 @@ import (
 // admitted and the token is not used up. A member with an older build refuses it as invalid.
 
 const (
-	codeCalledBack = "called_back" // of the refusal that carries the result
+	codeCalledBack = "called_back" // code of the refusal whose detail is the CallBack, as JSON
 	callBackTime   = 2 * time.Second
 )
 
@@ -43,8 +43,8 @@ func AskForCallBack(ctx context.Context, o JoinOptions) (*CallBack, error) {
 	return &out, json.Unmarshal([]byte(resp.GetRefusal().GetDetail()), &out)
 }
 
-// callBack answers AskForCallBack. It returns nil for other requests, and unless the token could admit a node: nobody else may make this
-// node connect anywhere.
+// callBack answers AskForCallBack. It returns nil for other requests. It also returns nil unless the token is valid and unused, so that
+// strangers can't make this node open connections.
 func (c *Cluster) callBack(ctx context.Context, req *peerpb.AdmitRequest) *peerpb.AdmitResponse {
 	if len(req.GetRequest()) > 0 {
 		return nil
@@ -59,7 +59,7 @@ func (c *Cluster) callBack(ctx context.Context, req *peerpb.AdmitRequest) *peerp
 	var calls sync.WaitGroup
 	calls.Go(func() { out.PeerError = call(ctx, "tcp", req.GetAddress()) })
 	calls.Go(func() { out.GossipError = call(ctx, "tcp", req.GetGossip()) })
-	for range 3 { // one may get lost
+	for range 3 { // a datagram may get lost
 		call(ctx, "udp", req.GetGossip())
 	}
 	calls.Wait()
@@ -68,7 +68,7 @@ func (c *Cluster) callBack(ctx context.Context, req *peerpb.AdmitRequest) *peerp
 	return &peerpb.AdmitResponse{Refusal: &peerpb.Refusal{Code: codeCalledBack, Detail: string(detail)}}
 }
 
-// call connects to an address and returns the text of the error, "" if there is none. Only over UDP it sends something.
+// call connects to an address and returns the text of the error, "" if there is none. It sends data only over UDP.
 func call(ctx context.Context, network, address string) string {
 	conn, err := (&net.Dialer{Timeout: callBackTime}).DialContext(ctx, network, address)
 	if op, is := errors.AsType[*net.OpError](err); is {
@@ -88,7 +88,7 @@ func call(ctx context.Context, network, address string) string {
 // with the same hash. So the state needs no count, and older builds can read it. A node that asks again gets the one that it has used.
 func placeOf(view *fsm.View, id string, hash [sha256.Size]byte, node string) string {
 	free := ""
-	if n, known := view.Node(node); known && n.State == fsm.NodeRetired { // a reinstalled machine is another node
+	if n, known := view.Node(node); known && n.State == fsm.NodeRetired { // a reinstalled machine needs an unused token
 		node = ""
 	}
 	if first, known := view.JoinToken(id); !known || first.Hash != hash {

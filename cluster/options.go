@@ -29,15 +29,15 @@ type Options struct {
 	// Advertise is the host:port at which the others reach the peer port. If the fleet knows this node by another address, the node
 	// announces Advertise.
 	Advertise string
-	// GossipBind is the ip:port on which gossip listens (UDP and TCP). If it is empty, there is no gossip: sightings are not sent, and a peer
-	// counts as alive while raft hears from it.
+	// GossipBind is the ip:port on which gossip listens (UDP and TCP). If it is empty, there is no gossip: sightings are not sent, and a
+	// peer counts as alive while raft hears from it.
 	GossipBind string
 	// GossipAdvertise is the ip:port at which the others reach this node's gossip. If it is empty, the last known address is used, or else
 	// GossipBind.
 	GossipAdvertise string
 
-	// Identity proves to peers that this node belongs to the fleet, and checks theirs. The last known addresses of the others are saved in the
-	// same directory.
+	// Identity proves to peers that this node belongs to the fleet, and checks theirs. The last known addresses of the others are saved in
+	// the same directory.
 	Identity *Identity
 	// Lifetime of the certificates that this node issues as the leader; zero is pki.LeafLifetime.
 	Lifetime time.Duration
@@ -48,21 +48,21 @@ type Options struct {
 	// missing entries.
 	KnownIndex func() uint64
 
-	// Clock returns the time with which this node, as the leader, stamps a command; nil is this node's own clock. It is called concurrently,
-	// before the command is appended. After an error, nothing is appended.
+	// Clock returns the time with which this node, as the leader, stamps a command; nil is this node's own clock. It is called
+	// concurrently, before the command is appended. After an error, nothing is appended.
 	Clock func(ctx context.Context) (time.Time, error)
 
-	// Screen is called on the leader with each op before it is appended to the log; nil accepts all. It returns the op to append instead, or
-	// nil to keep the given one. An *fsm.Error refuses the op. After any other error nothing is appended. It is called concurrently.
+	// Screen is called on the leader with each op before it is appended to the log; nil accepts all. It returns the op to append instead,
+	// or nil to keep the given one. An *fsm.Error refuses the op. After any other error nothing is appended. It is called concurrently.
 	Screen func(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err error)
 
 	// Answer returns this node's own report. It may block until ctx ends (Query.WaitIndex) and is called concurrently.
 	Answer func(ctx context.Context, q fsm.Query) (fsm.Report, error)
-	// OnSighting is called with every new sighting of another node, one at a time. It should return soon: while it blocks, further sightings
-	// are queued and then dropped.
+	// OnSighting is called with every new sighting of another node, one at a time. It should return soon: while it blocks, further
+	// sightings are queued and then dropped.
 	OnSighting func(fsm.Sighting)
-	// Fatal is called when continuing would endanger the log: the store failed or hangs, or this node leads without being able to commit. It
-	// must end the process and not return. In tests it may return; the Cluster then accepts nothing more.
+	// Fatal is called when continuing would endanger the log: the store failed or hangs, or this node leads without being able to commit.
+	// It must end the process and not return. In tests it may return; the Cluster then accepts nothing more.
 	Fatal func(error)
 
 	Logger   *slog.Logger
@@ -86,7 +86,7 @@ type seams struct {
 
 // Timing has the cluster's timeouts. A zero field means the default.
 type Timing struct {
-	Heartbeat time.Duration // a follower without a word from the leader for this long stands for election; 1.25 s
+	Heartbeat time.Duration // a follower that does not hear the leader for this long stands for election; 1.25 s
 	Election  time.Duration // a candidate that has not won by then tries again; 1.25 s
 	// a leader that hears from no majority for this long steps down; 1 s, so that a pause of a busy host costs no election
 	Lease     time.Duration

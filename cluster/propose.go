@@ -65,8 +65,8 @@ func (c *Cluster) propose(ctx context.Context, cmd fsm.Command) (fsm.Result, err
 			c.waitOwn(ctx, o.result.Index)
 			return o.result, nil
 		case invalid:
-			// A leader with an older build can't read a command of a newer format, and only says that it is invalid. This node finds out whether
-			// the format is the reason, and returns that as a refusal.
+			// A leader with an older build can't read a command of a newer format, and only says that it is invalid. This node finds out
+			// whether the format is the reason, and returns that as a refusal.
 			if refused := c.store.View().Readable(cmd.Op); refused != nil {
 				return fsm.Result{Err: refused}, nil
 			}
@@ -118,8 +118,8 @@ func (c *Cluster) withDeadline(ctx context.Context) (context.Context, context.Ca
 	return context.WithTimeout(ctx, c.timing.Propose)
 }
 
-// patience returns how long a proposal waits for a leader: as long as an election takes, and only briefly if there has been no leader for
-// longer.
+// patience returns how long a proposal waits for a leader: the rest of Timing.NoLeader since a leader was last seen, but at least
+// noLeaderKnown.
 func (c *Cluster) patience() time.Duration {
 	return max(c.timing.NoLeader-time.Since(c.leaderSeen()), noLeaderKnown)
 }

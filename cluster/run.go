@@ -17,8 +17,8 @@ import (
 
 // Settings of raft, and of the batches of proposals.
 const (
-	// commitTimeout is how soon followers learn of a commit if the commit notice is lost. Raft's default of 50 ms took half of the CPU time of
-	// an idle leader.
+	// commitTimeout is how soon followers learn of a commit if the commit notice is lost. Raft's default of 50 ms took half of the CPU time
+	// of an idle leader.
 	commitTimeout     = time.Second
 	maxAppendEntries  = 256
 	maxRounds         = 1                // how many batches of proposals a busy leader has under way at once

@@ -69,8 +69,8 @@ func withOp(cmds []fsm.Command, i, j int, op fsm.Op) []fsm.Command {
 }
 
 // mayRetire refuses to retire a voter if the remaining ones could not commit anything. The other nodes refuse a node as soon as the state
-// has it as retired, before raft has removed its vote. Only the others can then commit that removal, so more than half of all voters must
-// be among them.
+// has it as retired, before raft has removed its vote. So the remaining voters must commit that removal alone, and those that answer must
+// be a majority of all voters.
 func (c *Cluster) mayRetire(ctx context.Context, r *running, id string, gone map[string]bool) *fsm.Error {
 	no := func(format string, args ...any) *fsm.Error {
 		return &fsm.Error{Code: fsm.CodeConflict, Field: "id", Detail: fmt.Sprintf(format, args...)}

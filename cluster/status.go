@@ -27,7 +27,7 @@ func (c *Cluster) Status() fsm.Status {
 	return s
 }
 
-// standing returns the status, but knows of no contact with a leader from before this process started.
+// standing is like Status, but its LastContact ignores contact with a leader before this process started.
 func (c *Cluster) standing() fsm.Status {
 	s := fsm.Status{Node: c.id, Applied: c.store.View().Index()}
 	if aside := c.aside.Load(); aside != nil {
@@ -205,8 +205,8 @@ type Health struct {
 	// StoreSlowest is the duration of the slowest call to the store, among those under way and those of the last minute, accurate to about
 	// a second. At Timing.StuckIO the process ends.
 	StoreSlowest time.Duration
-	// CommitStall is how long this node has led without being able to commit; 0 if it can, or does not lead. At Timing.StuckLead the process
-	// ends.
+	// CommitStall is how long this node has led without being able to commit; 0 if it can, or does not lead. At Timing.StuckLead the
+	// process ends.
 	CommitStall time.Duration
 	// Gossip is memberlist's measure of how late this node answers: 0 is good, 8 is the worst.
 	Gossip int

@@ -95,8 +95,8 @@ func (t *voterManager) step(ctx context.Context, list *members.Listing, term *le
 	id := raft.ServerID(s.ID)
 	switch s.Kind {
 	case quorum.Stage:
-		// Nodes that are to become voters together are all checked first. Otherwise, one that can't would make the others join raft and leave it
-		// again and again.
+		// Nodes that are to become voters together are all checked first. Otherwise, one that can't would make the others join raft and
+		// leave it again and again.
 		for with, next := slices.Clone(all), s; next.Kind == quorum.Stage; next = quorum.Plan(with, want, settings.VoterPatience()) {
 			if !t.canBeStaged(ctx, next.ID) {
 				return true
@@ -157,8 +157,8 @@ func (t *voterManager) candidates(ctx context.Context, list *members.Listing, te
 			c.Alive = t.c.aliveNow(id)
 			c.Current = c.Alive && now.After(t.skipUntil[id])
 		default:
-			// No node counts as dead before this leader has had the time to hear from it. Only contact by raft counts, because a node that is alive
-			// by gossip alone can't vote.
+			// No node counts as dead before this leader has had the time to hear from it. Only contact by raft counts, because a node that
+			// is alive by gossip alone can't vote.
 			heard := slices.MaxFunc([]time.Time{t.r.transport.Answered(raft.ServerID(id)), term.since, t.since(id, role)}, time.Time.Compare)
 			c.Dead = now.Sub(heard)
 			if c.Alive = c.Dead < t.c.timing.Heartbeat; c.Alive {

@@ -57,8 +57,8 @@ type Identity struct {
 type About struct {
 	Fleet string `json:"fleet"`
 	Node  string `json:"node"`
-	// Proof has the authority's signature for the present epoch. It is nil in the first epoch. A new epoch begins when the fleet is recovered
-	// from one node or restored from a backup.
+	// Proof has the authority's signature for the present epoch. It is nil in the first epoch. A new epoch begins when the fleet is
+	// recovered from one node or restored from a backup.
 	Proof *pki.EpochProof `json:"epoch_proof,omitempty"`
 	// Generation is the number of starts of the agent.
 	Generation uint64 `json:"generation"`

@@ -175,10 +175,10 @@ func checkMeta(snapshot string) error {
 	return nil
 }
 
-// checkEntries reads every entry of the log, which verifies its checksum, and returns an error if entries are missing. The log itself
-// can't tell whether an entry at its end was lost or never synced, so its end is compared with Committed. If the log ends before the
-// newest snapshot, its entries are deleted, because the log accepts only the entry that follows its last one. A crash has kept raft from
-// deleting them.
+// checkEntries reads every entry of the log, which verifies its checksum, and returns an error if entries are missing. The log itself can't
+// tell whether an entry at its end was lost or never synced, so its end is compared with Committed. If the log ends before the newest
+// snapshot, its entries are deleted, because the log accepts only the entry that follows its last one. Such entries remain if raft crashed
+// before it could delete them.
 func (s *Store) checkEntries() error {
 	first, err := s.Logs.FirstIndex()
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 // Keys in raft's stable store. They can't change, because data directories of earlier builds have them.
 const (
 	keyNode = "palisade/node" // id of the node that the store belongs to
-	// keyRejoin is gateShut while the store is gated. Otherwise it is gateOpenBefore4 until the log is moved, and gateOpen afterwards. Builds
-	// up to format 3 take gateOpen for a shut gate. So they do not vote without the moved log, which they can't find.
+	// keyRejoin is gateShut while the store is gated. Otherwise it is gateOpenBefore4 until the log is moved, and gateOpen afterwards.
+	// Builds up to format 3 take gateOpen for a shut gate. So they do not vote without the moved log, which they can't find.
 	keyRejoin = "palisade/rejoin"
 	// keyGate is a copy of keyRejoin that older builds do not change. It exists once the log is moved.
 	keyGate = "palisade/gate"

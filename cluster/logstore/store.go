@@ -169,8 +169,8 @@ func (s *Store) Where() string { return s.opts.Dir }
 // Watch ends the process when a call hangs, until ctx ends.
 func (s *Store) Watch(ctx context.Context) { s.dog.watch(ctx) }
 
-// Arm makes every failure of the disk end the process from now on, also one that has happened before. Until then, only the failing calls
-// return an error.
+// Arm makes every failure of the disk end the process from now on, also one that has happened before. Before Arm, a failure only makes
+// calls return an error.
 func (s *Store) Arm() { s.dog.arm() }
 
 // Failure returns the error that has made the store unusable, nil if it works.

@@ -39,8 +39,8 @@ type watchdog struct {
 	mu    sync.Mutex
 	next  uint64
 	calls map[uint64]call
-	// ran is the time in which this process was seen to run. It hardly advances while the whole process waits for a processor, which must not
-	// count as a hanging disk.
+	// ran is the time in which this process was seen to run. It hardly advances while the whole process waits for a processor, which must
+	// not count as a hanging disk.
 	ran time.Duration
 	// worst is the duration of the slowest call that ended lately, and worstAt its end, measured by ran.
 	worst, worstAt time.Duration

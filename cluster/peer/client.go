@@ -60,7 +60,8 @@ func (h *httpPeers) client(id string) *http.Client {
 		ForceAttemptHTTP2:   true,
 		DisableCompression:  true,
 		MaxIdleConnsPerHost: 2,
-		// Pings detect a peer that stopped answering. They are only sent while a call waits, or after the connection was idle for this long.
+		// Pings detect a peer that stopped answering. They are only sent while a call waits, or after the connection was idle for this
+		// long.
 		HTTP2: &http.HTTP2Config{SendPingTimeout: 5 * time.Second, PingTimeout: 3 * time.Second},
 	}}
 	h.clients[id] = &httpPeer{peer.Address, client}
@@ -93,8 +94,8 @@ func (h *httpPeers) Call(ctx context.Context, id, verb string, req, resp proto.M
 	if err != nil {
 		return fmt.Errorf("%w: encode %s: %w", ErrNotSent, verb, err)
 	}
-	// The peer acts only on a complete body. So a call certainly had no effect if the transport has not read the last byte of the body. left
-	// records whether it has.
+	// The peer acts only on a complete body. So a call certainly had no effect if the transport has not read the last byte of the body.
+	// left records whether it has.
 	var left atomic.Bool
 	hr, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://peer/v1/"+verb, &sentBody{*bytes.NewReader(body), &left})
 	if err != nil {

@@ -58,14 +58,14 @@ type Contacts struct {
 	incarnations map[string]knownIncarnation
 	rejecting    map[string]bool          // nodes that refuse this node's certificate
 	accepting    map[string]bool          // by node that answered: whether it accepts this node; if not, it takes this node for a copy
-	doubts       map[string]chan struct{} // by node whose address is being called; closed afterwards
+	doubts       map[string]chan struct{} // by node: closed when the running check of its address has ended
 }
 
 // knownIncarnation is the accepted incarnation of a node.
 type knownIncarnation struct {
 	identity.Incarnation
-	// confirmed reports that the incarnation answered at the address of its node. Otherwise nothing answered there when it appeared. Then the
-	// earlier incarnation may still run, out of this node's reach, and come back.
+	// confirmed reports that the incarnation answered at the address of its node. If it is false, nothing answered there, so the earlier
+	// incarnation may still run out of this node's reach, and come back.
 	confirmed bool
 	asked     time.Time // when its address was last called
 }

@@ -69,8 +69,8 @@ type Options struct {
 	// Ask returns the incarnation that answers at a node's address. The error wraps ErrNoAnswer if something accepts connections there but
 	// does not say which node it is.
 	Ask func(ctx context.Context, id string) (identity.Incarnation, error)
-	// Explain calls a node after one of the two has refused a raft connection of the other. The headers of the call and of its answer have the
-	// reason and the proofs.
+	// Explain calls a node after one of the two has refused a raft connection of the other. The headers of the call and of its answer have
+	// the reason and the proofs.
 	Explain func(id string)
 	// End ends this node's part in the fleet.
 	End func(error)

@@ -18,8 +18,8 @@ func choose(all []Candidate, want int, patience time.Duration) map[string]bool {
 	if size%2 == 0 {
 		size--
 	}
-	// A barred voter stays until another node can take its place: a fleet of three must not depend on a single disk while one node is drained.
-	// A retired node can't stay.
+	// A barred voter stays until another node can take its place: a fleet of three must not depend on a single disk while one node is
+	// drained. A retired node can't stay.
 	stay := slices.Concat(gone, selected(all, func(c Candidate) bool { return c.Barred && !c.Retired && c.Role == Voter }))
 
 	chosen := slices.Clone(fit)
@@ -34,8 +34,8 @@ func choose(all []Candidate, want int, patience time.Duration) map[string]bool {
 		next := mostWanted(free, chosen, version)
 		chosen, free = append(chosen, next), without(free, next)
 	}
-	// Voters that died only a short time ago are still chosen. If most of the chosen nodes are dead, free nodes replace dead ones. Otherwise
-	// no barred voter could leave.
+	// Voters that died only a short time ago are still chosen. If most of the chosen nodes are dead, free nodes replace dead ones.
+	// Otherwise no barred voter could leave.
 	for i := slices.IndexFunc(chosen, dead); i >= 0 && !quorate(chosen) && len(free) > 0; i = slices.IndexFunc(chosen, dead) {
 		next := mostWanted(free, without(chosen, chosen[i]), version)
 		chosen, free = append(without(chosen, chosen[i]), next), without(free, next)
@@ -54,8 +54,8 @@ func choose(all []Candidate, want int, patience time.Duration) map[string]bool {
 }
 
 // even removes a node if an even number was chosen, which happens when nodes that could vote are away. With one voter less, the fleet
-// survives as many failures. A barred node goes first, then one that does not vote yet. Two voters remain two, because a single one would
-// have the only copy of acknowledged writes.
+// survives the same number of failures. A barred node goes first, then one that does not vote yet. Two voters remain two, because a single
+// one would have the only copy of acknowledged writes.
 func even(chosen []Candidate) []Candidate {
 	if len(chosen)%2 == 1 {
 		return chosen

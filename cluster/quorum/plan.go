@@ -79,8 +79,8 @@ func Plan(all []Candidate, want int, patience time.Duration) Step {
 		}
 	}
 	leaving := selected(voters, func(c Candidate) bool { return !in(c) })
-	// A fourth voter makes the majority larger, and the fleet survives no more failures than with three. So two nodes are promoted together,
-	// unless a voter leaves afterwards.
+	// A fourth voter makes the majority larger, and the fleet survives no more failures than with three. So two nodes are promoted
+	// together, unless a voter leaves afterwards.
 	if len(ready) > 0 && (len(ready) > 1 || len(voters)%2 == 0 || len(leaving) > 0) {
 		if c := ready[0]; quorate(append(slices.Clone(voters), c)) {
 			return Step{Kind: Promote, ID: c.ID, Why: "it is up to date"}

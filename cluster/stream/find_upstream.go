@@ -69,8 +69,8 @@ var errNoUpstream = errors.New("no peer can send the log")
 
 // find asks peers in order until one admits this node and accept returns true for it. If a peer is full, the nodes that it names are asked
 // next. An upstream that has not heard the leader lately is used only if there is no better one and this node has no upstream now. The
-// parameter not is the present upstream, or empty. It is never asked, because it would end the present stream when it admits this node
-// again.
+// parameter "not" is the id of the present upstream, or empty. That node is never asked, because it would end the present stream when it
+// admits this node again.
 func (f *upstreamFinder) find(ctx context.Context, at position, room uint32, ask []string, not string,
 	accept func(*peerpb.FollowBeat) bool) (*upstream, error) {
 	queue, seen, last := slices.Clone(ask), map[string]bool{f.self: true, not: true}, errNoUpstream

@@ -26,7 +26,7 @@ type Leader struct {
 	gap   uint64 // counts how often contact was lost
 
 	Path     []string      // from a voter to the upstream, or to the last upstream if there is none now
-	Attached bool          // the path is complete
+	Attached bool          // Path is unbroken from a voter to this node
 	changed  chan struct{} // closed with the next change
 }
 

@@ -70,9 +70,8 @@ func (f *NonVoter) nearer(ctx context.Context, depth int) []string {
 	return nil
 }
 
-// candidates returns the nodes to ask for a place. The nodes above the last upstream come first: if that upstream has stopped, there is a
-// free place in its stead. Then come the voters, with the leader last, and some random others. All of them that are seen alive are asked
-// before the rest.
+// candidates returns the nodes to ask for a place. The nodes above the last upstream come first: if that upstream has stopped, its place is
+// free. Then come the voters, with the leader last, and some random others. All of them that are seen alive are asked before the rest.
 func (f *NonVoter) candidates() []string {
 	k := f.view.now()
 	var near []string

@@ -129,8 +129,8 @@ func (n *Notifier) send(ctx context.Context, id raft.ServerID, w *noticeWorker) 
 		w.mu.Lock()
 		index, term := w.index, w.term
 		w.mu.Unlock()
-		// A template of this term exists only if this node led the term. Only the leader of a term creates entries of that term, so the entry is
-		// this node's own.
+		// A template of this term exists only if this node led the term. Only the leader of a term creates entries of that term, so the
+		// entry is this node's own.
 		s, ok := n.transport.template(id, term)
 		if !ok || s.commit >= index {
 			return

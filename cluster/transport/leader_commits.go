@@ -51,8 +51,8 @@ func (f *LeaderCommits) note(req *raft.AppendEntriesRequest) {
 	for _, e := range req.Entries {
 		own(e.Index, e.Term)
 	}
-	// Before a leader has committed an entry of its own, its commit index is the one that it knew as a follower, possibly 0. From then on, it
-	// is at least the index of its first entry.
+	// Before a leader has committed an entry of its own, its commit index is the one that it knew as a follower, possibly 0. From then on,
+	// it is at least the index of its first entry.
 	if f.start > 0 && req.LeaderCommitIndex >= f.start {
 		f.commit = max(f.commit, req.LeaderCommitIndex)
 	}

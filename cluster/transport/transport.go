@@ -334,8 +334,8 @@ const (
 )
 
 // hold delays the error of a failed call, and repeats the call until it succeeds. Raft itself would wait longer after each failure: up to
-// ten seconds, and between heartbeats up to half of their timeout. For so long, a follower that has just started would not know its leader,
-// and would lack the latest entries. Heartbeats are repeated all the time, other calls only when the follower was heard.
+// ten seconds, and between heartbeats up to half of their timeout. During that wait, a follower that has just started would not know its
+// leader, and would lack the latest entries. Heartbeats are repeated all the time, other calls only when the follower was heard.
 func (t *Transport) hold(err error, id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	wait := t.awaitBack
