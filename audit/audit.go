@@ -29,8 +29,8 @@ type Options struct {
 	Dir string
 	// FileBytes is the size at which the next file begins.
 	FileBytes int64
-	// Records are kept for at least the time Keep, unless all files together exceed MaxBytes. Then the content of records that nodes wrote by
-	// themselves is removed first, see level, and then the oldest files. The newest file always stays.
+	// Records are kept for at least the time Keep, unless all files together exceed MaxBytes. Then the content of records that nodes wrote
+	// by themselves is removed first, see level, and then the oldest files. The newest file always stays.
 	Keep     time.Duration
 	MaxBytes int64
 	Logger   *slog.Logger

@@ -57,8 +57,8 @@ func (l *Log) shorten(i int, to level) error {
 		return errors.Join(err, out.Flush())
 	})
 	if errors.Is(err, fsm.ErrAuditChain) {
-		// A damaged file stays unchanged, so that people can find out who changed it. If there are two files, the next call tries to shorten the
-		// second one alone.
+		// A damaged file stays unchanged, so that people can find out who changed it. If there are two files, the next call tries to
+		// shorten the second one alone.
 		l.opts.Logger.Error("damaged records of the audit can't be shortened", "first", from[0].path, "last", all[i].path, "err", err)
 		l.mu.Lock()
 		defer l.mu.Unlock()
