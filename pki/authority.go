@@ -22,8 +22,8 @@ import (
 const (
 	// AuthorityLifetime is long because an authority is meant to be replaced by a rotation, not to expire.
 	AuthorityLifetime = 10 * 365 * 24 * time.Hour
-	// LeafLifetime is the lifetime of the certificates of nodes and APIs. They are renewed after two thirds of it, so a node can be away for
-	// 30 days.
+	// LeafLifetime is the lifetime of the certificates of nodes and APIs. They are renewed after two thirds of it, so a node can be away
+	// for 30 days.
 	LeafLifetime = 90 * 24 * time.Hour
 	// Backdate is how far the start of a certificate's validity is set back, because the clock of the node that checks it may be behind.
 	Backdate = time.Hour

@@ -27,7 +27,7 @@ type JoinToken struct {
 	id        [tokenIDBytes]byte
 	secret    [secretBytes]byte
 	pin       [sha256.Size]byte
-	addresses string // of members, with commas; may be empty
+	addresses string // peer addresses of members, separated by commas; may be empty
 }
 
 // NewJoinToken makes a token for the fleet whose authority has this KeyHash.
@@ -72,7 +72,7 @@ func (t JoinToken) Text() string {
 	if t.addresses == "" {
 		return text
 	}
-	return text + "." + base64.RawURLEncoding.EncodeToString([]byte(t.addresses+",")) // the last comma shows that nothing was cut off
+	return text + "." + base64.RawURLEncoding.EncodeToString([]byte(t.addresses+",")) // the trailing comma shows that nothing was cut off
 }
 
 func validAddresses(list string) bool {
