@@ -1,6 +1,6 @@
 // Package recovery compares the state that a fleet has (from) with another one that is to replace it (to), for example from a backup. It
 // finds the blocks and the agreements, such as protected prefixes, that would be lost, those that would come back, and the ops that carry
-// hasEnded the losses. It is pure: no clock, no I/O.
+// over the losses. It is pure: no clock, no I/O.
 package recovery
 
 import (
@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Loss is something that is blocked or agreed now, and would not be in the restored state.
+// Loss is a block, or an agreement such as a protected prefix, that exists now and that the restored state lacks.
 type Loss struct {
 	// Block would be lost; nil if only a kernel has the element, or if What describes the loss.
 	Block *fsm.Block
@@ -21,8 +21,8 @@ type Loss struct {
 	Element enforce.Element
 	// What describes all other losses in words.
 	What string
-	// Agreed is true if the loss blocks nothing now: a block that has not started, a list without a block, the protection of a prefix or VM,
-	// or a time before which a VM or an account must not be blocked.
+	// Agreed is true if the loss blocks nothing now: a block that has not started, a list without a block, the protection of a prefix or
+	// VM, or a time before which a VM or an account must not be blocked.
 	Agreed bool
 	// Unkept is the reason why the loss can't be carried over, empty if it can.
 	Unkept string
