@@ -134,8 +134,8 @@ func (f *Fleet) exchange(ctx context.Context, g Guest, from, to Node) (detached,
 		return detached, attached, err
 	}
 	if to.Segment != g.Segment && to.Agent.Alive() {
-		// The agent now has to put the tap into the bridge of the link to the guest's segment. It gets no more time for that than with a QEMU
-		// guest.
+		// The agent now has to put the tap into the bridge of the link to the guest's segment. It gets no more time for that than with a
+		// QEMU guest.
 		_ = Until(ctx, resumes, time.Millisecond, func() error { return elsewhere(ctx, to.Netns, g) })
 	}
 	detached = time.Now()

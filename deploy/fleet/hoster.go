@@ -64,7 +64,7 @@ func hosterGuests(prefix string, public subnet) []Guest {
 	return guests
 }
 
-// connectHoster gives the guests of a hoster what they have besides their first card.
+// connectHoster sets up the guests' further networks: private bridges, NAT, DHCP, and failover and routed addresses.
 func (f *Fleet) connectHoster(ctx context.Context) error {
 	s := f.snapshot()
 	for _, g := range s.VMs {
@@ -111,7 +111,7 @@ func (f *Fleet) registerHoster(ctx context.Context) error {
 	})
 }
 
-// shareRouted tells the fleet that the network of routed guests is shared. No node has an address in it, so none can know.
+// shareRouted tells the fleet that the network of routed guests is shared. No node has an address in it, so the fleet can't detect that.
 func (f *Fleet) shareRouted(ctx context.Context) error {
 	first := f.snapshot().Subnet.routed().addrs(0, 0, 0, 0)
 	for _, p := range []netip.Prefix{netip.PrefixFrom(first[0], 16), netip.PrefixFrom(first[1], 64)} {

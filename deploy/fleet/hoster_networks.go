@@ -42,7 +42,8 @@ func addPrivateCards(ctx context.Context, g Guest, n Node) error {
 	return nil
 }
 
-// natRules hide the NAT VPS of a node behind its address, and forward a port to it. The values are the port and the guest's address.
+// natRules masquerade a guest behind its node's address, and forward a port to it. The format arguments are the port and the guest's
+// address.
 const natRules = `table ip vps {
 	chain in {
 		type nat hook prerouting priority dstnat;
@@ -69,8 +70,8 @@ func putBehindNAT(ctx context.Context, g Guest, n Node) error {
 	return err
 }
 
-// routeNetworks makes a guest use the failover address and the routed networks. The router reaches the first on its link, and the others
-// through the guest's own addresses.
+// routeNetworks makes a guest use the failover address and the routed networks. The router reaches the failover address directly on its
+// link, and the networks through the guest's own addresses.
 func routeNetworks(ctx context.Context, g Guest, router string) error {
 	first := func(network string) string { return netip.MustParsePrefix(network).Addr().Next().String() }
 	return errors.Join(
@@ -118,7 +119,7 @@ func (f *Fleet) leaseAddress(ctx context.Context, g Guest) error {
 	})
 }
 
-// dockerRules are those that Docker writes, with the exception in DOCKER-USER that a hoster needs for the bridges of his VMs.
+// dockerRules are those that Docker writes, with the exception in DOCKER-USER that a hoster needs for the bridges of its VMs.
 const dockerRules = `table ip filter {
 	chain DOCKER-USER {
 		iifname { "br0", "bob0", "nat0" } accept

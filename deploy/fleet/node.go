@@ -106,8 +106,8 @@ func (f *Fleet) LaunchAgent(ctx context.Context, node string) error {
 	if n.Agent.Alive() {
 		return fmt.Errorf("the agent of %s runs already (process %d)", node, n.Agent.PID)
 	}
-	// A socket stays in the network namespace in which it was opened. So the agent answers on the machine's own loopback, although it runs in
-	// the node's namespace.
+	// A socket stays in the network namespace in which it was opened. So the agent answers on the machine's own loopback, although it runs
+	// in the node's namespace.
 	u, err := url.Parse(n.API)
 	if err != nil {
 		return err

@@ -32,16 +32,17 @@ const (
 
 // Options of a fleet. Dir and Binary must be given.
 type Options struct {
-	// Dir has all files of the fleet. It should be on a real disk. It must not be below /run or /var/run, because each node has a /run of its
-	// own.
+	// Dir has all files of the fleet. It should be on a real disk. It must not be below /run or /var/run, because each node has a /run of
+	// its own.
 	Dir    string
 	Binary string // the palisade binary: runs the agents and, as "demo guest", the services of light guests
 	// Prefix is the first part of the names of the fleet's network namespaces. The default is the first of "pal", "pal2", "pal3" … that is
 	// free.
 	Prefix string
 	Nodes  int // default 3
-	// Segments is the number of subnets over which the nodes are spread, in order. Each is behind its own interface of one router, which drops
-	// packets with a source address of another segment. Default 1: all nodes are in the same segment as the outside, without a router.
+	// Segments is the number of subnets over which the nodes are spread, in order. Each is behind its own interface of one router, which
+	// drops packets with a source address of another segment. Default 1: all nodes are in the same segment as the outside, without a
+	// router.
 	Segments int
 	// Subnet chooses the fleet's addresses: the first segment is 10.N.0.0/16 and fdN::/64, and the others follow it. Default 90.
 	Subnet        int
