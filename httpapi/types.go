@@ -33,8 +33,8 @@ type Backups = api.Backups
 // fsm.ErrUnavailable without a leader.
 type Rotations = api.Rotations
 
-// Services are things of one kind that accounts have besides VMs, such as apps. A block of an account cuts them off; the feature sees to
-// that. They appear in accounts, previews, syncs, the search and the time line.
+// Services are things of one kind that accounts have besides VMs, such as apps. The feature must cut them off while their account is
+// blocked. They appear in accounts, previews, syncs, the search and the time line.
 type Services = api.Services
 
 // ServiceEvent is what has happened to a service.
@@ -76,9 +76,9 @@ type ChangeInput = api.ChangeInput
 // WriteHeaders describe the result of a write.
 type WriteHeaders = api.WriteHeaders
 
-// Callers describes callers that only one feature knows, for example machines that other people own. Each has a key, whose hash the feature
-// keeps in the replicated state. They may use Routes and nothing else of the API. Nobody else may use Routes, not even admins: for the
-// fleet's own people, a feature has other routes.
+// Callers describes callers that only one feature knows, for example machines that other people own. Each has a key, whose hash the
+// feature keeps in the replicated state. They may use Routes and nothing else of the API. Nobody else may use Routes, not even admins: a
+// feature has other routes for staff.
 type Callers = api.Callers
 
 // Customers describes the listener for the hoster's customers. It serves their pages, and the routes with Operation.Customers to callers
@@ -104,7 +104,7 @@ const (
 // ReadyUpgrade says since when all nodes can read a command format.
 type ReadyUpgrade = api.ReadyUpgrade
 
-// ForceInput is part of writes that are no blocks, but can widen existing ones.
+// ForceInput is part of writes that add no block, but can widen existing ones.
 type ForceInput = api.ForceInput
 
 // Audit is this node's copy of the audit log. Its methods are safe for concurrent use.

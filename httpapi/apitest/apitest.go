@@ -29,7 +29,7 @@ type Fleet struct {
 	mu       sync.Mutex // also the single writer of the store
 	index    uint64
 	proposed []fsm.Command
-	entries  []fsm.Entry   // all that was applied
+	entries  []fsm.Entry   // every entry that was applied
 	later    time.Duration // how far the leader's clock is ahead
 	format   uint32        // of entries; 0 for the one that a leader would choose
 
@@ -83,7 +83,7 @@ func tokens() (all fsm.Batch) {
 	}
 	slices.SortFunc(all.Ops, func(a, b fsm.Op) int { return cmp.Compare(a.(fsm.CreateToken).Name, b.(fsm.CreateToken).Name) })
 	for _, op := range all.Ops {
-		all.Ops = append(all.Ops, fsm.TouchToken{Name: op.(fsm.CreateToken).Name}) // else the first request with the token would propose it
+		all.Ops = append(all.Ops, fsm.TouchToken{Name: op.(fsm.CreateToken).Name}) // or the token's first request would propose it
 	}
 	return all
 }
@@ -149,7 +149,7 @@ func (f *Fleet) Propose(ctx context.Context, c fsm.Command) (fsm.Result, error) 
 	}
 	c.Time, c.Format = time.Now().Add(f.later), cmp.Or(f.format, f.store.View().Writes())
 	data, err := fsm.MarshalCommand(c)
-	if err == nil && len(data) > 4<<20 { // as a cluster does
+	if err == nil && len(data) > 4<<20 { // peer.MaxCommandBytes, as in a real cluster
 		err = &fsm.Error{Code: fsm.CodeInvalid, Detail: "the command is too large"}
 	}
 	if err != nil {

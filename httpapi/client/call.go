@@ -28,8 +28,8 @@ const (
 	firstBackoff   = 50 * time.Millisecond
 	longestBackoff = time.Second
 	attemptTimeout = 30 * time.Second // of one request, without the time it asks the server to wait
-	// longestSilence is how long one of several nodes may take to begin its answer, before the next one is asked. Options.RetryFor can shorten
-	// it, see patience.
+	// longestSilence is how long a client with several nodes waits for one to begin its answer before it asks the next. Options.RetryFor
+	// can shorten this time, see patience.
 	longestSilence = 5 * time.Second
 	maxAnswer      = 256 << 20
 )
@@ -40,7 +40,7 @@ type call struct {
 	path    string
 	query   url.Values
 	body    any
-	key     string // of a write; empty for a read, and for a write to a route that takes none
+	key     string // idempotency key; empty for a read, and for a write to a route that takes none
 	ifMatch uint64
 	wait    time.Duration // how long the server was asked to wait
 	out     any           // pointer; nil for no body
@@ -255,8 +255,8 @@ func problemOf(res *http.Response, body []byte) *Problem {
 	return p
 }
 
-// coversEarlier reports whether a refusal is also the answer to earlier attempts with the same key. It is not if it was decided before the
-// fleet looked at the key: by a proxy, or because of the caller, the number of requests or a slow body.
+// coversEarlier reports whether a refusal also answers earlier attempts with the same key. It does not if the request was refused before
+// the fleet looked at the key: by a proxy, by authentication or authorization, by a rate limit, or because its body was too slow.
 func coversEarlier(p *Problem) bool {
 	switch p.Status {
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusRequestTimeout, http.StatusTooManyRequests:

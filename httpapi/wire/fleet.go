@@ -47,7 +47,7 @@ type Fleet struct {
 	Revision    uint64      `json:"revision"`
 }
 
-// Epoch says how the fleet went on after a loss, from one node or from a backup.
+// Epoch describes a disaster recovery of the fleet, from one surviving node or from a backup.
 type Epoch struct {
 	At      time.Time `json:"at"`
 	Node    string    `json:"node" doc:"The node from which the fleet went on"`

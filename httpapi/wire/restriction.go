@@ -16,7 +16,7 @@ const (
 	VerdictRestricted Verdict = "restricted"
 	VerdictCutOff     Verdict = "cut_off"
 	VerdictUncertain  Verdict = "uncertain"
-	// VerdictNotEnforced is of a target that would be restricted, if its node did not only watch or were not bypassed.
+	// VerdictNotEnforced means that the target would be restricted, but its node is in watch-only mode or is bypassed.
 	VerdictNotEnforced Verdict = "not_enforced"
 )
 

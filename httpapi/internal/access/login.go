@@ -20,7 +20,7 @@ import (
 
 // Limits for login attempts, besides the one for each address. There is none for a user as such, because anyone who knows the name could
 // lock the user out. A device from which the user has logged in before has a limit of its own, which nobody else can exhaust.
-func pairLimit() login.Limit   { return login.Limit{Burst: 5, Every: time.Minute} } // of an address, for one user
+func pairLimit() login.Limit   { return login.Limit{Burst: 5, Every: time.Minute} } // for each pair of address and user
 func deviceLimit() login.Limit { return login.Limit{Burst: 10, Every: time.Minute} }
 
 // loginMethods tells the login page which methods to offer.
@@ -92,7 +92,7 @@ func (s *Resource) startSession(ctx context.Context, op fsm.CreateSession) (wire
 		return wire.Whoami{}, http.Cookie{}, api.Refusal(res.Err, api.Fields{})
 	}
 	s.logins.WithLabelValues("done").Inc()
-	s.RememberAddress(ctx, c.Actor, c.From, s.Clock()) // the session ends long before the week
+	s.RememberAddress(ctx, c.Actor, c.From, s.Clock()) // the address counts for a week, far longer than the session
 	c.Session, c.Scope = res.Session, res.Session.Scope
 	return s.wireWhoami(c), cookie(api.SessionCookie, text, lifetime), nil
 }

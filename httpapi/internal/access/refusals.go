@@ -115,7 +115,7 @@ func (s *Resource) TellRefusals(ctx context.Context) {
 	}
 }
 
-// tell writes one record.
+// tell writes the collected refusals into the audit as one record.
 func (s *Resource) tell(ctx context.Context) {
 	op := s.Refusals.take()
 	if op.Total == 0 {

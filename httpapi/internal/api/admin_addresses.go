@@ -9,8 +9,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// maxAddressesOfActor limits the addresses that are remembered of one token or user, and with it the entries that reading can add to the
-// log.
+// maxAddressesOfActor limits how many addresses are remembered for one token or user. This also limits the raft log entries that read
+// requests can cause.
 const maxAddressesOfActor = 32
 
 // addressTries records when this node last tried to store each address, so that requests do not repeat a write that is on its way.
@@ -33,7 +33,7 @@ func (t *addressTries) due(a fsm.Administrator, now time.Time) bool {
 }
 
 // RememberAddress stores in the background that a token or user was used from an address, at most once a day for each address. Tokens,
-// users and sessions have a field for one address. So callers need this only once there is a second one.
+// users and sessions store one address themselves, so a call is only needed if that address may be replaced or deleted.
 func (s *Shared) RememberAddress(ctx context.Context, actor, from string, used time.Time) {
 	address, err := netip.ParseAddr(from)
 	if err != nil || address.IsLoopback() {

@@ -112,8 +112,8 @@ func Permit(c *Caller, op fsm.Op, find func(id string) (*fsm.Block, error)) erro
 // soldByBilling reports whether the scope billing may write objects of this kind. Their routes may restrict it further.
 func soldByBilling(kind string) bool { return kind == fsm.ObjectQuota || kind == fsm.ObjectException }
 
-// Finder returns the function with which permit looks up blocks. A block that this node does not know may have been created on another node
-// a moment ago. So the first such block of a request causes a strong read.
+// Finder returns the function with which Permit looks up blocks. A block that this node does not know may have been created on another
+// node a moment ago. So the first such block of a request causes a strong read.
 func (s *Shared) Finder(ctx context.Context) func(id string) (*fsm.Block, error) {
 	v, strong := s.Opts.Backend.View(), false
 	return func(id string) (*fsm.Block, error) {

@@ -119,8 +119,8 @@ func (p *MistakeCheck) exceedsRate(add fsm.AddBlock) *fsm.Error {
 	return nil
 }
 
-// mayCutOff refuses to give a VM to an account that is blocked for ReasonUnpaid, if the caller who blocked it has reached the limit:
-// this would cut off the VM, too.
+// mayCutOff refuses to give a VM to an account that is blocked for ReasonUnpaid, if the caller who blocked the account has reached the
+// hourly limit. The new owner's block would cut off the VM, too.
 func mayCutOff(v *fsm.View, past Past, account string, now time.Time) *wire.Problem {
 	for b := range v.OpenOn(fsm.Target{Account: account}) {
 		if !billable(b) {

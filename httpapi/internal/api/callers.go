@@ -16,9 +16,9 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// Callers describes callers that only one feature knows, for example machines that other people own. Each has a key, whose hash the feature
-// keeps in the replicated state. They may use Routes and nothing else of the API. Nobody else may use Routes, not even admins: for the
-// fleet's own people, a feature has other routes.
+// Callers describes callers that only one feature knows, for example machines that other people own. Each has a key, whose hash the
+// feature keeps in the replicated state. They may use Routes and nothing else of the API. Nobody else may use Routes, not even admins: a
+// feature has other routes for staff.
 type Callers struct {
 	// Kind is one word for a caller, such as "host". The audit and the log name the caller with the id h1 "host:h1".
 	Kind string

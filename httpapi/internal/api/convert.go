@@ -82,7 +82,7 @@ func Begun(b *fsm.Block) bool {
 }
 
 // WireVM converts a VM for callers with the scope, with the blocks that apply to it in the view. members has a reply for each member, see
-// silence.
+// Silence.
 func (s *Shared) WireVM(v *fsm.View, vm *fsm.VM, scope Scope, members []*Reply) wire.VM {
 	out := wire.VM{
 		ID: vm.ID, Name: vm.Name, Kind: vm.Kind, Node: vm.Node, Destination: vm.Destination,

@@ -32,7 +32,7 @@ type Customers struct {
 const kindCustomer = "customer"
 
 // Customer returns the account whose token the caller has sent, or "" if the caller is not a customer. The handler of a route with
-// Operation.Customers must keep such a caller to what this account has.
+// Operation.Customers must restrict such a caller to the resources of this account.
 func (f Fleet) Customer(ctx context.Context) string {
 	if c := CallerOf(ctx); c.Actor == kindCustomer+":"+c.ID {
 		return c.ID
@@ -50,7 +50,8 @@ func (s *Shared) newCustomers(c *Customers) *keyed {
 	return k
 }
 
-// pace refuses a customer's request if he has sent too many to this node. Otherwise he could fill the raft log, or keep the nodes busy.
+// pace refuses a request if the customer has sent too many to this node. Without a rate limit, a customer could fill the raft log or keep
+// the nodes busy.
 func (k *keyed) pace(r *http.Request, account string) *wire.Problem {
 	if k.requests == nil {
 		return nil

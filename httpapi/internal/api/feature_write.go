@@ -36,7 +36,7 @@ func Paginate[E, T any](in PageInput, kind string, list func(after string) iter.
 	return p.Wire(), nil
 }
 
-// Behind makes the list function for Paginate from a sequence that is in order.
+// Behind turns a sequence that is sorted by name into the list function that Paginate needs.
 func Behind[E any](all iter.Seq[E], name func(E) string) func(after string) iter.Seq[E] {
 	return func(after string) iter.Seq[E] {
 		return func(yield func(E) bool) {
@@ -109,7 +109,7 @@ func (f Fleet) Repeat(ctx context.Context, op fsm.Op) (fsm.Result, error) {
 			return res, nil
 		case !errors.Is(err, fsm.ErrUnknown) && !errors.Is(err, fsm.ErrUnavailable) || !loop.Sleep(ctx, StepPause):
 			if errors.Is(err, fsm.ErrUnknown) {
-				err = fsm.ErrUnavailable // the step has no effect without the others
+				err = fsm.ErrUnavailable // harmless even if committed: the step has no effect without the later ones
 			}
 			return fsm.Result{}, f.s.OutcomeProblem(err, "", false)
 		}

@@ -15,7 +15,8 @@ import (
 //	hide:"viewer,billing"  the field is empty for callers with these scopes
 //	hide:"quotes"          the text is without the notes and hardware addresses that it may quote, for viewers and billing
 //
-// Every document passes through ShownTo: those that huma writes by hideFields, others where they are written.
+// Every document passes through ShownTo. hideFields calls it for the documents that huma writes; code that writes a document itself must
+// call it.
 const hiddenQuotes = "quotes"
 
 // Restricted reports whether documents have hidden fields for the scope.
@@ -90,7 +91,7 @@ func without(scope Scope, v reflect.Value) reflect.Value {
 	}
 }
 
-// withoutQuotes applies unquoted to a text, or to each text of a list.
+// withoutQuotes applies Unquoted to a text, or to each text of a list.
 func withoutQuotes(f reflect.Value) {
 	if f.Kind() == reflect.String {
 		f.SetString(Unquoted(f.String()))

@@ -21,8 +21,8 @@ type MistakeCheck struct {
 	// administrators returns who administers the fleet, and from which addresses. It searches the state only once for all blocks of a
 	// request.
 	administrators func() []fsm.Administrator
-	// accounts are those that the caller has blocked lately, and in this request; maxAccounts is the largest number of them that is allowed.
-	// See exceedsRate.
+	// accounts has the accounts that the caller has blocked in the last hour or in this request, and maxAccounts is the limit for their
+	// number. See exceedsRate.
 	accounts    map[string]bool
 	maxAccounts int
 	past        Past
@@ -51,8 +51,8 @@ func (p *MistakeCheck) blockRefusal(add fsm.AddBlock) *fsm.Error {
 	return p.exceedsRate(add)
 }
 
-// Refusal returns the problem for a block that is unwise, or for another op that widens a block unwisely. Otherwise it returns nil. force
-// is that of ForceInput. fields returns the fields of the request.
+// Refusal returns the problem for an op that is probably a mistake: a new block, or another op that widens a block. Otherwise it returns
+// nil. force is ForceInput.Force. fields returns the fields of the request.
 func (p *MistakeCheck) Refusal(op fsm.Op, force bool, fields func() Fields) *wire.Problem {
 	var refused *fsm.Error
 	if add, adds := op.(fsm.AddBlock); adds {

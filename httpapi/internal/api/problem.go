@@ -114,11 +114,11 @@ func ProblemAt(code wire.Code, field wire.FieldError, format string, args ...any
 // Fields maps the fields that the state machine may name in a refusal to their location and value in the request.
 type Fields map[string]wire.FieldError
 
-// LiftsTarget is a key in sent that marks a write whose target is in the query.
+// LiftsTarget is a key in Fields that marks a write whose target is in the query.
 const LiftsTarget = "lifts target"
 
-// isWrittenVM reports whether the field is the VM that a write is about. A missing VM then has its own code: for a caller who lifts a block
-// it means something else than a missing block.
+// isWrittenVM reports whether the field is the VM that a write is about. A missing VM then has its own code, so that a caller who lifts a
+// block can tell a missing VM from a missing block.
 func (f Fields) isWrittenVM(field string) bool {
 	_, lifts := f[LiftsTarget]
 	location := f[field].Location
@@ -154,8 +154,8 @@ func Refusal(e *fsm.Error, fields Fields) *wire.Problem {
 	return p
 }
 
-// escaped matches a character that the state machine has escaped in a name, or an escaped backslash, so that a u after it is not taken for
-// an escape.
+// escaped matches a character that the state machine has escaped in a name. It also matches an escaped backslash, so that a "u" after that
+// backslash is not mistaken for an escape.
 var escaped = regexp.MustCompile(`\\\\|\\u[0-9a-f]{4}|\\U[0-9a-f]{8}`)
 
 // Readable removes the escapes from names in a refusal. The state machine must go on escaping them, because refusals are a part of the
@@ -354,7 +354,7 @@ func ReadFault(err error) *wire.Problem {
 	return Refuse(wire.CodeRequestTimeout, "the body did not arrive whole within %s", BulkReadTimeout)
 }
 
-// ProblemIn returns the problem in an error of commit.
+// ProblemIn returns the problem that an error wraps, or an internal error if it wraps none.
 func ProblemIn(err error) *wire.Problem {
 	if p, ok := errors.AsType[*wire.Problem](err); ok {
 		return p

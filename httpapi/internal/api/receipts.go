@@ -235,8 +235,7 @@ func (s *Shared) Receipts(out *wire.Block, b *fsm.Block, replies []*Reply) (all 
 	return all && len(out.Receipts) > 0 && len(out.NotCutOff) == 0
 }
 
-// Unasked does the same as receipts without asking any member, for answers that do not wait. They show the block as unconfirmed
-// everywhere.
+// Unasked is Receipts without asking any member, for answers that do not wait. Such answers show the block as unconfirmed everywhere.
 func (s *Shared) Unasked(out *wire.Block, b *fsm.Block) { s.Receipts(out, b, s.Silence()) }
 
 // Silence returns an empty reply for each member, without asking any.

@@ -60,8 +60,8 @@ type CreateInput struct {
 	IfNoneMatch string `header:"If-None-Match" enum:"*" doc:"Only create: refuse if the object exists"`
 }
 
-// MayCreate refuses a request that is only to create something, if that exists. key is the request's idempotency key: a repeated request
-// finds what it has created itself. what names the thing, as in "a policy floods".
+// MayCreate refuses a create-only request (If-None-Match) if the object exists. key is the request's idempotency key: a retry is not
+// refused because of the object that its first attempt created. what names the object in the problem, for example "a policy floods".
 func (f Fleet) MayCreate(ctx context.Context, in CreateInput, key string, exists bool, what string) error {
 	if in.IfNoneMatch == "" || !exists || key != "" && f.Answered(ctx, key) {
 		return nil
@@ -113,7 +113,7 @@ func (s *Shared) View(ctx context.Context, in ReadInput) (*fsm.View, ReadHeaders
 	return v, ReadHeaders{Index: v.Index(), Age: age}, nil
 }
 
-// KnownView is view for answers about VMs and blocks. A node without any state must not answer that there are none.
+// KnownView is View for answers about VMs and blocks. A node without any state must not answer that there are none.
 func (s *Shared) KnownView(ctx context.Context, in ReadInput) (*fsm.View, ReadHeaders, error) {
 	v, h, err := s.View(ctx, in)
 	if err == nil {

@@ -27,8 +27,8 @@ func mayProtect(c *Caller, before, after time.Time, may func(Scope) bool) *wire.
 		"%s", TooNarrow(c, "to change do_not_block_until", may))
 }
 
-// MayPostpone is mayProtect for an account. There, billing may choose a time that is not further ahead than the settings allow, unless
-// somebody else has set a later one.
+// MayPostpone is mayProtect for an account. An admin may set any time. The scope billing may change the time only if neither the old nor
+// the new one is further ahead than the settings allow.
 func (s *Shared) MayPostpone(c *Caller, before, after time.Time) *wire.Problem {
 	settings := s.Opts.Backend.View().Settings()
 	limit := s.Now().Add(settings.BillingPostpones())
@@ -65,9 +65,9 @@ func MayDeclare(c *Caller, v *fsm.View, past Past, op *fsm.DeclareVM, now time.T
 	return nil
 }
 
-// mayOwn lets billing change the owner of a VM and nothing else. Even the owner can't be changed if the old or the new one is blocked for
-// another reason than unpaid, because that would free the VM or cut it off. The same holds if one of them has a policy of its own, unless
-// the VM is new.
+// mayOwn lets billing change the owner of a VM and nothing else. It refuses even that if the old or the new owner is blocked for a reason
+// other than unpaid, because that would free the VM or cut it off. The same holds if one of them has a policy of its own, unless the VM is
+// new.
 func mayOwn(c *Caller, v *fsm.View, past Past, vm *fsm.VM, op *fsm.DeclareVM) *wire.Problem {
 	switch {
 	case op.Name != "" && op.Name != vm.Name:

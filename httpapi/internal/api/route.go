@@ -51,7 +51,7 @@ type Route struct {
 	o Operation
 	// keyed is set if only a feature's own callers may use the route, see Callers. Then the scope is empty.
 	keyed *keyed
-	// The options of handle set these.
+	// The options of Handle set these.
 	billingInPart, setup, stream, mayLack bool
 	document                              []func(huma.Registry, *huma.Operation)
 	body                                  func(huma.Registry) *huma.RequestBody
@@ -79,10 +79,10 @@ func Handle[In, Out any](o Operation, answer func(context.Context, *In) (*Out, e
 	return rt
 }
 
-// RouteOption is an option of handle.
+// RouteOption is an option of Handle.
 type RouteOption func(*Route)
 
-// BillingInPart admits callers with the scope billing, too. The functions permit and MayRead decide what they may do and see there.
+// BillingInPart admits callers with the scope billing, too. Permit and MayRead decide what they may do and see there.
 func BillingInPart(rt *Route) { rt.billingInPart = true }
 
 // DuringSetup admits users who must first choose a password or set up one-time codes.
@@ -144,7 +144,7 @@ func (rt Route) register(s *Shared, api huma.API) {
 	if rt.body == nil {
 		return
 	}
-	path := api.OpenAPI().Paths[op.Path] // huma would read a body that is described before it registers the route
+	path := api.OpenAPI().Paths[op.Path] // the body is described after registration, or huma would read it itself
 	for _, made := range []*huma.Operation{path.Put, path.Post, path.Patch} {
 		if made != nil && made.OperationID == o.ID {
 			made.RequestBody = rt.body(schemas)

@@ -9,17 +9,18 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// Services are things of one kind that accounts have besides VMs, such as apps. A block of an account cuts them off; the feature sees to
-// that. They appear in accounts, previews, syncs, the search and the time line.
+// Services are things of one kind that accounts have besides VMs, such as apps. The feature must cut them off while their account is
+// blocked. They appear in accounts, previews, syncs, the search and the time line.
 type Services struct {
-	// Kind is also that of the feature's objects that have a service each, with the service's name as their id.
+	// Kind names the services. It is also the kind of the objects that store them: one for each service, with the service's name as its
+	// id.
 	Kind string
 	// Of returns the services of an account, or all if account is "". It must be quick.
 	Of func(account string) []wire.AccountService
 	// Running returns the names of those services of an account that work now.
 	Running func(ctx context.Context, account string) []string
-	// Change describes a change of such an object by its data, which is "" if the object does not exist. The event is "" if the change does
-	// not belong in the time line.
+	// Change describes a change of a service's object. before and after are the object's data, "" if it does not exist. The event is "" if
+	// the change does not belong in the time line.
 	Change func(before, after string) (event ServiceEvent, account string)
 }
 

@@ -21,7 +21,8 @@ type Question struct {
 	Lifted  []*fsm.Block // blocks of a dry run that count as over
 }
 
-// RestrictionOf answers a question, and is the only source of that answer. It returns nil for a list, a network or an unknown VM.
+// RestrictionOf reports whether a target is cut off. All routes get their verdict from here. It returns nil for a list, a network or an
+// unknown VM.
 func (s *Shared) RestrictionOf(q *Question) *wire.Restriction {
 	r, vms, ok := q.View.RestrictionOf(q.Target, q.Lifted)
 	if !ok {
@@ -81,7 +82,7 @@ func (s *Shared) verdict(q *Question, r fsm.Restriction, vms []*fsm.VM) wire.Res
 	return out
 }
 
-// addDoubt says why the packets of a VM may not be as its restriction r says. Nobody can say that a VM is online while its node is away.
+// addDoubt adds to out why the VM's node may not enforce the restriction r. A VM does not count as online while its node is down.
 func (s *Shared) addDoubt(q *Question, out *wire.Restriction, vm *fsm.VM, r *fsm.Restriction) {
 	out.NotInForce = s.notInForce(vm, r, q.Members)
 	if r.Level != fsm.CutOff {

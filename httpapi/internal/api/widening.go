@@ -7,12 +7,12 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// ForceInput is part of writes that are no blocks, but can widen existing ones.
+// ForceInput is part of writes that add no block, but can widen existing ones.
 type ForceInput struct {
 	Force bool `query:"force" doc:"true: do it even if a block then cuts off an address from which the fleet is administered"`
 }
 
-// With returns the options of a write, with those of force.
+// With returns a copy of the write's parameters that includes force.
 func (in *WriteInput) With(force ForceInput) WriteInput {
 	out := *in
 	out.force = force.Force

@@ -180,8 +180,8 @@ func (s *Resource) tryLiftOf(ctx context.Context, in api.WriteInput, l *lift) (f
 	return res, nil
 }
 
-// replaced returns the VMs that are gone and had the same name as the target VM, except those of another owner. A lift also ends the blocks
-// with its reason on these, because somebody could transfer them to the new VM later, and so cut off a customer who has paid.
+// replaced returns the VMs that are gone and had the same name as the target VM, except those of another owner. A lift also ends their
+// blocks with the same reason. Otherwise somebody could later transfer those blocks to the new VM, and cut off a customer who has paid.
 func replaced(v *fsm.View, t fsm.Target) (gone []fsm.Target) {
 	vm, known := v.VM(t.VM)
 	if !known || vm.Name == "" || vm.State == fsm.VMGone {

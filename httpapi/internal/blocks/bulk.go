@@ -109,7 +109,7 @@ func (s *Resource) bulk(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	// The answer is kept compressed until it is sent: the results of 100,000 blocks have 30 MB, and their lines are nearly the same.
 	var answer parts
 	packer := s2.NewWriter(&answer, s2.WriterConcurrency(1), s2.WriterBlockSize(answerBlockBytes))
-	// filled needs a whole line in each call of Write, as an Encoder does it
+	// api.Filled needs a whole line in each call of Write, which an Encoder provides.
 	b.lines = json.NewEncoder(api.Filled{Writer: packer, Times: s.Times})
 	b.lines.SetEscapeHTML(false)
 	body := bulkBody{limit: MaxElements}

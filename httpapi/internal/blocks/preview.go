@@ -52,7 +52,7 @@ func (s *Resource) tryOp(ctx context.Context, op fsm.Op, force bool, places api.
 }
 
 // outcome returns the answer that a separate request with this op would get, but with a short warning. members has one empty reply for
-// each member, as the method silence returns them, because no member is asked.
+// each member, as Silence returns them, because no member is asked.
 func (s *Resource) outcome(
 	ctx context.Context, v *fsm.View, op fsm.Op, res fsm.Result, fields func() api.Fields, members []*api.Reply,
 ) wire.Outcome {

@@ -65,7 +65,8 @@ func held(list []wire.StillBlocked) bool {
 	return slices.ContainsFunc(list, func(vm wire.StillBlocked) bool { return vm.Why != "" })
 }
 
-// leftBy returns what is left on the target of a block that is over, nil for other blocks. still is the result of stillBlocked.
+// leftBy returns the restriction that remains on the target of a block that is over, nil for other blocks. still is the result of
+// stillBlocked.
 func (s *Resource) leftBy(ctx context.Context, b *fsm.Block, lifted []*fsm.Block, still []wire.StillBlocked) *wire.Restriction {
 	if !b.State.Over() {
 		return nil

@@ -43,7 +43,7 @@ type syncInput struct {
 	request huma.Context
 }
 
-// Resolve keeps the request, whose body is read after its parameters have passed.
+// Resolve keeps the request, so that its body can be read after its parameters were validated.
 func (in *syncInput) Resolve(ctx huma.Context) []error {
 	in.request = ctx
 	return nil

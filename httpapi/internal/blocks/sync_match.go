@@ -17,8 +17,8 @@ import (
 // syncMatch decides which target each line of a sync means, or refuses the line. It has no I/O.
 type syncMatch struct {
 	*syncNames
-	// asked has the VMs on which the sync has blocks, by the digest of the line that asked for the block. A line goes on meaning its VM
-	// after the VM has got another name or address.
+	// asked has the VMs on which the sync has blocks, by the digest of the line that asked for the block. A line still refers to its VM
+	// after the VM's name or address has changed.
 	asked map[string][]string
 
 	// doubtTargets and doubtWords are what refused lines may mean. The words are in lower case.
@@ -40,7 +40,7 @@ func (m *syncMatch) remember(digest string, b *fsm.Block) {
 	}
 }
 
-// known reports whether a text means anything.
+// known reports whether a text names a target now, or is a line that has asked for a block before.
 func (m *syncMatch) known(text string) bool {
 	return len(m.meanings(text)) > 0 || len(m.asked[syncstate.Digest(text)]) > 0
 }
@@ -48,8 +48,7 @@ func (m *syncMatch) known(text string) bool {
 var (
 	// accountID matches what can be the id of an account that has no VM yet.
 	accountID = regexp.MustCompile(`^[\pL\pN][\pL\pN._@+:-]*$`)
-	// domainName matches the names that the billing modules of f601857 send for web hosting. However many of them there are, they do not
-	// make a list look broken.
+	// domainName matches the domain names that older billing modules send for web hosting. Such lines never make a list count as broken.
 	domainName = regexp.MustCompile(`^([\pL\pN-]+\.)+\pL[\pL\pN-]+$`)
 )
 
@@ -84,7 +83,8 @@ func (m *syncMatch) target(l syncLine) (fsm.Target, *wire.Problem) {
 	return meanings[0], nil
 }
 
-// candidates returns what a line can mean now, and the last owner of a VM that it has meant and that is gone.
+// candidates returns the targets that a line can mean now. If the line used to mean a VM that is gone, earlierOwner is that VM's last
+// owner.
 func (m *syncMatch) candidates(l syncLine) (meanings []fsm.Target, earlierOwner string) {
 	meanings = m.meanings(l.text)
 	var gone []fsm.Target
@@ -117,7 +117,8 @@ func (m *syncMatch) ownerOf(t fsm.Target) string {
 	return ""
 }
 
-// otherOwner refuses a VM that belongs to another customer than the line says, or than the VM that the line has meant before.
+// otherOwner refuses a VM whose owner differs from the one that the line names or, if it names none, from the owner of the VM that the
+// line used to mean.
 func (m *syncMatch) otherOwner(l syncLine, t fsm.Target, earlier string) *wire.Problem {
 	owner, want := m.ownerOf(t), cmp.Or(l.owner, earlier)
 	switch {

@@ -48,7 +48,7 @@ func (p *syncPlan) read(body string, names *syncNames, past api.Past) *wire.Prob
 	if refused != nil {
 		return refused
 	}
-	if p.state.Parts == 0 { // the first list decides on blocks whose origin is forgotten
+	if p.state.Parts == 0 { // first run: a block of unknown origin belongs to the sync if the list names its target
 		listed := map[fsm.Target]bool{}
 		for _, l := range lines {
 			meanings, _ := p.match.candidates(l)
@@ -68,8 +68,8 @@ func (p *syncPlan) read(body string, names *syncNames, past api.Past) *wire.Prob
 	return nil
 }
 
-// recall finds the blocks of the sync, and the lines that asked for them. A block that no line is known for, because a single request has
-// made it, was asked for by the id of its VM or by the name that the VM had then.
+// recall finds the blocks of the sync, and the lines that asked for them. A block that was added outside of a sync has no line. It is
+// treated as if a line had asked for it by the id of its VM, or by the name that the VM had then.
 func (p *syncPlan) recall(past api.Past, listed func(fsm.Target) bool) {
 	clear(p.own)
 	clear(p.match.asked)
@@ -170,7 +170,7 @@ func (p *syncPlan) keep(l syncLine, b *fsm.Block) {
 	p.elements = append(p.elements, element{line: l.number, size: len(p.in.Note), op: op, fields: fields})
 }
 
-// lift plans to lift the sync's blocks that no line asks for, doubles, and those that a new block replaces. It must be called after
+// lift plans to lift the sync's blocks that no line asks for, duplicates, and those that a new block replaces. It must be called after
 // tryChanges, since a block stays if the new one would be refused.
 func (p *syncPlan) lift() {
 	stillAsked := map[string]bool{} // ids of VMs; the block of one that is gone stays, because the VM may come back from a backup

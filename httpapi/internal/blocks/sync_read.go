@@ -18,13 +18,13 @@ import (
 type syncLine struct {
 	number int    // from 1
 	text   string // of the column with the names
-	owner  string // "" if the list does not say whose the VM is
+	owner  string // "" if the list does not name the VM's owner
 	title  bool   // it is in the first row, and may be the name of the column
 }
 
 // readSyncBody reads the text of a list. It stops at the first line beyond a limit.
 func readSyncBody(body io.Reader) (string, *wire.Problem) {
-	const frame = 10 // lines of a table that are no entries
+	const frame = 10 // allowance for lines of a table that are not entries
 	var all strings.Builder
 	in := bufio.NewReaderSize(text.NewReader(body), MaxBulkLine)
 	for number, entries := 1, 0; ; number++ {
@@ -114,8 +114,8 @@ func isHeader(cells []string, in *syncInput, known func(string) bool) bool {
 	return slices.ContainsFunc(cells, chosen) || slices.ContainsFunc(cells, table.IsTitle) && !slices.ContainsFunc(cells, known)
 }
 
-// syncColumns returns the column with the names, and the one with their owners or -1. If the request does not name the first, it is the
-// only one that has names which the fleet knows.
+// syncColumns returns the column with the names, and the one with their owners or -1. If the request does not choose the column with the
+// names, syncColumns takes the only one that has names which the fleet knows.
 func syncColumns(c table.Columns, in *syncInput, known func(string) bool) (column, owner int, p *wire.Problem) {
 	var err error
 	if owner = -1; in.OwnerColumn != "" {

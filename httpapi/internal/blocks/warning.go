@@ -70,7 +70,8 @@ func (s *Resource) shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
 	return blockWarning{wire.WarnNoVM, fmt.Sprintf("account %s covers no VM now", b.Target.Account)}
 }
 
-// wrongWay reports whether a block against an attack leaves the packets of a stranger's address alone.
+// wrongWay reports whether a block against an attack has the wrong direction: its prefix has no VM of the fleet, and the block stops only
+// the packets to that prefix, not those from it.
 func wrongWay(v *fsm.View, b *fsm.Block) bool {
 	if !b.Target.Prefix.IsValid() || b.Direction != fsm.In || b.Reason != fsm.ReasonAttack || b.State.Over() {
 		return false

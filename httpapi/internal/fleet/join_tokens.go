@@ -77,7 +77,7 @@ func (s *Resource) newJoinToken() (pki.JoinToken, error) {
 
 func (s *Resource) deleteJoinToken(ctx context.Context, in *api.IDInput) (*api.DeletedOutput, error) {
 	var op fsm.Op = fsm.DeleteJoinToken{ID: in.ID}
-	v, err := s.StrongView(ctx) // a part of a token that this node does not know yet must not stay valid
+	v, err := s.StrongView(ctx) // this node must know all parts of the token, or some would stay valid
 	if err != nil {
 		return nil, err
 	}
@@ -95,9 +95,10 @@ func (s *Resource) deleteJoinToken(ctx context.Context, in *api.IDInput) (*api.D
 	return s.Remove(ctx, in.WriteInput, api.MatchInput{}, api.Fields{"id": api.At("path.id", in.ID)}, func(uint64) fsm.Op { return op })
 }
 
-// A token for several nodes is stored as one token for each, all with the same hash. The id of the first is that of the whole.
+// A token for several nodes is stored in parts: one token for each node, all with the same hash. The id of the first part is the id of the
+// whole token.
 
-// storeJoinToken returns the result of the first part of a token.
+// storeJoinToken stores all parts of a token, and returns the result of the first.
 func (s *Resource) storeJoinToken(ctx context.Context, op fsm.CreateJoinToken, in *wire.JoinTokenRequest) (fsm.Result, error) {
 	fields := api.Fields{"node": api.At("body.node", in.Node), "zone": api.At("body.zone", in.Zone), "ttl": api.At("body.ttl", in.TTL)}
 	if in.Uses <= 1 {

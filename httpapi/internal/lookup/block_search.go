@@ -16,7 +16,7 @@ type BlockSearch struct {
 	prefix netip.Prefix    // valid if the text is a whole address or prefix
 	vms    map[string]bool // by id: true if the text matches the VM, false if it only shares an address with one that matches
 	owners map[string]bool // of all those VMs
-	Notes  bool            // the caller may read them
+	Notes  bool            // the caller may read the notes of blocks
 }
 
 // mayReadNotes reports whether callers with the scope may read the notes of blocks, as the tag of wire.Block.Note says.

@@ -6,8 +6,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// VMsCalled returns the VMs with this id or name, as far as ids and names are to count. A name means the VMs that exist now, see
-// fsm.View.ResolveVM.
+// VMsCalled returns the VMs that have line as their id (if ids is true) or as their name (if names is true). Of several VMs with the name,
+// those that exist now are preferred, see fsm.View.ResolveVM.
 func VMsCalled(v *fsm.View, line string, ids, names bool) (vms []*fsm.VM) {
 	if names {
 		vms = slices.Collect(v.VMsNamed(line))
@@ -18,7 +18,8 @@ func VMsCalled(v *fsm.View, line string, ids, names bool) (vms []*fsm.VM) {
 			}
 		}
 	}
-	// The id of a VM that was only declared can stand for the VM with that name, also in the command that adds the block.
+	// The id of a VM that was only declared can resolve to another VM with that name, also in the command that adds the block. Then it
+	// does not count as an id.
 	if vm, known := v.VM(line); known && ids {
 		if resolved, _ := v.ResolveVM("", line); resolved == vm && !slices.Contains(vms, vm) {
 			vms = append(vms, vm)

@@ -62,7 +62,7 @@ func (s *Resource) accountIDs(v *fsm.View, in *listAccountsInput, after string) 
 	return slices.Compact(ids)
 }
 
-// WireAccount converts an account for the caller, with its services.
+// wireAccount converts an account for the caller, with its services.
 func (s *Resource) wireAccount(ctx context.Context, v *fsm.View, a *fsm.Account) wire.Account {
 	out := api.WireAccount(v, a, api.CallerOf(ctx).Scope)
 	out.Services = s.ServicesOf(a.ID)

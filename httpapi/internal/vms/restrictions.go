@@ -40,7 +40,7 @@ func (s *Resource) getRestriction(ctx context.Context, in *restrictionInput) (*a
 			return nil, api.RefuseField("query.address", in.Address, "is not a single address, such as 192.0.2.7")
 		}
 	default:
-		if _, err := s.getAccount(ctx, &getAccountInput{ID: in.Account}); err != nil { // a typing error is not online
+		if _, err := s.getAccount(ctx, &getAccountInput{ID: in.Account}); err != nil { // a mistyped id must not be reported as online
 			return nil, err
 		}
 	}

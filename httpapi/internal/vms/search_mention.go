@@ -183,7 +183,7 @@ func wordsIn(s string, entry bool, yield func(mention) bool) bool {
 func around(line, match string) string {
 	const reach = 40 // bytes
 	at := strings.Index(line, match)
-	for from := at; from >= 0; { // "443" is not meant in "14430"
+	for from := at; from >= 0; { // skip matches inside a word, such as "443" in "14430"
 		end := from + len(match)
 		if (from == 0 || !isAlphanumeric(line[from-1])) && (end == len(line) || !isAlphanumeric(line[end])) {
 			at = from

@@ -23,8 +23,8 @@ type searchTextInput struct {
 	Body wire.Text
 }
 
-// Text returns the VMs, accounts and addresses that a text names, so that a person can paste a mail or a column
-// of a table instead of typing each of them.
+// searchText returns the VMs, accounts and addresses that a text names, so that a person can paste a mail or a column of a table instead
+// of typing each of them.
 func (s *Resource) searchText(ctx context.Context, in *searchTextInput) (*api.StateOutput[wire.Named], error) {
 	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
@@ -55,7 +55,7 @@ func (s *Resource) searchText(ctx context.Context, in *searchTextInput) (*api.St
 		return nil, api.RefuseField("body.column", chosen, "the text is not a table with this column; leave it out, and choose from columns")
 	}
 	n.doubtAccounts()
-	for i := range n.out.Items { // in a table, invoices and amounts have numbers like VMs, so a person must choose the column
+	for i := range n.out.Items { // invoice numbers and amounts can look like VM ids, so a person must choose the column of a table
 		n.out.Items[i].Sure = n.out.Items[i].Sure && (n.out.Columns == nil || chosen != 0)
 	}
 	return &api.StateOutput[wire.Named]{ReadHeaders: h, Body: n.out}, nil
@@ -66,7 +66,7 @@ type naming struct {
 	s       *Resource
 	v       *fsm.View
 	scope   api.Scope
-	members []*api.Reply // see silence
+	members []*api.Reply // see api.Shared.Silence
 	phrases phrases
 	line    string              // the one that is being read
 	looked  map[mention]bool    // a log repeats the same address in each line
@@ -78,7 +78,7 @@ type naming struct {
 // columns returns the columns of a table that have text, nil if the text is not a table with several of them. It takes the header off t.
 func (n *naming) columns(t *table.Table) (columns []wire.TextColumn) {
 	c := t.Columns()
-	uneven := slices.ContainsFunc(c.Rows, func(row []string) bool { return len(row) != len(c.Rows[0]) }) // as sentences with commas are
+	uneven := slices.ContainsFunc(c.Rows, func(row []string) bool { return len(row) != len(c.Rows[0]) }) // prose with commas, not a table
 	if uneven || len(c.Rows) < 2 && t.Header == nil {
 		return nil
 	}

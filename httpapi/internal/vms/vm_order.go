@@ -132,7 +132,7 @@ func (p *vmPage) cut() {
 	}
 }
 
-// holdCount counts the active blocks that apply to a VM. It computes the first few one by one, and then all at once.
+// holdCount counts the active blocks that apply to a VM. It counts for the first few VMs one by one, and then for all VMs at once.
 type holdCount struct {
 	view     *fsm.View
 	asked    int
