@@ -278,7 +278,7 @@ func (s *service) change(ctx context.Context, a *App, b *AppRequest) error {
 	return nil
 }
 
-// setImage gives an app another image. The app takes the port of that image, unless somebody has chosen another one than the old image's.
+// setImage gives an app another image. The app takes the port of that image, unless its port was chosen to differ from the old image's.
 func (s *service) setImage(ctx context.Context, a *App, digest string) error {
 	stored, config, err := s.describeImage(ctx, digest)
 	if errors.Is(err, errNoImage) || errors.Is(err, fs.ErrNotExist) {

@@ -22,7 +22,7 @@ type transferInput struct {
 	Body appTransfer
 }
 
-// existingApp is readApp for a change that needs the app, and a leader that knows the change.
+// existingApp is like readApp, but fails if the caller has no such app, or if the leader's build is too old for the change.
 func (s *service) existingApp(ctx context.Context, f httpapi.Fleet, name string) (*catalog, *App, error) {
 	v, a, err := readApp(ctx, f, name)
 	switch {

@@ -35,7 +35,7 @@ func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) 
 	limit := min(in.Limit, maxLines)
 	q := linesQuery{App: in.Name, Since: in.Since, Limit: limit + 1, Place: in.Place} // one more line shows that there are earlier ones
 	a, known := feature.GetObject[App](s.node.View(), kindApp, in.Name)
-	if !mayUse(ctx, f, a.Account) { // also of an app that was stopped: its lines do not say whose they are
+	if !mayUse(ctx, f, a.Account) { // customers can't read a stopped app's lines: their owner is not known
 		return nil, errNoApp(in.Name)
 	}
 	if known {

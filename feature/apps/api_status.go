@@ -153,7 +153,7 @@ func (s *service) status(p *plan, a *App, leader leaderAnswer) AppStatus {
 			}
 		}
 	}
-	if r := p.releases[a.ID]; r == nil || r.Version != a.Version { // until it is stored, the next change could not return to it
+	if r := p.releases[a.ID]; r == nil || r.Version != a.Version { // not serving until stored as the release: no rollback to it before that
 		out.Serving = slices.DeleteFunc(out.Serving, func(version int) bool { return version == a.Version })
 	}
 	slices.Sort(out.Serving)

@@ -41,7 +41,7 @@ func (s *service) startTask(ctx context.Context, f httpapi.Fleet, in *taskInput)
 	if c.openTask(a) != nil || a.Before != nil && c.taskBefore(a) == nil {
 		return nil, httpapi.Refuse(wire.CodeConflict, `a task of %[1]s has not ended yet; "palisade app task %[1]s --cancel" ends it`, a.ID)
 	}
-	// A retry with the same idempotency key has another id, and is refused. So the command does not run twice.
+	// A retry makes a new task id, so it is refused for reusing the idempotency key, and the command does not run twice.
 	t := appTask{ID: newID(a.placePrefix()), App: a.ID, Command: in.Body.Command, Version: a.Version, Asked: s.node.Now()}
 	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(kindTask, t.ID, t, 0), httpapi.Fields{})
 	if err != nil {

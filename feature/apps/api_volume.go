@@ -56,7 +56,7 @@ func (s *service) changeVolume(a *App, asked *volumeSpec) error {
 	return nil
 }
 
-// idleVolume returns an app with its volume, unless that has a job.
+// idleVolume returns an app and its volume. It fails if the app has no volume, or if the volume has a job.
 func (s *service) idleVolume(ctx context.Context, f httpapi.Fleet, name string) (*App, volume, error) {
 	c, a, err := s.existingApp(ctx, f, name)
 	if err != nil {

@@ -150,7 +150,7 @@ func (c *catalog) readNodes(v *fsm.View, cfg *Config) {
 		return
 	}
 	for _, ca := range fleet.CAs {
-		if authority, err := x509.ParseCertificate(ca.Certificate); err == nil { // always, because the fleet made the certificate
+		if authority, err := x509.ParseCertificate(ca.Certificate); err == nil { // never fails: the fleet made the certificate
 			c.pins = append(c.pins, hostapi.PinOf(authority))
 		}
 	}

@@ -173,7 +173,7 @@ func offerLeft(h *Host, places []*Place) hostapi.Offer {
 	return left
 }
 
-// lacks says what a host lacks for a copy of an app, if it has that much left; "" if nothing.
+// lacks says which resource a host lacks for a copy of an app, "" if none. left is what the host has free.
 func (p *plan) lacks(h *Host, left hostapi.Offer, a *App) string {
 	l := a.Limits
 	l.Disk += a.Volume.Size

@@ -16,7 +16,7 @@ import (
 
 const (
 	followEvery = time.Second
-	// lateLines is how much later than the lines of other copies a line may reach the fleet, and still be followed.
+	// lateLines is how far a line may lag behind the lines of other copies, and still be shown while the log is followed.
 	lateLines = time.Minute
 )
 

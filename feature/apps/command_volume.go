@@ -89,7 +89,7 @@ func awaitJob(ctx context.Context, t feature.Terminal, app, job string) error {
 	return ctx.Err()
 }
 
-// warnOfVolumes says which folders an image wants to keep, and the app will lose.
+// warnOfVolumes warns of each folder that the image declares as a VOLUME but that is outside the app's volume.
 func warnOfVolumes(t feature.Terminal, declared []string, kept *appVolume) {
 	for _, path := range declared {
 		if kept == nil || !strings.HasPrefix(path+"/", kept.Path+"/") {

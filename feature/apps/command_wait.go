@@ -79,7 +79,7 @@ func (a *AppStatus) servesOnly(version int) bool {
 	if a.Serving != nil {
 		return slices.Equal(a.Serving, []int{version})
 	}
-	return !slices.ContainsFunc(a.Places, func(p AppPlace) bool { // a node of an earlier version has answered
+	return !slices.ContainsFunc(a.Places, func(p AppPlace) bool { // fallback: older nodes do not send Serving
 		return p.Role == back && p.Version != version && p.State == string(hostapi.Running)
 	})
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// The functions in this file keep a caller with the token of an account to what that account has. They let staff do everything.
+// The functions in this file restrict a customer, a caller with the token of an account, to that account's resources. Staff may do
+// everything.
 
 const (
 	maxUploads         = 30 // of a customer within unusedFor
@@ -38,7 +39,7 @@ func askedAccount(ctx context.Context, f httpapi.Fleet, asked string) (string, e
 	return cmp.Or(asked, f.Customer(ctx)), nil
 }
 
-// admitChange refuses what a customer may not ask for, and gives his request his account. a is nil for a new app.
+// admitChange refuses what a customer may not ask for, and sets the customer's account in the request. a is nil for a new app.
 func (s *service) admitChange(v *fsm.View, account, name string, a *App, b *AppRequest) error {
 	c := readCatalog(v, s.cfg)
 	taken := a != nil && a.Account != account ||
@@ -101,8 +102,8 @@ func (s *service) noteUpload(ctx context.Context, f httpapi.Fleet, image hostapi
 	return problem(err)
 }
 
-// admitDomain refuses a host name that a customer may not add to his app. He can take it from another account only if that has not
-// proven it, and DNS leads to his app already. So nobody can block a name by adding it first, or again and again.
+// admitDomain refuses a host name that a customer may not add to an app. A name can be taken from another account only if that account has
+// not proven it, and DNS already leads to the customer's app. So nobody can squat on a name by adding it first, or again and again.
 func (s *service) admitDomain(ctx context.Context, c *catalog, a *App, name string) error {
 	previous := c.domains[name]
 	switch {
@@ -118,7 +119,8 @@ func (s *service) admitDomain(ctx context.Context, c *catalog, a *App, name stri
 	return nil
 }
 
-// accountOf returns the account that has a host name. After a transfer, the name's own field follows a moment later.
+// accountOf returns the account that has a host name. It prefers the app's account, because Domain.Account is updated a moment after a
+// transfer.
 func (c *catalog) accountOf(d *Domain) string {
 	if a := c.apps[d.App]; a != nil && d.Free.IsZero() {
 		return a.Account

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// spare is what images leave free on a node's disk, because the fleet's log needs it.
+// spare is how many bytes of a node's disk images must leave free for the raft log.
 const spare = 2 << 30
 
 var errFull = errors.New("there is no room for the image on this node's disk")
@@ -19,7 +19,7 @@ func freeBytes(dir string) (int64, error) {
 	return int64(disk.Bavail) * disk.Bsize, err
 }
 
-// room returns errFull unless the disk has room for size bytes beside what is spare.
+// room returns errFull unless the disk has room for size bytes in addition to spare.
 func (i *images) room(size int64) error {
 	free, err := i.free(i.dir)
 	if err == nil && free < size+spare {
@@ -28,8 +28,8 @@ func (i *images) room(size int64) error {
 	return err
 }
 
-// Guarded returns a writer that fails with errFull before a file takes what is spare. A check at the beginning is not enough: the size of
-// an upload may be unknown, archives are compressed, and several may arrive at once.
+// Guarded returns a writer that fails with errFull before fewer than spare bytes are free. A check at the beginning is not enough: the
+// size of an upload may be unknown, archives are compressed, and several may arrive at once.
 func (i *images) Guarded(file io.Writer) io.Writer { return &guardedFile{file: file, images: i} }
 
 type guardedFile struct {

@@ -21,7 +21,7 @@ const (
 	maxLinks     = 8   // of an app
 	maxLinkPorts = 16  // of a link
 	firstLinkAt  = 240 // in the app's network
-	// The most that passes a link in each direction. The agent of the VM's node handles every packet.
+	// The rate limits of a link, per second and direction. The agent of the VM's node handles every packet.
 	linkBits, linkPackets = 100_000_000, 20_000
 )
 
@@ -98,8 +98,8 @@ func (a *App) linkNames() map[string]netip.Addr {
 	return names
 }
 
-// linkPolicy returns what may pass a link at a time, and when a planned block changes that; zero for never. The packets of a link pass no
-// rule of the kernel, so blocks take effect here. Like the kernel, it starts a planned block without waiting for the leader.
+// linkPolicy returns what may pass a link at the time now, and when a planned block changes that; zero for never. The packets of a link
+// bypass the kernel's rules, so blocks are enforced here. As in the kernel, a planned block starts without waiting for the leader.
 func linkPolicy(v *fsm.View, a *App, l vmLink, now time.Time) (p vmport.Policy, until time.Time) {
 	most := fsm.Rate{Bits: linkBits, Packets: linkPackets}
 	p = vmport.Policy{In: most, Out: most}

@@ -21,10 +21,10 @@ type linkEnd struct {
 	key    hostapi.Key // public; the private one is only in the tunnel
 	tunnel *tunnel.Tunnel
 	opened time.Time
-	called time.Time // when call last began handshakes anew
+	called time.Time // when the method call last restarted the handshakes
 
 	lock    sync.Mutex
-	view    *fsm.View // by which allowed was computed
+	view    *fsm.View // the state from which allowed was computed
 	allowed vmport.Policy
 	until   time.Time
 }
@@ -43,7 +43,8 @@ func openLinkEnd(n *feature.Node, spec linkSpec) (*linkEnd, error) {
 	return e, err
 }
 
-// policy looks at the newest state for each packet, so that none passes after this node has reported a block or a sale.
+// policy checks the newest state for each packet, so that no packet passes once this node has confirmed a block, or knows that the VM has
+// another owner.
 func (e *linkEnd) policy() vmport.Policy {
 	e.lock.Lock()
 	defer e.lock.Unlock()
@@ -54,7 +55,7 @@ func (e *linkEnd) policy() vmport.Policy {
 	return e.allowed
 }
 
-// call sets the fronts. It returns an error unless each of them has answered lately.
+// call makes the fronts the peers of the tunnel. It returns an error unless each of them has answered lately.
 func (e *linkEnd) call(fronts []tunnel.Peer) error {
 	const maxHandshakeAge, eagerFor = 200 * time.Second, 5 * time.Second // handshakes are 2 minutes apart
 	states := e.tunnel.Peers()

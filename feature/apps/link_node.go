@@ -36,7 +36,7 @@ type linker struct {
 	applied bool // the kernel has rules
 }
 
-// linkSpec is all that an end is opened with.
+// linkSpec has the parameters with which a linkEnd is opened.
 type linkSpec struct {
 	app     *App // only its name and account
 	link    vmLink
@@ -46,7 +46,8 @@ type linkSpec struct {
 
 func (k *linker) answer(context.Context, struct{}) *map[string]string { return k.faults.Load() }
 
-// Run keeps the ends equal to the state until ctx ends. It opens none by a state that may be old: the VM may have been sold since.
+// Run opens and closes link ends to match the state, until ctx ends. It first waits for this node to catch up, because a VM in an old
+// state may have another owner by now.
 func (k *linker) Run(ctx context.Context) error {
 	select {
 	case <-k.node.CaughtUp:
@@ -144,7 +145,8 @@ func (g *guestInterfaces) attach(spec *linkSpec) error {
 	return nil
 }
 
-// dropAnswers keeps what VMs answer to their apps out of the node's networks. The ends read those packets before any rule.
+// dropAnswers sets the rules that keep the answers of VMs to their apps out of the node's networks. The link ends read those packets
+// before any rule applies.
 func (k *linker) dropAnswers(ctx context.Context, wanted map[string]linkSpec) error {
 	var rules []string
 	for _, spec := range wanted {
@@ -160,7 +162,7 @@ func (k *linker) dropAnswers(ctx context.Context, wanted map[string]linkSpec) er
 	}
 	var tables []table.Table
 	if rules != nil {
-		const priority = -450 // behind blocks
+		const priority = -450 // after the chains of blocks
 		chains := []table.Chain{{Name: "answers", Hook: "prerouting", Priority: priority, Rules: rules}}
 		tables = []table.Table{{Family: table.Bridge, Chains: chains}, {Family: table.Inet, Chains: chains}}
 	}
@@ -169,7 +171,7 @@ func (k *linker) dropAnswers(ctx context.Context, wanted map[string]linkSpec) er
 	return err
 }
 
-// closeOthers closes the ends that are not wanted as they are.
+// closeOthers closes the link ends that are no longer wanted, or whose spec has changed.
 func (k *linker) closeOthers(wanted map[string]linkSpec) {
 	for id, e := range k.ends {
 		if !reflect.DeepEqual(e.spec, wanted[id]) {

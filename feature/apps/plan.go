@@ -21,7 +21,7 @@ const (
 	failsFor = 5 * time.Minute
 	// stableAfter is how long a copy of a new version must be healthy until it takes the visitors of the old one.
 	stableAfter = 15 * time.Second
-	// crashing is the number of recent crashes from which on an app is a problem.
+	// crashing is how many recent crashes make an app count as a problem.
 	crashing = 3
 	// drainAtLeast is how long it takes until all fronts know that a back gets no new requests.
 	drainAtLeast = 3 * time.Second
@@ -76,13 +76,13 @@ func (p *plan) run() {
 		switch {
 		case a.Number == 0:
 			p.number(a)
-		case len(p.lastingLinks(a)) < len(a.Links): // so that they do not come back with the VM
+		case len(p.lastingLinks(a)) < len(a.Links): // remove ended links, or they would revive if the account got the VM back
 			changed := *a
 			changed.Links = p.lastingLinks(a)
 			p.ops[id] = append(p.ops[id], feature.PutObject(kindApp, id, changed, a.revision))
 		case a.Volume.Path != "":
 			p.side(a, true)
-			p.runTask(a) // one from before the app had its volume
+			p.runTask(a) // a task from before the app had its volume
 			if p.keepVolume(a); p.stopped[a.Account] == nil {
 				p.judge(a)
 			}
@@ -105,8 +105,8 @@ func (p *plan) run() {
 	}
 }
 
-// disowns reports whether a place is left from an earlier app with this name, or from before a transfer. It has another customer's
-// secrets, or keeps his port open.
+// disowns reports whether a place is left from an earlier app with this name, or from before a transfer. Such a place has another
+// customer's secrets, or keeps that customer's port open.
 func (a *App) disowns(place *Place) bool {
 	return !place.Front && place.Version < a.First || place.Front && !strings.HasPrefix(place.ID, a.placePrefix())
 }
@@ -149,8 +149,8 @@ func (p *plan) number(a *App) {
 	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindApp, a.ID, numbered, a.revision))
 }
 
-// frontsOf returns how many fronts an app is to have. With a domain these are all, up to maxFronts, because DNS leads visitors to any of
-// them.
+// frontsOf returns how many fronts an app should have. If the fleet has a domain, the app runs on all fronts, up to maxFronts, because DNS
+// leads visitors to any of them.
 func (p *plan) frontsOf(a *App) int {
 	all := 0
 	if p.web.Domain != "" && !a.Worker {

@@ -33,10 +33,10 @@ type storedQuota struct {
 	appQuota
 	revision uint64
 	Uploads  []upload `json:"uploads,omitempty"`
-	Replaces uint64   `json:"replaces,omitempty"` // a revision: an object that is written with the same data would keep its own
+	Replaces uint64   `json:"replaces,omitempty"` // the previous revision, so that each write changes the data and gets a new revision
 }
 
-// upload is an image that a customer has sent lately. It proves that the image is his.
+// upload is an image that a customer has sent lately. It entitles the customer to use the image.
 type upload struct {
 	Digest string    `json:"digest"`
 	Size   int64     `json:"size"`
@@ -94,8 +94,8 @@ func (c *catalog) checkQuota(limit appQuota, a *App) error {
 	return httpapi.Refuse(wire.CodeConflict, "the account would have %s", what)
 }
 
-// withinQuota returns the ops that write the app of a customer, unless it needs more than his quota. They fail if the state has changed
-// in a way that matters.
+// withinQuota returns the ops that write the app of a customer, or an error if the app exceeds the quota. The ops fail if the app or the
+// quota has changed meanwhile, or, for a new app, if any customer has created one.
 func (s *service) withinQuota(v *fsm.View, a *App) ([]fsm.Op, error) {
 	q, c := readQuota(v, a.Account, s.node.Now()), readCatalog(v, s.cfg)
 	created, known := v.Object(kindCreated, createdID)
@@ -172,7 +172,7 @@ func (s *service) setQuota(ctx context.Context, f httpapi.Fleet, in *setQuotaInp
 		}
 	}
 	q := readQuota(f.View(), in.ID, s.node.Now())
-	q.appQuota, q.revision = in.Body, 0 // a busy customer must not keep an admin from lowering it
+	q.appQuota, q.revision = in.Body, 0 // unconditional, so that a busy customer can't keep an admin from lowering the quota
 	res, err := f.Propose(ctx, in.WriteInput, q.put(in.ID), httpapi.Fields{})
 	if err != nil {
 		return nil, err

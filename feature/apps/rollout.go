@@ -105,7 +105,8 @@ func (p *plan) proven(a *App, place *Place) bool {
 // works reports whether a place runs and is healthy, as its host says.
 func (p *plan) works(place *Place) bool { return p.runs(place) && !p.lastReport(place).Sick }
 
-// reached reports whether a back can be reached, as far as the fronts of its app say: one of them does, or none reports on backs.
+// reached reports whether a back can be reached according to the fronts of its app: one of them reports it as up, or none reports on any
+// back.
 func (p *plan) reached(b *Place) bool {
 	reported := false
 	for _, f := range p.ofApp[b.App] {
@@ -153,7 +154,7 @@ func (p *plan) tooLarge(a *App, good []*Place) string {
 	return ""
 }
 
-// leftWithout returns a function like left, for which the copies of an app's other versions have ended.
+// leftWithout returns a function like plan.left that counts the resources of the app's other versions as free.
 func (p *plan) leftWithout(a *App) func(*Host) hostapi.Offer {
 	return func(h *Host) hostapi.Offer {
 		return offerLeft(h, slices.DeleteFunc(slices.Clone(p.onHost[h.ID]), func(place *Place) bool {
@@ -162,9 +163,9 @@ func (p *plan) leftWithout(a *App) func(*Host) hostapi.Offer {
 	}
 }
 
-// makeRoom is called if no host has room for another copy of the new version. It ends one old copy whose host would have room then. The
-// last one that works ends only if the user has said so. If there is no such host, the new version has all that it can get, and replaces
-// the old one.
+// makeRoom is called if no host has room for another copy of the new version. It ends one old copy whose host would then have room; the
+// last working copy only with App.StopFirst. If ending a copy would not help, the new version replaces the old one with the copies that it
+// already has, if any.
 func (p *plan) makeRoom(a *App, good, old []*Place) {
 	old = slices.DeleteFunc(slices.Clone(old), func(place *Place) bool { return place.Version == a.Version || !p.heard(place.Host) })
 	inTheWay := slices.DeleteFunc(slices.Clone(old), func(place *Place) bool {

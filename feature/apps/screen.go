@@ -82,7 +82,7 @@ func portTaken(view *fsm.View, a *App, before uint16) string {
 	return ""
 }
 
-// sameContainer reports whether a change of an app from b to a needs no new version. A new App.Before needs one.
+// sameContainer reports whether an app can change from b to a without a new version. A new App.Before always needs a new version.
 func sameContainer(a, b *App) bool {
 	return a.Image.Digest == b.Image.Digest && a.Port == b.Port && a.Limits == b.Limits && slices.Equal(a.Sealed, b.Sealed) &&
 		cmp.Or(a.Health, hostapi.HealthPort) == cmp.Or(b.Health, hostapi.HealthPort) &&

@@ -113,7 +113,7 @@ type App struct {
 	Set   map[string]string `json:"set,omitempty"`
 	Unset []string          `json:"unset,omitempty"`
 
-	Health  string `json:"health,omitempty"`  // see hostapi.Back; empty in an app that has not changed since there are health checks
+	Health  string `json:"health,omitempty"`  // see hostapi.Back; empty in apps from before health checks
 	Timeout int    `json:"timeout,omitempty"` // see hostapi.Back
 	// Sticky is true if a cookie keeps each visitor with one copy.
 	Sticky bool     `json:"sticky,omitempty"`
@@ -121,12 +121,14 @@ type App struct {
 	// Worker is true for an app without a port. It never changes.
 	Worker  bool     `json:"worker,omitempty"`
 	Command []string `json:"command,omitempty"` // see hostapi.Back
-	// Before must succeed before this version starts. The leader removes it then; until then, later versions inherit it.
+	// Before is a task that must succeed before this version starts. The leader removes it after it has succeeded; until then, later
+	// versions inherit it.
 	Before *firstTask `json:"before,omitempty"`
 	Volume volumeSpec `json:"volume,omitzero"`
 	// StopFirst is true if the last working copy may end to make room for this version.
 	StopFirst bool `json:"stop_first,omitempty"`
-	// Tenure tells the app from earlier ones with its name, and from its time with another account. The ids of its places begin with it.
+	// Tenure is a random id that changes when the app is created or transferred. It distinguishes the app from earlier ones with the same
+	// name, and from its time with another account. The ids of its places begin with it, see placePrefix.
 	Tenure string `json:"tenure,omitempty"`
 
 	Listen uint16 `json:"listen,omitempty"` // the port on fronts; the leader chooses one if it is 0

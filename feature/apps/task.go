@@ -42,7 +42,7 @@ func (t *appTask) succeeded() bool { return t.Exit != nil && *t.Exit == 0 }
 // firstTask is a command that must succeed before a version of an app starts.
 type firstTask struct {
 	Command []string  `json:"command"`
-	Asked   time.Time `json:"asked"` // tells it from an earlier request for the same command
+	Asked   time.Time `json:"asked"` // distinguishes it from an earlier request for the same command
 }
 
 // firstTaskID returns the id of the task for App.Before. It follows from the version, so that no leader makes a second one.
@@ -141,7 +141,7 @@ func (p *plan) runTask(a *App) {
 	}
 }
 
-// placeTask gives a task to a host. If it does not, and has no reason, it is to be called again.
+// placeTask gives a task to a host. If placed is false, reason says why the task has failed, or is "" if the caller should try again.
 func (p *plan) placeTask(a *App, t *appTask) (placed bool, reason string) {
 	h, _ := p.chooseAmong(a, false, p.left, func(h *Host) string {
 		if p.contacts[h.ID].Level == 0 {
@@ -197,7 +197,7 @@ func (p *plan) runBefore(a *App) {
 		return
 	case t.succeeded():
 		changed.Before = nil
-	case t.Ended.IsZero(), r == nil || r.Version < a.First: // there is no version to go back to, so it waits for the next change
+	case t.Ended.IsZero(), r == nil || r.Version < a.First: // still running, or no version to go back to
 		return
 	default:
 		changed.returnTo(r)
@@ -206,5 +206,5 @@ func (p *plan) runBefore(a *App) {
 	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindApp, a.ID, changed, a.revision))
 }
 
-// failure says why the version for which a task was to succeed does not start.
+// failure says why a version does not start after its App.Before task has failed.
 func (t *appTask) failure() string { return "the command before it " + t.Reason }

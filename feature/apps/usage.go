@@ -36,7 +36,7 @@ type counter struct {
 type pendingUsage struct {
 	name, owner string // of the host, which may be removed before this is written
 	entries     []Entry
-	// tried are entries of which it is not known whether they were written. They were if the ledger's Until equals at.
+	// tried has the entries of a write whose outcome is unknown. The write succeeded if the ledger's Until equals the field at.
 	tried []Entry
 	at    time.Time
 }

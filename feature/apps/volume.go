@@ -46,7 +46,7 @@ type volume struct {
 	MoveFailed bool          `json:"move_failed,omitempty"` // the job Last was a move, and has failed
 }
 
-// volumeJob saves a volume if it has no archive, and else loads that. A move does the one and then the other.
+// volumeJob saves a volume if Archive is not set, and otherwise loads Archive into it. A move first saves and then loads.
 type volumeJob struct {
 	ID      string        `json:"id"`
 	Asked   time.Time     `json:"asked"`
@@ -124,8 +124,8 @@ func (c *catalog) assignVolume(a *App, p *Place, b *hostapi.Back) {
 	}
 }
 
-// keepVolume takes the place of side for the back of an app with a volume. That back stays on its host, whatever happens there, unless its
-// data has arrived on another one.
+// keepVolume is used instead of plan.side for the back of an app with a volume. That back stays on its host, whatever happens there, until
+// its data has arrived on another host.
 func (p *plan) keepVolume(a *App) {
 	v := p.volumeOf(a)
 	before, place := v, p.places[v.Place]

@@ -62,7 +62,7 @@ func (d disk) mount(ctx context.Context, image string, size int64) error {
 // spareDisk is how many bytes of this machine's disk an app's disk leaves free, for the files of the service.
 const spareDisk = 16 << 20
 
-// room returns how many bytes a file lacks to have blocks for its whole size. It is an error if the machine's disk does not have them.
+// room returns how many bytes of a sparse file are not allocated yet. It returns an error if the machine's disk has no room for them.
 func room(file string, size int64) (missing int64, err error) {
 	var info unix.Stat_t
 	var machine unix.Statfs_t

@@ -29,7 +29,8 @@ func (v Volume) Exists() bool {
 	return err == nil
 }
 
-// Lock keeps all others from the volume, in any process, until the file is closed. Use and Replace need it. It does not wait.
+// Lock takes an exclusive lock on the volume, across processes, until the returned file is closed. It does not wait. Callers of Use and
+// Replace must hold the lock.
 func (v Volume) Lock() (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(string(v), "volume.lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {

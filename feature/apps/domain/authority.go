@@ -129,7 +129,7 @@ type limitError struct {
 
 func (e *limitError) Unwrap() error { return e.error }
 
-// prove shows the authority that a name is ours. authorization is the URL of what the authority wants to be proven.
+// prove shows the authority that a name is ours. authorization is the URL of the name's ACME authorization.
 func prove(ctx context.Context, c *acme.Client, authorization string, dns Records) error {
 	z, err := c.GetAuthorization(ctx, authorization)
 	if err != nil || z.Status == acme.StatusValid { // proven a short time ago

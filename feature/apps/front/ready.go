@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// A back that is not ready is asked again after firstAskPause at first, and later after askEvery, like one that is ready.
+	// The pause between two readiness checks of a back begins at firstAskPause, and grows to askEvery.
 	firstAskPause, askEvery = 50 * time.Millisecond, time.Second
 	// quietAfter is how long after its last request a ready back is still asked. So an app without visitors causes no traffic.
 	quietAfter = time.Minute
@@ -27,12 +27,12 @@ func (b *Balancer) watch(ctx context.Context, k *back) {
 			return
 		case <-timer.C:
 			if b.mustAsk(k) {
-				go ask(ctx, k.NotReady.String(), answers) // the tunnel of a new back drops the first attempts, so they overlap
+				go ask(ctx, k.NotReady.String(), answers) // concurrently, because the tunnel of a new back drops the first attempts
 			}
 			timer.Reset(pause)
 			pause = min(pause+pause/8, askEvery)
 		case err := <-answers:
-			if refused := errors.Is(err, syscall.ECONNREFUSED); refused || err == nil { // requests notice a host that is silent
+			if refused := errors.Is(err, syscall.ECONNREFUSED); refused || err == nil { // other errors are left for requests to detect
 				b.setUnready(k, !refused)
 			}
 		}
@@ -64,7 +64,7 @@ func (b *Balancer) setUnready(k *back, unready bool) {
 		return
 	}
 	if k.unready = unready; !unready {
-		k.failed = time.Time{} // what failed was the app before its start, or its restart
+		k.failed = time.Time{} // earlier failures were from before the app's start or restart
 	}
 	b.Changed()
 }

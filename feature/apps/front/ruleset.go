@@ -85,8 +85,8 @@ func ruleset(ways []Way, public, listen []string, closed bool) string {
 // linkRate is how many bytes a second the containers of an app may send to one VM.
 const linkRate = 12_500_000
 
-// links writes the rules for the VMs that an app is linked to. Their packets come and go through the same device. They get this front's
-// address on the way, so that answers come back here.
+// links writes the rules for the VMs that an app is linked to. Their packets come and go through the same device. Their source becomes
+// this front's address (NAT), so that answers come back here.
 func links(line func(string, ...any), w Way) {
 	if w.Blocked {
 		return

@@ -38,8 +38,8 @@ func (a affinity) remember(answer *http.Response, k *back, secure bool) {
 	answer.Header.Add("Set-Cookie", c.String())
 }
 
-// keepsVisitors reports whether a back gets the requests of its own visitors, although best is next in turn. A request that has failed is
-// no reason to send them away: they would lose their sessions.
+// keepsVisitors reports whether a back still gets the requests of visitors with its cookie, although best is next in turn. One failed
+// request is no reason to move these visitors: they would lose their sessions.
 func (k *back) keepsVisitors(best *back) bool {
 	return !k.probed && (!k.unready || best.unready)
 }

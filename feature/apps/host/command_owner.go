@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/feature"
 )
 
-// change updates the owner's wishes in the file that the service watches.
+// change updates the owner's settings in the file that the service watches.
 func (f folder) change(c func(w *ownerSettings)) error {
 	d := dir(f.State)
 	if _, err := d.membership(); err != nil {

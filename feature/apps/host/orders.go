@@ -38,7 +38,7 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 		b.Volume = &hostapi.Volume{Path: b.Volume.Path, Size: b.Volume.Size, Create: b.Volume.Create} // the end of a job must not restart the app
 	}
 	if b.Idle = cmp.Or(s.abandoned(), w.whyStopped(b.App, s.state.traffic())); b.Idle != "" {
-		b.Suspended = false // the owner's word counts even after the block has ended
+		b.Suspended = false // report the host's own reason, which outlasts the block
 		return place.Orders{Back: &b}, nil
 	}
 	if b.Suspended {

@@ -50,7 +50,8 @@ func (w ownerSettings) whyStopped(app string, traffic uint64) string {
 	return ""
 }
 
-// watchSettings wakes the units when the owner's wishes change, the traffic of the month is used up, or the fleet is silent for too long.
+// watchSettings wakes the units when the owner's settings change, the traffic of the month is used up, or the fleet is silent for too
+// long.
 func (s *Service) watchSettings(ctx context.Context) {
 	var w ownerSettings
 	var last time.Time

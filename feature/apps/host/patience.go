@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// The host deletes its apps and keys once the fleet has answered for this long that it does not know the host.
+	// refusedFor is how long the fleet must keep answering that it does not know the host before the host deletes its apps and keys.
 	refusedFor = 5 * time.Minute
 	// silentFor is how long apps go on while the fleet can't be reached. After a host has left, the fleet still knows its key for the same
 	// time, so that a host that was cut off can learn that it has left.

@@ -83,7 +83,7 @@ func (s *Service) Run(ctx context.Context) error {
 	for place := range s.jobs {
 		s.endJob(place, "")
 	}
-	// Nobody writes files any more.
+	// All goroutines that write files have ended, so the files can be deleted.
 	if left && err == nil {
 		err = s.dir.forget()
 	}

@@ -201,7 +201,7 @@ func shorten(r *hostapi.Report) (rest bool) {
 		log := r.Places[i].Log
 		for j, l := range log {
 			if left -= len(l.Text); left < 0 {
-				if r.Places[i].Log, rest = log[:j], true; r.Places[i].State == hostapi.Ended { // the fleet would not wait for the rest
+				if r.Places[i].Log, rest = log[:j], true; r.Places[i].State == hostapi.Ended { // the fleet stops waiting for lines at Ended
 					r.Places[i].State = hostapi.Running
 				}
 				break

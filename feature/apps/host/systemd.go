@@ -15,7 +15,7 @@ const (
 	defaultDir = "/var/lib/palisade-host"
 )
 
-// unitText is the unit of the service. The program has it, and not a package, so that a machine needs nothing but the program.
+// unitText is the systemd unit of the service. It is in the binary instead of a package, so that a machine needs only the binary.
 const unitText = `[Unit]
 Description=Palisade: apps that a fleet runs on this machine
 Wants=network-online.target

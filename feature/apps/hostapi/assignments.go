@@ -98,8 +98,8 @@ const (
 	HealthPort = "port" // the port is open
 )
 
-// NotReadyPort is a TCP port at the address of a back. The host accepts connections there only while the app should get no requests. So
-// fronts take a host whose version has no health checks for ready.
+// NotReadyPort is a TCP port at the address of a back. The host accepts connections there only while the app should get no requests. An
+// older host without health checks never listens there, so fronts treat its backs as ready.
 const NotReadyPort = 65079
 
 // DefaultTimeout is how long an app may take to begin an answer, unless it has a setting.

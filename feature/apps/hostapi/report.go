@@ -19,7 +19,8 @@ const (
 	maxLines       = 500 // log lines of a place in one report
 )
 
-// Level grows when hosts learn work that earlier builds would ignore or do wrongly. Those builds report none.
+// Level is the capability level of this build. It grows with each kind of assignment that earlier builds would ignore or get wrong. Builds
+// older than level 1 report no level.
 //
 //	1: Cookie, Links and Worker of Front; Names, Command, Worker, Once and Volume of Back
 const Level = 1
@@ -43,7 +44,7 @@ const (
 	Running  State = "running"  // a back: its container runs and has passed a health check. A front: it takes requests
 	Failed   State = "failed"   // Reason says why; the host tries again after a pause
 	Paused   State = "paused"   // the host's owner does not let it run now: see Reason
-	Ended    State = "ended"    // a task: with Exit, or else Reason says why it did not come to its own end
+	Ended    State = "ended"    // a task has ended: Exit has its exit code, or Reason says why it was cut short
 )
 
 // Place is a back or a front of this host.

@@ -129,7 +129,8 @@ func write(ctx context.Context, t *tar.Writer, img v1.Image, c *Config, largest 
 	return t.Close()
 }
 
-// readLayer calls read with the tar archive of a layer. The library takes all layers of a docker archive to be compressed like the first.
+// readLayer calls read with the tar archive of a layer. The library assumes that all layers of a docker archive are compressed like the
+// first, so a layer may still need to be decompressed here.
 func readLayer(ctx context.Context, l v1.Layer, read func(io.Reader) error) error {
 	r, err := l.Uncompressed()
 	if err != nil {
@@ -155,7 +156,7 @@ func measure(ctx context.Context, l v1.Layer, largest int64) (m measured, err er
 	err = readLayer(ctx, l, func(r io.Reader) error {
 		r = io.TeeReader(io.LimitReader(r, largest+1), all)
 		files := tar.NewReader(r)
-		for h, err := files.Next(); err == nil; h, err = files.Next() { // a host reports a damaged layer
+		for h, err := files.Next(); err == nil; h, err = files.Next() { // a damaged layer is reported when a host unpacks it
 			m.unpacked += spaceOf(h)
 		}
 		_, err := io.Copy(io.Discard, r)

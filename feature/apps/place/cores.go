@@ -14,8 +14,8 @@ import (
 const (
 	// coresEvery is how often the load is measured, and so about how long a sudden rush has only one core.
 	coresEvery = 200 * time.Millisecond
-	// Loads, in cores, at which a unit takes all cores and goes back to one. The same requests cost half as much again on several cores,
-	// so a change does not cause the opposite one.
+	// The loads, in cores, at which a unit switches to all cores and back to one. The same requests cost 50% more CPU time on several
+	// cores, so the gap between the two keeps the unit from flapping.
 	allCoresFrom = 0.8
 	oneCoreBelow = 0.5
 )

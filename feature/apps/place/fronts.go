@@ -230,8 +230,8 @@ func (f *fronts) setRules(ctx context.Context, ways []front.Way, listen []string
 	return nil
 }
 
-// states returns what is reported at once when it changes. It includes the backs, because a front without a working one can't answer
-// visitors.
+// states returns a summary of each place; a change in it is reported at once. It includes the backs, because a front without a working
+// back can't answer visitors.
 func (f *fronts) states() map[string]string {
 	all := map[string]string{}
 	for id, p := range f.open {

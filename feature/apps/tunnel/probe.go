@@ -91,7 +91,7 @@ func Measure(ctx context.Context, front netip.Addr) (Path, error) {
 		return false
 	}
 	if p.Largest = ethernet; !fits(ethernet) {
-		low, high := lowest, ethernet // low is taken to fit: no line has less
+		low, high := lowest, ethernet // assume that low fits: no connection has a smaller MTU
 		for high-low > 1 {
 			if middle := (low + high) / 2; fits(middle) {
 				low = middle

@@ -11,8 +11,9 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi"
 )
 
-// OpenRelay opens a tunnel without a network device: each Read and Write of packets is one IP packet. The tunnel closes packets, also after
-// an error. Of the options, only Name, Key and Log count, and of the methods only SetPeers, Peers and Close work.
+// OpenRelay opens a tunnel without a network device. Each Read and Write on the argument packets carries one IP packet. The tunnel owns
+// packets and closes it, also after an error. Only the options Name, Key and Log are used, and only the methods SetPeers, Peers and Close
+// work.
 func OpenRelay(o Options, packets io.ReadWriteCloser) (*Tunnel, error) {
 	e, err := runProgram(&relayDevice{packets: packets, name: o.Name, events: make(chan tun.Event)}, o)
 	if err != nil {

@@ -23,8 +23,9 @@ func (d yieldingDevice) Read(packets [][]byte, sizes []int, offset int) (int, er
 type yieldingBind struct {
 	conn.Bind
 
-	// roaming: this end calls its peers, and the kernel chooses the source address of each packet. Otherwise it is the address at which the
-	// peer's last packet arrived. wireguard-go forgets that address when routes change, but only for a Bind of its own type.
+	// roaming is true if this end calls its peers. The kernel then chooses the source address of each packet. Otherwise the source is the
+	// address at which the peer's last packet arrived. wireguard-go clears that address when routes change, but only for its own Bind
+	// type.
 	roaming bool
 }
 

@@ -40,7 +40,8 @@ func (p packet) destination() netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte(p[destinationAt:])), binary.BigEndian.Uint16(p[p.tcpAt()+2:]))
 }
 
-// setChecksums computes both checksums anew. A VM leaves that of TCP to its network card, so it can't be adjusted instead.
+// setChecksums recomputes the IP and TCP checksums. An incremental update would not work, because a VM offloads the TCP checksum to its
+// network card.
 func (p packet) setChecksums() {
 	header, tcp := p[:p.tcpAt()], p[p.tcpAt():]
 	clear(header[10:12])
@@ -50,7 +51,7 @@ func (p packet) setChecksums() {
 	binary.BigEndian.PutUint16(tcp[16:], checksum(pseudoHeader, tcp))
 }
 
-// checksum is that of RFC 1071, over sum and b.
+// checksum returns the Internet checksum (RFC 1071) of b, beginning with the partial sum in sum.
 func checksum(sum uint32, b []byte) uint16 {
 	for ; len(b) > 1; b = b[2:] {
 		sum += uint32(binary.BigEndian.Uint16(b))
@@ -64,8 +65,8 @@ func checksum(sum uint32, b []byte) uint16 {
 	return ^uint16(sum)
 }
 
-// segments returns copies of at most mtu bytes each, with checksums. A VM leaves this to its network card, too, and sends up to
-// 64 KiB at once.
+// segments splits the packet into copies of at most mtu bytes each, with checksums. A VM offloads segmentation to its network card, and
+// sends up to 64 KiB at once.
 func (p packet) segments(mtu int) (all []packet) {
 	headers, data := p[:p.dataAt()], p[p.dataAt():]
 	for done := 0; done == 0 || done < len(data); done += mtu - len(headers) {

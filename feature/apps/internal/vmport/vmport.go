@@ -95,8 +95,8 @@ func filter(o Options) []unix.SockFilter {
 	}
 }
 
-// receive takes the VM's answers from one interface. It pauses beyond the rate, so that a flood is dropped by the kernel and
-// costs no time here.
+// receive takes the VM's answers from one interface. It pauses while the rate limit is exceeded, so that a flood is dropped by the kernel
+// and costs no time here.
 func (r *Relay) receive(ctx context.Context, socket *os.File) {
 	frame := make([]byte, largestFrame)
 	for ctx.Err() == nil {
@@ -142,7 +142,7 @@ func (r *Relay) Write(b []byte) (int, error) {
 		!slices.Contains(policy.Ports, p.destination().Port()) || !r.in.admits(policy.In, len(p)) {
 		return len(b), nil
 	}
-	const senderAndType = "\x02\x70\x61\x6c\x61\x70\x08\x00" // a locally administered address; the VM answers to that of its gateway
+	const senderAndType = "\x02\x70\x61\x6c\x61\x70\x08\x00" // a locally administered MAC; the VM answers to its gateway's MAC
 	frame := slices.Concat(r.o.MAC[:], []byte(senderAndType), p)
 	p = frame[ethernetHeader:]
 	copy(p[destinationAt:], r.o.Address.AsSlice())
