@@ -23,7 +23,7 @@ var dist embed.FS
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; font-src 'self'; " +
 	"base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
 
-// forever and askFirst are values of Cache-Control, for files whose names have a hash of the content, and for the others.
+// Values of Cache-Control: forever is for files whose names have a hash of their content, and askFirst for all others.
 const (
 	forever   = "public, max-age=31536000, immutable"
 	askFirst  = "no-cache"
@@ -39,8 +39,8 @@ type file struct {
 	gzipped []byte // nil if it is not smaller than plain
 }
 
-// Handler answers GET and HEAD with the page and its assets. A path without a file is a place inside the page, unless it begins with
-// /assets/. No login is needed, because the files are public and the same for everybody.
+// Handler answers GET and HEAD with the page and its assets. A path without a file is a client-side route and gets the page, unless it
+// begins with /assets/. No login is needed, because the files are public and the same for everybody.
 func Handler() http.Handler {
 	files := sync.OnceValue(func() handler { // loaded at the first request, because the agent has more urgent work when it starts
 		files, err := load(dist)
