@@ -52,7 +52,7 @@ type outcome struct {
 	unlinked bool      // a card that had a link or a kept home has no link here
 	ended    []fsm.MAC // cards whose home ends
 	offers   []offer
-	recorded bool // the state has all this
+	recorded bool // the outcome is in the replicated state
 }
 
 var (
@@ -148,7 +148,7 @@ func (o *outcome) noLink(l *storedLink, against *objection) {
 	o.offers = append(o.offers, made)
 }
 
-// inSegmentOf reports whether a place of this node is in the segment of a link; if place is "", any may be. If the home node does not
+// inSegmentOf reports whether a place of this node is in the segment of a link; if place is "", any place counts. If the home node does not
 // answer, the first spare that is proven takes its place in the link.
 func (m *mover) inSegmentOf(ctx context.Context, l *storedLink, place string) (here bool, err error) {
 	tagged := false

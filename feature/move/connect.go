@@ -116,7 +116,7 @@ func (m *mover) test(ctx context.Context, l *storedLink) error {
 		} else if err == nil {
 			err = l.nothingArrivesHere()
 		}
-		if last == nil || ctx.Err() == nil { // the end of the time is not the reason
+		if last == nil || ctx.Err() == nil { // prefer an earlier error to one that the timeout caused
 			last = err
 		}
 		if !loop.Sleep(ctx, againPause) {

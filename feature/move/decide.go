@@ -10,8 +10,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// That a node does not hear a VM's old segment does not mean that the VM needs it. Its address may be routed after it, the node may have a
-// NAT bridge of its own, or the switch may keep the nodes apart. A link would harm all of these VMs.
+// A VM does not always need a link when its new node does not hear its old segment. The route to its address may follow the VM, the node
+// may have a NAT bridge of its own, or the switch may keep the nodes apart. A link would harm all of these VMs.
 
 // choice is what the section [move] of a home node says about links to one of its places.
 type choice string
@@ -117,7 +117,8 @@ func (m *mover) weigh(ctx context.Context, l *storedLink, place string) (*object
 	return e.objection(), nil
 }
 
-// note keeps what a survey of the home node has found. What it has not found stays, because the node may be cut off from its segment now.
+// note stores the wiring and routers that a survey of the home node has found. If it found none, the old values stay, because the node may
+// be cut off from its segment now.
 func (l *Link) note(s *survey) {
 	if s.Uplink {
 		l.Home.Wiring = s.Wiring

@@ -19,7 +19,7 @@ import (
 	"github.com/palisade/palisade/internal/dnsupdate"
 )
 
-// DNSConfig is the section [move.dns] of the config file. It says how the DNS names of VMs are led to their second addresses, and back.
+// DNSConfig is the section [move.dns] of the config file. It says how the DNS names of VMs are pointed at their second addresses, and back.
 type DNSConfig struct {
 	// Name is the DNS name of a VM. {id} stands for the VM's id. There is no placeholder for the VM's name, because customers may choose the
 	// name, and could take over the DNS name of another VM.

@@ -153,7 +153,7 @@ func listMACs(macs []fsm.MAC) string {
 	return cmp.Or(strings.Join(macTexts(macs), " and "), "no known interface")
 }
 
-// endHomes ends the homes of cards in a note, if the VM's node has a place for those that are in a link's bridge.
+// endHomes records in note that the homes of cards end. It returns an error if a card in a link's bridge has no place on the VM's node.
 func endHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *homeNote, cards []fsm.MAC, place string) error {
 	all := stored(f.View())
 	for _, mac := range cards {

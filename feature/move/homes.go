@@ -101,8 +101,8 @@ func (a *homeAnswer) linkTo(view *fsm.View, vm, node string, s *segment) Link {
 	}
 }
 
-// formerHome returns the segment that cards have left without a link when they came to the node that they leave now; nil if there is none.
-// If they go back there, a link to the segment in between would take them offline.
+// formerHome returns the segment that cards left, without getting a link, when the VM came to the node g.From; nil if there is none. If
+// they now return to that segment, a link to the segment of g.From would take them offline.
 func formerHome(view *fsm.View, g feature.Guest, macs []fsm.MAC) *Home {
 	stored, _ := feature.GetObject[offers](view, objectOffer, g.ID)
 	for _, o := range stored.Items {

@@ -21,7 +21,7 @@ type kernel struct{ *netlink.Handle }
 // from the routers of the VM's segment. What is forwarded between the ports may be as large as their own MTU.
 const bridgeMTU = 1279
 
-// vethMTU is the largest that a veth device can have. A bridge takes the lowest MTU of its ports, and a cable must not lower it.
+// vethMTU is the largest that a veth device can have. A bridge takes the lowest MTU of its ports, and our veth must not lower it.
 const vethMTU = 65535
 
 // The last byte of a hardware address in a link says what the address belongs to.
@@ -129,7 +129,7 @@ func (k kernel) Make(d device) error {
 	return nil
 }
 
-// tunnelMTU returns the MTU of a tunnel. That of a home bridge may be higher than the link's, for example on a spare, and must stay so.
+// tunnelMTU returns the MTU of a tunnel. It must not lower that of a home bridge, which may exceed the link's, as on a spare.
 func (k kernel) tunnelMTU(d *device) int {
 	if master, err := k.LinkByName(d.master); err == nil {
 		return max(d.mtu, master.Attrs().MTU)

@@ -41,9 +41,9 @@ type Link struct {
 	Addresses []netip.Addr `json:"addresses,omitempty"`
 	// Routers are the hosts of the segment that are probably its gateways. They show whether a node is still in the segment.
 	Routers []neighbour `json:"routers,omitempty"`
-	// Settings are those of the VM's port at home. The tunnel has them in its place.
+	// Settings are those of the VM's port at home. The tunnel replaces that port, and gets the same settings.
 	Settings bridgeport.Settings `json:"settings,omitzero"`
-	// Plugged is the place into which the hypervisor of the away node puts the interfaces. Another one is the decision of an admin.
+	// Plugged is the place into which the hypervisor of the away node puts the interfaces. Any other place was chosen by an admin.
 	Plugged string `json:"plugged,omitempty"`
 	// Wanted is true if an admin has asked for the link, by a command or in the config.
 	Wanted bool `json:"wanted,omitempty"`

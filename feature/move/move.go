@@ -31,7 +31,7 @@ type Config struct {
 	Migrate bool `toml:"migrate"`
 	// Pool has addresses of this node's network, as prefixes. VMs from other networks get one of them in addition to their own.
 	Pool []string `toml:"pool"`
-	// DNS says how the DNS names of VMs are led to these addresses.
+	// DNS says how the DNS names of VMs are pointed at these addresses.
 	DNS DNSConfig `toml:"dns"`
 }
 

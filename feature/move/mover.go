@@ -22,12 +22,12 @@ type mover struct {
 	resolver net.Resolver
 	wake     chan struct{} // wakes Run
 	tasks    tasks         // for the links that connect VMs
-	extras   tasks         // for second addresses
+	extras   tasks         // for second addresses and DNS updates
 	table    feature.Table
-	rules    string // for which links the table has rules
-	ways     string // the routes to VMs that are elsewhere
+	rules    string // key of the links that table has rules for, to detect changes
+	ways     string // key of the routes that are set for VMs elsewhere
 	second   feature.Table
-	seconds  string // the rules that second has
+	seconds  string // key of the rules in the table second
 
 	ports       portCache
 	plugs       plugs
@@ -155,7 +155,7 @@ func (m *mover) outcome(vm string) (o outcome, known bool) {
 	return o, known
 }
 
-// alone makes sure that one goroutine at a time connects a guest. It waits for its turn, and returns the function that ends it.
+// alone makes sure that one goroutine at a time connects a guest. It locks the guest, and returns the function that unlocks it.
 func (m *mover) alone(vm string) (end func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -23,7 +23,8 @@ type homeNote struct {
 	Kept []Link `json:"kept,omitempty"`
 	// Ended are the links that an admin has ended.
 	Ended []ending `json:"ended,omitempty"`
-	// Settled is a stay of the VM for which it is decided which cards have links. Links to other nodes are then not kept.
+	// Settled is the last stay of the VM for which it was decided which cards get links. During that stay, deleted links to other nodes do
+	// not become kept homes.
 	Settled stay `json:"settled,omitzero"`
 }
 

@@ -17,7 +17,7 @@ import (
 type device struct {
 	name   string
 	number uint32 // of the link
-	bridge bool   // otherwise a tunnel, or an end of a cable
+	bridge bool   // otherwise a tunnel, or one end of a veth pair
 	note   string // for people
 	// mtu and path are only for tunnels.
 	mtu    int
@@ -28,7 +28,7 @@ type device struct {
 	settings bridgeport.Settings
 	// gateway is set if the node routes the VM. Then the tunnel is not a port of a bridge.
 	gateway *Gateway
-	// peer is the other end of a cable, which is a veth pair; "" for other interfaces.
+	// peer is the other end of a veth pair; "" for other interfaces.
 	peer string
 }
 
@@ -97,7 +97,7 @@ func devices(node string, all []storedLink) []device {
 }
 
 // tunnelSettings returns the settings that a tunnel needs in the place of a VM's port. The bridge must learn the VM's address at the
-// tunnel, and find the VM again after it has forgotten that, so rules stand in for fixed addresses.
+// tunnel, and find the VM again after it has forgotten that, so nftables rules enforce fixed addresses instead, see fixMACs.
 func tunnelSettings(port bridgeport.Settings) bridgeport.Settings {
 	if port.FixedMACs {
 		port.FixedMACs, port.NoUnicastFlood = false, false
@@ -145,7 +145,7 @@ func (i interfaces) guests(bridge string) bool {
 }
 
 // port returns the interface that connects a guest with the bridge that the node's uplink is in too. That is the guest's own host
-// interface, unless Proxmox VE's firewall has given the guest a bridge of its own: then it is the cable between both bridges.
+// interface, unless Proxmox VE's firewall has given the guest a bridge of its own: then it is the veth between the two bridges.
 func (i interfaces) port(tap string) string {
 	guest, found := strings.CutPrefix(i.master(tap), "fwbr")
 	if cable := firewallCable(guest); found && i.has(cable) {
@@ -154,15 +154,15 @@ func (i interfaces) port(tap string) string {
 	return tap
 }
 
-// firewallCable returns the outer end of the cable from a firewall bridge of Proxmox VE: fwpr100p0 for "100i0", whose bridge is fwbr100i0.
+// firewallCable returns the outer veth of a Proxmox VE firewall bridge: fwpr100p0 for "100i0", whose bridge is fwbr100i0.
 func firewallCable(guest string) string { return "fwpr" + strings.Replace(guest, "i", "p", 1) }
 
 // placement says which port belongs in which bridge.
 type placement struct{ port, bridge string }
 
 // placements returns the ports of guests on the away node that are not in the bridge of their link. A port stays in the bridge of an older
-// link until works reports that the new one does: otherwise a failed takeover would cost the VM a connection that it still has. A port
-// that is in no bridge is left to its hypervisor, unless it is among the abandoned ones.
+// link until the function works returns true for the new link: otherwise a failed takeover would cost the VM a connection that it still
+// has. A port that is in no bridge is left to its hypervisor, unless it is among the abandoned ones.
 func placements(
 	node string, all []storedLink, existing interfaces, guests map[string][]fsm.NIC, abandoned []string, works func(number uint32) bool,
 ) []placement {

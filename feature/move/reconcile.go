@@ -101,7 +101,7 @@ func (m *mover) verify(ctx context.Context) {
 	}
 	m.ways, m.fragmenting = "", nil // so that reconcile sets the routes anew, and looks at the tc filters
 	all := stored(m.node.View())
-	plain := onlySeconds(all, func(*storedLink) bool { return false }) // reconcile makes cables, after their rules
+	plain := onlySeconds(all, func(*storedLink) bool { return false }) // reconcile makes their veth pairs, after the rules
 	if err := m.repair(devices(m.node.ID, plain)); err != nil {
 		m.node.Log.Warn("an interface of a link is not as it should be; trying again", "err", err)
 	}

@@ -23,7 +23,7 @@ import (
 type plugs struct {
 	first  map[uint32]string // by link: the value of Link.Plugged, until the state has it
 	linked map[card]bool     // cards that were in the bridge of their link at the last look
-	new    map[int]time.Time // by index: since when a port waits for its VLAN
+	new    map[int]time.Time // by ifindex: when the port began to wait for its VLAN
 }
 
 // vlanTime is how long a hypervisor gets to set the VLAN of a port that it has put into a bridge.
@@ -71,7 +71,7 @@ func (m *mover) followCard(ctx context.Context, l *storedLink, existing interfac
 	index, place := existing.named[port].Index, existing.placeOf(port)
 	wasLinked := before.linked[c] && index != 0
 	m.plugs.linked[c] = wasLinked || numberOf(existing.master(port)) != 0
-	if strings.HasPrefix(existing.master(port), "fwbr") { // Proxmox VE has not made the cable of its firewall bridge yet
+	if strings.HasPrefix(existing.master(port), "fwbr") { // Proxmox VE has not made the veth pair of its firewall bridge yet
 		return false
 	}
 	if existing.named[bridgeOf(place)].FiltersVLANs && !hasVLAN(existing.ports[index]) {
@@ -99,7 +99,7 @@ func (m *mover) followCard(ctx context.Context, l *storedLink, existing interfac
 		m.tasks.Try(ctx, taskReplug+l.id(), func(ctx context.Context) error { return m.endHome(ctx, c, chosen) })
 		return false
 	}
-	// A VM that runs without a link must not lose its network to one that does not work.
+	// A VM that runs without a link would lose its network if it were put on a link that does not work.
 	return !l.Wanted || m.works(l.number) || m.node.Now().Sub(l.Since) > idleTime
 }
 

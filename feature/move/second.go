@@ -61,8 +61,8 @@ func (l *storedLink) routerMAC() fsm.MAC { return fsm.MAC(hardware(l.number, mac
 // secondSize limits the connections of a second address that are remembered, and secondTime is how long an idle one is remembered.
 const secondSize, secondTime = 131072, 10 * time.Minute
 
-// translations returns the tables that translate between second addresses and the VMs' own ones. On the node to which a VM has
-// gone from its second address, they lead the VM's answers back to the node that translates.
+// translations returns the tables that translate between second addresses and the VMs' own ones. If a VM has migrated away from the node
+// with its second address, the tables on its new node send its answers back to that node.
 func translations(node string, all []storedLink, r router, view *fsm.View) []table.Table {
 	const (
 		from = "meta l4proto . ip saddr . th sport . th dport"
@@ -121,8 +121,8 @@ func translations(node string, all []storedLink, r router, view *fsm.View) []tab
 	return []table.Table{t}
 }
 
-// translate brings the rules for second addresses up to date. It returns the links with only those second addresses that have rules: a
-// cable without rules would join both networks. So cables are made after their rules, and removed before them.
+// translate brings the rules for second addresses up to date. It returns the links with only those second addresses that have rules: a veth
+// pair without rules would join the two networks. So veth pairs are made after their rules, and removed before them.
 func (m *mover) translate(ctx context.Context, all []storedLink, existing interfaces) ([]storedLink, error) {
 	wired := func(l *storedLink) bool { return existing.has(l.cableName()) } // then it has rules already
 	if !m.caughtUp() {
@@ -181,7 +181,7 @@ func onlySeconds(all []storedLink, matches func(*storedLink) bool) []storedLink 
 	return all
 }
 
-// isCable reports whether an interface is an end of a cable.
+// isCable reports whether an interface is one end of the veth pair of a second address.
 func isCable(name string) bool {
 	return numberOf(name) != 0 && (strings.HasPrefix(name, cablePrefix) || strings.HasPrefix(name, plugPrefix))
 }

@@ -98,8 +98,8 @@ func (m *mover) spares(ctx context.Context, l *storedLink, limit time.Duration) 
 	return all[:min(len(all), maxSpares)], err
 }
 
-// credible reports whether a node that has heard the home node can be believed. An older version, which names no wiring, also counts a
-// frame that has the tag of another VLAN. Then the name of its bridge is all that speaks for it.
+// credible reports whether a node that has heard the home node can be believed. An older version, which reports no wiring, also counts
+// frames with the tag of another VLAN. Such a node is believed only if its bridge has the same name as the home node's.
 func (l *Link) credible(spare Home) bool { return spare.Wiring != "" || spare.Bridge == l.Home.Bridge }
 
 // prove returns nil if a spare is still in the segment of a link. The best proof is a frame of the home node. Without one, the spare must
@@ -184,8 +184,8 @@ func (m *mover) findSpares(ctx context.Context, l *storedLink) (err error) {
 	})
 }
 
-// cutOff reports whether a survey of the home node shows that it has lost the segment: its uplink is down, or no router answers. Without
-// spares, nothing could tell that from a change of the routers.
+// cutOff reports whether a survey of the home node shows that it has lost the segment: its uplink is down, or no router answers. Silent
+// routers count only if the link has spares: without one, they can't be told from routers that were replaced.
 func (l *Link) cutOff(view *fsm.View, s *survey) bool {
 	routers := withoutVMs(view, l.Routers)
 	_, answers := sharedRouter(routers, s.Routers)

@@ -15,13 +15,13 @@ import (
 )
 
 const (
-	// maxMoves is the largest number of VMs that migrate at the same time if a policy moves one of them. A node takes part in only one of
-	// these moves.
+	// maxMoves is the number of moves under way at which policies start no further one. Policies also leave out nodes that already take
+	// part in a move.
 	maxMoves = 2
 	// restTime is how long policies leave a VM on its node after a move. Otherwise an attack that follows the VM would drive it through the
 	// fleet.
 	restTime = time.Hour
-	// fullUplink is the load of an uplink, in percent, from which on policies move no VM to the node.
+	// fullUplink is the load of an uplink, in percent, at or above which policies move no VM to the node.
 	fullUplink = 50
 )
 

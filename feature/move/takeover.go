@@ -18,7 +18,7 @@ const (
 	// homeInterval is how often a home node is checked, and homeTimeout how long it may take to answer. After homeMisses failures in a row,
 	// another node takes its place.
 	homeInterval, homeTimeout, homeMisses = 500 * time.Millisecond, 450 * time.Millisecond, 3
-	// placeInterval is the time from one question whether a home node is still in its segment to the next, unless the answer was no.
+	// placeInterval is the pause after a home node has confirmed that it is still in its segment, before it is asked again.
 	placeInterval = 2 * time.Second
 	// takeoverTime limits the attempt with one spare.
 	takeoverTime = 2 * time.Second

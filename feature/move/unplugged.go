@@ -11,7 +11,7 @@ import (
 // plugTime is how long a hypervisor gets to put a new interface into a bridge. libvirt fails if the interface is in one already.
 const plugTime = time.Second
 
-// unplugged says since when ports of guests are in no bridge. The key is the index of the interface, because names are used again.
+// unplugged has the time since which each guest port has been in no bridge. The key is the ifindex, because names are reused.
 type unplugged map[int]time.Time
 
 // abandoned updates the times, and returns the ports that have been in no bridge for plugTime. No hypervisor is going to connect them:

@@ -33,8 +33,8 @@ type Move struct {
 	Ended     time.Time `json:"ended,omitzero"`
 	SilenceMS *float64  `json:"silence_ms,omitempty" doc:"The longest time in which the VM did not answer pings of its node, in milliseconds. Missing if it never answers them"`
 	Why       string    `json:"why,omitempty" hide:"quotes" doc:"Why it failed"`
-	// Second is the second address to which the VM's DNS name leads now. It is kept after the move, so that the name can later be led back to
-	// the VM's own address.
+	// Second is the second address to which the VM's DNS name leads now. It is kept after the move, so that the name can later be pointed
+	// back at the VM's own address.
 	Second netip.Addr `json:"second,omitzero" doc:"The second address of the VM to which its DNS name leads"`
 }
 

@@ -147,7 +147,7 @@ func (g *Migrator) carryOut(ctx context.Context, move *Move, revision uint64) {
 }
 
 // outcome waits until the registry shows how a migration has ended. What the hypervisor reports does not count. outcome returns nil if the
-// VM has arrived, and otherwise an error that begins with the circumstance.
+// VM has arrived, and otherwise an error whose text begins with circumstance.
 func (g *Migrator) outcome(ctx context.Context, move *Move, circumstance string) error {
 	for last := time.Now(); ; { // when the VM was last seen to migrate
 		vm, known := g.node.View().VM(move.VM)
