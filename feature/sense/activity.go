@@ -26,7 +26,7 @@ func (a *activity) Answer(_ context.Context, spans []usage.Span) *[]usage.Activi
 			continue
 		}
 		ceilings, _ := sets.of(vm)
-		if all[i].Ceiling = ceilings[span.Kind]; c != scannedOut { // the other two count a minute
+		if all[i].Ceiling = ceilings[span.Kind]; c != scannedOut { // the ceilings of guessing and mail are per minute
 			all[i].Ceiling /= time.Minute.Seconds()
 		}
 		all[i].Steps = a.past.steps(&span, c, behind)

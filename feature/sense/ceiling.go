@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Ceilings maps kinds of incidents to their ceilings, the values from which on traffic is an incident. 0 disables a kind. A missing kind
+// Ceilings maps kinds of incidents to their ceilings, the values at which traffic becomes an incident. 0 disables a kind. A missing kind
 // has the ceiling of a more general set, or else its default.
 type Ceilings map[string]float64
 

@@ -54,7 +54,7 @@ type Course struct {
 // maxCourse is the largest number of values. When there are more, each pair of neighbours is merged into one.
 const maxCourse = 120
 
-// add enters a value that was measured some time after the beginning of the incident, and the part of it that blocks let through.
+// add records a value that was measured some time after the beginning of the incident, and the part of it that blocks let through.
 func (c *Course) add(after time.Duration, value, passed float64) {
 	c.Every = max(1, c.Every)
 	after = max(0, after).Round(tick) // it is negative if the clock was set back; and readings come some milliseconds early or late
@@ -71,7 +71,7 @@ func (c *Course) add(after time.Duration, value, passed float64) {
 	}
 }
 
-// enter puts a value at a place, unless a higher one is there.
+// enter stores a value at an index, unless a higher one is there.
 func enter(values *[]float64, at int, value float64) {
 	for len(*values) <= at {
 		*values = append(*values, -1)

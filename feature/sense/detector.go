@@ -193,8 +193,8 @@ func (d *detector) track(now time.Time, view *fsm.View, vm string, f detect.Find
 	}
 }
 
-// lookAt asks for a look at the packets of an incident. Each node looks once, until one has seen packets: an earlier node may have lost the
-// VM to a migration before it saw any.
+// lookAt requests a capture of an incident's packets. Each node tries once, unless another has captured some already: an earlier node may
+// have lost the VM to a migration before it saw any.
 func (d *detector) lookAt(o *open, r *detect.Rule, m *detect.Moment) {
 	if o.looked || o.record.Seen != nil && o.record.Seen.Summary != nil {
 		return

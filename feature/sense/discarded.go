@@ -53,7 +53,7 @@ func (s *discarded) of(o *open, r *detect.Rule, m *detect.Moment, passed float64
 	return out
 }
 
-// remainder says when an attack that does not reach the VM has ended: when it falls below its peak divided by this number.
+// remainder decides when a blocked attack has ended: when the discarded traffic falls below the peak divided by remainder.
 const remainder = 10
 
 // askDiscarded asks a node how many packets of the given VMs it has discarded. Packets to a VM in another subnet pass its home node first,

@@ -17,7 +17,7 @@ import (
 type handover struct {
 	VM      string
 	Steps   float64            // for how long the VM was known
-	Usual   map[string]float64 // habit.usual by kind, because builds differ in their rules
+	Usual   map[string]float64 // detect.Habit.Usual by kind, because builds differ in their rules
 	End     time.Time          // of the last step in Traffic
 	Traffic []count.Counts     // in steps, the oldest first
 	Whole   bool               // all counts are known, not only Packets and Bytes
@@ -29,7 +29,7 @@ const askArrived fsm.Question[handover, bool] = "traffic_past"
 const (
 	handOverEvery   = 2 * time.Second // until the new node has it
 	handOverTimeout = 5 * time.Second
-	// handOverFor is how long a node tries. After that the new node has learned most of it.
+	// handOverFor is how long a node tries. By then the new node has learned the usual values itself.
 	handOverFor = 10 * time.Minute
 )
 

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// spreadCeiling is the default for the percentages of their ceilings that the VMs of a network get together.
+	// spreadCeiling is the default ceiling of incident.Spread. The value adds up each VM's flood as a percentage of that VM's own ceiling.
 	spreadCeiling = 200
-	// A VM counts from leastPercent of its ceiling on, and an attack on a network needs leastVMs such VMs.
+	// A VM counts once it reaches leastPercent of its ceiling, and an attack on a network needs leastVMs such VMs.
 	leastPercent, leastVMs = 1, 5
 	spreadEvery            = 5 * time.Second
 	// renewEvery is how often the incident is written while the attack lasts. The leader ends it when nobody has done so for a quiet time.

@@ -28,8 +28,8 @@ func (l *Listed) setBlocked(ctx context.Context, f httpapi.Fleet, seen func() *i
 	l.Blocked = l.Restriction != nil && l.Restriction.NotInForce == "" && stops(&r, l.Kind, seen)
 }
 
-// stops reports whether blocks stop the traffic of an incident: not only other ports, the other direction, or some of the addresses. A rate
-// limit stops no flood, but it is what follows a traffic quota.
+// stops reports whether blocks stop the traffic of an incident: they must cover its ports, its direction and all addresses. A rate limit
+// counts only for traffic quotas, because it stops no flood.
 func stops(r *fsm.Restriction, kind string, seen func() *incident.Summary) bool {
 	direction := fsm.In
 	if incident.KindOf(kind).FromVM {
@@ -47,7 +47,7 @@ func stops(r *fsm.Restriction, kind string, seen func() *incident.Summary) bool 
 	return closed(flow{}) || all(flowsOf(kind)) || all(mainPorts(seen()))
 }
 
-// onAllAddresses returns the blocks on what each address of a VM sends. With any other block, the VM can go on from another address.
+// onAllAddresses returns the outgoing blocks that cover all addresses of a VM. The VM can evade any other block by changing its address.
 func onAllAddresses(view *fsm.View, vm *fsm.VM) (blocks []*fsm.Block) {
 	r := view.Restriction(vm)
 	for _, e := range r.Effects {
@@ -109,7 +109,7 @@ func nearlyAll(shares []incident.Share) (all []flow) {
 	sum := 0
 	for _, s := range shares {
 		name, number, _ := strings.Cut(s.Of, " ")
-		port, _ := strconv.ParseUint(number, 10, 16) // 0, all ports, if it is none
+		port, _ := strconv.ParseUint(number, 10, 16) // 0, which means all ports, if it is not a number
 		all = append(all, flow{map[string]uint8{"TCP": unix.IPPROTO_TCP, "UDP": unix.IPPROTO_UDP}[name], uint16(port)})
 		if sum += s.Percent; sum >= 100-incident.MainShare {
 			return all

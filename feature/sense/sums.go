@@ -16,8 +16,8 @@ import (
 // sumsFile has the sums of a node.
 const sumsFile = "traffic.json"
 
-// sums has the traffic for which there are no counts of public traffic: see usage.Wanted and guestset.Unseen. It adds up the
-// present day and month. Its methods are safe for concurrent use.
+// sums adds up, for the present day and month, the traffic of VMs whose public traffic feature/quota does not count: see usage.Wanted and
+// guestset.Unseen. Its methods are safe for concurrent use.
 type sums struct {
 	node feature.Node
 

@@ -36,7 +36,7 @@ func trafficSums(ctx context.Context, f httpapi.Fleet, in *sumsInput) (*feature.
 		of.vm, of.owner = vm.ID, vm.Owner
 	}
 	all := map[subject]float64{}
-	var silent []wire.SilentNode // at the last question, which older versions know too
+	var silent []wire.SilentNode // of the last question only, because older versions do not know the other
 	for _, question := range sumQuestions() {
 		answers, missing, err := httpapi.AskAll(ctx, f, question, struct{}{}, "")
 		if err != nil {

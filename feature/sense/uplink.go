@@ -135,7 +135,7 @@ func uplinksOf(links []netlink.Link, own map[string]bool, routed []int) []netlin
 			}
 		case "veth":
 			if peer, here := byIndex[a.ParentIndex]; here && a.NetNsID < 0 && peer.Attrs().ParentIndex == index {
-				todo = append(todo, peer.Attrs().MasterIndex) // a cable between two bridges, as Proxmox VE's firewall has
+				todo = append(todo, peer.Attrs().MasterIndex) // a veth pair between two bridges, as Proxmox VE's firewall has
 			} else {
 				cables = append(cables, l)
 			}

@@ -27,8 +27,8 @@ func sample(sent bool, oneOf int) []bpf.Instruction {
 	}
 }
 
-// among returns the beginning of a socket filter that drops all packets but those from one of the addresses (if ends has true) or to one
-// (if ends has false). Without addresses it drops none.
+// among returns the beginning of a socket filter that drops all packets that have none of the addresses. ends selects the fields to
+// compare: true for the source, false for the destination. Without addresses it drops none.
 func among(addresses []netip.Prefix, ends ...bool) []bpf.Instruction {
 	if len(addresses) == 0 {
 		return nil

@@ -72,8 +72,8 @@ func (m *memory) clear(slot int) error {
 // Nothing is copied: the next reading overwrites what Read has returned. So only one goroutine at a time may read.
 func (m *Meter) Read() (map[int]*Counts, error) { return m.readAll(true) }
 
-// ReadWithin is like Read, but does not begin a new period. If many packets came since the period began, Remotes counts the addresses in it
-// so far, or else those of the last period.
+// ReadWithin is like Read, but does not begin a new period. If at least manyPackets came since the period began, Remotes counts the
+// addresses of this period so far. Otherwise it keeps its last value.
 func (m *Meter) ReadWithin() (map[int]*Counts, error) { return m.readAll(false) }
 
 func (m *Meter) readAll(newPeriod bool) (map[int]*Counts, error) {

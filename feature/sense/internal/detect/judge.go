@@ -6,9 +6,9 @@ import "math"
 const (
 	// LearnSteps is the number of steps after which a VM's usual traffic is known: ten minutes.
 	LearnSteps = 600
-	// unusual is how many times as high as the usual value a value must be to count as a sudden change.
+	// unusual is the multiple of the usual value at which a value counts as a sudden change.
 	unusual = 5
-	// fadeSteps is the number of steps after which half of a highest value is forgotten: a day. What a VM does each night stays usual.
+	// fadeSteps is the half-life of a remembered peak, in steps: a day. What a VM does each night stays usual.
 	fadeSteps = 24 * 3600
 	// settleSteps is the least number of steps until an ordinary value counts as usual. When a flood begins, the traffic of the last second
 	// rises through ordinary values for a moment. These must not become usual.
@@ -66,14 +66,14 @@ func (h *Habit) Rest(steps float64) {
 	}
 }
 
-// Fade returns which part of a highest value is left after some steps, nearly 2^(-steps/fadeSteps).
+// Fade returns the fraction of a remembered peak that is left after some steps, nearly 2^(-steps/fadeSteps).
 func Fade(steps float64) float64 { return 1 - math.Ln2/fadeSteps*steps }
 
 // Finding says that a rule applies.
 type Finding struct {
-	Rule  int // index in rules()
+	Rule  int // index in Rules()
 	Value float64
-	Limit float64 // the value from which on the rule applies: the ceiling, or a lower one if such traffic is unusual for the VM
+	Limit float64 // the lowest value at which the rule applies: the ceiling, or a lower one if such traffic is unusual for the VM
 }
 
 // Judge returns which rules apply to the traffic of a VM, and updates h. ceilings are in the order of the rules; passed is the time since

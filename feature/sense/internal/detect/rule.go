@@ -9,7 +9,7 @@ import (
 
 // Moment has the measured traffic by which a VM is judged.
 type Moment struct {
-	Whole  bool         // false: of second, only Packets and Bytes are known
+	Whole  bool         // false: Second has only Packets and Bytes
 	At     Spot         // where most of its packets pass
 	Second count.Counts // in the last second
 	Mail   uint64       // connections to mail servers that it began in the last minute
@@ -25,11 +25,11 @@ type Rule struct {
 
 	Ceiling float64
 	// Sudden is the least value that can begin an incident below the ceiling, if it is unusual for the VM; 0: only the ceiling counts. See
-	// habit.
+	// Habit.
 	Sudden  float64
 	Measure func(m *Moment) float64
 	with    func(m *Moment) float64 // packets that come with such a flood beside the measured ones; nil: none
-	Whole   bool                    // needs moments that are whole
+	Whole   bool                    // the rule applies only if Moment.Whole is true
 	Minute  bool                    // the value counts a whole minute, not a second
 	Mbit    bool                    // the value is in Mbit/s, else in packets or connections
 	// streams reports whether the packets could be those of a video or a speed test. If so, it takes four times as many for a sudden change.
@@ -144,8 +144,8 @@ func oneWay(packets, back uint64) float64 {
 // replies returns how many packets a VM has sent only as answers. A VM that is flooded answers, but is not an attacker.
 func replies(m *Moment) uint64 { return min(m.Second.Out.Replies, m.Second.In.Packets+backlog) }
 
-// served returns how many packets of a VM can be its programs' answers, on any port. Strangers decide how many there are. What comes back
-// to a flood from the VM, resets and errors, asks for no answer.
+// served returns how many of a VM's packets can be answers of its programs, on any port. Their number depends on the clients, not on the
+// VM. Incoming resets and errors, which a flood from the VM causes, do not count as requests.
 func served(m *Moment) uint64 {
 	in, out := &m.Second.In, &m.Second.Out
 	if !m.Whole {
