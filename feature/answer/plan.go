@@ -26,7 +26,7 @@ type situation struct {
 	policy   *NamedPolicy // the policy of the answer, or without an answer the policy that applies now; nil: none
 	answer   *Answer
 	revision uint64            // of the stored answer; 0: there is none
-	answers  map[string]Answer // all
+	answers  map[string]Answer // of all incidents, by the incident's id
 	block    func(id string) (*fsm.Block, bool)
 	seen     incident.Summary
 	looked   bool // seen is known
@@ -49,7 +49,7 @@ func decide(s *situation) decision {
 	if s.answer == nil {
 		return s.begin()
 	}
-	if s.sold && (s.answer.open() || len(s.answer.Blocks) > 0 && s.answer.State == stateOver) { // the buyer has done nothing
+	if s.sold && (s.answer.open() || len(s.answer.Blocks) > 0 && s.answer.State == stateOver) { // the new owner is not to blame
 		a := *s.answer
 		ops := s.lift(&a)
 		a.State, a.Deadline = stateOver, time.Time{}
@@ -166,8 +166,8 @@ func (s *situation) goOn() decision {
 	return out
 }
 
-// setTimes enters what the customer's page says of an answer that acts: the deadline, and from when a trial is possible. It reports whether
-// one of them has changed.
+// setTimes sets the times that the customer's page shows for an acting answer: the deadline, and the earliest start of a trial. It reports
+// whether either has changed.
 func (s *situation) setTimes(a *Answer) (changed bool) {
 	deadline, trialFrom := time.Time{}, a.TrialFrom
 	if len(s.policy.Steps) > 0 && a.Taken == 0 && !a.OnTrial {
@@ -191,8 +191,8 @@ func (s *situation) anyEnded() bool {
 	})
 }
 
-// changedByOthers reports whether somebody lifted a block of the answer or changed its end. The policy then stops, because people know
-// better.
+// changedByOthers reports whether somebody lifted a block of the answer or changed its end. The policy then stops, because a person's
+// decision takes precedence.
 func (s *situation) changedByOthers() (by string, changed bool) {
 	for _, id := range s.answer.Blocks {
 		b, known := s.block(id)

@@ -107,8 +107,8 @@ func (p *Policy) onReports() bool {
 	return len(p.On) > 0 && !slices.ContainsFunc(p.On, func(kind string) bool { return !incident.IsReport(kind) })
 }
 
-// mustBeNamed reports whether policies for all kinds leave out a kind. They are for attacks, and must not block a customer who has only
-// used much traffic, or give him no time to answer a report.
+// mustBeNamed reports whether a policy applies to a kind only if it names that kind. Policies for all kinds are meant for attacks: they
+// must not block a customer who has only used much traffic, or who has had no time to answer a report.
 func mustBeNamed(kind string) bool { return incident.IsQuota(kind) || incident.IsReport(kind) }
 
 // lasts returns how long blocks stay after an incident. before is how often the policy has acted on the same target in the last day.
@@ -125,7 +125,7 @@ func (p *Policy) lasts(before int) time.Duration {
 	return d
 }
 
-// knows reports whether the policy's author has meant a kind of incident.
+// knows reports whether the policy's author can have meant a kind: the policy names its kinds, or the kind existed when it was stored.
 func (p *Policy) knows(kind string) bool { return len(p.On) > 0 || kinds.Known(p.Generation, kind) }
 
 // newKinds returns the kinds for which the policy only proposes although its mode is act.

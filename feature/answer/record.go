@@ -49,7 +49,7 @@ type Answer struct {
 // lasts reports whether the answer has effects that, unlike blocks, do not end by themselves.
 func (a *Answer) lasts() bool { return len(a.SynProxy)+len(a.InForce) > 0 }
 
-// end ends the effects that lasts reports.
+// end clears the effects that do not end by themselves.
 func (a *Answer) end() { a.SynProxy, a.InForce = nil, nil }
 
 // target returns the VM or account that the answer blocks.

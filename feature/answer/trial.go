@@ -11,8 +11,8 @@ import (
 const (
 	// trialPause is how long after a trial the next one has to wait. It doubles with each further trial within rememberedFor.
 	trialPause = time.Hour
-	// fadesWithin is how long a measured incident can go on after its abuse has stopped: its value counts a minute, and must then be low for
-	// another one.
+	// fadesWithin is how long a measured incident can go on after its abuse has stopped: its value covers the last minute, and must then
+	// stay low for another minute.
 	fadesWithin = 150 * time.Second
 )
 
@@ -37,8 +37,8 @@ func (s *situation) trialFrom(a *Answer) time.Time {
 	return slices.MaxFunc(trials, time.Time.Compare).Add(loop.Doubled(trialPause, len(trials)-1, rememberedFor))
 }
 
-// trial begins a trial when the customer says that he has fixed it, and ends the trial when the abuse returns. ok is false if neither is
-// due.
+// trial begins a trial, which lifts the blocks, when the customer reports a fix, and ends the trial when the abuse returns. ok is false if
+// neither is due.
 func (s *situation) trial() (d decision, ok bool) {
 	a := *s.answer
 	switch {
@@ -51,7 +51,7 @@ func (s *situation) trial() (d decision, ok bool) {
 		return d, false
 	}
 	if _, changed := s.changedByOthers(); changed || a.State == stateOver && !s.now.Before(a.Until) {
-		return d, false // a block whose end a person has set is his
+		return d, false // a person has changed the blocks, or they have ended already
 	}
 	d.ops = s.lift(&a)
 	a.OnTrial, a.Trials = true, append(slices.Clone(a.Trials[max(0, len(a.Trials)-maxTrials+1):]), s.fixed)
@@ -60,7 +60,7 @@ func (s *situation) trial() (d decision, ok bool) {
 	return d, true
 }
 
-// maxTrials is the number of trials that an answer remembers. With their pauses, fewer fit into rememberedFor.
+// maxTrials is the number of trials that an answer remembers. Because of their pauses, fewer than that fit into rememberedFor.
 const maxTrials = 8
 
 // trialBegan returns when the last trial began.

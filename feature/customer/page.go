@@ -31,7 +31,7 @@ type accountPage struct {
 	Incidents []card
 	At        string
 
-	offers []customers.Fixed // what he can say that he has fixed
+	offers []customers.Fixed // incidents and blocks with the button "I have fixed it"
 }
 
 // card describes a block or an incident.
@@ -131,7 +131,7 @@ func toneOf(verdict wire.Verdict) string {
 	return cmp.Or(map[wire.Verdict]string{wire.VerdictOnline: "good", wire.VerdictCutOff: "bad"}[verdict], "warn")
 }
 
-// sum says in one sentence whether everything is online, and puts what is not at the top of the list.
+// sum writes the sentence that says whether everything is online, and sorts the VMs and apps, the worst state first.
 func (v *visit) sum() {
 	order := []wire.Verdict{wire.VerdictCutOff, wire.VerdictRestricted, wire.VerdictUncertain, wire.VerdictStopped, wire.VerdictOnline}
 	all := v.out.Things

@@ -12,7 +12,8 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// addBlocks lists the blocks that apply to the account, or will. byPolicy has the blocks whose incidents have the button.
+// addBlocks lists the blocks that apply to the account, or will. Blocks in byPolicy get no button "I have fixed it", because their
+// incidents have it.
 func (v *visit) addBlocks(byPolicy map[string]bool) {
 	if v.view.WatchOnly() { // nobody is restricted
 		return
@@ -57,8 +58,8 @@ func (v *visit) addBlocks(byPolicy map[string]bool) {
 	}
 }
 
-// own reports whether a block was meant for this account alone. Others can apply to its VMs too: those of a former owner, of a customer
-// who shares an address, or of a whole network. Their reasons are not his business.
+// own reports whether a block was meant for this account alone. Others can apply to its VMs too: those of a former owner, of a customer who
+// shares an address, or of a whole network. The customer must not see their reasons.
 func (v *visit) own(b *fsm.Block) bool {
 	t := b.Target
 	switch {
@@ -112,7 +113,7 @@ func (v *visit) blockCard(b *fsm.Block, vms []*fsm.VM) card {
 	case b.Target.AllVMs:
 		reason, note = "rule", b.PublicNote
 	case v.own(b):
-		if note = b.PublicNote; v.words["why "+b.Reason] != "" { // other reasons are words of the staff
+		if note = b.PublicNote; v.words["why "+b.Reason] != "" { // other reasons are free text, meant for the staff
 			reason = b.Reason
 		}
 	case b.Target.List != "" || b.Target.Prefix.IsValid() && !b.Target.Prefix.IsSingleIP() && v.sharesNetwork(b):

@@ -17,7 +17,7 @@ import (
 const (
 	// shownFor is how long an incident stays on the page after its end.
 	shownFor = 30 * 24 * time.Hour
-	// sayPause is how long a customer has to wait until he can tell the staff the same again.
+	// sayPause is how long a customer has to wait before pressing the same "I have fixed it" button again.
 	sayPause = time.Hour
 )
 

@@ -38,7 +38,7 @@ type quotaDetail struct {
 
 func (v *visit) addQuotas(ctx context.Context) {
 	var vms []*fsm.VM
-	for i, vm := range v.vms { // any VM has the account's quota, too
+	for i, vm := range v.vms { // every VM's document also has the account's quota, so the first VM is always included
 		if _, own := v.view.Object(fsm.ObjectQuota, feature.OfVM+vm.ID); (own || i == 0) && len(vms) < maxQuotas {
 			vms = append(vms, vm)
 		}

@@ -69,7 +69,7 @@ func listTokens(_ context.Context, f httpapi.Fleet, in *accountInput) (*feature.
 
 // createToken takes no idempotency key: the answer to a retry could not have the same token.
 func createToken(ctx context.Context, f httpapi.Fleet, in *accountInput) (*feature.Output[newAccountToken], error) {
-	// A leader of an earlier release would store what the customer changes only in part.
+	// A leader of an earlier release would store only part of the customer's changes.
 	if refused := f.View().Readable(fsm.AddBlock{PublicNote: "any"}); refused != nil {
 		return nil, httpapi.Refusal(refused, nil)
 	}

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Reported begins the kinds of incidents that strangers have reported. Such an incident is a case: it has all reports about one VM and one
-// kind of abuse. feature/report writes them.
+// Reported is the prefix of the kinds of incidents that strangers have reported. Such an incident is a case: it has all reports about one
+// VM and one kind of abuse. feature/report writes them.
 const Reported = "report_"
 
 // IsReport reports whether incidents of a kind are cases.
@@ -15,7 +15,7 @@ func IsReport(kind string) bool { return strings.HasPrefix(kind, Reported) }
 
 const caseMark = "-r"
 
-// CaseID is ID for a case.
+// CaseID is like ID, but returns the id of a case.
 func CaseID(at time.Time, vm, kind string) string { return ID(at, vm, kind) + caseMark }
 
 // IsCaseID reports whether an incident with this id is a case.
@@ -47,7 +47,7 @@ const (
 )
 
 // Case is what an incident knows of its reports. It has no text of a reporter. Incident.Peak is what the node has counted, and
-// Incident.Ceiling the count from which on a report is confirmed.
+// Incident.Ceiling the lowest count that confirms a report.
 type Case struct {
 	Check       Check     `json:"check" enum:"confirmed,not_seen,not_measurable" doc:"The best result of all its reports"`
 	From        time.Time `json:"from" doc:"Beginning of the time that was checked; if it is confirmed, of the busiest five minutes"`

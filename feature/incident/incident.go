@@ -52,7 +52,7 @@ func (i *Incident) Whom() string {
 	return cmp.Or(i.Name, i.VM)
 }
 
-// Complete enters the name and the owner that the VM had when the incident began, if they are missing: nodes of older builds do not write
+// Complete fills in the name and the owner that the VM had when the incident began, if they are missing: nodes of older builds do not write
 // them.
 func (i *Incident) Complete(view *fsm.View, past *tenancy.Reader) {
 	if i.Name != "" || i.Owner != "" || i.VM == "" {
@@ -88,8 +88,8 @@ func Source(text string) (p netip.Prefix, ok bool) {
 	return p, err == nil && (p.Addr().Is4() && p.Bits() >= SourceBits4 || p.Addr().Is6() && p.Bits() == SourceBits6)
 }
 
-// MainShare is the percentage from which on a share is a main one. A source with a main share is examined, and its packets can be dropped.
-// A destination address or port with a main share counts as attacked.
+// MainShare is the lowest percentage at which a share counts as a main one. A source with a main share is examined, and its packets can be
+// dropped. A destination address or port with a main share counts as attacked.
 const MainShare = 10
 
 // Summary says who sent the packets of a capture, and to where.

@@ -112,7 +112,7 @@ func (d *decider) step(ctx context.Context, now time.Time) error {
 	}
 	view, found := d.collect(ctx, view)
 	found = append(silences, found...)
-	rules := versionOf(view, kindRule) // also those that came with the events
+	rules := versionOf(view, kindRule) // read after collect, so that it includes rules that changed with these events
 	save := d.rulesVersion != rules || d.behind && now.Sub(d.savedAt) > saveEvery
 	if d.rulesVersion != rules {
 		d.rules = nil
@@ -143,7 +143,7 @@ func (d *decider) step(ctx context.Context, now time.Time) error {
 	notices, announced := address(view, d.rules, append(slices.Clone(d.undecided), problems...), now)
 	notices = append(notices, reports...)
 	ops := nodes.remember(view, problems, announced)
-	if !due && !save && len(notices)+len(ops) == 0 { // nobody wants to know of the problems now
+	if !due && !save && len(notices)+len(ops) == 0 { // no rule selects these problems now
 		d.round = round
 		return nil
 	}

@@ -109,7 +109,7 @@ func (e *Occurrence) setVM(vm *fsm.VM) {
 	e.VM, e.Name, e.Owner, e.Node = vm.ID, line(vm.Name, maxName), line(vm.Owner, maxName), vm.Node
 }
 
-// setOwner enters the name and the owner that the VM had when the event happened, and whether the owner still has it.
+// setOwner fills in the name and the owner that the VM had when the event happened, and whether the owner still has it.
 func (e *Occurrence) setOwner(view *fsm.View, name, owner string) {
 	e.Name, e.Owner = line(name, maxName), line(owner, maxName)
 	now, known := view.VM(e.VM)
@@ -165,7 +165,7 @@ func (f *finder) ofBlock(view *fsm.View, b *fsm.Block, kind fsm.EventType) *Occu
 	return e
 }
 
-// setLeft enters what other blocks still do to a VM, or to an account if no VM is given.
+// setLeft fills in what other blocks still do to a VM, or to an account if no VM is given.
 func (e *Occurrence) setLeft(view *fsm.View, vm, account string) {
 	target := fsm.Target{VM: vm}
 	if vm == "" {
@@ -175,10 +175,10 @@ func (e *Occurrence) setLeft(view *fsm.View, vm, account string) {
 	e.Blocked, e.CutOff = known && r.Level != fsm.Unrestricted, r.Level == fsm.CutOff
 }
 
-// blockOccurrences returns the events for a change of a block: one and, if the target is a network, one more for each further account with
-// VMs in it.
+// blockOccurrences returns the events for a change of a block: the main event and, if the target is a network, one for each further account
+// with VMs in it.
 func (f *finder) blockOccurrences(view *fsm.View, b *fsm.Block, kind fsm.EventType) []*Occurrence {
-	if view.WatchOnly() { // nobody is cut off, so nobody is told that
+	if view.WatchOnly() { // blocks are not enforced, so there is nothing to announce
 		return nil
 	}
 	first := f.ofBlock(view, b, kind)
@@ -209,7 +209,7 @@ func (f *finder) blockOccurrences(view *fsm.View, b *fsm.Block, kind fsm.EventTy
 	return out
 }
 
-// setBlocked enters the owner that the VM or address had when the block was set. If there is another owner now, that one was not told of
+// setBlocked fills in the owner that the VM or address had when the block was set. If there is another owner now, that one was not told of
 // the block, and is not told of its end either.
 func (f *finder) setBlocked(view *fsm.View, b *fsm.Block, e *Occurrence) {
 	history := f.past.Read(view)
@@ -255,7 +255,7 @@ func (f *finder) incidentOccurrences(view *fsm.View, o *fsm.Object) []*Occurrenc
 	return []*Occurrence{begin, &end}
 }
 
-// unfounded ends the key of the event that a case has begun which nobody has confirmed yet.
+// unfounded is appended to the key of the event for a new case that nobody has confirmed yet.
 const unfounded = " unfounded"
 
 // announcement returns the hash by which the decider remembers that an incident was in a message.

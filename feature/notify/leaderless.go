@@ -11,8 +11,8 @@ const (
 	maxSilenceAge = 24 * time.Hour
 )
 
-// silences returns the times without a leader after the log index written, at which the progress was written last. Earlier ones were dealt
-// with then.
+// silences returns an event for each period without a leader after the log index written. That is the index of the last write of the
+// progress, so earlier periods were handled already.
 func (d *decider) silences(written uint64, now time.Time) (out []*Occurrence) {
 	if d.node.Leaderless == nil {
 		return nil

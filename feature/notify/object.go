@@ -100,8 +100,7 @@ const (
 	failed  = "failed" // given up
 )
 
-// dueSince returns the time from which on a message is to be sent: when it was decided, when it stopped collecting events, or when somebody
-// had it tried again.
+// dueSince returns when a message became due: when it was decided, when it stopped collecting events, or when somebody had it tried again.
 func (m *Message) dueSince() time.Time {
 	if m.After.After(m.Created) {
 		return m.After

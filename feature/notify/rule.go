@@ -18,7 +18,7 @@ import (
 func (r *Rule) matches(e *Occurrence) bool {
 	newer := isIncident(e.Type) && slices.Contains(r.newKinds(), e.Kind)
 	named := slices.Contains(r.Events, e.Type) && !newer || slices.Contains(r.Events, e.Type+":"+e.Kind)
-	if e.Type == incidentFixed { // for all who were told of what is fixed
+	if e.Type == incidentFixed { // goes to everybody who is told of such incidents or blocks
 		named = slices.ContainsFunc([]string{incidentBegun, blockSet}, func(t string) bool {
 			return slices.Contains(r.Events, t) || slices.Contains(r.Events, t+":"+e.Kind)
 		})
@@ -45,7 +45,7 @@ func (r *Rule) newKinds() []string {
 		return nil
 	}
 	return slices.DeleteFunc(kinds.Later(r.Generation), func(kind string) bool {
-		return kind == incident.Spread && len(r.Owners)+len(r.Nodes) > 0 // it has no account and no node
+		return kind == incident.Spread && len(r.Owners)+len(r.Nodes) > 0 // such an incident has no account and no node
 	})
 }
 

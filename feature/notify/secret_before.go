@@ -10,7 +10,7 @@ import (
 const sealsMoreFormat = 6
 
 // asBefore changes a sealed gateway or recipient into the form of the release before sealsMoreFormat, to which the nodes can still go back.
-// That form has more in plain text. So asBefore refuses secrets that the state does not have in plain text already.
+// That form leaves more secrets unencrypted. So asBefore refuses secrets that the state does not have in plain text already.
 func (s *screener) asBefore(id string, sealed any) (refused *fsm.Error, err error) {
 	view, exposes := s.node.View(), false
 	switch now := sealed.(type) {

@@ -80,7 +80,7 @@ func (m *Message) customerLinks(limit int) (links []string) {
 	return links
 }
 
-// eventCount returns how many events a message tells of. The begin and the end of one incident count as one.
+// eventCount returns how many events a message tells of. The start and the end of one incident count as one.
 func (m *Message) eventCount() int {
 	begun, count := map[string]bool{}, m.Count
 	for i := range m.Events {
@@ -185,7 +185,7 @@ func checkText(e *Occurrence) string {
 	switch {
 	case e.Check == incident.Confirmed && e.Peak > 0:
 		return "check counted"
-	case e.ToOwner: // a person has confirmed it, or he would not be told
+	case e.ToOwner: // confirmed by a person: owners are not told of unconfirmed cases
 		return "check confirmed"
 	}
 	return "check " + string(e.Check)

@@ -45,7 +45,8 @@ func (d *desk) List(_ context.Context, q listInput) *reportList {
 	return &reportList{Items: newest(all, q.Limit), Total: len(all)}
 }
 
-// update confirms a report that came before the connections around its time were counted, if its case has been confirmed by these.
+// update marks a report as confirmed if it arrived before the connections around its time were counted, and those counts have since
+// confirmed its case.
 func update(view *fsm.View, r *record.AbuseReport) {
 	if r.Case == "" || r.Result == string(incident.Confirmed) || r.DecidedBy != "" || r.Received.Sub(r.At) > window {
 		return

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// maxOpen is the number of open cases, and maxUnfounded that of those among them that only reports stand behind. Further reports are kept
-	// without a case. So forged reports can't take the room of confirmed ones.
+	// maxOpen limits the open cases, and maxUnfounded those of them that nobody has confirmed. Further reports are kept without a case. So
+	// forged reports can't take the room of confirmed ones.
 	maxOpen, maxUnfounded = 2000, 500
 	// maxClosed is the number of closed cases that are kept.
 	maxClosed = 1000

@@ -40,8 +40,8 @@ type addCmd struct {
 // addTimeout ends the command long before a mail server would kill it, and return the mail to its sender.
 const addTimeout = time.Minute
 
-// laterError is the error of a report that the fleet may take later. Mail servers keep a mail whose program ends with its exit code, and
-// send all others back to the sender.
+// laterError is the error of a report that the fleet may take later. Its exit code makes a mail server keep the mail and retry; other
+// failures bounce the mail.
 type laterError struct{ error }
 
 func (e laterError) Unwrap() error { return e.error }

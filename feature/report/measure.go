@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// window is the time whose connections confirm a report.
+	// window is the length of the period whose connections can confirm a report.
 	window = 5 * time.Minute
-	// share is the part of the VM's ceiling that they must reach. So a few logins of the VM's own admin confirm no forged report, and a VM
-	// whose ceiling was raised for its newsletter needs more.
+	// share is the part of the VM's ceiling that these connections must reach. So a few logins of the VM's own admin confirm no forged
+	// report, and a VM whose ceiling was raised for its newsletter needs more.
 	share = 0.1
 
 	askTimeout = 2 * time.Second
@@ -27,7 +27,7 @@ type measurement struct {
 	Why      string // for NotMeasurable
 	From, To time.Time
 	Count    float64
-	Enough   float64 // the count from which on it is confirmed
+	Enough   float64 // the lowest count that confirms the report
 }
 
 // counted reports whether nodes count the connections of a kind of report.

@@ -103,7 +103,7 @@ func (s *store) add(r *record.AbuseReport, text string) error {
 	if err := errors.Join(s.load(), os.MkdirAll(s.dir, 0o700)); err != nil {
 		return err
 	}
-	if r.Result == record.Unclear && s.unclearBytes+onDisk(len(text)) > s.limit/2 { // they stay, and must leave room for the others
+	if r.Result == record.Unclear && s.unclearBytes+onDisk(len(text)) > s.limit/2 { // makeRoom keeps these, so they get only half
 		return errFull
 	}
 	if err := s.makeRoom(onDisk(len(text))); err != nil {
@@ -138,7 +138,7 @@ func (s *store) write(r *record.WholeReport) error {
 	return nil
 }
 
-// makeRoom deletes the oldest reports that wait for nobody, a twentieth of the limit at a time.
+// makeRoom deletes the oldest reports that need no decision by a person, a twentieth of the limit at a time.
 func (s *store) makeRoom(size int64) error {
 	if s.bytes+size <= s.limit {
 		return nil

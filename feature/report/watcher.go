@@ -19,9 +19,9 @@ import (
 
 const (
 	watchEvery = 5 * time.Second
-	// recent is the time whose connections say whether the abuse goes on.
+	// recent is how far back connections are counted to decide whether the abuse goes on.
 	recent = time.Minute
-	// countDelay is how long it takes until a node can tell of a connection.
+	// countDelay is how long it takes until a connection shows in a node's counts.
 	countDelay = 20 * time.Second
 	// unfoundedFor is how long after its last report a case stays open that nobody has confirmed.
 	unfoundedFor = 7 * 24 * time.Hour
@@ -81,7 +81,7 @@ func (w *watcher) round(ctx context.Context) (open bool, err error) {
 	return len(all) > 0, err
 }
 
-// spanOf returns the time of which a case needs the counts. ok is false if it needs none.
+// spanOf returns the period for which a case needs counts. ok is false if it needs none.
 func spanOf(c *storedCase, now time.Time) (span usage.Span, ok bool) {
 	span = usage.Span{VM: c.VM, Kind: strings.TrimPrefix(c.Kind, incident.Reported), From: now.Add(-recent), To: now}
 	if c.Case.Check == incident.Confirmed {

@@ -1,5 +1,5 @@
 // Package kinds says which kinds of incidents a stored setting for "all kinds" means: those that existed when it was stored. So an upgrade
-// that adds a kind does not make a policy block, or a rule tell, what its author has never heard of.
+// that adds a kind does not make a policy or a notification rule act on incidents that its author has never heard of.
 package kinds
 
 import (
@@ -41,7 +41,7 @@ func Known(generation int, kind string) bool {
 // secondFormat is the command format of the release with the second generation.
 const secondFormat = 6
 
-// The object with an endOfFirst.
+// Kind and id of the object that holds the endOfFirst.
 const markKind, markID = "upgrade", "first-kinds"
 
 // endOfFirst says up to which log index a fleet had the first generation.
@@ -61,7 +61,7 @@ func Of(view *fsm.View, o *fsm.Object, stored int) int {
 	return 2
 }
 
-// BeforeFinish returns what must be written before an upgrade becomes final so that Of stays right, nil if there is nothing.
+// BeforeFinish returns the op that must be committed before an upgrade becomes final, so that Of stays correct; nil if none is needed.
 func BeforeFinish(view *fsm.View) fsm.Op {
 	op := feature.PutObject(markKind, markID, endOfFirst{view.Index()}, 0)
 	if view.Format() >= secondFormat || view.Readable(op) != nil {

@@ -6,13 +6,13 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Span names the connections of a VM in a time, by the voters' clocks.
+// Span selects the connections of a VM in a period, by the voters' clocks.
 type Span struct {
 	VM       string
 	Kind     string // the kind of incident whose connections are meant: guessing, mail or scan
 	From, To time.Time
-	// Blocked says that a block drops these connections. Those to one server that does not answer count only once a minute, so then all
-	// connections without an answer count instead, if they are more.
+	// Blocked says that a block drops these connections. Connections to a server that does not answer are counted only once a minute, so
+	// the number of all unanswered connections is then used if it is higher.
 	Blocked bool
 }
 

@@ -52,7 +52,7 @@ func readMail(data []byte, now time.Time) Report {
 	var c content
 	c.walk(e, 0)
 	header := mail.Header{Header: e.Header}
-	subject, _ := header.Subject() // it is then not decoded
+	subject, _ := header.Subject() // after an error, subject is the undecoded text
 	text := asUTF8([]byte(cmp.Or(strings.TrimSpace(c.text.String()), c.html.String())))
 	var r Report
 	switch {
@@ -80,7 +80,7 @@ func (c *content) walk(e *message.Entity, depth int) {
 	if parts := e.MultipartReader(); parts != nil {
 		for c.parts <= maxParts {
 			part, _ := parts.NextPart()
-			if part == nil { // its end, or a mistake after which nothing can be read
+			if part == nil { // the last part was read, or an error makes the rest unreadable
 				return
 			}
 			c.walk(part, depth+1)
@@ -93,7 +93,7 @@ func (c *content) walk(e *message.Entity, depth int) {
 	case "text/html":
 		c.html.WriteString(withoutMarkup(io.LimitReader(e.Body, int64(max(0, 2*maxText-c.html.Len())))))
 	case "application/json":
-		data, _ := io.ReadAll(e.Body) // what can't be read is no XARF
+		data, _ := io.ReadAll(e.Body) // after an error, data fails to parse as XARF
 		if r, ok := readXARF(data); ok && c.xarf == nil {
 			c.xarf = &r
 		}
@@ -107,7 +107,7 @@ func (c *content) walk(e *message.Entity, depth int) {
 }
 
 func (c *content) addText(body io.Reader) {
-	data, _ := io.ReadAll(io.LimitReader(body, int64(max(0, 2*maxText-c.text.Len())))) // what was read counts
+	data, _ := io.ReadAll(io.LimitReader(body, int64(max(0, 2*maxText-c.text.Len())))) // after an error, use what was read
 	c.text.WriteString(asUTF8(data) + "\n")
 }
 
