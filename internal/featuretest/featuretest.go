@@ -54,7 +54,7 @@ func Node(f Fleet, n feature.Node) feature.Node {
 	return n
 }
 
-// Answer answers a query as an agent with these answers does. Unlike those of an apitest.Member, they may propose and ask.
+// Answer answers a query as an agent with these answerers would. Unlike those of an apitest.Member, they may call Propose and Ask.
 func Answer(ctx context.Context, answers map[string]fsm.Answerer, q fsm.Query) fsm.Report {
 	r := fsm.Report{Answers: map[string][]byte{}}
 	for topic, body := range q.Questions {

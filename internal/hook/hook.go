@@ -62,7 +62,7 @@ const (
 	startTimeout   = 500 * time.Millisecond
 )
 
-// Decide returns an error if the guest must not come. It never calls libvirt, because libvirt waits for the hook. Only the begin of a
+// Decide returns an error if the guest must not come. It never calls libvirt, because libvirt waits for the hook. Only the start of a
 // migration to this node can be refused. All other operations return nil, whatever goes wrong: if the hook fails when a guest starts, or
 // when libvirt reconnects to a running guest, libvirt ends the guest.
 func (c Call) Decide(ctx context.Context, stdin io.Reader) error {

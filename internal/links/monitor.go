@@ -124,7 +124,7 @@ func (m *Monitor) listen(ctx context.Context) error {
 		for {
 			msgs, err := conn.Receive()
 			if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, syscall.ENOBUFS) {
-				break // no messages for long, or some were lost
+				break // no messages for a long time, or some were lost
 			}
 			if err != nil {
 				return err

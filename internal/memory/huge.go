@@ -16,8 +16,8 @@ const (
 
 // InHugePages prepares the heap to grow by n bytes at the start of the process. The first access to a page is a page fault, in which the
 // system clears the page. With pages of 4 KiB these faults took a third of the time in which an agent with 100,000 blocks started, with
-// huge pages a sixth. So the system is asked for huge pages, and a goroutine has most of them cleared while others still read the disk. It
-// must be called once, before the heap has grown.
+// huge pages a sixth. So the system is asked for huge pages, and a goroutine prefaults most of them while other goroutines still read the
+// disk. InHugePages must be called once, before the heap has grown.
 //
 // It has an effect only if huge pages are given on request ("madvise"), and if the system has n bytes to give.
 func InHugePages(n int64) {
@@ -39,7 +39,7 @@ func InHugePages(n int64) {
 	go provide(begin+skip, uintptr(n)/4*3)
 }
 
-// provide has the system provide n bytes of the heap's address space. Their content stays as it is. Linux before 5.14 refuses.
+// provide prefaults n bytes of the heap's address space. Their content stays as it is. Linux before 5.14 refuses.
 func provide(begin, n uintptr) {
 	const part = 2 * hugePage // bytes for each call: page faults elsewhere in the process wait until it returns
 	for at := begin; at < begin+n; at += part {

@@ -58,7 +58,7 @@ find . | cpio -o -H newc --quiet -F "$IMAGE"`
 type Debian struct {
 	Modules  []string // that the kernel does not load by itself
 	Programs []string // names or paths, besides busybox, ip, nft, nsenter and sysctl
-	// OwnClock lets time pass by the instructions that the machine has run, one in a nanosecond, and skips the time in which it is idle. So
+	// OwnClock advances the VM's clock by a nanosecond for each instruction that it runs, and skips the time in which it is idle. So
 	// programs with time limits do not notice that emulation is slow, or that this machine is busy.
 	OwnClock bool
 }

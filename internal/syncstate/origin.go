@@ -13,7 +13,7 @@ import (
 const (
 	// keyPrefix begins the idempotency keys of a sync's writes.
 	keyPrefix = "auto-sync-"
-	// plainKeyPrefix begins the keys that a node makes for a request without one. Syncs of f601857 have such keys.
+	// plainKeyPrefix begins the keys that a node makes for a request without one. Syncs of release f601857 have such keys.
 	plainKeyPrefix = "auto-"
 	// kindSuccessor is feature.ObjectSuccessor.
 	kindSuccessor = "successor"
@@ -22,9 +22,9 @@ const (
 // NewKey returns the idempotency key for a write of a sync.
 func NewKey() string { return keyPrefix + rand.Text() }
 
-// Own returns the open blocks that the sync may change and lift, oldest first. These are all blocks of a token for the reason, because one
-// program stands behind a token. A person also blocks by hand, so of a person's blocks, only those that a sync has made count. listed
-// reports whether the present list names a target.
+// Own returns the open blocks that the sync may change and lift, oldest first. If the caller is a token, these are all its blocks with this
+// reason, because a token belongs to one program. A person also blocks by hand, so of a person's blocks, only those that a sync has made
+// count. listed reports whether the present list names a target.
 //
 // Own adds to Lines the blocks that were copied to a reinstalled VM.
 func (s *State) Own(listed func(fsm.Target) bool) (own []*fsm.Block) {
@@ -51,8 +51,9 @@ func (s *State) Own(listed func(fsm.Target) bool) (own []*fsm.Block) {
 		if past.byHand[b.ID] {
 			return true
 		}
-		// The request that made the block is forgotten. A sync of f601857 lifted all blocks of its caller that were not on its list, so a
-		// block that is older than such a sync was on the list. Otherwise only the first list can tell.
+		// The request that made the block is forgotten. A sync of release f601857 lifted all blocks of its caller that were not on its
+		// list, so a block that is older than such a sync was on the list. A newer block counts only if this is the first run and its list
+		// names the target.
 		return b.CreatedAt.After(past.lastOldSync) && (s.Parts > 0 || !listed(b.Target))
 	})
 }
@@ -60,7 +61,7 @@ func (s *State) Own(listed func(fsm.Target) bool) (own []*fsm.Block) {
 // requests is what the stored results of the caller's requests say about the origin of blocks.
 type requests struct {
 	bySync, byHand map[string]bool // by the ids of blocks
-	lastOldSync    time.Time       // when a sync of f601857 last added a block
+	lastOldSync    time.Time       // when a sync of release f601857 last added a block
 }
 
 // requests finds the blocks of syncs that are not in Lines: a release without Lines has made them, or the sync ended before it had written
@@ -68,7 +69,8 @@ type requests struct {
 func (s *State) requests() requests {
 	r := requests{bySync: map[string]bool{}, byHand: map[string]bool{}}
 	for key, result := range s.view.RememberedUnder(s.Actor, "") {
-		// Apart from bulk requests, whose keys end with the number of a chunk, only a sync of f601857 adds blocks in a batch of nothing else.
+		// Apart from bulk requests, whose keys end with the number of a chunk, only a sync of release f601857 sends a batch that does
+		// nothing but add blocks.
 		present := strings.HasPrefix(key, keyPrefix)
 		old := !present && strings.HasPrefix(key, plainKeyPrefix) && !strings.Contains(key, "#") && len(result.Items) > 0 &&
 			!slices.ContainsFunc(result.Items, func(item fsm.Result) bool { return item.Block == nil && item.Err == nil })

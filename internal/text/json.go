@@ -2,8 +2,8 @@ package text
 
 import "fmt"
 
-// Limits of a JSON document in a request. Decoded, a value of two or three bytes takes up to a hundred times the memory, so the length of
-// a document is not limit enough. The largest document of the API, the change of a list, has 100,000 texts.
+// Limits of a JSON document in a request. A value of two or three bytes takes up to a hundred times as much memory once it is decoded, so
+// limiting the document's length is not enough. The largest document of the API, the change of a list, has 100,000 strings.
 const (
 	MaxJSONValues  = 110_000
 	MaxJSONObjects = 20_000 // objects and arrays
