@@ -127,7 +127,7 @@ type Node struct {
 	// Doubt returns why this node's state may be old or wrong now: there is no contact with a leader, entries are missing, or the leader's
 	// state differs. It returns "" if there is no such reason.
 	Doubt func() string
-	// Leaderless iterates over the periods in which the fleet had no leader, the latest first: their begin and end. after is a log index:
+	// Leaderless iterates over the periods in which the fleet had no leader, the latest first: their start and end. after is a log index:
 	// periods that ended before it are left out, and so are those shorter than least. Only the leader should call it.
 	Leaderless func(after uint64, least time.Duration) iter.Seq2[time.Time, time.Time]
 	// Guests iterates over the VMs on this node: id and network interfaces.

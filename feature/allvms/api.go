@@ -18,11 +18,11 @@ import (
 
 const (
 	path = "/v1/exceptions"
-	// objectForSale is the kind of the objects that let billing make exceptions. Each has the id of a block.
+	// objectForSale is the kind of the objects that allow the billing system to make exceptions from a block. Each has the block's id.
 	objectForSale = "exceptions_for_sale"
 	// maxRemotes limits the remote networks of a block, because each is a rule.
 	maxRemotes = 32
-	// The widest remote networks.
+	// The shortest prefix lengths that a remote network may have, for IPv4 and IPv6.
 	widest4, widest6 = 16, 32
 )
 
@@ -171,7 +171,7 @@ func (r *exceptionRequest) exception(f httpapi.Fleet, actor string, now time.Tim
 	return e, nil
 }
 
-// whom names what an exception is for.
+// whom names the account, remote network or VM that an exception is for.
 func whom(e *fsm.Exception) string {
 	switch {
 	case e.Account != "":

@@ -59,7 +59,7 @@ func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *blocksOnAll {
 
 func describe(document json.RawMessage, date func(time.Time) string) (facts []feature.Fact) {
 	var all blocksOnAll
-	_ = json.Unmarshal(document, &all) // a document of another version says less
+	_ = json.Unmarshal(document, &all) // a document from another version only gives fewer facts
 	for _, b := range all.Blocks {
 		text := fmt.Sprintf("%s, as for all VMs (%s)", b.What, b.Block)
 		switch {

@@ -34,7 +34,7 @@ func (e *ender) Run(ctx context.Context) error {
 	return nil
 }
 
-// over returns the ops that remove what is over, and how long it is until the next end.
+// over returns the ops that delete obsolete exceptions and objectForSale objects, and the time until the next exception ends.
 func over(view *fsm.View, all []fsm.Exception, now time.Time) (ops []fsm.Op, next time.Duration) {
 	next = time.Hour
 	ended := func(block string) bool {

@@ -16,7 +16,7 @@ import (
 	"github.com/palisade/palisade/internal/links"
 )
 
-// claimTime is how long a new tap or veth counts as that of a VM although the hypervisor does not report it.
+// claimTime is how long a new tap or veth is treated as a VM's interface while the hypervisor has not reported it.
 const claimTime = 30 * time.Second
 
 var (
@@ -36,7 +36,7 @@ type keeper struct {
 	dirty      bool
 	plan       plan
 	exceptions []fsm.Exception
-	appeared   map[int]time.Time // of interfaces, by index; zero for those that were there first. nil while there is no block
+	appeared   map[int]time.Time // by ifindex; zero for interfaces that existed before the first block; nil without blocks
 
 	mu   sync.Mutex
 	open map[string]string // by block: why it is not in force for some VM here
@@ -75,7 +75,7 @@ func (k *keeper) Reconcile(ctx context.Context, s feature.State) error {
 
 func ofException(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == fsm.ObjectException }
 
-// makePlan sets the plan for these blocks, and returns by block why it is not in force for some VM.
+// makePlan sets the plan for these blocks, and returns, by block id, why a block is not in force for some VM.
 func (k *keeper) makePlan(view *fsm.View, blocks []*fsm.Block) (open map[string]string) {
 	if len(blocks) == 0 {
 		k.plan, k.appeared = plan{}, nil
@@ -141,7 +141,7 @@ func (k *keeper) others() (names []string) {
 	return names
 }
 
-// ofNode reports whether an interface is surely not that of a VM. One without a hardware address is that of a VPN.
+// ofNode reports whether an interface certainly belongs to no VM. An interface without a MAC address belongs to a VPN.
 func ofNode(l links.Link, bridge string) bool {
 	return l.MAC == fsm.MAC{} || notOfVMs.MatchString(l.Name) || ofContainers.MatchString(bridge)
 }

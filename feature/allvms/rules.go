@@ -9,7 +9,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// priority puts these rules behind other blocks.
+// priority makes these rules run after those of other blocks.
 const priority = -490
 
 // plan is what the tables of a node are made of.
@@ -17,7 +17,7 @@ type plan struct {
 	blocks []block
 	taps   []string // interfaces of VMs
 	shared []string // interfaces of several VMs
-	others []string // taps and veths that belong to no VM. All that are in none of these lists count as those of new VMs
+	others []string // taps and veths that belong to no VM; one that is in none of these lists is treated as a new VM's
 }
 
 // block is a block on all VMs with its exceptions on this node.

@@ -11,7 +11,7 @@ import (
 const (
 	// droppedSet has the same elements as tapSet, and counts what was dropped of each.
 	droppedSet = "dropped"
-	// priority comes before blocks (-500), so that no block takes a packet with a forged address for one of another VM.
+	// priority comes before blocks (-500), so that no block mistakes a packet with a forged address for another VM's.
 	priority = -510
 )
 
@@ -49,7 +49,7 @@ func (r *restrictions) tables(arp bool) []table.Table {
 
 func (r *restrictions) chains(f table.Family) (list []table.Chain) {
 	put := func(name string, rules ...string) { list = append(list, table.Chain{Name: name, Rules: rules}) }
-	// own adds a chain that accepts packets if the field has an address of their guest.
+	// own adds a chain that accepts packets if the header field holds an address of the guest that sent them.
 	own := func(name, field string, v4 bool) {
 		var rules []string
 		for _, p := range r.prefixes() {

@@ -135,7 +135,7 @@ func (k *keeper) apply(ctx context.Context, places []place) error {
 	return nil
 }
 
-// wanted returns the places on a node where connections are learned or a gate stands. unable names the VMs here that can't have their gate.
+// wanted returns the interfaces of a node that need a gate or connection learning. unable names the VMs here that can't have their gate.
 func wanted(node string, s *feature.State) (places []place, unable []string) {
 	rates := gates(s)
 	learn := attacked(s.View)

@@ -32,7 +32,7 @@ func (p place) suffix() string {
 }
 
 const (
-	// priority puts the gate behind all blocks, so that it counts no packet that is dropped anyway.
+	// priority makes the gate run after all blocks, so that it counts no packet that is dropped anyway.
 	priority = -400
 
 	// answeredTime is how long an idle connection is remembered. answeredSize is enough for all that the default rate lets through in that

@@ -58,8 +58,8 @@ type feed struct {
 	source fsm.ListSource
 	due    time.Time // of the next load
 
-	// ask is the time from which on the source may be asked again, because providers lock out clients that ask too often. silent counts the
-	// attempts since the source's last answer, and retryAfter is the pause that the source has asked for.
+	// ask is the earliest time at which the source may be asked again, because providers lock out clients that ask too often. silent counts
+	// the attempts since the source's last answer, and retryAfter is the pause that the source has asked for.
 	ask        time.Time
 	silent     int
 	retryAfter time.Duration

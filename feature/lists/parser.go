@@ -14,7 +14,7 @@ type parser struct{ fsm.ListParser }
 // Add adds an entry, as fsm.ListParser.Add does.
 func (p *parser) Add(line int, text string, prefixes []netip.Prefix) error {
 	if prefixes == nil && len(p.Problems) == fsm.MaxListProblems && !strings.ContainsAny(text, ".:") {
-		return p.Refuse(line, text, "") // it is only counted, and the reason would cost more than the line
+		return p.Refuse(line, text, "") // further problems are only counted, so skip the cost of finding the reason
 	}
 	if prefixes == nil {
 		e, _ := networks.Parse(nil, text)

@@ -89,7 +89,7 @@ func (k *keeper) follow(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil //nolint:nilerr // this node does not lead any more
-		case view == nil: // nothing has changed for long
+		case view == nil: // nothing has changed for a long time
 			view = k.node.View()
 		case errors.Is(err, fsm.ErrCompacted): // the history is new, or nodes of older builds have led
 			found = j.compare(view, k.progress.Index == 0)

@@ -33,7 +33,7 @@ func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *vmQuotas {
 
 func describe(document json.RawMessage, date func(time.Time) string) (facts []feature.Fact) {
 	var all vmQuotas
-	_ = json.Unmarshal(document, &all) // a document of another version says less
+	_ = json.Unmarshal(document, &all) // a document from another version only gives fewer facts
 	for _, q := range all.Quotas {
 		text := q.usedText() + " until " + date(q.Period.End)
 		if q.Account != "" {

@@ -45,7 +45,7 @@ func (j *judge) Run(ctx context.Context) error {
 	return nil
 }
 
-// standing is what was done about the quota of a target, and is still in force.
+// standing has the blocks and incidents that a target's quota has caused and that are still in force.
 type standing struct {
 	blocks    []*fsm.Block
 	incidents []*fsm.Object
@@ -152,7 +152,8 @@ func (q *quota) consequence(p period) string {
 	return fmt.Sprint(q.Then, " ", q.Rate, " until ", p.end.Unix())
 }
 
-// carryOut writes only when something new is reached, so a block that an admin has lifted stays lifted.
+// carryOut updates the incident and the block of a quota. It changes them only if the level reached, the period or the consequence has
+// changed, so a block that an admin has lifted stays lifted.
 func (j *judge) carryOut(ctx context.Context, view *fsm.View, q *quota, used uint64, done standing, now time.Time) error {
 	p, before := q.periodAt(now), q.Reached
 	q.Reached = reached{}
@@ -168,7 +169,7 @@ func (j *judge) carryOut(ctx context.Context, view *fsm.View, q *quota, used uin
 		if q.Reached = before; slices.Equal(stored.VMs, q.VMs) {
 			return nil
 		}
-		return j.commit(ctx, q.put()) // for the next reinstallation
+		return j.commit(ctx, q.put()) // store the list of VMs, which the next reinstallation copies
 	}
 	ops := done.end(now, true, newKind)
 	if newKind && q.Reached.Kind != "" {

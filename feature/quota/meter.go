@@ -114,7 +114,7 @@ func (m *meter) follow(ctx context.Context, view *fsm.View) error {
 	gone := len(page.Readings)
 	maps.DeleteFunc(page.Readings, func(element string, _ *reading) bool { return vms[element] == "" })
 	changed := gone != len(page.Readings) || page.Counting != usage.Wanted(view)
-	if changed { // before their counters go
+	if changed { // save first, because Apply removes the counters of the deleted readings
 		m.save(now)
 	}
 	if err := m.table.Apply(ctx, next.tables()...); err != nil {
@@ -195,7 +195,7 @@ func (m *meter) adopt(ctx context.Context, next plan, vms map[string]string) err
 	m.plan, m.adopted = next, true
 	counters, err := m.counters(ctx)
 	for element, r := range readings {
-		if err == nil && vms[element] != "" && vms[element] != r.Row.VM { // nobody knows how much of the traffic was whose
+		if err == nil && vms[element] != "" && vms[element] != r.Row.VM { // the traffic can't be split between the two VMs
 			m.ledger.row(r.Row).Gap = "another VM got its interface while the agent did not run"
 			r.Bytes = counters[element]
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// priority puts the counters behind everything that drops packets in the same hooks.
+// priority makes the counters run after everything that drops packets in the same hooks.
 const priority = 350
 
 // class is a kind of packets that has its own counters, because an attack consists of only some kinds.
@@ -20,7 +20,7 @@ const (
 	sent     class = "sent"
 	replies  class = "replies"   // what the VM's kernel answers to any packet: ICMP, resets, SYN/ACKs
 	gotTCP   class = "got_tcp"   // to the VM
-	gotOther class = "got_other" // to the VM, from addresses that it has sent something else than TCP or ICMP to
+	gotOther class = "got_other" // to the VM, from addresses to which it has sent packets other than TCP or ICMP
 )
 
 func classes() []class { return []class{sent, replies, gotTCP, gotOther} }

@@ -150,7 +150,7 @@ func midnight(year int, month time.Month, day int, zone *time.Location) time.Tim
 	return t
 }
 
-// period is the time from start on and before end.
+// period is the half-open interval [start, end).
 type period struct{ start, end time.Time }
 
 func (p period) has(t time.Time) bool { return !t.Before(p.start) && t.Before(p.end) }

@@ -179,7 +179,7 @@ func closeForgotten(ctx context.Context, db *sql.DB, view *fsm.View) (lost int, 
 	var recorded uint64
 	if err := db.QueryRowContext(ctx, "SELECT COALESCE(MAX(CAST(SUBSTRING(id, 2) AS UNSIGNED)), 0) FROM blocks").Scan(&recorded); err != nil ||
 		recorded == 0 {
-		return lost, err // a new database lacks nothing that it should have
+		return lost, err // a new database has no earlier blocks, so there is no gap to count
 	}
 	newest, known := recorded, uint64(0)
 	for b := range view.Blocks("") {

@@ -17,8 +17,8 @@ import (
 // agent must never change a mask that somebody else has set.
 type memory struct {
 	path string
-	// masks of each queue: that after the last change and that before it. Both count, because the agent may have been killed before it made
-	// the change.
+	// masks has two masks for each queue: the one after the last change, and the one before it. Both count, because the agent may have been
+	// killed before it made the change.
 	masks map[string][]string
 }
 

@@ -34,7 +34,7 @@ func newBelongings(view *fsm.View, kinds []string) *belongings {
 	return b
 }
 
-// lack is what a new VM lacks of the VM that it replaces.
+// lack has the blocks, owner and settings that an old VM had and its successor does not have.
 type lack struct {
 	blocks   []*fsm.Block
 	owner    string

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// lookEvery is the interval at which the leader checks whether people still have to decide about a successor. They need not when the
-	// blocks are lifted or an owner is set.
+	// lookEvery is the interval at which the leader checks whether people still have to decide about a successor. No decision is needed
+	// once the blocks are lifted or an owner is set.
 	lookEvery  = 5 * time.Second
 	retryPause = time.Second
 	// ownerPatience is how long a new VM may have no owner before people are told: panels create the VM first and set its owner later.

@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// novelty is something that objects can have since a format.
+// novelty is a kind of object, or a use of its fields, that was introduced with a command format.
 type novelty struct {
 	format uint32
 	kind   string // of the objects

@@ -132,7 +132,7 @@ func (k *announcer) announce(s *speaker.Speaker, view *fsm.View, doubt string) {
 		}
 	}
 	s.Announce(slices.Collect(maps.Keys(by)))
-	for _, r := range s.Receipts() { // for routes that the router still has, keep who needed them
+	for _, r := range s.Receipts() { // for routes that the router still has, keep the ids that needed them
 		if by[r.Route] == nil {
 			by[r.Route] = k.by[r.Route]
 		}

@@ -27,7 +27,7 @@ func New() feature.Feature {
 	}}
 }
 
-// watchOnly is the fleet's setting, and what the nodes have made of it.
+// watchOnly has the fleet's setting, and the mode that each node is actually in.
 type watchOnly struct {
 	On        bool     `json:"on" doc:"All nodes are to only watch"`
 	Enforcing []string `json:"enforcing" nullable:"false" doc:"Nodes that enforce blocks, or have not reported otherwise"`

@@ -53,7 +53,7 @@ func (l *layout) find(rows [][]string) error {
 	l.first = candidates[0]
 	next := l.first + 1
 	reach, sure := reaches(rows, l.first, next)
-	if l.object && otherName.MatchString(l.columnName(next)) { // one object says little, and its names are those of a program
+	if l.object && otherName.MatchString(l.columnName(next)) { // a single object is too small a sample, so trust its field names
 		reach = 0
 	}
 	switch {

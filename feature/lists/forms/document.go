@@ -191,7 +191,7 @@ const (
 // may be addresses with a typing error.
 func (w *walker) array(name string) error {
 	var others []string // texts before the first address
-	more := 0           // how many such texts follow others
+	more := 0           // number of such texts beyond mostTexts
 	var ends []string   // in the output of nft, the first and the last address of a range
 	found := false
 	for w.d.More() {

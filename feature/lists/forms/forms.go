@@ -123,7 +123,7 @@ func (p *parser) begins(line string) bool {
 	return p.ruleset || p.router && strings.HasPrefix(line, "/")
 }
 
-// beginsEmpty reports whether a line with a semicolon at its begin is a row whose first cell is empty, and not a comment.
+// beginsEmpty reports whether a line that starts with a semicolon is a row whose first cell is empty, and not a comment.
 func (p *parser) beginsEmpty(line []byte) bool {
 	return p.layout != nil && p.layout.separator == ';' && p.layout.first > 0 && bytes.HasPrefix(line, []byte{';'})
 }

@@ -27,7 +27,8 @@ func (l *layout) columnName(i int) string {
 	return l.names[i]
 }
 
-// contradicts reports whether the name of a column speaks against its content saying where an entry ends. Only netmasks can't be mistaken.
+// contradicts reports whether a column's name suggests that it does not say where an entry ends, although its content looks that way.
+// Netmasks are unambiguous, so their column's name is ignored.
 func (l *layout) contradicts(i int, what reach) bool {
 	name := l.columnName(i)
 	return name != "" && what != netmask && (!reachName.MatchString(name) || otherName.MatchString(name))
