@@ -29,8 +29,8 @@ type Options struct {
 	Dir string
 	// FileBytes is the size at which the next file begins.
 	FileBytes int64
-	// Records are kept for at least the time Keep, unless all files together exceed MaxBytes. Then the content of records that nodes wrote
-	// by themselves is removed first, see level, and then the oldest files. The newest file always stays.
+	// Records are kept for at least the time Keep, unless all files together exceed MaxBytes. Then the content of records that are not of
+	// staff is removed first, see level, and then the oldest files. The newest file always stays.
 	Keep     time.Duration
 	MaxBytes int64
 	Logger   *slog.Logger
@@ -307,7 +307,7 @@ func (l *Log) Expire(now time.Time) (removed int, err error) {
 		err = l.removeFirst()
 	}
 	if shortened > 0 {
-		l.opts.Logger.Info("shortened the records of nodes in old audit files, to have room for those of people",
+		l.opts.Logger.Info("shortened records of nodes and customers in old audit files, to have room for those of staff",
 			"files", shortened, "first", l.First())
 	}
 	if err == nil && removed > 0 {

@@ -7,14 +7,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
 )
 
-// LeftOut takes the place of a line's content. The line then stands for one record, or for several consecutive ones that nodes wrote by
-// themselves. The hash chain continues after it, because LeftOut has the hash of the last record that the line replaces.
+// LeftOut takes the place of a line's content. The line then stands for one record, or for several consecutive ones that are not of
+// staff. The hash chain continues after it, because LeftOut has the hash of the last record that the line replaces.
 type LeftOut struct {
 	Records uint64 `json:"records"`
 	Bytes   int    `json:"bytes"`  // of the replaced lines
@@ -57,10 +58,11 @@ func (r *record) standsFor(line []byte) *LeftOut {
 	return &LeftOut{Records: 1, Bytes: len(line), SHA256: hex.EncodeToString(sum[:])}
 }
 
-// byNode reports whether a node wrote the record by itself, and not because a person or a program asked for it.
-func (r *record) byNode() bool {
+// byStaff reports whether the hoster's staff, or one of their programs, has asked for the change. VMs, hosts and customers can cause any
+// number of the other records.
+func (r *record) byStaff() bool {
 	sort, _, _ := strings.Cut(r.Actor, ":")
-	return sort == "node" || sort == "schedule" || sort == "policy" || sort == "host"
+	return !slices.Contains([]string{"node", "schedule", "policy", "host", "customer"}, sort)
 }
 
 // isBrief reports whether the content of a line was left out. In such a line, left_out follows prev. In a complete one, index does.

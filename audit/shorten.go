@@ -14,17 +14,17 @@ import (
 	"github.com/palisade/palisade/internal/files"
 )
 
-// level says how much of the records in a file of the audit is left. Files are shortened if the audit exceeds its size limit: a VM can
-// cause nodes to write many records, and these must not displace the records of people.
+// level says how much of the records in a file of the audit is left. Files are shortened if the audit exceeds its size limit: VMs and
+// customers can cause many records, and these must not displace the records of staff.
 type level int
 
 const (
 	whole  level = iota // everything
-	brief               // long records of nodes have only size and hash
-	people              // records of people are complete; one line replaces all records of nodes between them
+	brief               // long records that are not of staff have only size and hash
+	people              // records of staff are complete; one line replaces all other records between them
 )
 
-// longRecord is the length above which records of nodes lose their content first.
+// longRecord is the length above which records that are not of staff lose their content first.
 const longRecord = 2 << 10
 
 // nextToShorten returns the index of the file to shorten next, and its new level. The index is -1 if there is none. The newest file is
@@ -107,7 +107,7 @@ func copyShortened(out io.Writer, from []segment, to level) (last uint64, size i
 	if err != nil {
 		return 0, 0, err
 	}
-	var run *record // the line that replaces the records of nodes read so far; it is not written yet
+	var run *record // the line that replaces the run of records read so far; it is not written yet
 	end := func() error {
 		if run == nil {
 			return nil
@@ -127,10 +127,10 @@ func copyShortened(out io.Writer, from []segment, to level) (last uint64, size i
 		switch {
 		case err != nil:
 			return 0, 0, err
-		case r.byNode() && to == people || r.Action == actionShortened:
+		case !r.byStaff() && to == people || r.Action == actionShortened:
 			run = run.join(&r, line)
 			continue
-		case r.byNode() && len(line) > longRecord:
+		case !r.byStaff() && len(line) > longRecord:
 			if line, err = Brief(line); err != nil {
 				return 0, 0, err
 			}

@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// flood returns the lines of an attack: a node often reports an incident with much evidence, and sometimes a person changes something.
+// flood returns the lines of an attack: a node and a customer write many long records, and sometimes a member of staff changes something.
 func flood(tb testing.TB, n int) [][]byte {
 	tb.Helper()
 	s := fsm.NewStore()
@@ -21,6 +21,9 @@ func flood(tb testing.TB, n int) [][]byte {
 		c := fsm.Command{
 			Actor: "node:n1", Time: day(i / 50),
 			Op: fsm.PutObject{Kind: "incident", ID: "i1", Data: fmt.Sprint(i, strings.Repeat("evidence ", 200))},
+		}
+		if i%2 == 1 {
+			c.Actor = "customer:acct"
 		}
 		if i%50 == 0 {
 			c.Actor, c.Op = "user:ann", fsm.PutAccount{ID: "acct", Note: fmt.Sprint("note ", i)}
