@@ -76,7 +76,8 @@ func (a *App) link(v *fsm.View, r linkRequest) error {
 		return fmt.Errorf("can't have the name %s, which leads to %s at %s; unlink that first", l.Name, a.Links[i].VM, a.Links[i].Address)
 	case i != same:
 		return fmt.Errorf("is linked as %s already; use that name", a.Links[same].Name)
-	case i < 0 && len(a.Links) == maxLinks, i >= 0 && len(a.Links[i].Ports) == maxLinkPorts:
+	case i < 0 && len(a.Links) == maxLinks,
+		i >= 0 && len(a.Links[i].Ports) == maxLinkPorts && !slices.Contains(a.Links[i].Ports, r.Port):
 		return fmt.Errorf("is too much: an app can have %d links with %d ports each", maxLinks, maxLinkPorts)
 	case i < 0:
 		for slices.ContainsFunc(a.Links, func(other vmLink) bool { return other.Slot == l.Slot }) {

@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -32,6 +33,17 @@ func (b *bed) shop() *App {
 	a, _ := feature.GetObject[App](b.View(), kindApp, "shop")
 	a.ID = "shop"
 	return &a
+}
+
+func TestAFullLinkTakesItsOwnPortsAgain(t *testing.T) {
+	b := newBed(t)
+	b.runShop()
+	b.declare("v1", "db1", "ann", "203.0.113.1")
+	for port := 1; port <= maxLinkPorts; port++ {
+		b.link(fmt.Sprint("db1:", port), 200)
+	}
+	b.link("db1:1", 200)
+	b.link("db1:5432", 422)
 }
 
 func TestALinkStaysWithinTheAccount(t *testing.T) {
