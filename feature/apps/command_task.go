@@ -92,7 +92,8 @@ type taskError struct {
 
 func (e taskError) Unwrap() error { return e.error }
 
-func (e taskError) ExitCode() int {
+// CommandExitCode returns the exit code of the task.
+func (e taskError) CommandExitCode() int {
 	if e.code < 1 || e.code > 255 { // the host has reported nonsense, which must not look like success
 		return 1
 	}
