@@ -48,7 +48,7 @@ type runCmd struct {
 	Disk       host.Size     `placeholder:"SIZE" help:"What each copy can write; 1GiB by default."`
 	Volume     string        `placeholder:"PATH" help:"Folder that stays through updates, for an app with one copy."`
 	VolumeSize host.Size     `placeholder:"SIZE" help:"Size of the volume; 1GiB by default."`
-	Wait       time.Duration `default:"5m" help:"How long to wait until it answers; 0 does not wait."`
+	Wait       time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
 }
 
 type updateCmd struct{ runCmd }
@@ -217,7 +217,7 @@ type rollbackCmd struct {
 	Name      string        `arg:"" help:"App."`
 	Version   int           `arg:"" optional:"" help:"One of the earlier versions that app show lists; by default the last one that has worked."`
 	StopFirst bool          `help:"If no host has room for both versions, end the last copy first. The app is down meanwhile."`
-	Wait      time.Duration `default:"5m" help:"How long to wait until it answers; 0 does not wait."`
+	Wait      time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
 }
 
 func (c *rollbackCmd) Run(ctx context.Context, t feature.Terminal) error {
@@ -232,7 +232,7 @@ type transferCmd struct {
 	Name    string        `arg:"" help:"App."`
 	Account string        `arg:"" help:"The new owner."`
 	Env     []string      `sep:"none" placeholder:"NAME=VALUE" help:"Environment variable of the new owner."`
-	Wait    time.Duration `default:"5m" help:"How long to wait until it answers; 0 does not wait."`
+	Wait    time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
 }
 
 func (c *transferCmd) Run(ctx context.Context, t feature.Terminal) error {
