@@ -22,8 +22,8 @@ func TestTimesAsPeopleTypeThem(t *testing.T) {
 			t.Errorf("%q: %s, %v, want %s", typed, got.Format(time.RFC3339), err, want)
 		}
 	}
-	for _, typed := range []string{"", "12/24/2026 09:00", "tomorrow", "-2h", "1M", "+1M", "1 M", "9:00", "2026-13-01 09:00", "monday",
-		"31 Feb 9:00"} {
+	for _, typed := range []string{"", "12/24/2026 09:00", "tomorrow", "-2h", "1M", "+1M", "+1y6M", "1 M", "9:00", "2026-13-01 09:00",
+		"monday", "31 Feb 9:00"} {
 		if got, err := parseTime(typed, now); err == nil {
 			t.Errorf("%q was taken for %s", typed, got)
 		}

@@ -29,7 +29,7 @@ var days = regexp.MustCompile(`^([0-9]{1,6})([dy])`)
 // ParseDuration reads a positive duration in the syntax of Go with days in front: "90s", "72h", "7d", "1d12h". Units may be capital
 // letters, except M, because people may mean months or minutes by it.
 func ParseDuration(s string) (time.Duration, error) {
-	if strings.Contains(s, "M") && strings.Trim(s, "0123456789.dDhHmMsS") == "" {
+	if strings.Contains(s, "M") && strings.Trim(s, "0123456789.yYdDhHmMsS") == "" {
 		return 0, fmt.Errorf(`%q may mean minutes or months: want for example "30d" for a month, or "1m" for a minute`, s)
 	}
 	bad := fmt.Errorf(`%q is not a duration: want for example "10m", "72h" or "7d"`, s)
