@@ -136,7 +136,8 @@ func end(b *fsm.Block) time.Time {
 }
 
 func same(a, b *fsm.Block) bool {
-	return a.Kind == b.Kind && a.Direction == b.Direction && a.Rate == b.Rate && a.RedirectTo == b.RedirectTo && slices.Equal(a.Ports, b.Ports)
+	return a.Kind == b.Kind && a.Direction == b.Direction && a.Rate == b.Rate && a.RedirectTo == b.RedirectTo &&
+		slices.Equal(a.Ports, b.Ports) && a.PublicOnly == b.PublicOnly
 }
 
 // hold returns the ops that carry over a block of the old state, and its VM if the restored state does not have that.

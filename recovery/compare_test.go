@@ -176,6 +176,16 @@ func TestAHoldOfAnotherReasonOrOfLessTimeIsNone(t *testing.T) {
 	}
 }
 
+func TestALimitOfPublicTrafficDoesNotReplaceOneOfAllTraffic(t *testing.T) {
+	limit := fsm.AddBlock{Target: fsm.Target{VM: "vm1"}, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}, Reason: "abuse", Force: true}
+	now := newLog(t, guest("vm1", 1, "203.0.113.1"), limit)
+	limit.PublicOnly = true
+	backup := newLog(t, guest("vm1", 1, "203.0.113.1"), limit)
+	if got := names(Losses(now.view(), backup.view())); !slices.Equal(got, []string{"b1"}) {
+		t.Errorf("losses %v, want b1", got)
+	}
+}
+
 func TestKernelLosses(t *testing.T) {
 	local := enforce.Local{Node: "n1"}
 	now, backup := newLog(t, base()...), newLog(t, base()...)
