@@ -33,6 +33,30 @@ func steps() []feature.Step {
 	}}
 }
 
+func TestADeclineEndsAStepAfterItsIncident(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t)
+		f.policy("away", `{"mode":"propose","steps":[{"kind":"carry","parameter":"n1"},{"kind":"drop"}]}`)
+		_, stop := f.lead()
+		defer stop()
+		inForce := func() int {
+			synctest.Wait()
+			return len(maps.Collect(feature.StepsInForce(f.View(), "carry")))
+		}
+		f.incident("i1", "vm-1", "scan", false)
+		synctest.Wait()
+		f.call("staff", http.MethodPost, "/v1/answers/i1/accept", "", nil)
+		time.Sleep(time.Minute)
+		f.incident("i1", "vm-1", "scan", true)
+		if inForce() != 1 || f.state("i1") != stateOver {
+			t.Fatalf("after the incident, %d steps are in force, and the answer is %s", inForce(), f.state("i1"))
+		}
+		if code := f.call("staff", http.MethodPost, "/v1/answers/i1/decline", "", nil); code != http.StatusOK || inForce() != 0 {
+			t.Errorf("after a decline (%d), %d steps are in force", code, inForce())
+		}
+	})
+}
+
 // TestAFeatureAddsAStep: the step is in force as long as the blocks of the policy. It is left out if it is not possible.
 func TestAFeatureAddsAStep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -202,11 +202,11 @@ func settleRoute(verb, summary string) httpapi.Route {
 		switch {
 		case !ok:
 			return nil, httpapi.Refuse(wire.CodeUpgrade, "the answer was written by a newer version")
-		case a.By == by && (verb == "accept") == (a.State == stateActing): // a retry
+		case a.By == by && (verb == "accept" && a.State == stateActing || verb == "decline" && a.State == stateStopped): // a retry
 			return &feature.Output[ListedAnswer]{Body: listed(f.View(), in.ID, a, new(tenancy.Reader))}, nil
 		case verb == "accept" && find(policies(f.View()), a.Policy) == nil:
 			return nil, httpapi.Refuse(wire.CodeConflict, "the policy %s was removed; block the VM yourself", a.Policy)
-		case verb == "accept" && a.State != stateProposed, !a.open():
+		case verb == "accept" && a.State != stateProposed, !a.open() && !a.lasts():
 			return nil, httpapi.Refuse(wire.CodeConflict, "it can't be changed any more: it is %s", a.State)
 		}
 		a.By = by

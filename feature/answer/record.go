@@ -55,7 +55,7 @@ func (a *Answer) end() { a.SynProxy, a.InForce = nil, nil }
 // target returns the VM or account that the answer blocks.
 func (a *Answer) target() wire.Target { return wire.Target{VM: a.VM, Account: a.Account} }
 
-// open reports whether the answer can still be declined.
+// open reports whether the answer waits for a decision, or still follows its incident.
 func (a *Answer) open() bool { return a.State == stateProposed || a.State == stateActing }
 
 // answers returns all answers of a state by the ids of their incidents.
