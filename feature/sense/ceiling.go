@@ -27,10 +27,15 @@ const (
 	maxCeilings  = 25_000
 )
 
+// kindsWithCeilings returns the kinds of incidents that a ceiling causes. Those of quotas have none: the quota says when they begin.
+func kindsWithCeilings() []incident.Kind {
+	return slices.DeleteFunc(incident.Kinds(), func(k incident.Kind) bool { return k.ID == incident.QuotaNear || k.ID == incident.QuotaUsed })
+}
+
 // Validate returns an error for an unknown kind or a negative ceiling.
 func (c Ceilings) Validate() error {
 	var kinds []string
-	for _, k := range incident.Kinds() {
+	for _, k := range kindsWithCeilings() {
 		kinds = append(kinds, k.ID)
 	}
 	for kind, v := range c {

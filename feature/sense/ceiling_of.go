@@ -28,10 +28,8 @@ type prefixCeilings struct {
 
 func ceilingSetsOf(view *fsm.View) *ceilingSets {
 	s := &ceilingSets{fleet: Ceilings{}, accounts: map[string]Ceilings{}, vms: map[string]Ceilings{}}
-	for _, k := range incident.Kinds() {
-		if k.ID != incident.QuotaNear && k.ID != incident.QuotaUsed {
-			s.fleet[k.ID] = 0
-		}
+	for _, k := range kindsWithCeilings() {
+		s.fleet[k.ID] = 0
 	}
 	for _, r := range detect.Rules() {
 		s.fleet[r.ID] = r.Ceiling

@@ -97,7 +97,7 @@ func (c *ceilingsCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return feature.Show(ctx, t, "/v1/ceilings", map[string]string{"vm": c.VM, "account": c.Account, "prefix": c.Prefix},
 		func(now *Ceilings) error {
 			var rows [][]string
-			for _, k := range incident.Kinds() {
+			for _, k := range kindsWithCeilings() {
 				value := strconv.FormatFloat((*now)[k.ID], 'f', -1, 64)
 				if value == "0" {
 					value = "off"

@@ -166,7 +166,7 @@ func TestCeilings(t *testing.T) {
 	if got := summary(fleet); got != "scan on n1, goes on, 300" {
 		t.Errorf("with a ceiling of its own: %s", got)
 	}
-	for _, bad := range []Ceilings{{"scam": 1}, {"scan": -1}, {"scan": math.NaN()}, {"scan": math.Inf(1)}} {
+	for _, bad := range []Ceilings{{"scam": 1}, {"quota_used": 1}, {"scan": -1}, {"scan": math.NaN()}, {"scan": math.Inf(1)}} {
 		if bad.Validate() == nil {
 			t.Errorf("%v is accepted", bad)
 		}
