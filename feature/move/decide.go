@@ -94,8 +94,12 @@ func (m *mover) weigh(ctx context.Context, l *storedLink, place string) (*object
 	if l.choice == never {
 		return &objection{Why: fmt.Sprintf("bridges in [move] of %s excludes %s", l.Home.Node, l.Home.Bridge)}, nil
 	}
+	var watching *objection
+	if p, passive := m.node.View().Passive(m.node.ID); l.first && !l.Wanted && passive && !p.Bypass {
+		watching = &objection{Why: m.node.ID + " only watches", Doubt: true}
+	}
 	if l.Gateway != nil {
-		return nil, nil
+		return watching, nil
 	}
 	e := evidence{home: l.Home, node: m.node.ID, linked: !l.first, near: m.isNear(m.node.View(), l.Home.Node)}
 	var err error
@@ -104,11 +108,8 @@ func (m *mover) weigh(ctx context.Context, l *storedLink, place string) (*object
 		return nil, err
 	}
 	l.note(&e.atHome)
-	if l.Wanted {
-		return nil, nil
-	}
-	if p, passive := m.node.View().Passive(m.node.ID); l.first && passive && !p.Bypass {
-		return &objection{Why: m.node.ID + " only watches", Doubt: true}, nil
+	if l.Wanted || watching != nil {
+		return watching, nil
 	}
 	e.atHome.Routers = l.Routers // a home node that has lost its uplink finds none
 	if e.here, err = m.survey(surveyQuestion{Place: m.likelyPlace(place, l.Home.Bridge), Routers: l.Routers}); err != nil {

@@ -5,7 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 func TestObjections(t *testing.T) {
@@ -41,6 +44,18 @@ func TestObjections(t *testing.T) {
 	}
 	if got := (&evidence{}).objection(); got != nil {
 		t.Errorf("a VM of an older version in another subnet gets no link: %+v", got)
+	}
+}
+
+func TestAWatchingNodeMakesNoFirstLinkForARoutedVM(t *testing.T) {
+	f := apitest.New(t, "b")
+	f.Apply(feature.PutObject(fsm.ObjectPassive, fsm.PassiveNode("b"), fsm.Passive{}, 0))
+	m := &mover{node: featuretest.Node(f, feature.Node{ID: "b"})}
+	for _, c := range []struct{ first, wanted, objects bool }{{true, false, true}, {true, true, false}, {false, false, false}} {
+		l := &storedLink{Link: Link{Gateway: &Gateway{}, Wanted: c.wanted}, first: c.first}
+		if against, err := m.weigh(t.Context(), l, ""); err != nil || (against != nil) != c.objects {
+			t.Errorf("%+v: %v, %v", c, against, err)
+		}
 	}
 }
 
