@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -105,6 +106,19 @@ func TestSyncWithALongNote(t *testing.T) {
 	}
 	if r := s.put("names=prefix&note="+strings.Repeat("n", 4096), lines...); r.Blocked != len(lines) {
 		t.Errorf("%d of %d lines are blocked, %d refused", r.Blocked, len(lines), r.Refused)
+	}
+}
+
+func TestBulkWithLongNotes(t *testing.T) {
+	s := newSyncing(t)
+	var body strings.Builder
+	for i := range 1500 {
+		fmt.Fprintf(&body, `{"target":{"prefix":"198.18.%d.%d"},"reason":"abuse","note":%q}`+"\n", i>>8, i&255, strings.Repeat("n", 4096))
+	}
+	res := s.s.do(t, request{method: "POST", path: "/v1/blocks/bulk", body: body.String(),
+		header: map[string]string{"Content-Type": "application/jsonl"}})
+	if answer, err := io.ReadAll(res.Body); err != nil || strings.Count(string(answer), `"status":201`) != 1500 {
+		t.Errorf("not all of 1500 blocks were added: %.300s, %v", answer, err)
 	}
 }
 
