@@ -34,7 +34,7 @@ type state struct {
 	blocks    table[*Block]        // by number
 	active    table[*Block]        // by target and number
 	pending   table[*Block]        // by target and number
-	over      table[*Block]        // by index of its end and number
+	over      table[*Block]        // by the log index at which the block ended, and by number
 	due       table[*Block]        // by due time and number
 	guards    table[*Guard]        // by prefix, or VM
 	accounts  table[*Account]      // by id
@@ -232,7 +232,7 @@ func (a *applier) setAccount(old, account *Account)   { setNamed(a, &a.accounts,
 func (a *applier) setJoinToken(old, token *JoinToken) { setNamed(a, &a.joinTokens, old, token) }
 func (a *applier) setUser(old, user *User)            { setNamed(a, &a.access.users, old, user) }
 
-// setNamed replaces an object that is in a single table, whose keys are the names of the objects in the audit.
+// setNamed replaces an object that is stored in only one table. Its key there is its auditName.
 func setNamed[T any, P interface {
 	*T
 	object

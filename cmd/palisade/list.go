@@ -48,7 +48,7 @@ func listOrigin(l *client.List) string {
 // ListShowCmd shows one list.
 type ListShowCmd struct {
 	Name    string `arg:"" help:"List."`
-	Entries bool   `help:"Print the entries, one on each line: what put takes."`
+	Entries bool   `help:"Print the entries, one on each line, in the format that list put reads."`
 	Within  string `placeholder:"PREFIX" help:"Print only the entries that overlap an address or a CIDR."`
 }
 
@@ -242,7 +242,7 @@ func isTerminal(w io.Writer) bool {
 type ListPatchCmd struct {
 	Name        string   `arg:"" help:"List."`
 	Add         []string `placeholder:"PREFIX" help:"Address or CIDR to add; may be given more than once."`
-	Remove      []string `placeholder:"PREFIX" help:"Address or CIDR to remove; of an entry around it, the rest stays."`
+	Remove      []string `placeholder:"PREFIX" help:"Address or CIDR to remove. If a larger entry contains it, the rest of that entry stays."`
 	Owner       *string  `clear:"" help:"Who is responsible for it."`
 	Note        *string  `clear:"" help:"Note of the list, for people."`
 	SkipInvalid bool     `help:"Leave out what is not a valid address or CIDR."`
@@ -280,9 +280,9 @@ func (c *ListRmCmd) Run(ctx context.Context, g *Globals, api *client.Client) err
 type ListSourceCmd struct {
 	Name     string `arg:"" help:"List; it is created if there is none."`
 	URL      string `arg:"" optional:"" help:"http, https or file URL; one with a password or a key goes into a file, see --url-file."`
-	URLFile  string `placeholder:"FILE" help:"File with the URL, which others on the machine could read on the command line; - reads it from standard input."`
+	URLFile  string `placeholder:"FILE" help:"File with the URL; - for standard input. Other users can see a URL on the command line."`
 	Interval string `default:"1h" help:"How often it is loaded, at least 1m."`
-	MaxBytes uint64 `help:"Of the text, unpacked; 32 MiB if not given."`
+	MaxBytes uint64 `help:"Largest size of the feed in bytes, after unpacking; 32 MiB if not given."`
 	Column   string `placeholder:"COLUMN" help:"Column of a table that has the addresses, by name or number; FIRST,LAST for the two of a range."`
 	None     bool   `help:"Stop loading it; its content stays."`
 	Writing

@@ -90,7 +90,7 @@ func askSystemd(ctx context.Context, names []string) ([]unit, error) {
 	}
 	out := make([]unit, 0, len(names))
 	for i, n := range names {
-		service, socket := states[2*i], states[2*i+1] // in the order of ask; systemd's names can differ from ours, which may be aliases
+		service, socket := states[2*i], states[2*i+1] // matched by position, not by name: systemd may answer an alias with the real name
 		u := unit{name: n, load: service.LoadState, active: service.ActiveState, socket: socket.ActiveState}
 		if u.load == "loaded" && u.active == "inactive" {
 			file, err := bus.GetUnitPropertyContext(ctx, n+".service", "UnitFileState")

@@ -47,7 +47,7 @@ type Occurrence struct {
 	// ToOwner is set if the recipient gets the event as a customer. The link to his page is made when the message is sent, because it must not
 	// be in the replicated state.
 	ToOwner      bool   `json:"to_owner,omitempty" doc:"The recipient gets it by a rule for single accounts"`
-	CustomerLink string `json:"customer_link,omitempty" doc:"The account's page; only in webhooks, with to_owner"`
+	CustomerLink string `json:"customer_link,omitempty" doc:"The account's page; only with to_owner"`
 
 	// customer says that the event is only for rules that name its account. A block on a network has one such event for each further account
 	// with VMs in it, but rules for all accounts must match only once.

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// kindMark is the kind of the objects that mark the blocks for which routers are to discard packets, too. Their ids are those of the
-	// blocks.
+	// kindMark is the kind of the object that marks a block as one that upstream routers must enforce, too. The object has the id of
+	// the block.
 	kindMark = "upstream"
 	// kindLimit is the kind of the object with the limit, whose id is ofFleet.
 	kindLimit = "upstream_limit"
@@ -102,8 +102,8 @@ func narrowed(to netip.Addr, ports []fsm.PortRange) (all []speaker.Route) {
 	return all
 }
 
-// addressesOf returns the single addresses of a target, without those that can't be blocked. Of a VM it has only those that a block of the
-// VM drops: others may be somebody else's.
+// addressesOf returns the single addresses of a target, without those that can't be blocked. For a VM, it returns only the addresses
+// that a block of the VM drops, because its other addresses may be somebody else's.
 func addressesOf(view *fsm.View, t fsm.Target) (all []netip.Addr) {
 	prefixes := []netip.Prefix{t.Prefix}
 	if vm, known := view.VM(t.VM); known {

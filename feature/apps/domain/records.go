@@ -17,7 +17,7 @@ import (
 
 // Records writes TXT records. Their names end with a dot.
 type Records interface {
-	// Set adds a record, and returns once everybody can read it.
+	// Set adds a record, and waits for the zone's name servers to have it. If that takes too long, it may return earlier without an error.
 	Set(ctx context.Context, name, value string) error
 	// Remove deletes a record. It returns no error, because a record that stays does no harm.
 	Remove(ctx context.Context, name, value string)

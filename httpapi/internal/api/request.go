@@ -35,7 +35,7 @@ type ReadHeaders struct {
 
 // WriteInput has the parameters of every write.
 type WriteInput struct {
-	Key    string `header:"Idempotency-Key" maxLength:"255" doc:"For a day, repeated requests with the same key take effect only once; the answer has the present state of the object. After that, the key can be used for another request"`
+	Key    string `header:"Idempotency-Key" maxLength:"255" doc:"For a day, or 65,536 writes of the fleet if that is sooner, repeated requests with the same key take effect only once; the answer has the present state of the object. After that, the key can be used for another request"`
 	DryRun bool   `query:"dry_run" doc:"true: change nothing, and answer 200 with a Preview of what would happen"`
 
 	force bool // see ForceInput

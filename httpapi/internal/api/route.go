@@ -17,7 +17,7 @@ type Operation struct {
 	ID, Summary  string // for the OpenAPI document
 	Description  string // optional
 	Status       int    // of success; 200 if it is 0
-	Scope        Scope  // that callers need at least; "" for Callers.Routes
+	Scope        Scope  // the lowest scope that a caller needs; "" for a route in Callers.Routes
 	Codes        []wire.Code
 	MaxBody      int64 // in bytes; 0 for the general limit
 	Secret       bool  // the request may have a secret, so problems never repeat its values
@@ -58,7 +58,7 @@ type Route struct {
 	add                                   func(huma.API, huma.Operation)
 }
 
-// SettingKind returns the kind of the objects that a route of Put stores, and Operation.Setting for other routes.
+// SettingKind returns the kind of the objects that the route stores. httpapi.Put sets it; other routes set it in Operation.Setting.
 func (rt Route) SettingKind() string { return rt.o.Setting }
 
 // WithSecrets returns the route as one whose requests may have secrets: problems then never repeat a value of the request.

@@ -27,7 +27,7 @@ func ManPage(w io.Writer, root *kong.Node, description, version string) {
 	for _, f := range [][2]string{
 		{"/etc/palisade/palisade.toml", "The agent's config; its comments say what each key does."},
 		{"/var/lib/palisade", "Identity, log, audit, and the ruleset for the next boot. It belongs to the user palisade."},
-		{"/run/palisade/palisade.sock", "Where the commands reach the agent; for root alone."},
+		{"/run/palisade/palisade.sock", "The socket through which commands reach the agent. Only root and the agent's user may use it."},
 	} {
 		fmt.Fprintf(w, ".TP\n.I %s\n%s\n", manText(f[0]), manText(f[1]))
 	}
