@@ -98,8 +98,8 @@ func TestSlowAnAppReachesOnlyItsOwnVMs(t *testing.T) {
 
 	// While the fleet only watches, the VM's answers still go into the tunnel alone. The node would route them to its own gateway.
 	node := l.guest(t, "alice-web").Node
-	l.run(t, node, "nft", `add table inet leaks; add chain inet leaks all { type filter hook prerouting priority 0; }; `+
-		`add rule inet leaks all tcp sport 5432 counter`)
+	l.run(t, node, "nft", `add table inet leaks; add chain inet leaks answers { type filter hook prerouting priority 0; }; `+
+		`add rule inet leaks answers tcp sport 5432 counter`)
 	l.palisade(t, "watch-only", "on")
 	must(gets("alice", "db:5432/", "alice-web"))
 	if counted, err := l.Exec(t.Context(), node, "nft", "list table inet leaks"); err != nil || !strings.Contains(string(counted), "packets 0 ") {
