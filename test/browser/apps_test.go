@@ -9,6 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/test/rig"
 )
 
 // ways is a JavaScript expression: the number of lines in the picture that lead to running copies.
@@ -83,7 +84,9 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.click("Go back")
 	b.until("that is a new version", says("[data-versions] strong", "Version 4"))
 	b.until("the page tells what it has used", `document.querySelector('[data-usage]')`)
+	b.linksTasksAndVolume(t, l, source)
 	b.click("Stop")
+	b.until("it warns of the volume", says("dialog", "Its volume is deleted"))
 	b.click("Stop")
 	b.until("it is gone", `location.pathname === '/apps' && document.querySelectorAll('[data-app]').length === 2`)
 
@@ -115,6 +118,28 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.until("the page is in Russian", says("h1", "работает")+" && "+ways+" === 4")
 	b.phone(t, "app-phone-ru")
 	b.quiet()
+}
+
+// linksTasksAndVolume gives the app shop-1, whose page is open, a link, a task and a volume, and ends the link on the page.
+func (b *tab) linksTasksAndVolume(t *testing.T, l *rig.Rig, axeSource string) {
+	t.Helper()
+	for _, command := range []string{
+		"vm set db1 --create --owner ann --address 198.51.100.8", "app update shop-1 --account ann --link db1:5432",
+		"app task shop-1 -- /bin/busybox true", "app update shop-1 --volume /data --volume-size 16MiB --wait 0",
+	} {
+		if _, err := l.Palisade(t.Context(), strings.Fields(command)...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	b.until("all three are shown", says("[data-links]", "does not work yet")+" && "+says("[data-tasks]", "exit code 0")+" && "+
+		says("[data-volume]", "/data, 16 MiB"))
+	b.shoot("app-links")
+	b.axe(axeSource, "an app with a link, a task and a volume")
+	b.phone(t, "app-links-phone")
+	b.click("Unlink")
+	b.until("it asks", says("dialog", "Unlink db1?"))
+	b.click("Unlink")
+	b.until("the link is gone", `!document.querySelector('[data-links]') && !document.querySelector('dialog[open]')`)
 }
 
 // phone checks that the page is not wider than a phone's screen, and saves a screenshot if PALISADE_SCREENSHOTS is set.
