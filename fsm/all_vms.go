@@ -45,7 +45,7 @@ type Exception struct {
 	ID        string    `json:"id"`
 	Block     string    `json:"block"`
 	VM        string    `json:"vm,omitempty" doc:"Its id"`
-	Owner     string    `json:"owner,omitempty" doc:"Of the VM when the exception was made. It ends when the VM gets another one"`
+	Owner     string    `json:"owner,omitempty" doc:"Owner of the VM when the exception was made, which ends if the owner changes"`
 	Account   string    `json:"account,omitempty"`
 	Remote    string    `json:"remote,omitempty" doc:"A network that all VMs may reach, such as that of the hoster's relay"`
 	Actor     string    `json:"actor" doc:"Who made it"`
@@ -76,5 +76,6 @@ func (v *View) Exceptions() (all []Exception) {
 	return all
 }
 
-// OfFeature reports whether the block is enforced by a feature's own tables. That feature then also gives its receipts.
+// OfFeature reports whether the block is on all VMs or only of public traffic. A feature enforces such a block in its own tables, and gives
+// its receipts. A feature enforces gates, too, but OfFeature does not test for them.
 func (b *Block) OfFeature() bool { return b.Target.AllVMs || b.PublicOnly }

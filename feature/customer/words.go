@@ -73,7 +73,7 @@ func english() words {
 		"tells":    "This tells our staff.",
 		"lifts":    "This tells our staff, and lifts the restriction for a trial. If the abuse returns, so does the restriction.",
 		"told":     "You told us on {time} that you have fixed it.",
-		"on trial": "Thank you. We are watching the VM for a while, and do not restrict it for this as long as the abuse does not return.",
+		"on trial": "Thank you. We will watch the VM for a while. We will restrict it for this incident only if the abuse returns.",
 	}
 	for _, k := range incident.AllKinds() {
 		w["kind "+k.ID], w["unit "+k.ID] = k.Name, k.Unit

@@ -17,7 +17,8 @@ import (
 // forwardTime is how long a bridge gets to forward a test packet through a new port, and forwardPause the time between two packets.
 const forwardTime, forwardPause = 1500 * time.Millisecond, 10 * time.Millisecond
 
-// Forwards reports which packets a bridge forwards. It leaves the link's veth pair for tests in that bridge.
+// Forwards reports whether a bridge forwards IPv4 and IPv6 packets. To test this, it attaches a veth pair to the bridge. It does not remove
+// the pair: reconcile does.
 func (k kernel) Forwards(ctx context.Context, l *storedLink, bridge string) (got passed, err error) {
 	port, tester := testPortPrefix+l.id(), testerPrefix+l.id()
 	if err := k.Make(device{name: tester, number: l.number, peer: port}); err != nil {
@@ -61,8 +62,9 @@ func (k kernel) Forwards(ctx context.Context, l *storedLink, bridge string) (got
 	return got, nil
 }
 
-// testPackets returns a frame that is not IP, and UDP packets between addresses for documentation and to the VM's own addresses: a
-// firewall may accept only those. The bridge learns their MAC address at the test port, so it sends them nowhere else.
+// testPackets returns one frame that is not IP, and UDP packets. These go to addresses that are reserved for documentation, and also to the
+// VM's own addresses, because a firewall may accept only packets to the VM. All frames have the same MAC address as source and destination.
+// The bridge learns it at the test port, so it sends them nowhere else.
 func testPackets(l *storedLink) (frames []frameFrom) {
 	host := hardware(l.number, macTestHost)
 	add := func(kind uint16, payload []byte) {

@@ -32,7 +32,7 @@ func deletable(l *storedLink, view *fsm.View, now time.Time) bool {
 	return (vm.Migration == nil || now.Sub(vm.Migration.ChangedAt) >= idleTime) && !clientsMayCome(l, vm, view, now)
 }
 
-// clientsMayCome reports whether DNS may still lead clients to the second address of a link that its VM has left.
+// clientsMayCome reports whether DNS may still send clients to the link's second address, although the VM has left the link's away node.
 func clientsMayCome(l *storedLink, vm *fsm.VM, view *fsm.View, now time.Time) bool {
 	const lifetime = recordTTL*time.Second + idleTime
 	o, moved := view.Object(migrate.Object, vm.ID)
@@ -46,7 +46,8 @@ func clientsMayCome(l *storedLink, vm *fsm.VM, view *fsm.View, now time.Time) bo
 
 func runs(vm *fsm.VM) bool { return vm.State == fsm.VMRunning || vm.State == fsm.VMMigrating }
 
-// tidy deletes links and notes that are not needed any more, and keeps the homes of cards. It runs on the leader.
+// tidy deletes links and notes that are not needed any more. If deleting a link would lose the home segment of a network card, it saves
+// that segment in the VM's homeNote. It runs on the leader.
 func (m *mover) tidy(ctx context.Context) error {
 	commit := func(ops []fsm.Op) {
 		if len(ops) == 0 {

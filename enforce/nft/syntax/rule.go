@@ -244,7 +244,7 @@ func (r *rule) field() (part, error) {
 		f, err := raw(name)
 		return part{field: f, name: name}, err
 	}
-	r.take("meta") // "meta" is optional before iifname and the like, and part of other names
+	r.take("meta") // optional; fields has some names without it (iifname) and some with it, so both forms are tried below
 	for n := min(4, len(r.words)); n > 0; n-- {
 		name := strings.Join(r.words[:n], " ")
 		for _, name := range []string{name, "meta " + name} {

@@ -102,7 +102,7 @@ func decompress(ctx context.Context, archive, scratch string, o Options) (string
 		return "", err
 	}
 	defer out.Close()
-	largest := o.Largest + o.Largest/8 + 1<<20 // what an archive adds to its layers
+	largest := o.Largest + o.Largest/8 + 1<<20 // leaves room for what an archive has besides its layers
 	n, err := io.Copy(o.guarded(out), io.LimitReader(contextReader{ctx, plain}, largest+1))
 	if err != nil {
 		return "", fmt.Errorf("the compressed archive is damaged, or was cut: %w", err)
@@ -223,7 +223,7 @@ func unpackLayout(ctx context.Context, archive, dir string, o Options) error {
 		if h.Typeflag != tar.TypeReg || !layoutFile.MatchString(name) {
 			continue
 		}
-		out, err := os.Create(filepath.Join(dir, name)) // one of three plain names: see layoutFile
+		out, err := os.Create(filepath.Join(dir, name)) // stays inside dir, because name matches layoutFile
 		if err != nil {
 			return err
 		}

@@ -60,8 +60,8 @@ func (s *Resource) createJoinToken(ctx context.Context, in *createJoinTokenInput
 	return out, nil
 }
 
-// newJoinToken returns a token with the hash of the authority that is current on this node. A newer authority that this node does not know
-// yet does no harm, because members present all trusted ones.
+// newJoinToken returns a token with the key hash of the certificate authority that this node knows as current. The token also works if the
+// fleet already has a newer authority, because members show a joining node all the authorities that they trust.
 func (s *Resource) newJoinToken() (pki.JoinToken, error) {
 	f, ok := s.Opts.Backend.View().Fleet()
 	if !ok {
@@ -123,7 +123,7 @@ func (s *Resource) storeJoinToken(ctx context.Context, op fsm.CreateJoinToken, i
 	return res.Items[0], nil
 }
 
-// joinTokens returns all tokens by their ids, each with its parts as one.
+// joinTokens returns all tokens, sorted by id. The parts of a token for several nodes are merged into one entry.
 func joinTokens(v *fsm.View, now time.Time) (all []wire.JoinToken) {
 	places := map[[32]byte]int{}
 	for t := range v.JoinTokens() {
