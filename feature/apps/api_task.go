@@ -2,8 +2,11 @@ package apps
 
 import (
 	"context"
+	"slices"
+	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -29,6 +32,9 @@ func (s *service) startTask(ctx context.Context, f httpapi.Fleet, in *taskInput)
 	if err != nil {
 		return nil, err
 	}
+	if t, done := s.startedBefore(f.View(), f.Caller(ctx), in, c.tasksOf(a)); t != nil {
+		return &taskOutput{httpapi.Wrote(done, 0), *t}, nil
+	}
 	if err := checkFinal(f.View()); err != nil {
 		return nil, err
 	}
@@ -41,13 +47,28 @@ func (s *service) startTask(ctx context.Context, f httpapi.Fleet, in *taskInput)
 	if c.openTask(a) != nil || a.Before != nil && c.taskBefore(a) == nil {
 		return nil, httpapi.Refuse(wire.CodeConflict, `a task of %[1]s has not ended yet; "palisade app task %[1]s --cancel" ends it`, a.ID)
 	}
-	// A retry makes a new task id, so it is refused for reusing the idempotency key, and the command does not run twice.
 	t := appTask{ID: newID(a.placePrefix()), App: a.ID, Command: in.Body.Command, Version: a.Version, Asked: s.node.Now()}
 	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(kindTask, t.ID, t, 0), httpapi.Fields{})
 	if err != nil {
 		return nil, err
 	}
 	return &taskOutput{httpapi.Wrote(res, 0), t}, nil
+}
+
+// startedBefore returns the task that an earlier try of this request has started, or nil. A refusal of the retry would make the caller
+// believe that the command has not run.
+func (s *service) startedBefore(v *fsm.View, caller string, in *taskInput, tasks []*appTask) (*appTask, fsm.Result) {
+	const keyLife = 24 * time.Hour
+	done, known := v.Remembered(caller, in.Key)
+	if done.Replayed = true; !known || done.Object == nil {
+		return nil, done
+	}
+	for _, t := range tasks {
+		if t.ID == done.Object.ID && slices.Equal(t.Command, in.Body.Command) && s.node.Now().Sub(t.Asked) < keyLife {
+			return t, done
+		}
+	}
+	return nil, done
 }
 
 func (s *service) cancelTask(ctx context.Context, f httpapi.Fleet, in *stopInput) (*stopOutput, error) {

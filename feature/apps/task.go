@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -45,8 +44,11 @@ type firstTask struct {
 	Asked   time.Time `json:"asked"` // distinguishes it from an earlier request for the same command
 }
 
-// firstTaskID returns the id of the task for App.Before. It follows from the version, so that no leader makes a second one.
-func (a *App) firstTaskID() string { return a.placePrefix() + "v" + strconv.Itoa(a.Version) }
+// firstTaskID returns the id of the task for App.Before. It follows from the version, so that no leader makes a second task. It has the
+// app's number, because apps from before tenures all have the same prefix.
+func (a *App) firstTaskID() string {
+	return fmt.Sprintf("%s%dv%d", a.placePrefix(), a.Number, a.Version)
+}
 
 // commandFault says what is wrong with a command, "" if nothing is.
 func commandFault(command []string) string {

@@ -54,6 +54,25 @@ func TestAVersionStartsOnlyAfterItsCommandHasSucceeded(t *testing.T) {
 	}
 }
 
+func TestAppsFromBeforeTenuresHaveTasksOfTheirOwn(t *testing.T) {
+	shop, blog := &App{ID: "shop", Number: 1, Version: 12}, &App{ID: "blog", Number: 2, Version: 12}
+	if shop.firstTaskID() == blog.firstTaskID() {
+		t.Errorf("both have the task %s", shop.firstTaskID())
+	}
+}
+
+func TestARetryGetsTheTaskThatHasStarted(t *testing.T) {
+	b := newBed(t)
+	b.runShop()
+	start := func(command string, status int) appTask {
+		return call[appTask](b, "POST", "/v1/apps/shop/tasks", taskRequest{[]string{command}}, status, "Idempotency-Key", "deploy-7")
+	}
+	if first, again := start("migrate", 200), start("migrate", 200); first.ID != again.ID {
+		t.Errorf("the first try has the task %s, and the second one %s", first.ID, again.ID)
+	}
+	start("seed", 409)
+}
+
 func TestALaterChangeDoesNotSkipTheCommand(t *testing.T) {
 	b := newBed(t)
 	b.runShop()
