@@ -128,6 +128,17 @@ func TestACustomerStaysWithinHisQuota(t *testing.T) {
 	b.as("bob", "POST", "/v1/app-images", archive(t, "more"), 409)
 }
 
+func TestCopiesThatStillRunCountAgainstTheQuota(t *testing.T) {
+	b := newBed(t)
+	image := b.admit("ann", appQuota{Apps: 2, CPU: 2, Memory: 9 << 30, Disk: 9 << 30})
+	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Image: image, Backs: 2, CPU: 1}, 200)
+	for _, id := range []string{"p1", "p2"} {
+		b.Apply(feature.PutObject(kindPlace, id, Place{App: "shop", Version: b.shop().Version, Limits: b.shop().Limits}, 0))
+	}
+	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Backs: 1, CPU: 0.1, Before: []string{"false"}}, 200)
+	b.as("ann", "PUT", "/v1/apps/blog", AppRequest{Image: image}, 409)
+}
+
 func TestOfTwoChangesAtATimeOnlyOneTakesWhatIsLeft(t *testing.T) {
 	b := newBed(t)
 	quota := appQuota{Apps: 9, CPU: 2, Memory: 9 << 30, Disk: 9 << 30}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
+	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -58,17 +59,37 @@ func (q *storedQuota) put(account string) fsm.Op {
 	return feature.PutObject(kindQuota, account, q, q.revision)
 }
 
-// taken returns what apps count against a quota. An app counts with its last release if that is larger, because it may go back to it.
+// taken returns what apps count against a quota.
 func (c *catalog) taken(apps []*App) (sum appQuota) {
 	for _, a := range apps {
-		l, disk := a.Limits, a.Limits.Disk+a.Image.Space()
-		if r := c.releases[a.ID]; r != nil && a.revision > 0 && r.Version >= a.First {
-			l.CPU, l.Memory, disk = max(l.CPU, r.Limits.CPU), max(l.Memory, r.Limits.Memory), max(disk, r.Limits.Disk+r.Image.Space())
-		}
-		sum.Apps, sum.CPU = sum.Apps+1, sum.CPU+l.CPU*float64(a.Backs)
-		sum.Memory, sum.Disk = sum.Memory+l.Memory*int64(a.Backs), sum.Disk+disk*int64(a.Backs)+a.Volume.Size
+		most := c.takenByCopies(a)
+		sum.Apps, sum.CPU, sum.Memory, sum.Disk = sum.Apps+1, sum.CPU+most.CPU, sum.Memory+most.Memory, sum.Disk+most.Disk+a.Volume.Size
 	}
 	return sum
+}
+
+// takenByCopies returns the largest of three amounts: what an app asks for; the same with its last release, to which it may go back; and
+// what the existing copies of any one version have, which stay while a command before a new version has not succeeded.
+func (c *catalog) takenByCopies(a *App) (most appQuota) {
+	count := func(l hostapi.Limits, image hostapi.Image, copies int) {
+		most.CPU, most.Memory = max(most.CPU, l.CPU*float64(copies)), max(most.Memory, l.Memory*int64(copies))
+		most.Disk = max(most.Disk, (l.Disk+image.Space())*int64(copies))
+	}
+	count(a.Limits, a.Image, a.Backs)
+	if a.revision == 0 { // what is left with its name belongs to an earlier app
+		return most
+	}
+	if r := c.releases[a.ID]; r != nil && r.Version >= a.First {
+		count(r.Limits, r.Image, a.Backs)
+	}
+	copies := map[int]int{} // by version
+	for _, p := range c.ofApp[a.ID] {
+		if !p.Front && !a.disowns(p) {
+			copies[p.Version]++
+			count(p.Limits, p.Image, copies[p.Version])
+		}
+	}
+	return most
 }
 
 // checkQuota refuses a new or changed app that takes its account beyond the quota. An account that is beyond it already may still make
