@@ -5,6 +5,7 @@ package tarball
 import (
 	"archive/tar"
 	"bufio"
+	"bytes"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -86,21 +87,61 @@ func Unpack(from io.Reader, root *os.Root, shift int) error {
 	if from = buffered; err == nil && string(magic) == "\x1f\x8b" {
 		from, err = gzip.NewReader(buffered)
 	}
-	for archive := tar.NewReader(from); err == nil; {
+	counted := &counter{Reader: from}
+	for archive := tar.NewReader(counted); err == nil; {
 		var h *tar.Header
+		counted.bytes = 0
 		if h, err = archive.Next(); errors.Is(err, io.EOF) {
-			const padding = 1 << 20
-			if _, err = io.CopyN(io.Discard, from, padding); errors.Is(err, io.EOF) { // gzip has its checksum at the end
-				return nil
-			}
-			return errors.Join(errors.New("the archive is damaged at its end"), err)
+			return checkEnd(from, counted.bytes)
 		} else if err == nil {
 			if err := write(root, h, archive, shift); err != nil {
 				return fmt.Errorf("%s: %w", h.Name, err)
 			}
+			_, err = io.Copy(io.Discard, archive) // so that the next count has no content
 		}
 	}
 	return fmt.Errorf("it is not a whole tar archive: %w", err)
+}
+
+// counter counts the bytes that are read.
+type counter struct {
+	io.Reader
+	bytes int
+}
+
+func (c *counter) Read(b []byte) (int, error) {
+	n, err := c.Reader.Read(b)
+	c.bytes += n
+	return n, err
+}
+
+// checkEnd returns an error unless an archive has its proper end. afterLast is the number of bytes that were read after the last file.
+func checkEnd(rest io.Reader, afterLast int) error {
+	const endMark, padding = 1024, 1 << 20
+	if afterLast < endMark { // package tar also accepts an archive that is cut off between two files
+		return errors.New("the archive is cut off")
+	}
+	_, err := io.CopyN(io.Discard, rest, padding) // gzip has its checksum at the end
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return errors.Join(errors.New("the archive is damaged at its end"), err)
+}
+
+// writeSparse writes a file with holes in place of blocks of zeros. Otherwise the sparse files of a volume might not fit into it again.
+func writeSparse(f *os.File, content io.Reader, size int64) error {
+	const blockSize = 4096
+	block, zeros := make([]byte, blockSize), make([]byte, blockSize)
+	for at := int64(0); at < size; at += blockSize {
+		n, err := io.ReadFull(content, block[:min(blockSize, size-at)])
+		if err == nil && !bytes.Equal(block[:n], zeros[:n]) {
+			_, err = f.WriteAt(block[:n], at)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return f.Truncate(size)
 }
 
 func write(root *os.Root, h *tar.Header, content io.Reader, shift int) error {
@@ -126,8 +167,7 @@ func write(root *os.Root, h *tar.Header, content io.Reader, shift int) error {
 	case tar.TypeReg, tar.TypeGNUSparse:
 		var f *os.File
 		if f, err = root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600); err == nil {
-			_, err = io.Copy(f, content)
-			err = errors.Join(err, f.Close())
+			err = errors.Join(writeSparse(f, content, h.Size), f.Close())
 		}
 	default:
 		return nil

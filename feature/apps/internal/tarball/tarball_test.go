@@ -53,3 +53,40 @@ func TestAnArchiveWritesNothingOutside(t *testing.T) {
 		t.Errorf("the error is %v, and that of the file outside %v", err, missing)
 	}
 }
+
+func TestASparseFileStaysSparse(t *testing.T) {
+	from, to := emptyRoot(t), emptyRoot(t)
+	content := make([]byte, 8<<20+1)
+	copy(content[1<<20-2:], "rows")
+	var archive bytes.Buffer
+	if err := errors.Join(from.WriteFile("db", content, 0o600), Pack(from, &archive, 0), Unpack(&archive, to, 0)); err != nil {
+		t.Fatal(err)
+	}
+	info, err := to.Stat("db")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, _ := to.ReadFile("db")
+	if used := info.Sys().(*syscall.Stat_t).Blocks * 512; used > 1<<20 || !bytes.Equal(got, content) {
+		t.Errorf("the file takes %d bytes of the disk, and has %d of %d bytes or other ones", used, len(got), len(content))
+	}
+}
+
+func TestAnArchiveThatIsCutOffIsRefused(t *testing.T) {
+	var archive bytes.Buffer
+	w := tar.NewWriter(&archive)
+	for _, name := range []string{"first", "second"} {
+		err := w.WriteHeader(&tar.Header{Name: name, Size: 2000})
+		if _, failed := w.Write(make([]byte, 2000)); errors.Join(err, failed) != nil {
+			t.Fatal(err, failed)
+		}
+	}
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	for size := 16; size <= archive.Len(); size += 16 {
+		if err := Unpack(bytes.NewReader(archive.Bytes()[:size]), emptyRoot(t), 0); (err == nil) != (size == archive.Len()) {
+			t.Errorf("%d of %d bytes: %v", size, archive.Len(), err)
+		}
+	}
+}
