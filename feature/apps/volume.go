@@ -143,7 +143,9 @@ func (p *plan) keepVolume(a *App) {
 	default:
 		v.Made = v.Made || p.contacts[place.Host].Places[place.ID].Volume.Exists
 		p.noteCrashes(a, []*Place{place})
-		p.updateInPlace(a, place)
+		if !p.drainOutdated(a, place) {
+			p.updateInPlace(a, place)
+		}
 		p.beginMove(a, &v, place)
 	}
 	if v != before {
@@ -206,6 +208,24 @@ func (p *plan) beginMove(a *App, v *volume, place *Place) {
 			v.Place = ""
 		}
 	}
+}
+
+// drainOutdated keeps visitors from a copy whose host has gone back to a version without volumes: what they wrote there would be lost. It
+// reports whether the place must not be changed otherwise now.
+func (p *plan) drainOutdated(a *App, place *Place) bool {
+	outdated := p.outdated(a, place)
+	if outdated {
+		p.explain(a, "no copy, because the host with its volume runs a version of Palisade that does not know volumes")
+	}
+	if !p.runs(place) || outdated != place.Drain.IsZero() {
+		return outdated
+	}
+	changed := *place
+	if changed.Drain = (time.Time{}); outdated {
+		changed.Drain = p.now
+	}
+	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindPlace, place.ID, changed, place.revision))
+	return true
 }
 
 // updateInPlace gives the place of a volume the present version. Its host ends the old container before it starts the new one.

@@ -44,6 +44,18 @@ func TestAVolumeStaysOnItsHost(t *testing.T) {
 	}
 }
 
+func TestAHostThatDoesNotKnowVolumesGetsNoVisitors(t *testing.T) {
+	w := withVolume(t)
+	for _, earlier := range []bool{true, false} {
+		w.earlier["a"] = earlier
+		w.pass(time.Minute)
+		drained := !w.last.places[w.last.volumes["shop"].Place].Drain.IsZero()
+		if drained != earlier || strings.Contains(w.last.reasons["shop"], "does not know volumes") != earlier {
+			t.Errorf("its host has an earlier version: %v; drained: %v; the reason is %q", earlier, drained, w.last.reasons["shop"])
+		}
+	}
+}
+
 func TestALeavingHostKeepsAVolumeUntilAnotherHasIt(t *testing.T) {
 	w := withVolume(t)
 	w.Apply(feature.PutObject(kindHost, "a", Host{Role: back, State: leaving, Leaving: w.now, Arch: "amd64"}, 0))
