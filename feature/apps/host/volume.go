@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
+	"net/url"
 	"os"
 	"path/filepath"
 	"time"
@@ -64,7 +66,11 @@ func (s *Service) startJob(ctx context.Context, b hostapi.Back, id string) *volu
 	go func() {
 		state := hostapi.VolumeState{Job: id}
 		if err := s.copyVolume(ctx, b); err != nil {
+			s.Log.Warn("copy a volume", "place", b.ID, "err", err)
 			state.Fault = hostapi.CleanLine(err.Error())
+			if errors.As(err, new(*url.Error)) || errors.As(err, new(*net.OpError)) { // they have addresses of nodes, and customers see the fault
+				state.Fault = "its host has lost the connection to the fleet"
+			}
 		}
 		if state.Exists = container.Volume(s.dir.place(b.ID)).Exists(); ctx.Err() == nil {
 			s.state.setVolume(b.ID, state)
