@@ -271,7 +271,7 @@ func TestSlowFromAReportToAQuietVM(t *testing.T) {
 
 	stop()
 	b.click("I have fixed it")
-	b.until("the page thanks him", says("main", "We are watching the VM"))
+	b.until("the page thanks him", says("main", "We will watch the VM"))
 	d.prints(`lifted`, "block", "show", "b1")
 	b.go_(link)
 	b.until("he is online", says("h1", "guest1 is online"))
