@@ -151,7 +151,7 @@ func mayImport() map[string][]string {
 		"internal/namespace":   {},
 		"internal/packetsock":  {},
 		"internal/nstest":      {},
-		"internal/testnet":     {"internal/wait", "internal/namespace"},
+		"internal/testnet":     {"internal/wait", "internal/namespace", "internal/nstest"},
 		"internal/hook":        {"internal/configtype", "internal/text"},
 		"internal/logs":        {},
 		"internal/syncstate":   {"fsm"},

@@ -147,11 +147,11 @@ func TestAnAnnouncementTurnsBridges(t *testing.T) {
 	ns := nstest.New(t)
 	run := func(args ...string) string {
 		t.Helper()
-		out, err := exec.Command(args[0], args[1:]...).CombinedOutput()
+		out, err := nstest.Output(exec.Command(args[0], args[1:]...))
 		if err != nil {
 			t.Fatalf("%v: %v\n%s", args, err, out)
 		}
-		return string(out)
+		return out
 	}
 	// Two bridges are connected by up0 and up1. The guest is behind tap0 of the first one.
 	const guest = "02:00:00:00:00:01"

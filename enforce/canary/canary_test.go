@@ -12,6 +12,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/nstest"
 )
 
 // alone moves the test to a thread in a network namespace of its own, which ends with the thread.
@@ -28,11 +30,11 @@ func run(t *testing.T, input, name string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), name, args...)
 	cmd.Stdin = strings.NewReader(input)
-	out, err := cmd.CombinedOutput()
+	out, err := nstest.Output(cmd)
 	if err != nil {
 		t.Fatalf("%s %v: %v\n%s", name, args, err, out)
 	}
-	return string(out)
+	return out
 }
 
 // wall has rules like those that package nft creates for Elements. Rules that the canary's packets do not reach are left out.

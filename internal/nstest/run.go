@@ -3,6 +3,7 @@ package nstest
 import (
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -23,4 +24,15 @@ func Run(t testing.TB, cmd *exec.Cmd) {
 		}
 		_ = cmd.Wait() // it was ended by a signal
 	})
+}
+
+// Output runs a command and returns its standard output, followed by its standard error if it fails. A command that succeeds may write
+// errors, too: ip does while another test adds or deletes a namespace.
+func Output(cmd *exec.Cmd) (string, error) {
+	var out, errs strings.Builder
+	cmd.Stdout, cmd.Stderr = &out, &errs
+	if err := cmd.Run(); err != nil {
+		return out.String() + errs.String(), err
+	}
+	return out.String(), nil
 }

@@ -1,7 +1,6 @@
 package testnet
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/internal/namespace"
+	"github.com/palisade/palisade/internal/nstest"
 )
 
 // Namespace is a network namespace that lives as long as its descriptor.
@@ -82,10 +82,7 @@ func (n Namespace) RunInput(input, name string, args ...string) string {
 func (n Namespace) Try(input, name string, args ...string) (string, error) {
 	cmd := exec.CommandContext(context.Background(), "nsenter", append([]string{"--net=" + n.Path(), name}, args...)...)
 	cmd.Stdin = strings.NewReader(input)
-	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
-	err := cmd.Run()
-	return out.String(), err
+	return nstest.Output(cmd)
 }
 
 // Do runs a function on a thread in the namespace. Sockets that the function opens belong to the namespace.

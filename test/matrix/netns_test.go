@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/internal/namespace"
+	"github.com/palisade/palisade/internal/nstest"
 )
 
 // netNS is a network namespace that lives as long as its descriptor.
@@ -62,11 +63,11 @@ func (n netNS) run(input, name string, args ...string) string {
 	n.t.Helper()
 	cmd := exec.CommandContext(n.t.Context(), "nsenter", append([]string{"--net=" + n.path(), name}, args...)...)
 	cmd.Stdin = strings.NewReader(input)
-	out, err := cmd.CombinedOutput()
+	out, err := nstest.Output(cmd)
 	if err != nil {
 		n.t.Fatalf("%s %s: %v\n%s%s", name, strings.Join(args, " "), err, out, input)
 	}
-	return string(out)
+	return out
 }
 
 func (n netNS) ip(lines ...string) {

@@ -116,11 +116,11 @@ func ip(t *testing.T, ns string, lines ...string) {
 func in(t *testing.T, ns string, command ...string) string {
 	t.Helper()
 	args := append([]string{"netns", "exec", ns}, command...)
-	out, err := exec.CommandContext(context.WithoutCancel(t.Context()), "ip", args...).CombinedOutput()
+	out, err := nstest.Output(exec.CommandContext(context.WithoutCancel(t.Context()), "ip", args...))
 	if err != nil {
 		t.Fatalf("%v in %s: %v\n%s", command, ns, err, out)
 	}
-	return string(out)
+	return out
 }
 
 func eventually(t *testing.T, what string, f func() error) {

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/internal/namespace"
+	"github.com/palisade/palisade/internal/nstest"
 	"github.com/palisade/palisade/internal/wait"
 )
 
@@ -69,11 +70,11 @@ func (n netNS) run(input, name string, args ...string) string {
 	n.t.Helper()
 	cmd := exec.Command("nsenter", append([]string{"--net=" + n.path(), name}, args...)...)
 	cmd.Stdin = strings.NewReader(input)
-	out, err := cmd.CombinedOutput()
+	out, err := nstest.Output(cmd)
 	if err != nil {
 		n.t.Fatalf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
 	}
-	return string(out)
+	return out
 }
 
 func (n netNS) index(name string) (index int) {
