@@ -11,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/internal/mariadb"
 	"github.com/palisade/palisade/internal/wait"
@@ -122,7 +123,14 @@ func (s *server) stop() {
 // until waits for something that must come.
 func (s *server) until(what string, try func() error) {
 	s.t.Helper()
-	wait.Succeeds(s.t, what, try)
+	wait.Succeeds(s.t, what, func() error {
+		began := time.Now()
+		err := try()
+		if err != nil { // queries of a large table, one after the other, would take the server's time from the agent that writes
+			time.Sleep(min(4*time.Since(began), 5*time.Second))
+		}
+		return err
+	})
 }
 
 // query returns the rows of a query, with "|" between values and a line for each row.
