@@ -43,7 +43,7 @@
     const n = lines[0].curve.length;
     return [lines[0].curve.map((_, i) => end - (n - 1 - i) * step), ...lines.map((l) => l.curve)];
   });
-  const incidents = new Live((signal) => get<Incidents>('/v1/incidents', { limit: 200 }, { signal }), { since: () => fleet.rev.objects });
+  const incidents = new Live((signal) => get<Incidents>('/v1/incidents', { limit: 200 }, { signal }), { since: () => fleet.rev.objects, gapMs: 3_000 });
   const lanes = $derived.by((): Lane[] => {
     const here = (incidents.value?.items ?? []).filter((i) => i.node === node);
     return [{ icon: 'siren', look: 'warn', label: t().incidents.title, bars: here.map((i) => ({ ...barOf(i), text: `${barOf(i).text}: ${visible(i.name || i.vm, 40)}` })) }];

@@ -8,7 +8,8 @@
   import Moments from './Moments.svelte';
   let { vm, account }: { vm?: string; account?: string } = $props();
   const list = new Paged<Moment>('/v1/timeline', 20, () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.objects);
-  $effect(() => void list.load({ vm, account, since: '30d' }));
+  const [ofVM, ofAccount] = $derived([vm, account]); // a property counts as changed whenever the page has read its VM again
+  $effect(() => void list.load({ vm: ofVM, account: ofAccount, since: '30d' }));
 </script>
 
 <section class="panel" data-timeline>
