@@ -46,10 +46,17 @@ func TestSlowABusyFleetIsShownAsItIs(t *testing.T) {
 		b.until("the block is shown while others change", `document.querySelector('#main .badge.blocked')`)
 		l.Lift(t, "node-1", block.ID)
 		b.until("the lift is shown while others change", `!document.querySelector('#main .badge.blocked')`)
-		var asked int
-		b.js(`new Promise(done => { performance.clearResourceTimings(); setTimeout(() => done(performance.getEntriesByType('resource').length), 3000) })`, &asked)
+		// The page reads its parts at intervals of 1 to 5 s. In a shorter time, the count would depend on how many of them are due.
+		var asked float64
+		b.js(`new Promise(done => {
+			const began = performance.now();
+			performance.clearResourceTimings();
+			setTimeout(() => done(performance.getEntriesByType('resource').filter(e => e.startTime >= began).length * 3000 /
+				(performance.now() - began)), 9000);
+		})`, &asked)
+		t.Logf("%s asks %.1f times in 3 s, on average", path, asked)
 		if asked > 20 {
-			t.Errorf("%s asks %d times in 3 s", path, asked)
+			t.Errorf("%s asks more than 20 times in 3 s", path)
 		}
 	}
 	b.quiet()
