@@ -69,7 +69,7 @@ type Cluster struct {
 	relay      relay
 	streams    *stream.Server                  // to the non-voters that this node serves
 	nonVoter   atomic.Pointer[stream.NonVoter] // nil while raft runs
-	calls      sync.WaitGroup                  // of forwarders
+	calls      tally                           // of forwarders, and of beside
 	callCtx    context.Context                 //nolint:containedctx // ends the calls that this node has under way
 	endCalls   context.CancelFunc
 

@@ -145,9 +145,7 @@ func openAuthority(f *fsm.Fleet, seal []byte) (*pki.Authority, error) {
 
 // beside runs f in a goroutine that Run waits for, unless Run is already ending. The context of f ends when Run ends.
 func (c *Cluster) beside(f func(context.Context)) {
-	if c.callCtx.Err() == nil {
-		c.calls.Go(func() { f(c.callCtx) })
-	}
+	c.calls.start(func() { f(c.callCtx) })
 }
 
 func encodeProof(p *pki.EpochProof) *peerpb.EpochProof {

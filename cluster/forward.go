@@ -27,7 +27,7 @@ type forwarder struct {
 	peer    string
 	propose func(ctx context.Context, id string, req *peerpb.ProposeRequest) (*peerpb.ProposeResponse, error)
 	ctx     context.Context //nolint:containedctx // of the cluster: a call outlives the proposal that began it
-	running *sync.WaitGroup
+	running *tally
 
 	mu    sync.Mutex
 	queue []*forwarded
@@ -98,13 +98,16 @@ func (f *forwarder) kick() {
 		bundle := slices.Clone(f.queue[:n])
 		f.queue = slices.Delete(f.queue, 0, n)
 		f.calls++
-		f.running.Go(func() {
+		call := func() {
 			f.send(bundle)
 			f.mu.Lock()
 			f.calls--
 			f.kick()
 			f.mu.Unlock()
-		})
+		}
+		if !f.running.start(call) { // the node has stopped, so the call fails at once, and tells the proposals that
+			go call()
+		}
 	}
 }
 

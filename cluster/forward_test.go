@@ -53,7 +53,7 @@ func (s *slowLeader) propose(ctx context.Context, _ string, req *peerpb.ProposeR
 }
 
 func newForwarder(s *slowLeader) *forwarder {
-	return &forwarder{peer: "n9", propose: s.propose, ctx: context.Background(), running: &sync.WaitGroup{}}
+	return &forwarder{peer: "n9", propose: s.propose, ctx: context.Background(), running: &tally{}}
 }
 
 func TestConcurrentProposalsShareCalls(t *testing.T) {

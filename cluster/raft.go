@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -121,7 +120,7 @@ func (c *Cluster) stopRaft(ctx context.Context, r *running) {
 
 // endRaft shuts raft down after the calls to it have ended.
 func (c *Cluster) endRaft(r *running, cut func()) {
-	if !r.inflight.close(drainTime) {
+	if !r.inflight.closeWithin(drainTime) {
 		c.log.Warn("proposals are still under way at the end")
 	}
 	c.running.Store(nil)
@@ -162,40 +161,4 @@ func raftLevel(msg string, level slog.Level) slog.Level {
 		}
 	}
 	return level
-}
-
-// tally counts the running calls to raft, which must end before raft is shut down.
-type tally struct {
-	mu     sync.Mutex // held by begin and close
-	closed bool
-	calls  sync.WaitGroup
-}
-
-func (t *tally) begin() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if !t.closed {
-		t.calls.Add(1)
-	}
-	return !t.closed
-}
-
-func (t *tally) end() { t.calls.Done() }
-
-// close refuses further calls and waits for those under way. It returns false if they take longer than the limit.
-func (t *tally) close(limit time.Duration) bool {
-	t.mu.Lock()
-	t.closed = true
-	t.mu.Unlock()
-	empty := make(chan struct{})
-	go func() {
-		t.calls.Wait()
-		close(empty)
-	}()
-	select {
-	case <-empty:
-		return true
-	case <-time.After(limit):
-		return false
-	}
 }

@@ -125,7 +125,7 @@ func (c *Cluster) Run(ctx context.Context) (err error) {
 		endService(context.Cause(ctx))
 		c.env.stop(false)
 		c.endCalls()
-		c.calls.Wait()
+		c.calls.close()
 		wg.Wait()
 	}()
 	spawn(func(ctx context.Context) error { d.Watch(ctx); return nil })
