@@ -69,14 +69,13 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.write("#a-env", "GREETING=good day")
 	b.axe(source, "the dialog for a new version")
 	b.click("Run")
-	b.until("the new version runs, and the old one has ended", says("main pre", "good day")+" && "+
-		`document.querySelectorAll('main .cards tbody tr').length === 2 && `+ways+" === 2")
+	b.until("the new version runs, and the old one has ended", says("main pre", "good day")+" && "+runsAlone("Version 2"))
 	b.click("Variables")
 	b.write("#v-set", "GREETING=good night")
 	b.click("Save")
 	b.until("a variable is changed without an upload, and the log ends with the newest line",
 		`(text => text.indexOf('good night') > text.indexOf('good day'))(document.querySelector('main pre').innerText) && `+
-			`document.querySelectorAll('main .cards tbody tr').length === 2`)
+			runsAlone("Version 3"))
 	b.write("[data-log] input", "NIGHT")
 	b.until("the log is searched", says("main pre", "good night")+" && !"+says("main pre", "good day"))
 	b.shoot("app-versions")
@@ -118,6 +117,12 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.until("the page is in Russian", says("h1", "работает")+" && "+ways+" === 4")
 	b.phone(t, "app-phone-ru")
 	b.quiet()
+}
+
+// runsAlone is the condition that an app's only copy has this version. Its lines in the log don't tell: they may come before its status.
+func runsAlone(version string) string {
+	return says("[data-versions] strong", version) + " && !" + says(".ways", "earlier version") +
+		" && document.querySelectorAll('main .cards tbody tr').length === 2 && " + ways + " === 2"
 }
 
 // linksTasksAndVolume gives the app shop-1, whose page is open, a link, a task and a volume, and ends the link on the page.
