@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestCallsMayBeginWhileTheNodeStops: connections of other nodes start such calls at any time. With the race detector, it also shows that no
-// call is added to a WaitGroup while the node waits for that.
+// TestCallsMayBeginWhileTheNodeStops: connections of other nodes start such calls at any time. With the race detector, it also shows that
+// no call is added to a WaitGroup while the node waits for that.
 func TestCallsMayBeginWhileTheNodeStops(t *testing.T) {
 	for range 2000 {
 		c := &Cluster{callCtx: t.Context()}
