@@ -22,9 +22,14 @@ type volumeCmd struct {
 type volumeSaveCmd struct {
 	Name string `arg:"" help:"App."`
 	File string `arg:"" help:"The archive to write, such as data.tar.gz."`
+
+	Replace bool `help:"Replace the file if it exists. It stays until the new archive is complete."`
 }
 
 func (c *volumeSaveCmd) Run(ctx context.Context, t feature.Terminal) error {
+	if _, err := os.Lstat(c.File); err == nil && !c.Replace {
+		return fmt.Errorf("%s exists; choose another name, or add --replace", c.File)
+	}
 	f, err := os.CreateTemp(filepath.Dir(c.File), filepath.Base(c.File)+".*") // an earlier copy stays until this one is whole
 	if err != nil {
 		return err

@@ -2,6 +2,8 @@ package apps
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -94,6 +96,16 @@ func TestWhatWouldLoseTheDataOfAVolumeIsRefused(t *testing.T) {
 	}
 	call[any](b, "POST", "/v1/apps/shop/transfer", appTransfer{Account: "bob"}, 409)
 	call[any](b, "POST", "/v1/apps/shop/tasks", taskRequest{[]string{"migrate"}}, 409)
+}
+
+func TestSavingAVolumeReplacesNoFileUnasked(t *testing.T) {
+	save := volumeSaveCmd{Name: "shop", File: filepath.Join(t.TempDir(), "shop.tar")}
+	if err := os.WriteFile(save.File, []byte("an image"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := save.Run(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "--replace") {
+		t.Errorf("the error is %v", err)
+	}
 }
 
 // notes is a terminal that collects notes.
