@@ -129,7 +129,8 @@ func (k kernel) Make(d device) error {
 	return nil
 }
 
-// tunnelMTU returns the MTU of a tunnel. It must not lower that of a home bridge, which may exceed the link's, as on a spare.
+// tunnelMTU returns the MTU for a tunnel: the link's, or its bridge's if that is larger. A bridge takes the lowest MTU of its ports, so a
+// smaller one would change the bridge for all of its VMs.
 func (k kernel) tunnelMTU(d *device) int {
 	if master, err := k.LinkByName(d.master); err == nil {
 		return max(d.mtu, master.Attrs().MTU)

@@ -49,7 +49,7 @@ func (s *sender) Test(ctx context.Context, q testQuestion) *testAnswer {
 	defer cancel()
 	by, err := s.deliver(ctx, q.ID, &m, true)
 	refusal := (*gateway.RefusedError)(nil)
-	// After a refusal with gateway.Ask, or a timeout, the message may have been sent and billed.
+	// After a timeout, or an answer that leaves the outcome open (gateway.Ask), the message may have been sent and billed.
 	done(err == nil || ctx.Err() != nil || errors.As(err, &refusal) && refusal.Reaction == gateway.Ask)
 	if err != nil {
 		answer := err.Error()

@@ -89,8 +89,9 @@ func (r *registry) nodeWith(address netip.Addr) string {
 
 func single(address netip.Addr) netip.Prefix { return netip.PrefixFrom(address, address.BitLen()) }
 
-// holder finds the VM that had the address of a claim, and the period in which it had the address under one owner. f.Result stays empty if
-// that owner still has the VM, so that the claim can be measured. margin is the largest error that the reporter's clock may have.
+// holder finds the VM that had the reported address, and the period in which both its address and its owner were the same. If the VM still
+// has that owner, f.Result stays empty: the caller then compares the claim with the measured traffic. margin is the largest error that
+// the reporter's clock may have.
 func (r *registry) holder(c claim, margin time.Duration) (f record.Finding, held tenancy.Period) {
 	f = record.Finding{Address: c.address.String(), At: c.first.UTC()}
 	periods := r.holders(c, margin)

@@ -46,7 +46,7 @@ func TestSlowABusyFleetIsShownAsItIs(t *testing.T) {
 		b.until("the block is shown while others change", `document.querySelector('#main .badge.blocked')`)
 		l.Lift(t, "node-1", block.ID)
 		b.until("the lift is shown while others change", `!document.querySelector('#main .badge.blocked')`)
-		// The page reads its parts at intervals of 1 to 5 s. In a shorter time, the count would depend on how many of them are due.
+		// Each panel is read again every 1 to 5 s. The count is a mean over 9 s, so that it does not depend on when the counting begins.
 		var asked float64
 		b.js(`new Promise(done => {
 			const began = performance.now();

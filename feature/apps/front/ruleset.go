@@ -85,8 +85,8 @@ func ruleset(ways []Way, public, listen []string, closed bool) string {
 // linkRate is how many bytes a second the containers of an app may send to one VM.
 const linkRate = 12_500_000
 
-// links writes the rules for the VMs that an app is linked to. Their packets come and go through the same device. Their source becomes
-// this front's address (NAT), so that answers come back here.
+// links writes the rules for packets between an app and its linked VMs. These packets enter and leave through the app's tunnel. The front
+// replaces their source by its own address (NAT), so that the VM's answers come back through this front.
 func links(line func(string, ...any), w Way) {
 	if w.Blocked {
 		return

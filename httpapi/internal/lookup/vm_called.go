@@ -6,8 +6,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// VMsCalled returns the VMs that have line as their id (if ids is true) or as their name (if names is true). Of several VMs with the name,
-// those that exist now are preferred, see fsm.View.ResolveVM.
+// VMsCalled returns the VMs whose id or name is line. ids and names say which of the two are compared. If several VMs have the name, those
+// that exist now are preferred, see fsm.View.ResolveVM.
 func VMsCalled(v *fsm.View, line string, ids, names bool) (vms []*fsm.VM) {
 	if names {
 		vms = slices.Collect(v.VMsNamed(line))
