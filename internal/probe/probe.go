@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"strconv"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -48,7 +49,9 @@ func (p *Probe) start(ctx context.Context, netns string, args ...string) (*Stati
 	if netns != "" {
 		argv = append([]string{"ip", "netns", "exec", netns}, argv...)
 	}
-	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	// A probe gets the priority of a fleet's agents: their niceness, and a session of its own for kernels that schedule by session.
+	cmd := exec.CommandContext(ctx, "nice", append([]string{"-n", "-5"}, argv...)...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	cmd.Stderr = p.Stderr
 	// Dozens of these processes run at once, beside the programs under test. With threads for all cores, each would wake others for every
 	// packet.
