@@ -76,7 +76,7 @@ func TestSlowChangesNeverTakeAnAppDown(t *testing.T) {
 	for i, hosts := range []struct{ name, memory string }{{"roomy", "1GiB"}, {"full", "300MiB"}} {
 		t.Run(hosts.name, func(t *testing.T) {
 			t.Parallel()
-			l := newLab(t, fleet.Options{Prefix: "palch" + hosts.name[:1], Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
+			l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
 			l.lend(t, "front")
 			l.lendWith(t, []string{"--memory", hosts.memory}, "one", "two")
 			address := l.palisade(t, "app", "run", writeMoodySite(t), "--backs", "2", "--cpu", "0.2", "--disk", "64MiB", "--env", "LABEL=first")

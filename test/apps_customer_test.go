@@ -67,7 +67,7 @@ func (l *lab) customer(t *testing.T, account, listener string) func(args ...stri
 
 // TestSlowACustomerRunsAShopWithHisOwnDatabase: a PHP site with two copies, whose MariaDB is on the customer's VM, deployed with his token.
 func TestSlowACustomerRunsAShopWithHisOwnDatabase(t *testing.T) {
-	l := newLab(t, fleet.Options{Prefix: "palshop", Nodes: 2, GuestsPerNode: 1, Config: appsConfig + "[customer]\nlisten = \":8443\"\n"})
+	l := newLab(t, fleet.Options{Nodes: 2, GuestsPerNode: 1, Config: appsConfig + "[customer]\nlisten = \":8443\"\n"})
 	l.lend(t, "front", "one", "two")
 	vm, image, data := l.guest(t, l.guestOn(t, "node-1")), phpImage(t), t.TempDir()
 	l.api(t, "PUT", "/v1/vms/"+vm.VM, map[string]string{"owner": "ann"}, nil)

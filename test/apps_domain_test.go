@@ -18,14 +18,14 @@ import (
 // TestSlowAnAppAnswersAtItsNames: with a domain, "app run" prints a name that answers over HTTPS. The customer's own name answers too, once
 // DNS has the record that "app domain add" prints. If a new version does not start, the old one keeps running, and "app update" says why.
 func TestSlowAnAppAnswersAtItsNames(t *testing.T) {
-	const outside, front = "10.61.0.254", "10.61.200.1"
+	const outside, front = "10.90.0.254", "10.90.200.1"
 	var l *lab
 	authority := domaintest.New(t, domaintest.Options{Address: outside, Hosts: front, Port: 80,
 		Command: func(ctx context.Context, argv ...string) (*exec.Cmd, error) {
 			return l.Command(ctx, fleet.Outside, argv...)
 		}})
 	const section = "[apps]\nlisten = \":7710\"\n"
-	l = newLab(t, fleet.Options{Prefix: "paldomain", Subnet: 61, Nodes: 1, GuestsPerNode: -1, Config: section})
+	l = newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Config: section})
 	authority.Start(t)
 	// Configure the domain only once the authority runs: the agent asks for a certificate at once, and backs off if that fails.
 	l.reconfigure(t, "node-1", section, fmt.Sprintf(

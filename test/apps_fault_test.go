@@ -109,7 +109,7 @@ func (l *lab) backsOf(t *testing.T, app string) (running map[string]string, err 
 // TestSlowAppsGoOnThroughFaults: visitors come while the leader dies, all agents die, the services of all hosts die, and a front dies. In
 // the end, a host is removed while it is cut off from the network. It must stop its copy by itself.
 func TestSlowAppsGoOnThroughFaults(t *testing.T) {
-	l := newLab(t, fleet.Options{Prefix: "palappf", GuestsPerNode: -1, Config: appsConfig})
+	l := newLab(t, fleet.Options{GuestsPerNode: -1, Config: appsConfig})
 	hosts := l.lend(t, "front1", "front2", "one", "two", "three")
 	site := filepath.Join(t.TempDir(), "shop.tar")
 	if err := fleet.WriteSite(site); err != nil {

@@ -48,7 +48,7 @@ func (l *lab) background(t *testing.T, where string, argv ...string) {
 
 // TestSlowAnAppReachesOnlyItsOwnVMs: alice-web and bob-web have the same private address on one node, and both customers call their VM db.
 func TestSlowAnAppReachesOnlyItsOwnVMs(t *testing.T) {
-	l := newLab(t, fleet.Options{Prefix: "pallink", Nodes: 3, Hoster: true, Config: appsConfig})
+	l := newLab(t, fleet.Options{Nodes: 3, Hoster: true, Config: appsConfig})
 	l.lend(t, "front", "one")
 	large := strings.Repeat(rand.Text(), 40_000)
 	for _, guest := range []string{"alice-web", "bob-web", "nat-b"} {

@@ -12,7 +12,7 @@ import (
 // TestSlowWorkersAndTasks runs a site's image as a worker, and commands beside it.
 func TestSlowWorkersAndTasks(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Prefix: "paltask", Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
+	l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
 	l.lend(t, "front", "one")
 	if out := l.palisade(t, "app", "run", siteNamed(t, "mailer"), "--worker", "--disk", "64MiB", "--cpu", "0.2", "--env", "QUEUE=mail",
 		"--before", "/bin/busybox echo prepared", "--", "/bin/busybox", "sh", "-c", "echo working on $QUEUE; /bin/busybox sleep 999"); out != "" {

@@ -56,7 +56,7 @@ func (l *lab) lendWith(t *testing.T, flags []string, names ...string) (machines 
 // TestAnAppRunsOnMachinesOfOthers: a front and two machines behind routers join with the output of "host invite". "app run" returns an
 // address that answers until the account is blocked. Then the machines leave.
 func TestAnAppRunsOnMachinesOfOthers(t *testing.T) {
-	l := newLab(t, fleet.Options{Prefix: "palapps", Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
+	l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
 	palisade := func(args ...string) string { return l.palisade(t, args...) }
 	machines := l.lend(t, "one", "two", "front")
 	site := filepath.Join(t.TempDir(), "shop.tar")

@@ -17,7 +17,7 @@ echo -n "$LABEL " >> /data/log; /bin/busybox ln -sf log /data/index.html; exec /
 
 func TestSlowAVolumeKeepsItsData(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Prefix: "palvol", Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
+	l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
 	machines := l.lend(t, "front", "one")
 	image := busyboxImage(t, "diary", diary, map[string][]byte{"data/log": []byte("image ")})
 	site := strings.TrimSpace(l.palisade(t, "app", "run", image, "--account", "ann", "--disk", "64MiB", "--volume", "/data",

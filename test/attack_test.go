@@ -13,7 +13,7 @@ import (
 // TestSlowDrillUnderAttack runs the commands of docs/blocks.md for an attack, while a guest is flooded.
 func TestSlowDrillUnderAttack(t *testing.T) {
 	t.Parallel()
-	d := newDrill(t, "palat")
+	d := newDrill(t)
 	page, err := os.ReadFile("../docs/blocks.md")
 	if err != nil {
 		t.Fatal(err)

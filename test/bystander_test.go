@@ -23,16 +23,16 @@ var (
 // customers are the accounts of a fleet with the option Hoster.
 var customers = []string{"alice", "bob", "carol", "142", "dave", "erin"}
 
-func newHoster(t *testing.T, prefix string) *lab {
+func newHoster(t *testing.T) *lab {
 	t.Helper()
-	return newLab(t, fleet.Options{Prefix: prefix, Hoster: true, Config: "[sense]\ncounters = \"tc\"\n" + appsConfig})
+	return newLab(t, fleet.Options{Hoster: true, Config: "[sense]\ncounters = \"tc\"\n" + appsConfig})
 }
 
 // TestBystandersNoticeNothing does things to one customer after the other, see deeds. Each time, no other customer loses a packet or a
 // visitor or has other settings, and what the API says of each VM is true of its packets. Nobody gets messages about others.
 func TestBystandersNoticeNothing(t *testing.T) {
 	t.Parallel()
-	l := newHoster(t, "palby")
+	l := newHoster(t)
 	l.setUpCustomers(t)
 	apps := l.setUpApps(t)
 	rnd := rand.New(rand.NewPCG(*bystanderSeed, 52))

@@ -101,7 +101,7 @@ COMMIT
 func TestSlowOtherFirewallsOnTheNode(t *testing.T) {
 	t.Parallel()
 	const node, blocked, neighbour = "node-1", "192.168.122.50", "192.168.122.51"
-	l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Prefix: "palco"})
+	l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1})
 	c := coexisting{l, l.machine(t, node)}
 	run, err := l.Command(t.Context(), node, "unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", neighbours)
 	if err != nil {
@@ -133,7 +133,7 @@ func TestSlowOtherFirewallsOnTheNode(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	for i, a := range []string{blocked, neighbour} {
-		c.plugDefault(t, fmt.Sprintf("palco-v%d", i), fmt.Sprintf("vnet%d", i), a)
+		c.plugDefault(t, fmt.Sprintf("guest-%d", i), fmt.Sprintf("vnet%d", i), a)
 	}
 	before := c.others(t)
 	for _, want := range []string{"table inet firewalld", "MASQUERADE", "DOCKER-USER", "LIBVIRT"} {
@@ -146,13 +146,13 @@ func TestSlowOtherFirewallsOnTheNode(t *testing.T) {
 	end := func(ns, a string) probe.End { return probe.End{Netns: ns, Addr: netip.MustParseAddr(a)} }
 	outside, _ := l.Ends(t, fleet.Outside)
 	host := end(c.netns(t), "192.168.122.1")
-	out := f.One("blocked", "outside, behind NAT", end("palco-v0", blocked), outside)
-	victims := []*probe.Flow{out, f.One("host", "blocked", host, end("palco-v0", blocked)),
-		f.One("blocked", "neighbour", end("palco-v0", blocked), end("palco-v1", neighbour)),
-		f.One("neighbour", "blocked", end("palco-v1", neighbour), end("palco-v0", blocked))}
-	f.Passing(append([]*probe.Flow{f.One("host", "neighbour", host, end("palco-v1", neighbour))}, victims...))
-	unblocked := []*probe.Flow{f.One("neighbour", "outside, behind NAT", end("palco-v1", neighbour), outside),
-		f.One("host", "neighbour", host, end("palco-v1", neighbour))}
+	out := f.One("blocked", "outside, behind NAT", end("guest-0", blocked), outside)
+	victims := []*probe.Flow{out, f.One("host", "blocked", host, end("guest-0", blocked)),
+		f.One("blocked", "neighbour", end("guest-0", blocked), end("guest-1", neighbour)),
+		f.One("neighbour", "blocked", end("guest-1", neighbour), end("guest-0", blocked))}
+	f.Passing(append([]*probe.Flow{f.One("host", "neighbour", host, end("guest-1", neighbour))}, victims...))
+	unblocked := []*probe.Flow{f.One("neighbour", "outside, behind NAT", end("guest-1", neighbour), outside),
+		f.One("host", "neighbour", host, end("guest-1", neighbour))}
 	f.Passing(unblocked)
 	block, since := l.Block(t, node, client.Target{Prefix: blocked})
 	same := func(after string) {

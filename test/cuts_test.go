@@ -32,7 +32,7 @@ type tenant struct {
 func TestSlowWhatCutsAVM(t *testing.T) {
 	t.Parallel()
 	const steps = 24
-	l := newLab(t, fleet.Options{Prefix: "palcut", GuestsPerNode: 2})
+	l := newLab(t, fleet.Options{GuestsPerNode: 2})
 	if res := l.raw(t, "node-1", "PUT", "/v1/successors", `{"follow":["name"]}`); res.status != http.StatusOK {
 		t.Fatalf("%d %s", res.status, res.body)
 	}

@@ -15,6 +15,8 @@ import (
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/test/rig"
 )
 
 // manual has the pages with commands for a running fleet, in the order in which they run, and the blocks that each page leaves.
@@ -56,6 +58,7 @@ func commandsOf(t *testing.T, page string) string {
 // A command that fails ends the page, unless the page marks it with "!" as refused.
 func TestTheManualOnTheDemo(t *testing.T) {
 	t.Parallel()
+	testenv.Take(t, testenv.Fleet)
 	b, err := shared.Binaries()
 	if err != nil {
 		t.Fatal(err)
@@ -70,9 +73,14 @@ func TestTheManualOnTheDemo(t *testing.T) {
 		}
 		return out.Bytes()
 	}
-	t.Cleanup(func() { demo("down") })
+	t.Cleanup(func() {
+		if f, err := fleet.Load(state); err == nil {
+			rig.KeepEvidence(t, f)
+		}
+		demo("down")
+	})
 	var up fleet.Status
-	if err := json.Unmarshal(demo("up", "--prefix", "palmanual"), &up); err != nil {
+	if err := json.Unmarshal(demo("up"), &up); err != nil {
 		t.Fatal(err)
 	}
 	api, err := client.New(client.Options{Socket: up.Nodes[0].Socket})

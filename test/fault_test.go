@@ -217,7 +217,7 @@ func TestSlowANodeThatWasAwayCatchesUpByLog(t *testing.T) {
 // kernel. The agent reaches the other nodes only after it has removed that address.
 func TestSlowANodeWhoseKernelDropsItComesBack(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Prefix: "palown"})
+	l := newLab(t, fleet.Options{})
 	l.Block(t, "node-1", client.Target{Prefix: "203.0.113.1"})
 	n, err := l.Node("node-3")
 	if err != nil {
@@ -315,7 +315,7 @@ func firstTable(ruleset string) string {
 // TestSlowANodeThatWasAwayCatchesUpBySnapshot writes more than the leader's log keeps, while an agent is dead. It uses its own fleet,
 // because there are many blocks.
 func TestSlowANodeThatWasAwayCatchesUpBySnapshot(t *testing.T) {
-	l := newLab(t, fleet.Options{Prefix: "palsnap", GuestsPerNode: -1})
+	l := newLab(t, fleet.Options{GuestsPerNode: -1})
 	l.kill(t, "node-3")
 	mark := len(l.log(t, "node-3"))
 	l.Eventually(t, "two nodes have a leader", func() error {

@@ -17,7 +17,7 @@ import (
 // and no other guest loses a packet.
 func TestSlowAnAttackedGuestKeepsItsClients(t *testing.T) {
 	const victim, port = "guest1", 7
-	l := newLab(t, fleet.Options{Prefix: "palgate", Nodes: 4, Segments: 2, GuestsPerNode: 1})
+	l := newLab(t, fleet.Options{Nodes: 4, Segments: 2, GuestsPerNode: 1})
 	policy := map[string]any{"on": []string{"syn_flood"}, "mode": "act", "steps": []any{map[string]any{"kind": "gate"}}}
 	if err := l.Call(t.Context(), "node-1", http.MethodPut, "/v1/policies/gate", policy, nil); err != nil {
 		t.Fatal(err)
@@ -32,7 +32,7 @@ func TestSlowAnAttackedGuestKeepsItsClients(t *testing.T) {
 		t.Fatal(err)
 	}
 	to, _ := l.Ends(t, victim)
-	router := &testnet.Endpoint{Name: "router", NS: testnet.OpenNamespace(t, "palgate-r0")}
+	router := &testnet.Endpoint{Name: "router", NS: testnet.OpenNamespace(t, l.Prefix+"-r0")}
 	guest := &testnet.Endpoint{Name: victim, NS: testnet.OpenNamespace(t, g.Netns)}
 	reached := guest.CountSYN(t, port)
 	began := time.Now()

@@ -24,7 +24,7 @@ func TestSlowTheHookIsQuick(t *testing.T) {
 		xml   = "<domain type='kvm'><name>web</name><uuid>" + guest +
 			"</uuid><devices><interface type='bridge'><mac address='52:54:00:00:00:77'/><source bridge='br0'/></interface></devices></domain>"
 	)
-	l := newLab(t, fleet.Options{Prefix: "palhook", GuestsPerNode: -1})
+	l := newLab(t, fleet.Options{GuestsPerNode: -1})
 	follower, leader := l.follower(t)
 	// hook_strict: the hook lets the guest in only if the agent has read back the rules.
 	l.reconfigure(t, follower, "driver = \"static\"\n", "driver = [\"static\", \"libvirt\"]\n[inventory.libvirt]\nhook_strict = true\n")

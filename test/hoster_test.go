@@ -17,7 +17,7 @@ import (
 // TestSlowAHostersNetwork has the cases of a real hoster's network that TestBystandersNoticeNothing does not draw. They share a fleet.
 func TestSlowAHostersNetwork(t *testing.T) {
 	t.Parallel()
-	l := newHoster(t, "palhost")
+	l := newHoster(t)
 	for _, c := range []struct {
 		name string
 		test func(*testing.T, *lab)
@@ -160,7 +160,7 @@ func (l *lab) pageAt(t *testing.T, visitor, address string) error {
 // TestSlowAVMInAnotherSubnetHasAPage: its home node answers, because the router would drop answers from the other subnet.
 func TestSlowAVMInAnotherSubnetHasAPage(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Prefix: "palaway", Nodes: 2, Segments: 2, GuestsPerNode: 1})
+	l := newLab(t, fleet.Options{Nodes: 2, Segments: 2, GuestsPerNode: 1})
 	l.Move(t, "guest1", "node-2")
 	f := l.Flows(t)
 	own := f.UDP("guest1", fleet.Outside)

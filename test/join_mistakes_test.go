@@ -13,7 +13,7 @@ import (
 // TestFirstMistakesGetTheirAdvice: each is found before the fleet admits the node, so the same token works once it is mended.
 func TestFirstMistakesGetTheirAdvice(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Nodes: 2, Apart: 1, GuestsPerNode: 1, Prefix: "palmistake"})
+	l := newLab(t, fleet.Options{Nodes: 2, Apart: 1, GuestsPerNode: 1})
 	const node = "node-2"
 	l.startWithoutFleet(t, node)
 	token := regexp.MustCompile(`pjt1\S+`).FindString(l.on(t, "node-1", "", 0, "join-token", "create"))

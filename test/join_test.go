@@ -48,7 +48,7 @@ func (l *lab) identity(node string) string { return filepath.Join(l.Dir(), node,
 // admits the node, which then enforces the blocks of the fleet.
 func TestANodeJoins(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Nodes: 3, Apart: 1, GuestsPerNode: 1, Prefix: "paljoin"})
+	l := newLab(t, fleet.Options{Nodes: 3, Apart: 1, GuestsPerNode: 1})
 	const node = "node-3"
 	first := l.Nodes()[0]
 	api := l.Clients[first.Name]
@@ -303,7 +303,7 @@ func (w *writing) end(t *testing.T) {
 // so short-lived that they are renewed in between. No write may fail.
 func TestSlowKeysChangeWithoutInterruption(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Nodes: 3, GuestsPerNode: -1, Prefix: "palkeys"})
+	l := newLab(t, fleet.Options{Nodes: 3, GuestsPerNode: -1})
 	for _, n := range l.Nodes() { // one node after the other, as an operator changes the config
 		b, err := os.ReadFile(l.config(n.Name))
 		if err != nil {

@@ -4,7 +4,6 @@ package test
 
 import (
 	"bytes"
-	"context"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -29,35 +28,16 @@ type lab struct{ *rig.Rig }
 // shared is the fleet that most tests use: three nodes, each with two bridged guests and a routed one, and a host that is in no inventory.
 var shared = rig.NewShared(func() fleet.Options {
 	// The tests keep all cores busy, so CPU pressure is not reported as a problem.
-	return fleet.Options{Prefix: "paltest", RoutedGuests: 3, Unmanaged: true,
+	return fleet.Options{RoutedGuests: 3, Unmanaged: true,
 		Config: "[sense]\ncounters = \"tc\"\n[health.norms]\ncpu_pressure = {limit = 0}\n"}
 })
 
 func TestMain(m *testing.M) { os.Exit(shared.Main(m)) }
 
-// newLab starts a separate fleet for one test. If no other test uses its prefix, the test can run in parallel.
+// newLab starts a separate fleet for one test, which can then run in parallel.
 func newLab(t testing.TB, o fleet.Options) *lab {
 	t.Helper()
-	b, err := shared.Binaries()
-	if err != nil {
-		t.Fatal(err)
-	}
-	r, err := rig.Up(t.Context(), b, o)
-	l := &lab{r}
-	if r != nil {
-		t.Cleanup(func() {
-			if t.Failed() {
-				l.ShowLogs(t)
-			}
-			if err := l.Down(context.Background()); err != nil {
-				t.Errorf("the fleet did not go down: %v", err)
-			}
-		})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
+	return &lab{shared.Separate(t, o)}
 }
 
 // sharedLab returns the shared fleet, which is ready and has no blocks.

@@ -147,7 +147,7 @@ func (g *macvtapGuest) off() {
 // the moment that the block is in force, or the destination is armed, no frame leaves.
 func TestSlowABlockedGuestOnMacvtap(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Prefix: "palmvt", Nodes: 2, GuestsPerNode: -1})
+	l := newLab(t, fleet.Options{Nodes: 2, GuestsPerNode: -1})
 	c := l.Clients["node-1"]
 	const nic = `{"mac": "52:54:00:99:01:01", "tap": "macvtap0"}`
 	for _, node := range []string{"node-1", "node-2"} {
@@ -211,7 +211,7 @@ func TestSlowAnUpgradeWithAGuestOnMacvtap(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := newLab(t, fleet.Options{Prefix: "palmvtup", Nodes: 1, GuestsPerNode: -1, Binary: old})
+	l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Binary: old})
 	l.wire(t, node)
 	l.plug(t, node)
 	guest := l.boot(t, node)

@@ -13,7 +13,7 @@ import (
 
 // BenchmarkMoves measures migrations of a light guest, and the throughput of its link to the home subnet. "make bench" prints the figures.
 func BenchmarkMoves(b *testing.B) {
-	l := newLab(b, fleet.Options{Prefix: "palmoves", Nodes: 4, Segments: 2, GuestsPerNode: 1, Unmanaged: true})
+	l := newLab(b, fleet.Options{Nodes: 4, Segments: 2, GuestsPerNode: 1, Unmanaged: true})
 	l.BenchmarkMoves(b, "node-2", "node-4", "guest2", "guest4", fleet.Unmanaged)
 	l.Move(b, "guest1", "node-4")
 	l.benchmarkTakeovers(b)

@@ -15,7 +15,7 @@ const strictFirewall = `add table inet strict { chain forward { type filter hook
 
 // TestSlowConnectionsPassStrictFirewalls moves guests between nodes that drop TCP packets without a conntrack entry.
 func TestSlowConnectionsPassStrictFirewalls(t *testing.T) {
-	l := newLab(t, fleet.Options{Prefix: "palstrict", Nodes: 4, Segments: 2, GuestsPerNode: 1, RoutedGuests: 1})
+	l := newLab(t, fleet.Options{Nodes: 4, Segments: 2, GuestsPerNode: 1, RoutedGuests: 1})
 	for _, node := range nodes {
 		l.run(t, node, "nft", strictFirewall)
 		l.run(t, node, "sysctl", "-qw", "net.bridge.bridge-nf-call-iptables=1", "net.bridge.bridge-nf-call-ip6tables=1",

@@ -12,7 +12,7 @@ import (
 func TestSlowAFirewallBreaksLinks(t *testing.T) {
 	t.Parallel()
 	const home, far, problem = "node-1", "node-2", "vm_not_connected"
-	l := newLab(t, fleet.Options{Prefix: "palpath", Nodes: 2, Segments: 2, GuestsPerNode: 1, RoutedGuests: 1})
+	l := newLab(t, fleet.Options{Nodes: 2, Segments: 2, GuestsPerNode: 1, RoutedGuests: 1})
 	closePort := func(t *testing.T, node string) (open func()) {
 		t.Helper()
 		l.run(t, node, "nft", "add table inet closed { chain in { type filter hook input priority 0; udp dport 4789 drop; }; }")

@@ -12,7 +12,7 @@ import (
 // TestSlowALinkIsRepaired damages a link in several ways while clients use it. The link runs over IPv6.
 func TestSlowALinkIsRepaired(t *testing.T) {
 	const section, home, far = "[move]\n", "node-1", "node-4"
-	l := newLab(t, fleet.Options{Prefix: "palrepair", Nodes: 4, Segments: 2, GuestsPerNode: 1, Config: section})
+	l := newLab(t, fleet.Options{Nodes: 4, Segments: 2, GuestsPerNode: 1, Config: section})
 	for _, n := range l.Nodes() {
 		l.reconfigure(t, n.Name, section, fmt.Sprintf("%saddress = %q\n", section, n.Addresses[1]))
 	}

@@ -23,7 +23,7 @@ var moves = flag.Int("moves", 18, "number of moves in TestSlowAStormOfMovesBetwe
 // or guest1's home node fails. No connection of guest1 may break, and no packet may reach or leave guest2.
 func TestSlowAStormOfMovesBetweenSubnets(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Prefix: "palfar", Nodes: 4, Segments: 2, GuestsPerNode: 1})
+	l := newLab(t, fleet.Options{Nodes: 4, Segments: 2, GuestsPerNode: 1})
 	f := l.Flows(t)
 	clients := f.Clients("guest1", "guest4") // any other guest could be on the home node
 	all := clients.All()
@@ -166,7 +166,7 @@ func (s *shaker) withoutHome(t *testing.T) (home, to string) {
 // link leads to the failed node.
 func TestSlowAGuestReturnsAfterItsHomeNodeFailed(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Prefix: "palagain", Nodes: 4, Segments: 2, GuestsPerNode: 1})
+	l := newLab(t, fleet.Options{Nodes: 4, Segments: 2, GuestsPerNode: 1})
 	f := l.Flows(t)
 	clients := f.Clients("guest1", "guest4")
 	f.Passing(clients.All())

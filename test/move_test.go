@@ -16,7 +16,7 @@ import (
 // TestAGuestMovesToAnotherSubnet moves guest1 between two subnets and within each, while clients use it, its home node fails, and it is
 // blocked.
 func TestAGuestMovesToAnotherSubnet(t *testing.T) {
-	l := newLab(t, fleet.Options{Prefix: "palmove", Nodes: 4, Segments: 2, GuestsPerNode: 1, RoutedGuests: 1, Unmanaged: true})
+	l := newLab(t, fleet.Options{Nodes: 4, Segments: 2, GuestsPerNode: 1, RoutedGuests: 1, Unmanaged: true})
 	// These hosts are on another node of the home segment, in the other segment, and on the home node.
 	neighbours := []string{"guest2", "guest4", fleet.Unmanaged}
 	route := []string{"node-4", "node-3", "node-2", "node-1"} // away, on to another node there, back to the segment, back home

@@ -20,7 +20,7 @@ const wireGuardPort = 51820
 // It does not run in parallel: beside three other fleets, wireguard-go is too slow for the clients' traffic.
 func TestSlowLinksRunThroughWireGuard(t *testing.T) {
 	const section, linkPort = "[move]\n", 4790
-	l := newLab(t, fleet.Options{Prefix: "palwg", Nodes: 4, Segments: 2, GuestsPerNode: 1, Config: section})
+	l := newLab(t, fleet.Options{Nodes: 4, Segments: 2, GuestsPerNode: 1, Config: section})
 	for node, address := range l.wireGuard(t) {
 		l.reconfigure(t, node, section, fmt.Sprintf("%saddress = %q\nport = %d\n", section, address, linkPort))
 	}

@@ -46,7 +46,7 @@ func (l *lab) unenforceable(t *testing.T) string {
 // have. Both are reported, and no block of them counts as in force. A guest whose tap appears late is not reported.
 func TestSlowAnInterfaceOutOfReach(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Prefix: "palnet", Nodes: 1, GuestsPerNode: 1})
+	l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: 1})
 	c := l.Clients["node-1"]
 	out := map[string]string{
 		"macvlan": `{"mac": "52:54:00:99:00:01"}`,

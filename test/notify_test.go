@@ -118,7 +118,7 @@ debuglevel = 1
 func (l *lab) startSMSC(t *testing.T) *smsctest.Server {
 	t.Helper()
 	var listener net.Listener
-	err := (nstest.NS{Name: "palpost-n0"}).Do(func() (err error) {
+	err := (nstest.NS{Name: l.Prefix + "-n0"}).Do(func() (err error) {
 		listener, err = net.Listen("tcp", mailHost+":2775")
 		return err
 	})
@@ -144,7 +144,7 @@ func (l *lab) must(t *testing.T, node fleet.Node, args ...string) string {
 func TestMessagesArriveOnce(t *testing.T) {
 	t.Parallel()
 	p := newPost(t)
-	l := newLab(t, fleet.Options{Prefix: "palpost", GuestsPerNode: 1, AgentEnv: []string{"SSL_CERT_FILE=" + p.path("cert.pem")},
+	l := newLab(t, fleet.Options{GuestsPerNode: 1, AgentEnv: []string{"SSL_CERT_FILE=" + p.path("cert.pem")},
 		Config: fmt.Sprintf(
 			"[sense]\ncounters = \"tc\"\n[notify]\nallow = [\"10.90.0.0/16\"]\nphone_dir = %q\n", p.path("phone"))})
 	node, leader := l.follower(t)

@@ -31,16 +31,15 @@ type container struct {
 	addr  string
 }
 
-func (c container) netns() string { return fmt.Sprintf("palvz-ct%d", c.ctid) }
+func (c container) netns() string { return fmt.Sprintf("ct%d", c.ctid) }
 func (c container) end() probe.End {
 	return probe.End{Netns: c.netns(), Addr: netip.MustParseAddr(c.addr)}
 }
 func (c container) hostIf() string  { return fmt.Sprintf("veth%d.0", c.ctid) }
 func (c container) mac() string     { return fmt.Sprintf("00:18:51:00:00:%02x", c.ctid) }
-func hub(node string) string        { return "palvz-hub" + strings.TrimPrefix(node, "node-") }
+func hub(node string) string        { return "hub" + strings.TrimPrefix(node, "node-") }
 func hubAddr(node string) string    { return "10.91.9.20" + strings.TrimPrefix(node, "node-") }
 func bridgeAddr(node string) string { return "10.90.0." + strings.TrimPrefix(node, "node-") }
-func nodeNetns(node string) string  { return "palvz-n" + strings.TrimPrefix(node, "node-") }
 
 // openvz has two nodes whose agents read the output of a simulated vzlist or prlctl. node-1 runs the tool, and node-2 reads it from a
 // socket.
@@ -76,6 +75,10 @@ func (o *openvz) netns(name string) {
 	o.run("ip", "netns", "add", name)
 	o.t.Cleanup(func() { _ = exec.CommandContext(context.Background(), "ip", "netns", "del", name).Run() })
 	o.ip(name, "link set lo up")
+}
+
+func (o *openvz) nodeNetns(node string) string {
+	return o.Prefix + "-n" + strings.TrimPrefix(node, "node-")
 }
 
 func (o *openvz) dir(node string) string {
@@ -156,7 +159,7 @@ func (o *openvz) put(path, text string) {
 // prepare makes the simulated tool of a node and the other end of its venet0, and starts the agent with them.
 func (o *openvz) prepare(node string) {
 	o.t.Helper()
-	dir, ns := o.dir(node), nodeNetns(node)
+	dir, ns := o.dir(node), o.nodeNetns(node)
 	if err := os.Mkdir(filepath.Join(dir, "conf"), 0o700); err != nil {
 		o.t.Fatal(err)
 	}
@@ -219,7 +222,7 @@ func (o *openvz) create(node string, c container) {
 		o.ip(hub(node), fmt.Sprintf("link add %s type veth peer name eth0 netns %s", c.hostIf(), c.netns()))
 		o.ip(c.netns(), "link set eth0 up", "addr add "+c.addr+"/32 dev eth0", "route add default dev eth0")
 	} else {
-		o.ip(nodeNetns(node), fmt.Sprintf("link add %s type veth peer name eth0 address %s netns %s", c.hostIf(), c.mac(), c.netns()))
+		o.ip(o.nodeNetns(node), fmt.Sprintf("link add %s type veth peer name eth0 address %s netns %s", c.hostIf(), c.mac(), c.netns()))
 		o.ip(c.netns(), "link set eth0 up", "addr add "+c.addr+"/16 dev eth0")
 	}
 	o.configure(node, c)
@@ -241,14 +244,14 @@ func (o *openvz) configure(node string, c container) {
 func (o *openvz) attach(node string, c container) {
 	o.t.Helper()
 	if !c.venet {
-		o.ip(nodeNetns(node), fmt.Sprintf("link set %s addrgenmode none", c.hostIf()), fmt.Sprintf("link set %s master br0 up", c.hostIf()))
+		o.ip(o.nodeNetns(node), fmt.Sprintf("link set %s addrgenmode none", c.hostIf()), fmt.Sprintf("link set %s master br0 up", c.hostIf()))
 		return
 	}
 	o.ip(hub(node), fmt.Sprintf("link set %s up", c.hostIf()), fmt.Sprintf("route replace %s/32 dev %s", c.addr, c.hostIf()))
 	o.run("ip", "netns", "exec", hub(node), "sh", "-c", "echo 1 > /proc/sys/net/ipv4/conf/"+c.hostIf()+"/proxy_arp")
-	o.ip(nodeNetns(node), fmt.Sprintf("route replace %s/32 via %s dev venet0 onlink", c.addr, hubAddr(node)))
-	for _, other := range []string{"palvz-n0", "palvz-n1", "palvz-n2"} {
-		if other != nodeNetns(node) {
+	o.ip(o.nodeNetns(node), fmt.Sprintf("route replace %s/32 via %s dev venet0 onlink", c.addr, hubAddr(node)))
+	for _, other := range []string{o.Prefix + "-n0", o.Prefix + "-n1", o.Prefix + "-n2"} {
+		if other != o.nodeNetns(node) {
 			o.ip(other, fmt.Sprintf("route replace %s/32 via %s", c.addr, bridgeAddr(node)))
 		}
 	}
@@ -272,7 +275,7 @@ func (o *openvz) migrate(c container, from, to string) time.Duration {
 	if c.venet {
 		o.ip(hub(from), fmt.Sprintf("link set %s netns %s", c.hostIf(), hub(to)))
 	} else {
-		o.ip(nodeNetns(from), fmt.Sprintf("link set %s netns %s", c.hostIf(), nodeNetns(to)))
+		o.ip(o.nodeNetns(from), fmt.Sprintf("link set %s netns %s", c.hostIf(), o.nodeNetns(to)))
 	}
 	o.attach(to, c)
 	start := time.Now()
@@ -317,7 +320,7 @@ func TestSlowContainersOfOpenVZ(t *testing.T) {
 
 func testContainers(t *testing.T, tool string) {
 	o := &openvz{
-		lab: newLab(t, fleet.Options{Prefix: "palvz", Nodes: 2, GuestsPerNode: -1}), t: t, tool: tool,
+		lab: newLab(t, fleet.Options{Nodes: 2, GuestsPerNode: -1}), t: t, tool: tool,
 		status: map[string]map[int]string{}, cts: map[int]container{},
 	}
 	for _, n := range []string{"node-1", "node-2"} {

@@ -25,7 +25,7 @@ func (l *lab) says(t *testing.T, node, want string, args ...string) {
 // kernel, and no answer says that it is cut off.
 func TestWatchOnlyTouchesNoPacket(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Nodes: 2, GuestsPerNode: 1, Prefix: "palwatch"})
+	l := newLab(t, fleet.Options{Nodes: 2, GuestsPerNode: 1})
 	const node = "node-1"
 	l.on(t, node, "", 0, "watch-only", "on")
 	f := l.Flows(t)
@@ -63,7 +63,7 @@ func (l *lab) restartEmpty(t *testing.T, node string) {
 // fleet.
 func TestBypassWorksWithoutAnAgent(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Nodes: 3, GuestsPerNode: 1, Prefix: "palbypass"})
+	l := newLab(t, fleet.Options{Nodes: 3, GuestsPerNode: 1})
 	const node = "node-1"
 	f := l.Flows(t)
 	flows := f.UDP("guest1", fleet.Outside)

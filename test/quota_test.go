@@ -28,7 +28,7 @@ func (l *lab) cardCounters(t *testing.T, guest string) (in, out int64) {
 // killed leader, and a purchase lifts the limit.
 func TestSlowAQuotaSurvivesFaults(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Nodes: 3, GuestsPerNode: 1, Prefix: "palquota"})
+	l := newLab(t, fleet.Options{Nodes: 3, GuestsPerNode: 1})
 	guest, other := l.guest(t, "guest1"), l.guest(t, "guest2")
 	server, visitor := &testnet.Endpoint{NS: testnet.OpenNamespace(t, other.Netns)},
 		&testnet.Endpoint{NS: testnet.OpenNamespace(t, guest.Netns)}
@@ -98,7 +98,7 @@ func TestSlowAQuotaSurvivesFaults(t *testing.T) {
 // TestMailIsClosedForAll runs the commands of the manual. The exception follows a reinstallation, and ends with a sale.
 func TestMailIsClosedForAll(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Nodes: 2, GuestsPerNode: 1, Prefix: "palnomail"})
+	l := newLab(t, fleet.Options{Nodes: 2, GuestsPerNode: 1})
 	const node = "node-1"
 	l.on(t, node, "", 3, "block", "add", "--all-vms")
 	l.on(t, node, "", 3, "block", "add", "--all-vms", "--port", "tcp")

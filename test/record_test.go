@@ -16,7 +16,7 @@ import (
 // TestSlowTheFleetKeepsItsRecord compares the agents' data in a MariaDB server with what has happened, also after the leader was killed.
 func TestSlowTheFleetKeepsItsRecord(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Prefix: "palrec", GuestsPerNode: 1, Database: true})
+	l := newLab(t, fleet.Options{GuestsPerNode: 1, Database: true})
 	has := func(want, query string) {
 		t.Helper()
 		l.Within(t, 2*time.Minute, query, func() error { // samples are written at the end of a minute

@@ -65,9 +65,9 @@ func drillCommands(t *testing.T, text string) [][3]string {
 }
 
 // newDrill starts a separate fleet, because other tests can't use it after a drill.
-func newDrill(t *testing.T, prefix string) *drill {
+func newDrill(t *testing.T) *drill {
 	t.Helper()
-	d := &drill{lab: newLab(t, fleet.Options{Prefix: prefix}), t: t, outputs: map[string]string{}}
+	d := &drill{lab: newLab(t, fleet.Options{}), t: t, outputs: map[string]string{}}
 	d.home = filepath.Join(d.Dir(), "root")
 	if err := os.MkdirAll(d.home, 0o700); err != nil {
 		t.Fatal(err)
@@ -201,7 +201,7 @@ func (d *drill) blocked(node string) (out []string) {
 
 func TestSlowDrillDamagedStore(t *testing.T) {
 	t.Parallel()
-	d := newDrill(t, "palda")
+	d := newDrill(t)
 	d.run("Drill: the end of a store is lost")
 	d.saw("palisade node show node-3", "a store was set aside at .*damaged")
 	d.saw("ls -d /var/lib/palisade/raft.aside-*", "raft.aside-2") // the first digit of the year
@@ -214,7 +214,7 @@ func TestSlowDrillDamagedStore(t *testing.T) {
 // TestSlowDrillEndedCertificate: certificates of this fleet are valid for seconds, and a node is away for longer.
 func TestSlowDrillEndedCertificate(t *testing.T) {
 	t.Parallel()
-	d := newDrill(t, "palec")
+	d := newDrill(t)
 	for _, n := range d.Nodes() {
 		b, err := os.ReadFile(d.config(n.Name))
 		if err == nil {
@@ -286,7 +286,7 @@ func TestSlowDrillEndedCertificate(t *testing.T) {
 // TestSlowDrillAllMove changes the addresses of all nodes in one maintenance window.
 func TestSlowDrillAllMove(t *testing.T) {
 	t.Parallel()
-	d := newDrill(t, "palmv")
+	d := newDrill(t)
 	for _, n := range d.Nodes() {
 		d.kill(t, n.Name)
 	}
@@ -328,7 +328,7 @@ func TestSlowDrillAllMove(t *testing.T) {
 
 func TestSlowDrillLeaving(t *testing.T) {
 	t.Parallel()
-	d := newDrill(t, "palle")
+	d := newDrill(t)
 	g, err := d.Guest("guest5")
 	if err != nil || g.Node != "node-3" {
 		t.Fatalf("guest5 is on %s: %v", g.Node, err)
@@ -382,7 +382,7 @@ func (d *drill) refused(node, command string) (string, error) {
 
 func TestSlowDrillLostQuorum(t *testing.T) {
 	t.Parallel()
-	d := newDrill(t, "pallo")
+	d := newDrill(t)
 	before, _ := d.Block(t, "node-1", client.Target{VM: "guest3"})
 	g1, err := d.Guest("guest1")
 	if err != nil {
@@ -427,7 +427,7 @@ func TestSlowDrillLostQuorum(t *testing.T) {
 
 func TestSlowDrillRestore(t *testing.T) {
 	t.Parallel()
-	d := newDrill(t, "palre")
+	d := newDrill(t)
 	g2, err := d.Guest("guest2")
 	if err != nil {
 		t.Fatal(err)

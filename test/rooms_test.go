@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 const module = "github.com/palisade/palisade/"
@@ -150,7 +152,8 @@ func mayImport() map[string][]string {
 		"internal/wait":        {"internal/loop"},
 		"internal/namespace":   {},
 		"internal/packetsock":  {},
-		"internal/nstest":      {},
+		"internal/nstest":      {"internal/testenv"},
+		"internal/testenv":     {},
 		"internal/testnet":     {"internal/wait", "internal/namespace", "internal/nstest"},
 		"internal/hook":        {"internal/configtype", "internal/text"},
 		"internal/logs":        {},
@@ -183,6 +186,7 @@ func mayImport() map[string][]string {
 		"feature/watch":          {"fsm", "feature", "httpapi", "internal/loop", "internal/text"},
 		"agent/internal/standin": {"fsm", "feature", "internal/loop", "internal/netdump", "internal/packetsock"},
 
+		"feature/apps/domain/domaintest":     {"feature/apps/domain", "internal/testenv", "internal/wait"},
 		"feature/notify/gateway/postfixtest": {"internal/nstest"},
 		"feature/upstream/routertest":        {"internal/testnet", "internal/wait"},
 	}
@@ -228,7 +232,8 @@ type goPackage struct {
 
 func listPackages(t *testing.T) []goPackage {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", "list", "-json=ImportPath,Imports,TestImports,XTestImports", module+"...")
+	argv := testenv.Online("go", "list", "-json=ImportPath,Imports,TestImports,XTestImports", module+"...")
+	cmd := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)

@@ -45,7 +45,7 @@ func (c canaries) found(text []byte) []string {
 // error, audit, state file or bundle.
 func TestSlowSecretsAreNowhere(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Prefix: "palsecret", GuestsPerNode: -1, LogLevel: "debug"})
+	l := newLab(t, fleet.Options{GuestsPerNode: -1, LogLevel: "debug"})
 	node, other := l.Nodes()[0], l.Nodes()[1]
 	secrets := canaries{
 		"the password of a feed": "canary-FeedPassw0rd-1", "the key in the query of a feed": "canary-FeedKey-22",

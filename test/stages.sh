@@ -25,7 +25,7 @@ browser="./test/chromium ./test/browser"
 debian=./test/debian
 # All other packages need no fleet. The following ones need root all the same, because their tests make a namespace, start a database, run
 # PHP or BIRD, or act as another user.
-root="./agent ./agent/guests ./agent/links ./billing ./cluster/... ./cmd/palisade ./enforce/canary ./feature/allvms ./feature/answer ./feature/antispoof ./feature/apps/... ./feature/gate ./feature/move ./feature/notify/gateway/postfixtest ./feature/quota ./feature/record ./feature/spread ./feature/upstream/... ./httpapi ./httpapi/client ./internal/links ./internal/mariadb ./internal/probe/... ./inventory/libvirt"
+root="./agent ./agent/guests ./agent/links ./billing ./cluster/... ./cmd/palisade ./enforce/canary ./feature/allvms ./feature/answer ./feature/antispoof ./feature/apps/... ./feature/gate ./feature/move ./feature/notify/gateway/postfixtest ./feature/quota ./feature/record ./feature/spread ./feature/upstream/... ./httpapi ./httpapi/client ./internal/links ./internal/mariadb ./internal/probe/... ./internal/testenv ./inventory/libvirt"
 pure() { go list ./... | grep -vxF "$(go list $fleet $kernel $qemu $networks $browser $debian)"; }
 
 having() { # PREFIX PACKAGE...: prints the packages that have a test with this prefix. To link the tests of the others would take minutes
@@ -126,7 +126,7 @@ slow_browser() { # two tests at a time. Each half has its own fleet, and always 
 	wait $other && return $code
 }
 browser_half() { # 1 or 2
-	slower ./test/browser -run "^($(grep -ho '^func TestSlow\w*' test/browser/*_test.go | cut -c6- | sed -n "$1~2p" | paste -sd '|'))\$" -args -shard "$1"
+	slower ./test/browser -run "^($(grep -ho '^func TestSlow\w*' test/browser/*_test.go | cut -c6- | sed -n "$1~2p" | paste -sd '|'))\$"
 }
 
 release_build() { for_release $(having TestRelease $(pure) $debian); }

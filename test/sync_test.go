@@ -14,7 +14,7 @@ import (
 // and what staff has blocked by hand stays.
 func TestASyncAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Prefix: "palsync", GuestsPerNode: 2, Binary: releaseAt(t, "f601857")})
+	l := newLab(t, fleet.Options{GuestsPerNode: 2, Binary: releaseAt(t, "f601857")})
 	sync := func(exit int, list string) {
 		t.Helper()
 		l.on(t, "node-1", list, exit, "block", "sync", "--reason", "unpaid", "--allow-lifting", "5", "-")

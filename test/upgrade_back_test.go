@@ -30,26 +30,26 @@ func releases(t *testing.T) []string {
 
 func TestAnUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 	t.Parallel()
-	upgradeAndBack(t, "palup", releases(t)[0])
+	upgradeAndBack(t, releases(t)[0])
 }
 
 func TestSlowUpgradesFromEarlierReleasesAndBack(t *testing.T) {
 	t.Parallel()
-	for i, old := range releases(t) {
-		upgradeAndBack(t, fmt.Sprintf("palup%d", i+1), old)
+	for _, old := range releases(t) {
+		upgradeAndBack(t, old)
 	}
 }
 
 func TestReleaseUpgradesFromTheOldestReleaseAndBack(t *testing.T) {
-	upgradeAndBack(t, "palupold", releases(t)[0])
+	upgradeAndBack(t, releases(t)[0])
 }
 
 // upgradeAndBack follows docs/upgrade.md on a fleet of an earlier release. It upgrades one node after the other, while blocks are written
 // and packets are sent. Then one node goes back, then two together, then all. In each mix, the fleet elects a leader, all nodes have the
 // same state, and blocks and tokens can be made through every node. At last the upgrade is made final. If both builds have the same
 // format, it is final from the start.
-func upgradeAndBack(t *testing.T, prefix, old string) {
-	l := newLab(t, fleet.Options{Prefix: prefix, GuestsPerNode: 2, Binary: old})
+func upgradeAndBack(t *testing.T, old string) {
+	l := newLab(t, fleet.Options{GuestsPerNode: 2, Binary: old})
 	l.readsPackageConfig(t, old)
 	b, err := shared.Binaries()
 	if err != nil {

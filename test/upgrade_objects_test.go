@@ -31,8 +31,8 @@ func TestSlowSettingsSurviveAnUpgradeAndTheWayBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, old := range releases(t) {
-		l := newLab(t, fleet.Options{Prefix: fmt.Sprintf("palupo%d", i), Nodes: 1, GuestsPerNode: -1, Binary: old})
+	for _, old := range releases(t) {
+		l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Binary: old})
 		node, err := l.Clients["node-1"].Node(t.Context(), "node-1")
 		if err != nil {
 			t.Fatal(err)

@@ -115,7 +115,7 @@ func (l *lab) setting(t *testing.T, node string, maxVMs uint64) error {
 // that.
 func TestSlowARollingUpgrade(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Prefix: "palroll", GuestsPerNode: 2})
+	l := newLab(t, fleet.Options{GuestsPerNode: 2})
 	next := nextBuild(t)
 	before := l.Binary("node-1")
 	w := watch(t, l)

@@ -28,9 +28,8 @@ func discards(t *testing.T, prefix, address string) bool {
 // one withdraws the route after a little more than a minute, and its kernel continues to block the guest.
 func TestSlowABlackholeEndsWithTheLeader(t *testing.T) {
 	t.Parallel()
-	const prefix = "palbgp"
 	section := fmt.Sprintf("[upstream]\npeer = %q\npeer_as = 64500\nlocal_as = 65001\n", mailHost)
-	l := newLab(t, fleet.Options{Prefix: prefix, GuestsPerNode: 1, Config: section})
+	l := newLab(t, fleet.Options{GuestsPerNode: 1, Config: section})
 	dir := t.TempDir()
 	(&post{dir: dir}).write(t, "bird.conf", `router id 192.0.2.1;
 protocol device { }
@@ -42,7 +41,7 @@ protocol bgp nodes {
 }
 `)
 	path := func(name string) string { return filepath.Join(dir, name) }
-	bird := []string{"netns", "exec", prefix + "-n0", "bird", "-f", "-s", path("control"), "-P", path("pid"), "-c", path("bird.conf")}
+	bird := []string{"netns", "exec", l.Prefix + "-n0", "bird", "-f", "-s", path("control"), "-P", path("pid"), "-c", path("bird.conf")}
 	nstest.Run(t, exec.CommandContext(t.Context(), "ip", bird...))
 
 	last := l.Nodes()[0]
@@ -63,7 +62,7 @@ protocol bgp nodes {
 		return nil
 	})
 	l.Eventually(t, "the router discards packets to the guest", func() error { // BIRD gives the route to its kernel a moment later
-		if !discards(t, prefix, victim) {
+		if !discards(t, l.Prefix, victim) {
 			return errors.New("its kernel has no such route")
 		}
 		return nil
@@ -75,7 +74,7 @@ protocol bgp nodes {
 	}
 	alone := time.Now()
 	l.Within(t, 2*time.Minute, "the last node withdraws the route", func() error {
-		if discards(t, prefix, victim) {
+		if discards(t, l.Prefix, victim) {
 			return errors.New("the router still has it")
 		}
 		return nil

@@ -33,7 +33,7 @@ type crew struct {
 // from their own disk without a network. One of them replaces a dead voter.
 func TestSlowVotersAndNonVoters(t *testing.T) {
 	t.Parallel()
-	c := &crew{lab: newLab(t, fleet.Options{Prefix: "palvtr", Nodes: 5, GuestsPerNode: 1, Unmanaged: true, LogLevel: "debug"})}
+	c := &crew{lab: newLab(t, fleet.Options{Nodes: 5, GuestsPerNode: 1, Unmanaged: true, LogLevel: "debug"})}
 	c.Eventually(t, "three vote and two don't", func() (err error) {
 		if c.voters, c.nonVoters, err = c.roles(t, "node-1"); err == nil && (len(c.voters) != 3 || len(c.nonVoters) != 2) {
 			err = fmt.Errorf("%v vote, %v don't", c.voters, c.nonVoters)

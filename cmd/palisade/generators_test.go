@@ -6,11 +6,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 // program runs a program in a folder. If the program fails, so does the test.
 func program(t *testing.T, dir string, argv ...string) {
 	t.Helper()
+	argv = testenv.Online(argv...)
 	cmd := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 const module, release = "github.com/palisade/palisade", "v1.2.3"
@@ -28,7 +30,8 @@ func goInstall(t *testing.T, dir string) {
 	t.Helper()
 	run := func(env []string, name string, args ...string) string {
 		t.Helper()
-		cmd := exec.CommandContext(t.Context(), name, args...)
+		argv := testenv.Online(append([]string{name}, args...)...)
+		cmd := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
 		cmd.Env, cmd.Dir = append(os.Environ(), env...), dir
 		out, err := cmd.CombinedOutput()
 		if err != nil {

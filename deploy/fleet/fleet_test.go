@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 // TestMain lets the test binary stand in for palisade. As "demo guest" it serves light guests, and as "agent" it only reports how it was
@@ -35,6 +37,7 @@ func TestMain(m *testing.M) {
 	case len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-"):
 		err = fmt.Errorf("the test binary does not stand in for palisade %s", os.Args[1])
 	default:
+		testenv.Isolate()
 		os.Exit(m.Run())
 	}
 	if err != nil {
@@ -85,6 +88,11 @@ func mimicAgent() error {
 // up builds a fleet for a test, and removes it afterwards.
 func up(t *testing.T, o Options) *Fleet {
 	t.Helper()
+	cost := testenv.Fleet
+	if o.Guests == GuestsQEMU {
+		cost = testenv.QEMU
+	}
+	testenv.Take(t, cost)
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

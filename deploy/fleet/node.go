@@ -195,14 +195,18 @@ func (f *Fleet) config(s state, n Node) []byte {
 	return b.Bytes()
 }
 
-// firstPort returns the first port of a fleet. Each prefix has its own range (collisions are rare), so that a fleet finds its ports free
-// again after an agent was down for a while.
+// firstPort returns the port from which a fleet looks for free ones. Each prefix has a range, so that a fleet rarely takes the port of
+// another one whose agent is not running. The ranges of "pal", "pal1", "pal2" … never overlap.
 func firstPort(prefix string) int {
-	const first = 18441
+	const first, ranges, portsPerRange = 18441, 300, 40
 	if prefix == "pal" {
 		return first
 	}
-	return first + int(crc32.ChecksumIEEE([]byte(prefix))%300+1)*40
+	number, err := strconv.ParseUint(strings.TrimPrefix(prefix, "pal"), 10, 32)
+	if err != nil {
+		number = uint64(crc32.ChecksumIEEE([]byte(prefix)))
+	}
+	return first + int(number%ranges+1)*portsPerRange
 }
 
 // freePort returns the first free TCP port on loopback, beginning with the given one.

@@ -18,7 +18,7 @@ const ways = `document.querySelectorAll('main line.runs').length`
 // TestSlowAnAppOnThePage: an admin scales the demo's web site, and runs another app from a file, updates it and stops it. Then the admin
 // invites a machine, which joins with the command on the page, and removes it.
 func TestSlowAnAppOnThePage(t *testing.T) {
-	l := own(t, fleet.Options{Prefix: "palwebap", Nodes: 1, GuestsPerNode: -1, Apps: true})
+	l := own(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Apps: true})
 	admin := map[string]string{"scope": "admin", "password": password}
 	if err := l.Call(t.Context(), "node-1", "PUT", "/v1/users/admin", admin, nil); err != nil {
 		t.Fatal(err)

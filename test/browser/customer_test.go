@@ -37,7 +37,7 @@ func palisade(t *testing.T, l *rig.Rig, args ...string) {
 
 // TestSlowASupportCall does what a call about one customer needs, each within its limit of clicks.
 func TestSlowASupportCall(t *testing.T) {
-	l := own(t, fleet.Options{Prefix: "palwebsc", Nodes: 1, GuestsPerNode: 3})
+	l := own(t, fleet.Options{Nodes: 1, GuestsPerNode: 3})
 	palisade(t, l, "vm", "set", "guest1", "--owner", "acme")
 	palisade(t, l, "vm", "set", "guest2", "--owner", "=1+1")
 	b := open(t, l, "node-1")
@@ -118,7 +118,7 @@ func TestSlowASupportCall(t *testing.T) {
 
 // TestSlowTheNightLeavesItsLines: without a quorum, the login says what is wrong. Afterwards the time line has the killed agents.
 func TestSlowTheNightLeavesItsLines(t *testing.T) {
-	l := own(t, fleet.Options{Prefix: "palwebnt", Nodes: 3, GuestsPerNode: -1})
+	l := own(t, fleet.Options{Nodes: 3, GuestsPerNode: -1})
 	l.Eventually(t, "all nodes vote", func() error {
 		out, err := l.Palisade(t.Context(), "node", "ls", "--json")
 		if err == nil && strings.Count(strings.ReplaceAll(out, " ", ""), `"voter":true`) != 3 {

@@ -3,7 +3,6 @@
 package browser
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/test/chromium"
 	"github.com/palisade/palisade/test/rig"
 )
@@ -18,11 +18,8 @@ import (
 // password is that of every user of the tests.
 const password = "correct horse battery staple"
 
-// shard lets several processes run these tests at the same time, each with a fleet of its own.
-var shard = flag.String("shard", "", "a digit that is added to the prefix of the shared fleet")
-
 var shared = rig.NewShared(func() fleet.Options {
-	return fleet.Options{Prefix: "palweb" + *shard, Config: "[sense]\ncounters = \"tc\"\n"}
+	return fleet.Options{Config: "[sense]\ncounters = \"tc\"\n"}
 })
 
 // browser is the Chromium that all tests share. Each tab has its own window there, and shares no cookies with others.
@@ -48,6 +45,7 @@ var makeUsers sync.Once
 // lab returns the shared fleet once it is ready and blocks nothing. The fleet has a user for each scope, named after the scope.
 func lab(t *testing.T) *rig.Rig {
 	t.Helper()
+	testenv.Take(t, testenv.Browser)
 	l := shared.Get(t)
 	makeUsers.Do(func() {
 		for _, scope := range []string{"admin", "operator", "viewer"} {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -332,30 +333,15 @@ func declareVMs(t *testing.T, l *rig.Rig, from, to int) {
 // single brings up a fleet of one node without guests, with an operator, until the test ends.
 func single(t *testing.T) *rig.Rig {
 	t.Helper()
-	return own(t, fleet.Options{Prefix: "palwebfp", Nodes: 1, GuestsPerNode: -1})
+	return own(t, fleet.Options{Nodes: 1, GuestsPerNode: -1})
 }
 
 // own returns a fleet for one test, with a user "operator".
 func own(t *testing.T, o fleet.Options) *rig.Rig {
 	t.Helper()
-	bin, err := shared.Binaries()
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := rig.Up(t.Context(), bin, o)
-	if l != nil {
-		t.Cleanup(func() {
-			if t.Failed() {
-				l.ShowLogs(t)
-			}
-			if err := l.Down(context.Background()); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	if err == nil {
-		err = l.Call(t.Context(), "node-1", "PUT", "/v1/users/operator", map[string]string{"scope": "operator", "password": password}, nil)
-	}
+	testenv.Take(t, testenv.Browser)
+	l := shared.Separate(t, o)
+	err := l.Call(t.Context(), "node-1", "PUT", "/v1/users/operator", map[string]string{"scope": "operator", "password": password}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

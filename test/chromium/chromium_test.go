@@ -10,11 +10,14 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 // TestSlowABrowserOutlivesTheThreadThatStartsIt: the tests of the fleet end threads that were in other namespaces, and must not end the
 // browser.
 func TestSlowABrowserOutlivesTheThreadThatStartsIt(t *testing.T) {
+	testenv.Take(t, testenv.Browser)
 	var browser *Browser
 	var err error
 	done := make(chan struct{})

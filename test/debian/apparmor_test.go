@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -18,6 +19,7 @@ var apparmorInit []byte
 // of a migration may be refused, even if the profile denies the hook's program, because libvirtd ends a guest whose hook fails.
 func TestSlowTheHookUnderAppArmor(t *testing.T) {
 	t.Parallel()
+	testenv.Take(t, testenv.QEMU)
 	built, err := rig.Build(t.Context())
 	if err != nil {
 		t.Fatal(err)

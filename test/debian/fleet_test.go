@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -54,6 +55,7 @@ func packTwo(t *testing.T) (first, second string) {
 // TestSlowThreeMachinesBecomeAFleet does it by hand with two commands on each, removes it as the manual says, and does it again with
 // Ansible.
 func TestSlowThreeMachinesBecomeAFleet(t *testing.T) {
+	testenv.Take(t, testenv.Fleet)
 	machines := bootThree(t)
 	first, second := packTwo(t)
 	isFleet := func(want ...string) {

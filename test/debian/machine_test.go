@@ -17,15 +17,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/test/rig"
 )
 
 const (
-	wireNS    = "paldeb-wire"
-	machineNS = "paldeb-machine"
-	guestNS   = "paldeb-guest"
-	outsideNS = "paldeb-outside"
+	wireNS    = "wire"
+	machineNS = "machine"
+	guestNS   = "guest"
+	outsideNS = "outside"
 )
+
+func TestMain(m *testing.M) {
+	testenv.Isolate()
+	m.Run()
+}
 
 // machine is a Debian machine that routes between a guest and the outside. Its disk survives a reboot, and the rules in its kernel do not.
 type machine struct {
@@ -54,7 +60,7 @@ func base(t *testing.T) string {
 	t.Log("making a Debian system (a minute, once)")
 	// debootstrap mounts /proc in the new system. It runs in its own mount namespace, so that the mount ends with it, even if it is killed.
 	// Otherwise the next run would delete files through a mount that was left.
-	must(t, "unshare", "--mount", "debootstrap", "--variant=minbase", "--include="+packages, release, draft)
+	online(t, "unshare", "--mount", "debootstrap", "--variant=minbase", "--include="+packages, release, draft)
 	if err := os.Rename(draft, dir); err != nil {
 		t.Fatal(err)
 	}
@@ -68,6 +74,12 @@ func must(t *testing.T, argv ...string) string {
 		t.Fatal(err)
 	}
 	return out
+}
+
+// online is must for a program that downloads modules or packages.
+func online(t *testing.T, argv ...string) string {
+	t.Helper()
+	return must(t, testenv.Online(argv...)...)
 }
 
 func command(argv ...string) (string, error) {

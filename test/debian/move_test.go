@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -17,6 +18,7 @@ import (
 //
 // It does not run in parallel, because it has the same namespaces as TestSlowPackage.
 func TestSlowLinksAsInstalled(t *testing.T) {
+	testenv.Take(t, testenv.Fleet)
 	built, err := rig.Build(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -24,7 +25,7 @@ func pack(t *testing.T, dist, binary, version string, more ...string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	must(t, "env", "BINARY="+binary, "VERSION="+version, "DIST="+dist, "COMPRESSION=none", "PACKAGERS="+
+	online(t, "env", "BINARY="+binary, "VERSION="+version, "DIST="+dist, "COMPRESSION=none", "PACKAGERS="+
 		strings.Join(append(more, "deb"), " "), script, "amd64")
 	return filepath.Join(dist, "palisade_"+version+"_amd64.deb")
 }
@@ -89,6 +90,7 @@ func (m *machine) reachable() {
 // TestSlowPackage installs, uses, upgrades and removes the package.
 func TestSlowPackage(t *testing.T) {
 	t.Parallel()
+	testenv.Take(t, testenv.Fleet)
 	built, err := rig.Build(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -25,8 +25,8 @@ func TestReleaseIsReproducible(t *testing.T) {
 		must(t, "git", "clone", "-q", root, dir)
 		return dir
 	}
-	first := must(t, "make", "-s", "-C", clone("a"), "release", "VERSION=1.2.3")
-	second := must(t, "env", "VERSION=1.2.3", "PACKAGERS=deb rpm tar", "HOOK_CACHE="+filepath.Join(tmp, "cache"),
+	first := online(t, "make", "-s", "-C", clone("a"), "release", "VERSION=1.2.3")
+	second := online(t, "env", "VERSION=1.2.3", "PACKAGERS=deb rpm tar", "HOOK_CACHE="+filepath.Join(tmp, "cache"),
 		filepath.Join(clone("longer/b"), "deploy/debian/build.sh"), "amd64")
 	if !strings.HasPrefix(first, second) {
 		t.Errorf("two builds differ:\n%s%s", first, second)

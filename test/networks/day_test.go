@@ -51,7 +51,7 @@ func (s *site) awaitProblem(t *testing.T, node, text string, want bool) {
 // TestSlowTheHomeBelongsToTheCard: a VM keeps its home through stops and reinstallations, until an admin ends it.
 func TestSlowTheHomeBelongsToTheCard(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, "palcard", "")
+	s := newSite(t, "")
 	for _, node := range nodes {
 		ip(t, s.ns(node), "link add quarantine up type bridge")
 	}
@@ -145,7 +145,7 @@ func TestSlowTheHomeBelongsToTheCard(t *testing.T) {
 // TestSlowALinkKeepsWhatTheHosterSet checks ports, firewalls, the config and the end of a home node.
 func TestSlowALinkKeepsWhatTheHosterSet(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, "palset", "[move]\nbridges = [\"!never*\", \"always0\"]\n")
+	s := newSite(t, "[move]\nbridges = [\"!never*\", \"always0\"]\n")
 
 	t.Run("isolation", func(t *testing.T) {
 		isolated := func(t *testing.T, v *vm, node string) {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -29,6 +30,13 @@ const (
 )
 
 var nodes = []string{"node-1", "node-2", "node-3", "node-4"}
+
+func TestMain(m *testing.M) {
+	if !nstest.InDebian() {
+		testenv.Isolate()
+	}
+	m.Run()
+}
 
 type site struct {
 	*fleet.Fleet
@@ -53,42 +61,16 @@ func binary(t *testing.T) string {
 	return b.Palisade
 }
 
-func newSite(t *testing.T, prefix, config string) *site {
+func newSite(t *testing.T, config string) *site {
 	t.Helper()
-	dir, err := os.MkdirTemp("", prefix) //nolint:usetesting // the paths of sockets must be short
+	dir, err := os.MkdirTemp("", "site") //nolint:usetesting // the paths of sockets must be short
 	if err != nil {
 		t.Fatal(err)
 	}
-	f, err := fleet.Up(t.Context(), fleet.Options{
-		Dir: dir, Binary: binary(t), Prefix: prefix, Nodes: len(nodes), Segments: 2, GuestsPerNode: -1, Config: config,
-	})
-	t.Cleanup(func() {
-		if f != nil {
-			if t.Failed() {
-				showLogs(t, f)
-			}
-			if err := f.Down(context.Background()); err != nil {
-				t.Errorf("the fleet did not go down: %v", err)
-			}
-		}
-		_ = os.RemoveAll(dir)
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &site{Fleet: f, router: prefix + "-r0"}
-}
-
-func showLogs(t *testing.T, f *fleet.Fleet) {
-	t.Helper()
-	for _, n := range f.Nodes() {
-		text, _ := os.ReadFile(f.AgentLog(n.Name))
-		for line := range strings.Lines(string(text)) {
-			if strings.Contains(line, "room=move") || !strings.Contains(line, "level=INFO") {
-				t.Log(n.Name, strings.TrimSpace(line))
-			}
-		}
-	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	r := rig.Start(t, rig.Binaries{Dir: dir, Palisade: binary(t)},
+		fleet.Options{Nodes: len(nodes), Segments: 2, GuestsPerNode: -1, Config: config})
+	return &site{Fleet: r.Fleet, router: r.Prefix + "-r0"}
 }
 
 // ns returns the network namespace of a node.

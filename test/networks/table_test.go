@@ -42,7 +42,7 @@ func TestTheManualHasTheTable(t *testing.T) {
 
 func TestSlowNetworksWithoutVLANs(t *testing.T) {
 	t.Parallel()
-	tryKinds(t, newSite(t, "palkinds", ""), false)
+	tryKinds(t, newSite(t, ""), false)
 }
 
 // TestSlowNetworksWithVLANs runs in Debian's kernel, because the kernels of many test machines have no VLANs.
@@ -56,7 +56,7 @@ func TestSlowNetworksWithVLANs(t *testing.T) {
 		}.Run(t, "^"+t.Name()+"$")
 		return
 	}
-	s := newSite(t, "palvlans", "")
+	s := newSite(t, "")
 	vms := tryKinds(t, s, true)
 
 	v := vms["VLAN-aware, the VLAN is missing there"]

@@ -11,7 +11,7 @@ import (
 // TestSlowPalisadeMovesAGuest asks libvirt for a live migration to another subnet and back. No client may notice. New clients reach the
 // guest there by a second address, which the guest does not know.
 func TestSlowPalisadeMovesAGuest(t *testing.T) {
-	l := ownLab(t, fleet.Options{Prefix: "palasked", Nodes: 2, Segments: 2, Config: "[move]\nmigrate = true\npool = [\"10.92.7.0/28\"]\n"})
+	l := ownLab(t, fleet.Options{Nodes: 2, Segments: 2, Config: "[move]\nmigrate = true\npool = [\"10.92.7.0/28\"]\n"})
 	f := l.Flows(t)
 	clients := f.Clients("guest1", fleet.Unmanaged, "node-2")
 	f.Passing(clients.All())

@@ -24,7 +24,7 @@ const restored = 3 * time.Second
 // TestABlockedGuestMigrates moves a blocked guest by live migration, under a flood in both directions. No packet passes on any node at any
 // time. The fleet is small, because booting a guest takes seconds of CPU time.
 func TestABlockedGuestMigrates(t *testing.T) {
-	l := ownLab(t, fleet.Options{Prefix: "palpair", Nodes: 2})
+	l := ownLab(t, fleet.Options{Nodes: 2})
 	f := l.Flows(t)
 	w, inno := l.wires(t, "guest1"), l.wires(t, "guest2")
 	var victims []*probe.Flow

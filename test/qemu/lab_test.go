@@ -20,7 +20,7 @@ import (
 // that is in no inventory.
 var shared = rig.NewShared(options)
 
-func options() fleet.Options { return common(fleet.Options{Prefix: "palqemu"}) }
+func options() fleet.Options { return common(fleet.Options{}) }
 
 // common adds the options that all fleets of these tests have.
 func common(o fleet.Options) fleet.Options {
@@ -44,25 +44,7 @@ func sharedLab(t *testing.T) *lab {
 // ownLab starts a separate fleet for one test.
 func ownLab(t testing.TB, o fleet.Options) *lab {
 	t.Helper()
-	b, err := shared.Binaries()
-	if err != nil {
-		t.Fatal(err)
-	}
-	r, err := rig.Up(t.Context(), b, common(o))
-	if r != nil {
-		t.Cleanup(func() {
-			if t.Failed() {
-				r.ShowLogs(t)
-			}
-			if err := r.Down(context.Background()); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &lab{r}
+	return &lab{shared.Separate(t, common(o))}
 }
 
 // where returns the node on which a guest runs.

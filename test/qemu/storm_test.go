@@ -3,12 +3,14 @@ package qemu
 import (
 	"testing"
 
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/test/soak"
 )
 
 // TestSlowALiveStorm is a small storm of live migrations with a fixed seed. "make soak" runs the long one.
 func TestSlowALiveStorm(t *testing.T) {
 	l := sharedLab(t)
+	testenv.Take(t, testenv.QEMU)
 	b, err := shared.Binaries()
 	if err != nil {
 		t.Fatal(err)

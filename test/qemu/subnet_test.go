@@ -12,7 +12,7 @@ import (
 // TestAGuestMovesToAnotherSubnet live-migrates a guest to a node in another subnet and back while clients use it, and again while it is
 // blocked. At the end, libvirtd restarts there.
 func TestAGuestMovesToAnotherSubnet(t *testing.T) {
-	l := ownLab(t, fleet.Options{Prefix: "palsubnet", Nodes: 2, Segments: 2})
+	l := ownLab(t, fleet.Options{Nodes: 2, Segments: 2})
 	f := l.Flows(t)
 	// Besides the clients outside, there is one on the guest's home node, and one is the other node itself.
 	clients := f.Clients("guest1", fleet.Unmanaged, "node-2")

@@ -1,25 +1,22 @@
 package rig
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/palisade/palisade/deploy/fleet"
 )
 
-// A test process that is killed leaves its fleets behind, and their namespaces have the names that the next run needs. So each process
-// locks its directory for as long as it lives, and the next one takes down the fleets in directories that nobody has locked.
+// A test process that is killed leaves the files of its fleets behind. So each process locks its directory for as long as it lives, and the
+// next one removes the directories that nobody has locked.
 
 const dirPrefix = "palisade-test-"
 
 // newDir makes and locks the directory of this process below parent, after it has removed those of processes that have ended.
-func newDir(ctx context.Context, parent string) (string, error) {
-	turn, err := lock(filepath.Join(parent, "palisade-tests.lock"), unix.O_CREAT, 0) // no fleet starts before the old ones are gone
+func newDir(parent string) (string, error) {
+	turn, err := lock(filepath.Join(parent, "palisade-tests.lock"), unix.O_CREAT, 0) // a new directory has no lock for a moment
 	if err != nil {
 		return "", err
 	}
@@ -29,7 +26,7 @@ func newDir(ctx context.Context, parent string) (string, error) {
 		return "", err
 	}
 	for _, other := range others {
-		if err := removeIfAbandoned(ctx, other); err != nil {
+		if err := removeIfAbandoned(other); err != nil {
 			return "", fmt.Errorf("remove %s, which an earlier test has left: %w", other, err)
 		}
 	}
@@ -41,7 +38,7 @@ func newDir(ctx context.Context, parent string) (string, error) {
 	return dir, err
 }
 
-func removeIfAbandoned(ctx context.Context, dir string) error {
+func removeIfAbandoned(dir string) error {
 	held, err := lock(dir, 0, unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) || errors.Is(err, unix.ENOENT) {
 		return nil
@@ -49,15 +46,6 @@ func removeIfAbandoned(ctx context.Context, dir string) error {
 		return err
 	}
 	defer func() { _ = unix.Close(held) }()
-	states, err := filepath.Glob(filepath.Join(dir, "*", "fleet.json"))
-	if err != nil {
-		return err
-	}
-	for _, state := range states {
-		if err := fleet.Down(ctx, filepath.Dir(state), nil); err != nil {
-			return err
-		}
-	}
 	return os.RemoveAll(dir)
 }
 

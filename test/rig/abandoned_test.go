@@ -8,7 +8,7 @@ import (
 
 func TestOnlyAbandonedDirectoriesAreRemoved(t *testing.T) {
 	parent := t.TempDir()
-	living, err := newDir(t.Context(), parent)
+	living, err := newDir(parent)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -18,7 +18,7 @@ func TestOnlyAbandonedDirectoriesAreRemoved(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := newDir(t.Context(), parent); err != nil {
+	if _, err := newDir(parent); err != nil {
 		t.Fatal(err)
 	}
 	for dir, wanted := range map[string]bool{living: true, foreign: true, abandoned: false} {

@@ -3,7 +3,6 @@
 package rig
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -12,13 +11,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 const module = "github.com/palisade/palisade/"
@@ -32,7 +32,7 @@ type Binaries struct {
 
 // Build builds both binaries, or only the probe if PALISADE_BINARY is the path of a palisade binary.
 func Build(ctx context.Context) (b Binaries, err error) {
-	if b.Dir, err = newDir(ctx, "/var/tmp"); err != nil {
+	if b.Dir, err = newDir("/var/tmp"); err != nil {
 		return b, err
 	}
 	if err := os.Chmod(b.Dir, 0o711); err != nil { // containers run as other users, and reach their files through this directory
@@ -41,7 +41,8 @@ func Build(ctx context.Context) (b Binaries, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
 	build := func(out, pkg string) { // with the flags of make build, to use its cache, and because the binary must fit into a QEMU guest
-		cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-o", out, pkg)
+		argv := testenv.Online("go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-o", out, pkg)
+		cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 		if text, berr := cmd.CombinedOutput(); berr != nil {
 			err = errors.Join(err, fmt.Errorf("build %s: %w\n%s", pkg, berr, text))
@@ -59,13 +60,18 @@ func Build(ctx context.Context) (b Binaries, err error) {
 // Rig is a fleet with a client for each node, by name.
 type Rig struct {
 	*fleet.Fleet
+	Prefix  string // of the names of its network namespaces
 	Probe   *probe.Probe
 	Clients map[string]*client.Client
 }
 
-// Up starts a fleet. It sets Dir in the options, and Binary if that is empty. If Up fails halfway, it also returns the rig, so that the
-// caller can inspect the fleet and take it down.
+// fleets counts the fleets of this process. Other processes have namespaces of their own, so the number makes a prefix unique.
+var fleets atomic.Int32 //nolint:gochecknoglobals // one for the process
+
+// Up starts a fleet. It sets Prefix and Dir in the options, and Binary if that is empty. If Up fails halfway, it also returns the rig, so
+// that the caller can inspect the fleet and take it down.
 func Up(ctx context.Context, b Binaries, o fleet.Options) (*Rig, error) {
+	o.Prefix = fmt.Sprint("pal", fleets.Add(1))
 	o.Dir, o.Binary = filepath.Join(b.Dir, o.Prefix), cmp.Or(o.Binary, b.Palisade)
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
@@ -73,11 +79,44 @@ func Up(ctx context.Context, b Binaries, o fleet.Options) (*Rig, error) {
 	if f == nil {
 		return nil, err
 	}
-	r := &Rig{Fleet: f, Probe: &probe.Probe{Binary: b.Probe, Stderr: os.Stderr}, Clients: map[string]*client.Client{}}
+	r := &Rig{Fleet: f, Prefix: o.Prefix, Probe: &probe.Probe{Binary: b.Probe, Stderr: os.Stderr}, Clients: map[string]*client.Client{}}
 	if o.NoAgents {
 		return r, err
 	}
 	return r, errors.Join(err, r.Connect())
+}
+
+// Start waits for slots in the machine's pool, and starts a fleet that ends with the test.
+func Start(t testing.TB, b Binaries, o fleet.Options) *Rig {
+	t.Helper()
+	testenv.Take(t, cost(o))
+	r, err := Up(t.Context(), b, o)
+	if r != nil {
+		t.Cleanup(func() {
+			if err := r.DataRaces(); err != nil {
+				t.Error(err)
+			}
+			KeepEvidence(t, r.Fleet)
+			if err := r.Down(context.Background()); err != nil {
+				t.Errorf("the fleet did not go down: %v", err)
+			}
+		})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+func cost(o fleet.Options) testenv.Slots {
+	switch {
+	case o.Guests == fleet.GuestsQEMU:
+		return testenv.QEMU
+	case o.Nodes == 1:
+		return testenv.OneNode
+	default:
+		return testenv.Fleet
+	}
 }
 
 // Connect creates the clients. Up calls it, unless the option NoAgents is set. Then the caller must call it once the agents run.
@@ -94,19 +133,6 @@ func (r *Rig) Connect() error {
 		r.Clients[n.Name] = c
 	}
 	return nil
-}
-
-// ShowLogs adds the end of every agent's log to the test's.
-func (r *Rig) ShowLogs(t testing.TB) {
-	t.Helper()
-	for _, n := range r.Nodes() {
-		b, err := os.ReadFile(r.AgentLog(n.Name))
-		if err != nil {
-			continue
-		}
-		lines := bytes.Split(b, []byte("\n"))
-		t.Logf("log of %s, last lines:\n%s", n.Name, bytes.Join(lines[max(0, len(lines)-25):], []byte("\n")))
-	}
 }
 
 // showNetwork logs the bridge ports, forwarding tables and neighbours of the router and of each node, and the latest kernel warnings.
@@ -277,12 +303,11 @@ func (r *Rig) Ends(t testing.TB, where string) (v4, v6 probe.End) {
 		netns = g.Netns
 		parse(g.Addresses)
 	} else {
-		prefix := strings.TrimSuffix(r.Nodes()[0].Netns, "-n1")
 		switch where {
 		case fleet.Outside:
-			netns, addrs = prefix+"-n0", r.OutsideAddresses()
+			netns, addrs = r.Prefix+"-n0", r.OutsideAddresses()
 		case fleet.Unmanaged:
-			netns, addrs = prefix+"-u1", r.UnmanagedAddresses()
+			netns, addrs = r.Prefix+"-u1", r.UnmanagedAddresses()
 		default:
 			t.Fatalf("%q is nothing in this fleet", where)
 		}

@@ -48,9 +48,9 @@ func Light(ctx context.Context, o Options) (res Result, err error) {
 	l := &storm{Options: o, began: time.Now(), pauses: rig.PausesUntil(ctx)}
 	res = Result{Part: "light", Seed: o.Seed, Failures: []string{}}
 	l.say("bringing up three nodes with %d guests", 3*perNode)
-	l.rig, err = rig.Up(ctx, o.Binaries, fleet.Options{Prefix: "palstorm", GuestsPerNode: perNode, NoAgents: true})
+	l.rig, err = rig.Up(ctx, o.Binaries, fleet.Options{GuestsPerNode: perNode, NoAgents: true})
 	if l.rig != nil {
-		defer func() { err = errors.Join(err, l.rig.Down(context.WithoutCancel(ctx))) }()
+		defer func() { err = res.finish(ctx, l.rig, err) }()
 	}
 	if err != nil {
 		return res, err

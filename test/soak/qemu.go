@@ -20,9 +20,9 @@ func QEMU(ctx context.Context, o Options) (res Result, err error) {
 	if o, err = o.complete(); err != nil {
 		return res, err
 	}
-	r, err := rig.Up(ctx, o.Binaries, fleet.Options{Prefix: "palsoakq", Guests: fleet.GuestsQEMU, GuestsPerNode: 1, Progress: o.Progress})
+	r, err := rig.Up(ctx, o.Binaries, fleet.Options{Guests: fleet.GuestsQEMU, GuestsPerNode: 1, Progress: o.Progress})
 	if r != nil {
-		defer func() { err = errors.Join(err, r.Down(context.WithoutCancel(ctx))) }()
+		defer func() { err = res.finish(ctx, r, err) }()
 	}
 	if err != nil {
 		return res, err

@@ -22,9 +22,9 @@ const reached = 0.9
 
 // Restarts runs RestartsOn on a separate fleet.
 func Restarts(ctx context.Context, o Options) (res Result, err error) {
-	r, err := rig.Up(ctx, o.Binaries, fleet.Options{Prefix: "palsoakr", Progress: o.Progress})
+	r, err := rig.Up(ctx, o.Binaries, fleet.Options{Progress: o.Progress})
 	if r != nil {
-		defer func() { err = errors.Join(err, r.Down(context.WithoutCancel(ctx))) }()
+		defer func() { err = res.finish(ctx, r, err) }()
 	}
 	if err != nil {
 		return res, err

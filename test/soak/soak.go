@@ -81,6 +81,23 @@ func (r *Result) failAll(what string, list []string) {
 	r.Failures = append(r.Failures, list[:min(len(list), shown)]...)
 }
 
+// finish takes the fleet of a storm down, and returns the storm's error together with its own. If the storm has failed, or an agent has a
+// data race, it saves the evidence first.
+func (r *Result) finish(ctx context.Context, fleet *rig.Rig, err error) error {
+	ctx = context.WithoutCancel(ctx)
+	if races := fleet.DataRaces(); races != nil {
+		r.fail("%v", races)
+	}
+	if err != nil || len(r.Failures) > 0 {
+		dir, missing := rig.SaveEvidence(ctx, fmt.Sprintf("storm-%s-seed-%d", r.Part, r.Seed), fleet.Fleet)
+		r.fail("the agents' logs, data and rules are in %s", dir)
+		if missing != nil {
+			r.fail("some evidence is missing: %v", missing)
+		}
+	}
+	return errors.Join(err, fleet.Down(ctx))
+}
+
 // until calls f until it returns nil. It gives up when the limit has passed or ctx ends, and returns f's last error.
 func until(ctx context.Context, limit, step time.Duration, f func() error) error {
 	deadline := time.Now().Add(limit)

@@ -4,11 +4,18 @@ import (
 	"os"
 	"testing"
 
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/test/rig"
 )
 
+func TestMain(m *testing.M) {
+	testenv.Isolate()
+	m.Run()
+}
+
 // TestSlowALightStorm is a small storm with a fixed seed.
 func TestSlowALightStorm(t *testing.T) {
+	testenv.Take(t, testenv.Fleet)
 	b, err := rig.Build(t.Context())
 	t.Cleanup(func() {
 		if err := os.RemoveAll(b.Dir); err != nil {
@@ -20,7 +27,7 @@ func TestSlowALightStorm(t *testing.T) {
 	}
 	res, err := Light(t.Context(), Options{Binaries: b, Seed: 20, Times: 40, Untimed: true, Progress: func(line string) { t.Log(line) }})
 	if err != nil {
-		t.Fatal(err)
+		t.Error(err)
 	}
 	for _, f := range res.Figures {
 		t.Logf("%s: %g %s", f.Name, f.Value, f.Unit)

@@ -23,6 +23,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 // Options say where an authority runs.
@@ -140,7 +142,8 @@ func program(t testing.TB, name string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := exec.CommandContext(t.Context(), "go", "tool", "-n", name)
+	argv := testenv.Online("go", "tool", "-n", name)
+	c := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
 	c.Dir = filepath.Join(filepath.Dir(strings.TrimSpace(string(module))), "test", "acme")
 	var wrong bytes.Buffer
 	c.Stderr = &wrong

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/test/rig"
 	"github.com/palisade/palisade/test/soak"
 )
@@ -29,6 +30,7 @@ type options struct {
 }
 
 func main() {
+	testenv.Isolate()
 	o := options{}
 	flag.StringVar(&o.only, "only", "", "one part: restarts, light or qemu")
 	flag.Uint64Var(&o.seed, "seed", uint64(time.Now().Unix()), "what all moves, faults and blocks are drawn from")
