@@ -7,7 +7,7 @@ LDFLAGS  := -s -w -X main.version=$(VERSION)
 BIN      := bin
 DEMO_DIR ?= /var/tmp/palisade-demo
 
-.PHONY: help build package release demo demo-down deps check test test-all test-rest release-check soak bench lint web generate fuzz clean
+.PHONY: help build build-race stress package release demo demo-down deps check test test-all test-rest release-check soak bench lint web generate fuzz clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -15,6 +15,9 @@ help: ## list the targets
 build: ## build bin/palisade (a static binary; needs only Go)
 	@mkdir -p $(BIN)
 	GOGC=400 $(GO) build -trimpath -gcflags=all=-dwarf=false -ldflags '$(LDFLAGS)' -o $(BIN)/palisade ./cmd/palisade
+
+build-race:
+	CGO_ENABLED=1 $(GO) build -race -trimpath -gcflags=all=-dwarf=false -ldflags '$(LDFLAGS)' -o $(BIN)/palisade-race ./cmd/palisade
 
 package: ## build the packages for Debian and RHEL in dist, for amd64 and arm64, with the lists of their libraries, and what billing systems install (needs only Go)
 	@deploy/debian/build.sh
@@ -44,10 +47,14 @@ test: ## as root, at most 10 minutes: what a change is likely to break, on real 
 	@$(MAKE) --no-print-directory -j2 deps build
 	@test/run.sh test
 
-test-all: test test-rest ## make test, and the rest: linter, race detector, fuzzing, storms, every browser test, the Debian package
+test-all: ## make test, and the rest: linter, race detector, fuzzing, storms, every browser test, the Debian package
+	@$(MAKE) --no-print-directory --keep-going -j1 test test-rest
 
 test-rest: deps build
 	@test/run.sh rest
+
+stress: deps build ## new and changed tests, many times, beside busy loops and with the race detector (test/stress.sh has the options)
+	@test/stress.sh
 
 release-check: deps build ## what only a release needs: arm64, equal bytes of two builds, go install from git, an upgrade from the oldest release
 	@test/run.sh release

@@ -8,3 +8,4 @@ case ${GOFLAGS:-} in
 *) export GOFLAGS="-trimpath -gcflags=all=-dwarf=false '-toolexec=\"$(realpath "$(dirname "${BASH_SOURCE[0]}")")/toolexec.sh\"' ${GOFLAGS:-}" ;;
 esac
 export CGO_ENABLED=0
+export GORACE=atexit_sleep_ms=0 # or each command with the race detector takes a second longer

@@ -8,21 +8,23 @@
 #   test/run.sh soak             as root: the long forms of tests that are short in the other tiers
 #   test/run.sh test fleet qemu  only these stages, one after the other, with their output as it comes
 #
-# The stages of a tier wait in one queue, and JOBS of them run at the same time (default 3). A stage that fails does not stop the others.
+# A tier compiles first. Then tests with a fleet, a browser or QEMU share the machine through one pool. Beside them, JOBS of the other stages
+# run at a time (default: one for each core); JOBS=1 runs all stages in turn. A stage that fails does not stop the others.
 # If a stage can't test everything, because a program or a server is missing, it is counted as skipped and names what was not tested.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 . test/stages.sh
+. test/report.sh
 
 tier=${1:-}
-[ -n "$tier" ] && [ -n "${tiers[$tier]:-}" ] || { sed -n '2,12p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2; }
+[ -n "$tier" ] && [ -n "${tiers[$tier]:-}" ] || { sed -n '2,13p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2; }
 shift
 read -ra queue <<< "${*:-${tiers[$tier]}}"
 for name in "${queue[@]}"; do
 	[[ " ${tiers[$tier]} " = *" $name "* ]] || { echo "test: the tier $tier has no stage $name; it has: ${tiers[$tier]}" >&2; exit 2; }
 done
-jobs=${JOBS:-3}
-[[ $jobs =~ ^[1-9][0-9]*$ ]] || { echo "test: JOBS is '$jobs'; give the number of stages that run at the same time, such as 3" >&2; exit 2; }
+jobs=${JOBS:-$(nproc)}
+[[ $jobs =~ ^[1-9][0-9]*$ ]] || { echo "test: JOBS is '$jobs'; give the number of stages that run at the same time, such as 2" >&2; exit 2; }
 [ $# = 0 ] && [ "$tier" != check ] || jobs=1
 
 if [ "$tier" != check ]; then
@@ -36,14 +38,8 @@ fi
 
 . test/goenv.sh
 export PALISADE_BINARY=$PWD/bin/palisade
-results=$PWD/.cache/test-$tier # for each stage: its result, its whole output, and the events of its tests
-rm -rf "$results" && mkdir -p "$results" || exit
-gotestsum=$(go -C test/tools tool -n gotestsum) || exit
+begin_report "$tier" || exit
 trap 'trap - TERM; kill 0' INT TERM
-
-gotest() { # ARGUMENT...: runs go test. Prints a line for each package, and then the tests that failed or were skipped, with their output
-	"$gotestsum" --format pkgname --format-hide-empty-pkg --format-icons text --jsonfile "$(mktemp "$results/XXXXXX.json")" -- -vet=off "$@"
-}
 
 stage() { # NAME: runs the stage, prints its result and time, and writes the result to $results
 	local begin=$SECONDS code word
@@ -64,35 +60,30 @@ stage() { # NAME: runs the stage, prints its result and time, and writes the res
 	[ "$code" = 0 ] || [ "$jobs" = 1 ] || reasons "$results/$1.log" | sed 's/^/    /'
 }
 
-reasons() { # LOG: prints the failed tests with their messages, or the end of the log if no test failed
-	if grep -q '^=== FAIL' "$1"; then
-		sed -n '/^=== Failed/,/^DONE/p' "$1" | grep -E '^=== FAIL|^panic:|_test\.go:[0-9]+: ' | cut -c1-500 | head -n 100
-	else
-		grep -v '^PASS \|^go: downloading' "$1" | tail -n 100
-	fi
-	echo "(all of it: $1)"
-}
-
-slowest() { # prints the 20 slowest tests. Subtests are left out, because their time is part of their parent's
-	local events=("$results"/*.json)
-	[ -e "${events[0]}" ] || return 0
-	echo "the slowest tests:"
-	grep -hv '"Test":"[^"]*/' "${events[@]}" | "$gotestsum" tool slowest --num 20 --threshold 0 | sed "s|^$(go list -m)/||" |
-		awk '{ printf "  %9s  %s %s\n", $3, $1, $2 }'
-}
-
-running=0
+[ $# != 0 ] || [ "$tier" = check ] || stage compile
 for name in "${queue[@]}"; do
-	[ "$running" -lt "$jobs" ] || { wait -n; running=$((running - 1)); }
-	stage "$name" &
-	running=$((running + 1))
+	if [ "$jobs" != 1 ] && [[ " $pooled " = *" $name "* ]]; then
+		stage "$name" &
+	else
+		others+=("$name")
+	fi
 done
+(
+	running=0
+	for name in "${others[@]}"; do
+		[ "$running" -lt "$jobs" ] || { wait -n; running=$((running - 1)); }
+		stage "$name" &
+		running=$((running + 1))
+	done
+	wait
+)
 wait
 slowest
-# Once more, where a shortened log still has them: each failed test with its first messages.
-[ "$jobs" = 1 ] || awk '/^=== FAIL/ { left = 8; print } /^DONE/ { left = 0 }
-	left && /_test\.go:[0-9]+: / { print substr($0, 1, 300); left-- }' "$results"/*.log
+end_report
 count() { cat "$results"/*.result | grep -c "^$1"; }
 echo "the tier $tier took $SECONDS s"
 echo "$(count passed) passed, $(count FAILED) failed, $(count SKIPPED) skipped"
-[ "$(($(count passed) + $(count SKIPPED)))" = "${#queue[@]}" ]
+for name in "${queue[@]}"; do
+	[ -e "$results/$name.result" ] || { echo "test: the stage $name was killed" >&2; exit 1; }
+done
+[ "$(count FAILED)" = 0 ]

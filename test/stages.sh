@@ -4,18 +4,21 @@
 # The stages of each tier, in the order in which they start. Long ones come first, so that none runs alone at the end.
 declare -A tiers=(
 	[check]="format vet unit"
-	[test]="unit fleet kernel qemu browser generated format"
-	[rest]="slow_fleet slow_browser networks lint slow slow_kernel race package slow_qemu fuzz web promises vuln"
+	[test]="fleet qemu browser kernel system unit generated format"
+	[rest]="slow_fleet slow_browser networks package storm slow_qemu slow slow_kernel race lint fuzz web promises vuln"
 	[release]="release_build release_upgrade"
 	[soak]="moves bystanders"
 )
+# The tests of these stages wait for slots in the machine's pool (internal/testenv), so the stages themselves start at once.
+pooled="fleet qemu browser kernel slow_fleet slow_browser networks package storm slow_qemu slow_kernel release_upgrade moves bystanders"
 skipped=75
 
-# The beginning of a test's name says its tier. The timeouts are only for tests that hang. They are long, because a busy machine may need
-# several times as long as a quiet one.
-quick() { gotest -count=1 -timeout=30m -skip='^Test(Slow|Release)' "$@"; }
-slower() { gotest -count=1 -timeout=60m -run=^TestSlow "$@"; }
-for_release() { gotest -count=1 -timeout=60m -run=^TestRelease "$@"; }
+# The beginning of a test's name says its tier. The timeout is only for tests that hang. It is long, because it includes the wait for slots.
+isolated() { gotest -exec "$PWD/internal/testenv/isolate.sh" -count=1 -timeout=45m "$@"; }
+quick() { isolated -skip='^Test(Slow|Release)' "$@"; }
+slower() { isolated -run=^TestSlow "$@"; }
+for_release() { isolated -run=^TestRelease "$@"; }
+by_pool=-parallel=100 # the pool limits how many tests run, not go test
 
 fleet="./test ./test/soak/..."
 kernel="./enforce/nft/... ./enforce/page/... ./feature/sense/count ./deploy/... ./test/matrix"
@@ -26,7 +29,11 @@ debian=./test/debian
 # All other packages need no fleet. The following ones need root all the same, because their tests make a namespace, start a database, run
 # PHP or BIRD, or act as another user.
 root="./agent ./agent/guests ./agent/links ./billing ./cluster/... ./cmd/palisade ./enforce/canary ./feature/allvms ./feature/answer ./feature/antispoof ./feature/apps/... ./feature/gate ./feature/move ./feature/notify/gateway/postfixtest ./feature/quota ./feature/record ./feature/spread ./feature/upstream/... ./httpapi ./httpapi/client ./internal/links ./internal/mariadb ./internal/probe/... ./internal/testenv ./inventory/libvirt"
-pure() { go list ./... | grep -vxF "$(go list $fleet $kernel $qemu $networks $browser $debian)"; }
+without_fleet() { go list ./... | grep -vxF "$(go list $fleet $kernel $qemu $networks $browser $debian)"; }
+pure() { without_fleet | grep -vxF "$(go list $root)"; }
+raced="./cluster ./agent/... ./httpapi ./feature/..."
+# Tests that never run with the race detector: they have one goroutine but would take minutes, send floods, or run under emulation.
+too_slow_for_race='ManyPeers|DamagedStore|^TestPlan|ThousandGuests|TooManyElements|EveryRouteWithEveryCredential|DebiansKernel|WithVLANs'
 
 having() { # PREFIX PACKAGE...: prints the packages that have a test with this prefix. To link the tests of the others would take minutes
 	local prefix=$1 dir
@@ -36,19 +43,32 @@ having() { # PREFIX PACKAGE...: prints the packages that have a test with this p
 	done
 }
 
+# A whole tier compiles what its tests need before the first one starts, so that no fleet competes with the compiler.
+compile() {
+	case $tier in
+	test) go list -export -test ./... > /dev/null && previous 1p ;;
+	rest)
+		go list -export -test ./... > /dev/null && previous '$d;p' && go list -export -tags nextformat ./cmd/palisade > /dev/null &&
+			race_agent && CGO_ENABLED=1 go list -race -export -test $raced > /dev/null
+		;;
+	release) previous '$p' ;;
+	soak) race_agent ;;
+	esac
+}
+race_agent() { make -s --no-print-directory build-race; }
+
 format() {
 	local files
 	files=$(gofmt -l $(git ls-files '*.go')) || return
 	[ -z "$files" ] || { printf 'gofmt would change:\n%s\n' "$files"; return 1; }
 }
 vet() { go vet ./...; } # only for make check: the linter has all checks of vet
-unit() {
-	if [ "$tier" = check ]; then # results of packages that did not change are taken from the cache
-		gotest -skip='^Test(Slow|Release)' -timeout 5m $(pure | grep -vxF "$(go list $root)")
-		return
-	fi
-	quick -p 3 $(pure) && # many of these tests wait, so more packages run than there are cores
-		quick -tags nextformat -run 'Format|Readable|FinishedUpgrade' ./fsm || return # the tests of formats, in a build that knows one more
+unit() { # Go's cache has the results of packages that did not change
+	gotest -skip='^Test(Slow|Release)' -timeout=20m $(pure) || return
+	[ "$tier" = check ] || gotest -tags nextformat -run 'Format|Readable|FinishedUpgrade' ./fsm # in a build that knows one more format
+}
+system() { # their results depend on the kernel and on other programs, so they are never taken from the cache
+	quick -p 3 $root || return # many of these tests wait, so more packages run than there are cores
 	local code=0
 	command -v python3 > /dev/null || { echo "python3 is not installed: the manual's example of a webhook's receiver was not run"; code=$skipped; }
 	[ "$(nproc)" -gt 1 ] || { echo "this machine has one core: how packets are spread over cores was not tested"; code=$skipped; }
@@ -67,7 +87,7 @@ generated() { # checks that the committed generated files match their sources
 	return $skipped
 }
 
-fleet() { previous 1p && quick -p 1 $fleet; }
+fleet() { previous 1p && quick $by_pool $fleet; }
 kernel() { quick -p 1 $kernel; }
 qemu() { quick $qemu; }
 browser() { quick -p 1 $browser; }
@@ -91,15 +111,8 @@ node_modules() { # installs what builds and tests the page, once for all stages 
 web() { # checks the source of the page, and that the committed types and build match it
 	node_modules && in_copy web sh -c 'cp -al "$0/web/ui/node_modules" web/ui && cd web/ui && nice npm run check && nice npm run build' "$PWD"
 }
-race() { # without tests that have only one goroutine but would take minutes, and without floods, which the detector slows down
-	local -x CGO_ENABLED=1
-	local packages="./cluster ./agent ./agent/enforcing ./agent/guests ./httpapi"
-	# The packages are compiled on all cores first. Their tests run one package after the other, or they would starve each other's raft.
-	go list -race -export -test $packages > /dev/null &&
-		gotest -race -count=1 -timeout 30m -p 1 $packages \
-			-skip '^TestSlow|ManyPeers|DamagedStore|^TestPlan|ThousandGuests|TooManyElements|EveryRouteWithEveryCredential'
-}
-slow() { slower $(having TestSlow $(pure)); }
+race() { CGO_ENABLED=1 isolated -race -p 2 -skip "^Test(Slow|Release)|$too_slow_for_race" $raced; }
+slow() { slower $(having TestSlow $(without_fleet)); }
 fuzz() { nice test/fuzz.sh 2000x; }
 vuln() { test/vuln.sh; }
 promises() { # against all releases but the oldest
@@ -110,27 +123,28 @@ promises() { # against all releases but the oldest
 	return $code
 }
 package() { slower $debian; }
-slow_fleet() { # parallel tests have separate fleets and mostly wait, so more of them run than there are processors
-	previous '1d;$!p' && slower -p 1 -parallel 4 $fleet
-}
+slow_fleet() { previous '1d;$!p' && slower $by_pool ./test; }
+storm() { race_agent && PALISADE_BINARY=$PWD/bin/palisade-race slower ./test/soak; }
 slow_kernel() { slower -p 1 $(having TestSlow $kernel); }
-networks() { gotest -count=1 -timeout=60m -parallel 4 $networks; }
+networks() { isolated $by_pool $networks; }
 slow_qemu() { slower $qemu; }
 slow_browser() { # two tests at a time. Each half has its own fleet, and always the same tests in the same order
 	local other code
-	node_modules && slower ./test/chromium || return
+	node_modules || return
 	browser_half 1 &
 	other=$!
 	browser_half 2
 	code=$?
+	slower ./test/chromium || code=1
 	wait $other && return $code
 }
 browser_half() { # 1 or 2
 	slower ./test/browser -run "^($(grep -ho '^func TestSlow\w*' test/browser/*_test.go | cut -c6- | sed -n "$1~2p" | paste -sd '|'))\$"
 }
 
-release_build() { for_release $(having TestRelease $(pure) $debian); }
+release_build() { for_release $(having TestRelease $(without_fleet) $debian); }
 release_upgrade() { previous '$p' && for_release ./test; }
 
-moves() { gotest -count=1 -timeout=60m -run='^TestSlowAStormOfMovesBetweenSubnets$' ./test -args -moves=100; }
-bystanders() { gotest -count=1 -timeout=60m -run='^TestBystanders' ./test -args -bystander-rounds=30 -bystander-seed=$RANDOM; }
+soaked() { race_agent && PALISADE_BINARY=$PWD/bin/palisade-race isolated -timeout=3h "$@"; }
+moves() { soaked -run='^TestSlowAStormOfMovesBetweenSubnets$' ./test -args -moves=100; }
+bystanders() { soaked -run='^TestBystanders' ./test -args -bystander-rounds=30 -bystander-seed=$RANDOM; }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 const (
@@ -42,6 +44,7 @@ type bed struct {
 
 func newBed(t testing.TB) *bed {
 	t.Helper()
+	testenv.Take(t, testenv.Fleet)
 	b := &bed{t: t, n1: newNetNS(t), n2: newNetNS(t), fabric: newNetNS(t), outside: newNetNS(t), buf: make([]byte, 1<<16)}
 	quiet := []string{"net.ipv6.conf.all.accept_dad=0", "net.ipv6.conf.default.accept_dad=0", "net.ipv6.conf.default.router_solicitations=0",
 		"net.ipv6.conf.default.accept_ra=0", "net.ipv4.conf.default.rp_filter=0", "net.ipv4.conf.all.rp_filter=0", "net.ipv4.icmp_ratelimit=0",

@@ -1,0 +1,71 @@
+# shellcheck shell=bash
+# Runs go test and reports on it, for test/run.sh and test/stress.sh.
+
+begin_report() { # NAME: sets $results to an empty directory for the output of this run, and records the CPU pressure there
+	results=$PWD/.cache/test-$1
+	rm -rf "$results" && mkdir -p "$results" && touch "$results/failures" || return
+	gotestsum=$(go -C test/tools tool -n gotestsum) || return
+	export PALISADE_EVIDENCE=$PWD/.cache/evidence/$1-$(date +%Y%m%d-%H%M%S)
+	(while kill -0 $$ && read -r line < /proc/pressure/cpu; do
+		echo "$(date +%T) $line"
+		sleep 5
+	done > "$results/cpu-pressure" 2> /dev/null &)
+}
+
+gotest() { # ARGUMENT...: runs go test. Prints a line for each package, and then the tests that failed or were skipped, with their output
+	local events package name
+	events=$(mktemp "$results/XXXXXX.json")
+	"$gotestsum" --format pkgname --format-hide-empty-pkg --format-icons text --jsonfile "$events" -- -vet=off "$@" && return
+	sed -nE "s|.*\"Action\":\"fail\",\"Package\":\"$(go list -m)([^\"]*)\",\"Test\":\"([^\"/]*)\".*|.\1 \2|p" "$events" | sort -u |
+		while read -r package name; do
+			echo "to repeat $name: $(repeat_command "$package" "$name" "$@")"
+		done >> "$results/failures"
+	return 1
+}
+
+repeat_command() { # PACKAGE TEST ARGUMENT...: prints a command that runs one test as go test did with these arguments
+	local command="go test -count=1 -v $1 -run '^$2\$'" variable
+	shift 2
+	while [ $# != 0 ]; do
+		case $1 in
+		-race) command+=" -race" ;;
+		-tags | -exec) command+=" $1 ${2@Q}" ;;
+		-args) command+=" $*" ;;
+		esac
+		shift
+	done
+	for variable in CGO_ENABLED PALISADE_BINARY PALISADE_PREVIOUS; do
+		[ -z "${!variable:-}" ] || command="$variable=${!variable@Q} $command"
+	done
+	echo ". test/goenv.sh; $command"
+}
+
+reasons() { # LOG: prints the failed tests with their messages, or the end of the log if no test failed
+	if grep -q '^=== FAIL' "$1"; then
+		sed -n '/^=== Failed/,/^DONE/p' "$1" | grep -E '^=== FAIL|^panic:|DATA RACE|\.go:[0-9]+: ' | cut -c1-500 | head -n 100
+	else
+		grep -v '^PASS \|^go: downloading' "$1" | tail -n 100
+	fi
+	echo "(all of it: $1)"
+}
+
+slowest() { # prints the 20 slowest tests, without their wait for slots. The time of subtests is part of their parent's
+	local events=("$results"/*.json)
+	[ -e "${events[0]}" ] || return 0
+	echo "the slowest tests:"
+	awk -F'"' -v module="$(go list -m)/" '$14 != "Test" { next }
+		{ split($16, path, "/"); test = substr($12, length(module) + 1) " " path[1] }
+		$8 == "attr" && $20 == "queued" { queued[test] += $24 }
+		$18 == "Elapsed" && $16 !~ "/" { printf "  %7.1f s  %s\n", substr($19, 2) - queued[test], test }' "${events[@]}" |
+		sort -rn | sed -n 1,20p
+}
+
+end_report() { # if anything has failed: prints each failed test with its first messages, and keeps the output beside the tests' evidence
+	grep -ls FAILED "$results"/*.result | sed 's|.*/\(.*\)\.result|the stage \1 has failed|' >> "$results/failures"
+	[ -s "$results/failures" ] || return 0
+	cat "$results"/*.log 2> /dev/null | awk '/^=== FAIL/ { left = 8; print } /^DONE/ { left = 0 }
+		left && /\.go:[0-9]+: / { print substr($0, 1, 300); left-- }' >> "$results/failures"
+	echo "the evidence is in $PALISADE_EVIDENCE" >> "$results/failures"
+	mkdir -p "$PALISADE_EVIDENCE" && find "$results" -maxdepth 1 -type f -exec cp -t "$PALISADE_EVIDENCE" {} +
+	cat "$results/failures"
+}
