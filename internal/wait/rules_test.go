@@ -10,7 +10,7 @@ import (
 
 const (
 	ownDeadline       = "this loop has its own deadline; use wait.Until, wait.Succeeds or wait.Reached"
-	upperLimit        = "an upper limit on real time fails on a busy machine; use testing/synctest, an order of events, or a benchmark"
+	upperLimit        = "a limit on real time fails on a busy machine; use testing/synctest, an order of events, cputime or a benchmark"
 	shortTimer        = "a short timer fails the test; use wait.Receive or wait.Patience"
 	shortTimeout      = "a short timeout fails on a busy machine; use wait.Until or wait.Succeeds"
 	needlessException = "this exception excuses nothing; remove it"
@@ -25,7 +25,7 @@ func (s scope) refuse(n ast.Node) (at ast.Node, advice string) {
 	case *ast.ForStmt:
 		return s.refuseLoop(n)
 	case *ast.RangeStmt:
-		if s.duration(n.X) > 0 && sleeps(n) && leavesIf(n.Body) {
+		if s.duration(n.X) > 0 && sleeps(n.Body) && leavesIf(n.Body) {
 			return n, ownDeadline
 		}
 	case *ast.IfStmt:
@@ -43,7 +43,7 @@ func (s scope) refuse(n ast.Node) (at ast.Node, advice string) {
 		}
 	case *ast.CallExpr:
 		short := func(e ast.Expr) bool { return s.duration(e) >= time.Millisecond && s.duration(e) < longEnough }
-		if callOf("*Within", "*within", "*.Until", "*until", "*Eventually", "*eventually")(n) && slices.ContainsFunc(n.Args, short) {
+		if callOf("*Within", "*.Until", "*until", "*Eventually", "*eventually")(n) && slices.ContainsFunc(n.Args, short) {
 			return n, shortTimeout
 		}
 	}
@@ -55,7 +55,7 @@ func (s scope) refuseLoop(loop *ast.ForStmt) (at ast.Node, advice string) {
 	step, counted := loop.Post.(*ast.IncDecStmt)
 	isDeadline := func(n ast.Node) bool {
 		if e, ok := n.(*ast.BinaryExpr); ok && counted && e.Op.Precedence() == token.LSS.Precedence() {
-			return types.ExprString(e.X) == types.ExprString(step.X) && s.duration(e.Y) > 1 && sleeps(loop)
+			return types.ExprString(e.X) == types.ExprString(step.X) && s.duration(e.Y) > 1 && sleeps(loop.Body)
 		}
 		return callOf("time.Now().After", "time.Now().Before", "time.Until", "time.Since")(n)
 	}
@@ -92,10 +92,16 @@ func (s scope) tooSlow(condition ast.Expr) bool {
 }
 
 func fails(n ast.Node) bool {
-	return contains(n, callOf("*.Fatal", "*.Fatalf", "*.Error", "*.Errorf", "*.Fail", "*.FailNow", "errors.New", "panic"))
+	return contains(n, callOf("*.Fatal", "*.Fatalf", "*.Error", "*.Errorf", "*.Fail", "*.FailNow", "panic"))
 }
 
-func sleeps(n ast.Node) bool { return contains(n, callOf("time.Sleep")) }
+// sleeps reports whether the body of a loop sleeps in every round.
+func sleeps(body *ast.BlockStmt) bool {
+	return slices.ContainsFunc(body.List, func(n ast.Stmt) bool {
+		statement, ok := n.(*ast.ExprStmt)
+		return ok && callOf("time.Sleep")(statement.X)
+	})
+}
 
 func leaves(n ast.Node) bool {
 	branch, ok := n.(*ast.BranchStmt)

@@ -61,6 +61,7 @@ func TestWhatTheCheckRefuses(t *testing.T) {
 	const helpers = `
 		const brief, ample = 5 * time.Second, 2 * time.Minute
 		func timed() { if time.Since(begin) > brief { t.Fatal() } }
+		func (*fake) run() { timed() }
 		func bubble(t *testing.T, test func()) { synctest.Test(t, func(*testing.T) { test() }) }
 		func BenchmarkX(b *testing.B) { timed() }`
 	for _, c := range []struct{ want, body string }{
@@ -72,6 +73,7 @@ func TestWhatTheCheckRefuses(t *testing.T) {
 		{ownDeadline, `for i := 0; i < 100 && !ok(); i++ { time.Sleep(pause) }`},
 		{ownDeadline, `for i := 0; !ok(); i++ { if i > 100 { t.Fatal() }; time.Sleep(pause) }`},
 		{upperLimit, `timed()`},
+		{upperLimit, `new(fake).run()`},
 		{upperLimit, `if took := time.Since(begin); err != nil || took >= limit { t.Error() }`},
 		{upperLimit, `took := time.Since(begin); best = min(best, took); if brief < best { t.Error() }`},
 		{upperLimit, `switch { case time.Since(begin).Seconds() > 2: t.Error() }`},
@@ -86,6 +88,7 @@ func TestWhatTheCheckRefuses(t *testing.T) {
 		{"", `wait.Until(t, "it ends", ok)`},
 		{"", `synctest.Test(t, func(t *testing.T) { timed() })`},
 		{"", `bubble(t, timed)`},
+		{"", `other.run()`},
 		{"", `if time.Since(begin) < brief { t.Error() }`},
 		{"", `if passed > rate*time.Since(begin).Seconds() { t.Error() }`},
 		{"", `if time.Since(stamp) > ample { t.Error() }`},

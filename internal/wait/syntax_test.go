@@ -47,40 +47,59 @@ func check(positions *token.FileSet, files []*ast.File) (findings []string) {
 
 // inspectRealTime visits the code that a test or an exported helper can reach without entering a bubble of testing/synctest.
 func inspectRealTime(positions *token.FileSet, files []*ast.File, visit func(scope, ast.Node)) {
-	unreached, globals, bubbles := map[string][]ast.Decl{}, values{}, []string{"synctest.Test"}
-	var queue []ast.Decl
+	globals, bubbles, mentioned := values{}, []string{"synctest.Test"}, map[string]bool{}
+	unreached := map[ast.Decl][]string{}
 	for _, file := range files {
 		helper := !strings.HasSuffix(positions.Position(file.Pos()).Filename, "_test.go")
 		for _, decl := range file.Decls {
-			function, ok := decl.(*ast.FuncDecl)
-			if !ok {
+			unreached[decl] = reachedBy(decl, helper)
+			if function, ok := decl.(*ast.FuncDecl); !ok {
 				globals.collect(decl)
-				queue = append(queue, decl)
-				continue
-			}
-			name := function.Name.Name
-			if contains(decl, callOf("synctest.Test")) {
-				bubbles = append(bubbles, name)
-			}
-			if strings.HasPrefix(name, "Test") || strings.HasPrefix(name, "Fuzz") || helper && ast.IsExported(name) {
-				queue = append(queue, decl)
-			} else {
-				unreached[name] = append(unreached[name], decl)
+			} else if contains(decl, callOf("synctest.Test")) {
+				bubbles = append(bubbles, function.Name.Name)
 			}
 		}
 	}
-	for ; len(queue) > 0; queue = queue[1:] {
-		s := scope{globals: globals, locals: values{}}
-		s.locals.collect(queue[0])
-		ast.Inspect(queue[0], func(n ast.Node) bool {
-			if name, ok := n.(*ast.Ident); ok {
-				queue = append(queue, unreached[name.Name]...)
-				delete(unreached, name.Name)
+	for before := 0; before != len(unreached); {
+		before = len(unreached)
+		for decl, names := range unreached {
+			if slices.ContainsFunc(names, func(name string) bool { return !mentioned[name] }) {
+				continue
 			}
-			visit(s, n)
-			return !callOf(bubbles...)(n)
-		})
+			delete(unreached, decl)
+			s := scope{globals: globals, locals: values{}}
+			s.locals.collect(decl)
+			ast.Inspect(decl, func(n ast.Node) bool {
+				if name, ok := n.(*ast.Ident); ok {
+					mentioned[name.Name] = true
+				}
+				visit(s, n)
+				return !callOf(bubbles...)(n)
+			})
+		}
 	}
+}
+
+// reachedBy returns the names that code must mention to reach a declaration: its own, and for a method also that of its type. Tests,
+// variables and the exported functions of a helper package need none.
+func reachedBy(decl ast.Decl, helper bool) []string {
+	switch decl := decl.(type) {
+	case *ast.GenDecl:
+		if decl.Tok == token.TYPE && len(decl.Specs) == 1 {
+			return []string{decl.Specs[0].(*ast.TypeSpec).Name.Name}
+		}
+	case *ast.FuncDecl:
+		name := decl.Name.Name
+		if strings.HasPrefix(name, "Test") || strings.HasPrefix(name, "Fuzz") || helper && ast.IsExported(name) {
+			return nil
+		}
+		if decl.Recv == nil {
+			return []string{name}
+		}
+		receiver, _, _ := strings.Cut(types.ExprString(decl.Recv.List[0].Type), "[")
+		return []string{name, strings.TrimPrefix(receiver, "*")}
+	}
+	return nil
 }
 
 // values has the expressions that are assigned to each name.
