@@ -14,6 +14,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/cputime"
 	"github.com/palisade/palisade/internal/fsmtest"
 	"github.com/palisade/palisade/internal/nstest"
 )
@@ -83,11 +84,11 @@ func TestAddressesAreAskedForOnce(t *testing.T) {
 	fastest := func(f func() error) time.Duration {
 		least := time.Hour
 		for range 5 {
-			begin := time.Now()
+			begin := cputime.Used()
 			if err := f(); err != nil {
 				t.Fatal(err)
 			}
-			least = min(least, time.Since(begin))
+			least = min(least, cputime.Used()-begin)
 		}
 		return least
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/palisade/palisade/internal/cputime"
 )
 
 func held(ids []*Block) (out []string) {
@@ -377,16 +379,16 @@ func TestManyBlocksOnAList(t *testing.T) {
 	log.ok(t, PutSettings{Settings: settings})
 	log.upload(t, "feed", "10.0.0.1/32", "192.0.2.0/24")
 	on := AddBlock{Target: Target{List: "feed"}}
-	begin := time.Now()
+	begin := cputime.Used()
 	log.ok(t, on)
-	one := time.Since(begin)
+	one := cputime.Used() - begin
 	many := make([]Op, 2000)
 	for i := range many {
 		many[i] = on
 	}
-	begin = time.Now()
+	begin = cputime.Used()
 	log.ok(t, Batch{Ops: many})
-	if took := time.Since(begin); took > 200*one && took > time.Second {
+	if took := cputime.Used() - begin; took > 200*one && took > time.Second {
 		t.Errorf("2000 blocks on a list took %s, one took %s", took, one)
 	}
 	refused := func(changes ...Op) {

@@ -2,11 +2,11 @@ package record
 
 import (
 	"fmt"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/cputime"
 	"github.com/palisade/palisade/internal/wait"
 )
 
@@ -43,25 +43,15 @@ func BenchmarkRecord(b *testing.B) {
 
 		const seconds, rate = 20, 10_000
 		rows, began = a.state().Written, time.Now()
-		before := cpuTime(b)
+		before := cputime.Used()
 		for i := range seconds {
 			time.Sleep(time.Until(began.Add(time.Duration(i) * time.Second)))
 			publish(rate / batchRows)
 		}
 		time.Sleep(time.Until(began.Add(seconds * time.Second)))
-		b.ReportMetric(100*(cpuTime(b)-before).Seconds()/time.Since(began).Seconds(), "%core")
+		b.ReportMetric(100*(cputime.Used()-before).Seconds()/time.Since(began).Seconds(), "%core")
 		wait(rows + seconds*rate)
 	}
-}
-
-// cpuTime returns the CPU time that this process has used.
-func cpuTime(b *testing.B) time.Duration {
-	b.Helper()
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 // BenchmarkTopSenders asks for the top senders of the last week, as docs/nodes.md does, with 200 VMs and two million rows.
