@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // alone moves the test to a thread in a network namespace of its own, which ends with the thread.
@@ -74,11 +75,7 @@ func open(t *testing.T, c *Canary) {
 	if err := c.Open(); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(10 * time.Second); len(fly(t, c).Passed) != len(Paths()); {
-		if time.Now().After(end) {
-			t.Fatal("the test packets do not arrive on every path")
-		}
-	}
+	wait.Until(t, "the test packets arrive on every path", func() bool { return len(fly(t, c).Passed) == len(Paths()) })
 }
 
 // TestFlight: blocked packets do not arrive. If anything lets them pass on a path, that path is reported.
@@ -104,11 +101,9 @@ func TestFlight(t *testing.T) {
 			"table inet x { chain out { type filter hook output priority -1000; policy drop; }; }", nil, Paths()},
 	} {
 		run(t, "flush ruleset\n"+s.script+"\n", "nft", "-f", "-")
-		f := fly(t, c)
+		var f Flight
 		// Fly does not wait for packets that arrive late.
-		for end := time.Now().Add(10 * time.Second); len(f.Passed) < len(s.passed) && time.Now().Before(end); {
-			f = fly(t, c)
-		}
+		wait.Until(t, s.name+": packets pass", func() bool { f = fly(t, c); return len(f.Passed) >= len(s.passed) })
 		slices.Sort(f.Passed)
 		slices.Sort(s.passed)
 		if !slices.Equal(f.Passed, s.passed) || !slices.Equal(f.Blind, s.blind) {
@@ -125,8 +120,9 @@ func TestPortsThatOthersChange(t *testing.T) {
 		c := New(Options{Wait: 100 * time.Millisecond})
 		open(t, c)
 		run(t, "", "ip", "link", "set", "palcan1", change)
-		if f, err := c.Fly(t.Context()); err == nil {
-			t.Errorf("with palcan1 set %s, it found %+v", change, f)
+		const want = "somebody has set palcan1 down or taken it off " + bridgeName
+		if f, err := c.Fly(t.Context()); err == nil || err.Error() != want {
+			t.Errorf("with palcan1 set %s, it found %+v and the error %v, want %q", change, f, err, want)
 		}
 		if err := c.Close(); err != nil {
 			t.Error(err)
