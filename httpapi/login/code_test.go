@@ -2,6 +2,7 @@ package login
 
 import (
 	"crypto/sha256"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -34,6 +35,9 @@ func TestCodeSecrets(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	codes, hashes := NewRecoveryCodes()
+	if distinct := slices.Compact(slices.Sorted(slices.Values(codes))); len(distinct) != 8 || len(hashes) != 8 {
+		t.Fatalf("got the recovery codes %q and %d hashes, want 8 different ones", codes, len(hashes))
+	}
 	for i, c := range codes {
 		if code, hash := Typed(" " + strings.ToUpper(c)); code != "" || hash != hashes[i] {
 			t.Errorf("%q is not recognized", c)
