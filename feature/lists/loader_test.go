@@ -20,6 +20,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/text/texttest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // bed has a loader in a fleet of one node, and a server with a feed.
@@ -454,20 +455,20 @@ func TestASlowSourceDoesNotDelayOthers(t *testing.T) {
 	for i := range maxLoads - 1 {
 		b.apply(fsm.DescribeList{Name: fmt.Sprint("a", i), Source: &fsm.ListSource{URL: slow.URL, Interval: time.Hour, MaxBytes: 1 << 20}})
 	}
-	b.loader.start(t.Context(), b.now)
+	start := func(now time.Time) {
+		started := make(chan struct{})
+		go func() { b.loader.start(t.Context(), now); close(started) }()
+		wait.Receive(t, "the loader starts its loads without waiting for them", started)
+	}
+	start(b.now)
 	for range maxLoads - 1 {
-		<-asked
+		wait.Receive(t, "all slow sources are asked at the same time", asked)
 	}
 	b.body = []byte("192.0.2.0/24")
 	b.source(b.server.URL, 1<<20) // "feed" comes after the names of the slow lists
-	b.loader.start(t.Context(), b.now)
-	for l, _, _ := b.store.View().List("feed"); l.Size != 1; l, _, _ = b.store.View().List("feed") {
-		if t.Context().Err() != nil {
-			t.Fatal("the other list was not loaded")
-		}
-		time.Sleep(time.Millisecond)
-	}
-	b.loader.start(t.Context(), b.now.Add(24*time.Hour))
+	start(b.now)
+	wait.Until(t, "the other list is loaded", func() bool { l, _, _ := b.store.View().List("feed"); return l.Size == 1 })
+	start(b.now.Add(24 * time.Hour))
 	close(hold)
 	b.loader.loads.Wait()
 	for name, s := range b.loader.Statuses() {
