@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -35,7 +36,7 @@ func TestAllCertificatesEndWhileTheFleetIsOff(t *testing.T) {
 	}
 	f.ready()
 	for _, n := range f.nodes {
-		if err := n.c.Renew(within(t, patience)); err != nil {
+		if err := n.c.Renew(within(t, wait.Patience)); err != nil {
 			t.Errorf("%s: %v", n.id, err)
 		}
 		if m := n.c.Certificate(); !m.NotAfter.After(time.Now().Add(pki.LeafLifetime / 2)) {

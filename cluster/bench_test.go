@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/cputime"
 )
 
 // BenchmarkReach measures the time from a proposal on a follower until all three nodes have applied it, with real disks and TLS over the
@@ -126,15 +126,9 @@ func BenchmarkIdle(b *testing.B) {
 	f := realFleet(b, 3).start().ready()
 	f.leader()
 	time.Sleep(2 * time.Second)
-	begin, cpu := time.Now(), cpuTime()
+	begin, cpu := time.Now(), cputime.Used()
 	for b.Loop() {
 		time.Sleep(5 * time.Second)
 	}
-	b.ReportMetric(100*(cpuTime()-cpu).Seconds()/time.Since(begin).Seconds(), "%core")
-}
-
-func cpuTime() time.Duration {
-	var u syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u)
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	b.ReportMetric(100*(cputime.Used()-cpu).Seconds()/time.Since(begin).Seconds(), "%core")
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/cluster/identity"
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -87,22 +88,22 @@ func TestKeysAreInTheirFilesOnly(t *testing.T) {
 	token := f.token()
 	secrets["a join token"] = token.Secret()
 	o := f.joinOptions(base, "n2", first, token)
-	if _, err := Join(within(t, patience), o); err != nil {
+	if _, err := Join(within(t, wait.Patience), o); err != nil {
 		t.Fatal(err)
 	}
 	f.add(members.Peer{ID: "n2", Address: o.Address, Gossip: o.Gossip}, base, func(_ string, o *Options) { o.Logger = log.logger() }).start()
 	f.voters = 1
 	f.ready()
-	_, err := Join(within(t, patience), f.joinOptions(base, "n2", first, token)) // refused
+	_, err := Join(within(t, wait.Patience), f.joinOptions(base, "n2", first, token)) // refused
 	if err == nil {
 		t.Fatal("joined twice")
 	}
 	errs := []string{err.Error()}
-	if err := f.nodes[1].c.Renew(within(t, patience)); err != nil {
+	if err := f.nodes[1].c.Renew(within(t, wait.Patience)); err != nil {
 		t.Fatal(err)
 	}
 	for _, rotate := range []func(context.Context, string, string) error{first.c.RotateGossipKey, first.c.RotateCA} {
-		if err := rotate(within(t, patience), "test", ""); err != nil {
+		if err := rotate(within(t, wait.Patience), "test", ""); err != nil {
 			t.Fatal(err)
 		}
 		note()

@@ -23,6 +23,7 @@ import (
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -54,7 +55,7 @@ func (n *node) outcome() error {
 		n.c = nil
 		n.mu.Unlock()
 		return err
-	case <-time.After(patience):
+	case <-time.After(wait.Patience):
 		n.t.Fatalf("Run of %s has not ended", n.id)
 	}
 	return nil
@@ -151,7 +152,7 @@ func TestCertificatesOfTheLostTimeAreRenewed(t *testing.T) {
 	}
 	renew := func(n *node) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), wait.Patience)
 		defer cancel()
 		err := n.c.Renew(ctx)
 		for err != nil && ctx.Err() == nil { // the leader may change meanwhile; the agent tries again, too
@@ -423,7 +424,7 @@ func TestABelievedCopyIsRefusedOnceTheStateKnows(t *testing.T) {
 	conn := clone.raftConn(l)
 	l.propose(fsm.Command{Actor: "node:" + n.id, Op: fsm.PutNode{Node: fsm.Node{ID: n.id, Membership: fsm.Membership{Generation: 5}}}})
 	clone.refusedAs(t, "this is its start")
-	if err := conn.SetReadDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetReadDeadline(time.Now().Add(wait.Patience)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := conn.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // slowLeader answers every proposal after a while. It counts the calls, and records the size of the largest one.
@@ -152,8 +153,8 @@ func TestUnsentIsKnown(t *testing.T) {
 	})
 	// The first call may still be sent on the dead connection. After it, the node knows that this connection is closed.
 	for i := range 3 {
-		if _, err := peer.Propose.Call(within(t, 5*time.Second), n.c.rpc, l.id, &peerpb.ProposeRequest{Commands: [][]byte{{1}}}); err == nil ||
-			i > 0 && !errors.Is(err, peer.ErrNotSent) {
+		_, err := peer.Propose.Call(within(t, wait.Patience), n.c.rpc, l.id, &peerpb.ProposeRequest{Commands: [][]byte{{1}}})
+		if err == nil || i > 0 && !errors.Is(err, peer.ErrNotSent) {
 			t.Errorf("to a dead peer: %v", err)
 		}
 	}

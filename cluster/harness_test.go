@@ -12,6 +12,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -23,6 +24,7 @@ import (
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -179,21 +181,10 @@ func (f *fleet) follower() *node {
 	return nil
 }
 
-// patience is how long a test waits for a condition. It is long because the machine may be busy. No test uses it to show that something is
-// fast.
-const patience = 2 * time.Minute
-
 // await waits for a condition.
 func (f *fleet) await(what string, ok func() bool) {
 	f.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(2 * time.Millisecond) {
-		if ok() {
-			return
-		}
-		if time.Now().After(deadline) {
-			f.t.Fatalf("waited in vain for %s", what)
-		}
-	}
+	wait.Until(f.t, what, ok)
 }
 
 // ready waits until the fleet has its voters and all running nodes are up to date.
@@ -218,17 +209,23 @@ func (f *fleet) ready() *fleet {
 	return f
 }
 
+// awaitApplied waits until all running nodes have applied an index, except for the given ones.
+func (f *fleet) awaitApplied(index uint64, except ...*node) {
+	f.t.Helper()
+	wait.Succeeds(f.t, fmt.Sprintf("all nodes apply index %d", index), func() error {
+		for _, n := range f.nodes {
+			if n.alive() && !slices.Contains(except, n) && n.store.View().Index() < index {
+				return fmt.Errorf("%s is at %d", n.id, n.store.View().Index())
+			}
+		}
+		return nil
+	})
+}
+
 // agree waits until all running nodes have applied an index, and compares their state hashes there.
 func (f *fleet) agree(index uint64) {
 	f.t.Helper()
-	f.await(fmt.Sprintf("index %d everywhere", index), func() bool {
-		for _, n := range f.nodes {
-			if n.alive() && n.store.View().Index() < index {
-				return false
-			}
-		}
-		return true
-	})
+	f.awaitApplied(index)
 	hashes := map[uint64]string{}
 	for _, n := range f.nodes {
 		if !n.alive() {
@@ -416,7 +413,7 @@ func (f *fleet) add(p members.Peer, base string, tune ...func(id string, o *Opti
 func steady(_ string, o *Options) {
 	const stall = 5 * time.Second
 	o.Timing.Lease, o.Timing.Heartbeat, o.Timing.Election = stall, stall, stall
-	o.Timing.StuckIO, o.Timing.StuckLead = patience, patience
+	o.Timing.StuckIO, o.Timing.StuckLead = 2*time.Minute, 2*time.Minute
 }
 
 // diskDir returns a directory on a real disk.
@@ -485,13 +482,13 @@ var proposals atomic.Uint64
 
 // propose changes the state like a client that waits for the fleet: on a busy machine, a leader can be lost at any time. With an
 // idempotency key, Propose resolves an unknown outcome by itself. If a proposal was certainly not written, propose repeats it until
-// patience ends.
+// wait.Patience is over.
 func (n *node) propose(cmd fsm.Command) fsm.Result {
 	n.t.Helper()
 	if cmd.Key == "" {
 		cmd.Key = fmt.Sprintf("proposal-%d", proposals.Add(1))
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Patience)
 	defer cancel()
 	res, err := n.c.Propose(ctx, cmd)
 	for errors.Is(err, fsm.ErrUnavailable) && ctx.Err() == nil {

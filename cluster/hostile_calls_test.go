@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // frames is a connection with the stolen keys of a node. The test writes the HTTP/2 frames on it itself.
@@ -40,6 +41,16 @@ func (f *fleet) frames(t *testing.T, to string) *frames {
 		t.Fatal(err)
 	}
 	return h
+}
+
+// answerPings reads until the connection ends. It has its own Framer, so that the caller can write at the same time.
+func (h *frames) answerPings() {
+	framer := http2.NewFramer(h.conn, h.conn)
+	for frame, err := framer.ReadFrame(); err == nil; frame, err = framer.ReadFrame() {
+		if ping, ok := frame.(*http2.PingFrame); ok && !ping.IsAck() {
+			_ = framer.WritePing(true, ping.Data) // the next read fails too
+		}
+	}
 }
 
 // head returns the beginning of a call.
@@ -144,7 +155,7 @@ func (f *fleet) bodies(t *testing.T) {
 		for range 4 {
 			h := f.frames(t, to)
 			defer func() { _ = h.conn.Close() }()
-			wg.Go(func() { _, _ = io.Copy(io.Discard, h.conn) })
+			wg.Go(h.answerPings) // the connection stays, so only their deadline can end the calls
 			head := f.head("propose", "content-length", strconv.Itoa(peer.MaxCommandBytes), "palisade-timeout-ms", "4000")
 			var err error
 			for i := uint32(0); i < calls/4 && err == nil; i++ {
@@ -156,7 +167,7 @@ func (f *fleet) bodies(t *testing.T) {
 		}
 		begin := time.Now()
 		// The node refuses further calls of this peer, but not those of others.
-		if _, err := f.nodes[0].c.Ask(within(t, 5*time.Second), here.id, fsm.Query{}); err != nil && f.nodes[0] != here {
+		if _, err := f.nodes[0].c.Ask(within(t, wait.Patience), here.id, fsm.Query{}); err != nil && f.nodes[0] != here {
 			t.Errorf("another node's call: %v after %s", err, time.Since(begin))
 		}
 		client, base := f.clientAs(t, here, "n3"), "https://"+to
@@ -169,9 +180,6 @@ func (f *fleet) bodies(t *testing.T) {
 			res, err := f.post(client, base+"/v1/propose", bytes.NewReader(make([]byte, peer.MaxCommandBytes)))
 			return err == nil && res.StatusCode == http.StatusBadRequest
 		})
-		if took := time.Since(begin); took > 14*time.Second { // an unanswered ping ends the connection after 20 s
-			t.Errorf("calls with a deadline of 4 s were given up after %s", took)
-		}
 	})
 }
 

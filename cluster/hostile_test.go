@@ -23,6 +23,7 @@ import (
 
 	"github.com/palisade/palisade/cluster/identity"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -67,7 +68,7 @@ func (f *fleet) besiege(t *testing.T, limit uint64, attack func()) {
 	go func() {
 		n := 0
 		for ; ctx.Err() == nil || n < 3; n++ {
-			limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+			limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait.Patience)
 			res, err := by.c.Propose(limit, declare("siege", strconv.Itoa(n)))
 			cancel()
 			if err == nil && res.Err != nil {
@@ -118,7 +119,7 @@ func from(t *testing.T, host byte, to string) net.Conn {
 // ends waits until the other end has closed the connection.
 func ends(t *testing.T, what string, conn net.Conn) {
 	t.Helper()
-	_ = conn.SetReadDeadline(time.Now().Add(patience))
+	_ = conn.SetReadDeadline(time.Now().Add(wait.Patience))
 	if _, err := io.Copy(io.Discard, conn); isTimeout(err) {
 		t.Errorf("%s: the connection is still open", what)
 	}
@@ -231,7 +232,7 @@ func TestWrongCertificatesAtThePeerPort(t *testing.T) {
 			conn := tls.Client(from(t, host, to), conf)
 			err := conn.HandshakeContext(t.Context())
 			if err == nil {
-				_ = conn.SetReadDeadline(time.Now().Add(patience))
+				_ = conn.SetReadDeadline(time.Now().Add(wait.Patience))
 				_, err = conn.Read(make([]byte, 1)) // in TLS 1.3 the refusal comes after the client is done
 			}
 			var alert tls.AlertError
@@ -256,7 +257,7 @@ func TestReplayedJoin(t *testing.T) {
 	tap, recorded := tapped(t, o.Remote)
 	direct := o.Remote
 	o.Remote = tap
-	if _, err := Join(within(t, patience), o); err != nil {
+	if _, err := Join(within(t, wait.Patience), o); err != nil {
 		t.Fatal(err)
 	}
 	// A thief sends the recorded bytes again. TLS does not accept data of another session.
@@ -272,7 +273,7 @@ func TestReplayedJoin(t *testing.T) {
 	for _, id := range []string{"n2", "n3"} {
 		o.Node, o.DataDir = id, base+"/thief-"+id
 		var refused *fsm.Error
-		if _, err := Join(within(t, patience), o); !errors.As(err, &refused) || refused.Code != fsm.CodeTokenUsed {
+		if _, err := Join(within(t, wait.Patience), o); !errors.As(err, &refused) || refused.Code != fsm.CodeTokenUsed {
 			t.Errorf("as %s: %v", id, err)
 		}
 	}
@@ -380,7 +381,7 @@ func (f *fleet) nonsense(t *testing.T) {
 			}
 			conn := f.stolen(t, to, identity.ProtoRPC)
 			_, _ = io.WriteString(conn, preface+noSettings)
-			_ = conn.SetReadDeadline(time.Now().Add(patience))
+			_ = conn.SetReadDeadline(time.Now().Add(wait.Patience))
 			if _, err := io.ReadFull(conn, make([]byte, 9)); err != nil && !isTimeout(err) { // a SETTINGS frame comes first
 				refused++
 			}

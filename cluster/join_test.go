@@ -20,6 +20,7 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -73,7 +74,7 @@ func (f *fleet) joinOptions(base, id string, by *node, token pki.JoinToken) Join
 func (f *fleet) grow(base, id string, by *node) *node {
 	f.t.Helper()
 	o := f.joinOptions(base, id, by, f.token())
-	got, err := Join(within(f.t, patience), o)
+	got, err := Join(within(f.t, wait.Patience), o)
 	if err != nil {
 		f.t.Fatalf("%s joins: %v", id, err)
 	}
@@ -123,7 +124,7 @@ func TestJoinIsRefused(t *testing.T) {
 	join := func(id string, token pki.JoinToken) (Joined, error) {
 		o := f.joinOptions(base, id, n1, token)
 		o.DataDir = filepath.Join(base, "data of "+filepath.Base("/"+id))
-		return Join(within(t, patience), o)
+		return Join(within(t, wait.Patience), o)
 	}
 	refusal := func(err error) fsm.Code {
 		if e, ok := errors.AsType[*fsm.Error](err); ok {
@@ -169,15 +170,15 @@ func TestJoinIsRefused(t *testing.T) {
 	// Another node has this address.
 	o := f.joinOptions(base, "n2", n1, f.token())
 	o.Address = o.Remote
-	if _, err := Join(within(t, patience), o); refusal(err) != fsm.CodeConflict {
+	if _, err := Join(within(t, wait.Patience), o); refusal(err) != fsm.CodeConflict {
 		t.Errorf("the address of another node: %v", err)
 	}
-	if _, err := Join(within(t, patience), f.joinOptions(base, "data of user", n1, f.token())); !errors.Is(err, ErrHasIdentity) {
+	if _, err := Join(within(t, wait.Patience), f.joinOptions(base, "data of user", n1, f.token())); !errors.Is(err, ErrHasIdentity) {
 		t.Errorf("a second time: %v", err)
 	}
 	o = f.joinOptions(base, "n2", n1, f.token())
 	n1.crash()
-	if _, err := Join(within(t, patience), o); err == nil {
+	if _, err := Join(within(t, wait.Patience), o); err == nil {
 		t.Error("Join succeeded although the only member is down")
 	}
 }
@@ -220,7 +221,7 @@ func TestLostAnswerIsAskedForAgain(t *testing.T) {
 		}
 	}()
 	o.Remote = ln.Addr().String()
-	if _, err := Join(within(t, patience), o); err == nil || !strings.Contains(err.Error(), "the same command again is safe") {
+	if _, err := Join(within(t, wait.Patience), o); err == nil || !strings.Contains(err.Error(), "the same command again is safe") {
 		t.Fatalf("the answer was lost: %v", err)
 	}
 	o.Remote = direct
@@ -231,19 +232,19 @@ func TestLostAnswerIsAskedForAgain(t *testing.T) {
 	for began := time.Now(); time.Since(began) < 1100*time.Millisecond; {
 		time.Sleep(10 * time.Millisecond)
 	}
-	got, err := Join(within(t, patience), o)
+	got, err := Join(within(t, wait.Patience), o)
 	if err != nil || got.Node != "n2" || !got.NotAfter.Equal(ends()) {
 		t.Fatalf("again: %+v, %v; the state says until %s", got, err, ends())
 	}
 	// The used token does not admit another key, even with the same node id.
 	o.DataDir = filepath.Join(base, "thief")
-	if _, err := Join(within(t, patience), o); err == nil {
+	if _, err := Join(within(t, wait.Patience), o); err == nil {
 		t.Error("a used token has admitted another key")
 	}
 	f.add(members.Peer{ID: "n2", Address: o.Address, Gossip: o.Gossip}, base).start()
 	f.ready()
 	// After the node has renewed its certificate, it can't get one with the token any more.
-	if err := f.nodes[1].c.Renew(within(t, patience)); err != nil {
+	if err := f.nodes[1].c.Renew(within(t, wait.Patience)); err != nil {
 		t.Fatal(err)
 	}
 	key, err := os.ReadFile(filepath.Join(base, "n2", identity.DirName, "node.key"))
@@ -256,7 +257,7 @@ func TestLostAnswerIsAskedForAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	var refused *fsm.Error
-	if _, err := Join(within(t, patience), o); !errors.As(err, &refused) || refused.Code != fsm.CodeTokenUsed ||
+	if _, err := Join(within(t, wait.Patience), o); !errors.As(err, &refused) || refused.Code != fsm.CodeTokenUsed ||
 		!strings.Contains(refused.Detail, "newer certificate") {
 		t.Errorf("a used token and the node's key got a certificate: %v", err)
 	}
@@ -268,7 +269,7 @@ func TestFormAfterAJoinThatFailed(t *testing.T) {
 	f, base := formed(t)
 	o := f.joinOptions(base, "n2", f.nodes[0], f.token())
 	f.nodes[0].crash()
-	if _, err := Join(within(t, patience), o); err == nil {
+	if _, err := Join(within(t, wait.Patience), o); err == nil {
 		t.Fatal("joined a fleet that does not run")
 	}
 	if _, err := Form(FormOptions{DataDir: o.DataDir, Actor: "unix:0", Node: "n2", Address: o.Address, Gossip: o.Gossip,
@@ -339,7 +340,7 @@ func TestDoorIsBounded(t *testing.T) {
 	f, base := formed(t)
 	n := f.nodes[0]
 	closed := func(conn net.Conn) []byte {
-		_ = conn.SetReadDeadline(time.Now().Add(patience))
+		_ = conn.SetReadDeadline(time.Now().Add(wait.Patience))
 		got, err := io.ReadAll(conn)
 		if isTimeout(err) {
 			t.Error("the connection stays open")
@@ -397,7 +398,7 @@ func TestDoorIsBounded(t *testing.T) {
 		if err != nil {
 			continue
 		}
-		_ = conn.SetReadDeadline(time.Now().Add(patience))
+		_ = conn.SetReadDeadline(time.Now().Add(wait.Patience))
 		if got, err := io.ReadAll(conn); err == nil || isTimeout(err) || len(got) > 0 {
 			t.Errorf("%s without a certificate: %q, %v", proto, got, err)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestNobodyIsTalkedOutOfVoting: a compromised non-voter tells the voters that they are no longer members of raft. It can't prove that
@@ -36,7 +37,7 @@ func TestNobodyIsTalkedOutOfVoting(t *testing.T) {
 			{Index: 1 << 42},
 		} {
 			hello := &peerpb.HelloRequest{Node: nonVoter.id, Membership: lie}
-			if _, err := peer.Hello.Call(within(t, patience), nonVoter.c.rpc, id, hello); err != nil {
+			if _, err := peer.Hello.Call(within(t, wait.Patience), nonVoter.c.rpc, id, hello); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -5,16 +5,16 @@ import (
 	"fmt"
 	"os"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // fleetsAtOnce is how many tests with a fleet on real disks run at the same time. They mostly wait for elections and gossip.
 const fleetsAtOnce = "14"
 
-// TestMain fails if goroutines are left at the end. It gives them some seconds to end, because a probe of memberlist may outlive its
-// shutdown.
+// TestMain fails if goroutines are left at the end. It waits for them, because a probe of memberlist may outlive its shutdown.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	chosen := false
@@ -25,15 +25,10 @@ func TestMain(m *testing.M) {
 		}
 	}
 	code := m.Run()
-	for deadline := time.Now().Add(20 * time.Second); code == 0; time.Sleep(100 * time.Millisecond) {
-		err := goleak.Find()
-		if err == nil {
-			break
-		}
-		if time.Now().After(deadline) {
-			fmt.Fprintln(os.Stderr, err)
-			code = 1
-		}
+	var leak error
+	if code == 0 && !wait.Reached(func() bool { leak = goleak.Find(); return leak == nil }) {
+		fmt.Fprintln(os.Stderr, leak)
+		code = 1
 	}
 	os.Exit(code)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/cluster/identity"
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // admitLive admits a node to a running fleet, and returns the roster that the node gets when it joins.
@@ -183,7 +184,7 @@ func TestNodeMovesToAnotherAddress(t *testing.T) {
 	}
 	n.start()
 	f.await("the fleet to take the new address", func() bool { // the node first has to find out who leads
-		res, err := n.c.Propose(within(t, patience), fsm.Command{Actor: "node:" + n.id, Key: "moved", Op: fsm.PutNode{
+		res, err := n.c.Propose(within(t, wait.Patience), fsm.Command{Actor: "node:" + n.id, Key: "moved", Op: fsm.PutNode{
 			Node: fsm.Node{ID: n.id, Name: n.id, Membership: fsm.Membership{Address: bind, Gossip: gossiping}},
 		}})
 		if res.Err != nil || err != nil && !errors.Is(err, fsm.ErrUnavailable) {
@@ -194,7 +195,7 @@ func TestNodeMovesToAnotherAddress(t *testing.T) {
 	f.ready()
 	for _, m := range f.nodes {
 		f.await(m.id+" to know the new address", func() bool { p, _ := m.c.dir.Peer(n.id); return p.Address == bind })
-		if rep, err := m.c.Ask(within(t, patience), n.id, fsm.Query{}); err != nil || rep.Node != n.id {
+		if rep, err := m.c.Ask(within(t, wait.Patience), n.id, fsm.Query{}); err != nil || rep.Node != n.id {
 			t.Errorf("%s asked it: %v", m.id, err)
 		}
 	}
@@ -222,7 +223,7 @@ func TestRetiredNodeIsCutOff(t *testing.T) {
 		return !slices.ContainsFunc(f.leader().c.Members(), func(m fsm.Member) bool { return !m.Alive })
 	})
 	gone, here := f.follower(), f.leader()
-	if _, err := gone.c.Ask(within(t, patience), here.id, fsm.Query{}); err != nil {
+	if _, err := gone.c.Ask(within(t, wait.Patience), here.id, fsm.Query{}); err != nil {
 		t.Fatal(err)
 	}
 	open := map[string]net.Conn{}
@@ -239,12 +240,12 @@ func TestRetiredNodeIsCutOff(t *testing.T) {
 		})
 	}
 	for id, conn := range open {
-		_ = conn.SetReadDeadline(time.Now().Add(patience))
+		_ = conn.SetReadDeadline(time.Now().Add(wait.Patience))
 		if _, err := conn.Read(make([]byte, 1)); err == nil || isTimeout(err) {
 			t.Errorf("%s keeps a connection of the retired node: %v", id, err)
 		}
 	}
-	if _, err := gone.c.Ask(within(t, patience), here.id, fsm.Query{}); err == nil {
+	if _, err := gone.c.Ask(within(t, wait.Patience), here.id, fsm.Query{}); err == nil {
 		t.Error("a retired node is answered")
 	}
 	if _, err := gone.c.Propose(within(t, 3*time.Second), declare("vm", "from the retired one")); err == nil {

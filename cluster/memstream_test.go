@@ -202,6 +202,7 @@ type lateTransport struct {
 
 func (t *lateTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
+	// real time: this limit is how long the simulated network keeps a message, and it fails no test.
 	for deadline := time.Now().Add(3 * time.Second); !t.net.hears(t.id, string(id)) && time.Now().Before(deadline); {
 		time.Sleep(time.Millisecond)
 	}

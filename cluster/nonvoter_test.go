@@ -243,11 +243,7 @@ func TestInnerNodesOfTheTreeDie(t *testing.T) {
 				last = f.leader().propose(declare(fmt.Sprintf("vm%d", i), strconv.Itoa(round))).Index
 			}
 			begin := time.Now()
-			for _, n := range f.nodes {
-				for n != inner && n.store.View().Index() < last {
-					time.Sleep(time.Millisecond) // virtual
-				}
-			}
+			f.awaitApplied(last, inner)
 			if took := time.Since(begin); took > 4*time.Second {
 				t.Errorf("round %d: a node with %d followers died, and the next writes took %s to reach the others", round, counts[inner.id], took)
 			}

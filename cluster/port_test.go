@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 func TestSilentConnectionsDontKeepPeersOut(t *testing.T) {
@@ -41,7 +42,7 @@ func TestSilentConnectionsDontKeepPeersOut(t *testing.T) {
 	f.nodes[1].propose(declare("vm", "one"))
 	closed := 0
 	for _, c := range conns {
-		if err := c.SetReadDeadline(time.Now().Add(patience)); err != nil {
+		if err := c.SetReadDeadline(time.Now().Add(wait.Patience)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := c.Read(make([]byte, 1)); err != nil && !errors.Is(err, context.DeadlineExceeded) && !isTimeout(err) {
@@ -116,7 +117,7 @@ func TestPeerRPCIsBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	resp, err := peer.Propose.Call(within(t, patience), f.follower().c.rpc, l.id,
+	resp, err := peer.Propose.Call(within(t, wait.Patience), f.follower().c.rpc, l.id,
 		&peerpb.ProposeRequest{Commands: [][]byte{[]byte("\xff\xff"), good}})
 	if err != nil || resp.Outcomes[0].Kind != peerpb.Outcome_KIND_INVALID || resp.Outcomes[1].Kind != peerpb.Outcome_KIND_DONE {
 		t.Errorf("outcomes %v, %v", resp, err)
@@ -135,7 +136,7 @@ func TestOneProtocolOfTwoMustBeAgreed(t *testing.T) {
 			continue
 		}
 		_, _ = conn.Write([]byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n"))
-		_ = conn.SetReadDeadline(time.Now().Add(patience))
+		_ = conn.SetReadDeadline(time.Now().Add(wait.Patience))
 		answer, err := io.ReadAll(conn)
 		if len(answer) > 0 || isTimeout(err) {
 			t.Errorf("with ALPN %q the port answered %q, %v", protos, answer, err)

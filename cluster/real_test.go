@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 func TestFormAndProposeAnywhere(t *testing.T) {
@@ -40,7 +41,7 @@ func TestFormAndProposeAnywhere(t *testing.T) {
 		}
 		select {
 		case <-n.c.Ready():
-		case <-time.After(patience):
+		case <-time.After(wait.Patience):
 			t.Errorf("%s is not ready", n.id)
 		}
 	}
@@ -57,13 +58,13 @@ func TestFormAndProposeAnywhere(t *testing.T) {
 
 	// A refusal by the state machine is returned in the same form by the leader and by a follower.
 	for _, n := range f.nodes {
-		res, err := n.c.Propose(within(t, patience), fsm.Command{Key: "on " + n.id, Op: fsm.LiftBlock{ID: "b999"}})
+		res, err := n.c.Propose(within(t, wait.Patience), fsm.Command{Key: "on " + n.id, Op: fsm.LiftBlock{ID: "b999"}})
 		if err != nil || res.Err == nil || res.Err.Code != fsm.CodeNotFound {
 			t.Errorf("refusal on %s: %+v, %v", n.id, res, err)
 		}
 	}
 	// A command that can't be encoded never leaves the node.
-	_, err := f.follower().c.Propose(within(t, patience), fsm.Command{})
+	_, err := f.follower().c.Propose(within(t, wait.Patience), fsm.Command{})
 	if err == nil || errors.Is(err, fsm.ErrUnknown) || errors.Is(err, fsm.ErrUnavailable) {
 		t.Errorf("a command without an op: %v", err)
 	}
@@ -85,7 +86,7 @@ func TestAskReachesEveryNode(t *testing.T) {
 	}).start().ready()
 	for _, from := range f.nodes {
 		for _, to := range f.nodes {
-			rep, err := from.c.Ask(within(t, patience), to.id, fsm.Query{WaitIndex: 5, Blocks: []string{"b1"}})
+			rep, err := from.c.Ask(within(t, wait.Patience), to.id, fsm.Query{WaitIndex: 5, Blocks: []string{"b1"}})
 			b := rep.Blocks["b1"]
 			if err != nil || rep.Node != to.id || rep.Enforced != 5 || !rep.At.Equal(time.Unix(12, 34)) || !b.Enforced || b.Packets != 3 ||
 				b.Bytes != 4 || b.Index != 7 {
@@ -104,11 +105,11 @@ func TestAskReachesEveryNode(t *testing.T) {
 			})
 		}
 	}
-	if _, err := f.nodes[0].c.Ask(within(t, patience), "n9", fsm.Query{}); err == nil {
+	if _, err := f.nodes[0].c.Ask(within(t, wait.Patience), "n9", fsm.Query{}); err == nil {
 		t.Error("an unknown node answered")
 	}
 	f.nodes[2].crash()
-	ctx := within(t, patience)
+	ctx := within(t, wait.Patience)
 	if _, err := f.nodes[0].c.Ask(ctx, "n3", fsm.Query{WaitIndex: 1, Blocks: []string{"b1"}}); err == nil || ctx.Err() != nil {
 		t.Errorf("Ask of a dead node returned %v, want an error before the deadline; the context's error is %v", err, ctx.Err())
 	}
@@ -260,7 +261,7 @@ func TestGossipNoticesDeathAndSpreadsSightings(t *testing.T) {
 			if got != s {
 				t.Errorf("%s was told %+v", n.id, got)
 			}
-		case <-time.After(patience):
+		case <-time.After(wait.Patience):
 			t.Fatalf("%s was told nothing", n.id)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -22,7 +23,7 @@ func TestWhoIsAdmittedAgainIsNoCopy(t *testing.T) {
 	t.Parallel()
 	f, base := formed(t)
 	o := f.joinOptions(base, "n2", f.nodes[0], f.token())
-	if _, err := Join(within(t, patience), o); err != nil {
+	if _, err := Join(within(t, wait.Patience), o); err != nil {
 		t.Fatal(err)
 	}
 	n := f.add(members.Peer{ID: "n2", Address: o.Address, Gossip: o.Gossip}, base).start()
@@ -36,7 +37,7 @@ func TestWhoIsAdmittedAgainIsNoCopy(t *testing.T) {
 	if m, _ := f.nodes[0].store.View().Node("n2"); m.Generation != 0 {
 		t.Fatalf("the state knows of start %d: this tests nothing", m.Generation)
 	}
-	if _, err := Join(within(t, patience), o); err != nil {
+	if _, err := Join(within(t, wait.Patience), o); err != nil {
 		t.Fatal(err)
 	}
 	n.start()
@@ -51,7 +52,7 @@ func TestAMemberComesBackWithItsKey(t *testing.T) {
 	f.grow(base, "n2", f.nodes[0])
 	f.ready()
 	o := f.joinOptions(base, "n3", f.nodes[1], f.token())
-	if _, err := Join(within(t, patience), o); err != nil {
+	if _, err := Join(within(t, wait.Patience), o); err != nil {
 		t.Fatal(err)
 	}
 	f.expire(o.DataDir)
@@ -90,7 +91,7 @@ func TestAMemberComesBackWithItsKey(t *testing.T) {
 			`holds the identity of node "n3"`},
 	} {
 		c.o.Token = c.token
-		_, err := Join(within(t, patience), c.o)
+		_, err := Join(within(t, wait.Patience), c.o)
 		var refused *fsm.Error
 		if errors.As(err, &refused) && refused.Code != c.code || c.code != "" && refused == nil ||
 			err == nil || !strings.Contains(err.Error(), c.message) {
@@ -102,7 +103,7 @@ func TestAMemberComesBackWithItsKey(t *testing.T) {
 	}
 
 	o.Token = f.token(forMember)
-	got, err := Join(within(t, patience), o)
+	got, err := Join(within(t, wait.Patience), o)
 	if err != nil || !got.Again || got.Node != "n3" || time.Until(got.NotAfter) < 80*24*time.Hour {
 		t.Fatalf("came back: %+v, %v", got, err)
 	}
@@ -119,7 +120,7 @@ func TestAMemberComesBackWithItsKey(t *testing.T) {
 		t.Errorf("was %+v, is %+v", member.Membership, node.Membership)
 	}
 	o.Token = f.token(forMember)
-	if _, err := Join(within(t, patience), o); !errors.Is(err, ErrHasIdentity) || !strings.Contains(err.Error(), "renews itself") {
+	if _, err := Join(within(t, wait.Patience), o); !errors.Is(err, ErrHasIdentity) || !strings.Contains(err.Error(), "renews itself") {
 		t.Errorf("with a certificate that is good: %v", err)
 	}
 }

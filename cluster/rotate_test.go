@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -32,7 +33,7 @@ func (f *fleet) busy() (stop func() (int, []error)) {
 					return
 				default:
 				}
-				write, end := context.WithTimeout(context.Background(), patience)
+				write, end := context.WithTimeout(context.Background(), wait.Patience)
 				res, err := c.Propose(write, declare("vm", fmt.Sprint(n.id, i)))
 				end()
 				if err == nil && res.Err != nil {
@@ -63,7 +64,7 @@ func renew(n *node) error {
 	if !n.c.AuthorityChanged() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Patience)
 	defer cancel()
 	return n.c.Renew(ctx)
 }
@@ -73,10 +74,10 @@ func TestAuthorityIsRotatedUnderWrites(t *testing.T) {
 	f := realFleet(t, 3, steady).start().ready()
 	old := f.state().CAs[0].ID
 	stop := f.busy()
-	if err := f.follower().c.RotateCA(within(t, patience), "token:test", "local"); err != nil {
+	if err := f.follower().c.RotateCA(within(t, wait.Patience), "token:test", "local"); err != nil {
 		t.Fatal(err)
 	}
-	if refused, ok := errors.AsType[*fsm.Error](f.follower().c.RotateCA(within(t, patience), "token:test", "local")); !ok ||
+	if refused, ok := errors.AsType[*fsm.Error](f.follower().c.RotateCA(within(t, wait.Patience), "token:test", "local")); !ok ||
 		refused.Code != fsm.CodeConflict {
 		t.Errorf("a second rotation meanwhile: %v", refused)
 	}
@@ -128,7 +129,7 @@ func TestRenewedCertificateDropsNothing(t *testing.T) {
 	stop := f.busy()
 	for _, n := range f.nodes {
 		old := n.c.identity.Certificate()
-		if err := n.c.Renew(within(t, patience)); err != nil {
+		if err := n.c.Renew(within(t, wait.Patience)); err != nil {
 			t.Fatalf("%s: %v", n.id, err)
 		}
 		m := n.c.Certificate()
@@ -153,7 +154,7 @@ func TestNobodyRenewsForAnother(t *testing.T) {
 	f := realFleet(t, 3).start().ready()
 	l, n := f.leader(), f.follower()
 	before, _ := l.store.View().Node("n1")
-	resp, err := l.c.onRenew(within(t, patience), n.id, mustRenew(t, n))
+	resp, err := l.c.onRenew(within(t, wait.Patience), n.id, mustRenew(t, n))
 	if err != nil || resp.GetRefusal() != nil {
 		t.Fatalf("%v, %v", err, resp.GetRefusal())
 	}
@@ -180,7 +181,8 @@ func TestServingCertificateHasNobodyElsesName(t *testing.T) {
 	if n.id == other {
 		other = "n2"
 	}
-	chain, err := n.c.ServingCertificate(within(t, patience), mustRequest(t, mustKey(t)), []string{n.id, "localhost", strings.ToUpper(other)},
+	chain, err := n.c.ServingCertificate(within(t, wait.Patience), mustRequest(t, mustKey(t)),
+		[]string{n.id, "localhost", strings.ToUpper(other)},
 		nil)
 	if err != nil {
 		t.Fatal(err)
@@ -213,7 +215,7 @@ func TestGossipKeyIsRotated(t *testing.T) {
 	slow := f.follower()
 	hold[slow.id].Lock()
 	l := f.leader()
-	if err := l.c.RotateGossipKey(within(t, patience), "token:test", "local"); err != nil {
+	if err := l.c.RotateGossipKey(within(t, wait.Patience), "token:test", "local"); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {
@@ -231,7 +233,7 @@ func TestGossipKeyIsRotated(t *testing.T) {
 		t.Helper()
 		before := f.state().GossipKeys[0].ID
 		for {
-			err := f.follower().c.RotateGossipKey(within(t, patience), "token:test", "local")
+			err := f.follower().c.RotateGossipKey(within(t, wait.Patience), "token:test", "local")
 			if err == nil {
 				break
 			}
@@ -257,7 +259,7 @@ func TestGossipKeyIsRotated(t *testing.T) {
 	for _, n := range f.nodes[1:] {
 		select {
 		case <-n.sightings:
-		case <-time.After(patience):
+		case <-time.After(wait.Patience):
 			t.Errorf("%s was told nothing", n.id)
 		}
 	}
@@ -288,7 +290,7 @@ func TestRetiredNodeDoesNotKnowTheGossipKey(t *testing.T) {
 	gone, old := f.follower(), f.state().GossipKeys[0].ID
 	// A rotation that is under way when the node is retired is not enough, because the node may have the new key already.
 	hold[gone.id].Lock()
-	if err := f.leader().c.RotateGossipKey(within(t, patience), "token:test", "local"); err != nil {
+	if err := f.leader().c.RotateGossipKey(within(t, wait.Patience), "token:test", "local"); err != nil {
 		t.Fatal(err)
 	}
 	halfway := f.state().GossipKeys[1].ID

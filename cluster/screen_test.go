@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // retire asks this node to retire another one, and returns the refusal, or nil.
@@ -20,7 +21,7 @@ func (n *node) retire(id string) *fsm.Error {
 // refusal proposes an op and returns why it was refused, nil if it was not.
 func (n *node) refusal(op fsm.Op) *fsm.Error {
 	n.t.Helper()
-	res, err := n.c.Propose(within(n.t, 20*time.Second), fsm.Command{Actor: "test", Op: op})
+	res, err := n.c.Propose(within(n.t, wait.Patience), fsm.Command{Actor: "test", Op: op})
 	if err != nil {
 		n.t.Errorf("%T: %v", op, err)
 	}

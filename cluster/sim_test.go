@@ -24,6 +24,7 @@ import (
 
 	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/cputime"
 )
 
 // Assumed latency of the network and the disks: those of one data centre.
@@ -99,12 +100,12 @@ func manyPeers(t *testing.T, sizes []int) {
 			p = newProfiler()
 		}
 		synctest.Test(t, func(t *testing.T) {
-			began := cpuTime()
+			began := cputime.Used()
 			s := simulate(t, n)
 			got = s.measure(t, p)
 			s.killInner(t, &got)
 			s.stopVirtual()
-			t.Logf("%+v; %.1f s of CPU", got, (cpuTime() - began).Seconds())
+			t.Logf("%+v; %.1f s of CPU", got, (cputime.Used() - began).Seconds())
 		})
 		all = append(all, got)
 		limit := 12.0 // ms: two voters append the entry, and each level of the tree passes it on

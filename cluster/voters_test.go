@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // set changes the settings of the fleet.
@@ -240,12 +241,11 @@ func TestANodeThatCantVoteKeepsRaftStill(t *testing.T) {
 		}
 		return alive == 3
 	})
-	for since, end := time.Now(), time.Now().Add(20*time.Second); time.Since(since) < 5*time.Second; time.Sleep(10 * time.Millisecond) {
+	since := time.Now()
+	wait.Until(t, "raft has one member for 5 s", func() bool {
 		if n := len(l.c.running.Load().servers()); n != 1 {
 			since = time.Now()
 		}
-		if time.Now().After(end) {
-			t.Fatal("raft's members change for ever")
-		}
-	}
+		return time.Since(since) >= 5*time.Second
+	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/cluster/identity"
 	"github.com/palisade/palisade/cluster/members"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestWhoWasCutOffComesBack: a copy is accepted, because nothing answers at the node's address, as if the node had moved. But the original
@@ -72,11 +73,7 @@ func TestWhoWasCutOffComesBack(t *testing.T) {
 	b.asked = time.Now().Add(-2 * askAgain)
 	c.incarnations["n"] = b
 	c.mu.Unlock()
-	for deadline := time.Now().Add(10 * time.Second); !refused(meet(copied)); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the copy is still accepted, although the original answers at the node's address")
-		}
-	}
+	wait.Until(t, "the copy is refused, because the original answers at the node's address", func() bool { return refused(meet(copied)) })
 	floor.Store(3)
 	if !refused(meet(original)) {
 		t.Error("an incarnation is accepted although the state knows of a later start")
@@ -84,11 +81,7 @@ func TestWhoWasCutOffComesBack(t *testing.T) {
 	if !c.mustCut("n", original) {
 		t.Error("the state knows of a later start, and the connections stay")
 	}
-	for deadline := time.Now().Add(10 * time.Second); cuts.Load() < 4; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("connections were cut %d times", cuts.Load())
-		}
-	}
+	wait.Until(t, "connections are cut four times", func() bool { return cuts.Load() >= 4 })
 }
 
 // TestOneNodeRefusesNobody: a single compromised node can't make others believe that they were refused, because most nodes have to say so.
