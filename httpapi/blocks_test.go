@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -111,37 +112,39 @@ func TestWaitEnforced(t *testing.T) {
 			300 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := newFleet(t, "n2", "n3")
-			f.Apply(fsm.DeclareVM{ID: "x"}) // so that index 1 is not the block's
-			f.Set(func() { c.script(f) })
-			s := newServer(t, f)
-			timeout := c.atLeast
-			if timeout == 0 {
-				timeout = 10 * time.Second // far more than it takes
-			}
-			start := time.Now()
-			b := decode[wire.Block](t, s.do(t, request{method: "POST", path: "/v1/blocks?wait=enforced&timeout=" + timeout.String(),
-				body: `{"target":{"prefix":"203.0.113.0/24"}}`}), c.status)
-			took := time.Since(start)
-			if c.receipts != "" && (nodes(b.Receipts) != c.receipts || nodes(b.Unconfirmed) != c.unconfirmed) {
-				t.Errorf("receipts %q, unconfirmed %q; want %q, %q", nodes(b.Receipts), nodes(b.Unconfirmed), c.receipts, c.unconfirmed)
-			}
-			if took < c.atLeast {
-				t.Errorf("answered after %v, want the timeout to be used", took)
-			}
-			if c.atLeast == 0 && took > timeout/2 {
-				t.Errorf("answered after %v: waited for a member that is not live", took)
-			}
-			for _, r := range b.Receipts {
-				if r.Index < b.Index || r.At.IsZero() {
-					t.Errorf("receipt %+v does not cover the block's index %d", r, b.Index)
+			synctest.Test(t, func(t *testing.T) {
+				f := newFleet(t, "n2", "n3")
+				f.Apply(fsm.DeclareVM{ID: "x"}) // so that index 1 is not the block's
+				f.Set(func() { c.script(f) })
+				s := newServer(t, f)
+				timeout := c.atLeast
+				if timeout == 0 {
+					timeout = 10 * time.Second // far more than it takes
 				}
-			}
-			for _, u := range b.Unconfirmed {
-				if u.Since.Before(b.CreatedAt) {
-					t.Errorf("unconfirmed since %v, before the block was made at %v", u.Since, b.CreatedAt)
+				start := time.Now()
+				b := decode[wire.Block](t, s.do(t, request{method: "POST", path: "/v1/blocks?wait=enforced&timeout=" + timeout.String(),
+					body: `{"target":{"prefix":"203.0.113.0/24"}}`}), c.status)
+				took := time.Since(start)
+				if c.receipts != "" && (nodes(b.Receipts) != c.receipts || nodes(b.Unconfirmed) != c.unconfirmed) {
+					t.Errorf("receipts %q, unconfirmed %q; want %q, %q", nodes(b.Receipts), nodes(b.Unconfirmed), c.receipts, c.unconfirmed)
 				}
-			}
+				if took < c.atLeast {
+					t.Errorf("answered after %v, want the timeout to be used", took)
+				}
+				if c.atLeast == 0 && took > timeout/2 {
+					t.Errorf("answered after %v: waited for a member that is not live", took)
+				}
+				for _, r := range b.Receipts {
+					if r.Index < b.Index || r.At.IsZero() {
+						t.Errorf("receipt %+v does not cover the block's index %d", r, b.Index)
+					}
+				}
+				for _, u := range b.Unconfirmed {
+					if u.Since.Before(b.CreatedAt) {
+						t.Errorf("unconfirmed since %v, before the block was made at %v", u.Since, b.CreatedAt)
+					}
+				}
+			})
 		})
 	}
 }
@@ -171,21 +174,21 @@ func TestWaitTellsWhyNot(t *testing.T) {
 }
 
 func TestWaitGivesUpOnMemberThatDies(t *testing.T) {
-	f := newFleet(t, "n2")
-	f.Set(func() { f.Peers["n2"].Hangs = true })
-	s := newServer(t, f)
-	go func() {
-		for asked := 0; asked == 0; {
-			f.Set(func() { asked = f.Peers["n2"].Asked })
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, "n2")
+		f.Set(func() { f.Peers["n2"].Hangs = true })
+		s := newServer(t, f)
+		go func() {
+			synctest.Wait() // until the request waits for n2
+			f.Set(func() { f.Peers["n2"].Alive = false })
+		}()
+		start := time.Now()
+		b := decode[wire.Block](t, s.do(t, request{method: "POST", path: "/v1/blocks?wait=enforced&timeout=30s",
+			body: `{"target":{"prefix":"203.0.113.1"}}`}), 201)
+		if took := time.Since(start); took > 5*time.Second || nodes(b.Unconfirmed) != "n2" {
+			t.Errorf("after %v: unconfirmed %q", took, nodes(b.Unconfirmed))
 		}
-		f.Set(func() { f.Peers["n2"].Alive = false })
-	}()
-	start := time.Now()
-	b := decode[wire.Block](t, s.do(t, request{method: "POST", path: "/v1/blocks?wait=enforced&timeout=30s",
-		body: `{"target":{"prefix":"203.0.113.1"}}`}), 201)
-	if took := time.Since(start); took > 5*time.Second || nodes(b.Unconfirmed) != "n2" {
-		t.Errorf("after %v: unconfirmed %q", took, nodes(b.Unconfirmed))
-	}
+	})
 }
 
 func TestGetBlockSumsCountersAndNamesTheSilent(t *testing.T) {

@@ -20,6 +20,7 @@ import (
 	"os"
 	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -28,6 +29,7 @@ import (
 
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/cputime"
 	"github.com/palisade/palisade/internal/proptest"
 	"github.com/palisade/palisade/internal/text"
 	"github.com/palisade/palisade/internal/wait"
@@ -155,9 +157,9 @@ func TestDeepAndDoubleJSON(t *testing.T) {
 			}
 		}
 	}
-	began := time.Now()
+	began := cputime.Used()
 	decode[wire.Problem](t, s.do(t, request{method: "POST", path: "/v1/blocks", body: "{" + names(60_000) + `"x":1}`}), 422)
-	if took := time.Since(began); took > 20*time.Second {
+	if took := cputime.Used() - began; took > 20*time.Second {
 		t.Errorf("an object of 60,000 names takes %s", took)
 	}
 	if f.View().CountBlocks() != 0 {
@@ -360,11 +362,10 @@ func TestRequestsThatTrickleIn(t *testing.T) {
 	s := serve(t, newFleet(t), func(o *Options) { o.ReadHeaderTimeout = time.Second })
 	addr := strings.TrimPrefix(s.url, "http://")
 	const many = 200
-	ended := make(chan time.Duration, many)
+	var clients sync.WaitGroup
+	defer clients.Wait()
 	for range many {
-		go func() {
-			began := time.Now()
-			defer func() { ended <- time.Since(began) }()
+		clients.Go(func() {
 			c, err := net.Dial("tcp", addr)
 			if err != nil {
 				return
@@ -373,7 +374,7 @@ func TestRequestsThatTrickleIn(t *testing.T) {
 			if _, err := io.WriteString(c, "GET /v1/blocks HTTP/1.1\r\nHost: x\r\nX-"); err != nil {
 				return
 			}
-			for range 600 {
+			for range 300 { // at least 15 s
 				if _, err := io.WriteString(c, "a"); err != nil {
 					return
 				}
@@ -382,14 +383,10 @@ func TestRequestsThatTrickleIn(t *testing.T) {
 					return
 				}
 			}
-		}()
+			t.Error("a connection that sends its headers slowly is still open")
+		})
 	}
 	decode[struct{}](t, s.get(t, "/healthz"), 200)
-	for range many {
-		if took := <-ended; took > 15*time.Second {
-			t.Errorf("a connection that sends its headers slowly lived for %s", took)
-		}
-	}
 }
 
 // TestHostileHeaders: malformed requests are refused, and no answer repeats them in a form that a browser might run.
@@ -411,7 +408,7 @@ func TestHostileHeaders(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_ = c.SetDeadline(time.Now().Add(10 * time.Second))
+		_ = c.SetDeadline(time.Now().Add(wait.Patience))
 		if _, err := io.WriteString(c, raw); err != nil {
 			t.Fatal(err)
 		}

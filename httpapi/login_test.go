@@ -429,11 +429,7 @@ func TestToTellAgainNeverWaits(t *testing.T) {
 	r := access.NewRefusals()
 	done := make(chan struct{})
 	go func() { r.Note("ann", "192.0.2.1"); r.Again(); r.Again(); close(done) }()
-	select {
-	case <-done:
-	case <-time.After(10 * time.Second):
-		t.Error("it waits")
-	}
+	wait.Receive(t, "Note and Again return", done)
 }
 
 // TestAStreamEndsWithItsSession: an event stream sends nothing after its session or token has ended.

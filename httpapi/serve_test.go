@@ -59,13 +59,8 @@ func serve(t *testing.T, f *apitest.Fleet, change ...func(*Options)) *served {
 		}
 		stopped = true
 		cancel()
-		select {
-		case err := <-done:
-			if err != nil {
-				t.Errorf("Serve: %v", err)
-			}
-		case <-time.After(20 * time.Second):
-			t.Fatal("Serve does not end")
+		if err := wait.Receive(t, "Serve ends", done); err != nil {
+			t.Errorf("Serve: %v", err)
 		}
 	}
 	t.Cleanup(func() { tr.CloseIdleConnections(); out.stop() })

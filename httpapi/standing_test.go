@@ -1,9 +1,13 @@
 package httpapi
 
 import (
+	"context"
 	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -41,6 +45,19 @@ func (e *sse) nextStanding(t *testing.T) (st wire.Standing, others int) {
 	return st, 0
 }
 
+func TestALiveStreamRepeatsTheStatusWithinFiveSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		r, w := httptest.NewRequestWithContext(ctx, http.MethodGet, "/v1/events?live=true", nil), httptest.NewRecorder()
+		r.Header.Set("Authorization", "Bearer "+adminToken)
+		newServer(t, newFleet(t)).Handler().ServeHTTP(w, r)
+		if n := strings.Count(w.Body.String(), "event: "+wire.EventStanding); n < 2 {
+			t.Errorf("the status was sent %d times:\n%s", n, w.Body)
+		}
+	})
+}
+
 func TestALiveStreamTellsHowTheFleetStands(t *testing.T) {
 	f := newFleet(t, "n2", "n3")
 	f.Form()
@@ -55,10 +72,9 @@ func TestALiveStreamTellsHowTheFleetStands(t *testing.T) {
 	if n := first.Nodes[1]; n.ID != "n2" || !n.Alive || !n.Voter || !n.Healthy || n.EnforcedIndex != first.Index {
 		t.Errorf("n2 stands as %+v", n)
 	}
-	began := time.Now()
 	still, _ := e.nextStanding(t)
-	if took := time.Since(began); len(still.Nodes) != 0 || took > 5*time.Second {
-		t.Errorf("nothing has changed, and after %s %+v was told", took, still)
+	if len(still.Nodes) != 0 {
+		t.Errorf("nothing has changed, and %+v was told", still)
 	}
 	f.Set(func() {
 		f.Peers["n2"].Down, f.Peers["n2"].Alive = true, false

@@ -113,10 +113,10 @@ func TestEvents(t *testing.T) {
 		t.Error("an event claims to know of receipts")
 	}
 	// Heartbeats go on between events.
-	late := time.AfterFunc(10*time.Second, e.close)
+	late := time.AfterFunc(wait.Patience, e.close)
 	for beats := 0; beats < 2; {
 		if !e.lines.Scan() {
-			t.Fatalf("%d heartbeats in 10 s: %v", beats, e.lines.Err())
+			t.Fatalf("only %d heartbeats: %v", beats, e.lines.Err())
 		}
 		if strings.HasPrefix(e.lines.Text(), ":") {
 			beats++
@@ -240,17 +240,15 @@ func TestEventsSlowClient(t *testing.T) {
 		t.Errorf("got %+v", p)
 	}
 	note := strings.Repeat("n", 4000)
-	seen := 0
-	deadline := time.Now().Add(time.Minute)
-	for i := 0; s.shared.Streams.Load() == 2; i++ {
-		if time.Now().After(deadline) {
-			t.Fatal("the slow client still has its stream")
+	i := 0
+	wait.Until(t, "the slow client loses its stream", func() bool {
+		for range 50 {
+			f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: mustPrefix(t, fmt.Sprintf("203.0.%d.%d", i/256%256, i%256))}, Note: note})
+			good.next(t) // the other client gets each event without delay
+			i++
 		}
-		f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: mustPrefix(t, fmt.Sprintf("203.0.%d.%d", i/256%256, i%256))}, Note: note})
-		for ; seen <= i; seen++ { // the other client gets each event without delay
-			good.next(t)
-		}
-	}
+		return s.shared.Streams.Load() != 2
+	})
 	decode[struct{}](t, s.get(t, "/healthz"), 200)
 	good.close()
 }

@@ -11,12 +11,13 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 func TestHolds(t *testing.T) {
 	f := apitest.New(t, "n2")
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
-	c, x := clientOf(t, f, nil, client.Options{}), ctx(t, 20*time.Second)
+	c, x := clientOf(t, f, nil, client.Options{}), ctx(t, wait.Patience)
 	start := time.Now().Add(time.Hour).Truncate(time.Second)
 	w, err := c.AddBlock(x, client.BlockRequest{
 		Target: client.Target{VM: "web"}, Reason: "unpaid", StartsAt: start, Duration: "7d",
@@ -75,7 +76,7 @@ func TestHolds(t *testing.T) {
 func TestAccountsSettingsAndGuards(t *testing.T) {
 	f := apitest.New(t)
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
-	c, x := clientOf(t, f, nil, client.Options{}), ctx(t, 20*time.Second)
+	c, x := clientOf(t, f, nil, client.Options{}), ctx(t, wait.Patience)
 	until := time.Now().Add(time.Hour).Truncate(time.Second)
 	a, err := c.PutAccount(x, "a/b?c", client.AccountRequest{DoNotBlockUntil: until}, client.Write{})
 	if err != nil || !a.DoNotBlockUntil.Equal(until) {
@@ -122,7 +123,7 @@ func TestBulkGoesOn(t *testing.T) {
 		}
 		return nil
 	}
-	c, x := clientOf(t, f, nil, client.Options{}), ctx(t, 30*time.Second)
+	c, x := clientOf(t, f, nil, client.Options{}), ctx(t, wait.Patience)
 	const count = 6000
 	results, err := c.BulkBlocks(x, lines(count), client.Bulk{})
 	if err != nil || len(results) != count || f.View().CountBlocks() != count {
@@ -143,7 +144,7 @@ func TestBulkThatStaysOpen(t *testing.T) {
 		}
 		return nil
 	}
-	c, x := clientOf(t, f, nil, client.Options{RetryFor: -1}), ctx(t, 30*time.Second)
+	c, x := clientOf(t, f, nil, client.Options{RetryFor: -1}), ctx(t, wait.Patience)
 	results, err := c.BulkBlocks(x, lines(3000), client.Bulk{Key: "night"})
 	var unknown *client.UnknownError
 	if !errors.As(err, &unknown) || unknown.Key != "night" || len(results) != 3000 || results[0].Status != 201 || results[2999].Status != 503 {
@@ -153,7 +154,7 @@ func TestBulkThatStaysOpen(t *testing.T) {
 
 func TestBulkRefusals(t *testing.T) {
 	f := apitest.New(t)
-	c, x := clientOf(t, f, nil, client.Options{}), ctx(t, 20*time.Second)
+	c, x := clientOf(t, f, nil, client.Options{}), ctx(t, wait.Patience)
 	body := append(lines(1), []byte(`{"lift":{"id":"b9"}}`)...)
 	results, err := c.BulkBlocks(x, body, client.Bulk{Atomic: true})
 	if err != nil || len(results) != 2 || results[0].Problem.Code != wire.CodeAborted || results[1].Problem.Code != wire.CodeNotFound {

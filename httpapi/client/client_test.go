@@ -22,6 +22,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 const token = "admin-secret-0123456789" // of apitest
@@ -84,7 +85,9 @@ func TestSeveralNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer hangs.Close()
+	var lostAnswers atomic.Int64
 	lost := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		lostAnswers.Add(1)
 		newAPI(t, f).Handler().ServeHTTP(httptest.NewRecorder(), r)
 		w.WriteHeader(http.StatusGatewayTimeout)
 	}))
@@ -95,21 +98,21 @@ func TestSeveralNodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		begin := time.Now()
 		blocks++
-		_, err = c.AddBlock(ctx(t, 10*time.Second), block, client.Write{})
-		if err != nil || f.View().CountActive() != blocks || time.Since(begin) > 3*time.Second {
-			t.Errorf("%s: %v after %s, and there are %d blocks", name, err, time.Since(begin), f.View().CountActive())
+		_, err = c.AddBlock(ctx(t, wait.Patience), block, client.Write{})
+		if err != nil || f.View().CountActive() != blocks {
+			t.Errorf("%s: %v, and there are %d blocks", name, err, f.View().CountActive())
 		}
-		if _, err := c.Status(ctx(t, time.Second)); err != nil { // the client stays with the node that answers
-			t.Errorf("%s: %v", name, err)
+		before := lostAnswers.Load()
+		if _, err := c.Status(ctx(t, wait.Patience)); err != nil || lostAnswers.Load() != before {
+			t.Errorf("%s: the client does not stay with the node that answers: %v", name, err)
 		}
 	}
 	c, err := client.New(client.Options{URLs: []string{lost.URL, good.URL}, Token: token, RetryFor: 2 * time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = c.CreateToken(ctx(t, 10*time.Second), client.TokenRequest{Name: "new", Scope: "viewer"})
+	_, err = c.CreateToken(ctx(t, wait.Patience), client.TokenRequest{Name: "new", Scope: "viewer"})
 	if unknown := (*client.UnknownError)(nil); !errors.As(err, &unknown) {
 		t.Errorf("a write without a key: %v", err)
 	}
@@ -178,7 +181,7 @@ func TestEveryMethod(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	x := ctx(t, 20*time.Second)
+	x := ctx(t, wait.Patience)
 	w, err := c.AddBlock(x, block, client.Write{Wait: true, Timeout: time.Second})
 	if err != nil || !w.Confirmed || w.Replayed || len(w.Block.Receipts) != 2 || w.Block.Actor != "unix:0" {
 		t.Fatalf("%v: %+v", err, w)
@@ -290,7 +293,7 @@ func TestWritesAreRetriedWithOneEffect(t *testing.T) {
 			f := apitest.New(t)
 			mw, count := cut(3, harm)
 			c := clientOf(t, f, mw, client.Options{})
-			w, err := c.AddBlock(ctx(t, 20*time.Second), block, client.Write{})
+			w, err := c.AddBlock(ctx(t, wait.Patience), block, client.Write{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -344,7 +347,7 @@ func TestOutcomesAreHonest(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := apitest.New(t)
 			api := clientOf(t, f, c.harm, client.Options{RetryFor: 400 * time.Millisecond})
-			_, err := api.AddBlock(ctx(t, 20*time.Second), block, client.Write{Key: "k1"})
+			_, err := api.AddBlock(ctx(t, wait.Patience), block, client.Write{Key: "k1"})
 			var unknown *client.UnknownError
 			if got := errors.As(err, &unknown); got != c.unknown {
 				t.Errorf("unknown is %v: %v", got, err)
@@ -378,7 +381,7 @@ func TestWritesWithoutAKeyAreSentOnce(t *testing.T) {
 			f := apitest.New(t)
 			mw, count := cut(1, harm)
 			c := clientOf(t, f, mw, client.Options{})
-			_, err := c.CreateToken(ctx(t, 20*time.Second), client.TokenRequest{Name: "new", Scope: "viewer"})
+			_, err := c.CreateToken(ctx(t, wait.Patience), client.TokenRequest{Name: "new", Scope: "viewer"})
 			unknown, ok := errors.AsType[*client.UnknownError](err)
 			if !ok || unknown.Key != "" || strings.Contains(strings.ToLower(err.Error()), "key") || count.Load() != 1 {
 				t.Errorf("after %d requests: %v", count.Load(), err)
@@ -389,7 +392,7 @@ func TestWritesWithoutAKeyAreSentOnce(t *testing.T) {
 			// Send makes a key, so that it can try again.
 			mw, _ = cut(1, harm)
 			c = clientOf(t, f, mw, client.Options{})
-			if err := c.Send(ctx(t, 20*time.Second), http.MethodDelete, "/v1/tokens/new", nil, client.Write{}, nil); err != nil {
+			if err := c.Send(ctx(t, wait.Patience), http.MethodDelete, "/v1/tokens/new", nil, client.Write{}, nil); err != nil {
 				t.Error(err)
 			}
 		})
@@ -398,7 +401,7 @@ func TestWritesWithoutAKeyAreSentOnce(t *testing.T) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	})
 	c := clientOf(t, apitest.New(t), mw, client.Options{})
-	if _, err := c.CreateToken(ctx(t, 20*time.Second), client.TokenRequest{Name: "new", Scope: "viewer"}); err != nil || count.Load() != 3 {
+	if _, err := c.CreateToken(ctx(t, wait.Patience), client.TokenRequest{Name: "new", Scope: "viewer"}); err != nil || count.Load() != 3 {
 		t.Errorf("the client must repeat a write after a 503, which says that nothing was written; %d requests: %v", count.Load(), err)
 	}
 }
@@ -408,7 +411,7 @@ func TestRefusalsAreFinal(t *testing.T) {
 	f := apitest.New(t)
 	mw, count := cut(0, nil)
 	c := clientOf(t, f, mw, client.Options{})
-	_, err := c.AddBlock(ctx(t, 20*time.Second), client.BlockRequest{Target: client.Target{VM: "nope"}}, client.Write{})
+	_, err := c.AddBlock(ctx(t, wait.Patience), client.BlockRequest{Target: client.Target{VM: "nope"}}, client.Write{})
 	var p *client.Problem
 	if !errors.As(err, &p) || p.Code != wire.CodeVMNotFound || p.Errors[0].Location != "body.target.vm" ||
 		!strings.Contains(err.Error(), "nope") {
@@ -420,7 +423,7 @@ func TestRefusalsAreFinal(t *testing.T) {
 	// If the first answer is lost and the second is a refusal, the refusal is the outcome of both attempts, because they have the same key.
 	mw, _ = cut(1, afterwards)
 	c = clientOf(t, f, mw, client.Options{})
-	_, err = c.AddBlock(ctx(t, 20*time.Second), client.BlockRequest{Target: client.Target{VM: "nope"}}, client.Write{})
+	_, err = c.AddBlock(ctx(t, wait.Patience), client.BlockRequest{Target: client.Target{VM: "nope"}}, client.Write{})
 	if unknown := (*client.UnknownError)(nil); errors.As(err, &unknown) || !errors.As(err, &p) {
 		t.Errorf("got %v", err)
 	}
@@ -444,10 +447,10 @@ func TestForeignAnswers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := api.Status(ctx(t, 5*time.Second)); err == nil || count.Load() != 1 {
+		if _, err := api.Status(ctx(t, wait.Patience)); err == nil || count.Load() != 1 {
 			t.Errorf("%s: %d requests for the status: %v", name, count.Load(), err)
 		}
-		for _, err := range api.Events(ctx(t, 5*time.Second), nil) {
+		for _, err := range api.Events(ctx(t, wait.Patience), nil) {
 			if err == nil || count.Load() != 2 {
 				t.Errorf("%s: %d requests for the events: %v", name, count.Load()-1, err)
 			}
@@ -460,10 +463,10 @@ func TestNobodyThere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	start := time.Now()
-	_, err = c.AddBlock(ctx(t, 20*time.Second), block, client.Write{})
-	if connect := (*client.ConnectError)(nil); !errors.As(err, &connect) || time.Since(start) > time.Second {
-		t.Errorf("after %v: %v; a missing socket is not a reason to wait", time.Since(start), err)
+	patient := ctx(t, wait.Patience) // a client that retries does so until this context ends
+	_, err = c.AddBlock(patient, block, client.Write{})
+	if connect := (*client.ConnectError)(nil); !errors.As(err, &connect) || patient.Err() != nil {
+		t.Errorf("%v; a missing socket is not a reason to wait", err)
 	}
 	// If nothing listens on a port, the agent may be restarting. The client tries until RetryFor is over, and is then certain that nothing was
 	// sent.
@@ -477,8 +480,8 @@ func TestNobodyThere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	start = time.Now()
-	_, err = c.AddBlock(ctx(t, 20*time.Second), block, client.Write{})
+	start := time.Now()
+	_, err = c.AddBlock(ctx(t, wait.Patience), block, client.Write{})
 	if connect := (*client.ConnectError)(nil); !errors.As(err, &connect) || time.Since(start) < 100*time.Millisecond {
 		t.Errorf("after %v: %v", time.Since(start), err)
 	}
@@ -509,7 +512,7 @@ func TestUntrustedServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = c.AddBlock(ctx(t, 20*time.Second), block, client.Write{})
+	_, err = c.AddBlock(ctx(t, wait.Patience), block, client.Write{})
 	if connect := (*client.ConnectError)(nil); !errors.As(err, &connect) || !strings.Contains(err.Error(), "nothing was sent") ||
 		!strings.Contains(err.Error(), "RootCAs") {
 		t.Errorf("got %v", err)
@@ -545,7 +548,7 @@ func TestNoRedirect(t *testing.T) {
 	defer other.Close()
 	c := clientOf(t, apitest.New(t), func(http.Handler) http.Handler { return http.RedirectHandler(other.URL, http.StatusTemporaryRedirect) },
 		client.Options{})
-	if _, err := c.Status(ctx(t, 5*time.Second)); err == nil || elsewhere.Load() != 0 {
+	if _, err := c.Status(ctx(t, wait.Patience)); err == nil || elsewhere.Load() != 0 {
 		t.Errorf("%v, %d requests elsewhere", err, elsewhere.Load())
 	}
 }

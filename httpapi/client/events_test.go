@@ -7,12 +7,12 @@ import (
 	"net/http"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // Each event comes once, and in order, although the stream breaks off again and again, also between events with the same index.
@@ -40,7 +40,7 @@ func TestEventsResume(t *testing.T) {
 	}()
 	var got []string
 	from := uint64(1) // apitest.New has created the tokens at this index
-	for e, err := range c.Events(ctx(t, 30*time.Second), &from) {
+	for e, err := range c.Events(ctx(t, wait.Patience), &from) {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -103,7 +103,7 @@ func TestEventsEnd(t *testing.T) {
 	bad := clientOf(t, f, func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { r.Header.Del("Authorization"); next.ServeHTTP(w, r) })
 	}, client.Options{})
-	for _, err := range bad.Events(ctx(t, 5*time.Second), nil) {
+	for _, err := range bad.Events(ctx(t, wait.Patience), nil) {
 		if p := (*client.Problem)(nil); !errors.As(err, &p) || p.Code != wire.CodeUnauthorized {
 			t.Errorf("got %v", err)
 		}
