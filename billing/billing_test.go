@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,6 +26,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 const token = "billing-secret-0123456789"
@@ -145,10 +147,19 @@ func TestClientAsksAnotherNode(t *testing.T) {
 		}
 		call(t, []string{url}, "unsuspend", "web")
 	}
-	begin := time.Now()
 	got := call(t, []string{down.URL}, "suspend", "web")
-	if !strings.Contains(got, `"status":0`) || !strings.Contains(got, `"again":true`) || time.Since(begin) > 8*time.Second {
-		t.Errorf("no node answers: %s after %s", got, time.Since(begin))
+	if !strings.Contains(got, `"status":0`) || !strings.Contains(got, `"again":true`) {
+		t.Errorf("no node answers: %s", got)
+	}
+	var attempts atomic.Int64
+	failing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		attempts.Add(1)
+		w.WriteHeader(http.StatusGatewayTimeout)
+	}))
+	defer failing.Close()
+	call(t, []string{failing.URL}, "suspend", "web")
+	if n := attempts.Load(); n == 0 || n > 20 {
+		t.Errorf("%d attempts, but a timeout of 4 s has room for 20 with their pauses of 0.2 s", n)
 	}
 }
 
@@ -240,15 +251,13 @@ func TestWebhook(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
-	for end := time.Now().Add(20 * time.Second); ; {
-		if c, err := net.Dial("tcp", address); err == nil {
-			c.Close()
-			break
-		} else if time.Now().After(end) {
-			t.Fatal(err)
+	wait.Succeeds(t, "PHP listens", func() error {
+		c, err := net.Dial("tcp", address)
+		if err != nil {
+			return err
 		}
-		time.Sleep(20 * time.Millisecond)
-	}
+		return c.Close()
+	})
 	send := func(id string, at time.Time, key []byte) int {
 		t.Helper()
 		body := []byte(`{"type":"block","count":1,"events":[{"type":"block_lifted","vm":"vm-1"}]}`)
