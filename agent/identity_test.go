@@ -13,11 +13,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 func testConfig(t *testing.T, id string) Config {
@@ -52,14 +52,10 @@ func TestAnAgentWaitsForItsIdentity(t *testing.T) {
 	}
 	hc := http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
 	var res *http.Response
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
-		if res, err = hc.Get("http://agent/v1/blocks"); err == nil || time.Now().After(deadline) {
-			break
-		}
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	wait.Succeeds(t, "the agent answers", func() (err error) {
+		res, err = hc.Get("http://agent/v1/blocks")
+		return err
+	})
 	defer res.Body.Close()
 	var p wire.Problem
 	if err := json.NewDecoder(res.Body).Decode(&p); err != nil || res.StatusCode != http.StatusServiceUnavailable ||
@@ -113,15 +109,16 @@ func TestWhatRootIsMakingIsWaitedFor(t *testing.T) {
 		_, err := a.awaitIdentity(t.Context(), newService(log))
 		got <- err
 	}()
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
-		if conn, err := net.Dial("unix", cfg.API.Socket); err == nil {
-			_ = conn.Close()
-			break
-		}
-		if len(got) > 0 || time.Now().After(deadline) {
+	wait.Succeeds(t, "the agent listens", func() error {
+		if len(got) > 0 {
 			t.Fatalf("it does not wait: %v", <-got)
 		}
-	}
+		conn, err := net.Dial("unix", cfg.API.Socket)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
 	if _, err := Init(cfg, InitOptions{Actor: "unix:0"}, log); err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // manager replaces systemd for a service.
@@ -48,7 +50,7 @@ func (m *manager) next(within time.Duration) string {
 func (m *manager) until(begin string) string {
 	m.t.Helper()
 	for range 1000 {
-		if s := m.next(20 * time.Second); strings.HasPrefix(s, begin) {
+		if s := m.next(wait.Patience); strings.HasPrefix(s, begin) {
 			return s
 		} else if s == "" {
 			break

@@ -85,7 +85,7 @@ func (b *bench) eventually(what string, cond func() bool) {
 
 func (b *bench) waitEnforced(index uint64) {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(b.t.Context(), wait.Patience)
 	defer cancel()
 	if err := b.enforcer.WaitEnforced(ctx, index); err != nil {
 		b.t.Fatalf("index %d is not enforced: %v", index, err)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // restart starts new enforcers with the kernel and the state of the bench, and with the times saved in dir. The previous enforcers must not
@@ -45,7 +46,7 @@ func (b *listBench) restart(dir string, intact bool) (stop func()) {
 func (b *listBench) settled() {
 	b.t.Helper()
 	b.waitEnforced(b.index)
-	ctx, cancel := context.WithTimeout(b.t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(b.t.Context(), wait.Patience)
 	defer cancel()
 	if err := b.lists.WaitEnforced(ctx, b.index); err != nil {
 		b.t.Fatal(err)

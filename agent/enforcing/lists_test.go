@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // fakeListKernel remembers the lists that it was given. It can fail, be slow, and be changed from outside.
@@ -189,7 +190,7 @@ func (b *listBench) hold(name string) *fsm.Block {
 
 func (b *listBench) enforced(index uint64) {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(b.t.Context(), wait.Patience)
 	defer cancel()
 	if err := b.lists.WaitEnforced(ctx, index); err != nil {
 		b.t.Fatalf("the lists of index %d are not enforced: %v", index, err)

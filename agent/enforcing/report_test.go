@@ -3,9 +3,9 @@ package enforcing
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestAReportCoversLists: the node's enforced index and the receipts of blocks on lists wait for the tables of lists. The receipts of other
@@ -26,7 +26,7 @@ func TestAReportCoversLists(t *testing.T) {
 	plain := b.block("203.0.113.9/32")
 	ask := func(q fsm.Query) fsm.Report {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), wait.Patience)
 		defer cancel()
 		return b.enforcer.Report(ctx, q)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // speech is a bench with an announcer whose announcements are recorded, in virtual time.
@@ -166,13 +167,10 @@ func TestAnAnnouncementTurnsBridges(t *testing.T) {
 	} {
 		ns.IP(line)
 	}
-	deadline := time.Now().Add(10 * time.Second)
 	for _, port := range []string{"up0", "up1", "tap0", "tap1"} {
-		for !strings.Contains(run("bridge", "-n", ns.Name, "link", "show", "dev", port), "state forwarding") {
-			if time.Now().After(deadline) {
-				t.Fatalf("%s does not forward", port)
-			}
-		}
+		wait.Until(t, port+" forwards", func() bool {
+			return strings.Contains(run("bridge", "-n", ns.Name, "link", "show", "dev", port), "state forwarding")
+		})
 	}
 	// Both bridges have seen the guest elsewhere.
 	run("bridge", "-n", ns.Name, "fdb", "replace", guest, "dev", "up0", "master", "dynamic")
@@ -188,14 +186,12 @@ func TestAnAnnouncementTurnsBridges(t *testing.T) {
 	if a, b := where("br0"), where("br1"); a != "up0" || b != "tap1" {
 		t.Fatalf("before: %q and %q", a, b)
 	}
-	for where("br0") != "tap0" || where("br1") != "up1" {
-		if time.Now().After(deadline) {
-			t.Fatalf("br0 has the guest behind %q, br1 behind %q; want tap0 and up1", where("br0"), where("br1"))
-		}
+	wait.Until(t, "br0 has the guest behind tap0, and br1 behind up1", func() bool {
 		if err := ns.Do(func() error { return announce("tap0", guestMAC) }); err != nil {
 			t.Fatal(err)
 		}
-	}
+		return where("br0") == "tap0" && where("br1") == "up1"
+	})
 	if err := ns.Do(func() error { return announce("alone0", guestMAC) }); err != nil {
 		t.Errorf("a tap without a bridge: %v", err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // hearMAC is the hardware address of the guest whose announcements are expected.
@@ -114,7 +115,7 @@ func TestWhatAGuestAnnouncesIsHeard(t *testing.T) {
 		after := ethernet(hearMAC, rarp, resolution(4, here, here)...)
 		b := make([]byte, 256)
 		next := func() ([]byte, error) {
-			err := announcements.SetReadDeadline(time.Now().Add(10 * time.Second))
+			err := announcements.SetReadDeadline(time.Now().Add(wait.Patience))
 			n, readErr := announcements.Read(b)
 			return b[:n], errors.Join(err, readErr)
 		}
@@ -161,18 +162,11 @@ func TestListeningForAGuestEnds(t *testing.T) {
 	}
 	ended := func(done chan error) error {
 		t.Helper()
-		select {
-		case err := <-done:
-			return err
-		case <-time.After(10 * time.Second):
-			t.Fatal("it listens still")
-			return nil
-		}
+		return wait.Receive(t, "the listener ends", done)
 	}
 	done := listen(t.Context())
 	rarp := ethernet(hearMAC, 0x8035, resolution(3, [4]byte{}, [4]byte{})...)
-	deadline := time.After(10 * time.Second)
-	for heard := false; !heard; {
+	wait.Until(t, "the guest is heard", func() bool { // sends again, because the listener may not have been ready yet
 		if err := ns.Do(func() error {
 			guest, err := packetsOf("guest0")
 			if err != nil {
@@ -183,16 +177,10 @@ func TestListeningForAGuestEnds(t *testing.T) {
 		}); err != nil {
 			t.Fatal(err)
 		}
-		select {
-		case err := <-done:
-			if err != nil {
-				t.Errorf("it was not heard: %v", err)
-			}
-			heard = true
-		case <-deadline:
-			t.Fatal("it is not heard")
-		case <-time.After(5 * time.Millisecond): // the listener may not have been ready yet
-		}
+		return len(done) > 0
+	})
+	if err := <-done; err != nil {
+		t.Errorf("it was not heard: %v", err)
 	}
 
 	ctx, cancel := context.WithCancel(t.Context())

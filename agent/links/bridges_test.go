@@ -2,14 +2,15 @@ package links
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"maps"
 	"testing"
-	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestPortsOfBridgesAreKnown connects real interfaces to a bridge and removes them again.
@@ -29,17 +30,12 @@ func TestPortsOfBridgesAreKnown(t *testing.T) {
 	go func() { done <- b.Run(ctx) }()
 	want := func(ports map[string]fsm.MAC) {
 		t.Helper()
-		late := time.After(10 * time.Second)
 		for {
-			select {
-			case got := <-seen:
-				if maps.Equal(got, ports) {
-					return
-				}
-				t.Logf("not yet the expected ports: %v", got)
-			case <-late:
-				t.Fatalf("after 10 s: not %v", ports)
+			got := wait.Receive(t, fmt.Sprint("the ports are ", ports), seen)
+			if maps.Equal(got, ports) {
+				return
 			}
+			t.Logf("not yet the expected ports: %v", got)
 		}
 	}
 	first, second := fsm.MAC{2, 0, 0, 0, 0, 0xf0}, fsm.MAC{2, 0, 0, 0, 0, 0xf1}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/palisade/palisade/audit"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // testFleet has the keepers of some nodes, and the log that all of them apply.
@@ -125,13 +126,11 @@ func (f *testFleet) run(name string) (stop func()) {
 
 func (f *testFleet) eventually(what string, condition func() bool) {
 	f.t.Helper()
-	for end := time.Now().Add(30 * time.Second); !condition(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			for name, a := range f.nodes {
-				f.t.Logf("%s: disk at %d, state at %d, %s", name, written(a), a.Store.View().AuditHead().Seq, a.Warning())
-			}
-			f.t.Fatal("never: " + what)
+	if !wait.Reached(condition) {
+		for name, a := range f.nodes {
+			f.t.Logf("%s: disk at %d, state at %d, %s", name, written(a), a.Store.View().AuditHead().Seq, a.Warning())
 		}
+		f.t.Fatal("never: " + what)
 	}
 }
 
