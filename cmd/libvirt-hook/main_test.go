@@ -11,7 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestMain runs the program instead of the tests if a test has started this binary as the program.
@@ -25,7 +26,7 @@ func TestMain(m *testing.M) {
 // call runs the program as libvirt does.
 func call(t *testing.T, stdin io.Reader, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, os.Args[0], args...)
 	cmd.Env = []string{"LIBVIRT_HOOK_TEST=1"}

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // syncBuffer is a buffer that a test can read while a command writes to it.
@@ -57,7 +58,7 @@ func TestEventsUntilInterrupted(t *testing.T) {
 		}
 	}()
 	for _, form := range []string{"text", "json"} {
-		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Patience)
 		var out, errs syncBuffer
 		code := make(chan int, 1)
 		go func() {

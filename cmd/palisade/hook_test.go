@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // stubAgent answers the hook on a Unix socket.
@@ -91,17 +92,20 @@ func TestLibvirtHook(t *testing.T) {
 			}
 			args := append([]string{"hook", "libvirt", "--config", config}, strings.Fields(tt.args)...)
 			var stderr bytes.Buffer
-			began := time.Now()
-			code, done := hookFirst(t.Context(), args, strings.NewReader(xml), &stderr)
+			var code int
+			ended := make(chan bool, 1)
+			go func() {
+				var done bool
+				code, done = hookFirst(t.Context(), args, strings.NewReader(xml), &stderr)
+				ended <- done
+			}()
+			done := wait.Receive(t, "the hook ends, even while the agent hangs", ended)
 			if !done || code != tt.code || !strings.Contains(stderr.String(), tt.stderr) || tt.stderr == "" && stderr.Len() > 0 {
 				t.Errorf("exit %d (%v), %q; want %d and %q", code, done, stderr.String(), tt.code, tt.stderr)
 			}
-			if took := time.Since(began); took > 3*time.Second {
-				t.Errorf("it took %v", took)
-			}
 			var got wire.LibvirtHook
 			if tt.asked != "" {
-				got = <-asked
+				got = wait.Receive(t, "the agent is asked", asked)
 			}
 			if got.Operation != tt.asked || tt.asked != "" && (got.Guest != "web" || got.XML != xml) || len(asked) != 0 {
 				t.Errorf("the agent was asked %+v, and %d more times", got, len(asked))

@@ -23,6 +23,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // readers has the content of testdata/readers.txt: the scopes that may use each route, and those that may read each field of each answer.
@@ -216,7 +217,7 @@ func walkedFleet(t *testing.T) (f *apitest.Fleet, tokens map[fsm.Scope]string) {
 // ask sends a request without a body. An event stream is read until the event of the last change.
 func ask(t *testing.T, s *httpapi.Server, method, path, token string) *httptest.ResponseRecorder {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Patience)
 	defer cancel()
 	r := httptest.NewRequestWithContext(ctx, method, path, http.NoBody)
 	r.Header.Set("Authorization", "Bearer "+token)
