@@ -109,13 +109,10 @@ func TestCheckDuringTheRest(t *testing.T) {
 	apply(t, k, 1, addresses(20*wholeCheck), nil)
 	k.verifiedAt, k.rest = moment{}, time.Time{} // as if another program had changed rules
 	check(t, k, true)
-	began := time.Now()
+	k.rest = time.Now().Add(time.Hour) // TestTheRestIsReckoned checks its real length
 	n.Run("nft", "flush", "set", "bridge", "palisade", "a4_32")
 	if d, err := k.Check(t.Context()); err != nil || len(d.Missing) != sweepChunk {
-		t.Errorf("%v, missing %d after %s of the pause, want the %d that were asked for", err, len(d.Missing), time.Since(began), sweepChunk)
-	}
-	if !time.Now().Before(k.rest) {
-		t.Error("the pause is over already, so this test proves nothing")
+		t.Errorf("%v, missing %d, want the %d that were asked for", err, len(d.Missing), sweepChunk)
 	}
 }
 
@@ -134,10 +131,12 @@ func TestTheRestIsReckoned(t *testing.T) {
 		k.verifiedAt, k.rest = moment{}, time.Time{}
 		const busy = 150 * time.Millisecond
 		k.mu.Lock() // like a busy host that gives this process no time
-		time.AfterFunc(busy, k.mu.Unlock)
+		var resumed time.Time
+		time.AfterFunc(busy, func() { resumed = time.Now(); k.mu.Unlock() })
 		check(t, k, true)
-		if left := time.Until(k.rest); left > c.most || left < c.most/2 {
-			t.Errorf("with %d elements the pause is %s, want up to %s", len(k.shadow), left, c.most)
+		// The pause began between the end of the delay and now.
+		if shortest, longest := time.Until(k.rest), k.rest.Sub(resumed); shortest > c.most || longest < c.most/2 {
+			t.Errorf("with %d elements the pause is between %s and %s, want up to %s", len(k.shadow), shortest, longest, c.most)
 		}
 	}
 }

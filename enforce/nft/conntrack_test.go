@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestConnectionsFollowTheirEntries: the node's firewall accepts a packet in the middle of a connection only if connection tracking has an
@@ -76,7 +77,7 @@ func TestConnectionsFollowTheirEntries(t *testing.T) {
 			if after := tracked(); after != before || !strings.Contains(after, "mark=5 zone=7") {
 				t.Errorf("entries\n%s\nwant\n%s", after, before)
 			}
-			_ = c.SetDeadline(time.Now().Add(20 * time.Second))
+			_ = c.SetDeadline(time.Now().Add(wait.Patience))
 			if n, err := c.Read(make([]byte, 1)); n != 1 { // the echo of the byte that exchange sent: TCP has repeated it
 				t.Fatalf("the connection is broken: %v", err)
 			}
@@ -127,7 +128,7 @@ func TestAnOutdatedEntryPassesItsConnectionAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_ = c.SetDeadline(time.Now().Add(20 * time.Second))
+	_ = c.SetDeadline(time.Now().Add(wait.Patience))
 	if n, err := c.Read(make([]byte, 1)); n != 1 { // the echo of the byte that exchange sent
 		t.Fatalf("the connection is broken: %v", err)
 	}

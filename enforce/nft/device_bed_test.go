@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -257,16 +256,15 @@ func (b *deviceBed) shoot(t *testing.T, what string, cut func(s shot, from, to *
 		}
 	}
 	var lost []string
-	end := time.Now().Add(10 * time.Second)
-	for _, f := range list {
-		for !f.cut && f.to.received(f.id) < each && time.Now().Before(end) {
-			time.Sleep(time.Millisecond)
+	if !wait.Reached(func() bool {
+		lost = nil
+		for _, f := range list {
+			if n := f.to.received(f.id); !f.cut && n < each {
+				lost = append(lost, fmt.Sprintf("%s from %s to %s: %d of %d", f.what, f.from.name, f.to.name, each-n, each))
+			}
 		}
-		if n := f.to.received(f.id); !f.cut && n < each {
-			lost = append(lost, fmt.Sprintf("%s from %s to %s: %d of %d", f.what, f.from.name, f.to.name, each-n, each))
-		}
-	}
-	if len(lost) > 0 {
+		return len(lost) == 0
+	}) {
 		t.Errorf("%s: innocents lost frames: %s", what, strings.Join(lost, ", "))
 	}
 	for _, f := range list {

@@ -4,7 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
-	"time"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestOnlyForeignChangesAreNoticed: an own transaction must cause no events, because they would cost 8 KiB for each element.
@@ -15,18 +16,10 @@ func TestOnlyForeignChangesAreNoticed(t *testing.T) {
 	var notices atomic.Int64
 	ended := make(chan error, 1)
 	go func() { ended <- changes.Listen(ctx, k.opts.NetNS, func() { notices.Add(1) }) }()
-	until := func(what string, done func() bool) {
-		t.Helper()
-		for begin := time.Now(); !done(); time.Sleep(time.Millisecond) {
-			if time.Since(begin) > 10*time.Second {
-				t.Fatal(what)
-			}
-		}
-	}
-	until("nobody listens", func() bool { defer changes.take()(); return changes.events != nil })
+	wait.Until(t, "the listener is ready", func() bool { defer changes.take()(); return changes.events != nil })
 	apply(t, k, 1, story(), nil)
 	n.Run("nft", "add", "table", "inet", "other") // two events: the table, and the end of the transaction
-	until("a foreign change is not noticed", func() bool { return notices.Load() > 0 })
+	wait.Until(t, "a foreign change is noticed", func() bool { return notices.Load() > 0 })
 	cancel()
 	if err := <-ended; err != nil {
 		t.Error(err)

@@ -112,11 +112,8 @@ func TestSlowUnderLoad(t *testing.T) {
 			}
 			for _, f := range innocent {
 				total += f.Sent
-				for late := time.Now().Add(time.Second); f.Lost() > 0 && time.Now().Before(late); {
-					time.Sleep(time.Millisecond)
-				}
-				if f.Lost() != 0 {
-					t.Errorf("%v: %d of %d lost", f, f.Lost(), f.Sent)
+				if !wait.Reached(func() bool { return f.Lost() == 0 }) {
+					t.Fatalf("%v: %d of %d lost", f, f.Lost(), f.Sent)
 				}
 			}
 			after := count()

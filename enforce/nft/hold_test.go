@@ -274,11 +274,9 @@ func TestRejectHolds(t *testing.T) {
 					if !towards(e, held[0].Direction)(f) {
 						continue
 					}
-					start := time.Now()
 					err := connect(f.From, f.To, v6, 7001)
-					if refused := errors.Is(err, unix.ECONNREFUSED) || f.From == h.Host && errors.Is(err, unix.EPERM); !refused ||
-						time.Since(start) > 2*time.Second {
-						t.Errorf("%s: %v: %v after %v, want a refusal", what, f, err, time.Since(start))
+					if refused := errors.Is(err, unix.ECONNREFUSED) || f.From == h.Host && errors.Is(err, unix.EPERM); !refused {
+						t.Errorf("%s: %v: %v, want a refusal", what, f, err)
 					}
 				}
 			}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -205,19 +204,9 @@ func TestTagged(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		n, buf := 0, make([]byte, 2048)
-		for end := patience(expected); time.Now().Before(end) && n < 10; {
-			size, err := unix.Read(in, buf)
-			switch {
-			case errors.Is(err, unix.EAGAIN):
-				time.Sleep(time.Millisecond)
-			case err != nil:
-				t.Fatal(os.NewSyscallError("read", err))
-			case size >= 50 && string(buf[size-16:size]) == "palisade-tagged!":
-				n++
-			}
-		}
-		return n
+		return countMatching(in, 10, expected, func(got []byte) bool {
+			return len(got) >= 50 && bytes.HasSuffix(got, []byte("palisade-tagged!"))
+		})
 	}
 	if n := arrived(true); n != 10 {
 		t.Fatalf("nothing blocked: %d of 10 tagged frames arrived", n)
@@ -249,7 +238,7 @@ func TestRawFrame(t *testing.T) {
 	t.Cleanup(func() { _ = unix.Close(out); _ = unix.Close(in) })
 	arrives := func(expected bool) bool {
 		_, _ = unix.Write(out, frame)
-		return countFrames(in, frame, 1, patience(expected)) > 0
+		return countFrames(in, frame, 1, expected) > 0
 	}
 	if !arrives(true) {
 		t.Fatal("nothing blocked: the frame is lost")
@@ -263,18 +252,29 @@ func TestRawFrame(t *testing.T) {
 	}
 }
 
-// countFrames reads until it has as many frames as expected, or the time is over.
-func countFrames(socket int, frame []byte, limit int, late time.Time) (n int) {
-	buf := make([]byte, 2048)
-	for n < limit && time.Now().Before(late) {
-		size, err := unix.Read(socket, buf)
-		switch {
-		case err != nil:
-			time.Sleep(time.Millisecond)
-		case bytes.Equal(buf[:size], frame):
-			n++
-		}
+// countFrames counts the copies of a frame, see countMatching.
+func countFrames(socket int, frame []byte, limit int, expected bool) int {
+	return countMatching(socket, limit, expected, func(got []byte) bool { return bytes.Equal(got, frame) })
+}
+
+// countMatching counts up to limit frames. If they are expected, it waits for all of them. Otherwise it gives them a moment to arrive.
+func countMatching(socket, limit int, expected bool, match func([]byte) bool) (n int) {
+	if !expected {
+		time.Sleep(50 * time.Millisecond)
 	}
+	buf := make([]byte, 2048)
+	wait.Reached(func() bool {
+		for n < limit {
+			size, err := unix.Read(socket, buf)
+			if err != nil {
+				return !expected && errors.Is(err, unix.EAGAIN)
+			}
+			if match(buf[:size]) {
+				n++
+			}
+		}
+		return true
+	})
 	return n
 }
 
@@ -298,7 +298,7 @@ func TestBroadcast(t *testing.T) {
 		for range 3 {
 			_, _ = unix.Write(out, frame)
 		}
-		return countFrames(in, frame, 3, patience(expected))
+		return countFrames(in, frame, 3, expected)
 	}
 	if n := received(b.Blocked, b.Innocent, false); n != 0 {
 		t.Errorf("the blocked guest received %d broadcasts of the innocent", n)

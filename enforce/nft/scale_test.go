@@ -96,7 +96,7 @@ func TestATapThatComesBackIsHeld(t *testing.T) {
 		}
 	}
 	send()
-	if n := countFrames(in, f, 100, patience(true)); n != 100 {
+	if n := countFrames(in, f, 100, true); n != 100 {
 		t.Fatalf("%d of 100 frames arrive before the block", n)
 	}
 	apply(t, k, 1, elements(tap("vnet1")), nil)
@@ -108,12 +108,12 @@ func TestATapThatComesBackIsHeld(t *testing.T) {
 		from.Run("ip", "link", "set", "eth0", "up")
 		send()
 	}
-	if n := countFrames(in, f, 1, patience(false)); n != 0 {
+	if n := countFrames(in, f, 1, false); n != 0 {
 		t.Errorf("%d frames of a tap that came back arrive", n)
 	}
 	apply(t, k, 2, nil, elements(tap("vnet1")))
 	send()
-	if n := countFrames(in, f, 100, patience(true)); n != 100 {
+	if n := countFrames(in, f, 100, true); n != 100 {
 		t.Errorf("%d of 100 frames arrive after the block was lifted", n)
 	}
 }

@@ -1,6 +1,7 @@
 package nft
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"slices"
@@ -217,7 +218,7 @@ func TestPortsCanBeRead(t *testing.T) {
 	} {
 		arrives := func(expected bool) bool {
 			_, _ = unix.Write(out, c.frame)
-			return countEnding(in, c.frame, 1, patience(expected)) > 0
+			return countEnding(in, c.frame, 1, expected) > 0
 		}
 		if !arrives(true) {
 			t.Fatalf("%s: the frame is lost although nothing is blocked", c.name)
@@ -232,19 +233,11 @@ func TestPortsCanBeRead(t *testing.T) {
 }
 
 // countEnding counts frames with the same end as the given one, because the kernel may have removed a VLAN tag.
-func countEnding(socket int, frame []byte, limit int, late time.Time) (n int) {
+func countEnding(socket int, frame []byte, limit int, expected bool) int {
 	end := frame[max(len(frame)-40, 14):]
-	buf := make([]byte, 2048)
-	for n < limit && time.Now().Before(late) {
-		size, err := unix.Read(socket, buf)
-		switch {
-		case err != nil:
-			time.Sleep(time.Millisecond)
-		case size >= len(end) && slices.Equal(buf[:6], frame[:6]) && slices.Equal(buf[size-len(end):size], end):
-			n++
-		}
-	}
-	return n
+	return countMatching(socket, limit, expected, func(got []byte) bool {
+		return bytes.HasPrefix(got, frame[:6]) && bytes.HasSuffix(got, end)
+	})
 }
 
 // TestRedirectCutsConnections: a redirect ends existing connections of visitors to the guest, also those that the kernel tracks.
@@ -332,7 +325,7 @@ func TestElsewhere(t *testing.T) {
 		answer := frame(0, packet, 0x0800)
 		answer[11] = source
 		_, _ = unix.Write(out, answer)
-		if countEnding(in, answer, 1, patience(false)) > 0 {
+		if countEnding(in, answer, 1, false) > 0 {
 			t.Errorf("an answer of a guest that is here passes from 52:54:00:00:00:%02x", source)
 		}
 	}

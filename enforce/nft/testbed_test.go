@@ -2,7 +2,6 @@ package nft
 
 import (
 	"testing"
-	"time"
 
 	"github.com/palisade/palisade/internal/testnet"
 )
@@ -24,13 +23,4 @@ func newNetNS(t testing.TB) netNS {
 func newTestbed(t *testing.T) *testbed {
 	t.Helper()
 	return testnet.New(t)
-}
-
-// patience returns how long to wait for frames: long if they must arrive, since the wait ends with the last one, and briefly if they must
-// not.
-func patience(expected bool) time.Time {
-	if expected {
-		return time.Now().Add(10 * time.Second)
-	}
-	return time.Now().Add(50 * time.Millisecond)
 }

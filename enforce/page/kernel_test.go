@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestTheKernelSaysWhatWasWanted redirects connections with nftables in a network namespace of its own, and asks the kernel for their
@@ -98,7 +100,7 @@ func fetch(address string) (string, error) {
 		return "", err
 	}
 	defer c.Close()
-	if err := c.SetDeadline(time.Now().Add(10 * time.Second)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(wait.Patience)); err != nil {
 		return "", err
 	}
 	if _, err := io.WriteString(c, get("/")); err != nil {

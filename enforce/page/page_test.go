@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 var site = netip.MustParseAddr("203.0.113.7")
@@ -264,19 +266,15 @@ func TestLimits(t *testing.T) {
 		silent(t, c)
 	}
 	// Connections become free again, whether they were answered or not.
-	patient := func(request string) *http.Response {
-		for end := time.Now().Add(20 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+	patient := func(request string) (res *http.Response) {
+		wait.Succeeds(t, "a slot comes back", func() (err error) {
 			c := dial(t, address)
 			_, _ = io.WriteString(c, request)
-			res, err := http.ReadResponse(bufio.NewReader(c), nil)
-			if err == nil {
-				_ = res.Body.Close()
-				return res
-			}
-			if time.Now().After(end) {
-				t.Fatalf("no slot came back: %v", err)
-			}
-		}
+			res, err = http.ReadResponse(bufio.NewReader(c), nil)
+			return err
+		})
+		_ = res.Body.Close()
+		return res
 	}
 	for range 7 {
 		if res := patient(get("/")); res.StatusCode != http.StatusServiceUnavailable {
