@@ -146,7 +146,7 @@ func TestConnectionsOfTheSynProxyGoOnAtAnotherNode(t *testing.T) {
 			}
 		}
 		back := make([]byte, 5)
-		_ = all[0].SetDeadline(time.Now().Add(20 * time.Second))
+		_ = all[0].SetDeadline(time.Now().Add(wait.Patience))
 		if _, err := all[0].Read(back); err != nil || string(back) != "lost?" {
 			t.Errorf("%q, %v", back, err)
 		}

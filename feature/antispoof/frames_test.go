@@ -3,14 +3,15 @@ package antispoof
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"net/netip"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // frameOf is an Ethernet frame.
@@ -213,21 +214,21 @@ func (w *wireTap) numbered() (uint32, []byte) {
 func (w *wireTap) arrived(last uint32) map[uint32]bool {
 	w.t.Helper()
 	got, buf := make(map[uint32]bool), make([]byte, 2048)
-	for late := time.Now().Add(10 * time.Second); !got[last]; {
-		size, err := unix.Read(w.in, buf)
-		switch {
-		case errors.Is(err, unix.EAGAIN):
-			if time.Now().After(late) {
-				w.t.Fatalf("after 10 s: frame %d is not there, but %v", last, got)
+	wait.Succeeds(w.t, fmt.Sprintf("frame %d arrives", last), func() error {
+		for !got[last] {
+			size, err := unix.Read(w.in, buf)
+			switch {
+			case errors.Is(err, unix.EAGAIN):
+				return fmt.Errorf("only %v have arrived", got)
+			case err != nil:
+				w.t.Fatal(err)
+			case size > 14 && string(buf[:4]) == "\x03pal":
+				got[uint32(binary.BigEndian.Uint16(buf[4:]))] = true
+			case size > 14 && string(buf[size-6:size-2]) == "rout":
+				got[uint32(binary.BigEndian.Uint16(buf[size-2:]))] = true
 			}
-			time.Sleep(time.Millisecond)
-		case err != nil:
-			w.t.Fatal(err)
-		case size > 14 && string(buf[:4]) == "\x03pal":
-			got[uint32(binary.BigEndian.Uint16(buf[4:]))] = true
-		case size > 14 && string(buf[size-6:size-2]) == "rout":
-			got[uint32(binary.BigEndian.Uint16(buf[size-2:]))] = true
 		}
-	}
+		return nil
+	})
 	return got
 }

@@ -1,6 +1,8 @@
 package gate
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -74,8 +76,10 @@ func (b *bed) reconcile() {
 	b.t.Helper()
 	here := enforce.Local{Node: "n1", Reported: true, NICs: enforce.MapOf(b.nics)}
 	s := feature.State{View: b.store.View(), Reset: true, CaughtUp: true, Local: here}
-	if err := b.Reconcile(b.t.Context(), s); err != nil {
-		b.t.Fatal(err)
+	ctx, cancel := context.WithTimeout(b.t.Context(), wait.Patience)
+	defer cancel()
+	if err := errors.Join(b.Reconcile(ctx, s), ctx.Err()); err != nil {
+		b.t.Fatalf("reconcile: %v", err)
 	}
 	if err := b.keeper.Check(b.t.Context()); err != nil {
 		b.t.Fatal(err)
@@ -126,12 +130,10 @@ func TestAGateKeepsClientsAndDropsTheFlood(t *testing.T) {
 			if d, err := b.Discarded(t.Context(), vm); err != nil || len(d) != 1 || d[0].Packets < 100 {
 				t.Errorf("discarded: %+v, %v", d, err)
 			}
-			b.restart() // the gate must not open again to learn
-			began = time.Now()
+			b.restart()
+			// The gate must not open again to learn. If it did, that would take an hour, and reconcile would fail.
+			b.learned[vm] = time.Now().Add(time.Hour)
 			b.reconcile()
-			if took := time.Since(began); took > learnTime {
-				t.Errorf("a new start of the agent learns for %v", took)
-			}
 			testnet.Transfers(t, "after a new start of the agent", busy, idle)
 			stop()
 			b.apply(fsm.LiftBlock{ID: block.ID})

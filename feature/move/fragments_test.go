@@ -12,6 +12,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // The neighbour sends full-size segments, because no rule lowers their size, and it does not learn that they are too large for the link.
@@ -82,7 +83,7 @@ func (b *bed) upload(size int) (int64, error) {
 		return 0, err
 	}
 	defer func() { _ = conn.Close() }()
-	if err := conn.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(wait.Patience)); err != nil {
 		return 0, err
 	}
 	if _, err := client.Write(make([]byte, size)); err != nil {

@@ -12,7 +12,6 @@ import (
 	"os"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/feature"
@@ -22,6 +21,7 @@ import (
 	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestASecondAddressLeadsToTheVM: clients reach the VM without its home node. The VM's gateway at home and the router of the new network
@@ -87,7 +87,7 @@ func TestASecondAddressLeadsToTheVM(t *testing.T) {
 	connect := func(when string) {
 		t.Helper()
 		if err := client.Do(func() error {
-			dialer := net.Dialer{Timeout: 20 * time.Second, LocalAddr: &net.TCPAddr{IP: net.IPv4(192, 0, 2, 9)}}
+			dialer := net.Dialer{Timeout: wait.Patience, LocalAddr: &net.TCPAddr{IP: net.IPv4(192, 0, 2, 9)}}
 			c, err := dialer.DialContext(t.Context(), "tcp4", "10.7.0.70:80")
 			if err != nil {
 				return err

@@ -27,6 +27,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // ownNetwork gives the calling test a network namespace of its own: it runs the test again in a child process with a new namespace. It
@@ -132,9 +133,11 @@ func load(t *testing.T, fromPort int, arrived func() int64, enough func() bool) 
 	}
 	defer func() { _ = c.Close() }()
 	before := arrived()
-	for end := time.Now().Add(20 * time.Second); sent < 40_000 && time.Now().Before(end) && !enough(); time.Sleep(10 * time.Millisecond) {
+	pace := time.Tick(10 * time.Millisecond)
+	wait.Until(t, "the flood is noticed, or all of it is sent", func() bool {
+		<-pace
 		if sent-(arrived()-before) > 400 {
-			continue
+			return enough()
 		}
 		for range 40 {
 			if _, err := c.Write(make([]byte, 400)); err != nil {
@@ -142,7 +145,8 @@ func load(t *testing.T, fromPort int, arrived func() int64, enough func() bool) 
 			}
 			sent++
 		}
-	}
+		return sent >= 40_000 || enough()
+	})
 	return sent
 }
 
@@ -214,8 +218,7 @@ func TestAFloodIsNamed(t *testing.T) {
 		}
 		checkPcap(t, *answer, record.Seen.Packets)
 	}
-	for end := time.Now().Add(10 * time.Second); received() < sent && time.Now().Before(end); time.Sleep(time.Millisecond) {
-	}
+	wait.Reached(func() bool { return received() >= sent })
 	if got := received(); got != sent {
 		t.Errorf("%d packets were sent, %d arrived", sent, got)
 	}
@@ -296,8 +299,7 @@ func TestAFloodOfAContainer(t *testing.T) {
 		s.FromPorts[0].Of != "UDP 53" || s.Length != 442 {
 		t.Errorf("seen %+v %+v", s, s.Summary)
 	}
-	for end := time.Now().Add(10 * time.Second); arrived[2].Load() < sent && time.Now().Before(end); time.Sleep(time.Millisecond) {
-	}
+	wait.Reached(func() bool { return arrived[2].Load() >= sent })
 	if n := arrived[2].Load(); n != sent {
 		t.Errorf("%d packets were sent, %d arrived", sent, n)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestWhatIsUsualMovesWithTheVM: after a migration, the new node judges a VM by what was usual on the old one, and has its traffic of the
@@ -40,12 +41,9 @@ func TestWhatIsUsualMovesWithTheVM(t *testing.T) {
 	defer stop()
 	ended := make(chan error)
 	go func() { ended <- (&mover{detector: old.detector, sampler: old.sampler}).Run(ctx) }()
-	for end := time.Now().Add(10 * time.Second); len(next.Top(t.Context(), topQuery{Most: 1}).Guests[0].Curve.In) < 100; time.Sleep(
-		time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the new node does not get what the old one knows")
-		}
-	}
+	wait.Until(t, "the new node gets what the old one knows", func() bool {
+		return len(next.Top(t.Context(), topQuery{Most: 1}).Guests[0].Curve.In) >= 100
+	})
 	stop()
 	if err := <-ended; err != nil {
 		t.Error(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // forged sends packets to the guest for at least a second until enough returns true, 10 s at most. It sends about 4,000 a second, from
@@ -28,8 +29,9 @@ func forged(t *testing.T, enough func() bool, protocol layers.IPProtocol, l4 fun
 	defer func() { _ = unix.Close(fd) }()
 	guest := netip.MustParseAddr("10.0.0.2").As4()
 	i := uint32(0)
-	for begin := time.Now(); time.Since(begin) < time.Second || !enough() &&
-		time.Since(begin) < 10*time.Second; time.Sleep(10 * time.Millisecond) {
+	begin, pace := time.Now(), time.Tick(10*time.Millisecond)
+	wait.Until(t, "the flood is noticed", func() bool {
+		<-pace
 		for range 40 {
 			i++
 			from := [4]byte{192, 0, 2, byte(i)}
@@ -49,7 +51,8 @@ func forged(t *testing.T, enough func() bool, protocol layers.IPProtocol, l4 fun
 				t.Fatal(err)
 			}
 		}
-	}
+		return time.Since(begin) >= time.Second && enough()
+	})
 }
 
 // TestAVictimIsNoAbuser floods a guest with forged packets, all of which its kernel answers: with resets, with SYN/ACKs, and with answers

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestPacketsAreSpread sends packets to a guest through a card with one queue, whose interrupt core 0 takes. It counts how many each core
@@ -37,10 +38,7 @@ func TestPacketsAreSpread(t *testing.T) {
 		n.steer(c.mode, c.busy)
 		n.send(n.wire, 256)
 		var first, all int
-		for end := time.Now().Add(10 * time.Second); all < 256*poll; {
-			if time.Now().After(end) {
-				t.Fatalf("%s: %d of %d packets have arrived", c.name, all, 256*poll)
-			}
+		wait.Reached(func() bool {
 			for core, fd := range arrived {
 				s, err := unix.GetsockoptTpacketStats(fd, unix.SOL_PACKET, unix.PACKET_STATISTICS)
 				if err != nil {
@@ -51,7 +49,8 @@ func TestPacketsAreSpread(t *testing.T) {
 					first += int(s.Packets)
 				}
 			}
-		}
+			return all >= 256*poll
+		})
 		if all != 256*poll || first > 0 != c.first || first < all != c.others {
 			t.Errorf("%s: core 0 brought %d packets of %d", c.name, first, all)
 		}

@@ -139,10 +139,14 @@ func TestARouterDiscardsWhatABlockStops(t *testing.T) {
 	whole := add(`{"target":{"vm":"web"},"upstream":true}`)
 	dns := add(`{"target":{"vm":"mail"},"kind":"ports","ports":["udp/53"],"upstream":true}`)
 	add(`{"target":{"vm":"mail"}}`) // a block without "upstream" has no route
-	begin := time.Now()
+	questions := func() (n int) {
+		f.Set(func() { n = f.Peers["n1"].Asked })
+		return n
+	}
+	before := questions()
 	add(`{"target":{"prefix":"203.0.113.7"},"starts_at":"2099-01-01T00:00:00Z","upstream":true}`)
-	if took := time.Since(begin); took >= time.Second {
-		t.Errorf("a block of the future waits %s for the routers, which get no route yet", took)
+	if n := questions() - before; n != 1 { // whether any node speaks BGP
+		t.Errorf("the node was asked %d times, want 1: a block of the future has no route to wait for", n)
 	}
 	has(t, r, "203.0.113.7/32", "203.0.113.8/32", "flow4 { dst 203.0.113.9/32; proto 17; dport 53; }")
 

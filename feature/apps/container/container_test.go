@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/container"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // image makes the files of an image with busybox.
@@ -146,11 +147,8 @@ func TestLimitsHold(t *testing.T) {
 	r := run(t, root, `while :; do :; done`, nil)
 	before, begin := r.Used().CPU, time.Now() // the start has used some processor time, too
 	used := r.Used()
-	for used.CPU < before+0.5 && time.Since(begin) < 20*time.Second {
-		time.Sleep(10 * time.Millisecond)
-		used = r.Used()
-	}
-	if took := time.Since(begin); used.CPU < before+0.5 || took < 800*time.Millisecond || used.Memory <= 0 || used.Disk <= 0 {
+	wait.Until(t, "the app uses 0.5 s of processor time", func() bool { used = r.Used(); return used.CPU >= before+0.5 })
+	if took := time.Since(begin); took < 800*time.Millisecond || used.Memory <= 0 || used.Disk <= 0 {
 		t.Errorf("limited to half a processor, the app used %+v in %v, including %v s from before the measurement", used, took, before)
 	}
 }
@@ -189,17 +187,13 @@ func TestAnAppThatNobodyCanReachIsExplained(t *testing.T) {
 		func(o *container.Options) { o.User = "web" })
 	for port, want := range map[uint16]string{80: "127.0.0.1 only", 5000: "but on 3000, 80", 3000: ""} {
 		problem := ""
-		for range 100 {
+		if !wait.Reached(func() bool {
 			problem = ""
 			if err := r.Listening(port); err != nil {
 				problem = err.Error()
 			}
-			if strings.Contains(problem, want) && (want != "" || problem == "") {
-				break
-			}
-			time.Sleep(20 * time.Millisecond)
-		}
-		if !strings.Contains(problem, want) || want == "" && problem != "" {
+			return strings.Contains(problem, want) && (want != "" || problem == "")
+		}) {
 			t.Errorf("port %d: %q; output:\n%s", port, problem, r.output())
 		}
 	}
@@ -210,12 +204,9 @@ func TestAnAppIsAskedToEnd(t *testing.T) {
 	polite := run(t, root, `trap 'echo bye; exit 0' TERM; while :; do sleep 0.1; done`, nil)
 	deaf := run(t, root, `while :; do sleep 0.1; done`, func(o *container.Options) { o.Dir += "deaf" })
 	time.Sleep(2100 * time.Millisecond) // Stop gives a container no grace time before it is 2 s old
-	begin := time.Now()
-	polite.Stop(20 * time.Second)
-	deaf.Stop(20 * time.Second)
-	if took := time.Since(begin); took > 15*time.Second {
-		t.Errorf("the grace time was given to an app that does not hear the signal: %v", took)
-	}
+	stopped := make(chan struct{})
+	go func() { polite.Stop(2 * wait.Patience); deaf.Stop(2 * wait.Patience); close(stopped) }()
+	wait.Receive(t, "an app that does not hear the signal is stopped without grace time", stopped)
 	if got := polite.output(); got != "bye" {
 		t.Errorf("the app was not asked to end; it wrote %q", got)
 	}

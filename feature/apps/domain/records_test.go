@@ -14,6 +14,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/palisade/palisade/feature/apps/domain"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 const secret = "c2VjcmV0IHNlY3JldCBzZWNyZXQ="
@@ -85,10 +86,12 @@ func TestAnUpdateOfDNSNeedsItsKey(t *testing.T) {
 func TestACommandEndsInTime(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	begin := time.Now()
-	err := domain.Command{"/bin/sh", "-c", "sleep 20 & wait"}.Set(ctx, "_acme-challenge.example.net.", "proof")
-	if took := time.Since(begin); err == nil || took > 15*time.Second {
-		t.Errorf("the command has ended after %v: %v", took, err)
+	// The program runs until the test's directory is removed.
+	command := domain.Command{"/bin/sh", "-c", `while [ -d "$0" ]; do sleep 0.1; done & wait`, t.TempDir()}
+	ended := make(chan error, 1)
+	go func() { ended <- command.Set(ctx, "_acme-challenge.example.net.", "proof") }()
+	if wait.Receive(t, "the command ends before its program", ended) == nil {
+		t.Error("a command that timed out has succeeded")
 	}
 }
 

@@ -111,7 +111,8 @@ func TestSlowNoRequestIsLostWhenABackFails(t *testing.T) {
 	}
 	begin := time.Now()
 	wait.Until(t, "the front's new process reaches its backs", bothUp)
-	if took := time.Since(begin); took > 10*time.Second { // unless the front calls its backs, they notice its restart only after 15 s
+	// real time: even without the front's call, WireGuard's fixed timers make the backs notice its restart after 15 s.
+	if took := time.Since(begin); took > 10*time.Second {
 		t.Errorf("the front was back after %v, so it did not call its backs", took)
 	}
 

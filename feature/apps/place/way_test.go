@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/tunnel"
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // testFront is a front that leads to an "internet" whose only server says the front's name and then nothing more.
@@ -109,22 +110,13 @@ func TestAnotherFrontBecomesTheWayOut(t *testing.T) {
 	go w.watch(ctx)
 	var c net.Conn
 	through := ""
-	for begin := time.Now(); through == ""; c, through = call(t, container) {
-		if time.Since(begin) > 20*time.Second {
-			t.Fatal("the app does not reach the internet")
-		}
-	}
+	wait.Until(t, "the app reaches the internet", func() bool { c, through = call(t, container); return through != "" })
 	if through != "A\n" {
 		t.Fatalf("the way out is %q, not the first front", through)
 	}
 	host.IP("link set wire1 down") // A goes silent
 	begin := time.Now()
-	for through != "B\n" {
-		if time.Since(begin) > 20*time.Second {
-			t.Fatal("the app does not reach the internet any more")
-		}
-		_, through = call(t, container)
-	}
+	wait.Until(t, "the app reaches the internet through B", func() bool { _, through = call(t, container); return through == "B\n" })
 	t.Logf("another way after %v", time.Since(begin))
 	_ = c.SetReadDeadline(time.Now().Add(5 * time.Second))
 	if _, err := c.Read(make([]byte, 1)); err == nil || err.(net.Error).Timeout() { //nolint:errorlint,forcetypeassert // of the net package

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/tunnel"
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 func key(t *testing.T) *ecdh.PrivateKey {
@@ -161,9 +162,10 @@ func outlastsChanges(t *testing.T, atFront, atBack engine) {
 	e.early(t)
 	var got []netip.Addr
 	var err error
-	for begin := time.Now(); err == nil && len(got) == 0 && time.Since(begin) < patience; {
+	wait.Until(t, "a ping is answered", func() bool {
 		got, err = e.b.Ping(t.Context(), []netip.Addr{nobody, frontAddress}, 300*time.Millisecond)
-	}
+		return err != nil || len(got) > 0
+	})
 	if err != nil || !slices.Equal(got, []netip.Addr{frontAddress}) {
 		t.Errorf("%v answer, want the front alone: %v", got, err)
 	}

@@ -40,12 +40,9 @@ func speak(t *testing.T, o Options) (s *Speaker, stop func()) {
 func has(t *testing.T, r *routertest.Router, want ...string) {
 	t.Helper()
 	var got string
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
-		if got = r.Routes(); got == strings.Join(want, "\n") {
-			return
-		}
+	if !wait.Reached(func() bool { got = r.Routes(); return got == strings.Join(want, "\n") }) {
+		t.Fatalf("the router has\n%s\nwant\n%s", got, strings.Join(want, "\n"))
 	}
-	t.Fatalf("the router has\n%s\nwant\n%s", got, strings.Join(want, "\n"))
 }
 
 // receipts returns the receipts as text: "had" for a route that the peer has.
@@ -157,6 +154,7 @@ func TestASilentPeerDoesNotKeepTheAgent(t *testing.T) {
 		t.Fatal(err)
 	}
 	begin := time.Now()
+	// real time: the peer sees the same if the speaker ends only after openTimeout, and a TCP socket can't run in virtual time.
 	if stop(); time.Since(begin) > openTimeout/2 {
 		t.Errorf("it took %s to end", time.Since(begin))
 	}

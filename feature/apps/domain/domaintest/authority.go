@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // Options say where an authority runs.
@@ -91,15 +92,13 @@ func (a *Authority) Start(t testing.TB) {
 		"-doh", "", "-http01", "", "-https01", "", "-tlsalpn01", "")
 	a.run(t, program(t, "pebble"), "-config", a.config, "-dnsserver", a.DNS, "-strict")
 	for _, url := range []string{a.Directory, a.issuer, "http://" + a.manage + "/dns-request-history"} {
-		for end := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+		wait.Succeeds(t, url+" answers", func() error {
 			_, err := a.call(t, "--cacert", a.Roots, "-d", "{}", url)
-			if status := (*exec.ExitError)(nil); err == nil || errors.As(err, &status) && status.ExitCode() == refused {
-				break
+			if status := (*exec.ExitError)(nil); errors.As(err, &status) && status.ExitCode() == refused {
+				return nil
 			}
-			if time.Now().After(end) {
-				t.Fatalf("%s: %v", url, err)
-			}
-		}
+			return err
+		})
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/notify/gateway/email"
 	"github.com/palisade/palisade/feature/notify/gateway/gatewaytest"
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 const address = "127.0.0.1:25"
@@ -37,21 +38,16 @@ func start(t *testing.T, settings string) *postfix {
 		},
 	}
 	p.Start(t)
-	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		err := p.ns.Do(func() error {
+	wait.Succeeds(t, "Postfix listens", func() error {
+		return p.ns.Do(func() error {
 			conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", address)
 			if err != nil {
 				return err
 			}
 			return conn.Close()
 		})
-		if err == nil {
-			return p
-		}
-		if time.Now().After(end) {
-			t.Fatal(err)
-		}
-	}
+	})
+	return p
 }
 
 // send sends an e-mail as Palisade does.
@@ -68,11 +64,7 @@ func (p *postfix) send(t *testing.T, to string) (answer string, err error) {
 // arrives waits until the mailbox has one e-mail.
 func (p *postfix) arrives(t *testing.T) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); len(p.Mails(t)) == 0; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("no e-mail has arrived")
-		}
-	}
+	wait.Until(t, "an e-mail arrives", func() bool { return len(p.Mails(t)) > 0 })
 	if got := p.Mails(t); !slices.Equal(got, []string{"Атака на shop"}) {
 		t.Errorf("the mailbox has %q", got)
 	}
