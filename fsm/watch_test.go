@@ -10,12 +10,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // next calls Next with a deadline that only a broken watcher reaches.
 func next(tb testing.TB, w *Watcher) (*View, []*Event, error) {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Patience)
 	defer cancel()
 	return w.Next(ctx)
 }
