@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // start runs the monitor in a namespace until the test ends.
@@ -55,15 +56,9 @@ func TestInterfacesAreFollowed(t *testing.T) {
 	m.start(t, ns)
 	next := func(what string, ok func(Change) bool) Change {
 		t.Helper()
-		late := time.After(10 * time.Second)
 		for {
-			select {
-			case c := <-news:
-				if ok(c) {
-					return c
-				}
-			case <-late:
-				t.Fatalf("after 10 s: no news that %s", what)
+			if c := wait.Receive(t, "news that "+what, news); ok(c) {
+				return c
 			}
 		}
 	}
@@ -184,14 +179,7 @@ func TestInterfacesAreListedAgain(t *testing.T) {
 
 func await(t *testing.T, m *Monitor, name string, present bool) {
 	t.Helper()
-	for late := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
-		if _, ok := m.named(name); ok == present {
-			return
-		}
-		if time.Now().After(late) {
-			t.Fatalf("after 10 s: %s is there: %v", name, !present)
-		}
-	}
+	wait.Until(t, fmt.Sprintf("%s is present: %v", name, present), func() bool { _, ok := m.named(name); return ok == present })
 }
 
 func TestHintsAreOfInterfacesThatComeAndGo(t *testing.T) {

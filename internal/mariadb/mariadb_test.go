@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 func TestAServerKeepsTheTemporaryTablesOfOthers(t *testing.T) {
@@ -30,11 +32,7 @@ func TestAServerKeepsTheTemporaryTablesOfOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = server.Wait() }) // the end of the test's context kills it
-	for deadline := time.Now().Add(time.Minute); !greets(Socket(dir)); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the server does not answer")
-		}
-	}
+	wait.Until(t, "the server answers", func() bool { return greets(Socket(dir)) })
 	if _, err := os.Stat(table); err != nil {
 		t.Errorf("after the start: %v", err)
 	}

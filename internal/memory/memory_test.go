@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 func TestGarbageIsInProportion(t *testing.T) {
@@ -31,15 +33,11 @@ func TestThePercentageFollowsEachCollection(t *testing.T) {
 	defer cancel()
 	state := make([]byte, 4*garbageBytes)
 	percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	wait.Until(t, "the percentage falls to its minimum", func() bool {
 		runtime.GC()
-		if metrics.Read(percent); percent[0].Value.Uint64() == gcPercentLeast {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the percentage stays at %d", percent[0].Value.Uint64())
-		}
-	}
+		metrics.Read(percent)
+		return percent[0].Value.Uint64() == gcPercentLeast
+	})
 	runtime.KeepAlive(state)
 }
 

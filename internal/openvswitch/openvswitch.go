@@ -6,7 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // Switch is a running switch.
@@ -26,14 +27,7 @@ func Start(t testing.TB, netNS string) Switch {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	s.start("ovsdb-server", at("conf.db"), "--remote=punix:"+at("db.sock"), "--unixctl="+at("db.ctl"))
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(5 * time.Millisecond) {
-		if _, err := os.Stat(at("db.sock")); err == nil {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatal("after 30 s the switch has no database")
-		}
-	}
+	wait.Succeeds(t, "the switch has a database", func() error { _, err := os.Stat(at("db.sock")); return err })
 	s.Run("--no-wait", "init")
 	s.start("ovs-vswitchd", "unix:"+at("db.sock"), "--unixctl="+at("sw.ctl"))
 	return s

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/internal/nstest"
 	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // run runs a command that must succeed.
@@ -154,20 +155,16 @@ func TestAnUndisturbedFlowLosesNothing(t *testing.T) {
 
 func waitFor(t *testing.T, f *probe.Flow, ok func(probe.Report) bool) {
 	t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
-	for {
+	wait.Succeeds(t, f.Name, func() error {
 		r, err := f.Report()
 		if err != nil {
 			t.Fatal(err)
 		}
 		if ok(r) {
-			return
+			return nil
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within 10 s; sent %d, received %d, records %d %s", f.Name, r.Sent, len(r.Received), r.Records, r.Err)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
+		return fmt.Errorf("sent %d, received %d, records %d %s", r.Sent, len(r.Received), r.Records, r.Err)
+	})
 }
 
 func TestRecordsComeBackOverTCPAfterASilence(t *testing.T) {

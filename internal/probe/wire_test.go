@@ -1,6 +1,7 @@
 package probe_test
 
 import (
+	"fmt"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestStationsAndWires sends numbered packets over a bridge, and drops them there. Then it compares what the stations and the watcher have
@@ -50,7 +52,7 @@ func TestStationsAndWires(t *testing.T) {
 	passed, tried := func(f probe.Frame) bool { return f.Passed }, func(f probe.Frame) bool { return !f.Passed && f.Tap && f.From }
 	await := func(what string, match func(probe.Frame) bool) {
 		t.Helper()
-		for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+		wait.Succeeds(t, what, func() error {
 			frames = append(frames, order(wire, probe.StationOrder{}).Frames...)
 			n := 0
 			for _, f := range frames {
@@ -59,12 +61,10 @@ func TestStationsAndWires(t *testing.T) {
 				}
 			}
 			if n >= 20 {
-				return
+				return nil
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%s: after 20 s, only %d of %d frames match, want 20", what, n, len(frames))
-			}
-		}
+			return fmt.Errorf("only %d of %d frames match, want 20", n, len(frames))
+		})
 	}
 	order(guest, probe.StationOrder{Send: []probe.Stream{{ID: 3, From: a.Addr, To: netip.AddrPortFrom(b.Addr, 9000), Rate: 200}}})
 	await("passing", passed)

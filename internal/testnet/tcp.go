@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // Echoes starts a TCP echo service on a port of a guest.
@@ -112,13 +114,9 @@ func (e *Endpoint) FloodSYN(t *testing.T, to netip.Addr, port uint16) (stop func
 	})
 	return func() {
 		t.Helper()
-		select {
-		case <-enough:
-		case <-time.After(10 * time.Second):
-			t.Error("after 10 s, the flood has sent fewer than 100 packets")
-		}
-		close(end)
-		done.Wait()
+		defer done.Wait()
+		defer close(end)
+		wait.Receive(t, "the flood sends 100 packets", enough)
 	}
 }
 

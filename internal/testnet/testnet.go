@@ -231,16 +231,15 @@ func (b *Net) Check(t *testing.T, what string, cut ...*Endpoint) {
 	}
 	isCut := func(f *Flow) bool { return slices.Contains(cut, f.From) || slices.Contains(cut, f.To) }
 	var lost []string
-	late := time.Now().Add(10 * time.Second)
-	for _, f := range flows {
-		for !isCut(f) && f.Lost() > 0 && time.Now().Before(late) {
-			time.Sleep(time.Millisecond)
+	if !wait.Reached(func() bool {
+		lost = nil
+		for _, f := range flows {
+			if !isCut(f) && f.Lost() > 0 {
+				lost = append(lost, fmt.Sprintf("%v: %d", f, f.Lost()))
+			}
 		}
-		if !isCut(f) && f.Lost() > 0 {
-			lost = append(lost, fmt.Sprintf("%v: %d", f, f.Lost()))
-		}
-	}
-	if len(lost) > 0 {
+		return len(lost) == 0
+	}) {
 		t.Errorf("%s: innocents lost packets: %s", what, strings.Join(lost, ", "))
 	}
 	for _, f := range flows {
