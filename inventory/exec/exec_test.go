@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/palisade/palisade/internal/configtype"
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/inventory/output"
 	"github.com/palisade/palisade/inventory/poll"
@@ -166,7 +167,7 @@ func TestAProgramThatFollows(t *testing.T) {
 			if got != want {
 				t.Fatalf("report %q, want %q", got, want)
 			}
-		case <-time.After(20 * time.Second):
+		case <-time.After(wait.Patience):
 			t.Fatalf("no report; log:\n%s", logged.String())
 		}
 	}
@@ -180,10 +181,8 @@ func TestAProgramThatFollows(t *testing.T) {
 		t.Fatal(err)
 	}
 	say("die")
-	for end := time.Now().Add(20 * time.Second); !strings.Contains(logged.String(), "exit status 4"); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("the program did not end; log:\n%s", logged.String())
-		}
+	if !wait.Reached(func() bool { return strings.Contains(logged.String(), "exit status 4") }) {
+		t.Fatalf("the program did not end; log:\n%s", logged.String())
 	}
 	if err := os.WriteFile(pipe, []byte(strings.Join([]string{a, b, end, ""}, "\n")), 0o600); err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/goleak"
 
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -97,7 +98,7 @@ func (bd *bed) next(want ...string) {
 		if diff := cmp.Diff(want, got); diff != "" {
 			bd.t.Fatalf("report (-want +got):\n%s", diff)
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(wait.Patience):
 		bd.t.Fatalf("no report, want %v; log:\n%s", want, bd.logs)
 	}
 }
@@ -105,11 +106,8 @@ func (bd *bed) next(want ...string) {
 // await waits until a text was logged a number of times.
 func (bd *bed) await(logged string, times int) {
 	bd.t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); bd.logs.count(logged) < times; {
-		if time.Now().After(deadline) {
-			bd.t.Fatalf("the log says %q %d times, want %d", logged, bd.logs.count(logged), times)
-		}
-		<-time.After(2 * time.Millisecond)
+	if !wait.Reached(func() bool { return bd.logs.count(logged) >= times }) {
+		bd.t.Fatalf("the log says %q %d times, want %d", logged, bd.logs.count(logged), times)
 	}
 }
 
@@ -295,9 +293,7 @@ func TestNewcomersAreSeenByTheirTap(t *testing.T) {
 		"tap first": func(bd *bed) {
 			listed := bd.lists()
 			bd.link <- struct{}{}
-			for deadline := time.Now().Add(10 * time.Second); bd.lists() == listed && time.Now().Before(deadline); {
-				<-time.After(time.Millisecond)
-			}
+			wait.Until(bd.t, "the driver lists the domains", func() bool { return bd.lists() != listed })
 			bd.set(b, starting)
 		},
 	} {

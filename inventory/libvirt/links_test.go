@@ -6,9 +6,10 @@ import (
 	"os/exec"
 	"runtime"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 func TestLinksHint(t *testing.T) {
@@ -55,9 +56,5 @@ func TestLinksHint(t *testing.T) {
 	}
 	defer l.close()
 	ip("-n", ns, "link", "add", "tap0", "type", "veth", "peer", "name", "x")
-	select {
-	case <-l.changed:
-	case <-time.After(10 * time.Second):
-		t.Error("an interface that appeared gave no hint")
-	}
+	wait.Receive(t, "a new interface gives a hint", l.changed)
 }

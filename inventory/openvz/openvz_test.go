@@ -17,6 +17,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/configtype"
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/inventory/poll"
 )
@@ -309,16 +310,11 @@ func TestDriver(t *testing.T) {
 	}()
 	next := func(arrived ...string) inventory.Report {
 		t.Helper()
-		select {
-		case r := <-reports:
-			if !slices.Equal(r.Arrived, arrived) {
-				t.Fatalf("arrived %v, want %v", r.Arrived, arrived)
-			}
-			return r
-		case <-time.After(20 * time.Second):
-			t.Fatal("no report")
-			return inventory.Report{}
+		r := wait.Receive(t, "a report", reports)
+		if !slices.Equal(r.Arrived, arrived) {
+			t.Fatalf("arrived %v, want %v", r.Arrived, arrived)
 		}
+		return r
 	}
 	if r := next("ct-101", "ct-102"); len(r.VMs[1].NICs) != 0 {
 		t.Errorf("%+v", r.VMs[1])

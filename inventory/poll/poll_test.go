@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -328,12 +329,7 @@ func TestWatchesFiles(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(dir, file), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			select {
-			case r := <-reports:
-				r.want(t, "a b", "b")
-			case <-time.After(10 * time.Second):
-				t.Fatal("the change was not noticed")
-			}
+			wait.Receive(t, "the change is noticed", reports).want(t, "a b", "b")
 		})
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -95,7 +96,7 @@ func (b *bed) next(want ...string) inventory.Report {
 			b.t.Fatalf("report (-want +got):\n%s", diff)
 		}
 		return r
-	case <-time.After(10 * time.Second):
+	case <-time.After(wait.Patience):
 		b.t.Fatalf("no report, want %v; log:\n%s", want, b.log())
 		return inventory.Report{}
 	}
@@ -103,11 +104,8 @@ func (b *bed) next(want ...string) inventory.Report {
 
 func (b *bed) awaitLog(text string) {
 	b.t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !strings.Contains(b.log(), text); {
-		if time.Now().After(deadline) {
-			b.t.Fatalf("the log never said %q:\n%s", text, b.log())
-		}
-		<-time.After(5 * time.Millisecond)
+	if !wait.Reached(func() bool { return strings.Contains(b.log(), text) }) {
+		b.t.Fatalf("the log never said %q:\n%s", text, b.log())
 	}
 }
 
@@ -174,15 +172,12 @@ func TestSaysWhoIsNotKnown(t *testing.T) {
 	b.next()
 	says := func(want string) {
 		t.Helper()
-		for deadline := time.Now().Add(10 * time.Second); ; {
-			got := b.driver.Failing()
-			if (got == "") == (want == "") && strings.Contains(got, want) {
-				return
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("it says %q, want %q", got, want)
-			}
-			<-time.After(5 * time.Millisecond)
+		var got string
+		if !wait.Reached(func() bool {
+			got = b.driver.Failing()
+			return (got == "") == (want == "") && strings.Contains(got, want)
+		}) {
+			t.Fatalf("it says %q, want %q", got, want)
 		}
 	}
 	says("")
@@ -213,12 +208,7 @@ func TestDirectoryThatComesAndGoes(t *testing.T) {
 	if err := os.Rename(dir, dir+".old"); err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(10 * time.Second); strings.Count(b.log(), "can't be read") < 2; {
-		if time.Now().After(deadline) {
-			t.Fatal("the loss of the directory was not logged")
-		}
-		<-time.After(5 * time.Millisecond)
-	}
+	wait.Until(t, "the loss of the directory is logged", func() bool { return strings.Count(b.log(), "can't be read") >= 2 })
 	if err := os.Rename(dir+".old", dir); err != nil {
 		t.Fatal(err)
 	}
