@@ -2,6 +2,7 @@
 package wait
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -23,21 +24,38 @@ func Until(t testing.TB, what string, ok func() bool) {
 // Succeeds waits until try returns nil. Otherwise it ends the test with the last error.
 func Succeeds(t testing.TB, what string, try func() error) {
 	t.Helper()
-	var err error
-	if !Reached(func() bool { err = try(); return err == nil }) {
-		t.Fatalf("not within %v: %s: %v", Patience, what, err)
-	}
+	Poll{}.Succeeds(t, what, try)
 }
 
 // Reached waits until ok returns true, and reports whether it did. It is for callers that report the failure themselves, or that don't run
 // on the goroutine of a test.
-func Reached(ok func() bool) bool {
+func Reached(ok func() bool) bool { return Poll{}.Reached(ok) }
+
+// Poll waits for a condition that is costly to check, or that takes long even on an idle machine.
+type Poll struct {
+	Pause time.Duration // between two checks; by default it grows from 1 to 10 ms
+	Limit time.Duration // replaces Patience if it is longer
+}
+
+func (p Poll) limit() time.Duration { return max(p.Limit, Patience) }
+
+// Succeeds is the function Succeeds with the pause and the limit of p.
+func (p Poll) Succeeds(t testing.TB, what string, try func() error) {
+	t.Helper()
+	var err error
+	if !p.Reached(func() bool { err = try(); return err == nil }) {
+		t.Fatalf("not within %v: %s: %v", p.limit(), what, err)
+	}
+}
+
+// Reached is the function Reached with the pause and the limit of p.
+func (p Poll) Reached(ok func() bool) bool {
 	begin, pause := time.Now(), loop.Backoff{First: time.Millisecond, Longest: 10 * time.Millisecond}
 	for !ok() {
-		if time.Since(begin) > Patience {
+		if time.Since(begin) > p.limit() {
 			return false
 		}
-		time.Sleep(pause.Next())
+		time.Sleep(cmp.Or(p.Pause, pause.Next()))
 	}
 	return true
 }
