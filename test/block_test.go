@@ -182,18 +182,16 @@ func TestSlowAnIdleFleetIsQuiet(t *testing.T) {
 		}
 		return out
 	}
-	for began := time.Now(); ; {
+	var after []string
+	l.Eventually(t, "the log of an idle fleet stops growing", func() error { // a new fleet has some reports to write first
 		before := states()
 		rest(12 * time.Second) // two rounds of the registrar, a rescan of the inventory
-		after := states()
-		if slices.Equal(before, after) {
-			if len(slices.Compact(after)) > 1 {
-				t.Errorf("the nodes have different states: %q", before)
-			}
-			return
+		if after = states(); !slices.Equal(before, after) {
+			return fmt.Errorf("%q, then %q", before, after)
 		}
-		if time.Since(began) > time.Minute { // a new fleet has some reports to write first
-			t.Fatalf("the log of an idle fleet grows:\n%v\n%v", before, after)
-		}
+		return nil
+	})
+	if different := slices.Compact(after); len(different) > 1 {
+		t.Errorf("the nodes have different states: %q", different)
 	}
 }

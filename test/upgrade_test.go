@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // nextBuild returns a build of the next release. It reads one more command format, and writes settings in it.
@@ -91,11 +92,8 @@ func (l *lab) write(t *testing.T) *writer {
 
 func (w *writer) end(t *testing.T) {
 	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); w.done.Load() < 10; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Error("hardly anything was written: the test shows nothing")
-			break
-		}
+	if !wait.Reached(func() bool { return w.done.Load() >= 10 }) {
+		t.Error("hardly anything was written: the test shows nothing")
 	}
 	close(w.stop)
 	w.ended.Wait()

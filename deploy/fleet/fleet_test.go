@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestMain lets the test binary stand in for palisade. As "demo guest" it serves light guests, and as "agent" it only reports how it was
@@ -320,9 +321,7 @@ func TestCutAndHeal(t *testing.T) {
 		_, err := f.Exec(ctx, "node-2", "nc", "-z", "-w", "1", "10.90.0.1", "7420")
 		return err
 	}
-	if err := Until(t.Context(), 5*time.Second, 20*time.Millisecond, reach); err != nil {
-		t.Fatal(err)
-	}
+	wait.Poll{Pause: 20 * time.Millisecond}.Succeeds(t, "node-2 reaches the listener", reach)
 	for range 2 { // to cut a node twice has the same effect as once
 		if err := f.CutNode(ctx, "node-2"); err != nil {
 			t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/inventory/libvirt"
 )
@@ -83,7 +84,7 @@ func (f *Fleet) observation(t *testing.T, node string) *observation {
 func (o *observation) await(t *testing.T, want ...string) sighting {
 	t.Helper()
 	var got sighting
-	err := Until(t.Context(), 30*time.Second, 5*time.Millisecond, func() error {
+	wait.Succeeds(t, "the VMs are reported", func() error {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		if len(o.seen) == 0 {
@@ -95,9 +96,6 @@ func (o *observation) await(t *testing.T, want ...string) sighting {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	return got
 }
 
@@ -185,15 +183,13 @@ func TestSlowQEMUGuestUnderLibvirt(t *testing.T) {
 		"virtio", "--live"); err != nil {
 		t.Fatal(err)
 	}
-	if err := Until(t.Context(), 10*time.Second, 5*time.Millisecond, func() error {
+	wait.Succeeds(t, "the new interface is reported", func() error {
 		nics := dst.await(t, "guest1 running, guest2 running").Report.VMs[0].NICs
 		if len(nics) != 2 || nics[1].Tap != "tap0extra" {
 			return fmt.Errorf("NICs %+v", nics)
 		}
 		return nil
-	}); err != nil {
-		t.Error(err)
-	}
+	})
 
 	if err := f.end(ctx, n.Libvirtd, 10*time.Second); err != nil {
 		t.Fatal(err)
@@ -203,14 +199,12 @@ func TestSlowQEMUGuestUnderLibvirt(t *testing.T) {
 		t.Fatal(err)
 	}
 	back := dst.await(t, "guest1 running, guest2 running")
-	if err := Until(t.Context(), 20*time.Second, 5*time.Millisecond, func() error {
+	wait.Succeeds(t, "the driver connects again", func() error {
 		if back = dst.await(t, "guest1 running, guest2 running"); back.At.Before(lost) {
 			return errors.New("nothing reported since libvirtd came back")
 		}
 		return nil
-	}); err != nil {
-		t.Error(err)
-	}
+	})
 	if len(back.Report.Arrived) != 2 {
 		t.Errorf("arrivals after libvirtd came back: %v", back.Report.Arrived)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/inventory/static"
 )
@@ -50,19 +51,16 @@ func TestToldUnnoticed(t *testing.T) {
 			if err := c.tell(g.VM, n.Name, "running"); err != nil {
 				t.Fatal(err)
 			}
-			limit := 10 * time.Second
-			if !c.noticed {
-				limit = time.Second
+			if c.noticed {
+				if r := wait.Receive(t, "a report", reports); len(r.VMs) != 1 || r.VMs[0].Phase != "running" {
+					t.Errorf("reported %+v", r)
+				}
+				return
 			}
 			select {
 			case r := <-reports:
-				if !c.noticed || len(r.VMs) != 1 || r.VMs[0].Phase != "running" {
-					t.Errorf("reported %+v", r)
-				}
-			case <-time.After(limit):
-				if c.noticed {
-					t.Error("nothing was reported")
-				}
+				t.Errorf("reported %+v", r)
+			case <-time.After(time.Second):
 			}
 		})
 	}

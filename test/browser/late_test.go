@@ -99,16 +99,12 @@ func TestSlowAPageMissesNoEvent(t *testing.T) {
 	h = b.hold("*/v1/vms*", fetch.RequestStageResponse)
 	stir()
 	h.next("the page reads the VMs")
-	var before, after int
+	var before int
 	b.js(read, &before)
 	l.Move(t, "guest2", "node-3")
 	b.until("the page hears of the move while it reads", on(vm, "node-3"))
 	h.release()
-	for deadline := time.Now().Add(patience); after <= before; b.js(read, &after) {
-		if time.Now().After(deadline) {
-			t.Fatal("the answer does not come")
-		}
-	}
+	b.until("the answer comes", fmt.Sprintf("(%s) > %d", read, before))
 	b.js(frames, new(bool))
 	var there bool
 	if b.js("!!("+on(vm, "node-3")+")", &there); !there {

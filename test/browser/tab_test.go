@@ -18,6 +18,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/test/chromium"
 	"github.com/palisade/palisade/test/rig"
 )
@@ -155,24 +156,15 @@ func (b *tab) js(expression string, out any) {
 // until waits until an expression is true.
 func (b *tab) until(what, expression string) {
 	b.t.Helper()
-	deadline := time.Now().Add(patience)
-	for {
-		var ok bool
+	reached := wait.Poll{Pause: 25 * time.Millisecond, Limit: patience}.Reached(func() (ok bool) {
 		b.js("!!("+expression+")", &ok)
-		if ok {
-			return
-		}
-		if time.Now().After(deadline) {
-			var text string
-			b.js(`document.body.innerText.slice(0, 3000)`, &text)
-			b.shootFailure()
-			b.t.Fatalf("%s: this did not happen in time: %s\n%s\nThe page says:\n%s", b.node, what, expression, text)
-		}
-		select {
-		case <-time.After(25 * time.Millisecond):
-		case <-b.t.Context().Done():
-			b.t.FailNow()
-		}
+		return ok
+	})
+	if !reached {
+		var text string
+		b.js(`document.body.innerText.slice(0, 3000)`, &text)
+		b.shootFailure()
+		b.t.Fatalf("%s: this did not happen in time: %s\n%s\nThe page says:\n%s", b.node, what, expression, text)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestSlowABrowserOutlivesTheThreadThatStartsIt: the tests of the fleet end threads that were in other namespaces, and must not end the
@@ -30,15 +31,17 @@ func TestSlowABrowserOutlivesTheThreadThatStartsIt(t *testing.T) {
 			runtime.UnlockOSThread()
 			return
 		}
-		browser, err = Start(context.Background(), 45*time.Second, nil)
+		browser, err = Start(context.Background(), wait.Patience, nil)
 		close(done) // the thread ends with the goroutine
 	}
 	go start()
 	if <-done; err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(2 * time.Second); time.Now().Before(end) && err == nil; {
-		err = chromedp.Run(browser.Page, chromedp.Evaluate("1", new(int)))
+	for end := time.Now().Add(2 * time.Second); time.Now().Before(end); {
+		if err = chromedp.Run(browser.Page, chromedp.Evaluate("1", new(int))); err != nil {
+			break
+		}
 	}
 	if err := errors.Join(err, browser.Close()); err != nil {
 		t.Error(err)

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // flows are packets through the machine in both directions.
@@ -46,15 +46,12 @@ func silent(t *testing.T, when string, list []*probe.Flow, since time.Time) {
 	t.Helper()
 	for _, fl := range list {
 		enough := report(t, fl).Sent + uint64(fl.Rate/4)
-		err := fleet.Until(t.Context(), time.Minute, 10*time.Millisecond, func() error {
+		wait.Poll{Pause: 10 * time.Millisecond}.Succeeds(t, when+": "+fl.Name+" sends", func() error {
 			if sent := report(t, fl).Sent; sent < enough {
 				return fmt.Errorf("it has sent %d packets, not %d", sent, enough)
 			}
 			return nil
 		})
-		if err != nil {
-			t.Fatalf("%s: %s: %v", when, fl.Name, err)
-		}
 		r := report(t, fl)
 		if n := r.After(since); n != 0 {
 			t.Errorf("%s: %s: %d packets passed, the last %v after it was blocked", when, fl.Name,

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -288,18 +289,7 @@ var ofCanaryTap = regexp.MustCompile(`\t+elements = \{ "palcan.*\n|\tset any_tap
 
 func (m *machine) eventually(what string, ok func() error) {
 	m.t.Helper()
-	const patience = 90 * time.Second
-	deadline := time.Now().Add(patience)
-	for {
-		err := ok()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			m.t.Fatalf("not within %v: %s: %v", patience, what, err)
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+	wait.Poll{Pause: 50 * time.Millisecond}.Succeeds(m.t, what, ok)
 }
 
 // property returns a property of a unit.

@@ -1,10 +1,11 @@
 package matrix_test
 
 import (
+	"fmt"
 	"testing"
-	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestBridgeSpeaks: frames that a bridge itself sends to its ports do not pass the hook for forwarded frames. They must not reach a blocked
@@ -36,14 +37,15 @@ func TestBridgeSpeaks(t *testing.T) {
 	count(p.blocked)
 	b.n1.ip("link set br0 type bridge stp_state 1 mcast_snooping 1 mcast_querier 1 mcast_startup_query_interval 10")
 	got := make(map[string]int)
-	for end := time.Now().Add(time.Minute); len(got) < len(own); time.Sleep(10 * time.Millisecond) {
+	wait.Succeeds(t, "the guest without a block gets each kind of frame", func() error {
 		for what, n := range count(p.free) {
 			got[what] += n
 		}
-		if time.Now().After(end) {
-			t.Fatalf("the guest without a block has got only %v", got)
+		if len(got) < len(own) {
+			return fmt.Errorf("it has got only %v", got)
 		}
-	}
+		return nil
+	})
 	for what, n := range count(p.blocked) {
 		t.Errorf("LEAKED: the blocked guest has got %d times %s", n, what)
 	}

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // stream is a TCP connection over which both ends send. It counts the bytes that arrive.
@@ -160,15 +161,11 @@ func say(t *testing.T, streams []*stream) {
 // heard waits until all sent bytes have arrived.
 func heard(t *testing.T, what string, streams []*stream) {
 	t.Helper()
-	end := time.Now().Add(20 * time.Second)
 	for _, s := range streams {
 		for i := range s.sides {
-			for s.got[1-i].Load() < s.sent[i] {
-				if time.Now().After(end) {
-					t.Errorf("%s: %v: %d of %d bytes arrived", what, s, s.got[1-i].Load(), s.sent[i])
-					return
-				}
-				time.Sleep(time.Millisecond)
+			if !wait.Reached(func() bool { return s.got[1-i].Load() >= s.sent[i] }) {
+				t.Errorf("%s: %v: %d of %d bytes arrived", what, s, s.got[1-i].Load(), s.sent[i])
+				return
 			}
 		}
 	}

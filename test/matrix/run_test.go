@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // result has the number of packets that arrived in a cell: those of the blocked guest, and the same ones of the guest without a block.
@@ -69,6 +71,7 @@ func (b *bed) walk(h block, list []cell) []result {
 // collect fills in the counts in the results of cells. The shots of these cells have the numbers after first. It returns the number of the
 // last shot so far.
 func (b *bed) collect(h block, results []result, first uint32) uint32 {
+	patient := true // after one cell has waited in vain, the frames of the others have had their time too
 	for i := range results {
 		r := &results[i]
 		count := func() bool {
@@ -78,8 +81,8 @@ func (b *bed) collect(h block, results []result, first uint32) uint32 {
 			return r.free >= r.want && (r.blocked >= r.want || why == "" || why == dependsOnKernel)
 		}
 		// Macvtaps deliver broadcasts and multicasts later than other frames.
-		for end := time.Now().Add(5 * time.Second); !count() && r.topology.device && time.Now().Before(end); {
-			b.settle()
+		if !count() && r.topology.device && patient {
+			patient = wait.Reached(func() bool { b.settle(); return count() })
 		}
 		first += 2
 	}
@@ -137,24 +140,38 @@ func (b *bed) heard(at *end, shot uint32) int {
 	return 0
 }
 
+// deliver calls send every 100 ms, until the packet whose marker it has returned last arrives.
+func (b *bed) deliver(at *receiver, send func() (marker uint32)) {
+	b.t.Helper()
+	marker, sentAt := send(), time.Now()
+	arrived := wait.Poll{Pause: time.Microsecond}.Reached(func() bool { // hardly a pause, because a run waits for many packets in turn
+		if err := at.drain(b.buf); err != nil {
+			b.t.Fatal(err)
+		}
+		if at.got[marker] > 0 {
+			return true
+		}
+		if time.Since(sentAt) > 100*time.Millisecond {
+			marker, sentAt = send(), time.Now()
+		}
+		return false
+	})
+	if !arrived {
+		b.t.Fatal("a packet that no block covers has not arrived")
+	}
+}
+
 // settle waits until every sent packet has arrived or was dropped, and reads those that arrived.
 func (b *bed) settle() {
 	b.t.Helper()
 	last := b.last.topology
 	far := last.others[far].packets
 	var marker uint32
-	for end := time.Now().Add(10 * time.Second); marker == 0 || far.got[marker] == 0; {
-		if time.Now().After(end) {
-			b.t.Fatal("the last packet, which no block covers, has not arrived within 10 s")
-		}
+	b.deliver(far, func() uint32 {
 		marker = 1<<31 | (marker+1)&0xff | b.shots<<8
 		b.send(b.last, last.free, marker)
-		for resendAt := time.Now().Add(100 * time.Millisecond); far.got[marker] == 0 && time.Now().Before(resendAt); {
-			if err := far.drain(b.buf); err != nil {
-				b.t.Fatal(err)
-			}
-		}
-	}
+		return marker
+	})
 	b.turn()
 	for _, r := range b.receivers {
 		if err := r.drain(b.buf); err != nil {

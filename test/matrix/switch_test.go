@@ -3,7 +3,6 @@ package matrix_test
 import (
 	"fmt"
 	"net/netip"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -99,17 +98,10 @@ func (b *bed) turn() {
 		for i := 0; p.program && i < switchTurns; i++ {
 			b.turns++
 			marker := 3<<30 | b.turns
-			for end := time.Now().Add(10 * time.Second); at.got[marker] == 0; {
-				if time.Now().After(end) {
-					b.t.Fatal("within 10 s the switches have not passed on a packet that no block covers")
-				}
+			b.deliver(at, func() uint32 {
 				b.send(cell{topology: p, role: far, out: true, kind: b.last.kind}, p.free, marker)
-				for resendAt := time.Now().Add(100 * time.Millisecond); at.got[marker] == 0 && time.Now().Before(resendAt); {
-					if err := at.drain(b.buf); err != nil {
-						b.t.Fatal(err)
-					}
-				}
-			}
+				return marker
+			})
 			delete(at.got, marker)
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/internal/nstest"
 	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -107,9 +108,7 @@ func in(t *testing.T, ns string, command ...string) string {
 
 func eventually(t *testing.T, what string, f func() error) {
 	t.Helper()
-	if err := fleet.Until(t.Context(), 2*time.Minute, 100*time.Millisecond, f); err != nil {
-		t.Fatalf("%s: %v", what, err)
-	}
+	wait.Poll{Pause: 100 * time.Millisecond, Limit: 2 * time.Minute}.Succeeds(t, what, f)
 }
 
 // palisade runs a command on node-3, which no test switches off.

@@ -2,6 +2,7 @@ package qemu
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -63,14 +64,12 @@ func TestSlowABlockedGuestIsManaged(t *testing.T) {
 		t.Helper()
 		began := time.Now()
 		// Without hardware acceleration, a boot takes tens of seconds of CPU time. This test does not measure that.
-		for deadline := began.Add(5 * time.Minute); ; time.Sleep(20 * time.Millisecond) {
-			if from, _ := w.tries(began, node); from > 0 {
-				break
+		l.Within(t, 5*time.Minute, "the guest boots", func() error {
+			if from, _ := w.tries(began, node); from == 0 {
+				return errors.New("nothing came from it")
 			}
-			if time.Now().After(deadline) {
-				t.Fatal("the guest does not boot: nothing came from it in 5 minutes")
-			}
-		}
+			return nil
+		})
 		l.pings(t, "guest1")
 		w.tried(t, l, node)
 	}

@@ -1,15 +1,14 @@
 package rig
 
 import (
-	"context"
 	"fmt"
 	"net/netip"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // Packets per second in one flow; for TCP, records per second.
@@ -104,8 +103,8 @@ func (f *Flows) Passing(list []*probe.Flow) {
 		return nil
 	}
 	for i, fl := range list {
-		err := fleet.Until(context.WithoutCancel(f.t.Context()), patience, 20*time.Millisecond, func() error { return passes(fl) })
-		if err == nil {
+		var err error
+		if (wait.Poll{Pause: pollPause}).Reached(func() bool { err = passes(fl); return err == nil }) {
 			continue
 		}
 		f.t.Errorf("%s does not pass: %v", fl.Name, err)

@@ -10,7 +10,8 @@ import (
 	"strings"
 	"sync"
 	"syscall"
-	"time"
+
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // Monitor records every element that is added to an nftables set in a node's kernel.
@@ -38,11 +39,15 @@ func (r *Rig) Monitor(ctx context.Context, node string) (*Monitor, error) {
 		}
 	}
 	nft("add table inet rigtest { set s { type inet_service; }; }")
-	for deadline := time.Now().Add(patience); err == nil && m.out.String() == ""; time.Sleep(20 * time.Millisecond) {
-		nft("add element inet rigtest s { 7 }; delete element inet rigtest s { 7 }")
-		if time.Now().After(deadline) {
-			err = fmt.Errorf("nft monitor prints nothing on %s", node)
+	ended := wait.Poll{Pause: pollPause}.Reached(func() bool {
+		if m.out.String() != "" {
+			return true
 		}
+		nft("add element inet rigtest s { 7 }; delete element inet rigtest s { 7 }")
+		return err != nil
+	})
+	if !ended {
+		err = fmt.Errorf("nft monitor prints nothing on %s", node)
 	}
 	nft("delete table inet rigtest")
 	if err != nil {

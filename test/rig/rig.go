@@ -19,6 +19,7 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/probe"
 	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 const module = "github.com/palisade/palisade/"
@@ -153,22 +154,19 @@ func (r *Rig) showNetwork(t testing.TB) {
 	}
 }
 
-// patience is how long a test waits for something that an idle machine does at once.
-const patience = time.Minute
+// pollPause is the time between two questions to an agent or a probe. Their answers cost CPU time that the fleet needs.
+const pollPause = 20 * time.Millisecond
 
-// Eventually calls ok until it returns nil. It fails the test if that takes longer than patience.
+// Eventually calls ok until it returns nil. It fails the test if that takes longer than wait.Patience.
 func (r *Rig) Eventually(t testing.TB, what string, ok func() error) {
 	t.Helper()
-	r.Within(t, patience, what, ok)
+	r.Within(t, wait.Patience, what, ok)
 }
 
-// Within is Eventually with another time limit.
+// Within is Eventually with a longer time limit, for events that follow a long timer of the agent.
 func (*Rig) Within(t testing.TB, limit time.Duration, what string, ok func() error) {
 	t.Helper()
-	ctx := context.WithoutCancel(t.Context()) // cleanups wait too, after the test's context has ended
-	if err := fleet.Until(ctx, limit, 20*time.Millisecond, ok); err != nil {
-		t.Fatalf("%s: %v", what, err)
-	}
+	wait.Poll{Pause: pollPause, Limit: limit}.Succeeds(t, what, ok)
 }
 
 // InForce makes a write wait until all running nodes enforce it. A busy machine gets more time than the API's default.
