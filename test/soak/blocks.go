@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/test/rig"
 )
@@ -130,7 +131,7 @@ func (b *blocks) add(ctx context.Context, node string, req client.BlockRequest, 
 	if w.Block.StartsAt.After(begin) {
 		begin = w.Block.StartsAt
 	}
-	err = until(ctx, patience, 20*time.Millisecond, func() error {
+	err = fleet.Until(ctx, patience, 20*time.Millisecond, func() error {
 		r, err := b.rig.Clients[node].Block(ctx, h.id)
 		if err != nil {
 			return err

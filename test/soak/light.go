@@ -127,7 +127,7 @@ func (l *storm) begin(ctx context.Context) error {
 func (l *storm) passing(ctx context.Context, guest string) error {
 	since := time.Now()
 	var silent []*track
-	err := until(ctx, patience, 200*time.Millisecond, func() (err error) {
+	err := fleet.Until(ctx, patience, 200*time.Millisecond, func() (err error) {
 		if silent, err = l.traffic.silent(since, guest); err == nil && len(silent) > 0 {
 			err = fmt.Errorf("%d flows do not pass", len(silent))
 		}
@@ -224,7 +224,7 @@ func (l *storm) runStorm(ctx context.Context, m *movers, moves []move) error {
 
 // agreed checks that all nodes have the same state, and no kernel has elements that are left over.
 func (l *storm) agreed(ctx context.Context) error {
-	err := until(ctx, patience, 50*time.Millisecond, func() error {
+	err := fleet.Until(ctx, patience, 50*time.Millisecond, func() error {
 		hashes := map[string]bool{}
 		indexes := map[uint64]bool{}
 		for _, n := range l.hosts {

@@ -252,7 +252,7 @@ func (m *movers) arm(ctx context.Context, guest, node string) (bound time.Time, 
 	if !m.agents {
 		return bound, nil
 	}
-	err = until(ctx, time.Second, 10*time.Millisecond, func() error {
+	err = fleet.Until(ctx, time.Second, 10*time.Millisecond, func() error {
 		vm, err := m.ask(ctx, node, guest)
 		if err != nil {
 			return err
@@ -294,7 +294,7 @@ func (m *movers) registry(ctx context.Context, guest, node string) (right map[st
 	var wg sync.WaitGroup
 	for i, n := range nodes {
 		wg.Go(func() {
-			errs[i] = until(ctx, patience, 20*time.Millisecond, func() error {
+			errs[i] = fleet.Until(ctx, patience, 20*time.Millisecond, func() error {
 				vm, err := m.ask(ctx, n.Name, guest)
 				if err == nil && (vm.Node != node || vm.State != "running" || vm.Destination != "") {
 					err = fmt.Errorf("%s has %s %s on %s (destination %q), not running on %s", n.Name, guest, vm.State, vm.Node, vm.Destination, node)
@@ -313,7 +313,8 @@ func (m *movers) registry(ctx context.Context, guest, node string) (right map[st
 	for i, n := range nodes {
 		right[n.Name] = at[i]
 	}
-	if err := until(ctx, patience, 10*time.Millisecond, func() error { return m.enforced(ctx, node, slices.Max(revisions)) }); err != nil {
+	enforced := func() error { return m.enforced(ctx, node, slices.Max(revisions)) }
+	if err := fleet.Until(ctx, patience, 10*time.Millisecond, enforced); err != nil {
 		return right, err
 	}
 	m.ledger.bind(guest, time.Now())

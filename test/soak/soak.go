@@ -98,23 +98,6 @@ func (r *Result) finish(ctx context.Context, fleet *rig.Rig, err error) error {
 	return errors.Join(err, fleet.Down(ctx))
 }
 
-// until calls f until it returns nil. It gives up when the limit has passed or ctx ends, and returns f's last error.
-func until(ctx context.Context, limit, step time.Duration, f func() error) error {
-	deadline := time.Now().Add(limit)
-	for {
-		err := f()
-		if err == nil {
-			return nil
-		}
-		if time.Now().After(deadline) {
-			return fmt.Errorf("not within %v: %w", limit, err)
-		}
-		if perr := pause(ctx, step); perr != nil {
-			return errors.Join(perr, err)
-		}
-	}
-}
-
 // pause waits for the duration d. If ctx ends before, it returns its error.
 func pause(ctx context.Context, d time.Duration) error {
 	select {
