@@ -88,17 +88,29 @@ func (f *Flows) keep(fl *probe.Flow, err error) *probe.Flow {
 	return fl
 }
 
-// Passing waits until packets sent from now on arrive in every flow.
+// Passing waits until packets or TCP records sent from now on arrive in every flow.
 func (f *Flows) Passing(list []*probe.Flow) {
 	f.t.Helper()
+	const enough = 5
 	from := time.Now()
+	// The records of Flows.TCP have no time of arrival. They arrive in order, so those beyond the number sent so far are new.
+	sent := make(map[*probe.Flow]uint64, len(list))
+	for _, fl := range list {
+		r, err := fl.Report()
+		if err != nil {
+			f.t.Fatalf("%s: %v", fl.Name, err)
+		}
+		sent[fl] = r.Sent
+	}
 	passes := func(fl *probe.Flow) error {
 		r, err := fl.Report()
 		if err != nil {
 			return err
 		}
-		if n := r.After(from); n < 5 && r.Records == 0 {
-			return fmt.Errorf("%d of %d packets arrived; the sender's kernel refused %d; the connection ended: %q", n, r.Sent, r.Failed, r.Err)
+		newRecords := r.Records - min(r.Records, sent[fl])
+		if n := uint64(r.After(from)) + newRecords; n < enough {
+			return fmt.Errorf("%d of %d new packets arrived; the sender's kernel refused %d; the connection ended: %q",
+				n, r.Sent-sent[fl], r.Failed, r.Err)
 		}
 		return nil
 	}
