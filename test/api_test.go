@@ -31,6 +31,7 @@ func TestARetryHasOneEffect(t *testing.T) {
 	if other.status != http.StatusUnprocessableEntity || other.problem(t).Code != "idempotency_key_used" {
 		t.Errorf("the key of another request: %d %s", other.status, other.body)
 	}
+	l.AwaitApplied(t)
 	n := 0
 	for b, err := range l.Clients["node-2"].Blocks(t.Context(), client.BlockFilter{Reason: "unpaid"}) {
 		if err != nil {
@@ -56,6 +57,7 @@ func TestBadInputChangesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	l.AwaitApplied(t)
 	target := func(kind, v string) string { return fmt.Sprintf(`{"target":{%q:%q}}`, kind, v) }
 	node := l.Nodes()[1]
 	tests := map[string]struct {

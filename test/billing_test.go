@@ -37,6 +37,7 @@ func newBilling(t *testing.T, l *lab) *billed {
 			t.Error(err)
 		}
 	})
+	l.AwaitApplied(t)
 	var servers []string
 	for _, n := range l.Nodes() {
 		if n.Name == leader { // WHMCS asks this node first, and the test kills it

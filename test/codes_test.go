@@ -20,6 +20,7 @@ func TestOneTimeCodesOnEveryNode(t *testing.T) {
 	if res := l.raw(t, "node-1", "PUT", "/v1/users/coded", `{"scope":"viewer","password":"`+password+`"}`); res.status != 200 {
 		t.Fatalf("making the user: %d %s", res.status, res.body)
 	}
+	l.AwaitApplied(t)
 	session := l.raw(t, "node-2", "POST", "/v1/login", user(""), "Palisade-CSRF", "1")
 	cookie := regexp.MustCompile(`__Host-palisade=[^;]+`).FindString(strings.Join(session.header.Values("Set-Cookie"), "\n"))
 	if session.status != 200 || cookie == "" {
@@ -39,6 +40,7 @@ func TestOneTimeCodesOnEveryNode(t *testing.T) {
 	if res := l.raw(t, "node-2", "PUT", "/v1/codes", body, mine...); res.status != 200 {
 		t.Fatalf("setting up codes: %d %s", res.status, res.body)
 	}
+	l.AwaitApplied(t)
 	for _, n := range l.Nodes() {
 		canaries{"the secret of one-time codes": string(secret), "its text": made.Secret}.search(t, n)
 	}
@@ -49,13 +51,11 @@ func TestOneTimeCodesOnEveryNode(t *testing.T) {
 		want       int
 		answer     string
 	}{{"node-3", "", 401, "code_required"}, {"node-3", next, 200, `"factor":"code"`}, {"node-1", next, 401, "used already"}} {
-		l.Eventually(t, c.node+" knows the codes", func() error { // each node learns of the codes from the log
-			res := l.raw(t, c.node, "POST", "/v1/login", user(c.code), "Palisade-CSRF", "1")
-			if res.status != c.want || !strings.Contains(string(res.body), c.answer) {
-				return fmt.Errorf("%d %s", res.status, res.body)
-			}
-			return nil
-		})
+		res := l.raw(t, c.node, "POST", "/v1/login", user(c.code), "Palisade-CSRF", "1")
+		if res.status != c.want || !strings.Contains(string(res.body), c.answer) {
+			t.Fatalf("login on %s: %d %s, want %d %s", c.node, res.status, res.body, c.want, c.answer)
+		}
+		l.AwaitApplied(t)
 	}
 	if out, err := l.cli(t, l.Nodes()[0], "user", "reset-codes", "coded"); err != nil {
 		t.Errorf("%v: %s", err, out)

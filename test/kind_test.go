@@ -83,13 +83,13 @@ func TestSlowVisitorsOfASuspendedGuestGetThePage(t *testing.T) {
 // protected one.
 func TestABlockedAccountCutsOffAllItsGuests(t *testing.T) {
 	l := sharedLab(t)
-	setOwner := func(guest, owner string) (revision uint64) {
+	setOwner := func(guest, owner string) {
 		t.Helper()
 		vm, err := l.Clients["node-1"].VM(t.Context(), guest)
 		if err != nil {
 			t.Fatal(err)
 		}
-		updated, err := l.Clients["node-1"].PutVM(t.Context(), vm.ID, client.VMRequest{Owner: owner, Addresses: vm.Declared}, client.Write{})
+		_, err = l.Clients["node-1"].PutVM(t.Context(), vm.ID, client.VMRequest{Owner: owner, Addresses: vm.Declared}, client.Write{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -99,7 +99,6 @@ func TestABlockedAccountCutsOffAllItsGuests(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		return updated.Revision
 	}
 	f := l.Flows(t)
 	first, second, other := f.UDP("guest1", fleet.Outside), f.UDP("guest3", fleet.Outside), f.UDP("guest5", fleet.Outside)
@@ -111,19 +110,11 @@ func TestABlockedAccountCutsOffAllItsGuests(t *testing.T) {
 	}
 	block := l.add(t, client.BlockRequest{Target: client.Target{Account: "acct-42"}, Reason: "abuse"})
 	since := time.Now()
-	revision := setOwner("guest3", "acct-42")
+	setOwner("guest3", "acct-42")
 	if r, err := l.Clients["node-1"].BlockReceipts(t.Context(), block.ID, 10*time.Second); err != nil || !r.Complete {
 		t.Fatalf("receipts %+v, %v", r, err)
 	}
-	for node, api := range l.Clients {
-		l.Eventually(t, node+" blocks the guest that joined the account later", func() error {
-			st, err := api.Status(t.Context())
-			if err == nil && st.NodeEnforcedIndex < revision {
-				err = fmt.Errorf("it stands at %d of %d", st.NodeEnforcedIndex, revision)
-			}
-			return err
-		})
-	}
+	l.AwaitApplied(t)
 	joined := time.Now()
 	f.Silent(first, since)
 	f.Silent(second, joined)

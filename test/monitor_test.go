@@ -93,6 +93,7 @@ func startPrometheus(t *testing.T, l *lab) *prometheus {
 	if err := json.Unmarshal(res.body, &made); err != nil || made.Secret == "" {
 		t.Fatalf("no token for Prometheus: %d %v %s", res.status, err, res.body)
 	}
+	l.AwaitApplied(t)
 	targets := []string{}
 	for _, n := range l.Nodes() {
 		u, err := url.Parse(n.API)

@@ -125,6 +125,7 @@ func TestANodeAnswersConnectionRequestsForItsVM(t *testing.T) {
 	defer put("/v1/ceilings/guest7", map[string]float64{"syn_flood": 100_000})
 	put("/v1/policies/syn", map[string]any{"vm": "guest7", "mode": "act",
 		"steps": []any{map[string]any{"kind": "synproxy", "ports": []string{"tcp/1-65535"}}}})
+	l.AwaitApplied(t)
 	l.connects(t, "guest1", "guest7", 443, "0.02")
 	l.Eventually(t, "the node of the guest answers", func() error {
 		vm, err := l.Clients[leader].VM(t.Context(), "guest7")

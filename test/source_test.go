@@ -19,6 +19,7 @@ import (
 // setAntiSpoofing sets the anti-spoofing of a guest through a node, and waits until the guest's own node has applied it.
 func (l *lab) setAntiSpoofing(t *testing.T, node, guest, to string, bound bool) {
 	t.Helper()
+	l.AwaitApplied(t) // the last change of the guest may have gone through another node
 	v, err := l.Clients[node].VM(t.Context(), guest)
 	if err != nil {
 		t.Fatal(err)

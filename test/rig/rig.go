@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -167,6 +168,30 @@ func (r *Rig) Eventually(t testing.TB, what string, ok func() error) {
 func (*Rig) Within(t testing.TB, limit time.Duration, what string, ok func() error) {
 	t.Helper()
 	wait.Poll{Pause: pollPause, Limit: limit}.Succeeds(t, what, ok)
+}
+
+// AwaitApplied waits until all running agents have applied the highest index that one of them has now, to their state and to their kernel.
+// After that, a read on any node sees every write that was answered before the call. No running agent may be frozen or cut off.
+func (r *Rig) AwaitApplied(t testing.TB) {
+	t.Helper()
+	var index uint64
+	running := slices.DeleteFunc(slices.Clone(r.Nodes()), func(n fleet.Node) bool { return !n.Agent.Alive() })
+	for _, n := range running {
+		st, err := r.Clients[n.Name].Status(t.Context())
+		if err != nil {
+			t.Fatalf("status of %s: %v", n.Name, err)
+		}
+		index = max(index, st.Index)
+	}
+	for _, n := range running {
+		r.Eventually(t, fmt.Sprintf("%s applies index %d", n.Name, index), func() error {
+			st, err := r.Clients[n.Name].Status(t.Context())
+			if err == nil && min(st.Index, st.NodeEnforcedIndex) < index {
+				err = fmt.Errorf("its state is at %d, its kernel at %d", st.Index, st.NodeEnforcedIndex)
+			}
+			return err
+		})
+	}
 }
 
 // InForce makes a write wait until all running nodes enforce it. A busy machine gets more time than the API's default.
