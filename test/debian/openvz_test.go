@@ -3,7 +3,6 @@ package debian
 import (
 	"errors"
 	"strings"
-	"time"
 )
 
 // Replacements for the programs of OpenVZ, with the output that the agent reads. Like the real ones, they only run as root.
@@ -69,6 +68,9 @@ mkdir -p /etc/vz/conf /var/vz/private; chmod 700 /var/vz/private; touch /var/vz/
 ln -s /var/vz/private/ve.conf /etc/vz/conf/5a2f90e1-03ab-4d59-9d3c-0c2d6a1b7e02.conf`)
 	m.write("/var/vz/list.json", strings.Replace(container, "STATE", "running", 1))
 	program("/usr/bin/prlctl", prlctl)
+	// With this interval, only prlctl monitor can tell the agent of a change before the test gives up.
+	m.must("sed", "-i", `/^\[inventory.openvz\]$/a interval = "1h"`, "/etc/palisade/palisade.toml")
+	m.must("grep", "-qx", `interval = "1h"`, "/etc/palisade/palisade.toml")
 	m.must("systemctl", "restart", "palisade-openvz.socket", "palisade.service")
 	known := func(words ...string) func() error {
 		return func() error {
@@ -80,14 +82,10 @@ ln -s /var/vz/private/ve.conf /etc/vz/conf/5a2f90e1-03ab-4d59-9d3c-0c2d6a1b7e02.
 		}
 	}
 	m.eventually("the container of prlctl is known", known("203.0.113.9", "veth42c3fb33", "running"))
-	m.must("sleep", "3") // the agent reads the list a few times after each event, and then only once a minute
+	m.must("sleep", "3") // the agent reads the list a few times after each event, and then only once an hour
 	m.write("/var/vz/list.json", strings.Replace(container, "STATE", "stopped", 1))
 	m.must("sh", "-c", `printf '{\n\t"event_type": "VM_STATE_CHANGED",\n\t"vm_info": {\n' >> /var/vz/events`)
-	begin := time.Now()
 	m.eventually("the container has stopped", known("stopped"))
-	if took := time.Since(begin); took > 30*time.Second {
-		m.t.Errorf("a change that prlctl monitor tells of was known after %v", took)
-	}
 
 	restore()
 	m.must("systemctl", "disable", "-q", "--now", "palisade-openvz.socket")
