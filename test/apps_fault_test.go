@@ -163,7 +163,8 @@ func TestSlowAppsGoOnThroughFaults(t *testing.T) {
 	begin := time.Now()
 	alone := &visitors{l: l, url: addresses[0]}
 	l.Eventually(t, "the front answers again", func() error { _, err := alone.get(t); return err })
-	if took := time.Since(begin); took > 10*time.Second { // without its call, backs behind routers would connect only after 15 s
+	// real time: even without the front's call, WireGuard's fixed timers make backs behind routers connect after 15 s.
+	if took := time.Since(begin); took > 10*time.Second {
 		t.Errorf("the front answers after %v, so it did not call its backs", took)
 	}
 	v.none(t, "a front died")

@@ -53,8 +53,8 @@ func TestSlowAnAttackedGuestKeepsItsClients(t *testing.T) {
 	spared := func() error {
 		from, n := time.Now(), reached()
 		time.Sleep(time.Second) // to measure a rate takes some time
-		if r := float64(reached()-n) / time.Since(from).Seconds(); r > limit {
-			return fmt.Errorf("%.0f requests a second reach it", r)
+		if count, seconds := float64(reached()-n), time.Since(from).Seconds(); count > limit*seconds {
+			return fmt.Errorf("%.0f requests a second reach it", count/seconds)
 		}
 		return nil
 	}

@@ -73,6 +73,7 @@ func (r readTap) sees(number byte) bool {
 		return false // some kernels return an error for packets that XDP drops
 	}
 	b := make([]byte, 2048)
+	// real time: no event tells of a dropped frame. A caller that expects the frame tries again.
 	for late := time.Now().Add(200 * time.Millisecond); time.Now().Before(late); {
 		n, err := unix.Read(r.program, b)
 		if err != nil {
