@@ -1,16 +1,39 @@
 package test
 
 import (
+	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
+	"maps"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"github.com/palisade/palisade/audit"
+	"github.com/palisade/palisade/backup"
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/enforce/boot"
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/allvms"
+	"github.com/palisade/palisade/feature/apps"
+	"github.com/palisade/palisade/feature/quota"
+	"github.com/palisade/palisade/feature/report"
+	"github.com/palisade/palisade/feature/sense"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 // TestDataOfEveryRelease opens the data directories that nodes with earlier builds have written (see fixtures/make.sh). The log must lead
@@ -22,27 +45,13 @@ func TestDataOfEveryRelease(t *testing.T) {
 	}
 	for _, file := range wants {
 		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) {
-			b, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
 			var want struct {
 				Index uint64 `json:"index"`
 				Hash  string `json:"state_hash"`
 			}
-			if err := json.Unmarshal(b, &want); err != nil {
-				t.Fatal(err)
-			}
-			data := t.TempDir()
-			if err := os.CopyFS(data, os.DirFS(filepath.Join(filepath.Dir(file), "data"))); err != nil {
-				t.Fatal(err)
-			}
-			log := slog.New(slog.DiscardHandler)
-			store, err := cluster.ReadOffline(filepath.Join(data, "raft"), log)
-			if err != nil {
-				t.Fatal(err)
-			}
-			view := store.State.View()
+			readFixtureJSON(t, file, &want)
+			store, data := openFixtureData(t, filepath.Dir(file))
+			view := store.View()
 			if view.Index() != want.Index || view.Hash() != want.Hash {
 				t.Errorf("the state is %s at %d, the release had %s at %d", view.Hash(), view.Index(), want.Hash, want.Index)
 			}
@@ -50,7 +59,7 @@ func TestDataOfEveryRelease(t *testing.T) {
 				t.Error("the state lacks active blocks, VMs or lists")
 			}
 
-			disk, err := audit.Open(audit.Options{Dir: filepath.Join(data, "audit"), Logger: log})
+			disk, err := audit.Open(audit.Options{Dir: filepath.Join(data, "audit"), Logger: slog.New(slog.DiscardHandler)})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -71,4 +80,232 @@ func TestDataOfEveryRelease(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestAnswersOfEveryRelease serves the data directory and the backup of a release through this build's API, and expects the answers that
+// the release gave. The state hash can't show that features still understand their objects and files.
+func TestAnswersOfEveryRelease(t *testing.T) {
+	files, err := filepath.Glob("fixtures/*/want-answers.json")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("there are no fixtures with answers: %v", err)
+	}
+	for _, file := range files {
+		dir := filepath.Dir(file)
+		var want releaseAnswers
+		readFixtureJSON(t, file, &want)
+		t.Run(filepath.Base(dir)+"/data", func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				time.Sleep(time.Until(want.Time)) // periods of quotas end, and reports expire
+				store, data := openFixtureData(t, dir)
+				api := serveFixture(t, store, data)
+				want.compare(t, api, replicatedFields())
+				want.compare(t, api, want.fieldsInFiles())
+				job := jsonField(want.Answers["/v1/apps/wiki"], "volume.last.job")
+				archive := api.get(t, fmt.Sprint("/v1/apps/wiki/volume/saved/", job))
+				if _, err := os.Stat(fmt.Sprintf("%s/data/apps/images/%x", dir, sha256.Sum256(archive))); err != nil {
+					t.Errorf("the saved volume differs from the release's: %v", err)
+				}
+			})
+		})
+		t.Run(filepath.Base(dir)+"/backup", func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				time.Sleep(time.Until(want.Time))
+				want.compare(t, serveFixture(t, openFixtureBackup(t, dir), t.TempDir()), replicatedFields())
+			})
+		})
+	}
+}
+
+// releaseAnswers is what the API of a release answered while its fixture was made.
+type releaseAnswers struct {
+	Time    time.Time      `json:"time"`
+	Answers map[string]any `json:"answers"` // by path
+}
+
+// replicatedFields returns, by path, the fields of answers that come from the replicated state. Only these are in a backup.
+func replicatedFields() map[string][]string {
+	ofQuota := []string{"id", "terms", "period.start", "period.end", "period.allowed"}
+	return map[string][]string{
+		"/v1/blocks": {
+			"items.id", "items.target", "items.target.all_vms", "items.kind", "items.state", "items.reason", "items.direction", "items.ports",
+			"items.rate", "items.public_only", "items.public_note",
+		},
+		"/v1/exceptions":            {"items"},
+		"/v1/incidents":             {"items", "items.case"},
+		"/v1/quotas/vm:vm101":       ofQuota,
+		"/v1/quotas/account:acct-1": ofQuota,
+		"/v1/apps/mailer": {
+			"account", "worker", "command", "tasks", "links.name", "links.vm", "links.address", "links.ports", "links.from",
+		},
+		"/v1/apps/wiki": {"account", "image", "limits", "variables", "sticky", "volume", "places.id", "places.host"},
+	}
+}
+
+// fieldsInFiles returns, by path, the fields of answers that come from the node's own files.
+func (a releaseAnswers) fieldsInFiles() map[string][]string {
+	sums := []string{"period.bytes_in", "period.bytes_out", "period.used", "period.incomplete"}
+	fields := map[string][]string{
+		"/v1/quotas/vm:vm101": sums, "/v1/quotas/account:acct-1": sums, "/v1/traffic-usage": {"items.bytes_in", "items.bytes_out"},
+		"/v1/reports": {"items"}, "/v1/apps/mailer/logs": {"items"},
+	}
+	for path := range a.Answers {
+		if strings.HasPrefix(path, "/v1/reports/") {
+			fields[path] = []string{"text"}
+		}
+	}
+	return fields
+}
+
+// compare checks that fields have the values that the release gave them. Objects may have gained keys.
+func (a releaseAnswers) compare(t *testing.T, api fixtureAPI, fields map[string][]string) {
+	t.Helper()
+	ignoreNewKeys := cmp.FilterPath(func(p cmp.Path) bool {
+		_, inObject := p.Last().(cmp.MapIndex)
+		ofRelease, _ := p.Last().Values()
+		return inObject && !ofRelease.IsValid()
+	}, cmp.Ignore())
+	for _, path := range slices.Sorted(maps.Keys(fields)) {
+		var got any
+		if err := json.Unmarshal(api.get(t, path), &got); err != nil {
+			t.Fatalf("%s: %v", path, err)
+		}
+		for _, field := range fields[path] {
+			want := jsonField(a.Answers[path], field)
+			if want == nil {
+				t.Errorf("%s: the release's answer has no value for %s, so the test shows nothing", path, field)
+			}
+			if diff := cmp.Diff(want, jsonField(got, field), ignoreNewKeys); diff != "" {
+				t.Errorf("%s: %s (-release +this build):\n%s", path, field, diff)
+			}
+		}
+	}
+}
+
+// jsonField returns a field such as "period.used" of decoded JSON, or nil if it is missing, 0 or an empty array. For an array, it returns
+// the values of the elements that have the field.
+func jsonField(value any, field string) any {
+	switch v := value.(type) {
+	case map[string]any:
+		if key, rest, _ := strings.Cut(field, "."); key != "" {
+			return jsonField(v[key], rest)
+		}
+	case []any:
+		var values []any
+		for _, element := range v {
+			if found := jsonField(element, field); found != nil {
+				values = append(values, found)
+			}
+		}
+		if len(values) == 0 {
+			return nil
+		}
+		return values
+	case float64:
+		if v == 0 {
+			return nil
+		}
+	}
+	return value
+}
+
+func readFixtureJSON(t *testing.T, file string, out any) {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err == nil {
+		err = json.Unmarshal(text, out)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// openFixtureData copies the data directory of a fixture, and returns its state and the path of the copy.
+func openFixtureData(t *testing.T, dir string) (*fsm.Store, string) {
+	t.Helper()
+	data := t.TempDir()
+	if err := os.CopyFS(data, os.DirFS(filepath.Join(dir, "data"))); err != nil {
+		t.Fatal(err)
+	}
+	offline, err := cluster.ReadOffline(filepath.Join(data, "raft"), slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return offline.State, data
+}
+
+func openFixtureBackup(t *testing.T, dir string) *fsm.Store {
+	t.Helper()
+	file, err := os.Open(filepath.Join(dir, "fleet.age"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	key, err := backup.FromPassphrase([]byte("palisade test fixture"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	content, err := backup.Read(file, key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return content.Store
+}
+
+// fixtureFleet has the state of a fixture, and scripted members.
+type fixtureFleet struct {
+	*apitest.Fleet
+	store *fsm.Store
+}
+
+func (f fixtureFleet) View() *fsm.View                           { return f.store.View() }
+func (f fixtureFleet) Watch(from uint64) *fsm.Watcher            { return f.store.Watch(from) }
+func (f fixtureFleet) ReadIndex(context.Context) (uint64, error) { return f.View().Index(), nil }
+
+const fixtureToken = "fixture-secret-0123456789"
+
+type fixtureAPI struct{ handler http.Handler }
+
+// serveFixture returns the API of node-1 with a state and a data directory. The other nodes have no files. It adds a token to the state.
+func serveFixture(t *testing.T, store *fsm.Store, data string) fixtureAPI {
+	t.Helper()
+	addToken := fsm.Batch{Ops: []fsm.Op{
+		fsm.CreateToken{Name: "test", Scope: fsm.ScopeAdmin, Hash: sha256.Sum256([]byte(fixtureToken))}, fsm.TouchToken{Name: "test"},
+	}}
+	entry, err := fsm.MarshalCommand(fsm.Command{Actor: "unix:0", Time: time.Now(), Format: store.View().Writes(), Op: addToken})
+	if err == nil {
+		_, err = store.ApplyBatch([]fsm.Entry{{Index: store.View().Index() + 1, Data: entry}})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := fixtureFleet{Fleet: apitest.New(t, "node-1", "node-2", "node-3"), store: store}
+	delete(f.Peers, "n1")
+	f.Standing.Node, f.Standing.Leader = "node-1", "node-1"
+	options := httpapi.Options{Backend: f}
+	for id, dir := range map[string]string{"node-1": data, "node-2": t.TempDir(), "node-3": t.TempDir()} {
+		f.Peers[id].Answers = map[string]fsm.Answerer{}
+		for _, each := range []feature.Feature{allvms.New(), apps.New(), quota.New(), report.New(), sense.New()} {
+			parts := each.New(featuretest.Node(f, feature.Node{ID: id, DataDir: dir}))
+			maps.Copy(f.Peers[id].Answers, parts.Answers)
+			if id == "node-1" {
+				options.Routes = append(options.Routes, parts.Routes...)
+			}
+		}
+	}
+	server, err := httpapi.New(options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return fixtureAPI{server.Handler()}
+}
+
+func (a fixtureAPI) get(t *testing.T, path string) []byte {
+	t.Helper()
+	req, res := httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil), httptest.NewRecorder()
+	req.Header.Set("Authorization", "Bearer "+fixtureToken)
+	a.handler.ServeHTTP(res, req)
+	if res.Code != http.StatusOK {
+		t.Fatalf("%s: %d %s", path, res.Code, res.Body)
+	}
+	return res.Body.Bytes()
 }
