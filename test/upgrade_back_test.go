@@ -28,6 +28,14 @@ func releases(t *testing.T) []string {
 	return list
 }
 
+// forEachRelease runs a subtest for each of the releases, so that one release's fleet is down before the next one starts.
+func forEachRelease(t *testing.T, test func(t *testing.T, old string)) {
+	t.Helper()
+	for _, old := range releases(t) {
+		t.Run(filepath.Base(old), func(t *testing.T) { test(t, old) })
+	}
+}
+
 func TestAnUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 	t.Parallel()
 	upgradeAndBack(t, releases(t)[0])
@@ -35,9 +43,7 @@ func TestAnUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 
 func TestSlowUpgradesFromEarlierReleasesAndBack(t *testing.T) {
 	t.Parallel()
-	for _, old := range releases(t) {
-		upgradeAndBack(t, old)
-	}
+	forEachRelease(t, upgradeAndBack)
 }
 
 func TestReleaseUpgradesFromTheOldestReleaseAndBack(t *testing.T) {
@@ -92,6 +98,8 @@ func upgradeAndBack(t *testing.T, old string) {
 
 	if newFormat {
 		l.awaitUnfinishedUpgrade(t, "upgrade")
+	} else if text := l.on(t, all[0], "", 0, "upgrade"); !strings.HasPrefix(text, "final") {
+		t.Errorf("an upgrade within one format must be final without a finish: %s", text)
 	}
 	if text := l.on(t, all[0], "", 0, "upgrade", "finish"); !strings.HasPrefix(text, "final") {
 		t.Errorf("after the finish: %s", text)

@@ -8,7 +8,11 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/fsm"
+)
+
+const (
+	gateFormat  = 6 // its release added gates, sealed bodies of SMS gateways, and the incident volume_in
+	quotaFormat = 7 // its release added the incidents of quotas and reports
 )
 
 // oldSettings has a request for each kind of object that an admin can set since format 5.
@@ -23,45 +27,52 @@ func oldSettings() [][2]string {
 	}
 }
 
-// TestSlowSettingsSurviveAnUpgradeAndTheWayBack sets each kind of object again before the upgrade is final, and then goes back. The
-// earlier release must find what it has written itself. After the upgrade, what it has stored must not cover new kinds of incidents.
+func TestSettingsOfTheLastReleaseSurviveAnUpgradeAndTheWayBack(t *testing.T) {
+	t.Parallel()
+	settingsSurvive(t, releases(t)[0])
+}
+
 func TestSlowSettingsSurviveAnUpgradeAndTheWayBack(t *testing.T) {
 	t.Parallel()
+	forEachRelease(t, settingsSurvive)
+}
+
+// settingsSurvive sets each kind of object again before the upgrade is final, and then goes back. The earlier release must find what it
+// has written itself. After the upgrade, what it has stored must not cover new kinds of incidents.
+func settingsSurvive(t *testing.T, old string) {
 	b, err := shared.Binaries()
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, old := range releases(t) {
-		l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Binary: old})
-		node, err := l.Clients["node-1"].Node(t.Context(), "node-1")
-		if err != nil {
-			t.Fatal(err)
-		}
-		setAll := func() {
-			for _, s := range oldSettings() {
-				l.api(t, http.MethodPut, s[0], json.RawMessage(s[1]), nil)
-			}
-		}
-		use := func(binary string) {
-			l.replaceTogether(t, []string{"node-1"}, binary)
-			l.works(t)
-		}
-		setAll()
-		before := l.shownSettings(t)
-		use(b.Palisade)
-		setAll()
-		if node.Format < fsm.Format {
-			l.newSettingsWait(t)
-		}
-		use(old)
-		if after := l.shownSettings(t); after != before {
-			t.Errorf("%s has set\n%s\nand finds\n%s", old, before, after)
-		}
-		setAll()
-		use(b.Palisade)
-		l.on(t, "node-1", "", 0, "upgrade", "finish")
-		l.awaitOlderSettings(t, node.Format < fsm.Format)
+	l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Binary: old})
+	node, err := l.Clients["node-1"].Node(t.Context(), "node-1")
+	if err != nil {
+		t.Fatal(err)
 	}
+	setAll := func() {
+		for _, s := range oldSettings() {
+			l.api(t, http.MethodPut, s[0], json.RawMessage(s[1]), nil)
+		}
+	}
+	use := func(binary string) {
+		l.replaceTogether(t, []string{"node-1"}, binary)
+		l.works(t)
+	}
+	setAll()
+	before := l.shownSettings(t)
+	use(b.Palisade)
+	setAll()
+	if node.Format < gateFormat {
+		l.newSettingsWait(t)
+	}
+	use(old)
+	if after := l.shownSettings(t); after != before {
+		t.Errorf("%s has set\n%s\nand finds\n%s", old, before, after)
+	}
+	setAll()
+	use(b.Palisade)
+	l.on(t, "node-1", "", 0, "upgrade", "finish")
+	l.awaitOlderSettings(t, node.Format)
 }
 
 func (l *lab) shownSettings(t *testing.T) string {
@@ -75,7 +86,7 @@ func (l *lab) shownSettings(t *testing.T) string {
 	return strings.Join(all, "\n")
 }
 
-// newSettingsWait checks the answers to an admin who uses settings that the earlier release does not know.
+// newSettingsWait checks the answers to an admin who uses settings that releases before gateFormat do not know.
 func (l *lab) newSettingsWait(t *testing.T) {
 	t.Helper()
 	var policy struct{ Warning string }
@@ -93,14 +104,17 @@ func (l *lab) newSettingsWait(t *testing.T) {
 	}
 }
 
-// awaitOlderSettings waits until the status names the rule, and the policy if it is from before volume_in.
-func (l *lab) awaitOlderSettings(t *testing.T, beforeVolume bool) {
+// awaitOlderSettings waits until the status names the rule and the policy, but only if a release with this format lacks kinds of
+// incidents that they would cover.
+func (l *lab) awaitOlderSettings(t *testing.T, format uint32) {
 	t.Helper()
+	oldRule, oldPolicy := format < quotaFormat, format < gateFormat
 	l.Eventually(t, "the status names what is older than some kinds", func() error {
 		var status json.RawMessage
 		l.api(t, http.MethodGet, "/v1/status", nil, &status)
 		text := string(status)
-		if !strings.Contains(text, "the rule all is older") || strings.Contains(text, "the policy all is older than volume_in") != beforeVolume {
+		if strings.Contains(text, "the rule all is older") != oldRule ||
+			strings.Contains(text, "the policy all is older than volume_in") != oldPolicy {
 			return fmt.Errorf("the status is %s", text)
 		}
 		return nil
