@@ -52,7 +52,8 @@ mkdir -p .$MODULES/kernel
 cp $MODULES/modules.* .$MODULES/
 cd $MODULES/kernel
 cp -r --parents net lib crypto arch/x86/crypto drivers/net/veth.ko* drivers/net/tun.ko* drivers/net/wireguard drivers/block/loop.ko* \
-	drivers/net/mac*.ko* drivers/net/tap.ko* drivers/net/vxlan fs/overlayfs "$OLDPWD/.$MODULES/kernel/"
+	drivers/net/mac*.ko* drivers/net/tap.ko* drivers/net/vxlan drivers/virtio drivers/net/virtio_net.ko* drivers/net/net_failover.ko* \
+	fs/overlayfs "$OLDPWD/.$MODULES/kernel/"
 cd "$OLDPWD"
 find . | cpio -o -H newc --quiet -F "$IMAGE"`
 
@@ -63,6 +64,9 @@ type Debian struct {
 	// OwnClock advances the VM's clock by a nanosecond for each instruction that it runs, and skips the time in which it is idle. So
 	// programs with time limits do not notice that emulation is slow, or that this machine is busy.
 	OwnClock bool
+	// Cards gives the VM the virtio cards eth0 and eth1, which are connected only to each other. Like physical cards, and unlike veths, they
+	// have no link kind.
+	Cards bool
 }
 
 // InDebian reports whether this program runs in the virtual machine.
@@ -80,6 +84,9 @@ func (d Debian) Run(t *testing.T, tests string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if d.Cards {
+		d.Modules = append([]string{"virtio_pci", "virtio_net"}, d.Modules...)
+	}
 	root, image := t.TempDir(), filepath.Join(t.TempDir(), "initrd")
 	for name, script := range map[string]string{"init": debianInit, "tests": fmt.Sprintf(debianTests, strings.Join(d.Modules, " "), tests)} {
 		if err := os.WriteFile(filepath.Join(root, name), []byte(script), 0o700); err != nil {
@@ -96,6 +103,11 @@ func (d Debian) Run(t *testing.T, tests string) string {
 	args := []string{
 		"-accel", "tcg", "-cpu", "qemu64", "-smp", "1", "-m", "1536",
 		"-kernel", kernels[0], "-initrd", image, "-append", "console=ttyS0 panic=-1 quiet", "-nographic", "-no-reboot",
+	}
+	if d.Cards {
+		for _, id := range []string{"card0", "card1"} {
+			args = append(args, "-netdev", "hubport,hubid=0,id="+id, "-device", "virtio-net-pci,romfile=,netdev="+id)
+		}
 	}
 	if d.OwnClock {
 		args = append(args, "-icount", "shift=0,sleep=off", "-rtc", "clock=vm")
