@@ -83,6 +83,7 @@ func (c chain) spec(place int, s setList) *nftChain {
 func (b base) spec(place int, size uint32) *nftSet {
 	s := newSet(b.kind.dataType())
 	s.place, s.flags, s.size, s.counter = place, b.flags(), size, b.class != anyClass
+	s.addresses = b.kind != kindTap
 	return s
 }
 
@@ -94,6 +95,7 @@ func (r ruleset) onlyBlocks(families tables) ruleset {
 		ours[nameIn{c.family, c.name}] = true
 	}
 	only := r.clone()
+	only.distrustCopy(families)
 	for f, t := range only {
 		maps.DeleteFunc(t.chains, func(s string, _ *nftChain) bool { return !ours[nameIn{f, s}] && !isTreatment(s) })
 		maps.DeleteFunc(t.sets, func(s string, _ *nftSet) bool { return !blockSet(s) })

@@ -133,7 +133,7 @@ func (c chain) firstLook(s setList) (rules [][]expr.Any) {
 		// answer.
 		for _, k := range []kind{kind4, kind6} {
 			if addresses, n := c.absent(s, func(b base) bool { return b.class == anyClass }, k); n <= mostLookups {
-				rules = append(rules, join(isProtocol(c.family, k), kindIs(metaIIFKind, expr.CmpOpEq), addresses, accept))
+				rules = append(rules, join(isProtocol(c.family, k), isBridge(metaIIFKind), addresses, accept))
 			}
 		}
 	}

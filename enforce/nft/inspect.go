@@ -211,7 +211,8 @@ func (in *inspection) chooseGeneration(id setID, c candidate, found bool, newest
 	if found {
 		live.size = c.state.size
 	}
-	if !found || !c.state.sameType(id.base.spec(0, 0)) || c.state.size < uint32(len(keys)) {
+	unprintable := found && id.family == netdev && !c.state.userData // see integerKeys
+	if !found || unprintable || !c.state.sameType(id.base.spec(0, 0)) || c.state.size < uint32(len(keys)) {
 		if found {
 			in.problem("set %s %s has flags %#x, size %d, counters: %t", id.family, c.name, c.state.flags, c.state.size, c.state.counter)
 			for _, e := range c.state.elements {

@@ -142,6 +142,14 @@ func (k *Kernel) load(ctx context.Context) (intact bool, err error) {
 		if err != nil {
 			return false, err
 		}
+		if r.copied(k.families) && !k.hasDevices() { // the file may have brought a table of devices, too
+			if err := k.findDevices(ctx); err != nil {
+				return false, err
+			}
+			if k.hasDevices() {
+				continue
+			}
+		}
 		in := inspect(k.families, r, k.newSize)
 		if len(in.problems) == 0 {
 			k.verifiedAt, k.rest = at, time.Now().Add(restAfter(len(in.held)))

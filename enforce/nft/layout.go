@@ -132,7 +132,7 @@ func nodeChains() []chain {
 			list: chain.taggedRules},
 		chain{family: bridge, name: "tagged_output", hook: unix.NF_INET_LOCAL_OUT, matches: []match{dest}, depth: pastTags,
 			list: chain.taggedRules},
-		chain{family: inet, name: "reject", list: chain.reject, needed: rejects},
+		chain{family: inet, name: "refuse", list: chain.reject, needed: rejects},
 		chain{family: bridge, name: "refuse", list: chain.refuse, needed: rejects},
 		chain{family: bridge, name: "page", list: chain.page, needed: pages},
 		chain{family: bridge, name: "page_reply", list: chain.pageReply, needed: pages},
@@ -141,7 +141,8 @@ func nodeChains() []chain {
 		// This chain refers to no set, so an earlier release can delete all sets although it leaves the chain alone.
 		chain{family: inet, name: "page_reroute", sort: "route", hook: unix.NF_INET_LOCAL_OUT, priority: priorityReroute,
 			list: chain.pageReroute, needed: pages},
-		// Earlier releases have these two. They are listed so that they are deleted.
+		// Earlier releases have these. They are listed so that they are deleted.
+		chain{family: inet, name: "reject", needed: never}, // nft can't parse a keyword as a name
 		chain{family: inet, name: "page_nat", needed: never},
 		chain{family: inet, name: "page_nat_own", needed: never},
 	)
@@ -188,9 +189,6 @@ func (c chain) look(s setList, k fsm.Kind, test []expr.Any, do action, matches .
 				continue
 			}
 			rule := join(test, c.find(n, m))
-			if k == fsm.Limit && c.family == inet && c.hook == unix.NF_INET_PRE_ROUTING && (m == source || m == dest) {
-				rule = join(notFromBridge(), rule) // what came through a bridge was counted there
-			}
 			if do != nil {
 				rule = append(rule, do(n.terms)...)
 			}
@@ -250,13 +248,18 @@ func (c chain) treatments(s setList) [][]expr.Any {
 	return append(append(rules, c.limit(s, c.limits...)...), c.dropFloods(s, fsm.Drop)...)
 }
 
-// limit returns the rules of rate limits. Frames that come from another bridge of this node skip them, because they were counted there.
+// limit returns the rules of rate limits. Packets that an earlier chain has counted skip them: those from a bridge of this node, and those
+// that the node sends to itself.
 func (c chain) limit(s setList, matches ...match) [][]expr.Any {
 	rules := c.look(s, fsm.Limit, nil, nil, matches...)
-	if c.family != bridge || c.hook != unix.NF_INET_PRE_ROUTING || len(rules) == 0 {
+	if c.hook != unix.NF_INET_PRE_ROUTING || len(rules) == 0 {
 		return rules
 	}
 	leave := verdict(expr.VerdictReturn, "")
+	if c.family == inet {
+		counted := [][]expr.Any{join(isBridge(metaIIFKind), leave), join(metaIs(expr.MetaKeyIIFNAME, interfaceName("lo")...), leave)}
+		return slices.Concat(c.look(s, fsm.Limit, nil, nil, inTap), counted, c.look(s, fsm.Limit, nil, nil, source, dest))
+	}
 	return append([][]expr.Any{join(fromGuestBridge(), leave), join(toGuestBridge(), leave)}, rules...)
 }
 

@@ -33,15 +33,12 @@ func (c chain) answers(s setList) [][]expr.Any {
 		put(isProhibited(c.family, kind6), leave)
 	}
 	refused := discard
-	switch {
-	case c.family == bridge && first:
+	if first || c.family == inet && c.hook != unix.NF_INET_POST_ROUTING {
 		refused = goTo("refuse")
-	case c.family == inet && c.hook != unix.NF_INET_POST_ROUTING:
-		refused = goTo("reject")
 	}
 	if c.family == inet && first && s.has(fsm.Reject, enforce.Page) {
 		put(metaIs(expr.MetaKeyIIFNAME, interfaceName("lo")...), isReset(), leave) // a reset that this node sends to itself
-		put(hasMark(markReject), goTo("reject"))
+		put(hasMark(markReject), goTo("refuse"))
 	}
 	found(fsm.Reject, nil, refused, c.matches...)
 	if s.has(fsm.Redirect, enforce.Page) {

@@ -66,7 +66,7 @@ func (c chain) redirects(s setList, refused []expr.Any) (rules [][]expr.Any) {
 		ownVisit(expr.MetaKeyOIFNAME)
 		redirected(outTap)
 		// With br_netfilter, requests that cross a bridge on their way to the guest's node come through here, too, and must go on.
-		page(join(kindIs(metaOIFKind, expr.CmpOpEq), toHTTP()), leave, dest)
+		page(join(isBridge(metaOIFKind), toHTTP()), leave, dest)
 		redirected(dest)
 		rules = append(rules, c.pageAnswers(s)...)
 		page(fromHTTP(), leave, source)
@@ -96,7 +96,7 @@ func (c chain) visits(s setList) [][]expr.Any {
 			rules = append(rules, c.toPage(s, []expr.Any{load(expr.PayloadBaseLLHeader, 0, 6), compare(expr.CmpOpEq, at[:]...)}, markVisitor)...)
 		}
 	}
-	return slices.Concat(rules, pass(kindIs(metaIIFKind, expr.CmpOpEq)), c.toPage(s, nil, markVisitor))
+	return slices.Concat(rules, pass(isBridge(metaIIFKind)), c.toPage(s, nil, markVisitor))
 }
 
 // toPage returns the rules that give a mark and the port of the page to visitors' packets, if these match the test.

@@ -46,9 +46,9 @@ func hitChain(m match, k kind) string { return "hit_" + lookName(m, k) }
 // hitRules returns the rules that count the address and drop the packet. If the set is full, the first rule ends there and the second one
 // drops.
 func (c listChain) hitRules() [][]expr.Any {
-	count := &expr.Dynset{SrcRegKey: unix.NFT_REG_1, SetName: hitSet(c.look, c.kind), Operation: unix.NFT_DYNSET_OP_UPDATE}
+	count := &expr.Dynset{SrcRegKey: c.depth.register(c.family), SetName: hitSet(c.look, c.kind), Operation: unix.NFT_DYNSET_OP_UPDATE}
 	drop := dropIn(c.family)
-	return [][]expr.Any{append([]expr.Any{c.address(), count}, drop...), drop}
+	return [][]expr.Any{join(c.address(), []expr.Any{count}, drop), drop}
 }
 
 // hasHits reports whether a set of hits belongs to this chain. Frames with VLAN tags are counted in the same sets.
@@ -57,6 +57,7 @@ func (c listChain) hasHits() bool { return c.hit && c.depth == outer }
 func hitSpec(k kind) *nftSet {
 	s := newSet(k.dataType())
 	s.flags, s.size, s.counter, s.timeout = unix.NFT_SET_EVAL|unix.NFT_SET_TIMEOUT, hitsSize, true, hitsTimeout
+	s.addresses = true
 	return s
 }
 

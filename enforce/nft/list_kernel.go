@@ -140,8 +140,11 @@ func (k *Lists) known(ctx context.Context, want *enforce.Lists) error {
 func (k *Lists) Check(ctx context.Context) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.have == nil || k.marker.index == 0 {
+	if k.have == nil {
 		return nil
+	}
+	if k.marker.index == 0 {
+		return k.checkAbsent(ctx)
 	}
 	if err := k.check(ctx); err != nil {
 		return k.lost(err)
@@ -151,6 +154,21 @@ func (k *Lists) Check(ctx context.Context) error {
 		err = fmt.Errorf("%w: %q", errTampered, problems)
 	}
 	return err
+}
+
+// checkAbsent returns an error if there were no tables, and another program has loaded some.
+func (k *Lists) checkAbsent(ctx context.Context) error {
+	if k.tables != nil || k.damaged.exists() {
+		return nil
+	}
+	exists, err := k.exists(ctx, k.families)
+	if err != nil {
+		return k.lost(err)
+	}
+	if exists {
+		return k.lost(errTampered)
+	}
+	return nil
 }
 
 func (k *Lists) check(ctx context.Context) error {

@@ -161,7 +161,7 @@ func declareLists(families tables, sets []listSet) ruleset {
 // spec declares a set of prefixes. It has no counters, because they would take half of its memory.
 func (b listBase) spec(size uint32) *nftSet {
 	s := newSet(b.base.kind.dataType())
-	s.size = size
+	s.size, s.addresses = size, true
 	return s
 }
 
@@ -191,7 +191,7 @@ func (c listChain) rules(sets []listSet) (rules [][]expr.Any) {
 			}
 		}
 		if c.family == inet && c.hook == unix.NF_INET_PRE_ROUTING && len(rules) > 0 { // packets from a bridge were looked up there
-			rules = slices.Insert(rules, 0, join(kindIs(metaIIFKind, expr.CmpOpEq), verdict(expr.VerdictAccept, "")))
+			rules = slices.Insert(rules, 0, join(isBridge(metaIIFKind), verdict(expr.VerdictAccept, "")))
 		}
 		return c.withTagged(rules)
 	}
@@ -212,13 +212,17 @@ func (c listChain) rules(sets []listSet) (rules [][]expr.Any) {
 	found := &expr.Verdict{Kind: expr.VerdictGoto, Chain: hitChain(c.look, c.kind) + c.depth.suffix()}
 	last := mine[max(0, len(mine)-setsInRule):]
 	for _, s := range mine[:len(mine)-len(last)] {
-		put(slices.Concat([]expr.Any{c.address()}, s.find(false), []expr.Any{found})...)
+		put(slices.Concat(c.address(), s.find(c.depth.register(c.family), false), []expr.Any{found})...)
 	}
-	none := []expr.Any{c.address()}
+	none := c.address()
 	for _, s := range last {
-		none = append(none, s.find(true)...)
+		none = append(none, s.find(c.depth.register(c.family), true)...)
 	}
 	put(append(none, &expr.Verdict{Kind: expr.VerdictReturn})...)
+	if c.depth != outer && c.family == bridge {
+		// In a copy that nft has loaded, frames with tags miss the rule above, and must miss this one, too.
+		return append(rules, append(protocolHint(c.kind), found))
+	}
 	put(found)
 	return rules
 }
@@ -235,11 +239,17 @@ func (c listChain) withTagged(rules [][]expr.Any) [][]expr.Any {
 	return append(rules, jumps(isTagged(), to)...)
 }
 
-// address loads what the chain looks up.
-func (c listChain) address() expr.Any { return c.depth.address(c.look, c.kind) }
+// address loads what the chain looks up. The calling chain has tested the protocol, but nft needs the test in the same rule: see
+// printable.go.
+func (c listChain) address() []expr.Any {
+	if c.depth == outer && c.family != netdev {
+		return join(isProtocol(c.family, c.kind), outer.address(c.family, c.look, c.kind))
+	}
+	return c.depth.address(c.family, c.look, c.kind)
+}
 
 // find masks the loaded address to the prefix length of the set and looks it up. With absent, the rule continues if the address is not in
 // the set.
-func (s listSet) find(absent bool) []expr.Any {
-	return append(s.base.base.shorten(unix.NFT_REG_1), &expr.Lookup{SourceRegister: unix.NFT_REG_1, SetName: s.name, Invert: absent})
+func (s listSet) find(register uint32, absent bool) []expr.Any {
+	return append(s.base.base.shorten(register), &expr.Lookup{SourceRegister: register, SetName: s.name, Invert: absent})
 }

@@ -62,6 +62,7 @@ func (k *Lists) find(ctx context.Context) (in foundLists, at moment, err error) 
 // findLists analyses tables. It removes the sets of prefixes from the ruleset.
 func findLists(families tables, r ruleset) foundLists {
 	in := foundLists{tables: r, sizes: make(map[string]uint32), newest: make(map[listBase]int), marker: readListMarker(r, families)}
+	r.distrustCopy(families)
 	looked := make(map[nameIn]bool)
 	names := make(map[string]bool)
 	declared := declareLists(families, nil)
@@ -89,6 +90,11 @@ func findLists(families tables, r ruleset) foundLists {
 	}
 	for f, t := range r {
 		maps.DeleteFunc(t.sets, func(name string, _ *nftSet) bool { return declared[f].sets[name] == nil })
+	}
+	for _, hits := range r.of(netdev).sets {
+		if !hits.userData { // see integerKeys
+			hits.keyType = 0 // so that the repair replaces the set
+		}
 	}
 	sortSets(in.used)
 	return in

@@ -38,8 +38,7 @@ func markerIndex(k key) uint64 {
 	return uint64(binary.NativeEndian.Uint32(k[0:]))<<32 | uint64(binary.NativeEndian.Uint32(k[4:]))
 }
 
-// index returns the log index that the tables enforce, 0 if none is recorded. If there are several, it returns the highest, because a
-// kernel never goes back to an earlier index.
+// index returns the log index that the tables enforce, 0 if none is recorded.
 func (r ruleset) index(families tables) (index uint64) {
 	for _, e := range r.markers(families) {
 		index = max(index, markerIndex(e.Key))
@@ -47,9 +46,9 @@ func (r ruleset) index(families tables) (index uint64) {
 	return index
 }
 
-// markers returns the elements of the marker set, none if another program changed its type.
+// markers returns the elements of the marker set, none if another program changed its type or loaded the tables from a file.
 func (r ruleset) markers(families tables) []nfnetlink.Element {
-	if s := r.of(families.home()).sets[markerSet]; s != nil && s.sameType(markerSpec()) {
+	if s := r.of(families.home()).sets[markerSet]; s != nil && s.sameType(markerSpec()) && !r.copied(families) {
 		return s.elements
 	}
 	return nil
@@ -69,7 +68,7 @@ func (m listMarker) note() string {
 	return fmt.Sprintf(", content %x", m.hash)
 }
 
-// readListMarker returns the marker of the highest index. The content counts as incomplete unless the comment of that marker repeats the
+// readListMarker returns the marker. The content counts as incomplete unless the comment of that marker repeats the
 // index and has a hash.
 func readListMarker(r ruleset, families tables) (m listMarker) {
 	for _, e := range r.markers(families) {

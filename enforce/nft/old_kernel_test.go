@@ -10,6 +10,6 @@ import (
 // packets.
 func TestSlowDebiansKernel(t *testing.T) {
 	const tests = "^(TestGolden|TestKindsGolden|TestKindsRestart|TestMissing|TestEveryPath|TestRejectHolds|TestRedirectHolds|TestLimitCountsOnce" +
-		"|TestMacvtap|TestDevicesPartial)$/^[^u]" // without the subtest "userspace switch"
-	nstest.Debian{Modules: []string{"br_netfilter", "veth", "nf_tables", "macvtap"}}.Run(t, tests)
+		"|TestMacvtap|TestDevicesPartial|TestTagged|TestLimitOnCard|TestCopiedLaterIndex)$/^[^u]" // without the subtest "userspace switch"
+	nstest.Debian{Modules: []string{"br_netfilter", "veth", "nf_tables", "macvtap"}, Cards: true}.Run(t, tests)
 }

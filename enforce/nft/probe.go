@@ -55,7 +55,7 @@ func needs(k fsm.Kind) ruleset {
 		put(bridge, address(fsm.MAC{}))
 		put(inet, join(toHTTP(), setTCPPort(2, 1)), join(toHTTPS(), reset()))
 	case fsm.Limit:
-		put(inet, join(notFromBridge(), dropIn(inet)))
+		put(inet, join(isBridge(metaIIFKind), dropIn(inet)))
 		put(bridge, treatmentRules(bridge, enforce.Terms{Kind: k, Rate: fsm.Rate{Bits: 8}})...)
 	default:
 		put(bridge, treatmentRules(bridge, enforce.Terms{Kind: k, Ports: []fsm.PortRange{{Protocol: 6, First: 1, Last: 2}}})...)

@@ -179,6 +179,8 @@ func (w *wire) readSets(ctx context.Context, f family, table string, t *nftTable
 				s.keyType = nfnetlink.AttrUint32(v)
 			case unix.NFTA_SET_KEY_LEN:
 				s.keyLen = nfnetlink.AttrUint32(v)
+			case unix.NFTA_SET_USERDATA:
+				s.userData = len(v) > 0
 			case unix.NFTA_SET_TIMEOUT:
 				s.timeout = time.Duration(nfnetlink.AttrUint64(v)) * time.Millisecond
 			case unix.NFTA_SET_DESC:

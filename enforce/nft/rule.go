@@ -63,7 +63,7 @@ func udpBetween(from, to uint16) []expr.Any {
 // with requests to any address, a VM could send data out.
 func dhcpRequests(f family) [][]expr.Any {
 	to := func(k kind, address string) []expr.Any {
-		return append(isProtocol(f, k), outer.address(dest, k), compare(expr.CmpOpEq, netip.MustParseAddr(address).AsSlice()...))
+		return append(join(isProtocol(f, k), outer.address(f, dest, k)), compare(expr.CmpOpEq, netip.MustParseAddr(address).AsSlice()...))
 	}
 	return [][]expr.Any{join(udpBetween(68, 67), to(kind4, "255.255.255.255")), join(udpBetween(546, 547), to(kind6, "ff02::1:2"))}
 }
@@ -114,8 +114,6 @@ func setMark(mark uint32) []expr.Any {
 	}
 }
 
-func notFromBridge() []expr.Any { return kindIs(metaIIFKind, expr.CmpOpNeq) }
-
 // isTagged returns a test for each kind of VLAN tag (802.1Q and 802.1ad). It matches if a tag is left after the kernel has removed the
 // first one.
 func isTagged() [][]expr.Any {
@@ -151,18 +149,17 @@ const (
 	metaOIFKind expr.MetaKey = 27 // NFT_META_OIFKIND
 )
 
-// kindIs tests whether an interface is a bridge (expr.CmpOpEq) or not (expr.CmpOpNeq).
-func kindIs(key expr.MetaKey, op expr.CmpOp) []expr.Any {
-	return []expr.Any{&expr.Meta{Key: key, Register: unix.NFT_REG_1}, compare(op, interfaceName("bridge")...)}
-}
+// isBridge matches if an interface is a bridge. The test can't be inverted: a physical card has no kind, and the kernel then ends the rule
+// before it compares anything.
+func isBridge(key expr.MetaKey) []expr.Any { return metaIs(key, interfaceName("bridge")...) }
 
 // find looks up a field of the packet in a set. If the set is a verdict map, the packet goes to the chain that the map has for it.
 func (c chain) find(n namedSet, m match) []expr.Any {
 	var protocol []expr.Any
-	if m == source || m == dest {
-		protocol = c.depth.isProtocol(c.family, n.id.base.kind)
-	}
 	lookup := &expr.Lookup{SourceRegister: unix.NFT_REG_1, SetName: n.name}
+	if m == source || m == dest {
+		protocol, lookup.SourceRegister = c.depth.isProtocol(c.family, n.id.base.kind), c.depth.register(c.family)
+	}
 	if n.id.base.chained() {
 		lookup.IsDestRegSet, lookup.DestRegister = true, unix.NFT_REG_VERDICT
 	}
@@ -181,7 +178,7 @@ func (c chain) field(b base, m match) []expr.Any {
 	case destMAC:
 		return []expr.Any{load(expr.PayloadBaseLLHeader, 0, 6)}
 	default:
-		return append([]expr.Any{c.depth.address(m, b.kind)}, b.shorten(unix.NFT_REG_1)...)
+		return join(c.depth.address(c.family, m, b.kind), b.shorten(c.depth.register(c.family)))
 	}
 }
 
@@ -312,7 +309,7 @@ func (d depth) isProtocol(f family, k kind) []expr.Any {
 	case untagged:
 		return etherTypeIs(0, binary.BigEndian.Uint16(protocol))
 	case parsedTag:
-		return join([]expr.Any{load(expr.PayloadBaseLLHeader, 12, 2), compare(expr.CmpOpNeq, protocol...)}, isParsed(), isProtocol(f, k))
+		return join([]expr.Any{load(expr.PayloadBaseLLHeader, 12, 2), compare(expr.CmpOpNeq, protocol...)}, isParsed(), protocolBetween(k))
 	case pastTags:
 		return []expr.Any{
 			load(expr.PayloadBaseNetworkHeader, 0, 1),
@@ -320,12 +317,15 @@ func (d depth) isProtocol(f family, k kind) []expr.Any {
 			compare(expr.CmpOpEq, version),
 		}
 	default:
+		if f == netdev {
+			return protocolBetween(k)
+		}
 		return isProtocol(f, k)
 	}
 }
 
-// address loads a packet's source or destination.
-func (d depth) address(m match, k kind) expr.Any {
+// address loads a packet's source or destination into d.register(f).
+func (d depth) address(f family, m match, k kind) []expr.Any {
 	n := uint32(base{kind: k}.keyLen())
 	offset := uint32(12) // of the IPv4 source
 	if k == kind6 {
@@ -334,8 +334,14 @@ func (d depth) address(m match, k kind) expr.Any {
 	if m == dest {
 		offset += n
 	}
-	if d == behindTag {
-		offset += 4
+	switch {
+	case d == behindTag && f == bridge:
+		return join(protocolHint(k), loadBehindTag(offset, n))
+	case d == behindTag:
+		return []expr.Any{load(expr.PayloadBaseNetworkHeader, offset+vlanTagBytes, n)}
+	case d == pastTags && f == bridge:
+		return append(protocolHint(k), load(expr.PayloadBaseNetworkHeader, offset, n))
+	default:
+		return []expr.Any{load(expr.PayloadBaseNetworkHeader, offset, n)}
 	}
-	return load(expr.PayloadBaseNetworkHeader, offset, n)
 }

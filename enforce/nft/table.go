@@ -22,6 +22,7 @@ type ruleset map[family]*nftTable
 type nftTable struct {
 	exists bool
 	flags  uint32 // ours have none; 1 is a dormant table
+	copied bool   // see distrustCopy
 	chains map[string]*nftChain
 	sets   map[string]*nftSet
 }
@@ -46,8 +47,10 @@ type nftSet struct {
 	flags           uint32
 	size            uint32        // most elements; 0: no limit
 	counter         bool          // each element counts its packets
+	addresses       bool          // only in declared sets: the keys are addresses, which nft must print as integers on devices
 	timeout         time.Duration // how long after its last update an element is forgotten
 
+	userData bool                // only in sets read from the kernel: the program that created the set attached data to it
 	elements []nfnetlink.Element // only in sets read from the kernel, and only if the elements were asked for
 }
 
@@ -80,7 +83,7 @@ func inOrder[T interface{ order() int }](all map[string]T) []string {
 func (r ruleset) clone() ruleset {
 	c := make(ruleset, len(r))
 	for f, t := range r {
-		c[f] = &nftTable{exists: t.exists, flags: t.flags, chains: maps.Clone(t.chains), sets: maps.Clone(t.sets)}
+		c[f] = &nftTable{exists: t.exists, flags: t.flags, copied: t.copied, chains: maps.Clone(t.chains), sets: maps.Clone(t.sets)}
 	}
 	return c
 }
@@ -119,6 +122,9 @@ func (r ruleset) problems(have ruleset) (list []string) {
 			continue
 		case !want.exists:
 			say("table %s is left over", f)
+			continue
+		case t.copied:
+			say("table %s was loaded from a file", f)
 			continue
 		case t.flags != 0:
 			say("table %s has flags %#x", f, t.flags)

@@ -97,6 +97,9 @@ func (b *writer) addSet(f family, name string, s *nftSet) {
 		// Without this, "nft list" shows names backwards. 1 is the byte order of the host.
 		a = nfnetlink.AppendAttr(a, unix.NFTA_SET_USERDATA, binary.NativeEndian.AppendUint32([]byte{nfnetlink.AttrSetByteOrder, 4}, 1))
 	}
+	if s.addresses && f == netdev {
+		a = nfnetlink.AppendAttr(a, unix.NFTA_SET_USERDATA, integerKeys(s))
+	}
 	if s.timeout > 0 {
 		a = nfnetlink.AppendUint64(a, unix.NFTA_SET_TIMEOUT, uint64(s.timeout.Milliseconds()))
 	}
@@ -158,7 +161,7 @@ func (b *writer) create(have, want ruleset) ruleset {
 		t.exists = h.exists || w.exists
 		maps.Copy(t.chains, h.chains)
 		maps.Copy(t.sets, h.sets)
-		if w.exists && (!h.exists || h.flags != 0) {
+		if w.exists && (!h.exists || h.flags != 0 || h.copied) {
 			b.addTable(f)
 		}
 		for _, name := range inOrder(w.sets) {
