@@ -19,7 +19,8 @@ import (
 
 // Loaded says what Load did.
 type Loaded struct {
-	// Held reports that the kernel already had Palisade's tables. In this case Load read no files and changed nothing.
+	// Held reports that the kernel already had Palisade's tables, and not just a copy that nft loaded from a file. In this case Load read
+	// no files and changed nothing.
 	Held bool
 	// None reports that there are no files: the node has never been in a fleet.
 	None     bool
@@ -38,6 +39,7 @@ type Options struct {
 }
 
 // Load brings the saved rules into the kernel, unless the kernel already has Palisade's tables. It continues a load that was interrupted.
+// A copy of the tables that came with a saved firewall is replaced, whatever its log index.
 // Load needs no agent, no network and no quorum. If a part of the files is damaged, it loads the rest and logs the damage. It returns an
 // error if blocks or lists can't be loaded at all.
 func Load(ctx context.Context, kernel *nft.Kernel, lists *nft.Lists, o Options) (Loaded, error) {
@@ -75,7 +77,7 @@ func Load(ctx context.Context, kernel *nft.Kernel, lists *nft.Lists, o Options) 
 }
 
 // loaded reports whether the kernel has tables with complete content (held), or tables that an interrupted load has left (begun). A log
-// index is recorded only when the content is complete.
+// index is recorded only when the content is complete. A copy has none, so it counts as begun.
 func loaded(ctx context.Context, tables interface {
 	Exists(ctx context.Context) (bool, error)
 	Index(ctx context.Context) (uint64, error)
@@ -93,12 +95,21 @@ func loaded(ctx context.Context, tables interface {
 
 func loadBlocks(ctx context.Context, o Options, kernel *nft.Kernel, done *Loaded) (none bool, err error) {
 	log := o.Logger
+	copied, err := kernel.Copied(ctx)
+	if err != nil {
+		return false, fmt.Errorf("look for a copy of the tables: %w", err)
+	}
 	f, err := boot.ReadBlocks(o.Dir)
-	if errors.Is(err, boot.ErrNone) {
-		return true, nil
+	none = errors.Is(err, boot.ErrNone)
+	var trimErr error
+	if err != nil && copied {
+		trimErr = trimCopy(ctx, o, kernel, none)
+	}
+	if none {
+		return true, trimErr
 	}
 	if err != nil {
-		return false, fmt.Errorf("read the saved ruleset: %w", err)
+		return false, errors.Join(fmt.Errorf("read the saved ruleset: %w", err), trimErr)
 	}
 	if f.Damaged != nil {
 		log.Error("a part of the saved ruleset is damaged; what was saved before it is loaded", "file", f.File, "index",
@@ -107,7 +118,8 @@ func loadBlocks(ctx context.Context, o Options, kernel *nft.Kernel, done *Loaded
 	if f.Unknown > 0 {
 		log.Error("a newer version saved elements that this one does not support; they are left out", "file", f.File, "elements", f.Unknown)
 	}
-	if _, err := kernel.Adopt(ctx); err != nil {
+	held, err := kernel.Adopt(ctx)
+	if err != nil {
 		return false, fmt.Errorf("create the tables: %w", err)
 	}
 	missing, err := kernel.Missing(ctx)
@@ -115,6 +127,9 @@ func loadBlocks(ctx context.Context, o Options, kernel *nft.Kernel, done *Loaded
 		return false, fmt.Errorf("ask the kernel which features it supports: %w", err)
 	}
 	d := enforce.Delta{Index: f.Index, Add: bootable(f.Elements, o.Guards, func(k fsm.Kind) bool { return missing[k] != nil })}
+	if copied {
+		d.Remove = surplus(held, d.Add)
+	}
 	if err := kernel.Apply(ctx, d); err != nil {
 		return false, fmt.Errorf("load the saved ruleset: %w", err)
 	}
@@ -123,29 +138,60 @@ func loadBlocks(ctx context.Context, o Options, kernel *nft.Kernel, done *Loaded
 	return false, nil
 }
 
+// trimCopy corrects a copy of the tables when there are no saved blocks to replace it. If the node never saved any, all elements go. If its
+// files can't be read, trimCopy fails closed: the blocks stay, except for interface names and protected prefixes.
+func trimCopy(ctx context.Context, o Options, kernel *nft.Kernel, neverSaved bool) error {
+	held, err := kernel.Adopt(ctx)
+	if err != nil {
+		return fmt.Errorf("read the copy of the tables: %w", err)
+	}
+	var kept []enforce.Element
+	if !neverSaved {
+		kept = bootable(held.Elements, o.Guards, func(fsm.Kind) bool { return false })
+	}
+	if err := kernel.Apply(ctx, enforce.Delta{Add: kept, Remove: surplus(held, kept)}); err != nil {
+		return fmt.Errorf("remove stale blocks: %w", err)
+	}
+	return nil
+}
+
+// surplus returns the elements in the kernel that are not wanted.
+func surplus(held nft.Held, wanted []enforce.Element) []enforce.Element {
+	rest := maps.Clone(held.Elements)
+	for _, e := range wanted {
+		delete(rest, e)
+	}
+	return slices.Collect(maps.Keys(rest))
+}
+
 func loadLists(ctx context.Context, o Options, kernel *nft.Lists, done *Loaded) (none bool, err error) {
 	log := o.Logger
-	f, err := boot.ReadLists(o.Dir, o.Guards)
-	if errors.Is(err, boot.ErrNone) {
-		return true, nil
-	}
+	copied, err := kernel.Copied(ctx)
 	if err != nil {
+		return false, fmt.Errorf("look for a copy of the tables of lists: %w", err)
+	}
+	f, err := boot.ReadLists(o.Dir, o.Guards)
+	none = errors.Is(err, boot.ErrNone)
+	if none {
+		f.Lists = &enforce.Lists{}
+	} else if err != nil { // fail closed: a copy stays in force
 		return false, fmt.Errorf("read the saved lists: %w", err)
 	}
 	if f.Damaged != nil {
 		log.Error("the newest file of saved lists is damaged; the one before it is loaded", "file", f.File, "err", f.Damaged)
 	}
-	if f.Lists.Empty() {
-		return false, nil
+	if f.Lists.Empty() && !copied {
+		return none, nil
 	}
-	if err := kernel.Bring(ctx, nft.ListChange{Lists: f.Lists, Index: f.Lists.Index()}); err != nil {
+	index := max(f.Lists.Index(), 1) // with 0, the next Load would take the tables for incomplete
+	if err := kernel.Bring(ctx, nft.ListChange{Lists: f.Lists, Index: index, Remove: copied}); err != nil {
 		return false, fmt.Errorf("load the saved lists: %w", err)
 	}
 	for range f.Lists.All() {
 		done.Lists++
 	}
 	log.Info("loaded the saved lists", "file", f.File, "index", f.Lists.Index(), "prefixes", done.Lists)
-	return false, nil
+	return none, nil
 }
 
 // bootable returns the elements to load after a reboot. It leaves out elements that name a guest's interface, because another guest may
