@@ -52,7 +52,7 @@ const (
 // rules returns the table of the SYN proxy. It answers SYNs to services with cookies, and checks the cookies that come back. ended are
 // services that it does not answer any more: clients may still return cookies for them. DESIGN.md explains the rules.
 func rules(services, ended []service) table.Table {
-	request := table.Chain{Name: "request", Hook: "forward", Priority: priorityRequest}
+	request := table.Chain{Name: "request", Hook: "forward", Priority: priorityRequest, Rules: []string{skipBridged}}
 	for _, s := range services {
 		// With br_netfilter, conntrack sees a SYN twice if it comes from a bridged VM here and an outside router sends it back to be
 		// routed. The second time, the connection is already confirmed. The kernel would translate the packets of such a connection twice,
@@ -60,7 +60,7 @@ func rules(services, ended []service) table.Table {
 		isNew := " tcp flags & (fin|syn|rst|ack) == syn ct state new ct status & confirmed == 0 "
 		request.Rules = append(request.Rules, s.match()+isNew+s.family().proxy)
 	}
-	handshake := table.Chain{Name: "handshake", Hook: "forward", Priority: priorityHandshake}
+	handshake := table.Chain{Name: "handshake", Hook: "forward", Priority: priorityHandshake, Rules: []string{skipBridged}}
 	for _, s := range slices.Concat(services, ended) {
 		handshake.Rules = append(handshake.Rules, s.match()+" tcp flags & (fin|syn|rst|ack) == ack goto finish_"+s.family().ip)
 	}
@@ -75,14 +75,17 @@ func rules(services, ended []service) table.Table {
 	return t
 }
 
-// match returns a test for packets that are routed to a service. It excludes packets that only pass a bridge, which br_netfilter shows to
-// the chain as well.
+// skipBridged excludes packets that only pass a bridge, which br_netfilter shows to the chains as well. It is a rule of its own because
+// `oifkind != bridge` does not match a device without a kind, such as a physical card.
+const skipBridged = "meta oifkind bridge return"
+
+// match returns a test for packets to a service.
 func (s service) match() string {
 	ports := strconv.FormatUint(uint64(s.First), 10)
 	if s.Last != s.First {
 		ports += fmt.Sprintf("-%d", s.Last)
 	}
-	return fmt.Sprintf("meta oifkind != bridge %s daddr %s tcp dport %s", s.family().ip, s.Prefix.Masked(), ports)
+	return fmt.Sprintf("%s daddr %s tcp dport %s", s.family().ip, s.Prefix.Masked(), ports)
 }
 
 // finish returns the rules for an acknowledgement of an unknown connection. Either the client returns a cookie, or the connection is older
