@@ -38,9 +38,9 @@ type room struct {
 
 // tables returns the rules for packets of links. rooms has the packet sizes of the links whose home is this node.
 func tables(node string, all []storedLink, rooms map[uint32]room, from senders) []table.Table {
-	var names, tunnels, segments []string
+	var segments []string
 	var bridged []*storedLink                               // links whose tunnels are in this node's own bridges
-	ends := map[bool][]string{}                             // key: whether the address is IPv6
+	ends := map[uint32]netip.Addr{}                         // the far end of each link, by its number
 	small, routed := map[int][]string{}, map[int][]string{} // by segment size: tunnels that are ports of a bridge, and others
 	for i := range all {
 		l := &all[i]
@@ -61,34 +61,28 @@ func tables(node string, all []storedLink, rooms map[uint32]room, from senders) 
 		default:
 			continue
 		}
-		id := identifier(l.number)
-		tunnels, ends[far.Is6()] = append(tunnels, id), append(ends[far.Is6()], far.String()+" . "+id)
-		names = append(names, l.id())
+		ends[l.number] = far
 	}
-	if len(names) == 0 {
+	if len(ends) == 0 {
 		return nil
 	}
-	// The kernel takes VXLAN packets from any sender, and a forged one would enter the VM's segment. nft has no type for VXLAN identifiers, so
-	// the sets store them as IPv4 addresses.
+	// The kernel takes VXLAN packets from any sender, and a forged one would enter the VM's segment.
 	fence := table.Table{Family: table.Inet, Sets: []table.Set{
-		{Name: "links", Type: "ipv4_addr", Elements: table.ElementsOf(tunnels...)},
-		{Name: "ends4", Type: "ipv4_addr . ipv4_addr", Elements: table.ElementsOf(ends[false]...)},
-		{Name: "ends6", Type: "ipv6_addr . ipv4_addr", Elements: table.ElementsOf(ends[true]...)},
 		{Name: "segments", Type: "ifname", Elements: table.ElementsOf(segments...)},
 	}, Chains: []table.Chain{{Name: "in", Hook: "input", Priority: -300, Rules: []string{
 		"iifname @segments drop", // this node must not take part in the VM's segment as a host
-		fmt.Sprintf("meta l4proto udp %s @links ip saddr . %[1]s != @ends4 drop", vni),
-		fmt.Sprintf("meta l4proto udp %s @links ip6 saddr . %[1]s != @ends6 drop", vni),
+		"meta l4proto udp goto links",
 	}}}}
+	fence.Chains = append(fence.Chains, senderChecks("links", slices.Sorted(maps.Keys(ends)), ends)...)
 	if len(routed) > 0 {
-		fence = fit(fence, table.Chain{Name: "to", Hook: "forward"}, table.Chain{Name: "from", Hook: "forward"}, routed)
+		fence = fit(fence, table.Chain{Name: "to_link", Hook: "forward"}, table.Chain{Name: "from_link", Hook: "forward"}, routed)
 	}
 	if len(bridged) == 0 {
 		return []table.Table{fence}
 	}
 	bridge := fixMACs(noLoops(bridged, from), bridged)
 	if len(small) > 0 {
-		bridge = fit(bridge, table.Chain{Name: "to", Hook: "postrouting"}, table.Chain{Name: "from", Hook: "prerouting"}, small)
+		bridge = fit(bridge, table.Chain{Name: "to_link", Hook: "postrouting"}, table.Chain{Name: "from_link", Hook: "prerouting"}, small)
 	}
 	return []table.Table{fence, bridge}
 }
@@ -132,6 +126,22 @@ func fit(t table.Table, to, from table.Chain, small map[int][]string) table.Tabl
 // vni is the place of the link's number in a VXLAN packet: 32 bits behind the UDP header, of which the last 8 are zero.
 const vni = "@th,96,32"
 
-func identifier(number uint32) string {
-	return netip.AddrFrom4([4]byte{byte(number >> 16), byte(number >> 8), byte(number), 0}).String()
+// senderChecks returns chains that drop the packets of links unless they come from the far end. The chains are a binary search over the
+// sorted numbers. A set won't do: nft has no type for VXLAN identifiers, and can't load a saved ruleset that looks them up as another type.
+func senderChecks(name string, numbers []uint32, ends map[uint32]netip.Addr) []table.Chain {
+	const linksPerChain = 4
+	chain := table.Chain{Name: name}
+	if len(numbers) > linksPerChain {
+		half, low, high := len(numbers)/2, name+"0", name+"1"
+		chain.Rules = []string{fmt.Sprintf("%s < %d goto %s", vni, numbers[half]<<8, low), "goto " + high}
+		return slices.Concat([]table.Chain{chain}, senderChecks(low, numbers[:half], ends), senderChecks(high, numbers[half:], ends))
+	}
+	for _, number := range numbers {
+		link, protocol := fmt.Sprintf("%s %d", vni, number<<8), "ip"
+		if ends[number].Is6() {
+			protocol = "ip6"
+		}
+		chain.Rules = append(chain.Rules, fmt.Sprintf("%s %s saddr %v accept", link, protocol, ends[number]), link+" drop")
+	}
+	return []table.Chain{chain}
 }

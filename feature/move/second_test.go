@@ -127,6 +127,9 @@ func TestASecondAddressLeadsToTheVM(t *testing.T) {
 		t.Fatal(err)
 	}
 	connect("after the VM has gone home")
+	for _, node := range []string{"a", "b"} {
+		namespaceWith(t, translations(node, stored(f.View()), router{}, f.View())).ReloadRuleset()
+	}
 }
 
 // TestOneLinkServesASecondAddress: after a takeover, two links have the address.
