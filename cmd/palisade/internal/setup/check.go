@@ -178,6 +178,10 @@ func (c *checker) kernel(ctx context.Context) {
 	}
 	rules, _ := os.ReadFile("/etc/nftables.conf") // most machines have none
 	_, disabled := os.Stat("/etc/systemd/system/sysinit.target.wants/nftables.service")
+	if disabled == nil && strings.Contains(string(rules), "table netdev palisade") {
+		c.add("firewall", Warning, "/etc/nftables.conf has Palisade's rules for devices that may not exist at boot, "+
+			"and nft then refuses the whole file; remove the tables named palisade* from it")
+	}
 	if disabled == nil && strings.Contains(string(rules), "\nflush ruleset") {
 		c.add("firewall", Warning, "each restart of nftables.service lifts all blocks for a moment; "+
 			"remove \"flush ruleset\" from /etc/nftables.conf, and reload the service instead of restarting it")
