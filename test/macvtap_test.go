@@ -200,13 +200,16 @@ func TestSlowABlockedGuestOnMacvtap(t *testing.T) {
 	})
 }
 
-// TestSlowAnUpgradeWithAGuestOnMacvtap upgrades a node from the last release and goes back. The rules for macvtap differ between the
+// TestSlowAnUpgradeWithAGuestOnMacvtap upgrades a node from earlier releases and goes back. The rules for macvtap differ between the
 // releases, and each must take over those of the other: no frame of a blocked guest leaves, and blocks that the other one made can be
 // lifted.
 func TestSlowAnUpgradeWithAGuestOnMacvtap(t *testing.T) {
 	t.Parallel()
+	forEachRelease(t, upgradeWithMacvtap)
+}
+
+func upgradeWithMacvtap(t *testing.T, old string) {
 	const node = "node-1"
-	old := releases(t)[0]
 	b, err := shared.Binaries()
 	if err != nil {
 		t.Fatal(err)
@@ -237,4 +240,9 @@ func TestSlowAnUpgradeWithAGuestOnMacvtap(t *testing.T) {
 			return nil
 		})
 	}
+}
+
+func TestAnUpgradeFromTheLastReleaseWithAGuestOnMacvtap(t *testing.T) {
+	t.Parallel()
+	upgradeWithMacvtap(t, releases(t)[0])
 }
