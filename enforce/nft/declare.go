@@ -24,9 +24,9 @@ type declaration struct {
 func declare(list []table.Table) (*declaration, error) {
 	d := &declaration{tables: ruleset{}, elements: map[nameIn]table.Elements{}, types: map[nameIn]syntax.Type{}}
 	for _, t := range list {
-		f, known := map[table.Family]family{table.Bridge: bridge, table.ARP: arp, table.Inet: inet}[t.Family]
+		f, known := map[table.Family]family{table.Bridge: bridge, table.ARP: arp, table.Inet: inet, table.Netdev: netdev}[t.Family]
 		if !known || d.tables[f] != nil {
-			return nil, fmt.Errorf("table of family %q: want one of each family bridge, arp and inet", t.Family)
+			return nil, fmt.Errorf("table of family %q: want one of each family bridge, arp, inet and netdev", t.Family)
 		}
 		d.tables[f] = newTables(tables{f})[f]
 		for i, s := range t.Sets {
@@ -57,6 +57,11 @@ func (d *declaration) addSet(at nameIn, place int, s table.Set) error {
 	}
 	set := newSet(data)
 	set.place, set.counter, set.size, set.timeout = place, s.Counter, s.Size, s.Timeout
+	if s.Raw {
+		if set.printAs, err = rawPair(s.Type); err != nil {
+			return err
+		}
+	}
 	if s.Timeout > 0 {
 		set.flags |= unix.NFT_SET_TIMEOUT
 	}
@@ -127,6 +132,7 @@ func (s *nftSet) same(want *nftSet) bool {
 
 // find returns the tables that the kernel holds (r) as a declaration, and the first difference from d.
 func (d *declaration) find(r ruleset) (found *declaration, problem string) {
+	maps.DeleteFunc(r.of(netdev).chains, func(name string, _ *nftChain) bool { return deviceChainName.MatchString(name) }) // see hooks
 	found = &declaration{tables: r, elements: make(map[nameIn]table.Elements, len(d.elements))}
 	problems := d.tables.problems(r)
 	for at, wanted := range d.elements {

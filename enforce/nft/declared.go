@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/enforce"
@@ -16,9 +18,10 @@ import (
 // error nor the start or exit of the process removes anything from the kernel.
 type Table struct {
 	driver
-	invalid error        // why the options can't be used
-	held    *declaration // what the kernel holds; nil if it is not known
-	rest    time.Time    // until then Check does not read the tables
+	invalid error             // why the options can't be used
+	held    *declaration      // what the kernel holds; nil if it is not known
+	handles map[family]string // of the tables after the last Apply, see replaced
+	rest    time.Time         // until then Check does not read the tables
 }
 
 // Apply makes the kernel hold these tables and no others of this name. It returns nil after it has read back what it changed.
@@ -29,7 +32,17 @@ func (t *Table) Apply(ctx context.Context, tables ...table.Table) error {
 	if err = cmp.Or(t.invalid, err); err != nil {
 		return err
 	}
-	if err := t.retryOnce(ctx, func() error { return t.bring(ctx, want) }); err != nil {
+	err = t.retryOnce(ctx, func() (err error) {
+		if err := t.bring(ctx, want); err != nil {
+			return err
+		}
+		t.handles, err = t.readHandles(ctx, slices.Collect(maps.Keys(want.tables)))
+		return err
+	})
+	if err == nil {
+		err = t.hook(ctx, tables)
+	}
+	if err != nil {
 		t.held = nil
 		return fmt.Errorf("change tables %s: %w", t.opts.Table, err)
 	}
@@ -42,17 +55,21 @@ func (t *Table) bring(ctx context.Context, want *declaration) error {
 	if _, err := t.connected(); err != nil {
 		return err
 	}
+	replaced, err := t.replaced(ctx)
+	if err != nil {
+		return err
+	}
 	have := t.held
-	known := have != nil
+	known := have != nil && !replaced
 	if t.held = nil; !known {
 		found, problem, err := t.compare(ctx, want)
-		if err != nil || problem == "" {
+		if err != nil || problem == "" && !replaced {
 			return err
 		}
 		have = found
 	}
 	w := t.writer()
-	queries, err := w.bring(have, want)
+	queries, err := w.bring(have, want, replaced)
 	if err != nil || w.Len() == 0 {
 		return err
 	}
@@ -72,9 +89,10 @@ func (t *Table) bring(ctx context.Context, want *declaration) error {
 	return err
 }
 
-// bring adds the difference between two declarations to a transaction, and returns the queries that verify its elements.
-func (b *writer) bring(have, want *declaration) (queries []nfnetlink.Query, err error) {
-	if !have.tables.fits(want.tables) {
+// bring adds the difference between two declarations to a transaction, and returns the queries that verify its elements. With anew, it
+// deletes the tables first.
+func (b *writer) bring(have, want *declaration, anew bool) (queries []nfnetlink.Query, err error) {
+	if anew || !have.tables.fits(want.tables) {
 		for f, t := range have.tables {
 			if t.exists {
 				b.clear(f)
@@ -147,9 +165,27 @@ func (t *Table) Check(ctx context.Context) error {
 		return t.failed(err)
 	}
 	t.rest = time.Now().Add(restAfter(found.count()))
+	if problem == "" {
+		if problem, err = t.checkIdentity(ctx); err != nil {
+			t.verifiedAt = moment{}
+			return t.failed(err)
+		}
+	}
 	if problem != "" {
 		t.held = nil
 		return fmt.Errorf("another program changed tables %s: %s", t.opts.Table, problem)
 	}
 	return nil
+}
+
+// checkIdentity returns what is wrong with tables whose content is right: they are copies, or not attached to their devices.
+func (t *Table) checkIdentity(ctx context.Context) (problem string, err error) {
+	if replaced, err := t.replaced(ctx); err != nil || replaced {
+		return "they were replaced by a copy", err
+	}
+	if len(t.devices.list) == 0 {
+		return "", nil
+	}
+	problems, err := t.devices.hooks.check(ctx)
+	return strings.Join(problems, ", "), err
 }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
@@ -75,28 +77,77 @@ func (t *Table) list(ctx context.Context, found map[string]map[string]struct{}) 
 	return nil
 }
 
-// Counters returns what the elements of a set have counted, summed over all families.
+// Counters returns what the elements of a set have counted, summed over all families, also in tables that an earlier process has left. It
+// returns nothing for tables that another program has replaced by a copy, because a copy has the counts of the past.
 func (t *Table) Counters(ctx context.Context, set string) (map[string]enforce.Counter, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	counters := make(map[string]enforce.Counter)
-	if t.held == nil {
-		return counters, nil
-	}
-	w, err := t.connected()
-	for at, typ := range t.held.types {
-		if at.name != set || err != nil {
-			continue
-		}
-		n := t.held.tables[at.family].sets[set].keyLen
-		err = w.elements(ctx, at.family, t.opts.Table, set, func(e nfnetlink.Element) {
-			if text, err := typ.Element(e.Key[:n]); err == nil {
-				counters[text] = counters[text].Plus(e.Counter)
-			}
-		})
+	counters, err := t.count(ctx, set)
+	replaced := false
+	if err == nil && len(counters) > 0 {
+		replaced, err = t.replaced(ctx)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read counters of tables %s: %w", t.opts.Table, t.failed(err))
 	}
+	if replaced {
+		clear(counters)
+	}
 	return counters, nil
+}
+
+func (t *Table) count(ctx context.Context, name string) (map[string]enforce.Counter, error) {
+	if _, err := t.connected(); err != nil {
+		return nil, err
+	}
+	var tables ruleset
+	if t.held != nil {
+		tables = t.held.tables
+	} else if _, err := t.read(ctx, noSet, func(r ruleset) bool { tables = r; return true }); err != nil {
+		return nil, err
+	}
+	counters := make(map[string]enforce.Counter)
+	for f, in := range tables {
+		set := in.sets[name]
+		if set == nil {
+			continue
+		}
+		typ, _ := syntax.TypeOf(set.keyType)
+		err := t.wire.elements(ctx, f, t.opts.Table, name, func(e nfnetlink.Element) {
+			if text, err := typ.Element(e.Key[:min(int(set.keyLen), len(e.Key))]); err == nil {
+				counters[text] = counters[text].Plus(e.Counter)
+			}
+		})
+		if err != nil && !errors.Is(err, unix.ENOENT) { // a set that another program has deleted counts nothing
+			return nil, err
+		}
+	}
+	return counters, nil
+}
+
+// readHandles returns the numbers that the kernel has given to those of the tables that exist.
+func (t *Table) readHandles(ctx context.Context, families tables) (map[family]string, error) {
+	const attrHandle = 4 // NFTA_TABLE_HANDLE
+	handles := map[family]string{}
+	for _, f := range families {
+		answer, found, err := t.wire.Ask(ctx, unix.NFT_MSG_GETTABLE, f, nfnetlink.AppendString(nil, unix.NFTA_TABLE_NAME, t.opts.Table))
+		if err != nil {
+			return nil, err
+		}
+		if handle, _ := nfnetlink.FindAttr(answer, attrHandle); found {
+			handles[f] = string(handle)
+		}
+	}
+	return handles, nil
+}
+
+// replaced reports whether a table was deleted and made again since the last Apply, as when a saved ruleset is loaded.
+func (t *Table) replaced(ctx context.Context) (bool, error) {
+	now, err := t.readHandles(ctx, slices.Collect(maps.Keys(t.handles)))
+	for f, handle := range now {
+		if handle != t.handles[f] {
+			return true, nil
+		}
+	}
+	return false, err
 }

@@ -23,7 +23,7 @@ type driver struct {
 	tables ruleset
 	// verifiedAt is the moment when the kernel was last found to hold the wanted tables.
 	verifiedAt moment
-	// devices is not used by the tables of features.
+	// The tables of features use only the hooks of devices, under mu.
 	devices devices
 }
 

@@ -15,8 +15,9 @@ import (
 type hooks struct {
 	connection
 
-	called func(Device) (ingress, egress string) // returns the chains that the base chains of a device call
-	links  links
+	called   func(Device) (ingress, egress string) // returns the chains that the base chains of a device call
+	links    links
+	priority int32
 
 	list          []Device         // nil: not known yet
 	unenforceable map[string]error // devices on which rules can't be enforced, or only in one direction, and why
@@ -36,7 +37,7 @@ func (h *hooks) failure(d Device) error {
 var errNoEgress = errors.New("this kernel drops only packets that come in through a device (Linux 5.16 or later also drops those that leave)")
 
 func newHooks(o Options, called func(Device) (ingress, egress string)) hooks {
-	return hooks{connection: connection{opts: o}, called: called, links: links{o.NetNS}}
+	return hooks{connection: connection{opts: o}, called: called, links: links{o.NetNS}, priority: priorityFirst}
 }
 
 // declare declares the base chains of a device. Each has one rule, which goes to a chain for all devices of that path.
@@ -48,7 +49,7 @@ func (h *hooks) declare(d Device) ruleset {
 			continue
 		}
 		r[netdev].chains[deviceChain(hook, d.Index)] = &nftChain{
-			sort: "filter", hook: hook, prio: priorityFirst, policy: policyAccept, device: d.Name,
+			sort: "filter", hook: hook, prio: h.priority, policy: policyAccept, device: d.Name,
 			rules: marshalRules(netdev, [][]expr.Any{verdict(expr.VerdictGoto, to)}),
 		}
 	}

@@ -48,6 +48,7 @@ type nftSet struct {
 	size            uint32        // most elements; 0: no limit
 	counter         bool          // each element counts its packets
 	addresses       bool          // only in declared sets: the keys are addresses, which nft must print as integers on devices
+	printAs         []byte        // only in declared sets: the user data for table.Set.Raw
 	timeout         time.Duration // how long after its last update an element is forgotten
 
 	userData bool                // only in sets read from the kernel: the program that created the set attached data to it

@@ -23,7 +23,8 @@ func (t *Tables) Open(name string) *Table {
 	o := t.opts
 	o.Table = "palisade_" + name
 	o, err := o.withDefaults("", 0)
-	k := &Table{driver: driver{connection: connection{opts: o}, families: nodeTables()}, invalid: err}
+	k := &Table{driver: driver{connection: connection{opts: o}, families: append(deviceTables(), nodeTables()...)}, invalid: err}
+	k.devices.hooks = newHooks(o, nil)
 	t.opened(k)
 	return k
 }

@@ -100,6 +100,9 @@ func (b *writer) addSet(f family, name string, s *nftSet) {
 	if s.addresses && f == netdev {
 		a = nfnetlink.AppendAttr(a, unix.NFTA_SET_USERDATA, integerKeys(s))
 	}
+	if s.printAs != nil {
+		a = nfnetlink.AppendAttr(a, unix.NFTA_SET_USERDATA, s.printAs)
+	}
 	if s.timeout > 0 {
 		a = nfnetlink.AppendUint64(a, unix.NFTA_SET_TIMEOUT, uint64(s.timeout.Milliseconds()))
 	}

@@ -32,6 +32,16 @@ type Table struct {
 	// Sets are filled in this order, before rules use them, and emptied in the reverse order.
 	Sets   []Set
 	Chains []Chain
+	// Devices are the interfaces whose packets a table of the family netdev sees, by name. Its chains have no Hook.
+	Devices  map[string]Device
+	Priority int32 // of the hooks of Devices; see Chain
+}
+
+// Device is a network interface with base chains of its own.
+type Device struct {
+	Index int
+	// Ingress and Egress are the chains for packets that come in and go out. They must exist as long as the table does.
+	Ingress, Egress string
 }
 
 // Family says which packets a table sees.
@@ -42,6 +52,7 @@ const (
 	Bridge Family = "bridge" // frames that pass a bridge of this node, also those to and from the node itself
 	ARP    Family = "arp"    // ARP from and to this node, on interfaces that are not ports of a bridge. Some kernels lack it.
 	Inet   Family = "inet"   // IPv4 and IPv6 packets that this node receives, sends or routes
+	Netdev Family = "netdev" // frames that pass the interfaces in Table.Devices
 )
 
 // Set is a set that rules look into, or write to.
@@ -51,6 +62,9 @@ type Set struct {
 	// Elements are what the set holds, each once. They can't be prefixes: declare a set for each length, and look it up in rules with a mask.
 	Elements Elements
 	Counter  bool // each element counts the packets that match it
+	// Raw says that rules look up raw payload in the second part of the type, as in "iifname . @th,64,128". The first part must be ifname or
+	// ether_addr. nft then prints the second as an integer, because it could not load its own output otherwise.
+	Raw bool
 
 	// Dynamic is true for a set that rules fill, by "add @NAME { … }" or "update @NAME { … }". The driver leaves its elements alone.
 	Dynamic bool

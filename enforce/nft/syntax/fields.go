@@ -164,8 +164,11 @@ func raw(s string) (f field, err error) {
 	header, known := map[string]expr.PayloadBase{
 		"ll": expr.PayloadBaseLLHeader, "nh": expr.PayloadBaseNetworkHeader, "th": expr.PayloadBaseTransportHeader,
 	}[base]
-	if errOffset != nil || errBits != nil || !known || offset < 0 || offset%8 != 0 || bits%8 != 0 || bits <= 0 || bits > 64 {
-		return f, fmt.Errorf("%q: want @ll, @nh or @th, an offset in bits, and a length of 8, 16 … 64 bits", s)
+	if errOffset != nil || errBits != nil || !known || offset < 0 || offset%8 != 0 || bits%8 != 0 || bits <= 0 || bits > 64 && bits != 128 {
+		return f, fmt.Errorf("%q: want @ll, @nh or @th, an offset in bits, and a length of 8, 16 … 64 or 128 bits", s)
+	}
+	if bits == 128 {
+		return payload(header, "", uint32(offset/8), integer128), nil
 	}
 	return payload(header, "", uint32(offset/8), integer(uint32(bits/8))), nil
 }

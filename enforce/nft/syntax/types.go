@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math/big"
 	"net"
 	"net/netip"
 	"slices"
@@ -51,6 +52,7 @@ var (
 		"confirmed": 8, "snat": 16, "dnat": 32}))
 	setTypes   = []*datatype{ifname, etherAddr, ipv4Addr, ipv6Addr, inetService, inetProto, etherType, mark}
 	integer16  = integer(2)
+	integer128 = &datatype{SetDatatype: nftables.SetDatatype{Name: "number", Bytes: 16}, parse: parse128}
 	fragOffset = shifted(integer(2), 3)
 )
 
@@ -79,6 +81,14 @@ func parseAddr(size int) func(string) ([]byte, error) {
 		}
 		return a.AsSlice(), nil
 	}
+}
+
+func parse128(s string) ([]byte, error) {
+	n, valid := new(big.Int).SetString(s, 0)
+	if !valid || n.Sign() < 0 || n.BitLen() > 128 {
+		return nil, fmt.Errorf("%q is not a valid number of 128 bits", s)
+	}
+	return n.FillBytes(make([]byte, 16)), nil
 }
 
 func printAddr(b []byte) string {
