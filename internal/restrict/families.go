@@ -1,0 +1,84 @@
+package restrict
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/fsm"
+)
+
+// Hook returns where the tables of features meet packets from VMs (fsm.Out) or to them (fsm.In).
+func Hook(d fsm.Direction) string {
+	if d == fsm.In {
+		return "postrouting"
+	}
+	return "prerouting"
+}
+
+// Everywhere returns a table for bridges, for routing, and for the devices among the cards. Its base chains must be at Hook.
+func Everywhere(t table.Table, cards []Card) []table.Table {
+	bridged, routed := t, t
+	bridged.Family, routed.Family = table.Bridge, table.Inet
+	return append([]table.Table{bridged, routed}, OnDevices(t, cards)...)
+}
+
+const (
+	fromVM, toVM  = "device_from_vm", "device_to_vm" // the chains that the base chains of devices call
+	macvtapSuffix = "_macvtap"
+)
+
+// OnDevices translates a table for bridges to the family netdev. It returns none if no card is on macvtap or Open vSwitch.
+//
+// A port of Open vSwitch is like one of a bridge: what the VM sends comes in there. On a macvtap it goes out, so macvtaps get a mirror
+// image of each chain.
+func OnDevices(t table.Table, cards []Card) []table.Table {
+	if !slices.ContainsFunc(cards, func(c Card) bool { return c.Family() == table.Netdev }) {
+		return nil
+	}
+	out := table.Table{Family: table.Netdev, Sets: t.Sets, Devices: map[string]table.Device{}}
+	from, to := table.Chain{Name: fromVM}, table.Chain{Name: toVM}
+	for _, c := range t.Chains {
+		switch c.Hook {
+		case Hook(fsm.Out):
+			from.Rules, out.Priority = c.Rules, c.Priority
+		case Hook(fsm.In):
+			to.Rules, out.Priority = c.Rules, c.Priority
+		default:
+			out.Chains = append(out.Chains, c, mirror(c))
+		}
+	}
+	// On egress, rules can't read the headers behind a VLAN tag. Switches ignore a tag with VLAN 0, so it would be a way around the rules.
+	sent := mirror(from)
+	if len(sent.Rules) > 0 {
+		const dropVLAN0 = " @ll,112,16 & 0x0fff == 0 drop"
+		sent.Rules = append([]string{"@ll,96,16 0x8100" + dropVLAN0, "@ll,96,16 0x88a8" + dropVLAN0}, sent.Rules...)
+	}
+	out.Chains = append(out.Chains, from, to, sent, mirror(to))
+	for _, c := range cards {
+		switch {
+		case c.Device == 0:
+		case c.Network == fsm.NetworkMacvtap:
+			out.Devices[c.Interface()] = table.Device{Index: c.Device, Ingress: toVM + macvtapSuffix, Egress: fromVM + macvtapSuffix}
+		default:
+			out.Devices[c.Interface()] = table.Device{Index: c.Device, Ingress: fromVM, Egress: toVM}
+		}
+	}
+	return []table.Table{out}
+}
+
+var (
+	callOfChain = regexp.MustCompile(`\b(jump|goto) \w+$`)
+	//nolint:gochecknoglobals // nothing changes it
+	otherSide = strings.NewReplacer("iifname ", "oifname ", "oifname ", "iifname ", "iifkind ", "oifkind ", "oifkind ", "iifkind ")
+)
+
+// mirror returns a chain in which the incoming and the outgoing interface have changed places.
+func mirror(c table.Chain) table.Chain {
+	image := table.Chain{Name: c.Name + macvtapSuffix}
+	for _, rule := range c.Rules {
+		image.Rules = append(image.Rules, callOfChain.ReplaceAllString(otherSide.Replace(rule), "${0}"+macvtapSuffix))
+	}
+	return image
+}

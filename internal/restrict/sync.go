@@ -1,0 +1,207 @@
+package restrict
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/links"
+)
+
+// Restriction keeps the tables of one Definition in the kernel. Sync, Check and Count must be called one at a time, after Open. The other
+// methods are safe for concurrent use.
+type Restriction[T any] struct {
+	def Definition[T]
+	o   Options
+
+	dirty    atomic.Bool // the kernel may differ from what a new round would write
+	last     Change      // without events
+	record   record[T]
+	origin   origin
+	links    []Link   // of the last round; nil without measures
+	away     []string // see Definition.Away
+	expires  time.Time
+	timer    *time.Timer            // calls Options.Wake at expires
+	families map[table.Family]error // whether the kernel has the families that may be missing
+
+	saver   saver
+	outcome atomic.Pointer[outcome[T]]
+}
+
+// New returns a restriction for feature.Parts. It starts nothing.
+func New[T any](d Definition[T]) *Restriction[T] {
+	r := &Restriction[T]{def: d, families: map[table.Family]error{}, saver: saver{wake: make(chan struct{}, 1)}}
+	r.dirty.Store(true)
+	r.outcome.Store(&outcome[T]{})
+	return r
+}
+
+// Names returns those of the definition.
+func (r *Restriction[T]) Names() Names { return r.def.Names }
+
+// Enforces reports whether the restriction gives the receipt of a block.
+func (r *Restriction[T]) Enforces(b *fsm.Block) bool {
+	return r.def.Enforces != nil && r.def.Enforces(b)
+}
+
+// Open connects the restriction to a node. It changes nothing.
+func (r *Restriction[T]) Open(o Options) {
+	r.o = o
+	o.Links.Subscribe(func(changes []links.Change) {
+		if slices.ContainsFunc(changes, func(c links.Change) bool {
+			return c.Before.Name != c.Now.Name || c.Before.Master != c.Now.Master
+		}) {
+			r.dirty.Store(true)
+			o.Wake()
+		}
+	})
+}
+
+// Sync brings the kernel to a state, as far as that may be trusted. It takes microseconds if nothing has changed for these tables.
+func (r *Restriction[T]) Sync(ctx context.Context, c Change) error {
+	due := r.dirty.Swap(false) || r.concerns(&c)
+	c.Events = nil
+	r.last = c
+	if due {
+		if err := r.round(ctx, &c); err != nil {
+			r.lose(err)
+			return err
+		}
+	}
+	if now := *r.outcome.Load(); now.plan.View != nil {
+		now.Index = c.View.Index()
+		r.outcome.Store(&now)
+	}
+	return nil
+}
+
+// current reports whether measures may follow from a state: all VMs here are known, and no later state has been in the kernel.
+func (r *Restriction[T]) current(c *Change) bool {
+	return c.Local.Reported && (c.CaughtUp || c.View.Index() >= max(r.o.Floor, r.record.Index, 1))
+}
+
+// concerns reports whether the tables may have to change.
+func (r *Restriction[T]) concerns(c *Change) bool {
+	for range enforce.Changed(r.last.Local.NICs, c.Local.NICs, fsm.SameNICs) {
+		return true
+	}
+	plan := r.Plan()
+	switch {
+	case c.Reset, c.CaughtUp != r.last.CaughtUp, c.Local.Reported != r.last.Local.Reported, !maps.Equal(c.Local.Started, r.last.Local.Started):
+		return true
+	case !r.expires.IsZero() && !r.o.Now().Before(r.expires):
+		return true
+	case plan.View == nil:
+		return r.current(c)
+	case r.Status().Kept != "": // any log entry can end the reason to keep measures
+		return true
+	}
+	return slices.ContainsFunc(c.Events, func(e *fsm.Event) bool {
+		switch {
+		case e.Block != nil:
+			return r.Enforces(e.Block)
+		case e.VM != nil:
+			_, here := c.Local.NICs.Lookup(e.VM.ID)
+			_, planned := plan.Guests[e.VM.ID]
+			return here || planned || e.VM.Node == c.Local.Node || slices.Contains(r.away, e.VM.ID)
+		case e.Object != nil:
+			return e.Object.Kind == fsm.ObjectNetwork || r.def.Reads != nil && r.def.Reads(&State{View: c.View, Local: &c.Local}, e.Object)
+		}
+		return e.Guard != nil || e.Settings != nil || e.Fleet != nil
+	})
+}
+
+// round computes the tables anew, and writes what differs.
+func (r *Restriction[T]) round(ctx context.Context, c *Change) error {
+	if r.origin == unread {
+		if err := r.adopt(ctx); err != nil {
+			return err
+		}
+	}
+	if r.origin == foreign && !r.current(c) {
+		return nil // nothing is known that could replace what the kernel has
+	}
+	next, err := r.plan(c)
+	if err != nil {
+		return err
+	}
+	write := func() error { return r.write(ctx, next) }
+	if r.def.Around != nil {
+		return r.def.Around(ctx, &next.plan, write)
+	}
+	return write()
+}
+
+// write brings the kernel to a plan, and publishes the outcome once the tables were read back.
+func (r *Restriction[T]) write(ctx context.Context, next *outcome[T]) error {
+	rules, err := r.apply(ctx, r.o.Kernel, &next.plan, r.record.sum)
+	if err != nil {
+		return err
+	}
+	if r.timer != nil {
+		r.timer.Stop()
+	}
+	if r.expires = rules.Expires; !r.expires.IsZero() {
+		r.timer = time.AfterFunc(r.expires.Sub(r.o.Now()), r.o.Wake)
+	}
+	next.conclude(rules, r.o.Kernel.Unenforced(), r.families[table.Netdev])
+	if next.Kept != "" && next.Kept != r.Status().Kept {
+		r.o.Log.Warn(next.Kept)
+	}
+	r.outcome.Store(next)
+	return nil
+}
+
+// apply renders a plan, and writes those of its tables whose family the kernel has.
+func (r *Restriction[T]) apply(ctx context.Context, k Kernel, p *Plan[T], sum uint32) (rules Rules, err error) {
+	if len(p.Measures) == 0 {
+		return rules, k.Apply(ctx)
+	}
+	rules = r.def.Render(p)
+	var tables []table.Table
+	for _, t := range rules.Tables {
+		missing, asked := r.families[t.Family]
+		if !asked && (t.Family == table.ARP || t.Family == table.Netdev) {
+			missing = k.Supports(ctx, table.Table{Family: t.Family})
+			if missing != nil && !errors.Is(missing, table.ErrUnsupported) {
+				return rules, missing
+			}
+			r.families[t.Family] = missing
+		}
+		if missing == nil {
+			tables = append(tables, t)
+		}
+	}
+	return rules, k.Apply(ctx, withMarker(tables, marker(sum, p.Booting))...)
+}
+
+// Check returns an error if another program has changed the tables. The next Sync repairs them.
+func (r *Restriction[T]) Check(ctx context.Context) error {
+	err := r.o.Kernel.Check(ctx)
+	if err != nil {
+		r.lose(err)
+	}
+	return err
+}
+
+// lose withdraws all receipts until the next round has succeeded.
+func (r *Restriction[T]) lose(why error) {
+	r.dirty.Store(true)
+	now := *r.outcome.Load()
+	now.broken = cmp.Or(now.broken, why.Error())
+	r.outcome.Store(&now)
+}
+
+// Count lets the feature read counters.
+func (r *Restriction[T]) Count(ctx context.Context) {
+	if r.def.Count != nil {
+		r.def.Count(ctx)
+	}
+}
