@@ -41,18 +41,20 @@ func BootConfig(path string, features ...feature.Feature) (Config, error) {
 		lenient.Node.Guards = nil // they may be incomplete after an error
 	}
 	cfg = Config{DataDir: lenient.DataDir, Node: NodeConfig{Guards: lenient.Node.Guards, WatchOnly: lenient.Node.WatchOnly}}
+	cfg.Features = features
 	cfg.setDefaults()
 	return cfg, err
 }
 
 // Boot loads the saved rules into a kernel that has no rules of Palisade; see ruleset.Load.
 func Boot(ctx context.Context, cfg Config, log *slog.Logger) (ruleset.Loaded, error) {
-	kernel, lists, err := openBlocking(nft.Options{Changes: nft.NewChanges(), Dormancy: cfg.passiveFiles(), Logger: log})
+	o := nft.Options{Changes: nft.NewChanges(), Dormancy: cfg.passiveFiles(), Logger: log}
+	kernel, lists, err := openBlocking(o)
 	if err != nil {
 		return ruleset.Loaded{}, err
 	}
 	defer func() { _, _ = kernel.Close(), lists.Close() }() // the tables stay in the kernel
-	return loadSaved(ctx, cfg, kernel, lists, log)
+	return loadSaved(ctx, cfg, kernel, lists, o)
 }
 
 func tables(room string, o nft.Options) nft.Options {
@@ -73,11 +75,17 @@ func openBlocking(o nft.Options) (*nft.Kernel, *nft.Lists, error) {
 	return kernel, lists, nil
 }
 
-func loadSaved(ctx context.Context, cfg Config, kernel *nft.Kernel, lists *nft.Lists, log *slog.Logger) (ruleset.Loaded, error) {
-	return ruleset.Load(ctx, kernel, lists, ruleset.Options{
+func loadSaved(ctx context.Context, cfg Config, kernel *nft.Kernel, lists *nft.Lists, o nft.Options) (ruleset.Loaded, error) {
+	log := o.Logger
+	var restrictions error
+	done, err := ruleset.Load(ctx, kernel, lists, ruleset.Options{
 		Dir: cfg.bootDir(), Guards: configtype.Prefixes(cfg.Node.Guards), Logger: log,
-		Empty: func() { enforcing.DropTimes(log, cfg.bootDir()) }, // these times say since when the lost rules were in force
+		Empty: func() {
+			enforcing.DropTimes(log, cfg.bootDir())      // these times say since when the lost rules were in force
+			restrictions = loadRestrictions(ctx, cfg, o) // first, because a kernel that has its blocks is not loaded again
+		},
 	})
+	return done, errors.Join(err, restrictions)
 }
 
 // savedKernel passes every successful change of blocks to the Saver, which saves the rules for Boot.

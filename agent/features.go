@@ -220,6 +220,9 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 		for _, of := range p.Reconcilers {
 			w.plan.add(stageKernel, f.Name+" "+of.Tables, h.enforcer.Reconcile(of, w.log.With("room", f.Name)))
 		}
+		for _, r := range p.Restrictions {
+			w.addRestriction(r, h, t, w.log.With("room", f.Name))
+		}
 		out.checks = append(out.checks, p.Problems...)
 		for _, l := range p.Loops {
 			w.plan.add(stageFleet, f.Name+" "+l.Name, m.afterLoad(l.Run))

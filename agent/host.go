@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -38,7 +39,7 @@ func (w *wiring) openTables(ctx context.Context) (t *kernelTables, held nft.Held
 		return nil, held, err
 	}
 	w.plan.closeLater(t.blocks, t.lists)
-	if _, err := loadSaved(ctx, w.cfg, t.blocks, t.lists, w.log.With("room", "boot")); err != nil {
+	if _, err := loadSaved(ctx, w.cfg, t.blocks, t.lists, tables("boot", o)); err != nil {
 		// This is not a reason to stop: the kernel gets the rules as soon as this node has caught up with the fleet.
 		w.log.Error("the saved ruleset is not loaded", "err", err)
 	}
@@ -132,7 +133,7 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 	w.plan.add(stageFleet, "drops", h.enforcer.Series().Run)
 	w.plan.add(stageFleet, "announcer", announcer.Run)
 	w.plan.add(stageFleet, "incidents", incidents.Run)
-	w.vitals.BootRuleset = saver.Warning
+	w.vitals.BootRuleset = func() string { return cmp.Or(saver.Warning(), h.enforcer.Unsaved()) }
 	w.addPager(ctx, pages, h.enforcer)
 	w.newCanary(h.enforcer, incidents, t.passive)
 	return h, nil

@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 // Feature is one capability.
@@ -189,17 +190,19 @@ type Secrets interface {
 
 // Parts is everything that a feature adds to the agent. Every field is optional.
 type Parts struct {
-	Loops       []Loop // run on every node, once the state has been read from the disk
-	Leading     []Loop // run on the node that leads, while it does
-	Reconcilers []Reconciler
-	Answers     map[string]fsm.Answerer
-	Problems    []Problem
-	Routes      []httpapi.Route
-	VMDetail    *httpapi.VMDetail // what the API's answers about a single VM have under the feature's name
-	Past        httpapi.Past      // who had VMs and addresses before; only one feature sets it
-	Upstream    httpapi.Upstream  // has routers outside the fleet discard blocked packets; only one feature sets it
-	Services    *httpapi.Services // things that accounts have besides VMs
-	Steps       []Step            // kinds of steps that policies can have
+	Loops   []Loop // run on every node, once the state has been read from the disk
+	Leading []Loop // run on the node that leads, while it does
+	// Restrictions are rules for the packets of VMs, which the agent enforces with the promises of a block.
+	Restrictions []restrict.Any
+	Reconcilers  []Reconciler // for tables that restrict no VM
+	Answers      map[string]fsm.Answerer
+	Problems     []Problem
+	Routes       []httpapi.Route
+	VMDetail     *httpapi.VMDetail // what the API's answers about a single VM have under the feature's name
+	Past         httpapi.Past      // who had VMs and addresses before; only one feature sets it
+	Upstream     httpapi.Upstream  // has routers outside the fleet discard blocked packets; only one feature sets it
+	Services     *httpapi.Services // things that accounts have besides VMs
+	Steps        []Step            // kinds of steps that policies can have
 	// Callers are machines or people who have keys of the feature's own. They may use the routes that it gives them, and nothing else of
 	// the API.
 	Callers *httpapi.Callers

@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 // Tables opens the nftables tables of features on this node. The agent closes them; only it imports enforce/nft.
@@ -62,16 +63,7 @@ type Connections interface {
 
 // SharedTaps returns the host interfaces that several of the given VMs have.
 func SharedTaps(guests iter.Seq2[string, []fsm.NIC]) map[string]bool {
-	owner, shared := map[string]string{}, map[string]bool{}
-	for id, nics := range guests {
-		for _, n := range nics {
-			if other, taken := owner[n.Tap]; taken && other != id {
-				shared[n.Tap] = true
-			}
-			owner[n.Tap] = id
-		}
-	}
-	return shared
+	return restrict.SharedTaps(guests)
 }
 
 // IsNetworkCard reports whether an interface, given by its path below /sys/class/net, is a physical card of the host. Bridges, taps and

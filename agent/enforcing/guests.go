@@ -43,7 +43,10 @@ func (e *Enforcer) WaitTold(ctx context.Context, index uint64) error {
 	e.mu.Lock()
 	made := e.localCalls.made
 	e.mu.Unlock()
-	return e.wait(ctx, func() bool { return e.enforced >= index && e.localCalls.enforced >= made })
+	if err := e.wait(ctx, func() bool { return e.enforced >= index && e.localCalls.enforced >= made }); err != nil {
+		return err
+	}
+	return e.awaitRestrictions(ctx, index)
 }
 
 // Verify reads from the kernel whether it holds everything that applies to a guest with these interfaces, and returns an error if it does

@@ -8,16 +8,8 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/enforce"
-	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/restrict"
 )
-
-// unsettled reports whether a kernel with this log index has rules from before the fleet's present epoch, and no administrator has released
-// them yet ("palisade settle"). A recovery or a restore begins a new epoch, and can lose blocks that were already confirmed to their
-// callers. So a state that lacks such blocks must not lift them.
-func unsettled(view *fsm.View, index uint64) (*fsm.Fleet, bool) {
-	f, ok := view.Fleet()
-	return f, ok && index > 0 && index < f.Since.Index && f.Since.Settled < f.Epoch
-}
 
 // unknownElements has elements in the kernel that the state does not know.
 type unknownElements map[enforce.Element]struct{}
@@ -40,19 +32,6 @@ func (h unknownElements) keep(leftover map[enforce.Element]struct{}) (rest []enf
 func helps(treatment enforce.Treatment) bool {
 	t, known := treatment.Terms()
 	return known && (t.Kind == enforce.Page || t.Kind == enforce.Bridge || t.Kind == enforce.Here)
-}
-
-// keepUnknown reports whether a kernel with this log index may have blocks that this fleet's state does not know, which must stay. from and
-// until are phrases for the problem text: where the blocks come from, and how long they stay.
-func keepUnknown(view *fsm.View, index uint64) (from, until string, keep bool) {
-	if f, keep := unsettled(view, index); keep {
-		return fmt.Sprintf("from before epoch %d", f.Epoch), `until blocked again or removed by "palisade settle"`, true
-	}
-	if view.Index() < index {
-		return fmt.Sprintf("of log index %d", index),
-			fmt.Sprintf("until this fleet (at %d) has reached that index, or until blocked again", view.Index()), true
-	}
-	return "", "", false
 }
 
 // problem describes the elements for people, "" if there are none.
@@ -106,7 +85,7 @@ func (e *Enforcer) compare(p *pending) {
 		needed(el)
 	}
 	rest := slices.Collect(maps.Keys(p.leftover))
-	if _, _, keep := keepUnknown(p.view, p.floor); keep {
+	if _, _, keep := restrict.KeepUnknown(p.view, p.floor); keep {
 		rest = p.unknown.keep(p.leftover)
 	}
 	p.strays = make(map[enforce.Element]bool, len(rest))
@@ -127,7 +106,7 @@ func (e *Enforcer) settle(p *pending) (problem string, kept bool) {
 			delete(p.unknown, el)
 		}
 	}
-	from, until, keep := keepUnknown(p.view, p.floor)
+	from, until, keep := restrict.KeepUnknown(p.view, p.floor)
 	if !keep {
 		for el := range p.unknown {
 			p.want[el] = false

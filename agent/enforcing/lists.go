@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 // ListKernel is the driver of the tables of lists; see nft.Lists.
@@ -226,7 +227,7 @@ func (w *listWork) take(b batch) {
 // keeps returns why the kernel must still keep the lists that it had at the start and that the state does not know. It returns "" if they
 // may be removed, or if there are none.
 func (w *listWork) keeps() string {
-	fleet, kept := unsettled(w.view, w.floor)
+	fleet, kept := restrict.Unsettled(w.view, w.floor)
 	switch {
 	case w.cleared:
 		return ""
@@ -276,7 +277,7 @@ func (e *Lists) step(ctx context.Context, w *listWork) error {
 		lists := enforce.CompileLists(w.view, *local)
 		e.count(ctx, w) // the last reading for blocks that end with this change
 		index := max(w.view.Index(), w.floor)
-		if _, kept := unsettled(w.view, w.floor); kept && !remove {
+		if _, kept := restrict.Unsettled(w.view, w.floor); kept && !remove {
 			index = w.floor // so that the next start knows how old these lists are
 		}
 		if err := e.kernel.Bring(ctx, nft.ListChange{Lists: lists, Index: index, Remove: remove}); err != nil {

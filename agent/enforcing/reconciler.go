@@ -9,22 +9,30 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 // reconciler keeps the kernel tables of one feature equal to the state.
 type reconciler struct {
 	keeper
 	feature.Reconciler
-	log   *slog.Logger
-	drift *watchdog.Drift
+	restriction restrict.Any // nil for other tables
+	log         *slog.Logger
+	drift       *watchdog.Drift
 
-	standing // its mu guards what follows
-	local    enforce.Local
+	standing   // its mu guards what follows
+	local      enforce.Local
+	localCalls callCounts
+	reconciled uint64 // log index of the last state for which Reconcile has succeeded, even if it could change nothing yet
 }
 
 // Reconcile adds tables of a feature to those that the enforcer is responsible for, and returns the loop that keeps them equal to the
 // state. It must not be called after the agent has started.
 func (e *Enforcer) Reconcile(of feature.Reconciler, log *slog.Logger) (run func(context.Context) error) {
+	return e.addReconciler(of, log).Run
+}
+
+func (e *Enforcer) addReconciler(of feature.Reconciler, log *slog.Logger) *reconciler {
 	r := &reconciler{
 		keeper: newKeeper(e.store, e.caughtUp), Reconciler: of, log: log, standing: newStanding(),
 		drift: watchdog.NewDrift(e.registry, of.Tables),
@@ -32,22 +40,38 @@ func (e *Enforcer) Reconcile(of feature.Reconciler, log *slog.Logger) (run func(
 	r.drift.ReportTo(e.incidents)
 	e.OnLocal(r.SetLocal)
 	e.reconcilers = append(e.reconcilers, r)
-	return r.Run
+	return r
+}
+
+func (r *reconciler) status() restrict.Status {
+	if r.restriction == nil {
+		return restrict.Status{}
+	}
+	return r.restriction.Status()
+}
+
+// enforces reports whether a block's receipt depends on these tables.
+func (r *reconciler) enforces(b *fsm.Block) bool {
+	if r.restriction != nil {
+		return r.restriction.Enforces(b)
+	}
+	return r.Receipt != nil && b.OfFeature()
 }
 
 // SetLocal passes on what this node knows of itself. l must not be changed afterwards.
 func (r *reconciler) SetLocal(l enforce.Local) {
 	r.mu.Lock()
 	r.local = l
+	r.localCalls.made++
 	r.mu.Unlock()
 	loop.Wake(r.localCh)
 }
 
-// Problem returns why the kernel is behind the state, or "".
+// Problem returns why the kernel differs from the state, or "".
 func (r *reconciler) Problem() string {
 	_, why := r.Standing()
 	if why == "" {
-		return ""
+		return r.status().Kept
 	}
 	return r.Title + ": " + why
 }
@@ -74,7 +98,7 @@ func (r *reconciler) Run(ctx context.Context) error {
 				return nil
 			}
 			r.mu.Lock()
-			s.Local = r.local
+			s.Local, r.localCalls.compiled = r.local, r.localCalls.made
 			r.mu.Unlock()
 			err := r.Reconcile(ctx, s)
 			s.Events, s.Reset = nil, false
@@ -95,20 +119,21 @@ func (r *reconciler) Run(ctx context.Context) error {
 	return nil
 }
 
-// reached records that the kernel has a state. Features change nothing until the node has caught up and knows its VMs.
+// reached records that the kernel has a state. It is complete only once the node has caught up and knows its VMs.
 func (r *reconciler) reached(s *feature.State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.problem = ""
-	if s.CaughtUp && s.Local.Reported {
+	r.problem, r.reconciled, r.localCalls.enforced = "", s.View.Index(), r.localCalls.compiled
+	if s.CaughtUp && s.Local.Reported && !r.status().Delayed {
 		r.enforced = s.View.Index()
-		r.advance()
 	}
+	r.advance()
 }
 
 // complete lets the feature complete the receipt of a block.
 func (r *reconciler) complete(ctx context.Context, b *fsm.Block, report *fsm.BlockReport) {
-	if r.Receipt == nil {
+	if r.restriction != nil {
+		r.restriction.Receipt(ctx, b, report)
 		return
 	}
 	enforced, _ := r.Standing()

@@ -60,8 +60,8 @@ func (e *Enforcer) Receipt(ctx context.Context, view *fsm.View, b *fsm.Block) fs
 	if err != nil {
 		e.log.Warn("can't read the counters of a block", "block", b.ID, "err", err)
 	}
-	if b.OfFeature() {
-		for _, r := range e.reconcilers {
+	for _, r := range e.reconcilers {
+		if r.enforces(b) {
 			r.complete(ctx, b, &report)
 		}
 	}
@@ -71,11 +71,8 @@ func (e *Enforcer) Receipt(ctx context.Context, view *fsm.View, b *fsm.Block) fs
 // awaitFeatures waits for the tables of features, if these have the rules of a block in the query.
 func (e *Enforcer) awaitFeatures(ctx context.Context, q fsm.Query) {
 	view := e.store.View()
-	if !slices.ContainsFunc(q.Blocks, func(id string) bool { b, known := view.Block(id); return known && b.OfFeature() }) {
-		return
-	}
 	for _, r := range e.reconcilers {
-		if r.Receipt != nil {
+		if slices.ContainsFunc(q.Blocks, func(id string) bool { b, known := view.Block(id); return known && r.enforces(b) }) {
 			_ = r.WaitEnforced(ctx, q.WaitIndex)
 		}
 	}

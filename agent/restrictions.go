@@ -1,0 +1,55 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/palisade/palisade/agent/internal/passive"
+	"github.com/palisade/palisade/enforce/nft"
+	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/internal/restrict"
+)
+
+// loadRestrictions brings the saved restrictions of all features into the kernel. One that fails does not stop the others.
+func loadRestrictions(ctx context.Context, cfg Config, o nft.Options) (err error) {
+	kernel := nft.NewTables(o)
+	for _, f := range cfg.Features {
+		for _, r := range f.New(feature.Node{}).Restrictions {
+			measures, failure := r.Boot(ctx, kernel.Open(r.Names().Table), cfg.bootDir())
+			if failure != nil {
+				err = errors.Join(err, fmt.Errorf("load %s: %w", r.Names().Title, failure))
+			}
+			if measures > 0 {
+				o.Logger.Info("loaded saved restrictions", "of", r.Names().Title, "count", measures)
+			}
+		}
+	}
+	return errors.Join(err, kernel.Close())
+}
+
+// addRestriction makes the agent enforce a restriction of a feature.
+func (w *wiring) addRestriction(r restrict.Any, h *host, t *kernelTables, log *slog.Logger) {
+	name := r.Names().Table
+	w.plan.add(stageBoot, "saved "+name, r.Save)
+	w.plan.add(stageKernel, "restriction "+name, h.enforcer.Restrict(r, restrict.Options{
+		Kernel: passiveTable{t.declared.Open(name), t.passive}, Dir: w.cfg.bootDir(), Links: h.links, Now: time.Now, Log: log,
+	}))
+}
+
+// passiveTable makes the tables dormant or active, as the passive.Switch requires, before it changes those of a restriction.
+type passiveTable struct {
+	*nft.Table
+	passive *passive.Switch
+}
+
+// Apply changes the kernel.
+func (k passiveTable) Apply(ctx context.Context, tables ...table.Table) error {
+	if err := k.passive.Follow(ctx); err != nil {
+		return err
+	}
+	return k.Table.Apply(ctx, tables...)
+}
