@@ -6,6 +6,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 const maxExceptions = 10_000
@@ -15,16 +16,12 @@ func New() feature.Feature {
 	return feature.Feature{
 		Name: "allvms", Subcommands: map[string]any{"block": &commands{}}, Describe: describe,
 		New: func(n feature.Node) feature.Parts {
-			k := newKeeper(n)
 			return feature.Parts{
-				Reconcilers: []feature.Reconciler{{
-					Tables: "allvms", Title: "blocks on all VMs", Reconcile: k.Reconcile, Check: k.Check, Empty: k.Empty, Count: k.Review,
-					Receipt: k.Receipt,
-				}},
-				Leading:    []feature.Loop{{Name: "exceptions", Run: (&ender{n}).Run}},
-				Routes:     routes(),
-				VMDetail:   httpapi.Detail(detail),
-				MaxObjects: map[string]int{fsm.ObjectException: maxExceptions},
+				Restrictions: []restrict.Any{newRestriction()},
+				Leading:      []feature.Loop{{Name: "exceptions", Run: (&ender{n}).Run}},
+				Routes:       routes(),
+				VMDetail:     httpapi.Detail(detail),
+				MaxObjects:   map[string]int{fsm.ObjectException: maxExceptions},
 			}
 		},
 	}

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/internal/guestset"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 // blocksOnAll says what the blocks on all VMs mean for one VM.
@@ -47,7 +47,7 @@ func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *blocksOnAll {
 			}
 		}
 		if one.Applies = !protected && len(one.Exceptions) == 0; one.Applies {
-			one.NotInForce = guestset.Unseen(vm.NICs)
+			one.NotInForce = restrict.Unseen(view, vm.NICs...)
 			if p, passive := view.Passive(vm.Node); passive {
 				one.NotInForce = p.Why()
 			}

@@ -16,7 +16,8 @@ func (e *ender) Run(ctx context.Context) error {
 	const retry = time.Second
 	some := false // there are exceptions
 	wait := e.node.Waiter(func(ev *fsm.Event) bool {
-		return ofException(ev) || ev.Block != nil && ev.Block.Target.AllVMs || some && ev.VM != nil
+		ofException := ev.Object != nil && ev.Object.Kind == fsm.ObjectException
+		return ofException || ev.Block != nil && ev.Block.Target.AllVMs || some && ev.VM != nil
 	})
 	for ctx.Err() == nil {
 		view := e.node.View()

@@ -8,21 +8,21 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/internal/guestset"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/restrict"
 	"github.com/palisade/palisade/internal/testnet"
 )
 
 // bed is a node whose kernel follows a state that the test writes. Its uplink is a veth, as the interfaces of its VMs are.
 type bed struct {
 	*testnet.Net
-	*keeper
+	*restrict.Restriction[terms]
+	links *links.Monitor
 	t     *testing.T
 	fleet *apitest.Fleet
 	now   time.Time
@@ -34,10 +34,8 @@ func newBed(t *testing.T) *bed {
 	b := &bed{t: t, Net: testnet.New(t), fleet: apitest.New(t), now: time.Now(), nics: map[string][]fsm.NIC{}}
 	tables := nft.NewTables(nft.Options{NetNS: b.Host.NS.FD})
 	t.Cleanup(func() { _ = tables.Close() })
-	b.keeper = newKeeper(featuretest.Node(b.fleet, feature.Node{
-		Links: links.New(slog.New(slog.DiscardHandler)), Now: func() time.Time { return b.now },
-		Tables: feature.Tables{New: func(name string) feature.Table { return tables.Open(name) }},
-	}))
+	b.Restriction, b.links = newRestriction(), links.New(slog.New(slog.DiscardHandler))
+	featuretest.Open(t, b.Restriction, restrict.Options{Kernel: tables.Open("allvms"), Links: b.links, Now: func() time.Time { return b.now }})
 	b.run("bridged", fsm.NIC{MAC: fsm.MAC{2, 1}, Tap: "vnet1", Network: fsm.NetworkBridge})
 	b.run("routed", fsm.NIC{MAC: fsm.MAC{2, 3}, Tap: "rt0", Network: fsm.NetworkRouted})
 	b.sees("up0", "vnet1", "rt0")
@@ -55,15 +53,12 @@ func (b *bed) sees(names ...string) {
 	for i, name := range names {
 		all = append(all, links.Link{Index: i + 1, Name: name, Kind: "veth", MAC: fsm.MAC{2}})
 	}
-	b.node.Links.Set(all...)
+	b.links.Set(all...)
 }
 
 func (b *bed) reconcile() {
 	b.t.Helper()
-	here := enforce.Local{Node: "n1", Reported: true, NICs: enforce.MapOf(b.nics)}
-	if err := b.Reconcile(b.t.Context(), feature.State{View: b.fleet.View(), Reset: true, CaughtUp: true, Local: here}); err != nil {
-		b.t.Fatal(err)
-	}
+	featuretest.Sync(b.t, b.Restriction, featuretest.Current(b.fleet.View(), b.nics))
 }
 
 func (b *bed) except(e fsm.Exception) {
@@ -114,10 +109,10 @@ func TestAPortIsClosedForAllVMsAndNotForTheNode(t *testing.T) {
 	}
 
 	b.sees("up0", "vnet1", "rt0", "vnet2")
-	b.Review(t.Context())
+	b.reconcile()
 	b.check("its hypervisor is slow", from(b.Blocked, b.Innocent, b.Routed))
 	b.now = b.now.Add(claimTime)
-	b.Review(t.Context())
+	b.reconcile()
 	b.check("it is a container of the node", from(b.Blocked, b.Routed))
 	b.run("late", fsm.NIC{MAC: fsm.MAC{2, 2}, Tap: "vnet2", Network: fsm.NetworkBridge})
 
@@ -166,12 +161,12 @@ func TestEachVMHasTheRateForItself(t *testing.T) {
 
 func TestRulesDoNotGrowWithVMs(t *testing.T) {
 	rules := func(vms int) (n int) {
-		p := plan{blocks: []block{{Block: &fsm.Block{ID: "b1", Kind: fsm.Ports, Direction: fsm.Out, Ports: closePort(fsm.Out).Ports}}}}
+		m, guests := measure{Block: "b1", Terms: terms{Direction: fsm.Out, Ports: closePort(fsm.Out).Ports}}, map[string]restrict.Guest{}
 		for i := range vms {
-			p.taps = append(p.taps, fmt.Sprint("vnet", i))
-			p.blocks[0].exempt = append(p.blocks[0].exempt, guestset.Member{Key: guestset.ByInterface, Element: p.taps[i]})
+			name := fmt.Sprintf("vnet%06d", i)
+			guests[name], m.Exempt = restrict.Guest{Cards: []restrict.Card{{Key: restrict.ByInterface, Element: name}}}, append(m.Exempt, name)
 		}
-		for _, c := range p.tables()[0].Chains {
+		for _, c := range render(&plan{Measures: []measure{m}, Guests: guests}).Tables[0].Chains {
 			if n += len(c.Rules); c.Hook != "" && len(c.Rules) != 1 {
 				t.Errorf("a free packet meets the rules %q", c.Rules)
 			}

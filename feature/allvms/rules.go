@@ -2,69 +2,51 @@ package allvms
 
 import (
 	"fmt"
-	"net/netip"
+	"slices"
 
 	"github.com/palisade/palisade/enforce/table"
-	"github.com/palisade/palisade/feature/internal/guestset"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 // priority makes these rules run after those of other blocks.
 const priority = -490
 
-// plan is what the tables of a node are made of.
-type plan struct {
-	blocks []block
-	taps   []string // interfaces of VMs
-	shared []string // interfaces of several VMs
-	others []string // taps and veths that belong to no VM; one that is in none of these lists is treated as a new VM's
-}
-
-// block is a block on all VMs with its exceptions on this node.
-type block struct {
-	*fsm.Block
-	exempt  []guestset.Member
-	remotes []netip.Prefix
-}
-
-func (p *plan) tables() []table.Table {
-	if len(p.blocks) == 0 {
-		return nil
+func render(p *plan) (rules restrict.Rules) {
+	var t table.Table
+	var cards []restrict.Card
+	if !p.Booting {
+		t.Sets = interfaceSets(p, &rules)
 	}
-	t := table.Table{Sets: []table.Set{
-		{Name: "taps", Type: "ifname", Elements: table.ElementsOf(p.taps...)},
-		{Name: "shared", Type: "ifname", Elements: table.ElementsOf(p.shared...)},
-		{Name: "others", Type: "ifname", Elements: table.ElementsOf(p.others...)},
-	}}
 	entries := map[fsm.Direction][]string{}
-	for _, b := range p.blocks {
-		exempt := guestset.Set{Name: b.ID + "_exempt", Members: b.exempt}
-		_, counters := guestset.Drop(b.Block)
-		t.Sets = append(append(t.Sets, exempt.Declare()...), counters)
-		for _, d := range guestset.Directions(b.Block) {
-			name := fmt.Sprintf("%s_%s", b.ID, d)
-			for _, match := range matches(b.Block) {
-				entries[d] = append(entries[d], match+" jump "+name)
+	for _, m := range p.Measures {
+		affected := p.CardsOf(p.VMsOf(&m)...)
+		cards = append(cards, affected...)
+		set, chainsOf := restrict.Set{Name: m.Block + "_exempt", Cards: p.CardsOf(m.Exempt...)}, allBut
+		if p.Booting { // the node's own interfaces can't be told from those of VMs yet
+			set, chainsOf = restrict.Set{Name: m.Block + "_vms", Cards: affected}, only
+		}
+		t.Sets = append(append(t.Sets, set.Declare()...), restrict.DropCounters(m.Block))
+		for _, d := range restrict.Directions(m.Terms.Direction) {
+			chains, meters := chainsOf(set, &m, d)
+			t.Sets, t.Chains = append(t.Sets, meters...), append(t.Chains, chains...)
+			for _, match := range matches(&m.Terms) {
+				entries[d] = append(entries[d], match+" jump "+chains[0].Name)
 			}
-			drops, meters := b.drops(d)
-			t.Sets = append(t.Sets, meters...)
-			t.Chains = append(t.Chains, table.Chain{Name: name, Rules: b.selection(d, exempt, name+"_drop")},
-				table.Chain{Name: name + "_drop", Rules: drops})
 		}
 	}
-	for _, d := range []fsm.Direction{fsm.Out, fsm.In} {
-		if hook := map[fsm.Direction]string{fsm.Out: "prerouting", fsm.In: "postrouting"}[d]; len(entries[d]) > 0 {
-			t.Chains = append(t.Chains, table.Chain{Name: hook, Hook: hook, Priority: priority, Rules: entries[d]})
+	for _, d := range restrict.Directions(fsm.Both) {
+		if len(entries[d]) > 0 {
+			t.Chains = append(t.Chains, table.Chain{Name: restrict.Hook(d), Hook: restrict.Hook(d), Priority: priority, Rules: entries[d]})
 		}
 	}
-	bridged, routed := t, t
-	bridged.Family, routed.Family = table.Bridge, table.Inet
-	return []table.Table{bridged, routed}
+	rules.Tables = restrict.Everywhere(t, cards)
+	return rules
 }
 
 // matches returns the match expressions for the packets of a block. Other packets are tested only against these.
-func matches(b *fsm.Block) (tests []string) {
-	if b.Kind == fsm.Limit {
+func matches(b *terms) (tests []string) {
+	if len(b.Ports) == 0 {
 		return []string{"meta l4proto != icmpv6", "meta l4proto icmpv6 @nh,56,8 != 255"} // neither ARP nor neighbour discovery
 	}
 	for _, p := range b.Ports {
@@ -80,35 +62,55 @@ func matches(b *fsm.Block) (tests []string) {
 	return tests
 }
 
-// selection returns the rules that send a packet to the chain next if it belongs to a VM that has no exception.
-func (b *block) selection(d fsm.Direction, exempt guestset.Set, next string) []string {
-	name, kind, remote := "iifname", "meta iifkind", "daddr"
+// firstChain returns the beginning of a block's chain, which lets packets of the exempt networks pass.
+func firstChain(m *measure, d fsm.Direction) table.Chain {
+	chain, remote := table.Chain{Name: fmt.Sprintf("%s_%s", m.Block, d)}, "daddr"
 	if d == fsm.In {
-		name, kind, remote = "oifname", "meta oifkind", "saddr"
+		remote = "saddr"
 	}
-	rules := append([]string{name + " @others return"}, exempt.Rules(d, "return")...)
-	for _, p := range b.remotes {
-		rules = append(rules, fmt.Sprintf("%s %s %s return", map[bool]string{true: "ip", false: "ip6"}[p.Addr().Is4()], remote, p))
+	for _, p := range m.Terms.Remotes {
+		family := "ip6"
+		if p.Addr().Is4() {
+			family = "ip"
+		}
+		chain.Rules = append(chain.Rules, fmt.Sprintf("%s %s %s return", family, remote, p))
 	}
-	for _, ofVM := range []string{name + " @taps", name + " @shared", kind + ` "tun"`, kind + ` "veth"`} {
-		rules = append(rules, ofVM+" goto "+next)
-	}
-	return rules
+	return chain
 }
 
-// drops returns the rules for packets that the block applies to, and the sets that they need.
-func (b *block) drops(d fsm.Direction) (rules []string, meters []table.Set) {
-	drop, _ := guestset.Drop(b.Block)
-	if b.Kind != fsm.Limit {
-		return []string{drop}, nil
+// only returns a chain that applies a block to the cards of a set, and the sets of its meters.
+func only(vms restrict.Set, m *measure, d fsm.Direction) (chains []table.Chain, meters []table.Set) {
+	chain, drops := firstChain(m, d), vms.Rules(d, restrict.Drop(m.Block))
+	if len(m.Terms.Ports) == 0 {
+		drops, meters = vms.Limit(m.Block, m.Terms.Rate, d)
 	}
-	for _, k := range guestset.Keys() {
-		on := guestset.ByInterface.Field(d) + " @shared"
-		if k == guestset.ByInterface {
-			on = k.Field(d) + " != @shared"
+	chain.Rules = append(chain.Rules, drops...)
+	return []table.Chain{chain}, meters
+}
+
+// allBut returns chains that apply a block to all VMs outside a set, also to those that are not reported yet, and the sets of their meters.
+func allBut(exempt restrict.Set, m *measure, d fsm.Direction) (chains []table.Chain, meters []table.Set) {
+	name, kind := "iifname", "meta iifkind"
+	if d == fsm.In {
+		name, kind = "oifname", "meta oifkind"
+	}
+	chain := firstChain(m, d)
+	drops := table.Chain{Name: chain.Name + "_drop"}
+	chain.Rules = slices.Concat([]string{name + " @others return"}, exempt.Rules(d, "return"), chain.Rules)
+	for _, ofVM := range []string{name + " @taps", name + " @shared", kind + ` "tun"`, kind + ` "veth"`} {
+		chain.Rules = append(chain.Rules, ofVM+" goto "+drops.Name)
+	}
+	if len(m.Terms.Ports) > 0 {
+		drops.Rules = []string{restrict.Drop(m.Block)}
+		return []table.Chain{chain, drops}, nil
+	}
+	for _, k := range []restrict.Key{restrict.ByInterface, restrict.BySharedIPv4, restrict.BySharedIPv6} {
+		on := name + " @shared "
+		if k == restrict.ByInterface {
+			on = name + " != @shared "
 		}
-		above, meter := guestset.Above(b.Block, k, d)
-		rules, meters = append(rules, on+" "+above+" "+drop), append(meters, meter)
+		drop, meter := restrict.DropAbove(m.Block, m.Terms.Rate, k, d)
+		drops.Rules, meters = append(drops.Rules, on+drop), append(meters, meter)
 	}
-	return rules, meters
+	return []table.Chain{chain, drops}, meters
 }

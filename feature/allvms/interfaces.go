@@ -1,0 +1,59 @@
+package allvms
+
+import (
+	"regexp"
+	"time"
+
+	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/restrict"
+)
+
+// claimTime is how long a new tap or veth is treated as a VM's interface while the hypervisor has not reported it.
+const claimTime = 30 * time.Second
+
+var (
+	// notOfVMs matches the veths of the canary, of links to other subnets, and of Proxmox VE's firewall.
+	notOfVMs = regexp.MustCompile(`^(palcan\d+|p[a-z]\d+|fw(pr|ln)\d+[pi]\d+)$`)
+	// ofContainers matches the bridges of programs that run the node's own containers.
+	ofContainers = regexp.MustCompile(`^(docker\d+|docker_gwbridge|br-[0-9a-f]{12}|podman\d+|cni(-podman)?\d+)$`)
+)
+
+// interfaceSets sorts the node's interfaces into those of one VM, those of several, and taps and veths that belong to none. A tap or veth
+// in no set is treated as a new VM's; the rules expire when its claimTime is over.
+func interfaceSets(p *plan, rules *restrict.Rules) []table.Set {
+	var taps, others []string
+	shared, ofVMs, names := []string{restrict.Venet}, map[string]bool{restrict.Venet: true}, map[int]string{}
+	for _, g := range p.Guests {
+		for _, c := range g.Cards {
+			ofVMs[c.Interface()] = true
+			if c.Key == restrict.ByInterface {
+				taps = append(taps, c.Interface())
+			} else {
+				shared = append(shared, c.Interface())
+			}
+		}
+	}
+	for _, l := range p.Links {
+		names[l.Index] = l.Name
+	}
+	for _, l := range p.Links {
+		switch claimEnds := l.Since.Add(claimTime); {
+		case l.Kind != "tun" && l.Kind != "veth", ofVMs[l.Name]:
+		case p.Now.Before(claimEnds) && !ofNode(l, names[l.Master]):
+			rules.ExpireAt(claimEnds)
+		default:
+			others = append(others, l.Name)
+		}
+	}
+	return []table.Set{
+		{Name: "taps", Type: "ifname", Elements: table.ElementsOf(taps...)},
+		{Name: "shared", Type: "ifname", Elements: table.ElementsOf(shared...)},
+		{Name: "others", Type: "ifname", Elements: table.ElementsOf(others...)},
+	}
+}
+
+// ofNode reports whether an interface certainly belongs to no VM. An interface without a MAC address belongs to a VPN.
+func ofNode(l restrict.Link, bridge string) bool {
+	return l.MAC == fsm.MAC{} || notOfVMs.MatchString(l.Name) || ofContainers.MatchString(bridge)
+}
