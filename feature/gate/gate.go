@@ -3,26 +3,22 @@
 package gate
 
 import (
-	"context"
-
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 // New returns the feature.
 func New() feature.Feature {
-	return feature.Feature{Name: "gate", New: func(n feature.Node) feature.Parts {
-		k := newKeeper(n)
+	return feature.Feature{Name: "gate", New: func(feature.Node) feature.Parts {
+		g := newGates()
 		return feature.Parts{
-			Reconcilers: []feature.Reconciler{{
-				Tables: "gate", Title: "gates before VMs", Reconcile: k.Reconcile, Check: k.Check, Empty: k.Empty,
-				Count: func(context.Context) {},
-			}},
-			Discarded: k.Discarded,
+			Restrictions: []restrict.Any{g},
+			Discarded:    g.Discarded,
 			Problems: []feature.Problem{{
 				Code: "gate_open", Severity: fsm.Warning,
 				Advice: "The flood reaches the VM. Limit it (palisade block add VM --direction in --rate 5000pps), or move the VM.",
-				Look:   k.problem,
+				Look:   g.Problem,
 			}},
 		}
 	}}

@@ -1,30 +1,32 @@
 package gate
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"log/slog"
+	"maps"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/restrict"
 	"github.com/palisade/palisade/internal/testnet"
 	"github.com/palisade/palisade/internal/wait"
 )
 
 // bed is a node whose kernel follows a state that the test writes.
 type bed struct {
-	*keeper
+	gates
 	*testnet.Net
 	t      *testing.T
-	tables *nft.Tables
+	kernel *nft.Table
+	dir    string
+	now    time.Time
 	store  *fsm.Store
 	index  uint64
 	nics   map[string][]fsm.NIC
@@ -32,7 +34,7 @@ type bed struct {
 
 func newBed(t *testing.T) *bed {
 	t.Helper()
-	b := &bed{t: t, Net: testnet.New(t), store: fsm.NewStore(), nics: map[string][]fsm.NIC{
+	b := &bed{t: t, dir: t.TempDir(), now: time.Now(), Net: testnet.New(t), store: fsm.NewStore(), nics: map[string][]fsm.NIC{
 		"vm-1": {{MAC: fsm.MAC{2, 1}, Tap: "vnet1", Network: fsm.NetworkBridge}},
 		"vm-2": {{MAC: fsm.MAC{2, 2}, Tap: "vnet2", Network: fsm.NetworkBridge}},
 		"vm-3": {{MAC: fsm.MAC{2, 3}, Tap: "rt0", Network: fsm.NetworkRouted}},
@@ -44,18 +46,12 @@ func newBed(t *testing.T) *bed {
 	return b
 }
 
-// restart makes a new keeper, as a restart of the agent does.
+// restart does what a restart of the agent does.
 func (b *bed) restart() {
-	if b.tables != nil {
-		_ = b.tables.Close()
-	}
 	all := nft.NewTables(nft.Options{NetNS: b.Host.NS.FD})
 	b.t.Cleanup(func() { _ = all.Close() })
-	b.tables = all
-	b.keeper = newKeeper(feature.Node{
-		ID: "n1", Log: slog.New(slog.DiscardHandler),
-		Tables: feature.Tables{New: func(name string) feature.Table { return all.Open(name) }},
-	})
+	b.gates, b.kernel = newGates(), all.Open("gate")
+	featuretest.Open(b.t, b.gates, restrict.Options{Kernel: b.kernel, Dir: b.dir, Now: func() time.Time { return b.now }})
 }
 
 func (b *bed) apply(op fsm.Op) fsm.Result {
@@ -72,18 +68,27 @@ func (b *bed) apply(op fsm.Op) fsm.Result {
 	return res[0]
 }
 
+func (b *bed) sync() {
+	b.t.Helper()
+	featuretest.Sync(b.t, b.gates, featuretest.Current(b.store.View(), b.nics))
+}
+
+// reconcile brings the kernel to the state, and lets new gates close.
 func (b *bed) reconcile() {
 	b.t.Helper()
-	here := enforce.Local{Node: "n1", Reported: true, NICs: enforce.MapOf(b.nics)}
-	s := feature.State{View: b.store.View(), Reset: true, CaughtUp: true, Local: here}
-	ctx, cancel := context.WithTimeout(b.t.Context(), wait.Patience)
-	defer cancel()
-	if err := errors.Join(b.Reconcile(ctx, s), ctx.Err()); err != nil {
-		b.t.Fatalf("reconcile: %v", err)
-	}
-	if err := b.keeper.Check(b.t.Context()); err != nil {
+	b.sync()
+	b.now = b.now.Add(learnTime)
+	b.sync()
+}
+
+// closed returns the interfaces at which the kernel has a closed gate.
+func (b *bed) closed() []string {
+	b.t.Helper()
+	sets, err := b.kernel.Elements(b.t.Context())
+	if err != nil {
 		b.t.Fatal(err)
 	}
+	return slices.Collect(maps.Keys(maps.Collect(sets[setClosed].All())))
 }
 
 // TestAGateKeepsClientsAndDropsTheFlood floods a VM with connection requests. Busy and idle connections go on, new clients get through, and
@@ -131,16 +136,15 @@ func TestAGateKeepsClientsAndDropsTheFlood(t *testing.T) {
 				t.Errorf("discarded: %+v, %v", d, err)
 			}
 			b.restart()
-			// The gate must not open again to learn. If it did, that would take an hour, and reconcile would fail.
-			b.learned[vm] = time.Now().Add(time.Hour)
-			b.reconcile()
+			b.sync()
+			b.is(true, "after a new start of the agent") // it must not open again to learn
 			testnet.Transfers(t, "after a new start of the agent", busy, idle)
 			stop()
 			b.apply(fsm.LiftBlock{ID: block.ID})
 			b.apply(fsm.DeleteObject{Kind: incident.Object, ID: "i1"})
 			b.reconcile()
 			b.Net.Check(t, "after the end")
-			if !b.Empty() {
+			if b.Status().Active {
 				t.Error("the kernel still has a gate")
 			}
 		})
@@ -183,8 +187,8 @@ func TestAGateGoesOnWhenTheVMHasLeft(t *testing.T) {
 	}
 	delete(b.nics, "vm-1")
 	b.reconcile()
-	if len(b.closed) != 1 || !b.closed["pv7"] {
-		t.Errorf("gates are closed at %v", b.closed)
+	if !slices.Equal(b.closed(), []string{"pv7"}) {
+		t.Errorf("gates are closed at %v", b.closed())
 	}
 	wait.Until(t, "the bridge forwards to the link", func() bool { client.Send(1); return client.To.Received(client.ID) > 0 })
 	before := client.Lost()

@@ -1,33 +1,33 @@
 package gate
 
 import (
-	"cmp"
 	"fmt"
 	"hash/fnv"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
-// place is an interface of this node that leads to a VM: the VM's own interface, or the link to a VM in another subnet.
-type place struct {
-	vm, port string
-	routed   bool   // the node routes the VM's packets; else they pass a bridge
-	rate     uint64 // how many packets of new connections pass in a second; 0: there is no gate, and the VM's connections are only learned
-	closed   bool   // the gate discards what exceeds the rate
-	arriving bool   // the VM migrates to this node, and does not run here yet
-}
+// learnTime is how long a VM's connections are learned before its gate closes. Connections that are busy during that time lose no packet.
+const learnTime = 500 * time.Millisecond
 
-func (p place) compare(o place) int {
-	return cmp.Or(cmp.Compare(p.port, o.port), cmp.Compare(p.vm, o.vm))
+// place is a way from this node to a VM: the VM's own card, or the link to a VM in another subnet.
+type place struct {
+	restrict.Card
+	vm     string
+	rate   uint64 // see terms
+	closed bool   // the gate discards what exceeds the rate
 }
 
 // suffix distinguishes the sets and chains of a VM from those of others. It depends on nothing but the VM, so that what was learned stays
 // when the VM gets another interface or the agent starts again.
-func (p place) suffix() string {
+func suffix(vm string) string {
 	h := fnv.New64a()
-	_, _ = h.Write([]byte(p.vm))
+	_, _ = h.Write([]byte(vm))
 	return fmt.Sprintf("_%016x", h.Sum64())
 }
 
@@ -42,8 +42,7 @@ const (
 	// second; in a larger one, fewer clients are recognized.
 	triedTime, triedSize = 5 * time.Second, 131072
 
-	setClosed    = "closed"    // interfaces with a closed gate
-	setDiscarded = "discarded" // the same interfaces; each element counts what its gate has discarded
+	setClosed = "closed" // interfaces with a closed gate
 )
 
 // protocol has the words in which rules for IPv4 and IPv6 differ.
@@ -55,29 +54,72 @@ func protocols() []protocol { return []protocol{{"ip", "ipv4_addr"}, {"ip6", "ip
 func (p protocol) from() string { return "meta l4proto . " + p.ip + " saddr . th sport . th dport" }
 func (p protocol) to() string   { return "meta l4proto . " + p.ip + " daddr . th dport . th sport" }
 
-// tables returns the tables for all places.
-func tables(places []place) (list []table.Table) {
-	for _, family := range []table.Family{table.Bridge, table.Inet} {
-		of := slices.DeleteFunc(slices.Clone(places), func(p place) bool { return p.routed != (family == table.Inet) })
-		if len(of) > 0 {
-			list = append(list, tableOf(family, of))
+func render(p *plan) (rules restrict.Rules) {
+	places := placesOf(p, &rules)
+	for _, family := range []table.Family{table.Bridge, table.Inet, table.Netdev} {
+		switch of := slices.DeleteFunc(slices.Clone(places), func(p place) bool { return p.Family() != family }); {
+		case len(of) == 0:
+		case family == table.Netdev:
+			var cards []restrict.Card
+			for _, at := range of {
+				cards = append(cards, at.Card)
+			}
+			rules.Tables = append(rules.Tables, restrict.OnDevices(tableOf(family, of, p.Booting), cards)...)
+		default:
+			rules.Tables = append(rules.Tables, tableOf(family, of, p.Booting))
 		}
 	}
-	return list
+	return rules
 }
 
-func tableOf(family table.Family, places []place) table.Table {
+// placesOf returns the places that need a gate or connection learning. It notes in rules which gates close later, and when.
+func placesOf(p *plan, rules *restrict.Rules) (places []place) {
+	learned, strictest := map[string]time.Time{}, map[string]terms{} // by VM
+	for _, m := range p.Measures {
+		if m.Terms.Rate == 0 {
+			learned[m.VM] = m.Since.Add(learnTime)
+		}
+		if lowest := strictest[m.VM].Rate; lowest == 0 || m.Terms.Rate > 0 && m.Terms.Rate < lowest {
+			strictest[m.VM] = m.Terms
+		}
+	}
+	rules.Delayed = map[string]string{}
+	for _, m := range p.Measures {
+		if m.Terms.Rate > 0 && p.Now.Before(learned[m.VM]) {
+			rules.Delayed[m.Block] = fmt.Sprintf("VM %s: its connections are learned first", m.VM)
+			rules.ExpireAt(learned[m.VM])
+		}
+	}
+	for _, vm := range slices.Sorted(maps.Keys(strictest)) {
+		gate := strictest[vm]
+		closed := gate.Rate > 0 && !p.Now.Before(learned[vm])
+		for _, c := range p.CardsOf(vm) {
+			places = append(places, place{c, vm, gate.Rate, closed && !gate.Arriving})
+		}
+		for _, c := range gate.Links {
+			places = append(places, place{c, vm, gate.Rate, closed})
+		}
+	}
+	return places
+}
+
+func tableOf(family table.Family, places []place, booting bool) table.Table {
 	learn := table.Chain{Name: "from_vms", Hook: "prerouting", Priority: priority}
-	gate := table.Chain{Name: "to_vms", Hook: "postrouting", Priority: priority, Rules: []string{"oifname != @" + setClosed + " return"}}
+	gate := table.Chain{Name: "to_vms", Hook: "postrouting", Priority: priority}
+	if !booting {
+		gate.Rules = []string{"oifname != @" + setClosed + " return"}
+	}
 	t := table.Table{Family: family}
 	var closed []string
 	declared := map[string]bool{}
 	for _, p := range places {
-		name := p.suffix()
-		learn.Rules = append(learn.Rules, fmt.Sprintf("iifname %q goto learn%s", p.port, name))
+		name := suffix(p.vm)
+		learn.Rules = append(learn.Rules, p.Match(fsm.Out)+" goto learn"+name)
 		if p.closed {
-			closed = append(closed, p.port)
-			gate.Rules = append(gate.Rules, fmt.Sprintf("oifname %q goto gate%s", p.port, name))
+			gate.Rules = append(gate.Rules, p.Match(fsm.In)+" goto gate"+name)
+		}
+		if p.closed && !booting {
+			closed = append(closed, p.Interface())
 		}
 		if declared[name] {
 			continue
@@ -91,12 +133,12 @@ func tableOf(family table.Family, places []place) table.Table {
 		}
 		t.Chains = append(t.Chains, table.Chain{Name: "learn" + name, Rules: learnRules(name)})
 		if p.rate > 0 {
+			t.Sets = append(t.Sets, restrict.DropCounters("gate"+name))
 			t.Chains = append(t.Chains, table.Chain{Name: "gate" + name, Rules: gateRules(name, p.rate)},
 				table.Chain{Name: "again" + name, Rules: againRules(name, p.rate)})
 		}
 	}
-	t.Sets = append(t.Sets, table.Set{Name: setClosed, Type: "ifname", Elements: table.ElementsOf(closed...)},
-		table.Set{Name: setDiscarded, Type: "ifname", Elements: table.ElementsOf(closed...), Counter: true})
+	t.Sets = append(t.Sets, table.Set{Name: setClosed, Type: "ifname", Elements: table.ElementsOf(closed...)})
 	t.Chains = append(t.Chains, learn, gate)
 	return t
 }
@@ -132,8 +174,7 @@ func gateRules(name string, rate uint64) (rules []string) {
 		"meta l4proto != tcp"+limit,
 		"meta l4proto tcp goto again"+name,
 		"meta l4proto udp goto again"+name,
-		"meta protocol ip oifname @"+setDiscarded+" drop",
-		"meta protocol ip6 oifname @"+setDiscarded+" drop",
+		restrict.Drop("gate"+name),
 	)
 }
 
@@ -145,7 +186,7 @@ func againRules(name string, rate uint64) (rules []string) {
 		rules = append(rules, fmt.Sprintf("%s %s limit rate %[3]d/second burst %[3]d packets accept", ip.from(), tried, rate))
 	}
 	for _, ip := range protocols() {
-		rules = append(rules, fmt.Sprintf("add @tried_%s%s { %s } oifname @%s drop", ip.ip, name, ip.from(), setDiscarded))
+		rules = append(rules, fmt.Sprintf("add @tried_%s%s { %s }", ip.ip, name, ip.from()))
 	}
-	return append(rules, "oifname @"+setDiscarded+" drop") // the set is full
+	return append(rules, restrict.Drop("gate"+name))
 }
