@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 // New returns the feature.
@@ -18,11 +19,9 @@ func New() feature.Feature {
 		g := newGuard(n)
 		topic, answer := askReport.By(g.Report)
 		return feature.Parts{
-			Reconcilers: []feature.Reconciler{{
-				Tables: "sources", Title: "anti-spoofing", Reconcile: g.Reconcile, Check: g.Check, Empty: g.Empty, Count: g.Count,
-			}},
-			Answers:  map[string]fsm.Answerer{topic: answer},
-			VMDetail: httpapi.Detail(detail, func(out *wire.VM, d *wire.SourceGuard) { out.GuardedSource = d }),
+			Restrictions: []restrict.Any{g.tables},
+			Answers:      map[string]fsm.Answerer{topic: answer},
+			VMDetail:     httpapi.Detail(detail, func(out *wire.VM, d *wire.SourceGuard) { out.GuardedSource = d }),
 		}
 	}}
 }

@@ -1,280 +1,173 @@
 package antispoof
 
 import (
-	"context"
-	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"net/netip"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
-	"time"
 
-	"github.com/palisade/palisade/enforce"
-	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/fsmtest"
+	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/wait"
 )
 
-// fakeTables stands for the kernel. It holds the declared sets.
-type fakeTables struct {
-	feature.Table
-	sets           map[string]table.Elements
-	fail, tampered error
-	applied        int
-	dropped        map[string]enforce.Counter
-}
-
-func (k *fakeTables) Supports(context.Context, ...table.Table) error { return nil }
-
-func (k *fakeTables) Elements(context.Context) (map[string]table.Elements, error) { return k.sets, nil }
-
-func (k *fakeTables) Apply(_ context.Context, tables ...table.Table) error {
-	if k.fail != nil {
-		return k.fail
-	}
-	k.applied++
-	k.sets = map[string]table.Elements{}
-	for _, t := range tables {
-		for _, s := range t.Sets {
-			k.sets[s.Name] = s.Elements
-		}
-	}
-	k.tampered = nil
-	return nil
-}
-
-// holds returns the elements that restrict VMs, without the log index and the counters.
-func (k *fakeTables) holds() map[element]struct{} {
-	_, elements := parseRestrictions(k.sets)
-	return elements
-}
-
-func (k *fakeTables) Check(context.Context) error { return k.tampered }
-
-func (k *fakeTables) Counters(context.Context, string) (map[string]enforce.Counter, error) {
-	return maps.Clone(k.dropped), nil
-}
-
-// bed is a guard over fake tables, which a test calls as the agent does.
+// bed is a guard over the tables in a namespace. Anti-spoofing is on for all VMs.
 type bed struct {
 	*guard
-	t       *testing.T
-	kernel  *fakeTables
-	store   *fsm.Store
-	watcher *fsm.Watcher
-	state   feature.State
-	index   uint64
+	t      testing.TB
+	ns     testnet.Namespace
+	dir    string
+	kernel *nft.Table
+	state  *fsmtest.State
+	nics   map[string][]fsm.NIC
 }
 
-// newBed returns a guard whose kernel still has the restrictions of an earlier process. held has the restricted VMs, each with its host
-// interface.
-func newBed(t *testing.T, held map[string]string) *bed {
+func guardOf(t testing.TB, n testnet.Namespace) *bed {
 	t.Helper()
-	b := &bed{t: t, store: fsm.NewStore(), kernel: &fakeTables{}}
-	for id, tap := range held {
-		b.restricted(element{Tap: tap}, element{Tap: tap, MAC: mac(id)})
-	}
-	b.guard = newGuard(feature.Node{Log: slog.New(slog.DiscardHandler),
-		Tables: feature.Tables{New: func(string) feature.Table { return b.kernel }}})
-	b.watcher = b.store.Watch(0)
-	b.state = feature.State{View: b.store.View(), Reset: true, CaughtUp: true}
+	b := &bed{t: t, ns: n, dir: t.TempDir(), state: fsmtest.New(t), nics: map[string][]fsm.NIC{}}
+	b.forAll(true)
+	b.restart()
 	return b
 }
 
-// restricted adds elements to those that an earlier process has left in the kernel, at log index 50.
-func (b *bed) restricted(list ...element) {
-	b.t.Helper()
-	held, _ := parseRestrictions(b.kernel.sets)
-	held.index = 50
-	for _, e := range list {
-		held.put(e, true)
-	}
-	if err := b.kernel.Apply(b.t.Context(), held.tables(true)...); err != nil {
-		b.t.Fatal(err)
-	}
+func (b *bed) restart() {
+	all := nft.NewTables(nft.Options{NetNS: b.ns.FD})
+	b.t.Cleanup(func() { _ = all.Close() })
+	b.guard, b.kernel = newGuard(feature.Node{Log: slog.New(slog.DiscardHandler)}), all.Open("source")
+	featuretest.Open(b.t, b.tables, restrict.Options{Kernel: b.kernel, Dir: b.dir})
 }
 
-func mac(id string) fsm.MAC { return fsm.MAC{2, 0, 0, 0, 0, id[len(id)-1]} }
-
-func (b *bed) apply(op fsm.Op) {
-	b.t.Helper()
-	data, err := fsm.MarshalCommand(fsm.Command{Time: time.Unix(1, 0), Actor: "test", Op: op})
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	b.index++
-	res, err := b.store.ApplyBatch([]fsm.Entry{{Index: b.index, Data: data}})
-	if err != nil || res[0].Err != nil {
-		b.t.Fatal(err, res[0].Err)
-	}
-	view, events, err := b.watcher.Next(b.t.Context())
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	b.state.View, b.state.Events = view, append(b.state.Events, events...)
-}
-
-// forAll turns the source guard on or off for the fleet.
 func (b *bed) forAll(on bool) {
-	b.t.Helper()
 	settings := fsm.DefaultSettings()
 	settings.SourceGuard = on
-	b.apply(fsm.PutSettings{Settings: settings})
+	b.state.Apply(fsm.PutSettings{Settings: settings})
 }
 
-// run sets which VMs run here, each with its host interface, and whether the hypervisor has reported all of them.
-func (b *bed) run(vms map[string]string, reported bool) {
-	nics := map[string][]fsm.NIC{}
-	for id, tap := range vms {
-		nics[id] = []fsm.NIC{{MAC: mac(id), Tap: tap}}
-	}
-	b.state.Local = enforce.Local{NICs: enforce.MapOf(nics), Reported: reported}
-}
-
-func (b *bed) reconcile() error {
-	err := b.Reconcile(b.t.Context(), b.state)
-	b.state.Events, b.state.Reset = nil, false
-	return err
-}
-
-// restricts reconciles, and fails unless the kernel restricts exactly these host interfaces.
-func (b *bed) restricts(taps ...string) {
+// add adds a VM that is named like its interface. Its hypervisor reports the single addresses, and the prefixes are declared.
+func (b *bed) add(tap, mac string, addresses ...string) {
 	b.t.Helper()
-	if err := b.reconcile(); err != nil {
+	nic := fsm.NIC{Tap: tap}
+	if err := nic.MAC.UnmarshalText([]byte(mac)); err != nil {
 		b.t.Fatal(err)
 	}
-	got := map[string]bool{}
-	for e := range b.kernel.holds() {
-		got[e.Tap] = true
+	declare := fsm.DeclareVM{ID: tap}
+	for _, text := range addresses {
+		if strings.Contains(text, "/") {
+			declare.Addresses = append(declare.Addresses, netip.MustParsePrefix(text))
+		} else {
+			nic.Addresses = append(nic.Addresses, netip.MustParseAddr(text))
+		}
 	}
-	if names := slices.Sorted(maps.Keys(got)); !slices.Equal(names, taps) {
-		b.t.Fatalf("restricted are %v, want %v", names, taps)
+	b.state.Apply(declare)
+	b.nics[tap] = []fsm.NIC{nic}
+}
+
+func (b *bed) sync() {
+	b.t.Helper()
+	featuretest.Sync(b.t, b.tables, featuretest.Current(b.state.View(), b.nics))
+}
+
+// only makes a VM the only one of the node.
+func (b *bed) only(tap, mac string, addresses ...string) {
+	b.t.Helper()
+	clear(b.nics)
+	b.add(tap, mac, addresses...)
+	b.sync()
+}
+
+// elements returns those of a set in the kernel.
+func (b *bed) elements(set string) []string {
+	b.t.Helper()
+	sets, err := b.kernel.Elements(b.t.Context())
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return slices.Sorted(maps.Keys(maps.Collect(sets[set].All())))
+}
+
+func (b *bed) restricts(taps ...string) {
+	b.t.Helper()
+	b.sync()
+	if got := b.elements(tapSet); !slices.Equal(got, taps) {
+		b.t.Fatalf("restricted are %v, want %v", got, taps)
 	}
 }
 
 func TestVMsAreRestrictedAsTheStateSays(t *testing.T) {
-	b := newBed(t, nil)
-	b.forAll(true)
-	b.apply(fsm.DeclareVM{ID: "vm-b", SourceGuard: fsm.SourceOff})
-	b.run(map[string]string{"vm-a": "tap0", "vm-b": "tap1", "vm-c": "tap2"}, true)
-	b.restricts("tap0", "tap2")
-	b.kernel.fail = errors.New("no memory")
-	b.apply(fsm.DeclareVM{ID: "vm-b", SourceGuard: fsm.SourceOn})
-	if err := b.reconcile(); !errors.Is(err, b.kernel.fail) {
-		t.Fatalf("Reconcile returned %v", err)
-	}
-	b.kernel.fail = nil
-	b.restricts("tap0", "tap1", "tap2")
-
-	b.run(map[string]string{"vm-a": "tap0", "vm-c": "tap0"}, true)
-	b.restricts() // an interface that two VMs have is not restricted
-	if r := b.Report(t.Context(), "vm-a"); r == nil || r.MACs || r.Why == "" {
-		t.Errorf("the report of a VM that shares its interface is %+v", r)
-	}
-	b.run(map[string]string{"vm-a": "tap0"}, true)
+	b := guardOf(t, testnet.NewNamespace(t))
+	b.add("tap0", macOwn)
+	b.add("tap1", macOther)
+	b.state.Apply(fsm.DeclareVM{ID: "tap1", SourceGuard: fsm.SourceOff})
 	b.restricts("tap0")
+	b.state.Apply(fsm.DeclareVM{ID: "tap1", SourceGuard: fsm.SourceOn})
+	b.restricts("tap0", "tap1")
 	b.forAll(false)
-	b.restricts()
-}
-
-func TestTablesThatAnotherProgramChangedAreRestored(t *testing.T) {
-	b := newBed(t, nil)
-	b.forAll(true)
-	b.run(map[string]string{"vm-a": "tap0"}, true)
-	b.restricts("tap0")
-	before := b.kernel.applied
-	b.restricts("tap0")
-	if b.kernel.applied != before {
-		t.Error("the kernel was changed without need")
-	}
-	b.kernel.tampered = errors.New("gone")
-	if err := b.Check(t.Context()); err == nil {
-		t.Fatal("Check found nothing")
-	}
-	b.restricts("tap0")
-	if b.kernel.applied == before {
-		t.Error("the tables were not restored")
-	}
+	b.restricts("tap1")
 }
 
 func TestDroppedPacketsCountFromTheStart(t *testing.T) {
-	b := newBed(t, nil)
-	b.forAll(true)
-	b.run(map[string]string{"vm-a": "tap0"}, true)
-	b.restricts("tap0")
-	for _, c := range []struct{ kernel, want uint64 }{
-		{100, 0}, // counted before this process started
-		{105, 5},
-		{3, 8}, // the tables were written anew
-	} {
-		b.kernel.dropped = map[string]enforce.Counter{"tap0": {Packets: c.kernel, Bytes: 10 * c.kernel}}
-		b.Count(t.Context())
-		if r := b.Report(t.Context(), "vm-a"); r.Packets != c.want || r.Bytes != 10*c.want {
-			t.Errorf("after a reading of %d the report is %+v, want %d packets", c.kernel, r, c.want)
-		}
+	n := testnet.New(t)
+	n.Blocked.NS.Run("sysctl", "-qw", "net.ipv6.conf.all.disable_ipv6=1") // so that the guest sends nothing by itself
+	b := guardOf(t, n.Host.NS)
+	b.only("vnet1", macOwn, "10.7.0.99")
+	forged := n.Flow(n.Blocked, n.Outside, false)
+	counts := func(want uint64) {
+		t.Helper()
+		wait.Succeeds(t, "the packets are counted", func() error {
+			b.count(t.Context())
+			if r := b.Report(t.Context(), "vnet1"); r.Packets != want {
+				return fmt.Errorf("the report is %+v, want %d packets", r, want)
+			}
+			return nil
+		})
 	}
+	counts(0)
+	forged.Send(100)
+	counts(100)
+	b.restart()
+	b.sync()
+	counts(0)
+	forged.Send(5)
+	counts(5)
+
+	n.Host.NS.Run("nft", "flush", "ruleset")
+	wait.Until(t, "the flush is found", func() bool { return b.tables.Check(t.Context()) != nil })
+	if r := b.Report(t.Context(), "vnet1"); r.MACs || r.Why == "" {
+		t.Errorf("after a flush the report is %+v", r)
+	}
+	b.sync()
+	forged.Send(3)
+	counts(8)
 }
 
-// Before the hypervisor has reported, the addresses of VMs may be incomplete. So the elements that an earlier process has left in the
-// kernel stay.
-func TestRestrictionsStayUntilTheHypervisorReports(t *testing.T) {
-	address := element{Tap: "tap0", Prefix: netip.MustParsePrefix("192.0.2.7/32")}
-	b := newBed(t, map[string]string{"vm-a": "tap0"})
-	b.restricted(address)
-	b.forAll(true)
-	b.apply(fsm.DeclareVM{ID: "vm-a", Addresses: []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24")}})
-	b.run(map[string]string{"vm-a": "tap0", "vm-b": "tap1"}, false)
-	b.restricts("tap0")
-	if _, stays := b.kernel.holds()[address]; !stays || len(b.kernel.holds()) != 3 {
-		t.Errorf("before the report the kernel holds %v", b.kernel.holds())
+// BenchmarkAChangeBesideManyGuests starts and stops one VM beside others.
+func BenchmarkAChangeBesideManyGuests(t *testing.B) {
+	for _, guests := range []int{1, 100, 1000} {
+		t.Run(strconv.Itoa(guests), func(t *testing.B) {
+			b := guardOf(t, testnet.NewNamespace(t))
+			for i := range guests + 1 {
+				high, low := i>>8, i&255
+				b.add(fmt.Sprint("vnet", i), fmt.Sprintf("52:54:00:01:%02x:%02x", high, low), fmt.Sprintf("10.%d.%d.7", high, low))
+			}
+			b.sync()
+			with := featuretest.Current(b.state.View(), b.nics)
+			without := with
+			without.Local.NICs = with.Local.NICs.Without("vnet0")
+			for t.Loop() {
+				with, without = without, with
+				if err := b.tables.Sync(t.Context(), with); err != nil {
+					t.Fatal(err)
+				}
+			}
+		})
 	}
-	b.state.Local = enforce.Local{Reported: true, NICs: enforce.MapOf(map[string][]fsm.NIC{
-		"vm-a": {{MAC: mac("vm-a"), Tap: "tap0", Addresses: []netip.Addr{address.Prefix.Addr()}}},
-	})}
-	b.restricts("tap0")
-	if len(b.kernel.holds()) != 5 { // the interface, its hardware address, the link-local, the declared and the reported address
-		t.Errorf("after the report the kernel holds %v", b.kernel.holds())
-	}
-}
-
-// After a restart the state may be older than what the kernel holds. Until the state has caught up, only interfaces that now belong to
-// other VMs are released.
-func TestAnOlderStateRemovesNothing(t *testing.T) {
-	b := newBed(t, map[string]string{"vm-a": "tap0", "vm-z": "tap9"})
-	b.state.CaughtUp = false
-	b.apply(fsm.DeclareVM{ID: "vm-a"})
-	b.run(map[string]string{"vm-a": "tap0", "vm-b": "tap9"}, true)
-	b.restricts("tap0")
-	b.state.CaughtUp = true
-	b.restricts()
-}
-
-func TestVMsThatAreNotReportedYetStayRestricted(t *testing.T) {
-	b := newBed(t, map[string]string{"vm-a": "tap0", "vm-b": "tap1", "vm-z": "tap9"})
-	b.run(map[string]string{"vm-a": "tap0", "vm-c": "tap9"}, false)
-	b.restricts("tap0", "tap1")
-}
-
-// The last VM has gone while the agent was down. Its interface must not stay restricted, because the next VM may get it.
-func TestANodeWithoutVMsRestrictsNothing(t *testing.T) {
-	b := newBed(t, map[string]string{"vm-a": "tap0"})
-	b.apply(fsm.DeclareVM{ID: "vm-a"})
-	b.run(nil, true)
-	b.restricts()
-}
-
-// Until the hypervisor has reported which VMs run here, the guard ignores events. After that, it computes everything from the state.
-func TestEventsBeforeTheFirstReport(t *testing.T) {
-	b := newBed(t, nil)
-	b.forAll(true)
-	if err := b.reconcile(); err != nil {
-		t.Fatal(err)
-	}
-	b.apply(fsm.DeclareVM{ID: "vm-b", SourceGuard: fsm.SourceOff})
-	if err := b.reconcile(); err != nil {
-		t.Fatal(err)
-	}
-	b.run(map[string]string{"vm-a": "tap0", "vm-b": "tap1"}, true)
-	b.restricts("tap0")
 }

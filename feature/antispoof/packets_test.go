@@ -1,68 +1,13 @@
 package antispoof
 
 import (
-	"fmt"
-	"log/slog"
-	"net/netip"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/palisade/palisade/enforce/nft"
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testnet"
 	"github.com/palisade/palisade/internal/wait"
 )
-
-// guardOf returns a guard over the tables in a namespace, which it has read.
-func guardOf(t testing.TB, n testnet.Namespace) *guard {
-	t.Helper()
-	all := nft.NewTables(nft.Options{NetNS: n.FD})
-	t.Cleanup(func() { _ = all.Close() })
-	g := newGuard(feature.Node{Log: slog.New(slog.DiscardHandler),
-		Tables: feature.Tables{New: func(name string) feature.Table { return all.Open(name) }}})
-	if err := g.adopt(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	return g
-}
-
-// bindings are the elements of a VM with the given hardware address and registered addresses. Without addresses, the VM may use all.
-func bindings(t testing.TB, tap, mac string, addresses ...string) []element {
-	t.Helper()
-	m, err := fsm.ParseMAC(mac)
-	if err != nil {
-		t.Fatal(err)
-	}
-	a := allowed{}
-	a.mac(m)
-	if len(addresses) == 0 {
-		addresses = []string{"0.0.0.0/0", "::/0"}
-	}
-	for _, text := range addresses {
-		if !strings.Contains(text, "/") {
-			a.addresses([]netip.Addr{netip.MustParseAddr(text)})
-			continue
-		}
-		a.prefix(netip.MustParsePrefix(text))
-	}
-	return a.on([]string{tap})
-}
-
-func bind(t testing.TB, g *guard, index uint64, add, remove []element) {
-	t.Helper()
-	for _, e := range remove {
-		g.want[e] = false
-	}
-	for _, e := range add {
-		g.want[e] = true
-	}
-	if err := g.apply(t.Context(), index); err != nil {
-		t.Fatal(err)
-	}
-}
 
 // TestAGuestSendsAsItselfAlone sends forged frames and permitted ones from a guest, while the guest is bound to its addresses and while it
 // is not.
@@ -89,9 +34,8 @@ func TestAGuestSendsAsItselfAlone(t *testing.T) {
 			}
 		}
 	}
-	own := bindings(t, "vnet1", macOwn, "10.7.0.2", "fd07::2", "10.7.8.0/24", "fd07:8::/64")
 	check("nobody bound", false)
-	bind(t, k, 1, own, nil)
+	k.only("vnet1", macOwn, "10.7.0.2", "fd07::2", "10.7.8.0/24", "fd07:8::/64")
 	check("bound", true)
 	b.Check(t, "bound")
 	dropped, err := k.tables.Counters(t.Context(), droppedSet)
@@ -107,12 +51,13 @@ func TestAGuestSendsAsItselfAlone(t *testing.T) {
 	if c := dropped["vnet1"]; c.Packets < want || c.Packets > want+20 || c.Bytes == 0 {
 		t.Errorf("%+v were dropped of the guest, want some more than %d", dropped, want)
 	}
-	bind(t, k, 2, nil, own[1:])
-	bind(t, k, 3, own[1:], nil)
+	k.only("vnet1", macOther, "10.7.0.9")
+	k.only("vnet1", macOwn, "10.7.0.2", "fd07::2", "10.7.8.0/24", "fd07:8::/64")
 	check("bound again", true)
-	bind(t, k, 4, bindings(t, "vnet2", "52:54:00:00:00:03", "10.7.0.5"), own)
+	k.only("vnet2", "52:54:00:00:00:03", "10.7.0.5")
 	check("another bound", false)
-	bind(t, k, 5, nil, bindings(t, "vnet2", "52:54:00:00:00:03", "10.7.0.5"))
+	clear(k.nics)
+	k.sync()
 	if text := b.Host.NS.Run("nft", "list", "ruleset"); strings.Contains(text, "palisade") {
 		t.Errorf("nobody is bound, and the kernel holds\n%s", text)
 	}
@@ -124,7 +69,7 @@ func TestOfAGuestWithoutAddressesTheHardwareAddressIsBound(t *testing.T) {
 	b.Host.NS.Run("sysctl", "-qw", "net.bridge.bridge-nf-call-iptables=0", "net.bridge.bridge-nf-call-ip6tables=0",
 		"net.bridge.bridge-nf-call-arptables=0")
 	k := guardOf(t, b.Host.NS)
-	bind(t, k, 1, bindings(t, "vnet1", macOwn), nil)
+	k.only("vnet1", macOwn)
 	w := newWireTap(t, b.Blocked, b.Innocent)
 	sent := map[uint32]string{}
 	for _, s := range spoofs() {
@@ -158,7 +103,6 @@ func TestARoutedGuestIsBound(t *testing.T) {
 	k := guardOf(t, b.Host.NS)
 	const macRouted = "52:54:00:00:00:04"
 	toHost := "52:54:00:00:08:04"
-	own := bindings(t, "rt0", macRouted, "10.8.0.2", "fd08::2")
 	w := newWireTap(t, b.Routed, b.Outside)
 	check := func(what string, bound bool) {
 		t.Helper()
@@ -198,7 +142,7 @@ func TestARoutedGuestIsBound(t *testing.T) {
 	if text := lie(); !strings.Contains(text, macRouted) {
 		t.Errorf("no VM is restricted, but the host did not learn the address that an ARP packet claims: %s", text)
 	}
-	bind(t, k, 1, own, nil)
+	k.only("rt0", macRouted, "10.8.0.2", "fd08::2")
 	check("bound", true)
 	b.Check(t, "a routed guest bound")
 	if text := lie(); strings.Contains(text, macRouted) {
@@ -212,19 +156,16 @@ func TestARoutedGuestIsBound(t *testing.T) {
 // TestRestrictionsSurviveRestartsAndOtherPrograms: a restart writes nothing, and what another program changes is found and undone.
 func TestRestrictionsSurviveRestartsAndOtherPrograms(t *testing.T) {
 	n := testnet.NewNamespace(t)
-	own := bindings(t, "vnet1", macOwn, "10.7.0.2", "fd07::2", "10.7.8.0/24")
-	bind(t, guardOf(t, n), 7, own, nil)
+	k := guardOf(t, n)
+	k.only("vnet1", macOwn, "10.7.0.2", "fd07::2", "10.7.8.0/24")
 	list := func() string { return n.Run("nft", "-a", "list", "ruleset") } // with handles, which change with whatever is written anew
 	before := list()
-	restarted := guardOf(t, n)
-	if restarted.held.index != 7 || len(restarted.earlier) != len(own) {
-		t.Errorf("found index %d and %d elements, want 7 and %d", restarted.held.index, len(restarted.earlier), len(own))
-	}
-	bind(t, restarted, 8, own, nil)
+	k.restart()
+	k.sync()
 	if after := list(); after != before {
 		t.Errorf("a restart wrote to the kernel:\n%s\nbefore:\n%s", after, before)
 	}
-	if err := restarted.Check(t.Context()); err != nil {
+	if err := k.tables.Check(t.Context()); err != nil {
 		t.Error(err)
 	}
 	whole := n.Run("nft", "list", "ruleset")
@@ -236,10 +177,11 @@ func TestRestrictionsSurviveRestartsAndOtherPrograms(t *testing.T) {
 		"delete table arp palisade_source",
 		"add table inet palisade_source { flags dormant; }",
 		"flush ruleset",
+		"flush ruleset\n" + whole, // as a saved firewall does
 	} {
-		n.Run("nft", harm)
-		wait.Until(t, harm+" is found", func() bool { return restarted.Check(t.Context()) != nil })
-		bind(t, restarted, 9, nil, nil)
+		n.RunInput(harm+"\n", "nft", "-f", "-")
+		wait.Until(t, harm+" is found", func() bool { return k.tables.Check(t.Context()) != nil })
+		k.sync()
 		if now := n.Run("nft", "list", "ruleset"); len(now) != len(whole) { // the order of sets may differ
 			t.Errorf("%s: then\n%s\nwant\n%s", harm, now, whole)
 		}
@@ -270,58 +212,19 @@ func TestRestrictionsOfOlderBuildsAreTakenOver(t *testing.T) {
 	handles := regexp.MustCompile(`(table|set|chain) .*# handle \d+`)
 	before := handles.FindAllString(n.Run("nft", "-a", "list", "ruleset"), -1)
 	g := guardOf(t, n)
-	own := bindings(t, "vnet1", macOwn, "10.7.0.2")
-	if g.held.index != 7 || len(g.earlier) != len(own) {
-		t.Errorf("found index %d and %v, want 7 and %v", g.held.index, g.earlier, own)
-	}
-	bind(t, g, 8, own, nil)
+	g.only("vnet1", macOwn, "10.7.0.2")
 	after := n.Run("nft", "-a", "list", "ruleset")
 	for _, handle := range before {
 		if strings.Contains(after, handle) == strings.Contains(handle, "chain other") {
 			t.Errorf("%q: want all to stay but the chain that is not used any more", handle)
 		}
 	}
-	if err := g.Check(t.Context()); err != nil {
+	if err := g.tables.Check(t.Context()); err != nil {
 		t.Error(err)
 	}
-	bind(t, g, 9, nil, own)
+	clear(g.nics)
+	g.sync()
 	if left := n.Run("nft", "list", "ruleset"); left != "" {
 		t.Errorf("nobody is bound, and the kernel holds\n%s", left)
-	}
-}
-
-// TestAChangeCostsTheSameBesideManyGuests alternately changes one guest beside one other and one beside a thousand, and compares the times.
-// The fastest of many changes counts, because other programs can only make a change slower.
-func TestAChangeCostsTheSameBesideManyGuests(t *testing.T) {
-	of := func(i int) []element {
-		return bindings(t, fmt.Sprintf("vnet%d", i), fmt.Sprintf("52:54:00:01:%02x:%02x", i>>8, i&255), fmt.Sprintf("10.%d.%d.7", i>>8, i&255),
-			fmt.Sprintf("fd00:%x::/64", i))
-	}
-	beside := func(guests int) *guard {
-		k := guardOf(t, testnet.NewNamespace(t))
-		var all []element
-		for i := range guests {
-			all = append(all, of(i)...)
-		}
-		bind(t, k, 1, all, nil)
-		return k
-	}
-	one, thousand := beside(1), beside(1000)
-	change := func(k *guard) time.Duration {
-		begin := time.Now()
-		bind(t, k, 2, of(2000), nil)
-		bind(t, k, 2, nil, of(2000))
-		return time.Since(begin)
-	}
-	alone, among := time.Hour, time.Hour
-	for range 100 {
-		alone, among = min(alone, change(one)), min(among, change(thousand))
-	}
-	t.Logf("a change of one guest took %v beside one, %v beside a thousand", alone, among)
-	if among > 5*alone {
-		t.Errorf("a change took %v beside one guest and %v beside a thousand", alone, among)
-	}
-	if err := thousand.Check(t.Context()); err != nil {
-		t.Error(err)
 	}
 }

@@ -1,60 +1,136 @@
 package antispoof
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 
 	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 const (
+	tapSet = "taps"
+	macSet = "macs"
+	// indexSet has the log index of the tables, as two marks. After a downgrade, it keeps the earlier release from applying an older state.
+	indexSet = "enforced"
 	// droppedSet has the same elements as tapSet, and counts what was dropped of each.
 	droppedSet = "dropped"
 	// priority comes before blocks (-500), so that no block mistakes a packet with a forged address for another VM's.
 	priority = -510
 )
 
-// tables returns tables that drop every packet of a restricted interface unless a rule accepts it. Without a restricted interface there are
-// no tables. arp says whether the kernel has that family, which sees the ARP of guests without a bridge.
-func (r *restrictions) tables(arp bool) []table.Table {
-	if len(r.sets) == 0 {
-		return nil
-	}
-	families := []table.Family{table.Bridge, table.Inet}
-	if arp {
-		families = append(families, table.ARP)
-	}
-	var list []table.Table
-	for _, f := range families {
-		t := table.Table{Family: f, Chains: r.chains(f), Sets: []table.Set{
-			{Name: macSet, Type: "ifname . ether_addr", Elements: r.sets[macSet]},
-			{Name: droppedSet, Type: "ifname", Counter: true, Elements: r.sets[tapSet]},
-		}}
-		for _, p := range r.prefixes() {
-			if p.v4 || f != table.ARP {
-				address := map[bool]string{true: "ipv4_addr", false: "ipv6_addr"}[p.v4]
-				t.Sets = append(t.Sets, table.Set{Name: p.String(), Type: "ifname . " + address, Elements: r.sets[p.String()]})
-			}
-		}
-		t.Sets = append(t.Sets, table.Set{Name: tapSet, Type: "ifname", Elements: r.sets[tapSet]})
-		if f == table.Inet {
-			index := table.ElementsOf(fmt.Sprintf("%#08x . %#08x", r.index>>32, uint32(r.index)))
-			t.Sets = append(t.Sets, table.Set{Name: indexSet, Type: "mark . mark", Elements: index})
-		}
-		list = append(list, t)
-	}
-	return list
+// allowed has the elements of the sets. Each begins with the key of a card.
+type allowed struct {
+	key       restrict.Key
+	cards     table.Elements
+	macs      table.Elements
+	addresses map[prefixSet]table.Elements
 }
 
-func (r *restrictions) chains(f table.Family) (list []table.Chain) {
+// prefixSet is a set of prefixes of one length, such as a4_24.
+type prefixSet struct {
+	v4   bool
+	bits int
+}
+
+func (p prefixSet) String() string {
+	if p.v4 {
+		return fmt.Sprintf("a4_%d", p.bits)
+	}
+	return fmt.Sprintf("a6_%d", p.bits)
+}
+
+// render returns tables that drop every packet of a restricted card unless a rule accepts it.
+func render(p *plan) restrict.Rules {
+	var cards []restrict.Card
+	var keys, macs []string
+	addresses := map[prefixSet][]string{}
+	for _, m := range p.Measures {
+		b := bind(p, &m)
+		for _, c := range b.cards {
+			cards, keys = append(cards, c), append(keys, c.Element)
+			for _, mac := range b.macs {
+				macs = append(macs, c.Element+" . "+mac.String())
+			}
+			for _, prefix := range b.prefixes {
+				set := prefixSet{prefix.Addr().Is4(), prefix.Bits()}
+				addresses[set] = append(addresses[set], c.Element+" . "+prefix.Addr().String())
+			}
+		}
+	}
+	if len(cards) == 0 {
+		return restrict.Rules{}
+	}
+	a := allowed{keyOf(p), table.ElementsOf(keys...), table.ElementsOf(macs...), map[prefixSet]table.Elements{}}
+	for set, elements := range addresses {
+		a.addresses[set] = table.ElementsOf(elements...)
+	}
+	bridged, routed := a.table(table.Bridge), a.table(table.Inet)
+	index := table.ElementsOf(fmt.Sprintf("%#08x . %#08x", p.Index>>32, uint32(p.Index)))
+	routed.Sets = append(routed.Sets, table.Set{Name: indexSet, Type: "mark . mark", Elements: index})
+	tables := append(restrict.OnDevices(a.table(table.Netdev), cards), bridged, routed)
+	if !p.Booting { // this family sees the ARP of guests without a bridge
+		tables = append(tables, a.table(table.ARP))
+	}
+	return restrict.Rules{Tables: tables}
+}
+
+func (a *allowed) table(f table.Family) table.Table {
+	card := a.key.Type()
+	t := table.Table{Family: f, Chains: a.chains(f), Sets: []table.Set{
+		{Name: macSet, Type: card + " . ether_addr", Elements: a.macs},
+		{Name: droppedSet, Type: card, Counter: true, Elements: a.cards},
+		{Name: tapSet, Type: card, Elements: a.cards},
+	}}
+	if f == table.Bridge || f == table.Netdev {
+		t.Sets = append(t.Sets, table.Set{Name: macSet + "_raw", Type: card + " . ether_addr", Elements: a.macs, Raw: true})
+	}
+	for _, p := range a.prefixes() {
+		if p.v4 {
+			t.Sets = append(t.Sets, table.Set{Name: p.String(), Type: card + " . ipv4_addr", Elements: a.addresses[p]})
+		} else if f != table.ARP {
+			t.Sets = append(t.Sets, table.Set{Name: p.String(), Type: card + " . ipv6_addr", Elements: a.addresses[p]},
+				table.Set{Name: p.String() + "_raw", Type: card + " . ipv6_addr", Elements: a.addresses[p], Raw: true})
+		}
+	}
+	return t
+}
+
+// targetRules returns rules that accept neighbour discovery for an address of the sender. nft 1.0.6 has no name for that field.
+func (a *allowed) targetRules() (rules []string) {
+	for _, p := range a.prefixes() {
+		if !p.v4 {
+			mask := ""
+			if p.bits < 128 {
+				mask = " & 0x" + net.CIDRMask(p.bits, 128).String()
+			}
+			rules = append(rules, fmt.Sprintf("%s . @th,64,128%s @%s_raw return", a.key.Field(fsm.Out), mask, p))
+		}
+	}
+	return append(rules, "goto spoofed")
+}
+
+// prefixes returns the sets of prefixes, in the order of the rules: the longest prefixes first.
+func (a *allowed) prefixes() []prefixSet {
+	return slices.SortedFunc(maps.Keys(a.addresses), func(a, b prefixSet) int {
+		return cmp.Or(cmp.Compare(b.bits, a.bits), cmp.Compare(a.String(), b.String()))
+	})
+}
+
+func (a *allowed) chains(f table.Family) (list []table.Chain) {
+	sender := a.key.Field(fsm.Out)
 	put := func(name string, rules ...string) { list = append(list, table.Chain{Name: name, Rules: rules}) }
 	// own adds a chain that accepts packets if the header field holds an address of the guest that sent them.
 	own := func(name, field string, v4 bool) {
 		var rules []string
-		for _, p := range r.prefixes() {
+		for _, p := range a.prefixes() {
 			if p.v4 == v4 {
-				rules = append(rules, fmt.Sprintf("iifname . %s%s @%s return", field, p.mask(), p))
+				rules = append(rules, fmt.Sprintf("%s . %s%s @%s return", sender, field, p.mask(), p))
 			}
 		}
 		put(name, append(rules, "goto spoofed")...)
@@ -69,12 +145,12 @@ func (r *restrictions) chains(f table.Family) (list []table.Chain) {
 		put(name, append(rules, "@th,16,16 >= 0 return", "goto spoofed")...)
 	}
 
-	put("spoofed", "iifname @dropped drop", "drop")
+	put("spoofed", sender+" @dropped drop", "drop")
 	if f != table.Inet {
 		own("own4_arp", "arp saddr ip", true)
 		put("arp4",
 			"@nh,0,48 != 0x000108000604 goto spoofed", // ARP for Ethernet and IPv4, with the lengths of their addresses
-			"iifname . arp saddr ether != @macs goto spoofed",
+			sender+" . arp saddr ether != @macs goto spoofed",
 			"arp saddr ip 0.0.0.0 return", // an ARP probe, which asks whether anybody has an address
 			"goto own4_arp",
 		)
@@ -82,7 +158,7 @@ func (r *restrictions) chains(f table.Family) (list []table.Chain) {
 	if f != table.ARP {
 		own("own4", "ip saddr", true)
 		own("own6", "ip6 saddr", false)
-		own("own6_target", "icmpv6 taddr", false)
+		put("own6_target", a.targetRules()...)
 		unless("udp4", "udp dport 68") // DHCP answers
 		put("from4",
 			"ip frag-off & 0x1fff != 0 goto own4", // a later fragment
@@ -109,30 +185,34 @@ func (r *restrictions) chains(f table.Family) (list []table.Chain) {
 		)
 		put("from6", "meta l4proto >= 0 goto read6", "goto spoofed") // headers that the kernel can't read could hide anything
 	}
-	put("guest", guestRules(f)...)
+	put("guest", guestRules(f, sender)...)
 	hook := "prerouting"
 	if f == table.ARP {
 		hook = "input"
 	}
-	return append(list, table.Chain{Name: hook, Hook: hook, Priority: priority, Rules: []string{"iifname @taps jump guest"}})
+	return append(list, table.Chain{Name: hook, Hook: hook, Priority: priority, Rules: []string{sender + " @taps jump guest"}})
 }
 
 // guestRules returns the rules that distribute a guest's packets by protocol.
-func guestRules(f table.Family) []string {
+func guestRules(f table.Family, sender string) []string {
+	forgedMAC := sender + " . ether saddr != @macs goto spoofed"
+	if f == table.Netdev { // where nft has no name for the field
+		forgedMAC = sender + " . @ll,48,48 != @macs_raw goto spoofed"
+	}
 	switch f {
 	case table.ARP:
 		return []string{"goto arp4"}
 	case table.Inet:
-		return []string{"iifname . ether saddr != @macs goto spoofed", "meta nfproto ipv4 goto from4", "meta nfproto ipv6 goto from6"}
+		return []string{forgedMAC, "meta nfproto ipv4 goto from4", "meta nfproto ipv6 goto from6"}
 	default:
 		// "ether type" is the type in the frame itself: for a frame with a VLAN tag it is that of the tag.
 		return []string{
-			"iifname . ether saddr != @macs goto spoofed",
+			forgedMAC,
 			"ether type ip goto from4",
 			"ether type ip6 goto from6",
 			"ether type arp goto arp4",
 			// RARP, with which QEMU announces a guest that has arrived, has only hardware addresses.
-			"ether type 0x8035 iifname . @nh,64,48 @macs return",
+			"ether type 0x8035 " + sender + " . @nh,64,48 @macs_raw return",
 			"goto spoofed",
 		}
 	}
