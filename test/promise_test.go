@@ -25,7 +25,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/answer"
@@ -34,6 +33,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/restrict"
 	"github.com/palisade/palisade/internal/testnet"
 )
 
@@ -226,11 +226,11 @@ func detectAndAnswer(t *testing.T) {
 				}
 			})
 		}
-		for _, of := range parts.Reconcilers {
+		for _, of := range parts.Restrictions {
+			featuretest.Open(t, of, restrict.Options{Kernel: tables.Open(of.Names().Table)})
 			running.Go(func() {
 				for ctx.Err() == nil {
-					s := feature.State{View: fleet.View(), Reset: true, CaughtUp: true, Local: enforce.Local{Reported: true, NICs: enforce.MapOf(nics)}}
-					if err := of.Reconcile(ctx, s); err != nil && !errors.Is(err, context.Canceled) {
+					if err := of.Sync(ctx, featuretest.Current(fleet.View(), nics)); err != nil && !errors.Is(err, context.Canceled) {
 						t.Error(err)
 					}
 					time.Sleep(200 * time.Millisecond)

@@ -3,19 +3,19 @@
 package answer
 
 import (
-	"context"
 	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 // New returns the feature.
 func New() feature.Feature {
 	return feature.Feature{Name: "answer", Commands: &commands{}, New: func(n feature.Node) feature.Parts {
-		w, p, sources := &worker{node: n}, newProxy(n), newAttackers(n)
+		w, p, sources := &worker{node: n}, newProxy(n), newAttackers()
 		topic, can := askSynProxy.By(p.Can)
 		moved, connections := askProxied.By(p.Proxied)
 		return feature.Parts{
@@ -41,13 +41,11 @@ func New() feature.Feature {
 			Reconcilers: []feature.Reconciler{{
 				Tables: "synproxy", Title: "SYN proxy", Reconcile: p.Reconcile, Check: p.Check, Count: p.Count,
 				Empty: func() bool { return len(p.services) == 0 },
-			}, {
-				Tables: "attackers", Title: "sources of attacks", Reconcile: sources.Reconcile, Check: sources.Check, Empty: sources.Empty,
-				Count: func(context.Context) {},
 			}},
-			Discarded: sources.Discarded,
-			Answers:   map[string]fsm.Answerer{topic: can, moved: connections},
-			VMDetail:  httpapi.Detail(detail, func(out *wire.VM, d *VMAnswers) { out.SynProxy = d.SynProxy }),
+			Restrictions: []restrict.Any{sources},
+			Discarded:    sources.Discarded,
+			Answers:      map[string]fsm.Answerer{topic: can, moved: connections},
+			VMDetail:     httpapi.Detail(detail, func(out *wire.VM, d *VMAnswers) { out.SynProxy = d.SynProxy }),
 		}
 	}}
 }

@@ -1,16 +1,14 @@
 package answer
 
 import (
-	"log/slog"
 	"net/netip"
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
-	"github.com/palisade/palisade/enforce/table"
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/restrict"
 	"github.com/palisade/palisade/internal/testnet"
 )
 
@@ -21,18 +19,15 @@ func TestSourcesAreDroppedForTheAttackedVMAlone(t *testing.T) {
 	tables := nft.NewTables(nft.Options{NetNS: b.Host.NS.FD})
 	t.Cleanup(func() { _ = tables.Close() })
 	f := newFleet(t)
-	a := newAttackers(feature.Node{ID: "n1", Log: slog.New(slog.DiscardHandler),
-		Tables: feature.Tables{New: func(name string) feature.Table { return tables.Open(name) }}})
+	a, kernel := newAttackers(), tables.Open("attackers")
+	featuretest.Open(t, a, restrict.Options{Kernel: kernel})
 	nics := map[string][]fsm.NIC{
 		"vm-1": {{Tap: "vnet1", Network: fsm.NetworkBridge}}, "vm-2": {{Tap: "vnet2", Network: fsm.NetworkBridge}}, "vm-3": {{Tap: "rt0",
 			Network: fsm.NetworkRouted}},
 	}
 	reconcile := func() {
 		t.Helper()
-		s := feature.State{View: f.View(), Reset: true, CaughtUp: true, Local: enforce.Local{Reported: true, NICs: enforce.MapOf(nics)}}
-		if err := a.Reconcile(t.Context(), s); err != nil {
-			t.Fatal(err)
-		}
+		featuretest.Sync(t, a, featuretest.Current(f.View(), nics))
 	}
 	for vm, attacked := range map[string]*testnet.Endpoint{"vm-1": b.Blocked, "vm-3": b.Routed} {
 		v4, v6 := b.Outside.V4.String(), b.Outside.V6.String()
@@ -65,7 +60,7 @@ func TestSourcesAreDroppedForTheAttackedVMAlone(t *testing.T) {
 	f.Apply(fsm.DeleteObject{Kind: objectAnswer, ID: "i1"})
 	reconcile()
 	b.Check(t, "after the end")
-	if sets, err := a.table.Elements(t.Context()); err != nil || len(sets) != 0 || !a.Empty() {
+	if sets, err := kernel.Elements(t.Context()); err != nil || len(sets) != 0 || a.Status().Active {
 		t.Errorf("the kernel still has %v, %v", sets, err)
 	}
 }
@@ -74,12 +69,14 @@ func TestSourcesAreDroppedForTheAttackedVMAlone(t *testing.T) {
 func TestWhereAttackersPass(t *testing.T) {
 	f := newFleet(t)
 	f.Apply(fsm.PutObject{Kind: objectAnswer, ID: "i1", Data: `{"vm":"vm-1","in_force":[{"kind":"sources","parameter":"192.0.2.9"}]}`})
-	for _, network := range []string{fsm.NetworkBridge, fsm.NetworkMacvtap} {
-		a := &attackers{nics: enforce.MapOf(map[string][]fsm.NIC{"vm-1": {{Tap: "t", Network: network}}})}
-		var elements map[string]table.Elements
-		elements, _, a.unable = a.wanted(f.View())
-		if can := network == fsm.NetworkBridge; (len(elements) == 1) != can || (a.problem(time.Now()) == "") != can {
-			t.Errorf("%s: %v, %q", network, elements, a.problem(time.Now()))
+	tables, a := nft.NewTables(nft.Options{NetNS: testnet.NewNamespace(t).FD}), newAttackers()
+	t.Cleanup(func() { _ = tables.Close() })
+	featuretest.Open(t, a, restrict.Options{Kernel: tables.Open("attackers")})
+	onVenet := fsm.NIC{Addresses: []netip.Addr{netip.MustParseAddr("10.0.0.1")}}
+	for _, nic := range []fsm.NIC{{Tap: "t", Network: fsm.NetworkBridge}, {Tap: "t", Network: fsm.NetworkHostdev}, onVenet} {
+		featuretest.Sync(t, a, featuretest.Current(f.View(), map[string][]fsm.NIC{"vm-1": {nic}}))
+		if problem := a.problem(time.Now()); (problem == "") != (nic.Network == fsm.NetworkBridge) {
+			t.Errorf("%+v: %q", nic, problem)
 		}
 	}
 }
