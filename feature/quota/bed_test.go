@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/restrict"
 	"github.com/palisade/palisade/internal/testnet"
 )
 
@@ -29,7 +29,6 @@ type bed struct {
 
 type testNode struct {
 	*meter // nil while its agent does not run
-	tables *nft.Tables
 	dir    string
 	nics   map[string][]fsm.NIC
 }
@@ -50,7 +49,6 @@ func newBed(t *testing.T) *bed {
 func (b *bed) node(id string) feature.Node {
 	return featuretest.Node(b.fleet, feature.Node{
 		ID: id, DataDir: b.nodes[id].dir, Now: func() time.Time { return b.now }, Ask: b.ask, Log: slog.New(slog.DiscardHandler),
-		Tables: feature.Tables{New: func(name string) feature.Table { return b.nodes[id].tables.Open(name + id) }},
 	})
 }
 
@@ -70,8 +68,8 @@ func (b *bed) ask(ctx context.Context, node string, q fsm.Query) (fsm.Report, er
 func (b *bed) start(id string) {
 	tables := nft.NewTables(nft.Options{NetNS: b.Host.NS.FD})
 	b.t.Cleanup(func() { _ = tables.Close() })
-	b.nodes[id].tables = tables
 	b.nodes[id].meter = newMeter(b.node(id))
+	featuretest.Open(b.t, b.nodes[id].tables, restrict.Options{Kernel: tables.Open("traffic" + id), Dir: b.nodes[id].dir})
 	b.reconcile()
 }
 
@@ -98,10 +96,9 @@ func (b *bed) reconcile() {
 		if n.meter == nil {
 			continue
 		}
-		here := enforce.Local{Node: id, Reported: true, NICs: enforce.MapOf(n.nics)}
-		if err := n.Reconcile(b.t.Context(), feature.State{View: b.fleet.View(), Reset: true, CaughtUp: true, Local: here}); err != nil {
-			b.t.Fatal(err)
-		}
+		state := featuretest.Current(b.fleet.View(), n.nics)
+		state.Local.Node = id
+		featuretest.Sync(b.t, n.tables, state)
 	}
 }
 

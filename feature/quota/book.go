@@ -32,11 +32,10 @@ func (l *ledger) take(counters map[string]map[class]uint64, view *fsm.View, now 
 	for element, r := range l.open.Readings {
 		more := map[class]uint64{}
 		for c, bytes := range counters[element] {
-			if bytes >= r.Bytes[c] { // else the counter has begun anew
-				bytes -= r.Bytes[c]
-			}
-			if bytes > 0 {
-				more[c] = bytes
+			if bytes > r.Bytes[c] {
+				more[c] = bytes - r.Bytes[c]
+			} else if bytes < r.Bytes[c] { // it may have come back with a saved ruleset, and then its bytes are booked already
+				l.row(r.Row).Gap = "the counters were set back after " + r.At.UTC().Format(time.RFC3339)
 			}
 		}
 		if more[sent] > 0 {

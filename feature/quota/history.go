@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature/internal/guestset"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 // quotaPeriod is the public traffic of one period.
@@ -129,7 +129,7 @@ func (q *quota) uncounted(view *fsm.View) (reasons []string) {
 		vms = []*fsm.VM{vm}
 	}
 	for _, vm := range vms {
-		why := guestset.Unseen(vm.NICs)
+		why := restrict.Unseen(view, vm.NICs...)
 		if p, passive := view.Passive(vm.Node); passive {
 			why = p.Why()
 		}

@@ -6,15 +6,14 @@ import (
 	"fmt"
 	"io/fs"
 	"iter"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature/internal/guestset"
 	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 // keptTime is how long the ledger keeps rows. It covers keptPeriods.
@@ -38,7 +37,7 @@ type row struct {
 
 // reading is what the kernel's counters of an interface or address showed when their traffic was last booked.
 type reading struct {
-	guestset.Member
+	restrict.Card
 	Row   rowKey           `json:"row"` // for the traffic from then on
 	At    time.Time        `json:"at"`
 	Bytes map[class]uint64 `json:"bytes"`
@@ -162,12 +161,4 @@ func (l *ledger) forget(before time.Time) (err error) {
 		}
 	}
 	return err
-}
-
-// members returns the interfaces and addresses that have a reading.
-func (l *ledger) members() (all []guestset.Member) {
-	for r := range maps.Values(l.open.Readings) {
-		all = append(all, r.Member)
-	}
-	return all
 }

@@ -3,18 +3,14 @@ package quota
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"path/filepath"
-	"slices"
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/internal/guestset"
-	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 const (
@@ -23,23 +19,21 @@ const (
 	saveEvery = 30 * time.Second
 )
 
-// meter keeps the tables that count and slow public traffic, and books their counters in the ledger.
+// meter books the counters of public traffic in the ledger.
 type meter struct {
-	node  feature.Node
-	table feature.Table
+	node   feature.Node
+	tables *restrict.Restriction[ruleTerms]
 
 	mu          sync.Mutex // guards all that follows
 	ledger      *ledger    // nil until it is read
-	local       enforce.Local
-	plan        plan
-	adopted     bool // the kernel has counters for all readings
-	dirty       bool // the tables may differ from the state
+	following   bool       // the readings are those of the cards that the kernel counts now
 	read, saved time.Time
-	open        map[string]string // by block: why it is not in force for some VM here
 }
 
 func newMeter(n feature.Node) *meter {
-	return &meter{node: n, table: n.Tables.Open("traffic"), dirty: true}
+	m := &meter{node: n}
+	m.tables = m.newRestriction()
+	return m
 }
 
 // load reads the ledger, unless that is done. The caller holds mu.
@@ -50,177 +44,125 @@ func (m *meter) load() (err error) {
 	return err
 }
 
-// Reconcile implements feature.Reconciler. Until the VMs here and the present state are known, the kernel keeps its rules and counts on.
-func (m *meter) Reconcile(ctx context.Context, s feature.State) error {
+// countedCard is a card whose traffic is counted.
+type countedCard struct {
+	restrict.Card
+	vm string
+}
+
+// around books what was counted so far, changes the tables, and begins readings for new cards. Without a current state it books nothing,
+// and the kernel counts on. Limits are written whatever happens to the ledger.
+func (m *meter) around(ctx context.Context, p *plan, write func() error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for range enforce.Changed(m.local.NICs, s.Local.NICs, fsm.SameNICs) {
-		m.dirty = true
-	}
-	m.dirty = m.dirty || s.Reset || !maps.Equal(m.local.Started, s.Local.Started)
-	m.local = s.Local
-	if m.dirty = m.dirty || slices.ContainsFunc(s.Events, func(e *fsm.Event) bool { return m.concerns(s.View, e) }); !m.dirty {
-		return nil
-	}
-	if !s.Local.Reported || !s.CaughtUp {
-		return nil
-	}
-	if err := m.follow(ctx, s.View); err != nil {
-		m.adopted = false
-		return fmt.Errorf("counters of public traffic: %w", err)
-	}
-	m.dirty = false
-	return nil
-}
-
-// concerns reports whether an event can change the tables, or the rows that traffic is booked in.
-func (m *meter) concerns(view *fsm.View, e *fsm.Event) bool {
-	switch {
-	case e.Block != nil:
-		return e.Block.PublicOnly
-	case e.VM != nil:
-		_, here := m.local.NICs.Lookup(e.VM.ID)
-		return here
-	case e.Object != nil && e.Object.Kind == fsm.ObjectQuota:
-		if m.ledger == nil || m.ledger.open.Counting != usage.Wanted(view) {
-			return true
-		}
-		for id := range m.local.NICs.All() {
-			if vm, known := view.VM(id); known && (e.Object.ID == feature.OfVM+id || e.Object.ID == accountID(vm.Owner)) {
-				return true
+	vms, counting := counted(p)
+	cards := map[string]countedCard{} // by element
+	for _, vm := range vms {
+		for _, c := range p.CardsOf(vm) {
+			if _, taken := cards[c.Element]; !taken {
+				cards[c.Element] = countedCard{c, vm}
 			}
 		}
-	case e.Object != nil:
-		return e.Object.Kind == usage.ObjectCeilings || e.Object.Kind == fsm.ObjectNetwork
 	}
-	return e.Guard != nil
+	err := errors.Join(m.endReadings(ctx, p.View, cards), write())
+	if err == nil && p.View != nil {
+		err = m.beginReadings(ctx, p.View, cards, counting)
+	}
+	m.following = err == nil && p.View != nil
+	return err
 }
 
-// follow books what was counted so far, and then changes the tables.
-func (m *meter) follow(ctx context.Context, view *fsm.View) error {
+// endReadings books the traffic so far if there is a view, and deletes the readings of cards that are no longer counted for their VMs.
+func (m *meter) endReadings(ctx context.Context, view *fsm.View, cards map[string]countedCard) error {
 	if err := m.load(); err != nil {
 		return err
 	}
-	next, vms := m.makePlan(view)
-	if !m.adopted {
-		if err := m.adopt(ctx, next, vms); err != nil {
-			return err
-		}
-	}
-	if err := m.collect(ctx, view); err != nil {
-		return err
-	}
-	now, page := m.node.Now(), &m.ledger.open
-	gone := len(page.Readings)
-	maps.DeleteFunc(page.Readings, func(element string, _ *reading) bool { return vms[element] == "" })
-	changed := gone != len(page.Readings) || page.Counting != usage.Wanted(view)
-	if changed { // save first, because Apply removes the counters of the deleted readings
-		m.save(now)
-	}
-	if err := m.table.Apply(ctx, next.tables()...); err != nil {
-		return err
-	}
-	m.plan = next
-	for _, member := range next.counted {
-		key := rowOf(view, vms[member.Element], now)
-		if page.Readings[member.Element] == nil {
-			page.Readings[member.Element] = &reading{Member: member, At: now, Bytes: map[class]uint64{}}
-		}
-		changed = changed || page.Readings[member.Element].Row != key
-		if page.Readings[member.Element].Row = key; !page.Counting {
-			m.ledger.row(key).Gap = "counting began at " + now.UTC().Format(time.RFC3339)
-		}
-	}
-	if page.Counting = usage.Wanted(view); changed {
-		m.save(now)
-	}
-	return nil
-}
-
-// makePlan returns the plan for a state, and the VM of each element that it counts.
-func (m *meter) makePlan(view *fsm.View) (next plan, vms map[string]string) {
-	next.networks, vms, m.open = view.Networks(), map[string]string{}, map[string]string{}
-	counting, shared, protected := usage.Wanted(view), feature.SharedTaps(m.local.NICs.All()), view.GuardedVMs()
-	limits := map[string]*limit{}
-	for id, nics := range m.local.NICs.All() {
-		members := guestset.Of(nics, shared)
-		for _, member := range members {
-			if counting && vms[member.Element] == "" {
-				vms[member.Element], next.counted = id, append(next.counted, member)
-			}
-		}
-		vm, known := view.VM(id)
-		if _, exempt := protected[id]; !known || exempt {
-			continue
-		}
-		for _, b := range slices.Concat(
-			guestset.InForce(view, &m.local, fsm.Target{VM: id}), guestset.InForce(view, &m.local, fsm.Target{Account: vm.Owner}),
-		) {
-			if !b.PublicOnly {
-				continue
-			}
-			if limits[b.ID] == nil {
-				limits[b.ID] = &limit{Block: b}
-			}
-			limits[b.ID].members = append(limits[b.ID].members, members...)
-			if why := guestset.Unseen(nics); why != "" {
-				m.open[b.ID] = fmt.Sprintf("VM %s: %s", id, why)
-			}
-		}
-	}
-	for _, id := range slices.Sorted(maps.Keys(limits)) {
-		next.limits = append(next.limits, *limits[id])
-	}
-	return next, vms
-}
-
-// adopt makes the kernel's counters readable after a start, or after another program has changed the tables. It notes a gap for each
-// reading whose counters are gone.
-func (m *meter) adopt(ctx context.Context, next plan, vms map[string]string) error {
-	sets, err := m.table.Elements(ctx)
+	counters, err := m.countersOf(ctx, m.ledger.open.Readings)
 	if err != nil {
 		return err
 	}
 	readings := m.ledger.open.Readings
+	before := len(readings)
 	for element, r := range readings {
-		if _, kept := sets[next.set(sent).NameFor(r.Key)].Lookup(element); !kept {
+		switch card, stays := cards[element]; {
+		case len(counters[element]) != len(classes()), !stays && view == nil:
 			m.ledger.row(r.Row).Gap = "the counters were lost after " + r.At.UTC().Format(time.RFC3339) + ", as in a restart of the node"
+			delete(readings, element)
+		case stays && card.vm != r.Row.VM && !m.following: // the traffic can't be split between the two VMs
+			m.ledger.row(r.Row).Gap = "another VM got its interface while the agent did not run"
 			delete(readings, element)
 		}
 	}
-	next.counted = slices.Concat(next.counted, m.ledger.members())
-	if err := m.table.Apply(ctx, next.tables()...); err != nil {
-		return err
+	if view != nil {
+		m.read = m.node.Now()
+		m.ledger.take(counters, view, m.read)
+		maps.DeleteFunc(readings, func(element string, r *reading) bool {
+			return cards[element].vm == "" || r.Network != "" && r.Network != cards[element].Network // other tables will count it
+		})
 	}
-	m.plan, m.adopted = next, true
-	counters, err := m.counters(ctx)
-	for element, r := range readings {
-		if err == nil && vms[element] != "" && vms[element] != r.Row.VM { // the traffic can't be split between the two VMs
-			m.ledger.row(r.Row).Gap = "another VM got its interface while the agent did not run"
-			r.Bytes = counters[element]
-		}
+	if len(readings) != before { // their counters are about to go
+		m.save(m.node.Now())
 	}
-	return err
+	return nil
 }
 
-// counters returns the bytes that the kernel has counted, by element. They include the Ethernet headers, as the counters of guests do.
-func (m *meter) counters(ctx context.Context) (map[string]map[class]uint64, error) {
+// beginReadings gives each card a reading, with the row in which its traffic is booked from now on.
+func (m *meter) beginReadings(ctx context.Context, view *fsm.View, cards map[string]countedCard, counting bool) error {
+	now, page := m.node.Now(), &m.ledger.open
+	added := map[string]*reading{}
+	for element, c := range cards {
+		if page.Readings[element] == nil {
+			added[element] = &reading{Card: c.Card, At: now}
+		}
+	}
+	counters, err := m.countersOf(ctx, added) // what they show already may be another VM's traffic
+	if err != nil {
+		return err
+	}
+	for element, r := range added {
+		r.Bytes, page.Readings[element] = counters[element], r
+	}
+	changed := page.Counting != counting
+	for element, r := range page.Readings {
+		key := rowOf(view, cards[element].vm, now)
+		changed = changed || r.Row != key
+		r.Row, r.Card = key, cards[element].Card
+		if !page.Counting {
+			m.ledger.row(key).Gap = "counting began at " + now.UTC().Format(time.RFC3339)
+		}
+	}
+	page.Counting = counting
+	if changed {
+		m.save(now)
+	}
+	return nil
+}
+
+// countersOf returns the bytes that the kernel has counted, by element. They include the Ethernet headers, as the counters of guests do.
+func (m *meter) countersOf(ctx context.Context, readings map[string]*reading) (map[string]map[class]uint64, error) {
 	const ethernetHeader = 14
-	all := map[string]map[class]uint64{}
+	all, keys := map[string]map[class]uint64{}, map[restrict.Key]bool{}
+	for _, r := range readings {
+		keys[r.Key] = true
+	}
 	for _, c := range classes() {
-		set := m.plan.set(c)
-		for _, k := range set.Keys() {
-			counters, err := m.table.Counters(ctx, set.NameFor(k))
+		for k := range keys {
+			counters, err := m.tables.Counters(ctx, restrict.Set{Name: string(c)}.NameFor(k))
 			if err != nil {
 				return nil, err
 			}
 			for element, n := range counters {
+				r := readings[element]
+				if r == nil {
+					continue
+				}
+				if k == restrict.ByInterface && !r.CountsHeader(c.direction()) {
+					n.Bytes += n.Packets * ethernetHeader
+				}
 				if all[element] == nil {
 					all[element] = map[class]uint64{}
 				}
-				if all[element][c] = n.Bytes; k == guestset.ByInterface {
-					all[element][c] += n.Packets * ethernetHeader
-				}
+				all[element][c] = n.Bytes
 			}
 		}
 	}
@@ -229,18 +171,17 @@ func (m *meter) counters(ctx context.Context) (map[string]map[class]uint64, erro
 
 // collect books the traffic since the last readings.
 func (m *meter) collect(ctx context.Context, view *fsm.View) error {
-	counters, err := m.counters(ctx)
+	counters, err := m.countersOf(ctx, m.ledger.open.Readings)
 	if err != nil {
 		return err
 	}
-	now := m.node.Now()
-	m.read = now
+	m.read = m.node.Now()
 	for element := range m.ledger.open.Readings {
-		if counters[element] == nil {
+		if len(counters[element]) != len(classes()) {
 			return errors.New("the counters of " + element + " are gone")
 		}
 	}
-	m.ledger.take(counters, view, now)
+	m.ledger.take(counters, view, m.read)
 	return nil
 }
 
@@ -252,7 +193,7 @@ func (m *meter) save(now time.Time) {
 	}
 }
 
-// Count implements feature.Reconciler.
+// Count books the traffic so far, if that is due.
 func (m *meter) Count(ctx context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -263,7 +204,7 @@ func (m *meter) Count(ctx context.Context) {
 
 // count books the traffic so far, and saves the ledger unless that was done within a time. The caller holds mu.
 func (m *meter) count(ctx context.Context, within time.Duration) {
-	if !m.adopted || len(m.ledger.open.Readings)+len(m.ledger.open.Unbooked) == 0 {
+	if !m.following || len(m.ledger.open.Readings)+len(m.ledger.open.Unbooked) == 0 {
 		return
 	}
 	if err := m.collect(ctx, m.node.View()); err != nil && ctx.Err() == nil {
@@ -283,35 +224,4 @@ func (m *meter) saveAtEnd(ctx context.Context) error {
 	defer m.mu.Unlock()
 	m.count(last, 0)
 	return nil
-}
-
-// Check implements feature.Reconciler.
-func (m *meter) Check(ctx context.Context) error {
-	err := m.table.Check(ctx)
-	if err != nil {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.dirty, m.adopted = true, false
-	}
-	return err
-}
-
-// Empty implements feature.Reconciler.
-func (m *meter) Empty() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return len(m.plan.counted)+len(m.plan.limits) == 0
-}
-
-// Receipt implements feature.Reconciler.
-func (m *meter) Receipt(ctx context.Context, b *fsm.Block, r *fsm.BlockReport) {
-	if !b.PublicOnly || b.State.Over() {
-		return
-	}
-	guestset.AddDropped(ctx, m.table, b, r)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if why := m.open[b.ID]; why != "" {
-		r.Enforced, r.Open = false, why
-	}
 }

@@ -197,3 +197,24 @@ func TestWhatIsLostIsSaid(t *testing.T) {
 		t.Errorf("with a damaged file it is incomplete because %q", got)
 	}
 }
+
+// An admin's saved firewall has our tables with the counters of that time.
+func TestCountersOfASavedRulesetAreNotBilledAgain(t *testing.T) {
+	b := newBed(t)
+	b.Blocked.Echoes(t, 80)
+	b.change("vm:web", func(q *quota) { q.quotaTerms = quotaTerms{Bytes: 1e12, Counts: countBoth, Then: thenBill} })
+	b.run("web", "n1", "ann", bridged())
+	visit := func() traffic { return b.during(b.Blocked, func() { b.visit(b.Outside, b.Blocked.V4) }) }
+	own := visit()
+	saved := "flush ruleset\n" + b.Host.NS.Run("nft", "list", "ruleset")
+	for _, agentRuns := range []bool{false, true, true} {
+		own = own.plus(visit())
+		b.pass(time.Minute)
+		b.Host.NS.RunInput(saved, "nft", "-f", "-")
+		if !agentRuns {
+			b.start("n1")
+		}
+		b.pass(time.Minute)
+		agrees(t, "after the firewall was loaded", b.periods("vm:web")[0], own)
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 const maxQuotas = 20_000
@@ -17,16 +18,13 @@ func New() feature.Feature {
 	return feature.Feature{Name: "quota", Commands: &commands{}, Describe: describe, New: func(n feature.Node) feature.Parts {
 		m := newMeter(n)
 		return feature.Parts{
-			Reconcilers: []feature.Reconciler{{
-				Tables: "traffic", Title: "counters of public traffic", Reconcile: m.Reconcile, Check: m.Check, Empty: m.Empty, Count: m.Count,
-				Receipt: m.Receipt,
-			}},
-			Loops:      []feature.Loop{{Name: "ledger", Run: m.saveAtEnd}},
-			Leading:    []feature.Loop{{Name: "quotas", Run: (&judge{n}).Run}},
-			Answers:    m.answers(),
-			Routes:     routes(),
-			VMDetail:   httpapi.Detail(detail),
-			MaxObjects: map[string]int{fsm.ObjectQuota: maxQuotas},
+			Restrictions: []restrict.Any{m.tables},
+			Loops:        []feature.Loop{{Name: "ledger", Run: m.saveAtEnd}},
+			Leading:      []feature.Loop{{Name: "quotas", Run: (&judge{n}).Run}},
+			Answers:      m.answers(),
+			Routes:       routes(),
+			VMDetail:     httpapi.Detail(detail),
+			MaxObjects:   map[string]int{fsm.ObjectQuota: maxQuotas},
 		}
 	}}
 }

@@ -2,12 +2,13 @@ package quota
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/palisade/palisade/enforce/table"
-	"github.com/palisade/palisade/feature/internal/guestset"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 // priority makes the counters run after everything that drops packets in the same hooks.
@@ -25,23 +26,48 @@ const (
 
 func classes() []class { return []class{sent, replies, gotTCP, gotOther} }
 
+func (c class) direction() fsm.Direction {
+	if c == sent || c == replies {
+		return fsm.Out
+	}
+	return fsm.In
+}
+
 // After a VM has sent to an address, packets from there count for askedTime. A node remembers askedSize addresses of each family.
 const (
 	askedTime = 10 * time.Minute
 	askedSize = 1 << 18
 )
 
-// plan is what the tables of a node are made of.
-type plan struct {
-	counted  []guestset.Member
+// layout is what the tables of a node are made of.
+type layout struct {
+	counted  []restrict.Card
 	limits   []limit
 	networks []fsm.Network
 }
 
-// limit is a block that slows public traffic, with its VMs on this node.
+// limit is a block that slows public traffic. The set has the block's id as its name, and the cards of its VMs on this node.
 type limit struct {
-	*fsm.Block
-	members []guestset.Member
+	ruleTerms
+	restrict.Set
+}
+
+func render(p *plan) restrict.Rules {
+	l := layout{networks: p.Measures[0].Terms.Networks}
+	if !p.Booting { // nobody is billed by an address that another VM could forge
+		vms, _ := counted(p)
+		l.counted = p.CardsOf(vms...)
+	}
+	limits := map[string]limit{}
+	for _, m := range p.Measures {
+		if cards := p.CardsOf(m.VM); len(cards) > 0 {
+			limits[m.Block] = limit{m.Terms, restrict.Set{Name: m.Block, Cards: append(limits[m.Block].Cards, cards...)}}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(limits)) {
+		l.limits = append(l.limits, limits[id])
+	}
+	return restrict.Rules{Tables: l.tables()}
 }
 
 // ipOf has the nftables keywords of one address family, and its link-local prefix.
@@ -51,16 +77,16 @@ func families() []ipOf {
 	return []ipOf{{"ip", "ipv4_addr", "169.254.0.0/16"}, {"ip6", "ipv6_addr", "fe80::/10"}}
 }
 
-func (p *plan) set(c class) guestset.Set {
-	return guestset.Set{Name: string(c), Counter: true, Members: p.counted}
+func (p *layout) set(c class) restrict.Set {
+	return restrict.Set{Name: string(c), Counter: true, Cards: p.counted}
 }
 
-func (p *plan) tables() []table.Table {
-	all := guestset.Set{Name: "vms", Members: slices.Clone(p.counted)}
+func (p *layout) tables() []table.Table {
+	all := restrict.Set{Name: "vms", Cards: slices.Clone(p.counted)}
 	for _, l := range p.limits {
-		all.Members = append(all.Members, l.members...)
+		all.Cards = append(all.Cards, l.Cards...)
 	}
-	if len(all.Members) == 0 {
+	if len(all.Cards) == 0 {
 		return nil
 	}
 	t := table.Table{}
@@ -74,29 +100,23 @@ func (p *plan) tables() []table.Table {
 	}
 	t.Sets = append(t.Sets, all.Declare()...)
 	for _, d := range []fsm.Direction{fsm.Out, fsm.In} {
-		hook := map[fsm.Direction]string{fsm.Out: "prerouting", fsm.In: "postrouting"}[d]
+		hook := restrict.Hook(d)
 		t.Chains = append(t.Chains, table.Chain{Name: hook, Hook: hook, Priority: priority, Rules: all.Rules(d, "goto "+string(d))})
 		t.Chains = append(t.Chains, p.publicChains(d)...)
 		t.Chains = append(t.Chains, table.Chain{Name: string(d) + "_public", Rules: append(p.limitRules(&t, d), p.countRules(d)...)})
 	}
 	for _, c := range classes() {
-		d := map[bool]fsm.Direction{true: fsm.Out, false: fsm.In}[c == sent || c == replies]
-		t.Chains = append(t.Chains, table.Chain{Name: "count_" + string(c), Rules: p.set(c).Rules(d, "accept")})
+		t.Chains = append(t.Chains, table.Chain{Name: "count_" + string(c), Rules: p.set(c).Rules(c.direction(), "accept")})
 	}
 	for _, l := range p.limits {
-		_, dropped := guestset.Drop(l.Block)
-		t.Sets = append(append(t.Sets, l.set().Declare()...), dropped)
+		t.Sets = append(append(t.Sets, l.Declare()...), restrict.DropCounters(l.Name))
 	}
-	bridged, routed := t, t
-	bridged.Family, routed.Family = table.Bridge, table.Inet
-	return []table.Table{bridged, routed}
+	return restrict.Everywhere(t, all.Cards)
 }
-
-func (l *limit) set() guestset.Set { return guestset.Set{Name: l.ID, Members: l.members} }
 
 // publicChains returns the chains that send public packets to the chain DIRECTION_public, and accept all others. They decide as
 // fsm.View.Public does, but multicast and link-local packets are never public.
-func (p *plan) publicChains(d fsm.Direction) []table.Chain {
+func (p *layout) publicChains(d fsm.Direction) []table.Chain {
 	own, remote, public := "saddr", "daddr", "goto "+string(d)+"_public"
 	if d == fsm.In {
 		own, remote = remote, own
@@ -126,21 +146,17 @@ func (p *plan) publicChains(d fsm.Direction) []table.Chain {
 }
 
 // limitRules returns the rules that drop public packets above the rates, and adds what they need to a table.
-func (p *plan) limitRules(t *table.Table, d fsm.Direction) []string {
-	slowed, chain := guestset.Set{Name: "slowed_" + string(d)}, table.Chain{Name: "limits_" + string(d)}
+func (p *layout) limitRules(t *table.Table, d fsm.Direction) []string {
+	slowed, chain := restrict.Set{Name: "slowed_" + string(d)}, table.Chain{Name: "limits_" + string(d)}
 	for _, l := range p.limits {
-		if !slices.Contains(guestset.Directions(l.Block), d) {
+		if !slices.Contains(restrict.Directions(l.Direction), d) {
 			continue
 		}
-		slowed.Members = append(slowed.Members, l.members...)
-		drop, _ := guestset.Drop(l.Block)
-		for _, k := range l.set().Keys() {
-			above, meter := guestset.Above(l.Block, k, d)
-			t.Sets = append(t.Sets, meter)
-			chain.Rules = append(chain.Rules, fmt.Sprintf("%s @%s %s %s", k.Field(d), l.set().NameFor(k), above, drop))
-		}
+		slowed.Cards = append(slowed.Cards, l.Cards...)
+		rules, meters := l.Limit(l.Name, l.Rate, d)
+		t.Sets, chain.Rules = append(t.Sets, meters...), append(chain.Rules, rules...)
 	}
-	if len(slowed.Members) == 0 {
+	if len(slowed.Cards) == 0 {
 		return nil
 	}
 	t.Sets, t.Chains = append(t.Sets, slowed.Declare()...), append(t.Chains, chain)
@@ -148,7 +164,7 @@ func (p *plan) limitRules(t *table.Table, d fsm.Direction) []string {
 }
 
 // countRules returns the rules that sort public packets into their classes.
-func (p *plan) countRules(d fsm.Direction) (rules []string) {
+func (p *layout) countRules(d fsm.Direction) (rules []string) {
 	count := func(c class) string { return "goto count_" + string(c) }
 	if d == fsm.In {
 		rules = []string{"meta l4proto tcp " + count(gotTCP)}

@@ -8,16 +8,16 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
-	"github.com/palisade/palisade/feature/internal/guestset"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 // sumsFile has the sums of a node.
 const sumsFile = "traffic.json"
 
 // sums adds up, for the present day and month, the traffic of VMs whose public traffic feature/quota does not count: see usage.Wanted and
-// guestset.Unseen. Its methods are safe for concurrent use.
+// restrict.Seen. Its methods are safe for concurrent use.
 type sums struct {
 	node feature.Node
 
@@ -42,7 +42,7 @@ func (s *sums) take(all *feature.Samples) {
 		for _, row := range all.Rows {
 			owner, exact := "", false
 			if vm, known := view.VM(row.ID); known {
-				owner, exact = vm.Owner, counted && len(guestset.Of(vm.NICs, nil)) > 0
+				owner, exact = vm.Owner, counted && restrict.Seen(view, vm.NICs)
 			}
 			if !exact {
 				total.Add(owner, row.ID, uint64(row.Values[bytesIn])+uint64(row.Values[bytesOut]))

@@ -1,0 +1,73 @@
+package quota
+
+import (
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/usage"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/restrict"
+)
+
+// ruleTerms are those of a limit of a VM's public traffic. A measure for all VMs has no rate, and counts their public traffic.
+type ruleTerms struct {
+	Direction fsm.Direction `json:"direction,omitempty"`
+	Rate      fsm.Rate      `json:"rate,omitzero"`
+	Networks  []fsm.Network `json:"networks"` // which say what is public; those of a plan's first measure count
+}
+
+type (
+	measure = restrict.Measure[ruleTerms]
+	plan    = restrict.Plan[ruleTerms]
+)
+
+func (m *meter) newRestriction() *restrict.Restriction[ruleTerms] {
+	return restrict.New(restrict.Definition[ruleTerms]{
+		Names:  restrict.Names{Table: "traffic", Label: "traffic", Title: "counters of public traffic"},
+		Decide: decide, Render: render, Reads: m.reads, Around: m.around, Count: m.Count,
+		Enforces: func(b *fsm.Block) bool { return b.PublicOnly },
+	})
+}
+
+// decide returns whether traffic is counted, and the limits of this node's VMs.
+func decide(s *restrict.State) (measures []measure) {
+	networks := s.View.Networks()
+	if usage.Wanted(s.View) {
+		measures = append(measures, measure{Terms: ruleTerms{Networks: networks}})
+	}
+	for _, vm := range s.VMs {
+		if _, protected := s.View.GuardedVMs()[vm.ID]; protected {
+			continue
+		}
+		for _, b := range s.BlocksOf(vm) {
+			if b.PublicOnly {
+				_, what := httpapi.EffectOf(b)
+				measures = append(measures, measure{VM: vm.ID, Block: b.ID, What: what, Terms: ruleTerms{b.Direction, b.Rate, networks}})
+			}
+		}
+	}
+	return measures
+}
+
+// counted returns the VMs whose traffic a plan counts, and whether it counts at all.
+func counted(p *plan) (vms []string, counting bool) {
+	for _, m := range p.Measures {
+		if m.VM == "" {
+			return p.VMsOf(&m), true
+		}
+	}
+	return nil, false
+}
+
+// reads reports whether an object can change the tables, or the rows that traffic is booked in.
+func (m *meter) reads(s *restrict.State, o *fsm.Object) bool {
+	if o.Kind != fsm.ObjectQuota {
+		return o.Kind == usage.ObjectCeilings
+	}
+	for id := range s.Local.NICs.All() {
+		if vm, known := s.View.VM(id); known && (o.ID == feature.OfVM+id || o.ID == accountID(vm.Owner)) {
+			return true
+		}
+	}
+	_, counting := counted(m.tables.Plan())
+	return counting != usage.Wanted(s.View)
+}
