@@ -1,0 +1,89 @@
+package main
+
+import (
+	"log/slog"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/enforce/nft"
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/testnet"
+)
+
+// restrictEverything returns a state with a VM on each kind of card, and every kind of restriction on each VM.
+func restrictEverything(t *testing.T) (*fsm.View, map[string][]fsm.NIC) {
+	t.Helper()
+	f := apitest.New(t)
+	f.Form()
+	f.Apply(fsm.FinishUpgrade{Format: fsm.Format})
+	settings := fsm.DefaultSettings()
+	settings.SourceGuard = true
+	f.Apply(fsm.PutSettings{Settings: settings})
+	nics := map[string][]fsm.NIC{
+		"bridged": {{MAC: fsm.MAC{2, 1}, Tap: "vnet1", Network: fsm.NetworkBridge}},
+		"routed":  {{MAC: fsm.MAC{2, 2}, Tap: "rt0", Network: fsm.NetworkRouted}},
+		"macvtap": {{MAC: fsm.MAC{2, 3}, Tap: "lo", Network: fsm.NetworkMacvtap}},
+		"venet":   {{}},
+		"unknown": {{MAC: fsm.MAC{2, 4}, Tap: "vnet4", Network: fsm.NetworkBridge}},
+	}
+	for id, cards := range nics {
+		if n := cards[0].MAC[1]; id != "unknown" {
+			cards[0].Addresses = []netip.Addr{netip.AddrFrom4([4]byte{203, 0, 113, n}), netip.AddrFrom16([16]byte{0x20, 1, 0xd, 0xb8, 15: n})}
+		}
+		f.Apply(fsm.ObserveVM{ID: id, NICs: cards, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
+		f.Apply(fsm.AddBlock{Target: fsm.Target{VM: id}, Kind: fsm.Gate})
+		f.Apply(fsm.AddBlock{Target: fsm.Target{VM: id}, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}, PublicOnly: true})
+		f.Apply(fsm.PutObject{Kind: "answer", ID: id, Data: `{"vm":"` + id + `","in_force":[{"kind":"sources","parameter":"192.0.2.9"}]}`})
+	}
+	f.Apply(fsm.DeclareVM{ID: "routed", Addresses: []netip.Prefix{
+		netip.MustParsePrefix("198.51.100.0/24"), netip.MustParsePrefix("2001:db8:7::/64"),
+	}})
+	f.Apply(fsm.Network{Prefix: netip.MustParsePrefix("10.0.0.0/8")}.Put())
+	f.Apply(fsm.PutObject{Kind: fsm.ObjectQuota, ID: "vm:other", Data: "{}"})
+	f.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Limit, Rate: fsm.Rate{Packets: 1000}})
+	ports := []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}, {Protocol: 17, First: 135, Last: 139}, {Protocol: 47}}
+	closed := f.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: ports}).Block.ID
+	f.Apply(feature.PutObject(fsm.ObjectException, "e1", fsm.Exception{Block: closed, VM: "venet"}, 0))
+	f.Apply(feature.PutObject(fsm.ObjectException, "e2", fsm.Exception{Block: closed, Remote: "192.0.2.0/24"}, 0))
+	return f.View(), nics
+}
+
+// Admins save their firewall with "nft list ruleset". If nft refused one of our tables, the node would boot without a firewall.
+func TestEveryRestrictionLoadsAsNftPrintsIt(t *testing.T) {
+	view, nics := restrictEverything(t)
+	log := slog.New(slog.DiscardHandler)
+	for _, f := range features() {
+		for _, r := range f.New(feature.Node{Log: log, DataDir: t.TempDir(), Now: time.Now}).Restrictions {
+			t.Run(r.Names().Table, func(t *testing.T) {
+				ns, now := testnet.NewNamespace(t), time.Now()
+				tables := nft.NewTables(nft.Options{NetNS: ns.FD})
+				t.Cleanup(func() { _ = tables.Close() })
+				o := restrict.Options{Kernel: tables.Open(r.Names().Table), Dir: t.TempDir(), Links: links.New(log), Now: func() time.Time { return now }}
+				o.Links.Set(links.Link{Index: 1, Name: "lo"})
+				featuretest.Open(t, r, o)
+				for range 2 { // some rules come later
+					featuretest.Sync(t, r, featuretest.Current(view, nics))
+					now = now.Add(time.Minute)
+				}
+				if !strings.Contains(ns.Run("nft", "list", "ruleset"), "hook egress") {
+					t.Fatal("it has no rules for the macvtap; add it to restrictEverything")
+				}
+				ns.ReloadRuleset()
+				if _, err := r.Boot(t.Context(), o.Kernel, o.Dir); err != nil {
+					t.Fatal(err)
+				}
+				if rules := ns.Run("nft", "list", "ruleset"); strings.Contains(rules, "vnet1") {
+					t.Errorf("after a boot, the rules name a VM's interface:\n%s", rules)
+				}
+				ns.ReloadRuleset()
+			})
+		}
+	}
+}
