@@ -1,6 +1,7 @@
 package enforcing
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 
@@ -71,7 +72,7 @@ func (r *reconciler) SetLocal(l enforce.Local) {
 func (r *reconciler) Problem() string {
 	_, why := r.Standing()
 	if why == "" {
-		return r.status().Kept
+		return cmp.Or(r.status().Kept, r.status().Warning)
 	}
 	return r.Title + ": " + why
 }

@@ -1,7 +1,9 @@
 package enforcing
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/internal/loop"
@@ -48,7 +50,7 @@ func (e *Enforcer) awaitRestrictions(ctx context.Context, index uint64) error {
 		made := r.localCalls.made
 		r.mu.Unlock()
 		if err := r.wait(ctx, func() bool { return r.reconciled >= index && r.localCalls.enforced >= made }); err != nil {
-			return err
+			return fmt.Errorf("%s: %w", cmp.Or(r.Problem(), r.Title), err)
 		}
 	}
 	return nil

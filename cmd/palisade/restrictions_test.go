@@ -27,11 +27,12 @@ func restrictEverything(t *testing.T) (*fsm.View, map[string][]fsm.NIC) {
 	settings.SourceGuard = true
 	f.Apply(fsm.PutSettings{Settings: settings})
 	nics := map[string][]fsm.NIC{
-		"bridged": {{MAC: fsm.MAC{2, 1}, Tap: "vnet1", Network: fsm.NetworkBridge}},
-		"routed":  {{MAC: fsm.MAC{2, 2}, Tap: "rt0", Network: fsm.NetworkRouted}},
-		"macvtap": {{MAC: fsm.MAC{2, 3}, Tap: "lo", Network: fsm.NetworkMacvtap}},
-		"venet":   {{}},
-		"unknown": {{MAC: fsm.MAC{2, 4}, Tap: "vnet4", Network: fsm.NetworkBridge}},
+		"bridged":  {{MAC: fsm.MAC{2, 1}, Tap: "vnet1", Network: fsm.NetworkBridge}},
+		"routed":   {{MAC: fsm.MAC{2, 2}, Tap: "rt0", Network: fsm.NetworkRouted}},
+		"macvtap":  {{MAC: fsm.MAC{2, 3}, Tap: "lo", Network: fsm.NetworkMacvtap}},
+		"starting": {{MAC: fsm.MAC{2, 5}, Network: fsm.NetworkBridge}},
+		"venet":    {{}},
+		"unknown":  {{MAC: fsm.MAC{2, 4}, Tap: "vnet4", Network: fsm.NetworkBridge}},
 	}
 	for id, cards := range nics {
 		if n := cards[0].MAC[1]; id != "unknown" {

@@ -15,7 +15,7 @@ import (
 // terms are those of a gate. A measure without a rate only learns the VM's connections.
 type terms struct {
 	Rate     uint64 `json:"rate,omitempty"`     // how many packets of new connections pass in a second
-	Arriving bool   `json:"arriving,omitempty"` // the VM does not run on this node, or not yet
+	Arriving bool   `json:"arriving,omitempty"` // the VM migrates to this node, and does not run here yet
 	// Links lead from this node to the VM in another subnet. Their names come from the state, so they are the same after a boot.
 	Links []restrict.Card `json:"links,omitempty"`
 }
@@ -43,13 +43,13 @@ func newGates() gates {
 func decide(s *restrict.State) (measures []measure) {
 	links, victims := linksFromHere(s), attacked(s.View)
 	for _, vm := range s.VMs {
-		learning := terms{Arriving: vm.Node != s.Local.Node, Links: links[vm.ID]}
+		learning := terms{Arriving: vm.Node != s.Local.Node && vm.Destination == s.Local.Node, Links: links[vm.ID]}
 		learn := victims[vm.ID]
 		for _, b := range s.BlocksOf(vm) {
 			if b.Kind == fsm.Gate {
 				gate := learning
 				gate.Rate, learn = cmp.Or(b.Rate.Packets, fsm.DefaultGateRate), true
-				measures = append(measures, measure{VM: vm.ID, Block: b.ID, What: "a gate", Terms: gate})
+				measures = append(measures, restrict.OfBlock(b, vm.ID, "a gate", gate))
 			}
 		}
 		// A VM that is still migrating to this node sends nothing here yet, so its connections can't be learned before it runs here.

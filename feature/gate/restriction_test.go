@@ -35,6 +35,7 @@ func TestAGateClosesWithoutQuorum(t *testing.T) {
 func TestAGateLearnsTheClientsOfAnArrivingVM(t *testing.T) {
 	b := newBed(t)
 	b.apply(fsm.ObserveVM{ID: "vm-1", NICs: b.nics["vm-1"], Node: "n2", Phase: fsm.PhaseRunning, Epoch: 2})
+	b.apply(fsm.ObserveVM{ID: "vm-1", NICs: b.nics["vm-1"], Node: "n1", Phase: fsm.PhaseIncoming, Epoch: 3})
 	b.apply(fsm.DeclareVM{ID: "vm-1", Owner: "ann"})
 	block := b.apply(fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Kind: fsm.Gate}).Block
 	b.reconcile()
@@ -49,4 +50,13 @@ func TestAGateLearnsTheClientsOfAnArrivingVM(t *testing.T) {
 		}
 		b.now = b.now.Add(learnTime)
 	}
+}
+
+// TestAGateClosesForAVMThatStartsWithoutQuorum: the state still has the VM on the node that has failed.
+func TestAGateClosesForAVMThatStartsWithoutQuorum(t *testing.T) {
+	b := newBed(t)
+	b.apply(fsm.ObserveVM{ID: "vm-1", NICs: b.nics["vm-1"], Node: "n2", Phase: fsm.PhaseRunning, Epoch: 2})
+	b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Gate})
+	b.reconcile()
+	b.is(true, "after it has learned")
 }

@@ -64,9 +64,9 @@ func render(p *plan) (rules restrict.Rules) {
 			for _, at := range of {
 				cards = append(cards, at.Card)
 			}
-			rules.Tables = append(rules.Tables, restrict.OnDevices(tableOf(family, of, p.Booting), cards)...)
+			rules.Tables = append(rules.Tables, restrict.OnDevices(tableOf(family, of), cards)...)
 		default:
-			rules.Tables = append(rules.Tables, tableOf(family, of, p.Booting))
+			rules.Tables = append(rules.Tables, tableOf(family, of))
 		}
 	}
 	return rules
@@ -83,17 +83,25 @@ func placesOf(p *plan, rules *restrict.Rules) (places []place) {
 			strictest[m.VM] = m.Terms
 		}
 	}
-	rules.Delayed = map[string]string{}
+	rules.Open = map[string]string{}
 	for _, m := range p.Measures {
-		if m.Terms.Rate > 0 && p.Now.Before(learned[m.VM]) {
-			rules.Delayed[m.Block] = fmt.Sprintf("VM %s: its connections are learned first", m.VM)
+		switch {
+		case m.Terms.Rate == 0:
+		case p.Now.Before(learned[m.VM]):
+			rules.Open[m.Block], rules.Delayed = fmt.Sprintf("VM %s: its connections are learned first", m.VM), true
 			rules.ExpireAt(learned[m.VM])
+		case m.Terms.Arriving:
+			rules.Open[m.Block] = fmt.Sprintf("VM %s: the gate closes when its migration to this node has ended", m.VM)
 		}
 	}
 	for _, vm := range slices.Sorted(maps.Keys(strictest)) {
 		gate := strictest[vm]
 		closed := gate.Rate > 0 && !p.Now.Before(learned[vm])
-		for _, c := range p.CardsOf(vm) {
+		cards := p.CardsOrMACs(vm)
+		if len(gate.Links) > 0 { // by its MAC address, a packet would meet the gate at each bridge before the link
+			cards = p.CardsOf(vm)
+		}
+		for _, c := range cards {
 			places = append(places, place{c, vm, gate.Rate, closed && !gate.Arriving})
 		}
 		for _, c := range gate.Links {
@@ -103,10 +111,10 @@ func placesOf(p *plan, rules *restrict.Rules) (places []place) {
 	return places
 }
 
-func tableOf(family table.Family, places []place, booting bool) table.Table {
+func tableOf(family table.Family, places []place) table.Table {
 	learn := table.Chain{Name: "from_vms", Hook: "prerouting", Priority: priority}
 	gate := table.Chain{Name: "to_vms", Hook: "postrouting", Priority: priority}
-	if !booting {
+	if !slices.ContainsFunc(places, func(p place) bool { return p.Interface() == "" }) {
 		gate.Rules = []string{"oifname != @" + setClosed + " return"}
 	}
 	t := table.Table{Family: family}
@@ -118,7 +126,7 @@ func tableOf(family table.Family, places []place, booting bool) table.Table {
 		if p.closed {
 			gate.Rules = append(gate.Rules, p.Match(fsm.In)+" goto gate"+name)
 		}
-		if p.closed && !booting {
+		if p.closed && p.Interface() != "" {
 			closed = append(closed, p.Interface())
 		}
 		if declared[name] {

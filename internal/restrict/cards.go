@@ -133,7 +133,7 @@ func (h *host) guest(vm *fsm.VM) (g Guest) {
 		g.Cards = append(g.Cards, cards...)
 		// Until the hypervisor names a tap, the agent may list the same card a second time, with the tap that it has found itself.
 		listedAgain := slices.ContainsFunc(g.NICs, func(o fsm.NIC) bool { return o.MAC == n.MAC && n.Tap == "" && o.Tap != "" })
-		if len(cards) == 0 && runs && !listedAgain {
+		if len(cards) == 0 && runs && !listedAgain && !onVenet(n) { // on venet, a container without addresses has no packets
 			g.Unseen = fmt.Sprintf("the node's interface for %v is not known, or other VMs have it, too", n.MAC)
 		}
 	}

@@ -24,6 +24,10 @@ func Everywhere(t table.Table, cards []Card) []table.Table {
 	return append([]table.Table{bridged, routed}, OnDevices(t, cards)...)
 }
 
+// VLAN0 names an optional chain for frames with the tag of VLAN 0 that a VM sends through a macvtap. Rules can't read the headers behind a
+// tag there. Switches ignore this tag, so it would be a way around the rules.
+const VLAN0 = "vlan0"
+
 const (
 	fromVM, toVM  = "device_from_vm", "device_to_vm" // the chains that the base chains of devices call
 	macvtapSuffix = "_macvtap"
@@ -40,6 +44,10 @@ func OnDevices(t table.Table, cards []Card) []table.Table {
 	out := table.Table{Family: table.Netdev, Sets: t.Sets, Devices: map[string]table.Device{}}
 	from, to := table.Chain{Name: fromVM}, table.Chain{Name: toVM}
 	for _, c := range t.Chains {
+		// A device's card is never recognized by its MAC address, and nft could not load such a rule here as it prints it.
+		c.Rules = slices.DeleteFunc(slices.Clone(c.Rules), func(rule string) bool {
+			return strings.HasPrefix(rule, ByMAC.Field(fsm.Out)) || strings.HasPrefix(rule, ByMAC.Field(fsm.In))
+		})
 		switch c.Hook {
 		case Hook(fsm.Out):
 			from.Rules, out.Priority = c.Rules, c.Priority
@@ -49,11 +57,10 @@ func OnDevices(t table.Table, cards []Card) []table.Table {
 			out.Chains = append(out.Chains, c, mirror(c))
 		}
 	}
-	// On egress, rules can't read the headers behind a VLAN tag. Switches ignore a tag with VLAN 0, so it would be a way around the rules.
 	sent := mirror(from)
-	if len(sent.Rules) > 0 {
-		const dropVLAN0 = " @ll,112,16 & 0x0fff == 0 drop"
-		sent.Rules = append([]string{"@ll,96,16 0x8100" + dropVLAN0, "@ll,96,16 0x88a8" + dropVLAN0}, sent.Rules...)
+	if slices.ContainsFunc(t.Chains, func(c table.Chain) bool { return c.Name == VLAN0 }) {
+		const inVLAN0 = " @ll,112,16 & 0x0fff == 0 goto " + VLAN0 + macvtapSuffix
+		sent.Rules = append([]string{"@ll,96,16 0x8100" + inVLAN0, "@ll,96,16 0x88a8" + inVLAN0}, sent.Rules...)
 	}
 	out.Chains = append(out.Chains, from, to, sent, mirror(to))
 	for _, c := range cards {

@@ -20,6 +20,7 @@ type Status struct {
 	Delayed bool   // a block of that state comes into force in a moment
 	Active  bool   // there are measures
 	Kept    string // names the measures that stay although a restored state lacks them
+	Warning string // the error of Definition.Around, if the tables are in force all the same
 	Unsaved string // why the measures would not be in force after a boot
 }
 
@@ -37,7 +38,7 @@ type outcome[T any] struct {
 // kernel can't have any.
 func (o *outcome[T]) conclude(rules Rules, unhooked map[string]error, noDevices error) {
 	p := &o.plan
-	o.Active, o.Delayed, o.open = len(p.Measures) > 0, len(rules.Delayed) > 0, map[string]string{}
+	o.Active, o.Delayed, o.open = len(p.Measures) > 0, rules.Delayed, map[string]string{}
 	if p.View != nil {
 		o.Index = p.View.Index()
 	}
@@ -50,7 +51,7 @@ func (o *outcome[T]) conclude(rules Rules, unhooked map[string]error, noDevices 
 			}
 		}
 	}
-	maps.Copy(o.open, rules.Delayed)
+	maps.Copy(o.open, rules.Open)
 	for _, m := range p.Measures {
 		for _, id := range p.VMsOf(&m) {
 			if why := p.Guests[id].Unseen; why != "" && m.What != "" {

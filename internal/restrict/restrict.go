@@ -5,6 +5,7 @@ package restrict
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -32,7 +33,8 @@ type Definition[T any] struct {
 	Reads func(s *State, o *fsm.Object) bool
 	// Away returns the ids of VMs on other nodes whose packets pass this one. They are added to State.VMs.
 	Away func(s *State) []string
-	// Around is called instead of write, which brings the kernel to a plan. It is for features that must read counters before they go.
+	// Around is called instead of write, which brings the kernel to a plan. It is for features that must read counters before they go. If it
+	// fails although write has succeeded, the node reports the error, and calls it again later.
 	Around func(ctx context.Context, p *Plan[T], write func() error) error
 	// Count is called once a second, to read counters.
 	Count func(ctx context.Context)
@@ -74,15 +76,21 @@ type Measure[T any] struct {
 	VM     string   `json:"vm,omitempty"`     // "" for all VMs
 	Exempt []string `json:"exempt,omitempty"` // sorted ids of the VMs that a measure for all leaves out
 	Block  string   `json:"block,omitempty"`  // id of the block that it enforces, if any
-	// What describes it for people: "a gate". After a restore, a measure with the same VM and What takes the place of a kept one. What is
-	// empty for a measure that drops nothing, such as counting; that is not kept.
-	What  string `json:"what,omitempty"`
-	Terms T      `json:"terms"`
+	// What describes it for people: "a gate". It is empty for a measure that drops nothing, such as counting, which a restore does not keep.
+	What string `json:"what,omitempty"`
+	// Effect tells measures with the same What apart. After a restore, one with the same VM, What and Effect takes the place of a kept one.
+	Effect string `json:"effect,omitempty"`
+	Terms  T      `json:"terms"`
 
 	// Decide leaves the other fields empty.
 
 	Index uint64    `json:"index"` // a log index at which the state wanted it
 	Since time.Time `json:"-"`     // when it began; zero if an earlier process may have enforced it
+}
+
+// OfBlock returns the measure by which a block is enforced for a VM, or for all if vm is "".
+func OfBlock[T any](b *fsm.Block, vm, what string, terms T) Measure[T] {
+	return Measure[T]{VM: vm, Block: b.ID, What: what, Effect: fmt.Sprintf("%s %v %v", b.Direction, b.Ports, b.Rate), Terms: terms}
 }
 
 // Plan is what the tables of a node are made of.
@@ -123,13 +131,24 @@ func (p *Plan[T]) CardsOf(vms ...string) (cards []Card) {
 	return cards
 }
 
+// CardsOrMACs returns the cards of a VM. If it has no interface yet, they are recognized by their MAC addresses, so that rules are in force
+// before the VM starts or arrives. Other VMs can forge these, so they must earn no exception and cause no bill.
+func (p *Plan[T]) CardsOrMACs(vm string) []Card {
+	g := p.Guests[vm]
+	if len(g.Cards) > 0 {
+		return g.Cards
+	}
+	return slices.DeleteFunc(slices.Clone(g.AtBoot), func(c Card) bool { return c.Key != ByMAC })
+}
+
 // Rules is the result of Definition.Render.
 type Rules struct {
 	Tables []table.Table
 	// Expires is when the same plan gives other tables; zero for never.
 	Expires time.Time
-	// Delayed has the blocks that come into force only then, with the reason.
-	Delayed map[string]string
+	// Open has the blocks that these tables do not enforce yet, with the reason. Delayed says that one of them comes into force at Expires.
+	Open    map[string]string
+	Delayed bool
 }
 
 // ExpireAt moves Expires to a time, unless it is earlier already.

@@ -1,6 +1,8 @@
 package restrict_test
 
 import (
+	"context"
+	"errors"
 	"maps"
 	"net/netip"
 	"os"
@@ -27,7 +29,7 @@ var mute = restrict.Definition[struct{}]{
 	Decide: func(s *restrict.State) (measures []restrict.Measure[struct{}]) {
 		for _, vm := range s.VMs {
 			for _, b := range s.BlocksOf(vm) {
-				measures = append(measures, restrict.Measure[struct{}]{VM: vm.ID, Block: b.ID, What: "silence"})
+				measures = append(measures, restrict.OfBlock(b, vm.ID, "silence", struct{}{}))
 			}
 		}
 		return measures
@@ -35,7 +37,7 @@ var mute = restrict.Definition[struct{}]{
 	Render: func(p *restrict.Plan[struct{}]) restrict.Rules {
 		set := restrict.Set{Name: "muted", Counter: true}
 		for _, m := range p.Measures {
-			set.Cards = append(set.Cards, p.CardsOf(m.VM)...)
+			set.Cards = append(set.Cards, p.CardsOrMACs(m.VM)...)
 		}
 		chain := table.Chain{Name: "sent", Hook: restrict.Hook(fsm.Out), Rules: set.Rules(fsm.Out, "drop")}
 		return restrict.Rules{Tables: restrict.Everywhere(table.Table{Sets: set.Declare(), Chains: []table.Chain{chain}}, set.Cards)}
@@ -144,7 +146,7 @@ func TestABootGivesNoVMTheRestrictionOfAnother(t *testing.T) {
 			t.Fatal(err)
 		}
 		n.mutes("after the boot", unreported(n.before, nil), macOfA)
-		n.mutes("before the VMs start", leaderless(n.before, nil))
+		n.mutes("before the VMs start", leaderless(n.before, nil), macOfA)
 		n.mutes("with other interfaces", leaderless(n.before, swapped), "tap2")
 	}
 }
@@ -167,7 +169,7 @@ func TestOnlyAStateThatHasCaughtUpRemoves(t *testing.T) {
 	n := newNode(t)
 	n.restart()
 	n.mutes("before the hypervisor answers", unreported(n.before, nil), "tap1")
-	n.mutes("when the interface is another VM's", unreported(n.before, map[string][]fsm.NIC{"b": nicOf("b", "tap1")}))
+	n.mutes("when the interface is another VM's", unreported(n.before, map[string][]fsm.NIC{"b": nicOf("b", "tap1")}), macOfA)
 	n.mutes("with an older state", leaderless(n.before, usual), "tap1")
 	n.block = n.state.Apply(fsm.LiftBlock{ID: n.block.ID}).Block
 	n.state.Apply(fsm.AddBlock{Target: fsm.Target{VM: "b"}})
@@ -259,5 +261,29 @@ func TestTroubleWithTheDiskIsSaid(t *testing.T) {
 	n.mutes("while nothing can be saved", n.current(), "tap1")
 	if n.Status().Unsaved == "" {
 		t.Error("the node does not say that the restriction is not saved")
+	}
+}
+
+func TestAnotherEffectDoesNotReplaceWhatIsKept(t *testing.T) {
+	n := newNode(t)
+	backup := n.state.View()
+	n.state.Apply(fsm.AddBlock{Target: fsm.Target{VM: "a"}, Reason: "abuse", Kind: fsm.Limit, Rate: fsm.Rate{Packets: 10}})
+	n.mutes("with two blocks", n.current(), "tap1")
+	n.mutes("in a fleet that was set back", featuretest.Current(backup, usual), "tap1")
+	if measures := n.Plan().Measures; len(measures) != 2 {
+		t.Errorf("in force are %+v", measures)
+	}
+}
+
+func TestAFeaturesOwnTroubleCostsNoReceipt(t *testing.T) {
+	n, troubled := newNode(t), mute
+	troubled.Around = func(_ context.Context, _ *restrict.Plan[struct{}], write func() error) error {
+		return errors.Join(write(), errors.New("its file can't be read"))
+	}
+	n.Restriction = restrict.New(troubled)
+	featuretest.Open(t, n.Restriction, restrict.Options{Kernel: n.kernel, Dir: n.dir})
+	n.mutes("all the same", featuretest.Current(n.state.View(), swapped), "tap2")
+	if r, warning := n.receipt(), n.Status().Warning; !r.Enforced || !strings.Contains(warning, "can't be read") {
+		t.Errorf("the receipt is %+v, and the node says %q", r, warning)
 	}
 }

@@ -46,7 +46,7 @@ func (k Key) Field(d fsm.Direction) string {
 // Type returns the type of a set of such keys.
 func (k Key) Type() string { return keys[k].setType }
 
-// Interface returns the name of the card's interface on the node, "" while the node boots.
+// Interface returns the name of the card's interface on the node, "" if the card is recognized without it.
 func (c Card) Interface() string {
 	if !strings.HasPrefix(c.Key.Type(), "ifname") {
 		return ""

@@ -22,6 +22,7 @@ type Restriction[T any] struct {
 	o   Options
 
 	dirty    atomic.Bool // the kernel may differ from what a new round would write
+	relinked atomic.Bool // interfaces have changed
 	last     Change      // without events
 	record   record[T]
 	origin   origin
@@ -58,7 +59,7 @@ func (r *Restriction[T]) Open(o Options) {
 		if slices.ContainsFunc(changes, func(c links.Change) bool {
 			return c.Before.Name != c.Now.Name || c.Before.Master != c.Now.Master
 		}) {
-			r.dirty.Store(true)
+			r.relinked.Store(true)
 			o.Wake()
 		}
 	})
@@ -66,7 +67,8 @@ func (r *Restriction[T]) Open(o Options) {
 
 // Sync brings the kernel to a state, as far as that may be trusted. It takes microseconds if nothing has changed for these tables.
 func (r *Restriction[T]) Sync(ctx context.Context, c Change) error {
-	due := r.dirty.Swap(false) || r.concerns(&c)
+	relinked := r.relinked.Swap(false) && len(r.record.Measures) > 0
+	due := r.dirty.Swap(false) || relinked || r.concerns(&c)
 	c.Events = nil
 	r.last = c
 	if due {
@@ -100,8 +102,8 @@ func (r *Restriction[T]) concerns(c *Change) bool {
 		return true
 	case plan.View == nil:
 		return r.current(c)
-	case r.Status().Kept != "": // any log entry can end the reason to keep measures
-		return true
+	case slices.ContainsFunc(r.outcome.Load().kept, func(m Measure[T]) bool { return m.Index > plan.View.Index() }):
+		return true // it is kept until the log reaches its index
 	}
 	return slices.ContainsFunc(c.Events, func(e *fsm.Event) bool {
 		switch {
@@ -109,13 +111,27 @@ func (r *Restriction[T]) concerns(c *Change) bool {
 			return r.Enforces(e.Block)
 		case e.VM != nil:
 			_, here := c.Local.NICs.Lookup(e.VM.ID)
-			_, planned := plan.Guests[e.VM.ID]
-			return here || planned || e.VM.Node == c.Local.Node || slices.Contains(r.away, e.VM.ID)
+			return here || e.VM.Node == c.Local.Node || slices.Contains(r.away, e.VM.ID) || touchesGuest(c.View, e.VM, plan.Guests)
 		case e.Object != nil:
 			return e.Object.Kind == fsm.ObjectNetwork || r.def.Reads != nil && r.def.Reads(&State{View: c.View, Local: &c.Local}, e.Object)
 		}
 		return e.Guard != nil || e.Settings != nil || e.Fleet != nil
 	})
+}
+
+// touchesGuest reports whether a VM is one of the guests, or has the MAC address of one.
+func touchesGuest(view *fsm.View, vm *fsm.VM, guests map[string]Guest) bool {
+	if _, found := guests[vm.ID]; found || len(guests) == 0 {
+		return found
+	}
+	for _, n := range vm.NICs {
+		for twin := range view.VMsWithHardware(n.MAC) {
+			if _, found := guests[twin.ID]; found {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // round computes the tables anew, and writes what differs.
@@ -132,11 +148,31 @@ func (r *Restriction[T]) round(ctx context.Context, c *Change) error {
 	if err != nil {
 		return err
 	}
-	write := func() error { return r.write(ctx, next) }
-	if r.def.Around != nil {
-		return r.def.Around(ctx, &next.plan, write)
+	if r.def.Around == nil {
+		return r.write(ctx, next)
 	}
-	return write()
+	err = r.def.Around(ctx, &next.plan, func() error { return r.write(ctx, next) })
+	if written := r.outcome.Load() == next; err == nil || !written {
+		return err
+	}
+	warned := *next
+	warned.Warning = r.def.Title + ": " + err.Error()
+	r.outcome.Store(&warned)
+	if r.expires.IsZero() {
+		r.expireAt(r.o.Now().Add(retryPause))
+	}
+	return nil
+}
+
+// expireAt asks for the next round at a time, or for none if that is zero.
+func (r *Restriction[T]) expireAt(t time.Time) {
+	if r.timer != nil {
+		r.timer.Stop()
+	}
+	r.expires = t
+	if !t.IsZero() {
+		r.timer = time.AfterFunc(t.Sub(r.o.Now()), r.o.Wake)
+	}
 }
 
 // write brings the kernel to a plan, and publishes the outcome once the tables were read back.
@@ -145,12 +181,7 @@ func (r *Restriction[T]) write(ctx context.Context, next *outcome[T]) error {
 	if err != nil {
 		return err
 	}
-	if r.timer != nil {
-		r.timer.Stop()
-	}
-	if r.expires = rules.Expires; !r.expires.IsZero() {
-		r.timer = time.AfterFunc(r.expires.Sub(r.o.Now()), r.o.Wake)
-	}
+	r.expireAt(rules.Expires)
 	next.conclude(rules, r.o.Kernel.Unenforced(), r.families[table.Netdev])
 	if next.Kept != "" && next.Kept != r.Status().Kept {
 		r.o.Log.Warn(next.Kept)
