@@ -1,7 +1,9 @@
 package allvms
 
 import (
+	"maps"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/enforce/table"
@@ -23,16 +25,22 @@ var (
 // in no set is treated as a new VM's; the rules expire when its claimTime is over.
 func interfaceSets(p *plan, rules *restrict.Rules) []table.Set {
 	var taps, others []string
-	shared, ofVMs, names := []string{restrict.Venet}, map[string]bool{restrict.Venet: true}, map[int]string{}
-	for _, g := range p.Guests {
+	running, ofVMs, names := map[string][]fsm.NIC{}, map[string]bool{}, map[int]string{}
+	for id, g := range p.Guests {
+		if g.Here {
+			running[id] = g.NICs
+		}
 		for _, c := range g.Cards {
-			ofVMs[c.Interface()] = true
 			if c.Key == restrict.ByInterface {
-				taps = append(taps, c.Interface())
-			} else {
-				shared = append(shared, c.Interface())
+				taps = append(taps, c.Element)
 			}
 		}
+	}
+	ofSeveral := restrict.SharedTaps(maps.All(running))
+	delete(ofSeveral, "")
+	shared := append(slices.Collect(maps.Keys(ofSeveral)), restrict.Venet)
+	for _, name := range slices.Concat(taps, shared) {
+		ofVMs[name] = true
 	}
 	for _, l := range p.Links {
 		names[l.Index] = l.Name

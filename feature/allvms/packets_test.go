@@ -22,11 +22,11 @@ import (
 type bed struct {
 	*testnet.Net
 	*restrict.Restriction[terms]
-	links *links.Monitor
-	t     *testing.T
-	fleet *apitest.Fleet
-	now   time.Time
-	nics  map[string][]fsm.NIC
+	options restrict.Options
+	t       *testing.T
+	fleet   *apitest.Fleet
+	now     time.Time
+	nics    map[string][]fsm.NIC
 }
 
 func newBed(t *testing.T) *bed {
@@ -34,12 +34,19 @@ func newBed(t *testing.T) *bed {
 	b := &bed{t: t, Net: testnet.New(t), fleet: apitest.New(t), now: time.Now(), nics: map[string][]fsm.NIC{}}
 	tables := nft.NewTables(nft.Options{NetNS: b.Host.NS.FD})
 	t.Cleanup(func() { _ = tables.Close() })
-	b.Restriction, b.links = newRestriction(), links.New(slog.New(slog.DiscardHandler))
-	featuretest.Open(t, b.Restriction, restrict.Options{Kernel: tables.Open("allvms"), Links: b.links, Now: func() time.Time { return b.now }})
+	b.options = restrict.Options{
+		Kernel: tables.Open("allvms"), Dir: t.TempDir(), Links: links.New(slog.New(slog.DiscardHandler)), Now: func() time.Time { return b.now },
+	}
+	b.restart()
 	b.run("bridged", fsm.NIC{MAC: fsm.MAC{2, 1}, Tap: "vnet1", Network: fsm.NetworkBridge})
 	b.run("routed", fsm.NIC{MAC: fsm.MAC{2, 3}, Tap: "rt0", Network: fsm.NetworkRouted})
 	b.sees("up0", "vnet1", "rt0")
 	return b
+}
+
+func (b *bed) restart() {
+	b.Restriction = newRestriction()
+	featuretest.Open(b.t, b.Restriction, b.options)
 }
 
 func (b *bed) run(id string, nic fsm.NIC) {
@@ -53,7 +60,7 @@ func (b *bed) sees(names ...string) {
 	for i, name := range names {
 		all = append(all, links.Link{Index: i + 1, Name: name, Kind: "veth", MAC: fsm.MAC{2}})
 	}
-	b.links.Set(all...)
+	b.options.Links.Set(all...)
 }
 
 func (b *bed) reconcile() {
@@ -132,6 +139,38 @@ func TestAPortIsClosedForAllVMsAndNotForTheNode(t *testing.T) {
 	b.fleet.Apply(closePort(fsm.In))
 	b.reconcile()
 	b.check("the other direction", func(f *testnet.Flow) bool { return f.To != b.Host && f.To != b.Outside })
+}
+
+func TestAVMThatStartedWithoutTheAgentStaysClosed(t *testing.T) {
+	b := newBed(t)
+	b.fleet.Apply(closePort(fsm.Out))
+	b.reconcile()
+	b.sees("up0", "vnet1", "rt0", "vnet2")
+	b.restart()
+	for range 2 {
+		featuretest.Sync(t, b.Restriction, restrict.Change{View: b.fleet.View(), CaughtUp: true})
+		b.check("while the hypervisor hangs", from(b.Blocked, b.Innocent, b.Routed))
+		b.now = b.now.Add(claimTime)
+	}
+}
+
+func TestAKeptBlockSparesProtectedVMs(t *testing.T) {
+	b := newBed(t)
+	b.fleet.Apply(fsm.PutGuard{VM: "bridged"})
+	backup := b.fleet.View()
+	b.fleet.Apply(fsm.DeleteGuard{VM: "bridged"})
+	b.fleet.Apply(closePort(fsm.Out))
+	b.reconcile()
+	featuretest.Sync(t, b.Restriction, featuretest.Current(backup, b.nics))
+	b.check("in a fleet that was set back", from(b.Innocent, b.Routed))
+}
+
+func TestASharedInterfaceIsClosedWithoutAddresses(t *testing.T) {
+	b := newBed(t)
+	b.run("twin", fsm.NIC{MAC: fsm.MAC{2, 4}, Tap: "rt0"})
+	b.fleet.Apply(closePort(fsm.Out))
+	b.reconcile()
+	b.check("two VMs on rt0", from(b.Blocked, b.Innocent, b.Routed))
 }
 
 func TestContainersOnOneInterfaceHaveTheirOwnExceptions(t *testing.T) {

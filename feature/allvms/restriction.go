@@ -37,21 +37,24 @@ func decide(s *restrict.State) (measures []measure) {
 	if len(blocks) == 0 {
 		return nil
 	}
-	exceptions := map[string][]fsm.Exception{} // by block
+	type holder struct{ block, vm, account string }
+	exceptions := map[holder][]fsm.Exception{}
 	for _, e := range s.View.Exceptions() {
-		exceptions[e.Block] = append(exceptions[e.Block], e)
+		of := holder{e.Block, e.VM, e.Account}
+		exceptions[of] = append(exceptions[of], e)
 	}
 	for _, b := range blocks {
 		_, what := httpapi.EffectOf(b)
-		m := measure{Block: b.ID, What: what, Terms: terms{Direction: b.Direction, Ports: b.Ports, Rate: b.Rate}}
-		for _, e := range exceptions[b.ID] {
+		m := restrict.OfBlock(b, "", what, terms{Direction: b.Direction, Ports: b.Ports, Rate: b.Rate})
+		for _, e := range exceptions[holder{block: b.ID}] {
 			if p := e.RemotePrefix(); p.IsValid() {
 				m.Terms.Remotes = append(m.Terms.Remotes, p)
 			}
 		}
 		for _, vm := range s.VMs {
 			_, protected := s.View.GuardedVMs()[vm.ID]
-			if protected || slices.ContainsFunc(exceptions[b.ID], func(e fsm.Exception) bool { return e.Covers(vm) }) {
+			own := slices.Concat(exceptions[holder{block: b.ID, vm: vm.ID}], exceptions[holder{block: b.ID, account: vm.Owner}])
+			if protected || slices.ContainsFunc(own, func(e fsm.Exception) bool { return e.Covers(vm) }) {
 				m.Exempt = append(m.Exempt, vm.ID)
 			}
 		}

@@ -18,7 +18,7 @@ func render(p *plan) (rules restrict.Rules) {
 	if !p.Booting {
 		t.Sets = interfaceSets(p, &rules)
 	}
-	entries := map[fsm.Direction][]string{}
+	entries, unreadable := map[fsm.Direction][]string{}, table.Chain{Name: restrict.VLAN0}
 	for _, m := range p.Measures {
 		affected := p.CardsOf(p.VMsOf(&m)...)
 		cards = append(cards, affected...)
@@ -27,6 +27,9 @@ func render(p *plan) (rules restrict.Rules) {
 			set, chainsOf = restrict.Set{Name: m.Block + "_vms", Cards: affected}, only
 		}
 		t.Sets = append(append(t.Sets, set.Declare()...), restrict.DropCounters(m.Block))
+		if !p.Booting && m.Terms.Direction != fsm.In {
+			unreadable.Rules = append(unreadable.Rules, "iifname != @"+set.NameFor(restrict.ByInterface)+" drop")
+		}
 		for _, d := range restrict.Directions(m.Terms.Direction) {
 			chains, meters := chainsOf(set, &m, d)
 			t.Sets, t.Chains = append(t.Sets, meters...), append(t.Chains, chains...)
@@ -40,6 +43,7 @@ func render(p *plan) (rules restrict.Rules) {
 			t.Chains = append(t.Chains, table.Chain{Name: restrict.Hook(d), Hook: restrict.Hook(d), Priority: priority, Rules: entries[d]})
 		}
 	}
+	t.Chains = append(t.Chains, unreadable)
 	rules.Tables = restrict.Everywhere(t, cards)
 	return rules
 }
