@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,14 +25,15 @@ type meter struct {
 	node   feature.Node
 	tables *restrict.Restriction[ruleTerms]
 
-	mu          sync.Mutex // guards all that follows
-	ledger      *ledger    // nil until it is read
-	following   bool       // the readings are those of the cards that the kernel counts now
+	mu          sync.Mutex      // guards all that follows
+	ledger      *ledger         // nil until it is read
+	following   bool            // the readings are those of the cards that the kernel counts now
+	unbooked    map[string]bool // the cards that the kernel has counted since following became false
 	read, saved time.Time
 }
 
 func newMeter(n feature.Node) *meter {
-	m := &meter{node: n}
+	m := &meter{node: n, unbooked: map[string]bool{}}
 	m.tables = m.newRestriction()
 	return m
 }
@@ -69,6 +71,13 @@ func (m *meter) around(ctx context.Context, p *plan, write func() error) error {
 		err = m.beginReadings(ctx, p.View, cards, counting)
 	}
 	m.following = err == nil && p.View != nil
+	if m.following {
+		clear(m.unbooked)
+		return nil
+	}
+	for element := range cards {
+		m.unbooked[element] = true
+	}
 	return err
 }
 
@@ -96,6 +105,7 @@ func (m *meter) endReadings(ctx context.Context, view *fsm.View, cards map[strin
 	if view != nil {
 		m.read = m.node.Now()
 		m.ledger.take(counters, view, m.read)
+		m.noteUnseen(view)
 		maps.DeleteFunc(readings, func(element string, r *reading) bool {
 			return cards[element].vm == "" || r.Network != "" && r.Network != cards[element].Network // other tables will count it
 		})
@@ -121,6 +131,9 @@ func (m *meter) beginReadings(ctx context.Context, view *fsm.View, cards map[str
 	}
 	for element, r := range added {
 		r.Bytes, page.Readings[element] = counters[element], r
+		if m.unbooked[element] {
+			m.ledger.row(rowOf(view, cards[element].vm, now)).Gap = "it ran while the node did not have the fleet's state"
+		}
 	}
 	changed := page.Counting != counting
 	for element, r := range page.Readings {
@@ -182,7 +195,19 @@ func (m *meter) collect(ctx context.Context, view *fsm.View) error {
 		}
 	}
 	m.ledger.take(counters, view, m.read)
+	m.noteUnseen(view)
 	return nil
+}
+
+// noteUnseen notes a gap for each VM whose device has no counters. The reason may pass, or be known only to this node.
+func (m *meter) noteUnseen(view *fsm.View) {
+	p := m.tables.Plan()
+	vms, _ := counted(p)
+	for _, id := range vms {
+		if g := p.Guests[id]; g.Unseen != "" && slices.ContainsFunc(g.NICs, fsm.NIC.OnDevice) {
+			m.ledger.row(rowOf(view, id, m.read)).Gap = "it was not counted: " + g.Unseen
+		}
+	}
 }
 
 // save writes the ledger. If that fails, the sums are still in memory, and limits must work all the same.

@@ -218,3 +218,15 @@ func TestCountersOfASavedRulesetAreNotBilledAgain(t *testing.T) {
 		agrees(t, "after the firewall was loaded", b.periods("vm:web")[0], own)
 	}
 }
+
+func TestATimeWithoutCountersStaysIncomplete(t *testing.T) {
+	b := newBed(t)
+	b.change("vm:web", func(q *quota) { q.quotaTerms = quotaTerms{Bytes: 1e12, Counts: countBoth, Then: thenBill} })
+	for _, network := range []string{fsm.NetworkBridge, fsm.NetworkUserspace, fsm.NetworkBridge} {
+		b.run("web", "n1", "ann", fsm.NIC{MAC: fsm.MAC{2, 1}, Tap: "vnet1", Network: network})
+	}
+	b.pass(time.Minute)
+	if got := b.periods("vm:web")[0].Incomplete; len(got) != 1 || !strings.Contains(got[0], "was not counted") {
+		t.Errorf("it is incomplete because %q", got)
+	}
+}

@@ -41,7 +41,7 @@ func decide(s *restrict.State) (measures []measure) {
 		for _, b := range s.BlocksOf(vm) {
 			if b.PublicOnly {
 				_, what := httpapi.EffectOf(b)
-				measures = append(measures, measure{VM: vm.ID, Block: b.ID, What: what, Terms: ruleTerms{b.Direction, b.Rate, networks}})
+				measures = append(measures, restrict.OfBlock(b, vm.ID, what, ruleTerms{b.Direction, b.Rate, networks}))
 			}
 		}
 	}

@@ -60,7 +60,7 @@ func render(p *plan) restrict.Rules {
 	}
 	limits := map[string]limit{}
 	for _, m := range p.Measures {
-		if cards := p.CardsOf(m.VM); len(cards) > 0 {
+		if cards := p.CardsOrMACs(m.VM); len(cards) > 0 {
 			limits[m.Block] = limit{m.Terms, restrict.Set{Name: m.Block, Cards: append(limits[m.Block].Cards, cards...)}}
 		}
 	}
@@ -108,9 +108,14 @@ func (p *layout) tables() []table.Table {
 	for _, c := range classes() {
 		t.Chains = append(t.Chains, table.Chain{Name: "count_" + string(c), Rules: p.set(c).Rules(c.direction(), "accept")})
 	}
+	var unreadable []string
 	for _, l := range p.limits {
 		t.Sets = append(append(t.Sets, l.Declare()...), restrict.DropCounters(l.Name))
+		if l.Direction != fsm.In {
+			unreadable = append(unreadable, "iifname @"+l.NameFor(restrict.ByInterface)+" drop")
+		}
 	}
+	t.Chains = append(t.Chains, table.Chain{Name: restrict.VLAN0, Rules: append(unreadable, "goto count_"+string(sent))})
 	return restrict.Everywhere(t, all.Cards)
 }
 
