@@ -19,21 +19,21 @@ type commands struct {
 }
 
 type exceptCmd struct {
-	Block   string `arg:"" help:"Id of a block on all VMs."`
-	Target  string `arg:"" optional:"" help:"VM id, or a name that only one VM has; an account or a remote network with its flag."`
-	Account bool   `xor:"sort" help:"TARGET is an account: all VMs that it owns, now and later."`
-	Remote  bool   `xor:"sort" help:"TARGET is an address or CIDR that all VMs may reach, such as your relay."`
-	Note    string `help:"Why, for people."`
-	For     string `sets:"duration" placeholder:"DURATION" help:"End by itself after this time, for example 30d or 1y."`
-	Billing string `xor:"sort" enum:",allow,deny" default:"" placeholder:"allow|deny" help:"Instead of TARGET: whether billing may make exceptions."`
+	Block   string  `arg:"" help:"Id of a block on all VMs."`
+	Target  string  `arg:"" optional:"" help:"VM id, or a name that only one VM has; an account or a remote network with its flag."`
+	Account bool    `xor:"sort" help:"TARGET is an account: all VMs that it owns, now and later."`
+	Remote  bool    `xor:"sort" help:"TARGET is an address or CIDR that all VMs may reach, such as your relay."`
+	Note    string  `help:"Why, for people."`
+	For     string  `sets:"duration" placeholder:"DURATION" help:"End by itself after this time, for example 30d or 1y."`
+	Billing *string `xor:"sort" enum:",allow,deny" placeholder:"allow|deny" help:"Instead of TARGET: whether billing may make exceptions."`
 }
 
 func (c *exceptCmd) Run(ctx context.Context, t feature.Terminal) error {
-	if (c.Target == "") == (c.Billing == "") {
+	if (c.Target == "") == (c.Billing == nil) {
 		return errors.New("give either a target, as in: palisade block except b7 mail1, or --billing")
 	}
-	if c.Billing != "" {
-		now := blockBilling{Allowed: c.Billing == "allow"}
+	if c.Billing != nil {
+		now := blockBilling{Allowed: *c.Billing == "allow"}
 		err := t.Put(ctx, "/v1/blocks/"+url.PathEscape(c.Block)+"/billing", now, nil)
 		may := map[bool]string{true: "may", false: "may not"}[now.Allowed]
 		return report(t, err, now, fmt.Sprintf("billing %s make exceptions from %s", may, c.Block))
