@@ -60,7 +60,7 @@ type cli struct {
 	Globals
 
 	Agent    AgentCmd    `cmd:"" help:"Run the peer of this node."`
-	Boot     BootCmd     `cmd:"" help:"Load this node's last ruleset into an empty kernel, before the network starts."`
+	Boot     BootCmd     `cmd:"" help:"Load this node's saved blocks, lists and other restrictions, before the network starts."`
 	Block    BlockCmd    `cmd:"" help:"Block VMs, addresses, accounts and lists, now or later; list and lift blocks."`
 	Unblock  UnblockCmd  `cmd:"" help:"Lift the only block on a VM, an address or an account; if there are several, list them."`
 	Schedule ScheduleCmd `cmd:"" help:"List the blocks that will start or end by themselves, soonest first."`
@@ -89,7 +89,7 @@ type cli struct {
 	Backup  BackupCmd  `cmd:"" help:"Make and check backups."`
 	Restore RestoreCmd `cmd:"" help:"Bring a fleet back from a backup, on this node."`
 	Recover RecoverCmd `cmd:"" help:"Go on from this node alone, after the quorum was lost for good."`
-	Settle  SettleCmd  `cmd:"" help:"After a recovery: allow nodes to remove blocks that only their kernels still have."`
+	Settle  SettleCmd  `cmd:"" help:"After a recovery: allow nodes to remove blocks and other restrictions that only they still have."`
 
 	Hook HookCmd `cmd:"" help:"Commands that other programs of this node call."`
 

@@ -145,7 +145,12 @@ With --again, the node kvm7, whose certificate has ended, gets a new one and sta
 		"backup show": `Example:
 
     palisade backup show fleet.age --identity key.txt`,
-		"boot": `The service palisade-boot runs this once, before the network and libvirt start. It reads the files that the agent keeps in data_dir/boot, and needs no network. If the kernel already has rules of Palisade, it changes nothing, so running it again does no harm.
+		"boot": `The service palisade-boot runs this once, before the network and libvirt start. It loads blocks, lists, blocks on all VMs,
+limits of quotas, gates and anti-spoofing from the files that the agent keeps in data_dir/boot, and needs no network. VMs on macvtap or
+Open vSwitch are restricted only once the agent runs.
+
+It replaces a stale copy of Palisade's tables that nft has loaded from a file, such as /etc/nftables.conf. If Palisade itself has already
+loaded its rules, it changes nothing, so running it again does no harm.
 
 Example:
 
@@ -169,7 +174,8 @@ Example:
 
     palisade node drain node-3 && palisade node retire node-3
     palisade node retire node-3 --force`,
-		"settle": `First look at the blocks that only kernels still have, and block again what is to stay:
+		"settle": `After a restore or a recovery, nodes keep the restrictions that the fleet's state has lost: blocks, blocks on all VMs,
+limits of quotas, gates and anti-spoofing. This command ends them. First look at them, and set again those that are to stay:
 
     palisade node ls
     palisade settle 2`,
