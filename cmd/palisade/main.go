@@ -156,24 +156,31 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int
 		help.All(stdout, parser.Model.Node)
 		return exitOK
 	}
-	if args, err = help.Respell(parser.Model.Node, args); err != nil {
-		return c.fail(stderr, usageError{err})
-	}
-	kctx, err := parser.Parse(args)
+	kctx, err := c.parse(parser, args)
 	if err != nil {
-		return c.fail(stderr, usageOf(err))
-	}
-	c.names = namesOf(kctx.Selected().Positional, kctx.Flags())
-	if err := cleanArguments(kctx); err != nil {
 		return c.fail(stderr, err)
 	}
 	kctx.BindTo(ctx, (*context.Context)(nil))
-	kctx.Bind(&c.Globals, parser, feature.Arguments(args))
+	kctx.Bind(&c.Globals, parser, feature.Arguments(kctx.Args))
 	kctx.BindTo(&c.Globals, (*feature.Terminal)(nil))
 	if err := kctx.Run(); err != nil {
 		return c.fail(stderr, err)
 	}
 	return exitOK
+}
+
+// parse reads a command line into c and checks its flags and arguments. It does not run the command.
+func (c *cli) parse(parser *kong.Kong, args []string) (*kong.Context, error) {
+	args, err := help.Respell(parser.Model.Node, args)
+	if err != nil {
+		return nil, usageError{err}
+	}
+	kctx, err := parser.Parse(args)
+	if err != nil {
+		return nil, usageOf(err)
+	}
+	c.names = namesOf(kctx.Selected().Positional, kctx.Flags())
+	return kctx, cleanArguments(kctx)
 }
 
 func newParser(c *cli, stdout, stderr io.Writer) (*kong.Kong, error) {
