@@ -19,12 +19,15 @@ const module = "github.com/palisade/palisade/"
 // line of their own. CONTRIBUTING.md says what each is for.
 func mayImport() map[string][]string {
 	return map[string][]string{
-		"cmd/palisade": {"agent", "feature", "feature/answer", "feature/antispoof", "feature/apps", "feature/billing", "feature/gate",
+		"cmd/palisade": {"cmd/palisade/internal/setup",
+			"agent", "feature", "feature/answer", "feature/antispoof", "feature/apps", "feature/billing", "feature/gate",
 			"feature/health", "feature/lists", "feature/move", "feature/notify", "feature/record", "feature/sense", "feature/spread",
 			"feature/successor", "feature/timeline", "feature/upgrade", "feature/upstream", "audit", "backup", "httpapi/client", "httpapi/wire",
 			"deploy/fleet", "internal/configtype", "internal/files", "internal/hook", "internal/logs", "internal/text",
 			"internal/dnsupdate", "internal/networks", "feature/watch", "feature/allvms", "feature/quota", "feature/customer", "feature/report",
 			"feature/owners", "feature/recipes", "feature/networks", "internal/loop"},
+		"cmd/palisade/internal/setup": {"agent", "enforce/nft", "enforce/table", "internal/hook", "internal/links", "internal/namespace"},
+
 		"cmd/libvirt-hook":  {"internal/hook"},
 		"billing":           {},
 		"billing/whmcstest": {"billing"},

@@ -69,6 +69,7 @@ func Check(ctx context.Context, o Options) []Finding {
 	}
 	c.kernel(ctx)
 	c.hypervisor()
+	c.networks(ctx)
 	c.clock()
 	return c.found
 }
