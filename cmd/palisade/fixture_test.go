@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/testnet"
 )
 
 // TestFeaturesReadTheObjectsOfARelease: the state hash proves that the objects are unchanged, but not that features still understand them.
@@ -54,5 +56,41 @@ func TestFeaturesReadTheObjectsOfARelease(t *testing.T) {
 		if s.Handler().ServeHTTP(res, req); !strings.Contains(res.Body.String(), want) {
 			t.Errorf("%s lacks %s: %s", path, want, res.Body)
 		}
+	}
+}
+
+// TestBootLoadsTheRestrictionsOfEveryRelease: a node may boot after its package was upgraded, before the new agent has saved anything.
+func TestBootLoadsTheRestrictionsOfEveryRelease(t *testing.T) {
+	const restricted, bystander = "52:54:00:5a:00:03", "52:54:00:5a:00:01" // guest3 and guest1 in test/fixtures/make.sh
+	files, err := filepath.Glob("../../test/fixtures/*/data/boot/restriction-*")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no fixture has saved restrictions: %v", err)
+	}
+	bootDirs := map[string]string{} // by release
+	for _, file := range files {
+		bootDirs[filepath.Base(filepath.Join(file, "../../.."))] = filepath.Dir(file)
+	}
+	for release, dir := range bootDirs {
+		t.Run(release, func(t *testing.T) {
+			ns, data := testnet.NewNamespace(t), t.TempDir()
+			if err := os.CopyFS(filepath.Join(data, "boot"), os.DirFS(dir)); err != nil {
+				t.Fatal(err)
+			}
+			ns.Run("palisade", "boot", "--config", writeNodeConfig(t, data))
+			for table, terms := range map[string]string{
+				"palisade_allvms":  "tcp dport 25 ",
+				"palisade_traffic": "limit rate over 2500000 bytes/second",
+				"palisade_gate":    "limit rate 100/second",
+				"palisade_source":  restricted + " . 10.90.1.3",
+			} {
+				rules := ns.Run("nft", "list", "table", "bridge", table)
+				if !strings.Contains(rules, terms) || !strings.Contains(rules, restricted) {
+					t.Errorf("%s lacks %q for guest3:\n%s", table, terms, rules)
+				}
+				if strings.Contains(rules, bystander) || strings.Contains(rules, `"tap10`) {
+					t.Errorf("%s names guest1, or an interface from before the boot:\n%s", table, rules)
+				}
+			}
+		})
 	}
 }
