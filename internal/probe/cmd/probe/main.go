@@ -66,12 +66,16 @@ func serve(obey func(probe.StationOrder) (answer any, err error)) error {
 	}
 }
 
+var processStart = time.Now() //nolint:gochecknoglobals // nothing changes it
+
 // pace calls send with 0, 1, 2, … at the given rate, until send returns false or ctx ends. After a pause of the machine it catches up, so
 // that the average rate stays the same.
+//
+// All flows of a process are due at the same moments, because waking up costs more than sending. Each process has moments of its own.
 func pace(ctx context.Context, rate int, send func(seq uint64) bool) {
 	tick := max(time.Millisecond, time.Second/time.Duration(rate))
-	start := time.Now()
-	t := time.NewTicker(tick)
+	start := processStart.Add(time.Since(processStart).Truncate(tick))
+	t := time.NewTimer(tick)
 	defer t.Stop()
 	for seq := uint64(0); ; {
 		due := uint64(time.Since(start).Seconds() * float64(rate))
@@ -80,6 +84,7 @@ func pace(ctx context.Context, rate int, send func(seq uint64) bool) {
 				return
 			}
 		}
+		t.Reset(tick - time.Since(processStart)%tick)
 		select {
 		case <-ctx.Done():
 			return
