@@ -21,10 +21,12 @@ type Slots int
 const (
 	OneNode Slots = 1
 	Fleet   Slots = 2
-	Browser Slots = 3
-	QEMU    Slots = 4
+	Browser Slots = 2
+	Crowd   Slots = 3 // a fleet with dozens of flows
+	QEMU    Slots = 3
 
-	slotsPerCore = 5
+	// Agents and probes use the CPU for as long as their test lasts. So with more tests at a time, all of them together take longer.
+	slotsPerCore = 3
 )
 
 // pool is a semaphore for all processes of a machine. Each slot is a lock on a file, so a process that is killed loses its slots.

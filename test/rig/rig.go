@@ -114,6 +114,8 @@ func cost(o fleet.Options) testenv.Slots {
 	switch {
 	case o.Guests == fleet.GuestsQEMU:
 		return testenv.QEMU
+	case o.Hoster:
+		return testenv.Crowd
 	case o.Nodes == 1:
 		return testenv.OneNode
 	default:
