@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"slices"
 
 	"github.com/palisade/palisade/agent/enforcing"
 	"github.com/palisade/palisade/agent/trail"
@@ -57,8 +56,7 @@ type reporter struct {
 	discarded discardedOf
 }
 
-// countGates adds the packets and bytes that gates have discarded to the report. It reports a gate as not enforced if packets to one of its
-// VMs bypass the gate.
+// countGates adds the packets and bytes that gates have discarded to the report.
 func (r *reporter) countGates(ctx context.Context, rep *fsm.Report) {
 	view := r.view()
 	for id, report := range rep.Blocks {
@@ -74,9 +72,6 @@ func (r *reporter) countGates(ctx context.Context, rep *fsm.Report) {
 			}
 		}
 		for _, vm := range vms {
-			if report.Enforced && passesBy(view, vm, r.node) {
-				report.Enforced, report.Open = false, "packets to the VM pass no bridge or router of its node, where a gate could be"
-			}
 			list, err := r.discarded(ctx, vm)
 			if err != nil {
 				r.log.Warn("can't read the counters of a gate", "block", id, "vm", vm, "err", err)
@@ -89,13 +84,6 @@ func (r *reporter) countGates(ctx context.Context, rep *fsm.Report) {
 		}
 		rep.Blocks[id] = report
 	}
-}
-
-// passesBy reports whether a VM runs on the node and has an interface whose packets pass no bridge or router there, so that no gate can
-// stop them.
-func passesBy(view *fsm.View, id, node string) bool {
-	vm, known := view.VM(id)
-	return known && vm.Node == node && slices.ContainsFunc(vm.NICs, fsm.NIC.OnDevice)
 }
 
 // Report returns the report of this node, with the answers to the questions in q.
