@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -29,7 +30,9 @@ func (e *Enforcer) Report(ctx context.Context, q fsm.Query) fsm.Report {
 		rep.Problem = "lists: " + problem
 	}
 	for _, r := range e.reconcilers {
-		rep.Problem = cmp.Or(rep.Problem, r.Problem())
+		if problem := r.Problem(); problem != "" { // all of them, since an admin must know all that "palisade settle" would remove
+			rep.Problem = strings.TrimPrefix(rep.Problem+"; "+problem, "; ")
+		}
 	}
 	if err := e.store.Halted(); err != nil {
 		rep.Problem = err.Error()
