@@ -44,6 +44,9 @@ func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *wire.SourceGuard 
 	if vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating {
 		return &wire.SourceGuard{Why: "it does not run"}
 	}
+	if p, passive := f.View().Passive(vm.Node); passive {
+		return &wire.SourceGuard{Node: vm.Node, Why: "its node does not restrict it: " + p.Why()}
+	}
 	switch r, err := httpapi.AskOne(ctx, f, askReport, vm.ID, vm.Node); {
 	case err != nil:
 		return &wire.SourceGuard{Node: vm.Node, Why: "its node " + err.Error()}
