@@ -120,11 +120,13 @@ func (h *host) guest(vm *fsm.VM) (g Guest) {
 	}
 	runs := vm.Node == h.Local.Node && vm.State == fsm.VMRunning
 	for _, n := range g.NICs {
+		if g.Here && !n.Hinted() {
+			n.Network = h.networkOf(n)
+		}
 		g.AtBoot = append(g.AtBoot, h.cardsAtBoot(vm, n)...)
 		if !g.Here || n.Hinted() {
 			continue
 		}
-		n.Network = h.networkOf(n)
 		if why := unseen(n, h.devices); why != "" {
 			g.Unseen = why
 			continue
@@ -147,6 +149,8 @@ func (h *host) networkOf(n fsm.NIC) string {
 		return fsm.NetworkMacvtap
 	case l.MasterKind == "openvswitch":
 		return fsm.NetworkOpenVSwitch
+	case n.Network == "" && l.Index != 0 && (l.Master == 0 || l.MasterKind == "vrf"): // an agent's first report may name no networks
+		return fsm.NetworkRouted
 	}
 	return n.Network
 }
