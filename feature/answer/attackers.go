@@ -95,7 +95,7 @@ func renderAttackers(p *restrict.Plan[netip.Prefix]) restrict.Rules {
 func (a attackers) problem(now time.Time) string {
 	p := a.Plan()
 	for _, m := range p.Measures {
-		if len(ownCards(p, m.VM)) < len(p.CardsOf(m.VM)) {
+		if !p.Booting && len(ownCards(p, m.VM)) < len(p.CardsOf(m.VM)) {
 			return fmt.Sprintf("VM %s: its interface on this node is not known, or other VMs have it, too", m.VM)
 		}
 	}
