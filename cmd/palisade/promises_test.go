@@ -1,0 +1,19 @@
+package main
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/test/cards"
+)
+
+func TestEveryRestrictionIsInTheTestOfPromises(t *testing.T) {
+	for _, f := range features() {
+		for _, r := range f.New(feature.Node{}).Restrictions {
+			if name := r.Names().Table; !slices.ContainsFunc(cards.Kinds(), func(k cards.Kind) bool { return k.Name == name }) {
+				t.Errorf("add the restriction %q of the feature %s to Kinds in test/cards", name, f.Name)
+			}
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package cards
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// packet describes a packet between a guest and the remote host.
+type packet struct {
+	port      int // of both ends
+	toVM      bool
+	tcp, ipv6 bool
+	forged    bool   // its source address is not the guest's
+	tags      string // VLAN tags, as they are in the frame
+}
+
+// Each frame ends with magic and the id of its burst.
+const (
+	magic   = "palisade"
+	idBytes = 8
+)
+
+func inBothFamilies(packets []packet) []packet {
+	all := slices.Clone(packets)
+	for _, p := range packets {
+		p.ipv6 = true
+		all = append(all, p)
+	}
+	return all
+}
+
+func (p packet) ends(g *Guest) (from, to *Guest) {
+	if p.toVM {
+		return g.remote, g
+	}
+	return g, g.remote
+}
+
+func be16(n int) []byte { return binary.BigEndian.AppendUint16(nil, uint16(n)) }
+
+// frame returns the packet without a checksum of UDP or TCP, since no IP stack receives it.
+func (p packet) frame(g *Guest, id uint64) []byte {
+	from, to := p.ends(g)
+	nextHop, sources := to.MAC, from.Addresses
+	if g.Network == fsm.NetworkRouted {
+		nextHop = routerMAC()
+	}
+	if p.forged {
+		sources = guestAddresses(250)
+	}
+	payload := binary.BigEndian.AppendUint64([]byte(magic), id)
+	protocol, header := byte(unix.IPPROTO_UDP), append(be16(8+len(payload)), 0, 0)
+	if p.tcp { // acknowledges the same packet of the other direction
+		protocol, header = unix.IPPROTO_TCP, []byte{0, 0, 1, 0, 0, 0, 1, byte(len(payload)), 0x50, 0x18, 0xff, 0xff, 0, 0, 0, 0}
+	}
+	segment := slices.Concat(be16(p.port), be16(p.port), header, payload)
+	ethernet := slices.Concat(nextHop[:], from.MAC[:], []byte(p.tags))
+	if p.ipv6 {
+		return slices.Concat(ethernet, be16(unix.ETH_P_IPV6), []byte{0x60, 0, 0, 0}, be16(len(segment)), []byte{protocol, 64},
+			sources[1].AsSlice(), to.Addresses[1].AsSlice(), segment)
+	}
+	ip := slices.Concat([]byte{0x45, 0}, be16(20+len(segment)), []byte{0, 0, 0, 0, 64, protocol, 0, 0},
+		sources[0].AsSlice(), to.Addresses[0].AsSlice())
+	sum := 0
+	for word := range slices.Chunk(ip, 2) {
+		sum += int(binary.BigEndian.Uint16(word))
+	}
+	copy(ip[10:], be16(^(sum % 0xffff)))
+	return slices.Concat(ethernet, be16(unix.ETH_P_IP), ip, segment)
+}
+
+func (g *Guest) write(frame []byte) error {
+	g.SentBytes += uint64(len(frame))
+	_, err := unix.Write(g.fd, frame)
+	return err
+}
+
+// drain reads the frames that wait at a card, and counts them for their bursts.
+func (g *Guest) drain(bursts []*burst) {
+	var buffer [2048]byte
+	for {
+		n, err := unix.Read(g.fd, buffer[:])
+		if err != nil {
+			return
+		}
+		_, id, _ := bytes.Cut(buffer[:n], []byte(magic))
+		if len(id) != idBytes {
+			continue
+		}
+		g.ReceivedBytes += uint64(n)
+		for _, b := range bursts {
+			if _, to := b.ends(b.guest); to == g && b.id == binary.BigEndian.Uint64(id) {
+				b.arrived++
+			}
+		}
+	}
+}
