@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/internal/loop"
@@ -54,4 +55,15 @@ func (e *Enforcer) awaitRestrictions(ctx context.Context, index uint64) error {
 		}
 	}
 	return nil
+}
+
+// StandingWithKept is Standing, but its problem also names the restrictions that stay although a restored state lacks them.
+func (e *Enforcer) StandingWithKept() (enforced uint64, problem string) {
+	enforced, problem = e.Standing()
+	for _, r := range e.reconcilers {
+		if kept := r.status().Kept; kept != "" {
+			problem = strings.TrimPrefix(problem+"; "+kept, "; ")
+		}
+	}
+	return enforced, problem
 }
