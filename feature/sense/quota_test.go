@@ -34,7 +34,7 @@ func newLedger(t *testing.T) *ledger {
 	l.Form()
 	l.Admit("n2")
 	for vm, owner := range map[string]string{"web": "alice", "db": "alice", "shop": "bob"} {
-		nic := fsm.NIC{MAC: apitest.MAC(vm), Tap: "macvtap0", Network: fsm.NetworkMacvtap} // feature/quota can't count it
+		nic := fsm.NIC{MAC: apitest.MAC(vm), Tap: "vnet0", Network: fsm.NetworkUserspace} // feature/quota can't count it
 		l.Apply(fsm.ObserveVM{ID: vm, Name: vm, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{nic}})
 		l.Apply(fsm.DeclareVM{ID: vm, Owner: owner})
 	}
