@@ -48,6 +48,7 @@ for program in ip nft nsenter sysctl $PROGRAMS; do
 	cp -L $path bin/
 	ldd $path | grep -o '/[^ ]*' | xargs -I{} install -D {} .{}
 done
+for file in $FILES; do install -D $file .$file; done
 mkdir -p .$MODULES/kernel
 cp $MODULES/modules.* .$MODULES/
 cd $MODULES/kernel
@@ -61,6 +62,7 @@ find . | cpio -o -H newc --quiet -F "$IMAGE"`
 type Debian struct {
 	Modules  []string // that the kernel does not load by itself
 	Programs []string // names or paths, besides busybox, ip, nft, nsenter and sysctl
+	Files    []string // absolute paths of files that the programs need
 	// OwnClock advances the VM's clock by a nanosecond for each instruction that it runs, and skips the time in which it is idle. So
 	// programs with time limits do not notice that emulation is slow, or that this machine is busy.
 	OwnClock bool
@@ -96,7 +98,7 @@ func (d Debian) Run(t *testing.T, tests string) string {
 	pack := exec.CommandContext(t.Context(), "sh", "-c", debianPack)
 	pack.Dir = root
 	pack.Env = append(os.Environ(), "BINARY="+os.Args[0], "PACKAGE="+here, "IMAGE="+image, "PROGRAMS="+strings.Join(d.Programs, " "),
-		"MODULES=/lib/modules/"+strings.TrimPrefix(filepath.Base(kernels[0]), "vmlinuz-"))
+		"FILES="+strings.Join(d.Files, " "), "MODULES=/lib/modules/"+strings.TrimPrefix(filepath.Base(kernels[0]), "vmlinuz-"))
 	if out, err := pack.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

@@ -5,10 +5,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/palisade/palisade/internal/wait"
 )
+
+// Schema is the only file that a switch needs besides its programs.
+const Schema = "/usr/share/openvswitch/vswitch.ovsschema"
 
 // Switch is a running switch.
 type Switch struct {
@@ -22,8 +26,7 @@ func Start(t testing.TB, netNS string) Switch {
 	t.Helper()
 	s := Switch{t, t.TempDir(), netNS}
 	at := func(name string) string { return filepath.Join(s.dir, name) }
-	if out, err := exec.CommandContext(t.Context(), "ovsdb-tool", "create", at("conf.db"),
-		"/usr/share/openvswitch/vswitch.ovsschema").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), "ovsdb-tool", "create", at("conf.db"), Schema).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	s.start("ovsdb-server", at("conf.db"), "--remote=punix:"+at("db.sock"), "--unixctl="+at("db.ctl"))
@@ -36,13 +39,20 @@ func Start(t testing.TB, netNS string) Switch {
 // start runs a daemon in the foreground until the test ends.
 func (s Switch) start(name string, args ...string) {
 	s.t.Helper()
-	all := append([]string{"--net=" + s.netNS, name}, args...)
+	all := append([]string{"--net=" + s.netNS, name, "-vconsole:warn"}, args...)
 	cmd := exec.Command("nsenter", all...) //nolint:noctx // it is stopped after the context has ended
 	cmd.Env = append(os.Environ(), "OVS_RUNDIR="+s.dir, "OVS_LOGDIR="+s.dir, "OVS_DBDIR="+s.dir)
+	var log strings.Builder
+	cmd.Stderr = &log
 	if err := cmd.Start(); err != nil {
 		s.t.Fatal(err)
 	}
-	s.t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
+	s.t.Cleanup(func() {
+		_, _ = cmd.Process.Kill(), cmd.Wait()
+		if s.t.Failed() {
+			s.t.Logf("log of %s:\n%s", name, &log)
+		}
+	})
 }
 
 // Run changes the switch with ovs-vsctl, and waits until the change is in force.

@@ -42,9 +42,9 @@ type bed struct {
 	last       cell // with the longest path
 }
 
-func newBed(t testing.TB) *bed {
+// newEmptyBed returns a bed that has its namespaces, but no topology yet.
+func newEmptyBed(t testing.TB) *bed {
 	t.Helper()
-	testenv.Take(t, testenv.Fleet)
 	b := &bed{t: t, n1: newNetNS(t), n2: newNetNS(t), fabric: newNetNS(t), outside: newNetNS(t), buf: make([]byte, 1<<16)}
 	quiet := []string{"net.ipv6.conf.all.accept_dad=0", "net.ipv6.conf.default.accept_dad=0", "net.ipv6.conf.default.router_solicitations=0",
 		"net.ipv6.conf.default.accept_ra=0", "net.ipv4.conf.default.rp_filter=0", "net.ipv4.conf.all.rp_filter=0", "net.ipv4.icmp_ratelimit=0",
@@ -62,6 +62,13 @@ func newBed(t testing.TB) *bed {
 	for _, n := range []netNS{b.n1, b.n2, b.fabric, b.outside} {
 		n.ip("link set lo up")
 	}
+	return b
+}
+
+func newBed(t testing.TB) *bed {
+	t.Helper()
+	testenv.Take(t, testenv.Fleet)
+	b := newEmptyBed(t)
 	b.fabric.ip(newBridge("sw0", 0xfff8)...)
 	b.fabric.ip(newBridge("sw1", 0xfff8)...)
 
@@ -77,7 +84,7 @@ func newBed(t testing.TB) *bed {
 	b.routed(far)
 	b.venet(far)
 	b.macvtaps()
-	b.switches()
+	b.switches(switchName, "netdev")
 	for _, n := range []struct {
 		ns  netNS
 		via *end

@@ -51,7 +51,7 @@ func (h block) open(c cell) string {
 	case h.direction == fsm.In && c.out, h.direction == fsm.Out && !c.out:
 		return "the block is for the other direction"
 	}
-	if strings.HasSuffix(k.name, "LLDP") && !c.topology.program {
+	if strings.HasSuffix(k.name, "LLDP") && !c.topology.device {
 		return "a bridge gives LLDP to the node without calling its hooks"
 	}
 	links := h.by == byVM && c.topology.bound && (!h.notHere || c.topology.switched[c.role])
@@ -80,6 +80,9 @@ func (h block) open(c cell) string {
 	}
 	if c.topology.program && c.role == node && c.out && (k.scope == frames || k.isARP()) {
 		return "a packet socket on the node's own port of the switch gets frames before any rule"
+	}
+	if k.deep && c.topology.name == kernelSwitchName {
+		return dependsOnKernel
 	}
 	if k.deep && !seen {
 		return "rules look behind two tags at most"

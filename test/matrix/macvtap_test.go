@@ -72,6 +72,10 @@ func (b *bed) devices(ns netNS) []nft.Device {
 			add(switchUplink, path)
 			add(switchPort, nft.Switched)
 		}
+		if p.name == kernelSwitchName {
+			path = nft.Switched
+			add(switchUplink, path)
+		}
 		for _, e := range []*end{p.blocked, p.free, p.others[near], p.others[far]} {
 			if p.device && e.ns == ns {
 				add(e.tap, path)

@@ -9,19 +9,19 @@ import (
 	"github.com/palisade/palisade/internal/openvswitch"
 )
 
-const switchName = "Open vSwitch, userspace datapath"
+const switchName, kernelSwitchName = "Open vSwitch, userspace datapath", "Open vSwitch, kernel datapath"
 
 // switchTurns is how many times a switch must read all its ports until it has passed on all frames that walk sends at once. These are at
 // most 200, and they pass two switches. Each time, a switch reads up to 32 frames of a port.
 const switchTurns = 16
 
-// switches puts guests on taps of Open vSwitch. On each node this is a program that reads and writes frames by packet sockets. The node
-// uses the switch's own port, ovs0. The test reads and writes the guests' frames as QEMU does.
-func (b *bed) switches() {
+// switches puts guests on taps of Open vSwitch. Its datapath "netdev" is a program that reads and writes frames by packet sockets. The
+// node uses the switch's own port, ovs0. The test reads and writes the guests' frames as QEMU does.
+func (b *bed) switches(name, datapath string) {
 	b.t.Helper()
 	b.fabric.ip(newBridge("sw3", 0xfff8)...)
 	p := &topology{
-		name: switchName, bound: true, device: true, program: true, others: map[role]*end{}, nodeAt: map[*end]*end{},
+		name: name, bound: true, device: true, program: name == switchName, others: map[role]*end{}, nodeAt: map[*end]*end{},
 		switched: map[role]bool{near: true, far: true, node: true, outside: true},
 	}
 	p.blocked, p.free = b.tap("blocked", b.n1, 2), b.tap("free", b.n1, 5)
@@ -33,7 +33,7 @@ func (b *bed) switches() {
 			fmt.Sprintf("link set %s master sw3", port), fmt.Sprintf("link set %s up", port))
 		n.ip("link set " + switchUplink + " up")
 		s := openvswitch.Start(b.t, n.path())
-		s.Run("add-br", switchPort, "--", "set", "bridge", switchPort, "datapath_type=netdev", "fail-mode=standalone",
+		s.Run("add-br", switchPort, "--", "set", "bridge", switchPort, "datapath_type="+datapath, "fail-mode=standalone",
 			"other-config:forward-bpdu=true",
 			fmt.Sprintf("other-config:hwaddr=%q", text(mac{0x52, 0x54, 0, 0, 2, b.macs + 1})), // the address that face gives to its port
 			"--", "add-port", switchPort, switchUplink)
@@ -95,6 +95,9 @@ func (b *bed) turn() {
 	b.t.Helper()
 	for _, p := range b.topologies {
 		at := p.others[far].packets
+		if p.name == kernelSwitchName {
+			b.awaitUpcalls(p)
+		}
 		for i := 0; p.program && i < switchTurns; i++ {
 			b.turns++
 			marker := 3<<30 | b.turns

@@ -82,7 +82,8 @@ func addTo(groups []group, name string, cells []string) []group {
 }
 
 // text returns the generated part of the page.
-func (m *table) text() string {
+func (m *table) text(t *testing.T) string {
+	t.Helper()
 	var networks []group
 	for _, topology := range []string{bridgeName, firewallName, innerName, routedName, venetName, macvtapName, switchName} {
 		var cells []string
@@ -91,6 +92,7 @@ func (m *table) text() string {
 		}
 		networks = addTo(networks, topology, cells)
 	}
+	networks = addTo(networks, kernelSwitchName, kernelSwitchCells(t))
 	var rows []group
 	for i, k := range kinds() {
 		var cells []string
@@ -144,7 +146,7 @@ func (m *table) check(t *testing.T, name string) {
 	if !ok || !ok2 {
 		t.Fatalf("%s has no place for the table", name)
 	}
-	text := "\n" + m.text() + "\n\n"
+	text := "\n" + m.text(t) + "\n\n"
 	if current == text {
 		return
 	}
