@@ -66,7 +66,8 @@ func TestEveryRestrictionLoadsAsNftPrintsIt(t *testing.T) {
 				ns, now := testnet.NewNamespace(t), time.Now()
 				tables := nft.NewTables(nft.Options{NetNS: ns.FD})
 				t.Cleanup(func() { _ = tables.Close() })
-				o := restrict.Options{Kernel: tables.Open(r.Names().Table), Dir: t.TempDir(), Links: links.New(log), Now: func() time.Time { return now }}
+				o := restrict.Options{Kernel: tables.Open(r.Names().Table), Dir: t.TempDir(), Links: links.New(log)}
+				o.Now = func() time.Time { return now }
 				o.Links.Set(links.Link{Index: 1, Name: "lo"})
 				featuretest.Open(t, r, o)
 				for range 2 { // some rules come later

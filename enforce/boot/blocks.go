@@ -134,7 +134,7 @@ func (w *BlocksWriter) Full() bool {
 func (w *BlocksWriter) Begin(b Blocks) error {
 	_ = w.Close()
 	payload := appendChange([]byte(magic), enforce.Delta{Index: b.Index}, len(b.Elements), maps.Keys(b.Elements))
-	content := appendFrame(nil, payload)
+	content := framed(payload)
 	f, err := create(w.dir, blocksKind, content)
 	if err != nil {
 		return fmt.Errorf("save the ruleset for the next boot: %w", err)
@@ -145,7 +145,7 @@ func (w *BlocksWriter) Begin(b Blocks) error {
 
 // Append adds one change. When it returns nil, the change is on disk. After an error the file can't be continued, and Full returns true.
 func (w *BlocksWriter) Append(d enforce.Delta) error {
-	frame := appendFrame(nil, appendChange(nil, d, len(d.Add), slices.Values(d.Add)))
+	frame := framed(appendChange(nil, d, len(d.Add), slices.Values(d.Add)))
 	_, err := w.file.Write(frame)
 	if err == nil {
 		err = unix.Fdatasync(int(w.file.Fd()))

@@ -46,9 +46,9 @@ const (
 	mostBytes = 1 << 30
 )
 
-// appendFrame adds a payload with its length and checksum.
-func appendFrame(b, payload []byte) []byte {
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(payload)))
+// framed returns a payload behind its length and checksum.
+func framed(payload []byte) []byte {
+	b := binary.LittleEndian.AppendUint32(nil, uint32(len(payload)))
 	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(payload, crc32.MakeTable(crc32.Castagnoli)))
 	return append(b, payload...)
 }

@@ -45,7 +45,7 @@ func ReadLists(dir string, guarded []netip.Prefix) (ListsFile, error) {
 // WriteLists writes lists and their log index to a new file. When it returns nil, the file is on disk.
 func WriteLists(dir string, l *enforce.Lists, index uint64) error {
 	payload := l.AppendTo(binary.AppendUvarint([]byte(magic), index))
-	f, err := create(dir, listsKind, appendFrame(nil, payload))
+	f, err := create(dir, listsKind, framed(payload))
 	if err != nil {
 		return fmt.Errorf("save the lists for the next boot: %w", err)
 	}

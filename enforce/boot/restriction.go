@@ -23,7 +23,7 @@ func ReadRestriction(dir, name string) (content []byte, damaged, err error) {
 
 // WriteRestriction saves what a feature enforces. When it returns nil, the file is on disk.
 func WriteRestriction(dir, name string, content []byte) error {
-	f, err := create(dir, restrictionKind+name, appendFrame(nil, append([]byte(magic), content...)))
+	f, err := create(dir, restrictionKind+name, framed(append([]byte(magic), content...)))
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,8 @@ type (
 func decide(s *restrict.State) (measures []measure) {
 	for _, vm := range s.VMs {
 		if s.View.SourceGuarded(vm) { // the inventory of this node may not know the addresses of a container that is about to start
-			measures = append(measures, measure{VM: vm.ID, What: "anti-spoofing", Terms: terms{slices.Concat(vm.DeclaredInUse(), addressesOf(vm.NICs))}})
+			registered := slices.Concat(vm.DeclaredInUse(), addressesOf(vm.NICs))
+			measures = append(measures, measure{VM: vm.ID, What: "anti-spoofing", Terms: terms{registered}})
 		}
 	}
 	return measures

@@ -143,7 +143,7 @@ func TestAGateKeepsClientsAndDropsTheFlood(t *testing.T) {
 			b.apply(fsm.LiftBlock{ID: block.ID})
 			b.apply(fsm.DeleteObject{Kind: incident.Object, ID: "i1"})
 			b.reconcile()
-			b.Net.Check(t, "after the end")
+			b.Check(t, "after the end")
 			if b.Status().Active {
 				t.Error("the kernel still has a gate")
 			}

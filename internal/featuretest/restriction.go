@@ -30,7 +30,8 @@ func Open(t testing.TB, r restrict.Any, o restrict.Options) {
 
 // Current returns the state of the node n1 when it has caught up and runs these VMs.
 func Current(view *fsm.View, nics map[string][]fsm.NIC) restrict.Change {
-	return restrict.Change{View: view, Reset: true, CaughtUp: true, Local: enforce.Local{Node: "n1", Reported: true, NICs: enforce.MapOf(nics)}}
+	local := enforce.Local{Node: "n1", Reported: true, NICs: enforce.MapOf(nics)}
+	return restrict.Change{View: view, Reset: true, CaughtUp: true, Local: local}
 }
 
 // Sync brings the kernel to a state, and saves the restriction for the next start.

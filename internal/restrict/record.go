@@ -79,7 +79,8 @@ func (r *Restriction[T]) read(dir string) (saved record[T], err error) {
 // Boot replaces the tables by those for the saved measures. It needs neither Open nor a state, and uses no name of a VM's interface.
 func (r *Restriction[T]) Boot(ctx context.Context, k Kernel, dir string) (measures int, err error) {
 	saved, unreadable := r.read(dir)
-	p := &Plan[T]{Measures: saved.Measures, Guests: savedGuests(saved.Guests, &Change{}, true), Booting: true, Index: saved.Index, Now: time.Now()}
+	guests := savedGuests(saved.Guests, &Change{}, true)
+	p := &Plan[T]{Measures: saved.Measures, Guests: guests, Booting: true, Index: saved.Index, Now: time.Now()}
 	if _, err := r.apply(ctx, k, p, saved.sum); err != nil {
 		return 0, errors.Join(unreadable, err)
 	}
@@ -152,20 +153,26 @@ func (r *Restriction[T]) Save(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
-		case <-r.saver.wake:
-		}
-		last, pause, problem := ctx.Err() != nil, savePause, ""
-		if text := r.saver.unsaved.Swap(nil); text != nil {
-			if err := boot.WriteRestriction(r.o.Dir, r.def.Table, *text); err != nil {
-				pause, problem = retryPause, fmt.Sprintf("%s: not saved for the next boot: %v", r.def.Title, err)
-				r.saver.unsaved.CompareAndSwap(nil, text)
-				loop.Wake(r.saver.wake)
-			}
-		}
-		r.saver.problem.Store(problem)
-		if last {
+			r.saveNewest()
 			return nil
+		case <-r.saver.wake:
+			loop.Sleep(ctx, r.saveNewest())
 		}
-		loop.Sleep(ctx, pause)
 	}
+}
+
+// saveNewest writes the newest record unless it is saved already, and returns the pause before the next write.
+func (r *Restriction[T]) saveNewest() time.Duration {
+	text := r.saver.unsaved.Swap(nil)
+	if text == nil {
+		return 0
+	}
+	if err := boot.WriteRestriction(r.o.Dir, r.def.Table, *text); err != nil {
+		r.saver.problem.Store(fmt.Sprintf("%s: not saved for the next boot: %v", r.def.Title, err))
+		r.saver.unsaved.CompareAndSwap(nil, text)
+		loop.Wake(r.saver.wake)
+		return retryPause
+	}
+	r.saver.problem.Store("")
+	return savePause
 }

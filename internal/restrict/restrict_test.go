@@ -155,7 +155,8 @@ func TestABootUsesOnlyAddressesThatNoOtherVMHas(t *testing.T) {
 	n := newNode(t)
 	n.state.Apply(fsm.Network{Prefix: netip.MustParsePrefix("192.168.0.0/16")}.Put())
 	routed := nicOf("a", "tap1")
-	routed[0].Network, routed[0].Addresses = fsm.NetworkRouted, []netip.Addr{netip.MustParseAddr("192.168.0.2"), netip.MustParseAddr("203.0.113.7")}
+	routed[0].Network = fsm.NetworkRouted
+	routed[0].Addresses = []netip.Addr{netip.MustParseAddr("192.168.0.2"), netip.MustParseAddr("203.0.113.7")}
 	n.state.Apply(fsm.ObserveVM{ID: "a", NICs: routed, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
 	n.state.Apply(fsm.ObserveVM{ID: "clone", NICs: nicOf("a", "tap1"), Node: "n2", Phase: fsm.PhaseRunning, Epoch: 1})
 	n.mutes("while it is stopped", featuretest.Current(n.state.View(), nil))
@@ -227,7 +228,7 @@ func TestABlockThatStartedWithoutALeaderDoesNotPause(t *testing.T) {
 	started.Local.Started = map[string]struct{}{planned.ID: {}}
 	n.mutes("at its start", started, "tap1", "tap2")
 	n.Restriction = restrict.New(mute)
-	featuretest.Open(t, n.Restriction, restrict.Options{Kernel: n.kernel, Dir: n.dir, Now: func() time.Time { return starts.Add(time.Second) }})
+	featuretest.Open(t, n.Restriction, restrict.Options{Kernel: n.kernel, Dir: n.dir, Now: func() time.Time { return starts }})
 	n.mutes("before the leader starts it", n.current(), "tap1", "tap2")
 }
 
