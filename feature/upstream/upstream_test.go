@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -229,9 +230,10 @@ func TestRoutesGoWhenTheStateCantBeTrusted(t *testing.T) {
 		f := apitest.New(t)
 		b := f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: single("203.0.113.7")}}).Block
 		f.Apply(feature.PutObject(kindMark, b.ID, struct{}{}, 0))
-		doubt := "its state is behind the leader's"
+		var doubt atomic.Value
+		doubt.Store("its state is behind the leader's")
 		k := &announcer{cfg: defaults(), node: featuretest.Node(f, feature.Node{
-			Doubt: func() string { return doubt },
+			Doubt: func() string { return doubt.Load().(string) },
 		})}
 		s := speaker.New(speaker.Options{Log: k.node.Log})
 		ctx, cancel := context.WithCancel(t.Context())
@@ -247,17 +249,19 @@ func TestRoutesGoWhenTheStateCantBeTrusted(t *testing.T) {
 			}
 		}
 		after(time.Hour, "before the node has caught up", 0)
-		doubt = ""
+		doubt.Store("")
 		after(2*time.Second, "in the fleet", 1)
-		doubt = "it hears no leader"
+		doubt.Store("it hears no leader")
 		after(50*time.Second, "while another leader is elected", 1)
 		after(15*time.Second, "after a minute without a leader", 0)
-		doubt = "entries are missing"
+		doubt.Store("entries are missing")
 		after(2*time.Second, "for another reason", 0)
-		if !strings.Contains(k.doubt, doubt) {
-			t.Errorf("the reason is %q, want %q", k.doubt, doubt)
+		k.mu.Lock()
+		if !strings.Contains(k.doubt, "entries are missing") {
+			t.Errorf("the reason is %q", k.doubt)
 		}
-		doubt = ""
+		k.mu.Unlock()
+		doubt.Store("")
 		after(2*time.Second, "in the fleet again", 1)
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"sync"
 	"testing"
 	"time"
 
@@ -106,8 +107,10 @@ func TestAnotherFrontBecomesTheWayOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
+	var watching sync.WaitGroup
+	defer watching.Wait() // before the tunnel is closed
 	defer cancel()
-	go w.watch(ctx)
+	watching.Go(func() { w.watch(ctx) })
 	var c net.Conn
 	through := ""
 	wait.Until(t, "the app reaches the internet", func() bool { c, through = call(t, container); return through != "" })
