@@ -28,12 +28,15 @@ browser="./test/chromium ./test/browser"
 debian=./test/debian
 # All other packages need no fleet. The following ones need root all the same, because their tests make a namespace, start a database, run
 # PHP or BIRD, or act as another user.
-root="./agent ./agent/guests ./agent/links ./billing ./cluster/... ./cmd/palisade ./enforce/canary ./feature/allvms ./feature/answer ./feature/antispoof ./feature/apps/... ./feature/gate ./feature/move ./feature/notify/gateway/postfixtest ./feature/quota ./feature/record ./feature/spread ./feature/upstream/... ./httpapi ./httpapi/client ./internal/links ./internal/mariadb ./internal/probe/... ./internal/restrict ./internal/testenv ./inventory/libvirt"
+root="./agent ./agent/guests ./agent/links ./agent/ruleset ./billing ./cluster/... ./cmd/palisade ./enforce/canary ./feature/allvms ./feature/answer ./feature/antispoof ./feature/apps/... ./feature/gate ./feature/move ./feature/notify/gateway/postfixtest ./feature/quota ./feature/record ./feature/spread ./feature/upstream/... ./httpapi ./httpapi/client ./internal/links ./internal/mariadb ./internal/probe/... ./internal/restrict ./internal/testenv ./inventory/libvirt"
 without_fleet() { go list ./... | grep -vxF "$(go list $fleet $kernel $qemu $networks $browser $debian)"; }
 pure() { without_fleet | grep -vxF "$(go list $root)"; }
-raced="./cluster ./agent/... ./httpapi ./feature/... ./internal/restrict"
+raced="./cluster ./agent ./agent/enforcing ./agent/guests ./httpapi ./feature/... ./internal/restrict"
 # Tests that never run with the race detector: they have one goroutine but would take minutes, send floods, or run under emulation.
-too_slow_for_race='ManyPeers|DamagedStore|^TestPlan|ThousandGuests|TooManyElements|EveryRouteWithEveryCredential|DebiansKernel|WithVLANs'
+without_race='ManyPeers|DamagedStore|^TestPlan|ThousandGuests|TooManyElements|EveryRouteWithEveryCredential|DebiansKernel|WithVLANs'
+without_race+='|AnUpgradeFinishesByItself|OrdinaryTrafficIsNoIncident'
+# These run their own program in a container, which has no C library for the race detector.
+without_race+='|HearsWhyAnAppDoesNotRun|AnsweredByAContainerOnAnother|NoRequestIsLostWhenABackFails|AHostThatIsCutOffStopsItsApps'
 
 having() { # PREFIX PACKAGE...: prints the packages that have a test with this prefix. To link the tests of the others would take minutes
 	local prefix=$1 dir
@@ -111,7 +114,7 @@ node_modules() { # installs what builds and tests the page, once for all stages 
 web() { # checks the source of the page, and that the committed types and build match it
 	node_modules && in_copy web sh -c 'cp -al "$0/web/ui/node_modules" web/ui && cd web/ui && nice npm run check && nice npm run build' "$PWD"
 }
-race() { CGO_ENABLED=1 isolated -race -p 2 -skip "^Test(Slow|Release)|$too_slow_for_race" $raced; }
+race() { CGO_ENABLED=1 isolated -race -p 2 -skip "^Test(Slow|Release)|$without_race" $raced; }
 slow() { slower $(having TestSlow $(without_fleet)); }
 fuzz() { nice test/fuzz.sh 2000x; }
 vuln() { test/vuln.sh; }

@@ -53,7 +53,7 @@ in_time() { # COMMAND...: runs the command until the time is over
 
 run_once() { # PACKAGE TEST ROUND
 	local race=-race cgo=1 isolate=$PWD/internal/testenv/isolate.sh log=$results/${1//[.\/]/}-$2-$3.txt program
-	[[ ! $2 =~ $too_slow_for_race ]] || race='' cgo=0
+	[[ ! $2 =~ $without_race ]] || race='' cgo=0
 	program=$results/programs/${1//\//-}$race
 	{
 		CGO_ENABLED=$cgo in_time flock "$program.lock" sh -c '[ -e "$0" ] || go test -c -vet=off -ldflags="-s -w" -o "$0" "$@"' "$program" $race "$1" &&
