@@ -60,9 +60,19 @@ func common(a, b netip.Addr) int {
 	return 8 * len(x)
 }
 
-// spares returns the nodes that could replace a link's home node: those whose bridge receives a broadcast of the home node. A known spare
-// that does not answer within the limit is kept, at the end of the list, because its agent may only be restarting.
-func (m *mover) spares(ctx context.Context, l *storedLink, limit time.Duration) ([]Home, error) {
+// spares returns the nodes that could replace a link's home node. A known spare is given up only after several searches: a busy home node
+// may send its broadcast too late, and once that node has failed, no search can find the spare again.
+func (m *mover) spares(ctx context.Context, l *storedLink, limit time.Duration) (found []Home, err error) {
+	_, err = within(rounds, func() (complete bool, err error) {
+		found, err = m.searchSpares(ctx, l, limit)
+		return len(found) >= len(l.Spares), err
+	})
+	return found, err
+}
+
+// searchSpares returns the nodes whose bridge receives a broadcast of the home node. A known spare that does not answer within the limit is
+// kept, at the end of the list, because its agent may only be restarting.
+func (m *mover) searchSpares(ctx context.Context, l *storedLink, limit time.Duration) ([]Home, error) {
 	listening, stop := context.WithTimeout(ctx, limit)
 	defer stop()
 	t, nodes := newToken(), candidates(m.node.View(), l)

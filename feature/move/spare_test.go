@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -94,5 +95,22 @@ func TestASpareStaysUntilItSaysThatItHearsNothing(t *testing.T) {
 		if l.Spares, err = m.spares(t.Context(), &l, time.Minute); err != nil || !slices.Equal(nodesOf(l.Spares), step.want) {
 			t.Errorf("%s: spares %v, %v; want %v", step.name, nodesOf(l.Spares), err, step.want)
 		}
+	}
+}
+
+func TestASpareThatMissesOneBroadcastStays(t *testing.T) {
+	m, f := segmentOfThree(t)
+	l := linkTo(7, "b", 1)
+	l.Spares = []Home{{End: End{Node: "c"}}, {End: End{Node: "d"}}}
+	var asked atomic.Int32
+	topic, answer := askHear.By(func(context.Context, hearQuestion) *hearAnswer {
+		if asked.Add(1) == 1 {
+			return &hearAnswer{}
+		}
+		return &hearAnswer{Bridge: "br0", Address: netip.MustParseAddr("10.0.1.3")}
+	})
+	f.Set(func() { f.Peers["c"].Answers = map[string]fsm.Answerer{topic: answer} })
+	if spares, err := m.spares(t.Context(), &l, time.Minute); err != nil || !slices.Equal(nodesOf(spares), []string{"c", "d"}) {
+		t.Errorf("spares %v, %v", nodesOf(spares), err)
 	}
 }
