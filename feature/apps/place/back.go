@@ -271,8 +271,10 @@ func (b *back) runContainer(ctx context.Context, want *Back, folders map[string]
 		}
 	}
 	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait() // before the tunnel is closed
 	defer cancel()
-	go w.watch(ctx)
+	watching.Go(func() { w.watch(ctx) })
 	if err := c.Start(ctx); err != nil {
 		return err
 	}
