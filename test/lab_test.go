@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptrace"
 	"os"
@@ -66,6 +67,15 @@ func (l *lab) follower(t *testing.T) (follower, leader string) {
 	}
 	t.Fatal("no follower is alive")
 	return "", ""
+}
+
+// awaitThreeVoters waits until the fleet can lose a node. A fleet is ready earlier than that.
+func (l *lab) awaitThreeVoters(t *testing.T) {
+	t.Helper()
+	l.Eventually(t, "three nodes vote", func() error {
+		voters, _, err := l.roles(t, "node-1")
+		return errors.Join(err, errorUnless(len(voters) == 3, fmt.Sprint("only ", voters)))
+	})
 }
 
 func (l *lab) alive(t *testing.T) string {

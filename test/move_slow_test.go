@@ -179,6 +179,7 @@ func TestSlowAGuestReturnsAfterItsHomeNodeFailed(t *testing.T) {
 	if links := l.links(t, "guest1"); len(links) != 1 || len(links[0].Spares) == 0 {
 		t.Errorf("the guest has arrived, and no node could take over yet: %+v", links)
 	}
+	l.awaitThreeVoters(t)
 	l.kill(t, "node-3") // its agent forgets that the link has worked, and so must test it again
 	l.start(t, "node-3")
 	home, _ := l.cutHome(t, f, clients)

@@ -2,7 +2,6 @@ package test
 
 import (
 	"errors"
-	"fmt"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -29,13 +28,7 @@ func TestSlowTheFleetKeepsItsRecord(t *testing.T) {
 			return err
 		})
 	}
-	l.Eventually(t, "all nodes vote", func() error {
-		voters, _, err := l.roles(t, "node-1")
-		if err == nil && len(voters) != 3 {
-			err = fmt.Errorf("only %v", voters)
-		}
-		return err
-	})
+	l.awaitThreeVoters(t)
 	follower, leader := l.follower(t)
 	b, _ := l.Block(t, follower, client.Target{VM: "guest1"})
 	has("guest1\tabuse\tactive", "SELECT name, reason, state FROM vm_blocks")
