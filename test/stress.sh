@@ -8,6 +8,8 @@
 #   RUNS  how often each test runs (default 20). All tests run once before any runs twice. A test that has failed does not run again
 #   FOR   the time after which it ends in any case, such as 90s, 10m or 2h (default 30m). It names the tests that never ran to their end
 #   JOBS  how many tests run at the same time, as far as the pool allows (default: two for each core)
+#
+# The agents of fleets have no race detector, unless PALISADE_BINARY names bin/palisade-race, which `make build-race` builds.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 . test/goenv.sh
@@ -48,7 +50,9 @@ timed_out=124
 in_time() { # COMMAND...: runs the command until the time is over
 	local left=$((end - SECONDS))
 	[ "$left" -gt 0 ] || return $timed_out
-	timeout "$left" "$@"
+	timeout "$left" "$@" &
+	trap "kill $!; exit" TERM # timeout has a process group of its own
+	wait $!
 }
 
 run_once() { # PACKAGE TEST ROUND
@@ -59,8 +63,13 @@ run_once() { # PACKAGE TEST ROUND
 		CGO_ENABLED=$cgo in_time flock "$program.lock" sh -c '[ -e "$0" ] || go test -c -vet=off -ldflags="-s -w" -o "$0" "$@"' "$program" $race "$1" &&
 			(cd "$1" && in_time "$isolate" "$program" -test.v -test.timeout=20m -test.run "^$2\$")
 	} > "$log" 2>&1 < /dev/null
-	case $? in
-	0) echo "$1 $2" >> "$results/passed" && rm "$log" ;;
+	local code=$?
+	! grep -qE -- '^ *--- FAIL|WARNING: DATA RACE' "$log" || code=1 # also if the time was over before the test had ended
+	case $code in
+	0)
+		! grep -q -- "^--- PASS: $2 " "$log" || echo "$1 $2" >> "$results/passed"
+		rm "$log"
+		;;
 	"$timed_out") rm "$log" ;;
 	*)
 		echo "FAILED: $1 $2 in run $3" | tee -a "$results/failures"
@@ -89,7 +98,7 @@ wait
 rm -rf "$results/programs"
 
 left=$(grep -vxFf <(cat "$results/passed"; sed -nE 's/^FAILED: (.*) in run.*/\1/p' "$results/failures") <<< "$tests")
-[ -z "$left" ] || echo "SKIPPED, because the time was over: $(cut -d' ' -f2 <<< "$left" | paste -sd' ')" | fold -sw 140
+[ -z "$left" ] || echo "SKIPPED, because the time was over or the test does not run in this build: $(cut -d' ' -f2 <<< "$left" | paste -sd' ')" | fold -sw 140
 end_report
 echo "stress: $(wc -l < "$results/passed") runs of $(sort -u "$results/passed" | wc -l) tests passed in $SECONDS s," \
 	"$(grep -c ^FAILED "$results/failures") failed"

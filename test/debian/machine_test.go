@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -51,6 +52,15 @@ func base(t *testing.T) string {
 	const release, packages = "bookworm", "systemd,systemd-sysv,dbus,iproute2,nftables,procps,man-db,rpm,python3"
 	dir, err := filepath.Abs(fmt.Sprintf("../../.cache/debian-%s-%08x", release, crc32.ChecksumIEEE([]byte(packages))))
 	if err != nil {
+		t.Fatal(err)
+	}
+	must(t, "mkdir", "-p", filepath.Dir(dir))
+	lock, err := os.Create(dir + ".lock") // make stress runs several of these tests at once
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Close()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(dir); err == nil {
