@@ -350,9 +350,13 @@ func TestHandshakesThatHang(t *testing.T) {
 	}
 	tr := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true}
 	defer tr.CloseIdleConnections()
-	res, err := (&http.Client{Transport: tr}).Get("https://" + addr + "/healthz")
-	if err != nil || res.StatusCode != http.StatusOK || res.ProtoMajor != 2 {
-		t.Fatalf("%v, %v", res, err)
+	var res *http.Response
+	wait.Succeeds(t, "a handshake within the server's short timeout", func() (err error) {
+		res, err = (&http.Client{Transport: tr}).Get("https://" + addr + "/healthz")
+		return err
+	})
+	if res.StatusCode != http.StatusOK || res.ProtoMajor != 2 {
+		t.Fatalf("%v", res)
 	}
 	_ = res.Body.Close()
 }

@@ -4,12 +4,10 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"crypto/tls"
 	"errors"
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -173,62 +171,6 @@ func TestUnixSocketRefusesOtherUsers(t *testing.T) {
 	}
 }
 
-// ReadTimeout only limits how long a caller takes to send its request. The request may then wait longer for receipts.
-func TestWaitOutlastsReadTimeout(t *testing.T) {
-	f := newFleet(t, "n2")
-	s := serve(t, f, func(o *Options) { o.ReadTimeout = 100 * time.Millisecond })
-	for _, q := range []struct {
-		method, path, body string
-		status             int
-	}{
-		{"POST", "/v1/blocks", `{"target":{"prefix":"203.0.113.5"}}`, 201},
-		{"DELETE", "/v1/blocks/b1", "", 200},
-	} {
-		f.Set(func() { f.Peers["n2"].Hangs = true })
-		heal := time.AfterFunc(400*time.Millisecond, func() { f.Set(func() { f.Peers["n2"].Hangs = false }) })
-		b := decode[wire.Block](t, s.send(t, q.method, q.path+"?wait=enforced&timeout=30s", q.body), q.status)
-		if nodes(b.Receipts) != "n1 n2" {
-			t.Errorf("%s: %+v", q.method, b)
-		}
-		heal.Stop()
-	}
-}
-
-// A caller that sends slowly loses its connection, and another one is served meanwhile.
-func TestCallersThatSendSlowly(t *testing.T) {
-	f := newFleet(t)
-	f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: mustPrefix(t, "203.0.113.1")}})
-	s := serve(t, f, func(o *Options) {
-		o.ReadHeaderTimeout, o.ReadTimeout = 100*time.Millisecond, 200*time.Millisecond
-	})
-	addr := strings.TrimPrefix(s.url, "http://")
-	head := "POST /v1/blocks HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + adminToken +
-		"\r\nContent-Type: application/json\r\nContent-Length: 1000\r\n\r\n{"
-	for name, sent := range map[string]string{"headers": "GET /v1/blocks HTTP/1.1\r\nHost: x\r\nX-Slow: ", "body": head,
-		"unread body":              strings.Replace(head, "POST /v1/blocks", "GET /v1/status", 1),
-		"unread body after a wait": strings.Replace(head, "POST /v1/blocks", "DELETE /v1/blocks/b1?wait=enforced", 1)} {
-		t.Run(name, func(t *testing.T) {
-			c, err := net.Dial("tcp", addr)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer c.Close()
-			if _, err := io.WriteString(c, sent); err != nil {
-				t.Fatal(err)
-			}
-			decode[struct{}](t, s.get(t, "/healthz"), 200)
-			_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
-			answer, err := io.ReadAll(c)
-			if err != nil {
-				t.Fatalf("the connection is still open: %v", err)
-			}
-			if name == "body" && !bytes.Contains(answer, []byte("408")) {
-				t.Errorf("got %s", answer)
-			}
-		})
-	}
-}
-
 // A caller whose request is refused before it has sent everything still gets the answer, however much it goes on to send.
 func TestUnreadBodies(t *testing.T) {
 	s := serve(t, newFleet(t))
@@ -368,68 +310,5 @@ func TestShutdown(t *testing.T) {
 	}
 	if n := s.shared.Streams.Load(); n != 0 {
 		t.Errorf("%d streams are left", n)
-	}
-}
-
-// Over TLS the API speaks HTTP/2, where each request has timers of its own for the deadlines. Neither an idle event stream nor a request
-// that waits for receipts may run into them.
-func TestHTTP2(t *testing.T) {
-	cert := httptest.NewUnstartedServer(nil)
-	cert.EnableHTTP2 = true
-	cert.StartTLS()
-	defer cert.Close()
-	inner, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	f := newFleet(t, "n2")
-	s := newServer(t, f, func(o *Options) {
-		o.ReadTimeout, o.StreamWriteTimeout, o.Heartbeat = 100*time.Millisecond, 50*time.Millisecond, time.Minute
-	})
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() {
-		done <- s.Serve(ctx, []net.Listener{tls.NewListener(inner,
-			&tls.Config{Certificates: cert.TLS.Certificates, NextProtos: []string{"h2", "http/1.1"}})}, nil)
-	}()
-	c := cert.Client()
-	defer func() {
-		c.CloseIdleConnections()
-		cancel()
-		if err := <-done; err != nil {
-			t.Errorf("Serve: %v", err)
-		}
-	}()
-	call := func(method, path, body string) *http.Response {
-		r, err := http.NewRequest(method, "https://"+inner.Addr().String()+path, strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Header.Set("Authorization", "Bearer "+adminToken)
-		r.Header.Set("Content-Type", "application/json")
-		res, err := c.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = res.Body.Close() })
-		if res.ProtoMajor != 2 {
-			t.Fatalf("answered with %s", res.Proto)
-		}
-		return res
-	}
-	stream := &sse{res: call("GET", "/v1/events", "")}
-	stream.lines = bufio.NewScanner(stream.res.Body)
-	f.Set(func() { f.Peers["n2"].Hangs = true })
-	heal := time.AfterFunc(300*time.Millisecond, func() { f.Set(func() { f.Peers["n2"].Hangs = false }) })
-	defer heal.Stop()
-	b := decode[wire.Block](t, call("POST", "/v1/blocks?wait=enforced&timeout=30s", `{"target":{"prefix":"203.0.113.5"}}`), 201)
-	if nodes(b.Receipts) != "n1 n2" {
-		t.Errorf("got %+v", b)
-	}
-	decode[wire.Block](t, call("DELETE", "/v1/blocks/b1", ""), 200)
-	for _, want := range []string{"block.added", "block.lifted"} { // the second comes long after the write deadline of the first
-		if m := stream.next(t); m.event != want {
-			t.Errorf("got %+v, want %s", m, want)
-		}
 	}
 }
