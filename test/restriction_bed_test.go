@@ -31,6 +31,8 @@ func newRestrictionBed(t *testing.T, o fleet.Options) *restrictionBed {
 	t.Helper()
 	networks := []string{fsm.NetworkBridge, fsm.NetworkRouted, fsm.NetworkMacvtap}
 	o.GuestsPerNode = -1
+	// These guests leave their node before the next one is asked, so nobody could say in which segment they were.
+	o.Config = "[move]\nmode = \"off\"\n"
 	b := &restrictionBed{lab: newLab(t, o), pairs: cards.NewPairs(t, networks...), hosts: map[string]*cards.Node{}, node: "node-1"}
 	for _, n := range b.Nodes() {
 		b.hosts[n.Name] = cards.NewNode(t, testnet.OpenNamespace(t, n.Netns), networks...)
