@@ -62,7 +62,9 @@ stage() { # NAME: runs the stage, prints its result and time, and writes the res
 
 [ $# != 0 ] || [ "$tier" = check ] || stage compile
 for name in "${queue[@]}"; do
-	if [ "$jobs" != 1 ] && [[ " $pooled " = *" $name "* ]]; then
+	if [[ " $alone " = *" $name "* ]]; then
+		stage "$name"
+	elif [ "$jobs" != 1 ] && [[ " $pooled " = *" $name "* ]]; then
 		stage "$name" &
 	else
 		others+=("$name")

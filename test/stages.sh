@@ -5,16 +5,18 @@
 declare -A tiers=(
 	[check]="format vet unit"
 	[test]="fleet qemu browser kernel system unit generated format"
-	[rest]="slow_fleet slow_browser networks package storm slow_qemu slow slow_kernel race lint fuzz web promises vuln"
+	[rest]="race slow_fleet slow_browser networks package storm slow_qemu slow_kernel lint slow fuzz web promises vuln"
 	[release]="release_build release_upgrade"
 	[soak]="moves bystanders"
 )
 # The tests of these stages wait for slots in the machine's pool (internal/testenv), so the stages themselves start at once.
 pooled="fleet qemu browser kernel slow_fleet slow_browser networks package storm slow_qemu slow_kernel release_upgrade moves bystanders"
+# These stages have the machine for themselves. With the race detector, the clusters in one process would starve beside real fleets.
+alone=race
 skipped=75
 
 # The beginning of a test's name says its tier. The timeout is only for tests that hang. It is long, because it includes the wait for slots.
-isolated() { gotest -exec "$PWD/internal/testenv/isolate.sh" -count=1 -timeout=45m "$@"; }
+isolated() { gotest -exec "$PWD/internal/testenv/isolate.sh" -count=1 -timeout=60m "$@"; }
 quick() { isolated -skip='^Test(Slow|Release)' "$@"; }
 slower() { isolated -run=^TestSlow "$@"; }
 for_release() { isolated -run=^TestRelease "$@"; }
@@ -114,7 +116,7 @@ node_modules() { # installs what builds and tests the page, once for all stages 
 web() { # checks the source of the page, and that the committed types and build match it
 	node_modules && in_copy web sh -c 'cp -al "$0/web/ui/node_modules" web/ui && cd web/ui && nice npm run check && nice npm run build' "$PWD"
 }
-race() { CGO_ENABLED=1 isolated -race -p 2 -skip "^Test(Slow|Release)|$without_race" $raced; }
+race() { CGO_ENABLED=1 isolated -race -p 3 -skip "^Test(Slow|Release)|$without_race" $raced; }
 slow() { slower $(having TestSlow $(without_fleet)); }
 fuzz() { nice test/fuzz.sh 2000x; }
 vuln() { test/vuln.sh; }
