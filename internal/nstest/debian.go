@@ -77,7 +77,7 @@ func InDebian() bool { return os.Getenv("PALISADE_IN_DEBIAN") != "" }
 // Run runs tests of the calling package in the virtual machine, and returns their output. Emulation is slow: a start takes half a minute.
 func (d Debian) Run(t *testing.T, tests string) string {
 	t.Helper()
-	testenv.Take(t, testenv.QEMU)
+	testenv.Take(t, testenv.Kernel)
 	kernels, err := filepath.Glob("/boot/vmlinuz-6.1.*-cloud-amd64")
 	if err != nil || len(kernels) == 0 {
 		t.Fatalf("Debian 12's package linux-image-cloud-amd64 is not installed: %v", err)

@@ -22,6 +22,7 @@ const (
 	OneNode Slots = 1
 	Fleet   Slots = 2
 	Browser Slots = 2
+	Kernel  Slots = 2 // a single QEMU machine that runs tests by itself
 	Crowd   Slots = 3 // a fleet with dozens of flows
 	QEMU    Slots = 3
 
@@ -33,13 +34,15 @@ const (
 type pool struct {
 	dir  string
 	size int
+	// spare slots are given out only while the machine has CPU time left, because many tests mostly wait.
+	spare int
 
 	queue   sync.Mutex // only one test of this process waits at a time, so that the processes take turns
 	holders sync.Map   // names of the tests that have slots
 }
 
 //nolint:gochecknoglobals // one for the process
-var machinePool = &pool{dir: "/run/palisade-tests", size: slotsPerCore * runtime.NumCPU()}
+var machinePool = &pool{dir: "/run/palisade-tests", size: slotsPerCore * runtime.NumCPU(), spare: slotsPerCore * runtime.NumCPU()}
 
 // Take waits for free slots in the machine's pool, and holds them until the test ends. It needs root. Call it after t.Parallel.
 //
@@ -84,8 +87,13 @@ func (p *pool) acquire(n int) (slots []*os.File, err error) {
 		return nil, err
 	}
 	defer turn.Close()
+	load := newLoadMeter()
 	for {
-		for i := range p.size {
+		usable := p.size
+		if load.wasLow() {
+			usable += p.spare
+		}
+		for i := range usable {
 			slot, err := p.lock(fmt.Sprint("slot-", i), unix.LOCK_NB)
 			if errors.Is(err, unix.EWOULDBLOCK) {
 				continue

@@ -19,7 +19,7 @@ var apparmorInit []byte
 // of a migration may be refused, even if the profile denies the hook's program, because libvirtd ends a guest whose hook fails.
 func TestSlowTheHookUnderAppArmor(t *testing.T) {
 	t.Parallel()
-	testenv.Take(t, testenv.QEMU)
+	testenv.Take(t, testenv.Kernel)
 	built, err := rig.Build(t.Context())
 	if err != nil {
 		t.Fatal(err)

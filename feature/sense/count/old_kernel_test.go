@@ -54,7 +54,7 @@ func TestSlowDebiansKernel(t *testing.T) {
 	if out, err := pack.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	testenv.Take(t, testenv.QEMU)
+	testenv.Take(t, testenv.Kernel)
 	out, err := exec.CommandContext(t.Context(), "qemu-system-x86_64", "-accel", "tcg", "-cpu", "qemu64", "-smp", "2", "-m", "1024", "-kernel",
 		kernels[0], "-initrd", image,
 		"-append", "console=ttyS0 panic=-1 quiet", "-nographic", "-no-reboot").CombinedOutput()
