@@ -5,12 +5,12 @@
 declare -A tiers=(
 	[check]="format vet unit"
 	[test]="fleet qemu browser kernel system unit generated format"
-	[rest]="race slow_fleet slow_browser networks package storm slow_qemu slow_kernel lint slow fuzz web promises vuln"
+	[rest]="race slow_fleet slow_parallel slow_browser networks package storm slow_qemu slow_kernel lint slow fuzz web promises vuln"
 	[release]="release_build release_upgrade"
 	[soak]="moves bystanders"
 )
 # The tests of these stages wait for slots in the machine's pool (internal/testenv), so the stages themselves start at once.
-pooled="fleet qemu browser kernel slow_fleet slow_browser networks package storm slow_qemu slow_kernel release_upgrade moves bystanders"
+pooled="fleet qemu browser kernel slow_fleet slow_parallel slow_browser networks package storm slow_qemu slow_kernel release_upgrade moves bystanders"
 # These stages have the machine for themselves. With the race detector, the clusters in one process would starve beside real fleets.
 alone=race
 skipped=75
@@ -128,7 +128,12 @@ promises() { # against all releases but the oldest
 	return $code
 }
 package() { slower $debian; }
-slow_fleet() { previous '1d;$!p' && slower $by_pool ./test; }
+# go test starts parallel tests only when all others have ended. So the slow ones have a stage of their own.
+slow_fleet() { previous '1d;$!p' && slower ./test -skip "$(slow_parallel_tests)"; }
+slow_parallel() { previous '1d;$!p' && slower $by_pool ./test -run "$(slow_parallel_tests)"; }
+slow_parallel_tests() {
+	echo "^($(grep -h -A1 '^func TestSlow' test/*_test.go | grep -B1 't\.Parallel()' | grep -o 'TestSlow\w*' | paste -sd '|'))\$"
+}
 storm() { race_agent && PALISADE_BINARY=$PWD/bin/palisade-race slower ./test/soak; }
 slow_kernel() { slower -p 1 $(having TestSlow $kernel); }
 networks() { isolated $by_pool $networks; }
