@@ -213,6 +213,10 @@ func TestSlowQEMUGuestUnderLibvirt(t *testing.T) {
 			t.Errorf("a VM disappeared with libvirtd: %+v", s)
 		}
 	}
+	// libvirtd lists a guest before it has connected to its QEMU again. This command waits for that, and "destroy" does not.
+	if _, err := f.virsh(ctx, n, "dommemstat", g.VM); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := f.virsh(ctx, n, "destroy", g.VM); err != nil {
 		t.Fatal(err)
 	}
