@@ -61,7 +61,7 @@ run_once() { # PACKAGE TEST ROUND
 	program=$results/programs/${1//\//-}$race
 	{
 		CGO_ENABLED=$cgo in_time flock "$program.lock" sh -c '[ -e "$0" ] || go test -c -vet=off -ldflags="-s -w" -o "$0" "$@"' "$program" $race "$1" &&
-			(cd "$1" && in_time "$isolate" "$program" -test.v -test.timeout=20m -test.run "^$2\$")
+			touch "$results/begun" && (cd "$1" && in_time "$isolate" "$program" -test.v -test.timeout=20m -test.run "^$2\$")
 	} > "$log" 2>&1 < /dev/null
 	local code=$?
 	! grep -qE -- '^ *--- FAIL|WARNING: DATA RACE' "$log" || code=1 # also if the time was over before the test had ended
@@ -79,9 +79,10 @@ run_once() { # PACKAGE TEST ROUND
 	esac
 }
 
-# A busy loop ends with this script. It has a session of its own, or it would take the CPU only from the compiler (see isolate.sh).
+# A busy loop begins with the first test, and ends with this script. It has a session of its own, or it would take the CPU only from the
+# compiler (see isolate.sh).
 for _ in $(seq "$(nproc)"); do
-	(setsid sh -c "while kill -0 $$; do :; done" > /dev/null 2>&1 &)
+	(setsid sh -c 'while kill -0 $0; do [ -e "$1" ] || sleep 1; done' $$ "$results/begun" > /dev/null 2>&1 &)
 done
 echo "stress: $(wc -l <<< "$tests") tests, $runs runs of each, for at most $limit"
 running=0
