@@ -102,6 +102,7 @@ func TestFollowerThatFallsBehindKnowsIt(t *testing.T) {
 				}
 				if !s.Quorum || s.CommitIndex < marks[len(marks)-1-4] { // it does not know how far behind it is
 					unknown++
+					t.Logf("second %d: quorum %t, commit index %d, the leader had %v", len(marks), s.Quorum, s.CommitIndex, marks[len(marks)-7:])
 				}
 			}
 			if looks < 20 {
