@@ -43,7 +43,7 @@ deps: ## install the Debian packages that the tests need
 check: ## under 2 minutes, without root: format, vet, the packages without kernel or cluster
 	@test/run.sh check
 
-test: ## as root, at most 10 minutes: what a change is likely to break, on real fleets, with real packets
+test: ## as root, about 11 minutes: what a change is likely to break, on real fleets, with real packets
 	@$(MAKE) --no-print-directory -j2 deps build
 	@test/run.sh test
 
