@@ -195,8 +195,8 @@ func (f *Fleet) config(s state, n Node) []byte {
 	return b.Bytes()
 }
 
-// firstPort returns the port from which a fleet looks for free ones. Each prefix has a range, so that a fleet rarely takes the port of
-// another one whose agent is not running. The ranges of "pal", "pal1", "pal2" … never overlap.
+// firstPort returns where a fleet begins its search for free API ports. Each prefix has its own range, because the port of a stopped agent
+// looks free to other fleets. The ranges of "pal" and "pal1" to "pal300" do not overlap.
 func firstPort(prefix string) int {
 	const first, ranges, portsPerRange = 18441, 300, 40
 	if prefix == "pal" {

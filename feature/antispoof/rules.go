@@ -101,7 +101,8 @@ func (a *allowed) table(f table.Family) table.Table {
 	return t
 }
 
-// targetRules returns rules that accept neighbour discovery for an address of the sender. nft 1.0.6 has no name for that field.
+// targetRules returns rules that accept a neighbour discovery message only if its target address belongs to the sending VM. They read the
+// address as raw payload, because nft 1.0.6 has no name for it.
 func (a *allowed) targetRules() (rules []string) {
 	for _, p := range a.prefixes() {
 		if !p.v4 {

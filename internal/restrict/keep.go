@@ -34,7 +34,7 @@ func (r *Restriction[T]) merge(wanted []Measure[T], c *Change, now time.Time) (a
 		if replaced[identity{m.VM, m.What, m.Effect}] || !r.mustStay(&m, c, now) || slices.ContainsFunc(wanted, sameBlock) {
 			continue
 		}
-		if m.VM == "" && m.What != "" { // protection does not wait for anything
+		if m.VM == "" && m.What != "" { // a kept measure must spare VMs that are protected now
 			m.Exempt = slices.AppendSeq(slices.Clone(m.Exempt), maps.Keys(c.View.GuardedVMs()))
 			slices.Sort(m.Exempt)
 			m.Exempt = slices.Compact(m.Exempt)

@@ -34,7 +34,7 @@ func (r *Restriction[T]) plan(c *Change) (*outcome[T], error) {
 		changed.Devices = changed.Devices || c.View.Format() >= devicesFormat
 		p.Guests = guestsOf(s, p.Links, changed.Devices)
 	}
-	if p.View == nil { // an old state does not know whose addresses are whose
+	if p.View == nil { // an outdated state may give an address to the wrong VM
 		keepCardsAtBoot(p.Guests, r.record.Guests)
 	}
 	changed.Guests, changed.Interfaces = p.Guests, nil

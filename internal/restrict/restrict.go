@@ -173,7 +173,8 @@ type Options struct {
 	Kernel Kernel
 	Dir    string         // for the saved measures
 	Links  *links.Monitor // must have listed the interfaces before the first Sync
-	// Floor is the log index that the kernel's blocks had when this process started. An older state decides nothing until it has caught up.
+	// Floor is the log index that the kernel enforced when this process started. While the node's state is older than that and has not
+	// caught up with the leader, Decide is not called, and the saved measures stay in force.
 	Floor uint64
 	Wake  func() // asks for a call of Sync; must not block
 	Now   func() time.Time

@@ -142,7 +142,7 @@ func (r *Restriction[T]) round(ctx context.Context, c *Change) error {
 		}
 	}
 	if r.origin == foreign && !r.current(c) {
-		return nil // nothing is known that could replace what the kernel has
+		return nil // both the record and the state may be older than the kernel's tables
 	}
 	next, err := r.plan(c)
 	if err != nil {
