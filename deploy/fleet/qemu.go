@@ -263,6 +263,13 @@ func libraries(ctx context.Context, program string) ([]string, error) {
 
 func (f *Fleet) initrd() string { return filepath.Join(f.dir, guestsDir, "initrd.gz") }
 
+// unalignedMemory gives a guest 8 KiB more than its 224 MiB; libvirt itself would round that to a whole MiB. Without hardware
+// acceleration, QEMU before 9.0 misses writes during a live migration if the size of the memory is a multiple of 256 KiB. A migration that
+// takes several rounds, as on a busy machine, then often crashes the guest.
+const unalignedMemory = `<commandline xmlns='http://libvirt.org/schemas/domain/qemu/1.0'>
+    <arg value='-object'/><arg value='memory-backend-ram,id=unaligned,size=229384k'/>
+    <arg value='-machine'/><arg value='memory-backend=unaligned'/><arg value='-m'/><arg value='229384k'/></commandline>`
+
 func (f *Fleet) addQEMU(ctx context.Context, g Guest) error {
 	n, err := f.Node(g.Node)
 	if err != nil {
@@ -278,8 +285,9 @@ func (f *Fleet) addQEMU(ctx context.Context, g Guest) error {
   <devices><emulator>/usr/bin/qemu-system-x86_64</emulator>
     <interface type='bridge'><mac address='%s'/><source bridge='br0'/><model type='virtio'/></interface>
     <serial type='pty'/><memballoon model='none'/></devices>
+  %s
 </domain>
-`, g.Name, g.VM, CloudKernel(), f.initrd(), g.Name, g.Addresses[0], g.Addresses[1], gateway[0], gateway[1], g.MAC)
+`, g.Name, g.VM, CloudKernel(), f.initrd(), g.Name, g.Addresses[0], g.Addresses[1], gateway[0], gateway[1], g.MAC, unalignedMemory)
 	path := filepath.Join(n.Dir, g.Name+".xml")
 	if err := writeFile(path, []byte(xml)); err != nil {
 		return err
