@@ -72,7 +72,7 @@ func mayImport() map[string][]string {
 		"feature/owners":  {"fsm", "feature", "feature/tenancy", "httpapi", "httpapi/wire", "internal/loop"},
 		"feature/recipes": {"fsm", "feature", "httpapi", "httpapi/wire"},
 		"feature/record": {"fsm", "feature", "feature/incident", "feature/tenancy", "httpapi", "httpapi/wire", "internal/files",
-			"internal/loop", "internal/text"},
+			"internal/loop", "internal/text", "feature/internal/usage"},
 		"feature/sense": {"fsm", "feature", "feature/incident", "feature/tenancy", "feature/sense/count", "httpapi", "httpapi/wire",
 			"internal/loop", "internal/netdump", "internal/series", "internal/files", "internal/text", "internal/restrict",
 			"feature/internal/usage"},

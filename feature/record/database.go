@@ -65,7 +65,7 @@ var schema embed.FS
 
 // newest is the number of the newest migration: the file schema/NUMBER.sql. A migration only adds, so that nodes of older builds can go on
 // writing.
-const newest = 3
+const newest = 4
 
 // Numbers of the server's errors.
 const (

@@ -118,8 +118,13 @@ func write(ctx context.Context, db *sql.DB, rows *facts, written, index uint64) 
 	return tx.Commit()
 }
 
+// executor is a database or a transaction.
+type executor interface {
+	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
+}
+
 // insert passes rows to the statement of a table, as JSON in its only parameter.
-func insert[T any](ctx context.Context, tx *sql.Tx, table string, rows []T) error {
+func insert[T any](ctx context.Context, db executor, table string, rows []T) error {
 	text, err := statement(table)
 	if err != nil {
 		return err
@@ -129,7 +134,7 @@ func insert[T any](ctx context.Context, tx *sql.Tx, table string, rows []T) erro
 		if err != nil {
 			return err
 		}
-		if _, err := tx.ExecContext(ctx, text, data); err != nil {
+		if _, err := db.ExecContext(ctx, text, data); err != nil {
 			return fmt.Errorf("table %s: %w", table, err)
 		}
 		rows = rows[n:]

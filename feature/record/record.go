@@ -34,7 +34,7 @@ func New() feature.Feature {
 			return parts
 		}
 		parts.Samples = r.take
-		parts.Loops = []feature.Loop{{Name: "spool", Run: r.keep}, r.loop("samples", r.send)}
+		parts.Loops = []feature.Loop{{Name: "spool", Run: r.keep}, r.loop("samples", r.send), r.loop(ledgerLoop, r.copyLedger)}
 		parts.Leading = []feature.Loop{r.loop("state", r.follow), r.loop("old samples", r.thin)}
 		parts.Problems = r.problems()
 		return parts

@@ -38,7 +38,7 @@ func run(t testing.TB, f *apitest.Fleet, cfg *Config, id, dir string, lead bool)
 	of := New()
 	*of.Config.(*Config) = *cfg
 	a := &agent{t: t, id: id, Parts: of.New(feature.Node{
-		ID: id, DataDir: dir, Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(), View: f.View, Watch: f.Watch,
+		ID: id, DataDir: dir, Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(), View: f.View, Watch: f.Watch, Ask: f.Ask,
 	})}
 	ctx, cancel := context.WithCancel(context.Background())
 	var loops sync.WaitGroup
@@ -149,7 +149,7 @@ func TestBlocksAndIncidentsAreRecorded(t *testing.T) {
 func TestNothingIsLostOrDoubledWhileTheDatabaseIsAway(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir())
-	f := apitest.New(t)
+	f := apitest.New(t, "n2")
 	f.Form()
 	dir := t.TempDir()
 	a := run(t, f, s.config(), "n1", dir, true)
@@ -248,7 +248,7 @@ func TestNodesThatStartTogetherMakeOneSchema(t *testing.T) {
 		})
 	}
 	nodes.Wait()
-	if got := s.query("SELECT (SELECT GROUP_CONCAT(version) FROM schema_version), (SELECT GROUP_CONCAT(id) FROM fleet)"); got != "1,2,3|f1" {
+	if got := s.query("SELECT (SELECT GROUP_CONCAT(version) FROM schema_version), (SELECT GROUP_CONCAT(id) FROM fleet)"); got != "1,2,3,4|f1" {
 		t.Errorf("versions and fleets: %s", got)
 	}
 	if log, err := os.ReadFile(queries); err != nil || !strings.Contains(string(log), "schema_version") ||
