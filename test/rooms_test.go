@@ -68,7 +68,7 @@ func mayImport() map[string][]string {
 		"feature/networks": {"fsm", "feature", "httpapi", "httpapi/wire", "internal/loop", "internal/netdump", "internal/text"},
 		"feature/notify": {"fsm", "feature", "feature/internal/customers", "feature/incident", "feature/internal/kinds",
 			"feature/tenancy", "httpapi", "httpapi/wire", "internal/configtype",
-			"internal/files", "internal/loop", "internal/outbound", "internal/series", "internal/text"},
+			"internal/files", "internal/loop", "internal/outbound", "internal/series", "internal/text", "feature/internal/usage"},
 		"feature/owners":  {"fsm", "feature", "feature/tenancy", "httpapi", "httpapi/wire", "internal/loop"},
 		"feature/recipes": {"fsm", "feature", "httpapi", "httpapi/wire"},
 		"feature/record": {"fsm", "feature", "feature/incident", "feature/tenancy", "httpapi", "httpapi/wire", "internal/files",

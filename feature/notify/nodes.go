@@ -39,7 +39,7 @@ type nodeCondition struct {
 	heard    bool
 	silent   time.Time // since when it does not answer; zero if it does
 	problems []fsm.Problem
-	load     *Load
+	load     *nodeLoad
 }
 
 // Latest returns the last answers, which must not be changed, and a number that grows with each round. It is 0 before the first.

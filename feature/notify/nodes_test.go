@@ -14,6 +14,9 @@ import (
 	"github.com/palisade/palisade/internal/series"
 )
 
+// askOlderLoad is askLoad as builds without the field Ledger declare it.
+const askOlderLoad = fsm.Question[struct{}, Load](askLoad)
+
 // ask lets the leader ask all nodes once.
 func (l *leader) ask(t *testing.T) {
 	t.Helper()
@@ -104,7 +107,7 @@ func TestAProblemOutlastsARestart(t *testing.T) {
 	l.run(time.Second)
 	node := func(running time.Duration, down bool, problems ...fsm.Problem) {
 		b.Set(func() {
-			topic, answer := askLoad.By(func(context.Context, struct{}) *Load { return &Load{Running: running} })
+			topic, answer := askOlderLoad.By(func(context.Context, struct{}) *Load { return &Load{Running: running} })
 			n := b.Peers["n2"]
 			n.Down, n.Problems, n.Answers = down, problems, map[string]fsm.Answerer{topic: answer}
 		})
@@ -150,7 +153,7 @@ func TestTheStateIsToldEachHour(t *testing.T) {
 	b := newBed(t)
 	load := Load{Average: 3, Cores: 4, End: time.Now().Truncate(quarter).Add(quarter), Traffic: []Bytes{{100, 10}, {200, 20}}}
 	b.Set(func() {
-		topic, answer := askLoad.By(func(context.Context, struct{}) *Load { return &load })
+		topic, answer := askOlderLoad.By(func(context.Context, struct{}) *Load { return &load })
 		b.Peers["n1"].Answers = map[string]fsm.Answerer{topic: answer}
 	})
 	b.tell("ann", "hourly")
@@ -194,7 +197,8 @@ func TestAReportAtMidnightHasTheDayBefore(t *testing.T) {
 	} {
 		b.set("rules/ann", Rule{Events: []string{c.event}, Recipients: []string{"ann"}, Hours: "00:00-08:00"})
 		now := end.Add(c.after + time.Second)
-		nodes := condition{"n1": {heard: true, load: &Load{Cores: 1, Running: 48 * time.Hour, End: now.Truncate(quarter), Traffic: traffic}}}
+		load := Load{Cores: 1, Running: 48 * time.Hour, End: now.Truncate(quarter), Traffic: traffic}
+		nodes := condition{"n1": {heard: true, load: &nodeLoad{Load: load}}}
 		reported := nodes.reports(b.View(), now.Add(-time.Minute), now)
 		if len(reported) != 1 {
 			t.Fatalf("%s, %s after midnight: %d messages, want 1", c.event, c.after, len(reported))
@@ -211,8 +215,8 @@ func TestAReportSaysThatTrafficIsMissing(t *testing.T) {
 	b.Admit("n2")
 	b.tell("ann", "hourly")
 	now := time.Now().UTC().Truncate(24 * time.Hour).Add(44 * time.Hour) // 20:00 on a later day
-	load := func(running time.Duration) *Load {
-		return &Load{Cores: 1, Running: running, End: now, Traffic: []Bytes{{In: 1000, Out: 10}}}
+	load := func(running time.Duration) *nodeLoad {
+		return &nodeLoad{Load: Load{Cores: 1, Running: running, End: now, Traffic: []Bytes{{In: 1000, Out: 10}}}}
 	}
 	full := nodeCondition{heard: true, load: load(21 * time.Hour)}
 	for name, c := range map[string]struct {
@@ -239,7 +243,7 @@ func TestAReportSaysThatTrafficIsMissing(t *testing.T) {
 }
 
 func TestTrafficOfGuestsIsAddedUp(t *testing.T) {
-	tr := &traffic{sum: series.Ring[Bytes]{Step: quarter, Size: quarters}}
+	tr := &traffic{node: newBed(t).node, sum: series.Ring[Bytes]{Step: quarter, Size: quarters}}
 	at := time.Date(2026, 12, 21, 23, 50, 0, 0, time.UTC)
 	for after, bytes := range []float64{5: 10, 9: 20, 10: 1} { // in minutes
 		tr.take(&feature.Samples{Kind: "traffic", Begin: at.Add(time.Duration(after) * time.Minute),

@@ -41,7 +41,7 @@ func New() feature.Feature {
 	cfg := &Config{PhoneDir: "/var/spool/gammu"}
 	return feature.Feature{Name: "notify", Config: cfg, Commands: &commands{}, New: func(n feature.Node) feature.Parts {
 		p := &phone{dir: cfg.PhoneDir}
-		t := &traffic{started: time.Now(), sum: series.Ring[Bytes]{Step: quarter, Size: quarters}}
+		t := &traffic{node: n, started: time.Now(), sum: series.Ring[Bytes]{Step: quarter, Size: quarters}}
 		w := &watch{node: n}
 		s := newSender(n, &outbound.Network{
 			Allowed: configtype.Prefixes(cfg.Allow), Nodes: n.FleetAddresses,

@@ -56,11 +56,10 @@ func (c condition) reports(view *fsm.View, last, now time.Time) (out []*notice) 
 	return out
 }
 
-// uncounted returns the nodes that have not counted all traffic since a time, or do not answer. Agents keep their sums in memory and lose
-// them at a restart.
+// uncounted returns the nodes that have not counted all traffic since a time, or do not answer.
 func (c condition) uncounted(view *fsm.View, since, now time.Time) (nodes []string) {
 	for n := range view.Members() {
-		if answer := c[n.ID]; answer.load == nil || !answer.silent.IsZero() || now.Add(-answer.load.Running).After(since) {
+		if answer := c[n.ID]; answer.load == nil || !answer.silent.IsZero() || !answer.load.covers(since, now) {
 			nodes = append(nodes, n.ID)
 		}
 	}
