@@ -22,11 +22,13 @@ type Loss struct {
 	// What describes all other losses in words.
 	What string
 	// Agreed is true if the loss blocks nothing now: a block that has not started, a list without a block, the protection of a prefix or
-	// VM, or a time before which a VM or an account must not be blocked.
+	// VM, a time before which a VM or an account must not be blocked, or something that a customer has, such as a quota.
 	Agreed bool
 	// Unkept is the reason why the loss can't be carried over, empty if it can.
 	Unkept string
 	ops    []fsm.Op
+	// dependent is an object whose op Try has yet to add to ops.
+	dependent *dependent
 }
 
 // String describes the loss for people, on one line.
@@ -52,16 +54,19 @@ func stamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
 
 // Losses returns the blocks and agreements that the old state (from) has and the restored one (to) lacks: properties of blocked VMs,
 // lists, blocks that are in force or have not started, times before which VMs and accounts must not be blocked, and protected prefixes and
-// VMs. They are in the order in which they can be carried over.
+// VMs. If the old state is the newer one, they include changes of VMs' owners and of customers' objects, such as quotas, exceptions and
+// apps. They are in the order in which they can be carried over.
 //
 // A block is not lost if the restored state has another block on the same target that does at least the same, for the same reason, starts
 // no later and ends no sooner. A block for another reason, or one that ends sooner, could end although nobody has lifted this one. A block
 // is not lost either if the restored state knows that it was lifted or has ended: then that state is the newer one.
 func Losses(from, to *fsm.View) []Loss {
 	c := comparison{from: from, to: to, guarded: newlyGuarded(from, to)}
+	c.owners()
 	c.vms()
 	c.lists()
 	c.blocks()
+	c.objects()
 	c.promises()
 	c.guards()
 	return c.out
@@ -99,9 +104,12 @@ func hasEnded(v *fsm.View, b *fsm.Block) bool {
 }
 
 // held reports whether the view has a block on the same target and for the same reason that starts no later, ends no sooner, and has the
-// same effect or drops all packets.
+// same effect or drops all packets. No other block replaces a block on all VMs, because each has its own exceptions.
 func held(v *fsm.View, b *fsm.Block) bool {
 	for o := range v.OpenOn(b.Target) {
+		if b.Target.AllVMs && o.ID != b.ID {
+			continue
+		}
 		if o.Reason == b.Reason && begins(o, b) && lasts(o, b) && (same(o, b) || o.Kind == fsm.Drop && o.Direction == fsm.Both) {
 			return true
 		}
@@ -226,7 +234,8 @@ func Returns(from, to *fsm.View) []Return {
 	return out
 }
 
-// Keep returns the ops that carry over all losses that can be carried over.
+// Keep returns the ops that carry over all losses that can be carried over. Call Try first, and apply the ops directly after
+// fsm.BeginEpoch: exceptions refer to the ids that their blocks get then.
 func Keep(losses []Loss) []fsm.Op {
 	var out []fsm.Op
 	for _, l := range losses {
@@ -235,39 +244,54 @@ func Keep(losses []Loss) []fsm.Op {
 	return out
 }
 
-// Try applies the ops of the losses to a copy of the restored state (to). If an op is refused, the loss gets the reason as Unkept.
+// Try applies the ops of the losses to a copy of the restored state (to). If an op is refused, the loss gets the reason as Unkept. Try
+// also completes the ops of exceptions, because the new id of a block depends on which blocks before it are refused.
 func Try(to *fsm.View, losses []Loss) error {
 	state, err := to.Clone()
 	if err != nil {
 		return err
 	}
+	newIDs := map[string]string{} // of blocks, by their old ids
 	for i := range losses {
-		for _, op := range losses[i].ops {
-			refused, err := try(state, op)
+		l := &losses[i]
+		if d := l.dependent; d != nil {
+			id, kept := newIDs[d.block]
+			if !kept {
+				l.Unkept, l.ops = "the restored state refuses block "+d.block, nil
+				continue
+			}
+			l.ops, l.dependent = append(l.ops, d.putFor(id)), nil
+		}
+		for _, op := range l.ops {
+			res, err := try(state, op)
 			if err != nil {
 				return err
 			}
-			if refused != nil {
-				losses[i].Unkept, losses[i].ops = refused.Error(), nil
+			if res.Err != nil {
+				l.Unkept, l.ops = res.Err.Error(), nil
 				break
+			}
+			if l.Block != nil && res.Block != nil {
+				number, _ := fsm.ParseBlockID(res.Block.ID)
+				newIDs[l.Block.ID] = fsm.FormatBlockID(number + fsm.EpochBlockGap) // the copy has not begun the new epoch
 			}
 		}
 	}
 	return nil
 }
 
-func try(state *fsm.Store, op fsm.Op) (*fsm.Error, error) {
+func try(state *fsm.Store, op fsm.Op) (fsm.Result, error) {
 	v := state.View()
 	data, err := fsm.MarshalCommand(fsm.Command{Time: v.Time(), Actor: "restore", Op: op})
 	if refused, ok := errors.AsType[*fsm.Error](err); ok {
-		return refused, nil
+		return fsm.Result{Err: refused}, nil
 	}
 	if err != nil {
-		return nil, err
+		return fsm.Result{}, err
 	}
 	res, err := state.ApplyBatch([]fsm.Entry{{Index: v.Index() + 1, Data: data}})
 	if err != nil {
-		return nil, err
+		return fsm.Result{}, err
 	}
-	return res[0].Err, nil
+	return res[0], nil
 }

@@ -144,8 +144,8 @@ func TestANewerBackupLosesNothing(t *testing.T) {
 	if got := Losses(now.view(), backup.view()); len(got) != 0 {
 		t.Errorf("losses of an older state: %v", names(got))
 	}
-	if got := names(Losses(backup.view(), now.view())); len(got) != 0 {
-		t.Errorf("losses, although the newer state has only lifted and removed things: %v", got)
+	if got := names(Losses(backup.view(), now.view())); len(got) != 1 || !strings.Contains(got[0], "belongs to account other") {
+		t.Errorf("losses %v, want only the owner: the newer state has otherwise only lifted and removed things", got)
 	}
 }
 

@@ -1,0 +1,178 @@
+package recovery
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// backupIsStale reports whether the old state (from) has log entries after the end of the restored one (to).
+func (c *comparison) backupIsStale() bool { return c.from.Index() > c.to.Index() }
+
+// add records the loss of a customer. overwrites is true if its ops replace or remove something that the backup has. That is safe only
+// within one epoch: a later epoch may have begun with a state that is older than the backup.
+func (c *comparison) add(l Loss, overwrites bool) {
+	if overwrites && epoch(c.from) != epoch(c.to) {
+		l.Unkept = cmp.Or(l.Unkept, "the backup is of another epoch, so it may be the newer one; check this after the restore")
+	}
+	if l.Unkept != "" {
+		l.ops = nil
+	}
+	c.out = append(c.out, l)
+}
+
+func epoch(v *fsm.View) uint64 {
+	if f, ok := v.Fleet(); ok {
+		return f.Epoch
+	}
+	return 0
+}
+
+// owners finds the VMs whose owner has changed since the backup.
+func (c *comparison) owners() {
+	if !c.backupIsStale() {
+		return
+	}
+	protected := c.from.GuardedVMs()
+	for vm := range c.from.VMs("") {
+		restored, known := c.to.VM(vm.ID)
+		if !known {
+			restored = &fsm.VM{}
+		}
+		if vm.Owner == restored.Owner || c.vmIsObsolete(vm.ID) {
+			continue
+		}
+		if _, guarded := protected[vm.ID]; !guarded && len(slices.Collect(c.from.OpenOn(fsm.Target{Account: vm.Owner}))) > 0 {
+			continue // c.vms reports it, because the VM would be unblocked
+		}
+		l := Loss{Agreed: true, ops: c.register(vm.ID), What: fmt.Sprintf("VM %s (%s) belongs to %s, but in the restored state to %s",
+			vm.ID, vm.Name, accountText(vm.Owner), accountText(restored.Owner))}
+		if known { // without OwnerOnly, which the format of an old fleet can't express
+			l.ops = []fsm.Op{fsm.DeclareVM{ID: vm.ID, Owner: vm.Owner, Addresses: restored.Declared, DoNotBlockUntil: restored.DoNotBlockUntil}}
+		}
+		c.add(l, restored.Owner != "")
+	}
+}
+
+// vmIsObsolete reports whether a VM was forgotten, or has both come and gone since the backup.
+func (c *comparison) vmIsObsolete(id string) bool {
+	vm, known := c.from.VM(id)
+	_, restored := c.to.VM(id)
+	return !known || vm.State == fsm.VMGone && !restored
+}
+
+// register returns the op that declares a VM, if the restored state lacks it. Otherwise the leader would delete the VM's quota and
+// exceptions before a node has reported the VM.
+func (c *comparison) register(id string) []fsm.Op {
+	vm, known := c.from.VM(id)
+	if _, restored := c.to.VM(id); restored || !known {
+		return nil
+	}
+	return c.declare(vm)[:1]
+}
+
+// objects finds the objects of customers that were added, changed or removed since the backup.
+func (c *comparison) objects() {
+	if !c.backupIsStale() {
+		return
+	}
+	for _, k := range objectKinds() {
+		objectIDs := map[string]bool{}
+		for _, v := range []*fsm.View{c.from, c.to} {
+			for o := range v.Objects(k.name) {
+				objectIDs[o.ID] = true
+			}
+		}
+		for _, id := range slices.Sorted(maps.Keys(objectIDs)) {
+			c.object(&k, readRecord(c.from, k.name, id), readRecord(c.to, k.name, id))
+		}
+	}
+}
+
+// object compares the two versions of an object. Each of them may be nil.
+func (c *comparison) object(k *objectKind, old, restored *record) {
+	r := cmp.Or(old, restored)
+	if r == nil || k.customersOnly && r.vm == "" && r.account == "" || c.hasExpired(r) {
+		return
+	}
+	if b, known := c.from.Block(r.block); known {
+		_, inBackup := c.to.Block(b.ID)
+		if old != nil && !held(c.to, b) {
+			c.add(Loss{What: r.title(k) + " depends on that block being kept", Agreed: true, ops: c.register(r.vm),
+				dependent: &dependent{record: *old, rename: inBackup}}, false)
+		}
+		if !inBackup {
+			return
+		}
+	}
+	l := Loss{Agreed: true, Unkept: k.unkept}
+	switch {
+	case old == nil:
+		l.What, l.ops = " was removed after the backup was made", []fsm.Op{fsm.DeleteObject{Kind: r.kind, ID: r.id}}
+		l.Agreed = r.kind != fsm.ObjectException // an exception that returns unblocks its VMs
+		if k.keepRemoval {
+			l.Unkept = ""
+		}
+	case restored == nil:
+		l.What = " was added after the backup was made"
+	case k.differs(old, restored):
+		l.What = " was changed after the backup was made"
+	default:
+		return
+	}
+	l.What = r.title(k) + l.What
+	if old != nil && r.kind == fsm.ObjectQuota {
+		if changes := quotaChanges(old, restored); len(changes) > 0 {
+			l.What += ": " + strings.Join(changes, ", ")
+		}
+		// "reached" records the leader's block and incident, so it has to match the restored ones. With the newer value, the leader would
+		// not lift the restored block of a customer who has bought traffic since.
+		delete(old.fields, "reached")
+		if reached := field[json.RawMessage](restored, "reached"); reached != nil {
+			old.fields["reached"] = reached
+		}
+	}
+	if old != nil {
+		l.ops = append(c.register(r.vm), old.put())
+	}
+	c.add(l, restored != nil)
+}
+
+// hasExpired reports whether an object has ended by itself in the old state: with its VM, with its block, or by its time.
+func (c *comparison) hasExpired(r *record) bool {
+	if b, known := c.from.Block(r.block); r.block != "" && (!known || b.State.Over() || hasEnded(c.to, b)) {
+		return true
+	}
+	ends := cmp.Or(field[time.Time](r, "ends_at"), field[time.Time](r, "free")) // of an exception; of the domain of a stopped app
+	return !ends.IsZero() && !ends.After(c.from.Time()) || r.vm != "" && c.vmIsObsolete(r.vm)
+}
+
+// dependent is an object that refers to a block that is carried over, and so needs the block's new id.
+type dependent struct {
+	record
+	// rename is true if the backup has an earlier version of the block, whose exceptions need their ids. Otherwise an exception keeps its
+	// id, by which billing withdraws it.
+	rename bool
+}
+
+// putFor returns the op that stores the object for the block with the given id.
+func (d *dependent) putFor(block string) fsm.Op {
+	r := record{kind: d.kind, id: d.id, fields: maps.Clone(d.fields)}
+	if d.kind == kindForSale {
+		r.id = block
+		return r.put()
+	}
+	if d.rename {
+		_, suffix, _ := strings.Cut(d.id, "-")
+		r.id = block + "-" + suffix
+	}
+	r.fields["id"], _ = json.Marshal(r.id) // a string can always be encoded
+	r.fields["block"], _ = json.Marshal(block)
+	return r.put()
+}

@@ -1,0 +1,151 @@
+package recovery
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+func put(kind, id, data string) fsm.Op { return fsm.PutObject{Kind: kind, ID: id, Data: data} }
+
+func deletion(kind, id string) fsm.Op { return fsm.DeleteObject{Kind: kind, ID: id} }
+
+func exception(block, vm string) fsm.Op {
+	return put(fsm.ObjectException, block+"-"+vm, fmt.Sprintf(`{"id":"%s-%s","block":%[1]q,"vm":%[2]q}`, block, vm))
+}
+
+func closePort(port uint16) fsm.AddBlock {
+	return fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Direction: fsm.Out, Force: true,
+		Ports: []fsm.PortRange{{Protocol: 6, First: port, Last: port}}}
+}
+
+// states returns two states with the VM vm1 and the block b1 on all VMs. The backup lacks the later ops.
+func states(t *testing.T, both, later []fsm.Op) (now, backup *log) {
+	both = append([]fsm.Op{formFleet(), owned("vm1", ""), closePort(25)}, both...)
+	return newLog(t, slices.Concat(both, later)...), newLog(t, both...)
+}
+
+func formFleet() fsm.Op {
+	key := []byte{1}
+	return fsm.FormFleet{ID: "f1", CA: fsm.CA{ID: "ca", Certificate: key, SealedKey: key}, GossipKey: fsm.GossipKey{ID: "g", SealedKey: key},
+		Node: fsm.Admission{ID: "n1", Address: "n1:7701", Gossip: "192.0.2.1:7702", KeyHash: [32]byte{1}, NotAfter: time.Unix(9_000_000, 0)}}
+}
+
+func beginEpoch() fsm.Op {
+	return fsm.BeginEpoch{Fleet: "f1", Epoch: 2, How: fsm.EpochRestored, Node: "n1"}
+}
+
+// restore changes the backup as restore --keep does, and returns the losses of the plan.
+func restore(t *testing.T, now, backup *log) []Loss {
+	t.Helper()
+	losses := Losses(now.view(), backup.view())
+	if err := Try(backup.view(), losses); err != nil {
+		t.Fatal(err)
+	}
+	for _, op := range append([]fsm.Op{beginEpoch()}, Keep(losses)...) {
+		backup.do(op)
+	}
+	return losses
+}
+
+func TestLossesOfCustomers(t *testing.T) {
+	type ops = []fsm.Op
+	quota := func(more string) fsm.Op { return put("quota", "vm:vm1", `{"bytes":20`+more+`}`) }
+	token, app := put("customer-token", "abcd", `{"id":"ab","account":"acme"}`), put("app", "shop", `{"account":"acme","version":1}`)
+	for name, c := range map[string]struct {
+		both, later      ops
+		lost             string // a part of the only loss; empty if there is none
+		unkept, unblocks bool
+	}{
+		"new quota": {later: ops{put("quota", "account:0f", `{"bytes":5,"account":"acme"}`)}, lost: "quota of account acme was added"},
+		"new terms": {both: ops{quota("")}, later: ops{quota(`,"future":1`)}, lost: "new terms with 20 bytes"},
+		"bought traffic": {both: ops{quota(`,"additions":[{"bytes":1}]`)},
+			later: ops{quota(`,"additions":[{"bytes":1},{"bytes":7,"reference":"order 4"}]`)},
+			lost:  "the traffic quota of VM vm1 was changed after the backup was made: 7 bytes of bought traffic (order 4)"},
+		"reset":         {both: ops{quota("")}, later: ops{quota(`,"resets":["2030-01-02T00:00:00Z"]`)}, lost: ": a reset at 2030-01-02"},
+		"removed quota": {both: ops{quota("")}, later: ops{deletion("quota", "vm:vm1")}, lost: "quota of VM vm1 was removed"},
+		"another epoch": {both: ops{quota("")}, later: ops{beginEpoch(), deletion("quota", "vm:vm1")}, lost: "was removed", unkept: true},
+		"forgotten VM":  {both: ops{quota("")}, later: ops{fsm.ForgetVM{ID: "vm1"}, deletion("quota", "vm:vm1")}},
+		"new exception": {later: ops{exception("b1", "vm1")}, lost: "the exception of VM vm1 from block b1 was added"},
+		"withdrawn exception": {both: ops{exception("b1", "vm1")}, later: ops{deletion("exception", "b1-vm1")},
+			lost: "the exception of VM vm1 from block b1 was removed", unblocks: true},
+		"expired exception": {both: ops{put("exception", "e", `{"block":"b1","vm":"vm1","ends_at":"1970-01-01T00:00:05Z"}`)},
+			later: ops{deletion("exception", "e")}},
+		"lifted block":  {both: ops{exception("b1", "vm1")}, later: ops{fsm.LiftBlock{ID: "b1"}, deletion("exception", "b1-vm1")}},
+		"sold VM":       {both: ops{owned("vm1", "ann")}, later: ops{owned("vm1", "bob")}, lost: "VM vm1 (vm1) belongs to account bob"},
+		"new VM":        {later: ops{owned("vm2", "bob")}, lost: "but in the restored state to no account"},
+		"ceilings":      {later: ops{put("ceilings", "account:acme", `{"mail":5}`)}, lost: "ceilings of account acme"},
+		"new token":     {later: ops{token}, lost: "token ab of account acme was added", unkept: true},
+		"revoked token": {both: ops{token}, later: ops{deletion("customer-token", "abcd")}, lost: "token ab of account acme was removed"},
+		"app":           {later: ops{app}, lost: "app shop of account acme was added", unkept: true},
+		"volume":        {both: ops{app}, later: ops{put("app_volume", "shop", `{}`)}, lost: "app shop of account acme", unkept: true},
+		"invalid data":  {later: ops{put("quota", "vm:vm1", "null"), put("app", "shop", "{")}},
+		"bookkeeping": {both: ops{quota(""), app, put("app_quota", "acme", `{"apps":1}`)}, later: ops{
+			quota(`,"vms":["vm1"],"reached":{"bytes":19}`), put("app", "shop", `{"account":"acme","version":1,"number":3}`),
+			put("app_quota", "acme", `{"apps":1,"replaces":6}`), put("incident", "i1", `{"vm":"vm1"}`), put("ceilings", "fleet", `{}`)}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			now, backup := states(t, c.both, c.later)
+			if got := Losses(backup.view(), now.view()); len(got) != 0 {
+				t.Errorf("losses of a state that is older than the backup: %q", got)
+			}
+			losses := restore(t, now, backup)
+			if len(losses) != min(1, len(c.lost)) {
+				t.Fatalf("losses %q, want %q", losses, c.lost)
+			}
+			for _, l := range losses {
+				if !strings.Contains(l.String(), c.lost) || (l.Unkept != "") != c.unkept || l.Agreed == c.unblocks {
+					t.Errorf("%q: agreed %v, unkept %q", l, l.Agreed, l.Unkept)
+				}
+			}
+			now.index = backup.index // only a newer state is compared
+			now.do(put("incident", "i2", `{}`))
+			if left := Losses(now.view(), backup.view()); (len(left) > 0) != c.unkept {
+				t.Errorf("losses after the restore: %q", left)
+			}
+		})
+	}
+}
+
+func TestAKeptQuotaMatchesTheRestoredBlocksAndVMs(t *testing.T) {
+	now, backup := states(t, []fsm.Op{put("quota", "vm:vm1", `{"bytes":1,"reached":{"bytes":2}}`)}, []fsm.Op{
+		put("quota", "vm:vm1", `{"bytes":999999999999999999,"future":true}`),
+		guest("vm2", 2, "203.0.113.2"), put("quota", "vm:vm2", `{"bytes":1,"reached":{"bytes":2}}`)})
+	restore(t, now, backup)
+	for vm, want := range map[string]string{"vm1": `{"bytes":999999999999999999,"future":true,"reached":{"bytes":2}}`, "vm2": `{"bytes":1}`} {
+		_, known := backup.view().VM(vm)
+		if o, kept := backup.view().Object("quota", "vm:"+vm); !known || !kept || o.Data != want {
+			t.Errorf("%s: known %v, quota %+v, want %s", vm, known, o, want)
+		}
+	}
+}
+
+// The backup refuses b2, which shifts the new ids. b3 equals b1, but must not lend it its exception.
+func TestExceptionsFollowTheirBlockToItsNewID(t *testing.T) {
+	office := prefix("192.0.2.9/32")
+	now, backup := states(t, []fsm.Op{fsm.PutGuard{Prefix: office.Prefix}}, []fsm.Op{
+		fsm.DeleteGuard{Prefix: office.Prefix}, drop(office), closePort(25), exception("b3", "vm1"), put(kindForSale, "b3", `{}`)})
+	restore(t, now, backup)
+	kept := backup.view().Exceptions()
+	if len(kept) != 1 || kept[0].ID != "b3-vm1" {
+		t.Fatalf("exceptions %+v", kept)
+	}
+	if b, known := backup.view().Block(kept[0].Block); !known || b.Note != "carried over from b3" {
+		t.Errorf("the exception is from %s: %+v", kept[0].Block, b)
+	}
+	if _, known := backup.view().Object(kindForSale, kept[0].Block); !known {
+		t.Error("billing may no longer make exceptions")
+	}
+}
+
+func TestAnExceptionIsLostWithARefusedBlock(t *testing.T) {
+	now, backup := states(t, slices.Repeat([]fsm.Op{closePort(26)}, 15), // no more blocks on all VMs are allowed
+		[]fsm.Op{fsm.LiftBlock{ID: "b1"}, closePort(27), exception("b17", "vm1")})
+	if losses := restore(t, now, backup); len(losses) != 2 || losses[1].Unkept == "" || len(Keep(losses)) != 0 {
+		t.Errorf("losses %q, ops %+v", losses, Keep(losses))
+	}
+}
