@@ -32,6 +32,7 @@ type Move struct {
 	// Ended and SilenceMS are missing until the move is over.
 	Ended     time.Time `json:"ended,omitzero"`
 	SilenceMS *float64  `json:"silence_ms,omitempty" doc:"The longest time in which the VM did not answer pings of its node, in milliseconds. Missing if it never answers them"`
+	Silent    bool      `json:"silent,omitempty" doc:"The VM answered pings before the move, but not in the 10 s after it"`
 	Why       string    `json:"why,omitempty" hide:"quotes" doc:"Why it failed"`
 	// Second is the second address to which the VM's DNS name leads now. It is kept after the move, so that the name can later be pointed
 	// back at the VM's own address.
@@ -59,11 +60,17 @@ func (m *Move) Text(date func(time.Time) string) string {
 	case m.State == Failed:
 		return text + "; failed: " + m.Why
 	}
-	text += fmt.Sprintf("; it took %.1f s", m.Ended.Sub(m.Began).Seconds())
-	if m.SilenceMS != nil {
-		text += fmt.Sprintf("; the longest silence was %.1f s", *m.SilenceMS/1000)
+	return text + fmt.Sprintf("; it took %.1f s", m.Ended.Sub(m.Began).Seconds()) + m.silenceText()
+}
+
+func (m *Move) silenceText() string {
+	switch {
+	case m.SilenceMS == nil:
+		return ""
+	case m.Silent:
+		return fmt.Sprintf("; the VM stopped answering pings, and was still silent after %.1f s", *m.SilenceMS/1000)
 	}
-	return text
+	return fmt.Sprintf("; the longest silence was %.1f s", *m.SilenceMS/1000)
 }
 
 // KeepMoves is how long the last move of a VM is shown.

@@ -149,10 +149,7 @@ func (c *Command) Run(ctx context.Context, t feature.Terminal) error {
 		return t.PrintText(fmt.Sprintf("%s is migrating to %s\n", c.VM, move.To))
 	}
 	text := fmt.Sprintf("%s runs on %s. It took %.1f s", c.VM, move.To, move.Ended.Sub(move.Began).Seconds())
-	if move.SilenceMS != nil {
-		text += fmt.Sprintf("; the longest silence was %.1f s", *move.SilenceMS/1000)
-	}
-	return t.PrintText(text + "\n")
+	return t.PrintText(text + move.silenceText() + "\n")
 }
 
 // phaseTexts has the lines that "palisade vm move" prints.

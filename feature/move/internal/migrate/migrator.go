@@ -254,11 +254,11 @@ func (r *recorder) begun() bool {
 	return n > 0 && r.move.Phases[n-1].Phase != fsm.MigrationAborted
 }
 
-// end writes the outcome of the move. silence is nil if it was not measured.
-func (r *recorder) end(ctx context.Context, failed error, silence *time.Duration) {
+// end writes the outcome of the move. measured is nil if the VM never answered pings.
+func (r *recorder) end(ctx context.Context, failed error, measured *silence) {
 	r.move.State, r.move.Ended = Done, r.move.Began.Add(time.Since(r.began))
-	if silence != nil {
-		r.move.SilenceMS = new(float64(*silence) / float64(time.Millisecond))
+	if measured != nil {
+		r.move.SilenceMS, r.move.Silent = new(float64(measured.longest)/float64(time.Millisecond)), measured.goesOn
 	}
 	if failed != nil {
 		r.move.State, r.move.Why = Failed, failed.Error()

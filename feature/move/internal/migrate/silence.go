@@ -111,8 +111,14 @@ func (p *pinger) last() (at time.Time, longest time.Duration) {
 	return p.answered, p.longest
 }
 
+// silence is the longest time without an answer.
+type silence struct {
+	longest time.Duration
+	goesOn  bool // the VM has not answered again
+}
+
 // End waits until the VM answers again, for lastPings at most, and returns the longest silence; nil if the VM never answered.
-func (p *pinger) End(ctx context.Context) *time.Duration {
+func (p *pinger) End(ctx context.Context) *silence {
 	began := time.Now()
 	defer p.done.Wait()
 	defer p.stop()
@@ -124,10 +130,9 @@ func (p *pinger) End(ctx context.Context) *time.Duration {
 		case at.IsZero():
 			return nil
 		case at.After(began):
-			return &longest
+			return &silence{longest: longest}
 		case time.Since(began) > lastPings, ctx.Err() != nil:
-			longest = max(longest, time.Since(at))
-			return &longest
+			return &silence{longest: max(longest, time.Since(at)), goesOn: true}
 		}
 		<-tick.C
 	}

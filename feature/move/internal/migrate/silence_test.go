@@ -2,7 +2,10 @@ package migrate
 
 import (
 	"encoding/binary"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // TestChecksumsOfPings: the sum of all words of a correct message is 0xffff in ones' complement arithmetic.
@@ -18,4 +21,14 @@ func TestChecksumsOfPings(t *testing.T) {
 			t.Errorf("id %#x, number %#x: the words add up to %#x", c.id, c.number, sum)
 		}
 	}
+}
+
+func TestASilenceThatGoesOnIsNotCalledOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		measured := (&pinger{stop: func() {}, answered: time.Now()}).End(t.Context())
+		move := Move{SilenceMS: new(float64(measured.longest.Milliseconds())), Silent: measured.goesOn}
+		if text := move.silenceText(); !strings.Contains(text, "still silent after 10.0 s") {
+			t.Errorf("a VM that never answers again is described by %q", text)
+		}
+	})
 }
