@@ -1,0 +1,95 @@
+package filestore
+
+import (
+	"archive/tar"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// Contents says what an archive of Replicator.Export has.
+type Contents struct {
+	Files   map[string]int `json:"count"` // by store
+	Bytes   int64          `json:"bytes"`
+	Missing []string       `json:"missing,omitempty"`
+}
+
+// Inspect reads an archive up to its end, and no further.
+func Inspect(archive io.Reader) (*Contents, error) {
+	c := &Contents{Files: map[string]int{}}
+	return c, walk(archive, func(h *tar.Header, data io.Reader) error {
+		if h.Name == omissionsEntry {
+			text, err := io.ReadAll(io.LimitReader(data, 1<<20))
+			c.Missing = strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' })
+			return err
+		}
+		if !strings.HasSuffix(h.Name, tombstoneSuffix) {
+			store, _, _ := strings.Cut(strings.TrimPrefix(filepath.Dir(h.Name), copiesDir+"/"), "/"+originPrefix)
+			c.Files[store]++
+			c.Bytes += h.Size
+		}
+		return nil
+	})
+}
+
+// Import adds the files of an archive to the data directory of an agent that does not run. It replaces nothing: when the agent starts, the
+// newest version of each file wins. So it can be repeated.
+func Import(dataDir string, archive io.Reader) error {
+	root, err := os.OpenRoot(dataDir) // the directory's owner must not be able to lead root elsewhere by a link
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	err = walk(archive, func(h *tar.Header, data io.Reader) error {
+		if _, err := root.Lstat(h.Name); err == nil || h.Name == omissionsEntry {
+			return nil
+		}
+		return create(root, h.Name, data)
+	})
+	if err != nil {
+		return err
+	}
+	dir, err := root.Open(".")
+	if err != nil {
+		return err
+	}
+	return errors.Join(unix.Syncfs(int(dir.Fd())), dir.Close()) // for the names in all directories
+}
+
+func create(root *os.Root, path string, data io.Reader) error {
+	if err := root.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	temporary := filepath.Join(filepath.Dir(path), ".restored.0")
+	f, err := root.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(f, data)
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return errors.Join(err, root.Remove(temporary))
+	}
+	return root.Rename(temporary, path)
+}
+
+func walk(archive io.Reader, take func(*tar.Header, io.Reader) error) error {
+	for in := tar.NewReader(archive); ; {
+		h, err := in.Next()
+		switch {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		case !filepath.IsLocal(h.Name):
+			return fmt.Errorf("%q is not a path in a data directory", h.Name)
+		}
+		if err := take(h, in); err != nil {
+			return fmt.Errorf("%s: %w", h.Name, err)
+		}
+	}
+}

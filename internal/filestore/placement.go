@@ -1,0 +1,50 @@
+package filestore
+
+import (
+	"crypto/sha256"
+	"slices"
+	"strings"
+)
+
+// holders is the number of nodes that keep a durable file.
+const holders = 3
+
+// Peer is a member of the fleet.
+type Peer struct {
+	ID, Zone string
+	Alive    bool
+	Drained  bool
+	Old      bool // its release keeps no copies
+}
+
+// Rank orders nodes for a key (rendezvous hashing). A node that joins or leaves does not change the order of the others.
+func Rank(key, node string) string {
+	sum := sha256.Sum256([]byte(key + "\x00" + node))
+	return string(sum[:])
+}
+
+// candidates returns the nodes that can keep the files of an origin, or a blob, in the order in which they should: the origin, one node of
+// each other zone, the other nodes, and at last those that are drained.
+func candidates(key string, peers []Peer) []string {
+	peers = slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool { return !p.Alive || p.Old })
+	ranks := make(map[string]string, len(peers))
+	for _, p := range peers {
+		ranks[p.ID] = Rank(key, p.ID)
+	}
+	ranks[key] = ""
+	slices.SortFunc(peers, func(a, b Peer) int { return strings.Compare(ranks[a.ID], ranks[b.ID]) })
+	var firstOfZone, others, drained []string
+	zones := map[string]bool{}
+	for _, p := range peers {
+		switch {
+		case p.Drained:
+			drained = append(drained, p.ID)
+		case zones[p.Zone]:
+			others = append(others, p.ID)
+		default:
+			zones[p.Zone] = true
+			firstOfZone = append(firstOfZone, p.ID)
+		}
+	}
+	return slices.Concat(firstOfZone, others, drained)
+}
