@@ -38,10 +38,19 @@ type DeleteObject struct {
 // Limits of objects. Features delete their old objects themselves.
 const (
 	MaxObjectBytes = 16 << 10 // of Data
-	MaxObjects     = 50_000   // of all kinds
+	MaxObjects     = 50_000   // of all kinds together, in a log whose format is below 8
 	// MaxObjectsOfKind is the largest number of objects of one kind, unless the feature sets another limit. See CheckRoom.
 	MaxObjectsOfKind = 5_000
 )
+
+// maxObjects is the limit for all kinds together. From format 8 on, it is above the sum of the kinds' own limits, so that no kind can
+// crowd out another.
+func maxObjects(format uint32) int {
+	if format < 8 {
+		return MaxObjects
+	}
+	return 1_000_000
+}
 
 // CheckRoom refuses a new object if its kind already has as many objects as limit, so that one feature can't use up MaxObjects. The leader
 // calls it before it appends the op to the log. Apply can't check the limit, because it has to decide as older builds do. Several new
@@ -81,7 +90,7 @@ func (op PutObject) apply(a *applier) Result {
 		return Result{Err: &Error{CodeInvalid, "data", fmt.Sprintf("has %d bytes, at most %d are allowed", len(op.Data), MaxObjectBytes)}}
 	case known && old.Data == op.Data:
 		return Result{Object: old}
-	case !known && a.objects.n >= MaxObjects:
+	case !known && a.objects.n >= maxObjects(a.format):
 		return Result{Err: &Error{CodeTooMany, "kind", fmt.Sprintf("there are %d objects, and no more are allowed", a.objects.n)}}
 	}
 	object := &Object{Kind: op.Kind, ID: op.ID, Data: op.Data, Actor: a.actor, ChangedAt: a.Time(), Revision: a.index}
