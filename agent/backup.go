@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -9,14 +10,16 @@ import (
 	"github.com/palisade/palisade/backup"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
-// backups writes backups of this node's copy of the state.
+// backups writes backups of this node's copy of the state, and of the fleet's durable files.
 type backups struct {
 	node, version string
 	store         *fsm.Store
 	members       func() []fsm.Member
 	sealKey       func() []byte
+	files         *filestore.Replicator
 }
 
 var _ httpapi.Backups = (*backups)(nil)
@@ -45,8 +48,12 @@ func (b *backups) Backup(recipients []string) (func(io.Writer) error, error) {
 		return nil, &fsm.Error{Code: fsm.CodeConflict, Detail: "this node does not know the fleet's state yet"}
 	}
 	h := backup.Header{Fleet: f.ID, Epoch: f.Epoch, At: time.Now().UTC(), Node: b.node, Build: b.version}
+	from := backup.Source{Header: h, SealKey: key, View: view}
+	if view.Format() >= filesFormat { // until the upgrade is final, the earlier release must be able to read the backup
+		from.Files = func(w io.Writer) error { return b.files.Export(context.Background(), w) } // it ends with the first write that fails
+	}
 	return func(w io.Writer) error {
-		if err := backup.Write(w, to, h, key, view); err != nil {
+		if err := from.Write(w, to); err != nil {
 			return fmt.Errorf("backup at index %d: %w", view.Index(), err)
 		}
 		return nil

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/pki"
@@ -78,6 +79,7 @@ type featureParts struct {
 	callers   []callersOf
 	customers *httpapi.Customers
 	host      hypervisor
+	files     *filestore.Replicator
 	services  []*httpapi.Services
 	discards  []discardedOf // see feature.Parts.Discarded
 }
@@ -157,8 +159,10 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 			take(s)
 		}
 	}
-	m, limits := w.member, map[string]int{}
-	out.screens = append(out.screens, limitObjects(m.store.View, limits))
+	m := w.member
+	limits := &objectLimits{view: m.store.View, byKind: map[string]int{}}
+	out.screens, out.checks = append(out.screens, limits.screen), append(out.checks, limits.problem())
+	out.files = w.newReplicator(out)
 	for _, f := range w.cfg.Features {
 		p := f.New(feature.Node{
 			ID: w.cfg.Node.ID, DataDir: w.cfg.DataDir, Log: w.log.With("room", f.Name), Metrics: w.metrics,
@@ -177,7 +181,8 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 			SettingKinds: out.settingKinds,
 		})
 		maps.Copy(out.answers, p.Answers)
-		maps.Copy(limits, p.MaxObjects)
+		maps.Copy(limits.byKind, p.MaxObjects)
+		out.files.Add(p.Stores, p.Blobs)
 		out.routes = append(out.routes, p.Routes...)
 		out.private = append(out.private, p.Private...)
 		out.steps = append(out.steps, p.Steps...)
@@ -241,17 +246,6 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 		}
 	}
 	return out
-}
-
-// limitObjects returns a function for featureParts.screen that keeps the number of objects of each kind within its limit.
-func limitObjects(view func() *fsm.View, limits map[string]int) func(fsm.Op) (fsm.Op, *fsm.Error, error) {
-	return func(op fsm.Op) (fsm.Op, *fsm.Error, error) {
-		put, isPut := op.(fsm.PutObject)
-		if !isPut {
-			return nil, nil, nil
-		}
-		return nil, view().CheckRoom(put, cmp.Or(limits[put.Kind], fsm.MaxObjectsOfKind)), nil
-	}
 }
 
 // catchUpPause is the interval at which a new leader checks whether its state is complete.

@@ -120,14 +120,18 @@ func TestTheLeaderLimitsEachKindOfObject(t *testing.T) {
 	s := fsmtest.New(t)
 	s.Apply(fsm.PutObject{Kind: "incident", ID: "1"})
 	s.Apply(fsm.PutObject{Kind: "policy", ID: "1"})
-	screen := limitObjects(s.View, map[string]int{"incident": 1})
+	limits := &objectLimits{view: s.View, byKind: map[string]int{"incident": 1}}
 	for op, want := range map[fsm.PutObject]bool{
 		{Kind: "incident", ID: "1"}: true,
 		{Kind: "incident", ID: "2"}: false,
 		{Kind: "policy", ID: "2"}:   true,
 	} {
-		if _, refused, err := screen(op); (refused == nil) != want || err != nil {
+		if _, refused, err := limits.screen(op); (refused == nil) != want || err != nil {
 			t.Errorf("%+v: %v, %v", op, refused, err)
 		}
+	}
+	look := limits.problem().Look
+	if now, later := look(time.Now()), look(time.Now().Add(time.Hour)); !strings.Contains(now, "incident") || later != "" {
+		t.Errorf("the status says %q, and an hour later %q", now, later)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"maps"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/configtype"
+	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/recovery"
 )
 
@@ -37,6 +39,8 @@ type RestorePlan struct {
 	// kernel.
 	DiskIndex uint64
 	Kernel    int
+	// Archive has the backup's files, as backup.ReadWithFiles wrote them. The caller sets it before Do, or no files are restored.
+	Archive io.Reader
 
 	cfg     Config
 	content *backup.Content
@@ -169,6 +173,11 @@ func (p *RestorePlan) Do(ctx context.Context, actor, name, zone string, keep boo
 	}
 	if keep {
 		o.Commands = recovery.Keep(p.Losses)
+	}
+	if p.Archive != nil { // first, because this step can be repeated
+		if err := filestore.Import(p.cfg.DataDir, p.Archive); err != nil {
+			return cluster.Refounded{}, errors.Join(fmt.Errorf("restore the files: %w", err), handOver(p.cfg.DataDir))
+		}
 	}
 	out, err := cluster.Refound(ctx, o)
 	return out, errors.Join(err, handOver(p.cfg.DataDir))

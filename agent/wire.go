@@ -96,8 +96,11 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 	m := w.member
 	api, err := httpapi.New(httpapi.Options{
 		Backend: backend{m.store, m.cluster, m.sightings}, Audit: audit, DebugBundle: bundle.Write, LibvirtHook: a.libvirtHook(observer),
-		Backups: &backups{node: a.cfg.Node.ID, version: a.version, store: m.store, members: m.cluster.Members, sealKey: id.SealKey},
-		Routes:  features.routes, Private: features.private, Callers: callers, NeededBy: features.neededBy, VMDetails: features.details,
+		Backups: &backups{
+			node: a.cfg.Node.ID, version: a.version, store: m.store, members: m.cluster.Members, sealKey: id.SealKey, files: features.files,
+		},
+		HandOver: features.files.HandOver,
+		Routes:   features.routes, Private: features.private, Callers: callers, NeededBy: features.neededBy, VMDetails: features.details,
 		Past: features.past, Upstream: features.routers, Services: features.services, Customers: features.customers,
 		UI: web.Handler(), OIDC: provider, Proxies: configtype.Prefixes(a.cfg.API.Proxies),
 		Registry: w.metrics, Logger: a.log.With("room", "api"), Version: a.version,

@@ -139,7 +139,7 @@ func TestForgedBackupIsRefused(t *testing.T) {
 	for name, plain := range map[string]string{
 		"empty":          "",
 		"no magic":       "hello\n",
-		"newer format":   "PALISADE-BACKUP 2\n",
+		"newer format":   "PALISADE-BACKUP 3\n",
 		"long line":      "PALISADE-BACKUP 1\n" + strings.Repeat("x", maxLine+1),
 		"no state":       "PALISADE-BACKUP 1\n{}\n{}\n",
 		"bad secrets":    "PALISADE-BACKUP 1\n{}\n{\"seal_key\":\"" + canary + "\n",

@@ -17,6 +17,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/restrict"
 )
@@ -194,7 +195,9 @@ type Parts struct {
 	Leading []Loop // run on the node that leads, while it does
 	// Restrictions are rules for the packets of VMs, which the agent enforces with the promises of a block.
 	Restrictions []restrict.Any
-	Reconcilers  []Reconciler // for tables that restrict no VM
+	Reconcilers  []Reconciler       // for tables that restrict no VM
+	Stores       []*filestore.Store // the agent keeps their files, and Blobs, on three nodes and in backups
+	Blobs        []filestore.Blobs
 	Answers      map[string]fsm.Answerer
 	Problems     []Problem
 	Routes       []httpapi.Route

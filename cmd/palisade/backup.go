@@ -5,11 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/backup"
 	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
 // BackupCmd has the commands for backups.
@@ -59,7 +63,10 @@ func (c *BackupMakeCmd) Run(ctx context.Context, g *Globals) error {
 		return err
 	}
 	if g.JSON() {
-		return g.PrintJSON(found.Header)
+		return g.PrintJSON(struct {
+			backup.Header
+			Files *filestore.Contents `json:"files,omitempty"`
+		}{found.Header, found.Files})
 	}
 	g.reportBackup(g.Stdout, found, c.Out)
 	return nil
@@ -106,6 +113,25 @@ func (g *Globals) readSecret(path string) ([]byte, error) {
 
 func (g *Globals) reportBackup(w io.Writer, c *backup.Content, file string) {
 	fmt.Fprintf(w, "%s: whole; fleet %s, epoch %d, log index %d, made by %s\n", cell(file), cell(c.Fleet), c.Epoch, c.Index, cell(c.Node))
+	printFiles(w, c.Files)
+}
+
+// printFiles says which durable files a backup has, and which it lacks.
+func printFiles(w io.Writer, c *filestore.Contents) {
+	if c == nil {
+		fmt.Fprintln(w, "files     none: backups have traffic sums, abuse reports and images only once the upgrade to this version is final")
+		return
+	}
+	var counts []string
+	for _, store := range slices.Sorted(maps.Keys(c.Files)) {
+		counts = append(counts, fmt.Sprintf("%d in %s", c.Files[store], store))
+	}
+	if len(counts) > 0 {
+		fmt.Fprintf(w, "files     %s (%.1f MB)\n", cell(strings.Join(counts, ", ")), float64(c.Bytes)/1e6)
+	}
+	for _, missing := range c.Missing {
+		fmt.Fprintf(w, "MISSING   %s\n", cell(missing))
+	}
 }
 
 // BackupShowCmd says what is in a backup.
@@ -120,8 +146,8 @@ type backupKey struct {
 	PassphraseFile string `placeholder:"FILE" help:"File with the passphrase that decrypts it."`
 }
 
-// read reads a whole backup.
-func (k *backupKey) read(g *Globals, path string) (*backup.Content, error) {
+// read reads a whole backup, and writes its archive of files to archive.
+func (k *backupKey) read(g *Globals, path string, archive io.Writer) (*backup.Content, error) {
 	if (k.Identity != "") == (k.PassphraseFile != "") {
 		return nil, usagef("give either --identity or --passphrase-file: without it nothing of a backup can be read")
 	}
@@ -142,7 +168,7 @@ func (k *backupKey) read(g *Globals, path string) (*backup.Content, error) {
 		return nil, err
 	}
 	defer in.Close()
-	c, err := backup.Read(in, key)
+	c, err := backup.ReadWithFiles(in, key, archive)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
@@ -152,23 +178,24 @@ func (k *backupKey) read(g *Globals, path string) (*backup.Content, error) {
 // backupShown is what backup show prints as JSON.
 type backupShown struct {
 	backup.Header
-	Nodes         []string  `json:"nodes"`
-	VMs           int       `json:"vms"`
-	ActiveBlocks  int       `json:"active_blocks"`
-	PendingBlocks int       `json:"pending_blocks"`
-	Lists         int       `json:"lists"`
-	StateTime     time.Time `json:"state_time"`
+	Nodes         []string            `json:"nodes"`
+	VMs           int                 `json:"vms"`
+	ActiveBlocks  int                 `json:"active_blocks"`
+	PendingBlocks int                 `json:"pending_blocks"`
+	Lists         int                 `json:"lists"`
+	StateTime     time.Time           `json:"state_time"`
+	Files         *filestore.Contents `json:"files,omitempty"`
 }
 
 func (c *BackupShowCmd) Run(_ context.Context, g *Globals) error {
-	found, err := c.read(g, c.File)
+	found, err := c.read(g, c.File, io.Discard)
 	if err != nil {
 		return err
 	}
 	v := found.Store.View()
 	s := backupShown{
 		Header: found.Header, Nodes: []string{}, VMs: v.CountVMs(), ActiveBlocks: v.CountActive(),
-		PendingBlocks: v.CountPending(), StateTime: v.Time(),
+		PendingBlocks: v.CountPending(), StateTime: v.Time(), Files: found.Files,
 	}
 	for n := range v.Members() {
 		s.Nodes = append(s.Nodes, n.ID)
@@ -185,5 +212,6 @@ func (c *BackupShowCmd) Run(_ context.Context, g *Globals) error {
 	g.printf("nodes     %s\n", cell(some(s.Nodes, 10)))
 	g.printf("content   %s, %s, %d pending, %s\n", count(s.VMs, "VM"), count(s.ActiveBlocks, "active block"),
 		s.PendingBlocks, count(s.Lists, "list"))
+	printFiles(g.Stdout, s.Files)
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"strconv"
@@ -31,7 +32,7 @@ func (c *RecoverCmd) Run(ctx context.Context, g *Globals) error {
 	}
 	var seal []byte
 	if c.Backup != "" {
-		found, err := c.read(g, c.Backup)
+		found, err := c.read(g, c.Backup, io.Discard)
 		if err != nil {
 			return err
 		}

@@ -2,10 +2,14 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"io"
+	"math"
 	"os"
 	"strconv"
 
 	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
 // RestoreCmd brings a fleet back from a backup.
@@ -14,7 +18,8 @@ type RestoreCmd struct {
 	File string `arg:"" help:"Backup; - for standard input, which needs --yes or --dry-run."`
 	backupKey
 	ConfirmLosses *int   `placeholder:"N" help:"Accept that N blocks and other things that exist now are lost; N must be the exact number. Without it, the command loses none of them."`
-	Keep          bool   `help:"Keep present blocks that the backup does not have, as far as that is possible."`
+	Keep          bool   `help:"Keep present blocks, quotas and exceptions that the backup does not have, as far as that is possible."`
+	NoFiles       bool   `help:"Leave out the backup's traffic sums, abuse reports and images, which need twice their size on this disk for a moment."`
 	Yes           bool   `help:"Do it without asking. It does not stand for --confirm-losses."`
 	DryRun        bool   `help:"Only say what would happen."`
 	Name          string `help:"Name of this node, for people, if it is new to the fleet."`
@@ -28,10 +33,11 @@ type restoreOutput struct {
 	Epoch uint64 `json:"epoch"`
 	Index uint64 `json:"index"`
 	// Lost lists everything that is blocked or set now and that the restore would remove. The plan for people marks it UNBLOCK or LOSE.
-	Lost      []string `json:"lost"`
-	Returning []string `json:"returning"`
-	Kept      string   `json:"kept,omitempty"`
-	Done      bool     `json:"done"`
+	Lost      []string            `json:"lost"`
+	Returning []string            `json:"returning"`
+	Kept      string              `json:"kept,omitempty"`
+	Done      bool                `json:"done"`
+	Files     *filestore.Contents `json:"files,omitempty"`
 }
 
 func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
@@ -42,7 +48,12 @@ func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 	if err != nil {
 		return err
 	}
-	content, err := c.read(g, c.File)
+	archive, err := c.scratchFile(cfg.DataDir)
+	if err != nil {
+		return fmt.Errorf("make room for the backup's files: %w", err)
+	}
+	defer archive.Close()
+	content, err := c.read(g, c.File, archive)
 	if err != nil {
 		return err
 	}
@@ -50,7 +61,10 @@ func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 	if err != nil {
 		return err
 	}
-	out := restoreOutput{Fleet: p.Fleet, Node: p.Node, Epoch: p.NewEpoch, Lost: []string{}, Returning: []string{}}
+	if !c.NoFiles {
+		p.Archive = io.NewSectionReader(archive, 0, math.MaxInt64)
+	}
+	out := restoreOutput{Fleet: p.Fleet, Node: p.Node, Epoch: p.NewEpoch, Files: content.Files, Lost: []string{}, Returning: []string{}}
 	for _, l := range p.Lost(c.Keep) {
 		out.Lost = append(out.Lost, l.String())
 	}
@@ -58,7 +72,7 @@ func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 		out.Returning = append(out.Returning, r.String())
 	}
 	if !g.JSON() {
-		c.printPlan(g, p)
+		c.printPlan(g, p, content.Files)
 	}
 	if c.DryRun {
 		if g.JSON() {
@@ -85,6 +99,21 @@ func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 	return nil
 }
 
+// scratchFile returns a file without a name, which keeps the backup's files until the restore is confirmed.
+func (c *RestoreCmd) scratchFile(dataDir string) (*os.File, error) {
+	if c.DryRun || c.NoFiles {
+		return os.OpenFile(os.DevNull, os.O_RDWR, 0)
+	}
+	if err := os.MkdirAll(dataDir, 0o700); err != nil {
+		return nil, err
+	}
+	f, err := os.CreateTemp(dataDir, ".backup.*")
+	if err != nil {
+		return nil, err
+	}
+	return f, os.Remove(f.Name())
+}
+
 // confirm returns an error unless the losses and the restore itself are confirmed.
 func (c *RestoreCmd) confirm(g *Globals, p *agent.RestorePlan, lost int) error {
 	switch {
@@ -98,8 +127,12 @@ func (c *RestoreCmd) confirm(g *Globals, p *agent.RestorePlan, lost int) error {
 	return g.confirmText("", p.Fleet, "", "Type the id of the fleet to go on")
 }
 
-func (c *RestoreCmd) printPlan(g *Globals, p *agent.RestorePlan) {
+func (c *RestoreCmd) printPlan(g *Globals, p *agent.RestorePlan, files *filestore.Contents) {
 	g.printf("backup    of fleet %s, epoch %d, log index %d, made %s by %s\n", p.Fleet, p.Epoch, p.Index, local(p.At), cell(p.Header.Node))
+	printFiles(g.Stdout, files)
+	if c.NoFiles {
+		g.printf("          they are not restored, because of --no-files\n")
+	}
 	role := "a member of it"
 	if p.New {
 		role = "would become a member of it"

@@ -35,6 +35,8 @@ type Options struct {
 	Backend Backend
 	Audit   Audit   // if nil, only the records in the replicated state
 	Backups Backups // none, if nil
+	// HandOver has a node that is to be retired give its durable files to other nodes. It may be nil.
+	HandOver func(ctx context.Context, node string) error
 	// DebugBundle writes a debug bundle: a gzipped tar without secrets. It includes an execution trace that lasts for traced, unless
 	// traced is 0. If DebugBundle is nil, the API has no debug bundles.
 	DebugBundle func(ctx context.Context, w io.Writer, traced time.Duration) error

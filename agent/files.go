@@ -1,0 +1,40 @@
+package agent
+
+import (
+	"maps"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/filestore"
+)
+
+// filesFormat is the first format whose releases keep copies of other nodes' files, and read backups with files.
+const filesFormat = 8
+
+// newReplicator creates the part that copies the durable files of features to other nodes.
+func (w *wiring) newReplicator(parts *featureParts) *filestore.Replicator {
+	m := w.member
+	r := filestore.NewReplicator(filestore.Options{
+		Node: w.cfg.Node.ID, DataDir: w.cfg.DataDir, Peers: m.peers, Ask: m.cluster.Ask, Log: w.log.With("room", "files"),
+	})
+	w.plan.add(stageFleet, "files", m.afterLoad(r.Run))
+	maps.Copy(parts.answers, r.Answers())
+	parts.checks = append(parts.checks, feature.Problem{
+		Code: "files_not_copied", Severity: fsm.Warning, After: 2 * time.Minute, Look: r.Problem,
+		Advice: "Check the disk and the network of the node that is named. Do not retire this node before the problem is gone.",
+	})
+	return r
+}
+
+func (m *member) peers() (peers []filestore.Peer) {
+	view := m.store.View()
+	for _, known := range m.cluster.Members() {
+		p := filestore.Peer{ID: known.ID, Alive: known.Alive || known.Awaited}
+		if n, found := view.Node(known.ID); found {
+			p.Zone, p.Drained, p.Old = n.Zone, n.State == fsm.NodeDrained, n.Format < filesFormat
+		}
+		peers = append(peers, p)
+	}
+	return peers
+}

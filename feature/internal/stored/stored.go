@@ -1,0 +1,122 @@
+// Package stored asks the fleet about the files of a durable store. Each node answers for its own files, and for its copies of those whose
+// origin is down or retired. The asker takes one answer for each origin, so nothing counts twice.
+package stored
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/filestore"
+)
+
+// fromCopy is an answer that was made from a copy.
+type fromCopy[A any] struct {
+	Newest int64 `json:"newest"`
+	Answer *A    `json:"answer"`
+}
+
+// copiesQuestion names the origins that have not answered, although the holders may take them for alive.
+type copiesQuestion[Q any] struct {
+	Question Q        `json:"question"`
+	Silent   []string `json:"silent"`
+}
+
+// aboutCopies returns the question that is sent along with another one. Releases without copies answer only the other one.
+func aboutCopies[Q, A any](question fsm.Question[Q, A]) fsm.Question[copiesQuestion[Q], map[string]fromCopy[A]] {
+	return fsm.Question[copiesQuestion[Q], map[string]fromCopy[A]](question + "_copies")
+}
+
+// Serve adds to answers the functions that answer a question. answer returns nil if it can't read the files.
+func Serve[Q, A any](answers map[string]fsm.Answerer, s *filestore.Store, question fsm.Question[Q, A], answer func(*filestore.Dir, Q) *A) {
+	add := func(topic string, a fsm.Answerer) { answers[topic] = a }
+	add(question.By(func(_ context.Context, q Q) *A {
+		own, err := s.Own()
+		if err != nil {
+			return nil
+		}
+		return answer(own, q)
+	}))
+	add(aboutCopies(question).By(func(_ context.Context, q copiesQuestion[Q]) *map[string]fromCopy[A] {
+		orphans, _ := s.Orphans(q.Silent...) // other holders answer for a copy that can't be read
+		all := map[string]fromCopy[A]{}
+		for origin, d := range orphans {
+			all[origin] = fromCopy[A]{Newest: d.Newest(), Answer: answer(d, q.Question)}
+		}
+		return &all
+	}))
+}
+
+// Answers are what the fleet has answered.
+type Answers[A any] struct {
+	Of     map[string]*A     // by origin
+	Holder map[string]string // by origin: the node that has answered for it
+	Silent []wire.SilentNode // the members that have not answered for themselves
+}
+
+// Missing returns the silent members for which no copy was found.
+func (a *Answers[A]) Missing() []wire.SilentNode {
+	return slices.DeleteFunc(slices.Clone(a.Silent), func(s wire.SilentNode) bool { return a.Of[s.Node] != nil })
+}
+
+// Ask asks all nodes, for a route of the API. A limit of 0 is the usual one for reads.
+func Ask[Q, A any](ctx context.Context, f httpapi.Fleet, limit time.Duration, question fsm.Question[Q, A], q Q) *Answers[A] {
+	reports, silent := f.Reports(ctx, query(question, q), limit)
+	first := merge(question, reports, silent)
+	var missing []string
+	for _, s := range first.Missing() {
+		missing = append(missing, s.Node)
+	}
+	if len(missing) == 0 {
+		return first
+	}
+	reports, silent = f.Reports(ctx, query(question, q, missing...), limit)
+	return merge(question, reports, silent)
+}
+
+// AskFrom is Ask for a loop. It asks once, so the copies of a node that has just failed count only in a later round.
+func AskFrom[Q, A any](ctx context.Context, n *feature.Node, limit time.Duration, question fsm.Question[Q, A], q Q) *Answers[A] {
+	reports := map[string]*fsm.Report{}
+	var silent []wire.SilentNode
+	n.AskEach(ctx, limit, query(question, q), func(node string, report *fsm.Report, err error) {
+		if err != nil {
+			silent = append(silent, wire.SilentNode{Node: node, Why: err.Error()})
+			return
+		}
+		reports[node] = report
+	})
+	return merge(question, reports, silent)
+}
+
+func query[Q, A any](question fsm.Question[Q, A], q Q, silent ...string) fsm.Query {
+	both := question.Ask(q)
+	maps.Copy(both.Questions, aboutCopies(question).Ask(copiesQuestion[Q]{q, silent}).Questions)
+	return both
+}
+
+func merge[Q, A any](question fsm.Question[Q, A], reports map[string]*fsm.Report, silent []wire.SilentNode) *Answers[A] {
+	out := &Answers[A]{Of: map[string]*A{}, Holder: map[string]string{}, Silent: append([]wire.SilentNode{}, silent...)}
+	newest := map[string]int64{}
+	for _, node := range slices.Sorted(maps.Keys(reports)) {
+		if own := question.Answer(reports[node]); own != nil {
+			out.Of[node], out.Holder[node] = own, node
+		} else {
+			out.Silent = append(out.Silent, wire.SilentNode{Node: node, Why: "it has another version, or can't read its files"})
+		}
+		copies := aboutCopies(question).Answer(reports[node])
+		if copies == nil {
+			continue
+		}
+		for origin, c := range *copies {
+			if c.Answer != nil && out.Holder[origin] != origin && c.Newest > newest[origin] {
+				out.Of[origin], out.Holder[origin], newest[origin] = c.Answer, node, c.Newest
+			}
+		}
+	}
+	return out
+}
