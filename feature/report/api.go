@@ -142,10 +142,11 @@ func decide(ctx context.Context, f httpapi.Fleet, q decision) (out *feature.Outp
 	copies, err := find(ctx, f, q.ID)
 	q.By = f.Caller(ctx)
 	for _, r := range copies {
-		answer, err := httpapi.AskOneFor(ctx, f, askTimeout+fileTimeout, askDecide, q, r.Node)
+		q.Origin = r.origin
+		answer, err := httpapi.AskOneFor(ctx, f, askTimeout+fileTimeout, askDecide, q, r.holder)
 		switch {
 		case err != nil || answer == nil || answer.Report == nil && answer.Problem == nil:
-			return nil, httpapi.Refuse(wire.CodeNotReady, "%s, which keeps the report, did not answer; try again", r.Node)
+			return nil, httpapi.Refuse(wire.CodeNotReady, "%s, which keeps the report, did not answer; try again", r.holder)
 		case answer.Problem != nil:
 			return nil, answer.Problem
 		}

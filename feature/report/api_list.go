@@ -3,15 +3,18 @@ package report
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
 type listInput struct {
@@ -25,16 +28,16 @@ type listInput struct {
 type reportList struct {
 	Items  []record.AbuseReport `json:"items" nullable:"false"`
 	Total  int                  `json:"total"`
-	Silent []wire.SilentNode    `json:"silent" nullable:"false" doc:"Nodes that did not answer: the reports that they keep are missing"`
+	Silent []wire.SilentNode    `json:"silent" nullable:"false" doc:"Nodes that did not answer, and of whose reports no other node has a copy"`
 }
 
 // askList asks a node for the newest of its reports.
 const askList fsm.Question[listInput, reportList] = "report_list"
 
 // List answers askList.
-func (d *desk) List(_ context.Context, q listInput) *reportList {
+func (d *desk) List(dir *filestore.Dir, q listInput) *reportList {
 	view := d.node.View()
-	all, err := d.store.list(func(r *record.AbuseReport) bool {
+	all, err := d.store.list(dir, func(r *record.AbuseReport) bool {
 		update(view, r)
 		return cmp.Or(q.Result, r.Result) == r.Result && cmp.Or(q.Case, r.Case) == r.Case && cmp.Or(q.Account, r.Owner) == r.Owner
 	})
@@ -66,14 +69,11 @@ func newest(all []record.AbuseReport, limit int) []record.AbuseReport {
 }
 
 func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[reportList], error) {
-	answers, silent, err := httpapi.AskAll(ctx, f, askList, *in, "")
-	if err != nil {
-		return nil, err
-	}
-	out, listed := reportList{Silent: silent}, map[string]bool{}
-	for _, a := range answers {
-		out.Total += a.Answer.Total
-		for _, r := range a.Answer.Items {
+	answers := stored.Ask(ctx, f, 0, askList, *in)
+	out, listed := reportList{Silent: answers.Missing()}, map[string]bool{}
+	for _, a := range answers.Of {
+		out.Total += a.Total
+		for _, r := range a.Items {
 			if listed[r.ID] {
 				out.Total--
 				continue
@@ -89,8 +89,8 @@ func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[
 const askOne fsm.Question[string, []record.WholeReport] = "report_one"
 
 // One answers askOne.
-func (d *desk) One(_ context.Context, id string) *[]record.WholeReport {
-	r, err := d.store.whole(id)
+func (d *desk) One(dir *filestore.Dir, id string) *[]record.WholeReport {
+	r, err := d.store.whole(dir, id)
 	switch {
 	case err != nil:
 		d.node.Log.Warn("an abuse report can't be read", "err", err)
@@ -102,15 +102,23 @@ func (d *desk) One(_ context.Context, id string) *[]record.WholeReport {
 	return &[]record.WholeReport{*r}
 }
 
-// find returns a report from each node that has it, or an error if none has.
-func find(ctx context.Context, f httpapi.Fleet, id string) (copies []record.WholeReport, err error) {
-	answers, silent, err := httpapi.AskAll(ctx, f, askOne, id, "")
-	for _, a := range answers {
-		copies = append(copies, *a.Answer...)
+// located is a report with the node that has taken it, and the node that answers for that one.
+type located struct {
+	record.WholeReport
+	origin, holder string
+}
+
+// find returns a report from each node that has taken it, or an error if none has.
+func find(ctx context.Context, f httpapi.Fleet, id string) (copies []located, err error) {
+	answers := stored.Ask(ctx, f, 0, askOne, id)
+	for _, origin := range slices.Sorted(maps.Keys(answers.Of)) {
+		for _, r := range *answers.Of[origin] {
+			copies = append(copies, located{r, origin, answers.Holder[origin]})
+		}
 	}
-	switch {
-	case err != nil || len(copies) > 0:
-		return copies, err
+	switch silent := answers.Silent; {
+	case len(copies) > 0:
+		return copies, nil
 	case len(silent) > 0:
 		return nil, httpapi.Refuse(wire.CodeNotReady, "no node that answers has this report; %s did not answer", silent[0].Node)
 	}
@@ -123,5 +131,5 @@ func show(ctx context.Context, f httpapi.Fleet, in *idInput) (*feature.Output[re
 	if err != nil {
 		return nil, err
 	}
-	return &feature.Output[record.WholeReport]{Body: copies[0]}, nil
+	return &feature.Output[record.WholeReport]{Body: copies[0].WholeReport}, nil
 }

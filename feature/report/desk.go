@@ -43,7 +43,11 @@ func senderLimit() login.Limit { return login.Limit{Burst: 200, Every: 2 * time.
 func (d *desk) take(ctx context.Context, data []byte, leader string) (record.AbuseReport, error) {
 	sum := sha256.Sum256(data)
 	id := hex.EncodeToString(sum[:8])
-	if known, err := d.store.get(id); err != nil || known != nil {
+	own, err := d.store.files.Own()
+	if err != nil {
+		return record.AbuseReport{}, err
+	}
+	if known, err := d.store.get(own, id); err != nil || known != nil {
 		return valueOf(known), err
 	}
 	read, err := parse.Read(data, d.node.Now())
@@ -68,7 +72,7 @@ func (d *desk) take(ctx context.Context, data []byte, leader string) (record.Abu
 	} else if r.Finding, err = d.examine(ctx, r.Kind, examination{holders, c, clockError, leader}); err != nil {
 		return r, err
 	}
-	if err := d.store.add(&r, read.Text); errors.Is(err, errFull) {
+	if err := d.store.add(own, &r, read.Text); errors.Is(err, errFull) {
 		return r, httpapi.Refuse(wire.CodeNotReady, "%s", err)
 	} else if err != nil {
 		return r, err
@@ -151,6 +155,7 @@ func activityOf(ctx context.Context, n *feature.Node, span usage.Span) (all []us
 // decision is what a person has decided about a report. Without an address, the report is dismissed.
 type decision struct {
 	ID, By, Leader string
+	Origin         string // the node that has taken the report; "": the one that is asked
 	Address        netip.Addr
 	At             time.Time
 	Kind           string // "": as the report says
@@ -167,16 +172,33 @@ const askDecide fsm.Question[decision, decided] = "report_decide"
 
 // Decide answers askDecide.
 func (d *desk) Decide(ctx context.Context, q decision) *decided {
-	r, err := d.store.get(q.ID)
-	if err == nil && r != nil {
-		err = d.decide(ctx, r, &q)
-	}
+	r, err := d.applyDecision(ctx, &q)
 	if problem, refused := errors.AsType[*wire.Problem](err); refused {
 		return &decided{Problem: problem}
 	} else if err != nil {
 		return &decided{Problem: httpapi.Refuse(wire.CodeInternal, "%s: %s", d.node.ID, err)}
 	}
 	return &decided{Report: r}
+}
+
+// applyDecision stores the result of a decision, and returns the report; nil if this node does not have it.
+func (d *desk) applyDecision(ctx context.Context, q *decision) (*record.AbuseReport, error) {
+	dir, err := d.store.files.Own()
+	if q.Origin != "" && q.Origin != d.node.ID {
+		orphans, _ := d.store.files.Orphans(q.Origin) // a copy that can't be read is left out
+		dir = orphans[q.Origin]
+	}
+	if dir == nil {
+		return nil, err
+	}
+	r, err := d.store.get(dir, q.ID)
+	if r == nil {
+		return nil, err
+	}
+	if err := d.decide(ctx, r, q); err != nil {
+		return nil, err
+	}
+	return r, d.store.update(dir, r)
 }
 
 func (d *desk) decide(ctx context.Context, r *record.AbuseReport, q *decision) (err error) {
@@ -186,7 +208,7 @@ func (d *desk) decide(ctx context.Context, r *record.AbuseReport, q *decision) (
 	r.DecidedBy = q.By
 	if !q.Address.IsValid() {
 		r.Result, r.Why = record.Dismissed, ""
-		return d.store.update(r)
+		return nil
 	}
 	if q.Kind != "" && r.Kind != string(parse.ChildAbuse) {
 		r.Kind = q.Kind
@@ -201,10 +223,10 @@ func (d *desk) decide(ctx context.Context, r *record.AbuseReport, q *decision) (
 	if r.Result == record.Unclear {
 		return httpapi.Refuse(wire.CodeConflict, "%s. If you know whose it is, block the VM yourself, and dismiss the report", r.Why)
 	}
-	return d.store.update(r)
+	return nil
 }
 
-// expire deletes old reports until ctx ends.
+// expire deletes old reports until ctx ends. It also counts the undecided reports again, including those of failed nodes.
 func (d *desk) expire(ctx context.Context) error {
 	select {
 	case <-d.node.CaughtUp: // the settings may keep reports for longer than the default
@@ -217,7 +239,7 @@ func (d *desk) expire(ctx context.Context) error {
 			d.node.Log.Warn("old abuse reports can't be deleted", "err", err)
 		}
 		if loop.Sleep(ctx, time.Second) {
-			wait(ctx, time.Hour)
+			wait(ctx, time.Minute)
 		}
 	}
 	return nil

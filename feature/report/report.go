@@ -4,16 +4,17 @@ package report
 
 import (
 	"fmt"
-	"path/filepath"
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
 // config is the section [report] of the config file.
 type config struct {
-	// MaxBytes limits the reports that this node keeps.
+	// MaxBytes limits the reports that have come to this node.
 	MaxBytes int64 `toml:"max_bytes"`
 }
 
@@ -29,25 +30,26 @@ func (c *config) Validate() error {
 func New() feature.Feature {
 	cfg := &config{MaxBytes: 256 << 20}
 	return feature.Feature{Name: "report", Config: cfg, Commands: &commands{}, New: func(n feature.Node) feature.Parts {
-		files := &store{dir: filepath.Join(n.DataDir, "reports"), limit: cfg.MaxBytes}
+		reports := newStore(&n, cfg.MaxBytes)
 		all := &cases{node: n}
-		d := newDesk(n, files)
+		d := newDesk(n, reports)
 		answers := map[string]fsm.Answerer{}
 		add := func(topic string, answer fsm.Answerer) { answers[topic] = answer }
 		add(askFile.By(all.File))
-		add(askList.By(d.List))
-		add(askOne.By(d.One))
+		stored.Serve(answers, reports.files, askList, d.List)
+		stored.Serve(answers, reports.files, askOne, d.One)
 		add(askDecide.By(d.Decide))
 		return feature.Parts{
 			Loops:   []feature.Loop{{Name: "expiry", Run: d.expire}},
 			Leading: []feature.Loop{{Name: "cases", Run: (&watcher{cases: all}).Run}},
 			Answers: answers,
+			Stores:  []*filestore.Store{reports.files},
 			Routes:  d.routes(),
 			Problems: []feature.Problem{{
 				Code: "reports_waiting", Severity: fsm.Warning,
 				Advice: "See palisade report ls --result unclear. Assign each to an address and a time, or dismiss it.",
 				Look: func(time.Time) string {
-					if n := files.waiting(); n > 0 {
+					if n := reports.waiting.Load(); n > 0 {
 						return fmt.Sprintf("abuse reports that wait for a person: %d", n)
 					}
 					return ""

@@ -305,7 +305,7 @@ func TestReportsStayOutOfTheLog(t *testing.T) {
 		b.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "buyer"}) // ends the cases, which would be watched for days
 		b.call(http.MethodPatch, settingsPath, `{"keep_days":2}`, nil)
 		time.Sleep(50 * time.Hour)
-		if left, _ := filepath.Glob(filepath.Join(b.dir, "reports/*")); len(files) != 201 || len(left) != 0 {
+		if left, _ := filepath.Glob(filepath.Join(b.dir, "reports/*.json")); len(files) != 201 || len(left) != 0 {
 			t.Errorf("%d of %d files are left after their time", len(left), len(files))
 		}
 	})
@@ -328,20 +328,25 @@ func TestForgedReportsLeaveRoomForConfirmedOnes(t *testing.T) {
 }
 
 func TestAFullStoreKeepsWhatWaits(t *testing.T) {
-	s := &store{dir: t.TempDir(), limit: 10 * diskBlock}
+	node := &feature.Node{ID: "n1", DataDir: t.TempDir()}
+	s := newStore(node, 10*diskBlock)
+	own, _ := s.files.Own()
 	add := func(n int, result string) error {
-		return s.add(&record.AbuseReport{ID: strconv.Itoa(n), Received: time.Unix(int64(n), 0), Finding: record.Finding{Result: result}}, "text")
+		r := &record.AbuseReport{ID: strconv.Itoa(n), Received: time.Unix(int64(n), 0), Finding: record.Finding{Result: result}}
+		return s.add(own, r, "text")
 	}
 	for n := range 30 {
 		if err := add(n, []string{record.Unclear, record.NotOurs, record.NotOurs}[n%3]); (err != nil) != (n%3 == 0 && n > 12) {
 			t.Errorf("report %d: %v", n, err)
 		}
 	}
-	again := &store{dir: s.dir, limit: s.limit}
-	if r, err := again.whole("0"); err != nil || r == nil || r.Text != "text" || again.waiting() != 5 {
-		t.Errorf("after a restart %d wait, and the first is %+v, %v", again.waiting(), r, err)
+	again := newStore(node, s.limit)
+	own, _ = again.files.Own()
+	again.countWaiting()
+	if r, err := again.whole(own, "0"); err != nil || r == nil || r.Text != "text" || again.waiting.Load() != 5 {
+		t.Errorf("after a restart %d wait, and the first is %+v, %v", again.waiting.Load(), r, err)
 	}
-	if r, _ := again.whole("../" + filepath.Base(s.dir) + "/0"); r != nil {
+	if r, _ := again.whole(own, "../reports/0"); r != nil {
 		t.Error("an id can name a file")
 	}
 }

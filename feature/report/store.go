@@ -4,207 +4,231 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
-// store keeps reports in a directory, one file each, and all but their texts in memory. Its methods are safe for concurrent use.
-type store struct {
-	dir   string
-	limit int64 // bytes on the disk
+const (
+	diskBlock  = 4 << 10 // the unit in which files take room on a disk
+	fileSuffix = ".json"
+)
 
-	mu           sync.Mutex
-	entries      map[string]*entry // by id; nil until the directory was read
-	bytes        int64
-	unclearBytes int64
-	unclear      atomic.Int64
+var errFull = errors.New("this node has no room for more reports: decide those that wait, or raise report.max_bytes")
+
+// store keeps reports, one file each, and all but their texts in memory. Its methods are safe for concurrent use. Those that take a Dir
+// work on this node's reports, or on the copy of another node's.
+type store struct {
+	files   *filestore.Store
+	limit   int64 // bytes on the disk
+	waiting atomic.Int64
+
+	mu      sync.Mutex
+	indexes map[*filestore.Dir]*index
+	writing *index // of the directory to which a report is being written
+}
+
+// index has the reports of one directory, by the names of their files.
+type index struct {
+	entries  map[string]*entry
+	received uint64 // the value of Dir.Received when entries was made
+	outdated bool
+	// unclear and unclearBytes count the reports that wait for a person.
+	unclear, unclearBytes int64
 }
 
 type entry struct {
 	record.AbuseReport
-	bytes int64
+	bytes, version int64
 }
 
-// diskBlock is the unit in which files take room on a disk.
-const diskBlock = 4 << 10
+func newStore(n *feature.Node, limit int64) *store {
+	s := &store{limit: limit, indexes: map[*filestore.Dir]*index{}}
+	limits := filestore.Limits{Bytes: limit, Unit: diskBlock, Slack: limit / 20, Expendable: s.expendable}
+	s.files = n.Store(filestore.Spec{Name: "reports", Limits: limits})
+	return s
+}
 
-func onDisk(size int) int64 { return int64(size/diskBlock+1) * diskBlock }
+func onDisk(size int64) int64 { return (size/diskBlock + 1) * diskBlock }
 
-var errFull = errors.New("this node has no room for more reports: decide those that wait, or raise report.max_bytes")
-
-func (s *store) path(id string) string { return filepath.Join(s.dir, id+".json") }
-
-// load reads the directory once. A file that can't be read is left alone.
-func (s *store) load() error {
-	if s.entries != nil {
-		return nil
+func (i *index) add(name string, e *entry) {
+	i.entries[name] = e
+	if e.Result == record.Unclear {
+		i.unclear++
+		i.unclearBytes += e.bytes
 	}
-	list, err := os.ReadDir(s.dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+}
+
+// index returns the reports of a directory. It reads the files that have changed, and leaves out damaged ones. The caller holds mu.
+func (s *store) index(dir *filestore.Dir) (*index, error) {
+	old, received := s.indexes[dir], dir.Received()
+	if old == nil {
+		old = &index{outdated: true}
 	}
-	s.entries = map[string]*entry{}
-	for _, file := range list {
-		id := strings.TrimSuffix(file.Name(), ".json")
-		if r, size, err := s.read(id); err == nil && r.ID == id {
-			s.remember(&r.AbuseReport, size)
+	if !old.outdated && old.received == received {
+		return old, nil
+	}
+	all, err := dir.List()
+	if err != nil {
+		return nil, err
+	}
+	i := &index{entries: make(map[string]*entry, len(all)), received: received}
+	for _, f := range all {
+		e := old.entries[f.Name]
+		if e == nil || e.version != f.Version {
+			e = &entry{bytes: onDisk(f.Size), version: f.Version}
+			if dir.ReadJSON(f.Name, &e.AbuseReport) != nil || e.ID+fileSuffix != f.Name {
+				continue
+			}
 		}
+		i.add(f.Name, e)
 	}
-	return nil
+	s.indexes[dir] = i
+	return i, nil
 }
 
-func (s *store) read(id string) (r record.WholeReport, size int, err error) {
-	data, err := os.ReadFile(s.path(id))
-	if err == nil {
-		err = json.Unmarshal(data, &r)
-	}
-	return r, len(data), err
+// expendable returns the reports that need no decision by a person, the oldest first. It is called while mu is held.
+func (s *store) expendable(all []filestore.File) []filestore.File {
+	entries := s.writing.entries
+	s.writing.outdated = true
+	all = slices.DeleteFunc(all, func(f filestore.File) bool { return entries[f.Name] == nil || entries[f.Name].Result == record.Unclear })
+	slices.SortFunc(all, func(a, b filestore.File) int { return entries[a.Name].Received.Compare(entries[b.Name].Received) })
+	return all
 }
-
-func (s *store) remember(r *record.AbuseReport, size int) {
-	s.forget(r.ID)
-	e := &entry{*r, onDisk(size)}
-	s.entries[r.ID], s.bytes = e, s.bytes+e.bytes
-	if r.Result == record.Unclear {
-		s.unclear.Add(1)
-		s.unclearBytes += e.bytes
-	}
-}
-
-func (s *store) forget(id string) {
-	if e := s.entries[id]; e != nil {
-		s.bytes -= e.bytes
-		delete(s.entries, id)
-		if e.Result == record.Unclear {
-			s.unclear.Add(-1)
-			s.unclearBytes -= e.bytes
-		}
-	}
-}
-
-// waiting returns how many reports wait for a person. It does not block.
-func (s *store) waiting() int64 { return s.unclear.Load() }
 
 // add stores a new report. It returns once the report is on the disk.
-func (s *store) add(r *record.AbuseReport, text string) error {
+func (s *store) add(dir *filestore.Dir, r *record.AbuseReport, text string) (err error) {
+	defer s.countWaiting()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := errors.Join(s.load(), os.MkdirAll(s.dir, 0o700)); err != nil {
+	if s.writing, err = s.index(dir); err != nil {
 		return err
 	}
-	if r.Result == record.Unclear && s.unclearBytes+onDisk(len(text)) > s.limit/2 { // makeRoom keeps these, so they get only half
+	if r.Result == record.Unclear && s.writing.unclearBytes+onDisk(int64(len(text))) > s.limit/2 { // they are never expendable
 		return errFull
 	}
-	if err := s.makeRoom(onDisk(len(text))); err != nil {
-		return err
+	size, err := write(dir, &record.WholeReport{AbuseReport: *r, Text: text})
+	if err == nil {
+		s.writing.add(r.ID+fileSuffix, &entry{AbuseReport: *r, bytes: onDisk(size)})
 	}
-	return s.write(&record.WholeReport{AbuseReport: *r, Text: text})
+	return err
 }
 
 // update replaces what is known of a report. The text stays, unless the report has turned out to be about child abuse.
-func (s *store) update(r *record.AbuseReport) error {
+func (s *store) update(dir *filestore.Dir, r *record.AbuseReport) (err error) {
+	defer s.countWaiting()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	whole, _, err := s.read(r.ID)
-	if err != nil {
+	if s.writing, err = s.index(dir); err != nil {
+		return err
+	}
+	var whole record.WholeReport
+	if err := dir.ReadJSON(r.ID+fileSuffix, &whole); err != nil {
 		return err
 	}
 	if r.Kind == string(parse.ChildAbuse) {
 		r.Subject, whole.Text = "", ""
 	}
-	return s.write(&record.WholeReport{AbuseReport: *r, Text: whole.Text})
+	s.writing.outdated = true
+	_, err = write(dir, &record.WholeReport{AbuseReport: *r, Text: whole.Text})
+	return err
 }
 
-func (s *store) write(r *record.WholeReport) error {
+func write(dir *filestore.Dir, r *record.WholeReport) (size int64, err error) {
 	data, err := json.Marshal(r)
 	if err == nil {
-		err = files.ReplaceBytes(s.path(r.ID), data)
+		err = dir.Put(r.ID+fileSuffix, data)
 	}
+	switch {
+	case errors.Is(err, filestore.ErrFull):
+		return 0, errFull
+	case err != nil:
+		return 0, fmt.Errorf("store the report: %w", err)
+	}
+	return int64(len(data)), nil
+}
+
+// each calls use for each directory for which this node answers.
+func (s *store) each(use func(*filestore.Dir, *index) error) error {
+	own, err := s.files.Own()
 	if err != nil {
-		return fmt.Errorf("store the report: %w", err)
-	}
-	s.remember(&r.AbuseReport, len(data))
-	return nil
-}
-
-// makeRoom deletes the oldest reports that need no decision by a person, a twentieth of the limit at a time.
-func (s *store) makeRoom(size int64) error {
-	if s.bytes+size <= s.limit {
-		return nil
-	}
-	for _, e := range slices.SortedFunc(maps.Values(s.entries), func(a, b *entry) int { return a.Received.Compare(b.Received) }) {
-		if e.Result != record.Unclear && s.bytes+size > s.limit-s.limit/20 {
-			if err := s.remove(e.ID); err != nil {
-				return err
-			}
-		}
-	}
-	if s.bytes+size > s.limit {
-		return errFull
-	}
-	return nil
-}
-
-func (s *store) remove(id string) error {
-	if err := os.Remove(s.path(id)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	s.forget(id)
-	return nil
+	orphans, failed := s.files.Orphans()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, dir := range append(slices.Collect(maps.Values(orphans)), own) {
+		i, err := s.index(dir)
+		if err == nil {
+			err = use(dir, i)
+		}
+		failed = errors.Join(failed, err)
+	}
+	return failed
+}
+
+// countWaiting sets waiting to the number of reports that wait for a person.
+func (s *store) countWaiting() {
+	var count int64
+	_ = s.each(func(_ *filestore.Dir, i *index) error { // expire reports a directory that can't be read
+		count += i.unclear
+		return nil
+	})
+	s.waiting.Store(count)
 }
 
 // expire deletes the reports that came before a time.
 func (s *store) expire(before time.Time) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	err := s.load()
-	for id, e := range s.entries {
-		if e.Received.Before(before) {
-			err = errors.Join(err, s.remove(id))
+	defer s.countWaiting()
+	return s.each(func(dir *filestore.Dir, i *index) (failed error) {
+		for name, e := range i.entries {
+			if e.Received.Before(before) {
+				failed, i.outdated = errors.Join(failed, dir.Remove(name)), true
+			}
 		}
-	}
-	return err
+		return failed
+	})
 }
 
-// get returns a report, or nil if the store does not have it.
-func (s *store) get(id string) (*record.AbuseReport, error) {
+// get returns a report, or nil if the directory does not have it.
+func (s *store) get(dir *filestore.Dir, id string) (*record.AbuseReport, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.load(); err != nil || s.entries[id] == nil {
+	i, err := s.index(dir)
+	if err != nil || i.entries[id+fileSuffix] == nil {
 		return nil, err
 	}
-	return new(s.entries[id].AbuseReport), nil
+	return new(i.entries[id+fileSuffix].AbuseReport), nil
 }
 
-// whole returns a report with its text, or nil if the store does not have it.
-func (s *store) whole(id string) (*record.WholeReport, error) {
-	if known, err := s.get(id); known == nil { // so only ids that this package has made become names of files
+// whole returns a report with its text, or nil if the directory does not have it.
+func (s *store) whole(dir *filestore.Dir, id string) (*record.WholeReport, error) {
+	if known, err := s.get(dir, id); known == nil { // so only ids that this package has made become names of files
 		return nil, err
 	}
-	r, _, err := s.read(id)
-	return &r, err
+	r := &record.WholeReport{}
+	return r, dir.ReadJSON(id+fileSuffix, r)
 }
 
 // list returns the reports that pass a test, in no particular order. The test gets a copy, which it may change.
-func (s *store) list(wanted func(*record.AbuseReport) bool) (all []record.AbuseReport, err error) {
+func (s *store) list(dir *filestore.Dir, wanted func(*record.AbuseReport) bool) (all []record.AbuseReport, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	err = s.load()
-	for _, e := range s.entries {
+	i, err := s.index(dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range i.entries {
 		if r := e.AbuseReport; wanted(&r) {
 			all = append(all, r)
 		}
 	}
-	return all, err
+	return all, nil
 }

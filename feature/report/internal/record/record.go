@@ -14,7 +14,7 @@ const (
 // AbuseReport is a report without its text.
 type AbuseReport struct {
 	ID       string    `json:"id"`
-	Node     string    `json:"node" doc:"The node that keeps it"`
+	Node     string    `json:"node" doc:"The node that has taken it"`
 	Received time.Time `json:"received"`
 	Format   string    `json:"format" enum:"arf,xarf3,xarf4,plain"`
 	Kind     string    `json:"kind" enum:"guessing,mail,scan,flood,phishing,malware,copyright,child_abuse,other"`
