@@ -19,6 +19,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
 // Config is the section [apps] of the config file. It should be the same on all nodes.
@@ -106,6 +107,7 @@ func New() feature.Feature {
 			Leading: []feature.Loop{{Name: "placement", Run: s.placer.Run}, {Name: "certificates", Run: s.issuer.Run},
 				{Name: "usage", Run: s.counter.Run}},
 			Answers: answers,
+			Blobs:   []filestore.Blobs{s.blobs()},
 			Problems: []feature.Problem{{
 				Code: "app_short", Severity: fsm.Warning, After: time.Minute, Advice: "See palisade app show and palisade host ls.",
 				Look: func(time.Time) string { return s.placer.problem() },
@@ -128,9 +130,8 @@ func New() feature.Feature {
 
 func newService(n feature.Node, cfg *Config) *service {
 	s := &service{node: n, cfg: cfg, keeper: &keeper{node: n, cfg: cfg}, live: newContacts()}
-	dir := filepath.Join(n.DataDir, "apps")
-	s.logs = newLogs(filepath.Join(dir, "logs"))
-	s.images = newImages(filepath.Join(dir, "images"), n, cfg.MaxImageBytes)
+	s.logs = newLogs(filepath.Join(n.DataDir, "apps", "logs"))
+	s.images = newImages(filepath.Join(n.DataDir, imagesDir), n, cfg.MaxImageBytes)
 	s.placer = &placer{service: s}
 	s.issuer = newIssuer(s)
 	s.counter = newCounter(s)

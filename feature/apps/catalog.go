@@ -3,7 +3,6 @@ package apps
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"crypto/x509"
 	"errors"
 	"net"
@@ -15,6 +14,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
 // catalog is what the replicated state says about apps at one log index, decoded and indexed. It is not changed afterwards.
@@ -168,15 +168,8 @@ const maxNodes = 6
 // possible when nodes come and go.
 func (c *catalog) nodesFor(host string) []string {
 	nodes := slices.Clone(c.nodes)
-	slices.SortFunc(nodes, func(a, b string) int { return strings.Compare(rank(host, a), rank(host, b)) })
+	slices.SortFunc(nodes, func(a, b string) int { return strings.Compare(filestore.Rank(host, a), filestore.Rank(host, b)) })
 	return nodes[:min(len(nodes), maxNodes)]
-}
-
-// rank returns the value by which nodes are sorted for a key, such as a host or a digest. Each key gets another order (rendezvous
-// hashing).
-func rank(key, node string) string {
-	sum := sha256.Sum256([]byte(key + "\x00" + node))
-	return string(sum[:])
 }
 
 // keeper keeps the catalog of this node up to date.

@@ -9,16 +9,21 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/loop"
 )
 
 const cleanEvery = time.Minute
 
-// files keeps this node's files in order: it fetches the images that this node must have a copy of, and deletes old output of apps and
-// unused images.
+// files deletes old output of apps, and unused images.
 func (s *service) files(ctx context.Context) error {
-	for {
-		c := s.keeper.now()
+	select {
+	case <-s.node.CaughtUp: // an old state does not have all apps
+	case <-ctx.Done():
+		return nil
+	}
+	for c := s.keeper.now(); s.wait(ctx, c); { // it waits first, because the catalog lags behind the state
+		c = s.keeper.now()
 		s.live.forget(c.hosts)
 		if err := s.logs.clean(time.Now()); err != nil { // by the clock of this machine, which also sets the files' times
 			s.node.Log.Warn("old output of apps can't be deleted", "error", err)
@@ -30,19 +35,9 @@ func (s *service) files(ctx context.Context) error {
 			if err := s.logs.keepOnly(a.ID, a.placePrefix()); err != nil {
 				s.node.Log.Warn("the output of an earlier owner's app can't be deleted", "app", a.ID, "error", err)
 			}
-			if !s.keeps(a.Image.Digest) {
-				continue
-			}
-			if f, err := s.openImage(ctx, a.Image.Digest); err == nil {
-				_ = f.Close()
-			} else if ctx.Err() == nil {
-				s.node.Log.Warn("an image can't be copied to this node", "app", a.ID, "error", err)
-			}
-		}
-		if !s.wait(ctx, c) {
-			return nil
 		}
 	}
+	return nil
 }
 
 // usedImages returns the digests of the images that must be kept. The images of releases are among them, because an app can return to its
@@ -80,16 +75,20 @@ func (s *service) wait(ctx context.Context, c *catalog) bool {
 	}
 }
 
-// keeps reports whether this node is one of the few that must have a copy of an image.
-func (s *service) keeps(digest string) bool {
-	before := 0
-	own := rank(digest, s.node.ID)
-	for n := range s.node.View().Members() {
-		if rank(digest, n.ID) < own {
-			before++
-		}
+// blobs has the agent keep the used images on several nodes and in backups.
+func (s *service) blobs() filestore.Blobs {
+	return filestore.Blobs{
+		Name: imagesDir,
+		Wanted: func() (names []string) {
+			for digest := range s.usedImages(s.keeper.now()) {
+				if imageName.MatchString(digest) {
+					names = append(names, strings.TrimPrefix(digest, "sha256:"))
+				}
+			}
+			return names
+		},
+		Open: func(ctx context.Context, name string) (*os.File, error) { return s.openImage(ctx, "sha256:"+name) },
 	}
-	return before < copies
 }
 
 // clean deletes images that no app uses, and what an interrupted upload has left.

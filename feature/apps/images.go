@@ -24,14 +24,14 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/image"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
 const (
 	partBytes = 4 << 20
 	// unusedFor is how long an image without an app is kept, for example between its upload and "app run".
 	unusedFor = time.Hour
-	// copies is how many nodes keep an image, besides those that hosts fetch it from, so that the image survives the loss of a node.
-	copies = 2
+	imagesDir = "apps/images"
 )
 
 type partQuery struct {
@@ -208,10 +208,14 @@ func (i *images) get(ctx context.Context, digest string) error {
 			nodes = append(nodes, n.ID)
 		}
 	}
-	slices.SortFunc(nodes, func(a, b string) int { return strings.Compare(rank(digest, a), rank(digest, b)) })
+	name := strings.TrimPrefix(digest, "sha256:")
+	slices.SortFunc(nodes, func(a, b string) int { return strings.Compare(filestore.Rank(name, a), filestore.Rank(name, b)) })
 	sum := sha256.New()
 	for done := int64(0); ; {
 		p, err := i.part(ctx, &nodes, partQuery{digest, done})
+		if err == nil && done == 0 {
+			err = i.room(p.Size)
+		}
 		if err != nil {
 			return err
 		}

@@ -1,20 +1,17 @@
 package apps
 
 import (
-	"bufio"
+	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
 // The folder of an app has a current file for each place, PLACE.log, and full ones, PLACE.NUMBER.log.old, with the number of their last
@@ -26,26 +23,25 @@ const (
 
 // logFile is a file with lines of one place.
 type logFile struct {
-	path, place string
-	order       uint64 // among the files of the place: higher if the file is newer
-	size        int64
-	modified    time.Time
+	filestore.File
+	place string
+	order uint64 // among the files of the place: higher if the file is newer
 }
 
 const orderOfCurrent = math.MaxUint64
 
-func currentLog(dir, place string) string { return filepath.Join(dir, place+".log") }
+func currentLog(place string) string { return place + ".log" }
 
 // logFiles returns the files in the folder of an app. Those of one place are sorted from old to new.
-func logFiles(dir string) (files []logFile) {
-	entries, _ := os.ReadDir(dir) // an app that has written nothing has no folder
-	for _, entry := range entries {
-		info, err := entry.Info()
-		if err != nil {
-			continue
-		}
-		place, suffix, _ := strings.Cut(entry.Name(), ".")
-		file := logFile{path: filepath.Join(dir, entry.Name()), place: place, size: info.Size(), modified: info.ModTime()}
+func logFiles(dir *filestore.Dir) []logFile {
+	all, _ := dir.List() // what can't be read has no lines
+	return sortLogs(all)
+}
+
+func sortLogs(all []filestore.File) (files []logFile) {
+	for _, f := range all {
+		place, suffix, _ := strings.Cut(f.Name, ".")
+		file := logFile{File: f, place: place}
 		if suffix == "log" {
 			file.order = orderOfCurrent
 		} else if number, err := strconv.ParseUint(strings.TrimSuffix(suffix, ".log.old"), 10, 64); err == nil {
@@ -58,65 +54,39 @@ func logFiles(dir string) (files []logFile) {
 }
 
 // appendLog adds encoded lines to the current file of a place, whose last line has the number last. It begins a new file if they don't fit.
-func appendLog(dir, place string, last uint64, text []byte) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	name := currentLog(dir, place)
-	info, err := os.Stat(name)
-	full := err == nil && info.Size()+int64(len(text)) > maxLogFile
+func appendLog(dir *filestore.Dir, place string, last uint64, text []byte) error {
+	name := currentLog(place)
+	full := slices.ContainsFunc(logFiles(dir), func(f logFile) bool { return f.Name == name && f.Size+int64(len(text)) > maxLogFile })
 	if full {
-		if err := os.Rename(name, filepath.Join(dir, fmt.Sprintf("%s.%d.log.old", place, last))); err != nil {
+		if err := dir.Rename(name, fmt.Sprintf("%s.%d.log.old", place, last)); err != nil {
 			return err
 		}
 	}
-	f, err := os.OpenFile(name, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
-	if err != nil {
+	if err := dir.Append(name, text); err != nil {
 		return err
 	}
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Close()); err != nil || !full {
-		return err
-	}
-	return trimLogs(dir)
+	return dir.Trim()
 }
 
-// trimLogs deletes the oldest files of an app, as long as keepLogBytes remain. The last two files of each place stay in any case, so that a
-// host that sends many lines can't push out those of the others.
-func trimLogs(dir string) error {
-	files := logFiles(dir)
-	var total int64
-	var spare []logFile
+// expendableLogs returns the oldest files first. The last two files of each place stay, so that a host that sends many lines can't push
+// out those of the others.
+func expendableLogs(all []filestore.File) (old []filestore.File) {
+	files := sortLogs(all)
 	for i, file := range files {
-		total += file.size
 		if i+2 < len(files) && files[i+2].place == file.place {
-			spare = append(spare, file)
+			old = append(old, file.File)
 		}
 	}
-	slices.SortStableFunc(spare, func(a, b logFile) int { return a.modified.Compare(b.modified) })
-	for _, file := range spare {
-		if total -= file.size; total < keepLogBytes {
-			break
-		}
-		if err := os.Remove(file.path); err != nil {
-			return err
-		}
-	}
-	return nil
+	slices.SortStableFunc(old, func(a, b filestore.File) int { return cmp.Compare(a.Version, b.Version) })
+	return old
 }
 
 // readLines returns what a file has. A line that was cut off by a full disk or a crash is left out.
-func readLines(name string) (lines []hostapi.Line) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-	s := bufio.NewScanner(f)
-	s.Buffer(nil, 1<<20)
-	for s.Scan() {
+func readLines(dir *filestore.Dir, name string) (lines []hostapi.Line) {
+	data, _ := dir.Read(name) // what can't be read has no lines
+	for text := range bytes.Lines(data) {
 		var line hostapi.Line
-		if json.Unmarshal(s.Bytes(), &line) == nil {
+		if json.Unmarshal(text, &line) == nil {
 			lines = append(lines, line)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
 const (
@@ -78,6 +80,11 @@ type logs struct {
 
 func newLogs(dir string) *logs { return &logs{dir: dir, last: map[string]hostapi.Line{}} }
 
+// of returns the folder of an app, as it is now. The caller holds the lock.
+func (l *logs) of(app string) *filestore.Dir {
+	return filestore.NewDir(filepath.Join(l.dir, app), filestore.Limits{Bytes: keepLogBytes + maxLogFile, Expendable: expendableLogs})
+}
+
 // add stores the lines of a place that this node does not have yet.
 func (l *logs) add(app, place string, lines []hostapi.Line, now time.Time) error {
 	if len(lines) == 0 {
@@ -85,9 +92,9 @@ func (l *logs) add(app, place string, lines []hostapi.Line, now time.Time) error
 	}
 	l.lock.Lock()
 	defer l.lock.Unlock()
-	dir := filepath.Join(l.dir, app)
+	dir := l.of(app)
 	if _, read := l.last[place]; !read {
-		for _, known := range readLines(currentLog(dir, place)) {
+		for _, known := range readLines(dir, currentLog(place)) {
 			l.last[place] = known
 		}
 	}
@@ -127,11 +134,12 @@ func (l *logs) answer(_ context.Context, q linesQuery) *[]line {
 	defer l.lock.Unlock()
 	all := []line{}
 	found := map[string]int{} // by place
-	for _, file := range slices.Backward(logFiles(filepath.Join(l.dir, q.App))) {
+	dir := l.of(q.App)
+	for _, file := range slices.Backward(logFiles(dir)) {
 		if q.Place != "" && q.Place != file.place || found[file.place] >= q.Limit {
 			continue
 		}
-		for _, entry := range readLines(file.path) {
+		for _, entry := range readLines(dir, file.Name) {
 			if candidate := (line{file.place, entry}); q.matches(candidate) {
 				all = append(all, candidate)
 				found[file.place]++
@@ -153,20 +161,14 @@ func newest(all []line, limit int) []line {
 func (l *logs) clean(now time.Time) error {
 	l.lock.Lock()
 	defer l.lock.Unlock()
-	err := filepath.WalkDir(l.dir, func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		info, err := d.Info()
-		if err == nil && now.Sub(info.ModTime()) > keepLogs {
-			err = os.Remove(name)
-			place, _, _ := strings.Cut(d.Name(), ".")
-			delete(l.last, place) // if the place has a newer file, add reads the number from there
-		}
-		return err
-	})
+	before := now.Add(-keepLogs)
+	maps.DeleteFunc(l.last, func(_ string, last hostapi.Line) bool { return last.Time.Before(before) }) // add reads it again if need be
+	apps, err := os.ReadDir(l.dir)
 	if errors.Is(err, fs.ErrNotExist) { // no app has written anything here
 		return nil
+	}
+	for _, app := range apps {
+		err = errors.Join(err, l.of(app.Name()).Expire(before))
 	}
 	return err
 }
@@ -175,9 +177,10 @@ func (l *logs) clean(now time.Time) error {
 func (l *logs) keepOnly(app, prefix string) (failed error) {
 	l.lock.Lock()
 	defer l.lock.Unlock()
-	for _, file := range logFiles(filepath.Join(l.dir, app)) {
+	dir := l.of(app)
+	for _, file := range logFiles(dir) {
 		if !strings.HasPrefix(file.place, prefix) {
-			failed = errors.Join(failed, os.Remove(file.path))
+			failed = errors.Join(failed, dir.Remove(file.Name))
 			delete(l.last, file.place)
 		}
 	}
