@@ -5,7 +5,6 @@ package record
 import (
 	"context"
 	"database/sql"
-	"path/filepath"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -55,7 +54,7 @@ type recorder struct {
 func newRecorder(cfg *Config, n feature.Node) *recorder {
 	return &recorder{
 		cfg: cfg, node: n, state: state{log: n.Log, failing: map[string]failure{}},
-		queue: make(chan *feature.Samples, queueSize), spool: newSpool(filepath.Join(n.DataDir, "record"), cfg.SpoolMaxBytes),
+		queue: make(chan *feature.Samples, queueSize), spool: newSpool(&n, cfg.SpoolMaxBytes),
 	}
 }
 

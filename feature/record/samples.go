@@ -147,7 +147,7 @@ func (r *recorder) send(ctx context.Context, db *sql.DB) error {
 			}
 			r.state.wrote(b.rows)
 		}
-		if err := r.spool.remove(); err != nil {
+		if err := r.spool.dir.Remove(b.name()); err != nil {
 			return err
 		}
 	}

@@ -1,28 +1,22 @@
 package record
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"slices"
-	"sync"
+	"strconv"
+	"strings"
 	"time"
 
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/loop"
 )
 
 // spool keeps samples in files until they are in the database, also across restarts of the agent. Its methods are safe for concurrent use.
 type spool struct {
-	dir   string
-	limit int64         // bytes
+	dir   *filestore.Dir
 	added chan struct{} // has an element after a batch was added
-
-	mu      sync.Mutex
-	batches []batch // the oldest first
-	bytes   int64
 }
 
 // batch is a file of the spool.
@@ -30,105 +24,66 @@ type batch struct {
 	at    time.Time // when it was stored; unique
 	table string
 	rows  int
-	bytes int64
 }
 
 func (b *batch) name() string { return fmt.Sprintf("%019d-%d-%s", b.at.UnixNano(), b.rows, b.table) }
 
 var errSpoolFull = errors.New("record.spool_max_bytes is reached")
 
-func newSpool(dir string, limit int64) *spool {
-	return &spool{dir: dir, limit: limit, added: make(chan struct{}, 1)}
+func newSpool(n *feature.Node, limit int64) *spool {
+	return &spool{dir: n.Dir("record", filestore.Limits{Bytes: max(limit, 1)}), added: make(chan struct{}, 1)}
 }
 
-// load finds the batches of an earlier run. It must be called before the first add.
+// batches iterates over the batches, the oldest first.
+func (s *spool) batches(yield func(batch) bool) {
+	all, _ := s.dir.List() // load reports the error
+	for _, f := range all {
+		at, rest, _ := strings.Cut(f.Name, "-")
+		count, table, _ := strings.Cut(rest, "-")
+		nanos, timeErr := strconv.ParseInt(at, 10, 64)
+		rows, countErr := strconv.Atoi(count)
+		if timeErr == nil && countErr == nil && !yield(batch{at: time.Unix(0, nanos), table: table, rows: rows}) {
+			return
+		}
+	}
+}
+
+// load finds the batches of an earlier run.
 func (s *spool) load() error {
-	if err := os.MkdirAll(s.dir, 0o700); err != nil {
-		return err
-	}
-	entries, err := os.ReadDir(s.dir)
-	if err != nil {
-		return err
-	}
-	var batches []batch
-	var bytes int64
-	for _, e := range entries {
-		info, err := e.Info()
-		if err != nil {
-			return err
-		}
-		b, nanos := batch{bytes: info.Size()}, int64(0)
-		if n, _ := fmt.Sscanf(e.Name(), "%d-%d-%s", &nanos, &b.rows, &b.table); n != 3 {
-			_ = os.Remove(filepath.Join(s.dir, e.Name())) // an unfinished file: the agent ended during the write
-			continue
-		}
-		b.at = time.Unix(0, nanos)
-		batches, bytes = append(batches, b), bytes+b.bytes
-	}
-	slices.SortFunc(batches, func(a, b batch) int { return a.at.Compare(b.at) })
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.batches, s.bytes = batches, bytes
+	_, err := s.dir.List()
 	loop.Wake(s.added)
-	return nil
+	return err
 }
 
 // add stores a batch. It is on the disk when add returns. Only one goroutine may add.
 func (s *spool) add(table string, rows int, data []byte) error {
-	b := batch{at: time.Now(), table: table, rows: rows, bytes: int64(len(data))}
-	s.mu.Lock()
-	if n := len(s.batches); n > 0 && !b.at.After(s.batches[n-1].at) { // the clock was set back
-		b.at = s.batches[n-1].at.Add(1)
+	b := batch{at: time.Now(), table: table, rows: rows}
+	for earlier := range s.batches {
+		if !b.at.After(earlier.at) { // the clock was set back
+			b.at = earlier.at.Add(1)
+		}
 	}
-	full := s.bytes+b.bytes > s.limit
-	s.mu.Unlock()
-	if full {
+	err := s.dir.Put(b.name(), data)
+	if errors.Is(err, filestore.ErrFull) {
 		return errSpoolFull
 	}
-	if err := files.ReplaceBytes(filepath.Join(s.dir, b.name()), data); err != nil { // without mu: the disk may be slow
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.batches, s.bytes = append(s.batches, b), s.bytes+b.bytes
 	loop.Wake(s.added)
-	return nil
+	return err
 }
 
 // first returns the oldest batch and its data, or nil if there is none.
 func (s *spool) first() (*batch, []byte, error) {
-	s.mu.Lock()
-	if len(s.batches) == 0 {
-		s.mu.Unlock()
-		return nil, nil, nil
+	for b := range s.batches {
+		data, err := s.dir.Read(b.name())
+		return &b, data, err
 	}
-	b := s.batches[0]
-	s.mu.Unlock()
-	data, err := os.ReadFile(filepath.Join(s.dir, b.name()))
-	return &b, data, err
-}
-
-// remove deletes the oldest batch.
-func (s *spool) remove() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	b := s.batches[0]
-	if err := os.Remove(filepath.Join(s.dir, b.name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	s.batches, s.bytes = s.batches[1:], s.bytes-b.bytes
-	return nil
+	return nil, nil, nil
 }
 
 // waiting returns how many rows are in the spool, and when the oldest of them were stored.
 func (s *spool) waiting() (rows int, since time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, b := range s.batches {
-		rows += b.rows
-	}
-	if len(s.batches) > 0 {
-		since = s.batches[0].at
+	for b := range s.batches {
+		rows, since = rows+b.rows, cmp.Or(since, b.at)
 	}
 	return rows, since
 }

@@ -3,38 +3,31 @@ package spread
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"slices"
 
 	"github.com/palisade/palisade/internal/cores"
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
 // memory stores which masks the agent has set. A mask says over which cores the packets of a queue are spread. Even after a restart, the
 // agent must never change a mask that somebody else has set.
 type memory struct {
-	path string
+	dir *filestore.Dir
 	// masks has two masks for each queue: the one after the last change, and the one before it. Both count, because the agent may have been
 	// killed before it made the change.
 	masks map[string][]string
 }
 
+const memoryFile = "spread.json"
+
 // Load reads what was stored. After an error, no mask counts as the agent's.
 func (m *memory) Load() error {
 	m.masks = map[string][]string{}
-	b, err := os.ReadFile(m.path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
 	var masks map[string][]string
-	if err := json.Unmarshal(b, &masks); err != nil {
-		return fmt.Errorf("%s: %w", m.path, err)
+	if err := m.dir.ReadJSON(memoryFile, &masks); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
 	maps.Copy(m.masks, masks)
 	return nil
@@ -69,5 +62,5 @@ func (m *memory) save() error {
 	if err != nil {
 		return err
 	}
-	return files.ReplaceBytes(m.path, b)
+	return m.dir.Put(memoryFile, b)
 }

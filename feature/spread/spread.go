@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
 const (
@@ -54,7 +55,7 @@ func (c *Config) spreads(of *card) bool {
 func New() feature.Feature {
 	cfg := &Config{Mode: off}
 	return feature.Feature{Name: "spread", Config: cfg, Commands: &commands{}, New: func(n feature.Node) feature.Parts {
-		s := &steerer{cfg: cfg, log: n.Log, sys: "/sys", meter: newMeter("/proc"), memory: &memory{path: filepath.Join(n.DataDir, "spread.json")}}
+		s := &steerer{cfg: cfg, log: n.Log, sys: "/sys", meter: newMeter("/proc"), memory: &memory{dir: n.Dir("", filestore.Limits{})}}
 		topic, answer := askCores.By(s.Answer)
 		return feature.Parts{
 			Loops:   []feature.Loop{{Name: "cores", Run: s.Run}},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
 // newTestSteerer returns a steerer that finds its interfaces below sys.
@@ -17,7 +18,7 @@ func newTestSteerer(t testing.TB, sys sysfs, interfaces ...string) *steerer {
 	t.Helper()
 	s := &steerer{
 		cfg: &Config{Mode: off, Interfaces: interfaces}, log: slog.New(slog.NewTextHandler(t.Output(), nil)), sys: sys, meter: newMeter("/proc"),
-		memory: &memory{path: filepath.Join(t.TempDir(), "spread.json")},
+		memory: &memory{dir: filestore.NewDir(t.TempDir(), filestore.Limits{})},
 	}
 	if err := s.memory.Load(); err != nil {
 		t.Fatal(err)
@@ -98,7 +99,7 @@ func TestWhichMasksAreSet(t *testing.T) {
 	}
 
 	// The next agent knows what this one has set, and what it has not.
-	next := &steerer{cfg: &Config{Mode: off}, log: s.log, sys: s.sys, meter: s.meter, memory: &memory{path: s.memory.path}}
+	next := &steerer{cfg: &Config{Mode: off}, log: s.log, sys: s.sys, meter: s.meter, memory: &memory{dir: s.memory.dir}}
 	if err := next.memory.Load(); err != nil {
 		t.Fatal(err)
 	}
