@@ -33,7 +33,7 @@ func newGates() gates {
 		Decide: decide, Render: render,
 		Enforces: func(b *fsm.Block) bool { return b.Kind == fsm.Gate },
 		Reads: func(_ *restrict.State, o *fsm.Object) bool {
-			return o.Kind == incident.Object || o.Kind == feature.ObjectLink
+			return o.Kind == incident.Object && !incident.IsNote(o) || o.Kind == feature.ObjectLink
 		},
 		Away: func(s *restrict.State) []string { return slices.Collect(maps.Keys(linksFromHere(s))) },
 	})}
@@ -79,8 +79,8 @@ func linksFromHere(s *restrict.State) map[string][]restrict.Card {
 // attacked returns the VMs that are attacked now. Their connections are learned, whether a gate follows or not.
 func attacked(view *fsm.View) map[string]bool {
 	vms := map[string]bool{}
-	for _, i := range feature.Objects[incident.Incident](view, incident.Object) {
-		if i.Ended == nil && !incident.KindOf(i.Kind).FromVM {
+	for o := range incident.WithoutNotes(view) {
+		if i, ok := feature.ReadObject[incident.Incident](o); ok && i.Ended == nil && !incident.KindOf(i.Kind).FromVM {
 			vms[i.VM] = true
 		}
 	}

@@ -253,6 +253,15 @@ func remember(view *fsm.View, before []uint32, events []*Occurrence, announced m
 		open := openHashes(view)
 		hashes = slices.DeleteFunc(hashes, func(h uint32) bool { return !open[h] })
 	}
+	if len(hashes) > maxAnnounced { // notes about quotas are forgotten first
+		rank := map[uint32]int{}
+		for o := range view.Objects(incident.Object) {
+			if incident.IsNote(o) {
+				rank[hash(o.ID)] = -1
+			}
+		}
+		slices.SortStableFunc(hashes, func(a, b uint32) int { return rank[a] - rank[b] })
+	}
 	return hashes[max(0, len(hashes)-maxAnnounced):]
 }
 

@@ -12,7 +12,7 @@ import (
 // FleetState is the state of the fleet for an hourly or daily message.
 type FleetState struct {
 	Since     time.Time `json:"since" doc:"Midnight in the recipient's time zone: from then on the traffic counts"`
-	In        uint64    `json:"in" doc:"Bytes to VMs since then. What a node counted before its agent restarted is missing"`
+	In        uint64    `json:"in" doc:"Bytes to VMs since then: public traffic if that is counted, otherwise all traffic since the agents started"`
 	Out       uint64    `json:"out" doc:"Bytes from VMs"`
 	Busiest   string    `json:"busiest,omitempty" doc:"The node with the highest load for its cores"`
 	Load      float64   `json:"load" doc:"Load average of the busiest node in the last minute"`

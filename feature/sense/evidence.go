@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"net/netip"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -54,7 +53,7 @@ type evidence struct {
 }
 
 func newEvidence(n feature.Node, limit int64) *evidence {
-	return &evidence{node: n, store: store{dir: filepath.Join(n.DataDir, "evidence"), limit: limit}, looks: make(chan look, waitingLooks)}
+	return &evidence{node: n, store: newStore(&n, limit), looks: make(chan look, waitingLooks)}
 }
 
 // Run looks at packets until ctx ends.
@@ -74,7 +73,7 @@ func (e *evidence) Run(ctx context.Context) error {
 	}
 	all.Go(func() {
 		for {
-			if err := e.store.expire(time.Now()); err != nil {
+			if err := e.store.Expire(time.Now().Add(-keepPackets)); err != nil {
 				e.node.Log.Warn("old packets of incidents can't be deleted", "err", err)
 			}
 			if !loop.Sleep(ctx, expireEvery) {

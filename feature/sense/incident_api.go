@@ -194,8 +194,8 @@ func ceilingsObject(f httpapi.Fleet, id string, body *Ceilings) (string, error) 
 // quiet is how long the value must stay below the ceiling until the incident ends.
 const quiet = time.Minute
 
-// newestFirst returns the incidents of a VM, or of all VMs if vm is empty. Open incidents come before ended ones, and in both groups the
-// newest comes first.
+// newestFirst returns the incidents of a VM, or of all VMs if vm is empty. Open incidents come before ended ones, and in both groups
+// notes about quotas come last. Otherwise the newest comes first.
 func newestFirst(view *fsm.View, vm string) (out []Listed) {
 	past := new(tenancy.Reader)
 	for o, i := range feature.Objects[incident.Incident](view, incident.Object) {
@@ -204,7 +204,8 @@ func newestFirst(view *fsm.View, vm string) (out []Listed) {
 		}
 	}
 	slices.SortStableFunc(out, func(a, b Listed) int {
-		return cmp.Or(firstIf(a.Ended == nil, b.Ended == nil), b.Began.Compare(a.Began), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(firstIf(a.Ended == nil, b.Ended == nil), firstIf(!incident.IsQuota(a.Kind), !incident.IsQuota(b.Kind)),
+			b.Began.Compare(a.Began), cmp.Compare(a.ID, b.ID))
 	})
 	return out
 }

@@ -2,15 +2,12 @@ package sense
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -20,23 +17,17 @@ const saveEvery = 5 * time.Minute
 // keep lets data outlast a restart of the agent. It calls load with the content of a file in the data directory, if there is one, and then
 // writes the result of data into the file until ctx ends. what describes the data in the log.
 func keep[T any](ctx context.Context, n feature.Node, file, what string, load func(T), data func() T) error {
-	path := filepath.Join(n.DataDir, file)
-	text, err := os.ReadFile(path)
-	if !errors.Is(err, fs.ErrNotExist) {
-		var old T
-		if err == nil {
-			err = json.Unmarshal(text, &old)
-		}
-		if err == nil {
-			load(old)
-		} else {
-			n.Log.Warn("data from before the start can't be read; beginning anew", "data", what, "err", err)
-		}
+	dir := n.Dir("", filestore.Limits{})
+	var old T
+	if err := dir.ReadJSON(file, &old); err == nil {
+		load(old)
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		n.Log.Warn("data from before the start can't be read; beginning anew", "data", what, "err", err)
 	}
 	failing := false
 	for more := true; more; {
 		more = loop.Sleep(ctx, saveEvery)
-		err := files.ReplaceJSON(path, data())
+		err := dir.PutJSON(file, data())
 		if err != nil && !failing {
 			n.Log.Warn("data can't be saved, and would be lost in a restart", "data", what, "err", err)
 		}

@@ -2,20 +2,25 @@ package sense
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 const (
 	quotaEvery   = time.Minute // the nodes add up their traffic by minutes
 	quotaTimeout = 10 * time.Second
 	gigabyte     = 1e9
+	maxNotes     = 20_000 // open ones; see incident.MaxObjects
 )
 
 // subject is the traffic to which a ceiling applies: that of a VM, or of all VMs of an account together, in a day or a month (kind).
@@ -23,10 +28,21 @@ type subject struct{ kind, vm, owner string }
 
 // quotas finds VMs and accounts with more traffic in a day or a month than their ceilings allow. It runs on the leader, because no node has
 // all traffic of a VM that has moved, or of an account.
-type quotas struct{ node feature.Node }
+type quotas struct {
+	node       feature.Node
+	unreported atomic.Int64 // subjects above their ceilings that have no note, because there are maxNotes
+}
+
+func (q *quotas) problem(time.Time) string {
+	if n := q.unreported.Load(); n > 0 {
+		return fmt.Sprintf("%d VMs and accounts are above a ceiling for a day or month, besides the %d that can be reported", n, maxNotes)
+	}
+	return ""
+}
 
 // Run checks the ceilings every minute until ctx ends.
 func (q *quotas) Run(ctx context.Context) error {
+	defer q.unreported.Store(0)
 	for loop.Sleep(ctx, quotaEvery) {
 		if err := q.round(ctx, q.node.Now()); err != nil && ctx.Err() == nil {
 			q.node.Log.Warn("ceilings of traffic in a day or a month are not checked; trying again", "err", err)
@@ -38,15 +54,13 @@ func (q *quotas) Run(ctx context.Context) error {
 func (q *quotas) round(ctx context.Context, now time.Time) error {
 	view := q.node.View()
 	ceilings := quotasOf(view)
-	used := map[subject]float64{}
-	if len(ceilings) > 0 { // the traffic of a node that does not answer counts as soon as the node answers again
-		for _, question := range sumQuestions() {
-			for _, sums := range feature.AskAll(ctx, &q.node, quotaTimeout, question, struct{}{}) {
-				addSums(used, sums.Of, now)
-			}
-		}
+	var used map[subject]float64
+	if len(ceilings) > 0 {
+		public := stored.AskFrom(ctx, &q.node, quotaTimeout, usage.AskPublic, struct{}{})
+		used = usedOf(view, public.Of, feature.AskAll(ctx, &q.node, quotaTimeout, askSums, struct{}{}), now)
 	}
-	ops := changes(view, ceilings, used, now)
+	ops, unreported := changes(view, ceilings, used, now)
+	q.unreported.Store(unreported)
 	if len(ops) == 0 {
 		return nil
 	}
@@ -56,22 +70,49 @@ func (q *quotas) round(ctx context.Context, now time.Time) error {
 	return err // what was refused is due again in the next round
 }
 
-// sumQuestions returns the questions whose answers add up to the traffic of VMs.
-func sumQuestions() []fsm.Question[struct{}, usage.Totals] {
-	return []fsm.Question[struct{}, usage.Totals]{usage.AskPublic, askSums}
+// usedOf returns the traffic of the present day and month, in GB. Each VM has one count: that of the ledger of public traffic if the ledger
+// counts the VM, and otherwise that of its interfaces.
+func usedOf(view *fsm.View, public, ofInterfaces map[string]*usage.Totals, now time.Time) map[subject]float64 {
+	used, counted, hasPublic := map[subject]float64{}, inLedger(view), map[string]bool{}
+	if usage.Wanted(view) {
+		for _, totals := range public {
+			addSums(used, totals, func(string) bool { return true }, now)
+		}
+	}
+	for of, sum := range used { // also a VM that is stopped now
+		hasPublic[of.vm] = hasPublic[of.vm] || sum > 0
+	}
+	for _, totals := range ofInterfaces {
+		addSums(used, totals, func(vm string) bool { return !hasPublic[vm] && !counted(vm) }, now)
+	}
+	return used
 }
 
-// addSums adds the sums of a node for the present day and month, in GB.
-func addSums(to map[subject]float64, sums map[string]usage.Sum, now time.Time) {
-	for kind, total := range sums {
+// inLedger returns a function that reports whether the ledger of public traffic counts a VM now.
+func inLedger(view *fsm.View) func(vm string) bool {
+	counting := usage.Wanted(view)
+	return func(id string) bool {
+		vm, known := view.VM(id)
+		return counting && (!known || restrict.Seen(view, vm.NICs))
+	}
+}
+
+// addSums adds a node's sums of the chosen VMs.
+func addSums(to map[subject]float64, totals *usage.Totals, chosen func(vm string) bool, now time.Time) {
+	for kind, total := range totals.Of {
 		if !total.Begin.Equal(usage.Begin(kind, now)) {
 			continue
 		}
 		for owner, vms := range total.Bytes {
 			for vm, bytes := range vms {
+				if !chosen(vm) {
+					continue
+				}
 				to[subject{kind, vm, owner}] += float64(bytes) / gigabyte
 				if owner != "" {
 					to[subject{kind, "", owner}] += float64(bytes) / gigabyte
+				} else if first := totals.FirstOwners[vm]; first != "" {
+					to[subject{kind, vm, first}] += float64(bytes) / gigabyte
 				}
 			}
 		}
@@ -126,7 +167,7 @@ func (s *ceilingSets) quota(kind string, vm *fsm.VM) float64 {
 const grown = 1.1
 
 // changes returns the ops that begin, continue and end incidents. A VM or account has one incident for each period and ceiling.
-func changes(view *fsm.View, ceilings, used map[subject]float64, now time.Time) (ops []fsm.Op) {
+func changes(view *fsm.View, ceilings, used map[subject]float64, now time.Time) (ops []fsm.Op, unreported int64) {
 	reported := map[subject]bool{}
 	for o, record := range feature.Objects[Record](view, incident.Object) {
 		if record.Kind != incident.TrafficDay && record.Kind != incident.TrafficMonth {
@@ -154,10 +195,16 @@ func changes(view *fsm.View, ceilings, used map[subject]float64, now time.Time) 
 			}
 		}
 	}
+	room := maxNotes - len(reported)
 	for of, ceiling := range ceilings {
 		if used[of] < ceiling || reported[of] {
 			continue
 		}
+		if room <= 0 {
+			unreported++
+			continue
+		}
+		room--
 		record := Record{Incident: incident.Incident{
 			VM: of.vm, Owner: of.owner, Kind: of.kind, Began: now.UTC(), Peak: used[of], Ceiling: ceiling,
 		}}
@@ -167,5 +214,5 @@ func changes(view *fsm.View, ceilings, used map[subject]float64, now time.Time) 
 		}
 		ops = append(ops, feature.PutObject(incident.Object, incident.ID(now, of.vm+"\x00"+of.owner, of.kind), record, 0))
 	}
-	return ops
+	return ops, unreported
 }

@@ -78,7 +78,7 @@ func (l *ledger) ceiling(of string, set Ceilings) {
 func (l *ledger) want(when string, want ...string) {
 	l.t.Helper()
 	for range 2 { // the second check must not change anything
-		if err := (&quotas{featuretest.Node(l, feature.Node{})}).round(
+		if err := (&quotas{node: featuretest.Node(l, feature.Node{})}).round(
 			l.t.Context(), l.now); err != nil {
 			l.t.Fatal(err)
 		}
@@ -136,8 +136,10 @@ func TestPublicTrafficCountsInPlaceOfTheSamples(t *testing.T) {
 		})
 		l.Peers["n1"].Answers[topic] = answer
 	})
+	l.use("n1", "mail", 30) // before public traffic is counted
 	l.ceiling(ofFleet, Ceilings{incident.TrafficMonth: 10})
 	l.use("n1", "mail", 50)
+	l.Apply(fsm.ObserveVM{ID: "mail", Name: "mail", Node: "n1", Phase: fsm.PhaseStopped, Epoch: 1})
 	l.want("with a backup over the private network", "traffic_month of mail: 12")
 }
 
@@ -213,4 +215,19 @@ func TestAReinstallationKeepsTheSum(t *testing.T) {
 	l.restart("n1")
 	l.use("n2", "db", 2)
 	l.want("the old VM is forgotten", "traffic_month of db: 13")
+}
+
+func TestNotesPushOutNoIncident(t *testing.T) {
+	l := newLedger(t)
+	l.Apply(feature.PutObject(incident.Object, "0", incident.Incident{VM: "web", Name: `"kind":"quota_used"`, Kind: "mail"}, 0))
+	for n := range maxIncidents + 1 {
+		l.Apply(feature.PutObject(incident.Object, fmt.Sprint("open", n), incident.Incident{Kind: incident.QuotaNear, Began: l.now}, 0))
+		l.Apply(feature.PutObject(incident.Object, fmt.Sprint("over", n), incident.Incident{Kind: incident.TrafficDay, Ended: &l.now}, 0))
+	}
+	if ops := untidy(l.View(), time.Now()); len(ops) != 1 || ops[0] != (fsm.DeleteObject{Kind: incident.Object, ID: "over0"}) {
+		t.Errorf("the leader tidies up %v", ops)
+	}
+	if first := newestFirst(l.View(), "")[0]; first.Kind != "mail" {
+		t.Errorf("the list begins with %+v", first)
+	}
 }

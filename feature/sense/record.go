@@ -191,17 +191,14 @@ func tidy(ctx context.Context, n feature.Node) error {
 }
 
 func untidy(view *fsm.View, now time.Time) (ops []fsm.Op) {
-	// feature/report ends and deletes its cases itself. So no number of reports pushes out another incident.
-	all := slices.DeleteFunc(slices.Collect(view.Objects(incident.Object)), func(o *fsm.Object) bool { return incident.IsCaseID(o.ID) })
+	// feature/report ends and deletes its cases itself. So no number of reports or notes pushes out another incident.
+	all := slices.DeleteFunc(slices.Collect(incident.WithoutNotes(view)), func(o *fsm.Object) bool { return incident.IsCaseID(o.ID) })
 	for _, o := range all[:max(0, len(all)-maxIncidents)] {
-		if record, ok := feature.ReadObject[incident.Incident](o); ok && incident.IsQuota(record.Kind) && record.Ended == nil {
-			continue // the next round of quotas would begin the incident anew
-		}
 		ops = append(ops, fsm.DeleteObject{Kind: incident.Object, ID: o.ID})
 	}
 	for _, o := range all[max(0, len(all)-maxIncidents):] {
 		record, ok := feature.ReadObject[Record](o)
-		if !ok || record.Ended != nil || incident.IsQuota(record.Kind) || now.Sub(o.ChangedAt) < quiet {
+		if !ok || record.Ended != nil || now.Sub(o.ChangedAt) < quiet {
 			continue
 		}
 		if vm, known := view.VM(record.VM); known && (vm.State == fsm.VMRunning || vm.State == fsm.VMMigrating) {
@@ -216,5 +213,24 @@ func untidy(view *fsm.View, now time.Time) (ops []fsm.Op) {
 			ops = append(ops, fsm.DeleteObject{Kind: kindCeilings, ID: o.ID, IfRevision: o.Revision})
 		}
 	}
+	ops = append(ops, deleteOldNotes(view)...)
 	return ops[:min(len(ops), fsm.MaxBatchOps)]
+}
+
+// deleteOldNotes keeps the open notes, and the maxIncidents that have ended last.
+func deleteOldNotes(view *fsm.View) (ops []fsm.Op) {
+	var ended []*fsm.Object
+	for o := range view.Objects(incident.Object) {
+		if !incident.IsNote(o) {
+			continue
+		}
+		if note, _ := feature.ReadObject[incident.Incident](o); note.Ended != nil {
+			ended = append(ended, o)
+		}
+	}
+	slices.SortStableFunc(ended, func(a, b *fsm.Object) int { return cmp.Compare(a.Revision, b.Revision) })
+	for _, o := range ended[:max(0, len(ended)-maxIncidents)] {
+		ops = append(ops, fsm.DeleteObject{Kind: incident.Object, ID: o.ID})
+	}
+	return ops
 }

@@ -56,7 +56,7 @@ func New() feature.Feature {
 		s := newSampler(n.Log, n.Guests, u)
 		e := newEvidence(n, cfg.EvidenceMaxBytes)
 		d := newDetector(n, e.looks)
-		total := newSums(n)
+		total, limits := newSums(n), &quotas{node: n}
 		s.judge, e.shown = d.look, d.shown
 		// Samples can be stored in a database, with one row for each minute. So their times must be those of the voters' clocks: the clock
 		// of this node may be wrong.
@@ -96,13 +96,16 @@ func New() feature.Feature {
 				{Name: "usual", Run: d.keepUsual}, {Name: "evidence", Run: e.Run}, {Name: "moves", Run: m.Run},
 				{Name: "sums", Run: total.Run}, {Name: "spread", Run: (&spread{detector: d}).Run}},
 			Leading: []feature.Loop{{Name: "incidents", Run: func(ctx context.Context) error { return tidy(ctx, n) }},
-				{Name: "quotas", Run: (&quotas{n}).Run}},
+				{Name: "quotas", Run: limits.Run}},
 			Problems: []feature.Problem{{
 				Code: "uplink_full", Severity: fsm.Warning, After: 10 * time.Second, Look: u.Problem,
 				Advice: "Packets of all VMs are lost when an uplink is full. See who has the traffic: palisade traffic. Block an attacker or the target of an attack, or move VMs to other nodes.",
+			}, {
+				Code: "ceilings_unreported", Severity: fsm.Warning, Look: limits.problem,
+				Advice: "They get no message, and no policy acts on them. Raise the ceilings traffic_day and traffic_month, or use quotas.",
 			}},
 			Answers:    answers,
-			MaxObjects: map[string]int{kindCeilings: maxCeilings},
+			MaxObjects: map[string]int{kindCeilings: maxCeilings, incident.Object: incident.MaxObjects},
 			Routes:     routes(),
 		}
 	}}

@@ -8,13 +8,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
 func TestOldPacketsMakeRoom(t *testing.T) {
-	s := store{dir: filepath.Join(t.TempDir(), "sense"), limit: 250}
+	n := &feature.Node{DataDir: t.TempDir()}
+	s := newStore(n, 250)
 	if data, err := s.load("1"); data != nil || err != nil {
 		t.Errorf("from a directory that does not exist: %q, %v", data, err)
 	}
@@ -31,34 +33,11 @@ func TestOldPacketsMakeRoom(t *testing.T) {
 			t.Errorf("%d has %d bytes, want %d: %v", i, len(data), want, err)
 		}
 	}
-	if err := os.WriteFile(s.dir+".pcap", []byte("outside"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(n.DataDir, "sense.pcap"), []byte("outside"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if data, err := s.load("../sense"); data != nil || err == nil {
 		t.Errorf("a file outside was read: %q", data)
-	}
-}
-
-func TestPacketsAreDeletedAfterAMonth(t *testing.T) {
-	s := store{dir: filepath.Join(t.TempDir(), "sense"), limit: 1000}
-	if err := s.expire(time.Now()); err != nil {
-		t.Errorf("without a directory: %v", err)
-	}
-	now := time.Now()
-	for id, age := range map[string]time.Duration{"old": keepPackets + time.Minute, "young": keepPackets - time.Minute} {
-		if err := s.save(id, []byte("packets")); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Chtimes(filepath.Join(s.dir, fileOf(id)), now.Add(-age), now.Add(-age)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := s.expire(now); err != nil {
-		t.Fatal(err)
-	}
-	old, _ := s.load("old")
-	if young, err := s.load("young"); old != nil || young == nil || err != nil {
-		t.Errorf("after a month there are %q and %q, %v", old, young, err)
 	}
 }
 

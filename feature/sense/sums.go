@@ -10,14 +10,13 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/restrict"
 )
 
 // sumsFile has the sums of a node.
 const sumsFile = "traffic.json"
 
-// sums adds up, for the present day and month, the traffic of VMs whose public traffic feature/quota does not count: see usage.Wanted and
-// restrict.Seen. Its methods are safe for concurrent use.
+// sums adds up, for the present day and month, the traffic of VMs whose public traffic feature/quota does not count: see inLedger.
+// Its methods are safe for concurrent use.
 type sums struct {
 	node feature.Node
 
@@ -32,7 +31,7 @@ func newSums(n feature.Node) *sums {
 // take adds the traffic of a minute, see minute.samples.
 func (s *sums) take(all *feature.Samples) {
 	view := s.node.View()
-	counted := usage.Wanted(view)
+	counted := inLedger(view)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for kind, total := range s.of {
@@ -40,11 +39,11 @@ func (s *sums) take(all *feature.Samples) {
 			*total = usage.Sum{Begin: from, Bytes: map[string]map[string]uint64{}}
 		}
 		for _, row := range all.Rows {
-			owner, exact := "", false
+			owner := ""
 			if vm, known := view.VM(row.ID); known {
-				owner, exact = vm.Owner, counted && restrict.Seen(view, vm.NICs)
+				owner = vm.Owner
 			}
-			if !exact {
+			if !counted(row.ID) {
 				total.Add(owner, row.ID, uint64(row.Values[bytesIn])+uint64(row.Values[bytesOut]))
 			}
 		}

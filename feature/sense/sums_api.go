@@ -7,6 +7,8 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/stored"
+	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -20,7 +22,7 @@ type sumsInput struct {
 type TrafficSums struct {
 	Day    float64           `json:"day" doc:"GB to and from the VMs since midnight (UTC)"`
 	Month  float64           `json:"month" doc:"GB since the first of the month (UTC)"`
-	Silent []wire.SilentNode `json:"silent" nullable:"false" doc:"Nodes that did not answer: the traffic that they have counted is missing"`
+	Silent []wire.SilentNode `json:"silent" nullable:"false" doc:"Nodes that did not answer: traffic that they have counted may be missing"`
 }
 
 func trafficSums(ctx context.Context, f httpapi.Fleet, in *sumsInput) (*feature.Output[TrafficSums], error) {
@@ -35,18 +37,8 @@ func trafficSums(ctx context.Context, f httpapi.Fleet, in *sumsInput) (*feature.
 		}
 		of.vm, of.owner = vm.ID, vm.Owner
 	}
-	all := map[subject]float64{}
-	var silent []wire.SilentNode // of the last question only, because older versions do not know the other
-	for _, question := range sumQuestions() {
-		answers, missing, err := httpapi.AskAll(ctx, f, question, struct{}{}, "")
-		if err != nil {
-			return nil, err
-		}
-		for _, a := range answers {
-			addSums(all, a.Answer.Of, time.Now())
-		}
-		silent = missing
-	}
+	public, ofInterfaces := stored.Ask(ctx, f, 0, usage.AskPublic, struct{}{}), stored.Ask(ctx, f, 0, askSums, struct{}{})
+	all, silent := usedOf(f.View(), public.Of, ofInterfaces.Of, time.Now()), ofInterfaces.Silent // older versions do not know AskPublic
 	return &feature.Output[TrafficSums]{Body: TrafficSums{
 		Day: all[subject{incident.TrafficDay, of.vm, of.owner}], Month: all[subject{incident.TrafficMonth, of.vm, of.owner}], Silent: silent,
 	}}, nil

@@ -13,6 +13,25 @@ import (
 // ObjectCeilings is the kind of the objects that hold ceilings.
 const ObjectCeilings = "ceilings"
 
+// ObjectCounting is the kind of the one object that holds Counting.
+const ObjectCounting = "traffic_counting"
+
+const countingID = "fleet"
+
+// Counting is a setting of the fleet.
+type Counting struct {
+	Always bool `json:"always" doc:"Nodes count public traffic also while there is no quota"`
+}
+
+// CountingOf returns the setting.
+func CountingOf(view *fsm.View) Counting {
+	c, _ := feature.GetObject[Counting](view, ObjectCounting, countingID)
+	return c
+}
+
+// Put returns the op that stores the setting.
+func (c Counting) Put() fsm.PutObject { return feature.PutObject(ObjectCounting, countingID, c, 0) }
+
 // Wanted reports whether nodes count public traffic. They count it for all VMs or for none, so that a VM has its traffic from before it
 // got a quota, or before it was recognized as reinstalled.
 func Wanted(view *fsm.View) bool {
@@ -24,7 +43,7 @@ func Wanted(view *fsm.View) bool {
 			return true
 		}
 	}
-	return false
+	return CountingOf(view).Always
 }
 
 // Begin returns when the day (incident.TrafficDay) or the month (incident.TrafficMonth) of a time began, by UTC.
@@ -54,6 +73,8 @@ func (s *Sum) Add(owner, vm string, bytes uint64) {
 // Totals are the sums of a node.
 type Totals struct {
 	Of map[string]Sum `json:"of"` // by the kind of incident that they are for
+	// FirstOwners has, by VM, the account that got it after it had traffic without an owner.
+	FirstOwners map[string]string `json:"first_owners,omitempty"`
 }
 
 // AskPublic asks a node for the public traffic that it has counted.
