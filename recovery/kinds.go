@@ -34,8 +34,9 @@ type objectKind struct {
 func objectKinds() []objectKind {
 	const repeat = "repeat the change after the restore"
 	return []objectKind{
-		{name: fsm.ObjectQuota, title: "the traffic quota of {customer}", ignored: []string{"reached", "vms"}},
+		{name: fsm.ObjectQuota, title: "the traffic quota of {customer}", ignored: []string{"reached", "vms", "past"}},
 		{name: fsm.ObjectException, title: "the exception of {customer} from block {block}"},
+		{name: "traffic_counting", title: "the setting that counts traffic without a quota"},
 		{name: kindForSale, title: "billing's right to make exceptions from block {block}"},
 		{name: "ceilings", title: "the set of ceilings of {customer}", customersOnly: true},
 		{name: "customer-revoked", title: "the revocation of links to the page of {customer}"},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -44,10 +45,6 @@ func routes() []httpapi.Route {
 		httpapi.Handle(on(http.MethodPost, "/{id}/reset", "reset-quota", "Begin a new period of a quota now"), reset),
 		httpapi.Handle(on(http.MethodGet, "/{id}/periods", "quota-periods", "Show the last 13 periods of a quota, by day"), periods),
 		httpapi.Handle(on(http.MethodGet, "/{id}/periods.csv", "quota-periods-csv", "Get the last 13 periods of a quota as CSV"), periodsCSV),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodGet, Path: "/v1/traffic-usage", ID: "traffic-usage", Scope: httpapi.ScopeViewer, Billing: true,
-			Summary: "List the public traffic of all VMs in a month, for bills",
-		}, monthUsage),
 	}
 }
 
@@ -55,6 +52,7 @@ func routes() []httpapi.Route {
 type trafficQuota struct {
 	ID      string      `json:"id" example:"vm:vm101"`
 	VM      string      `json:"vm,omitempty"`
+	Name    string      `json:"name,omitempty" doc:"Of the VM"`
 	Account string      `json:"account,omitempty"`
 	Terms   quotaTerms  `json:"terms"`
 	Period  quotaPeriod `json:"period" doc:"The present one. Lists have only its times, used and allowed"`
@@ -63,50 +61,48 @@ type trafficQuota struct {
 
 func (q *quota) show(p quotaPeriod) trafficQuota {
 	p.Days = nil
-	out := trafficQuota{ID: q.id, VM: q.vm, Account: q.Account, Terms: q.quotaTerms, Period: p, Refused: q.Reached.Refused}
+	out := trafficQuota{ID: q.id, VM: q.vm, Name: q.name, Account: q.Account, Terms: q.quotaTerms, Period: p, Refused: q.Reached.Refused}
 	if q.vm == "" {
 		out.ID = ofAccount + q.Account
 	}
 	return out
 }
 
+func (q *trafficQuota) percent() float64 {
+	return 100 * float64(q.Period.Used) / float64(q.Period.Allowed)
+}
+
 type output = feature.Output[trafficQuota]
 
-func present(ctx context.Context, f httpapi.Fleet, q *quota) (*output, error) {
-	last, err := history(ctx, f, q, 1)
-	if err != nil {
-		return nil, err
-	}
-	return &output{Body: q.show(last[0])}, nil
+func present(ctx context.Context, f httpapi.Fleet, q *quota) *output {
+	return &output{Body: q.show(history(ctx, f, q, 1)[0])}
 }
 
 type quotaList struct {
 	Items  []trafficQuota    `json:"items" nullable:"false"`
-	Silent []wire.SilentNode `json:"silent" nullable:"false" doc:"Nodes that did not answer: the traffic that they have counted is missing"`
+	Silent []wire.SilentNode `json:"silent" nullable:"false" doc:"Nodes that did not answer: traffic that they have counted may be missing"`
 }
 
 type listInput struct {
 	Account string `query:"account" maxLength:"255" doc:"Only the quotas of this account and its VMs"`
+	Near    int    `query:"near" minimum:"0" maximum:"1000" doc:"Only those of which at least this percentage is used, the highest first"`
 }
 
 func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[quotaList], error) {
-	answered, silent, err := httpapi.AskAll(ctx, f, askUsed, struct{}{}, "")
-	if err != nil {
-		return nil, err
-	}
-	answers := map[string]*usedAnswer{}
-	for _, a := range answered {
-		answers[a.Node] = a.Answer
-	}
-	view, now, out := f.View(), time.Now(), quotaList{Items: []trafficQuota{}, Silent: silent}
+	answers := stored.Ask(ctx, f, 0, askUsed, struct{}{})
+	view, now, out := f.View(), time.Now(), quotaList{Items: []trafficQuota{}, Silent: answers.Silent}
 	for _, q := range loadAll(view) {
 		if p := q.periodAt(now); feature.Successor(view, q.vm) == q.vm && (in.Account == "" || q.owner == in.Account) {
 			out.Items = append(out.Items, q.show(quotaPeriod{
-				Start: p.start, End: p.end, Used: q.used(answers, now), Allowed: q.allowed(p), Incomplete: []string{},
+				Start: p.start, End: p.end, Used: q.used(answers.Of, now), Allowed: q.allowed(p), Incomplete: []string{},
 			}))
 		}
 	}
 	slices.SortFunc(out.Items, func(a, b trafficQuota) int { return cmp.Compare(a.ID, b.ID) })
+	if in.Near > 0 {
+		out.Items = slices.DeleteFunc(out.Items, func(q trafficQuota) bool { return q.percent() < float64(in.Near) })
+		slices.SortStableFunc(out.Items, func(a, b trafficQuota) int { return cmp.Compare(b.percent(), a.percent()) })
+	}
 	return &feature.Output[quotaList]{Body: out}, nil
 }
 
@@ -155,7 +151,7 @@ func get(ctx context.Context, f httpapi.Fleet, in *idInput) (*output, error) {
 	if err != nil {
 		return nil, err
 	}
-	return present(ctx, f, q)
+	return present(ctx, f, q), nil
 }
 
 type periodList struct {
@@ -167,8 +163,7 @@ func periods(ctx context.Context, f httpapi.Fleet, in *idInput) (*feature.Output
 	if err != nil {
 		return nil, err
 	}
-	items, err := history(ctx, f, q, keptPeriods)
-	return &feature.Output[periodList]{Body: periodList{items}}, err
+	return &feature.Output[periodList]{Body: periodList{history(ctx, f, q, keptPeriods)}}, nil
 }
 
 type csvOutput struct {

@@ -46,7 +46,7 @@ func (in changeInput) change(ctx context.Context, f httpapi.Fleet, create bool, 
 	if err != nil && !errors.Is(err, errSoAlready) {
 		return nil, err
 	}
-	return present(ctx, f, q)
+	return present(ctx, f, q), nil
 }
 
 type putInput struct {
@@ -68,11 +68,11 @@ func put(ctx context.Context, f httpapi.Fleet, in *putInput) (*output, error) {
 		return nil, httpapi.RefuseField("body.bits_per_second", t.Rate, "a limit needs a rate from %d to %d bit/s", fsm.MinRateBits,
 			uint64(fsm.MaxRateBits))
 	}
-	return changeInput{in.WriteInput, in.ID}.change(ctx, f, true, func(q *quota, _ time.Time) error {
+	return changeInput{in.WriteInput, in.ID}.change(ctx, f, true, func(q *quota, now time.Time) error {
 		if q.quotaTerms == t {
 			return errSoAlready
 		}
-		q.quotaTerms = t
+		q.setTerms(t, now)
 		return nil
 	})
 }
@@ -100,7 +100,7 @@ func add(ctx context.Context, f httpapi.Fleet, in *addInput) (*output, error) {
 			return httpapi.Refuse(wire.CodeConflict, "traffic was added %d times in this period; raise the quota instead", maxAdditions)
 		}
 		q.Additions = append(q.Additions, addition{At: now, Bytes: in.Body.Bytes, Owner: q.owner, Reference: in.Body.Reference})
-		q.Additions = q.Additions[max(0, len(q.Additions)-maxAdditions):]
+		q.Additions = last(q.Additions, maxAdditions)
 		return nil
 	})
 }
@@ -109,7 +109,7 @@ func reset(ctx context.Context, f httpapi.Fleet, in *changeInput) (*output, erro
 	return in.change(ctx, f, false, func(q *quota, now time.Time) error {
 		q.Resets = append(q.Resets, now)
 		slices.SortFunc(q.Resets, time.Time.Compare) // the clocks of nodes differ
-		q.Resets = q.Resets[max(0, len(q.Resets)-maxResets):]
+		q.Resets = last(q.Resets, maxResets)
 		return nil
 	})
 }
@@ -126,5 +126,5 @@ func remove(ctx context.Context, f httpapi.Fleet, in *changeInput) (*output, err
 	if err != nil {
 		return nil, err
 	}
-	return present(ctx, f, q)
+	return present(ctx, f, q), nil
 }

@@ -1,14 +1,14 @@
 package quota
 
 import (
-	"context"
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
-	"github.com/palisade/palisade/feature/internal/usage"
+	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
 // askUsed asks a node what it has counted for each quota in the present period, and askRows for its rows of one quota.
@@ -27,45 +27,92 @@ type nodeSum struct {
 	traffic
 }
 
-// withLedger calls answer with the ledger. It returns nil, which is no answer, if the ledger can't be read.
-func withLedger[A any](m *meter, answer func(*ledger) A) *A {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.load() != nil {
+// rowsSince returns the rows of a ledger from a time on. It returns nil, which is no answer, if the ledger can't be read.
+func (m *meter) rowsSince(dir *filestore.Dir, since time.Time) *rowsAnswer {
+	e, err := m.extract(dir, since)
+	if err != nil {
 		return nil
 	}
-	return new(answer(m.ledger))
+	return &rowsAnswer{Rows: m.withFirstOwners(e.rows(since)), Damaged: e.damaged}
+}
+
+// withFirstOwners sets row.FirstOwner.
+func (m *meter) withFirstOwners(rows []row) []row {
+	view := m.node.View()
+	for i, r := range rows {
+		if r.Owner == "" {
+			rows[i].FirstOwner = firstOwner(view, m.past.Read(view).Periods(r.VM), r.rowKey)
+		}
+	}
+	return rows
+}
+
+// firstOwner returns the account that has got the VM of a row later, "" if the VM had an owner before the row began.
+func firstOwner(view *fsm.View, periods []tenancy.Period, key rowKey) string {
+	owned := false
+	for i, p := range periods {
+		if i > 0 && !periods[i-1].Until.Equal(p.At) { // the VM was deleted, and its id is used again
+			if periods[i-1].Until.After(key.from()) {
+				return ""
+			}
+			owned = false
+		}
+		if p.Owner != "" && !owned && !p.At.Before(key.from()) {
+			return p.Owner
+		}
+		owned = owned || p.Owner != ""
+	}
+	if vm, known := view.VM(key.VM); known && !owned { // the history follows a moment later
+		return vm.Owner
+	}
+	return ""
+}
+
+// joinRows adds up the rows that have the same key.
+func joinRows(rows []row) (joined []row) {
+	places := map[rowKey]int{}
+	for _, r := range rows {
+		if _, known := places[r.rowKey]; !known {
+			places[r.rowKey] = len(joined)
+			joined = append(joined, row{rowKey: r.rowKey})
+		}
+		sum := &joined[places[r.rowKey]]
+		sum.traffic, sum.Gap = sum.plus(r.traffic), cmp.Or(r.Gap, sum.Gap)
+	}
+	return joined
 }
 
 // used answers askUsed.
-func (m *meter) used(context.Context, struct{}) *usedAnswer {
-	const longestPeriod = 32 * 24 * time.Hour
+func (m *meter) used(dir *filestore.Dir, _ struct{}) *usedAnswer {
 	view, now := m.node.View(), m.node.Now()
-	return withLedger(m, func(l *ledger) usedAnswer {
-		type customer struct{ vm, owner string }
-		type present struct {
-			id  string
-			key sumKey
-		}
-		out, quotas := usedAnswer{map[string]nodeSum{}}, map[customer][]present{}
-		for r := range l.since(now.Add(-longestPeriod)) {
-			of, known := quotas[customer{r.VM, r.Owner}]
-			if !known {
-				for _, q := range quotasOf(view, feature.Successor(view, r.VM), r.Owner) {
-					if q.has(r.VM, r.Owner) && q.isOwners(r) {
-						of = append(of, present{q.id, q.keyAt(now)})
-					}
-				}
-				quotas[customer{r.VM, r.Owner}] = of
-			}
-			for _, q := range of {
-				if r.From >= q.key.Start {
-					out.Of[q.id] = nodeSum{q.key, out.Of[q.id].plus(r.traffic)}
+	all := m.rowsSince(dir, now.Add(-longestPeriod))
+	if all == nil {
+		return nil
+	}
+	type customer struct{ vm, owner, firstOwner string }
+	type present struct {
+		id  string
+		key sumKey
+	}
+	heirs := heirsOf(view)
+	out, quotas := &usedAnswer{map[string]nodeSum{}}, map[customer][]present{}
+	for _, r := range all.Rows {
+		of, known := quotas[customer{r.VM, r.Owner, r.FirstOwner}]
+		if !known {
+			for _, q := range quotasOf(view, feature.Successor(view, cmp.Or(heirs[r.VM], r.VM)), r.Owner) {
+				if q.ownerOf(&r) == q.owner {
+					of = append(of, present{q.id, q.keyAt(now)})
 				}
 			}
+			quotas[customer{r.VM, r.Owner, r.FirstOwner}] = of
 		}
-		return out
-	})
+		for _, q := range of {
+			if r.From >= q.key.Start {
+				out.Of[q.id] = nodeSum{q.key, out.Of[q.id].plus(r.traffic)}
+			}
+		}
+	}
+	return out
 }
 
 // has reports whether the traffic of a VM with an owner belongs to the history of the quota.
@@ -73,9 +120,15 @@ func (q *quota) has(vm, owner string) bool {
 	return slices.Contains(q.VMs, vm) || q.Account != "" && q.Account == owner
 }
 
-// isOwners reports whether a row of the quota is traffic of the present owner. A reinstalled VM has no owner until it is recognized.
-func (q *quota) isOwners(r *row) bool {
-	return r.Owner == q.owner || r.Owner == "" && slices.Index(q.VMs, r.VM) > 0
+// ownerOf returns for whom a row of the quota counts. What a VM has used without an owner counts for its first one.
+func (q *quota) ownerOf(r *row) string {
+	if r.Owner != "" || q.owner == "" {
+		return r.Owner
+	}
+	if r.FirstOwner == "" && slices.Index(q.VMs, r.VM) > 0 { // a reinstalled VM, in the answer of a release before format 8
+		return q.owner
+	}
+	return r.FirstOwner
 }
 
 type rowsQuestion struct {
@@ -90,31 +143,10 @@ type rowsAnswer struct {
 }
 
 // rows answers askRows.
-func (m *meter) rows(_ context.Context, question rowsQuestion) *rowsAnswer {
-	q := quota{VMs: question.VMs, Account: question.Account}
-	return withLedger(m, func(l *ledger) rowsAnswer {
-		out := rowsAnswer{Damaged: l.damaged}
-		for r := range l.since(question.Since) {
-			if q.has(r.VM, r.Owner) {
-				out.Rows = append(out.Rows, *r)
-			}
-		}
-		return out
-	})
-}
-
-// totals answers usage.AskPublic.
-func (m *meter) totals(context.Context, struct{}) *usage.Totals {
-	view, now := m.node.View(), m.node.Now()
-	return withLedger(m, func(l *ledger) usage.Totals {
-		out := usage.Totals{Of: map[string]usage.Sum{}}
-		for _, kind := range []string{incident.TrafficDay, incident.TrafficMonth} {
-			sum := usage.Sum{Begin: usage.Begin(kind, now), Bytes: map[string]map[string]uint64{}}
-			for r := range l.since(sum.Begin) {
-				sum.Add(r.Owner, feature.Successor(view, r.VM), r.In+r.Out)
-			}
-			out.Of[kind] = sum
-		}
-		return out
-	})
+func (m *meter) rows(dir *filestore.Dir, question rowsQuestion) *rowsAnswer {
+	q, all := quota{VMs: question.VMs, Account: question.Account}, m.rowsSince(dir, question.Since)
+	if all != nil {
+		all.Rows = slices.DeleteFunc(all.Rows, func(r row) bool { return !q.has(r.VM, r.Owner) })
+	}
+	return all
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/featuretest"
@@ -138,14 +139,11 @@ func (b *bed) private(networks ...string) {
 }
 
 // periods returns what the API would, the present period first.
-func (b *bed) periods(id string) (all []quotaPeriod) {
+func (b *bed) periods(id string) []quotaPeriod {
 	q, _ := load(b.fleet.View(), id)
 	n := b.node("n1")
-	answers := feature.AskAll(b.t.Context(), &n, time.Minute, askRows, rowsQuestion{VMs: q.VMs, Account: q.Account})
-	for _, p := range q.lastPeriods(b.now, keptPeriods) {
-		all = append(all, q.sum(b.fleet.View(), p, answers))
-	}
-	return all
+	answers := stored.AskFrom(b.t.Context(), &n, time.Minute, askRows, rowsQuestion{VMs: q.VMs, Account: q.Account})
+	return q.sumPeriods(b.fleet.View(), q.lastPeriods(b.now, keptPeriods), answers)
 }
 
 // blocks returns the kinds of the active blocks.

@@ -27,8 +27,9 @@ func rowOf(view *fsm.View, id string, now time.Time) rowKey {
 	return key
 }
 
-// take books the difference between the kernel's counters and the last readings.
-func (l *ledger) take(counters map[string]map[class]uint64, view *fsm.View, now time.Time) {
+// take books the difference between the kernel's counters and the last readings. It reports whether a new row begins.
+func (l *ledger) take(counters map[string]map[class]uint64, view *fsm.View, now time.Time) (newRow bool) {
+	l.open.UniqueNames = view.Format() >= durableFormat
 	for element, r := range l.open.Readings {
 		more := map[class]uint64{}
 		for c, bytes := range counters[element] {
@@ -38,21 +39,32 @@ func (l *ledger) take(counters map[string]map[class]uint64, view *fsm.View, now 
 				l.row(r.Row).Gap = "the counters were set back after " + r.At.UTC().Format(time.RFC3339)
 			}
 		}
+		if len(more) > 0 {
+			l.open.BookedUntil[r.Row.VM] = now.UTC()
+		}
 		if more[sent] > 0 {
-			l.row(r.Row).Out += more[sent]
+			l.add(r.Row, traffic{Out: more[sent]}, r.At, now)
 			delete(more, sent)
 		}
 		if len(more) > 0 {
 			l.open.Unbooked = append(l.open.Unbooked, unbooked{Row: r.Row, From: r.At, Until: now, Bytes: more})
 		}
-		r.Bytes, r.At, r.Row = counters[element], now, rowOf(view, r.Row.VM, now)
+		next := rowOf(view, r.Row.VM, now)
+		newRow = newRow || next != r.Row
+		r.Bytes, r.At, r.Row = counters[element], now, next
 	}
+	l.bookWaiting(view, func(u *unbooked) bool { return now.Sub(u.Until).Abs() >= detectTime })
+	return newRow
+}
+
+// bookWaiting books the waiting traffic that is due.
+func (l *ledger) bookWaiting(view *fsm.View, isDue func(*unbooked) bool) {
 	if len(l.open.Unbooked) == 0 {
 		return
 	}
 	attacks := attacksSince(view, slices.MinFunc(l.open.Unbooked, func(a, b unbooked) int { return a.From.Compare(b.From) }).From)
 	l.open.Unbooked = slices.DeleteFunc(l.open.Unbooked, func(u unbooked) bool {
-		due := now.Sub(u.Until).Abs() >= detectTime
+		due := isDue(&u)
 		if due {
 			l.book(&u, view, attacks)
 		}
@@ -62,7 +74,7 @@ func (l *ledger) take(counters map[string]map[class]uint64, view *fsm.View, now 
 
 // attacksSince returns the attacks that had not ended at a time.
 func attacksSince(view *fsm.View, t time.Time) (attacks []incident.Incident) {
-	for o := range view.Objects(incident.Object) {
+	for o := range incident.WithoutNotes(view) {
 		if i, ok := feature.ReadObject[incident.Incident](o); ok && !incident.KindOf(i.Kind).FromVM && (i.Ended == nil || i.Ended.After(t)) {
 			attacks = append(attacks, i)
 		}
@@ -84,8 +96,7 @@ func (l *ledger) book(u *unbooked, view *fsm.View, attacks []incident.Incident) 
 		}
 	}
 	if len(u.Bytes) > 0 {
-		r := l.row(u.Row)
-		r.traffic = r.plus(traffic{In: u.Bytes[gotTCP] + u.Bytes[gotOther], Out: u.Bytes[replies]})
+		l.add(u.Row, traffic{In: u.Bytes[gotTCP] + u.Bytes[gotOther], Out: u.Bytes[replies]}, u.From, u.Until)
 	}
 }
 

@@ -16,7 +16,8 @@ import (
 )
 
 type commands struct {
-	Quota quotaCmd `cmd:"" help:"Set and show how much public traffic a VM or an account may have in a month."`
+	Quota   quotaCmd   `cmd:"" help:"Set and show how much public traffic a VM or an account may have in a month."`
+	Invoice invoiceCmd `cmd:"" help:"Show each customer's traffic for his invoice: allowance, added, used, excess and 95th percentile."`
 }
 
 type quotaCmd struct {
@@ -27,6 +28,7 @@ type quotaCmd struct {
 	Reset   resetCmd   `cmd:"" help:"Begin a new period now."`
 	History historyCmd `cmd:"" help:"Show the last 13 periods; by day as JSON or CSV."`
 	Rm      removeCmd  `cmd:"" help:"Remove a quota, and the block that it has made."`
+	Count   countCmd   `cmd:"" help:"Count the public traffic of all VMs also while there is no quota."`
 }
 
 type whose struct {
@@ -103,22 +105,28 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return feature.Show(ctx, t, c.path(), nil, func(q *trafficQuota) error { return t.PrintText(q.text()) })
 }
 
-type listCmd struct{}
+type listCmd struct {
+	Near bool `help:"Only those of which at least 80 % is used, the highest share first."`
+}
 
 func (c *listCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, path, nil, func(all *quotaList) error {
+	query := map[string]string{}
+	if c.Near {
+		query["near"] = "80"
+	}
+	return feature.Show(ctx, t, path, query, func(all *quotaList) error {
 		var rows [][]string
 		for _, q := range all.Items {
-			percent := strconv.Itoa(int(100*float64(q.Period.Used)/float64(q.Period.Allowed))) + " %"
+			percent := strconv.Itoa(int(q.percent())) + " %"
 			rows = append(rows, []string{
 				q.ID, size(q.Period.Used).String(), size(q.Period.Allowed).String(), percent, q.Terms.Counts, text.Time(q.Period.End),
-				q.Terms.thenText(),
+				q.Terms.thenText(), q.Name,
 			})
 		}
 		for _, s := range all.Silent {
-			t.Note("the traffic on %s is missing: %s\n", s.Node, s.Why)
+			t.Note("traffic on %s may be missing: %s\n", s.Node, s.Why)
 		}
-		return t.PrintTable([]string{"OF", "USED", "QUOTA", "SHARE", "COUNTS", "UNTIL", "THEN"}, rows)
+		return t.PrintTable([]string{"OF", "USED", "QUOTA", "SHARE", "COUNTS", "UNTIL", "THEN", "NAME"}, rows)
 	})
 }
 

@@ -21,9 +21,7 @@ type vmQuotas struct {
 func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *vmQuotas {
 	var out vmQuotas
 	for _, q := range quotasOf(f.View(), vm.ID, vm.Owner) {
-		if shown, err := present(ctx, f, q); err == nil {
-			out.Quotas = append(out.Quotas, shown.Body)
-		}
+		out.Quotas = append(out.Quotas, present(ctx, f, q).Body)
 	}
 	if len(out.Quotas) == 0 {
 		return nil

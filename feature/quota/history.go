@@ -5,15 +5,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/csv"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/restrict"
 )
 
 // quotaPeriod is the public traffic of one period.
@@ -38,29 +37,26 @@ type quotaDay struct {
 }
 
 // history asks all nodes, and returns the last periods of a quota, the present one first.
-func history(ctx context.Context, f httpapi.Fleet, q *quota, count int) ([]quotaPeriod, error) {
-	now := time.Now()
+func history(ctx context.Context, f httpapi.Fleet, q *quota, count int) []quotaPeriod {
+	now, limit := time.Now(), slowTimeout
+	if count == 1 {
+		limit = 0 // the nodes have these pages in memory
+	}
 	periods := q.lastPeriods(now, count)
-	question := rowsQuestion{VMs: q.VMs, Account: q.Account, Since: periods[len(periods)-1].start}
-	answers, silent, err := httpapi.AskAll(ctx, f, askRows, question, "")
-	if err != nil {
-		return nil, err
-	}
-	rows := map[string]*rowsAnswer{}
-	for _, a := range answers {
-		rows[a.Node] = a.Answer
-	}
-	var out []quotaPeriod
-	for _, p := range periods {
-		sum := q.sum(f.View(), p, rows)
-		for _, s := range silent {
-			sum.Incomplete = append(sum.Incomplete, fmt.Sprintf("%s: %s", s.Node, s.Why))
-		}
-		out = append(out, sum)
-	}
+	answers := stored.Ask(ctx, f, limit, askRows, rowsQuestion{VMs: q.VMs, Account: q.Account, Since: periods[len(periods)-1].start})
+	out := q.sumPeriods(f.View(), periods, answers)
 	out[0].Used = q.atLeast(q.keyAt(now), out[0].Used)
-	out[0].Incomplete = append(out[0].Incomplete, q.uncounted(f.View())...)
-	return out, nil
+	return out
+}
+
+// sumPeriods adds up the answers to askRows. The first period is the present one.
+func (q *quota) sumPeriods(view *fsm.View, periods []period, answers *stored.Answers[rowsAnswer]) (out []quotaPeriod) {
+	lost := lossesOf(view, answers, (*rowsAnswer).damaged)
+	for _, p := range periods {
+		out = append(out, q.sum(p, answers.Of, lost))
+	}
+	out[0].Incomplete = append(out[0].Incomplete, lost.ofQuota(q)...)
+	return out
 }
 
 func (q *quota) lastPeriods(now time.Time, count int) []period {
@@ -72,8 +68,8 @@ func (q *quota) lastPeriods(now time.Time, count int) []period {
 }
 
 // sum adds up the rows that the nodes have of a period.
-func (q *quota) sum(view *fsm.View, p period, answers map[string]*rowsAnswer) quotaPeriod {
-	out := quotaPeriod{Start: p.start, End: p.end, Allowed: q.allowed(p), Incomplete: lostOf(view, p, answers)}
+func (q *quota) sum(p period, answers map[string]*rowsAnswer, lost *losses) quotaPeriod {
+	out := quotaPeriod{Start: p.start, End: p.end, Allowed: q.allowed(p), Incomplete: lost.in(p)}
 	days, owners := map[quotaDay]traffic{}, traffic{}
 	for node, a := range answers {
 		for i := range a.Rows {
@@ -83,11 +79,11 @@ func (q *quota) sum(view *fsm.View, p period, answers map[string]*rowsAnswer) qu
 			}
 			day := quotaDay{Day: r.from().In(q.location()).Format(time.DateOnly), VM: r.VM, Owner: r.Owner}
 			days[day], out.In, out.Out = days[day].plus(r.traffic), out.In+r.In, out.Out+r.Out
-			if q.isOwners(r) {
+			if q.ownerOf(r) == q.owner {
 				owners = owners.plus(r.traffic)
 			}
 			if r.Gap != "" {
-				out.Incomplete = append(out.Incomplete, fmt.Sprintf("%s: VM %s: %s", node, r.VM, r.Gap))
+				out.Incomplete = append(out.Incomplete, node+": "+r.gapText())
 			}
 		}
 	}
@@ -101,43 +97,6 @@ func (q *quota) sum(view *fsm.View, p period, answers map[string]*rowsAnswer) qu
 	slices.Sort(out.Incomplete)
 	out.Used, out.Incomplete = q.counted(owners), slices.Compact(out.Incomplete)
 	return out
-}
-
-// lostOf says which sums of nodes are lost for a period.
-func lostOf(view *fsm.View, p period, answers map[string]*rowsAnswer) []string {
-	lost := []string{}
-	for node, a := range answers {
-		for _, day := range a.Damaged {
-			if dayOf(p.start) <= day && day <= dayOf(p.end) {
-				lost = append(lost, fmt.Sprintf("%s: its file for %s is damaged", node, day))
-			}
-		}
-	}
-	for n := range view.Nodes() {
-		if n.State == fsm.NodeRetired && n.RetiredAt.After(p.start) {
-			lost = append(lost, n.ID+": it was retired, with what it had counted")
-		}
-	}
-	slices.Sort(lost)
-	return lost
-}
-
-// uncounted names the VMs whose traffic is not counted now.
-func (q *quota) uncounted(view *fsm.View) (reasons []string) {
-	vms := slices.Collect(view.VMsOf(q.Account))
-	if vm, known := view.VM(q.vm); known {
-		vms = []*fsm.VM{vm}
-	}
-	for _, vm := range vms {
-		why := restrict.Unseen(view, vm.NICs...)
-		if p, passive := view.Passive(vm.Node); passive {
-			why = p.Why()
-		}
-		if why != "" {
-			reasons = append(reasons, fmt.Sprintf("VM %s is not counted: %s", vm.ID, why))
-		}
-	}
-	return reasons
 }
 
 // asCSV returns a line for each day. A period without days that is incomplete has one line, too.

@@ -3,12 +3,13 @@ package quota
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -18,9 +19,6 @@ const (
 	// judgePause keeps a billing system that sets thousands of quotas from causing a round for each.
 	judgePause = 500 * time.Millisecond
 	askTimeout = 2 * time.Second
-	// The actor and the reason of the blocks that are made when a quota is used up.
-	actor, reason = "quota:used-up", "quota"
-	gigabyte      = 1e9
 )
 
 // judge compares the sums of all nodes with the quotas, and does what these say. It runs on the leader.
@@ -28,7 +26,9 @@ type judge struct{ node feature.Node }
 
 // Run works until ctx ends.
 func (j *judge) Run(ctx context.Context) error {
-	wait := j.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == fsm.ObjectQuota })
+	wait := j.node.Waiter(func(e *fsm.Event) bool {
+		return e.Object != nil && (e.Object.Kind == fsm.ObjectQuota || e.Object.Kind == feature.ObjectSuccessor)
+	})
 	for ctx.Err() == nil {
 		next := time.Duration(0)
 		some, err := j.round(ctx)
@@ -45,21 +45,26 @@ func (j *judge) Run(ctx context.Context) error {
 	return nil
 }
 
-// standing has the blocks and incidents that a target's quota has caused and that are still in force.
-type standing struct {
-	blocks    []*fsm.Block
-	incidents []*fsm.Object
+// round has what the judge knows while it checks each quota once.
+type round struct {
+	*judge
+	view    *fsm.View
+	now     time.Time
+	answers *stored.Answers[usedAnswer]
+	blocks  map[fsm.Target][]*fsm.Block
+	notes   map[fsm.Target][]*fsm.Object
+	noRoom  bool // a note was refused
 }
 
 // round checks every quota once. some reports whether there are any.
 func (j *judge) round(ctx context.Context) (some bool, failed error) {
 	view := j.node.View()
-	quotas, done := loadAll(view), standingOf(view)
-	var answers map[string]*usedAnswer
+	quotas, reinstalled := loadAll(view), successionsOf(view)
+	r := &round{judge: j, view: view, blocks: openBlocks(view), notes: openNotes(view)}
 	if len(quotas) > 0 {
-		answers = feature.AskAll(ctx, &j.node, askTimeout, askUsed, struct{}{})
+		r.answers = stored.AskFrom(ctx, &j.node, askTimeout, askUsed, struct{}{})
 	}
-	now := j.node.Now()
+	r.now = j.node.Now()
 	for _, q := range quotas {
 		vm, known := view.VM(q.vm)
 		switch {
@@ -69,50 +74,22 @@ func (j *judge) round(ctx context.Context) (some bool, failed error) {
 		case known && vm.State == fsm.VMGone && feature.Successor(view, vm.ID) != vm.ID:
 			continue
 		case known && vm.State == fsm.VMGone: // its block stays for a VM that replaces it
-		default:
-			failed = errors.Join(failed, j.carryOut(ctx, view, q, q.used(answers, now), done[q.target()], now))
+		case !reinstalled.underWay[q.vm]:
+			q.inherit(view, reinstalled.replaced[q.vm], r.now)
+			failed = errors.Join(failed, r.carryOut(ctx, q))
 		}
-		delete(done, q.target())
+		delete(r.blocks, q.target())
+		delete(r.notes, q.target())
 	}
-	for _, s := range done {
-		failed = errors.Join(failed, j.commit(ctx, s.end(now, true, true)...))
+	for target, blocks := range r.blocks { // their quotas are gone
+		if !reinstalled.underWay[target.VM] {
+			failed = errors.Join(failed, j.commit(ctx, lift(blocks)...))
+		}
+	}
+	for _, notes := range r.notes {
+		failed = errors.Join(failed, j.commit(ctx, endNotes(notes, r.now)...))
 	}
 	return len(quotas) > 0, failed
-}
-
-func standingOf(view *fsm.View) map[fsm.Target]standing {
-	done := map[fsm.Target]standing{}
-	for b := range view.Blocks("") {
-		if b.Actor == actor && !b.State.Over() {
-			done[b.Target] = standing{blocks: append(done[b.Target].blocks, b)}
-		}
-	}
-	for o, i := range feature.Objects[incident.Incident](view, incident.Object) {
-		if i.Ended == nil && (i.Kind == incident.QuotaNear || i.Kind == incident.QuotaUsed) {
-			t := fsm.Target{VM: i.VM}
-			if i.VM == "" {
-				t.Account = i.Owner
-			}
-			done[t] = standing{done[t].blocks, append(done[t].incidents, o)}
-		}
-	}
-	return done
-}
-
-// end returns the ops that lift the blocks, end the incidents, or both.
-func (s standing) end(now time.Time, blocks, incidents bool) (ops []fsm.Op) {
-	for _, b := range s.blocks {
-		if blocks {
-			ops = append(ops, fsm.LiftBlock{ID: b.ID})
-		}
-	}
-	for _, o := range s.incidents {
-		if i, ok := feature.ReadObject[incident.Incident](o); ok && incidents {
-			i.Ended = new(now.UTC())
-			ops = append(ops, feature.PutObject(incident.Object, o.ID, i, o.Revision))
-		}
-	}
-	return ops
 }
 
 // used adds up the answers of the nodes. A node that is silent can't lower a sum that was known before.
@@ -133,7 +110,7 @@ func (q *quota) atLeast(key sumKey, used uint64) uint64 {
 	return used
 }
 
-// kindAt returns the kind of incident for a sum, "" if there is none.
+// kindAt returns the kind of note for a sum, "" if there is none.
 func kindAt(used, allowed uint64) string {
 	switch {
 	case used >= allowed:
@@ -144,62 +121,68 @@ func kindAt(used, allowed uint64) string {
 	return ""
 }
 
-// consequence describes the block for a used-up quota, "" if there is none. If the description changes, the block is replaced.
-func (q *quota) consequence(p period) string {
-	if q.Then == thenBill {
-		return ""
+// level returns what a quota has reached now.
+func (r *round) level(q *quota) reached {
+	p, used := q.periodAt(r.now), q.used(r.answers.Of, r.now)
+	level := reached{Sum: q.keyAt(r.now), Bytes: used, Kind: kindAt(used, q.allowed(p))}
+	switch level.Kind {
+	case "":
+		return reached{}
+	case incident.QuotaUsed:
+		level.Then = q.consequence(p)
 	}
-	return fmt.Sprint(q.Then, " ", q.Rate, " until ", p.end.Unix())
+	return level
 }
 
-// carryOut updates the incident and the block of a quota. It changes them only if the level reached, the period or the consequence has
-// changed, so a block that an admin has lifted stays lifted.
-func (j *judge) carryOut(ctx context.Context, view *fsm.View, q *quota, used uint64, done standing, now time.Time) error {
-	p, before := q.periodAt(now), q.Reached
-	q.Reached = reached{}
-	if kind := kindAt(used, q.allowed(p)); kind != "" {
-		q.Reached = reached{Sum: q.keyAt(now), Bytes: used, Kind: kind}
+// carryOut makes the block and the note of a quota match what is used of it.
+func (r *round) carryOut(ctx context.Context, q *quota) error {
+	before, level := q.Reached, r.level(q)
+	newLevel := level.Kind != before.Kind || level.Sum != before.Sum
+	changed := newLevel || level.Then != before.Then
+	if changed {
+		q.Reached = level
+		q.Reached.NoteDue = level.Kind != "" && (newLevel || before.NoteDue)
 	}
-	if q.Reached.Kind == incident.QuotaUsed {
-		q.Reached.Then = q.consequence(p)
+	ops := r.blockOps(q, changed)
+	if newLevel || level.Kind == "" {
+		ops = append(ops, endNotes(r.notes[q.target()], r.now)...)
 	}
-	newKind := q.Reached.Kind != before.Kind || q.Reached.Sum != before.Sum
-	stored, _ := feature.GetObject[quota](view, fsm.ObjectQuota, q.id)
-	if !newKind && q.Reached.Then == before.Then {
-		if q.Reached = before; slices.Equal(stored.VMs, q.VMs) {
-			return nil
-		}
-		return j.commit(ctx, q.put()) // store the list of VMs, which the next reinstallation copies
-	}
-	ops := done.end(now, true, newKind)
-	if newKind && q.Reached.Kind != "" {
-		i := incident.Incident{
-			VM: q.vm, Owner: q.owner, Kind: q.Reached.Kind, Began: now.UTC(), Peak: float64(used) / gigabyte,
-			Ceiling: float64(q.allowed(p)) / gigabyte,
-		}
-		if vm, known := view.VM(q.vm); known {
-			i.Name, i.Node = vm.Name, vm.Node
-		}
-		ops = append(ops, feature.PutObject(incident.Object, incident.ID(now, q.id, i.Kind), i, 0))
-	}
-	if q.Reached.Then != "" {
-		block := q.block(p)
-		if res, _ := view.Try(fsm.Command{Actor: actor, Time: now, Op: block}); res.Err != nil {
-			q.Reached.Refused = res.Err.Detail
-		} else if q.Reached.Refused = view.LeftToPeople(block); q.Reached.Refused == "" {
-			ops = append(ops, block)
+	if q.Reached.NoteDue && !r.noRoom {
+		noted := *q
+		noted.Reached.NoteDue = false
+		err := r.commit(ctx, append(slices.Clone(ops), q.note(r.view, r.now), noted.put())...)
+		refused, isRefusal := errors.AsType[*fsm.Error](err)
+		r.noRoom = isRefusal && strings.HasSuffix(refused.Field, "kind")
+		if !r.noRoom { // otherwise the block is made without its note
+			return err
 		}
 	}
-	return j.commit(ctx, append(ops, q.put())...)
+	if len(ops) == 0 && q.Reached == before && !q.inherited {
+		return nil
+	}
+	return r.commit(ctx, append(ops, q.put())...)
 }
 
-// block returns the block for a quota that is used up. It ends with the period, also if no leader is there to lift it.
-func (q *quota) block(p period) fsm.AddBlock {
-	op := fsm.AddBlock{Target: q.target(), Kind: fsm.Drop, Reason: reason, EndsAt: p.end, Note: "the traffic quota is used up"}
-	if q.Then == thenLimit {
-		op.Kind, op.Rate, op.PublicOnly = fsm.Limit, fsm.Rate{Bits: q.Rate}, true
+// blockOps returns the ops that lift and make the blocks of a quota. changed says that its level or consequence is new.
+func (r *round) blockOps(q *quota, changed bool) (ops []fsm.Op) {
+	blocks := r.blocks[q.target()]
+	if q.Reached.Then == "" {
+		return lift(slices.DeleteFunc(slices.Clone(blocks), func(b *fsm.Block) bool { return r.awaitsSilentNode(q, b) }))
 	}
-	return op
+	neverMade := len(blocks) == 0 && (q.Reached.Refused != "" || q.inherited)
+	if !changed && !neverMade { // a block that an admin has lifted stays lifted
+		return nil
+	}
+	ops, q.Reached.Refused = q.block(r.view, r.now)
+	return append(lift(blocks), ops...)
+}
+
+// awaitsSilentNode reports whether a block that a restore has carried over may rest on traffic that only a silent node knows. It then stays, until
+// somebody changes the quota.
+func (r *round) awaitsSilentNode(q *quota, b *fsm.Block) bool {
+	o, _ := r.view.Object(fsm.ObjectQuota, q.id)
+	carriedOver, edited := b.Actor != actor && b.Note != blockNote, o.Actor != actor && o.ChangedAt.After(b.CreatedAt)
+	return carriedOver && !edited && len(r.answers.Silent) > 0
 }
 
 func (j *judge) commit(ctx context.Context, ops ...fsm.Op) error {

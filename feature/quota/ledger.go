@@ -1,18 +1,12 @@
 package quota
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
-	"iter"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/restrict"
 )
 
@@ -33,6 +27,8 @@ type row struct {
 	rowKey
 	traffic
 	Gap string `json:"gap,omitempty"` // why some of it is missing
+	// FirstOwner is only in answers, for a row without an owner: see firstOwner.
+	FirstOwner string `json:"first_owner,omitempty"`
 }
 
 // reading is what the kernel's counters of an interface or address showed when their traffic was last booked.
@@ -51,113 +47,150 @@ type unbooked struct {
 	Bytes map[class]uint64 `json:"bytes"`
 }
 
-// page is a file of the ledger: what was booked on one day. The newest page also says up to where the kernel's counters are booked. Both
+// page is a file of the ledger: what was booked on one day, or a part of it. The newest page also says up to where the kernel's counters are booked. Both
 // are written at once, so no traffic is booked twice.
 type page struct {
-	Rows     []row               `json:"rows"`
-	Counting bool                `json:"counting"`
-	Readings map[string]*reading `json:"readings"` // by element
-	Unbooked []unbooked          `json:"unbooked"`
+	sums
+	Rates []rowRates `json:"rates"`
+	// UniqueNames says that new pages have the time of their opening in their names. A node that has lost a page can then not overwrite its
+	// copies with an empty one.
+	UniqueNames bool                `json:"unique_names"`
+	Counting    bool                `json:"counting"`
+	Readings    map[string]*reading `json:"readings"` // by element
+	Unbooked    []unbooked          `json:"unbooked"`
 }
 
-// ledger has the public traffic of the VMs that have run on this node.
+// sums are the part of a page that most questions need.
+type sums struct {
+	Rows         []row           `json:"rows"`
+	QuarterHours map[int]traffic `json:"quarter_hours"` // of all VMs together; see quarterOf
+	Opened       time.Time       `json:"opened"`        // zero in pages of releases before format 8
+	// BookedUntil says by VM when the page's traffic ends. If later pages were lost, their traffic is booked here from the kernel's
+	// counters. If they then come back from a copy or a backup, those that were opened before this time do not count.
+	BookedUntil map[string]time.Time `json:"booked_until"`
+}
+
+// ledger has the public traffic of the VMs that have run on a node. Only the open page is in memory.
 type ledger struct {
-	dir     string
-	day     string // names the open page
-	open    page
-	places  map[rowKey]int // of the rows in the open page
-	closed  []row
-	damaged []string // the days whose pages can't be read
+	dir            *filestore.Dir
+	name           string // of the open page's file; "" until the first one is saved
+	changed        bool   // the open page may differ from the file that was read
+	open           page
+	rowAt, ratesAt map[rowKey]int // places in the open page
 }
 
 const pageSuffix = ".json"
 
 func dayOf(t time.Time) string { return t.UTC().Format(time.DateOnly) }
 
-// openLedger reads the pages in a directory.
-func openLedger(dir string) (*ledger, error) {
-	l := &ledger{dir: dir, places: map[rowKey]int{}}
-	entries, err := os.ReadDir(dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+func newPage() page {
+	return page{sums: sums{QuarterHours: map[int]traffic{}, BookedUntil: map[string]time.Time{}}, Readings: map[string]*reading{}}
+}
+
+// openLedger reads the newest intact page in a directory.
+func openLedger(dir *filestore.Dir) (*ledger, error) {
+	l := &ledger{dir: dir}
+	all, err := pageFiles(dir)
+	if err != nil {
 		return nil, err
 	}
-	for _, e := range entries { // the oldest first
-		day, _ := strings.CutSuffix(e.Name(), pageSuffix)
-		if _, err := time.Parse(time.DateOnly, day); err != nil {
-			continue
-		}
-		text, err := os.ReadFile(filepath.Join(dir, e.Name()))
-		if err != nil {
+	for _, f := range slices.Backward(all) {
+		p := newPage()
+		switch err := dir.ReadJSON(f.Name, &p); {
+		case err == nil:
+			l.turnTo(f.Name, p)
+			return l, nil
+		case !errors.Is(err, filestore.ErrDamaged):
 			return nil, err
 		}
-		var p page
-		if json.Unmarshal(text, &p) != nil {
-			l.damaged = append(l.damaged, day)
-			continue
-		}
-		l.closed, l.open, l.day = append(l.closed, l.open.Rows...), p, day
 	}
-	for i, r := range l.open.Rows {
-		l.places[r.rowKey] = i
+	l.turnTo("", newPage())
+	return l, nil
+}
+
+func (l *ledger) turnTo(name string, p page) {
+	l.name, l.open, l.rowAt, l.ratesAt = name, p, map[rowKey]int{}, map[rowKey]int{}
+	for i, r := range p.Rows {
+		l.rowAt[r.rowKey] = i
 	}
-	if l.open.Readings == nil {
+	for i, r := range p.Rates {
+		l.ratesAt[r.rowKey] = i
+	}
+	if p.Readings == nil {
 		l.open.Readings = map[string]*reading{}
 	}
-	return l, nil
 }
 
 // row returns the row of the open page with a key. It is valid until the next call.
 func (l *ledger) row(key rowKey) *row {
-	i, known := l.places[key]
-	if !known {
-		i, l.places[key] = len(l.open.Rows), len(l.open.Rows)
+	if _, known := l.rowAt[key]; !known {
+		l.rowAt[key] = len(l.open.Rows)
 		l.open.Rows = append(l.open.Rows, row{rowKey: key})
 	}
-	return &l.open.Rows[i]
+	return &l.open.Rows[l.rowAt[key]]
 }
 
-// since iterates over the rows that begin at a time or later. Rows of different pages can have the same key.
-func (l *ledger) since(t time.Time) iter.Seq[*row] {
-	return func(yield func(*row) bool) {
-		for _, rows := range [][]row{l.closed, l.open.Rows} {
-			for i := range rows {
-				if rows[i].From >= t.UnixMilli() && !yield(&rows[i]) {
-					return
-				}
-			}
-		}
+// add books the traffic of a time in a row.
+func (l *ledger) add(key rowKey, t traffic, from, until time.Time) {
+	r := l.row(key)
+	r.traffic = r.plus(t)
+	if _, known := l.ratesAt[key]; !known {
+		l.ratesAt[key] = len(l.open.Rates)
+		l.open.Rates = append(l.open.Rates, rowRates{rowKey: key})
 	}
+	rated := &l.open.Rates[l.ratesAt[key]]
+	s, first := series{}.plus(rated.rates, 0), slotOf(key.from())
+	spread(t, from, until, func(slot int, part traffic) {
+		s = series{addAt(s.in, slot-first, part.In), addAt(s.out, slot-first, part.Out)}
+		l.open.QuarterHours[quarterOf(slot)] = l.open.QuarterHours[quarterOf(slot)].plus(part)
+	})
+	rated.rates = s.packed()
 }
 
 // save writes the open page. On a new day it then opens another one, and deletes what is too old.
 func (l *ledger) save(now time.Time) error {
-	if l.day == "" {
-		l.day = dayOf(now)
+	if l.name == "" {
+		l.open.Opened = now.UTC()
+		l.name = l.open.fileName(dayOf(now))
 	}
-	err := os.MkdirAll(l.dir, 0o700)
-	if err == nil {
-		err = files.ReplaceJSON(filepath.Join(l.dir, l.day+pageSuffix), l.open)
-	}
-	if err != nil {
+	if err := l.dir.PutJSON(l.name, l.open); err != nil {
 		return fmt.Errorf("save the sums of traffic: %w", err)
 	}
-	if dayOf(now) <= l.day { // also if the clock was set back
+	if dayOf(now) <= dayOfFile(l.name) { // also if the clock was set back
 		return nil
 	}
-	l.closed, l.open.Rows, l.day = append(l.closed, l.open.Rows...), nil, dayOf(now)
-	clear(l.places)
-	return l.forget(now.Add(-keptTime))
+	l.openNext(now)
+	return errors.Join(l.save(now), forget(l.dir, now))
 }
 
-// forget deletes old pages, but only the oldest two in a day: a clock that is wrong for a while must not erase the sums.
-func (l *ledger) forget(before time.Time) (err error) {
+// openNext opens a page that goes on where the open one ends.
+func (l *ledger) openNext(now time.Time) {
+	next := l.open
+	next.sums, next.Rates = newPage().sums, nil
+	next.Opened = later(now.UTC(), l.open.Opened.Add(time.Millisecond))
+	for _, until := range l.open.BookedUntil {
+		next.Opened = later(next.Opened, until)
+	}
+	l.turnTo(next.fileName(max(dayOf(now), dayOfFile(l.name))), next)
+}
+
+func (p *page) fileName(day string) string {
+	if !p.UniqueNames {
+		return day + pageSuffix
+	}
+	return fmt.Sprintf("%s_%013d%s", day, p.Opened.UnixMilli(), pageSuffix)
+}
+
+// forget deletes old pages, but only the oldest two. It is called once a day, so a clock that is wrong for a while erases little.
+func forget(dir *filestore.Dir, now time.Time) error {
 	const pagesADay = 2
-	names, _ := filepath.Glob(filepath.Join(l.dir, "????-??-??"+pageSuffix)) // the pattern is valid
-	for _, name := range names[:min(len(names), pagesADay)] {
-		day := strings.TrimSuffix(filepath.Base(name), pageSuffix)
-		if day < dayOf(before) && len(names) > pagesADay {
-			err = errors.Join(err, os.Remove(name))
-			l.closed = slices.DeleteFunc(l.closed, func(r row) bool { return dayOf(r.from()) <= day })
+	all, err := pageFiles(dir)
+	if len(all) <= pagesADay {
+		return err
+	}
+	for _, f := range all[:pagesADay] {
+		if dayOfFile(f.Name) < dayOf(now.Add(-keptTime)) {
+			err = errors.Join(err, dir.Remove(f.Name))
 		}
 	}
 	return err

@@ -4,19 +4,21 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/restrict"
 )
 
 const (
 	readEvery = 5 * time.Second
-	// saveEvery limits what a power cut can lose. If only the agent ends, the kernel's counters still have the rest.
+	// saveEvery limits what is lost with the node. If only the agent ends, the kernel's counters still have the rest.
 	saveEvery = 30 * time.Second
 )
 
@@ -24,6 +26,9 @@ const (
 type meter struct {
 	node   feature.Node
 	tables *restrict.Restriction[ruleTerms]
+	store  *filestore.Store
+	cache  pageCache
+	past   tenancy.Reader
 
 	mu          sync.Mutex      // guards all that follows
 	ledger      *ledger         // nil until it is read
@@ -33,15 +38,20 @@ type meter struct {
 }
 
 func newMeter(n feature.Node) *meter {
-	m := &meter{node: n, unbooked: map[string]bool{}}
+	m := &meter{node: n, unbooked: map[string]bool{}, cache: pageCache{pages: map[pageID]cachedPage{}}}
+	m.store = n.Store(filestore.Spec{Name: "public-traffic", Flush: m.flush})
 	m.tables = m.newRestriction()
 	return m
 }
 
 // load reads the ledger, unless that is done. The caller holds mu.
-func (m *meter) load() (err error) {
-	if m.ledger == nil {
-		m.ledger, err = openLedger(filepath.Join(m.node.DataDir, "public-traffic"))
+func (m *meter) load() error {
+	if m.ledger != nil {
+		return nil
+	}
+	own, err := m.store.Own()
+	if err == nil {
+		m.ledger, err = openLedger(own)
 	}
 	return err
 }
@@ -90,6 +100,11 @@ func (m *meter) endReadings(ctx context.Context, view *fsm.View, cards map[strin
 	if err != nil {
 		return err
 	}
+	if !m.ledger.changed && len(counters) == 0 && m.ledger.open.UniqueNames {
+		// The page may be from a backup. Without the kernel's counters it can't catch up with its copies, so it must not replace them.
+		m.ledger.openNext(m.node.Now())
+	}
+	m.ledger.changed = true
 	readings := m.ledger.open.Readings
 	before := len(readings)
 	for element, r := range readings {
@@ -104,8 +119,7 @@ func (m *meter) endReadings(ctx context.Context, view *fsm.View, cards map[strin
 	}
 	if view != nil {
 		m.read = m.node.Now()
-		m.ledger.take(counters, view, m.read)
-		m.noteUnseen(view)
+		m.take(counters, view)
 		maps.DeleteFunc(readings, func(element string, r *reading) bool {
 			return cards[element].vm == "" || r.Network != "" && r.Network != cards[element].Network // other tables will count it
 		})
@@ -194,9 +208,17 @@ func (m *meter) collect(ctx context.Context, view *fsm.View) error {
 			return errors.New("the counters of " + element + " are gone")
 		}
 	}
-	m.ledger.take(counters, view, m.read)
-	m.noteUnseen(view)
+	m.take(counters, view)
 	return nil
+}
+
+// take books counters. It saves the ledger when a new row begins, or a crash would move that row's traffic into the one before.
+func (m *meter) take(counters map[string]map[class]uint64, view *fsm.View) {
+	newRow := m.ledger.take(counters, view, m.read)
+	m.noteUnseen(view)
+	if newRow {
+		m.save(m.read)
+	}
 }
 
 // noteUnseen notes a gap for each VM whose device has no counters. The reason may pass, or be known only to this node.
@@ -235,18 +257,32 @@ func (m *meter) count(ctx context.Context, within time.Duration) {
 	if err := m.collect(ctx, m.node.View()); err != nil && ctx.Err() == nil {
 		m.node.Log.Warn("can't read the counters of public traffic", "err", err)
 	}
-	if now := m.node.Now(); now.Sub(m.saved).Abs() >= within {
+	idle := len(m.ledger.open.Readings)+len(m.ledger.open.Unbooked) == 0 // count would not get this far again
+	if now := m.node.Now(); idle || now.Sub(m.saved).Abs() >= within {
 		m.save(now)
 	}
 }
 
-// saveAtEnd saves the sums when ctx ends, because the node may be restarted next.
-func (m *meter) saveAtEnd(ctx context.Context) error {
-	<-ctx.Done()
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-	defer cancel()
+// flush books and saves the traffic so far.
+func (m *meter) flush(ctx context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.count(last, 0)
+	m.count(ctx, 0)
+}
+
+// Run deletes old pages of nodes that can't do so themselves. When ctx ends it saves the sums, because the node may be restarted next.
+func (m *meter) Run(ctx context.Context) error {
+	for loop.Sleep(ctx, 24*time.Hour) {
+		orphans, err := m.store.Orphans()
+		for _, dir := range orphans {
+			err = errors.Join(err, forget(dir, m.node.Now()))
+		}
+		if err != nil {
+			m.node.Log.Warn("old sums of another node's traffic can't be deleted", "err", err)
+		}
+	}
+	ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	m.flush(ending)
 	return nil
 }

@@ -3,14 +3,15 @@ package quota
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
 const monthLayout = "2006-01"
@@ -19,23 +20,16 @@ const monthLayout = "2006-01"
 const askMonth fsm.Question[time.Time, rowsAnswer] = "traffic_of_month"
 
 // month answers askMonth.
-func (m *meter) month(_ context.Context, begin time.Time) *rowsAnswer {
-	p := period{begin, begin.AddDate(0, 1, 0)}
-	return withLedger(m, func(l *ledger) rowsAnswer {
-		out, places := rowsAnswer{Damaged: l.damaged}, map[rowKey]int{}
-		for r := range l.since(begin) {
-			if !p.has(r.from()) {
-				continue
-			}
-			key := rowKey{VM: r.VM, Owner: r.Owner, From: begin.UnixMilli()}
-			if _, known := places[key]; !known {
-				places[key], out.Rows = len(out.Rows), append(out.Rows, row{rowKey: key})
-			}
-			sum := &out.Rows[places[key]]
-			sum.traffic, sum.Gap = sum.plus(r.traffic), cmp.Or(sum.Gap, r.Gap)
-		}
-		return out
-	})
+func (m *meter) month(dir *filestore.Dir, begin time.Time) *rowsAnswer {
+	p, all := period{begin, begin.AddDate(0, 1, 0)}, m.rowsSince(dir, begin)
+	if all == nil {
+		return nil
+	}
+	rows := slices.DeleteFunc(all.Rows, func(r row) bool { return !p.has(r.from()) })
+	for i := range rows {
+		rows[i].From = begin.UnixMilli()
+	}
+	return &rowsAnswer{Rows: joinRows(rows), Damaged: all.Damaged}
 }
 
 type monthInput struct {
@@ -45,7 +39,7 @@ type monthInput struct {
 // trafficOfMonth is the public traffic of all VMs in a month.
 type trafficOfMonth struct {
 	Month      string        `json:"month"`
-	Counting   bool          `json:"counting" doc:"Nodes count public traffic now. They do as soon as the fleet has a quota"`
+	Counting   bool          `json:"counting" doc:"Nodes count public traffic now. See /v1/traffic-counting"`
 	Items      []trafficOfVM `json:"items" nullable:"false" doc:"By account and VM"`
 	Incomplete []string      `json:"incomplete" nullable:"false" hide:"quotes" doc:"Why traffic of any VM may be missing"`
 }
@@ -63,37 +57,29 @@ type trafficOfVM struct {
 func monthUsage(ctx context.Context, f httpapi.Fleet, in *monthInput) (*feature.Output[trafficOfMonth], error) {
 	month := cmp.Or(in.Month, time.Now().UTC().Format(monthLayout))
 	begin, _ := time.Parse(monthLayout, month) // the pattern has checked it
-	answered, silent, err := httpapi.AskAll(ctx, f, askMonth, begin, "")
-	if err != nil {
-		return nil, err
-	}
-	answers := map[string]*rowsAnswer{}
-	for _, a := range answered {
-		answers[a.Node] = a.Answer
-	}
-	out := sumMonth(f.View(), begin, answers)
-	for _, s := range silent {
-		out.Incomplete = append(out.Incomplete, fmt.Sprintf("%s: %s", s.Node, s.Why))
-	}
-	return &feature.Output[trafficOfMonth]{Body: out}, nil
+	return &feature.Output[trafficOfMonth]{Body: sumMonth(f.View(), begin, stored.Ask(ctx, f, slowTimeout, askMonth, begin))}, nil
 }
 
 // sumMonth adds up the answers to askMonth.
-func sumMonth(view *fsm.View, begin time.Time, answers map[string]*rowsAnswer) trafficOfMonth {
+func sumMonth(view *fsm.View, begin time.Time, answers *stored.Answers[rowsAnswer]) trafficOfMonth {
 	out := trafficOfMonth{Month: begin.Format(monthLayout), Counting: usage.Wanted(view), Items: []trafficOfVM{}}
-	out.Incomplete = lostOf(view, period{begin, begin.AddDate(0, 1, 0)}, answers)
-	places := map[rowKey]int{}
-	for _, a := range answers {
-		for _, r := range a.Rows {
-			if _, known := places[r.rowKey]; !known {
-				places[r.rowKey], out.Items = len(out.Items), append(out.Items, trafficOfVM{Account: r.Owner, VM: r.VM})
-			}
-			sum := &out.Items[places[r.rowKey]]
-			sum.In, sum.Out, sum.Incomplete = sum.In+r.In, sum.Out+r.Out, cmp.Or(sum.Incomplete, r.Gap)
-			if vm, known := view.VM(r.VM); known {
-				sum.Name = vm.Name
-			}
+	p, lost := period{begin, begin.AddDate(0, 1, 0)}, lossesOf(view, answers, (*rowsAnswer).damaged)
+	out.Incomplete = lost.in(p)
+	var rows []row
+	for _, a := range answers.Of {
+		rows = append(rows, a.Rows...)
+	}
+	for vm := range view.VMs("") {
+		if out.Counting && p.has(time.Now()) && lost.uncounted(vm) != "" {
+			rows = append(rows, row{rowKey: rowKey{VM: vm.ID, Owner: vm.Owner, From: begin.UnixMilli()}, Gap: "its present traffic is not known"})
 		}
+	}
+	for _, r := range joinRows(rows) {
+		item := trafficOfVM{Account: r.Owner, VM: r.VM, In: r.In, Out: r.Out, Incomplete: r.Gap}
+		if vm, known := view.VM(r.VM); known {
+			item.Name = vm.Name
+		}
+		out.Items = append(out.Items, item)
 	}
 	slices.SortFunc(out.Items, func(a, b trafficOfVM) int { return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.VM, b.VM)) })
 	return out

@@ -5,13 +5,18 @@ import (
 	_ "time/tzdata" // nodes may have no time zones installed, and all must agree on them
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/restrict"
 )
 
 const maxQuotas = 20_000
+
+// durableFormat is the first format whose releases copy their ledgers, read several pages of one day, and count without a quota.
+const durableFormat = 8
 
 // New returns the feature.
 func New() feature.Feature {
@@ -19,10 +24,11 @@ func New() feature.Feature {
 		m := newMeter(n)
 		return feature.Parts{
 			Restrictions: []restrict.Any{m.tables},
-			Loops:        []feature.Loop{{Name: "ledger", Run: m.saveAtEnd}},
+			Loops:        []feature.Loop{{Name: "ledger", Run: m.Run}},
+			Stores:       []*filestore.Store{m.store},
 			Leading:      []feature.Loop{{Name: "quotas", Run: (&judge{n}).Run}},
 			Answers:      m.answers(),
-			Routes:       routes(),
+			Routes:       append(routes(), invoiceRoutes()...),
 			VMDetail:     httpapi.Detail(detail),
 			MaxObjects:   map[string]int{fsm.ObjectQuota: maxQuotas},
 		}
@@ -32,9 +38,13 @@ func New() feature.Feature {
 func (m *meter) answers() map[string]fsm.Answerer {
 	answers := map[string]fsm.Answerer{}
 	add := func(topic string, answer fsm.Answerer) { answers[topic] = answer }
-	add(askUsed.By(m.used))
-	add(askRows.By(m.rows))
-	add(askMonth.By(m.month))
-	add(usage.AskPublic.By(m.totals))
+	add(usage.AskLedger.By(m.ownRows))
+	add(usage.AskQuarters.By(m.quarters))
+	stored.Serve(answers, m.store, usage.AskPublic, m.totals)
+	stored.Serve(answers, m.store, askUsed, m.used)
+	stored.Serve(answers, m.store, askRows, m.rows)
+	stored.Serve(answers, m.store, askMonth, m.month)
+	stored.Serve(answers, m.store, askLines, m.lines)
+	stored.Serve(answers, m.store, askRates, m.lineRates)
 	return answers
 }

@@ -61,7 +61,7 @@ func counted(p *plan) (vms []string, counting bool) {
 // reads reports whether an object can change the tables, or the rows that traffic is booked in.
 func (m *meter) reads(s *restrict.State, o *fsm.Object) bool {
 	if o.Kind != fsm.ObjectQuota {
-		return o.Kind == usage.ObjectCeilings
+		return o.Kind == usage.ObjectCeilings || o.Kind == usage.ObjectCounting
 	}
 	for id := range s.Local.NICs.All() {
 		if vm, known := s.View.VM(id); known && (o.ID == feature.OfVM+id || o.ID == accountID(vm.Owner)) {

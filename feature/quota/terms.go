@@ -22,6 +22,8 @@ const (
 // keptPeriods is how many periods can be read, the present one included.
 const keptPeriods = 13
 
+const longestPeriod = 32 * 24 * time.Hour
+
 // quotaTerms are what the customer has bought.
 type quotaTerms struct {
 	Bytes  uint64 `json:"bytes" minimum:"1" maximum:"1000000000000000000" doc:"In each period"`
@@ -40,6 +42,12 @@ type addition struct {
 	Reference string    `json:"reference,omitempty"`
 }
 
+// pastTerms are those of the periods that have ended by a time. Bytes is 0 for the periods before the quota was set.
+type pastTerms struct {
+	quotaTerms
+	Until time.Time `json:"until"`
+}
+
 // quota is an object of the kind fsm.ObjectQuota. The id of a VM's quota is feature.OfVM and the VM's id, so a reinstalled VM gets a copy.
 type quota struct {
 	quotaTerms
@@ -48,21 +56,25 @@ type quota struct {
 	VMs       []string    `json:"vms,omitempty"`
 	Resets    []time.Time `json:"resets,omitempty"` // each begins a period; the oldest first
 	Additions []addition  `json:"additions,omitempty"`
+	Past      []pastTerms `json:"past,omitempty"` // for invoices of past periods; the oldest first
 	Reached   reached     `json:"reached,omitzero"`
 
-	id       string
-	revision uint64
-	vm       string // "" for an account
-	owner    string // whose traffic counts now
+	id        string
+	revision  uint64
+	vm        string // "" for an account
+	owner     string // whose traffic counts now
+	name      string // of the VM
+	inherited bool   // the VM has just replaced another, and VMs is not stored yet
 }
 
 // reached is what the leader has found and done in a period.
 type reached struct {
 	Sum     sumKey `json:"sum"`
-	Bytes   uint64 `json:"bytes"`             // the sum is at least this, also while nodes are silent
-	Kind    string `json:"kind"`              // of the incident that was begun
-	Then    string `json:"then,omitempty"`    // what was done about it; see quota.consequence
-	Refused string `json:"refused,omitempty"` // why that block could not be made
+	Bytes   uint64 `json:"bytes"`              // the sum is at least this, also while nodes are silent
+	Kind    string `json:"kind"`               // of the note
+	Then    string `json:"then,omitempty"`     // what was done about it; see quota.consequence
+	Refused string `json:"refused,omitempty"`  // why that block could not be made
+	NoteDue bool   `json:"note_due,omitempty"` // there was no room for the note
 }
 
 // sumKey is the period, owner and directions of a sum. With the same key, a sum only grows.
@@ -93,10 +105,10 @@ func (q *quota) identify(view *fsm.View, id string, revision uint64) {
 	q.id, q.revision, q.owner = id, revision, q.Account
 	if vm, ofVM := strings.CutPrefix(id, feature.OfVM); ofVM {
 		if q.vm = vm; !slices.Contains(q.VMs, vm) {
-			q.VMs = append(q.VMs, vm)
+			q.VMs, q.inherited = append(q.VMs, vm), true
 		}
 		if known, there := view.VM(vm); there {
-			q.owner = known.Owner
+			q.owner, q.name = known.Owner, known.Name
 		}
 	}
 }
@@ -182,14 +194,45 @@ func (q *quota) keyAt(t time.Time) sumKey {
 }
 
 // allowed returns how much the present owner may use in a period.
-func (q *quota) allowed(p period) uint64 {
-	sum := q.Bytes
+func (q *quota) allowed(p period) uint64 { return q.Bytes + q.added(p, q.owner) }
+
+// added returns how much was bought in a period, by an owner or while the VM had none.
+func (q *quota) added(p period, owner string) (sum uint64) {
 	for _, a := range q.Additions {
-		if p.has(a.At) && a.Owner == q.owner {
+		if p.has(a.At) && (a.Owner == owner || a.Owner == "") {
 			sum += a.Bytes
 		}
 	}
 	return sum
+}
+
+// setTerms replaces the terms. On invoices, the periods that have ended keep theirs.
+func (q *quota) setTerms(t quotaTerms, now time.Time) {
+	open, old := q.billedAt(now)
+	q.quotaTerms = t
+	until := later(open.start, q.periodAt(now).start)
+	if n := len(q.Past); n == 0 || q.Past[n-1].Until.Before(until) {
+		q.Past = last(append(q.Past, pastTerms{old, until}), keptPeriods)
+	}
+}
+
+// billedAt returns the period of the invoice that a time is in, and its terms. Unlike those of periodAt, these periods stay as they were
+// when the day or the zone changes, so no traffic is on two invoices.
+func (q *quota) billedAt(t time.Time) (period, quotaTerms) {
+	then, inForce := *q, period{end: t.Add(longestPeriod)}
+	for _, past := range q.Past {
+		if past.Until.After(t) {
+			then.quotaTerms, inForce.end = past.quotaTerms, past.Until
+			break
+		}
+		inForce.start = past.Until
+	}
+	p := then.periodAt(t)
+	p.start = later(inForce.start, p.start)
+	if inForce.end.Before(p.end) {
+		p.end = inForce.end
+	}
+	return p, then.quotaTerms
 }
 
 // traffic is an amount of bytes, seen from the VM.

@@ -42,7 +42,7 @@ type lack struct {
 	ops      []fsm.Op // that transfer the owner and the settings
 }
 
-func (l *lack) any() bool { return len(l.blocks) > 0 || len(l.ops) > 0 }
+func (l *lack) any() bool { return len(l.blocks) > 0 || len(l.ops) > 0 || len(l.settings) > 0 }
 
 // missing returns what a new VM (heir) lacks of the VM that it replaces (gone). If both have owners and these differ, the new VM belongs to
 // another customer and lacks nothing. What is set for the new VM already is never replaced.
@@ -60,6 +60,8 @@ func (b *belongings) missing(gone, heir *fsm.VM) (l lack) {
 	for _, o := range b.settings[gone.ID] {
 		if name, op, ok := b.transfer(o, heir.ID); ok {
 			l.settings, l.ops = append(l.settings, name), append(l.ops, op)
+		} else if o.Kind == fsm.ObjectQuota && feature.Successor(b.view, gone.ID) == gone.ID {
+			l.settings = append(l.settings, "used traffic") // feature/quota adds it to the quota that the new VM has already
 		}
 	}
 	return l

@@ -23,7 +23,8 @@ func groups() []group {
 			{"block", "cut off a VM, an address or an account, now or later"}, {"unblock", "lift a block"},
 			{"explain", "say what blocks a VM, or what happens to a packet"},
 		}, []string{"schedule", "list", "guard"}},
-		{"Customers", [][2]string{{"vm", "list, show and move VMs"}}, []string{"account", "customer", "quota", "network", "app", "host"}},
+		{"Customers", [][2]string{{"vm", "list, show and move VMs"}},
+			[]string{"account", "customer", "quota", "invoice", "network", "app", "host"}},
 		{"Attacks and abuse", [][2]string{{"incident", "list attacks and abuse"}},
 			[]string{"traffic", "report", "policy", "answer", "notify", "upstream"}},
 		{"Fleet", [][2]string{

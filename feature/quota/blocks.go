@@ -1,0 +1,56 @@
+package quota
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// The actor, reason and note of the block for a quota that is used up.
+const actor, reason, blockNote = "quota:used-up", "quota", "the traffic quota is used up"
+
+// openBlocks returns the blocks of quotas, by their targets. A block that a restore or "Undo" has made again has another actor, but the same
+// reason and note.
+func openBlocks(view *fsm.View) map[fsm.Target][]*fsm.Block {
+	blocks := map[fsm.Target][]*fsm.Block{}
+	for b := range view.Blocks("") {
+		madeAgain := b.Reason == reason && strings.HasPrefix(b.Note, blockNote) && !b.EndsAt.IsZero()
+		if !b.State.Over() && (b.Actor == actor || madeAgain) {
+			blocks[b.Target] = append(blocks[b.Target], b)
+		}
+	}
+	return blocks
+}
+
+func lift(blocks []*fsm.Block) (ops []fsm.Op) {
+	for _, b := range blocks {
+		ops = append(ops, fsm.LiftBlock{ID: b.ID})
+	}
+	return ops
+}
+
+// consequence describes the block for a used-up quota, "" if there is none. If the description changes, the block is replaced.
+func (q *quota) consequence(p period) string {
+	if q.Then == thenBill {
+		return ""
+	}
+	return fmt.Sprint(q.Then, " ", q.Rate, " until ", p.end.Unix())
+}
+
+// block returns the op that makes the block for a used-up quota, or why that is not possible. The block ends with the period, also if no
+// leader is there to lift it.
+func (q *quota) block(view *fsm.View, now time.Time) (ops []fsm.Op, refused string) {
+	op := fsm.AddBlock{Target: q.target(), Kind: fsm.Drop, Reason: reason, EndsAt: q.periodAt(now).end, Note: blockNote}
+	if q.Then == thenLimit {
+		op.Kind, op.Rate, op.PublicOnly = fsm.Limit, fsm.Rate{Bits: q.Rate}, true
+	}
+	if res, _ := view.Try(fsm.Command{Actor: actor, Time: now, Op: op}); res.Err != nil {
+		return nil, res.Err.Detail
+	}
+	if refused = view.LeftToPeople(op); refused != "" {
+		return nil, refused
+	}
+	return []fsm.Op{op}, ""
+}

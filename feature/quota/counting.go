@@ -1,0 +1,56 @@
+package quota
+
+import (
+	"context"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/usage"
+	"github.com/palisade/palisade/httpapi"
+)
+
+const countingPath = "/v1/traffic-counting"
+
+// trafficCounting says whether nodes count public traffic.
+type trafficCounting struct {
+	usage.Counting
+	Now bool `json:"counting" doc:"They count it now, by this setting, or because there is a quota or a ceiling for a day or month"`
+}
+
+func showCounting(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[trafficCounting], error) {
+	return &feature.Output[trafficCounting]{Body: trafficCounting{usage.CountingOf(f.View()), usage.Wanted(f.View())}}, nil
+}
+
+type countingInput struct {
+	httpapi.WriteInput
+	Body usage.Counting
+}
+
+func putCounting(ctx context.Context, f httpapi.Fleet, in *countingInput) (*feature.Output[trafficCounting], error) {
+	op := in.Body.Put()
+	if refused := f.View().ReadableFormat(op, durableFormat); refused != nil {
+		return nil, httpapi.Refusal(refused, httpapi.Fields{})
+	}
+	if _, err := f.Propose(ctx, in.WriteInput, op, httpapi.Fields{}); err != nil {
+		return nil, err
+	}
+	return showCounting(ctx, f, nil)
+}
+
+type countCmd struct {
+	Switch string `arg:"" enum:"on,off" help:"on or off."`
+}
+
+func (c *countCmd) Run(ctx context.Context, t feature.Terminal) error {
+	var out trafficCounting
+	switch err := t.Put(ctx, countingPath, usage.Counting{Always: c.Switch == "on"}, &out); {
+	case err != nil:
+		return err
+	case t.JSON():
+		return t.PrintJSON(out)
+	case out.Always:
+		return t.PrintText("the public traffic of all VMs is counted; see palisade invoice\n")
+	case out.Now:
+		return t.PrintText("traffic is still counted, as long as there is a quota or a ceiling for a day or month\n")
+	}
+	return t.PrintText("traffic is not counted any more; the sums so far stay\n")
+}

@@ -1,0 +1,101 @@
+package quota
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature/internal/stored"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/restrict"
+)
+
+// losses says what is missing in the answers of the nodes, besides the gaps in rows.
+type losses struct {
+	view   *fsm.View
+	silent map[string]bool
+	ofAll  []loss
+}
+
+// loss is a time in which traffic of any VM may be missing, because it is not known which VMs a node had.
+type loss struct {
+	from, until time.Time // until is zero if it goes on
+	why         string
+}
+
+func lossesOf[A any](view *fsm.View, answers *stored.Answers[A], damaged func(*A) []string) *losses {
+	l := &losses{view: view, silent: map[string]bool{}}
+	for _, s := range answers.Silent {
+		l.silent[s.Node] = true
+	}
+	for _, s := range answers.Missing() {
+		l.ofAll = append(l.ofAll, loss{why: s.Node + ": " + s.Why})
+	}
+	for node, a := range answers.Of {
+		for _, day := range damaged(a) {
+			from, _ := time.Parse(time.DateOnly, day) // it is the name of a page
+			l.ofAll = append(l.ofAll, loss{from, from.AddDate(0, 0, 1), fmt.Sprintf("%s: its file for %s is damaged", node, day)})
+		}
+	}
+	for n := range view.Nodes() {
+		switch holder := answers.Holder[n.ID]; {
+		case holder == "" && n.State == fsm.NodeRetired:
+			l.ofAll = append(l.ofAll, loss{until: n.RetiredAt, why: n.ID + ": it was retired, and no node has a copy of its sums"})
+		case holder != "" && holder != n.ID && n.Format < durableFormat:
+			l.ofAll = append(l.ofAll, loss{until: n.RetiredAt, why: n.ID + ": its sums were not copied after it went back to an earlier version"})
+		}
+	}
+	return l
+}
+
+func (a *rowsAnswer) damaged() []string { return a.Damaged }
+
+// in says why traffic of any VM may be missing in a period.
+func (l *losses) in(p period) []string {
+	reasons := []string{}
+	for _, one := range l.ofAll {
+		if one.from.Before(p.end) && (one.until.IsZero() || one.until.After(p.start)) {
+			reasons = append(reasons, one.why)
+		}
+	}
+	slices.Sort(reasons)
+	return reasons
+}
+
+// uncounted says why the present traffic of a VM is missing, "" if it is not.
+func (l *losses) uncounted(vm *fsm.VM) string {
+	why := restrict.Unseen(l.view, vm.NICs...)
+	if p, passive := l.view.Passive(vm.Node); passive {
+		why = p.Why()
+	}
+	switch {
+	case why != "":
+		return fmt.Sprintf("VM %s is not counted: %s", vm.ID, why)
+	case l.silent[vm.Node] && (vm.State == fsm.VMRunning || vm.State == fsm.VMMigrating):
+		return fmt.Sprintf("VM %s runs on %s, which does not answer", vm.ID, vm.Node)
+	}
+	return ""
+}
+
+// ofQuota says why present traffic of a quota's VMs is missing.
+func (l *losses) ofQuota(q *quota) (reasons []string) {
+	var vms []*fsm.VM
+	if vm, known := l.view.VM(q.vm); known {
+		vms = append(vms, vm)
+	} else if q.Account != "" {
+		vms = slices.Collect(l.view.VMsOf(q.Account))
+	}
+	for _, vm := range vms {
+		if why := l.uncounted(vm); why != "" {
+			reasons = append(reasons, why)
+		}
+	}
+	return reasons
+}
+
+func (r *row) gapText() string {
+	if r.Gap == "" {
+		return ""
+	}
+	return "VM " + r.VM + ": " + r.Gap
+}

@@ -1,0 +1,117 @@
+package quota
+
+import (
+	"context"
+	"encoding/csv"
+	"fmt"
+	"iter"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/stored"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+const (
+	invoicePath = "/v1/traffic-invoice"
+	// ratedAtOnce is the number of lines whose rates fit into one answer of a node.
+	ratedAtOnce = 200
+	// slowTimeout is for questions for which nodes read many pages.
+	slowTimeout = 10 * time.Second
+)
+
+func invoiceRoutes() []httpapi.Route {
+	read := func(path, id, summary string) httpapi.Operation {
+		return httpapi.Operation{Method: http.MethodGet, Path: path, ID: id, Summary: summary, Scope: httpapi.ScopeViewer, Billing: true}
+	}
+	return []httpapi.Route{
+		httpapi.Handle(read(invoicePath, "traffic-invoice", "List each customer's allowance, traffic and excess, in his own period"), invoice),
+		httpapi.Stream(httpapi.Streaming{
+			Operation:    read(invoicePath+".csv", "traffic-invoice-csv", "Get all lines of the invoice as CSV"),
+			Response:     httpapi.Body{Description: "The lines", Types: map[string]any{"text/csv": nil}},
+			WriteTimeout: time.Hour,
+		}, invoiceCSV),
+		httpapi.Handle(read("/v1/traffic-usage", "traffic-usage", "List the public traffic of all VMs in a month, for bills"), monthUsage),
+		httpapi.Handle(read(countingPath, "traffic-counting", "Show whether public traffic is counted"), showCounting),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodPut, Path: countingPath, ID: "put-traffic-counting", Summary: "Count public traffic also without a quota",
+			Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+		}, putCounting),
+	}
+}
+
+type invoiceCSVInput struct {
+	Month   string `query:"month" pattern:"^[0-9]{4}-(0[1-9]|1[0-2])$" example:"2026-11" doc:"The periods that begin in it; the present periods if empty"`
+	Account string `query:"account" maxLength:"255" doc:"Only the lines of this account"`
+}
+
+type invoiceInput struct {
+	httpapi.PageInput
+	Month   string `query:"month" pattern:"^[0-9]{4}-(0[1-9]|1[0-2])$" example:"2026-11" doc:"The periods that begin in it; the present periods if empty"`
+	Account string `query:"account" maxLength:"255" doc:"Only the lines of this account"`
+}
+
+func askForLines(ctx context.Context, f httpapi.Fleet, chosen selection) []invoiceLine {
+	return sumLines(f.View(), chosen, stored.Ask(ctx, f, slowTimeout, askLines, chosen))
+}
+
+// withPercentiles iterates over the lines, and gives them their percentiles on the way.
+func withPercentiles(ctx context.Context, f httpapi.Fleet, chosen selection, lines []invoiceLine) iter.Seq[invoiceLine] {
+	return func(yield func(invoiceLine) bool) {
+		for some := range slices.Chunk(lines, ratedAtOnce) {
+			addPercentiles(some, stored.Ask(ctx, f, slowTimeout, askRates, ratesQuestionFor(chosen, some)).Of, chosen.Now)
+			for _, line := range some {
+				if !yield(line) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func invoice(ctx context.Context, f httpapi.Fleet, in *invoiceInput) (*feature.Output[wire.Page[invoiceLine]], error) {
+	chosen := selection{Month: in.Month, Account: in.Account, Now: time.Now()}
+	cursor := func(l invoiceLine) string {
+		return fmt.Sprintf("%s\x00%s\x00%015d", l.Account, l.VM, l.Start.UnixMilli())
+	}
+	page, err := httpapi.Paginate(in.PageInput, "invoice", func(after string) iter.Seq[invoiceLine] {
+		return slices.Values(slices.DeleteFunc(askForLines(ctx, f, chosen), func(l invoiceLine) bool { return cursor(l) <= after }))
+	}, cursor, func(l invoiceLine) invoiceLine { return l })
+	if err != nil {
+		return nil, err
+	}
+	page.Items = slices.AppendSeq([]invoiceLine{}, withPercentiles(ctx, f, chosen, page.Items))
+	return &feature.Output[wire.Page[invoiceLine]]{Body: page}, nil
+}
+
+func invoiceCSV(ctx context.Context, f httpapi.Fleet, in *invoiceCSVInput, w http.ResponseWriter, _ *http.Request) error {
+	chosen := selection{Month: in.Month, Account: in.Account, Now: time.Now()}
+	w.Header().Set("Content-Type", "text/csv; charset=utf-8")
+	out := csv.NewWriter(w)
+	defer out.Flush()
+	_ = out.Write(strings.Fields( // the next write fails too
+		"account vm name period_start period_end counts allowance added used excess bytes_in bytes_out p95_in p95_out incomplete also_in_account"))
+	for line := range withPercentiles(ctx, f, chosen, askForLines(ctx, f, chosen)) {
+		if out.Write(line.cells()) != nil {
+			break // the caller has gone
+		}
+	}
+	return nil
+}
+
+func (l *invoiceLine) cells() []string {
+	cells := []string{inert(l.Account), inert(l.VM), inert(l.Name), l.Start.Format(time.RFC3339), l.End.Format(time.RFC3339), l.Counts}
+	for _, number := range []*uint64{&l.Allowance, &l.Added, &l.Used, &l.Excess, &l.In, &l.Out, l.In95, l.Out95} {
+		cell := ""
+		if number != nil {
+			cell = strconv.FormatUint(*number, 10)
+		}
+		cells = append(cells, cell)
+	}
+	return append(cells, strconv.FormatBool(len(l.Incomplete) > 0), strconv.FormatBool(l.AlsoInAccount))
+}

@@ -1,0 +1,183 @@
+package quota
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/filestore"
+)
+
+// askLines asks a node for its share of all lines of the invoice, and askRates for its rates of some.
+const (
+	askLines fsm.Question[selection, linesAnswer] = "invoice_lines"
+	askRates fsm.Question[ratesQuestion, []rates] = "invoice_rates"
+)
+
+// selection chooses the lines of an invoice.
+type selection struct {
+	Month   string    `json:"month"` // periods that begin in it; "": those that Now is in
+	Now     time.Time `json:"now"`
+	Account string    `json:"account"` // "": all
+}
+
+// since returns a time before all chosen periods.
+func (s *selection) since() time.Time {
+	if begin, err := time.Parse(monthLayout, s.Month); err == nil {
+		return begin.AddDate(0, 0, -1)
+	}
+	return s.Now.Add(-longestPeriod)
+}
+
+func (s *selection) has(p period, account string) bool {
+	switch {
+	case s.Account != "" && s.Account != account:
+		return false
+	case s.Month == "":
+		return p.has(s.Now)
+	}
+	return p.start.Format(monthLayout) == s.Month && !p.start.After(s.Now)
+}
+
+// lineKey identifies a line: the traffic of one owner in one period, under one quota or under none.
+type lineKey struct {
+	Account string `json:"account,omitempty"`
+	VM      string `json:"vm,omitempty"` // of a VM's quota, or without an owner; "" for VMs of the account together
+	Start   int64  `json:"start"`        // Unix milliseconds
+}
+
+func (k lineKey) compare(o lineKey) int {
+	return cmp.Or(cmp.Compare(k.Account, o.Account), cmp.Compare(k.VM, o.VM), cmp.Compare(k.Start, o.Start))
+}
+
+// lineIndex finds the lines to which rows belong.
+type lineIndex struct {
+	selection
+	quotas          []*quota
+	view            *fsm.View
+	ofVM, ofAccount map[string]*quota
+	ofReplaced      map[string]*quota // by the VMs that the quota's VM has replaced
+}
+
+func newLineIndex(view *fsm.View, s selection) *lineIndex {
+	out := &lineIndex{selection: s, view: view, ofReplaced: map[string]*quota{}, ofVM: map[string]*quota{}, ofAccount: map[string]*quota{}}
+	for _, q := range loadAll(view) {
+		if feature.Successor(view, q.vm) != q.vm {
+			continue
+		}
+		out.quotas = append(out.quotas, q)
+		if q.Account != "" {
+			out.ofAccount[q.Account] = q
+		}
+		for _, vm := range q.VMs {
+			if vm == q.vm {
+				out.ofVM[vm] = q
+			} else {
+				out.ofReplaced[vm] = q
+			}
+		}
+	}
+	return out
+}
+
+// quotaOf returns the quota of a line. Without one, it returns terms that count both directions in calendar months.
+func (s *lineIndex) quotaOf(k lineKey) *quota {
+	none := &quota{}
+	if k.VM != "" {
+		return cmp.Or(s.ofVM[k.VM], none)
+	}
+	return cmp.Or(s.ofAccount[k.Account], none)
+}
+
+// linesOf returns the chosen lines of a row. It has two if both its VM and its account have a quota.
+func (s *lineIndex) linesOf(r *row) (chosen []lineKey) {
+	var keys []lineKey
+	own := s.ofVM[r.VM]
+	if heir := s.ofReplaced[r.VM]; heir != nil && (isGone(s.view, r.VM) || heir.owner == r.Owner) { // another VM may have the id now
+		own = heir
+	}
+	if own != nil {
+		keys = append(keys, lineKey{Account: own.ownerOf(r), VM: own.vm})
+	}
+	switch {
+	case own == nil && r.Owner == "":
+		keys = append(keys, lineKey{VM: r.VM})
+	case own == nil, s.ofAccount[r.Owner] != nil:
+		keys = append(keys, lineKey{Account: r.Owner})
+	}
+	for _, k := range keys {
+		if p, _ := s.quotaOf(k).billedAt(r.from()); s.has(p, k.Account) {
+			k.Start = p.start.UnixMilli()
+			chosen = append(chosen, k)
+		}
+	}
+	return chosen
+}
+
+type linesAnswer struct {
+	Lines   []lineShare `json:"lines"`
+	Damaged []string    `json:"damaged"`
+}
+
+// lineShare is what one node has counted for a line.
+type lineShare struct {
+	lineKey
+	traffic
+	Gap string `json:"gap,omitempty"`
+}
+
+// lines answers askLines.
+func (m *meter) lines(dir *filestore.Dir, chosen selection) *linesAnswer {
+	all := m.rowsSince(dir, chosen.since())
+	if all == nil {
+		return nil
+	}
+	s, shares := newLineIndex(m.node.View(), chosen), map[lineKey]lineShare{}
+	for _, r := range all.Rows {
+		for _, k := range s.linesOf(&r) {
+			shares[k] = lineShare{k, shares[k].plus(r.traffic), cmp.Or(r.gapText(), shares[k].Gap)}
+		}
+	}
+	return &linesAnswer{Lines: slices.Collect(maps.Values(shares)), Damaged: all.Damaged}
+}
+
+type ratesQuestion struct {
+	selection
+	Lines []lineKey `json:"lines"`
+}
+
+// lineRates answers askRates. The rates of each line begin with its period.
+func (m *meter) lineRates(dir *filestore.Dir, q ratesQuestion) *[]rates {
+	e, err := m.extract(dir, q.since())
+	if err != nil {
+		return nil
+	}
+	s, sums := newLineIndex(m.node.View(), q.selection), map[lineKey]series{}
+	for _, k := range q.Lines {
+		sums[k] = series{}
+	}
+	wanted := map[rowKey][]lineKey{}
+	for _, r := range m.withFirstOwners(joinRows(e.rows(q.since()))) {
+		for _, k := range s.linesOf(&r) {
+			if _, asked := sums[k]; asked {
+				wanted[r.rowKey] = append(wanted[r.rowKey], k)
+			}
+		}
+	}
+	err = e.eachRates(func(key rowKey) bool { return wanted[key] != nil }, func(r *rowRates) {
+		for _, k := range wanted[r.rowKey] {
+			sums[k] = sums[k].plus(r.rates, slotOf(r.from())-slotOf(time.UnixMilli(k.Start)))
+		}
+	})
+	if err != nil {
+		return nil
+	}
+	out := make([]rates, len(q.Lines))
+	for i, k := range q.Lines {
+		out[i] = sums[k].packed()
+	}
+	return &out
+}

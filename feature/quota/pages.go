@@ -1,0 +1,184 @@
+package quota
+
+import (
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/filestore"
+)
+
+// pageFiles returns the pages in a directory, the oldest first.
+func pageFiles(dir *filestore.Dir) ([]filestore.File, error) {
+	all, err := dir.List()
+	return slices.DeleteFunc(all, func(f filestore.File) bool {
+		_, err := time.Parse(time.DateOnly, dayOfFile(f.Name))
+		return err != nil || !strings.HasSuffix(f.Name, pageSuffix)
+	}), err
+}
+
+func dayOfFile(name string) string {
+	day, _, _ := strings.Cut(strings.TrimSuffix(name, pageSuffix), "_")
+	return day
+}
+
+// pageCache has the sums of the pages that were read. Its methods are safe for concurrent use.
+type pageCache struct {
+	mu    sync.Mutex
+	pages map[pageID]cachedPage
+}
+
+type pageID struct {
+	dir  *filestore.Dir
+	name string
+}
+
+type cachedPage struct {
+	version int64
+	sums    *sums
+	used    time.Time
+}
+
+// cacheTime is how long a page stays in the cache without being used.
+const cacheTime = 24 * time.Hour
+
+func (c *pageCache) read(dir *filestore.Dir, f filestore.File) (*sums, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	id := pageID{dir, f.Name}
+	cached := c.pages[id]
+	if cached.version != f.Version {
+		cached = cachedPage{version: f.Version, sums: &sums{}}
+		if err := dir.ReadJSON(f.Name, cached.sums); err != nil {
+			return nil, err
+		}
+		maps.DeleteFunc(c.pages, func(_ pageID, p cachedPage) bool { return time.Since(p.used) > cacheTime })
+	}
+	cached.used = time.Now()
+	c.pages[id] = cached
+	return cached.sums, nil
+}
+
+// extract is a part of one node's ledger, for reading.
+type extract struct {
+	dir     *filestore.Dir
+	pages   []extractPage // the oldest first
+	damaged []string      // the days whose pages can't be read
+}
+
+type extractPage struct {
+	*sums
+	file  string
+	open  bool
+	rates []rowRates // only of the open page
+}
+
+// extract returns the pages of a ledger that can have rows from a time on. dir has this node's ledger, or the copy of another one.
+func (m *meter) extract(dir *filestore.Dir, since time.Time) (*extract, error) {
+	open, err := m.openPage(dir)
+	if err != nil {
+		return nil, err
+	}
+	files, err := pageFiles(dir)
+	if err != nil {
+		return nil, err
+	}
+	files = slices.DeleteFunc(files, func(f filestore.File) bool { return f.Name == open.name })
+	for len(files) > 1 && dayOfFile(files[1].Name) < dayOf(since) { // the last earlier page may still have been open
+		files = files[1:]
+	}
+	e := &extract{dir: dir}
+	for _, f := range files {
+		switch s, err := m.cache.read(dir, f); {
+		case err == nil:
+			e.pages = append(e.pages, extractPage{sums: s, file: f.Name})
+		case errors.Is(err, filestore.ErrDamaged):
+			e.damaged = append(e.damaged, dayOfFile(f.Name))
+		case !errors.Is(err, fs.ErrNotExist):
+			return nil, err
+		}
+	}
+	e.pages = append(e.pages, extractPage{sums: &open.open.sums, file: open.name, open: true, rates: open.open.Rates})
+	slices.SortFunc(e.pages, func(a, b extractPage) int { return strings.Compare(a.file, b.file) })
+	return e, nil
+}
+
+// openPage returns a ledger with only its open page, which the caller may keep.
+func (m *meter) openPage(dir *filestore.Dir) (*ledger, error) {
+	if own, err := m.store.Own(); err != nil || own != dir {
+		return openCopy(dir, m.node.View())
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if err := m.load(); err != nil {
+		return nil, err
+	}
+	p := &m.ledger.open
+	s := sums{Rows: slices.Clone(p.Rows), QuarterHours: maps.Clone(p.QuarterHours), Opened: p.Opened, BookedUntil: maps.Clone(p.BookedUntil)}
+	return &ledger{name: m.ledger.name, open: page{sums: s, Rates: slices.Clone(p.Rates)}}, nil
+}
+
+// openCopy reads the ledger of a node that is down or retired. The VMs that ran there at its end have a gap, and no others.
+func openCopy(dir *filestore.Dir, view *fsm.View) (*ledger, error) {
+	l, err := openLedger(dir)
+	if err != nil {
+		return nil, err
+	}
+	l.bookWaiting(view, func(*unbooked) bool { return true })
+	for _, r := range l.open.Readings {
+		l.row(r.Row).Gap = "the node has not reported its traffic after " + r.At.UTC().Format(time.RFC3339)
+	}
+	return l, nil
+}
+
+// each calls take with each page, and with a function that says whether the page's traffic of a VM counts; see sums.BookedUntil.
+func (e *extract) each(take func(p *extractPage, counts func(vm string) bool)) {
+	booked := map[string]time.Time{}
+	for i := range e.pages {
+		p := &e.pages[i]
+		take(p, func(vm string) bool { return p.open || p.Opened.IsZero() || !p.Opened.Before(booked[vm]) })
+		for vm, until := range p.BookedUntil {
+			booked[vm] = later(booked[vm], until)
+		}
+	}
+}
+
+// rows returns the rows that begin at a time or later. Rows of different pages can have the same key.
+func (e *extract) rows(since time.Time) (rows []row) {
+	e.each(func(p *extractPage, counts func(string) bool) {
+		for _, r := range p.Rows {
+			if r.From >= since.UnixMilli() && counts(r.VM) {
+				rows = append(rows, r)
+			}
+		}
+	})
+	return rows
+}
+
+// eachRates calls take with the rates of the wanted rows. It reads their pages from the disk.
+func (e *extract) eachRates(wanted func(rowKey) bool, take func(*rowRates)) (failed error) {
+	e.each(func(p *extractPage, counts func(string) bool) {
+		file := struct{ Rates []rowRates }{p.rates}
+		if !p.open && slices.ContainsFunc(p.Rows, func(r row) bool { return wanted(r.rowKey) }) {
+			failed = errors.Join(failed, e.dir.ReadJSON(p.file, &file))
+		}
+		for _, r := range file.Rates {
+			if wanted(r.rowKey) && counts(r.VM) {
+				take(&r)
+			}
+		}
+	})
+	return failed
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
