@@ -28,6 +28,16 @@ func (b *tab) saved(button string) (text string) {
 	return text
 }
 
+// invoiceFile returns the file to which the page of bills links.
+func (b *tab) invoiceFile() (text string) {
+	b.t.Helper()
+	b.js(`(window.saved = undefined,
+		fetch(document.querySelector('[data-bills] a[download]').href).then(r => r.text()).then(text => window.saved = text), true)`, new(bool))
+	b.until("the file has come", `window.saved`)
+	b.js(`window.saved`, &text)
+	return text
+}
+
 func palisade(t *testing.T, l *rig.Rig, args ...string) {
 	t.Helper()
 	if _, err := l.Palisade(t.Context(), args...); err != nil {
@@ -89,19 +99,27 @@ func TestSlowASupportCall(t *testing.T) {
 	f.Passing(f.UDP("guest2", "guest3"))
 	now := time.Now().UTC()
 	last := now.AddDate(0, 0, -now.Day()).Format("2006-01")
-	b.job("to save last month's traffic", 3, func() {
+	b.job("to find last month's traffic", 2, func() {
 		b.click("Bills")
 		b.click("Last month")
 		b.until("the month is shown", fmt.Sprintf(`document.querySelector('[data-bills=%q]')`, last))
-		if got := b.saved("Save as CSV"); !strings.Contains(got, `"month","account","vm","name","bytes_in"`) {
+		if got := b.invoiceFile(); !strings.Contains(got, "allowance,added,used,excess") {
 			t.Errorf("the file has %q", got)
 		}
 	})
 	b.click("Bills")
 	b.until("this month has the traffic of the customer", says("[data-bills]", "=1+1"))
 	b.shoot("bills")
-	if got := b.saved("Save as CSV"); !strings.Contains(got, `,"'=1+1","`+id(t, l, "guest2")+`","guest2",`) {
+	b.axe(axe(t), "the bills")
+	if got := b.invoiceFile(); !strings.Contains(got, "\n'=1+1,,,") {
 		t.Errorf("the file has %q", got)
+	}
+	b.phone(t, "bills-phone")
+	b.size(1280, 900, false)
+	b.click("Accounts")
+	b.until("the accounts are listed", says("main table", "=1+1")+` && !document.querySelector('[data-bills]')`)
+	if got := b.saved("Save as CSV"); !strings.Contains(got, `"'=1+1"`) {
+		t.Errorf("the file of accounts has %q", got)
 	}
 
 	b.job("to block by keyboard", 0, func() {
@@ -202,4 +220,33 @@ func TestSlowATabOutlivesAnUpgrade(t *testing.T) {
 	if len(loads) > 0 {
 		t.Errorf("it has loaded the page %d more times", len(loads))
 	}
+}
+
+func TestSlowAnEmptyPageOfBillsOffersToCount(t *testing.T) {
+	l := own(t, fleet.Options{Nodes: 1, GuestsPerNode: 2})
+	admin := map[string]string{"scope": "admin", "password": password}
+	if err := l.Call(t.Context(), "node-1", "PUT", "/v1/users/admin", admin, nil); err != nil {
+		t.Fatal(err)
+	}
+	b := open(t, l, "node-1")
+	b.login("admin")
+	b.click("Bills")
+	b.until("nothing is counted", says("[data-bills]", "not counted now"))
+	b.shoot("bills-empty")
+	b.click("Count traffic")
+	b.until("the offer is gone", "!("+says("[data-bills]", "not counted now")+")")
+	f := l.Flows(t)
+	f.Passing(f.UDP("guest1", "guest2"))
+	palisade(t, l, "quota", "set", "guest1", "10kB")
+	palisade(t, l, "quota", "set", "guest2", "1kB")
+	l.Eventually(t, "both are near their quotas", func() error {
+		out, err := l.Palisade(t.Context(), "quota", "ls", "--near")
+		if err == nil && strings.Count(out, "guest") != 2 {
+			err = fmt.Errorf("the list is %s", out)
+		}
+		return err
+	})
+	b.visit("/bills")
+	b.until("the higher share is first", says("[data-near] tbody tr", "guest2"))
+	b.shoot("bills-near")
 }

@@ -539,6 +539,9 @@ export interface components {
             bytes: number;
             packets: number;
         };
+        Counting: {
+            always: boolean;
+        };
         Counts: {
             active_blocks: number;
             alive: number;
@@ -918,6 +921,25 @@ export interface components {
             token: string;
             until: string;
         };
+        InvoiceLine: {
+            account?: string;
+            added: number;
+            allowance: number;
+            also_in_account?: boolean;
+            bytes_in: number;
+            bytes_out: number;
+            /** @enum {string} */
+            counts: "out" | "in" | "both" | "larger";
+            end: string;
+            excess: number;
+            incomplete: string[];
+            name?: string;
+            p95_in?: number;
+            p95_out?: number;
+            start: string;
+            used: number;
+            vm?: string;
+        };
         JoinAnswer: {
             fronts?: string[] | null;
             host: string;
@@ -1225,6 +1247,7 @@ export interface components {
             phases: components["schemas"]["MovePhase"][];
             second?: string;
             silence_ms?: number;
+            silent?: boolean;
             /** @enum {string} */
             state: "asked" | "migrating" | "done" | "failed";
             to: string;
@@ -1561,6 +1584,10 @@ export interface components {
         };
         PageGuard: {
             items: components["schemas"]["Guard"][];
+            next: string | null;
+        };
+        PageInvoiceLine: {
+            items: components["schemas"]["InvoiceLine"][];
             next: string | null;
         };
         PageJoinToken: {
@@ -2133,6 +2160,10 @@ export interface components {
             uplinks: components["schemas"]["NodeUplink"][];
             vms: components["schemas"]["Busy"][];
         };
+        TrafficCounting: {
+            always: boolean;
+            counting: boolean;
+        };
         TrafficOfMonth: {
             counting: boolean;
             incomplete: string[];
@@ -2150,6 +2181,7 @@ export interface components {
         TrafficQuota: {
             account?: string;
             id: string;
+            name?: string;
             period: components["schemas"]["QuotaPeriod"];
             refused?: string;
             terms: components["schemas"]["QuotaTerms"];
@@ -2508,6 +2540,7 @@ export const followFollowValues: ReadonlyArray<FlattenedDeepRequired<components>
 export const gossipKeyStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["GossipKey"]["state"]> = ["added", "primary", "old"];
 export const incidentSeverityValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Incident"]["severity"]> = ["critical", "warning"];
 export const invitationRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Invitation"]["role"]> = ["back", "front"];
+export const invoiceLineCountsValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["InvoiceLine"]["counts"]> = ["out", "in", "both", "larger"];
 export const joinTokenStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["JoinToken"]["state"]> = ["open", "used", "expired"];
 export const libvirtAnswerStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["LibvirtAnswer"]["state"]> = ["armed", "not_ready", "refused", "noted"];
 export const libvirtHookOperationValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["LibvirtHook"]["operation"]> = ["migrate", "prepare", "release"];
@@ -2645,6 +2678,7 @@ export type Cores = components["schemas"]["Cores"];
 export type CountedPageBlock = components["schemas"]["CountedPageBlock"];
 export type CountedPageVM = components["schemas"]["CountedPageVM"];
 export type Counters = components["schemas"]["Counters"];
+export type Counting = components["schemas"]["Counting"];
 export type Counts = components["schemas"]["Counts"];
 export type Course = components["schemas"]["Course"];
 export type Curve = components["schemas"]["Curve"];
@@ -2694,6 +2728,7 @@ export type Incident = components["schemas"]["Incident"];
 export type Incidents = components["schemas"]["Incidents"];
 export type Invitation = components["schemas"]["Invitation"];
 export type Invited = components["schemas"]["Invited"];
+export type InvoiceLine = components["schemas"]["InvoiceLine"];
 export type JoinAnswer = components["schemas"]["JoinAnswer"];
 export type JoinRequest = components["schemas"]["JoinRequest"];
 export type JoinToken = components["schemas"]["JoinToken"];
@@ -2764,6 +2799,7 @@ export type PageAuditRecord = components["schemas"]["PageAuditRecord"];
 export type PageBlock = components["schemas"]["PageBlock"];
 export type PageDue = components["schemas"]["PageDue"];
 export type PageGuard = components["schemas"]["PageGuard"];
+export type PageInvoiceLine = components["schemas"]["PageInvoiceLine"];
 export type PageJoinToken = components["schemas"]["PageJoinToken"];
 export type PageList = components["schemas"]["PageList"];
 export type PageNode = components["schemas"]["PageNode"];
@@ -2842,6 +2878,7 @@ export type Timeline = components["schemas"]["Timeline"];
 export type Token = components["schemas"]["Token"];
 export type TokenRequest = components["schemas"]["TokenRequest"];
 export type Traffic = components["schemas"]["Traffic"];
+export type TrafficCounting = components["schemas"]["TrafficCounting"];
 export type TrafficOfMonth = components["schemas"]["TrafficOfMonth"];
 export type TrafficOfVM = components["schemas"]["TrafficOfVM"];
 export type TrafficQuota = components["schemas"]["TrafficQuota"];

@@ -131,6 +131,7 @@
               <dd data-moved={m.state}>
                 → <NodeName id={m.to} /> <Time at={m.began} relative />
                 {#if m.state === 'failed'}<span class="warn"><Icon name="warn" /> {t().links.moveFailed}</span> <span class="small muted"><bdi>{visible(m.why ?? '', 300)}</bdi></span>
+                {:else if m.silent}<span class="small warn">{t().links.stillSilent}</span>
                 {:else if m.silence_ms !== undefined}<span class="small muted">{t().links.silence((m.silence_ms / 1000).toFixed(1))}</span>{/if}
                 {#if m.phases.length}<br /><span class="small muted">{m.phases.map((p) => `${t().migration.phases[p.phase]} ${(p.after_ms / 1000).toFixed(1)} s`).join(' · ')}</span>{/if}
               </dd>

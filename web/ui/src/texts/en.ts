@@ -95,7 +95,7 @@ export const en = {
   links: {
     home: 'Home segment', through: 'its packets pass this node since', cost: (ms: string) => `which adds ${ms} ms`, spares: (nodes: string) => `If it fails, another takes over: ${nodes}`, alone: 'If it fails, no other node can take over.',
     move: 'Move', moveTitle: (vm: string) => `Move ${vm} to another node`, moveTo: 'New node', moving: (vm: string) => `${vm} migrates`, moveHint: 'The VM runs on meanwhile and keeps its address and its connections.',
-    second: 'Clients also reach it at', moved: 'Moved', moveFailed: 'failed', silence: (s: string) => `longest silence ${s} s`,
+    second: 'Clients also reach it at', moved: 'Moved', moveFailed: 'failed', stillSilent: 'it did not answer pings after the move', silence: (s: string) => `longest silence ${s} s`,
     kept: 'It gets a link when it runs elsewhere.', unlinked: 'No link to its old segment.', makeLink: 'If it has lost its network, run:',
     other: 'Other subnets', stuck: 'It would lose its connections there.',
     needed: 'These VMs run elsewhere and lose their network if this node stops and no other takes over:',

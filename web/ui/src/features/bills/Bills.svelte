@@ -2,46 +2,59 @@
   // What each account has used in a month.
   import Icon from '../../components/Icon.svelte';
   import Loading from '../../components/Loading.svelte';
-  import Name from '../../components/Name.svelte';
   import Problem from '../../components/Problem.svelte';
   import SaveCSV from '../../components/SaveCSV.svelte';
-  import { get } from '../../lib/api';
+  import { get, send } from '../../lib/api';
   import { language, own, t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';
-  import { href, router } from '../../lib/router.svelte';
+  import { router } from '../../lib/router.svelte';
+  import { fleet } from '../../lib/state.svelte';
   import { bytes, num } from '../../lib/text';
-  import type { TrafficOfMonth, UsageList } from '../../lib/types';
+  import type { PageInvoiceLine, QuotaList, TrafficCounting, UsageList } from '../../lib/types';
+  import { ui } from '../../lib/ui.svelte';
   import { en } from './en';
+  import Invoice from './Invoice.svelte';
+  import Owner from './Owner.svelte';
   import { byAccount, monthBefore, sum } from './sums';
-  const maxRows = 500;
+  const maxRows = 200;
+  const maxNear = 20;
   const months = Array.from({ length: 13 }, (_, before) => monthBefore(before));
   const texts = $derived(own(en));
-  const month = $derived(router.query.get('month') ?? months[0]!);
+  const month = $derived(router.query.get('month') ?? ''); // none: each customer's present period
   const account = $derived(router.query.get('account') ?? '');
+  const query = $derived({ ...(month ? { month } : {}), ...(account ? { account } : {}) });
+  const search = $derived(new URLSearchParams(query).toString());
   const live = new Live(async (signal) => {
-    const [traffic, apps] = await Promise.all([
-      get<TrafficOfMonth>('/v1/traffic-usage', { month }, { signal }),
-      get<UsageList>('/v1/app-usage', { month }, { signal }),
+    const of = search;
+    const [invoice, apps, near, counting] = await Promise.all([
+      get<PageInvoiceLine>('/v1/traffic-invoice', { ...query, limit: maxRows }, { signal }),
+      get<UsageList>('/v1/app-usage', query, { signal }),
+      month ? null : get<QuotaList>('/v1/quotas', { ...query, near: 80 }, { signal }),
+      get<TrafficCounting>('/v1/traffic-counting', {}, { signal }),
     ]);
-    return { traffic, apps };
-  }, { of: () => month, since: () => 0, everyMs: 60_000 });
+    return { of, invoice, apps, near: near?.items ?? [], counting: counting.counting };
+  }, { of: () => search, since: () => 0, everyMs: 60_000 });
   // The answer for another month must neither be shown nor saved under this month's name.
-  const used = $derived(live.value?.traffic.month === month ? live.value : null);
-  const chosen = (row: { account?: string }) => !account || row.account === account;
-  const traffic = $derived(used?.traffic.items.filter(chosen) ?? []);
-  const apps = $derived(used?.apps.items.filter(chosen) ?? []);
+  const used = $derived(live.value?.of === search ? live.value : null);
+  const apps = $derived(used?.apps.items ?? []);
+  let allNear = $state(false);
+  async function count() {
+    try {
+      await send('PUT', '/v1/traffic-counting', { always: true });
+      live.soon();
+    } catch (e) {
+      ui.fail(e);
+    }
+  }
   const hours = (n: number) => num(Math.round(n * 100) / 100, language.lang);
 </script>
-
-{#snippet owner(id: string)}
-  <td data-label={t().vms.owner}>{#if id}<a href={href('accounts', id)}><Name text={id} /></a>{:else}<span class="muted">{t().past.nobody}</span>{/if}</td>
-{/snippet}
 
 <div class="page">
   <div class="title">
     <h1>{texts.nav}</h1>
     <a class="btn" href="/bills?month={months[1]}{account && `&account=${encodeURIComponent(account)}`}">{texts.last}</a>
     <select aria-label={texts.month} value={month} onchange={(e) => router.filter({ month: e.currentTarget.value })}>
+      <option value="">{texts.present}</option>
       {#each months as m (m)}<option value={m}>{m}</option>{/each}
     </select>
     <input type="search" aria-label={texts.account} placeholder={texts.account} value={account} onchange={(e) => router.filter({ account: e.currentTarget.value.trim() })} />
@@ -49,51 +62,57 @@
   {#if live.error}<Problem error={live.error} again={() => live.soon()} />{/if}
   {#if !used}{#if !live.error}<Loading />{/if}
   {:else}
-    {@const incomplete = used.traffic.incomplete}
-    {@const trafficRows = byAccount(traffic)}
     {@const appRows = byAccount(apps)}
-    <section class="panel" data-bills={month}>
-      <header>
-        <h2>{texts.traffic}</h2>
-        <SaveCSV name="traffic-{month}" read={() => traffic} columns={{
-          month: () => month, account: (r) => r.account, vm: (r) => r.vm, name: (r) => r.name, bytes_in: (r) => r.bytes_in, bytes_out: (r) => r.bytes_out,
-          incomplete: (r) => r.incomplete ?? incomplete[0],
-        }} />
-      </header>
-      {#each incomplete.slice(0, 3) as why (why)}<p class="body warn"><Icon name="warn" /> {texts.incomplete}: <Name text={why} max={300} /></p>{/each}
-      {#if trafficRows.length}
+    {#if used.near.length}
+      <section class="panel" data-near>
+        <header><h2>{texts.near}</h2></header>
         <table class="cards">
-          <thead><tr><th>{t().vms.owner}</th><th class="right">{t().nav.vms}</th><th class="right">{t().needs.in}</th><th class="right">{t().needs.out}</th></tr></thead>
+          <thead><tr><th>{texts.customer}</th><th class="right">{texts.used}</th><th class="right">{texts.share}</th></tr></thead>
           <tbody>
-            {#each trafficRows.slice(0, maxRows) as [id, rows] (id)}
-              {@const why = rows.find((r) => r.incomplete)?.incomplete}
+            {#each used.near.slice(0, allNear ? undefined : maxNear) as quota (quota.id)}
               <tr>
-                {@render owner(id)}
-                <td data-label={t().nav.vms} class="right num"><span>{#if why}<span class="badge warn" title={why}>{texts.incomplete}</span>{/if} {rows.length}</span></td>
-                <td data-label={t().needs.in} class="right num">{bytes(sum(rows, (r) => r.bytes_in))}</td>
-                <td data-label={t().needs.out} class="right num">{bytes(sum(rows, (r) => r.bytes_out))}</td>
+                <Owner of={quota} />
+                <td data-label={texts.used} class="right num">{bytes(quota.period.used)} / {bytes(quota.period.allowed)}</td>
+                <td data-label={texts.share} class="right num">{Math.floor((100 * quota.period.used) / quota.period.allowed)} %</td>
               </tr>
             {/each}
           </tbody>
         </table>
-        {#if trafficRows.length > maxRows}<p class="body muted">{texts.more(trafficRows.length - maxRows)}</p>{/if}
-      {:else}<p class="body muted">{texts.noTraffic} {used.traffic.counting ? '' : texts.notCounting}</p>{/if}
+        {#if used.near.length > maxNear && !allNear}
+          <p class="body"><button type="button" class="btn" onclick={() => (allNear = true)}>{texts.all(used.near.length)}</button></p>
+        {/if}
+      </section>
+    {/if}
+    <section class="panel" data-bills={month}>
+      <header>
+        <h2>{texts.traffic}</h2>
+        <a class="btn" href="/v1/traffic-invoice.csv?{search}" download="traffic-{month || 'now'}.csv"><Icon name="down" />{t().common.csv}</a>
+      </header>
+      {#if used.invoice.items.length}<Invoice lines={used.invoice.items} />
+      {:else if used.counting}<p class="body muted">{texts.noTraffic}</p>{/if}
+      {#if used.invoice.next}<p class="body muted">{texts.more}</p>{/if}
+      {#if !used.counting}
+        <div class="body">
+          <p class="muted">{texts.notCounting}</p>
+          {#if fleet.sees('admin')}<button type="button" class="btn main" onclick={() => void count()}>{texts.count}</button>{/if}
+        </div>
+      {/if}
     </section>
     <section class="panel">
       <header>
         <h2>{texts.apps}</h2>
-        <SaveCSV name="apps-{month}" read={() => apps} columns={{
-          month: () => month, account: (r) => r.account, app: (r) => r.app, host: (r) => r.host_name || r.host, host_owner: (r) => r.owner,
+        <SaveCSV name="apps-{used.apps.month}" read={() => apps} columns={{
+          month: () => used.apps.month, account: (r) => r.account, app: (r) => r.app, host: (r) => r.host_name || r.host, host_owner: (r) => r.owner,
           core_hours: (r) => r.core_hours, memory_gib_hours: (r) => r.memory_gib_hours, sent: (r) => r.sent,
         }} />
       </header>
       {#if appRows.length}
         <table class="cards">
-          <thead><tr><th>{t().vms.owner}</th><th class="right">{texts.coreHours}</th><th class="right">{texts.memoryHours}</th><th class="right">{texts.sent}</th></tr></thead>
+          <thead><tr><th>{texts.customer}</th><th class="right">{texts.coreHours}</th><th class="right">{texts.memoryHours}</th><th class="right">{texts.sent}</th></tr></thead>
           <tbody>
             {#each appRows.slice(0, maxRows) as [id, rows] (id)}
               <tr>
-                {@render owner(id)}
+                <Owner of={{ account: id }} />
                 <td data-label={texts.coreHours} class="right num">{hours(sum(rows, (r) => r.core_hours))}</td>
                 <td data-label={texts.memoryHours} class="right num">{hours(sum(rows, (r) => r.memory_gib_hours))}</td>
                 <td data-label={texts.sent} class="right num">{bytes(sum(rows, (r) => r.sent))}</td>
@@ -101,7 +120,7 @@
             {/each}
           </tbody>
         </table>
-        {#if appRows.length > maxRows}<p class="body muted">{texts.more(appRows.length - maxRows)}</p>{/if}
+        {#if appRows.length > maxRows}<p class="body muted">{texts.more}</p>{/if}
       {:else}<p class="body muted">{texts.noApps}</p>{/if}
     </section>
   {/if}
@@ -109,4 +128,5 @@
 
 <style>
   .title select, .title input { width: auto; }
+  p + button { margin-top: 12px; }
 </style>

@@ -1,7 +1,10 @@
 export const en = {
   nav: 'Bills',
-  month: 'Month (UTC)', last: 'Last month', account: 'Only this account',
-  traffic: 'Public traffic', noTraffic: 'No traffic was counted in this month.', notCounting: 'Nodes count public traffic as soon as one VM or account has a quota.',
+  month: 'Month in which the period begins', present: 'Present periods', last: 'Last month', account: 'Only this account',
+  traffic: 'Public traffic', noTraffic: 'No traffic was counted in this period.',
+  notCounting: 'Traffic is not counted now. Counting limits nobody, and needs no quota.', count: 'Count traffic',
+  customer: 'Account or VM', period: 'Period', allowance: 'Allowance', added: 'Added', used: 'Used', excess: 'Excess', percentile: '95th percentile in / out, Mbit/s',
+  alsoInAccount: 'also counted in the line of its account', near: 'Near their quota', share: 'Share', all: (n: number) => `Show all ${n}`,
   incomplete: 'incomplete', apps: 'Apps', noApps: 'No app ran in this month.', coreHours: 'Core-hours', memoryHours: 'GiB-hours of memory', sent: 'Sent',
-  more: (n: number) => `and ${n} more; the CSV file has all, for each VM or app`,
+  more: 'There are more lines. The CSV file has all.',
 };
