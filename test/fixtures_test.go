@@ -1,6 +1,7 @@
 package test
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -34,6 +35,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
 // TestDataOfEveryRelease opens the data directories that nodes with earlier builds have written (see fixtures/make.sh). The log must lead
@@ -110,7 +112,14 @@ func TestAnswersOfEveryRelease(t *testing.T) {
 		t.Run(filepath.Base(dir)+"/backup", func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				time.Sleep(time.Until(want.Time))
-				want.compare(t, serveFixture(t, openFixtureBackup(t, dir), t.TempDir()), replicatedFields())
+				content, data := restoreFixtureBackup(t, dir)
+				api := serveFixture(t, content.Store, data)
+				want.compare(t, api, replicatedFields())
+				if content.Files != nil {
+					durable := want.fieldsInFiles()
+					delete(durable, "/v1/apps/mailer/logs")
+					want.compare(t, api, durable)
+				}
 			})
 		})
 	}
@@ -122,7 +131,7 @@ type releaseAnswers struct {
 	Answers map[string]any `json:"answers"` // by path
 }
 
-// replicatedFields returns, by path, the fields of answers that come from the replicated state. Only these are in a backup.
+// replicatedFields returns, by path, the fields of answers that come from the replicated state.
 func replicatedFields() map[string][]string {
 	ofQuota := []string{"id", "terms", "period.start", "period.end", "period.allowed"}
 	return map[string][]string{
@@ -235,6 +244,13 @@ func openFixtureData(t *testing.T, dir string) (*fsm.Store, string) {
 
 func openFixtureBackup(t *testing.T, dir string) *fsm.Store {
 	t.Helper()
+	content, _ := restoreFixtureBackup(t, dir)
+	return content.Store
+}
+
+// restoreFixtureBackup returns the backup of a fixture, and a new data directory with its files.
+func restoreFixtureBackup(t *testing.T, dir string) (*backup.Content, string) {
+	t.Helper()
 	file, err := os.Open(filepath.Join(dir, "fleet.age"))
 	if err != nil {
 		t.Fatal(err)
@@ -244,11 +260,13 @@ func openFixtureBackup(t *testing.T, dir string) *fsm.Store {
 	if err != nil {
 		t.Fatal(err)
 	}
-	content, err := backup.Read(file, key)
-	if err != nil {
+	var archive bytes.Buffer
+	data := t.TempDir()
+	content, err := backup.ReadWithFiles(file, key, &archive)
+	if err = errors.Join(err, filestore.Import(data, &archive)); err != nil {
 		t.Fatal(err)
 	}
-	return content.Store
+	return content, data
 }
 
 // fixtureFleet has the state of a fixture, and scripted members.

@@ -252,3 +252,41 @@ func TestCopiesGoToOtherZonesFirst(t *testing.T) {
 		t.Errorf("the order is %q", got)
 	}
 }
+
+// addBlobs lets a node fetch blobs straight from the disk of another one.
+func (f *fleet) addBlobs(n *node) {
+	n.Add(nil, []Blobs{{
+		Name: "images", Wanted: func() []string { return []string{"used"} },
+		Open: func(_ context.Context, name string) (*os.File, error) {
+			for _, other := range f.nodes {
+				if data, err := os.ReadFile(filepath.Join(other.dataDir, "images", name)); err == nil {
+					f.must(NewDir(filepath.Join(n.dataDir, "images"), Limits{}).Put(name, data))
+				}
+			}
+			return os.Open(filepath.Join(n.dataDir, "images", name))
+		},
+	}})
+}
+
+func TestUsedBlobsAreHandedOverAndBackedUp(t *testing.T) {
+	f := newFleet(t, 6)
+	for _, n := range f.nodes {
+		f.addBlobs(n)
+	}
+	uploaded := NewDir(filepath.Join(f.nodes[0].dataDir, "images"), Limits{})
+	f.must(errors.Join(uploaded.Put("used", []byte("image")), uploaded.Put("unused", nil), f.nodes[1].HandOver(t.Context(), "n0")))
+	f.remove(f.nodes[0])
+	var kept []string
+	for _, n := range f.nodes {
+		var archive bytes.Buffer
+		restored := t.TempDir()
+		f.must(errors.Join(n.Export(t.Context(), &archive), Import(restored, &archive)))
+		if data, err := os.ReadFile(filepath.Join(restored, "images", "used")); string(data) != "image" {
+			t.Errorf("the backup of %s has %q, %v", n.ID, data, err)
+		}
+		kept = append(kept, names(NewDir(filepath.Join(n.dataDir, "images"), Limits{}))...)
+	}
+	if !slices.Equal(kept, []string{"used", "used", "used"}) {
+		t.Errorf("the nodes keep %q", kept)
+	}
+}
