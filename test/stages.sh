@@ -6,7 +6,7 @@ declare -A tiers=(
 	[check]="format vet unit"
 	[test]="fleet qemu browser kernel system unit generated format"
 	[rest]="race slow_fleet slow_parallel slow_browser networks package storm slow_qemu slow_kernel lint slow fuzz web promises vuln"
-	[release]="release_build release_upgrade"
+	[release]="release_build release_upgrade release_promises"
 	[soak]="moves bystanders"
 )
 # The tests of these stages wait for slots in the machine's pool (internal/testenv), so the stages themselves start at once.
@@ -53,10 +53,10 @@ compile() {
 	case $tier in
 	test) go list -export -test ./... > /dev/null && previous 1p ;;
 	rest)
-		go list -export -test ./... > /dev/null && previous '$d;p' && go list -export -tags nextformat ./cmd/palisade > /dev/null &&
+		go list -export -test ./... > /dev/null && previous 1,2p && go list -export -tags nextformat ./cmd/palisade > /dev/null &&
 			race_agent && CGO_ENABLED=1 go list -race -export -test $raced > /dev/null
 		;;
-	release) previous '$p' ;;
+	release) previous '3,$p' ;;
 	soak) race_agent ;;
 	esac
 }
@@ -120,17 +120,19 @@ race() { CGO_ENABLED=1 isolated -race -p 3 -skip "^Test(Slow|Release)|$without_r
 slow() { slower $(having TestSlow $(without_fleet)); }
 fuzz() { nice test/fuzz.sh 2000x; }
 vuln() { test/vuln.sh; }
-promises() { # against all releases but the oldest
+promises() { promises_of 1p; } # the last release has kept those of the earlier ones
+release_promises() { promises_of '1d;$!p'; }
+promises_of() { # LINES of test/previous
 	local commit code=0
-	for commit in $(sed '$d' test/previous); do
+	for commit in $(sed -n "$1" test/previous); do
 		nice test/promises.sh "$commit" || code=1
 	done
 	return $code
 }
 package() { slower $debian; }
 # go test starts parallel tests only when all others have ended. So the slow ones have a stage of their own.
-slow_fleet() { previous '1d;$!p' && slower ./test -skip "$(slow_parallel_tests)"; }
-slow_parallel() { previous '1d;$!p' && slower $by_pool ./test -run "$(slow_parallel_tests)"; }
+slow_fleet() { previous 2p && slower ./test -skip "$(slow_parallel_tests)"; }
+slow_parallel() { previous 2p && slower $by_pool ./test -run "$(slow_parallel_tests)"; }
 slow_parallel_tests() {
 	echo "^($(grep -h -A1 '^func TestSlow' test/*_test.go | grep -B1 't\.Parallel()' | grep -o 'TestSlow\w*' | paste -sd '|'))\$"
 }
@@ -153,7 +155,7 @@ browser_half() { # 1 or 2
 }
 
 release_build() { for_release $(having TestRelease $(without_fleet) $debian); }
-release_upgrade() { previous '$p' && for_release ./test; }
+release_upgrade() { previous '3,$p' && for_release ./test; }
 
 soaked() { race_agent && PALISADE_BINARY=$PWD/bin/palisade-race isolated -timeout=3h "$@"; }
 moves() { soaked -run='^TestSlowAStormOfMovesBetweenSubnets$' ./test -args -moves=100; }

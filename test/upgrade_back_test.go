@@ -46,7 +46,7 @@ func TestSlowUpgradesFromEarlierReleasesAndBack(t *testing.T) {
 	forEachRelease(t, upgradeAndBack)
 }
 
-func TestReleaseUpgradesFromTheOldestReleaseAndBack(t *testing.T) {
+func TestReleaseUpgradesFromTheOldestReleasesAndBack(t *testing.T) {
 	upgradeAndBack(t, releases(t)[0])
 }
 
