@@ -88,8 +88,12 @@ func TestFollowerThatFallsBehindKnowsIt(t *testing.T) {
 			disks[n.id].Store(int64(3 * time.Second))
 			var marks []uint64 // the leader's log index in each second
 			looks, unknown := 0, 0
+			var oldest time.Duration // of its contacts with the leader
 			for range 45 {
-				time.Sleep(time.Second)
+				for range 100 {
+					time.Sleep(10 * time.Millisecond)
+					oldest = max(oldest, time.Since(n.c.Status().LastContact))
+				}
 				marks = append(marks, l.store.View().Index())
 				s := n.c.Status()
 				const maxLag = 7 // seconds
@@ -104,6 +108,9 @@ func TestFollowerThatFallsBehindKnowsIt(t *testing.T) {
 					unknown++
 					t.Logf("second %d: quorum %t, commit index %d, the leader had %v", len(marks), s.Quorum, s.CommitIndex, marks[len(marks)-7:])
 				}
+			}
+			if limit := n.c.timing.Heartbeat; oldest > limit*9/10 {
+				t.Errorf("it let its contact with the leader get %v old; at %v it reports no quorum", oldest, limit)
 			}
 			if looks < 20 {
 				t.Errorf("it was behind in %d of 45 looks: this shows nothing", looks)

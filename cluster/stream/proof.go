@@ -41,8 +41,6 @@ func (p *prover) due(k *Leader) bool {
 // prove asks for a proof whenever one is due, until ctx ends.
 func (f *NonVoter) prove(ctx context.Context) {
 	p := &prover{NonVoter: f}
-	tick := time.NewTicker(f.opts.Heartbeat / 2)
-	defer tick.Stop()
 	pause := loop.Backoff{First: searchFirst, Longest: searchMost}
 	for {
 		k := f.view.now()
@@ -62,9 +60,11 @@ func (f *NonVoter) prove(ctx context.Context) {
 			}
 			continue
 		}
+		// The next proof is due when the contact is half as old as it may get, so that the answer has time to come.
+		due := max(f.opts.Heartbeat/2-time.Since(k.Contact), f.opts.Heartbeat/8)
 		select {
 		case <-k.changed:
-		case <-tick.C:
+		case <-time.After(due):
 		case <-ctx.Done():
 			return
 		}
