@@ -47,7 +47,7 @@ func TestSlowUpgradesFromEarlierReleasesAndBack(t *testing.T) {
 }
 
 func TestReleaseUpgradesFromTheOldestReleasesAndBack(t *testing.T) {
-	upgradeAndBack(t, releases(t)[0])
+	forEachRelease(t, upgradeAndBack)
 }
 
 // upgradeAndBack follows docs/upgrade.md on a fleet of an earlier release. It upgrades one node after the other, while blocks are written

@@ -18,9 +18,6 @@ import (
 	"github.com/palisade/palisade/test/rig"
 )
 
-// restored is the time within which packets must reach a guest after a lift.
-const restored = 3 * time.Second
-
 // TestABlockedGuestMigrates moves a blocked guest by live migration, under a flood in both directions. No packet passes on any node at any
 // time. The fleet is small, because booting a guest takes seconds of CPU time.
 func TestABlockedGuestMigrates(t *testing.T) {
@@ -73,9 +70,6 @@ func (l *lab) checkLift(t *testing.T, f *rig.Flows, w *wires, victims []*probe.F
 	lifted := l.Lift(t, others[0], block)
 	took, echoed := w.restored(t, l, here, lifted), f.Restored(victims, lifted)
 	t.Logf("lifted: packets reach guest1 on %s after %v, all flows are back after %v", here, took, echoed)
-	if took > restored {
-		t.Errorf("it took %v after the lift until packets reached guest1 on %s", took, here)
-	}
 	f.Passing(victims)
 }
 

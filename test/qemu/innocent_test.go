@@ -113,6 +113,7 @@ func checkGaps(t *testing.T, flow string, gaps []rig.Gap, moves []fleet.Migratio
 		during := false
 		for _, m := range moves {
 			// The gap may begin earlier if the sender had paused, and sent the delayed packets during the move.
+			// real time: a timer of the kernel, without the pauses of the machine
 			during = during || gap.To.After(m.Incoming) && pauses.Ran(m.Gone, gap.To) < resolve
 		}
 		if !during {
