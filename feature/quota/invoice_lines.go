@@ -167,7 +167,7 @@ func (m *meter) lineRates(dir *filestore.Dir, q ratesQuestion) *[]rates {
 			}
 		}
 	}
-	err = e.eachRates(func(key rowKey) bool { return wanted[key] != nil }, func(r *rowRates) {
+	err = e.eachRates(m.cachedRates, func(key rowKey) bool { return wanted[key] != nil }, func(r *rowRates) {
 		for _, k := range wanted[r.rowKey] {
 			sums[k] = sums[k].plus(r.rates, slotOf(r.from())-slotOf(time.UnixMilli(k.Start)))
 		}

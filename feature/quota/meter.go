@@ -24,11 +24,12 @@ const (
 
 // meter books the counters of public traffic in the ledger.
 type meter struct {
-	node   feature.Node
-	tables *restrict.Restriction[ruleTerms]
-	store  *filestore.Store
-	cache  pageCache
-	past   tenancy.Reader
+	node        feature.Node
+	tables      *restrict.Restriction[ruleTerms]
+	store       *filestore.Store
+	cachedSums  *pageCache[sums]
+	cachedRates *pageCache[pageRates]
+	past        tenancy.Reader
 
 	mu          sync.Mutex      // guards all that follows
 	ledger      *ledger         // nil until it is read
@@ -38,7 +39,8 @@ type meter struct {
 }
 
 func newMeter(n feature.Node) *meter {
-	m := &meter{node: n, unbooked: map[string]bool{}, cache: pageCache{pages: map[pageID]cachedPage{}}}
+	m := &meter{node: n, unbooked: map[string]bool{}}
+	m.cachedSums, m.cachedRates = newPageCache[sums](keepSums), newPageCache[pageRates](keepRates)
 	m.store = n.Store(filestore.Spec{Name: "public-traffic", Flush: m.flush})
 	m.tables = m.newRestriction()
 	return m

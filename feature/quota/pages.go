@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -27,43 +26,6 @@ func dayOfFile(name string) string {
 	return day
 }
 
-// pageCache has the sums of the pages that were read. Its methods are safe for concurrent use.
-type pageCache struct {
-	mu    sync.Mutex
-	pages map[pageID]cachedPage
-}
-
-type pageID struct {
-	dir  *filestore.Dir
-	name string
-}
-
-type cachedPage struct {
-	version int64
-	sums    *sums
-	used    time.Time
-}
-
-// cacheTime is how long a page stays in the cache without being used.
-const cacheTime = 24 * time.Hour
-
-func (c *pageCache) read(dir *filestore.Dir, f filestore.File) (*sums, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	id := pageID{dir, f.Name}
-	cached := c.pages[id]
-	if cached.version != f.Version {
-		cached = cachedPage{version: f.Version, sums: &sums{}}
-		if err := dir.ReadJSON(f.Name, cached.sums); err != nil {
-			return nil, err
-		}
-		maps.DeleteFunc(c.pages, func(_ pageID, p cachedPage) bool { return time.Since(p.used) > cacheTime })
-	}
-	cached.used = time.Now()
-	c.pages[id] = cached
-	return cached.sums, nil
-}
-
 // extract is a part of one node's ledger, for reading.
 type extract struct {
 	dir     *filestore.Dir
@@ -73,7 +35,7 @@ type extract struct {
 
 type extractPage struct {
 	*sums
-	file  string
+	file  filestore.File
 	open  bool
 	rates []rowRates // only of the open page
 }
@@ -94,17 +56,17 @@ func (m *meter) extract(dir *filestore.Dir, since time.Time) (*extract, error) {
 	}
 	e := &extract{dir: dir}
 	for _, f := range files {
-		switch s, err := m.cache.read(dir, f); {
+		switch s, err := m.cachedSums.read(dir, f); {
 		case err == nil:
-			e.pages = append(e.pages, extractPage{sums: s, file: f.Name})
+			e.pages = append(e.pages, extractPage{sums: s, file: f})
 		case errors.Is(err, filestore.ErrDamaged):
 			e.damaged = append(e.damaged, dayOfFile(f.Name))
 		case !errors.Is(err, fs.ErrNotExist):
 			return nil, err
 		}
 	}
-	e.pages = append(e.pages, extractPage{sums: &open.open.sums, file: open.name, open: true, rates: open.open.Rates})
-	slices.SortFunc(e.pages, func(a, b extractPage) int { return strings.Compare(a.file, b.file) })
+	e.pages = append(e.pages, extractPage{sums: &open.open.sums, file: filestore.File{Name: open.name}, open: true, rates: open.open.Rates})
+	slices.SortFunc(e.pages, func(a, b extractPage) int { return strings.Compare(a.file.Name, b.file.Name) })
 	return e, nil
 }
 
@@ -160,16 +122,26 @@ func (e *extract) rows(since time.Time) (rows []row) {
 	return rows
 }
 
-// eachRates calls take with the rates of the wanted rows. It reads their pages from the disk.
-func (e *extract) eachRates(wanted func(rowKey) bool, take func(*rowRates)) (failed error) {
+// pageRates is the part of a page that only percentiles need.
+type pageRates struct {
+	Rates []rowRates `json:"rates"`
+}
+
+// eachRates calls take with the rates of the wanted rows.
+func (e *extract) eachRates(cache *pageCache[pageRates], wanted func(rowKey) bool, take func(*rowRates)) (failed error) {
 	e.each(func(p *extractPage, counts func(string) bool) {
-		file := struct{ Rates []rowRates }{p.rates}
+		all := p.rates
 		if !p.open && slices.ContainsFunc(p.Rows, func(r row) bool { return wanted(r.rowKey) }) {
-			failed = errors.Join(failed, e.dir.ReadJSON(p.file, &file))
+			read, err := cache.read(e.dir, p.file)
+			if err != nil {
+				failed = err
+				return
+			}
+			all = read.Rates
 		}
-		for _, r := range file.Rates {
-			if wanted(r.rowKey) && counts(r.VM) {
-				take(&r)
+		for i := range all {
+			if wanted(all[i].rowKey) && counts(all[i].VM) {
+				take(&all[i])
 			}
 		}
 	})

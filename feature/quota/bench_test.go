@@ -1,0 +1,47 @@
+package quota
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
+)
+
+// BenchmarkInvoice measures one node's share of a month's invoice. Each VM has its own line, and 10 Mbit/s in both directions.
+func BenchmarkInvoice(b *testing.B) {
+	for _, vms := range []int{100, 1000} {
+		b.Run(fmt.Sprint(vms, "VMs"), func(b *testing.B) {
+			m := newMeter(featuretest.Node(apitest.New(b), feature.Node{DataDir: b.TempDir()}))
+			if err := m.load(); err != nil {
+				b.Fatal(err)
+			}
+			now := time.Date(2026, time.November, 1, 0, 0, 0, 0, time.UTC)
+			for ; now.Month() == time.November; now = now.Add(day) {
+				m.save(now)
+				for vm := range vms {
+					m.ledger.add(rowKey{VM: strconv.Itoa(vm), From: now.UnixMilli()}, traffic{In: 108e9, Out: 108e9}, now, now.Add(day))
+				}
+			}
+			chosen := selection{Month: "2026-11", Now: now}
+			for b.Loop() {
+				m.cachedRates = newPageCache[pageRates](keepRates)
+				var keys []lineKey
+				for _, line := range m.lines(m.ledger.dir, chosen).Lines {
+					keys = append(keys, line.lineKey)
+				}
+				for some := range slices.Chunk(keys, ratedAtOnce) {
+					if m.lineRates(m.ledger.dir, ratesQuestion{chosen, some}) == nil {
+						b.Fatal("the rates can't be read")
+					}
+				}
+			}
+			pages, _ := pageFiles(m.ledger.dir)
+			b.ReportMetric(float64(pages[0].Size)/float64(vms), "disk-B/VM/day")
+		})
+	}
+}
