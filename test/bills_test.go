@@ -39,7 +39,7 @@ type billedFleet struct {
 func TestSlowBillsOutliveTheirNodes(t *testing.T) {
 	t.Parallel()
 	t.Logf("-bills-seed=%d", *billsSeed)
-	if soon := time.Now().UTC().Add(20 * time.Minute); soon.Month() != time.Now().UTC().Month() {
+	if soon := time.Now().UTC().Add(10 * time.Minute); soon.Month() != time.Now().UTC().Month() {
 		time.Sleep(time.Until(soon.Truncate(24 * time.Hour))) // all traffic must be in one period
 	}
 	b := &billedFleet{

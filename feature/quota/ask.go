@@ -57,7 +57,7 @@ func firstOwner(view *fsm.View, periods []tenancy.Period, key rowKey) string {
 			}
 			owned = false
 		}
-		if p.Owner != "" && !owned && !p.At.Before(key.from()) {
+		if p.Owner != "" && !owned && !p.At.Add(time.Hour).Before(key.from()) { // the history dates a first owner back by up to an hour
 			return p.Owner
 		}
 		owned = owned || p.Owner != ""

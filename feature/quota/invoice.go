@@ -72,7 +72,7 @@ func sumLines(view *fsm.View, chosen selection, answers *stored.Answers[linesAns
 	for _, k := range slices.SortedFunc(maps.Keys(sums), lineKey.compare) {
 		line := s.quotaOf(k).line(k, sums[k])
 		line.Incomplete = append(lost.in(period{line.Start, line.End}), gaps[k]...)
-		line.AlsoInAccount = k.VM != "" && s.ofAccount[k.Account] != nil
+		line.AlsoInAccount = k.VM != "" && s.ofAccount[k.Account].wasSet(line.End.Add(-time.Millisecond))
 		slices.Sort(line.Incomplete)
 		if vm, known := view.VM(k.VM); known {
 			line.Name = vm.Name

@@ -57,13 +57,12 @@ func (k lineKey) compare(o lineKey) int {
 type lineIndex struct {
 	selection
 	quotas          []*quota
-	view            *fsm.View
 	ofVM, ofAccount map[string]*quota
 	ofReplaced      map[string]*quota // by the VMs that the quota's VM has replaced
 }
 
 func newLineIndex(view *fsm.View, s selection) *lineIndex {
-	out := &lineIndex{selection: s, view: view, ofReplaced: map[string]*quota{}, ofVM: map[string]*quota{}, ofAccount: map[string]*quota{}}
+	out := &lineIndex{selection: s, ofReplaced: map[string]*quota{}, ofVM: map[string]*quota{}, ofAccount: map[string]*quota{}}
 	for _, q := range loadAll(view) {
 		if feature.Successor(view, q.vm) != q.vm {
 			continue
@@ -92,20 +91,39 @@ func (s *lineIndex) quotaOf(k lineKey) *quota {
 	return cmp.Or(s.ofAccount[k.Account], none)
 }
 
+// ownQuota returns the quota of a row's VM, nil if it had none in that period.
+func (s *lineIndex) ownQuota(r *row) *quota {
+	own, heir := s.ofVM[r.VM], s.ofReplaced[r.VM]
+	isOwners := func(q *quota) bool { return q != nil && q.ownerOf(r) == q.owner }
+	if isOwners(heir) && !isOwners(own) { // the id of a replaced VM may belong to another VM by now
+		own = heir
+	}
+	if !own.wasSet(r.from()) {
+		return nil
+	}
+	return own
+}
+
+// wasSet reports whether a quota existed in the period of a time. q may be nil.
+func (q *quota) wasSet(t time.Time) bool {
+	if q == nil {
+		return false
+	}
+	_, terms := q.billedAt(t)
+	return terms.Bytes > 0
+}
+
 // linesOf returns the chosen lines of a row. It has two if both its VM and its account have a quota.
 func (s *lineIndex) linesOf(r *row) (chosen []lineKey) {
 	var keys []lineKey
-	own := s.ofVM[r.VM]
-	if heir := s.ofReplaced[r.VM]; heir != nil && (isGone(s.view, r.VM) || heir.owner == r.Owner) { // another VM may have the id now
-		own = heir
-	}
+	own := s.ownQuota(r)
 	if own != nil {
 		keys = append(keys, lineKey{Account: own.ownerOf(r), VM: own.vm})
 	}
 	switch {
 	case own == nil && r.Owner == "":
 		keys = append(keys, lineKey{VM: r.VM})
-	case own == nil, s.ofAccount[r.Owner] != nil:
+	case own == nil, s.ofAccount[r.Owner].wasSet(r.from()):
 		keys = append(keys, lineKey{Account: r.Owner})
 	}
 	for _, k := range keys {

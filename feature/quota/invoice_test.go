@@ -222,3 +222,15 @@ func TestAnOldLedgerOverwritesNothingAfterABoot(t *testing.T) {
 		t.Error("a page from before the boot was written")
 	}
 }
+
+func TestANewQuotaLeavesEarlierInvoicesAlone(t *testing.T) {
+	b := newBed(t)
+	january := b.now.Format(monthLayout)
+	b.fleet.Apply(fsm.DeclareVM{ID: "web", Owner: "ann"})
+	b.book("n1", "web", 150, time.Second)
+	b.now = b.now.AddDate(0, 1, 0)
+	b.change("vm:web", func(q *quota) { q.setTerms(quotaTerms{Bytes: 100, Counts: countOut}, b.now) })
+	if lines := b.invoice(january); len(lines) != 1 || lines[0].VM != "" || lines[0].Used != 150 || lines[0].Excess != 0 {
+		t.Errorf("January has %+v", lines)
+	}
+}

@@ -246,6 +246,8 @@ func TestSlowAnEmptyPageOfBillsOffersToCount(t *testing.T) {
 		}
 		return err
 	})
+	b.visit("/")
+	b.until("the page is left", `!document.querySelector('[data-bills]')`)
 	b.visit("/bills")
 	b.until("the higher share is first", says("[data-near] tbody tr", "guest2"))
 	b.shoot("bills-near")

@@ -75,7 +75,9 @@ func Ask[Q, A any](ctx context.Context, f httpapi.Fleet, limit time.Duration, qu
 	if len(missing) == 0 {
 		return first
 	}
-	reports, silent = f.Reports(ctx, query(question, q, missing...), limit)
+	again, _ := f.Reports(ctx, query(question, q, missing...), limit)
+	maps.Copy(reports, again)
+	silent = slices.DeleteFunc(silent, func(s wire.SilentNode) bool { return again[s.Node] != nil })
 	return merge(question, reports, silent)
 }
 
