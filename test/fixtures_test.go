@@ -242,12 +242,6 @@ func openFixtureData(t *testing.T, dir string) (*fsm.Store, string) {
 	return offline.State, data
 }
 
-func openFixtureBackup(t *testing.T, dir string) *fsm.Store {
-	t.Helper()
-	content, _ := restoreFixtureBackup(t, dir)
-	return content.Store
-}
-
 // restoreFixtureBackup returns the backup of a fixture, and a new data directory with its files.
 func restoreFixtureBackup(t *testing.T, dir string) (*backup.Content, string) {
 	t.Helper()

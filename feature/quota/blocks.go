@@ -11,8 +11,8 @@ import (
 // The actor, reason and note of the block for a quota that is used up.
 const actor, reason, blockNote = "quota:used-up", "quota", "the traffic quota is used up"
 
-// openBlocks returns the blocks of quotas, by their targets. A block that a restore or "Undo" has made again has another actor, but the same
-// reason and note.
+// openBlocks returns the blocks of quotas, by their targets. A block that a restore or "Undo" has made again has another actor, but the
+// same reason and note.
 func openBlocks(view *fsm.View) map[fsm.Target][]*fsm.Block {
 	blocks := map[fsm.Target][]*fsm.Block{}
 	for b := range view.Blocks("") {

@@ -177,8 +177,8 @@ func (r *round) blockOps(q *quota, changed bool) (ops []fsm.Op) {
 	return append(lift(blocks), ops...)
 }
 
-// awaitsSilentNode reports whether a block that a restore has carried over may rest on traffic that only a silent node knows. It then stays, until
-// somebody changes the quota.
+// awaitsSilentNode reports whether a block that a restore has carried over may rest on traffic that only a silent node knows. It then
+// stays, until somebody changes the quota.
 func (r *round) awaitsSilentNode(q *quota, b *fsm.Block) bool {
 	o, _ := r.view.Object(fsm.ObjectQuota, q.id)
 	carriedOver, edited := b.Actor != actor && b.Note != blockNote, o.Actor != actor && o.ChangedAt.After(b.CreatedAt)

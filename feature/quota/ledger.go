@@ -47,8 +47,8 @@ type unbooked struct {
 	Bytes map[class]uint64 `json:"bytes"`
 }
 
-// page is a file of the ledger: what was booked on one day, or a part of it. The newest page also says up to where the kernel's counters are booked. Both
-// are written at once, so no traffic is booked twice.
+// page is a file of the ledger: what was booked on one day, or a part of it. The newest page also says up to where the kernel's counters
+// are booked. Both are written at once, so no traffic is booked twice.
 type page struct {
 	sums
 	Rates []rowRates `json:"rates"`

@@ -44,7 +44,7 @@ func Import(dataDir string, archive io.Reader) error {
 	if err != nil {
 		return err
 	}
-	defer root.Close()
+	defer func() { _ = root.Close() }()
 	err = walk(archive, func(h *tar.Header, data io.Reader) error {
 		if _, err := root.Lstat(h.Name); err == nil || h.Name == omissionsEntry {
 			return nil

@@ -32,9 +32,9 @@ func TestOnlyExpendableFilesMakeRoom(t *testing.T) {
 
 func TestOldAndUnfinishedFilesAreDeleted(t *testing.T) {
 	d, now := NewDir(t.TempDir(), Limits{}), time.Now()
-	for name, hours := range map[string]time.Duration{"old": 25, "young": 23, ".young.4711": 2} {
+	for name, age := range map[string]time.Duration{"old": 25 * time.Hour, "young": 23 * time.Hour, ".young.4711": 2 * time.Hour} {
 		path := filepath.Join(d.path, name)
-		if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Chtimes(path, now, now.Add(-hours*time.Hour))); err != nil {
+		if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Chtimes(path, now, now.Add(-age))); err != nil {
 			t.Fatal(err)
 		}
 	}
