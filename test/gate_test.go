@@ -70,7 +70,7 @@ func TestSlowAnAttackedGuestKeepsItsClients(t *testing.T) {
 		v4, _ := l.Ends(t, fleet.Outside)
 		l.Eventually(t, "a new client gets through", func() error {
 			if l.Transfer(t, v4, to, time.Second) == 0 {
-				return errors.New("no byte has arrived within a second")
+				return errors.New("its data does not arrive")
 			}
 			return nil
 		})

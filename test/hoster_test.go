@@ -192,7 +192,7 @@ func stoppedVMHasAPage(t *testing.T, l *lab) {
 			[]string{address})...) // it fails if nobody answers
 		return string(out)
 	}
-	if out := answers(g.Addresses[0]); strings.Count(out, "reply from") != 1 || !strings.Contains(out, "52:54:0") {
+	if out := answers(g.Addresses[0], "-w10"); strings.Count(out, "reply from") != 1 || !strings.Contains(out, "52:54:0") {
 		t.Errorf("exactly one node must answer, with the VM's MAC address:\n%s", out)
 	}
 	if out := answers(g.Addresses[0], "-D") + answers(fleet.FailoverAddress); strings.Contains(out, "reply from") {

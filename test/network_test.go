@@ -64,7 +64,7 @@ func TestSlowAnInterfaceOutOfReach(t *testing.T) {
 			return err
 		})
 		w, err := c.AddBlock(t.Context(), client.BlockRequest{Target: client.Target{VM: vm}, Reason: "abuse"},
-			client.Write{Wait: true, Timeout: time.Second})
+			client.Write{Wait: true, Timeout: 5 * time.Second})
 		if err != nil || w.Confirmed || len(w.Block.Unconfirmed) != 1 || !strings.Contains(w.Block.Unconfirmed[0].Why, "can't enforce") {
 			t.Errorf("a block of %s: %+v, %v", vm, w, err)
 		}

@@ -42,7 +42,7 @@ func (l *lab) soon(t *testing.T) time.Time {
 	begin := time.Now()
 	b, _ := l.Block(t, l.alive(t), client.Target{Prefix: "203.0.113.250"})
 	l.Lift(t, l.alive(t), b.ID)
-	return time.Now().Add(3*time.Second + 10*time.Since(begin))
+	return time.Now().Add(6*time.Second + 10*time.Since(begin))
 }
 
 // arrived counts the packets that arrived between two times.

@@ -167,7 +167,7 @@ func (c *crew) writesThroughANonVoter(t *testing.T) {
 func (c *crew) nonVoterAlone(t *testing.T) {
 	alone := c.nonVoters[1]
 	guest := c.guestOn(t, alone)
-	starts := time.Now().Add(30 * time.Second) // real time: the node's own clock starts the block, after steps that take some seconds
+	starts := time.Now().Add(30 * time.Second) // the node's own clock starts the block, after steps that take some seconds
 	delayed, err := c.Clients[alone].AddBlock(t.Context(),
 		client.BlockRequest{Target: client.Target{VM: guest}, Reason: "abuse", StartsAt: starts},
 		rig.InForce())

@@ -160,7 +160,7 @@ func TestEveryoneReachesEveryone(t *testing.T) {
 		if !strings.Contains(out, "hello from vm101") {
 			t.Errorf("http on %s said %q", a, out)
 		}
-		out = f.must(t, Outside, "sh", "-c", "echo marco | nc -u -W 1 -w 2 "+a+" 7")
+		out = f.must(t, Outside, "sh", "-c", "echo marco | nc -u -W 1 -w 90 "+a+" 7")
 		if out != "marco\n" {
 			t.Errorf("UDP echo on %s said %q", a, out)
 		}

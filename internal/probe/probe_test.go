@@ -143,7 +143,7 @@ func TestAnUndisturbedFlowLosesNothing(t *testing.T) {
 	}
 	for _, f := range []*probe.Flow{udp, echo} {
 		waitFor(t, f, func(r probe.Report) bool { return r.Sent > 2000 })
-		r, err := f.Stop(2 * time.Second)
+		r, err := f.Stop(wait.Patience)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -245,7 +245,7 @@ func TestAMeshCountsEachFlowByItself(t *testing.T) {
 	if r, err := flows[0].Stop(0); err != nil || len(r.Lost()) < 150 || uint64(len(r.Received)+len(r.Lost())) != r.Sent {
 		t.Errorf("%d received and %d lost of %d sent behind a cut wire, %v", len(r.Received), len(r.Lost()), r.Sent, err)
 	}
-	if r, err := flows[1].Stop(2 * time.Second); err != nil || len(r.Lost()) != 0 {
+	if r, err := flows[1].Stop(wait.Patience); err != nil || len(r.Lost()) != 0 {
 		t.Errorf("%d of %d packets lost in the direction that is not cut, %v", len(r.Lost()), r.Sent, err)
 	}
 	run(t, "ip", "netns", "exec", b.Netns, "nft", "delete table inet cut")

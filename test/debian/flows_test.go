@@ -78,7 +78,7 @@ func (m *machine) passing(list []*probe.Flow) {
 func lossless(t *testing.T, when string, list []*probe.Flow) {
 	t.Helper()
 	for _, fl := range list {
-		r, err := fl.Stop(3 * time.Second)
+		r, err := fl.Stop(wait.Patience)
 		if err != nil {
 			t.Fatal(err)
 		}

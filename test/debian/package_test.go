@@ -394,7 +394,7 @@ func (m *machine) flushed(t *testing.T, victims []*probe.Flow) (blocked string, 
 	open := pauses.Ran(begin, last)
 	t.Logf("the last packet passed %v after the restart, the rules were back after %v", open.Round(time.Millisecond),
 		pauses.Ran(begin, since).Round(time.Millisecond))
-	if open > time.Second { // real time: the promise of one second, without the pauses of the machine
+	if open > time.Second { // the promise of one second, without the pauses of the machine
 		t.Errorf("a packet passed %v after nftables was restarted", open)
 	}
 	return m.rules(), since

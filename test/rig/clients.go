@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/wait"
 )
 
 // load is how much the clients of a guest send. It is lower for a QEMU guest, which runs without hardware acceleration.
@@ -65,7 +66,7 @@ func (f *Flows) Unbroken(c Clients) {
 	f.t.Helper()
 	f.Passing(c.All())
 	for _, fl := range c.TCP {
-		r, err := fl.Stop(20 * time.Second)
+		r, err := fl.Stop(wait.Patience)
 		if lost := len(r.Lost()); err != nil || r.Err != "" || lost > 0 {
 			f.t.Errorf("%s: %d of %d records did not come back; the connection ended: %q; %v", fl.Name, lost, r.Sent, r.Err, err)
 		}

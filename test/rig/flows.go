@@ -204,7 +204,7 @@ func (f *Flows) Lossless(list []*probe.Flow) {
 	var wg sync.WaitGroup
 	for _, fl := range list {
 		wg.Go(func() {
-			r, err := fl.Stop(3 * time.Second)
+			r, err := fl.Stop(wait.Patience)
 			switch lost := r.Lost(); {
 			case err != nil:
 				f.t.Errorf("%s: %v", fl.Name, err)

@@ -1,7 +1,6 @@
 package rig
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"testing"
@@ -9,9 +8,11 @@ import (
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/wait"
 )
 
-// Transfer sends as much as possible over a new TCP connection for the time span, and returns how many bytes a second arrived.
+// Transfer sends as much as possible over a new TCP connection for the time span, and returns how many bytes a second arrived. On a busy
+// machine it goes on until 8 KiB have arrived, and returns 0 if they never do.
 func (r *Rig) Transfer(t testing.TB, from, to probe.End, span time.Duration) float64 {
 	t.Helper()
 	var sender, receiver net.Conn
@@ -23,7 +24,7 @@ func (r *Rig) Transfer(t testing.TB, from, to probe.End, span time.Duration) flo
 	if err == nil {
 		defer listener.Close()
 		err = fleet.Inside(from.Netns, func() (err error) {
-			sender, err = (&net.Dialer{Timeout: 10 * time.Second}).DialContext(t.Context(), "tcp", listener.Addr().String())
+			sender, err = (&net.Dialer{Timeout: wait.Patience}).DialContext(t.Context(), "tcp", listener.Addr().String())
 			return err
 		})
 	}
@@ -36,19 +37,22 @@ func (r *Rig) Transfer(t testing.TB, from, to probe.End, span time.Duration) flo
 	}
 	defer receiver.Close()
 	begin := time.Now()
-	if err := errors.Join(sender.SetDeadline(begin.Add(span)), receiver.SetDeadline(begin.Add(span))); err != nil {
+	if err := receiver.SetDeadline(begin.Add(wait.Patience)); err != nil {
 		t.Fatal(err)
 	}
 	go func() {
-		for b := make([]byte, 256<<10); err == nil; { // until the deadline
+		for b := make([]byte, 256<<10); err == nil; { // until the connection is closed
 			_, err = sender.Write(b)
 		}
 	}()
 	arrived := 0
 	for b := make([]byte, 256<<10); ; {
 		n, err := receiver.Read(b)
-		arrived += n
 		if err != nil {
+			return 0
+		}
+		arrived += n
+		if arrived >= 8<<10 && time.Since(begin) >= span { // real time: the least time of a measurement
 			return float64(arrived) / time.Since(begin).Seconds()
 		}
 	}

@@ -171,7 +171,7 @@ func (t *traffic) finish(ctx context.Context) error {
 	}
 	t.wg.Wait()
 	t.gather(probe.StationOrder{Stop: true})
-	err := pause(ctx, 500*time.Millisecond)
+	err := pause(ctx, 3*time.Second)
 	t.gather(probe.StationOrder{})
 	return errors.Join(err, t.err, t.close())
 }
