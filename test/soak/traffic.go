@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
@@ -94,6 +95,9 @@ func (t *traffic) station(ctx context.Context, r *rig.Rig, name, where string, a
 		return err
 	}
 	cmd.Stderr = os.Stderr
+	// With its own session, a station gets the CPU share of an agent. If all had one share with the test, on a busy machine the packets would
+	// come faster than they can be gathered. A station still ends with the test, which closes its input.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	s, err := probe.NewStation(cmd)
 	if err == nil {
 		t.stations[name] = s
