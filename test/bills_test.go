@@ -72,7 +72,7 @@ func (b *billedFleet) must(err error) {
 	}
 }
 
-// command repeats a command until it works, which can take an election or a change of the voters.
+// command runs palisade until it succeeds and prints want. It may fail at first, during an election or a change of voters.
 func (b *billedFleet) command(want string, args ...string) {
 	b.t.Helper()
 	wait.Poll{Pause: 300 * time.Millisecond}.Succeeds(b.t, strings.Join(args, " "), func() error {

@@ -112,7 +112,7 @@ func tamper(t *testing.T, chosen func(tampering) bool) {
 	t.Logf("%d tamperings: undone after %s (median), %s (worst); %d packets passed meanwhile", len(took),
 		took[len(took)/2].Round(time.Millisecond), took[len(took)-1].Round(time.Millisecond), leaked)
 	// Every 50 ms, the agent checks whether its rules were changed. What this check overlooks is found by the canary, which runs every 5 s.
-	// real time: a median, a hundred times the expected one; only the time shows which check has found the change
+	// real time: only the delay shows which check found the change, and the limit is 100 times the interval of the fast one
 	if took[len(took)/2] > 5*time.Second {
 		t.Error("half of the changes were undone after more than 5 s: the canary found them, not the check every 50 ms")
 	}

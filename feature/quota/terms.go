@@ -42,7 +42,7 @@ type addition struct {
 	Reference string    `json:"reference,omitempty"`
 }
 
-// pastTerms are those of the periods that have ended by a time. Bytes is 0 for the periods before the quota was set.
+// pastTerms are the terms that applied before Until. Bytes is 0 for the periods before the quota was set.
 type pastTerms struct {
 	quotaTerms
 	Until time.Time `json:"until"`

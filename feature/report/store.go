@@ -40,7 +40,7 @@ type index struct {
 	entries  map[string]*entry
 	received uint64 // the value of Dir.Received when entries was made
 	outdated bool
-	// unclear and unclearBytes count the reports that wait for a person.
+	// The number and total size of the reports that a person still has to decide.
 	unclear, unclearBytes int64
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/palisade/palisade/internal/files"
 )
 
-// ErrDamaged is the error for a file of a Store that is not valid JSON. If another node has an intact copy, that soon replaces it.
+// ErrDamaged is the error for a file of a Store that is not valid JSON. Replication repairs the file if a copy is intact.
 var ErrDamaged = errors.New("the file is damaged")
 
 // Dir is a directory of files. It lists them once, so nothing else may change it. Its methods are safe for concurrent use.
@@ -64,7 +64,7 @@ func (d *Dir) ReadJSON(name string, v any) error {
 	return err
 }
 
-// read returns a file with its content, which it also does with ErrDamaged.
+// read returns a file's version and content. Both are set even if the error is ErrDamaged.
 func (d *Dir) read(name string) (File, []byte, error) {
 	d.writing.Lock()
 	defer d.writing.Unlock()
@@ -139,7 +139,7 @@ func (d *Dir) Remove(name string) error {
 	return d.change(name, func(old, _ File) error { return d.remove(old) })
 }
 
-// change calls do with the present and the next version of a file, while nothing else changes the directory.
+// change takes the write lock, and passes the file's current version and a newer one to the callback.
 func (d *Dir) change(name string, do func(old, next File) error) error {
 	d.writing.Lock()
 	defer d.writing.Unlock()
@@ -158,7 +158,7 @@ func (d *Dir) nextVersion() int64 {
 	return max(now, d.summary().newest+1) // the clock may have been set back
 }
 
-// write lets create write a version of a file, and deletes the version before it. The caller holds writing, as for remove and erase.
+// write stores a version of a file through the callback, and deletes the old version. Like remove and erase, it needs the write lock.
 func (d *Dir) write(f File, create func(path string) error) error {
 	old, err := d.entry(f.Name)
 	if err != nil {

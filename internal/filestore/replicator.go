@@ -34,7 +34,7 @@ type Options struct {
 	Log           *slog.Logger
 }
 
-// Replicator keeps the durable files that this node has on enough other nodes.
+// Replicator copies this node's durable files to other nodes, until three nodes have each file.
 type Replicator struct {
 	opts   Options
 	stores map[string]*Store
@@ -216,7 +216,7 @@ func (r *Replicator) confirm(o offer, node string) {
 	r.confirmed[o.shard][node] = confirmation{o.Digest, time.Now()}
 }
 
-// keepConfirmations forgets those of all other nodes, which may delete their copies.
+// keepConfirmations keeps only the confirmations of the given nodes, because any other node may delete its copy.
 func (r *Replicator) keepConfirmations(s shard, nodes []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

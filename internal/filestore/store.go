@@ -69,7 +69,7 @@ func (s *Store) Orphans(silent ...string) (map[string]*Dir, error) {
 	return dirs, err
 }
 
-// Newest returns the highest version of a file. Of several copies, that with the highest one is the most complete.
+// Newest returns the highest version of a file. The copy with the highest value is the most up to date.
 func (d *Dir) Newest() int64 { return d.summary().newestFile }
 
 // all returns the directories that are not empty, by origin.
@@ -219,7 +219,7 @@ func (d *Dir) clear(digest uint64) error {
 	return nil
 }
 
-// eraseOldTombstones ignores errors: a tombstone that stays does no harm.
+// eraseOldTombstones deletes tombstones older than keepTombstones. It ignores errors, because a leftover tombstone does no harm.
 func (s *Store) eraseOldTombstones() {
 	dirs, _ := s.all()
 	for _, d := range dirs {

@@ -77,7 +77,7 @@ func AskAll[Q, A any](ctx context.Context, f Fleet, question fsm.Question[Q, A],
 	return answers, silent, nil
 }
 
-// Reports sends a query to all nodes, and returns the reports that come within a limit, by node. A limit of 0 is AskTimeout.
+// Reports sends a query to all nodes, and returns their reports by node id. It waits for limit or AskTimeout, whichever is longer.
 func (f Fleet) Reports(ctx context.Context, q fsm.Query, limit time.Duration) (reports map[string]*fsm.Report, silent []wire.SilentNode) {
 	reports = map[string]*fsm.Report{}
 	for _, r := range f.s.Gather(ctx, f.s.Opts.Backend.Members(), q, max(limit, f.s.Opts.AskTimeout), nil) {
