@@ -8,13 +8,11 @@ import (
 	"maps"
 	"reflect"
 	"sync"
-	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/pki"
 )
@@ -233,48 +231,10 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 			w.plan.add(stageFleet, f.Name+" "+l.Name, m.afterLoad(l.Run))
 		}
 		for _, l := range p.Leading {
-			w.plan.add(stageFleet, f.Name+" "+l.Name, func(ctx context.Context) error {
-				return whileLeading(ctx, m.leads, func(ctx context.Context) error {
-					for !m.cluster.Status().CaughtUp { // a new leader may still have to apply log entries of its predecessor
-						if !loop.Sleep(ctx, catchUpPause) {
-							return nil
-						}
-					}
-					return l.Run(ctx)
-				})
-			})
+			w.plan.add(stageFleet, f.Name+" "+l.Name, m.asLeader(l.Run))
 		}
 	}
 	return out
-}
-
-// catchUpPause is the interval at which a new leader checks whether its state is complete.
-const catchUpPause = 100 * time.Millisecond
-
-// lookForLead is the interval at which a node checks whether it is the leader.
-const lookForLead = 2 * time.Second
-
-// whileLeading runs a loop whenever this node is the leader, until ctx ends. A loop that returns nil early is started again when this node
-// becomes the leader the next time.
-func whileLeading(ctx context.Context, leads func() bool, run func(context.Context) error) error {
-	for ctx.Err() == nil {
-		if !leads() {
-			loop.Sleep(ctx, lookForLead)
-			continue
-		}
-		leading, end := context.WithCancel(ctx)
-		go func() {
-			defer end()
-			for leads() && loop.Sleep(leading, lookForLead) {
-			}
-		}()
-		if err := run(leading); err != nil && leading.Err() == nil {
-			end()
-			return err
-		}
-		<-leading.Done()
-	}
-	return nil
 }
 
 // secrets implements feature.Secrets with the seal key of the fleet.
