@@ -1,0 +1,220 @@
+package nodereport
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
+)
+
+const (
+	// checkEvery is how often the leader looks for missing reports, and so how often it asks nodes of earlier releases.
+	checkEvery   = 5 * time.Second
+	overdueAfter = Interval + askTimeout
+	retryEvery   = 10 * time.Second // for a node that does not answer
+	// reportingFormat is the first format whose releases send reports.
+	reportingFormat = 8
+)
+
+// Entry is what the leader knows of a node.
+type Entry struct {
+	// Report is the node's last report, nil if this leader has had none. It must not be changed.
+	Report *fsm.Report
+	// Questions are those that Report answers, by topic.
+	Questions map[string][]byte
+	// SilentSince is when the node stopped answering, by the voters' clocks. If it is not zero, Report is outdated, and Err has the cause.
+	SilentSince time.Time
+	Err         error
+
+	keys    *[]Key    // sorted; nil if the node has named none
+	updated time.Time // when a report came or a call failed
+}
+
+// Current reports whether Report shows the node as it is. Otherwise the node's condition is unknown.
+func (e Entry) Current() bool { return e.Report != nil && e.Err == nil }
+
+func newEntry(report *fsm.Report, questions map[string][]byte) Entry {
+	return Entry{Report: report, Questions: questions, keys: askKeys.Answer(report), updated: time.Now()}
+}
+
+// receive keeps a report that a node has sent.
+func (x *Exchange) receive(_ context.Context, e envelope) *struct{} {
+	if n, known := x.opts.View().Node(e.Node); !known || !n.Member() {
+		return nil
+	}
+	entry := newEntry(&e.Report, e.Questions)
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.entries[e.Node] = entry
+	for _, topic := range e.Changed {
+		loop.Wake(x.arrivals[topic])
+	}
+	return nil
+}
+
+// Collect runs while this node leads. It asks each node once, and then only those whose reports do not come.
+func (x *Exchange) Collect(ctx context.Context) error {
+	x.mu.Lock()
+	clear(x.entries)
+	complete := x.complete
+	x.mu.Unlock()
+	x.fetch(ctx, x.overdue(), x.sections)
+	close(complete)
+	for loop.SleepUntilTick(ctx, checkEvery) {
+		x.fetch(ctx, x.overdue(), x.sections)
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.entries, x.complete = map[string]Entry{}, make(chan struct{})
+	return nil
+}
+
+// overdue returns the nodes that the leader must ask. It also forgets retired nodes.
+func (x *Exchange) overdue() (nodes []string) {
+	view, dead := x.opts.View(), map[string]bool{}
+	for _, m := range x.opts.Members() {
+		dead[m.ID] = !m.Alive
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for n := range view.Members() {
+		e, maxAge := x.entries[n.ID], overdueAfter
+		switch {
+		case n.Format < reportingFormat:
+			maxAge = 0
+		case e.Err != nil:
+			maxAge = retryEvery
+		case dead[n.ID]:
+			maxAge = checkEvery
+		}
+		if time.Since(e.updated) >= maxAge {
+			nodes = append(nodes, n.ID)
+		}
+	}
+	maps.DeleteFunc(x.entries, func(id string, _ Entry) bool {
+		n, known := view.Node(id)
+		return !known || !n.Member()
+	})
+	return nodes
+}
+
+// fetch asks nodes for their reports, all at the same time.
+func (x *Exchange) fetch(ctx context.Context, nodes []string, sections []Section) {
+	if len(nodes) == 0 {
+		return
+	}
+	queryFor, began := join(x.opts.View(), sections), time.Now()
+	var calls sync.WaitGroup
+	for _, node := range nodes {
+		query := queryFor(node)
+		calls.Go(func() {
+			switch report, err := x.ask(ctx, node, query); {
+			case err == nil:
+				entry := newEntry(&report, query.Questions)
+				x.mu.Lock()
+				defer x.mu.Unlock()
+				x.entries[node] = entry
+			case ctx.Err() == nil:
+				x.markSilent(node, began, err)
+			}
+		})
+	}
+	calls.Wait()
+}
+
+// markSilent notes a failed call, unless the node has reported since the call began.
+func (x *Exchange) markSilent(node string, began time.Time, err error) {
+	now := x.opts.Now()
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	e := x.entries[node]
+	if e.updated.After(began) {
+		return
+	}
+	if e.Err == nil {
+		e.SilentSince = now
+	}
+	e.Err, e.updated = err, time.Now()
+	x.entries[node] = e
+}
+
+// Latest returns an entry for each member, for a loop of the leader that reads a section. It first asks the nodes in refresh, and those
+// whose last report is from before the section was needed; it skips silent nodes. A node that does not lead has no reports, and asks all.
+func (x *Exchange) Latest(ctx context.Context, section Section, refresh ...string) map[string]Entry {
+	leads := x.opts.Leader() == x.opts.Node
+	if leads {
+		select {
+		case <-x.completed():
+		case <-ctx.Done():
+		}
+	}
+	refresh = slices.Sorted(slices.Values(refresh))
+	queryFor, entries := section(x.opts.View()), x.ofMembers()
+	var ask []string
+	for node, e := range entries {
+		_, named := slices.BinarySearch(refresh, node)
+		outdated := named || !e.covers(queryFor(node))
+		if !leads || outdated && e.Err == nil {
+			ask = append(ask, node)
+		}
+	}
+	if len(ask) == 0 {
+		return entries
+	}
+	x.fetch(ctx, ask, append(slices.Clip(x.sections), section))
+	return x.ofMembers()
+}
+
+// covers reports whether the node was asked about all topics of a query.
+func (e Entry) covers(q fsm.Query) bool {
+	for topic := range q.Questions {
+		if _, asked := e.Questions[topic]; !asked {
+			return false
+		}
+	}
+	return true
+}
+
+func (x *Exchange) completed() <-chan struct{} {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.complete
+}
+
+func (x *Exchange) ofMembers() map[string]Entry {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	all := make(map[string]Entry, len(x.entries))
+	for n := range x.opts.View().Members() {
+		all[n.ID] = x.entries[n.ID]
+	}
+	return all
+}
+
+// Answers returns the answers to a question in the current reports, by node.
+func Answers[Q, A any](entries map[string]Entry, question fsm.Question[Q, A]) map[string]*A {
+	answers := map[string]*A{}
+	for node, e := range entries {
+		if !e.Current() {
+			continue
+		}
+		if a := question.Answer(e.Report); a != nil {
+			answers[node] = a
+		}
+	}
+	return answers
+}
+
+// Arrivals returns a channel that gets a value when a node has reported early because of a topic; see Changed. Each topic has one reader.
+func (x *Exchange) Arrivals(topic string) chan struct{} {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.arrivals[topic] == nil {
+		x.arrivals[topic] = make(chan struct{}, 1)
+	}
+	return x.arrivals[topic]
+}
