@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/agent/watchdog"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/nodereport"
 )
 
 // answers maps topics to the functions that answer other nodes' questions.
@@ -23,7 +24,8 @@ func (a answers) Answer(ctx context.Context, log *slog.Logger, questions map[str
 	var out map[string][]byte
 	for topic, body := range questions {
 		answer, known := a[topic]
-		if !known || len(body) > fsm.MaxQuestionBytes {
+		tooLong := len(body) > fsm.MaxQuestionBytes && topic != nodereport.Topic
+		if !known || tooLong {
 			continue
 		}
 		given, err := answer(ctx, body)

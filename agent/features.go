@@ -161,11 +161,12 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 	limits := &objectLimits{view: m.store.View, byKind: map[string]int{}}
 	out.screens, out.checks = append(out.screens, limits.screen), append(out.checks, limits.problem())
 	out.files = w.newReplicator(out)
+	maps.Copy(out.answers, w.reports.Answers())
 	for _, f := range w.cfg.Features {
 		p := f.New(feature.Node{
 			ID: w.cfg.Node.ID, DataDir: w.cfg.DataDir, Log: w.log.With("room", f.Name), Metrics: w.metrics,
 			View: m.store.View, Watch: m.store.Watch, Propose: m.cluster.Propose, Ask: m.cluster.Ask, Now: m.now,
-			CaughtUp: m.caughtUp, Secrets: m.secrets,
+			CaughtUp: m.caughtUp, Secrets: m.secrets, Reports: w.reports,
 			Doubt: w.doubt, Leaderless: m.cluster.Leaderless,
 			Guests: h.enforcer.Guests, Links: h.links, Logged: w.logged, Publish: publish,
 			Discarded: func(ctx context.Context, vm string) ([]feature.Discarded, error) {
@@ -180,6 +181,7 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 		})
 		maps.Copy(out.answers, p.Answers)
 		maps.Copy(limits.byKind, p.MaxObjects)
+		w.reports.Add(p.Reported)
 		out.files.Add(p.Stores, p.Blobs)
 		out.routes = append(out.routes, p.Routes...)
 		out.private = append(out.private, p.Private...)

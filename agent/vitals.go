@@ -17,10 +17,8 @@ import (
 // newWatchdog creates the checks of this node. All parts that the checks ask must exist.
 func (w *wiring) newWatchdog(h *host, more []feature.Problem) *watchdog.Watchdog {
 	m, v, reg := w.member, &w.vitals, w.metrics
-	agreement := &watchdog.Agreement{Node: w.cfg.Node.ID, Store: m.store, Status: m.cluster.Status, Ask: m.cluster.Ask}
-	w.plan.add(stageFleet, "agreement", agreement.Run)
 	v.Status, v.Members, v.Health, v.Halted = m.cluster.Status, m.cluster.Members, m.cluster.Health, m.store.Halted
-	v.ClockOffset, v.Certificate, v.StateDiffers = m.clock.Offset, m.certificateLife, agreement.Warning
+	v.ClockOffset, v.Certificate = m.clock.Offset, m.certificateLife
 	v.Applied = func() uint64 { return m.store.View().Index() }
 	v.TokensEnding = func(now time.Time) string { return watchdog.TokensEnding(m.store.View(), now) }
 	v.SetAside = func() string { return asideWarning(m.cluster.Status().Aside) }
@@ -64,6 +62,7 @@ func (w *wiring) newWatchdog(h *host, more []feature.Problem) *watchdog.Watchdog
 		m.clock.Refresh(ctx)
 		h.flowtables.Refresh(ctx)
 	})
+	out.Changed = func() { w.reports.Changed("problems") }
 	w.plan.add(stageFleet, "watchdog", out.Run)
 	return out
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/configtype"
 	"github.com/palisade/palisade/internal/logs"
+	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/web"
 )
 
@@ -27,6 +28,7 @@ import (
 type wiring struct {
 	*Agent
 	member  *member
+	reports *nodereport.Exchange
 	plan    plan            // what runs
 	vitals  watchdog.Vitals // functions that the watchdog calls; each step sets those of its own parts
 	metrics *prometheus.Registry
@@ -61,6 +63,7 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 	if err != nil {
 		return nil, err
 	}
+	w.reports = w.newExchange()
 	features := w.newFeatures(h, t)
 	hooks.screen = features.screen
 	observer, err := w.newObserver(h, features)

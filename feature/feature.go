@@ -19,6 +19,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/restrict"
 )
 
@@ -120,6 +121,8 @@ type Node struct {
 	Propose func(ctx context.Context, c fsm.Command) (fsm.Result, error)
 	// Ask asks another node; see fsm.Question.
 	Ask func(ctx context.Context, node string, q fsm.Query) (fsm.Report, error)
+	// Reports has, on the leader, the last report of each node. Loops read these reports instead of asking all nodes; see Parts.Reported.
+	Reports *nodereport.Exchange
 	// Now returns the time by the voters' clocks, as far as it is known. Take the times that you put into the state from Now: other nodes act
 	// by them, and this node's own clock may be wrong.
 	Now func() time.Time
@@ -199,6 +202,7 @@ type Parts struct {
 	Stores       []*filestore.Store // the agent keeps their files, and Blobs, on three nodes and in backups
 	Blobs        []filestore.Blobs
 	Answers      map[string]fsm.Answerer
+	Reported     nodereport.Contribution // which of the Answers each node sends to the leader by itself
 	Problems     []Problem
 	Routes       []httpapi.Route
 	VMDetail     *httpapi.VMDetail // what the API's answers about a single VM have under the feature's name

@@ -40,6 +40,8 @@ type Clock struct {
 	reached  time.Duration // lower bound of the fleet's time, relative to this node's clock
 	bound    time.Duration // upper bound
 	voters   map[string]reading
+	followed time.Time     // when Follow last stood in for a measurement
+	offset   time.Duration // what Follow has found, see Offset
 }
 
 // reading says by how much a voter's clock is ahead of this node's, at least and at most.
@@ -99,6 +101,9 @@ const offsetTrust = 5 * time.Minute
 func (c *Clock) Offset() (time.Duration, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.followed.After(c.measured) && steady(c.followed, time.Now(), offsetTrust) {
+		return c.offset, true
+	}
 	if c.measured.IsZero() || len(c.voters) == 0 || !steady(c.measured, time.Now(), offsetTrust) {
 		return 0, false
 	}
@@ -111,10 +116,32 @@ func (c *Clock) Offset() (time.Duration, bool) {
 	return -(middles[(n-1)/2] + middles[n/2]) / 2, true
 }
 
-// Refresh measures the clocks unless that was done in the last 30 seconds. It takes at most a quarter of a second, and as long again if
-// another measurement is under way.
+// Follow takes the fleet's time from a reply of the leader that has just come, to a call that began at sent. It spares the voters a call
+// from every node. Voters ignore it: they may have to stamp commands, and so measure by themselves.
+func (c *Clock) Follow(sent time.Time, reply *fsm.Report) {
+	now := time.Now()
+	if !reply.ClockKnown || !steady(sent, now, answerTimeout) {
+		return
+	}
+	if slices.ContainsFunc(c.members(), func(m fsm.Member) bool { return m.Self && m.Voter }) {
+		return
+	}
+	halfway := sent.Add(now.Sub(sent) / 2).Round(0)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.followed, c.offset = now, halfway.Sub(reply.At)+reply.ClockOffset
+}
+
+// followTrust is how long a call of Follow replaces measurements. It covers an election.
+const followTrust = 2 * time.Minute
+
+// Refresh measures the clocks unless that was done in the last 30 seconds, or Follow keeps the time. It takes at most a quarter of a
+// second, and as long again if another measurement is under way.
 func (c *Clock) Refresh(ctx context.Context) {
-	if !c.fresh(measureInterval) {
+	c.mu.Lock()
+	following := steady(c.followed, time.Now(), followTrust)
+	c.mu.Unlock()
+	if !following && !c.fresh(measureInterval) {
 		c.Measure(ctx, time.Time{})
 	}
 }

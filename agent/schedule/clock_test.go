@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -135,4 +136,32 @@ func TestTheClockOfANodeIsComparedWithTheMedian(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestANonVoterTakesTheTimeFromTheLeadersReplies(t *testing.T) {
+	for _, voter := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			calls := 0
+			members := func() []fsm.Member {
+				return []fsm.Member{{ID: "n1", Voter: true}, {ID: "n2", Self: true, Voter: voter}}
+			}
+			c := NewClock(members, func(context.Context, string, fsm.Query) (fsm.Report, error) {
+				calls++
+				return fsm.Report{At: time.Now()}, nil
+			})
+			// The leader is a minute ahead of this node, and an hour ahead of the fleet.
+			c.Follow(time.Now(), &fsm.Report{At: time.Now().Add(time.Minute), ClockOffset: time.Hour, ClockKnown: true})
+			c.Refresh(t.Context())
+			offset, known := c.Offset()
+			if followed := calls == 0 && known && offset == 59*time.Minute; followed == voter {
+				t.Errorf("voter: %t; %d calls, offset %s", voter, calls, offset)
+			}
+			calls = 0
+			time.Sleep(followTrust + time.Second)
+			c.Refresh(t.Context())
+			if offset, _ := c.Offset(); calls != 1 || offset != 0 {
+				t.Errorf("without replies: %d calls, offset %s", calls, offset)
+			}
+		})
+	}
 }

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	agreementInterval = 30 * time.Second // between two comparisons, which cost one call each
-	agreementTimeout  = 5 * time.Second  // for the leader's answer, and for this node to reach the leader's log index
+	agreementInterval = 20 * time.Second // between two comparisons
+	agreementTimeout  = 5 * time.Second  // for this node to reach the leader's log index
 )
 
 // Agreement compares this node's state with the leader's state at the same log index. The states differ only after a bug, a memory error or
@@ -46,18 +46,18 @@ func (a *Agreement) Warning() string {
 // compare compares the states once. It gives up if this node is already past the leader's log index, which is usual in a fleet with many
 // writes.
 func (a *Agreement) compare(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, agreementTimeout)
-	defer cancel()
 	leader := a.Status().Leader
 	if leader == "" || leader == a.Node {
 		return
 	}
-	view := a.Store.View()
-	feed := a.Store.Watch(view.Index())
 	rep, err := a.Ask(ctx, leader, fsm.Query{})
-	if err != nil || rep.Hash == "" {
+	if err != nil || rep.Hash == "" || rep.Node == a.Node {
 		return // other checks report a leader that doesn't answer
 	}
+	ctx, cancel := context.WithTimeout(ctx, agreementTimeout)
+	defer cancel()
+	view := a.Store.View()
+	feed := a.Store.Watch(view.Index())
 	for view.Index() < rep.Applied {
 		if view, _, err = feed.Next(ctx); err != nil {
 			return
@@ -71,6 +71,6 @@ func (a *Agreement) compare(ctx context.Context) {
 	a.differs = ""
 	if mine := view.Hash(); mine != rep.Hash {
 		a.differs = fmt.Sprintf("at log index %d the state of this node is %.16s, that of the leader %s is %.16s",
-			rep.Applied, mine, leader, rep.Hash)
+			rep.Applied, mine, rep.Node, rep.Hash)
 	}
 }

@@ -23,6 +23,9 @@ const interval = time.Second
 // Watchdog regularly checks this node's health. It reports when a problem begins and ends: in the log, in metrics and in the node's
 // reports. It repairs nothing.
 type Watchdog struct {
+	// Changed is called when a problem has begun or ended. It may be replaced before Run, and must not block.
+	Changed func()
+
 	log     *slog.Logger
 	checks  []feature.Problem
 	refresh func(ctx context.Context) // updates what the checks read; may take a moment
@@ -38,7 +41,7 @@ type Watchdog struct {
 // moment.
 func New(log *slog.Logger, reg prometheus.Registerer, checks []feature.Problem, refresh func(context.Context)) *Watchdog {
 	w := &Watchdog{
-		log: log, checks: checks, refresh: refresh, begun: map[string]time.Time{}, open: map[string]fsm.Problem{},
+		log: log, checks: checks, refresh: refresh, begun: map[string]time.Time{}, open: map[string]fsm.Problem{}, Changed: func() {},
 		gauge: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "palisade_problem",
 			Help: "1 while the node has the problem, by its code; see docs/problems.md."}, []string{"code", "severity"}),
 	}
@@ -54,7 +57,7 @@ func (w *Watchdog) Run(ctx context.Context) error {
 	for {
 		w.refresh(ctx)
 		w.look(ctx, time.Now())
-		if !loop.Sleep(ctx, interval) {
+		if !loop.SleepUntilTick(ctx, interval) {
 			return nil
 		}
 	}
@@ -89,6 +92,7 @@ func (w *Watchdog) tell(ctx context.Context, c feature.Problem, begun time.Time,
 		return
 	}
 	w.gauge.WithLabelValues(c.Code, string(c.Severity)).Set(1)
+	w.Changed()
 	level := slog.LevelWarn
 	if c.Severity == fsm.Critical {
 		level = slog.LevelError
@@ -105,6 +109,7 @@ func (w *Watchdog) end(c feature.Problem, now time.Time) {
 	w.mu.Unlock()
 	if reported {
 		w.gauge.WithLabelValues(c.Code, string(c.Severity)).Set(0)
+		w.Changed()
 		w.log.Info("a problem has ended", "code", c.Code, "after", now.Sub(begun).Round(time.Second))
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/nodereport"
 )
 
 // Fleet is the replicated state and the other nodes, such as an apitest.Fleet.
@@ -38,6 +39,9 @@ func Node(f Fleet, n feature.Node) feature.Node {
 	}
 	if n.Now == nil {
 		n.Now = time.Now
+	}
+	if n.Reports == nil { // without a leader it asks the nodes at each reading, so tests need not wait for reports
+		n.Reports = nodereport.New(nodereport.Options{Node: n.ID, View: n.View, Ask: n.Ask, Now: n.Now, Leader: func() string { return "" }})
 	}
 	if n.Doubt == nil {
 		n.Doubt = func() string { return "" }
