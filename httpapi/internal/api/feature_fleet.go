@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -10,7 +11,27 @@ import (
 )
 
 // Fleet gives the handler of a feature's route access to the state and to the other nodes.
-type Fleet struct{ s *Shared }
+type Fleet struct {
+	s    *Shared
+	only *[]string // sorted; nil: all nodes
+}
+
+// Only returns a Fleet in which AskAll and Reports ask only these nodes.
+func (f Fleet) Only(nodes []string) Fleet {
+	f.only = new(slices.Sorted(slices.Values(nodes)))
+	return f
+}
+
+func (f Fleet) members() []fsm.Member {
+	all := f.s.Opts.Backend.Members()
+	if f.only == nil {
+		return all
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(m fsm.Member) bool {
+		_, chosen := slices.BinarySearch(*f.only, m.ID)
+		return !chosen
+	})
+}
 
 // Closing returns a channel that is closed when the server ends. Handlers that wait for something then answer at once.
 func (f Fleet) Closing() <-chan struct{} { return f.s.Closing }
@@ -61,8 +82,11 @@ func AskAll[Q, A any](ctx context.Context, f Fleet, question fsm.Question[Q, A],
 	if node != "" && len(f.s.Member(node)) == 0 {
 		return nil, nil, Refuse(wire.CodeNotFound, "there is no node %s", Echo(node))
 	}
+	if node != "" {
+		f = f.Only([]string{node})
+	}
 	silent = []wire.SilentNode{}
-	for _, r := range f.s.Ask(ctx, question.Ask(q), node) {
+	for _, r := range f.s.Gather(ctx, f.members(), question.Ask(q), f.s.Opts.AskTimeout, nil) {
 		a := question.Answer(&r.Report)
 		switch {
 		case a != nil:
@@ -80,7 +104,7 @@ func AskAll[Q, A any](ctx context.Context, f Fleet, question fsm.Question[Q, A],
 // Reports sends a query to all nodes, and returns their reports by node id. It waits for limit or AskTimeout, whichever is longer.
 func (f Fleet) Reports(ctx context.Context, q fsm.Query, limit time.Duration) (reports map[string]*fsm.Report, silent []wire.SilentNode) {
 	reports = map[string]*fsm.Report{}
-	for _, r := range f.s.Gather(ctx, f.s.Opts.Backend.Members(), q, max(limit, f.s.Opts.AskTimeout), nil) {
+	for _, r := range f.s.Gather(ctx, f.members(), q, max(limit, f.s.Opts.AskTimeout), nil) {
 		if r.Ok {
 			reports[r.Member.ID] = &r.Report
 		} else {
@@ -91,7 +115,7 @@ func (f Fleet) Reports(ctx context.Context, q fsm.Query, limit time.Duration) (r
 }
 
 // Fleet returns the server as features see it.
-func (s *Shared) Fleet() Fleet { return Fleet{s} }
+func (s *Shared) Fleet() Fleet { return Fleet{s: s} }
 
 type fleetKey struct{}
 

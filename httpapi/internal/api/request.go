@@ -170,7 +170,7 @@ func (s *Shared) Propose(ctx context.Context, in WriteInput, op fsm.Op, fields F
 	if in.DryRun {
 		return fsm.Result{}, s.Preview(ctx, op, in.force, fields)
 	}
-	if _, adds := op.(fsm.AddBlock); (adds || canWiden(op)) && !(Fleet{s}).Answered(ctx, in.Key) {
+	if _, adds := op.(fsm.AddBlock); (adds || canWiden(op)) && !(Fleet{s: s}).Answered(ctx, in.Key) {
 		if p := s.NewMistakeCheck(ctx, s.Opts.Backend.View()).Refusal(op, in.force, func() Fields { return fields }); p != nil {
 			return fsm.Result{}, p
 		}

@@ -25,7 +25,7 @@ const announceWait = time.Second
 
 // Announce makes routers discard the packets that a block stops. The block is written already, so an error is a warning in the answer.
 func (s *Shared) Announce(ctx context.Context, b *fsm.Block, out *wire.Block) {
-	if err := s.Opts.Upstream.Announce(ctx, Fleet{s}, b); err != nil {
+	if err := s.Opts.Upstream.Announce(ctx, Fleet{s: s}, b); err != nil {
 		warning := "no router outside of the fleet was told of the block: " + err.Error()
 		if out.Warning != "" {
 			warning += "; " + out.Warning
@@ -33,7 +33,7 @@ func (s *Shared) Announce(ctx context.Context, b *fsm.Block, out *wire.Block) {
 		out.Warning = warning
 		return
 	}
-	out.Upstream = s.Opts.Upstream.Routes(ctx, Fleet{s}, b, announceWait)
+	out.Upstream = s.Opts.Upstream.Routes(ctx, Fleet{s: s}, b, announceWait)
 }
 
 // noUpstream is the Upstream of a server without one.

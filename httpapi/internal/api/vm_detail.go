@@ -37,7 +37,7 @@ func Detail[T any](describe func(ctx context.Context, f Fleet, vm *fsm.VM) *T, l
 // Detail adds the documents of all features to the answer about a VM.
 func (s *Shared) Detail(ctx context.Context, vm *fsm.VM, out *wire.VM) {
 	for _, name := range slices.Sorted(maps.Keys(s.Opts.VMDetails)) {
-		document := s.Opts.VMDetails[name].add(ctx, Fleet{s}, vm, out)
+		document := s.Opts.VMDetails[name].add(ctx, Fleet{s: s}, vm, out)
 		if document == nil {
 			continue
 		}
