@@ -108,9 +108,13 @@ func (r *Replicator) replicate(ctx context.Context, name string) {
 		if errors.Is(err, errCopying) {
 			continue
 		}
+		var next <-chan time.Time
+		if store == nil || err != nil || !store.empty() {
+			next = time.After(roundEvery)
+		}
 		select {
 		case <-changed:
-		case <-time.After(roundEvery):
+		case <-next:
 		case <-ctx.Done():
 		}
 	}

@@ -53,11 +53,17 @@ func NewStore(dataDir, node string, spec Spec) *Store {
 // Own returns the files of this node.
 func (s *Store) Own() (*Dir, error) { return s.dir(s.node) }
 
+// Copies returns the copies of other nodes' files, by origin.
+func (s *Store) Copies() (map[string]*Dir, error) {
+	dirs, err := s.all()
+	delete(dirs, s.node)
+	return dirs, err
+}
+
 // Orphans returns, by origin, the copies whose origin is down, retired or among the silent ones. This node answers for them, and may
 // change them.
 func (s *Store) Orphans(silent ...string) (map[string]*Dir, error) {
-	dirs, err := s.all()
-	delete(dirs, s.node)
+	dirs, err := s.Copies()
 	if len(dirs) == 0 {
 		return nil, err
 	}
@@ -86,6 +92,11 @@ func (s *Store) all() (map[string]*Dir, error) {
 		}))
 	}
 	return dirs, err
+}
+
+func (s *Store) empty() bool {
+	dirs, err := s.all()
+	return len(dirs) == 0 && err == nil
 }
 
 func (s *Store) dir(origin string) (*Dir, error) {
