@@ -49,7 +49,11 @@ func (a *alone) CanSend(context.Context, struct{}) *bool {
 }
 
 func (a *alone) run(ctx context.Context) error {
+	wait := a.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == kindRule })
 	for loop.Sleep(ctx, aloneEvery) {
+		if !needed(a.node.View()) {
+			wait(ctx, 0)
+		}
 		a.look(ctx, a.node.Now())
 	}
 	return nil
@@ -62,7 +66,7 @@ func (a *alone) look(ctx context.Context, now time.Time) {
 		return
 	}
 	view := a.node.View()
-	if !needed(view) {
+	if !needed(view) || !*a.CanSend(ctx, struct{}{}) { // otherwise every node would ask every other
 		return
 	}
 	since := a.leaderlessSince(ctx)

@@ -11,10 +11,11 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/nodereport"
 )
 
 const (
-	askEvery   = 10 * time.Second
+	readEvery  = 10 * time.Second
 	askTimeout = 3 * time.Second
 	// silentAfter is how long a node may be silent before that is a problem. A restart of its agent takes less.
 	silentAfter = 30 * time.Second
@@ -23,12 +24,12 @@ const (
 	provenAfter = 11 * time.Minute
 )
 
-// watch asks all nodes for their problems and their load while a rule needs them. It runs on the leader.
+// watch reads the problems and the load of the nodes from their reports, while a rule needs them. It runs on the leader.
 type watch struct {
 	node feature.Node
 
 	mu    sync.Mutex
-	round int // number of times that the nodes were asked
+	round int // number of times that the reports were read
 	nodes condition
 }
 
@@ -49,22 +50,22 @@ func (w *watch) Latest() (condition, int) {
 	return w.nodes, w.round
 }
 
-// Run asks until ctx ends.
+// Run reads until ctx ends.
 func (w *watch) Run(ctx context.Context) error {
-	w.set(nil)
-	for {
-		if needed(w.node.View()) {
-			now, _ := w.Latest()
-			next := w.ask(ctx, now)
-			if ctx.Err() == nil {
-				w.set(next)
-			}
-		}
-		if !loop.Sleep(ctx, askEvery) {
+	defer w.set(nil)
+	wait := w.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == kindRule })
+	for ctx.Err() == nil {
+		if !needed(w.node.View()) {
 			w.set(nil)
-			return nil
+			wait(ctx, 0)
+			continue
 		}
+		if next := w.read(ctx); ctx.Err() == nil {
+			w.set(next)
+		}
+		loop.SleepUntilTick(ctx, readEvery)
 	}
+	return nil
 }
 
 // set replaces the answers; nil forgets them.
@@ -86,20 +87,18 @@ func needed(view *fsm.View) bool {
 	return false
 }
 
-// ask asks all nodes at the same time.
-func (w *watch) ask(ctx context.Context, previous condition) condition {
-	answers := condition{}
-	w.node.AskEach(ctx, askTimeout, askLoad.Ask(struct{}{}), func(id string, report *fsm.Report, err error) {
-		c := nodeCondition{heard: true, problems: report.Problems, load: askLoad.Answer(report)}
-		if err != nil {
-			c = previous[id]
-			if c.silent.IsZero() {
-				c.silent = w.node.Now()
-			}
+func loadSection() nodereport.Section { return nodereport.While(needed, askLoad.Ask(struct{}{})) }
+
+func (w *watch) read(ctx context.Context) condition {
+	all := condition{}
+	for id, e := range w.node.Reports.Latest(ctx, loadSection()) {
+		c := nodeCondition{silent: e.SilentSince}
+		if e.Report != nil {
+			c.heard, c.problems, c.load = true, e.Report.Problems, askLoad.Answer(e.Report)
 		}
-		answers[id] = c
-	})
-	return answers
+		all[id] = c
+	}
+	return all
 }
 
 const (

@@ -20,8 +20,7 @@ const askOlderLoad = fsm.Question[struct{}, Load](askLoad)
 // ask lets the leader ask all nodes once.
 func (l *leader) ask(t *testing.T) {
 	t.Helper()
-	earlier, _ := l.nodes.Latest()
-	l.nodes.set(l.nodes.ask(t.Context(), earlier))
+	l.nodes.set(l.nodes.read(t.Context()))
 }
 
 func TestProblemsAreToldWhenTheyBeginAndEnd(t *testing.T) {

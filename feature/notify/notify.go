@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/configtype"
+	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/outbound"
 	"github.com/palisade/palisade/internal/series"
 )
@@ -59,10 +60,11 @@ func New() feature.Feature {
 		add(askHandled.By(s.Handled))
 		add(askCanSend.By(a.CanSend))
 		return feature.Parts{
-			Samples: t.take,
-			Loops:   []feature.Loop{{Name: "heartbeat", Run: h.run}, {Name: "alone", Run: a.run}},
-			Leading: []feature.Loop{{Name: "nodes", Run: w.Run}, {Name: "decide", Run: d.Run}, {Name: "send", Run: s.Run}},
-			Answers: answers,
+			Samples:  t.take,
+			Loops:    []feature.Loop{{Name: "heartbeat", Run: h.run}, {Name: "alone", Run: a.run}},
+			Leading:  []feature.Loop{{Name: "nodes", Run: w.Run}, {Name: "decide", Run: d.Run}, {Name: "send", Run: s.Run}},
+			Answers:  answers,
+			Reported: nodereport.Contribution{Sections: []nodereport.Section{loadSection()}},
 			Problems: []feature.Problem{{
 				Code: "notify_failing", Severity: fsm.Warning,
 				Advice: "See palisade notify sent, and try the gateway with palisade notify test. Then send again what was given up: palisade notify retry --all.",

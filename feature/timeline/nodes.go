@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -25,8 +26,9 @@ const (
 )
 
 const (
-	askEvery   = 15 * time.Second
-	askTimeout = 3 * time.Second
+	readEvery = nodereport.Interval
+	// restartTime is how long a node may be silent because its agent restarts.
+	restartTime = 15 * time.Second
 	// leastOutage is longer than an election, and than the time between two log entries of a leader that has nothing to write.
 	leastOutage = 30 * time.Second
 	// provenAfter is how long an agent may need to report a problem that was there before it started.
@@ -54,6 +56,8 @@ type outage struct {
 // askRun asks a node about the present run of its agent.
 const askRun fsm.Question[struct{}, agentRun] = "agent_run"
 
+func runSection() nodereport.Section { return nodereport.Always(askRun.Ask(struct{}{})) }
+
 type agentRun struct {
 	Started time.Time `json:"started"`
 	Killed  bool      `json:"killed"` // the run before it had no orderly end
@@ -72,6 +76,7 @@ func (m *marker) Run(ctx context.Context) error {
 	file := filepath.Join(m.node.DataDir, markerFile)
 	_, err := os.Stat(file)
 	m.run.Store(&agentRun{Started: m.node.Now().UTC(), Killed: err == nil})
+	m.node.Reports.Changed(string(askRun))
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		m.node.Log.Warn("if this agent is killed, the time line will not say so", "err", err)
 	}
@@ -85,15 +90,11 @@ func (m *marker) Run(ctx context.Context) error {
 func (m *marker) answer(context.Context, struct{}) *agentRun { return m.run.Load() }
 
 // witness writes down what is wrong with nodes. It runs on the leader.
-type witness struct {
-	node   feature.Node
-	missed map[string]bool // the nodes that did not answer in the last round
-}
+type witness struct{ node feature.Node }
 
 // Run works until ctx ends.
 func (w *witness) Run(ctx context.Context) error {
-	w.missed = nil
-	for outages := true; loop.Sleep(ctx, askEvery); {
+	for outages := true; loop.SleepUntilTick(ctx, readEvery); {
 		err := w.round(ctx, outages)
 		if outages = outages && err != nil; err != nil && ctx.Err() == nil {
 			w.node.Log.Warn("problems of nodes are missing in the time line; trying again", "err", err)
@@ -102,7 +103,7 @@ func (w *witness) Run(ctx context.Context) error {
 	return nil
 }
 
-// round asks all nodes, and writes what has changed. With outages, it also looks for a time without a leader.
+// round reads the nodes' reports, and writes what has changed. With outages, it also looks for a time without a leader.
 func (w *witness) round(ctx context.Context, outages bool) error {
 	view := w.node.View()
 	if view.Readable(fsm.PutObject{Kind: kindTrouble}) != nil {
@@ -112,21 +113,19 @@ func (w *witness) round(ctx context.Context, outages bool) error {
 	if outages {
 		ops = w.lastOutage(view)
 	}
-	missed := map[string]bool{}
-	w.node.AskEach(ctx, askTimeout, askRun.Ask(struct{}{}), func(id string, report *fsm.Report, err error) {
+	for id, entry := range w.node.Reports.Latest(ctx, runSection()) {
 		before, _ := feature.GetObject[trouble](view, kindTrouble, id)
 		now := before
-		switch missed[id] = err != nil; {
-		case err == nil:
-			now = before.after(report, w.node.Now().UTC())
-		case w.missed[id]: // a restart of its agent takes less than two rounds
+		switch {
+		case entry.Current():
+			now = before.after(entry.Report, w.node.Now().UTC())
+		case entry.Err != nil && w.node.Now().Sub(entry.SilentSince) >= restartTime:
 			now = before.silent(w.node.Now().UTC())
 		}
 		if !now.Restarted.Equal(before.Restarted) || !maps.Equal(now.Problems, before.Problems) {
 			ops = append(ops, feature.PutObject(kindTrouble, id, now, 0))
 		}
-	})
-	w.missed = missed
+	}
 	for o := range view.Objects(kindTrouble) {
 		if n, known := view.Node(o.ID); !known || !n.Member() {
 			ops = append(ops, fsm.DeleteObject{Kind: kindTrouble, ID: o.ID})
@@ -135,7 +134,7 @@ func (w *witness) round(ctx context.Context, outages bool) error {
 	if len(ops) == 0 || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	_, err := w.node.Commit(ctx, "node:"+w.node.ID, ops...)
+	_, err := w.node.Commit(ctx, "node:"+w.node.ID, ops[:min(len(ops), fsm.MaxBatchOps)]...)
 	return err
 }
 

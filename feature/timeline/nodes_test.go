@@ -52,7 +52,7 @@ func TestTroubleOfNodesIsTold(t *testing.T) {
 	want := []string{"node_joined n2"}
 	step := func(outages bool, more ...string) {
 		t.Helper()
-		now, want = now.Add(askEvery), append(want, more...)
+		now, want = now.Add(readEvery), append(want, more...)
 		if err := w.round(t.Context(), outages); err != nil || happened() != strings.Join(want, ", ") {
 			t.Fatalf("%s\nwant %q; %v", happened(), want, err)
 		}

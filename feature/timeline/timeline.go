@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/nodereport"
 )
 
 // New returns the feature.
@@ -28,9 +29,10 @@ func New() feature.Feature {
 				"/v1/timeline", "timeline", "Say what happened: incidents, blocks, moves of VMs, problems and logins, the latest first",
 				httpapi.ScopeViewer, list, wire.CodeAmbiguous,
 			)},
-			Loops:   []feature.Loop{{Name: "run marker", Run: m.Run}},
-			Leading: []feature.Loop{{Name: "trouble of nodes", Run: (&witness{node: n}).Run}},
-			Answers: map[string]fsm.Answerer{topic: answer},
+			Loops:    []feature.Loop{{Name: "run marker", Run: m.Run}},
+			Leading:  []feature.Loop{{Name: "trouble of nodes", Run: (&witness{node: n}).Run}},
+			Reported: nodereport.Contribution{Sections: []nodereport.Section{runSection()}},
+			Answers:  map[string]fsm.Answerer{topic: answer},
 		}
 	}}
 }
