@@ -37,9 +37,10 @@ const askFile fsm.Question[filing, filed] = "report_file"
 
 // cases writes cases into the replicated state.
 type cases struct {
-	node feature.Node
-	mu   sync.Mutex
-	read map[string]storedCase // by id; decoding all cases for each report would be slow
+	node   feature.Node
+	filing sync.Mutex // one report is filed at a time
+	mu     sync.Mutex
+	read   map[string]storedCase // by id; decoding all cases for each report would be slow
 }
 
 // storedCase is a case as the replicated state has it.
@@ -59,8 +60,10 @@ func (c *storedCase) put() fsm.Op {
 	return feature.PutObject(incident.Object, c.id, c.Incident, c.revision)
 }
 
-// all returns the cases of a state, the oldest first. The caller holds mu.
+// all returns the cases of a state, the oldest first.
 func (c *cases) all(view *fsm.View) (all []storedCase) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	read := make(map[string]storedCase, len(c.read))
 	for o := range view.Objects(incident.Object) {
 		if !incident.IsCaseID(o.ID) {
@@ -81,8 +84,8 @@ func (c *cases) all(view *fsm.View) (all []storedCase) {
 
 // File answers askFile. It writes only if the report adds something to its case, so a night of reports hardly reaches the log.
 func (c *cases) File(ctx context.Context, f filing) *filed {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.filing.Lock()
+	defer c.filing.Unlock()
 	view, now := c.node.View(), c.node.Now().UTC()
 	if !stillHas(view, f.Owner, f.VM) {
 		return &filed{}
@@ -114,7 +117,7 @@ func (c *cases) File(ctx context.Context, f filing) *filed {
 
 func (c *cases) join(ctx context.Context, open storedCase, m *measurement, now time.Time) *filed {
 	// The watcher checks the time of a case again until its minutes are counted. A fresh report must get that chance, too.
-	pending := func(to time.Time) bool { return now.Before(to.Add(countDelay)) }
+	pending := func(to time.Time) bool { return now.Before(to.Add(reportDelay)) }
 	fresh := open.Case.Check != incident.Confirmed && m.Enough > 0 && pending(m.To) && !pending(open.Case.To)
 	if fresh || better(m.Check, open.Case.Check) {
 		m.enter(&open.Incident)

@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/nodereport"
 )
 
 // desk takes in the reports that come to this node, and keeps them.
@@ -144,10 +145,12 @@ func (d *desk) examine(ctx context.Context, kind string, e examination) (record.
 	return f, nil
 }
 
-// activityOf asks all nodes, because the VM may have run on any of them.
+// activityOf asks the nodes on which the VM has run.
 func activityOf(ctx context.Context, n *feature.Node, span usage.Span) (all []usage.Activity) {
-	for _, answer := range feature.AskAll(ctx, n, askTimeout, usage.AskActivity, []usage.Span{span}) {
-		all = append(all, *answer...)
+	for _, reply := range n.Reports.AskAbout(ctx, nodereport.Subject{VMs: []string{span.VM}}, usage.AskActivity.Ask([]usage.Span{span})) {
+		if answer := usage.AskActivity.Answer(reply); answer != nil {
+			all = append(all, *answer...)
+		}
 	}
 	return all
 }

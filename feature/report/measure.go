@@ -18,7 +18,8 @@ const (
 	// report, and a VM whose ceiling was raised for its newsletter needs more.
 	share = 0.1
 
-	askTimeout = 2 * time.Second
+	// askTimeout covers the two calls that fetch the counts: to the leader, and to the nodes that it names.
+	askTimeout = 6 * time.Second
 )
 
 // measurement is what the fleet has counted of a kind of abuse in a span of time.

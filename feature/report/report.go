@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/nodereport"
 )
 
 // config is the section [report] of the config file.
@@ -40,11 +41,12 @@ func New() feature.Feature {
 		stored.Serve(answers, reports.files, askOne, d.One)
 		add(askDecide.By(d.Decide))
 		return feature.Parts{
-			Loops:   []feature.Loop{{Name: "expiry", Run: d.expire}},
-			Leading: []feature.Loop{{Name: "cases", Run: (&watcher{cases: all}).Run}},
-			Answers: answers,
-			Stores:  []*filestore.Store{reports.files},
-			Routes:  d.routes(),
+			Loops:    []feature.Loop{{Name: "expiry", Run: d.expire}},
+			Leading:  []feature.Loop{{Name: "cases", Run: (&watcher{cases: all}).Run}},
+			Answers:  answers,
+			Reported: nodereport.Contribution{Sections: []nodereport.Section{all.section}},
+			Stores:   []*filestore.Store{reports.files},
+			Routes:   d.routes(),
 			Problems: []feature.Problem{{
 				Code: "reports_waiting", Severity: fsm.Warning,
 				Advice: "See palisade report ls --result unclear. Assign each to an address and a time, or dismiss it.",

@@ -2,10 +2,10 @@ package report
 
 import (
 	"context"
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -15,14 +15,16 @@ import (
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/nodereport"
 )
 
 const (
 	watchEvery = 5 * time.Second
 	// recent is how far back connections are counted to decide whether the abuse goes on.
 	recent = time.Minute
-	// countDelay is how long it takes until a connection shows in a node's counts.
-	countDelay = 20 * time.Second
+	// countDelay is how long it takes until a connection shows in a node's counts, and reportDelay until the leader has them.
+	countDelay  = 20 * time.Second
+	reportDelay = countDelay + nodereport.Interval
 	// unfoundedFor is how long after its last report a case stays open that nobody has confirmed.
 	unfoundedFor = 7 * 24 * time.Hour
 )
@@ -56,16 +58,14 @@ func (w *watcher) Run(ctx context.Context) error {
 func (w *watcher) round(ctx context.Context) (open bool, err error) {
 	n := &w.cases.node
 	view, now := n.View(), n.Now().UTC()
-	w.cases.mu.Lock()
 	all := w.cases.all(view)
-	w.cases.mu.Unlock()
 	var ops []fsm.Op
 	closed := slices.DeleteFunc(slices.Clone(all), func(c storedCase) bool { return c.Ended == nil })
 	for _, c := range closed[:max(0, len(closed)-maxClosed)] {
 		ops = append(ops, fsm.DeleteObject{Kind: incident.Object, ID: c.id, IfRevision: c.revision})
 	}
 	all = slices.DeleteFunc(all, func(c storedCase) bool { return c.Ended != nil })
-	counts, active := ask(ctx, n, spansOf(view, all, now)), map[string]time.Time{}
+	counts, active := w.cases.counts(ctx, spansOf(view, all, now)), map[string]time.Time{}
 	for _, c := range all {
 		l := look{view: view, now: now, activity: counts[c.id], active: w.active[c.id]}
 		next := c.changed()
@@ -88,10 +88,10 @@ func spanOf(c *storedCase, now time.Time) (span usage.Span, ok bool) {
 		return span, true
 	}
 	span.From, span.To = c.Case.From, c.Case.To // a report can come before the minutes around its time are over
-	return span, now.Before(span.To.Add(countDelay)) && (counted(span.Kind) || span.Kind == string(parse.Flood))
+	return span, now.Before(span.To.Add(reportDelay)) && (counted(span.Kind) || span.Kind == string(parse.Flood))
 }
 
-// spansOf returns the spans that the nodes are asked for, by node and case.
+// spansOf returns the spans that the nodes report, by node and case.
 func spansOf(view *fsm.View, open []storedCase, now time.Time) map[string]map[string]usage.Span {
 	all := map[string]map[string]usage.Span{}
 	for i := range open {
@@ -108,33 +108,46 @@ func spansOf(view *fsm.View, open []storedCase, now time.Time) map[string]map[st
 	return all
 }
 
-// ask asks each node for the counts of its spans, and returns them by the id of the case.
-// Cases on nodes that do not answer are missing.
-func ask(ctx context.Context, n *feature.Node, spans map[string]map[string]usage.Span) map[string]usage.Activity {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	all := map[string]usage.Activity{}
-	var mu sync.Mutex
-	var asked sync.WaitGroup
-	for node, byCase := range spans {
-		asked.Go(func() {
-			ids := slices.Collect(maps.Keys(byCase))
-			var question []usage.Span
-			for _, id := range ids {
-				question = append(question, byCase[id])
-			}
-			report, err := n.Ask(ctx, node, usage.AskActivity.Ask(question))
-			mu.Lock()
-			defer mu.Unlock()
-			if answer := usage.AskActivity.Answer(&report); err == nil && answer != nil && len(*answer) == len(ids) {
-				for i, id := range ids {
-					all[id] = (*answer)[i]
-				}
-			}
-		})
+// section implements nodereport.Section: each node reports the counts for the open cases of its VMs.
+func (c *cases) section(view *fsm.View) func(node string) fsm.Query {
+	open := slices.DeleteFunc(c.all(view), func(c storedCase) bool { return c.Ended != nil })
+	spans := spansOf(view, open, c.node.Now().UTC())
+	return func(node string) fsm.Query {
+		if len(spans[node]) == 0 {
+			return fsm.Query{}
+		}
+		return usage.AskActivity.Ask(slices.Collect(maps.Values(spans[node])))
 	}
-	asked.Wait()
+}
+
+// counts returns the reported counts by the id of the case. A case is missing if its node is silent, or has not reported on it yet.
+func (c *cases) counts(ctx context.Context, spans map[string]map[string]usage.Span) map[string]usage.Activity {
+	if len(spans) == 0 {
+		return nil
+	}
+	all, entries := map[string]usage.Activity{}, c.node.Reports.Latest(ctx, c.section)
+	for node, activities := range nodereport.Answers(entries, usage.AskActivity) {
+		var reported []usage.Span
+		if json.Unmarshal(entries[node].Questions[string(usage.AskActivity)], &reported) != nil || len(reported) != len(*activities) {
+			continue
+		}
+		for id, wanted := range spans[node] {
+			if i := slices.IndexFunc(reported, func(s usage.Span) bool { return standsFor(s, wanted) }); i >= 0 {
+				all[id] = (*activities)[i]
+			}
+		}
+	}
 	return all
+}
+
+// standsFor reports whether a node has counted the span that a case needs. The span of a confirmed case moves with the time, so the node's
+// is a little earlier.
+func standsFor(reported, wanted usage.Span) bool {
+	length, shift := wanted.To.Sub(wanted.From), wanted.To.Sub(reported.To).Abs()
+	if reported.VM != wanted.VM || reported.Kind != wanted.Kind || reported.To.Sub(reported.From) != length {
+		return false
+	}
+	return shift == 0 || length == recent && shift <= 2*nodereport.Interval
 }
 
 // look is what one round knows of a case.
