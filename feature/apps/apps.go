@@ -20,6 +20,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/nodereport"
 )
 
 // Config is the section [apps] of the config file. It should be the same on all nodes.
@@ -106,8 +107,9 @@ func New() feature.Feature {
 			Loops: []feature.Loop{{Name: "catalog", Run: s.keeper.Run}, {Name: "files", Run: s.files}, {Name: "links", Run: s.linker.Run}},
 			Leading: []feature.Loop{{Name: "placement", Run: s.placer.Run}, {Name: "certificates", Run: s.issuer.Run},
 				{Name: "usage", Run: s.counter.Run}},
-			Answers: answers,
-			Blobs:   []filestore.Blobs{s.blobs()},
+			Answers:  answers,
+			Reported: nodereport.Contribution{Sections: []nodereport.Section{contactsSection()}},
+			Blobs:    []filestore.Blobs{s.blobs()},
 			Problems: []feature.Problem{{
 				Code: "app_short", Severity: fsm.Warning, After: time.Minute, Advice: "See palisade app show and palisade host ls.",
 				Look: func(time.Time) string { return s.placer.problem() },

@@ -230,8 +230,6 @@ func TestAHostReachesItsOwnAssignmentsAlone(t *testing.T) {
 func (b *bed) plan1(hosts ...*machine) {
 	b.t.Helper()
 	for range 2 { // the first plan gives an app its network, and the second one its places
-		all := b.contacts(b.t.Context())
-		b.placer.heard.Store(&all)
 		b.placer.plan(b.t.Context(), b.now())
 	}
 	for _, m := range hosts {

@@ -3,6 +3,7 @@ package apps
 import (
 	"context"
 	"maps"
+	"net/http"
 	"net/netip"
 	"sync"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/nodereport"
 )
 
 // contact is what a node knows of a host that calls it. It stays in memory: the load, health and home addresses of hosts are not in the
@@ -101,6 +103,33 @@ func (s *service) contacts(ctx context.Context) map[string]contact {
 	}
 	for _, answer := range askOthers(ctx, s, askContacts, struct{}{}) {
 		newer(all, *answer)
+	}
+	return all
+}
+
+// noteCall records a call of a host, and tells the leader. places is nil if the host did not report in this call.
+func (s *service) noteCall(host string, r *http.Request, places map[string]hostapi.Place) {
+	s.live.note(host, addressOf(r), s.node.Now(), places)
+	s.node.Reports.Changed(string(askContacts))
+}
+
+func anyHost(view *fsm.View) bool {
+	for range view.Objects(kindHost) {
+		return true
+	}
+	return false
+}
+
+func contactsSection() nodereport.Section {
+	return nodereport.While(anyHost, askContacts.Ask(struct{}{}))
+}
+
+// reportedContacts is like contacts for the loops of the leader, which read the nodes' reports.
+func (s *service) reportedContacts(ctx context.Context) map[string]contact {
+	reported := nodereport.Answers(s.node.Reports.Latest(ctx, contactsSection()), askContacts)
+	all := *s.live.answer(ctx, struct{}{})
+	for _, more := range reported {
+		newer(all, *more)
 	}
 	return all
 }

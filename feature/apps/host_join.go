@@ -54,7 +54,7 @@ func (s *service) join(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http
 	if err != nil {
 		return problem(err)
 	}
-	s.live.note(id, addressOf(r), s.node.Now(), nil)
+	s.noteCall(id, r, nil)
 	return write(w, s.admitted(id, h.Role))
 }
 
@@ -132,7 +132,7 @@ func (s *service) report(ctx context.Context, f httpapi.Fleet, _ *struct{}, w ht
 		places[p.ID] = p
 	}
 	s.live.noteLevel(host, q.Level)
-	s.live.note(host, addressOf(r), now, places)
+	s.noteCall(host, r, places)
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }

@@ -96,7 +96,7 @@ func (s *service) assignments(ctx context.Context, f httpapi.Fleet, in *afterInp
 	if err != nil {
 		return err
 	}
-	s.live.note(host, addressOf(r), s.node.Now(), nil)
+	s.noteCall(host, r, nil)
 	end, timeout := time.After(hostapi.WaitFor), time.After(catchUpFor)
 	for {
 		seen := s.keeper.seen.Load() // read before the catalog, which is then at least as new

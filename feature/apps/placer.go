@@ -12,13 +12,11 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
 )
 
 const (
 	planEvery = 5 * time.Second
 	planSoon  = time.Second // while places are starting or ending
-	pollEvery = time.Second
 )
 
 // askReasons asks the leader why apps have fewer places than they should, by app.
@@ -30,8 +28,7 @@ type placer struct {
 	lock    sync.Mutex
 	reasons map[string]string
 
-	heard atomic.Pointer[map[string]contact] // nil before the first poll
-	last  atomic.Pointer[summary]            // nil while this node does not lead
+	last atomic.Pointer[summary] // nil while this node does not lead
 }
 
 func (p *placer) answer(context.Context, struct{}) *map[string]string {
@@ -67,17 +64,8 @@ func (p *placer) set(reasons map[string]string) {
 // Run makes plans until ctx ends: whenever apps or hosts change, and at intervals because hosts fall silent.
 func (p *placer) Run(ctx context.Context) error {
 	began := p.node.Now()
-	polled := make(chan struct{}, 1)
-	var polling sync.WaitGroup
-	polling.Go(func() { p.poll(ctx, polled) })
-	defer polling.Wait()
 	defer p.set(nil)
 	defer p.last.Store(nil)
-	select {
-	case <-polled:
-	case <-ctx.Done():
-		return nil
-	}
 	for {
 		next := p.keeper.now().next // before the state is read, so that no change is missed
 		busy := p.plan(ctx, began)
@@ -86,6 +74,9 @@ func (p *placer) Run(ctx context.Context) error {
 			pause = planSoon
 		}
 		timer := time.NewTimer(pause)
+		if p.last.Load() == nil { // there are no hosts and no apps
+			timer.Stop()
+		}
 		select {
 		case <-next:
 		case <-timer.C:
@@ -96,35 +87,18 @@ func (p *placer) Run(ctx context.Context) error {
 	}
 }
 
-// poll asks the other nodes again and again what hosts have reported to them. Plans use the last answers and do not wait for new ones,
-// because a node that is down costs a whole time-out.
-func (p *placer) poll(ctx context.Context, polled chan<- struct{}) {
-	for {
-		all := p.contacts(ctx)
-		if p.heard.Swap(&all) == nil {
-			loop.Wake(polled)
-		}
-		if !loop.Sleep(ctx, pollEvery) {
-			p.heard.Store(nil)
-			return
-		}
-	}
-}
-
 // plan makes one plan and writes it. It returns whether more is to be done soon.
 func (p *placer) plan(ctx context.Context, began time.Time) (busy bool) {
+	heard := p.reportedContacts(ctx)
+	if ctx.Err() != nil {
+		return false // this node has stopped leading, so reports may be missing
+	}
 	c := readCatalog(p.node.View(), p.cfg)
 	if len(c.hosts) == 0 && len(c.apps) == 0 {
 		p.set(map[string]string{})
 		p.last.Store(nil)
 		return false
 	}
-	last := p.heard.Load()
-	if last == nil {
-		return false // this node has stopped leading, and poll has ended already
-	}
-	heard := maps.Clone(*last)
-	newer(heard, *p.live.answer(ctx, struct{}{})) // add this node's own contacts, which need no poll
 	next := plan{
 		catalog: c, contacts: heard, now: p.node.Now(), began: began, network: p.cfg.Network,
 		seal: func(a *App, h *Host, place string) ([]byte, error) {

@@ -1,17 +1,17 @@
 package apps
 
 import (
+	"context"
 	"testing"
 )
 
-// TestAPlanAfterTheEndOfLeadershipIsLeftOut: the loop that asks other nodes may have ended before the one that plans.
+// TestAPlanAfterTheEndOfLeadershipIsLeftOut: the nodes' reports may be gone before the loop that plans has ended.
 func TestAPlanAfterTheEndOfLeadershipIsLeftOut(t *testing.T) {
 	b := newBed(t)
 	b.join(Invitation{Role: "back"})
-	if b.placer.heard.Load() != nil {
-		t.Fatal("the node leads: the test shows nothing")
-	}
-	if b.placer.plan(t.Context(), b.now()) {
-		t.Error("a node that does not lead has more to plan")
+	ended, end := context.WithCancel(t.Context())
+	end()
+	if b.placer.plan(ended, b.now()) || b.placer.last.Load() != nil {
+		t.Error("a node that does not lead has made a plan")
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -63,7 +64,11 @@ func (c *counter) Run(ctx context.Context) error {
 	c.begin()
 	c.written = c.node.Now()
 	for loop.Sleep(ctx, countEvery) { // sleeps first, because the leader before may still be writing
-		p := c.present(ctx)
+		c.awaitHosts(ctx)
+		p := &plan{contacts: c.reportedContacts(ctx), catalog: readCatalog(c.node.View(), c.cfg), now: c.node.Now()}
+		if ctx.Err() != nil {
+			break
+		}
 		c.count(p)
 		if p.now.Sub(c.written) >= writeEvery {
 			c.written = p.now
@@ -74,6 +79,17 @@ func (c *counter) Run(ctx context.Context) error {
 	defer cancel()
 	c.write(last)
 	return nil
+}
+
+// awaitHosts waits while there is nothing to count and nothing to write.
+func (c *counter) awaitHosts(ctx context.Context) {
+	c.lock.Lock()
+	unwritten := len(c.pending) > 0
+	c.lock.Unlock()
+	wait := c.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == kindHost })
+	if !unwritten && !anyHost(c.node.View()) {
+		wait(ctx, 0)
+	}
 }
 
 // lastWritten returns the time from which a new leader counts.
