@@ -90,11 +90,12 @@ type listInput struct {
 
 func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[quotaList], error) {
 	answers := stored.Ask(ctx, f, 0, askUsed, struct{}{})
+	sums := addUp(answers.Of)
 	view, now, out := f.View(), time.Now(), quotaList{Items: []trafficQuota{}, Silent: answers.Silent}
 	for _, q := range loadAll(view) {
 		if p := q.periodAt(now); feature.Successor(view, q.vm) == q.vm && (in.Account == "" || q.owner == in.Account) {
 			out.Items = append(out.Items, q.show(quotaPeriod{
-				Start: p.start, End: p.end, Used: q.used(answers.Of, now), Allowed: q.allowed(p), Incomplete: []string{},
+				Start: p.start, End: p.end, Used: q.used(sums, now), Allowed: q.allowed(p), Incomplete: []string{},
 			}))
 		}
 	}

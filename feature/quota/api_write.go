@@ -27,9 +27,9 @@ func (in changeInput) change(ctx context.Context, f httpapi.Fleet, create bool, 
 	if err != nil {
 		return nil, err
 	}
-	find := in.ID.existing
+	find, answer := in.ID.existing, present
 	if create {
-		find = in.ID.find
+		find, answer = in.ID.find, lastReported
 	}
 	q, err := find(f, view)
 	if err != nil {
@@ -46,7 +46,7 @@ func (in changeInput) change(ctx context.Context, f httpapi.Fleet, create bool, 
 	if err != nil && !errors.Is(err, errSoAlready) {
 		return nil, err
 	}
-	return present(ctx, f, q), nil
+	return answer(ctx, f, q), nil
 }
 
 type putInput struct {

@@ -3,6 +3,7 @@ package quota
 import (
 	"cmp"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -94,12 +95,16 @@ func (m *meter) used(dir *filestore.Dir, _ struct{}) *usedAnswer {
 		id  string
 		key sumKey
 	}
-	heirs := heirsOf(view)
+	heirs := sync.OnceValue(func() map[string]string { return heirsOf(view) }) // reads all quotas of the fleet
 	out, quotas := &usedAnswer{map[string]nodeSum{}}, map[customer][]present{}
 	for _, r := range all.Rows {
 		of, known := quotas[customer{r.VM, r.Owner, r.FirstOwner}]
 		if !known {
-			for _, q := range quotasOf(view, feature.Successor(view, cmp.Or(heirs[r.VM], r.VM)), r.Owner) {
+			vm := r.VM
+			if isGone(view, vm) {
+				vm = cmp.Or(heirs()[vm], vm)
+			}
+			for _, q := range quotasOf(view, feature.Successor(view, vm), r.Owner) {
 				if q.ownerOf(&r) == q.owner {
 					of = append(of, present{q.id, q.keyAt(now)})
 				}

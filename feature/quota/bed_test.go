@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/restrict"
 	"github.com/palisade/palisade/internal/testnet"
 )
@@ -58,11 +59,11 @@ func (b *bed) ask(ctx context.Context, node string, q fsm.Query) (fsm.Report, er
 	if m == nil {
 		return fsm.Report{}, errors.New("its agent does not run")
 	}
-	report := fsm.Report{Answers: map[string][]byte{}}
-	for topic, body := range q.Questions {
-		report.Answers[topic], _ = m.answers()[topic](ctx, body)
-	}
-	return report, nil
+	return featuretest.Answer(ctx, m.answers(), q), nil
+}
+
+func askAll[Q, A any](b *bed, question fsm.Question[Q, A], q Q) *stored.Answers[A] {
+	return stored.Reported(b.node("n1").Reports.Latest(b.t.Context(), nodereport.Always(stored.Query(question, q))), question)
 }
 
 // start starts an agent. One that runs is killed.
@@ -114,7 +115,7 @@ func (b *bed) pass(d time.Duration) {
 			}
 		}
 	}
-	if _, err := (&judge{b.node("n1")}).round(b.t.Context()); err != nil {
+	if _, err := (&judge{node: b.node("n1")}).round(b.t.Context()); err != nil {
 		b.t.Fatal(err)
 	}
 	b.reconcile()
@@ -141,8 +142,7 @@ func (b *bed) private(networks ...string) {
 // periods returns what the API would, the present period first.
 func (b *bed) periods(id string) []quotaPeriod {
 	q, _ := load(b.fleet.View(), id)
-	n := b.node("n1")
-	answers := stored.AskFrom(b.t.Context(), &n, time.Minute, askRows, rowsQuestion{VMs: q.VMs, Account: q.Account})
+	answers := askAll(b, askRows, rowsQuestion{VMs: q.VMs, Account: q.Account})
 	return q.sumPeriods(b.fleet.View(), q.lastPeriods(b.now, keptPeriods), answers)
 }
 

@@ -36,14 +36,15 @@ type quotaDay struct {
 	Out   uint64 `json:"bytes_out"`
 }
 
-// history asks all nodes, and returns the last periods of a quota, the present one first.
+// history asks the nodes that have counted for a quota, and returns the last periods, the present one first.
 func history(ctx context.Context, f httpapi.Fleet, q *quota, count int) []quotaPeriod {
 	now, limit := time.Now(), slowTimeout
 	if count == 1 {
 		limit = 0 // the nodes have these pages in memory
 	}
 	periods := q.lastPeriods(now, count)
-	answers := stored.Ask(ctx, f, limit, askRows, rowsQuestion{VMs: q.VMs, Account: q.Account, Since: periods[len(periods)-1].start})
+	question := rowsQuestion{VMs: q.VMs, Account: q.Account, Since: periods[len(periods)-1].start}
+	answers := stored.AskAbout(ctx, f, stored.Scope{About: q.subject(), Limit: limit}, askRows, question)
 	out := q.sumPeriods(f.View(), periods, answers)
 	out[0].Used = q.atLeast(q.keyAt(now), out[0].Used)
 	return out

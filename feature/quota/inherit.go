@@ -32,12 +32,7 @@ func successionsOf(view *fsm.View) successions {
 // are kept.
 func heirsOf(view *fsm.View) map[string]string {
 	heirs := map[string]string{}
-	for o := range view.Objects(fsm.ObjectQuota) {
-		_, list, _ := strings.Cut(o.Data, `"vms":[`)
-		if list, _, _ = strings.Cut(list, "]"); !strings.Contains(list, ",") { // most quotas have one VM, and need not be decoded
-			continue
-		}
-		q, _ := load(view, o.ID)
+	for _, q := range inheritedQuotas(view) {
 		for _, vm := range q.VMs {
 			if vm != q.vm && isGone(view, vm) {
 				heirs[vm] = q.vm
@@ -45,6 +40,21 @@ func heirsOf(view *fsm.View) map[string]string {
 		}
 	}
 	return heirs
+}
+
+// inheritedQuotas returns the quotas of VMs that have replaced others.
+func inheritedQuotas(view *fsm.View) (all []*quota) {
+	for o := range view.Objects(fsm.ObjectQuota) {
+		_, list, ofVM := strings.Cut(o.Data, `"vms":["`)
+		list, _, _ = strings.Cut(list, `"]`)
+		if !ofVM || list == strings.TrimPrefix(o.ID, feature.OfVM) { // most quotas have only their own VM, and need not be decoded
+			continue
+		}
+		if q, ok := load(view, o.ID); ok {
+			all = append(all, q)
+		}
+	}
+	return all
 }
 
 func isGone(view *fsm.View, id string) bool {

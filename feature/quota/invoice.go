@@ -29,6 +29,8 @@ type invoiceLine struct {
 	In95          *uint64   `json:"p95_in,omitempty" doc:"95th percentile of the five-minute rates so far, in bit/s. Missing if rates are missing"`
 	Out95         *uint64   `json:"p95_out,omitempty"`
 	Incomplete    []string  `json:"incomplete" nullable:"false" hide:"quotes" doc:"Why traffic may be missing; empty if none is"`
+
+	nodes []string // that have counted for it, or have answered from their copies
 }
 
 func (l *invoiceLine) key() lineKey {
@@ -39,8 +41,8 @@ func (l *invoiceLine) key() lineKey {
 func sumLines(view *fsm.View, chosen selection, answers *stored.Answers[linesAnswer]) []invoiceLine {
 	s := newLineIndex(view, chosen)
 	sums, gaps := map[lineKey]traffic{}, map[lineKey][]string{}
-	for _, q := range s.quotas { // a customer without traffic has a line, too
-		if q.vm != "" && isGone(view, q.vm) {
+	for _, q := range loadAll(view) { // a customer without traffic has a line, too
+		if q.vm != "" && isGone(view, q.vm) || q.replaced(view) {
 			continue
 		}
 		for at := s.Now; at.After(later(s.since(), s.Now.Add(-keptTime))); {
@@ -51,8 +53,10 @@ func sumLines(view *fsm.View, chosen selection, answers *stored.Answers[linesAns
 			at = p.start.Add(-time.Millisecond)
 		}
 	}
+	nodes := map[lineKey][]string{}
 	for node, a := range answers.Of {
 		for _, share := range a.Lines {
+			nodes[share.lineKey] = append(nodes[share.lineKey], node, answers.Holder[node])
 			sums[share.lineKey] = sums[share.lineKey].plus(share.traffic)
 			if share.Gap != "" {
 				gaps[share.lineKey] = append(gaps[share.lineKey], node+": "+share.Gap)
@@ -71,8 +75,9 @@ func sumLines(view *fsm.View, chosen selection, answers *stored.Answers[linesAns
 	lines := make([]invoiceLine, 0, len(sums))
 	for _, k := range slices.SortedFunc(maps.Keys(sums), lineKey.compare) {
 		line := s.quotaOf(k).line(k, sums[k])
+		line.nodes = nodes[k]
 		line.Incomplete = append(lost.in(period{line.Start, line.End}), gaps[k]...)
-		line.AlsoInAccount = k.VM != "" && s.ofAccount[k.Account].wasSet(line.End.Add(-time.Millisecond))
+		line.AlsoInAccount = k.VM != "" && s.ofAccount(k.Account).wasSet(line.End.Add(-time.Millisecond))
 		slices.Sort(line.Incomplete)
 		if vm, known := view.VM(k.VM); known {
 			line.Name = vm.Name

@@ -64,7 +64,11 @@ func askForLines(ctx context.Context, f httpapi.Fleet, chosen selection) []invoi
 func withPercentiles(ctx context.Context, f httpapi.Fleet, chosen selection, lines []invoiceLine) iter.Seq[invoiceLine] {
 	return func(yield func(invoiceLine) bool) {
 		for some := range slices.Chunk(lines, ratedAtOnce) {
-			addPercentiles(some, stored.Ask(ctx, f, slowTimeout, askRates, ratesQuestionFor(chosen, some)).Of, chosen.Now)
+			var nodes []string
+			for i := range some {
+				nodes = append(nodes, some[i].nodes...)
+			}
+			addPercentiles(some, stored.Ask(ctx, f.Only(nodes), slowTimeout, askRates, ratesQuestionFor(chosen, some)).Of, chosen.Now)
 			for _, line := range some {
 				if !yield(line) {
 					return

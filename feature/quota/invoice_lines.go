@@ -53,50 +53,71 @@ func (k lineKey) compare(o lineKey) int {
 	return cmp.Or(cmp.Compare(k.Account, o.Account), cmp.Compare(k.VM, o.VM), cmp.Compare(k.Start, o.Start))
 }
 
-// lineIndex finds the lines to which rows belong.
+// lineIndex finds the lines to which rows belong. It reads only the quotas that it needs, because a node has rows for few of them.
 type lineIndex struct {
 	selection
-	quotas          []*quota
-	ofVM, ofAccount map[string]*quota
-	ofReplaced      map[string]*quota // by the VMs that the quota's VM has replaced
+	view   *fsm.View
+	quotas map[fsm.Target]*quota // has nil for a target without one
+	heirs  map[string]*quota     // by the VMs that the quota's VM has replaced; nil until it is needed
 }
 
 func newLineIndex(view *fsm.View, s selection) *lineIndex {
-	out := &lineIndex{selection: s, ofReplaced: map[string]*quota{}, ofVM: map[string]*quota{}, ofAccount: map[string]*quota{}}
-	for _, q := range loadAll(view) {
-		if feature.Successor(view, q.vm) != q.vm {
-			continue
-		}
-		out.quotas = append(out.quotas, q)
-		if q.Account != "" {
-			out.ofAccount[q.Account] = q
-		}
-		for _, vm := range q.VMs {
-			if vm == q.vm {
-				out.ofVM[vm] = q
-			} else {
-				out.ofReplaced[vm] = q
+	return &lineIndex{selection: s, view: view, quotas: map[fsm.Target]*quota{}}
+}
+
+// replaced reports whether the quota's VM has been reinstalled. Its successor's quota then counts instead.
+func (q *quota) replaced(view *fsm.View) bool { return feature.Successor(view, q.vm) != q.vm }
+
+func (s *lineIndex) ofVM(vm string) *quota { return s.of(fsm.Target{VM: vm}) }
+
+func (s *lineIndex) ofAccount(account string) *quota { return s.of(fsm.Target{Account: account}) }
+
+func (s *lineIndex) of(target fsm.Target) *quota {
+	q, read := s.quotas[target]
+	if read {
+		return q
+	}
+	id := feature.OfVM + target.VM
+	if target.VM == "" {
+		id = accountID(target.Account)
+	}
+	if found, known := load(s.view, id); known && !found.replaced(s.view) {
+		q = found
+	}
+	s.quotas[target] = q
+	return q
+}
+
+// ofHeir returns the quota of the VM that has replaced another, or nil.
+func (s *lineIndex) ofHeir(vm string) *quota {
+	if s.heirs == nil {
+		s.heirs = map[string]*quota{}
+		for _, q := range inheritedQuotas(s.view) {
+			for _, old := range q.VMs {
+				if old != q.vm && !q.replaced(s.view) {
+					s.heirs[old] = q
+				}
 			}
 		}
 	}
-	return out
+	return s.heirs[vm]
 }
 
 // quotaOf returns the quota of a line. Without one, it returns terms that count both directions in calendar months.
 func (s *lineIndex) quotaOf(k lineKey) *quota {
 	none := &quota{}
 	if k.VM != "" {
-		return cmp.Or(s.ofVM[k.VM], none)
+		return cmp.Or(s.ofVM(k.VM), none)
 	}
-	return cmp.Or(s.ofAccount[k.Account], none)
+	return cmp.Or(s.ofAccount(k.Account), none)
 }
 
 // ownQuota returns the quota of a row's VM, nil if it had none in that period.
 func (s *lineIndex) ownQuota(r *row) *quota {
-	own, heir := s.ofVM[r.VM], s.ofReplaced[r.VM]
+	own := s.ofVM(r.VM)
 	isOwners := func(q *quota) bool { return q != nil && q.ownerOf(r) == q.owner }
-	if isOwners(heir) && !isOwners(own) { // the id of a replaced VM may belong to another VM by now
-		own = heir
+	if !isOwners(own) && isOwners(s.ofHeir(r.VM)) { // the id of a replaced VM may belong to another VM by now
+		own = s.ofHeir(r.VM)
 	}
 	if !own.wasSet(r.from()) {
 		return nil
@@ -123,7 +144,7 @@ func (s *lineIndex) linesOf(r *row) (chosen []lineKey) {
 	switch {
 	case own == nil && r.Owner == "":
 		keys = append(keys, lineKey{VM: r.VM})
-	case own == nil, s.ofAccount[r.Owner].wasSet(r.from()):
+	case own == nil, s.ofAccount(r.Owner).wasSet(r.from()):
 		keys = append(keys, lineKey{Account: r.Owner})
 	}
 	for _, k := range keys {

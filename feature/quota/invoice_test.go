@@ -11,7 +11,6 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
-	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
@@ -24,9 +23,9 @@ func (b *bed) book(node, vm string, bytes uint64, d time.Duration) {
 }
 
 func (b *bed) invoice(month string) []invoiceLine {
-	n, chosen := b.node("n1"), selection{Month: month, Now: b.now}
-	lines := sumLines(b.fleet.View(), chosen, stored.AskFrom(b.t.Context(), &n, time.Minute, askLines, chosen))
-	addPercentiles(lines, stored.AskFrom(b.t.Context(), &n, time.Minute, askRates, ratesQuestionFor(chosen, lines)).Of, b.now)
+	chosen := selection{Month: month, Now: b.now}
+	lines := sumLines(b.fleet.View(), chosen, askAll(b, askLines, chosen))
+	addPercentiles(lines, askAll(b, askRates, ratesQuestionFor(chosen, lines)).Of, b.now)
 	return lines
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -12,34 +14,52 @@ import (
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/nodereport"
 )
 
 const (
 	judgeEvery = 10 * time.Second
 	// judgePause keeps a billing system that sets thousands of quotas from causing a round for each.
 	judgePause = 500 * time.Millisecond
-	askTimeout = 2 * time.Second
+	// pauseEach is added to the pause for each quota, because a round reads them all.
+	pauseEach = 100 * time.Microsecond
 )
 
 // judge compares the sums of all nodes with the quotas, and does what these say. It runs on the leader.
-type judge struct{ node feature.Node }
+type judge struct {
+	node feature.Node
+	sums atomic.Pointer[fleetSums] // of the last round; nil while this node does not lead
+}
 
 // Run works until ctx ends.
 func (j *judge) Run(ctx context.Context) error {
 	wait := j.node.Waiter(func(e *fsm.Event) bool {
 		return e.Object != nil && (e.Object.Kind == fsm.ObjectQuota || e.Object.Kind == feature.ObjectSuccessor)
 	})
+	due := j.node.Reports.Arrivals(string(askUsed))
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer j.sums.Store(nil)
+	watching.Go(func() {
+		for ctx.Err() == nil {
+			wait(ctx, 0)
+			loop.Wake(due)
+		}
+	})
 	for ctx.Err() == nil {
-		next := time.Duration(0)
-		some, err := j.round(ctx)
+		quotas, err := j.round(ctx)
 		if err != nil && ctx.Err() == nil {
 			j.node.Log.Warn("traffic quotas are not carried out; trying again", "err", err)
 		}
-		if some || err != nil {
-			next = judgeEvery
+		var next <-chan time.Time
+		if quotas > 0 || err != nil {
+			next = time.After(judgeEvery)
 		}
-		if loop.Sleep(ctx, judgePause) {
-			wait(ctx, next)
+		loop.Sleep(ctx, judgePause+time.Duration(quotas)*pauseEach)
+		select {
+		case <-due:
+		case <-next:
+		case <-ctx.Done():
 		}
 	}
 	return nil
@@ -48,23 +68,29 @@ func (j *judge) Run(ctx context.Context) error {
 // round has what the judge knows while it checks each quota once.
 type round struct {
 	*judge
-	view    *fsm.View
-	now     time.Time
-	answers *stored.Answers[usedAnswer]
-	blocks  map[fsm.Target][]*fsm.Block
-	notes   map[fsm.Target][]*fsm.Object
-	noRoom  bool // a note was refused
+	view   *fsm.View
+	now    time.Time
+	used   fleetSums
+	silent bool // some node does not report
+	blocks map[fsm.Target][]*fsm.Block
+	notes  map[fsm.Target][]*fsm.Object
+	noRoom bool // a note was refused
 }
 
-// round checks every quota once. some reports whether there are any.
-func (j *judge) round(ctx context.Context) (some bool, failed error) {
+// round checks every quota once, and returns their number.
+func (j *judge) round(ctx context.Context) (count int, failed error) {
 	view := j.node.View()
 	quotas, reinstalled := loadAll(view), successionsOf(view)
-	r := &round{judge: j, view: view, blocks: openBlocks(view), notes: openNotes(view)}
+	r := &round{judge: j, view: view, now: j.node.Now(), blocks: openBlocks(view), notes: openNotes(view)}
 	if len(quotas) > 0 {
-		r.answers = stored.AskFrom(ctx, &j.node, askTimeout, askUsed, struct{}{})
+		r.read(ctx)
 	}
-	r.now = j.node.Now()
+	if falling := r.falling(quotas, reinstalled); len(falling.Keys()) > 0 {
+		r.read(ctx, j.node.Reports.NodesOf(ctx, falling)...)
+	}
+	if ctx.Err() != nil {
+		return 0, ctx.Err() // reports may be missing
+	}
 	for _, q := range quotas {
 		vm, known := view.VM(q.vm)
 		switch {
@@ -89,18 +115,32 @@ func (j *judge) round(ctx context.Context) (some bool, failed error) {
 	for _, notes := range r.notes {
 		failed = errors.Join(failed, j.commit(ctx, endNotes(notes, r.now)...))
 	}
-	return len(quotas) > 0, failed
+	return len(quotas), failed
 }
 
-// used adds up the answers of the nodes. A node that is silent can't lower a sum that was known before.
-func (q *quota) used(answers map[string]*usedAnswer, now time.Time) uint64 {
-	key, sum := q.keyAt(now), traffic{}
-	for _, a := range answers {
-		if of := a.Of[q.id]; of.Key == key {
-			sum = sum.plus(of.traffic)
+// read adds up the nodes' reports, after it has asked some nodes for new ones.
+func (r *round) read(ctx context.Context, refresh ...string) {
+	answers := stored.Reported(r.node.Reports.Latest(ctx, usedSection(), refresh...), askUsed)
+	r.used, r.silent = addUp(answers.Of), len(answers.Silent) > 0
+	r.sums.Store(new(r.used))
+}
+
+// falling returns the VMs and accounts whose quotas would lose their block or note. Their nodes must be asked first: a report from before
+// a change of the terms or the owner has no sum for the quota, which looks like no traffic.
+func (r *round) falling(quotas []*quota, reinstalled successions) (all nodereport.Subject) {
+	for _, q := range quotas {
+		blocked := len(r.blocks[q.target()]) > 0
+		if !blocked && q.Reached.Kind == "" || q.vm != "" && isGone(r.view, q.vm) {
+			continue
+		}
+		level := r.level(q)
+		if level.Sum != q.Reached.Sum || blocked && level.Then == "" {
+			of := q.subject()
+			all.VMs = append(append(all.VMs, of.VMs...), reinstalled.replaced[q.vm]...)
+			all.Accounts = append(all.Accounts, of.Accounts...)
 		}
 	}
-	return q.atLeast(key, q.counted(sum))
+	return all
 }
 
 func (q *quota) atLeast(key sumKey, used uint64) uint64 {
@@ -123,7 +163,7 @@ func kindAt(used, allowed uint64) string {
 
 // level returns what a quota has reached now.
 func (r *round) level(q *quota) reached {
-	p, used := q.periodAt(r.now), q.used(r.answers.Of, r.now)
+	p, used := q.periodAt(r.now), q.used(r.used, r.now)
 	level := reached{Sum: q.keyAt(r.now), Bytes: used, Kind: kindAt(used, q.allowed(p))}
 	switch level.Kind {
 	case "":
@@ -182,7 +222,7 @@ func (r *round) blockOps(q *quota, changed bool) (ops []fsm.Op) {
 func (r *round) awaitsSilentNode(q *quota, b *fsm.Block) bool {
 	o, _ := r.view.Object(fsm.ObjectQuota, q.id)
 	carriedOver, edited := b.Actor != actor && b.Note != blockNote, o.Actor != actor && o.ChangedAt.After(b.CreatedAt)
-	return carriedOver && !edited && len(r.answers.Silent) > 0
+	return carriedOver && !edited && r.silent
 }
 
 func (j *judge) commit(ctx context.Context, ops ...fsm.Op) error {

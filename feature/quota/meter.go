@@ -30,6 +30,7 @@ type meter struct {
 	cachedSums  *pageCache[sums]
 	cachedRates *pageCache[pageRates]
 	past        tenancy.Reader
+	booked      chan struct{} // wakes reportGrowth
 
 	mu          sync.Mutex      // guards all that follows
 	ledger      *ledger         // nil until it is read
@@ -39,7 +40,7 @@ type meter struct {
 }
 
 func newMeter(n feature.Node) *meter {
-	m := &meter{node: n, unbooked: map[string]bool{}}
+	m := &meter{node: n, unbooked: map[string]bool{}, booked: make(chan struct{}, 1)}
 	m.cachedSums, m.cachedRates = newPageCache[sums](keepSums), newPageCache[pageRates](keepRates)
 	m.store = n.Store(filestore.Spec{Name: "public-traffic", Flush: m.flush})
 	m.tables = m.newRestriction()
@@ -218,6 +219,7 @@ func (m *meter) collect(ctx context.Context, view *fsm.View) error {
 func (m *meter) take(counters map[string]map[class]uint64, view *fsm.View) {
 	newRow := m.ledger.take(counters, view, m.read)
 	m.noteUnseen(view)
+	loop.Wake(m.booked)
 	if newRow {
 		m.save(m.read)
 	}

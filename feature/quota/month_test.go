@@ -11,7 +11,6 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
-	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testnet"
 )
@@ -128,8 +127,8 @@ func TestAnAccountSharesItsQuotaAndASaleEndsThat(t *testing.T) {
 		t.Fatalf("the blocks are %q", b.blocks())
 	}
 	agrees(t, "both VMs", b.periods(id)[0], own)
-	n, begin := b.node("n1"), time.Date(b.now.Year(), b.now.Month(), 1, 0, 0, 0, 0, time.UTC)
-	month := sumMonth(b.fleet.View(), begin, stored.AskFrom(t.Context(), &n, time.Minute, askMonth, begin)).Items
+	begin := time.Date(b.now.Year(), b.now.Month(), 1, 0, 0, 0, 0, time.UTC)
+	month := sumMonth(b.fleet.View(), begin, askAll(b, askMonth, begin)).Items
 	month = slices.DeleteFunc(month, func(m trafficOfVM) bool { return m.Out == 0 })
 	if len(month) != 3 || month[2].Account != "bob" || month[0].Out+month[1].Out != b.periods(id)[0].Out {
 		t.Errorf("the bills of the month are %+v", month)

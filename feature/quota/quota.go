@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/restrict"
 )
 
@@ -21,13 +22,18 @@ const durableFormat = 8
 // New returns the feature.
 func New() feature.Feature {
 	return feature.Feature{Name: "quota", Commands: &commands{}, Describe: describe, New: func(n feature.Node) feature.Parts {
-		m := newMeter(n)
+		m, j := newMeter(n), &judge{node: n}
+		index := &ledgerIndex{meter: m, contents: map[*filestore.Dir]*ledgerContents{}}
+		answers := m.answers()
+		topic, answer := askReported.By(j.reported)
+		answers[topic] = answer
 		return feature.Parts{
 			Restrictions: []restrict.Any{m.tables},
-			Loops:        []feature.Loop{{Name: "ledger", Run: m.Run}},
+			Loops:        []feature.Loop{{Name: "ledger", Run: m.Run}, {Name: "growth", Run: m.reportGrowth}},
 			Stores:       []*filestore.Store{m.store},
-			Leading:      []feature.Loop{{Name: "quotas", Run: (&judge{n}).Run}},
-			Answers:      m.answers(),
+			Leading:      []feature.Loop{{Name: "quotas", Run: j.Run}},
+			Answers:      answers,
+			Reported:     nodereport.Contribution{Sections: []nodereport.Section{usedSection()}, Keys: index.keys},
 			Routes:       append(routes(), invoiceRoutes()...),
 			VMDetail:     httpapi.Detail(detail),
 			MaxObjects:   map[string]int{fsm.ObjectQuota: maxQuotas},

@@ -40,6 +40,7 @@ type detector struct {
 	discarded map[string]discarded
 	// small has the floods of the last second that are below their ceilings.
 	small []smallFlood
+	peaks recentPeaks
 }
 
 // open is an incident that this node tracks.
@@ -54,7 +55,7 @@ type open struct {
 func newDetector(n feature.Node, looks chan<- look) *detector {
 	return &detector{node: n, rules: detect.Rules(), wake: make(chan struct{}, 1), moved: make(chan struct{}, 1), looks: looks,
 		habits: map[string]*detect.Habit{}, left: map[string]*detect.Habit{}, open: map[[2]string]*open{}, discarded: map[string]discarded{},
-		budget: budget{left: maxWrites}}
+		budget: budget{left: maxWrites}, peaks: recentPeaks{}}
 }
 
 // look judges the traffic of VMs on this node. stepped says that a step has ended since the last call. Then traffic has all VMs. Otherwise

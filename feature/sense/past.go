@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/series"
 )
 
@@ -142,6 +143,16 @@ func (p *past) add(end time.Time, now map[string]volume) {
 			delete(p.of, id)
 		}
 	}
+}
+
+// keys returns the VMs whose past this node knows.
+func (p *past) keys() (keys []nodereport.Key) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for vm := range p.of {
+		keys = append(keys, nodereport.VMKey(vm))
+	}
+	return keys
 }
 
 // pastQuery asks a node for the traffic of a VM in steps of a length: step, fineStep or coarseStep.

@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/nodereport"
 )
 
 type pastInput struct {
@@ -32,7 +34,7 @@ type PastRates struct {
 	Connections []*float32 `json:"connections" nullable:"false" doc:"New TCP connections"`
 }
 
-// pastTraffic asks all nodes, because the VM may have been on any of them.
+// pastTraffic asks the nodes on which the VM has run.
 func pastTraffic(ctx context.Context, f httpapi.Fleet, in *pastInput) (*feature.Output[PastTraffic], error) {
 	span, err := wire.ParseDuration(in.Since)
 	if err != nil || span < time.Minute || span > coarseSpan {
@@ -49,7 +51,7 @@ func pastTraffic(ctx context.Context, f httpapi.Fleet, in *pastInput) (*feature.
 	case span <= fineSpan:
 		q.Step = fineStep
 	}
-	answers, silent, err := httpapi.AskAll(ctx, f, askPast, q, "")
+	answers, silent, err := httpapi.AskAll(ctx, stored.Knowing(ctx, f, nodereport.Subject{VMs: []string{vm.ID}}), askPast, q, "")
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package sense
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -13,14 +14,14 @@ import (
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/restrict"
 )
 
 const (
-	quotaEvery   = time.Minute // the nodes add up their traffic by minutes
-	quotaTimeout = 10 * time.Second
-	gigabyte     = 1e9
-	maxNotes     = 20_000 // open ones; see incident.MaxObjects
+	quotaEvery = time.Minute // the nodes add up their traffic by minutes
+	gigabyte   = 1e9
+	maxNotes   = 20_000 // open ones; see incident.MaxObjects
 )
 
 // subject is the traffic to which a ceiling applies: that of a VM, or of all VMs of an account together, in a day or a month (kind).
@@ -40,10 +41,21 @@ func (q *quotas) problem(time.Time) string {
 	return ""
 }
 
+// sumsSection puts each node's sums of the day and the month into its report.
+func sumsSection() nodereport.Section {
+	both := stored.Query(usage.AskPublic, struct{}{})
+	maps.Copy(both.Questions, askSums.Ask(struct{}{}).Questions)
+	return nodereport.While(usage.HasCeilings, both)
+}
+
 // Run checks the ceilings every minute until ctx ends.
 func (q *quotas) Run(ctx context.Context) error {
 	defer q.unreported.Store(0)
+	wait := q.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == kindCeilings })
 	for loop.Sleep(ctx, quotaEvery) {
+		for view := q.node.View(); !usage.HasCeilings(view) && !hasOpenNote(view) && ctx.Err() == nil; view = q.node.View() {
+			wait(ctx, 0)
+		}
 		if err := q.round(ctx, q.node.Now()); err != nil && ctx.Err() == nil {
 			q.node.Log.Warn("ceilings of traffic in a day or a month are not checked; trying again", "err", err)
 		}
@@ -51,13 +63,22 @@ func (q *quotas) Run(ctx context.Context) error {
 	return nil
 }
 
+func hasOpenNote(view *fsm.View) bool {
+	for _, i := range feature.Objects[incident.Incident](view, incident.Object) {
+		if i.Ended == nil && (i.Kind == incident.TrafficDay || i.Kind == incident.TrafficMonth) {
+			return true
+		}
+	}
+	return false
+}
+
 func (q *quotas) round(ctx context.Context, now time.Time) error {
 	view := q.node.View()
 	ceilings := quotasOf(view)
 	var used map[subject]float64
 	if len(ceilings) > 0 {
-		public := stored.AskFrom(ctx, &q.node, quotaTimeout, usage.AskPublic, struct{}{})
-		used = usedOf(view, public.Of, feature.AskAll(ctx, &q.node, quotaTimeout, askSums, struct{}{}), now)
+		reports := q.node.Reports.Latest(ctx, sumsSection())
+		used = usedOf(view, stored.Reported(reports, usage.AskPublic).Of, nodereport.Answers(reports, askSums), now)
 	}
 	ops, unreported := changes(view, ceilings, used, now)
 	q.unreported.Store(unreported)

@@ -11,10 +11,12 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/nodereport"
 )
 
 // Config is the section [sense] of the config file.
@@ -94,9 +96,9 @@ func New() feature.Feature {
 				return s.Run(ctx, newMeter(n.Log, cfg.Counters))
 			}}, {Name: "past", Run: p.Run}, {Name: "record", Run: d.Run}, {Name: "discarded", Run: d.readDiscarded},
 				{Name: "usual", Run: d.keepUsual}, {Name: "evidence", Run: e.Run}, {Name: "moves", Run: m.Run},
-				{Name: "sums", Run: total.Run}, {Name: "spread", Run: (&spread{detector: d}).Run}},
+				{Name: "sums", Run: total.Run}},
 			Leading: []feature.Loop{{Name: "incidents", Run: func(ctx context.Context) error { return tidy(ctx, n) }},
-				{Name: "quotas", Run: limits.Run}},
+				{Name: "quotas", Run: limits.Run}, {Name: "spread", Run: (&spread{node: n}).Run}},
 			Problems: []feature.Problem{{
 				Code: "uplink_full", Severity: fsm.Warning, After: 10 * time.Second, Look: u.Problem,
 				Advice: "Packets of all VMs are lost when an uplink is full. See who has the traffic: palisade traffic. Block an attacker or the target of an attack, or move VMs to other nodes.",
@@ -104,7 +106,11 @@ func New() feature.Feature {
 				Code: "ceilings_unreported", Severity: fsm.Warning, Look: limits.problem,
 				Advice: "They get no message, and no policy acts on them. Raise the ceilings traffic_day and traffic_month, or use quotas.",
 			}},
-			Answers:    answers,
+			Answers: answers,
+			Reported: nodereport.Contribution{
+				Sections: []nodereport.Section{sharesSection(), sumsSection()},
+				Keys:     func() []nodereport.Key { return append(p.keys(), total.keys()...) },
+			},
 			MaxObjects: map[string]int{kindCeilings: maxCeilings, incident.Object: incident.MaxObjects},
 			Routes:     routes(),
 		}
@@ -185,6 +191,9 @@ func traffic(ctx context.Context, f httpapi.Fleet, in *trafficInput) (*feature.O
 	vm, err := feature.VMID(f, "vm", in.VM)
 	if err != nil {
 		return nil, err
+	}
+	if vm != "" {
+		f = stored.Knowing(ctx, f, nodereport.Subject{VMs: []string{vm}})
 	}
 	q := topQuery{Order: in.Order, Most: in.Limit, VM: vm}
 	answers, silent, err := httpapi.AskAll(ctx, f, askTop, q, in.Node)

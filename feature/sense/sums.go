@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/nodereport"
 )
 
 // sumsFile has the sums of a node.
@@ -67,6 +68,20 @@ func (s *sums) Answer(context.Context, struct{}) *usage.Totals {
 		out.Of[kind] = copied
 	}
 	return &out
+}
+
+// keys returns the VMs and accounts that have sums on this node.
+func (s *sums) keys() (keys []nodereport.Key) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.inherit(s.node.View())
+	for owner, vms := range s.of[incident.TrafficMonth].Bytes {
+		keys = append(keys, nodereport.AccountKey(owner))
+		for vm := range vms {
+			keys = append(keys, nodereport.VMKey(vm))
+		}
+	}
+	return keys
 }
 
 // inherit adds the sums of VMs that were reinstalled to those of their successors. The caller holds mu.

@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/nodereport"
 )
 
 type sumsInput struct {
@@ -29,15 +30,17 @@ func trafficSums(ctx context.Context, f httpapi.Fleet, in *sumsInput) (*feature.
 	if (in.VM == "") == (in.Account == "") {
 		return nil, httpapi.Refuse(wire.CodeInvalid, "give either vm or account")
 	}
-	of := subject{owner: in.Account}
+	of, about := subject{owner: in.Account}, nodereport.Subject{Accounts: []string{in.Account}}
 	if in.VM != "" {
 		vm, err := f.ResolveVM("vm", in.VM)
 		if err != nil {
 			return nil, err
 		}
 		of.vm, of.owner = vm.ID, vm.Owner
+		about = nodereport.Subject{VMs: []string{vm.ID}}
 	}
-	public, ofInterfaces := stored.Ask(ctx, f, 0, usage.AskPublic, struct{}{}), stored.Ask(ctx, f, 0, askSums, struct{}{})
+	public := stored.AskAbout(ctx, f, stored.Scope{About: about}, usage.AskPublic, struct{}{})
+	ofInterfaces := stored.Ask(ctx, stored.Knowing(ctx, f, about), 0, askSums, struct{}{})
 	all, silent := usedOf(f.View(), public.Of, ofInterfaces.Of, time.Now()), ofInterfaces.Silent // older versions do not know AskPublic
 	return &feature.Output[TrafficSums]{Body: TrafficSums{
 		Day: all[subject{incident.TrafficDay, of.vm, of.owner}], Month: all[subject{incident.TrafficMonth, of.vm, of.owner}], Silent: silent,

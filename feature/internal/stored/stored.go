@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/nodereport"
 )
 
 // fromCopy is an answer that was made from a copy.
@@ -66,7 +66,17 @@ func (a *Answers[A]) Missing() []wire.SilentNode {
 
 // Ask asks all nodes, for a route of the API. A limit of 0 is the usual one for reads.
 func Ask[Q, A any](ctx context.Context, f httpapi.Fleet, limit time.Duration, question fsm.Question[Q, A], q Q) *Answers[A] {
-	reports, silent := f.Reports(ctx, query(question, q), limit)
+	return askTwice(question, q, func(query fsm.Query, _ []string) (map[string]*fsm.Report, []wire.SilentNode) {
+		return f.Reports(ctx, query, limit)
+	})
+}
+
+// gatherer sends a query to nodes. missing has the origins for whose copies it is sent, and is nil in the first round.
+type gatherer func(query fsm.Query, missing []string) (map[string]*fsm.Report, []wire.SilentNode)
+
+// askTwice asks, and asks again for the copies of origins that have just failed.
+func askTwice[Q, A any](question fsm.Question[Q, A], q Q, gather gatherer) *Answers[A] {
+	reports, silent := gather(Query(question, q), nil)
 	first := merge(question, reports, silent)
 	var missing []string
 	for _, s := range first.Missing() {
@@ -75,27 +85,29 @@ func Ask[Q, A any](ctx context.Context, f httpapi.Fleet, limit time.Duration, qu
 	if len(missing) == 0 {
 		return first
 	}
-	again, _ := f.Reports(ctx, query(question, q, missing...), limit)
+	again, _ := gather(Query(question, q, missing...), missing)
 	maps.Copy(reports, again)
 	silent = slices.DeleteFunc(silent, func(s wire.SilentNode) bool { return again[s.Node] != nil })
 	return merge(question, reports, silent)
 }
 
-// AskFrom is Ask for a loop. It asks once, so the copies of a node that has just failed count only in a later round.
-func AskFrom[Q, A any](ctx context.Context, n *feature.Node, limit time.Duration, question fsm.Question[Q, A], q Q) *Answers[A] {
+// Reported returns the answers in the nodes' reports, whose section has Query. The copies of a node that has just failed count only from
+// their holders' next reports on.
+func Reported[Q, A any](entries map[string]nodereport.Entry, question fsm.Question[Q, A]) *Answers[A] {
 	reports := map[string]*fsm.Report{}
 	var silent []wire.SilentNode
-	n.AskEach(ctx, limit, query(question, q), func(node string, report *fsm.Report, err error) {
-		if err != nil {
-			silent = append(silent, wire.SilentNode{Node: node, Why: err.Error()})
-			return
+	for node, e := range entries {
+		if e.Current() {
+			reports[node] = e.Report
+		} else {
+			silent = append(silent, wire.SilentNode{Node: node, Why: "it does not report"})
 		}
-		reports[node] = report
-	})
+	}
 	return merge(question, reports, silent)
 }
 
-func query[Q, A any](question fsm.Question[Q, A], q Q, silent ...string) fsm.Query {
+// Query asks a node to answer from its own files, and from its copies of origins that are down, retired or among the silent ones.
+func Query[Q, A any](question fsm.Question[Q, A], q Q, silent ...string) fsm.Query {
 	both := question.Ask(q)
 	maps.Copy(both.Questions, aboutCopies(question).Ask(copiesQuestion[Q]{q, silent}).Questions)
 	return both

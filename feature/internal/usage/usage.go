@@ -38,12 +38,17 @@ func Wanted(view *fsm.View) bool {
 	for range view.Objects(fsm.ObjectQuota) {
 		return true
 	}
+	return HasCeilings(view) || CountingOf(view).Always
+}
+
+// HasCeilings reports whether any ceiling is set for the traffic of a day or a month.
+func HasCeilings(view *fsm.View) bool {
 	for _, set := range feature.Objects[map[string]float64](view, ObjectCeilings) {
 		if set[incident.TrafficDay] > 0 || set[incident.TrafficMonth] > 0 {
 			return true
 		}
 	}
-	return CountingOf(view).Always
+	return false
 }
 
 // Begin returns when the day (incident.TrafficDay) or the month (incident.TrafficMonth) of a time began, by UTC.

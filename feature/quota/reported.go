@@ -1,0 +1,110 @@
+package quota
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/palisade/palisade/feature/internal/stored"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/nodereport"
+)
+
+// A node reports early when its share of a quota has grown by the allowance divided by reportSteps.
+const reportSteps = 100
+
+func anyQuota(view *fsm.View) bool {
+	for range view.Objects(fsm.ObjectQuota) {
+		return true
+	}
+	return false
+}
+
+// usedSection puts each node's shares of the quotas into its report.
+func usedSection() nodereport.Section {
+	return nodereport.While(anyQuota, stored.Query(askUsed, struct{}{}))
+}
+
+// reportGrowth makes this node report early when a quota fills quickly, until ctx ends.
+func (m *meter) reportGrowth(ctx context.Context) error {
+	var reported map[string]nodeSum
+	for {
+		select {
+		case <-m.booked:
+		case <-ctx.Done():
+			return nil
+		}
+		view := m.node.View()
+		own, err := m.store.Own()
+		if err != nil || !anyQuota(view) {
+			continue
+		}
+		if used := m.used(own, struct{}{}); used != nil && hasGrown(view, reported, used.Of) {
+			reported = used.Of
+			m.node.Reports.Changed(string(askUsed))
+		}
+	}
+}
+
+func hasGrown(view *fsm.View, before, now map[string]nodeSum) bool {
+	for id, sum := range now {
+		earlier := before[id]
+		if earlier.Key != sum.Key {
+			earlier = nodeSum{}
+		}
+		if q, known := load(view, id); known && q.counted(sum.traffic) > q.counted(earlier.traffic)+q.Bytes/reportSteps {
+			return true
+		}
+	}
+	return false
+}
+
+// fleetSums has the traffic that all nodes together have counted for the quotas.
+type fleetSums map[quotaSum]traffic
+
+// quotaSum identifies one sum of a quota.
+type quotaSum struct {
+	Quota string `json:"quota"`
+	Key   sumKey `json:"key"`
+}
+
+func addUp(answers map[string]*usedAnswer) fleetSums {
+	all := fleetSums{}
+	for _, a := range answers {
+		for id, share := range a.Of {
+			of := quotaSum{id, share.Key}
+			all[of] = all[of].plus(share.traffic)
+		}
+	}
+	return all
+}
+
+// used returns how much of a quota is used. A node that is silent can't lower a sum that was known before.
+func (q *quota) used(sums fleetSums, now time.Time) uint64 {
+	key := q.keyAt(now)
+	return q.atLeast(key, q.counted(sums[quotaSum{q.id, key}]))
+}
+
+// askReported asks the leader for a sum from the nodes' last reports.
+const askReported fsm.Question[quotaSum, traffic] = "quota_reported"
+
+func (j *judge) reported(_ context.Context, of quotaSum) *traffic {
+	sums := j.sums.Load()
+	if sums == nil {
+		return nil
+	}
+	return new((*sums)[of])
+}
+
+// lastReported is like present, but reads no ledger. A billing system sets thousands of quotas in a row.
+func lastReported(ctx context.Context, f httpapi.Fleet, q *quota) *output {
+	now := time.Now()
+	p, key := q.periodAt(now), q.keyAt(now)
+	sum, _ := httpapi.AskOne(ctx, f, askReported, quotaSum{q.id, key}, f.Leader()) // the quota is set, also if the leader does not answer
+	sum = cmp.Or(sum, &traffic{})
+	return &output{Body: q.show(quotaPeriod{
+		Start: p.start, End: p.end, In: sum.In, Out: sum.Out, Used: q.atLeast(key, q.counted(*sum)), Allowed: q.allowed(p),
+		Incomplete: []string{"this answer has only what nodes have reported for these terms so far; read the quota to get all traffic"},
+	})}
+}

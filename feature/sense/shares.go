@@ -1,0 +1,134 @@
+package sense
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/sense/internal/detect"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/nodereport"
+)
+
+// smallFlood is traffic to a VM that would be an incident if there were more of it.
+type smallFlood struct {
+	vm, kind string
+	percent  float64 // of the VM's ceiling
+}
+
+// noteSmall remembers the small floods of a step. The kind flood_in is left out, because it counts ordinary packets. The caller holds mu.
+func (d *detector) noteSmall(traffic map[string]detect.Moment) {
+	d.small = d.small[:0]
+	var m detect.Moment // one variable for all VMs, because it is allocated on the heap
+	for vm := range traffic {
+		if m = traffic[vm]; !m.Whole || m.Second.In.Packets == 0 {
+			continue
+		}
+		for i, ceiling := range d.ceilingsOf(vm) {
+			r := &d.rules[i]
+			if r.FromVM || !r.Whole || ceiling == 0 {
+				continue
+			}
+			if percent := 100 * r.Measure(&m) / ceiling; percent >= leastPercent && !d.underAttack(vm) {
+				d.small = append(d.small, smallFlood{vm, r.ID, min(percent, 100)})
+			}
+		}
+	}
+	if d.peaks.rise(d.small) {
+		d.node.Reports.Changed(string(askShares))
+	}
+}
+
+// share is the sum of the small floods of one kind at the VMs of one network.
+type share struct {
+	Network netip.Prefix
+	Kind    string
+	VMs     int
+	Percent float64
+	Ceiling float64 // the lowest ceiling of incident.Spread among these VMs
+}
+
+// addShare adds a share to the one with the same network and kind.
+func addShare(all []share, s share) []share {
+	i := slices.IndexFunc(all, func(other share) bool { return other.Network == s.Network && other.Kind == s.Kind })
+	if i < 0 {
+		return append(all, s)
+	}
+	all[i].VMs, all[i].Percent, all[i].Ceiling = all[i].VMs+s.VMs, all[i].Percent+s.Percent, min(all[i].Ceiling, s.Ceiling)
+	return all
+}
+
+// askShares asks a node for the shares of its VMs in the last second.
+const askShares fsm.Question[struct{}, []share] = "traffic_shares"
+
+// Shares answers askShares.
+func (d *detector) Shares(context.Context, struct{}) *[]share {
+	d.mu.Lock()
+	floods := slices.Clone(d.small)
+	d.mu.Unlock()
+	var all []share
+	if len(floods) == 0 {
+		return &all
+	}
+	view := d.node.View()
+	sets := ceilingSetsOf(view)
+	for _, f := range floods {
+		vm, known := view.VM(f.vm)
+		if !known {
+			continue
+		}
+		ceilings, _ := sets.of(vm)
+		if network := networkOf(view, vm); network.IsValid() && ceilings[incident.Spread] > 0 {
+			all = addShare(all, share{network, f.kind, 1, f.percent, ceilings[incident.Spread]})
+		}
+	}
+	return &all
+}
+
+// networkOf returns the smallest network around a VM's first address that can be routed on the internet. Packets are not counted by
+// address, so a VM belongs to one network only.
+func networkOf(view *fsm.View, vm *fsm.VM) netip.Prefix {
+	addresses := slices.DeleteFunc(vm.OwnAddresses(), func(p netip.Prefix) bool { return !p.Addr().IsGlobalUnicast() || view.Private(p) })
+	if len(addresses) == 0 {
+		return netip.Prefix{}
+	}
+	first := slices.MinFunc(addresses, netip.Prefix.Compare).Addr() // IPv4 comes first
+	if first.Is4() {
+		return netip.PrefixFrom(first, 24).Masked()
+	}
+	return netip.PrefixFrom(first, 48).Masked()
+}
+
+func sharesSection() nodereport.Section { return nodereport.Always(askShares.Ask(struct{}{})) }
+
+// recentPeaks tells a flood that begins from the ups and downs of ordinary traffic, so that only the flood makes a node report early.
+type recentPeaks map[floodOf]recentPeak
+
+type floodOf struct{ vm, kind string }
+
+type recentPeak struct {
+	percent float64 // fades with each step
+	last    float64 // the percentage in the last step
+}
+
+// fading halves a peak in about a minute.
+const fading = 0.99
+
+// rise takes the small floods of a step. It reports whether one has been at twice its recent peak for two steps.
+func (all recentPeaks) rise(floods []smallFlood) (rises bool) {
+	now := make(map[floodOf]float64, len(floods))
+	for _, f := range floods {
+		of := floodOf{f.vm, f.kind}
+		now[of], all[of] = f.percent, all[of]
+	}
+	for of, peak := range all {
+		lasting := min(now[of], peak.last)
+		rises = rises || lasting > 2*peak.percent
+		all[of] = recentPeak{percent: max(lasting, peak.percent*fading), last: now[of]}
+		if now[of] == 0 && 2*peak.percent < leastPercent {
+			delete(all, of)
+		}
+	}
+	return rises
+}
