@@ -21,7 +21,11 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// httpPeers makes calls over HTTP/2, with one lasting connection to each peer.
+// keepIdle is how long a connection without calls stays open. One request, such as a block that waits for its receipts, can connect this
+// node with all others.
+const keepIdle = 2 * time.Minute
+
+// httpPeers makes calls over HTTP/2, with one connection to each peer.
 type httpPeers struct {
 	port *Port
 
@@ -60,6 +64,7 @@ func (h *httpPeers) client(id string) *http.Client {
 		ForceAttemptHTTP2:   true,
 		DisableCompression:  true,
 		MaxIdleConnsPerHost: 2,
+		IdleConnTimeout:     keepIdle,
 		// Pings detect a peer that stopped answering. They are only sent while a call waits, or after the connection was idle for this
 		// long.
 		HTTP2: &http.HTTP2Config{SendPingTimeout: 5 * time.Second, PingTimeout: 3 * time.Second},
