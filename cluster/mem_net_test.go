@@ -195,6 +195,8 @@ func (w *memEnvironment) Call(ctx context.Context, id, verb string, req, resp pr
 	if err != nil {
 		return err
 	}
+	w.net.traffic(w.id).calls.Add(1)
+	w.net.traffic(id).calls.Add(1)
 	type answer struct {
 		body []byte
 		err  error

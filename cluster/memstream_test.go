@@ -37,7 +37,10 @@ type memLink struct {
 }
 
 // traffic counts the messages of a node: those of raft that it sends, and those in both directions on the streams that it serves.
-type traffic struct{ messages, bytes atomic.Int64 }
+type traffic struct {
+	messages, bytes atomic.Int64
+	calls           atomic.Int64 // that it makes or answers
+}
 
 var errCut = errors.New("connection lost")
 

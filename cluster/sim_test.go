@@ -59,6 +59,8 @@ type figures struct {
 	LeaderBytes    float64 `json:"leader_bytes_per_write"`
 	// LeaderIdle is what the leader sends in a second while nothing happens.
 	LeaderIdle float64 `json:"leader_idle_messages_per_s"`
+	// IdleCalls is the number of calls that the busiest node makes and answers in a second while nothing happens.
+	IdleCalls float64 `json:"idle_calls_per_s"`
 	// CPU time of this process for one write: for the leader, and for the average other node.
 	LeaderCPU float64 `json:"leader_cpu_us_per_write"`
 	OtherCPU  float64 `json:"other_cpu_us_per_write"`
@@ -112,7 +114,7 @@ func manyPeers(t *testing.T, sizes []int) {
 		if got.Spread > limit || got.SpreadMax > 3*limit {
 			t.Errorf("%d peers: a block took %.1f ms, at worst %.1f ms, to all", n, got.Spread, got.SpreadMax)
 		}
-		if got.LeaderMessages > 20 || got.Depth > 4 || got.Resume > 4000 {
+		if got.LeaderMessages > 20 || got.Depth > 4 || got.Resume > 4000 || got.IdleCalls > 1.5 {
 			t.Errorf("%d peers: %+v", n, got)
 		}
 		p.end()
@@ -156,7 +158,7 @@ func simulate(t *testing.T, peers int) *simulation {
 		}
 	}
 	s.voting, s.following = f.split()
-	time.Sleep(2 * time.Minute) // virtual: all non-voters have had time to look for a better upstream
+	time.Sleep(4 * time.Minute) // virtual: all non-voters have had time to look for a better upstream
 	return s
 }
 
@@ -201,12 +203,18 @@ func (s *simulation) measure(t *testing.T, p *profiler) figures {
 		got.Depth = max(got.Depth, len(n.path()))
 	}
 	leader := s.leader()
-	const idle = 20 * time.Second
+	const idle = 80 * time.Second // non-voters ask for a proof about once in this time
+	for id := range s.all {
+		s.net.traffic(id).calls.Store(0)
+	}
 	all, own := s.traffic(leader.id)
 	time.Sleep(idle) // virtual
 	all2, own2 := s.traffic(leader.id)
 	idleAll, idleOwn := all2.minus(all).over(idle), own2.minus(own).over(idle)
 	got.LeaderIdle = idleOwn[0]
+	for id := range s.all {
+		got.IdleCalls = max(got.IdleCalls, float64(s.net.traffic(id).calls.Load())/idle.Seconds())
+	}
 
 	p.start()
 	begin := time.Now()

@@ -17,6 +17,7 @@ func (f *NonVoter) scout(ctx context.Context) {
 	far := time.Now().Add(scoutEvery/2 + rand.N(scoutEvery)) // when to look for an upstream that is nearer to a voter
 	retryAt := time.Now()                                    // the earliest time to look for a more current upstream
 	rest, owed := loop.Backoff{First: scoutFirst, Longest: scoutEvery}, uint64(0)
+	var searches searchBudget
 	for loop.Sleep(ctx, scoutFirst/2+rand.N(scoutFirst)) {
 		k, index := f.view.now(), f.Index()
 		if !k.Attached {
@@ -38,7 +39,7 @@ func (f *NonVoter) scout(ctx context.Context) {
 		case now.After(far):
 			far = now.Add(loop.Jitter(scoutEvery))
 			rest.Reset()
-			if len(k.Path) > 1 {
+			if len(k.Path) > 1 && searches.allows(k.Path, f.liveVoters()) {
 				ask = f.nearer(ctx, len(k.Path))
 			}
 		}
@@ -58,6 +59,28 @@ func (f *NonVoter) scout(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// searchBudget ends the search for a nearer upstream while the tree stays as it is. Each search calls all voters, whose load would
+// otherwise grow with the fleet.
+type searchBudget struct {
+	path, voters []string
+	left         int
+}
+
+const searchesAfterChange = 3
+
+// allows reports whether another search is due, and counts it.
+func (b *searchBudget) allows(path, liveVoters []string) bool {
+	if !slices.Equal(path, b.path) || !slices.Equal(liveVoters, b.voters) {
+		*b = searchBudget{path: path, voters: liveVoters, left: searchesAfterChange}
+	}
+	b.left--
+	return b.left >= 0
+}
+
+func (f *NonVoter) liveVoters() []string {
+	return slices.DeleteFunc(slices.Sorted(slices.Values(f.opts.Voters())), func(id string) bool { return !f.opts.Alive(id) })
 }
 
 // nearer returns a voter below which there is a free place with a path of fewer than depth nodes, or nil if there is none.

@@ -33,6 +33,7 @@ func (b *bench) followers(ctx context.Context) error {
 		LeadMsgs  float64 `json:"leader_messages_per_write"`
 		LeadBytes float64 `json:"leader_bytes_per_write"`
 		LeadIdle  float64 `json:"leader_idle_messages_per_s"`
+		IdleCalls float64 `json:"idle_calls_per_s"`
 		LeadCPU   float64 `json:"leader_cpu_us_per_write"`
 		OtherCPU  float64 `json:"other_cpu_us_per_write"`
 		Resume    float64 `json:"resume_max_ms"`
@@ -51,6 +52,7 @@ func (b *bench) followers(ctx context.Context) error {
 		b.report(name("messages a write, leader"), f.LeadMsgs, "", "the same for any number")
 		b.report(name("bytes a write, leader"), f.LeadBytes, "", "the same for any number")
 		b.report(name("messages a second, idle leader"), f.LeadIdle, "", "the same for any number")
+		b.report(name("calls a second, busiest idle node"), f.IdleCalls, "", "1.5")
 		b.report(name("CPU a write, leader"), f.LeadCPU, "us", "the same for any number")
 		b.report(name("CPU a write, another node"), f.OtherCPU, "us", "")
 		b.report(name(fmt.Sprintf("longest gap of a non-voter, %d inner nodes killed", f.Killed)), f.Resume, "ms", "4000")
