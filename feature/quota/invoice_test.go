@@ -163,7 +163,7 @@ func TestABlockNeedsNoRoomForItsNote(t *testing.T) {
 		return b.fleet.Propose(ctx, c)
 	}
 	b.fleet.Apply(fsm.PutObject{Kind: incident.Object, ID: "other", Data: "{}"})
-	if _, err := (&judge{full}).round(t.Context()); err != nil || len(b.blocks()) != 1 || len(openNotes(b.fleet.View())) != 0 {
+	if _, err := (&judge{node: full}).round(t.Context()); err != nil || len(b.blocks()) != 1 || len(openNotes(b.fleet.View())) != 0 {
 		t.Fatalf("without room, the blocks are %q: %v", b.blocks(), err)
 	}
 	b.wantBlocks("with room", 1)
