@@ -18,8 +18,8 @@ type answers map[string]fsm.Answerer
 
 func (a answers) add(topic string, answer fsm.Answerer) { a[topic] = answer }
 
-// Answer answers the questions whose topic is registered, except those longer than fsm.MaxQuestionBytes. If one fails, the error is logged
-// and the others are still answered.
+// Answer answers the questions whose topic is registered, except those longer than fsm.MaxQuestionBytes; only a node's report may be
+// longer. If one fails, the error is logged and the others are still answered.
 func (a answers) Answer(ctx context.Context, log *slog.Logger, questions map[string][]byte) map[string][]byte {
 	var out map[string][]byte
 	for topic, body := range questions {

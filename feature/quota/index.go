@@ -13,8 +13,8 @@ import (
 	"github.com/palisade/palisade/internal/nodereport"
 )
 
-// pagesAReport limits how many pages are read for one report, so that a start with a year of pages delays none.
-const pagesAReport = 40
+// pagesPerReport limits how many pages are read for one report, so that a year of pages does not delay the first one.
+const pagesPerReport = 40
 
 // ledgerIndex finds the VMs and accounts in the ledgers that this node answers from. The node's report names them, so that a question
 // about one VM need not go to all nodes.
@@ -70,7 +70,7 @@ func (c *ledgerContents) update(dir *filestore.Dir) (complete bool) {
 	if err != nil {
 		return false
 	}
-	before, budget := c.intact, pagesAReport
+	before, budget := c.intact, pagesPerReport
 	c.intact, complete = make(map[filestore.File]bool, len(files)), true
 	for _, f := range files {
 		if intact, read := before[f]; read {

@@ -106,7 +106,9 @@ func (f *reportingFleet) Ask(ctx context.Context, node string, q fsm.Query) (fsm
 		f.readers[node] = true
 		f.mu.Unlock()
 	}
-	return featuretest.Answer(ctx, f.answers[node], q), nil
+	report := featuretest.Answer(ctx, f.answers[node], q)
+	report.Applied = f.View().Index()
+	return report, nil
 }
 
 // call makes a request for the quota of web. It returns the present period, and the nodes that have read their ledgers for it.

@@ -16,8 +16,6 @@ const (
 	checkEvery   = 5 * time.Second
 	overdueAfter = Interval + askTimeout
 	retryEvery   = 10 * time.Second // for a node that does not answer
-	// reportingFormat is the first format whose releases send reports.
-	reportingFormat = 8
 )
 
 // Entry is what the leader knows of a node.
@@ -37,8 +35,15 @@ type Entry struct {
 // Current reports whether Report shows the node as it is. Otherwise the node's condition is unknown.
 func (e Entry) Current() bool { return e.Report != nil && e.Err == nil }
 
-func newEntry(report *fsm.Report, questions map[string][]byte) Entry {
-	return Entry{Report: report, Questions: questions, keys: askKeys.Answer(report), updated: time.Now()}
+// keep stores a node's report, unless a later one has overtaken it. A much earlier time means that the node's clock was set back.
+func (x *Exchange) keep(node string, report *fsm.Report, questions map[string][]byte) {
+	keys := askKeys.Answer(report)
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if known := x.entries[node]; known.Current() && report.At.Before(known.Report.At) && known.Report.At.Sub(report.At) < Interval {
+		return
+	}
+	x.entries[node] = Entry{Report: report, Questions: questions, keys: keys, updated: time.Now()}
 }
 
 // receive keeps a report that a node has sent.
@@ -46,10 +51,9 @@ func (x *Exchange) receive(_ context.Context, e envelope) *struct{} {
 	if n, known := x.opts.View().Node(e.Node); !known || !n.Member() {
 		return nil
 	}
-	entry := newEntry(&e.Report, e.Questions)
+	x.keep(e.Node, &e.Report, e.Questions)
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.entries[e.Node] = entry
 	for _, topic := range e.Changed {
 		loop.Wake(x.arrivals[topic])
 	}
@@ -69,7 +73,7 @@ func (x *Exchange) Collect(ctx context.Context) error {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.entries, x.complete = map[string]Entry{}, make(chan struct{})
+	x.complete = make(chan struct{}) // the entries stay for the loops that have not ended yet
 	return nil
 }
 
@@ -114,10 +118,7 @@ func (x *Exchange) fetch(ctx context.Context, nodes []string, sections []Section
 		calls.Go(func() {
 			switch report, err := x.ask(ctx, node, query); {
 			case err == nil:
-				entry := newEntry(&report, query.Questions)
-				x.mu.Lock()
-				defer x.mu.Unlock()
-				x.entries[node] = entry
+				x.keep(node, &report, query.Questions)
 			case ctx.Err() == nil:
 				x.markSilent(node, began, err)
 			}
@@ -153,7 +154,8 @@ func (x *Exchange) Latest(ctx context.Context, section Section, refresh ...strin
 		}
 	}
 	refresh = slices.Sorted(slices.Values(refresh))
-	queryFor, entries := section(x.opts.View()), x.ofMembers()
+	view := x.opts.View()
+	queryFor, entries := section(view), x.ofMembers()
 	var ask []string
 	for node, e := range entries {
 		_, named := slices.BinarySearch(refresh, node)
@@ -166,7 +168,23 @@ func (x *Exchange) Latest(ctx context.Context, section Section, refresh ...strin
 		return entries
 	}
 	x.fetch(ctx, ask, append(slices.Clip(x.sections), section))
+	if leads {
+		x.awaitIndex(ctx, slices.Compact(refresh), view.Index())
+	}
 	return x.ofMembers()
+}
+
+// awaitIndex asks nodes again, for up to a second, while their reports are from before a log index. The leader applies an entry a moment
+// before the others do.
+func (x *Exchange) awaitIndex(ctx context.Context, nodes []string, index uint64) {
+	for pause := 50 * time.Millisecond; pause < time.Second/2; pause *= 2 {
+		entries := x.ofMembers()
+		nodes = slices.DeleteFunc(nodes, func(node string) bool { return !entries[node].Current() || entries[node].Report.Applied >= index })
+		if len(nodes) == 0 || !loop.Sleep(ctx, pause) {
+			return
+		}
+		x.fetch(ctx, nodes, x.sections)
+	}
 }
 
 // covers reports whether the node was asked about all topics of a query.

@@ -79,7 +79,7 @@ func (b *bed) ask(ctx context.Context, from, to string, q fsm.Query) (fsm.Report
 		<-ctx.Done()
 		return fsm.Report{}, ctx.Err()
 	}
-	answers, reply := b.nodes[to].Answers(), fsm.Report{Answers: map[string][]byte{}}
+	answers, reply := b.nodes[to].Answers(), fsm.Report{At: time.Now(), Applied: b.View().Index(), Answers: map[string][]byte{}}
 	_, answers[string(askColour)] = askColour.By(func(context.Context, struct{}) *string { return &colour })
 	for topic, body := range q.Questions {
 		if answer := answers[topic]; answer != nil {
@@ -209,5 +209,38 @@ func TestASubjectLeadsToTheNodesThatKnowIt(t *testing.T) {
 		finds("while a new leader collects", "n1", "n2", "n3", "n4")
 		b.pass(askTimeout)
 		finds("when the leader has never heard the silent node", "n2", "n3", "n4")
+	})
+}
+
+func TestAnOvertakenReportIsDropped(t *testing.T) {
+	inBed(t, func(b *bed) {
+		b.sees("after asking", "n2", "green", "n2")
+		b.nodes["n1"].receive(b.t.Context(), envelope{Node: "n2", Questions: colours()(b.View())("n2").Questions, Report: fsm.Report{
+			At: time.Now().Add(-time.Second), Answers: map[string][]byte{string(askColour): []byte(`"red"`)},
+		}})
+		b.sees("after an earlier report has arrived", "n2", "green")
+	})
+}
+
+func TestAFleetWithANodeOfAnEarlierRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &bed{Fleet: apitest.NewUpgraded(t, reportingFormat-1), t: t, nodes: map[string]*node{}, calls: map[string]int{}, leader: "n2"}
+		b.Admit("n2")
+		old, _ := b.View().Node("n2")
+		b.Apply(fsm.PutNode{Node: fsm.Node{ID: old.ID, Address: old.Address, Gossip: old.Gossip, Format: reportingFormat - 1}})
+		b.add("n1")
+		b.add("n2")
+		b.stopLeading = func() {}
+		go b.nodes["n1"].StandIn(t.Context(), time.Second, func(ctx context.Context) { b.nodes["n1"].Latest(ctx, colours()) })
+		if calls := b.pass(3 * time.Second); calls["n1"] != 3 {
+			t.Errorf("under the earlier leader, the calls are %v", calls)
+		}
+		b.elect("n1")
+		b.pass(time.Second)
+		b.set(func() { b.nodes["n2"].colour = "red" })
+		if calls := b.pass(checkEvery); calls["n1"] != 1 {
+			t.Errorf("under the new leader, the calls are %v", calls)
+		}
+		b.sees("although it sends no reports", "n2", "red")
 	})
 }

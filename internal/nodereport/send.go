@@ -66,7 +66,7 @@ func (x *Exchange) send(ctx context.Context) (replied bool) {
 		return false
 	}
 	query, changed := join(x.opts.View(), x.sections)(x.opts.Node), x.takeChanged()
-	report, err := x.ask(ctx, x.opts.Node, query)
+	report, err := x.opts.Ask(ctx, x.opts.Node, query)
 	if err == nil {
 		call := deliver.Ask(envelope{Node: x.opts.Node, Questions: query.Questions, Report: report, Changed: changed})
 		sent := time.Now()
@@ -92,8 +92,21 @@ func (x *Exchange) takeChanged() []string {
 	return slices.Collect(maps.Keys(x.changed))
 }
 
+// ask returns after askTimeout at the latest, also if this node asks itself and its disk hangs.
 func (x *Exchange) ask(ctx context.Context, node string, q fsm.Query) (fsm.Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	return x.opts.Ask(ctx, node, q)
+	var report fsm.Report
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		report, err = x.opts.Ask(ctx, node, q)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return report, err
+	case <-ctx.Done():
+		return fsm.Report{}, ctx.Err()
+	}
 }
