@@ -2,17 +2,13 @@ package report
 
 import (
 	"context"
-	"encoding/json"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/internal/usage"
-	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/nodereport"
@@ -24,7 +20,7 @@ const (
 	recent = time.Minute
 	// countDelay is how long it takes until a connection shows in a node's counts, and reportDelay until the leader has them.
 	countDelay  = 20 * time.Second
-	reportDelay = countDelay + nodereport.Interval
+	reportDelay = countDelay + nodereport.Interval + watchEvery
 	// unfoundedFor is how long after its last report a case stays open that nobody has confirmed.
 	unfoundedFor = 7 * 24 * time.Hour
 )
@@ -67,7 +63,7 @@ func (w *watcher) round(ctx context.Context) (open bool, err error) {
 	all = slices.DeleteFunc(all, func(c storedCase) bool { return c.Ended != nil })
 	counts, active := w.cases.counts(ctx, spansOf(view, all, now)), map[string]time.Time{}
 	for _, c := range all {
-		l := look{view: view, now: now, activity: counts[c.id], active: w.active[c.id]}
+		l := look{view: view, now: now, activity: counts[c.id].Activity, age: counts[c.id].age, active: w.active[c.id]}
 		next := c.changed()
 		l.follow(&next)
 		if active[c.id] = l.active; next.Ended != nil || *next.Case != *c.Case {
@@ -81,80 +77,12 @@ func (w *watcher) round(ctx context.Context) (open bool, err error) {
 	return len(all) > 0, err
 }
 
-// spanOf returns the period for which a case needs counts. ok is false if it needs none.
-func spanOf(c *storedCase, now time.Time) (span usage.Span, ok bool) {
-	span = usage.Span{VM: c.VM, Kind: strings.TrimPrefix(c.Kind, incident.Reported), From: now.Add(-recent), To: now}
-	if c.Case.Check == incident.Confirmed {
-		return span, true
-	}
-	span.From, span.To = c.Case.From, c.Case.To // a report can come before the minutes around its time are over
-	return span, now.Before(span.To.Add(reportDelay)) && (counted(span.Kind) || span.Kind == string(parse.Flood))
-}
-
-// spansOf returns the spans that the nodes report, by node and case.
-func spansOf(view *fsm.View, open []storedCase, now time.Time) map[string]map[string]usage.Span {
-	all := map[string]map[string]usage.Span{}
-	for i := range open {
-		vm, known := view.VM(open[i].VM)
-		if span, ok := spanOf(&open[i], now); ok && known && counted(span.Kind) {
-			if all[vm.Node] == nil {
-				all[vm.Node] = map[string]usage.Span{}
-			}
-			answer, _ := feature.GetObject[customers.Answer](view, feature.ObjectAnswer, open[i].id)
-			span.Blocked = open[i].Case.Check == incident.Confirmed && len(answer.Blocks) > 0
-			all[vm.Node][open[i].id] = span
-		}
-	}
-	return all
-}
-
-// section implements nodereport.Section: each node reports the counts for the open cases of its VMs.
-func (c *cases) section(view *fsm.View) func(node string) fsm.Query {
-	open := slices.DeleteFunc(c.all(view), func(c storedCase) bool { return c.Ended != nil })
-	spans := spansOf(view, open, c.node.Now().UTC())
-	return func(node string) fsm.Query {
-		if len(spans[node]) == 0 {
-			return fsm.Query{}
-		}
-		return usage.AskActivity.Ask(slices.Collect(maps.Values(spans[node])))
-	}
-}
-
-// counts returns the reported counts by the id of the case. A case is missing if its node is silent, or has not reported on it yet.
-func (c *cases) counts(ctx context.Context, spans map[string]map[string]usage.Span) map[string]usage.Activity {
-	if len(spans) == 0 {
-		return nil
-	}
-	all, entries := map[string]usage.Activity{}, c.node.Reports.Latest(ctx, c.section)
-	for node, activities := range nodereport.Answers(entries, usage.AskActivity) {
-		var reported []usage.Span
-		if json.Unmarshal(entries[node].Questions[string(usage.AskActivity)], &reported) != nil || len(reported) != len(*activities) {
-			continue
-		}
-		for id, wanted := range spans[node] {
-			if i := slices.IndexFunc(reported, func(s usage.Span) bool { return standsFor(s, wanted) }); i >= 0 {
-				all[id] = (*activities)[i]
-			}
-		}
-	}
-	return all
-}
-
-// standsFor reports whether a node has counted the span that a case needs. The span of a confirmed case moves with the time, so the node's
-// is a little earlier.
-func standsFor(reported, wanted usage.Span) bool {
-	length, shift := wanted.To.Sub(wanted.From), wanted.To.Sub(reported.To).Abs()
-	if reported.VM != wanted.VM || reported.Kind != wanted.Kind || reported.To.Sub(reported.From) != length {
-		return false
-	}
-	return shift == 0 || length == recent && shift <= 2*nodereport.Interval
-}
-
 // look is what one round knows of a case.
 type look struct {
 	view     *fsm.View
 	now      time.Time
 	activity usage.Activity // in the span of the case
+	age      time.Duration  // of activity; what the VM has done since is not known
 	active   time.Time      // see watcher.active
 }
 
@@ -192,7 +120,7 @@ func (l *look) watch(c *storedCase, span usage.Span) {
 	case seen && last.After(l.active):
 		l.active = last
 	}
-	if l.now.Sub(l.active) >= settingsOf(l.view).quiet() {
+	if l.now.Sub(l.active)-l.age >= settingsOf(l.view).quiet() {
 		c.Ended = &l.now
 	}
 }
