@@ -96,7 +96,7 @@ func New() feature.Feature {
 				return s.Run(ctx, newMeter(n.Log, cfg.Counters))
 			}}, {Name: "past", Run: p.Run}, {Name: "record", Run: d.Run}, {Name: "discarded", Run: d.readDiscarded},
 				{Name: "usual", Run: d.keepUsual}, {Name: "evidence", Run: e.Run}, {Name: "moves", Run: m.Run},
-				{Name: "sums", Run: total.Run}},
+				{Name: "sums", Run: total.Run}, {Name: "spread in an upgrade", Run: (&spread{node: n}).standIn}},
 			Leading: []feature.Loop{{Name: "incidents", Run: func(ctx context.Context) error { return tidy(ctx, n) }},
 				{Name: "quotas", Run: limits.Run}, {Name: "spread", Run: (&spread{node: n}).Run}},
 			Problems: []feature.Problem{{

@@ -108,7 +108,7 @@ type recentPeaks map[floodOf]recentPeak
 type floodOf struct{ vm, kind string }
 
 type recentPeak struct {
-	percent float64 // fades with each step
+	percent float64 // at the last rise; it fades while the flood is lower
 	last    float64 // the percentage in the last step
 }
 
@@ -124,8 +124,13 @@ func (all recentPeaks) rise(floods []smallFlood) (rises bool) {
 	}
 	for of, peak := range all {
 		lasting := min(now[of], peak.last)
-		rises = rises || lasting > 2*peak.percent
-		all[of] = recentPeak{percent: max(lasting, peak.percent*fading), last: now[of]}
+		switch {
+		case lasting > 2*peak.percent:
+			rises, peak.percent = true, lasting
+		case lasting < peak.percent:
+			peak.percent *= fading
+		}
+		all[of] = recentPeak{percent: peak.percent, last: now[of]}
 		if now[of] == 0 && 2*peak.percent < leastPercent {
 			delete(all, of)
 		}

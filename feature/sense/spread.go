@@ -39,9 +39,7 @@ func (s *spread) Run(ctx context.Context) error {
 	s.attacked, s.witnesses = nil, nil
 	risen := s.node.Reports.Arrivals(string(askShares))
 	for ctx.Err() == nil {
-		if err := s.round(ctx, s.node.Now()); err != nil && ctx.Err() == nil {
-			s.node.Log.Warn("an attack on a network is not written; trying again", "err", err)
-		}
+		s.check(ctx)
 		if len(s.witnesses) > 0 {
 			loop.Sleep(ctx, spreadEvery)
 			continue
@@ -54,6 +52,18 @@ func (s *spread) Run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// standIn looks for attacks while the leader has an earlier release, in which each node looks only if it has a share itself.
+func (s *spread) standIn(ctx context.Context) error {
+	s.node.Reports.StandIn(ctx, spreadEvery, s.check)
+	return nil
+}
+
+func (s *spread) check(ctx context.Context) {
+	if err := s.round(ctx, s.node.Now()); err != nil && ctx.Err() == nil {
+		s.node.Log.Warn("an attack on a network is not written; trying again", "err", err)
+	}
 }
 
 func (s *spread) round(ctx context.Context, now time.Time) error {
@@ -89,7 +99,7 @@ func (s *spread) round(ctx context.Context, now time.Time) error {
 	return err // an op is refused if a node of an earlier release was faster
 }
 
-// spreadOps begins or continues the incident of a network. Nodes that begin it within the same minute give it the same id.
+// spreadOps begins or continues the incident of a network. Nodes of earlier releases do so too, and within a minute choose the same id.
 func spreadOps(view *fsm.View, sum *share, now time.Time) []fsm.Op {
 	network := sum.Network.String()
 	id, revision := incident.ID(now.Truncate(time.Minute), network, incident.Spread), uint64(0)

@@ -57,6 +57,7 @@ func TestOnlyARisingFloodIsReportedEarly(t *testing.T) {
 		rises    []int // the steps
 	}{
 		"a flood begins":              {[]float64{0, 3, 3, 3, 3}, []int{2}},
+		"a slow ramp":                 {[]float64{2, 3, 4, 5, 7, 9, 11, 11}, []int{1, 4, 7}},
 		"single seconds":              {[]float64{9, 0, 30, 0, 9}, nil},
 		"ordinary ups and downs":      {[]float64{5, 6, 2, 0, 8, 9, 0, 0, 7, 7}, []int{1}},
 		"a flood on ordinary traffic": {[]float64{2, 2, 2, 9, 9, 9}, []int{1, 4}},
