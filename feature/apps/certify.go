@@ -131,7 +131,7 @@ func (i *issuer) issue(ctx context.Context, c *catalog, name string, hosts []str
 	})
 }
 
-// answered returns the host names at which fronts answer. It takes them from the fronts' reports, for which it asks all nodes.
+// answered returns the host names at which fronts answer. It takes them from the fronts' reports.
 func (i *issuer) answered(ctx context.Context, c *catalog) map[string]bool {
 	names := map[string]bool{}
 	for host, contact := range i.reportedContacts(ctx) {

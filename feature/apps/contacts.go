@@ -126,10 +126,15 @@ func contactsSection() nodereport.Section {
 
 // reportedContacts is like contacts for the loops of the leader, which read the nodes' reports.
 func (s *service) reportedContacts(ctx context.Context) map[string]contact {
-	reported := nodereport.Answers(s.node.Reports.Latest(ctx, contactsSection()), askContacts)
+	entries := s.node.Reports.Latest(ctx, contactsSection())
 	all := *s.live.answer(ctx, struct{}{})
-	for _, more := range reported {
-		newer(all, *more)
+	for _, e := range entries {
+		if e.Report == nil {
+			continue
+		}
+		if more := askContacts.Answer(e.Report); more != nil { // also of a silent node, because each contact has its own time
+			newer(all, *more)
+		}
 	}
 	return all
 }
