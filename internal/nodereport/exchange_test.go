@@ -226,8 +226,7 @@ func TestAFleetWithANodeOfAnEarlierRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &bed{Fleet: apitest.NewUpgraded(t, reportingFormat-1), t: t, nodes: map[string]*node{}, calls: map[string]int{}, leader: "n2"}
 		b.Admit("n2")
-		old, _ := b.View().Node("n2")
-		b.Apply(fsm.PutNode{Node: fsm.Node{ID: old.ID, Address: old.Address, Gossip: old.Gossip, Format: reportingFormat - 1}})
+		b.Apply(fsm.PutNode{Node: fsm.Node{ID: "n2", Format: reportingFormat - 1}})
 		b.add("n1")
 		b.add("n2")
 		b.stopLeading = func() {}
