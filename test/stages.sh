@@ -6,13 +6,14 @@ declare -A tiers=(
 	[check]="format vet unit"
 	[test]="fleet qemu browser kernel system unit generated format"
 	[rest]="race slow_fleet slow_parallel slow_browser networks package storm slow_qemu slow_kernel lint slow fuzz web promises vuln"
-	[release]="release_build release_upgrade release_promises"
+	[release]="release_fleet release_build release_upgrade release_promises"
 	[soak]="moves bystanders"
 )
 # The tests of these stages wait for slots in the machine's pool (internal/testenv), so the stages themselves start at once.
 pooled="fleet qemu browser kernel slow_fleet slow_parallel slow_browser networks package storm slow_qemu slow_kernel release_upgrade moves bystanders"
 # These stages have the machine for themselves. With the race detector, the clusters in one process would starve beside real fleets.
-alone=race
+# So would a fleet of 32 agents beside the compiler.
+alone="race release_fleet"
 skipped=75
 
 # The beginning of a test's name says its tier. The timeout is only for tests that hang. It is long, because it includes the wait for slots.
@@ -155,7 +156,8 @@ browser_half() { # 1 or 2
 }
 
 release_build() { for_release $(having TestRelease $(without_fleet) $debian); }
-release_upgrade() { previous '3,$p' && for_release ./test; }
+release_upgrade() { previous '3,$p' && for_release ./test -skip=^TestReleaseALargeFleet; }
+release_fleet() { isolated -run=^TestReleaseALargeFleet ./test; }
 
 soaked() { race_agent && PALISADE_BINARY=$PWD/bin/palisade-race isolated -timeout=3h "$@"; }
 moves() { soaked -run='^TestSlowAStormOfMovesBetweenSubnets$' ./test -args -moves=100; }

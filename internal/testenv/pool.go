@@ -3,6 +3,7 @@ package testenv
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path"
 	"path/filepath"
@@ -25,6 +26,9 @@ const (
 	Kernel  Slots = 2 // a single QEMU machine that runs tests by itself
 	Crowd   Slots = 3 // a fleet with dozens of flows
 	QEMU    Slots = 3
+
+	// WholePool is for a fleet with dozens of agents.
+	WholePool Slots = math.MaxInt
 
 	// Agents and probes use the CPU for as long as their test lasts. So with more tests at a time, all of them together take longer.
 	slotsPerCore = 3

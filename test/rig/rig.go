@@ -112,6 +112,8 @@ func Start(t testing.TB, b Binaries, o fleet.Options) *Rig {
 
 func cost(o fleet.Options) testenv.Slots {
 	switch {
+	case o.Nodes > 16:
+		return testenv.WholePool
 	case o.Guests == fleet.GuestsQEMU:
 		return testenv.QEMU
 	case o.Hoster:
