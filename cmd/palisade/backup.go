@@ -112,7 +112,11 @@ func (g *Globals) readSecret(path string) ([]byte, error) {
 }
 
 func (g *Globals) reportBackup(w io.Writer, c *backup.Content, file string) {
-	fmt.Fprintf(w, "%s: whole; fleet %s, epoch %d, log index %d, made by %s\n", cell(file), cell(c.Fleet), c.Epoch, c.Index, cell(c.Node))
+	verdict := "whole"
+	if c.Files != nil && len(c.Files.Missing) > 0 {
+		verdict = "intact, but some files are missing"
+	}
+	fmt.Fprintf(w, "%s: %s; fleet %s, epoch %d, log index %d, made by %s\n", cell(file), verdict, cell(c.Fleet), c.Epoch, c.Index, cell(c.Node))
 	printFiles(w, c.Files)
 }
 

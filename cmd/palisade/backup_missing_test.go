@@ -1,0 +1,17 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/palisade/palisade/backup"
+	"github.com/palisade/palisade/internal/filestore"
+)
+
+func TestABackupThatLacksFilesIsNotCalledWhole(t *testing.T) {
+	var out strings.Builder
+	new(Globals).reportBackup(&out, &backup.Content{Files: &filestore.Contents{Missing: []string{"node-2 does not answer"}}}, "fleet.backup")
+	if strings.Contains(out.String(), "whole") || !strings.Contains(out.String(), "some files are missing") {
+		t.Error(out.String())
+	}
+}
