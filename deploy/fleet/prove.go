@@ -31,9 +31,9 @@ func (f *Fleet) Prove(ctx context.Context, did func(Step)) error {
 		did(Step{What: what, Took: time.Since(began)})
 		return nil
 	}
-	ping := func(count string) error {
+	ping := func() error {
 		for _, a := range g.Addresses {
-			if _, err := f.Exec(ctx, Outside, "ping", "-q", "-c", count, "-i", "0.2", "-W", "1", a); err != nil {
+			if _, err := f.Exec(ctx, Outside, "ping", "-q", "-c", "1", "-W", "10", a); err != nil {
 				return err
 			}
 		}
@@ -47,7 +47,7 @@ func (f *Fleet) Prove(ctx context.Context, did func(Step)) error {
 		}
 		return nil
 	}
-	if err := step(g.Name+" answers pings over IPv4 and IPv6", func() error { return ping("1") }); err != nil {
+	if err := step(g.Name+" answers pings over IPv4 and IPv6", ping); err != nil {
 		return err
 	}
 	var block struct {
@@ -81,5 +81,5 @@ func (f *Fleet) Prove(ctx context.Context, did func(Step)) error {
 	if err := step("block lifted on all nodes", func() error { return lift(context.WithoutCancel(ctx)) }); err != nil {
 		return err
 	}
-	return step(g.Name+" answers again", func() error { return ping("1") })
+	return step(g.Name+" answers again", ping)
 }

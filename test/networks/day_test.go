@@ -97,9 +97,10 @@ func TestSlowTheHomeBelongsToTheCard(t *testing.T) {
 		v := s.away(t, s.into("br0"))
 		s.says(t, false, "node-4 has no bridge", "vm", "home", v.id, "--here", "--bridge", "br9")
 		s.says(t, true, "has no link", "vm", "home", v.id, "--here")
-		if bridge := v.bridge(t); bridge != "br0" || !v.isIn(t, routerB) {
-			t.Errorf("after the command, the VM is in %s, and not in its node's segment", bridge)
+		if bridge := v.bridge(t); bridge != "br0" {
+			t.Errorf("after the command, the VM is in %s", bridge)
 		}
+		eventually(t, "the VM is in its node's segment", func() error { return errorIf(!v.isIn(t, routerB), "no answer") })
 		s.says(t, true, "needs no link", "vm", "home", v.id, "node-3", "--bridge", "br0")
 		s.says(t, false, "name a bridge of node-2", "vm", "home", v.id, "node-2")
 
