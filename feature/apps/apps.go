@@ -120,12 +120,15 @@ func New() feature.Feature {
 				Code: "app_certificate", Severity: fsm.Warning, After: 10 * time.Minute, Advice: "See palisade app show.",
 				Look: func(time.Time) string { return s.issuer.problem() },
 			}},
-			Routes:     s.routes(),
-			Callers:    &httpapi.Callers{Kind: "host", Find: findHost, Routes: s.hostRoutes()},
-			Listen:     cfg.Listen,
-			Screen:     s.screen,
-			MaxObjects: map[string]int{kindUsage: maxLedgers, kindVersion: (keptVersions + 1) * maxApps, kindTask: (keptTasks + 2) * maxApps},
-			Services:   &httpapi.Services{Kind: kindApp, Of: s.services, Running: s.running, Change: describeChange},
+			Routes:  s.routes(),
+			Callers: &httpapi.Callers{Kind: "host", Find: findHost, Routes: s.hostRoutes()},
+			Listen:  cfg.Listen,
+			Screen:  s.screen,
+			MaxObjects: map[string]int{
+				kindUsage: maxLedgers, kindVersion: (keptVersions + 1) * maxApps, kindTask: (keptTasks + 2) * maxApps,
+				kindPlace: 4 * maxApps, // two fronts and two copies for each
+			},
+			Services: &httpapi.Services{Kind: kindApp, Of: s.services, Running: s.running, Change: describeChange},
 		}
 	}}
 }

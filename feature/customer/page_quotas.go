@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// maxQuotas is the number of VMs whose quotas a page shows. Each one asks all nodes.
+// maxQuotas is the number of VMs whose quotas a page shows. Each one asks the nodes on which its VM has run.
 const maxQuotas = 20
 
 // quota says how much of a traffic quota is used.

@@ -63,6 +63,9 @@ func (c *Config) Validate() error {
 
 func (c *Config) migrates() bool { return c.Migrate && c.Mode != off }
 
+// maxMovedVMs is the number of VMs whose last move is kept. All VMs of a large fleet may move within a month.
+const maxMovedVMs = 40_000
+
 // New returns the feature.
 func New() feature.Feature {
 	cfg := &Config{Mode: on, Port: defaultPort}
@@ -79,8 +82,10 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 		Answers:  map[string]fsm.Answerer{},
 		VMDetail: httpapi.Detail(detail),
 		Routes:   append(migrate.Routes(m.node), homeRoute(m.node)),
-		Steps:    []feature.Step{(&moveStep{m.node}).step()},
-		NeededBy: neededBy,
+
+		MaxObjects: map[string]int{migrate.Object: maxMovedVMs},
+		Steps:      []feature.Step{(&moveStep{m.node}).step()},
+		NeededBy:   neededBy,
 	}
 	answer := func(topic string, by fsm.Answerer) { p.Answers[topic] = by }
 	answer(migrate.AskMigrate.By(moves.Can))

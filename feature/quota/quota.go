@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/internal/restrict"
 )
 
-const maxQuotas = 20_000
+const maxQuotas = 40_000
 
 // durableFormat is the first format whose releases copy their ledgers, read several pages of one day, and count without a quota.
 const durableFormat = 8
