@@ -32,7 +32,7 @@ const (
 func (c *Cluster) keepCommitted(ctx context.Context, r *running) {
 	var saved, seen uint64
 	wrote := time.Now()
-	for loop.Sleep(ctx, committedQuiet) {
+	for loop.SleepUntilTick(ctx, committedQuiet) {
 		commit := r.raft.CommitIndex()
 		commands, quiet, since := c.applier.LastIndex() > saved, commit == seen, time.Since(wrote)
 		seen = commit

@@ -86,7 +86,7 @@ func (c *Cluster) streamCommits(ctx context.Context, r *running) {
 		if beats%shedBeats == 0 {
 			c.streams.Shed()
 		}
-		if !loop.Sleep(ctx, c.timing.Heartbeat/stream.HeartbeatsPerTimeout) {
+		if !loop.SleepUntilTick(ctx, c.timing.Heartbeat/stream.HeartbeatsPerTimeout) {
 			return
 		}
 	}

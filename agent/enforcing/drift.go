@@ -14,7 +14,7 @@ import (
 
 // lookInterval is the time between two checks for changes by other programs. A check takes 8 us if nothing has changed, otherwise a
 // millisecond. So changes are found after 25 ms on average, and undone some milliseconds later.
-const lookInterval = 50 * time.Millisecond
+const lookInterval = loop.BaseTick
 
 // lookPause is the least time between two checks, so that a program which changes its rules all the time can't keep the agent busy.
 const lookPause = 10 * time.Millisecond
@@ -24,13 +24,14 @@ func (e *Enforcer) LookNow() { loop.Wake(e.lookCh) }
 
 // watch restores the tables after changes by other programs, until ctx ends.
 func (e *Enforcer) watch(ctx context.Context) {
-	tick := time.NewTicker(e.interval)
+	tick := time.NewTimer(loop.UntilTick(e.interval))
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
+			tick.Reset(loop.UntilTick(e.interval))
 			e.look(ctx)
 		case <-e.lookCh:
 			e.look(ctx) // blocks come before lists and features

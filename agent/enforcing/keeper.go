@@ -69,7 +69,7 @@ func (k keeper) keep(ctx context.Context, t callbacks) {
 	<-retry.C
 	check := time.NewTimer(k.interval)
 	defer check.Stop()
-	count := time.NewTicker(k.counting)
+	count := time.NewTimer(loop.UntilTick(k.counting))
 	defer count.Stop()
 	lookNow := k.lookCh
 	if t.check == nil {
@@ -96,11 +96,12 @@ func (k keeper) keep(ctx context.Context, t callbacks) {
 			t.check(ctx)
 		case <-check.C:
 			if t.check(ctx) {
-				check.Reset(k.interval)
+				check.Reset(loop.UntilTick(k.interval))
 			} else {
-				check.Reset(max(k.interval, idleCheckInterval))
+				check.Reset(loop.UntilTick(max(k.interval, idleCheckInterval)))
 			}
 		case <-count.C:
+			count.Reset(loop.UntilTick(k.counting))
 			t.count(ctx)
 		case <-retry.C:
 		case <-k.alive:

@@ -63,7 +63,7 @@ func (d *Devices) Run(ctx context.Context) error {
 		return nil
 	case <-d.links.Listed():
 	}
-	tick := time.NewTicker(socketInterval)
+	tick := time.NewTimer(loop.UntilTick(socketInterval))
 	defer tick.Stop()
 	applied := false
 	var tried time.Time
@@ -94,6 +94,7 @@ func (d *Devices) Run(ctx context.Context) error {
 		case <-d.news:
 			ticked = false
 		case <-tick.C:
+			tick.Reset(loop.UntilTick(socketInterval))
 			ticked = true
 		}
 	}
