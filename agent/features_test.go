@@ -52,11 +52,13 @@ func TestAFeatureHasASectionOfTheConfigFile(t *testing.T) {
 func TestALoopRunsWhileItsNodeLeads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var leads atomic.Bool
+		changed := make(chan struct{})
+		signal := func() (bool, <-chan struct{}) { return leads.Load(), changed }
 		var running, begun atomic.Int32
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() {
-			done <- whileLeading(ctx, leads.Load, func(ctx context.Context) error {
+			done <- whileLeading(ctx, signal, func(ctx context.Context) error {
 				running.Add(1)
 				defer running.Add(-1)
 				if begun.Add(1) == 3 {
@@ -69,7 +71,8 @@ func TestALoopRunsWhileItsNodeLeads(t *testing.T) {
 		// The third run, in turn 5, ends by itself. The next one must not begin before the node becomes the leader again.
 		for turn, leading := range []bool{false, true, false, true, false, true, false, true} {
 			leads.Store(leading)
-			time.Sleep(2 * lookForLead)
+			changed <- struct{}{}
+			synctest.Wait()
 			want := int32(0)
 			if leading && turn != 5 {
 				want = 1
@@ -83,7 +86,7 @@ func TestALoopRunsWhileItsNodeLeads(t *testing.T) {
 			t.Errorf("begun %d times, %v", begun.Load(), err)
 		}
 		broken := errors.New("broken")
-		if err := whileLeading(t.Context(), func() bool { return true }, func(context.Context) error { return broken }); !errors.Is(err, broken) {
+		if err := whileLeading(t.Context(), signal, func(context.Context) error { return broken }); !errors.Is(err, broken) {
 			t.Errorf("a loop that fails: %v", err)
 		}
 	})

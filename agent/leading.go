@@ -10,28 +10,26 @@ import (
 // catchUpPause is the interval at which a new leader checks whether its state is complete.
 const catchUpPause = 100 * time.Millisecond
 
-// lookForLead is the interval at which a node checks whether it is the leader.
-const lookForLead = 2 * time.Second
-
 // whileLeading runs a loop whenever this node is the leader, until ctx ends. A loop that returns nil early is started again when this node
 // becomes the leader the next time.
-func whileLeading(ctx context.Context, leads func() bool, run func(context.Context) error) error {
+func whileLeading(ctx context.Context, leading func() (bool, <-chan struct{}), run func(context.Context) error) error {
 	for ctx.Err() == nil {
-		if !leads() {
-			loop.Sleep(ctx, lookForLead)
-			continue
-		}
-		leading, end := context.WithCancel(ctx)
+		leads, changed := leading()
+		unchanged, end := context.WithCancel(ctx)
 		go func() {
 			defer end()
-			for leads() && loop.Sleep(leading, lookForLead) {
+			select {
+			case <-changed:
+			case <-unchanged.Done():
 			}
 		}()
-		if err := run(leading); err != nil && leading.Err() == nil {
-			end()
-			return err
+		if leads {
+			if err := run(unchanged); err != nil && unchanged.Err() == nil {
+				end()
+				return err
+			}
 		}
-		<-leading.Done()
+		<-unchanged.Done()
 	}
 	return nil
 }
@@ -39,7 +37,7 @@ func whileLeading(ctx context.Context, leads func() bool, run func(context.Conte
 // asLeader returns a function that runs a part whenever this node is the leader and its state is complete.
 func (m *member) asLeader(run func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
-		return whileLeading(ctx, m.leads, func(ctx context.Context) error {
+		return whileLeading(ctx, m.cluster.Leading, func(ctx context.Context) error {
 			for !m.cluster.Status().CaughtUp { // a new leader may still have to apply log entries of its predecessor
 				if !loop.Sleep(ctx, catchUpPause) {
 					return nil

@@ -67,6 +67,7 @@ type Cluster struct {
 	applier    *apply.Applier
 	members    *apply.Membership
 	relay      relay
+	leading    leadingSignal
 	streams    *stream.Server                  // to the non-voters that this node serves
 	nonVoter   atomic.Pointer[stream.NonVoter] // nil while raft runs
 	calls      tally                           // of forwarders, and of beside

@@ -48,6 +48,7 @@ func (t *leadership) change() <-chan struct{} {
 func (t *leadership) wake() {
 	close(t.changed)
 	t.changed = make(chan struct{})
+	t.c.leading.set(t.now != nil)
 }
 
 // run follows raft's notifications until ctx ends. It never blocks on anything else, because raft blocks while a notification is not taken.

@@ -59,6 +59,7 @@ func TestIsolatedLeaderStepsDownAndHeals(t *testing.T) {
 		f.start().ready()
 		old := f.leader()
 		old.propose(declare("vm", "before"))
+		led, changed := old.c.Leading()
 		net.cut(old.id, true)
 		synctest.Wait() // a heartbeat that was already sent could still confirm the leadership
 
@@ -78,6 +79,14 @@ func TestIsolatedLeaderStepsDownAndHeals(t *testing.T) {
 			}
 			return false
 		})
+		select {
+		case <-changed:
+		default:
+			t.Error("the end of the leadership was not signalled")
+		}
+		if leads, _ := old.c.Leading(); !led || leads {
+			t.Errorf("Leading is %v before the isolation, and %v after it", led, leads)
+		}
 		if old.leads() || old.c.Status().Quorum {
 			t.Errorf("the isolated node still claims to lead: %+v", old.c.Status())
 		}
