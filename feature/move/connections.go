@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
 )
 
 // A node whose firewall tracks connections (strict rules, br_netfilter, Proxmox VE's firewall) may drop packets of connections that it did
@@ -51,7 +51,8 @@ func (m *mover) tracked(ctx context.Context, id string) *tracked {
 
 // copyConnections copies the connections of VMs whose packets begin to pass this node, until ctx ends.
 func (m *mover) copyConnections(ctx context.Context) error {
-	for pause := copyInterval; loop.Sleep(ctx, pause); {
+	pacer := idle.NewPacer(&m.node, m.mayCopy)
+	for pause := copyInterval; pacer.Sleep(ctx, pause); {
 		began := time.Now()
 		limited, cancel := context.WithTimeout(ctx, copyTime)
 		var round sync.WaitGroup
@@ -71,6 +72,17 @@ func (m *mover) copyConnections(ctx context.Context) error {
 		pause = max(copyInterval, time.Since(began)) // many connections must not keep both nodes busy
 	}
 	return nil
+}
+
+// mayCopy reports whether a VM migrates to this node, or the fleet has a link.
+func (m *mover) mayCopy(view *fsm.View) bool {
+	now := m.node.Now()
+	for vm := range view.VMsOn(m.node.ID) {
+		if copies, _ := copied(vm, m.node.ID, now); copies {
+			return true
+		}
+	}
+	return idle.HasObjects(Object)(view)
 }
 
 // leftLately reports whether the VM of a link has just migrated from its home node. Proxmox VE then deletes the VM's entries there,

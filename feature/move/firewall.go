@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -105,7 +106,8 @@ const firewallInterval = time.Minute
 // watchFirewall repeats the test with one link in use until ctx ends, because a firewall may be installed or reloaded later. It tests only
 // while br_netfilter shows bridged packets to iptables.
 func (m *mover) watchFirewall(ctx context.Context) error {
-	for pause := firewallInterval; loop.Sleep(ctx, pause); {
+	pacer := idle.NewPacer(&m.node, idle.HasObjects(Object))
+	for pause := firewallInterval; pacer.Tick(ctx, pause); {
 		why := ""
 		used := inUse(m.node.ID, stored(m.node.View()), newInterfaces(m.node.Links.All()))
 		if len(used) > 0 && (isOn("/proc/sys/net/bridge/bridge-nf-call-iptables") || isOn("/proc/sys/net/bridge/bridge-nf-call-ip6tables")) {

@@ -86,7 +86,7 @@ func (m *mover) Run(ctx context.Context) error {
 			loop.Wake(m.wake)
 		}
 	}()
-	tick := time.NewTicker(checkInterval)
+	tick := time.NewTimer(loop.UntilTick(checkInterval))
 	defer tick.Stop()
 	select {
 	case <-ctx.Done():
@@ -99,6 +99,7 @@ func (m *mover) Run(ctx context.Context) error {
 		case <-ctx.Done():
 		case <-m.wake:
 		case <-tick.C:
+			tick.Reset(loop.UntilTick(checkInterval))
 			m.verify(ctx)
 		}
 	}

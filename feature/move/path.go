@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -32,7 +32,8 @@ type outage struct {
 // for example by a new firewall rule. All links to one bridge of a home node take the same path, so only the oldest is tested.
 func (m *mover) watchPaths(ctx context.Context) error {
 	received := map[uint32]uint64{} // by link: how many packets its tunnel had received at the last test
-	for pause := pathInterval; loop.Sleep(ctx, pause); {
+	pacer := idle.NewPacer(&m.node, idle.HasObjects(Object))
+	for pause := pathInterval; pacer.Tick(ctx, pause); {
 		paths := map[Home][]storedLink{}
 		for _, l := range inUse(m.node.ID, stored(m.node.View()), newInterfaces(m.node.Links.All())) {
 			paths[l.Home] = append(paths[l.Home], l)

@@ -99,8 +99,12 @@ func (m *mover) verify(ctx context.Context) {
 		m.node.Log.Warn("another program has changed the rules for second addresses; restoring them", "err", err)
 		m.seconds = "not known"
 	}
-	m.ways, m.fragmenting = "", nil // so that reconcile sets the routes anew, and looks at the tc filters
 	all := stored(m.node.View())
+	m.fragmenting = nil // so that reconcile looks at the tc filters
+	if len(all) == 0 {
+		return // no routes or interfaces to repair
+	}
+	m.ways = ""                                                        // so that reconcile sets the routes anew
 	plain := onlySeconds(all, func(*storedLink) bool { return false }) // reconcile makes their veth pairs, after the rules
 	if err := m.repair(devices(m.node.ID, plain)); err != nil {
 		m.node.Log.Warn("an interface of a link is not as it should be; trying again", "err", err)

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -18,7 +19,8 @@ const repeatTime = 3 * time.Second
 // clients while it does not know the MAC address of its gateway, even if the packets never go there. Only repeated requests are answered,
 // so the real router comes first while it can be reached.
 func (m *mover) standInForRouters(ctx context.Context) error {
-	for loop.Sleep(ctx, checkInterval) {
+	pacer := idle.NewPacer(&m.node, idle.HasObjects(Object))
+	for pacer.Tick(ctx, checkInterval) {
 		if err := m.standIn(ctx); err != nil {
 			m.node.Log.Warn("second addresses of VMs may not work while their home is cut off", "err", err)
 			loop.Sleep(ctx, time.Minute)

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -31,14 +32,8 @@ func (m *mover) watchHomes(ctx context.Context) error {
 	homes := map[string]*health{}    // by node
 	places := map[Home]*health{}     // whether the home nodes are still in their segments
 	looked := map[uint32]time.Time{} // when spares were looked for, by link
-	tick := time.NewTicker(homeInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	pacer := idle.NewPacer(&m.node, idle.HasObjects(Object))
+	for pacer.Tick(ctx, homeInterval) {
 		view, now, used, usedPlaces := m.node.View(), time.Now(), map[string]bool{}, map[Home]bool{}
 		for _, l := range inUse(m.node.ID, inForce(view, stored(view)), newInterfaces(m.node.Links.All())) {
 			used[l.Home.Node] = true
@@ -81,6 +76,7 @@ func (m *mover) watchHomes(ctx context.Context) error {
 			}
 		}
 	}
+	return nil
 }
 
 // remedy is what must be done for a link.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
 )
 
 // idleTime is how long a link stays after its VM has left the away node, or if the VM never came. Frames that are on their way still
@@ -57,7 +57,8 @@ func (m *mover) tidy(ctx context.Context) error {
 			m.node.Log.Warn("a link or home that no VM needs stays for now", "err", err)
 		}
 	}
-	for swept := time.Now(); loop.Sleep(ctx, checkInterval); {
+	pacer := idle.NewPacer(&m.node, idle.HasObjects(Object, objectHome, objectOffer))
+	for swept := time.Now(); pacer.Tick(ctx, checkInterval); {
 		all := stored(m.node.View())
 		for i := range all {
 			commit(tidyLink(&all[i], all, m.node.View(), m.node.Now()))

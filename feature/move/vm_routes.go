@@ -84,6 +84,7 @@ func (m *mover) route(all []storedLink, existing interfaces, guests map[string][
 	}
 	var failed error
 	if key := about.String(); m.ways != key {
+		m.ways = "" // a failure may leave some of the routes
 		if failed = m.kernel.SetWays(list, current); failed == nil {
 			m.ways = key
 		}
