@@ -104,7 +104,11 @@ func (s *sampler) Run(ctx context.Context, m *meter) error {
 		if failed = err != nil; now != nil && !failed {
 			s.note(at, stepped, now)
 		}
-		if !loop.SleepUntilTick(ctx, tick) {
+		period := tick
+		if len(s.layout.spots) == 0 { // nothing is counted, and new VMs are found only at the end of a step
+			period = step
+		}
+		if !loop.SleepUntilTick(ctx, period) {
 			return nil
 		}
 	}
