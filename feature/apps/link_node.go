@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/vmport"
 	"github.com/palisade/palisade/feature/apps/tunnel"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
 )
 
 // linkEvery is how often a node compares its links with the state and the kernel, besides after changes.
@@ -59,9 +60,13 @@ func (k *linker) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		c := k.keeper.now()
 		k.pass(ctx, c)
+		var tick <-chan time.Time
+		if len(c.apps) > 0 || len(k.rules) > 0 || !k.applied {
+			tick = time.After(loop.UntilTick(linkEvery))
+		}
 		select {
 		case <-c.next:
-		case <-time.After(linkEvery):
+		case <-tick:
 		case <-ctx.Done():
 		}
 	}

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/syncstate"
 )
 
@@ -35,7 +35,8 @@ func New() feature.Feature {
 				leads.Store(true)
 				defer leads.Store(false)
 				defer reached.Store("")
-				for loop.Sleep(ctx, checkEvery) {
+				pacer := idle.NewPacer(&n, hasBillingCallers)
+				for pacer.Tick(ctx, checkEvery) {
 					reached.Store(problem(n.View(), &past, time.Now()))
 				}
 				return nil
@@ -58,6 +59,20 @@ func New() feature.Feature {
 			Routes: routes(),
 		}
 	}}
+}
+
+func hasBillingCallers(v *fsm.View) bool {
+	for t := range v.Tokens("") {
+		if t.Scope == fsm.ScopeBilling {
+			return true
+		}
+	}
+	for u := range v.Users("") {
+		if u.Scope == fsm.ScopeBilling {
+			return true
+		}
+	}
+	return false
 }
 
 // problem names the callers with the scope billing that have reached the limit, "" if there are none. The problem also ends when the token

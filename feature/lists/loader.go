@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/outbound"
@@ -98,22 +99,29 @@ func newLoader(n feature.Node, dir string) *loader {
 
 // Run loads feeds until ctx ends.
 func (l *loader) Run(ctx context.Context) error {
-	tick := time.NewTicker(checkInterval)
-	defer tick.Stop()
+	pacer := idle.NewPacer(&l.node, hasFeeds)
 	l.changes = l.node.Watch(l.node.View().Index())
 	l.takeOver(ctx)
 	for {
 		l.start(ctx, time.Now())
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			l.loads.Wait()
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			l.resigned = true
-			return nil
+		if !pacer.Tick(ctx, checkInterval) {
+			break
 		}
 	}
+	l.loads.Wait()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.resigned = true
+	return nil
+}
+
+func hasFeeds(view *fsm.View) bool {
+	for list := range view.Lists("") {
+		if list.Source != (fsm.ListSource{}) {
+			return true
+		}
+	}
+	return false
 }
 
 // Statuses returns the outcome of the last load of each feed, by list. Only the leader has any.

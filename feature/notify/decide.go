@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -76,7 +77,8 @@ func (d *decider) Problem() string {
 func (d *decider) Run(ctx context.Context) error {
 	defer d.older.Store("")
 	d.revision, d.round = 0, 0
-	for loop.Sleep(ctx, decideEvery) {
+	pacer := idle.NewPacer(&d.node, idle.HasObjects(kindRule, kindProgress))
+	for pacer.Tick(ctx, decideEvery) {
 		err := d.step(ctx, d.node.Now())
 		text := ""
 		if err != nil && ctx.Err() == nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/feature/notify/gateway/sms"
 	"github.com/palisade/palisade/fsm"
@@ -70,14 +71,18 @@ func newSender(n feature.Node, network *outbound.Network) *sender {
 // Run sends until ctx ends. Attempts that have begun by then are finished, and their outcome is written.
 func (s *sender) Run(ctx context.Context) error {
 	s.begin(ctx)
-	tick := time.NewTicker(sendEvery)
-	defer tick.Stop()
+	s.work.Go(func() {
+		// Recipients count, too, because their lanes can outlive the last message.
+		pacer := idle.NewPacer(&s.node, idle.HasObjects(kindMessage, kindRecipient))
+		for pacer.Tick(ctx, sendEvery) {
+			loop.Wake(s.wake)
+		}
+	})
 	for {
 		s.start(ctx, s.node.Now())
 		s.tidy(ctx, s.node.Now())
 		select {
 		case <-s.wake:
-		case <-tick.C:
 		case <-ctx.Done():
 			s.work.Wait()
 			s.mu.Lock()

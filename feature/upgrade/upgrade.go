@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/internal/kinds"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/loop"
 )
 
 const (
@@ -48,7 +48,11 @@ type finisher struct {
 
 func (f *finisher) run(ctx context.Context) error {
 	defer f.unfinished.Store("")
-	for loop.Sleep(ctx, lookEvery) {
+	pacer := idle.NewPacer(&f.node, func(view *fsm.View) bool {
+		u := httpapi.UpgradeOf(view)
+		return u.State == wire.UpgradeWaiting || next(view, u, f.node.Now()) != nil
+	})
+	for pacer.Tick(ctx, lookEvery) {
 		view := f.node.View()
 		u := httpapi.UpgradeOf(view)
 		f.unfinished.Store(problem(u))
