@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/nodereport"
 )
@@ -113,12 +114,7 @@ func (s *service) noteCall(host string, r *http.Request, places map[string]hosta
 	s.node.Reports.Changed(string(askContacts))
 }
 
-func anyHost(view *fsm.View) bool {
-	for range view.Objects(kindHost) {
-		return true
-	}
-	return false
-}
+func anyHost(view *fsm.View) bool { return idle.HasObjects(kindHost)(view) }
 
 func contactsSection() nodereport.Section {
 	return nodereport.While(anyHost, askContacts.Ask(struct{}{}))

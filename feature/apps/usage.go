@@ -8,8 +8,8 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
 )
 
 const (
@@ -63,8 +63,8 @@ type pair struct{ front, back string } // ids of places
 func (c *counter) Run(ctx context.Context) error {
 	c.begin()
 	c.written = c.node.Now()
-	for loop.Sleep(ctx, countEvery) { // sleeps first, because the leader before may still be writing
-		c.awaitHosts(ctx)
+	pacer := idle.NewPacer(&c.node, c.hasWork)
+	for pacer.Tick(ctx, countEvery) { // sleeps first, because the leader before may still be writing
 		p := &plan{contacts: c.reportedContacts(ctx), catalog: readCatalog(c.node.View(), c.cfg), now: c.node.Now()}
 		if ctx.Err() != nil {
 			break
@@ -81,15 +81,11 @@ func (c *counter) Run(ctx context.Context) error {
 	return nil
 }
 
-// awaitHosts waits while there is nothing to count and nothing to write.
-func (c *counter) awaitHosts(ctx context.Context) {
+// hasWork reports whether there is something to count or to write.
+func (c *counter) hasWork(view *fsm.View) bool {
 	c.lock.Lock()
-	unwritten := len(c.pending) > 0
-	c.lock.Unlock()
-	wait := c.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == kindHost })
-	if !unwritten && !anyHost(c.node.View()) {
-		wait(ctx, 0)
-	}
+	defer c.lock.Unlock()
+	return len(c.pending) > 0 || anyHost(view)
 }
 
 // lastWritten returns the time from which a new leader counts.

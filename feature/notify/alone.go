@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
 )
 
 const (
@@ -49,11 +49,8 @@ func (a *alone) CanSend(context.Context, struct{}) *bool {
 }
 
 func (a *alone) run(ctx context.Context) error {
-	wait := a.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == kindRule })
-	for loop.Sleep(ctx, aloneEvery) {
-		if !needed(a.node.View()) {
-			wait(ctx, 0)
-		}
+	pacer := idle.NewPacer(&a.node, needed)
+	for pacer.Tick(ctx, aloneEvery) {
 		a.look(ctx, a.node.Now())
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -14,12 +15,7 @@ import (
 // A node reports early when its share of a quota has grown by the allowance divided by reportSteps.
 const reportSteps = 100
 
-func anyQuota(view *fsm.View) bool {
-	for range view.Objects(fsm.ObjectQuota) {
-		return true
-	}
-	return false
-}
+func anyQuota(view *fsm.View) bool { return idle.HasObjects(fsm.ObjectQuota)(view) }
 
 // usedSection puts each node's shares of the quotas into its report.
 func usedSection() nodereport.Section {

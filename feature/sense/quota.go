@@ -10,10 +10,10 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/restrict"
 )
@@ -51,25 +51,14 @@ func sumsSection() nodereport.Section {
 // Run checks the ceilings every minute until ctx ends.
 func (q *quotas) Run(ctx context.Context) error {
 	defer q.unreported.Store(0)
-	wait := q.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == kindCeilings })
-	for loop.Sleep(ctx, quotaEvery) {
-		for view := q.node.View(); !usage.HasCeilings(view) && !hasOpenNote(view) && ctx.Err() == nil; view = q.node.View() {
-			wait(ctx, 0)
-		}
-		if err := q.round(ctx, q.node.Now()); err != nil && ctx.Err() == nil {
+	var err error
+	pacer := idle.NewPacer(&q.node, func(view *fsm.View) bool { return err != nil || usage.HasCeilings(view) })
+	for pacer.Tick(ctx, quotaEvery) {
+		if err = q.round(ctx, q.node.Now()); err != nil && ctx.Err() == nil {
 			q.node.Log.Warn("ceilings of traffic in a day or a month are not checked; trying again", "err", err)
 		}
 	}
 	return nil
-}
-
-func hasOpenNote(view *fsm.View) bool {
-	for _, i := range feature.Objects[incident.Incident](view, incident.Object) {
-		if i.Ended == nil && (i.Kind == incident.TrafficDay || i.Kind == incident.TrafficMonth) {
-			return true
-		}
-	}
-	return false
 }
 
 func (q *quotas) round(ctx context.Context, now time.Time) error {
