@@ -49,6 +49,14 @@ type sampler struct {
 	blind  map[string]string   // VMs that can't be counted, with the reason
 }
 
+// counterReader is the part of a meter that the sampler uses. The simulation of large fleets has one without a kernel.
+type counterReader interface {
+	Read(l *layout) (*readings, error)
+	ReadWithin(l *layout) (*readings, error)
+	Uplinks(now time.Time, guests map[string]detect.Spot) (map[string]uplinkReading, error)
+	Close()
+}
+
 // history has the samples of a VM.
 type history struct {
 	series.Ring[detect.Sample]
@@ -78,7 +86,7 @@ func newSampler(log *slog.Logger, guests func() iter.Seq2[string, []fsm.NIC], u 
 }
 
 // Run reads the counters at the end of each tick until ctx ends.
-func (s *sampler) Run(ctx context.Context, m *meter) error {
+func (s *sampler) Run(ctx context.Context, m counterReader) error {
 	defer m.Close()
 	failed := false
 	for {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -52,6 +53,10 @@ const (
 
 // New returns the feature.
 func New() feature.Feature {
+	return newFeature(func(log *slog.Logger, counters string) counterReader { return newMeter(log, counters) })
+}
+
+func newFeature(open func(log *slog.Logger, counters string) counterReader) feature.Feature {
 	cfg := &Config{Counters: byEBPF, EvidenceMaxBytes: 64 << 20}
 	return feature.Feature{Name: "sense", Config: cfg, Commands: &commands{}, New: func(n feature.Node) feature.Parts {
 		u := newUplinks(cfg.UplinkMbit)
@@ -93,7 +98,7 @@ func New() feature.Feature {
 		return feature.Parts{
 			Private: []string{incident.Object}, // it has lines of nodes' logs
 			Loops: []feature.Loop{{Name: "traffic", Run: func(ctx context.Context) error {
-				return s.Run(ctx, newMeter(n.Log, cfg.Counters))
+				return s.Run(ctx, open(n.Log, cfg.Counters))
 			}}, {Name: "past", Run: p.Run}, {Name: "record", Run: d.Run}, {Name: "discarded", Run: d.readDiscarded},
 				{Name: "usual", Run: d.keepUsual}, {Name: "evidence", Run: e.Run}, {Name: "moves", Run: m.Run},
 				{Name: "sums", Run: total.Run}, {Name: "spread in an upgrade", Run: (&spread{node: n}).standIn}},
