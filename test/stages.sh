@@ -37,7 +37,7 @@ pure() { without_fleet | grep -vxF "$(go list $root)"; }
 raced="./cluster ./agent ./agent/enforcing ./agent/guests ./httpapi ./feature/... ./internal/restrict"
 # Tests that never run with the race detector: they have one goroutine but would take minutes, send floods, or run under emulation.
 without_race='ManyPeers|DamagedStore|^TestPlan|ThousandGuests|TooManyElements|EveryRouteWithEveryCredential|DebiansKernel|WithVLANs'
-without_race+='|AnUpgradeFinishesByItself|OrdinaryTrafficIsNoIncident'
+without_race+='|AnUpgradeFinishesByItself|OrdinaryTrafficIsNoIncident|ManyNodesWithFeatures'
 # These run their own program in a container, which has no C library for the race detector.
 without_race+='|HearsWhyAnAppDoesNotRun|AnsweredByAContainerOnAnother|NoRequestIsLostWhenABackFails|AHostThatIsCutOffStopsItsApps'
 
