@@ -33,7 +33,7 @@ func newGates() gates {
 		Decide: decide, Render: render,
 		Enforces: func(b *fsm.Block) bool { return b.Kind == fsm.Gate },
 		Reads: func(_ *restrict.State, o *fsm.Object) bool {
-			return o.Kind == incident.Object && !incident.IsNote(o) || o.Kind == feature.ObjectLink
+			return o.Kind == incident.Object && !incident.IsNote(o) && !incident.IsCaseID(o.ID) || o.Kind == feature.ObjectLink
 		},
 		Away: func(s *restrict.State) []string { return slices.Collect(maps.Keys(linksFromHere(s))) },
 	})}
@@ -80,6 +80,9 @@ func linksFromHere(s *restrict.State) map[string][]restrict.Card {
 func attacked(view *fsm.View) map[string]bool {
 	vms := map[string]bool{}
 	for o := range incident.WithoutNotes(view) {
+		if incident.IsCaseID(o.ID) { // never an attack, and a large fleet has too many to decode
+			continue
+		}
 		if i, ok := feature.ReadObject[incident.Incident](o); ok && i.Ended == nil && !incident.KindOf(i.Kind).FromVM {
 			vms[i.VM] = true
 		}

@@ -275,8 +275,12 @@ func (d *detector) rename(now time.Time, vm string, f detect.Finding) *open {
 // adopt starts to track open incidents of the replicated state whose VM has come from another node, or that began before this agent
 // restarted.
 func (d *detector) adopt(view *fsm.View, now time.Time, mine func(*incident.Incident) bool) {
-	for o, i := range feature.Objects[Record](view, incident.Object) {
-		if i.Ended != nil || incident.IsQuota(i.Kind) || incident.IsReport(i.Kind) || !mine(&i.Incident) {
+	for o := range incident.WithoutNotes(view) {
+		if incident.IsCaseID(o.ID) {
+			continue
+		}
+		i, ok := feature.ReadObject[Record](o)
+		if !ok || i.Ended != nil || !mine(&i.Incident) {
 			continue
 		}
 		if key := [2]string{i.VM, i.Kind}; d.open[key] == nil {
