@@ -40,7 +40,7 @@ type cases struct {
 	node   feature.Node
 	filing sync.Mutex // one report is filed at a time
 	mu     sync.Mutex
-	read   map[string]storedCase // by id; decoding all cases for each report would be slow
+	read   map[string]*storedCase // by id; decoding all cases for each report would be slow
 }
 
 // storedCase is a case as the replicated state has it.
@@ -62,17 +62,25 @@ func (c *storedCase) put() fsm.Op {
 
 // all returns the cases of a state, the oldest first.
 func (c *cases) all(view *fsm.View) (all []storedCase) {
+	for _, known := range c.cached(view) {
+		all = append(all, *known)
+	}
+	return all
+}
+
+// cached is like all, but does not copy the cases. They must not be changed.
+func (c *cases) cached(view *fsm.View) (all []*storedCase) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	read := make(map[string]storedCase, len(c.read))
+	read := make(map[string]*storedCase, len(c.read))
 	for o := range view.Objects(incident.Object) {
 		if !incident.IsCaseID(o.ID) {
 			continue
 		}
 		known := c.read[o.ID]
-		if known.revision != o.Revision {
+		if known == nil || known.revision != o.Revision {
 			i, _ := feature.ReadObject[incident.Incident](o)
-			known = storedCase{i, o.ID, o.Revision}
+			known = &storedCase{i, o.ID, o.Revision}
 		}
 		if read[o.ID] = known; known.Case != nil {
 			all = append(all, known)

@@ -46,9 +46,18 @@ func spansOf(view *fsm.View, open []storedCase, now time.Time) map[string]map[st
 
 // section implements nodereport.Section: each node reports the counts for the open cases of its VMs.
 func (c *cases) section(view *fsm.View) func(node string) fsm.Query {
-	open := slices.DeleteFunc(c.all(view), func(c storedCase) bool { return c.Ended != nil })
-	spans := spansOf(view, open, c.node.Now().UTC())
+	now, byNode := c.node.Now().UTC(), map[string][]*storedCase{}
+	for _, one := range c.cached(view) {
+		if vm, known := view.VM(one.VM); known && one.Ended == nil {
+			byNode[vm.Node] = append(byNode[vm.Node], one)
+		}
+	}
 	return func(node string) fsm.Query {
+		var open []storedCase
+		for _, one := range byNode[node] {
+			open = append(open, *one)
+		}
+		spans := spansOf(view, open, now)
 		if len(spans[node]) == 0 {
 			return fsm.Query{}
 		}
