@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // holders is the number of nodes that keep a durable file.
@@ -47,4 +48,27 @@ func candidates(key string, peers []Peer) []string {
 		}
 	}
 	return slices.Concat(firstOfZone, others, drained)
+}
+
+// maxPlacements limits a placementCache, because the keys of deleted blobs would stay in it.
+const maxPlacements = 256
+
+// placementCache keeps the results of candidates until a peer changes. To rank a thousand nodes takes milliseconds.
+type placementCache struct {
+	mu    sync.Mutex
+	peers []Peer
+	byKey map[string][]string
+}
+
+// candidates is like the function of that name, but its result must not be changed.
+func (c *placementCache) candidates(key string, peers []Peer) []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byKey == nil || len(c.byKey) > maxPlacements || !slices.Equal(c.peers, peers) {
+		c.peers, c.byKey = slices.Clone(peers), map[string][]string{}
+	}
+	if c.byKey[key] == nil {
+		c.byKey[key] = candidates(key, peers)
+	}
+	return c.byKey[key]
 }

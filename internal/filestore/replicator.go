@@ -36,9 +36,10 @@ type Options struct {
 
 // Replicator copies this node's durable files to other nodes, until three nodes have each file.
 type Replicator struct {
-	opts   Options
-	stores map[string]*Store
-	blobs  map[string]Blobs
+	opts       Options
+	stores     map[string]*Store
+	blobs      map[string]Blobs
+	placements placementCache
 
 	mu        sync.Mutex
 	confirmed map[shard]map[string]confirmation // by holder
@@ -149,7 +150,7 @@ func (r *Replicator) round(ctx context.Context, name string, peers func() []Peer
 	failed := map[string]error{} // by node, so that one that hangs costs only one timeout
 	for key, digest := range digests {
 		o := offer{shard: shard{Store: name, Key: key}, From: r.opts.Node, Digest: digest}
-		if tooFew := r.replicateShard(ctx, o, candidates(key, peers()), failed); tooFew != nil {
+		if tooFew := r.replicateShard(ctx, o, r.placements.candidates(key, peers()), failed); tooFew != nil {
 			err = tooFew
 		}
 	}
