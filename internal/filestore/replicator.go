@@ -169,10 +169,12 @@ func (r *Replicator) replicateShard(ctx context.Context, o offer, nodes []string
 	store := r.stores[o.Store]
 	place := slices.Index(nodes, r.opts.Node)
 	surplus := store != nil && o.Key != r.opts.Node && place >= holders
+	isHolder := store != nil && place > 0 && !surplus
 	var whole, copying []string
 	var why error
+	wanted := min(holders, len(nodes))
 	for _, node := range nodes[:min(len(nodes), maxTries)] {
-		if len(whole)+len(copying) == holders {
+		if len(whole)+len(copying) == wanted {
 			break
 		}
 		err := failed[node]
@@ -183,6 +185,9 @@ func (r *Replicator) replicateShard(ctx context.Context, o offer, nodes []string
 		switch {
 		case err == nil:
 			whole = append(whole, node)
+			if isHolder && node == o.Key && node == nodes[0] {
+				wanted = 1 // the origin has these files and supplies the other holder, so holders need no connections with each other
+			}
 		case errors.Is(err, errCopying):
 			copying, why = append(copying, node), err
 		case errors.Is(err, errSilent):
@@ -192,7 +197,7 @@ func (r *Replicator) replicateShard(ctx context.Context, o offer, nodes []string
 		}
 	}
 	r.keepConfirmations(o.shard, whole)
-	if len(whole) < min(holders, len(nodes)) {
+	if len(whole) < wanted {
 		return why
 	}
 	if !surplus || slices.Contains(whole, r.opts.Node) {
