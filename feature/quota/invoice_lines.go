@@ -195,11 +195,13 @@ func (m *meter) lineRates(dir *filestore.Dir, q ratesQuestion) *[]rates {
 		return nil
 	}
 	s, sums := newLineIndex(m.node.View(), q.selection), map[lineKey]series{}
+	owners := map[string]bool{"": true} // a row without an owner can count for a later one
 	for _, k := range q.Lines {
-		sums[k] = series{}
+		sums[k], owners[k.Account] = series{}, true
 	}
+	rows := slices.DeleteFunc(e.rows(q.since()), func(r row) bool { return !owners[r.Owner] })
 	wanted := map[rowKey][]lineKey{}
-	for _, r := range m.withFirstOwners(joinRows(e.rows(q.since()))) {
+	for _, r := range m.withFirstOwners(joinRows(rows)) {
 		for _, k := range s.linesOf(&r) {
 			if _, asked := sums[k]; asked {
 				wanted[r.rowKey] = append(wanted[r.rowKey], k)
