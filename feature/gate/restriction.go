@@ -79,10 +79,7 @@ func linksFromHere(s *restrict.State) map[string][]restrict.Card {
 // attacked returns the VMs that are attacked now. Their connections are learned, whether a gate follows or not.
 func attacked(view *fsm.View) map[string]bool {
 	vms := map[string]bool{}
-	for o := range incident.WithoutNotes(view) {
-		if incident.IsCaseID(o.ID) { // never an attack, and a large fleet has too many to decode
-			continue
-		}
+	for o := range incident.Detected(view) {
 		if i, ok := feature.ReadObject[incident.Incident](o); ok && i.Ended == nil && !incident.KindOf(i.Kind).FromVM {
 			vms[i.VM] = true
 		}

@@ -20,11 +20,12 @@ func IsNote(o *fsm.Object) bool {
 	return IsQuota(kind)
 }
 
-// WithoutNotes iterates over the incidents and cases.
-func WithoutNotes(view *fsm.View) iter.Seq[*fsm.Object] {
+// Detected iterates over the incidents that nodes have found in traffic. It skips notes and cases, of which a large fleet has too many to
+// decode.
+func Detected(view *fsm.View) iter.Seq[*fsm.Object] {
 	return func(yield func(*fsm.Object) bool) {
 		for o := range view.Objects(Object) {
-			if !IsNote(o) && !yield(o) {
+			if !IsCaseID(o.ID) && !IsNote(o) && !yield(o) {
 				return
 			}
 		}

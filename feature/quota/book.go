@@ -74,10 +74,7 @@ func (l *ledger) bookWaiting(view *fsm.View, isDue func(*unbooked) bool) {
 
 // attacksSince returns the attacks that had not ended at a time.
 func attacksSince(view *fsm.View, t time.Time) (attacks []incident.Incident) {
-	for o := range incident.WithoutNotes(view) {
-		if incident.IsCaseID(o.ID) { // never an attack, and a large fleet has too many to decode
-			continue
-		}
+	for o := range incident.Detected(view) {
 		if i, ok := feature.ReadObject[incident.Incident](o); ok && !incident.KindOf(i.Kind).FromVM && (i.Ended == nil || i.Ended.After(t)) {
 			attacks = append(attacks, i)
 		}

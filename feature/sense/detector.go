@@ -275,10 +275,7 @@ func (d *detector) rename(now time.Time, vm string, f detect.Finding) *open {
 // adopt starts to track open incidents of the replicated state whose VM has come from another node, or that began before this agent
 // restarted.
 func (d *detector) adopt(view *fsm.View, now time.Time, mine func(*incident.Incident) bool) {
-	for o := range incident.WithoutNotes(view) {
-		if incident.IsCaseID(o.ID) {
-			continue
-		}
+	for o := range incident.Detected(view) {
 		i, ok := feature.ReadObject[Record](o)
 		if !ok || i.Ended != nil || !mine(&i.Incident) {
 			continue

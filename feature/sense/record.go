@@ -192,7 +192,7 @@ func tidy(ctx context.Context, n feature.Node) error {
 
 func untidy(view *fsm.View, now time.Time) (ops []fsm.Op) {
 	// feature/report ends and deletes its cases itself. So no number of reports or notes pushes out another incident.
-	all := slices.DeleteFunc(slices.Collect(incident.WithoutNotes(view)), func(o *fsm.Object) bool { return incident.IsCaseID(o.ID) })
+	all := slices.Collect(incident.Detected(view))
 	for _, o := range all[:max(0, len(all)-maxIncidents)] {
 		ops = append(ops, fsm.DeleteObject{Kind: incident.Object, ID: o.ID})
 	}
