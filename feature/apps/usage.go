@@ -17,7 +17,7 @@ const (
 	writeEvery = time.Hour
 	// A new leader also counts the time that the previous one has not written, up to longestGap.
 	longestGap = 2 * writeEvery
-	lastWrite  = 2 * time.Second // short, because an agent that stops waits for the last write
+	lastWrite  = 4 * time.Second // covers an election, and no more, because an agent that stops waits for the last write
 )
 
 // counter runs on the leader. It counts what apps use, and writes that into the replicated state once an hour and when the leadership
