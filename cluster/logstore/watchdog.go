@@ -124,7 +124,7 @@ func get[T any](w *watchdog, what string, times int, run func() (T, error)) (v T
 // watch reports a call that does not return, until ctx ends.
 func (w *watchdog) watch(ctx context.Context) {
 	last := time.Now()
-	for loop.SleepUntilTick(ctx, w.limit/ticks) {
+	for loop.Sleep(ctx, w.limit/ticks) {
 		now := time.Now()
 		c, stuck := w.passed(now.Sub(last))
 		last = now

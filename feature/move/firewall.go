@@ -107,7 +107,7 @@ const firewallInterval = time.Minute
 // while br_netfilter shows bridged packets to iptables.
 func (m *mover) watchFirewall(ctx context.Context) error {
 	pacer := idle.NewPacer(&m.node, idle.HasObjects(Object))
-	for pause := firewallInterval; pacer.Tick(ctx, pause); {
+	for pause := firewallInterval; pacer.Sleep(ctx, pause); {
 		why := ""
 		used := inUse(m.node.ID, stored(m.node.View()), newInterfaces(m.node.Links.All()))
 		if len(used) > 0 && (isOn("/proc/sys/net/bridge/bridge-nf-call-iptables") || isOn("/proc/sys/net/bridge/bridge-nf-call-ip6tables")) {

@@ -33,7 +33,7 @@ type outage struct {
 func (m *mover) watchPaths(ctx context.Context) error {
 	received := map[uint32]uint64{} // by link: how many packets its tunnel had received at the last test
 	pacer := idle.NewPacer(&m.node, idle.HasObjects(Object))
-	for pause := pathInterval; pacer.Tick(ctx, pause); {
+	for pause := pathInterval; pacer.Sleep(ctx, pause); {
 		paths := map[Home][]storedLink{}
 		for _, l := range inUse(m.node.ID, stored(m.node.View()), newInterfaces(m.node.Links.All())) {
 			paths[l.Home] = append(paths[l.Home], l)
