@@ -15,21 +15,21 @@ const catchUpPause = 100 * time.Millisecond
 func whileLeading(ctx context.Context, leading func() (bool, <-chan struct{}), run func(context.Context) error) error {
 	for ctx.Err() == nil {
 		leads, changed := leading()
-		unchanged, end := context.WithCancel(ctx)
+		roleCtx, end := context.WithCancel(ctx)
 		go func() {
 			defer end()
 			select {
 			case <-changed:
-			case <-unchanged.Done():
+			case <-roleCtx.Done():
 			}
 		}()
 		if leads {
-			if err := run(unchanged); err != nil && unchanged.Err() == nil {
+			if err := run(roleCtx); err != nil && roleCtx.Err() == nil {
 				end()
 				return err
 			}
 		}
-		<-unchanged.Done()
+		<-roleCtx.Done()
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func (t *leadership) change() <-chan struct{} {
 	return t.changed
 }
 
-// wake closes the channel of change. The caller holds mu.
+// wake closes the channels of change and of Cluster.Leading. The caller holds mu.
 func (t *leadership) wake() {
 	close(t.changed)
 	t.changed = make(chan struct{})

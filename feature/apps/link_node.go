@@ -61,7 +61,7 @@ func (k *linker) Run(ctx context.Context) error {
 		c := k.keeper.now()
 		k.pass(ctx, c)
 		var tick <-chan time.Time
-		if len(c.apps) > 0 || len(k.rules) > 0 || !k.applied {
+		if len(c.apps) > 0 || len(k.rules) > 0 || !k.applied { // without apps, only rules that are left need another pass
 			tick = time.After(loop.UntilTick(linkEvery))
 		}
 		select {

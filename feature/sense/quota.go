@@ -48,7 +48,7 @@ func sumsSection() nodereport.Section {
 	return nodereport.While(usage.HasCeilings, both)
 }
 
-// Run checks the ceilings every minute until ctx ends.
+// Run checks the ceilings every minute until ctx ends. A failed round is repeated also without ceilings, so that the last notes end.
 func (q *quotas) Run(ctx context.Context) error {
 	defer q.unreported.Store(0)
 	var err error

@@ -53,7 +53,7 @@ func candidates(key string, peers []Peer) []string {
 // maxPlacements limits a placementCache, because the keys of deleted blobs would stay in it.
 const maxPlacements = 256
 
-// placementCache keeps the results of candidates until a peer changes. To rank a thousand nodes takes milliseconds.
+// placementCache keeps the results of candidates until a peer changes. Ranking a thousand nodes takes milliseconds.
 type placementCache struct {
 	mu    sync.Mutex
 	peers []Peer

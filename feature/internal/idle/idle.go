@@ -15,7 +15,7 @@ import (
 type Pacer struct {
 	node   *feature.Node
 	needed func(*fsm.View) bool
-	origin time.Time // of the ticks
+	origin time.Time // from which the ticks are counted
 	seen   *fsm.View // the state before the previous round
 }
 
@@ -43,7 +43,8 @@ func (p *Pacer) Sleep(ctx context.Context, pause time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// awaitWork returns after any change of the state. Filtering the changes would wake the loop for each write of a busy fleet.
+// awaitWork returns at once if a round is needed, and otherwise at the next change of the state. Any change counts: a filter would run for
+// every write, while this costs at most one round in a period.
 func (p *Pacer) awaitWork(ctx context.Context) {
 	if p.seen == nil || p.needed(p.seen) {
 		return
