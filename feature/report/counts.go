@@ -107,7 +107,8 @@ func countsIn(entries map[string]nodereport.Entry, spans map[string]map[string]u
 // is a little earlier.
 func standsFor(reported, wanted usage.Span) bool {
 	length, shift := wanted.To.Sub(wanted.From), wanted.To.Sub(reported.To).Abs()
-	if reported.VM != wanted.VM || reported.Kind != wanted.Kind || reported.Blocked != wanted.Blocked || reported.To.Sub(reported.From) != length {
+	sameConnections := reported.VM == wanted.VM && reported.Kind == wanted.Kind && reported.Blocked == wanted.Blocked
+	if !sameConnections || reported.To.Sub(reported.From) != length {
 		return false
 	}
 	return shift == 0 || length == recent && shift <= 2*nodereport.Interval

@@ -120,7 +120,10 @@ func (all recentPeaks) rise(floods []smallFlood) (rises bool) {
 	now := make(map[floodOf]float64, len(floods))
 	for _, f := range floods {
 		of := floodOf{f.vm, f.kind}
-		now[of], all[of] = f.percent, all[of]
+		now[of] = f.percent
+		if _, known := all[of]; !known {
+			all[of] = recentPeak{}
+		}
 	}
 	for of, peak := range all {
 		lasting := min(now[of], peak.last)
