@@ -150,7 +150,9 @@ func (n *node) ReadIndex(ctx context.Context) (uint64, error) {
 func (n *node) Members() []fsm.Member {
 	members, now := make([]fsm.Member, len(n.fleet.nodes)), time.Now()
 	for i, m := range n.fleet.nodes {
-		members[i] = fsm.Member{ID: m.id, Name: m.id, Voter: i < voters, Leader: m.id == leaderID, Alive: true, Self: m == n, LastHeard: now}
+		members[i] = fsm.Member{
+			ID: m.id, Name: m.id, Voter: i < voters, Leader: m.id == leaderID, Alive: true, Self: m == n, LastHeard: now,
+		}
 	}
 	return members
 }

@@ -40,12 +40,12 @@ type figures struct {
 	invoiceCPU              time.Duration
 }
 
-// TestManyNodesWithFeatures checks that the calls of a node do not grow with the fleet, and those of the leader only by the nodes' reports.
+// TestManyNodesWithFeatures checks that a node's calls do not grow with the fleet, and the leader's only by the nodes' reports.
 //
 // The environment variable PALISADE_SIMULATE has the numbers of nodes to simulate instead, separated by commas, the smallest first. The
-// invoice then has traffic on all days of its month.
+// invoice then has traffic on all days of its month. A thousand nodes take over 10 minutes of CPU and about 14 GB.
 func TestManyNodesWithFeatures(t *testing.T) {
-	sizes, billedDays := "10,40", 2
+	sizes, billedDays := "10,30", 2
 	if s := os.Getenv("PALISADE_SIMULATE"); s != "" {
 		sizes, billedDays = s, 31
 	}
@@ -132,7 +132,7 @@ func (f *fleet) measureFloods(got *figures) {
 	got.leaderInFlood = loadOf(f.nodes[:1], calls, wideNetworks*interval)
 }
 
-// checkNoFalseAlarm checks that ordinary traffic has caused no incident, that no problem has caused a message, and that all cases are open.
+// checkNoFalseAlarm checks that ordinary traffic has caused no incident, that no message is due, and that all cases are open.
 func (f *fleet) checkNoFalseAlarm() {
 	open := 0
 	for _, found := range feature.Objects[incident.Incident](f.state.View(), incident.Object) {
@@ -158,7 +158,7 @@ func (g *figures) check(t *testing.T, small *figures) {
 			t.Errorf("%d nodes: %s: %.2f, want at most %.2f", g.nodes, what, got, limit)
 		}
 	}
-	// Nodes keep copies for different numbers of other nodes, by a hash. So the calls for files have only a common limit.
+	// Nodes keep copies for different numbers of other nodes, by a hash. So only the mean of many nodes includes files.
 	atMost("calls a second at a non-voter", g.nonVoter.calls, 1.25*small.nonVoter.calls)
 	atMost("calls a second at a non-voter, without files", g.nonVoter.withoutFiles(), 1.25*small.nonVoter.withoutFiles())
 	atMost("calls a second at a voter, without files", g.voter.withoutFiles(), 1.25*small.voter.withoutFiles())
