@@ -272,6 +272,31 @@ func TestSince(t *testing.T) {
 	}
 }
 
+// TestADeadNodeMayStillHaveALiftedBlock: gossip last heard the node a minute before the block, which is usual in a large fleet.
+func TestADeadNodeMayStillHaveALiftedBlock(t *testing.T) {
+	for name, c := range map[string]struct {
+		nodes             int
+		answered, inDoubt bool
+	}{
+		"in a small fleet it was dead by then": {3, false, false},
+		"it has confirmed the block":           {3, true, true},
+		"in a large fleet":                     {100, false, true},
+	} {
+		s, made := newServer(t, newFleet(t)), time.Now()
+		lifted := &fsm.Block{ID: "b1", Index: 20, CreatedAt: made, State: fsm.BlockLifted, LiftedAt: made.Add(time.Hour)}
+		var replies []*api.Reply
+		for i := range c.nodes {
+			replies = append(replies, &api.Reply{Member: fsm.Member{ID: fmt.Sprintf("n%03d", i), LastHeard: made.Add(-time.Minute)}})
+		}
+		if c.answered {
+			s.shared.Memory.Note("n001", &fsm.Report{Enforced: 10}, made)
+		}
+		if why := s.shared.WithoutReceipt("n001", lifted, replies); (why != "") != c.inDoubt {
+			t.Errorf("%s: %q", name, why)
+		}
+	}
+}
+
 func TestLift(t *testing.T) {
 	f := newFleet(t, "n2")
 	s := newServer(t, f)

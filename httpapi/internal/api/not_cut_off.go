@@ -102,9 +102,14 @@ func replyOf(replies []*Reply, member string) *Reply {
 	return replies[i]
 }
 
-// neverHad is a safety margin: if gossip last heard of a node that long before a block began, the node's agent can't have received the
-// block.
-const neverHad = 10 * time.Second
+// neverHad reports whether a dead node was last heard so long before a block began that it can't have received the block. The margin grows
+// with the fleet, because gossip probes one node after the other.
+func (s *Shared) neverHad(m *fsm.Member, b *fsm.Block, nodes int) bool {
+	const leastMargin, marginPerNode = 10 * time.Second, 1500 * time.Millisecond
+	margin := max(leastMargin, time.Duration(nodes)*marginPerNode)
+	deadBy := b.Since().Add(-margin)
+	return m.LastHeard.Before(deadBy) && s.Memory.Of(m.ID).at.Before(deadBy)
+}
 
 // WithoutReceipt returns why a node possibly does not enforce a block, "" if it does. Kernels keep enforcing without an agent, so an
 // earlier confirmation still counts. The replies are in the order of the members' ids.
@@ -130,7 +135,7 @@ func (s *Shared) WithoutReceipt(node string, b *fsm.Block, replies []*Reply) str
 		return ""
 	case !r.Live() && r.Member.LastHeard.After(changedAt(b).Add(time.Second)): // it was alive for long enough to apply the change
 		return ""
-	case b.State.Over() && !r.Live() && r.Member.LastHeard.Add(neverHad).Before(b.Since()): // its kernel never had the block
+	case b.State.Over() && !r.Live() && s.neverHad(&r.Member, b, len(replies)):
 		return ""
 	case h.at.IsZero() && changedAt(b).Before(s.began): // it may have confirmed the change before this agent was restarted
 		if r.Live() {
