@@ -46,6 +46,9 @@ func TestTheDiskOfTheDatabaseIsFull(t *testing.T) {
 	if err := os.Remove(ballast); err != nil {
 		t.Fatal(err)
 	}
+	for i := range batches { // each has its own wait, because on a busy machine the server needs seconds for one
+		wait.Until(t, "another batch is written", func() bool { return a.state().Waiting < (batches-i)*batchRows })
+	}
 	s.has(fmt.Sprintf("%d|%d", batches*batchRows, batches), "SELECT COUNT(*), COUNT(DISTINCT began) FROM traffic")
 	if got := a.state(); got.Lost != 0 {
 		t.Errorf("%d rows were lost", got.Lost)
