@@ -5,15 +5,15 @@
 declare -A tiers=(
 	[check]="format vet unit"
 	[test]="fleet qemu browser kernel system unit generated format"
-	[rest]="race slow_fleet slow_parallel slow_browser networks package storm slow_qemu slow_kernel lint slow fuzz web promises vuln"
+	[rest]="race storm slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel lint slow fuzz web promises vuln"
 	[release]="release_fleet release_build release_upgrade release_promises"
 	[soak]="moves bystanders"
 )
 # The tests of these stages wait for slots in the machine's pool (internal/testenv), so the stages themselves start at once.
-pooled="fleet qemu browser kernel slow_fleet slow_parallel slow_browser networks package storm slow_qemu slow_kernel release_upgrade moves bystanders"
-# These stages have the machine for themselves. With the race detector, the clusters in one process would starve beside real fleets.
-# So would a fleet of 32 agents beside the compiler.
-alone="race release_fleet"
+pooled="fleet qemu browser kernel slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel release_upgrade moves bystanders"
+# These stages have the machine for themselves, and come first in their tiers. Clusters and agents with the race detector would starve beside
+# other fleets, and so would a fleet of 32 agents beside the compiler.
+alone="race storm release_fleet"
 skipped=75
 
 # The beginning of a test's name says its tier. The timeout is only for tests that hang. It is long, because it includes the wait for slots.
