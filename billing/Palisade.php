@@ -164,18 +164,14 @@ final class Palisade
      * @param array{bytes: int, counts?: string, day?: int, zone?: string, then?: string, bits_per_second?: int} $terms see docs/quotas.md
      * @param array{by?: string, owner?: string, account?: bool, key?: string} $options as for suspend()
      *
-     * @return array the quota, but only with the traffic that nodes have reported for these terms so far. quota() has all traffic
+     * @return array the quota. Its "period" has "used" and "allowed" in bytes, and "incomplete" with the reasons why traffic may be missing
      */
     public function setQuota(string $vm, array $terms, array $options = []): array
     {
         return $this->onQuota('PUT', $vm, '', $terms, $options);
     }
 
-    /**
-     * Returns a quota. Without one, the problem is "not_found".
-     *
-     * @return array its "period" has "used" and "allowed" in bytes, and "incomplete" with the reasons why traffic may be missing
-     */
+    /** Returns a quota as setQuota() does. Without one, the problem is "not_found". */
     public function quota(string $vm, array $options = []): array
     {
         return $this->onQuota('GET', $vm, '', null, $options);

@@ -27,9 +27,9 @@ func (in changeInput) change(ctx context.Context, f httpapi.Fleet, create bool, 
 	if err != nil {
 		return nil, err
 	}
-	find, answer := in.ID.existing, present
+	find := in.ID.existing
 	if create {
-		find, answer = in.ID.find, lastReported
+		find = in.ID.find
 	}
 	q, err := find(f, view)
 	if err != nil {
@@ -46,7 +46,7 @@ func (in changeInput) change(ctx context.Context, f httpapi.Fleet, create bool, 
 	if err != nil && !errors.Is(err, errSoAlready) {
 		return nil, err
 	}
-	return answer(ctx, f, q), nil
+	return present(ctx, f, q), nil
 }
 
 type putInput struct {

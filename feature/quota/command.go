@@ -64,13 +64,7 @@ func (c *setCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if c.Day < 1 {
 		return errors.New("--day: want a day of the month, from 1 to 31")
 	}
-	if err := t.Put(ctx, c.path(), terms, nil); err != nil {
-		return err
-	}
-	if err := (&showCmd{c.whose}).Run(ctx, t); err != nil {
-		return fmt.Errorf("the quota is set, but its traffic can't be shown: %w", err)
-	}
-	return nil
+	return send(ctx, t, http.MethodPut, c.path(), terms)
 }
 
 // send makes a request, and prints the quota in its answer.

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -26,10 +25,7 @@ const (
 )
 
 // judge compares the sums of all nodes with the quotas, and does what these say. It runs on the leader.
-type judge struct {
-	node feature.Node
-	sums atomic.Pointer[fleetSums] // of the last round; nil while this node does not lead
-}
+type judge struct{ node feature.Node }
 
 // Run works until ctx ends.
 func (j *judge) Run(ctx context.Context) error {
@@ -39,7 +35,6 @@ func (j *judge) Run(ctx context.Context) error {
 	due := j.node.Reports.Arrivals(string(askUsed))
 	var watching sync.WaitGroup
 	defer watching.Wait()
-	defer j.sums.Store(nil)
 	watching.Go(func() {
 		for ctx.Err() == nil {
 			wait(ctx, 0)
@@ -122,7 +117,6 @@ func (j *judge) round(ctx context.Context) (count int, failed error) {
 func (r *round) read(ctx context.Context, refresh ...string) {
 	answers := stored.Reported(r.node.Reports.Latest(ctx, usedSection(), refresh...), askUsed)
 	r.used, r.silent = addUp(answers.Of), len(answers.Silent) > 0
-	r.sums.Store(new(r.used))
 }
 
 // falling returns the VMs and accounts whose quotas would lose their block or note. Their nodes must be asked first: a report from before

@@ -24,15 +24,12 @@ func New() feature.Feature {
 	return feature.Feature{Name: "quota", Commands: &commands{}, Describe: describe, New: func(n feature.Node) feature.Parts {
 		m, j := newMeter(n), &judge{node: n}
 		index := &ledgerIndex{meter: m, contents: map[*filestore.Dir]*ledgerContents{}}
-		answers := m.answers()
-		topic, answer := askReported.By(j.reported)
-		answers[topic] = answer
 		return feature.Parts{
 			Restrictions: []restrict.Any{m.tables},
 			Loops:        []feature.Loop{{Name: "ledger", Run: m.Run}, {Name: "growth", Run: m.reportGrowth}},
 			Stores:       []*filestore.Store{m.store},
 			Leading:      []feature.Loop{{Name: "quotas", Run: j.Run}},
-			Answers:      answers,
+			Answers:      m.answers(),
 			Reported:     nodereport.Contribution{Sections: []nodereport.Section{usedSection()}, Keys: index.keys},
 			Routes:       append(routes(), invoiceRoutes()...),
 			VMDetail:     httpapi.Detail(detail),

@@ -1,14 +1,12 @@
 package quota
 
 import (
-	"cmp"
 	"context"
 	"time"
 
 	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/nodereport"
 )
 
@@ -61,8 +59,8 @@ type fleetSums map[quotaSum]traffic
 
 // quotaSum identifies one sum of a quota.
 type quotaSum struct {
-	Quota string `json:"quota"`
-	Key   sumKey `json:"key"`
+	id  string
+	key sumKey
 }
 
 func addUp(answers map[string]*usedAnswer) fleetSums {
@@ -80,27 +78,4 @@ func addUp(answers map[string]*usedAnswer) fleetSums {
 func (q *quota) used(sums fleetSums, now time.Time) uint64 {
 	key := q.keyAt(now)
 	return q.atLeast(key, q.counted(sums[quotaSum{q.id, key}]))
-}
-
-// askReported asks the leader for a sum from the nodes' last reports.
-const askReported fsm.Question[quotaSum, traffic] = "quota_reported"
-
-func (j *judge) reported(_ context.Context, of quotaSum) *traffic {
-	sums := j.sums.Load()
-	if sums == nil {
-		return nil
-	}
-	return new((*sums)[of])
-}
-
-// lastReported is like present, but reads no ledger. A billing system sets thousands of quotas in a row.
-func lastReported(ctx context.Context, f httpapi.Fleet, q *quota) *output {
-	now := time.Now()
-	p, key := q.periodAt(now), q.keyAt(now)
-	sum, _ := httpapi.AskOne(ctx, f, askReported, quotaSum{q.id, key}, f.Leader()) // the quota is set, also if the leader does not answer
-	sum = cmp.Or(sum, &traffic{})
-	return &output{Body: q.show(quotaPeriod{
-		Start: p.start, End: p.end, In: sum.In, Out: sum.Out, Used: q.atLeast(key, q.counted(*sum)), Allowed: q.allowed(p),
-		Incomplete: []string{"this answer has only what nodes have reported for these terms so far; read the quota to get all traffic"},
-	})}
 }

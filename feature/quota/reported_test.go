@@ -130,15 +130,15 @@ func (f *reportingFleet) call(method, body string) (quotaPeriod, []string) {
 func TestAQuotaIsReadFromTheNodesThatKnowIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newReportingFleet(t)
-		if p, asked := f.call(http.MethodPut, `{"bytes":5000}`); len(asked) > 0 || len(p.Incomplete) == 0 {
+		if p, asked := f.call(http.MethodPut, `{"bytes":5000}`); p.Used != 1200 || !slices.Equal(asked, []string{"n2", "n3"}) {
 			t.Errorf("setting it has asked %v, and gives %+v", asked, p)
 		}
 		if p, asked := f.call(http.MethodGet, ""); p.Used != 1200 || !slices.Equal(asked, []string{"n2", "n3"}) {
 			t.Errorf("reading it has asked %v, and gives %+v", asked, p)
 		}
 		time.Sleep(time.Minute)
-		if p, asked := f.call(http.MethodPut, `{"bytes":6000}`); len(asked) > 0 || p.Used != 1200 {
-			t.Errorf("raising it has asked %v, and gives %+v", asked, p)
+		if p, _ := f.call(http.MethodPut, `{"bytes":6000}`); p.Out != 1200 || len(p.Incomplete) > 0 {
+			t.Errorf("raising it gives %+v", p)
 		}
 		whole := func(when string) {
 			t.Helper()
