@@ -44,7 +44,7 @@ func (t *leadership) change() <-chan struct{} {
 	return t.changed
 }
 
-// wake closes the channels of change and of Cluster.Leading. The caller holds mu.
+// wake notifies all goroutines that wait for this node to gain or lose the leadership. The caller holds mu.
 func (t *leadership) wake() {
 	close(t.changed)
 	t.changed = make(chan struct{})

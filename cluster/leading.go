@@ -5,7 +5,7 @@ import "sync"
 // Leading reports whether this node is the leader and accepts writes. The channel is closed when that changes.
 func (c *Cluster) Leading() (leads bool, changed <-chan struct{}) { return c.leading.get() }
 
-// leadingSignal is the state behind Leading. Unlike leadership, it also exists while raft does not run.
+// leadingSignal stores whether this node leads, and notifies waiters. It also works on a non-voter, where raft does not run.
 type leadingSignal struct {
 	mu      sync.Mutex
 	leads   bool

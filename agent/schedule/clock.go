@@ -40,8 +40,8 @@ type Clock struct {
 	reached  time.Duration // lower bound of the fleet's time, relative to this node's clock
 	bound    time.Duration // upper bound
 	voters   map[string]reading
-	followed time.Time     // when Follow last stood in for a measurement
-	offset   time.Duration // what Follow has found, see Offset
+	followed time.Time     // when the time was last taken from the leader's reply
+	offset   time.Duration // how far this node's clock is ahead, according to that reply
 }
 
 // reading says by how much a voter's clock is ahead of this node's, at least and at most.

@@ -116,7 +116,8 @@ func (g *Globals) reportBackup(w io.Writer, c *backup.Content, file string) {
 	if c.Files != nil && len(c.Files.Missing) > 0 {
 		verdict = "intact, but some files are missing"
 	}
-	fmt.Fprintf(w, "%s: %s; fleet %s, epoch %d, log index %d, made by %s\n", cell(file), verdict, cell(c.Fleet), c.Epoch, c.Index, cell(c.Node))
+	fmt.Fprintf(w, "%s: %s; fleet %s, epoch %d, log index %d, made by %s\n",
+		cell(file), verdict, cell(c.Fleet), c.Epoch, c.Index, cell(c.Node))
 	printFiles(w, c.Files)
 }
 

@@ -120,7 +120,7 @@ func contactsSection() nodereport.Section {
 	return nodereport.While(anyHost, askContacts.Ask(struct{}{}))
 }
 
-// reportedContacts is like contacts for the loops of the leader, which read the nodes' reports.
+// reportedContacts returns the newest contact of each host from the nodes' reports. It is for the leader's loops.
 func (s *service) reportedContacts(ctx context.Context) map[string]contact {
 	entries := s.node.Reports.Latest(ctx, contactsSection())
 	all := *s.live.answer(ctx, struct{}{})

@@ -27,7 +27,7 @@ type ledgerIndex struct {
 
 // ledgerContents lists what a ledger has. It may list too much, which only costs a call.
 type ledgerContents struct {
-	intact        map[filestore.File]bool // has the pages that were read
+	intact        map[filestore.File]bool // for each page that was read: false if it is damaged
 	vms, accounts map[string]bool
 }
 

@@ -30,7 +30,7 @@ type invoiceLine struct {
 	Out95         *uint64   `json:"p95_out,omitempty"`
 	Incomplete    []string  `json:"incomplete" nullable:"false" hide:"quotes" doc:"Why traffic may be missing; empty if none is"`
 
-	nodes []string // that have counted for it, or have answered from their copies
+	nodes []string // the nodes to ask for this line's rates
 }
 
 func (l *invoiceLine) key() lineKey {

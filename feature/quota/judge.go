@@ -20,7 +20,7 @@ const (
 	judgeEvery = 10 * time.Second
 	// judgePause keeps a billing system that sets thousands of quotas from causing a round for each.
 	judgePause = 500 * time.Millisecond
-	// pauseEach is added to the pause for each quota, because a round reads them all.
+	// pauseEach lengthens the pause between rounds by this much per quota, because each round decodes all quotas.
 	pauseEach = 100 * time.Microsecond
 )
 

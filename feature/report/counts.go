@@ -17,7 +17,7 @@ import (
 	"github.com/palisade/palisade/internal/nodereport"
 )
 
-// spanOf returns the period for which a case needs counts. ok is false if it needs none.
+// spanOf returns the period in which the VM's connections are counted to check a case. ok is false if no check is due.
 func spanOf(c *storedCase, now time.Time) (span usage.Span, ok bool) {
 	span = usage.Span{VM: c.VM, Kind: strings.TrimPrefix(c.Kind, incident.Reported), From: now.Add(-recent), To: now}
 	if c.Case.Check == incident.Confirmed {
@@ -65,7 +65,7 @@ func (c *cases) section(view *fsm.View) func(node string) fsm.Query {
 	}
 }
 
-// reportedCount is what a node has counted for a case, until some time ago.
+// reportedCount has the connections that a node has reported for a case, and the age of that report.
 type reportedCount struct {
 	usage.Activity
 	age time.Duration

@@ -20,7 +20,7 @@ const (
 )
 
 // measureInvoice gives all VMs traffic on the first days of the last month, and gets that month's invoice. The nodes' loops must have
-// ended, so that all CPU time is the invoice's.
+// ended, so that they add nothing to the measured CPU time.
 func (f *fleet) measureInvoice(days int) (calls int, cpu time.Duration) {
 	now := time.Now().UTC()
 	month := time.Date(now.Year(), now.Month()-1, 1, 0, 0, 0, 0, time.UTC)

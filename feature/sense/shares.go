@@ -102,7 +102,7 @@ func networkOf(view *fsm.View, vm *fsm.VM) netip.Prefix {
 
 func sharesSection() nodereport.Section { return nodereport.Always(askShares.Ask(struct{}{})) }
 
-// recentPeaks tells a flood that begins from the ups and downs of ordinary traffic, so that only the flood makes a node report early.
+// recentPeaks has each VM's recent peak for each kind of flood. Traffic that only varies around its peak causes no early report.
 type recentPeaks map[floodOf]recentPeak
 
 type floodOf struct{ vm, kind string }
@@ -115,7 +115,7 @@ type recentPeak struct {
 // fading halves a peak in about a minute.
 const fading = 0.99
 
-// rise takes the small floods of a step. It reports whether one has been at twice its recent peak for two steps.
+// rise updates the peaks with the last second's floods. It returns true if a flood has exceeded twice its peak for two seconds.
 func (all recentPeaks) rise(floods []smallFlood) (rises bool) {
 	now := make(map[floodOf]float64, len(floods))
 	for _, f := range floods {

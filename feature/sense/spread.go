@@ -29,7 +29,7 @@ const (
 type spread struct {
 	node     feature.Node
 	attacked map[netip.Prefix]share // in the round before: it takes two rounds to begin an incident
-	// witnesses have reported an attack for the first time in the round before. The next round asks them, because their reports are from
+	// witnesses are the nodes whose reports showed a new attack in the last round. The next round asks them, because the reports are from
 	// different seconds, and one report must not count for two rounds.
 	witnesses []string
 }

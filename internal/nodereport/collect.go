@@ -32,7 +32,7 @@ type Entry struct {
 	updated time.Time // when a report came or a call failed
 }
 
-// Current reports whether Report shows the node as it is. Otherwise the node's condition is unknown.
+// Current returns true if the node has reported, and no call to it has failed since. Otherwise its condition is unknown.
 func (e Entry) Current() bool { return e.Report != nil && e.Err == nil }
 
 // keep stores a node's report, unless a later one has overtaken it. A much earlier time means that the node's clock was set back.
@@ -143,8 +143,8 @@ func (x *Exchange) markSilent(node string, began time.Time, err error) {
 	x.entries[node] = e
 }
 
-// Latest returns an entry for each member, for a loop of the leader that reads a section. It first asks the nodes in refresh, and those
-// whose last report is from before the section was needed; it skips silent nodes. A node that does not lead has no reports, and asks all.
+// Latest returns an entry for each member, with the answers to a section. On the leader, it first fetches new reports from the nodes in
+// refresh and from nodes whose report lacks the section, unless they are silent. On any other node, it fetches the reports of all members.
 func (x *Exchange) Latest(ctx context.Context, section Section, refresh ...string) map[string]Entry {
 	leads := x.opts.Leader() == x.opts.Node
 	if leads {

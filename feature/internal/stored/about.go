@@ -53,7 +53,7 @@ func AskAbout[Q, A any](ctx context.Context, f httpapi.Fleet, scope Scope, quest
 		return Ask(ctx, f, scope.Limit, question, q)
 	}
 	nodes := scope.About.Nodes(view, found)
-	for _, origin := range retired { // it was retired after these nodes' last reports
+	for _, origin := range retired { // a holder that still reports CopyKey has not listed the copy's VMs yet, so it must be asked
 		nodes = append(nodes, found.ByKey[CopyKey(origin)]...)
 	}
 	answers := askTwice(question, q, func(query fsm.Query, missing []string) (map[string]*fsm.Report, []wire.SilentNode) {

@@ -91,7 +91,7 @@ func askTwice[Q, A any](question fsm.Question[Q, A], q Q, gather gatherer) *Answ
 	return merge(question, reports, silent)
 }
 
-// Reported returns the answers in the nodes' reports, whose section has Query. The copies of a node that has just failed count only from
+// Reported returns the answers to Query that the nodes' reports contain. The copies of a node that has just failed count only from
 // their holders' next reports on.
 func Reported[Q, A any](entries map[string]nodereport.Entry, question fsm.Question[Q, A]) *Answers[A] {
 	reports := map[string]*fsm.Report{}
