@@ -68,6 +68,9 @@ func (k *Lists) bring(ctx context.Context, c ListChange) error {
 			return err
 		}
 	}
+	if changesPrefixes(deltas) || len(k.legacy) > 0 {
+		k.retireCoarse()
+	}
 	w := k.begin(ctx, p.after)
 	if p.several {
 		// Until the last transaction the marker has no hash, because the content is incomplete.
@@ -89,7 +92,7 @@ func (k *Lists) bring(ctx context.Context, c ListChange) error {
 
 // switchRules switches the rules to the new sets, and then removes what the new content lacks.
 func (k *Lists) switchRules(w *listWriter, c ListChange, deltas map[listBase]*listDelta, p listPlan, rules []listSet) error {
-	want := declareLists(k.families, rules)
+	want := declareLists(k.families, rules, k.coarse...)
 	w.replace(k.tables, want)
 	if c.Remove {
 		for b, d := range deltas {
@@ -171,6 +174,7 @@ func (k *Lists) load(w *listWriter, deltas map[listBase]*listDelta, l *enforce.L
 // loaded again.
 func (k *Lists) repair(ctx context.Context) error {
 	in := k.damaged
+	k.retireCoarse()
 	w := k.begin(ctx, k.live)
 	// All rules are deleted first, because sets with rules can't be replaced. They come back in the same transaction.
 	for f, t := range in.tables {

@@ -141,11 +141,11 @@ func lookName(m match, k kind) string {
 
 // declareLists declares the tables for the sets of prefixes in force. The sets themselves are not included: they are created and deleted
 // one by one, since a large one takes the kernel some time.
-func declareLists(families tables, sets []listSet) ruleset {
+func declareLists(families tables, sets []listSet, coarse ...coarseSet) ruleset {
 	r := newTables(families)
 	for _, c := range listChains(families) {
 		t := r[c.family]
-		spec := &nftChain{rules: marshalRules(c.family, c.rules(sets))}
+		spec := &nftChain{rules: marshalRules(c.family, append(c.firstLook(sets, coarse), c.rules(sets)...))}
 		if c.hooked() {
 			spec.sort, spec.hook, spec.prio, spec.policy = "filter", c.hook, c.priority, policyAccept
 		}

@@ -81,6 +81,11 @@ func TestSlowListsAgainstModel(t *testing.T) {
 			},
 			"guard": func(rt *rapid.T) { guards = several.Draw(rt, "guards") },
 			"bring": exact,
+			"sweep": func(rt *rapid.T) {
+				if err := k.Sweep(t.Context()); err != nil {
+					rt.Fatal(err)
+				}
+			},
 			"only add": func(rt *rapid.T) {
 				guarded := func(e enforce.ListElement, _ bool) bool { return slices.ContainsFunc(guards, e.Prefix.Overlaps) }
 				if err := k.Release(t.Context(), guards); err != nil {
@@ -156,7 +161,7 @@ func TestSlowListsAgainstModel(t *testing.T) {
 // inKernelLoosely is like inKernel, but for use after an interrupted change: a table may lack one of the sets.
 func inKernelLoosely(t interface{ Fatal(args ...any) }, n netNS) (listMarker, map[family]map[enforce.ListElement]bool) {
 	in, all := readKernel(t, n)
-	if problems := declareLists(listTables(), in.used).problems(in.tables); in.exists() && len(problems) > 0 {
+	if problems := declareLists(listTables(), in.used, in.coarse...).problems(in.tables); in.exists() && len(problems) > 0 {
 		t.Fatal(fmt.Sprintf("rules look into something else: %q", problems))
 	}
 	return in.marker, all

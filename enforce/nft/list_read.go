@@ -27,6 +27,7 @@ type foundLists struct {
 	sizes  map[string]uint32 // of the sets in used
 	unused []nameIn          // ours by name, but no rule looks into them
 	newest map[listBase]int  // the highest generation of each set
+	coarse []coarseSet       // those that rules look into
 	marker listMarker
 	// lacking has sets that rules use and that some table lacks or has with another type. wrong has only the latter.
 	lacking, wrong []nameIn
@@ -43,7 +44,7 @@ func (in foundLists) exists() bool {
 
 // problems describes the differences from the tables that the sets in use need.
 func (in foundLists) problems(families tables) []string {
-	list := declareLists(families, in.used).problems(in.tables)
+	list := declareLists(families, in.used, in.coarse...).problems(in.tables)
 	for _, s := range in.lacking {
 		list = append(list, fmt.Sprintf("set %s %s is missing or has another type", s.family, s.name))
 	}
@@ -82,6 +83,7 @@ func findLists(families tables, r ruleset) foundLists {
 			names[name] = true
 		}
 	}
+	in.findCoarse(looked)
 	for name := range names {
 		if b, generation, ours := parseListName(name); ours {
 			in.newest[b] = max(in.newest[b], generation)
@@ -139,6 +141,7 @@ func (k *Lists) spots(ctx context.Context, l *enforce.Lists, sets map[listBase]*
 		for _, f := range k.families {
 			queries = append(queries, nfnetlink.Query{Family: f, Set: s.name, Key: key[:b.base.keyLen()]})
 		}
+		queries = append(queries, k.coarseQueries(e.Prefix)...)
 	}
 	answers, err := k.wire.Get(ctx, k.opts.Table, queries)
 	if err != nil {

@@ -89,6 +89,7 @@ func (k *Lists) release(ctx context.Context, guards []netip.Prefix) error {
 	if w.err != nil {
 		return w.err
 	}
+	k.retireCoarse()
 	want, marker := declareLists(k.families, inForce(k.live, legacy)), listMarker{index: k.marker.index}
 	w.replace(k.tables, want)
 	for s, list := range gone {

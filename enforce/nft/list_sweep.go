@@ -61,7 +61,12 @@ func (w *waste) names() (sets []nameIn) {
 // Sweep frees the memory of large sets that were replaced or removed. If no devices are left (interfaces of VMs on macvtap or Open
 // vSwitch), it then empties the nftables table for them. It works in small transactions with pauses, and Bring does not wait for it. After
 // an error, for example because another program changed the sets, the next Bring deletes the rest. Only one goroutine may call it.
+//
+// Before all that, Sweep loads the sets that make the lookups of prefixes faster. Bring does wait for this step.
 func (k *Lists) Sweep(ctx context.Context) error {
+	if err := k.makeCoarse(ctx); err != nil {
+		return err
+	}
 	for _, at := range []**waste{&k.waste, &k.abandoned} {
 		if err := k.sweep(ctx, at); err != nil {
 			return err
