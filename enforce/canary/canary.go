@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/internal/testpacket"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -34,20 +35,14 @@ func Paths() []Path { return []Path{BridgeTap, BridgeMAC, BridgeIPv4, BridgeIPv6
 
 // The addresses belong to nobody: 127/8 and locally administered hardware addresses stay on the node, and 100::/64 is the discard prefix
 // (RFC 6666).
-func blocked4() netip.Addr { return netip.AddrFrom4([4]byte{127, 112, 97, 108}) }
-func free4() netip.Addr    { return netip.AddrFrom4([4]byte{127, 112, 97, 107}) }
-func blocked6() netip.Addr { return netip.MustParseAddr("100::7061:6c") }
-func free6() netip.Addr    { return netip.MustParseAddr("100::7061:6b") }
+func free4() netip.Addr { return netip.AddrFrom4([4]byte{127, 112, 97, 107}) }
+func free6() netip.Addr { return netip.MustParseAddr("100::7061:6b") }
 
-func blockedMAC() fsm.MAC { return fsm.MAC{0x02, 'p', 'a', 'l', 0, 1} }
-func freeMAC() fsm.MAC    { return fsm.MAC{0x02, 'p', 'a', 'l', 0, 2} }
-func nobody() fsm.MAC     { return fsm.MAC{0x02, 'p', 'a', 'l', 0, 3} } // no interface has it
+func freeMAC() fsm.MAC { return fsm.MAC{0x02, 'p', 'a', 'l', 0, 2} }
+func nobody() fsm.MAC  { return fsm.MAC{0x02, 'p', 'a', 'l', 0, 3} } // no interface has it
 
 // Elements returns the elements that the kernel must block for the test. They are always the same.
-func Elements() []enforce.Element {
-	whole := func(a netip.Addr) enforce.Element { return enforce.Element{Prefix: netip.PrefixFrom(a, a.BitLen())} }
-	return []enforce.Element{{Tap: portBlocked}, {MAC: blockedMAC()}, whole(blocked4()), whole(blocked6())}
-}
+func Elements() []enforce.Element { return testpacket.Elements() }
 
 // Options of a Canary. The zero value is useful.
 type Options struct {
@@ -81,7 +76,7 @@ func (c *Canary) Open() (err error) {
 			err = errors.Join(err, c.Close())
 		}
 	}()
-	for i, a := range []netip.Addr{free4(), blocked4()} {
+	for i, a := range []netip.Addr{free4(), testpacket.IPv4()} {
 		if c.sinks[i], err = net.ListenUDP("udp4", net.UDPAddrFromAddrPort(netip.AddrPortFrom(a, 0))); err != nil {
 			return fmt.Errorf("listen on the loopback: %w", err)
 		}
@@ -148,9 +143,9 @@ func (c *Canary) overBridge(ctx context.Context, f *Flight) error {
 		frame frame
 	}{
 		{BridgeTap, portBlocked, frame{mac: freeMAC(), from: free4()}},
-		{BridgeMAC, portFree, frame{mac: blockedMAC(), from: free4()}},
-		{BridgeIPv4, portFree, frame{mac: freeMAC(), from: blocked4()}},
-		{BridgeIPv6, portFree, frame{mac: freeMAC(), from: blocked6()}},
+		{BridgeMAC, portFree, frame{mac: testpacket.MAC(), from: free4()}},
+		{BridgeIPv4, portFree, frame{mac: freeMAC(), from: testpacket.IPv4()}},
+		{BridgeIPv6, portFree, frame{mac: freeMAC(), from: testpacket.IPv6()}},
 		{"", portFree, frame{mac: freeMAC(), from: free4(), free: true}}, // sent last, so they arrive after any blocked frame that leaks
 		{"", portFree, frame{mac: freeMAC(), from: free6(), free: true}},
 	}

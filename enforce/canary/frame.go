@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/enforce/internal/testpacket"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -23,7 +24,7 @@ const (
 	ethernetBytes = 14
 	ipv4Bytes     = 20
 	ipv6Bytes     = 40
-	protocol      = 253 // for experiments (RFC 3692)
+	protocol      = testpacket.Protocol
 	mark          = "palisade canary\x00"
 )
 

@@ -9,13 +9,15 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/enforce/internal/testpacket"
 )
 
 // The links are two ports of a bridge, each with a peer interface to send from. They have no addresses and lead nowhere else.
 const (
 	bridgeName  = "palcanary"
 	portFree    = "palcan0"
-	portBlocked = "palcan1"
+	portBlocked = testpacket.Port
 	endSuffix   = "i"
 	alias       = "palisade canary: proves that blocked packets are dropped"
 )

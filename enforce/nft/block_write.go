@@ -252,6 +252,7 @@ func (k *Kernel) grow(ctx context.Context, need map[setID]int) error {
 	if err := k.repair(ctx, in, k.commitSure); err != nil {
 		return err
 	}
+	before := directOf(k.sets)
 	k.sets, k.tables = bigger, want
-	return nil
+	return k.dropCopies(ctx, before)
 }

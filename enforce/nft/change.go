@@ -172,7 +172,11 @@ func (k *Kernel) change(ctx context.Context, index uint64, addElements, removeEl
 	}
 	// The kernel refuses a transaction that deletes a missing element.
 	adding, removing := k.changesOf(add, false), k.changesOf(remove, true)
-	anyAdded, anyRemoved, differences := k.any.changes(adding, removing)
+	// A set that grows may no longer be copied for the first look, so the copies are planned afterwards.
+	if err := k.grow(ctx, k.plan(adding, nil).grow); err != nil {
+		return err
+	}
+	anyAdded, anyRemoved, differences := k.any.changes(directOf(k.sets), adding, removing)
 	p := k.plan(slices.Concat(anyAdded, adding), slices.Concat(removing, anyRemoved)) // the first look gains keys first and loses them last
 	if err := k.grow(ctx, p.grow); err != nil {
 		return err
@@ -245,10 +249,12 @@ func countChanges(list []change) map[base]int {
 
 // record updates the copy of the kernel's elements after a change was read back.
 func (k *Kernel) record(p plan, index uint64) {
+	now := time.Now()
 	count := func(c change, by int) {
 		for _, f := range k.families {
 			if s := k.sets[setID{f, c.base}]; s != nil && c.base.in(f) {
 				s.count += by
+				s.changed = now
 			}
 		}
 	}
@@ -274,7 +280,7 @@ func (k *Kernel) record(p plan, index uint64) {
 			count(c, -1)
 		}
 	}
-	k.index, k.used = index, time.Now()
+	k.index, k.used = index, now
 	if rest := k.used.Add(restAfter(len(p.add))); rest.After(k.rest) {
 		k.rest = rest // the kernel was asked for all of these just now
 	}

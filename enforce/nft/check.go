@@ -95,6 +95,9 @@ func (k *Kernel) checkRules(ctx context.Context) (d Difference, l pending, err e
 		if err := k.growEarly(ctx); err != nil {
 			return d, l, fmt.Errorf("make room for more elements: %w", k.failed(err))
 		}
+		if err := k.dropEmpty(ctx); err != nil {
+			return d, l, fmt.Errorf("delete empty sets: %w", k.failed(err))
+		}
 		return d, l, nil
 	case n <= wholeCheck && !resting:
 		if d, err = k.verify(ctx); err == nil && d.None() {
@@ -137,7 +140,7 @@ func (k *Kernel) checkElements(ctx context.Context, list []enforce.Element, d *D
 	if !k.adopted || k.want != nil {
 		return nil
 	}
-	changes := make([]change, 0, len(list))
+	changes, direct := make([]change, 0, len(list)), directOf(k.sets)
 	for _, e := range list {
 		if _, held := k.shadow[e]; !held {
 			continue // removed meanwhile
@@ -149,7 +152,7 @@ func (k *Kernel) checkElements(ctx context.Context, list []enforce.Element, d *D
 		if c.base.kind != kindChain { // checkRules has compared its rules
 			changes = append(changes, c)
 		}
-		if set, has := anyOf(c.base); has { // without its key there, the element is not in force
+		if set, has := direct.anyOf(c.base, c.key); has { // without its key there, the element is not in force
 			changes = append(changes, change{element: e, base: set, key: c.key})
 		}
 	}

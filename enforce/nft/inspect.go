@@ -92,16 +92,19 @@ func inspect(families tables, r ruleset, sizes func(base) uint32) inspection {
 			delete(candidates, id)
 		}
 	}
-	in.inspectAny(candidates, present)
-	for b, keys := range present {
-		for _, f := range families {
-			if b.in(f) {
-				id := setID{f, b}
-				c, found := candidates[id]
-				in.chooseGeneration(id, c, found, newest[id], keys, sizes(b))
+	choose := func(sets map[base]map[key]presence) {
+		for b, keys := range sets {
+			for _, f := range families {
+				if b.in(f) {
+					id := setID{f, b}
+					c, found := candidates[id]
+					in.chooseGeneration(id, c, found, newest[id], keys, sizes(b))
+				}
 			}
 		}
 	}
+	choose(present)
+	choose(in.inspectAny(candidates, present))
 	in.tables = declareBlocks(families, noBlocks(families), nil, in.sets)
 	treatments := in.have.treatments()
 	for _, t := range treatments {

@@ -33,8 +33,8 @@ func TestGolden(t *testing.T) {
 	apply(t, k, 1<<32+7, story(), nil)
 	golden(t, "story.nft", n.Run("nft", "list", "ruleset"))
 	golden(t, "story.json", readable(t, n.Run("nft", "-j", "list", "ruleset")))
-	// Sets of prefixes are deleted with their last element. Everything else stays.
 	apply(t, k, 1<<32+8, nil, story())
+	aMinuteLater(t, k)
 	after := n.Run("nft", "list", "ruleset")
 	golden(t, "empty.nft", markerLine.ReplaceAllString(after, ""))
 }
@@ -179,7 +179,6 @@ func TestTampered(t *testing.T) {
 	for _, c := range []struct {
 		name, script string
 		lost         []enforce.Element
-		intact       bool // nothing has to be repaired: only a comparison with the wanted elements finds the change
 	}{
 		{name: "a rule deleted", script: `flush chain inet palisade prerouting`},
 		{name: "the table of ARP deleted", script: `delete table arp palisade`},
@@ -195,7 +194,7 @@ func TestTampered(t *testing.T) {
 		{name: "an element deleted in one table", script: `delete element inet palisade a4_32 { 10.7.0.2 }`},
 		{name: "an element deleted in both",
 			script: "delete element inet palisade a4_32 { 10.7.0.2 }\ndelete element bridge palisade a4_32 { 10.7.0.2 }",
-			lost:   elements(prefix("10.7.0.2")), intact: true},
+			lost:   elements(prefix("10.7.0.2"))},
 		{name: "a masked set deleted in one table",
 			script: "flush chain inet palisade prerouting\nflush chain inet palisade output\nflush chain inet palisade postrouting\ndelete set inet palisade a4_25"},
 		{name: "a set without counters",
@@ -226,8 +225,8 @@ func TestTampered(t *testing.T) {
 			// Both a new process and the one that wrote the tables must find the change.
 			for i, k := range []*Kernel{open(t, n), k} {
 				h := adopt(t, k)
-				if i == 0 && h.Intact != c.intact { // the second one finds what the first has repaired
-					t.Errorf("Adopt reports intact tables: %t, want %t", h.Intact, c.intact)
+				if i == 0 && h.Intact { // the second one finds what the first has repaired
+					t.Error("Adopt reports intact tables")
 				}
 				var lost []enforce.Element
 				for _, e := range story() {
@@ -406,7 +405,9 @@ func TestTinyBuffers(t *testing.T) {
 	}
 	adopt(t, k)
 	provoked("Adopt", unix.EMSGSIZE)
-	apply(t, k, 1, addresses(20), nil) // the transaction fits, but the answers to the queries do not
+	apply(t, k, 1, addresses(1), nil)
+	provoked("the first rules", unix.EMSGSIZE)
+	apply(t, k, 1, addresses(10), nil) // the transaction fits, but the answers to the queries do not
 	provoked("a small Apply", unix.ENOBUFS)
 	apply(t, k, 2, addresses(3000), nil)
 	provoked("a growth", unix.ENOBUFS)

@@ -154,7 +154,7 @@ func isChained(class string) bool {
 func (b base) chained() bool { return b.class != "" && b.kind != kindChain && isChained(b.class) }
 
 // transient reports whether the set exists only while it has an element.
-func (b base) transient() bool { return b.class != "" || b.masked() }
+func (b base) transient() bool { return (b.class != "" || b.masked()) && !b.keptEmpty() }
 
 func (b base) masked() bool {
 	return b.kind == kind4 && b.bits < 32 || b.kind == kind6 && b.bits < 128

@@ -54,6 +54,7 @@ func TestKindsGolden(t *testing.T) {
 	golden(t, "kinds.nft", n.Run("nft", "list", "ruleset"))
 	verify(t, k)
 	apply(t, k, 1, nil, kindStory())
+	aMinuteLater(t, k)
 	after := n.Run("nft", "list", "ruleset")
 	if after = markerLine.ReplaceAllString(after, ""); after != empty {
 		t.Errorf("the tables are not as they were:\n%s", after)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -116,7 +117,7 @@ func nodeChains() []chain {
 	}
 	var list []chain
 	for _, c := range hooked {
-		c.sort, c.list = "filter", chain.treatments
+		c.sort, c.list, c.needed = "filter", chain.treatments, c.inUse
 		list = append(list, c)
 		c.sort, c.name, c.list, c.needed = "", c.name+"_answer", chain.answers, setList.answers
 		list = append(list, c)
@@ -150,9 +151,10 @@ func nodeChains() []chain {
 
 // namedSet is a set with the treatment of its elements.
 type namedSet struct {
-	id    setID
-	name  string
-	terms enforce.Terms
+	id          setID
+	name        string
+	terms       enforce.Terms
+	inFirstLook bool
 }
 
 // setList has all sets in the order of their rules.
@@ -160,9 +162,10 @@ type setList []namedSet
 
 func listSets(sets map[setID]*liveSet) setList {
 	var list setList
+	direct := directOf(sets)
 	for _, id := range sorted(maps.Keys(sets)) {
 		t, _ := terms(id.base.class)
-		list = append(list, namedSet{id, sets[id].name, t})
+		list = append(list, namedSet{id, sets[id].name, t, id.base.class == anyClass || direct[id.base]})
 	}
 	return list
 }
@@ -295,6 +298,7 @@ type liveSet struct {
 	generation int
 	size       uint32 // most elements that fit
 	count      int
+	changed    time.Time // when count last changed
 }
 
 // fit doubles size until n elements fit.

@@ -1,0 +1,175 @@
+package nft
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/internal/testpacket"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/fsm"
+)
+
+// anyClass is the class of the sets for the first look, and anyKind the kind in their terms.
+const (
+	anyClass          = "any"
+	anyKind  fsm.Kind = anyClass
+)
+
+// directSets has the sets that the first look reads directly: those of dropped single addresses, once they have grown. A copy of so many
+// keys would have to be read again at each start of the agent.
+type directSets map[base]bool
+
+// note records a set of a size, if the first look reads it directly.
+func (d directSets) note(id setID, size uint32) {
+	b := id.base
+	singleAddresses := b.class == "" && (b.kind == kind4 || b.kind == kind6) && !b.masked()
+	if singleAddresses && size > firstSize && id.family != netdev {
+		d[b] = true
+	}
+}
+
+func directOf(sets map[setID]*liveSet) directSets {
+	d := directSets{}
+	for id, s := range sets {
+		d.note(id, s.size)
+	}
+	return d
+}
+
+// anyOf returns the set of class anyClass that has a copy of a key of b. There is none if b is read only after a hit in another set, or
+// directly. The canary's keys have no copy either, so that they cost other packets nothing.
+func (d directSets) anyOf(b base, k key) (base, bool) {
+	t, _ := terms(b.class)
+	if b.kind == kindChain || b.class == anyClass || d[b] || t.Kind == enforce.Bridge || t.Kind == enforce.Here {
+		return base{}, false
+	}
+	return base{class: anyClass, kind: b.kind, bits: b.bits}, !slices.Contains(canaryPlaces(), place{b, k})
+}
+
+//nolint:gochecknoglobals // nothing changes it
+var canaryPlaces = sync.OnceValue(func() (list []place) {
+	for _, e := range testpacket.Elements() {
+		b, k, _ := keyOf(e)
+		list = append(list, place{b, k})
+	}
+	return list
+})
+
+// anyCounts has, for each key in the sets for the first look, the number of elements with this key.
+type anyCounts map[place]int
+
+func (c anyCounts) count(direct directSets, b base, k key, by int) {
+	if set, has := direct.anyOf(b, k); has {
+		c[place{set, k}] += by
+	}
+}
+
+// changes returns the keys that the sets of the first look gain and lose when other sets change, and by how much each count changes.
+func (c anyCounts) changes(direct directSets, add, remove []change) (added, removed []change, differences anyCounts) {
+	differences = anyCounts{}
+	seen := make(map[enforce.Element]bool, len(add)+len(remove))
+	for by, list := range map[int][]change{1: add, -1: remove} {
+		for _, one := range list {
+			if !seen[one.element] { // a delta may have an element twice
+				seen[one.element] = true
+				differences.count(direct, one.base, one.key, by)
+			}
+		}
+	}
+	for p, by := range differences {
+		switch {
+		case c[p] == 0 && by > 0:
+			added = append(added, change{base: p.base, key: p.key})
+		case c[p] > 0 && c[p]+by == 0:
+			removed = append(removed, change{base: p.base, key: p.key})
+		}
+	}
+	return added, removed, differences
+}
+
+func (c anyCounts) add(differences anyCounts) {
+	for p, by := range differences {
+		if c[p] += by; c[p] == 0 {
+			delete(c, p)
+		}
+	}
+}
+
+// inspectAny returns the keys that the sets for the first look must have, given the keys of all other sets.
+// A set with other keys is replaced: an earlier release, which copies other keys or none, may have run meanwhile.
+func (in *inspection) inspectAny(candidates map[setID]candidate, present map[base]map[key]presence) map[base]map[key]presence {
+	in.any = anyCounts{}
+	direct, copies := directOf(in.sets), map[base]map[key]presence{}
+	for b, keys := range present {
+		for k := range keys {
+			in.any.count(direct, b, k, 1)
+		}
+	}
+	for p := range in.any {
+		if copies[p.base] == nil {
+			copies[p.base] = map[key]presence{}
+		}
+		copies[p.base][p.key] = presence{}
+	}
+	for id, c := range candidates {
+		if id.base.class != anyClass {
+			continue
+		}
+		keys := copies[id.base]
+		if slices.ContainsFunc(c.state.elements, func(e nfnetlink.Element) bool { _, wanted := keys[e.Key]; return !wanted }) {
+			delete(candidates, id)
+			continue
+		}
+		copies[id.base] = keys // also if it is empty: see keptEmpty
+		for _, e := range c.state.elements {
+			keys[e.Key] = presence{families: keys[e.Key].families | familyBit(id.family)}
+		}
+	}
+	return copies
+}
+
+// keptEmpty reports whether the set stays for a while after its last element. Creating and deleting it changes rules and hooks, which
+// would slow down blocks that come and go.
+func (b base) keptEmpty() bool { return b.class == anyClass && !b.masked() }
+
+// dropEmpty deletes the sets that were kept empty, once keepEmptyFor has passed.
+func (k *Kernel) dropEmpty(ctx context.Context) error {
+	var p plan
+	now := time.Now()
+	for id, s := range k.sets {
+		if id.base.keptEmpty() && s.count == 0 && now.Sub(s.changed) > keepEmptyFor {
+			p.drop = append(p.drop, id)
+		}
+	}
+	if len(p.drop) == 0 {
+		return nil
+	}
+	return k.write(ctx, p, k.index)
+}
+
+const keepEmptyFor = time.Minute
+
+// dropCopies deletes the copied keys of sets that the first look reads directly now, and did not before.
+func (k *Kernel) dropCopies(ctx context.Context, before directSets) error {
+	direct := directOf(k.sets)
+	if len(direct) == len(before) {
+		return nil
+	}
+	var list []change
+	for e := range k.shadow {
+		if b, key, err := keyOf(e); err == nil && direct[b] {
+			list = append(list, change{element: e, base: b, key: key})
+		}
+	}
+	_, removed, differences := k.any.changes(before, nil, list)
+	p := k.plan(nil, removed)
+	if err := k.write(ctx, p, k.index); err != nil {
+		return err
+	}
+	k.record(p, k.index)
+	k.any.add(differences)
+	return nil
+}
