@@ -22,6 +22,8 @@ const clockError = time.Minute
 type claim struct {
 	address     netip.Addr
 	first, last time.Time
+	vague       bool   // the report has no time or no zone: first and last include every time that it could mean
+	port        uint16 // of the victim; 0 if it is not known
 }
 
 // registry says who had an address when.
@@ -69,7 +71,7 @@ func (r *registry) claimOf(mentions []parse.Mention) (claim, *record.Finding) {
 		why := fmt.Sprintf("it does not say in which zone %s is", ours[0].First.Format(time.DateTime))
 		return claim{}, &record.Finding{Result: record.Unclear, Address: names[0], Why: why}
 	}
-	return claim{ours[0].Address, ours[0].First, ours[0].Last}, nil
+	return claim{address: ours[0].Address, first: ours[0].First, last: ours[0].Last}, nil
 }
 
 // everOurs reports whether a VM or a node has ever had an address. Private addresses do not count: in a report, they belong to the

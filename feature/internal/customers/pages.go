@@ -1,0 +1,13 @@
+package customers
+
+// KindPages is the kind of the objects that hold Pages. Such an object has the id of its case.
+const KindPages = "case-pages"
+
+// MaxPages is the largest number of URLs of one case.
+const MaxPages = 5
+
+// Pages has what the customer is asked to remove. feature/report writes it.
+type Pages struct {
+	// URLs were named by strangers, so they are shown as text, never as links. They have no parts that could identify the reporter.
+	URLs []string `json:"urls"`
+}
