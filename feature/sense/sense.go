@@ -47,7 +47,7 @@ func (c *Config) Validate() error {
 
 const (
 	byEBPF      = "ebpf"
-	byTC        = "tc" // works before Linux 6.6, too
+	byTC        = "tc" // before Linux 6.6: cheaper than byEBPF, but in the way of bandwidth limits
 	byInterface = "interfaces"
 )
 

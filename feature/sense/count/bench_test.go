@@ -21,11 +21,12 @@ import (
 // of another bridge are not. The bridges take turns, so that other work of the machine slows down both.
 func BenchmarkPacket(b *testing.B) {
 	for _, kind := range []counted{
-		{"udp", false, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(18))), false, 40503},
-		{"one-source", false, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(18))), false, 0},
-		{"empty", false, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(18))), true, 40503},
-		{"syn", false, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_TCP, 0, tcp(1024, 25, syn))), false, 40503},
-		{"udp-tc", true, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(18))), false, 40503},
+		{"udp", byTCX, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(18))), false, 40503},
+		{"one-source", byTCX, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(18))), false, 0},
+		{"empty", byTCX, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(18))), true, 40503},
+		{"syn", byTCX, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_TCP, 0, tcp(1024, 25, syn))), false, 40503},
+		{"udp-socket", bySocket, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(18))), false, 40503},
+		{"udp-tc", byTC, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(18))), false, 40503},
 	} {
 		for _, interfaces := range []int{1, 1000} {
 			b.Run(fmt.Sprintf("%s/interfaces=%d", kind.name, interfaces), func(b *testing.B) {
@@ -38,7 +39,7 @@ func BenchmarkPacket(b *testing.B) {
 // counted says which packets are sent, and how they are counted.
 type counted struct {
 	name   string
-	onlyTC bool // as before Linux 6.6
+	by     method
 	frame  []byte
 	empty  bool   // the program does nothing, which shows how long the kernel takes to call it
 	source uint16 // is added to the source address for each further packet; an odd number leads to all 65,536 addresses
@@ -46,8 +47,7 @@ type counted struct {
 
 func benchmarkPacket(b *testing.B, interfaces int, kind *counted) {
 	host := newNetNS(b)
-	m := host.open()
-	m.onlyTC = kind.onlyTC
+	m := host.openBy(kind.by)
 	if kind.empty {
 		// TC_ACT_UNSPEC
 		p, err := ebpf.NewProgram(&ebpf.ProgramSpec{Type: ebpf.SchedCLS, Instructions: asm.Instructions{asm.Mov.Imm(asm.R0, -1), asm.Return()}})

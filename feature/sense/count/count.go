@@ -61,14 +61,15 @@ type Meter struct {
 	attached   map[int]*meterInterface // by ifindex
 	sharers    map[int]*sharer         // by the number that Share returned
 	lastSharer int
-	onlyTC     bool // the kernel has no TCX, the newer way to attach eBPF programs to an interface
-	tc         bool // use tc filters if the kernel has no TCX
+	method     method
+	closer     closer
 }
 
 type meterInterface struct {
-	kind  Kind
-	links []link.Link // TCX; none if tc filters run the programs
-	slot              // not used for a Shared interface
+	kind   Kind
+	links  []link.Link // only with byTCX
+	socket *socket     // only with bySocket
+	slot               // not used for a Shared interface
 
 	passed, counted [2]uint64 // packets to and from the VM at the last Keep
 }
@@ -85,11 +86,13 @@ type slot struct {
 
 // Open loads the programs into the kernel and attaches none. It needs CAP_BPF and CAP_NET_ADMIN. The error says what is missing.
 //
-// With tc, interfaces are counted by tc filters where the kernel has no TCX (before Linux 6.6). These need a qdisc, and while it is there,
-// others can't set a bandwidth limit for what the VM sends, as libvirt does. Without tc, Attach returns ErrNoTCX there.
-func Open(log *slog.Logger, tc bool) (*Meter, error) { return open(log, tc, ebpf.NewCollection) }
+// Where the kernel has no TCX (before Linux 6.6), interfaces are counted by packet sockets, which also need CAP_NET_RAW. With tc, they are
+// counted by tc filters there instead. These need a qdisc, and while it is there, others may be unable to limit what the VM sends.
+func Open(log *slog.Logger, tc bool) (*Meter, error) {
+	return open(log, chooseMethod(tc), ebpf.NewCollection)
+}
 
-func open(log *slog.Logger, tc bool, create creator) (*Meter, error) {
+func open(log *slog.Logger, by method, create creator) (*Meter, error) {
 	cpus, err := ebpf.PossibleCPU()
 	if err != nil {
 		return nil, fmt.Errorf("count CPUs: %w", err)
@@ -103,7 +106,7 @@ func open(log *slog.Logger, tc bool, create creator) (*Meter, error) {
 		return nil, fmt.Errorf("prepare the packet counter: %w", err)
 	}
 	spec.Maps["counts"].MaxEntries *= uint32(cpus)
-	kernel, err := load(spec, create)
+	kernel, err := load(spec, by, create)
 	switch {
 	case errors.Is(err, unix.EPERM):
 		return nil, fmt.Errorf("the kernel does not let this process load packet counters: CAP_BPF and CAP_NET_ADMIN are needed: %w", err)
@@ -112,7 +115,8 @@ func open(log *slog.Logger, tc bool, create creator) (*Meter, error) {
 	case err != nil:
 		return nil, fmt.Errorf("the kernel does not take the packet counters (Linux 6.1 or later does): %w", err)
 	}
-	m := &Meter{log: log, tc: tc, kernel: kernel, attached: map[int]*meterInterface{}, sharers: map[int]*sharer{}}
+	m := &Meter{log: log, method: by, kernel: kernel, attached: map[int]*meterInterface{}, sharers: map[int]*sharer{}}
+	m.closer.threads = make(chan struct{}, closerThreads)
 	if m.memory, err = mapMemory(kernel, cpus); err != nil {
 		kernel.Close()
 		return nil, fmt.Errorf("map the packet counts into memory: %w", err)
@@ -148,7 +152,7 @@ func (m *Meter) Attach(ifindex int, kind Kind) error {
 
 // Keep attaches the programs again if somebody has removed them, for example together with a qdisc. in and out are the numbers of packets
 // to and from the VM that the interface itself has counted. If such a number has grown since the last call and that of our program has
-// not, the program is gone. Call Keep before Read, every few seconds.
+// not, the program is gone. Keep also finds new bandwidth limits. Call it before Read, every few seconds.
 func (m *Meter) Keep(ifindex int, in, out uint64) error {
 	m.mu.Lock()
 	i, known := m.attached[ifindex]
@@ -156,6 +160,7 @@ func (m *Meter) Keep(ifindex int, in, out uint64) error {
 		m.mu.Unlock()
 		return nil
 	}
+	m.hookLimit(ifindex, i)
 	lost := false
 	counted := [2]uint64{i.last.In.Packets, i.last.Out.Packets} // zeros for a Shared interface
 	for way, passed := range [2]uint64{in, out} {
@@ -254,12 +259,13 @@ func (m *Meter) Close() error {
 	for _, ifindex := range slices.Sorted(maps.Keys(m.attached)) {
 		errs = append(errs, m.detach(ifindex))
 	}
+	m.closer.pending.Wait()
 	m.kernel.Close()
 	m.kernel = nil
 	return errors.Join(errs...)
 }
 
-// ErrNoTCX is returned by Attach on kernels before Linux 6.6, unless tc filters can be used instead.
+// ErrNoTCX is returned by Attach on kernels before Linux 6.6: for an Uplink, and if the process may not open a packet socket.
 var ErrNoTCX = errors.New("the kernel can't count without being in the way of bandwidth limits (Linux 6.6 can)")
 
 func errClosed() error { return errors.New("the packet counter is closed") }

@@ -16,13 +16,12 @@ import (
 
 // TestFrames sends every kind of frame from one guest to another and checks the counters of both interfaces in both directions.
 func TestFrames(t *testing.T) {
-	eachHook(t, func(t *testing.T, onlyTC bool) { testFrames(t, onlyTC, ebpf.NewCollection, frameCases()) })
+	eachHook(t, func(t *testing.T, by method) { testFrames(t, by, ebpf.NewCollection, frameCases()) })
 }
 
-func testFrames(t *testing.T, onlyTC bool, create creator, cases []frameCase) {
+func testFrames(t *testing.T, by method, create creator, cases []frameCase) {
 	n := newNode(t)
-	m := n.host.openWith(create)
-	m.onlyTC = onlyTC
+	m := n.host.openWith(by, create)
 	m.attach(n.a.tap, n.b.tap)
 	for i, c := range cases {
 		const repeat = 3
@@ -69,9 +68,11 @@ func since(now, before Direction) Direction {
 }
 
 // TestAnswers: a SYN is answered by its own SYN/ACK, once.
-func TestAnswers(t *testing.T) {
+func TestAnswers(t *testing.T) { eachHook(t, testAnswers) }
+
+func testAnswers(t *testing.T, by method) {
 	n := newNode(t)
-	m := n.host.open()
+	m := n.host.openBy(by)
 	m.attach(n.a.tap, n.b.tap)
 	const connections = 100
 	back := func(f []byte) []byte { // from b to a, with the addresses turned round
@@ -200,12 +201,15 @@ func TestADeadServerIsNoCrowd(t *testing.T) {
 }
 
 // TestLargePackets: TCP gives the kernel packets of up to 64 KiB, which are cut behind the programs. They count as the packets that arrive.
-func TestLargePackets(t *testing.T) {
+func TestLargePackets(t *testing.T) { eachHook(t, testLargePackets) }
+
+func testLargePackets(t *testing.T, by method) {
 	n := newNode(t)
 	for i, g := range []guest{n.a, n.b} {
 		g.run(fmt.Sprintf("addr add 10.0.0.%d/24 dev eth0\n", i+1), "ip", "-batch", "-")
 	}
 	n.host.do(func() error { return cutPackets("tap1") })
+	m := n.host.openBy(by) // first, or an ARP probe could arrive uncounted while a slow machine loads the programs
 	var c, s net.Conn
 	n.b.do(func() error {
 		l, err := net.Listen("tcp", ":80")
@@ -222,7 +226,6 @@ func TestLargePackets(t *testing.T) {
 	})
 	defer func() { _, _ = c.Close(), s.Close() }()
 	n.b.received()
-	m := n.host.open()
 	m.attach(n.a.tap, n.b.tap)
 	const size = 4 << 20
 	go func() { _, _ = c.Write(make([]byte, size)) }()

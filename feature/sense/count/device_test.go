@@ -91,14 +91,13 @@ func datagram(from, to string) []byte {
 // TestGuestsBehindOneInterface has containers behind an interface without Ethernet frames, as OpenVZ's venet0 is. They send packets to each
 // other through the host. The test compares the counts with the packets that arrive behind the interface.
 func TestGuestsBehindOneInterface(t *testing.T) {
-	eachHook(t, func(t *testing.T, onlyTC bool) {
+	eachHook(t, func(t *testing.T, by method) {
 		host := newNetNS(t)
 		host.run("", "sysctl", "-qw", "net.ipv6.conf.all.disable_ipv6=0", "net.ipv6.conf.default.disable_ipv6=0", "net.ipv4.ip_forward=1",
 			"net.ipv6.conf.all.forwarding=1")
 		venet := host.openCable("/dev/net/tun", "venet0", unix.IFF_TUN)
 		host.run("link set venet0 up\nroute add 10.1.0.0/24 dev venet0\nroute add fd00:1::/64 dev venet0\n", "ip", "-batch", "-")
-		m := host.open()
-		m.onlyTC = onlyTC
+		m := host.openBy(by)
 		shared := host.index("venet0")
 		host.do(func() error { return m.Attach(shared, Shared) })
 		guests := map[string][]string{"one": {"10.1.0.1", "fd00:1::1", "10.1.0.11"}, "two": {"10.1.0.2", "fd00:1::2"}}
@@ -172,9 +171,11 @@ func share(t testing.TB, m meter, addresses ...string) int {
 }
 
 // TestFramesOfASharer sends every kind of frame over a shared interface. IP packets must count as they do on an interface of one guest.
-func TestFramesOfASharer(t *testing.T) {
+func TestFramesOfASharer(t *testing.T) { eachHook(t, testFramesOfASharer) }
+
+func testFramesOfASharer(t *testing.T, by method) {
 	n := newNode(t)
-	m := n.host.open()
+	m := n.host.openBy(by)
 	n.host.do(func() error { return m.Attach(n.a.tap, Shared) })
 	a, b := share(t, m, "10.0.0.1", "fd00::1"), share(t, m, "10.0.0.2", "fd00::2")
 	for i, c := range frameCases() {
@@ -195,7 +196,9 @@ func TestFramesOfASharer(t *testing.T) {
 
 // TestDevices has guests on macvtap, on a tap that the host routes to, and on Open vSwitch. What arrives at both ends must be what is
 // counted.
-func TestDevices(t *testing.T) {
+func TestDevices(t *testing.T) { eachHook(t, testDevices) }
+
+func testDevices(t *testing.T, by method) {
 	guestMAC, outsideMAC := []byte{0x52, 0x54, 0, 0, 0x20, 2}, []byte{0x52, 0x54, 0, 0, 0x20, 9}
 	for _, c := range []struct {
 		name string
@@ -260,7 +263,7 @@ neigh add 10.1.0.2 lladdr 52:54:00:00:20:09 dev up0
 				return arrived() > 0
 			})
 			wait.Until(t, "all of these have passed", func() bool { before := arrived(); waitQuiet(tap); return arrived() == before })
-			m, tapIndex := host.open(), host.index("guest")
+			m, tapIndex := host.openBy(by), host.index("guest")
 			host.do(func() error { return m.Attach(tapIndex, c.kind) })
 			got = 0
 			outside.received()

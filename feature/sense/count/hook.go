@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/cilium/ebpf"
+	"github.com/cilium/ebpf/asm"
 	"github.com/cilium/ebpf/link"
 	"github.com/vishvananda/netlink"
 )
@@ -18,7 +19,7 @@ const (
 	// Macvtap is an interface of one VM on which the host receives what is for the VM.
 	Macvtap
 	// Uplink connects the host to its network. The host is counted like a VM: In counts the packets that the host receives. Only TCX
-	// counts there, because the qdisc that tc filters need could conflict with one of the administrator.
+	// counts there: the qdisc that tc filters need could conflict with one of the administrator, and a socket costs too much.
 	Uplink
 	// Shared is an interface of many VMs, which are told apart by the addresses that Share gets. It may have IP packets without Ethernet
 	// frames.
@@ -47,8 +48,38 @@ func (k Kind) sides() []side {
 	}
 }
 
-// hook attaches the programs that an interface lacks: by TCX if the kernel has it (Linux 6.6), or else by tc filters. TCX needs no qdisc,
-// which others may want to create, and costs less for each packet.
+// method is a way to attach the programs. DESIGN.md compares them.
+type method int
+
+const (
+	byTCX method = iota
+	bySocket
+	byTC
+)
+
+// chooseMethod returns TCX if the kernel has it. tc says whether tc filters are preferred to sockets.
+func chooseMethod(tc bool) method {
+	switch {
+	case !lacksTCX():
+		return byTCX
+	case tc:
+		return byTC
+	}
+	return bySocket
+}
+
+// lacksTCX asks the kernel, because distributions add TCX to older versions.
+func lacksTCX() bool {
+	p, err := ebpf.NewProgram(&ebpf.ProgramSpec{Type: ebpf.SchedCLS, Instructions: asm.Instructions{asm.Mov.Imm(asm.R0, 0), asm.Return()}})
+	if err != nil {
+		return false // loading the real programs fails, too, and says why
+	}
+	defer func() { _ = p.Close() }()
+	_, err = link.AttachTCX(link.TCXOptions{Program: p, Attach: ebpf.AttachTCXIngress}) // always fails: no interface has the index 0
+	return errors.Is(err, ebpf.ErrNotSupported)
+}
+
+// hook attaches the programs that an interface lacks.
 func (m *Meter) hook(ifindex int, i *meterInterface) error {
 	on, err := netlink.LinkByIndex(ifindex)
 	if err != nil {
@@ -57,15 +88,13 @@ func (m *Meter) hook(ifindex int, i *meterInterface) error {
 	if a := on.Attrs(); i.kind != Shared && a.EncapType != "ether" {
 		return fmt.Errorf("%s has no Ethernet frames but %s", a.Name, a.EncapType)
 	}
-	if !m.onlyTC {
-		err := m.hookTCX(ifindex, i)
-		if !errors.Is(err, ebpf.ErrNotSupported) {
-			return err
-		}
-		m.onlyTC = true
-	}
-	if !m.tc || i.kind == Uplink {
+	switch {
+	case m.method == byTCX:
+		return m.hookTCX(ifindex, i)
+	case i.kind == Uplink:
 		return ErrNoTCX
+	case m.method == bySocket:
+		return m.hookSocket(ifindex, i)
 	}
 	return m.hookTC(on, i.kind)
 }
@@ -111,8 +140,12 @@ func (i *meterInterface) unhookTCX() error {
 
 // unhook takes the programs off an interface.
 func (m *Meter) unhook(ifindex int, i *meterInterface) error {
-	if !m.onlyTC {
+	switch m.method {
+	case byTCX:
 		return i.unhookTCX()
+	case bySocket:
+		return m.unhookSocket(ifindex, i)
+	case byTC:
 	}
 	on, err := netlink.LinkByIndex(ifindex)
 	if _, ended := errors.AsType[netlink.LinkNotFoundError](err); ended {

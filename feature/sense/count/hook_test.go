@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"os"
 	"os/exec"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -25,13 +24,10 @@ import (
 const attachAndWait = "PALISADE_COUNT_ATTACH"
 
 func TestMain(m *testing.M) {
-	if os.Getpid() == 1 {
-		asInit()
-	}
 	if index, err := strconv.Atoi(os.Getenv(attachAndWait)); err == nil {
-		meter, err := Open(slog.New(slog.DiscardHandler), true)
+		by, _ := strconv.Atoi(os.Args[1])
+		meter, err := open(slog.New(slog.DiscardHandler), method(by), ebpf.NewCollection)
 		if err == nil {
-			meter.onlyTC = slices.Contains(os.Args, "tc")
 			err = meter.Attach(index, Tap)
 		}
 		fmt.Println("attached:", err)
@@ -48,13 +44,10 @@ func (n netNS) tc(name string) string {
 }
 
 func TestKilledProcessIsReplaced(t *testing.T) {
-	eachHook(t, func(t *testing.T, onlyTC bool) {
+	eachHook(t, func(t *testing.T, by method) {
 		n := newNode(t)
 		clean := n.host.tc("tap0")
-		cmd := exec.Command("nsenter", "--net="+n.host.path(), os.Args[0])
-		if onlyTC {
-			cmd.Args = append(cmd.Args, "tc")
-		}
+		cmd := exec.Command("nsenter", "--net="+n.host.path(), os.Args[0], strconv.Itoa(int(by)))
 		cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d", attachAndWait, n.a.tap))
 		out, err := cmd.StdoutPipe()
 		if err != nil {
@@ -70,15 +63,14 @@ func TestKilledProcessIsReplaced(t *testing.T) {
 			t.Fatal(line, err)
 		}
 		left := n.host.tc("tap0")
-		if onlyTC && strings.Count(left, filterName) != 2 {
+		if by == byTC && strings.Count(left, filterName) != 2 {
 			t.Fatalf("a killed process should leave two tc filters:\n%s", left)
 		}
 
-		m := n.host.open()
-		m.onlyTC = onlyTC
+		m := n.host.openBy(by)
 		m.attach(n.a.tap)
 		m.attach(n.a.tap) // a second call is not an error
-		if now := n.host.tc("tap0"); onlyTC && (strings.Count(now, filterName) != 2 || now == left) {
+		if now := n.host.tc("tap0"); by == byTC && (strings.Count(now, filterName) != 2 || now == left) {
 			t.Errorf("before:\n%s\nnow:\n%s", left, now)
 		}
 		n.a.send(frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(0))))
@@ -99,7 +91,7 @@ func TestKilledProcessIsReplaced(t *testing.T) {
 // TestFiltersOfOthers checks that a tc filter of another program still works after ours, and stays when ours is removed.
 func TestFiltersOfOthers(t *testing.T) { eachHook(t, testFiltersOfOthers) }
 
-func testFiltersOfOthers(t *testing.T, onlyTC bool) {
+func testFiltersOfOthers(t *testing.T, by method) {
 	n := newNode(t)
 	const dropped = 2 // TC_ACT_SHOT
 	drop, err := ebpf.NewProgram(&ebpf.ProgramSpec{
@@ -118,8 +110,7 @@ func testFiltersOfOthers(t *testing.T, onlyTC bool) {
 		})
 	})
 	clean := n.host.tc("tap0")
-	m := n.host.open()
-	m.onlyTC = onlyTC
+	m := n.host.openBy(by)
 	m.attach(n.a.tap, n.b.tap)
 	const packets = 10
 	for range packets {
@@ -138,8 +129,7 @@ func testFiltersOfOthers(t *testing.T, onlyTC bool) {
 // TestQdiscs checks that Detach keeps a qdisc that existed before, and one of ours that has filters of other programs.
 func TestQdiscs(t *testing.T) {
 	n := newNode(t)
-	m := n.host.open()
-	m.onlyTC = true
+	m := n.host.openBy(byTC)
 
 	n.host.run("", "tc", "qdisc", "add", "dev", "tap0", "clsact")
 	clean := n.host.tc("tap0")
@@ -176,10 +166,9 @@ func TestQdiscs(t *testing.T) {
 }
 
 func TestInterfaceEnds(t *testing.T) {
-	eachHook(t, func(t *testing.T, onlyTC bool) {
+	eachHook(t, func(t *testing.T, by method) {
 		n := newNode(t)
-		m := n.host.open()
-		m.onlyTC = onlyTC
+		m := n.host.openBy(by)
 		m.attach(n.a.tap, n.b.tap)
 		n.host.run("", "ip", "link", "del", "tap0")
 		if c := m.read(); len(c) != 2 {
@@ -207,8 +196,7 @@ func TestInterfaceEnds(t *testing.T) {
 func TestProgramsAreKept(t *testing.T) {
 	for _, lost := range []string{"qdisc del dev tap0 clsact", "filter del dev tap0 ingress"} {
 		n := newNode(t)
-		m := n.host.open()
-		m.onlyTC = true
+		m := n.host.openBy(byTC)
 		m.attach(n.a.tap)
 		passed := uint64(0)
 		send := func() uint64 {
@@ -234,9 +222,11 @@ func TestProgramsAreKept(t *testing.T) {
 }
 
 // TestManyInterfaces checks that each interface has its own counters, and that a new interface does not inherit those of a deleted one.
-func TestManyInterfaces(t *testing.T) {
+func TestManyInterfaces(t *testing.T) { eachHook(t, testManyInterfaces) }
+
+func testManyInterfaces(t *testing.T, by method) {
 	n := newNode(t)
-	m := n.host.open()
+	m := n.host.openBy(by)
 	for range 3 {
 		m.attach(n.a.tap, n.b.tap)
 		n.a.send(frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(0))))
@@ -277,27 +267,27 @@ func TestSamePlace(t *testing.T) {
 	}
 }
 
-// TestCapabilities checks that CAP_BPF and CAP_NET_ADMIN are enough to count packets, and that the error names the missing capability
-// otherwise.
+// TestCapabilities checks that CAP_BPF and CAP_NET_ADMIN are enough to count packets without sockets, and that the error names a
+// missing capability.
 func TestCapabilities(t *testing.T) {
 	n := newNode(t)
 	for _, c := range []struct {
-		name   string
-		caps   uint64
-		onlyTC bool
-		want   string // in the error
+		name string
+		caps uint64
+		by   method
+		want string // in the error
 	}{
-		{"CAP_BPF and CAP_NET_ADMIN", 1<<unix.CAP_BPF | 1<<unix.CAP_NET_ADMIN, false, ""},
-		{"CAP_BPF and CAP_NET_ADMIN, by tc", 1<<unix.CAP_BPF | 1<<unix.CAP_NET_ADMIN, true, ""},
-		{"CAP_NET_ADMIN", 1 << unix.CAP_NET_ADMIN, false, "CAP_BPF"},
+		{"CAP_BPF and CAP_NET_ADMIN", 1<<unix.CAP_BPF | 1<<unix.CAP_NET_ADMIN, chooseMethod(true), ""},
+		{"CAP_BPF and CAP_NET_ADMIN, by tc", 1<<unix.CAP_BPF | 1<<unix.CAP_NET_ADMIN, byTC, ""},
+		{"CAP_BPF and CAP_NET_ADMIN, by a socket", 1<<unix.CAP_BPF | 1<<unix.CAP_NET_ADMIN, bySocket, "CAP_NET_RAW"},
+		{"CAP_NET_ADMIN", 1 << unix.CAP_NET_ADMIN, chooseMethod(true), "CAP_BPF"},
 	} {
 		n.host.do(func() error {
 			if err := limitCapabilities(c.caps); err != nil {
 				return err
 			}
-			m, err := Open(slog.New(slog.DiscardHandler), true)
+			m, err := open(slog.New(slog.DiscardHandler), c.by, ebpf.NewCollection)
 			if err == nil {
-				m.onlyTC = c.onlyTC
 				err = errors.Join(m.Attach(n.a.tap, Tap), m.Close())
 			}
 			if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {

@@ -2,6 +2,8 @@ package count
 
 import (
 	"errors"
+	"maps"
+	"strings"
 
 	"github.com/cilium/ebpf"
 )
@@ -9,10 +11,17 @@ import (
 // creator is ebpf.NewCollection, except in tests.
 type creator func(*ebpf.CollectionSpec) (*ebpf.Collection, error)
 
-// load gives the programs to the kernel by calling create. The programs for the interface of one VM come in two variants that count the
-// same, and only one is loaded. The faster one reads packets in place, for which it must compare pointers. Some kernels before Linux 6.6
-// allow that only with CAP_PERFMON, and get the variant that copies the headers.
-func load(spec *ebpf.CollectionSpec, create creator) (*ebpf.Collection, error) {
+// load gives the programs that a method needs to the kernel by calling create. For TCX and tc, the programs for the interface of one VM
+// come in two variants that count the same, and only one is loaded. The faster one reads packets in place, for which it must compare
+// pointers. Some kernels before Linux 6.6 allow that only with CAP_PERFMON, and get the variant that copies the headers.
+func load(spec *ebpf.CollectionSpec, by method, create creator) (*ebpf.Collection, error) {
+	maps.DeleteFunc(spec.Programs, func(name string, _ *ebpf.ProgramSpec) bool {
+		forSockets := strings.HasPrefix(name, "socket_") || strings.HasPrefix(name, "limit_")
+		return forSockets != (by == bySocket)
+	})
+	if by == bySocket {
+		return create(spec)
+	}
 	kernel, err := create(variant(spec, ""))
 	if _, refused := errors.AsType[*ebpf.VerifierError](err); refused {
 		return create(variant(spec, copying))

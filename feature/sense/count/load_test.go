@@ -32,7 +32,7 @@ func withoutCopies(spec *ebpf.CollectionSpec) (*ebpf.Collection, error) {
 }
 
 func TestAKernelWithoutPacketPointersCountsTheSame(t *testing.T) {
-	testFrames(t, true, withoutPacketPointers, frameCases())
+	testFrames(t, byTC, withoutPacketPointers, frameCases())
 }
 
 // TestPlainPacketsAreReadInPlace also fails if the verifier refuses the faster programs, which load would hide.
@@ -42,7 +42,7 @@ func TestPlainPacketsAreReadInPlace(t *testing.T) {
 	if len(cases) != len(plain) {
 		t.Fatalf("found %d of %d frames", len(cases), len(plain))
 	}
-	testFrames(t, false, withoutCopies, cases)
+	testFrames(t, chooseMethod(true), withoutCopies, cases)
 }
 
 // TestAnAddressIsTheSameInPlaceAndCopied: otherwise it would count twice, and a SYN would not find an answer that is read the other way.

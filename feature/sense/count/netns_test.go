@@ -106,19 +106,32 @@ func limitCapabilities(caps uint64) error {
 
 func (n netNS) open() meter {
 	n.t.Helper()
-	return n.openWith(ebpf.NewCollection)
+	return n.openBy(chooseMethod(false))
+}
+
+func (n netNS) openBy(by method) meter {
+	n.t.Helper()
+	return n.openWith(by, ebpf.NewCollection)
+}
+
+// asAgent is like do, with the capabilities of the packaged agent.
+func (n netNS) asAgent(f func() error) {
+	n.t.Helper()
+	n.do(func() error {
+		if err := limitCapabilities(1<<unix.CAP_BPF | 1<<unix.CAP_NET_ADMIN | 1<<unix.CAP_NET_RAW); err != nil {
+			return err
+		}
+		return f()
+	})
 }
 
 // openWith loads the programs with the capabilities of the packaged agent. Without CAP_PERFMON, the kernel adds barriers against
 // speculation to them, so they are slower than those of root.
-func (n netNS) openWith(create creator) meter {
+func (n netNS) openWith(by method, create creator) meter {
 	n.t.Helper()
 	m := meter{host: n}
-	n.do(func() (err error) {
-		if err := limitCapabilities(1<<unix.CAP_BPF | 1<<unix.CAP_NET_ADMIN); err != nil {
-			return err
-		}
-		m.Meter, err = open(slog.New(slog.NewTextHandler(n.t.Output(), nil)), true, create)
+	n.asAgent(func() (err error) {
+		m.Meter, err = open(slog.New(slog.NewTextHandler(n.t.Output(), nil)), by, create)
 		return err
 	})
 	n.t.Cleanup(m.close)
@@ -128,18 +141,18 @@ func (n netNS) openWith(create creator) meter {
 func (m meter) attach(indexes ...int) {
 	m.host.t.Helper()
 	for _, i := range indexes {
-		m.host.do(func() error { return m.Attach(i, Tap) })
+		m.host.asAgent(func() error { return m.Attach(i, Tap) })
 	}
 }
 
 func (m meter) detach(index int) {
 	m.host.t.Helper()
-	m.host.do(func() error { return m.Detach(index) })
+	m.host.asAgent(func() error { return m.Detach(index) })
 }
 
 func (m meter) close() {
 	m.host.t.Helper()
-	m.host.do(m.Close)
+	m.host.asAgent(m.Close)
 }
 
 func (m meter) read() map[int]Counts {
@@ -155,10 +168,13 @@ func (m meter) read() map[int]Counts {
 	return out
 }
 
-// eachHook runs a test with each of the ways to attach the programs. Before Linux 6.6, both are tc filters.
-func eachHook(t *testing.T, test func(t *testing.T, onlyTC bool)) {
-	t.Run("TCX", func(t *testing.T) { test(t, false) })
-	t.Run("tc", func(t *testing.T) { test(t, true) })
+// eachHook runs a test with each of the ways to attach the programs.
+func eachHook(t *testing.T, test func(t *testing.T, by method)) {
+	if !nstest.InDebian() { // its kernel has no TCX, and each load of the programs takes seconds there
+		t.Run("TCX", func(t *testing.T) { test(t, chooseMethod(true)) }) // tc filters before Linux 6.6
+		t.Run("tc", func(t *testing.T) { test(t, byTC) })
+	}
+	t.Run("socket", func(t *testing.T) { test(t, bySocket) })
 }
 
 // node is a host with a bridge and two guests, a and b.

@@ -54,7 +54,7 @@ func (m *Meter) hookSide(on netlink.Link, s side, name string) (string, error) {
 			"interface", a.Name, "program", s.program, "filters", here.before)
 	}
 	err = netlink.FilterReplace(&netlink.BpfFilter{
-		FilterAttrs: netlink.FilterAttrs{LinkIndex: a.Index, Parent: s.parent, Handle: handle, Priority: priority, Protocol: unix.ETH_P_ALL},
+		FilterAttrs: filterAttrs(a.Index, s.parent),
 		Fd:          m.kernel.Programs[s.program].FD(), Name: name, DirectAction: true,
 	})
 	if err != nil {
@@ -62,6 +62,10 @@ func (m *Meter) hookSide(on netlink.Link, s side, name string) (string, error) {
 			s.program, a.Name, priority, err)
 	}
 	return name, nil
+}
+
+func filterAttrs(ifindex int, parent uint32) netlink.FilterAttrs {
+	return netlink.FilterAttrs{LinkIndex: ifindex, Parent: parent, Handle: handle, Priority: priority, Protocol: unix.ETH_P_ALL}
 }
 
 // needQdisc makes a clsact qdisc if there is none.

@@ -1,12 +1,14 @@
 // Counts the packets of guests. Two programs are attached to a guest's interface on the host: from_guest on its ingress, to_guest on its
 // egress, or the other way round where the host receives what goes to the guest. An interface that guests share has from_sharer and
-// to_sharer. They read packets and never change, drop or redirect one. See ../DESIGN.md.
+// to_sharer. Kernels without TCX get the programs socket_* and limit_* instead. All read packets and never change, drop or redirect one.
+// See ../DESIGN.md.
 //
 // The verifier of Linux 6.1 must accept this file. Except in add_plain, offsets into a packet are numbers, never pointers, because
 // bpf_skb_load_bytes checks them itself and also reads packets that lie in several pieces. For kernels that refuse add_plain, there are
 // from_guest_copying and to_guest_copying.
 #include <linux/bpf.h>
 #include <linux/if_ether.h>
+#include <linux/if_packet.h>
 #include <linux/in.h>
 #include <linux/in6.h>
 #include <linux/pkt_cls.h>
@@ -594,5 +596,40 @@ SEC("tc/from_guest_copying") int from_guest_copying(struct __sk_buff *skb) { ret
 SEC("tc/to_guest_copying") int to_guest_copying(struct __sk_buff *skb) { return count(skb, 1, 0); }
 SEC("tc/from_sharer") int from_sharer(struct __sk_buff *skb) { return count_sharer(skb, 0); }
 SEC("tc/to_sharer") int to_sharer(struct __sk_buff *skb) { return count_sharer(skb, 1); }
+
+// counted_mark returns the tc_index of a packet that was counted in this interface's qdisc. The field exists only inside the kernel. Its
+// low four bits stay, because the qdisc GRED reads them. The mark depends on the interface, because a container may forward the packet.
+inline_always __u32 counted_mark(struct __sk_buff *skb) { return 0x8000 | (skb->ifindex & 0x7ff) << 4 | (skb->tc_index & 15); }
+
+// count_at_limit counts a packet that the host sends, before a bandwidth limit can drop it.
+inline_always int count_at_limit(struct __sk_buff *skb, int to_guest)
+{
+	skb->tc_index = counted_mark(skb);
+	return count(skb, to_guest, 0);
+}
+
+SEC("tc/limit_tap") int limit_tap(struct __sk_buff *skb) { return count_at_limit(skb, 1); }
+SEC("tc/limit_macvtap") int limit_macvtap(struct __sk_buff *skb) { return count_at_limit(skb, 0); }
+
+// count_at_socket is the filter of a packet socket, and accepts nothing. sent_to_guest says whether what the host sends goes to the guest.
+inline_always int count_at_socket(struct __sk_buff *skb, int sent_to_guest)
+{
+	if (skb->pkt_type != PACKET_OUTGOING)
+		count(skb, !sent_to_guest, 0);
+	else if (skb->tc_index != counted_mark(skb))
+		count(skb, sent_to_guest, 0);
+	return 0;
+}
+
+SEC("socket/tap") int socket_tap(struct __sk_buff *skb) { return count_at_socket(skb, 1); }
+SEC("socket/macvtap") int socket_macvtap(struct __sk_buff *skb) { return count_at_socket(skb, 0); }
+SEC("socket/shared") int socket_shared(struct __sk_buff *skb)
+{
+	if (skb->pkt_type == PACKET_OUTGOING)
+		count_sharer(skb, 1);
+	else
+		count_sharer(skb, 0);
+	return 0;
+}
 
 char terms[] SEC("license") = "Apache-2.0";
