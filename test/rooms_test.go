@@ -55,7 +55,7 @@ func mayImport() map[string][]string {
 			"internal/filestore", "feature/internal/stored", "internal/nodereport"},
 		"feature/report/internal/parse":  {"internal/text"},
 		"feature/report/internal/record": {},
-		"feature/internal/customers":     {"fsm", "feature"},
+		"feature/internal/customers":     {"fsm", "feature", "feature/incident", "httpapi", "httpapi/wire"},
 		"internal/restrict":              {"fsm", "enforce", "enforce/boot", "enforce/table", "internal/links", "internal/loop", "internal/text"},
 		"internal/nodereport":            {"fsm", "internal/loop"},
 		"internal/filestore":             {"fsm", "internal/files", "internal/loop"},

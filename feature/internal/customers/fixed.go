@@ -19,6 +19,7 @@ type Fixed struct {
 type Answer struct {
 	State     string    `json:"state"`
 	Blocks    []string  `json:"blocks"`
+	Until     time.Time `json:"until"`      // the end of its blocks, unless a person has changed them
 	Deadline  time.Time `json:"deadline"`   // of the first step, while it has not been taken
 	TrialFrom time.Time `json:"trial_from"` // from when a trial is possible; zero: never
 	OnTrial   bool      `json:"on_trial"`
