@@ -28,6 +28,8 @@ type situation struct {
 	revision uint64            // of the stored answer; 0: there is none
 	answers  map[string]Answer // of all incidents, by the incident's id
 	block    func(id string) (*fsm.Block, bool)
+	policies []NamedPolicy
+	ownerOf  func(incident string) string
 	seen     incident.Summary
 	looked   bool // seen is known
 	now      time.Time
@@ -56,6 +58,9 @@ func decide(s *situation) decision {
 		return decision{answer: &a, ops: ops}
 	}
 	if d, due := s.trial(); due {
+		return d
+	}
+	if d, due := s.shareTrial(); due {
 		return d
 	}
 	switch {
@@ -175,7 +180,7 @@ func (s *situation) setTimes(a *Answer) (changed bool) {
 			deadline = a.Since.Add(after)
 		}
 	}
-	if trialFrom.IsZero() || !s.policy.Trial {
+	if trialFrom.IsZero() {
 		trialFrom = s.trialFrom(a)
 	}
 	changed = !deadline.Equal(a.Deadline) || !trialFrom.Equal(a.TrialFrom)

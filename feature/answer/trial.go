@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -19,9 +20,7 @@ const (
 // trialFrom returns the earliest time at which the customer can start a trial. It returns the zero time if the policy allows no trials, or
 // if Palisade could not measure whether the abuse returns.
 func (s *situation) trialFrom(a *Answer) time.Time {
-	watched := incident.KindOf(a.Kind).FromVM && !incident.IsQuota(a.Kind) && (s.incident.Case == nil ||
-		s.incident.Case.Check == incident.Confirmed)
-	if s.policy == nil || !s.policy.Trial || !watched {
+	if s.policy == nil || !s.policy.Trial || !s.watched() {
 		return time.Time{}
 	}
 	trials := slices.Clone(a.Trials)
@@ -31,10 +30,17 @@ func (s *situation) trialFrom(a *Answer) time.Time {
 		}
 	}
 	trials = slices.DeleteFunc(trials, func(t time.Time) bool { return s.now.Sub(t) > rememberedFor })
+	slices.SortFunc(trials, time.Time.Compare)
+	trials = slices.CompactFunc(trials, time.Time.Equal) // one click is one trial, however many answers it concerns
 	if len(trials) == 0 {
 		return a.Since
 	}
-	return slices.MaxFunc(trials, time.Time.Compare).Add(loop.Doubled(trialPause, len(trials)-1, rememberedFor))
+	return trials[len(trials)-1].Add(loop.Doubled(trialPause, len(trials)-1, rememberedFor))
+}
+
+// watched reports whether Palisade can measure that the abuse returns.
+func (s *situation) watched() bool {
+	return customers.IsAbuse(s.incident.Kind) && (s.incident.Case == nil || s.incident.Case.Check == incident.Confirmed)
 }
 
 // trial begins a trial, which lifts the blocks, when the customer reports a fix, and ends the trial when the abuse returns. ok is false if
@@ -47,7 +53,7 @@ func (s *situation) trial() (d decision, ok bool) {
 	case a.OnTrial && a.State == stateActing && s.returned():
 		a.OnTrial, a.Taken = false, 0 // all steps that are due are taken again
 		return decision{answer: &a}, true
-	case a.OnTrial || a.TrialFrom.IsZero() || s.fixed.Before(a.TrialFrom) || s.policy == nil || !s.policy.Trial:
+	case a.OnTrial || a.TrialFrom.IsZero() || s.fixed.Before(a.TrialFrom) || s.policy == nil:
 		return d, false
 	}
 	if _, changed := s.changedByOthers(); changed || a.State == stateOver && !s.now.Before(a.Until) {

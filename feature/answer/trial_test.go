@@ -2,6 +2,7 @@ package answer
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -135,4 +136,47 @@ func TestNoTrialUnlessThePolicyAllowsIt(t *testing.T) {
 		f.fixed("i1")
 		want(t, "after the customer's word", f.blocks("vm-1"), "ports active 10m")
 	})
+}
+
+func TestOneTrialForOneCause(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind, owner, steps string
+		shared             bool
+	}{
+		"the same ports":  {"guessing", "alice", `{"kind":"abused"}`, true},
+		"more ports":      {"guessing", "alice", `{"kind":"ports","ports":["tcp/22-23"],"direction":"out"}`, false},
+		"a stricter step": {"guessing", "alice", `{"kind":"abused"},{"kind":"drop","after":"150m"}`, false},
+		"another cause":   {"scan", "alice", `{"kind":"ports","ports":["tcp/22"],"direction":"out"}`, false},
+		"another owner":   {"guessing", "seller", `{"kind":"abused"}`, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFleet(t)
+				f.policy("reports", reported)
+				f.policy("measured", `{"mode":"act","lasts":"24h","steps":[`+c.steps+`]}`)
+				_, stop := f.lead()
+				f.Apply(feature.PutObject(incident.Object, "i1", incident.Incident{VM: "vm-1", Owner: c.owner, Kind: c.kind}, 0))
+				f.report(incident.Case{Check: incident.Confirmed})
+				f.fixed("i1") // too early to count
+				time.Sleep(3 * time.Hour)
+				if a := answers(f.View())["i1"]; a.TrialFrom.IsZero() == c.shared || len(a.Trials) > 0 {
+					t.Errorf("before the click: %+v", a)
+				}
+				stop()
+				for _, id := range []string{"c1", "i1"} {
+					f.Apply(feature.PutObject(customers.KindFixed, id, customers.Fixed{Incident: id, At: time.Now()}, 0))
+				}
+				_, stop = f.lead()
+				defer stop()
+				synctest.Wait()
+				if blocks := f.blocks("vm-1"); strings.Contains(blocks, "active") == c.shared {
+					t.Errorf("after the click: %s", blocks)
+				}
+				time.Sleep(3 * time.Minute)
+				if blocks := f.blocks("vm-1"); !strings.Contains(blocks, "active") {
+					t.Errorf("the abuse goes on: %s", blocks)
+				}
+			})
+		})
+	}
 }

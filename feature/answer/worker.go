@@ -67,9 +67,15 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 	all, known := policies(view), answers(view)
 	orphans := maps.Clone(known) // answers whose incidents were deleted
 	waiting := int64(0)
+	ownerOf := func(id string) string {
+		found, _ := feature.GetObject[incident.Incident](view, incident.Object, id)
+		return found.Owner
+	}
 	for o, found := range feature.Objects[incident.Incident](view, incident.Object) {
 		id := o.ID
-		s := situation{id: id, incident: &found, policy: choose(all, view, &found), answers: known, block: view.Block, now: now}
+		s := situation{id: id, incident: &found, policy: choose(all, view, &found), answers: known, now: now}
+		s.block = w.node.View().Block // known has the writes of this round, so the blocks must have them too
+		s.policies, s.ownerOf = all, ownerOf
 		delete(orphans, id)
 		if known[id].State == stateOver && found.Ended == nil && s.policy != nil && s.policy.Mode != modeTell {
 			delete(known, id) // begin a new answer: the policy was deleted and created again, or the incident outlasted the old answer
@@ -151,6 +157,9 @@ func (w *worker) take(ctx context.Context, s *situation) (*Answer, error) {
 	a.Blocks = slices.Clone(a.Blocks)
 	step := a.Taken
 	a.Taken++
+	if !s.policy.Trial {
+		a.TrialFrom = time.Time{} // this step may be too strict for a shared trial; shareTrial decides again
+	}
 	request := &s.policy.Steps[step]
 	switch {
 	case request.leftOut(a.Kind):
