@@ -23,7 +23,7 @@ type accountPage struct {
 	Account   string
 	Sentence  string
 	Tone      string // good, warn or bad
-	Blocks    []card // in force
+	Current   []card // abuse that needs the customer, then other blocks in force
 	Planned   []card
 	Things    []thing // VMs and apps
 	More      string  // says how many VMs are not listed
@@ -31,12 +31,14 @@ type accountPage struct {
 	Incidents []card
 	At        string
 
-	offers []customers.Fixed // incidents and blocks with the button "I have fixed it"
+	offers [][]customers.Fixed // for each button "I have fixed it", its incidents or its block
 }
 
 // card describes a block or an incident.
 type card struct {
 	Title string
+	Lines []string    // what is restricted, and what to do
+	Pages []string    // to be removed; defanged
 	Facts [][2]string // a name and a text
 	Fixed string      // the value of its button; "" for none
 	Hint  string      // what the button does, or has done
@@ -79,6 +81,12 @@ func (v *visit) page(ctx context.Context) *accountPage {
 	v.addBlocks(v.addIncidents())
 	v.addQuotas(ctx)
 	v.sum()
+	if len(v.out.Planned) > 0 {
+		v.out.Sentence += " " + v.words["will restrict"]
+	}
+	if v.out.Tone == "good" && len(v.out.Planned)+len(v.out.offers) > 0 {
+		v.out.Tone = "warn"
+	}
 	return &v.out
 }
 

@@ -7,14 +7,11 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
 )
 
-// addBlocks lists the blocks that apply to the account, or will. Blocks in byPolicy get no button "I have fixed it", because their
-// incidents have it.
-func (v *visit) addBlocks(byPolicy map[string]bool) {
+// addBlocks lists the blocks that apply to the account, or will. It leaves out those that the cards of incidents have described.
+func (v *visit) addBlocks(described map[string]bool) {
 	if v.view.WatchOnly() { // nobody is restricted
 		return
 	}
@@ -28,34 +25,43 @@ func (v *visit) addBlocks(byPolicy map[string]bool) {
 	}
 	exceptions := v.view.Exceptions()
 	for _, vm := range v.vms {
-		for _, e := range v.view.Restriction(vm).Effects {
-			touch(e.Block, vm)
-		}
-		for b := range v.view.OpenOn(fsm.Target{AllVMs: true}) {
-			if !slices.ContainsFunc(exceptions, func(e fsm.Exception) bool { return e.Block == b.ID && e.Covers(vm) }) {
-				touch(b, vm)
-			}
+		for _, b := range v.blocksOn(vm, exceptions) {
+			touch(b, vm)
 		}
 		for _, b := range v.view.Planned(fsm.Target{VM: vm.ID}, []*fsm.VM{vm}) {
 			touch(b, vm)
 		}
 	}
 	blocks = append(blocks, v.view.Planned(fsm.Target{Account: v.account}, nil)...)
+	blocks = slices.DeleteFunc(blocks, func(b *fsm.Block) bool { return described[b.ID] })
 	for _, b := range blocks[:min(len(blocks), maxListed)] {
 		c := v.blockCard(b, touched[b])
 		if b.State == fsm.BlockPending {
 			v.out.Planned = append(v.out.Planned, c)
 			continue
 		}
-		if b.Reason == fsm.ReasonAbuse && v.own(b) && !byPolicy[b.ID] {
+		if b.Reason == fsm.ReasonAbuse && v.own(b) {
 			fixed := customers.Fixed{Block: b.ID, Kind: b.Reason}
 			if len(touched[b]) == 1 {
 				fixed.VM = touched[b][0].ID
 			}
-			v.offer(&c, fixed, v.words["tells"], false)
+			v.offer(&c, []customers.Fixed{fixed}, v.words["tells"], false)
 		}
-		v.out.Blocks = append(v.out.Blocks, c)
+		v.out.Current = append(v.out.Current, c)
 	}
+}
+
+// blocksOn returns the blocks that restrict a VM, and those for all VMs from which it has no exception.
+func (v *visit) blocksOn(vm *fsm.VM, exceptions []fsm.Exception) (blocks []*fsm.Block) {
+	for _, e := range v.view.Restriction(vm).Effects {
+		blocks = append(blocks, e.Block)
+	}
+	for b := range v.view.OpenOn(fsm.Target{AllVMs: true}) {
+		if !slices.ContainsFunc(exceptions, func(e fsm.Exception) bool { return e.Block == b.ID && e.Covers(vm) }) {
+			blocks = append(blocks, b)
+		}
+	}
+	return blocks
 }
 
 // own reports whether a block was meant for this account alone. Others can apply to its VMs too: those of a former owner, of a customer who
@@ -107,7 +113,7 @@ func (v *visit) blockCard(b *fsm.Block, vms []*fsm.VM) card {
 	} else if b.Target.Prefix.IsSingleIP() {
 		whom += " (" + b.Target.String() + ")"
 	}
-	c := card{Title: whom + ": " + v.effect(b)}
+	c := card{Title: whom}
 	reason, note := "other", ""
 	switch {
 	case b.Target.AllVMs:
@@ -127,26 +133,7 @@ func (v *visit) blockCard(b *fsm.Block, vms []*fsm.VM) card {
 	if !b.EndsAt.IsZero() && !strings.HasPrefix(b.Actor, "policy:") { // a policy moves the end while the incident goes on
 		c.add(v.words["until"], stamp(b.EndsAt))
 	}
-	c.add(v.words["why"], v.words["why "+reason])
+	c.Lines = []string{customers.Effect(v.words, b), v.words["why "+reason], cmp.Or(v.words["do "+reason], v.words["do other"])}
 	c.add(v.words["note"], note)
-	c.add(v.words["do"], cmp.Or(v.words["do "+reason], v.words["do other"]))
 	return c
-}
-
-// effect says what a block does.
-func (v *visit) effect(b *fsm.Block) string {
-	e, _ := httpapi.EffectOf(b)
-	var ports []string
-	for _, p := range e.Ports {
-		ports = append(ports, p.String())
-	}
-	kind := string(b.Kind)
-	if b.Kind.CutsOff() {
-		kind = "cut"
-	}
-	what := v.words.fill("effect "+kind, "ports", strings.Join(ports, ", "), "rate", cmp.Or(e.Rate, &wire.Rate{}).String())
-	if b.Kind == fsm.Gate {
-		return what
-	}
-	return what + v.words["way "+e.Direction]
 }

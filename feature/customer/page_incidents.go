@@ -14,47 +14,107 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-const (
-	// shownFor is how long an incident stays on the page after its end.
-	shownFor = 30 * 24 * time.Hour
-	// sayPause is how long a customer has to wait before pressing the same "I have fixed it" button again.
-	sayPause = time.Hour
-)
+// shownFor is how long an incident stays on the page after its end.
+const shownFor = 30 * 24 * time.Hour
 
-// addIncidents lists the account's incidents, the newest first. It returns the blocks that policies have made for them.
-func (v *visit) addIncidents() (byPolicy map[string]bool) {
-	byPolicy = map[string]bool{}
+// answered is an incident with what a policy has done about it.
+type answered struct {
+	incident.Incident
+	object     *fsm.Object
+	answer     customers.Answer
+	blocks     []*fsm.Block // in force
+	live       bool         // the policy is still in charge
+	overridden bool         // a person has changed one of its blocks
+	pending    bool         // it is abuse by a VM that the customer still has, and it goes on or is still blocked
+}
+
+func (i *answered) name() string { return cmp.Or(i.Name, i.VM) }
+
+// sameEvent reports whether two incidents belong on one card.
+func (i *answered) sameEvent(other *answered) bool {
+	if i.VM != other.VM || i.pending != other.pending || customers.Cause(i.Kind) != customers.Cause(other.Kind) {
+		return false
+	}
+	return i.pending || (i.Ended == nil || i.Ended.After(other.Began)) && (other.Ended == nil || other.Ended.After(i.Began))
+}
+
+// addIncidents lists the account's incidents, the newest first. It returns the blocks that their cards describe.
+func (v *visit) addIncidents() (described map[string]bool) {
+	var groups [][]*answered
 	owner, _ := json.Marshal(v.account) // a string can always be encoded
 	for _, o := range slices.Backward(slices.Collect(v.view.Objects(incident.Object))) {
 		if !strings.Contains(o.Data, string(owner)) { // decoding the incidents of all accounts would be slow
 			continue
 		}
-		i, _ := feature.ReadObject[incident.Incident](o)
+		i := &answered{object: o}
+		i.Incident, _ = feature.ReadObject[incident.Incident](o)
 		if i.Owner != v.account || !i.ForCustomer() || incident.IsQuota(i.Kind) || i.Ended != nil && v.now.Sub(*i.Ended) > shownFor {
 			continue
 		}
-		answer, _ := feature.GetObject[customers.Answer](v.view, feature.ObjectAnswer, o.ID)
-		c, held := v.incidentCard(o, &i), false
-		for _, id := range answer.Blocks {
-			b, known := v.view.Block(id)
-			byPolicy[id], held = true, held || known && !b.State.Over()
-		}
-		if vm, known := v.view.VM(i.VM); known && vm.Owner == v.account && incident.KindOf(i.Kind).FromVM && (i.Ended == nil || held) {
-			v.addAnswer(&c, customers.Fixed{Incident: o.ID, VM: i.VM, Kind: i.Kind}, &answer)
-		}
-		if v.out.Incidents = append(v.out.Incidents, c); len(v.out.Incidents) == maxListed {
-			break
+		v.readAnswer(i)
+		if at := slices.IndexFunc(groups, func(g []*answered) bool { return slices.ContainsFunc(g, i.sameEvent) }); at >= 0 {
+			groups[at] = append(groups[at], i)
+		} else if i.pending || len(groups) < maxListed {
+			groups = append(groups, []*answered{i})
 		}
 	}
-	return byPolicy
+	described = map[string]bool{}
+	for _, group := range groups {
+		if !group[0].pending {
+			v.out.Incidents = append(v.out.Incidents, v.incidentCard(group))
+			continue
+		}
+		v.out.Current = append(v.out.Current, v.abuseCard(group))
+		for _, i := range group {
+			for _, b := range i.blocks {
+				described[b.ID] = true
+			}
+		}
+	}
+	return described
 }
 
-func (v *visit) incidentCard(o *fsm.Object, i *incident.Incident) card {
-	c := card{Title: i.Whom() + ": " + cmp.Or(v.words["kind "+i.Kind], i.Kind)}
-	c.add(v.words["began"], stamp(i.Began))
-	if i.Ended != nil {
-		c.add(v.words["ended"], stamp(*i.Ended))
+func (v *visit) readAnswer(i *answered) {
+	if !v.view.WatchOnly() {
+		i.answer, _ = feature.GetObject[customers.Answer](v.view, feature.ObjectAnswer, i.object.ID)
 	}
+	i.live = i.answer.State == "acting" || i.answer.State == "over"
+	for _, id := range i.answer.Blocks {
+		b, known := v.view.Block(id)
+		if known && !b.State.Over() {
+			i.blocks = append(i.blocks, b)
+		}
+		i.overridden = i.overridden || !known || b.State == fsm.BlockLifted || !b.EndsAt.Equal(i.answer.Until)
+	}
+	vm, known := v.view.VM(i.VM)
+	i.pending = known && vm.Owner == v.account && customers.IsAbuse(i.Kind) && (i.Ended == nil || len(i.blocks) > 0)
+}
+
+// incidentCard says what has happened in the incidents of one event, and when.
+func (v *visit) incidentCard(group []*answered) card {
+	main := mainOf(group)
+	c := card{Title: main.Whom() + ": " + cmp.Or(v.words["kind "+main.Kind], main.Kind)}
+	if customers.IsAbuse(main.Kind) {
+		c.Title = customers.Abuse(v.words, main.Kind, main.name())
+	}
+	var begins, ends []time.Time
+	for _, i := range group {
+		begins = append(begins, i.Began)
+		if i.Ended != nil {
+			ends = append(ends, *i.Ended)
+		}
+	}
+	c.add(v.words["began"], stamp(slices.MinFunc(begins, time.Time.Compare)))
+	if len(ends) == len(group) {
+		c.add(v.words["ended"], stamp(slices.MaxFunc(ends, time.Time.Compare)))
+	}
+	for _, i := range group {
+		v.addEvidence(&c, i)
+	}
+	return c
+}
+
+func (v *visit) addEvidence(c *card, i *answered) {
 	measured := strconv.FormatFloat(i.Peak, 'f', 0, 64) + " " + v.words["unit "+i.Kind]
 	switch {
 	case i.Case == nil:
@@ -65,46 +125,11 @@ func (v *visit) incidentCard(o *fsm.Object, i *incident.Incident) card {
 		c.add(v.words["reported"], stamp(i.Case.From.Add(i.Case.To.Sub(i.Case.From)/2)))
 	}
 	// Addresses are left out: they may be those of the reporter, or of another customer.
-	if seen, known := incident.Packets(o); known {
+	if seen, known := incident.Packets(i.object); known {
 		var ports []string
 		for _, p := range seen.ToPorts {
 			ports = append(ports, p.Of+" ("+strconv.Itoa(p.Percent)+" %)")
 		}
 		c.add(v.words["ports"], strings.Join(ports, ", "))
 	}
-	return c
-}
-
-// addAnswer says what the customer has to do about abuse by his VM, and what follows.
-func (v *visit) addAnswer(c *card, fixed customers.Fixed, answer *customers.Answer) {
-	c.add(v.words["do"], cmp.Or(v.words["do "+strings.TrimPrefix(fixed.Kind, incident.Reported)], v.words["do abuse"]))
-	live := (answer.State == "acting" || answer.State == "over") && !v.view.WatchOnly()
-	if live && answer.OnTrial {
-		c.Hint = v.words["on trial"]
-		return
-	}
-	if live && answer.Deadline.After(v.now) {
-		c.add(v.words["deadline"], v.words.fill("unless", "time", stamp(answer.Deadline)))
-	}
-	switch {
-	case !live || answer.TrialFrom.IsZero():
-		v.offer(c, fixed, v.words["tells"], false)
-	case answer.TrialFrom.After(v.now):
-		c.add(v.words["trial"], v.words.fill("next trial", "time", stamp(answer.TrialFrom)))
-		v.offer(c, fixed, v.words["tells"], false)
-	default:
-		said, _ := feature.GetObject[customers.Fixed](v.view, customers.KindFixed, fixed.Incident)
-		v.offer(c, fixed, v.words["lifts"], said.At.Before(answer.TrialFrom))
-	}
-}
-
-// offer gives a card the button "I have fixed it", unless the customer has just pressed it and it would do nothing new.
-func (v *visit) offer(c *card, fixed customers.Fixed, hint string, isNew bool) {
-	id := fixed.Incident + fixed.Block
-	if said, known := feature.GetObject[customers.Fixed](v.view, customers.KindFixed, id); known && v.now.Sub(said.At) < sayPause && !isNew {
-		c.Hint = v.words.fill("told", "time", stamp(said.At))
-		return
-	}
-	fixed.Account = v.account
-	c.Fixed, c.Hint, v.out.offers = id, hint, append(v.out.offers, fixed)
 }

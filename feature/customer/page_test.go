@@ -68,7 +68,8 @@ func newBed(t *testing.T) *bed {
 		}
 	})
 	b.api = server.Handler()
-	if w := b.call(http.MethodPut, sitePath, `{"url":"https://status.example.net/","name":"Example <Hosting>"}`); w.Code != http.StatusOK {
+	const site = `{"url":"https://status.example.net/","name":"Example <Hosting>","contact":"help@example.net"}`
+	if w := b.call(http.MethodPut, sitePath, site); w.Code != http.StatusOK {
 		t.Fatal(w.Body)
 	}
 	return b
@@ -164,8 +165,8 @@ func TestThePageSaysWhatIsRestricted(t *testing.T) {
 	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: "alice"}, Reason: "unpaid", StartsAt: time.Now().Add(time.Hour)})
 	b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}})
 	b.shows("alice", "web is cut off from the network.", "&lt;i&gt;Ticket 7", "What is planned", "A bill is not paid.",
-		"db: traffic is limited",
-		"closed ports tcp/25", "!STAFF", "!troublemaker")
+		"Traffic is limited", "A restriction is planned.",
+		"ports are closed: tcp/25", "!STAFF", "!troublemaker")
 	b.shows("bob", "shop is online.", "This applies to all our customers.", "!Ticket", "!bill", "!web")
 }
 
@@ -180,7 +181,7 @@ func TestThePageKeepsTheSecretsOfOthers(t *testing.T) {
 	} {
 		b.Apply(feature.PutObject(incident.Object, id, i, 0))
 	}
-	b.shows("alice", "ALICE owes", "ALICE is sued", "4711", "!port scan", "!child")
+	b.shows("alice", "ALICE owes", "ALICE is sued", "4711", "!scan", "!child", "!complaint")
 	b.give("twin", "carol", "192.0.2.1")
 	b.shows("carol", "twin (192.0.2.1)", "!ALICE", "!bill", "!legal")
 	b.Later(time.Second)
@@ -214,4 +215,45 @@ func TestBothLanguagesHaveAllWords(t *testing.T) {
 			t.Errorf("%s is %q in English, and %q in Russian", key, text, ru[key])
 		}
 	}
+}
+
+func TestOneCauseHasOneCardAndOneButton(t *testing.T) {
+	b := newBed(t)
+	now := time.Now().UTC().Truncate(time.Second)
+	closed := fsm.AddBlock{Target: fsm.Target{VM: "web"}, Kind: fsm.Ports, Direction: fsm.Out, Reason: "abuse", EndsAt: now.Add(time.Hour),
+		Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
+	blocks := map[string][]string{}
+	answer := func(id string, trialFrom time.Time) {
+		a := customers.Answer{State: "acting", Blocks: blocks[id], Until: closed.EndsAt, TrialFrom: trialFrom}
+		b.Apply(feature.PutObject(feature.ObjectAnswer, id, a, 0))
+	}
+	for kind, c := range map[string]*incident.Case{"mail": nil, "report_mail": {Check: incident.Confirmed, To: now}} {
+		i := incident.Incident{VM: "web", Owner: "alice", Kind: kind, Case: c, Began: now, Peak: 240}
+		b.Apply(feature.PutObject(incident.Object, kind, i, 0))
+		closed.Note = kind
+		blocks[kind] = []string{b.Apply(closed).Block.ID}
+		answer(kind, now)
+	}
+	b.Apply(feature.PutObject(customers.KindPages, "report_mail", customers.Pages{URLs: []string{"https://shop.example/form"}}, 0))
+	_, page := b.visit(b.link("alice"), "")
+	for _, once := range []string{"<article", "<button", "tcp/25", "because it sent spam", "lifts the restriction",
+		"hxxps[:]//shop[.]example/form", `href="mailto:help@example.net"`} {
+		if n := strings.Count(page, once); n != 1 {
+			t.Errorf("%q is %d times on the page:\n%s", once, n, page)
+		}
+	}
+	answer("mail", time.Time{})
+	b.shows("alice", "<button", "!lifts", "!Until")
+	answer("mail", now)
+	b.Apply(fsm.AddBlock{Target: closed.Target, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 22, Last: 22}}})
+	b.shows("alice", "lifts the restriction")
+	b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: closed.Ports})
+	b.shows("alice", "stays in force", "!lifts")
+	b.visit(b.link("alice"), "fixed=mail")
+	for id := range blocks {
+		if _, said := b.View().Object(customers.KindFixed, id); !said {
+			t.Errorf("the button has left out %s", id)
+		}
+	}
+	b.shows("alice", "You told us", "!<button")
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"html/template"
 	"net/http"
+	"net/mail"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +18,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/tenancy"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/login"
 )
@@ -59,8 +61,25 @@ type section struct {
 
 // Sections returns the sections that have cards.
 func (d *document) Sections() []section {
-	all := []section{{d.Words["blocks"], d.Blocks}, {d.Words["planned"], d.Planned}, {d.Words["incidents"], d.Incidents}}
+	all := []section{{"", d.Current}, {d.Words["planned"], d.Planned}, {d.Words["incidents"], d.Incidents}}
 	return slices.DeleteFunc(all, func(s section) bool { return len(s.Cards) == 0 })
+}
+
+// ContactLink returns the link for the hoster's contact, or "" if that is not a URL, an e-mail address or a phone number.
+//
+//nolint:gosec // each branch fixes the scheme
+func (d *document) ContactLink() template.URL {
+	contact := d.Site.Contact
+	if (strings.HasPrefix(contact, "https://") || strings.HasPrefix(contact, "http://")) && !strings.Contains(contact, " ") {
+		return template.URL(contact)
+	}
+	if address, err := mail.ParseAddress(contact); err == nil {
+		return template.URL("mailto:" + address.Address)
+	}
+	if strings.HasPrefix(contact, "+") && strings.Trim(contact[1:], "0123456789 -()") == "" {
+		return template.URL("tel:" + strings.ReplaceAll(contact, " ", ""))
+	}
+	return ""
 }
 
 // serve implements httpapi.Customers.Page.
@@ -97,13 +116,19 @@ func (p *pages) serve(f httpapi.Fleet, w http.ResponseWriter, r *http.Request) {
 func (p *pages) sayFixed(r *http.Request, page *accountPage) (ok bool) {
 	r.Body = http.MaxBytesReader(nil, r.Body, 1<<10)
 	id := r.PostFormValue("fixed")
-	i := slices.IndexFunc(page.offers, func(f customers.Fixed) bool { return f.Incident+f.Block == id })
+	i := slices.IndexFunc(page.offers, func(all []customers.Fixed) bool {
+		return slices.ContainsFunc(all, func(f customers.Fixed) bool { return f.Incident+f.Block == id })
+	})
 	if i < 0 {
 		return true
 	}
-	fixed := page.offers[i]
-	fixed.At = p.node.Now().UTC()
-	_, err := p.node.Commit(r.Context(), "customer:"+fixed.Account, feature.PutObject(customers.KindFixed, id, fixed, 0))
+	var ops []fsm.Op
+	now := p.node.Now().UTC()
+	for _, fixed := range page.offers[i] {
+		fixed.Account, fixed.At = page.Account, now
+		ops = append(ops, feature.PutObject(customers.KindFixed, fixed.Incident+fixed.Block, fixed, 0))
+	}
+	_, err := p.node.Commit(r.Context(), "customer:"+page.Account, ops...)
 	if err != nil {
 		p.node.Log.Warn("a customer's word that he has fixed something is not recorded", "err", err)
 	}

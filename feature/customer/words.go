@@ -1,9 +1,11 @@
 package customer
 
 import (
+	"maps"
 	"strings"
 
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/customers"
 )
 
 // words has the texts of the page in one language.
@@ -43,38 +45,28 @@ func english() words {
 
 		"online": "online", "stopped": "not running", "restricted": "restricted", "cut_off": "cut off", "uncertain": "not known",
 		"things": "Your VMs and apps", "app": "App {name}", "more": "and {count} more",
-		"blocks": "What is restricted", "planned": "What is planned", "incidents": "Incidents", "quotas": "Traffic",
+		"planned": "What is planned", "incidents": "Incidents", "quotas": "Traffic",
 		"everything": "All your VMs and apps", "all VMs": "All your VMs together",
 		"used":          "{used} of {allowed} used. The next period begins on {end}.",
 		"used at least": "At least {used} of {allowed} used. The next period begins on {end}.",
 
-		"effect cut": "no traffic passes", "effect limit": "traffic is limited to {rate}", "effect ports": "closed ports {ports}",
-		"effect gate": "new connections are limited", "way in": " (incoming)", "way out": " (outgoing)",
-		"since": "Since", "from": "From", "until": "Until", "why": "Why", "note": "Our note", "do": "What to do",
-		"why unpaid": "A bill is not paid.", "do unpaid": "Pay the bill. Then the block is lifted.",
-		"why abuse":  "It was used against others.",
-		"do abuse":   "Find the program that does this and remove it. If it is not yours, somebody has broken in: change all passwords and keys.",
-		"why attack": "It is being attacked, and this protects it and other customers.", "do attack": "Nothing. It ends after the attack.",
-		"why maintenance": "We are doing maintenance.", "do maintenance": "Nothing. It ends when we are done.",
-		"why legal": "There is a legal requirement.",
-		"why quota": "The traffic quota is used up.", "do quota": "Order more traffic, or wait for the next period.",
-		"why traffic": "It had more traffic than allowed.",
-		"why rule":    "This applies to all our customers.", "do rule": "If you need an exception, contact us.",
-		"why other": "We have set this restriction.", "do other": "Contact us.",
-		"do mail":      "Look at the queue and the log of your mail server, and at the forms of your sites. Change the passwords of mailboxes.",
-		"do phishing":  "Remove the page. If it is not yours, somebody has broken in: update your site, and change all passwords.",
-		"do copyright": "Remove the files, or tell us why you may offer them.",
+		"closed mail":        "Your server {name} can't send mail, because it sent an unusual amount of it.",
+		"closed report_mail": "Your server {name} can't send mail, because it sent spam.",
+		"unless more":        "Unless it stops, we will take the next step on {time}.",
+		"others stay":        "This tells our staff. Another restriction on this page stays in force.",
+		"will restrict":      "A restriction is planned.",
+		"since":              "Since", "from": "From", "until": "Until", "note": "Our note",
 
 		"began": "Began", "ended": "Ended", "measured": "We measured", "reported": "Reported for", "ports": "To ports",
-		"window":   "{count}, up to {end}",
-		"deadline": "Deadline", "unless": "Unless it stops, we will restrict the VM on {time}.",
-		"trial": "Next trial", "next trial": "There was a trial lately. The next one is possible from {time}.",
+		"window": "{count}, up to {end}",
+		"trial":  "Next trial", "next trial": "There was a trial lately. The next one is possible from {time}.",
 		"fixed":    "I have fixed it",
 		"tells":    "This tells our staff.",
 		"lifts":    "This tells our staff, and lifts the restriction for a trial. If the abuse returns, so does the restriction.",
 		"told":     "You told us on {time} that you have fixed it.",
 		"on trial": "Thank you. We will watch the VM for a while. We will restrict it for this incident only if the abuse returns.",
 	}
+	maps.Copy(w, customers.English())
 	for _, k := range incident.AllKinds() {
 		w["kind "+k.ID], w["unit "+k.ID] = k.Name, k.Unit
 	}

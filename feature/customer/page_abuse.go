@@ -1,0 +1,131 @@
+package customer
+
+import (
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/customers"
+	"github.com/palisade/palisade/fsm"
+)
+
+// sayPause is how long a customer has to wait before pressing the same "I have fixed it" button again.
+const sayPause = time.Hour
+
+// abuseCard describes the incidents of one VM and cause that still need the customer, together with their blocks.
+func (v *visit) abuseCard(group []*answered) card {
+	main := mainOf(group)
+	c := v.incidentCard(group)
+	var blocks, widest []*fsm.Block
+	var deadlines []time.Time
+	for _, i := range group {
+		blocks = append(blocks, i.blocks...)
+		c.Pages = append(c.Pages, customers.PagesOf(v.view, i.object.ID)...)
+		if i.live && !i.answer.OnTrial && i.answer.Deadline.After(v.now) {
+			deadlines = append(deadlines, i.answer.Deadline)
+		}
+	}
+	for _, b := range blocks {
+		c.add(v.words["note"], b.PublicNote)
+		if !slices.ContainsFunc(widest, func(w *fsm.Block) bool { return customers.Covers(w, b) }) {
+			widest = append(slices.DeleteFunc(widest, func(w *fsm.Block) bool { return customers.Covers(b, w) }), b)
+		}
+	}
+	smtp := &fsm.Block{Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
+	for _, b := range widest {
+		c.Lines = append(c.Lines, customers.Effect(v.words, b))
+		if customers.Cause(main.Kind) == "mail" && b.Kind == fsm.Ports && customers.Covers(b, smtp) {
+			c.Title = v.words.fill("closed "+main.Kind, "name", main.name())
+		}
+	}
+	if len(deadlines) > 0 {
+		form := "unless"
+		if len(blocks) > 0 {
+			form = "unless more"
+		}
+		c.Lines = append(c.Lines, v.words.fill(form, "time", stamp(slices.MinFunc(deadlines, time.Time.Compare))))
+	}
+	if len(blocks) > 0 && !slices.ContainsFunc(group, func(i *answered) bool { return i.Ended == nil }) {
+		v.addEnd(&c, blocks)
+	}
+	c.Lines = append(c.Lines, customers.Advice(v.words, main.Kind))
+	v.addButton(&c, group, blocks)
+	return c
+}
+
+// addEnd says when the last of some blocks ends, if all of them do.
+func (v *visit) addEnd(c *card, blocks []*fsm.Block) {
+	byEnd := func(a, b *fsm.Block) int { return a.EndsAt.Compare(b.EndsAt) }
+	if !slices.MinFunc(blocks, byEnd).EndsAt.IsZero() {
+		c.add(v.words["until"], stamp(slices.MaxFunc(blocks, byEnd).EndsAt))
+	}
+}
+
+// addButton gives a card one button for all its incidents. It promises a lift only if the leader has offered a trial for every block, and
+// no other block stops the same packets.
+func (v *visit) addButton(c *card, group []*answered, blocks []*fsm.Block) {
+	var fixed []customers.Fixed
+	var from time.Time
+	liftable, onTrial, startsTrial := len(blocks) > 0, false, false
+	for _, i := range group {
+		if i.live && i.answer.OnTrial {
+			onTrial = true
+			continue
+		}
+		fixed = append(fixed, customers.Fixed{Incident: i.object.ID, VM: i.VM, Kind: i.Kind})
+		offered := i.live && !i.overridden && !i.answer.TrialFrom.IsZero()
+		said, _ := feature.GetObject[customers.Fixed](v.view, customers.KindFixed, i.object.ID)
+		startsTrial = startsTrial || offered && !i.answer.TrialFrom.After(v.now) && said.At.Before(i.answer.TrialFrom)
+		if len(i.blocks) > 0 {
+			liftable = liftable && offered
+			if i.answer.TrialFrom.After(from) {
+				from = i.answer.TrialFrom
+			}
+		}
+	}
+	hint := v.words["tells"]
+	switch {
+	case onTrial && len(blocks) == 0 && !startsTrial:
+		c.Hint = v.words["on trial"]
+		return
+	case !liftable:
+	case v.keptClosed(group[0].VM, blocks):
+		hint = v.words["others stay"]
+	case from.After(v.now):
+		c.add(v.words["trial"], v.words.fill("next trial", "time", stamp(from)))
+	default:
+		hint = v.words["lifts"]
+	}
+	v.offer(c, fixed, hint, startsTrial)
+}
+
+// keptClosed reports whether other blocks on a VM stop some of the packets that these blocks stop.
+func (v *visit) keptClosed(id string, blocks []*fsm.Block) bool {
+	vm, _ := v.view.VM(id)
+	for _, other := range v.blocksOn(vm, v.view.Exceptions()) {
+		if other.State == fsm.BlockActive && !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return b.ID == other.ID }) &&
+			slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return customers.Overlap(b, other) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// offer gives a card the button "I have fixed it", unless the customer has just pressed it and it would do nothing new.
+func (v *visit) offer(c *card, all []customers.Fixed, hint string, startsTrial bool) {
+	for _, fixed := range all {
+		id := fixed.Incident + fixed.Block
+		said, known := feature.GetObject[customers.Fixed](v.view, customers.KindFixed, id)
+		if !known || v.now.Sub(said.At) >= sayPause || startsTrial {
+			c.Fixed, c.Hint, v.out.offers = id, hint, append(v.out.offers, all)
+			return
+		}
+		c.Hint = v.words.fill("told", "time", stamp(said.At))
+	}
+}
+
+// mainOf returns the incident after which a card is named. A case says more than a measurement does.
+func mainOf(group []*answered) *answered {
+	return group[max(0, slices.IndexFunc(group, func(i *answered) bool { return incident.IsReport(i.Kind) }))]
+}
