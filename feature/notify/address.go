@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -71,10 +72,17 @@ func staff(rules []Rule, e *Occurrence) map[string]bool {
 	return out
 }
 
-// forCustomers returns the event without what is for the staff: notes of blocks, names of policies, and the page.
+// forCustomers returns the event without what is for the staff: notes of blocks, names of people and policies, and the page.
 func (e *Occurrence) forCustomers() *Occurrence {
 	out := *e
 	out.Text, out.Policy, out.Done, out.Link, out.ToOwner = "", "", "", "", true
+	caller, _, _ := strings.Cut(e.By, ":")
+	if caller != "token" && e.Type != blockEnded { // a program recognizes its own changes by its token
+		out.By = caller
+	}
+	if caller == "policy" { // it moves the end while the incident goes on
+		out.Ends = time.Time{}
+	}
 	return &out
 }
 

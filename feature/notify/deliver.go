@@ -92,7 +92,7 @@ func (s *sender) deliver(ctx context.Context, id string, m *Message, first bool)
 	return delivery{}, &gateway.LaterError{Answer: answer, After: after} // a gateway that has not refused the message may take it later
 }
 
-// withLinks returns a copy of a message in which the events for a customer have the link to his page, if the fleet has such pages.
+// withLinks returns a copy of a message in which the events for a customer have their facts, and the link to his page if there is one.
 func (s *sender) withLinks(view *fsm.View, m *Message) *Message {
 	out, links := *m, map[string]string{}
 	out.Events = slices.Clone(m.Events)
@@ -101,6 +101,7 @@ func (s *sender) withLinks(view *fsm.View, m *Message) *Message {
 		if !e.ToOwner || e.Owner == "" || strings.HasSuffix(e.Owner, "…") { // a shortened id may be that of another account
 			continue
 		}
+		e.facts = factsOf(view, e)
 		if _, made := links[e.Owner]; !made {
 			link, err := customers.NewLink(view, s.node.Secrets, e.Owner, s.node.Now())
 			if err != nil && !errors.Is(err, customers.ErrNoSite) {

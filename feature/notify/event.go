@@ -55,6 +55,8 @@ type Occurrence struct {
 	// staffOnly says that no rule for single accounts matches the event.
 	staffOnly bool
 
+	facts customerFacts // only with ToOwner, while the message is being sent
+
 	creator string // who set the block, if it has ended by itself
 
 	key string // the same whenever this event is found again; ids of messages follow from it

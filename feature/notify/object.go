@@ -5,14 +5,15 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/notify/gateway"
 )
 
 // Kinds of objects in the replicated state.
 const (
 	kindGateway   = "notify-gateway"
-	kindRecipient = "notify-recipient"
-	kindRule      = "notify-rule"
+	kindRecipient = customers.KindRecipient
+	kindRule      = customers.KindRule
 	kindMessage   = "notify-message"
 	kindProgress  = "notify-progress" // one object: how far the leader has decided
 	kindProblems  = "notify-problems" // problems that people were told of, by node

@@ -30,8 +30,8 @@ func TestAnAccountAboveItsTrafficIsTold(t *testing.T) {
 	}
 	for _, want := range []string{
 		"ann: monthly traffic above its ceiling: account acct, 2001 GB in a month",
-		"customer: monthly traffic above its ceiling: account acct, 2001 GB in a month",
-		"customer: трафик за месяц выше предела: клиент acct, 2001 ГБ за месяц",
+		"customer: We have measured 2001 GB in a month for your account acct: monthly traffic above its ceiling.",
+		"customer: Мы измерили у вашего аккаунта acct 2001 ГБ за месяц: трафик за месяц выше предела.",
 		"ann: policy quota waits for you: palisade answer accept 20261221-120000-1 (or decline) https://192.0.2.1:8440/incidents/20261221-120000-1 (monthly traffic above its ceiling, account acct)",
 	} {
 		if !got[want] {

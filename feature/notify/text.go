@@ -46,7 +46,7 @@ func write(m *Message, to *Recipient) (subject, text string) {
 	shown := 0
 	for i, l := range lines {
 		if i < len(m.Events) {
-			l = m.Events[i].At.In(zone).Format("2006-01-02 15:04:05 MST") + "  " + l
+			l = m.Events[i].At.In(zone).Format("2006-01-02 15:04:05 MST") + "  " + l + words.instructions(m.Events[i].facts)
 			if e := &m.Events[i]; (e.Type == incidentBegun || e.Type == incidentFixed) && e.Link != "" { // subjects and SMS have no room for it
 				l += " " + e.Link
 			}
@@ -121,6 +121,9 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 	if e.State != nil {
 		return w.state(e, zone)
 	}
+	if e.ToOwner && w["owner "+e.Type] != "" {
+		return w.toCustomer(e, zone)
+	}
 	kind := cmp.Or(w["kind "+e.Kind], e.Kind)
 	vm := cmp.Or(e.Name, e.VM)
 	target := e.Target
@@ -182,11 +185,8 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 
 // checkText returns the key of the text that says what is known of reported abuse.
 func checkText(e *Occurrence) string {
-	switch {
-	case e.Check == incident.Confirmed && e.Peak > 0:
+	if e.Check == incident.Confirmed && e.Peak > 0 {
 		return "check counted"
-	case e.ToOwner: // confirmed by a person: owners are not told of unconfirmed cases
-		return "check confirmed"
 	}
 	return "check " + string(e.Check)
 }

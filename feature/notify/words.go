@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/internal/kinds"
 )
 
@@ -37,6 +38,18 @@ func english() words {
 		test:         "This is a test of Palisade's messages.",
 		leaderless:   "the fleet had no leader from {starts} to {ends}. Meanwhile blocks could not be changed, and no messages were sent",
 
+		"your server":         "your server {name}",
+		"your account":        "your account {name}",
+		"owner incident":      "We have measured {peak} {unit} for {whom}: {kind}.",
+		"owner incident_over": "The incident of {whom} is closed: {kind}.",
+		"owner planned":       "We will restrict the traffic of {whom} on {time}, as follows.",
+		"owner block_set":     "We have restricted the traffic of {whom}.",
+		"owner block_started": "The planned restriction of {whom} has begun.",
+		"owner block_lifted":  "We have lifted a restriction of {whom}.",
+		"owner block_ended":   "A restriction of {whom} has ended.",
+		"owner ends":          "The restriction ends on {ends}.",
+		"owner others":        "Other restrictions stay in force.",
+
 		"details":    ". {text}", // the text of a node or a policy, which is in English
 		"account":    "account",
 		"list":       "list",
@@ -65,6 +78,7 @@ func english() words {
 		"normal":     ". Within the norm.",
 		"not normal": ". NOT within the norm: {incidents} incidents, {problems} problems",
 	}
+	maps.Copy(out, customers.English())
 	for _, k := range incident.AllKinds() {
 		out["kind "+k.ID], out["unit "+k.ID] = k.Name, k.Unit
 	}
@@ -100,6 +114,18 @@ func russian() words {
 		problemOver:  "проблема на {node} устранена: {kind}",
 		test:         "Это проверка сообщений Palisade.",
 		leaderless:   "у кластера не было лидера с {starts} до {ends}. Блокировки нельзя было менять, сообщения не отправлялись",
+
+		"your server":         "вашего сервера {name}",
+		"your account":        "вашего аккаунта {name}",
+		"owner incident":      "Мы измерили у {whom} {peak} {unit}: {kind}.",
+		"owner incident_over": "Инцидент у {whom} закрыт: {kind}.",
+		"owner planned":       "{time} мы ограничим трафик {whom} следующим образом.",
+		"owner block_set":     "Мы ограничили трафик {whom}.",
+		"owner block_started": "Началось запланированное ограничение {whom}.",
+		"owner block_lifted":  "Мы сняли ограничение с {whom}.",
+		"owner block_ended":   "Ограничение {whom} закончилось.",
+		"owner ends":          "Ограничение закончится {ends}.",
+		"owner others":        "Другие ограничения остаются в силе.",
 
 		"details":    ". Подробности: palisade status",
 		"account":    "клиент",
@@ -141,6 +167,7 @@ func russian() words {
 		"unit B": "Б", "unit kB": "кБ", "unit MB": "МБ", "unit GB": "ГБ", "unit TB": "ТБ",
 	}
 	maps.Copy(out, kinds.Russian())
+	maps.Copy(out, customers.Russian())
 	for code, name := range russianProblems() {
 		out["kind "+code] = name
 	}

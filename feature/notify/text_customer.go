@@ -1,0 +1,109 @@
+package notify
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/customers"
+	"github.com/palisade/palisade/fsm"
+)
+
+// customerFacts has what a message to a customer says beyond the stored event. It is read from the state when the message is sent.
+type customerFacts struct {
+	blocks []*fsm.Block
+	abuse  string   // kind of the incident, if the customer has to stop it
+	pages  []string // defanged
+}
+
+func factsOf(view *fsm.View, e *Occurrence) (facts customerFacts) {
+	id := e.Incident
+	switch e.Type {
+	case incidentBegun:
+		answer, _ := feature.GetObject[customers.Answer](view, feature.ObjectAnswer, id)
+		for _, block := range answer.Blocks {
+			if b, known := view.Block(block); known && b.State == fsm.BlockActive && !b.Target.Prefix.IsValid() && !view.WatchOnly() {
+				facts.blocks = append(facts.blocks, b)
+			}
+		}
+	case blockSet, blockStarted:
+		if b, known := view.Block(e.Block); known {
+			facts.blocks, id = []*fsm.Block{b}, incidentOf(view, b)
+		}
+	default:
+		return facts
+	}
+	i, known := feature.GetObject[incident.Incident](view, incident.Object, id)
+	if known && i.Owner == e.Owner && i.ForCustomer() && customers.IsAbuse(i.Kind) {
+		facts.abuse, facts.pages = i.Kind, customers.PagesOf(view, id)
+	}
+	return facts
+}
+
+// incidentOf returns the id of the incident for which a policy has made a block, or "".
+func incidentOf(view *fsm.View, b *fsm.Block) string {
+	if !strings.HasPrefix(b.Actor, "policy:") {
+		return ""
+	}
+	for o, answer := range feature.Objects[customers.Answer](view, feature.ObjectAnswer) {
+		if slices.Contains(answer.Blocks, b.ID) {
+			return o.ID
+		}
+	}
+	return ""
+}
+
+// toCustomer describes an incident or a change of a block to the owner.
+func (w words) toCustomer(e *Occurrence, zone *time.Location) string {
+	name := cmp.Or(e.Name, e.VM)
+	values := map[string]string{
+		"whom": w.fill("your server", map[string]string{"name": name}), "kind": cmp.Or(w["kind "+e.Kind], e.Kind), "unit": w["unit "+e.Kind],
+		"peak": strconv.FormatFloat(e.Peak, 'f', 0, 64), "time": stamp(e.Starts, zone), "ends": stamp(e.Ends, zone),
+	}
+	if name == "" {
+		values["whom"] = w.fill("your account", map[string]string{"name": e.Owner})
+	} else if e.Target != "" && e.Target != e.VM { // only an address or a network is blocked
+		values["whom"] += " (" + e.Target + ")"
+	}
+	var out []string
+	add := func(given bool, sentence string) {
+		if given && sentence != "" {
+			out = append(out, sentence)
+		}
+	}
+	switch {
+	case e.Type == incidentBegun && customers.IsAbuse(e.Kind):
+		out = append(out, customers.Abuse(w, e.Kind, name))
+	case e.Type == blockSet && !e.Starts.IsZero():
+		out = append(out, w.fill("owner planned", values))
+	default:
+		out = append(out, w.fill("owner "+e.Type, values))
+	}
+	for _, b := range e.facts.blocks {
+		out = append(out, customers.Effect(w, b))
+	}
+	if e.Type == blockSet || e.Type == blockStarted {
+		add(e.facts.abuse != "", customers.Abuse(w, e.facts.abuse, name))
+		add(e.facts.abuse == "", w["why "+e.Kind]) // other reasons are free text, meant for the staff
+	}
+	add(e.Type == incidentBegun && !e.Starts.IsZero(), w.fill("unless", values))
+	add(!e.Ends.IsZero(), w.fill("owner ends", values))
+	add(e.Blocked, w["owner others"])
+	return strings.Join(out, " ")
+}
+
+// instructions returns the lines that tell a customer what to do. Subjects and SMS have no room for them.
+func (w words) instructions(facts customerFacts) string {
+	if facts.abuse == "" {
+		return ""
+	}
+	out := "\n" + customers.Advice(w, facts.abuse)
+	if len(facts.pages) > 0 {
+		out += "\n" + w["remove"] + "\n  " + strings.Join(facts.pages, "\n  ")
+	}
+	return out
+}
