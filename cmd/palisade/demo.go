@@ -72,7 +72,6 @@ func (c *demoUpCmd) Run(ctx context.Context, g *Globals) error {
 	f, err := fleet.Up(ctx, fleet.Options{
 		Dir: c.State, Binary: self, Prefix: c.Prefix, Nodes: c.Nodes, Segments: c.Segments, Subnet: c.Subnet, GuestsPerNode: guests,
 		Guests: c.Guests, Database: c.Database, Apps: c.Apps, Hoster: c.Hoster, Progress: say,
-		Config: "[sense]\ncounters = \"tc\"\n", // "tc" would prevent bandwidth limits, but the demo's guests have none
 	})
 	down := "palisade demo down --state " + c.State
 	switch {
