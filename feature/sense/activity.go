@@ -30,6 +30,9 @@ func (a *activity) Answer(_ context.Context, spans []usage.Span) *[]usage.Activi
 			all[i].Ceiling /= time.Minute.Seconds()
 		}
 		all[i].Steps = a.past.steps(&span, c, behind)
+		if span.Past {
+			a.past.log.complete(&all[i], &span, c, behind)
+		}
 	}
 	return &all
 }
@@ -45,6 +48,9 @@ func (p *past) steps(span *usage.Span, c column, behind time.Duration) (all []us
 	}
 	ring := &m.fine
 	if time.Now().Add(behind).Sub(span.From) > fineSpan {
+		if span.Past {
+			return nil // the log has these steps, and knows which parts of them were counted
+		}
 		ring = &m.coarse
 	}
 	for i := range ring.Items {

@@ -73,6 +73,7 @@ func volumeOf(s *detect.Sample) volume {
 // the nodes together know the whole day of a VM that migrates. Its methods are safe for concurrent use.
 type past struct {
 	latest *sampler
+	log    activityLog
 	mu     sync.Mutex
 	of     map[string]*memory // by VM
 }
@@ -114,6 +115,7 @@ func (s *sampler) during(end time.Time) map[string]volume {
 
 // add stores the fine step that ends at a time.
 func (p *past) add(end time.Time, now map[string]volume) {
+	p.log.add(end, now)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for id, v := range now {
@@ -152,7 +154,7 @@ func (p *past) keys() (keys []nodereport.Key) {
 	for vm := range p.of {
 		keys = append(keys, nodereport.VMKey(vm))
 	}
-	return keys
+	return append(keys, p.log.keysExcept(p.of)...)
 }
 
 // pastQuery asks a node for the traffic of a VM in steps of a length: step, fineStep or coarseStep.

@@ -14,12 +14,25 @@ type Span struct {
 	// Blocked says that a block drops these connections. Connections to a server that does not answer are counted only once a minute, so
 	// the number of all unanswered connections is then used if it is higher.
 	Blocked bool
+	// Past asks also for Activity.Days, and for the steps from before the start of the agent. Older builds ignore it.
+	Past bool `json:",omitempty"`
 }
 
-// Activity is what a node has counted in a Span. It knows the last 24 hours, but nothing from before the start of its agent.
+// Activity is what a node has counted in a Span. It knows the last 24 hours.
 type Activity struct {
 	Steps   []Step  // those that overlap the span and were counted, the oldest first
 	Ceiling float64 // of the kind for this VM, in connections a second; 0 if the kind is switched off
+	Days    []Day   `json:",omitempty"` // of the last five weeks, whoever owned the VM then
+}
+
+// DayLength is the length of a Day.
+const DayLength = 24 * time.Hour
+
+// Day is what one node has counted of a VM on a day in UTC.
+type Day struct {
+	Begin   time.Time
+	Counted time.Duration
+	Peak    float64 // connections in the busiest minute
 }
 
 // Step has the connections that a VM began in some seconds or minutes.
