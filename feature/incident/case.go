@@ -56,6 +56,10 @@ type Case struct {
 	LastReport  time.Time `json:"last_report" doc:"When the last report came, to the hour"`
 	Returned    time.Time `json:"returned,omitzero" doc:"When the abuse was measured again after the customer had said that he has fixed it"`
 	ClosedBy    string    `json:"closed_by,omitempty" doc:"The person who has closed it"`
+	Why         string    `json:"why,omitempty" doc:"What the check rests on, in one English sentence; older cases have none"`
+	Normal      float64   `json:"normal,omitempty" doc:"Connections in five minutes at the rate of the VM's busiest minute in past_days"`
+	PastDays    int       `json:"past_days,omitempty" doc:"Number of days that show what is normal for the VM; missing if too few are known"`
+	Reporters   int       `json:"reporters,omitempty" doc:"Number of domains whose reports were needed to confirm it"`
 }
 
 // Founded reports whether an incident rests on a measurement or on a person's decision. Policies answer only such incidents.
@@ -69,7 +73,9 @@ func (i *Incident) ForCustomer() bool { return i.Founded() && i.Kind != Reported
 // CheckText says in English what is known of a case.
 func (i *Incident) CheckText() string {
 	text := strings.NewReplacer("not_seen", "not seen", "not_measurable", "can't be measured").Replace(string(i.Case.Check))
-	if unit := KindOf(i.Kind).Unit; unit != "" && i.Case.Check != NotMeasurable {
+	if i.Case.Why != "" {
+		text += ": " + i.Case.Why
+	} else if unit := KindOf(i.Kind).Unit; unit != "" && i.Case.Check != NotMeasurable {
 		text += fmt.Sprintf(": %.0f %s", i.Peak, unit)
 	}
 	if i.Case.ConfirmedBy != "" {

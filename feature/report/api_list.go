@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
@@ -46,19 +45,6 @@ func (d *desk) List(dir *filestore.Dir, q listInput) *reportList {
 		return nil
 	}
 	return &reportList{Items: newest(all, q.Limit), Total: len(all)}
-}
-
-// update marks a report as confirmed if it arrived before the connections around its time were counted, and those counts have since
-// confirmed its case.
-func update(view *fsm.View, r *record.AbuseReport) {
-	if r.Case == "" || r.Result == string(incident.Confirmed) || r.DecidedBy != "" || r.Received.Sub(r.At) > window {
-		return
-	}
-	i, _ := feature.GetObject[incident.Incident](view, incident.Object, r.Case)
-	if i.Case != nil && i.Case.Check == incident.Confirmed && !r.At.Before(i.Case.From) && !r.At.After(i.Case.To) {
-		m := measurement{Check: incident.Confirmed, Count: i.Peak}
-		r.Result, r.Why = string(m.Check), m.text(r.Kind)
-	}
 }
 
 func newest(all []record.AbuseReport, limit int) []record.AbuseReport {

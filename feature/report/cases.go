@@ -24,12 +24,16 @@ const (
 type filing struct {
 	VM, Owner, Kind string
 	Measurement     measurement
+	IfReported      *measurement // replaces Measurement if enough domains have reported; nil if that would confirm nothing
+	Reporter        uint64       // see reporterOf
+	Pages           []string
 }
 
 // filed is the answer to a filing.
 type filed struct {
-	Case   string // "" if there is no room for another case, or if the VM has just been sold
-	Failed bool
+	Case     string // "" if there is no room for another case, or if the VM has just been sold
+	Failed   bool
+	Reported bool // filing.IfReported applies
 }
 
 // askFile has the leader add a report to its case. Only the leader writes new cases, so that two nodes can't open the same one twice.
@@ -37,10 +41,11 @@ const askFile fsm.Question[filing, filed] = "report_file"
 
 // cases writes cases into the replicated state.
 type cases struct {
-	node   feature.Node
-	filing sync.Mutex // one report is filed at a time
-	mu     sync.Mutex
-	read   map[string]*storedCase // by id; decoding all cases for each report would be slow
+	node      feature.Node
+	filing    sync.Mutex // one report is filed at a time
+	reporters reporters  // guarded by filing
+	mu        sync.Mutex
+	read      map[string]*storedCase // by id; decoding all cases for each report would be slow
 }
 
 // storedCase is a case as the replicated state has it.
@@ -94,6 +99,22 @@ func (c *cases) cached(view *fsm.View) (all []*storedCase) {
 func (c *cases) File(ctx context.Context, f filing) *filed {
 	c.filing.Lock()
 	defer c.filing.Unlock()
+	if c.reporters == nil {
+		c.reporters = reporters{}
+	}
+	reported := f.IfReported != nil && c.reporters.add(&f, c.node.Now())
+	if reported {
+		f.Measurement = *f.IfReported
+	}
+	answer := c.addToCase(ctx, &f)
+	answer.Reported = reported
+	if err := c.addPages(ctx, answer.Case, f.Pages); err != nil { // fails open: the report has the URLs, and must not be refused for them
+		c.node.Log.Warn("the pages of an abuse report were not added to its case", "case", answer.Case, "err", err)
+	}
+	return answer
+}
+
+func (c *cases) addToCase(ctx context.Context, f *filing) *filed {
 	view, now := c.node.View(), c.node.Now().UTC()
 	if !stillHas(view, f.Owner, f.VM) {
 		return &filed{}
@@ -127,7 +148,8 @@ func (c *cases) join(ctx context.Context, open storedCase, m *measurement, now t
 	// The watcher checks the time of a case again until its minutes are counted. A fresh report must get that chance, too.
 	pending := func(to time.Time) bool { return now.Before(to.Add(reportDelay)) }
 	fresh := open.Case.Check != incident.Confirmed && m.Enough > 0 && pending(m.To) && !pending(open.Case.To)
-	if fresh || better(m.Check, open.Case.Check) {
+	endsCheck := m.Check != incident.Confirmed && open.Ceiling > 0 && pending(open.Case.To) && !pending(m.To)
+	if fresh || better(m.Check, open.Case.Check) && !endsCheck {
 		m.enter(&open.Incident)
 	} else if now.Sub(open.Case.LastReport) < time.Hour {
 		return &filed{Case: open.id}

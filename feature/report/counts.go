@@ -36,12 +36,17 @@ func spansOf(view *fsm.View, open []storedCase, now time.Time) map[string]map[st
 			if all[vm.Node] == nil {
 				all[vm.Node] = map[string]usage.Span{}
 			}
-			answer, _ := feature.GetObject[customers.Answer](view, feature.ObjectAnswer, open[i].id)
-			span.Blocked = open[i].Case.Check == incident.Confirmed && len(answer.Blocks) > 0
+			span.Blocked = blocked(view, &open[i])
 			all[vm.Node][open[i].id] = span
 		}
 	}
 	return all
+}
+
+// blocked reports whether a policy has blocked the VM of a case that a measurement has confirmed.
+func blocked(view *fsm.View, c *storedCase) bool {
+	answer, _ := feature.GetObject[customers.Answer](view, feature.ObjectAnswer, c.id)
+	return c.Case.Check == incident.Confirmed && len(answer.Blocks) > 0
 }
 
 // section implements nodereport.Section: each node reports the counts for the open cases of its VMs.

@@ -1,6 +1,9 @@
 package report
 
 import (
+	"encoding/json"
+	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -14,9 +17,8 @@ import (
 const (
 	// window is the length of the period whose connections can confirm a report.
 	window = 5 * time.Minute
-	// share is the part of the VM's ceiling that these connections must reach. So a few logins of the VM's own admin confirm no forged
-	// report, and a VM whose ceiling was raised for its newsletter needs more.
-	share = 0.1
+	// maxGap is how much of a span may lack counts if a report is to be called "not seen": one step.
+	maxGap = 10 * time.Second
 
 	// askTimeout covers the two calls that fetch the counts: to the leader, and to the nodes that it names.
 	askTimeout = 6 * time.Second
@@ -25,63 +27,140 @@ const (
 // measurement is what the fleet has counted of a kind of abuse in a span of time.
 type measurement struct {
 	Check    incident.Check
-	Why      string // for NotMeasurable
+	Why      string // what Check rests on; older builds set it only for NotMeasurable
 	From, To time.Time
 	Count    float64
 	Enough   float64 // the lowest count that confirms the report
+	Baseline baseline
 }
 
 // counted reports whether nodes count the connections of a kind of report.
 func counted(kind string) bool { return kind == "guessing" || kind == "mail" || kind == "scan" }
 
-// measure finds the busiest window in what the nodes have counted of a span. It leaves out steps that begin before a time, which may have
-// the connections of another owner.
-func measure(span *usage.Span, answers []usage.Activity, notBefore time.Time) measurement {
-	m := measurement{Check: incident.NotSeen, From: span.From, To: span.To}
-	var steps []usage.Step
-	for _, a := range answers {
-		steps, m.Enough = append(steps, a.Steps...), max(m.Enough, a.Ceiling*share*window.Seconds())
+// evidence is what the fleet knows of a VM in a span.
+type evidence struct {
+	view      *fsm.View
+	now       time.Time
+	span      usage.Span
+	answers   []usage.Activity
+	notBefore time.Time // steps that begin earlier may have the connections of another owner
+}
+
+// steps returns the steps of all nodes in the order of their ends, and the VM's ceiling.
+func (e *evidence) steps() (steps []usage.Step, ceiling float64) {
+	for _, a := range e.answers {
+		steps, ceiling = append(steps, a.Steps...), max(ceiling, a.Ceiling)
 	}
-	steps = slices.DeleteFunc(steps, func(s usage.Step) bool { return s.Begin.Before(notBefore) })
+	steps = slices.DeleteFunc(steps, func(s usage.Step) bool { return s.Count > 0 && s.Begin.Before(e.notBefore) })
 	slices.SortFunc(steps, func(a, b usage.Step) int { return a.End.Compare(b.End) })
-	first, sum, end := 0, 0.0, span.To
-	for _, s := range steps {
-		for sum += s.Count; s.End.Sub(steps[first].End) >= window; first++ {
+	return steps, ceiling
+}
+
+// complete reports whether steps cover the span, as far as it can have been counted by now.
+func (e *evidence) complete(steps []usage.Step) bool {
+	missing, from := time.Duration(0), earlier(e.span.To, e.now.Add(-reportDelay))
+	for _, s := range slices.Backward(steps) {
+		missing, from = missing+max(0, from.Sub(s.End)), earlier(from, s.Begin)
+	}
+	return len(steps) > 0 && missing+max(0, from.Sub(e.span.From)) <= maxGap
+}
+
+// busiestWindow returns the highest count in a window, and the end of that window.
+func busiestWindow(steps []usage.Step) (count float64, end time.Time) {
+	first, sum := 0, 0.0
+	for i, s := range steps {
+		for sum += s.Count; first < i && s.End.Sub(steps[first].Begin) > window; first++ {
 			sum -= steps[first].Count
 		}
-		if sum > m.Count {
-			m.Count, end = sum, s.End
+		if sum > count {
+			count, end = sum, s.End
 		}
 	}
+	return count, end
+}
+
+const partlyCounted = "the VM was not counted during all of that time"
+
+// measure compares the span with a baseline. A VM that was active, but not unusually so, is neither accused nor acquitted.
+func (e *evidence) measure(b baseline) measurement {
+	if !counted(e.span.Kind) {
+		return e.measureFlood()
+	}
+	steps, ceiling := e.steps()
+	count, end := busiestWindow(steps)
+	m := measurement{Check: incident.NotMeasurable, From: e.span.From, To: e.span.To, Count: count, Enough: b.level(ceiling), Baseline: b}
+	seen := fmt.Sprintf("%.0f %s, ", count, incident.KindOf(kindOfCase(e.span.Kind)).Unit)
+	_, _, hadIncident := e.findIncident(func(kind string) bool { return kind == e.span.Kind })
 	switch {
+	case m.Enough > 0 && count >= m.Enough:
+		m.Check, m.From, m.To, m.Why = incident.Confirmed, end.Add(-window), end, seen+"while "+b.text()
+		if b.PastDays == 0 {
+			m.Why = seen + "which reaches the VM's ceiling"
+		} else if b.Reporters > 0 {
+			m.Why += fmt.Sprintf(", and %d domains have reported it", b.Reporters)
+		}
 	case len(steps) == 0:
-		m.Check, m.Why = incident.NotMeasurable, "no node has counts of the VM's connections from that time"
+		m.Why = "no node has counts of the VM's connections from that time"
 	case m.Enough == 0:
-		m.Check, m.Why = incident.NotMeasurable, "the ceiling for "+span.Kind+" is switched off for this VM"
-	case m.Count >= m.Enough:
+		m.Why = "the ceiling for " + e.span.Kind + " is switched off for this VM"
+	case hadIncident && b.PastDays == 0 && count > 0:
 		m.Check, m.From, m.To = incident.Confirmed, end.Add(-window), end
+		m.Why = seen + "and the VM had an incident of this kind then"
+	case count >= lowestLevel(ceiling) && b.PastDays == 0:
+		m.Why = seen + "which is below the VM's ceiling, and too little of its past is known to say what is normal"
+	case count >= lowestLevel(ceiling):
+		m.Why = seen + "which proves nothing, because " + b.text()
+	case hadIncident:
+		m.Why = seen + "which is too few to confirm it, but the VM had an incident of this kind then"
+	case !e.complete(steps):
+		m.Why = seen + "but " + partlyCounted
+	default:
+		m.Check, m.Why = incident.NotSeen, seen+"which is less than a tenth of the VM's ceiling"
 	}
 	return m
 }
 
 // measureFlood looks for a flood that the fleet has found by itself. Below its ceilings, a flood can't be told from streams and games.
-func measureFlood(view *fsm.View, span *usage.Span, now time.Time) measurement {
-	m := measurement{Check: incident.NotSeen, From: span.From, To: span.To}
-	vm, known := view.VM(span.VM)
-	for o := range view.Objects(incident.Object) {
-		if incident.IsCaseID(o.ID) {
-			continue
-		}
-		i, _ := feature.ReadObject[incident.Incident](o)
-		end := now
+func (e *evidence) measureFlood() measurement {
+	if from, to, found := e.findIncident(func(kind string) bool { return strings.HasSuffix(kind, "_out") }); found {
+		return measurement{Check: incident.Confirmed, From: from, To: to, Why: "the VM had an incident of an outgoing flood then"}
+	}
+	m := measurement{Check: incident.NotSeen, From: e.span.From, To: e.span.To, Why: "the VM had no incident of an outgoing flood then"}
+	if steps, _ := e.steps(); !e.complete(steps) {
+		m.Check, m.Why = incident.NotMeasurable, "no outgoing flood was found, but "+partlyCounted
+	}
+	return m
+}
+
+// findIncident returns the times of the last incident in the span that the VM had under its present owner.
+func (e *evidence) findIncident(matches func(kind string) bool) (from, to time.Time, found bool) {
+	vm, known := e.view.VM(e.span.VM)
+	for i := range incidentsOf(e.view, e.span.VM) {
+		end := e.now
 		if i.Ended != nil {
 			end = *i.Ended
 		}
-		if known && i.VM == vm.ID && i.Owner == vm.Owner && strings.HasSuffix(i.Kind, "_out") && i.Began.Before(span.To) && end.After(span.From) {
-			m.Check, m.From, m.To = incident.Confirmed, i.Began, end
+		if known && i.Owner == vm.Owner && matches(i.Kind) && i.Began.Before(e.span.To) && end.After(e.span.From) {
+			from, to, found = i.Began, end, true
 		}
 	}
-	return m
+	return from, to, found
+}
+
+// incidentsOf iterates over the incidents and cases of a VM. It decodes only the objects that have the VM's id in their text.
+func incidentsOf(view *fsm.View, vm string) iter.Seq[incident.Incident] {
+	encoded, _ := json.Marshal(vm) // never fails
+	id := string(encoded)
+	return func(yield func(incident.Incident) bool) {
+		for o := range view.Objects(incident.Object) {
+			if !strings.Contains(o.Data, id) {
+				continue
+			}
+			if i, _ := feature.ReadObject[incident.Incident](o); i.VM == vm && !yield(i) {
+				return
+			}
+		}
+	}
 }
 
 // better reports whether a check is stronger evidence of abuse than another one.
@@ -94,20 +173,5 @@ func better(check, than incident.Check) bool {
 func (m *measurement) enter(i *incident.Incident) {
 	i.Peak, i.Ceiling = float64(int64(m.Count+0.5)), m.Enough
 	i.Case.Check, i.Case.From, i.Case.To = m.Check, m.From.UTC(), m.To.UTC()
-}
-
-// text says what a measurement has shown of a kind of report.
-func (m *measurement) text(kind string) string {
-	if m.Why != "" {
-		return m.Why
-	}
-	i := incident.Incident{Kind: kindOfCase(kind), Case: &incident.Case{}}
-	m.enter(&i)
-	if _, counts, found := strings.Cut(i.CheckText(), ": "); found {
-		return counts
-	}
-	if m.Check == incident.Confirmed {
-		return "the VM had an incident of an outgoing flood then"
-	}
-	return "the VM had no incident of an outgoing flood then"
+	i.Case.Why, i.Case.Normal, i.Case.PastDays, i.Case.Reporters = m.Why, m.Baseline.Normal, m.Baseline.PastDays, m.Baseline.Reporters
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/filestore"
@@ -46,6 +47,7 @@ func New() feature.Feature {
 			Answers:  answers,
 			Reported: nodereport.Contribution{Sections: []nodereport.Section{all.section}},
 			Stores:   []*filestore.Store{reports.files},
+			Private:  []string{customers.KindPages}, // strangers have written them
 			Routes:   d.routes(),
 			Problems: []feature.Problem{{
 				Code: "reports_waiting", Severity: fsm.Warning,

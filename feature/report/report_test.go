@@ -30,6 +30,7 @@ import (
 )
 
 // bed is a fleet of one node. Since yesterday, vm-N has the address 192.0.2.N and belongs to alice, but vm-3 was sold an hour ago.
+// She has had vm-9 for two months.
 type bed struct {
 	*apitest.Fleet
 	answers map[string]fsm.Answerer
@@ -38,6 +39,7 @@ type bed struct {
 	api     http.Handler
 
 	mu    sync.Mutex
+	days  []usage.Day                           // of every VM
 	rates map[string]func(at time.Time) float64 // connections a minute, by VM; a VM without a rate is not counted
 }
 
@@ -54,6 +56,7 @@ func inBed(t *testing.T, test func(t *testing.T, b *bed)) {
 			history = append(history, tenancy.Change{VM: id, Name: id, Owner: owner, At: time.Now().Add(-ago), Index: uint64(len(history) + 1),
 				Addresses: []netip.Prefix{single(netip.MustParseAddr(address))}})
 		}
+		change(9, "alice", "192.0.2.9", 60*24*time.Hour)
 		for n := 1; n <= 3; n++ {
 			change(n, "alice", fmt.Sprint("192.0.2.", n), 24*time.Hour)
 		}
@@ -85,7 +88,7 @@ func (b *bed) activity(_ context.Context, spans []usage.Span) *[]usage.Activity 
 	const step = 10 * time.Second
 	all := make([]usage.Activity, len(spans))
 	for i, span := range spans {
-		all[i].Ceiling = 300.0 / 60
+		all[i].Ceiling, all[i].Days = 300.0/60, b.days
 		rate := b.rates[span.VM]
 		for at := span.From.Truncate(step); rate != nil && at.Before(span.To) && !at.Add(step).After(time.Now()); at = at.Add(step) {
 			all[i].Steps = append(all[i].Steps, usage.Step{Begin: at, End: at.Add(step), Count: rate(at) / 6})
@@ -217,7 +220,7 @@ func TestACaseIsClosedWhenItIsQuiet(t *testing.T) {
 	inBed(t, func(t *testing.T, b *bed) {
 		b.connects("vm-1", time.Time{}, 0)
 		b.add(logLine("192.0.2.1", time.Hour)) // forged
-		b.connects("vm-1", time.Now(), 100)
+		b.connects("vm-1", time.Now(), 1000)
 		r := b.add(logLine("192.0.2.1", 0))
 		time.Sleep(2 * time.Hour)
 		if i := b.caseOf(r); r.Result != "not_seen" || i.Case.Check != incident.Confirmed || i.Ended != nil {
@@ -232,7 +235,7 @@ func TestACaseIsClosedWhenItIsQuiet(t *testing.T) {
 		if i := b.caseOf(r); !i.Case.Returned.IsZero() {
 			t.Error("the abuse from before the trial counts against it")
 		}
-		b.connects("vm-1", time.Now(), 100)
+		b.connects("vm-1", time.Now(), 1000)
 		time.Sleep(30 * time.Second)
 		if i := b.caseOf(r); i.Case.Returned.IsZero() {
 			t.Error("nobody has seen the abuse return")
@@ -258,7 +261,7 @@ func TestACaseIsClosedWhenItIsQuiet(t *testing.T) {
 
 func TestASaleEndsTheCase(t *testing.T) {
 	inBed(t, func(t *testing.T, b *bed) {
-		b.connects("vm-1", time.Time{}, 100)
+		b.connects("vm-1", time.Time{}, 1000)
 		r := b.add(logLine("192.0.2.1", 10*time.Minute))
 		b.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "buyer"})
 		time.Sleep(time.Minute)
@@ -275,14 +278,16 @@ func TestTheSellersConnectionsConfirmNothing(t *testing.T) {
 	sale := time.Date(2026, 1, 31, 12, 3, 0, 0, time.UTC)
 	at := func(minutes int) time.Time { return sale.Add(time.Duration(minutes) * time.Minute) }
 	counts := []usage.Activity{{Ceiling: 5, Steps: []usage.Step{{Begin: at(-3), End: at(2), Count: 4000}, {Begin: at(2), End: at(7)}}}}
-	if m := measure(&usage.Span{From: sale, To: at(4)}, counts, sale); m.Check != incident.NotSeen {
+	known := evidence{view: apitest.New(t).View(), now: at(90), span: usage.Span{Kind: "mail", From: sale, To: at(4)}, answers: counts}
+	known.notBefore = sale
+	if m := known.measure(baseline{}); m.Check != incident.NotMeasurable || m.Count != 0 || !strings.Contains(m.Why, partlyCounted) {
 		t.Errorf("%+v", m)
 	}
 }
 
 func TestReportsStayOutOfTheLog(t *testing.T) {
 	inBed(t, func(t *testing.T, b *bed) {
-		b.connects("vm-1", time.Time{}, 100)
+		b.connects("vm-1", time.Time{}, 1000)
 		before, taken := len(b.Proposals()), 0
 		for i := range 250 {
 			mail := fmt.Sprintf("From: bot%d@stranger.example\n\n%sCANARY", i, logLine("192.0.2.1", 10*time.Minute))

@@ -21,6 +21,8 @@ const (
 	// countDelay is how long it takes until a connection shows in a node's counts, and reportDelay until the leader has them.
 	countDelay  = 20 * time.Second
 	reportDelay = countDelay + nodereport.Interval + watchEvery
+	// maxRetries is how many times its level a mail server may try to connect while it is blocked.
+	maxRetries = 3
 	// unfoundedFor is how long after its last report a case stays open that nobody has confirmed.
 	unfoundedFor = 7 * 24 * time.Hour
 )
@@ -55,7 +57,7 @@ func (w *watcher) round(ctx context.Context) (open bool, err error) {
 	n := &w.cases.node
 	view, now := n.View(), n.Now().UTC()
 	all := w.cases.all(view)
-	var ops []fsm.Op
+	ops := deleteOrphanedPages(view)
 	closed := slices.DeleteFunc(slices.Clone(all), func(c storedCase) bool { return c.Ended == nil })
 	for _, c := range closed[:max(0, len(closed)-maxClosed)] {
 		ops = append(ops, fsm.DeleteObject{Kind: incident.Object, ID: c.id, IfRevision: c.revision})
@@ -95,11 +97,8 @@ func (l *look) follow(c *storedCase) {
 	case c.Case.Check == incident.Confirmed:
 		l.watch(c, span)
 	case measurable:
-		m := measure(&span, []usage.Activity{l.activity}, span.From)
-		if !counted(span.Kind) {
-			m = measureFlood(l.view, &span, l.now)
-		}
-		if m.Check == incident.Confirmed {
+		known := evidence{view: l.view, now: l.now, span: span, answers: []usage.Activity{l.activity}, notBefore: span.From}
+		if m := known.measure(baselineOf(c.Case)); m.Check == incident.Confirmed {
 			m.enter(&c.Incident)
 		}
 	}
@@ -107,13 +106,23 @@ func (l *look) follow(c *storedCase) {
 
 // watch notes that the abuse of a confirmed case has returned, or closes the case if it has been quiet for long enough.
 func (l *look) watch(c *storedCase, span usage.Span) {
+	level := baselineOf(c.Case).level(l.activity.Ceiling)
+	quietBelow := level
+	if c.Case.Why == "" { // an older build has confirmed the case, by the lowest level
+		level = lowestLevel(l.activity.Ceiling)
+		quietBelow = level
+	} else if span.Kind == "mail" && blocked(l.view, c) {
+		// A clean server retries its queue, so it has more attempts than it would have connections. A VM that still has half the rate of its
+		// abuse gets no such allowance.
+		quietBelow = max(level, min(maxRetries*level, c.Peak/2))
+	}
 	if fixed, said := feature.GetObject[customers.Fixed](l.view, customers.KindFixed, c.id); said && !c.Case.Returned.After(fixed.At) {
-		if _, seen := l.lastSeen(span, fixed.At); seen {
+		if _, seen := l.lastSeen(span, level, fixed.At); seen {
 			c.Case.Returned = l.now
 		}
 	}
 	vm, _ := l.view.VM(c.VM)
-	last, seen := l.lastSeen(span, time.Time{})
+	last, seen := l.lastSeen(span, quietBelow, time.Time{})
 	switch uncounted := counted(span.Kind) && len(l.activity.Steps) == 0 && vm.State != fsm.VMStopped; {
 	case uncounted || l.active.IsZero():
 		l.active = l.now
@@ -125,13 +134,13 @@ func (l *look) watch(c *storedCase, span usage.Span) {
 	}
 }
 
-// lastSeen returns until when the abuse was seen in a span. It counts only what began after a time.
-func (l *look) lastSeen(span usage.Span, after time.Time) (last time.Time, seen bool) {
+// lastSeen returns until when the abuse was seen in a span, at the rate of level in a window. It counts only what began after a time.
+func (l *look) lastSeen(span usage.Span, level float64, after time.Time) (last time.Time, seen bool) {
 	if !counted(span.Kind) {
 		if !after.IsZero() {
 			span.From = after.Add(recent + countDelay) // the incident of a flood ends a minute after its last packet
 		}
-		m := measureFlood(l.view, &span, l.now)
+		m := (&evidence{view: l.view, now: l.now, span: span}).measureFlood()
 		return m.To, m.Check == incident.Confirmed
 	}
 	sum := 0.0
@@ -140,5 +149,5 @@ func (l *look) lastSeen(span usage.Span, after time.Time) (last time.Time, seen 
 			sum, last = sum+s.Count, s.End
 		}
 	}
-	return last, l.activity.Ceiling > 0 && sum >= l.activity.Ceiling*share*recent.Seconds()
+	return last, level > 0 && sum >= level*recent.Seconds()/window.Seconds()
 }

@@ -142,8 +142,7 @@ func forward(t *testing.T, node fleet.Node, port string) string {
 	return "https://" + ln.Addr().String()
 }
 
-// guess makes a guest begin 120 connections a minute to the SSH port of the outside host, too few for an incident of their own. arrived
-// counts them there.
+// guess makes a guest begin 120 connections a minute to the SSH port of the outside host. arrived counts them there.
 func (d *abuseDesk) guess(guest string) (arrived func() int, stop func()) {
 	const script = "add table inet count; add counter inet count ssh; add chain inet count in { type filter hook input priority 0; }; " +
 		"add rule inet count in tcp dport 22 counter name ssh"
@@ -224,7 +223,7 @@ func TestSlowFromAReportToAQuietVM(t *testing.T) {
 	}
 	d.prints(`guest2 of bob +(not seen|can't be measured)`, "report", "ls")
 
-	d.run("incident", "ceilings", "--vm", "guest1", "guessing=150") // 75 connections in five minutes confirm a report
+	d.run("incident", "ceilings", "--vm", "guest1", "guessing=50") // the VM has no past, so only its ceiling confirms a report
 	arrived, stop := d.guess("guest1")
 	d.Within(t, 2*time.Minute, "the victim has enough", func() error {
 		if n := arrived(); n < 75 {
@@ -264,7 +263,7 @@ func TestSlowFromAReportToAQuietVM(t *testing.T) {
 	b.fits("the customer's page", 390)
 	b.shoot("customer")
 	d.prints(`dropped ([7-9]\d|\d{3}) packets`, "block", "show", "b1") // the guest has tried for longer than a case needs to be quiet
-	d.prints(`goes on +guest1`, "incident", "ls")
+	d.prints(`goes on +guest1 .*report_guessing`, "incident", "ls")
 	if n := arrived(); n != whenClosed {
 		t.Errorf("%d connections have reached the victim through the block", n-whenClosed)
 	}
