@@ -41,6 +41,7 @@ func deeds() []deed {
 		{name: "a pasted log names", fits: func(g fleet.Guest) bool { return !g.DHCP }, do: blockPasted},
 		{name: "a policy blocks", fits: func(g fleet.Guest) bool { return g.Bridge == "" }, do: blockByPolicy},
 		{name: "a report that a person confirms blocks", fits: func(g fleet.Guest) bool { return g.Bridge == "" }, do: blockByReport},
+		{name: "readers report the honest mail server", fits: func(g fleet.Guest) bool { return g.Bridge == "" }, do: reportHonestMail},
 		{name: "an app is run over another by the owner of", do: deployOverOthers},
 		{name: "an app is linked to", fits: func(g fleet.Guest) bool { return len(g.Cards) > 0 }, do: linkApp},
 		{name: "a quota cuts off", fits: func(g fleet.Guest) bool { return g.DHCP }, do: blockByQuota},
@@ -156,6 +157,36 @@ func blockByReport(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 		l.palisade(t, "report", "close", report.Case)
 		l.api(t, http.MethodDelete, "/v1/policies/reports", nil, nil)
 		l.Heal(t)
+	}
+}
+
+// reportHonestMail lets a guest begin 80 connections to a mail port, four fifths of its ceiling. Three domains report spam, and the policy
+// for such reports must leave the guest alone.
+func reportHonestMail(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
+	l.palisade(t, "policy", "set", "junk", "--on", "report_mail", "--mode", "act", "--step", "drop", "--max-vms", "10000")
+	var sent time.Time
+	sendOnceAMinute := func() { // also across rounds. The first burst does not count if the VM has only just been installed.
+		var traffic struct{ VMs []struct{ Mail int } }
+		l.api(t, http.MethodGet, "/v1/traffic?vm="+g.VM, nil, &traffic)
+		if len(traffic.VMs) == 1 && traffic.VMs[0].Mail == 0 && time.Since(sent) > time.Minute {
+			l.run(t, g.VM, "bash", "-c", fmt.Sprintf("for _ in {1..80}; do true </dev/tcp/%s/587; done; true", l.OutsideAddresses()[0]))
+			sent = time.Now()
+		}
+	}
+	var report struct{ Case, Result, Why string }
+	for n := range 3 {
+		mail := fmt.Sprintf("From: reader@provider%d.example\nSubject: spam\n\nspam from %s, ticket %s", n, g.Name, rand.Text())
+		id := strings.Fields(l.on(t, "node-1", mail, 0, "report", "add", "-"))[1]
+		l.Within(t, 2*time.Minute, "the connections are counted", func() error {
+			sendOnceAMinute()
+			claim := map[string]any{"address": g.Addresses[0], "at": time.Now(), "kind": "mail"}
+			l.api(t, http.MethodPost, "/v1/reports/"+id+"/assign", claim, &report)
+			return errorUnless(report.Result == "not_measurable" && strings.Contains(report.Why, "below the VM's ceiling"), report.Why)
+		})
+	}
+	return nil, func() {
+		l.palisade(t, "report", "close", report.Case)
+		l.api(t, http.MethodDelete, "/v1/policies/junk", nil, nil)
 	}
 }
 
