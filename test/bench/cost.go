@@ -53,7 +53,7 @@ func (b *bench) costAfter(ctx context.Context, steps ...costStep) (err error) {
 		}
 	}
 	c := costs{bench: b, bare: nodes[0], ipset: nodes[1], ours: nodes[2]}
-	if err := errors.Join(c.bare.removePalisade(ctx), c.ipset.removePalisade(ctx)); err != nil {
+	if err := errors.Join(c.bare.removePalisade(ctx), c.ipset.removePalisade(ctx), c.avoidIncidents(ctx)); err != nil {
 		return err
 	}
 	for _, step := range steps {
@@ -61,7 +61,7 @@ func (b *bench) costAfter(ctx context.Context, steps ...costStep) (err error) {
 			return err
 		}
 	}
-	return nil
+	return c.checkNoIncident(ctx)
 }
 
 // costs has the nodes of the part cost.
@@ -75,25 +75,42 @@ func (c *costs) ofNoise(ctx context.Context) error {
 	if err := c.onEachPath(ctx, "noise: without against without", c.ipset, ""); err != nil {
 		return err
 	}
-	return c.throughputOfTCP("noise: throughput of TCP between two VMs", c.ipset, "")
+	return c.throughputOfTCP(ctx, "noise: throughput of TCP between two VMs", c.ipset, "")
 }
 
 func (c *costs) ofIPSet(ctx context.Context) error {
 	return c.onEachPath(ctx, "the same in ipset", c.ipset, "")
 }
 
-func (c *costs) ofTCP(context.Context) error {
-	return c.throughputOfTCP("1,000 blocks, throughput of TCP between two VMs", c.ours, ">= 0.97")
+func (c *costs) ofTCP(ctx context.Context) error {
+	return c.throughputOfTCP(ctx, "1,000 blocks, throughput of TCP between two VMs", c.ours, ">= 0.97")
 }
 
-func (c *costs) throughputOfTCP(what string, n *costNode, target string) error {
-	r, err := compare(n, c.bare, way{from: freeGuest, to: secondFree}.stream)
+func (c *costs) throughputOfTCP(ctx context.Context, what string, n *costNode, target string) error {
+	r, err := c.compareStreams(ctx, n, way{from: freeGuest, to: secondFree}.stream)
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
-	c.say("%s: %s for %d MiB, without a filter %s", what, r.with, bytesPerTurn>>20, r.without)
 	c.report(what, 1/r.ratio, "x", target)
 	return nil
+}
+
+// compareStreams also prints the size of the segments, because a filter costs time for each frame, whatever its size.
+func (c *costs) compareStreams(ctx context.Context, n *costNode, open traffic) (comparison, error) {
+	sentBefore, receivedBefore, err := n.framesOfGuest(ctx)
+	if err != nil {
+		return comparison{}, err
+	}
+	r, err := compare(n, c.bare, open)
+	sent, received, failed := n.framesOfGuest(ctx)
+	if err := errors.Join(err, failed); err != nil {
+		return comparison{}, err
+	}
+	segments, acks := sent-sentBefore, received-receivedBefore
+	size := streamBytes / segments
+	c.say("TCP: a segment has %.0f bytes and %.2f ACKs, and takes %.0f ns; without a filter %.0f ns",
+		size, acks/segments, float64(r.with)*size/bytesPerTurn, float64(r.without)*size/bytesPerTurn)
+	return r, nil
 }
 
 // ofFlood compares the packets of a flood at a blocked VM with those that one rule drops at the uplink.

@@ -13,22 +13,31 @@ import (
 // A turn takes about a millisecond, so that the machine's speed is the same for the turns that are compared.
 const (
 	packetsPerTurn = 2 * batchSize
-	bytesPerTurn   = 4 << 20
-	chunkSize      = 256 << 10
+	bytesPerTurn   = 16 * chunkSize
+	chunkSize      = 4 * 45 * 1448 // four segments of the largest size, and no small rest
 )
 
-// turn sends some traffic through a node, and returns the CPU time that this took. It must run on a locked thread.
+// In a comparison, each node has two turns in each round of each flow.
+const (
+	flowCount, warmUpRounds, timedRounds = 8, 2, 16
+	streamBytes                          = flowCount * (warmUpRounds + timedRounds) * 2 * bytesPerTurn
+)
+
+// turn sends some traffic through a node, and returns the CPU time that this took. The time is valid only on a locked thread.
 type turn func() (time.Duration, error)
 
 // traffic opens the sockets for turns on a node.
 type traffic func(*costNode) (turn, error)
 
-// until calls step until the steps have done the given amount of work.
+// until calls step until the steps have done the given amount of work, and keeps the frames on taps moving.
 func (n *costNode) until(total int, step func() (int, error)) error {
 	deadline := time.Now().Add(5 * time.Second)
 	for done := 0; done < total; {
 		if time.Now().After(deadline) {
 			return fmt.Errorf("traffic is lost: only %d of %d arrived", done, total)
+		}
+		if err := n.vhost.forward(); err != nil {
+			return err
 		}
 		more, err := step()
 		if err != nil {
@@ -149,10 +158,9 @@ type comparison struct {
 // compare lets two nodes take turns, in alternating order. It opens new sockets several times, because their place in memory and in hash
 // tables makes some a little faster than others.
 func compare(with, without *costNode, open traffic) (comparison, error) {
-	const flows, warmUp, rounds = 8, 2, 16
 	var times [2][]time.Duration
 	var ratios []float64
-	for range flows {
+	for range flowCount {
 		first, err := open(with)
 		second, failed := open(without)
 		if err := errors.Join(err, failed); err != nil {
@@ -160,7 +168,7 @@ func compare(with, without *costNode, open traffic) (comparison, error) {
 		}
 		turns := [2]turn{first, second}
 		err = onOneCPU(func() (err error) {
-			for round := range warmUp + rounds {
+			for round := range warmUpRounds + timedRounds {
 				var took [2]time.Duration
 				for _, i := range []int{0, 1, 1, 0} {
 					spent, err := turns[(i+round)%2]()
@@ -169,7 +177,7 @@ func compare(with, without *costNode, open traffic) (comparison, error) {
 					}
 					took[(i+round)%2] += spent / 2
 				}
-				if round >= warmUp {
+				if round >= warmUpRounds {
 					times[0], times[1] = append(times[0], took[0]), append(times[1], took[1])
 					ratios = append(ratios, float64(took[0])/float64(took[1]))
 				}

@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/netip"
+	"os/exec"
 
 	"golang.org/x/sys/unix"
 
@@ -22,6 +24,7 @@ type costNode struct {
 	*fleet.Fleet
 	outside   string // network namespace of the outside host
 	fds       []int  // open sockets
+	vhost     vhost  // has no cards while the guests are behind veths
 	usesIPSet bool
 }
 
@@ -40,7 +43,7 @@ func (n *costNode) closeSockets() (err error) {
 }
 
 func (n *costNode) close(ctx context.Context) error {
-	return errors.Join(n.closeSockets(), n.Down(context.WithoutCancel(ctx)))
+	return errors.Join(n.closeSockets(), n.vhost.close(), n.Down(context.WithoutCancel(ctx)))
 }
 
 // inNetns calls open in a network namespace. A socket stays in the namespace in which it was opened.
@@ -58,6 +61,17 @@ func (n *costNode) useNetfilter(ctx context.Context, on bool) error {
 		return err
 	}
 	return errors.Join(set(fleet.Outside, "0"), set(costHost, map[bool]string{false: "0", true: "1"}[on]))
+}
+
+// framesOfGuest returns how many frames freeGuest has sent and received.
+func (n *costNode) framesOfGuest(ctx context.Context) (sent, received float64, err error) {
+	const dir = "/sys/class/net/eth0/statistics/"
+	netns := n.Guests()[freeGuest].Netns
+	out, err := exec.CommandContext(ctx, "ip", "netns", "exec", netns, "cat", dir+"tx_packets", dir+"rx_packets").Output()
+	if err == nil {
+		_, err = fmt.Sscan(string(out), &sent, &received)
+	}
+	return sent, received, err
 }
 
 func (n *costNode) endpoint(host int, ipv6 bool) endpoint {

@@ -7,14 +7,30 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"net/netip"
 	"strings"
 	"syscall"
-	"time"
 
-	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
 )
+
+// avoidIncidents keeps the agent from taking the benchmark for an attack: it would capture packets, and not charge the victim's quota.
+// Packets are counted as before.
+func (c *costs) avoidIncidents(ctx context.Context) error {
+	_, err := c.ours.Palisade(ctx, "incident", "ceilings",
+		"volume_in=0", "udp_flood=0", "flood_in=0", "flood_out=0", "udp_flood_out=0", "volume_out=0")
+	return err
+}
+
+func (c *costs) checkNoIncident(ctx context.Context) error {
+	var incidents struct{ Items []struct{ VM, Kind string } }
+	err := c.ours.Call(ctx, costHost, http.MethodGet, "/v1/incidents", nil, &incidents)
+	if len(incidents.Items) > 0 {
+		return fmt.Errorf("the figures include the cost of incidents: %v", incidents.Items)
+	}
+	return err
+}
 
 func (c *costs) addBlocks(ctx context.Context) error {
 	list := randomPrefixes(20_000)
@@ -36,10 +52,7 @@ func (c *costs) addQuotas(ctx context.Context) error {
 			return err
 		}
 	}
-	return fleet.Until(ctx, time.Minute, 50*time.Millisecond, func() error {
-		_, err := c.ours.Exec(ctx, costHost, "nft", "list", "table", "inet", "palisade_traffic")
-		return err
-	})
+	return c.ours.awaitCounting(ctx, (*costNode).bytesInQuota)
 }
 
 func (c *costs) addAMillion(ctx context.Context) error {
