@@ -3,30 +3,32 @@ package parse
 import (
 	"cmp"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/emersion/go-message/textproto"
 )
 
-// readARF reads the fields of RFC 5965. What they lack comes from the header of the enclosed mail, which may be nil.
-func readARF(fields, enclosed *textproto.Header) Report {
-	r := Report{Format: ARF, Kind: kindNamed(strings.ToLower(strings.TrimSpace(fields.Get("Feedback-Type"))))}
+// readARF reads the fields of RFC 5965. What they lack comes from the header of the enclosed mail, which may be nil, and from the
+// addresses in the reporter's own text.
+func readARF(fields, enclosed *textproto.Header, inText []Mention) Report {
+	r := Report{Format: ARF, Kind: kindNamed(fields.Get("Feedback-Type")), kindInField: true, Pages: fields.Values("Reported-URI")}
 	origin, received := originOf(enclosed)
-	m := Mention{Address: origin.Address}
+	sources := inText
 	if named := addressesIn(fields.Get("Source-IP")); len(named) == 1 {
-		m.Address = named[0]
+		sources = []Mention{{Address: named[0], InField: true}}
+	} else if received {
+		sources = append(sources, origin)
 	}
-	s, timed := stampIn(cmp.Or(fields.Get("Arrival-Date"), fields.Get("Received-Date")), time.Time{})
-	switch {
-	case timed && s.zoned, timed && !received:
-		m.add(s)
-	case received:
-		m.First, m.Last, m.NoZone = origin.First, origin.Last, origin.NoZone
-	}
-	if m.Address.IsValid() {
-		r.Mentions = []Mention{m}
+	s, timed := stampIn(cmp.Or(fields.Get("Arrival-Date"), fields.Get("Received-Date")), time.Time{}, zone{})
+	for _, m := range sources {
+		switch {
+		case timed && (s.zoned || origin.First.IsZero()):
+			m.First, m.Last, m.NoZone = s.first, s.last, !s.zoned
+		case !origin.First.IsZero():
+			m.First, m.Last, m.NoZone = origin.First, origin.Last, origin.NoZone
+		}
+		r.merge(m)
 	}
 	return r
 }
@@ -37,12 +39,20 @@ func (r *Report) addOrigin(enclosed *textproto.Header) {
 	if !found {
 		return
 	}
-	r.Mentions = slices.DeleteFunc(r.Mentions, func(m Mention) bool { return m.Address == origin.Address })
-	r.Mentions = append(r.Mentions, origin)
+	if m := r.merge(origin); m != nil && !origin.First.IsZero() {
+		m.First, m.Last, m.NoZone = origin.First, origin.Last, origin.NoZone
+	}
+}
+
+// siblings reports whether two hosts are in the same domain.
+func siblings(a, b string) bool {
+	_, a, _ = strings.Cut(a, ".")
+	_, b, _ = strings.Cut(b, ".")
+	return strings.Contains(a, ".") && strings.EqualFold(a, b)
 }
 
 var (
-	fromClause = regexp.MustCompile(`(?is)^\s*from\s+(\S+)(.*?)\sby\s`)
+	fromClause = regexp.MustCompile(`(?is)^\s*from\s+(\S+)(.*?)\sby\s+([\w.-]*)`)
 	// greeting finds the name that the sender has given for itself, which can be any address.
 	greeting = regexp.MustCompile(`(?i)\((EHLO|HELO|LHLO) [^)]*\)|\bhelo=\S+`)
 )
@@ -68,8 +78,8 @@ func originOf(header *textproto.Header) (m Mention, found bool) {
 		case len(seen) == 0 || seen[0].IsPrivate(): // between the reporter's own servers
 			continue
 		}
-		m.Address = seen[0]
-		if s, timed := stampIn(line[strings.LastIndex(line, ";")+1:], time.Time{}); timed {
+		m.Address, m.Doubtful = seen[0], siblings(match[1], match[3]) // it may be another server of the reporter
+		if s, timed := stampIn(line[strings.LastIndex(line, ";")+1:], time.Time{}, zone{}); timed {
 			m.add(s)
 		}
 		return m, true

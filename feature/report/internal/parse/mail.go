@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"errors"
 	"io"
 	"regexp"
 	"strings"
@@ -32,12 +33,32 @@ func isMail(data []byte) bool {
 
 // content is what the parts of a mail have.
 type content struct {
-	parts    int
-	text     strings.Builder
-	html     strings.Builder   // counts only without a text
-	xarf     *Report           // the first one
-	feedback *textproto.Header // the fields of ARF
-	enclosed *textproto.Header // of the last enclosed mail, or of the first one after feedback
+	*budget
+	header                  message.Header
+	text                    strings.Builder
+	html                    strings.Builder // counts only without a text
+	files                   []file
+	attachments             []Attachment
+	xarf                    *Report           // the first one
+	feedback                *textproto.Header // the fields of ARF
+	enclosed                *textproto.Header // of the first enclosed mail
+	inner                   *content          // of that mail, unless it follows the fields of ARF
+	bounce, cut, incomplete bool
+}
+
+// budget counts what a mail and the mails in it have used of the limits.
+type budget struct{ parts, unpacked int }
+
+// readBare reads a text, a table or an archive that is not in a mail.
+func readBare(data []byte, now time.Time) Report {
+	c := content{budget: &budget{}}
+	heading, _, _ := bytes.Cut(data, []byte("\n"))
+	if isZIP(data) || isGzip(data) || len(data) > maxText && tableWith(string(heading)) != nil {
+		c.attach(Attachment{Type: "application/octet-stream", Bytes: len(data)}, data)
+	} else {
+		c.text.Write(data)
+	}
+	return c.report("", now)
 }
 
 // readMail reads a mail. If its structure can't be read, it is read as a text.
@@ -47,81 +68,97 @@ func readMail(data []byte, now time.Time) Report {
 	}
 	e, _ := message.Read(bytes.NewReader(data)) // with an unknown character set, it returns both the mail and an error
 	if e == nil {
-		return readPlain("", asUTF8(data), now)
+		return readBare(data, now)
 	}
-	var c content
+	c := content{budget: &budget{}, header: e.Header}
 	c.walk(e, 0)
+	if c.parts == 1 && c.incomplete && len(c.attachments) == 0 { // its boundary is wrong
+		c.text.Write(data)
+	}
 	header := mail.Header{Header: e.Header}
 	subject, _ := header.Subject() // after an error, subject is the undecoded text
-	text := asUTF8([]byte(cmp.Or(strings.TrimSpace(c.text.String()), c.html.String())))
-	var r Report
-	switch {
-	case c.xarf != nil:
-		r = *c.xarf
-		r.Text = cmp.Or(r.Text, text)
-	case c.feedback != nil:
-		r = readARF(c.feedback, c.enclosed)
-		r.Text = text
-	default:
-		r = readPlain(subject, text, now)
-		r.addOrigin(c.enclosed)
-	}
-	r.Subject = cmp.Or(subject, r.Subject)
+	r := c.report(c.limited(subject), now)
 	if from, err := header.AddressList("From"); err == nil && len(from) > 0 {
 		r.Sender = from[0].Address
 	}
+	sent, _ := header.Date() // zero if it is missing
+	r.Sent, r.Automatic = earlier(r.Sent, sent), c.automatic(&r)
 	return r
 }
 
 func (c *content) walk(e *message.Entity, depth int) {
 	if c.parts++; c.parts > maxParts || depth > maxDepth {
+		c.cut = true
 		return
 	}
-	if parts := e.MultipartReader(); parts != nil {
-		for c.parts <= maxParts {
-			part, _ := parts.NextPart()
-			if part == nil { // the last part was read, or an error makes the rest unreadable
-				return
-			}
-			c.walk(part, depth+1)
-		}
+	parts := e.MultipartReader()
+	if parts == nil {
+		c.addPart(e, depth)
 		return
 	}
-	switch kind, _, _ := e.Header.ContentType(); kind {
-	case "", "text/plain":
-		c.addText(e.Body)
-	case "text/html":
-		c.html.WriteString(withoutMarkup(io.LimitReader(e.Body, int64(max(0, 2*maxText-c.html.Len())))))
-	case "application/json":
-		data, _ := io.ReadAll(e.Body) // after an error, data fails to parse as XARF
-		if r, ok := readXARF(data); ok && c.xarf == nil {
-			c.xarf = &r
+	for n := 0; c.parts <= maxParts; n++ {
+		part, err := parts.NextPart()
+		if part == nil { // a missing last boundary loses nothing
+			c.incomplete = c.incomplete || n == 0 || err != nil && !strings.HasSuffix(err.Error(), "EOF")
+			return
 		}
-	case "message/feedback-report":
-		if c.feedback == nil {
-			c.feedback, c.enclosed = fieldsOf(e.Body), nil
-		}
-	case "message/rfc822", "text/rfc822-headers":
-		c.enclose(e.Body, depth)
+		c.walk(part, depth+1)
 	}
+	c.cut = true
 }
 
-func (c *content) addText(body io.Reader) {
-	data, _ := io.ReadAll(io.LimitReader(body, int64(max(0, 2*maxText-c.text.Len())))) // after an error, use what was read
-	c.text.WriteString(asUTF8(data) + "\n")
+func (c *content) addPart(e *message.Entity, depth int) {
+	kind, _, _ := e.Header.ContentType() // after an error, kind is the whole field
+	kind, _, _ = strings.Cut(strings.ToLower(kind), ";")
+	name, _ := (&mail.AttachmentHeader{Header: e.Header}).Filename() // "" if it has none
+	data, err := io.ReadAll(e.Body)
+	a := Attachment{Name: short(name), Type: short(kind), Bytes: len(data)}
+	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
+		a.Unread, c.incomplete = damaged, true
+	}
+	switch {
+	case name == "" && (kind == "" || kind == "text/plain"):
+		c.text.WriteString(c.limited(string(data)) + "\n")
+		return
+	case name == "" && kind == "text/html":
+		c.html.WriteString(withoutMarkup(bytes.NewReader(data)))
+		if !inlineFile.Match(data) {
+			return
+		}
+		a.Name, a.Unread = "embedded data", picture
+	case kind == "message/feedback-report" && c.feedback == nil:
+		c.feedback, c.enclosed = fieldsOf(bytes.NewReader(data)), nil
+	case kind == "message/delivery-status":
+		c.bounce = depth == 1 && strings.Contains(strings.ToLower(c.header.Get("Content-Type")), "multipart/report")
+		a.Unread = "reports of delivery are not read"
+	case kind == "message/rfc822" || strings.Contains(kind, "/rfc822-header"):
+		a.Unread = c.enclose(bytes.NewReader(data), depth)
+	default:
+		c.attach(a, data)
+		return
+	}
+	c.attachments = append(c.attachments, a)
 }
 
 // enclose reads an enclosed mail. After the fields of ARF it is the spam itself, whose content the sender has chosen, and so is not read.
 // Otherwise it may be a report that somebody has forwarded.
-func (c *content) enclose(body io.Reader, depth int) {
-	if c.feedback != nil {
+func (c *content) enclose(body io.Reader, depth int) (unread string) {
+	switch {
+	case c.feedback != nil:
 		c.enclosed = cmp.Or(c.enclosed, fieldsOf(body))
-		return
+		return "only its header is read"
+	case c.inner != nil:
+		c.incomplete = true
+		return "only the first enclosed mail is read"
 	}
-	if e, _ := message.Read(body); e != nil {
-		c.enclosed = &e.Header.Header
-		c.walk(e, depth+1)
+	e, _ := message.Read(body) // see readMail
+	if e == nil {
+		c.incomplete = true
+		return damaged
 	}
+	c.enclosed, c.inner = &e.Header.Header, &content{budget: c.budget, header: e.Header}
+	c.inner.walk(e, depth+1)
+	return "only its header is read, unless it is a forwarded report"
 }
 
 // fieldsOf reads lines in the form of a mail's header, as far as it can.

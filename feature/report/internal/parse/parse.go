@@ -1,5 +1,5 @@
 // Package parse reads abuse reports: ARF, XARF 3 and 4, and plain mails or texts with lines of a log. It says what a report claims, and
-// guesses nothing. It opens no attachment other than texts and enclosed mails, and fetches no link.
+// guesses nothing. It opens no attachment other than texts, tables, their archives and enclosed mails, and fetches no link.
 package parse
 
 import (
@@ -23,7 +23,7 @@ const (
 	// maxText limits the text that is searched and kept, in bytes.
 	maxText = 256 << 10
 	// maxMentions limits the addresses of one report.
-	maxMentions = 1000
+	maxMentions = 5000
 )
 
 // Formats of reports.
@@ -43,7 +43,23 @@ type Report struct {
 	Port    uint16 // of the victim; 0 if it is not named
 	// Mentions are the addresses that may be the source. ARF and XARF name at most one. A plain text also has those of the victim.
 	Mentions []Mention
-	Text     string // without markup and attachments; empty for ChildAbuse
+	Ranges   []netip.Prefix
+	Text     string   // without markup; if it names child abuse, also without encoded files
+	Pages    []string // URLs that it calls abusive, without anything that may identify the reporter
+
+	Sent         time.Time // the date of the mail; zero if it has none
+	EarliestDate time.Time // the earliest day that a date in the text can mean; zero if it has none
+
+	Attachments []Attachment
+	Table       bool // it has rows of a table
+	Automatic   bool // it is an automatic reply or a bounce
+	Cut         bool // a text or a table exceeded a limit
+	Incomplete  bool // a part that may name addresses could not be read
+	// NamesChildAbuse means that the report is of another kind, but has a keyword of child abuse, for example in a signature.
+	NamesChildAbuse bool
+
+	kindInField bool
+	places      map[netip.Addr]int // indexes of Mentions
 }
 
 // Mention is an address in a report, with the times that belong to it.
@@ -52,12 +68,24 @@ type Mention struct {
 	First, Last time.Time // zero if it has no time
 	// NoZone means that the report does not say in which zone these times are. They are then given as if it were UTC.
 	NoZone bool
+
+	InField  bool // a field or a column names it as the offender
+	Victim   bool // it appears at least once as a destination
+	Doubtful bool // it appears only where a spammer or the reporter's own server can have put it
+
+	// Only tables set these fields.
+	Rows string // with their heading
+	Kind Kind
+	Port uint16
 }
 
 // Read reads a report. now decides in which year a time without one is.
 func Read(data []byte, now time.Time) (Report, error) {
 	if len(data) > MaxBytes {
 		return Report{}, fmt.Errorf("the report has %d bytes; want at most %d", len(data), MaxBytes)
+	}
+	if isZIP(data) || isGzip(data) {
+		return finish(readBare(data, now), now), nil
 	}
 	data, err := io.ReadAll(text.NewLenientReader(bytes.NewReader(data)))
 	if err != nil {
@@ -72,40 +100,48 @@ func Read(data []byte, now time.Time) (Report, error) {
 	case isMail(data):
 		r = readMail(data, now)
 	default:
-		r = readPlain("", asUTF8(data), now)
+		r = readBare(data, now)
 	}
-	r.Sender, r.Subject = short(r.Sender), short(r.Subject)
-	if r.Kind == ChildAbuse || aboutChildren(r.Subject) || aboutChildren(r.Text) {
-		r.Kind, r.Subject, r.Text = ChildAbuse, "", ""
-	}
-	return r, nil
+	return finish(r, now), nil
 }
 
-// asUTF8 returns the beginning of a text. One that is not UTF-8 is read as Windows-1252, in which addresses and times stay right.
-func asUTF8(b []byte) string {
+// finish takes the steps that are the same for all formats.
+func finish(r Report, now time.Time) Report {
+	r.EarliestDate = earlier(r.EarliestDate, earliestDateIn(r.Subject+"\n"+r.Text, now))
+	r.markChildAbuse()
+	r.Sender, r.Subject, r.Attachments = short(r.Sender), short(r.Subject), r.Attachments[:min(len(r.Attachments), maxParts)]
+	r.findPages()
+	return r
+}
+
+// beginning returns the beginning of a text. One that is not UTF-8 is read as Windows-1252, in which addresses and times stay right.
+func beginning(b []byte) (s string, cut bool) {
 	if !utf8.Valid(b) {
-		b, _ = charmap.Windows1252.NewDecoder().Bytes(b[:min(len(b), maxText)]) // every byte has a character
+		b, _ = charmap.Windows1252.NewDecoder().Bytes(b[:min(len(b), 3*maxText)]) // every byte has a character
 	}
-	s := strings.ReplaceAll(string(b), "\r\n", "\n")
+	s = strings.ReplaceAll(string(b), "\r\n", "\n")
 	if len(s) > maxText { // an address that is cut in the middle would be another one
-		s = s[:strings.LastIndexAny(s[:maxText], " \n")+1]
+		return s[:strings.LastIndexAny(s[:maxText], " \n")+1], true
 	}
+	return s, false
+}
+
+func asUTF8(b []byte) string {
+	s, _ := beginning(b)
 	return s
 }
 
 func short(s string) string {
 	const most = 200
-	r := []rune(text.OneLine(strings.ToValidUTF8(s, "?"), ' '))
+	r := []rune(text.OneLine(strings.ToValidUTF8(s[:min(len(s), most*utf8.UTFMax)], "?"), ' '))
 	return strings.TrimSpace(string(r[:min(len(r), most)]))
 }
 
 // add adds a time to those of a mention.
 func (m *Mention) add(s stamp) {
-	if m.First.IsZero() || s.at.Before(m.First) {
-		m.First = s.at
-	}
-	if s.at.After(m.Last) {
-		m.Last = s.at
+	m.First = earlier(m.First, s.first)
+	if s.last.After(m.Last) {
+		m.Last = s.last
 	}
 	m.NoZone = m.NoZone || !s.zoned
 }

@@ -65,8 +65,8 @@ func samples() map[string][2]string {
 			"plain flood port 80; 192.0.2.7 2027-01-01 10:00:00; 203.0.113.1 2027-01-01 10:00:00"},
 		"a web server":       {`192.0.2.7:4711 - - [01/Jan/2027:11:00:00 +0100] "GET /"`, "plain other; 192.0.2.7 2027-01-01 10:00:00"},
 		"an ambiguous date":  {"192.0.2.7 at 01/02/2027 10:00 UTC", "plain other; 192.0.2.7"},
-		"twelve hours":       {"192.0.2.7 at 2027-01-01 10:00 PM", "plain other; 192.0.2.7"},
-		"an offset in hours": {"192.0.2.7 at 2027-01-01 10:00 GMT+1", "plain other; 192.0.2.7 2027-01-01 10:00:00 in some zone"},
+		"twelve hours":       {"192.0.2.7 at 2027-01-01 10:00 PM", "plain other; 192.0.2.7 2027-01-01 22:00:00 in some zone"},
+		"an offset in hours": {"192.0.2.7 at 2027-01-01 10:00 GMT+1", "plain other; 192.0.2.7 2027-01-01 09:00:00"},
 		"names of hosts":     {"7.2.0.192.in-addr.arpa host-192.0.2.7.example.net 10:00:00 aa:bb:cc:dd:ee:ff", "plain other"},
 		"KOI8-R from a mail server": {"From desk@example.net  Fri Jan  1 10:00:00 2027\nFrom: desk@example.net\nContent-Type: text/plain; charset=koi8-r\n" +
 			"Content-Transfer-Encoding: base64\n\n" + base64.StdEncoding.EncodeToString([]byte(koi8)), "plain scan; 192.0.2.7 2027-01-01 10:00:00"},
@@ -93,17 +93,6 @@ func TestWhatReportsClaim(t *testing.T) {
 		r, err := Read([]byte(sample[0]), today())
 		if err != nil || summary(r) != sample[1] || strings.Contains(r.Text, "SECRET") || strings.Contains(r.Text, "Blame") {
 			t.Errorf("%s: %s (%v), with the text %q\nwant %s", name, summary(r), err, r.Text, sample[1])
-		}
-	}
-}
-
-func TestNothingOfChildAbuseIsKept(t *testing.T) {
-	for _, report := range []string{
-		"From: a@example.net\nSubject: CSAM at http://192.0.2.7/\n\nhttp://192.0.2.7/x",
-		`{"xarf_version":"4.0.0","source_identifier":"192.0.2.7","type":"csem","url":"http://192.0.2.7/x"}`,
-	} {
-		if r, _ := Read([]byte(report), today()); r.Kind != ChildAbuse || r.Text+r.Subject != "" || len(r.Mentions) != 1 {
-			t.Errorf("%+v", r)
 		}
 	}
 }

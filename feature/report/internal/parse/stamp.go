@@ -1,102 +1,136 @@
 package parse
 
 import (
+	"cmp"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 )
 
-// stamp is a time in a report.
+// stamp is a time in a report, or a range such as 10:00-10:05.
 type stamp struct {
-	at    time.Time
-	zoned bool // else it is given as if it were UTC
+	first, last time.Time
+	zoned       bool // else it is given as if it were UTC
 }
 
-// Names of zones other than UTC count as no zone: CST is in America and in China, and programs write PST in summer, too.
 const (
-	zonePattern  = `(?:\s?(?:UTC|GMT)?(?P<offset>[+-]\d\d:?\d\d)\b|\s?(?P<utc>Z|UTC?|GMT)(?:$|[^\w+-]))?`
-	clockPattern = `(?P<hour>\d\d?):(?P<minute>\d\d)(?::(?P<second>\d\d)(?:[.,]\d+)?)?`
-	monthPattern = `(?P<month>Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)`
+	clockPattern = `(?P<hour>\d\d?):(?P<minute>\d\d)(?::(?P<second>\d\d)(?:[.,]\d+)?)?(?: ?(?P<half>[AaPp])\.?[Mm]\b\.?)?`
+	monthPattern = `(?P<month>Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)[a-z]*`
 )
 
-// Dates that have only numbers are read only with the year first, because 03/04 can be in March or in April.
+// Dates that have only numbers are exact only with the year first, because 03/04 can be in March or in April.
 var (
-	isoStamp    = regexp.MustCompile(`\b(?P<year>\d{4})[-/](?P<month>\d\d)[-/](?P<day>\d\d)[T ]+` + clockPattern + zonePattern)
-	mailStamp   = regexp.MustCompile(`\b(?P<day>\d\d?)[ /-]` + monthPattern + `[ /-](?P<year>\d{4})[ :]+` + clockPattern + zonePattern)
-	syslogStamp = regexp.MustCompile(`\b` + monthPattern + ` +(?P<day>\d\d?) ` + clockPattern + `(?: (?P<year>20\d\d)\b)?` + zonePattern)
-	// statedZone finds sentences such as "Local timezone is +0100" and "all times are in UTC".
-	statedZone = regexp.MustCompile(`(?i)(?:time ?zone|times?(?:tamps)? (?:is|are))[ :=]*(?:is |in )?\(?` + zonePattern)
+	isoStamp    = regexp.MustCompile(`\b(?P<year>\d{4})[-/](?P<month>\d\d)[-/](?P<day>\d\d)[T ,]+(?:at )?` + clockPattern)
+	mailStamp   = regexp.MustCompile(`\b(?P<day>\d\d?)[ /-]` + monthPattern + `[ /-](?P<year>\d{4})[ :,]+(?:at )?` + clockPattern)
+	usStamp     = regexp.MustCompile(`\b` + monthPattern + ` +(?P<day>\d\d?),? (?P<year>\d{4})[ ,]+(?:at )?` + clockPattern)
+	syslogStamp = regexp.MustCompile(`\b` + monthPattern + ` +(?P<day>\d\d?) ` + clockPattern +
+		`(?:(?P<zone> [A-Z]{3,4}| [+-]\d{4})? (?P<year>20\d\d)(?:$|[^\w:.]|\.\s))?`)
+	rangeEnd       = regexp.MustCompile(`^ ?(?:-|–|to|until|and) ?` + clockPattern)
+	dayWithoutYear = regexp.MustCompile(`\b(?:` + monthPattern + ` +(\d\d?)(?:st|nd|rd|th)?|(\d\d?)(?:st|nd|rd|th)? ` + monthPattern + `)\b`)
+	anyDate        = regexp.MustCompile(`\b(?:(20\d\d)[-/.](\d\d?)[-/.](\d\d?)|` +
+		`(\d\d?|[A-Z][a-z]{2,8})(?:st|nd|rd|th)?[-/. ]+(\d\d?|\pL{3,9})(?:st|nd|rd|th)?[-/., ]+(20\d\d)\b)`)
 )
 
-// groups returns the named groups of the first match, nil if there is none.
-func groups(pattern *regexp.Regexp, s string) map[string]string {
-	match := pattern.FindStringSubmatch(s)
-	if match == nil {
-		return nil
+// groups returns the named groups of the first match, nil if there is none, and the text after it.
+func groups(pattern *regexp.Regexp, s string) (named map[string]string, rest string) {
+	at := pattern.FindStringSubmatchIndex(s)
+	if at == nil {
+		return nil, s
 	}
-	named := map[string]string{}
+	named = map[string]string{}
 	for i, name := range pattern.SubexpNames() {
-		named[name] = match[i]
+		if at[2*i] >= 0 {
+			named[name] = s[at[2*i]:at[2*i+1]]
+		}
 	}
-	if rest := s[strings.Index(s, match[0])+len(match[0]):]; twelveHours.MatchString(rest) {
-		return nil
-	}
-	return named
+	return named, s[at[1]:]
 }
 
-var twelveHours = regexp.MustCompile(`(?i)^ ?[ap]\.?m\b`)
-
-// offsetOf returns the offset of the zone that a match of zonePattern has.
-func offsetOf(g map[string]string) (offset time.Duration, known bool) {
-	if g["offset"] == "" {
-		return 0, g["utc"] != ""
+// monthOf reads the number or the English name of a month; 0 if it is neither.
+func monthOf(s string) time.Month {
+	if named, err := time.Parse("Jan", s[:min(len(s), 3)]); err == nil {
+		return named.Month()
 	}
-	t, err := time.Parse("-0700", strings.ReplaceAll(g["offset"], ":", ""))
-	_, seconds := t.Zone()
-	return time.Duration(seconds) * time.Second, err == nil
+	return time.Month(number(s))
 }
 
-// stampIn returns the first time in a line. One without a year is the last such time before now, give or take a day.
-func stampIn(line string, now time.Time) (s stamp, found bool) {
-	for _, pattern := range []*regexp.Regexp{isoStamp, mailStamp, syslogStamp} {
-		g := groups(pattern, line)
+func timeOfDay(g map[string]string) time.Duration {
+	hour := number(g["hour"])
+	switch g["half"] {
+	case "A", "a":
+		hour %= 12
+	case "P", "p":
+		hour = hour%12 + 12
+	}
+	return time.Duration(hour*3600+number(g["minute"])*60+number(g["second"])) * time.Second
+}
+
+// stampIn returns the first time in a line. One without a year is the last such time before now, give or take a day. One without a zone
+// is in the stated zone.
+func stampIn(line string, now time.Time, stated zone) (s stamp, found bool) {
+	if !strings.Contains(line, ":") {
+		return s, false
+	}
+	for _, pattern := range []*regexp.Regexp{isoStamp, mailStamp, usStamp, syslogStamp} {
+		g, rest := groups(pattern, line)
 		if g == nil {
 			continue
 		}
-		number := func(name string) int { n, _ := strconv.Atoi(g[name]); return n } // 0 if it is missing
-		month := time.Month(number("month"))
-		if named, err := time.Parse("Jan", g["month"]); err == nil {
-			month = named.Month()
-		}
-		in := func(year int) time.Time {
-			return time.Date(year, month, number("day"), number("hour"), number("minute"), number("second"), 0, time.UTC)
-		}
-		if s.at = in(number("year")); g["year"] == "" {
+		month, day := monthOf(g["month"]), number(g["day"])
+		in := func(year int) time.Time { return time.Date(year, month, day, 0, 0, 0, 0, time.UTC).Add(timeOfDay(g)) }
+		at := in(number(g["year"]))
+		if g["year"] == "" {
 			latest := now.AddDate(0, 0, 1)
-			if s.at = in(latest.Year()); s.at.After(latest) {
-				s.at = in(latest.Year() - 1)
+			if at = in(latest.Year()); at.After(latest) {
+				at = in(latest.Year() - 1)
 			}
 		}
-		if s.at.Month() != month || s.at.Day() != number("day") || s.at.Minute() != number("minute") {
+		if at.Month() != month || at.Day() != day || at.Minute() != number(g["minute"]) {
 			return stamp{}, false
 		}
-		offset, zoned := offsetOf(g)
-		return stamp{s.at.Add(-offset), zoned}, true
+		length, z := afterClock(g, cmp.Or(g["zone"], rest))
+		z = cmp.Or(z, stated)
+		return stamp{first: at.Add(-z.offset), last: at.Add(length - z.offset), zoned: z.known}, true
 	}
 	return stamp{}, false
 }
 
-// zoneStatedIn returns the zone that a text names for its times, unless it names none or several.
-func zoneStatedIn(text string) (offset time.Duration, stated bool) {
-	for line := range strings.Lines(text) {
-		one, known := offsetOf(groups(statedZone, line))
-		if known && stated && one != offset {
-			return 0, false
-		}
-		if known {
-			offset, stated = one, true
+// afterClock reads the end of a range and the zone, which may follow a time of day.
+func afterClock(begin map[string]string, rest string) (length time.Duration, z zone) {
+	z = zoneAt(rest)
+	end, rest := groups(rangeEnd, rest)
+	mayBeOffset := z.known && end["second"] == ""
+	if end == nil || mayBeOffset && begin["second"] != "" {
+		return 0, z
+	}
+	z = zoneAt(rest)
+	z.written = z.written || mayBeOffset // 09:00-10:00 is a range or a time in Hawaii; an unknown zone covers both
+	const day = 24 * time.Hour
+	return (timeOfDay(end) - timeOfDay(begin) + day) % day, z
+}
+
+// earliestDateIn returns the earliest day that a date in a text can mean; zero if it has no date.
+func earliestDateIn(text string, now time.Time) (earliest time.Time) {
+	for _, m := range anyDate.FindAllStringSubmatch(text, -1) {
+		for _, date := range [][3]string{{m[1], m[2], m[3]}, {m[6], m[4], m[5]}, {m[6], m[5], m[4]}} {
+			month, day := monthOf(date[1]), number(date[2])
+			if month <= time.December && day >= 1 && day <= 31 { // a month in another language counts as January
+				earliest = earlier(earliest, time.Date(number(date[0]), max(month, time.January), day, 0, 0, 0, 0, time.UTC))
+			}
 		}
 	}
-	return offset, stated
+	for _, m := range dayWithoutYear.FindAllStringSubmatch(anyDate.ReplaceAllString(text, ""), -1) {
+		if s, found := stampIn(m[1]+m[4]+" "+m[2]+m[3]+" 00:00", now, zone{}); found {
+			earliest = earlier(earliest, s.first)
+		}
+	}
+	return earliest
+}
+
+// earlier returns the earlier of two times. A zero time counts as missing.
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
 }

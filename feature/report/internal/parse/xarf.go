@@ -56,18 +56,19 @@ func readXARF(data []byte) (r Report, ok bool) {
 	default:
 		return r, false
 	}
-	if r.Kind = kindNamed(strings.ToLower(strings.ReplaceAll(x.Type, "_", ""))); x.Category == "copyright" {
+	if r.Kind = kindNamed(x.Type); x.Category == "copyright" {
 		r.Kind = Copyright
 	}
 	if port, err := strconv.ParseUint(fmt.Sprint(x.Port), 10, 16); err == nil {
 		r.Port = uint16(port)
 	}
 	r.Subject = cmp.Or(x.Type, x.Category)
-	r.Text = asUTF8([]byte(strings.TrimSpace(x.URL + "\n" + x.Description)))
+	r.Text, r.Cut = beginning([]byte(strings.TrimSpace(x.URL + "\n" + x.Description)))
+	r.Pages, r.kindInField, r.EarliestDate = []string{x.URL}, true, earliestDateIn(short(x.Timestamp), time.Time{})
 	if a, err := netip.ParseAddr(strings.TrimSpace(x.Source)); err == nil {
-		m := Mention{Address: a.Unmap().WithZone("")}
+		m := Mention{Address: a.Unmap().WithZone(""), InField: true}
 		for _, written := range []string{x.FirstSeen, x.Timestamp} {
-			if s, found := stampIn(written, time.Time{}); found {
+			if s, found := stampIn(short(written), time.Time{}, zone{}); found {
 				m.add(s)
 			}
 		}

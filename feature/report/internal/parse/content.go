@@ -1,0 +1,119 @@
+package parse
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/emersion/go-message/mail"
+)
+
+// report returns what the parts of a mail claim together.
+func (c *content) report(subject string, now time.Time) Report {
+	body := c.limited(c.body())
+	all := tables{now: now, stated: zoneStatedIn(body), headings: map[int]*table{}}
+	prose := all.read(subject, body)
+	for _, f := range c.files {
+		rest, cutBefore := f.text, all.Cut
+		if len(prose) <= maxText {
+			rest = all.read(subject+" "+f.name, f.text)
+			prose, body = prose+"\n\n"+rest, body+"\n\n"+rest
+		}
+		if rest != "" && len(prose) > maxText || all.Cut && (!cutBefore || all.rows >= maxRows) {
+			c.attachments[f.attachment].Unread = tooLarge
+		}
+	}
+	prose, body = c.limited(prose), c.limited(body)
+	var r Report
+	switch {
+	case c.xarf != nil:
+		r = *c.xarf
+		body = cmp.Or(r.Text, body)
+	case c.feedback != nil:
+		r = readARF(c.feedback, c.enclosed, readPlain("", prose, now).Mentions)
+	default:
+		r = readPlain(subject, prose, now)
+		if all.rows > 0 { // the text around a table is the sender's standard text
+			r.Kind = kindIn(subject)
+		}
+		if c.inner != nil && c.isForward(&r, all.rows) {
+			return c.forwarded(&r, now)
+		}
+		r.addOrigin(c.enclosed)
+	}
+	all.addTo(&r)
+	r.Text, r.Subject = body, cmp.Or(subject, r.Subject)
+	r.NamesChildAbuse = c.inner != nil && children.MatchString(asUTF8([]byte(c.inner.body())))
+	r.Attachments, r.Cut, r.Incomplete = c.attachments, r.Cut || c.cut, c.incomplete
+	return r
+}
+
+func (c *content) body() string { return cmp.Or(strings.TrimSpace(c.text.String()), c.html.String()) }
+
+func (c *content) limited(s string) string {
+	s, cut := beginning([]byte(s))
+	c.cut = c.cut || cut
+	return s
+}
+
+var forwardSubject = regexp.MustCompile(`(?i)^\W*(?:fwd?|wg):`)
+
+// isForward reports whether the enclosed mail is a report that somebody passes on, rather than the spam that the writer complains about.
+func (c *content) isForward(outer *Report, rows int) bool {
+	if rows > 0 || outer.kindInField || len(outer.Mentions) > 0 && !forwardSubject.MatchString(outer.Subject) {
+		return false
+	}
+	return c.inner.feedback != nil || c.inner.xarf != nil || outer.Kind != Mail && outer.Kind != Phishing
+}
+
+// forwarded reads the enclosed mail as the report. It may still be spam, so an address without a time or a field is doubtful.
+func (c *content) forwarded(outer *Report, now time.Time) Report {
+	r := c.inner.report("", now)
+	credible := r.kindInField
+	for i := range r.Mentions {
+		m := &r.Mentions[i]
+		m.Doubtful = m.Doubtful || m.First.IsZero() && !m.InField
+		credible = credible || !m.Doubtful
+	}
+	if !credible || r.Kind == Other && !r.kindInField {
+		r.Kind = outer.Kind
+	}
+	if !credible {
+		r.addOrigin(c.enclosed)
+	}
+	for _, m := range outer.Mentions {
+		r.merge(m)
+	}
+	r.Sent, _ = (&mail.Header{Header: c.inner.header}).Date() // zero if it is missing
+	r.Subject, r.Text = outer.Subject, c.limited(outer.Text+"\n\n"+r.Text)
+	r.Attachments, r.Ranges = append(r.Attachments, c.attachments...), append(r.Ranges, outer.Ranges...)
+	r.Cut, r.Incomplete = r.Cut || c.cut, r.Incomplete || c.incomplete
+	return r
+}
+
+var (
+	daemon        = regexp.MustCompile(`(?i)mailer.?daemon|post_?master|mail delivery|<>`)
+	bounceSubject = regexp.MustCompile(`(?i)undeliver|returned mail|failure notice|delivery (?:status|fail|notif)|not be deliv`)
+	awaySubject   = regexp.MustCompile(`(?i)^\W*(?:auto(?:matic|mated)?[ -]?(?:reply|response)|auto:|out of (?:the )?office|automatische antwort|abwesen)`)
+	quotedLine    = regexp.MustCompile(`(?m)^>.*`)
+)
+
+// automatic reports whether a mail is a bounce or an automatic reply. Programs that send reports set the same headers, so a reply counts
+// only if its own words name no address and no abuse.
+func (c *content) automatic(r *Report) bool {
+	if c.feedback != nil || c.xarf != nil {
+		return false
+	}
+	failed := bounceSubject.MatchString(r.Subject) || c.header.Has("X-Failed-Recipients")
+	if c.bounce || failed && daemon.MatchString(short(c.header.Get("From"))) {
+		return true
+	}
+	replied := strings.HasPrefix(strings.ToLower(c.header.Get("Auto-Submitted")), "auto-replied") || c.header.Has("X-Autoreply")
+	answer := c.header.Has("In-Reply-To") || strings.HasPrefix(strings.ToLower(r.Subject), "re:")
+	if isReply := awaySubject.MatchString(r.Subject) || replied && answer; !isReply {
+		return false
+	}
+	own := withoutFooter(quotedLine.ReplaceAllString(r.Text, ""))
+	return !r.Table && !r.Incomplete && !r.Cut && len(addressesIn(own)) == 0 && len(kindsIn(own)) == 0
+}

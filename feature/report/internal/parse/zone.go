@@ -1,0 +1,67 @@
+package parse
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// zone is what a report says about the zone of a time.
+type zone struct {
+	offset  time.Duration
+	written bool // the report names a zone, which may be ambiguous
+	known   bool
+}
+
+var (
+	zoneOffset = regexp.MustCompile(`^ *\(?(?:(?i:UTC|GMT) ?([+-]) ?(\d\d?)|([+-])(\d\d))(?::?(\d\d))?\b`)
+	zoneName   = regexp.MustCompile(`^ *[(\[]?(Z|(?i:UTC|GMT)|MSK|MES?Z|[A-Z]{1,4}T|(?i:local))\b`)
+	// zoneLabel precedes the zone in "Local timezone is +0100", "all times are in UTC" and "Time (UTC)".
+	zoneLabel = regexp.MustCompile(`(?i)(?:time ?zone|zeitzone|\b(?:time(?:stamp)?|date|log)s?|\bzeit\w*|seen)[ :=_]*(?:(?:is|are|in) )*`)
+)
+
+func number(digits string) int {
+	n, _ := strconv.Atoi(digits) // 0 if it is missing
+	return n
+}
+
+// zoneAt reads the zone at the beginning of s. Most names stay unknown: CST is in America and in China, and programs write PST in summer.
+func zoneAt(s string) zone {
+	s = s[:min(len(s), 32)]
+	if m := zoneOffset.FindStringSubmatch(s); m != nil {
+		hours, minutes := number(m[2]+m[4]), number(m[5])
+		if hours > 14 || minutes > 45 || minutes%15 != 0 {
+			return zone{written: true}
+		}
+		offset := time.Duration(hours*60+minutes) * time.Minute
+		if m[1]+m[3] == "-" {
+			offset = -offset
+		}
+		return zone{offset: offset, written: true, known: true}
+	}
+	m := zoneName.FindStringSubmatch(s)
+	if m == nil || m[1] == "GET" || m[1] == "POST" {
+		return zone{}
+	}
+	hours, known := map[string]int{
+		"Z": 0, "UT": 0, "UTC": 0, "GMT": 0, "CET": 1, "MEZ": 1, "CEST": 2, "MESZ": 2, "EET": 2, "EEST": 3, "MSK": 3, "HKT": 8, "SGT": 8,
+		"JST": 9, "KST": 9, "EDT": -4, "MDT": -6, "PDT": -7,
+	}[strings.ToUpper(m[1])]
+	return zone{offset: time.Duration(hours) * time.Hour, written: true, known: known}
+}
+
+// zoneStatedIn returns the zone that a text names for its times. It is unknown if the text names several.
+func zoneStatedIn(text string) (stated zone) {
+	for _, at := range zoneLabel.FindAllStringIndex(text, -1) {
+		z := zoneAt(text[at[1]:])
+		if !z.written {
+			continue
+		}
+		if stated.written && z != stated {
+			return zone{written: true}
+		}
+		stated = z
+	}
+	return stated
+}
