@@ -8,11 +8,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/text"
 )
 
 // clockError is how wrong the clock of a reporter may be. If an address changed hands that near to a report's time, a person decides.
@@ -49,31 +47,6 @@ func (r *registry) upToDate(address netip.Addr) bool {
 	return maps.Equal(now, recorded)
 }
 
-// claimOf returns the only claim of a report about an address of the fleet. If there is none, the finding says why.
-func (r *registry) claimOf(mentions []parse.Mention) (claim, *record.Finding) {
-	var ours []parse.Mention
-	var names []string
-	for _, m := range mentions {
-		if r.everOurs(m.Address) {
-			ours, names = append(ours, m), append(names, m.Address.String())
-		}
-	}
-	switch {
-	case len(mentions) == 0:
-		return claim{}, &record.Finding{Result: record.Unclear, Why: "it names no address"}
-	case len(ours) == 0:
-		return claim{}, &record.Finding{Result: record.NotOurs, Why: "no VM has had an address that it names"}
-	case len(ours) > 1:
-		return claim{}, &record.Finding{Result: record.Unclear, Why: "it names several of our addresses: " + text.FirstFew(names, 5, ", ")}
-	case ours[0].First.IsZero():
-		return claim{}, &record.Finding{Result: record.Unclear, Address: names[0], Why: "it names no time"}
-	case ours[0].NoZone:
-		why := fmt.Sprintf("it does not say in which zone %s is", ours[0].First.Format(time.DateTime))
-		return claim{}, &record.Finding{Result: record.Unclear, Address: names[0], Why: why}
-	}
-	return claim{address: ours[0].Address, first: ours[0].First, last: ours[0].Last}, nil
-}
-
 // everOurs reports whether a VM or a node has ever had an address. Private addresses do not count: in a report, they belong to the
 // reporter's own network.
 func (r *registry) everOurs(address netip.Addr) bool {
@@ -103,6 +76,8 @@ func (r *registry) holder(c claim, margin time.Duration) (f record.Finding, held
 		f.Result, f.Why = record.Unclear, "its time is in the future"
 	case node != "":
 		f.Result, f.Why = record.Unclear, fmt.Sprintf("this is an address of the node %s, whose VMs may share it", node)
+	case c.vague && (len(periods) != 1 || c.first.Before(progress.Since) || c.first.Before(periods[0].At) || !periods[0].Includes(c.last)):
+		f.Result, f.Why = record.Unclear, "it names no time or no zone, and no single VM and owner is known for every time that it could mean"
 	case len(periods) > 1:
 		f.Result, f.Why = record.Unclear, "several VMs or owners had the address at about that time"
 	case c.first.Before(progress.Since) || len(periods) == 1 && periods[0].Earlier && c.first.Before(periods[0].At):

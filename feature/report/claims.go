@@ -1,0 +1,148 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature/report/internal/parse"
+	"github.com/palisade/palisade/feature/report/internal/record"
+	"github.com/palisade/palisade/internal/text"
+)
+
+const (
+	// lookBack is how long before its mail the abuse may have been, if a report names no time. Some reporters send weekly summaries.
+	lookBack = 7 * 24 * time.Hour
+	// Zones reach from UTC+14 to UTC-12.
+	zonesAhead, zonesBehind = 14 * time.Hour, 12 * time.Hour
+)
+
+// reading is what a report says about one of our addresses, or why it has no claim.
+type reading struct {
+	claim   claim
+	finding *record.Finding // non-nil: there is no claim to check
+	kind    parse.Kind
+	text    string // for a table: its heading and the rows of this address
+}
+
+// readingsOf returns at least one reading. Only a table has several, in the order of its rows.
+func (r *registry) readingsOf(read *parse.Report) []reading {
+	if read.Automatic {
+		return []reading{withoutClaim(read, record.Dismissed, "it is an automatic reply or a bounce")}
+	}
+	ours := slices.DeleteFunc(slices.Clone(read.Mentions), func(m parse.Mention) bool { return !r.everOurs(m.Address) })
+	switch {
+	case len(ours) == 0:
+		return []reading{r.withoutOurAddress(read)}
+	case read.Table:
+		return r.readingsOfTable(read, ours)
+	}
+	if slices.ContainsFunc(ours, inField) {
+		ours = slices.DeleteFunc(ours, func(m parse.Mention) bool { return !m.InField && !m.Victim })
+	}
+	if len(ours) > 1 {
+		var names []string
+		for i := range ours {
+			names = append(names, ours[i].Address.String())
+		}
+		return []reading{withoutClaim(read, record.Unclear, "it names several of our addresses: "+text.FirstFew(names, 5, ", "))}
+	}
+	one := r.readingOf(read, &ours[0])
+	if why := whyIncomplete(read); why != "" {
+		one.finding = &record.Finding{Result: record.Unclear, Address: ours[0].Address.String(), Why: why}
+	}
+	return []reading{one}
+}
+
+func inField(m parse.Mention) bool { return m.InField }
+
+func withoutClaim(read *parse.Report, result, why string) reading {
+	return reading{kind: read.Kind, finding: &record.Finding{Result: result, Why: why}}
+}
+
+func (r *registry) readingsOfTable(read *parse.Report, ours []parse.Mention) (all []reading) {
+	for i := range ours {
+		all = append(all, r.readingOf(read, &ours[i]))
+	}
+	if why := cmp.Or(whyIncomplete(read), r.whyOurRange(read)); why != "" {
+		all = append(all, withoutClaim(read, record.Unclear, why))
+	}
+	return all
+}
+
+// withoutOurAddress says "not ours" only if the whole report was read and a field names the offender.
+func (r *registry) withoutOurAddress(read *parse.Report) reading {
+	switch why := cmp.Or(whyIncomplete(read), r.whyOurRange(read)); {
+	case why != "":
+		return withoutClaim(read, record.Unclear, why)
+	case len(read.Mentions) == 0:
+		return withoutClaim(read, record.Unclear, "it names no address")
+	case !slices.ContainsFunc(read.Mentions, inField):
+		return withoutClaim(read, record.Unclear, "it names none of our addresses, but no field says who the offender is")
+	}
+	return withoutClaim(read, record.NotOurs, "no VM has had an address that it names")
+}
+
+func whyIncomplete(read *parse.Report) string {
+	switch {
+	case read.Cut:
+		return "it exceeds a limit, so a part of it was not read"
+	case read.Incomplete:
+		return "a part of it could not be read and may name our addresses"
+	}
+	return ""
+}
+
+func (r *registry) whyOurRange(read *parse.Report) string {
+	for _, p := range read.Ranges {
+		if r.view.Private(p) {
+			continue
+		}
+		ours := len(r.history.Had(p)) > 0
+		for n := range r.view.Members() {
+			ours = ours || slices.ContainsFunc(n.Addresses, p.Contains)
+		}
+		if ours {
+			return fmt.Sprintf("it names the range %s, which contains addresses of ours", p)
+		}
+	}
+	return ""
+}
+
+func (r *registry) readingOf(read *parse.Report, m *parse.Mention) reading {
+	out := reading{kind: read.Kind, text: m.Rows}
+	if m.Kind != "" && m.Kind != parse.Other && read.Kind != parse.ChildAbuse {
+		out.kind = m.Kind
+	}
+	var why string
+	switch {
+	case m.Victim:
+		why = "our address appears as the destination, so it may be the victim"
+	case m.Doubtful:
+		why = "our address appears only in an enclosed mail, which does not show that it is the source"
+	case !m.InField && slices.ContainsFunc(read.Mentions, inField):
+		why = "it mentions our address, but names another one as the offender"
+	case !m.InField && m.First.IsZero() && out.kind == parse.Other:
+		why = "it names neither a time nor a kind of abuse, so it may not be a report"
+	default:
+		out.claim = r.claimFor(read, m)
+		return out
+	}
+	out.finding = &record.Finding{Result: record.Unclear, Address: m.Address.String(), Why: why}
+	return out
+}
+
+// claimFor widens a missing time or zone to every time that could be meant.
+func (r *registry) claimFor(read *parse.Report, m *parse.Mention) claim {
+	c := claim{address: m.Address, first: m.First, last: m.Last, port: cmp.Or(m.Port, read.Port)}
+	earliest := func(times ...time.Time) time.Time { return slices.MinFunc(times, time.Time.Compare) }
+	switch {
+	case m.First.IsZero():
+		sent := earliest(cmp.Or(read.Sent, r.now), r.now)
+		c.first, c.last, c.vague = earliest(sent.Add(-lookBack), cmp.Or(read.EarliestDate, r.now).Add(-zonesAhead)), r.now, true
+	case m.NoZone && !m.Last.Add(-zonesAhead).After(r.now): // else it is in the future in every zone, which holder refuses
+		c.first, c.last, c.vague = m.First.Add(-zonesAhead), earliest(m.Last.Add(zonesBehind), r.now), true
+	}
+	return c
+}

@@ -1,0 +1,99 @@
+package report
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/report/internal/parse"
+	"github.com/palisade/palisade/feature/tenancy"
+	"github.com/palisade/palisade/httpapi/apitest"
+)
+
+// registryOfThree has had vm-N at 192.0.2.N for a month, but vm-3 was sold five hours ago.
+func registryOfThree(t *testing.T, now time.Time) *registry {
+	fleet, since := apitest.New(t), now.AddDate(0, -1, 0)
+	fleet.Form()
+	var history []tenancy.Change
+	for n := range uint64(3) {
+		id, address := fmt.Sprint("vm-", n+1), fmt.Sprint("192.0.2.", n+1)
+		fleet.RunVM(id, id, "n1", address)
+		history = append(history, tenancy.Change{VM: id, At: since, Index: n, Addresses: []netip.Prefix{single(netip.MustParseAddr(address))}})
+	}
+	sale := history[2]
+	sale.Owner, sale.At, sale.Index = "buyer", now.Add(-5*time.Hour), 3
+	fleet.Apply(feature.PutObject(tenancy.Object, "1", append(history, sale), 0))
+	fleet.Apply(feature.PutObject(tenancy.ProgressObject, tenancy.ProgressID, tenancy.Progress{Since: since}, 0))
+	return &registry{view: fleet.View(), history: new(tenancy.Reader).Read(fleet.View()), now: now}
+}
+
+func TestReadings(t *testing.T) {
+	r := registryOfThree(t, time.Date(2027, 1, 2, 12, 0, 0, 0, time.UTC))
+	const (
+		at    = "2027-01-02T11:00:00Z "
+		from  = "From: a@example.net\n"
+		parts = from + "Content-Type: multipart/mixed; boundary=b\n\n--b\n\n"
+		pdf   = "\n--b\nContent-Type: application/pdf\n\n%PDF-1.4\n--b--"
+		hop   = "\n--b\nContent-Type: message/feedback-report\n\nFeedback-Type: abuse\n\n--b\nContent-Type: message/rfc822\n\n" +
+			"Received: from mx.example.net ([%s]) by store.example.net; Sat, 2 Jan 2027 11:00:00 +0000\n\nBuy.\n--b--"
+		victim  = "unclear: our address appears as the destination"
+		noField = "unclear: it names none of our addresses"
+		vague   = "unclear: it names no time or no zone"
+	)
+	for _, c := range []struct{ text, want string }{
+		{at + "IP 192.0.2.1.4011 > 198.51.100.9.27015: UDP", "vm-1 port 27015"},
+		{at + "IP 198.51.100.9.4011 > 192.0.2.1.27015: UDP", victim},
+		{at + "SRC=198.51.100.9 DST=192.0.2.1", victim},
+		{at + "198.51.100.9 4011 192.0.2.1 22", victim},
+		{"There is a DDoS on 192.0.2.1", victim},
+		{"My server 192.0.2.1 is slow", victim},
+		{"Your server 192.0.2.1 is under attack", victim},
+		{"198.51.100.9 attacked your server 192.0.2.1", victim},
+		{"Please set the reverse name of 192.0.2.1", "unclear: it names neither a time nor"},
+		{"src_ip,dst_ip\n198.51.100.9,192.0.2.1", victim},
+		{at + "we list 192.0.2.0/27", "unclear: it names the range 192.0.2.0/27"},
+		{at + "we list 192.0.2.1 - 192.0.2.30", "unclear: it names the range 192.0.2.0/27"},
+		{at + "you host shop.example, says 198.51.100.53", noField},
+		{parts + fmt.Sprintf(hop, "198.51.100.9"), noField},
+		{parts + fmt.Sprintf(hop, "192.0.2.1"), "unclear: our address appears only in an enclosed mail"},
+		{parts + "Mail from 192.0.2.1" + fmt.Sprintf(hop, "198.51.100.9"), "vm-1"},
+		{"Source IP: 198.51.100.9", "not_ours"},
+		{"Source IP: 198.51.100.9\nSeen: 192.0.2.1", "unclear: it mentions our address"},
+		{parts + "Source IP: 198.51.100.9" + pdf, "unclear: a part of it could not be read"},
+		{parts + "ip,dst_port\n192.0.2.2,23\n198.51.100.9,1\n192.0.2.1,22\n192.0.2.2,23" + pdf, "vm-2 port 23; vm-1 port 22; unclear: a part"},
+		{"spam from 192.0.2.1", "vm-1"},
+		{"spam from 192.0.2.3", vague},
+		{"spam from 192.0.2.1 on 03/04/2026", vague},
+		{"spam from 192.0.2.1 on March 4", vague},
+		{from + "Date: 1 Nov 2026 10:00 +0000\n\nspam from 192.0.2.1", vague},
+		{"2027-01-02 19:00 CST 192.0.2.1", "vm-1"},
+		{"2027-01-02 19:00 CST 192.0.2.3", vague},
+		{"2027-01-09 19:00 192.0.2.1", "unclear: its time is in the future"},
+		{from + "Subject: Out of office\n\nBack on Monday.\n> spam from 192.0.2.1", "dismissed"},
+		{"From: MAILER-DAEMON@example.net\nSubject: Undelivered mail\n\n192.0.2.1 said no", "dismissed"},
+		{from + "Return-Path: <>\nAuto-Submitted: auto-replied\nSubject: Re: abuse\n\n" + at + "sshd: from 192.0.2.1", "vm-1"},
+	} {
+		read, err := parse.Read([]byte(c.text), r.now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var results []string
+		for _, one := range r.readingsOf(&read) {
+			if one.finding == nil {
+				f, _ := r.holder(one.claim, clockError)
+				one.finding = &f
+			}
+			if f := one.finding; f.Result == "" {
+				results = append(results, fmt.Sprint(f.VM, " port ", one.claim.port))
+			} else {
+				results = append(results, f.Result+": "+f.Why)
+			}
+		}
+		if got := strings.Join(results, "; "); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%q:\n%s, want\n%s", c.text, got, c.want)
+		}
+	}
+}
