@@ -4,6 +4,7 @@ package notify
 // instead, and say where to read more.
 func russianProblems() map[string]string {
 	return map[string]string{
+		"report_urgent":         "срочная жалоба ждёт администратора",
 		"reports_waiting":       "жалобы ждут решения",
 		"app_certificate":       "приложению не выдан сертификат",
 		"app_crashing":          "приложение падает снова и снова",

@@ -40,6 +40,7 @@ func (d *desk) routes() []httpapi.Route {
 		}, d.add),
 		httpapi.Get("/v1/reports", "list-reports", "List abuse reports, the newest first", httpapi.ScopeOperator, list),
 		httpapi.Get("/v1/reports/{id}", "get-report", "Show an abuse report with its text", httpapi.ScopeOperator, show, wire.CodeNotFound),
+		originalRoute(),
 		httpapi.Handle(post("/v1/reports/{id}/assign", "assign-report", "Say which address and time a report is about, and check it"), assign),
 		httpapi.Handle(post("/v1/reports/{id}/dismiss", "dismiss-report", "Say that nothing has to be done about a report"), dismiss),
 		httpapi.Handle(post("/v1/incidents/{id}/confirm", "confirm-case", "Confirm a case that no measurement has confirmed: its policy follows"),
@@ -60,7 +61,7 @@ func (d *desk) routes() []httpapi.Route {
 // takenReport is the answer to a new report.
 type takenReport struct {
 	ID     string              `json:"id"`
-	Report *record.AbuseReport `json:"report,omitempty" doc:"Missing for the scope reporter, which must not learn who has an address"`
+	Report *record.AbuseReport `json:"report,omitempty" doc:"Of a table, the report about its first address. Missing for the scope reporter, which must not learn who has an address"`
 }
 
 // leaderOf returns the leader, if the fleet can take reports now.
@@ -142,6 +143,9 @@ func decide(ctx context.Context, f httpapi.Fleet, q decision) (out *feature.Outp
 	copies, err := find(ctx, f, q.ID)
 	q.By = f.Caller(ctx)
 	for _, r := range copies {
+		if refused := adminsOnly(ctx, f, kindOfCase(r.Kind)); refused != nil {
+			return nil, refused
+		}
 		q.Origin = r.origin
 		answer, err := httpapi.AskOneFor(ctx, f, askTimeout+fileTimeout, askDecide, q, r.holder)
 		switch {
@@ -153,6 +157,14 @@ func decide(ctx context.Context, f httpapi.Fleet, q decision) (out *feature.Outp
 		out = &feature.Output[record.AbuseReport]{Body: *answer.Report}
 	}
 	return out, err
+}
+
+// adminsOnly refuses a decision about child abuse by somebody who can't read the notice.
+func adminsOnly(ctx context.Context, f httpapi.Fleet, kind string) *wire.Problem {
+	if kind != kindOfCase(string(parse.ChildAbuse)) {
+		return nil
+	}
+	return f.Needs(ctx, httpapi.ScopeAdmin, "to decide about a notice of child abuse")
 }
 
 type caseInput struct {
@@ -179,7 +191,9 @@ func changeCase(change func(i *incident.Incident, by string)) func(context.Conte
 			return nil, httpapi.Refuse(wire.CodeNotFound, "there is no incident %s", httpapi.Echo(in.ID))
 		}
 		i, _ := feature.ReadObject[incident.Incident](o)
-		switch {
+		switch refused := adminsOnly(ctx, f, i.Kind); {
+		case refused != nil:
+			return nil, refused
 		case i.Case == nil:
 			return nil, httpapi.Refuse(wire.CodeConflict, "this incident was measured, not reported; it ends by itself")
 		case f.Answered(ctx, in.Key):

@@ -20,7 +20,29 @@ type listInput struct {
 	Result  string `query:"result" enum:"confirmed,not_seen,not_measurable,not_ours,former_owner,unclear,dismissed" doc:"Only reports with this result"`
 	Case    string `query:"case" maxLength:"255" doc:"Only the reports of this incident"`
 	Account string `query:"account" maxLength:"255" doc:"Only reports about VMs that this account had at that time"`
+	Waiting bool   `query:"waiting" doc:"Only reports that wait for a person, urgent ones first"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
+}
+
+func (q *listInput) selects(r *record.AbuseReport) bool {
+	if q.Waiting && !waits(r) {
+		return false
+	}
+	return cmp.Or(q.Result, r.Result) == r.Result && cmp.Or(q.Case, r.Case) == r.Case && cmp.Or(q.Account, r.Owner) == r.Owner
+}
+
+// first sorts reports, and returns as many as were asked for.
+func (q *listInput) first(all []record.AbuseReport) []record.AbuseReport {
+	slices.SortFunc(all, func(a, b record.AbuseReport) int {
+		switch {
+		case q.Waiting && a.Urgent && !b.Urgent:
+			return -1
+		case q.Waiting && b.Urgent && !a.Urgent:
+			return 1
+		}
+		return cmp.Or(b.Received.Compare(a.Received), strings.Compare(a.ID, b.ID))
+	})
+	return append([]record.AbuseReport{}, all[:min(len(all), q.Limit)]...)
 }
 
 // reportList is the body of GET /v1/reports.
@@ -38,20 +60,13 @@ func (d *desk) List(dir *filestore.Dir, q listInput) *reportList {
 	view := d.node.View()
 	all, err := d.store.list(dir, func(r *record.AbuseReport) bool {
 		update(view, r)
-		return cmp.Or(q.Result, r.Result) == r.Result && cmp.Or(q.Case, r.Case) == r.Case && cmp.Or(q.Account, r.Owner) == r.Owner
+		return q.selects(r)
 	})
 	if err != nil {
 		d.node.Log.Warn("abuse reports can't be read", "err", err)
 		return nil
 	}
-	return &reportList{Items: newest(all, q.Limit), Total: len(all)}
-}
-
-func newest(all []record.AbuseReport, limit int) []record.AbuseReport {
-	slices.SortFunc(all, func(a, b record.AbuseReport) int {
-		return cmp.Or(b.Received.Compare(a.Received), strings.Compare(a.ID, b.ID))
-	})
-	return append([]record.AbuseReport{}, all[:min(len(all), limit)]...)
+	return &reportList{Items: q.first(all), Total: len(all)}
 }
 
 func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[reportList], error) {
@@ -60,14 +75,14 @@ func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[
 	for _, a := range answers.Of {
 		out.Total += a.Total
 		for _, r := range a.Items {
-			if listed[r.ID] {
+			if listed[r.ID] || !in.selects(&r) { // a node of an earlier release does not know all filters
 				out.Total--
 				continue
 			}
 			out.Items, listed[r.ID] = append(out.Items, r), true
 		}
 	}
-	out.Items = newest(out.Items, in.Limit)
+	out.Items = in.first(out.Items)
 	return &feature.Output[reportList]{Body: out}, nil
 }
 

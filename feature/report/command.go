@@ -25,6 +25,7 @@ type commands struct {
 		Add      addCmd      `cmd:"" help:"Hand in a report: a mail, XARF, or lines of a log. Ends with 75 if it should be tried again later."`
 		Ls       lsCmd       `cmd:"" aliases:"list" help:"List reports, the newest first."`
 		Show     showCmd     `cmd:"" help:"Show a report with its text."`
+		Save     saveCmd     `cmd:"" help:"Save a report as it came, with its attachments."`
 		Assign   assignCmd   `cmd:"" help:"Say which address and time an unclear report is about."`
 		Dismiss  dismissCmd  `cmd:"" help:"Say that nothing has to be done about a report."`
 		Confirm  confirmCmd  `cmd:"" help:"Confirm a case that no measurement has confirmed. The customer is told, and its policy follows."`
@@ -88,7 +89,7 @@ func (c *addCmd) read() ([]byte, error) {
 }
 
 func resultText(r *record.AbuseReport) string {
-	return strings.NewReplacer("not_measurable", "can't be measured", "not_ours", "not ours then", "_", " ").Replace(r.Result)
+	return strings.NewReplacer("not_measurable", "counts can't decide", "not_ours", "not ours then", "_", " ").Replace(r.Result)
 }
 
 func whom(r *record.AbuseReport) string {
@@ -109,6 +110,9 @@ func printReport(t feature.Terminal, r *record.AbuseReport) error {
 	if r.Result == record.Unclear {
 		next = "palisade report assign " + r.ID + " ADDRESS TIME, or palisade report dismiss " + r.ID
 	}
+	if r.Urgent {
+		next = "urgent: an admin reads it with palisade report save " + r.ID + " FILE"
+	}
 	var out strings.Builder
 	for _, line := range [][2]string{
 		{"report", r.ID}, {"from", r.Sender}, {"subject", r.Subject}, {"kind", r.Kind}, {"address", r.Address}, {"time", at}, {"VM", whom(r)},
@@ -122,6 +126,7 @@ func printReport(t feature.Terminal, r *record.AbuseReport) error {
 }
 
 type lsCmd struct {
+	Waiting bool   `help:"Only reports that wait for a person, urgent ones first."`
 	Result  string `enum:",confirmed,not_seen,not_measurable,not_ours,former_owner,unclear,dismissed" default:"" placeholder:"RESULT" help:"Only these: confirmed, not_seen, not_measurable, not_ours, former_owner, unclear or dismissed."`
 	Case    string `placeholder:"INCIDENT" help:"Only the reports of this case."`
 	Account string `help:"Only reports about VMs that this account had at that time."`
@@ -129,6 +134,9 @@ type lsCmd struct {
 
 func (c *lsCmd) Run(ctx context.Context, t feature.Terminal) error {
 	query := map[string]string{"result": c.Result, "case": c.Case, "account": c.Account, "limit": "1000"}
+	if c.Waiting {
+		query["waiting"] = "true"
+	}
 	return feature.Show(ctx, t, "/v1/reports", query, func(all *reportList) error {
 		var rows [][]string
 		for i := range all.Items {
@@ -153,11 +161,38 @@ type showCmd struct {
 
 func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return feature.Show(ctx, t, reportPath(c.ID), nil, func(r *record.WholeReport) error {
-		if err := printReport(t, &r.AbuseReport); err != nil || r.Text == "" {
+		if err := printReport(t, &r.AbuseReport); err != nil {
 			return err
 		}
-		return t.PrintText("\n> " + strings.ReplaceAll(strings.TrimSpace(r.Text), "\n", "\n> ") + "\n")
+		var out strings.Builder
+		line := func(name, value string) { fmt.Fprintf(&out, "%-11s %s\n", name, text.OneLine(value, ' ')) }
+		for _, a := range r.Attachments {
+			line("attachment", strings.TrimSuffix(fmt.Sprintf("%s, %d bytes; %s", cmp.Or(a.Name, a.Type), a.Bytes, a.Unread), "; "))
+		}
+		for _, note := range r.Notes {
+			line("note", note)
+		}
+		if r.Text != "" {
+			out.WriteString("\n> " + strings.ReplaceAll(strings.TrimSpace(r.Text), "\n", "\n> ") + "\n")
+		}
+		return t.PrintText(out.String())
 	})
+}
+
+type saveCmd struct {
+	ID   string `arg:"" help:"As in: palisade report ls"`
+	File string `arg:"" help:"The file to create, such as report.eml."`
+}
+
+func (c *saveCmd) Run(ctx context.Context, t feature.Terminal) error {
+	f, err := os.OpenFile(c.File, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(t.Download(ctx, reportPath(c.ID)+"/original", f), f.Close()); err != nil {
+		return errors.Join(err, os.Remove(c.File))
+	}
+	return nil
 }
 
 type assignCmd struct {

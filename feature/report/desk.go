@@ -1,17 +1,19 @@
 package report
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"net/netip"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/feature/tenancy"
@@ -24,24 +26,27 @@ import (
 
 // desk takes in the reports that come to this node, and keeps them.
 type desk struct {
-	node    feature.Node
-	store   *store
-	past    tenancy.Reader
-	senders *login.Limiter
-	turn    chan struct{} // one report is read at a time, so that a flood of them takes one core and little memory
+	node      feature.Node
+	store     *store
+	originals *originals
+	past      tenancy.Reader
+	senders   *login.Limiter
+	turn      chan struct{} // one report is read at a time, so that a flood of them takes one core and little memory
 }
 
 func newDesk(n feature.Node, s *store) *desk {
-	return &desk{node: n, store: s, senders: login.NewLimiter(time.Now), turn: make(chan struct{}, 1)}
+	return &desk{
+		node: n, store: s, originals: newOriginals(&n, s.limit), senders: login.NewLimiter(time.Now), turn: make(chan struct{}, 1),
+	}
 }
 
 // senderLimit is the rate of reports from one domain: 1,800 an hour, after a burst.
 func senderLimit() login.Limit { return login.Limit{Burst: 200, Every: 2 * time.Second} }
 
-// take reads a report, checks it, adds it to its case and stores it. The same report is taken only once. Errors are problems of the API.
+// take reads a mail or file, and stores it. It makes a report of it, or one for each of our addresses in a table, and returns the first.
+// The same mail is taken only once. Errors are problems of the API.
 func (d *desk) take(ctx context.Context, data []byte, leader string) (record.AbuseReport, error) {
-	sum := sha256.Sum256(data)
-	id := hex.EncodeToString(sum[:8])
+	id := idOf(data)
 	own, err := d.store.files.Own()
 	if err != nil {
 		return record.AbuseReport{}, err
@@ -58,25 +63,113 @@ func (d *desk) take(ctx context.Context, data []byte, leader string) (record.Abu
 		return record.AbuseReport{}, httpapi.Refuse(wire.CodeTooManyReports, "too many reports come from this sender; try again in %s",
 			wait.Round(time.Second)+time.Second)
 	}
-	r := record.AbuseReport{
-		ID: id, Node: d.node.ID, Received: d.node.Now().UTC(), Format: read.Format, Kind: string(read.Kind), Sender: read.Sender,
-		Subject: read.Subject,
-	}
 	holders, err := d.registry(ctx, read.Mentions)
+	if err != nil {
+		return record.AbuseReport{}, err
+	}
+	common, err := d.keepOriginal(id, data, &read)
+	if err != nil {
+		return record.AbuseReport{}, refusal(err)
+	}
+	var r record.WholeReport
+	// The first report has the id of the mail. It is stored last, so a mail that was taken only in part is read again.
+	for i, one := range slices.Backward(holders.readingsOf(&read)) {
+		r = reportOf(common, &one)
+		if i > 0 {
+			r.ID = id + "-" + idOf([]byte(r.Address + r.Why))[:8]
+		}
+		if known, _ := d.store.get(own, r.ID); known != nil { // add finds the same error
+			continue
+		}
+		if one.finding == nil {
+			if err := d.check(ctx, &r, examination{registry: holders, claim: one.claim, margin: clockError, leader: leader}); err != nil {
+				return r.AbuseReport, err
+			}
+		}
+		if err := d.store.add(own, &r); err != nil {
+			return r.AbuseReport, refusal(err)
+		}
+	}
+	return r.AbuseReport, nil
+}
+
+func idOf(data []byte) string {
+	sum := sha256.Sum256(data)
+	return hex.EncodeToString(sum[:8])
+}
+
+// refusal makes a mail server keep a mail for which there is no room.
+func refusal(err error) error {
+	if errors.Is(err, errFull) {
+		return httpapi.Refuse(wire.CodeNotReady, "%s", err)
+	}
+	return err
+}
+
+// keepOriginal stores what may be kept of a mail, and returns what all its reports have in common.
+func (d *desk) keepOriginal(id string, data []byte, read *parse.Report) (record.WholeReport, error) {
+	r := record.WholeReport{Text: read.Text, Pages: read.Pages, AbuseReport: record.AbuseReport{
+		ID: id, Original: id, Node: d.node.ID, Received: d.node.Now().UTC(), Format: read.Format, Sender: read.Sender, Subject: read.Subject,
+	}}
+	unread := false
+	for _, a := range read.Attachments {
+		r.Attachments, unread = append(r.Attachments, record.Attachment(a)), unread || a.Unread != ""
+	}
+	if read.Cut {
+		r.Notes = append(r.Notes, "It is too long, and was not read to its end.")
+	}
+	content := &original{Data: data}
+	switch {
+	case read.Kind == parse.ChildAbuse:
+		content = conceal(&r)
+	case read.NamesChildAbuse && unread:
+		r.Original, r.Notes = "", append(r.Notes, "It mentions child abuse, so the original with its files was not kept.")
+		return r, nil
+	case int64(len(data)) > d.store.limit/2:
+		r.Original, r.Notes = "", append(r.Notes, "The original was not kept, because it is too large for report.max_bytes.")
+		return r, nil
+	}
+	dir, err := d.originals.files.Own()
 	if err != nil {
 		return r, err
 	}
-	if c, none := holders.claimOf(read.Mentions); none != nil {
-		r.Finding = *none
-	} else if r.Finding, err = d.examine(ctx, r.Kind, examination{registry: holders, claim: c, margin: clockError, leader: leader, reporter: r.Sender}); err != nil {
-		return r, err
+	return r, d.originals.put(dir, id, content, d.store.neededOriginals)
+}
+
+// conceal turns a report into an urgent notice of child abuse. It takes out the stranger's words, and returns them as the original.
+func conceal(r *record.WholeReport) *original {
+	content := noticeText(r.Subject, r.Text)
+	r.Notes = append(r.Notes, "Only admins can download its text.")
+	if n := len(r.Attachments); n > 0 {
+		r.Notes = append(r.Notes, fmt.Sprintf("Attachments that were not kept: %d.", n))
 	}
-	if err := d.store.add(own, &r, read.Text); errors.Is(err, errFull) {
-		return r, httpapi.Refuse(wire.CodeNotReady, "%s", err)
-	} else if err != nil {
-		return r, err
+	r.Kind, r.Urgent = string(parse.ChildAbuse), true
+	r.Subject, r.Text, r.Attachments, r.Pages = "", "", nil, nil
+	return content
+}
+
+// reportOf returns the report for one reading of a mail.
+func reportOf(r record.WholeReport, one *reading) record.WholeReport {
+	if !r.Urgent {
+		r.Kind, r.Text = string(one.kind), cmp.Or(one.text, r.Text)
 	}
-	return r, nil
+	r.Address, r.Port = one.claim.address.String(), one.claim.port
+	if one.finding != nil {
+		r.Finding = *one.finding
+	}
+	return r
+}
+
+// check sets the finding of a report. A customer who writes about his own VM is usually its victim, so a person decides then.
+func (d *desk) check(ctx context.Context, r *record.WholeReport, e examination) (err error) {
+	if f, _ := e.holder(e.claim, e.margin); r.DecidedBy == "" && f.Owner != "" && customers.WritesFrom(e.view, f.Owner, r.Sender) {
+		r.Finding = f
+		r.Result, r.Why = record.Unclear, "its sender is the customer who had this address"
+		return nil
+	}
+	e.reporter, e.pages = r.Sender, r.Pages
+	r.Finding, err = d.examine(ctx, r.Kind, e)
+	return err
 }
 
 func valueOf(r *record.AbuseReport) record.AbuseReport {
@@ -105,80 +198,6 @@ func (d *desk) registry(ctx context.Context, mentions []parse.Mention) (*registr
 	return nil, httpapi.Refuse(wire.CodeNotReady, "the history of addresses is behind; try again")
 }
 
-// decision is what a person has decided about a report. Without an address, the report is dismissed.
-type decision struct {
-	ID, By, Leader string
-	Origin         string // the node that has taken the report; "": the one that is asked
-	Address        netip.Addr
-	At             time.Time
-	Kind           string // "": as the report says
-}
-
-// decided is the answer to a decision. Both fields are nil if the node does not have the report.
-type decided struct {
-	Report  *record.AbuseReport
-	Problem *wire.Problem
-}
-
-// askDecide has the node that keeps a report carry out a decision.
-const askDecide fsm.Question[decision, decided] = "report_decide"
-
-// Decide answers askDecide.
-func (d *desk) Decide(ctx context.Context, q decision) *decided {
-	r, err := d.applyDecision(ctx, &q)
-	if problem, refused := errors.AsType[*wire.Problem](err); refused {
-		return &decided{Problem: problem}
-	} else if err != nil {
-		return &decided{Problem: httpapi.Refuse(wire.CodeInternal, "%s: %s", d.node.ID, err)}
-	}
-	return &decided{Report: r}
-}
-
-// applyDecision stores the result of a decision, and returns the report; nil if this node does not have it.
-func (d *desk) applyDecision(ctx context.Context, q *decision) (*record.AbuseReport, error) {
-	dir, err := d.store.files.Own()
-	if q.Origin != "" && q.Origin != d.node.ID {
-		orphans, _ := d.store.files.Orphans(q.Origin) // a copy that can't be read is left out
-		dir = orphans[q.Origin]
-	}
-	if dir == nil {
-		return nil, err
-	}
-	r, err := d.store.get(dir, q.ID)
-	if r == nil {
-		return nil, err
-	}
-	if err := d.decide(ctx, r, q); err != nil {
-		return nil, err
-	}
-	return r, d.store.update(dir, r)
-}
-
-func (d *desk) decide(ctx context.Context, r *record.AbuseReport, q *decision) (err error) {
-	if i, has := feature.GetObject[incident.Incident](d.node.View(), incident.Object, r.Case); has && i.Ended == nil && i.Founded() {
-		return httpapi.Refuse(wire.CodeConflict, `its case is confirmed, and its policy would go on; run "palisade report close %s" first`, r.Case)
-	}
-	r.DecidedBy = q.By
-	if !q.Address.IsValid() {
-		r.Result, r.Why = record.Dismissed, ""
-		return nil
-	}
-	if q.Kind != "" && r.Kind != string(parse.ChildAbuse) {
-		r.Kind = q.Kind
-	}
-	holders, err := d.registry(ctx, []parse.Mention{{Address: q.Address}})
-	if err != nil {
-		return err
-	}
-	if r.Finding, err = d.examine(ctx, r.Kind, examination{registry: holders, claim: claim{address: q.Address, first: q.At, last: q.At}, leader: q.Leader, reporter: r.Sender}); err != nil {
-		return err
-	}
-	if r.Result == record.Unclear {
-		return httpapi.Refuse(wire.CodeConflict, "%s. If you know whose it is, block the VM yourself, and dismiss the report", r.Why)
-	}
-	return nil
-}
-
 // expire deletes old reports until ctx ends. It also counts the undecided reports again, including those of failed nodes.
 func (d *desk) expire(ctx context.Context) error {
 	select {
@@ -186,9 +205,13 @@ func (d *desk) expire(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
-	wait := d.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == kindSettings })
+	wait := d.node.Waiter(func(e *fsm.Event) bool {
+		return e.Object != nil && (e.Object.Kind == kindSettings || d.store.urgent.Load() > 0 && incident.IsCaseID(e.Object.ID))
+	})
 	for ctx.Err() == nil {
-		if err := d.store.expire(d.node.Now().AddDate(0, 0, -settingsOf(d.node.View()).KeepDays)); err != nil {
+		view := d.node.View()
+		before := d.node.Now().AddDate(0, 0, -settingsOf(view).KeepDays)
+		if err := errors.Join(d.store.endUrgency(view), d.store.expire(before), d.originals.expire(before)); err != nil {
 			d.node.Log.Warn("old abuse reports can't be deleted", "err", err)
 		}
 		if loop.Sleep(ctx, time.Second) {

@@ -4,7 +4,6 @@ package report
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
@@ -16,7 +15,7 @@ import (
 
 // config is the section [report] of the config file.
 type config struct {
-	// MaxBytes limits the reports that have come to this node.
+	// MaxBytes limits the reports that have come to this node. Their originals may take as much again.
 	MaxBytes int64 `toml:"max_bytes"`
 }
 
@@ -40,25 +39,17 @@ func New() feature.Feature {
 		add(askFile.By(all.File))
 		stored.Serve(answers, reports.files, askList, d.List)
 		stored.Serve(answers, reports.files, askOne, d.One)
+		add(askOriginal.By(d.Original))
 		add(askDecide.By(d.Decide))
 		return feature.Parts{
 			Loops:    []feature.Loop{{Name: "expiry", Run: d.expire}},
 			Leading:  []feature.Loop{{Name: "cases", Run: (&watcher{cases: all}).Run}},
 			Answers:  answers,
 			Reported: nodereport.Contribution{Sections: []nodereport.Section{all.section}},
-			Stores:   []*filestore.Store{reports.files},
+			Stores:   []*filestore.Store{reports.files, d.originals.files},
 			Private:  []string{customers.KindPages}, // strangers have written them
 			Routes:   d.routes(),
-			Problems: []feature.Problem{{
-				Code: "reports_waiting", Severity: fsm.Warning,
-				Advice: "See palisade report ls --result unclear. Assign each to an address and a time, or dismiss it.",
-				Look: func(time.Time) string {
-					if n := reports.waiting.Load(); n > 0 {
-						return fmt.Sprintf("abuse reports that wait for a person: %d", n)
-					}
-					return ""
-				},
-			}},
+			Problems: reports.problems(),
 		}
 	}}
 }

@@ -166,10 +166,11 @@ func TestWhatAReportComesTo(t *testing.T) {
 			{logLine("192.0.2.1", 30*24*time.Hour), "unclear   : the history of addresses"},
 			{logLine("192.0.2.1", -time.Hour), "unclear   : its time is in the future"},
 			{logLine("192.0.2.2", ago) + logLine("192.0.2.2", -time.Hour), "unclear   : its time is in the future"},
-			{logLine("198.51.100.7", ago), "not_ours"},
-			{logLine("10.0.0.4", ago), "not_ours"},
+			{"Source IP: 198.51.100.7", "not_ours"},
+			{logLine("198.51.100.7", ago), "unclear   : it names none of our addresses"},
+			{"Source IP: 10.0.0.4", "not_ours"},
 			{logLine("192.0.2.1", ago) + logLine("192.0.2.2", ago), "unclear   : it names several of our addresses"},
-			{"Dec 31 23:50:00 sshd[1]: Failed password for root from 192.0.2.1", "unclear   : it does not say in which zone"},
+			{"Dec 31 23:50:00 sshd[1]: Failed password for root from 192.0.2.1", "not_measurable vm-1 alice case"},
 			{"brute force from 192.0.2.1", "unclear   : it names no time"},
 			{"please stop it", "unclear   : it names no address"},
 			{"phishing at 192.0.2.1 on 1999-12-31T23:50:00Z", "not_measurable vm-1 alice case"},
@@ -304,7 +305,7 @@ func TestReportsStayOutOfTheLog(t *testing.T) {
 		files, _ := filepath.Glob(filepath.Join(b.dir, "reports/*"))
 		for _, name := range files {
 			if data, _ := os.ReadFile(name); strings.Contains(string(data), "SECRET") {
-				t.Errorf("evidence of child abuse is stored: %s", data)
+				t.Errorf("operators can read the text of a notice of child abuse: %s", data)
 			}
 		}
 		b.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "buyer"}) // ends the cases, which would be watched for days
@@ -338,7 +339,7 @@ func TestAFullStoreKeepsWhatWaits(t *testing.T) {
 	own, _ := s.files.Own()
 	add := func(n int, result string) error {
 		r := &record.AbuseReport{ID: strconv.Itoa(n), Received: time.Unix(int64(n), 0), Finding: record.Finding{Result: result}}
-		return s.add(own, r, "text")
+		return s.add(own, &record.WholeReport{AbuseReport: *r, Text: "text"})
 	}
 	for n := range 30 {
 		if err := add(n, []string{record.Unclear, record.NotOurs, record.NotOurs}[n%3]); (err != nil) != (n%3 == 0 && n > 12) {

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/filestore"
 )
 
@@ -26,9 +26,9 @@ var errFull = errors.New("this node has no room for more reports: decide those t
 // store keeps reports, one file each, and all but their texts in memory. Its methods are safe for concurrent use. Those that take a Dir
 // work on this node's reports, or on the copy of another node's.
 type store struct {
-	files   *filestore.Store
-	limit   int64 // bytes on the disk
-	waiting atomic.Int64
+	files           *filestore.Store
+	limit           int64        // bytes on the disk
+	waiting, urgent atomic.Int64 // numbers of reports; see countWaiting
 
 	mu      sync.Mutex
 	indexes map[*filestore.Dir]*index
@@ -37,11 +37,11 @@ type store struct {
 
 // index has the reports of one directory, by the names of their files.
 type index struct {
-	entries  map[string]*entry
-	received uint64 // the value of Dir.Received when entries was made
-	outdated bool
-	// The number and total size of the reports that a person still has to decide.
-	unclear, unclearBytes int64
+	entries         map[string]*entry
+	received        uint64 // the value of Dir.Received when entries was made
+	outdated        bool
+	unclear, urgent int64 // numbers of reports
+	waitingBytes    int64 // of both together
 }
 
 type entry struct {
@@ -62,7 +62,12 @@ func (i *index) add(name string, e *entry) {
 	i.entries[name] = e
 	if e.Result == record.Unclear {
 		i.unclear++
-		i.unclearBytes += e.bytes
+	}
+	if e.Urgent {
+		i.urgent++
+	}
+	if waits(&e.AbuseReport) {
+		i.waitingBytes += e.bytes
 	}
 }
 
@@ -98,53 +103,46 @@ func (s *store) index(dir *filestore.Dir) (*index, error) {
 func (s *store) expendable(all []filestore.File) []filestore.File {
 	entries := s.writing.entries
 	s.writing.outdated = true
-	all = slices.DeleteFunc(all, func(f filestore.File) bool { return entries[f.Name] == nil || entries[f.Name].Result == record.Unclear })
+	all = slices.DeleteFunc(all, func(f filestore.File) bool { return entries[f.Name] == nil || waits(&entries[f.Name].AbuseReport) })
 	slices.SortFunc(all, func(a, b filestore.File) int { return entries[a.Name].Received.Compare(entries[b.Name].Received) })
 	return all
 }
 
 // add stores a new report. It returns once the report is on the disk.
-func (s *store) add(dir *filestore.Dir, r *record.AbuseReport, text string) (err error) {
+func (s *store) add(dir *filestore.Dir, r *record.WholeReport) (err error) {
 	defer s.countWaiting()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.writing, err = s.index(dir); err != nil {
 		return err
 	}
-	if r.Result == record.Unclear && s.writing.unclearBytes+onDisk(int64(len(text))) > s.limit/2 { // they are never expendable
+	if waits(&r.AbuseReport) && s.writing.waitingBytes+onDisk(int64(len(r.Text))) > s.limit/2 { // they are never expendable
 		return errFull
 	}
-	size, err := write(dir, &record.WholeReport{AbuseReport: *r, Text: text})
+	size, err := write(dir, r.ID, r)
 	if err == nil {
-		s.writing.add(r.ID+fileSuffix, &entry{AbuseReport: *r, bytes: onDisk(size)})
+		s.writing.add(r.ID+fileSuffix, &entry{AbuseReport: r.AbuseReport, bytes: onDisk(size)})
 	}
 	return err
 }
 
-// update replaces what is known of a report. The text stays, unless the report has turned out to be about child abuse.
-func (s *store) update(dir *filestore.Dir, r *record.AbuseReport) (err error) {
+// update replaces a report.
+func (s *store) update(dir *filestore.Dir, r *record.WholeReport) (err error) {
 	defer s.countWaiting()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.writing, err = s.index(dir); err != nil {
 		return err
 	}
-	var whole record.WholeReport
-	if err := dir.ReadJSON(r.ID+fileSuffix, &whole); err != nil {
-		return err
-	}
-	if r.Kind == string(parse.ChildAbuse) {
-		r.Subject, whole.Text = "", ""
-	}
 	s.writing.outdated = true
-	_, err = write(dir, &record.WholeReport{AbuseReport: *r, Text: whole.Text})
+	_, err = write(dir, r.ID, r)
 	return err
 }
 
-func write(dir *filestore.Dir, r *record.WholeReport) (size int64, err error) {
-	data, err := json.Marshal(r)
+func write(dir *filestore.Dir, id string, content any) (size int64, err error) {
+	data, err := json.Marshal(content)
 	if err == nil {
-		err = dir.Put(r.ID+fileSuffix, data)
+		err = dir.Put(id+fileSuffix, data)
 	}
 	switch {
 	case errors.Is(err, filestore.ErrFull):
@@ -174,14 +172,47 @@ func (s *store) each(use func(*filestore.Dir, *index) error) error {
 	return failed
 }
 
-// countWaiting sets waiting to the number of reports that wait for a person.
+// countWaiting counts the reports that wait for a person.
 func (s *store) countWaiting() {
-	var count int64
+	var unclear, urgent int64
 	_ = s.each(func(_ *filestore.Dir, i *index) error { // expire reports a directory that can't be read
-		count += i.unclear
+		unclear, urgent = unclear+i.unclear, urgent+i.urgent
 		return nil
 	})
-	s.waiting.Store(count)
+	s.waiting.Store(unclear)
+	s.urgent.Store(urgent)
+}
+
+// neededOriginals returns the ids of the originals whose reports wait for a person.
+func (s *store) neededOriginals() map[string]bool {
+	ids := map[string]bool{}
+	_ = s.each(func(_ *filestore.Dir, i *index) error {
+		for _, e := range i.entries {
+			ids[e.Original] = ids[e.Original] || waits(&e.AbuseReport)
+		}
+		return nil
+	})
+	return ids
+}
+
+// endUrgency stores that reports are no longer urgent, because a person has decided about their cases.
+func (s *store) endUrgency(view *fsm.View) error {
+	return s.each(func(dir *filestore.Dir, i *index) error {
+		for name, e := range i.entries {
+			if !e.Urgent || stillUrgent(view, &e.AbuseReport) {
+				continue
+			}
+			var r record.WholeReport
+			if err := dir.ReadJSON(name, &r); err != nil {
+				return err
+			}
+			r.Urgent, i.outdated = false, true
+			if _, err := write(dir, r.ID, &r); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // expire deletes the reports that came before a time.

@@ -57,10 +57,11 @@ func (r *Report) markChildAbuse() {
 			r.Kind = ChildAbuse
 		}
 	}
-	if r.Kind != ChildAbuse && !r.NamesChildAbuse && !children.MatchString(r.Subject+"\n"+r.Text) {
+	inOwnWords := children.MatchString(r.Subject) || aboutChildren(r.Text)
+	if r.Kind != ChildAbuse && !r.NamesChildAbuse && !inOwnWords {
 		return
 	}
-	if (!r.kindInField || r.Kind == Other) && (children.MatchString(r.Subject) || aboutChildren(r.Text)) {
+	if (!r.kindInField || r.Kind == Other) && inOwnWords {
 		r.Kind = ChildAbuse
 	}
 	r.NamesChildAbuse = r.Kind != ChildAbuse

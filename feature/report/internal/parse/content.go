@@ -44,7 +44,7 @@ func (c *content) report(subject string, now time.Time) Report {
 	}
 	all.addTo(&r)
 	r.Text, r.Subject = body, cmp.Or(subject, r.Subject)
-	r.NamesChildAbuse = c.inner != nil && children.MatchString(asUTF8([]byte(c.inner.body())))
+	r.NamesChildAbuse = c.inner != nil && aboutChildren(asUTF8([]byte(c.inner.body())))
 	r.Attachments, r.Cut, r.Incomplete = c.attachments, r.Cut || c.cut, c.incomplete
 	return r
 }

@@ -88,7 +88,7 @@ func TestChildAbuse(t *testing.T) {
 		log + "Reports about CSAM go to the hotline.":                          false,
 		log + "We handle spam, phishing and CSAM.":                             false,
 	} {
-		if r := mustRead(t, report); (r.Kind == ChildAbuse) != want || r.NamesChildAbuse == want || r.Text == "" {
+		if r := mustRead(t, report); (r.Kind == ChildAbuse) != want || r.NamesChildAbuse || r.Text == "" {
 			t.Errorf("%q: %+v", report, r)
 		}
 	}

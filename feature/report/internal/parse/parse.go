@@ -55,7 +55,7 @@ type Report struct {
 	Automatic   bool // it is an automatic reply or a bounce
 	Cut         bool // a text or a table exceeded a limit
 	Incomplete  bool // a part that may name addresses could not be read
-	// NamesChildAbuse means that the report is of another kind, but has a keyword of child abuse, for example in a signature.
+	// NamesChildAbuse means that the report is of another kind, but it or an enclosed mail speaks of child abuse outside a signature.
 	NamesChildAbuse bool
 
 	kindInField bool

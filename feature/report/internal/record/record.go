@@ -8,7 +8,7 @@ const (
 	NotOurs     = "not_ours"     // no VM of the fleet had the address at that time
 	FormerOwner = "former_owner" // the VM has been sold or deleted since
 	Unclear     = "unclear"      // a person has to decide
-	Dismissed   = "dismissed"    // by a person
+	Dismissed   = "dismissed"    // by a person, or because it is an automatic reply
 )
 
 // AbuseReport is a report without its text.
@@ -22,6 +22,9 @@ type AbuseReport struct {
 	Subject  string    `json:"subject,omitempty"`
 	Finding
 	DecidedBy string `json:"decided_by,omitempty" doc:"The person who has assigned or dismissed it"`
+	Urgent    bool   `json:"urgent,omitempty" doc:"A notice of child abuse that waits for an admin"`
+	Original  string `json:"original,omitempty" doc:"Id of the mail or file that it came in; all reports from one table have the same. Missing if the original was not kept"`
+	Port      uint16 `json:"port,omitempty" doc:"The victim's port, if the report names one"`
 }
 
 // Finding is what the fleet knows about the claim of a report.
@@ -39,5 +42,16 @@ type Finding struct {
 // WholeReport is a report with its text.
 type WholeReport struct {
 	AbuseReport
-	Text string `json:"text" doc:"A stranger's text, without markup and attachments; at most 256 KiB. Empty for child_abuse"`
+	Text        string       `json:"text" doc:"A stranger's text, without markup and attachments; at most 256 KiB. Empty for child_abuse"`
+	Attachments []Attachment `json:"attachments,omitempty"`
+	Pages       []string     `json:"pages,omitempty" doc:"The URLs that it asks to remove"`
+	Notes       []string     `json:"notes,omitempty" doc:"What was not read or not kept, for people"`
+}
+
+// Attachment describes a file that came with a report.
+type Attachment struct {
+	Name   string `json:"name"`
+	Type   string `json:"type"`
+	Bytes  int    `json:"bytes"`
+	Unread string `json:"unread,omitempty" doc:"Why it was not read, or not to its end"`
 }

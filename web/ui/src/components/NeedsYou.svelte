@@ -72,7 +72,7 @@
   {#each problems.slice(0, maxLines) as p, i (p.node + p.code + i)}
     <Need icon="warn" look={p.severity === 'critical' ? 'bad' : 'warn'} kind="problem">
       <strong><Name text={p.node} /></strong> <Wrong {p} /> <code class="muted small">{p.code}</code>
-      {#snippet buttons()}<a class="btn" href={p.code === 'reports_waiting' && fleet.sees('operator') ? '/reports?result=unclear' : href('nodes', p.node)}>{t().needs.look}</a>{/snippet}
+      {#snippet buttons()}<a class="btn" href={['reports_waiting', 'report_urgent'].includes(p.code) && fleet.sees('operator') ? '/reports?result=waiting' : href('nodes', p.node)}>{t().needs.look}</a>{/snippet}
     </Need>
   {/each}
   {#if problems.length > maxLines}<a href="/nodes">{t().needs.more(problems.length - maxLines)}</a>{/if}

@@ -27,7 +27,7 @@ export const kindName = (kind: string) => t().incidents.kinds[kind] ?? kind;
 export function checkText({ case: c, kind, peak }: Pick<Incident, 'case' | 'kind' | 'peak'>): string {
   if (!c) return '';
   const x = t().incidents;
-  const count = x.units[kind] && c.check !== 'not_measurable' ? `: ${num(Math.round(peak), language.lang)} ${x.units[kind]}` : '';
+  const count = x.units[kind] && (c.check !== 'not_measurable' || peak > 0) ? `: ${num(Math.round(peak), language.lang)} ${x.units[kind]}` : '';
   return x.checks[c.check] + count + (c.confirmed_by ? `; ${x.confirmedBy(visible(who(c.confirmed_by), 40))}` : '');
 }
 

@@ -230,7 +230,7 @@ export const en = {
     title: 'Incidents', one: 'Incident', kind: 'Kind', peak: 'Peak', began: 'Began', ended: 'Ended', goesOn: 'goes on', over: 'over', lasted: 'Lasted', ceiling: 'Threshold',
     state: 'State', states: { '': 'All', open: 'Ongoing', ended: 'Over' }, search: 'VM, account or id', anyKind: 'Any kind', groups: { attacks: 'Attacks on a VM', abuses: 'Abuse by a VM', quotas: 'Traffic above a threshold', reported: 'Reported abuse' } as Record<string, string>,
     none: 'No incident fits the filters', empty: 'No incidents', emptyMore: 'Nodes watch the traffic of their VMs. Attacks on a VM and abuse by one appear here by themselves.',
-    check: 'Check', checks: { confirmed: 'confirmed', not_seen: 'not seen', not_measurable: 'can’t be measured' }, confirmedBy: (who: string) => `confirmed by ${who}`,
+    check: 'Check', checks: { confirmed: 'confirmed', not_seen: 'not seen', not_measurable: 'counts can’t decide' }, confirmedBy: (who: string) => `confirmed by ${who}`,
     about: 'Incident', course: 'How it went', noCourse: 'It was too short for a curve.', happened: 'What happened', nothingDone: 'Nothing has been blocked.',
     story: {
       began: (kind: string) => `${kind} begins`, looked: (n: number, node: string) => `${node} looked at ${n} ${plural(n, 'packet', 'packets')}`, notLooked: (why: string) => `No packets were seen: ${why}`, moved: (node: string) => `The VM moved to ${node}`,

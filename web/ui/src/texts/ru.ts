@@ -230,7 +230,7 @@ export const ru: Texts = {
     thresholds: 'Пороги', thresholdsMore: 'С этих значений трафик считается инцидентом. 0 отключает этот тип.',
     title: 'Инциденты', one: 'Инцидент', kind: 'Вид', peak: 'Наибольшее', began: 'Начало', ended: 'Конец', goesOn: 'продолжается', over: 'закончился', lasted: 'Длился', ceiling: 'Порог',
     state: 'Состояние', states: { '': 'Все', open: 'Идут сейчас', ended: 'Закончились' }, search: 'Машина, клиент или id', anyKind: 'Любой вид', groups: { attacks: 'Атаки на машину', abuses: 'Злоупотребления машины', quotas: 'Трафик выше предела', reported: 'Жалобы' },
-    check: 'Проверка', checks: { confirmed: 'подтверждено', not_seen: 'не замечено', not_measurable: 'нельзя измерить' }, confirmedBy: (who) => `подтвердил ${who}`,
+    check: 'Проверка', checks: { confirmed: 'подтверждено', not_seen: 'не замечено', not_measurable: 'счётчики не дают ответа' }, confirmedBy: (who) => `подтвердил ${who}`,
     none: 'Ни один инцидент не подходит', empty: 'Инцидентов нет', emptyMore: 'Узлы следят за трафиком своих машин. Атаки на машину и злоупотребления появляются здесь сами.',
     about: 'Инцидент', course: 'Как это шло', noCourse: 'Он был слишком коротким для кривой.', happened: 'Что произошло', nothingDone: 'Ничего не заблокировано.',
     story: {

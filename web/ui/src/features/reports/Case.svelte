@@ -25,6 +25,7 @@
   const answers = new Live((signal) => get<{ items: Answer[] }>('/v1/answers', undefined, { signal }), changes);
   const answer = $derived(answers.value?.items.find((a) => a.incident === i.id));
   const unfounded = $derived(!i.ended && of.check !== 'confirmed' && !of.confirmed_by);
+  const scope = $derived(i.kind === 'report_child_abuse' ? 'admin' : 'operator');
   let asked = $state<'confirm' | 'close' | null>(null);
   const change = (what: string) => (key: string) => send('POST', path('incidents', i.id, what), undefined, { key }).then(onchange);
 </script>
@@ -32,12 +33,13 @@
 <section class="panel" data-case={of.check}>
   <header>
     <h2>{texts.case}</h2>
-    {#if unfounded}<Do onclick={() => (asked = 'confirm')}><Icon name="check" />{texts.confirm}</Do>{/if}
-    {#if !i.ended}<Do onclick={() => (asked = 'close')}><Icon name="x" />{texts.close}</Do>{/if}
+    {#if unfounded}<Do {scope} onclick={() => (asked = 'confirm')}><Icon name="check" />{texts.confirm}</Do>{/if}
+    {#if !i.ended}<Do {scope} onclick={() => (asked = 'close')}><Icon name="x" />{texts.close}</Do>{/if}
   </header>
   <dl class="facts body">
     <dt>{texts.result}</dt><dd><strong><bdi>{checkText(i)}</bdi></strong>{#if unfounded}<br /><span class="muted">{texts.unfounded}</span>{/if}</dd>
-    {#if of.check !== 'not_measurable'}<dt>{texts.checked}</dt><dd><Time at={of.from} /> – <Time at={of.to} /></dd>{/if}
+    {#if of.why}<dt>{texts.why}</dt><dd lang="en">{of.why}</dd>{/if}
+    {#if of.check !== 'not_measurable' || i.peak > 0}<dt>{texts.checked}</dt><dd><Time at={of.from} /> – <Time at={of.to} /></dd>{/if}
     <dt>{texts.lastReport}</dt><dd><Time at={of.last_report} /></dd>
     {#if answer}<dt>{t().policies.policy}</dt><dd><Name text={answer.policy} />{#if !answer.deadline && !answer.on_trial}: {t().policies.states[answer.state]}{/if}<Deadline {answer} /></dd>{/if}
     {#if of.returned}<dt>{texts.returned}</dt><dd><Time at={of.returned} /></dd>{/if}
@@ -52,5 +54,5 @@
     {#if !reports.value.items.length}<p class="muted body">{texts.empty}</p>{/if}
   </section>
 {/if}
-{#if asked === 'confirm'}<Ask title={texts.confirmTitle} word={texts.confirm} scope="operator" run={change('confirm')} onclose={() => (asked = null)}><p>{texts.confirmAsk}</p></Ask>
-{:else if asked}<Ask title={texts.close} word={texts.close} scope="operator" run={change('close')} onclose={() => (asked = null)}><p>{texts.closeAsk}</p></Ask>{/if}
+{#if asked === 'confirm'}<Ask title={texts.confirmTitle} word={texts.confirm} {scope} run={change('confirm')} onclose={() => (asked = null)}><p>{texts.confirmAsk}</p></Ask>
+{:else if asked}<Ask title={texts.close} word={texts.close} {scope} run={change('close')} onclose={() => (asked = null)}><p>{texts.closeAsk}</p></Ask>{/if}

@@ -12,6 +12,7 @@
   import { kindName, reported } from '../../lib/incidents';
   import { Live } from '../../lib/live.svelte';
   import { href } from '../../lib/router.svelte';
+  import { fleet } from '../../lib/state.svelte';
   import { visible } from '../../lib/text';
   import type { WholeReport } from '../../lib/types';
   import { who } from '../../lib/who';
@@ -22,6 +23,7 @@
   const texts = $derived(reportTexts());
   const live = new Live((signal) => get<WholeReport>(path('reports', id), undefined, { signal }), { of: () => id, since: () => 0, everyMs: 30_000 });
   const r = $derived(live.value);
+  const scope = $derived(r?.kind === 'child_abuse' ? 'admin' : 'operator');
   let form = $state<{ address: string; at: string; kind: string } | null>(null);
   let dismissing = $state(false);
   const decide = (what: string, body?: unknown) => send('POST', path('reports', id, what), body).then(() => live.soon());
@@ -38,9 +40,10 @@
   {#if !r}{#if !live.error}<Loading />{/if}
   {:else}
     <div class="title">
-      <h1><Icon name="chat" />{kindName(`report_${r.kind}`)} <Result of={r.result} /></h1>
-      {#if r.result !== 'dismissed'}<Do onclick={() => (dismissing = true)}><Icon name="x" />{texts.dismiss}</Do>{/if}
-      <Do look={r.result === 'unclear' ? 'main' : ''} onclick={() => (form = { address: r.address ?? '', at: r.at ?? '', kind: `report_${r.kind}` })}><Icon name="edit" />{texts.assign}</Do>
+      <h1><Icon name="chat" />{kindName(`report_${r.kind}`)} {#if r.urgent}<span class="badge bad">{texts.urgent}</span>{/if} <Result of={r.result} /></h1>
+      {#if r.original && fleet.sees(scope)}<a class="btn" href={path('reports', id, 'original')} download><Icon name="down" />{texts.original}</a>{/if}
+      {#if r.result !== 'dismissed'}<Do {scope} onclick={() => (dismissing = true)}><Icon name="x" />{texts.dismiss}</Do>{/if}
+      <Do {scope} look={r.result === 'unclear' ? 'main' : ''} onclick={() => (form = { address: r.address ?? '', at: r.at ?? '', kind: `report_${r.kind}` })}><Icon name="edit" />{texts.assign}</Do>
     </div>
     <section class="panel"><dl class="facts body">
       {#if r.why}<dt>{texts.result}</dt><dd lang="en"><Name text={r.why} max={400} /></dd>{/if}
@@ -52,24 +55,27 @@
       {#if r.decided_by}<dt>{texts.decidedBy}</dt><dd><Name text={who(r.decided_by)} /></dd>{/if}
       {#if r.sender}<dt>{texts.sender}</dt><dd><Name text={r.sender} max={200} /> <span class="muted">({texts.unchecked})</span></dd>{/if}
       {#if r.subject}<dt>{texts.subject}</dt><dd><Name text={r.subject} max={300} /></dd>{/if}
+      {#each r.pages ?? [] as page, n (n)}<dt>{texts.page}</dt><dd><Name text={page} max={300} mono /></dd>{/each}
+      {#each r.attachments ?? [] as a, n (n)}<dt>{texts.attachment}</dt><dd><Name text={a.name || a.type} max={200} />{#if a.unread} <span class="muted" lang="en">({a.unread})</span>{/if}</dd>{/each}
+      {#each r.notes ?? [] as note, n (n)}<dt>{texts.note}</dt><dd lang="en">{note}</dd>{/each}
       <dt>{texts.received}</dt><dd><Time at={r.received} /> (<Time at={r.received} relative />)</dd>
       <dt>{texts.keptBy}</dt><dd><a href={href('nodes', r.node)}><Name text={r.node} /></a></dd>
     </dl></section>
     <section class="panel">
       <header><h2>{texts.text}</h2>{#if r.text}<span class="small muted">{texts.textMore}</span>{/if}</header>
-      {#if r.text}<pre class="body" data-text>{visible(r.text.replaceAll('\r\n', '\n').replaceAll('\t', '    '), Infinity, true)}</pre>{:else}<p class="muted body">{texts.noText}</p>{/if}
+      {#if r.text}<pre class="body" data-text>{visible(r.text.replaceAll('\r\n', '\n').replaceAll('\t', '    '), Infinity, true)}</pre>{:else}<p class="muted body">{r.kind === 'child_abuse' && r.original ? texts.concealed : texts.noText}</p>{/if}
     </section>
   {/if}
 </div>
 {#if form}
-  <Ask title={texts.assign} word={texts.assign} scope="operator" run={assign} onclose={() => (form = null)}>
+  <Ask title={texts.assign} word={texts.assign} {scope} run={assign} onclose={() => (form = null)}>
     <p class="muted">{texts.assignMore}</p>
     <div class="field"><label for="r-address">{texts.address}</label><input id="r-address" type="text" class="mono" maxlength="64" autocomplete="off" required bind:value={form.address} /></div>
     <div class="field"><label for="r-at">{texts.at}</label><input id="r-at" type="text" class="mono" maxlength="64" autocomplete="off" required bind:value={form.at} /><span class="hint">{texts.atHint}</span></div>
     <div class="field"><label for="r-kind">{t().incidents.kind}</label><select id="r-kind" disabled={r?.kind === 'child_abuse'} bind:value={form.kind}>{#each reported as k (k)}<option value={k}>{kindName(k)}</option>{/each}</select></div>
   </Ask>
 {:else if dismissing}
-  <Ask title={texts.dismiss} word={texts.dismiss} scope="operator" run={() => decide('dismiss')} onclose={() => (dismissing = false)}><p>{texts.dismissAsk}</p></Ask>
+  <Ask title={texts.dismiss} word={texts.dismiss} {scope} run={() => decide('dismiss')} onclose={() => (dismissing = false)}><p>{texts.dismissAsk}</p></Ask>
 {/if}
 
 <style>

@@ -25,7 +25,7 @@
   let limit = $state(100);
   // Reports are not in the replicated state and cause no events, so the list is also read at intervals.
   const live = new Live(async (signal) => {
-    const [list, unclear] = await Promise.all([{ result, limit }, { result: 'unclear', limit: 1 }].map((q) => get<ReportList>('/v1/reports', q, { signal })));
+    const [list, unclear] = await Promise.all([result === 'waiting' ? { waiting: true, limit } : { result, limit }, { waiting: true, limit: 1 }].map((q) => get<ReportList>('/v1/reports', q, { signal })));
     return { list: list!, unclear: unclear!.total };
   }, { of: () => `${result} ${limit}`, since: () => fleet.rev.objects, everyMs: 10_000, gapMs: 2000 });
 
@@ -47,7 +47,7 @@
   <div class="title">
     <h1>{own(en).nav}</h1>
     <select aria-label={texts.result} value={result} onchange={(e) => router.filter({ result: e.currentTarget.value })}>
-      <option value="">{texts.anyResult}</option>{#each Object.entries(texts.results) as [value, name] (value)}<option {value}>{name}</option>{/each}
+      <option value="">{texts.anyResult}</option><option value="waiting">{texts.waits}</option>{#each Object.entries(texts.results) as [value, name] (value)}<option {value}>{name}</option>{/each}
     </select>
     <Do scope="admin" onclick={() => void openSettings()}><Icon name="settings" />{t().nav.settings}</Do>
     <Do look="main" onclick={() => (form = { text: '', file: undefined })}><Icon name="plus" />{texts.add}</Do>
@@ -56,8 +56,8 @@
   {#if !live.value}{#if !live.error}<Loading />{/if}
   {:else}
     {@const { list, unclear } = live.value}
-    {#if unclear && result !== 'unclear'}
-      <p class="notice warn" data-unclear={unclear}><Icon name="warn" /><strong class="grow">{texts.waiting(num(unclear, language.lang))}</strong><a class="btn small" href="/reports?result=unclear">{texts.show}</a></p>
+    {#if unclear && result !== 'unclear' && result !== 'waiting'}
+      <p class="notice warn" data-unclear={unclear}><Icon name="warn" /><strong class="grow">{texts.waiting(num(unclear, language.lang))}</strong><a class="btn small" href="/reports?result=waiting">{texts.show}</a></p>
     {/if}
     <section class="panel">
       <Rows {list} />

@@ -23,7 +23,7 @@
     <tbody>{#each shown.rows as r (r.id)}
       <tr data-report={r.id}>
         <td data-label={texts.one}><span><a href={href('reports', r.id)}><strong>{kindName(`report_${r.kind}`)}</strong></a>{#if r.subject}<br /><span class="small muted"><Name text={r.subject} /></span>{/if}</span></td>
-        <td data-label={texts.result}><span><Result of={r.result} />{#if r.why}<br /><span class="small muted" lang="en"><Name text={r.why} max={120} /></span>{/if}</span></td>
+        <td data-label={texts.result}><span>{#if r.urgent}<span class="badge bad">{texts.urgent}</span> {/if}<Result of={r.result} />{#if r.why}<br /><span class="small muted" lang="en"><Name text={r.why} max={120} /></span>{/if}</span></td>
         <td data-label={texts.address}><span><Name text={r.address ?? '–'} mono />{#if r.vm}<br /><a href={href('vms', r.vm)}><Name text={r.name || r.vm} max={40} /></a>{/if}</span></td>
         <td data-label={texts.sender}><Name text={r.sender ?? '–'} max={40} /></td>
         <td data-label={texts.received}><Time at={r.received} relative /></td>

@@ -1,0 +1,87 @@
+package report
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/internal/filestore"
+)
+
+// original is what was handed in, byte for byte. Of a notice of child abuse, it is only the subject and the text.
+type original struct {
+	Data       []byte `json:"data"`
+	AdminsOnly bool   `json:"admins_only,omitempty"`
+}
+
+// noticeText returns all that is kept of a notice of child abuse.
+func noticeText(subject, text string) *original {
+	return &original{Data: []byte(strings.TrimSpace(subject+"\n\n"+text) + "\n"), AdminsOnly: true}
+}
+
+// originals keeps the originals of reports. They have a store of their own, so that large mails push out no report.
+type originals struct {
+	files *filestore.Store
+
+	mu     sync.Mutex
+	needed func() map[string]bool // during put: returns the ids of the originals that a person still needs
+}
+
+func newOriginals(n *feature.Node, limit int64) *originals {
+	o := &originals{}
+	limits := filestore.Limits{Bytes: limit, Unit: diskBlock, Slack: limit / 20, Expendable: o.expendable}
+	o.files = n.Store(filestore.Spec{Name: "report-originals", Limits: limits})
+	return o
+}
+
+// expendable returns the originals that nobody waits for, the oldest first.
+func (o *originals) expendable(all []filestore.File) []filestore.File {
+	needed := o.needed()
+	all = slices.DeleteFunc(all, func(f filestore.File) bool { return needed[strings.TrimSuffix(f.Name, fileSuffix)] })
+	slices.SortFunc(all, func(a, b filestore.File) int { return a.Time().Compare(b.Time()) })
+	return all
+}
+
+// put stores or replaces an original. The error is errFull if all room is taken by originals that are needed.
+func (o *originals) put(dir *filestore.Dir, id string, content *original, needed func() map[string]bool) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.needed = needed
+	_, err := write(dir, id, content)
+	return err
+}
+
+// get returns an original, or nil if the directory does not have it.
+func (o *originals) get(dir *filestore.Dir, id string) (*original, error) {
+	data, err := dir.Read(id + fileSuffix)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	content := &original{}
+	if err == nil {
+		err = json.Unmarshal(data, content)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the original of report %s: %w", id, err)
+	}
+	return content, nil
+}
+
+// expire deletes the originals that came before a time, including those of failed nodes.
+func (o *originals) expire(before time.Time) error {
+	own, err := o.files.Own()
+	if err != nil {
+		return err
+	}
+	orphans, err := o.files.Orphans()
+	for _, dir := range orphans {
+		err = errors.Join(err, dir.Expire(before))
+	}
+	return errors.Join(err, own.Expire(before))
+}

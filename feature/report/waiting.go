@@ -1,0 +1,49 @@
+package report
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/report/internal/record"
+	"github.com/palisade/palisade/fsm"
+)
+
+// waits reports whether a person still has to do something about a report.
+func waits(r *record.AbuseReport) bool { return r.Result == record.Unclear || r.Urgent }
+
+// stillUrgent reports whether a report is urgent, and no person has confirmed its case or closed it since.
+func stillUrgent(view *fsm.View, r *record.AbuseReport) bool {
+	if !r.Urgent {
+		return false
+	}
+	i, _ := feature.GetObject[incident.Incident](view, incident.Object, r.Case)
+	switch {
+	case i.Case == nil:
+		return true
+	case i.Ended != nil && i.Ended.Before(r.Received):
+		return true
+	}
+	return i.Case.ConfirmedBy == "" && i.Case.ClosedBy == ""
+}
+
+// problems returns the problems by which reports ask for a person.
+func (s *store) problems() []feature.Problem {
+	count := func(what string, n *atomic.Int64) func(time.Time) string {
+		return func(time.Time) string {
+			if n.Load() == 0 {
+				return ""
+			}
+			return fmt.Sprintf("%s: %d", what, n.Load())
+		}
+	}
+	return []feature.Problem{{
+		Code: "report_urgent", Severity: fsm.Critical, Look: count("notices of child abuse that wait for an admin", &s.urgent),
+		Advice: "See palisade report ls --waiting. Read each with palisade report save, and confirm its case or dismiss it.",
+	}, {
+		Code: "reports_waiting", Severity: fsm.Warning, Look: count("abuse reports that wait for a person", &s.waiting),
+		Advice: "See palisade report ls --result unclear. Assign each to an address and a time, or dismiss it.",
+	}}
+}
