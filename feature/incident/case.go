@@ -72,7 +72,7 @@ func (i *Incident) ForCustomer() bool { return i.Founded() && i.Kind != Reported
 
 // CheckText says in English what is known of a case.
 func (i *Incident) CheckText() string {
-	text := strings.NewReplacer("not_seen", "not seen", "not_measurable", "can't be measured").Replace(string(i.Case.Check))
+	text := strings.NewReplacer("not_seen", "not seen", "not_measurable", "counts can't decide").Replace(string(i.Case.Check))
 	if i.Case.Why != "" {
 		text += ": " + i.Case.Why
 	} else if unit := KindOf(i.Kind).Unit; unit != "" && i.Case.Check != NotMeasurable {

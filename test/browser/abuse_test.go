@@ -221,7 +221,7 @@ func TestSlowFromAReportToAQuietVM(t *testing.T) {
 	if err := d.StartAgent(t.Context(), "node-1"); err != nil {
 		t.Fatal(err)
 	}
-	d.prints(`guest2 of bob +(not seen|can't be measured)`, "report", "ls")
+	d.prints(`guest2 of bob +(not seen|counts can't decide)`, "report", "ls")
 
 	d.run("incident", "ceilings", "--vm", "guest1", "guessing=50") // the VM has no past, so only its ceiling confirms a report
 	arrived, stop := d.guess("guest1")

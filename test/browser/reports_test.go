@@ -43,7 +43,7 @@ func TestAnUnclearReportBecomesACase(t *testing.T) {
 	b.until("it names the guest", `document.querySelector('h1 [data-result=not_measurable]') && `+says("main", "guest3"))
 
 	b.js(`(document.querySelector('main dd a[href^="/incidents/"]').click(), true)`, new(bool))
-	b.until("the case has the report, and no plot", says("[data-case]", "can’t be measured")+
+	b.until("the case has the report, and no plot", says("[data-case]", "counts can’t decide")+
 		` && document.querySelector('[data-report]') && !document.querySelector('main canvas')`)
 	b.shoot("case")
 	b.click("Confirm")
