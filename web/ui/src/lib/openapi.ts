@@ -15,12 +15,15 @@ export interface components {
             kind: "guessing" | "mail" | "scan" | "flood" | "phishing" | "malware" | "copyright" | "child_abuse" | "other";
             name?: string;
             node: string;
+            original?: string;
             owner?: string;
+            port?: number;
             received: string;
             /** @enum {string} */
             result: "confirmed" | "not_seen" | "not_measurable" | "not_ours" | "former_owner" | "unclear" | "dismissed";
             sender?: string;
             subject?: string;
+            urgent?: boolean;
             vm?: string;
             why?: string;
         };
@@ -229,6 +232,12 @@ export interface components {
             pins: string[] | null;
             revision: string;
             thumbprint?: string;
+        };
+        Attachment: {
+            bytes: number;
+            name: string;
+            type: string;
+            unread?: string;
         };
         AuditCheck: {
             first: number;
@@ -473,8 +482,12 @@ export interface components {
             confirmed_by?: string;
             from: string;
             last_report: string;
+            normal?: number;
+            past_days?: number;
+            reporters?: number;
             returned?: string;
             to: string;
+            why?: string;
         };
         Certificate: {
             confirmed: boolean;
@@ -2459,6 +2472,7 @@ export interface components {
         WholeReport: {
             address?: string;
             at?: string;
+            attachments?: components["schemas"]["Attachment"][] | null;
             case?: string;
             decided_by?: string;
             /** @enum {string} */
@@ -2468,13 +2482,18 @@ export interface components {
             kind: "guessing" | "mail" | "scan" | "flood" | "phishing" | "malware" | "copyright" | "child_abuse" | "other";
             name?: string;
             node: string;
+            notes?: string[] | null;
+            original?: string;
             owner?: string;
+            pages?: string[] | null;
+            port?: number;
             received: string;
             /** @enum {string} */
             result: "confirmed" | "not_seen" | "not_measurable" | "not_ours" | "former_owner" | "unclear" | "dismissed";
             sender?: string;
             subject?: string;
             text: string;
+            urgent?: boolean;
             vm?: string;
             why?: string;
         };
@@ -2642,6 +2661,7 @@ export type AppVersion = components["schemas"]["AppVersion"];
 export type AppVolume = components["schemas"]["AppVolume"];
 export type Assignment = components["schemas"]["Assignment"];
 export type Assignments = components["schemas"]["Assignments"];
+export type Attachment = components["schemas"]["Attachment"];
 export type AuditCheck = components["schemas"]["AuditCheck"];
 export type AuditGap = components["schemas"]["AuditGap"];
 export type AuditLeftOut = components["schemas"]["AuditLeftOut"];
