@@ -34,6 +34,12 @@ func restAfter(n int) time.Duration { return sweepRest * time.Duration(n) * elem
 // than a thousand, a different one each time. With more than a thousand elements it never finds those that another program added. Check
 // repairs nothing; Heal does. While a failed change waits to be repeated, Check reports nothing.
 func (k *Kernel) Check(ctx context.Context) (Difference, error) {
+	if k.resizeFailed.Load() {
+		if err := k.Heal(ctx); err != nil {
+			return Difference{}, err
+		}
+		k.resizeFailed.Store(false)
+	}
 	d, err := k.checkTables(ctx)
 	if err != nil {
 		return d, err
@@ -92,13 +98,7 @@ func (k *Kernel) checkRules(ctx context.Context) (d Difference, l pending, err e
 	n, resting := len(k.shadow), time.Now().Before(k.rest)
 	switch {
 	case k.verifiedAt.undisturbed(l.at):
-		if err := k.growEarly(ctx); err != nil {
-			return d, l, fmt.Errorf("make room for more elements: %w", k.failed(err))
-		}
-		if err := k.dropEmpty(ctx); err != nil {
-			return d, l, fmt.Errorf("delete empty sets: %w", k.failed(err))
-		}
-		return d, l, nil
+		return d, l, k.resize(ctx)
 	case n <= wholeCheck && !resting:
 		if d, err = k.verify(ctx); err == nil && d.None() {
 			k.verifiedAt = l.at
@@ -124,6 +124,21 @@ func (k *Kernel) checkRules(ctx context.Context) (d Difference, l pending, err e
 		}
 	}
 	return d, l, nil
+}
+
+// resize lets full sets grow, and deletes empty ones. After an error, a part of that may be in the kernel, so the next Apply or Check
+// reads everything again.
+func (k *Kernel) resize(ctx context.Context) error {
+	err := k.growEarly(ctx)
+	if err == nil {
+		err = k.dropEmpty(ctx)
+	}
+	if err != nil {
+		k.want = maps.Clone(k.shadow)
+		k.resizeFailed.Store(true)
+		return fmt.Errorf("resize sets: %w", k.failed(err))
+	}
+	return nil
 }
 
 // compareRules compares tables without the elements of their sets.

@@ -80,6 +80,30 @@ func TestManyAddressesAreNotCopiedForTheFirstLook(t *testing.T) {
 	expectDropped(t, b, "beside many addresses", b.Blocked)
 }
 
+func TestAnInterruptedGrowthIsFinishedByTheNextCheck(t *testing.T) {
+	const nearlyFull = firstSize/4*3 + 1
+	grow := func(steps int64) (k *Kernel, left int64, err error) {
+		k = adopted(t, newNetNS(t), func(o *Options) { o.ExactSize = 0 })
+		apply(t, k, 1, addresses(nearlyFull), nil)
+		k.used = time.Time{}
+		ctx := &countedContext{Context: t.Context()}
+		ctx.left.Store(steps)
+		err = k.resize(ctx)
+		return k, ctx.left.Load(), err
+	}
+	const plenty = 1 << 30
+	_, left, err := grow(plenty)
+	noError(t, err)
+	k, _, err := grow(plenty - left - 8) // while the copies are deleted
+	if err == nil {
+		t.Fatal("the growth was not interrupted")
+	}
+	aMinuteLater(t, k)
+	if len(k.any) != 0 {
+		t.Errorf("the driver still counts %d copies", len(k.any))
+	}
+}
+
 func TestCoarseSetsHideNoListedPrefix(t *testing.T) {
 	b := newTestbed(t)
 	n, s := b.Host.NS, newListState(t)

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"sync/atomic"
 	"time"
 
 	"github.com/palisade/palisade/enforce"
@@ -39,9 +40,10 @@ type Kernel struct {
 	any     anyCounts                    // the keys in the sets for the first look
 	index   uint64                       // the log index whose blocks the kernel enforces
 	// want is nil unless a change has failed. Then it is what the kernel must hold, and shadow may be wrong.
-	want map[enforce.Element]struct{}
-	rest time.Time // until then Check does not ask for all elements
-	used time.Time // when elements were last changed
+	want         map[enforce.Element]struct{}
+	resizeFailed atomic.Bool // see resize
+	rest         time.Time   // until then Check does not ask for all elements
+	used         time.Time   // when elements were last changed
 	// repaired lists differences that a change found and repaired before a check did. The next check reports them.
 	repaired []string
 	xdp      xdpDropper
@@ -154,6 +156,9 @@ func (k *Kernel) load(ctx context.Context) (intact bool, err error) {
 		if len(in.problems) == 0 {
 			k.verifiedAt, k.rest = at, time.Now().Add(restAfter(len(in.held)))
 			k.tables, k.sets, k.shadow, k.jumps, k.any, k.index = in.tables, in.sets, in.held, in.jumps, in.any, in.index
+			for _, s := range k.sets {
+				s.changed = time.Now()
+			}
 			return intact && !in.markerLost, nil
 		}
 		intact, k.xdp.recorded = false, false

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/google/nftables/expr"
 	"go4.org/netipx"
@@ -123,6 +124,9 @@ func (k *Lists) makeCoarse(ctx context.Context) error {
 	if !k.coarseDue || k.have == nil || k.tables == nil || len(k.legacy)+len(k.stale)+len(k.unused) > 0 {
 		return nil
 	}
+	if time.Since(k.coarseFailed) < time.Minute { // an error leads to a Bring, and that to the next Sweep
+		return nil
+	}
 	if _, err := k.connected(); err != nil {
 		return err
 	}
@@ -147,6 +151,7 @@ func (k *Lists) makeCoarse(ctx context.Context) error {
 	want := declareLists(k.families, inForce(k.live, nil), made...)
 	w.replace(k.tables, want)
 	if w.flush(); w.err != nil {
+		k.coarseFailed = time.Now()
 		return fmt.Errorf("load the coarse sets: %w", k.lost(w.err))
 	}
 	k.tables, k.coarse = want, made

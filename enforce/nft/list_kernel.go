@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/bits"
 	"slices"
+	"time"
 
 	"github.com/palisade/palisade/enforce"
 )
@@ -20,17 +21,18 @@ import (
 type Lists struct {
 	driver
 	// have is the content of the live sets; nil if the kernel was not read since the start or an error.
-	have      *enforce.Lists
-	live      map[listBase]*liveSet
-	stale     map[listBase]bool // live sets with elements that are not in have
-	legacy    []listSet         // sets in force whose content is not known
-	newest    map[listBase]int  // the highest generation of each set
-	coarse    []coarseSet       // those that rules look into
-	coarseDue bool              // Sweep has not tried to make coarse sets for these prefixes yet
-	marker    listMarker
-	damaged   foundLists                 // what the kernel has while tables is nil
-	unused    []nameIn                   // sets that the next Bring deletes
-	counted   map[hitKey]enforce.Counter // what Hits has returned
+	have         *enforce.Lists
+	live         map[listBase]*liveSet
+	stale        map[listBase]bool // live sets with elements that are not in have
+	legacy       []listSet         // sets in force whose content is not known
+	newest       map[listBase]int  // the highest generation of each set
+	coarse       []coarseSet       // those that rules look into
+	coarseDue    bool              // Sweep has not tried to make coarse sets for these prefixes yet
+	coarseFailed time.Time
+	marker       listMarker
+	damaged      foundLists                 // what the kernel has while tables is nil
+	unused       []nameIn                   // sets that the next Bring deletes
+	counted      map[hitKey]enforce.Counter // what Hits has returned
 	// Sweep frees both: waste has sets that were replaced, abandoned has the sets in the table of devices once the last device is gone.
 	waste, abandoned *waste
 }
