@@ -224,8 +224,8 @@ func TestSlowANodeWhoseKernelDropsItComesBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.kill(t, n.Name)
-	for _, family := range []string{"bridge", "inet"} {
-		if _, err := l.Exec(t.Context(), n.Name, "nft", "add", "element", family, "palisade", "a4_32", "{", n.Addresses[0], "}"); err != nil {
+	for _, set := range []string{"bridge palisade a4_32", "bridge palisade any_a4_32", "inet palisade a4_32", "inet palisade any_a4_32"} {
+		if _, err := l.Exec(t.Context(), n.Name, "nft", "add", "element", set, "{", n.Addresses[0], "}"); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -289,13 +289,11 @@ func (m *machine) write(path, content string) {
 func (m *machine) rules() string {
 	m.t.Helper()
 	out := must(m.t, "ip", "netns", "exec", machineNS, "nft", "-s", "list", "ruleset")
-	return ofCanaryTap.ReplaceAllString(rig.Without(out, rig.Changing()...), "")
+	return ofCanaryTap.ReplaceAllString(rig.Without(rig.Comparable(out), rig.Changing()...), "")
 }
 
-// ofCanaryTap matches what the tap of the agent's canary adds to the rules: its element, and the first look at taps. The rules that are
-// loaded at boot have no taps, and this machine has no others.
-var ofCanaryTap = regexp.MustCompile(`\t+elements = \{ "palcan.*\n|\tset any_taps \{(?s:.*?)\n\t\}\n\n|` +
-	`\t+[io]ifname != @any_taps accept\n|[io]ifname != @any_taps `)
+// ofCanaryTap matches the element for the tap of the agent's canary. The rules that are loaded at boot have no taps.
+var ofCanaryTap = regexp.MustCompile(`\t+elements = \{ "palcan.*\n`)
 
 func (m *machine) eventually(what string, ok func() error) {
 	m.t.Helper()

@@ -1,19 +1,49 @@
 package rig
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// Ruleset lists a node's kernel rules without counters.
+// Ruleset lists a node's kernel rules without counters, as Comparable returns them.
 func (r *Rig) Ruleset(t testing.TB, node string) string {
 	t.Helper()
 	out, err := r.Exec(t.Context(), node, "nft", "-s", "list", "ruleset")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(out)
+	return Comparable(string(out))
+}
+
+var (
+	tableOfBlocks = regexp.MustCompile(`(?ms)^table (bridge|inet) palisade \{\n.*?^\}\n`)
+	setOrChain    = regexp.MustCompile(`(?ms)^\t(set|map|chain) .*?^\t\}\n\n?`)
+	firstLook     = regexp.MustCompile(`(?m)^\t\t.* != .* accept\n|^\t\tmeta nfproto ipv6 accept\n`)
+)
+
+// Comparable removes from a listing of rules what depends on blocks that were lifted within the last minute: the first look with its
+// sets, the base chains that exist only while they are in use, and the order of sets and chains.
+func Comparable(rules string) string {
+	return tableOfBlocks.ReplaceAllStringFunc(rules, func(table string) string {
+		lasting := "\tchain output {"
+		if strings.HasPrefix(table, "table bridge") {
+			lasting = "\tchain prerouting {"
+		}
+		var parts []string
+		for _, part := range setOrChain.FindAllString(table, -1) {
+			switch {
+			case strings.HasPrefix(part, lasting):
+				part = firstLook.ReplaceAllString(part, "")
+			case strings.HasPrefix(part, "\tset any_"), strings.Contains(part, "type filter hook"):
+				continue
+			}
+			parts = append(parts, strings.TrimRight(part, "\n")+"\n")
+		}
+		slices.Sort(parts)
+		return strings.TrimSuffix(setOrChain.ReplaceAllString(table, ""), "}\n") + strings.Join(parts, "\n") + "}\n"
+	})
 }
 
 // Rulesets lists every node's rules.
