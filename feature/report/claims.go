@@ -31,6 +31,13 @@ func (r *registry) readingsOf(read *parse.Report) []reading {
 	if read.Automatic {
 		return []reading{withoutClaim(read, record.Dismissed, "it is an automatic reply or a bounce")}
 	}
+	if read.NamesChildAbuse {
+		return []reading{withoutClaim(read, record.Unclear, "the mail that it complains about speaks of child abuse")}
+	}
+	if i := slices.IndexFunc(read.Origins, r.everOurs); i >= 0 {
+		why := fmt.Sprintf("the forwarded mail came from our address %s, so it may be spam and not a report", read.Origins[i])
+		return []reading{withoutClaim(read, record.Unclear, why)}
+	}
 	ours := slices.DeleteFunc(slices.Clone(read.Mentions), func(m parse.Mention) bool { return !r.everOurs(m.Address) })
 	switch {
 	case len(ours) == 0:
@@ -65,7 +72,7 @@ func (r *registry) readingsOfTable(read *parse.Report, ours []parse.Mention) (al
 	for i := range ours {
 		all = append(all, r.readingOf(read, &ours[i]))
 	}
-	if why := cmp.Or(whyIncomplete(read), r.whyOurRange(read)); why != "" {
+	if why := cmp.Or(whyIncomplete(read), r.whyOurCells(read), r.whyOurRange(read)); why != "" {
 		all = append(all, withoutClaim(read, record.Unclear, why))
 	}
 	return all
@@ -73,7 +80,7 @@ func (r *registry) readingsOfTable(read *parse.Report, ours []parse.Mention) (al
 
 // withoutOurAddress says "not ours" only if the whole report was read and a field names the offender.
 func (r *registry) withoutOurAddress(read *parse.Report) reading {
-	switch why := cmp.Or(whyIncomplete(read), r.whyOurRange(read)); {
+	switch why := cmp.Or(whyIncomplete(read), r.whyOurCells(read), r.whyOurRange(read)); {
 	case why != "":
 		return withoutClaim(read, record.Unclear, why)
 	case len(read.Mentions) == 0:
@@ -94,12 +101,26 @@ func whyIncomplete(read *parse.Report) string {
 	return ""
 }
 
+func (r *registry) whyOurCells(read *parse.Report) string {
+	var ours []string
+	for address := range read.InCells {
+		if r.everOurs(address) {
+			ours = append(ours, address.String())
+		}
+	}
+	if len(ours) == 0 {
+		return ""
+	}
+	slices.Sort(ours)
+	return "other columns of its table have addresses of ours: " + text.FirstFew(ours, 5, ", ")
+}
+
 func (r *registry) whyOurRange(read *parse.Report) string {
 	for _, p := range read.Ranges {
 		if r.view.Private(p) {
 			continue
 		}
-		ours := len(r.history.Had(p)) > 0
+		ours := r.addresses().overlaps(p)
 		for n := range r.view.Members() {
 			ours = ours || slices.ContainsFunc(n.Addresses, p.Contains)
 		}
@@ -119,6 +140,8 @@ func (r *registry) readingOf(read *parse.Report, m *parse.Mention) reading {
 	switch {
 	case m.Victim:
 		why = "our address appears as the destination, so it may be the victim"
+	case m.Ambiguous:
+		why = "another address in it may be the offender"
 	case m.Doubtful:
 		why = "our address appears only in an enclosed mail, which does not show that it is the source"
 	case !m.InField && slices.ContainsFunc(read.Mentions, inField):

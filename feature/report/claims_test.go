@@ -39,6 +39,8 @@ func TestReadings(t *testing.T) {
 		pdf   = "\n--b\nContent-Type: application/pdf\n\n%PDF-1.4\n--b--"
 		hop   = "\n--b\nContent-Type: message/feedback-report\n\nFeedback-Type: abuse\n\n--b\nContent-Type: message/rfc822\n\n" +
 			"Received: from mx.example.net ([%s]) by store.example.net; Sat, 2 Jan 2027 11:00:00 +0000\n\nBuy.\n--b--"
+		junk = "Subject: Fwd: Hello\n" + parts + "Please stop this junk\n--b\nContent-Type: message/rfc822\n\n" +
+			"Received: from x ([192.0.2.2]) by mx.example.net; Sat, 2 Jan 2027 11:00:00 +0000\n\n"
 		victim  = "unclear: our address appears as the destination"
 		noField = "unclear: it names none of our addresses"
 		vague   = "unclear: it names no time or no zone"
@@ -64,6 +66,18 @@ func TestReadings(t *testing.T) {
 		{"Source IP: 198.51.100.9\nSeen: 192.0.2.1", "unclear: it mentions our address"},
 		{parts + "Source IP: 198.51.100.9" + pdf, "unclear: a part of it could not be read"},
 		{parts + "ip,dst_port\n192.0.2.2,23\n198.51.100.9,1\n192.0.2.1,22\n192.0.2.2,23" + pdf, "vm-2 port 23; vm-1 port 22; unclear: a part"},
+		{junk + at + "sshd: from 192.0.2.1", "unclear: the forwarded mail came from our address 192.0.2.2"},
+		{junk + "Source IP: 198.51.100.9", "unclear: the forwarded mail"},
+		{strings.Replace(junk, "junk", "spam", 1) + "CSAM", "unclear: the mail that it complains about"},
+		{"From: postmaster@example.net\nSubject: Spam from 192.0.2.1 to undeliverable addresses\n\nSource IP: 192.0.2.1", "vm-1"},
+		{from + "Subject: Auto: phishing at 192.0.2.1\n\nRemove it.", "vm-1"},
+		{"time,attacker,ip\n" + at + ",192.0.2.1,198.51.100.9", "unclear: other columns"},
+		{"time,remote_ip,ip\n" + at + ",198.51.100.9,192.0.2.1", "unclear: another address"},
+		{"ip,peer\n192.0.2.1,4711", "vm-1"},
+		{"ip,url\n192.0.2.1,http://192.0.2.2/", "vm-1 port 0; unclear: other columns"},
+		{parts + "A message received by 192.0.2.1" + fmt.Sprintf(hop, "198.51.100.9"), victim},
+		{parts + "This is 192.0.2.1" + fmt.Sprintf(hop, "198.51.100.9"), "unclear: another address"},
+		{"192.0.2.1 is down since " + at + "because of a DDoS", victim},
 		{"spam from 192.0.2.1", "vm-1"},
 		{"spam from 192.0.2.3", vague},
 		{"spam from 192.0.2.1 on 03/04/2026", vague},
@@ -94,6 +108,19 @@ func TestReadings(t *testing.T) {
 		}
 		if got := strings.Join(results, "; "); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%q:\n%s, want\n%s", c.text, got, c.want)
+		}
+	}
+}
+
+func TestTheIndexAgreesWithTheHistory(t *testing.T) {
+	fleet := apitest.New(t)
+	addresses := []netip.Prefix{netip.MustParsePrefix("192.0.2.7/32"), netip.MustParsePrefix("2001:db8::/64")}
+	fleet.Apply(feature.PutObject(tenancy.Object, "1", []tenancy.Change{{VM: "a", Addresses: addresses}}, 0))
+	r := &registry{history: new(tenancy.Reader).Read(fleet.View())}
+	for written := range strings.FieldsSeq("192.0.2.7/32 192.0.2.0/24 192.0.2.8/29 2001:db8::7/128 2001::/16 2001:db9::/64") {
+		p := netip.MustParsePrefix(written)
+		if r.addresses().overlaps(p) != (len(r.history.Had(p)) > 0) || len(r.periods(p.Addr())) != len(r.history.Had(single(p.Addr()))) {
+			t.Errorf("they differ for %s", p)
 		}
 	}
 }

@@ -29,6 +29,7 @@ type registry struct {
 	view    *fsm.View
 	history *tenancy.History
 	now     time.Time
+	index   *addressIndex // see addresses
 }
 
 // upToDate reports whether the history has the VMs and owners that an address has now. It follows the registry of VMs by a second or two.
@@ -39,7 +40,7 @@ func (r *registry) upToDate(address netip.Addr) bool {
 			now[vm.ID] = vm.Owner
 		}
 	}
-	for _, p := range r.history.Had(single(address)) {
+	for _, p := range r.periods(address) {
 		if p.Until.IsZero() {
 			recorded[p.VM] = p.Owner
 		}
@@ -50,7 +51,7 @@ func (r *registry) upToDate(address netip.Addr) bool {
 // everOurs reports whether a VM or a node has ever had an address. Private addresses do not count: in a report, they belong to the
 // reporter's own network.
 func (r *registry) everOurs(address netip.Addr) bool {
-	return !r.view.Private(single(address)) && (len(r.history.Had(single(address))) > 0 || r.nodeWith(address) != "")
+	return !r.view.Private(single(address)) && (r.addresses().overlaps(single(address)) || r.nodeWith(address) != "")
 }
 
 func (r *registry) nodeWith(address netip.Addr) string {
@@ -102,7 +103,7 @@ func (r *registry) holder(c claim, margin time.Duration) (f record.Finding, held
 
 // holders returns the periods that overlap a claim, one for each VM and owner. A new name of the VM does not begin another one.
 func (r *registry) holders(c claim, margin time.Duration) (all []tenancy.Period) {
-	for _, p := range r.history.Had(single(c.address)) { // the latest first
+	for _, p := range r.periods(c.address) {
 		last := len(all) - 1
 		if last >= 0 && all[last].VM == p.VM && all[last].Owner == p.Owner && all[last].At.Equal(p.Until) {
 			all[last].At, all[last].Earlier = p.At, p.Earlier

@@ -13,6 +13,7 @@ import (
 // addresses in the reporter's own text.
 func readARF(fields, enclosed *textproto.Header, inText []Mention) Report {
 	r := Report{Format: ARF, Kind: kindNamed(fields.Get("Feedback-Type")), kindInField: true, Pages: fields.Values("Reported-URI")}
+	r.spamSubject = subjectOf(enclosed)
 	origin, received := originOf(enclosed)
 	sources := inText
 	if named := addressesIn(fields.Get("Source-IP")); len(named) == 1 {
@@ -22,6 +23,7 @@ func readARF(fields, enclosed *textproto.Header, inText []Mention) Report {
 	}
 	s, timed := stampIn(cmp.Or(fields.Get("Arrival-Date"), fields.Get("Received-Date")), time.Time{}, zone{})
 	for _, m := range sources {
+		m.Ambiguous = received && m.Address != origin.Address && !m.InField && !m.source
 		switch {
 		case timed && (s.zoned || origin.First.IsZero()):
 			m.First, m.Last, m.NoZone = s.first, s.last, !s.zoned

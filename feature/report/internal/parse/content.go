@@ -3,6 +3,7 @@ package parse
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -44,12 +45,28 @@ func (c *content) report(subject string, now time.Time) Report {
 	}
 	all.addTo(&r)
 	r.Text, r.Subject = body, cmp.Or(subject, r.Subject)
-	r.NamesChildAbuse = c.inner != nil && aboutChildren(asUTF8([]byte(c.inner.body())))
+	if notice := c.enclosedNotice(); notice != "" {
+		r.NamesChildAbuse = true
+		if r.Kind != Mail && r.Kind != Phishing {
+			r.Kind, r.Text = ChildAbuse, c.limited(body+"\n\n"+notice)
+		}
+	}
 	r.Attachments, r.Cut, r.Incomplete = c.attachments, r.Cut || c.cut, c.incomplete
 	return r
 }
 
-func (c *content) body() string { return cmp.Or(strings.TrimSpace(c.text.String()), c.html.String()) }
+// body returns the text of a mail. Its HTML counts only without a text, or if it has a notice of child abuse that the text lacks.
+func (c *content) body() string {
+	text := strings.TrimSpace(c.text.String())
+	if text == "" {
+		return c.html.String()
+	}
+	page := lineGap.ReplaceAllString(asUTF8([]byte(c.html.String())), "\n")
+	if aboutChildren(page) && !children.MatchString(asUTF8([]byte(text))) {
+		return page + "\n\n" + text
+	}
+	return text
+}
 
 func (c *content) limited(s string) string {
 	s, cut := beginning([]byte(s))
@@ -70,6 +87,11 @@ func (c *content) isForward(outer *Report, rows int) bool {
 // forwarded reads the enclosed mail as the report. It may still be spam, so an address without a time or a field is doubtful.
 func (c *content) forwarded(outer *Report, now time.Time) Report {
 	r := c.inner.report("", now)
+	subject := subjectOf(&c.inner.header.Header)
+	notice := r.Kind == ChildAbuse || children.MatchString(r.ownSubject(subject)) || aboutChildren(r.Text)
+	if origin, found := originOf(c.enclosed); found {
+		r.Origins = append(r.Origins, origin.Address)
+	}
 	credible := r.kindInField
 	for i := range r.Mentions {
 		m := &r.Mentions[i]
@@ -78,6 +100,9 @@ func (c *content) forwarded(outer *Report, now time.Time) Report {
 	}
 	if !credible || r.Kind == Other && !r.kindInField {
 		r.Kind = outer.Kind
+	}
+	if notice {
+		r.Kind, r.Text = ChildAbuse, subject+"\n\n"+r.Text
 	}
 	if !credible {
 		r.addOrigin(c.enclosed)
@@ -106,7 +131,9 @@ func (c *content) automatic(r *Report) bool {
 		return false
 	}
 	failed := bounceSubject.MatchString(r.Subject) || c.header.Has("X-Failed-Recipients")
-	if c.bounce || failed && daemon.MatchString(short(c.header.Get("From"))) {
+	lead := bounceSubject.Split(r.Subject+" ", 2)[0] // a bounce may repeat any subject after its own words
+	accuses := len(addressesIn(lead)) > 0 || slices.ContainsFunc(r.Mentions, func(m Mention) bool { return m.InField })
+	if c.bounce || failed && !accuses && daemon.MatchString(short(c.header.Get("From"))) {
 		return true
 	}
 	replied := strings.HasPrefix(strings.ToLower(c.header.Get("Auto-Submitted")), "auto-replied") || c.header.Has("X-Autoreply")
@@ -115,5 +142,8 @@ func (c *content) automatic(r *Report) bool {
 		return false
 	}
 	own := withoutFooter(quotedLine.ReplaceAllString(r.Text, ""))
+	if !answer && !replied { // nothing shows that the subject is quoted
+		own += "\n" + r.Subject
+	}
 	return !r.Table && !r.Incomplete && !r.Cut && len(addressesIn(own)) == 0 && len(kindsIn(own)) == 0
 }

@@ -46,6 +46,8 @@ func TestZones(t *testing.T) {
 		"10:00 GMT +0300":       "07:00:00",
 		"10:00 UTC +3":          "07:00:00",
 		"10:00:00-07:00":        "17:00:00",
+		"10:00:00-10:15 UTC":    "10:00:00 to 10:15:00",
+		"02:00:00-07:00 PDT":    "09:00:00",
 		"10:00 CEST":            "08:00:00",
 		"10:00-10:05 UTC":       "10:00:00 to 10:05:00",
 		"09:00-10:00":           "09:00:00 to 10:00:00 in some zone",
@@ -123,6 +125,45 @@ func TestKindComesFromTheReport(t *testing.T) {
 	} {
 		if r := mustRead(t, report); r.Kind != want {
 			t.Errorf("%q: %s, want %s", report, r.Kind, want)
+		}
+	}
+}
+
+func TestNoticesInOtherForms(t *testing.T) {
+	const enclosed, notice = "Content-Type: message/rfc822\n\n", "From: a@example.net\nSubject: CSAM notice\n\nSee the site."
+	for _, report := range []string{
+		multipart("a", "\nPlease look.", enclosed+notice),
+		multipart("a", "\nIt is about 192.0.2.7.", enclosed+notice),
+		multipart("a", "\nHello\nRegards,\nBob", enclosed+"From: a@example.net\n\nReport-Type: abuse\nWe found CSAM."),
+		multipart("a", "\nPlease look.", "Content-Type: application/octet-stream; name=a.eml\n\n"+notice),
+		multipart("a", "\nSee the HTML.", "Content-Type: text/html\n\n<p>We found CSAM."),
+		"Report of child sexual abuse material on 192.0.2.7, from our hotline.",
+		"Hello\nRegards,\nBob\n\n-----Original Message-----\nChild sexual abuse on your site",
+		"We found child\n  pornography",
+		notice + "\nReport-Type: abuse",
+	} {
+		if r := mustRead(t, report); r.Kind != ChildAbuse || !children.MatchString(r.Subject+" "+r.Text) {
+			t.Errorf("%q: %+v", report, r)
+		}
+	}
+	for _, report := range []string{
+		strings.NewReplacer("a report", "FW: no CSAM", "pills", "no CSAM").Replace(arf("", "X: y")),
+		multipart("a", "\n"+log, "Content-Type: text/html\n\n<p>Hello<p> Regards, <p>We fight CSAM."),
+	} {
+		if mustRead(t, report).Kind == ChildAbuse {
+			t.Errorf("%q is taken for a notice", report)
+		}
+	}
+}
+
+func TestPagesRevealNobodyElse(t *testing.T) {
+	for body, want := range map[string]string{
+		"hxxp://a.example/x/for-Bob/y":                              "http://a.example/x/",
+		"hxxp://a.example/x/ZXZlQGIuZXhhbXBsZQ":                     "http://a.example/x/",
+		"hxxp://a.example 192.0.2.7\nhxxp://b.example 198.51.100.9": "",
+	} {
+		if r := mustRead(t, "From: bob@example.net\nSubject: phishing\n\n"+body); strings.Join(r.Pages, " ") != want {
+			t.Errorf("%q: %q, want %q", body, r.Pages, want)
 		}
 	}
 }

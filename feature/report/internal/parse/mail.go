@@ -36,7 +36,7 @@ type content struct {
 	*budget
 	header                  message.Header
 	text                    strings.Builder
-	html                    strings.Builder // counts only without a text
+	html                    strings.Builder // see body
 	files                   []file
 	attachments             []Attachment
 	xarf                    *Report           // the first one
@@ -131,7 +131,8 @@ func (c *content) addPart(e *message.Entity, depth int) {
 	case kind == "message/delivery-status":
 		c.bounce = depth == 1 && strings.Contains(strings.ToLower(c.header.Get("Content-Type")), "multipart/report")
 		a.Unread = "reports of delivery are not read"
-	case kind == "message/rfc822" || strings.Contains(kind, "/rfc822-header"):
+	case kind == "message/rfc822", strings.Contains(kind, "/rfc822-header"),
+		strings.HasSuffix(strings.ToLower(name), ".eml") && isMail(data):
 		a.Unread = c.enclose(bytes.NewReader(data), depth)
 	default:
 		c.attach(a, data)

@@ -1,6 +1,7 @@
 package parse
 
 import (
+	"encoding/base64"
 	"net/url"
 	"regexp"
 	"slices"
@@ -15,7 +16,9 @@ var (
 		`(?:[ _-](?:ur[li]|page|site|website|link|content|material|file|attack|is|are|hosted|located|found|at)s?)+(?:\(s\))?\W*$`)
 	otherLabel = regexp.MustCompile(`(?i)\b(?:original|legitimate|genuine|official|authori[sz]ed|copyrighted|contact|` +
 		`imitat\w+|impersonat\w+|target\w*)\b`)
-	ownLabel = regexp.MustCompile(`(?i)\b(?:real|our|my|about)\b`)
+	ownLabel    = regexp.MustCompile(`(?i)\b(?:real|our|my|about)\b`)
+	base64Word  = regexp.MustCompile(`[A-Za-z0-9]{8,}`)
+	mailAddress = regexp.MustCompile(`\w@[\w-]+\.\w`)
 	// personal matches a segment of a path that has an e-mail address or looks like a token.
 	personal = regexp.MustCompile(`@|%40|=|[A-Za-z0-9]{20,}|[0-9a-f-]{32,}`)
 )
@@ -26,6 +29,9 @@ func (r *Report) findPages() {
 	r.Pages = nil
 	if r.Kind != Phishing && r.Kind != Malware && r.Kind != Copyright || r.Table { // a table is about several customers
 		return
+	}
+	if suspects := slices.DeleteFunc(slices.Clone(r.Mentions), func(m Mention) bool { return m.Victim }); len(suspects) > 1 {
+		return // nothing says which page is on which address
 	}
 	for _, field := range fields {
 		r.addPage(field)
@@ -64,11 +70,24 @@ func (r *Report) addPage(written string) {
 		return
 	}
 	segments := strings.SplitAfter(u.Path, "/")
-	if i := slices.IndexFunc(segments, personal.MatchString); i >= 0 {
+	if i := slices.IndexFunc(segments, r.identifies); i >= 0 {
 		segments = segments[:i]
 	}
 	page := (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: strings.Join(segments, "")}).String()
 	if len(page) <= maxPageBytes && !slices.Contains(r.Pages, page) {
 		r.Pages = append(r.Pages, page)
 	}
+}
+
+// identifies reports whether a segment of a path may reveal the reporter.
+func (r *Report) identifies(segment string) bool {
+	for _, word := range base64Word.FindAllString(segment, -1) {
+		if decoded, _ := base64.RawStdEncoding.DecodeString(word); mailAddress.Match(decoded) { // after an error, it is the valid part
+			return true
+		}
+	}
+	local, _, _ := strings.Cut(strings.ToLower(r.Sender), "@")
+	local, _, _ = strings.Cut(local, "+")
+	const shortestName = 3 // fewer letters are in many paths by chance
+	return personal.MatchString(segment) || len(local) >= shortestName && strings.Contains(strings.ToLower(segment), local)
 }

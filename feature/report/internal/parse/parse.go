@@ -44,8 +44,10 @@ type Report struct {
 	// Mentions are the addresses that may be the source. ARF and XARF name at most one. A plain text also has those of the victim.
 	Mentions []Mention
 	Ranges   []netip.Prefix
-	Text     string   // without markup; if it names child abuse, also without encoded files
-	Pages    []string // URLs that it calls abusive, without anything that may identify the reporter
+	Origins  []netip.Addr        // from where its forwarded mails were sent
+	InCells  map[netip.Addr]bool // addresses that appear only in other columns of a table than source and destination
+	Text     string              // without markup; if it names child abuse, also without encoded files
+	Pages    []string            // URLs that it calls abusive, without anything that may identify the reporter
 
 	Sent         time.Time // the date of the mail; zero if it has none
 	EarliestDate time.Time // the earliest day that a date in the text can mean; zero if it has none
@@ -55,10 +57,11 @@ type Report struct {
 	Automatic   bool // it is an automatic reply or a bounce
 	Cut         bool // a text or a table exceeded a limit
 	Incomplete  bool // a part that may name addresses could not be read
-	// NamesChildAbuse means that the report is of another kind, but it or an enclosed mail speaks of child abuse outside a signature.
+	// NamesChildAbuse means that the report is of another kind, but the mail that it complains about speaks of child abuse.
 	NamesChildAbuse bool
 
 	kindInField bool
+	spamSubject string             // of the mail that an ARF report encloses
 	places      map[netip.Addr]int // indexes of Mentions
 }
 
@@ -69,9 +72,11 @@ type Mention struct {
 	// NoZone means that the report does not say in which zone these times are. They are then given as if it were UTC.
 	NoZone bool
 
-	InField  bool // a field or a column names it as the offender
-	Victim   bool // it appears at least once as a destination
-	Doubtful bool // it appears only where a spammer or the reporter's own server can have put it
+	InField   bool // a field or a column names it as the offender
+	Victim    bool // it appears at least once as a destination
+	Doubtful  bool // it appears only where a spammer or the reporter's own server can have put it
+	Ambiguous bool // the report also has another address that may be the offender
+	source    bool // the words before it call it the source
 
 	// Only tables set these fields.
 	Rows string // with their heading

@@ -16,6 +16,7 @@ var (
 		`(?:[ _-]?(?:ip|address|host))* *:\W*$|<IP_Address>$`)
 	sourceWords = regexp.MustCompile(`(?i)\b(?:from|src|source|client|rhost|rip|attacker|(?:from|by) your)` + hostNouns)
 	victimWords = regexp.MustCompile(`(?i)\b(?:dst|dest|destination|target(?:ed|ing)?|victim|(?:attacked|against)(?: your)?|towards?|lip|local|ziel|` +
+		`(?:received|accepted) (?:by|at|on)|delivered to|` +
 		`resolver|(?:our|my)(?: \w+)?|(?:attack|d?dos|flood|scan|connection|traffic|packet|request|attempt|login)s? (?:on|to)(?: your)?)` + hostNouns +
 		`|(?:[-=]>|→|\b(?:attacking|scanning|flooding)|, server:) *$`)
 	directionWords = regexp.MustCompile(`(?i)(?:\s>|\b(?:to|on|by|hit|attacks|scans|scanned|floods))` + hostNouns)
@@ -24,9 +25,10 @@ var (
 var (
 	victimPort = regexp.MustCompile(`(?i)\b(?:DPT=|dport[ :=]+|(?:dst|dest|destination|target|targeted|attacked)[ _-]?port[ :=]+|` +
 		`(?:to|on|against) (?:our )?(?:tcp |udp |[\d.]{7,15} )?port )(\d{1,5})\b`)
-	portField        = regexp.MustCompile(`(?im)^Port: *['"]?(\d{1,5})\b`)
-	typeField        = regexp.MustCompile(`(?im)^(?:Report|Abuse|Incident)[ -]Type: *(.{1,60})`)
-	underAttack      = regexp.MustCompile(`(?i)\d\)? (?:is|was|has been) (?:under|being|attacked|flooded|the (?:target|victim))\b`)
+	portField   = regexp.MustCompile(`(?im)^Port: *['"]?(\d{1,5})\b`)
+	typeField   = regexp.MustCompile(`(?im)^(?:Report|Abuse|Incident)[ -]Type: *(.{1,60})`)
+	underAttack = regexp.MustCompile(`(?i)\d\)? (?:(?:is|was|has been|went|got) (?:still |now )?` +
+		`(?:under|being|attacked|flooded|hit|down|offline|unreachable|unavailable|slow|not re\w+|the (?:target|victim))|suffer\w+)\b`)
 	destinationFirst = regexp.MustCompile(`(?i)\b(?:dst|dest|target|local).{0,40}\b(?:src|source|attacker|foreign|remote|peer)`)
 )
 
@@ -105,8 +107,8 @@ func (s *scanner) scan(line string) {
 			s.report.merge(Mention{Address: o.address, Doubtful: true})
 			continue
 		}
-		m := Mention{Address: o.address, InField: offenderField.MatchString(o.before)}
-		if !m.InField && !sourceWords.MatchString(o.before) {
+		m := Mention{Address: o.address, InField: offenderField.MatchString(o.before), source: sourceWords.MatchString(o.before)}
+		if !m.InField && !m.source {
 			second := o.address != found[0].address && (timed || o.port != 0 || directionWords.MatchString(o.before))
 			m.Victim = second || i == 0 && (attacked || s.reversed && len(found) > 1) || victimWords.MatchString(o.before)
 		}
@@ -136,7 +138,7 @@ func (r *Report) merge(m Mention) *Mention {
 	}
 	to := &r.Mentions[i]
 	to.InField, to.Victim, to.Doubtful = to.InField || m.InField, to.Victim || m.Victim, to.Doubtful && m.Doubtful
-	to.Kind = cmp.Or(to.Kind, m.Kind)
+	to.Kind, to.source, to.Ambiguous = cmp.Or(to.Kind, m.Kind), to.source || m.source, to.Ambiguous || m.Ambiguous
 	if !m.First.IsZero() {
 		to.add(stamp{first: m.First, last: m.Last, zoned: !m.NoZone})
 	}

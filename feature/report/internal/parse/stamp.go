@@ -100,13 +100,15 @@ func afterClock(begin map[string]string, rest string) (length time.Duration, z z
 	z = zoneAt(rest)
 	end, rest := groups(rangeEnd, rest)
 	mayBeOffset := z.known && end["second"] == ""
-	if end == nil || mayBeOffset && begin["second"] != "" {
+	const day = 24 * time.Hour
+	length = (timeOfDay(end) - timeOfDay(begin) + day) % day
+	next := zoneAt(rest)
+	otherZone := next.written && next != z && length < day/2 // 10:00:00-10:15 UTC is a range, but 02:00:00-07:00 PDT is not
+	if end == nil || mayBeOffset && begin["second"] != "" && !otherZone {
 		return 0, z
 	}
-	z = zoneAt(rest)
-	z.written = z.written || mayBeOffset // 09:00-10:00 is a range or a time in Hawaii; an unknown zone covers both
-	const day = 24 * time.Hour
-	return (timeOfDay(end) - timeOfDay(begin) + day) % day, z
+	next.written = next.written || mayBeOffset // 09:00-10:00 is a range or a time in Hawaii; an unknown zone covers both
+	return length, next
 }
 
 // earliestDateIn returns the earliest day that a date in a text can mean; zero if it has no date.

@@ -2,10 +2,12 @@ package parse
 
 import (
 	"cmp"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 )
 
 const (
@@ -16,6 +18,7 @@ const (
 var (
 	notInName   = regexp.MustCompile(`\(.*\)|^format:|utc$|[^a-z]`)
 	dateCell    = regexp.MustCompile(`^(?:20\d\d[-/]|\d\d?[-/. ]\w{1,9}[-/. ]20\d\d)`)
+	otherParty  = regexp.MustCompile(`^(?:remote|client|peer|foreign|attack(?:er|ing)|offend(?:er|ing)|abuser|from)(?:ip|addr|address|host)*$`)
 	victimTable = regexp.MustCompile(`(?i)victim|ddos[ _-](?:target|amp)`)
 )
 
@@ -26,6 +29,7 @@ type table struct {
 	source, destination, port, date, time, kind, n int
 	zone                                           zone
 	victims                                        bool // it lists the targets of attacks
+	otherParty                                     int  // a column such as remote_ip, which leaves open whom the column "ip" means
 }
 
 // nextRow splits off the first row. Unlike encoding/csv, it needs no memory for columns beyond the limit.
@@ -72,6 +76,9 @@ func tableWith(line string) *table {
 				destination: column("dstip destip destinationip targetip dst"), port: column("dstport destport destinationport targetport"),
 				date: column("eventdate date"), time: column("timestamp timesource sourcetime eventtime time datetime lastseen seen zeitstempel"),
 				kind: column("reporttype classificationtype category type"),
+				otherParty: slices.IndexFunc(names, func(name string) bool {
+					return strings.HasPrefix(names[source], "ip") && otherParty.MatchString(name)
+				}),
 			}
 		}
 	}
@@ -131,6 +138,7 @@ func (all *tables) addRow(t *table, cells []string, row string) bool {
 		return false
 	}
 	m := Mention{Address: source.Unmap().WithZone(""), InField: true, Victim: t.victims, Kind: kindNamed(cell(t.kind))}
+	m.Ambiguous = len(addressesIn(cell(t.otherParty))) > 0
 	written := cell(t.date) + " " + cell(t.time)
 	if t.date < 0 && t.time < 0 { // the column may have an unknown name
 		written = cell(slices.IndexFunc(cells, dateCell.MatchString))
@@ -153,7 +161,28 @@ func (all *tables) addRow(t *table, cells []string, row string) bool {
 	if destination, _, _ := endpoint(cell(t.destination), false); destination.IsValid() {
 		all.merge(Mention{Address: destination.Unmap().WithZone(""), Victim: true})
 	}
+	all.addCells(row)
 	return true
+}
+
+// addCells notes all addresses in a row. They are kept apart from the mentions, so that they can't crowd out an offender.
+func (all *tables) addCells(row string) {
+	if all.InCells == nil {
+		all.InCells = map[netip.Addr]bool{}
+	}
+	separates := func(r rune) bool { return r != '.' && r != ':' && !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+	for word := range strings.FieldsFuncSeq(strings.ReplaceAll(row, "[.]", "."), separates) {
+		if len(all.InCells) >= maxRows {
+			all.Cut = true
+			return
+		}
+		if len(word) > 64 || !strings.ContainsAny(word, ".:") {
+			continue
+		}
+		if a, _, _ := endpoint(word, false); a.IsGlobalUnicast() {
+			all.InCells[a.Unmap()] = true
+		}
+	}
 }
 
 func (all *tables) show(m *Mention, t *table, row string) {
@@ -177,5 +206,9 @@ func (all *tables) addTo(r *Report) {
 		}
 		all.merge(m)
 	}
+	for address := range all.places {
+		delete(all.InCells, address)
+	}
+	r.InCells = all.InCells
 	r.Mentions, r.places, r.Table, r.Cut = all.Mentions, all.places, all.rows > 0, r.Cut || all.Cut
 }
