@@ -8,7 +8,9 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/report/internal/parse"
+	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/filestore"
 )
 
 // maxPageBytes keeps the URLs of a case within fsm.MaxObjectBytes, even if JSON escapes each byte.
@@ -43,4 +45,32 @@ func deleteOrphanedPages(view *fsm.View) (ops []fsm.Op) {
 		}
 	}
 	return ops
+}
+
+// withdrawPages removes the URLs of a report from a case, except those that another of its reports in the directory names.
+func (d *desk) withdrawPages(ctx context.Context, dir *filestore.Dir, r *record.WholeReport, id string) error {
+	if id == "" || len(r.Pages) == 0 {
+		return nil
+	}
+	others, err := d.store.wholes(dir, func(o *record.AbuseReport) bool {
+		return o.Case == id && o.ID != r.ID && o.Result != record.Dismissed
+	})
+	if err != nil {
+		return err
+	}
+	return d.removePages(ctx, id, slices.DeleteFunc(slices.Clone(r.Pages), func(url string) bool {
+		return slices.ContainsFunc(others, func(o *record.WholeReport) bool { return slices.Contains(o.Pages, url) })
+	}))
+}
+
+// removePages removes URLs from a case.
+func (d *desk) removePages(ctx context.Context, id string, urls []string) error {
+	o, known := d.node.View().Object(customers.KindPages, id)
+	if !known || len(urls) == 0 {
+		return nil
+	}
+	pages, _ := feature.ReadObject[customers.Pages](o)
+	pages.URLs = slices.DeleteFunc(pages.URLs, func(url string) bool { return slices.Contains(urls, url) })
+	_, err := d.node.Commit(ctx, "node:"+d.node.ID, feature.PutObject(customers.KindPages, id, pages, o.Revision))
+	return err
 }

@@ -1,11 +1,11 @@
 package report
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -67,31 +67,62 @@ func (d *desk) applyDecision(ctx context.Context, q *decision) (*record.AbuseRep
 		return nil, err
 	}
 	if q.Kind == string(parse.ChildAbuse) && r.Kind != q.Kind { // first, so that its files go even if the rest of the decision is refused
-		if err := d.replaceByNotice(dir, r, q.Origin); err != nil {
+		if err := d.replaceByNotice(ctx, dir, r, q.Origin); err != nil {
 			return nil, err
 		}
 	}
+	earlierCase := r.Case
 	if err := d.decide(ctx, r, q); err != nil {
 		return nil, err
+	}
+	if r.Result == record.Dismissed || r.Case != earlierCase {
+		if err := d.withdrawPages(ctx, dir, r, earlierCase); err != nil {
+			return nil, err
+		}
 	}
 	return &r.AbuseReport, d.store.update(dir, r)
 }
 
-// replaceByNotice deletes the files of a report that has turned out to be about child abuse.
-func (d *desk) replaceByNotice(dir *filestore.Dir, r *record.WholeReport, origin string) error {
+// replaceByNotice deletes the files of a report that has turned out to be about child abuse, and conceals all reports from its mail.
+func (d *desk) replaceByNotice(ctx context.Context, dir *filestore.Dir, r *record.WholeReport, origin string) error {
 	files, err := d.dirOf(d.originals.files, origin)
 	if files == nil {
 		return errors.Join(fmt.Errorf("the original of %s is not on this node", r.ID), err)
 	}
-	r.Original = cmp.Or(r.Original, r.ID)
-	if err := d.originals.put(files, r.Original, conceal(r), d.store.neededOriginals); err != nil {
+	mail, _, _ := strings.Cut(r.ID, "-") // see take
+	all, err := d.store.wholes(dir, func(other *record.AbuseReport) bool { return other.ID != r.ID && strings.HasPrefix(other.ID, mail) })
+	if err != nil {
 		return err
 	}
-	return d.store.update(dir, r)
+	all = append(all, r) // last, so that the decision can be repeated after an error
+	var texts []string
+	for _, one := range all {
+		if err := d.removePages(ctx, one.Case, one.Pages); err != nil {
+			return err
+		}
+		texts = append(texts, parse.WithoutFiles(one.Text))
+	}
+	if kept, _ := d.originals.get(files, mail); kept == nil || !kept.AdminsOnly { // a damaged one is replaced, too
+		if err := d.originals.put(files, mail, noticeText(r.Subject, strings.Join(texts, "\n")), d.store.neededOriginals); err != nil {
+			return err
+		}
+	}
+	for _, one := range all {
+		one.Original = mail
+		conceal(one)
+		if err := d.store.update(dir, one); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (d *desk) decide(ctx context.Context, r *record.WholeReport, q *decision) error {
 	if i, has := feature.GetObject[incident.Incident](d.node.View(), incident.Object, r.Case); has && i.Ended == nil && i.Founded() {
+		if r.Urgent && !q.Address.IsValid() { // the notice stays in its case
+			r.Urgent, r.DecidedBy = false, q.By
+			return nil
+		}
 		return httpapi.Refuse(wire.CodeConflict, `its case is confirmed, and its policy would go on; run "palisade report close %s" first`, r.Case)
 	}
 	r.DecidedBy = q.By

@@ -169,6 +169,9 @@ func (d *desk) check(ctx context.Context, r *record.WholeReport, e examination) 
 	}
 	e.reporter, e.pages = r.Sender, r.Pages
 	r.Finding, err = d.examine(ctx, r.Kind, e)
+	if r.Urgent && !stillUrgent(d.node.View(), &r.AbuseReport) {
+		r.Why = whyLaterNotice
+	}
 	return err
 }
 
@@ -211,7 +214,8 @@ func (d *desk) expire(ctx context.Context) error {
 	for ctx.Err() == nil {
 		view := d.node.View()
 		before := d.node.Now().AddDate(0, 0, -settingsOf(view).KeepDays)
-		if err := errors.Join(d.store.endUrgency(view), d.store.expire(before), d.originals.expire(before)); err != nil {
+		err := errors.Join(d.store.endUrgency(view), d.store.expire(before))
+		if err := errors.Join(err, d.originals.expire(before, d.store.neededOriginals())); err != nil {
 			d.node.Log.Warn("old abuse reports can't be deleted", "err", err)
 		}
 		if loop.Sleep(ctx, time.Second) {

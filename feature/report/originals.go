@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -73,15 +74,21 @@ func (o *originals) get(dir *filestore.Dir, id string) (*original, error) {
 	return content, nil
 }
 
-// expire deletes the originals that came before a time, including those of failed nodes.
-func (o *originals) expire(before time.Time) error {
+// expire deletes the originals that came before a time, including those of failed nodes, unless they are needed.
+func (o *originals) expire(before time.Time, needed map[string]bool) error {
 	own, err := o.files.Own()
 	if err != nil {
 		return err
 	}
 	orphans, err := o.files.Orphans()
-	for _, dir := range orphans {
-		err = errors.Join(err, dir.Expire(before))
+	for _, dir := range append(slices.Collect(maps.Values(orphans)), own) {
+		all, failed := dir.List()
+		err = errors.Join(err, failed)
+		for _, f := range all {
+			if f.Time().Before(before) && !needed[strings.TrimSuffix(f.Name, fileSuffix)] {
+				err = errors.Join(err, dir.Remove(f.Name))
+			}
+		}
 	}
-	return errors.Join(err, own.Expire(before))
+	return err
 }

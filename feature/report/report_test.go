@@ -311,7 +311,7 @@ func TestReportsStayOutOfTheLog(t *testing.T) {
 		b.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "buyer"}) // ends the cases, which would be watched for days
 		b.call(http.MethodPatch, settingsPath, `{"keep_days":2}`, nil)
 		time.Sleep(50 * time.Hour)
-		if left, _ := filepath.Glob(filepath.Join(b.dir, "reports/*.json")); len(files) != 201 || len(left) != 0 {
+		if left, _ := filepath.Glob(filepath.Join(b.dir, "reports/*.json")); len(files) != 201 || len(left) != 1 { // the notice
 			t.Errorf("%d of %d files are left after their time", len(left), len(files))
 		}
 	})

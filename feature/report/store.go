@@ -215,12 +215,12 @@ func (s *store) endUrgency(view *fsm.View) error {
 	})
 }
 
-// expire deletes the reports that came before a time.
+// expire deletes the reports that came before a time, except urgent ones.
 func (s *store) expire(before time.Time) error {
 	defer s.countWaiting()
 	return s.each(func(dir *filestore.Dir, i *index) (failed error) {
 		for name, e := range i.entries {
-			if e.Received.Before(before) {
+			if e.Received.Before(before) && !e.Urgent {
 				failed, i.outdated = errors.Join(failed, dir.Remove(name)), true
 			}
 		}
@@ -262,4 +262,14 @@ func (s *store) list(dir *filestore.Dir, wanted func(*record.AbuseReport) bool) 
 		}
 	}
 	return all, nil
+}
+
+// wholes is like list, but returns the reports with their texts.
+func (s *store) wholes(dir *filestore.Dir, wanted func(*record.AbuseReport) bool) ([]*record.WholeReport, error) {
+	listed, err := s.list(dir, wanted)
+	all := make([]*record.WholeReport, len(listed))
+	for i := range listed {
+		err = errors.Join(err, dir.ReadJSON(listed[i].ID+fileSuffix, &all[i]))
+	}
+	return all, err
 }

@@ -14,6 +14,9 @@ import (
 // waits reports whether a person still has to do something about a report.
 func waits(r *record.AbuseReport) bool { return r.Result == record.Unclear || r.Urgent }
 
+// whyLaterNotice marks a notice that the decision about its case did not cover. It is stored, so its words must not change.
+const whyLaterNotice = "it was added to its case after an admin had decided about that case"
+
 // stillUrgent reports whether a report is urgent, and no person has confirmed its case or closed it since.
 func stillUrgent(view *fsm.View, r *record.AbuseReport) bool {
 	if !r.Urgent {
@@ -21,7 +24,7 @@ func stillUrgent(view *fsm.View, r *record.AbuseReport) bool {
 	}
 	i, _ := feature.GetObject[incident.Incident](view, incident.Object, r.Case)
 	switch {
-	case i.Case == nil:
+	case i.Case == nil, i.Kind != kindOfCase(r.Kind), r.Why == whyLaterNotice:
 		return true
 	case i.Ended != nil && i.Ended.Before(r.Received):
 		return true
