@@ -52,7 +52,7 @@ func TestWhatConfirmsAReport(t *testing.T) {
 	start := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) // of virtual time
 	abuse := incident.Incident{Kind: "report_mail", Began: start.AddDate(0, 0, -7), Ended: new(start.AddDate(0, 0, -6))}
 	abuse.Case = &incident.Case{Check: yes, From: abuse.Began}
-	mailing := incident.Incident{Kind: "mail", Began: start.Add(-time.Hour)}
+	mailing := incident.Incident{Kind: "mail", Began: start.Add(-time.Hour), Peak: 300}
 	for name, c := range map[string]struct {
 		days  int
 		peaks []float64
@@ -65,6 +65,7 @@ func TestWhatConfirmsAReport(t *testing.T) {
 		"new and busy":           {rate: 200, want: open, why: "too little of its past"},
 		"new, above its ceiling": {rate: 400, want: yes, why: "reaches the VM's ceiling"},
 		"new, with an incident":  {rate: 200, had: mailing, want: yes, why: "had an incident"},
+		"a raised ceiling":       {rate: 200, had: incident.Incident{Kind: "mail", Began: mailing.Began, Peak: 299}, want: open},
 		"less than a week":       {days: 6, peaks: weekly, rate: 200, want: open, why: "too little of its past"},
 		"the seller's past":      {days: 30, peaks: steady, rate: 200, claim: claim{address: netip.MustParseAddr("192.0.2.3")}, want: open},
 		"unusual":                {days: 30, peaks: steady, rate: 200, want: yes, why: "up to 200 were normal"},

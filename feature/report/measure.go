@@ -90,7 +90,7 @@ func (e *evidence) measure(b baseline) measurement {
 	count, end := busiestWindow(steps)
 	m := measurement{Check: incident.NotMeasurable, From: e.span.From, To: e.span.To, Count: count, Enough: b.level(ceiling), Baseline: b}
 	seen := fmt.Sprintf("%.0f %s, ", count, incident.KindOf(kindOfCase(e.span.Kind)).Unit)
-	_, _, hadIncident := e.findIncident(func(kind string) bool { return kind == e.span.Kind })
+	_, _, hadIncident := e.findIncident(func(i *incident.Incident) bool { return i.Kind == e.span.Kind && peakRate(i) >= ceiling })
 	switch {
 	case m.Enough > 0 && count >= m.Enough:
 		m.Check, m.From, m.To, m.Why = incident.Confirmed, end.Add(-window), end, seen+"while "+b.text()
@@ -120,9 +120,17 @@ func (e *evidence) measure(b baseline) measurement {
 	return m
 }
 
+// peakRate returns the peak of an incident of a counted kind, in connections a second.
+func peakRate(i *incident.Incident) float64 {
+	if i.Kind == "scan" {
+		return i.Peak
+	}
+	return i.Peak / time.Minute.Seconds()
+}
+
 // measureFlood looks for a flood that the fleet has found by itself. Below its ceilings, a flood can't be told from streams and games.
 func (e *evidence) measureFlood() measurement {
-	if from, to, found := e.findIncident(func(kind string) bool { return strings.HasSuffix(kind, "_out") }); found {
+	if from, to, found := e.findIncident(func(i *incident.Incident) bool { return strings.HasSuffix(i.Kind, "_out") }); found {
 		return measurement{Check: incident.Confirmed, From: from, To: to, Why: "the VM had an incident of an outgoing flood then"}
 	}
 	m := measurement{Check: incident.NotSeen, From: e.span.From, To: e.span.To, Why: "the VM had no incident of an outgoing flood then"}
@@ -133,14 +141,14 @@ func (e *evidence) measureFlood() measurement {
 }
 
 // findIncident returns the times of the last incident in the span that the VM had under its present owner.
-func (e *evidence) findIncident(matches func(kind string) bool) (from, to time.Time, found bool) {
+func (e *evidence) findIncident(matches func(*incident.Incident) bool) (from, to time.Time, found bool) {
 	vm, known := e.view.VM(e.span.VM)
 	for i := range incidentsOf(e.view, e.span.VM) {
 		end := e.now
 		if i.Ended != nil {
 			end = *i.Ended
 		}
-		if known && i.Owner == vm.Owner && matches(i.Kind) && i.Began.Before(e.span.To) && end.After(e.span.From) {
+		if known && i.Owner == vm.Owner && matches(&i) && i.Began.Before(e.span.To) && end.After(e.span.From) {
 			from, to, found = i.Began, end, true
 		}
 	}
