@@ -17,6 +17,9 @@ import (
 // shownFor is how long an incident stays on the page after its end.
 const shownFor = 30 * 24 * time.Hour
 
+// checkedAround is the length of the period that is checked around a single reported time.
+const checkedAround = 5 * time.Minute
+
 // answered is an incident with what a policy has done about it.
 type answered struct {
 	incident.Incident
@@ -121,6 +124,8 @@ func (v *visit) addEvidence(c *card, i *answered) {
 		c.add(v.words["measured"], measured)
 	case i.Case.Check == incident.Confirmed && i.Peak > 0:
 		c.add(v.words["measured"], v.words.fill("window", "count", measured, "end", stamp(i.Case.To)))
+	case i.Case.To.Sub(i.Case.From) > checkedAround:
+		c.add(v.words["reported"], stamp(i.Case.From)+" – "+stamp(i.Case.To))
 	default:
 		c.add(v.words["reported"], stamp(i.Case.From.Add(i.Case.To.Sub(i.Case.From)/2)))
 	}

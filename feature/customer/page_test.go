@@ -257,3 +257,10 @@ func TestOneCauseHasOneCardAndOneButton(t *testing.T) {
 	}
 	b.shows("alice", "You told us", "!<button")
 }
+
+func TestAVagueReportShowsItsPeriod(t *testing.T) {
+	b, now := newBed(t), time.Now().UTC()
+	c := &incident.Case{ConfirmedBy: "root", From: now.AddDate(0, 0, -7), To: now}
+	b.Apply(feature.PutObject(incident.Object, "c", incident.Incident{VM: "web", Owner: "alice", Kind: "report_mail", Case: c, Began: now}, 0))
+	b.shows("alice", stamp(c.From)+" – "+stamp(c.To))
+}
