@@ -41,6 +41,8 @@ func (c *Config) Open(n inventory.Node) (inventory.Driver, error) {
 type Options struct {
 	Socket     string // default DefaultSocket
 	MigrateURI string // default DefaultMigrateURI
+	// Platform is "openstack" or "opennebula" to take owners and addresses from that platform's metadata. By default none is read.
+	Platform string
 	// Rescan is the time after which everything is listed again, in case an event was lost. Default 30 s.
 	Rescan time.Duration
 	// Timeout is how long libvirt may take for one answer. Then the driver connects anew. Default 10 s.
@@ -269,6 +271,7 @@ func (d *Driver) look(c *connection, r ref, reconnected bool) error {
 		return nil
 	}
 	vm.ID = r.id
+	odd = append(odd, addPlatform(&vm, text, d.opt.Platform)...)
 	d.complain(r, odd...)
 	d.known[r.id] = domain{vm: vm, leaving: leaving, returned: before.leaving && !leaving && vm.Here()}
 	return nil
