@@ -26,7 +26,7 @@ type sighting struct {
 
 // observe runs the libvirt driver inside a node and prints what it reports, until ctx ends.
 func observe(ctx context.Context) error {
-	d := libvirt.New(libvirt.Options{Logger: slog.New(slog.NewTextHandler(os.Stderr, nil))})
+	d := libvirt.New(libvirt.Options{Platform: "openstack", Logger: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 	out := json.NewEncoder(os.Stdout)
 	return d.Run(ctx, func(r inventory.Report) { _ = out.Encode(sighting{time.Now(), r}) })
 }
@@ -119,6 +119,21 @@ func phases(r inventory.Report) string {
 	return strings.Join(out, ", ")
 }
 
+// addNovaMetadata gives a running domain a project and a port, in the form that OpenStack uses.
+func (f *Fleet) addNovaMetadata(t *testing.T, node, vm string) {
+	t.Helper()
+	const entry = `<instance><owner><project uuid="p1">acme</project></owner>
+		<ports><port><ip type="fixed" address="198.51.100.11"/></port></ports></instance>`
+	n, err := f.Node(node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = f.virsh(t.Context(), n, "metadata", vm, "http://openstack.org/xmlns/libvirt/nova/1.1", "--live", "--key", "nova", "--set", entry)
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 // TestSlowQEMUGuestUnderLibvirt runs a real libvirt on two nodes with a real QEMU guest. The guest boots, is reported, migrates while it is
 // watched, and gets another interface. Then libvirt itself ends and starts again.
 func TestSlowQEMUGuestUnderLibvirt(t *testing.T) {
@@ -142,12 +157,15 @@ func TestSlowQEMUGuestUnderLibvirt(t *testing.T) {
 	talk := f.converse(t, g.Addresses[1])
 	talk.say(t, "before")
 
+	f.addNovaMetadata(t, "node-1", g.VM)
 	m, err := f.Migrate(ctx, g.Name, "node-2")
 	if err != nil {
 		t.Fatal(err)
 	}
 	talk.say(t, "after")
-	dst.await(t, "guest1 running, guest2 running")
+	if moved := dst.await(t, "guest1 running, guest2 running").Report.VMs[0]; moved.Owner != "openstack:p1" || len(moved.Hints) != 1 {
+		t.Errorf("Nova's metadata did not arrive: %+v", moved)
+	}
 	src.await(t)
 	var incoming, running *sighting
 	for _, s := range dst.since(m.Incoming) {

@@ -40,6 +40,7 @@ type fakeDomain struct {
 	receiving bool
 	busy      bool // questions about its job get no answer, and migrations fail
 	mac, tap  string
+	metadata  string
 	broken    bool // its XML can't be read
 }
 
@@ -233,7 +234,7 @@ func (f *fake) answer(proc, serial uint32, payload []byte) []byte {
 		if d.broken {
 			return refuse(golibvirt.ErrInternalError, "cannot do that now")
 		}
-		str(&p, fmt.Sprintf("<domain type='kvm'><name>%s</name><uuid>%s</uuid><devices><interface type='bridge'><mac address='%s'/><target dev='%s'/></interface></devices></domain>", d.name, id, d.mac, d.tap))
+		str(&p, fmt.Sprintf("<domain type='kvm'><name>%s</name><uuid>%s</uuid><metadata>%s</metadata><devices><interface type='bridge'><mac address='%s'/><target dev='%s'/></interface></devices></domain>", d.name, id, d.metadata, d.mac, d.tap))
 	default:
 		f.t.Errorf("the driver called procedure %d", proc)
 		return refuse(golibvirt.ErrNoSupport, "not faked")

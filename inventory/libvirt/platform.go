@@ -89,6 +89,9 @@ func addPlatform(vm *inventory.VM, text, name string) (problems []string) {
 
 // addHints adds the fixed addresses of Nova's ports. They are only hints, because a tenant may give a subnet any range, even a public one.
 func (e *metadataEntry) addHints(vm *inventory.VM) (problems []string) {
+	if !vm.Here() { // the registry can't mark a stopped VM's addresses as hints, so a block would drop them for all tenants
+		return nil
+	}
 	for _, ip := range e.IPs {
 		address, err := inventory.Address(ip.Address)
 		hint := inventory.Hint{Address: address}
