@@ -278,3 +278,20 @@ func TestSharedAddressesAreAProblem(t *testing.T) {
 		t.Errorf("link-local addresses: %q", s)
 	}
 }
+
+// TestAMissingVMDoesNotOwnItsHints: a VM counts as stopped before it is gone. A block must not drop its hints during that time.
+func TestAMissingVMDoesNotOwnItsHints(t *testing.T) {
+	b := newBench(t)
+	o := newQuietObserver(b, nil)
+	o.removedAfter, o.missing = time.Hour, map[string]time.Time{}
+	o.away = func() bool { return false }
+	b.apply(fsm.ObserveVM{ID: "vm1", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{
+		{MAC: fsm.MAC{2, 1}}, {Network: fsm.NetworkHint, Addresses: []netip.Addr{netip.MustParseAddr(contested)}},
+	}})
+	known, _ := b.store.View().VM("vm1")
+	op, _ := o.decideGone(b.store.View(), known)
+	b.apply(op)
+	if vm, _ := b.store.View().VM("vm1"); vm.State != fsm.VMStopped || len(vm.NICs) != 1 || len(vm.OwnAddresses()) > 0 {
+		t.Errorf("it is %s with %+v", vm.State, vm.NICs)
+	}
+}

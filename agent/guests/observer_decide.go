@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/platform"
 	"github.com/palisade/palisade/internal/text"
 	"github.com/palisade/palisade/inventory"
 )
@@ -57,6 +58,8 @@ func (o *Observer) ownerDiffers(known *fsm.VM, vm inventory.VM, reports bool) bo
 		return false
 	case known == nil:
 		return reports
+	case platform.Of(vm.Owner) != "" && known.Owner != "" && platform.Of(known.Owner) == "":
+		return false // a platform's metadata does not replace an owner that a person or a billing system has set
 	}
 	return known.Owner != vm.Owner && (reports || known.Node == o.node && known.State != fsm.VMMigrating)
 }
@@ -105,6 +108,9 @@ func (o *Observer) decideGone(view *fsm.View, known *fsm.VM) (op fsm.ObserveVM, 
 		}
 		o.removedNICs[known.ID] = known.NICs
 		return removed, true
+	}
+	if slices.ContainsFunc(known.NICs, fsm.NIC.Hinted) { // the registry would take a stopped VM's hints for its own addresses
+		op.NICs = slices.DeleteFunc(slices.Clone(known.NICs), fsm.NIC.Hinted)
 	}
 	return op, known.State != fsm.VMStopped
 }

@@ -263,6 +263,10 @@ func TestTheInventoryNamesTheOwner(t *testing.T) {
 	}
 	owned("acct-1", 2, see(of("acct-1")))
 	owned("acct-1", 0, see(of("acct-1")))
+	owned("acct-1", 0, see(of("opennebula:7"))) // a platform only fills a gap, or changes its own account
+	b.apply(fsm.DeclareVM{ID: "vm1"})
+	owned("opennebula:7", 1, see(of("opennebula:7")))
+	owned("opennebula:8", 1, see(of("opennebula:8")))
 	owned("acct-2", 1, see(of("acct-2")))
 	b.apply(fsm.DeclareVM{ID: "vm1", Owner: "acct-3"})
 	owned("acct-2", 1, see(of("acct-2")))
