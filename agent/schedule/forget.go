@@ -3,10 +3,10 @@ package schedule
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/retention"
 )
 
 // forgetInterval is the time between two searches for VMs to forget.
@@ -40,17 +40,13 @@ func (f *Forgetter) Run(ctx context.Context) error {
 	}
 }
 
-// forget removes the VMs that are due, unless they change in the meantime. Protected VMs stay, and so do those of a blocked account: only
-// the registry knows their owner, and they must be blocked if they come back.
+// forget removes the VMs that are due, unless they change in the meantime.
 func (f *Forgetter) forget(ctx context.Context, now time.Time) {
 	v := f.Store.View()
-	settings := v.Settings()
+	settings, policy := v.Settings(), retention.New(v)
 	var ops []fsm.Op
 	for vm := range v.VMs("") {
-		if _, guarded := v.GuardedVMs()[vm.ID]; guarded || vm.State != fsm.VMGone || now.Sub(vm.GoneAt) < settings.KeepsGoneVMs() {
-			continue
-		}
-		if open := slices.Collect(v.OpenOn(fsm.Target{Account: vm.Owner})); len(open) > 0 {
+		if vm.State != fsm.VMGone || now.Sub(vm.GoneAt) < settings.KeepsGoneVMs() || policy.Keeps(vm) {
 			continue
 		}
 		if ops = append(ops, fsm.ForgetVM{ID: vm.ID, IfRevision: vm.Revision}); len(ops) == maxForgets {

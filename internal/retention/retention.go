@@ -1,0 +1,72 @@
+// Package retention decides which gone VMs stay in the registry. The leader removes the others in time, and the status announces that.
+package retention
+
+import (
+	"encoding/json"
+	"regexp"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/platform"
+)
+
+// These repeat feature.OfVM, usage.ObjectCeilings and feature.ObjectSuccessor, which the API can't import.
+const (
+	ofVM          = "vm:"
+	kindCeilings  = "ceilings"
+	kindSuccessor = "successor"
+)
+
+var uuid = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
+
+// Policy decides for one state. It is for one goroutine.
+type Policy struct {
+	view     *fsm.View
+	excepted map[string]bool // VMs with an exception from a block on all VMs; nil until needed
+}
+
+// New returns the policy for a state.
+func New(view *fsm.View) *Policy { return &Policy{view: view} }
+
+// Keeps reports whether a gone VM stays in the registry however long it is gone.
+//
+// Protected VMs stay, and so do those of a blocked account: only the registry knows their owner, and they must be blocked if they come
+// back. A VM with settings stays because libvirt can't tell a transient domain that is powered off from a deleted one. That is only safe
+// with a UUID: an id such as pve-142 may go to the next customer, who must not inherit the settings.
+func (p *Policy) Keeps(vm *fsm.VM) bool {
+	if _, protected := p.view.GuardedVMs()[vm.ID]; protected {
+		return true
+	}
+	for range p.view.OpenOn(fsm.Target{Account: vm.Owner}) {
+		return true
+	}
+	return uuid.MatchString(vm.ID) && p.HasSettings(vm)
+}
+
+// HasSettings reports whether removing a gone VM would lose something that a person or a billing system may have set. A platform's owner
+// does not count, because it returns with the domain.
+func (p *Policy) HasSettings(vm *fsm.VM) bool {
+	_, hasQuota := p.view.Object(fsm.ObjectQuota, ofVM+vm.ID)
+	_, hasCeilings := p.view.Object(kindCeilings, ofVM+vm.ID)
+	hasOwner := vm.Owner != "" && platform.Of(vm.Owner) == ""
+	declared := len(vm.Declared) > 0 || vm.SourceGuard != fsm.SourceInherit || vm.DoNotBlockUntil.After(p.view.Time())
+	return (hasQuota || hasCeilings || hasOwner || declared || p.hasException(vm.ID)) && !reinstalled(p.view, vm.ID)
+}
+
+func (p *Policy) hasException(id string) bool {
+	if p.excepted == nil {
+		p.excepted = map[string]bool{}
+		for _, e := range p.view.Exceptions() {
+			p.excepted[e.VM] = true
+		}
+	}
+	return p.excepted[id]
+}
+
+// reinstalled reports whether another VM has taken over the settings.
+func reinstalled(view *fsm.View, id string) bool {
+	var succession struct {
+		State string `json:"state"`
+	}
+	o, known := view.Object(kindSuccessor, id)
+	return known && json.Unmarshal([]byte(o.Data), &succession) == nil && succession.State == "followed"
+}
