@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"os"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -26,6 +27,9 @@ func (w *wiring) newWatchdog(h *host, more []feature.Problem) *watchdog.Watchdog
 	v.MissingKinds = func() []fsm.Kind { return h.enforcer.Local().Missing }
 	v.Unenforced = func() string { return cmp.Or(h.devices.Problem(), h.enforcer.Open()) }
 	v.Flowtable = h.flowtables.Problem
+	if names, _ := w.cfg.Inventory.drivers(); len(names) == 0 { // they were validated
+		v.UnwatchedRoot = os.DirFS("/")
+	}
 	to := promauto.With(reg)
 	gauge := func(name, help string, value func() float64) {
 		to.NewGaugeFunc(prometheus.GaugeOpts{Name: "palisade_" + name, Help: help}, value)

@@ -1,6 +1,7 @@
 package watchdog
 
 import (
+	"io/fs"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -72,6 +73,7 @@ type Vitals struct {
 	BootRuleset      func() string // why the rules for the next boot are not saved
 	SetAside         func() string // which store was set aside
 	TokensEnding     func(now time.Time) string
+	UnwatchedRoot    fs.FS // the node's root directory if it has no inventory driver, otherwise nil
 }
 
 // Checks returns the checks of a node. docs/problems.md has a line for each.
@@ -107,6 +109,8 @@ func (v *Vitals) Checks(reg prometheus.Registerer) []feature.Problem {
 		{Code: "inventory_failing", Severity: fsm.Critical, After: inventoryPatience,
 			Look:   func(time.Time) string { return v.inventoryFailing() },
 			Advice: "VMs that have started here since then are not known, so blocks of their accounts do not apply to them. Earlier blocks stay in force. Make sure that the hypervisor runs and that the agent may read it (docs/hypervisors.md)."},
+		{Code: "inventory_off", Severity: fsm.Warning, Look: v.inventoryOff,
+			Advice: "The VMs of this node are not known, so blocks of VMs and accounts may miss them. Set inventory.driver (docs/hypervisors.md)."},
 		{Code: "guest_not_ready", Severity: fsm.Critical, After: guestPatience, Look: func(time.Time) string { return v.Unprepared() },
 			Advice: "The VM may have no network on this node until the problem ends. The agent tries again."},
 		{Code: "vm_id_reused", Severity: fsm.Warning, Look: func(time.Time) string { return v.ReusedIDs() },

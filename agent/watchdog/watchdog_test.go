@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"testing/synctest"
 	"time"
 
@@ -135,6 +136,7 @@ func TestEachProblemBeginsAndEnds(t *testing.T) {
 			within: twicePatience, text: "on n1 (web) and on n2"},
 		"inventory_failing": {ill: func(p *patient) { p.InventoryFailing = func() string { return "no libvirt" } }, within: inventoryPatience,
 			text: "runs: no libvirt"},
+		"inventory_off": {ill: func(p *patient) { p.UnwatchedRoot = fstest.MapFS{"run/libvirtd.pid": {}} }, text: "libvirt runs"},
 		"vm_address_shared": {ill: func(p *patient) {
 			p.SharedAddress = func(time.Time) string { return "VM a and VM b both have 192.0.2.7" }
 		}, within: sharedPatience, text: "VM a and VM b"},

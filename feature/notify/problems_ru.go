@@ -33,6 +33,7 @@ func russianProblems() map[string]string {
 		"gossip_late":           "узел с опозданием узнаёт, какие узлы работают",
 		"guest_not_ready":       "сеть для переезжающей ВМ не готова",
 		"inventory_failing":     "гипервизор не читается",
+		"inventory_off":         "гипервизор работает, но драйвер не выбран",
 		"io_pressure":           "задачи ждут дисков",
 		"kernel_behind":         "новые правила не применяются в ядре",
 		"kernel_drift":          "другая программа изменила правила Palisade",
