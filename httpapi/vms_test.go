@@ -219,6 +219,19 @@ func TestGuards(t *testing.T) {
 	}
 }
 
+func TestStatusCountsGoneVMsWithSettings(t *testing.T) {
+	f := newFleet(t)
+	for id, owner := range map[string]string{"00000000-0000-4000-8000-000000000012": "acct-1", "pve-142": "acct-1", "pve-143": ""} {
+		f.Apply(fsm.DeclareVM{ID: id, Owner: owner})
+		f.Apply(fsm.ObserveVM{ID: id, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
+		f.Apply(fsm.ObserveVM{ID: id, Node: "n1", Phase: fsm.PhaseRemoved, Epoch: 1})
+	}
+	n := decode[wire.Status](t, newServer(t, f).do(t, request{method: "GET", path: "/v1/status"}), 200).Counts
+	if n.VMsGoneKept != 1 || n.VMsGoneExpiring != 1 || n.VMsWithoutOwner != 0 || n.VMsWithoutAddress != 0 {
+		t.Errorf("counts %+v", n)
+	}
+}
+
 func TestNodesAndStatus(t *testing.T) {
 	f := newFleet(t, "n2", "n3", "n4")
 	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Name: "one", Version: "v1", Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.1")}}})
@@ -262,7 +275,7 @@ func TestNodesAndStatus(t *testing.T) {
 		st.NodeEnforcedIndex != 4 || st.StateHash != f.View().Hash() || !st.CaughtUp || st.Version != "test" {
 		t.Errorf("status %+v", st)
 	}
-	if st.Counts != (wire.Counts{Nodes: 2, Alive: 3, VMs: 1}) {
+	if st.Counts != (wire.Counts{Nodes: 2, Alive: 3, VMs: 1, VMsWithoutOwner: 1, VMsWithoutAddress: 1}) {
 		t.Errorf("counts %+v", st.Counts)
 	}
 }

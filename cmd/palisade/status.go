@@ -76,6 +76,15 @@ func (g *Globals) printStatus(s *client.Status) error {
 	if n.Nodes == 2 {
 		g.printf("          %s\n", twoNodes)
 	}
+	if n.VMsWithoutOwner+n.VMsWithoutAddress > 0 {
+		g.printf("VMs       %d without an owner, %d without an address\n", n.VMsWithoutOwner, n.VMsWithoutAddress)
+	}
+	if n.VMsGoneKept > 0 {
+		g.printf("gone      the settings of %s are kept; palisade vm rm removes them\n", count(n.VMsGoneKept, "VM"))
+	}
+	if n.VMsGoneExpiring > 0 {
+		g.printf("gone      the settings of %s will be removed when forget-vms-after has passed\n", count(n.VMsGoneExpiring, "VM"))
+	}
 	if len(s.NeededBy) > 0 {
 		g.printf("needed by %s\n", neededText(s.NeededBy))
 	}

@@ -275,6 +275,11 @@ type Counts struct {
 	ActiveBlocks  int `json:"active_blocks"`
 	PendingBlocks int `json:"pending_blocks" doc:"Blocks that start later"`
 	Guards        int `json:"guards" doc:"Prefixes and VMs that people have protected against blocks"`
+
+	VMsGoneExpiring   int `json:"vms_gone_expiring,omitempty" doc:"Gone VMs that will be removed with their settings after forget_vms_after"`
+	VMsGoneKept       int `json:"vms_gone_kept,omitempty" doc:"Gone VMs whose settings are kept for their return"`
+	VMsWithoutAddress int `json:"vms_without_address,omitempty" doc:"VMs without a known address, except those that are gone"`
+	VMsWithoutOwner   int `json:"vms_without_owner,omitempty" doc:"VMs without an owner, except those that are gone"`
 }
 
 // Status is the status of this node, and of the fleet as the node sees it.

@@ -41,6 +41,7 @@ func (s *Resource) Status(ctx context.Context, in *api.ReadInput) (*api.StateOut
 	for range v.Lost() {
 		body.Counts.LostVMs++
 	}
+	countVMs(v, &body.Counts)
 	for range v.Guards() {
 		body.Counts.Guards++
 	}

@@ -564,6 +564,10 @@ export interface components {
             nodes: number;
             pending_blocks: number;
             vms: number;
+            vms_gone_expiring?: number;
+            vms_gone_kept?: number;
+            vms_without_address?: number;
+            vms_without_owner?: number;
         };
         Course: {
             every: number;
