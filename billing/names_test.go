@@ -137,34 +137,32 @@ func TestWHMCSNamesOnlyTheVMOfAService(t *testing.T) {
 }
 
 func TestFOSSBilling(t *testing.T) {
-	for _, release := range []string{"box", "typed"} {
-		f, url := newFleet(t)
-		dir := t.TempDir()
-		if err := whmcstest.Install(dir, billing.Bundles()["fossbilling"], []string{url}, token, ""); err != nil {
-			t.Fatal(err)
-		}
-		order := func(product int, status, vm string) []any { return []any{product, status, "mail", vm} } // each customer types "mail"
-		for _, c := range []struct {
-			event        string
-			orders       [][]any
-			blocked, log string
-		}{
-			{"OrderSuspend", [][]any{order(2, "suspended", "web")}, "", ""},
-			{"OrderSuspend", [][]any{order(1, "suspended", "")}, "", "Palisade: service 1 has no VM"},
-			{"check", [][]any{order(1, "suspended", "web")}, "", "would block vm-1"},
-			{"OrderSuspend", [][]any{order(1, "suspended", "web")}, "vm-1", ""},
-			{"OrderSuspend", [][]any{order(1, "suspended", "nowhere")}, "vm-1", "Palisade: to block service 1 failed"},
-			{"OrderRenew", [][]any{order(1, "active", "web")}, "", ""},
-			{"CronRun", [][]any{order(1, "active", "web"), order(1, "suspended", "shop"), order(2, "suspended", "web")}, "vm-3", ""},
-			{"CronRun", [][]any{order(1, "suspended", "shop"), order(1, "suspended", "nowhere")}, "vm-3", "no VM has the name"},
-			{"OrderUnsuspend", [][]any{order(1, "active", "shop")}, "", ""},
-			{"OrderCancel", [][]any{order(1, "canceled", "nowhere")}, "", ""},
-		} {
-			orders, _ := json.Marshal(c.orders)
-			log := php(t, "testdata/fossbilling.php", dir, release, c.event, string(orders))
-			if blocked(f) != c.blocked || !strings.Contains(log, c.log) || c.log == "" && log != "" {
-				t.Errorf("%s, %s: blocked are %q, the log says %q", release, c.event, blocked(f), log)
-			}
+	f, url := newFleet(t)
+	dir := t.TempDir()
+	if err := whmcstest.Install(dir, billing.Bundles()["fossbilling"], []string{url}, token, ""); err != nil {
+		t.Fatal(err)
+	}
+	order := func(product int, status, vm string) []any { return []any{product, status, "mail", vm} } // each customer types "mail"
+	for _, c := range []struct {
+		event        string
+		orders       [][]any
+		blocked, log string
+	}{
+		{"OrderSuspend", [][]any{order(2, "suspended", "web")}, "", ""},
+		{"OrderSuspend", [][]any{order(1, "suspended", "")}, "", "Palisade: service 1 has no VM"},
+		{"check", [][]any{order(1, "suspended", "web")}, "", "would block vm-1"},
+		{"OrderSuspend", [][]any{order(1, "suspended", "web")}, "vm-1", ""},
+		{"OrderSuspend", [][]any{order(1, "suspended", "nowhere")}, "vm-1", "Palisade: to block service 1 failed"},
+		{"OrderRenew", [][]any{order(1, "active", "web")}, "", ""},
+		{"CronRun", [][]any{order(1, "active", "web"), order(1, "suspended", "shop"), order(2, "suspended", "web")}, "vm-3", ""},
+		{"CronRun", [][]any{order(1, "suspended", "shop"), order(1, "suspended", "nowhere")}, "vm-3", "no VM has the name"},
+		{"OrderUnsuspend", [][]any{order(1, "active", "shop")}, "", ""},
+		{"OrderCancel", [][]any{order(1, "canceled", "nowhere")}, "", ""},
+	} {
+		orders, _ := json.Marshal(c.orders)
+		log := php(t, "testdata/fossbilling.php", dir, c.event, string(orders))
+		if blocked(f) != c.blocked || !strings.Contains(log, c.log) || c.log == "" && log != "" {
+			t.Errorf("%s: blocked are %q, the log says %q", c.event, blocked(f), log)
 		}
 	}
 }

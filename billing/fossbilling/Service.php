@@ -2,17 +2,7 @@
 
 namespace Box\Mod\Palisade;
 
-use Box\Mod\Cron\Event\AfterAdminCronRunEvent;
-use Box\Mod\Order\Event\AfterAdminOrderCancelEvent;
-use Box\Mod\Order\Event\AfterAdminOrderRenewEvent;
-use Box\Mod\Order\Event\AfterAdminOrderSuspendEvent;
-use Box\Mod\Order\Event\AfterAdminOrderUnsuspendEvent;
-use Symfony\Component\EventDispatcher\Attribute\AsEventListener;
-
-/**
- * Palisade for FOSSBilling: modules/Palisade. Once the module is activated, releases up to 0.8 call the methods that take a Box_Event, and
- * releases with a class for each event call those with the attribute AsEventListener.
- */
+/** Palisade for FOSSBilling: modules/Palisade. Once the module is activated, FOSSBilling calls the methods that take a Box_Event. */
 class Service
 {
     protected $di;
@@ -52,36 +42,6 @@ class Service
     public static function onAfterAdminCronRun(\Box_Event $event): void
     {
         self::with($event->getDi(), static fn (\PalisadeModule $module) => $module->sync());
-    }
-
-    #[AsEventListener]
-    public function orderSuspended(AfterAdminOrderSuspendEvent $event): void
-    {
-        self::block($this->di, $event->orderId);
-    }
-
-    #[AsEventListener]
-    public function orderUnsuspended(AfterAdminOrderUnsuspendEvent $event): void
-    {
-        self::unblock($this->di, $event->orderId, true);
-    }
-
-    #[AsEventListener]
-    public function orderRenewed(AfterAdminOrderRenewEvent $event): void
-    {
-        self::unblock($this->di, $event->orderId, true);
-    }
-
-    #[AsEventListener]
-    public function orderCancelled(AfterAdminOrderCancelEvent $event): void
-    {
-        self::unblock($this->di, $event->orderId, false);
-    }
-
-    #[AsEventListener]
-    public function cronRan(AfterAdminCronRunEvent $event): void
-    {
-        self::with($this->di, static fn (\PalisadeModule $module) => $module->sync());
     }
 
     private static function orderOf(\Box_Event $event): int
