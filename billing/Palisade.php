@@ -119,8 +119,9 @@ final class Palisade
             $options['dry_run'] = $options['dry_run'] ? 'true' : 'false';
         }
         $query = ['column' => 'vm'] + $options + $this->waiting();
+        $headers = ['Content-Type' => 'text/plain'];
 
-        return $this->call($this->deadline(), 'PUT', '/v1/sync/' . rawurlencode($this->reason), $query, $table, null, 'text/plain');
+        return $this->call($this->deadline(), 'PUT', '/v1/sync/' . rawurlencode($this->reason), $query, $table, null, $headers);
     }
 
     /**
@@ -144,6 +145,39 @@ final class Palisade
     public function find(string $text): array
     {
         return $this->all($this->deadline(), '/v1/vms', ['search' => $text]);
+    }
+
+    /**
+     * Yields all VMs, with every change that was made before the call. Each page of 1,000 has its own timeout.
+     *
+     * @return iterable<array>
+     */
+    public function vms(): iterable
+    {
+        $query = ['consistency' => 'strong', 'limit' => 1000];
+        do {
+            $page = $this->call($this->deadline(), 'GET', '/v1/vms', $query);
+            foreach ($page['items'] as $vm) {
+                yield $vm;
+            }
+            $query['cursor'] = $page['next'] ?? null;
+        } while ($query['cursor'] !== null);
+    }
+
+    /**
+     * Changes a VM and returns it. If the VM has changed since it was read, the error has the status 412.
+     *
+     * @param array $vm as vm() or vms() has returned it
+     * @param array{owner?: string, addresses?: string[]} $changes addresses need a token of the scope operator
+     */
+    public function updateVM(array $vm, array $changes): array
+    {
+        // The route resets the fields that a request leaves out.
+        $body = $changes + ['addresses' => $vm['declared']] + array_intersect_key($vm, array_flip(['owner', 'do_not_block_until']));
+        $path = '/v1/vms/' . str_replace('.', '%2E', rawurlencode($vm['id']));
+        $headers = ['If-Match' => "\"{$vm['revision']}\""];
+
+        return $this->call($this->deadline(), 'PUT', $path, [], json_encode($body, JSON_THROW_ON_ERROR), null, $headers);
     }
 
     /**
@@ -355,14 +389,17 @@ final class Palisade
         array $query = [],
         ?string $body = null,
         ?string $key = null,
-        string $type = 'application/json'
+        array $extraHeaders = []
     ): array {
         $key = $key ?? bin2hex(random_bytes(16));
         $noQuorum = null; // the last node that has answered so
         $target = $path . ($query === [] ? '' : '?' . http_build_query($query, '', '&', PHP_QUERY_RFC3986));
         $headers = ['Authorization: Bearer ' . $this->token, 'Accept: application/json', 'Expect:'];
         if ($body !== null) {
-            $headers[] = 'Content-Type: ' . $type;
+            $extraHeaders += ['Content-Type' => 'application/json'];
+        }
+        foreach ($extraHeaders as $name => $value) {
+            $headers[] = "$name: $value";
         }
         if ($method !== 'GET') {
             $headers[] = 'Idempotency-Key: ' . $key;

@@ -1,6 +1,7 @@
 <?php
 
 require_once __DIR__ . '/Palisade.php';
+require_once __DIR__ . '/PalisadeOwners.php';
 
 /** The services of a billing system whose products are VMs. */
 interface PalisadeServices
@@ -31,6 +32,7 @@ final class PalisadeModule
     public function __construct(array $config, PalisadeServices $system, callable $log)
     {
         $this->config = $config + ['products' => [], 'field' => '', 'by' => '', 'vm_prefix' => '', 'account_prefix' => '', 'quotas' => []];
+        $this->config += ['set_owners' => false, 'address_fields' => [], 'address_token' => ''];
         $this->system = $system;
         $this->log = $log;
     }
@@ -90,6 +92,49 @@ final class PalisadeModule
         if ($this->config['quotas'] !== []) {
             $this->attempt('to compare the traffic quotas', fn () => $this->sendQuotas());
         }
+        if ($this->config['set_owners']) {
+            $this->attempt('to set the owners of VMs', fn () => $this->owners()->apply(fn (string $text) => $this->say($text)));
+        }
+    }
+
+    /** Compares the owners and addresses of all services with those of their VMs. */
+    private function owners(): PalisadeOwners
+    {
+        $services = [];
+        foreach ($this->withVM($this->services(null), false) as $service) {
+            $services[$service['id']] = $service + ['owner' => $this->exactly($service)['owner'], 'addresses' => []];
+        }
+        foreach ($this->config['address_fields'] as $field) {
+            $values = $field instanceof Closure ? [] : $this->addressField($field);
+            foreach (array_keys($services) as $id) {
+                $text = implode(' ', (array) ($field instanceof Closure ? $field($id) : $values[$id] ?? ''));
+                array_push($services[$id]['addresses'], ...preg_split('/[\s,;]+/', $text, -1, PREG_SPLIT_NO_EMPTY));
+            }
+        }
+
+        return new PalisadeOwners($this->config, $services);
+    }
+
+    /** Returns the text of a field by the number of the service. */
+    private function addressField(string $field): array
+    {
+        try {
+            return array_column($this->system->services(array_map('intval', $this->config['products']), $field, null), 'vm', 'id');
+        } catch (PalisadeSetupError $e) {
+            throw new PalisadeSetupError("no owner or address is set until each product has one field \"$field\" that only staff can write");
+        }
+    }
+
+    /** Prints the owners and addresses that a cron job would set, and returns whether something is wrong. */
+    private function printOwners(): bool
+    {
+        try {
+            return $this->owners()->preview(static fn (string $text) => print(self::printable($text) . "\n"));
+        } catch (Throwable $e) {
+            echo 'Palisade: ', self::printable($e->getMessage()), "\n";
+
+            return true;
+        }
     }
 
     /** Gives each VM the quota of its product. The VMs of other products keep what they have. */
@@ -141,6 +186,11 @@ final class PalisadeModule
         $problems = array_filter(array_merge(array_column($would['results'], 'problem'), [$would['problem'] ?? null]));
         foreach ($problems as $problem) {
             echo 'refused: ', self::printable($problem['detail']), "\n";
+        }
+        if ($this->config['set_owners'] || in_array('--owners', $_SERVER['argv'] ?? [], true)) {
+            $wrong = $this->printOwners() || $wrong;
+        } else {
+            echo "\"set_owners\" is off in config.php. With --owners, this check shows what it would set.\n";
         }
         echo "Nothing was changed. The next cron job would block {$would['blocked']}, unblock {$would['lifted']} and keep {$would['kept']}.\n";
 

@@ -28,13 +28,14 @@ func Bundles() map[string]Bundle {
 			"includes/hooks/palisade.php":    "whmcs/palisade.php",
 			"includes/palisade/Palisade.php": "Palisade.php", "includes/palisade/config.php": "config.php",
 			"includes/palisade/PalisadeModule.php": "PalisadeModule.php", "includes/palisade/WhmcsServices.php": "whmcs/WhmcsServices.php",
-			"includes/palisade/check.php": "whmcs/check.php",
+			"includes/palisade/check.php": "whmcs/check.php", "includes/palisade/PalisadeOwners.php": "PalisadeOwners.php",
 		},
 		"fossbilling": {
 			"modules/Palisade/Service.php": "fossbilling/Service.php", "modules/Palisade/manifest.json": "fossbilling/manifest.json",
 			"modules/Palisade/Palisade.php": "Palisade.php", "modules/Palisade/config.php": "config.php",
 			"modules/Palisade/PalisadeModule.php": "PalisadeModule.php", "modules/Palisade/check.php": "fossbilling/check.php",
 			"modules/Palisade/FossBillingOrders.php": "fossbilling/FossBillingOrders.php",
+			"modules/Palisade/PalisadeOwners.php":    "PalisadeOwners.php",
 		},
 	}
 }

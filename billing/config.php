@@ -26,6 +26,15 @@ return [
     // What the owners of VMs have before the number of the client, such as 'acct-'. A VM of another owner is refused.
     'account_prefix' => '',
 
+    // true: each cron job gives a VM without an owner the client of its service. Blocks of that account then apply to the VM.
+    // "php check.php --owners" shows what would be set. It needs 'by' => 'id' or 'address'.
+    'set_owners' => false,
+    // With set_owners, a VM without addresses gets those in these fields, which are named like 'field'. Customers must not be able to
+    // write them. For WHMCS: ['dedicatedip', 'assignedips'].
+    'address_fields' => [],
+    // Setting addresses needs a second token, of the scope operator. Read in docs/billing.md what that allows.
+    'address_token' => '',
+
     // The traffic quotas of products, by their numbers; each cron job sets those that differ. See docs/quotas.md. For example:
     //     3 => ['bytes' => 2 * 10 ** 12, 'counts' => 'out', 'then' => 'limit', 'bits_per_second' => 10 ** 7],
     // Or your own function, which gets the number of the service and can return its billing day, too: static fn (int $service): ?array => ...
