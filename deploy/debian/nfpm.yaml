@@ -1,4 +1,4 @@
-# The packages for Debian and for RHEL 9. build.sh replaces ${...}, and puts the files that it has built into ${ROOT}.
+# The packages for Debian and for RHEL. build.sh replaces ${...}, and puts the files that it has built into ${ROOT}.
 name: palisade
 arch: ${ARCH}
 platform: linux
@@ -100,14 +100,14 @@ contents:
 overrides:
   deb:
     depends:
-      - systemd (>= 252)
+      - systemd (>= 239)
     scripts:
       postinstall: postinst
       preremove: prerm
       postremove: postrm
   rpm:
     depends:
-      - systemd >= 252
+      - systemd >= 239
     scripts:
       preinstall: ../rpm/pre
       postinstall: ../rpm/post

@@ -15,7 +15,7 @@ func rpmOf(version string) string { return "palisade-" + version + "-1.x86_64.rp
 // rpm installs, upgrades and removes the package for RHEL 9. Debian's rpm runs the scripts as RHEL does, and both have the same version of
 // systemd. This tests neither SELinux nor whether RHEL has the required packages.
 func (m *machine) rpm(t *testing.T, first, second string) {
-	if got := m.must("rpm", "-qp", "--requires", "/var/"+rpmOf(first)); got != "systemd >= 252\n" {
+	if got := m.must("rpm", "-qp", "--requires", "/var/"+rpmOf(first)); got != "systemd >= 239\n" {
 		t.Errorf("it requires %q", got)
 	}
 	m.must("rpm", "-i", "--nodeps", "/var/"+rpmOf(first)) // Debian's rpm has no database of installed packages
