@@ -27,7 +27,8 @@ func mayImport() map[string][]string {
 			"internal/dnsupdate", "internal/networks", "feature/watch", "feature/allvms", "feature/quota", "feature/customer", "feature/report",
 			"feature/owners", "feature/recipes", "feature/networks", "internal/loop",
 			"internal/filestore"},
-		"cmd/palisade/internal/setup": {"agent", "enforce/nft", "enforce/table", "internal/hook", "internal/links", "internal/namespace"},
+		"cmd/palisade/internal/setup": {"agent", "enforce/nft", "enforce/table", "internal/hook", "internal/links", "internal/namespace",
+			"feature/sense/count"},
 
 		"cmd/libvirt-hook":  {"internal/hook"},
 		"billing":           {},
