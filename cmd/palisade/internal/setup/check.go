@@ -68,6 +68,7 @@ func Check(ctx context.Context, o Options) []Finding {
 		c.outgoing(ctx, p)
 	}
 	c.kernel(ctx)
+	c.kernelFeatures(ctx)
 	c.hypervisor()
 	c.networks(ctx)
 	c.clock()
