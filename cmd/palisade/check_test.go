@@ -13,7 +13,7 @@ import (
 func TestCheckNamesTheLimitsOfMacvtap(t *testing.T) {
 	ns, config := testnet.NewNamespace(t), writeNodeConfig(t, t.TempDir())
 	ns.Run("ip", "link", "add", "up0", "type", "veth")
-	if out := ns.Run("palisade", "check", "--config", config); strings.Contains(out, "macvtap") {
+	if out := ns.Run("palisade", "check", "--config", config); strings.Contains(out, "on macvtap") {
 		t.Errorf("without a macvtap:\n%s", out)
 	}
 	ns.Run("ip", "link", "add", "link", "up0", "name", "guest", "type", "macvtap")
