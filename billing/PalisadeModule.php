@@ -121,7 +121,7 @@ final class PalisadeModule
         try {
             return array_column($this->system->services(array_map('intval', $this->config['products']), $field, null), 'vm', 'id');
         } catch (PalisadeSetupError $e) {
-            throw new PalisadeSetupError("no owner or address is set until each product has one field \"$field\" that only staff can write");
+            throw new PalisadeSetupError("no owner is set until each product has one field \"$field\" that only staff can write");
         }
     }
 
