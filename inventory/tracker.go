@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -47,13 +48,10 @@ func (t *Tracker) List(seen []Seen, reset bool) (Report, bool, error) {
 		before[v.ID], cards[v.ID] = v.Phase, v.NICs
 	}
 	vms := make([]VM, 0, len(seen))
-	moving, doubled := make(map[string]bool), make(map[string]bool, len(seen))
+	moving := make(map[string]bool)
 	var back []string
-	for _, s := range seen {
-		if doubled[s.ID] {
-			return Report{}, false, fmt.Errorf("VM %s is listed twice", s.ID)
-		}
-		doubled[s.ID], s.Name = true, shorten(s.Name)
+	for _, s := range t.unique(seen) {
+		s.Name = shorten(s.Name)
 		switch {
 		case s.Unclear:
 			if s.Phase = before[s.ID]; s.Phase == "" {
@@ -86,4 +84,32 @@ func (t *Tracker) List(seen []Seen, reset bool) (Report, bool, error) {
 	same := t.begun && len(arrived) == 0 && Equal(t.reported, vms)
 	t.begun, t.reported, t.moving = true, vms, moving
 	return Report{VMs: vms, Arrived: arrived}, !same, nil
+}
+
+// unique keeps one VM of each id, so that a double id does not cost the rest of the list. The id stays with the VM that is most like the
+// one in the last report: a newcomer must neither get its blocks nor free it from them. Next, a VM that runs counts, and then the first.
+func (t *Tracker) unique(seen []Seen) []Seen {
+	rank := func(s Seen) (n int) {
+		if i, ok := slices.BinarySearchFunc(t.reported, s.ID, func(v VM, id string) int { return cmp.Compare(v.ID, id) }); ok {
+			if t.reported[i].Name == shorten(s.Name) {
+				n += 2
+			}
+			if slices.EqualFunc(t.reported[i].NICs, s.NICs, func(a, b fsm.NIC) bool { return a.MAC == b.MAC }) {
+				n += 2
+			}
+		}
+		if s.Here() {
+			n++
+		}
+		return n
+	}
+	kept, index := make([]Seen, 0, len(seen)), make(map[string]int, len(seen))
+	for _, s := range seen {
+		if i, double := index[s.ID]; !double {
+			index[s.ID], kept = len(kept), append(kept, s)
+		} else if rank(s) > rank(kept[i]) {
+			kept[i] = s
+		}
+	}
+	return kept
 }

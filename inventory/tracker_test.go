@@ -102,9 +102,6 @@ func TestTrackerRefusesWhatItCantTrust(t *testing.T) {
 	if _, _, err := tr.List(seen("a running"), false); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := tr.List(seen("b running", "b stopped"), false); err == nil || !strings.Contains(err.Error(), "listed twice") {
-		t.Errorf("error %v", err)
-	}
 	if _, _, err := tr.List(make([]Seen, MaxVMs+1), false); err == nil {
 		t.Error("too many were accepted")
 	}
@@ -123,5 +120,18 @@ func TestAnUnclearVMKeepsItsCards(t *testing.T) {
 	}
 	if r, news, err := tracker.List([]Seen{{VM: VM{ID: "a"}, Unclear: true}}, false); err != nil || news {
 		t.Errorf("it reports %+v, %v", r, err)
+	}
+}
+
+func TestADoubleIDCostsNoOtherVM(t *testing.T) {
+	var tr Tracker
+	r, _, err := tr.List(seen("a stopped", "a running", "b running"), false)
+	if err != nil || len(r.VMs) != 2 || !r.VMs[0].Here() {
+		t.Fatalf("%+v, %v", r, err)
+	}
+	next := seen("a running", "a running", "b running", "c running")
+	next[0].Name = "newcomer"
+	if r, _, err = tr.List(next, false); err != nil || len(r.VMs) != 3 || r.VMs[0].Name == "newcomer" {
+		t.Errorf("%+v, %v", r, err)
 	}
 }

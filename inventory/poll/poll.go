@@ -166,6 +166,7 @@ func (d *Driver) wait(ctx context.Context, w *watcher, pause, least time.Duratio
 
 // take reports a listing if it says anything new.
 func (d *Driver) take(l Listing, report func(inventory.Report)) error {
+	l.Odd = append(doubleIDs(l.VMs), l.Odd...)
 	r, news, err := d.tracker.List(l.VMs, d.stale)
 	if err != nil {
 		return err
@@ -185,6 +186,18 @@ func (d *Driver) take(l Listing, report func(inventory.Report)) error {
 		report(r)
 	}
 	return nil
+}
+
+// doubleIDs describes the VMs that share their id with another one.
+func doubleIDs(vms []inventory.Seen) (odd []string) {
+	names := make(map[string]string, len(vms))
+	for _, vm := range vms {
+		if other, double := names[vm.ID]; double {
+			odd = append(odd, fmt.Sprintf("the id %s is listed twice, for %q and %q; only one of them can be blocked", vm.ID, other, vm.Name))
+		}
+		names[vm.ID] = vm.Name
+	}
+	return odd
 }
 
 // failed logs why a look failed, unless that was the last logged reason.
