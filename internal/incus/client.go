@@ -1,0 +1,113 @@
+package incus
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"golang.org/x/net/websocket"
+
+	"github.com/palisade/palisade/inventory/output"
+)
+
+// The only requests that the driver makes.
+const (
+	serverPath    = "/1.0"
+	instancesPath = "/1.0/instances?recursion=1&all-projects=true"
+	eventsPath    = "/1.0/events?type=lifecycle&all-projects=true"
+)
+
+const timeout = 30 * time.Second
+
+// response is the envelope of the API's answers.
+type response[T any] struct {
+	Error    string `json:"error,omitempty"`
+	Metadata *T     `json:"metadata"`
+}
+
+type server struct {
+	Environment struct {
+		Name      string `json:"server_name"`
+		Clustered bool   `json:"server_clustered"`
+	} `json:"environment"`
+}
+
+type event struct {
+	Action string `json:"action"`
+}
+
+func dial(ctx context.Context, socket string) (net.Conn, error) {
+	return (&net.Dialer{}).DialContext(ctx, "unix", socket)
+}
+
+// get returns the metadata of an answer. An answer without metadata is an error, so that it is never taken for an empty list.
+func get[T any](ctx context.Context, socket, path string) (*T, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://incus"+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	transport := http.Transport{
+		DisableKeepAlives: true,
+		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx, socket) },
+	}
+	answer, err := transport.RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	var body response[T]
+	if err := json.NewDecoder(io.LimitReader(answer.Body, output.MaxBytes)).Decode(&body); err != nil {
+		return nil, fmt.Errorf("GET %s: %s: %w", path, answer.Status, err)
+	}
+	if answer.StatusCode != http.StatusOK || body.Metadata == nil {
+		return nil, fmt.Errorf("GET %s: %s, no result: %s", path, answer.Status, body.Error)
+	}
+	return body.Metadata, nil
+}
+
+// follow calls changed once it has subscribed, and after each event that can change the list. It returns when the connection or ctx ends.
+func follow(ctx context.Context, socket string, changed func()) error {
+	config, err := websocket.NewConfig("ws://incus"+eventsPath, "http://incus")
+	if err != nil {
+		return err
+	}
+	conn, err := dial(ctx, socket)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	handshake := time.AfterFunc(timeout, func() { conn.Close() })
+	stream, err := websocket.NewClient(config, conn)
+	handshake.Stop()
+	if err != nil {
+		return err
+	}
+	changed()
+	// A long event comes in several frames, so the frames are read as one stream.
+	for events := json.NewDecoder(stream); ; {
+		var e response[event]
+		if err := events.Decode(&e); err != nil {
+			return err
+		}
+		if e.Metadata != nil && e.Metadata.changesList() {
+			changed()
+		}
+	}
+}
+
+// changesList is false for events that are frequent and harmless, such as commands and file transfers in a guest.
+func (e *event) changesList() bool {
+	subject, verb, _ := strings.Cut(e.Action, "-")
+	if subject == "instance" {
+		return verb != "exec" && verb != "console" && !strings.Contains(verb, "-")
+	}
+	return subject == "profile" || subject == "project" || subject == "cluster"
+}

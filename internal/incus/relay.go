@@ -1,0 +1,96 @@
+package incus
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+
+	"golang.org/x/net/websocket"
+)
+
+// DaemonSocket returns the socket of Incus or LXD on this machine.
+func DaemonSocket() (string, error) {
+	paths := []string{
+		"/var/lib/incus/unix.socket", "/run/incus/unix.socket", "/var/snap/lxd/common/lxd/unix.socket", "/var/lib/lxd/unix.socket",
+	}
+	for _, path := range paths {
+		if _, err := os.Stat(path); err == nil {
+			return path, nil
+		}
+	}
+	return "", errors.New("neither Incus nor LXD has a socket at " + strings.Join(paths, ", "))
+}
+
+// Relay answers the driver's requests on l until ctx ends. daemon returns the daemon's socket. Access to that socket is as good as root, so
+// no byte of a caller is passed on, and answers have only the fields that the driver reads.
+func Relay(ctx context.Context, l net.Listener, daemon func() (string, error)) error {
+	s := http.Server{Handler: relay(daemon), ReadHeaderTimeout: timeout, BaseContext: func(net.Listener) context.Context { return ctx }}
+	defer context.AfterFunc(ctx, func() { _ = s.Close() })()
+	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+func relay(daemon func() (string, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		ctx := r.Context()
+		socket, err := daemon()
+		if err != nil {
+			reply[server](w, nil, err)
+			return
+		}
+		switch r.Method + " " + r.RequestURI {
+		case "GET " + serverPath:
+			s, err := get[server](ctx, socket, serverPath)
+			reply(w, s, err)
+		case "GET " + instancesPath:
+			all, err := get[[]instance](ctx, socket, instancesPath)
+			if err == nil {
+				removeSecrets(*all)
+			}
+			reply(w, all, err)
+		case "GET " + eventsPath:
+			websocket.Handler(func(caller *websocket.Conn) { relayEvents(ctx, socket, caller) }).ServeHTTP(w, r)
+		default:
+			http.Error(w, "this socket only lists instances", http.StatusForbidden)
+		}
+	}
+}
+
+// removeSecrets keeps only the keys that the driver reads. Others, such as cloud-init's data, can have passwords.
+func removeSecrets(all []instance) {
+	for _, in := range all {
+		maps.DeleteFunc(in.Config, func(key, _ string) bool {
+			ofCard := strings.HasPrefix(key, "volatile.") && (strings.HasSuffix(key, ".hwaddr") || strings.HasSuffix(key, ".host_name"))
+			return key != uuidKey && !ofCard
+		})
+	}
+}
+
+func reply[T any](w http.ResponseWriter, metadata *T, err error) {
+	body := response[T]{Metadata: metadata}
+	if err != nil {
+		body.Error = err.Error()
+		w.WriteHeader(http.StatusBadGateway)
+	}
+	_ = json.NewEncoder(w).Encode(body) // it only fails if the caller is gone
+}
+
+// relayEvents tells the caller that something has changed, but not what. After an error it hangs up, and the caller polls instead.
+func relayEvents(ctx context.Context, socket string, caller *websocket.Conn) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		defer cancel()
+		_, _ = io.Copy(io.Discard, caller)
+	}()
+	_ = follow(ctx, socket, func() { _ = websocket.JSON.Send(caller, response[event]{Metadata: &event{Action: "instance-updated"}}) })
+	_ = caller.Close()
+	<-ctx.Done()
+}

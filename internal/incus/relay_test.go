@@ -1,0 +1,89 @@
+package incus
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/net/websocket"
+
+	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/inventory/poll"
+)
+
+func serve(t *testing.T, h http.HandlerFunc) (socket string) {
+	socket = filepath.Join(t.TempDir(), "s")
+	l, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := httptest.Server{Listener: l, Config: &http.Server{Handler: h}}
+	s.Start()
+	t.Cleanup(s.Close)
+	return socket
+}
+
+// relayToMember returns a relay to the member m1 of a cluster. The member sends one event.
+func relayToMember(t *testing.T, instances string) http.HandlerFunc {
+	socket := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		switch r.RequestURI {
+		case serverPath:
+			fmt.Fprint(w, `{"metadata": {"environment": {"server_name": "m1", "server_clustered": true}}}`)
+		case instancesPath:
+			fmt.Fprintf(w, `{"metadata": %s}`, instances)
+		case eventsPath:
+			websocket.Handler(func(c *websocket.Conn) {
+				fmt.Fprint(c, `{"metadata": {"action": "instance-renamed"}}`)
+				_, _ = io.Copy(io.Discard, c)
+			}).ServeHTTP(w, r)
+		default:
+			t.Errorf("the daemon got %s", r.RequestURI)
+		}
+	})
+	return relay(func() (string, error) { return socket, nil })
+}
+
+func TestRelayOnlyLists(t *testing.T) {
+	h := relayToMember(t, `[{"name": "web", "expanded_config": {"cloud-init.user-data": "secret"}}]`)
+	for request, want := range map[string]int{"GET " + instancesPath: 200, "POST " + instancesPath: 403, "GET /1.0/instances/web/files": 403} {
+		method, path, _ := strings.Cut(request, " ")
+		w := httptest.NewRecorder()
+		h(w, httptest.NewRequest(method, path, nil))
+		if w.Code != want || strings.Contains(w.Body.String(), "secret") {
+			t.Errorf("%s: %d %s", request, w.Code, w.Body)
+		}
+	}
+}
+
+func TestEventsPassTheRelay(t *testing.T) {
+	socket, hints := serve(t, relayToMember(t, "[]")), make(chan bool, 3)
+	go func() { _ = follow(t.Context(), socket, func() { hints <- true }) }()
+	for _, what := range []string{"the driver's subscription", "the relay's subscription", "the event"} {
+		wait.Receive(t, what, hints)
+	}
+}
+
+func TestAMemberListsItsOwn(t *testing.T) {
+	for instances, want := range map[string]string{
+		`[{"name": "a", "location": "m1"}, {"name": "b", "location": "m2", "status": "Error"}]`: "a",
+		`[{"name": "a", "location": "m1", "status": "Error"}]`:                                  "",
+		`null`: "",
+	} {
+		d := driver{socket: serve(t, relayToMember(t, instances))}
+		var names []string
+		err := d.look(t.Context(), func(l poll.Listing) error {
+			for _, vm := range l.VMs {
+				names = append(names, vm.Name)
+			}
+			return nil
+		})
+		if strings.Join(names, " ") != want || (err != nil) != (want == "") {
+			t.Errorf("%s: %q, %v", instances, names, err)
+		}
+	}
+}
