@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/internal/hook"
+	"github.com/palisade/palisade/internal/incus"
+	"github.com/palisade/palisade/internal/platform"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/inventory/exec"
 	"github.com/palisade/palisade/inventory/libvirt"
@@ -25,6 +27,8 @@ type InventoryConfig struct {
 	Driver any `toml:"driver"`
 	// Trigger is a file. When it is touched, the drivers that poll their hypervisor at intervals do so at once.
 	Trigger string `toml:"trigger"`
+	// Platform is "openstack" or "opennebula" to take owners from that platform's metadata in libvirt's domains.
+	Platform string `toml:"platform"`
 
 	// The drivers. The tag is the name of the driver and of its section.
 	Libvirt libvirt.Config `toml:"libvirt"`
@@ -32,6 +36,7 @@ type InventoryConfig struct {
 	Proxmox proxmox.Config `toml:"proxmox"`
 	Exec    exec.Config    `toml:"exec"`
 	Static  static.Config  `toml:"static"`
+	Incus   incus.Config   `toml:"incus"`
 }
 
 func (i *InventoryConfig) setDefaults() {
@@ -104,6 +109,13 @@ func (i *InventoryConfig) validate(bad func(key, format string, args ...any)) {
 		bad("inventory.driver", "%s", err)
 		return
 	}
+	switch {
+	case i.Platform == "":
+	case i.Platform != platform.OpenStack && i.Platform != platform.OpenNebula:
+		bad("inventory.platform", "%q is neither %s nor %s", i.Platform, platform.OpenStack, platform.OpenNebula)
+	case !slices.Contains(names, "libvirt"):
+		bad("inventory.platform", "needs the driver libvirt")
+	}
 	_, sections := i.sections()
 	for _, name := range names {
 		if _, err := sections[name].Open(inventory.Node{Logger: slog.Default()}); err != nil {
@@ -121,7 +133,7 @@ func (i *InventoryConfig) newDriver(log *slog.Logger, hints func() <-chan struct
 	_, sections := i.sections()
 	var drivers []inventory.Driver
 	for _, name := range names {
-		d, err := sections[name].Open(inventory.Node{Logger: log, Trigger: i.Trigger, NewHints: hints})
+		d, err := sections[name].Open(inventory.Node{Logger: log, Trigger: i.Trigger, Platform: i.Platform, NewHints: hints})
 		if err != nil {
 			return nil, err
 		}

@@ -67,3 +67,14 @@ func TestEveryInventorySaysThatItCannotRead(t *testing.T) {
 		}
 	}
 }
+
+func TestAPlatformMustBeKnownAndNeedsLibvirt(t *testing.T) {
+	for c, want := range map[[2]string]int{{"libvirt", "openstack"}: 0, {"libvirt", "nova"}: 1, {"incus", "opennebula"}: 1} {
+		i, problems := InventoryConfig{Driver: c[0], Platform: c[1]}, 0
+		i.setDefaults()
+		i.validate(func(string, string, ...any) { problems++ })
+		if problems != want {
+			t.Errorf("%v: %d problems, want %d", c, problems, want)
+		}
+	}
+}

@@ -19,6 +19,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/configtype"
+	"github.com/palisade/palisade/internal/incus"
 	"github.com/palisade/palisade/internal/logs"
 	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/web"
@@ -162,7 +163,9 @@ func (w *wiring) newTrail() *trail.Keeper {
 // newObserver creates the observer, which knows the guests on this node, and the parts that it needs.
 func (w *wiring) newObserver(h *host, features *featureParts) (*guests.Observer, error) {
 	m, log := w.member, w.log.With("room", "inventory")
-	driver, err := w.cfg.Inventory.newDriver(log, h.links.Hints)
+	config := w.cfg.Inventory
+	config.Incus.Registry = incus.Registry{Node: w.cfg.Node.ID, Store: m.store, CaughtUp: m.caughtUp}
+	driver, err := config.newDriver(log, h.links.Hints)
 	if err != nil {
 		return nil, err
 	}

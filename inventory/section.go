@@ -13,6 +13,8 @@ type Node struct {
 	Logger *slog.Logger
 	// Trigger is a file that an administrator touches to make drivers look at once.
 	Trigger string
+	// Platform is the cloud platform whose metadata the driver may trust, "" for none.
+	Platform string
 	// NewHints returns a channel that receives a value when network interfaces of the node appear or disappear. It may be nil.
 	NewHints func() <-chan struct{}
 }

@@ -19,7 +19,7 @@ const module = "github.com/palisade/palisade/"
 // line of their own. CONTRIBUTING.md says what each is for.
 func mayImport() map[string][]string {
 	return map[string][]string{
-		"cmd/palisade": {"cmd/palisade/internal/setup",
+		"cmd/palisade": {"cmd/palisade/internal/setup", "internal/incus",
 			"agent", "feature", "feature/answer", "feature/antispoof", "feature/apps", "feature/billing", "feature/gate",
 			"feature/health", "feature/lists", "feature/move", "feature/notify", "feature/record", "feature/sense", "feature/spread",
 			"feature/successor", "feature/timeline", "feature/upgrade", "feature/upstream", "audit", "backup", "httpapi/client", "httpapi/wire",
@@ -28,7 +28,8 @@ func mayImport() map[string][]string {
 			"feature/owners", "feature/recipes", "feature/networks", "internal/loop",
 			"internal/filestore"},
 		"cmd/palisade/internal/setup": {"agent", "enforce/nft", "enforce/table", "internal/hook", "internal/links", "internal/namespace",
-			"feature/sense/count"},
+			"feature/sense/count", "internal/loop", "inventory"},
+		"internal/incus": {"fsm", "inventory"},
 
 		"cmd/libvirt-hook":  {"internal/hook"},
 		"billing":           {},
@@ -103,6 +104,7 @@ func mayImport() map[string][]string {
 		"agent": {"agent/certs", "agent/enforcing", "agent/guests", "agent/links", "agent/ruleset", "agent/schedule", "agent/trail",
 			"agent/watchdog", "internal/links", "internal/loop", "internal/memory", "fsm", "feature", "pki", "audit", "backup", "recovery",
 			"cluster", "enforce", "enforce/canary", "enforce/nft", "enforce/page", "inventory", "inventory/exec", "inventory/libvirt",
+			"internal/incus", "internal/platform",
 			"inventory/openvz", "inventory/proxmox", "inventory/static", "httpapi", "httpapi/login", "web", "internal/configtype", "internal/files",
 			"internal/hook", "internal/logs", "internal/netdump", "httpapi/wire", "agent/internal/standin", "agent/internal/passive",
 			"internal/restrict", "enforce/table",

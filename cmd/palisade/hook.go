@@ -4,13 +4,28 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
+	"os"
 
 	"github.com/palisade/palisade/internal/hook"
+	"github.com/palisade/palisade/internal/incus"
 )
 
 // HookCmd has the commands that other programs of the node call.
 type HookCmd struct {
 	Libvirt HookLibvirtCmd `cmd:"" help:"Called by libvirt: let a VM migrate here only if this node's kernel has all blocks that apply to it."`
+	Incus   HookIncusCmd   `cmd:"" hidden:"" help:"Called by systemd: let the agent list the instances of Incus or LXD, and nothing else."`
+}
+
+// HookIncusCmd is the program of palisade-incus.service. Its standard input is the listening socket.
+type HookIncusCmd struct{}
+
+func (*HookIncusCmd) Run(ctx context.Context) error {
+	l, err := net.FileListener(os.Stdin)
+	if err != nil {
+		return usagef("this command needs a socket from systemd: systemctl enable --now palisade-incus.socket")
+	}
+	return incus.Relay(ctx, l, incus.DaemonSocket)
 }
 
 // HookLibvirtCmd is libvirt's hook for QEMU guests. It has a single flag, because libvirt sets the arguments.

@@ -34,7 +34,7 @@ type Config struct {
 
 // Open implements inventory.Section.
 func (c *Config) Open(n inventory.Node) (inventory.Driver, error) {
-	return New(Options{Socket: c.Socket, MigrateURI: c.MigrateURI, Logger: n.Logger}), nil
+	return New(Options{Socket: c.Socket, MigrateURI: c.MigrateURI, Platform: n.Platform, Logger: n.Logger}), nil
 }
 
 // Options of a Driver. The zero value watches the local system daemon.
