@@ -69,7 +69,7 @@ func Check(ctx context.Context, o Options) []Finding {
 	}
 	c.kernel(ctx)
 	c.kernelFeatures(ctx)
-	c.hypervisor()
+	c.hypervisor(ctx, os.DirFS("/"))
 	c.networks(ctx)
 	c.clock()
 	return c.found
@@ -187,24 +187,6 @@ func (c *checker) kernel(ctx context.Context) {
 	if disabled == nil && strings.Contains(string(rules), "\nflush ruleset") {
 		c.add("firewall", Warning, "each restart of nftables.service lifts all blocks for a moment; "+
 			"remove \"flush ruleset\" from /etc/nftables.conf, and reload the service instead of restarting it")
-	}
-}
-
-func (c *checker) hypervisor() {
-	inventory, installed := &c.Config.Inventory, Hypervisor(os.DirFS("/"))
-	driver := fmt.Sprint(inventory.Driver)
-	_, noSocket := os.Stat(inventory.Libvirt.Socket)
-	switch {
-	case driver == "none" && installed == "none":
-		c.add("hypervisor", Warning, "none was found, so addresses can be blocked here, but no VMs; see docs/hypervisors.md")
-	case driver == "none":
-		c.add("hypervisor", Warning, "%s is installed, but inventory.driver is \"none\", so no VM is seen here", installed)
-	case driver == "libvirt" && inventory.Libvirt.Socket != "" && noSocket != nil:
-		c.add("hypervisor", Warning, "libvirt does not listen on %s, so no VM is seen here; start it", inventory.Libvirt.Socket)
-	case driver == "proxmox", driver == "openvz":
-		c.add("hypervisor", OK, "%s; the agent needs the steps in docs/hypervisors.md to read its VMs", driver)
-	default:
-		c.add("hypervisor", OK, "%s", driver)
 	}
 }
 

@@ -114,6 +114,8 @@ func Hypervisor(root fs.FS) string {
 	for _, h := range []struct{ driver, file string }{
 		{"proxmox", "usr/bin/pvesh"}, {"openvz", "usr/bin/prlctl"}, {"openvz", "usr/sbin/vzlist"},
 		{"libvirt", "usr/sbin/libvirtd"}, {"libvirt", "usr/sbin/virtqemud"},
+		// Ubuntu has a program named lxd even without LXD, so the daemons' databases count.
+		{"incus", "var/lib/incus/database"}, {"incus", "var/lib/lxd/database"}, {"incus", "var/snap/lxd/common/lxd/database"},
 	} {
 		if _, err := fs.Stat(root, h.file); err == nil {
 			return h.driver
