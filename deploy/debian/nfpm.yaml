@@ -27,6 +27,12 @@ contents:
   - src: palisade-boot.service
     dst: ${UNITS}/palisade-boot.service
     file_info: {mode: 0644}
+  - src: palisade-incus.socket
+    dst: ${UNITS}/palisade-incus.socket
+    file_info: {mode: 0644}
+  - src: palisade-incus.service
+    dst: ${UNITS}/palisade-incus.service
+    file_info: {mode: 0644}
   - src: palisade-openvz.socket
     dst: ${UNITS}/palisade-openvz.socket
     file_info: {mode: 0644}

@@ -235,6 +235,8 @@ func (m *machine) files() {
 		"/usr/bin/palisade-libvirt-hook":                      "755 root:root",
 		"/lib/systemd/system/palisade.service":                "644 root:root",
 		"/lib/systemd/system/palisade-boot.service":           "644 root:root",
+		"/lib/systemd/system/palisade-incus.socket":           "644 root:root",
+		"/lib/systemd/system/palisade-incus.service":          "644 root:root",
 		"/lib/systemd/system/palisade-openvz.socket":          "644 root:root",
 		"/lib/systemd/system/palisade-openvz@.service":        "644 root:root",
 		"/lib/systemd/system/palisade-openvz-events.socket":   "644 root:root",
@@ -279,7 +281,7 @@ func (m *machine) files() {
 func (m *machine) units() {
 	m.t.Helper()
 	if out, err := m.try("systemd-analyze", "verify", "--man=no", "palisade.service", "palisade-boot.service", "palisade-openvz.socket",
-		"palisade-openvz-events.socket", "palisade-kernel-log.socket"); err != nil || strings.Contains(out, "palisade") {
+		"palisade-openvz-events.socket", "palisade-kernel-log.socket", "palisade-incus.socket"); err != nil || strings.Contains(out, "palisade") {
 		m.t.Errorf("systemd-analyze verify: %s %v", out, err)
 	}
 	for unit, limit := range map[string]float64{"palisade.service": 2.3, "palisade-boot.service": 1.6} {
