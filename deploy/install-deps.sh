@@ -9,7 +9,7 @@ set -eu
 
 netns="iproute2 nftables iputils-ping util-linux mount hostname procps"
 qemu="$netns qemu-system-x86 libvirt-daemon-system libvirt-daemon-driver-qemu libvirt-clients dnsmasq-base busybox-static linux-image-cloud-amd64 cpio gzip"
-tests="$qemu runc crun e2fsprogs curl jq netcat-openbsd conntrack ca-certificates git protobuf-compiler gcc libc6-dev debootstrap systemd-container systemd man-db openvswitch-switch apparmor prometheus chromium fonts-dejavu-core iptables firewalld dbus clang-14 llvm-14 mariadb-server postfix gammu-smsd python3 rpm php-cli php-curl php-sqlite3 php-mysql frr bird2 wireguard-go wireguard-tools nginx-light gunicorn ansible-core"
+tests="$qemu runc crun e2fsprogs curl jq netcat-openbsd conntrack ca-certificates git protobuf-compiler gcc libc6-dev debootstrap systemd-container systemd man-db openvswitch-switch apparmor prometheus chromium fonts-dejavu-core iptables firewalld dbus clang-14 llvm-14 mariadb-server postfix gammu-smsd python3 rpm php-cli php-curl php-sqlite3 php-mysql frr bird2 wireguard-go wireguard-tools nginx-light gunicorn ansible-core rsync xz-utils liblzo2-2"
 # Any Node.js from version 18 on can build the page, so an installed one is used.
 command -v npm > /dev/null || tests="$tests nodejs npm"
 bench="$qemu etcd-server etcd-client chromium fonts-dejavu-core mariadb-server fastnetmon runc curl nginx-light iptables ipset"
