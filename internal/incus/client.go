@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,6 +28,7 @@ const timeout = 30 * time.Second
 // response is the envelope of the API's answers.
 type response[T any] struct {
 	Error    string `json:"error,omitempty"`
+	Location string `json:"location,omitempty"` // of an event: the cluster member that sent it
 	Metadata *T     `json:"metadata"`
 }
 
@@ -35,6 +37,10 @@ type server struct {
 		Name      string `json:"server_name"`
 		Clustered bool   `json:"server_clustered"`
 	} `json:"environment"`
+}
+
+func (s *server) isOtherMember(location string) bool {
+	return s.Environment.Clustered && location != "" && location != s.Environment.Name
 }
 
 type event struct {
@@ -74,6 +80,10 @@ func get[T any](ctx context.Context, socket, path string) (*T, error) {
 
 // follow calls changed once it has subscribed, and after each event that can change the list. It returns when the connection or ctx ends.
 func follow(ctx context.Context, socket string, changed func()) error {
+	s, err := get[server](ctx, socket, serverPath)
+	if err != nil {
+		return err
+	}
 	config, err := websocket.NewConfig("ws://incus"+eventsPath, "http://incus")
 	if err != nil {
 		return err
@@ -97,16 +107,20 @@ func follow(ctx context.Context, socket string, changed func()) error {
 		if err := events.Decode(&e); err != nil {
 			return err
 		}
-		if e.Metadata != nil && e.Metadata.changesList() {
+		if e.Metadata != nil && e.Metadata.changesList(s.isOtherMember(e.Location)) {
 			changed()
 		}
 	}
 }
 
-// changesList is false for events that are frequent and harmless, such as commands and file transfers in a guest.
-func (e *event) changesList() bool {
+// changesList is false for events that are frequent and harmless, such as commands and file transfers in a guest, and for starts and stops
+// on other members. Their other events count, because any member may announce a move to or from this one.
+func (e *event) changesList(remote bool) bool {
 	subject, verb, _ := strings.Cut(e.Action, "-")
 	if subject == "instance" {
+		if remote && slices.Contains([]string{"started", "stopped", "shutdown", "restarted", "paused", "resumed", "ready"}, verb) {
+			return false
+		}
 		return verb != "exec" && verb != "console" && !strings.Contains(verb, "-")
 	}
 	return subject == "profile" || subject == "project" || subject == "cluster"

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"iter"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,11 +23,17 @@ var (
 
 func isNamed(id string) bool { return strings.HasPrefix(id, namedPrefix) }
 
+func namedID(project, name string) string {
+	return notInID.ReplaceAllString(namedPrefix+project+"-"+name, "_")
+}
+
 // knownVMs is the registry at one moment.
 type knownVMs struct {
-	node  string
-	byID  func(id string) *fsm.VM // nil if the id is unknown
-	named []*fsm.VM               // the VMs with named ids
+	node      string
+	clustered bool // the daemon lists the instances of other nodes, too
+	all       iter.Seq[*fsm.VM]
+	byID      func(id string) *fsm.VM // nil if the id is unknown
+	named     []*fsm.VM               // the VMs with named ids
 }
 
 // uuid returns "" if the instance has no valid UUID.
@@ -42,7 +49,8 @@ func (in *instance) copyID() string {
 // project's instance gets none: a move between projects looks like that for a moment, and must keep the id.
 func (k knownVMs) identify(all, previous []instance) {
 	slices.SortFunc(all, func(a, b instance) int { return cmp.Or(cmp.Compare(a.Project, b.Project), cmp.Compare(a.Name, b.Name)) })
-	k.keepNamedIDs(all)
+	holders := holdersByID(previous)
+	k.keepNamedIDs(all, holders)
 	named := map[string]string{} // by copyID
 	for _, in := range slices.Concat(previous, all) {
 		if isNamed(in.id) && in.uuid() != "" {
@@ -51,107 +59,95 @@ func (k knownVMs) identify(all, previous []instance) {
 	}
 	originals := map[string]instance{} // by UUID
 	for _, in := range all {
-		if first, ok := originals[in.uuid()]; !ok || k.rank(&in) > k.rank(&first) {
+		if first, ok := originals[in.uuid()]; !ok || k.rank(&in, holders) > k.rank(&first, holders) {
 			originals[in.uuid()] = in
 		}
 	}
 	for i := range all {
-		switch in := &all[i]; {
+		in := &all[i]
+		switch {
 		case in.id != "":
 		case in.uuid() == "":
-			in.id = notInID.ReplaceAllString(namedPrefix+in.Project+"-"+in.Name, "_")
+			in.id = namedID(in.Project, in.Name)
 		case named[in.copyID()] != "":
 			in.id = named[in.copyID()]
 		case k.byID(in.copyID()) != nil:
 			in.id = in.copyID()
-		case originals[in.uuid()].Project == in.Project && k.rank(in) != isCopy:
+		case originals[in.uuid()].Project == in.Project && k.rank(in, holders) != isCopy:
 			in.id = in.uuid()
 		case in.Status != statusStopped:
 			in.id = in.copyID()
 		}
+		if vm := k.byID(in.id); vm != nil && isNamed(in.id) {
+			in.projectOwner = projectOwner(vm, holders[in.id])
+		}
 	}
 }
 
-// Of the instances with one UUID, the one with the highest rank is the original. An import keeps even the time of creation.
+// holdersByID returns one instance for each id, if possible one that runs.
+func holdersByID(all []instance) map[string]*instance {
+	holders := map[string]*instance{}
+	for i, in := range all {
+		if in.id != "" && (holders[in.id] == nil || in.Status != statusStopped) {
+			holders[in.id] = &all[i]
+		}
+	}
+	return holders
+}
+
+// Of the instances with one UUID, the one with the highest rank is the original. An import keeps even the time of creation. The owner is
+// weak evidence, because an instance in the default project can have any project's name as its declared owner.
 const (
 	isCopy = iota
 	inOtherProject
 	inDefaultProject
-	isRegistered
+	inOwnersProject
+	runsInDefaultProject
+	runsInOwnersProject
+	hasRegisteredTap
+	hadID
 )
 
-func (k knownVMs) rank(in *instance) int {
-	switch vm := k.byID(in.uuid()); {
-	case k.byID(in.copyID()) != nil:
+func (k knownVMs) rank(in *instance, holders map[string]*instance) int {
+	vm, holder := k.byID(in.uuid()), holders[in.uuid()]
+	held := holder != nil && holder.Project == in.Project
+	ranHere := held && holder.Status != statusStopped
+	runs, ofOwner := in.Status != statusStopped, vm != nil && vm.Owner == in.owner()
+	switch {
+	case k.byID(in.copyID()) != nil, k.copiedOrMigrated(in) && !ranHere:
 		return isCopy
-	case in.id != "", vm != nil && vm.Owner == in.owner():
-		return isRegistered
+	case in.id != "", held:
+		return hadID
+	case runs && vm != nil && in.remote == (vm.Node != k.node) && in.hasTapOf(vm):
+		return hasRegisteredTap
+	case runs && ofOwner:
+		return runsInOwnersProject
+	case runs && in.owner() == "":
+		return runsInDefaultProject
+	case ofOwner:
+		return inOwnersProject
 	case in.owner() == "":
 		return inDefaultProject
-	case vm != nil && vm.State == fsm.VMRunning && vm.Node != k.node:
+	case k.runsElsewhere(vm):
 		return isCopy
 	}
 	return inOtherProject
 }
 
-// keepNamedIDs gives each named id of the registry to the instance that fits it best. The registry has no UUID for these VMs, but it
-// follows their names and MAC addresses, so either of them may change.
-func (k knownVMs) keepNamedIDs(all []instance) {
-	type pair struct {
-		in  *instance
-		id  string
-		fit int
-	}
-	byName, byMAC := map[string][]*fsm.VM{}, map[fsm.MAC][]*fsm.VM{}
-	for _, vm := range k.named {
-		byName[vm.Name] = append(byName[vm.Name], vm)
-		for _, nic := range vm.NICs {
-			byMAC[nic.MAC] = append(byMAC[nic.MAC], vm)
-		}
-	}
-	delete(byMAC, fsm.MAC{})
-	var pairs []pair
-	for i := range all {
-		in := &all[i]
-		if vm := cmp.Or(k.byID(in.copyID()), k.byID(in.uuid())); vm != nil && vm.State != fsm.VMGone {
-			continue
-		}
-		var sameMAC []*fsm.VM
-		nics, _ := in.nics(nil)
-		for _, nic := range nics {
-			sameMAC = append(sameMAC, byMAC[nic.MAC]...)
-		}
-		for _, vm := range slices.Concat(sameMAC, byName[in.Name]) {
-			if fit := k.fit(in, vm, slices.Contains(sameMAC, vm)); fit > 0 {
-				pairs = append(pairs, pair{in, vm.ID, fit})
-			}
-		}
-	}
-	slices.SortStableFunc(pairs, func(a, b pair) int { return b.fit - a.fit })
-	taken := map[string]bool{}
-	for _, p := range pairs {
-		if p.in.id == "" && !taken[p.id] {
-			p.in.id, taken[p.id] = p.id, true
-		}
-	}
+func (k knownVMs) runsElsewhere(vm *fsm.VM) bool {
+	return vm != nil && vm.State == fsm.VMRunning && vm.Node != k.node
 }
 
-// fit says how well an instance fits a VM with the same name or MAC address; 0 is not at all.
-func (k knownVMs) fit(in *instance, vm *fsm.VM, sameMAC bool) int {
-	sameProject := strings.HasPrefix(vm.ID, namedPrefix+in.Project+"-") || vm.Owner == in.Project
-	switch {
-	case vm.State == fsm.VMGone:
-		return 0
-	case sameProject && sameMAC && vm.Name == in.Name:
-		return 4
-	case sameProject && sameMAC:
-		return 3
-	case vm.Node != k.node:
-		return 0
-	case sameProject:
-		return 2
-	case sameMAC: // it has moved to another project
-		return 1
+// copiedOrMigrated reports whether an instance in the default project of a standalone node has the UUID of a VM that runs elsewhere.
+func (k knownVMs) copiedOrMigrated(in *instance) bool {
+	return !k.clustered && in.owner() == "" && k.runsElsewhere(k.byID(in.uuid()))
+}
+
+func (in *instance) hasTapOf(vm *fsm.VM) bool {
+	for card := range in.Devices {
+		if slices.ContainsFunc(vm.NICs, func(nic fsm.NIC) bool { return nic.Tap != "" && nic.Tap == in.tap(card) }) {
+			return true
+		}
 	}
-	return 0
+	return false
 }

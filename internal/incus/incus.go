@@ -6,6 +6,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/inventory"
@@ -32,14 +35,43 @@ func (c *Config) Open(n inventory.Node) (inventory.Driver, error) {
 	if err := (output.Source{Socket: d.socket}).Validate(); err != nil {
 		return nil, fmt.Errorf("incus inventory: %w", err)
 	}
-	events := func(ctx context.Context, hint func()) error { return follow(ctx, d.socket, hint) }
-	return poll.New(poll.Options{Name: "incus", Look: d.look, Follow: events, Node: n})
+	return poll.New(poll.Options{Name: "incus", Look: d.look, Follow: d.follow, Node: n})
 }
+
+const (
+	migrationGrace = 30 * time.Second // for the source of a live migration to report that the instance has left
+	recheck        = 5 * time.Second  // between hints while an instance waits for its id
+)
 
 type driver struct {
 	socket   string
 	registry Registry
-	previous []instance // of the last look, with their ids
+	previous []instance           // of the last look, with their ids
+	arrivals map[string]time.Time // by copyID: when an instance was first seen that may be migrating to this node
+	waiting  atomic.Bool          // the last look left out an instance whose id is not certain
+}
+
+// follow adds hints to the daemon's events while an id depends on the registry, of whose changes the daemon knows nothing.
+func (d *driver) follow(ctx context.Context, hint func()) error {
+	var group sync.WaitGroup
+	defer group.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	group.Go(func() {
+		for caughtUp := d.registry.CaughtUp; ; {
+			select {
+			case <-ctx.Done():
+				return
+			case <-caughtUp:
+				caughtUp = nil
+			case <-time.After(recheck):
+			}
+			if d.waiting.Load() {
+				hint()
+			}
+		}
+	})
+	return follow(ctx, d.socket, hint)
 }
 
 func (d *driver) look(ctx context.Context, list func(poll.Listing) error) error {
@@ -52,31 +84,42 @@ func (d *driver) look(ctx context.Context, list func(poll.Listing) error) error 
 		return err
 	}
 	current, known := d.registry.current(), d.registry.vms()
-	known.identify(*all, d.previous)
-	local := s.own(*all)
-	for _, in := range local {
-		if in.Status == statusError && len(in.Config) == 0 {
-			return fmt.Errorf("the daemon can't read the instance %q of the project %q", in.Name, in.Project)
-		}
-		if !current && known.byID(in.id) == nil {
-			// An outdated registry may lack the id under which this instance is blocked. Reporting another id would unblock it.
-			select {
-			case <-ctx.Done():
-				return ctx.Err()
-			case <-d.registry.CaughtUp:
-				return d.look(ctx, list)
-			}
-		}
+	known.clustered = s.Environment.Clustered
+	for i, in := range *all {
+		(*all)[i].remote = s.isOtherMember(in.Location)
 	}
-	d.previous = *all
-	return list(listing(local, known))
+	return list(d.update(*all, known, current))
 }
 
-// own returns the instances that this member of a cluster reports.
-func (s *server) own(all []instance) []instance {
-	return slices.DeleteFunc(slices.Clone(all), func(in instance) bool {
-		return in.id == "" || s.Environment.Clustered && in.Location != s.Environment.Name
-	})
+// update returns the listing of this node, and remembers the ids. current says whether the registry has caught up with the leader.
+func (d *driver) update(all []instance, known knownVMs, current bool) poll.Listing {
+	all, odd := known.replaceUnreadable(all, d.previous)
+	known.identify(all, d.previous)
+	arrivals, waiting := map[string]time.Time{}, false
+	for i, in := range all {
+		if in.id == "" || known.byID(in.id) != nil {
+			continue
+		}
+		// A new id would unblock the instance if an outdated registry lacks its id, or still has it on the source of a migration.
+		certain := current
+		if known.copiedOrMigrated(&in) {
+			arrivals[in.id] = cmp.Or(d.arrivals[in.id], time.Now())
+			certain = current && time.Since(arrivals[in.id]) >= migrationGrace
+		}
+		if certain {
+			continue
+		}
+		all[i].id = ""
+		if !in.remote {
+			waiting = true
+			odd = append(odd, fmt.Sprintf("%s/%s is left out until its id is certain", in.Project, in.Name))
+		}
+	}
+	d.previous, d.arrivals = slices.Concat(all, known.deletedHolders(all, d.previous)), arrivals
+	d.waiting.Store(waiting)
+	l := listing(slices.DeleteFunc(all, func(in instance) bool { return in.id == "" || in.remote }), known)
+	l.Odd = append(odd, l.Odd...)
+	return l
 }
 
 func (r Registry) current() bool {
@@ -99,6 +142,7 @@ func (r Registry) vms() knownVMs {
 		}
 		return nil
 	}}
+	known.all = func(yield func(*fsm.VM) bool) { view.VMs("")(yield) }
 	for vm := range view.VMs(namedPrefix) {
 		if !isNamed(vm.ID) {
 			break

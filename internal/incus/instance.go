@@ -29,7 +29,10 @@ type instance struct {
 	Config   map[string]string `json:"expanded_config"`
 	Devices  map[string]device `json:"expanded_devices"`
 
-	id string // set by identify
+	id           string  // set by identify
+	projectOwner string  // with a named id: the registry's owner, unless that was declared
+	remote       bool    // it is on another member of the cluster
+	registered   *fsm.VM // stands in for Devices if the daemon can't read the instance
 }
 
 type device struct {
@@ -63,6 +66,9 @@ func (in *instance) tap(card string) string {
 
 // nics returns the network cards, and what could not be read. tapUsers counts the cards on this node by the name of their tap.
 func (in *instance) nics(tapUsers map[string]int) (nics []fsm.NIC, odd []string) {
+	if in.registered != nil {
+		return in.registered.NICs, nil
+	}
 	valid := func(err error) bool {
 		if err != nil {
 			odd = append(odd, fmt.Sprintf("%s/%s: %v", in.Project, in.Name, err))
@@ -111,7 +117,7 @@ func (in *instance) seen(known *fsm.VM) inventory.Seen {
 	if in.Status == statusStopped {
 		vm.Phase = fsm.PhaseStopped
 	}
-	if isNamed(in.id) && known != nil && known.Owner != "" && known.Owner != vm.Owner {
+	if isNamed(in.id) && known != nil && known.Owner != "" && known.Owner != vm.Owner && known.Owner != in.projectOwner {
 		vm.Owner = "" // the declared owner stays, or the VM would leave the blocks of that account
 	}
 	return inventory.Seen{VM: vm, Unclear: in.Status == statusError}

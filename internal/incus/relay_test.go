@@ -71,7 +71,7 @@ func TestEventsPassTheRelay(t *testing.T) {
 func TestAMemberListsItsOwn(t *testing.T) {
 	for instances, want := range map[string]string{
 		`[{"name": "a", "location": "m1"}, {"name": "b", "location": "m2", "status": "Error"}]`: "a",
-		`[{"name": "a", "location": "m1", "status": "Error"}]`:                                  "",
+		`[{"name": "a", "location": "m1", "status": "Error"}, {"name": "b", "location": "m1"}]`: "b",
 		`null`: "",
 	} {
 		d := driver{socket: serve(t, relayToMember(t, instances))}
@@ -85,5 +85,35 @@ func TestAMemberListsItsOwn(t *testing.T) {
 		if strings.Join(names, " ") != want || (err != nil) != (want == "") {
 			t.Errorf("%s: %q, %v", instances, names, err)
 		}
+	}
+}
+
+func TestOtherMembersEvents(t *testing.T) {
+	for text, want := range map[string]int{"m1 started": 1, "m2 started": 0, "m2 migrated": 1} {
+		member, verb, _ := strings.Cut(text, " ")
+		socket := serve(t, func(w http.ResponseWriter, r *http.Request) {
+			if r.RequestURI == serverPath {
+				fmt.Fprint(w, `{"metadata": {"environment": {"server_name": "m1", "server_clustered": true}}}`)
+				return
+			}
+			websocket.Handler(func(c *websocket.Conn) {
+				fmt.Fprintf(c, `{"location": %q, "metadata": {"action": "instance-%s"}}`, member, verb)
+			}).ServeHTTP(w, r)
+		})
+		hints := -1 // the first is for the subscription
+		if err := follow(t.Context(), socket, func() { hints++ }); hints != want {
+			t.Errorf("%s: %d hints, want %d: %v", text, hints, want, err)
+		}
+	}
+}
+
+func TestCatchingUpIsAHint(t *testing.T) {
+	caughtUp, hints := make(chan struct{}), make(chan bool, 100)
+	d := driver{socket: serve(t, relayToMember(t, "[]")), registry: Registry{CaughtUp: caughtUp}}
+	d.waiting.Store(true)
+	close(caughtUp)
+	go func() { _ = d.follow(t.Context(), func() { hints <- true }) }()
+	for range 4 {
+		wait.Receive(t, "two subscriptions, the event and the registry", hints)
 	}
 }
