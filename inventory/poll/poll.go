@@ -166,12 +166,17 @@ func (d *Driver) wait(ctx context.Context, w *watcher, pause, least time.Duratio
 
 // take reports a listing if it says anything new.
 func (d *Driver) take(l Listing, report func(inventory.Report)) error {
-	l.Odd = append(doubleIDs(l.VMs), l.Odd...)
+	doubles := doubleIDs(l.VMs)
+	l.Odd = slices.Concat(doubles, l.Odd)
 	r, news, err := d.tracker.List(l.VMs, d.stale)
 	if err != nil {
 		return err
 	}
-	d.Read()
+	if len(doubles) > 0 { // the listing counts, but a VM is missing from it
+		d.Failed(errors.New(doubles[0]))
+	} else {
+		d.Read()
+	}
 	if d.problem != "" {
 		d.log.Info("the inventory can be read again", "vms", len(r.VMs))
 	}

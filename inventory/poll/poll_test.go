@@ -333,3 +333,20 @@ func TestWatchesFiles(t *testing.T) {
 		})
 	}
 }
+
+func TestADoubleIDIsAProblem(t *testing.T) {
+	d, err := New(Options{Node: inventory.Node{Logger: slog.New(slog.DiscardHandler)}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	old := inventory.Seen{VM: inventory.VM{ID: "a", Name: "old", Phase: fsm.PhaseStopped}}
+	twin := inventory.Seen{VM: inventory.VM{ID: "a", Name: "twin", Phase: fsm.PhaseRunning}}
+	other := inventory.Seen{VM: inventory.VM{ID: "b", Phase: fsm.PhaseRunning}}
+	for _, vms := range [][]inventory.Seen{{old}, {old, twin, other}, {old}} {
+		reported := 0
+		err := d.take(Listing{VMs: vms}, func(r inventory.Report) { reported = len(r.VMs) })
+		if err != nil || reported != min(len(vms), 2) || strings.Contains(d.Failing(), `"old" and "twin"`) != (len(vms) > 1) {
+			t.Errorf("%d of %d VMs are reported, with the problem %q: %v", reported, len(vms), d.Failing(), err)
+		}
+	}
+}
