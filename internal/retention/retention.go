@@ -43,11 +43,12 @@ func (p *Policy) Keeps(vm *fsm.VM) bool {
 }
 
 // HasSettings reports whether removing a gone VM would lose something that a person or a billing system may have set. A platform's owner
-// does not count, because it returns with the domain.
+// does not count, because it returns with the domain. Nor does that of an Incus container, which is usually its project.
 func (p *Policy) HasSettings(vm *fsm.VM) bool {
 	_, hasQuota := p.view.Object(fsm.ObjectQuota, ofVM+vm.ID)
 	_, hasCeilings := p.view.Object(kindCeilings, ofVM+vm.ID)
-	hasOwner := vm.Owner != "" && platform.Of(vm.Owner) == ""
+	ofIncus := vm.Kind == "lxc" && uuid.MatchString(vm.ID)
+	hasOwner := vm.Owner != "" && platform.Of(vm.Owner) == "" && !ofIncus
 	declared := len(vm.Declared) > 0 || vm.SourceGuard != fsm.SourceInherit || vm.DoNotBlockUntil.After(p.view.Time())
 	return (hasQuota || hasCeilings || hasOwner || declared || p.hasException(vm.ID)) && !reinstalled(p.view, vm.ID)
 }
