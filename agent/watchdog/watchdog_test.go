@@ -317,3 +317,10 @@ func TestBehindByAnUnknownAmount(t *testing.T) {
 		}
 	})
 }
+
+func TestIncusIsFoundInRun(t *testing.T) {
+	v := Vitals{UnwatchedRoot: fstest.MapFS{"run/incus/unix.socket": {}}}
+	if got := v.inventoryOff(time.Time{}); !strings.Contains(got, "Incus runs") {
+		t.Errorf("the problem is %q", got)
+	}
+}
