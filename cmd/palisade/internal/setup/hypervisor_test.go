@@ -33,7 +33,8 @@ func TestAPlatformIsProposedUntilItIsSet(t *testing.T) {
 	c.platform(t.Context(), novaDriver{})
 	c.Config.Inventory.Platform = "openstack"
 	c.platform(t.Context(), novaDriver{})
-	if len(c.found) != 2 || !strings.Contains(c.found[0].Text, `platform = "openstack"`) || c.found[1].Result != OK {
+	if len(c.found) != 2 || !strings.Contains(c.found[0].Text, `platform = "openstack"`) || c.found[1].Result != OK ||
+		!strings.Contains(c.found[0].Text, "billing module") {
 		t.Error(c.found)
 	}
 }
