@@ -118,6 +118,7 @@ func TestSlowPackage(t *testing.T) {
 		m.t.Errorf("the socket of the kernel's log has %s", got)
 	}
 	m.openvz()
+	m.incus()
 	m.userspace()
 
 	f := &flows{t: t, mesh: (&probe.Probe{Binary: built.Probe, Stderr: os.Stderr}).Mesh()}
@@ -296,6 +297,18 @@ func (m *machine) units() {
 		}
 		m.t.Logf("%s: exposure level %s", unit, found[1])
 	}
+}
+
+// incus asks the relay that systemd starts. The machine may lack curl, so the request comes from outside, through the root of its init.
+func (m *machine) incus() {
+	m.t.Helper()
+	m.must("systemctl", "start", "palisade-incus.socket")
+	socket := fmt.Sprintf("/proc/%d/root/run/palisade-inventory/incus.sock", m.init)
+	m.eventually("the relay for Incus answers", func() error {
+		out, err := command("curl", "-sS", "--max-time", "10", "--noproxy", "*", "--unix-socket", socket, "http://localhost/1.0")
+		return errors.Join(err, wants(out, "neither Incus nor LXD"))
+	})
+	m.must("systemctl", "stop", "palisade-incus.socket", "palisade-incus.service")
 }
 
 // inForceSince returns since when the node's kernel enforces the block of an address, according to its receipt.
