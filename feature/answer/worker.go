@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/causes"
 )
 
 const (
@@ -200,7 +201,7 @@ func (w *worker) block(ctx context.Context, id string, step int, request *StepRe
 	case kind.FromVM:
 		op.Reason = fsm.ReasonAbuse
 	}
-	op.EndsAt, op.Note = a.Until, fmt.Sprintf("incident %s: %s, by policy %s", id, kind.Name, a.Policy)
+	op.EndsAt, op.Note = a.Until, causes.PolicyNote(id, kind.Name, a.Policy)
 	refused := leftToPeople(w.node.View(), op)
 	var made *fsm.Block
 	if refused == nil {

@@ -2,22 +2,20 @@ package quota
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/causes"
 )
 
 // The actor, reason and note of the block for a quota that is used up.
-const actor, reason, blockNote = "quota:used-up", "quota", "the traffic quota is used up"
+const actor, reason, blockNote = causes.QuotaActor, causes.QuotaReason, causes.QuotaNote
 
-// openBlocks returns the blocks of quotas, by their targets. A block that a restore or "Undo" has made again has another actor, but the
-// same reason and note.
+// openBlocks returns the blocks of quotas, by their targets.
 func openBlocks(view *fsm.View) map[fsm.Target][]*fsm.Block {
 	blocks := map[fsm.Target][]*fsm.Block{}
 	for b := range view.Blocks("") {
-		madeAgain := b.Reason == reason && strings.HasPrefix(b.Note, blockNote) && !b.EndsAt.IsZero()
-		if !b.State.Over() && (b.Actor == actor || madeAgain) {
+		if !b.State.Over() && causes.IsOfQuota(b) {
 			blocks[b.Target] = append(blocks[b.Target], b)
 		}
 	}

@@ -39,10 +39,15 @@ type Restriction struct {
 	Planned []BlockedBy `json:"planned,omitempty" nullable:"false" doc:"The blocks that start later, the earliest first; at most 20"`
 	Starts  time.Time   `json:"starts,omitzero" doc:"When the first planned block starts"`
 	Node    string      `json:"node,omitempty" doc:"If it is uncertain: because of which node"`
+
+	Details *RestrictionDetails `json:"details,omitempty" doc:"Only from GET /v1/restriction and GET /v1/explain"`
 }
 
 // Text says the verdict in English, for example "restricted by b7: mail out closed".
 func (r *Restriction) Text() string {
+	if r.Details != nil {
+		return r.detailedText()
+	}
 	by := func(blocks []BlockedBy) string {
 		var ids []string
 		for _, b := range blocks {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/causes"
 )
 
 // mostBlocksNamed limits the lists of blocks in a restriction.
@@ -50,7 +51,7 @@ func (s *Shared) verdict(q *Question, r fsm.Restriction, vms []*fsm.VM) wire.Res
 	}
 	runs := len(vms) == 0
 	for _, vm := range vms {
-		runs = runs || vm.State != fsm.VMStopped && vm.State != fsm.VMGone
+		runs = runs || causes.Runs(vm)
 		if out.Node != "" {
 			continue
 		}

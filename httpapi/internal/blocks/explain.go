@@ -133,6 +133,8 @@ func (s *Resource) explainVM(ctx context.Context, v *fsm.View, ref string) (wire
 	}
 	shown := s.WireVM(v, vm, api.CallerOf(ctx).Scope, s.Silence())
 	s.Detail(ctx, vm, &shown)
+	q := api.Question{View: v, Target: fsm.Target{VM: vm.ID}, Scope: api.CallerOf(ctx).Scope}
+	shown.Restriction.Details = q.Details(shown.Restriction.Verdict)
 	out := wire.Explanation{VM: vm.ID, GuardedSource: shown.GuardedSource, SynProxy: shown.SynProxy, Details: shown.Details,
 		Restriction: &shown.Restriction, NotInForce: shown.Restriction.NotInForce, NotLifted: shown.Restriction.NotLifted}
 	note, guarded := v.GuardedVMs()[vm.ID]

@@ -1,0 +1,94 @@
+package api
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/restrict"
+)
+
+// maxCauses limits each list of causes.
+const maxCauses = 100
+
+// RestrictionDetails is the field details of GET /v1/restriction. It returns nil when Restriction does.
+func (f Fleet) RestrictionDetails(ctx context.Context, t fsm.Target) *wire.RestrictionDetails {
+	q := &Question{View: f.View(), Target: t, Scope: CallerOf(ctx).Scope, Members: f.s.Silence()}
+	if r := f.s.RestrictionOf(q); r != nil {
+		return q.Details(r.Verdict)
+	}
+	return nil
+}
+
+// Details returns the details that belong to the verdict on the question. They cost too much for every row of a list.
+func (q *Question) Details(verdict wire.Verdict) *wire.RestrictionDetails {
+	r, vms, _ := q.View.RestrictionOf(q.Target, nil)
+	out := &wire.RestrictionDetails{State: verdict, VMs: len(vms)}
+	var addresses []netip.Prefix
+	for _, vm := range vms {
+		addresses = append(addresses, vm.AllAddresses()...)
+		if causes.Runs(vm) {
+			out.Running++
+		}
+		if q.View.SourceGuarded(vm) {
+			out.AntiSpoofing++
+		}
+	}
+	active, planned := causes.Of(q.View, q.Target)
+	if verdict == wire.VerdictOnline || verdict == wire.VerdictPlanned {
+		out.State = wire.VerdictStopped
+		if out.Running > 0 || len(vms) == 0 {
+			out.State = stateUnder(q.View, active)
+		}
+	}
+	describe := func(all []causes.Cause) []wire.Cause {
+		all = slices.DeleteFunc(all, func(c causes.Cause) bool { return !MayRead(q.Scope, c.Block) })
+		out.More += max(len(all)-maxCauses, 0)
+		list := []wire.Cause{}
+		for _, c := range all[:min(len(all), maxCauses)] {
+			effect := fsm.Effect{Block: c.Block}
+			if i := slices.IndexFunc(r.Effects, func(e fsm.Effect) bool { return e.Block == c.Block }); i >= 0 {
+				effect = r.Effects[i]
+			}
+			list = append(list, wireCause(q.View, c, wireEffect(&effect, addresses)))
+		}
+		return list
+	}
+	out.Active, out.Planned = describe(active), describe(planned)
+	return out
+}
+
+// stateUnder returns the state of running VMs to which only blocks on all VMs apply.
+func stateUnder(view *fsm.View, onAll []causes.Cause) wire.Verdict {
+	state := wire.VerdictOnline
+	for _, c := range onAll {
+		for _, vm := range c.VMs {
+			switch _, passive := view.Passive(vm.Node); {
+			case !causes.Runs(vm):
+			case passive:
+				state = wire.VerdictNotEnforced
+			case restrict.Unseen(view, vm.NICs...) != "":
+				state = wire.VerdictUncertain
+			default:
+				return wire.VerdictRestricted
+			}
+		}
+	}
+	return state
+}
+
+func wireCause(view *fsm.View, c causes.Cause, effect wire.Effect) wire.Cause {
+	b := c.Block
+	o := causes.OriginOf(view, b)
+	out := wire.Cause{
+		Block: b.ID, Source: o.Source, Target: WireBlock(view, b).Target, Effect: effect, What: effectText(b, &effect), VMs: len(c.VMs),
+		Reason: b.Reason, Incident: o.Incident, IncidentKind: o.Kind, Policy: o.Policy, Since: b.Since(), Ends: o.Ends, EndsAt: o.EndsAt,
+	}
+	if b.State == fsm.BlockPending {
+		out.Since = b.StartsAt
+	}
+	return out
+}

@@ -1,0 +1,99 @@
+// Package causes says which blocks restrict some VMs, why, and what ends them. The API, the customer's page and messages all read it here,
+// so that they agree.
+package causes
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// Cause is a block that applies to some VMs, or will.
+type Cause struct {
+	Block *fsm.Block
+	VMs   []*fsm.VM // empty for an account or an address without VMs
+}
+
+// Of returns the causes for a VM, an account or an address. Among the active ones, blocks on all VMs come last. Planned ones are sorted by
+// their start.
+func Of(view *fsm.View, t fsm.Target) (active, planned []Cause) {
+	r, vms, known := view.RestrictionOf(t, nil)
+	if !known {
+		return nil, nil
+	}
+	affected := map[*fsm.Block][]*fsm.VM{}
+	for _, vm := range vms {
+		for _, e := range view.Restriction(vm).Effects {
+			affected[e.Block] = append(affected[e.Block], vm)
+		}
+		for _, b := range view.Planned(fsm.Target{VM: vm.ID}, []*fsm.VM{vm}) {
+			affected[b] = append(affected[b], vm)
+		}
+	}
+	for _, e := range r.Effects {
+		active = append(active, Cause{e.Block, affected[e.Block]})
+	}
+	for _, b := range view.Planned(t, vms) {
+		planned = append(planned, Cause{b, affected[b]})
+	}
+	for _, c := range onAll(view, vms) {
+		if c.Block.State == fsm.BlockPending {
+			planned = append(planned, c)
+		} else {
+			active = append(active, c)
+		}
+	}
+	slices.SortStableFunc(planned, func(a, b Cause) int { return a.Block.StartsAt.Compare(b.Block.StartsAt) })
+	return active, planned
+}
+
+// onAll returns the open blocks on all VMs from which at least one of these VMs is not exempt.
+func onAll(view *fsm.View, vms []*fsm.VM) (all []Cause) {
+	blocks := slices.Collect(view.OpenOn(fsm.Target{AllVMs: true}))
+	if len(blocks) == 0 {
+		return nil
+	}
+	var names []string
+	for _, vm := range vms {
+		names = append(names, cmp.Or(vm.Owner, vm.ID)) // the exception of a VM names its owner too
+	}
+	var exceptions []fsm.Exception
+	for _, name := range slices.Compact(names) {
+		for _, e := range mentioning[fsm.Exception](view, fsm.ObjectException, name) {
+			exceptions = append(exceptions, e)
+		}
+	}
+	guarded := view.GuardedVMs()
+	for _, b := range blocks {
+		bound := slices.DeleteFunc(slices.Clone(vms), func(vm *fsm.VM) bool {
+			_, protected := guarded[vm.ID]
+			return protected || slices.ContainsFunc(exceptions, func(e fsm.Exception) bool { return e.Block == b.ID && e.Covers(vm) })
+		})
+		if len(bound) > 0 {
+			all = append(all, Cause{b, bound})
+		}
+	}
+	return all
+}
+
+// mentioning decodes the objects of a kind that contain a string, by their ids. Decoding all of them would be slow.
+func mentioning[T any](view *fsm.View, kind, value string) map[string]T {
+	encoded, _ := json.Marshal(value) // a string can always be encoded
+	quoted, found := string(encoded), map[string]T{}
+	for o := range view.Objects(kind) {
+		if !strings.Contains(o.Data, quoted) {
+			continue
+		}
+		var object T
+		if json.Unmarshal([]byte(o.Data), &object) == nil {
+			found[o.ID] = object
+		}
+	}
+	return found
+}
+
+// Runs reports whether a VM was running when its node last reported it.
+func Runs(vm *fsm.VM) bool { return vm.State != fsm.VMStopped && vm.State != fsm.VMGone }
