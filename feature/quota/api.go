@@ -57,11 +57,14 @@ type trafficQuota struct {
 	Terms   quotaTerms  `json:"terms"`
 	Period  quotaPeriod `json:"period" doc:"The present one. Lists have only its times, used and allowed"`
 	Refused string      `json:"refused,omitempty" hide:"quotes" doc:"Why its limit or block could not be made"`
+
+	Revision uint64 `json:"revision" doc:"For If-Match"`
 }
 
 func (q *quota) show(p quotaPeriod) trafficQuota {
 	p.Days = nil
 	out := trafficQuota{ID: q.id, VM: q.vm, Name: q.name, Account: q.Account, Terms: q.quotaTerms, Period: p, Refused: q.Reached.Refused}
+	out.Revision = q.revision
 	if q.vm == "" {
 		out.ID = ofAccount + q.Account
 	}

@@ -40,7 +40,11 @@ func (in changeInput) change(ctx context.Context, f httpapi.Fleet, create bool, 
 	}
 	if !f.Answered(ctx, in.Key) {
 		if err = edit(q, time.Now().UTC().Truncate(time.Millisecond)); err == nil {
-			_, err = f.Propose(ctx, in.WriteInput, q.put(), httpapi.Fields{})
+			var res fsm.Result
+			res, err = f.Propose(ctx, in.WriteInput, q.put(), httpapi.Fields{})
+			if res.Object != nil {
+				q.revision = res.Object.Revision
+			}
 		}
 	}
 	if err != nil && !errors.Is(err, errSoAlready) {
@@ -49,8 +53,20 @@ func (in changeInput) change(ctx context.Context, f httpapi.Fleet, create bool, 
 	return present(ctx, f, q), nil
 }
 
+// checkRevision refuses a change that is meant for another revision of the quota. It returns the revision that was asked for, if any.
+func (q *quota) checkRevision(match httpapi.MatchInput) (revision uint64, err error) {
+	if match.IfMatch != `"0"` { // which means that there must be no quota yet
+		revision, err = match.Revision()
+	}
+	if err == nil && match.IfMatch != "" && revision != q.revision {
+		return 0, httpapi.Refuse(wire.CodeRevision, "the quota has changed since you read it; read it again")
+	}
+	return revision, err
+}
+
 type putInput struct {
 	httpapi.WriteInput
+	httpapi.MatchInput
 	ID   requestID `path:"id" maxLength:"300" doc:"vm: and the id or unique name of a VM, or account: and an account"`
 	Body quotaTerms
 }
@@ -71,6 +87,9 @@ func put(ctx context.Context, f httpapi.Fleet, in *putInput) (*output, error) {
 	return changeInput{in.WriteInput, in.ID}.change(ctx, f, true, func(q *quota, now time.Time) error {
 		if q.quotaTerms == t {
 			return errSoAlready
+		}
+		if _, err := q.checkRevision(in.MatchInput); err != nil {
+			return err
 		}
 		q.setTerms(t, now)
 		return nil
@@ -114,14 +133,24 @@ func reset(ctx context.Context, f httpapi.Fleet, in *changeInput) (*output, erro
 	})
 }
 
-func remove(ctx context.Context, f httpapi.Fleet, in *changeInput) (*output, error) {
+type removeInput struct {
+	httpapi.WriteInput
+	httpapi.MatchInput
+	ID requestID `path:"id" maxLength:"300" doc:"vm: and the id or unique name of a VM, or account: and an account"`
+}
+
+func remove(ctx context.Context, f httpapi.Fleet, in *removeInput) (*output, error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
 	}
 	q, err := in.ID.existing(f, view)
+	if err != nil {
+		return nil, err
+	}
+	revision, err := q.checkRevision(in.MatchInput)
 	if err == nil {
-		_, err = f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: fsm.ObjectQuota, ID: q.id}, httpapi.Fields{})
+		_, err = f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: fsm.ObjectQuota, ID: q.id, IfRevision: revision}, httpapi.Fields{})
 	}
 	if err != nil {
 		return nil, err
