@@ -17,7 +17,7 @@ import (
 type Moment struct {
 	ID     string       `json:"id" doc:"Number of its record in the audit. If a record has several moments, a suffix tells them apart"`
 	At     time.Time    `json:"at"`
-	Type   string       `json:"type" enum:"incident_began,incident_ended,block_set,block_agreed,block_started,block_changed,block_lifted,block_ended,vm_new,vm_moved,vm_lost,vm_gone,problem,login,policy,second_address,dns,takeover,service,problem_over,agent_killed,no_quorum,node_joined,node_drained,node_undrained,node_retired,host,owner"`
+	Type   string       `json:"type" enum:"incident_began,incident_ended,block_set,block_agreed,block_started,block_changed,block_lifted,block_ended,vm_new,vm_moved,vm_lost,vm_gone,problem,login,policy,second_address,dns,takeover,service,problem_over,agent_killed,no_quorum,node_joined,node_drained,node_undrained,node_retired,host,owner,exception,quota,quota_added,quota_reset,fixed"`
 	Actor  string       `json:"actor,omitempty" doc:"Who did it"`
 	VM     string       `json:"vm,omitempty" doc:"Id of the VM"`
 	Name   string       `json:"name,omitempty" doc:"Name of the VM, service or host"`
@@ -32,16 +32,20 @@ type Moment struct {
 	Before   string `json:"before,omitempty" doc:"Node on which the VM was before, or from which another has taken over"`
 	From     string `json:"from,omitempty" doc:"Address from which somebody logged in"`
 	Text     string `json:"text,omitempty" doc:"Of a problem"`
-	Event    string `json:"event,omitempty" enum:"began,changed,change_failed,transferred,ended" doc:"What has happened to the service or host"`
+	Event    string `json:"event,omitempty" enum:"began,changed,change_failed,transferred,ended" doc:"What has happened to the service, host, exception or quota"`
 	Policy   string `json:"policy,omitempty" doc:"Name of the policy"`
 	Step     int    `json:"step,omitempty" doc:"How many steps of the policy are taken"`
-	Address  string `json:"address,omitempty" doc:"The VM's second address. For dns it is missing if the name leads to the VM's own address again"`
+	Address  string `json:"address,omitempty" doc:"The VM's second address. For dns it is missing if the name leads to the VM's own address again. For exception: the remote network"`
 	// Owner and Former are set for the type owner.
 	Owner  string    `json:"owner,omitempty" doc:"The VM's new account"`
 	Former string    `json:"former,omitempty" doc:"The VM's account before"`
 	Began  time.Time `json:"began,omitzero" doc:"Of a problem that is over, or of a time without quorum. For agent_killed: when it started again"`
 	Ended  time.Time `json:"ended,omitzero" doc:"Of a time without quorum"`
 	Count  int       `json:"count,omitempty" doc:"With group=true: for how many blocks of a bulk action it stands, if for several. The other fields are of the last one"`
+
+	IncidentKind string       `json:"incident_kind,omitempty" doc:"For a block of a policy: the kind of its incident"`
+	Bytes        uint64       `json:"bytes,omitempty" doc:"What a quota allows in each period, or what was added to it"`
+	Effect       *wire.Effect `json:"effect,omitempty" doc:"For exception: what its block does, if that is still known"`
 
 	seq     uint64
 	index   uint64        // of its log entry; with Count, of the earliest one
@@ -83,6 +87,7 @@ type state struct {
 	Owner  string      `json:"owner"`
 	Code   string      `json:"code"`
 	Text   string      `json:"text"`
+	Actor  string      `json:"actor"`
 	Data   string      `json:"data"`
 }
 
@@ -121,13 +126,14 @@ func (w *walk) moment(r head, line []byte) (m Moment, counts bool) {
 		m = ofService(w.services[i], id, r, line)
 		return m, m.Type != "" && !r.Time.After(w.until) && w.about.includes(&m)
 	}
-	isObject := r.Action == "object.put" && ofObject != nil
+	isRemoval := r.Action == "object.delete" && (kind == fsm.ObjectException || kind == fsm.ObjectQuota)
+	isObject := isRemoval || r.Action == "object.put" && ofObject != nil
 	isLogin := r.Action == "session.login" && w.logins
 	if r.Time.After(w.until) || !isObject && !isLogin && !slices.Contains([]string{"block", "vm", "node", "incident"}, group) {
 		return m, false
 	}
 	var c change
-	if json.Unmarshal(line, &c) != nil || c.Outcome != "done" || c.After == nil {
+	if json.Unmarshal(line, &c) != nil || c.Outcome != "done" || c.After == nil && !isRemoval {
 		return m, false
 	}
 	m = r.moment()
@@ -148,6 +154,10 @@ func (w *walk) moment(r head, line []byte) (m Moment, counts bool) {
 	if m.Type == "" {
 		return m, false
 	}
+	if b, known := w.view.Block(m.Block); known && m.Type == "exception" {
+		effect, _ := httpapi.EffectOf(b)
+		m.Effect = &effect
+	}
 	if m.VM != "" {
 		if then, known := w.past.Then(w.view, m.VM, m.At); known {
 			m.had, m.Name = &then, cmp.Or(then.Name, m.Name)
@@ -161,6 +171,7 @@ func (w *walk) moment(r head, line []byte) (m Moment, counts bool) {
 func (m *Moment) ofBlock(r head, c *change) {
 	after := c.After
 	m.Block, m.Target, m.VM, m.Kind, m.Reason, m.Note = r.Object, &after.Target, after.Target.VM, after.Kind, after.Reason, after.Note
+	m.setPolicy(after)
 	m.Type = map[string]string{
 		"block.add": "block_set", "block.start": "block_started", "block.change": "block_changed", "block.lift": "block_lifted",
 		"block.end": "block_ended",

@@ -6,6 +6,8 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/customers"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -19,6 +21,12 @@ func readerOf(kind string) func(m *Moment, id string, c *change) {
 		return (*Moment).ofAnswer
 	case feature.ObjectLink:
 		return (*Moment).ofLink
+	case fsm.ObjectException:
+		return (*Moment).ofException
+	case fsm.ObjectQuota:
+		return (*Moment).ofQuota
+	case customers.KindFixed:
+		return (*Moment).ofFixed
 	case "move":
 		return (*Moment).ofMove
 	case "app_host":

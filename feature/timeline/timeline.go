@@ -1,5 +1,5 @@
 // Package timeline tells what happened in a stretch of time: incidents, blocks, changes of VMs, nodes and apps, problems and logins. It
-// is a view of the audit, to which it adds what is wrong with nodes.
+// is a view of the audit, to which it adds what is wrong with nodes. It also keeps what the staff has marked as seen.
 package timeline
 
 import (
@@ -25,10 +25,10 @@ func New() feature.Feature {
 		m := &marker{node: n}
 		topic, answer := askRun.By(m.answer)
 		return feature.Parts{
-			Routes: []httpapi.Route{httpapi.Get(
+			Routes: append(seenRoutes(), httpapi.Get(
 				"/v1/timeline", "timeline", "Say what happened: incidents, blocks, moves of VMs, problems and logins, the latest first",
 				httpapi.ScopeViewer, list, wire.CodeAmbiguous,
-			)},
+			)),
 			Loops:    []feature.Loop{{Name: "run marker", Run: m.Run}},
 			Leading:  []feature.Loop{{Name: "trouble of nodes", Run: (&witness{node: n}).Run}},
 			Reported: nodereport.Contribution{Sections: []nodereport.Section{runSection()}},

@@ -1,0 +1,125 @@
+package timeline
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+const (
+	seenPath = "/v1/seen"
+	kindSeen = "seen"
+	// seenFor is how long a mark lasts, so that nothing stays hidden for good.
+	seenFor = 24 * time.Hour
+	maxSeen = 500
+)
+
+func seenRoutes() []httpapi.Route {
+	return []httpapi.Route{
+		httpapi.Get(seenPath, "list-seen", `List the lines of "Needs you" that are marked as seen`, httpapi.ScopeViewer, listSeen),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodPost, Path: seenPath, ID: "mark-seen", Scope: httpapi.ScopeOperator,
+			Summary: "Mark a line as seen, for all staff, for a day or until it gets worse",
+		}, markSeen),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodDelete, Path: seenPath, ID: "unmark-seen", Scope: httpapi.ScopeOperator,
+			Summary: "Remove the mark of a line", Codes: []wire.Code{wire.CodeNotFound},
+		}, unmarkSeen),
+	}
+}
+
+type seenRequest struct {
+	Key   string `json:"key" minLength:"1" maxLength:"300" doc:"Names the line" example:"quota:vm:vm101"`
+	Level int64  `json:"level" minimum:"0" doc:"How bad it is now. The mark does not cover a higher level"`
+}
+
+// seenMark is an object of the kind kindSeen.
+type seenMark struct {
+	Key   string    `json:"key"`
+	Level int64     `json:"level" doc:"The mark does not cover a higher level"`
+	By    string    `json:"by"`
+	At    time.Time `json:"at"`
+	Until time.Time `json:"until"`
+}
+
+type seenList struct {
+	Items []seenMark `json:"items" nullable:"false" doc:"The latest first"`
+}
+
+// seenID returns the id of a mark. Keys can have characters that ids can't.
+func seenID(key string) string {
+	hash := sha256.Sum256([]byte(key))
+	return hex.EncodeToString(hash[:12])
+}
+
+// storedMarks returns all marks, the latest first.
+func storedMarks(view *fsm.View) []seenMark {
+	marks := []seenMark{}
+	for _, m := range feature.Objects[seenMark](view, kindSeen) {
+		marks = append(marks, m)
+	}
+	slices.SortStableFunc(marks, func(a, b seenMark) int { return b.At.Compare(a.At) })
+	return marks
+}
+
+func (m seenMark) lapsed() bool { return !time.Now().Before(m.Until) }
+
+func listSeen(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[seenList], error) {
+	return &feature.Output[seenList]{Body: seenList{slices.DeleteFunc(storedMarks(f.View()), seenMark.lapsed)}}, nil
+}
+
+type markInput struct {
+	httpapi.WriteInput
+	Body seenRequest
+}
+
+func markSeen(ctx context.Context, f httpapi.Fleet, in *markInput) (*feature.Output[seenMark], error) {
+	view, err := f.ReadStrong(ctx)
+	if err != nil {
+		return nil, err
+	}
+	id, now := seenID(in.Body.Key), time.Now().UTC()
+	if m, known := feature.GetObject[seenMark](view, kindSeen, id); known && m.Level == in.Body.Level && f.Answered(ctx, in.Key) {
+		return &feature.Output[seenMark]{Body: m}, nil
+	}
+	var obsolete []fsm.Op
+	for i, m := range slices.DeleteFunc(storedMarks(view), func(m seenMark) bool { return m.Key == in.Body.Key }) {
+		if (m.lapsed() || i >= maxSeen-1) && len(obsolete) < fsm.MaxBatchOps {
+			obsolete = append(obsolete, fsm.DeleteObject{Kind: kindSeen, ID: seenID(m.Key)})
+		}
+	}
+	if len(obsolete) > 0 { // a refusal only means that another request has deleted them first
+		if _, err := f.Commit(ctx, fsm.Batch{Ops: obsolete}); err != nil {
+			return nil, err
+		}
+	}
+	m := seenMark{Key: in.Body.Key, Level: in.Body.Level, By: f.Caller(ctx), At: now, Until: now.Add(seenFor)}
+	_, err = f.Propose(ctx, in.WriteInput, feature.PutObject(kindSeen, id, m, 0), httpapi.Fields{})
+	return &feature.Output[seenMark]{Body: m}, err
+}
+
+type unmarkInput struct {
+	httpapi.WriteInput
+	Line string `query:"key" required:"true" maxLength:"300"`
+}
+
+func unmarkSeen(ctx context.Context, f httpapi.Fleet, in *unmarkInput) (*feature.Output[seenMark], error) {
+	view, err := f.ReadStrong(ctx)
+	if err != nil {
+		return nil, err
+	}
+	m, known := feature.GetObject[seenMark](view, kindSeen, seenID(in.Line))
+	if !known {
+		return nil, httpapi.Refuse(wire.CodeNotFound, "%s is not marked as seen", httpapi.Echo(in.Line))
+	}
+	_, err = f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: kindSeen, ID: seenID(in.Line)}, httpapi.Fields{})
+	return &feature.Output[seenMark]{Body: m}, err
+}
