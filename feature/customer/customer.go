@@ -47,7 +47,7 @@ func New() feature.Feature {
 		return feature.Parts{
 			Leading:   []feature.Loop{{Name: "tidy", Run: func(ctx context.Context) error { return tidy(ctx, &n) }}},
 			Answers:   map[string]fsm.Answerer{topic: sign},
-			Routes:    append(linkRoutes(n.Now), tokenRoutes()...),
+			Routes:    append(append(linkRoutes(n.Now), tokenRoutes()...), fixedRoute()),
 			Customers: &httpapi.Customers{Page: p.serve, Find: findToken, Address: cfg.Listen, TLSCert: cfg.TLSCert, TLSKey: cfg.TLSKey},
 		}
 	}}

@@ -489,6 +489,23 @@ export interface components {
             to: string;
             why?: string;
         };
+        Cause: {
+            block: string;
+            effect: components["schemas"]["Effect"];
+            /** @enum {string} */
+            ends: "time" | "incident" | "period" | "person";
+            ends_at?: string;
+            incident?: string;
+            incident_kind?: string;
+            policy?: string;
+            reason: string;
+            since: string;
+            /** @enum {string} */
+            source: "block" | "policy" | "quota" | "all_vms";
+            target: components["schemas"]["Target"];
+            vms: number;
+            what: string;
+        };
         Certificate: {
             confirmed: boolean;
             not_after: string;
@@ -759,6 +776,20 @@ export interface components {
             location: string;
             message: string;
             value?: unknown;
+        };
+        FixedClaim: {
+            account: string;
+            at: string;
+            blocks: string[];
+            id: string;
+            incident?: string;
+            kind: string;
+            name?: string;
+            needs_person: boolean;
+            vm?: string;
+        };
+        FixedList: {
+            items: components["schemas"]["FixedClaim"][];
         };
         Fleet: {
             authorities: components["schemas"]["Authority"][];
@@ -1233,7 +1264,9 @@ export interface components {
             before?: string;
             began?: string;
             block?: string;
+            bytes?: number;
             count?: number;
+            effect?: components["schemas"]["Effect"];
             ended?: string;
             /** @enum {string} */
             event?: "began" | "changed" | "change_failed" | "transferred" | "ended";
@@ -1241,6 +1274,7 @@ export interface components {
             from?: string;
             id: string;
             incident?: string;
+            incident_kind?: string;
             kind?: string;
             name?: string;
             node?: string;
@@ -1252,7 +1286,7 @@ export interface components {
             target?: components["schemas"]["Target"];
             text?: string;
             /** @enum {string} */
-            type: "incident_began" | "incident_ended" | "block_set" | "block_agreed" | "block_started" | "block_changed" | "block_lifted" | "block_ended" | "vm_new" | "vm_moved" | "vm_lost" | "vm_gone" | "problem" | "login" | "policy" | "second_address" | "dns" | "takeover" | "service" | "problem_over" | "agent_killed" | "no_quorum" | "node_joined" | "node_drained" | "node_undrained" | "node_retired" | "host" | "owner";
+            type: "incident_began" | "incident_ended" | "block_set" | "block_agreed" | "block_started" | "block_changed" | "block_lifted" | "block_ended" | "vm_new" | "vm_moved" | "vm_lost" | "vm_gone" | "problem" | "login" | "policy" | "second_address" | "dns" | "takeover" | "service" | "problem_over" | "agent_killed" | "no_quorum" | "node_joined" | "node_drained" | "node_undrained" | "node_retired" | "host" | "owner" | "exception" | "quota" | "quota_added" | "quota_reset" | "fixed";
             vm?: string;
         };
         Move: {
@@ -1841,6 +1875,7 @@ export interface components {
         };
         Restriction: {
             by?: components["schemas"]["BlockedBy"][];
+            details?: components["schemas"]["RestrictionDetails"];
             effects: components["schemas"]["Effect"][];
             /** @enum {string} */
             level: "none" | "partial" | "full";
@@ -1854,6 +1889,16 @@ export interface components {
             what: string[];
             /** @enum {string} */
             why_code?: "agent_silent" | "unconfirmed" | "no_member" | "unidentified";
+        };
+        RestrictionDetails: {
+            active: components["schemas"]["Cause"][];
+            anti_spoofing: number;
+            more?: number;
+            planned: components["schemas"]["Cause"][];
+            running: number;
+            /** @enum {string} */
+            state: "online" | "stopped" | "restricted" | "cut_off" | "uncertain" | "not_enforced";
+            vms: number;
         };
         RetireRequest: {
             force?: boolean;
@@ -1888,6 +1933,20 @@ export interface components {
             problem?: string;
             sources: components["schemas"]["Share"][];
             to_ports: components["schemas"]["Share"][];
+        };
+        SeenList: {
+            items: components["schemas"]["SeenMark"][];
+        };
+        SeenMark: {
+            at: string;
+            by: string;
+            key: string;
+            level: number;
+            until: string;
+        };
+        SeenRequest: {
+            key: string;
+            level: number;
         };
         Service: {
             down: boolean;
@@ -2201,6 +2260,7 @@ export interface components {
             name?: string;
             period: components["schemas"]["QuotaPeriod"];
             refused?: string;
+            revision: number;
             terms: components["schemas"]["QuotaTerms"];
             vm?: string;
         };
@@ -2552,6 +2612,8 @@ export const blockRequestDirectionValues: ReadonlyArray<FlattenedDeepRequired<co
 export const blockRequestKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BlockRequest"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
 export const cardCoresModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["CardCores"]["mode"]> = ["off", "hash", "load", "other"];
 export const caseCheckValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Case"]["check"]> = ["confirmed", "not_seen", "not_measurable"];
+export const causeEndsValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Cause"]["ends"]> = ["time", "incident", "period", "person"];
+export const causeSourceValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Cause"]["source"]> = ["block", "policy", "quota", "all_vms"];
 export const changedCaseKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ChangedCase"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "spread_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month", "quota_near", "quota_used", "report_guessing", "report_mail", "report_scan", "report_flood", "report_phishing", "report_malware", "report_copyright", "report_child_abuse", "report_other"];
 export const detailedKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Detailed"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "spread_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month", "quota_near", "quota_used", "report_guessing", "report_mail", "report_scan", "report_flood", "report_phishing", "report_malware", "report_copyright", "report_child_abuse", "report_other"];
 export const dueWhatValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Due"]["what"]> = ["start", "end", "unconfirmed"];
@@ -2579,7 +2641,7 @@ export const listedRecipeRate_unitValues: ReadonlyArray<FlattenedDeepRequired<co
 export const logLineFromValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["LogLine"]["from"]> = ["kernel", "agent"];
 export const migrationPhaseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Migration"]["phase"]> = ["arming", "armed", "live", "settled", "aborted"];
 export const momentEventValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["event"]> = ["began", "changed", "change_failed", "transferred", "ended"];
-export const momentTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["type"]> = ["incident_began", "incident_ended", "block_set", "block_agreed", "block_started", "block_changed", "block_lifted", "block_ended", "vm_new", "vm_moved", "vm_lost", "vm_gone", "problem", "login", "policy", "second_address", "dns", "takeover", "service", "problem_over", "agent_killed", "no_quorum", "node_joined", "node_drained", "node_undrained", "node_retired", "host", "owner"];
+export const momentTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["type"]> = ["incident_began", "incident_ended", "block_set", "block_agreed", "block_started", "block_changed", "block_lifted", "block_ended", "vm_new", "vm_moved", "vm_lost", "vm_gone", "problem", "login", "policy", "second_address", "dns", "takeover", "service", "problem_over", "agent_killed", "no_quorum", "node_joined", "node_drained", "node_undrained", "node_retired", "host", "owner", "exception", "quota", "quota_added", "quota_reset", "fixed"];
 export const moveStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Move"]["state"]> = ["asked", "migrating", "done", "failed"];
 export const movePhasePhaseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["MovePhase"]["phase"]> = ["arming", "armed", "live", "settled", "aborted"];
 export const namedPolicyModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NamedPolicy"]["mode"]> = ["tell", "propose", "act"];
@@ -2606,6 +2668,7 @@ export const recipientLanguageValues: ReadonlyArray<FlattenedDeepRequired<compon
 export const restrictionLevelValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Restriction"]["level"]> = ["none", "partial", "full"];
 export const restrictionVerdictValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Restriction"]["verdict"]> = ["online", "stopped", "planned", "restricted", "cut_off", "uncertain", "not_enforced"];
 export const restrictionWhy_codeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Restriction"]["why_code"]> = ["agent_silent", "unconfirmed", "no_member", "unidentified"];
+export const restrictionDetailsStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["RestrictionDetails"]["state"]> = ["online", "stopped", "restricted", "cut_off", "uncertain", "not_enforced"];
 export const sessionFactorValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Session"]["factor"]> = ["code", "recovery"];
 export const sessionScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Session"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];
 export const settingsAdmin_codesValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Settings"]["admin_codes"]> = ["on", "off"];
@@ -2691,6 +2754,7 @@ export type Busy = components["schemas"]["Busy"];
 export type CPU = components["schemas"]["CPU"];
 export type CardCores = components["schemas"]["CardCores"];
 export type Case = components["schemas"]["Case"];
+export type Cause = components["schemas"]["Cause"];
 export type Certificate = components["schemas"]["Certificate"];
 export type ChangedCase = components["schemas"]["ChangedCase"];
 export type CodeSecret = components["schemas"]["CodeSecret"];
@@ -2725,6 +2789,8 @@ export type Explanation = components["schemas"]["Explanation"];
 export type Facts = components["schemas"]["Facts"];
 export type FailedVersion = components["schemas"]["FailedVersion"];
 export type FieldError = components["schemas"]["FieldError"];
+export type FixedClaim = components["schemas"]["FixedClaim"];
+export type FixedList = components["schemas"]["FixedList"];
 export type Fleet = components["schemas"]["Fleet"];
 export type FleetState = components["schemas"]["FleetState"];
 export type Follow = components["schemas"]["Follow"];
@@ -2861,10 +2927,14 @@ export type Report = components["schemas"]["Report"];
 export type ReportList = components["schemas"]["ReportList"];
 export type ReportSettings = components["schemas"]["ReportSettings"];
 export type Restriction = components["schemas"]["Restriction"];
+export type RestrictionDetails = components["schemas"]["RestrictionDetails"];
 export type RetireRequest = components["schemas"]["RetireRequest"];
 export type RouterRoute = components["schemas"]["RouterRoute"];
 export type Rule = components["schemas"]["Rule"];
 export type Seen = components["schemas"]["Seen"];
+export type SeenList = components["schemas"]["SeenList"];
+export type SeenMark = components["schemas"]["SeenMark"];
+export type SeenRequest = components["schemas"]["SeenRequest"];
 export type Service = components["schemas"]["Service"];
 export type Session = components["schemas"]["Session"];
 export type Settings = components["schemas"]["Settings"];

@@ -1,0 +1,68 @@
+package customer
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/customers"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+)
+
+func fixedRoute() httpapi.Route {
+	return httpapi.Get("/v1/fixed", "list-fixed", `List the customers who have pressed "I have fixed it" and are still blocked`,
+		httpapi.ScopeViewer, listFixed)
+}
+
+type fixedInput struct {
+	All bool `query:"all" doc:"Also those that need nobody, and one item for each incident or block"`
+}
+
+// fixedClaim is a customer's "I have fixed it".
+type fixedClaim struct {
+	ID          string    `json:"id" doc:"Of the incident or block"`
+	Account     string    `json:"account"`
+	VM          string    `json:"vm,omitempty"`
+	Name        string    `json:"name,omitempty" doc:"Of the VM"`
+	Incident    string    `json:"incident,omitempty"`
+	Kind        string    `json:"kind" doc:"Of the incident, or the reason of the block"`
+	At          time.Time `json:"at"`
+	Blocks      []string  `json:"blocks" nullable:"false" doc:"Its blocks from before that time that are still active"`
+	NeedsPerson bool      `json:"needs_person" doc:"There are such blocks"`
+}
+
+type fixedList struct {
+	Items []fixedClaim `json:"items" nullable:"false" doc:"The oldest first"`
+}
+
+func listFixed(_ context.Context, f httpapi.Fleet, in *fixedInput) (*feature.Output[fixedList], error) {
+	view, items := f.View(), []fixedClaim{}
+	for o, fixed := range feature.Objects[customers.Fixed](view, customers.KindFixed) {
+		c := fixedClaim{ID: o.ID, Account: fixed.Account, VM: fixed.VM, Incident: fixed.Incident, Kind: fixed.Kind, At: fixed.At}
+		c.Blocks = stillBlocking(view, o, &fixed)
+		c.NeedsPerson = len(c.Blocks) > 0
+		if vm, known := view.VM(c.VM); known {
+			c.Name = vm.Name
+		}
+		sameClick := slices.IndexFunc(items, func(other fixedClaim) bool { return other.Account == c.Account && other.At.Equal(c.At) })
+		switch {
+		case in.All, c.NeedsPerson && sameClick < 0:
+			items = append(items, c)
+		case c.NeedsPerson:
+			items[sameClick].Blocks = append(items[sameClick].Blocks, c.Blocks...)
+		}
+	}
+	slices.SortStableFunc(items, func(a, b fixedClaim) int { return a.At.Compare(b.At) })
+	return &feature.Output[fixedList]{Body: fixedList{items}}, nil
+}
+
+// stillBlocking returns the active blocks that the customer has asked to have lifted. A later block means that the abuse has returned.
+func stillBlocking(view *fsm.View, o *fsm.Object, fixed *customers.Fixed) []string {
+	answer, _ := feature.GetObject[customers.Answer](view, feature.ObjectAnswer, fixed.Incident)
+	return slices.DeleteFunc(append(answer.Blocks, fixed.Block), func(id string) bool {
+		b, known := view.Block(id)
+		return !known || b.State != fsm.BlockActive || b.Index > o.Revision
+	})
+}
