@@ -102,8 +102,11 @@ func (v *visit) addThings(ctx context.Context) {
 				addresses = append(addresses, fsm.Target{Prefix: p}.String())
 			}
 		}
-		if r := v.fleet.Restriction(ctx, fsm.Target{VM: vm.ID}); r != nil {
-			v.addThing(nameOf(vm), strings.Join(addresses, ", "), r.Verdict)
+		if r := v.fleet.RestrictionDetails(ctx, fsm.Target{VM: vm.ID}); r != nil {
+			if r.Running == 0 && r.State != wire.VerdictCutOff { // the cards say what will restrict it once it runs
+				r.State = wire.VerdictStopped
+			}
+			v.addThing(nameOf(vm), strings.Join(addresses, ", "), r.State)
 		}
 	}
 	stopped := false
@@ -129,7 +132,7 @@ func (v *visit) addThings(ctx context.Context) {
 }
 
 func (v *visit) addThing(name, addresses string, verdict wire.Verdict) {
-	if verdict == wire.VerdictPlanned || verdict == wire.VerdictNotEnforced { // its packets pass
+	if verdict == wire.VerdictNotEnforced { // its packets pass
 		verdict = wire.VerdictOnline
 	}
 	v.out.Things = append(v.out.Things, thing{name, addresses, v.words[string(verdict)], toneOf(verdict), verdict})

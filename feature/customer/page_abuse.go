@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/causes"
 )
 
 // sayPause is how long a customer has to wait before pressing the same "I have fixed it" button again.
@@ -102,9 +103,10 @@ func (v *visit) addButton(c *card, group []*answered, blocks []*fsm.Block) {
 
 // keptClosed reports whether other blocks on a VM stop some of the packets that these blocks stop.
 func (v *visit) keptClosed(id string, blocks []*fsm.Block) bool {
-	vm, _ := v.view.VM(id)
-	for _, other := range v.blocksOn(vm, v.view.Exceptions()) {
-		if other.State == fsm.BlockActive && !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return b.ID == other.ID }) &&
+	active, _ := causes.Of(v.view, fsm.Target{VM: id})
+	for _, c := range active {
+		other := c.Block
+		if !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return b.ID == other.ID }) &&
 			slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return customers.Overlap(b, other) }) {
 			return true
 		}

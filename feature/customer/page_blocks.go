@@ -3,10 +3,10 @@ package customer
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/causes"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -15,53 +15,29 @@ func (v *visit) addBlocks(described map[string]bool) {
 	if v.view.WatchOnly() { // nobody is restricted
 		return
 	}
-	blocks := slices.Collect(v.view.ActiveOn(fsm.Target{Account: v.account}))
-	touched := map[*fsm.Block][]*fsm.VM{}
-	touch := func(b *fsm.Block, vm *fsm.VM) {
-		if touched[b] == nil && b.Target.Account != v.account {
-			blocks = append(blocks, b)
-		}
-		touched[b] = append(touched[b], vm)
-	}
-	exceptions := v.view.Exceptions()
-	for _, vm := range v.vms {
-		for _, b := range v.blocksOn(vm, exceptions) {
-			touch(b, vm)
-		}
-		for _, b := range v.view.Planned(fsm.Target{VM: vm.ID}, []*fsm.VM{vm}) {
-			touch(b, vm)
+	active, planned := causes.Of(v.view, fsm.Target{Account: v.account})
+	for b := range v.view.ActiveOn(fsm.Target{Account: v.account}) { // it stops apps, even if all VMs are protected
+		if !slices.ContainsFunc(active, func(c causes.Cause) bool { return c.Block == b }) {
+			active = append(active, causes.Cause{Block: b})
 		}
 	}
-	blocks = append(blocks, v.view.Planned(fsm.Target{Account: v.account}, nil)...)
-	blocks = slices.DeleteFunc(blocks, func(b *fsm.Block) bool { return described[b.ID] })
-	for _, b := range blocks[:min(len(blocks), maxListed)] {
-		c := v.blockCard(b, touched[b])
+	all := slices.DeleteFunc(append(active, planned...), func(c causes.Cause) bool { return described[c.Block.ID] })
+	for _, cause := range all[:min(len(all), maxListed)] {
+		b := cause.Block
+		c := v.blockCard(b, cause.VMs)
 		if b.State == fsm.BlockPending {
 			v.out.Planned = append(v.out.Planned, c)
 			continue
 		}
 		if b.Reason == fsm.ReasonAbuse && v.own(b) {
 			fixed := customers.Fixed{Block: b.ID, Kind: b.Reason}
-			if len(touched[b]) == 1 {
-				fixed.VM = touched[b][0].ID
+			if len(cause.VMs) == 1 {
+				fixed.VM = cause.VMs[0].ID
 			}
 			v.offer(&c, []customers.Fixed{fixed}, v.words["tells"], false)
 		}
 		v.out.Current = append(v.out.Current, c)
 	}
-}
-
-// blocksOn returns the blocks that restrict a VM, and those for all VMs from which it has no exception.
-func (v *visit) blocksOn(vm *fsm.VM, exceptions []fsm.Exception) (blocks []*fsm.Block) {
-	for _, e := range v.view.Restriction(vm).Effects {
-		blocks = append(blocks, e.Block)
-	}
-	for b := range v.view.OpenOn(fsm.Target{AllVMs: true}) {
-		if !slices.ContainsFunc(exceptions, func(e fsm.Exception) bool { return e.Block == b.ID && e.Covers(vm) }) {
-			blocks = append(blocks, b)
-		}
-	}
-	return blocks
 }
 
 // own reports whether a block was meant for this account alone. Others can apply to its VMs too: those of a former owner, of a customer who
@@ -107,6 +83,7 @@ func (v *visit) blockCard(b *fsm.Block, vms []*fsm.VM) card {
 	for _, vm := range vms {
 		names = append(names, nameOf(vm))
 	}
+	slices.Sort(names)
 	whom := text.FirstFew(names, 5, ", ")
 	if b.Target.Account == v.account {
 		whom = v.words["everything"]
@@ -130,8 +107,8 @@ func (v *visit) blockCard(b *fsm.Block, vms []*fsm.VM) card {
 	} else {
 		c.add(v.words["since"], stamp(b.Since()))
 	}
-	if !b.EndsAt.IsZero() && !strings.HasPrefix(b.Actor, "policy:") { // a policy moves the end while the incident goes on
-		c.add(v.words["until"], stamp(b.EndsAt))
+	if end := causes.OriginOf(v.view, b).EndsAt; !end.IsZero() {
+		c.add(v.words["until"], stamp(end))
 	}
 	c.Lines = []string{customers.Effect(v.words, b), v.words["why "+reason], cmp.Or(v.words["do "+reason], v.words["do other"])}
 	c.add(v.words["note"], note)

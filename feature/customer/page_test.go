@@ -167,7 +167,7 @@ func TestThePageSaysWhatIsRestricted(t *testing.T) {
 	b.shows("alice", "web is cut off from the network.", "&lt;i&gt;Ticket 7", "What is planned", "A bill is not paid.",
 		"Traffic is limited", "A restriction is planned.",
 		"ports are closed: tcp/25", "!STAFF", "!troublemaker")
-	b.shows("bob", "shop is online.", "This applies to all our customers.", "!Ticket", "!bill", "!web")
+	b.shows("bob", "shop is online, but a part", "This applies to all our customers.", "!Ticket", "!bill", "!web")
 }
 
 func TestThePageKeepsTheSecretsOfOthers(t *testing.T) {

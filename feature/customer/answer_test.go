@@ -1,0 +1,78 @@
+package customer
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/customers"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+func (b *bed) read(path string, out any) {
+	b.t.Helper()
+	if w := b.call(http.MethodGet, path, ""); w.Code != http.StatusOK || json.Unmarshal(w.Body.Bytes(), out) != nil {
+		b.t.Fatal(w.Body)
+	}
+}
+
+func TestThePageAndTheAPIAgree(t *testing.T) {
+	b := newBed(t)
+	expect := func(want string, texts ...string) {
+		t.Helper()
+		var r wire.Restriction
+		b.read("/v1/restriction?account=bob", &r)
+		d := r.Details
+		if got := fmt.Sprint(r.Verdict, " ", d.State, " ", d.Running, len(d.Active), len(d.Planned)); got != want {
+			t.Errorf("verdict, state, running, active and planned are %q, want %q", got, want)
+		}
+		b.shows("bob", texts...)
+	}
+	mail := fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
+	forAll := b.Apply(mail).Block.ID
+	expect("online restricted 1 1 0", "a part of its traffic is blocked", "tcp/25")
+	b.Apply(feature.PutObject(fsm.ObjectException, "e", fsm.Exception{Block: forAll, VM: "shop", Owner: "bob"}, 0))
+	expect("online online 1 0 0", "shop is online.", "!tcp/25")
+	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: "bob"}, StartsAt: time.Now().Add(time.Hour)})
+	expect("planned online 1 0 1", "A restriction is planned.", `!<h1 class="good"`)
+	b.Apply(fsm.ObserveVM{ID: "shop", Name: "shop", Kind: "netns", Node: "n1", Phase: fsm.PhaseStopped, Epoch: 1})
+	expect("planned stopped 0 0 1", "shop is not running.", "!online")
+	mail.Target = fsm.Target{VM: "shop"}
+	b.Apply(mail)
+	expect("restricted restricted 0 1 1", "shop is not running.", "tcp/25", "!online")
+}
+
+func TestTheStaffSeesWhoHasFixedIt(t *testing.T) {
+	b := newBed(t)
+	expect := func(query string, want ...[]string) {
+		t.Helper()
+		var list fixedList
+		b.read("/v1/fixed"+query, &list)
+		var got [][]string
+		for _, c := range list.Items {
+			got = append(got, c.Blocks)
+		}
+		if fmt.Sprint(got) != fmt.Sprint(want) {
+			t.Errorf("the items have the blocks %v, want %v", got, want)
+		}
+	}
+	abuse := fsm.AddBlock{Target: fsm.Target{VM: "web"}, Reason: "abuse"}
+	id := b.Apply(abuse).Block.ID
+	b.visit(b.link("alice"), "fixed="+id)
+	expect("", []string{id})
+	b.Apply(fsm.LiftBlock{ID: id})
+	expect("")
+	expect("?all=true", nil)
+
+	click := feature.PutObject(customers.KindFixed, "i1", customers.Fixed{Account: "alice", Incident: "i1"}, 0)
+	b.Apply(click)
+	returned := []string{b.Apply(abuse).Block.ID}
+	b.Apply(feature.PutObject(feature.ObjectAnswer, "i1", customers.Answer{Blocks: returned}, 0))
+	expect("")
+	b.Apply(feature.PutObject(customers.KindFixed, "i1", customers.Fixed{Account: "alice", Incident: "i1", At: time.Now()}, 0))
+	expect("", returned)
+}
