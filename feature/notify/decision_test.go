@@ -41,7 +41,7 @@ func TestAPolicyThatWaitsTellsWhoDecides(t *testing.T) {
 	m.Events[0].Link = "https://192.0.2.1:8440/incidents/20261221-120000-1"
 	for _, language := range []string{"en", "ru"} {
 		_, text := write(&m, &Recipient{Channel: gateway.SMS, Language: language})
-		for _, want := range []string{"spam", "shop", "palisade answer accept 20261221-120000-1", m.Events[0].Link} {
+		for _, want := range []string{"spam", "shop", m.Events[0].Link} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%s: %q lacks %q", language, text, want)
 			}

@@ -32,7 +32,8 @@ func TestAnAccountAboveItsTrafficIsTold(t *testing.T) {
 		"ann: monthly traffic above its ceiling: account acct, 2001 GB in a month",
 		"customer: We have measured 2001 GB in a month for your account acct: monthly traffic above its ceiling.",
 		"customer: Мы измерили у вашего аккаунта acct 2001 ГБ за месяц: трафик за месяц выше предела.",
-		"ann: policy quota waits for you: palisade answer accept 20261221-120000-1 (or decline) https://192.0.2.1:8440/incidents/20261221-120000-1 (monthly traffic above its ceiling, account acct)",
+		"ann: Policy quota waits for your decision on account acct: monthly traffic above its ceiling " +
+			"https://192.0.2.1:8440/incidents/20261221-120000-1",
 	} {
 		if !got[want] {
 			t.Errorf("nobody was told %q, but %v", want, got)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/fsm"
 )
 
 const (
@@ -40,6 +39,10 @@ func write(m *Message, to *Recipient) (subject, text string) {
 		subject = words.fill("many "+m.Topic, map[string]string{"count": strconv.Itoa(count), "first": lines[0]})
 	}
 	if to.Channel == gateway.SMS {
+		if len(m.Events) > 0 && m.Events[0].Type == decision && m.Events[0].Link != "" { // the link is the way to decide, so it is never cut
+			link := " " + m.Events[0].Link
+			return subject, line(subject, max(maxSMS-len(link), maxSMS/2)) + link
+		}
 		return subject, strings.Join(append([]string{line(subject, maxSMS)}, m.customerLinks(1)...), " ")
 	}
 	var out strings.Builder
@@ -47,7 +50,7 @@ func write(m *Message, to *Recipient) (subject, text string) {
 	for i, l := range lines {
 		if i < len(m.Events) {
 			l = m.Events[i].At.In(zone).Format("2006-01-02 15:04:05 MST") + "  " + l + words.instructions(m.Events[i].facts)
-			if e := &m.Events[i]; (e.Type == incidentBegun || e.Type == incidentFixed) && e.Link != "" { // subjects and SMS have no room for it
+			if e := &m.Events[i]; e.Type != incidentOver && e.Link != "" { // subjects and SMS have no room for it
 				l += " " + e.Link
 			}
 		}
@@ -144,12 +147,12 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 		target += " (" + owner + ")"
 	}
 	values := map[string]string{
-		"kind": kind, "target": target, "node": e.Node, "by": e.By, "text": e.Text, "unit": w["unit "+e.Kind],
+		"kind": kind, "target": target, "node": e.Node, "text": e.Text, "unit": w["unit "+e.Kind],
 		"peak":   strconv.FormatFloat(e.Peak, 'f', 0, 64),
-		"policy": e.Policy, "done": e.Done, "incident": e.Incident, "link": "", "starts": stamp(e.Starts, zone), "ends": stamp(e.Ends, zone),
+		"policy": e.Policy, "done": e.Done, "starts": stamp(e.Starts, zone), "ends": stamp(e.Ends, zone),
 	}
-	if e.Link != "" {
-		values["link"] = " " + e.Link
+	if e.topic() == "block" {
+		return w.ofBlock(e, values)
 	}
 	text := e.Type
 	if e.leaderless() {
@@ -162,9 +165,6 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 		text += " case"
 		values["check"] = w.fill(checkText(e), values)
 	}
-	if text == blockEnded && e.By == fsm.ByNoConfirmation {
-		text = unconfirmed
-	}
 	byProgram := e.Type == problem || e.Type == decision
 	var out strings.Builder
 	out.WriteString(w.fill(text, values))
@@ -172,8 +172,7 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 		name  string
 		given bool
 	}{
-		{"starts", !e.Starts.IsZero() && e.Incident == ""}, {"deadline", !e.Starts.IsZero() && e.Incident != ""},
-		{"ends", !e.Ends.IsZero()}, {"blocked", e.CutOff}, {"restricted", e.Blocked && !e.CutOff},
+		{"deadline", !e.Starts.IsZero() && e.Incident != ""},
 		{"text", e.Text != "" && !byProgram}, {"details", e.Text != "" && byProgram}, {"done", e.Done != ""},
 	} {
 		if part.given {

@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/causes"
 )
 
 // customerFacts has what a message to a customer says beyond the stored event. It is read from the state when the message is sent.
@@ -18,6 +19,9 @@ type customerFacts struct {
 	blocks []*fsm.Block
 	abuse  string   // kind of the incident, if the customer has to stop it
 	pages  []string // defanged
+
+	extended     bool // the block lasts while its incident is open
+	closedForAll bool // a block on all VMs still stops some of what the lifted block stopped
 }
 
 func factsOf(view *fsm.View, e *Occurrence) (facts customerFacts) {
@@ -32,8 +36,12 @@ func factsOf(view *fsm.View, e *Occurrence) (facts customerFacts) {
 		}
 	case blockSet, blockStarted:
 		if b, known := view.Block(e.Block); known {
-			facts.blocks, id = []*fsm.Block{b}, incidentOf(view, b)
+			origin := causes.OriginOf(view, b)
+			facts.blocks, facts.extended, id = []*fsm.Block{b}, origin.Ends == causes.EndsWithIncident, origin.Incident
 		}
+	case blockLifted, blockEnded:
+		facts.closedForAll = !e.Former && closedForAll(view, e)
+		return facts
 	default:
 		return facts
 	}
@@ -44,17 +52,16 @@ func factsOf(view *fsm.View, e *Occurrence) (facts customerFacts) {
 	return facts
 }
 
-// incidentOf returns the id of the incident for which a policy has made a block, or "".
-func incidentOf(view *fsm.View, b *fsm.Block) string {
-	if !strings.HasPrefix(b.Actor, "policy:") {
-		return ""
+func closedForAll(view *fsm.View, e *Occurrence) bool {
+	target := fsm.Target{VM: e.VM}
+	if e.VM == "" {
+		target.Account = e.Owner
 	}
-	for o, answer := range feature.Objects[customers.Answer](view, feature.ObjectAnswer) {
-		if slices.Contains(answer.Blocks, b.ID) {
-			return o.ID
-		}
-	}
-	return ""
+	lifted, known := view.Block(e.Block)
+	active, _ := causes.Of(view, target)
+	return known && slices.ContainsFunc(active, func(c causes.Cause) bool {
+		return c.Block.Target.AllVMs && customers.Overlap(lifted, c.Block)
+	})
 }
 
 // toCustomer describes an incident or a change of a block to the owner.
@@ -91,8 +98,10 @@ func (w words) toCustomer(e *Occurrence, zone *time.Location) string {
 		add(e.facts.abuse == "", w["why "+e.Kind]) // other reasons are free text, meant for the staff
 	}
 	add(e.Type == incidentBegun && !e.Starts.IsZero(), w.fill("unless", values))
-	add(!e.Ends.IsZero(), w.fill("owner ends", values))
+	add(e.facts.extended, w["owner extended"])
+	add(!e.Ends.IsZero() && !e.facts.extended, w.fill("owner ends", values))
 	add(e.Blocked, w["owner others"])
+	add(e.facts.closedForAll && !e.Blocked, w["owner for all"])
 	return strings.Join(out, " ")
 }
 

@@ -20,7 +20,8 @@ func TestTextFromElsewhereStaysText(t *testing.T) {
 	e := new(finder).ofBlock(b.View(), block, fsm.EventBlockAdded)
 	m := &Message{Topic: "block", Count: 1, Events: []Occurrence{*e}}
 	subject, text := write(m, &Recipient{Channel: gateway.Email, Language: "ru", TimeZone: "Europe/Moscow"})
-	want := "Магазин \"Ромашка\" {by} <b>'; DROP: блокировка, установил node:n1, причина: злоупотребление. one Bcc: all@example.com  . QUIT"
+	want := "Магазин \"Ромашка\" {by} <b>'; DROP: блокировка установлена узлом n1 (причина: злоупотребление). " +
+		"Заметка: one Bcc: all@example.com  . QUIT"
 	if subject != want || strings.Count(text, "\n") != 1 || !strings.HasSuffix(text, "MSK  "+want+"\n") {
 		t.Errorf("the subject is %q\nwant %q\nthe text is %q", subject, want, text)
 	}
@@ -46,6 +47,18 @@ func TestALiftSaysThatOthersStay(t *testing.T) {
 	}
 }
 
+func TestACustomerLearnsWhatStaysClosedForAll(t *testing.T) {
+	b := newBed(t)
+	b.RunVM("101", "shop", "n1", "192.0.2.7")
+	b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}})
+	lifted := b.Apply(fsm.LiftBlock{ID: b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "101"}}).Block.ID}).Block
+	e := new(finder).ofBlock(b.View(), lifted, fsm.EventBlockLifted)
+	e.facts = factsOf(b.View(), e)
+	if got := english().toCustomer(e, time.UTC); !strings.Contains(got, "all our customers stays in force") {
+		t.Error(got)
+	}
+}
+
 func TestAmountsAreRounded(t *testing.T) {
 	for n, want := range map[uint64]string{999: "999 B", 1500: "1.5 kB", 999_400: "999 kB", 999_700: "1 MB"} {
 		if got := english().bytes(n); got != want {
@@ -67,18 +80,22 @@ func TestTextsOfEvents(t *testing.T) {
 		{"mass mailing: VM shop (acct) on n1, up to 340 connections to mail servers a minute",
 			"массовая рассылка почты: ВМ shop (acct) на n1, до 340 соединений/мин",
 			Occurrence{Type: incidentBegun, Kind: "mail", VM: "101", Name: "shop", Owner: "acct", Node: "n1", Peak: 340.4}},
-		{"192.0.2.7 blocked by user:ann: unpaid, from 2026-12-21 13:00 UTC, until 2026-12-21 14:00 UTC",
-			"192.0.2.7: блокировка, установил user:ann, причина: неоплата, с 2026-12-21 13:00 UTC, до 2026-12-21 14:00 UTC",
+		{"192.0.2.7 will be blocked on 2026-12-21 13:00 UTC, as planned by ann (reason: unpaid). The block ends on 2026-12-21 14:00 UTC.",
+			"192.0.2.7: блокировка запланирована пользователем ann на 2026-12-21 13:00 UTC (причина: неоплата). " +
+				"Блокировка закончится 2026-12-21 14:00 UTC.",
 			Occurrence{Type: blockSet, Kind: "unpaid", Target: "192.0.2.7", By: "user:ann", Starts: at, Ends: at.Add(time.Hour)}},
-		{"the block for unpaid on account acct was lifted by user:ann", "клиент acct: блокировку с причиной «неоплата» снял user:ann",
+		{"shop was blocked by policy spam (reason: mass mailing). The block is extended while the incident is open.",
+			"shop: блокировка установлена политикой spam (причина: массовая рассылка почты). Блокировка продлевается, пока инцидент открыт.",
+			Occurrence{Type: blockSet, Kind: "abuse", VM: "shop", By: "policy:spam", Ends: at, Text: "incident i1: mass mailing, by policy spam"}},
+		{"The block on account acct (unpaid) was lifted by ann.", "клиент acct: блокировка с причиной «неоплата» снята пользователем ann.",
 			Occurrence{Type: blockLifted, Kind: "unpaid", Target: "account acct", Owner: "acct", By: "user:ann"}},
-		{"the block for unpaid on shop was lifted by user:ann; other blocks stay in force",
-			"shop: блокировку с причиной «неоплата» снял user:ann; остаются другие блокировки",
+		{"The block on shop (unpaid) was lifted by ann. Other blocks stay in force.",
+			"shop: блокировка с причиной «неоплата» снята пользователем ann. Остаются другие блокировки.",
 			Occurrence{Type: blockLifted, Kind: "unpaid", Target: "101", VM: "101", Name: "shop", By: "user:ann", Blocked: true}},
-		{"the block for abuse on shop ended as agreed", "shop: блокировка с причиной «злоупотребление» закончилась по сроку",
+		{"The block on shop (abuse) ended as planned.", "shop: блокировка с причиной «злоупотребление» закончилась по сроку.",
 			Occurrence{Type: blockEnded, Kind: "abuse", Target: "101", VM: "101", Name: "shop", By: fsm.ByDueTime}},
-		{"the block for abuse on shop ended because nobody confirmed it",
-			"shop: блокировка с причиной «злоупотребление» закончилась, потому что её никто не подтвердил",
+		{"The block on shop (abuse) ended because nobody confirmed it.",
+			"shop: блокировка с причиной «злоупотребление» закончилась, потому что её никто не подтвердил.",
 			Occurrence{Type: blockEnded, Kind: "abuse", Target: "101", VM: "101", Name: "shop", By: fsm.ByNoConfirmation}},
 		{"problem on n1: disk_full. the disk is full", "проблема на n1: на диске кончается место. Подробности: palisade status",
 			Occurrence{Type: problem, Kind: "disk_full", Node: "n1", Text: "the disk is full"}},
