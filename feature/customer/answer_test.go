@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -44,6 +45,18 @@ func TestThePageAndTheAPIAgree(t *testing.T) {
 	mail.Target = fsm.Target{VM: "shop"}
 	b.Apply(mail)
 	expect("restricted restricted 0 1 1", "shop is not running.", "tcp/25", "!online")
+
+	b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}})
+	var r wire.Restriction
+	b.read("/v1/restriction?account=alice", &r)
+	if c := r.Details.Active[0]; c.VMs != 1 || c.What != "closed" {
+		t.Errorf("a block on one of two VMs: %+v", c)
+	}
+	r = wire.Restriction{}
+	b.read("/v1/restriction?vm=db", &r)
+	if got := r.Text(); !strings.Contains(got, "mail closed for all VMs") {
+		t.Errorf("explain would print %q", got)
+	}
 }
 
 func TestTheStaffSeesWhoHasFixedIt(t *testing.T) {

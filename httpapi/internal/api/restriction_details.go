@@ -50,7 +50,8 @@ func (q *Question) Details(verdict wire.Verdict) *wire.RestrictionDetails {
 		list := []wire.Cause{}
 		for _, c := range all[:min(len(all), maxCauses)] {
 			effect := fsm.Effect{Block: c.Block}
-			if i := slices.IndexFunc(r.Effects, func(e fsm.Effect) bool { return e.Block == c.Block }); i >= 0 {
+			wholeVM := len(c.VMs) == 1 && c.VMs[0].ID == c.Block.Target.VM // then its addresses would add nothing
+			if i := slices.IndexFunc(r.Effects, func(e fsm.Effect) bool { return e.Block == c.Block }); i >= 0 && !wholeVM {
 				effect = r.Effects[i]
 			}
 			list = append(list, wireCause(q.View, c, wireEffect(&effect, addresses)))
