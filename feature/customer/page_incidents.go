@@ -127,7 +127,11 @@ func (v *visit) addEvidence(c *card, i *answered) {
 	case i.Case.To.Sub(i.Case.From) > checkedAround:
 		c.add(v.words["reported"], stamp(i.Case.From)+" – "+stamp(i.Case.To))
 	default:
-		c.add(v.words["reported"], stamp(i.Case.From.Add(i.Case.To.Sub(i.Case.From)/2)))
+		middle := i.Case.From.Add(i.Case.To.Sub(i.Case.From) / 2)
+		if middle.After(v.now) { // the checked period of a fresh report reaches into the future
+			middle = i.Case.From
+		}
+		c.add(v.words["reported"], stamp(middle))
 	}
 	// Addresses are left out: they may be those of the reporter, or of another customer.
 	if seen, known := incident.Packets(i.object); known {

@@ -263,4 +263,7 @@ func TestAVagueReportShowsItsPeriod(t *testing.T) {
 	c := &incident.Case{ConfirmedBy: "root", From: now.AddDate(0, 0, -7), To: now}
 	b.Apply(feature.PutObject(incident.Object, "c", incident.Incident{VM: "web", Owner: "alice", Kind: "report_mail", Case: c, Began: now}, 0))
 	b.shows("alice", stamp(c.From)+" – "+stamp(c.To))
+	c.From, c.To = now, now.Add(4*time.Minute)
+	b.Apply(feature.PutObject(incident.Object, "c", incident.Incident{VM: "web", Owner: "alice", Kind: "report_mail", Case: c, Began: now}, 0))
+	b.shows("alice", "Reported for</dt><dd>"+stamp(now))
 }
