@@ -87,8 +87,11 @@ func (g *Globals) printHolds(e *client.Explanation) error {
 	if e.NotLifted != "" {
 		g.printf("the VM's node may still enforce a block that is over: %s\n", cell(e.NotLifted))
 	}
+	restricted := g.printCauses(e.Restriction)
 	if len(e.Holds) == 0 {
-		g.printf("no block applies to VM %s\n", cell(e.VM))
+		if !restricted {
+			g.printf("no block applies to VM %s\n", cell(e.VM))
+		}
 		return nil
 	}
 	if e.NotInForce != "" {
@@ -99,6 +102,27 @@ func (g *Globals) printHolds(e *client.Explanation) error {
 		t.row(heldRow(h)...)
 	}
 	return t.flush()
+}
+
+// printCauses prints the state of a VM and what ends its blocks, unless it is simply online. It reports whether any block applies.
+func (g *Globals) printCauses(r *client.Restriction) bool {
+	if r == nil || r.Details == nil { // the node has an older version
+		return false
+	}
+	if text := r.Text(); text != "online" {
+		g.printf("the VM: %s\n", cell(text))
+	}
+	for _, c := range r.Details.Active {
+		switch c.Ends {
+		case "incident":
+			g.printf("policy %s extends %s while incident %s is open\n", cell(c.Policy), cell(c.Block), cell(c.Incident))
+		case "period":
+			g.printf("%s ends with the quota's period, at %s\n", cell(c.Block), local(c.EndsAt))
+		case "time":
+			g.printf("%s ends at %s\n", cell(c.Block), local(c.EndsAt))
+		}
+	}
+	return len(r.Details.Active) > 0
 }
 
 func heldRow(h client.ExplainedHold) []string {
