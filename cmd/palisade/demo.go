@@ -55,8 +55,12 @@ type demoUpCmd struct {
 // demoUpOutput is what up prints as JSON: the status, and the steps of the proof.
 type demoUpOutput struct {
 	fleet.Status
-	Proof []fleet.Step `json:"proof"`
+	Proof        []fleet.Step `json:"proof"`
+	CustomerPage string       `json:"customer_page,omitempty"` // of the last VM's owner
 }
+
+// demoCustomerPort is where the nodes listen for customers, inside their namespaces.
+const demoCustomerPort = "8443"
 
 func (c *demoUpCmd) Run(ctx context.Context, g *Globals) error {
 	self, err := os.Executable()
@@ -72,6 +76,7 @@ func (c *demoUpCmd) Run(ctx context.Context, g *Globals) error {
 	f, err := fleet.Up(ctx, fleet.Options{
 		Dir: c.State, Binary: self, Prefix: c.Prefix, Nodes: c.Nodes, Segments: c.Segments, Subnet: c.Subnet, GuestsPerNode: guests,
 		Guests: c.Guests, Database: c.Database, Apps: c.Apps, Hoster: c.Hoster, Progress: say,
+		Config: fmt.Sprintf("[customer]\nlisten = %q\n", ":"+demoCustomerPort),
 	})
 	down := "palisade demo down --state " + c.State
 	switch {
@@ -94,12 +99,20 @@ func (c *demoUpCmd) Run(ctx context.Context, g *Globals) error {
 	if err != nil {
 		return fmt.Errorf("the fleet is up, but did not prove itself: %w", err)
 	}
+	if all := f.Guests(); len(all) > 0 {
+		if out.CustomerPage, err = f.OpenCustomerPage(ctx, all[len(all)-1], demoCustomerPort); err != nil {
+			return fmt.Errorf("the fleet is up, but has no page for customers: %w", err)
+		}
+	}
 	if g.JSON() {
 		return g.PrintJSON(out)
 	}
 	g.printf("\n")
 	if err := g.printDemo(out.Status); err != nil {
 		return err
+	}
+	if out.CustomerPage != "" {
+		g.printf("\nThe customer who has %s sees this page: %s\n", out.Guests[len(out.Guests)-1].Name, out.CustomerPage)
 	}
 	g.printPage(self, out.Status)
 	g.printTries(self, c.State, out.Status)

@@ -93,8 +93,32 @@ func (f *Fleet) openSite(ctx context.Context, address string) (string, error) {
 	}
 	defer func() { _ = file.Close() }()
 	argv := []string{"ip", "netns", "exec", s.outside(), s.Binary, "demo", "site", to.Host}
-	_, err = f.launch(argv, nil, filepath.Join(f.dir, lentDir, "site.log"), file)
-	return "http://" + l.Addr().String() + "/", err
+	_, err = f.launch(argv, nil, filepath.Join(f.dir, "forward-"+to.Scheme+".log"), file)
+	return to.Scheme + "://" + l.Addr().String() + "/", err
+}
+
+// OpenCustomerPage returns a link on this machine's loopback to the page of a guest's owner. A guest without an owner gets one. The first
+// node must listen for customers on the port.
+func (f *Fleet) OpenCustomerPage(ctx context.Context, g Guest, port string) (string, error) {
+	site, err := f.openSite(ctx, "https://"+net.JoinHostPort(f.Nodes()[0].Addresses[0], port))
+	if err != nil {
+		return "", err
+	}
+	if g.Owner == "" {
+		g.Owner = "demo-customer"
+		if _, err := f.Palisade(ctx, "vm", "set", g.VM, "--owner", g.Owner); err != nil {
+			return "", err
+		}
+	}
+	_, err = f.Palisade(ctx, "customer", "site", "--url", site, "--name", "Example Hosting", "--contact", "support@example.net")
+	if err != nil {
+		return "", err
+	}
+	var link struct {
+		URL string `json:"url"`
+	}
+	err = f.Call(ctx, f.Nodes()[0].Name, "POST", "/v1/accounts/"+g.Owner+"/links", nil, &link)
+	return link.URL, err
 }
 
 // Palisade runs a command on the first node, and returns its output.
