@@ -10,6 +10,7 @@
   import Loading from './components/Loading.svelte';
   import Problem from './components/Problem.svelte';
   import Rail from './components/Rail.svelte';
+  import Siblings from './components/Siblings.svelte';
   import Toasts from './components/Toasts.svelte';
   import { language, t } from './lib/i18n.svelte';
   import { alarm } from './lib/alarm.svelte';
@@ -46,6 +47,7 @@
     <Rail page={page.nav} />
     <main class="page-main" class:old={fleet.link === 'lost'} id="main" tabindex="-1">
       <Banners />
+      {#if !page.props['id']}<Siblings page={page.nav} />{/if}
       {#key page.key}<Page {...page.props} />{/key}
     </main>
   </div>

@@ -1,15 +1,14 @@
 <script lang="ts">
   import { alarm } from '../lib/alarm.svelte';
   import { language, t } from '../lib/i18n.svelte';
-  import { groups, mayVisit, places, title, type Nav } from '../lib/pages';
+  import { entryOf, menu, title, type Nav } from '../lib/pages';
   import { fleet } from '../lib/state.svelte';
   import { num } from '../lib/text';
   import Dialog from './Dialog.svelte';
   import Icon from './Icon.svelte';
   let { page }: { page: Nav } = $props();
-  const current = $derived(page === 'audit' ? 'timeline' : page);
-  const allowed = $derived(places.filter((p) => p.group && mayVisit(p.scope)));
-  const inGroups = (some: typeof places) => groups.map((group) => ({ group, of: some.filter((p) => p.group === group) })).filter((g) => g.of.length);
+  const current = $derived(entryOf(page));
+  const allowed = $derived(menu());
   const first = $derived(allowed.length > 5 ? allowed.filter((p) => ['overview', 'accounts', 'vms', 'blacklist'].includes(p.nav)) : allowed);
   const rest = $derived(allowed.filter((p) => !first.includes(p)));
   let more = $state(false);
@@ -17,36 +16,30 @@
 </script>
 
 <nav class="rail" aria-label={t().nav.label}>
-  {#each inGroups(allowed) as { group, of } (group)}
-    <p class="group">{t().nav.groups[group]}</p>
-    {#each of as p (p.nav)}
-      <a href={p.to} aria-current={p.nav === current ? 'page' : undefined} title={title(p.nav)}>
-        <Icon name={p.icon} /><span>{title(p.nav)}</span>
-        {#if p.nav === 'incidents' && alarm.open.length}<span class="count badge bad" data-open={alarm.open.length}>{alarm.open.length}</span>
-        {:else if counts[p.nav]}<span class="count">{num(counts[p.nav]!, language.lang)}</span>{/if}
-      </a>
-    {/each}
+  {#each allowed as p (p.nav)}
+    <a href={p.to} aria-current={entryOf(p.nav) === current ? 'page' : undefined} title={title(p.nav)}>
+      <Icon name={p.icon} /><span>{title(p.nav)}</span>
+      {#if p.nav === 'incidents' && alarm.open.length}<span class="count badge bad" data-open={alarm.open.length}>{alarm.open.length}</span>
+      {:else if counts[p.nav]}<span class="count">{num(counts[p.nav]!, language.lang)}</span>{/if}
+    </a>
   {/each}
   <p class="foot">{t().nav.keys}{#if fleet.status}<br />Palisade {fleet.status.version}{/if}</p>
 </nav>
 
 <nav class="bottom" aria-label={t().nav.label}>
   {#each first as p (p.nav)}
-    <a href={p.to} aria-current={p.nav === current ? 'page' : undefined}><Icon name={p.icon} /><span>{title(p.nav, 'short')}{#if p.nav === 'overview' && alarm.open.length}{' '}<b class="bad">{alarm.open.length}</b>{/if}</span></a>
+    <a href={p.to} aria-current={entryOf(p.nav) === current ? 'page' : undefined}><Icon name={p.icon} /><span>{title(p.nav, 'short')}{#if p.nav === 'overview' && alarm.open.length}{' '}<b class="bad">{alarm.open.length}</b>{/if}</span></a>
   {/each}
   {#if rest.length}
-    <button type="button" onclick={() => (more = true)} aria-haspopup="dialog" aria-current={rest.some((p) => p.nav === current) ? 'page' : undefined}><Icon name="more" />{t().nav.more}</button>
+    <button type="button" onclick={() => (more = true)} aria-haspopup="dialog" aria-current={rest.some((p) => entryOf(p.nav) === current) ? 'page' : undefined}><Icon name="more" />{t().nav.more}</button>
   {/if}
 </nav>
 
 {#if more}
   <Dialog title={t().nav.more} onclose={() => (more = false)}>
     <ul class="stack">
-      {#each inGroups(rest) as { group, of } (group)}
-        <li><h3 class="muted">{t().nav.groups[group]}</h3></li>
-        {#each of as p (p.nav)}
-          <li><a class="btn" href={p.to} onclick={() => (more = false)}><Icon name={p.icon} />{title(p.nav)}</a></li>
-        {/each}
+      {#each rest as p (p.nav)}
+        <li><a class="btn" href={p.to} onclick={() => (more = false)}><Icon name={p.icon} />{title(p.nav)}</a></li>
       {/each}
     </ul>
   </Dialog>

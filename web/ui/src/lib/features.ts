@@ -9,8 +9,10 @@ export interface Feature {
   icon: IconName;
   /** The scope that a user needs to see it in the menu. */
   scope: Scope;
-  /** The entry of the menu after which it comes: a page of pages.ts, or another feature. It is in the same group. */
+  /** The entry of the menu after which it comes: a page of pages.ts, or another feature. */
   after: string;
+  /** The page whose entry of the menu it shares. The menu has at most ten entries. */
+  under?: string;
   /** The key that opens its page when it is pressed after g. */
   letter?: string;
   /** The pages /NAME and /NAME/ID. They are loaded when they are opened, so that the first page stays small. */

@@ -18,44 +18,51 @@ import type { Scope } from './types';
 import type { Texts } from '../texts/en';
 
 /** A page that is not of a feature. */
-type Central = Exclude<keyof Texts['nav'], 'label' | 'skip' | 'more' | 'keys' | 'short' | 'groups'>;
+type Central = Exclude<keyof Texts['nav'], 'label' | 'skip' | 'more' | 'keys' | 'short'>;
 /** The name of a central page or of a feature. */
 export type Nav = string;
-
-export const groups = ['now', 'customers', 'protection', 'fleet'] as const;
 
 interface Place {
   nav: Nav;
   to: string;
   icon: IconName;
   scope: Scope;
-  /** Where it is in the menu. Without a group, only other pages and the search lead to it. */
-  group?: (typeof groups)[number] | undefined;
+  /** The page whose entry of the menu it shares. Without one, it has an entry of its own. */
+  under?: Nav | undefined;
 }
 
 const central: (Place & { nav: Exclude<Central, 'explain' | 'missing'> })[] = [
-  { nav: 'overview', to: '/', icon: 'overview', scope: 'viewer', group: 'now' },
-  { nav: 'incidents', to: '/incidents', icon: 'siren', scope: 'viewer', group: 'now' },
-  { nav: 'traffic', to: '/traffic', icon: 'pulse', scope: 'viewer', group: 'now' },
-  { nav: 'accounts', to: '/accounts', icon: 'user', scope: 'billing', group: 'customers' },
-  { nav: 'vms', to: '/vms', icon: 'vms', scope: 'billing', group: 'customers' },
-  { nav: 'blacklist', to: '/blacklist', icon: 'ban', scope: 'billing', group: 'protection' },
-  { nav: 'policies', to: '/policies', icon: 'gavel', scope: 'viewer', group: 'protection' },
-  { nav: 'messages', to: '/messages', icon: 'mail', scope: 'operator', group: 'protection' },
-  { nav: 'nodes', to: '/nodes', icon: 'nodes', scope: 'viewer', group: 'fleet' },
-  { nav: 'access', to: '/access', icon: 'access', scope: 'metrics', group: 'fleet' },
-  { nav: 'settings', to: '/settings', icon: 'settings', scope: 'viewer', group: 'fleet' },
-  { nav: 'audit', to: '/audit', icon: 'audit', scope: 'auditor' },
+  { nav: 'overview', to: '/', icon: 'overview', scope: 'viewer' },
+  { nav: 'incidents', to: '/incidents', icon: 'siren', scope: 'viewer' },
+  { nav: 'policies', to: '/policies', icon: 'gavel', scope: 'viewer', under: 'incidents' },
+  { nav: 'blacklist', to: '/blacklist', icon: 'ban', scope: 'billing' },
+  { nav: 'accounts', to: '/accounts', icon: 'user', scope: 'billing' },
+  { nav: 'vms', to: '/vms', icon: 'vms', scope: 'billing' },
+  { nav: 'traffic', to: '/traffic', icon: 'pulse', scope: 'viewer', under: 'vms' },
+  { nav: 'audit', to: '/audit', icon: 'audit', scope: 'auditor', under: 'timeline' },
+  { nav: 'nodes', to: '/nodes', icon: 'nodes', scope: 'viewer' },
+  { nav: 'settings', to: '/settings', icon: 'settings', scope: 'viewer' },
+  { nav: 'messages', to: '/messages', icon: 'mail', scope: 'operator', under: 'settings' },
+  { nav: 'access', to: '/access', icon: 'access', scope: 'metrics', under: 'settings' },
 ];
 
 /** Returns an entry of the menu, and behind it the features that follow it. */
 function withFeatures(p: Place): Place[] {
   const next = features.filter((f) => f.after === p.nav);
-  return [p, ...next.flatMap((f) => withFeatures({ nav: f.name, to: `/${f.name}`, icon: f.icon, scope: f.scope, group: p.group }))];
+  return [p, ...next.flatMap((f) => withFeatures({ nav: f.name, to: `/${f.name}`, icon: f.icon, scope: f.scope, under: f.under }))];
 }
 
-/** The entries of the menu, each with the scope that a user needs to see it. */
+/** All pages that have a name, each with the scope that a user needs to see it. */
 export const places = central.flatMap(withFeatures);
+
+/** Returns the entry of the menu to which a page belongs. */
+export const entryOf = (nav: Nav): Nav => places.find((p) => p.nav === nav)?.under ?? nav;
+
+/** Returns the pages of an entry of the menu that the user may open. */
+export const pagesOf = (entry: Nav): Place[] => places.filter((p) => (p.under ?? p.nav) === entry && mayVisit(p.scope));
+
+/** Returns the menu: for each entry, the first page that the user may open. */
+export const menu = (): Place[] => places.filter((p) => !p.under).flatMap((p) => pagesOf(p.nav).slice(0, 1));
 
 /** Returns the name of a page in the menu. */
 export function title(nav: Nav, length?: 'short'): string {

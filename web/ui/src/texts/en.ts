@@ -11,7 +11,6 @@ export const en = {
     shown: (n: string, total: string) => (total ? `${n} of ${total}` : `${n} shown`),
   },
   nav: {
-    groups: { now: 'Now', customers: 'Customers', protection: 'Protection', fleet: 'Fleet' },
     label: 'Pages', skip: 'Skip to the content', more: 'More', keys: 'Keys: ?',
     overview: 'Needs you', accounts: 'Accounts', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Messages', blacklist: 'Blocks', nodes: 'Nodes', audit: 'Audit', access: 'Access', settings: 'Settings', explain: 'Test a packet', missing: 'Not found',
     short: { overview: 'Needs you', accounts: 'Accounts', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Messages', blacklist: 'Blocks', nodes: 'Nodes', audit: 'Audit', access: 'Access', settings: 'Settings' },

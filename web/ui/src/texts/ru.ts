@@ -17,7 +17,6 @@ export const ru: Texts = {
     shown: (n, total) => (total ? `${n} из ${total}` : `показано: ${n}`),
   },
   nav: {
-    groups: { now: 'Сейчас', customers: 'Клиенты', protection: 'Защита', fleet: 'Кластер' },
     label: 'Страницы', skip: 'К содержанию', more: 'Ещё', keys: 'Клавиши: ?',
     overview: 'Главное', accounts: 'Клиенты', vms: 'Машины', traffic: 'Трафик', incidents: 'Инциденты', policies: 'Политики', messages: 'Сообщения', blacklist: 'Блокировки', nodes: 'Узлы', audit: 'Журнал', access: 'Доступ', settings: 'Настройки', explain: 'Проверка пакета', missing: 'Не найдено',
     short: { overview: 'Главное', accounts: 'Клиенты', vms: 'ВМ', traffic: 'Трафик', incidents: 'Инциденты', policies: 'Политики', messages: 'Сообщения', blacklist: 'Блокировки', nodes: 'Узлы', audit: 'Журнал', access: 'Доступ', settings: 'Настройки' },

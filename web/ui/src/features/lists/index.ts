@@ -5,6 +5,7 @@ export const feature: Feature = {
   icon: 'list',
   scope: 'viewer',
   after: 'blacklist',
+  under: 'blacklist',
   letter: 'l',
   page: () => import('./Lists.svelte'),
   one: () => import('./List.svelte'),

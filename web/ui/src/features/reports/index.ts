@@ -5,6 +5,7 @@ export const feature: Feature = {
   icon: 'chat',
   scope: 'operator',
   after: 'incidents',
+  under: 'incidents',
   letter: 'r',
   page: () => import('./Reports.svelte'),
   one: () => import('./Report.svelte'),

@@ -1,7 +1,6 @@
 <script lang="ts">
   // The events in a time range, which can be filtered by a VM, an account, an address or a person.
-  import { language, own, t } from '../../lib/i18n.svelte';
-  import Icon from '../../components/Icon.svelte';
+  import { language, own } from '../../lib/i18n.svelte';
   import Loading from '../../components/Loading.svelte';
   import { Paged } from '../../lib/paged.svelte';
   import { router } from '../../lib/router.svelte';
@@ -37,7 +36,7 @@
 </script>
 
 <div class="page">
-  <div class="title"><h1>{x.title}</h1>{#if fleet.sees('auditor')}<a class="btn" href="/audit"><Icon name="audit" />{t().nav.audit}</a>{/if}</div>
+  <div class="title"><h1>{x.title}</h1></div>
   <div class="row" role="search">
     <label class="grow wide"><span class="sr">{x.search}</span><input type="search" placeholder={x.search} value={search} maxlength="255" spellcheck="false" oninput={(e) => typed(e.currentTarget.value)} /></label>
     <div class="seg" role="group" aria-label={x.range}>

@@ -1,0 +1,19 @@
+<script lang="ts">
+  // Links between the pages that share an entry of the menu.
+  import { entryOf, pagesOf, title, type Nav } from '../lib/pages';
+  let { page }: { page: Nav } = $props();
+  const pages = $derived(pagesOf(entryOf(page)));
+</script>
+
+{#if pages.length > 1}
+  <nav aria-label={title(entryOf(page))}>
+    {#each pages as p (p.nav)}<a href={p.to} aria-current={p.nav === page ? 'page' : undefined}>{title(p.nav)}</a>{/each}
+  </nav>
+{/if}
+
+<style>
+  nav { display: flex; flex-wrap: wrap; gap: 2px; margin-bottom: 14px; }
+  a { padding: 5px 11px; border: 1px solid transparent; border-radius: 6px; color: var(--muted); font-weight: 550; }
+  a:hover { color: var(--text); text-decoration: none; }
+  a[aria-current] { background: var(--surface); border-color: var(--line); color: var(--text); }
+</style>
