@@ -2,32 +2,27 @@
   // One account: whether it is online and why not, its VMs, apps, blocks and quota, and what has happened to it.
   import Allowances from '../components/Allowances.svelte';
   import Restriction from '../components/Restriction.svelte';
-  import BlockState from '../components/BlockState.svelte';
   import CustomerLink from '../components/CustomerLink.svelte';
   import Do from '../components/Do.svelte';
   import Icon from '../components/Icon.svelte';
   import Later from '../components/Later.svelte';
-  import Lift from '../components/Lift.svelte';
   import Loading from '../components/Loading.svelte';
   import Name from '../components/Name.svelte';
   import Problem from '../components/Problem.svelte';
   import Time from '../components/Time.svelte';
   import Ask from '../components/Ask.svelte';
-  import TargetName from '../components/TargetName.svelte';
   import Verdict from '../components/Verdict.svelte';
   import { readAccount } from '../lib/account';
   import { path, send } from '../lib/api';
   import { serviceHref } from '../lib/services';
-  import { language, t } from '../lib/i18n.svelte';
+  import { t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
   import { later } from '../lib/later';
-  import { effectOf } from '../lib/restriction';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
-  import { oneLine } from '../lib/text';
-  import { fromField, toField, withWeekday } from '../lib/time';
+  import { fromField, toField } from '../lib/time';
   import type { Account } from '../lib/types';
-  import { pageIsAbout, ui } from '../lib/ui.svelte';
+  import { pageIsAbout } from '../lib/ui.svelte';
   let { id }: { id: string } = $props();
   const live = new Live((signal) => readAccount(id, signal), { of: () => id, since: () => fleet.rev.blocks + fleet.rev.vms + fleet.rev.objects, everyMs: 10_000 });
   pageIsAbout(() => ({ target: { account: id }, label: id }));
@@ -56,8 +51,7 @@
 
 <div class="page">
   <div class="title"><h1><Icon name="user" /><Name text={id} />{#if a?.restriction}<Restriction of={a.restriction} />{/if}</h1>
-    <Do scope={fleet.blockScope} onclick={open}><Icon name="edit" />{t().common.edit}</Do>
-    <Do look="main" scope={fleet.blockScope} onclick={() => ui.openBlock({ account: id }, id)}><Icon name="ban" />{t().block.open}</Do></div>
+    <Do scope={fleet.blockScope} onclick={open}><Icon name="edit" />{t().common.edit}</Do></div>
   {#if error}<Problem {error} again={() => live.soon()} />{/if}
   {#if !live.value}{#if !error}<Loading />{/if}
   {:else}
@@ -70,27 +64,6 @@
       <section class="panel"><header><h2>{t().accounts.services} <span class="badge num">{a.services.length}</span></h2></header>
         <ul>{#each a.services as s (s.kind + s.name)}<li class="row"><a class="grow" href={serviceHref(s.kind, s.name)}><Name text={s.name} /></a><span class="muted small"><Name text={s.hosts?.join(', ') ?? ''} max={80} /></span></li>{/each}</ul></section>
     {/if}
-    {#each ['active', 'pending'] as const as state (state)}
-      {@const some = blocks.filter((b) => b.state === state)}
-      {#if some.length}
-        <section class="panel" data-blocks={state}>
-          <header><h2>{t().accounts[state]}</h2></header>
-          <ul>
-            {#each some as b (b.id)}
-              <li class="row">
-                <a href={href('blacklist', b.id)}>{b.id}</a><BlockState block={b} /><TargetName target={b.target} name={b.vm_name} />
-                <span class="grow">
-                  {effectOf(b)} · {t().reasons[b.reason] ?? b.reason}
-                  {#if state === 'pending' && b.starts_at}· {withWeekday(b.starts_at, language.lang)}{/if}
-                  <span class="small muted"><Name text={oneLine(b.note)} max={70} /></span>
-                </span>
-                <Lift id={b.id} reason={b.reason} state={b.state} small />
-              </li>
-            {/each}
-          </ul>
-        </section>
-      {/if}
-    {/each}
     <Allowances of={{ account: id }} quotas={live.value.quotas} onchange={() => live.soon()} />
     {#if fleet.sees('billing')}<CustomerLink account={id} />{/if}
     <p><a href="/bills?account={encodeURIComponent(id)}">{t().accounts.use}</a></p>

@@ -4,7 +4,6 @@
   import BlockAgain from '../components/BlockAgain.svelte';
   import BlockState from '../components/BlockState.svelte';
   import BulkLift from '../components/BulkLift.svelte';
-  import Do from '../components/Do.svelte';
   import Empty from '../components/Empty.svelte';
   import Icon from '../components/Icon.svelte';
   import Lift from '../components/Lift.svelte';
@@ -27,7 +26,6 @@
   import { does, num, oneLine } from '../lib/text';
   import { kinds, type Block, type Due } from '../lib/types';
   import { who } from '../lib/who';
-  import { ui } from '../lib/ui.svelte';
   let { tab = '' }: { tab?: string } = $props();
 
   const list = new Paged<Block>('/v1/blocks', 100, () => fleet.rev.blocks);
@@ -65,7 +63,6 @@
     {#if tab === 'schedule'}<SaveCSV name="schedule" read={() => readAllPages<Due>('/v1/schedule')} columns={ofSchedule} />
     {:else}<SaveCSV name="blocks" read={() => readAllPages<Block>('/v1/blocks', query)} columns={ofBlocks} />{/if}
     {#if fleet.sees('viewer')}<a class="btn" href="/explain"><Icon name="route" />{t().explain.open}</a>{/if}
-    <Do look="main" scope={fleet.blockScope} onclick={() => ui.openBlock()}><Icon name="ban" />{t().block.open}</Do>
   </div>
   <nav class="tabs" aria-label={t().blocks.views}>
     {#each states as s (s)}<a href="/blacklist?state={s}" aria-current={tab === '' && state === s ? 'page' : undefined}>{t().blocks.tabs[s]}{#if s === 'active' && fleet.status}<span class="badge">{num(fleet.status.counts.active_blocks, language.lang)}</span>{:else if s === 'pending' && fleet.status?.counts.pending_blocks}<span class="badge">{num(fleet.status.counts.pending_blocks, language.lang)}</span>{/if}</a>{/each}

@@ -1,6 +1,5 @@
 <script lang="ts">
   // The first page: what needs the user, and then how the fleet is.
-  import DropsPanel from '../components/DropsPanel.svelte';
   import DueList from '../components/DueList.svelte';
   import Empty from '../components/Empty.svelte';
   import FleetMap from '../components/FleetMap.svelte';
@@ -9,7 +8,6 @@
   import Later from '../components/Later.svelte';
   import Loading from '../components/Loading.svelte';
   import NeedsYou from '../components/NeedsYou.svelte';
-  import Numbers from '../components/Numbers.svelte';
   import { t } from '../lib/i18n.svelte';
   import { later } from '../lib/later';
   import { fleet } from '../lib/state.svelte';
@@ -21,7 +19,6 @@
     <Loading />
   {:else}
     <NeedsYou />
-    <Numbers />
     <div class="cols">
       <FleetTraffic />
       <DueList />
@@ -32,6 +29,5 @@
     {#if fleet.status?.counts.vms === 0}
       <section class="panel"><Empty icon="vms" title={t().vms.empty}>{t().vms.emptyMore}</Empty></section>
     {/if}
-    <DropsPanel path="/v1/drops" choose />
   {/if}
 </div>

@@ -2,6 +2,7 @@
   // The VMs that send and receive most now, each with a button that blocks it.
   import Restriction from '../components/Restriction.svelte';
   import Do from '../components/Do.svelte';
+  import DropsPanel from '../components/DropsPanel.svelte';
   import Empty from '../components/Empty.svelte';
   import Icon from '../components/Icon.svelte';
   import IncidentsPanel from '../components/IncidentsPanel.svelte';
@@ -64,6 +65,7 @@
     <p class="small muted">{t().traffic.how(traffic.vms.length, traffic.all, traffic.step)}</p>
     {#if traffic.uncounted.length}<p class="notice"><Icon name="info" /><span>{t().traffic.uncounted(traffic.uncounted.length)} <bdi>{visible(traffic.uncounted[0]!.why, 160)}</bdi></span></p>{/if}
   {/if}
+  <DropsPanel path="/v1/drops" choose />
 </div>
 
 <style>

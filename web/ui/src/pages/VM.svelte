@@ -1,13 +1,9 @@
 <script lang="ts">
   // One VM: where it runs, which blocks apply to it and why, and where it was before.
-  import BlockState from '../components/BlockState.svelte';
   import Later from '../components/Later.svelte';
-  import Lift from '../components/Lift.svelte';
   import Ask from '../components/Ask.svelte';
   import Do from '../components/Do.svelte';
   import DropsPanel from '../components/DropsPanel.svelte';
-  import Empty from '../components/Empty.svelte';
-  import Holds from '../components/Holds.svelte';
   import IncidentsPanel from '../components/IncidentsPanel.svelte';
   import Icon from '../components/Icon.svelte';
   import Loading from '../components/Loading.svelte';
@@ -37,9 +33,8 @@
   const live = new Live((signal) => get<VM>(path('vms', id), undefined, { signal }), {
     of: () => id, since: () => fleet.rev.vms + fleet.rev.blocks, everyMs: 4000, // no event says that its node has confirmed a block
   });
-  // Counters change without an event.
   const explained = new Live(async (signal) => (fleet.sees('viewer') ? get<Explanation>('/v1/explain', { vm: id }, { signal }) : null), {
-    of: () => id, since: () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.guards, everyMs: 5000,
+    of: () => id, since: () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.guards,
   });
   const vm = $derived(live.value);
   const why = $derived(explained.value);
@@ -49,6 +44,7 @@
   let edit = $state(false);
   const look = $derived(vm ? { running: 'ok', migrating: 'move', stopped: '', declared: '', lost: 'warn', gone: 'warn' }[vm.state] : '');
   let forget = $state(false);
+  let technical = $state(false);
   let move = $state(false);
   const runs = $derived(vm?.state === 'running' || vm?.state === 'migrating');
   async function forgetIt(key: string) {
@@ -68,7 +64,6 @@
       <Do scope={fleet.blockScope} onclick={() => (edit = true)}><Icon name="edit" />{t().common.edit}</Do>
       {#if vm.state === 'running' && vm.node}<Do scope="operator" onclick={() => (move = true)}><Icon name="move" />{t().links.move}</Do>{/if}
       {#if !runs}<Do onclick={() => (forget = true)}><Icon name="trash" />{t().vms.forget}</Do>{/if}
-      <Do look="main" scope={fleet.blockScope} onclick={() => vm && ui.openBlock({ vm: vm.id }, vm.name || vm.id)}><Icon name="ban" />{t().block.open}</Do>
     </div>
     <Verdict subject={{ vm: vm.id }} of={vm.restriction} blocks={[...(vm.holds ?? []), ...(vm.pending ?? [])]} otherReasons={vm.other_reasons} />
     {#if error}<Problem {error} />{/if}
@@ -140,17 +135,10 @@
               <dt>{t().links.other}</dt>
               <dd data-stuck><span class="warn">{t().links.stuck}</span> <span class="small muted"><bdi>{visible(vm.details.move.stuck, 300)}</bdi></span></dd>
             {/if}
+            {#each why?.guards ?? [] as g, i (i)}<dt>{t().guards.title}</dt><dd><bdi>{visible(g, 200)}</bdi></dd>{/each}
             {#if vm.do_not_block_until}<dt>{t().vms.doNotBlock}</dt><dd><Time at={vm.do_not_block_until} /></dd>{/if}
           </dl>
         </div>
-        {#if vm.nics.length}
-          <div class="scroll">
-            <table>
-              <thead><tr><th>MAC</th><th>{t().vms.tap}</th><th>{t().vms.network}</th><th>{t().vms.columns.addresses}</th></tr></thead>
-              <tbody>{#each vm.nics as n, i (n.mac + i)}<tr><td class="mono">{n.mac || '–'}</td><td class="mono"><Name text={n.tap || '–'} max={24} /></td><td>{#if !n.enforceable}<span class="badge bad"><Icon name="warn" />{n.network}</span>{:else}{n.network ?? '–'}{/if}</td><td class="mono">{n.addresses.map(short).join(', ') || '–'}</td></tr>{/each}</tbody>
-            </table>
-          </div>
-        {/if}
       </section>
       {#if fleet.sees('viewer')}<Later load={later.moments} vm={vm.id} />
       {:else}<section class="panel">
@@ -165,30 +153,23 @@
       </section>{/if}
     </div>
     {#if vm.migration}<Migration of={vm.migration} />{/if}
-    <section class="panel">
-      <header><h2>{t().vms.holdsTitle}</h2></header>
-      {#if vm.other_reasons}<p class="body"><Icon name="ban" /> {t().vms.otherReasons}</p>{/if}
-      {#if why?.holds?.length}
-        <Holds holds={why.holds} {vm} />
-      {:else if vm.holds?.length && !why}
-        <ul>{#each vm.holds as b (b.id)}<li class="row hold"><a href={href('blacklist', b.id)}>{b.id}</a><BlockState block={b} /><span class="grow"><Name text={t().reasons[b.reason] ?? b.reason} max={30} /> · {t().kinds[b.kind]}</span>{#if fleet.sees('operator') || b.reason === 'unpaid'}<Lift id={b.id} reason={b.reason} small />{/if}</li>{/each}</ul>
-      {:else if vm.blocks.length && !why}
-        <p class="body">{#each vm.blocks as b (b)}<a href={href('blacklist', b)}>{b}</a> {/each}</p>
-      {:else if !vm.other_reasons && vm.details?.allvms?.blocks.some((b) => b.applies) && vm.restriction.verdict !== 'uncertain'}
-        <p class="body muted">{t().allVMs.onlyThese}</p>
-      {:else if !vm.other_reasons}
-        <Empty icon="shield" title={t().vms.noHolds}>{vm.restriction.verdict === 'uncertain' ? t().restriction.away(visible(fleet.nodeName(vm.node), 60)) : t().vms.noHoldsMore}</Empty>
-      {/if}
-      {#if why?.guards?.length}<div class="body"><ul class="small muted">{#each why.guards as g, i (i)}<li><Icon name="shield" /> <bdi>{visible(g, 200)}</bdi></li>{/each}</ul></div>{/if}
-      {#if vm.pending?.length}<p class="body">{t().vms.pendingHolds} {#each vm.pending as b (b.id)}<a class="badge pending" href={href('blacklist', b.id)}>{b.id} · <Name text={t().reasons[b.reason] ?? b.reason} max={20} /> · <Time at={b.starts_at} relative /></a> {/each}</p>{/if}
-    </section>
     {#if vm.details?.allvms}<Later load={later.allVMs} vm={vm.id} blocks={vm.details.allvms.blocks} onchange={() => live.soon()} />{/if}
     <Later load={later.allowances} of={{ vm: vm.id }} quotas={vm.details?.quota?.quotas ?? []} onchange={() => live.soon()} />
-    {#if fleet.sees('viewer')}
-      <TrafficPanel vm={vm.id} holds={vm.holds ?? []} />
-      <IncidentsPanel vm={vm.id} />
-    {/if}
-    {#if fleet.sees('viewer')}<DropsPanel path={path('vms', vm.id, 'drops')} />{/if}
+    {#if fleet.sees('viewer')}<TrafficPanel vm={vm.id} holds={vm.holds ?? []} />{/if}
+    <details bind:open={technical}>
+      <summary>{t().vms.technical}</summary>
+      <div class="stack">
+        {#if vm.nics.length}
+          <div class="panel scroll">
+            <table>
+              <thead><tr><th>MAC</th><th>{t().vms.tap}</th><th>{t().vms.network}</th><th>{t().vms.columns.addresses}</th></tr></thead>
+              <tbody>{#each vm.nics as n, i (n.mac + i)}<tr><td class="mono">{n.mac || '–'}</td><td class="mono"><Name text={n.tap || '–'} max={24} /></td><td>{#if !n.enforceable}<span class="badge bad"><Icon name="warn" />{n.network}</span>{:else}{n.network ?? '–'}{/if}</td><td class="mono">{n.addresses.map(short).join(', ') || '–'}</td></tr>{/each}</tbody>
+            </table>
+          </div>
+        {/if}
+        {#if technical && fleet.sees('viewer')}<IncidentsPanel vm={vm.id} /><DropsPanel path={path('vms', vm.id, 'drops')} />{/if}
+      </div>
+    </details>
     {#if forget}<Ask title={t().vms.forgetTitle(visible(vm.name || vm.id, 60))} word={t().vms.forget} scope="operator" run={forgetIt} onclose={() => (forget = false)}><p>{t().vms.forgetAsk}</p>{#if vm.blocks.length}<p>{t().vms.forgetBlocks} {#each vm.blocks.slice(0, 8) as b (b)}<a href={href('blacklist', b)}>{b}</a> {/each}</p>{/if}</Ask>{/if}
     {#if move}<MoveVM {vm} onclose={() => (move = false)} />{/if}
     {#if edit}<VMEdit {vm} onclose={() => (edit = false)} ondone={() => { live.soon(); edit = false; }} />{/if}
@@ -199,5 +180,6 @@
   .history { max-height: 330px; overflow-y: auto; }
   .history li { display: flex; gap: 10px; padding: 7px 14px; border-bottom: 1px solid var(--line); align-items: baseline; }
   .history li:last-child { border-bottom: 0; }
-  .hold { padding: 7px 14px; border-bottom: 1px solid var(--line); }
+  summary { color: var(--muted); cursor: pointer; }
+  details > .stack { margin-top: 12px; }
 </style>

@@ -59,10 +59,6 @@ export const en = {
     finishAsk: 'After this, no node can go back to the earlier version.', after: 'Upgrades become final by themselves after', afterHint: 'For example 7d, or never',
   },
   overview: { problems: 'Problems' },
-  numbers: {
-    vms: 'VMs', active: 'Active blocks', due: 'Due next', nodes: 'Healthy nodes', incidents: 'Open incidents', noIncidents: 'nothing to do', lost: (n: number) => `${n} lost`, onNodes: (n: number) => `on ${n} ${plural(n, 'node', 'nodes')}`,
-    pending: (n: number) => `${n} planned`, nothingDue: 'nothing is due', allHealthy: 'all are healthy', notHealthy: (n: number) => `${n} ${plural(n, 'is', 'are')} not`,
-  },
   map: {
     title: 'Fleet', legend: 'What the colours mean', vms: (n: string) => `${n} ${plural(Number(n), 'VM', 'VMs')}`, inForce: 'up to date', late: (n: number) => `${n} ${plural(n, 'change', 'changes')} behind`, unknown: 'no contact yet', lastHeard: (at: string) => `state of ${at}`,
     silent: (s: string) => `No contact for ${s}. It goes on blocking.`, noVMs: 'No VMs here', nowhere: 'Not seen on any node yet',
@@ -100,7 +96,7 @@ export const en = {
     needed: 'These VMs run elsewhere and lose their network if this node stops and no other takes over:',
   },
   allVMs: {
-    name: 'All VMs', title: 'Closed for all VMs', onlyThese: 'Nothing but what is closed for all VMs.',
+    name: 'All VMs', title: 'Closed for all VMs',
     asForAll: (what: string) => `${what}, as for all`, exempt: (what: string) => `This VM is exempt from: ${what}`,
     open: 'Make an exception', openMore: (what: string) => `This VM is exempt from “${what}” until the exception ends, or the VM is sold.`,
     howLong: 'For', durations: { '': 'As long as its owner has it', '1d': '1 day', '30d': '30 days', '1y': '1 year' },
@@ -161,7 +157,7 @@ export const en = {
     none: 'No VM fits the filters', clear: 'Clear the filters', empty: 'No VMs yet',
     emptyMore: 'Nodes report the VMs that run on them by themselves, from libvirt or OpenVZ. A VM appears here as soon as it starts; one that does not run yet can be declared with palisade vm set.',
     blockOne: (name: string) => `Block ${name}`, blockChosen: (n: number) => `Block ${n}`, id: 'Id', kind: 'Kind', tap: 'Interface', network: 'Network', unenforceable: (nics: string) => `The packets of ${nics} do not pass the node’s kernel, so blocks of this VM have no effect there.`, about: 'VM', doNotBlock: 'Not blocked for unpaid before', doNotBlockHint: 'Blocks for the reason unpaid that start before this time are refused.',
-    history: 'Moves', noHistory: 'This node has no record of its moves.', holdsTitle: 'Blocked by', noHolds: 'Not blocked', noHoldsMore: 'No block stops its packets now. Press b to block it.', pendingHolds: 'Planned:',
+    technical: 'Interfaces, incidents and dropped packets', history: 'Moves', noHistory: 'This node has no record of its moves.',
     lostMore: 'It was last seen on a node that was retired, and may not exist any more. Blocks on it stay in force everywhere.', sighting: (node: string, phase: string) => `Just seen on ${node} (${phase}); this page will follow.`,
     goneMore: 'Its hypervisor no longer has it, and its addresses are free for other VMs. Blocks on it stay, and apply again if it comes back. Gone',
     forget: 'Forget', forgetTitle: (name: string) => `Forget ${name}?`, forgetAsk: 'The fleet forgets the VM, its owner and its declared addresses. Blocks on it stay, and apply again if it comes back.', forgetBlocks: 'Blocked by:', forgotten: (name: string) => `${name} is forgotten.`,
@@ -212,7 +208,7 @@ export const en = {
     empty: 'Nothing is due', emptyMore: 'A block that starts later, or has an end, is shown here. The fleet keeps the time, exactly once and never early.',
   },
   explain: {
-    open: 'Test a packet', title: 'What happens to a packet, and why', intro: 'Every node says what it would do with such a packet if it came by there.', src: 'From address', dst: 'To address', proto: 'Protocol', port: 'Port', ask: 'Ask all nodes', by: 'Because of', shared: 'it has the same address',
+    open: 'Test a packet', title: 'What happens to a packet, and why', intro: 'Every node says what it would do with such a packet if it came by there.', src: 'From address', dst: 'To address', proto: 'Protocol', port: 'Port', ask: 'Ask all nodes', by: 'Because of',
     decides: 'decides', not: 'does not apply', started: 'started by this node alone', silent: 'did not answer:',
   },
   verdicts: { pass: 'passes', drop: 'dropped', reject: 'rejected', redirect: 'redirected', limit: 'limited', unknown: 'not known' } as Record<string, string>,
@@ -373,7 +369,7 @@ export const en = {
   },
   accounts: {
     search: 'Search accounts', empty: 'No accounts yet', emptyMore: 'An account appears as soon as a VM or an app has it as its owner. Billing sets that, or Edit on the page of a VM.',
-    active: 'Blocks', pending: 'Planned', use: 'What the account has used, by month',
+    use: 'What the account has used, by month',
     noVMs: 'No VM has this owner.', services: 'Apps',
   },
   customer: {
