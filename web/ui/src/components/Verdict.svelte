@@ -1,65 +1,83 @@
 <script lang="ts">
   // The answer to "is it online, and why not?" for a VM or an account, with a button for each block.
-  import { language, t } from '../lib/i18n.svelte';
-  import { effectOf } from '../lib/restriction';
+  import { get } from '../lib/api';
+  import { t } from '../lib/i18n.svelte';
+  import { Live } from '../lib/live.svelte';
+  import { clauseOf, isAutomatic } from '../lib/restriction';
   import { href } from '../lib/router.svelte';
+  import { sentence } from '../lib/said';
   import { fleet } from '../lib/state.svelte';
-  import { oneLine, visible } from '../lib/text';
-  import { toTheMinute } from '../lib/time';
-  import type { Block, Restriction, Target } from '../lib/types';
+  import { oneLine } from '../lib/text';
+  import type { Block, Cause, RestrictionDetails } from '../lib/types';
+  import { causeText, endText, headlineOf } from '../lib/verdict';
+  import { who } from '../lib/who';
+  import Exempt from './Exempt.svelte';
   import Icon from './Icon.svelte';
   import Lift from './Lift.svelte';
+  import Loading from './Loading.svelte';
   import Name from './Name.svelte';
+  import Problem from './Problem.svelte';
   import TargetName from './TargetName.svelte';
-  let { subject, of, blocks, otherReasons = false }: {
-    subject: Target;
-    of: Restriction;
-    /** The blocks that apply to it, and those that are planned. */
+  let { subject, blocks, otherReasons = false }: {
+    subject: { vm: string } | { account: string };
+    /** Its blocks, for their notes and authors. */
     blocks: Block[];
     /** It has blocks that the user may not read. */
     otherReasons?: boolean | undefined;
   } = $props();
-  const maxLines = 6;
-  const texts = $derived(t().verdict);
-  const rank = (b: Block) => (b.state === 'pending' ? 2 : effectOf(b) === t().restriction.full ? 0 : 1);
-  const lines = $derived(blocks.toSorted((a, b) => rank(a) - rank(b)).slice(0, maxLines));
-  const isSubject = (b: Block) => (subject.vm ? b.target.vm === subject.vm : b.target.account === subject.account);
-  const doubt = $derived(!!of.not_in_force || !!of.not_lifted || of.verdict === 'uncertain' || of.verdict === 'not_enforced');
-  const look = $derived(doubt || of.level === 'partial' ? 'warn' : of.level === 'full' ? 'bad' : of.verdict === 'stopped' ? '' : 'ok');
-  // The sentence of a VM's block is the answer already.
-  const headline = $derived(subject.vm && !doubt && lines[0]?.state === 'active' ? '' : texts.headlines[doubt && of.verdict !== 'not_enforced' ? 'uncertain' : of.verdict]);
-
-  function sentence(b: Block): string {
-    const at = (time: string | undefined) => toTheMinute(time ?? b.created_at, language.lang);
-    const reason = t().reasons[b.reason] ?? visible(b.reason, 30);
-    const effect = doubt && b.state === 'active' ? t().vms.held : effectOf(b);
-    const text = b.state === 'pending' ? texts.planned(effect, at(b.starts_at), reason) : texts.since(effect, at(b.since), reason);
-    const whole = b.ends_at ? texts.until(text, at(b.ends_at)) : text;
-    return isSubject(b) ? whole.charAt(0).toUpperCase() + whole.slice(1) : whole;
-  }
+  const key = $derived(JSON.stringify(subject));
+  // No event says that a node has confirmed a block.
+  const live = new Live((signal) => get<{ details: RestrictionDetails }>('/v1/restriction', subject, { signal }), {
+    of: () => key, since: () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.objects + fleet.rev.guards, everyMs: 4000,
+  });
+  const d = $derived(live.value?.details);
+  const causes = $derived(d ? [...d.active, ...d.planned] : []);
+  let maxLines = $state(6);
+  const looks = { online: 'ok', stopped: '', restricted: 'warn', cut_off: 'bad', uncertain: 'warn', not_enforced: 'warn' };
+  const look = $derived(!d ? '' : d.state === 'online' && d.planned.length ? 'warn' : looks[d.state]);
+  const isSubject = (c: Cause) => ('vm' in subject ? c.target.vm === subject.vm : c.target.account === subject.account);
+  const ids = (some: Cause[]) => some.map((c) => c.block).join(' ');
+  /** Whether the lines must say what each block does: it is certain, and the headline does not tell them apart. */
+  const withEffects = $derived(!!d && d.state !== 'uncertain' && d.state !== 'not_enforced' && (d.active.length > 1 || d.state === 'stopped'));
 </script>
 
-<section class="notice {look}" data-verdict={of.verdict} aria-label={texts.title}>
-  <Icon name={look === 'ok' ? 'check' : look === 'bad' ? 'ban' : look ? 'warn' : 'info'} />
-  <div class="grow stack">
-    {#if headline}<strong class="first">{headline}</strong>{/if}
-    {#each lines as b, i (b.id)}
-      <div class="row">
-        <p class="grow" class:first={i === 0 && !headline}>
-          {#if !isSubject(b)}<TargetName target={b.target} name={b.vm_name} />:{/if}
-          <a href={href('blacklist', b.id)}>{sentence(b)}</a>{#if b.note}, <Name text={oneLine(b.note)} max={120} />{/if}
-        </p>
-        {#if fleet.sees(fleet.liftScope(b.reason))}<Lift id={b.id} reason={b.reason} state={b.state} />{/if}
+{#if live.error}<Problem error={live.error} again={() => live.soon()} />{:else if !d}<Loading />{/if}
+{#if d}
+  <section class="panel" data-verdict={d.state} aria-label={t().verdict.title}>
+    <h2 data-headline data-state={d.state} data-running={d.running} data-active={ids(d.active)} data-planned={ids(d.planned)}>
+      <span class={look}><Icon name={look === 'ok' ? 'check' : look === 'bad' ? 'ban' : look ? 'warn' : 'info'} /></span>
+      {headlineOf(d, 'vm' in subject ? 'vm' : 'account')}
+    </h2>
+    {#each causes.slice(0, maxLines) as c, i (c.block)}
+      {@const planned = i >= d.active.length}
+      {@const block = blocks.find((b) => b.id === c.block)}
+      <div class="row" data-cause={planned ? 'planned' : 'active'}>
+        <div class="grow">
+          <p>
+            {#if !isSubject(c) && (planned || c.source !== 'all_vms')}<TargetName target={c.target} name={block?.vm_name} />:{/if}
+            {#if withEffects && !planned}{sentence(clauseOf(c.effect))}{/if}
+            <a href={c.incident ? href('incidents', c.incident) : href('blacklist', c.block)}>{causeText(c, planned)}</a>
+          </p>
+          <p class="small muted">
+            {endText(c)}
+            {#if block && !isAutomatic(block)}{t().verdict.setBy(who(block.actor))} {#if block.note}<q><Name text={oneLine(block.note)} max={120} /></q>{/if}{/if}
+          </p>
+        </div>
+        {#if c.source === 'all_vms'}<Exempt block={c.block} effect={c.effect} {subject} />
+        {:else}<Lift id={c.block} reason={c.reason} state={planned ? 'pending' : 'active'} />{/if}
       </div>
     {/each}
-    {#if blocks.length > maxLines}<p>{t().impact.more(String(blocks.length - maxLines))}</p>{/if}
+    {#if causes.length > maxLines}<p><button type="button" class="btn small" onclick={() => (maxLines = Infinity)}>{t().common.more}</button></p>
+    {:else if d.more}<p>{t().needs.more(d.more)}</p>{/if}
     {#if otherReasons}<p>{t().vms.otherReasons}</p>{/if}
-  </div>
-</section>
+    {#if d.anti_spoofing}<p class="small muted">{t().verdict.antiSpoofing(d.anti_spoofing, d.vms)}</p>{/if}
+  </section>
+{/if}
 
 <style>
-  .stack { gap: 8px; }
-  .first { font-size: 1.08rem; font-weight: 600; }
-  .row .grow { flex-basis: 220px; }
-  p > :global(a) { color: inherit; text-decoration: underline; text-decoration-color: var(--line-strong); text-underline-offset: 3px; }
+  section { padding: 14px; display: flex; flex-direction: column; gap: 8px; }
+  h2 { display: flex; gap: 8px; font-size: 1.15rem; }
+  @media (min-width: 641px) { section > :not(h2) { margin-left: 27px; } }
+  .grow { flex-basis: 220px; }
+  p :global(a) { color: inherit; text-decoration: underline; text-decoration-color: var(--line-strong); text-underline-offset: 3px; }
 </style>

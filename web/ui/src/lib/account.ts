@@ -17,7 +17,7 @@ async function readQuotas(account: string, signal: AbortSignal): Promise<Traffic
 }
 
 /** Takes "not found" for an answer. */
-function orNull(e: unknown): null {
+export function orNull(e: unknown): null {
   if (e instanceof ApiError && e.status === 404) return null;
   throw e;
 }

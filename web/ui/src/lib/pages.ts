@@ -36,6 +36,7 @@ const central: (Place & { nav: Exclude<Central, 'explain' | 'missing'> })[] = [
   { nav: 'incidents', to: '/incidents', icon: 'siren', scope: 'viewer' },
   { nav: 'policies', to: '/policies', icon: 'gavel', scope: 'viewer', under: 'incidents' },
   { nav: 'blacklist', to: '/blacklist', icon: 'ban', scope: 'billing' },
+  { nav: 'allVMs', to: '/all-vms', icon: 'ban', scope: 'viewer', under: 'blacklist' },
   { nav: 'accounts', to: '/accounts', icon: 'user', scope: 'billing' },
   { nav: 'vms', to: '/vms', icon: 'vms', scope: 'billing' },
   { nav: 'traffic', to: '/traffic', icon: 'pulse', scope: 'viewer', under: 'vms' },
@@ -141,6 +142,8 @@ function find(parts: string[]): Shown {
       return shown('blacklist', Blacklist);
     case 'nodes':
       return shown('nodes', Later, { load: later.nodes });
+    case 'all-vms':
+      return shown('allVMs', Later, { load: later.allVMs });
     case 'audit':
       return shown('audit', Later, { load: later.audit });
     case 'access':

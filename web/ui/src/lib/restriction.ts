@@ -1,8 +1,14 @@
 import { t } from './i18n.svelte';
-import { portText, rateText } from './text';
+import { portText, rateText, visible } from './text';
 import type { Block, Effect, Port, Restriction } from './types';
 
 const isMail = (p: Port) => p.protocol === 'tcp' && (!p.to || p.to === p.from) && [25, 465, 587].includes(p.from ?? 0);
+
+/** Returns the addresses to which an effect is limited, or nothing if it applies to all. */
+function placeOf(e: Effect): string {
+  if (e.family) return { ipv4: 'IPv4', ipv6: 'IPv6' }[e.family];
+  return [...(e.addresses ?? []), ...(e.more_addresses ? [t().effects.more(e.more_addresses)] : [])].join(', ');
+}
 
 /** Describes an effect of a block on a VM, for example "outgoing mail closed". */
 function effectText(e: Effect): string {
@@ -11,7 +17,7 @@ function effectText(e: Effect): string {
   if (e.kind === 'gate') text = texts.gate;
   else if (e.rate) text = rateText(e.rate);
   else if (e.ports?.length) text = texts.ports(e.ports.every(isMail) ? texts.mail : e.ports.map(portText).join(', '), e.direction);
-  const where = e.family ? { ipv4: 'IPv4', ipv6: 'IPv6' }[e.family] : [...(e.addresses ?? []), ...(e.more_addresses ? [texts.more(e.more_addresses)] : [])].join(', ');
+  const where = placeOf(e);
   return where ? texts.of(where, text) : text;
 }
 
@@ -31,3 +37,19 @@ export function severalText(made: Block[]): string {
   if (made.every((b) => b.state === 'pending')) return t().block.severalPlanned(made.length);
   return t().block.severalDone(made.length);
 }
+
+/** Describes an effect as a clause of a sentence, for example "outgoing mail is closed". */
+export function clauseOf(e: Effect): string {
+  const x = t().clauses;
+  let text = x.closed[e.direction];
+  if (e.kind === 'gate' || e.kind === 'redirect') text = x[e.kind];
+  else if (e.rate) text = x.limit(rateText(e.rate), e.direction);
+  else if (e.ports?.length) text = e.ports.every(isMail) ? x.mail[e.direction] : x.ports(e.ports.map(portText).join(', '), e.direction);
+  return placeOf(e) ? x.on(text, placeOf(e)) : text;
+}
+
+/** Returns the reason of a block as a part of a sentence, for example "for abuse". */
+export const reasonOf = (reason: string): string => t().clauses.reasons[reason] ?? t().clauses.otherReason(visible(reason, 30));
+
+/** Whether a policy or a quota has set a block. Its note is then not written for people. */
+export const isAutomatic = (b: { actor?: string | undefined }): boolean => /^(policy|quota):/.test(b.actor ?? '');

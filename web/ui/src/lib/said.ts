@@ -70,6 +70,6 @@ export function refusal(p: Problem): string {
 }
 
 /** Makes the text begin with a capital letter and end with a full stop. */
-function sentence(s: string): string {
+export function sentence(s: string): string {
   return s.charAt(0).toUpperCase() + s.slice(1) + (/[.!?…]$/.test(s) ? '' : '.');
 }

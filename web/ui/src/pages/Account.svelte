@@ -4,6 +4,7 @@
   import Restriction from '../components/Restriction.svelte';
   import CustomerLink from '../components/CustomerLink.svelte';
   import Do from '../components/Do.svelte';
+  import Exceptions from '../components/Exceptions.svelte';
   import Icon from '../components/Icon.svelte';
   import Later from '../components/Later.svelte';
   import Loading from '../components/Loading.svelte';
@@ -50,12 +51,12 @@
 </script>
 
 <div class="page">
-  <div class="title"><h1><Icon name="user" /><Name text={id} />{#if a?.restriction}<Restriction of={a.restriction} />{/if}</h1>
+  <div class="title"><h1><Icon name="user" /><Name text={id} /></h1>
     <Do scope={fleet.blockScope} onclick={open}><Icon name="edit" />{t().common.edit}</Do></div>
   {#if error}<Problem {error} again={() => live.soon()} />{/if}
   {#if !live.value}{#if !error}<Loading />{/if}
   {:else}
-    {#if a?.restriction}<Verdict subject={{ account: id }} of={a.restriction} {blocks} otherReasons={a.other_reasons} />{/if}
+    {#if a?.restriction}<Verdict subject={{ account: id }} {blocks} otherReasons={a.other_reasons} />{/if}
     {#if a?.do_not_block_until || a?.note}<section class="panel"><dl class="facts body">{#if a.do_not_block_until}<dt>{t().vms.doNotBlock}</dt><dd><Time at={a.do_not_block_until} /> (<Time at={a.do_not_block_until} relative />)</dd>{/if}{#if a.note}<dt>{t().block.note}</dt><dd><Name text={a.note} max={4096} lines /></dd>{/if}</dl></section>{/if}
     <section class="panel"><header><h2>{t().nav.vms} <span class="badge num">{vms.total ?? vms.items.length}{vms.next && vms.total === undefined ? '+' : ''}</span></h2><a class="small" href="/vms?owner={encodeURIComponent(id)}">{t().common.all}</a></header>
       {#if vms.items.length}<ul>{#each vms.items as v (v.id)}<li class="row"><a class="grow" href={href('vms', v.id)}><Name text={v.name || v.id} /></a><Restriction of={v.restriction} brief /><span class="badge">{t().vmStates[v.state]}</span><Name text={v.node} max={24} /></li>{/each}</ul>
@@ -64,6 +65,7 @@
       <section class="panel"><header><h2>{t().accounts.services} <span class="badge num">{a.services.length}</span></h2></header>
         <ul>{#each a.services as s (s.kind + s.name)}<li class="row"><a class="grow" href={serviceHref(s.kind, s.name)}><Name text={s.name} /></a><span class="muted small"><Name text={s.hosts?.join(', ') ?? ''} max={80} /></span></li>{/each}</ul></section>
     {/if}
+    <Exceptions only={(e) => e.account === id || e.owner === id} />
     <Allowances of={{ account: id }} quotas={live.value.quotas} onchange={() => live.soon()} />
     {#if fleet.sees('billing')}<CustomerLink account={id} />{/if}
     <p><a href="/bills?account={encodeURIComponent(id)}">{t().accounts.use}</a></p>

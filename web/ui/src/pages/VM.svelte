@@ -27,7 +27,7 @@
   import { href, router } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
   import { bytes, portText, short, visible } from '../lib/text';
-  import type { Explanation, VM } from '../lib/types';
+  import type { Exception, Explanation, VM } from '../lib/types';
   import { pageIsAbout, ui } from '../lib/ui.svelte';
   let { id }: { id: string } = $props();
   const live = new Live((signal) => get<VM>(path('vms', id), undefined, { signal }), {
@@ -41,6 +41,9 @@
   pageIsAbout(() => vm && { target: { vm: vm.id }, label: vm.name || vm.id });
   const code = $derived(vm?.restriction.why_code ? { why_code: vm.restriction.why_code } : {});
   const error = $derived(live.error ?? explained.error);
+  const forAll = $derived(vm?.details?.allvms?.blocks ?? []);
+  const exceptions = $derived(forAll.flatMap((b) => b.exceptions.map((e) => e.id)));
+  const notClosed = $derived(forAll.find((b) => b.not_in_force)?.not_in_force);
   let edit = $state(false);
   const look = $derived(vm ? { running: 'ok', migrating: 'move', stopped: '', declared: '', lost: 'warn', gone: 'warn' }[vm.state] : '');
   let forget = $state(false);
@@ -59,16 +62,17 @@
   {#if !vm}{#if !error}<Loading />{/if}
   {:else}
     <div class="title">
-      <h1><Icon name="vms" /><Name text={vm.name || vm.id} /> <span class="badge {look}">{t().vmStates[vm.state]}</span><Restriction of={vm.restriction} /></h1>
+      <h1><Icon name="vms" /><Name text={vm.name || vm.id} /> <span class="badge {look}">{t().vmStates[vm.state]}</span>{#if vm.restriction.level !== 'none' || vm.restriction.not_lifted}<Restriction of={vm.restriction} />{/if}</h1>
       {#if fleet.sees('viewer')}<a class="btn" href="/explain?src={encodeURIComponent(short(vm.addresses[0] ?? ''))}"><Icon name="route" />{t().explain.open}</a>{/if}
       <Do scope={fleet.blockScope} onclick={() => (edit = true)}><Icon name="edit" />{t().common.edit}</Do>
       {#if vm.state === 'running' && vm.node}<Do scope="operator" onclick={() => (move = true)}><Icon name="move" />{t().links.move}</Do>{/if}
       {#if !runs}<Do onclick={() => (forget = true)}><Icon name="trash" />{t().vms.forget}</Do>{/if}
     </div>
-    <Verdict subject={{ vm: vm.id }} of={vm.restriction} blocks={[...(vm.holds ?? []), ...(vm.pending ?? [])]} otherReasons={vm.other_reasons} />
+    <Verdict subject={{ vm: vm.id }} blocks={[...(vm.holds ?? []), ...(vm.pending ?? [])]} otherReasons={vm.other_reasons} />
     {#if error}<Problem {error} />{/if}
     {#if vm.restriction.not_in_force}<NotCutOff vms={[{ vm: vm.id, name: vm.name, node: vm.node, why: vm.restriction.not_in_force, ...(vm.restriction.not_lifted ? {} : code) }]} kind={vm.restriction.level === 'full' ? 'drop' : 'ports'} />{/if}
     {#if vm.restriction.not_lifted}<StillBlocked vms={[{ vm: vm.id, name: vm.name, node: vm.node, why: vm.restriction.not_lifted, ...code }]} />{/if}
+    {#if notClosed}<p class="notice warn"><Icon name="warn" /><bdi>{t().allVMs.notInForce(visible(notClosed, 200))}</bdi></p>{/if}
     {#if vm.state === 'gone'}<p class="notice warn" data-vm-gone><Icon name="warn" /><span>{t().vms.goneMore} {#if vm.gone_at}<Time at={vm.gone_at} relative />{/if}</span></p>{/if}
     {#if vm.nics.some((n) => !n.enforceable)}<p class="notice bad"><Icon name="warn" /><span>{t().vms.unenforceable(vm.nics.filter((n) => !n.enforceable).map((n) => n.tap || n.mac).join(', '))}</span></p>{/if}
     {#if vm.state === 'lost'}<p class="notice warn"><Icon name="warn" /><span>{t().vms.lostMore}</span></p>{/if}
@@ -153,7 +157,7 @@
       </section>{/if}
     </div>
     {#if vm.migration}<Migration of={vm.migration} />{/if}
-    {#if vm.details?.allvms}<Later load={later.allVMs} vm={vm.id} blocks={vm.details.allvms.blocks} onchange={() => live.soon()} />{/if}
+    {#if exceptions.length}<Later load={later.exceptions} only={(e: Exception) => exceptions.includes(e.id)} />{/if}
     <Later load={later.allowances} of={{ vm: vm.id }} quotas={vm.details?.quota?.quotas ?? []} onchange={() => live.soon()} />
     {#if fleet.sees('viewer')}<TrafficPanel vm={vm.id} holds={vm.holds ?? []} />{/if}
     <details bind:open={technical}>

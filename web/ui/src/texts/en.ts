@@ -1,7 +1,8 @@
 // All texts of the page in English. Every other language has the same shape, which the compiler checks.
-import type { Block, Problem } from '../lib/types';
+import type { Block, Direction, Problem } from '../lib/types';
 
 const plural = (n: number, one: string, many: string) => (n === 1 ? one : many);
+const traffic = { both: 'traffic', in: 'incoming traffic', out: 'outgoing traffic' };
 
 export const en = {
   common: {
@@ -12,8 +13,8 @@ export const en = {
   },
   nav: {
     label: 'Pages', skip: 'Skip to the content', more: 'More', keys: 'Keys: ?',
-    overview: 'Needs you', accounts: 'Accounts', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Messages', blacklist: 'Blocks', nodes: 'Nodes', audit: 'Audit', access: 'Access', settings: 'Settings', explain: 'Test a packet', missing: 'Not found',
-    short: { overview: 'Needs you', accounts: 'Accounts', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Messages', blacklist: 'Blocks', nodes: 'Nodes', audit: 'Audit', access: 'Access', settings: 'Settings' },
+    overview: 'Needs you', accounts: 'Accounts', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Messages', blacklist: 'Blocks', allVMs: 'Closed for all', nodes: 'Nodes', audit: 'Audit', access: 'Access', settings: 'Settings', explain: 'Test a packet', missing: 'Not found',
+    short: { overview: 'Needs you', accounts: 'Accounts', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Messages', blacklist: 'Blocks', allVMs: 'Closed for all', nodes: 'Nodes', audit: 'Audit', access: 'Access', settings: 'Settings' },
   },
   missing: { title: 'There is no such page', go: 'Go to the first page' },
   notAllowed: { title: (scope: string) => `Your role is ${scope}`, scrape: 'A monitoring system reads /metrics with a token of its own: an admin makes it with palisade token create NAME --scope metrics.' },
@@ -97,9 +98,16 @@ export const en = {
   },
   allVMs: {
     name: 'All VMs', title: 'Closed for all VMs',
-    asForAll: (what: string) => `${what}, as for all`, exempt: (what: string) => `This VM is exempt from: ${what}`,
-    open: 'Make an exception', openMore: (what: string) => `This VM is exempt from “${what}” until the exception ends, or the VM is sold.`,
-    howLong: 'For', durations: { '': 'As long as its owner has it', '1d': '1 day', '30d': '30 days', '1y': '1 year' },
+    empty: 'Nothing is closed for all VMs', emptyMore: 'Many hosters close outgoing mail, and open it for customers who ask.',
+    close: 'Close a port for all', closeNow: 'Close it now', closeAsk: 'The ports are closed at once for every VM, and for every VM that comes later.',
+    notInForce: (why: string) => `What is closed for all VMs may be open for this one: ${why}`,
+    exceptions: 'Exceptions', exempt: (what: string) => ` is exempt from “${what}”.`, until: (at: string) => `The exception lasts until ${at}.`,
+    open: 'Make an exception', endRemote: 'The block applies to traffic with this network again.',
+    openMore: {
+      vm: (what: string) => `The VM is exempt from “${what}” until the exception ends, or the VM is sold.`,
+      account: (what: string) => `All VMs of the account are exempt from “${what}” until the exception ends.`,
+    },
+    howLong: 'For', durations: { '': 'No limit', '1d': '1 day', '30d': '30 days', '1y': '1 year' },
     end: 'End the exception', endVM: 'The block applies to this VM again.', endAccount: 'The block applies to all VMs of the account again.',
   },
   quota: {
@@ -196,7 +204,7 @@ export const en = {
     views: 'Views', tabs: { active: 'Active', pending: 'Planned', lifted: 'Unblocked', ended: 'Ended', all: 'All' }, id: 'Block', target: 'Target', targetFilter: 'Name, address, MAC, account, note or id', state: 'State', reason: 'Reason', anyReason: 'Any reason', kind: 'Kind', anyKind: 'Any kind',
     actor: 'By', since: 'Since', until: 'Until', dropped: 'Dropped', created: 'Created', what: 'Block', unconfirmed: 'ends', none: 'No block fits the filters', empty: 'Nothing is blocked', emptyOther: 'There are none',
     emptyMore: 'Press b, or Block above: type a part of a name or address, look at what it touches, and block it. It is in every kernel in milliseconds.',
-    setBy: (who: string) => `by ${who}`, choose: (id: string) => `Choose ${id}`, chooseAll: 'Choose all', chosen: (n: number) => `${n} chosen`, unchoose: 'Clear', liftChosen: (n: number) => `Unblock ${n}`, lift: 'Unblock', cancel: 'Cancel it',
+    choose: (id: string) => `Choose ${id}`, chooseAll: 'Choose all', chosen: (n: number) => `${n} chosen`, unchoose: 'Clear', liftChosen: (n: number) => `Unblock ${n}`, lift: 'Unblock', cancel: 'Cancel it',
     liftTitle: (id: string) => `Unblock ${id}`, liftAsk: (reason: string) => `Only this block ends, of the reason ${reason}. Other blocks stay.`, freed: 'Nothing else blocks it: its packets pass again.', cancelAsk: 'It has not started. It will not.', liftedNow: (id: string) => `Block ${id} has ended.`,
     upstream: 'Router outside', discards: (peer: string, node: string) => `was sent to ${peer} by ${node}`,
     bulkTitle: (n: number) => `Unblock ${n}`, bulkAsk: 'All of these blocks end. Other blocks stay.', bulkDone: (n: number) => `${n} unblocked.`, bulkResult: (ok: number, bad: number) => `${ok} unblocked, ${bad} refused.`,
@@ -384,13 +392,33 @@ export const en = {
   },
   verdict: {
     title: 'Whether it is online',
-    headlines: {
-      online: 'Online. Nothing blocks it.', stopped: 'Nothing blocks it, but nothing runs.', planned: 'Online now, but a block is planned.',
-      restricted: 'Partly blocked.', cut_off: 'Cut off.', uncertain: 'It is not certain whether packets pass.', not_enforced: 'Online: its node only watches.',
+    online: 'It is online.', someOnline: (n: number, of: number) => `${n} of ${of} VMs ${plural(n, 'is', 'are')} online.`,
+    off: { vm: 'The VM is switched off.', account: 'All its VMs are switched off.' }, noVMs: 'The account has no VMs.',
+    cutOff: 'It is cut off from the network.', restricted: (what: string) => `Partly blocked: ${what}.`, isPlanned: 'A block is planned.',
+    onSome: (what: string, n: number, of: number) => `${what} for ${n} of ${of} VMs`,
+    uncertain: 'It is not certain whether packets pass.', not_enforced: 'Its blocks have no effect, because its node only watches.',
+    since: (why: string, at: string) => `It has been blocked ${why} since ${at}.`,
+    byPolicy: (policy: string, incident: string, at: string) => `The policy “${policy}” has blocked it since ${at} because of “${incident}”.`,
+    byQuota: (at: string) => `The traffic quota has been used up since ${at}.`, forAll: 'This is the rule for all VMs.',
+    planned: (why: string, at: string, what: string) => `From ${at}, ${what} ${why}.`,
+    ends: {
+      time: (at: string) => `The block stays until ${at}.`, period: (at: string) => `The block stays until ${at}, or until traffic is added.`,
+      incident: () => 'The block stays as long as the incident is open.', person: () => 'The block stays until somebody ends it.',
     },
-    since: (what: string, at: string, reason: string) => `${what} since ${at} for ${reason}`,
-    planned: (what: string, at: string, reason: string) => `planned from ${at}: ${what} for ${reason}`,
-    until: (text: string, at: string) => `${text}, until ${at}`,
+    setBy: (who: string) => `It was set by ${who}.`,
+    antiSpoofing: (n: number, of: number) => `Anti-spoofing is switched on${n < of ? ` for ${n} of ${of} VMs` : ''}.`,
+  },
+  clauses: {
+    closed: { both: 'all traffic is blocked', in: 'incoming traffic is blocked', out: 'outgoing traffic is blocked' },
+    mail: { both: 'mail is closed', in: 'incoming mail is closed', out: 'outgoing mail is closed' },
+    ports: (ports: string, way: Direction) => `${traffic[way]} to ${ports} is blocked`,
+    limit: (rate: string, way: Direction) => `${traffic[way]} is slowed to ${rate}`,
+    gate: 'new connections are limited', redirect: 'visitors see the “suspended” page', on: (what: string, where: string) => `${what} on ${where}`,
+    reasons: {
+      quota: 'for using up the quota', unpaid: 'for an unpaid bill', abuse: 'for abuse', attack: 'because of an attack',
+      maintenance: 'for maintenance', legal: 'for legal reasons', manual: 'by hand',
+    } as Record<string, string>,
+    otherReason: (reason: string) => `for the reason “${reason}”`,
   },
   successors: {
     asks: (gone: string, same: string) => `may be a reinstallation of ${gone}: both have the same ${same}.`,

@@ -9,6 +9,8 @@ function plural(n: number, one: string, few: string, many: string): string {
   return d >= 2 && d <= 4 && (h < 12 || h > 14) ? few : many;
 }
 
+const traffic = { both: 'трафик', in: 'входящий трафик', out: 'исходящий трафик' };
+
 export const ru: Texts = {
   common: {
     csv: 'Сохранить CSV', notLoaded: 'Эту часть страницы не удалось загрузить.',
@@ -18,8 +20,8 @@ export const ru: Texts = {
   },
   nav: {
     label: 'Страницы', skip: 'К содержанию', more: 'Ещё', keys: 'Клавиши: ?',
-    overview: 'Главное', accounts: 'Клиенты', vms: 'Машины', traffic: 'Трафик', incidents: 'Инциденты', policies: 'Политики', messages: 'Сообщения', blacklist: 'Блокировки', nodes: 'Узлы', audit: 'Журнал', access: 'Доступ', settings: 'Настройки', explain: 'Проверка пакета', missing: 'Не найдено',
-    short: { overview: 'Главное', accounts: 'Клиенты', vms: 'ВМ', traffic: 'Трафик', incidents: 'Инциденты', policies: 'Политики', messages: 'Сообщения', blacklist: 'Блокировки', nodes: 'Узлы', audit: 'Журнал', access: 'Доступ', settings: 'Настройки' },
+    overview: 'Главное', accounts: 'Клиенты', vms: 'Машины', traffic: 'Трафик', incidents: 'Инциденты', policies: 'Политики', messages: 'Сообщения', blacklist: 'Блокировки', allVMs: 'Закрыто для всех', nodes: 'Узлы', audit: 'Журнал', access: 'Доступ', settings: 'Настройки', explain: 'Проверка пакета', missing: 'Не найдено',
+    short: { overview: 'Главное', accounts: 'Клиенты', vms: 'ВМ', traffic: 'Трафик', incidents: 'Инциденты', policies: 'Политики', messages: 'Сообщения', blacklist: 'Блокировки', allVMs: 'Закрыто для всех', nodes: 'Узлы', audit: 'Журнал', access: 'Доступ', settings: 'Настройки' },
   },
   missing: { title: 'Такой страницы нет', go: 'К обзору' },
   notAllowed: { title: (scope) => `Ваши права: ${scope}`, scrape: 'Система мониторинга читает /metrics со своим токеном: его создаёт администратор командой palisade token create ИМЯ --scope metrics.' },
@@ -98,9 +100,16 @@ export const ru: Texts = {
   },
   allVMs: {
     name: 'Все машины', title: 'Закрыто для всех машин',
-    asForAll: (what) => `${what}, как у всех`, exempt: (what) => `На эту машину не действует: ${what}`,
-    open: 'Сделать исключение', openMore: (what) => `«${what}» не действует на эту машину, пока исключение не закончится или её не продадут.`,
-    howLong: 'Срок', durations: { '': 'Пока она у этого клиента', '1d': '1 день', '30d': '30 дней', '1y': '1 год' },
+    empty: 'Общих ограничений нет', emptyMore: 'Многие хостеры закрывают исходящую почту и открывают её по просьбе клиента.',
+    close: 'Закрыть порт для всех', closeNow: 'Закрыть сейчас', closeAsk: 'Порты сразу закроются для всех машин, в том числе будущих.',
+    notInForce: (why) => `Закрытое для всех может быть открыто для этой машины: ${why}`,
+    exceptions: 'Исключения', exempt: (what) => `: правило «${what}» не действует.`, until: (at) => `Исключение действует до ${at}.`,
+    open: 'Сделать исключение', endRemote: 'Блокировка снова действует на трафик с этой сетью.',
+    openMore: {
+      vm: (what) => `Правило «${what}» не действует на машину, пока исключение не закончится или её не продадут.`,
+      account: (what) => `Правило «${what}» не действует на машины клиента, пока исключение не закончится.`,
+    },
+    howLong: 'Срок', durations: { '': 'Без срока', '1d': '1 день', '30d': '30 дней', '1y': '1 год' },
     end: 'Отменить исключение', endVM: 'Блокировка снова действует на эту машину.', endAccount: 'Блокировка снова действует на все машины клиента.',
   },
   quota: {
@@ -197,7 +206,7 @@ export const ru: Texts = {
     views: 'Виды', tabs: { active: 'Действуют', pending: 'Запланированы', lifted: 'Сняты', ended: 'Истекли', all: 'Все' }, id: 'Блокировка', target: 'Цель', targetFilter: 'Имя, адрес, MAC, клиент, заметка или id', state: 'Состояние', reason: 'Причина', anyReason: 'Любая причина', kind: 'Тип', anyKind: 'Любой тип',
     actor: 'Кто', since: 'С', until: 'До', dropped: 'Отброшено', created: 'Создана', what: 'Блокировка', unconfirmed: 'конец', none: 'Ни одна блокировка не подходит', empty: 'Ничто не заблокировано', emptyOther: 'Таких нет',
     emptyMore: 'Клавиша b или кнопка вверху: введите часть имени или адреса, посмотрите, что это затронет, и заблокируйте. Через миллисекунды это во всех ядрах.',
-    setBy: (who) => `кто: ${who}`, choose: (id) => `Выбрать ${id}`, chooseAll: 'Выбрать все', chosen: (n) => `Выбрано: ${n}`, unchoose: 'Сбросить', liftChosen: (n) => `Снять ${n}`, lift: 'Снять', cancel: 'Отменить её',
+    choose: (id) => `Выбрать ${id}`, chooseAll: 'Выбрать все', chosen: (n) => `Выбрано: ${n}`, unchoose: 'Сбросить', liftChosen: (n) => `Снять ${n}`, lift: 'Снять', cancel: 'Отменить её',
     liftTitle: (id) => `Снять ${id}`, liftAsk: (reason) => `Снимается только эта блокировка, причина: ${reason}. Другие остаются.`, freed: 'Больше ничто не блокирует: пакеты снова пойдут.', cancelAsk: 'Она ещё не началась. И не начнётся.', liftedNow: (id) => `Блокировка ${id} снята.`,
     upstream: 'Внешний маршрутизатор', discards: (peer: string, node: string) => `отправлен на ${peer} узлом ${node}`,
     bulkTitle: (n) => `Снять ${n} ${plural(n, 'блокировку', 'блокировки', 'блокировок')}`, bulkAsk: 'Все они снимаются. Другие блокировки остаются.', bulkDone: (n) => `Снято: ${n}.`, bulkResult: (ok, bad) => `Снято ${ok}, отклонено ${bad}.`,
@@ -386,13 +395,33 @@ export const ru: Texts = {
   },
   verdict: {
     title: 'В сети или нет',
-    headlines: {
-      online: 'В сети. Блокировок нет.', stopped: 'Блокировок нет, но ничего не запущено.', planned: 'Сейчас в сети, но запланирована блокировка.',
-      restricted: 'Частично заблокировано.', cut_off: 'Отключено от сети.', uncertain: 'Точно не известно, проходят ли пакеты.', not_enforced: 'В сети: узел только наблюдает.',
+    online: 'В сети.', someOnline: (n, of) => `В сети ${n} ${plural(n, 'машина', 'машины', 'машин')} из ${of}.`,
+    off: { vm: 'Машина выключена.', account: 'Все машины клиента выключены.' }, noVMs: 'У клиента нет машин.',
+    cutOff: 'Доступ к сети отключён.', restricted: (what) => `Сеть ограничена: ${what}.`, isPlanned: 'Запланирована блокировка.',
+    onSome: (what, n, of) => `${what} у ${n} ${plural(n, 'машины', 'машин', 'машин')} из ${of}`,
+    uncertain: 'Точно не известно, проходят ли пакеты.', not_enforced: 'Блокировки не действуют: узел только наблюдает.',
+    since: (why, at) => `Блокировка ${why} стоит с ${at}.`,
+    byPolicy: (policy, incident, at) => `Блокировка по политике «${policy}» стоит с ${at} из-за инцидента «${incident}».`,
+    byQuota: (at) => `Квота трафика исчерпана с ${at}.`, forAll: 'Это правило для всех машин.',
+    planned: (why, at, what) => `На ${at} назначена блокировка ${why}: ${what}.`,
+    ends: {
+      time: (at) => `Блокировка остаётся до ${at}.`, period: (at) => `Блокировка остаётся до ${at} или пока не добавят трафик.`,
+      incident: () => 'Блокировка остаётся, пока инцидент открыт.', person: () => 'Блокировка остаётся, пока её не снимут.',
     },
-    since: (what, at, reason) => `${what} с ${at}, причина: ${reason}`,
-    planned: (what, at, reason) => `запланировано с ${at}: ${what}, причина: ${reason}`,
-    until: (text, at) => `${text}, до ${at}`,
+    setBy: (who) => `Автор — ${who}.`,
+    antiSpoofing: (n, of) => `Защита от подмены адресов включена${n < of ? ` у ${n} ${plural(n, 'машины', 'машин', 'машин')} из ${of}` : ''}.`,
+  },
+  clauses: {
+    closed: { both: 'весь трафик закрыт', in: 'входящий трафик закрыт', out: 'исходящий трафик закрыт' },
+    mail: { both: 'почта закрыта', in: 'входящая почта закрыта', out: 'исходящая почта закрыта' },
+    ports: (ports, way) => `${traffic[way]} на ${ports} закрыт`,
+    limit: (rate, way) => `${traffic[way]} замедлен до ${rate}`,
+    gate: 'новые соединения ограничены', redirect: 'посетители видят заглушку', on: (what, where) => `${what} для ${where}`,
+    reasons: {
+      quota: 'за превышение квоты', unpaid: 'за неоплату', abuse: 'за злоупотребление', attack: 'из-за атаки',
+      maintenance: 'на время работ', legal: 'по требованию закона', manual: 'вручную',
+    },
+    otherReason: (reason) => `по причине «${reason}»`,
   },
   successors: {
     asks: (gone, same) => `может быть переустановкой ${gone}; совпадают: ${same}.`,

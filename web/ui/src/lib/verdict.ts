@@ -1,0 +1,38 @@
+// Sentences about what restricts a VM or an account. All are made from the details of GET /v1/restriction.
+import { language, t } from './i18n.svelte';
+import { clauseOf, reasonOf } from './restriction';
+import { visible } from './text';
+import { toTheMinute, withWeekday } from './time';
+import type { Cause, RestrictionDetails } from './types';
+
+/** Says whether the VMs run and what stops their packets now. */
+export function headlineOf(d: RestrictionDetails, subject: 'vm' | 'account'): string {
+  const x = t().verdict;
+  if (d.state === 'uncertain' || d.state === 'not_enforced') return x[d.state];
+  const off = d.vms > 0 && !d.running ? x.off[subject] : '';
+  const clauses = new Set(d.active.map((c) => (c.vms < d.vms ? x.onSome(clauseOf(c.effect), c.vms, d.vms) : clauseOf(c.effect))));
+  const sentences = {
+    online: [d.running < d.vms ? x.someOnline(d.running, d.vms) : x.online],
+    stopped: [off || x.noVMs],
+    cut_off: [x.cutOff, off],
+    restricted: [x.restricted([...clauses].join('; ')), off],
+  }[d.state];
+  return [...sentences, d.planned.length ? x.isPlanned : ''].filter(Boolean).join(' ');
+}
+
+/** Says why a block applies, and since when. */
+export function causeText(c: Cause, planned: boolean): string {
+  const x = t().verdict;
+  if (planned) return x.planned(reasonOf(c.reason), withWeekday(c.since, language.lang), clauseOf(c.effect));
+  const since = toTheMinute(c.since, language.lang);
+  if (c.source === 'all_vms') return x.forAll;
+  if (c.source === 'quota') return x.byQuota(since);
+  const incident = t().incidents.kinds[c.incident_kind ?? ''];
+  return c.policy && incident ? x.byPolicy(visible(c.policy, 40), incident, since) : x.since(reasonOf(c.reason), since);
+}
+
+/** Says what ends a block. */
+export function endText(c: Cause): string {
+  if (c.source === 'all_vms' && c.ends === 'person') return '';
+  return t().verdict.ends[c.ends](c.ends_at ? toTheMinute(c.ends_at, language.lang) : '');
+}

@@ -1,0 +1,67 @@
+<script lang="ts">
+  // What is closed for all VMs, and all exceptions.
+  import Ask from '../components/Ask.svelte';
+  import BlockState from '../components/BlockState.svelte';
+  import Do from '../components/Do.svelte';
+  import Empty from '../components/Empty.svelte';
+  import Exceptions from '../components/Exceptions.svelte';
+  import Exempt from '../components/Exempt.svelte';
+  import Lift from '../components/Lift.svelte';
+  import Loading from '../components/Loading.svelte';
+  import Problem from '../components/Problem.svelte';
+  import { send } from '../lib/api';
+  import { t } from '../lib/i18n.svelte';
+  import { Live } from '../lib/live.svelte';
+  import { effectOf } from '../lib/restriction';
+  import { href } from '../lib/router.svelte';
+  import { fleet, readAllPages } from '../lib/state.svelte';
+  import { does } from '../lib/text';
+  import type { Block } from '../lib/types';
+  const texts = $derived(t().allVMs);
+  // A block on all VMs can only be of these two kinds.
+  const read = (state: string) => ['ports', 'limit'].map((kind) => readAllPages<Block>('/v1/blocks', { state, kind }));
+  const live = new Live(async () => (await Promise.all(['active', 'pending'].flatMap(read))).flat().filter((b) => b.target.all_vms), {
+    since: () => fleet.rev.blocks, gapMs: 2_000,
+  });
+  let closing = $state(false);
+  let ports = $state('tcp/25');
+  let direction = $state('out');
+  let note = $state('');
+  function close(key: string) {
+    const body = { target: { all_vms: true }, kind: 'ports', ports: ports.split(/[\s,]+/).filter(Boolean), direction, reason: 'manual', note };
+    return send('POST', '/v1/blocks', body, { key });
+  }
+</script>
+
+<div class="page">
+  <div class="title"><h1>{texts.title}</h1><Do scope="admin" onclick={() => (closing = true)}>{texts.close}</Do></div>
+  {#if live.error}<Problem error={live.error} again={() => live.soon()} />{:else if !live.value}<Loading />{/if}
+  {#if live.value}
+    <section class="panel" data-all-vms={live.value.length}>
+      {#each live.value as b (b.id + b.state)}
+        <div class="row body">
+          <p class="grow"><a class="mono" href={href('blacklist', b.id)}><strong>{does(b)}</strong></a> {effectOf(b)} <BlockState block={b} /></p>
+          <Exempt block={b.id} effect={b} />
+          {#if fleet.sees('admin')}<Lift id={b.id} reason={b.reason} state={b.state} />{/if}
+        </div>
+      {:else}<Empty icon="shield" title={texts.empty}>{texts.emptyMore}</Empty>{/each}
+    </section>
+  {/if}
+  <Exceptions />
+</div>
+{#if closing}
+  <Ask title={texts.close} word={texts.closeNow} danger run={close} onclose={() => (closing = false)}>
+    <p>{texts.closeAsk}</p>
+    <div class="field"><label for="c-ports">{t().block.ports}</label><input id="c-ports" type="text" required spellcheck="false" bind:value={ports} /></div>
+    <div class="field">
+      <label for="c-way">{t().block.direction}</label>
+      <select id="c-way" bind:value={direction}>{#each Object.entries(t().directions) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
+    </div>
+    <div class="field"><label for="c-note">{t().block.note}</label><input id="c-note" type="text" maxlength="1024" bind:value={note} /></div>
+  </Ask>
+{/if}
+
+<style>
+  .grow { flex-basis: 220px; }
+  a { text-decoration: underline; }
+</style>
