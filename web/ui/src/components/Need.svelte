@@ -6,8 +6,8 @@
   let { icon, look = 'warn', kind, children, buttons }: { icon: IconName; look?: string; kind: string; children: Snippet; buttons: Snippet } = $props();
 </script>
 
-<div class="notice {look}" data-need={kind}>
-  <Icon name={icon} />
+<div class="notice" data-need={kind}>
+  <span class={look}><Icon name={icon} /></span>
   <div class="grow row">
     <div class="grow text">{@render children()}</div>
     {@render buttons()}
@@ -15,6 +15,6 @@
 </div>
 
 <style>
-  .notice { align-items: center; }
+  .notice { align-items: baseline; padding-block: 7px; }
   .text { flex-basis: 260px; }
 </style>

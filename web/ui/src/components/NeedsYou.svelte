@@ -3,87 +3,77 @@
   import { alarm } from '../lib/alarm.svelte';
   import { get } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
-  import { answerTo, checkText, kindName, quotas, whom } from '../lib/incidents';
+  import { quotas } from '../lib/incidents';
   import { Live } from '../lib/live.svelte';
-  import { href } from '../lib/router.svelte';
+  import { linesOf, markOf, type Line } from '../lib/needs';
   import { fleet } from '../lib/state.svelte';
-  import { visible } from '../lib/text';
   import { toTheMinute } from '../lib/time';
-  import type { ListedAnswer, Successors } from '../lib/types';
-  import { ui } from '../lib/ui.svelte';
-  import Do from './Do.svelte';
+  import type { FixedList, ListedAnswer, SeenList, Successors } from '../lib/types';
   import Icon from './Icon.svelte';
-  import Name from './Name.svelte';
-  import Need from './Need.svelte';
+  import NeedLine from './NeedLine.svelte';
   import Proposals from './policy/Proposals.svelte';
   import Problem from './Problem.svelte';
   import Successor from './Successor.svelte';
-  import Time from './Time.svelte';
   import UpgradeNote from './UpgradeNote.svelte';
-  import Wrong from './Wrong.svelte';
-  const maxLines = 6;
+  let maxLines = $state(8);
   const questions = new Live(async (signal) => {
-    const [successors, answers] = await Promise.all([
+    const [successors, answers, claims, marks] = await Promise.all([
       get<Successors>('/v1/successors', undefined, { signal }),
       get<{ items: ListedAnswer[] }>('/v1/answers', { state: 'proposed' }, { signal }),
+      get<FixedList>('/v1/fixed', undefined, { signal }),
+      get<SeenList>('/v1/seen', undefined, { signal }),
     ]);
-    return { successors: successors.items.filter((s) => s.state === 'asked'), proposed: new Set(answers.items.map((a) => a.incident)) };
-  }, { since: () => fleet.rev.objects });
+    return {
+      claims: claims.items, marks: marks.items,
+      successors: successors.items.filter((s) => s.state === 'asked'), proposed: new Set(answers.items.map((a) => a.incident)),
+    };
+  }, { since: () => fleet.rev.objects + fleet.rev.blocks, gapMs: 2_000, everyMs: 60_000 });
   const successors = $derived(questions.value?.successors ?? []);
-  const incidents = $derived(alarm.open.filter((i) => !questions.value?.proposed.has(i.id)).toSorted((a, b) => +a.blocked - +b.blocked));
+  const incidents = $derived(alarm.open.filter((i) => !questions.value?.proposed.has(i.id)));
   // A reinstalled VM has a line of its own.
   const problems = $derived((fleet.status?.problems ?? []).filter((p) => p.code !== 'vm_successor' || !successors.length));
-  const unconfirmed = $derived(fleet.due.filter((d) => d.what === 'unconfirmed').slice(0, maxLines));
-  const waiting = $derived(problems.length + alarm.open.length + successors.length + unconfirmed.length + (questions.value?.proposed.size ?? 0));
+  const lines = $derived(linesOf({ problems, incidents, claims: questions.value?.claims ?? [], due: fleet.due }));
+  const marks = $derived(questions.value?.marks ?? []);
+  const unseen = $derived(lines.filter((l) => !markOf(l, marks)));
+  const seen = $derived(lines.filter((l) => markOf(l, marks)));
+  const calm = $derived(!lines.length && !alarm.open.length);
+  const waiting = $derived(successors.length + unseen.length + (questions.value?.proposed.size ?? 0));
   const current = $derived(fleet.link !== 'lost' && !!fleet.status?.quorum && !!questions.value && alarm.loaded);
   const lastEnd = $derived([...alarm.recent.values()].flatMap((i) => (i.ended && !quotas.includes(i.kind) ? [i.ended] : [])).sort().at(-1));
 </script>
 
+{#snippet list(some: Line[])}
+  <!-- A node can have two problems with the same code. -->
+  {#each some.slice(0, maxLines) as line, i (line.kind === 'problem' ? i : line.key)}
+    <NeedLine {line} mark={markOf(line, marks)} onchange={() => questions.soon()} />
+  {/each}
+  {#if some.length > maxLines}<button type="button" class="btn quiet" onclick={() => (maxLines += 50)}>{t().needs.more(some.length - maxLines)}</button>{/if}
+{/snippet}
+
 <section class="stack" aria-label={t().nav.overview} data-needs={waiting}>
   {#if questions.error && fleet.link !== 'lost'}<Problem error={questions.error} again={() => questions.soon()} />{/if}
   {#if current && !waiting && !fleet.status?.upgrade}
-    <p class="notice ok quiet">
-      <Icon name="check" />
-      <span class="grow"><strong>{t().needs.quiet}</strong> {lastEnd ? t().needs.lastIncident(toTheMinute(lastEnd, language.lang)) : ''}</span>
+    <p class="notice quiet">
+      <span class="ok"><Icon name="check" /></span>
+      <span class="grow"><strong>{calm ? t().needs.quiet : t().needs.nothingNew}</strong> {calm && lastEnd ? t().needs.lastIncident(toTheMinute(lastEnd, language.lang)) : ''}</span>
       <a href="/timeline">{t().needs.past}</a>
     </p>
   {/if}
+  {#if questions.value || questions.error}{@render list(unseen)}{/if}
   <Proposals />
-  {#each incidents.slice(0, maxLines) as i (i.id)}
-    <Need icon="siren" look={i.blocked ? '' : 'bad'} kind="incident">
-      <a href={href('incidents', i.id)}><strong>{kindName(i.kind)}: <Name text={whom(i).name} max={40} /></strong></a>
-      <Time at={i.began} relative />{#if i.case}{' '}· <bdi>{checkText(i)}</bdi>{/if}{#if i.blocked}{' '}· {t().needs.stopped}{/if}
-      {#snippet buttons()}
-        {#if !i.blocked && !i.network && !i.case}
-          <Do look="main" label={`${t().block.open} ${visible(whom(i).name, 40)}: ${kindName(i.kind)}`} onclick={() => ui.openBlock(whom(i).target, whom(i).name, answerTo(i))}>
-            <Icon name="ban" />{t().needs.stop}
-          </Do>
-        {:else}<a class="btn" href={href('incidents', i.id)}>{t().needs.look}</a>{/if}
-      {/snippet}
-    </Need>
-  {/each}
-  {#if incidents.length > maxLines}<a href="/incidents?state=open">{t().needs.more(incidents.length - maxLines)}</a>{/if}
-  {#each unconfirmed as d (d.block.id)}
-    <Need icon="clock" kind="unconfirmed">
-      <strong>{t().block.doneTitle(d.block.id)}</strong> {t().due.unconfirmed}: <Time at={d.at} relative />
-      {#snippet buttons()}<a class="btn" href={href('blacklist', d.block.id)}>{t().needs.look}</a>{/snippet}
-    </Need>
-  {/each}
-  {#each problems.slice(0, maxLines) as p, i (p.node + p.code + i)}
-    <Need icon="warn" look={p.severity === 'critical' ? 'bad' : 'warn'} kind="problem">
-      <strong><Name text={p.node} /></strong> <Wrong {p} /> <code class="muted small">{p.code}</code>
-      {#snippet buttons()}<a class="btn" href={['reports_waiting', 'report_urgent'].includes(p.code) && fleet.sees('operator') ? '/reports?result=waiting' : href('nodes', p.node)}>{t().needs.look}</a>{/snippet}
-    </Need>
-  {/each}
-  {#if problems.length > maxLines}<a href="/nodes">{t().needs.more(problems.length - maxLines)}</a>{/if}
   {#each successors.slice(0, maxLines) as s (s.gone)}<Successor of={s} ondone={() => questions.soon()} />{/each}
   {#if successors.length > maxLines}<p class="muted">{t().needs.more(successors.length - maxLines)}</p>{/if}
   <UpgradeNote />
+  {#if seen.length}
+    <details data-seen={seen.length}><summary class="muted">{t().needs.seen(seen.length)}</summary><div class="stack">{@render list(seen)}</div></details>
+  {/if}
 </section>
 
 <style>
   .stack { gap: 8px; }
   .quiet { font-size: 1.08rem; flex-wrap: wrap; }
   .quiet a { font-size: 1rem; }
-  .stack :global(.notice a:not(.btn)) { color: inherit; text-decoration: underline; }
+  .stack :global(.notice a:not(.btn)) { color: inherit; text-decoration: underline; text-decoration-color: var(--line-strong); text-underline-offset: 3px; }
+  summary { cursor: pointer; }
+  details > .stack { margin-top: 8px; }
 </style>

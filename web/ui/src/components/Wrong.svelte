@@ -3,8 +3,8 @@
   import { t } from '../lib/i18n.svelte';
   import type { Status } from '../lib/types';
   import Said from './Said.svelte';
-  const { p }: { p: Pick<Status['problems'][number], 'code' | 'text'> } = $props();
+  const { p, shorten = (text) => text }: { shorten?: (text: string) => string; p: Pick<Status['problems'][number], 'code' | 'text'> } = $props();
   const own = $derived(t().errors.own?.problems[p.code]);
 </script>
 
-{#if own}{own} <span class="small muted" lang="en"><Said text={p.text} /></span>{:else}<Said text={p.text} />{/if}
+{#if own}{shorten(own)} <span class="small muted" lang="en"><Said text={shorten(p.text)} /></span>{:else}<Said text={shorten(p.text)} />{/if}

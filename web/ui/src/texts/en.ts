@@ -387,7 +387,14 @@ export const en = {
   },
   needs: {
     quiet: 'All quiet.', lastIncident: (at: string) => `No incident since ${at}.`, past: 'What happened', more: (n: number) => `and ${n} more`,
-    stop: 'Stop it', stopped: 'a block stops it', look: 'Look at it',
+    stop: 'Stop it', look: 'Look at it', nothingNew: 'Nothing new needs you.',
+    mark: 'Seen', unmark: 'Show again', seen: (n: number) => `${n} marked as seen`,
+    seenBy: (who: string) => `${who} has seen this. It comes back after a day, or if it gets worse.`,
+    reports: (n: number) => `${n} abuse ${plural(n, 'report waits', 'reports wait')} for a decision.`,
+    urgentReports: (n: number) => `${n} ${plural(n, 'notice of child abuse waits', 'notices of child abuse wait')} for an admin.`,
+    fixed: (account: string, vm: string) => `The customer ${account} says that ${vm || 'the problem'} is fixed.`,
+    liftAsk: 'The blocks for this abuse end now. Other blocks stay.',
+    unconfirmed: (name: string, at: string) => `The block of ${name} only lasts until ${at}, unless somebody confirms it.`,
     traffic: 'Traffic of the fleet', busiest: 'The busiest VMs', in: 'Incoming', out: 'Outgoing',
   },
   verdict: {

@@ -1,0 +1,67 @@
+<script lang="ts">
+  // A line of "Needs you": one sentence, the button that answers it, and the one that marks it as seen.
+  import { path, send } from '../lib/api';
+  import { language, t } from '../lib/i18n.svelte';
+  import { answerTo, checkText, kindName, whom } from '../lib/incidents';
+  import { withoutCommands, type Line } from '../lib/needs';
+  import { href } from '../lib/router.svelte';
+  import { sentence } from '../lib/said';
+  import { fleet } from '../lib/state.svelte';
+  import { nameOf, visible } from '../lib/text';
+  import { toTheMinute } from '../lib/time';
+  import type { SeenMark } from '../lib/types';
+  import { ui } from '../lib/ui.svelte';
+  import { who } from '../lib/who';
+  import Ask from './Ask.svelte';
+  import Do from './Do.svelte';
+  import Name from './Name.svelte';
+  import Need from './Need.svelte';
+  import Time from './Time.svelte';
+  import Wrong from './Wrong.svelte';
+  let { line, mark, onchange }: { line: Line; mark?: SeenMark | undefined; onchange: () => void } = $props();
+  const texts = $derived(t().needs);
+  const icons = { reports: 'chat', fixed: 'user', incident: 'siren', unconfirmed: 'clock', problem: 'warn' } as const;
+  const claimed = $derived(line.kind === 'fixed' ? visible(line.claim.name || line.claim.vm || '', 40) : '');
+  let lifting = $state.raw<string[] | null>(null);
+  function toggle() {
+    const { key, level } = line;
+    const request = mark ? send('DELETE', '/v1/seen', undefined, { query: { key } }) : send('POST', '/v1/seen', { key, level });
+    void request.then(onchange, (e) => ui.fail(e));
+  }
+  const lift = (key: string) => Promise.all((lifting ?? []).map((id) => send('DELETE', path('blocks', id), undefined, { key: key + id }))).then(onchange);
+</script>
+
+<Need icon={icons[line.kind]} look={mark ? 'muted' : line.urgent ? 'bad' : 'warn'} kind={line.kind}>
+  {#if line.kind === 'reports'}<strong>{(line.urgent ? texts.urgentReports : texts.reports)(line.count)}</strong>
+  {:else if line.kind === 'fixed'}
+    {@const c = line.claim}
+    <a href={c.incident ? href('incidents', c.incident) : href('accounts', c.account)}><strong><bdi>{texts.fixed(visible(c.account, 40), claimed)}</bdi></strong></a>
+    <span class="small muted"><Time at={c.at} relative /></span>
+  {:else if line.kind === 'incident'}
+    {@const i = line.incident}
+    <a href={href('incidents', i.id)}><strong>{kindName(i.kind)}: <Name text={whom(i).name} max={40} /></strong></a>
+    <span class="small muted"><Time at={i.began} relative /></span>
+    {#if i.case}<p class="small muted"><bdi>{sentence(checkText(i))}</bdi></p>{/if}
+  {:else if line.kind === 'unconfirmed'}
+    <strong><bdi>{texts.unconfirmed(visible(nameOf(line.due.block), 40), toTheMinute(line.due.at, language.lang))}</bdi></strong>
+  {:else}<strong><Name text={line.problem.node} />:</strong> <Wrong p={line.problem} shorten={withoutCommands} />{/if}
+  {#if mark}<p class="small muted">{texts.seenBy(who(mark.by))}</p>{/if}
+  {#snippet buttons()}
+    {#if line.kind === 'reports'}{#if fleet.sees('operator')}<a class="btn" href="/reports?result=waiting">{texts.look}</a>{/if}
+    {:else if line.kind === 'fixed'}
+      {@const c = line.claim}
+      <Do label={`${t().blocks.lift} ${claimed || visible(c.account, 40)}`} onclick={() => (lifting = c.blocks)}>{t().blocks.lift}</Do>
+    {:else if line.kind === 'incident'}
+      {@const i = line.incident}
+      {#if i.network || i.case}<a class="btn" href={href('incidents', i.id)}>{texts.look}</a>
+      {:else}
+        <Do label={`${t().block.open} ${visible(whom(i).name, 40)}: ${kindName(i.kind)}`} onclick={() => ui.openBlock(whom(i).target, whom(i).name, answerTo(i))}>{texts.stop}</Do>
+      {/if}
+    {:else}<a class="btn" href={line.kind === 'problem' ? href('nodes', line.problem.node) : href('blacklist', line.due.block.id)}>{texts.look}</a>{/if}
+    <!-- An urgent report waits for an admin, so nobody can hide it. -->
+    {#if line.kind !== 'reports' || !line.urgent}<Do look="quiet" onclick={toggle}>{mark ? texts.unmark : texts.mark}</Do>{/if}
+  {/snippet}
+</Need>
+{#if lifting}
+  <Ask title={`${t().blocks.lift} ${claimed}`} word={t().blocks.lift} scope="operator" run={lift} onclose={() => (lifting = null)}><p>{texts.liftAsk}</p></Ask>
+{/if}

@@ -1,0 +1,53 @@
+// Decides what needs a person, and in which order.
+import type { Due, FixedClaim, Listed, SeenMark, Status } from './types';
+
+type Problem = Status['problems'][number];
+
+/** A line of "Needs you". Its key is the same in every browser, and its level grows when it gets worse. */
+export type Line = { key: string; level: number; urgent: boolean } & (
+  | { kind: 'reports'; count: number }
+  | { kind: 'fixed'; claim: FixedClaim }
+  | { kind: 'incident'; incident: Listed }
+  | { kind: 'unconfirmed'; due: Due }
+  | { kind: 'problem'; problem: Problem }
+);
+
+const reportCodes = ['report_urgent', 'reports_waiting'];
+
+/** Returns one line for the reports that wait on all nodes. The text of each node's problem has their number. */
+function reportLines(problems: Problem[], code: string): Line[] {
+  const count = problems.filter((p) => p.code === code).reduce((sum, p) => sum + Number(/: (\d+)/.exec(p.text)?.[1] ?? 1), 0);
+  return count ? [{ kind: 'reports', key: code, level: count, urgent: code === 'report_urgent', count }] : [];
+}
+
+/** An incident gets worse each time its peak passes a power of two, and a case also with each new report. */
+function levelOf(i: Listed): number {
+  return Math.floor(Math.log2(1 + Math.max(0, i.peak))) + (i.case ? seconds(i.case.last_report) : 0);
+}
+
+const seconds = (time: string) => Math.floor(Date.parse(time) / 1000);
+
+/** Returns the lines, the urgent ones first. An incident that a block stops needs nobody. */
+export function linesOf(from: { problems: Problem[]; incidents: Listed[]; claims: FixedClaim[]; due: Due[] }): Line[] {
+  const incidents = from.incidents.filter((i) => !i.blocked && !from.claims.some((c) => c.incident === i.id));
+  const problems = from.problems.filter((p) => !reportCodes.includes(p.code));
+  const unconfirmed = from.due.filter((d) => d.what === 'unconfirmed');
+  return [
+    ...reportCodes.flatMap((code) => reportLines(from.problems, code)),
+    ...incidents.map((i): Line => ({ kind: 'incident', key: `incident:${i.id}`, level: levelOf(i), urgent: !i.case, incident: i })),
+    ...from.claims.map((claim): Line => ({ kind: 'fixed', key: `fixed:${claim.id}`, level: seconds(claim.at), urgent: false, claim })),
+    ...unconfirmed.map((due): Line => ({ kind: 'unconfirmed', key: `unconfirmed:${due.block.id}`, level: 0, urgent: false, due })),
+    ...problems.map((problem): Line => {
+      const urgent = problem.severity === 'critical';
+      return { kind: 'problem', key: `problem:${problem.node}:${problem.code}`, level: +urgent, urgent, problem };
+    }),
+  ].sort((a, b) => +b.urgent - +a.urgent);
+}
+
+/** Returns the mark that hides a line, unless the line has got worse since. */
+export const markOf = (line: Line, marks: SeenMark[]) => marks.find((m) => m.key === line.key && line.level <= m.level);
+
+/** Removes the sentences of a problem's advice that name a command. The node's page has the whole text. */
+export function withoutCommands(text: string): string {
+  return text.split(/(?<=\.) (?=[A-ZА-Я])/).filter((s, i) => i === 0 || !/\b(palisade|systemctl|journalctl|nft|sysctl) /.test(s)).join(' ');
+}
