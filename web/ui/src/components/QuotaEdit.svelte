@@ -4,11 +4,13 @@
   import { path, send } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
   import { fleet } from '../lib/state.svelte';
-  import type { QuotaTerms } from '../lib/types';
+  import type { QuotaTerms, TrafficQuota } from '../lib/types';
   import Ask from './Ask.svelte';
-  let { id, terms, ondone, onclose }: { id: string; terms?: QuotaTerms | undefined; ondone: () => void; onclose: () => void } = $props();
+  let { id, quota, ondone, onclose }: { id: string; quota?: TrafficQuota | undefined; ondone: () => void; onclose: () => void } = $props();
   const texts = $derived(t().quota);
-  const before = untrack(() => terms);
+  // The quota as it was when the form was opened: a change that somebody has made since must not be overwritten.
+  const original = untrack(() => quota);
+  const before = original?.terms;
   let gigabytes = $state((before?.bytes ?? 1e12) / 1e9);
   let counts = $state(before?.counts ?? 'both');
   let day = $state(before?.day ?? 1);
@@ -18,7 +20,7 @@
   async function save(key: string) {
     const body: QuotaTerms = { bytes: Math.round(gigabytes * 1e9), counts, day, zone: zone.trim(), then };
     if (then === 'limit') body.bits_per_second = Math.round(megabits * 1e6);
-    await send('PUT', path('quotas', id), body, { key });
+    await send('PUT', path('quotas', id), body, { key, revision: original?.revision ?? 0, create: !original });
     ondone();
   }
 </script>

@@ -16,13 +16,14 @@
   const used = $derived(t().quota.used(bytes(period.used), bytes(period.allowed), period.incomplete.length > 0));
   let act = $state<'' | 'add' | 'edit' | 'reset' | 'remove'>('');
   const close = () => (act = '');
+  let revision = 0; // of the quota when the user asked to remove it
   let gigabytes = $state(100);
   async function add(key: string) {
     await send('POST', path('quotas', quota.id, 'additions'), { bytes: Math.round(gigabytes * 1e9) }, { key });
     onchange();
   }
   const reset = (key: string) => send('POST', path('quotas', quota.id, 'reset'), undefined, { key }).then(onchange);
-  const remove = (key: string) => send('DELETE', path('quotas', quota.id), undefined, { key }).then(onchange);
+  const remove = (key: string) => send('DELETE', path('quotas', quota.id), undefined, { key, revision }).then(onchange);
 </script>
 
 <section class="panel" data-quota={quota.id}>
@@ -47,11 +48,11 @@
     <div class="row">
       <Do look="small" scope={fleet.blockScope} onclick={() => (act = 'edit')}>{t().quota.change}</Do>
       <Do look="small" scope={fleet.blockScope} onclick={() => (act = 'reset')}>{t().quota.reset}</Do>
-      <Do look="small" scope={fleet.blockScope} onclick={() => (act = 'remove')}>{t().quota.remove}</Do>
+      <Do look="small" scope={fleet.blockScope} onclick={() => { revision = quota.revision ?? 0; act = 'remove'; }}>{t().quota.remove}</Do>
     </div>
   </div>
 </section>
-{#if act === 'edit'}<QuotaEdit id={quota.id} terms={quota.terms} ondone={onchange} onclose={close} />
+{#if act === 'edit'}<QuotaEdit id={quota.id} {quota} ondone={onchange} onclose={close} />
 {:else if act === 'reset'}
   <Ask title={t().quota.reset} word={t().quota.reset} scope={fleet.blockScope} run={reset} onclose={close}><p>{t().quota.resetAsk}</p></Ask>
 {:else if act === 'remove'}
