@@ -241,7 +241,7 @@
     {:else}
       <span class="small muted grow">{#if preview?.impact}<strong>{preview.impact.count_vms} {t().impact.vms(preview.impact.count_vms)}{preview.impact.addresses > 0 ? `, ${preview.impact.addresses} ${t().impact.addresses(preview.impact.addresses)}` : ''}</strong>{' '}{/if}{f.start ? t().block.later : ''}</span>
       <button type="button" class="btn" onclick={onclose}>{t().common.cancel}</button>
-      <Do look="main" scope={billing ? 'billing' : 'operator'} why={blocked} {busy} onclick={() => void block()}><Icon name="ban" />{busy ? t().block.busy : pasted ? t().block.goSeveral(chosen.length) : f.start ? t().block.schedule : t().block.go}</Do>
+      <Do look="main" scope={billing ? 'billing' : 'operator'} why={blocked} {busy} onclick={() => void block()}><Icon name="ban" />{busy ? t().block.busy : pasted ? (f.start ? t().block.planSeveral : t().block.goSeveral)(chosen.length) : f.start ? t().block.schedule : t().block.go}</Do>
     {/if}
   {/snippet}
 </Dialog>

@@ -1,25 +1,28 @@
 <script lang="ts">
   // The blocks that start or end next.
-  import { t } from '../lib/i18n.svelte';
+  import { alarm } from '../lib/alarm.svelte';
+  import { language, t } from '../lib/i18n.svelte';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
-  import TargetName from './TargetName.svelte';
-  import Time from './Time.svelte';
+  import { nameOf, visible } from '../lib/text';
+  import { withWeekday } from '../lib/time';
+  const due = $derived(fleet.due.filter((d) => d.what !== 'unconfirmed' && !alarm.renews(d.block)));
 </script>
 
-{#if fleet.due.length}
+{#if due.length}
   <section class="panel">
     <header><h2>{t().due.title}</h2><a href="/blacklist/schedule" class="small">{t().common.all}</a></header>
     <ul>
-      {#each fleet.due.slice(0, 5) as d (d.block.id + d.what)}
-        <li><span class="badge {d.what === 'start' ? 'pending' : d.what === 'end' ? '' : 'warn'}">{t().due[d.what]}</span><span class="what"><TargetName target={d.block.target} name={d.block.vm_name} /> <a class="muted small" href={href('blacklist', d.block.id)}>{d.block.id}</a></span><Time at={d.at} relative /></li>
+      {#each due.slice(0, 5) as d (d.block.id + d.what)}
+        {@const sentence = t().due.next[d.what === 'start' ? 'start' : 'end']}
+        <li><a href={href('blacklist', d.block.id)}><bdi>{sentence(visible(nameOf(d.block), 40), withWeekday(d.at, language.lang))}</bdi></a></li>
       {/each}
     </ul>
   </section>
 {/if}
 
 <style>
-  li { display: flex; flex-wrap: wrap; gap: 2px 8px; align-items: baseline; padding: 7px 14px; border-bottom: 1px solid var(--line); }
+  li { padding: 7px 14px; border-bottom: 1px solid var(--line); }
   li:last-child { border-bottom: 0; }
-  .what { margin-right: auto; }
+  li a { color: inherit; }
 </style>

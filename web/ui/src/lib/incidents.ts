@@ -3,9 +3,10 @@ import type { BlockForm } from './blockForm';
 import { language, t } from './i18n.svelte';
 import type { IconName } from './icons';
 import type { Bar } from './lanes';
+import { clauseOf, reasonOf } from './restriction';
 import { href } from './router.svelte';
 import { num, visible } from './text';
-import type { Block, Detailed, Listed, Move, Target, VM } from './types';
+import type { Block, Detailed, FixedClaim, FixedList, Listed, ListedAnswer, Move, Target, VM } from './types';
 import { who } from './who';
 
 /** Abuse by a VM, or an attack on one. */
@@ -89,6 +90,8 @@ type Links = NonNullable<NonNullable<VM['details']>['move']>;
 export interface Story {
   details: IncidentDetails;
   blocks: Block[];
+  /** When the customer said that it is fixed. */
+  claims: FixedClaim[];
   moves: Move[];
   /** The VM's last move by Palisade, if somebody asked for it during the incident. */
   asked?: Links['moved'];
@@ -100,14 +103,21 @@ export async function readStory(id: string, signal: AbortSignal): Promise<Story>
   const details = await get<IncidentDetails>(path('incidents', id), undefined, { signal });
   // The VM and old blocks may have been forgotten; the incident stays.
   const known = <T>(what: Promise<T>) => what.catch(() => null);
+  const [answers, claims] = await Promise.all([
+    details.case ? known(get<{ items: ListedAnswer[] }>('/v1/answers', undefined, { signal })) : null,
+    known(get<FixedList>('/v1/fixed', { all: true }, { signal })),
+  ]);
+  // A case does not list the blocks of its policy.
+  const ids = new Set([...(details.blocks ?? []).map((b) => b.block), ...(answers?.items.find((a) => a.incident === id)?.blocks ?? [])]);
   const [vm, ...blocks] = await Promise.all([
     details.vm ? known(get<VM>(path('vms', details.vm), undefined, { signal })) : null,
-    ...(details.blocks ?? []).map((b) => known(get<Block>(path('blocks', b.block), undefined, { signal }))),
+    ...[...ids].map((block) => known(get<Block>(path('blocks', block), undefined, { signal }))),
   ]);
   const meanwhile = (at: string) => at >= details.began && (!details.ended || at <= details.ended);
   const { moved, links = [] } = vm?.details?.move ?? {};
   return {
     details, blocks: blocks.filter((b) => b !== null), moves: (vm?.history ?? []).filter((m) => m.type === 'vm.moved' && meanwhile(m.at)),
+    claims: claims?.items.filter((c) => c.incident === id) ?? [],
     asked: moved && meanwhile(moved.began) ? moved : undefined, seconds: links.filter((l) => l.second && meanwhile(l.since)),
   };
 }
@@ -123,7 +133,7 @@ export interface Chapter {
 }
 
 /** What happened, in the order of time. */
-export function chaptersOf({ details, blocks, moves, asked, seconds }: Story): Chapter[] {
+export function chaptersOf({ details, blocks, claims, moves, asked, seconds }: Story): Chapter[] {
   const x = t().incidents.story;
   const out: Chapter[] = [{ at: details.began, icon: 'siren', look: 'bad', text: details.case ? kindName(details.kind) : x.began(kindName(details.kind)) }];
   if (details.seen) out.push({ at: details.seen.at, icon: 'search', look: 'muted', text: details.seen.packets ? x.looked(details.seen.packets, visible(details.seen.node, 40)) : x.notLooked(visible(details.seen.problem ?? '', 200)) });
@@ -131,12 +141,15 @@ export function chaptersOf({ details, blocks, moves, asked, seconds }: Story): C
   if (asked) out.push({ at: asked.began, icon: 'move', look: 'move', text: x.asked(visible(asked.to, 40)), by: asked.by });
   if (asked?.state === 'failed') out.push({ at: asked.ended ?? asked.began, icon: 'warn', look: 'warn', text: x.notMoved(visible(asked.to, 40), visible(asked.why ?? '', 200)) });
   for (const l of seconds) out.push({ at: l.since, icon: 'move', look: 'ok', text: x.second(l.second ?? '') });
-  for (const b of details.blocks ?? []) {
+  for (const c of claims) out.push({ at: c.at, icon: 'user', look: 'warn', text: t().needs.fixed(visible(c.account, 40), '') });
+  const listed = details.blocks ?? [];
+  const unlisted = blocks.filter((b) => !listed.some((l) => l.block === b.id));
+  for (const b of [...listed, ...unlisted.map((u) => ({ block: u.id, since: u.since ?? u.created_at, reason: u.reason, by: u.actor }))]) {
     const now = blocks.find((y) => y.id === b.block);
     const to = href('blacklist', b.block);
-    out.push({ at: b.since, icon: 'ban', look: 'blocked', text: x.blocked(b.block, t().kinds[b.kind] ?? b.kind, t().reasons[b.reason] ?? visible(b.reason, 30)), by: b.by, href: to });
-    if (now?.lifted_at) out.push({ at: now.lifted_at, icon: 'unlock', look: 'ok', text: x.lifted(b.block), by: now.lifted_by ?? '', href: to });
-    else if (now?.state === 'ended' && now.ends_at) out.push({ at: now.ends_at, icon: 'unlock', look: 'ok', text: x.over(b.block), href: to });
+    out.push({ at: b.since, icon: 'ban', look: 'blocked', text: x.blocked(reasonOf(b.reason), now ? clauseOf(now) : ''), by: b.by, href: to });
+    if (now?.lifted_at) out.push({ at: now.lifted_at, icon: 'unlock', look: 'ok', text: x.lifted(reasonOf(b.reason)), by: now.lifted_by ?? '', href: to });
+    else if (now?.state === 'ended' && now.ends_at) out.push({ at: now.ends_at, icon: 'unlock', look: 'ok', text: x.over(reasonOf(b.reason)), href: to });
   }
   if (details.ended) out.push({ at: details.ended, icon: 'check', look: 'ok', text: details.case ? x.closed : x.ended });
   return out.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
@@ -145,5 +158,5 @@ export function chaptersOf({ details, blocks, moves, asked, seconds }: Story): C
 /** A block as a bar on a line of time. */
 export function barOfBlock(b: Block): Bar {
   const end = b.lifted_at ?? b.ends_at;
-  return { id: b.id, from: Date.parse(b.since ?? b.started_at ?? b.created_at) / 1000, to: end ? Date.parse(end) / 1000 : null, text: `${b.id}: ${t().kinds[b.kind] ?? b.kind}, ${t().reasons[b.reason] ?? visible(b.reason, 30)}`, href: href('blacklist', b.id) };
+  return { id: b.id, from: Date.parse(b.since ?? b.started_at ?? b.created_at) / 1000, to: end ? Date.parse(end) / 1000 : null, text: `${t().kinds[b.kind] ?? b.kind}, ${t().reasons[b.reason] ?? visible(b.reason, 30)}`, href: href('blacklist', b.id) };
 }

@@ -30,6 +30,7 @@ export function targetOf(t: Target): { kind: 'vm' | 'prefix' | 'account' | 'list
 
 /** Returns the name of a block's VM, or its target. */
 export function nameOf(b: Pick<Block, 'target' | 'vm_name'>): string {
+  if (b.target.all_vms) return t().allVMs.name;
   return b.vm_name || short(targetOf(b.target).id);
 }
 

@@ -16,11 +16,13 @@
   import TargetName from '../components/TargetName.svelte';
   import Time from '../components/Time.svelte';
   import Waits from '../components/Waits.svelte';
+  import { alarm } from '../lib/alarm.svelte';
   import { reasons } from '../lib/blockForm';
   import { ofBlocks, ofSchedule } from '../lib/columns';
   import { Gradual } from '../lib/gradual.svelte';
   import { language, t } from '../lib/i18n.svelte';
   import { Paged } from '../lib/paged.svelte';
+  import { isAutomatic } from '../lib/restriction';
   import { href, router } from '../lib/router.svelte';
   import { fleet, readAllPages } from '../lib/state.svelte';
   import { does, num, oneLine } from '../lib/text';
@@ -104,12 +106,12 @@
                   {@const isOpen = b.state === 'active' || b.state === 'pending'}
                   <tr data-block={b.id}>
                     <td class="tick">{#if isOpen}<input type="checkbox" checked={chosen.has(b.id)} aria-label={t().blocks.choose(b.id)} onchange={() => (chosen.has(b.id) ? chosen.delete(b.id) : chosen.add(b.id))} />{/if}</td>
-                    <td data-label={t().blocks.target}><span><TargetName target={b.target} name={b.vm_name} gone={b.target_gone} /> <a class="small muted" href={href('blacklist', b.id)}>{b.id}</a>{#if b.note}<br /><span class="small muted"><Name text={oneLine(b.note)} max={70} /></span>{/if}</span></td>
+                    <td data-label={t().blocks.target}><span><TargetName target={b.target} name={b.vm_name} gone={b.target_gone} /> <a class="small muted" href={href('blacklist', b.id)}>{b.id}</a>{#if b.note && !isAutomatic(b)}<br /><span class="small muted"><Name text={oneLine(b.note)} max={70} /></span>{/if}</span></td>
                     <td data-label={t().blocks.state}><span><BlockState block={b} /><Waits block={b} /></span></td>
                     <td data-label={t().blocks.reason} ><Name text={t().reasons[b.reason] ?? b.reason} max={24} /></td>
                     <td data-label={t().blocks.kind}><span>{t().kinds[b.kind]} <span class="mono small">{does(b)}</span>{#if b.direction !== 'both'}{' '}<span class="badge">{t().directions[b.direction]}</span>{/if}</span></td>
                     <td data-label={t().blocks.since} class="nowrap"><Time at={b.since ?? b.created_at} relative /></td>
-                    <td data-label={t().blocks.until}>{#if b.lifted_at}<Time at={b.lifted_at} relative />{:else if b.ends_at}<Time at={b.ends_at} relative />{:else}<span class="muted">–</span>{/if}</td>
+                    <td data-label={t().blocks.until}>{#if b.lifted_at}<Time at={b.lifted_at} relative />{:else if alarm.renews(b)}{t().due.whileOpen}{:else if b.ends_at}<Time at={b.ends_at} relative />{:else}<span class="muted">–</span>{/if}</td>
                     <td data-label={t().blocks.actor} class="nowrap"><Name text={who(b.actor)} max={22} /></td>
                     <td data-label={t().blocks.dropped} class="right num">{b.counters ? num(b.counters.packets, language.lang) : '–'}</td>
                     <td class="actions">{#if isOpen}<Lift id={b.id} reason={b.reason} state={b.state} small />{:else}<BlockAgain block={b} small />{/if}</td>

@@ -1,6 +1,5 @@
 <script lang="ts">
   // One incident: what it is, how it went, where it came from, and what was done by whom.
-  import Restriction from '../components/Restriction.svelte';
   import Do from '../components/Do.svelte';
   import Icon from '../components/Icon.svelte';
   import Later from '../components/Later.svelte';
@@ -11,6 +10,7 @@
   import Shares from '../components/Shares.svelte';
   import Time from '../components/Time.svelte';
   import TimeBar from '../components/TimeBar.svelte';
+  import Verdict from '../components/Verdict.svelte';
   import { path } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
   import { answerTo, attacks, barOfBlock, chaptersOf, kindName, quotas, readStory, whom } from '../lib/incidents';
@@ -49,13 +49,13 @@
   {:else}
     <div class="title">
       <h1><Icon name="siren" />{kindName(i.kind)}: <a href={whom(i).href}><Name text={whom(i).name} /></a>
-        <span class="badge {i.ended ? 'ok' : 'bad'}" data-open={!i.ended}>{i.ended ? t().incidents.over : t().incidents.goesOn}</span>
-        {#if i.restriction}<Restriction of={i.restriction} />{/if}</h1>
+        <span class="badge {i.ended ? 'ok' : 'bad'}" data-open={!i.ended}>{i.ended ? t().incidents.over : t().incidents.goesOn}</span></h1>
       {#if i.seen?.bytes && fleet.sees('operator')}<a class="btn" href={path('incidents', i.id, 'packets')} download="{i.id}.pcap"><Icon name="down" />{t().incidents.packets(bytes(i.seen.bytes))}</a>{/if}
-      {#if !i.network}<Do look="main" scope={fleet.blockScope} label={`${t().block.open} ${visible(whom(i).name, 40)}`} onclick={() => ui.openBlock(whom(i).target, whom(i).name, answerTo(i))}><Icon name="ban" />{t().block.open}</Do>{/if}
+      {#if !i.network && !i.blocked}<Do look="main" scope={fleet.blockScope} label={`${t().block.open} ${visible(whom(i).name, 40)}`} onclick={() => ui.openBlock(whom(i).target, whom(i).name, answerTo(i))}><Icon name="ban" />{t().block.open}</Do>{/if}
     </div>
     {#if live.error}<Problem error={live.error} />{/if}
     {#if t().incidents.what[i.kind]}<p class="notice {i.ended ? '' : 'warn'}"><Icon name="info" /><span>{t().incidents.what[i.kind]}</span></p>{/if}
+    {#if i.vm && i.restriction && !i.ended}<Verdict subject={{ vm: i.vm }} blocks={story.blocks} />{/if}
     <Proposals incident={i.id} />
     {#if i.case}<Later load={later.case} incident={i} of={i.case} onchange={() => live.soon()} />{/if}
     {#if measured}<section class="panel">
@@ -91,7 +91,6 @@
               <span class="small muted"><Time at={c.at} /></span></li>
           {/each}
         </ol>
-        {#if !i.blocks?.length}<p class="muted small body">{t().incidents.nothingDone}</p>{/if}
       </section>
     </div>
     {#if measured}<section class="panel">

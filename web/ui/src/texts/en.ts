@@ -134,7 +134,7 @@ export const en = {
   targets: { vm: 'VM', prefix: 'Address', account: 'Account', list: 'List' },
   states: { active: 'active', pending: 'planned', lifted: 'unblocked', ended: 'ended' },
   vmStates: { declared: 'set by hand', running: 'running', migrating: 'migrating', stopped: 'stopped', lost: 'lost', gone: 'gone' },
-  restriction: { none: 'not restricted', partial: 'partly blocked', full: 'cut off', notYet: 'not in force yet', wouldBe: (what: string) => `would be ${what}`, notLifted: 'may still be cut off', planned: 'will be blocked', uncertain: 'not certain', away: (node: string) => `${node} does not answer, so nobody knows whether packets pass.`, stays: 'It stays restricted:' },
+  restriction: { none: 'no own block', partial: 'partly blocked', full: 'cut off', notYet: 'not in force yet', wouldBe: (what: string) => `would be ${what}`, notLifted: 'may still be cut off', planned: 'will be blocked', uncertain: 'not certain', away: (node: string) => `${node} does not answer, so nobody knows whether packets pass.`, stays: 'It stays restricted:' },
   effects: {
     mail: 'mail', more: (n: number) => `${n} more ${plural(n, 'address', 'addresses')}`, of: (where: string, text: string) => `${where} ${text}`,
     closed: { both: 'closed', in: 'incoming closed', out: 'outgoing closed' }, gate: 'new connections limited', ports: (what: string, way: 'both' | 'in' | 'out') => `${{ both: '', in: 'incoming ', out: 'outgoing ' }[way]}${what} closed`,
@@ -176,7 +176,7 @@ export const en = {
     newConnections: 'New connections a second', redirectTo: 'HTTP server that answers', ownPage: 'the node’s own page', start: 'Starts', now: 'now', starts: { '': 'now', '1h': 'in 1 h', 'tomorrow 9:00': 'tomorrow 9:00' }, at: 'at …', end: 'Ends', ends: { '': 'until unblocked', '1h': 'after 1 h', '6h': 'after 6 h', '1d': 'after 1 d', '7d': 'after 7 d' }, timeHint: 'For example 2h, monday 9:00 or 1 Jan 9:00', noTime: 'This is not a time',
     recipe: 'What to do', keep: 'Keep this as a recipe named', kept: (name: string) => `${name} is among the recipes.`, ownRecipes: 'Own recipes for blocks', ownRecipesMore: 'None yet. Fill in the block dialog, and keep it under Details.', recipes: { abuse: 'Cut off: abuse', mail: 'Close outgoing mail', unpaid: 'Unpaid, from tomorrow 9:00', attack: 'Under attack', attacker: 'It attacks us' }, details: 'Details',
     whichColumn: 'This is a table. Which column names what to block?', column: (n: number) => `Column ${n}`, severalWarned: (n: number) => `${n} of them ${plural(n, 'has', 'have')} a warning: see the list.`,
-    several: (on: number, of: number) => `${on} of ${of} chosen`, unknown: (n: number) => `${n} not found:`, nothing: 'Nothing in this text is a VM, an account or an address of the fleet.', goSeveral: (n: number) => `Block ${n} now`, severalPlanned: (n: number) => `${n} will be blocked.`, severalDone: (n: number) => `${n} ${plural(n, 'is', 'are')} blocked.`, severalNot: (n: number) => `${n} can’t be blocked:`,
+    several: (on: number, of: number) => `${on} of ${of} chosen`, unknown: (n: number) => `${n} not found:`, nothing: 'Nothing in this text is a VM, an account or an address of the fleet.', goSeveral: (n: number) => `Block ${n} now`, planSeveral: (n: number) => `Schedule ${n} ${plural(n, 'block', 'blocks')}`, severalPlanned: (n: number) => `${n} will be blocked.`, severalDone: (n: number) => `${n} ${plural(n, 'is', 'are')} blocked.`, severalNot: (n: number) => `${n} can’t be blocked:`,
     publicNote: 'Note for the customer', publicNoteHint: 'Shown on the customer’s page: why, and what to do',
     note: 'Note', noteHint: 'For your colleagues: ticket, who asked, what was seen', impact: 'What it touches', impactEmpty: 'Choose what to block: the VMs and nodes that it touches are shown here before anything happens.',
     incomplete: 'Something is still missing: what to block, its ports, rate or times.', confirmWithin: 'Safety net', noNet: 'none', confirmHint: 'The block ends by itself unless somebody confirms it in this time.', force: 'Allow it although it is wide (force)', upstream: 'The uplink is full: have routers outside discard what comes in, too',
@@ -212,6 +212,10 @@ export const en = {
     times: 'Change', editTitle: (id: string) => `Change ${id}`, startHint: 'Empty: at once.', endHint: 'Empty: until somebody unblocks.', saved: (id: string) => `${id} is changed.`, nothingChanged: 'Nothing was changed.',
   },
   due: {
+    renewed: 'is renewed', whileOpen: 'as long as its policy answers the incident',
+    next: {
+      start: (name: string, at: string) => `${name} will be blocked from ${at}.`, end: (name: string, at: string) => `A block of ${name} lasts until ${at}.`,
+    },
     title: 'Schedule', start: 'starts', end: 'ends', unconfirmed: 'ends unless confirmed', at: 'When', whatHead: 'What', line: 'What is due', range: 'Range', ranges: ['1 h', '6 h', '1 d', '7 d', '30 d'], lineLabel: (n: number) => `Time line with ${n} due times; the table below has them`,
     empty: 'Nothing is due', emptyMore: 'A block that starts later, or has an end, is shown here. The fleet keeps the time, exactly once and never early.',
   },
@@ -234,11 +238,11 @@ export const en = {
     state: 'State', states: { '': 'All', open: 'Ongoing', ended: 'Over' }, search: 'VM, account or id', anyKind: 'Any kind', groups: { attacks: 'Attacks on a VM', abuses: 'Abuse by a VM', quotas: 'Traffic above a threshold', reported: 'Reported abuse' } as Record<string, string>,
     none: 'No incident fits the filters', empty: 'No incidents', emptyMore: 'Nodes watch the traffic of their VMs. Attacks on a VM and abuse by one appear here by themselves.',
     check: 'Check', checks: { confirmed: 'confirmed', not_seen: 'not seen', not_measurable: 'counts can’t decide' }, confirmedBy: (who: string) => `confirmed by ${who}`,
-    about: 'Incident', course: 'How it went', noCourse: 'It was too short for a curve.', happened: 'What happened', nothingDone: 'Nothing has been blocked.',
+    about: 'Incident', course: 'How it went', noCourse: 'It was too short for a curve.', happened: 'What happened',
     story: {
       began: (kind: string) => `${kind} begins`, looked: (n: number, node: string) => `${node} looked at ${n} ${plural(n, 'packet', 'packets')}`, notLooked: (why: string) => `No packets were seen: ${why}`, moved: (node: string) => `The VM moved to ${node}`,
       asked: (node: string) => `Palisade is asked to move the VM to ${node}`, notMoved: (node: string, why: string) => `The VM was not moved to ${node}${why && `: ${why}`}`, second: (address: string) => `Clients also reach the VM at ${address}`,
-      blocked: (id: string, kind: string, reason: string) => `Block ${id}: ${kind}, ${reason}`, lifted: (id: string) => `Block ${id} lifted`, over: (id: string) => `Block ${id} ended`, ended: 'It is over: nothing unusual for a minute', closed: 'The case is closed',
+      blocked: (why: string, what: string) => `A block was set ${why}${what && `: ${what}`}`, lifted: (why: string) => `The block ${why} was lifted`, over: (why: string) => `The block ${why} ran out`, ended: 'It is over: nothing unusual for a minute', closed: 'The case is closed',
     },
     seen: 'Its packets', notSeen: 'Its node has not looked at the packets yet.', packets: (size: string) => `Packets (${size})`, sources: 'Main sources', destinations: 'Main destinations', fromPorts: 'From ports', toPorts: 'To ports',
     proven: 'not forged', different: (n: number) => `${n} different ones`, many: 'Many; none stands out.', sample: (n: number, of: number, node: string) => `${n} packets, ${of > 1 ? `one of ${of}, ` : ''}seen by ${node}.`, forged: 'An attacker can forge source addresses. Block only those that are marked as not forged.',
