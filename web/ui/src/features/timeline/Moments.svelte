@@ -8,28 +8,30 @@
   import type { Paged } from '../../lib/paged.svelte';
   import { clockTime, dayOf, utc } from '../../lib/time';
   import type { Moment } from '../../lib/types';
-  import { who } from '../../lib/who';
   import { en } from './en';
-  import { sentenceOf } from './sentence';
+  import { authorOf, sentenceOf } from './sentence';
+  import { SUBJECT } from './subject';
   let { list }: { list: Paged<Moment> } = $props();
   const x = $derived(own(en));
   const day = (m: Moment | undefined) => (m ? dayOf(m.at, language.lang) : '');
 </script>
+
+{#snippet words(text: string, to: string)}{#if to && text.length > 1}<a class="what" href={to}>{text}</a>{:else}{text}{/if}{/snippet}
 
 {#if list.error}<div class="body"><Problem error={list.error} /></div>{/if}
 {#if list.items.length}
   <ol data-moments={list.items.length}>
     {#each list.items as m, i (m.id)}
       {@const s = sentenceOf(m)}
+      {@const [before = '', after = ''] = s.text.split(SUBJECT)}
       {#if day(m) !== day(list.items[i - 1])}<li class="day"><h3>{day(m)}</h3></li>{/if}
       <li data-moment={m.type}>
         <time datetime={m.at} class="num muted" title={utc(m.at)}>{clockTime(m.at, language.lang)}</time>
         <span class={s.look}><Icon name={s.icon} /></span>
         <div class="grow">
-          {#if s.to}<a href={s.to}><Name text={s.subject} max={50} /></a>{:else}<strong><Name text={s.subject} max={50} /></strong>{/if}
-          {#if s.more}<a class="what" href={s.more}>{s.text}</a>{:else}<bdi>{s.text}</bdi>{/if}
-          {#if s.why}<bdi class="muted">({s.why})</bdi>{/if}
-          {#if m.actor && m.type !== 'login' && !m.type.startsWith('vm_') && m.type !== 'problem' && m.type !== 'host'}<span class="muted small">{x.by(who(m.actor))}</span>{/if}
+          {@render words(before, s.more)}<svelte:element this={s.to ? 'a' : 'span'} class="subject" href={s.to || undefined}><Name text={s.subject} max={50} /></svelte:element>{@render words(after, s.more)}
+          {#if s.note}<q class="muted"><bdi>{s.note}</bdi></q>{/if}
+          <bdi class="author muted small">{authorOf(m)}</bdi>
         </div>
       </li>
     {/each}
@@ -43,6 +45,8 @@
   li:hover:not(.day) { background: var(--raised); }
   .day { padding-top: 12px; }
   .day h3 { color: var(--muted); }
+  .subject { font-weight: 600; }
+  .author { float: right; margin-left: 10px; }
   .what { color: var(--text); }
   .body { padding: 14px; }
   time { flex: none; }

@@ -2,10 +2,12 @@ import { serviceHref } from '../../lib/services';
 import { language, own, t } from '../../lib/i18n.svelte';
 import { kindName } from '../../lib/incidents';
 import type { IconName } from '../../lib/icons';
+import { withoutCommands } from '../../lib/needs';
+import { effectOf, isAutomatic, reasonOf } from '../../lib/restriction';
 import { href } from '../../lib/router.svelte';
-import { short, targetOf, visible } from '../../lib/text';
+import { bytes, oneLine, short, targetOf, visible } from '../../lib/text';
 import { local } from '../../lib/time';
-import type { Moment } from '../../lib/types';
+import type { Kind, Moment } from '../../lib/types';
 import { who } from '../../lib/who';
 import { en } from './en';
 
@@ -15,22 +17,21 @@ export interface Sentence {
   look: string;
   subject: string;
   to: string;
+  /** The whole sentence, with SUBJECT in place of the subject. */
   text: string;
   /** The link of the text, for example to the block. */
   more: string;
-  why: string;
+  note: string;
 }
 
 export function sentenceOf(m: Moment): Sentence {
   const x = own(en);
   const node = (id: string | undefined) => visible(id ?? '', 30);
-  const line = (icon: IconName, look: string, text: string, more = '', why = ''): Sentence => ({
-    icon, look, text, more, why, subject: m.name || m.vm || '', to: m.vm ? href('vms', m.vm) : '',
-  });
+  const line = (icon: IconName, look: string, text: string, more = '', note = ''): Sentence => ({ icon, look, text, more, note, ...subjectOf(m) });
   const incident = m.incident ? href('incidents', m.incident) : '';
   const ofNode = (icon: IconName, look: string, text: string) => ({ ...line(icon, look, text), subject: m.node ?? '', to: href('nodes', m.node ?? '') });
   const at = (time: string | undefined) => local(time ?? '', language.lang);
-  const problem = m.kind === 'node_silent' ? x.silent : (t().errors.own?.problems[m.kind ?? ''] ?? visible(m.text ?? '', 300));
+  const problem = withoutCommands(t().errors.own?.problems[m.kind ?? ''] ?? visible(m.text ?? '', 300));
   switch (m.type) {
     case 'incident_began':
       return line('siren', 'bad', x.began(kindName(m.kind ?? '')), incident);
@@ -38,6 +39,16 @@ export function sentenceOf(m: Moment): Sentence {
       return line('siren', 'ok', x.over(kindName(m.kind ?? '')), incident);
     case 'policy':
       return line('siren', m.kind === 'acting' ? 'blocked' : 'pending', x.policy(visible(m.policy ?? '', 40), m.kind ?? '', m.step ?? 0), incident);
+    case 'exception':
+      return line('shield', 'muted', (m.event === 'ended' ? x.exemptOver : x.exempt)(m.effect ? effectOf(m.effect) : t().allVMs.title), '/all-vms');
+    case 'quota':
+      return line('pulse', 'muted', m.event === 'ended' ? x.quotaOver : x.quota(bytes(m.bytes ?? 0)));
+    case 'quota_added':
+      return line('pulse', 'muted', x.quotaAdded(bytes(m.bytes ?? 0)));
+    case 'quota_reset':
+      return line('pulse', 'muted', x.quotaReset);
+    case 'fixed':
+      return line('user', 'warn', x.fixed, incident);
     case 'second_address':
       return line('move', 'move', x.second(m.address ?? '', node(m.node)));
     case 'dns':
@@ -55,7 +66,7 @@ export function sentenceOf(m: Moment): Sentence {
     case 'vm_gone':
       return line('x', 'muted', x.gone);
     case 'problem':
-      return ofNode('warn', 'warn', problem);
+      return ofNode('warn', 'warn', m.kind === 'node_silent' ? x.silent : x.problem(problem));
     case 'problem_over':
       return ofNode('check', 'ok', m.kind === 'node_silent' ? x.answersAgain : x.problemOver(problem));
     case 'agent_killed':
@@ -74,20 +85,29 @@ export function sentenceOf(m: Moment): Sentence {
     case 'login':
       return { ...line('user', 'muted', x.login(visible(m.from ?? '', 60))), subject: who(m.actor ?? '') };
   }
-  const id = m.block ?? '';
-  const text = {
-    block_set: x.blocked[m.kind ?? ''] ?? '', block_started: x.blocked[m.kind ?? ''] ?? '', block_agreed: x.agreed, block_changed: x.changed(id), block_lifted: x.lifted(id), block_ended: x.ended(id),
-  }[m.type];
+  const kind = t().incidents.kinds[m.incident_kind ?? ''];
+  const why = kind ? x.because(kind) : reasonOf(m.reason ?? '');
+  const text = (x.block[m.type] ?? x.blocked[m.kind as Kind] ?? x.blocked.drop)(why);
   const over = m.type === 'block_lifted' || m.type === 'block_ended';
   const icon = over ? 'unlock' : m.type === 'block_set' || m.type === 'block_started' ? 'ban' : 'clock';
-  const reason = t().reasons[m.reason ?? ''] ?? visible(m.reason ?? '', 30);
-  const sentence = line(icon, over ? 'ok' : icon === 'ban' ? 'blocked' : 'pending', text, href('blacklist', id), [reason, m.note ? visible(m.note.replace(/\n/g, ' '), 120) : ''].filter(Boolean).join(' · '));
-  if (m.count) {
-    const state = { block_lifted: 'lifted', block_ended: 'ended' }[m.type as string] ?? 'all';
-    return { ...sentence, subject: x.blocks(m.count), to: `/blacklist?state=${state}&reason=${encodeURIComponent(m.reason ?? '')}`, text: x.bulk[m.type] ?? '', more: '' };
-  }
-  if (m.vm || !m.target) return sentence;
-  if (m.target.all_vms) return { ...sentence, subject: t().allVMs.name };
-  const target = targetOf(m.target);
-  return { ...sentence, subject: target.kind === 'list' ? x.list(target.id) : short(target.id), to: target.kind === 'account' ? href('accounts', target.id) : target.kind === 'list' ? href('lists', target.id) : '' };
+  const note = m.policy || isAutomatic(m) ? '' : visible(oneLine(m.note ?? ''), 120);
+  const sentence = line(icon, over ? 'ok' : icon === 'ban' ? 'blocked' : 'pending', text, href('blacklist', m.block ?? ''), note);
+  if (!m.count) return sentence;
+  const state = { block_lifted: 'lifted', block_ended: 'ended' }[m.type as string] ?? 'all';
+  return { ...sentence, subject: x.blocks(m.count), to: `/blacklist?state=${state}&reason=${encodeURIComponent(m.reason ?? '')}`, text: x.bulk(m.type, why), more: '' };
+}
+
+function subjectOf(m: Moment): Pick<Sentence, 'subject' | 'to'> {
+  if (m.vm || !m.target) return { subject: m.name || m.vm || m.address || '', to: m.vm ? href('vms', m.vm) : '' };
+  if (m.target.all_vms) return { subject: own(en).everyVM, to: '/all-vms' };
+  const { kind, id } = targetOf(m.target);
+  if (kind === 'list') return { subject: own(en).list(id), to: href('lists', id) };
+  return { subject: short(id), to: kind === 'account' ? href('accounts', id) : '' };
+}
+
+/** Says who did it, unless the sentence says that, or nobody did. */
+export function authorOf({ actor, type }: Moment): string {
+  if (!actor || actor.startsWith('quota:') || type.startsWith('vm_') || ['login', 'problem', 'host', 'fixed'].includes(type)) return '';
+  if (actor.startsWith('policy:')) return type === 'policy' ? '' : own(en).byPolicy(who(actor));
+  return own(en).by(who(actor));
 }
