@@ -1,5 +1,8 @@
 import { t } from './i18n.svelte';
-import type { Block, Port, Rate, Target, VM } from './types';
+import { short, targetOf } from './target';
+import type { Block, Port, Rate, VM } from './types';
+
+export { short, targetOf };
 
 const hidden = /[\u0000-\u001f\u007f-\u009f\u00ad\u061c\u200b-\u200f\u2028-\u202f\u2060-\u206f\ufeff\ufff9-\ufffb]/g;
 
@@ -19,15 +22,6 @@ export function oneLine(note: string): string {
   return note.replace(/\n/g, ' ');
 }
 
-/** The name or id of a target, and which kind it is. */
-export function targetOf(t: Target): { kind: 'vm' | 'prefix' | 'account' | 'list'; id: string } {
-  if (t.all_vms) return { kind: 'vm', id: '*' };
-  if (t.vm) return { kind: 'vm', id: t.vm };
-  if (t.account) return { kind: 'account', id: t.account };
-  if (t.list) return { kind: 'list', id: t.list };
-  return { kind: 'prefix', id: t.prefix ?? '' };
-}
-
 /** Returns the name of a block's VM, or its target. */
 export function nameOf(b: Pick<Block, 'target' | 'vm_name'>): string {
   if (b.target.all_vms) return t().allVMs.name;
@@ -36,11 +30,6 @@ export function nameOf(b: Pick<Block, 'target' | 'vm_name'>): string {
 
 /** Nodes whose kernels may lack the last change of a block. */
 export const waitsFor = (b: Block): string[] => (b.unconfirmed ?? []).filter((u) => u.lacks).map((u) => u.node);
-
-/** A single address without its /32 or /128. */
-export function short(prefix: string): string {
-  return prefix.replace(/^([0-9.]+)\/32$/, '$1').replace(/^([0-9a-f:]+)\/128$/i, '$1');
-}
 
 /** The addresses of a VM that a block on one of them leaves open; none if other blocks cut the VM off. */
 export function otherAddresses(vm: Pick<VM, 'addresses' | 'restriction'>, address: string): string[] {

@@ -1,4 +1,4 @@
-import { short, targetOf } from '../lib/text';
+import { short, targetOf } from '../lib/target';
 import type { Problem } from '../lib/types';
 import type { Own } from './en';
 import { problems } from './problems.ru';

@@ -1,0 +1,16 @@
+// Translations use these functions, so this file must not import texts.
+import type { Target } from './types';
+
+/** The name or id of a target, and which kind it is. */
+export function targetOf(t: Target): { kind: 'vm' | 'prefix' | 'account' | 'list'; id: string } {
+  if (t.all_vms) return { kind: 'vm', id: '*' };
+  if (t.vm) return { kind: 'vm', id: t.vm };
+  if (t.account) return { kind: 'account', id: t.account };
+  if (t.list) return { kind: 'list', id: t.list };
+  return { kind: 'prefix', id: t.prefix ?? '' };
+}
+
+/** A single address without its /32 or /128. */
+export function short(prefix: string): string {
+  return prefix.replace(/^([0-9.]+)\/32$/, '$1').replace(/^([0-9a-f:]+)\/128$/i, '$1');
+}
