@@ -77,3 +77,38 @@ test('the curves of uplinks are added up from their end', async () => {
   const uplinks = [{ curve: { in: [1, 2], out: [0, 0] } }, { curve: { in: [10], out: [1] } }];
   assert.deepEqual(ofAllUplinks({ uplinks, step: 2 }, 100), [[98, 100], [8, 96], [0, 8]]);
 });
+
+test('a headline says "online" only if that is the whole truth', async () => {
+  const { headlineOf } = await vite.ssrLoadModule('/src/lib/verdict.ts');
+  const mail = { vms: 1, effect: { kind: 'ports', direction: 'out', ports: [{ protocol: 'tcp', from: 25 }] } };
+  for (const [details, want] of [
+    [{ state: 'online' }, 'It is online.'],
+    [{ state: 'online', vms: 2 }, '1 of 2 VMs is online.'],
+    [{ state: 'stopped', running: 0, planned: [mail] }, 'The VM is switched off. A block is planned.'],
+    [{ state: 'cut_off', running: 0 }, 'It is cut off from the network. The VM is switched off.'],
+    [{ state: 'restricted', active: [mail, mail] }, 'Partly blocked: outgoing mail is closed.'],
+    [{ state: 'restricted', vms: 3, active: [mail] }, 'Partly blocked: outgoing mail is closed for 1 of 3 VMs.'],
+    [{ state: 'restricted', vms: 3, active: [mail, mail] }, 'Partly blocked: outgoing mail is closed for one or more VMs.'],
+  ]) assert.equal(headlineOf({ vms: 1, running: 1, active: [], planned: [], ...details }, 'vm'), want);
+});
+
+test('only what needs a person is listed, and a seen line returns when it gets worse', async () => {
+  const { linesOf, markOf } = await vite.ssrLoadModule('/src/lib/needs.ts');
+  const lines = (peak) => linesOf({
+    problems: [{ code: 'reports_waiting', text: 'reports: 2' }, { code: 'reports_waiting', text: 'reports: 3' }, { code: 'report_urgent', text: 'notices: 1' }],
+    incidents: [{ id: 'stopped', peak, blocked: true }, { id: 'open', peak }], claims: [{ id: 'stopped', at: '2026-01-01T00:00:00Z' }], due: [],
+  });
+  assert.deepEqual(lines(100).map((l) => l.key), ['report_urgent', 'incident:open', 'reports_waiting', 'fixed:stopped']);
+  assert.equal(lines(100)[2].count, 5);
+  assert.ok(markOf(lines(110)[1], lines(100)));
+  assert.ok(!markOf(lines(200)[1], lines(100)));
+});
+
+test('the end of a block is not told while its policy renews it', async () => {
+  const { alarm } = await vite.ssrLoadModule('/src/lib/alarm.svelte.ts');
+  const block = { state: 'active', actor: 'policy:spam', note: 'incident abc: mass mailing, by policy spam', target: { vm: 'web' } };
+  assert.ok(!alarm.renews(block));
+  alarm.open = [{ id: 'abc', vm: 'web' }];
+  assert.ok(alarm.renews(block));
+  assert.ok(!alarm.renews({ ...block, actor: 'user:ann' }));
+});

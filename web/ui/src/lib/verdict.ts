@@ -10,12 +10,17 @@ export function headlineOf(d: RestrictionDetails, subject: 'vm' | 'account'): st
   const x = t().verdict;
   if (d.state === 'uncertain' || d.state === 'not_enforced') return x[d.state];
   const off = d.vms > 0 && !d.running ? x.off[subject] : '';
-  const clauses = new Set(d.active.map((c) => (c.vms < d.vms ? x.onSome(clauseOf(c.effect), c.vms, d.vms) : clauseOf(c.effect))));
+  const clauses = [...new Set(d.active.map((c) => clauseOf(c.effect)))].map((clause) => {
+    const counts = d.active.filter((c) => clauseOf(c.effect) === clause).map((c) => c.vms);
+    if (Math.max(...counts) >= d.vms) return clause;
+    // Two blocks may apply to the same VMs, so their numbers can't be added.
+    return counts.length > 1 ? x.onSeveral(clause) : x.onSome(clause, counts[0]!, d.vms);
+  });
   const sentences = {
     online: [d.running < d.vms ? x.someOnline(d.running, d.vms) : x.online],
     stopped: [off || x.noVMs],
     cut_off: [x.cutOff, off],
-    restricted: [x.restricted([...clauses].join('; ')), off],
+    restricted: [x.restricted(clauses.join('; ')), off],
   }[d.state];
   return [...sentences, d.planned.length ? x.isPlanned : ''].filter(Boolean).join(' ');
 }

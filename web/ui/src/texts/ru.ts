@@ -407,7 +407,7 @@ export const ru: Texts = {
     online: 'В сети.', someOnline: (n, of) => `В сети ${n} ${plural(n, 'машина', 'машины', 'машин')} из ${of}.`,
     off: { vm: 'Машина выключена.', account: 'Все машины клиента выключены.' }, noVMs: 'У клиента нет машин.',
     cutOff: 'Доступ к сети отключён.', restricted: (what) => `Сеть ограничена: ${what}.`, isPlanned: 'Запланирована блокировка.',
-    onSome: (what, n, of) => `${what} у ${n} ${plural(n, 'машины', 'машин', 'машин')} из ${of}`,
+    onSeveral: (what) => `${what} у одной или нескольких машин`, onSome: (what, n, of) => `${what} у ${n} ${plural(n, 'машины', 'машин', 'машин')} из ${of}`,
     uncertain: 'Точно не известно, проходят ли пакеты.', not_enforced: 'Блокировки не действуют: узел только наблюдает.',
     since: (why, at) => `Блокировка ${why} стоит с ${at}.`,
     byPolicy: (policy, incident, at) => `Блокировка по политике «${policy}» стоит с ${at} из-за инцидента «${incident}».`,
