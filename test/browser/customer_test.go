@@ -55,12 +55,12 @@ func TestSlowASupportCall(t *testing.T) {
 	b.until("nothing needs anybody", says("[data-needs]", "All quiet"))
 	palisade(t, l, "block", "add", "guest1", "--reason", "abuse", "--note", "ticket 4711", "--wait")
 	palisade(t, l, "block", "add", "acme", "--account", "--reason", "unpaid", "--at", "monday 9:00")
-	answered := says("[data-verdict]", "for abuse, ticket 4711")
+	answered := says("[data-verdict]", "for abuse") + " && " + says("[data-verdict]", "ticket 4711")
 
 	b.job("to say why a customer is offline", 2, func() {
 		b.click("Accounts")
 		b.click("acme")
-		b.until("the page begins with the answer", answered+" && "+says("[data-blocks=pending]", "Mon, "))
+		b.until("the page begins with the answer", answered+" && "+says("[data-cause=planned]", "Mon, "))
 	})
 	b.click("Set a traffic quota")
 	b.click("Save")
@@ -72,7 +72,7 @@ func TestSlowASupportCall(t *testing.T) {
 	b.size(390, 700, true)
 	b.visit("/vms/" + id(t, l, "guest1"))
 	b.until("a phone shows the answer without scrolling",
-		answered+" && "+says("[data-verdict]", "Cut off since")+` && document.querySelector('[data-verdict] button').getBoundingClientRect().bottom < 640`)
+		answered+" && "+says("[data-headline]", "cut off")+` && document.querySelector('[data-verdict] button').getBoundingClientRect().bottom < 640`)
 	b.shoot("vm-answer-phone")
 	b.size(1280, 900, false)
 	b.press("b")

@@ -103,7 +103,7 @@ func TestSlowABlockSaysWhatItLeavesOpen(t *testing.T) {
 
 	b.visit("/accounts/act-1001")
 	b.until("the account is shown", `document.querySelector('h1')?.innerText.includes('act-1001')`)
-	b.js(`([...document.querySelectorAll('main button')].find(e => e.innerText.trim() === 'Block').click(), true)`, new(bool))
+	b.click("Block")
 	const none = "account act-1001 covers no VM now; accounts with a similar id: acct-1001"
 	b.until("the dialog warns of an account without VMs", says("dialog [data-warning]", none))
 	b.shoot("no-vms-preview")
@@ -130,7 +130,7 @@ func TestSlowABlockSaysWhatItLeavesOpen(t *testing.T) {
 		return fmt.Sprintf(`[...document.querySelectorAll('.scroller .r')].some(e => e.innerText.includes(%s) && e.querySelector('.c-holds').innerText.includes(%s))`, quote(guest), quote(text))
 	}
 	b.until("the table tells the three states apart", row("guest2", "outgoing mail closed")+" && "+row("guest1", "cut off")+" && "+
-		row("guest3", "not restricted"))
+		row("guest3", "no own block"))
 	b.shoot("restrictions")
 	const focus = `(document.querySelector(%q).focus(), true)`
 	b.js(fmt.Sprintf(focus, ".scroller"), new(bool))

@@ -136,7 +136,7 @@ func TestSlowABusyPictureGoesOn(t *testing.T) {
 	}
 	h.next("the page reads again, because that was of before")
 	var shown bool
-	if b.js(fmt.Sprintf(`[...document.querySelectorAll('#main section')].some(e => e.innerText.startsWith('Schedule') && e.innerText.includes(%q))`, due.Block.ID), &shown); !shown {
+	if b.js(fmt.Sprintf(`[...document.querySelectorAll('#main section')].some(e => e.innerText.startsWith('Schedule') && e.querySelector('a[href="/blacklist/%s"]'))`, due.Block.ID), &shown); !shown {
 		t.Error("the page does not show the scheduled block, although it has received it")
 	}
 	h.release()

@@ -87,7 +87,7 @@ func TestSlowAnAccountShowsWhatIsAgreed(t *testing.T) {
 	b.login("operator")
 	b.visit("/accounts/acme")
 	b.until("the agreed block is shown",
-		fmt.Sprintf(`[...document.querySelectorAll('#main a')].some(e => e.textContent === %q)`, block.Block.ID))
+		fmt.Sprintf(`document.querySelector('[data-cause=planned] a[href="/blacklist/%s"]')`, block.Block.ID))
 	b.quiet()
 }
 

@@ -30,7 +30,7 @@ func pages(vm, block string) map[string]string {
 		"schedule-page": "/blacklist/schedule",
 		"lists":         "/lists", "list": "/lists/feed", "nodes": "/nodes", "node": "/nodes/node-1", "apps": "/apps", "audit": "/audit",
 		"access": "/access", "settings": "/settings", "explain": "/explain", "not-found": "/nowhere",
-		"accounts": "/accounts", "bills": "/bills", "reports": "/reports",
+		"accounts": "/accounts", "bills": "/bills", "reports": "/reports", "all-vms": "/all-vms",
 	}
 }
 
@@ -81,7 +81,9 @@ func TestSlowTimesOfRefusalsAreLocal(t *testing.T) {
 	b.run("live in another time zone, before it shows a time", emulation.SetTimezoneOverride("Asia/Tokyo"))
 	b.login("operator")
 	b.visit("/accounts/acme")
-	b.until("its block button", `[...document.querySelectorAll('main button')].find(e => e.innerText.trim() === 'Block')?.click() ?? document.querySelector('dialog[open] [data-target]')`)
+	b.until("the account is shown", says("h1", "acme"))
+	b.click("Block")
+	b.until("the dialog has the account", says("dialog[open] [data-target]", "acme"))
 	b.js(`(document.querySelector('dialog input[value=unpaid]').click(), true)`, new(bool))
 	b.until("it is refused", `document.querySelector('[data-refused]')`)
 	b.until("it begins with plain words", `document.querySelector('[data-refused]').innerText.startsWith('Account acme is not to be blocked')`)
@@ -149,7 +151,7 @@ func TestSlowWhatWasSeenIsWhatChanges(t *testing.T) {
 	b.until("the form has what was there", `document.querySelector('#a-note')?.value === 'before'`)
 	note("a colleague's")
 	l.Block(t, "node-2", client.Target{Prefix: "203.0.113.77"}) // makes the page request the account again
-	b.until("the page knows it", `document.querySelector('main .panel').innerText.includes("a colleague's")`)
+	b.until("the page knows it", `document.querySelector('main .facts').innerText.includes("a colleague's")`)
 	b.click("Save")
 	b.until("it is refused", `document.querySelector('dialog[open] .notice.bad')`)
 	var a struct{ Note string }

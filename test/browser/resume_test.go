@@ -94,7 +94,7 @@ func TestSlowAPageBeginsAnewAfterARestore(t *testing.T) {
 		`document.querySelector('[data-banner=restored]') && !document.querySelector('[data-banner=lost]')`)
 	b.until("it shows what was restored, and nothing else", held(vm1)+" && !"+held(vm2))
 	b.until("it says why", `document.querySelector('[data-banner=restored]').innerText.includes('was restored')`)
-	b.until("nothing of the lost time is left", fmt.Sprintf(`!document.querySelector('main').innerText.match(/\b%s\b/)`, lost.ID))
+	b.until("nothing of the lost time is left", fmt.Sprintf(`!document.querySelector('main').innerHTML.match(/\b%s\b/)`, lost.ID))
 	b.until("the node says what its kernel still holds", `document.querySelector('main').innerText.includes('from before epoch 2')`)
 	b.shoot("restored")
 	command(ctx, t, l, "node-1", "settle", "2")

@@ -100,7 +100,7 @@ func TestSlowFortyAccountsAreBlockedTogether(t *testing.T) {
 		b.pick("Unpaid, from tomorrow 9:00")
 		b.until("it says what that touches", `document.querySelector('dialog [data-preview=ready]')`)
 		b.shoot("several")
-		b.click("Block 40 now")
+		b.click("Schedule 40 blocks")
 		b.until("all are agreed", `document.querySelector('dialog [data-several="40"]')`)
 	})
 	if n := len(blocks(t, l, "pending")); n != 40 {
@@ -234,7 +234,8 @@ func TestSlowTheLastNightIsOneClickAway(t *testing.T) {
 	b.login("admin")
 	b.liftBlock(made.ID)
 	b.click("Close")
-	liftShown := fmt.Sprintf(`[...document.querySelectorAll('main [data-moment=block_lifted]')].some(e => ['guest5', %q, 'report 4711', 'by admin'].every(x => e.innerText.includes(x)))`, made.ID)
+	liftShown := fmt.Sprintf(`[...document.querySelectorAll('main [data-moment=block_lifted]')].some(e =>
+		e.querySelector('a[href="/blacklist/%s"]') && ['guest5', 'report 4711', 'by admin'].every(x => e.innerText.includes(x)))`, made.ID)
 	b.job("to see the last night", 1, func() {
 		b.click("What happened")
 		b.until("the lift is told, with who and why", liftShown)

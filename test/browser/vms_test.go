@@ -26,8 +26,8 @@ func TestSlowACustomerCallsAtNight(t *testing.T) {
 		b.until("the VM is found", says("#search-hits [role=option][aria-selected=true]", "guest3"))
 		b.press(kb.Enter)
 		b.until("the page says that it is cut off", `document.querySelector('h1 [data-restriction=full]')`)
-		for _, what := range []string{made.ID, "report 4712", "by init"} {
-			b.until("the page says "+what, says("[data-holds]", what))
+		for _, what := range []string{"for abuse", "report 4712", "by init"} {
+			b.until("the page says "+what, says("[data-verdict]", what))
 		}
 	})
 	b.shoot("why-blocked")

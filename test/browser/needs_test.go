@@ -1,0 +1,65 @@
+package browser
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/palisade/palisade/deploy/fleet"
+)
+
+// TestSlowMailIsClosedForAllButOne closes a port for all VMs and exempts an account. Then a form must not overwrite a colleague's quota,
+// and a line that one user has seen must be hidden for another.
+func TestSlowMailIsClosedForAllButOne(t *testing.T) {
+	l := own(t, fleet.Options{Nodes: 1, GuestsPerNode: 1})
+	admin := map[string]string{"scope": "admin", "password": password}
+	if err := l.Call(t.Context(), "node-1", "PUT", "/v1/users/admin", admin, nil); err != nil {
+		t.Fatal(err)
+	}
+	palisade(t, l, "vm", "set", "guest1", "--owner", "acme")
+	b := open(t, l, "node-1")
+	b.login("admin")
+	b.until("the menu is short", `document.querySelectorAll('.rail a').length <= 10`)
+	b.click("Blocks")
+	b.click("Closed for all")
+	b.click("Close a port for all")
+	b.click("Close it now")
+	b.until("it is listed", says("[data-all-vms]", "tcp/25"))
+	b.visit("/accounts/acme")
+	b.until("the headline has it", says("[data-headline]", "outgoing mail is closed"))
+	b.click("Make an exception")
+	b.click("Save")
+	b.until("the account is exempt", says("[data-headline]", "It is online")+" && "+says("[data-exceptions]", "acme is exempt"))
+
+	for _, step := range []struct{ button, size string }{{"Set a traffic quota", "2"}, {"Change the quota", "3"}} {
+		b.click(step.button)
+		b.until("the form is open", `document.querySelector('#q-size')`)
+		palisade(t, l, "quota", "set", "acme", step.size+"TB", "--account")
+		b.until("the page has the colleague's quota", says("[data-quota]", "of "+step.size+" TB"))
+		b.click("Save")
+		b.until("it is refused", `document.querySelector('dialog[open] .notice.bad')`)
+		b.click("Cancel")
+	}
+	b.click("What happened")
+	b.until("the time line has both", says("[data-moment=quota]", "acme was set to 3 TB")+" && "+says("[data-moment=exception]", "acme"))
+
+	colleague := open(t, l, "node-1")
+	colleague.login("operator")
+	b.visit("/")
+	report := func(text string) {
+		t.Helper()
+		file := filepath.Join(t.TempDir(), "report")
+		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		palisade(t, l, "report", "add", file)
+	}
+	const unseen = "[data-needs] > [data-need=reports]"
+	report("One of your servers sends spam.")
+	b.until("the report waits", says(unseen, "1 abuse report waits"))
+	b.js(`(document.querySelector('`+unseen+` .btn.quiet').click(), true)`, new(bool))
+	colleague.until("the colleague knows", `document.querySelector('[data-seen]')?.textContent.includes('admin has seen')`)
+	report("Another one guesses passwords.")
+	colleague.until("the line is back", says(unseen, "2 abuse reports wait"))
+	b.quiet()
+}
