@@ -20,7 +20,7 @@
   async function save(key: string) {
     const body: QuotaTerms = { bytes: Math.round(gigabytes * 1e9), counts, day, zone: zone.trim(), then };
     if (then === 'limit') body.bits_per_second = Math.round(megabits * 1e6);
-    await send('PUT', path('quotas', id), body, { key, revision: original?.revision ?? 0, create: !original });
+    await send('PUT', path('quotas', id), body, { key, revision: original?.revision ?? 0, exactRevision: true });
     ondone();
   }
 </script>

@@ -35,8 +35,8 @@ export interface RequestOptions {
   contentType?: string;
   /** The revision that the object must have (If-Match). 0, the revision of an object that was never set, makes no condition. */
   revision?: number;
-  /** The object must not exist yet. */
-  create?: boolean;
+  /** Makes the revision 0 a condition too: the object must not exist yet. Only quotas take that. */
+  exactRevision?: boolean;
   /** Only create: the request is refused if the object exists (If-None-Match). */
   create?: boolean;
   /** Idempotency key: requests with the same key take effect only once. */
@@ -84,7 +84,7 @@ function url(p: string, query: RequestOptions['query']): string {
 
 function headersOf(o: RequestOptions): Record<string, string> {
   const headers: Record<string, string> = { 'Palisade-CSRF': '1' };
-  if (o.revision || o.create) headers['If-Match'] = `"${o.revision ?? 0}"`;
+  if (o.revision || o.exactRevision) headers['If-Match'] = `"${o.revision ?? 0}"`;
   if (o.create) headers['If-None-Match'] = '*';
   if (o.key) headers['Idempotency-Key'] = o.key;
   return headers;
