@@ -80,7 +80,7 @@ test('the curves of uplinks are added up from their end', async () => {
 
 test('a headline says "online" only if that is the whole truth', async () => {
   const { headlineOf } = await vite.ssrLoadModule('/src/lib/verdict.ts');
-  const mail = { vms: 1, effect: { kind: 'ports', direction: 'out', ports: [{ protocol: 'tcp', from: 25 }] } };
+  const mail = { vms: 1, target: {}, effect: { kind: 'ports', direction: 'out', ports: [{ protocol: 'tcp', from: 25 }] } };
   for (const [details, want] of [
     [{ state: 'online' }, 'It is online.'],
     [{ state: 'online', vms: 2 }, '1 of 2 VMs is online.'],

@@ -17,7 +17,7 @@
   <div class="body">
     {#if live.value?.data[0]?.length}
       {#await plot then { default: Plot }}
-        <Plot data={live.value.data} labels={[t().needs.in, t().needs.out]} colors={['accent', 'warn']} unit={t().traffic.units.bytes} title={t().needs.traffic} />
+        <Plot height={120} data={live.value.data} labels={[t().needs.in, t().needs.out]} colors={['accent', 'warn']} unit={t().traffic.units.bytes} title={t().needs.traffic} />
       {/await}
       {#if live.value.silent.length}<p class="small warn">{t().drops.silent(live.value.silent.join(', '))}</p>{/if}
     {:else if live.value || live.error}<p class="muted">{t().traffic.empty}</p>

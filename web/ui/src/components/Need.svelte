@@ -16,5 +16,6 @@
 
 <style>
   .notice { align-items: baseline; padding-block: 7px; }
+  .row > :global(.quiet) { color: var(--muted); font-weight: 400; }
   .text { flex-basis: 260px; }
 </style>

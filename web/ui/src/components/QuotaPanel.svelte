@@ -10,6 +10,7 @@
   import Icon from './Icon.svelte';
   import Meter from './Meter.svelte';
   import QuotaEdit from './QuotaEdit.svelte';
+  import Said from './Said.svelte';
   import Time from './Time.svelte';
   let { quota, onchange }: { quota: TrafficQuota; onchange: () => void } = $props();
   const period = $derived(quota.period);
@@ -43,7 +44,7 @@
       {t().quota.next} <Time at={period.end} />
     </p>
     {#each [...(quota.refused ? [quota.refused] : []), ...period.incomplete.slice(0, 3)] as why (why)}
-      <p class="small warn"><Icon name="warn" /> <bdi>{visible(why, 300)}</bdi></p>
+      <p class="small warn"><Icon name="warn" /> <Said text={why} max={300} /></p>
     {/each}
     <div class="row">
       <Do look="small" scope={fleet.blockScope} onclick={() => (act = 'edit')}>{t().quota.change}</Do>

@@ -11,6 +11,7 @@
   const allowed = $derived(menu());
   const first = $derived(allowed.length > 5 ? allowed.filter((p) => ['overview', 'accounts', 'vms', 'blacklist'].includes(p.nav)) : allowed);
   const rest = $derived(allowed.filter((p) => !first.includes(p)));
+  const unstopped = $derived(alarm.open.filter((i) => !i.blocked).length);
   let more = $state(false);
   const counts = $derived<Partial<Record<Nav, number>>>(fleet.status ? { vms: fleet.status.counts.vms, blacklist: fleet.status.counts.active_blocks, nodes: fleet.status.counts.nodes } : {});
 </script>
@@ -28,7 +29,7 @@
 
 <nav class="bottom" aria-label={t().nav.label}>
   {#each first as p (p.nav)}
-    <a href={p.to} aria-current={entryOf(p.nav) === current ? 'page' : undefined}><Icon name={p.icon} /><span>{title(p.nav, 'short')}{#if p.nav === 'overview' && alarm.open.length}{' '}<b class="bad">{alarm.open.length}</b>{/if}</span></a>
+    <a href={p.to} aria-current={entryOf(p.nav) === current ? 'page' : undefined}><Icon name={p.icon} /><span>{title(p.nav, 'short')}{#if p.nav === 'overview' && unstopped}{' '}<b class="bad">{unstopped}</b>{/if}</span></a>
   {/each}
   {#if rest.length}
     <button type="button" onclick={() => (more = true)} aria-haspopup="dialog" aria-current={rest.some((p) => entryOf(p.nav) === current) ? 'page' : undefined}><Icon name="more" />{t().nav.more}</button>

@@ -49,12 +49,12 @@
     <div class="seg small" role="group" aria-label={t().traffic.measure}>
       {#each measures as m (m)}<label><input type="radio" bind:group={measure} value={m} /><span>{t().traffic.orders[m]}</span></label>{/each}
     </div>
+    {#if live.value?.known}<TimeBar {stretch} {lengths} />{/if}
   </header>
   <div class="body stack">
     {#if live.value?.known}
-      <TimeBar {stretch} {lengths} />
       {#await plot then { default: Plot }}
-        <Plot {data} {stretch} {lanes} labels={measure === 'mail' ? [t().traffic.mail] : [t().traffic.in, t().traffic.out]} colors={['accent', 'warn']} unit={t().traffic.units[measure]} title={t().traffic.title} />
+        <Plot height={140} {data} {stretch} {lanes} labels={measure === 'mail' ? [t().traffic.mail] : [t().traffic.in, t().traffic.out]} colors={['accent', 'warn']} unit={t().traffic.units[measure]} title={t().traffic.title} />
       {/await}
       {#if silent.length}<p class="small warn">{t().drops.silent(silent.map((s) => visible(s.node, 40)).join(', '))}</p>{/if}
     {:else if live.value || live.error}<p class="muted">{t().traffic.unknown} <bdi>{visible(live.value?.why ?? '', 200)}</bdi></p>

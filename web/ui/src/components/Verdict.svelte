@@ -3,13 +3,13 @@
   import { get } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
-  import { clauseOf, isAutomatic } from '../lib/restriction';
+  import { isAutomatic } from '../lib/restriction';
   import { href } from '../lib/router.svelte';
   import { sentence } from '../lib/said';
   import { fleet } from '../lib/state.svelte';
   import { oneLine } from '../lib/text';
   import type { Block, Cause, RestrictionDetails } from '../lib/types';
-  import { causeText, endText, headlineOf } from '../lib/verdict';
+  import { causeClause, causeText, endText, headlineOf } from '../lib/verdict';
   import { who } from '../lib/who';
   import Exempt from './Exempt.svelte';
   import Icon from './Icon.svelte';
@@ -55,7 +55,7 @@
         <div class="grow">
           <p>
             {#if !isSubject(c) && (planned || c.source !== 'all_vms')}<TargetName target={c.target} name={block?.vm_name} />:{/if}
-            {#if withEffects && !planned}{sentence(clauseOf(c.effect))}{/if}
+            {#if withEffects && !planned}{sentence(causeClause(c, d))}{/if}
             <a href={c.incident ? href('incidents', c.incident) : href('blacklist', c.block)}>{causeText(c, planned)}</a>
           </p>
           <p class="small muted">
@@ -78,6 +78,7 @@
   section { padding: 14px; display: flex; flex-direction: column; gap: 8px; }
   h2 { display: flex; gap: 8px; font-size: 1.15rem; }
   @media (min-width: 641px) { section > :not(h2) { margin-left: 27px; } }
+  .row + .row { border-top: 1px solid var(--line); padding-top: 8px; }
   .grow { flex-basis: 220px; }
   p :global(a) { color: inherit; text-decoration: underline; text-decoration-color: var(--line-strong); text-underline-offset: 3px; }
 </style>

@@ -5,13 +5,18 @@ import { visible } from './text';
 import { toTheMinute, withWeekday } from './time';
 import type { Cause, RestrictionDetails } from './types';
 
+/** Describes the effect of a block. Among several VMs, the addresses of a blocked VM say no more than its name. */
+export function causeClause(c: Cause, d: RestrictionDetails): string {
+  return clauseOf(c.target.vm && d.vms > 1 ? { ...c.effect, addresses: [], more_addresses: 0 } : c.effect);
+}
+
 /** Says whether the VMs run and what stops their packets now. */
 export function headlineOf(d: RestrictionDetails, subject: 'vm' | 'account'): string {
   const x = t().verdict;
   if (d.state === 'uncertain' || d.state === 'not_enforced') return x[d.state];
   const off = d.vms > 0 && !d.running ? x.off[subject] : '';
-  const clauses = [...new Set(d.active.map((c) => clauseOf(c.effect)))].map((clause) => {
-    const counts = d.active.filter((c) => clauseOf(c.effect) === clause).map((c) => c.vms);
+  const clauses = [...new Set(d.active.map((c) => causeClause(c, d)))].map((clause) => {
+    const counts = d.active.filter((c) => causeClause(c, d) === clause).map((c) => c.vms);
     if (Math.max(...counts) >= d.vms) return clause;
     // Two blocks may apply to the same VMs, so their numbers can't be added.
     return counts.length > 1 ? x.onSeveral(clause) : x.onSome(clause, counts[0]!, d.vms);
@@ -22,7 +27,7 @@ export function headlineOf(d: RestrictionDetails, subject: 'vm' | 'account'): st
     cut_off: [x.cutOff, off],
     restricted: [x.restricted(clauses.join('; ')), off],
   }[d.state];
-  return [...sentences, d.planned.length ? x.isPlanned : ''].filter(Boolean).join(' ');
+  return [...sentences, d.planned.length ? (d.active.length ? x.anotherPlanned : x.isPlanned) : ''].filter(Boolean).join(' ');
 }
 
 /** Says why a block applies, and since when. */

@@ -87,7 +87,7 @@
         <ol>
           {#each chaptersOf(story) as c, n (c.at + n)}
             <li><span class={c.look}><Icon name={c.icon} /></span>
-              <div class="grow">{#if c.href}<a href={c.href}>{c.text}</a>{:else}<bdi>{c.text}</bdi>{/if}{#if c.by}{' '}<span class="muted">· <Name text={who(c.by)} max={40} /></span>{/if}</div>
+              <div class="grow">{#if c.href}<a href={c.href}>{c.text}</a>{:else}<bdi>{c.text}</bdi>{/if}{#if c.by}{' '}<bdi class="small muted">({c.by.startsWith('policy:') ? t().verdict.policy(who(c.by)) : who(c.by)})</bdi>{/if}</div>
               <span class="small muted"><Time at={c.at} /></span></li>
           {/each}
         </ol>

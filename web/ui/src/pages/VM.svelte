@@ -78,72 +78,75 @@
     {#if vm.state === 'lost'}<p class="notice warn"><Icon name="warn" /><span>{t().vms.lostMore}</span></p>{/if}
     {#if vm.sighting}<p class="notice"><Icon name="pulse" /><span>{t().vms.sighting(visible(vm.sighting.node), visible(vm.sighting.phase))} <Time at={vm.sighting.at} relative /></span></p>{/if}
     <div class="cols">
-      <section class="panel">
-        <header><h2>{t().vms.about}</h2></header>
-        <div class="body">
-          <dl class="facts">
-            <dt>{t().vms.id}</dt><dd class="mono"><Name text={vm.id} max={120} /></dd>
-            <dt>{t().vms.node}</dt><dd>{#if vm.node}<NodeName id={vm.node} />{:else}–{/if}{#if vm.destination}{' '}<span class="move"><Icon name="move" /> <Name text={vm.destination} /></span>{/if}</dd>
-            <dt>{t().vms.owner}</dt><dd>{#if vm.owner}<a href={href('accounts', vm.owner)}><Name text={vm.owner} /></a>{:else}–{/if}</dd>
-            {#if vm.details?.owners?.vm.length}<dt>{t().past.vm}</dt><dd data-past="vm"><Tenancies of={vm.details.owners.vm} /></dd>{/if}
-            {#if vm.details?.owners?.addresses.length}<dt>{t().past.addresses}</dt><dd data-past="addresses"><Tenancies of={vm.details.owners.addresses} /></dd>{/if}
-            <dt>{t().vms.kind}</dt><dd>{vm.kind || '–'}</dd>
-            <dt>{t().vms.columns.addresses}</dt><dd class="mono">{vm.addresses.slice(0, 40).map(short).join(', ') || '–'}{#if vm.addresses.length > 40} +{vm.addresses.length - 40}{/if}</dd>
-            {#if vm.source_guard !== 'inherit' || vm.guarded_source}
-              <dt>{t().source.title}</dt>
-              <dd>
-                {t().source.choices[vm.source_guard]}{#if vm.guarded_source}{' '}
-                  {@const g = vm.guarded_source}
-                  · <span class={g.macs && g.addresses ? '' : 'warn'}>{g.addresses && g.macs ? t().source.bound : g.macs ? t().source.macs : t().source.not}</span>
-                  {#if g.why}<span class="small muted"><bdi>{visible(g.why, 200)}</bdi></span>{/if}
-                  {#if g.dropped.packets}<span class="small">{t().source.dropped(g.dropped.packets)}</span>{/if}
-                {/if}
-              </dd>
-            {/if}
-            {#if vm.syn_proxy}
-              <dt>{t().policies.steps['synproxy']}</dt>
-              <dd>{vm.syn_proxy.ports.map(portText).join(', ')}{#if vm.syn_proxy.why}{' '}· <span class="warn">{t().restriction.notYet}</span> <span class="small muted"><bdi>{visible(vm.syn_proxy.why, 200)}</bdi></span>{/if}</dd>
-            {/if}
-            {#each vm.details?.move?.links ?? [] as l (l.macs.join())}
-              <dt>{t().links.home}</dt>
-              <dd data-home={l.home}>
-                {l.bridge} · <NodeName id={l.home} /> <span class="small muted">{t().links.through} <Time at={l.since} relative />{#if l.delay_ms !== undefined}, {t().links.cost(l.delay_ms.toFixed(1))}{/if}{#if l.carried}, {bytes(l.carried.bytes)}{/if}</span><br />
-                <span class="small {l.spares.length ? '' : 'warn'}">{l.spares.length ? t().links.spares(l.spares.map((s) => visible(s, 30)).join(', ')) : t().links.alone}</span>
-                {#if l.second}<br /><span class="small">{t().links.second} <span class="mono">{short(l.second)}</span></span>{/if}
-                {#if l.why}<br /><span class="warn"><Icon name="warn" /> <bdi>{visible(l.why, 300)}</bdi></span>{/if}
-              </dd>
-            {/each}
-            {#each vm.details?.move?.kept ?? [] as k (k.macs.join())}
-              <dt>{t().links.home}</dt>
-              <dd>{k.bridge} · <NodeName id={k.home} /> <span class="small muted">{t().links.kept}</span></dd>
-            {/each}
-            {#each vm.details?.move?.unlinked ?? [] as u (u.macs.join())}
-              <dt>{t().links.home}</dt>
-              <dd data-unlinked>
-                <span class={u.doubt ? 'warn' : ''}>{t().links.unlinked}</span> <span class="small muted"><bdi>{visible(u.why, 300)}</bdi></span>
-                {#if u.command}<br /><span class="small">{t().links.makeLink} <span class="mono">{u.command}</span></span>{/if}
-              </dd>
-            {/each}
-            {#if vm.details?.move?.moved}
-              {@const m = vm.details.move.moved}
-              <dt>{t().links.moved}</dt>
-              <dd data-moved={m.state}>
-                → <NodeName id={m.to} /> <Time at={m.began} relative />
-                {#if m.state === 'failed'}<span class="warn"><Icon name="warn" /> {t().links.moveFailed}</span> <span class="small muted"><bdi>{visible(m.why ?? '', 300)}</bdi></span>
-                {:else if m.silent}<span class="small warn">{t().links.stillSilent}</span>
-                {:else if m.silence_ms !== undefined}<span class="small muted">{t().links.silence((m.silence_ms / 1000).toFixed(1))}</span>{/if}
-                {#if m.phases.length}<br /><span class="small muted">{m.phases.map((p) => `${t().migration.phases[p.phase]} ${(p.after_ms / 1000).toFixed(1)} s`).join(' · ')}</span>{/if}
-              </dd>
-            {/if}
-            {#if vm.details?.move?.stuck}
-              <dt>{t().links.other}</dt>
-              <dd data-stuck><span class="warn">{t().links.stuck}</span> <span class="small muted"><bdi>{visible(vm.details.move.stuck, 300)}</bdi></span></dd>
-            {/if}
-            {#each why?.guards ?? [] as g, i (i)}<dt>{t().guards.title}</dt><dd><bdi>{visible(g, 200)}</bdi></dd>{/each}
-            {#if vm.do_not_block_until}<dt>{t().vms.doNotBlock}</dt><dd><Time at={vm.do_not_block_until} /></dd>{/if}
-          </dl>
-        </div>
-      </section>
+      <div class="stack">
+        <section class="panel">
+          <header><h2>{t().vms.about}</h2></header>
+          <div class="body">
+            <dl class="facts">
+              <dt>{t().vms.id}</dt><dd class="mono"><Name text={vm.id} max={120} /></dd>
+              <dt>{t().vms.node}</dt><dd>{#if vm.node}<NodeName id={vm.node} />{:else}–{/if}{#if vm.destination}{' '}<span class="move"><Icon name="move" /> <Name text={vm.destination} /></span>{/if}</dd>
+              <dt>{t().vms.owner}</dt><dd>{#if vm.owner}<a href={href('accounts', vm.owner)}><Name text={vm.owner} /></a>{:else}–{/if}</dd>
+              {#if vm.details?.owners?.vm.length}<dt>{t().past.vm}</dt><dd data-past="vm"><Tenancies of={vm.details.owners.vm} /></dd>{/if}
+              {#if vm.details?.owners?.addresses.length}<dt>{t().past.addresses}</dt><dd data-past="addresses"><Tenancies of={vm.details.owners.addresses} /></dd>{/if}
+              <dt>{t().vms.kind}</dt><dd>{vm.kind || '–'}</dd>
+              <dt>{t().vms.columns.addresses}</dt><dd class="mono">{vm.addresses.slice(0, 40).map(short).join(', ') || '–'}{#if vm.addresses.length > 40} +{vm.addresses.length - 40}{/if}</dd>
+              {#if vm.source_guard !== 'inherit' || vm.guarded_source}
+                <dt>{t().source.title}</dt>
+                <dd>
+                  {t().source.choices[vm.source_guard]}{#if vm.guarded_source}{' '}
+                    {@const g = vm.guarded_source}
+                    · <span class={g.macs && g.addresses ? '' : 'warn'}>{g.addresses && g.macs ? t().source.bound : g.macs ? t().source.macs : t().source.not}</span>
+                    {#if g.why}<span class="small muted"><bdi>{visible(g.why, 200)}</bdi></span>{/if}
+                    {#if g.dropped.packets}<span class="small">{t().source.dropped(g.dropped.packets)}</span>{/if}
+                  {/if}
+                </dd>
+              {/if}
+              {#if vm.syn_proxy}
+                <dt>{t().policies.steps['synproxy']}</dt>
+                <dd>{vm.syn_proxy.ports.map(portText).join(', ')}{#if vm.syn_proxy.why}{' '}· <span class="warn">{t().restriction.notYet}</span> <span class="small muted"><bdi>{visible(vm.syn_proxy.why, 200)}</bdi></span>{/if}</dd>
+              {/if}
+              {#each vm.details?.move?.links ?? [] as l (l.macs.join())}
+                <dt>{t().links.home}</dt>
+                <dd data-home={l.home}>
+                  {l.bridge} · <NodeName id={l.home} /> <span class="small muted">{t().links.through} <Time at={l.since} relative />{#if l.delay_ms !== undefined}, {t().links.cost(l.delay_ms.toFixed(1))}{/if}{#if l.carried}, {bytes(l.carried.bytes)}{/if}</span><br />
+                  <span class="small {l.spares.length ? '' : 'warn'}">{l.spares.length ? t().links.spares(l.spares.map((s) => visible(s, 30)).join(', ')) : t().links.alone}</span>
+                  {#if l.second}<br /><span class="small">{t().links.second} <span class="mono">{short(l.second)}</span></span>{/if}
+                  {#if l.why}<br /><span class="warn"><Icon name="warn" /> <bdi>{visible(l.why, 300)}</bdi></span>{/if}
+                </dd>
+              {/each}
+              {#each vm.details?.move?.kept ?? [] as k (k.macs.join())}
+                <dt>{t().links.home}</dt>
+                <dd>{k.bridge} · <NodeName id={k.home} /> <span class="small muted">{t().links.kept}</span></dd>
+              {/each}
+              {#each vm.details?.move?.unlinked ?? [] as u (u.macs.join())}
+                <dt>{t().links.home}</dt>
+                <dd data-unlinked>
+                  <span class={u.doubt ? 'warn' : ''}>{t().links.unlinked}</span> <span class="small muted"><bdi>{visible(u.why, 300)}</bdi></span>
+                  {#if u.command}<br /><span class="small">{t().links.makeLink} <span class="mono">{u.command}</span></span>{/if}
+                </dd>
+              {/each}
+              {#if vm.details?.move?.moved}
+                {@const m = vm.details.move.moved}
+                <dt>{t().links.moved}</dt>
+                <dd data-moved={m.state}>
+                  → <NodeName id={m.to} /> <Time at={m.began} relative />
+                  {#if m.state === 'failed'}<span class="warn"><Icon name="warn" /> {t().links.moveFailed}</span> <span class="small muted"><bdi>{visible(m.why ?? '', 300)}</bdi></span>
+                  {:else if m.silent}<span class="small warn">{t().links.stillSilent}</span>
+                  {:else if m.silence_ms !== undefined}<span class="small muted">{t().links.silence((m.silence_ms / 1000).toFixed(1))}</span>{/if}
+                  {#if m.phases.length}<br /><span class="small muted">{m.phases.map((p) => `${t().migration.phases[p.phase]} ${(p.after_ms / 1000).toFixed(1)} s`).join(' · ')}</span>{/if}
+                </dd>
+              {/if}
+              {#if vm.details?.move?.stuck}
+                <dt>{t().links.other}</dt>
+                <dd data-stuck><span class="warn">{t().links.stuck}</span> <span class="small muted"><bdi>{visible(vm.details.move.stuck, 300)}</bdi></span></dd>
+              {/if}
+              {#each why?.guards ?? [] as g, i (i)}<dt>{t().guards.title}</dt><dd><bdi>{visible(g, 200)}</bdi></dd>{/each}
+              {#if vm.do_not_block_until}<dt>{t().vms.doNotBlock}</dt><dd><Time at={vm.do_not_block_until} /></dd>{/if}
+            </dl>
+          </div>
+        </section>
+        <Later load={later.allowances} of={{ vm: vm.id }} quotas={vm.details?.quota?.quotas ?? []} onchange={() => live.soon()} />
+      </div>
       {#if fleet.sees('viewer')}<Later load={later.moments} vm={vm.id} />
       {:else}<section class="panel">
         <header><h2>{t().vms.history}</h2></header>
@@ -158,7 +161,6 @@
     </div>
     {#if vm.migration}<Migration of={vm.migration} />{/if}
     {#if exceptions.length}<Later load={later.exceptions} only={(e: Exception) => exceptions.includes(e.id)} />{/if}
-    <Later load={later.allowances} of={{ vm: vm.id }} quotas={vm.details?.quota?.quotas ?? []} onchange={() => live.soon()} />
     {#if fleet.sees('viewer')}<TrafficPanel vm={vm.id} holds={vm.holds ?? []} />{/if}
     <details bind:open={technical}>
       <summary>{t().vms.technical}</summary>

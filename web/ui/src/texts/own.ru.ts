@@ -53,8 +53,6 @@ export const own: Own = {
         if (field === 'vm') return `Машина ${sent} под защитой: её нельзя заблокировать.`;
         if (!p.facts?.protected) return undefined;
         return short(sent) === short(p.facts.protected) ? `Адрес ${short(sent)} под защитой: его нельзя заблокировать.` : `В ${sent} есть то, что нельзя блокировать: ${short(p.facts.protected)}.`;
-      case 'no_quorum':
-        return p.facts?.voters ? noQuorum(p.facts.voters_alive ?? 0, p.facts.voters) : undefined;
       case 'too_many':
         return p.facts && tooMany(p.facts);
       case 'do_not_block':
@@ -67,6 +65,7 @@ export const own: Own = {
       case 'vm_not_found':
         return sent ? `${p.code === 'vm_not_found' || p.cause ? missing.vm : (missing[field] ?? 'Не найдено:')} «${sent}».` : undefined;
       case 'no_quorum':
+        if (p.facts?.voters) return noQuorum(p.facts.voters_alive ?? 0, p.facts.voters);
         return 'Нет кворума: сейчас ничего изменить нельзя. Всё, что заблокировано, остаётся заблокированным.';
       case 'forbidden':
         return 'Ваши права этого не позволяют.';

@@ -36,7 +36,7 @@
       </li>
     {/each}
   </ol>
-  <More {list} />
+  {#if list.next}<More {list} />{/if}
 {:else if list.loaded && !list.error}<p class="muted body">{x.empty}</p>{/if}
 
 <style>
@@ -46,7 +46,7 @@
   .day { padding-top: 12px; }
   .day h3 { color: var(--muted); }
   .subject { font-weight: 600; }
-  .author { float: right; margin-left: 10px; }
+  .author { float: right; margin: 2px 0 0 10px; }
   .what { color: var(--text); }
   .body { padding: 14px; }
   time { flex: none; }

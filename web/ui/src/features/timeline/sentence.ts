@@ -107,7 +107,7 @@ function subjectOf(m: Moment): Pick<Sentence, 'subject' | 'to'> {
 
 /** Says who did it, unless the sentence says that, or nobody did. */
 export function authorOf({ actor, type }: Moment): string {
-  if (!actor || actor.startsWith('quota:') || type.startsWith('vm_') || ['login', 'problem', 'host', 'fixed'].includes(type)) return '';
+  if (!actor || actor.startsWith('quota:') || type.startsWith('vm_') || ['login', 'problem', 'host', 'fixed', 'node_joined'].includes(type)) return '';
   if (actor.startsWith('policy:')) return type === 'policy' ? '' : own(en).byPolicy(who(actor));
   return own(en).by(who(actor));
 }
