@@ -22,7 +22,7 @@ export function headlineOf(d: RestrictionDetails, subject: 'vm' | 'account'): st
     return counts.length > 1 ? x.onSeveral(clause) : x.onSome(clause, counts[0]!, d.vms);
   });
   const sentences = {
-    online: [d.running < d.vms ? x.someOnline(d.running, d.vms) : x.online],
+    online: [!d.vms ? x.noVMs : d.running < d.vms ? x.someOnline(d.running, d.vms) : x.online],
     stopped: [off || x.noVMs],
     cut_off: [x.cutOff, off],
     restricted: [x.restricted(clauses.join('; ')), off],
@@ -31,7 +31,7 @@ export function headlineOf(d: RestrictionDetails, subject: 'vm' | 'account'): st
 }
 
 /** Says why a block applies, and since when. */
-export function causeText(c: Cause, planned: boolean): string {
+export function causeText(c: Omit<Cause, 'block' | 'target' | 'what' | 'vms' | 'ends'>, planned: boolean): string {
   const x = t().verdict;
   if (planned) return x.planned(reasonOf(c.reason), withWeekday(c.since, language.lang), clauseOf(c.effect));
   const since = toTheMinute(c.since, language.lang);

@@ -7,6 +7,7 @@
   import Exceptions from '../components/Exceptions.svelte';
   import Icon from '../components/Icon.svelte';
   import Later from '../components/Later.svelte';
+  import Lift from '../components/Lift.svelte';
   import Loading from '../components/Loading.svelte';
   import Name from '../components/Name.svelte';
   import Problem from '../components/Problem.svelte';
@@ -24,6 +25,7 @@
   import { fromField, toField } from '../lib/time';
   import type { Account } from '../lib/types';
   import { pageIsAbout } from '../lib/ui.svelte';
+  import { causeText } from '../lib/verdict';
   let { id }: { id: string } = $props();
   const live = new Live((signal) => readAccount(id, signal), { of: () => id, since: () => fleet.rev.blocks + fleet.rev.vms + fleet.rev.objects, everyMs: 10_000 });
   pageIsAbout(() => ({ target: { account: id }, label: id }));
@@ -56,7 +58,18 @@
   {#if error}<Problem {error} again={() => live.soon()} />{/if}
   {#if !live.value}{#if !error}<Loading />{/if}
   {:else}
-    {#if a?.restriction}<Verdict subject={{ account: id }} {blocks} otherReasons={a.other_reasons} />{/if}
+    {#if a?.restriction}<Verdict subject={{ account: id }} {blocks} otherReasons={a.other_reasons} />
+    {:else}
+      <!-- The API has no answer for an account that only blocks name. -->
+      {#each blocks as b (b.id)}
+        {@const planned = b.state === 'pending'}
+        {@const since = (planned ? b.starts_at : b.since) ?? b.created_at}
+        <p class="notice row" data-cause={planned ? 'planned' : 'active'}>
+          <a class="grow" href={href('blacklist', b.id)}>{causeText({ source: 'block', effect: b, reason: b.reason, since }, planned)}</a>
+          <Lift id={b.id} reason={b.reason} state={b.state} small />
+        </p>
+      {/each}
+    {/if}
     {#if a?.do_not_block_until || a?.note}<section class="panel"><dl class="facts body">{#if a.do_not_block_until}<dt>{t().vms.doNotBlock}</dt><dd><Time at={a.do_not_block_until} /> (<Time at={a.do_not_block_until} relative />)</dd>{/if}{#if a.note}<dt>{t().block.note}</dt><dd><Name text={a.note} max={4096} lines /></dd>{/if}</dl></section>{/if}
     <section class="panel"><header><h2>{t().nav.vms} <span class="badge num">{vms.total ?? vms.items.length}{vms.next && vms.total === undefined ? '+' : ''}</span></h2><a class="small" href="/vms?owner={encodeURIComponent(id)}">{t().common.all}</a></header>
       {#if vms.items.length}<ul>{#each vms.items as v (v.id)}<li class="row"><a class="grow" href={href('vms', v.id)}><Name text={v.name || v.id} /></a><Restriction of={v.restriction} brief /><span class="badge">{t().vmStates[v.state]}</span><Name text={v.node} max={24} /></li>{/each}</ul>

@@ -405,7 +405,7 @@ export const en = {
     title: 'Whether it is online',
     online: 'It is online.', someOnline: (n: number, of: number) => `${n} of ${of} VMs ${plural(n, 'is', 'are')} online.`,
     off: { vm: 'The VM is switched off.', account: 'All its VMs are switched off.' }, noVMs: 'The account has no VMs.',
-    cutOff: 'It is cut off from the network.', restricted: (what: string) => `Partly blocked: ${what}.`, anotherPlanned: 'Another block is planned.', isPlanned: 'A block is planned.',
+    cutOff: 'It is cut off from the network.', restricted: (what: string) => (what ? `Partly blocked: ${what}.` : 'It is partly blocked.'), anotherPlanned: 'Another block is planned.', isPlanned: 'A block is planned.',
     onSeveral: (what: string) => `${what} for one or more VMs`, onSome: (what: string, n: number, of: number) => `${what} for ${n} of ${of} VMs`,
     uncertain: 'It is not certain whether packets pass.', not_enforced: 'Its blocks have no effect, because its node only watches.',
     since: (why: string, at: string) => `It has been blocked ${why} since ${at}.`,
