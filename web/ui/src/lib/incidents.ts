@@ -61,9 +61,9 @@ export function whom(i: Pick<Incident, 'vm' | 'name' | 'owner' | 'network'>): { 
 }
 
 /** Returns the values of the block dialog for an incident. */
-export function answerTo(i: Pick<Incident, 'id' | 'kind'>): Partial<BlockForm> {
+export function answerTo(i: Pick<Incident, 'kind'>): Partial<BlockForm> {
   const reason = quotas.includes(i.kind) ? 'manual' : attacks.includes(i.kind) ? 'attack' : 'abuse';
-  return { reason, note: `${kindName(i.kind)}, ${i.id}`, end: '1d', ...answerOf(i.kind) };
+  return { reason, note: kindName(i.kind), end: '1d', ...answerOf(i.kind) };
 }
 
 /**

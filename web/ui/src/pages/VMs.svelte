@@ -175,7 +175,7 @@
   .filters select { width: auto; max-width: 190px; }
   .wide { flex-basis: 240px; }
   .grid { overflow: hidden; }
-  .scroller { height: calc(100vh - 250px); min-height: 300px; overflow-y: auto; scrollbar-gutter: stable; contain: strict; }
+  .scroller { height: calc(100vh - 296px); min-height: 300px; overflow-y: auto; scrollbar-gutter: stable; contain: strict; }
   .scroller.few { height: auto; min-height: 0; contain: none; }
   .headgroup { overflow-y: hidden; scrollbar-gutter: stable; border-bottom: 1px solid var(--line); }
   .r { display: grid; grid-template-columns: minmax(140px, 2fr) minmax(150px, 2fr) 104px minmax(80px, .8fr) minmax(80px, .8fr) minmax(150px, 1.6fr) 92px; align-items: center; height: 38px; padding: 0 6px; border-bottom: 1px solid var(--line); }
@@ -202,7 +202,7 @@
     .filters label:not(.wide) { flex: 1 1 30%; }
     .filters select { width: 100%; }
     .filters .wide { flex: 1 1 100%; }
-    .scroller { height: calc(100dvh - 300px); }
+    .scroller { height: calc(100dvh - 346px); }
     .r { height: 62px; grid-template: 'name state act' 30px 'addr node act' 24px / minmax(0, 1fr) auto auto; align-content: center; padding: 0 4px; }
     .ticks .r { grid-template: 'tick name state act' 30px 'tick addr node act' 24px / 30px minmax(0, 1fr) auto auto; }
     .c-tick { grid-area: tick; } .c-name { grid-area: name; } .c-addr { grid-area: addr; } .c-state { grid-area: state; } .c-node { grid-area: node; text-align: right; } .c-act { grid-area: act; }
