@@ -84,7 +84,7 @@ func authorityTemplate(fleet string, key *ecdsa.PublicKey, now time.Time) (*x509
 		// The name contains the hash of the key, because crypto/x509 finds the issuer of a certificate by name.
 		Subject:               pkix.Name{CommonName: "Palisade fleet " + fleet, SerialNumber: hex.EncodeToString(id[:8])},
 		SubjectKeyId:          id[:20],
-		NotBefore:             now.Add(-Backdate).UTC(),
+		NotBefore:             now.Add(-AuthorityLifetime).UTC(), // the clock may be far ahead, and be corrected later
 		NotAfter:              now.Add(AuthorityLifetime).UTC(),
 		KeyUsage:              x509.KeyUsageCertSign,
 		BasicConstraintsValid: true, IsCA: true,

@@ -323,3 +323,10 @@ func TestPEM(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAuthorityWorksAfterTheClockIsSetBack(t *testing.T) {
+	a := must(NewAuthority(fleet, noon().AddDate(1, 0, 0)))
+	if _, err := trust(t, a).Verify(node(t, a, "n1", 2), noon()); err != nil {
+		t.Error(err)
+	}
+}

@@ -101,6 +101,8 @@ func (c *Fleet) due(now time.Time, authority string, names []string, addrs []net
 		return "there is none"
 	case !now.Before(pki.RenewAt(cert.Leaf.NotBefore, cert.Leaf.NotAfter)):
 		return "it ends soon"
+	case now.Before(cert.Leaf.NotBefore):
+		return notYetValid
 	case !pki.SignedBy(cert.Leaf, authority):
 		return "the authority has changed"
 	case slices.Equal(c.asked, wanted(names, addrs)):

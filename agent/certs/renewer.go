@@ -112,11 +112,17 @@ func (r *Renewer) tend(ctx context.Context) time.Duration {
 	return pause
 }
 
-const authorityChanged = "the fleet has a new authority"
+const (
+	authorityChanged = "the fleet has a new authority"
+	notYetValid      = "it was signed while the clock was ahead"
+)
 
 func (r *Renewer) due() string {
 	if !time.Now().Before(r.Cluster.Certificate().RenewAt()) {
 		return "it ends soon"
+	}
+	if time.Now().Before(r.Cluster.Certificate().NotBefore) {
+		return notYetValid
 	}
 	if r.Cluster.AuthorityChanged() {
 		return authorityChanged

@@ -399,3 +399,19 @@ func TestFilesOfTheAdminAreReadAgain(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestCertificatesFromTheFutureAreRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newAuthorityFleet(t, pki.LeafLifetime)
+		f.member.NotBefore = time.Now().Add(2 * time.Hour)
+		api, _, stop := f.renewing(t, local)
+		synctest.Wait()
+		stop()
+		if renewed, _ := f.counts(); renewed != 1 {
+			t.Errorf("the node's certificate was renewed %d times", renewed)
+		}
+		if why := api.due(time.Now().Add(-3*time.Hour), f.authority.ID(), nil, nil); why != notYetValid {
+			t.Errorf("the reason to renew the API's certificate is %q", why)
+		}
+	})
+}
