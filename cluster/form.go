@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/cluster/gossip"
@@ -45,13 +46,16 @@ const storeDir = "raft"
 // both, the node's certificate, and a store that begins with them.
 //
 // Starting an agent never makes a fleet, so a node that has lost its store does not begin a new fleet by mistake. An interrupted Form
-// leaves nothing that an agent would use.
+// leaves nothing that an agent would use. If the fleet was complete by then, the next call moves it into place and returns ErrHasIdentity.
 func Form(o FormOptions) (joined Joined, err error) {
 	if err := checkNoIdentity(o.DataDir); err != nil {
 		return Joined{}, err
 	}
+	if work := interruptedForm(o.DataDir); work != "" {
+		return Joined{}, cmp.Or(moveIntoPlace(work, o.DataDir), ErrHasIdentity)
+	}
 	for _, name := range []string{storeDir, identity.SealName} {
-		if _, err := os.Lstat(filepath.Join(o.DataDir, name)); !errors.Is(err, os.ErrNotExist) {
+		if !isAbsent(o.DataDir, name) {
 			return Joined{}, fmt.Errorf("%s exists, but this node has no identity: if you do not need it any more, move it away first",
 				filepath.Join(o.DataDir, name))
 		}
@@ -59,25 +63,50 @@ func Form(o FormOptions) (joined Joined, err error) {
 	if err := os.MkdirAll(o.DataDir, 0o700); err != nil {
 		return Joined{}, fmt.Errorf("make the data directory: %w", err)
 	}
-	work, err := os.MkdirTemp(o.DataDir, ".forming-")
+	work, err := os.MkdirTemp(o.DataDir, formingPrefix)
 	if err != nil {
 		return Joined{}, fmt.Errorf("form the fleet: %w", err)
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(work)) }()
 	if joined, err = formIn(work, o); err != nil {
-		return Joined{}, err
+		return Joined{}, errors.Join(err, os.RemoveAll(work))
 	}
+	return joined, moveIntoPlace(work, o.DataDir)
+}
+
+// formingPrefix begins the name of the directory in which Form prepares a fleet.
+const formingPrefix = ".forming-"
+
+func isAbsent(dir, name string) bool {
+	_, err := os.Lstat(filepath.Join(dir, name))
+	return errors.Is(err, os.ErrNotExist)
+}
+
+// interruptedForm returns the directory from which moveIntoPlace has moved only a part, "" if there is none.
+func interruptedForm(dataDir string) string {
+	entries, _ := os.ReadDir(dataDir) // a new machine has no data directory
+	for _, e := range entries {
+		work := filepath.Join(dataDir, e.Name())
+		if strings.HasPrefix(e.Name(), formingPrefix) && !isAbsent(work, identity.DirName) &&
+			isAbsent(work, identity.SealName) && !isAbsent(dataDir, identity.SealName) {
+			return work
+		}
+	}
+	return ""
+}
+
+// moveIntoPlace moves a prepared fleet into a data directory without an identity. It can be repeated, and never replaces a store.
+func moveIntoPlace(work, dataDir string) error {
 	// There is no certificate, so the directory can only have the key of an unfinished Join.
-	if err := os.RemoveAll(filepath.Join(o.DataDir, identity.DirName)); err != nil {
-		return Joined{}, fmt.Errorf("form the fleet: %w", err)
+	if err := os.RemoveAll(filepath.Join(dataDir, identity.DirName)); err != nil {
+		return fmt.Errorf("form the fleet: %w", err)
 	}
 	// The identity comes last: without it no agent starts.
 	for _, name := range []string{identity.SealName, storeDir, identity.DirName} {
-		if err := os.Rename(filepath.Join(work, name), filepath.Join(o.DataDir, name)); err != nil {
-			return Joined{}, fmt.Errorf("form the fleet: %w", err)
+		if err := os.Rename(filepath.Join(work, name), filepath.Join(dataDir, name)); err != nil && !isAbsent(work, name) {
+			return fmt.Errorf("form the fleet: %w", err)
 		}
 	}
-	return joined, files.SyncDir(o.DataDir)
+	return errors.Join(files.SyncDir(dataDir), os.RemoveAll(work))
 }
 
 func formIn(dir string, o FormOptions) (Joined, error) {
