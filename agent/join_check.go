@@ -41,7 +41,7 @@ func InFleetOf(cfg Config, token string) bool {
 type CallBack = cluster.CallBack
 
 // AskForCallBack makes the member at o.Remote connect to this node's ports, without using up the token. The result is nil if the member
-// does not do that.
+// does not do that. If the fleet would refuse Join, the error is an *fsm.Error, also beside a result.
 func AskForCallBack(ctx context.Context, cfg Config, o JoinOptions) (*CallBack, error) {
 	token, err := pki.ParseJoinToken(o.Token)
 	if err != nil {
@@ -49,7 +49,7 @@ func AskForCallBack(ctx context.Context, cfg Config, o JoinOptions) (*CallBack, 
 	}
 	peer, gossip := cfg.Cluster.advertised()
 	return cluster.AskForCallBack(ctx, cluster.JoinOptions{
-		Remote: withPort(o.Remote), Token: token, Node: cfg.Node.ID, Address: peer, Gossip: gossip,
+		DataDir: cfg.DataDir, Remote: withPort(o.Remote), Token: token, Node: cfg.Node.ID, Address: peer, Gossip: gossip,
 	})
 }
 

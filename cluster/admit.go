@@ -41,7 +41,7 @@ func (c *Cluster) onAdmit(ctx context.Context, _ string, req *peerpb.AdmitReques
 	if refused == nil {
 		op.Token = placeOf(c.store.View(), op.Token, op.Hash, op.Node.ID)
 		op.Node.NotAfter = pki.NodeTerms{Lifetime: c.opts.Lifetime}.NotAfter(now)
-		refused = c.store.View().CheckAdmission(op, now) // a request without a valid token must not get into the log
+		refused = checkAdmission(c.store.View(), op, now) // a request without a valid token must not get into the log
 	}
 	if refused != nil {
 		return &peerpb.AdmitResponse{Refusal: encodeRefusal(refused)}, nil
@@ -67,6 +67,23 @@ func (c *Cluster) onAdmit(ctx context.Context, _ string, req *peerpb.AdmitReques
 	c.log.Info("a node was admitted", "peer", op.Node.ID, "address", op.Node.Address, "token", op.Token)
 	return &peerpb.AdmitResponse{Fleet: f.ID, Chain: chain, Roster: members.Encode(r), Keys: keys.Encode(),
 		EpochProof: encodeProof(c.identity.EpochProof()), Generation: max(res.Node.Generation, c.contacts.Newest(op.Node.ID))}, nil
+}
+
+// checkAdmission returns the reason why the fleet would not admit a node, nil if it would.
+func checkAdmission(view *fsm.View, op fsm.AdmitNode, now time.Time) *fsm.Error {
+	refused := view.CheckAdmission(op, now)
+	spent := refused != nil && (refused.Code == fsm.CodeTokenUsed || refused.Code == fsm.CodeTokenExpired)
+	if old, known := view.Node(op.Node.ID); !spent || !known || old.State != fsm.NodeRetired {
+		return refused
+	}
+	// A reinstalled machine that has lost the answer begins with its retired id again. It must go on to the id that it was admitted with.
+	for n := range view.Nodes() {
+		if n.Member() && n.KeyHash == op.Node.KeyHash {
+			return &fsm.Error{Code: fsm.CodeNodeRetired, Field: "node.id",
+				Detail: "node " + op.Node.ID + " was retired; this machine was admitted as " + n.ID}
+		}
+	}
+	return refused
 }
 
 // admission decodes the request of a joining node.

@@ -3,22 +3,32 @@ package cluster
 import (
 	"context"
 	"crypto/sha256"
+	"crypto/x509"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"net"
+	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/cluster/identity"
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/pki"
 )
 
 // A machine that wants to join can first ask a member to call it back. That is a request for admission without a key, so nothing is
-// admitted and the token is not used up. A member with an older build refuses it as invalid.
+// admitted and the token is not used up. A member with an older build refuses it as invalid. In place of a name, the
+// request has the hash of the machine's key, in hex. The hash proves nothing; it only lets the member predict the answer to a join.
 
 const (
 	codeCalledBack = "called_back" // code of the refusal whose detail is the CallBack, as JSON
+	codeNoLeader   = "no_leader"
 	callBackTime   = 2 * time.Second
+	leaderTime     = 5 * time.Second
+	paddingBytes   = 10_000 // request and answer fill a jumbo frame, so that a smaller MTU on the path shows
 )
 
 // CallBack is what a member has found out about a machine that wants to join.
@@ -30,32 +40,84 @@ type CallBack struct {
 	GossipError string `json:"gossip_error,omitempty"`
 }
 
-// AskForCallBack makes the member at o.Remote connect to o.Address and o.Gossip. The result is nil if the member does not do that: its
-// build is older, or the token is not valid.
-func AskForCallBack(ctx context.Context, o JoinOptions) (*CallBack, error) {
-	resp, err := askToJoin(ctx, o.Remote, o.Token.Pin(), "", &peerpb.AdmitRequest{
-		Token: o.Token.ID(), Secret: o.Token.Secret(), Node: o.Node, Address: o.Address, Gossip: o.Gossip,
-	})
-	if err != nil || resp.GetRefusal().GetCode() != codeCalledBack {
-		return nil, err
-	}
-	var out CallBack
-	return &out, json.Unmarshal([]byte(resp.GetRefusal().GetDetail()), &out)
+// callBackAnswer is the detail of a refusal with codeCalledBack.
+type callBackAnswer struct {
+	CallBack
+	Refusal *peerpb.Refusal `json:"refusal,omitempty"` // with which Join would fail
 }
 
-// callBack answers AskForCallBack. It returns nil for other requests. It also returns nil unless the token is valid and unused, so that
-// strangers can't make this node open connections.
+// AskForCallBack makes the member at o.Remote connect to o.Address and o.Gossip. The result is nil if the member does not do that: its
+// build is older, or the token is not valid or used. If the fleet would refuse Join, the error is that *fsm.Error, also beside a result.
+func AskForCallBack(ctx context.Context, o JoinOptions) (*CallBack, error) {
+	resp, err := askToJoin(ctx, o.Remote, o.Token.Pin(), "", &peerpb.AdmitRequest{
+		Token: o.Token.ID(), Secret: o.Token.Secret(), Node: o.Node, Address: o.Address, Gossip: o.Gossip, Format: fsm.Format,
+		Name: hex.EncodeToString(keyHashIn(o.DataDir)), From: strings.Repeat(" ", paddingBytes), // the member overwrites From
+	})
+	switch refusal := resp.GetRefusal(); {
+	case refusal == nil, refusal.GetField() == "request":
+		return nil, err
+	case refusal.GetCode() != codeCalledBack:
+		return nil, decodeRefusal(refusal)
+	}
+	var out callBackAnswer
+	if err := json.Unmarshal([]byte(resp.GetRefusal().GetDetail()), &out); err != nil {
+		return nil, err
+	}
+	if out.Refusal != nil {
+		return &out.CallBack, decodeRefusal(out.Refusal)
+	}
+	return &out.CallBack, nil
+}
+
+// keyHashIn returns the hash of the key that Join would use. If Join would make a new key, the hash is random.
+func keyHashIn(dataDir string) []byte {
+	key, err := identity.LoadKey(filepath.Join(dataDir, identity.DirName))
+	if err != nil {
+		return pki.NewSecret()
+	}
+	public, _ := x509.MarshalPKIXPublicKey(&key.PublicKey) // a key that was read can be encoded
+	hash := sha256.Sum256(public)
+	return hash[:]
+}
+
+// predictRefusal returns the refusal that the asking machine would get for Join, nil if there is none. It changes nothing.
+func (c *Cluster) predictRefusal(ctx context.Context, req *peerpb.AdmitRequest) *peerpb.Refusal {
+	key, err := hex.DecodeString(req.GetName())
+	if err != nil || len(key) != sha256.Size { // an older build asks
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaderTime)
+	defer cancel()
+	if _, err := c.ReadIndex(ctx); err != nil { // the token may be newer than this node's state
+		return &peerpb.Refusal{Code: codeNoLeader, Detail: sayProblem(fsm.ErrUnavailable)}
+	}
+	view, hash := c.store.View(), sha256.Sum256(req.GetSecret())
+	op := fsm.AdmitNode{Token: placeOf(view, req.GetToken(), hash, req.GetNode()), Hash: hash, Node: fsm.Admission{
+		ID: req.GetNode(), Address: req.GetAddress(), Gossip: req.GetGossip(), KeyHash: [sha256.Size]byte(key), Format: req.GetFormat(),
+	}}
+	if refused := checkAdmission(view, op, time.Now()); refused != nil {
+		return encodeRefusal(refused)
+	}
+	return nil
+}
+
+// callBack answers AskForCallBack. It returns nil for other requests. It calls only if the token is valid and unused, so that strangers
+// can't make this node open connections.
 func (c *Cluster) callBack(ctx context.Context, req *peerpb.AdmitRequest) *peerpb.AdmitResponse {
 	if len(req.GetRequest()) > 0 {
 		return nil
 	}
+	refusal := c.predictRefusal(ctx, req)
 	view, hash := c.store.View(), sha256.Sum256(req.GetSecret())
 	t, known := view.JoinToken(placeOf(view, req.GetToken(), hash, ""))
 	self, isMember := view.Node(c.id)
 	if !known || !isMember || t.Hash != hash || t.UsedBy != "" || time.Now().After(t.ExpiresAt) {
-		return nil
+		if refusal == nil {
+			return nil
+		}
+		return &peerpb.AdmitResponse{Refusal: refusal}
 	}
-	out := CallBack{Gossip: self.Gossip}
+	out := callBackAnswer{CallBack: CallBack{Gossip: self.Gossip}, Refusal: refusal}
 	var calls sync.WaitGroup
 	calls.Go(func() { out.PeerError = call(ctx, "tcp", req.GetAddress()) })
 	calls.Go(func() { out.GossipError = call(ctx, "tcp", req.GetGossip()) })
@@ -65,7 +127,7 @@ func (c *Cluster) callBack(ctx context.Context, req *peerpb.AdmitRequest) *peerp
 	calls.Wait()
 	out.Time = time.Now()
 	detail, _ := json.Marshal(out) // plain data can always be encoded
-	return &peerpb.AdmitResponse{Refusal: &peerpb.Refusal{Code: codeCalledBack, Detail: string(detail)}}
+	return &peerpb.AdmitResponse{Refusal: &peerpb.Refusal{Code: codeCalledBack, Detail: string(detail) + strings.Repeat(" ", paddingBytes)}}
 }
 
 // call connects to an address and returns the text of the error, "" if there is none. It sends data only over UDP.

@@ -62,7 +62,7 @@ func saveKey(dir string, key *ecdsa.PrivateKey) error {
 }
 
 func loadCredentials(dir string) (*Credentials, error) {
-	key, err := loadKey(dir)
+	key, err := LoadKey(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +82,8 @@ func loadCredentials(dir string) (*Credentials, error) {
 	return c, nil
 }
 
-func loadKey(dir string) (*ecdsa.PrivateKey, error) {
+// LoadKey reads the node's private key from dir.
+func LoadKey(dir string) (*ecdsa.PrivateKey, error) {
 	path := filepath.Join(dir, keyFile)
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -98,7 +99,7 @@ func loadKey(dir string) (*ecdsa.PrivateKey, error) {
 // KeyFor returns the private key in dir, which an earlier attempt to join may have left, or creates one there. If the fleet's answer to a
 // request was lost, the node can repeat the request with the same key and token, and is answered again.
 func KeyFor(dir string) (*ecdsa.PrivateKey, error) {
-	key, err := loadKey(dir)
+	key, err := LoadKey(dir)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return key, err
 	}
