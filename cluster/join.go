@@ -7,6 +7,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -15,6 +17,7 @@ import (
 	"github.com/palisade/palisade/cluster/gossip"
 	"github.com/palisade/palisade/cluster/identity"
 	"github.com/palisade/palisade/cluster/internal/peerpb"
+	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
@@ -35,6 +38,9 @@ type JoinOptions struct {
 
 	// Addresses at which this node can be reached, see Peer. API may be empty.
 	Address, Gossip, API string
+
+	// Again lets a member with a valid certificate ask too, because its disk was set back. The error is ErrInUse if its store is open.
+	Again bool
 }
 
 // Joined describes the new identity of a node.
@@ -79,11 +85,26 @@ var (
 // token is required, because otherwise a disk that was thrown away would give access to the fleet for ever. The key must be the old one,
 // because otherwise anyone with a token could take a node's place.
 func Join(ctx context.Context, o JoinOptions) (Joined, error) {
-	dir := filepath.Join(o.DataDir, identity.DirName)
 	id, err := endedIdentity(o)
 	if err != nil {
 		return Joined{}, err
 	}
+	var store *logstore.Store
+	if o.Again && id != nil {
+		if store, err = logstore.OpenStopped(filepath.Join(o.DataDir, storeDir), slog.New(slog.DiscardHandler)); err != nil {
+			return Joined{}, err
+		}
+	}
+	out, err := joinAs(ctx, o, id, store)
+	if store != nil {
+		err = errors.Join(err, store.Close())
+	}
+	return out, err
+}
+
+// joinAs asks for admission and saves the answer. id is nil for a new node; store is nil unless it was set back.
+func joinAs(ctx context.Context, o JoinOptions, id *Identity, store *logstore.Store) (Joined, error) {
+	dir := filepath.Join(o.DataDir, identity.DirName)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return Joined{}, fmt.Errorf("make the identity directory: %w", err)
 	}
@@ -119,11 +140,27 @@ func Join(ctx context.Context, o JoinOptions) (Joined, error) {
 	if cred.Member.Node != o.Node || cred.Member.Fleet != resp.GetFleet() {
 		return Joined{}, fmt.Errorf("the fleet gave a certificate of node %q, this is node %q", cred.Member.Node, o.Node)
 	}
+	if id != nil && o.Again {
+		if err := acceptSetBack(id, store, resp.GetGeneration()); err != nil {
+			return Joined{}, err
+		}
+	}
 	if id != nil {
 		return renewIdentity(id, cred, members.Decode(resp.GetRoster()), gossip.DecodeKeys(resp.GetKeys()))
 	}
 	return saveIdentity(dir, cred, members.Decode(resp.GetRoster()), gossip.DecodeKeys(resp.GetKeys()),
 		identity.About{Proof: decodeProof(resp.GetEpochProof()), Generation: resp.GetGeneration()})
+}
+
+// acceptSetBack makes the next start of a node newer than the fleet's count of its starts. The node may have forgotten votes and log
+// entries, so its store is gated first: it votes only after a leader has brought it up to date.
+func acceptSetBack(id *Identity, store *logstore.Store, starts uint64) error {
+	if store != nil {
+		if err := store.SetGated(true); err != nil {
+			return err
+		}
+	}
+	return id.RaiseGeneration(starts)
 }
 
 // checkNoIdentity refuses a data directory that has an identity.
@@ -139,7 +176,7 @@ func checkNoIdentity(dataDir string) error {
 }
 
 // endedIdentity returns the identity of a node whose certificate has ended, nil if there is no identity. It returns an error for an
-// identity that is still valid.
+// identity that is still valid, except with o.Again.
 func endedIdentity(o JoinOptions) (*Identity, error) {
 	id, err := LoadIdentity(o.DataDir)
 	switch {
@@ -150,7 +187,7 @@ func endedIdentity(o JoinOptions) (*Identity, error) {
 	case id.Node() != o.Node:
 		return nil, fmt.Errorf("%w: %s holds the identity of node %q, this is to be node %q", ErrHasIdentity, o.DataDir, id.Node(), o.Node)
 	}
-	if !id.Expired() {
+	if !id.Expired() && !o.Again {
 		return nil, fmt.Errorf("%w: as node %q, with a certificate until %s, which renews itself; see %s",
 			ErrHasIdentity, id.Node(), id.Certificate().NotAfter.Format(time.RFC3339), id.Dir())
 	}
@@ -197,7 +234,7 @@ func askToJoin(ctx context.Context, remote string, pin [32]byte, fleet string, r
 		},
 	})
 	if err := conn.HandshakeContext(ctx); err != nil {
-		return nil, fmt.Errorf("TLS with %s: %w", remote, err)
+		return nil, fmt.Errorf("TLS with %s: %w%s", remote, err, joinAdvice(err))
 	}
 	defer context.AfterFunc(ctx, func() { _ = tcp.Close() })()
 	if err := peer.WriteMessage(conn, req); err != nil {
@@ -205,9 +242,20 @@ func askToJoin(ctx context.Context, remote string, pin [32]byte, fleet string, r
 	}
 	resp := &peerpb.AdmitResponse{}
 	if err := peer.ReadMessage(conn, maxAdmitResponse, resp); err != nil {
-		return nil, fmt.Errorf("the answer of %s was lost, the same command again is safe: %w", remote, err)
+		return nil, fmt.Errorf("the answer of %s was lost, the same command again is safe: %w%s", remote, err, joinAdvice(err))
 	}
 	return resp, nil
+}
+
+// joinAdvice returns the likely cause of an error on a connection that a member has accepted, "" if none is known.
+func joinAdvice(err error) string {
+	if errors.Is(err, pki.ErrTime) {
+		return "; set the clocks of both machines by NTP (timedatectl), and restart the member's agent if its clock was wrong"
+	}
+	if _, broken := errors.AsType[net.Error](err); broken || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return "; if this happens again, large packets may get lost: compare the MTU of both machines and of the path between them"
+	}
+	return ""
 }
 
 func verifyPinned(chain []*x509.Certificate, pin [32]byte, fleet string) error {

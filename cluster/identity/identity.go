@@ -264,6 +264,11 @@ func (i *Identity) UndoStart() error {
 	return i.change(func(a *About) { a.Generation-- })
 }
 
+// RaiseGeneration raises the number of starts to the one that the fleet knows.
+func (i *Identity) RaiseGeneration(starts uint64) error {
+	return i.change(func(a *About) { a.Generation = max(a.Generation, starts) })
+}
+
 // change changes the epoch or the generation. The new value is on the disk when change returns.
 func (i *Identity) change(edit func(*About)) error {
 	i.mu.Lock()

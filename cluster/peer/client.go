@@ -116,6 +116,7 @@ func (h *httpPeers) Call(ctx context.Context, id, verb string, req, resp proto.M
 	res, err := client.Do(hr)
 	if err != nil {
 		h.port.Contacts.noteFailure(id, err)
+		err = h.port.Contacts.diagnose(id, err)
 		if !left.Load() {
 			err = fmt.Errorf("%w: %w", ErrNotSent, err)
 		}

@@ -59,6 +59,7 @@ type Contacts struct {
 	rejecting    map[string]bool          // nodes that refuse this node's certificate
 	accepting    map[string]bool          // by node that answered: whether it accepts this node; if not, it takes this node for a copy
 	doubts       map[string]chan struct{} // by node: closed when the running check of its address has ended
+	setBack      sync.Map                 // by node: whether its last contact had an outdated count of starts
 }
 
 // knownIncarnation is the accepted incarnation of a node.
@@ -107,6 +108,7 @@ func (c *Contacts) meet(ctx context.Context, id string, s Greeting, proof *pki.E
 	for {
 		done, err := c.look(id, s.Incarnation)
 		if done || err != nil {
+			c.setBack.Store(id, err != nil)
 			return err
 		}
 		wait, first := c.doubt(id)
@@ -152,6 +154,7 @@ func (c *Contacts) resolve(ctx context.Context, id string, l identity.Incarnatio
 func (c *Contacts) accept(id string, b knownIncarnation) {
 	previous, met := c.incarnations[id]
 	c.incarnations[id] = b
+	c.setBack.Delete(id)
 	if met && previous.Incarnation != b.Incarnation {
 		c.opts.Spawn(func(context.Context) { c.cut() })
 	}
@@ -238,7 +241,8 @@ func (c *Contacts) doubt(id string) (wait chan struct{}, first bool) {
 
 func copyOf(id, why string) error {
 	return &refusal{refusedCopy, fmt.Sprintf(
-		"this is a copy of node %s, or its data directory was set back: %s. %s; retire node %s if it is gone", id, why, outside, id)}
+		"this is a copy of node %s, or its data directory was set back: %s. %s; retire node %s if it is gone. %s",
+		id, why, outside, id, setBackAdvice(id))}
 }
 
 // heardOf handles the claim that a node is in a higher epoch. Without the signature of the authority it is ignored.

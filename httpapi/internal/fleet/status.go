@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"net/http"
 	"slices"
@@ -99,9 +100,19 @@ func problems(replies map[string]*api.Reply, quorum bool) []wire.NodeProblem {
 	return out
 }
 
+// diagnosedError is an error of the cluster that knows why a member does not answer, and what to do about it.
+type diagnosedError interface {
+	error
+	Diagnosis() string
+}
+
 // silent returns the problem for a member that did not answer.
 func silent(r *api.Reply, quorum bool) wire.NodeProblem {
 	p := wire.NodeProblem{Node: r.Member.ID, Code: wire.ProblemSilent, Severity: string(fsm.Warning), Since: r.Member.LastHeard.UTC()}
+	if known, ok := errors.AsType[diagnosedError](r.Err); ok {
+		p.Text = known.Diagnosis()
+		return p
+	}
 	switch {
 	case r.Refused:
 		p.Text = "its agent does not run"
