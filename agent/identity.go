@@ -7,12 +7,11 @@ import (
 	"io/fs"
 	"log/slog"
 	"net/http"
-	"os"
-	"syscall"
 	"time"
 
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/datadir"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -118,32 +117,8 @@ func (a *Agent) loadIdentity() (*cluster.Identity, error) {
 // interrupted. If root calls readOffline, the owner of the data directory must get these files, or the agent could not open them.
 func readOffline(cfg *Config, log *slog.Logger) (*cluster.Offline, error) {
 	off, err := cluster.ReadOffline(cfg.storeDir(), log)
-	if failed := handOver(cfg.DataDir); !errors.Is(failed, fs.ErrNotExist) {
+	if failed := datadir.HandOver(cfg.DataDir); !errors.Is(failed, fs.ErrNotExist) {
 		err = errors.Join(err, failed)
 	}
 	return off, err
-}
-
-// handOver gives all files in the data directory to the directory's owner, the user that runs the agent. Root may have created some.
-func handOver(dataDir string) error {
-	info, err := os.Stat(dataDir)
-	if err != nil {
-		return err
-	}
-	owner, ok := info.Sys().(*syscall.Stat_t)
-	if !ok || os.Geteuid() != 0 || owner.Uid == 0 {
-		return nil
-	}
-	// The owner can change the directory meanwhile. os.Root keeps links from leading to files outside of it.
-	root, err := os.OpenRoot(dataDir)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = root.Close() }()
-	return fs.WalkDir(root.FS(), ".", func(path string, _ fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		return root.Lchown(path, int(owner.Uid), int(owner.Gid))
-	})
 }

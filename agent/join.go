@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/datadir"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -47,7 +48,7 @@ func Init(cfg Config, o InitOptions, log *slog.Logger) (Formed, error) {
 		Lifetime: cfg.Cluster.CertificateLifetime.Duration, Logger: log,
 	})
 	if err == nil {
-		err = handOver(cfg.DataDir)
+		err = datadir.HandOver(cfg.DataDir)
 	}
 	if err != nil {
 		return Formed{}, err
@@ -72,7 +73,7 @@ func Meet(cfg Config, remote string) error {
 	if err := cluster.Meet(cfg.DataDir, withPort(remote)); err != nil {
 		return err
 	}
-	return handOver(cfg.DataDir)
+	return datadir.HandOver(cfg.DataDir)
 }
 
 // withPort adds DefaultPeerPort to an address without a port. An IPv6 address may have brackets.
@@ -89,6 +90,7 @@ type JoinOptions struct {
 	Token  string // text of the join token
 	Name   string // for people; defaults to that of the config
 	Zone   string // defaults to that of the token
+	Again  bool   // this node is a member whose disk was set back
 }
 
 // DefaultPeerPort is the port of cluster.listen in all examples.
@@ -134,10 +136,10 @@ func Join(ctx context.Context, cfg Config, o JoinOptions) (Joined, error) {
 	peer, gossip := cfg.Cluster.advertised()
 	got, err := cluster.Join(ctx, cluster.JoinOptions{
 		DataDir: cfg.DataDir, Remote: withPort(o.Remote), Token: token, Node: cfg.Node.ID, Name: cmp.Or(o.Name, cfg.Node.Name), Zone: o.Zone,
-		Address: peer, Gossip: gossip, API: cfg.advertisedAPI(),
+		Address: peer, Gossip: gossip, API: cfg.advertisedAPI(), Again: o.Again,
 	})
 	// The files must belong to the agent even after an error, because the next try uses the same key.
-	if owned := handOver(cfg.DataDir); err == nil {
+	if owned := datadir.HandOver(cfg.DataDir); err == nil {
 		err = owned
 	}
 	if refused, ok := errors.AsType[*fsm.Error](err); ok {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/datadir"
 )
 
 // RecoverPlan describes what its method Do would do, for people to check.
@@ -76,5 +77,5 @@ func (p *RecoverPlan) Do(ctx context.Context, actor string, sealKey []byte) (clu
 		SealKey: sealKey, Node: p.Node, Address: peer, Gossip: gossip, API: p.cfg.advertisedAPI(),
 		Why: fmt.Sprintf("the fleet was recovered on this node as epoch %d, from log index %d", p.Epoch, p.Index), Logger: p.log,
 	})
-	return out, errors.Join(err, handOver(p.cfg.DataDir))
+	return out, errors.Join(err, datadir.HandOver(p.cfg.DataDir))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/configtype"
+	"github.com/palisade/palisade/internal/datadir"
 	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/recovery"
 )
@@ -68,7 +69,8 @@ func PlanRestore(ctx context.Context, cfg Config, content *backup.Content, log *
 		p.NewEpoch = max(p.NewEpoch, id.Epoch()+1)
 	}
 	if _, known := to.Node(cfg.Node.ID); known && p.New {
-		return nil, fmt.Errorf("node %s is in the backup, but this machine has no identity of it: ids are never used again; set node.id to a new one, and retire %s later", cfg.Node.ID, cfg.Node.ID)
+		return nil, fmt.Errorf("node %s is in the backup, but this machine has no identity of it: ids are never used again; "+
+			"remove node.id from the config or set a new one, and retire %s later", cfg.Node.ID, cfg.Node.ID)
 	}
 	from, err := p.readDisk(f.ID)
 	if err != nil {
@@ -176,11 +178,11 @@ func (p *RestorePlan) Do(ctx context.Context, actor, name, zone string, keep boo
 	}
 	if p.Archive != nil { // first, because this step can be repeated
 		if err := filestore.Import(p.cfg.DataDir, p.Archive); err != nil {
-			return cluster.Refounded{}, errors.Join(fmt.Errorf("restore the files: %w", err), handOver(p.cfg.DataDir))
+			return cluster.Refounded{}, errors.Join(fmt.Errorf("restore the files: %w", err), datadir.HandOver(p.cfg.DataDir))
 		}
 	}
 	out, err := cluster.Refound(ctx, o)
-	return out, errors.Join(err, handOver(p.cfg.DataDir))
+	return out, errors.Join(err, datadir.HandOver(p.cfg.DataDir))
 }
 
 // Lost returns the remaining losses: all of them, or with keep those that can't be carried over.

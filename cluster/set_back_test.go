@@ -29,7 +29,7 @@ func TestANodeThatWasSetBackJoinsAgain(t *testing.T) {
 		t.Fatalf("while the node runs: %v", err)
 	}
 	n.stop()
-	if err := errors.Join(os.RemoveAll(n.dataDir()), os.Rename(snapshot, n.dataDir())); err != nil {
+	if err := errors.Join(os.RemoveAll(o.DataDir), os.Rename(snapshot, o.DataDir)); err != nil {
 		t.Fatal(err)
 	}
 	n.start().refusedAs(t, "palisade join --again")

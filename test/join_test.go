@@ -78,10 +78,10 @@ func TestANodeJoins(t *testing.T) {
 	if rules := l.Ruleset(t, node); !strings.Contains(rules, v4.Addr.String()) {
 		t.Errorf("what the fleet blocks is not in the kernel of the new node:\n%s", rules)
 	}
-	if out := l.on(t, node, good.Token, 1, join...); !strings.Contains(out, "belongs to a fleet already") {
+	if out := l.on(t, node, good.Token, 0, join...); !strings.Contains(out, "already so") {
 		t.Errorf("joining twice says: %s", out)
 	}
-	if out := l.on(t, node, "", 1, "init", "--config", l.config(node)); !strings.Contains(out, "belongs to a fleet already") {
+	if out := l.on(t, node, "", 0, "init", "--config", l.config(node)); !strings.Contains(out, "already so") {
 		t.Errorf("init on a member says: %s", out)
 	}
 	if out := l.on(t, node, "", 0, "join-token", "ls"); !strings.Contains(out, "used") || strings.Contains(out, good.Token) {

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/cmd/palisade/internal/setup"
 	"github.com/palisade/palisade/internal/files"
 	"github.com/palisade/palisade/internal/logs"
 )
@@ -44,7 +45,7 @@ func (c *AgentCmd) Run(ctx context.Context, g *Globals) error {
 		g.printf("%s is valid\n", c.Config)
 		return nil
 	}
-	return a.Run(ctx)
+	return setup.ExplainLostAddress(ctx, a.Run(ctx), cfg.Cluster.Listen)
 }
 
 // newLog returns a log in the configured format. If systemd has connected w to the journal, the messages have priorities.

@@ -31,27 +31,35 @@ func (c *InitCmd) Run(ctx context.Context, g *Globals) error {
 	if err != nil {
 		return err
 	}
-	member := agent.Belongs(n.Config)
-	switch {
-	case member && c.IfMissing:
-		return c.alreadyMember(ctx, g, n)
-	case !member:
-		if err := c.check(ctx, g, setup.Options{Config: n.Config}); err != nil {
+	if !agent.Belongs(n.Config) {
+		if err := c.check(ctx, g, n.checkOptions()); err != nil {
 			return err
 		}
 	}
 	f, err := agent.Init(n.Config, agent.InitOptions{Name: c.Name, Zone: c.Zone, Actor: "unix:" + strconv.Itoa(os.Getuid())}, g.quietLogger())
+	if setup.FormedBefore(err) {
+		return c.repeat(ctx, g, n)
+	}
 	if err != nil {
 		return err
 	}
-	started, failed := false, n.save(g)
-	if failed == nil {
-		started, failed = setup.StartService(ctx, c.Config)
-	}
+	started, failed := n.finish(ctx, g)
 	if err := errors.Join(c.print(g, f, started), failed); err != nil || !started { // the token is shown only once, so it comes first
 		return err
 	}
 	return awaitLeader(ctx, n.API.Socket)
+}
+
+// repeat finishes an init that was interrupted. It leaves the fleet as it is.
+func (c *InitCmd) repeat(ctx context.Context, g *Globals, n *newNode) error {
+	started, err := n.finish(ctx, g)
+	if started && !c.IfMissing {
+		err = awaitLeader(ctx, n.API.Socket)
+	}
+	if err != nil {
+		return err
+	}
+	return g.alreadySo("node " + n.Node.ID + " is a member of a fleet; for an admin token: palisade token create NAME --scope admin")
 }
 
 // awaitLeader returns once the agent that has just started accepts writes, so that the next command works.

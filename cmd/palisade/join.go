@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
-	"strconv"
 	"strings"
 	"time"
 
@@ -24,6 +23,7 @@ type JoinCmd struct {
 	Token   string        `help:"The join token: it can be used once and ends soon, but others on this machine may see it; --token-file - reads it from the input."`
 	Name    string        `help:"Name of this node, for people; that of the config file without it."`
 	Zone    string        `help:"Zone of this node; that of the token without it."`
+	Again   bool          `help:"Bring back a member whose disk was set back, with a token from join-token create --node ID --again. Not for a copy of a node that still exists."`
 	Wait    time.Duration `default:"2m" help:"How long to wait until this node enforces what the fleet does; 0 does not wait."`
 }
 
@@ -37,40 +37,55 @@ func (c *JoinCmd) Run(ctx context.Context, g *Globals) error {
 		return unread
 	}
 	belongs := unread == nil && agent.Belongs(cfg)
-	if belongs && member != "" && given == "" && g.TokenFile == "" {
-		return meet(g, cfg, member)
+	if tokenless := given == "" && g.TokenFile == "" && !c.Again; belongs && tokenless && (member != "" || c.Listen.IsValid()) {
+		return c.relocate(ctx, g, cfg, member)
 	}
 	token, err := g.joinToken(given)
 	if err != nil {
 		return err
 	}
-	if belongs && c.IfMissing && agent.InFleetOf(cfg, token) {
-		return c.alreadyMember(ctx, g, &newNode{Config: cfg})
-	}
-	member, from, err := reachFleet(ctx, member, token)
-	if err != nil {
-		return err
+	var from netip.Addr
+	if !belongs || c.Again || !agent.InFleetOf(cfg, token) {
+		if member, from, err = reachFleet(ctx, member, token); err != nil {
+			return err
+		}
+	} else if c.IfMissing { // the flags for a new node do not count
+		return c.repeat(ctx, g, &newNode{Config: cfg, flags: &c.newNodeFlags})
 	}
 	n, err := c.load(from)
-	if err == nil && !belongs {
-		err = c.check(ctx, g, setup.Options{Config: n.Config, Member: member, Token: token})
+	if err != nil {
+		return err
+	}
+	return c.joinOnce(ctx, g, n, agent.JoinOptions{Remote: member, Token: token, Name: c.Name, Zone: c.Zone, Again: c.Again})
+}
+
+// joinOnce does those steps of joining that no earlier command has done.
+func (c *JoinCmd) joinOnce(ctx context.Context, g *Globals, n *newNode, o agent.JoinOptions) error {
+	if !agent.Belongs(n.Config) {
+		check := n.checkOptions()
+		check.Member, check.Token, check.Joining = o.Remote, o.Token, true
+		if err := c.check(ctx, g, check); err != nil {
+			return err
+		}
+	}
+	if member := agent.InFleetOf(n.Config, o.Token); c.Again || !member {
+		if err := c.join(ctx, g, n, o); !member || !setup.TakesPart(err) {
+			return err
+		}
+	}
+	return c.repeat(ctx, g, n)
+}
+
+// repeat finishes the join of a node that has its identity. It does not use the token.
+func (c *JoinCmd) repeat(ctx context.Context, g *Globals, n *newNode) error {
+	_, err := n.finish(ctx, g)
+	if err == nil && c.Wait > 0 && !c.IfMissing {
+		err = c.await(ctx, n.Config, &joinOutput{}, g.progress())
 	}
 	if err != nil {
 		return err
 	}
-	return c.join(ctx, g, n, agent.JoinOptions{Remote: member, Token: token, Name: c.Name, Zone: c.Zone})
-}
-
-// meet gives this node, which is already a member, another address at which to look for its fleet.
-func meet(g *Globals, cfg agent.Config, address string) error {
-	if err := agent.Meet(cfg, address); err != nil {
-		return err
-	}
-	if g.JSON() {
-		return g.PrintJSON(map[string]string{"node": cfg.Node.ID, "address": address})
-	}
-	g.printf("this node is a member of its fleet: while it hears no leader, it looks for the others at %s too\n", cell(address))
-	return nil
+	return g.alreadySo("node " + n.Node.ID + " is a member")
 }
 
 // reachFleet returns a member that answers, the given one or one of those in the token, and the local address of the connection to it.
@@ -95,20 +110,14 @@ func (c *JoinCmd) admit(ctx context.Context, n *newNode, o agent.JoinOptions) (a
 		if refused, is := errors.AsType[*agent.RefusedError](err); !is || !refused.Retired() || n.blank == nil {
 			return joined, err
 		}
-		n.values.ID, n.values.Name = name+"-"+strconv.Itoa(number), name
-		if err := n.parse(); err != nil {
+		if err := n.renumber(name, number); err != nil {
 			return joined, err
 		}
 	}
 }
 
 func (c *JoinCmd) join(ctx context.Context, g *Globals, n *newNode, o agent.JoinOptions) (err error) {
-	began := time.Now()
-	say := func(format string, args ...any) {
-		if !g.JSON() {
-			g.printf("%6.1fs  "+format+"\n", append([]any{time.Since(began).Seconds()}, args...)...)
-		}
-	}
+	say := g.progress()
 	say("this node is %s; it asks %s to be admitted", cell(n.Node.ID), cell(o.Remote))
 	out := joinOutput{}
 	if out.Joined, err = c.admit(ctx, n, o); err != nil {
@@ -123,10 +132,7 @@ func (c *JoinCmd) join(ctx context.Context, g *Globals, n *newNode, o agent.Join
 	if out.Peers == 2 {
 		say(twoNodes)
 	}
-	if err := n.save(g); err != nil {
-		return err
-	}
-	if _, err := setup.StartService(ctx, c.Config); err != nil {
+	if _, err := n.finish(ctx, g); err != nil {
 		return err
 	}
 	if c.Wait > 0 {
@@ -138,6 +144,16 @@ func (c *JoinCmd) join(ctx context.Context, g *Globals, n *newNode, o agent.Join
 		return g.PrintJSON(out)
 	}
 	return nil
+}
+
+// progress returns a function that prints a step for people, with the time since now.
+func (g *Globals) progress() func(string, ...any) {
+	began := time.Now()
+	return func(format string, args ...any) {
+		if !g.JSON() {
+			g.printf("%6.1fs  "+format+"\n", append([]any{time.Since(began).Seconds()}, args...)...)
+		}
+	}
 }
 
 // joinOutput is what join prints as JSON.

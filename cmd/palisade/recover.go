@@ -82,7 +82,7 @@ func (g *Globals) printRecoverPlan(p *agent.RecoverPlan) {
 }
 
 func (g *Globals) printAfterRefound(epoch uint64) {
-	g.printf("Next: start the agent (systemctl start palisade). The other nodes rejoin by themselves once they reach this one; retire those that are gone:\n")
+	g.printf("Next: start the agent unless it runs (systemctl start palisade). The other nodes rejoin by themselves once they reach this one; retire those that are gone:\n")
 	g.printf("  palisade node ls\n  palisade node retire ID --force\n")
 	g.printf("Join tokens made before have ended: nobody knows any more which of them were used. Make new ones for nodes that are to join.\n")
 	g.printf("Then look at the blocks that only kernels still have (PROBLEM in node ls), block again what is to stay, and remove the rest:\n  palisade settle %d\n", epoch)

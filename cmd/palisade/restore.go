@@ -5,22 +5,28 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"net/netip"
 	"os"
 	"strconv"
 
 	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/backup"
+	"github.com/palisade/palisade/cmd/palisade/internal/setup"
+	"github.com/palisade/palisade/internal/datadir"
 	"github.com/palisade/palisade/internal/filestore"
 )
 
 // RestoreCmd brings a fleet back from a backup.
 type RestoreCmd struct {
-	configFlag
+	newNodeFlags
 	File string `arg:"" help:"Backup; - for standard input, which needs --yes or --dry-run."`
 	backupKey
 	ConfirmLosses *int   `placeholder:"N" help:"Accept that N blocks and other things that exist now are lost; N must be the exact number. Without it, the command loses none of them."`
 	Keep          bool   `help:"Keep present blocks, quotas and exceptions that the backup does not have, as far as that is possible."`
 	NoFiles       bool   `help:"Leave out the backup's traffic sums, abuse reports and images, which need twice their size on this disk for a moment."`
 	Yes           bool   `help:"Do it without asking. It does not stand for --confirm-losses."`
+	Again         bool   `help:"Restore the backup although this node has restored it already."`
+	SkipCheck     bool   `help:"Do not check a new machine first; see palisade check."`
 	DryRun        bool   `help:"Only say what would happen."`
 	Name          string `help:"Name of this node, for people, if it is new to the fleet."`
 	Zone          string `help:"Zone of this node, if it is new to the fleet."`
@@ -44,11 +50,11 @@ func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 	if c.File == "-" && !c.Yes && !c.DryRun {
 		return usagef("a backup from standard input leaves no way to ask before the restore: give --yes, or --dry-run to see what would happen")
 	}
-	cfg, err := agent.LoadConfig(c.Config, features()...)
+	n, err := c.load(netip.Addr{})
 	if err != nil {
 		return err
 	}
-	archive, err := c.scratchFile(cfg.DataDir)
+	archive, err := c.scratchFile(n.DataDir)
 	if err != nil {
 		return fmt.Errorf("make room for the backup's files: %w", err)
 	}
@@ -57,7 +63,13 @@ func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 	if err != nil {
 		return err
 	}
-	p, err := agent.PlanRestore(ctx, cfg, content, g.quietLogger())
+	if record, done := setup.Restored(n.DataDir, content.Header); done && !c.Again && !c.DryRun {
+		return c.repeat(ctx, g, n, &record)
+	}
+	if err := c.prepare(ctx, g, n, content); err != nil {
+		return err
+	}
+	p, err := agent.PlanRestore(ctx, n.Config, content, g.quietLogger())
 	if err != nil {
 		return err
 	}
@@ -83,7 +95,53 @@ func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 	if err := c.confirm(g, p, len(out.Lost)); err != nil {
 		return err
 	}
+	return c.restore(ctx, g, n, p, out)
+}
+
+// prepare checks a machine without config and identity, and gives it an id that the backup does not have.
+func (c *RestoreCmd) prepare(ctx context.Context, g *Globals, n *newNode, content *backup.Content) error {
+	if n.blank == nil || agent.Belongs(n.Config) {
+		return nil
+	}
+	for name, number := n.Node.ID, 2; ; number++ {
+		if _, taken := content.Store.View().Node(n.Node.ID); !taken {
+			return (&joinFlags{SkipCheck: c.SkipCheck}).check(ctx, g, n.checkOptions())
+		}
+		if err := n.renumber(name, number); err != nil {
+			return err
+		}
+	}
+}
+
+// finishRestore writes the config of a new machine and starts its agent. On other nodes, the admin starts the agent.
+func (n *newNode) finishRestore(ctx context.Context, g *Globals, record *setup.Restore) error {
+	if !record.NewMachine {
+		return datadir.HandOver(n.DataDir)
+	}
+	if started, err := n.finish(ctx, g); !started {
+		return err
+	}
+	return awaitLeader(ctx, n.API.Socket)
+}
+
+// repeat finishes a restore that has already replaced the state.
+func (c *RestoreCmd) repeat(ctx context.Context, g *Globals, n *newNode, record *setup.Restore) error {
+	if err := n.finishRestore(ctx, g, record); err != nil {
+		return err
+	}
+	return g.alreadySo(fmt.Sprintf("this backup was restored as epoch %d; to go back to it once more, add --again", record.Epoch))
+}
+
+// restore carries out a plan that was confirmed.
+func (c *RestoreCmd) restore(ctx context.Context, g *Globals, n *newNode, p *agent.RestorePlan, out restoreOutput) error {
+	record := &setup.Restore{Backup: p.Header, Epoch: p.NewEpoch, NewMachine: n.blank != nil}
+	if err := record.Save(n.DataDir); err != nil {
+		return err
+	}
 	done, err := p.Do(ctx, "unix:"+strconv.Itoa(os.Getuid()), c.Name, c.Zone, c.Keep)
+	if err == nil {
+		err = n.finishRestore(ctx, g, record)
+	}
 	if err != nil {
 		return err
 	}

@@ -12,14 +12,14 @@ import (
 
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
-	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/datadir"
 )
 
 // newNodeFlags are the flags of the commands that prepare a machine.
 type newNodeFlags struct {
 	configFlag
 	ID        string     `name:"id" help:"If the config has no node.id yet: the node's id. Without it, the machine's name."`
-	Listen    netip.Addr `name:"address" placeholder:"ADDRESS" help:"If the config has no node.id yet: the address at which the other nodes reach this one. Without it, it is found."`
+	Listen    netip.Addr `name:"address" placeholder:"ADDRESS" help:"If the config has no node.id yet: the address at which the other nodes reach this one. Without it, it is found. For join on a member, without a token: its new address."`
 	WatchOnly bool       `help:"If the config has no node.id yet: this node sees everything and touches no packet."`
 }
 
@@ -40,7 +40,8 @@ func (f *newNodeFlags) load(from netip.Addr) (n *newNode, err error) {
 			return nil, err
 		}
 		otherAddress := f.Listen.IsValid() && !strings.HasPrefix(strings.TrimPrefix(n.Cluster.Listen, "["), f.Listen.String())
-		if f.ID != "" && f.ID != n.Node.ID || otherAddress || f.WatchOnly && !n.Node.WatchOnly {
+		renumbered := f.ID == n.Node.Name && strings.HasPrefix(n.Node.ID, f.ID+"-")
+		if f.ID != "" && f.ID != n.Node.ID && !renumbered || otherAddress || f.WatchOnly && !n.Node.WatchOnly {
 			return nil, usagef("%s is filled in already, and says otherwise than --id, --address or --watch-only; change it there", f.Config)
 		}
 		return n, nil
@@ -57,7 +58,49 @@ func (f *newNodeFlags) load(from netip.Addr) (n *newNode, err error) {
 	if err != nil {
 		return nil, usageError{err}
 	}
-	return n, n.parse()
+	if err := n.parse(); err != nil {
+		return nil, err
+	}
+	return n, n.resume()
+}
+
+// resume takes the id with which an interrupted command has made this machine a member.
+func (n *newNode) resume() error {
+	switch id := setup.MemberID(&n.Config); {
+	case strings.HasPrefix(id, n.values.ID+"-"):
+		n.values.ID, n.values.Name = id, n.values.ID
+	case id != "" && n.flags.ID == "":
+		n.values.ID = id
+	}
+	return n.parse()
+}
+
+// renumber gives a machine with a blank config its old name with a new id, because ids are never used again.
+func (n *newNode) renumber(name string, number int) error {
+	n.values.ID, n.values.Name = setup.NumberedID(name, number), name
+	return n.parse()
+}
+
+func (n *newNode) checkOptions() setup.Options {
+	o := setup.Options{Config: n.Config}
+	if n.blank != nil {
+		o.BlankConfig = n.flags.Config
+	}
+	return o
+}
+
+// finish does the steps that are left once this node has its identity, and reports whether systemd runs the agent. It can be repeated.
+func (n *newNode) finish(ctx context.Context, g *Globals) (started bool, err error) {
+	if id := setup.MemberID(&n.Config); id != n.Node.ID {
+		return false, fmt.Errorf("this node belongs to a fleet already, as %q and not as %q; see %s", id, n.Node.ID, n.DataDir)
+	}
+	if err := errors.Join(setup.Retired(&n.Config), datadir.HandOver(n.DataDir)); err != nil {
+		return false, err
+	}
+	if err := n.save(g); err != nil {
+		return false, err
+	}
+	return setup.StartService(ctx, n.flags.Config)
 }
 
 func (n *newNode) parse() (err error) {
@@ -73,7 +116,7 @@ func (n *newNode) save(g *Globals) error {
 		return nil
 	}
 	if err := setup.Write(n.flags.Config, n.blank.Filled(n.values)); err != nil {
-		return fmt.Errorf("this node is a member as %s, but its config can't be written: %w", n.Node.ID, err)
+		return fmt.Errorf("this node is a member as %s, but its config can't be written: %w; mend that, and repeat the command", n.Node.ID, err)
 	}
 	if !g.JSON() {
 		g.printf("wrote %s: node %s at %s, hypervisor %v\n", cell(n.flags.Config), cell(n.Node.ID), n.values.Address, n.Inventory.Driver)
@@ -85,7 +128,7 @@ func (n *newNode) save(g *Globals) error {
 type joinFlags struct {
 	newNodeFlags
 	SkipCheck bool `help:"Do not check the machine first; see palisade check."`
-	IfMissing bool `help:"If this node is a member already, say so and exit with 0."`
+	IfMissing bool `help:"If this node is a member already, do not wait until its agent is ready."`
 }
 
 // check refuses a machine that can't work as a member.
@@ -103,15 +146,7 @@ func (f *joinFlags) check(ctx context.Context, g *Globals, o setup.Options) erro
 	return nil
 }
 
-// alreadyMember handles --if-missing on a node that is already a member: it only makes sure that the service runs.
-func (f *joinFlags) alreadyMember(ctx context.Context, g *Globals, n *newNode) error {
-	if _, err := setup.StartService(ctx, f.Config); err != nil {
-		return err
-	}
-	return g.alreadySo("node " + n.Node.ID + " is a member")
-}
-
-// alreadySo says that a command with --if-missing had nothing to do.
+// alreadySo says that a command had nothing to do.
 func (g *Globals) alreadySo(what string) error {
 	if g.JSON() {
 		return g.PrintJSON(map[string]bool{"already": true})
@@ -133,57 +168,4 @@ func (g *Globals) printFindings(found []setup.Finding) {
 	for _, f := range found {
 		g.printf("%-8s %-11s %s\n", f.Result, f.Check, cell(f.Text))
 	}
-}
-
-// CheckCmd tests whether this machine can work as a node.
-type CheckCmd struct {
-	newNodeFlags
-	Token string `arg:"" optional:"" help:"Before joining: a join token, or - to read it from the input. A member then tries this machine's ports; the token is not used up."`
-}
-
-func (c *CheckCmd) Run(ctx context.Context, g *Globals) error {
-	var o setup.Options
-	var from netip.Addr
-	var err error
-	if c.Token != "" || g.TokenFile != "" {
-		if o.Token, err = g.joinToken(c.Token); err == nil {
-			o.Member, from, err = reachFleet(ctx, "", o.Token)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	n, err := c.load(from)
-	if err != nil {
-		return err
-	}
-	o.Config, o.Peers = n.Config, peersOf(ctx, &n.Config)
-	found := setup.Check(ctx, o)
-	if g.JSON() {
-		err = g.PrintJSON(map[string]any{"items": found})
-	} else {
-		g.printFindings(found)
-	}
-	if failures(found) != nil {
-		return errors.New("this machine can't work as a member until what has failed is mended")
-	}
-	return err
-}
-
-// peersOf returns the TCP addresses of some other members, if the agent of this node knows any.
-func peersOf(ctx context.Context, cfg *agent.Config) (addresses []string) {
-	const limit = 10
-	api, err := client.New(client.Options{Socket: cfg.API.Socket, RetryFor: -1})
-	if err != nil {
-		return nil
-	}
-	for n, err := range api.Nodes(ctx) {
-		if err != nil || len(addresses) >= limit {
-			break
-		}
-		if n.ID != cfg.Node.ID && n.State != "retired" && n.Address != "" {
-			addresses = append(addresses, n.Address, n.Gossip)
-		}
-	}
-	return addresses
 }

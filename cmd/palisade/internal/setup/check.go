@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -41,6 +42,12 @@ type Options struct {
 	Member, Token string
 	// Peers are TCP addresses of other members, which this node must reach.
 	Peers []string
+	// Down are those Peers whose nodes have a fault of their own.
+	Down []string
+	// BlankConfig is the path of the config if it is still to be filled in. Then a retired id is replaced by a new one.
+	BlankConfig string
+	// Joining leaves it to the join that follows to report a refusal of the fleet.
+	Joining bool
 }
 
 type checker struct {
@@ -67,6 +74,7 @@ func Check(ctx context.Context, o Options) []Finding {
 	for _, p := range o.Peers {
 		c.outgoing(ctx, p)
 	}
+	c.disk()
 	c.kernel(ctx)
 	c.kernelFeatures(ctx)
 	c.hypervisor(ctx, os.DirFS("/"))
@@ -124,9 +132,8 @@ func portOf(address string) string { return address[strings.LastIndexByte(addres
 
 // callBack lets the member connect to this node's ports.
 func (c *checker) callBack(ctx context.Context) {
-	back, err := agent.AskForCallBack(ctx, c.Config, agent.JoinOptions{Remote: c.Member, Token: c.Token})
-	if err != nil || back == nil {
-		c.add("ports in", Warning, "not tried: %s does not call back; the token is not valid there, or its version is older", c.Member)
+	back := c.admission(ctx)
+	if back == nil {
 		return
 	}
 	offset, cluster := time.Since(back.Time), &c.Config.Cluster
@@ -156,7 +163,11 @@ func (c *checker) callBack(ctx context.Context) {
 
 func (c *checker) outgoing(ctx context.Context, address string) {
 	if _, err := connect(ctx, address); err != nil {
-		c.add("ports out", Failed, "this node can't reach %s: %v; the agent must run there, and firewalls must let it through", address, err)
+		result := Failed
+		if slices.Contains(c.Down, address) {
+			result = Warning
+		}
+		c.add("ports out", result, "this node can't reach %s: %v; the agent must run there, and firewalls must let it through", address, err)
 		return
 	}
 	c.add("ports out", OK, "this node reaches %s", address)

@@ -9,10 +9,12 @@ import (
 	"io/fs"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 
 	"github.com/pelletier/go-toml/v2"
+	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/internal/hook"
 )
@@ -97,7 +99,23 @@ func set(text, section, key, blank, value string) string {
 }
 
 // Write writes the config. A file that exists keeps its owner and mode, which let the agent's user read it.
-func Write(path, text string) error { return os.WriteFile(path, []byte(text), 0o644) }
+func Write(path, text string) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o644)
+	if err != nil {
+		return err
+	}
+	// The space is reserved first, so that a full disk leaves the old text. Not every file system can do that.
+	if err := unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, int64(len(text))); errors.Is(err, unix.ENOSPC) {
+		return errors.Join(err, f.Close())
+	}
+	if _, err := f.WriteString(text); err != nil {
+		return errors.Join(err, f.Close())
+	}
+	return errors.Join(f.Truncate(int64(len(text))), f.Sync(), f.Close())
+}
 
 // HostID returns the first part of the machine's name, as the id of a node.
 func HostID() (string, error) {

@@ -1,0 +1,70 @@
+package setup
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/backup"
+	"github.com/palisade/palisade/cluster"
+	"github.com/palisade/palisade/cluster/members"
+	"github.com/palisade/palisade/internal/files"
+)
+
+// NumberedID returns the id for a machine whose name an earlier node had as its id, such as kvm2-2.
+func NumberedID(name string, number int) string { return name + "-" + strconv.Itoa(number) }
+
+// MemberID returns the id in this node's identity, "" if it has none.
+func MemberID(cfg *agent.Config) string {
+	id, err := cluster.LoadIdentity(cfg.DataDir)
+	if err != nil {
+		return ""
+	}
+	return id.Node()
+}
+
+// Retired returns an error if this node knows that it was retired.
+func Retired(cfg *agent.Config) error {
+	roster, _ := members.Load(filepath.Dir(cfg.CAFile())) // a new machine has none
+	if l, err := members.NewListing(roster); err == nil && l.All[MemberID(cfg)].Retired {
+		return fmt.Errorf("node %s was retired; to use this machine again, move %s away and join under a new id", MemberID(cfg), cfg.DataDir)
+	}
+	return nil
+}
+
+// FormedBefore reports whether an error of agent.Init means that this node has a fleet.
+func FormedBefore(err error) bool { return errors.Is(err, cluster.ErrHasIdentity) }
+
+// TakesPart reports whether an error of agent.Join means that this node's agent runs as a member.
+func TakesPart(err error) bool { return errors.Is(err, cluster.ErrInUse) }
+
+// Restore is the record of the last restore that was begun on this node. With it, a repeated command keeps what was written since.
+type Restore struct {
+	Backup     backup.Header `json:"backup"`
+	Epoch      uint64        `json:"epoch"`       // that the restore begins
+	NewMachine bool          `json:"new_machine"` // the restore also writes the config and starts the agent
+}
+
+const restoreFile = "restore.json"
+
+// Save writes the record, before the state is replaced.
+func (r *Restore) Save(dataDir string) error {
+	if err := os.MkdirAll(dataDir, 0o700); err != nil {
+		return err
+	}
+	return files.ReplaceJSON(filepath.Join(dataDir, restoreFile), r)
+}
+
+// Restored returns the record if this node has begun its present epoch with that backup.
+func Restored(dataDir string, h backup.Header) (r Restore, done bool) {
+	id, err := cluster.LoadIdentity(dataDir)
+	text, unread := os.ReadFile(filepath.Join(dataDir, restoreFile))
+	if err != nil || unread != nil || json.Unmarshal(text, &r) != nil || id.EpochProof() == nil {
+		return r, false
+	}
+	return r, r.Backup.Hash == h.Hash && r.Backup.At.Equal(h.At) && r.Epoch == id.Epoch() && id.EpochProof().Node == id.Node()
+}

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"context"
+
+	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/cmd/palisade/internal/setup"
+)
+
+// relocate gives a member its own new address, the address of another member, or both.
+func (c *JoinCmd) relocate(ctx context.Context, g *Globals, cfg agent.Config, member string) error {
+	if !c.Listen.IsValid() {
+		return meet(g, cfg, member)
+	}
+	if err := setup.ChangeAddress(ctx, c.Config, cfg.Cluster.Listen, c.Listen); err != nil {
+		return err
+	}
+	started, err := setup.RestartService(ctx, c.Config)
+	if err != nil {
+		return err
+	}
+	if !g.JSON() {
+		g.printf("wrote %s: node %s at %s; its agent tells the other nodes\n", cell(c.Config), cell(cfg.Node.ID), c.Listen)
+		if !started {
+			g.printf("Restart the agent: systemctl restart palisade\n")
+		}
+	}
+	switch {
+	case member != "":
+		return meet(g, cfg, member)
+	case g.JSON():
+		return g.PrintJSON(map[string]string{"node": cfg.Node.ID, "listen": c.Listen.String()})
+	}
+	return nil
+}
+
+// meet gives this node, which is already a member, another address at which to look for its fleet.
+func meet(g *Globals, cfg agent.Config, address string) error {
+	if err := agent.Meet(cfg, address); err != nil {
+		return err
+	}
+	if g.JSON() {
+		return g.PrintJSON(map[string]string{"node": cfg.Node.ID, "address": address})
+	}
+	g.printf("this node is a member of its fleet: while it hears no leader, it looks for the others at %s too\n", cell(address))
+	return nil
+}
