@@ -108,7 +108,7 @@ func (l *layout) describe(rows [][]string, columns []int) string {
 // does not fit is an error in the table. If sure is false, all rows fit, but maybe by chance.
 func reaches(rows [][]string, a, b int) (what reach, sure bool) {
 	for _, what := range []reach{netmask, prefixLength, addressCount, lastAddress} {
-		both, fit, whole := 0, 0, 0
+		both, fit, whole, words := 0, 0, 0, 0
 		for _, row := range rows {
 			if max(a, b) >= len(row) || row[a] == "" || row[b] == "" {
 				continue
@@ -119,7 +119,12 @@ func reaches(rows [][]string, a, b int) (what reach, sure bool) {
 				if what == netmask || isNetwork(e.Prefixes, what) {
 					whole++
 				}
+			} else if !strings.ContainsAny(row[b], "0123456789") {
+				words++
 			}
+		}
+		if words <= fit { // among sizes, a word such as "n/a" stands for a missing one, as an empty cell does
+			both -= words
 		}
 		if sure := whole*2 > both; sure || both > 0 && fit == both && what != addressCount { // any number fits as a count
 			return what, sure

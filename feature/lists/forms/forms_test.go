@@ -329,3 +329,15 @@ func TestAnErrorOfTheServerIsNotAList(t *testing.T) {
 		}
 	}
 }
+
+func TestAMissingSizeDoesNotTurnNetworksIntoAddresses(t *testing.T) {
+	for _, text := range []string{"192.0.2.0,24\n198.51.100.0,n/a\n", "ip,size\n192.0.2.0,256\n198.51.100.0,n/a\n"} {
+		if r := read(t, text, ""); len(r.refused) != 1 || !strings.Contains(r.refused[0], "198.51.100.0,n/a") {
+			t.Errorf("%q: refused %q", text, r.refused)
+		}
+	}
+	got, err := readAny("192.0.2.16,28\n192.0.2.64,26\n198.51.100.8,n/a\n", "")
+	if _, asks := errors.AsType[*ColumnError](err); !asks {
+		t.Errorf("small networks give %s, %v", got, err)
+	}
+}
