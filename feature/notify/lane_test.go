@@ -168,6 +168,10 @@ func TestGonePausesARecipient(t *testing.T) {
 	s.round(t, now)
 	now = now.Add(time.Hour)
 	s.round(t, now)
+	s.storePauses(t.Context())
+	s = b.sender("n1") // as the next leader, it knows only the replicated state
+	s.node.Now = func() time.Time { return now }
+	s.round(t, now)
 	if why := s.Problem(now); len(p.asked) != 1 || !strings.Contains(why, "billing is paused") || !strings.Contains(why, "410") {
 		t.Errorf("it was asked %d times, and the problem is %q", len(p.asked), why)
 	}
@@ -179,6 +183,10 @@ func TestGonePausesARecipient(t *testing.T) {
 	p.status = http.StatusOK
 	b.hook("billing", p.URL+"/new", "incident")
 	s.round(t, now)
+	s.storePauses(t.Context())
+	if _, kept := b.View().Object(kindPause, "billing"); kept {
+		t.Error("the state keeps a pause that has ended")
+	}
 	b.want("billing sent 1, billing sent 1")
 	if why := s.Problem(now); why != "" {
 		t.Errorf("the problem is %q", why)

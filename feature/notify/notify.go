@@ -83,7 +83,7 @@ func New() feature.Feature {
 				Look:   h.problem,
 			}},
 			Routes:  routes(),
-			Private: []string{kindGateway, kindRecipient, kindRule, kindMessage, kindProgress, kindProblems},
+			Private: []string{kindGateway, kindRecipient, kindRule, kindMessage, kindProgress, kindProblems, kindPause},
 			Screen:  (&screener{n}).screen,
 		}
 	}}

@@ -16,6 +16,7 @@ const (
 	kindRule      = customers.KindRule
 	kindMessage   = "notify-message"
 	kindProgress  = "notify-progress" // one object: how far the leader has decided
+	kindPause     = "notify-pause"    // by recipient
 	kindProblems  = "notify-problems" // problems that people were told of, by node
 )
 

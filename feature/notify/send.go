@@ -73,13 +73,14 @@ func (s *sender) Run(ctx context.Context) error {
 	s.begin(ctx)
 	s.work.Go(func() {
 		// Recipients count, too, because their lanes can outlive the last message.
-		pacer := idle.NewPacer(&s.node, idle.HasObjects(kindMessage, kindRecipient))
+		pacer := idle.NewPacer(&s.node, idle.HasObjects(kindMessage, kindRecipient, kindPause))
 		for pacer.Tick(ctx, sendEvery) {
 			loop.Wake(s.wake)
 		}
 	})
 	for {
 		s.start(ctx, s.node.Now())
+		s.storePauses(ctx)
 		s.tidy(ctx, s.node.Now())
 		select {
 		case <-s.wake:

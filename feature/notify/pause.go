@@ -1,0 +1,57 @@
+package notify
+
+import (
+	"context"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+)
+
+// storedPause tells the next leader that a recipient is paused. It lacks the server's answer, because a node with an earlier release does
+// not know that objects of this kind are private.
+type storedPause struct {
+	Revision uint64 `json:"revision"` // of the recipient; the pause ends when the recipient changes
+	Gone     bool   `json:"gone,omitempty"`
+}
+
+// loadPauses takes over the pauses of the previous leader. The caller holds s.mu.
+func (s *sender) loadPauses() {
+	for o, p := range feature.Objects[storedPause](s.node.View(), kindPause) {
+		s.lanes[o.ID] = &lane{refused: map[string]*delay{}, paused: p.Revision, gone: p.Gone, answer: "its server takes no more messages"}
+	}
+}
+
+// storePauses makes the pauses in the replicated state equal those of the lanes. After a failure, the next call tries again.
+func (s *sender) storePauses(ctx context.Context) {
+	ops := s.pauseChanges()
+	if len(ops) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	res, err := s.node.Propose(ctx, fsm.Command{Actor: "node:" + s.node.ID, Op: fsm.Batch{Ops: ops[:min(len(ops), fsm.MaxBatchOps)]}})
+	if err == nil && res.Err != nil {
+		err = res.Err
+	}
+	if err != nil && ctx.Err() == nil {
+		s.node.Log.Warn("the pause of a recipient can't be written into the state yet", "err", err)
+	}
+}
+
+func (s *sender) pauseChanges() (ops []fsm.Op) {
+	view := s.node.View()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for o := range view.Objects(kindPause) {
+		if l := s.lanes[o.ID]; l == nil || l.paused == 0 {
+			ops = append(ops, fsm.DeleteObject{Kind: kindPause, ID: o.ID})
+		}
+	}
+	for id, l := range s.lanes {
+		wanted := storedPause{Revision: l.paused, Gone: l.gone}
+		if present, _ := feature.GetObject[storedPause](view, kindPause, id); l.paused != 0 && present != wanted {
+			ops = append(ops, feature.PutObject(kindPause, id, wanted, 0))
+		}
+	}
+	return ops
+}
