@@ -201,6 +201,9 @@ func advice(err error, uid int) string {
 		return "\nRun it as root, or call a node with --server and a token."
 	case denied:
 		return "\nRun it as root."
+	case connect && errors.Is(err, fs.ErrNotExist):
+		return "\nIs the agent running there? --socket and --server say which one is called." +
+			"\nIf this machine is not a node yet: palisade init forms a new fleet, and palisade join TOKEN joins one."
 	case connect:
 		return "\nIs the agent running there? --socket and --server say which one is called."
 	}

@@ -76,6 +76,13 @@ func (g *Globals) Client() (*client.Client, error) {
 	return c, nil
 }
 
+// quietClient returns a client that prints no note about an old state.
+func (g *Globals) quietClient() (*client.Client, error) {
+	quiet := *g
+	quiet.Stderr = io.Discard
+	return quiet.Client()
+}
+
 // sayOld returns a function that prints, on its first call only, a note that answers come from an old state.
 func (g *Globals) sayOld() func(age time.Duration) {
 	var once sync.Once

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/httpapi/client"
@@ -16,25 +17,40 @@ import (
 type StatCmd struct {
 	Wait    bool          `help:"Wait until this node is well: it has a quorum, its kernel is up to date, and it has no critical problem."`
 	Timeout time.Duration `default:"2m" help:"How long to wait."`
+	Ignore  []string      `placeholder:"CODE" help:"With --wait: do not wait for these problems to end, for example bypassed."`
 }
 
-func (c *StatCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *StatCmd) Run(ctx context.Context, g *Globals, api *client.Client) (err error) {
+	if c.Wait { // a note about an early answer would be false above the last one
+		if api, err = g.quietClient(); err != nil {
+			return err
+		}
+	}
 	s, err := api.Status(ctx)
-	for end := time.Now().Add(c.Timeout); c.Wait && mayPass(err) && (err != nil || unwell(&s) != ""); {
+	for end := time.Now().Add(c.Timeout); c.Wait && mayPass(err) && (err != nil || c.unwell(&s) != ""); {
 		if time.Now().After(end) || !loop.Sleep(ctx, 200*time.Millisecond) {
-			return errors.Join(show(g, s, err, g.printStatus), fmt.Errorf("this node is not well after %v: %s", c.Timeout, unwell(&s)))
+			return errors.Join(show(g, s, err, g.printStatus), fmt.Errorf("this node is not well after %v: %s", c.Timeout, c.unwell(&s)))
 		}
 		s, err = api.Status(ctx)
 	}
 	return show(g, s, err, g.printStatus)
 }
 
+// bypassedElsewhere reports whether a problem is only about the bypass of other nodes. All nodes report a bypass, and one that is bypassed
+// names itself first. A text that is not understood counts as the node's own problem.
+func bypassedElsewhere(p client.NodeProblem) bool {
+	nodes, ok := strings.CutPrefix(p.Text, "Palisade is bypassed on ")
+	return ok && p.Code == "bypassed" && !strings.HasPrefix(nodes, p.Node+", ") && !strings.HasPrefix(nodes, p.Node+". ")
+}
+
 // mayPass reports whether it is worth waiting: err is nil or may be temporary.
 func mayPass(err error) bool { return err == nil || exitCode(err) == exitUnavailable }
 
 // unwell returns what is wrong with the node that has answered, "" if nothing is.
-func unwell(s *client.Status) string {
-	critical := slices.IndexFunc(s.Problems, func(p client.NodeProblem) bool { return p.Node == s.Node && p.Severity == "critical" })
+func (c *StatCmd) unwell(s *client.Status) string {
+	critical := slices.IndexFunc(s.Problems, func(p client.NodeProblem) bool {
+		return p.Node == s.Node && p.Severity == "critical" && !bypassedElsewhere(p) && !slices.Contains(c.Ignore, p.Code)
+	})
 	switch {
 	case s.Node == "":
 		return "its agent does not answer"
