@@ -8,3 +8,6 @@ palisade_watch_only: false
 
 # The hosts of one fleet.
 palisade_hosts: "{{ groups['palisade'] }}"
+
+# Restart libvirtd or virtqemud once, so that it finds Palisade's hook. VMs keep running, but a migration in progress may fail.
+palisade_restart_libvirt: true

@@ -15,6 +15,31 @@
     name: palisade
     state: started
 
+# libvirt looks for hooks only when it starts. Its VMs keep running during a restart.
+- name: Restart libvirt if it started before the hook was installed
+  ansible.builtin.shell: |
+    set -e
+    hook=/etc/libvirt/hooks/qemu.d/palisade
+    for unit in libvirtd.service virtqemud.service; do
+      [ -e "$hook" ] && systemctl is-active -q "$unit" || continue
+      started=$(TZ=UTC systemctl show --value -p ActiveEnterTimestamp "$unit")
+      if [ "$(date -d "$started" +%s)" -lt "$(stat -c %Z "$hook")" ]; then
+        systemctl try-restart "$unit"
+        echo "$unit"
+      fi
+    done
+  register: palisade_restarted
+  changed_when: palisade_restarted.stdout != ""
+  when: palisade_restart_libvirt | bool
+
+# These problems wait for an admin, and say nothing about the new version.
 - name: Wait until the node is well
+  ansible.builtin.command: palisade status --wait --ignore bypassed,report_urgent
+  register: palisade_status
+  changed_when: false
+  failed_when: palisade_status.rc not in [0, 2]
+
+- name: Wait with a release that lacks --ignore
   ansible.builtin.command: palisade status --wait
   changed_when: false
+  when: palisade_status.rc == 2
