@@ -18,7 +18,7 @@ import (
 
 // BlockCmd has the commands for blocks.
 type BlockCmd struct {
-	Add      BlockAddCmd      `cmd:"" help:"Block a VM, an address, a prefix, an account or a list, now or later, on every node."`
+	Add      BlockAddCmd      `cmd:"" help:"Block (suspend, ban) a VM, an address, a prefix, an account or a list, now or later, on every node."`
 	Ls       BlockLsCmd       `cmd:"" aliases:"list" help:"List blocks."`
 	Show     BlockShowCmd     `cmd:"" help:"Show a block, where it is in force and what it dropped."`
 	Edit     BlockEditCmd     `cmd:"" help:"Change when a block starts or ends, or its note."`
@@ -92,7 +92,7 @@ type BlockAddCmd struct {
 	PublicOnly bool   `help:"With --rate: do not slow traffic between private addresses."`
 	Kind       string `enum:",${kinds}" default:"" placeholder:"KIND" help:"One of ${kinds}; drop if not given and not implied by --rate, --port or --redirect-to."`
 	Direction  string `enum:"both,in,out" default:"both" help:"Seen from the target: both, in (to it) or out (from it). Packets from an attacker have the direction out, if the attacker is TARGET."`
-	Rate       rate   `placeholder:"RATE" help:"Slow down to this rate in each direction, for example 10mbit or 5000pps."`
+	Rate       rate   `placeholder:"RATE" help:"Limit (throttle) traffic to this rate in each direction, for example 10mbit or 5000pps."`
 	Port       []port `sets:"ports" placeholder:"PORT" help:"Drop only these destination ports, for example tcp/25, smtp, udp/1000-2000 or icmp. Can be repeated."`
 	RedirectTo string `placeholder:"ADDRESS:PORT" help:"Show visitors a page of this HTTP server instead of the node's own page."`
 	Reason     string `default:"manual" complete:"unpaid abuse attack maintenance legal manual" help:"Why, for machines: unpaid, abuse, attack, maintenance, legal, manual or another word. Blocks with different reasons are lifted independently of each other."`

@@ -111,7 +111,7 @@ func (c *BlockLiftCmd) Run(ctx context.Context, g *Globals) error {
 	case c.Reason == "" && (c.Sort != (Sort{}) || c.Actor != "" || c.VMs):
 		return usagef("--vm, --prefix, --account, --list, --actor and --vms go with --reason")
 	case c.Reason == "" && slices.ContainsFunc(c.IDs, func(id string) bool { return !blockID.MatchString(id) }):
-		return usagef("give the id of a block, for example b17, or a target with --reason")
+		return usagef("give the id of a block, for example b17, or a target with --reason%s", c.candidates(ctx, g))
 	case len(c.IDs) > 1 && (c.Revision != 0 || c.DryRun):
 		return usagef("--revision and --dry-run go with one block")
 	}

@@ -96,7 +96,7 @@ func TestExamplesAreFoundInScripts(t *testing.T) {
 func TestWrongExamplesAreRefused(t *testing.T) {
 	g := newGrammar(t)
 	for _, line := range []string{
-		"nonsense", "vm nonsense", "status --nonsense", "block add web --for soon", "block add web --port=",
+		"nonsense", "vm nonsense web", "status --nonsense", "block add web --for soon", "block add web --port=",
 		"block except b7 ann --account --remote", "block except b7 --account --billing allow", "block except b7 --billing maybe",
 	} {
 		if err := g.check(strings.Fields(line)); err == nil || missingRest.MatchString(err.Error()) {

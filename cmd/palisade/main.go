@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -59,10 +60,10 @@ func (c *VersionCmd) Run(g *Globals) error {
 type cli struct {
 	Globals
 
-	Agent    AgentCmd    `cmd:"" help:"Run the peer of this node."`
+	Agent    AgentCmd    `cmd:"" help:"Run the peer of this node. For its logs: journalctl -u palisade."`
 	Boot     BootCmd     `cmd:"" help:"Load this node's saved blocks, lists and other restrictions, before the network starts."`
 	Block    BlockCmd    `cmd:"" help:"Block VMs, addresses, accounts and lists, now or later; list and lift blocks."`
-	Unblock  UnblockCmd  `cmd:"" help:"Lift the only block on a VM, an address or an account; if there are several, list them."`
+	Unblock  UnblockCmd  `cmd:"" help:"Lift the only block on a VM, an address or an account (unsuspend, unban); if there are several, list them."`
 	Schedule ScheduleCmd `cmd:"" help:"List the blocks that will start or end by themselves, soonest first."`
 	VM       VMCmd       `cmd:"" name:"vm" help:"Show and declare VMs."`
 	Account  AccountCmd  `cmd:"" help:"Show and set accounts."`
@@ -158,7 +159,10 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int
 	}
 	kctx, err := c.parse(parser, args)
 	if err != nil {
-		return c.fail(stderr, err)
+		if args, err = c.find(ctx, parser, args, err); err != nil {
+			return c.fail(stderr, err)
+		}
+		return run(ctx, args, stdout, stderr)
 	}
 	kctx.BindTo(ctx, (*context.Context)(nil))
 	kctx.Bind(&c.Globals, parser, feature.Arguments(kctx.Args))
@@ -222,6 +226,10 @@ func usageOf(err error) error {
 		path := "palisade"
 		if n := parse.Context.Selected(); n != nil {
 			path = help.PathOf(n)
+			if rest, ok := strings.CutPrefix(err.Error(), "unknown flag --"); ok {
+				name, _, _ := strings.Cut(rest, ",") // kong goes on with flags that only look alike: --list for --limit
+				return usagef("unknown flag --%s (see %s --help)%s", name, path, help.FlagHint(n, name))
+			}
 		}
 		return usagef("%w (see %s --help)", err, path)
 	}

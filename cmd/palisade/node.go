@@ -17,7 +17,7 @@ import (
 
 // NodeCmd has the commands for nodes.
 type NodeCmd struct {
-	Ls      NodeLsCmd      `cmd:"" aliases:"list" help:"List the nodes."`
+	Ls      NodeLsCmd      `cmd:"" aliases:"list" help:"List the nodes: the members of the cluster."`
 	Show    NodeShowCmd    `cmd:"" help:"Show a node."`
 	Drain   NodeDrainCmd   `cmd:"" help:"Take a node out of the voters, and show its VMs."`
 	Undrain NodeUndrainCmd `cmd:"" help:"Let a node be a voter again."`

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/httpapi/client"
@@ -24,15 +25,9 @@ func (c *UnblockCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 		}
 		return lift(c.Target)
 	}
-	t := c.target(c.Target)
-	var open []client.Block
-	for _, state := range []string{"active", "pending"} {
-		for b, err := range api.Blocks(ctx, client.BlockFilter{VM: t.VM, Prefix: t.Prefix, Account: t.Account, List: t.List, State: state}) {
-			if err != nil {
-				return err
-			}
-			open = append(open, b)
-		}
+	open, err := openBlocks(ctx, api, c.target(c.Target))
+	if err != nil {
+		return err
 	}
 	switch {
 	case len(open) == 1:
@@ -46,4 +41,34 @@ func (c *UnblockCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 		}
 	}
 	return usagef("%d blocks are on %s, and none was lifted; choose: palisade block lift ID", len(open), cell(c.Target))
+}
+
+// openBlocks returns the active and the pending blocks on exactly one target.
+func openBlocks(ctx context.Context, api *client.Client, t client.Target) ([]client.Block, error) {
+	var open []client.Block
+	for _, state := range []string{"active", "pending"} {
+		for b, err := range api.Blocks(ctx, client.BlockFilter{VM: t.VM, Prefix: t.Prefix, Account: t.Account, List: t.List, State: state}) {
+			if err != nil {
+				return nil, err
+			}
+			open = append(open, b)
+		}
+	}
+	return open, nil
+}
+
+// candidates returns a line for each block on the target that was given in the place of an id, or "" if the fleet can't be asked.
+func (c *BlockLiftCmd) candidates(ctx context.Context, g *Globals) string {
+	api, err := g.Client()
+	if err != nil || len(c.IDs) != 1 {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, findTimeout)
+	defer cancel()
+	open, _ := openBlocks(ctx, api, c.target(c.IDs[0]))
+	var lines strings.Builder
+	for _, b := range open {
+		fmt.Fprintf(&lines, "\n  palisade block lift %s  # %s, %s, reason %s", b.ID, b.State, b.Kind, cell(b.Reason))
+	}
+	return lines.String()
 }

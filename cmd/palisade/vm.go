@@ -30,7 +30,7 @@ type VMLsCmd struct {
 	Name    string `help:"Only VMs with exactly this name."`
 	Blocked bool   `help:"Only VMs that are blocked."`
 
-	Address string `help:"Show who has or had this address, or addresses in this prefix, and from when until when."`
+	Address string `help:"Show who has or had this address, or addresses in this prefix, and from when until when (whois)."`
 	At      moment `placeholder:"TIME" help:"With --address: only who had it then, as in '2026-12-20 14:45'."`
 }
 

@@ -10,7 +10,7 @@ import (
 
 // Respell rewrites common guesses into the commands that the grammar has: "tokens new" becomes "token create", "block guest1" becomes
 // "block add guest1", and "vms" becomes "vm ls". A line that the grammar knows stays as it is. For a word that has an entry in hints, the
-// error is that hint.
+// error is that hint. A noun with a name shows the object: "vm guest1". Any other word is an UnknownError.
 func Respell(root *kong.Node, args []string) ([]string, error) {
 	args = slices.Clone(args)
 	n, i := root, nextWord(root, args, 0)
@@ -21,6 +21,7 @@ func Respell(root *kong.Node, args []string) ([]string, error) {
 	plural := i < len(args) && args[i] == "blocks" // only the singular is a verb
 	for ; i < len(args) && !n.Leaf(); i = nextWord(root, args, i+1) {
 		child := childFor(n, args[i])
+		afterFlag := i > 0 && strings.HasPrefix(args[i-1], "-") && args[i-1] != "--json" && !strings.Contains(args[i-1], "=")
 		switch hint := hints()[PathOf(n)+" "+args[i]]; {
 		case child != nil && n.DefaultCmd != nil && child.Name != args[i]: // the word may be an argument
 			return args, nil
@@ -32,8 +33,12 @@ func Respell(root *kong.Node, args []string) ([]string, error) {
 			return slices.Insert(args, wordAfter(args, "block"), "ls"), nil
 		case PathOf(n) == "palisade block":
 			return slices.Insert(args, wordAfter(args, "block"), "add"), nil
-		default:
+		case n.DefaultCmd != nil && n.DefaultCmd.Tag.Default == "withargs", afterFlag: // the word may be a value
 			return args, nil
+		case showsOne(n) && nextWord(root, args, i+1) >= len(args) && len(similar(n, args[i])) == 0:
+			return slices.Insert(args, i, "show"), nil
+		default:
+			return nil, unknown(root, n, args, i)
 		}
 	}
 	switch {
@@ -49,6 +54,12 @@ func Respell(root *kong.Node, args []string) ([]string, error) {
 		return args, nil
 	}
 	return append(args, "--help"), nil
+}
+
+// showsOne reports whether a noun has a command "show" that takes a name.
+func showsOne(n *kong.Node) bool {
+	show := childFor(n, "show")
+	return show != nil && len(show.Positional) > 0
 }
 
 func wordAfter(args []string, word string) int { return slices.Index(args, word) + 1 }
