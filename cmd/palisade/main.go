@@ -83,6 +83,7 @@ type cli struct {
 	Init      InitCmd      `cmd:"" help:"Form a new fleet, with this node as its first."`
 	Join      JoinCmd      `cmd:"" help:"Join this node to a fleet."`
 	Check     CheckCmd     `cmd:"" help:"Try this machine: addresses, ports, kernel, hypervisor, clock, firewalls."`
+	Uninstall UninstallCmd `cmd:"" help:"Leave the fleet and remove Palisade from this node, after saying what will be unblocked."`
 	JoinToken JoinTokenCmd `cmd:"" help:"Show, create and delete tokens that admit nodes."`
 	CA        CACmd        `cmd:"" name:"ca" help:"Show and rotate the fleet's certificate authority."`
 	GossipKey GossipKeyCmd `cmd:"" help:"Rotate the key of the gossip."`

@@ -31,7 +31,7 @@ func groups() []group {
 			{"status", "show whether all is well"}, {"node", "list nodes; bypass Palisade in an emergency"},
 		}, []string{"health", "events", "audit", "settings", "backup", "upgrade"}},
 		{"Set up", [][2]string{{"init", "form a fleet"}, {"join", "add this machine to a fleet"}},
-			[]string{"check", "join-token", "watch-only", "user", "token", "demo"}},
+			[]string{"check", "join-token", "watch-only", "user", "token", "demo", "uninstall"}},
 	}
 }
 

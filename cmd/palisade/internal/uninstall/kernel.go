@@ -1,0 +1,122 @@
+// Package uninstall finds what Palisade has put on this machine, and returns the steps that remove it. Finding changes nothing.
+package uninstall
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cilium/ebpf"
+	"github.com/google/nftables"
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/internal/netdump"
+)
+
+// Step is one part of the removal.
+type Step struct {
+	Text string // in the imperative
+	Do   func() error
+}
+
+// The marks by which Palisade's objects in the kernel are known.
+const (
+	namePrefix   = "palisade_"
+	canaryAlias  = "palisade canary:"
+	frontTable   = "palisade_apps" // belongs to "palisade host", not to the node
+	moveTable    = 4789
+	movePriority = 900
+)
+
+// MovedVMs returns the ids of the VMs that reach their network by a link through this node.
+func MovedVMs() (vms []string, err error) {
+	links, err := netdump.Whole(netlink.LinkList)
+	for _, l := range links {
+		if vm, ours := strings.CutPrefix(l.Attrs().Alias, feature.LinkAlias); ours && !slices.Contains(vms, vm) {
+			vms = append(vms, vm)
+		}
+	}
+	return vms, err
+}
+
+// CleanKernel removes Palisade's interfaces, programs, routing rules and tables. The agent must be stopped, or it restores them.
+func CleanKernel() error {
+	links, err := netdump.Whole(netlink.LinkList)
+	if err != nil {
+		return fmt.Errorf("list interfaces: %w", err)
+	}
+	var failed error
+	for _, l := range links { // before the tables, which protect the tunnels
+		if err := cleanLink(l); err != nil && !errors.Is(err, unix.ENODEV) { // a veth goes with its peer
+			failed = errors.Join(failed, fmt.Errorf("interface %s: %w", l.Attrs().Name, err))
+		}
+	}
+	return errors.Join(failed, deleteRules(), deleteTables())
+}
+
+func cleanLink(l netlink.Link) error {
+	if alias := l.Attrs().Alias; strings.HasPrefix(alias, feature.LinkAlias) || strings.HasPrefix(alias, canaryAlias) {
+		return netlink.LinkDel(l)
+	}
+	failed := detachXDP(l)
+	for _, parent := range []uint32{netlink.HANDLE_MIN_INGRESS, netlink.HANDLE_MIN_EGRESS} {
+		filters, err := netlink.FilterList(l, parent)
+		failed = errors.Join(failed, err)
+		for _, f := range filters {
+			if bpf, ok := f.(*netlink.BpfFilter); ok && strings.HasPrefix(bpf.Name, namePrefix) {
+				failed = errors.Join(failed, netlink.FilterDel(f))
+			}
+		}
+	}
+	return failed
+}
+
+func detachXDP(l netlink.Link) error {
+	xdp := l.Attrs().Xdp
+	if xdp == nil || xdp.ProgId == 0 {
+		return nil
+	}
+	program, err := ebpf.NewProgramFromID(ebpf.ProgramID(xdp.ProgId))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = program.Close() }()
+	info, err := program.Info()
+	if err != nil || !strings.HasPrefix(info.Name, namePrefix) {
+		return err
+	}
+	return netlink.LinkSetXdpFdWithFlags(l, -1, unix.XDP_FLAGS_SKB_MODE)
+}
+
+// deleteRules deletes the routing rules for moved VMs. Their routes go with the tunnels.
+func deleteRules() error {
+	for _, family := range []int{netlink.FAMILY_V4, netlink.FAMILY_V6} {
+		rule := netlink.NewRule()
+		rule.Family, rule.Table, rule.Priority = family, moveTable, movePriority
+		err := netlink.RuleDel(rule)
+		if err != nil && !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.EAFNOSUPPORT) && !errors.Is(err, unix.EOPNOTSUPP) {
+			return fmt.Errorf("delete a routing rule: %w", err)
+		}
+	}
+	return nil
+}
+
+func deleteTables() error {
+	conn, err := nftables.New()
+	if err != nil {
+		return err
+	}
+	tables, err := conn.ListTables()
+	if err != nil {
+		return fmt.Errorf("list tables: %w", err)
+	}
+	for _, t := range tables {
+		if t.Name == "palisade" || strings.HasPrefix(t.Name, namePrefix) && t.Name != frontTable {
+			conn.DelTable(t)
+		}
+	}
+	return conn.Flush()
+}

@@ -1,0 +1,142 @@
+package uninstall
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/loop"
+)
+
+// Node says where a node has its files.
+type Node struct {
+	Config, DataDir, Socket string
+	Service                 bool // the config is the one that the package's service reads
+}
+
+// Steps returns the steps that remove the node from this machine. Each can be repeated, and the config and the program go last, so that a
+// removal that broke off can be run again.
+func (n Node) Steps(ctx context.Context) []Step {
+	var steps []Step
+	command := func(argv ...string) {
+		steps = append(steps, Step{Text: "run " + strings.Join(argv, " "), Do: func() error { return run(ctx, argv...) }})
+	}
+	if n.Service && exists("/run/systemd/system") && run(ctx, "systemctl", "cat", "palisade.service") == nil {
+		command("systemctl", "disable", "--now", "palisade.service")
+	} else {
+		steps = append(steps, stopAgent(ctx, n.Socket))
+	}
+	steps = append(steps,
+		Step{Text: "remove Palisade's tables, interfaces and programs from the kernel", Do: CleanKernel},
+		deleteData(n.DataDir))
+	if exists(n.Config) {
+		steps = append(steps, Step{Text: "delete " + n.Config, Do: func() error { return os.Remove(n.Config) }})
+	}
+	switch {
+	case !n.Service, run(ctx, "systemctl", "is-enabled", "palisade-host.service") == nil: // a host of apps still needs the program
+	case run(ctx, "dpkg", "-s", "palisade") == nil:
+		command("dpkg", "-P", "palisade")
+	case run(ctx, "rpm", "-q", "palisade") == nil:
+		command("rpm", "-e", "palisade")
+	}
+	return steps
+}
+
+// deleteData empties the data directory only if it is named after Palisade. Any other, such as /srv, may have files of other programs.
+func deleteData(dir string) Step {
+	remove := func(names ...string) (err error) {
+		for _, name := range names {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
+		}
+		return err
+	}
+	if filepath.Base(dir) != "palisade" {
+		return Step{Text: "delete the node's identity, state and saved blocks in " + dir + "; the other files there stay", Do: func() error {
+			if !exists(filepath.Join(dir, "identity", "fleet.json")) {
+				return nil
+			}
+			return remove("boot", "raft", "seal.key", "identity")
+		}}
+	}
+	return Step{Text: "delete all in " + dir + ", with the node's identity and its audit", Do: func() error {
+		entries, err := os.ReadDir(dir)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		for _, e := range entries {
+			err = errors.Join(err, remove(e.Name()))
+		}
+		_ = unix.Rmdir(dir) // it may be a mount point or a link
+		return err
+	}}
+}
+
+// stopAgent ends an agent that systemd does not run: the process that listens on the socket now. The socket may be closed later, while the
+// node leaves the fleet.
+func stopAgent(ctx context.Context, socket string) Step {
+	pid, err := listener(socket)
+	return Step{Text: "stop the agent", Do: func() error {
+		switch {
+		case errors.Is(err, fs.ErrNotExist), errors.Is(err, unix.ECONNREFUSED):
+			return nil
+		case err != nil:
+			return err
+		case pid <= 1:
+			return fmt.Errorf("the process behind %s is not known; stop it yourself", socket)
+		}
+		return terminate(ctx, pid)
+	}}
+}
+
+func terminate(ctx context.Context, pid int) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	if err := unix.Kill(pid, unix.SIGTERM); err != nil && !errors.Is(err, unix.ESRCH) {
+		return err
+	}
+	for exists(fmt.Sprintf("/proc/%d/exe", pid)) { // unlike its directory, this goes before the process is reaped
+		if !loop.Sleep(ctx, 50*time.Millisecond) {
+			return fmt.Errorf("process %d still runs: %w", pid, ctx.Err())
+		}
+	}
+	return nil
+}
+
+func listener(socket string) (pid int, err error) {
+	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: socket, Net: "unix"})
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = conn.Close() }()
+	file, err := conn.File()
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = file.Close() }()
+	peer, err := unix.GetsockoptUcred(int(file.Fd()), unix.SOL_SOCKET, unix.SO_PEERCRED)
+	if err != nil {
+		return 0, err
+	}
+	return int(peer.Pid), nil
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+func run(ctx context.Context, argv ...string) error {
+	if out, err := exec.CommandContext(ctx, argv[0], argv[1:]...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%w: %s", err, out)
+	}
+	return nil
+}

@@ -1,0 +1,78 @@
+#!/bin/bash
+# Removes first the leader of two nodes, then the last node. See TestUninstall.
+set -eux
+[ $$ = 1 ] # only in namespaces of its own
+mount -t tmpfs none "$1"
+cd "$1"
+for dir in /etc /var/lib; do
+	mkdir -p "upper$dir" "work$dir"
+	mount -t overlay none -o "lowerdir=$dir,upperdir=$PWD/upper$dir,workdir=$PWD/work$dir" "$dir"
+done
+mount -t tmpfs none /run
+trap 'tail -n 5 ./*.log' ERR
+
+on() { ip netns exec "n$1" palisade --socket "/run/n$1.sock" "${@:2}"; }
+refused() {
+	local code=0
+	"$@" > out 2>&1 || code=$?
+	cat out
+	[ $code = 2 ]
+}
+start() {
+	on "$1" agent --config "n$1.toml" > "n$1.log" 2>&1 &
+	on "$1" status --wait 2> notes
+	[ "$(grep -c 'no leader' notes)" = 0 ]
+}
+
+ip netns add n1
+ip netns add n2
+ip -n n1 link add eth0 type veth peer name eth0 netns n2
+data=("" "$PWD/palisade" "$PWD/shared")
+for i in 1 2; do
+	ip -n n$i address add 10.0.0.$i/24 dev eth0
+	ip -n n$i link set eth0 up
+	ip -n n$i link set lo up
+	cat > n$i.toml <<- END
+		data_dir = "${data[i]}"
+		node.id = "n$i"
+		cluster.listen = "10.0.0.$i:7420"
+		cluster.gossip = "10.0.0.$i:7421"
+		api.socket = "/run/n$i.sock"
+	END
+done
+on 1 init --config n1.toml > /dev/null
+start 1
+on 1 join-token create | on 2 join - --config n2.toml
+start 2
+touch shared/theirs
+on 1 block 203.0.113.9
+ip netns exec n1 nft add table inet palisades
+
+# The bypass of one node does not make the other one unwell.
+on 2 node bypass --config n2.toml
+until on 1 status | grep 'n1  bypassed'; do sleep 0.2; done
+on 1 status --wait --timeout 10s
+
+refused on 1 uninstall --config n1.toml
+grep '1 active block' out
+ip -n n1 link add moved type bridge
+ip -n n1 link set moved alias 'Palisade: VM web'
+refused on 1 uninstall --config n1.toml --yes
+grep 'lose their network.*web' out
+ip netns exec n1 nft list ruleset | grep 203.0.113.9
+
+on 1 uninstall --config n1.toml --yes --force
+[ "$(ip netns exec n1 nft list tables)" = 'table inet palisades' ]
+[ "$(ip -n n1 -o link | grep -ci pal)" = 0 ]
+ip -n n1 link show eth0
+[ ! -e palisade ]
+[ ! -e n1.toml ]
+on 2 block 203.0.113.10 --retry-for 1m
+on 2 node show n1 | grep retired
+
+on 2 uninstall --config n2.toml --yes > out
+grep 'LAST node' out
+[ -z "$(ip netns exec n2 nft list tables)" ]
+[ -e shared/theirs ]
+[ ! -e shared/identity ]
+[ -z "$(pgrep -af ' agent --config')" ]

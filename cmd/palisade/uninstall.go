@@ -1,0 +1,159 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/cmd/palisade/internal/setup"
+	"github.com/palisade/palisade/cmd/palisade/internal/uninstall"
+	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/hook"
+	"github.com/palisade/palisade/internal/loop"
+)
+
+// UninstallCmd removes Palisade from this node.
+type UninstallCmd struct {
+	configFlag
+	Yes   bool `help:"Do it. Without this flag, nothing is changed."`
+	Force bool `help:"Also if the fleet can't be told, or moved VMs lose their network."`
+}
+
+func (c *UninstallCmd) Run(ctx context.Context, g *Globals) error {
+	if len(g.Server) > 0 || os.Geteuid() != 0 || g.JSON() {
+		return usagef("this acts on the node where it runs: run it there as root, without --server and --json")
+	}
+	service := c.Config == setup.ConfigOfService
+	cfg, err := agent.BootConfig(c.Config, features()...)
+	_, identity := os.Stat(cfg.CAFile())
+	member := !errors.Is(identity, fs.ErrNotExist)
+	if err != nil && (!service || member && !c.Force) { // the defaults may be those of another node
+		return err
+	}
+	if g.Socket != hook.DefaultSocket && g.Socket != cfg.API.Socket {
+		return usagef("%s is not the socket of the node in %s; choose the node with --config", g.Socket, c.Config)
+	}
+	g.Socket = cfg.API.Socket
+	steps := uninstall.Node{Config: c.Config, DataDir: cfg.DataDir, Socket: g.Socket, Service: service}.Steps(ctx)
+	g.printf("All blocks, limits and anti-spoofing end on this machine.\n")
+	moved, obstacle := uninstall.MovedVMs()
+	if len(moved) > 0 {
+		obstacle = fmt.Errorf("these moved VMs lose their network unless you migrate them first: %s", strings.Join(moved, ", "))
+	}
+	if member {
+		leaving, err := c.planLeaving(ctx, g)
+		if err != nil {
+			obstacle = errors.Join(obstacle, fmt.Errorf("the fleet can't be told, and more may be unblocked than is listed: %w\n%s",
+				err, retireHint(cfg.Node.ID)))
+		}
+		steps = append(leaving, steps...)
+	}
+	g.printf("Steps:\n")
+	for _, s := range steps {
+		g.printf("  %s\n", cell(s.Text))
+	}
+	if obstacle != nil {
+		g.notef("%s\n", clean(obstacle.Error()))
+	}
+	switch {
+	case obstacle != nil && !c.Force:
+		return usagef("nothing was changed; to go on nevertheless, give --yes and --force")
+	case !c.Yes:
+		return usagef("nothing was changed; to do this, add --yes")
+	}
+	for _, s := range steps {
+		if err := s.Do(); err != nil {
+			return fmt.Errorf("%s: %w", s.Text, err)
+		}
+	}
+	return g.printDone("Palisade is removed from this node\n")
+}
+
+func retireHint(id string) string {
+	return "If another member still lists this node as active or drained, run there: palisade node retire --force " + id
+}
+
+// planLeaving prints what will be unblocked. It returns the step that takes this node out of the fleet, unless it is the last one.
+func (c *UninstallCmd) planLeaving(ctx context.Context, g *Globals) ([]uninstall.Step, error) {
+	api, err := g.Client()
+	if err != nil {
+		return nil, err
+	}
+	s, err := api.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	g.printf("The fleet has %s and %d pending; palisade blocks lists them.\n", count(s.Counts.ActiveBlocks, "active block"),
+		s.Counts.PendingBlocks)
+	for vm, err := range api.VMs(ctx, client.VMFilter{Node: s.Node}) {
+		if err != nil {
+			return nil, err
+		}
+		if vm.Blocked {
+			g.printf("  UNBLOCKED here: %s (%s), now %s\n", cell(vm.ID), cell(vm.Name), cell(vm.Restriction.Text()))
+		}
+	}
+	switch {
+	case !s.Quorum:
+		return nil, errors.New("this node has no quorum")
+	case s.Counts.Nodes == 1:
+		g.printf("This is the LAST node: the fleet ends, with its blocks, users and records. To keep them, first run palisade backup.\n")
+		return nil, nil
+	}
+	return []uninstall.Step{{Text: "drain and retire " + s.Node + "; the other nodes keep all blocks", Do: func() error {
+		err := leaveFleet(ctx, g, api, s.Node)
+		if err != nil && c.Force && ctx.Err() == nil {
+			g.notef("%s\n%s\n", clean(err.Error()), retireHint(s.Node))
+			return nil
+		}
+		return err
+	}}}, nil
+}
+
+// leaveFleet retires this node, once the others have a quorum without it.
+func leaveFleet(ctx context.Context, g *Globals, api *client.Client, id string) error {
+	if _, err := api.DrainNode(ctx, id, false, client.Write{}); err != nil {
+		return err
+	}
+	for end := time.Now().Add(time.Minute); !dispensable(ctx, api); {
+		if time.Now().After(end) || !loop.Sleep(ctx, 200*time.Millisecond) {
+			return fmt.Errorf("the others would have no quorum, so this node is only drained. Start them, or run palisade node undrain %s", id)
+		}
+	}
+	_, err := api.RetireNode(ctx, id, false, client.Write{})
+	if exitCode(err) == exitUnknown && ctx.Err() == nil { // the others refuse a retired node, maybe before they have answered it
+		g.notef("%s\n", retireHint(id))
+		return nil
+	}
+	return err
+}
+
+// dispensable reports whether the other voters that answer are a majority. It returns false if that is not known.
+func dispensable(ctx context.Context, api *client.Client) bool {
+	s, err := api.Status(ctx)
+	if err != nil || !s.Quorum {
+		return false
+	}
+	voters, others := 0, 0
+	for n, err := range api.Nodes(ctx) {
+		if err != nil {
+			return false
+		}
+		if !n.Voter {
+			continue
+		}
+		voters++
+		silent := slices.ContainsFunc(s.Problems, func(p client.NodeProblem) bool { return p.Node == n.ID && p.Code == wire.ProblemSilent })
+		if n.ID != s.Node && !silent {
+			others++
+		}
+	}
+	return 2*others > voters
+}
