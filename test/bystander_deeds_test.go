@@ -175,7 +175,7 @@ func reportHonestMail(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 	}
 	var report struct{ Case, Result, Why string }
 	for n := range 3 {
-		mail := fmt.Sprintf("From: reader@provider%d.example\nSubject: spam\n\nspam from %s, ticket %s", n, g.Name, rand.Text())
+		mail := fmt.Sprintf("From: reader@provider%d.example\nSubject: complaint\n\nspam from %s, ticket %s", n, g.Name, rand.Text())
 		id := strings.Fields(l.on(t, "node-1", mail, 0, "report", "add", "-"))[1]
 		l.Within(t, 2*time.Minute, "the connections are counted", func() error {
 			sendOnceAMinute()
