@@ -7,7 +7,7 @@ LDFLAGS  := -s -w -X main.version=$(VERSION)
 BIN      := bin
 DEMO_DIR ?= /var/tmp/palisade-demo
 
-.PHONY: help build build-race stress package release demo demo-down deps check test test-all test-rest release-check soak bench lint web generate fuzz clean
+.PHONY: help build build-race stress package release demo demo-down deps check test test-all test-rest release-check soak storms bench lint web generate fuzz clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -59,9 +59,12 @@ stress: deps build ## new and changed tests, many times, beside busy loops and w
 release-check: deps build ## what only a release needs: arm64, equal bytes of two builds, go install from git, an upgrade from the oldest release
 	@test/run.sh release
 
-soak: deps build ## 500 restarts of an agent under 90,000 packets/s, 1,000 migrations of light guests, 100 between subnets and 100 live ones of QEMU guests, with faults (SOAK=--help lists the options)
+soak: deps build ## a hoster's fleet under faults, FOR=20m; it resumes after its last step, or starts anew with SEED=7
+	@JOBS=1 test/run.sh soak
+
+storms: deps build ## 500 restarts of an agent under 90,000 packets/s, 1,000 migrations of light guests, 100 between subnets and 100 live ones of QEMU guests, with faults (SOAK=--help lists the options)
 	PALISADE_BINARY=$(CURDIR)/$(BIN)/palisade $(GO) run ./test/soak/cmd/soak $(SOAK)
-	$(if $(SOAK),,@test/run.sh soak)
+	$(if $(SOAK),,@test/run.sh storms)
 
 bench: build ## measure latency, throughput and scale, as ratios to this disk and to etcd
 	@deploy/install-deps.sh bench

@@ -25,7 +25,11 @@ type deed struct {
 	do func(t *testing.T, l *lab, g fleet.Guest) (cut []string, undo func())
 	// then follows while the packets of these guests are counted; it may be nil.
 	then func(t *testing.T, l *lab, g fleet.Guest)
+	// nodeDown is a node that is down for a while, so that its guests lose packets; it may be "".
+	nodeDown string
 }
+
+func (d deed) canBeDoneTo(g fleet.Guest) bool { return d.fits == nil || d.fits(g) }
 
 // deeds returns all kinds of deeds of TestBystandersNoticeNothing.
 func deeds() []deed {

@@ -23,9 +23,11 @@ var (
 // customers are the accounts of a fleet with the option Hoster.
 var customers = []string{"alice", "bob", "carol", "142", "dave", "erin"}
 
+const hosterConfig = "[sense]\ncounters = \"tc\"\n" + appsConfig
+
 func newHoster(t *testing.T) *lab {
 	t.Helper()
-	return newLab(t, fleet.Options{Hoster: true, Config: "[sense]\ncounters = \"tc\"\n" + appsConfig})
+	return newLab(t, fleet.Options{Hoster: true, Config: hosterConfig})
 }
 
 // TestBystandersNoticeNothing does things to one customer after the other, see deeds. Each time, no other customer loses a packet or a
@@ -41,7 +43,7 @@ func TestBystandersNoticeNothing(t *testing.T) {
 		all := deeds()
 		for _, i := range rnd.Perm(len(all)) {
 			d := all[i]
-			guests := slices.DeleteFunc(l.Guests(), func(g fleet.Guest) bool { return d.fits != nil && !d.fits(g) })
+			guests := slices.DeleteFunc(l.Guests(), func(g fleet.Guest) bool { return !d.canBeDoneTo(g) })
 			g := guests[rnd.IntN(len(guests))]
 			if !t.Run(d.name+" "+g.Name, func(t *testing.T) { l.watchBystanders(t, d, g, apps) }) {
 				return
@@ -76,18 +78,19 @@ func (l *lab) api(t *testing.T, method, path string, body, out any) {
 func (l *lab) watchBystanders(t *testing.T, d deed, g fleet.Guest, apps map[string]string) {
 	checkApps := l.visitApps(t, apps, g.Owner)
 	f := l.Flows(t)
-	var others, own []*probe.Flow
+	var others, affected []*probe.Flow
 	paths := map[*rig.Path][]*probe.Flow{}
 	for _, owner := range customers {
 		for _, p := range l.Paths(t, owner) {
-			if flows := p.Start(f); owner == g.Owner {
-				paths[&p], own = flows, append(own, flows...)
+			goesDown := slices.ContainsFunc(p.Guests, func(name string) bool { return l.guest(t, name).Node == d.nodeDown })
+			if flows := p.Start(f); owner == g.Owner || goesDown {
+				paths[&p], affected = flows, append(affected, flows...)
 			} else {
 				others = append(others, flows...)
 			}
 		}
 	}
-	f.Passing(slices.Concat(own, others))
+	f.Passing(slices.Concat(affected, others))
 	before := l.settingsOfOthers(t, g.Owner)
 
 	cut, undo := d.do(t, l, g)
@@ -110,7 +113,7 @@ func (l *lab) watchBystanders(t *testing.T, d deed, g fleet.Guest, apps map[stri
 	}
 
 	undo()
-	f.Passing(own)
+	f.Passing(affected)
 	f.Lossless(others)
 	checkApps()
 }

@@ -51,7 +51,7 @@ func TestANodeAloneAfterARestart(t *testing.T) {
 	l.await(t, "node-1", agreed.Block.ID, "active")
 }
 
-// TestSlowRestartsUnderLoad is a small storm of restarts with a fixed seed. "make soak" runs the long one.
+// TestSlowRestartsUnderLoad is a small storm of restarts with a fixed seed. "make storms" runs the long one.
 func TestSlowRestartsUnderLoad(t *testing.T) {
 	l := sharedLab(t)
 	res, err := soak.RestartsOn(t.Context(), l.Rig, soak.Options{

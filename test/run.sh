@@ -5,7 +5,8 @@
 #   test/run.sh test             as root: what a change is likely to break, on real fleets
 #   test/run.sh rest             as root: what `make test-all` adds to it
 #   test/run.sh release          as root: what only a release needs
-#   test/run.sh soak             as root: the long forms of tests that are short in the other tiers
+#   test/run.sh soak             as root: a hoster's fleet under faults
+#   test/run.sh storms           as root: the long forms of tests that are short in the other tiers
 #   test/run.sh test fleet qemu  only these stages, one after the other, with their output as it comes
 #
 # A tier compiles first. Then tests with a fleet, a browser or QEMU share the machine through one pool. Beside them, JOBS of the other stages
@@ -17,7 +18,7 @@ cd "$(dirname "$0")/.."
 . test/report.sh
 
 tier=${1:-}
-[ -n "$tier" ] && [ -n "${tiers[$tier]:-}" ] || { sed -n '2,13p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2; }
+[ -n "$tier" ] && [ -n "${tiers[$tier]:-}" ] || { sed -n '2,14p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2; }
 shift
 read -ra queue <<< "${*:-${tiers[$tier]}}"
 for name in "${queue[@]}"; do

@@ -6,14 +6,15 @@ declare -A tiers=(
 	[check]="format vet unit"
 	[test]="fleet qemu browser kernel system unit generated format"
 	[rest]="race storm slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel lint slow fuzz web promises vuln"
-	[release]="release_fleet release_build release_upgrade release_promises"
-	[soak]="moves bystanders"
+	[release]="release_fleet release_soak release_build release_upgrade release_promises"
+	[soak]="soak"
+	[storms]="moves"
 )
 # The tests of these stages wait for slots in the machine's pool (internal/testenv), so the stages themselves start at once.
-pooled="fleet qemu browser kernel slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel release_upgrade moves bystanders"
+pooled="fleet qemu browser kernel slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel release_upgrade moves"
 # These stages have the machine for themselves, and come first in their tiers. Clusters and agents with the race detector would starve beside
 # other fleets, and so would a fleet of 32 agents beside the compiler.
-alone="race storm release_fleet"
+alone="race storm release_fleet release_soak soak"
 skipped=75
 
 # The beginning of a test's name says its tier. The timeout is only for tests that hang. It is long, because it includes the wait for slots.
@@ -57,8 +58,8 @@ compile() {
 		go list -export -test ./... > /dev/null && previous 1,2p && go list -export -tags nextformat ./cmd/palisade > /dev/null &&
 			race_agent && CGO_ENABLED=1 go list -race -export -test $raced > /dev/null
 		;;
-	release) previous '3,$p' ;;
-	soak) race_agent ;;
+	release) previous '1p;3,$p' ;;
+	soak | storms) race_agent ;;
 	esac
 }
 race_agent() { make -s --no-print-directory build-race; }
@@ -156,9 +157,14 @@ browser_half() { # 1 or 2
 }
 
 release_build() { for_release $(having TestRelease $(without_fleet) $debian); }
-release_upgrade() { previous '3,$p' && for_release ./test -skip=^TestReleaseALargeFleet; }
+release_upgrade() { previous '3,$p' && for_release ./test -skip='^TestRelease(ALargeFleet|Soak)'; }
 release_fleet() { isolated -run=^TestReleaseALargeFleet ./test; }
+release_soak() { previous 1p && isolated -run=^TestReleaseSoak ./test; }
 
-soaked() { race_agent && PALISADE_BINARY=$PWD/bin/palisade-race isolated -timeout=3h "$@"; }
-moves() { soaked -run='^TestSlowAStormOfMovesBetweenSubnets$' ./test -args -moves=100; }
-bystanders() { soaked -run='^TestBystanders' ./test -args -bystander-rounds=30 -bystander-seed=$RANDOM; }
+with_race_agents() { race_agent && PALISADE_BINARY=$PWD/bin/palisade-race isolated "$@"; }
+moves() { with_race_agents -timeout=3h -run='^TestSlowAStormOfMovesBetweenSubnets$' ./test -args -moves=100; }
+soak() {
+	previous 1p && with_race_agents -timeout=0 -run=^TestReleaseSoak ./test \
+		-args -soak-for="${FOR:-20m}" -soak-seed="${SEED:-0}" -soak-journal="$PWD/.cache/soak.jsonl" || return
+	sed -nE 's/.*soak_\w+\.go:[0-9]+: (.*)\\n".*/\1/p' "$results"/*.json # the seed, the bill and the use of resources
+}

@@ -7,7 +7,7 @@ import (
 	"github.com/palisade/palisade/test/soak"
 )
 
-// TestSlowALiveStorm is a small storm of live migrations with a fixed seed. "make soak" runs the long one.
+// TestSlowALiveStorm is a small storm of live migrations with a fixed seed. "make storms" runs the long one.
 func TestSlowALiveStorm(t *testing.T) {
 	l := sharedLab(t)
 	testenv.Take(t, testenv.QEMU)

@@ -1,6 +1,6 @@
 // Package soak runs storms that the fleet must survive. In some, guests migrate while blocks change, reports of the migrations are late,
 // repeated or missing, and agents are killed. In others, agents are restarted under load. Numbered packets are counted at the receiver all
-// the time. "make test-all" runs small storms with a fixed seed, and "make soak" the long ones. See DESIGN.md.
+// the time. "make test-all" runs small storms with a fixed seed, and "make storms" the long ones. See DESIGN.md.
 package soak
 
 import (
