@@ -119,14 +119,15 @@ func TestLinksInGuides(t *testing.T) {
 	if links < 40 {
 		t.Errorf("only %d links were found", links)
 	}
-	// Readers find a guide only if the README links to it.
+	// Readers find a guide only if the index links to it.
+	index := filepath.Join(root, "docs", "README.md")
 	guides, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, guide := range guides {
-		if !strings.Contains(pages[filepath.Join(root, "README.md")], "(docs/"+filepath.Base(guide)) {
-			t.Errorf("README.md has no link to docs/%s", filepath.Base(guide))
+		if guide != index && !strings.Contains(pages[index], "("+filepath.Base(guide)) {
+			t.Errorf("docs/README.md has no link to %s", filepath.Base(guide))
 		}
 	}
 }
