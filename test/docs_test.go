@@ -21,7 +21,7 @@ import (
 
 // manual has the pages with commands for a running fleet, in the order in which they run, and the blocks that each page leaves.
 var manual = []struct{ page, leaves string }{
-	{"start.md", ""},
+	{"start.md", "abuse drop lifted"},
 	{"operating.md", ""},
 	{"api.md", "unpaid drop active"},
 	{"monitoring.md", ""},
@@ -41,8 +41,10 @@ func commandsOf(t *testing.T, page string) string {
 		t.Fatal(err)
 	}
 	text := string(b)
-	if _, examples, ok := strings.Cut(text, "\n## Worked examples\n"); ok {
-		text = examples
+	for _, heading := range []string{"\n## Worked examples\n", "\n## Put it to use\n"} {
+		if _, examples, ok := strings.Cut(text, heading); ok {
+			text = examples
+		}
 	}
 	var commands strings.Builder
 	for _, block := range shellBlock.FindAllStringSubmatch(text, -1) {

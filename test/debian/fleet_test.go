@@ -108,19 +108,20 @@ func TestSlowThreeMachinesBecomeAFleet(t *testing.T) {
 	}
 }
 
-// remove runs the commands of "Remove it" in docs/start.md, and checks that nothing is left in the kernel.
+// remove retires the node, runs the commands of "By hand" in docs/operating.md, and checks that nothing is left in the kernel.
 func (m *machine) remove(member *machine, id string) {
 	m.t.Helper()
-	page, err := os.ReadFile("../../docs/start.md")
+	page, err := os.ReadFile("../../docs/operating.md")
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "## Remove it")
-	scripts := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, 2)
-	member.must("sh", "-ec", strings.ReplaceAll(scripts[0][1], "NODE", id))
+	_, section, _ := strings.Cut(string(page), "### By hand")
+	script := regexp.MustCompile("(?s)```sh\n(.*?)```").FindStringSubmatch(section)[1]
+	member.must("palisade", "node", "drain", id)
+	member.must("palisade", "node", "retire", id)
 	m.must("ip", "link", "add", "ps7", "type", "bridge") // as the link of a moved VM has it
 	m.must("ip", "link", "set", "ps7", "alias", "Palisade: VM web")
-	m.must("sh", "-ec", scripts[1][1])
+	m.must("sh", "-ec", script)
 	if left := m.must("sh", "-c", "nft list tables; ip -o link; ip rule"); regexp.MustCompile(`(?i)pal|4789`).MatchString(
 		strings.ReplaceAll(left, "paldeb", "")) {
 		m.t.Errorf("after the removal, the kernel has:\n%s", left)
