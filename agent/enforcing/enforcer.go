@@ -39,7 +39,7 @@ var _ Kernel = (*nft.Kernel)(nil)
 //     would never catch up.
 //   - A change that failed is retried, and receipts wait for it.
 type Enforcer struct {
-	keeper
+	syncLoop
 	log      *slog.Logger
 	kernel   Kernel
 	freed    func([]fsm.MAC)             // called with MAC addresses that are no longer blocked; must not block; may be nil
@@ -130,7 +130,7 @@ type Options struct {
 // New creates an enforcer. It does not change the kernel until both Run and Begin were called.
 func New(o Options) *Enforcer {
 	e := &Enforcer{
-		keeper: newKeeper(o.Store, o.CaughtUp), log: o.Logger, kernel: o.Kernel, lists: o.Lists,
+		syncLoop: newSyncLoop(o.Store, o.CaughtUp), log: o.Logger, kernel: o.Kernel, lists: o.Lists,
 		canary: o.Canary, freed: o.Freed, held: o.Held, registry: o.Registry, incidents: o.Incidents,
 		compiler: enforce.NewCompiler(),
 		local:    enforce.Local{Node: o.Node, Venet: o.Venet},

@@ -39,7 +39,7 @@ var _ ListKernel = (*nft.Lists)(nil)
 
 // Lists enforces blocks on lists and gives their receipts. While this node's state may be old, the same rules apply as for the Enforcer.
 type Lists struct {
-	keeper
+	syncLoop
 	log     *slog.Logger
 	kernel  ListKernel
 	metrics listMetrics
@@ -90,7 +90,8 @@ func NewLists(o ListsOptions) *Lists {
 				Buckets: prometheus.ExponentialBuckets(1e-3, 2, 14),
 			}),
 		},
-		keeper: newKeeper(o.Store, o.CaughtUp), log: o.Logger, kernel: o.Kernel, drift: watchdog.NewDrift(o.Registry, "lists"), loose: o.Loose,
+		syncLoop: newSyncLoop(o.Store, o.CaughtUp), log: o.Logger, kernel: o.Kernel,
+		drift: watchdog.NewDrift(o.Registry, "lists"), loose: o.Loose,
 		brought: make(chan struct{}, 1), standing: newStanding(), inForce: inForce{since: map[string]receipt{}},
 		dropped: map[string]enforce.Counter{},
 	}
@@ -171,7 +172,7 @@ func (e *Lists) Run(ctx context.Context) error {
 	wg.Go(func() { e.sweep(ctx) })
 	wg.Go(func() { e.times.keep(ctx, e.timesToSave) })
 	w := listWork{dirty: true}
-	e.keep(ctx, callbacks{
+	e.runLoop(ctx, callbacks{
 		changed:  w.take,
 		local:    func() { w.dirty = true },
 		caughtUp: func() { w.caughtUp, w.dirty = true, true },

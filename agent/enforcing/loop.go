@@ -51,7 +51,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 		}
 		e.merge(&p, e.compile(ctx, b))
 	}
-	e.keep(ctx, callbacks{
+	e.runLoop(ctx, callbacks{
 		changed: changed,
 		local: func() {
 			switch {

@@ -15,7 +15,7 @@ import (
 
 // reconciler keeps the kernel tables of one feature equal to the state.
 type reconciler struct {
-	keeper
+	syncLoop
 	feature.Reconciler
 	restriction restrict.Any // nil for other tables
 	log         *slog.Logger
@@ -35,7 +35,7 @@ func (e *Enforcer) Reconcile(of feature.Reconciler, log *slog.Logger) (run func(
 
 func (e *Enforcer) addReconciler(of feature.Reconciler, log *slog.Logger) *reconciler {
 	r := &reconciler{
-		keeper: newKeeper(e.store, e.caughtUp), Reconciler: of, log: log, standing: newStanding(),
+		syncLoop: newSyncLoop(e.store, e.caughtUp), Reconciler: of, log: log, standing: newStanding(),
 		drift: watchdog.NewDrift(e.registry, of.Tables),
 	}
 	r.drift.ReportTo(e.incidents)
@@ -81,7 +81,7 @@ func (r *reconciler) Problem() string {
 func (r *reconciler) Run(ctx context.Context) error {
 	var s feature.State
 	due := false // the kernel may differ from s
-	r.keep(ctx, callbacks{
+	r.runLoop(ctx, callbacks{
 		changed: func(b batch) {
 			s.View, s.Events, s.Reset, due = b.view, append(s.Events, b.events...), s.Reset || b.reset, true
 		},

@@ -13,9 +13,9 @@ import (
 	"github.com/palisade/palisade/internal/loop"
 )
 
-// keeper runs a loop that keeps tables in this node's kernel equal to the state. Blocks, lists and features each have one, so that a list
+// syncLoop keeps tables in this node's kernel equal to the state. Blocks, lists and features each have one, so that a list
 // that takes seconds to load delays no block.
-type keeper struct {
+type syncLoop struct {
 	store    *fsm.Store
 	caughtUp <-chan struct{} // closed once the state was as new as the leader's
 	localCh  chan struct{}   // signals a change of enforce.Local
@@ -26,25 +26,25 @@ type keeper struct {
 	urgent   bool            // see fsm.Store.WatchUrgent
 }
 
-func newKeeper(store *fsm.Store, caughtUp <-chan struct{}) keeper {
-	return keeper{store: store, caughtUp: caughtUp, localCh: make(chan struct{}, 1), interval: lookInterval, counting: time.Second,
+func newSyncLoop(store *fsm.Store, caughtUp <-chan struct{}) syncLoop {
+	return syncLoop{store: store, caughtUp: caughtUp, localCh: make(chan struct{}, 1), interval: lookInterval, counting: time.Second,
 		lookCh: make(chan struct{}, 1), alive: make(chan struct{})}
 }
 
 // Alive returns nil as soon as the loop is ready for its next step. It returns an error when ctx ends.
-func (k keeper) Alive(ctx context.Context) error {
+func (l syncLoop) Alive(ctx context.Context) error {
 	select {
-	case k.alive <- struct{}{}:
+	case l.alive <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// idleCheckInterval is how often a keeper without tables checks the kernel.
+// idleCheckInterval is how often a syncLoop without tables checks the kernel.
 const idleCheckInterval = time.Second
 
-// callbacks are the functions that a keeper calls, one at a time. It calls step after each of the others.
+// callbacks are the functions that a syncLoop calls, one at a time. It calls step after each of the others.
 type callbacks struct {
 	changed  func(b batch)                           // the state has changed
 	local    func()                                  // enforce.Local has changed
@@ -55,23 +55,23 @@ type callbacks struct {
 	failed   func(err error)                         // step returned an error and will be called again
 }
 
-// keep runs the loop until ctx ends. After an error of step it waits, longer each time, before it tries again.
-func (k keeper) keep(ctx context.Context, t callbacks) {
+// runLoop runs the loop until ctx ends. After an error of step it waits, longer each time, before it tries again.
+func (l syncLoop) runLoop(ctx context.Context, t callbacks) {
 	ctx, cancel := context.WithCancel(ctx)
 	feed := make(chan batch)
 	var wg sync.WaitGroup
-	wg.Go(func() { k.follow(ctx, feed) })
+	wg.Go(func() { l.follow(ctx, feed) })
 	defer wg.Wait()
 	defer cancel()
 
 	retry := time.NewTimer(0)
 	defer retry.Stop()
 	<-retry.C
-	check := time.NewTimer(k.interval)
+	check := time.NewTimer(l.interval)
 	defer check.Stop()
-	count := time.NewTimer(loop.UntilTick(k.counting))
+	count := time.NewTimer(loop.UntilTick(l.counting))
 	defer count.Stop()
-	lookNow := k.lookCh
+	lookNow := l.lookCh
 	if t.check == nil {
 		lookNow = nil
 		check.Stop()
@@ -79,7 +79,7 @@ func (k keeper) keep(ctx context.Context, t callbacks) {
 	}
 	wait := loop.Backoff{First: retryKernelMin, Longest: retryKernelMax}
 	// The store's changes reach the loop one after the other, so the loop catches up with the leader later than the store does.
-	storeCaughtUp, caughtUp, goal := k.caughtUp, false, uint64(math.MaxUint64)
+	storeCaughtUp, caughtUp, goal := l.caughtUp, false, uint64(math.MaxUint64)
 	var seen *fsm.View
 	for {
 		select {
@@ -88,23 +88,23 @@ func (k keeper) keep(ctx context.Context, t callbacks) {
 		case b := <-feed:
 			seen = b.view
 			t.changed(b)
-		case <-k.localCh:
+		case <-l.localCh:
 			t.local()
 		case <-storeCaughtUp:
-			storeCaughtUp, goal = nil, k.store.View().Index()
+			storeCaughtUp, goal = nil, l.store.View().Index()
 		case <-lookNow:
 			t.check(ctx)
 		case <-check.C:
 			if t.check(ctx) {
-				check.Reset(loop.UntilTick(k.interval))
+				check.Reset(loop.UntilTick(l.interval))
 			} else {
-				check.Reset(loop.UntilTick(max(k.interval, idleCheckInterval)))
+				check.Reset(loop.UntilTick(max(l.interval, idleCheckInterval)))
 			}
 		case <-count.C:
-			count.Reset(loop.UntilTick(k.counting))
+			count.Reset(loop.UntilTick(l.counting))
 			t.count(ctx)
 		case <-retry.C:
-		case <-k.alive:
+		case <-l.alive:
 			continue
 		}
 		if !caughtUp && seen != nil && seen.Index() >= goal {
@@ -125,10 +125,10 @@ func (k keeper) keep(ctx context.Context, t callbacks) {
 
 // follow sends the changes of the state to a channel until ctx ends. The first batch is the present state. While the receiver is busy,
 // changes gather in the next batch.
-func (k keeper) follow(ctx context.Context, feed chan<- batch) {
-	view, watch := k.store.View(), k.store.Watch
-	if k.urgent {
-		watch = k.store.WatchUrgent
+func (l syncLoop) follow(ctx context.Context, feed chan<- batch) {
+	view, watch := l.store.View(), l.store.Watch
+	if l.urgent {
+		watch = l.store.WatchUrgent
 	}
 	w := watch(view.Index())
 	b := batch{view: view, reset: true}
