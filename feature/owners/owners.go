@@ -16,14 +16,14 @@ import (
 // New returns the feature.
 func New() feature.Feature {
 	return feature.Feature{Name: "owners", Describe: describe, New: func(n feature.Node) feature.Parts {
-		k := &keeper{node: n}
+		rec := &recorder{node: n}
 		p := &past{}
 		return feature.Parts{
-			Leading: []feature.Loop{{Name: "history", Run: k.Run}},
+			Leading: []feature.Loop{{Name: "history", Run: rec.Run}},
 			Problems: []feature.Problem{{
 				Code: "owners_unrecorded", Severity: fsm.Warning, After: time.Minute,
 				Advice: "Nobody can say later who had a VM or an address now. See the agent's log.",
-				Look:   func(time.Time) string { return k.Problem() },
+				Look:   func(time.Time) string { return rec.Problem() },
 			}},
 			Past:     p,
 			VMDetail: httpapi.Detail(p.detail),

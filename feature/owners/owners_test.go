@@ -45,19 +45,19 @@ func newBed(t *testing.T) *bed {
 	return b
 }
 
-func (b *bed) keeper(id string) *keeper {
-	return &keeper{node: featuretest.Node(b, feature.Node{
+func (b *bed) recorder(id string) *recorder {
+	return &recorder{node: featuretest.Node(b, feature.Node{
 		ID: id,
 	})}
 }
 
 // lead lets a node lead until it has written all that there is.
-func (b *bed) lead(k *keeper) error {
+func (b *bed) lead(rec *recorder) error {
 	b.t.Helper()
 	ctx, cancel := context.WithCancel(b.t.Context())
 	defer cancel()
 	done := make(chan error, 1)
-	go func() { done <- k.follow(ctx) }()
+	go func() { done <- rec.follow(ctx) }()
 	for {
 		select {
 		case err := <-done:
@@ -120,13 +120,13 @@ func (b *bed) had(address string, at time.Time) string {
 // TestAReportOfAbuseFindsWhoHadTheAddress sells a VM, deletes it, and gives its address to another one.
 func TestAReportOfAbuseFindsWhoHadTheAddress(t *testing.T) {
 	b := newBed(t)
-	k := b.keeper("n1")
+	rec := b.recorder("n1")
 	var times []time.Time
 	then := func() {
 		t.Helper()
 		times = append(times, b.View().Time().Add(time.Minute))
 		b.Later(time.Hour)
-		if err := b.lead(k); err != nil {
+		if err := b.lead(rec); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -182,12 +182,12 @@ func TestABlockWarnsIfItsTargetChangedHands(t *testing.T) {
 	b.RunVM("102", "calm", "n1", "192.0.2.8")
 	b.sell("101", "seller")
 	b.sell("102", "calm")
-	k := b.keeper("n1")
-	if err := b.lead(k); err != nil {
+	rec := b.recorder("n1")
+	if err := b.lead(rec); err != nil {
 		t.Fatal(err)
 	}
 	b.sell("101", "buyer")
-	if err := b.lead(k); err != nil {
+	if err := b.lead(rec); err != nil {
 		t.Fatal(err)
 	}
 	warned := func(target string) string {
@@ -252,7 +252,7 @@ func TestEachChangeIsWrittenOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newBed(t)
 			b.RunVM("101", "web", "n1", "192.0.2.7")
-			one, two := b.keeper("n1"), b.keeper("n2")
+			one, two := b.recorder("n1"), b.recorder("n2")
 			if err := b.lead(one); err != nil {
 				t.Fatal(err)
 			}
@@ -318,12 +318,12 @@ func TestTheHistoryStaysSmall(t *testing.T) {
 	put(change("old", 2, keepFor/2))
 	put(change("gone", 0, 3*keepFor))
 	put(tenancy.Change{VM: "gone", At: now.Add(-2 * keepFor), Index: 2, Gone: true})
-	k := b.keeper("n1")
-	if err := k.begin(t.Context(), b.View()); err != nil {
+	rec := b.recorder("n1")
+	if err := rec.begin(t.Context(), b.View()); err != nil {
 		t.Fatal(err)
 	}
-	k.progress.Since = now.Add(-4 * keepFor)
-	if err := k.tidy(t.Context(), now); err != nil {
+	rec.progress.Since = now.Add(-4 * keepFor)
+	if err := rec.tidy(t.Context(), now); err != nil {
 		t.Fatal(err)
 	}
 	h := new(tenancy.Reader).Read(b.View())
@@ -334,7 +334,7 @@ func TestTheHistoryStaysSmall(t *testing.T) {
 	if objects := len(slices.Collect(b.View().Objects(tenancy.Object))); objects > manySmall {
 		t.Errorf("they are in %d objects", objects)
 	}
-	if since := k.progress.Since; now.Sub(since) > time.Hour || now.Sub(since) < 0 {
+	if since := rec.progress.Since; now.Sub(since) > time.Hour || now.Sub(since) < 0 {
 		t.Errorf("the history claims to be complete since %v", since)
 	}
 }
@@ -354,7 +354,7 @@ func TestTheHistoryMakesRoomForItself(t *testing.T) {
 	}
 	b.sell("101", "buyer")
 	b.Screen = func(op fsm.Op) (fsm.Op, *fsm.Error, error) {
-		for _, op := range op.(fsm.Batch).Ops { //nolint:forcetypeassert // the keeper writes nothing else
+		for _, op := range op.(fsm.Batch).Ops { //nolint:forcetypeassert // the recorder writes nothing else
 			if put, ok := op.(fsm.PutObject); ok && put.Kind == tenancy.Object {
 				if refused := b.View().CheckRoom(put, limit); refused != nil {
 					return nil, refused, nil
@@ -363,7 +363,7 @@ func TestTheHistoryMakesRoomForItself(t *testing.T) {
 		}
 		return nil, nil, nil
 	}
-	if err := b.lead(b.keeper("n1")); err != nil {
+	if err := b.lead(b.recorder("n1")); err != nil {
 		t.Errorf("the history can't be written any more: %v", err)
 	}
 }

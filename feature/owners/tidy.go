@@ -67,19 +67,19 @@ func kept(h *tenancy.History, now time.Time) (keep map[change]bool, forgotten ti
 
 // tidy forgets what is too old, and joins small objects. Each second in which something changed has left a small object, and the number of
 // objects is limited, so tidy goes on while it can join many of them. The rest may have to wait for the next call.
-func (k *keeper) tidy(ctx context.Context, now time.Time) error {
+func (rec *recorder) tidy(ctx context.Context, now time.Time) error {
 	for {
-		view := k.node.View()
-		keep, forgotten := kept(k.reader.Read(view), now)
+		view := rec.node.View()
+		keep, forgotten := kept(rec.reader.Read(view), now)
 		ops, joined := repack(view, keep)
 		if len(ops) == 0 {
 			return nil
 		}
-		progress := k.progress
+		progress := rec.progress
 		if forgotten.After(progress.Since) {
 			progress.Since = forgotten.UTC()
 		}
-		if err := k.commit(ctx, progress, ops); err != nil || joined < manySmall {
+		if err := rec.commit(ctx, progress, ops); err != nil || joined < manySmall {
 			return err
 		}
 	}

@@ -22,9 +22,9 @@ const (
 	maxPuts = 200
 )
 
-// keeper writes the history while its node leads. Progress is written together with the changes, on the condition that nobody else has
+// recorder writes the history while its node leads. Progress is written together with the changes, on the condition that nobody else has
 // written it meanwhile. So each change is written once, whoever leads.
-type keeper struct {
+type recorder struct {
 	node   feature.Node
 	reader tenancy.Reader
 
@@ -37,26 +37,26 @@ type keeper struct {
 }
 
 // Problem says why the history is not written, or "".
-func (k *keeper) Problem() string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.problem
+func (rec *recorder) Problem() string {
+	rec.mu.Lock()
+	defer rec.mu.Unlock()
+	return rec.problem
 }
 
 // Run writes the history until ctx ends.
-func (k *keeper) Run(ctx context.Context) error {
+func (rec *recorder) Run(ctx context.Context) error {
 	for {
-		err := k.follow(ctx)
+		err := rec.follow(ctx)
 		text := ""
 		if err != nil && ctx.Err() == nil && !waits(err) {
 			text = "who has which VM and address can't be written into the replicated state: " + err.Error()
 		}
-		k.mu.Lock()
-		if text != "" && k.problem == "" {
-			k.node.Log.Warn("the history of owners waits; trying again", "err", err)
+		rec.mu.Lock()
+		if text != "" && rec.problem == "" {
+			rec.node.Log.Warn("the history of owners waits; trying again", "err", err)
 		}
-		k.problem = text
-		k.mu.Unlock()
+		rec.problem = text
+		rec.mu.Unlock()
 		if !loop.Sleep(ctx, retryPause) {
 			return nil
 		}
@@ -71,16 +71,16 @@ func waits(err error) bool {
 }
 
 // follow writes what changes, until an error.
-func (k *keeper) follow(ctx context.Context) error {
-	view := k.node.View()
+func (rec *recorder) follow(ctx context.Context) error {
+	view := rec.node.View()
 	if _, formed := view.Fleet(); !formed {
 		return nil // this node waits to join
 	}
-	if err := k.begin(ctx, view); err != nil {
+	if err := rec.begin(ctx, view); err != nil {
 		return err
 	}
-	j := newJournal(k.reader.Read(view))
-	feed := k.node.Watch(k.progress.Index)
+	j := newJournal(rec.reader.Read(view))
+	feed := rec.node.Watch(rec.progress.Index)
 	for {
 		waiting, end := context.WithTimeout(ctx, tidyEvery)
 		view, events, err := feed.Next(waiting)
@@ -90,24 +90,24 @@ func (k *keeper) follow(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return nil //nolint:nilerr // this node does not lead any more
 		case view == nil: // nothing has changed for a long time
-			view = k.node.View()
+			view = rec.node.View()
 		case errors.Is(err, fsm.ErrCompacted): // the history is new, or nodes of older builds have led
-			found = j.compare(view, k.progress.Index == 0)
+			found = j.compare(view, rec.progress.Index == 0)
 		case err != nil:
 			return err
 		default:
-			if k.progress.Index == 0 && len(events) > 0 && events[0].Time.Before(k.progress.Since) {
-				k.progress.Since = events[0].Time.UTC() // the feed has all that ever happened
+			if rec.progress.Index == 0 && len(events) > 0 && events[0].Time.Before(rec.progress.Since) {
+				rec.progress.Since = events[0].Time.UTC() // the feed has all that ever happened
 			}
 			found = j.changes(events)
 		}
-		if now := k.node.Now(); now.Sub(k.tidied) > tidyEvery { // before the write, which needs room for its objects
-			if err := k.tidy(ctx, now); err != nil {
+		if now := rec.node.Now(); now.Sub(rec.tidied) > tidyEvery { // before the write, which needs room for its objects
+			if err := rec.tidy(ctx, now); err != nil {
 				return err
 			}
-			k.tidied = now
+			rec.tidied = now
 		}
-		if err := k.write(ctx, view, found); err != nil {
+		if err := rec.write(ctx, view, found); err != nil {
 			return err
 		}
 		if !loop.Sleep(ctx, pause) {
@@ -117,17 +117,17 @@ func (k *keeper) follow(ctx context.Context) error {
 }
 
 // begin reads the progress, and makes its object first if there is none.
-func (k *keeper) begin(ctx context.Context, view *fsm.View) error {
+func (rec *recorder) begin(ctx context.Context, view *fsm.View) error {
 	o, begun := view.Object(tenancy.ProgressObject, tenancy.ProgressID)
 	if !begun {
-		res, err := k.node.Commit(ctx, k.actor(), putProgress(tenancy.Progress{Since: view.Time()}, 0))
+		res, err := rec.node.Commit(ctx, rec.actor(), putProgress(tenancy.Progress{Since: view.Time()}, 0))
 		if err != nil {
 			return err
 		}
 		o = res.Items[0].Object
 	}
-	k.progress, _ = feature.ReadObject[tenancy.Progress](o)
-	k.revision = o.Revision
+	rec.progress, _ = feature.ReadObject[tenancy.Progress](o)
+	rec.revision = o.Revision
 	return nil
 }
 
@@ -135,10 +135,10 @@ func putProgress(progress tenancy.Progress, ifRevision uint64) fsm.PutObject {
 	return feature.PutObject(tenancy.ProgressObject, tenancy.ProgressID, progress, ifRevision)
 }
 
-func (k *keeper) actor() string { return "node:" + k.node.ID }
+func (rec *recorder) actor() string { return "node:" + rec.node.ID }
 
 // write stores changes. They must include everything that has changed up to the view.
-func (k *keeper) write(ctx context.Context, view *fsm.View, found []tenancy.Change) error {
+func (rec *recorder) write(ctx context.Context, view *fsm.View, found []tenancy.Change) error {
 	if len(found) == 0 {
 		return nil // the next leader finds nothing to write either
 	}
@@ -148,11 +148,11 @@ func (k *keeper) write(ctx context.Context, view *fsm.View, found []tenancy.Chan
 		for i, data := range parts[first:min(len(parts), first+maxPuts)] {
 			ops = append(ops, fsm.PutObject{Kind: tenancy.Object, ID: objectID(view.Index(), first+i), Data: data})
 		}
-		progress := k.progress
+		progress := rec.progress
 		if first+maxPuts >= len(parts) {
 			progress.Index = view.Index()
 		}
-		if err := k.commit(ctx, progress, ops); err != nil {
+		if err := rec.commit(ctx, progress, ops); err != nil {
 			return err
 		}
 	}
@@ -160,11 +160,11 @@ func (k *keeper) write(ctx context.Context, view *fsm.View, found []tenancy.Chan
 }
 
 // commit writes the progress and other objects, or nothing if another node has written the progress.
-func (k *keeper) commit(ctx context.Context, progress tenancy.Progress, ops []fsm.Op) error {
-	res, err := k.node.Commit(ctx, k.actor(), append([]fsm.Op{putProgress(progress, k.revision)}, ops...)...)
+func (rec *recorder) commit(ctx context.Context, progress tenancy.Progress, ops []fsm.Op) error {
+	res, err := rec.node.Commit(ctx, rec.actor(), append([]fsm.Op{putProgress(progress, rec.revision)}, ops...)...)
 	if err != nil {
 		return err
 	}
-	k.progress, k.revision = progress, res.Items[0].Object.Revision
+	rec.progress, rec.revision = progress, res.Items[0].Object.Revision
 	return nil
 }
