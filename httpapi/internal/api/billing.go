@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"slices"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -10,10 +9,10 @@ import (
 
 // A caller with the scope billing may read and write blocks with the reason unpaid on VMs and accounts, and set the owners of VMs. It may
 // also set do_not_block_until of accounts, but not further ahead than Settings.BillingGrace allows. The table of routes says which routes
-// it may use. The functions in this file check ops; those in rights.go check fields.
+// it may use. The functions in this file check ops; those in vms/rights.go check fields.
 
-// billable reports whether the scope billing covers a block.
-func billable(b *fsm.Block) bool {
+// Billable reports whether the scope billing covers a block.
+func Billable(b *fsm.Block) bool {
 	return b.Reason == fsm.ReasonUnpaid && (b.Target.VM != "" || b.Target.Account != "")
 }
 
@@ -23,7 +22,7 @@ func ReadsAll(scope Scope) bool { return Allows(scope, ScopeViewer) }
 // MayRead reports whether callers with the scope may read a block. A caller with the scope billing learns of other blocks only that they
 // exist.
 func MayRead(scope Scope, b *fsm.Block) bool {
-	return ReadsAll(scope) || scope == ScopeBilling && billable(b)
+	return ReadsAll(scope) || scope == ScopeBilling && Billable(b)
 }
 
 // Billed reports whether the caller may read a block.
@@ -58,7 +57,7 @@ func Permit(c *Caller, op fsm.Op, find func(id string) (*fsm.Block, error)) erro
 		if err != nil {
 			return err
 		}
-		if !billable(b) {
+		if !Billable(b) {
 			return NotBillable(c, ScopeOperator, "", nil)
 		}
 		return nil
@@ -91,7 +90,7 @@ func Permit(c *Caller, op fsm.Op, find func(id string) (*fsm.Block, error)) erro
 		return one(op.ID)
 	case fsm.PutAccount:
 		if op.KeepNote {
-			return nil // MayPostpone has checked the time
+			return nil // the route has checked the time
 		}
 	case fsm.DeclareVM:
 		if op.OwnerOnly {
@@ -126,16 +125,6 @@ func (s *Shared) Finder(ctx context.Context) func(id string) (*fsm.Block, error)
 		}
 		return FindBlock(v, id)
 	}
-}
-
-// ShowBilling removes from an impact what the caller may not read.
-func ShowBilling(c *Caller, i *wire.Impact) {
-	if i == nil || ReadsAll(c.Scope) {
-		return
-	}
-	i.Overlaps = slices.DeleteFunc(i.Overlaps, func(b wire.Block) bool {
-		return b.Reason != fsm.ReasonUnpaid || b.Target.VM == "" && b.Target.Account == ""
-	})
 }
 
 // FindBlock returns the block with an id, or the problem to answer with.

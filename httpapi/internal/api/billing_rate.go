@@ -56,7 +56,7 @@ func BlockedByBilling(v *fsm.View, former map[string]string, now time.Time) map[
 		if now.Sub(b.CreatedAt) >= billingHour {
 			break
 		}
-		if billable(b) {
+		if Billable(b) {
 			add(b.Actor, accountsOf(v, former, b.Target))
 		}
 	}
@@ -66,7 +66,7 @@ func BlockedByBilling(v *fsm.View, former map[string]string, now time.Time) map[
 			continue
 		}
 		for b := range v.OpenOn(fsm.Target{Account: vm.Owner}) {
-			if billable(b) {
+			if Billable(b) {
 				add(b.Actor, accountsOf(v, former, fsm.Target{VM: id}))
 			}
 		}
@@ -119,11 +119,11 @@ func (p *MistakeCheck) exceedsRate(add fsm.AddBlock) *fsm.Error {
 	return nil
 }
 
-// mayCutOff refuses to give a VM to an account that is blocked for ReasonUnpaid, if the caller who blocked the account has reached the
+// MayCutOff refuses to give a VM to an account that is blocked for ReasonUnpaid, if the caller who blocked the account has reached the
 // hourly limit. The new owner's block would cut off the VM, too.
-func mayCutOff(v *fsm.View, past Past, account string, now time.Time) *wire.Problem {
+func MayCutOff(v *fsm.View, past Past, account string, now time.Time) *wire.Problem {
 	for b := range v.OpenOn(fsm.Target{Account: account}) {
-		if !billable(b) {
+		if !Billable(b) {
 			continue
 		}
 		blocked := BlockedByBilling(v, past.FormerOwners(v, now.Add(-billingHour)), now)[b.Actor]

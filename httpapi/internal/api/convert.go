@@ -27,9 +27,6 @@ func Each[E, T any](list []E, convert func(E) T) []T {
 	return out
 }
 
-// BlockID returns the id of a block, as an argument for Each.
-func BlockID(b *fsm.Block) string { return b.ID }
-
 // PrefixText returns the text of a prefix, for a single address without the prefix length.
 func PrefixText(p netip.Prefix) string {
 	if p.IsSingleIP() {

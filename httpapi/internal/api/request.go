@@ -385,12 +385,6 @@ type ListInput struct {
 	PageInput
 }
 
-// IDInput is a write request that has only the id of an object.
-type IDInput struct {
-	WriteInput
-	ID string `path:"id" maxLength:"255"`
-}
-
 // BodyOutput is an answer that does not depend on the replicated state alone.
 type BodyOutput[T any] struct{ Body T }
 

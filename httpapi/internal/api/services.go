@@ -47,26 +47,21 @@ func (s *Shared) ServicesOf(account string) []wire.AccountService {
 	if account == "" {
 		return nil
 	}
-	return s.services(account)
+	return listServices(s.Opts.Services, account)
 }
 
-// services is ServicesOf, but returns all services for the account "".
-func (s *Shared) services(account string) (all []wire.AccountService) {
-	for _, kind := range s.Opts.Services {
+// AllServices returns the services of all accounts, ordered by kind and name.
+func (s *Shared) AllServices() []wire.AccountService { return listServices(s.Opts.Services, "") }
+
+// listServices is ServicesOf, but returns all services for the account "".
+func listServices(kinds []*Services, account string) (all []wire.AccountService) {
+	for _, kind := range kinds {
 		all = append(all, kind.Of(account)...)
 	}
 	slices.SortFunc(all, func(a, b wire.AccountService) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
 	})
 	return all
-}
-
-// FindServices returns the services that have a text in their name, account or host names.
-func (s *Shared) FindServices(text string) []wire.AccountService {
-	return slices.DeleteFunc(s.services(""), func(found wire.AccountService) bool {
-		return !slices.ContainsFunc(append([]string{found.Name, found.Account}, found.Hosts...),
-			func(name string) bool { return ContainsFold(name, text) })
-	})
 }
 
 // ContainsFold reports whether s has the text, which must be in lower case, regardless of the case of s.

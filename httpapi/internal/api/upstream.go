@@ -20,22 +20,6 @@ type Upstream interface {
 	Routes(ctx context.Context, f Fleet, b *fsm.Block, wait time.Duration) []wire.UpstreamRoute
 }
 
-// announceWait is how long a write waits for the routers. They need some milliseconds.
-const announceWait = time.Second
-
-// Announce makes routers discard the packets that a block stops. The block is written already, so an error is a warning in the answer.
-func (s *Shared) Announce(ctx context.Context, b *fsm.Block, out *wire.Block) {
-	if err := s.Opts.Upstream.Announce(ctx, Fleet{s: s}, b); err != nil {
-		warning := "no router outside of the fleet was told of the block: " + err.Error()
-		if out.Warning != "" {
-			warning += "; " + out.Warning
-		}
-		out.Warning = warning
-		return
-	}
-	out.Upstream = s.Opts.Upstream.Routes(ctx, Fleet{s: s}, b, announceWait)
-}
-
 // noUpstream is the Upstream of a server without one.
 type noUpstream struct{}
 

@@ -43,7 +43,7 @@ func (s *Resource) addBlock(ctx context.Context, in *addBlockInput) (*blockOutpu
 	}
 	out, err := s.blockResult(ctx, res, http.StatusCreated, wait)
 	if err == nil && in.Body.Upstream {
-		s.Announce(ctx, res.Block, &out.Body)
+		s.announce(ctx, res.Block, &out.Body)
 	}
 	return out, err
 }
@@ -159,7 +159,7 @@ func (s *Resource) written(ctx context.Context, res fsm.Result, blocks []*fsm.Bl
 // confirmed asks the members for receipts of the blocks until each live member has given all of them, or the time limit is reached. A
 // receipt counts only if the member has reached the given log index; 0 accepts any.
 func (s *Resource) confirmed(ctx context.Context, index uint64, blocks []*fsm.Block, limit time.Duration) []*api.Reply {
-	q := fsm.Query{WaitIndex: index, Blocks: api.Each(blocks, api.BlockID)}
+	q := fsm.Query{WaitIndex: index, Blocks: api.Each(blocks, blockID)}
 	return s.Gather(ctx, s.Opts.Backend.Members(), q, limit, func(r *fsm.Report) bool {
 		return !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { _, ok := api.Confirms(r, b); return !ok })
 	})

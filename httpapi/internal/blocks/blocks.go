@@ -94,7 +94,7 @@ func (s *Resource) ListBlocks(ctx context.Context, in *ListBlocksInput) (*api.St
 	if len(p.Items) == 0 {
 		return out, nil
 	}
-	replies := s.askBlocks(ctx, api.Each(p.Items, api.BlockID))
+	replies := s.askBlocks(ctx, api.Each(p.Items, blockID))
 	for i, b := range p.Items {
 		out.Body.Items[i] = api.WireBlock(v, b)
 		s.Receipts(&out.Body.Items[i], b, replies)
@@ -254,3 +254,6 @@ func wireDue(v *fsm.View, b *fsm.Block) wire.Due {
 	}
 	return out
 }
+
+// blockID returns the id of a block, as an argument for api.Each.
+func blockID(b *fsm.Block) string { return b.ID }

@@ -348,7 +348,7 @@ func (b *bulkRun) results(v *fsm.View, res fsm.Result) {
 			if impact != nil && item.Block != nil {
 				impact.ChangedHands = b.s.Opts.Past.ChangedHands(v, item.Block.Target)
 			}
-			api.ShowBilling(api.CallerOf(b.ctx), impact)
+			hideUnreadable(api.CallerOf(b.ctx), impact)
 			shorten(impact)
 		}
 		b.answer(e, out, impact)

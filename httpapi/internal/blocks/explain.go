@@ -152,7 +152,7 @@ func (s *Resource) explainVM(ctx context.Context, v *fsm.View, ref string) (wire
 	blocks := v.Holding(vm)
 	counters := map[string]wire.Counters{}
 	if asked := blocks[:min(len(blocks), fsm.MaxQueryBlocks)]; len(asked) > 0 {
-		for _, r := range s.askBlocks(ctx, api.Each(asked, api.BlockID)) {
+		for _, r := range s.askBlocks(ctx, api.Each(asked, blockID)) {
 			for id, b := range r.Report.Blocks {
 				c := counters[id]
 				counters[id] = wire.Counters{Packets: c.Packets + b.Packets, Bytes: c.Bytes + b.Bytes}

@@ -38,7 +38,7 @@ func (s *Resource) tryOp(ctx context.Context, op fsm.Op, force bool, places api.
 	}
 	if t, ok := targetOfOp(v, op); ok {
 		out.Impact = s.impactOf(v, t, subject(op))
-		api.ShowBilling(api.CallerOf(ctx), out.Impact)
+		hideUnreadable(api.CallerOf(ctx), out.Impact)
 		if out.Impact != nil { // blocks that the op itself lifts are not overlaps
 			out.Impact.Overlaps = slices.DeleteFunc(out.Impact.Overlaps, func(b wire.Block) bool {
 				return slices.ContainsFunc(out.Would.Blocks, func(lifted wire.Block) bool { return lifted.ID == b.ID })
@@ -159,4 +159,14 @@ func (s *Resource) impactOf(v *fsm.View, t fsm.Target, block string) *wire.Impac
 	out := api.WireImpact(v, &i, block)
 	out.Services = s.ServicesOf(t.Account)
 	return out
+}
+
+// hideUnreadable removes from an impact what the caller may not read.
+func hideUnreadable(c *api.Caller, i *wire.Impact) {
+	if i == nil || api.ReadsAll(c.Scope) {
+		return
+	}
+	i.Overlaps = slices.DeleteFunc(i.Overlaps, func(b wire.Block) bool {
+		return b.Reason != fsm.ReasonUnpaid || b.Target.VM == "" && b.Target.Account == ""
+	})
 }

@@ -75,7 +75,7 @@ func (s *Resource) newJoinToken() (pki.JoinToken, error) {
 	return pki.NewJoinToken(pki.KeyHash(cert)), nil
 }
 
-func (s *Resource) deleteJoinToken(ctx context.Context, in *api.IDInput) (*api.DeletedOutput, error) {
+func (s *Resource) deleteJoinToken(ctx context.Context, in *idInput) (*api.DeletedOutput, error) {
 	var op fsm.Op = fsm.DeleteJoinToken{ID: in.ID}
 	v, err := s.StrongView(ctx) // this node must know all parts of the token, or some would stay valid
 	if err != nil {

@@ -78,11 +78,17 @@ func (s *Resource) getNode(ctx context.Context, in *getNodeInput) (*api.Revision
 	return out, nil
 }
 
-func (s *Resource) drainNode(ctx context.Context, in *api.IDInput) (*api.ObjectOutput[wire.Node], error) {
+// idInput is a write request that has only the id of an object.
+type idInput struct {
+	api.WriteInput
+	ID string `path:"id" maxLength:"255"`
+}
+
+func (s *Resource) drainNode(ctx context.Context, in *idInput) (*api.ObjectOutput[wire.Node], error) {
 	return s.leave(ctx, in.WriteInput, in.ID, fsm.DrainNode{ID: in.ID})
 }
 
-func (s *Resource) undrainNode(ctx context.Context, in *api.IDInput) (*api.ObjectOutput[wire.Node], error) {
+func (s *Resource) undrainNode(ctx context.Context, in *idInput) (*api.ObjectOutput[wire.Node], error) {
 	return s.leave(ctx, in.WriteInput, in.ID, fsm.DrainNode{ID: in.ID, Undo: true})
 }
 

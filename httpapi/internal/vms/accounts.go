@@ -111,7 +111,7 @@ func (s *Resource) putAccount(ctx context.Context, in *putAccountInput) (*api.Ob
 	if a, ok := s.Opts.Backend.View().Account(in.ID); ok {
 		current = a.DoNotBlockUntil
 	}
-	if p := s.MayPostpone(api.CallerOf(ctx), current, in.Body.DoNotBlockUntil); p != nil {
+	if p := s.mayPostpone(api.CallerOf(ctx), current, in.Body.DoNotBlockUntil); p != nil {
 		return nil, p
 	}
 	op := fsm.PutAccount{ID: in.ID, DoNotBlockUntil: in.Body.DoNotBlockUntil, Note: in.Body.Note, IfRevision: rev}

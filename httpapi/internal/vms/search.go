@@ -31,7 +31,7 @@ func (s *Resource) Search(ctx context.Context, in *SearchInput) (*api.StateOutpu
 	v, vms := s.index.Find(ctx, lookup.NewVMSearch(in.Query, api.CallerOf(ctx).Scope))
 	h.Index = v.Index()
 	text := lookup.Text(in.Query)
-	services := s.FindServices(text)
+	services := s.findServices(text)
 	out := &api.StateOutput[wire.Found]{ReadHeaders: h, Body: wire.Found{
 		VMs: s.bestVMs(ctx, v, vms, text, in.Limit), Accounts: findAccounts(ctx, v, ownersOf(vms, services), text, in.Limit),
 		Addresses: []wire.FoundAddress{}, Nodes: []wire.FoundNode{}, Lists: []wire.FoundList{}, Blocks: []wire.Block{},
@@ -172,4 +172,12 @@ func foundAddress(v *fsm.View, p netip.Prefix) wire.FoundAddress {
 		}
 	}
 	return out
+}
+
+// findServices returns the services that have a text in their name, account or host names.
+func (s *Resource) findServices(text string) []wire.AccountService {
+	return slices.DeleteFunc(s.AllServices(), func(found wire.AccountService) bool {
+		return !slices.ContainsFunc(append([]string{found.Name, found.Account}, found.Hosts...),
+			func(name string) bool { return api.ContainsFold(name, text) })
+	})
 }

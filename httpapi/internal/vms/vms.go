@@ -191,7 +191,7 @@ func (s *Resource) putVM(ctx context.Context, in *putVMInput) (*api.ObjectOutput
 		}
 		op.Addresses = append(op.Addresses, p)
 	}
-	if p := api.MayDeclare(api.CallerOf(ctx), s.Opts.Backend.View(), s.Opts.Past, &op, s.Clock()); p != nil {
+	if p := mayDeclare(api.CallerOf(ctx), s.Opts.Backend.View(), s.Opts.Past, &op, s.Clock()); p != nil {
 		return nil, p
 	}
 	res, err := s.Propose(ctx, in.With(in.ForceInput), op, fields)
