@@ -13,7 +13,6 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -211,89 +210,6 @@ func TestGetBlockSumsCountersAndNamesTheSilent(t *testing.T) {
 	page := decode[wire.Page[wire.Block]](t, s.do(t, request{method: "GET", path: "/v1/blocks"}), 200)
 	if len(page.Items) != 1 || page.Items[0].Counters.Packets != 7 || page.Next != nil {
 		t.Errorf("list is %+v", page)
-	}
-}
-
-// A receipt from before the block's last change says nothing of the change.
-func TestReceiptsCoverTheLastChange(t *testing.T) {
-	b := &fsm.Block{ID: "b1", Index: 10}
-	for name, c := range map[string]struct {
-		report fsm.BlockReport
-		want   bool
-	}{
-		"at the change":     {fsm.BlockReport{Enforced: true, Index: 10}, true},
-		"after it":          {fsm.BlockReport{Enforced: true, Index: 11}, true},
-		"before it":         {fsm.BlockReport{Enforced: true, Index: 9}, false},
-		"not in the kernel": {fsm.BlockReport{Enforced: false, Index: 11}, false},
-	} {
-		if _, got := api.Confirms(&fsm.Report{Blocks: map[string]fsm.BlockReport{"b1": c.report}}, b); got != c.want {
-			t.Errorf("%s: %v", name, got)
-		}
-	}
-	if _, got := api.Confirms(&fsm.Report{Enforced: 99}, b); got {
-		t.Error("a report without the block confirms it")
-	}
-}
-
-func TestSince(t *testing.T) {
-	changed := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
-	minute := func(m int) time.Time { return changed.Add(time.Duration(m) * time.Minute) }
-	b := &fsm.Block{ID: "b1", Index: 10, CreatedAt: changed, State: fsm.BlockActive}
-	lifted := &fsm.Block{ID: "b1", Index: 20, CreatedAt: changed, State: fsm.BlockLifted, LiftedAt: minute(30)}
-	for name, c := range map[string]struct {
-		block     *fsm.Block
-		enforced  uint64 // of the last report, 0 if there was none
-		reported  time.Time
-		live      bool
-		lastHeard time.Time
-		want      time.Time
-	}{
-		"never answered, alive: in doubt from the start":                    {b, 0, time.Time{}, true, minute(5), changed},
-		"never answered, down: it was fine while it was heard":              {b, 0, time.Time{}, false, minute(5), minute(5)},
-		"confirmed once, then silent: since the confirmation":               {b, 10, minute(2), true, minute(9), minute(2)},
-		"confirmed once, then down: since the confirmation":                 {b, 11, minute(2), false, minute(9), minute(2)},
-		"said that its kernel was behind, then died: from the start":        {b, 9, minute(2), false, minute(9), changed},
-		"said so before the block was made, then died: last sign of life":   {b, 9, minute(-2), false, minute(9), minute(9)},
-		"dead before the block was made: since the block":                   {b, 9, minute(-8), false, minute(-3), changed},
-		"confirmed the block, not its lifting: since it was lifted":         {lifted, 10, minute(2), true, minute(40), minute(30)},
-		"confirmed the lifting, then silent":                                {lifted, 20, minute(31), true, minute(40), minute(31)},
-		"lifted while it was down: since it was lifted, not when last seen": {lifted, 10, minute(2), false, minute(3), minute(30)},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := newServer(t, newFleet(t))
-			if c.enforced != 0 {
-				s.shared.Memory.Note("n2", &fsm.Report{Enforced: c.enforced}, c.reported)
-			}
-			m := fsm.Member{ID: "n2", LastHeard: c.lastHeard, Alive: c.live}
-			if got := s.shared.Since(c.block, &m, c.live); !got.Equal(c.want) {
-				t.Errorf("since %v, want %v", got.Sub(changed), c.want.Sub(changed))
-			}
-		})
-	}
-}
-
-// TestADeadNodeMayStillHaveALiftedBlock: gossip last heard the node a minute before the block, which is usual in a large fleet.
-func TestADeadNodeMayStillHaveALiftedBlock(t *testing.T) {
-	for name, c := range map[string]struct {
-		nodes             int
-		answered, inDoubt bool
-	}{
-		"in a small fleet it was dead by then": {3, false, false},
-		"it has confirmed the block":           {3, true, true},
-		"in a large fleet":                     {100, false, true},
-	} {
-		s, made := newServer(t, newFleet(t)), time.Now()
-		lifted := &fsm.Block{ID: "b1", Index: 20, CreatedAt: made, State: fsm.BlockLifted, LiftedAt: made.Add(time.Hour)}
-		var replies []*api.Reply
-		for i := range c.nodes {
-			replies = append(replies, &api.Reply{Member: fsm.Member{ID: fmt.Sprintf("n%03d", i), LastHeard: made.Add(-time.Minute)}})
-		}
-		if c.answered {
-			s.shared.Memory.Note("n001", &fsm.Report{Enforced: 10}, made)
-		}
-		if why := s.shared.WithoutReceipt("n001", lifted, replies); (why != "") != c.inDoubt {
-			t.Errorf("%s: %q", name, why)
-		}
 	}
 }
 

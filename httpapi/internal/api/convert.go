@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/pki"
 )
@@ -58,7 +59,7 @@ func WireBlock(v *fsm.View, b *fsm.Block) wire.Block {
 	if b.RedirectTo.IsValid() {
 		out.RedirectTo = b.RedirectTo.String()
 	}
-	if Begun(b) {
+	if receipts.Begun(b) {
 		out.Since = b.Since()
 	}
 	return out
@@ -73,14 +74,9 @@ func TargetGone(v *fsm.View, b *fsm.Block) bool {
 	return !ok || vm.State == fsm.VMGone
 }
 
-// Begun reports whether the block is or was active. A pending block that was cancelled never was.
-func Begun(b *fsm.Block) bool {
-	return b.State != fsm.BlockPending && (b.StartsAt.IsZero() || !b.StartedAt.IsZero())
-}
-
 // WireVM converts a VM for callers with the scope, with the blocks that apply to it in the view. members has a reply for each member, see
-// Silence.
-func (s *Shared) WireVM(v *fsm.View, vm *fsm.VM, scope Scope, members []*Reply) wire.VM {
+// Unasked.
+func (s *Shared) WireVM(v *fsm.View, vm *fsm.VM, scope Scope, members []*receipts.Reply) wire.VM {
 	out := wire.VM{
 		ID: vm.ID, Name: vm.Name, Kind: vm.Kind, Node: vm.Node, Destination: vm.Destination,
 		Owner: vm.Owner, DoNotBlockUntil: vm.DoNotBlockUntil, SourceGuard: cmp.Or(string(vm.SourceGuard), string(fsm.SourceReset)),
@@ -169,7 +165,7 @@ func WireAccount(v *fsm.View, a *fsm.Account, scope Scope) wire.Account {
 
 // WireNode combines what a node registered (nil if it never did), how the cluster sees it (nil if it is not a member), and what it
 // answered.
-func (s *Shared) WireNode(n *fsm.Node, m *fsm.Member, r *Reply) wire.Node {
+func (s *Shared) WireNode(n *fsm.Node, m *fsm.Member, r *receipts.Reply) wire.Node {
 	out := wire.Node{Role: "follower", Addresses: []string{}}
 	if n != nil {
 		out.ID, out.Name, out.Version, out.Format, out.Revision = n.ID, n.Name, n.Version, n.Format, n.Revision
@@ -201,8 +197,8 @@ func (s *Shared) WireNode(n *fsm.Node, m *fsm.Member, r *Reply) wire.Node {
 	if r == nil { // for events, members are not asked
 		return out
 	}
-	known := s.Memory.Of(m.ID)
-	out.AppliedIndex, out.EnforcedIndex = known.applied, known.Enforced
+	known := s.Tracker.ProgressOf(m.ID)
+	out.AppliedIndex, out.EnforcedIndex = known.Applied, known.Enforced
 	switch {
 	case r.Ok:
 		out.Version = r.Report.Version

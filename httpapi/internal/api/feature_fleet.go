@@ -59,7 +59,7 @@ func AskOne[Q, A any](ctx context.Context, f Fleet, question fsm.Question[Q, A],
 
 // AskOneFor is AskOne for long answers, with a limit of its own.
 func AskOneFor[Q, A any](ctx context.Context, f Fleet, limit time.Duration, question fsm.Question[Q, A], q Q, node string) (*A, error) {
-	replies := f.s.Gather(ctx, f.s.Member(node), question.Ask(q), limit, nil)
+	replies := f.s.Tracker.Gather(ctx, f.s.Tracker.Member(node), question.Ask(q), limit, nil)
 	switch {
 	case len(replies) == 0:
 		return nil, errors.New("is not reached")
@@ -79,14 +79,14 @@ type Answered[A any] struct {
 // silent, with the reason: they did not reply, or have no answer to this question.
 func AskAll[Q, A any](ctx context.Context, f Fleet, question fsm.Question[Q, A], q Q, node string) (answers []Answered[A],
 	silent []wire.SilentNode, err error) {
-	if node != "" && len(f.s.Member(node)) == 0 {
+	if node != "" && len(f.s.Tracker.Member(node)) == 0 {
 		return nil, nil, Refuse(wire.CodeNotFound, "there is no node %s", Echo(node))
 	}
 	if node != "" {
 		f = f.Only([]string{node})
 	}
 	silent = []wire.SilentNode{}
-	for _, r := range f.s.Gather(ctx, f.members(), question.Ask(q), f.s.Opts.AskTimeout, nil) {
+	for _, r := range f.s.Tracker.Gather(ctx, f.members(), question.Ask(q), f.s.Opts.AskTimeout, nil) {
 		a := question.Answer(&r.Report)
 		switch {
 		case a != nil:
@@ -104,7 +104,7 @@ func AskAll[Q, A any](ctx context.Context, f Fleet, question fsm.Question[Q, A],
 // Reports sends a query to all nodes, and returns their reports by node id. It waits for limit or AskTimeout, whichever is longer.
 func (f Fleet) Reports(ctx context.Context, q fsm.Query, limit time.Duration) (reports map[string]*fsm.Report, silent []wire.SilentNode) {
 	reports = map[string]*fsm.Report{}
-	for _, r := range f.s.Gather(ctx, f.members(), q, max(limit, f.s.Opts.AskTimeout), nil) {
+	for _, r := range f.s.Tracker.Gather(ctx, f.members(), q, max(limit, f.s.Opts.AskTimeout), nil) {
 		if r.Ok {
 			reports[r.Member.ID] = &r.Report
 		} else {

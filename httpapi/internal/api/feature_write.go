@@ -122,7 +122,7 @@ func (f Fleet) Unconfirmed(ctx context.Context, blocks []string, index uint64, w
 	confirms := func(r *fsm.Report) bool {
 		return !slices.ContainsFunc(blocks, func(id string) bool { b := r.Blocks[id]; return !b.Enforced || b.Index < index })
 	}
-	for _, r := range f.s.Gather(ctx, f.s.Opts.Backend.Members(), fsm.Query{WaitIndex: index, Blocks: blocks}, wait, confirms) {
+	for _, r := range f.s.Tracker.Gather(ctx, f.s.Opts.Backend.Members(), fsm.Query{WaitIndex: index, Blocks: blocks}, wait, confirms) {
 		if r.Live() && (!r.Ok || !confirms(&r.Report)) {
 			nodes = append(nodes, r.Member.ID)
 		}

@@ -16,7 +16,7 @@ const maxCauses = 100
 
 // RestrictionDetails is the field details of GET /v1/restriction. It returns nil when Restriction does.
 func (f Fleet) RestrictionDetails(ctx context.Context, t fsm.Target) *wire.RestrictionDetails {
-	q := &Question{View: f.View(), Target: t, Scope: CallerOf(ctx).Scope, Members: f.s.Silence()}
+	q := &Question{View: f.View(), Target: t, Scope: CallerOf(ctx).Scope, Members: f.s.Tracker.Unasked()}
 	if r := f.s.RestrictionOf(q); r != nil {
 		return q.Details(r.Verdict)
 	}

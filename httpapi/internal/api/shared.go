@@ -1,4 +1,4 @@
-// Package api has what all resources of the HTTP API share: callers and their rights, requests, problems, receipts and hidden fields.
+// Package api has what all resources of the HTTP API share: callers and their rights, requests, problems and hidden fields.
 package api
 
 import (
@@ -11,6 +11,7 @@ import (
 	"github.com/go-chi/chi/v5"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/login"
 )
 
@@ -25,7 +26,7 @@ type Shared struct {
 	Opts    Options
 	Log     *slog.Logger
 	Now     func() time.Time
-	began   time.Time
+	Tracker *receipts.Tracker
 	Metrics *metrics
 	// Preview answers a dry run: it returns what an op would do, as an error. The resource of blocks sets it.
 	Preview func(ctx context.Context, op fsm.Op, force bool, fields Fields) error
@@ -38,8 +39,6 @@ type Shared struct {
 
 	router
 	authentication
-	Memory memory
-	lifts  lateLifts
 }
 
 // router has the routes of a server.
@@ -63,8 +62,11 @@ type authentication struct {
 // NewShared returns the shared part of a server, which has no routes yet.
 func NewShared(o Options) *Shared {
 	o.setDefaults()
-	s := &Shared{Opts: o, Log: o.Logger, Now: o.Now, began: o.Now(), Closing: make(chan struct{})}
+	s := &Shared{Opts: o, Log: o.Logger, Now: o.Now, Closing: make(chan struct{})}
 	s.Metrics, s.Denials, s.wrongKeys = newMetrics(o.Registry, s), newDenials(), login.NewLimiter(o.Now)
+	s.Tracker = receipts.NewTracker(receipts.Options{
+		Backend: o.Backend, Now: o.Now, AskTimeout: o.AskTimeout, Closing: s.Closing, Background: &s.Background,
+	})
 	return s
 }
 

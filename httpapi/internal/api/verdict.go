@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/causes"
 )
@@ -18,7 +19,7 @@ type Question struct {
 	View    *fsm.View
 	Target  fsm.Target
 	Scope   Scope
-	Members []*Reply
+	Members []*receipts.Reply
 	Lifted  []*fsm.Block // blocks of a dry run that count as over
 }
 
@@ -85,12 +86,12 @@ func (s *Shared) verdict(q *Question, r fsm.Restriction, vms []*fsm.VM) wire.Res
 
 // addDoubt adds to out why the VM's node may not enforce the restriction r. A VM does not count as online while its node is down.
 func (s *Shared) addDoubt(q *Question, out *wire.Restriction, vm *fsm.VM, r *fsm.Restriction) {
-	out.NotInForce = s.notInForce(vm, r, q.Members)
+	out.NotInForce = s.Tracker.NotInForce(vm, r, q.Members)
 	if r.Level != fsm.CutOff {
-		out.NotLifted = s.notLifted(q.View, vm, q.Members)
+		out.NotLifted = s.Tracker.NotLifted(q.View, vm, q.Members)
 	}
-	out.WhyCode = WhyCode(cmp.Or(out.NotLifted, out.NotInForce))
-	node := replyOf(q.Members, vm.Node)
+	out.WhyCode = receipts.WhyCode(cmp.Or(out.NotLifted, out.NotInForce))
+	node := receipts.ReplyOf(q.Members, vm.Node)
 	away := vm.State == fsm.VMLost || (vm.State == fsm.VMRunning || vm.State == fsm.VMMigrating) && node != nil && !node.Live()
 	switch {
 	case out.NotInForce != "" || out.NotLifted != "":
@@ -109,5 +110,5 @@ func sameBlock(b *fsm.Block) func(*fsm.Block) bool {
 
 // Restriction says whether a VM, an account or an address is cut off. It returns nil for other targets, and for a VM that is not known.
 func (f Fleet) Restriction(ctx context.Context, t fsm.Target) *wire.Restriction {
-	return f.s.RestrictionOf(&Question{View: f.View(), Target: t, Scope: CallerOf(ctx).Scope, Members: f.s.Silence()})
+	return f.s.RestrictionOf(&Question{View: f.View(), Target: t, Scope: CallerOf(ctx).Scope, Members: f.s.Tracker.Unasked()})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -52,7 +53,7 @@ func (s *Resource) blockReceipts(ctx context.Context, in *blockReceiptsInput) (*
 		return nil, err
 	}
 	b = withContent(v, b)
-	var replies []*api.Reply
+	var replies []*receipts.Reply
 	if wait == 0 {
 		replies = s.askBlocks(ctx, []string{b.ID})
 	} else {
@@ -60,11 +61,11 @@ func (s *Resource) blockReceipts(ctx context.Context, in *blockReceiptsInput) (*
 	}
 	shown := api.WireBlock(v, b)
 	out := &blockReceiptsOutput{ReadHeaders: h, ETag: api.ETag(b.Revision)}
-	out.Body = wire.Receipts{Index: b.Index, Complete: s.Receipts(&shown, b, replies)}
+	out.Body = wire.Receipts{Index: b.Index, Complete: s.Tracker.Receipts(&shown, b, replies)}
 	out.Body.Receipts, out.Body.Unconfirmed, out.Body.NotCutOff = shown.Receipts, shown.Unconfirmed, shown.NotCutOff
 	out.Body.StillBlocked = s.stillBlocked(ctx, b, nil, replies)
 	out.Body.Restriction = s.leftBy(ctx, b, nil, out.Body.StillBlocked)
 	out.Body.Complete = out.Body.Complete && !held(out.Body.StillBlocked)
-	out.Body.EnforcedIndex = s.LowestEnforced(slices.Values(api.Each(replies, func(r *api.Reply) string { return r.Member.ID })))
+	out.Body.EnforcedIndex = s.Tracker.LowestEnforced(slices.Values(api.Each(replies, func(r *receipts.Reply) string { return r.Member.ID })))
 	return out, nil
 }

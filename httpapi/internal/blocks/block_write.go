@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -128,7 +129,7 @@ func (s *Resource) written(ctx context.Context, res fsm.Result, blocks []*fsm.Bl
 	all, end := true, time.Now().Add(wait)
 	out = make([]wire.Block, 0, len(blocks))
 	for some := range slices.Chunk(blocks, fsm.MaxQueryBlocks) {
-		var replies []*api.Reply
+		var replies []*receipts.Reply
 		if wait != 0 {
 			replies = s.confirmed(ctx, res.Index, some, time.Until(end))
 		}
@@ -138,13 +139,13 @@ func (s *Resource) written(ctx context.Context, res fsm.Result, blocks []*fsm.Bl
 			s.warningOf(now, b).addTo(&w)
 			switch {
 			case wait == 0:
-				s.Unasked(&w, b)
+				s.Tracker.Receipts(&w, b, s.Tracker.Unasked())
 			case res.Replayed && b.Index > res.Index:
 				// The block has changed since the first request, so no node can confirm the result of that request.
-				s.Unasked(&w, b)
+				s.Tracker.Receipts(&w, b, s.Tracker.Unasked())
 				all = false
 			default:
-				all = s.Receipts(&w, b, replies) && all
+				all = s.Tracker.Receipts(&w, b, replies) && all
 			}
 			if w.StillBlocked = s.stillBlocked(ctx, b, nil, replies); wait != 0 {
 				all = all && !held(w.StillBlocked)
@@ -158,9 +159,9 @@ func (s *Resource) written(ctx context.Context, res fsm.Result, blocks []*fsm.Bl
 
 // confirmed asks the members for receipts of the blocks until each live member has given all of them, or the time limit is reached. A
 // receipt counts only if the member has reached the given log index; 0 accepts any.
-func (s *Resource) confirmed(ctx context.Context, index uint64, blocks []*fsm.Block, limit time.Duration) []*api.Reply {
+func (s *Resource) confirmed(ctx context.Context, index uint64, blocks []*fsm.Block, limit time.Duration) []*receipts.Reply {
 	q := fsm.Query{WaitIndex: index, Blocks: api.Each(blocks, blockID)}
-	return s.Gather(ctx, s.Opts.Backend.Members(), q, limit, func(r *fsm.Report) bool {
-		return !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { _, ok := api.Confirms(r, b); return !ok })
+	return s.Tracker.Gather(ctx, s.Opts.Backend.Members(), q, limit, func(r *fsm.Report) bool {
+		return !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { _, ok := receipts.Confirms(r, b); return !ok })
 	})
 }

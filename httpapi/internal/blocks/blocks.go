@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
+	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -97,7 +98,7 @@ func (s *Resource) ListBlocks(ctx context.Context, in *ListBlocksInput) (*api.St
 	replies := s.askBlocks(ctx, api.Each(p.Items, blockID))
 	for i, b := range p.Items {
 		out.Body.Items[i] = api.WireBlock(v, b)
-		s.Receipts(&out.Body.Items[i], b, replies)
+		s.Tracker.Receipts(&out.Body.Items[i], b, replies)
 	}
 	return out, nil
 }
@@ -169,8 +170,8 @@ func (in *ListBlocksInput) matcher(v *fsm.View, target fsm.Target, search lookup
 }
 
 // askBlocks asks every member once for its reports on the blocks.
-func (s *Resource) askBlocks(ctx context.Context, ids []string) []*api.Reply {
-	return s.Ask(ctx, fsm.Query{Blocks: ids}, "")
+func (s *Resource) askBlocks(ctx context.Context, ids []string) []*receipts.Reply {
+	return s.Tracker.Ask(ctx, fsm.Query{Blocks: ids}, "")
 }
 
 // GetBlockInput is the request of GET /v1/blocks/{id}.
@@ -191,7 +192,7 @@ func (s *Resource) GetBlock(ctx context.Context, in *GetBlockInput) (*api.Revisi
 	}
 	out := &api.RevisionOutput[wire.Block]{ReadHeaders: h, ETag: api.ETag(b.Revision), Body: api.WireBlock(v, b)}
 	replies := s.askBlocks(ctx, []string{b.ID})
-	s.Receipts(&out.Body, b, replies)
+	s.Tracker.Receipts(&out.Body, b, replies)
 	out.Body.StillBlocked = s.stillBlocked(ctx, b, nil, replies)
 	out.Body.Restriction = s.leftBy(ctx, b, nil, out.Body.StillBlocked)
 	out.Body.Upstream = s.Opts.Upstream.Routes(ctx, s.Fleet(), b, 0)

@@ -219,7 +219,7 @@ func (b *bulkRun) liftAsked(e element) error {
 	if res.Err == nil {
 		b.index, b.replayed = res.Index, b.replayed && res.Replayed
 	}
-	b.answer(e, b.s.outcome(b.ctx, b.s.Opts.Backend.View(), e.op, res, e.fields, b.s.Silence()), nil)
+	b.answer(e, b.s.outcome(b.ctx, b.s.Opts.Backend.View(), e.op, res, e.fields, b.s.Tracker.Unasked()), nil)
 	return nil
 }
 
@@ -330,7 +330,7 @@ func (b *bulkRun) commit(v *fsm.View, batch fsm.Batch) (fsm.Result, error) {
 
 // results writes the results of the pending elements.
 func (b *bulkRun) results(v *fsm.View, res fsm.Result) {
-	next, replies := 0, b.s.Silence()
+	next, replies := 0, b.s.Tracker.Unasked()
 	for _, e := range b.pending {
 		if e.problem != nil {
 			b.answer(e, wire.Outcome{Status: e.problem.Status, Problem: e.problem}, nil)

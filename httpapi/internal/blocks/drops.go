@@ -41,7 +41,7 @@ func (s *Resource) drops(ctx context.Context, in *dropsInput) (*api.BodyOutput[w
 	if err != nil {
 		return nil, err
 	}
-	if in.Node != "" && len(s.Member(in.Node)) == 0 {
+	if in.Node != "" && len(s.Tracker.Member(in.Node)) == 0 {
 		return nil, api.Refuse(wire.CodeNotFound, "there is no node %s", api.Echo(in.Node))
 	}
 	return &api.BodyOutput[wire.Drops]{Body: s.plot(ctx, fsm.DropsQuery{Coarse: coarse}, span, in.Node)}, nil
@@ -103,7 +103,7 @@ func (s *Resource) plot(ctx context.Context, q fsm.DropsQuery, span time.Duratio
 		Series: []wire.DropSeries{}, Known: []wire.KnownDrops{}, Silent: []wire.SilentNode{},
 	}
 	answers := map[string]*fsm.Drops{}
-	for _, r := range s.Ask(ctx, fsm.AskDrops.Ask(q), node) {
+	for _, r := range s.Tracker.Ask(ctx, fsm.AskDrops.Ask(q), node) {
 		switch id, d := r.Member.ID, fsm.AskDrops.Answer(&r.Report); {
 		case r.Ok && d != nil && d.Step == step:
 			answers[id] = d

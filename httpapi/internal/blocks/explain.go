@@ -41,10 +41,10 @@ func (s *Resource) Explain(ctx context.Context, in *ExplainInput) (*api.StateOut
 	if err != nil {
 		return nil, err
 	}
-	if in.Node != "" && len(s.Member(in.Node)) == 0 {
+	if in.Node != "" && len(s.Tracker.Member(in.Node)) == 0 {
 		return nil, api.Refuse(wire.CodeNotFound, "there is no node %s", api.Echo(in.Node))
 	}
-	for _, r := range s.Ask(ctx, fsm.AskExplain.Ask(p), in.Node) {
+	for _, r := range s.Tracker.Ask(ctx, fsm.AskExplain.Ask(p), in.Node) {
 		switch e := fsm.AskExplain.Answer(&r.Report); {
 		case r.Ok && e != nil:
 			out.Body.Nodes = append(out.Body.Nodes, wireNodeExplanation(v, &r.Report, e, r.Member.ID))
@@ -131,7 +131,7 @@ func (s *Resource) explainVM(ctx context.Context, v *fsm.View, ref string) (wire
 	if refused != nil {
 		return wire.Explanation{}, api.Refusal(refused, api.Fields{"vm": api.At("query.vm", ref)})
 	}
-	shown := s.WireVM(v, vm, api.CallerOf(ctx).Scope, s.Silence())
+	shown := s.WireVM(v, vm, api.CallerOf(ctx).Scope, s.Tracker.Unasked())
 	s.Detail(ctx, vm, &shown)
 	q := api.Question{View: v, Target: fsm.Target{VM: vm.ID}, Scope: api.CallerOf(ctx).Scope}
 	shown.Restriction.Details = q.Details(shown.Restriction.Verdict)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -31,7 +32,7 @@ func (s *Resource) tryOp(ctx context.Context, op fsm.Op, force bool, places api.
 	if mistake != nil {
 		out.Would = wire.Outcome{Status: mistake.Status, Problem: mistake}
 	} else {
-		out.Would = s.outcome(ctx, v, op, res, fields, s.Silence())
+		out.Would = s.outcome(ctx, v, op, res, fields, s.Tracker.Unasked())
 	}
 	if b := out.Would.Block; b != nil {
 		s.warningOf(v, res.Block).addTo(b)
@@ -52,9 +53,9 @@ func (s *Resource) tryOp(ctx context.Context, op fsm.Op, force bool, places api.
 }
 
 // outcome returns the answer that a separate request with this op would get, but with a short warning. members has one empty reply for
-// each member, as Silence returns them, because no member is asked.
+// each member, as Unasked returns them, because no member is asked.
 func (s *Resource) outcome(
-	ctx context.Context, v *fsm.View, op fsm.Op, res fsm.Result, fields func() api.Fields, members []*api.Reply,
+	ctx context.Context, v *fsm.View, op fsm.Op, res fsm.Result, fields func() api.Fields, members []*receipts.Reply,
 ) wire.Outcome {
 	if res.Err != nil {
 		p := api.Refusal(res.Err, fields())
@@ -75,7 +76,7 @@ func (s *Resource) outcome(
 			if res.Replayed && res.Block.State.Over() {
 				keyWarning(res.Block).addTo(&b)
 			}
-			b.NotCutOff = s.NotCutOff(res.Block, members) // VMs whose nodes can't enforce it now
+			b.NotCutOff = s.Tracker.NotCutOff(res.Block, members) // VMs whose nodes can't enforce it now
 		}
 		b.StillBlocked = s.stillBlocked(ctx, res.Block, []*fsm.Block{res.Block}, members)
 		b.Restriction = s.leftBy(ctx, res.Block, []*fsm.Block{res.Block}, b.StillBlocked)

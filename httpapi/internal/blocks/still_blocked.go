@@ -6,6 +6,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -13,17 +14,17 @@ import (
 // which may not know yet that the block is over. It is the reverse of NotCutOff. lifting has blocks that the state still has as active
 // although they are about to be lifted. replies may be nil if no member was asked.
 func (s *Resource) stillBlocked(ctx context.Context, b *fsm.Block, lifting []*fsm.Block,
-	replies []*api.Reply) (list []wire.StillBlocked) {
+	replies []*receipts.Reply) (list []wire.StillBlocked) {
 	if !b.State.Over() {
 		return nil
 	}
 	v, scope := s.Opts.Backend.View(), api.CallerOf(ctx).Scope
 	if replies == nil {
-		replies = s.Silence()
+		replies = s.Tracker.Unasked()
 	}
 	why := map[string]string{} // by node; "" for one that has confirmed that the block is over
 	for vm := range v.Targeted(b.Target) {
-		if len(list) == api.MostNotCutOff {
+		if len(list) == receipts.MaxNotCutOff {
 			return list
 		}
 		if vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating {
@@ -37,13 +38,13 @@ func (s *Resource) stillBlocked(ctx context.Context, b *fsm.Block, lifting []*fs
 				still.OtherReasons = true
 			}
 		}
-		if api.Begun(b) { // else no kernel has had it
+		if receipts.Begun(b) { // else no kernel has had it
 			reason, known := why[vm.Node]
 			if !known {
-				reason = s.WithoutReceipt(vm.Node, b, replies)
+				reason = s.Tracker.WithoutReceipt(vm.Node, b, replies)
 				why[vm.Node] = reason
 			}
-			still.Why, still.WhyCode = reason, api.WhyCode(reason)
+			still.Why, still.WhyCode = reason, receipts.WhyCode(reason)
 		}
 		if still.Why != "" || still.OtherReasons || len(still.By) > 0 {
 			list = append(list, still)
@@ -71,7 +72,7 @@ func (s *Resource) leftBy(ctx context.Context, b *fsm.Block, lifted []*fsm.Block
 	if !b.State.Over() {
 		return nil
 	}
-	r := s.RestrictionOf(&api.Question{View: s.Opts.Backend.View(), Target: b.Target, Scope: api.CallerOf(ctx).Scope, Members: s.Silence(),
+	r := s.RestrictionOf(&api.Question{View: s.Opts.Backend.View(), Target: b.Target, Scope: api.CallerOf(ctx).Scope, Members: s.Tracker.Unasked(),
 		Lifted: lifted})
 	if i := slices.IndexFunc(still, func(vm wire.StillBlocked) bool { return vm.Why != "" }); r != nil && i >= 0 {
 		r.Verdict, r.Node, r.NotLifted, r.WhyCode = wire.VerdictUncertain, still[i].Node, still[i].Why, still[i].WhyCode

@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/syncstate"
 )
@@ -185,7 +186,7 @@ func (r *syncRun) commit(plan *syncPlan) error {
 			}
 			v = r.s.Opts.Backend.View()
 		}
-		members := r.s.Silence()
+		members := r.s.Tracker.Unasked()
 		for i, e := range some {
 			r.count(plan, e.op, items[i].Block)
 			result := wire.BulkResult{Index: e.index, Line: e.line, Outcome: r.s.outcome(r.ctx, v, e.op, items[i], e.fields, members)}
@@ -293,12 +294,12 @@ func (r *syncRun) confirm(plan *syncPlan, wait time.Duration) bool {
 	first := func(what string, listed int) bool {
 		seen := named[what]
 		named[what] = true
-		return !seen && listed < api.MostNotCutOff
+		return !seen && listed < receipts.MaxNotCutOff
 	}
 	for some := range slices.Chunk(blocks, fsm.MaxQueryBlocks) {
 		replies := r.s.confirmed(r.ctx, r.index, some, time.Until(end))
 		for _, b := range some {
-			for _, vm := range r.s.NotCutOff(b, replies) {
+			for _, vm := range r.s.Tracker.NotCutOff(b, replies) {
 				if first("open "+vm.VM, len(r.out.NotCutOff)) {
 					r.out.NotCutOff = append(r.out.NotCutOff, vm)
 				}
@@ -309,8 +310,8 @@ func (r *syncRun) confirm(plan *syncPlan, wait time.Duration) bool {
 				}
 			}
 			for _, reply := range replies {
-				_, ok := api.Confirms(&reply.Report, b)
-				if !ok && reply.Live() && api.Begun(b) && first("node "+reply.Member.ID, len(r.out.Unconfirmed)) {
+				_, ok := receipts.Confirms(&reply.Report, b)
+				if !ok && reply.Live() && receipts.Begun(b) && first("node "+reply.Member.ID, len(r.out.Unconfirmed)) {
 					r.out.Unconfirmed = append(r.out.Unconfirmed, reply.Member.ID)
 				}
 			}

@@ -206,10 +206,10 @@ func (s *Resource) WireEvent(v *fsm.View, e *fsm.Event, scope api.Scope) wire.Ev
 	case e.Block != nil:
 		out.Block = new(api.WireBlock(v, e.Block))
 	case e.VM != nil:
-		out.VM = new(s.WireVM(v, e.VM, scope, s.Silence()))
+		out.VM = new(s.WireVM(v, e.VM, scope, s.Tracker.Unasked()))
 	case e.Node != nil:
 		var member *fsm.Member
-		if found := s.Member(e.Node.ID); len(found) > 0 {
+		if found := s.Tracker.Member(e.Node.ID); len(found) > 0 {
 			member = &found[0]
 		}
 		out.Node = new(s.WireNode(e.Node, member, nil))

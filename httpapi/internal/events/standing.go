@@ -36,7 +36,7 @@ func (p *fleetStatus) of(ctx context.Context, s *Resource) []wire.NodeStanding {
 		return p.nodes
 	}
 	var nodes []wire.NodeStanding
-	for _, r := range s.Ask(ctx, fsm.Query{}, "") {
+	for _, r := range s.Tracker.Ask(ctx, fsm.Query{}, "") {
 		n := s.WireNode(nil, &r.Member, r)
 		nodes = append(nodes, wire.NodeStanding{
 			ID: n.ID, Alive: r.Member.Alive || r.Member.Self, Voter: n.Voter, Leader: n.Leader, Healthy: n.Healthy,

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -32,7 +33,7 @@ func (s *Resource) listNodes(ctx context.Context, in *api.ListInput) (*api.State
 	return &api.StateOutput[wire.Page[wire.Node]]{ReadHeaders: h, Body: p}, err
 }
 
-func (s *Resource) joinNode(v *fsm.View, id string, r *api.Reply, needed map[string][]string) wire.Node {
+func (s *Resource) joinNode(v *fsm.View, id string, r *receipts.Reply, needed map[string][]string) wire.Node {
 	n, _ := v.Node(id)
 	var out wire.Node
 	if r == nil {
@@ -48,9 +49,9 @@ func (s *Resource) joinNode(v *fsm.View, id string, r *api.Reply, needed map[str
 }
 
 // replies asks one member, or all if node is empty, for their reports. It returns the replies by node id.
-func (s *Resource) replies(ctx context.Context, node string) map[string]*api.Reply {
-	out := map[string]*api.Reply{}
-	for _, r := range s.Ask(ctx, fsm.Query{}, node) {
+func (s *Resource) replies(ctx context.Context, node string) map[string]*receipts.Reply {
+	out := map[string]*receipts.Reply{}
+	for _, r := range s.Tracker.Ask(ctx, fsm.Query{}, node) {
 		out[r.Member.ID] = r
 	}
 	return out

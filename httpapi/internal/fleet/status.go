@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -46,13 +47,13 @@ func (s *Resource) Status(ctx context.Context, in *api.ReadInput) (*api.StateOut
 	for range v.Guards() {
 		body.Counts.Guards++
 	}
-	body.EnforcedIndex = s.LowestEnforced(maps.Keys(replies))
+	body.EnforcedIndex = s.Tracker.LowestEnforced(maps.Keys(replies))
 	for id, r := range replies {
 		if r.Member.Alive || r.Member.Self {
 			body.Counts.Alive++
 		}
 		if r.Member.Self {
-			body.NodeEnforcedIndex = s.Memory.Of(id).Enforced
+			body.NodeEnforcedIndex = s.Tracker.ProgressOf(id).Enforced
 		}
 	}
 	body.NeededBy = s.Opts.NeededBy(v)[st.Node]
@@ -81,7 +82,7 @@ const CodeInventoryFailing = "inventory_failing"
 
 // problems returns the problems that members report, and one for each member that did not answer. Critical ones come first, then by node
 // and code.
-func problems(replies map[string]*api.Reply, quorum bool) []wire.NodeProblem {
+func problems(replies map[string]*receipts.Reply, quorum bool) []wire.NodeProblem {
 	out := []wire.NodeProblem{}
 	for id, r := range replies {
 		if !r.Ok {
@@ -107,7 +108,7 @@ type diagnosedError interface {
 }
 
 // silent returns the problem for a member that did not answer.
-func silent(r *api.Reply, quorum bool) wire.NodeProblem {
+func silent(r *receipts.Reply, quorum bool) wire.NodeProblem {
 	p := wire.NodeProblem{Node: r.Member.ID, Code: wire.ProblemSilent, Severity: string(fsm.Warning), Since: r.Member.LastHeard.UTC()}
 	if known, ok := errors.AsType[diagnosedError](r.Err); ok {
 		p.Text = known.Diagnosis()

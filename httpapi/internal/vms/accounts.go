@@ -67,7 +67,7 @@ func (s *Resource) wireAccount(ctx context.Context, v *fsm.View, a *fsm.Account)
 	out := api.WireAccount(v, a, api.CallerOf(ctx).Scope)
 	out.Services = s.ServicesOf(a.ID)
 	out.Restriction = s.RestrictionOf(&api.Question{View: v, Target: fsm.Target{Account: a.ID}, Scope: api.CallerOf(ctx).Scope,
-		Members: s.Silence()})
+		Members: s.Tracker.Unasked()})
 	return out
 }
 

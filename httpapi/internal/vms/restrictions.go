@@ -44,7 +44,7 @@ func (s *Resource) getRestriction(ctx context.Context, in *restrictionInput) (*a
 			return nil, err
 		}
 	}
-	q := &api.Question{View: v, Target: t, Scope: api.CallerOf(ctx).Scope, Members: s.Silence()}
+	q := &api.Question{View: v, Target: t, Scope: api.CallerOf(ctx).Scope, Members: s.Tracker.Unasked()}
 	r := s.RestrictionOf(q)
 	r.Details = q.Details(r.Verdict)
 	return &api.StateOutput[wire.Restriction]{ReadHeaders: h, Body: *r}, nil

@@ -99,7 +99,7 @@ func (s *Resource) bestVMs(ctx context.Context, v *fsm.View, found []*fsm.VM, te
 		p.add(vm)
 	}
 	p.cut()
-	members := s.Silence()
+	members := s.Tracker.Unasked()
 	return api.Each(p.items, func(at placed) wire.VM { return s.WireVM(v, at.vm, api.CallerOf(ctx).Scope, members) })
 }
 

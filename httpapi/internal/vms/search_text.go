@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
+	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text/table"
 )
@@ -31,7 +32,7 @@ func (s *Resource) searchText(ctx context.Context, in *searchTextInput) (*api.St
 		return nil, err
 	}
 	n := naming{
-		s: s, v: v, scope: api.CallerOf(ctx).Scope, members: s.Silence(), phrases: phrasesOf(v),
+		s: s, v: v, scope: api.CallerOf(ctx).Scope, members: s.Tracker.Unasked(), phrases: phrasesOf(v),
 		looked: map[mention]bool{}, place: map[wire.Target]int{}, meant: map[string]bool{},
 		out: wire.Named{Items: []wire.NamedThing{}, Unknown: []string{}},
 	}
@@ -66,7 +67,7 @@ type naming struct {
 	s       *Resource
 	v       *fsm.View
 	scope   api.Scope
-	members []*api.Reply // see api.Shared.Silence
+	members []*receipts.Reply // see api.Shared.Unasked
 	phrases phrases
 	line    string              // the one that is being read
 	looked  map[mention]bool    // a log repeats the same address in each line

@@ -62,7 +62,7 @@ func (s *Resource) ListVMs(ctx context.Context, in *ListVMsInput) (*api.StateOut
 	}
 	p.cut()
 	out := &api.StateOutput[wire.CountedPage[wire.VM]]{ReadHeaders: h}
-	members := s.Silence()
+	members := s.Tracker.Unasked()
 	out.Body.Items = api.Each(p.items, func(at placed) wire.VM { return s.WireVM(v, at.vm, api.CallerOf(ctx).Scope, members) })
 	out.Body.Total = p.total
 	if p.after > len(p.items) {
@@ -116,7 +116,7 @@ func (s *Resource) GetVM(ctx context.Context, in *GetVMInput) (*api.RevisionOutp
 func (s *Resource) wireVMDetail(ctx context.Context, v *fsm.View, vm *fsm.VM) wire.VMDetail {
 	const limit = 50
 	out := wire.VMDetail{
-		VM:    s.WireVM(v, vm, api.CallerOf(ctx).Scope, s.Silence()),
+		VM:    s.WireVM(v, vm, api.CallerOf(ctx).Scope, s.Tracker.Unasked()),
 		Holds: []wire.Block{}, Pending: []wire.Block{}, History: []wire.VMMove{},
 	}
 	for _, b := range v.Holding(vm) {
@@ -199,7 +199,7 @@ func (s *Resource) putVM(ctx context.Context, in *putVMInput) (*api.ObjectOutput
 		return nil, err
 	}
 	return &api.ObjectOutput[wire.VM]{WriteHeaders: api.Wrote(res, res.VM.Revision), Body: s.WireVM(s.Opts.Backend.View(), res.VM,
-		api.CallerOf(ctx).Scope, s.Silence())}, nil
+		api.CallerOf(ctx).Scope, s.Tracker.Unasked())}, nil
 }
 
 // declared returns the id of the VM that a declaration is for: the existing one with this id or name, or else a new one with this id. If a

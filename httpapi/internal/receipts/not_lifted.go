@@ -1,4 +1,4 @@
-package api
+package receipts
 
 import (
 	"cmp"
@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// lateLifts has the VMs whose nodes may still enforce a block that is over: the reverse of notInForce. The state has no index of such
+// lateLifts has the VMs whose nodes may still enforce a block that is over: the reverse of NotInForce. The state has no index of such
 // blocks by VM. So as long as a member is not alive, they are searched for once in each new state. It is safe for concurrent use.
 type lateLifts struct {
 	mu    sync.Mutex
@@ -17,13 +17,13 @@ type lateLifts struct {
 	vms   map[string]string
 }
 
-// notLifted returns why the node of a running VM may still enforce blocks on it that are over, "" if there is no sign of that. It only uses
+// NotLifted returns why the node of a running VM may still enforce blocks on it that are over, "" if there is no sign of that. It only uses
 // what this node knows already.
-func (s *Shared) notLifted(v *fsm.View, vm *fsm.VM, members []*Reply) string {
+func (t *Tracker) NotLifted(v *fsm.View, vm *fsm.VM, members []*Reply) string {
 	if vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating {
 		return ""
 	}
-	if m := replyOf(members, vm.Node); m == nil || m.Live() {
+	if m := ReplyOf(members, vm.Node); m == nil || m.Live() {
 		return ""
 	}
 	var away []string
@@ -32,18 +32,18 @@ func (s *Shared) notLifted(v *fsm.View, vm *fsm.VM, members []*Reply) string {
 			away = append(away, m.Member.ID)
 		}
 	}
-	l := &s.lifts
+	l := &t.lifts
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.vms == nil || l.index != v.Index() || !slices.Equal(l.away, away) {
-		l.index, l.away, l.vms = v.Index(), away, s.stoppedByLifted(v, away, members)
+		l.index, l.away, l.vms = v.Index(), away, t.stoppedByLifted(v, away, members)
 	}
-	return cmp.Or(l.vms[vm.ID], s.changedAway(vm, members))
+	return cmp.Or(l.vms[vm.ID], t.changedAway(vm, members))
 }
 
 // stoppedByLifted returns the VMs for which a node may still enforce a block that is over, each with the reason. It looks only at the nodes
 // in away, which are not alive.
-func (s *Shared) stoppedByLifted(v *fsm.View, away []string, replies []*Reply) map[string]string {
+func (t *Tracker) stoppedByLifted(v *fsm.View, away []string, replies []*Reply) map[string]string {
 	vms := map[string]string{}
 	for b := range v.Blocks("") {
 		if !b.State.Over() || !Begun(b) {
@@ -51,7 +51,7 @@ func (s *Shared) stoppedByLifted(v *fsm.View, away []string, replies []*Reply) m
 		}
 		why := map[string]string{}
 		for _, node := range away {
-			if reason := s.WithoutReceipt(node, b, replies); reason != "" {
+			if reason := t.WithoutReceipt(node, b, replies); reason != "" {
 				why[node] = reason
 			}
 		}

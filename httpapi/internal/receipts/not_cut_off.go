@@ -1,10 +1,9 @@
-package api
+package receipts
 
 import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -36,25 +35,25 @@ func WhyCode(why string) wire.WhyCode {
 	return ""
 }
 
-// MostNotCutOff limits how many VMs are listed for one block.
-const MostNotCutOff = 100
+// MaxNotCutOff limits how many VMs are listed for one block.
+const MaxNotCutOff = 100
 
 // NotCutOff returns the running VMs that an active block should cut off and does not. Other nodes drop what reaches them, but most packets
 // of a VM only pass its own node, so the receipt of that node decides.
-func (s *Shared) NotCutOff(b *fsm.Block, replies []*Reply) (list []wire.NotCutOff) {
+func (t *Tracker) NotCutOff(b *fsm.Block, replies []*Reply) (list []wire.NotCutOff) {
 	if b.State != fsm.BlockActive {
 		return nil
 	}
 	// The VMs that an address or a list covers take time to find, so they are looked for only if some node has not confirmed the block.
 	byAddress := b.Target.VM == "" && b.Target.Account == ""
-	if byAddress && !slices.ContainsFunc(replies, func(r *Reply) bool { return s.WithoutReceipt(r.Member.ID, b, replies) != "" }) {
+	if byAddress && !slices.ContainsFunc(replies, func(r *Reply) bool { return t.WithoutReceipt(r.Member.ID, b, replies) != "" }) {
 		return nil
 	}
-	v := s.Opts.Backend.View()
+	v := t.opts.Backend.View()
 	_, written := v.Block(b.ID) // false in a dry run, whose block is not in the state
 	why := map[string]string{}  // by node; "" if it enforces the block
 	for vm := range v.Targeted(b.Target) {
-		if len(list) == MostNotCutOff {
+		if len(list) == MaxNotCutOff {
 			return list
 		}
 		if vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating {
@@ -65,7 +64,7 @@ func (s *Shared) NotCutOff(b *fsm.Block, replies []*Reply) (list []wire.NotCutOf
 		}
 		reason, known := why[vm.Node]
 		if !known {
-			reason = s.WithoutReceipt(vm.Node, b, replies)
+			reason = t.WithoutReceipt(vm.Node, b, replies)
 			why[vm.Node] = reason
 		}
 		reason = cmp.Or(unseen(vm, b), reason)
@@ -93,32 +92,23 @@ func unseen(vm *fsm.VM, b *fsm.Block) string {
 	return ""
 }
 
-// replyOf returns the reply of a member, nil if there is none. The replies are in the order of the members' ids.
-func replyOf(replies []*Reply, member string) *Reply {
-	i, found := slices.BinarySearchFunc(replies, member, func(r *Reply, id string) int { return strings.Compare(r.Member.ID, id) })
-	if !found {
-		return nil
-	}
-	return replies[i]
-}
-
 // neverHad reports whether a dead node was last heard so long before a block began that it can't have received the block. The margin grows
 // with the fleet, because gossip probes one node after the other.
-func (s *Shared) neverHad(m *fsm.Member, b *fsm.Block, nodes int) bool {
+func (t *Tracker) neverHad(m *fsm.Member, b *fsm.Block, nodes int) bool {
 	const leastMargin, marginPerNode = 10 * time.Second, 1500 * time.Millisecond
 	margin := max(leastMargin, time.Duration(nodes)*marginPerNode)
 	deadBy := b.Since().Add(-margin)
-	return m.LastHeard.Before(deadBy) && s.Memory.Of(m.ID).at.Before(deadBy)
+	return m.LastHeard.Before(deadBy) && t.ProgressOf(m.ID).at.Before(deadBy)
 }
 
 // WithoutReceipt returns why a node possibly does not enforce a block, "" if it does. Kernels keep enforcing without an agent, so an
 // earlier confirmation still counts. The replies are in the order of the members' ids.
-func (s *Shared) WithoutReceipt(node string, b *fsm.Block, replies []*Reply) string {
-	r := replyOf(replies, node)
+func (t *Tracker) WithoutReceipt(node string, b *fsm.Block, replies []*Reply) string {
+	r := ReplyOf(replies, node)
 	if r == nil {
 		return whyNoMember
 	}
-	if p, passive := s.Opts.Backend.View().Passive(node); passive && b.State == fsm.BlockActive {
+	if p, passive := t.opts.Backend.View().Passive(node); passive && b.State == fsm.BlockActive {
 		return p.Why()
 	}
 	if r.Ok {
@@ -130,14 +120,14 @@ func (s *Shared) WithoutReceipt(node string, b *fsm.Block, replies []*Reply) str
 		}
 		return whyUnconfirmed
 	}
-	switch h := s.Memory.Of(node); {
-	case !h.at.IsZero() && h.Enforced >= b.Index:
+	switch last := t.ProgressOf(node); {
+	case !last.at.IsZero() && last.Enforced >= b.Index:
 		return ""
 	case !r.Live() && r.Member.LastHeard.After(changedAt(b).Add(time.Second)): // it was alive for long enough to apply the change
 		return ""
-	case b.State.Over() && !r.Live() && s.neverHad(&r.Member, b, len(replies)):
+	case b.State.Over() && !r.Live() && t.neverHad(&r.Member, b, len(replies)):
 		return ""
-	case h.at.IsZero() && changedAt(b).Before(s.began): // it may have confirmed the change before this agent was restarted
+	case last.at.IsZero() && changedAt(b).Before(t.began): // it may have confirmed the change before this agent was restarted
 		if r.Live() {
 			return ""
 		}
@@ -152,25 +142,25 @@ func (s *Shared) WithoutReceipt(node string, b *fsm.Block, replies []*Reply) str
 	return whySilent
 }
 
-// notInForce returns why the blocks on a running VM are possibly not in force on its node, "" if there is no sign of that. It only uses
+// NotInForce returns why the blocks on a running VM are possibly not in force on its node, "" if there is no sign of that. It only uses
 // what this node knows already.
-func (s *Shared) notInForce(vm *fsm.VM, r *fsm.Restriction, members []*Reply) string {
+func (t *Tracker) NotInForce(vm *fsm.VM, r *fsm.Restriction, members []*Reply) string {
 	if len(r.Effects) == 0 || vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating {
 		return ""
 	}
 	for _, e := range r.Effects {
-		if why := cmp.Or(unseen(vm, e.Block), s.WithoutReceipt(vm.Node, e.Block, members)); why != "" {
+		if why := cmp.Or(unseen(vm, e.Block), t.WithoutReceipt(vm.Node, e.Block, members)); why != "" {
 			return why
 		}
 	}
-	return s.changedAway(vm, members)
+	return t.changedAway(vm, members)
 }
 
 // changedAway returns whyChanged if somebody has given the VM another owner or other addresses since its node's agent was last heard: then
 // the node possibly does not treat the VM as the state says, even though no block has changed. Otherwise it returns "".
-func (s *Shared) changedAway(vm *fsm.VM, members []*Reply) string {
-	m := replyOf(members, vm.Node)
-	if h := s.Memory.Of(vm.Node); m == nil || m.Live() || h.at.IsZero() || vm.Revision <= h.Enforced {
+func (t *Tracker) changedAway(vm *fsm.VM, members []*Reply) string {
+	m := ReplyOf(members, vm.Node)
+	if last := t.ProgressOf(vm.Node); m == nil || m.Live() || last.at.IsZero() || vm.Revision <= last.Enforced {
 		return ""
 	}
 	return whyChanged
