@@ -43,7 +43,7 @@ func TestDeniedRequestsAreInTheLog(t *testing.T) {
 		s := newServer(t, newFleet(t), func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
-		go func() { defer close(done); s.shared.LogDenials(ctx) }()
+		go func() { defer close(done); s.shared.Denials.Log(ctx, s.shared.Log) }()
 		for range 400 {
 			refused(t, s, request{path: "/v1/tokens", token: operatorToken}, 403, wire.CodeForbidden)
 			refused(t, s, request{path: "/v1/vms/secret-vm", token: "plt_guessed"}, 401, wire.CodeUnauthorized)

@@ -92,7 +92,7 @@ func (s *Resource) startSession(ctx context.Context, op fsm.CreateSession) (wire
 		return wire.Whoami{}, http.Cookie{}, api.Refusal(res.Err, api.Fields{})
 	}
 	s.logins.WithLabelValues("done").Inc()
-	s.RememberAddress(ctx, c.Actor, c.From, s.Clock()) // the address counts for a week, far longer than the session
+	s.Auth.RememberAddress(ctx, c.Actor, c.From, s.Clock()) // the address counts for a week, far longer than the session
 	c.Session, c.Scope = res.Session, res.Session.Scope
 	return s.wireWhoami(c), cookie(api.SessionCookie, text, lifetime), nil
 }

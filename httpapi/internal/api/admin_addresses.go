@@ -34,17 +34,17 @@ func (t *addressTries) due(a fsm.Administrator, now time.Time) bool {
 
 // RememberAddress stores in the background that a token or user was used from an address, at most once a day for each address. Tokens,
 // users and sessions store one address themselves, so a call is only needed if that address may be replaced or deleted.
-func (s *Shared) RememberAddress(ctx context.Context, actor, from string, used time.Time) {
+func (a *Authenticator) RememberAddress(ctx context.Context, actor, from string, used time.Time) {
 	address, err := netip.ParseAddr(from)
 	if err != nil || address.IsLoopback() {
 		return
 	}
-	v, a := s.Opts.Backend.View(), fsm.Administrator{Address: address.Unmap().WithZone(""), Actor: actor}
-	put, needed := v.RememberAdministrator(a, used)
-	if !needed || v.Readable(put) != nil || !s.addressTries.due(a, s.Clock()) {
+	v, admin := a.backend.View(), fsm.Administrator{Address: address.Unmap().WithZone(""), Actor: actor}
+	put, needed := v.RememberAdministrator(admin, used)
+	if !needed || v.Readable(put) != nil || !a.addressTries.due(admin, a.clock()) {
 		return
 	}
 	if ops := v.MakeRoomFor(put, actor, maxAddressesOfActor); len(ops) > 0 {
-		s.note(ctx, fsm.Command{Actor: actor, Op: fsm.Batch{Ops: ops}})
+		a.recordUse(ctx, fsm.Command{Actor: actor, Op: fsm.Batch{Ops: ops}})
 	}
 }

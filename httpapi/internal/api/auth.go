@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,18 +13,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
 )
-
-// ScopeOpen marks a route that anyone may call.
-const ScopeOpen Scope = "open"
-
-// ScopeAny marks a route for every authenticated caller.
-const ScopeAny Scope = "any"
-
-// ScopeLocal marks a route that only root on the node itself may call, by the Unix socket. No token allows it.
-const ScopeLocal Scope = "local"
 
 // Caller is the sender of a request.
 type Caller struct {
@@ -81,8 +72,20 @@ func ConnContext(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, peerKey{}, p)
 }
 
+// Authenticator identifies callers and records the use of their tokens and sessions. It is safe for concurrent use.
+type Authenticator struct {
+	backend   Backend
+	clock     func() time.Time                   // see Shared.Clock
+	recordUse func(context.Context, fsm.Command) // commits in the background
+
+	sessionUses  sessionUses
+	tokenUses    tokenUses
+	addressTries addressTries
+	wrongKeys    *login.Limiter // counts the wrong keys that callers of features have sent
+}
+
 // identify authenticates the caller. On the Unix socket the kernel tells the uid, so no token is needed.
-func (s *Shared) identify(r *http.Request) (Caller, *wire.Problem) {
+func (a *Authenticator) identify(r *http.Request) (Caller, *wire.Problem) {
 	if p, ok := r.Context().Value(peerKey{}).(Peer); ok {
 		c, refused := IdentifyPeer(p)
 		c.workAddress = r.Header.Get(wire.HeaderFrom)
@@ -90,20 +93,20 @@ func (s *Shared) identify(r *http.Request) (Caller, *wire.Problem) {
 	}
 	if r.Header.Get("Authorization") == "" {
 		if c, err := r.Cookie(SessionCookie); err == nil {
-			return s.identifySession(r, c.Value)
+			return a.identifySession(r, c.Value)
 		}
 	}
 	sum, p := bearerHash(r)
 	if p != nil {
 		return Caller{}, p
 	}
-	if t, ok := s.Opts.Backend.View().TokenByHash(sum); ok {
-		if t.Expired(s.Clock()) {
+	if t, ok := a.backend.View().TokenByHash(sum); ok {
+		if t.Expired(a.clock()) {
 			return Caller{}, Refuse(wire.CodeUnauthorized, "the token %s has expired at %s", t.Name, t.ExpiresAt.Format(time.RFC3339))
 		}
-		return s.useToken(r, t)
+		return a.useToken(r, t)
 	}
-	if !s.Opts.Backend.Status().CaughtUp {
+	if !a.backend.Status().CaughtUp {
 		// This node may not have the token yet, so the caller should try again, here or on another node.
 		return Caller{}, Refuse(wire.CodeNotReady, "this node does not have the fleet's state yet, and does not know the token")
 	}
@@ -144,9 +147,9 @@ func IdentifyPeer(p Peer) (Caller, *wire.Problem) {
 }
 
 // authorize returns the caller of a route as far as it is known, and a problem if the request is refused.
-func (s *Shared) authorize(r *http.Request, rt *Route) (Caller, *wire.Problem) {
+func (a *Authenticator) authorize(r *http.Request, rt *Route) (Caller, *wire.Problem) {
 	if rt.keyed != nil {
-		return s.identifyKeyed(r, rt.keyed)
+		return a.identifyKeyed(r, rt.keyed)
 	}
 	if rt.o.Scope == ScopeOpen {
 		if changes(r) && rt.add != nil { // a login
@@ -154,7 +157,7 @@ func (s *Shared) authorize(r *http.Request, rt *Route) (Caller, *wire.Problem) {
 		}
 		return Caller{From: HostOf(r.RemoteAddr)}, nil
 	}
-	c, p := s.identify(r)
+	c, p := a.identify(r)
 	if p != nil {
 		return c, p
 	}
@@ -171,17 +174,7 @@ func (s *Shared) authorize(r *http.Request, rt *Route) (Caller, *wire.Problem) {
 	case !rt.admits(c.Scope):
 		return c, TooNarrow(&c, "this", rt.admits)
 	}
-	return c, s.checkSetup(&c, rt)
-}
-
-// Clock returns the time with which the ends of tokens and sessions are compared. Either the state's time or this node's clock can be slow,
-// so the later one counts: nothing may stay valid for too long.
-func (s *Shared) Clock() time.Time {
-	now := s.Now()
-	if t := s.Opts.Backend.View().Time(); t.After(now) {
-		return t
-	}
-	return now
+	return c, a.checkSetup(&c, rt)
 }
 
 // Values of wire.Whoami.Setup: what a user who has logged in must do before anything else.
@@ -209,11 +202,11 @@ func SetupOf(v *fsm.View, se *fsm.Session) string {
 }
 
 // checkSetup refuses a request if its user must first choose a password or set up one-time codes, and the route is not needed for that.
-func (s *Shared) checkSetup(c *Caller, rt *Route) *wire.Problem {
+func (a *Authenticator) checkSetup(c *Caller, rt *Route) *wire.Problem {
 	if rt.setup || c.Session == nil {
 		return nil
 	}
-	switch SetupOf(s.Opts.Backend.View(), c.Session) {
+	switch SetupOf(a.backend.View(), c.Session) {
 	case setupPassword:
 		return Refuse(wire.CodeSetupRequired, "%s must choose another password first: POST /v1/password, or log in on the web page", c.Actor)
 	case setupCodes:
@@ -221,56 +214,6 @@ func (s *Shared) checkSetup(c *Caller, rt *Route) *wire.Problem {
 			c.Actor)
 	}
 	return nil
-}
-
-// Allows reports whether the granted scope covers the needed one.
-func Allows(granted, needed Scope) bool {
-	switch needed {
-	case ScopeOpen:
-		return true
-	case ScopeAny:
-		return slices.Contains(fsm.Scopes(), granted)
-	case ScopeMetrics, ScopeViewer:
-		return granted == ScopeAdmin || granted == ScopeOperator || granted == ScopeAuditor || granted == ScopeViewer || granted == needed
-	case ScopeAuditor:
-		return granted == ScopeAdmin || granted == ScopeAuditor
-	case ScopeOperator, ScopeReporter:
-		return granted == ScopeAdmin || granted == ScopeOperator || granted == needed
-	case ScopeAdmin:
-		return granted == ScopeAdmin
-	case ScopeBilling: // no route requires it: the table of routes marks those that it may use
-	}
-	return false // fail closed
-}
-
-// admits reports whether callers with this scope may use a route.
-func (rt *Route) admits(granted Scope) bool {
-	return Allows(granted, rt.o.Scope) || (rt.billingInPart || rt.o.Billing) && granted == ScopeBilling
-}
-
-// Covering returns a function that reports whether a scope covers the needed one. It is an argument for scopesThat.
-func Covering(needed Scope) func(Scope) bool {
-	return func(granted Scope) bool { return Allows(granted, needed) }
-}
-
-// scopesThat names all scopes that the function accepts, the narrowest first: "viewer", "operator" or "admin".
-func scopesThat(may func(Scope) bool) string {
-	var names []string
-	for _, s := range slices.Backward(fsm.Scopes()) {
-		if may(s) {
-			names = append(names, strconv.Quote(string(s)))
-		}
-	}
-	last := len(names) - 1
-	if last < 1 {
-		return strings.Join(names, "")
-	}
-	return strings.Join(names[:last], ", ") + " or " + names[last]
-}
-
-// TooNarrow returns the problem for a caller whose scope does not allow something. It names the scopes that do.
-func TooNarrow(c *Caller, what string, may func(Scope) bool) *wire.Problem {
-	return Refuse(wire.CodeForbidden, "%s has scope %q; %s needs %s", c.Actor, c.Scope, what, scopesThat(may))
 }
 
 type callerKey struct{}

@@ -85,24 +85,24 @@ func (s *Shared) newKeyed(c *Callers) (*keyed, []Route, error) {
 const wrongKeyLife = time.Hour
 
 // identifyKeyed authenticates a caller by the keys of a feature. Wrong keys are limited as logins are, but by each node for itself.
-func (s *Shared) identifyKeyed(r *http.Request, k *keyed) (Caller, *wire.Problem) {
+func (a *Authenticator) identifyKeyed(r *http.Request, k *keyed) (Caller, *wire.Problem) {
 	from := HostOf(r.RemoteAddr)
 	sum, p := bearerHash(r)
 	if p != nil {
 		return Caller{}, p
 	}
 	source := map[string]login.Limit{"source " + login.Source(from): SourceLimit()}
-	if wait := s.wrongKeys.Wait(source); wait > 0 {
+	if wait := a.wrongKeys.Wait(source); wait > 0 {
 		return Caller{}, Refuse(wire.CodeTooManyLogins, "too many wrong keys were sent from here; try again in %s", wait.Round(time.Second))
 	}
-	if id := k.Find(s.Opts.Backend.View(), sum); id != "" {
+	if id := k.Find(a.backend.View(), sum); id != "" {
 		return Caller{Actor: k.Kind + ":" + id, ID: id, From: from}, k.pace(r, id)
 	}
-	if !s.Opts.Backend.Status().CaughtUp {
+	if !a.backend.Status().CaughtUp {
 		return Caller{}, Refuse(wire.CodeNotReady, "this node does not have the fleet's state yet, and does not know the key")
 	}
-	if s.wrongKeys.Try(map[string]login.Limit{"key " + string(sum[:]): {Burst: 1, Every: wrongKeyLife}}) == 0 {
-		s.wrongKeys.Try(source)
+	if a.wrongKeys.Try(map[string]login.Limit{"key " + string(sum[:]): {Burst: 1, Every: wrongKeyLife}}) == 0 {
+		a.wrongKeys.Try(source)
 	}
 	return Caller{}, Refuse(wire.CodeUnauthorized, "the fleet knows no %s with this key", k.Kind)
 }

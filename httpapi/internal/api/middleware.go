@@ -73,7 +73,7 @@ func (s *Shared) guarded(rt *Route, rm *routeMetrics, next http.HandlerFunc) htt
 		h := rec.Header()
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Cache-Control", "no-store")
-		c, p := s.authorize(r, rt)
+		c, p := s.Auth.authorize(r, rt)
 		if p != nil {
 			if p.Code != wire.CodeUnauthorized || r.Header.Get("Authorization") != "" { // before a login, the web page asks without a token
 				s.Denials.Note(Denial{c.Actor, HostOf(r.RemoteAddr), r.Method, rm.route, p.Code})

@@ -18,15 +18,15 @@ const SessionCookie = "__Host-palisade"
 // CORS preflight, which is never allowed.
 const CSRFHeader = "Palisade-CSRF"
 
-// uses records when sessions were last used on this node. A node without quorum can't update the state, but its users can continue.
-type uses struct {
+// sessionUses records when sessions were last used on this node. A node without quorum can't update the state, but its users can continue.
+type sessionUses struct {
 	mu    sync.Mutex
 	last  map[string]time.Time // by id, of sessions in the state
 	asked map[string]time.Time // when this node last asked for an update of the state
 }
 
 // at returns when a session was last used, as far as this node knows.
-func (u *uses) at(se *fsm.Session) time.Time {
+func (u *sessionUses) at(se *fsm.Session) time.Time {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if t := u.last[se.ID]; t.After(se.LastUsed) {
@@ -37,7 +37,7 @@ func (u *uses) at(se *fsm.Session) time.Time {
 
 // note records a use, and reports whether the state should be updated. That happens at most twelve times within the time after which an
 // idle session ends.
-func (u *uses) note(v *fsm.View, se *fsm.Session, now time.Time) (tell bool) {
+func (u *sessionUses) note(v *fsm.View, se *fsm.Session, now time.Time) (due bool) {
 	every := se.Idle / 12
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -79,10 +79,10 @@ func Bounded(v *fsm.View, se *fsm.Session) *fsm.Session {
 }
 
 // sessionOver reports whether a session has ended.
-func (s *Shared) sessionOver(v *fsm.View, se *fsm.Session) bool {
+func (a *Authenticator) sessionOver(v *fsm.View, se *fsm.Session) bool {
 	now := *Bounded(v, se)
-	now.LastUsed = s.uses.at(se)
-	return now.Expired(s.Clock())
+	now.LastUsed = a.sessionUses.at(se)
+	return now.Expired(a.clock())
 }
 
 // UnattendedHeader marks requests of a page that nobody has touched for a while. They do not keep a session alive if the settings say how
@@ -90,23 +90,23 @@ func (s *Shared) sessionOver(v *fsm.View, se *fsm.Session) bool {
 const UnattendedHeader = "Palisade-Unattended"
 
 // identifySession authenticates a caller by a session cookie.
-func (s *Shared) identifySession(r *http.Request, secret string) (Caller, *wire.Problem) {
-	v := s.Opts.Backend.View()
+func (a *Authenticator) identifySession(r *http.Request, secret string) (Caller, *wire.Problem) {
+	v := a.backend.View()
 	se, ok := v.SessionByHash(sha256.Sum256([]byte(secret)))
-	if !ok && !s.Opts.Backend.Status().CaughtUp {
+	if !ok && !a.backend.Status().CaughtUp {
 		// A node that has just started does not have all sessions yet, and must not make users log in again.
 		return Caller{}, Refuse(wire.CodeNotReady, "this node does not have the fleet's state yet, and does not know the session")
 	}
-	if !ok || s.sessionOver(v, se) {
+	if !ok || a.sessionOver(v, se) {
 		return Caller{}, Refuse(wire.CodeUnauthorized, "the session has ended; log in again")
 	}
 	unattended := r.Header.Get(UnattendedHeader) != "" && v.Settings().SessionIdle > 0
-	if !unattended && s.uses.note(v, Bounded(v, se), s.Clock()) {
-		s.note(r.Context(), fsm.Command{Actor: ActorOf(se.User), Op: fsm.TouchSession{ID: se.ID}})
+	if !unattended && a.sessionUses.note(v, Bounded(v, se), a.clock()) {
+		a.recordUse(r.Context(), fsm.Command{Actor: ActorOf(se.User), Op: fsm.TouchSession{ID: se.ID}})
 	}
 	c := Caller{Actor: ActorOf(se.User), Scope: se.Scope, From: HostOf(r.RemoteAddr), Session: se}
 	if c.From != se.From {
-		s.RememberAddress(r.Context(), c.Actor, c.From, s.Clock())
+		a.RememberAddress(r.Context(), c.Actor, c.From, a.clock())
 	}
 	return c, nil
 }
@@ -120,15 +120,15 @@ func ActorOf(user string) string {
 }
 
 // StillValid reports whether the session or token of a caller is still valid. It is for answers that take long.
-func (s *Shared) StillValid(c *Caller) bool {
-	v := s.Opts.Backend.View()
+func (a *Authenticator) StillValid(c *Caller) bool {
+	v := a.backend.View()
 	switch {
 	case c.Session != nil:
 		se, ok := v.Session(c.Session.ID)
-		return ok && se.Revision == c.Session.Revision && !s.sessionOver(v, se) && SetupOf(v, se) == ""
+		return ok && se.Revision == c.Session.Revision && !a.sessionOver(v, se) && SetupOf(v, se) == ""
 	case c.token != nil:
 		t, ok := v.Token(c.token.Name)
-		return ok && t.Revision == c.token.Revision && !t.Expired(s.Clock())
+		return ok && t.Revision == c.token.Revision && !t.Expired(a.clock())
 	}
 	return true
 }

@@ -27,6 +27,8 @@ type Shared struct {
 	Log     *slog.Logger
 	Now     func() time.Time
 	Tracker *receipts.Tracker
+	Auth    *Authenticator
+	Denials *denials
 	Metrics *metrics
 	// Preview answers a dry run: it returns what an op would do, as an error. The resource of blocks sets it.
 	Preview func(ctx context.Context, op fsm.Op, force bool, fields Fields) error
@@ -38,7 +40,6 @@ type Shared struct {
 	Background sync.WaitGroup // calls to members that outlive the request that made them
 
 	router
-	authentication
 }
 
 // router has the routes of a server.
@@ -46,24 +47,16 @@ type router struct {
 	mux     *chi.Mux
 	Routes  []Route                // without those of features
 	openapi func() ([]byte, error) // see document
+	callers []*keyed               // of features
 	Times   TimeFields
-}
-
-// authentication has what a server remembers of its callers.
-type authentication struct {
-	Denials      *denials
-	uses         uses
-	tokenUses    tokenUses
-	addressTries addressTries
-	callers      []*keyed       // of features
-	wrongKeys    *login.Limiter // counts the wrong keys that such callers have sent
 }
 
 // NewShared returns the shared part of a server, which has no routes yet.
 func NewShared(o Options) *Shared {
 	o.setDefaults()
 	s := &Shared{Opts: o, Log: o.Logger, Now: o.Now, Closing: make(chan struct{})}
-	s.Metrics, s.Denials, s.wrongKeys = newMetrics(o.Registry, s), newDenials(), login.NewLimiter(o.Now)
+	s.Metrics, s.Denials = newMetrics(o.Registry, s), newDenials()
+	s.Auth = &Authenticator{backend: o.Backend, clock: s.Clock, recordUse: s.recordUse, wrongKeys: login.NewLimiter(o.Now)}
 	s.Tracker = receipts.NewTracker(receipts.Options{
 		Backend: o.Backend, Now: o.Now, AskTimeout: o.AskTimeout, Closing: s.Closing, Background: &s.Background,
 	})
@@ -72,3 +65,13 @@ func NewShared(o Options) *Shared {
 
 // Shut ends streams and waiting requests.
 func (s *Shared) Shut() { s.once.Do(func() { close(s.Closing) }) }
+
+// Clock returns the time with which the ends of tokens and sessions are compared. Either the state's time or this node's clock can be slow,
+// so the later one counts: nothing may stay valid for too long.
+func (s *Shared) Clock() time.Time {
+	now := s.Now()
+	if t := s.Opts.Backend.View().Time(); t.After(now) {
+		return t
+	}
+	return now
+}

@@ -42,29 +42,29 @@ func (u *tokenUses) due(t *fsm.Token, from string, now time.Time) bool {
 }
 
 // useToken refuses a token that may not be used from the caller's address. Otherwise it records the use.
-func (s *Shared) useToken(r *http.Request, t *fsm.Token) (Caller, *wire.Problem) {
+func (a *Authenticator) useToken(r *http.Request, t *fsm.Token) (Caller, *wire.Problem) {
 	c := Caller{Actor: "token:" + t.Name, Scope: t.Scope, From: HostOf(r.RemoteAddr), token: t}
 	if len(t.Sources) > 0 {
-		if a, err := netip.ParseAddr(c.From); err != nil || !within(t.Sources, a) {
+		if address, err := netip.ParseAddr(c.From); err != nil || !within(t.Sources, address) {
 			return c, Refuse(wire.CodeForbidden, "the token %s may be used from %s, not from %s", t.Name,
 				strings.Join(Each(t.Sources, netip.Prefix.String), ", "), c.From)
 		}
 	}
 	if t.LastFrom != "" && t.LastFrom != c.From {
-		s.RememberAddress(r.Context(), c.Actor, t.LastFrom, t.LastUsed) // before the token forgets it
-		s.RememberAddress(r.Context(), c.Actor, c.From, s.Clock())
+		a.RememberAddress(r.Context(), c.Actor, t.LastFrom, t.LastUsed) // before the token forgets it
+		a.RememberAddress(r.Context(), c.Actor, c.From, a.clock())
 	}
-	if s.tokenUses.due(t, c.From, s.Clock()) {
+	if a.tokenUses.due(t, c.From, a.clock()) {
 		op := fsm.TouchToken{Name: t.Name}
-		if s.Opts.Backend.View().Readable(op) == nil { // uses are only recorded once all nodes are upgraded
-			s.note(r.Context(), fsm.Command{Actor: c.Actor, From: c.From, Op: op})
+		if a.backend.View().Readable(op) == nil { // uses are only recorded once all nodes are upgraded
+			a.recordUse(r.Context(), fsm.Command{Actor: c.Actor, From: c.From, Op: op})
 		}
 	}
 	return c, nil
 }
 
-// note commits a command in the background. If that fails, a later use tries again.
-func (s *Shared) note(ctx context.Context, c fsm.Command) {
+// recordUse commits a command in the background. If that fails, a later use tries again.
+func (s *Shared) recordUse(ctx context.Context, c fsm.Command) {
 	select {
 	case <-s.Closing:
 		return

@@ -125,7 +125,7 @@ func (s *Resource) stream(ctx context.Context, w http.ResponseWriter, after uint
 		beat, done := context.WithTimeout(ctx, wait)
 		v, events, err := watcher.Next(beat)
 		done()
-		if !s.StillValid(api.CallerOf(ctx)) {
+		if !s.Auth.StillValid(api.CallerOf(ctx)) {
 			return
 		}
 		shown := Visible(events, scope) // a caller that may read few events still needs heartbeats
