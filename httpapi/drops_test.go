@@ -94,7 +94,7 @@ func TestOfManyNodesTheLeastAreSummed(t *testing.T) {
 	}
 	s := newServer(t, f, func(o *Options) { o.Now = func() time.Time { return now } })
 	d := decode[wire.Drops](t, s.do(t, request{method: "GET", path: "/v1/drops"}), 200)
-	if len(d.Series) != blocks.MostDropNodes+1 || plotText(d.Series[0]) != " abuse - - - 10" || plotText(d.Series[1]) != "m00 abuse - - - 20" {
+	if len(d.Series) != blocks.MaxDropNodes+1 || plotText(d.Series[0]) != " abuse - - - 10" || plotText(d.Series[1]) != "m00 abuse - - - 20" {
 		t.Errorf("%d series, the first %q", len(d.Series), plotText(d.Series[0]))
 	}
 }

@@ -25,8 +25,8 @@ func MayRead(scope Scope, b *fsm.Block) bool {
 	return ReadsAll(scope) || scope == ScopeBilling && Billable(b)
 }
 
-// Billed reports whether the caller may read a block.
-func Billed(ctx context.Context, b *fsm.Block) bool { return MayRead(CallerOf(ctx).Scope, b) }
+// CallerMayRead reports whether the caller may read a block.
+func CallerMayRead(ctx context.Context, b *fsm.Block) bool { return MayRead(CallerOf(ctx).Scope, b) }
 
 // NotBillable returns the problem for a caller with the scope billing who asks for something that needs another scope. location is where
 // the request has the reason or id; "" if there is no single place.

@@ -103,7 +103,8 @@ func (p *MistakeCheck) exceedsRate(add fsm.AddBlock) *fsm.Error {
 	}
 	if p.accounts == nil {
 		p.maxAccounts, p.former = BillingRateOf(p.view).AccountsPerHour, p.past.FormerOwners(p.view, p.now.Add(-billingHour))
-		if p.accounts = BlockedByBilling(p.view, p.former, p.now)[p.caller.Actor]; p.accounts == nil {
+		p.accounts = BlockedByBilling(p.view, p.former, p.now)[p.caller.Actor]
+		if p.accounts == nil {
 			p.accounts = map[string]bool{}
 		}
 	}

@@ -26,7 +26,8 @@ func (s *Shared) RecordDownload(ctx context.Context, what string, recipients []s
 	data, err := json.Marshal(download{At: time.Now().UTC(), Recipients: recipients})
 	if err == nil {
 		var res fsm.Result
-		if res, err = s.Commit(ctx, "", fsm.PutObject{Kind: objectDownload, ID: what, Data: string(data)}); err == nil && res.Err != nil {
+		res, err = s.Commit(ctx, "", fsm.PutObject{Kind: objectDownload, ID: what, Data: string(data)})
+		if err == nil && res.Err != nil {
 			err = res.Err
 		}
 	}

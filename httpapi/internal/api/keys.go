@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // keyLife is how long an idempotency key belongs to one request. A later request with the same key is a new one.
@@ -77,9 +79,9 @@ func (s *Shared) SendKeyed(ctx context.Context, key, part string, op fsm.Op) (re
 // KeyReused reports whether a command was refused because its key belongs to another one.
 func KeyReused(r fsm.Result) bool { return r.Err != nil && r.Err.Code == fsm.CodeKeyReused }
 
-// AsItIsNow replaces the objects in a replayed result by their present state, because later requests may have changed them. The log index
+// RefreshResult replaces the objects in a replayed result by their present state, because later requests may have changed them. The log index
 // stays that of the first request.
-func (s *Shared) AsItIsNow(ctx context.Context, r fsm.Result) fsm.Result {
+func (s *Shared) RefreshResult(ctx context.Context, r fsm.Result) fsm.Result {
 	v, err := s.StrongView(ctx)
 	if err != nil { // quorum was lost just now: this node's state is the best there is
 		v = s.Opts.Backend.View()
@@ -147,4 +149,15 @@ func PresentBlock(v *fsm.View, b *fsm.Block) *fsm.Block {
 	ended := *b
 	ended.State = fsm.BlockEnded
 	return &ended
+}
+
+// NewKey returns an idempotency key for a request without one.
+func NewKey() string { return "auto-" + rand.Text() }
+
+// CheckKey refuses an idempotency key that is not printable ASCII.
+func CheckKey(key string) *wire.Problem {
+	if i := strings.IndexFunc(key, func(r rune) bool { return r < ' ' || r > '~' }); i >= 0 {
+		return RefuseField("header.Idempotency-Key", key, "byte %d is not printable ASCII", i)
+	}
+	return nil
 }

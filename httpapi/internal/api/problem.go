@@ -281,7 +281,8 @@ func InvalidProblem(op *huma.Operation, errs []*huma.ErrorDetail) *wire.Problem 
 		default:
 			f.Message = limitMessage(e.Message)
 		}
-		if f.Value = Echo(f.Value); secret {
+		f.Value = Echo(f.Value)
+		if secret {
 			f.Value = nil
 		}
 		p.Errors = append(p.Errors, f)

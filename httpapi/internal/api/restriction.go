@@ -63,7 +63,8 @@ func effectText(b *fsm.Block, e *wire.Effect) string {
 	var text string
 	switch b.Kind {
 	case fsm.Limit:
-		if text = rateText(b.Rate); b.PublicOnly {
+		text = rateText(b.Rate)
+		if b.PublicOnly {
 			text += " of public traffic"
 		}
 	case fsm.Gate:
@@ -132,7 +133,7 @@ const (
 // familyOf compares a selection of a VM's addresses with all that it has. It returns ipv4 or ipv6 if the selection is exactly the VM's
 // addresses of this family, and the VM also has addresses of the other family. Otherwise it returns "".
 func familyOf(some, all []netip.Prefix) string {
-	of := func(list []netip.Prefix, v4 bool) (n int) {
+	count := func(list []netip.Prefix, v4 bool) (n int) {
 		for _, p := range list {
 			if p.Addr().Is4() == v4 {
 				n++
@@ -144,7 +145,7 @@ func familyOf(some, all []netip.Prefix) string {
 		v4   bool
 		name string
 	}{{true, ipv4}, {false, ipv6}} {
-		if len(some) == of(some, family.v4) && len(some) == of(all, family.v4) && len(some) < len(all) {
+		if len(some) == count(some, family.v4) && len(some) == count(all, family.v4) && len(some) < len(all) {
 			return family.name
 		}
 	}

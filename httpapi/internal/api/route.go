@@ -36,10 +36,10 @@ type Body struct {
 
 func (b *Body) content(schemas huma.Registry) map[string]*huma.MediaType {
 	out := map[string]*huma.MediaType{}
-	for media, of := range b.Types {
+	for media, sample := range b.Types {
 		out[media] = &huma.MediaType{}
-		if of != nil {
-			t := reflect.TypeOf(of)
+		if sample != nil {
+			t := reflect.TypeOf(sample)
 			out[media].Schema = schemas.Schema(t, true, t.Name())
 		}
 	}

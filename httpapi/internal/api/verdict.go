@@ -11,8 +11,8 @@ import (
 	"github.com/palisade/palisade/internal/causes"
 )
 
-// mostBlocksNamed limits the lists of blocks in a restriction.
-const mostBlocksNamed = 20
+// maxBlocksNamed limits the lists of blocks in a restriction.
+const maxBlocksNamed = 20
 
 // Question asks whether a target is cut off.
 type Question struct {
@@ -42,11 +42,11 @@ func (s *Shared) verdict(q *Question, r fsm.Restriction, vms []*fsm.VM) wire.Res
 		}
 	}
 	out := wireRestriction(&readable, vms)
-	for _, e := range readable.Effects[:min(len(readable.Effects), mostBlocksNamed)] {
+	for _, e := range readable.Effects[:min(len(readable.Effects), maxBlocksNamed)] {
 		out.By = append(out.By, BlockedBy(e.Block))
 	}
 	for _, b := range q.View.Planned(q.Target, vms) {
-		if MayRead(q.Scope, b) && len(out.Planned) < mostBlocksNamed && !slices.ContainsFunc(q.Lifted, sameBlock(b)) {
+		if MayRead(q.Scope, b) && len(out.Planned) < maxBlocksNamed && !slices.ContainsFunc(q.Lifted, sameBlock(b)) {
 			out.Planned, out.Starts = append(out.Planned, BlockedBy(b)), cmp.Or(out.Starts, b.StartsAt)
 		}
 	}
@@ -92,7 +92,9 @@ func (s *Shared) addDoubt(q *Question, out *wire.Restriction, vm *fsm.VM, r *fsm
 	}
 	out.WhyCode = receipts.WhyCode(cmp.Or(out.NotLifted, out.NotInForce))
 	node := receipts.ReplyOf(q.Members, vm.Node)
-	away := vm.State == fsm.VMLost || (vm.State == fsm.VMRunning || vm.State == fsm.VMMigrating) && node != nil && !node.Live()
+	running := vm.State == fsm.VMRunning || vm.State == fsm.VMMigrating
+	nodeDown := node != nil && !node.Live()
+	away := vm.State == fsm.VMLost || running && nodeDown
 	switch {
 	case out.NotInForce != "" || out.NotLifted != "":
 		out.Node = vm.Node

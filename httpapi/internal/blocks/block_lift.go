@@ -139,7 +139,8 @@ func (s *Resource) tryLiftOf(ctx context.Context, in api.WriteInput, l *lift) (f
 	if in.Key != "" && !in.DryRun {
 		caller := api.CallerOf(ctx).Actor
 		done, known := v.Remembered(caller, api.PresentKey(v, s.Clock(), caller, in.Key, ""))
-		if done.Items = lifted(done.Items, selected); known && len(done.Items) > 0 {
+		done.Items = lifted(done.Items, selected)
+		if known && len(done.Items) > 0 {
 			done.Replayed = true
 			return api.PresentResult(v, done), nil
 		}
@@ -172,7 +173,7 @@ func (s *Resource) tryLiftOf(ctx context.Context, in api.WriteInput, l *lift) (f
 		return res, err
 	}
 	if res.Replayed {
-		res = s.AsItIsNow(ctx, res)
+		res = s.RefreshResult(ctx, res)
 	}
 	if res.Items = lifted(res.Items, selected); len(res.Items) == 0 { // somebody else has lifted them
 		return nothing, nil

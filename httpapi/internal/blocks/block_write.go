@@ -147,7 +147,8 @@ func (s *Resource) written(ctx context.Context, res fsm.Result, blocks []*fsm.Bl
 			default:
 				all = s.Tracker.Receipts(&w, b, replies) && all
 			}
-			if w.StillBlocked = s.stillBlocked(ctx, b, nil, replies); wait != 0 {
+			w.StillBlocked = s.stillBlocked(ctx, b, nil, replies)
+			if wait != 0 {
 				all = all && !held(w.StillBlocked)
 			}
 			w.Restriction = s.leftBy(ctx, b, nil, w.StillBlocked)

@@ -74,7 +74,7 @@ func (s *Resource) ListBlocks(ctx context.Context, in *ListBlocksInput) (*api.St
 	}
 	p, found, full := api.Page[*fsm.Block]{Kind: kind, Limit: in.Limit}, 0, false
 	for b := range in.candidates(v, target, begin) {
-		if !match(b) || !api.Billed(ctx, b) {
+		if !match(b) || !api.CallerMayRead(ctx, b) {
 			continue
 		}
 		found++
@@ -158,13 +158,14 @@ func (in *ListBlocksInput) candidates(v *fsm.View, target fsm.Target, after stri
 
 // matcher returns the function that applies the filters.
 func (in *ListBlocksInput) matcher(v *fsm.View, target fsm.Target, search lookup.BlockSearch) func(*fsm.Block) bool {
+	wantGone := in.Gone == "true"
 	return func(b *fsm.Block) bool {
 		return (in.State == "all" || string(b.State) == in.State) &&
 			(in.Reason == "" || b.Reason == in.Reason) &&
 			(in.Actor == "" || b.Actor == in.Actor) &&
 			(in.Kind == "" || string(b.Kind) == in.Kind) &&
 			(target == fsm.Target{} || b.Target == target) &&
-			(in.Gone == "" || api.TargetGone(v, b) == (in.Gone == "true")) &&
+			(in.Gone == "" || api.TargetGone(v, b) == wantGone) &&
 			search.Finds(v, b)
 	}
 }
@@ -202,7 +203,7 @@ func (s *Resource) GetBlock(ctx context.Context, in *GetBlockInput) (*api.Revisi
 // readBlock returns a block that the caller may read.
 func readBlock(ctx context.Context, v *fsm.View, id string) (*fsm.Block, error) {
 	b, err := api.FindBlock(v, id)
-	if err == nil && !api.Billed(ctx, b) {
+	if err == nil && !api.CallerMayRead(ctx, b) {
 		return nil, api.NotBillable(api.CallerOf(ctx), api.ScopeViewer, "path.id", id)
 	}
 	return b, err

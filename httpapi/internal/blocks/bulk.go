@@ -291,7 +291,7 @@ func (b *bulkRun) flush() error {
 		view = b.s.Opts.Backend.View()
 	}
 	if res.Replayed {
-		res = b.s.AsItIsNow(b.ctx, res)
+		res = b.s.RefreshResult(b.ctx, res)
 	}
 	b.results(view, res)
 	return nil

@@ -214,14 +214,15 @@ func (d *bulkDecoder) element(c *api.Caller, line []byte) element {
 }
 
 func liftElement(in *wire.BulkLift) element {
+	hasID, hasTarget := in.ID != "", in.Target != nil
 	switch {
-	case (in.ID == "") == (in.Target == nil):
+	case hasID == hasTarget:
 		return element{problem: api.RefuseField("body", nil, "want either id, or target and reason")}
-	case in.ID != "" && in.Reason != "":
+	case hasID && in.Reason != "":
 		return element{problem: api.RefuseField("body.reason", in.Reason, "belongs to a target, not to an id")}
-	case in.ID != "" && in.Actor != "":
+	case hasID && in.Actor != "":
 		return element{problem: api.RefuseField("body.actor", in.Actor, "belongs to a target, not to an id")}
-	case in.ID != "":
+	case hasID:
 		return element{op: fsm.LiftBlock{ID: in.ID, IfRevision: in.Revision}, fields: func() api.Fields {
 			return api.Fields{"id": api.At("body.id", in.ID), "if_revision": api.At("body.revision", in.Revision)}
 		}}

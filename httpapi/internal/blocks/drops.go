@@ -12,8 +12,8 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// MostDropNodes is how many nodes have series of their own in one answer. The drops of all others, which dropped less, are added up.
-const MostDropNodes = 16
+// MaxDropNodes is how many nodes have series of their own in one answer. The drops of all others, which dropped less, are added up.
+const MaxDropNodes = 16
 
 // maxDropBlocks limits the blocks of one VM whose series are asked for.
 const maxDropBlocks = 100
@@ -81,7 +81,7 @@ func (s *Resource) vmDrops(ctx context.Context, in *vmDropsInput) (*api.BodyOutp
 	}
 	q := fsm.DropsQuery{Coarse: coarse}
 	for _, b := range v.Holding(vm) {
-		if api.Billed(ctx, b) && len(q.Blocks) < maxDropBlocks {
+		if api.CallerMayRead(ctx, b) && len(q.Blocks) < maxDropBlocks {
 			q.Blocks = append(q.Blocks, b.ID)
 		}
 	}
@@ -138,7 +138,7 @@ func (s *Resource) plot(ctx context.Context, q fsm.DropsQuery, span time.Duratio
 	return out
 }
 
-// leading returns the nodes that dropped the most packets, at most MostDropNodes of them.
+// leading returns the nodes that dropped the most packets, at most MaxDropNodes of them.
 func leading(answers map[string]*fsm.Drops) map[string]bool {
 	total := map[string]uint64{}
 	for id, d := range answers {
@@ -150,7 +150,7 @@ func leading(answers map[string]*fsm.Drops) map[string]bool {
 	}
 	ids := slices.SortedFunc(maps.Keys(total), func(a, b string) int { return cmp.Or(cmp.Compare(total[b], total[a]), cmp.Compare(a, b)) })
 	lead := map[string]bool{}
-	for _, id := range ids[:min(len(ids), MostDropNodes)] {
+	for _, id := range ids[:min(len(ids), MaxDropNodes)] {
 		lead[id] = true
 	}
 	return lead

@@ -93,7 +93,8 @@ func (s *Resource) addGuard(ctx context.Context, in *addGuardInput) (*api.Object
 	fields := api.Fields{"prefix": api.At("body.prefix", in.Body.Prefix), "vm": api.At("body.vm", in.Body.VM), "note": api.At("body.note",
 		nil)}
 	op := fsm.PutGuard{VM: in.Body.VM, Note: in.Body.Note}
-	if (in.Body.Prefix == "") == (in.Body.VM == "") {
+	hasPrefix, hasVM := in.Body.Prefix != "", in.Body.VM != ""
+	if hasPrefix == hasVM {
 		return nil, api.RefuseField("body", in.Body, "want exactly one of prefix and vm")
 	}
 	if in.Body.Prefix != "" {

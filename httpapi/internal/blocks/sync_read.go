@@ -118,7 +118,8 @@ func isHeader(cells []string, in *syncInput, known func(string) bool) bool {
 // names, syncColumns takes the only one that has names which the fleet knows.
 func syncColumns(c table.Columns, in *syncInput, known func(string) bool) (column, owner int, p *wire.Problem) {
 	var err error
-	if owner = -1; in.OwnerColumn != "" {
+	owner = -1
+	if in.OwnerColumn != "" {
 		if owner, err = c.Index(in.OwnerColumn); err != nil {
 			return 0, 0, api.RefuseField("query.owner_column", in.OwnerColumn, "%s; nothing was changed", err)
 		}

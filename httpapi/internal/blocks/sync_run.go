@@ -166,7 +166,8 @@ func (r *syncRun) try(v *fsm.View, changes []*element) fsm.Result {
 func (r *syncRun) commit(plan *syncPlan) error {
 	var changes []*element
 	for i := range plan.elements {
-		if plan.elements[i].index = i; plan.elements[i].problem == nil {
+		plan.elements[i].index = i
+		if plan.elements[i].problem == nil {
 			changes = append(changes, &plan.elements[i])
 		}
 	}
@@ -239,7 +240,8 @@ func (r *syncRun) write(state *syncstate.State, ops []fsm.Op) ([]fsm.Result, err
 	if res.Items[0].Err != nil {
 		return nil, errOvertaken
 	}
-	if r.index = res.Index; !state.Writable() {
+	r.index = res.Index
+	if !state.Writable() {
 		return res.Items, nil
 	}
 	state.Revision = res.Index

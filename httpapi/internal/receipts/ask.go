@@ -124,7 +124,8 @@ func (t *Tracker) askOne(ctx context.Context, m fsm.Member, q fsm.Query, enough 
 			}
 		} else {
 			r.Err = err
-			if r.Refused = errors.Is(err, syscall.ECONNREFUSED); r.Refused || enough == nil {
+			r.Refused = errors.Is(err, syscall.ECONNREFUSED)
+			if r.Refused || enough == nil {
 				break
 			}
 		}

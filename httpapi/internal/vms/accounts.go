@@ -51,7 +51,8 @@ func (s *Resource) accountIDs(v *fsm.View, in *listAccountsInput, after string) 
 			break
 		}
 	}
-	if taken = 0; !in.All {
+	taken = 0
+	if !in.All {
 		return ids
 	}
 	v.Owners(after)(take)

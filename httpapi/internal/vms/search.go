@@ -62,7 +62,7 @@ func (s *Resource) Search(ctx context.Context, in *SearchInput) (*api.StateOutpu
 // findBlocks returns the block with this id, or else the open blocks that match the text, newest first.
 func (s *Resource) findBlocks(ctx context.Context, v *fsm.View, text string, limit int) []wire.Block {
 	if b, ok := v.Block(text); ok {
-		if !api.Billed(ctx, b) {
+		if !api.CallerMayRead(ctx, b) {
 			return []wire.Block{}
 		}
 		return []wire.Block{api.WireBlock(v, b)}
@@ -70,7 +70,7 @@ func (s *Resource) findBlocks(ctx context.Context, v *fsm.View, text string, lim
 	search := s.index.ForBlocks(ctx, text)
 	var found []*fsm.Block
 	for b := range v.Blocks("") {
-		if !b.State.Over() && api.Billed(ctx, b) && search.Finds(v, b) {
+		if !b.State.Over() && api.CallerMayRead(ctx, b) && search.Finds(v, b) {
 			found = append(found, b)
 		}
 	}
@@ -159,7 +159,8 @@ func foundAddress(v *fsm.View, p netip.Prefix) wire.FoundAddress {
 	const limit = 10
 	out := wire.FoundAddress{Prefix: api.PrefixText(p), VMs: []string{}, Blocks: []string{}}
 	for vm := range v.VMsWithin(p) {
-		if out.VMs = append(out.VMs, vm.ID); len(out.VMs) == limit {
+		out.VMs = append(out.VMs, vm.ID)
+		if len(out.VMs) == limit {
 			break
 		}
 	}

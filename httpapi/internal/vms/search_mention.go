@@ -190,7 +190,8 @@ func around(line, match string) string {
 			break
 		}
 		next := strings.Index(line[end:], match)
-		if from = end + next; next < 0 {
+		from = end + next
+		if next < 0 {
 			break
 		}
 	}

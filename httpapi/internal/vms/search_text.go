@@ -48,7 +48,8 @@ func (s *Resource) searchText(ctx context.Context, in *searchTextInput) (*api.St
 	case slices.ContainsFunc(n.out.Columns, func(c wire.TextColumn) bool { return c.Number == chosen }):
 		var cells []string
 		for _, row := range t.Rows {
-			if cells = t.Cells(cells, row); chosen <= len(cells) && !table.IsNull(cells[chosen-1]) {
+			cells = t.Cells(cells, row)
+			if chosen <= len(cells) && !table.IsNull(cells[chosen-1]) {
 				n.read(cells[chosen-1], row.Text, true)
 			}
 		}
@@ -190,7 +191,8 @@ func (n *naming) add(thing wire.NamedThing) {
 	if seen && (n.out.Items[i].Sure || !thing.Sure) {
 		return
 	}
-	if thing.Context = around(n.line, thing.Text); seen {
+	thing.Context = around(n.line, thing.Text)
+	if seen {
 		n.out.Items[i] = thing
 		return
 	}

@@ -84,7 +84,8 @@ func (o *vmOrder) after(cursor string) (p vmPlace, given bool, err error) {
 	length, rest, _ := strings.Cut(rest, ":")
 	n, nerr := strconv.Atoi(length)
 	var herr error
-	if p.holds, herr = strconv.Atoi(holds); herr != nil || nerr != nil || n < 0 || n > len(rest) {
+	p.holds, herr = strconv.Atoi(holds)
+	if herr != nil || nerr != nil || n < 0 || n > len(rest) {
 		return p, false, api.NotACursor(cursor)
 	}
 	p.text, p.id = rest[:n], rest[n:]
@@ -119,7 +120,8 @@ func (p *vmPage) add(vm *fsm.VM) {
 	if p.full && p.order.compare(at, p.bar) >= 0 {
 		return
 	}
-	if p.items = append(p.items, placed{at, vm}); len(p.items) >= 2*p.limit {
+	p.items = append(p.items, placed{at, vm})
+	if len(p.items) >= 2*p.limit {
 		p.cut()
 	}
 }

@@ -54,8 +54,10 @@ func (s *Resource) ListVMs(ctx context.Context, in *ListVMsInput) (*api.StateOut
 			v, found = s.index.Find(ctx, lookup.NewVMSearch(in.Search, api.CallerOf(ctx).Scope)) // a view that is as new or newer
 			holds.view, h.Index, candidates = v, v.Index(), slices.Values(found)
 		}
+		wantBlocked := in.Blocked == "true"
+		blocked := func(vm *fsm.VM) bool { return holds.of(vm) > 0 }
 		for vm := range candidates {
-			if in.keeps(vm) && (in.Blocked == "" || (holds.of(vm) > 0) == (in.Blocked == "true")) {
+			if in.keeps(vm) && (in.Blocked == "" || blocked(vm) == wantBlocked) {
 				p.add(vm)
 			}
 		}
@@ -120,7 +122,7 @@ func (s *Resource) wireVMDetail(ctx context.Context, v *fsm.View, vm *fsm.VM) wi
 		Holds: []wire.Block{}, Pending: []wire.Block{}, History: []wire.VMMove{},
 	}
 	for _, b := range v.Holding(vm) {
-		if api.Billed(ctx, b) {
+		if api.CallerMayRead(ctx, b) {
 			out.Holds = append(out.Holds, api.WireBlock(v, b))
 		}
 	}
@@ -130,7 +132,7 @@ func (s *Resource) wireVMDetail(ctx context.Context, v *fsm.View, vm *fsm.VM) wi
 	}
 	for _, t := range targets {
 		for b := range v.OpenOn(t) {
-			if b.State == fsm.BlockPending && api.Billed(ctx, b) {
+			if b.State == fsm.BlockPending && api.CallerMayRead(ctx, b) {
 				out.Pending = append(out.Pending, api.WireBlock(v, b))
 			}
 		}
