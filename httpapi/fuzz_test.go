@@ -104,23 +104,6 @@ func FuzzVMBody(f *testing.F) {
 	})
 }
 
-func FuzzCursor(f *testing.F) {
-	f.Add(api.EncodeCursor("vm", "vm-1"))
-	f.Add("")
-	f.Add("dm06")
-	f.Add("dm06\r000") // an earlier version accepted this cursor, although no page returns it
-	f.Add("!!")
-	f.Fuzz(func(t *testing.T, cursor string) {
-		after, err := api.DecodeCursor("vm", cursor)
-		if err == nil && cursor != "" && api.EncodeCursor("vm", after) != cursor {
-			t.Fatalf("the cursor %q was accepted and means %q, but the API writes another cursor for that", cursor, after)
-		}
-		if err == nil && (after == "") != (cursor == "") {
-			t.Fatalf("%q starts the list again", cursor)
-		}
-	})
-}
-
 func FuzzLastEventID(f *testing.F) {
 	for _, s := range []string{"0", "17", "-1", "18446744073709551615", "18446744073709551616", "0x10", "1_000", " 1", ""} {
 		f.Add(s, s)

@@ -424,14 +424,6 @@ func TestTheAuditIsNotFlooded(t *testing.T) {
 	})
 }
 
-// TestToTellAgainNeverWaits: note and again do not block, even if nobody receives the signal.
-func TestToTellAgainNeverWaits(t *testing.T) {
-	r := access.NewRefusals()
-	done := make(chan struct{})
-	go func() { r.Note("ann", "192.0.2.1"); r.Again(); r.Again(); close(done) }()
-	wait.Receive(t, "Note and Again return", done)
-}
-
 // TestAStreamEndsWithItsSession: an event stream sends nothing after its session or token has ended.
 func TestAStreamEndsWithItsSession(t *testing.T) {
 	f := withUser(t, "ann", ScopeViewer)

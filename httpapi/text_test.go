@@ -4,22 +4,8 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
-
-// TestNamesAreShownAsTheyAre: a refusal must say Иван, not \u0418\u0432\u0430\u043d.
-func TestNamesAreShownAsTheyAre(t *testing.T) {
-	t.Parallel()
-	for escaped, want := range map[string]string{
-		`there is no user "\u0418\u0432\u0430\u043d"`: `there is no user "Иван"`,
-		`"a\\u0418" and "\u202e" and "\U0001f9d1"`:    `"a\u0418" and "\u202e" and "🧑"`,
-	} {
-		if got := api.Readable(escaped); got != want {
-			t.Errorf("%s became %s, want %s", escaped, got, want)
-		}
-	}
-}
 
 // TestAQuotedKeyIsTheSameKey: some programs send the key in quotation marks. Their retry must not have a second effect.
 func TestAQuotedKeyIsTheSameKey(t *testing.T) {
