@@ -79,8 +79,8 @@ func (s *Shared) SendKeyed(ctx context.Context, key, part string, op fsm.Op) (re
 // KeyReused reports whether a command was refused because its key belongs to another one.
 func KeyReused(r fsm.Result) bool { return r.Err != nil && r.Err.Code == fsm.CodeKeyReused }
 
-// RefreshResult replaces the objects in a replayed result by their present state, because later requests may have changed them. The log index
-// stays that of the first request.
+// RefreshResult replaces the objects in a replayed result by their present state, because later requests may have changed them. The log
+// index stays that of the first request.
 func (s *Shared) RefreshResult(ctx context.Context, r fsm.Result) fsm.Result {
 	v, err := s.StrongView(ctx)
 	if err != nil { // quorum was lost just now: this node's state is the best there is

@@ -72,8 +72,8 @@ func (s *Resource) leftBy(ctx context.Context, b *fsm.Block, lifted []*fsm.Block
 	if !b.State.Over() {
 		return nil
 	}
-	r := s.RestrictionOf(&api.Question{View: s.Opts.Backend.View(), Target: b.Target, Scope: api.CallerOf(ctx).Scope, Members: s.Tracker.Unasked(),
-		Lifted: lifted})
+	r := s.RestrictionOf(&api.Question{View: s.Opts.Backend.View(), Target: b.Target, Scope: api.CallerOf(ctx).Scope,
+		Members: s.Tracker.Unasked(), Lifted: lifted})
 	if i := slices.IndexFunc(still, func(vm wire.StillBlocked) bool { return vm.Why != "" }); r != nil && i >= 0 {
 		r.Verdict, r.Node, r.NotLifted, r.WhyCode = wire.VerdictUncertain, still[i].Node, still[i].Why, still[i].WhyCode
 	}
