@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -43,12 +44,16 @@ type restoreOutput struct {
 	Returning []string            `json:"returning"`
 	Kept      string              `json:"kept,omitempty"`
 	Done      bool                `json:"done"`
+	Already   bool                `json:"already,omitempty"` // an earlier command has done it
 	Files     *filestore.Contents `json:"files,omitempty"`
 }
 
 func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 	if c.File == "-" && !c.Yes && !c.DryRun {
 		return usagef("a backup from standard input leaves no way to ask before the restore: give --yes, or --dry-run to see what would happen")
+	}
+	if _, err := os.Stat(c.Config); err != nil && c.Config != setup.ConfigOfService { // a typing error must not choose the default data_dir
+		return fmt.Errorf("--config: %w", err)
 	}
 	n, err := c.load(netip.Addr{})
 	if err != nil {
@@ -63,8 +68,10 @@ func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 	if err != nil {
 		return err
 	}
-	if record, done := setup.Restored(n.DataDir, content.Header); done && !c.Again && !c.DryRun {
-		return c.repeat(ctx, g, n, &record)
+	record, done := setup.Restored(n.DataDir, content.Header)
+	sameFlags := record.Keep == c.Keep && record.NoFiles == c.NoFiles
+	if done && sameFlags && !c.Again && !c.DryRun {
+		return c.repeat(ctx, g, n, &record, content.Files)
 	}
 	if err := c.prepare(ctx, g, n, content); err != nil {
 		return err
@@ -125,24 +132,26 @@ func (n *newNode) finishRestore(ctx context.Context, g *Globals, record *setup.R
 }
 
 // repeat finishes a restore that has already replaced the state.
-func (c *RestoreCmd) repeat(ctx context.Context, g *Globals, n *newNode, record *setup.Restore) error {
+func (c *RestoreCmd) repeat(ctx context.Context, g *Globals, n *newNode, record *setup.Restore, files *filestore.Contents) error {
 	if err := n.finishRestore(ctx, g, record); err != nil {
 		return err
 	}
-	return g.alreadySo(fmt.Sprintf("this backup was restored as epoch %d; to go back to it once more, add --again", record.Epoch))
+	if g.JSON() {
+		return g.PrintJSON(restoreOutput{Fleet: record.Backup.Fleet, Node: n.Node.ID, Epoch: record.Epoch, Index: record.Index,
+			Lost: []string{}, Returning: []string{}, Done: true, Already: true, Files: files})
+	}
+	return g.alreadySo(fmt.Sprintf("this backup was restored as epoch %d. To undo later changes, stop the agent first", record.Epoch))
 }
 
 // restore carries out a plan that was confirmed.
 func (c *RestoreCmd) restore(ctx context.Context, g *Globals, n *newNode, p *agent.RestorePlan, out restoreOutput) error {
-	record := &setup.Restore{Backup: p.Header, Epoch: p.NewEpoch, NewMachine: n.blank != nil}
-	if err := record.Save(n.DataDir); err != nil {
+	done, err := p.Do(ctx, "unix:"+strconv.Itoa(os.Getuid()), c.Name, c.Zone, c.Keep)
+	if err != nil {
 		return err
 	}
-	done, err := p.Do(ctx, "unix:"+strconv.Itoa(os.Getuid()), c.Name, c.Zone, c.Keep)
-	if err == nil {
-		err = n.finishRestore(ctx, g, record)
-	}
-	if err != nil {
+	record := &setup.Restore{Backup: p.Header, Keep: c.Keep, NoFiles: c.NoFiles, Epoch: done.Epoch, Index: done.Index,
+		NewMachine: n.blank != nil}
+	if err := errors.Join(record.Save(n.DataDir), n.finishRestore(ctx, g, record)); err != nil {
 		return err
 	}
 	out.Epoch, out.Index, out.Kept, out.Done = done.Epoch, done.Index, done.Kept, true

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -14,6 +15,9 @@ import (
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/internal/files"
 )
+
+// storeDir is the directory of the replicated state, below the data directory.
+const storeDir = "raft"
 
 // NumberedID returns the id for a machine whose name an earlier node had as its id, such as kvm2-2.
 func NumberedID(name string, number int) string { return name + "-" + strconv.Itoa(number) }
@@ -42,29 +46,37 @@ func FormedBefore(err error) bool { return errors.Is(err, cluster.ErrHasIdentity
 // TakesPart reports whether an error of agent.Join means that this node's agent runs as a member.
 func TakesPart(err error) bool { return errors.Is(err, cluster.ErrInUse) }
 
-// Restore is the record of the last restore that was begun on this node. With it, a repeated command keeps what was written since.
+// Restore is the record of the last restore that has replaced this node's state.
 type Restore struct {
 	Backup     backup.Header `json:"backup"`
-	Epoch      uint64        `json:"epoch"`       // that the restore begins
+	Keep       bool          `json:"keep"`
+	NoFiles    bool          `json:"no_files"`
+	Epoch      uint64        `json:"epoch"`       // that the restore has begun
+	Index      uint64        `json:"index"`       // log index of the restored state
 	NewMachine bool          `json:"new_machine"` // the restore also writes the config and starts the agent
 }
 
 const restoreFile = "restore.json"
 
-// Save writes the record, before the state is replaced.
+// Save writes the record.
 func (r *Restore) Save(dataDir string) error {
-	if err := os.MkdirAll(dataDir, 0o700); err != nil {
-		return err
-	}
 	return files.ReplaceJSON(filepath.Join(dataDir, restoreFile), r)
 }
 
-// Restored returns the record if this node has begun its present epoch with that backup.
+// Restored returns the record if this node has begun its present epoch with that backup, and its store has not changed since. A running
+// agent counts only on a new machine, where the restore itself starts it.
 func Restored(dataDir string, h backup.Header) (r Restore, done bool) {
 	id, err := cluster.LoadIdentity(dataDir)
 	text, unread := os.ReadFile(filepath.Join(dataDir, restoreFile))
 	if err != nil || unread != nil || json.Unmarshal(text, &r) != nil || id.EpochProof() == nil {
 		return r, false
 	}
-	return r, r.Backup.Hash == h.Hash && r.Backup.At.Equal(h.At) && r.Epoch == id.Epoch() && id.EpochProof().Node == id.Node()
+	if r.Backup.Hash != h.Hash || !r.Backup.At.Equal(h.At) || r.Epoch != id.Epoch() || id.EpochProof().Node != id.Node() {
+		return r, false
+	}
+	store, err := cluster.ReadOffline(filepath.Join(dataDir, storeDir), slog.New(slog.DiscardHandler))
+	if errors.Is(err, cluster.ErrInUse) {
+		return r, r.NewMachine
+	}
+	return r, err == nil && store.State.View().Index() == r.Index
 }
