@@ -81,7 +81,7 @@ func TestANodeJoins(t *testing.T) {
 	if out := l.on(t, node, good.Token, 0, join...); !strings.Contains(out, "already so") {
 		t.Errorf("joining twice says: %s", out)
 	}
-	if out := l.on(t, node, "", 0, "init", "--config", l.config(node)); !strings.Contains(out, "already so") {
+	if out := l.on(t, node, "", 1, "init", "--config", l.config(node)); !strings.Contains(out, "belongs to a fleet already") {
 		t.Errorf("init on a member says: %s", out)
 	}
 	if out := l.on(t, node, "", 0, "join-token", "ls"); !strings.Contains(out, "used") || strings.Contains(out, good.Token) {

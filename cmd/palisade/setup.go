@@ -128,7 +128,7 @@ func (n *newNode) save(g *Globals) error {
 type joinFlags struct {
 	newNodeFlags
 	SkipCheck bool `help:"Do not check the machine first; see palisade check."`
-	IfMissing bool `help:"If this node is a member already, do not wait until its agent is ready."`
+	IfMissing bool `help:"If this node is a member already, succeed without waiting for its agent."`
 }
 
 // check refuses a machine that can't work as a member.

@@ -103,6 +103,8 @@ func TestSetUpIsRepeated(t *testing.T) {
 	first.ask(".", "block", "add", "198.51.100.1", "--reason", "abuse")
 	first.ask(".", "backup", "--out", first.path("backup"), "--recipient", key.Recipient().String())
 	stop()
+	first.must(os.RemoveAll(first.path("data/raft")))
+	first.run(false, "belongs to a fleet already", form...)
 	repeatRestore(t, "restore", first.path("backup"), "--identity", first.path("key"), "--yes", "--id", "kvm1", "--address", "192.0.2.1")
 }
 

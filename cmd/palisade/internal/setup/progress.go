@@ -43,6 +43,35 @@ func Retired(cfg *agent.Config) error {
 // FormedBefore reports whether an error of agent.Init means that this node has a fleet.
 func FormedBefore(err error) bool { return errors.Is(err, cluster.ErrHasIdentity) }
 
+// formedFile is an empty file in the data directory of a node on which init has formed the fleet.
+const formedFile = "formed"
+
+// Form is agent.Init, and leaves the mark by which FormedHere knows the node, also after an interruption.
+func Form(cfg *agent.Config, o agent.InitOptions, log *slog.Logger) (agent.Formed, error) {
+	if agent.Belongs(*cfg) {
+		return agent.Init(*cfg, o, log)
+	}
+	if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
+		return agent.Formed{}, fmt.Errorf("make the data directory: %w", err)
+	}
+	mark := filepath.Join(cfg.DataDir, formedFile)
+	if err := files.ReplaceBytes(mark, nil); err != nil {
+		return agent.Formed{}, err
+	}
+	formed, err := agent.Init(*cfg, o, log)
+	if err != nil && !agent.Belongs(*cfg) {
+		err = errors.Join(err, os.Remove(mark))
+	}
+	return formed, err
+}
+
+// FormedHere reports whether init has formed this node's fleet, and the node still has a store.
+func FormedHere(dataDir string) bool {
+	_, noMark := os.Stat(filepath.Join(dataDir, formedFile))
+	_, noStore := os.Stat(filepath.Join(dataDir, storeDir))
+	return noMark == nil && noStore == nil
+}
+
 // TakesPart reports whether an error of agent.Join means that this node's agent runs as a member.
 func TakesPart(err error) bool { return errors.Is(err, cluster.ErrInUse) }
 
