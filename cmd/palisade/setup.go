@@ -39,7 +39,8 @@ func (f *newNodeFlags) load(from netip.Addr) (n *newNode, err error) {
 		if n.Config, err = agent.LoadConfig(f.Config, features()...); err != nil {
 			return nil, err
 		}
-		otherAddress := f.Listen.IsValid() && !strings.HasPrefix(strings.TrimPrefix(n.Cluster.Listen, "["), f.Listen.String())
+		listen, _ := netip.ParseAddrPort(n.Cluster.Listen) // the config was validated
+		otherAddress := f.Listen.IsValid() && f.Listen != listen.Addr()
 		renumbered := f.ID == n.Node.Name && strings.HasPrefix(n.Node.ID, f.ID+"-")
 		if f.ID != "" && f.ID != n.Node.ID && !renumbered || otherAddress || f.WatchOnly && !n.Node.WatchOnly {
 			return nil, usagef("%s is filled in already, and says otherwise than --id, --address or --watch-only; change it there", f.Config)
@@ -64,12 +65,19 @@ func (f *newNodeFlags) load(from netip.Addr) (n *newNode, err error) {
 	return n, n.resume()
 }
 
-// resume takes the id with which an interrupted command has made this machine a member.
+// resume takes the id with which an interrupted command has made this machine a member. It refuses the identity of a node at another
+// address: the disk may be a copy, whose agent would replace that node.
 func (n *newNode) resume() error {
-	switch id := setup.MemberID(&n.Config); {
+	id := setup.MemberID(&n.Config)
+	switch {
+	case id == "":
+		return nil
+	case !setup.HasMembersAddress(&n.Config):
+		return fmt.Errorf("this node belongs to a fleet already, as %s at another address. If its disk is a copy, move %s away; "+
+			"otherwise give the earlier --address, or fill in %s", id, n.DataDir, n.flags.Config)
 	case strings.HasPrefix(id, n.values.ID+"-"):
 		n.values.ID, n.values.Name = id, n.values.ID
-	case id != "" && n.flags.ID == "":
+	case n.flags.ID == "":
 		n.values.ID = id
 	}
 	return n.parse()

@@ -122,6 +122,7 @@ func repeatJoin(t *testing.T, first blankMachine) {
 		m.undo("identity/fleet.json")
 		m.run(true, "admitted this node before.*node "+id+" at", join...)
 		m.undo()
+		m.run(false, "If its disk is a copy", "join", token, "--address", "127.0.0.3", "--wait", "0")
 		m.run(true, "node "+id+" at.*already so", join...)
 		m.run(true, "already so", join...)
 		m.undo("identity")

@@ -32,7 +32,7 @@ func ExplainLostAddress(ctx context.Context, err error, listen string) error {
 	if all := ownAddresses(); len(all) == 1 {
 		address = all[0].String()
 	}
-	return fmt.Errorf("%w; if this machine has a new address, run: palisade join --address %s", err, address)
+	return fmt.Errorf("%w; if this machine has a new address, and is not a copy of a node, run: palisade join --address %s", err, address)
 }
 
 // ChangeAddress replaces the address of cluster.listen in all keys of the config that say where this node listens or is reached.

@@ -1,10 +1,12 @@
 package setup
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -31,13 +33,33 @@ func MemberID(cfg *agent.Config) string {
 	return id.Node()
 }
 
+// ownEntry returns this node as its saved list of members has it, or the zero value.
+func ownEntry(cfg *agent.Config) (self members.Peer) {
+	roster, _ := members.Load(filepath.Dir(cfg.CAFile())) // a new machine has none
+	if l, err := members.NewListing(roster); err == nil {
+		self = l.All[MemberID(cfg)]
+	}
+	return self
+}
+
+// HasMembersAddress reports whether the config has the address at which the fleet knows the node in the data directory.
+func HasMembersAddress(cfg *agent.Config) bool {
+	known, err := netip.ParseAddrPort(ownEntry(cfg).Address)
+	listen, _ := netip.ParseAddrPort(cfg.Cluster.Listen)    // the config was validated
+	advertised, _ := netip.ParseAddr(cfg.Cluster.Advertise) // may be empty
+	return err == nil && known.Addr() == cmp.Or(advertised, listen.Addr())
+}
+
 // Retired returns an error if this node knows that it was retired.
 func Retired(cfg *agent.Config) error {
-	roster, _ := members.Load(filepath.Dir(cfg.CAFile())) // a new machine has none
-	if l, err := members.NewListing(roster); err == nil && l.All[MemberID(cfg)].Retired {
-		return fmt.Errorf("node %s was retired; to use this machine again, move %s away and join under a new id", MemberID(cfg), cfg.DataDir)
+	if ownEntry(cfg).Retired {
+		return retiredError(cfg)
 	}
 	return nil
+}
+
+func retiredError(cfg *agent.Config) error {
+	return fmt.Errorf("node %s was retired; to use this machine again, move %s away and join under a new id", MemberID(cfg), cfg.DataDir)
 }
 
 // FormedBefore reports whether an error of agent.Init means that this node has a fleet.
