@@ -95,10 +95,14 @@ func (c *Cluster) predictRefusal(ctx context.Context, req *peerpb.AdmitRequest) 
 	op := fsm.AdmitNode{Token: placeOf(view, req.GetToken(), hash, req.GetNode()), Hash: hash, Node: fsm.Admission{
 		ID: req.GetNode(), Address: req.GetAddress(), Gossip: req.GetGossip(), KeyHash: [sha256.Size]byte(key), Format: req.GetFormat(),
 	}}
-	if refused := checkAdmission(view, op, time.Now()); refused != nil {
-		return encodeRefusal(refused)
+	refused := checkAdmission(view, op, time.Now())
+	if refused == nil {
+		return nil
 	}
-	return nil
+	if n, known := view.Node(op.Node.ID); known && !n.Member() && n.KeyHash == op.Node.KeyHash && refused.Code != fsm.CodeTokenUnknown {
+		refused = &fsm.Error{Code: fsm.CodeNodeRetired, Field: "node.id", Detail: "node " + n.ID + " was retired"} // no token would help
+	}
+	return encodeRefusal(refused)
 }
 
 // callBack answers AskForCallBack. It returns nil for other requests. It calls only if the token is valid and unused, so that strangers

@@ -44,13 +44,13 @@ func (c *JoinCmd) Run(ctx context.Context, g *Globals) error {
 	if err != nil {
 		return err
 	}
-	var from netip.Addr
-	if !belongs || c.Again || !agent.InFleetOf(cfg, token) {
-		if member, from, err = reachFleet(ctx, member, token); err != nil {
-			return err
-		}
-	} else if c.IfMissing { // the flags for a new node do not count
+	repeated := belongs && !c.Again && agent.InFleetOf(cfg, token)
+	if repeated && c.IfMissing { // the flags for a new node do not count
 		return c.repeat(ctx, g, &newNode{Config: cfg, flags: &c.newNodeFlags})
+	}
+	member, from, err := reachFleet(ctx, member, token)
+	if err != nil && !repeated { // a member can finish its join alone
+		return err
 	}
 	n, err := c.load(from)
 	if err != nil {
@@ -70,6 +70,11 @@ func (c *JoinCmd) joinOnce(ctx context.Context, g *Globals, n *newNode, o agent.
 	}
 	if member := agent.InFleetOf(n.Config, o.Token); c.Again || !member {
 		if err := c.join(ctx, g, n, o); !member || !setup.TakesPart(err) {
+			return err
+		}
+	}
+	if o.Remote != "" {
+		if err := setup.AskIfRetired(ctx, &n.Config, o); err != nil {
 			return err
 		}
 	}

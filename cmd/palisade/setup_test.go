@@ -125,11 +125,15 @@ func repeatJoin(t *testing.T, first blankMachine) {
 		m.run(false, "If its disk is a copy", "join", token, "--address", "127.0.0.3", "--wait", "0")
 		m.run(true, "node "+id+" at.*already so", join...)
 		m.run(true, "already so", join...)
-		m.undo("identity")
-		m.run(false, "token was used", join...) // the token alone does not give the node's place
+		newBlankMachine(t, first.ns).run(false, "token was used", join...) // the token alone does not give the node's place
 		first.run(true, "warning +ports out", "check")
+		returnToken := first.ask(`pjt1\S+`, "join-token", "create", "--node", id, "--again")
 		first.ask(".", "node", "retire", id, "--force")
 		token = newToken("1h")
+		m.run(false, "was retired", join...)
+		m.run(false, "was retired", "check", token)
+		m.run(false, "was retired", "join", "--again", returnToken)
+		m.undo("identity")
 	}
 }
 

@@ -26,6 +26,8 @@ func (c *checker) admission(ctx context.Context) *agent.CallBack {
 	case c.Joining && (refused || errors.Is(err, cluster.ErrOtherFleet)):
 	case Retired(&cfg) != nil:
 		c.add("admission", Failed, "%v", Retired(&cfg))
+	case none == nil && (&agent.RefusedError{Err: err}).Retired():
+		c.add("admission", Failed, "%v", retiredError(&cfg))
 	case agent.InFleetOf(cfg, c.Token):
 		c.add("admission", OK, "this node is a member already")
 	case err != nil:
@@ -36,6 +38,14 @@ func (c *checker) admission(ctx context.Context) *agent.CallBack {
 		c.add("ports in", Warning, "not tried: %s does not call back; it has admitted this node before, or its version is older", c.Member)
 	}
 	return back
+}
+
+// AskIfRetired returns an error if the member at o.Remote says that this node was retired. A node that was off then does not know it.
+func AskIfRetired(ctx context.Context, cfg *agent.Config, o agent.JoinOptions) error {
+	if _, err := agent.AskForCallBack(ctx, *cfg, o); (&agent.RefusedError{Err: err}).Retired() {
+		return retiredError(cfg)
+	}
+	return nil
 }
 
 // disk checks that the data directory and a blank config can be written.
