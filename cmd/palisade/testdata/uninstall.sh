@@ -4,10 +4,8 @@ set -eux
 [ $$ = 1 ] # only in namespaces of its own
 mount -t tmpfs none "$1"
 cd "$1"
-for dir in /etc /var/lib; do
-	mkdir -p "upper$dir" "work$dir"
-	mount -t overlay none -o "lowerdir=$dir,upperdir=$PWD/upper$dir,workdir=$PWD/work$dir" "$dir"
-done
+mkdir upper work
+mount -t overlay none -o "lowerdir=/etc,upperdir=$PWD/upper,workdir=$PWD/work" /etc
 mount -t tmpfs none /run
 trap 'tail -n 5 ./*.log' ERR
 
@@ -27,7 +25,10 @@ start() {
 ip netns add n1
 ip netns add n2
 ip -n n1 link add eth0 type veth peer name eth0 netns n2
-data=("" "$PWD/palisade" "$PWD/shared")
+mount -t tmpfs none /var/lib
+mkdir shared
+ln -s "$PWD/shared" /var/lib/palisade
+data=("" "$PWD/palisade" /var/lib/palisade)
 for i in 1 2; do
 	ip -n n$i address add 10.0.0.$i/24 dev eth0
 	ip -n n$i link set eth0 up
@@ -44,7 +45,8 @@ on 1 init --config n1.toml > /dev/null
 start 1
 on 1 join-token create | on 2 join - --config n2.toml
 start 2
-touch shared/theirs
+mkdir -p palisade/boot shared/raft.aside-1
+touch shared/theirs palisade/backup.age palisade/boot/pxelinux.0
 on 1 block 203.0.113.9
 ip netns exec n1 nft add table inet palisades
 
@@ -65,7 +67,9 @@ on 1 uninstall --config n1.toml --yes --force
 [ "$(ip netns exec n1 nft list tables)" = 'table inet palisades' ]
 [ "$(ip -n n1 -o link | grep -ci pal)" = 0 ]
 ip -n n1 link show eth0
-[ ! -e palisade ]
+[ ! -e palisade/seal.key ]
+[ -e palisade/backup.age ]
+[ "$(ls palisade/boot)" = pxelinux.0 ]
 [ ! -e n1.toml ]
 on 2 block 203.0.113.10 --retry-for 1m
 on 2 node show n1 | grep retired
@@ -74,5 +78,5 @@ on 2 uninstall --config n2.toml --yes > out
 grep 'LAST node' out
 [ -z "$(ip netns exec n2 nft list tables)" ]
 [ -e shared/theirs ]
-[ ! -e shared/identity ]
+for name in identity bypass raft.aside-1; do [ ! -e shared/$name ]; done
 [ -z "$(pgrep -af ' agent --config')" ]

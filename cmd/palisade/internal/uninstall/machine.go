@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -49,35 +48,6 @@ func (n Node) Steps(ctx context.Context) []Step {
 		command("rpm", "-e", "palisade")
 	}
 	return steps
-}
-
-// deleteData empties the data directory only if it is named after Palisade. Any other, such as /srv, may have files of other programs.
-func deleteData(dir string) Step {
-	remove := func(names ...string) (err error) {
-		for _, name := range names {
-			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
-		}
-		return err
-	}
-	if filepath.Base(dir) != "palisade" {
-		return Step{Text: "delete the node's identity, state and saved blocks in " + dir + "; the other files there stay", Do: func() error {
-			if !exists(filepath.Join(dir, "identity", "fleet.json")) {
-				return nil
-			}
-			return remove("boot", "raft", "seal.key", "identity")
-		}}
-	}
-	return Step{Text: "delete all in " + dir + ", with the node's identity and its audit", Do: func() error {
-		entries, err := os.ReadDir(dir)
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-		for _, e := range entries {
-			err = errors.Join(err, remove(e.Name()))
-		}
-		_ = unix.Rmdir(dir) // it may be a mount point or a link
-		return err
-	}}
 }
 
 // stopAgent ends an agent that systemd does not run: the process that listens on the socket now. The socket may be closed later, while the
