@@ -49,6 +49,10 @@ mkdir -p palisade/boot shared/raft.aside-1
 touch shared/theirs palisade/backup.age palisade/boot/pxelinux.0
 on 1 block 203.0.113.9
 ip netns exec n1 nft add table inet palisades
+tc -n n1 qdisc add dev eth0 clsact
+tc -n n1 filter add dev eth0 ingress bpf bytecode '1,6 0 0 0'
+ip -n n1 rule add priority 900 table 77
+ip -n n1 rule add priority 10 fwmark 0x70616c02 table 0x70616c02 # as a killed agent leaves it
 
 # The bypass of one node does not make the other one unwell.
 on 2 node bypass --config n2.toml
@@ -57,6 +61,7 @@ on 1 status --wait --timeout 10s
 
 refused on 1 uninstall --config n1.toml
 grep '1 active block' out
+grep 'nftables tables: palisade' out
 ip -n n1 link add moved type bridge
 ip -n n1 link set moved alias 'Palisade: VM web'
 refused on 1 uninstall --config n1.toml --yes
@@ -66,7 +71,9 @@ ip netns exec n1 nft list ruleset | grep 203.0.113.9
 on 1 uninstall --config n1.toml --yes --force
 [ "$(ip netns exec n1 nft list tables)" = 'table inet palisades' ]
 [ "$(ip -n n1 -o link | grep -ci pal)" = 0 ]
-ip -n n1 link show eth0
+tc -n n1 filter show dev eth0 ingress | grep bytecode
+ip -n n1 rule | grep 'lookup 77'
+[ -z "$(ip -n n1 rule show priority 10)" ]
 [ ! -e palisade/seal.key ]
 [ -e palisade/backup.age ]
 [ "$(ls palisade/boot)" = pxelinux.0 ]

@@ -2,6 +2,7 @@
 package uninstall
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -29,6 +30,8 @@ const (
 	frontTable   = "palisade_apps" // belongs to "palisade host", not to the node
 	moveTable    = 4789
 	movePriority = 900
+	pageTable    = 0x70616c02
+	pagePriority = 10
 )
 
 // MovedVMs returns the ids of the VMs that reach their network by a link through this node.
@@ -42,19 +45,19 @@ func MovedVMs() (vms []string, err error) {
 	return vms, err
 }
 
-// CleanKernel removes Palisade's interfaces, programs, routing rules and tables. The agent must be stopped, or it restores them.
-func CleanKernel() error {
+// cleanNetwork removes Palisade's interfaces, programs and routing rules. The agent must be stopped, or it restores them.
+func cleanNetwork() error {
 	links, err := netdump.Whole(netlink.LinkList)
 	if err != nil {
 		return fmt.Errorf("list interfaces: %w", err)
 	}
 	var failed error
-	for _, l := range links { // before the tables, which protect the tunnels
+	for _, l := range links {
 		if err := cleanLink(l); err != nil && !errors.Is(err, unix.ENODEV) { // a veth goes with its peer
 			failed = errors.Join(failed, fmt.Errorf("interface %s: %w", l.Attrs().Name, err))
 		}
 	}
-	return errors.Join(failed, deleteRules(), deleteTables())
+	return errors.Join(failed, deleteRules(moveTable, movePriority), deleteRules(pageTable, pagePriority))
 }
 
 func cleanLink(l netlink.Link) error {
@@ -91,11 +94,11 @@ func detachXDP(l netlink.Link) error {
 	return netlink.LinkSetXdpFdWithFlags(l, -1, unix.XDP_FLAGS_SKB_MODE)
 }
 
-// deleteRules deletes the routing rules for moved VMs. Their routes go with the tunnels.
-func deleteRules() error {
+// deleteRules deletes the rules that lead to a routing table.
+func deleteRules(table, priority int) error {
 	for _, family := range []int{netlink.FAMILY_V4, netlink.FAMILY_V6} {
 		rule := netlink.NewRule()
-		rule.Family, rule.Table, rule.Priority = family, moveTable, movePriority
+		rule.Family, rule.Table, rule.Priority = family, table, priority
 		err := netlink.RuleDel(rule)
 		if err != nil && !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.EAFNOSUPPORT) && !errors.Is(err, unix.EOPNOTSUPP) {
 			return fmt.Errorf("delete a routing rule: %w", err)
@@ -104,19 +107,30 @@ func deleteRules() error {
 	return nil
 }
 
-func deleteTables() error {
-	conn, err := nftables.New()
-	if err != nil {
-		return err
+// deleteTables names the tables in its text, because an admin may have given one of their own such a name.
+func deleteTables() Step {
+	conn := new(nftables.Conn)
+	planned, _ := ownTables(conn) // the step lists them again, and reports the error
+	var names []string
+	for _, t := range planned {
+		names = append(names, t.Name)
 	}
-	tables, err := conn.ListTables()
-	if err != nil {
-		return fmt.Errorf("list tables: %w", err)
-	}
-	for _, t := range tables {
-		if t.Name == "palisade" || strings.HasPrefix(t.Name, namePrefix) && t.Name != frontTable {
+	slices.Sort(names)
+	return Step{Text: "delete these nftables tables: " + cmp.Or(strings.Join(slices.Compact(names), ", "), "none"), Do: func() error {
+		tables, err := ownTables(conn)
+		if err != nil {
+			return fmt.Errorf("list tables: %w", err)
+		}
+		for _, t := range tables {
 			conn.DelTable(t)
 		}
-	}
-	return conn.Flush()
+		return conn.Flush()
+	}}
+}
+
+func ownTables(conn *nftables.Conn) ([]*nftables.Table, error) {
+	tables, err := conn.ListTables()
+	return slices.DeleteFunc(tables, func(t *nftables.Table) bool {
+		return t.Name == frontTable || t.Name != "palisade" && !strings.HasPrefix(t.Name, namePrefix)
+	}), err
 }

@@ -35,7 +35,8 @@ func (n Node) Steps(ctx context.Context) []Step {
 		steps = append(steps, stopAgent(ctx, n.Socket))
 	}
 	steps = append(steps,
-		Step{Text: "remove Palisade's tables, interfaces and programs from the kernel", Do: CleanKernel},
+		Step{Text: "remove Palisade's interfaces, programs and routing rules from the kernel", Do: cleanNetwork},
+		deleteTables(), // after the tunnels, which they protect
 		deleteData(n.DataDir))
 	if exists(n.Config) {
 		steps = append(steps, Step{Text: "delete " + n.Config, Do: func() error { return os.Remove(n.Config) }})
