@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -30,17 +31,25 @@ func (c *UninstallCmd) Run(ctx context.Context, g *Globals) error {
 	if len(g.Server) > 0 || os.Geteuid() != 0 || g.JSON() {
 		return usagef("this acts on the node where it runs: run it there as root, without --server and --json")
 	}
-	service := c.Config == setup.ConfigOfService
+	path, err := filepath.Abs(c.Config)
+	if err != nil {
+		return err
+	}
+	service := path == setup.ConfigOfService
 	cfg, err := agent.BootConfig(c.Config, features()...)
 	_, identity := os.Stat(cfg.CAFile())
 	member := !errors.Is(identity, fs.ErrNotExist)
-	if err != nil && (!service || member && !c.Force) { // the defaults may be those of another node
+	unused := !member && setup.ReadBlank(c.Config) != nil // an invalid config may name another data_dir
+	if err != nil && (!service || !unused && !c.Force) {  // the defaults may be those of another node
 		return err
 	}
 	if g.Socket != hook.DefaultSocket && g.Socket != cfg.API.Socket {
 		return usagef("%s is not the socket of the node in %s; choose the node with --config", g.Socket, c.Config)
 	}
 	g.Socket = cfg.API.Socket
+	if id := runningNode(ctx, g); id != "" && (!member || cfg.Node.ID != "" && id != cfg.Node.ID) {
+		return usagef("node %s runs here, but not with %s; choose its config with --config", cell(id), c.Config)
+	}
 	steps := uninstall.Node{Config: c.Config, DataDir: cfg.DataDir, Socket: g.Socket, Service: service}.Steps(ctx)
 	g.printf("All blocks, limits and anti-spoofing end on this machine.\n")
 	moved, obstacle := uninstall.MovedVMs()
@@ -50,8 +59,8 @@ func (c *UninstallCmd) Run(ctx context.Context, g *Globals) error {
 	if member {
 		leaving, err := c.planLeaving(ctx, g)
 		if err != nil {
-			obstacle = errors.Join(obstacle, fmt.Errorf("the fleet can't be told, and more may be unblocked than is listed: %w\n%s",
-				err, retireHint(cfg.Node.ID)))
+			obstacle = errors.Join(obstacle, fmt.Errorf("the fleet can't be told, and more may be unblocked than is listed: %w\n%s\n%s",
+				err, quorumWarning, retireHint(cfg.Node.ID)))
 		}
 		steps = append(leaving, steps...)
 	}
@@ -74,6 +83,18 @@ func (c *UninstallCmd) Run(ctx context.Context, g *Globals) error {
 		}
 	}
 	return g.printDone("Palisade is removed from this node\n")
+}
+
+const quorumWarning = "If this node votes, the others may lose their QUORUM for good. If it is the only voter, they then need a backup."
+
+// runningNode returns the id of the member that answers on the socket, "" if none does.
+func runningNode(ctx context.Context, g *Globals) string {
+	api, err := client.New(client.Options{Socket: g.Socket, RetryFor: -1})
+	if err != nil {
+		return ""
+	}
+	s, _ := api.Status(ctx) // empty after an error
+	return s.Node
 }
 
 func retireHint(id string) string {
@@ -104,21 +125,34 @@ func (c *UninstallCmd) planLeaving(ctx context.Context, g *Globals) ([]uninstall
 	case !s.Quorum:
 		return nil, errors.New("this node has no quorum")
 	case s.Counts.Nodes == 1:
-		g.printf("This is the LAST node: the fleet ends, with its blocks, users and records. To keep them, first run palisade backup.\n")
+		g.printf("This is the LAST node: the fleet ends, with its blocks, users and records.\n" +
+			"To keep them, first run palisade backup, and copy the file to another machine.\n")
 		return nil, nil
+	case s.Counts.Nodes == 3:
+		g.printf("Two nodes stay: %s.\n", twoNodes)
+	}
+	for _, id := range silentNodes(&s) {
+		g.printf("Node %s does not answer.\n", cell(id))
 	}
 	return []uninstall.Step{{Text: "drain and retire " + s.Node + "; the other nodes keep all blocks", Do: func() error {
-		err := leaveFleet(ctx, g, api, s.Node)
-		if err != nil && c.Force && ctx.Err() == nil {
-			g.notef("%s\n%s\n", clean(err.Error()), retireHint(s.Node))
-			return nil
+		if len(silentNodes(&s)) >= s.Counts.Nodes-1 {
+			return errors.New("no other node answers, so nothing was changed. Start them, or retire them with --force if they are gone")
 		}
-		return err
+		return leaveFleet(ctx, g, api, s.Node, c.Force && len(s.NeededBy) > 0)
 	}}}, nil
 }
 
-// leaveFleet retires this node, once the others have a quorum without it.
-func leaveFleet(ctx context.Context, g *Globals, api *client.Client, id string) error {
+func silentNodes(s *client.Status) (ids []string) {
+	for _, p := range s.Problems {
+		if p.Code == wire.ProblemSilent {
+			ids = append(ids, p.Node)
+		}
+	}
+	return ids
+}
+
+// leaveFleet retires this node, once the others have a quorum without it. force gives up the links of moved VMs, never the quorum.
+func leaveFleet(ctx context.Context, g *Globals, api *client.Client, id string, force bool) error {
 	if _, err := api.DrainNode(ctx, id, false, client.Write{}); err != nil {
 		return err
 	}
@@ -127,7 +161,7 @@ func leaveFleet(ctx context.Context, g *Globals, api *client.Client, id string) 
 			return fmt.Errorf("the others would have no quorum, so this node is only drained. Start them, or run palisade node undrain %s", id)
 		}
 	}
-	_, err := api.RetireNode(ctx, id, false, client.Write{})
+	_, err := api.RetireNode(ctx, id, force, client.Write{})
 	if exitCode(err) == exitUnknown && ctx.Err() == nil { // the others refuse a retired node, maybe before they have answered it
 		g.notef("%s\n", retireHint(id))
 		return nil
@@ -150,8 +184,7 @@ func dispensable(ctx context.Context, api *client.Client) bool {
 			continue
 		}
 		voters++
-		silent := slices.ContainsFunc(s.Problems, func(p client.NodeProblem) bool { return p.Node == n.ID && p.Code == wire.ProblemSilent })
-		if n.ID != s.Node && !silent {
+		if n.ID != s.Node && !slices.Contains(silentNodes(&s), n.ID) {
 			others++
 		}
 	}

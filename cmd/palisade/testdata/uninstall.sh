@@ -44,6 +44,15 @@ done
 on 1 init --config n1.toml > /dev/null
 start 1
 on 1 join-token create | on 2 join - --config n2.toml
+
+# Not even --force takes the only voter from a node that is down.
+if on 1 uninstall --config n1.toml --yes --force 2> out; then false; fi
+grep 'no other node answers' out
+refused on 2 uninstall --config n2.toml --yes --retry-for 0
+grep QUORUM out
+sed 's|^data_dir.*|data_dir = "/run/empty"|' n1.toml > other.toml
+refused on 1 uninstall --config other.toml --yes
+grep 'node n1 runs here' out
 start 2
 mkdir -p palisade/boot shared/raft.aside-1
 touch shared/theirs palisade/backup.age palisade/boot/pxelinux.0
