@@ -53,7 +53,7 @@ func packTwo(t *testing.T) (first, second string) {
 }
 
 // TestSlowThreeMachinesBecomeAFleet does it by hand with two commands on each, removes it as the manual says, and does it again with
-// Ansible.
+// Ansible. At the end, it uninstalls one node after the other.
 func TestSlowThreeMachinesBecomeAFleet(t *testing.T) {
 	testenv.Take(t, testenv.Fleet)
 	machines := bootThree(t)
@@ -105,6 +105,42 @@ func TestSlowThreeMachinesBecomeAFleet(t *testing.T) {
 	}
 	if version := machines[2].must("dpkg-query", "-W", "-f", "${Version}", "palisade"); version != "1.0.1" {
 		t.Errorf("after the upgrade the version is %s", version)
+	}
+
+	const config = "/etc/palisade/palisade.toml"
+	last := machines[2]
+	valid := last.must("cat", config)
+	last.must("systemctl", "stop", "palisade")
+	last.write(config, "data_dir = '/srv'\nmistake = 1\n"+valid)
+	if out, err := last.try("palisade", "uninstall", "--yes"); err == nil {
+		t.Fatalf("a member with an invalid config was removed:\n%s", out)
+	}
+	last.write(config, valid)
+	last.must("systemctl", "start", "palisade")
+	last.must("palisade", "status", "--wait")
+	for i, warning := range []string{"Two nodes stay", "drain and retire kvm2", "LAST node"} {
+		machines[i].must("palisade", "block", "add", fmt.Sprintf("203.0.113.%d", i+1), "--retry-for", "1m") // the rest has a quorum
+		machines[i].uninstall(warning)
+	}
+}
+
+// uninstall checks that the command says warning, and removes all of Palisade and nothing else.
+func (m *machine) uninstall(warning string) {
+	m.t.Helper()
+	const hook = "/etc/libvirt/hooks/qemu.d/other"
+	m.write(hook, "#!/bin/sh\n")
+	m.must("nft", "add", "table", "inet", "firewall")
+	m.must("palisade", "status", "--wait")
+	out := m.must("sh", "-c", "palisade uninstall --yes 2>&1")
+	m.t.Log(out)
+	if err := wants(out, warning); err != nil {
+		m.t.Error(err)
+	}
+	m.must("test", "-e", hook)
+	left := m.must("sh", "-c", `nft list tables; ip -o link | grep -i palisade; pgrep -l palisade
+		systemctl list-units --no-legend --state=active,failed 'palisade*'; find /etc /usr /var/lib -iname '*palisade*'`)
+	if left != "table inet firewall\n" {
+		m.t.Errorf("only the firewall's table must be left:\n%s", left)
 	}
 }
 
