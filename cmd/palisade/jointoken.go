@@ -65,7 +65,7 @@ func (c *JoinTokenRmCmd) Run(ctx context.Context, g *Globals, api *client.Client
 // CACmd has the commands for the fleet's certificate authority.
 type CACmd struct {
 	Show   CAShowCmd   `cmd:"" help:"Show the authorities that are trusted, and how far a rotation is."`
-	Rotate CARotateCmd `cmd:"" help:"Replace the authority, without interruption."`
+	Rotate CARotateCmd `cmd:"" help:"Replace the authority, without interruption. The key that seals secrets stays the same."`
 }
 
 // CAShowCmd shows the authorities.
@@ -117,7 +117,12 @@ func (g *Globals) printFleet(f *client.Fleet) error {
 type CARotateCmd struct{ rotation }
 
 func (c *CARotateCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	return c.run(ctx, g, api, api.RotateCA, func(f *client.Fleet) bool { return len(f.Authorities) == 1 })
+	err := c.run(ctx, g, api, api.RotateCA, func(f *client.Fleet) bool { return len(f.Authorities) == 1 })
+	if err == nil && !g.JSON() {
+		g.notef("The key that seals secrets stays the same. If a voter's disk or a backup was stolen, replace the secrets too;\n" +
+			"palisade ca rotate --help lists them.\n")
+	}
+	return err
 }
 
 // GossipKeyCmd has the commands for the gossip key.

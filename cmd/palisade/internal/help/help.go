@@ -108,7 +108,16 @@ With --again, the node kvm7, whose certificate has ended, gets a new one and sta
 
     palisade ca show
     palisade ca show --pem`,
-		"ca rotate": `Every node renews its certificate by itself; then the old authority ends. Example:
+		"ca rotate": `Every node renews its certificate by itself; then the old authority ends.
+
+The seal key can't be replaced. It is on the disks of voters and in backups. A thief who has it can read the secrets in the stolen state,
+and in any later copy of the state that they get, including the new authority's key.
+
+After a theft, retire the stolen node, and rotate the authority and the gossip key. Then replace the credentials of feeds, gateways and
+webhooks, the passwords and one-time codes of users, and the secrets and certificates of apps. Only a new fleet has a new seal key, and a
+new key for customers' links; a restored backup has the old ones.
+
+Example:
 
     palisade ca rotate --wait 5m`,
 		"gossip-key rotate": `Example:
