@@ -80,6 +80,10 @@ func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 	if err != nil {
 		return err
 	}
+	if _, known := content.Store.View().Node(p.Node); !known && !p.New {
+		return fmt.Errorf("node %s is not in this backup; restore it on a node that is. To restore it here as on a new machine, "+
+			"move %s away, and remove node.id from %s", p.Node, n.DataDir, c.Config)
+	}
 	if !c.NoFiles {
 		p.Archive = io.NewSectionReader(archive, 0, math.MaxInt64)
 	}
@@ -140,17 +144,20 @@ func (c *RestoreCmd) repeat(ctx context.Context, g *Globals, n *newNode, record 
 		return g.PrintJSON(restoreOutput{Fleet: record.Backup.Fleet, Node: n.Node.ID, Epoch: record.Epoch, Index: record.Index,
 			Lost: []string{}, Returning: []string{}, Done: true, Already: true, Files: files})
 	}
-	return g.alreadySo(fmt.Sprintf("this backup was restored as epoch %d. To undo later changes, stop the agent first", record.Epoch))
+	return g.alreadySo(fmt.Sprintf("this backup was restored as epoch %d. Later changes were not undone", record.Epoch))
 }
 
 // restore carries out a plan that was confirmed.
 func (c *RestoreCmd) restore(ctx context.Context, g *Globals, n *newNode, p *agent.RestorePlan, out restoreOutput) error {
+	record := &setup.Restore{Backup: p.Header, Keep: c.Keep, NoFiles: c.NoFiles, Epoch: p.NewEpoch, NewMachine: n.blank != nil}
+	if err := record.Save(n.DataDir); err != nil {
+		return err
+	}
 	done, err := p.Do(ctx, "unix:"+strconv.Itoa(os.Getuid()), c.Name, c.Zone, c.Keep)
 	if err != nil {
 		return err
 	}
-	record := &setup.Restore{Backup: p.Header, Keep: c.Keep, NoFiles: c.NoFiles, Epoch: done.Epoch, Index: done.Index,
-		NewMachine: n.blank != nil}
+	record.Index = done.Index
 	if err := errors.Join(record.Save(n.DataDir), n.finishRestore(ctx, g, record)); err != nil {
 		return err
 	}

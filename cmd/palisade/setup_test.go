@@ -105,6 +105,7 @@ func TestSetUpIsRepeated(t *testing.T) {
 	stop()
 	first.must(os.RemoveAll(first.path("data/raft")))
 	first.run(false, "belongs to a fleet already", form...)
+	restoreOnMember(first, "restore", first.path("backup"), "--identity", first.path("key"), "--yes")
 	repeatRestore(t, "restore", first.path("backup"), "--identity", first.path("key"), "--yes", "--id", "kvm1", "--address", "192.0.2.1")
 }
 
@@ -147,32 +148,40 @@ func repeatRestore(t *testing.T, restore ...string) {
 		m.run(true, "goes on from kvm1-2 under epoch 2", restore...)
 	}
 	m.undo()
+	record, err := os.ReadFile(m.path("data/restore.json"))
+	m.must(err)
+	m.must(os.WriteFile(m.path("data/restore.json"), regexp.MustCompile(`"index": ?\d+`).ReplaceAll(record, []byte(`"index":0`)), 0o600))
 	m.run(true, "wrote .*already so", restore...)
 	stop := m.start()
 	m.ask(".", "block", "add", "198.51.100.2", "--reason", "abuse")
 	m.run(true, `"done": true,.*"already": true`, append(restore, "--json")...)
 	stop()
-	m.run(false, "would be lost", restore...)
-	m.run(true, "under epoch 3", append(restore, "--keep", "--no-files")...)
-	restore = append(restore, "--keep")
-	m.run(true, "under epoch 4", restore...) // the files were left out before
-	m.run(true, "already so", restore...)
-	m.run(true, "under epoch 5", append(restore, "--again")...)
+	m.run(false, "kvm1-2 is not in this backup", restore...)
 	blankMachine{t, m.ns, m.path("mistyped")}.run(false, "--config: .*no such file", append(restore, "--dry-run")...)
 
 	m.ns.RunInput("address del 192.0.2.1/32 dev lo\naddress add 192.0.2.2/32 dev lo\n", "ip", "-batch", "-")
 	m.run(false, "palisade join --address 192.0.2.2", "agent")
 	m.run(false, "does not have the address", "join", "--address", "192.0.2.3")
 	m.run(true, "wrote ", "join", "--address", "192.0.2.2")
-	stop = m.start()
+	m.start()
 	m.ask("kvm1-2 +kvm1 ", "node", "show", "kvm1-2")
 	m.ask("198.51.100.1", "block", "ls")
 	m.ask("198.51.100.2", "block", "ls")
+}
 
-	restore = append(restore, "--address", "192.0.2.2")
+// restoreOnMember checks that a restore is left out only if it would change nothing.
+func restoreOnMember(m blankMachine, restore ...string) {
+	m.t.Helper()
+	m.run(true, "under epoch 2", append(restore, "--no-files")...)
+	m.run(true, "under epoch 3", restore...)
+	m.run(true, "already so", restore...)
+	m.run(true, "under epoch 4", append(restore, "--again")...)
+	m.must(os.RemoveAll(m.path("data/raft")))
+	m.run(true, "under epoch 5", restore...)
+	stop := m.start()
+	m.ask(".", "block", "add", "198.51.100.3", "--reason", "abuse")
 	m.run(false, "agent", restore...)
 	stop()
-	m.must(os.RemoveAll(m.path("data/raft")))
-	m.ns.Run("nft", "flush", "ruleset")
-	m.run(true, "under epoch 6", restore...)
+	m.run(false, "would be lost", restore...)
+	m.run(true, "under epoch 6", append(restore, "--confirm-losses", "1")...)
 }

@@ -97,13 +97,13 @@ func FormedHere(dataDir string) bool {
 // TakesPart reports whether an error of agent.Join means that this node's agent runs as a member.
 func TakesPart(err error) bool { return errors.Is(err, cluster.ErrInUse) }
 
-// Restore is the record of the last restore that has replaced this node's state.
+// Restore is the record of the last restore that was begun on this node.
 type Restore struct {
 	Backup     backup.Header `json:"backup"`
 	Keep       bool          `json:"keep"`
 	NoFiles    bool          `json:"no_files"`
-	Epoch      uint64        `json:"epoch"`       // that the restore has begun
-	Index      uint64        `json:"index"`       // log index of the restored state
+	Epoch      uint64        `json:"epoch"`       // that the restore begins
+	Index      uint64        `json:"index"`       // log index of the restored state, 0 until it is in place
 	NewMachine bool          `json:"new_machine"` // the restore also writes the config and starts the agent
 }
 
@@ -111,6 +111,9 @@ const restoreFile = "restore.json"
 
 // Save writes the record.
 func (r *Restore) Save(dataDir string) error {
+	if err := os.MkdirAll(dataDir, 0o700); err != nil {
+		return err
+	}
 	return files.ReplaceJSON(filepath.Join(dataDir, restoreFile), r)
 }
 
@@ -129,5 +132,8 @@ func Restored(dataDir string, h backup.Header) (r Restore, done bool) {
 	if errors.Is(err, cluster.ErrInUse) {
 		return r, r.NewMachine
 	}
-	return r, err == nil && store.State.View().Index() == r.Index
+	if r.Index == 0 { // the command broke off before it saved the index
+		r.Index = store.Snapshot
+	}
+	return r, err == nil && r.Index > 0 && store.State.View().Index() == r.Index
 }
