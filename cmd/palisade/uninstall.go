@@ -169,10 +169,10 @@ func leaveFleet(ctx context.Context, g *Globals, api *client.Client, id string, 
 	return err
 }
 
-// dispensable reports whether the other voters that answer are a majority. It returns false if that is not known.
+// dispensable reports whether another node is known to lead, and the other voters that answer are a majority.
 func dispensable(ctx context.Context, api *client.Client) bool {
 	s, err := api.Status(ctx)
-	if err != nil || !s.Quorum {
+	if err != nil || !s.Quorum || s.Leader == s.Node {
 		return false
 	}
 	voters, others := 0, 0
