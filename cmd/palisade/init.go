@@ -36,7 +36,8 @@ func (c *InitCmd) Run(ctx context.Context, g *Globals) error {
 			return err
 		}
 	}
-	f, err := setup.Form(&n.Config, agent.InitOptions{Name: c.Name, Zone: c.Zone, Actor: "unix:" + strconv.Itoa(os.Getuid())}, g.quietLogger())
+	o := agent.InitOptions{Name: c.Name, Zone: c.Zone, Actor: "unix:" + strconv.Itoa(os.Getuid())}
+	f, err := setup.Form(&n.Config, o, g.quietLogger())
 	if setup.FormedBefore(err) && (c.IfMissing || setup.FormedHere(n.DataDir)) {
 		return c.repeat(ctx, g, n)
 	}

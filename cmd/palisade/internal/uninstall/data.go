@@ -12,7 +12,7 @@ import (
 // packageDataDir is the directory that the package creates, and deletes when it is purged.
 const packageDataDir = "/var/lib/palisade"
 
-// deleteData empties dir only if it is the package's directory, and not a link. Any other may have files of the admin or of other programs.
+// deleteData empties dir only if it is the package's directory, and not a link. Any other may have files of others.
 func deleteData(dir string) Step {
 	if info, err := os.Lstat(packageDataDir); err == nil && info.IsDir() && filepath.Clean(dir) == packageDataDir {
 		return Step{Text: "delete all in " + dir + ", with the node's identity and its audit", Do: func() error {
