@@ -192,7 +192,7 @@ func mayImport() map[string][]string {
 		"internal/wait":       {"internal/loop"},
 		"internal/namespace":  {},
 		"internal/packetsock": {},
-		"internal/nstest":     {"internal/testenv"},
+		"internal/nstest":     {"internal/namespace", "internal/testenv"},
 		"internal/testenv":    {},
 		"internal/testnet":    {"internal/wait", "internal/namespace", "internal/nstest"},
 		"internal/hook":       {"internal/configtype", "internal/text"},

@@ -3,11 +3,9 @@ package nstest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
-	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -15,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/namespace"
 )
 
 // NS is a named network namespace that exists until the test ends.
@@ -68,17 +68,10 @@ func (n NS) run(args ...string) {
 
 // Do runs f on a thread in the namespace. Goroutines that f starts are not in it.
 func (n NS) Do(f func() error) error {
-	done := make(chan error)
-	go func() {
-		runtime.LockOSThread() // never unlocked, so that the thread ends with the goroutine
-		fd, err := unix.Open("/run/netns/"+n.Name, unix.O_RDONLY|unix.O_CLOEXEC, 0)
-		if err == nil {
-			err = errors.Join(unix.Setns(fd, unix.CLONE_NEWNET), unix.Close(fd))
-		}
-		if err == nil {
-			err = f()
-		}
-		done <- err
-	}()
-	return <-done
+	fd, err := unix.Open("/run/netns/"+n.Name, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return fmt.Errorf("open the namespace %s: %w", n.Name, err)
+	}
+	defer func() { _ = unix.Close(fd) }()
+	return namespace.Do(fd, f)
 }
