@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -88,4 +89,18 @@ func TestTheStaffSeesWhoHasFixedIt(t *testing.T) {
 	expect("")
 	b.Apply(feature.PutObject(customers.KindFixed, "i1", customers.Fixed{Account: "alice", Incident: "i1", At: time.Now()}, 0))
 	expect("", returned)
+	b.Apply(fsm.LiftBlock{ID: returned[0]})
+
+	// The staff has answered an incident by hand. The customer may press its button, and that of the block.
+	byHand := b.Apply(abuse).Block
+	b.Apply(fsm.AddBlock{Target: abuse.Target, Reason: "unpaid"})
+	for id, began := range map[string]time.Time{"spam": byHand.CreatedAt, "later": byHand.CreatedAt.Add(time.Second)} {
+		b.Apply(feature.PutObject(incident.Object, id, incident.Incident{VM: "web", Owner: "alice", Kind: "mail", Began: began}, 0))
+	}
+	b.Apply(feature.PutObject(customers.KindFixed, "later", customers.Fixed{Account: "alice", VM: "web", Incident: "later"}, 0))
+	expect("")
+	for _, button := range []string{"spam", byHand.ID} {
+		b.visit(b.link("alice"), "fixed="+button)
+		expect("", []string{byHand.ID})
+	}
 }

@@ -3,9 +3,11 @@ package customer
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -46,23 +48,51 @@ func listFixed(_ context.Context, f httpapi.Fleet, in *fixedInput) (*feature.Out
 		if vm, known := view.VM(c.VM); known {
 			c.Name = vm.Name
 		}
-		sameClick := slices.IndexFunc(items, func(other fixedClaim) bool { return other.Account == c.Account && other.At.Equal(c.At) })
-		switch {
-		case in.All, c.NeedsPerson && sameClick < 0:
+		if in.All {
 			items = append(items, c)
-		case c.NeedsPerson:
-			items[sameClick].Blocks = append(items[sameClick].Blocks, c.Blocks...)
+		} else if c.NeedsPerson {
+			items = mergeClaim(items, &c)
 		}
 	}
 	slices.SortStableFunc(items, func(a, b fixedClaim) int { return a.At.Compare(b.At) })
 	return &feature.Output[fixedList]{Body: fixedList{items}}, nil
 }
 
+// mergeClaim adds a claim to a list. Claims from one click, or about the same block, become one item.
+func mergeClaim(items []fixedClaim, c *fixedClaim) []fixedClaim {
+	for i := range items {
+		item := &items[i]
+		listed := func(id string) bool { return slices.Contains(item.Blocks, id) }
+		if item.Account != c.Account || !item.At.Equal(c.At) && !slices.ContainsFunc(c.Blocks, listed) {
+			continue
+		}
+		item.Blocks = append(item.Blocks, slices.DeleteFunc(c.Blocks, listed)...)
+		if c.At.After(item.At) {
+			item.At = c.At
+		}
+		return items
+	}
+	return append(items, *c)
+}
+
 // stillBlocking returns the active blocks that the customer has asked to have lifted. A later block means that the abuse has returned.
 func stillBlocking(view *fsm.View, o *fsm.Object, fixed *customers.Fixed) []string {
 	answer, _ := feature.GetObject[customers.Answer](view, feature.ObjectAnswer, fixed.Incident)
-	return slices.DeleteFunc(append(answer.Blocks, fixed.Block), func(id string) bool {
+	return slices.DeleteFunc(slices.Concat(answer.Blocks, manualBlocks(view, fixed), []string{fixed.Block}), func(id string) bool {
 		b, known := view.Block(id)
 		return !known || b.State != fsm.BlockActive || b.Index > o.Revision
 	})
+}
+
+// manualBlocks returns the blocks for abuse that the staff has put on the VM since its incident began. No answer lists them.
+func manualBlocks(view *fsm.View, fixed *customers.Fixed) (ids []string) {
+	for b := range view.ActiveOn(fsm.Target{VM: fixed.VM}) {
+		if b.Reason != fsm.ReasonAbuse || strings.HasPrefix(b.Actor, "policy:") {
+			continue
+		}
+		if i, known := feature.GetObject[incident.Incident](view, incident.Object, fixed.Incident); known && !b.CreatedAt.Before(i.Began) {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
 }
