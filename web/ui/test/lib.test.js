@@ -105,6 +105,20 @@ test('only what needs a person is listed, and a seen line returns when it gets w
   assert.ok(!markOf(lines(200)[1], lines(100)));
 });
 
+test('nothing new is hidden by an old mark, or by the word of a customer', async () => {
+  const { linesOf, markOf } = await vite.ssrLoadModule('/src/lib/needs.ts');
+  const nothing = { problems: [], incidents: [], claims: [], due: [] };
+  const line = (code, count, since) => linesOf({ ...nothing, problems: [{ code, text: `reports: ${count}`, since }] })[0];
+  const marks = ['reports_waiting', 'node_silent'].map((code) => ({ ...line(code, 3), at: '2026-01-02' }));
+  for (const code of ['reports_waiting', 'node_silent']) {
+    assert.ok(markOf(line(code, 3, '2026-01-01'), marks));
+    assert.ok(!markOf(line(code, 3, '2026-01-03'), marks));
+  }
+  assert.ok(!markOf(line('reports_waiting', 2, '2026-01-01'), marks));
+  const flood = linesOf({ ...nothing, incidents: [{ id: 'flood', peak: 1 }], claims: [{ incident: 'flood' }] });
+  assert.deepEqual(flood.map((l) => l.kind), ['incident', 'fixed']);
+});
+
 test('the end of a block is not told while its policy renews it', async () => {
   const { alarm } = await vite.ssrLoadModule('/src/lib/alarm.svelte.ts');
   const block = { state: 'active', actor: 'policy:spam', note: 'incident abc: mass mailing, by policy spam', target: { vm: 'web' } };

@@ -3,8 +3,8 @@ import type { Due, FixedClaim, Listed, SeenMark, Status } from './types';
 
 type Problem = Status['problems'][number];
 
-/** A line of "Needs you". Its key is the same in every browser, and its level grows when it gets worse. */
-export type Line = { key: string; level: number; urgent: boolean } & (
+/** A line of "Needs you". Its key is the same in every browser, and its level grows when it gets worse. since is in ms. */
+export type Line = { key: string; level: number; urgent: boolean; since?: number } & (
   | { kind: 'reports'; count: number }
   | { kind: 'fixed'; claim: FixedClaim }
   | { kind: 'incident'; incident: Listed }
@@ -14,10 +14,14 @@ export type Line = { key: string; level: number; urgent: boolean } & (
 
 const reportCodes = ['report_urgent', 'reports_waiting'];
 
+const sinceOf = (p: Problem) => (p.since ? Date.parse(p.since) : 0);
+
 /** Returns one line for the reports that wait on all nodes. The text of each node's problem has their number. */
 function reportLines(problems: Problem[], code: string): Line[] {
-  const count = problems.filter((p) => p.code === code).reduce((sum, p) => sum + Number(/: (\d+)/.exec(p.text)?.[1] ?? 1), 0);
-  return count ? [{ kind: 'reports', key: code, level: count, urgent: code === 'report_urgent', count }] : [];
+  const ofNodes = problems.filter((p) => p.code === code);
+  const since = Math.max(...ofNodes.map(sinceOf));
+  const count = ofNodes.reduce((sum, p) => sum + Number(/: (\d+)/.exec(p.text)?.[1] ?? 1), 0);
+  return count ? [{ kind: 'reports', key: code, level: count, urgent: code === 'report_urgent', count, since }] : [];
 }
 
 /** An incident gets worse each time its peak passes a power of two, and a case also with each new report. */
@@ -27,9 +31,9 @@ function levelOf(i: Listed): number {
 
 const seconds = (time: string) => Math.floor(Date.parse(time) / 1000);
 
-/** Returns the lines, the urgent ones first. An incident that a block stops needs nobody. */
+/** Returns the lines, the urgent ones first. An incident that a block stops needs nobody. A customer's word hides no measured one. */
 export function linesOf(from: { problems: Problem[]; incidents: Listed[]; claims: FixedClaim[]; due: Due[] }): Line[] {
-  const incidents = from.incidents.filter((i) => !i.blocked && !from.claims.some((c) => c.incident === i.id));
+  const incidents = from.incidents.filter((i) => !i.blocked && !(i.case && from.claims.some((c) => c.incident === i.id)));
   const problems = from.problems.filter((p) => !reportCodes.includes(p.code));
   const unconfirmed = from.due.filter((d) => d.what === 'unconfirmed');
   return [
@@ -39,13 +43,19 @@ export function linesOf(from: { problems: Problem[]; incidents: Listed[]; claims
     ...unconfirmed.map((due): Line => ({ kind: 'unconfirmed', key: `unconfirmed:${due.block.id}`, level: 0, urgent: false, due })),
     ...problems.map((problem): Line => {
       const urgent = problem.severity === 'critical';
-      return { kind: 'problem', key: `problem:${problem.node}:${problem.code}`, level: +urgent, urgent, problem };
+      return { kind: 'problem', key: `problem:${problem.node}:${problem.code}`, level: +urgent, urgent, problem, since: sinceOf(problem) };
     }),
   ].sort((a, b) => +b.urgent - +a.urgent);
 }
 
-/** Returns the mark that hides a line, unless the line has got worse since. */
-export const markOf = (line: Line, marks: SeenMark[]) => marks.find((m) => m.key === line.key && line.level <= m.level);
+/** Returns the mark that hides a line, unless the line has got worse since, or has ended and begun again. */
+export function markOf(line: Line, marks: SeenMark[]): SeenMark | undefined {
+  const mark = marks.find((m) => m.key === line.key);
+  if (!mark || (line.since ?? 0) > Date.parse(mark.at)) return undefined;
+  // Fewer reports may still include a new one.
+  const covered = line.kind === 'reports' ? line.level === mark.level : line.level <= mark.level;
+  return covered ? mark : undefined;
+}
 
 /** Removes the sentences of a problem's advice that name a command. The node's page has the whole text. */
 export function withoutCommands(text: string): string {
