@@ -120,10 +120,10 @@ test('nothing new is hidden by an old mark, or by the word of a customer', async
 });
 
 test('the end of a block is not told while its policy renews it', async () => {
-  const { alarm } = await vite.ssrLoadModule('/src/lib/alarm.svelte.ts');
-  const block = { state: 'active', actor: 'policy:spam', note: 'incident abc: mass mailing, by policy spam', target: { vm: 'web' } };
-  assert.ok(!alarm.renews(block));
-  alarm.open = [{ id: 'abc', vm: 'web' }];
-  assert.ok(alarm.renews(block));
-  assert.ok(!alarm.renews({ ...block, actor: 'user:ann' }));
+  const { isRenewed } = await vite.ssrLoadModule('/src/lib/restriction.ts');
+  const block = { id: 'b1', state: 'active', ends_at: '2026-01-01T10:00:00Z' };
+  const acting = [{ blocks: ['b1'], until: '2026-01-01T11:00:00+01:00' }];
+  assert.ok(isRenewed(block, acting));
+  assert.ok(!isRenewed(block, []));
+  for (const change of [{ id: 'b2' }, { ends_at: '2026-01-02T10:00:00Z' }, { ends_at: undefined }]) assert.ok(!isRenewed({ ...block, ...change }, acting));
 });

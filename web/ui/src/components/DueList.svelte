@@ -1,12 +1,13 @@
 <script lang="ts">
   // The blocks that start or end next.
-  import { alarm } from '../lib/alarm.svelte';
   import { language, t } from '../lib/i18n.svelte';
+  import { watchRenewals } from '../lib/renewals';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
   import { nameOf, visible } from '../lib/text';
   import { withWeekday } from '../lib/time';
-  const due = $derived(fleet.due.filter((d) => d.what !== 'unconfirmed' && !alarm.renews(d.block)));
+  const renews = watchRenewals();
+  const due = $derived(fleet.due.filter((d) => d.what !== 'unconfirmed' && !renews(d.block)));
 </script>
 
 {#if due.length}

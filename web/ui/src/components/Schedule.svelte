@@ -1,9 +1,9 @@
 <script lang="ts">
   // The blocks that will start or end, on a time line and as a list.
-  import { alarm } from '../lib/alarm.svelte';
   import { clock } from '../lib/clock.svelte';
   import { language, t } from '../lib/i18n.svelte';
   import { Paged } from '../lib/paged.svelte';
+  import { watchRenewals } from '../lib/renewals';
   import { effectOf } from '../lib/restriction';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
@@ -20,9 +20,10 @@
   import Problem from './Problem.svelte';
   import TargetName from './TargetName.svelte';
   import Time from './Time.svelte';
+  const renews = watchRenewals();
   const list = new Paged<Due>('/v1/schedule', 200, () => fleet.rev.blocks);
   void list.load({});
-  const whatOf = (d: Due) => t().due[alarm.renews(d.block) ? 'renewed' : d.what];
+  const whatOf = (d: Due) => t().due[renews(d.block) ? 'renewed' : d.what];
   const words = (d: Due) => `${whatOf(d)}: ${visible(nameOf(d.block), 40)} · ${local(d.at, language.lang)}`;
   let editing = $state.raw<Block | null>(null);
   const hours = [1, 6, 24, 168, 720];
@@ -74,7 +75,7 @@
           <tr><td data-label={t().due.at}><span>{withWeekday(d.at, language.lang)}<br /><span class="small muted"><Time at={d.at} relative /></span></span></td><td data-label={t().due.whatHead}><span class="badge {d.what === 'start' ? 'pending' : d.what === 'end' ? '' : 'warn'}">{whatOf(d)}</span></td>
             <td data-label={t().blocks.target} class="target"><span><TargetName target={d.block.target} name={d.block.vm_name} /> <a class="small muted" href={href('blacklist', d.block.id)}>{d.block.id}</a></span></td>
             <td data-label={t().blocks.kind}>{effectOf(d.block)}</td>
-            <td data-label={t().blocks.until}>{alarm.renews(d.block) ? t().due.whileOpen : d.block.ends_at ? withWeekday(d.block.ends_at, language.lang) : t().block.ends['']}</td>
+            <td data-label={t().blocks.until}>{renews(d.block) ? t().due.whileOpen : d.block.ends_at ? withWeekday(d.block.ends_at, language.lang) : t().block.ends['']}</td>
             <td data-label={t().blocks.reason}>{t().reasons[d.block.reason] ?? visible(d.block.reason, 24)}</td><td data-label={t().blocks.actor} class="nowrap"><bdi>{who(d.block.actor)}</bdi></td>
             <td class="actions">
               <Do look="small" scope={fleet.liftScope(d.block.reason)} label={t().blocks.editTitle(d.block.id)} onclick={() => (editing = d.block)}>{t().blocks.times}</Do>

@@ -16,12 +16,12 @@
   import TargetName from '../components/TargetName.svelte';
   import Time from '../components/Time.svelte';
   import Waits from '../components/Waits.svelte';
-  import { alarm } from '../lib/alarm.svelte';
   import { reasons } from '../lib/blockForm';
   import { ofBlocks, ofSchedule } from '../lib/columns';
   import { Gradual } from '../lib/gradual.svelte';
   import { language, t } from '../lib/i18n.svelte';
   import { Paged } from '../lib/paged.svelte';
+  import { watchRenewals } from '../lib/renewals';
   import { isAutomatic } from '../lib/restriction';
   import { href, router } from '../lib/router.svelte';
   import { fleet, readAllPages } from '../lib/state.svelte';
@@ -29,6 +29,7 @@
   import { kinds, type Block, type Due } from '../lib/types';
   import { who } from '../lib/who';
   let { tab = '' }: { tab?: string } = $props();
+  const renews = watchRenewals();
 
   const list = new Paged<Block>('/v1/blocks', 100, () => fleet.rev.blocks);
   const shown = new Gradual(() => list.items, (b) => b.id);
@@ -111,7 +112,7 @@
                     <td data-label={t().blocks.reason} ><Name text={t().reasons[b.reason] ?? b.reason} max={24} /></td>
                     <td data-label={t().blocks.kind}><span>{t().kinds[b.kind]} <span class="mono small">{does(b)}</span>{#if b.direction !== 'both'}{' '}<span class="badge">{t().directions[b.direction]}</span>{/if}</span></td>
                     <td data-label={t().blocks.since} class="nowrap"><Time at={b.since ?? b.created_at} relative /></td>
-                    <td data-label={t().blocks.until}>{#if b.lifted_at}<Time at={b.lifted_at} relative />{:else if alarm.renews(b)}{t().due.whileOpen}{:else if b.ends_at}<Time at={b.ends_at} relative />{:else}<span class="muted">–</span>{/if}</td>
+                    <td data-label={t().blocks.until}>{#if b.lifted_at}<Time at={b.lifted_at} relative />{:else if renews(b)}{t().due.whileOpen}{:else if b.ends_at}<Time at={b.ends_at} relative />{:else}<span class="muted">–</span>{/if}</td>
                     <td data-label={t().blocks.actor} class="nowrap"><Name text={who(b.actor)} max={22} /></td>
                     <td data-label={t().blocks.dropped} class="right num">{b.counters ? num(b.counters.packets, language.lang) : '–'}</td>
                     <td class="actions">{#if isOpen}<Lift id={b.id} reason={b.reason} state={b.state} small />{:else}<BlockAgain block={b} small />{/if}</td>

@@ -15,15 +15,16 @@
   import ReceiptList from '../components/ReceiptList.svelte';
   import TargetName from '../components/TargetName.svelte';
   import Time from '../components/Time.svelte';
-  import { alarm } from '../lib/alarm.svelte';
   import { get, path } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
+  import { watchRenewals } from '../lib/renewals';
   import { fleet } from '../lib/state.svelte';
   import { bytes, does, num } from '../lib/text';
   import { who } from '../lib/who';
   import type { Block } from '../lib/types';
   let { id }: { id: string } = $props();
+  const renews = watchRenewals();
   // Counters change without an event.
   const live = new Live((signal) => get<Block>(path('blocks', id), undefined, { signal }), { of: () => id, since: () => fleet.rev.blocks, everyMs: 4000 });
   const b = $derived(live.value);
@@ -61,7 +62,7 @@
           <dt>{t().blocks.created}</dt><dd><Time at={b.created_at} /></dd>
           {#if b.starts_at}<dt>{t().block.start}</dt><dd><Time at={b.starts_at} /></dd>{/if}
           {#if b.since}<dt>{t().blocks.since}</dt><dd><Time at={b.since} /> (<Time at={b.since} relative />)</dd>{/if}
-          <dt>{t().blocks.until}</dt><dd>{#if b.lifted_at}<Time at={b.lifted_at} /> · <Name text={who(b.lifted_by ?? '')} />{:else if alarm.renews(b)}{t().due.whileOpen}{:else if b.ends_at}<Time at={b.ends_at} /> (<Time at={b.ends_at} relative />){:else}{t().block.ends['']}{/if}</dd>
+          <dt>{t().blocks.until}</dt><dd>{#if b.lifted_at}<Time at={b.lifted_at} /> · <Name text={who(b.lifted_by ?? '')} />{:else if renews(b)}{t().due.whileOpen}{:else if b.ends_at}<Time at={b.ends_at} /> (<Time at={b.ends_at} relative />){:else}{t().block.ends['']}{/if}</dd>
           {#if b.counters}<dt>{t().blocks.dropped}</dt><dd class="num">{num(b.counters.packets, language.lang)} ({bytes(b.counters.bytes)})</dd>{/if}
           {#each b.upstream ?? [] as r, i (i)}<dt>{t().blocks.upstream}</dt><dd><span class="mono">{r.route}</span> {r.at ? t().blocks.discards(r.peer ?? '', r.node ?? '') : (r.why ?? '')}</dd>{/each}
         </dl>
