@@ -23,8 +23,7 @@ func TestSlowALiftSaysWhatStaysBlocked(t *testing.T) {
 	b.visit("/blacklist/" + abuse.ID)
 	b.click("Unblock " + abuse.ID)
 	b.until("it names the guest", says("dialog[open] [data-lift-target]", "guest4"))
-	b.until("it says what stays", fmt.Sprintf(
-		`(s => s?.includes(%q) && s.includes('unpaid'))(document.querySelector('dialog[open] [data-still-held]')?.innerText)`, unpaid.Block.ID))
+	b.until("it says what stays", says("dialog[open] [data-still-held] a[href$="+unpaid.Block.ID+"]", "for an unpaid bill"))
 	b.shoot("lift-still-held")
 	b.click("Unblock")
 	b.until("it is out of every kernel", `document.querySelector('dialog [data-receipts=complete]')`)

@@ -183,7 +183,7 @@
   {#if text}<p class="notice warn" data-warning><Icon name="warn" /><strong><Said text={text} max={600} /></strong></p>{/if}
 {/snippet}
 
-<Dialog title={done ? t().block.doneTitle(done.id) : t().block.title} wide={!done && !results} {onclose}>
+<Dialog title={done ? t().block.doneTitle : t().block.title} wide={!done && !results} {onclose}>
   {#if results}<SeveralDone sent={results.sent} results={results.of} {began} />
   {:else if done}
     <div class="stack">
@@ -191,7 +191,7 @@
       {#key done.index}<ReceiptList block={done} began={done.index === first ? began : 0} />{/key}
       {#if open && done.target.prefix}<OpenAddresses address={done.target.prefix} vms={touched} />{/if}
       {#if done.confirm_by}<ConfirmBar block={done} onchange={(b) => (done = b)} />{/if}
-      <p><a href={href('blacklist', done.id)} onclick={onclose}>{t().block.show(done.id)}</a></p>
+      <p><a href={href('blacklist', done.id)} onclick={onclose}>{t().block.show}</a></p>
     </div>
   {:else}
     <form class="form" id="block-form" onsubmit={submit}>

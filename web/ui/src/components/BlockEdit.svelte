@@ -69,7 +69,7 @@
     try {
       const b = await send<Block>('PATCH', path('blocks', original.id), patch, { ...how, key });
       ondone(b);
-      ui.say(t().blocks.saved(original.id));
+      ui.say(t().blocks.saved);
       if ('starts_at' in patch || 'ends_at' in patch) done = b;
       else onclose();
     } catch (e) {
@@ -81,7 +81,7 @@
   const plus = (ms: number) => (ends = field(new Date((when(ends)?.getTime() ?? Date.now()) + ms).toISOString()));
 </script>
 
-<Dialog title={t().blocks.editTitle(original.id)} {onclose}>
+<Dialog title={t().blocks.editTitle} {onclose}>
   <div class="stack">
     {#if done}<ReceiptList block={done} {began} />
     {:else}

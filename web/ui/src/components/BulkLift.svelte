@@ -3,6 +3,7 @@
   import { newKey } from '../lib/api';
   import { bulk } from '../lib/bulk';
   import { t } from '../lib/i18n.svelte';
+  import { effectOf } from '../lib/restriction';
   import { refusal } from '../lib/said';
   import { fleet } from '../lib/state.svelte';
   import type { Block, BulkResult } from '../lib/types';
@@ -55,10 +56,10 @@
       {#if results}
         <p class="notice {failed.length ? 'warn' : 'ok'}">{t().blocks.bulkResult(results.length - failed.length, failed.length)}</p>
         {#if still.length}<StillBlocked vms={still} onclose={() => { open = false; ondone(); }} />{/if}
-        <ul class="stack">{#each failed as r (r.index)}<li><strong>{sent[r.index]?.id}</strong> {#if r.problem}<Said text={refusal(r.problem)} max={300} />{/if}</li>{/each}</ul>
+        <ul class="stack">{#each failed as r (r.index)}{@const b = sent[r.index]}<li>{#if b}<TargetName target={b.target} name={b.vm_name} />{/if} {#if r.problem}<Said text={refusal(r.problem)} max={300} />{/if}</li>{/each}</ul>
       {:else}
         <p>{t().blocks.bulkAsk}</p>
-        <ul>{#each sent.slice(0, 12) as b (b.id)}<li><TargetName target={b.target} name={b.vm_name} /> <span class="muted">{t().reasons[b.reason] ?? b.reason} · {b.id}</span></li>{/each}</ul>
+        <ul>{#each sent.slice(0, 12) as b (b.id)}<li><TargetName target={b.target} name={b.vm_name} /> <span class="muted">{t().reasons[b.reason] ?? b.reason}, {effectOf(b)}</span></li>{/each}</ul>
         {#if sent.length > 12}<p class="muted">{t().impact.more(String(sent.length - 12))}</p>{/if}
       {/if}
       {#if error}<Problem {error} />{/if}

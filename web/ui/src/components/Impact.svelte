@@ -4,6 +4,7 @@
   import { fleet } from '../lib/state.svelte';
   import { num } from '../lib/text';
   import type { Impact, Target } from '../lib/types';
+  import { reasonOf } from '../lib/restriction';
   import { href } from '../lib/router.svelte';
   import Name from './Name.svelte';
   import Protected from './Protected.svelte';
@@ -24,7 +25,7 @@
   <p class="small muted">{t().impact.everywhere(fleet.members.length)}</p>
   <Protected {impact} />
   {#if impact.overlaps.length}
-    <p class="small">{t().impact.overlaps} {#each impact.overlaps.slice(0, 6) as b, i (b.id)}{i ? ', ' : ''}<a href={href('blacklist', b.id)} target="_blank">{b.id}</a> <span class="muted">({t().reasons[b.reason] ?? b.reason})</span>{/each}{#if impact.overlaps.length > 6} …{/if}</p>
+    <p class="small">{t().impact.overlaps} {#each impact.overlaps.slice(0, 6) as b, i (b.id)}{i ? ', ' : ''}<a href={href('blacklist', b.id)} target="_blank">{reasonOf(b.reason)}</a>{/each}{#if impact.overlaps.length > 6} …{/if}</p>
   {/if}
 {/if}
 

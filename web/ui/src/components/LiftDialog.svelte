@@ -5,6 +5,7 @@
   import { onMount } from 'svelte';
   import { get, newKey, path, send } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
+  import { reasonOf } from '../lib/restriction';
   import { fleet } from '../lib/state.svelte';
   import type { Block, Preview } from '../lib/types';
   import type { Toast } from '../lib/ui.svelte';
@@ -52,7 +53,7 @@
     try {
       done = await send<Block>('DELETE', path('blocks', id), undefined, { key });
       fleet.rev.blocks++;
-      undo = offerBlock([block ?? done], t().blocks.liftedNow(id));
+      undo = offerBlock([block ?? done], t().blocks.liftedNow);
     } catch (e) {
       error = e;
     }
@@ -60,13 +61,13 @@
   }
 </script>
 
-<Dialog title={t().blocks.liftTitle(id)} {onclose}>
+<Dialog title={t().blocks.liftTitle} {onclose}>
   <div class="stack">
     {#if block}<p data-lift-target><strong><TargetName target={block.target} name={block.vm_name} gone={block.target_gone} /></strong></p>{/if}
     {#if done}
       <ReceiptList block={done} {began} />
     {:else}
-      <p>{at === 'pending' ? t().blocks.cancelAsk : t().blocks.liftAsk(t().reasons[reason] ?? reason)}</p>
+      <p>{at === 'pending' ? t().blocks.cancelAsk : t().blocks.liftAsk(reasonOf(reason))}</p>
       {#if would?.still_blocked?.length}<StillBlockedVMs vms={would.still_blocked} {onclose} />
       {:else if would?.restriction?.level === 'partial'}<p class="notice warn" data-stays><Icon name="part" /><span>{t().restriction.stays} <Restriction of={would.restriction} /></span></p>
       {:else if ['online', 'planned'].includes(would?.restriction?.verdict ?? '') && (block?.target.vm || block?.target.account)}<p class="notice" data-freed><Icon name="unlock" /><span>{t().blocks.freed}</span></p>{/if}

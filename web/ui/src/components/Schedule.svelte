@@ -78,7 +78,7 @@
             <td data-label={t().blocks.until}>{renews(d.block) ? t().due.whileOpen : d.block.ends_at ? withWeekday(d.block.ends_at, language.lang) : t().block.ends['']}</td>
             <td data-label={t().blocks.reason}>{t().reasons[d.block.reason] ?? visible(d.block.reason, 24)}</td><td data-label={t().blocks.actor} class="nowrap"><bdi>{who(d.block.actor)}</bdi></td>
             <td class="actions">
-              <Do look="small" scope={fleet.liftScope(d.block.reason)} label={t().blocks.editTitle(d.block.id)} onclick={() => (editing = d.block)}>{t().blocks.times}</Do>
+              <Do look="small" scope={fleet.liftScope(d.block.reason)} label={`${t().blocks.times} ${d.block.id}`} onclick={() => (editing = d.block)}>{t().blocks.times}</Do>
               <Lift id={d.block.id} reason={d.block.reason} state={d.block.state} small />
             </td></tr>
         {/each}

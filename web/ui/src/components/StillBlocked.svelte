@@ -1,6 +1,7 @@
 <script lang="ts">
   // Names the VMs that stay blocked after a block is lifted: by other blocks, or by a node that may not have removed it yet.
   import { language, t } from '../lib/i18n.svelte';
+  import { reasonOf } from '../lib/restriction';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
   import { whyOf } from '../lib/said';
@@ -21,7 +22,7 @@
         <strong><a href={href('vms', v.vm)} onclick={onclose}><Name text={v.name || v.vm} max={60} /></a></strong>
         {#if v.by?.length || v.other_reasons}
           {texts.by}
-          {#each (v.by ?? []).slice(0, 6) as b, i (b.block)}{i ? ', ' : ''}<a href={href('blacklist', b.block)} onclick={onclose}>{b.block}</a> <span class="muted">({t().reasons[b.reason] ?? b.reason})</span>{/each}{#if v.other_reasons}{v.by?.length ? ', ' : ''}{texts.others}{/if}.
+          {#each (v.by ?? []).slice(0, 6) as b, i (b.block)}{i ? ', ' : ''}<a href={href('blacklist', b.block)} onclick={onclose}>{reasonOf(b.reason)}</a>{/each}{#if v.other_reasons}{v.by?.length ? ', ' : ''}{texts.others}{/if}.
         {/if}
         {#if v.why}{texts.node(visible(fleet.nodeName(v.node), 60), visible(whyOf(v), 300))}{/if}
       </p>

@@ -14,7 +14,7 @@
   const name = $derived(visible(of.name || of.vm, 40));
   const gets = $derived([
     ...(of.owner ? [texts.owner(visible(of.owner, 40))] : []),
-    ...(of.blocks.length ? [texts.blocks(of.blocks.join(', '))] : []),
+    ...(of.blocks.length ? [texts.blocks(of.blocks.length)] : []),
     ...(of.settings?.length ? [texts.settings] : []),
   ]);
   let busy = $state(false);

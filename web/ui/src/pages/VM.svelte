@@ -24,6 +24,7 @@
   import { t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
   import { later } from '../lib/later';
+  import { reasonOf } from '../lib/restriction';
   import { href, router } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
   import { bytes, portText, short, visible } from '../lib/text';
@@ -176,7 +177,7 @@
         {#if technical && fleet.sees('viewer')}<IncidentsPanel vm={vm.id} /><DropsPanel path={path('vms', vm.id, 'drops')} />{/if}
       </div>
     </details>
-    {#if forget}<Ask title={t().vms.forgetTitle(visible(vm.name || vm.id, 60))} word={t().vms.forget} scope="operator" run={forgetIt} onclose={() => (forget = false)}><p>{t().vms.forgetAsk}</p>{#if vm.blocks.length}<p>{t().vms.forgetBlocks} {#each vm.blocks.slice(0, 8) as b (b)}<a href={href('blacklist', b)}>{b}</a> {/each}</p>{/if}</Ask>{/if}
+    {#if forget}<Ask title={t().vms.forgetTitle(visible(vm.name || vm.id, 60))} word={t().vms.forget} scope="operator" run={forgetIt} onclose={() => (forget = false)}><p>{t().vms.forgetAsk}</p>{#if vm.holds?.length}<p>{t().vms.forgetBlocks} {#each vm.holds.slice(0, 8) as b, i (b.id)}{i ? ', ' : ''}<a href={href('blacklist', b.id)}>{reasonOf(b.reason)}</a>{/each}.</p>{/if}</Ask>{/if}
     {#if move}<MoveVM {vm} onclose={() => (move = false)} />{/if}
     {#if edit}<VMEdit {vm} onclose={() => (edit = false)} ondone={() => { live.soon(); edit = false; }} />{/if}
   {/if}

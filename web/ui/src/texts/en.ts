@@ -140,7 +140,7 @@ export const en = {
     closed: { both: 'closed', in: 'incoming closed', out: 'outgoing closed' }, gate: 'new connections limited', ports: (what: string, way: 'both' | 'in' | 'out') => `${{ both: '', in: 'incoming ', out: 'outgoing ' }[way]}${what} closed`,
   },
   notCutOff: { cutOff: 'is NOT cut off yet:', restricted: 'is NOT restricted yet:', why: (node: string, why: string) => `it runs on ${node}; ${why}` },
-  stillBlocked: { by: 'is still blocked, by', others: 'reasons that you may not read', node: (node: string, why: string) => `It may still be cut off: it runs on ${node}; ${why}` },
+  stillBlocked: { by: 'is still blocked', others: 'for reasons that you may not read', node: (node: string, why: string) => `It may still be cut off: it runs on ${node}; ${why}` },
   roles: { leader: 'leader', voter: 'voter', follower: 'non-voter' },
   nodeStates: { active: 'active', drained: 'drained', retired: 'retired' },
   kinds: { drop: 'Cut off', reject: 'Cut off, tell the sender', limit: 'Slow down', ports: 'Close ports', redirect: 'Show “suspended” page', gate: 'Keep its clients only' } as Record<string, string>,
@@ -168,7 +168,7 @@ export const en = {
     technical: 'Interfaces, incidents and dropped packets', history: 'Moves', noHistory: 'This node has no record of its moves.',
     lostMore: 'It was last seen on a node that was retired, and may not exist any more. Blocks on it stay in force everywhere.', sighting: (node: string, phase: string) => `Just seen on ${node} (${phase}); this page will follow.`,
     goneMore: 'Its hypervisor no longer has it, and its addresses are free for other VMs. Blocks on it stay, and apply again if it comes back. Gone',
-    forget: 'Forget', forgetTitle: (name: string) => `Forget ${name}?`, forgetAsk: 'The fleet forgets the VM, its owner and its declared addresses. Blocks on it stay, and apply again if it comes back.', forgetBlocks: 'Blocked by:', forgotten: (name: string) => `${name} is forgotten.`,
+    forget: 'Forget', forgetTitle: (name: string) => `Forget ${name}?`, forgetAsk: 'The fleet forgets the VM, its owner and its declared addresses. Blocks on it stay, and apply again if it comes back.', forgetBlocks: 'It is blocked', forgotten: (name: string) => `${name} is forgotten.`,
     editTitle: 'Declare the VM', declared: 'Addresses and prefixes routed to it', declaredHint: 'One on each line. Addresses that nodes observe need not be here.',
   },
   block: {
@@ -180,7 +180,7 @@ export const en = {
     publicNote: 'Note for the customer', publicNoteHint: 'Shown on the customer’s page: why, and what to do',
     note: 'Note', noteHint: 'For your colleagues: ticket, who asked, what was seen', impact: 'What it touches', impactEmpty: 'Choose what to block: the VMs and nodes that it touches are shown here before anything happens.',
     incomplete: 'Something is still missing: what to block, its ports, rate or times.', confirmWithin: 'Safety net', noNet: 'none', confirmHint: 'The block ends by itself unless somebody confirms it in this time.', force: 'Allow it although it is wide (force)', upstream: 'The uplink is full: have routers outside discard what comes in, too',
-    later: 'It is agreed now and starts later, also without quorum.', go: 'Block now', schedule: 'Schedule', busy: 'Blocking …', doneTitle: (id: string) => `Block ${id}`, show: (id: string) => `Open ${id}`,
+    later: 'It is agreed now and starts later, also without quorum.', go: 'Block now', schedule: 'Schedule', busy: 'Blocking …', doneTitle: 'The new block', show: 'Open the block',
     staysOpen: (vm: string, list: string) => `Only this address of ${vm} is blocked. These stay open: ${list}. To cut it off, block the VM.`,
   },
   undo: {
@@ -189,7 +189,7 @@ export const en = {
   },
   impact: {
     vms: (n: number) => plural(n, 'VM', 'VMs'), nodes: (n: number) => plural(n, 'node', 'nodes'), addresses: (n: number) => plural(n, 'address', 'addresses'), on: 'on', more: (n: string) => `and ${n} more`,
-    services: 'A block that cuts the account off also stops these apps:', noVMs: 'No VM of the fleet is touched.', everywhere: (n: number) => `Takes effect on ${n === 1 ? 'the one node' : `all ${n} nodes`}.`, guards: 'Protected, and not blocked by it:', overlaps: 'Already blocked by:',
+    services: 'A block that cuts the account off also stops these apps:', noVMs: 'No VM of the fleet is touched.', everywhere: (n: number) => `Takes effect on ${n === 1 ? 'the one node' : `all ${n} nodes`}.`, guards: 'Protected, and not blocked by it:', overlaps: 'Already blocked',
   },
   past: {
     nobodyThen: 'no VM had it then', unknownThen: 'it is not known who had it then',
@@ -205,11 +205,11 @@ export const en = {
     actor: 'By', since: 'Since', until: 'Until', dropped: 'Dropped', created: 'Created', what: 'Block', unconfirmed: 'ends', none: 'No block fits the filters', empty: 'Nothing is blocked', emptyOther: 'There are none',
     emptyMore: 'Press b, or Block above: type a part of a name or address, look at what it touches, and block it. It is in every kernel in milliseconds.',
     choose: (id: string) => `Choose ${id}`, chooseAll: 'Choose all', chosen: (n: number) => `${n} chosen`, unchoose: 'Clear', liftChosen: (n: number) => `Unblock ${n}`, lift: 'Unblock', cancel: 'Cancel it',
-    liftTitle: (id: string) => `Unblock ${id}`, liftAsk: (reason: string) => `Only this block ends, of the reason ${reason}. Other blocks stay.`, freed: 'It has no other block of its own.', cancelAsk: 'It has not started. It will not.', liftedNow: (id: string) => `Block ${id} has ended.`,
+    liftTitle: 'End the block', liftAsk: (reason: string) => `Only this block ends, which was set ${reason}. Other blocks stay.`, freed: 'It has no other block of its own.', cancelAsk: 'It has not started. It will not.', liftedNow: 'The block has ended.',
     upstream: 'Router outside', discards: (peer: string, node: string) => `was sent to ${peer} by ${node}`,
     bulkTitle: (n: number) => `Unblock ${n}`, bulkAsk: 'All of these blocks end. Other blocks stay.', bulkDone: (n: number) => `${n} unblocked.`, bulkResult: (ok: number, bad: number) => `${ok} unblocked, ${bad} refused.`,
     gone: 'VM is gone', goneMore: 'The VM that this block is on no longer exists. The block applies again if the VM comes back; unblock if it is no longer needed.',
-    times: 'Change', editTitle: (id: string) => `Change ${id}`, startHint: 'Empty: at once.', endHint: 'Empty: until somebody unblocks.', saved: (id: string) => `${id} is changed.`, nothingChanged: 'Nothing was changed.',
+    times: 'Change', editTitle: 'Change the block', startHint: 'Empty: at once.', endHint: 'Empty: until somebody unblocks.', saved: 'The block is changed.', nothingChanged: 'Nothing was changed.',
   },
   due: {
     renewed: 'is renewed', whileOpen: 'as long as its policy answers the incident',
@@ -433,7 +433,7 @@ export const en = {
   },
   successors: {
     asks: (gone: string, same: string) => `may be a reinstallation of ${gone}: both have the same ${same}.`,
-    gets: (what: string) => `If so, it gets: ${what}.`, owner: (account: string) => `the account ${account}`, blocks: (ids: string) => `the blocks ${ids}`, settings: 'the settings',
+    gets: (what: string) => `If so, it gets: ${what}.`, owner: (account: string) => `the account ${account}`, blocks: (n: number) => `${n} ${plural(n, 'block', 'blocks')}`, settings: 'the settings',
     same: { mac: 'MAC address', name: 'name', address: 'IP address' }, accept: 'Accept', decline: 'It is another VM',
     decided: { accept: (vm: string) => `${vm} takes the place of the old VM.`, decline: (vm: string) => `${vm} gets nothing of the old VM.` },
     follow: 'A new VM replaces a deleted one if it has the same', followMore: 'It then gets the blocks, the account and the settings of the old one. In other cases you are asked.',
