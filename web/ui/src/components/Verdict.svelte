@@ -18,12 +18,14 @@
   import Name from './Name.svelte';
   import Problem from './Problem.svelte';
   import TargetName from './TargetName.svelte';
-  let { subject, blocks, otherReasons = false }: {
+  let { subject, blocks, otherReasons = false, gone = false }: {
     subject: { vm: string } | { account: string };
     /** Its blocks, for their notes and authors. */
     blocks: Block[];
     /** It has blocks that the user may not read. */
     otherReasons?: boolean | undefined;
+    /** The VM was deleted. */
+    gone?: boolean;
   } = $props();
   const key = $derived(JSON.stringify(subject));
   // No event says that a node has confirmed a block.
@@ -46,7 +48,7 @@
   <section class="panel" data-verdict={d.state} aria-label={t().verdict.title}>
     <h2 data-headline data-state={d.state} data-running={d.running} data-active={ids(d.active)} data-planned={ids(d.planned)}>
       <span class={look}><Icon name={look === 'ok' ? 'check' : look === 'bad' ? 'ban' : look ? 'warn' : 'info'} /></span>
-      {headlineOf(d, 'vm' in subject ? 'vm' : 'account')}
+      {headlineOf(d, gone ? 'goneVM' : 'vm' in subject ? 'vm' : 'account')}
     </h2>
     {#each causes.slice(0, maxLines) as c, i (c.block)}
       {@const planned = i >= d.active.length}

@@ -11,7 +11,7 @@ export function causeClause(c: Cause, d: RestrictionDetails): string {
 }
 
 /** Says whether the VMs run and what stops their packets now. */
-export function headlineOf(d: RestrictionDetails, subject: 'vm' | 'account'): string {
+export function headlineOf(d: RestrictionDetails, subject: 'vm' | 'goneVM' | 'account'): string {
   const x = t().verdict;
   if (d.state === 'uncertain' || d.state === 'not_enforced') return x[d.state];
   const off = d.vms > 0 && !d.running ? x.off[subject] : '';

@@ -60,7 +60,8 @@
   {:else}
     {#if a?.restriction}<Verdict subject={{ account: id }} {blocks} otherReasons={a.other_reasons} />
     {:else}
-      <!-- The API has no answer for an account that only blocks name. -->
+      <!-- The API has no answer for an account that only planned blocks name. -->
+      {#if blocks.some((b) => b.state === 'pending')}<h2 data-headline>{t().verdict.noVMs} {t().verdict.isPlanned}</h2>{/if}
       {#each blocks as b (b.id)}
         {@const planned = b.state === 'pending'}
         {@const since = (planned ? b.starts_at : b.since) ?? b.created_at}

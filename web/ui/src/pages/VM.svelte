@@ -69,7 +69,7 @@
       {#if vm.state === 'running' && vm.node}<Do scope="operator" onclick={() => (move = true)}><Icon name="move" />{t().links.move}</Do>{/if}
       {#if !runs}<Do onclick={() => (forget = true)}><Icon name="trash" />{t().vms.forget}</Do>{/if}
     </div>
-    <Verdict subject={{ vm: vm.id }} blocks={[...(vm.holds ?? []), ...(vm.pending ?? [])]} otherReasons={vm.other_reasons} />
+    <Verdict subject={{ vm: vm.id }} blocks={[...(vm.holds ?? []), ...(vm.pending ?? [])]} otherReasons={vm.other_reasons} gone={vm.state === 'gone'} />
     {#if error}<Problem {error} />{/if}
     {#if vm.restriction.not_in_force}<NotCutOff vms={[{ vm: vm.id, name: vm.name, node: vm.node, why: vm.restriction.not_in_force, ...(vm.restriction.not_lifted ? {} : code) }]} kind={vm.restriction.level === 'full' ? 'drop' : 'ports'} />{/if}
     {#if vm.restriction.not_lifted}<StillBlocked vms={[{ vm: vm.id, name: vm.name, node: vm.node, why: vm.restriction.not_lifted, ...code }]} />{/if}

@@ -99,7 +99,7 @@ export const en = {
   allVMs: {
     name: 'All VMs', title: 'Closed for all VMs',
     empty: 'Nothing is closed for all VMs', emptyMore: 'Many hosters close outgoing mail, and open it for customers who ask.',
-    close: 'Close a port for all', closeNow: 'Close it now', closeAsk: 'The ports are closed at once for every VM, and for every VM that comes later.',
+    close: 'Close a port for all', closeNow: 'Close it now', closeAsk: 'The ports are closed at once for every VM that is not protected, also for those that come later.',
     notInForce: (why: string) => `What is closed for all VMs may be open for this one: ${why}`,
     exceptions: 'Exceptions', exempt: (what: string) => ` is exempt from “${what}”.`, until: (at: string) => `The exception lasts until ${at}.`,
     open: 'Make an exception', endRemote: 'The block applies to traffic with this network again.',
@@ -214,7 +214,7 @@ export const en = {
   due: {
     renewed: 'is renewed', whileOpen: 'as long as its policy answers the incident',
     next: {
-      start: (name: string, at: string) => `${name} will be blocked from ${at}.`, end: (name: string, at: string) => `A block of ${name} lasts until ${at}.`,
+      start: (name: string, at: string) => `A block of ${name} is planned from ${at}.`, end: (name: string, at: string) => `A block of ${name} lasts until ${at}.`,
     },
     title: 'Schedule', start: 'starts', end: 'ends', unconfirmed: 'ends unless confirmed', at: 'When', whatHead: 'What', line: 'What is due', range: 'Range', ranges: ['1 h', '6 h', '1 d', '7 d', '30 d'], lineLabel: (n: number) => `Time line with ${n} due times; the table below has them`,
     empty: 'Nothing is due', emptyMore: 'A block that starts later, or has an end, is shown here. The fleet keeps the time, exactly once and never early.',
@@ -404,7 +404,7 @@ export const en = {
   verdict: {
     title: 'Whether it is online',
     online: 'It is online.', someOnline: (n: number, of: number) => `${n} of ${of} VMs ${plural(n, 'is', 'are')} online.`,
-    off: { vm: 'The VM is switched off.', account: 'All its VMs are switched off.' }, noVMs: 'The account has no VMs.',
+    off: { vm: 'The VM is switched off.', goneVM: 'The VM no longer exists.', account: 'All its VMs are switched off.' }, noVMs: 'The account has no VMs.',
     cutOff: 'It is cut off from the network.', restricted: (what: string) => (what ? `Partly blocked: ${what}.` : 'It is partly blocked.'), anotherPlanned: 'Another block is planned.', isPlanned: 'A block is planned.',
     onSeveral: (what: string) => `${what} for one or more VMs`, onSome: (what: string, n: number, of: number) => `${what} for ${n} of ${of} VMs`,
     uncertain: 'It is not certain whether packets pass.', not_enforced: 'Its blocks have no effect, because its node only watches.',
