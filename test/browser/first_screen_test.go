@@ -12,6 +12,7 @@ import (
 )
 
 // TestSlowTheCustomersFirstScreen opens the page as the demo does. A phone must show what is wrong, and the button, without scrolling.
+// The click on it reaches the staff, who unblock the VM.
 func TestSlowTheCustomersFirstScreen(t *testing.T) {
 	l := own(t, fleet.Options{Nodes: 1, GuestsPerNode: 1, Config: "[customer]\nlisten = \":8443\"\n"})
 	link, err := l.OpenCustomerPage(t.Context(), l.Guests()[0], "8443")
@@ -43,6 +44,7 @@ func TestSlowTheCustomersFirstScreen(t *testing.T) {
 		}
 		return err
 	})
+	staffPage := b.base
 	b.base = link
 	b.size(390, 844, true)
 	for language, title := range map[string]string{"en": "can't send mail, because it sent spam", "ru": "потому что рассылал спам"} {
@@ -53,4 +55,24 @@ func TestSlowTheCustomersFirstScreen(t *testing.T) {
 			` && document.querySelector('button').getBoundingClientRect().bottom < 640`)
 		b.fits("the customer's page", 390)
 	}
+
+	b.go_("?lang=en")
+	b.click("I have fixed it")
+	b.until("the click has arrived", `document.querySelector('h1') && !document.querySelector('button')`)
+	b.base = staffPage
+	b.size(1440, 900, false)
+	b.go_("/")
+	b.login("operator")
+	b.until("it needs a person", says("[data-need=fixed]", "says that guest1 is fixed"))
+	b.visit("/blacklist")
+	b.until("no end is promised", says("tr[data-block]", "as long as its policy answers"))
+	b.visit("/")
+	b.click("Unblock guest1")
+	b.until("the dialog says what ends", says("dialog[open]", "outgoing mail is closed"))
+	b.shoot("fixed-dialog")
+	b.click("Unblock")
+	b.until("the line is gone", `!document.querySelector('[data-need=fixed]')`)
+	b.base = link
+	b.go_("?lang=en")
+	b.until("the customer is online", says("h1", "guest1 is online."))
 }

@@ -1,15 +1,16 @@
 <script lang="ts">
   // A line of "Needs you": one sentence, the button that answers it, and the one that marks it as seen.
-  import { path, send } from '../lib/api';
+  import { get, path, send } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
   import { answerTo, checkText, kindName, whom } from '../lib/incidents';
   import { withoutCommands, type Line } from '../lib/needs';
+  import { clauseOf, isAutomatic } from '../lib/restriction';
   import { href } from '../lib/router.svelte';
   import { sentence } from '../lib/said';
   import { fleet } from '../lib/state.svelte';
-  import { nameOf, visible } from '../lib/text';
+  import { nameOf, oneLine, visible } from '../lib/text';
   import { toTheMinute } from '../lib/time';
-  import type { SeenMark } from '../lib/types';
+  import type { Block, SeenMark } from '../lib/types';
   import { ui } from '../lib/ui.svelte';
   import { who } from '../lib/who';
   import Ask from './Ask.svelte';
@@ -22,13 +23,16 @@
   const texts = $derived(t().needs);
   const icons = { reports: 'chat', fixed: 'user', incident: 'siren', unconfirmed: 'clock', problem: 'warn' } as const;
   const claimed = $derived(line.kind === 'fixed' ? visible(line.claim.name || line.claim.vm || '', 40) : '');
-  let lifting = $state.raw<string[] | null>(null);
+  let lifting = $state.raw<Block[] | null>(null);
   function toggle() {
     const { key, level } = line;
     const request = mark ? send('DELETE', '/v1/seen', undefined, { query: { key } }) : send('POST', '/v1/seen', { key, level });
     void request.then(onchange, (e) => ui.fail(e));
   }
-  const lift = (key: string) => Promise.all((lifting ?? []).map((id) => send('DELETE', path('blocks', id), undefined, { key: key + id }))).then(onchange);
+  function askToLift(ids: string[]) {
+    void Promise.all(ids.map((id) => get<Block>(path('blocks', id)))).then((blocks) => (lifting = blocks), (e) => ui.fail(e));
+  }
+  const lift = (key: string) => Promise.all((lifting ?? []).map(({ id }) => send('DELETE', path('blocks', id), undefined, { key: key + id }))).then(onchange);
 </script>
 
 <Need icon={icons[line.kind]} look={mark ? 'muted' : line.urgent ? 'bad' : 'warn'} kind={line.kind}>
@@ -50,7 +54,7 @@
     {#if line.kind === 'reports'}{#if fleet.sees('operator')}<a class="btn" href="/reports?result=waiting">{texts.look}</a>{/if}
     {:else if line.kind === 'fixed'}
       {@const c = line.claim}
-      <Do label={`${t().blocks.lift} ${claimed || visible(c.account, 40)}`} onclick={() => (lifting = c.blocks)}>{t().blocks.lift}</Do>
+      <Do label={`${t().blocks.lift} ${claimed || visible(c.account, 40)}`} onclick={() => askToLift(c.blocks)}>{t().blocks.lift}</Do>
     {:else if line.kind === 'incident'}
       {@const i = line.incident}
       {#if i.network || i.case}<a class="btn" href={href('incidents', i.id)}>{texts.look}</a>
@@ -63,5 +67,13 @@
   {/snippet}
 </Need>
 {#if lifting}
-  <Ask title={`${t().blocks.lift} ${claimed}`} word={t().blocks.lift} scope="operator" run={lift} onclose={() => (lifting = null)}><p>{texts.liftAsk}</p></Ask>
+  <Ask title={`${t().blocks.lift} ${claimed}`} word={t().blocks.lift} scope="operator" run={lift} onclose={() => (lifting = null)}>
+    <p>{texts.liftAsk}</p>
+    {#each lifting as b (b.id)}
+      <p>
+        <strong><Name text={nameOf(b)} />:</strong> {clauseOf(b)}.
+        {#if b.note && !isAutomatic(b)}<q><Name text={oneLine(b.note)} max={120} /></q>{/if}
+      </p>
+    {/each}
+  </Ask>
 {/if}

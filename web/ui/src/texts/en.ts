@@ -397,7 +397,7 @@ export const en = {
     reports: (n: number) => `${n} abuse ${plural(n, 'report waits', 'reports wait')} for a decision.`,
     urgentReports: (n: number) => `${n} ${plural(n, 'notice of child abuse waits', 'notices of child abuse wait')} for an admin.`,
     fixed: (account: string, vm: string) => `The customer ${account} says that ${vm || 'the problem'} is fixed.`,
-    liftAsk: 'The blocks for this abuse end now. Other blocks stay.',
+    liftAsk: 'These blocks end now. Other blocks stay.',
     unconfirmed: (name: string, at: string) => `The block of ${name} only lasts until ${at}, unless somebody confirms it.`,
     traffic: 'Traffic of the fleet', busiest: 'The busiest VMs', in: 'Incoming', out: 'Outgoing',
   },
