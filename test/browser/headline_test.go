@@ -5,14 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"net/netip"
 	"net/url"
 	"os"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -43,32 +41,20 @@ func (l *headlineLab) create(path string, body map[string]any) string {
 	return made.ID
 }
 
-// arrives sends a connection request, and reports whether the receiver's kernel has counted it.
-func (l *headlineLab) arrives(from, to string, port int) bool {
-	counted := func() string {
-		out, err := l.Exec(l.t.Context(), to, "nft", fmt.Sprint("list counter inet count port", port))
-		l.must(err)
-		return string(out)
-	}
-	source, _ := l.Ends(l.t, from)
-	destination, _ := l.Ends(l.t, to)
-	before := counted()
-	l.must(fleet.Inside(source.Netns, func() error { return sendSYN(destination.Addr, port) }))
-	return counted() != before
-}
+const quotaPath, largeQuota = "/v1/quotas/account:acme", 1e12
 
-func sendSYN(to netip.Addr, port int) error {
-	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return err
-	}
-	_ = syscall.Connect(fd, &syscall.SockaddrInet4{Addr: to.As4(), Port: port}) // only the receiver's counter matters
-	return syscall.Close(fd)
-}
-
-// passing reports whether a guest's mail, its other requests, and requests to it arrive.
-func (l *headlineLab) passing(guest string) []bool {
-	return []bool{l.arrives(guest, fleet.Outside, 25), l.arrives(guest, fleet.Outside, 443), l.arrives(fleet.Outside, guest, 443)}
+// setQuota sets the account's quota, and waits until its block has begun or ended. Any quota but largeQuota must be used up.
+func (l *headlineLab) setQuota(bytes uint64) {
+	l.must(l.Call(l.t.Context(), "node-1", "PUT", quotaPath, map[string]any{"bytes": bytes, "then": "block"}, nil))
+	l.Eventually(l.t, "the block follows the quota", func() error {
+		var r wire.Restriction
+		l.must(l.Call(l.t.Context(), "node-1", "GET", "/v1/restriction?account=acme", nil, &r))
+		blocked := slices.ContainsFunc(r.Details.Active, func(c wire.Cause) bool { return c.Source == "quota" })
+		if usedUp := bytes < largeQuota; blocked != usedUp {
+			return fmt.Errorf("%+v", r.Details)
+		}
+		return nil
+	})
 }
 
 // changes returns the ways to change the state of a guest or its account. Each returns the function that undoes it.
@@ -88,6 +74,8 @@ func (l *headlineLab) changes() map[string]func(guest string) (undo func()) {
 		l.create("/v1/exceptions", map[string]any{"block": id, field: value})
 		return lift
 	}
+	rate := wire.Rate{PacketsPerSecond: burst / 20}
+	limit := map[string]any{"kind": "limit", "direction": "in", "rate": rate}
 	tomorrow := time.Now().Add(24 * time.Hour)
 	return map[string]func(string) func(){
 		"cut off":             func(g string) func() { return undo(block("vm", g, map[string]any{})) },
@@ -98,6 +86,16 @@ func (l *headlineLab) changes() map[string]func(guest string) (undo func()) {
 		"closed for all":      func(string) func() { return undo(block("all_vms", true, mail())) },
 		"VM's exception":      func(g string) func() { return except("vm", g) },
 		"account's exception": func(string) func() { return except("account", "acme") },
+		"limit":               func(g string) func() { return undo(block("vm", g, limit)) },
+		"gate":                func(g string) func() { return undo(block("vm", g, map[string]any{"kind": "gate", "rate": rate})) },
+		"quota used up": func(string) func() {
+			l.setQuota(1)
+			return func() { l.setQuota(largeQuota) }
+		},
+		"anti-spoofing": func(g string) func() {
+			palisade(l.t, l.Rig, "vm", "set", g, "--source-guard", "on")
+			return func() { palisade(l.t, l.Rig, "vm", "set", g, "--source-guard", "inherit") }
+		},
 		"switched off": func(g string) func() {
 			l.must(l.StopGuest(ctx, g))
 			l.off[g] = true
@@ -107,7 +105,7 @@ func (l *headlineLab) changes() map[string]func(guest string) (undo func()) {
 }
 
 // headline is what a page says of a VM or an account.
-type headline struct{ State, Running, Active, Planned, Text string }
+type headline struct{ State, Running, Active, Planned, Text, Panel string }
 
 // compare opens the page of a VM or an account, and waits until its headline agrees with the packets of its guests.
 func (l *headlineLab) compare(kind, id string, guests ...string) {
@@ -123,7 +121,8 @@ func (l *headlineLab) compare(kind, id string, guests ...string) {
 		var r wire.Restriction
 		l.must(l.Clients["node-1"].Get(l.t.Context(), "/v1/restriction", url.Values{kind: {id}}, &r))
 		var h headline
-		l.tab.js(`(e => e ? {...e.dataset, text: e.innerText.toLowerCase()} : {})(document.querySelector('[data-headline]'))`, &h)
+		l.tab.js(`(e => e ? {...e.dataset, text: e.innerText.toLowerCase(), panel: e.parentNode.innerText} : {})(
+			document.querySelector('[data-headline]'))`, &h)
 		if d := r.Details; h.State != string(d.State) || h.Active != ids(d.Active) || h.Planned != ids(d.Planned) {
 			return fmt.Errorf("the page has %+v, and the API %+v", h, d)
 		}
@@ -133,7 +132,10 @@ func (l *headlineLab) compare(kind, id string, guests ...string) {
 			passing = append(passing, l.passing(g)...)
 		}
 		if !h.agrees(passing, len(running), len(guests)) {
-			return fmt.Errorf("the page has %+v; %v run, and their mail, outgoing and incoming packets arrive: %v", h, running, passing)
+			return fmt.Errorf("the page has %+v; %v run, and their mail, requests out and in, and bursts arrive: %v", h, running, passing)
+		}
+		if kind == "vm" && len(running) == 1 && passing[1] && l.forgedArrives(guests[0]) == strings.Contains(h.Panel, "Anti-spoofing") {
+			return fmt.Errorf("a packet from a foreign address contradicts the page: %q", h.Panel)
 		}
 		l.t.Logf("  %s: %q", kind, h.Text)
 		return nil
@@ -157,7 +159,8 @@ func (h *headline) agrees(passing []bool, running, vms int) bool {
 		if running < vms { // no packet shows what restricts a VM that is off
 			return h.Active != ""
 		}
-		return arrived && lost && (vms > 1 || has("mail") == !passing[0])
+		return arrived && lost && (vms > 1 || has("mail") == !passing[0] && has("incoming|limited") == !passing[3] &&
+			has("incoming traffic is blocked") == !passing[2])
 	}
 	return false
 }
@@ -190,8 +193,18 @@ func TestSlowTheHeadlineAgreesWithThePackets(t *testing.T) {
 		_, err := l.Exec(t.Context(), g, "ip", "neigh", "change", l.OutsideAddresses()[0].String(), "dev", "eth0", "nud", "permanent")
 		l.must(err)
 	}
+	l.setQuota(largeQuota)
 	l.tab = open(t, l.Rig, "node-1")
 	l.tab.login("operator")
+	l.Eventually(t, "the quota has counted some traffic", func() error { // later, the guests may be cut off
+		l.arrivals(guests[0], fleet.Outside, 443, 1)
+		var quota struct{ Period struct{ Used uint64 } }
+		l.must(l.Call(t.Context(), "node-1", "GET", quotaPath, nil, &quota))
+		if quota.Period.Used == 0 {
+			return errors.New("none is counted")
+		}
+		return nil
+	})
 
 	changes := l.changes()
 	names := slices.Sorted(maps.Keys(changes))
