@@ -162,8 +162,8 @@ func TestSlowABlockOutlivesItsVM(t *testing.T) {
 	b.login("operator")
 	b.visit("/vms/vm-left")
 	b.click("Forget")
-	b.until("it says what becomes of the block", says("dialog[open]", "Blocks on it stay")+" && "+
-		says("dialog[open] a[href$="+made.ID+"]", ""))
+	b.until("it says what becomes of the block", says("dialog[open]", "Blocks on it stay")+
+		fmt.Sprintf(` && document.querySelector('dialog[open] a[href$=%s]')`, made.ID))
 	b.shoot("forget")
 	b.click("Forget")
 	b.until("the table of VMs is shown", `location.pathname === '/vms' && document.querySelector('.scroller .r')`)
