@@ -35,7 +35,7 @@ func TestAnAdminSetsWhoIsTold(t *testing.T) {
 	b.until("the page says why the test was not sent", `document.body.innerText.includes('The test message to nightdesk was not sent')`)
 	mails(t, l, "guest2", "guest4")
 	b.until("a message waits, with the reason", `document.querySelector('[data-message=waiting] .warn')?.innerText.length > 10`)
-	b.shoot("messages")
+	b.shoot("messages-waiting")
 	b.size(660, 740, false)
 	b.until("the recipient's name is on one line in a narrow table",
 		`document.querySelector('[data-message] strong').getClientRects().length === 1`)
@@ -105,7 +105,11 @@ func TestAnAdminAddsAChat(t *testing.T) {
 	b.until("there is one recipient, without its secret",
 		`document.querySelector('[data-recipients="1"]')?.innerText.includes('/hooks/xxxxx')`)
 	b.until("it is told of alerts", `document.querySelector('[data-rules="1"]')?.innerText.includes('Attack or abuse')`)
-	b.shoot("chat-added")
+	if screenshots != "" { // the manual's picture needs a sent message
+		mails(t, l, "guest3", "guest4")
+		b.until("a message is sent", `document.querySelector('[data-message=sent]')`)
+		b.shoot("messages")
+	}
 	for _, table := range []string{"rules", "recipients"} {
 		b.click("Delete mattermost")
 		b.click("Delete")
