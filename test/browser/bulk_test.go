@@ -16,9 +16,10 @@ import (
 // TestSlowManyBlocksAreLiftedAtOnce lifts the chosen blocks and no others, although a colleague has lifted one of them in the meantime.
 func TestSlowManyBlocksAreLiftedAtOnce(t *testing.T) {
 	l := lab(t)
-	var ids []string
+	var ids, addresses []string
 	for i := range 6 {
-		block, _ := l.Block(t, "node-1", client.Target{Prefix: fmt.Sprintf("198.51.100.%d", 10+i)})
+		addresses = append(addresses, fmt.Sprintf("198.51.100.%d", 10+i))
+		block, _ := l.Block(t, "node-1", client.Target{Prefix: addresses[i]})
 		ids = append(ids, block.ID)
 	}
 	b := open(t, l, "node-2")
@@ -35,7 +36,7 @@ func TestSlowManyBlocksAreLiftedAtOnce(t *testing.T) {
 		b.until("it says how many", `document.querySelector('.bulk')?.innerText.includes('4 chosen')`)
 		b.shoot("bulk-chosen")
 		b.click("Unblock 4")
-		b.until("it asks, and names them", list(ids[:4])+`.every(x => document.querySelector('dialog[open]')?.innerText.includes(x))`)
+		b.until("it asks, and names them", list(addresses[:4])+`.every(x => document.querySelector('dialog[open]')?.innerText.includes(x))`)
 		l.Lift(t, "node-3", ids[3]) // while the dialog is open
 		b.click("Unblock 4")
 		b.until("the dialog closes, or says what was refused",
