@@ -64,7 +64,7 @@ func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, 
 // arch returns the processor type of most backs, the hosts that run the apps. An uploaded image must be for it.
 func (s *service) arch() string {
 	count, commonest := map[string]int{}, runtime.GOARCH
-	for _, h := range s.keeper.now().hosts {
+	for _, h := range s.catalogs.now().hosts {
 		if h.Role == back && h.State == ready {
 			if count[h.Arch]++; count[h.Arch] > count[commonest] {
 				commonest = h.Arch

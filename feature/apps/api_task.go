@@ -60,7 +60,8 @@ func (s *service) startTask(ctx context.Context, f httpapi.Fleet, in *taskInput)
 func (s *service) startedBefore(v *fsm.View, caller string, in *taskInput, tasks []*appTask) (*appTask, fsm.Result) {
 	const keyLife = 24 * time.Hour
 	done, known := v.Remembered(caller, in.Key)
-	if done.Replayed = true; !known || done.Object == nil {
+	done.Replayed = true
+	if !known || done.Object == nil {
 		return nil, done
 	}
 	for _, t := range tasks {

@@ -97,7 +97,8 @@ func (s *service) startJob(ctx context.Context, f httpapi.Fleet, name string, fi
 	if err != nil || now.Tenure != a.Tenure {
 		return nil, cmp.Or(err, errNoApp(name))
 	}
-	if v.Job, job.Asked = job, s.node.Now(); archive.Digest != "" {
+	v.Job, job.Asked = job, s.node.Now()
+	if archive.Digest != "" {
 		job.Archive, v.Made = archive, true
 	}
 	_, err = s.node.Commit(ctx, f.Caller(ctx), v.put(a.ID))
@@ -174,7 +175,8 @@ func (s *service) takeVolume(ctx context.Context, f httpapi.Fleet, in *jobInput,
 	if err != nil {
 		return err
 	}
-	if v.Job.Archive = archive; !v.Job.Move {
+	v.Job.Archive = archive
+	if !v.Job.Move {
 		v.end(s.node.Now(), "")
 		v.Saved = archive
 	}

@@ -79,16 +79,16 @@ func portOf(address string) string {
 
 // service has the parts of the feature on one node.
 type service struct {
-	node    feature.Node
-	cfg     *Config
-	keeper  *keeper
-	live    *contacts
-	logs    *logs
-	images  *images
-	placer  *placer
-	issuer  *issuer
-	counter *counter
-	linker  *linker
+	node     feature.Node
+	cfg      *Config
+	catalogs *catalogCache
+	live     *contacts
+	logs     *logs
+	images   *images
+	placer   *placer
+	issuer   *issuer
+	counter  *counter
+	linker   *linker
 
 	uploading sync.Map // has the accounts of the customers who send an image to this node now
 }
@@ -104,7 +104,7 @@ func New() feature.Feature {
 		answers := map[string]fsm.Answerer{}
 		s.answerTo(answers)
 		return feature.Parts{
-			Loops: []feature.Loop{{Name: "catalog", Run: s.keeper.Run}, {Name: "files", Run: s.files}, {Name: "links", Run: s.linker.Run}},
+			Loops: []feature.Loop{{Name: "catalog", Run: s.catalogs.Run}, {Name: "files", Run: s.files}, {Name: "links", Run: s.linker.Run}},
 			Leading: []feature.Loop{{Name: "placement", Run: s.placer.Run}, {Name: "certificates", Run: s.issuer.Run},
 				{Name: "usage", Run: s.counter.Run}},
 			Answers:  answers,
@@ -134,7 +134,7 @@ func New() feature.Feature {
 }
 
 func newService(n feature.Node, cfg *Config) *service {
-	s := &service{node: n, cfg: cfg, keeper: &keeper{node: n, cfg: cfg}, live: newContacts()}
+	s := &service{node: n, cfg: cfg, catalogs: &catalogCache{node: n, cfg: cfg}, live: newContacts()}
 	s.logs = newLogs(filepath.Join(n.DataDir, "apps", "logs"))
 	s.images = newImages(filepath.Join(n.DataDir, imagesDir), n, cfg.MaxImageBytes)
 	s.placer = &placer{service: s}

@@ -20,7 +20,7 @@ import (
 // TestAnAppRunsOnLentMachines tests the fleet's side: two machines join, an app is uploaded and placed, and its account is blocked.
 func TestAnAppRunsOnLentMachines(t *testing.T) {
 	b := newBed(t)
-	b.start(b.keeper.Run)
+	b.start(b.catalogs.Run)
 	b.start(b.placer.Run)
 	front := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")})
 	back := b.join(Invitation{Role: "back"})
@@ -36,7 +36,7 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 	show := func() AppStatus { status = call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200); return status }
 	wait.Until(t, "the app runs", func() bool {
 		for _, m := range []*machine{front, back} {
-			if _, revision := splitRevision(m.want.Revision); b.keeper.now().assignments(m.id).Revision != revision {
+			if _, revision := splitRevision(m.want.Revision); b.catalogs.now().assignments(m.id).Revision != revision {
 				m.follow()
 			}
 			m.tell()
@@ -84,7 +84,7 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 	}
 	call[any](b, "DELETE", "/v1/apps/shop", nil, 204)
 	call[any](b, "GET", "/v1/apps/shop", nil, 404)
-	wait.Until(t, "its places are deleted", func() bool { return len(b.keeper.now().places) == 0 })
+	wait.Until(t, "its places are deleted", func() bool { return len(b.catalogs.now().places) == 0 })
 }
 
 // TestAnEmptyEnvironmentRemovesAllVariables, and one that is missing in the request keeps them.
@@ -127,7 +127,7 @@ func TestAnAppIsShownAfterItsFrontWasRemoved(t *testing.T) {
 	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
 	stored := call[StoredImage](b, "POST", "/v1/app-images", archive(t, "hello"), 200)
 	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Image: stored.Digest}, 200)
-	b.start(b.keeper.Run)
+	b.start(b.catalogs.Run)
 	b.plan1(front, back)
 	if a := call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200); len(a.Addresses) != 1 {
 		t.Fatalf("the app is %+v", a)
@@ -151,7 +151,7 @@ func TestNoAppTakesThePortOfHTTPS(t *testing.T) {
 // TestAHostReachesItsOwnAssignmentsAlone: whatever a host sends, it can't read or change the assignments of others.
 func TestAHostReachesItsOwnAssignmentsAlone(t *testing.T) {
 	b := newBed(t)
-	b.start(b.keeper.Run)
+	b.start(b.catalogs.Run)
 	one, two, front := b.join(Invitation{Role: "back"}), b.join(Invitation{Role: "back"}), b.join(Invitation{Role: "front"})
 	stored := call[StoredImage](b, "POST", "/v1/app-images", archive(t, "hello"), 200)
 	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Image: stored.Digest}, 200)
@@ -234,7 +234,7 @@ func (b *bed) plan1(hosts ...*machine) {
 	}
 	for _, m := range hosts {
 		index := b.View().Index() // with the keys that the hosts before have reported
-		wait.Until(b.t, "the catalog is new", func() bool { return b.keeper.seen.Load() >= index })
+		wait.Until(b.t, "the catalog is new", func() bool { return b.catalogs.seen.Load() >= index })
 		m.follow()
 	}
 }

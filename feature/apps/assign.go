@@ -85,7 +85,8 @@ func (c *catalog) frontOf(a *App, p *Place) hostapi.Front {
 		f.Cookie = "palisade_" + a.ID // browsers send the cookies of one address to all of its ports, and so to other apps
 	}
 	if b := c.stopped[a.Account]; b != nil {
-		if f.Suspended = (&hostapi.Suspension{}); b.Kind == fsm.Redirect {
+		f.Suspended = &hostapi.Suspension{}
+		if b.Kind == fsm.Redirect {
 			f.Suspended = &c.page
 		}
 		return f
@@ -95,8 +96,9 @@ func (c *catalog) frontOf(a *App, p *Place) hostapi.Front {
 		if b.Front || b.Key == (hostapi.Key{}) || c.hosts[b.Host] == nil || a.disowns(b) { // no packet goes to a host that was removed
 			continue
 		}
+		lacksData := b.Volume > 0 && b.ID != c.volumeOf(a).Place
 		f.Backs = append(f.Backs, hostapi.BackPeer{ID: b.ID, Key: b.Key, Addresses: b.addresses(), Port: b.Port,
-			Drain: !b.Drain.IsZero() || b.Trial || b.Once || b.Volume > 0 && b.ID != c.volumeOf(a).Place})
+			Drain: !b.Drain.IsZero() || b.Trial || b.Once || lacksData})
 	}
 	return f
 }

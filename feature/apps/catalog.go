@@ -136,7 +136,8 @@ func (c *catalog) readNodes(v *fsm.View, cfg *Config) {
 		}
 		host, port, err := net.SplitHostPort(n.API)
 		if own := portOf(cfg.Listen); own != "" {
-			if port = own; err != nil || loopback(host) { // a loopback address of the API is of no use to hosts
+			port = own
+			if err != nil || loopback(host) { // a loopback address of the API is of no use to hosts
 				host, _, err = net.SplitHostPort(n.Address)
 			}
 		}
@@ -172,8 +173,8 @@ func (c *catalog) nodesFor(host string) []string {
 	return nodes[:min(len(nodes), maxNodes)]
 }
 
-// keeper keeps the catalog of this node up to date.
-type keeper struct {
+// catalogCache keeps the catalog of this node up to date.
+type catalogCache struct {
 	node feature.Node
 	cfg  *Config
 	cur  atomic.Pointer[catalog]
@@ -181,14 +182,14 @@ type keeper struct {
 }
 
 // now returns the present catalog.
-func (k *keeper) now() *catalog {
+func (k *catalogCache) now() *catalog {
 	if k.cur.Load() == nil { // Run has not begun
 		k.cur.CompareAndSwap(nil, readCatalog(k.node.View(), k.cfg))
 	}
 	return k.cur.Load()
 }
 
-func (k *keeper) set(v *fsm.View) {
+func (k *catalogCache) set(v *fsm.View) {
 	old := k.cur.Swap(readCatalog(v, k.cfg))
 	if old != nil {
 		close(old.next)
@@ -196,7 +197,7 @@ func (k *keeper) set(v *fsm.View) {
 }
 
 // Run follows the replicated state.
-func (k *keeper) Run(ctx context.Context) error {
+func (k *catalogCache) Run(ctx context.Context) error {
 	v := k.node.View()
 	changes := k.node.Watch(v.Index())
 	k.set(v)

@@ -49,7 +49,7 @@ func TestCreatingAnAppNeverChangesAnother(t *testing.T) {
 
 func TestATransferKeepsNeitherVariablesNorOutput(t *testing.T) {
 	b := newBed(t)
-	b.start(b.keeper.Run)
+	b.start(b.catalogs.Run)
 	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
 	b.runShop()
 	b.plan1(front, back)
@@ -94,7 +94,7 @@ func TestAWrongVariableIsRefusedWithoutShowingIt(t *testing.T) {
 
 func TestAnAccountIsKnownByItsApps(t *testing.T) {
 	b := newBed(t)
-	b.start(b.keeper.Run)
+	b.start(b.catalogs.Run)
 	b.runShop()
 	wait.Until(t, "the catalog has the app", func() bool { return len(b.services("ann")) == 1 })
 	unpaid := wire.BlockRequest{Target: wire.Target{Account: "ann"}, Reason: "unpaid"}
@@ -112,7 +112,7 @@ func TestAnAccountIsKnownByItsApps(t *testing.T) {
 
 func TestOnlyNewAppsAreStickyByDefault(t *testing.T) {
 	b := newBed(t)
-	b.start(b.keeper.Run)
+	b.start(b.catalogs.Run)
 	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
 	b.runShop()
 	if b.plan1(front, back); front.want.Fronts[0].Cookie != "palisade_shop" {

@@ -166,7 +166,8 @@ func offerLeft(h *Host, places []*Place) hostapi.Offer {
 	for _, place := range places {
 		left.CPU -= place.Limits.CPU
 		left.Memory -= place.Limits.Memory
-		if left.Disk -= place.Limits.Disk + place.Volume; !images[place.Image.Digest] { // a host unpacks each image once
+		left.Disk -= place.Limits.Disk + place.Volume
+		if !images[place.Image.Digest] { // a host unpacks each image once
 			left.Disk, images[place.Image.Digest] = left.Disk-place.Image.Space(), true
 		}
 	}

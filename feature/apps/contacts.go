@@ -30,6 +30,8 @@ type contact struct {
 	Since map[string]time.Time `json:"since,omitempty"`
 }
 
+func (c contact) supportsTasks() bool { return c.Level >= 1 }
+
 // next returns the contact after another call of the host. places is nil if the host did not report in this call.
 func (c contact) next(from netip.Addr, now time.Time, places map[string]hostapi.Place) contact {
 	if places == nil {
@@ -99,7 +101,7 @@ const askTimeout = 2 * time.Second
 // contacts returns the newest contact of each host, as far as the nodes answer in time.
 func (s *service) contacts(ctx context.Context) map[string]contact {
 	all := *s.live.answer(ctx, struct{}{})
-	if len(s.keeper.now().hosts) == 0 {
+	if len(s.catalogs.now().hosts) == 0 {
 		return all
 	}
 	for _, answer := range askOthers(ctx, s, askContacts, struct{}{}) {

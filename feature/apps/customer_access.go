@@ -147,7 +147,8 @@ func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *plan, a *Ap
 	out := s.status(p, a, leader)
 	for i := range out.Places {
 		out.Reason = strings.ReplaceAll(out.Reason, " on host "+out.Places[i].Host, "")
-		if out.Places[i].Host, out.Places[i].HostName = "", ""; out.Places[i].Role == front { // it serves other apps, too
+		out.Places[i].Host, out.Places[i].HostName = "", ""
+		if out.Places[i].Role == front { // it serves other apps, too
 			out.Reason, out.Places[i].Reason = strings.TrimSuffix(out.Reason, out.Places[i].Reason), ""
 		} else if out.Places[i].State == string(hostapi.Paused) && (out.Volume == nil || out.Volume.Job == "") {
 			out.Places[i].Reason = "" // it may have the limits that the host's owner has set

@@ -58,7 +58,7 @@ func (b *bed) admit(account string, q appQuota) string {
 
 func TestACustomerReachesNothingOfAnother(t *testing.T) {
 	b := newBed(t)
-	b.start(b.keeper.Run)
+	b.start(b.catalogs.Run)
 	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
 	anns := b.runShop()
 	b.plan1(front, back)

@@ -123,7 +123,7 @@ func newStreet(t *testing.T, records bool) *street {
 	if records {
 		b.cfg.DNSCommand = []string{authority.Program}
 	}
-	b.start(b.keeper.Run)
+	b.start(b.catalogs.Run)
 	b.start(b.placer.Run)
 	b.start(b.issuer.Run)
 	s := &street{bed: b, Authority: authority, back: b.join(Invitation{Role: "back"})}
@@ -138,7 +138,7 @@ func newStreet(t *testing.T, records bool) *street {
 func (s *street) work(t *testing.T) AppStatus {
 	t.Helper()
 	loop.Wake(s.issuer.woke) // the issuer does not notice that the test has changed the clock
-	if _, revision := splitRevision(s.back.want.Revision); s.keeper.now().assignments(s.back.id).Revision != revision {
+	if _, revision := splitRevision(s.back.want.Revision); s.catalogs.now().assignments(s.back.id).Revision != revision {
 		s.back.follow()
 	}
 	s.back.tell()
@@ -223,7 +223,7 @@ func TestSlowAnAppHasACertificateOfItsOwn(t *testing.T) {
 func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 	s := newStreet(t, true)
 	b, w, authority := s.bed, s.front, s.Authority
-	wait.Until(t, "the first certificate is there before any app", func() bool { return len(b.keeper.now().certificates) == 1 })
+	wait.Until(t, "the first certificate is there before any app", func() bool { return len(b.catalogs.now().certificates) == 1 })
 	account := "acct-42"
 	for _, name := range []string{"shop", "blog"} {
 		call[AppStatus](b, "PUT", "/v1/apps/"+name, AppRequest{Image: s.image, Account: &account}, 200)
@@ -235,7 +235,7 @@ func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 			t.Errorf("a visitor of %s reads %q", name, got)
 		}
 	}
-	if n := len(b.keeper.now().certificates); n != 1 {
+	if n := len(b.catalogs.now().certificates); n != 1 {
 		t.Errorf("two apps have %d certificates", n)
 	}
 
@@ -277,8 +277,8 @@ func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 		return now != nil && !now.Equal(first)
 	})
 	call[any](b, "DELETE", "/v1/apps/shop", nil, 204)
-	wait.Until(t, "the name is kept for the account", func() bool { return !b.keeper.now().domains["www.example.org"].Free.IsZero() })
+	wait.Until(t, "the name is kept for the account", func() bool { return !b.catalogs.now().domains["www.example.org"].Free.IsZero() })
 	call[any](b, "PUT", "/v1/apps/blog/domains/www.example.org", nil, 409)
 	b.later(keepName + time.Hour)
-	wait.Until(t, "the name is free", func() bool { return b.keeper.now().domains["www.example.org"] == nil })
+	wait.Until(t, "the name is free", func() bool { return b.catalogs.now().domains["www.example.org"] == nil })
 }

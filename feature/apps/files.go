@@ -22,8 +22,8 @@ func (s *service) files(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
-	for c := s.keeper.now(); s.wait(ctx, c); { // it waits first, because the catalog lags behind the state
-		c = s.keeper.now()
+	for c := s.catalogs.now(); s.wait(ctx, c); { // it waits first, because the catalog lags behind the state
+		c = s.catalogs.now()
 		s.live.forget(c.hosts)
 		if err := s.logs.clean(time.Now()); err != nil { // by the clock of this machine, which also sets the files' times
 			s.node.Log.Warn("old output of apps can't be deleted", "error", err)
@@ -80,7 +80,7 @@ func (s *service) blobs() filestore.Blobs {
 	return filestore.Blobs{
 		Name: imagesDir,
 		Wanted: func() (names []string) {
-			for digest := range s.usedImages(s.keeper.now()) {
+			for digest := range s.usedImages(s.catalogs.now()) {
 				if imageName.MatchString(digest) {
 					names = append(names, strings.TrimPrefix(digest, "sha256:"))
 				}

@@ -63,7 +63,7 @@ func (s *service) join(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http
 func (s *service) admitted(id string, role Role) hostapi.JoinAnswer {
 	const maxMeasured = 3
 	a := hostapi.JoinAnswer{Host: id, Role: role}
-	c := s.keeper.now()
+	c := s.catalogs.now()
 	for _, other := range slices.Sorted(maps.Keys(c.hosts)) {
 		if h := c.hosts[other]; role == back && h.Role == front && h.State == ready && h.Address.IsValid() && len(a.Fronts) < maxMeasured {
 			a.Fronts = append(a.Fronts, h.Address)
@@ -111,7 +111,7 @@ func (s *service) report(ctx context.Context, f httpapi.Fleet, _ *struct{}, w ht
 	if err := q.Clean(); err != nil {
 		return httpapi.Refuse(wire.CodeInvalid, "%s", err)
 	}
-	c := s.keeper.now()
+	c := s.catalogs.now()
 	now := s.node.Now()
 	places := map[string]hostapi.Place{}
 	for _, p := range q.Places {

@@ -99,8 +99,8 @@ func (s *service) assignments(ctx context.Context, f httpapi.Fleet, in *afterInp
 	s.noteCall(host, r, nil)
 	end, timeout := time.After(hostapi.WaitFor), time.After(catchUpFor)
 	for {
-		seen := s.keeper.seen.Load() // read before the catalog, which is then at least as new
-		c := s.keeper.now()
+		seen := s.catalogs.seen.Load() // read before the catalog, which is then at least as new
+		c := s.catalogs.now()
 		hostSeen, old := splitRevision(in.After)
 		a := c.assignments(host)
 		switch {
@@ -157,7 +157,7 @@ func (s *service) sendImage(ctx context.Context, f httpapi.Fleet, in *digestInpu
 	if err != nil {
 		return err
 	}
-	c := s.keeper.now()
+	c := s.catalogs.now()
 	for _, p := range c.onHost[host] {
 		a, v := c.apps[p.App], c.volumes[p.App]
 		if !p.Front && p.Image.Digest == in.Digest && a != nil && c.stopped[a.Account] == nil ||

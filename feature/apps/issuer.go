@@ -109,7 +109,7 @@ func (i *issuer) Run(ctx context.Context) error {
 	defer i.lead(false)
 	defer i.working.Wait()
 	for {
-		next := i.keeper.now().next // before the state is read, so that no change is missed
+		next := i.catalogs.now().next // before the state is read, so that no change is missed
 		c, pause := readCatalog(i.node.View(), i.cfg), issueEvery
 		if err := i.step(ctx, c); err != nil && ctx.Err() == nil {
 			i.node.Log.Warn("the host names of apps can't be updated", "error", err)

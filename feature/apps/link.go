@@ -107,7 +107,8 @@ func linkPolicy(v *fsm.View, a *App, l vmLink, now time.Time) (p vmport.Policy, 
 	if vm == nil {
 		return p, until
 	}
-	if p.Ports = slices.Clone(l.Ports); v.WatchOnly() {
+	p.Ports = slices.Clone(l.Ports)
+	if v.WatchOnly() {
 		return p, until
 	}
 	for b := range v.ActiveOn(fsm.Target{Account: a.Account}) { // it stops the app even if the VM is protected

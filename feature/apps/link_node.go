@@ -58,7 +58,7 @@ func (k *linker) Run(ctx context.Context) error {
 	k.ends = map[string]*linkEnd{}
 	defer k.closeOthers(nil)
 	for ctx.Err() == nil {
-		c := k.keeper.now()
+		c := k.catalogs.now()
 		k.pass(ctx, c)
 		var tick <-chan time.Time
 		if len(c.apps) > 0 || len(k.rules) > 0 || !k.applied { // without apps, only rules that are left need another pass

@@ -67,7 +67,7 @@ func (p *placer) Run(ctx context.Context) error {
 	defer p.set(nil)
 	defer p.last.Store(nil)
 	for {
-		next := p.keeper.now().next // before the state is read, so that no change is missed
+		next := p.catalogs.now().next // before the state is read, so that no change is missed
 		busy := p.plan(ctx, began)
 		pause := planEvery
 		if busy {

@@ -81,23 +81,24 @@ func (p *plan) run() {
 			changed.Links = p.lastingLinks(a)
 			p.ops[id] = append(p.ops[id], feature.PutObject(kindApp, id, changed, a.revision))
 		case a.Volume.Path != "":
-			p.side(a, true)
+			p.reconcile(a, true)
 			p.runTask(a) // a task from before the app had its volume
-			if p.keepVolume(a); p.stopped[a.Account] == nil {
-				p.judge(a)
+			p.reconcileVolume(a)
+			if p.stopped[a.Account] == nil {
+				p.promoteOrRollBack(a)
 			}
 		case p.stopped[a.Account] != nil: // its backs stay with their disks, and its fronts may show a page
-			p.side(a, true)
+			p.reconcile(a, true)
 			p.runTask(a)
 		case a.Before != nil:
-			p.side(a, true)
+			p.reconcile(a, true)
 			p.runTask(a)
 			p.runBefore(a)
 		default:
-			p.side(a, true)
+			p.reconcile(a, true)
 			p.runTask(a)
-			p.side(a, false)
-			p.judge(a)
+			p.reconcile(a, false)
+			p.promoteOrRollBack(a)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(p.hosts)) {

@@ -45,7 +45,10 @@ type Release struct {
 }
 
 func (a *App) release(at time.Time) Release {
-	return Release{a.Version, a.Image, a.Arch, a.Port, a.Limits, a.Sealed, a.Variables, a.Health, at, a.Command}
+	return Release{
+		Version: a.Version, Image: a.Image, Arch: a.Arch, Port: a.Port, Limits: a.Limits, Sealed: a.Sealed, Variables: a.Variables,
+		Health: a.Health, At: at, Command: a.Command,
+	}
 }
 
 // returnTo changes an app back to the version in a release.
@@ -62,9 +65,9 @@ type FailedVersion struct {
 	At      time.Time `json:"at"`
 }
 
-// judge stores the present version of an app as its release once that version works. If it does not start or fits on no host, judge
-// returns the app to its last release, if there is one.
-func (p *plan) judge(a *App) {
+// promoteOrRollBack stores the present version of an app as its release once that version works. If it does not start or fits on no host,
+// it returns the app to its last release, if there is one.
+func (p *plan) promoteOrRollBack(a *App) {
 	p.forgetVersions(a.ID, func(i int, r *Release) bool { return i >= keptVersions || r.Version < a.First })
 	r := p.releases[a.ID]
 	if r != nil && r.Version == a.Version {
@@ -130,8 +133,8 @@ func (p *plan) fails(place *Place) bool {
 	}
 }
 
-// versionOf returns the version number of a changed app. Only judge returns an app to an earlier version; every other change that needs new
-// containers gets a new number.
+// versionOf returns the version number of a changed app. Only promoteOrRollBack returns an app to an earlier version; every other change
+// that needs new containers gets a new number.
 func versionOf(a, previous *App, r *Release) int {
 	returned := a.Version != previous.Version && a.Version == r.Version && r.Version >= previous.First
 	switch {

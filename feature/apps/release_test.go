@@ -14,7 +14,7 @@ import (
 // number.
 func TestANewVersionThatFailsGoesBack(t *testing.T) {
 	b := newBed(t)
-	b.start(b.keeper.Run)
+	b.start(b.catalogs.Run)
 	b.start(b.placer.Run)
 	hosts := []*machine{b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}),
 		b.join(Invitation{Role: "back"}), b.join(Invitation{Role: "back"})}
@@ -32,7 +32,7 @@ func TestANewVersionThatFailsGoesBack(t *testing.T) {
 	work := func() AppStatus {
 		t.Helper()
 		for _, m := range hosts {
-			if _, revision := splitRevision(m.want.Revision); b.keeper.now().assignments(m.id).Revision != revision {
+			if _, revision := splitRevision(m.want.Revision); b.catalogs.now().assignments(m.id).Revision != revision {
 				m.follow()
 			}
 			m.tell()

@@ -9,8 +9,8 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi"
 )
 
-// side brings the fronts or the backs of an app closer to what is wanted.
-func (p *plan) side(a *App, front bool) {
+// reconcile brings the fronts or the backs of an app closer to what is wanted.
+func (p *plan) reconcile(a *App, front bool) {
 	want := a.Backs
 	if front {
 		want = p.frontsOf(a)

@@ -13,7 +13,7 @@ import (
 
 // services implements httpapi.Services.Of.
 func (s *service) services(account string) (all []wire.AccountService) {
-	c := s.keeper.now()
+	c := s.catalogs.now()
 	apps := c.ofAccount[account]
 	if account == "" {
 		apps = slices.Collect(maps.Values(c.apps))

@@ -146,7 +146,7 @@ func (p *plan) runTask(a *App) {
 // placeTask gives a task to a host. If placed is false, reason says why the task has failed, or is "" if the caller should try again.
 func (p *plan) placeTask(a *App, t *appTask) (placed bool, reason string) {
 	h, _ := p.chooseAmong(a, false, p.left, func(h *Host) string {
-		if p.contacts[h.ID].Level == 0 {
+		if !p.contacts[h.ID].supportsTasks() {
 			return tooOld
 		}
 		return p.unfit(a, h, nil)

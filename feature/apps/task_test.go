@@ -117,7 +117,7 @@ func TestTheCommandFollowsTheDashes(t *testing.T) {
 
 func TestAnAppHasOneTaskUntilThatIsCancelled(t *testing.T) {
 	b := newBed(t)
-	b.start(b.keeper.Run)
+	b.start(b.catalogs.Run)
 	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
 	b.runShop()
 	b.plan1(front, back)

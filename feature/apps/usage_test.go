@@ -14,7 +14,7 @@ import (
 // it after both are gone.
 func TestUsageOutlivesAppAndHost(t *testing.T) {
 	b := newBed(t)
-	b.start(b.keeper.Run)
+	b.start(b.catalogs.Run)
 	back, front := b.join(Invitation{Role: "back", Owner: "ann"}), b.join(Invitation{Role: "front"})
 	stored := call[StoredImage](b, "POST", "/v1/app-images", archive(t, "hello"), 200)
 	account := "acct-42"
@@ -71,7 +71,7 @@ func TestUsageOutlivesAppAndHost(t *testing.T) {
 // TestAnOwnerIsPaidForAHostThatWasRemovedSoon: the host is gone before its first usage is written.
 func TestAnOwnerIsPaidForAHostThatWasRemovedSoon(t *testing.T) {
 	b := newBed(t)
-	b.start(b.keeper.Run)
+	b.start(b.catalogs.Run)
 	back, front := b.join(Invitation{Role: "back", Owner: "ann"}), b.join(Invitation{Role: "front"})
 	stored := call[StoredImage](b, "POST", "/v1/app-images", archive(t, "hello"), 200)
 	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Image: stored.Digest}, 200)

@@ -124,9 +124,9 @@ func (c *catalog) assignVolume(a *App, p *Place, b *hostapi.Back) {
 	}
 }
 
-// keepVolume is used instead of plan.side for the back of an app with a volume. That back stays on its host, whatever happens there, until
-// its data has arrived on another host.
-func (p *plan) keepVolume(a *App) {
+// reconcileVolume is used instead of plan.reconcile for the back of an app with a volume. That back stays on its host, whatever
+// happens there, until its data has arrived on another host.
+func (p *plan) reconcileVolume(a *App) {
 	v := p.volumeOf(a)
 	before, place := v, p.places[v.Place]
 	switch lost := p.lostPlace(place); {
@@ -217,11 +217,13 @@ func (p *plan) drainOutdated(a *App, place *Place) bool {
 	if outdated {
 		p.explain(a, "no copy, because the host with its volume runs a version of Palisade that does not know volumes")
 	}
-	if !p.runs(place) || outdated != place.Drain.IsZero() {
+	draining := !place.Drain.IsZero()
+	if !p.runs(place) || draining == outdated {
 		return outdated
 	}
 	changed := *place
-	if changed.Drain = (time.Time{}); outdated {
+	changed.Drain = time.Time{}
+	if outdated {
 		changed.Drain = p.now
 	}
 	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindPlace, place.ID, changed, place.revision))

@@ -177,7 +177,8 @@ func order(a, b *back, now time.Time) int {
 func (b *Balancer) answered(k *back, ok bool) {
 	b.lock.Lock()
 	defer b.lock.Unlock()
-	if k.failed = time.Now(); ok {
+	k.failed = time.Now()
+	if ok {
 		k.failed = time.Time{}
 		b.requests++
 	}
@@ -204,7 +205,8 @@ func (b *Balancer) unreachable(k *back) {
 		}
 		b.lock.Lock()
 		defer b.lock.Unlock()
-		if k.probed = false; reached {
+		k.probed = false
+		if reached {
 			k.failed = time.Time{}
 			b.Changed()
 		}

@@ -22,9 +22,9 @@ func (f folder) change(c func(w *ownerSettings)) error {
 		return err
 	}
 	c(&w)
-	err = d.save(wishesFile, w)
+	err = d.save(ownerSettingsFile, w)
 	if (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)) && os.Remove(d.file(reserveFile)) == nil {
-		err = d.save(wishesFile, w)
+		err = d.save(ownerSettingsFile, w)
 	}
 	return err
 }

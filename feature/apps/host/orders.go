@@ -32,7 +32,7 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 		return place.Orders{}, err
 	}
 	if b.Volume != nil { // first: a host that is paused still hands its volumes over
-		if b.Idle, err = s.tendVolume(ctx, b.Back); err != nil || b.Idle != "" {
+		if b.Idle, err = s.syncVolumeJob(ctx, b.Back); err != nil || b.Idle != "" {
 			return place.Orders{Back: &b}, err
 		}
 		b.Volume = &hostapi.Volume{Path: b.Volume.Path, Size: b.Volume.Size, Create: b.Volume.Create} // the end of a job must not restart the app

@@ -21,10 +21,10 @@ type ownerSettings struct {
 	Refused []string `json:"refused"` // names of apps
 }
 
-const wishesFile = "owner.json"
+const ownerSettingsFile = "owner.json"
 
 func (d dir) ownerSettings() (w ownerSettings, err error) {
-	b, err := os.ReadFile(d.file(wishesFile))
+	b, err := os.ReadFile(d.file(ownerSettingsFile))
 	if errors.Is(err, os.ErrNotExist) {
 		return w, nil
 	}
@@ -58,7 +58,7 @@ func (s *Service) watchSettings(ctx context.Context) {
 	var usedUp, silent bool
 	for loop.Sleep(ctx, time.Second) {
 		var changed time.Time
-		if info, err := os.Stat(s.dir.file(wishesFile)); err == nil {
+		if info, err := os.Stat(s.dir.file(ownerSettingsFile)); err == nil {
 			changed = info.ModTime()
 		}
 		if !changed.Equal(last) {

@@ -182,7 +182,8 @@ func (s *state) report(ctx context.Context, to *hostapi.Client) {
 		now := s.now()
 		rest := shorten(&now.Now)
 		if err := to.Report(ctx, now.Now); err == nil {
-			if s.accepted(now.Now); rest {
+			s.accepted(now.Now)
+			if rest {
 				loop.Wake(s.woke)
 			}
 		} else if ctx.Err() == nil {
@@ -201,7 +202,8 @@ func shorten(r *hostapi.Report) (rest bool) {
 		log := r.Places[i].Log
 		for j, l := range log {
 			if left -= len(l.Text); left < 0 {
-				if r.Places[i].Log, rest = log[:j], true; r.Places[i].State == hostapi.Ended { // the fleet stops waiting for lines at Ended
+				r.Places[i].Log, rest = log[:j], true
+				if r.Places[i].State == hostapi.Ended { // the fleet stops waiting for lines at Ended
 					r.Places[i].State = hostapi.Running
 				}
 				break

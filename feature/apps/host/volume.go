@@ -30,8 +30,8 @@ type volumeJob struct {
 	done   chan struct{}
 }
 
-// tendVolume starts and ends the jobs for the volume of a back. It returns why the app must not run now, or "".
-func (s *Service) tendVolume(ctx context.Context, b hostapi.Back) (idle string, _ error) {
+// syncVolumeJob starts and ends the jobs for the volume of a back. It returns why the app must not run now, or "".
+func (s *Service) syncVolumeJob(ctx context.Context, b hostapi.Back) (idle string, _ error) {
 	dir, id := s.dir.place(b.ID), cmp.Or(b.Volume.Save, b.Volume.Load)
 	if b.Volume.Hold {
 		idle = "its volume moves to another host"
@@ -72,10 +72,12 @@ func (s *Service) startJob(ctx context.Context, b hostapi.Back, id string) *volu
 				state.Fault = "its host has lost the connection to the fleet"
 			}
 		}
-		if state.Exists = container.Volume(s.dir.place(b.ID)).Exists(); ctx.Err() == nil {
+		state.Exists = container.Volume(s.dir.place(b.ID)).Exists()
+		if ctx.Err() == nil {
 			s.state.setVolume(b.ID, state)
 		}
-		if close(job.done); u != nil {
+		close(job.done)
+		if u != nil {
 			u.wake()
 		}
 	}()

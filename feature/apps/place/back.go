@@ -225,7 +225,8 @@ func (b *back) runContainer(ctx context.Context, want *Back, folders map[string]
 	if len(want.Command) > 0 {
 		o.Args = want.Command
 	}
-	if o.Env = slices.Clip(o.Env); want.Port != 0 {
+	o.Env = slices.Clip(o.Env)
+	if want.Port != 0 {
 		o.Env = append(o.Env, fmt.Sprintf("PORT=%d", want.Port)) // many apps read their port from this variable
 	}
 	for name, value := range want.Secrets {

@@ -113,7 +113,8 @@ func (f *fronts) run(ctx context.Context) {
 		select {
 		case <-f.wake:
 		case now := <-tick.C:
-			if f.saveEndpoints(); now.Sub(applied) < applyEvery {
+			f.saveEndpoints()
+			if now.Sub(applied) < applyEvery {
 				continue
 			}
 		case <-ctx.Done():
