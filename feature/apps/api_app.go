@@ -91,7 +91,8 @@ type AppRequest struct {
 	UnsetVariables []string          `json:"unset_variables,omitempty" maxItems:"1000" doc:"Names of environment variables to remove"`
 	Health         string            `json:"health,omitempty" doc:"A path that a healthy copy answers with a status below 400; port if an open port is enough; auto, the default, for the image's HEALTHCHECK or else a status below 500 for /"`
 	Timeout        int               `json:"timeout,omitempty" doc:"Seconds that the app may take to begin an answer; 60 by default"`
-	StopFirst      bool              `json:"stop_first,omitempty" doc:"If no host has room for both versions, end the last copy of the old one first. The app is down meanwhile"`
+	StopFirst      bool              `json:"stop_first,omitempty" doc:"End all copies of the old version before the new one starts. The app is down meanwhile"`
+	StopTimeout    int               `json:"stop_timeout,omitempty" doc:"Seconds between the stop signal of a copy and its being killed; 30 by default"`
 
 	Sticky *bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one copy; true by default"`
 	Link   []linkRequest `json:"link,omitempty" maxItems:"128" doc:"Ports of VMs that the app is to reach. Its other links stay"`
@@ -139,12 +140,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 	case b.Account != nil && *b.Account != a.Account && (a.Account != "" || b.Image != ""):
 		return nil, otherAccount(a)
 	}
-	if len(b.SetVariables)+len(b.UnsetVariables) > 0 || b.Health != "" || b.Timeout != 0 || b.StopFirst {
-		if err := s.checkLeader(ctx, f); err != nil {
-			return nil, err
-		}
-	}
-	if err := checkFinal(v); err != nil && b.needsFinal() {
+	if err := s.checkUpgrade(ctx, f, b); err != nil {
 		return nil, err
 	}
 	listen := a.Listen
@@ -164,6 +160,19 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 		return nil, httpapi.RefuseField("body.listen", b.Listen, "%s", why)
 	}
 	return s.storeApp(ctx, f, in.WriteInput, a)
+}
+
+// checkUpgrade refuses a request with settings that a node of the fleet may not know yet.
+func (s *service) checkUpgrade(ctx context.Context, f httpapi.Fleet, b *AppRequest) error {
+	switch {
+	case b.StopTimeout != 0:
+		return checkLifecycleFormat(f.View())
+	case b.needsFinal():
+		return checkFinal(f.View())
+	case len(b.SetVariables)+len(b.UnsetVariables) > 0 || b.Health != "" || b.Timeout != 0 || b.StopFirst:
+		return s.checkLeader(ctx, f)
+	}
+	return nil
 }
 
 // needsFinal reports whether a request has settings that the nodes of the last release would drop, see checkFinal.
@@ -268,6 +277,7 @@ func (s *service) change(ctx context.Context, a *App, b *AppRequest) error {
 		a.Port = uint16(port)
 	}
 	a.Health, a.Timeout = cmp.Or(b.Health, a.Health), cmp.Or(b.Timeout, a.Timeout)
+	a.StopTimeout = cmp.Or(b.StopTimeout, a.StopTimeout)
 	a.Fronts, a.Backs = cmp.Or(b.Fronts, a.Fronts), cmp.Or(b.Backs, a.Backs)
 	a.Port, a.Listen = cmp.Or(b.Port, a.Port), cmp.Or(b.Listen, a.Listen)
 	a.Limits.CPU, a.Limits.Memory, a.Limits.Disk = cmp.Or(b.CPU, a.Limits.CPU), cmp.Or(b.Memory, a.Limits.Memory), cmp.Or(b.Disk,

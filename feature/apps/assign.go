@@ -52,10 +52,14 @@ func (c *catalog) backOf(a *App, p *Place) hostapi.Back {
 		Suspended: c.stopped[a.Account] != nil, Names: a.linkNames(), Command: p.Command, Worker: a.Worker, Once: p.Once,
 	}
 	c.assignVolume(a, p, &b)
+	b.StopTimeout = a.StopTimeout
 	if b.Suspended {
 		return b // a host of an earlier version lets the container run, but without a tunnel
 	}
 	b.Fronts = append(b.Fronts, c.frontPeers(a)...)
+	if !p.Stop.IsZero() {
+		b.Ending, b.Suspended = true, true
+	}
 	return b
 }
 

@@ -228,6 +228,9 @@ func (m *machine) tell() {
 	r := hostapi.Report{Revision: m.want.Revision, Level: hostapi.Level}
 	for _, b := range m.want.Backs {
 		p := m.place(b.ID)
+		if b.Ending {
+			p.State, p.Suspended = hostapi.Paused, true
+		}
 		if m.says != nil {
 			m.says(b, &p)
 		}

@@ -165,7 +165,7 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 				offerText(hostapi.Offer{CPU: l.CPU, Memory: l.Memory, Disk: l.Disk})},
 			{"health check", a.Health}, {"timeout", fmt.Sprintf("%d s", a.Timeout)}, {"earlier versions", versionList(a.Earlier)},
 			{"same copy for a visitor", strconv.FormatBool(a.Sticky)}, {"command", strings.Join(a.Command, " ")},
-			{"volume", a.Volume.text()},
+			{"volume", a.Volume.text()}, {"stop timeout", fmt.Sprintf("%d s", cmp.Or(a.StopTimeout, defaultStopTimeout))},
 			{"variables", strings.Join(a.Variables, " ")}, {"this month", usageText(a.Usage)}, nil,
 		}); err != nil {
 			return err

@@ -23,32 +23,33 @@ import (
 )
 
 type runCmd struct {
-	Image      string        `arg:"" help:"An archive that \"docker save shop > shop.tar\" has made, or the name of the app to change."`
-	Next       string        `arg:"" optional:"" name:"new-image" help:"After the name of an app: the archive with its new version."`
-	Command    []string      `arg:"" optional:"" help:"After --: the program and its arguments, in place of the image's ENTRYPOINT and CMD."`
-	Name       string        `help:"Name of the app; by default that of the file."`
-	Tag        string        `help:"The image to take, if the archive has several."`
-	Fronts     int           `help:"On how many fronts visitors reach it; 1 by default."`
-	Backs      int           `help:"How many copies run; 1 by default."`
-	Account    string        `help:"Account that it belongs to: a block on the account stops the app."`
-	Port       uint16        `help:"Where the app listens in its container; by default the port that the image exposes."`
-	Listen     uint16        `help:"Port for visitors; chosen by the fleet by default."`
-	Env        []string      `sep:"none" placeholder:"NAME=VALUE" help:"Environment variable of the app. NAME alone passes on the value of your own variable. The app's other variables stay."`
-	Unset      []string      `sep:"none" placeholder:"NAME" help:"Environment variable to remove."`
-	Link       []string      `sep:"none" placeholder:"VM:PORT" help:"Port of a VM that the app reaches, as with app link."`
-	Worker     bool          `help:"The new app has no port and no visitors."`
-	NoCommand  bool          `help:"Run the image's own command again."`
-	Before     string        `placeholder:"COMMAND" help:"Run this once with the new version first, such as a migration. If it fails, the old version stays."`
-	Health     string        `placeholder:"PATH" help:"Path that a healthy copy answers, such as /up; or port, if an open port is enough. By default the image's HEALTHCHECK, or any status below 500."`
-	Timeout    time.Duration `sets:"timeout" help:"How long the app may take to begin an answer; 60s by default."`
-	Sticky     *bool         `negatable:"" help:"Keep each visitor with one copy, by a cookie; on by default for a new app."`
-	StopFirst  bool          `help:"If no host has room for both versions, end the last old copy first. The app is down meanwhile."`
-	CPU        float64       `name:"cpu" placeholder:"CORES" help:"Cores of each copy; 0.5 by default."`
-	Memory     host.Size     `placeholder:"SIZE" help:"Memory of each copy; 256MiB by default."`
-	Disk       host.Size     `placeholder:"SIZE" help:"What each copy can write; 1GiB by default."`
-	Volume     string        `placeholder:"PATH" help:"Folder that stays through updates, for an app with one copy."`
-	VolumeSize host.Size     `placeholder:"SIZE" help:"Size of the volume; 1GiB by default."`
-	Wait       time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
+	Image       string        `arg:"" help:"An archive that \"docker save shop > shop.tar\" has made, or the name of the app to change."`
+	Next        string        `arg:"" optional:"" name:"new-image" help:"After the name of an app: the archive with its new version."`
+	Command     []string      `arg:"" optional:"" help:"After --: the program and its arguments, in place of the image's ENTRYPOINT and CMD."`
+	Name        string        `help:"Name of the app; by default that of the file."`
+	Tag         string        `help:"The image to take, if the archive has several."`
+	Fronts      int           `help:"On how many fronts visitors reach it; 1 by default."`
+	Backs       int           `help:"How many copies run; 1 by default."`
+	Account     string        `help:"Account that it belongs to: a block on the account stops the app."`
+	Port        uint16        `help:"Where the app listens in its container; by default the port that the image exposes."`
+	Listen      uint16        `help:"Port for visitors; chosen by the fleet by default."`
+	Env         []string      `sep:"none" placeholder:"NAME=VALUE" help:"Environment variable of the app. NAME alone passes on the value of your own variable. The app's other variables stay."`
+	Unset       []string      `sep:"none" placeholder:"NAME" help:"Environment variable to remove."`
+	Link        []string      `sep:"none" placeholder:"VM:PORT" help:"Port of a VM that the app reaches, as with app link."`
+	Worker      bool          `help:"The new app has no port and no visitors."`
+	NoCommand   bool          `help:"Run the image's own command again."`
+	Before      string        `placeholder:"COMMAND" help:"Run this once with the new version first, such as a migration. If it fails, the old version stays."`
+	Health      string        `placeholder:"PATH" help:"Path that a healthy copy answers, such as /up; or port, if an open port is enough. By default the image's HEALTHCHECK, or any status below 500."`
+	Timeout     time.Duration `sets:"timeout" help:"How long the app may take to begin an answer; 60s by default."`
+	Sticky      *bool         `negatable:"" help:"Keep each visitor with one copy, by a cookie; on by default for a new app."`
+	StopFirst   bool          `help:"End all old copies before the new version starts. The app is down meanwhile."`
+	StopTimeout time.Duration `sets:"stop_timeout" help:"How long a copy may take to end before it is killed; 30s by default."`
+	CPU         float64       `name:"cpu" placeholder:"CORES" help:"Cores of each copy; 0.5 by default."`
+	Memory      host.Size     `placeholder:"SIZE" help:"Memory of each copy; 256MiB by default."`
+	Disk        host.Size     `placeholder:"SIZE" help:"What each copy can write; 1GiB by default."`
+	Volume      string        `placeholder:"PATH" help:"Folder that stays through updates, for an app with one copy."`
+	VolumeSize  host.Size     `placeholder:"SIZE" help:"Size of the volume; 1GiB by default."`
+	Wait        time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
 }
 
 type updateCmd struct{ runCmd }
@@ -83,7 +84,7 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Argu
 	body := AppRequest{
 		Fronts: c.Fronts, Backs: c.Backs, Port: c.Port, Listen: c.Listen, CPU: c.CPU, Memory: int64(c.Memory), Disk: int64(c.Disk),
 		UnsetVariables: c.Unset, Health: c.Health, Timeout: int(math.Ceil(c.Timeout.Seconds())), StopFirst: c.StopFirst,
-		Sticky: c.Sticky, Worker: c.Worker,
+		Sticky: c.Sticky, Worker: c.Worker, StopTimeout: int(math.Ceil(c.StopTimeout.Seconds())),
 	}
 	if c.Volume != "" || c.VolumeSize != 0 {
 		body.Volume = &volumeSpec{path.Clean(c.Volume), int64(c.VolumeSize)}
@@ -216,7 +217,7 @@ func (c *scaleCmd) Run(ctx context.Context, t feature.Terminal) error {
 type rollbackCmd struct {
 	Name      string        `arg:"" help:"App."`
 	Version   int           `arg:"" optional:"" help:"One of the earlier versions that app show lists; by default the last one that has worked."`
-	StopFirst bool          `help:"If no host has room for both versions, end the last copy first. The app is down meanwhile."`
+	StopFirst bool          `help:"End all copies before the earlier version starts. The app is down meanwhile."`
 	Wait      time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
 }
 

@@ -29,6 +29,8 @@ type world struct {
 	crashes  bool                           // containers of version 3 run for 2 of 4 seconds
 	exit     *int                           // of tasks; nil while they run
 	volumes  map[string]hostapi.VolumeState // by host
+	busy     bool                           // copies that are told to end go on running
+	sick     map[string]bool                // by host
 	last     *plan
 }
 
@@ -85,6 +87,10 @@ func (w *world) pass(d time.Duration) {
 					state = w.states[id]
 				}
 				report := hostapi.Place{ID: p.ID, State: state, Level: last.Level, Volume: w.volumes[id]}
+				report.Sick = w.sick[id]
+				if !w.busy && slices.ContainsFunc(c.assignments(id).Backs, func(b hostapi.Back) bool { return b.ID == p.ID && b.Ending }) {
+					report.State, report.Suspended = hostapi.Paused, true
+				}
 				if p.Once && w.exit != nil {
 					report.State, report.Exit = hostapi.Ended, w.exit
 				}
@@ -268,7 +274,7 @@ func TestTheLastCopyEndsOnlyIfTheUserSaysSo(t *testing.T) {
 		runs, failure string
 	}{
 		{func(a *App) { a.Version, a.Limits.Memory, a.StopFirst = 2, 64<<30, true }, "a:1", "without enough free memory"},
-		{func(a *App) { a.Version, a.Failed = 3, nil }, "a:1", "--stop-first"},
+		{func(a *App) { a.Version, a.Failed, a.StopFirst = 3, nil, false }, "a:1", "--stop-first"},
 		{func(a *App) { a.Version, a.Failed, a.StopFirst = 4, nil, true }, "a:4", ""},
 	} {
 		w.app(c.change)

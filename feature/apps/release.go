@@ -107,6 +107,7 @@ func (p *plan) promoteOrRollBack(a *App) {
 	}
 	reverted := *a
 	reverted.returnTo(r)
+	reverted.StopFirst = a.StopFirst // the versions stay apart on the way back, too
 	reverted.Newest, reverted.Failed = a.Version, failure
 	p.ops[a.ID] = []fsm.Op{feature.PutObject(kindApp, a.ID, reverted, a.revision)} // this replaces what was planned for the failed version
 }

@@ -23,6 +23,9 @@ func (p *plan) reconcile(a *App, front bool) {
 			p.explain(a, fmt.Sprintf("0 of %d backs: %s", want, why))
 			return
 		}
+		if a.StopFirst && p.stopOtherVersions(a, old) {
+			return
+		}
 	}
 	ready := p.promote(a, good)
 	for len(good) < want {
@@ -54,9 +57,12 @@ func (p *plan) sort(a *App, front bool, want int) (good, old []*Place) {
 		}
 		h := p.hosts[place.Host]
 		usable := h != nil && h.State == ready && !p.lost(h.ID) && !p.pausedByOwner(place) && !p.failsAlone(place) && !p.outdated(a, place)
+		givenUp := place.Trial && place.Version != a.Version // it has no visitors to wait for
 		switch {
-		case place.Trial && place.Version != a.Version: // its version was given up, and it has no visitors
-			p.remove(a.ID, place)
+		case givenUp || !place.Stop.IsZero():
+			if removed := p.stop(a, place); !removed {
+				old = append(old, place)
+			}
 		case usable && place.Drain.IsZero() && (front || place.Version == a.Version):
 			good = append(good, place)
 		default:
@@ -97,7 +103,8 @@ func (p *plan) proven(a *App, place *Place) bool {
 		return false
 	}
 	replaces := slices.ContainsFunc(p.serving(a), func(other *Place) bool { return other.Version != a.Version })
-	replaces = replaces || place.Volume > 0 && p.releases[a.ID] != nil // the old version has ended, but the app can still go back to it
+	stopsFirst := place.Volume > 0 || a.StopFirst
+	replaces = replaces || stopsFirst && p.releases[a.ID] != nil // the old version has ended, but the app can still go back to it
 	released := p.releases[a.ID] != nil && p.releases[a.ID].Version == a.Version
 	return !replaces || released || p.now.Sub(p.contacts[place.Host].Since[place.ID]) >= stableAfter
 }
@@ -163,8 +170,8 @@ func (p *plan) leftWithout(a *App) func(*Host) hostapi.Offer {
 	}
 }
 
-// makeRoom is called if no host has room for another copy of the new version. It ends one old copy whose host would then have room; the
-// last working copy only with App.StopFirst. If ending a copy would not help, the new version replaces the old one with the copies that it
+// makeRoom is called if no host has room for another copy of the new version. It ends one old copy whose host would then have room, but
+// never the last working one. If ending a copy would not help, the new version replaces the old one with the copies that it
 // already has, if any.
 func (p *plan) makeRoom(a *App, good, old []*Place) {
 	old = slices.DeleteFunc(slices.Clone(old), func(place *Place) bool { return place.Version == a.Version || !p.heard(place.Host) })
@@ -185,7 +192,7 @@ func (p *plan) makeRoom(a *App, good, old []*Place) {
 		return cmp.Or(y.Drain.Compare(x.Drain), compareBool(p.works(x), p.works(y)), cmp.Compare(x.ID, y.ID))
 	})
 	others := slices.ContainsFunc(p.serving(a), func(place *Place) bool { return place != first && p.works(place) })
-	if !others && first.Drain.IsZero() && p.runs(first) && !a.StopFirst {
+	if !others && first.Drain.IsZero() && p.runs(first) {
 		p.noRoom[a.ID] = "no host has room for it beside the last copy of the old one; --stop-first ends that copy first"
 		return
 	}
@@ -198,14 +205,16 @@ func (p *plan) retire(a *App, old []*Place) {
 	for _, place := range old {
 		drained := p.now.Sub(place.Drain)
 		switch {
-		case place.Front || !p.heard(place.Host) || p.lastReport(place).State != hostapi.Running:
+		case place.Front:
 			p.remove(a.ID, place)
+		case !p.heard(place.Host) || p.lastReport(place).State != hostapi.Running:
+			p.stop(a, place)
 		case place.Drain.IsZero():
 			changed := *place
 			changed.Drain = p.now
 			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindPlace, place.ID, changed, place.revision))
 		case drained > max(drainAtLeast, hostapi.TimeoutOf(a.Timeout)) || drained > drainAtLeast && p.idle(a, place):
-			p.remove(a.ID, place)
+			p.stop(a, place)
 		}
 	}
 }

@@ -113,3 +113,11 @@ func checkFinal(v *fsm.View) error {
 	}
 	return nil
 }
+
+// checkLifecycleFormat is checkFinal for what came with lifecycleFormat.
+func checkLifecycleFormat(v *fsm.View) error {
+	if refused := v.ReadableFormat(fsm.PutObject{}, lifecycleFormat); refused != nil {
+		return httpapi.Refusal(refused, nil)
+	}
+	return nil
+}

@@ -27,6 +27,9 @@ const (
 // appsFormat is the command format of the first release that knows apps.
 const appsFormat = 5
 
+// lifecycleFormat is the command format of the first release that knows stop timeouts, restarts, ended apps, kept volumes and own hosts.
+const lifecycleFormat = 8
+
 // Role is what a host does.
 type Role = string
 
@@ -123,9 +126,10 @@ type App struct {
 	Command []string `json:"command,omitempty"` // see hostapi.Back
 	// Before is a task that must succeed before this version starts. The leader removes it after it has succeeded; until then, later
 	// versions inherit it.
-	Before *firstTask `json:"before,omitempty"`
-	Volume volumeSpec `json:"volume,omitzero"`
-	// StopFirst is true if the last working copy may end to make room for this version.
+	Before      *firstTask `json:"before,omitempty"`
+	Volume      volumeSpec `json:"volume,omitzero"`
+	StopTimeout int        `json:"stop_timeout,omitempty"` // see hostapi.Back
+	// StopFirst is true if all copies of other versions must have ended before this version starts.
 	StopFirst bool `json:"stop_first,omitempty"`
 	// Tenure is a random id that changes when the app is created or transferred. It distinguishes the app from earlier ones with the same
 	// name, and from its time with another account. The ids of its places begin with it, see placePrefix.
@@ -166,6 +170,7 @@ type Place struct {
 	IPv6    bool        `json:"ipv6,omitempty"` // it has an IPv6 address there as well
 	Key     hostapi.Key `json:"key"`            // of the tunnel, as the host reports it; zero before
 	Drain   time.Time   `json:"drain,omitzero"` // since when it gets no new requests
+	Stop    time.Time   `json:"stop,omitzero"`  // when it was told to end
 
 	// What follows is for backs alone.
 	Version     int            `json:"version,omitempty"`
@@ -251,6 +256,8 @@ func (a *App) fault(name string) (field, why string) {
 		return "disk", "is less than 1 MiB, or more than any host has"
 	case !validHealth(a.Health):
 		return "health", `is neither a path such as "/up", nor "auto" or "port"`
+	case a.StopTimeout < 0 || a.StopTimeout > maxTimeout:
+		return "stop_timeout", "is not from 1 second to 1 hour"
 	case a.Timeout < 0 || a.Timeout > maxTimeout:
 		return "timeout", "is not from 1 second to 1 hour"
 	}

@@ -24,6 +24,9 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 	err := s.member.Offer.covers(s.want.Backs[:i+1])
 	copies := len(s.want.Backs)
 	s.lock.Unlock()
+	if b.Ending { // it needs no room any more
+		err = nil
+	}
 	if err := errors.Join(err, b.Check()); err != nil {
 		return place.Orders{}, err
 	}
@@ -43,6 +46,9 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 	}
 	if b.Suspended {
 		b.Idle = "its account is blocked"
+		if b.Ending {
+			b.Idle = "it has ended"
+		}
 		return place.Orders{Back: &b}, nil
 	}
 	b.Upload = w.Upload / int64(copies)

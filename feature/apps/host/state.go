@@ -203,7 +203,7 @@ func shorten(r *hostapi.Report) (rest bool) {
 		for j, l := range log {
 			if left -= len(l.Text); left < 0 {
 				r.Places[i].Log, rest = log[:j], true
-				if r.Places[i].State == hostapi.Ended { // the fleet stops waiting for lines at Ended
+				if r.Places[i].State == hostapi.Ended || r.Places[i].Suspended { // the fleet would stop waiting for lines
 					r.Places[i].State = hostapi.Running
 				}
 				break

@@ -55,8 +55,8 @@ type SiteCertificate struct {
 // KeyVariable is the name of the private key in what Seal encrypts.
 const KeyVariable = "key"
 
-// Back is a container that this host runs. If anything but Fronts, Names, Health and Timeout changes, the host starts a new container.
-// Environment only counts as changed if its decrypted content differs.
+// Back is a container that this host runs. The host starts a new container if anything changes but Fronts, Names, the timeouts and the
+// fields about health. Environment only counts as changed if its decrypted content differs.
 type Back struct {
 	ID    string `json:"id"` // of this place; letters, digits and "-", at most 40; never used again
 	App   string `json:"app"`
@@ -90,6 +90,10 @@ type Back struct {
 	Timeout int `json:"timeout,omitempty"`
 	// Suspended is true while the app must not run because its account is blocked. Its disk stays.
 	Suspended bool `json:"suspended,omitempty"`
+	// Ending is true if the app is to end for good. Suspended is set with it, so that a host of an earlier build also stops the app.
+	Ending bool `json:"ending,omitempty"`
+	// StopTimeout is how many seconds the app has between its stop signal and being killed. 0: 30 seconds.
+	StopTimeout int `json:"stop_timeout,omitempty"`
 }
 
 // The kinds of health checks, besides a path.

@@ -1,6 +1,7 @@
 package place
 
 import (
+	"cmp"
 	"context"
 	"crypto/ecdh"
 	"errors"
@@ -25,7 +26,7 @@ import (
 const (
 	device = "wg0" // the only one of a container, besides lo
 
-	grace        = 30 * time.Second // for an app that is asked to end
+	defaultGrace = 30 * time.Second // for an app that is asked to end
 	sickGrace    = 2 * time.Second  // for an app that has failed its health check
 	firstPause   = time.Second      // before an app that has ended is started again; doubled each time
 	longestPause = time.Minute
@@ -319,7 +320,7 @@ func (b *back) follow(ctx context.Context, want *Back, c *container.Container, w
 	for now := (health{state: hostapi.Starting}); ; {
 		select {
 		case <-ctx.Done():
-			c.Stop(grace)
+			b.stop(c)
 			return nil
 		case <-c.Done():
 			return exitError{c.Err(), c.ExitCode()}
@@ -332,7 +333,7 @@ func (b *back) follow(ctx context.Context, want *Back, c *container.Container, w
 		case <-b.wake:
 			next := b.wanted()
 			if !sameApp(next, want) {
-				c.Stop(grace)
+				b.stop(c)
 				return nil
 			}
 			if err := errors.Join(w.set(next.Fronts), w.link.SetRate(next.Upload), c.SetNames(next.Names)); err != nil {
@@ -360,11 +361,22 @@ func (b *back) follow(ctx context.Context, want *Back, c *container.Container, w
 	}
 }
 
+// stop asks the app to end, and waits until it has. The tunnel stays open meanwhile.
+func (b *back) stop(c *container.Container) {
+	const killed = 128 + 9 // the exit code after SIGKILL
+	grace, began := cmp.Or(time.Duration(b.wanted().StopTimeout)*time.Second, defaultGrace), time.Now()
+	c.Stop(grace)
+	if c.ExitCode() == killed && time.Since(began) >= grace {
+		b.note(fmt.Sprintf("the app was killed, because it had not ended %v after its stop signal; see --stop-timeout", grace))
+	}
+}
+
 // sameApp reports whether the container can stay when the orders change from one to the other.
 func sameApp(a, b *Back) bool {
 	x, y := *a, *b
 	for _, o := range []*Back{&x, &y} {
 		o.Fronts, o.Names, o.Upload, o.Health, o.Timeout = nil, nil, 0, "", 0
+		o.StopTimeout = 0
 		o.Image.Unpacked = 0 // a node of an earlier version leaves it out
 		o.Environment = nil  // each encryption of the same content gives other bytes
 	}

@@ -1,0 +1,43 @@
+package apps
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature/apps/hostapi"
+)
+
+// withCopies returns a world in which the app runs on each of these hosts.
+func withCopies(t *testing.T, hosts ...string) *world {
+	w := newWorld(t)
+	w.host("f", front, nil)
+	for _, id := range hosts {
+		w.host(id, back, nil)
+	}
+	w.app(func(a *App) { a.Backs = len(hosts) })
+	w.pass(2 * stableAfter)
+	return w
+}
+
+func (w *world) assigned(id string) hostapi.Assignments {
+	return readCatalog(w.View(), w.cfg).assignments(id)
+}
+
+func TestACopyKeepsItsTunnelUntilItHasEnded(t *testing.T) {
+	for stopFirst, runs := range map[bool]string{false: "a:1 a:2", true: "a:1"} {
+		w := withCopies(t, "a")
+		old := w.assigned("a").Backs[0].ID
+		w.busy = true
+		w.app(func(a *App) { a.Version, a.StopTimeout, a.StopFirst = 2, 120, stopFirst })
+		w.pass(2 * time.Minute)
+		w.want("while the old copy finishes its job", runs, "")
+		ending := slices.ContainsFunc(w.assigned("a").Backs, func(b hostapi.Back) bool { return b.ID == old && b.Ending && b.Suspended })
+		connected := slices.ContainsFunc(w.assigned("f").Fronts[0].Backs, func(b hostapi.BackPeer) bool { return b.ID == old && b.Drain })
+		if !ending || !connected {
+			t.Errorf("the old copy is told to end: %v; it is a peer of the front: %v", ending, connected)
+		}
+		w.pass(time.Minute)
+		w.want("its host never reports the end", "a:2", "")
+	}
+}
