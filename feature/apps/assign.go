@@ -52,7 +52,7 @@ func (c *catalog) backOf(a *App, p *Place) hostapi.Back {
 		Suspended: c.stopped[a.Account] != nil, Names: a.linkNames(), Command: p.Command, Worker: a.Worker, Once: p.Once,
 	}
 	c.assignVolume(a, p, &b)
-	b.StopTimeout = a.StopTimeout
+	b.StopTimeout, b.HealthOrigins, b.SickAlone = a.StopTimeout, c.healthOrigins(a, p), p.SickAlone
 	if b.Suspended {
 		return b // a host of an earlier version lets the container run, but without a tunnel
 	}

@@ -82,7 +82,7 @@ func readCatalog(v *fsm.View, cfg *Config) *catalog {
 	settings := v.Settings()
 	c.page = hostapi.Suspension{Title: cmp.Or(settings.RedirectTitle, "Suspended"), Text: settings.RedirectText, Link: settings.RedirectLink}
 	for o, p := range feature.Objects[Place](v, kindPlace) {
-		p.ID, p.revision = o.ID, o.Revision
+		p.ID, p.revision, p.changed = o.ID, o.Revision, o.ChangedAt
 		c.add(&p)
 	}
 	c.readNodes(v, cfg)

@@ -18,6 +18,7 @@ func (p *plan) reconcile(a *App, front bool) {
 	good, old := p.sort(a, front, want)
 	if !front {
 		p.noteCrashes(a, good)
+		p.markSickAlone(good)
 		if why := p.tooLarge(a, good); why != "" {
 			p.noRoom[a.ID] = why
 			p.explain(a, fmt.Sprintf("0 of %d backs: %s", want, why))

@@ -56,6 +56,10 @@ func (s *service) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err err
 	} else if a.Tenure, a.Version = previous.Tenure, versionOf(&a, &previous, &r); a.Version > previous.Version {
 		a.Failed = nil
 	}
+	a.OriginsSince = previous.OriginsSince
+	if a.OriginsSince == 0 && a.Version > previous.Version {
+		a.OriginsSince = a.Version
+	}
 	return feature.PutObject(p.Kind, p.ID, a, p.IfRevision), nil, nil
 }
 

@@ -118,6 +118,9 @@ type App struct {
 
 	Health  string `json:"health,omitempty"`  // see hostapi.Back; empty in apps from before health checks
 	Timeout int    `json:"timeout,omitempty"` // see hostapi.Back
+	// OriginsSince is the first version whose health check asks with the visitors' host name; 0: none. Versions from earlier builds have
+	// only shown that they work with localhost.
+	OriginsSince int `json:"origins_since,omitempty"`
 	// Sticky is true if a cookie keeps each visitor with one copy.
 	Sticky bool     `json:"sticky,omitempty"`
 	Links  []vmLink `json:"links,omitempty"`
@@ -161,6 +164,7 @@ func (a *App) dns() netip.Addr { return hostIn(a.Network, 253) }
 type Place struct {
 	ID       string `json:"-"`
 	revision uint64
+	changed  time.Time
 
 	App     string      `json:"app"`
 	Host    string      `json:"host"`
@@ -179,6 +183,7 @@ type Place struct {
 	Limits      hostapi.Limits `json:"limits,omitzero"`
 	Environment []byte         `json:"environment,omitempty"` // encrypted for the host
 	Health      string         `json:"health,omitempty"`
+	SickAlone   bool           `json:"sick_alone,omitempty"` // see hostapi.Back
 	// Trial is true while a copy of a new version gets no requests, because it has not shown yet that it works.
 	Trial   bool     `json:"trial,omitempty"`
 	Command []string `json:"command,omitempty"`

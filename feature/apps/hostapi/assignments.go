@@ -86,6 +86,11 @@ type Back struct {
 
 	// Health says how the host finds out whether the app works: HealthAuto, HealthPort, or a path to request. Empty: HealthPort.
 	Health string `json:"health,omitempty"`
+	// HealthOrigins are where visitors reach the app, such as "https://shop.example.org". The health check asks with the first one that
+	// the app accepts, and otherwise with localhost.
+	HealthOrigins []string `json:"health_origins,omitempty"`
+	// SickAlone is true while this copy fails its health check and another one passes it. Then a restart may help.
+	SickAlone bool `json:"sick_alone,omitempty"`
 	// Timeout is how many seconds the app may take to begin an answer. 0: DefaultTimeout.
 	Timeout int `json:"timeout,omitempty"`
 	// Suspended is true while the app must not run because its account is blocked. Its disk stays.

@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
-	"net/http"
 	"net/netip"
 	"time"
 
@@ -48,14 +46,20 @@ type check struct {
 	every, timeout time.Duration
 	// slow is the time after which a check that still runs makes the app sick; 0: never.
 	slow time.Duration
-	// An app is restarted if it has failed all checks for warmUp since it opened its port, or for sickFor since it passed one.
+	// An app is restarted if it has failed all checks for warmUp since it opened its port, or for sickFor since it passed one; but see
+	// notReadyError.
 	warmUp, sickFor time.Duration
 }
+
+// notReadyError is the result of a check that the app has answered with an error. If the app was healthy before, the cause is likely
+// outside, such as its database. So it is restarted only if other copies are healthy.
+type notReadyError struct{ error }
 
 // checker checks the health of one container.
 type checker struct {
 	listening func() error
 	check     func() check // by the present orders
+	sickAlone func() bool  // see hostapi.Back
 }
 
 func newChecker(wanted func() *Back, c *container.Container, link *tunnel.Tunnel) checker {
@@ -69,7 +73,9 @@ func newChecker(wanted func() *Back, c *container.Container, link *tunnel.Tunnel
 		}
 		return c.Listening(first.Port)
 	}
-	return checker{listening: listening, check: func() check {
+	requests := &healthRequests{dial: link.Dial}
+	sickAlone := func() bool { return wanted().SickAlone }
+	return checker{listening: listening, sickAlone: sickAlone, check: func() check {
 		switch want := wanted(); {
 		case want.Health == "" || want.Health == hostapi.HealthPort || len(want.Addresses) == 0 || want.Once,
 			want.Worker && want.Config.Health == nil:
@@ -80,7 +86,7 @@ func newChecker(wanted func() *Back, c *container.Container, link *tunnel.Tunnel
 		case want.Health == hostapi.HealthAuto && want.Config.Health != nil:
 			return commandCheck(want.Config.Health, c)
 		default:
-			return requestCheck(want, link.Dial)
+			return requests.check(want)
 		}
 	}}
 }
@@ -93,47 +99,17 @@ func commandCheck(h *image.HealthCheck, c *container.Container) check {
 	return check{
 		every: every, timeout: max(time.Second, cmp.Or(h.Timeout, usual)), warmUp: max(h.StartPeriod+sickFor, sickTime), sickFor: sickFor,
 		run: func(ctx context.Context) error {
-			if err := c.Exec(ctx, h.Args); err != nil {
-				return fmt.Errorf("the image's HEALTHCHECK fails: %w", err)
+			err := c.Exec(ctx, h.Args)
+			if err == nil {
+				return nil
 			}
-			return nil
+			err = fmt.Errorf("the image's HEALTHCHECK fails: %w", err)
+			if ctx.Err() != nil { // it hangs
+				return err
+			}
+			return notReadyError{err}
 		},
 	}
-}
-
-// requestCheck requests a path from the app. The path of HealthAuto may well not exist, so only a server error fails that check.
-func requestCheck(want *Back, dial func(context.Context, netip.AddrPort) (net.Conn, error)) check {
-	path, firstError := want.Health, http.StatusBadRequest
-	if path == hostapi.HealthAuto {
-		path, firstError = "/", http.StatusInternalServerError
-	}
-	timeout := hostapi.TimeoutOf(want.Timeout)
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return dial(ctx, netip.AddrPortFrom(want.Addresses[0].Addr(), want.Port))
-	}}
-	request := func(ctx context.Context) error {
-		r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost"+path, http.NoBody)
-		if err != nil {
-			return err
-		}
-		r.Header.Set("User-Agent", "palisade-health")
-		answer, err := transport.RoundTrip(r)
-		switch {
-		case errors.Is(err, context.DeadlineExceeded):
-			return fmt.Errorf("the app has not answered GET %s within %v", path, timeout)
-		case err != nil:
-			return fmt.Errorf("the app does not answer GET %s: %w", path, err)
-		}
-		defer answer.Body.Close()
-		if answer.ContentLength > 0 { // some servers log an error if nobody reads their answer
-			_, _ = io.CopyN(io.Discard, answer.Body, min(answer.ContentLength, 1<<20))
-		}
-		if answer.StatusCode >= firstError {
-			return fmt.Errorf("the app answers GET %s with the status %d", path, answer.StatusCode)
-		}
-		return nil
-	}
-	return check{run: request, every: checkEvery, timeout: timeout, slow: slowAfter, warmUp: warmUpTime, sickFor: sickTime}
 }
 
 // run sends the app's health to results until ctx ends. It returns an error when the app must be restarted.
@@ -157,7 +133,8 @@ func (k checker) run(ctx context.Context, results chan<- health) error {
 			return nil
 		}
 	}
-	state, failing := hostapi.Starting, time.Time{}
+	state := hostapi.Starting
+	var failing, silent time.Time // since when all checks have failed, and since when none was answered
 	for {
 		c, began := k.check(), time.Now()
 		err := c.once(ctx, func() {
@@ -167,13 +144,19 @@ func (k checker) run(ctx context.Context, results chan<- health) error {
 		if state == hostapi.Starting {
 			limit = c.warmUp
 		}
-		switch failing = cmp.Or(failing, began); {
+		failing, silent = cmp.Or(failing, began), cmp.Or(silent, began)
+		if err == nil || errors.As(err, new(notReadyError)) && k.listening() == nil {
+			silent = time.Time{}
+		}
+		dead := !silent.IsZero() && time.Since(silent) >= limit
+		restartMayHelp := state == hostapi.Starting || k.sickAlone()
+		switch {
 		case ctx.Err() != nil:
 			return nil //nolint:nilerr // a check that was interrupted says nothing about the app
 		case err == nil:
 			state, failing = hostapi.Running, time.Time{}
 			send(health{state: state})
-		case time.Since(failing) >= limit:
+		case dead, restartMayHelp && time.Since(failing) >= limit:
 			return err
 		default:
 			send(health{state: state, sick: state == hostapi.Running, reason: err.Error()})

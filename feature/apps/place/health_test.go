@@ -3,6 +3,10 @@ package place
 import (
 	"context"
 	"errors"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -12,7 +16,8 @@ import (
 )
 
 func TestHealthFollowsTheAnswersOfAnApp(t *testing.T) {
-	failure := errors.New("status 500")
+	failure := errors.New("connection reset")
+	notReady := func(context.Context) error { return notReadyError{errors.New("status 500")} }
 	hang := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
 	fail := func(context.Context) error { return failure }
 	for name, c := range map[string]struct {
@@ -24,18 +29,21 @@ func TestHealthFollowsTheAnswersOfAnApp(t *testing.T) {
 		"never works":    {0, time.Hour, fail, []string{"starting", "restarted"}},
 		"fails a moment": {time.Minute, time.Minute + 7*time.Second, fail, []string{"running", "sick", "running"}},
 		"fails for good": {time.Minute, time.Hour, fail, []string{"running", "sick", "restarted"}},
+		"is not ready":   {time.Minute, 5 * time.Minute, notReady, []string{"running", "sick", "running"}},
+		"is never ready": {0, time.Hour, notReady, []string{"starting", "restarted"}},
+		"fails alone":    {time.Minute, time.Hour, notReady, []string{"running", "sick", "restarted"}},
 		"hangs":          {time.Minute, time.Hour, hang, []string{"running", "sick", "restarted"}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			usual := requestCheck(&Back{}, nil)
+			usual := new(healthRequests).check(&Back{})
 			usual.run = func(ctx context.Context) error {
 				if age := time.Since(began); age >= c.from && age < c.until {
 					return c.unwell(ctx)
 				}
 				return nil
 			}
-			if got := statesOf(t, usual); !slices.Equal(got, c.want) {
+			if got := statesOf(t, usual, name == "fails alone"); !slices.Equal(got, c.want) {
 				t.Errorf("an app that %s is %q, want %q", name, got, c.want)
 			}
 		})
@@ -43,12 +51,13 @@ func TestHealthFollowsTheAnswersOfAnApp(t *testing.T) {
 }
 
 // statesOf returns the states that an app goes through in ten minutes.
-func statesOf(t *testing.T, c check) (states []string) {
+func statesOf(t *testing.T, c check, alone bool) (states []string) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	results, ended := make(chan health), make(chan error)
 	go func() {
-		ended <- checker{listening: func() error { return nil }, check: func() check { return c }}.run(ctx, results)
+		k := checker{listening: func() error { return nil }, check: func() check { return c }, sickAlone: func() bool { return alone }}
+		ended <- k.run(ctx, results)
 	}()
 	for {
 		select {
@@ -63,5 +72,27 @@ func statesOf(t *testing.T, c check) (states []string) {
 			}
 			return states
 		}
+	}
+}
+
+func TestTheHealthCheckAsksWithANameThatTheAppAccepts(t *testing.T) {
+	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Host == "shop.example.org" && r.Header.Get("X-Forwarded-Proto") == "https" {
+			w.WriteHeader(http.StatusInternalServerError)
+		} else {
+			w.WriteHeader(http.StatusBadRequest)
+		}
+	}))
+	defer app.Close()
+	requests := healthRequests{dial: func(ctx context.Context, _ netip.AddrPort) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", app.Listener.Addr().String())
+	}}
+	want := &Back{Back: hostapi.Back{Health: hostapi.HealthAuto, Addresses: make([]netip.Prefix, 1)}}
+	if err := requests.check(want).run(t.Context()); err != nil {
+		t.Errorf("a version from an earlier build: %v", err)
+	}
+	want.HealthOrigins = []string{"https://other.example.org", "https://shop.example.org"}
+	if err := requests.check(want).run(t.Context()); !errors.As(err, new(notReadyError)) {
+		t.Errorf("a version that fails for visitors: %v", err)
 	}
 }
