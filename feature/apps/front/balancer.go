@@ -67,7 +67,7 @@ type Balancer struct {
 // New returns a balancer without backs.
 func New() *Balancer {
 	b := &Balancer{Changed: func() {}, Note: func(string) {}}
-	b.transports.Store(newTransports(hostapi.DefaultTimeout))
+	b.transports.Store(newTransports(hostapi.DefaultTimeout, idleTimeout))
 	b.Handler = proxy(&retrier{b})
 	return b
 }
@@ -75,7 +75,12 @@ func New() *Balancer {
 // SetTimeout sets how long a back may take to begin its answer.
 func (b *Balancer) SetTimeout(timeout time.Duration) {
 	if old := b.transports.Load(); old.timeout != timeout {
-		b.transports.Store(newTransports(timeout))
+		b.replaceTransports(old, newTransports(timeout, old.idle))
+	}
+}
+
+func (b *Balancer) replaceTransports(old, next *transports) {
+	if b.transports.CompareAndSwap(old, next) {
 		old.quick.CloseIdleConnections()
 		old.patient.CloseIdleConnections()
 	}

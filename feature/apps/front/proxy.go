@@ -10,6 +10,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/httputil"
+	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -23,6 +25,9 @@ const (
 	// ackTimeout is how long a back may leave packets unacknowledged. Without it, only the app's timeout would notice that a host went
 	// silent.
 	ackTimeout = 2 * time.Second
+	// idleTimeout is how long an unused connection to a back is kept. A POST that crosses the app's close can't be repeated, so the front
+	// must close first. Common servers wait 2 seconds or more.
+	idleTimeout = time.Second
 	// noteEvery is the shortest time between two lines about timeouts in an app's log.
 	noteEvery = time.Second
 	// A request that has taken longer than retryFor is not sent to another back.
@@ -34,12 +39,26 @@ const (
 // transports send requests to the backs of an app. The kernel's limit for unacknowledged packets also ends a connection whose app does not
 // read. So requests that may not fit into the app's receive buffer have connections with a longer limit.
 type transports struct {
-	timeout        time.Duration
+	timeout, idle  time.Duration
 	quick, patient *http.Transport
 }
 
-func newTransports(timeout time.Duration) *transports {
-	return &transports{timeout: timeout, quick: transport(ackTimeout, timeout), patient: transport(timeout, timeout)}
+func newTransports(timeout, idle time.Duration) *transports {
+	return &transports{timeout: timeout, idle: idle, quick: transport(ackTimeout, timeout, idle), patient: transport(timeout, timeout, idle)}
+}
+
+// idleTimeoutFor returns idleTimeout, or half of the time in the header Keep-Alive of an answer if that is shorter.
+func idleTimeoutFor(answer *http.Response) time.Duration {
+	for parameter := range strings.SplitSeq(strings.ToLower(answer.Header.Get("Keep-Alive")), ",") {
+		value, found := strings.CutPrefix(strings.TrimSpace(parameter), "timeout=")
+		if !found {
+			continue
+		}
+		if seconds, err := strconv.ParseUint(value, 10, 16); err == nil {
+			return min(idleTimeout, max(time.Duration(seconds)*time.Second/2, time.Millisecond))
+		}
+	}
+	return idleTimeout
 }
 
 func (t *transports) of(r *http.Request) *http.Transport {
@@ -49,7 +68,7 @@ func (t *transports) of(r *http.Request) *http.Transport {
 	return t.quick
 }
 
-func transport(ackTimeout, answerTimeout time.Duration) *http.Transport {
+func transport(ackTimeout, answerTimeout, idle time.Duration) *http.Transport {
 	return &http.Transport{
 		DialContext: (&net.Dialer{
 			Timeout: connectTimeout,
@@ -57,7 +76,7 @@ func transport(ackTimeout, answerTimeout time.Duration) *http.Transport {
 			KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: time.Second, Count: 2},
 			Control:         setOptions(socketOption{unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(ackTimeout.Milliseconds())}),
 		}).DialContext,
-		MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute, ResponseHeaderTimeout: answerTimeout, ExpectContinueTimeout: time.Second,
+		MaxIdleConnsPerHost: 64, IdleConnTimeout: idle, ResponseHeaderTimeout: answerTimeout, ExpectContinueTimeout: time.Second,
 		DisableCompression: true, // answers are passed on as they are
 	}
 }
@@ -120,6 +139,9 @@ func (t *retrier) RoundTrip(r *http.Request) (*http.Response, error) {
 		sent := time.Now()
 		if answer, err = transports.of(r).RoundTrip(q); err == nil {
 			t.answered(k, true)
+			if idle := idleTimeoutFor(answer); idle < transports.idle {
+				t.replaceTransports(transports, newTransports(transports.timeout, idle))
+			}
 			visitor.remember(answer, k, r.TLS != nil)
 			answer.Body = t.follow(r.Context(), answer.Body, k)
 			return answer, nil
