@@ -1,6 +1,10 @@
 package front
 
-import "net/http"
+import (
+	"net/http"
+	"strings"
+	"time"
+)
 
 // SetCookie sets the name of the cookie that keeps a visitor with one back; "" for none. The cookie has the id of the back, which is the
 // same on all fronts.
@@ -28,7 +32,7 @@ func (b *Balancer) affinityOf(r *http.Request) affinity {
 
 // remember gives the visitor a cookie for the back that has answered, unless he has it.
 func (a affinity) remember(answer *http.Response, k *back, secure bool) {
-	if a.cookie == "" || a.back == k.ID {
+	if a.cookie == "" || a.back == k.ID || publiclyCacheable(answer.Header) {
 		return
 	}
 	c := http.Cookie{Name: a.cookie, Value: k.ID, Path: "/", HttpOnly: true, Secure: secure}
@@ -36,6 +40,24 @@ func (a affinity) remember(answer *http.Response, k *back, secure bool) {
 		c.SameSite = http.SameSiteNoneMode
 	}
 	answer.Header.Add("Set-Cookie", c.String())
+}
+
+// publiclyCacheable reports whether an answer invites shared caches to store it. With a cookie, a cache would either refuse the answer, or
+// send all of its visitors to one back.
+func publiclyCacheable(h http.Header) bool {
+	expires, err := http.ParseTime(h.Get("Expires"))
+	cacheable := err == nil && expires.After(time.Now())
+	for directive := range strings.SplitSeq(strings.ToLower(strings.Join(h.Values("Cache-Control"), ",")), ",") {
+		switch name, value, _ := strings.Cut(strings.TrimSpace(directive), "="); name {
+		case "private", "no-store":
+			return false
+		case "public":
+			cacheable = true
+		case "max-age", "s-maxage":
+			cacheable = cacheable || value != "0"
+		}
+	}
+	return cacheable
 }
 
 // keepsVisitors reports whether a back still gets the requests of visitors with its cookie, although best is next in turn. One failed

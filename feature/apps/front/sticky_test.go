@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/cookiejar"
+	"net/http/httptest"
 	"testing"
 )
 
@@ -46,4 +47,17 @@ func TestAVisitorStaysWithHisBack(t *testing.T) {
 	visit("after another visitor's request has failed there", "a")
 	a.Close()
 	visit("when his back is gone", "b")
+}
+
+func TestAnAnswerForSharedCachesGetsNoCookie(t *testing.T) {
+	getsCookie := map[string]bool{"": true, "max-age=60, private": true, "max-age=0": true, "Public": false, "s-maxage=9": false}
+	for control, want := range getsCookie {
+		b, _ := serve(t, newApp(t, "a", func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Cache-Control", control) }).Back)
+		b.SetCookie("copy")
+		w := httptest.NewRecorder()
+		b.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", http.NoBody))
+		if cookie := w.Header().Get("Set-Cookie"); (cookie != "") != want {
+			t.Errorf("with Cache-Control: %s, the cookie is %q", control, cookie)
+		}
+	}
 }
