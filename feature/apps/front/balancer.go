@@ -39,7 +39,8 @@ type back struct {
 	failed time.Time // when its last request failed; zero if that succeeded
 	turn   uint64    // number of the last request that it got, counted by the balancer
 	open   int
-	probed bool // a goroutine tries to reach it
+	sent   atomic.Uint64 // bytes of its answers that were passed on to visitors
+	probed bool          // a goroutine tries to reach it
 
 	unready bool               // see watch
 	used    time.Time          // when it got its last request
@@ -122,7 +123,7 @@ func (b *Balancer) States() (backs []hostapi.BackState, requests uint64) {
 	b.lock.Lock()
 	defer b.lock.Unlock()
 	for _, k := range b.backs {
-		backs = append(backs, hostapi.BackState{ID: k.ID, Up: k.failed.IsZero() && !k.unready, Drain: k.Drain, Open: k.open})
+		backs = append(backs, hostapi.BackState{ID: k.ID, Up: k.failed.IsZero() && !k.unready, Drain: k.Drain, Open: k.open, Sent: k.sent.Load()})
 	}
 	return backs, b.requests
 }

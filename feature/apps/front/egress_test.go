@@ -127,10 +127,24 @@ func TestContainersReachTheInternetAndNothingElse(t *testing.T) {
 			t.Error("the front does not reach the container")
 		}
 	}
+	billed := func() uint64 {
+		t.Helper()
+		var sent map[netip.Addr]uint64
+		if err := front1.Do(func() (err error) { sent, err = front.Forwarded(t.Context()); return err }); err != nil {
+			t.Fatal(err)
+		}
+		return sent[netip.MustParseAddr("10.77.1.10")]
+	}
+	if n := billed(); n < 200 {
+		t.Errorf("two connections to the internet count as %d bytes", n)
+	}
 	egress.Blocked = true
 	set(front.Way{Device: device, Egress: egress})
 	if got := reach(t, app, everything...); got != "" {
 		t.Error("a blocked container reaches", got)
+	}
+	if n := billed(); n > 0 {
+		t.Errorf("packets that were dropped count as %d bytes", n)
 	}
 	set()
 	if err := front1.Do(func() error {

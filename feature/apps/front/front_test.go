@@ -225,3 +225,11 @@ func TestSitesShareAListener(t *testing.T) {
 		}
 	}
 }
+
+func TestAnswersToVisitorsAreCounted(t *testing.T) {
+	b, site := serve(t, newApp(t, "a", hello).Back)
+	_, body := send(t, "POST", site.URL, strings.Repeat("x", 3000))
+	if backs, _ := b.States(); int(backs[0].Sent) < len(body) || int(backs[0].Sent) > len(body)+200 {
+		t.Errorf("an answer of %d bytes counts as %d", len(body), backs[0].Sent)
+	}
+}

@@ -142,6 +142,7 @@ func (t *retrier) RoundTrip(r *http.Request) (*http.Response, error) {
 			if idle := idleTimeoutFor(answer); idle < transports.idle {
 				t.replaceTransports(transports, newTransports(transports.timeout, idle))
 			}
+			k.sent.Add(headerBytes(answer.Header))
 			visitor.remember(answer, k, r.TLS != nil)
 			answer.Body = t.follow(r.Context(), answer.Body, k)
 			return answer, nil
@@ -220,7 +221,7 @@ func (b *onceBody) Close() error { return nil }
 // follow wraps the body of an answer, so that the balancer learns how the request ends. The body of an upgraded connection, as for
 // WebSockets, stays writable.
 func (t *retrier) follow(ctx context.Context, body io.ReadCloser, k *back) io.ReadCloser {
-	f := &followed{ReadCloser: body, end: sync.OnceFunc(func() { t.end(k) }), fail: func() {
+	f := &followed{ReadCloser: body, sent: &k.sent, end: sync.OnceFunc(func() { t.end(k) }), fail: func() {
 		if ctx.Err() == nil {
 			t.answered(k, false)
 		}
@@ -234,11 +235,13 @@ func (t *retrier) follow(ctx context.Context, body io.ReadCloser, k *back) io.Re
 type followed struct {
 	io.ReadCloser
 
+	sent      *atomic.Uint64
 	end, fail func()
 }
 
 func (f *followed) Read(p []byte) (int, error) {
 	n, err := f.ReadCloser.Read(p)
+	f.sent.Add(uint64(n))
 	if err != nil && !errors.Is(err, io.EOF) {
 		f.fail()
 	}

@@ -41,6 +41,10 @@ func ruleset(ways []Way, public, listen []string, closed bool) string {
 	}
 	line("}\nchain addresses { type nat hook postrouting priority 100; iifname %s masquerade; }", apps)
 
+	line("set sent4 { type ipv4_addr; size 65535; flags dynamic; }\nset sent6 { type ipv6_addr; size 65535; flags dynamic; }")
+	line("chain delivered { type filter hook postrouting priority 90;") // after all filters, and before the source is replaced
+	line("iifname %[1]s add @sent4 { ip saddr counter }\niifname %[1]s add @sent6 { ip6 saddr counter }\n}", apps)
+
 	line("chain input { type filter hook input priority -5;")
 	for _, w := range ways {
 		if w.Blocked {

@@ -109,7 +109,7 @@ type BackState struct {
 	// Drain is true once the front gives it no new requests because the assignments say so.
 	Drain bool `json:"drain,omitempty"`
 	Open  int  `json:"open"` // requests that it works on
-	// Sent is how many bytes this back has sent through the tunnel since the front's process started. Bills are based on it.
+	// Sent is how many bytes of this back the front has passed on since its process started. Bills are based on it.
 	Sent uint64 `json:"sent"`
 }
 

@@ -47,16 +47,18 @@ type fronts struct {
 	cleared   bool                      // the devices that a crashed unit has left were removed
 	endpoints map[string]netip.AddrPort // of the backs by key, as an earlier unit has saved them
 	saved     map[string]netip.AddrPort
+	counters  map[netip.Addr]uint64 // the last result of front.Forwarded for the present rules
 }
 
 type frontPlace struct {
-	want     Front
-	link     *tunnel.Tunnel // nil until it could be opened
-	balancer *front.Balancer
-	lines    lines
-	state    hostapi.State
-	reason   string
-	domains  []hostapi.DomainState
+	want      Front
+	link      *tunnel.Tunnel // nil until it could be opened
+	balancer  *front.Balancer
+	lines     lines
+	forwarded map[string]uint64 // bytes to the internet and to linked VMs, by the id of the back
+	state     hostapi.State
+	reason    string
+	domains   []hostapi.DomainState
 }
 
 func newFronts(dir string, log *slog.Logger, changed func()) *fronts {
@@ -92,16 +94,13 @@ func (f *fronts) places(after uint64) []hostapi.Place {
 	return all
 }
 
-// count adds what went through the tunnel, and what came from each back.
+// count adds what went through the tunnel, and what was forwarded for each back.
 func (o *frontPlace) count(p *hostapi.Place) {
-	peers := o.link.Peers()
-	for _, peer := range peers {
+	for _, peer := range o.link.Peers() {
 		p.Used.Sent, p.Used.Received = p.Used.Sent+peer.Sent, p.Used.Received+peer.Received
 	}
 	for i := range p.Backs {
-		if b := slices.IndexFunc(o.want.Backs, func(b hostapi.BackPeer) bool { return b.ID == p.Backs[i].ID }); b >= 0 {
-			p.Backs[i].Sent = peers[o.want.Backs[b].Key].Received
-		}
+		p.Backs[i].Sent += o.forwarded[p.Backs[i].ID]
 	}
 }
 
@@ -126,6 +125,7 @@ func (f *fronts) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			want = Orders{}
 		}
+		f.countForwarded(ctx) // first, because new rules begin at zero
 		f.apply(context.WithoutCancel(ctx), want)
 	}
 }
@@ -227,7 +227,7 @@ func (f *fronts) setRules(ctx context.Context, ways []front.Way, listen []string
 		f.hasRules = false
 		return err
 	}
-	f.hasRules, f.ways, f.listen = true, ways, listen
+	f.hasRules, f.ways, f.listen, f.counters = true, ways, listen, nil
 	return nil
 }
 
