@@ -35,7 +35,7 @@ type uploadInput struct {
 func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, w http.ResponseWriter, r *http.Request) error {
 	customer := f.Customer(ctx)
 	if customer != "" {
-		done, err := s.admitUpload(f.View(), customer)
+		done, err := s.admitUpload(f.View(), customer, false)
 		if err != nil {
 			return err
 		}
@@ -43,7 +43,7 @@ func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, 
 	}
 	stored, config, err := s.images.add(ctx, r.Body, r.ContentLength, in.Name, s.arch())
 	if err == nil && customer != "" {
-		err = s.noteUpload(ctx, f, stored)
+		err = s.noteUpload(ctx, f, stored, false)
 	}
 	switch {
 	case errors.Is(err, errFull) && customer != "":

@@ -72,23 +72,27 @@ func (s *service) idleVolume(ctx context.Context, f httpapi.Fleet, name string) 
 	}
 }
 
-// startJob stores a job for the volume of an app. fill returns the archive to load, or only the size of the one that will be saved.
-func (s *service) startJob(ctx context.Context, f httpapi.Fleet, name string, fill func(*App) (hostapi.Image, error)) (*appVolume, error) {
+// startJob stores a job for the volume of an app. It loads the archive in body, or saves the volume if body is nil.
+func (s *service) startJob(ctx context.Context, f httpapi.Fleet, name string, body io.Reader) (*appVolume, error) {
+	save := body == nil
 	a, _, err := s.idleVolume(ctx, f, name)
 	if err != nil {
 		return nil, err
 	}
 	if f.Customer(ctx) != "" { // archives take room on nodes, as images do
-		done, err := s.admitUpload(f.View(), a.Account)
+		done, err := s.admitUpload(f.View(), a.Account, save)
 		if err != nil {
 			return nil, err
 		}
 		defer done()
 	}
 	job := &volumeJob{ID: newID("j")}
-	archive, err := fill(a)
+	archive := hostapi.Image{Size: a.Volume.Size}
+	if !save {
+		archive, err = s.storeArchive(body)
+	}
 	if err == nil && f.Customer(ctx) != "" {
-		err = s.noteUpload(ctx, f, hostapi.Image{Digest: job.ID, Size: archive.Size})
+		err = s.noteUpload(ctx, f, hostapi.Image{Digest: job.ID, Size: archive.Size}, save)
 	}
 	if err != nil {
 		return nil, err
@@ -98,7 +102,7 @@ func (s *service) startJob(ctx context.Context, f httpapi.Fleet, name string, fi
 		return nil, cmp.Or(err, errNoApp(name))
 	}
 	v.Job, job.Asked = job, s.node.Now()
-	if archive.Digest != "" {
+	if !save {
 		job.Archive, v.Made = archive, true
 	}
 	_, err = s.node.Commit(ctx, f.Caller(ctx), v.put(a.ID))
@@ -106,12 +110,12 @@ func (s *service) startJob(ctx context.Context, f httpapi.Fleet, name string, fi
 }
 
 func (s *service) saveVolume(ctx context.Context, f httpapi.Fleet, in *appInput) (*feature.Output[*appVolume], error) {
-	out, err := s.startJob(ctx, f, in.Name, func(a *App) (hostapi.Image, error) { return hostapi.Image{Size: a.Volume.Size}, nil })
+	out, err := s.startJob(ctx, f, in.Name, nil)
 	return &feature.Output[*appVolume]{Body: out}, err
 }
 
 func (s *service) loadVolume(ctx context.Context, f httpapi.Fleet, in *appInput, w http.ResponseWriter, r *http.Request) error {
-	out, err := s.startJob(ctx, f, in.Name, func(*App) (hostapi.Image, error) { return s.storeArchive(r.Body) })
+	out, err := s.startJob(ctx, f, in.Name, r.Body)
 	if err != nil {
 		return err
 	}
@@ -175,6 +179,7 @@ func (s *service) takeVolume(ctx context.Context, f httpapi.Fleet, in *jobInput,
 	if err != nil {
 		return err
 	}
+	s.noteSaved(ctx, app, in.Job, archive.Size)
 	v.Job.Archive = archive
 	if !v.Job.Move {
 		v.end(s.node.Now(), "")

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/domain"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
@@ -68,19 +69,24 @@ func (c *catalog) hasImage(account, digest string) bool {
 	})
 }
 
-// admitUpload keeps a customer from filling the disks of nodes. The caller must call done unless there is an error.
-func (s *service) admitUpload(v *fsm.View, account string) (done func(), err error) {
+// admitUpload keeps a customer from filling the disks of nodes. The caller must call done unless there is an error. Saves have a
+// budget of their own, so that they never stand in the way of a restore.
+func (s *service) admitUpload(v *fsm.View, account string, save bool) (done func(), err error) {
 	q, c := readQuota(v, account, s.node.Now()), readCatalog(v, s.cfg)
+	q.Uploads = slices.DeleteFunc(q.Uploads, func(u upload) bool { return u.Save != save })
 	unused := int64(0)
 	for _, u := range q.Uploads {
 		if !c.hasImage(account, u.Digest) {
 			unused += u.Size
 		}
 	}
+	usedUp := len(q.Uploads) >= maxUploads || unused >= q.Disk
 	switch {
 	case q.revision == 0:
 		return nil, errNoQuota()
-	case len(q.Uploads) >= maxUploads || unused >= q.Disk:
+	case usedUp && save:
+		return nil, httpapi.Refuse(wire.CodeConflict, "the account has saved as much as it may in an hour")
+	case usedUp:
 		return nil, httpapi.Refuse(wire.CodeConflict, "the account has uploaded as many images as it may in an hour")
 	}
 	if _, busy := s.uploading.LoadOrStore(account, true); busy {
@@ -90,16 +96,31 @@ func (s *service) admitUpload(v *fsm.View, account string) (done func(), err err
 }
 
 // noteUpload lets a customer use an image that he has uploaded.
-func (s *service) noteUpload(ctx context.Context, f httpapi.Fleet, image hostapi.Image) error {
+func (s *service) noteUpload(ctx context.Context, f httpapi.Fleet, image hostapi.Image, save bool) error {
 	v, err := f.ReadStrong(ctx)
 	if err != nil {
 		return err
 	}
 	q := readQuota(v, f.Customer(ctx), s.node.Now())
 	q.Uploads = slices.DeleteFunc(q.Uploads, func(u upload) bool { return u.Digest == image.Digest })
-	q.Uploads = append(q.Uploads, upload{image.Digest, image.Size, s.node.Now()})
+	q.Uploads = append(q.Uploads, upload{Digest: image.Digest, Size: image.Size, At: s.node.Now(), Save: save})
 	_, err = s.node.Commit(ctx, f.Caller(ctx), q.put(f.Customer(ctx)))
 	return problem(err)
+}
+
+// noteSaved lets a customer's save count with the real size of its archive.
+func (s *service) noteSaved(ctx context.Context, app, job string, size int64) {
+	v := s.node.View()
+	a, _ := feature.GetObject[App](v, kindApp, app)
+	q := readQuota(v, a.Account, s.node.Now())
+	i := slices.IndexFunc(q.Uploads, func(u upload) bool { return u.Digest == job })
+	if i < 0 {
+		return
+	}
+	q.Uploads[i].Size = min(q.Uploads[i].Size, size)
+	if _, err := s.node.Commit(ctx, "node:"+s.node.ID, q.put(a.Account)); err != nil {
+		s.node.Log.Info("a save counts with the full size of its volume", "app", app, "error", err)
+	}
 }
 
 // admitDomain refuses a host name that a customer may not add to an app. A name can be taken from another account only if that account has

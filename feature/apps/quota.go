@@ -42,6 +42,9 @@ type upload struct {
 	Digest string    `json:"digest"`
 	Size   int64     `json:"size"`
 	At     time.Time `json:"at"`
+	// Save is true for the archive of a saved volume. Digest is then the id of the job, and Size that of the volume until the archive
+	// has arrived.
+	Save bool `json:"save,omitempty"`
 }
 
 // readQuota returns the quota of an account, with only the uploads that nodes still keep. It is zero if the account has none.

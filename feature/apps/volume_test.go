@@ -124,3 +124,35 @@ func TestAVolumeOfTheImageThatIsNotKeptGetsAWarning(t *testing.T) {
 		t.Errorf("the warning is %q", n.String())
 	}
 }
+
+// annsVolume returns a fleet in which the customer ann runs shop with a volume, the host of that volume, and her request.
+func annsVolume(t *testing.T) (*bed, *machine, AppRequest) {
+	b := newBed(t)
+	b.start(b.catalogs.Run)
+	m := b.join(Invitation{Role: back})
+	m.tell()
+	image := b.admit("ann", appQuota{Apps: 2, CPU: 2, Memory: 1 << 30, Disk: 2 << 30})
+	request := AppRequest{Image: image, Disk: 1 << 20, Volume: &volumeSpec{Path: "/data"}}
+	b.as("ann", "PUT", "/v1/apps/shop", request, 200)
+	b.plan1(m)
+	return b, m, request
+}
+
+// sendVolume does the job of saving the only volume of this host.
+func (m *machine) sendVolume(content string) {
+	m.b.t.Helper()
+	job := readCatalog(m.b.View(), m.b.cfg).assignments(m.id).Backs[0].Volume.Save
+	if err := m.SaveVolume(m.b.t.Context(), job, strings.NewReader(content)); err != nil {
+		m.b.t.Fatal(err)
+	}
+}
+
+func TestSavesNeverLockACustomerOutOfHisRestore(t *testing.T) {
+	b, m, _ := annsVolume(t)
+	for range maxUploads {
+		b.as("ann", "POST", "/v1/apps/shop/volume/save", nil, 200)
+		m.sendVolume("little")
+	}
+	b.as("ann", "POST", "/v1/apps/shop/volume/save", nil, 409)
+	b.as("ann", "POST", "/v1/apps/shop/volume/load", strings.NewReader("little"), 200)
+}
