@@ -102,6 +102,8 @@ type AppRequest struct {
 	Command *[]string `json:"command,omitempty" maxItems:"256" doc:"Replaces the image's ENTRYPOINT and CMD; an empty list goes back to them"`
 	Before  []string  `json:"before,omitempty" maxItems:"256" doc:"A command that runs once with the new version, which starts only if it succeeds"`
 
+	OwnHosts *bool `json:"own_hosts,omitempty" doc:"Run only on the hoster's own hosts. By default true for a new app with a link or a volume, if there are any"`
+
 	Volume *volumeSpec `json:"volume,omitempty" doc:"A folder that stays through updates, for an app with one copy. It can't be changed or removed"`
 }
 
@@ -137,6 +139,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 	case !known:
 		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30, Processes: 256, Files: 4096}
 		a = &App{ID: in.Name, Fronts: 1, Backs: 1, Limits: limits, Worker: b.Worker, Sticky: !b.Worker && checkFinal(v) == nil}
+		a.OwnHosts = readCatalog(v, s.cfg).ownHostsByDefault(b)
 	case b.Account != nil && *b.Account != a.Account && (a.Account != "" || b.Image != ""):
 		return nil, otherAccount(a)
 	}
@@ -165,7 +168,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 // checkUpgrade refuses a request with settings that a node of the fleet may not know yet.
 func (s *service) checkUpgrade(ctx context.Context, f httpapi.Fleet, b *AppRequest) error {
 	switch {
-	case b.StopTimeout != 0:
+	case b.StopTimeout != 0, orElse(b.OwnHosts, false):
 		return checkLifecycleFormat(f.View())
 	case b.needsFinal():
 		return checkFinal(f.View())
@@ -263,9 +266,7 @@ func (s *service) change(ctx context.Context, a *App, b *AppRequest) error {
 	if b.Account != nil {
 		a.Account = *b.Account
 	}
-	if b.Sticky != nil {
-		a.Sticky = *b.Sticky
-	}
+	a.Sticky, a.OwnHosts = orElse(b.Sticky, a.Sticky), orElse(b.OwnHosts, a.OwnHosts)
 	for _, name := range b.UnsetVariables {
 		if _, set := b.SetVariables[name]; set || !slices.Contains(a.Variables, name) {
 			return httpapi.RefuseField("body.unset_variables", nil, "has a name that is also set, or is none of the app's variables: %s",

@@ -35,6 +35,7 @@ type ListedHost struct {
 	Heard   *time.Time    `json:"heard,omitempty" doc:"When the host last called the fleet"`
 	Apps    []string      `json:"apps" nullable:"false"`
 	Runtime string        `json:"runtime,omitempty"`
+	Own     bool          `json:"own,omitempty" doc:"The machine belongs to the hoster"`
 
 	Usage *hostapi.Usage `json:"usage,omitempty" doc:"What all apps on this host have used in this month (UTC)"`
 }
@@ -45,7 +46,7 @@ func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (
 	for _, h := range p.hosts {
 		listed := ListedHost{
 			ID: h.ID, Name: h.Name, Role: h.Role, State: h.State, Owner: h.Owner, Address: h.Address,
-			Offer: h.Offer, Free: p.left(h), Runtime: h.Runtime, Apps: []string{},
+			Offer: h.Offer, Free: p.left(h), Runtime: h.Runtime, Apps: []string{}, Own: h.Own,
 			Usage: sum(used, func(u *UsedThere) bool { return u.Host == h.ID }),
 		}
 		if heard := p.contacts[h.ID].Heard; !heard.IsZero() {

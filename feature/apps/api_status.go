@@ -53,7 +53,8 @@ type AppStatus struct {
 	Tasks   []appTask  `json:"tasks,omitempty" doc:"Its last tasks, oldest first"`
 	Volume  *appVolume `json:"volume,omitempty"`
 
-	StopTimeout int `json:"stop_timeout,omitempty" doc:"Seconds that a copy has to end; missing for the default of 30"`
+	OwnHosts    bool `json:"own_hosts,omitempty" doc:"It is kept to the hoster's own hosts"`
+	StopTimeout int  `json:"stop_timeout,omitempty" doc:"Seconds that a copy has to end; missing for the default of 30"`
 }
 
 // AppVersion is a version of an app that has worked.
@@ -126,7 +127,7 @@ func (s *service) status(p *plan, a *App, leader leaderAnswer) AppStatus {
 		Version: a.Version, Port: a.Port, Limits: a.Limits, Variables: a.Variables, Places: []AppPlace{}, Reason: leader.short[a.ID],
 		Domains: p.appDomains(a, leader.waits), Failed: a.Failed, Serving: []int{}, Earlier: versionsOf(p.earlier(a)),
 		Health: cmp.Or(a.Health, hostapi.HealthPort), Timeout: int(hostapi.TimeoutOf(a.Timeout).Seconds()), Sticky: a.Sticky,
-		Worker: a.Worker, Command: a.Command, Volume: p.volumeStatus(a), StopTimeout: a.StopTimeout,
+		Worker: a.Worker, Command: a.Command, Volume: p.volumeStatus(a), StopTimeout: a.StopTimeout, OwnHosts: a.OwnHosts,
 	}
 	serves, failed := false, ""
 	for _, place := range p.ofApp[a.ID] {

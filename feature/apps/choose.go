@@ -107,6 +107,8 @@ func (p *plan) unfit(a *App, h *Host, good []*Place) string {
 	switch {
 	case h.State != ready:
 		return "leaving"
+	case !a.trusts(h):
+		return "not the hoster's own"
 	case !p.heard(h.ID) || p.contacts[h.ID].Heard.IsZero():
 		return "silent"
 	case h.Role == back && a.Arch != "" && h.Arch != a.Arch:
@@ -130,6 +132,7 @@ func (p *plan) unfit(a *App, h *Host, good []*Place) string {
 		case place.Host == h.ID:
 			return "running it already"
 		case h.Role == front || other == nil: // fronts belong to the fleet's owner, so they need not have different owners
+		case h.Own && other.Own: // the hoster does not take all of his machines back at once
 		case h.Owner != "" && h.Owner == other.Owner:
 			return "of an owner who runs a copy already"
 		case sameHome(p.contacts[h.ID].From, p.contacts[place.Host].From):

@@ -25,6 +25,7 @@ type commands struct {
 type hostCmd struct {
 	Invite inviteCmd     `cmd:"" help:"Make a token with which one machine can join."`
 	Ls     hostLsCmd     `cmd:"" aliases:"list" help:"List the hosts."`
+	Set    hostSetCmd    `cmd:"" help:"Mark a host as your own."`
 	Rm     hostRemoveCmd `cmd:"" aliases:"remove" help:"Remove a host, once others have taken over its apps."`
 	host.Commands
 }
@@ -65,6 +66,9 @@ func (*hostLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 			}
 			if h.Address.IsValid() {
 				address = h.Address.String()
+			}
+			if h.Own {
+				h.Owner = strings.TrimSpace(h.Owner + " (own)")
 			}
 			rows = append(rows, []string{h.ID, h.Name, h.Role, h.State, h.Owner, address, offerText(h.Free), offerText(h.Offer), heard,
 				strings.Join(h.Apps, " ")})
@@ -166,6 +170,7 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 			{"health check", a.Health}, {"timeout", fmt.Sprintf("%d s", a.Timeout)}, {"earlier versions", versionList(a.Earlier)},
 			{"same copy for a visitor", strconv.FormatBool(a.Sticky)}, {"command", strings.Join(a.Command, " ")},
 			{"volume", a.Volume.text()}, {"stop timeout", fmt.Sprintf("%d s", cmp.Or(a.StopTimeout, defaultStopTimeout))},
+			{"only the hoster's own hosts", strconv.FormatBool(a.OwnHosts)},
 			{"variables", strings.Join(a.Variables, " ")}, {"this month", usageText(a.Usage)}, nil,
 		}); err != nil {
 			return err

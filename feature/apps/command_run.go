@@ -44,6 +44,7 @@ type runCmd struct {
 	Sticky      *bool         `negatable:"" help:"Keep each visitor with one copy, by a cookie; on by default for a new app."`
 	StopFirst   bool          `help:"End all old copies before the new version starts. The app is down meanwhile."`
 	StopTimeout time.Duration `sets:"stop_timeout" help:"How long a copy may take to end before it is killed; 30s by default."`
+	OwnHosts    *bool         `negatable:"" help:"Run only on the hoster's own hosts; on by default for a new app with a link or a volume, if there are any."`
 	CPU         float64       `name:"cpu" placeholder:"CORES" help:"Cores of each copy; 0.5 by default."`
 	Memory      host.Size     `placeholder:"SIZE" help:"Memory of each copy; 256MiB by default."`
 	Disk        host.Size     `placeholder:"SIZE" help:"What each copy can write; 1GiB by default."`
@@ -84,7 +85,7 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Argu
 	body := AppRequest{
 		Fronts: c.Fronts, Backs: c.Backs, Port: c.Port, Listen: c.Listen, CPU: c.CPU, Memory: int64(c.Memory), Disk: int64(c.Disk),
 		UnsetVariables: c.Unset, Health: c.Health, Timeout: int(math.Ceil(c.Timeout.Seconds())), StopFirst: c.StopFirst,
-		Sticky: c.Sticky, Worker: c.Worker, StopTimeout: int(math.Ceil(c.StopTimeout.Seconds())),
+		Sticky: c.Sticky, Worker: c.Worker, OwnHosts: c.OwnHosts, StopTimeout: int(math.Ceil(c.StopTimeout.Seconds())),
 	}
 	if c.Volume != "" || c.VolumeSize != 0 {
 		body.Volume = &volumeSpec{path.Clean(c.Volume), int64(c.VolumeSize)}

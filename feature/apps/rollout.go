@@ -57,7 +57,8 @@ func (p *plan) sort(a *App, front bool, want int) (good, old []*Place) {
 			continue
 		}
 		h := p.hosts[place.Host]
-		usable := h != nil && h.State == ready && !p.lost(h.ID) && !p.pausedByOwner(place) && !p.failsAlone(place) && !p.outdated(a, place)
+		hostStays := h != nil && h.State == ready && !p.lost(h.ID) && a.trusts(h)
+		usable := hostStays && !p.pausedByOwner(place) && !p.failsAlone(place) && !p.outdated(a, place)
 		givenUp := place.Trial && place.Version != a.Version // it has no visitors to wait for
 		switch {
 		case givenUp || !place.Stop.IsZero():

@@ -25,13 +25,16 @@ func (s *service) routes() []httpapi.Route {
 	transfer.Secret = true
 	quota := operation(http.MethodPut, "/v1/accounts/{id}/app-quota", "set-app-quota",
 		"Set how much an account may run with its own token", admin)
-	quota.Status = http.StatusNoContent
+	setHost := operation(http.MethodPut, "/v1/hosts/{id}", "set-host", "Say whether a host is the hoster's own", admin,
+		wire.CodeNotFound, wire.CodeRevision, wire.CodeUpgrade)
+	quota.Status, setHost.Status = http.StatusNoContent, http.StatusNoContent
 	return append(s.customerRoutes(),
 		httpapi.Get("/v1/hosts", "list-hosts", "List machines that others own and lend to the fleet", viewer, s.listHosts),
 		httpapi.Handle(operation(http.MethodPost, "/v1/hosts", "invite-host", "Make a token with which one machine can join", admin,
 			wire.CodeConflict, wire.CodeUpgrade), s.invite),
 		httpapi.Handle(operation(http.MethodDelete, "/v1/hosts/{id}", "remove-host", "Remove a host, once others have taken over its apps", admin,
 			wire.CodeNotFound, wire.CodeConflict), s.removeHost),
+		httpapi.Handle(setHost, s.setHost),
 		httpapi.Handle(transfer, s.transferApp),
 		httpapi.Handle(quota, s.setQuota),
 	)

@@ -58,6 +58,7 @@ type Host struct {
 	State string `json:"state"`
 	// Owner is a word by which admins know who owns the machine. Two copies of an app never run with one owner. Empty: not known.
 	Owner string `json:"owner,omitempty"`
+	Own   bool   `json:"own,omitempty"` // the machine belongs to the hoster
 	// Address is where visitors reach a front.
 	Address netip.Addr `json:"address,omitzero"`
 	// Address6 is the IPv6 address of a front that also has one.
@@ -122,8 +123,9 @@ type App struct {
 	// only shown that they work with localhost.
 	OriginsSince int `json:"origins_since,omitempty"`
 	// Sticky is true if a cookie keeps each visitor with one copy.
-	Sticky bool     `json:"sticky,omitempty"`
-	Links  []vmLink `json:"links,omitempty"`
+	Sticky   bool     `json:"sticky,omitempty"`
+	Links    []vmLink `json:"links,omitempty"`
+	OwnHosts bool     `json:"own_hosts,omitempty"` // its copies and tasks run only on hosts with Host.Own
 	// Worker is true for an app without a port. It never changes.
 	Worker  bool     `json:"worker,omitempty"`
 	Command []string `json:"command,omitempty"` // see hostapi.Back

@@ -190,18 +190,19 @@ func (p *plan) followJob(a *App, v *volume, place *Place) {
 	}
 }
 
-// beginMove has a leaving host hand over its volume, if another host can take it. The app runs on until then, and for a while after a
-// move has failed.
+// beginMove has a leaving or untrusted host hand over its volume, if another host can take it. The app runs on until then, and for a
+// while after a move has failed.
 func (p *plan) beginMove(a *App, v *volume, place *Place) {
+	stays := p.hosts[place.Host].State == ready && a.trusts(p.hosts[place.Host])
 	switch {
-	case p.hosts[place.Host].State == ready && p.pausedByOwner(place) && p.now.Sub(v.Last.At) > silentAfter:
+	case stays && p.pausedByOwner(place) && p.now.Sub(v.Last.At) > silentAfter:
 		p.explain(a, "no copy, because the owner of the host with its volume has paused it; palisade host rm moves the volume")
-	case p.hosts[place.Host].State == ready:
+	case stays:
 	case v.MoveFailed && p.now.Sub(v.Last.At) < failsFor:
-		p.explain(a, "a volume on a host that leaves, and its last move has failed: "+v.Last.Fault)
+		p.explain(a, "a volume on a host that it must leave, and its last move has failed: "+v.Last.Fault)
 	default:
 		if h, why := p.choose(a, false, nil, p.left); h == nil {
-			p.explain(a, "a volume on a host that leaves: "+why)
+			p.explain(a, "a volume on a host that it must leave: "+why)
 		} else if v.Made {
 			v.Job = &volumeJob{ID: newID("j"), Asked: p.now, Move: true}
 		} else if report := p.lastReport(place); report.State == hostapi.Paused || report.State == hostapi.Failed { // it has never had data
@@ -232,10 +233,10 @@ func (p *plan) drainOutdated(a *App, place *Place) bool {
 
 // updateInPlace gives the place of a volume the present version. Its host ends the old container before it starts the new one.
 func (p *plan) updateInPlace(a *App, place *Place) {
-	if place.Version == a.Version {
+	h := p.hosts[place.Host]
+	if place.Version == a.Version || !a.trusts(h) { // then only the next host gets the new variables
 		return
 	}
-	h := p.hosts[place.Host]
 	why := p.lacks(h, p.leftWithout(a)(h), a)
 	if a.Arch != "" && h.Arch != a.Arch {
 		why = "with another processor than " + a.Arch

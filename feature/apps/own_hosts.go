@@ -1,0 +1,70 @@
+package apps
+
+import (
+	"context"
+	"errors"
+	"net/url"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// trusts reports whether a host may get the variables, links and volume of an app. All apps must trust the fronts.
+func (a *App) trusts(h *Host) bool { return !a.OwnHosts || h.Own || h.Role == front }
+
+// ownHostsByDefault returns App.OwnHosts for a new app whose request leaves it out.
+func (c *catalog) ownHostsByDefault(b *AppRequest) bool {
+	if len(b.Link) == 0 && b.Volume == nil {
+		return false
+	}
+	for _, h := range c.hosts {
+		if h.Own && h.Role == back && h.State == ready {
+			return true
+		}
+	}
+	return false
+}
+
+// hostSettings is the body of PUT /v1/hosts/{id}.
+type hostSettings struct {
+	Own bool `json:"own" doc:"The machine belongs to the hoster"`
+}
+
+type setHostInput struct {
+	httpapi.WriteInput
+	ID   string `path:"id" maxLength:"255"`
+	Body hostSettings
+}
+
+func (s *service) setHost(ctx context.Context, f httpapi.Fleet, in *setHostInput) (*stopOutput, error) {
+	v, err := f.ReadStrong(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkLifecycleFormat(v); err != nil {
+		return nil, err
+	}
+	h := readCatalog(v, s.cfg).hosts[in.ID]
+	if h == nil {
+		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no host %s", httpapi.Echo(in.ID))
+	}
+	h.Own = in.Body.Own
+	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(kindHost, h.ID, h, h.revision), nil)
+	if err != nil {
+		return nil, err
+	}
+	return &stopOutput{httpapi.Wrote(res, 0)}, nil
+}
+
+type hostSetCmd struct {
+	ID  string `arg:"" help:"Host."`
+	Own *bool  `negatable:"" help:"The machine is your own, so apps with --own-hosts may run there."`
+}
+
+func (c *hostSetCmd) Run(ctx context.Context, t feature.Terminal) error {
+	if c.Own == nil {
+		return errors.New("give --own or --no-own")
+	}
+	return t.Put(ctx, "/v1/hosts/"+url.PathEscape(c.ID), hostSettings{Own: *c.Own}, nil)
+}
