@@ -80,6 +80,8 @@ func readRecord(v *fsm.View, kind, id string) *record {
 	switch scope, name, _ := strings.Cut(id, ":"); {
 	case kind == kindForSale:
 		r.block = id
+	case kind == "app_volume" && r.fields["kept"] != nil:
+		r.account = field[struct{ Account string }](r, "kept").Account
 	case kind == "app_volume":
 		r.account = field[string](readRecord(v, "app", id), "account")
 	case scope == "vm" && r.vm == "":

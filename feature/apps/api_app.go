@@ -33,6 +33,9 @@ type uploadInput struct {
 }
 
 func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, w http.ResponseWriter, r *http.Request) error {
+	if err := checkLegalHold(ctx, f); err != nil {
+		return err
+	}
 	customer := f.Customer(ctx)
 	if customer != "" {
 		done, err := s.admitUpload(f.View(), customer, false)
@@ -102,6 +105,7 @@ type AppRequest struct {
 	Command *[]string `json:"command,omitempty" maxItems:"256" doc:"Replaces the image's ENTRYPOINT and CMD; an empty list goes back to them"`
 	Before  []string  `json:"before,omitempty" maxItems:"256" doc:"A command that runs once with the new version, which starts only if it succeeds"`
 
+	Restart  bool  `json:"restart,omitempty" doc:"Replace all copies, as in an update, even if nothing else changes"`
 	OwnHosts *bool `json:"own_hosts,omitempty" doc:"Run only on the hoster's own hosts. By default true for a new app with a link or a volume, if there are any"`
 
 	Volume *volumeSpec `json:"volume,omitempty" doc:"A folder that stays through updates, for an app with one copy. It can't be changed or removed"`
@@ -162,13 +166,18 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 	if why := portTaken(v, a, listen); why != "" {
 		return nil, httpapi.RefuseField("body.listen", b.Listen, "%s", why)
 	}
+	if !known {
+		if err := readCatalog(v, s.cfg).inherit(v, a); err != nil {
+			return nil, err
+		}
+	}
 	return s.storeApp(ctx, f, in.WriteInput, a)
 }
 
 // checkUpgrade refuses a request with settings that a node of the fleet may not know yet.
 func (s *service) checkUpgrade(ctx context.Context, f httpapi.Fleet, b *AppRequest) error {
 	switch {
-	case b.StopTimeout != 0, orElse(b.OwnHosts, false):
+	case b.StopTimeout != 0, b.Restart, orElse(b.OwnHosts, false):
 		return checkLifecycleFormat(f.View())
 	case b.needsFinal():
 		return checkFinal(f.View())
@@ -248,6 +257,9 @@ func (s *service) change(ctx context.Context, a *App, b *AppRequest) error {
 		return httpapi.RefuseField("body.worker", true, "is only for a new app; give the worker a name of its own")
 	case a.Worker && (b.Port != 0 || b.Listen != 0):
 		return httpapi.RefuseField("body.port", b.Port, "can't be set, because a worker has no port")
+	}
+	if b.Restart {
+		a.Restarts++
 	}
 	if b.Command != nil {
 		a.Command = *b.Command
@@ -333,16 +345,3 @@ type stopInput struct {
 }
 
 type stopOutput struct{ httpapi.WriteHeaders }
-
-func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *stopInput) (*stopOutput, error) {
-	revision, err := ownApp(ctx, f, in.Name)
-	if err != nil {
-		return nil, err
-	}
-	res, err := f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: kindApp, ID: in.Name, IfRevision: revision},
-		httpapi.Fields{"id": {Location: "path.name", Value: in.Name}})
-	if err != nil {
-		return nil, err
-	}
-	return &stopOutput{httpapi.Wrote(res, 0)}, nil
-}

@@ -35,11 +35,15 @@ func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) 
 	limit := min(in.Limit, maxLines)
 	q := linesQuery{App: in.Name, Since: in.Since, Limit: limit + 1, Place: in.Place} // one more line shows that there are earlier ones
 	a, known := feature.GetObject[App](s.node.View(), kindApp, in.Name)
-	if !mayUse(ctx, f, a.Account) { // customers can't read a stopped app's lines: their owner is not known
+	owner := a
+	if !known {
+		owner, _ = feature.GetObject[App](s.node.View(), kindEnded, in.Name)
+	}
+	if !mayUse(ctx, f, owner.Account) {
 		return nil, errNoApp(in.Name)
 	}
-	if known {
-		q.Prefix = a.placePrefix()
+	if known || !owner.Ended.IsZero() {
+		q.Prefix = owner.placePrefix()
 	}
 	if in.Cursor != "" {
 		if q.Before = parseCursor(in.Cursor); q.Before == nil {

@@ -17,17 +17,24 @@ import (
 
 // appVolume is the volume in the status of an app.
 type appVolume struct {
-	Path string        `json:"path"`
-	Size int64         `json:"size" doc:"Bytes"`
-	Job  string        `json:"job,omitempty" doc:"Id of the job that saves, loads or moves it now. The app is stopped meanwhile"`
-	Last *volumeResult `json:"last,omitempty" doc:"The last job that has ended"`
+	Path     string        `json:"path"`
+	Size     int64         `json:"size" doc:"Bytes"`
+	Job      string        `json:"job,omitempty" doc:"Id of the job that saves, loads or moves it now. The app is stopped meanwhile"`
+	Last     *volumeResult `json:"last,omitempty" doc:"The last job that has ended"`
+	Reused   bool          `json:"reused,omitempty" doc:"The app has begun with the data of a stopped app of the same name"`
+	Replaced string        `json:"replaced,omitempty" doc:"Id of the kept volume of a host that was lost. It may have data that this one lacks"`
 }
 
 func (c *catalog) volumeStatus(a *App) *appVolume {
 	if a.Volume.Path == "" {
 		return nil
 	}
-	v, out := c.volumeOf(a), &appVolume{Path: a.Volume.Path, Size: a.Volume.Size}
+	v, out := c.volumeOf(a), &appVolume{Path: a.Volume.Path, Size: a.Volume.Size, Reused: a.Reuses != ""}
+	for _, kept := range c.keptOf(a.ID, a.Account) {
+		if kept.Kept.Replaced {
+			out.Replaced = cmp.Or(out.Replaced, kept.Place)
+		}
+	}
 	if v.Job != nil {
 		out.Job = v.Job.ID
 	}
@@ -103,6 +110,9 @@ func (s *service) startJob(ctx context.Context, f httpapi.Fleet, name string, bo
 	}
 	v.Job, job.Asked = job, s.node.Now()
 	if !save {
+		if err := checkLegalHold(ctx, f); err != nil { // it may have begun during the upload
+			return nil, err
+		}
 		job.Archive, v.Made = archive, true
 	}
 	_, err = s.node.Commit(ctx, f.Caller(ctx), v.put(a.ID))
@@ -115,6 +125,9 @@ func (s *service) saveVolume(ctx context.Context, f httpapi.Fleet, in *appInput)
 }
 
 func (s *service) loadVolume(ctx context.Context, f httpapi.Fleet, in *appInput, w http.ResponseWriter, r *http.Request) error {
+	if err := checkLegalHold(ctx, f); err != nil {
+		return err
+	}
 	out, err := s.startJob(ctx, f, in.Name, r.Body)
 	if err != nil {
 		return err
@@ -175,33 +188,38 @@ func (s *service) takeVolume(ctx context.Context, f httpapi.Fleet, in *jobInput,
 	if err != nil {
 		return err
 	}
-	app, v, err := s.savedBy(ctx, f, host, in.Job)
+	id, v, err := s.savedBy(ctx, f, host, in.Job)
 	if err != nil {
 		return err
 	}
-	s.noteSaved(ctx, app, in.Job, archive.Size)
+	a, _ := feature.GetObject[App](f.View(), kindApp, id)
+	s.noteSaved(ctx, cmp.Or(v.Kept.Account, a.Account), in.Job, archive.Size)
 	v.Job.Archive = archive
 	if !v.Job.Move {
 		v.end(s.node.Now(), "")
 		v.Saved = archive
 	}
-	if _, err := s.node.Commit(ctx, "host:"+host, v.put(app)); err != nil {
+	if _, err := s.node.Commit(ctx, "host:"+host, v.put(id)); err != nil {
 		return problem(err)
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-// savedBy returns the volume that a host is to save in a job.
-func (s *service) savedBy(ctx context.Context, f httpapi.Fleet, host, job string) (app string, v volume, err error) {
+// savedBy returns the volume that a host is to save in a job, and the id of its object.
+func (s *service) savedBy(ctx context.Context, f httpapi.Fleet, host, job string) (id string, v volume, err error) {
 	var view *fsm.View
 	if view, err = f.ReadStrong(ctx); err != nil {
 		return "", v, err
 	}
 	c := readCatalog(view, s.cfg)
 	for _, p := range c.onHost[host] {
-		if v := c.volumes[p.App]; v != nil && v.Place == p.ID && v.Job != nil && v.Job.ID == job && v.Job.Archive.Digest == "" {
-			return p.App, *v, nil
+		id, v := p.App, c.volumes[p.App]
+		if p.kept {
+			id, v = keptID(p.ID), c.kept[p.ID]
+		}
+		if v != nil && v.Place == p.ID && v.Job != nil && v.Job.ID == job && v.Job.Archive.Digest == "" {
+			return id, *v, nil
 		}
 	}
 	return "", v, httpapi.Refuse(wire.CodeNotFound, "this host has no job %s", httpapi.Echo(job))

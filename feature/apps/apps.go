@@ -33,6 +33,8 @@ type Config struct {
 	Network netip.Prefix `toml:"network"`
 	// MaxImageBytes limits the size of a container image, both as uploaded and unpacked.
 	MaxImageBytes int64 `toml:"max_image_bytes"`
+	// ReservedNames are names that only staff may give to a new app.
+	ReservedNames []string `toml:"reserved_names"`
 	webConfig
 }
 
@@ -51,6 +53,11 @@ func (c *Config) Validate() error {
 	for _, a := range c.Addresses {
 		if host, port, err := net.SplitHostPort(a); err != nil || host == "" || port == "" {
 			return fmt.Errorf(`addresses: %q is not of the form host:port, as in "apps.example.com:7710"`, a)
+		}
+	}
+	for _, name := range c.ReservedNames {
+		if !appName.MatchString(name) {
+			return fmt.Errorf("reserved_names: %q is not the name of an app: up to 40 of a-z, 0-9 and -", name)
 		}
 	}
 	if err := c.validate(); err != nil {
@@ -127,6 +134,7 @@ func New() feature.Feature {
 			MaxObjects: map[string]int{
 				kindUsage: maxLedgers, kindVersion: (keptVersions + 1) * maxApps, kindTask: (keptTasks + 2) * maxApps,
 				kindPlace: 4 * maxApps, // two fronts and two copies for each
+				kindEnded: 2 * maxApps, kindVolume: 2 * maxApps,
 			},
 			Services: &httpapi.Services{Kind: kindApp, Of: s.services, Running: s.running, Change: describeChange},
 		}

@@ -84,6 +84,7 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 	}
 	call[any](b, "DELETE", "/v1/apps/shop", nil, 204)
 	call[any](b, "GET", "/v1/apps/shop", nil, 404)
+	b.later(2 * time.Minute) // its hosts do not report that it has ended
 	wait.Until(t, "its places are deleted", func() bool { return len(b.catalogs.now().places) == 0 })
 }
 

@@ -26,8 +26,8 @@ func (c *catalog) assignments(host string) hostapi.Assignments {
 		a.Left = true
 	} else {
 		for _, p := range c.onHost[host] {
-			app := c.apps[p.App]
-			if app == nil || app.disowns(p) {
+			app := c.appOrEnded(p.App)
+			if app == nil || p.kept || app.disowns(p) {
 				continue
 			}
 			if p.Front {
@@ -35,6 +35,11 @@ func (c *catalog) assignments(host string) hostapi.Assignments {
 				a.Thumbprint = c.web.Thumbprint
 			} else {
 				a.Backs = append(a.Backs, c.backOf(app, p))
+			}
+		}
+		for _, p := range c.onHost[host] { // last, because a host gives its room to backs in this order
+			if p.kept {
+				a.Backs = append(a.Backs, keptBack(p, c.kept[p.ID]))
 			}
 		}
 	}
@@ -57,7 +62,7 @@ func (c *catalog) backOf(a *App, p *Place) hostapi.Back {
 		return b // a host of an earlier version lets the container run, but without a tunnel
 	}
 	b.Fronts = append(b.Fronts, c.frontPeers(a)...)
-	if !p.Stop.IsZero() {
+	if !p.Stop.IsZero() || !a.Ended.IsZero() {
 		b.Ending, b.Suspended = true, true
 	}
 	return b
@@ -85,6 +90,10 @@ func (c *catalog) frontOf(a *App, p *Place) hostapi.Front {
 			Blocked: c.silenced[a.Account] != nil},
 		Backs: []hostapi.BackPeer{}, Domains: c.names(a), Timeout: a.Timeout, Worker: a.Worker,
 	}
+	backs := slices.Concat(c.ofApp[a.ID], c.taskPlaces[a.ID])
+	if !a.Ended.IsZero() { // the front takes no visitors, and is only the way out for the last copies
+		f.Worker, f.Domains, backs = true, nil, c.lastCopies(a)
+	}
 	if a.Sticky {
 		f.Cookie = "palisade_" + a.ID // browsers send the cookies of one address to all of its ports, and so to other apps
 	}
@@ -96,7 +105,7 @@ func (c *catalog) frontOf(a *App, p *Place) hostapi.Front {
 		return f
 	}
 	f.Links = c.linkPeers(a)
-	for _, b := range slices.Concat(c.ofApp[a.ID], c.taskPlaces[a.ID]) {
+	for _, b := range backs {
 		if b.Front || b.Key == (hostapi.Key{}) || c.hosts[b.Host] == nil || a.disowns(b) { // no packet goes to a host that was removed
 			continue
 		}

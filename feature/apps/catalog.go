@@ -23,7 +23,7 @@ type catalog struct {
 	apps   map[string]*App
 	places map[string]*Place
 	onHost map[string][]*Place
-	ofApp  map[string][]*Place    // without those of tasks
+	ofApp  map[string][]*Place    // without those of tasks and kept volumes
 	holder map[hostapi.Key]string // id of the place by the public key of its tunnel
 	// stopped has the accounts whose apps must not run, with the block. silenced has those whose containers may answer requests but reach
 	// nothing themselves.
@@ -41,6 +41,11 @@ type catalog struct {
 	tasks      map[string][]*appTask // by app, oldest first
 	volumes    map[string]*volume    // by app
 	taskPlaces map[string][]*Place   // by app
+
+	ended        map[string]*App    // stopped apps, by name
+	kept         map[string]*volume // by place
+	legalHold    map[string]bool    // by the account of a kept volume
+	keepsVolumes bool               // no node can have a build that would delete kept volumes
 
 	linkKeys   map[string]hostapi.Key // by linkID
 	linkedVMs  map[string]bool        // by id
@@ -79,17 +84,19 @@ func readCatalog(v *fsm.View, cfg *Config) *catalog {
 	for _, earlier := range c.versions {
 		slices.SortFunc(earlier, func(a, b *Release) int { return b.Version - a.Version })
 	}
+	c.readEnded(v)
+	c.readVolumes(v)
 	settings := v.Settings()
 	c.page = hostapi.Suspension{Title: cmp.Or(settings.RedirectTitle, "Suspended"), Text: settings.RedirectText, Link: settings.RedirectLink}
 	for o, p := range feature.Objects[Place](v, kindPlace) {
 		p.ID, p.revision, p.changed = o.ID, o.Revision, o.ChangedAt
+		p.kept = c.kept[p.ID] != nil
 		c.add(&p)
 	}
 	c.readNodes(v, cfg)
 	c.readWeb(v)
 	c.readLinks(v)
 	c.readTasks(v)
-	c.readVolumes(v)
 	return c
 }
 
@@ -98,7 +105,7 @@ func (c *catalog) add(p *Place) {
 	c.onHost[p.Host] = append(c.onHost[p.Host], p)
 	if p.Once {
 		c.taskPlaces[p.App] = append(c.taskPlaces[p.App], p)
-	} else {
+	} else if !p.kept {
 		c.ofApp[p.App] = append(c.ofApp[p.App], p)
 	}
 	if p.Key != (hostapi.Key{}) {
@@ -218,7 +225,7 @@ func (k *catalogCache) Run(ctx context.Context) error {
 func (c *catalog) concerns(e *fsm.Event) bool {
 	if e.Object != nil {
 		kinds := []string{kindHost, kindApp, kindPlace, kindWeb, kindDomain, kindCertificate, kindRelease, kindVersion, kindLinkKey,
-			kindTask, kindVolume, fsm.ObjectPassive}
+			kindTask, kindVolume, kindEnded, fsm.ObjectPassive}
 		return slices.Contains(kinds, e.Object.Kind)
 	}
 	if e.VM != nil && c.linkedVMs[e.VM.ID] {

@@ -119,7 +119,7 @@ func (p *plan) unfit(a *App, h *Host, good []*Place) string {
 	}
 	for _, place := range p.onHost[h.ID] {
 		switch {
-		case place.App != a.ID:
+		case place.App != a.ID || place.kept:
 		case p.pausedByOwner(place):
 			return "paused by its owner"
 		case p.failsAlone(place):
@@ -167,8 +167,10 @@ func (p *plan) left(h *Host) hostapi.Offer { return offerLeft(h, p.onHost[h.ID])
 func offerLeft(h *Host, places []*Place) hostapi.Offer {
 	left, images := h.Offer, map[string]bool{}
 	for _, place := range places {
-		left.CPU -= place.Limits.CPU
-		left.Memory -= place.Limits.Memory
+		if !place.kept {
+			left.CPU -= place.Limits.CPU
+			left.Memory -= place.Limits.Memory
+		}
 		left.Disk -= place.Limits.Disk + place.Volume
 		if !images[place.Image.Digest] { // a host unpacks each image once
 			left.Disk, images[place.Image.Digest] = left.Disk-place.Image.Space(), true

@@ -108,6 +108,7 @@ func (c *hostRemoveCmd) Run(ctx context.Context, t feature.Terminal) error {
 type appCmd struct {
 	Run      runCmd      `cmd:"" help:"Run a container image, or change how an app runs."`
 	Update   updateCmd   `cmd:"" help:"Give an app a new version. Unlike run, it never creates an app."`
+	Restart  restartCmd  `cmd:"" help:"Replace all copies of an app by new ones, as an update does."`
 	Rollback rollbackCmd `cmd:"" help:"Go back to one of the last five versions, with its variables and limits."`
 	Transfer transferCmd `cmd:"" help:"Give an app to another account. It restarts, and loses its variables, output and earlier versions."`
 	Ls       appLsCmd    `cmd:"" aliases:"list" help:"List the apps."`
@@ -118,10 +119,11 @@ type appCmd struct {
 	Domain   domainCmd   `cmd:"" help:"Add and remove host names of customers at which an app answers."`
 	Link     linkCmd     `cmd:"" help:"Let an app reach a port of a VM of its account, privately."`
 	Unlink   unlinkCmd   `cmd:"" help:"End the link from an app to a VM."`
-	Volume   volumeCmd   `cmd:"" help:"Save and load the volume of an app."`
+	Volume   volumeCmd   `cmd:"" help:"Save and load the volume of an app, and list the volumes that are kept."`
 	Usage    usageCmd    `cmd:"" help:"Show what apps have used in a month, for bills."`
 	Quota    quotaCmd    `cmd:"" help:"Show or set how much an account may run with its own token."`
-	Stop     stopCmd     `cmd:"" help:"Stop an app and delete it with all that it has written."`
+	Stop     stopCmd     `cmd:"" help:"End an app. Its volume is kept for 7 days; all else that it has written is deleted."`
+	Rm       appRmCmd    `cmd:"" aliases:"remove" help:"End an app, and delete its volume for good."`
 }
 
 func appPath(name string) string { return "/v1/apps/" + url.PathEscape(name) }
@@ -191,12 +193,4 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 		}
 		return t.PrintText("\n" + a.failure(ctx, t) + "\n")
 	})
-}
-
-type stopCmd struct {
-	Name string `arg:"" help:"App."`
-}
-
-func (c *stopCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return t.Send(ctx, http.MethodDelete, appPath(c.Name), nil, nil)
 }

@@ -142,6 +142,9 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Argu
 	if err := t.Put(ctx, appPath(name), body, &status); err != nil {
 		return err
 	}
+	if old.Name == "" && status.Volume != nil {
+		noteKeptVolume(ctx, t, &status)
+	}
 	warnOfVolumes(t, volumes, status.Volume)
 	return await(ctx, t, &status, c.Wait)
 }

@@ -11,16 +11,19 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
+	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/loop"
 )
 
 type volumeCmd struct {
 	Save volumeSaveCmd `cmd:"" help:"Copy the volume into a file. The app is stopped while its host sends it."`
 	Load volumeLoadCmd `cmd:"" help:"Replace all files of the volume by those of an archive. If its host is lost, another one takes over."`
+	Ls   volumeLsCmd   `cmd:"" aliases:"list" help:"List the volumes of stopped apps and of hosts that were lost."`
+	Rm   volumeRmCmd   `cmd:"" aliases:"remove" help:"Delete a kept volume for good."`
 }
 
 type volumeSaveCmd struct {
-	Name string `arg:"" help:"App."`
+	Name string `arg:"" help:"App, running or stopped, or the id of a kept volume."`
 	File string `arg:"" help:"The archive to write, such as data.tar.gz."`
 
 	Replace bool `help:"Replace the file if it exists. It stays until the new archive is complete."`
@@ -36,17 +39,30 @@ func (c *volumeSaveCmd) Run(ctx context.Context, t feature.Terminal) error {
 	}
 	defer func() { _ = os.Remove(f.Name()) }() // unless it was renamed
 	defer f.Close()
-	var v appVolume
-	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/volume/save", nil, &v); err != nil {
+	path, err := saveOnNode(ctx, t, c.Name)
+	if err != nil {
 		return err
 	}
-	if err := awaitJob(ctx, t, c.Name, v.Job); err != nil {
-		return fmt.Errorf("the volume was not saved: %w", err)
-	}
-	if err := errors.Join(t.Download(ctx, appPath(c.Name)+"/volume/saved/"+v.Job, f), f.Sync()); err != nil {
+	if err := errors.Join(t.Download(ctx, path, f), f.Sync()); err != nil {
 		return err
 	}
 	return os.Rename(f.Name(), c.File)
+}
+
+// saveOnNode has a volume copied to a node, and returns the path of the archive in the API.
+func saveOnNode(ctx context.Context, t feature.Terminal, name string) (path string, err error) {
+	var v appVolume
+	err = t.Send(ctx, http.MethodPost, appPath(name)+"/volume/save", nil, &v)
+	if refusal, ok := errors.AsType[*wire.Problem](err); ok && refusal.Code == wire.CodeNotFound {
+		return saveKeptOnNode(ctx, t, name)
+	}
+	if err != nil {
+		return "", err
+	}
+	if err := awaitJob(ctx, t, name, v.Job); err != nil {
+		return "", fmt.Errorf("the volume was not saved: %w", err)
+	}
+	return appPath(name) + "/volume/saved/" + v.Job, nil
 }
 
 type volumeLoadCmd struct {
@@ -106,6 +122,9 @@ func warnOfVolumes(t feature.Terminal, declared []string, kept *appVolume) {
 func (v *appVolume) text() string {
 	if v == nil {
 		return ""
+	}
+	if v.Replaced != "" {
+		return fmt.Sprintf("%s, %s; a lost host may have newer data: palisade app volume save %s FILE", v.Path, host.Size(v.Size), v.Replaced)
 	}
 	return fmt.Sprintf("%s, %s", v.Path, host.Size(v.Size))
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/domain"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
@@ -43,8 +42,11 @@ func askedAccount(ctx context.Context, f httpapi.Fleet, asked string) (string, e
 // admitChange refuses what a customer may not ask for, and sets the customer's account in the request. a is nil for a new app.
 func (s *service) admitChange(v *fsm.View, account, name string, a *App, b *AppRequest) error {
 	c := readCatalog(v, s.cfg)
-	taken := a != nil && a.Account != account ||
-		a == nil && slices.ContainsFunc(c.domainsOf[name], func(d *Domain) bool { return d.Account != account }) // DNS still leads to the name
+	taken := a != nil && a.Account != account
+	if a == nil {
+		inDNS := slices.ContainsFunc(c.domainsOf[name], func(d *Domain) bool { return d.Account != account })
+		taken = inDNS || c.restsFor(name, account) != nil || slices.Contains(s.cfg.ReservedNames, name) && c.ended[name] == nil
+	}
 	switch {
 	case b.Account != nil && *b.Account != account:
 		return httpapi.Refuse(wire.CodeForbidden, "this token is for the account %s", account)
@@ -109,17 +111,15 @@ func (s *service) noteUpload(ctx context.Context, f httpapi.Fleet, image hostapi
 }
 
 // noteSaved lets a customer's save count with the real size of its archive.
-func (s *service) noteSaved(ctx context.Context, app, job string, size int64) {
-	v := s.node.View()
-	a, _ := feature.GetObject[App](v, kindApp, app)
-	q := readQuota(v, a.Account, s.node.Now())
+func (s *service) noteSaved(ctx context.Context, account, job string, size int64) {
+	q := readQuota(s.node.View(), account, s.node.Now())
 	i := slices.IndexFunc(q.Uploads, func(u upload) bool { return u.Digest == job })
 	if i < 0 {
 		return
 	}
 	q.Uploads[i].Size = min(q.Uploads[i].Size, size)
-	if _, err := s.node.Commit(ctx, "node:"+s.node.ID, q.put(a.Account)); err != nil {
-		s.node.Log.Info("a save counts with the full size of its volume", "app", app, "error", err)
+	if _, err := s.node.Commit(ctx, "node:"+s.node.ID, q.put(account)); err != nil {
+		s.node.Log.Info("a save counts with the full size of its volume", "account", account, "error", err)
 	}
 }
 
@@ -194,19 +194,4 @@ func withoutHosts(items []UsedThere) []UsedThere {
 		sums[len(sums)-1].Add(u.Usage)
 	}
 	return sums
-}
-
-// ownApp returns the revision of an app that the caller may use, and 0 for staff.
-func ownApp(ctx context.Context, f httpapi.Fleet, name string) (revision uint64, err error) {
-	if f.Customer(ctx) == "" {
-		return 0, nil
-	}
-	_, a, err := readApp(ctx, f, name)
-	if err != nil {
-		return 0, err
-	}
-	if a == nil || !mayUse(ctx, f, a.Account) {
-		return 0, errNoApp(name)
-	}
-	return a.revision, nil
 }

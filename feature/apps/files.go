@@ -55,6 +55,9 @@ func (s *service) usedImages(c *catalog) map[string]bool {
 			used[v.Job.Archive.Digest] = true
 		}
 	}
+	for _, v := range c.kept {
+		used[v.Saved.Digest] = true
+	}
 	for _, kind := range []string{kindRelease, kindVersion} {
 		for _, r := range feature.Objects[Release](s.node.View(), kind) {
 			used[r.Image.Digest] = true

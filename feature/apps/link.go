@@ -58,7 +58,7 @@ func (c *catalog) readLinks(v *fsm.View) {
 	for o, k := range feature.Objects[linkKey](v, kindLinkKey) {
 		c.linkKeys[o.ID], c.holder[k.Key] = k.Key, o.ID
 	}
-	for _, a := range c.apps {
+	for _, a := range c.appsWithTunnels() {
 		for _, l := range a.Links {
 			c.linkedVMs[l.VM], c.endedLinks[linkID(a, l)] = true, linkedVM(v, a, l) == nil
 		}

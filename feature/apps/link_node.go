@@ -96,7 +96,7 @@ func (k *linker) wanted(c *catalog) (wanted map[string]linkSpec, faults map[stri
 	wanted, faults = map[string]linkSpec{}, map[string]string{}
 	v := k.node.View()
 	var here *guestInterfaces
-	for _, a := range c.apps {
+	for _, a := range c.appsWithTunnels() {
 		for _, l := range a.Links {
 			if vm := linkedVM(v, a, l); vm == nil || vm.Node != k.node.ID || !a.Network.IsValid() {
 				continue
@@ -202,7 +202,7 @@ func (k *linker) connect(ctx context.Context, c *catalog, id string, spec linkSp
 		}
 	}
 	var peers []tunnel.Peer
-	for _, f := range c.frontPeers(c.apps[spec.app.ID]) {
+	for _, f := range c.frontPeers(c.appOrEnded(spec.app.ID)) {
 		peers = append(peers, tunnel.Peer{Key: f.Key, Endpoint: f.Endpoint, Allowed: []netip.Prefix{netip.PrefixFrom(f.Addresses[0], 32)}})
 	}
 	return e.call(peers)

@@ -94,7 +94,7 @@ func (p *placer) plan(ctx context.Context, began time.Time) (busy bool) {
 		return false // this node has stopped leading, so reports may be missing
 	}
 	c := readCatalog(p.node.View(), p.cfg)
-	if len(c.hosts) == 0 && len(c.apps) == 0 {
+	if len(c.hosts)+len(c.apps)+len(c.ended)+len(c.kept) == 0 {
 		p.set(map[string]string{})
 		p.last.Store(nil)
 		return false
@@ -135,7 +135,12 @@ func (p *plan) waits() bool {
 		}
 	}
 	for _, place := range p.places {
-		if !place.Drain.IsZero() || p.heard(place.Host) && (place.Trial || !p.works(place) && !p.lastReport(place).Suspended) {
+		if place.kept {
+			continue
+		}
+		ending := !place.Drain.IsZero() || p.apps[place.App] == nil
+		starting := place.Trial || !p.works(place) && !p.lastReport(place).Suspended
+		if ending || starting && p.heard(place.Host) {
 			return true
 		}
 	}

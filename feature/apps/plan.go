@@ -51,7 +51,7 @@ type plan struct {
 func (p *plan) run() {
 	p.ops, p.reasons, p.noRoom, p.crashes = map[string][]fsm.Op{}, map[string]string{}, map[string]string{}, map[string]string{}
 	for _, id := range slices.Sorted(maps.Keys(p.ofApp)) {
-		if p.apps[id] == nil {
+		if p.apps[id] == nil && !p.stillEnding(id) {
 			p.remove(id, p.ofApp[id]...)
 		}
 	}
@@ -60,6 +60,10 @@ func (p *plan) run() {
 			p.ops[id] = append(p.ops[id], fsm.DeleteObject{Kind: kindRelease, ID: id})
 		}
 	}
+	for _, v := range p.kept {
+		p.reconcileKept(v)
+	}
+	p.forgetEnded()
 	p.forgetLinkKeys()
 	p.forgetTasks()
 	for id := range p.volumes {
@@ -109,7 +113,11 @@ func (p *plan) run() {
 // disowns reports whether a place is left from an earlier app with this name, or from before a transfer. Such a place has another
 // customer's secrets, or keeps that customer's port open.
 func (a *App) disowns(place *Place) bool {
-	return !place.Front && place.Version < a.First || place.Front && !strings.HasPrefix(place.ID, a.placePrefix())
+	if !place.Front {
+		return place.Version < a.First
+	}
+	sharesTenure := a.Reuses != "" && a.Number == 0 // with the stopped app; its own fronts come after its number
+	return sharesTenure || !strings.HasPrefix(place.ID, a.placePrefix())
 }
 
 func (p *plan) remove(group string, places ...*Place) {
@@ -127,7 +135,10 @@ func without(all []*Place, one *Place) []*Place {
 // number gives an app its number, and with it its own network and ports.
 func (p *plan) number(a *App) {
 	taken, ports := map[int]bool{}, map[uint16]bool{}
-	for _, other := range p.apps {
+	for _, other := range p.ended {
+		ports[other.Listen] = true
+	}
+	for _, other := range p.appsWithTunnels() {
 		taken[other.Number], ports[other.Listen] = true, true
 	}
 	taken[0] = true

@@ -57,6 +57,7 @@ func (w *world) app(change func(*App)) {
 	a, _ := feature.GetObject[App](w.View(), kindApp, "shop")
 	if a.Version == 0 {
 		a = App{Version: 1, Fronts: 1, Backs: 1, Arch: "amd64", Port: 80, Limits: hostapi.Limits{CPU: 0.5, Memory: 512 << 20, Disk: 1 << 30}}
+		a.Limits.Processes, a.Limits.Files = 256, 4096
 	}
 	change(&a)
 	w.Apply(feature.PutObject(kindApp, "shop", a, 0))

@@ -62,8 +62,9 @@ func (q *storedQuota) put(account string) fsm.Op {
 	return feature.PutObject(kindQuota, account, q, q.revision)
 }
 
-// taken returns what apps count against a quota.
-func (c *catalog) taken(apps []*App) (sum appQuota) {
+// taken returns what an account with these apps counts against its quota.
+func (c *catalog) taken(account string, apps []*App) (sum appQuota) {
+	sum.Disk = c.keptBytes(account, apps)
 	for _, a := range apps {
 		most := c.takenByCopies(a)
 		sum.Apps, sum.CPU, sum.Memory, sum.Disk = sum.Apps+1, sum.CPU+most.CPU, sum.Memory+most.Memory, sum.Disk+most.Disk+a.Volume.Size
@@ -101,7 +102,7 @@ func (c *catalog) checkQuota(limit appQuota, a *App) error {
 	const rounding = 1e-9 // error of adding floats
 	apps := c.ofAccount[a.Account]
 	others := slices.DeleteFunc(slices.Clone(apps), func(other *App) bool { return other.ID == a.ID })
-	before, after := c.taken(apps), c.taken(append(others, a))
+	before, after := c.taken(a.Account, apps), c.taken(a.Account, append(others, a))
 	var what string
 	switch {
 	case after.Apps > max(limit.Apps, before.Apps):
@@ -112,6 +113,9 @@ func (c *catalog) checkQuota(limit appQuota, a *App) error {
 		what = fmt.Sprintf("%s of memory, and its quota is %s", host.Size(after.Memory), host.Size(limit.Memory))
 	case after.Disk > max(limit.Disk, before.Disk):
 		what = fmt.Sprintf("%s of disk, and its quota is %s", host.Size(after.Disk), host.Size(limit.Disk))
+		if c.keptBytes(a.Account, apps) > 0 {
+			what += `; the volumes of stopped apps count, see "palisade app volume ls"`
+		}
 	default:
 		return nil
 	}
@@ -141,17 +145,7 @@ func (s *service) proposeWithinQuota(ctx context.Context, f httpapi.Fleet, in ht
 	if err != nil {
 		return fsm.Result{}, err
 	}
-	res, err := f.Propose(ctx, in, fsm.Batch{Ops: ops, Atomic: true}, httpapi.Fields{})
-	if err != nil {
-		return res, err
-	}
-	for _, item := range res.Items {
-		if item.Err != nil && item.Err.Code != fsm.CodeAborted {
-			return res, problem(item.Err)
-		}
-	}
-	res.Object = res.Items[0].Object
-	return res, nil
+	return proposeAll(ctx, f, in, ops)
 }
 
 func errNoQuota() error {
@@ -179,7 +173,7 @@ func (s *service) showQuota(ctx context.Context, f httpapi.Fleet, in *quotaInput
 	}
 	v := f.View()
 	c := readCatalog(v, s.cfg)
-	out := appQuotaStatus{account, readQuota(v, account, s.node.Now()).appQuota, c.taken(c.ofAccount[account])}
+	out := appQuotaStatus{account, readQuota(v, account, s.node.Now()).appQuota, c.taken(account, c.ofAccount[account])}
 	return &feature.Output[appQuotaStatus]{Body: out}, nil
 }
 

@@ -167,7 +167,7 @@ func (p *plan) tooLarge(a *App, good []*Place) string {
 func (p *plan) leftWithout(a *App) func(*Host) hostapi.Offer {
 	return func(h *Host) hostapi.Offer {
 		return offerLeft(h, slices.DeleteFunc(slices.Clone(p.onHost[h.ID]), func(place *Place) bool {
-			return place.App == a.ID && place.Version != a.Version
+			return place.App == a.ID && place.Version != a.Version && !place.kept
 		}))
 	}
 }

@@ -47,10 +47,11 @@ func (s *service) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err err
 		return nil, refused, err
 	}
 	r, _ := feature.GetObject[Release](view, kindRelease, p.ID)
-	if !known {
+	if !known && a.Reuses == "" {
 		a.Tenure = newTenure()
 	}
-	if a.Tenure != previous.Tenure && a.Tenure != "" { // a node of an earlier version leaves it out
+	transferred := a.Tenure != previous.Tenure && a.Tenure != "" // a node of an earlier version leaves it out
+	if !known || transferred {
 		a.Version = max(previous.Version, previous.Newest, r.Version, highestPlace(view, p.ID)) + 1
 		a.First, a.Failed = a.Version, nil
 	} else if a.Tenure, a.Version = previous.Tenure, versionOf(&a, &previous, &r); a.Version > previous.Version {
@@ -90,7 +91,7 @@ func portTaken(view *fsm.View, a *App, before uint16) string {
 func sameContainer(a, b *App) bool {
 	return a.Image.Digest == b.Image.Digest && a.Port == b.Port && a.Limits == b.Limits && slices.Equal(a.Sealed, b.Sealed) &&
 		cmp.Or(a.Health, hostapi.HealthPort) == cmp.Or(b.Health, hostapi.HealthPort) &&
-		slices.Equal(a.Command, b.Command) && a.Volume == b.Volume &&
+		slices.Equal(a.Command, b.Command) && a.Volume == b.Volume && a.Restarts == b.Restarts &&
 		(a.Before == nil || b.Before != nil && a.Before.Asked.Equal(b.Before.Asked))
 }
 

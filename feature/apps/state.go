@@ -140,6 +140,10 @@ type App struct {
 	// name, and from its time with another account. The ids of its places begin with it, see placePrefix.
 	Tenure string `json:"tenure,omitempty"`
 
+	Restarts int       `json:"restarts,omitempty"` // how often people have asked for new containers
+	Reuses   string    `json:"reuses,omitempty"`   // the place of the keptVolume with which the app begins
+	Ended    time.Time `json:"ended,omitzero"`     // only in objects of kindEnded
+
 	Listen uint16 `json:"listen,omitempty"` // the port on fronts; the leader chooses one if it is 0
 	// Number is unique among apps. Network and the port of the tunnels follow from it. The leader chooses it. 0: not yet.
 	Number  int          `json:"number,omitempty"`
@@ -167,6 +171,7 @@ type Place struct {
 	ID       string `json:"-"`
 	revision uint64
 	changed  time.Time
+	kept     bool // it only holds a keptVolume
 
 	App     string      `json:"app"`
 	Host    string      `json:"host"`

@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// kindVolume is the kind of the objects with a volume, by the name of the app.
+// kindVolume is the kind of the objects with a volume, by the name of the app or by keptID.
 const kindVolume = "app_volume"
 
 // jobTime is how long a volume may take to be saved, loaded or moved.
@@ -44,6 +44,7 @@ type volume struct {
 	Last       volumeResult  `json:"last,omitzero"`
 	Saved      hostapi.Image `json:"saved,omitzero"`        // the archive of the job Last, if that has saved the volume
 	MoveFailed bool          `json:"move_failed,omitempty"` // the job Last was a move, and has failed
+	Kept       keptVolume    `json:"kept,omitzero"`
 }
 
 // volumeJob saves a volume if Archive is not set, and otherwise loads Archive into it. A move first saves and then loads.
@@ -78,9 +79,15 @@ func (v *volume) loads() bool {
 }
 
 func (c *catalog) readVolumes(view *fsm.View) {
-	c.volumes = map[string]*volume{}
+	c.volumes, c.kept, c.legalHold = map[string]*volume{}, map[string]*volume{}, map[string]bool{}
+	c.keepsVolumes = view.Writes() >= lifecycleFormat
 	for o, v := range feature.Objects[volume](view, kindVolume) {
-		v.revision, c.volumes[o.ID] = o.Revision, &v
+		v.revision = o.Revision
+		if v.isKept() {
+			c.kept[v.Place], c.legalHold[v.Kept.Account] = &v, underLegalHold(view, v.Kept.Account)
+		} else {
+			c.volumes[o.ID] = &v
+		}
 	}
 }
 
@@ -99,7 +106,11 @@ func (c *catalog) volumeOf(a *App) volume {
 // volumesOn returns the names of the apps whose data is only on this host, sorted.
 func (c *catalog) volumesOn(host string) (apps []string) {
 	for _, p := range c.onHost[host] {
-		if v := c.volumes[p.App]; v != nil && p.ID == cmp.Or(v.Old, v.Place) {
+		v := cmp.Or(c.kept[p.ID], c.volumes[p.App])
+		if v == nil || v.isKept() && v.Saved.Digest != "" {
+			continue
+		}
+		if p.ID == cmp.Or(v.Old, v.Place) {
 			apps = append(apps, p.App)
 		}
 	}
@@ -132,6 +143,8 @@ func (p *plan) reconcileVolume(a *App) {
 	switch lost := p.lostPlace(place); {
 	case v.Job != nil && p.now.Sub(v.Job.Asked) > jobTime:
 		v.end(p.now, "it has taken too long")
+	case v.Place == "" && p.kept[a.Reuses] != nil:
+		p.reuseKept(a, &v, p.kept[a.Reuses])
 	case v.Place == "", lost && v.loads() && v.Old == "":
 		p.placeVolume(a, &v)
 	case lost && v.Job != nil:
@@ -140,6 +153,7 @@ func (p *plan) reconcileVolume(a *App) {
 		p.explain(a, volumeLost)
 	case v.Job != nil:
 		p.followJob(a, &v, place)
+		p.keepReplaced(a, &before, &v)
 	default:
 		v.Made = v.Made || p.contacts[place.Host].Places[place.ID].Volume.Exists
 		p.noteCrashes(a, []*Place{place})

@@ -1,0 +1,120 @@
+package apps
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+const keptPath = "/v1/app-volumes"
+
+// keptVolumeList is the body of GET /v1/app-volumes.
+type keptVolumeList struct {
+	Items []keptVolumeStatus `json:"items" nullable:"false" doc:"The newest first"`
+}
+
+// keptVolumeStatus is a volume that no app uses.
+type keptVolumeStatus struct {
+	ID       string    `json:"id"`
+	App      string    `json:"app"`
+	Account  string    `json:"account,omitempty"`
+	Path     string    `json:"path"`
+	Size     int64     `json:"size" doc:"Bytes"`
+	Since    time.Time `json:"since"`
+	Until    time.Time `json:"until,omitzero" doc:"When it is deleted; missing until its host is heard from"`
+	Replaced bool      `json:"replaced,omitempty" doc:"Its host was lost, and the app has gone on with an archive. Otherwise the app was stopped"`
+	Saved    bool      `json:"saved,omitempty" doc:"A node has a copy"`
+	Fault    string    `json:"fault,omitempty" doc:"Why the last save has failed"`
+}
+
+func (v *volume) keptStatus() keptVolumeStatus {
+	k := v.Kept
+	return keptVolumeStatus{
+		ID: v.Place, App: k.App, Account: k.Account, Path: k.Spec.Path, Size: k.Spec.Size, Since: k.Since, Until: k.Until,
+		Replaced: k.Replaced, Saved: v.Saved.Digest != "", Fault: v.Last.Fault,
+	}
+}
+
+func (s *service) listKept(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[keptVolumeList], error) {
+	out := keptVolumeList{Items: []keptVolumeStatus{}}
+	for _, v := range readCatalog(f.View(), s.cfg).kept {
+		if mayUse(ctx, f, v.Kept.Account) {
+			out.Items = append(out.Items, v.keptStatus())
+		}
+	}
+	slices.SortFunc(out.Items, func(x, y keptVolumeStatus) int { return y.Since.Compare(x.Since) })
+	return &feature.Output[keptVolumeList]{Body: out}, nil
+}
+
+type keptInput struct {
+	ID string `path:"id" maxLength:"64"`
+}
+
+// existingKept returns a kept volume that the caller may use.
+func (s *service) existingKept(ctx context.Context, f httpapi.Fleet, id string) (*catalog, *volume, error) {
+	view, err := f.ReadStrong(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	c := readCatalog(view, s.cfg)
+	if v := c.kept[id]; v != nil && mayUse(ctx, f, v.Kept.Account) {
+		return c, v, nil
+	}
+	return nil, nil, httpapi.Refuse(wire.CodeNotFound, "there is no kept volume %s", httpapi.Echo(id))
+}
+
+func (s *service) saveKept(ctx context.Context, f httpapi.Fleet, in *keptInput) (*feature.Output[keptVolumeStatus], error) {
+	_, v, err := s.existingKept(ctx, f, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	if v.Job != nil || v.Saved.Digest != "" {
+		return &feature.Output[keptVolumeStatus]{Body: v.keptStatus()}, nil
+	}
+	v.Job, v.Last = &volumeJob{ID: newID("j"), Asked: s.node.Now()}, volumeResult{}
+	if customer := f.Customer(ctx); customer != "" {
+		done, err := s.admitUpload(f.View(), customer, true)
+		if err != nil {
+			return nil, err
+		}
+		defer done()
+		if err := s.noteUpload(ctx, f, hostapi.Image{Digest: v.Job.ID, Size: v.Kept.Spec.Size}, true); err != nil {
+			return nil, err
+		}
+	}
+	_, err = s.node.Commit(ctx, f.Caller(ctx), v.put(keptID(v.Place)))
+	return &feature.Output[keptVolumeStatus]{Body: v.keptStatus()}, problem(err)
+}
+
+func (s *service) sendKept(ctx context.Context, f httpapi.Fleet, in *keptInput, w http.ResponseWriter, r *http.Request) error {
+	_, v, err := s.existingKept(ctx, f, in.ID)
+	if err != nil {
+		return err
+	}
+	if v.Saved.Digest == "" {
+		return httpapi.Refuse(wire.CodeNotFound, "the volume %s was not saved yet", v.Place)
+	}
+	file, err := s.openImage(ctx, v.Saved.Digest)
+	if err != nil {
+		return httpapi.Refuse(wire.CodeNotFound, "no node that answers has the copy of the volume %s", v.Place)
+	}
+	defer file.Close()
+	w.Header().Set("Content-Type", "application/gzip")
+	http.ServeContent(w, r, "", time.Time{}, file)
+	return nil
+}
+
+func (s *service) removeKept(ctx context.Context, f httpapi.Fleet, in *keptInput) (*noOutput, error) {
+	c, v, err := s.existingKept(ctx, f, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	_, err = s.node.Commit(ctx, f.Caller(ctx), c.deleteKept(v)...)
+	return &noOutput{}, problem(err)
+}

@@ -1,0 +1,101 @@
+package apps
+
+import (
+	"context"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+type endAppInput struct {
+	httpapi.WriteInput
+	Name          string `path:"name" maxLength:"255"`
+	DeleteVolumes bool   `query:"delete_volumes" doc:"true: delete its volume and its kept volumes, even if the app was stopped before"`
+	FreeName      bool   `query:"free_name" doc:"true: other accounts can have its name and port at once. Only for staff"`
+}
+
+func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput) (*stopOutput, error) {
+	v, err := f.ReadStrong(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c := readCatalog(v, s.cfg)
+	a := c.apps[in.Name]
+	if done, known := v.Remembered(f.Caller(ctx), in.Key); known && a == nil { // the answer to an earlier try was lost
+		done.Replayed = true
+		return &stopOutput{httpapi.Wrote(done, 0)}, nil
+	}
+	if in.DeleteVolumes || in.FreeName {
+		a = c.appOrEnded(in.Name)
+	}
+	switch {
+	case a == nil || !mayUse(ctx, f, a.Account):
+		return nil, errNoApp(in.Name)
+	case in.FreeName && f.Customer(ctx) != "":
+		return nil, httpapi.Refuse(wire.CodeForbidden, "only the hoster can free a name")
+	case a.Volume.Path != "" && !in.DeleteVolumes && !c.keepsVolumes:
+		return nil, httpapi.Refuse(wire.CodeUpgrade, `the volume of %s can't be kept before "palisade upgrade finish"; `+
+			`"palisade app rm" ends the app and deletes its volume`, a.ID)
+	}
+	if f.Customer(ctx) == "" {
+		a.revision = 0 // a busy customer must not keep staff from stopping his app
+	}
+	p := &plan{catalog: c, contacts: s.contacts(ctx), now: s.node.Now()}
+	ops := p.endOps(a, in)
+	if len(ops) == 0 {
+		return &stopOutput{httpapi.Wrote(fsm.Result{Index: v.Index()}, 0)}, nil
+	}
+	res, err := proposeAll(ctx, f, in.WriteInput, ops)
+	if err != nil {
+		return nil, err
+	}
+	return &stopOutput{httpapi.Wrote(res, 0)}, nil
+}
+
+// endOps returns the ops for a request to end an app, which may have been stopped before.
+func (p *plan) endOps(a *App, in *endAppInput) (ops []fsm.Op) {
+	running := a.Ended.IsZero()
+	if running {
+		ops = append(ops, fsm.DeleteObject{Kind: kindApp, ID: a.ID, IfRevision: a.revision})
+	}
+	if running && !in.FreeName {
+		ended := *a
+		ended.Ended, ended.Sealed, ended.Variables = p.now, nil, nil
+		ops = append(ops, feature.PutObject(kindEnded, a.ID, ended, 0))
+	}
+	if in.FreeName && p.ended[a.ID] != nil {
+		ops = append(ops, fsm.DeleteObject{Kind: kindEnded, ID: a.ID})
+	}
+	if v := p.volumeOf(a); running && v.Place != "" {
+		ops = append(ops, fsm.DeleteObject{Kind: kindVolume, ID: a.ID, IfRevision: v.revision})
+		if kept := v.keep(a, p.now); !in.DeleteVolumes && p.kept[kept.Place] == nil {
+			if place := p.places[kept.Place]; place != nil && p.heard(place.Host) {
+				kept.Kept.Until = p.now.Add(keepVolumeFor)
+			}
+			ops = append(ops, kept.put(keptID(kept.Place)))
+		}
+	}
+	if in.DeleteVolumes {
+		for _, v := range p.keptOf(a.ID, a.Account) {
+			ops = append(ops, p.deleteKept(v)...)
+		}
+	}
+	return ops
+}
+
+// proposeAll writes all ops or none. The result has the object of the first one.
+func proposeAll(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, ops []fsm.Op) (fsm.Result, error) {
+	res, err := f.Propose(ctx, in, fsm.Batch{Ops: ops, Atomic: true}, httpapi.Fields{})
+	if err != nil {
+		return res, err
+	}
+	for _, item := range res.Items {
+		if item.Err != nil && item.Err.Code != fsm.CodeAborted {
+			return res, problem(item.Err)
+		}
+	}
+	res.Object = res.Items[0].Object
+	return res, nil
+}

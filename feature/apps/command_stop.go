@@ -1,0 +1,49 @@
+package apps
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/host"
+)
+
+type stopCmd struct {
+	Name string `arg:"" help:"App."`
+}
+
+func (c *stopCmd) Run(ctx context.Context, t feature.Terminal) error {
+	if err := t.Send(ctx, http.MethodDelete, appPath(c.Name), nil, nil); err != nil {
+		return err
+	}
+	if v, err := findKept(ctx, t, c.Name); err == nil { // the app has ended in any case
+		t.Note("Its volume is kept until %s. \"palisade app volume save\" copies it, and \"palisade app rm\" deletes it.\n"+
+			"An app of the same name and account with --volume %s --volume-size %s uses it again.\n", v.until(), v.Path, host.Size(v.Size))
+	}
+	return nil
+}
+
+type appRmCmd struct {
+	Name     string `arg:"" help:"App, running or stopped."`
+	FreeName bool   `help:"Let other accounts have its name and port at once, instead of after 30 days."`
+}
+
+func (c *appRmCmd) Run(ctx context.Context, t feature.Terminal) error {
+	return t.Send(ctx, http.MethodDelete, appPath(c.Name)+"?delete_volumes=true&free_name="+strconv.FormatBool(c.FreeName), nil, nil)
+}
+
+type restartCmd struct {
+	Name      string        `arg:"" help:"App."`
+	StopFirst bool          `help:"End all copies before new ones start. The app is down meanwhile."`
+	Wait      time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
+}
+
+func (c *restartCmd) Run(ctx context.Context, t feature.Terminal) error {
+	var status AppStatus
+	if err := t.Put(ctx, appPath(c.Name), AppRequest{Restart: true, StopFirst: c.StopFirst}, &status); err != nil {
+		return err
+	}
+	return await(ctx, t, &status, c.Wait)
+}

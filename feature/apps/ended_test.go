@@ -1,0 +1,151 @@
+package apps
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// stopShop does what "app stop" does.
+func (w *world) stopShop() {
+	p := &plan{catalog: readCatalog(w.View(), w.cfg), contacts: w.contacts, now: w.now}
+	w.Apply(fsm.Batch{Ops: p.endOps(p.apps["shop"], &endAppInput{}), Atomic: true})
+}
+
+func (w *world) skip(d time.Duration) {
+	w.now = w.now.Add(d)
+	w.pass(3 * time.Second)
+}
+
+func TestAStoppedAppEndsWellAndItsVolumeStaysForAWeek(t *testing.T) {
+	w := withVolume(t)
+	w.busy = true
+	w.stopShop()
+	w.pass(10 * time.Second)
+	if fronts := w.assigned("f").Fronts; len(fronts) != 1 || !fronts[0].Worker || len(fronts[0].Backs) != 1 {
+		t.Errorf("while the copy ends, the front is told %+v", fronts)
+	}
+	w.busy = false
+	w.skip(keepVolumeFor - time.Hour)
+	if b := w.assigned("a").Backs[0]; b.Check() != nil || !b.Suspended || len(w.assigned("f").Fronts) > 0 {
+		t.Errorf("the front stays, or the back is told %+v", b)
+	}
+	w.skip(time.Hour)
+	w.want("after a week", "", "")
+	w.skip(keepName)
+	if len(w.last.ended)+len(w.last.kept) > 0 {
+		t.Errorf("after a month, %v and %v are left", w.last.ended, w.last.kept)
+	}
+}
+
+func TestAKeptVolumeOutlivesAHostThatLeaves(t *testing.T) {
+	w := withVolume(t)
+	place := w.last.volumes["shop"].Place
+	w.stopShop()
+	w.host("a", back, func(h *Host) { h.State, h.Leaving = leaving, w.now })
+	w.skip(2 * leavePatience)
+	if w.volumeOn("a").Save == "" {
+		t.Fatal("the host is not asked for the volume")
+	}
+	v := w.last.kept[place]
+	v.end(w.now, "")
+	v.Saved.Digest = "sha256:1"
+	w.Apply(v.put(keptID(place)))
+	w.skip(time.Minute)
+	w.want("a node has the archive", "", "")
+	w.app(func(a *App) { a.Volume, a.Reuses = v.Kept.Spec, place })
+	w.pass(5 * time.Second)
+	if told := w.volumeOn("b"); told.Archive != v.Saved || told.Create {
+		t.Errorf("the next host is told %+v", told)
+	}
+}
+
+func TestTheDataOfALostHostIsOffered(t *testing.T) {
+	w := withVolume(t)
+	w.off["a"] = true
+	w.skip(time.Hour)
+	v := *w.last.volumes["shop"]
+	v.Job = &volumeJob{ID: "j1", Asked: w.now, Archive: hostapi.Image{Digest: "sha256:1"}}
+	w.Apply(v.put("shop"))
+	w.volumes["b"] = hostapi.VolumeState{Job: "j1", Exists: true}
+	w.pass(5 * time.Second)
+	w.skip(2 * keepVolumeFor)
+	w.off["a"] = false
+	w.pass(5 * time.Second)
+	w.want("the host is back", "a:1 b:1", "")
+	if w.last.volumeStatus(w.last.apps["shop"]).Replaced != v.Place || !w.assigned("a").Backs[0].Suspended {
+		t.Error("its data is not offered, or the app runs twice")
+	}
+	w.skip(keepVolumeFor)
+	w.want("a week later", "b:1", "")
+}
+
+func TestWhatAStoppedAppLeavesIsOnlyForItsAccount(t *testing.T) {
+	b, m, anns := annsVolume(t)
+	port, place := b.shop().Listen, m.want.Backs[0].ID
+	kept, bobs := keptPath+"/"+place, anns
+	bobs.Image, bobs.Account = b.admit("bob", appQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30}), new("bob")
+	b.as("ann", "DELETE", "/v1/apps/shop", nil, 204)
+	b.as("ann", "PUT", "/v1/apps/second", anns, 409) // the kept volume counts against her quota
+	b.as("ann", "POST", kept+"/save", nil, 200)
+	m.sendVolume("orders")
+	if got := b.as("ann", "GET", kept+"/saved", nil, 200); got != "orders" || strings.Contains(b.as("bob", "GET", keptPath, nil, 200), place) {
+		t.Errorf("ann gets %q, or bob sees her volume", got)
+	}
+	b.as("bob", "GET", kept+"/saved", nil, 404)
+	b.as("bob", "POST", kept+"/save", nil, 404)
+	b.as("bob", "DELETE", kept, nil, 404)
+	b.as("bob", "DELETE", "/v1/apps/shop?delete_volumes=true", nil, 404)
+	b.as("bob", "PUT", "/v1/apps/shop", bobs, 409)
+	call[any](b, "PUT", "/v1/apps/shop", bobs, 409)
+	b.as("bob", "PUT", "/v1/apps/blog", bobs, 200)
+	b.plan1()
+	b.as("ann", "PUT", "/v1/apps/shop", anns, 200)
+	b.plan1()
+	if c := readCatalog(b.View(), b.cfg); b.shop().Listen != port || c.volumeOf(c.apps["shop"]).Place != place || len(c.kept) > 0 {
+		t.Errorf("ann's new app lacks her port or her volume: %+v", b.shop())
+	}
+
+	for range 2 {
+		call[any](b, "DELETE", "/v1/apps/shop?free_name=true", nil, 204, "Idempotency-Key", "the-same-key")
+	}
+	b.as("bob", "PUT", "/v1/apps/shop", bobs, 200)
+	b.plan1()
+	b.as("bob", "DELETE", "/v1/apps/shop?delete_volumes=true", nil, 204)
+	b.plan1()
+	if c := readCatalog(b.View(), b.cfg); len(c.kept) != 1 || c.kept[place] == nil || c.places[place] == nil {
+		t.Errorf("after bob has had her name, these volumes are kept: %v", c.kept)
+	}
+}
+
+func TestOnlyStaffGiveOutAReservedName(t *testing.T) {
+	b := newBed(t)
+	b.cfg.ReservedNames = []string{"www"}
+	request := AppRequest{Image: b.admit("ann", appQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30}), Account: new("ann")}
+	b.as("ann", "PUT", "/v1/apps/www", request, 409)
+	call[any](b, "PUT", "/v1/apps/www", request, 200)
+	b.as("ann", "PUT", "/v1/apps/www", request, 200)
+}
+
+func TestACustomerUnderALegalHoldChangesNothing(t *testing.T) {
+	b, m, _ := annsVolume(t)
+	call[any](b, "POST", "/v1/blocks", wire.BlockRequest{Target: wire.Target{Account: "ann"}, Reason: fsm.ReasonLegal}, 201)
+	for request, body := range map[string]any{
+		"PUT apps/shop": AppRequest{Restart: true}, "DELETE apps/shop": nil, "POST apps/shop/rollback": appRollback{},
+		"PUT apps/shop/domains/example.org": nil, "DELETE apps/shop/domains/example.org": nil, "POST apps/shop/volume/load": nil,
+		"POST apps/shop/tasks": taskRequest{[]string{"rm"}}, "DELETE apps/shop/tasks": nil, "POST app-images": nil, "DELETE app-volumes/p": nil,
+	} {
+		method, path, _ := strings.Cut(request, " ")
+		b.as("ann", method, "/v1/"+path, body, 403)
+	}
+	call[any](b, "DELETE", "/v1/apps/shop", nil, 204)
+	b.later(2 * keepVolumeFor)
+	b.plan1()
+	if !strings.Contains(b.as("ann", "GET", keptPath, nil, 200), m.want.Backs[0].ID) {
+		t.Error("the volume has expired during the hold")
+	}
+}

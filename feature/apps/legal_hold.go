@@ -1,0 +1,44 @@
+package apps
+
+import (
+	"context"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// underLegalHold reports whether an account is blocked for a legal reason. Its apps and their data may then be evidence.
+func underLegalHold(v *fsm.View, account string) bool {
+	if account == "" {
+		return false
+	}
+	for b := range v.ActiveOn(fsm.Target{Account: account}) {
+		if b.Reason == fsm.ReasonLegal {
+			return true
+		}
+	}
+	return false
+}
+
+// checkLegalHold refuses a change by a customer who is under a legal hold. Like all answers to customers, it leaves out the reason.
+func checkLegalHold(ctx context.Context, f httpapi.Fleet) error {
+	if f.Customer(ctx) == "" {
+		return nil
+	}
+	v, err := f.ReadStrong(ctx)
+	if err == nil && underLegalHold(v, f.Customer(ctx)) {
+		return httpapi.Refuse(wire.CodeForbidden, "the account is blocked, and can't change or delete anything; ask the hoster")
+	}
+	return err
+}
+
+// handleChange is httpapi.Handle for a route with which customers change something.
+func handleChange[In, Out any](o httpapi.Operation, answer func(context.Context, httpapi.Fleet, *In) (*Out, error)) httpapi.Route {
+	return httpapi.Handle(o, func(ctx context.Context, f httpapi.Fleet, in *In) (*Out, error) {
+		if err := checkLegalHold(ctx, f); err != nil {
+			return nil, err
+		}
+		return answer(ctx, f, in)
+	})
+}
