@@ -20,6 +20,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/loop"
 )
 
 type runCmd struct {
@@ -215,7 +216,32 @@ func (c *scaleCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if c.Fronts == 0 && c.Backs == 0 {
 		return errors.New("give --fronts, --backs or both; \"palisade app stop\" ends an app")
 	}
-	return t.Send(ctx, http.MethodPut, appPath(c.Name), AppRequest{Fronts: c.Fronts, Backs: c.Backs}, nil)
+	var status AppStatus
+	if err := t.Put(ctx, appPath(c.Name), AppRequest{Fronts: c.Fronts, Backs: c.Backs}, &status); err != nil {
+		return err
+	}
+	for end := time.Now().Add(roomFor); !status.placed() && time.Now().Before(end) && loop.Sleep(ctx, askEvery); {
+		status = AppStatus{}
+		if err := t.Get(ctx, appPath(c.Name), nil, &status); err != nil {
+			return fmt.Errorf("the app was changed, but its state is unknown: %w", err)
+		}
+	}
+	if !status.placed() {
+		t.Note("Warning: the app is on fewer hosts than it should be, and the fleet goes on trying: %s\n",
+			cmp.Or(status.Reason, "see palisade app show"))
+	}
+	return nil
+}
+
+// placed reports whether all fronts and copies of an app have a host.
+func (a *AppStatus) placed() bool {
+	count := map[Role]int{}
+	for _, p := range a.Places {
+		if p.State != "ending" && (p.Role == front || p.Version == a.Version) {
+			count[p.Role]++
+		}
+	}
+	return count[front] >= a.Fronts && count[back] >= a.Backs
 }
 
 type rollbackCmd struct {
