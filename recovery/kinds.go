@@ -40,7 +40,8 @@ func objectKinds() []objectKind {
 		{name: kindForSale, title: "billing's right to make exceptions from block {block}"},
 		{name: "ceilings", title: "the set of ceilings of {customer}", customersOnly: true},
 		{name: "customer-revoked", title: "the revocation of links to the page of {customer}"},
-		{name: "customer-token", title: "token {name} of {customer}", unkept: "create a new token after the restore", keepRemoval: true},
+		{name: "customer-token", title: "token {name} of {customer}", unkept: "create a new token after the restore", keepRemoval: true,
+			ignored: []string{"last_used_at"}},
 		// A policy can depend on settings of the fleet, and apps depend on hosts, images and sealed secrets. The backup may lack these.
 		{name: "policy", title: "policy {id} of {customer}", ignored: []string{"generation", "warning"}, customersOnly: true, unkept: repeat},
 		{name: "app", title: "app {id} of {customer}", unkept: repeat,

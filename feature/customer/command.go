@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
@@ -80,11 +81,22 @@ func (c *revokeCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return t.Send(ctx, http.MethodDelete, c.path("/links"), nil, nil)
 }
 
-type tokenCreateCmd struct{ accountCmd }
+type tokenCreateCmd struct {
+	accountCmd
+	Label     string `help:"What the token is for."`
+	ValidDays int    `placeholder:"DAYS" help:"After how many days it ends; never by default."`
+}
 
 func (c *tokenCreateCmd) Run(ctx context.Context, t feature.Terminal) error {
+	query := url.Values{}
+	if c.Label != "" {
+		query.Set("label", c.Label)
+	}
+	if c.ValidDays != 0 {
+		query.Set("valid_days", strconv.Itoa(c.ValidDays))
+	}
 	var made newAccountToken
-	if err := t.Send(ctx, http.MethodPost, c.path("/tokens"), nil, &made); err != nil {
+	if err := t.Send(ctx, http.MethodPost, c.path("/tokens?"+query.Encode()), nil, &made); err != nil {
 		return err
 	}
 	if t.JSON() {
@@ -100,10 +112,18 @@ func (c *tokenLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return feature.Show(ctx, t, c.path("/tokens"), nil, func(all *accountTokens) error {
 		var rows [][]string
 		for _, token := range all.Items {
-			rows = append(rows, []string{token.ID, text.Time(token.CreatedAt), token.Actor})
+			rows = append(rows, []string{token.ID, text.Time(token.CreatedAt), token.Actor,
+				timeOrNever(token.ExpiresAt), timeOrNever(token.LastUsedAt), token.Label})
 		}
-		return t.PrintTable([]string{"ID", "CREATED", "BY"}, rows)
+		return t.PrintTable([]string{"ID", "CREATED", "BY", "EXPIRES", "LAST USED", "LABEL"}, rows)
 	})
+}
+
+func timeOrNever(t time.Time) string {
+	if t.IsZero() {
+		return "never"
+	}
+	return text.Time(t)
 }
 
 type tokenRmCmd struct {

@@ -44,11 +44,13 @@ func New() feature.Feature {
 		s := &signer{node: n}
 		p := &pages{node: n, visits: login.NewLimiter(time.Now)}
 		topic, sign := askLink.By(s.Link)
+		tokens := newTokenChecker(n)
 		return feature.Parts{
+			Loops:     []feature.Loop{{Name: "tokens", Run: tokens.Run}},
 			Leading:   []feature.Loop{{Name: "tidy", Run: func(ctx context.Context) error { return tidy(ctx, &n) }}},
 			Answers:   map[string]fsm.Answerer{topic: sign},
 			Routes:    append(append(linkRoutes(n.Now), tokenRoutes()...), fixedRoute()),
-			Customers: &httpapi.Customers{Page: p.serve, Find: findToken, Address: cfg.Listen, TLSCert: cfg.TLSCert, TLSKey: cfg.TLSKey},
+			Customers: &httpapi.Customers{Page: p.serve, Find: tokens.find, Address: cfg.Listen, TLSCert: cfg.TLSCert, TLSKey: cfg.TLSKey},
 		}
 	}}
 }

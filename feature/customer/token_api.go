@@ -2,7 +2,6 @@ package customer
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/hex"
 	"net/http"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // kindToken is the kind of the objects with an accountToken. Their ids are the hashes of the tokens, in hexadecimal digits.
@@ -18,10 +18,13 @@ const kindToken = "customer-token"
 
 // accountToken lets a customer manage the apps of one account.
 type accountToken struct {
-	ID        string    `json:"id" doc:"Names it in the API; not secret"`
-	Account   string    `json:"account"`
-	Actor     string    `json:"actor" doc:"Who made it"`
-	CreatedAt time.Time `json:"created_at"`
+	ID         string    `json:"id" doc:"Names it in the API; not secret"`
+	Account    string    `json:"account"`
+	Actor      string    `json:"actor" doc:"Who made it"`
+	CreatedAt  time.Time `json:"created_at"`
+	Label      string    `json:"label,omitempty"`
+	ExpiresAt  time.Time `json:"expires_at,omitzero" doc:"Missing if it never ends"`
+	LastUsedAt time.Time `json:"last_used_at,omitzero" doc:"Updated once an hour at most"`
 }
 
 // newAccountToken is the answer to POST /v1/accounts/{id}/tokens.
@@ -33,12 +36,6 @@ type newAccountToken struct {
 // accountTokens is the body of GET /v1/accounts/{id}/tokens.
 type accountTokens struct {
 	Items []accountToken `json:"items" nullable:"false"`
-}
-
-// findToken implements httpapi.Customers.Find.
-func findToken(view *fsm.View, hash [sha256.Size]byte) string {
-	t, _ := feature.GetObject[accountToken](view, kindToken, hex.EncodeToString(hash[:]))
-	return t.Account
 }
 
 func tokenRoutes() []httpapi.Route {
@@ -67,19 +64,34 @@ func listTokens(_ context.Context, f httpapi.Fleet, in *accountInput) (*feature.
 	return &feature.Output[accountTokens]{Body: out}, nil
 }
 
+// tokenEndFormat is the command format of the first release whose nodes refuse a token after its end.
+const tokenEndFormat = 8
+
+type createTokenInput struct {
+	ID        string `path:"id" maxLength:"255" doc:"The account"`
+	Label     string `query:"label" maxLength:"100" doc:"What the token is for"`
+	ValidDays int    `query:"valid_days" minimum:"0" maximum:"36500" doc:"After how many days it ends; never by default"`
+}
+
 // createToken takes no idempotency key: the answer to a retry could not have the same token.
-func createToken(ctx context.Context, f httpapi.Fleet, in *accountInput) (*feature.Output[newAccountToken], error) {
+func createToken(ctx context.Context, f httpapi.Fleet, in *createTokenInput) (*feature.Output[newAccountToken], error) {
 	// A leader of an earlier release would store only part of the customer's changes.
 	if refused := f.View().Readable(fsm.AddBlock{PublicNote: "any"}); refused != nil {
 		return nil, httpapi.Refusal(refused, nil)
 	}
-	text, hash := httpapi.NewToken()
+	secret, hash := httpapi.NewToken()
 	id := hex.EncodeToString(hash[:])
-	t := accountToken{ID: id[:12], Account: in.ID, Actor: f.Caller(ctx), CreatedAt: time.Now().UTC()}
+	t := accountToken{ID: id[:12], Account: in.ID, Actor: f.Caller(ctx), CreatedAt: time.Now().UTC(), Label: text.OneLine(in.Label, -1)}
+	if in.ValidDays > 0 {
+		if refused := f.View().ReadableFormat(fsm.PutObject{}, tokenEndFormat); refused != nil {
+			return nil, httpapi.Refusal(refused, nil)
+		}
+		t.ExpiresAt = t.CreatedAt.AddDate(0, 0, in.ValidDays)
+	}
 	if _, err := f.Propose(ctx, httpapi.WriteInput{}, feature.PutObject(kindToken, id, t, 0), nil); err != nil {
 		return nil, err
 	}
-	return &feature.Output[newAccountToken]{Body: newAccountToken{t.ID, text}}, nil
+	return &feature.Output[newAccountToken]{Body: newAccountToken{t.ID, secret}}, nil
 }
 
 type tokenInput struct {

@@ -7,9 +7,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
 )
 
 func TestATokenStandsForItsAccountUntilItIsDeleted(t *testing.T) {
@@ -27,6 +30,8 @@ func TestATokenStandsForItsAccountUntilItIsDeleted(t *testing.T) {
 		}
 		return w.Body.String()
 	}
+	now := time.Now()
+	tokens := newTokenChecker(featuretest.Node(fleet, feature.Node{Now: func() time.Time { return now }}))
 	var made newAccountToken
 	if err := json.Unmarshal([]byte(call("POST", "ann/tokens", 201)), &made); err != nil {
 		t.Fatal(err)
@@ -36,11 +41,25 @@ func TestATokenStandsForItsAccountUntilItIsDeleted(t *testing.T) {
 	}
 	call("DELETE", "bob/tokens/"+made.ID, 404)
 	hash := sha256.Sum256([]byte(made.Token))
-	if account := findToken(fleet.View(), hash); account != "ann" {
+	if account := tokens.find(fleet.View(), hash); account != "ann" {
 		t.Errorf("the token is that of %q", account)
 	}
+	tokens.record(t.Context(), <-tokens.used)
+	var brief newAccountToken
+	if err := json.Unmarshal([]byte(call("POST", "ann/tokens?label=deploys&valid_days=2", 201)), &brief); err != nil {
+		t.Fatal(err)
+	}
+	if listed := call("GET", "ann/tokens", 200); strings.Count(listed, "last_used_at") != 1 || !strings.Contains(listed, "deploys") {
+		t.Errorf("with a token that was used, and one with a label, the list is %s", listed)
+	}
+	for _, want := range []string{"ann", ""} {
+		now = now.Add(25 * time.Hour)
+		if account := tokens.find(fleet.View(), sha256.Sum256([]byte(brief.Token))); account != want {
+			t.Errorf("a token for two days is that of %q, want %q", account, want)
+		}
+	}
 	call("DELETE", "ann/tokens/"+made.ID, 204)
-	if account := findToken(fleet.View(), hash); account != "" {
+	if account := tokens.find(fleet.View(), hash); account != "" {
 		t.Errorf("a deleted token is that of %q", account)
 	}
 }
