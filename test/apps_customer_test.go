@@ -123,6 +123,7 @@ func TestSlowACustomerRunsAShopWithHisOwnDatabase(t *testing.T) {
 	}
 	for want, args := range map[string][]string{
 		"there is no app": {"app", "logs", "shop"},
+		"their own apps":  {"status"},
 		"is taken":        {"app", "run", image},
 		"is not a VM of":  {"app", "link", "other", vm.Name + ":3306"},
 		"SQLSTATE[HY000] [2002]": {"app", "task", "other", "--", "/usr/bin/php", "-c", "/php.ini", "/migrate.php",
@@ -131,6 +132,9 @@ func TestSlowACustomerRunsAShopWithHisOwnDatabase(t *testing.T) {
 		if out, err := bob(args...); err == nil || !strings.Contains(out, want) {
 			t.Errorf("bob's %q: %v, %s", args, err, out)
 		}
+	}
+	if out, err := bob("app", "scale", "other", "--backs", "3"); err != nil || !strings.Contains(out, "too few hosts") {
+		t.Errorf("three copies on two hosts: %v, %s", err, out)
 	}
 	order("after bob has tried")
 	if n := leaked(); n > 0 {

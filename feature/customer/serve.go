@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	_ "embed"
 	"encoding/base64"
+	"encoding/json"
 	"html/template"
 	"net/http"
 	"net/mail"
@@ -21,6 +22,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/login"
+	"github.com/palisade/palisade/httpapi/wire"
 )
 
 var (
@@ -82,8 +84,20 @@ func (d *document) ContactLink() template.URL {
 	return ""
 }
 
+// refuseRoute answers a program that asks for a route of staff. It would print a page as its error.
+func refuseRoute(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(http.StatusNotFound)
+	refusal := httpapi.Refuse(wire.CodeNotFound, `customers can only manage their own apps here; try "palisade app ls"`)
+	_ = json.NewEncoder(w).Encode(refusal) // an error means that the caller has hung up
+}
+
 // serve implements httpapi.Customers.Page.
 func (p *pages) serve(f httpapi.Fleet, w http.ResponseWriter, r *http.Request) {
+	if strings.HasPrefix(r.URL.Path, "/v1/") {
+		refuseRoute(w)
+		return
+	}
 	view := f.View()
 	d := document{Words: wordsFor(r), Style: template.CSS(pageCSS)} //nolint:gosec // our own file
 	d.Site, _ = feature.GetObject[customers.Site](view, customers.KindSite, customers.Fleet)
