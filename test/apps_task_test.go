@@ -3,11 +3,15 @@ package test
 import (
 	"errors"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
 )
+
+// slowWorker never finishes the job that it has when it is asked to end.
+const slowWorker = `trap "echo finishing" TERM; echo working on $QUEUE; while :; do /bin/busybox sleep 999 & wait; done`
 
 // TestSlowWorkersAndTasks runs a site's image as a worker, and commands beside it.
 func TestSlowWorkersAndTasks(t *testing.T) {
@@ -15,7 +19,7 @@ func TestSlowWorkersAndTasks(t *testing.T) {
 	l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
 	l.lend(t, "front", "one")
 	if out := l.palisade(t, "app", "run", siteNamed(t, "mailer"), "--worker", "--disk", "64MiB", "--cpu", "0.2", "--env", "QUEUE=mail",
-		"--before", "/bin/busybox echo prepared", "--", "/bin/busybox", "sh", "-c", "echo working on $QUEUE; /bin/busybox sleep 999"); out != "" {
+		"--before", "/bin/busybox echo prepared", "--stop-timeout", "2s", "--", "/bin/busybox", "sh", "-c", slowWorker); out != "" {
 		t.Errorf("a worker has the address %q", out)
 	}
 	logs := l.palisade(t, "app", "logs", "mailer")
@@ -38,4 +42,18 @@ func TestSlowWorkersAndTasks(t *testing.T) {
 		strings.Count(logs, "working on") != 1 {
 		t.Errorf("an update whose command fails: %v; the worker has written %q", err, logs)
 	}
+
+	awaitLog := func(what, pattern string) {
+		t.Helper()
+		l.Eventually(t, what, func() error {
+			if logs := l.palisade(t, "app", "logs", "mailer"); !regexp.MustCompile("(?s)" + pattern).MatchString(logs) {
+				return errors.New(logs)
+			}
+			return nil
+		})
+	}
+	l.palisade(t, "app", "restart", "mailer", "--stop-first")
+	awaitLog("the new copy starts after the old one has ended", "finishing.*was killed.*2s.*working on")
+	l.palisade(t, "app", "stop", "mailer")
+	awaitLog("the last lines of a stopped app arrive", "was killed.*finishing.*was killed")
 }

@@ -85,4 +85,16 @@ func TestSlowAVolumeKeepsItsData(t *testing.T) {
 	})
 	l.palisade(t, "app", "volume", "load", "diary", saved)
 	shows("after the saved copy was loaded", "image 1 2 2 2 ")
+
+	l.palisade(t, "app", "stop", "diary")
+	l.palisade(t, "app", "volume", "save", "diary", saved, "--replace")
+	again := []string{"app", "run", image, "--disk", "64MiB", "--volume", "/data", "--volume-size", "32MiB", "--env", "LABEL=3", "--account"}
+	refused("reserved for ann", append(again, "bob")...)
+	l.palisade(t, append(again, "ann")...)
+	shows("after it was stopped and run again", "image 1 2 2 2 3 ")
+	l.palisade(t, "app", "rm", "diary")
+	l.palisade(t, append(again, "ann")...)
+	shows("after it was removed and run again", "image 3 ")
+	l.palisade(t, "app", "volume", "load", "diary", saved)
+	shows("with what was saved while it was stopped", "image 1 2 2 2 3 ")
 }
