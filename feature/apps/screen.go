@@ -57,6 +57,9 @@ func (s *service) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err err
 	} else if a.Tenure, a.Version = previous.Tenure, versionOf(&a, &previous, &r); a.Version > previous.Version {
 		a.Failed = nil
 	}
+	if a.Version == previous.Version { // scaling in the middle of an update must not let both versions run
+		a.StopFirst = a.StopFirst || previous.StopFirst
+	}
 	a.OriginsSince = previous.OriginsSince
 	if a.OriginsSince == 0 && a.Version > previous.Version {
 		a.OriginsSince = a.Version

@@ -41,3 +41,13 @@ func TestACopyKeepsItsTunnelUntilItHasEnded(t *testing.T) {
 		w.want("its host never reports the end", "a:2", "")
 	}
 }
+
+func TestScalingDuringARestartKeepsTheVersionsApart(t *testing.T) {
+	b := newBed(t)
+	b.runShop()
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Restart: true, StopFirst: true}, 200)
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Backs: 2, StopTimeout: 90}, 200)
+	if a := b.shop(); a.Version != 2 || !a.StopFirst {
+		t.Errorf("the app is %+v", a)
+	}
+}
