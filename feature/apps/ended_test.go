@@ -93,7 +93,8 @@ func TestWhatAStoppedAppLeavesIsOnlyForItsAccount(t *testing.T) {
 	b.as("ann", "PUT", "/v1/apps/second", anns, 409) // the kept volume counts against her quota
 	b.as("ann", "POST", kept+"/save", nil, 200)
 	m.sendVolume("orders")
-	if got := b.as("ann", "GET", kept+"/saved", nil, 200); got != "orders" || strings.Contains(b.as("bob", "GET", keptPath, nil, 200), place) {
+	got := b.as("ann", "GET", kept+"/saved", nil, 200)
+	if got != "orders" || strings.Contains(b.as("bob", "GET", keptPath, nil, 200), place) {
 		t.Errorf("ann gets %q, or bob sees her volume", got)
 	}
 	b.as("bob", "GET", kept+"/saved", nil, 404)

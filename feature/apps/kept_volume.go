@@ -68,7 +68,7 @@ func (c *catalog) deleteKept(v *volume) []fsm.Op {
 	return ops
 }
 
-// keptBack returns the assignment that makes a host keep a volume. Nothing runs there, but hosts refuse a back without limits or addresses.
+// keptBack returns the assignment that makes a host keep a volume. Nothing runs there, but hosts require limits and addresses.
 func keptBack(p *Place, v *volume) hostapi.Back {
 	b := hostapi.Back{
 		ID: p.ID, App: p.App, Image: p.Image, Limits: p.Limits, Version: p.Version, Worker: true,

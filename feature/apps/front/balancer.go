@@ -123,7 +123,8 @@ func (b *Balancer) States() (backs []hostapi.BackState, requests uint64) {
 	b.lock.Lock()
 	defer b.lock.Unlock()
 	for _, k := range b.backs {
-		backs = append(backs, hostapi.BackState{ID: k.ID, Up: k.failed.IsZero() && !k.unready, Drain: k.Drain, Open: k.open, Sent: k.sent.Load()})
+		up := k.failed.IsZero() && !k.unready
+		backs = append(backs, hostapi.BackState{ID: k.ID, Up: up, Drain: k.Drain, Open: k.open, Sent: k.sent.Load()})
 	}
 	return backs, b.requests
 }

@@ -67,7 +67,8 @@ func (s *Service) stop(ctx context.Context) (bool, error) {
 func (d dir) forget() error {
 	// The membership is deleted last. While it exists, an interrupted removal can be repeated.
 	var err error
-	for _, name := range []string{"fronts", "places", "images", statusFile, "assignments.json", ownerSettingsFile, reserveFile, "membership.json"} {
+	names := []string{"fronts", "places", "images", statusFile, "assignments.json", ownerSettingsFile, reserveFile, "membership.json"}
+	for _, name := range names {
 		err = errors.Join(err, os.RemoveAll(d.file(name)))
 	}
 	return err
