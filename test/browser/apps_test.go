@@ -85,7 +85,7 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.until("the page tells what it has used", `document.querySelector('[data-usage]')`)
 	b.linksTasksAndVolume(t, l, source)
 	b.click("Stop")
-	b.until("it warns of the volume", says("dialog", "Its volume is deleted"))
+	b.until("it warns of the volume", says("dialog", "Its volume is kept"))
 	b.click("Stop")
 	b.until("it is gone", `location.pathname === '/apps' && document.querySelectorAll('[data-app]').length === 2`)
 

@@ -30,7 +30,8 @@
   const live = new Live((signal) => get<AppStatus>(path('apps', name), undefined, { signal }), { of: () => name, since: () => fleet.rev.objects, everyMs: 2_000 });
   const a = $derived(live.value);
   const stopped = $derived(a && live.error instanceof ApiError && live.error.status === 404);
-  let act = $state<'' | 'update' | 'variables' | 'scale' | 'domain' | 'stop'>('');
+  let act = $state<'' | 'update' | 'variables' | 'scale' | 'domain' | 'restart' | 'stop'>('');
+  let deleteVolume = $state(false);
   let domain = $state('');
   let dropping = $state('');
   let backs = $state<number | null>(1);
@@ -50,7 +51,8 @@
         <Do onclick={() => (act = 'variables')}><Icon name="edit" />{texts.variables}</Do>
         <Do onclick={() => { backs = a.backs; fronts = a.fronts; act = 'scale'; }}><Icon name="nodes" />{texts.scale}</Do>
         {#if a.domains?.length}<Do onclick={() => { domain = ''; act = 'domain'; }}><Icon name="plus" />{texts.addDomain}</Do>{/if}
-        <Do look="danger" onclick={() => (act = 'stop')}><Icon name="trash" />{texts.stop}</Do>
+        <Do onclick={() => (act = 'restart')}><Icon name="pulse" />{texts.restart}</Do>
+        <Do look="danger" onclick={() => { deleteVolume = false; act = 'stop'; }}><Icon name="trash" />{texts.stop}</Do>
       {/if}
     </div>
     {#if a.reason}<p class="notice {a.state === 'failed' || a.state === 'blocked' ? 'bad' : 'warn'}"><Icon name="warn" /><Said text={a.reason} max={600} /></p>{/if}
@@ -78,7 +80,8 @@
           <dt>{texts.port}</dt>{#if a.worker}<dd>{texts.worker}</dd>{:else}<dd class="num">{a.port}</dd>{/if}
           {#if a.command?.length}<dt>{texts.command}</dt><dd class="mono"><Name text={a.command.join(' ')} max={200} /></dd>{/if}
           {#if a.backs > 1 && !a.worker}<dt>{texts.visitors}</dt><dd>{a.sticky ? texts.sticky : texts.inTurn}</dd>{/if}
-          {#if a.volume}<dt>{texts.volume}</dt><dd data-volume><span class="mono"><Name text={a.volume.path} max={60} /></span>, {size(a.volume.size)}</dd>{/if}
+          {#if a.volume}<dt>{texts.volume}</dt><dd data-volume><span class="mono"><Name text={a.volume.path} max={60} /></span>, {size(a.volume.size)}{#if a.volume.replaced}<br />{texts.replaced} <span class="mono">palisade app volume save {a.volume.replaced} FILE</span>{/if}</dd>{/if}
+          {#if a.own_hosts}<dt>{texts.hosts}</dt><dd>{texts.ownHosts}</dd>{/if}
           <dt>{texts.health}</dt><dd>{#if a.health.startsWith('/')}<span class="mono"><Name text={a.health} max={60} /></span>{:else}{texts.healths[a.health]}{/if}</dd>
           {#if a.usage}<dt>{texts.month}</dt><dd data-usage>{texts.used(hours(a.usage.core_hours), hours(a.usage.memory_gib_hours), bytes(a.usage.sent))}</dd>{/if}
           {#if a.variables?.length}<dt>{texts.variables}</dt><dd class="mono"><Name text={a.variables.join(' ')} max={400} /></dd>{/if}
@@ -119,8 +122,10 @@
         <p>{texts.domainMore}</p>
         <div class="field"><label for="d-name">{texts.domainName}</label><input id="d-name" type="text" maxlength="253" placeholder="www.example.org" autocapitalize="none" spellcheck="false" bind:value={domain} /></div>
       </Ask>
+    {:else if act === 'restart'}
+      <Ask title={texts.restart} word={texts.restart} scope="operator" run={(key) => send('PUT', path('apps', a.name), { restart: true }, { key })} onclose={() => (act = '')}><p>{texts.restartAsk}</p></Ask>
     {:else if act === 'stop'}
-      <Ask title={texts.stopTitle(visible(a.name, 40))} word={texts.stop} danger scope="operator" run={(key) => send('DELETE', path('apps', a.name), undefined, { key }).then(() => router.go('/apps'))} onclose={() => (act = '')}><p>{texts.stopAsk}</p>{#if a.volume}<p class="notice bad"><Icon name="warn" />{texts.stopVolume}</p>{/if}</Ask>
+      <Ask title={texts.stopTitle(visible(a.name, 40))} word={texts.stop} danger scope="operator" run={(key) => send('DELETE', path('apps', a.name), undefined, { key, query: { delete_volumes: deleteVolume || undefined } }).then(() => router.go('/apps'))} onclose={() => (act = '')}><p>{texts.stopAsk}</p>{#if a.volume}{#if !deleteVolume}<p class="notice"><Icon name="info" />{texts.stopVolume}</p>{/if}<label class="check"><input type="checkbox" bind:checked={deleteVolume} />{texts.deleteVolume}</label>{/if}</Ask>
     {/if}
     {#if dropping}
       <Ask title={texts.dropTitle(visible(dropping, 60))} word={texts.remove} danger scope="operator" run={(key) => send('DELETE', path('apps', a.name, 'domains', dropping), undefined, { key })} onclose={() => (dropping = '')}><p>{texts.dropAsk}</p></Ask>

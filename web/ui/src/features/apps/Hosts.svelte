@@ -37,7 +37,7 @@
           <td data-label={texts.name}><span><strong><Name text={hostName(h)} /></strong>{#if h.address}<br /><span class="small muted">{h.address}</span>{/if}</span></td>
           <td data-label={texts.role}>{texts.roles[h.role]}</td>
           <td data-label={texts.state}><State state={h.state} /></td>
-          <td data-label={texts.owner}>{#if h.owner}<Name text={h.owner} />{/if}</td>
+          <td data-label={texts.owner}>{#if h.owner}<Name text={h.owner} />{/if} {#if h.own}<span class="small muted">({texts.ownHost})</span>{/if}</td>
           <td data-label={texts.lends} class="small num">{#if h.role === 'back' && h.offer.cpu}<span>{texts.cores(texts.of(n(h.offer.cpu - h.free.cpu), n(h.offer.cpu)))}<br />{texts.ram(texts.of(size(h.offer.memory - h.free.memory), size(h.offer.memory)))}<br />{texts.disk(texts.of(size(h.offer.disk - h.free.disk), size(h.offer.disk)))}</span>{/if}</td>
           <td data-label={texts.apps}>{#if h.apps.length}<span>{#each h.apps as a, i (i)}{i ? ', ' : ''}<a href={href('apps', a)}><Name text={a} /></a>{/each}</span>{/if}</td>
           <td data-label={texts.month} class="small num">{#if h.usage}<span>{texts.used(n(h.usage.core_hours), n(h.usage.memory_gib_hours), bytes(h.usage.sent))}</span>{/if}</td>

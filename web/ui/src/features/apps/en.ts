@@ -24,7 +24,9 @@ export const en = {
   stop: 'Stop', stopTitle: (n: string) => `Stop ${n}?`, stopAsk: 'All copies end, and what they have written is deleted. The image can be run again.',
 
   worker: 'none: it is a worker', command: 'Command', sticky: 'each stays with one copy, by a cookie', inTurn: 'go to all copies in turn',
-  volume: 'Volume', stopVolume: 'Its volume is deleted, too. "palisade app volume save" makes a copy.',
+  volume: 'Volume', stopVolume: 'Its volume is kept for 7 days. "palisade app volume save" makes a copy.',
+  deleteVolume: 'Delete the volume now', replaced: 'A host that was lost may have newer data. To get it:', ownHost: 'your own', ownHosts: 'Only your own',
+  restart: 'Restart', restartAsk: 'New copies replace the present ones, as in an update. What they have written outside a volume is lost.',
   links: 'Links to VMs', linkName: 'Host name', vm: 'VM', ports: 'Ports', comesFrom: 'The VM sees it as', linkStates: { ready: 'works', waiting: 'does not work yet', blocked: 'blocked' } as Record<string, string>,
   unlink: 'Unlink', unlinkTitle: (n: string) => `Unlink ${n}?`, unlinkAsk: 'The app does not reach this VM any more, and its connections to it end.',
   tasks: 'Tasks', asked: 'Requested', result: 'Result', exitCode: (code: number) => `exit code ${code}`, notEnded: 'has not ended yet',
