@@ -53,7 +53,10 @@ export interface components {
             account: string;
             actor: string;
             created_at: string;
+            expires_at?: string;
             id: string;
+            label?: string;
+            last_used_at?: string;
         };
         AccountTokens: {
             items: components["schemas"]["AccountToken"][];
@@ -138,12 +141,15 @@ export interface components {
             link?: components["schemas"]["LinkRequest"][] | null;
             listen?: number;
             memory?: number;
+            own_hosts?: boolean;
             port?: number;
+            restart?: boolean;
             set_variables?: {
                 [key: string]: string;
             };
             sticky?: boolean;
             stop_first?: boolean;
+            stop_timeout?: number;
             timeout?: number;
             unlink?: string[] | null;
             unset_variables?: string[] | null;
@@ -168,6 +174,7 @@ export interface components {
             limits: components["schemas"]["Limits"];
             links?: components["schemas"]["AppLink"][] | null;
             name: string;
+            own_hosts?: boolean;
             places: components["schemas"]["AppPlace"][];
             port: number;
             reason?: string;
@@ -175,6 +182,7 @@ export interface components {
             /** @enum {string} */
             state: "starting" | "running" | "failed" | "blocked";
             sticky?: boolean;
+            stop_timeout?: number;
             tasks?: components["schemas"]["AppTask"][] | null;
             timeout: number;
             usage?: components["schemas"]["Usage"];
@@ -215,6 +223,8 @@ export interface components {
             job?: string;
             last?: components["schemas"]["VolumeResult"];
             path: string;
+            replaced?: string;
+            reused?: boolean;
             size: number;
         };
         Assignment: {
@@ -286,9 +296,11 @@ export interface components {
             app: string;
             command?: string[] | null;
             dns: string;
+            ending?: boolean;
             environment?: string;
             fronts: components["schemas"]["FrontPeer"][] | null;
             health?: string;
+            health_origins?: string[] | null;
             id: string;
             image: components["schemas"]["Image"];
             limits: components["schemas"]["Limits"];
@@ -297,6 +309,8 @@ export interface components {
             };
             once?: boolean;
             port: number;
+            sick_alone?: boolean;
+            stop_timeout?: number;
             suspended?: boolean;
             timeout?: number;
             version?: number;
@@ -924,6 +938,9 @@ export interface components {
         HostList: {
             items: components["schemas"]["ListedHost"][];
         };
+        HostSettings: {
+            own: boolean;
+        };
         HostUsage: {
             apps: components["schemas"]["AppUsage"][] | null;
             month: string;
@@ -1024,6 +1041,21 @@ export interface components {
             ttl?: string;
             uses?: number;
             zone?: string;
+        };
+        KeptVolumeList: {
+            items: components["schemas"]["KeptVolumeStatus"][];
+        };
+        KeptVolumeStatus: {
+            account?: string;
+            app: string;
+            fault?: string;
+            id: string;
+            path: string;
+            replaced?: boolean;
+            saved?: boolean;
+            since: string;
+            size: number;
+            until?: string;
         };
         KnownDrops: {
             from: string;
@@ -1174,6 +1206,7 @@ export interface components {
             id: string;
             name?: string;
             offer: components["schemas"]["Offer"];
+            own?: boolean;
             owner?: string;
             /** @enum {string} */
             role: "back" | "front";
@@ -2811,6 +2844,7 @@ export type HealthzOutputBody = components["schemas"]["HealthzOutputBody"];
 export type Held = components["schemas"]["Held"];
 export type HomeRequest = components["schemas"]["HomeRequest"];
 export type HostList = components["schemas"]["HostList"];
+export type HostSettings = components["schemas"]["HostSettings"];
 export type HostUsage = components["schemas"]["HostUsage"];
 export type Image = components["schemas"]["Image"];
 export type Impact = components["schemas"]["Impact"];
@@ -2823,6 +2857,8 @@ export type JoinAnswer = components["schemas"]["JoinAnswer"];
 export type JoinRequest = components["schemas"]["JoinRequest"];
 export type JoinToken = components["schemas"]["JoinToken"];
 export type JoinTokenRequest = components["schemas"]["JoinTokenRequest"];
+export type KeptVolumeList = components["schemas"]["KeptVolumeList"];
+export type KeptVolumeStatus = components["schemas"]["KeptVolumeStatus"];
 export type KnownDrops = components["schemas"]["KnownDrops"];
 export type LibvirtAnswer = components["schemas"]["LibvirtAnswer"];
 export type LibvirtHook = components["schemas"]["LibvirtHook"];
