@@ -20,7 +20,7 @@ func (c *stopCmd) Run(ctx context.Context, t feature.Terminal) error {
 	}
 	if v, err := findKept(ctx, t, c.Name); err == nil { // the app has ended in any case
 		t.Note("Its volume is kept until %s. \"palisade app volume save\" copies it, and \"palisade app rm\" deletes it.\n"+
-			"An app of the same name and account with --volume %s --volume-size %s uses it again.\n", v.until(), v.Path, host.Size(v.Size))
+			"An app of the same name and account uses it again if its volume is %s with %s.\n", v.until(), v.Path, host.Size(v.Size))
 	}
 	return nil
 }
