@@ -17,6 +17,8 @@ import (
 const (
 	planEvery = 5 * time.Second
 	planSoon  = time.Second // while places are starting or ending
+	// planEagerly applies in the first seconds of a new app, because "app run" waits for the plan that sees it work.
+	planEagerly, eagerFor = 100 * time.Millisecond, 2 * time.Second
 )
 
 // askReasons asks the leader why apps have fewer places than they should, by app.
@@ -73,6 +75,9 @@ func (p *placer) Run(ctx context.Context) error {
 		if busy {
 			pause = planSoon
 		}
+		if p.catalogs.now().hasNewApp(p.node.Now()) {
+			pause = planEagerly
+		}
 		timer := time.NewTimer(pause)
 		if p.last.Load() == nil { // there are no hosts and no apps
 			timer.Stop()
@@ -121,6 +126,16 @@ func (p *placer) plan(ctx context.Context, began time.Time) (busy bool) {
 		}
 	}
 	return busy || len(next.ops) > 0 || next.waits()
+}
+
+// hasNewApp reports whether an app that has never worked was stored a moment ago.
+func (c *catalog) hasNewApp(now time.Time) bool {
+	for _, a := range c.apps {
+		if c.releases[a.ID] == nil && now.Sub(a.changed).Abs() < eagerFor {
+			return true
+		}
+	}
+	return false
 }
 
 // waits reports whether a place is missing, does not run yet, or is to end.
