@@ -55,7 +55,8 @@ type Occurrence struct {
 	// staffOnly says that no rule for single accounts matches the event.
 	staffOnly bool
 
-	facts customerFacts // only with ToOwner, while the message is being sent
+	// facts is set only with ToOwner, while the message is being sent. It is a pointer so that programs can compare occurrences.
+	facts *customerFacts
 
 	creator string // who set the block, if it has ended by itself
 

@@ -49,7 +49,7 @@ func write(m *Message, to *Recipient) (subject, text string) {
 	shown := 0
 	for i, l := range lines {
 		if i < len(m.Events) {
-			l = m.Events[i].At.In(zone).Format("2006-01-02 15:04:05 MST") + "  " + l + words.instructions(m.Events[i].facts)
+			l = m.Events[i].At.In(zone).Format("2006-01-02 15:04:05 MST") + "  " + l + words.instructions(m.Events[i].customerFacts())
 			if e := &m.Events[i]; e.Type != incidentOver && e.Link != "" { // subjects and SMS have no room for it
 				l += " " + e.Link
 			}

@@ -24,8 +24,15 @@ type customerFacts struct {
 	closedForAll bool // a block on all VMs still stops some of what the lifted block stopped
 }
 
-func factsOf(view *fsm.View, e *Occurrence) (facts customerFacts) {
-	id := e.Incident
+func (e *Occurrence) customerFacts() customerFacts {
+	if e.facts == nil {
+		return customerFacts{}
+	}
+	return *e.facts
+}
+
+func factsOf(view *fsm.View, e *Occurrence) *customerFacts {
+	facts, id := &customerFacts{}, e.Incident
 	switch e.Type {
 	case incidentBegun:
 		answer, _ := feature.GetObject[customers.Answer](view, feature.ObjectAnswer, id)
@@ -90,18 +97,19 @@ func (w words) toCustomer(e *Occurrence, zone *time.Location) string {
 	default:
 		out = append(out, w.fill("owner "+e.Type, values))
 	}
-	for _, b := range e.facts.blocks {
+	facts := e.customerFacts()
+	for _, b := range facts.blocks {
 		out = append(out, customers.Effect(w, b))
 	}
 	if e.Type == blockSet || e.Type == blockStarted {
-		add(e.facts.abuse != "", customers.Abuse(w, e.facts.abuse, name))
-		add(e.facts.abuse == "", w["why "+e.Kind]) // other reasons are free text, meant for the staff
+		add(facts.abuse != "", customers.Abuse(w, facts.abuse, name))
+		add(facts.abuse == "", w["why "+e.Kind]) // other reasons are free text, meant for the staff
 	}
 	add(e.Type == incidentBegun && !e.Starts.IsZero(), w.fill("unless", values))
-	add(e.facts.extended, w["owner extended"])
-	add(!e.Ends.IsZero() && !e.facts.extended, w.fill("owner ends", values))
+	add(facts.extended, w["owner extended"])
+	add(!e.Ends.IsZero() && !facts.extended, w.fill("owner ends", values))
 	add(e.Blocked, w["owner others"])
-	add(e.facts.closedForAll && !e.Blocked, w["owner for all"])
+	add(facts.closedForAll && !e.Blocked, w["owner for all"])
 	return strings.Join(out, " ")
 }
 
