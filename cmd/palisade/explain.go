@@ -105,21 +105,22 @@ func (g *Globals) printHolds(e *client.Explanation) error {
 }
 
 // printCauses prints the state of a VM and what ends its blocks, unless it is simply online. It reports whether any block applies.
+// These lines go to standard error, because scripts read the table of blocks from the second line of standard output.
 func (g *Globals) printCauses(r *client.Restriction) bool {
 	if r == nil || r.Details == nil { // the node has an older version
 		return false
 	}
 	if text := r.Text(); text != "online" {
-		g.printf("the VM: %s\n", cell(text))
+		g.notef("the VM: %s\n", cell(text))
 	}
 	for _, c := range r.Details.Active {
 		switch c.Ends {
 		case "incident":
-			g.printf("policy %s extends %s while incident %s is open\n", cell(c.Policy), cell(c.Block), cell(c.Incident))
+			g.notef("policy %s extends %s while incident %s is open\n", cell(c.Policy), cell(c.Block), cell(c.Incident))
 		case "period":
-			g.printf("%s ends with the quota's period, at %s\n", cell(c.Block), local(c.EndsAt))
+			g.notef("%s ends with the quota's period, at %s\n", cell(c.Block), local(c.EndsAt))
 		case "time":
-			g.printf("%s ends at %s\n", cell(c.Block), local(c.EndsAt))
+			g.notef("%s ends at %s\n", cell(c.Block), local(c.EndsAt))
 		}
 	}
 	return len(r.Details.Active) > 0
