@@ -75,6 +75,9 @@ func TestAnAppRunsOnMachinesOfOthers(t *testing.T) {
 	if got, err := visit(); !strings.HasPrefix(got, "hello from ") {
 		t.Errorf("a visitor of %s reads %q (%v)", address, got, err)
 	}
+	if accounts := l.raw(t, "node-1", "GET", "/v1/accounts?all=true", "").body; !strings.Contains(string(accounts), `"acct-1"`) {
+		t.Errorf("the account, which has only this app, is not listed: %s", accounts)
+	}
 	l.Eventually(t, "both copies run, and what they have written is there", func() error {
 		var status struct {
 			Places []struct{ Role, State string }

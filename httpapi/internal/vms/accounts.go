@@ -56,7 +56,7 @@ func (s *Resource) accountIDs(v *fsm.View, in *listAccountsInput, after string) 
 		return ids
 	}
 	v.Owners(after)(take)
-	for _, service := range s.ServicesOf("") {
+	for _, service := range s.AllServices() {
 		take(service.Account)
 	}
 	slices.Sort(ids)
