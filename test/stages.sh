@@ -35,7 +35,7 @@ debian=./test/debian
 root="./agent ./agent/guests ./agent/links ./agent/ruleset ./billing ./cluster/... ./cmd/palisade ./enforce/canary ./feature/allvms ./feature/answer ./feature/antispoof ./feature/apps/... ./feature/gate ./feature/move ./feature/notify/gateway/postfixtest ./feature/quota ./feature/record ./feature/sense ./feature/spread ./feature/upstream/... ./httpapi ./httpapi/client ./internal/links ./internal/mariadb ./internal/probe/... ./internal/restrict ./internal/testenv ./inventory/libvirt"
 without_fleet() { go list ./... | grep -vxF "$(go list $fleet $kernel $qemu $networks $browser $debian)"; }
 pure() { without_fleet | grep -vxF "$(go list $root)"; }
-raced="./cluster ./agent ./agent/enforcing ./agent/guests ./httpapi ./feature/... ./internal/restrict"
+raced="./cluster ./agent ./agent/enforcing ./agent/guests ./httpapi ./httpapi/internal/receipts ./feature/... ./internal/restrict"
 # Tests that never run with the race detector: they have one goroutine but would take minutes, send floods, or run under emulation.
 without_race='ManyPeers|DamagedStore|^TestPlan|ThousandGuests|TooManyElements|EveryRouteWithEveryCredential|DebiansKernel|WithVLANs'
 without_race+='|AnUpgradeFinishesByItself|OrdinaryTrafficIsNoIncident|ManyNodesWithFeatures'
