@@ -29,23 +29,23 @@ func TestThePageAndTheAPIAgree(t *testing.T) {
 		var r wire.Restriction
 		b.read("/v1/restriction?account=bob", &r)
 		d := r.Details
-		if got := fmt.Sprint(r.Verdict, " ", d.State, " ", d.Running, len(d.Active), len(d.Planned)); got != want {
+		if got := fmt.Sprint(r.Verdict, "/", d.State, " ", d.Running, len(d.Active), len(d.Planned)); got != want {
 			t.Errorf("verdict, state, running, active and planned are %q, want %q", got, want)
 		}
 		b.shows("bob", texts...)
 	}
 	mail := fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
 	forAll := b.Apply(mail).Block.ID
-	expect("online restricted 1 1 0", "a part of its traffic is blocked", "tcp/25")
+	expect("online/restricted 1 1 0", "a part of its traffic is blocked", "tcp/25")
 	b.Apply(feature.PutObject(fsm.ObjectException, "e", fsm.Exception{Block: forAll, VM: "shop", Owner: "bob"}, 0))
-	expect("online online 1 0 0", "shop is online.", "!tcp/25")
+	expect("online/online 1 0 0", "shop is online.", "!tcp/25")
 	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: "bob"}, StartsAt: time.Now().Add(time.Hour)})
-	expect("planned online 1 0 1", "A restriction is planned.", `!<h1 class="good"`)
+	expect("planned/online 1 0 1", "A restriction is planned.", `!<h1 class="good"`)
 	b.Apply(fsm.ObserveVM{ID: "shop", Name: "shop", Kind: "netns", Node: "n1", Phase: fsm.PhaseStopped, Epoch: 1})
-	expect("planned stopped 0 0 1", "shop is not running.", "!online")
+	expect("planned/stopped 0 0 1", "shop is not running.", "!online")
 	mail.Target = fsm.Target{VM: "shop"}
 	b.Apply(mail)
-	expect("restricted restricted 0 1 1", "shop is not running.", "tcp/25", "!online")
+	expect("restricted/restricted 0 1 1", "shop is not running.", "tcp/25", "!online")
 
 	b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}})
 	var r wire.Restriction

@@ -19,7 +19,11 @@ const (
 )
 
 // The actor, reason and note of the block for a quota that is used up.
-const QuotaActor, QuotaReason, QuotaNote = "quota:used-up", "quota", "the traffic quota is used up"
+const (
+	QuotaActor  = "quota:used-up"
+	QuotaReason = "quota"
+	QuotaNote   = "the traffic quota is used up"
+)
 
 // objectAnswer is feature.ObjectAnswer, which can't be imported because that package imports the API.
 const objectAnswer = "answer"
