@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -119,10 +120,20 @@ func (s *soakRun) upgrade(t *testing.T) {
 			return errors.Join(err, errorUnless(reported.Format == fsm.Format, "not yet"))
 		})
 	}
+	s.stopAppWithVolume(t)
 	s.on(t, steadyNode, "", 0, "upgrade", "finish")
 	s.signal(t, smallDiskNode, syscall.SIGTERM)
 	s.mountSmallDisk(t)
 	s.start(t, smallDiskNode)
+}
+
+// stopAppWithVolume checks that a script for the last release can stop such an app before the upgrade is final, and is warned.
+func (s *soakRun) stopAppWithVolume(t *testing.T) {
+	t.Helper()
+	s.palisade(t, "app", "run", siteNamed(t, "notes"), "--disk", "64MiB", "--volume", "/data", "--volume-size", "32MiB")
+	if said := s.on(t, steadyNode, "", 0, "app", "stop", "notes"); !strings.Contains(said, "the upgrade is not final") {
+		t.Errorf("app stop says %q", said)
+	}
 }
 
 // retire takes out the node that has counted the bill.

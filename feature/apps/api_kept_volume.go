@@ -31,21 +31,23 @@ type keptVolumeStatus struct {
 	Replaced bool      `json:"replaced,omitempty" doc:"Its host was lost, and the app has gone on with an archive. Otherwise the app was stopped"`
 	Saved    bool      `json:"saved,omitempty" doc:"A node has a copy"`
 	Fault    string    `json:"fault,omitempty" doc:"Why the last save has failed"`
+	AtRisk   bool      `json:"at_risk,omitempty" doc:"The upgrade is not final, and a node with the earlier version would delete it"`
 }
 
-func (v *volume) keptStatus() keptVolumeStatus {
+func (c *catalog) keptStatus(v *volume) keptVolumeStatus {
 	k := v.Kept
 	return keptVolumeStatus{
 		ID: v.Place, App: k.App, Account: k.Account, Path: k.Spec.Path, Size: k.Spec.Size, Since: k.Since, Until: k.Until,
-		Replaced: k.Replaced, Saved: v.Saved.Digest != "", Fault: v.Last.Fault,
+		Replaced: k.Replaced, Saved: v.Saved.Digest != "", Fault: v.Last.Fault, AtRisk: !c.keepsVolumes,
 	}
 }
 
 func (s *service) listKept(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[keptVolumeList], error) {
 	out := keptVolumeList{Items: []keptVolumeStatus{}}
-	for _, v := range readCatalog(f.View(), s.cfg).kept {
+	c := readCatalog(f.View(), s.cfg)
+	for _, v := range c.kept {
 		if mayUse(ctx, f, v.Kept.Account) {
-			out.Items = append(out.Items, v.keptStatus())
+			out.Items = append(out.Items, c.keptStatus(v))
 		}
 	}
 	slices.SortFunc(out.Items, func(x, y keptVolumeStatus) int { return y.Since.Compare(x.Since) })
@@ -70,12 +72,12 @@ func (s *service) existingKept(ctx context.Context, f httpapi.Fleet, id string) 
 }
 
 func (s *service) saveKept(ctx context.Context, f httpapi.Fleet, in *keptInput) (*feature.Output[keptVolumeStatus], error) {
-	_, v, err := s.existingKept(ctx, f, in.ID)
+	c, v, err := s.existingKept(ctx, f, in.ID)
 	if err != nil {
 		return nil, err
 	}
 	if v.Job != nil || v.Saved.Digest != "" {
-		return &feature.Output[keptVolumeStatus]{Body: v.keptStatus()}, nil
+		return &feature.Output[keptVolumeStatus]{Body: c.keptStatus(v)}, nil
 	}
 	v.Job, v.Last = &volumeJob{ID: newID("j"), Asked: s.node.Now()}, volumeResult{}
 	if customer := f.Customer(ctx); customer != "" {
@@ -89,7 +91,7 @@ func (s *service) saveKept(ctx context.Context, f httpapi.Fleet, in *keptInput) 
 		}
 	}
 	_, err = s.node.Commit(ctx, f.Caller(ctx), v.put(keptID(v.Place)))
-	return &feature.Output[keptVolumeStatus]{Body: v.keptStatus()}, problem(err)
+	return &feature.Output[keptVolumeStatus]{Body: c.keptStatus(v)}, problem(err)
 }
 
 func (s *service) sendKept(ctx context.Context, f httpapi.Fleet, in *keptInput, w http.ResponseWriter, r *http.Request) error {

@@ -35,9 +35,6 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 		return nil, errNoApp(in.Name)
 	case in.FreeName && f.Customer(ctx) != "":
 		return nil, httpapi.Refuse(wire.CodeForbidden, "only the hoster can free a name")
-	case a.Volume.Path != "" && !in.DeleteVolumes && !c.keepsVolumes:
-		return nil, httpapi.Refuse(wire.CodeUpgrade, `the volume of %s can't be kept before "palisade upgrade finish"; `+
-			`"palisade app rm" ends the app and deletes its volume`, a.ID)
 	}
 	if f.Customer(ctx) == "" {
 		a.revision = 0 // a busy customer must not keep staff from stopping his app

@@ -21,6 +21,9 @@ func (c *stopCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if v, err := findKept(ctx, t, c.Name); err == nil { // the app has ended in any case
 		t.Note("Its volume is kept until %s. \"palisade app volume save\" copies it, and \"palisade app rm\" deletes it.\n"+
 			"An app of the same name and account uses it again if its volume is %s with %s.\n", v.until(), v.Path, host.Size(v.Size))
+		if v.AtRisk {
+			t.Note("warning: the upgrade is not final, and a node with the earlier version would delete the volume. Save it now.\n")
+		}
 	}
 	return nil
 }

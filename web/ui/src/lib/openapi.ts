@@ -1048,6 +1048,7 @@ export interface components {
         KeptVolumeStatus: {
             account?: string;
             app: string;
+            at_risk?: boolean;
             fault?: string;
             id: string;
             path: string;
