@@ -1,7 +1,6 @@
 import type { Component } from 'svelte';
 import Later from '../components/Later.svelte';
 import Blacklist from '../pages/Blacklist.svelte';
-import BlockPage from '../pages/Block.svelte';
 import IncidentPage from '../pages/Incident.svelte';
 import Incidents from '../pages/Incidents.svelte';
 import NotAllowed from '../pages/NotAllowed.svelte';
@@ -115,7 +114,8 @@ function find(parts: string[]): Shown {
       case 'vms':
         return shown('vms', VMPage, { id: second });
       case 'blacklist':
-        return second === 'schedule' ? shown('blacklist', Blacklist, { tab: 'schedule' }) : shown('blacklist', BlockPage, { id: second });
+        if (second === 'schedule') return shown('blacklist', Blacklist, { tab: 'schedule' });
+        return shown('blacklist', Later, { load: later.block, id: second });
       case 'nodes':
         return shown('nodes', Later, { load: later.node, id: second });
       case 'incidents':

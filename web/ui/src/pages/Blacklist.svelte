@@ -12,12 +12,13 @@
   import Name from '../components/Name.svelte';
   import Problem from '../components/Problem.svelte';
   import SaveCSV from '../components/SaveCSV.svelte';
-  import Schedule from '../components/Schedule.svelte';
+  import Later from '../components/Later.svelte';
   import TargetName from '../components/TargetName.svelte';
   import Time from '../components/Time.svelte';
   import Waits from '../components/Waits.svelte';
   import { reasons } from '../lib/blockForm';
   import { ofBlocks, ofSchedule } from '../lib/columns';
+  import { later } from '../lib/later';
   import { Gradual } from '../lib/gradual.svelte';
   import { language, t } from '../lib/i18n.svelte';
   import { Paged } from '../lib/paged.svelte';
@@ -72,7 +73,7 @@
     {#if fleet.sees('viewer')}<a href="/blacklist/schedule" aria-current={tab === 'schedule' ? 'page' : undefined}><Icon name="clock" />{t().due.title}</a>{/if}
   </nav>
   {#if tab === 'schedule'}
-    <Schedule />
+    <Later load={later.schedule} />
   {:else}
     <div class="row filters" role="search">
       <label class="grow"><span class="sr">{t().blocks.target}</span><input type="search" placeholder={t().blocks.targetFilter} value={q.get('search') ?? ''} maxlength="255" spellcheck="false" oninput={(e) => typed(e.currentTarget.value)} /></label>
