@@ -19,7 +19,7 @@ func (l *lab) setUpApps(t *testing.T) (addresses map[string]string) {
 	addresses = map[string]string{}
 	for _, owner := range appOwners {
 		addresses[owner] = strings.TrimSpace(l.palisade(t, "app", "run", siteNamed(t, owner), "--account", owner, "--disk", "64MiB",
-			"--env", "GREETING=hello"))
+			"--cpu", "0.4", "--env", "GREETING=hello"))
 	}
 	return addresses
 }

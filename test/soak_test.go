@@ -130,7 +130,7 @@ func (s *soakRun) upgrade(t *testing.T) {
 // stopAppWithVolume checks that a script for the last release can stop such an app before the upgrade is final, and is warned.
 func (s *soakRun) stopAppWithVolume(t *testing.T) {
 	t.Helper()
-	s.palisade(t, "app", "run", siteNamed(t, "notes"), "--disk", "64MiB", "--volume", "/data", "--volume-size", "32MiB")
+	s.palisade(t, "app", "run", siteNamed(t, "notes"), "--cpu", "0.1", "--disk", "64MiB", "--volume", "/data", "--volume-size", "32MiB")
 	if said := s.on(t, steadyNode, "", 0, "app", "stop", "notes"); !strings.Contains(said, "the upgrade is not final") {
 		t.Errorf("app stop says %q", said)
 	}
