@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -24,6 +22,7 @@ import (
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/pki"
 )
@@ -444,33 +443,9 @@ func (n *node) dir() string {
 	return o.Dir
 }
 
-// givenPorts has the ports that freePort has returned. It returns none of them again, because tests run at the same time, and a node that
-// is down needs its ports later.
-var givenPorts sync.Map
-
-// freePort returns a loopback port that is free for TCP and UDP, and that it has not returned before. The port is below the range from
-// which the system takes the ports of outgoing connections, because one of those could take it before it is used.
 func freePort(t testing.TB) string {
 	t.Helper()
-	const lowest, highest = 12_000, 30_000
-	for range 200 {
-		addr := fmt.Sprintf("127.0.0.1:%d", lowest+rand.IntN(highest-lowest))
-		ln, err := net.Listen("tcp", addr)
-		if err != nil {
-			continue
-		}
-		pc, err := net.ListenPacket("udp", addr)
-		ln.Close()
-		if err != nil {
-			continue
-		}
-		_ = pc.Close()
-		if _, given := givenPorts.LoadOrStore(addr, true); !given {
-			return addr
-		}
-	}
-	t.Fatal("no free port")
-	return ""
+	return testenv.FreeAddress(t).String()
 }
 
 func declare(id, owner string) fsm.Command {

@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"encoding/base64"
 	"io"
-	"net"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	fronts "github.com/palisade/palisade/feature/apps/front"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/internal/wait"
 )
 
@@ -92,16 +92,6 @@ func (w *webFront) visit(t *testing.T, name string, roots *x509.CertPool) (strin
 	return string(b), res.TLS.PeerCertificates[0]
 }
 
-func freePort(t *testing.T) *net.TCPAddr {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr)
-}
-
 // street is a fleet with a domain, a certificate authority and two hosts.
 type street struct {
 	*bed
@@ -115,7 +105,7 @@ type street struct {
 // newStreet starts a street. With records, the fleet can write DNS records.
 func newStreet(t *testing.T, records bool) *street {
 	t.Helper()
-	web, secure := freePort(t), freePort(t)
+	web, secure := testenv.FreeAddress(t), testenv.FreeAddress(t)
 	authority := domaintest.New(t, domaintest.Options{Port: web.Port})
 	authority.Start(t)
 	b := newBed(t)

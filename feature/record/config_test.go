@@ -13,9 +13,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 func TestConfigNamesWhatIsWrong(t *testing.T) {
@@ -62,7 +65,7 @@ func TestTheServerIsVerified(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	certificate, other := certify(t, dir, "server"), certify(t, dir, "other")
-	port := freePort(t)
+	port := strconv.Itoa(testenv.FreeAddress(t).Port)
 	s := newServer(t, t.TempDir(), "--ssl-cert="+certificate+".crt", "--ssl-key="+certificate+".key",
 		"--skip-networking=0", "--bind-address=127.0.0.1", "--port="+port)
 	for _, c := range []struct{ host, mode, ca, want string }{
@@ -78,21 +81,6 @@ func TestTheServerIsVerified(t *testing.T) {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}
-}
-
-// freePort returns a TCP port on which nobody listens.
-func freePort(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	_, port, err := net.SplitHostPort(l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return port
 }
 
 // encrypted returns why an agent has no encrypted connection with this config.
@@ -136,7 +124,7 @@ func TestADatabaseOnAnotherMachineIsSetUpAsTheDocsSay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	port := freePort(t)
+	port := strconv.Itoa(testenv.FreeAddress(t).Port)
 	options := []string{"--skip-networking=0", "--port=" + port}
 	for line := range strings.Lines(string(settings)) {
 		if key, value, found := strings.Cut(strings.TrimSpace(line), " = "); found {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/front"
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 // certificate makes a self-signed certificate for host names.
@@ -46,16 +47,6 @@ func certificate(t *testing.T, names ...string) (front.Certificate, *x509.CertPo
 	return front.Certificate{Chain: [][]byte{der}, Key: secret}, roots
 }
 
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
-
 // TestVisitorsComeOverHTTPS tests HTTP/2 with a large upload, a web socket, what the app learns about the visitor, and the redirect from
 // HTTP.
 func TestVisitorsComeOverHTTPS(t *testing.T) {
@@ -80,7 +71,7 @@ func TestVisitorsComeOverHTTPS(t *testing.T) {
 	b.Set([]front.Back{app.Back})
 	var s front.Sites
 	defer s.Set(nil)
-	web, secure := freeAddress(t), freeAddress(t)
+	web, secure := testenv.FreeAddress(t).String(), testenv.FreeAddress(t).String()
 	names := []string{"shop.apps.example.net", "www.example.org"}
 	own, roots := certificate(t, "*.apps.example.net")
 	if err := s.SetCertificates([]front.Certificate{own, {Key: []byte("damaged")}}, "thumb"); err == nil {
@@ -151,7 +142,7 @@ func TestVisitorsComeOverHTTPS(t *testing.T) {
 func TestAnAddressChangesToHTTPS(t *testing.T) {
 	var s front.Sites
 	defer s.Set(nil)
-	site := front.Site{Listen: freeAddress(t), Handler: http.NotFoundHandler()}
+	site := front.Site{Listen: testenv.FreeAddress(t).String(), Handler: http.NotFoundHandler()}
 	for _, site.Secure = range []bool{false, true} {
 		if failed := s.Set([]front.Site{site}); len(failed) > 0 {
 			t.Errorf("secure: %v: %v", site.Secure, failed)

@@ -59,7 +59,7 @@ func New(t testing.TB, o Options) *Authority {
 		}
 	}
 	dir := t.TempDir()
-	at := func() string { return net.JoinHostPort(o.Address, strconv.Itoa(free(t))) }
+	at := func() string { return net.JoinHostPort(o.Address, strconv.Itoa(testenv.FreeAddress(t).Port)) }
 	listen, management, manage := at(), at(), at()
 	a := &Authority{
 		Directory: "https://" + listen + "/dir", Roots: filepath.Join(dir, "api.pem"), DNS: at(), Program: filepath.Join(dir, "dns"),
@@ -173,17 +173,6 @@ func (a *Authority) run(t testing.TB, argv ...string) {
 			t.Logf("%s:\n%s", filepath.Base(argv[0]), out.String())
 		}
 	})
-}
-
-// free returns a port that nobody uses on this machine.
-func free(t testing.TB) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // it does not block
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port //nolint:forcetypeassert // of this network
 }
 
 func write(t testing.TB, name, text string, mode os.FileMode) {

@@ -1,0 +1,36 @@
+package testenv
+
+import (
+	"math/rand/v2"
+	"net"
+	"sync"
+	"testing"
+)
+
+//nolint:gochecknoglobals // one for the process
+var givenPorts sync.Map
+
+// FreeAddress returns a loopback address whose port is free for TCP and UDP, and that it has not returned before. The port is below the
+// range from which the kernel chooses, because another socket could get one of those before the caller uses it.
+func FreeAddress(t testing.TB) *net.TCPAddr {
+	t.Helper()
+	const lowest, highest = 12_000, 30_000
+	for range 200 {
+		address := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: lowest + rand.IntN(highest-lowest)}
+		if _, given := givenPorts.LoadOrStore(address.Port, true); !given && isFree(address) {
+			return address
+		}
+	}
+	t.Fatal("no free port")
+	return nil
+}
+
+func isFree(address *net.TCPAddr) bool {
+	tcp, err := net.ListenTCP("tcp", address)
+	if err != nil {
+		return false
+	}
+	defer tcp.Close()
+	udp, err := net.ListenUDP("udp", &net.UDPAddr{IP: address.IP, Port: address.Port})
+	return err == nil && udp.Close() == nil
+}
