@@ -11,11 +11,16 @@ import (
 )
 
 type stopCmd struct {
-	Name string `arg:"" help:"App."`
+	Name     string `arg:"" help:"App."`
+	FreeName bool   `help:"Let other accounts have its name and port at once, also if it was stopped before. Its volume is kept."`
 }
 
 func (c *stopCmd) Run(ctx context.Context, t feature.Terminal) error {
-	if err := t.Send(ctx, http.MethodDelete, appPath(c.Name), nil, nil); err != nil {
+	path := appPath(c.Name)
+	if c.FreeName {
+		path += "?free_name=true"
+	}
+	if err := t.Send(ctx, http.MethodDelete, path, nil, nil); err != nil {
 		return err
 	}
 	if v, err := findKept(ctx, t, c.Name); err == nil { // the app has ended in any case

@@ -102,7 +102,9 @@ func TestWhatAStoppedAppLeavesIsOnlyForItsAccount(t *testing.T) {
 	b.as("bob", "DELETE", kept, nil, 404)
 	b.as("bob", "DELETE", "/v1/apps/shop?delete_volumes=true", nil, 404)
 	b.as("bob", "PUT", "/v1/apps/shop", bobs, 409)
-	call[any](b, "PUT", "/v1/apps/shop", bobs, 409)
+	if advice := call[wire.Problem](b, "PUT", "/v1/apps/shop", bobs, 409).Detail; !strings.Contains(advice, "app stop shop --free-name") {
+		t.Errorf("staff are not told the command that keeps her volume: %s", advice)
+	}
 	b.as("bob", "PUT", "/v1/apps/blog", bobs, 200)
 	b.plan1()
 	b.as("ann", "PUT", "/v1/apps/shop", anns, 200)
