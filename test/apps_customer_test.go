@@ -1,6 +1,7 @@
 package test
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -65,6 +66,30 @@ func (l *lab) customer(t *testing.T, account, listener string) func(args ...stri
 	}
 }
 
+// moveWhileSending migrates a VM. It sends from a linked port to the app's network before its new hypervisor reports that it runs.
+func (l *lab) moveWhileSending(t *testing.T, vm fleet.Guest, to string) {
+	t.Helper()
+	sent := l.counter(t, vm.Name, "ip sent { chain c { type filter hook output priority 0; tcp sport 3307 counter; }; }")
+	if err := l.Tell(vm.Name, to, "incoming"); err != nil {
+		t.Fatal(err)
+	}
+	l.Eventually(t, to+" is ready for the VM", func() error {
+		var now struct{ Migration struct{ Phase string } }
+		err := l.Call(t.Context(), to, "GET", "/v1/vms/"+vm.VM, nil, &now)
+		return errors.Join(err, errorUnless(now.Migration.Phase == "armed", "not yet"))
+	})
+	if _, _, err := l.MoveWire(t.Context(), vm.Name, to); err != nil {
+		t.Fatal(err)
+	}
+	if out, _ := l.Exec(t.Context(), vm.Name, "nc", "-z", "-w", "2", "-p", "3307", "10.64.1.200", "9"); sent() == 0 {
+		t.Fatalf("the VM has sent nothing: %s", out)
+	}
+	if err := errors.Join(l.Tell(vm.Name, to, "running"), l.Forget(vm.Name, vm.Node)); err != nil {
+		t.Fatal(err)
+	}
+	l.AwaitOn(t, vm.Name, to)
+}
+
 // TestSlowACustomerRunsAShopWithHisOwnDatabase: a PHP site with two copies, whose MariaDB is on the customer's VM, deployed with his token.
 func TestSlowACustomerRunsAShopWithHisOwnDatabase(t *testing.T) {
 	l := newLab(t, fleet.Options{Nodes: 2, GuestsPerNode: 1, Config: appsConfig + "[customer]\nlisten = \":8443\"\n"})
@@ -80,12 +105,12 @@ func TestSlowACustomerRunsAShopWithHisOwnDatabase(t *testing.T) {
 		_, err := l.Exec(t.Context(), vm.Name, "nc", "-z", "127.0.0.1", "3306")
 		return err
 	})
-	leaked := l.counter(t, fleet.Outside, "ip leak { chain c { type filter hook prerouting priority 0; tcp sport 3306 counter; }; }")
+	leaked := l.counter(t, fleet.Outside, "ip leak { chain c { type filter hook prerouting priority 0; tcp sport 3306-3307 counter; }; }")
 	listener := "https://" + l.Nodes()[1].Addresses[0] + ":8443"
 	ann, bob := l.customer(t, "ann", listener), l.customer(t, "bob", listener)
 	migration := func(sql string) string { return "/usr/bin/php -c /php.ini /migrate.php '" + sql + "'" }
 	out, err := ann("app", "run", image, "--backs", "2", "--cpu", "0.3", "--memory", "128MiB", "--disk", "64MiB",
-		"--link", "db="+vm.Name+":3306", "--before", migration("CREATE TABLE orders (id SERIAL)"))
+		"--link", "db="+vm.Name+":3306", "--link", "db="+vm.Name+":3307", "--before", migration("CREATE TABLE orders (id SERIAL)"))
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -105,7 +130,7 @@ func TestSlowACustomerRunsAShopWithHisOwnDatabase(t *testing.T) {
 	visit("login")
 	order("with two copies")
 	before := visit("connection")
-	l.Move(t, vm.Name, "node-2")
+	l.moveWhileSending(t, vm, "node-2")
 	moved := time.Now()
 	if after := visit("connection"); after != before || !strings.HasPrefix(after, "number ") {
 		t.Errorf("the connection to the database was %q before the migration, and is %q now", before, after)

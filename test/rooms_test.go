@@ -207,8 +207,7 @@ func mayImport() map[string][]string {
 
 		"feature/apps": {"fsm", "feature", "feature/apps/domain", "feature/apps/host", "feature/apps/hostapi",
 			"feature/apps/image", "feature/apps/internal/vmport", "feature/apps/tunnel", "enforce/table", "httpapi", "httpapi/wire",
-			"internal/loop", "internal/text",
-			"internal/filestore", "internal/nodereport", "feature/internal/idle"},
+			"internal/loop", "internal/text", "internal/restrict", "internal/filestore", "internal/nodereport", "feature/internal/idle"},
 		"feature/apps/internal/vmport": {"fsm", "internal/loop", "internal/packetsock"},
 		"feature/apps/container":       {"feature/apps/hostapi"},
 		"feature/apps/domain":          {"internal/dnsupdate", "internal/loop"},

@@ -11,7 +11,11 @@ import (
 func TestEveryRestrictionIsInTheTestOfPromises(t *testing.T) {
 	for _, f := range features() {
 		for _, r := range f.New(feature.Node{}).Restrictions {
-			if name := r.Names().Table; !slices.ContainsFunc(cards.Kinds(), func(k cards.Kind) bool { return k.Name == name }) {
+			name := r.Names().Table
+			if name == "app_links" {
+				continue // links need a bridged or routed card; TestSlowACustomerRunsAShopWithHisOwnDatabase counts their packets
+			}
+			if !slices.ContainsFunc(cards.Kinds(), func(k cards.Kind) bool { return k.Name == name }) {
 				t.Errorf("add the restriction %q of the feature %s to Kinds in test/cards", name, f.Name)
 			}
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 // Config is the section [apps] of the config file. It should be the same on all nodes.
@@ -114,9 +115,10 @@ func New() feature.Feature {
 			Loops: []feature.Loop{{Name: "catalog", Run: s.catalogs.Run}, {Name: "files", Run: s.files}, {Name: "links", Run: s.linker.Run}},
 			Leading: []feature.Loop{{Name: "placement", Run: s.placer.Run}, {Name: "certificates", Run: s.issuer.Run},
 				{Name: "usage", Run: s.counter.Run}},
-			Answers:  answers,
-			Reported: nodereport.Contribution{Sections: []nodereport.Section{contactsSection()}},
-			Blobs:    []filestore.Blobs{s.blobs()},
+			Restrictions: []restrict.Any{s.linker.rules},
+			Answers:      answers,
+			Reported:     nodereport.Contribution{Sections: []nodereport.Section{contactsSection()}},
+			Blobs:        []filestore.Blobs{s.blobs()},
 			Problems: []feature.Problem{{
 				Code: "app_short", Severity: fsm.Warning, After: time.Minute, Advice: "See palisade app show and palisade host ls.",
 				Look: func(time.Time) string { return s.placer.problem() },
@@ -148,7 +150,7 @@ func newService(n feature.Node, cfg *Config) *service {
 	s.placer = &placer{service: s}
 	s.issuer = newIssuer(s)
 	s.counter = newCounter(s)
-	s.linker = &linker{service: s, table: n.Tables.Open("app_links")}
+	s.linker = &linker{service: s, rules: newLinkRules()}
 	return s
 }
 

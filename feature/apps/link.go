@@ -113,12 +113,12 @@ func linkPolicy(v *fsm.View, a *App, l vmLink, now time.Time) (p vmport.Policy, 
 	}
 	for b := range v.ActiveOn(fsm.Target{Account: a.Account}) { // it stops the app even if the VM is protected
 		if b.Kind.CutsOff() {
-			restrict(&p, b)
+			applyBlock(&p, b)
 		}
 	}
 	for _, e := range v.Restriction(vm).Effects {
 		if e.Addresses == nil || slices.ContainsFunc(e.Addresses, func(p netip.Prefix) bool { return p.Contains(l.Address) }) {
-			restrict(&p, e.Block)
+			applyBlock(&p, e.Block)
 		}
 	}
 	for _, b := range v.Planned(fsm.Target{VM: vm.ID}, []*fsm.VM{vm}) { // the earliest first
@@ -126,14 +126,14 @@ func linkPolicy(v *fsm.View, a *App, l vmLink, now time.Time) (p vmport.Policy, 
 			return p, b.StartsAt
 		}
 		if !b.Target.Prefix.IsValid() || b.Target.Prefix.Contains(l.Address) {
-			restrict(&p, b)
+			applyBlock(&p, b)
 		}
 	}
 	return p, until
 }
 
-// restrict applies a block on the VM to the policy of a link.
-func restrict(p *vmport.Policy, b *fsm.Block) {
+// applyBlock applies a block on the VM to the policy of a link.
+func applyBlock(p *vmport.Policy, b *fsm.Block) {
 	switch {
 	case b.Kind.CutsOff(): // TCP needs both directions
 		p.Ports = nil

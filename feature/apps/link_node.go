@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/vmport"
 	"github.com/palisade/palisade/feature/apps/tunnel"
@@ -28,13 +27,9 @@ const askLinks fsm.Question[struct{}, map[string]string] = "app_links"
 // linker runs the ends of the links to the VMs on this node.
 type linker struct {
 	*service
-	table  feature.Table
+	rules  linkRules
 	faults atomic.Pointer[map[string]string] // see askLinks
-
-	// Only Run uses these.
-	ends    map[string]*linkEnd
-	rules   []string
-	applied bool // the kernel has rules
+	ends   map[string]*linkEnd               // only Run uses it
 }
 
 // linkSpec has the parameters with which a linkEnd is opened.
@@ -61,7 +56,7 @@ func (k *linker) Run(ctx context.Context) error {
 		c := k.catalogs.now()
 		k.pass(ctx, c)
 		var tick <-chan time.Time
-		if len(c.apps) > 0 || len(k.rules) > 0 || !k.applied { // without apps, only rules that are left need another pass
+		if len(c.linkedVMs) > 0 {
 			tick = time.After(loop.UntilTick(linkEvery))
 		}
 		select {
@@ -76,11 +71,11 @@ func (k *linker) Run(ctx context.Context) error {
 func (k *linker) pass(ctx context.Context, c *catalog) {
 	wanted, faults := k.wanted(c)
 	defer k.faults.Store(&faults)
-	if err := k.dropAnswers(ctx, wanted); err != nil { // fail closed: the answers would leave the node without encryption
-		for id := range wanted {
-			faults[id] = "the VM's node can't set its rules: " + err.Error()
+	for id, spec := range wanted {
+		if err := k.rules.inForce(spec); err != nil {
+			faults[id] = err.Error()
+			delete(wanted, id)
 		}
-		wanted = nil
 	}
 	k.closeOthers(wanted)
 	for id, spec := range wanted {
@@ -148,32 +143,6 @@ func (g *guestInterfaces) attach(spec *linkSpec) error {
 		spec.taps, spec.options.Taps = append(spec.taps, n.Tap), append(spec.options.Taps, g.indexes[n.Tap])
 	}
 	return nil
-}
-
-// dropAnswers sets the rules that keep the answers of VMs to their apps out of the node's networks. The link ends read those packets
-// before any rule applies.
-func (k *linker) dropAnswers(ctx context.Context, wanted map[string]linkSpec) error {
-	var rules []string
-	for _, spec := range wanted {
-		for _, tap := range spec.taps {
-			for _, port := range spec.link.Ports {
-				rules = append(rules, fmt.Sprintf("iifname %q ip daddr %s tcp sport %d drop", tap, spec.options.Network, port))
-			}
-		}
-	}
-	slices.Sort(rules)
-	if k.table == nil || k.applied && slices.Equal(rules, k.rules) && (rules == nil || k.table.Check(ctx) == nil) {
-		return nil
-	}
-	var tables []table.Table
-	if rules != nil {
-		const priority = -450 // after the chains of blocks
-		chains := []table.Chain{{Name: "answers", Hook: "prerouting", Priority: priority, Rules: rules}}
-		tables = []table.Table{{Family: table.Bridge, Chains: chains}, {Family: table.Inet, Chains: chains}}
-	}
-	err := k.table.Apply(ctx, tables...)
-	k.rules, k.applied = rules, err == nil
-	return err
 }
 
 // closeOthers closes the link ends that are no longer wanted, or whose spec has changed.

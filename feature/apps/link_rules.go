@@ -1,0 +1,91 @@
+package apps
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/restrict"
+)
+
+// linkRules keep the answers of VMs to their apps out of the node's networks, where they would have no encryption. The link ends read
+// those packets before any rule applies. As a restriction, the rules are on a VM's new node before the VM is.
+type linkRules struct {
+	*restrict.Restriction[linkAnswers]
+}
+
+// linkAnswers are the packets from a TCP port of a VM to the network of an app.
+type linkAnswers struct {
+	Port    uint16       `json:"port"`
+	Network netip.Prefix `json:"network"`
+}
+
+func newLinkRules() linkRules {
+	return linkRules{restrict.New(restrict.Definition[linkAnswers]{
+		Names:  restrict.Names{Table: "app_links", Label: "app_links", Title: "links of apps"},
+		Decide: decideLinkRules, Render: renderLinkRules,
+		Reads: func(_ *restrict.State, o *fsm.Object) bool { return o.Kind == kindApp || o.Kind == kindEnded },
+	})}
+}
+
+// decideLinkRules returns a measure for each linked port of this node's VMs. Stopped apps count, because a VM may still answer them.
+func decideLinkRules(s *restrict.State) (measures []restrict.Measure[linkAnswers]) {
+	here := map[string]bool{}
+	for _, vm := range s.VMs {
+		here[vm.ID] = true
+	}
+	for _, kind := range []string{kindApp, kindEnded} {
+		for _, a := range feature.Objects[App](s.View, kind) {
+			for _, l := range a.Links {
+				if here[l.VM] && linkedVM(s.View, &a, l) != nil && a.Network.IsValid() {
+					measures = append(measures, l.measures(a.Network)...)
+				}
+			}
+		}
+	}
+	return measures
+}
+
+// measures have no What, so that they end with their link after a restore.
+func (l vmLink) measures(network netip.Prefix) (all []restrict.Measure[linkAnswers]) {
+	for _, port := range l.Ports {
+		all = append(all, restrict.Measure[linkAnswers]{VM: l.VM, Effect: fmt.Sprint(port, network), Terms: linkAnswers{port, network}})
+	}
+	return all
+}
+
+func renderLinkRules(p *restrict.Plan[linkAnswers]) restrict.Rules {
+	const priority = -450 // after the chains of blocks
+	chain := table.Chain{Name: "answers", Hook: restrict.Hook(fsm.Out), Priority: priority}
+	for _, m := range p.Measures {
+		for _, c := range p.CardsOrMACs(m.VM) {
+			if c.Key == restrict.ByInterface || c.Key == restrict.ByMAC {
+				chain.Rules = append(chain.Rules, fmt.Sprintf("%s ip daddr %s tcp sport %d drop", c.Match(fsm.Out), m.Terms.Network, m.Terms.Port))
+			}
+		}
+	}
+	return restrict.Rules{Tables: restrict.Everywhere(table.Table{Chains: []table.Chain{chain}}, nil)}
+}
+
+// inForce returns an error unless the kernel has the rules for all ports and interfaces of a link.
+func (r linkRules) inForce(spec linkSpec) error {
+	if why := r.Broken(); why != "" {
+		return errors.New("the VM's node can't set its rules: " + why)
+	}
+	p, notYet := r.Plan(), errors.New("the VM's node has not set its rules yet")
+	for _, want := range spec.link.measures(spec.options.Network) {
+		if !slices.ContainsFunc(p.Measures, func(m restrict.Measure[linkAnswers]) bool { return m.VM == want.VM && m.Terms == want.Terms }) {
+			return notYet
+		}
+	}
+	for _, tap := range spec.taps {
+		if !slices.ContainsFunc(p.CardsOf(spec.link.VM), func(c restrict.Card) bool { return c.Element == tap }) {
+			return notYet
+		}
+	}
+	return nil
+}
