@@ -2,6 +2,7 @@ package apps
 
 import (
 	"context"
+	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
@@ -67,12 +68,9 @@ func (p *plan) endOps(a *App, in *endAppInput) (ops []fsm.Op) {
 	}
 	if v := p.volumeOf(a); running && v.Place != "" {
 		ops = append(ops, fsm.DeleteObject{Kind: kindVolume, ID: a.ID, IfRevision: v.revision})
-		if kept := v.keep(a, p.now); !in.DeleteVolumes && p.kept[kept.Place] == nil {
-			if place := p.places[kept.Place]; place != nil && p.heard(place.Host) {
-				kept.Kept.Until = p.now.Add(keepVolumeFor)
-			}
-			ops = append(ops, kept.put(keptID(kept.Place)))
-		}
+	}
+	if running && !in.DeleteVolumes {
+		ops = append(ops, p.keepOps(a)...)
 	}
 	if in.DeleteVolumes {
 		for _, v := range p.keptOf(a.ID, a.Account) {
@@ -80,6 +78,23 @@ func (p *plan) endOps(a *App, in *endAppInput) (ops []fsm.Op) {
 		}
 	}
 	return ops
+}
+
+// keepOps returns the ops that keep the volume of an app that is stopped now.
+func (p *plan) keepOps(a *App) []fsm.Op {
+	v := p.volumeOf(a)
+	kept := v.keep(a, p.now)
+	if awaited := p.awaitedBy(a); awaited != nil { // its time begins anew, and its revision guards against a plan that reuses it meanwhile
+		*kept = *awaited
+		kept.Kept.Since, kept.Kept.Until = p.now, time.Time{}
+	}
+	if kept.Place == "" {
+		return nil
+	}
+	if place := p.places[kept.Place]; kept.Saved.Digest != "" || place != nil && p.heard(place.Host) {
+		kept.Kept.Until = p.now.Add(keepVolumeFor)
+	}
+	return []fsm.Op{kept.put(keptID(kept.Place))}
 }
 
 // proposeAll writes all ops or none. The result has the object of the first one.

@@ -33,8 +33,12 @@ func (v *volume) isKept() bool { return v.Kept.App != "" }
 
 // keep returns the record that keeps the data of an app's volume where it is now.
 func (v *volume) keep(a *App, now time.Time) *volume {
-	return &volume{Tenure: v.Tenure, Place: cmp.Or(v.Old, v.Place), Made: v.Made,
+	kept := &volume{Tenure: v.Tenure, Place: cmp.Or(v.Old, v.Place), Made: v.Made,
 		Kept: keptVolume{App: a.ID, Account: a.Account, Spec: a.Volume, Since: now, StopTimeout: a.StopTimeout}}
+	if v.Job != nil && v.Job.Move && v.Job.Archive.Digest != "" { // the app has not run since, and its host may be off by now
+		kept.Saved, kept.Last.At = v.Job.Archive, now
+	}
+	return kept
 }
 
 // keptOf returns the kept volumes of an account's apps with this name, the newest first.
@@ -86,7 +90,7 @@ func keptBack(p *Place, v *volume) hostapi.Back {
 func (p *plan) reconcileKept(stored *volume) {
 	v, id, place := *stored, keptID(stored.Place), p.places[stored.Place]
 	a := p.apps[v.Kept.App]
-	awaited := a != nil && a.Reuses == v.Place && p.volumeOf(a).Place == ""
+	awaited := a != nil && p.awaitedBy(a) == stored
 	expired := !v.Kept.Until.IsZero() && p.now.After(v.Kept.Until) && v.Job == nil && !awaited && !p.legalHold[v.Kept.Account]
 	onHost, archived := place != nil && p.hosts[place.Host] != nil, v.Saved.Digest != ""
 	if expired || !onHost && !archived {
@@ -119,33 +123,6 @@ func (p *plan) followKept(v *volume, place *Place, mustLeave bool) {
 		p.remove(keptID(place.ID), place)
 	case p.heard(place.Host) && p.now.Sub(v.Last.At) > failsFor:
 		v.Job = &volumeJob{ID: newID("j"), Asked: p.now}
-	}
-}
-
-// fitsAgain reports whether an app can run in the place of the kept volume that it reuses.
-func (p *plan) fitsAgain(a *App, place *Place) bool {
-	h := p.hosts[place.Host]
-	sameArch := a.Arch == "" || h.Arch == a.Arch
-	return sameArch && a.trusts(h) && p.lacks(h, offerLeft(h, without(p.onHost[h.ID], place)), a) == ""
-}
-
-// reuseKept makes a kept volume that of a new app.
-func (p *plan) reuseKept(a *App, v, kept *volume) {
-	place := p.places[kept.Place]
-	switch {
-	case len(p.ops[keptID(kept.Place)]) > 0 || kept.Job != nil: // a later plan sees the outcome
-	case place == nil || p.hosts[place.Host] == nil: // the record stays, in case the archive can't be loaded
-		v.Place, v.Made, v.Job = kept.Place, true, &volumeJob{ID: newID("j"), Asked: p.now, Archive: kept.Saved}
-	case !p.fitsAgain(a, place):
-		p.explain(a, "no copy yet, because its kept volume must move to another host first")
-	default:
-		p.onHost[place.Host] = without(p.onHost[place.Host], place)
-		if err := p.put(a, p.hosts[place.Host], &Place{ID: place.ID, Key: place.Key, Command: a.Command, Volume: place.Volume}); err != nil {
-			p.explain(a, err.Error())
-			return
-		}
-		v.Place, v.Made = place.ID, kept.Made
-		p.ops[a.ID] = append(p.ops[a.ID], fsm.DeleteObject{Kind: kindVolume, ID: keptID(place.ID), IfRevision: kept.revision})
 	}
 }
 

@@ -139,12 +139,14 @@ func (c *catalog) assignVolume(a *App, p *Place, b *hostapi.Back) {
 // happens there, until its data has arrived on another host.
 func (p *plan) reconcileVolume(a *App) {
 	v := p.volumeOf(a)
-	before, place := v, p.places[v.Place]
+	before, place, kept := v, p.places[v.Place], p.awaitedBy(a)
 	switch lost := p.lostPlace(place); {
 	case v.Job != nil && p.now.Sub(v.Job.Asked) > jobTime:
 		v.end(p.now, "it has taken too long")
-	case v.Place == "" && p.kept[a.Reuses] != nil:
-		p.reuseKept(a, &v, p.kept[a.Reuses])
+	case kept != nil && (v.Place == "" || v.Job == nil):
+		p.reuseKept(a, &v, kept)
+	case kept != nil && v.loads() && v.Job.Archive == kept.Saved:
+		p.loadKept(a, &v, kept)
 	case v.Place == "", lost && v.loads() && v.Old == "":
 		p.placeVolume(a, &v)
 	case lost && v.Job != nil:

@@ -1,0 +1,65 @@
+package apps
+
+import (
+	"cmp"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// awaitedBy returns the kept volume that an app is to begin with, until the app has that data. Otherwise it returns nil.
+func (c *catalog) awaitedBy(a *App) *volume {
+	v, kept := c.volumeOf(a), c.kept[a.Reuses]
+	if kept == nil || kept.Kept.Replaced {
+		return nil
+	}
+	if data := cmp.Or(v.Old, v.Place); data != "" && data != kept.Place {
+		return nil
+	}
+	return kept
+}
+
+// fitsAgain reports whether an app can run in the place of the kept volume that it reuses.
+func (p *plan) fitsAgain(a *App, place *Place) bool {
+	h := p.hosts[place.Host]
+	sameArch := a.Arch == "" || h.Arch == a.Arch
+	return sameArch && a.trusts(h) && p.lacks(h, offerLeft(h, without(p.onHost[h.ID], place)), a) == ""
+}
+
+// reuseKept makes a kept volume that of a new app.
+func (p *plan) reuseKept(a *App, v, kept *volume) {
+	place, archived := p.places[kept.Place], kept.Saved.Digest != ""
+	switch {
+	case len(p.ops[keptID(kept.Place)]) > 0 || kept.Job != nil: // a later plan sees the outcome, also if the data is gone
+	case v.Last.Fault != "" && p.now.Sub(v.Last.At) < failsFor:
+		p.explain(a, "no copy yet, because its kept volume could not be loaded: "+v.Last.Fault)
+	case archived && p.lostPlace(place):
+		v.Place, v.Made, v.Job = kept.Place, true, &volumeJob{ID: newID("j"), Asked: p.now, Archive: kept.Saved}
+	case archived && !p.heard(place.Host):
+		p.explain(a, "no copy yet, because the host with its kept volume is silent")
+	case !p.fitsAgain(a, place):
+		p.explain(a, "no copy yet, because its kept volume must move to another host first")
+	default:
+		p.onHost[place.Host] = without(p.onHost[place.Host], place)
+		if err := p.put(a, p.hosts[place.Host], &Place{ID: place.ID, Key: place.Key, Command: a.Command, Volume: place.Volume}); err != nil {
+			p.explain(a, err.Error())
+			return
+		}
+		v.Place, v.Made = place.ID, kept.Made
+		p.ops[a.ID] = append(p.ops[a.ID], fsm.DeleteObject{Kind: kindVolume, ID: keptID(place.ID), IfRevision: kept.revision})
+	}
+}
+
+// loadKept has another host load the archive of a kept volume. The kept volume stays until that has succeeded.
+func (p *plan) loadKept(a *App, v, kept *volume) {
+	switch place := p.places[v.Place]; {
+	case v.Old == "":
+		p.placeVolume(a, v)
+	case p.lostPlace(place):
+		v.end(p.now, "its host is lost")
+	default:
+		p.followJob(a, v, place)
+		if v.Job == nil && v.Last.Fault == "" {
+			p.ops[a.ID] = append(p.ops[a.ID], p.deleteKept(kept)...)
+		}
+	}
+}
