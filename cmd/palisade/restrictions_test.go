@@ -39,11 +39,13 @@ func restrictEverything(t *testing.T) (*fsm.View, map[string][]fsm.NIC) {
 			cards[0].Addresses = []netip.Addr{netip.AddrFrom4([4]byte{203, 0, 113, n}), netip.AddrFrom16([16]byte{0x20, 1, 0xd, 0xb8, 15: n})}
 		}
 		f.Apply(fsm.ObserveVM{ID: id, NICs: cards, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
+		f.Apply(fsm.DeclareVM{ID: id, Owner: "ann"})
+		f.Apply(fsm.PutObject{Kind: "app", ID: id, Data: `{"account":"ann","network":"10.64.1.0/24","links":[{"vm":"` + id + `","ports":[80]}]}`})
 		f.Apply(fsm.AddBlock{Target: fsm.Target{VM: id}, Kind: fsm.Gate})
 		f.Apply(fsm.AddBlock{Target: fsm.Target{VM: id}, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}, PublicOnly: true})
 		f.Apply(fsm.PutObject{Kind: "answer", ID: id, Data: `{"vm":"` + id + `","in_force":[{"kind":"sources","parameter":"192.0.2.9"}]}`})
 	}
-	f.Apply(fsm.DeclareVM{ID: "routed", Addresses: []netip.Prefix{
+	f.Apply(fsm.DeclareVM{ID: "routed", Owner: "ann", Addresses: []netip.Prefix{
 		netip.MustParsePrefix("198.51.100.0/24"), netip.MustParsePrefix("2001:db8:7::/64"),
 	}})
 	f.Apply(fsm.Network{Prefix: netip.MustParsePrefix("10.0.0.0/8")}.Put())
@@ -74,8 +76,12 @@ func TestEveryRestrictionLoadsAsNftPrintsIt(t *testing.T) {
 					featuretest.Sync(t, r, featuretest.Current(view, nics))
 					now = now.Add(time.Minute)
 				}
-				if !strings.Contains(ns.Run("nft", "list", "ruleset"), "hook egress") {
-					t.Fatal("it has no rules for the macvtap; add it to restrictEverything")
+				want := "hook egress" // for the macvtap
+				if r.Names().Table == "app_links" {
+					want = "ether saddr 02:05:00:00:00:00" // a macvtap can't be linked, but the VM that is starting can
+				}
+				if !strings.Contains(ns.Run("nft", "list", "ruleset"), want) {
+					t.Fatalf("its rules lack %q; add it to restrictEverything", want)
 				}
 				ns.ReloadRuleset()
 				if _, err := r.Boot(t.Context(), o.Kernel, o.Dir); err != nil {
