@@ -32,7 +32,8 @@ func (b *Balancer) affinityOf(r *http.Request) affinity {
 
 // remember gives the visitor a cookie for the back that has answered, unless he has it.
 func (a affinity) remember(answer *http.Response, k *back, secure bool) {
-	if a.cookie == "" || a.back == k.ID || publiclyCacheable(answer.Header) {
+	mayStartSession := answer.Header.Get("Set-Cookie") != ""
+	if a.cookie == "" || a.back == k.ID || publiclyCacheable(answer.Header) && !mayStartSession {
 		return
 	}
 	c := http.Cookie{Name: a.cookie, Value: k.ID, Path: "/", HttpOnly: true, Secure: secure}

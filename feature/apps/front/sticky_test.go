@@ -61,3 +61,16 @@ func TestAnAnswerForSharedCachesGetsNoCookie(t *testing.T) {
 		}
 	}
 }
+
+func TestACacheableAnswerThatStartsASessionGetsTheCookie(t *testing.T) {
+	b, _ := serve(t, newApp(t, "a", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Cache-Control", "public, max-age=0")
+		w.Header().Set("Set-Cookie", "session=1")
+	}).Back)
+	b.SetCookie("copy")
+	w := httptest.NewRecorder()
+	b.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", http.NoBody))
+	if cookies := w.Header().Values("Set-Cookie"); len(cookies) != 2 {
+		t.Errorf("the cookies are %q", cookies)
+	}
+}
