@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"time"
@@ -30,6 +31,9 @@ const (
 	slowAfter = 2 * time.Second
 	// warmUpTime is how long an app may answer with errors after it has opened its port, and sickTime how long it may do so later.
 	warmUpTime, sickTime = time.Minute, 10 * time.Second
+	// lastResortAfter is how long an app may answer with errors while no other copy is healthy. Up to the same time is added at random, so
+	// that its copies do not restart together.
+	lastResortAfter = 10 * time.Minute
 )
 
 // health is the state of a running container.
@@ -133,7 +137,7 @@ func (k checker) run(ctx context.Context, results chan<- health) error {
 			return nil
 		}
 	}
-	state := hostapi.Starting
+	state, lastResort := hostapi.Starting, lastResortAfter+rand.N(lastResortAfter)
 	var failing, silent time.Time // since when all checks have failed, and since when none was answered
 	for {
 		c, began := k.check(), time.Now()
@@ -149,7 +153,7 @@ func (k checker) run(ctx context.Context, results chan<- health) error {
 			silent = time.Time{}
 		}
 		dead := !silent.IsZero() && time.Since(silent) >= limit
-		restartMayHelp := state == hostapi.Starting || k.sickAlone()
+		restartMayHelp := state == hostapi.Starting || k.sickAlone() || time.Since(failing) >= lastResort
 		switch {
 		case ctx.Err() != nil:
 			return nil //nolint:nilerr // a check that was interrupted says nothing about the app

@@ -26,13 +26,14 @@ func TestHealthFollowsTheAnswersOfAnApp(t *testing.T) {
 		want        []string
 	}{
 		"warms up":       {0, 40 * time.Second, fail, []string{"starting", "running"}},
-		"never works":    {0, time.Hour, fail, []string{"starting", "restarted"}},
+		"never works":    {0, 9 * time.Minute, fail, []string{"starting", "restarted"}},
 		"fails a moment": {time.Minute, time.Minute + 7*time.Second, fail, []string{"running", "sick", "running"}},
-		"fails for good": {time.Minute, time.Hour, fail, []string{"running", "sick", "restarted"}},
+		"fails for good": {time.Minute, 9 * time.Minute, fail, []string{"running", "sick", "restarted"}},
 		"is not ready":   {time.Minute, 5 * time.Minute, notReady, []string{"running", "sick", "running"}},
-		"is never ready": {0, time.Hour, notReady, []string{"starting", "restarted"}},
-		"fails alone":    {time.Minute, time.Hour, notReady, []string{"running", "sick", "restarted"}},
-		"hangs":          {time.Minute, time.Hour, hang, []string{"running", "sick", "restarted"}},
+		"is never ready": {0, 9 * time.Minute, notReady, []string{"starting", "restarted"}},
+		"fails alone":    {time.Minute, 9 * time.Minute, notReady, []string{"running", "sick", "restarted"}},
+		"never recovers": {time.Minute, time.Hour, notReady, []string{"running", "sick", "restarted"}},
+		"hangs":          {time.Minute, 9 * time.Minute, hang, []string{"running", "sick", "restarted"}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
@@ -50,9 +51,9 @@ func TestHealthFollowsTheAnswersOfAnApp(t *testing.T) {
 	}
 }
 
-// statesOf returns the states that an app goes through in ten minutes.
+// statesOf returns the states that an app goes through in half an hour.
 func statesOf(t *testing.T, c check, alone bool) (states []string) {
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute)
 	defer cancel()
 	results, ended := make(chan health), make(chan error)
 	go func() {
