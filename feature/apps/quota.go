@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -96,10 +97,12 @@ func (c *catalog) takenByCopies(a *App) (most appQuota) {
 	return most
 }
 
+// rounding is larger than the error of adding up cores.
+const rounding = 1e-9
+
 // checkQuota refuses a new or changed app that takes its account beyond the quota. An account that is beyond it already may still make
 // changes that take no more.
 func (c *catalog) checkQuota(limit appQuota, a *App) error {
-	const rounding = 1e-9 // error of adding floats
 	apps := c.ofAccount[a.Account]
 	others := slices.DeleteFunc(slices.Clone(apps), func(other *App) bool { return other.ID == a.ID })
 	before, after := c.taken(a.Account, apps), c.taken(a.Account, append(others, a))
@@ -137,7 +140,7 @@ func (s *service) withinQuota(v *fsm.View, a *App) ([]fsm.Op, error) {
 		}
 		ops = append(ops, feature.PutObject(kindCreated, createdID, map[string]uint64{"replaces": created.Revision}, created.Revision))
 	}
-	return ops, c.checkQuota(q.appQuota, a)
+	return ops, cmp.Or(c.checkQuota(q.appQuota, a), c.checkEndingCopies(q.appQuota, a))
 }
 
 func (s *service) proposeWithinQuota(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, a *App) (fsm.Result, error) {

@@ -87,7 +87,7 @@ func (p *plan) promoteOrRollBack(a *App) {
 				p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindVersion, versionID(a.ID, r.Version), r, 0))
 			}
 			return
-		case !p.fails(place):
+		case !p.fails(a, place):
 			waits = true // it may still start
 		case failed == nil || p.lastReport(place).State == hostapi.Failed:
 			failed = place
@@ -122,12 +122,15 @@ func (p *plan) forgetVersions(app string, forget func(i int, r *Release) bool) {
 }
 
 // fails reports whether a copy still does not work after the time that it has to start.
-func (p *plan) fails(place *Place) bool {
+func (p *plan) fails(a *App, place *Place) bool {
 	age, report := p.now.Sub(place.Made), p.lastReport(place)
 	switch {
 	case report.State == hostapi.Failed, report.Crashes > 1 && !p.runs(place), report.Crashes > 2:
 		return age > failedAfter
 	case report.State == hostapi.Starting, report.State == hostapi.Running && (report.Sick || !p.reached(place)):
+		if place.Volume > 0 { // the old version ends in the same place first
+			age -= time.Duration(a.StopTimeout) * time.Second
+		}
 		return age > startsFor
 	default:
 		return false

@@ -7,6 +7,8 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // defaultStopTimeout is how many seconds a copy has to end, unless its app has a setting. Hosts of earlier builds know no other time.
@@ -43,4 +45,27 @@ func (p *plan) stopOtherVersions(a *App, old []*Place) bool {
 	others := slices.DeleteFunc(slices.Clone(old), func(place *Place) bool { return place.Version == a.Version })
 	p.retire(a, others)
 	return len(others) > 0
+}
+
+// checkEndingCopies refuses an app with a long stop timeout while its account's ending copies alone exceed the quota. Otherwise, a customer
+// could fill all hosts by restarting an app that does not end.
+func (c *catalog) checkEndingCopies(limit appQuota, a *App) error {
+	if a.StopTimeout <= defaultStopTimeout {
+		return nil
+	}
+	var sum appQuota
+	for _, place := range c.places {
+		owner := c.appOrEnded(place.App)
+		if owner == nil || owner.Account != a.Account || place.Front {
+			continue
+		}
+		stopped := !owner.Ended.IsZero() && len(c.ofApp[owner.ID]) > 0 // its fronts stay until its copies have ended
+		if stopped || !place.Stop.IsZero() {
+			sum.CPU, sum.Memory = sum.CPU+place.Limits.CPU, sum.Memory+place.Limits.Memory
+		}
+	}
+	if sum.CPU > limit.CPU+rounding || sum.Memory > limit.Memory {
+		return httpapi.Refuse(wire.CodeConflict, "the account's copies that are still ending exceed its quota; wait, or use --stop-timeout 30s")
+	}
+	return nil
 }

@@ -51,3 +51,26 @@ func TestScalingDuringARestartKeepsTheVersionsApart(t *testing.T) {
 		t.Errorf("the app is %+v", a)
 	}
 }
+
+func TestEndingCopiesCantPileUp(t *testing.T) {
+	w := withCopies(t, "a")
+	w.host("b", back, nil)
+	w.busy = true
+	for i, refused := range []bool{false, true} {
+		w.app(func(a *App) { a.Version, a.StopTimeout = a.Version+1, 3600 })
+		w.pass(time.Minute)
+		if err := w.last.checkEndingCopies(appQuota{CPU: 0.5, Memory: 1 << 30}, w.last.apps["shop"]); (err != nil) != refused {
+			t.Errorf("with %d ending copies: %v", i+1, err)
+		}
+	}
+}
+
+func TestANewVersionWaitsForTheCopyThatHasItsVolume(t *testing.T) {
+	w := withVolume(t)
+	w.states["a"] = hostapi.Starting
+	w.app(func(a *App) { a.Version, a.StopTimeout = 2, 600 })
+	w.pass(10 * time.Minute)
+	w.want("while the old copy may still be ending", "a:2", "")
+	w.pass(startsFor + time.Minute)
+	w.want("it does not start", "a:1", "")
+}

@@ -320,7 +320,7 @@ func (b *back) follow(ctx context.Context, want *Back, c *container.Container, w
 	for now := (health{state: hostapi.Starting}); ; {
 		select {
 		case <-ctx.Done():
-			b.stop(c)
+			b.stop(ctx, c)
 			return nil
 		case <-c.Done():
 			return exitError{c.Err(), c.ExitCode()}
@@ -333,7 +333,7 @@ func (b *back) follow(ctx context.Context, want *Back, c *container.Container, w
 		case <-b.wake:
 			next := b.wanted()
 			if !sameApp(next, want) {
-				b.stop(c)
+				b.stop(ctx, c)
 				return nil
 			}
 			if err := errors.Join(w.set(next.Fronts), w.link.SetRate(next.Upload), c.SetNames(next.Names)); err != nil {
@@ -361,10 +361,18 @@ func (b *back) follow(ctx context.Context, want *Back, c *container.Container, w
 	}
 }
 
-// stop asks the app to end, and waits until it has. The tunnel stays open meanwhile.
-func (b *back) stop(c *container.Container) {
+// stop asks the app to end, and waits until it has. The tunnel stays open meanwhile. Once ctx has ended, the fleet may give the app's
+// room to others, so it gets only the default time from then on.
+func (b *back) stop(ctx context.Context, c *container.Container) {
 	const killed = 128 + 9 // the exit code after SIGKILL
 	grace, began := cmp.Or(time.Duration(b.wanted().StopTimeout)*time.Second, defaultGrace), time.Now()
+	defer context.AfterFunc(ctx, func() {
+		select {
+		case <-c.Done():
+		case <-time.After(defaultGrace):
+			c.Stop(0)
+		}
+	})()
 	c.Stop(grace)
 	if c.ExitCode() == killed && time.Since(began) >= grace {
 		b.note(fmt.Sprintf("the app was killed, because it had not ended %v after its stop signal; see --stop-timeout", grace))
