@@ -11,7 +11,7 @@ import (
 type resourceUsage map[string]float64
 
 // allowedGrowth is how much more an agent may hold in the last third of a soak than in the second. The first third fills caches. The disk
-// gets the history of each step, and raft's store grows by doubling.
+// gets the history of each step, and the apps' logs.
 var allowedGrowth = resourceUsage{"descriptors": 10, "goroutines": 20, "MiB of heap": 8, "MiB on disk": 16}
 
 // stepsForLevelling is the number of steps below which growth can't be told from noise.

@@ -34,6 +34,7 @@ const (
 type logFiles struct {
 	*wal.WAL
 	meta *metadb.BoltMetaDB
+	dir  string
 }
 
 func openFiles(dir string, logger *slog.Logger) (*logFiles, error) {
@@ -56,7 +57,7 @@ func openFiles(dir string, logger *slog.Logger) (*logFiles, error) {
 	if err != nil {
 		return nil, errors.Join(damageOr(err), meta.Close())
 	}
-	return &logFiles{log, meta}, nil
+	return &logFiles{log, meta, dir}, nil
 }
 
 // GetLog finds no entry before FirstIndex. The WAL itself still finds entries that were deleted from the beginning of its newest file.
