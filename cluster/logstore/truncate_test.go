@@ -36,7 +36,7 @@ func TestLeadersThatAreCutOffDoNotFillTheDisk(t *testing.T) {
 	if log, err = openFiles(dir, quiet); err != nil {
 		t.Fatal(err)
 	}
-	defer log.Close()
+	defer func() { _ = log.Close() }()
 	for i := uint64(1); i <= cuts; i++ {
 		var got raft.Log
 		if err := log.GetLog(i, &got); err != nil || !bytes.Equal(got.Data, entry(i).Data) {

@@ -30,7 +30,7 @@ func isFree(address *net.TCPAddr) bool {
 	if err != nil {
 		return false
 	}
-	defer tcp.Close()
+	_ = tcp.Close()
 	udp, err := net.ListenUDP("udp", &net.UDPAddr{IP: address.IP, Port: address.Port})
 	return err == nil && udp.Close() == nil
 }
