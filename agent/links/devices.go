@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/palisade/palisade/enforce/nft"
@@ -27,6 +28,9 @@ type Devices struct {
 	read    func() (map[int]bool, error) // returns the indexes of interfaces whose packets another program reads
 	// Changed is called when the result of Networks has changed. It must be set before Run.
 	Changed func()
+	// rewired is true if an interface has come, gone or changed its master since the last tick. Networks may have given another result
+	// meanwhile, even if it now gives the old one again.
+	rewired atomic.Bool
 
 	mu      sync.Mutex   // guards the fields below
 	failed  string       // why the kernel does not have the devices
@@ -50,7 +54,10 @@ const (
 func NewDevices(log *slog.Logger, monitor *links.Monitor, kernels ...Tables) *Devices {
 	d := &Devices{log: log, links: monitor, kernels: kernels, news: make(chan struct{}, 1), Changed: func() {}, routed: routedLinks,
 		read: new(packetSockets).links}
-	monitor.Subscribe(func([]links.Change) {
+	monitor.Subscribe(func(changes []links.Change) {
+		if slices.ContainsFunc(changes, func(c links.Change) bool { return c.Before.Name != c.Now.Name || c.Before.Master != c.Now.Master }) {
+			d.rewired.Store(true)
+		}
 		loop.Wake(d.news)
 	})
 	return d
@@ -72,7 +79,7 @@ func (d *Devices) Run(ctx context.Context) error {
 	for {
 		list, err := d.list()
 		if ticked && err == nil {
-			if now := networksOf(d.links.All(), list); !maps.Equal(now, networks) {
+			if now := networksOf(d.links.All(), list); d.rewired.Swap(false) || !maps.Equal(now, networks) {
 				networks = now
 				d.Changed()
 			}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"golang.org/x/sys/unix"
 
@@ -164,4 +165,22 @@ func TestDevicesAreTold(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
+}
+
+// A VM that restarts quickly gets a tap with the same name. If it was labelled while that had no bridge, it would stay "routed".
+func TestATapThatLeavesItsBridgeForAMomentIsAChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := slog.New(slog.DiscardHandler)
+		monitor, changed := links.New(log), make(chan struct{}, 2)
+		d := NewDevices(log, monitor)
+		d.read = func() (map[int]bool, error) { return map[int]bool{}, nil }
+		d.Changed = func() { changed <- struct{}{} }
+		tap := links.Link{Index: 4, Name: "vnet1", Kind: "tun", Master: 3, MasterKind: "bridge"}
+		monitor.Set(tap)
+		go func() { _ = d.Run(t.Context()) }()
+		wait.Receive(t, "the first networks", changed)
+		monitor.Set(links.Link{Index: 4, Name: "vnet1", Kind: "tun"})
+		monitor.Set(tap)
+		wait.Receive(t, "the change", changed)
+	})
 }
