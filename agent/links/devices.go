@@ -28,8 +28,8 @@ type Devices struct {
 	read    func() (map[int]bool, error) // returns the indexes of interfaces whose packets another program reads
 	// Changed is called when the result of Networks has changed. It must be set before Run.
 	Changed func()
-	// rewired is true if an interface has come, gone or changed its master since the last tick. Networks may have given another result
-	// meanwhile, even if it now gives the old one again.
+	// rewired is true if an interface was added, removed, renamed or given another master since the last tick. Comparing two ticks would
+	// miss a change that was undone between them.
 	rewired atomic.Bool
 
 	mu      sync.Mutex   // guards the fields below

@@ -167,7 +167,8 @@ func TestDevicesAreTold(t *testing.T) {
 	}
 }
 
-// A VM that restarts quickly gets a tap with the same name. If it was labelled while that had no bridge, it would stay "routed".
+// A tap without a bridge counts as "routed". If it is back in its bridge before the next tick, Changed must still be called, or its VM
+// would stay "routed".
 func TestATapThatLeavesItsBridgeForAMomentIsAChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := slog.New(slog.DiscardHandler)

@@ -27,7 +27,8 @@ func (e *logFiles) DeleteRange(first, last uint64) error {
 	return nil
 }
 
-// shrinkFileBefore frees the disk blocks of the zeros at the end of the last file that begins before an index. Its content stays the same.
+// shrinkFileBefore frees unused disk space in the file that holds the entry before index. It punches a hole into the zeros at the end
+// of that file, so readers see no change.
 func (e *logFiles) shrinkFileBefore(index uint64) error {
 	names, err := fs.Glob(os.DirFS(e.dir), "*.wal") // sorted; each begins with its first index
 	next, _ := slices.BinarySearch(names, fmt.Sprintf("%020d", index))

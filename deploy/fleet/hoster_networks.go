@@ -102,7 +102,7 @@ func (f *Fleet) leaseAddress(ctx context.Context, g Guest) error {
 		"--dhcp-host=" + g.VM + "," + g.Addresses[0] + ",2m",
 	}
 	client := []string{"ip", "netns", "exec", g.Netns, "busybox", "udhcpc", "-f", "-T", "1", "-A", "1", "-s", script, "-x", "hostname:" + g.VM}
-	// The client id (option 61) stays after a reinstallation. Otherwise, the server would keep the address for the old MAC address.
+	// A reinstalled guest has a new MAC address. A fixed DHCP client id (option 61) lets it renew its old lease.
 	client = append(client, "-x", "0x3d:01"+strings.ReplaceAll(g.MAC, ":", ""))
 	if _, err := f.launch(server, nil, filepath.Join(dir, "dhcp-server.log")); err != nil {
 		return err

@@ -6,7 +6,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// awaitedBy returns the kept volume that an app is to begin with, until the app has that data. Otherwise it returns nil.
+// awaitedBy returns the kept volume whose data a new app is still waiting for, or nil.
 func (c *catalog) awaitedBy(a *App) *volume {
 	v, kept := c.volumeOf(a), c.kept[a.Reuses]
 	if kept == nil || kept.Kept.Replaced {
@@ -18,7 +18,7 @@ func (c *catalog) awaitedBy(a *App) *volume {
 	return kept
 }
 
-// fitsAgain reports whether an app can run in the place of the kept volume that it reuses.
+// fitsAgain reports whether a new app can run on the host that has its kept volume.
 func (p *plan) fitsAgain(a *App, place *Place) bool {
 	h := p.hosts[place.Host]
 	sameArch := a.Arch == "" || h.Arch == a.Arch

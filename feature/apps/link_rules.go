@@ -12,8 +12,8 @@ import (
 	"github.com/palisade/palisade/internal/restrict"
 )
 
-// linkRules keep the answers of VMs to their apps out of the node's networks, where they would have no encryption. The link ends read
-// those packets before any rule applies. As a restriction, the rules are on a VM's new node before the VM is.
+// linkRules drop the packets that a VM sends to a linked app, so that they never leave the node without encryption. The link still
+// gets them, because its packet socket reads them before nftables does. If the VM migrates, its new node sets the rules first.
 type linkRules struct {
 	*restrict.Restriction[linkAnswers]
 }
@@ -32,7 +32,8 @@ func newLinkRules() linkRules {
 	})}
 }
 
-// decideLinkRules returns a measure for each linked port of this node's VMs. Stopped apps count, because a VM may still answer them.
+// decideLinkRules returns a measure for each linked port of this node's VMs. It includes the links of stopped apps, because a VM may
+// still retransmit packets to them.
 func decideLinkRules(s *restrict.State) (measures []restrict.Measure[linkAnswers]) {
 	here := map[string]bool{}
 	for _, vm := range s.VMs {
@@ -50,7 +51,8 @@ func decideLinkRules(s *restrict.State) (measures []restrict.Measure[linkAnswers
 	return measures
 }
 
-// measures have no What, so that they end with their link after a restore.
+// measures returns one measure for each port. It leaves Measure.What empty, so that a restore which loses the link also removes its
+// rules.
 func (l vmLink) measures(network netip.Prefix) (all []restrict.Measure[linkAnswers]) {
 	for _, port := range l.Ports {
 		all = append(all, restrict.Measure[linkAnswers]{VM: l.VM, Effect: fmt.Sprint(port, network), Terms: linkAnswers{port, network}})

@@ -10,8 +10,8 @@ import (
 //nolint:gochecknoglobals // one for the process
 var givenPorts sync.Map
 
-// FreeAddress returns a loopback address whose port is free for TCP and UDP, and that it has not returned before. The port is below the
-// range from which the kernel chooses, because another socket could get one of those before the caller uses it.
+// FreeAddress returns a loopback address whose port is free for TCP and UDP. It never returns a port twice. It avoids ephemeral ports,
+// because the kernel could give one to another socket before the caller binds it.
 func FreeAddress(t testing.TB) *net.TCPAddr {
 	t.Helper()
 	const lowest, highest = 12_000, 30_000

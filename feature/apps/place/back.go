@@ -361,8 +361,8 @@ func (b *back) follow(ctx context.Context, want *Back, c *container.Container, w
 	}
 }
 
-// stop asks the app to end, and waits until it has. The tunnel stays open meanwhile. Once ctx has ended, the fleet may give the app's
-// room to others, so it gets only the default time from then on.
+// stop asks the app to end, and waits until it has. The tunnel stays open meanwhile. The app is killed at most defaultGrace after ctx
+// has ended, because the fleet may then give its CPU and memory to other apps.
 func (b *back) stop(ctx context.Context, c *container.Container) {
 	const killed = 128 + 9 // the exit code after SIGKILL
 	grace, began := cmp.Or(time.Duration(b.wanted().StopTimeout)*time.Second, defaultGrace), time.Now()

@@ -31,8 +31,8 @@ const (
 	slowAfter = 2 * time.Second
 	// warmUpTime is how long an app may answer with errors after it has opened its port, and sickTime how long it may do so later.
 	warmUpTime, sickTime = time.Minute, 10 * time.Second
-	// lastResortAfter is how long an app may answer with errors while no other copy is healthy. Up to the same time is added at random, so
-	// that its copies do not restart together.
+	// lastResortAfter is when a failing copy is restarted even though no other copy is healthy. Each copy waits between one and two times
+	// as long, so that they do not all restart together.
 	lastResortAfter = 10 * time.Minute
 )
 
