@@ -55,7 +55,7 @@ func NewDevices(log *slog.Logger, monitor *links.Monitor, kernels ...Tables) *De
 	d := &Devices{log: log, links: monitor, kernels: kernels, news: make(chan struct{}, 1), Changed: func() {}, routed: routedLinks,
 		read: new(packetSockets).links}
 	monitor.Subscribe(func(changes []links.Change) {
-		if slices.ContainsFunc(changes, func(c links.Change) bool { return c.Before.Name != c.Now.Name || c.Before.Master != c.Now.Master }) {
+		if slices.ContainsFunc(changes, links.Change.Rewired) {
 			d.rewired.Store(true)
 		}
 		loop.Wake(d.news)

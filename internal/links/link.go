@@ -26,6 +26,9 @@ type Link struct {
 // Change is one interface before and after a change. Before is zero if the interface is new, Now if it is gone.
 type Change struct{ Before, Now Link }
 
+// Rewired reports whether the interface was added, removed, renamed or given another master.
+func (c Change) Rewired() bool { return c.Before.Name != c.Now.Name || c.Before.Master != c.Now.Master }
+
 // parseLink reads one message. The index is 0 if the message is not about an interface itself: bridges report their ports in the same
 // multicast group, and report a port as deleted when it leaves the bridge.
 func parseLink(msg netlink.Message) (Link, error) {

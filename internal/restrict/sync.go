@@ -56,9 +56,7 @@ func (r *Restriction[T]) Enforces(b *fsm.Block) bool {
 func (r *Restriction[T]) Open(o Options) {
 	r.o = o
 	o.Links.Subscribe(func(changes []links.Change) {
-		if slices.ContainsFunc(changes, func(c links.Change) bool {
-			return c.Before.Name != c.Now.Name || c.Before.Master != c.Now.Master
-		}) {
+		if slices.ContainsFunc(changes, links.Change.Rewired) {
 			r.relinked.Store(true)
 			o.Wake()
 		}
