@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -15,6 +16,7 @@ type endAppInput struct {
 	Name          string `path:"name" maxLength:"255"`
 	DeleteVolumes bool   `query:"delete_volumes" doc:"true: delete its volume and its kept volumes, even if the app was stopped before"`
 	FreeName      bool   `query:"free_name" doc:"true: other accounts can have its name and port at once. Only for staff"`
+	Account       string `query:"account" maxLength:"255" doc:"Change nothing unless the app belongs to this account"`
 }
 
 func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput) (*stopOutput, error) {
@@ -36,9 +38,13 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 		return nil, errNoApp(in.Name)
 	case in.FreeName && f.Customer(ctx) != "":
 		return nil, httpapi.Refuse(wire.CodeForbidden, "only the hoster can free a name")
+	case in.Account != "" && in.Account != a.Account:
+		return nil, httpapi.Refuse(wire.CodeConflict, "the app %s belongs to %s, not to %s; nothing was changed",
+			a.ID, cmp.Or(a.Account, "no account"), in.Account)
 	}
-	if f.Customer(ctx) == "" {
-		a.revision = 0 // a busy customer must not keep staff from stopping his app
+	// A busy customer must not keep staff from stopping his app. But if they name the account, the revision guards against a new owner.
+	if f.Customer(ctx) == "" && in.Account == "" {
+		a.revision = 0
 	}
 	p := &plan{catalog: c, contacts: s.contacts(ctx), now: s.node.Now()}
 	ops := p.endOps(a, in)

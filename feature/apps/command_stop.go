@@ -3,7 +3,8 @@ package apps
 import (
 	"context"
 	"net/http"
-	"strconv"
+	"net/url"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -13,13 +14,11 @@ import (
 type stopCmd struct {
 	Name     string `arg:"" help:"App."`
 	FreeName bool   `help:"Let other accounts have its name and port at once, also if it was stopped before. Its volume is kept."`
+	Account  string `placeholder:"ID" help:"Change nothing unless the app belongs to this account."`
 }
 
 func (c *stopCmd) Run(ctx context.Context, t feature.Terminal) error {
-	path := appPath(c.Name)
-	if c.FreeName {
-		path += "?free_name=true"
-	}
+	path := endPath(endAppInput{Name: c.Name, Account: c.Account, FreeName: c.FreeName})
 	if err := t.Send(ctx, http.MethodDelete, path, nil, nil); err != nil {
 		return err
 	}
@@ -37,10 +36,27 @@ func (c *stopCmd) Run(ctx context.Context, t feature.Terminal) error {
 type appRmCmd struct {
 	Name     string `arg:"" help:"App, running or stopped."`
 	FreeName bool   `help:"Let other accounts have its name and port at once, instead of after 30 days."`
+	Account  string `placeholder:"ID" help:"Change nothing unless the app belongs to this account."`
 }
 
 func (c *appRmCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return t.Send(ctx, http.MethodDelete, appPath(c.Name)+"?delete_volumes=true&free_name="+strconv.FormatBool(c.FreeName), nil, nil)
+	path := endPath(endAppInput{Name: c.Name, Account: c.Account, FreeName: c.FreeName, DeleteVolumes: true})
+	return t.Send(ctx, http.MethodDelete, path, nil, nil)
+}
+
+// endPath returns the path and query of a request. It leaves out unused parameters, because a node of an earlier release refuses them.
+func endPath(in endAppInput) string {
+	query := url.Values{}
+	if in.Account != "" {
+		query.Set("account", in.Account)
+	}
+	if in.FreeName {
+		query.Set("free_name", "true")
+	}
+	if in.DeleteVolumes {
+		query.Set("delete_volumes", "true")
+	}
+	return strings.TrimSuffix(appPath(in.Name)+"?"+query.Encode(), "?")
 }
 
 type restartCmd struct {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -81,7 +82,8 @@ func (c *catalog) restsFor(name, account string) *App {
 func (c *catalog) inherit(v *fsm.View, a *App) error {
 	if old := c.restsFor(a.ID, a.Account); old != nil && old.Account != "" { // staff may give away the name of an app without an account
 		return httpapi.Refuse(wire.CodeConflict, `the name %[1]s is reserved for %[2]s until %[3]s, because visitors of that account's app may `+
-			`still come; "palisade app stop %[1]s --free-name" frees it`, a.ID, old.Account, old.Ended.Add(keepName).Format(time.DateOnly))
+			`still come; "palisade app stop %[1]s --free-name --account=%[4]s" frees it`,
+			a.ID, old.Account, old.Ended.Add(keepName).Format(time.DateOnly), shellQuote(old.Account))
 	}
 	if old := c.ended[a.ID]; old != nil && a.Listen == 0 && portTaken(v, old, 0) == "" {
 		a.Listen = old.Listen
@@ -94,3 +96,6 @@ func (c *catalog) inherit(v *fsm.View, a *App) error {
 	}
 	return nil
 }
+
+// shellQuote makes any text one word of a shell command.
+func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

@@ -102,7 +102,8 @@ func TestWhatAStoppedAppLeavesIsOnlyForItsAccount(t *testing.T) {
 	b.as("bob", "DELETE", kept, nil, 404)
 	b.as("bob", "DELETE", "/v1/apps/shop?delete_volumes=true", nil, 404)
 	b.as("bob", "PUT", "/v1/apps/shop", bobs, 409)
-	if advice := call[wire.Problem](b, "PUT", "/v1/apps/shop", bobs, 409).Detail; !strings.Contains(advice, "app stop shop --free-name") {
+	advice := call[wire.Problem](b, "PUT", "/v1/apps/shop", bobs, 409).Detail
+	if !strings.Contains(advice, "app stop shop --free-name --account='ann'") {
 		t.Errorf("staff are not told the command that keeps her volume: %s", advice)
 	}
 	b.as("bob", "PUT", "/v1/apps/blog", bobs, 200)
@@ -122,6 +123,25 @@ func TestWhatAStoppedAppLeavesIsOnlyForItsAccount(t *testing.T) {
 	b.plan1()
 	if c := readCatalog(b.View(), b.cfg); len(c.kept) != 1 || c.kept[place] == nil || c.places[place] == nil {
 		t.Errorf("after bob has had her name, these volumes are kept: %v", c.kept)
+	}
+}
+
+func TestARepeatedRequestToFreeANameSparesItsNextOwner(t *testing.T) {
+	b, _, request := annsVolume(t)
+	request.Image, request.Account = b.admit("bob", appQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30}), new("bob")
+	free := endPath(endAppInput{Name: "shop", Account: "ann", FreeName: true})
+	remove := endPath(endAppInput{Name: "shop", Account: "ann", DeleteVolumes: true})
+	call[any](b, "DELETE", free, nil, 204)
+	b.as("bob", "PUT", "/v1/apps/shop", request, 200)
+
+	call[any](b, "DELETE", free, nil, 409)
+	call[any](b, "DELETE", remove, nil, 409)
+	b.as("ann", "DELETE", remove, nil, 404) // she does not learn who has the name
+	b.as("bob", "DELETE", "/v1/apps/shop", nil, 204)
+
+	call[any](b, "DELETE", free, nil, 409)
+	if readCatalog(b.View(), b.cfg).restsFor("shop", "ann") == nil {
+		t.Error("the name of bob's stopped app is no longer reserved for him")
 	}
 }
 
