@@ -103,6 +103,9 @@ func TestSlowThreeMachinesBecomeAFleet(t *testing.T) {
 		}
 		isFleet("kvm1", "kvm2", "kvm3")
 	}
+	if journal := machines[2].must("journalctl", "--grep", "Invoked with"); regexp.MustCompile(`stdin=\S{20}`).MatchString(journal) {
+		t.Errorf("Ansible has logged the join token:\n%s", journal)
+	}
 	if version := machines[2].must("dpkg-query", "-W", "-f", "${Version}", "palisade"); version != "1.0.1" {
 		t.Errorf("after the upgrade the version is %s", version)
 	}

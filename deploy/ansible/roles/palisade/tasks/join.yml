@@ -57,4 +57,12 @@
       ansible.builtin.command:
         argv: "{{ ['palisade', 'join', '-'] + palisade_flags }}"
         stdin: "{{ palisade_token.stdout }}"
+      register: palisade_join
       changed_when: true
+      failed_when: false  # no_log would hide the reason, so the next task fails instead
+      no_log: true  # or Ansible writes the token to the node's journal
+
+    - name: Report why the join has failed
+      ansible.builtin.fail:
+        msg: "{{ palisade_join.stderr | default(palisade_join.msg, true) }}"
+      when: palisade_join.rc | default(1) != 0
