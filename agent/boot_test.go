@@ -9,11 +9,8 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"runtime"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/agent/enforcing/kerneltest"
 	"github.com/palisade/palisade/agent/ruleset"
@@ -21,6 +18,7 @@ import (
 	"github.com/palisade/palisade/enforce/boot"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/nstest"
 )
 
 // A change that failed in the kernel is not saved.
@@ -66,10 +64,7 @@ func TestBootConfig(t *testing.T) {
 
 // TestBootContinuesAnInterruptedLoad: the tables that a failed or interrupted load has created do not count as loaded rules.
 func TestBootContinuesAnInterruptedLoad(t *testing.T) {
-	runtime.LockOSThread() // never unlocked: the thread, which is in a network namespace of its own, ends with the test
-	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-		t.Fatal(err)
-	}
+	nstest.Unshare(t)
 	log, cfg := slog.New(slog.DiscardHandler), Config{DataDir: t.TempDir()}
 	w := boot.NewBlocksWriter(cfg.bootDir())
 	saved := boot.Blocks{Index: 4, Elements: map[enforce.Element]struct{}{{Prefix: netip.MustParsePrefix("10.0.0.9/32")}: {}}}

@@ -32,7 +32,7 @@ browser="./test/chromium ./test/browser"
 debian=./test/debian
 # All other packages need no fleet. The following ones need root all the same, because their tests make a namespace, start a database, run
 # PHP or BIRD, or act as another user.
-root="./agent ./agent/guests ./agent/links ./agent/ruleset ./billing ./cluster/... ./cmd/palisade ./enforce/canary ./feature/allvms ./feature/answer ./feature/antispoof ./feature/apps/... ./feature/gate ./feature/move ./feature/notify/gateway/postfixtest ./feature/quota ./feature/record ./feature/sense ./feature/spread ./feature/upstream/... ./httpapi ./httpapi/client ./internal/links ./internal/mariadb ./internal/probe/... ./internal/restrict ./internal/testenv ./inventory/libvirt"
+root="./agent ./agent/guests ./agent/links ./agent/ruleset ./billing ./cluster/... ./cmd/palisade ./enforce/canary ./feature/allvms ./feature/answer ./feature/antispoof ./feature/apps/... ./feature/gate ./feature/move ./feature/notify/gateway/postfixtest ./feature/quota ./feature/record ./feature/sense ./feature/spread ./feature/upstream/... ./httpapi ./httpapi/client ./internal/links ./internal/mariadb ./internal/namespace ./internal/probe/... ./internal/restrict ./internal/testenv ./inventory/libvirt"
 without_fleet() { go list ./... | grep -vxF "$(go list $fleet $kernel $qemu $networks $browser $debian)"; }
 pure() { without_fleet | grep -vxF "$(go list $root)"; }
 raced="./cluster ./agent ./agent/enforcing ./agent/guests ./httpapi ./httpapi/internal/receipts ./feature/... ./internal/restrict"

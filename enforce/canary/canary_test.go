@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"net"
 	"os/exec"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -20,10 +19,7 @@ import (
 // alone moves the test to a thread in a network namespace of its own, which ends with the thread.
 func alone(t *testing.T) {
 	t.Helper()
-	runtime.LockOSThread() // never unlocked
-	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-		t.Fatal(err)
-	}
+	nstest.Unshare(t)
 	run(t, "", "ip", "link", "set", "lo", "up")
 }
 

@@ -10,33 +10,24 @@ import (
 	"net/http"
 	"net/netip"
 	"os/exec"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/palisade/palisade/internal/nstest"
 	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestTheKernelSaysWhatWasWanted redirects connections with nftables in a network namespace of its own, and asks the kernel for their
 // original destinations.
 func TestTheKernelSaysWhatWasWanted(t *testing.T) {
-	failed := make(chan error, 1)
-	go func() {
-		runtime.LockOSThread() // never unlocked: the thread and its namespace end with the goroutine
-		failed <- redirected(t.Context())
-	}()
-	if err := <-failed; err != nil {
+	nstest.Unshare(t)
+	if err := redirected(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 }
 
 func redirected(ctx context.Context) (err error) {
-	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-		return fmt.Errorf("unshare: %w", err)
-	}
 	for _, args := range []string{
 		"ip link set lo up",
 		"ip addr add 203.0.113.7/32 dev lo",

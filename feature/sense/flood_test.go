@@ -13,7 +13,6 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -27,6 +26,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/testnet"
 	"github.com/palisade/palisade/internal/wait"
 )
 
@@ -63,43 +63,24 @@ func receiver(t *testing.T) func() int64 {
 	run(t, "ip", "link", "add", "tap0", "type", "veth", "peer", "name", "eth0")
 	run(t, "ip", "addr", "add", "10.0.0.1/24", "dev", "tap0")
 	run(t, "ip", "link", "set", "tap0", "up")
-	listening := make(chan net.PacketConn, 1)
-	moved := make(chan struct{})
-	ready := make(chan int, 1)
+	guest := testnet.NewNamespace(t)
+	run(t, "ip", "link", "set", "eth0", "netns", guest.Path())
+	guest.RunInput("addr add 10.0.0.2/24 dev eth0\nlink set eth0 up\nroute add default via 10.0.0.1\n", "ip", "-batch", "-")
+	var c net.PacketConn
+	var echo net.Listener
+	guest.Do(func() (err error) {
+		if c, err = net.ListenPacket("udp4", "10.0.0.2:9000"); err != nil {
+			return err
+		}
+		echo, err = net.Listen("tcp4", "10.0.0.2:9001")
+		return err
+	})
+	t.Cleanup(func() { _, _ = c.Close(), echo.Close() })
 	go func() {
-		runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
-		if unix.Unshare(unix.CLONE_NEWNET) != nil {
-			ready <- 0
-			return
+		for c, err := echo.Accept(); err == nil; c, err = echo.Accept() {
+			go func() { _, _ = io.Copy(c, c) }()
 		}
-		ready <- unix.Gettid()
-		<-moved
-		for _, args := range [][]string{{"addr", "add", "10.0.0.2/24", "dev", "eth0"}, {"link", "set", "eth0", "up"}, {"route", "add", "default",
-			"via", "10.0.0.1"}} {
-			_ = exec.Command("ip", args...).Run() // a child has the thread's namespace; without an address, the next step fails
-		}
-		c, err := net.ListenPacket("udp4", "10.0.0.2:9000")
-		if err != nil {
-			close(listening)
-			return
-		}
-		if echo, err := net.Listen("tcp4", "10.0.0.2:9001"); err == nil {
-			go func() {
-				for c, err := echo.Accept(); err == nil; c, err = echo.Accept() {
-					go func() { _, _ = io.Copy(c, c) }()
-				}
-			}()
-		}
-		listening <- c
 	}()
-	thread := <-ready
-	run(t, "ip", "link", "set", "eth0", "netns", fmt.Sprintf("/proc/%d/task/%d/ns/net", os.Getpid(), thread))
-	close(moved)
-	c, ok := <-listening
-	if !ok {
-		t.Fatal("the guest has no network")
-	}
-	t.Cleanup(func() { _ = c.Close() })
 	raw, err := c.(*net.UDPConn).SyscallConn()
 	if err != nil {
 		t.Fatal(err)

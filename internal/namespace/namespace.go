@@ -1,4 +1,4 @@
-// Package namespace runs code in another network namespace.
+// Package namespace creates network namespaces, and runs code in them.
 package namespace
 
 import (
@@ -12,18 +12,36 @@ import (
 // Do runs f on a thread in the network namespace with this file descriptor, and waits for it. Sockets that f opens belong to the
 // namespace, also when other threads use them. Goroutines that f starts are not in it.
 func Do(fd int, f func() error) error {
+	return onDisposableThread(func() error {
+		if err := unix.Setns(fd, unix.CLONE_NEWNET); err != nil {
+			return fmt.Errorf("enter a network namespace: %w", err)
+		}
+		return f()
+	})
+}
+
+// New returns a new network namespace. It exists until the file and all of its sockets are closed.
+func New() (file *os.File, err error) {
+	err = onDisposableThread(func() (err error) {
+		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
+			return fmt.Errorf("create a network namespace: %w", err)
+		}
+		file, err = os.Open("/proc/thread-self/ns/net")
+		return err
+	})
+	return file, err
+}
+
+// onDisposableThread runs f on a thread that ends afterwards, so that no other goroutine inherits its namespace.
+func onDisposableThread(f func() error) error {
 	done := make(chan error, 1)
 	go func() {
 		runtime.LockOSThread() // stays locked, so that the thread ends with the goroutine
 		if unix.Gettid() == os.Getpid() {
 			// The first thread of a process can't end, and its namespace counts as that of the whole process. This goroutine keeps the first
 			// thread while it waits, so the next attempt gets another one.
-			done <- Do(fd, f)
+			done <- onDisposableThread(f)
 			runtime.UnlockOSThread()
-			return
-		}
-		if err := unix.Setns(fd, unix.CLONE_NEWNET); err != nil {
-			done <- fmt.Errorf("enter a network namespace: %w", err)
 			return
 		}
 		done <- f()

@@ -32,6 +32,17 @@ func New(t testing.TB) NS {
 	return n
 }
 
+// Unnamed creates a namespace that exists until the test ends, and returns its file descriptor.
+func Unnamed(t testing.TB) int {
+	t.Helper()
+	file, err := namespace.New()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = file.Close() })
+	return int(file.Fd())
+}
+
 // NewContainer creates a namespace that belongs to a user namespace of its own, as the network namespaces of containers do.
 func NewContainer(t testing.TB) NS {
 	t.Helper()

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -24,26 +23,7 @@ type Namespace struct {
 // NewNamespace returns a new namespace, in which the loopback interface is up.
 func NewNamespace(t testing.TB) Namespace {
 	t.Helper()
-	type result struct {
-		fd  int
-		err error
-	}
-	done := make(chan result)
-	go func() {
-		runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
-		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-			done <- result{0, fmt.Errorf("unshare: %w", err)}
-			return
-		}
-		fd, err := unix.Open("/proc/thread-self/ns/net", unix.O_RDONLY|unix.O_CLOEXEC, 0)
-		done <- result{fd, err}
-	}()
-	r := <-done
-	if r.err != nil {
-		t.Fatal(r.err)
-	}
-	t.Cleanup(func() { _ = unix.Close(r.fd) })
-	n := Namespace{FD: r.fd, t: t}
+	n := Namespace{FD: nstest.Unnamed(t), t: t}
 	n.Run("ip", "link", "set", "lo", "up")
 	return n
 }

@@ -4,11 +4,8 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"runtime"
 	"strings"
 	"testing"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/internal/namespace"
 	"github.com/palisade/palisade/internal/nstest"
@@ -22,30 +19,7 @@ type netNS struct {
 
 func newNetNS(t testing.TB) netNS {
 	t.Helper()
-	n := netNS{t, -1}
-	inThread(t, func() error {
-		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-			return os.NewSyscallError("unshare", err)
-		}
-		fd, err := unix.Open("/proc/thread-self/ns/net", unix.O_RDONLY|unix.O_CLOEXEC, 0)
-		n.fd = fd
-		return os.NewSyscallError("open", err)
-	})
-	t.Cleanup(func() { _ = unix.Close(n.fd) })
-	return n
-}
-
-// inThread runs a function on a thread that ends with it.
-func inThread(t testing.TB, f func() error) {
-	t.Helper()
-	done := make(chan error)
-	go func() {
-		runtime.LockOSThread() // never unlocked
-		done <- f()
-	}()
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
+	return netNS{t, nstest.Unnamed(t)}
 }
 
 // do runs a function on a thread in the namespace; sockets that it opens belong there.

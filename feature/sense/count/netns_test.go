@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -27,32 +26,10 @@ type netNS struct {
 
 func newNetNS(t testing.TB) netNS {
 	t.Helper()
-	n := netNS{t, -1}
-	onThread(t, func() error {
-		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-			return fmt.Errorf("make a network namespace: %w", err)
-		}
-		var err error
-		n.fd, err = unix.Open("/proc/thread-self/ns/net", unix.O_RDONLY|unix.O_CLOEXEC, 0)
-		return err
-	})
-	t.Cleanup(func() { _ = unix.Close(n.fd) })
+	n := netNS{t, nstest.Unnamed(t)}
 	// Without IPv6 addresses, the kernel sends no packets of its own, which would be counted, too.
 	n.run("", "sysctl", "-qw", "net.ipv6.conf.all.disable_ipv6=1", "net.ipv6.conf.default.disable_ipv6=1")
 	return n
-}
-
-// onThread runs a function on a thread of its own, which ends with the function.
-func onThread(t testing.TB, f func() error) {
-	t.Helper()
-	done := make(chan error)
-	go func() {
-		runtime.LockOSThread() // never unlocked
-		done <- f()
-	}()
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
 }
 
 // do runs a function on a thread in the namespace; sockets that it opens belong there.

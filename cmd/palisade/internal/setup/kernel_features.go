@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/internal/namespace"
 )
 
 // kernelProbe tries one feature of the kernel. The kernel's version does not tell, because distributions backport features and omit others.
@@ -25,7 +26,7 @@ type kernelProbe struct {
 
 // kernelFeatures names the features that this kernel lacks. Rules are tried in a temporary network namespace.
 func (c *checker) kernelFeatures(ctx context.Context) {
-	ns, err := newNamespace()
+	ns, err := namespace.New()
 	if err != nil {
 		c.add("features", Warning, "not tried: that needs root and a network namespace: %v", err)
 		return

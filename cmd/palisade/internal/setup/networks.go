@@ -4,12 +4,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
 	"slices"
 	"sync"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/table"
@@ -80,7 +77,7 @@ func listInterfaces(ctx context.Context) ([]links.Link, error) {
 // hasEgressHook reports whether nftables has the egress hook of the family netdev. The kernel's version does not tell, because
 // distributions backport the hook. It is tried in a temporary network namespace, so that the node's rules stay as they are.
 func hasEgressHook(ctx context.Context) (bool, error) {
-	ns, err := newNamespace()
+	ns, err := namespace.New()
 	if err != nil {
 		return false, fmt.Errorf("make a network namespace, which needs root: %w", err)
 	}
@@ -94,21 +91,4 @@ func hasEgressHook(ctx context.Context) (bool, error) {
 		Devices: map[string]table.Device{"lo": {Index: 1, Ingress: "empty", Egress: "empty"}},
 	})
 	return len(probe.Unenforced()) == 0, err
-}
-
-// newNamespace returns a network namespace that exists until the file is closed.
-func newNamespace() (created *os.File, err error) {
-	const ofThread = "/proc/thread-self/ns/net"
-	current, err := os.Open(ofThread)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = current.Close() }()
-	err = namespace.Do(int(current.Fd()), func() (err error) { // Do provides a thread that ends afterwards
-		if err = unix.Unshare(unix.CLONE_NEWNET); err == nil {
-			created, err = os.Open(ofThread)
-		}
-		return err
-	})
-	return created, err
 }
