@@ -67,6 +67,10 @@ func TestSlowLinksRunThroughWireGuard(t *testing.T) {
 	}
 }
 
+// runWireGuard gives WireGuard a higher priority than the agents, as it has in the kernel. Otherwise it delays packets by seconds on a busy
+// machine. Many kernels compare priorities only within a session (autogroup in sched(7)), so it gets a session with that priority, too.
+const runWireGuard = `exec setsid sh -c 'echo -10 > /proc/self/autogroup; exec nice -n -10 wireguard-go --foreground wg0'`
+
 // wireGuard connects all nodes with each other through WireGuard, and returns their addresses in that network. It uses wireguard-go,
 // because not every kernel has WireGuard.
 func (l *lab) wireGuard(t *testing.T) map[string]netip.Addr {
@@ -82,7 +86,7 @@ func (l *lab) wireGuard(t *testing.T) map[string]netip.Addr {
 			"endpoint", fmt.Sprintf("%s:%d", n.Addresses[0], wireGuardPort)}
 	}
 	for node, address := range inside {
-		l.loops(t, node, "exec nice -n -10 wireguard-go --foreground wg0") // a higher priority than the agents, as in the kernel
+		l.loops(t, node, runWireGuard)
 		settings := []string{"wg", "set", "wg0", "listen-port", strconv.Itoa(wireGuardPort), "private-key", filepath.Join(keys, node)}
 		for other, peer := range peers {
 			if other != node {
