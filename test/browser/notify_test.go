@@ -46,13 +46,23 @@ func TestAnAdminSetsWhoIsTold(t *testing.T) {
 	b.click("Delete night")
 	b.click("Delete")
 	b.until("the rule is gone", `document.querySelector('[data-rules="0"]') && !document.querySelector('dialog')`)
-	b.click("Forget nightdesk") // otherwise the fleet would go on reporting that a message could not be sent
-	b.click("Forget")
-	b.until("no message waits any more", `document.querySelector('[data-messages="0"]') && !document.querySelector('dialog')`)
+	b.forgetMessages("nightdesk") // otherwise the fleet would go on reporting that a message could not be sent
 	b.click("Delete nightdesk")
 	b.click("Delete")
 	b.until("the recipient is gone", `document.querySelector('[data-recipients="0"]')`)
 	b.quiet()
+}
+
+// forgetMessages forgets all messages that wait for a recipient. There may be several, because incidents of earlier tests also cause some.
+func (b *tab) forgetMessages(recipient string) {
+	b.t.Helper()
+	for more := true; more; {
+		b.until("a message can be forgotten", "window.forgotten = "+button("Forget "+recipient))
+		b.js("(window.forgotten.click(), true)", new(bool))
+		b.click("Forget")
+		b.until("the message is gone", `!window.forgotten.isConnected && !document.querySelector('dialog')`)
+		b.js(`!document.querySelector('[data-messages="0"]')`, &more)
+	}
 }
 
 // startMattermost starts a stand-in for Mattermost outside of the fleet, and returns the address of a webhook. The server refuses that
