@@ -67,8 +67,9 @@ func TestSlowLinksRunThroughWireGuard(t *testing.T) {
 	}
 }
 
-// runWireGuard gives WireGuard a higher priority than the agents, as it has in the kernel. Otherwise it delays packets by seconds on a busy
-// machine. Many kernels compare priorities only within a session (autogroup in sched(7)), so it gets a session with that priority, too.
+// runWireGuard starts wireguard-go with a higher CPU priority than the agents, or it would delay packets by seconds on a busy machine.
+// With autogroup scheduling (see sched(7)), nice has no effect between sessions. So the script also starts a new session and raises
+// that session's priority.
 const runWireGuard = `exec setsid sh -c 'echo -10 > /proc/self/autogroup; exec nice -n -10 wireguard-go --foreground wg0'`
 
 // wireGuard connects all nodes with each other through WireGuard, and returns their addresses in that network. It uses wireguard-go,

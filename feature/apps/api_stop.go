@@ -42,7 +42,8 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 		return nil, httpapi.Refuse(wire.CodeConflict, "the app %s belongs to %s, not to %s; nothing was changed",
 			a.ID, cmp.Or(a.Account, "no account"), in.Account)
 	}
-	// A busy customer must not keep staff from stopping his app. But if they name the account, the revision guards against a new owner.
+	// Staff skip the check of the revision, or a customer could prevent the stop by updating his app all the time. A request that names
+	// the account keeps the check, because the app may be transferred meanwhile.
 	if f.Customer(ctx) == "" && in.Account == "" {
 		a.revision = 0
 	}

@@ -97,5 +97,5 @@ func (c *catalog) inherit(v *fsm.View, a *App) error {
 	return nil
 }
 
-// shellQuote makes any text one word of a shell command.
+// shellQuote quotes text so that a POSIX shell reads it as a single argument.
 func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

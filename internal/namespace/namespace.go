@@ -38,8 +38,8 @@ func onDisposableThread(f func() error) error {
 	go func() {
 		runtime.LockOSThread() // stays locked, so that the thread ends with the goroutine
 		if unix.Gettid() == os.Getpid() {
-			// The first thread of a process can't end, and its namespace counts as that of the whole process. This goroutine keeps the first
-			// thread while it waits, so the next attempt gets another one.
+			// Go never ends the main thread, and /proc/self shows its namespace. This goroutine occupies the main thread while it waits, so
+			// the next attempt runs on another thread.
 			done <- onDisposableThread(f)
 			runtime.UnlockOSThread()
 			return

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestTheProcessStaysInItsNamespace tries many times, because the scheduler decides whether a goroutine gets the first thread.
+// TestTheProcessStaysInItsNamespace tries many times, because the scheduler decides whether a goroutine gets the main thread.
 func TestTheProcessStaysInItsNamespace(t *testing.T) {
 	const ofProcess, ofThread = "/proc/self/ns/net", "/proc/thread-self/ns/net"
 	before := target(t, ofProcess)

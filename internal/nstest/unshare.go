@@ -7,10 +7,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The namespace of the first thread counts as that of the whole process, for example in /proc/net. So no test may get that thread.
-func init() { runtime.LockOSThread() } //nolint:gochecknoinits // only init is sure to run on the first thread
+// init reserves the main thread for the main goroutine. /proc/self and /proc/net show the namespace of the main thread, so a test that
+// called Unshare on it would change what all other tests read there.
+func init() { runtime.LockOSThread() } //nolint:gochecknoinits // only init is sure to run on the main thread
 
-// Unshare moves the goroutine of a test into a new network namespace. Commands that it starts are in there, too; other goroutines are not.
+// Unshare moves the calling goroutine into a new network namespace. Its child processes inherit the namespace; other goroutines do not.
 func Unshare(t testing.TB) {
 	t.Helper()
 	runtime.LockOSThread() // stays locked, so that the thread and its namespace end with the test

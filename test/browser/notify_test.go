@@ -53,7 +53,8 @@ func TestAnAdminSetsWhoIsTold(t *testing.T) {
 	b.quiet()
 }
 
-// forgetMessages forgets all messages that wait for a recipient. There may be several, because incidents of earlier tests also cause some.
+// forgetMessages clicks "Forget" on each unsent message to a recipient. The fleet is shared, so incidents of earlier tests can add
+// messages to the list.
 func (b *tab) forgetMessages(recipient string) {
 	b.t.Helper()
 	for more := true; more; {
