@@ -105,7 +105,7 @@ func (a *Agent) live(ctx context.Context, id *cluster.Identity, manager *service
 		time.AfterFunc(fatalGrace, func() { os.Exit(1) })
 	})
 	if err != nil {
-		return err
+		return unlessStopped(ctx, err)
 	}
 	defer p.close()
 	manager.set(p.look)
@@ -113,6 +113,14 @@ func (a *Agent) live(ctx context.Context, id *cluster.Identity, manager *service
 	err = p.run(ctx, cancel)
 	if cause := context.Cause(ctx); errors.Is(cause, errFatal) {
 		return cause
+	}
+	return err
+}
+
+// unlessStopped returns err, or nil if a step has failed only because the agent was told to stop.
+func unlessStopped(ctx context.Context, err error) error {
+	if ctx.Err() != nil && errors.Is(err, context.Canceled) && !errors.Is(context.Cause(ctx), errFatal) {
+		return nil
 	}
 	return err
 }

@@ -89,7 +89,7 @@ func (a *Agent) waitOutside(ctx context.Context, manager *service, refused uint6
 	a.log.Error("the fleet refuses this node; its kernel goes on enforcing", "why", why, "again_in", outsideStep)
 	stop, err := a.answerOnly(ctx, manager, why)
 	if err != nil {
-		return err
+		return unlessStopped(ctx, err)
 	}
 	defer stop()
 	for began := time.Now(); time.Since(began) < outsideStep && loop.Sleep(ctx, awaitIdentityStep); {

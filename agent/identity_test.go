@@ -147,6 +147,27 @@ func TestARefusedNodeGoesOnWithItsNewCertificate(t *testing.T) {
 	}
 }
 
+// TestAStopIsNoFailure: "palisade uninstall" stops the agent right after the node was retired. After an error, systemd would list it as
+// failed.
+func TestAStopIsNoFailure(t *testing.T) {
+	a := &Agent{cfg: testConfig(t, "n1"), log: slog.New(slog.DiscardHandler)}
+	if _, err := Init(a.cfg, InitOptions{Actor: "unix:0"}, a.log); err != nil {
+		t.Fatal(err)
+	}
+	id, err := a.loadIdentity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	stopped, stop := context.WithCancel(t.Context())
+	stop()
+	if err := a.waitOutside(stopped, newService(a.log), id.Certificate().Serial, "it was retired"); err != nil {
+		t.Errorf("stopped after the fleet has refused the node: %v", err)
+	}
+	if err := a.live(stopped, id, newService(a.log)); err != nil {
+		t.Errorf("stopped during the start: %v", err)
+	}
+}
+
 // TestWhatRootMadeIsTheAgents: init and join run as root, so they must give their files to the agent's user.
 func TestWhatRootMadeIsTheAgents(t *testing.T) {
 	if os.Geteuid() != 0 {
