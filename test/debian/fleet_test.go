@@ -121,10 +121,19 @@ func TestSlowThreeMachinesBecomeAFleet(t *testing.T) {
 	last.write(config, valid)
 	last.must("systemctl", "start", "palisade")
 	last.must("palisade", "status", "--wait")
+	last.failOnStop()
 	for i, warning := range []string{"Two nodes stay", "drain and retire kvm2", "LAST node"} {
 		machines[i].must("palisade", "block", "add", fmt.Sprintf("203.0.113.%d", i+1), "--retry-for", "1m") // the rest has a quorum
 		machines[i].uninstall(warning)
 	}
+}
+
+// failOnStop makes the agent's unit fail when it is stopped.
+func (m *machine) failOnStop() {
+	m.t.Helper()
+	m.must("sh", "-ec", `mkdir /run/systemd/system/palisade.service.d
+		printf '[Service]\nExecStopPost=/bin/false\n' > /run/systemd/system/palisade.service.d/fail.conf
+		systemctl daemon-reload`)
 }
 
 // uninstall checks that the command says warning, and removes all of Palisade and nothing else.
