@@ -70,8 +70,8 @@ func (p *plan) endOps(a *App, in *endAppInput) (ops []fsm.Op) {
 		ended.Ended, ended.Sealed, ended.Variables = p.now, nil, nil
 		ops = append(ops, feature.PutObject(kindEnded, a.ID, ended, 0))
 	}
-	if in.FreeName && p.ended[a.ID] != nil {
-		ops = append(ops, fsm.DeleteObject{Kind: kindEnded, ID: a.ID})
+	if ended := p.ended[a.ID]; in.FreeName && ended != nil {
+		ops = append(ops, fsm.DeleteObject{Kind: kindEnded, ID: a.ID, IfRevision: ended.revision})
 	}
 	if v := p.volumeOf(a); running && v.Place != "" {
 		ops = append(ops, fsm.DeleteObject{Kind: kindVolume, ID: a.ID, IfRevision: v.revision})

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
 )
@@ -55,6 +56,18 @@ func TestAStopThatCrossesTheReuseOfAVolumeKeepsIt(t *testing.T) {
 	w.skip(time.Hour)
 	if w.last.places[kept.Place] == nil {
 		t.Error("the volume is gone")
+	}
+}
+
+func TestFreeingANameSparesItsNextOwner(t *testing.T) {
+	w, _ := stoppedWithVolume(t)
+	w.Apply(feature.PutObject(kindEnded, "shop", App{Account: "ann", Ended: w.now}, 0))
+	p := &plan{catalog: readCatalog(w.View(), w.cfg), contacts: w.contacts, now: w.now}
+	free := p.endOps(p.ended["shop"], &endAppInput{FreeName: true, Account: "ann"})
+	w.Apply(feature.PutObject(kindEnded, "shop", App{Account: "bob", Ended: w.now}, 0))
+	w.Apply(fsm.Batch{Ops: free, Atomic: true})
+	if readCatalog(w.View(), w.cfg).ended["shop"] == nil {
+		t.Error("a request for ann's app has freed the name of bob's")
 	}
 }
 
