@@ -40,9 +40,26 @@ repeat_command() { # PACKAGE TEST ARGUMENT...: prints a command that runs one te
 	echo ". test/goenv.sh; $command"
 }
 
+# The output of go test does not tell errors from other messages. The cause of a failure is mostly among the first or the last ones.
+messages() { # shortens the output of failed tests: prints the first 4 and the last 12 messages of each, and 20 lines of each message
+	awk 'function flush(i) {
+			for (i = 1; i <= count; i++)
+				if (i <= 4 || i > count - 12) print text[i]
+				else if (i == 5) print "    (" count - 16 " more messages)"
+			count = left = 0
+		}
+		/^ *time=.* level=(INFO|DEBUG) / { next }
+		{ line = substr($0, 1, 300) }
+		/^=== FAIL/ { flush(); print line; next }
+		/^ *[^ \t]+\.go:[0-9]+: |^panic:|^WARNING: DATA RACE/ { text[++count] = line; left = 19; next }
+		/^(DONE|=== )/ { left = 0 }
+		left > 0 && NF { text[count] = text[count] "\n" line; left-- }
+		END { flush() }'
+}
+
 reasons() { # LOG: prints the failed tests with their messages, or the end of the log if no test failed
 	if grep -q '^=== FAIL' "$1"; then
-		sed -n '/^=== Failed/,/^DONE/p' "$1" | grep -E '^=== FAIL|^panic:|DATA RACE|\.go:[0-9]+: ' | cut -c1-500 | head -n 100
+		sed -n '/^=== Failed/,/^DONE/p' "$1" | messages | sed -n 1,300p
 	else
 		grep -v '^PASS \|^go: downloading' "$1" | tail -n 100
 	fi
@@ -60,11 +77,13 @@ slowest() { # prints the 20 slowest tests, without their wait for slots. The tim
 		sort -rn | sed -n 1,20p
 }
 
-end_report() { # if anything has failed: prints each failed test with its first messages, and keeps the output beside the tests' evidence
-	grep -ls FAILED "$results"/*.result | sed 's|.*/\(.*\)\.result|the stage \1 has failed|' >> "$results/failures"
+end_report() { # if anything has failed: prints the reasons, and keeps the output beside the tests' evidence
+	local result
+	grep -ls FAILED "$results"/*.result | while read -r result; do
+		echo "the stage $(basename "$result" .result) has failed"
+		[ ! -e "${result%.result}.log" ] || reasons "${result%.result}.log"
+	done >> "$results/failures"
 	[ -s "$results/failures" ] || return 0
-	cat "$results"/*.log 2> /dev/null | awk '/^=== FAIL/ { left = 8; print } /^DONE/ { left = 0 }
-		left && /\.go:[0-9]+: / { print substr($0, 1, 300); left-- }' >> "$results/failures"
 	echo "the evidence is in $PALISADE_EVIDENCE" >> "$results/failures"
 	mkdir -p "$PALISADE_EVIDENCE" && find "$results" -maxdepth 1 -type f -exec cp -t "$PALISADE_EVIDENCE" {} +
 	cat "$results/failures"

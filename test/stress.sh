@@ -43,7 +43,7 @@ fi
 export PALISADE_BINARY=${PALISADE_BINARY:-$PWD/bin/palisade}
 begin_report stress && mkdir "$results/programs" && touch "$results/passed" || exit
 trap 'trap - TERM; kill 0' INT TERM
-! grep -q '^./test ' <<< "$tests" || previous 1,2p || exit
+! grep -q '^./test ' <<< "$tests" || other_versions || exit
 ! grep -q '^./test/browser ' <<< "$tests" || node_modules > /dev/null || exit
 
 timed_out=124
@@ -73,7 +73,7 @@ run_once() { # PACKAGE TEST ROUND
 	"$timed_out") rm "$log" ;;
 	*)
 		echo "FAILED: $1 $2 in run $3" | tee -a "$results/failures"
-		grep -E '^panic:|DATA RACE|\.go:[0-9]+: ' "$log" | cut -c1-300 | tail -n 12 >> "$results/failures"
+		messages < "$log" >> "$results/failures"
 		echo "to repeat it: make stress TESTS='^$1 $2\\b'" >> "$results/failures"
 		;;
 	esac
@@ -99,7 +99,11 @@ wait
 rm -rf "$results/programs"
 
 left=$(grep -vxFf <(cat "$results/passed"; sed -nE 's/^FAILED: (.*) in run.*/\1/p' "$results/failures") <<< "$tests")
-[ -z "$left" ] || echo "SKIPPED, because the time was over or the test does not run in this build: $(cut -d' ' -f2 <<< "$left" | paste -sd' ')" | fold -sw 140
+if [ -n "$left" ]; then
+	echo "$left" > "$results/skipped"
+	echo "SKIPPED, because the time was over or the test does not run in this build: $(wc -l <<< "$left") tests (all: $results/skipped)"
+	sed -n '1,10s/^/    /p' <<< "$left"
+fi
 end_report
 echo "stress: $(wc -l < "$results/passed") runs of $(sort -u "$results/passed" | wc -l) tests passed in $SECONDS s," \
 	"$(grep -c ^FAILED "$results/failures") failed"

@@ -26,11 +26,11 @@ func TestSlowALightStorm(t *testing.T) {
 		t.Fatal(err)
 	}
 	res, err := Light(t.Context(), Options{Binaries: b, Seed: 20, Times: 40, Untimed: true, Progress: func(line string) { t.Log(line) }})
-	if err != nil {
-		t.Error(err)
-	}
 	for _, f := range res.Figures {
 		t.Logf("%s: %g %s", f.Name, f.Value, f.Unit)
+	}
+	if err != nil {
+		t.Error(err)
 	}
 	for _, f := range res.Failures {
 		t.Error(f)
