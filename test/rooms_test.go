@@ -239,7 +239,7 @@ func adapts() map[string][]string {
 	return map[string][]string{
 		"github.com/hashicorp/raft":          {"cluster", "internal/hclogslog", "test/bench"},
 		"github.com/hashicorp/memberlist":    {"cluster", "test/bench"},
-		"github.com/google/nftables":         {"enforce/nft", "test/bench", "cmd/palisade/internal/uninstall"},
+		"github.com/google/nftables":         {"enforce/nft", "test/bench", "test/rig", "cmd/palisade/internal/uninstall"},
 		"github.com/digitalocean/go-libvirt": {"inventory/libvirt"},
 		"libvirt.org/go/libvirtxml":          {"inventory/libvirt"},
 		"github.com/danielgtaylor/huma":      {"httpapi"},

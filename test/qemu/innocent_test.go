@@ -1,7 +1,6 @@
 package qemu
 
 import (
-	"context"
 	"errors"
 	"regexp"
 	"strconv"
@@ -23,7 +22,7 @@ func TestSlowAnInnocentGuestMigrates(t *testing.T) {
 	w := l.wires(t, "guest2")
 	monitors := map[string]*rig.Monitor{}
 	for _, n := range l.Nodes() {
-		m, err := l.Monitor(context.WithoutCancel(t.Context()), n.Name)
+		m, err := l.Monitor(n.Name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -78,15 +77,15 @@ func TestSlowAnInnocentGuestMigrates(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !elements.Hold(g1.MAC) {
-			t.Errorf("the monitor of %s did not see the blocked guest's address, so it proves nothing about guest2:\n%s", name, elements)
+			t.Errorf("the monitor of %s did not see the blocked guest's address, so it proves nothing about guest2", name)
 		}
 		for _, mark := range append([]string{g2.MAC}, g2.Addresses...) {
 			if elements.Hold(mark) {
-				t.Errorf("the kernel of %s held %s of the innocent guest2:\n%s", name, mark, elements)
+				t.Errorf("the kernel of %s held %s of the innocent guest2", name, mark)
 			}
 		}
 		if tap := taps[name]; tap != "" && name != g1.Node && elements.Hold(tap) {
-			t.Errorf("the kernel of %s held the tap %s of the innocent guest2:\n%s", name, tap, elements)
+			t.Errorf("the kernel of %s held the tap %s of the innocent guest2", name, tap)
 		}
 	}
 }

@@ -2,96 +2,113 @@ package rig
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
-	"os/exec"
-	"regexp"
-	"strings"
-	"sync"
-	"syscall"
+	"net"
+	"net/netip"
 
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/google/nftables"
+	"github.com/mdlayher/netlink"
+
+	"github.com/palisade/palisade/deploy/fleet"
 )
 
-// Monitor records every element that is added to an nftables set in a node's kernel.
+const (
+	// endMark is the name of a table that End adds. When its event has arrived, so have all earlier ones.
+	endMark = "rig_monitor_end"
+	// eventBuffer is the size of the socket's buffer, which holds the events while the test waits for the CPU.
+	eventBuffer = 64 << 20
+)
+
+// Monitor records every element that is added to an nftables set in a node's kernel. It does not use "nft monitor", which loses track of
+// sets while rules change, and then omits their elements.
 type Monitor struct {
-	node string
-	cmd  *exec.Cmd
-	out  syncBuffer
+	netns    string
+	listener *nftables.Monitor
+	elements Elements
+	ended    chan error
 }
 
-// Monitor starts to listen to a node's kernel, until End is called or ctx ends.
-func (r *Rig) Monitor(ctx context.Context, node string) (*Monitor, error) {
-	cmd, err := r.Command(ctx, node, "stdbuf", "-oL", "nft", "monitor", "new", "elements")
+// Monitor listens to a node's kernel from now on, until End is called.
+func (r *Rig) Monitor(node string) (*Monitor, error) {
+	n, err := r.Node(node)
 	if err != nil {
 		return nil, err
 	}
-	m := &Monitor{node: node, cmd: cmd}
-	cmd.Stdout, cmd.Stderr = &m.out, &m.out
-	if err := cmd.Start(); err != nil {
+	conn, err := nftables.New(nftables.WithSockOptions(func(c *netlink.Conn) error { return c.SetReadBuffer(eventBuffer) }))
+	if err != nil {
 		return nil, err
 	}
-	// nft monitor does not say when it has begun to listen. So elements are added until it prints one.
-	nft := func(script string) {
-		if err == nil {
-			_, err = r.Exec(ctx, node, "nft", script)
-		}
-	}
-	nft("add table inet rigtest { set s { type inet_service; }; }")
-	ended := wait.Poll{Pause: pollPause}.Reached(func() bool {
-		if m.out.String() != "" {
-			return true
-		}
-		nft("add element inet rigtest s { 7 }; delete element inet rigtest s { 7 }")
-		return err != nil
+	m := &Monitor{netns: n.Netns, listener: nftables.NewMonitor(), ended: make(chan error, 1)}
+	var events chan *nftables.MonitorEvent
+	err = fleet.Inside(m.netns, func() (err error) {
+		events, err = conn.AddMonitor(m.listener)
+		return err
 	})
-	if !ended {
-		err = fmt.Errorf("nft monitor prints nothing on %s", node)
-	}
-	nft("delete table inet rigtest")
 	if err != nil {
-		_, eerr := m.End()
-		err = errors.Join(err, eerr)
+		return nil, fmt.Errorf("monitor the kernel of %s: %w", node, err)
 	}
-	return m, err
+	go func() { m.ended <- m.record(events) }()
+	return m, nil
 }
 
-// End returns the recorded elements, or an error if nft monitor has missed some.
+// record reads events until the listener is closed or fails.
+func (m *Monitor) record(events <-chan *nftables.MonitorEvent) (err error) {
+	for event := range events {
+		switch event.Type {
+		case nftables.MonitorEventTypeOOB: // such as a full buffer
+			err = errors.Join(err, event.Error)
+		case nftables.MonitorEventTypeNewSetElem:
+			err = errors.Join(err, event.Error)
+			added, _ := event.Data.([]nftables.SetElement)
+			for _, element := range added {
+				m.elements = append(m.elements, element.Key)
+			}
+		case nftables.MonitorEventTypeNewTable:
+			if table, _ := event.Data.(*nftables.Table); table != nil && table.Name == endMark {
+				err = errors.Join(err, m.listener.Close())
+			}
+		default:
+		}
+	}
+	return err
+}
+
+// End returns the recorded elements, or an error if the monitor has missed some.
 func (m *Monitor) End() (Elements, error) {
-	if err := m.cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		return "", fmt.Errorf("nft monitor of %s: %w", m.node, err)
+	defer func() { _ = m.listener.Close() }()
+	err := fleet.Inside(m.netns, func() error {
+		conn := new(nftables.Conn)
+		conn.DelTable(conn.AddTable(&nftables.Table{Family: nftables.TableFamilyINet, Name: endMark}))
+		return conn.Flush()
+	})
+	if err == nil {
+		err = <-m.ended
 	}
-	_ = m.cmd.Wait() // ended by the signal
-	out := m.out.String()
-	if strings.Contains(out, "lost some netlink events") {
-		return "", fmt.Errorf("nft monitor of %s missed some elements", m.node)
+	if err != nil {
+		return nil, fmt.Errorf("the monitor of %s may have missed elements: %w", m.netns, err)
 	}
-	return Elements(out), nil
+	return m.elements, nil
 }
 
-// Elements is the output of nft monitor about new elements.
-type Elements string
+// Elements has the keys of set elements, as the kernel stores them.
+type Elements [][]byte
 
-// Hold reports whether an address or the name of an interface is in the output.
+// Hold reports whether an IP address, a MAC address or the name of an interface is a key, or a field of one.
 func (e Elements) Hold(word string) bool {
-	return regexp.MustCompile(`(^|[\s,"{])` + regexp.QuoteMeta(word) + `([\s,"}]|$)`).MatchString(string(e))
-}
-
-// syncBuffer is a buffer that is read while it is written.
-type syncBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (s *syncBuffer) Write(p []byte) (int, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.b.Write(p)
-}
-
-func (s *syncBuffer) String() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.b.String()
+	field := []byte(word + "\x00")
+	if addr, err := netip.ParseAddr(word); err == nil {
+		field = addr.AsSlice()
+	} else if mac, err := net.ParseMAC(word); err == nil {
+		field = mac
+	}
+	const alignment = 4 // of the fields in a key
+	for _, key := range e {
+		for at := 0; at < len(key); at += alignment {
+			if bytes.HasPrefix(key[at:], field) {
+				return true
+			}
+		}
+	}
+	return false
 }

@@ -157,7 +157,7 @@ func (l *storm) calm(ctx context.Context, moves []move) (loss, error) {
 // rough makes the moves with all faults, and judges the result.
 func (l *storm) rough(ctx context.Context, res *Result, moves []move, without loss) error {
 	m := &movers{storm: l, agents: true}
-	if err := l.monitor(ctx); err != nil {
+	if err := l.monitor(); err != nil {
 		return err
 	}
 	if err := l.runStorm(ctx, m, moves); err != nil {

@@ -153,7 +153,7 @@ func (m *movers) migrate(ctx context.Context, mv move) (doneAt time.Time, err er
 // live makes the moves with agents while the suspect is blocked and unblocked, and judges the result.
 func (l *storm) live(ctx context.Context, res *Result, moves []move, without loss) error {
 	m := &movers{storm: l, agents: true}
-	err := errors.Join(l.monitor(ctx), l.beginEchoes(ctx))
+	err := errors.Join(l.monitor(), l.beginEchoes(ctx))
 	l.blocks = newBlocks(l.rig, l.ledger, l.guests)
 	if err == nil {
 		err = l.alternate(ctx, m, moves)

@@ -200,10 +200,10 @@ func (l *storm) judge(ctx context.Context, res *Result, m *movers, without loss)
 }
 
 // monitor records from now on which elements are added to the nodes' kernels.
-func (l *storm) monitor(ctx context.Context) error {
+func (l *storm) monitor() error {
 	l.kernels = map[string]*rig.Monitor{}
 	for _, n := range l.hosts {
-		m, err := l.rig.Monitor(context.WithoutCancel(ctx), n.where)
+		m, err := l.rig.Monitor(n.where)
 		if err != nil {
 			return err
 		}
@@ -221,17 +221,16 @@ func (l *storm) untouched(res *Result) error {
 			return err
 		}
 		for i, g := range l.rig.Guests() {
-			seen := false
-			for _, mark := range append([]string{g.MAC, g.Tap}, g.Addresses...) {
-				if mark == "" || !elements.Hold(mark) {
-					continue
+			if l.guests[i].suspect {
+				if !elements.Hold(g.MAC) {
+					res.fail("the monitor of %s did not see the MAC address of %s, which was blocked", node, g.VM)
 				}
-				if seen = true; !l.guests[i].suspect {
+				continue
+			}
+			for _, mark := range append([]string{g.MAC, g.Tap}, g.Addresses...) {
+				if mark != "" && elements.Hold(mark) {
 					list = append(list, fmt.Sprintf("the kernel of %s had %s of %s", node, mark, g.VM))
 				}
-			}
-			if l.guests[i].suspect && !seen {
-				res.fail("the monitor of %s saw nothing of %s, which was blocked: it shows nothing", node, g.VM)
 			}
 		}
 	}
