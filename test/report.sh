@@ -59,7 +59,8 @@ messages() { # shortens the output of failed tests: prints the first 4 and the l
 
 reasons() { # LOG: prints the failed tests with their messages, or the end of the log if no test failed
 	if grep -q '^=== FAIL' "$1"; then
-		sed -n '/^=== Failed/,/^DONE/p' "$1" | messages | sed -n 1,300p
+		# After 300 lines, each message is cut to its first line.
+		sed -n '/^=== Failed/,/^DONE/p' "$1" | messages | awk 'NR <= 300 || /^=== FAIL|^panic:|DATA RACE|\.go:[0-9]+: /'
 	else
 		grep -v '^PASS \|^go: downloading' "$1" | tail -n 100
 	fi
