@@ -147,8 +147,8 @@ func TestARefusedNodeGoesOnWithItsNewCertificate(t *testing.T) {
 	}
 }
 
-// TestAStopIsNoFailure: "palisade uninstall" stops the agent right after the node was retired. After an error, systemd would list it as
-// failed.
+// TestAStopIsNoFailure: an agent that is stopped during its start, or right after its node was retired, must not return an error.
+// Otherwise systemd marks its unit as failed.
 func TestAStopIsNoFailure(t *testing.T) {
 	a := &Agent{cfg: testConfig(t, "n1"), log: slog.New(slog.DiscardHandler)}
 	if _, err := Init(a.cfg, InitOptions{Actor: "unix:0"}, a.log); err != nil {

@@ -67,9 +67,9 @@ func TestSlowLinksRunThroughWireGuard(t *testing.T) {
 	}
 }
 
-// runWireGuard starts wireguard-go with a higher CPU priority than the agents, or it would delay packets by seconds on a busy machine.
-// With autogroup scheduling (see sched(7)), nice has no effect between sessions. So the script also starts a new session and raises
-// that session's priority.
+// runWireGuard starts wireguard-go with a higher CPU priority than the agents, so that a busy machine does not delay its packets.
+// nice alone is not enough: Linux may first divide the CPU between sessions (autogroup in sched(7)). So wireguard-go also gets
+// its own session with a high priority.
 const runWireGuard = `exec setsid sh -c 'echo -10 > /proc/self/autogroup; exec nice -n -10 wireguard-go --foreground wg0'`
 
 // wireGuard connects all nodes with each other through WireGuard, and returns their addresses in that network. It uses wireguard-go,

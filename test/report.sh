@@ -40,8 +40,8 @@ repeat_command() { # PACKAGE TEST ARGUMENT...: prints a command that runs one te
 	echo ". test/goenv.sh; $command"
 }
 
-# The output of go test does not tell errors from other messages. The cause of a failure is mostly among the first or the last ones.
-messages() { # shortens the output of failed tests: prints the first 4 and the last 12 messages of each, and 20 lines of each message
+# go test prints t.Log and t.Error alike. The cause of a failure is usually among a test's first or last messages.
+shorten_messages() { # prints the first 4 and the last 12 messages of each failed test, with up to 20 lines of each message
 	awk 'function flush(i) {
 			for (i = 1; i <= count; i++)
 				if (i <= 4 || i > count - 12) print text[i]
@@ -60,7 +60,7 @@ messages() { # shortens the output of failed tests: prints the first 4 and the l
 reasons() { # LOG: prints the failed tests with their messages, or the end of the log if no test failed
 	if grep -q '^=== FAIL' "$1"; then
 		# After 300 lines, each message is cut to its first line.
-		sed -n '/^=== Failed/,/^DONE/p' "$1" | messages | awk 'NR <= 300 || /^=== FAIL|^panic:|DATA RACE|\.go:[0-9]+: /'
+		sed -n '/^=== Failed/,/^DONE/p' "$1" | shorten_messages | awk 'NR <= 300 || /^=== FAIL|^panic:|DATA RACE|\.go:[0-9]+: /'
 	else
 		grep -v '^PASS \|^go: downloading' "$1" | tail -n 100
 	fi

@@ -55,14 +55,14 @@ compile() {
 	case $tier in
 	test) go list -export -test ./... > /dev/null && previous 1p ;;
 	rest)
-		go list -export -test ./... > /dev/null && other_versions &&
+		go list -export -test ./... > /dev/null && upgrade_builds &&
 			race_agent && CGO_ENABLED=1 go list -race -export -test $raced > /dev/null
 		;;
 	release) previous '1p;3,$p' ;;
 	soak | storms) race_agent ;;
 	esac
 }
-other_versions() { previous 1,2p && go list -export -tags nextformat ./cmd/palisade > /dev/null; } # for the tests of upgrades
+upgrade_builds() { previous 1,2p && go list -export -tags nextformat ./cmd/palisade > /dev/null; } # the versions that upgrade tests run
 race_agent() { make -s --no-print-directory build-race; }
 
 format() {

@@ -43,7 +43,7 @@ fi
 export PALISADE_BINARY=${PALISADE_BINARY:-$PWD/bin/palisade}
 begin_report stress && mkdir "$results/programs" && touch "$results/passed" || exit
 trap 'trap - TERM; kill 0' INT TERM
-! grep -q '^./test ' <<< "$tests" || other_versions || exit
+! grep -q '^./test ' <<< "$tests" || upgrade_builds || exit
 ! grep -q '^./test/browser ' <<< "$tests" || node_modules > /dev/null || exit
 
 timed_out=124
@@ -73,7 +73,7 @@ run_once() { # PACKAGE TEST ROUND
 	"$timed_out") rm "$log" ;;
 	*)
 		echo "FAILED: $1 $2 in run $3" | tee -a "$results/failures"
-		messages < "$log" >> "$results/failures"
+		shorten_messages < "$log" >> "$results/failures"
 		echo "to repeat it: make stress TESTS='^$1 $2\\b'" >> "$results/failures"
 		;;
 	esac

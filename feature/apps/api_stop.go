@@ -42,8 +42,8 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 		return nil, httpapi.Refuse(wire.CodeConflict, "the app %s belongs to %s, not to %s; nothing was changed",
 			a.ID, cmp.Or(a.Account, "no account"), in.Account)
 	}
-	// Staff skip the check of the revision, or a customer could prevent the stop by updating his app all the time. A request that names
-	// the account keeps the check, because the app may be transferred meanwhile.
+	// A stop normally fails if the app has changed since it was read. That check is off for staff, so that a customer can't prevent
+	// the stop with constant updates. It stays on if the request names an account, because the change could be a new owner.
 	if f.Customer(ctx) == "" && in.Account == "" {
 		a.revision = 0
 	}

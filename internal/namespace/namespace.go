@@ -38,8 +38,8 @@ func onDisposableThread(f func() error) error {
 	go func() {
 		runtime.LockOSThread() // stays locked, so that the thread ends with the goroutine
 		if unix.Gettid() == os.Getpid() {
-			// Go never ends the main thread, and /proc/self shows its namespace. This goroutine occupies the main thread while it waits, so
-			// the next attempt runs on another thread.
+			// This is the main thread. It must keep its namespace, because /proc/self shows it and Go never ends this thread. Try again
+			// while the main thread is locked, which forces the new goroutine onto another thread.
 			done <- onDisposableThread(f)
 			runtime.UnlockOSThread()
 			return

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// init reserves the main thread for the main goroutine. /proc/self and /proc/net show the namespace of the main thread, so a test that
-// called Unshare on it would change what all other tests read there.
+// init keeps tests off the main thread. /proc/self and /proc/net show that thread's network namespace to the whole process,
+// so Unshare must never change it.
 func init() { runtime.LockOSThread() } //nolint:gochecknoinits // only init is sure to run on the main thread
 
 // Unshare moves the calling goroutine into a new network namespace. Its child processes inherit the namespace; other goroutines do not.

@@ -128,7 +128,7 @@ func TestSlowThreeMachinesBecomeAFleet(t *testing.T) {
 	}
 }
 
-// failOnStop makes the agent's unit fail when it is stopped.
+// failOnStop adds a drop-in that leaves palisade.service in the state "failed" after a stop. Uninstalling must clear that state.
 func (m *machine) failOnStop() {
 	m.t.Helper()
 	m.must("sh", "-ec", `mkdir /run/systemd/system/palisade.service.d

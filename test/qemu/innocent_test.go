@@ -76,15 +76,15 @@ func TestSlowAnInnocentGuestMigrates(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !elements.Hold(g1.MAC) {
+		if !elements.Contains(g1.MAC) {
 			t.Errorf("the monitor of %s did not see the blocked guest's address, so it proves nothing about guest2", name)
 		}
 		for _, mark := range append([]string{g2.MAC}, g2.Addresses...) {
-			if elements.Hold(mark) {
+			if elements.Contains(mark) {
 				t.Errorf("the kernel of %s held %s of the innocent guest2", name, mark)
 			}
 		}
-		if tap := taps[name]; tap != "" && name != g1.Node && elements.Hold(tap) {
+		if tap := taps[name]; tap != "" && name != g1.Node && elements.Contains(tap) {
 			t.Errorf("the kernel of %s held the tap %s of the innocent guest2", name, tap)
 		}
 	}

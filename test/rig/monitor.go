@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// endMark is the name of a table that End adds. When its event has arrived, so have all earlier ones.
+	// endMark is the name of a temporary table that End creates. Events arrive in order, so its event marks the end of the recording.
 	endMark = "rig_monitor_end"
-	// eventBuffer is the size of the socket's buffer, which holds the events while the test waits for the CPU.
+	// eventBuffer is the size of the netlink receive buffer. It is large so that no event is lost on a busy machine.
 	eventBuffer = 64 << 20
 )
 
-// Monitor records every element that is added to an nftables set in a node's kernel. It does not use "nft monitor", which loses track of
-// sets while rules change, and then omits their elements.
+// Monitor records every element that is added to an nftables set in a node's kernel. It reads netlink events directly, because
+// "nft monitor" can stop printing a set's elements after rules have changed.
 type Monitor struct {
 	netns    string
 	listener *nftables.Monitor
@@ -29,7 +29,7 @@ type Monitor struct {
 	ended    chan error
 }
 
-// Monitor listens to a node's kernel from now on, until End is called.
+// Monitor starts recording on a node. Call End to stop it and get the result.
 func (r *Rig) Monitor(node string) (*Monitor, error) {
 	n, err := r.Node(node)
 	if err != nil {
@@ -74,7 +74,7 @@ func (m *Monitor) record(events <-chan *nftables.MonitorEvent) (err error) {
 	return err
 }
 
-// End returns the recorded elements, or an error if the monitor has missed some.
+// End stops recording and returns the elements. It returns an error if events may have been lost.
 func (m *Monitor) End() (Elements, error) {
 	defer func() { _ = m.listener.Close() }()
 	err := fleet.Inside(m.netns, func() error {
@@ -94,15 +94,16 @@ func (m *Monitor) End() (Elements, error) {
 // Elements has the keys of set elements, as the kernel stores them.
 type Elements [][]byte
 
-// Hold reports whether an IP address, a MAC address or the name of an interface is a key, or a field of one.
-func (e Elements) Hold(word string) bool {
-	field := []byte(word + "\x00")
-	if addr, err := netip.ParseAddr(word); err == nil {
+// Contains reports whether any key contains value, which is an IP address, a MAC address or an interface name. It also searches
+// each field of a concatenated key.
+func (e Elements) Contains(value string) bool {
+	field := []byte(value + "\x00")
+	if addr, err := netip.ParseAddr(value); err == nil {
 		field = addr.AsSlice()
-	} else if mac, err := net.ParseMAC(word); err == nil {
+	} else if mac, err := net.ParseMAC(value); err == nil {
 		field = mac
 	}
-	const alignment = 4 // of the fields in a key
+	const alignment = 4 // nftables pads each field of a key to a multiple of 4 bytes
 	for _, key := range e {
 		for at := 0; at < len(key); at += alignment {
 			if bytes.HasPrefix(key[at:], field) {

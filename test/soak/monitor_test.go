@@ -37,8 +37,8 @@ func TestTheMonitorSeesElementsAfterRulesHaveChanged(t *testing.T) {
 		"192.0.2.10": true, "tap10": true, "52:54:00:00:00:01": true, "2001:db8::1": true,
 		"192.0.2.1": false, "tap1": false, "52:54:00:00:00:02": false, "2001:db8::2": false,
 	} {
-		if elements.Hold(word) != want {
-			t.Errorf("Hold(%s) is %v; the keys are %x", word, !want, elements)
+		if elements.Contains(word) != want {
+			t.Errorf("Contains(%s) is %v; the keys are %x", word, !want, elements)
 		}
 	}
 }

@@ -222,13 +222,13 @@ func (l *storm) untouched(res *Result) error {
 		}
 		for i, g := range l.rig.Guests() {
 			if l.guests[i].suspect {
-				if !elements.Hold(g.MAC) {
+				if !elements.Contains(g.MAC) {
 					res.fail("the monitor of %s did not see the MAC address of %s, which was blocked", node, g.VM)
 				}
 				continue
 			}
 			for _, mark := range append([]string{g.MAC, g.Tap}, g.Addresses...) {
-				if mark != "" && elements.Hold(mark) {
+				if mark != "" && elements.Contains(mark) {
 					list = append(list, fmt.Sprintf("the kernel of %s had %s of %s", node, mark, g.VM))
 				}
 			}
