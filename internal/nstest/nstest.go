@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/internal/namespace"
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 // NS is a named network namespace that exists until the test ends.
@@ -26,6 +27,7 @@ type NS struct {
 // New creates a namespace.
 func New(t testing.TB) NS {
 	t.Helper()
+	testenv.NeedRoot(t)
 	n := NS{Name: fmt.Sprintf("palns-%d-%d", os.Getpid(), time.Now().UnixNano()%1e6), t: t}
 	n.run("netns", "add", n.Name)
 	t.Cleanup(func() { n.run("netns", "del", n.Name) })
@@ -35,6 +37,7 @@ func New(t testing.TB) NS {
 // Unnamed creates a namespace that exists until the test ends, and returns its file descriptor.
 func Unnamed(t testing.TB) int {
 	t.Helper()
+	testenv.NeedRoot(t)
 	file, err := namespace.New()
 	if err != nil {
 		t.Fatal(err)
@@ -46,6 +49,7 @@ func Unnamed(t testing.TB) int {
 // NewContainer creates a namespace that belongs to a user namespace of its own, as the network namespaces of containers do.
 func NewContainer(t testing.TB) NS {
 	t.Helper()
+	testenv.NeedRoot(t)
 	c := exec.CommandContext(t.Context(), "sh", "-c", "read line")
 	self := []syscall.SysProcIDMap{{HostID: 0, Size: 1}}
 	c.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWUSER | unix.CLONE_NEWNET, UidMappings: self, GidMappings: self}

@@ -68,6 +68,7 @@ func (s *Shared) repair(t testing.TB) {
 // Separate starts another fleet with the same programs, for one test.
 func (s *Shared) Separate(t testing.TB, o fleet.Options) *Rig {
 	t.Helper()
+	testenv.NeedRoot(t)
 	b, err := s.build()
 	if err != nil {
 		t.Fatal(err)
