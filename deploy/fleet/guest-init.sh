@@ -3,7 +3,7 @@
 # a fleet has, over IPv4 and IPv6: echo on UDP and TCP port 7, and HTTP on port 80.
 /bin/busybox --install -s /bin
 mount -t proc proc /proc; mount -t sysfs sys /sys; mount -t devtmpfs dev /dev
-for m in @MODULES@; do insmod /mod/$m.ko; done
+for module in /mod/*; do insmod "$module"; done
 for a in $(cat /proc/cmdline); do case $a in vm*=*) eval "${a%%=*}=${a#*=}";; esac; done
 echo 0 > /proc/sys/net/ipv6/conf/default/accept_dad
 echo 0 > /proc/sys/net/ipv6/conf/all/accept_dad

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/cloudkernel"
 )
 
 // guestInit is the first process of a QEMU guest.
@@ -25,35 +27,8 @@ import (
 //go:embed guest-init.sh
 var guestInit []byte
 
-// guestModules are the kernel modules for the guest's network, in the order of loading. The Debian cloud kernel does not have them built
-// in, and the image has no modprobe.
-const guestModules = "virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci failover net_failover virtio_net"
-
 // CloudKernel returns the path of the newest kernel of the package linux-image-cloud-amd64, "" if there is none.
-func CloudKernel() string {
-	all, _ := filepath.Glob("/boot/vmlinuz-*cloud*")
-	if len(all) == 0 {
-		return ""
-	}
-	return slices.MaxFunc(all, unixVersion)
-}
-
-// unixVersion compares file names by the numbers in them ("6.1.0-9" before "6.1.0-56").
-func unixVersion(a, b string) int {
-	number := func(s string) []int {
-		var out []int
-		n, digit := 0, false
-		for _, r := range s + "." {
-			if r >= '0' && r <= '9' {
-				n, digit = n*10+int(r-'0'), true
-			} else if digit {
-				out, n, digit = append(out, n), 0, false
-			}
-		}
-		return out
-	}
-	return slices.Compare(number(a), number(b))
-}
+func CloudKernel() string { return cloudkernel.Image() }
 
 // libvirtFiles writes the files of a node's own libvirt. It returns the commands to run in the node's mount namespace.
 func libvirtFiles(n Node, o Options) ([]string, error) {
@@ -188,14 +163,12 @@ func (f *Fleet) virsh(ctx context.Context, n Node, args ...string) ([]byte, erro
 
 // image packs the initrd of the guests: busybox, palisade, the kernel modules and the init script. So guests need no disk and no download.
 func (f *Fleet) image(ctx context.Context) error {
-	kernel := CloudKernel()
 	root := filepath.Join(f.dir, guestsDir, "initrd.d")
 	for _, d := range []string{"bin", "proc", "sys", "dev", "mod"} {
 		if err := os.MkdirAll(filepath.Join(root, d), 0o755); err != nil {
 			return err
 		}
 	}
-	version := strings.TrimPrefix(kernel, "/boot/vmlinuz-")
 	binary := f.snapshot().Binary
 	from := map[string]string{"/bin/busybox": "bin/busybox", binary: "bin/palisade"}
 	libraries, err := libraries(ctx, binary)
@@ -205,22 +178,12 @@ func (f *Fleet) image(ctx context.Context) error {
 	for _, l := range libraries {
 		from[l] = l
 	}
-	modules := map[string]string{}
-	err = filepath.WalkDir("/lib/modules/"+version, func(path string, d fs.DirEntry, err error) error {
-		if err == nil {
-			modules[d.Name()] = path
-		}
-		return err
-	})
+	modules, err := cloudkernel.ModuleFiles(ctx, "virtio_pci", "virtio_net")
 	if err != nil {
 		return err
 	}
-	for _, m := range strings.Fields(guestModules) {
-		path, found := modules[m+".ko"]
-		if !found {
-			return fmt.Errorf("kernel %s has no module %s", version, m)
-		}
-		from[path] = "mod/" + m + ".ko"
+	for i, path := range modules { // the guest loads them in the order of their names
+		from[path] = fmt.Sprintf("mod/%02d-%s", i, filepath.Base(path))
 	}
 	for path, name := range from {
 		b, err := os.ReadFile(path)
@@ -235,8 +198,7 @@ func (f *Fleet) image(ctx context.Context) error {
 			return err
 		}
 	}
-	init := strings.ReplaceAll(string(guestInit), "@MODULES@", guestModules)
-	if err := os.WriteFile(filepath.Join(root, "init"), []byte(init), 0o755); err != nil {
+	if err := os.WriteFile(filepath.Join(root, "init"), guestInit, 0o755); err != nil {
 		return err
 	}
 	_, err = tool(ctx, "", "sh", "-c", fmt.Sprintf("cd %s && find . | cpio -o -H newc --quiet | gzip -1 > %s", root, f.initrd()))

@@ -253,7 +253,7 @@ func Missing(guests string) []string {
 	if guests == GuestsQEMU {
 		for program, pkg := range map[string]string{
 			"libvirtd": "libvirt-daemon", "virtlogd": "libvirt-daemon", "virsh": "libvirt-clients",
-			"qemu-system-x86_64": "qemu-system-x86", "busybox": "busybox-static", "cpio": "cpio", "gzip": "gzip",
+			"qemu-system-x86_64": "qemu-system-x86", "busybox": "busybox-static", "cpio": "cpio", "gzip": "gzip", "modprobe": "kmod",
 		} {
 			programs[program] = pkg
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/internal/cloudkernel"
 	"github.com/palisade/palisade/internal/testenv"
 )
 
@@ -52,13 +53,11 @@ for file in $FILES; do install -D $file .$file; done
 mkdir -p .$MODULES/kernel
 cp $MODULES/modules.* .$MODULES/
 cd $MODULES/kernel
-cp -r --parents net lib crypto arch/x86/crypto drivers/net/veth.ko* drivers/net/tun.ko* drivers/net/wireguard drivers/block/loop.ko* \
-	drivers/net/mac*.ko* drivers/net/tap.ko* drivers/net/vxlan drivers/virtio drivers/net/virtio_net.ko* drivers/net/net_failover.ko* \
-	fs/overlayfs "$OLDPWD/.$MODULES/kernel/"
+cp -r --parents net lib crypto arch/x86/crypto "$OLDPWD/.$MODULES/kernel/"
 cd "$OLDPWD"
 find . | cpio -o -H newc --quiet -F "$IMAGE"`
 
-// Debian is a virtual machine with the kernel of Debian 12 and cgroup version 2.
+// Debian is a virtual machine with the cloud kernel of this machine's Debian release, and cgroup version 2.
 type Debian struct {
 	Modules  []string // that the kernel does not load by itself
 	Programs []string // names or paths, besides busybox, ip, nft, nsenter and sysctl
@@ -78,9 +77,9 @@ func InDebian() bool { return os.Getenv("PALISADE_IN_DEBIAN") != "" }
 func (d Debian) Run(t *testing.T, tests string) string {
 	t.Helper()
 	testenv.Take(t, testenv.Kernel)
-	kernels, err := filepath.Glob("/boot/vmlinuz-6.1.*-cloud-amd64")
-	if err != nil || len(kernels) == 0 {
-		t.Fatalf("Debian 12's package linux-image-cloud-amd64 is not installed: %v", err)
+	testenv.NeedPrograms(t, append([]string{"qemu-system-x86_64", "busybox", "cpio", "modprobe", "nft"}, d.Programs...)...)
+	if cloudkernel.Image() == "" {
+		testenv.Skip(t, "needs the Debian package linux-image-cloud-amd64")
 	}
 	here, err := os.Getwd()
 	if err != nil {
@@ -88,6 +87,11 @@ func (d Debian) Run(t *testing.T, tests string) string {
 	}
 	if d.Cards {
 		d.Modules = append([]string{"virtio_pci", "virtio_net"}, d.Modules...)
+	}
+	onDemand := []string{"veth", "tun", "wireguard", "loop", "macvlan", "macvtap", "vxlan", "vrf", "overlay"}
+	moduleFiles, err := cloudkernel.ModuleFiles(t.Context(), append(onDemand, d.Modules...)...)
+	if err != nil {
+		t.Fatal(err)
 	}
 	root, image := t.TempDir(), filepath.Join(t.TempDir(), "initrd")
 	for name, script := range map[string]string{"init": debianInit, "tests": fmt.Sprintf(debianTests, strings.Join(d.Modules, " "), tests)} {
@@ -98,13 +102,13 @@ func (d Debian) Run(t *testing.T, tests string) string {
 	pack := exec.CommandContext(t.Context(), "sh", "-c", debianPack)
 	pack.Dir = root
 	pack.Env = append(os.Environ(), "BINARY="+os.Args[0], "PACKAGE="+here, "IMAGE="+image, "PROGRAMS="+strings.Join(d.Programs, " "),
-		"FILES="+strings.Join(d.Files, " "), "MODULES=/lib/modules/"+strings.TrimPrefix(filepath.Base(kernels[0]), "vmlinuz-"))
+		"FILES="+strings.Join(append(moduleFiles, d.Files...), " "), "MODULES=/lib/modules/"+cloudkernel.Release())
 	if out, err := pack.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	args := []string{
 		"-accel", "tcg", "-cpu", "qemu64", "-smp", "1", "-m", "1536",
-		"-kernel", kernels[0], "-initrd", image, "-append", "console=ttyS0 panic=-1 quiet", "-nographic", "-no-reboot",
+		"-kernel", cloudkernel.Image(), "-initrd", image, "-append", "console=ttyS0 panic=-1 quiet", "-nographic", "-no-reboot",
 	}
 	if d.Cards {
 		for _, id := range []string{"card0", "card1"} {
