@@ -169,6 +169,9 @@ func checkObservation(op ObserveVM) *Error {
 		if refused := checkTap(fmt.Sprintf("nics[%d].tap", i), op.NICs[i].Tap); refused != nil {
 			return refused
 		}
+		if refused := checkWord("nics.managed_by", op.NICs[i].ManagedBy); refused != nil {
+			return refused
+		}
 	}
 	return nil
 }
@@ -302,7 +305,7 @@ func withoutTaps(nics []NIC) []NIC {
 
 func compareNIC(a, b NIC) int {
 	return cmp.Or(bytes.Compare(a.MAC[:], b.MAC[:]), strings.Compare(a.Tap, b.Tap), strings.Compare(a.Network, b.Network),
-		slices.CompareFunc(a.Addresses, b.Addresses, netip.Addr.Compare))
+		slices.CompareFunc(a.Addresses, b.Addresses, netip.Addr.Compare), strings.Compare(a.ManagedBy, b.ManagedBy))
 }
 
 func equalVMs(a, b *VM) bool {

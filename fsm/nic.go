@@ -15,6 +15,9 @@ type NIC struct {
 	// Network is the kind of network that the interface is connected to, one of the constants below; empty if the node did not report it.
 	Network   string       `pb:"4" audit:"network"`
 	Addresses []netip.Addr `pb:"3" audit:"addresses"`
+	// ManagedBy names the platform that manages the interface's network, such as "openstack"; empty if none is known to. The platform
+	// connects the interface on every node, so Palisade leaves its wiring alone.
+	ManagedBy string `pb:"5,since=9" audit:"managed_by"`
 }
 
 // Kinds of network. They differ in the path of a guest's packets.
@@ -52,7 +55,7 @@ func (n NIC) OnDevice() bool {
 
 // Equal reports whether two reports of an interface are the same.
 func (n NIC) Equal(o NIC) bool {
-	return n.MAC == o.MAC && n.Tap == o.Tap && n.Network == o.Network && slices.Equal(n.Addresses, o.Addresses)
+	return n.MAC == o.MAC && n.Tap == o.Tap && n.Network == o.Network && n.ManagedBy == o.ManagedBy && slices.Equal(n.Addresses, o.Addresses)
 }
 
 // SameNICs reports whether two reports of a VM's interfaces are the same.

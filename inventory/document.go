@@ -36,6 +36,7 @@ type document struct {
 		MAC       string   `json:"mac"`
 		Tap       string   `json:"tap"`
 		Addresses []string `json:"addresses"`
+		ManagedBy string   `json:"managed_by"`
 	} `json:"nics"`
 }
 
@@ -105,7 +106,10 @@ func (doc document) vm() (VM, error) {
 		if err := CheckTap(n.Tap); err != nil {
 			return VM{}, fmt.Errorf("nics[%d].tap: %w", i, err)
 		}
-		nic := fsm.NIC{MAC: mac, Tap: n.Tap}
+		if len(n.ManagedBy) > maxKind || !kindForm.MatchString(n.ManagedBy) {
+			return VM{}, fmt.Errorf("nics[%d].managed_by: want the name of a platform, at most 64 of a-z 0-9 _ -", i)
+		}
+		nic := fsm.NIC{MAC: mac, Tap: n.Tap, ManagedBy: n.ManagedBy}
 		if vm.Phase == fsm.PhaseStopped {
 			nic.Tap = ""
 		}

@@ -31,7 +31,7 @@ func mayImport() map[string][]string {
 		"cmd/palisade/internal/setup": {"agent", "enforce/nft", "enforce/table", "internal/hook", "internal/links", "internal/namespace",
 			"feature/sense/count", "internal/loop", "inventory", "backup", "cluster", "cluster/members", "fsm", "internal/files"},
 		"internal/datadir": {},
-		"internal/incus":   {"fsm", "inventory"},
+		"internal/incus":   {"fsm", "inventory", "internal/platform"},
 
 		"cmd/libvirt-hook":  {"internal/hook"},
 		"billing":           {},

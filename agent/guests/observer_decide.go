@@ -146,7 +146,7 @@ func (o *Observer) missedLongEnough(view *fsm.View, vm *fsm.VM) bool {
 func (o *Observer) decideOn(view *fsm.View, known *fsm.VM, vm inventory.VM, now time.Time) (op fsm.ObserveVM, due bool) {
 	delete(o.missing, vm.ID)
 	cards := vm.NICs
-	vm.NICs = o.withHints(view, known, vm)
+	vm.NICs = storableNICs(view, o.withHints(view, known, vm))
 	op = fsm.ObserveVM{ID: vm.ID, Name: vm.Name, Kind: vm.Kind, Node: o.node, Phase: vm.Phase, NICs: vm.NICs}
 	if vm.Phase == fsm.PhaseIncoming {
 		var wait bool
@@ -215,7 +215,8 @@ func shows(known *fsm.VM, vm inventory.VM, node string) bool {
 	name, nics := fsm.Observed(vm.Name, vm.NICs)
 	stopped := vm.Phase == fsm.PhaseStopped // its host interfaces don't exist, and the state does not keep their names
 	return (name == "" || known.Name == name) && known.Kind == vm.Kind && slices.EqualFunc(known.NICs, nics, func(a, b fsm.NIC) bool {
-		return a.MAC == b.MAC && (stopped || a.Tap == b.Tap && a.Network == b.Network) && slices.Equal(a.Addresses, b.Addresses)
+		return a.MAC == b.MAC && (stopped || a.Tap == b.Tap && a.Network == b.Network) && slices.Equal(a.Addresses, b.Addresses) &&
+			a.ManagedBy == b.ManagedBy
 	})
 }
 

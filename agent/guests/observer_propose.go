@@ -24,6 +24,9 @@ func (o *Observer) followView(ctx context.Context, w *fsm.Watcher) {
 		}
 		ours := err != nil
 		for _, e := range events {
+			if e.Type == fsm.EventFleetUpgraded { // the new format may store more of each VM
+				o.dirty, ours = nil, true
+			}
 			if e.VM != nil && o.concerns(e.VM) {
 				o.touch(e.VM.ID)
 				ours = true

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/platform"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/inventory/poll"
 )
@@ -38,6 +39,7 @@ type instance struct {
 type device struct {
 	Type     string `json:"type"`
 	NICType  string `json:"nictype,omitempty"`
+	Network  string `json:"network,omitempty"` // the name of a managed network
 	MAC      string `json:"hwaddr,omitempty"`
 	HostName string `json:"host_name,omitempty"`
 	IPv4     string `json:"ipv4.address,omitempty"`
@@ -81,6 +83,9 @@ func (in *instance) nics(tapUsers map[string]int) (nics []fsm.NIC, odd []string)
 			continue
 		}
 		var nic fsm.NIC
+		if d.Network != "" {
+			nic.ManagedBy = platform.Incus
+		}
 		if text := cmp.Or(d.MAC, in.Config["volatile."+card+".hwaddr"]); text != "" {
 			if mac, err := fsm.ParseMAC(text); valid(err) {
 				nic.MAC = mac

@@ -1,4 +1,4 @@
-// Package platform names the cloud platforms that write a VM's owner into its libvirt domain, and the accounts of their tenants.
+// Package platform names the platforms that manage VMs and their networks, and the accounts of their tenants.
 package platform
 
 import "strings"
@@ -7,6 +7,12 @@ import "strings"
 const (
 	OpenStack  = "openstack"
 	OpenNebula = "opennebula"
+)
+
+// These platforms manage networks too (fsm.NIC.ManagedBy), but have inventory drivers of their own.
+const (
+	Proxmox = "proxmox"
+	Incus   = "incus"
 )
 
 // Account returns the account of a platform's tenant. The prefix keeps it apart from a billing system's client with the same number.

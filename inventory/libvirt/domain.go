@@ -82,6 +82,7 @@ func read(text string, p fsm.Phase, pci string) (inventory.VM, []string, error) 
 	if doc.Devices == nil {
 		return vm, odd, nil
 	}
+	managedBy := platformOf(text)
 	for i, in := range doc.Devices.Interfaces {
 		if len(vm.NICs) == fsm.MaxNICs {
 			odd = append(odd, fmt.Sprintf("interface %d and those after it: more than %d", i, fsm.MaxNICs))
@@ -96,7 +97,7 @@ func read(text string, p fsm.Phase, pci string) (inventory.VM, []string, error) 
 			odd = append(odd, fmt.Sprintf("interface %d: %v", i, err))
 			continue
 		}
-		nic := fsm.NIC{MAC: mac, Network: network(in)}
+		nic := fsm.NIC{MAC: mac, Network: network(in), ManagedBy: managedBy}
 		// The tap in the XML of a stopped domain does not exist, and another VM may have its name now.
 		if in.Target != nil && vm.Here() {
 			nic.Tap = in.Target.Dev

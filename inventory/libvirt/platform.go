@@ -59,6 +59,20 @@ func metadataEntries(text string) ([]metadataEntry, error) {
 	return doc.Metadata.Entries, err
 }
 
+// platformOf returns the platform that has defined a domain. It is "" if none has, or if the XML can't be read.
+func platformOf(text string) string {
+	if !strings.Contains(text, novaNamespace) && !strings.Contains(text, oneNamespace) {
+		return "" // saves parsing the XML a second time
+	}
+	entries, _ := metadataEntries(text)
+	for _, entry := range entries {
+		if name, _ := entry.tenant(); name != "" {
+			return name
+		}
+	}
+	return ""
+}
+
 // addPlatform adds the owner and the addresses that a platform wrote into a domain's XML. It describes the values that can't be read.
 func addPlatform(vm *inventory.VM, text, name string) (problems []string) {
 	if name == "" {
@@ -123,11 +137,8 @@ func (d *Driver) DetectPlatform(ctx context.Context) (string, error) {
 		if errors.Is(err, errConnection) {
 			return "", err
 		}
-		entries, _ := metadataEntries(text) // if this domain can't be read, the others decide
-		for _, entry := range entries {
-			if name, _ := entry.tenant(); name != "" {
-				return name, nil
-			}
+		if name := platformOf(text); name != "" {
+			return name, nil
 		}
 	}
 	return "", nil

@@ -24,6 +24,7 @@ type assigned struct {
 	node    node
 	aliases map[string]netip.Prefix // of the cluster's firewall
 	ipam    map[fsm.MAC][]netip.Addr
+	sdn     sdnConfig
 	odd     []string
 }
 
@@ -42,7 +43,7 @@ func (n node) assigned() (*assigned, error) {
 	if a.ipam, err = parseIPAM(ipam); err != nil {
 		a.odd = append(a.odd, "sdn/pve-ipam-state.json: "+err.Error())
 	}
-	return a, nil
+	return a, a.readSDN()
 }
 
 // read returns a file below the cluster's directory, nil if it does not exist. A file that the agent may not read is reported in odd and
@@ -71,6 +72,7 @@ func (a *assigned) complete(vmid string, c *conf) (odd []string, err error) {
 	var hints []inventory.Hint
 	for i := range c.nics {
 		nic := &c.nics[i]
+		nic.ManagedBy = a.sdn.managerOf(c.bridges[i])
 		add := func(address netip.Addr) {
 			if !slices.Contains(nic.Addresses, address) {
 				nic.Addresses = append(nic.Addresses, address)

@@ -23,6 +23,8 @@ type conf struct {
 	nets []int            // the N of netN, by index in nics
 	pci  []string         // values of hostpci0 and so on: devices that the guest is given
 	hint []inventory.Hint // addresses of ipconfigN, which the role PVEVMUser may write
+
+	bridges []string // by index in nics
 }
 
 // line matches "key: value". Sections ([PENDING], snapshots) come after all lines that are in force.
@@ -87,6 +89,7 @@ func parse(data []byte, kind, vmid string) (c conf, odd []string) {
 			nic.Tap = ""
 		}
 		c.nics, c.nets = append(c.nics, nic), append(c.nets, i)
+		c.bridges = append(c.bridges, bridgeOf(value))
 	}
 	for _, i := range slices.Sorted(maps.Keys(pci)) {
 		c.pci = append(c.pci, pci[i])
