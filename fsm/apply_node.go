@@ -16,6 +16,7 @@ func (op PutNode) apply(a *applier) Result {
 		checkText("name", n.Name, MaxNameBytes),
 		checkText("version", n.Version, MaxNameBytes),
 		checkReported(&n.Membership),
+		checkIDScopes(n.IDScopes),
 		checkCount("addresses", len(n.Addresses), MaxNodeAddresses),
 		checkCount("gateways", len(n.Gateways), MaxNodeAddresses),
 		checkCount("macs", len(n.MACs), MaxNodeAddresses),
@@ -34,6 +35,7 @@ func (op PutNode) apply(a *applier) Result {
 	n.Addresses, n.Gateways = cleanAddrs(n.Addresses), cleanAddrs(n.Gateways)
 	n.MACs = sortedSet(n.MACs, func(a, b MAC) int { return bytes.Compare(a[:], b[:]) })
 	n.Guards = sortedSet(n.Guards, comparePrefix)
+	n.IDScopes = append([]IDScope(nil), n.IDScopes...)
 
 	if a.fleet != nil {
 		if _, refused := a.member(n.ID); refused != nil {

@@ -154,6 +154,8 @@ type ObserveVM struct {
 	// kernel has every block that applies to the incoming VM. The source reports MigrationSettled when the VM, which runs elsewhere by now,
 	// has gone.
 	Migration MigrationPhase `pb:"8"`
+	// Fingerprint replaces VM.Fingerprint unless it is empty.
+	Fingerprint string `pb:"15,since=9"`
 }
 
 // PutNode replaces what a node reports about itself. Of its Membership, only addresses and generation are used, if they are set; the rest

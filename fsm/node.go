@@ -19,6 +19,7 @@ type Node struct {
 	Guards     []netip.Prefix `pb:"6" audit:"guards"`         // from the node's config file; they can never be blocked
 	Version    string         `pb:"7,intern" audit:"version"` // of the agent's build
 	Format     uint32         `pb:"28" audit:"format"`        // highest command format that its build reads; 0 counts as 1
+	IDScopes   []IDScope      `pb:"35,since=9" audit:"id_scopes"`
 	Membership `pb:"inline" audit:"inline"`
 	Revision   uint64 `pb:"8" audit:"revision"` // log index of the last change
 }

@@ -13,6 +13,8 @@ type VM struct {
 	Name  string `pb:"2" audit:"name"`         // need not be unique
 	Kind  string `pb:"3,intern" audit:"kind"`  // "kvm", "openvz", "netns"; empty while only declared
 	Owner string `pb:"4,intern" audit:"owner"` // account, "" if undeclared
+	// Fingerprint is a hash of something that the hypervisor keeps when the VM's id changes, and replaces in a clone. It may be empty.
+	Fingerprint string `pb:"30,since=9" audit:"fingerprint"`
 
 	// Declared lists the addresses and prefixes that the API declared as routed to the VM.
 	Declared []netip.Prefix `pb:"5" audit:"declared"`
@@ -46,7 +48,7 @@ const (
 	// the VM. Blocks on the VM stay.
 	VMLost VMState = "lost"
 	// VMGone means that the VM was on VM.Node, whose hypervisor no longer has it. The VM has no addresses, because another one may use them
-	// now.
+	// now. It need not be deleted: a shelved VM looks the same.
 	VMGone VMState = "gone"
 )
 

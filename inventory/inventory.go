@@ -29,6 +29,8 @@ type VM struct {
 	Kind string // "kvm", "openvz", "netns"
 	// Owner is the account that owns the VM, "" if the hypervisor does not know it. Only the hoster can write it, never the VM's customer.
 	Owner string
+	// Fingerprint is fsm.VM.Fingerprint.
+	Fingerprint string
 	// Phase is running, incoming or stopped. A VM that is gone is not in the Report. A VM whose guest is paused counts as running, even in
 	// the last moments of a migration away from here.
 	Phase fsm.Phase
@@ -115,7 +117,7 @@ func Arrivals(prev, next []VM) []string {
 // Equal reports whether two sorted lists have the same VMs with the same properties.
 func Equal(a, b []VM) bool {
 	return slices.EqualFunc(a, b, func(a, b VM) bool {
-		return a.ID == b.ID && a.Name == b.Name && a.Kind == b.Kind && a.Owner == b.Owner && a.Phase == b.Phase &&
+		return a.ID == b.ID && a.Name == b.Name && a.Kind == b.Kind && a.Owner == b.Owner && a.Phase == b.Phase && a.Fingerprint == b.Fingerprint &&
 			fsm.SameNICs(a.NICs, b.NICs) && slices.Equal(a.Hints, b.Hints) && a.Leaving == b.Leaving
 	})
 }
