@@ -104,6 +104,7 @@ func (op ObserveVM) apply(a *applier) Result {
 	vm := *old
 	vm.Name = cmp.Or(cleanName(op.Name), vm.Name)
 	vm.Kind = cmp.Or(op.Kind, vm.Kind)
+	vm.Fingerprint = cmp.Or(op.Fingerprint, vm.Fingerprint)
 	vm.Epoch = op.Epoch
 	place(&vm, op, op.Epoch > old.Epoch)
 	if n, ok := a.nodes.get([]byte(vm.Node)); ok && !n.Member() && vm.State != VMMigrating {
@@ -141,6 +142,7 @@ func checkObservation(op ObserveVM) *Error {
 	if refused := first(
 		checkID("id", op.ID),
 		checkWord("kind", op.Kind),
+		checkText("fingerprint", op.Fingerprint, MaxNameBytes),
 		checkID("node", op.Node),
 		checkCount("nics", len(op.NICs), MaxNICs),
 	); refused != nil {
@@ -309,7 +311,7 @@ func compareNIC(a, b NIC) int {
 }
 
 func equalVMs(a, b *VM) bool {
-	return a.ID == b.ID && a.Name == b.Name && a.Kind == b.Kind && a.Owner == b.Owner &&
+	return a.ID == b.ID && a.Name == b.Name && a.Kind == b.Kind && a.Owner == b.Owner && a.Fingerprint == b.Fingerprint &&
 		a.Node == b.Node && a.Destination == b.Destination && a.State == b.State && a.GoneAt.Equal(b.GoneAt) &&
 		a.Epoch == b.Epoch && a.Revision == b.Revision && a.DoNotBlockUntil.Equal(b.DoNotBlockUntil) && a.SourceGuard == b.SourceGuard &&
 		sameMigration(a.Migration, b.Migration) &&
