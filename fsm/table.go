@@ -13,14 +13,16 @@ import (
 // table is an ordered map from keys to objects. After freeze, copies of a table share its tree, and a change of one copy does not affect
 // the others. Only one goroutine at a time may change a copy.
 type table[T any] struct {
-	tree *btree.BTreeG[pair[T]] // frozen
-	work *btree.BTreeG[pair[T]] // nil while nothing was changed since freeze
+	tree *btree.BTreeG[pair] // frozen
+	work *btree.BTreeG[pair] // nil while nothing was changed since freeze
 	n    int
 }
 
-type pair[T any] struct {
+// pair is not generic, so that all tables share one instantiation of the B-tree. The compiler repeats each instantiation in every package
+// that can reach a View, and one for each type of object took most of the project's compile time.
+type pair struct {
 	key   []byte
-	value T
+	value any
 }
 
 // branching is the degree of the trees. A change copies the tree nodes on its path, with up to 31 pairs each.
@@ -34,12 +36,12 @@ type anyTable interface {
 
 // clear removes all entries. It must be called once before the table is used, because it creates the tree.
 func (t *table[T]) clear() {
-	less := func(a, b pair[T]) bool { return bytes.Compare(a.key, b.key) < 0 }
+	less := func(a, b pair) bool { return bytes.Compare(a.key, b.key) < 0 }
 	// There is no free list, because views may still use the removed tree nodes.
-	*t = table[T]{tree: btree.NewWithFreeListG(branching, less, btree.NewFreeListG[pair[T]](0))}
+	*t = table[T]{tree: btree.NewWithFreeListG(branching, less, btree.NewFreeListG[pair](0))}
 }
 
-func (t *table[T]) current() *btree.BTreeG[pair[T]] {
+func (t *table[T]) current() *btree.BTreeG[pair] {
 	if t.work != nil {
 		return t.work
 	}
@@ -47,25 +49,26 @@ func (t *table[T]) current() *btree.BTreeG[pair[T]] {
 }
 
 func (t *table[T]) get(key []byte) (T, bool) {
-	p, ok := t.current().Get(pair[T]{key: key})
-	return p.value, ok
+	p, ok := t.current().Get(pair{key: key})
+	value, _ := p.value.(T)
+	return value, ok
 }
 
 // put keeps the key: the caller must not use its bytes again.
 func (t *table[T]) put(key []byte, v T) (replaced bool) {
-	if _, replaced = t.changing().ReplaceOrInsert(pair[T]{key, v}); !replaced {
+	if _, replaced = t.changing().ReplaceOrInsert(pair{key, v}); !replaced {
 		t.n++
 	}
 	return replaced
 }
 
 func (t *table[T]) remove(key []byte) {
-	if _, removed := t.changing().Delete(pair[T]{key: key}); removed {
+	if _, removed := t.changing().Delete(pair{key: key}); removed {
 		t.n--
 	}
 }
 
-func (t *table[T]) changing() *btree.BTreeG[pair[T]] {
+func (t *table[T]) changing() *btree.BTreeG[pair] {
 	if t.work == nil {
 		mine := *t.tree // Clone changes its receiver, which other copies share
 		t.work = mine.Clone()
@@ -82,7 +85,8 @@ func (t *table[T]) freeze() {
 // first returns the object with the lowest key.
 func (t *table[T]) first() (T, bool) {
 	p, ok := t.current().Min()
-	return p.value, ok
+	value, _ := p.value.(T)
+	return value, ok
 }
 
 // all walks in the order of the keys. The table must not be changed meanwhile.
@@ -95,7 +99,7 @@ func (t *table[T]) from(key []byte) iter.Seq[T] {
 
 // eachFrom is from with a callback, and stops when the callback returns false. Unlike an iterator, it allocates no memory.
 func (t *table[T]) eachFrom(key []byte, each func(T) bool) {
-	t.current().AscendGreaterOrEqual(pair[T]{key: key}, func(p pair[T]) bool { return each(p.value) })
+	t.current().AscendGreaterOrEqual(pair{key: key}, func(p pair) bool { return each(p.value.(T)) })
 }
 
 // after iterates over all keys after the given one. It may write beyond the end of key, so no other slice may use the memory there.
@@ -109,11 +113,11 @@ func (t *table[T]) under(prefix []byte) iter.Seq[T] {
 // eachUnder is under with a callback, like eachFrom. It returns false if the callback did.
 func (t *table[T]) eachUnder(prefix []byte, each func(T) bool) (all bool) {
 	all = true
-	t.current().AscendGreaterOrEqual(pair[T]{key: prefix}, func(p pair[T]) bool {
+	t.current().AscendGreaterOrEqual(pair{key: prefix}, func(p pair) bool {
 		if !bytes.HasPrefix(p.key, prefix) {
 			return false
 		}
-		all = each(p.value)
+		all = each(p.value.(T))
 		return all
 	})
 	return all
