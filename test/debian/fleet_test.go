@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/test/internal/command"
+	"github.com/palisade/palisade/test/internal/nspawn"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -17,9 +19,9 @@ func bootThree(t *testing.T) (all []*machine) {
 	t.Helper()
 	const wire = "paldeb-switch"
 	addNamespace := func(name string) {
-		_, _ = command("ip", "netns", "del", name)
+		_, _ = command.Try("ip", "netns", "del", name)
 		must(t, "ip", "netns", "add", name)
-		t.Cleanup(func() { _, _ = command("ip", "netns", "del", name) })
+		t.Cleanup(func() { _, _ = command.Try("ip", "netns", "del", name) })
 	}
 	addNamespace(wire)
 	must(t, "ip", "-n", wire, "link", "add", "sw", "up", "type", "bridge")
@@ -36,7 +38,7 @@ func bootThree(t *testing.T) (all []*machine) {
 		}
 		m := newDisk(t)
 		m.write("/etc/hostname", name+"\n")
-		m.boot("paldeb-"+name, ns)
+		m.Boot(t, nspawn.Options{Netns: ns})
 		all = append(all, m)
 	}
 	return all
@@ -69,7 +71,7 @@ func TestSlowThreeMachinesBecomeAFleet(t *testing.T) {
 	}
 	token := ""
 	for i, m := range machines {
-		must(t, "cp", first, filepath.Join(m.root, "var/p.deb"))
+		must(t, "cp", first, filepath.Join(m.Root, "var/p.deb"))
 		m.must("dpkg", "-i", "/var/p.deb")
 		if i > 0 {
 			t.Log(m.must("palisade", "join", token))
@@ -115,7 +117,7 @@ func TestSlowThreeMachinesBecomeAFleet(t *testing.T) {
 	valid := last.must("cat", config)
 	last.must("systemctl", "stop", "palisade")
 	last.write(config, "data_dir = '/srv'\nmistake = 1\n"+valid)
-	if out, err := last.try("palisade", "uninstall", "--yes"); err == nil {
+	if out, err := last.Try("palisade", "uninstall", "--yes"); err == nil {
 		t.Fatalf("a member with an invalid config was removed:\n%s", out)
 	}
 	last.write(config, valid)
@@ -183,7 +185,7 @@ func playbook(t *testing.T, machines []*machine, deb string) string {
 	var inventory strings.Builder
 	inventory.WriteString("[palisade]\n")
 	for i, m := range machines {
-		fmt.Fprintf(&inventory, "kvm%d ansible_host=%d ansible_user=root ansible_python_interpreter=/usr/bin/python3\n", i+1, m.init)
+		fmt.Fprintf(&inventory, "kvm%d ansible_host=%d ansible_user=root ansible_python_interpreter=/usr/bin/python3\n", i+1, m.PID)
 	}
 	const enter = `#!/bin/bash
 exec nsenter -t "${@: -2:1}" -m -u -i -n -p -r -w -- env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin sh -c "${@: -1}"

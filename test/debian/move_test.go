@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/test/internal/command"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -28,7 +29,7 @@ func TestSlowLinksAsInstalled(t *testing.T) {
 	deb := m.pack(built.Palisade, "1.2.3")
 	m.start()
 	m.must("dpkg", "-i", deb)
-	installed := node{id: "n1", ns: machineNS, address: "10.99.2.1", vms: filepath.Join(m.root, "var/vms")}
+	installed := node{id: "n1", ns: machineNS, address: "10.99.2.1", vms: filepath.Join(m.Root, "var/vms")}
 	other := node{id: "n2", ns: outsideNS, address: "10.99.2.2", vms: filepath.Join(m.dir, "vms")}
 	for i, n := range []node{installed, other} {
 		must(t, "mkdir", "-m", "755", n.vms)
@@ -47,7 +48,7 @@ func TestSlowLinksAsInstalled(t *testing.T) {
 		m.awaitShown(g, `"phase": "armed"`)
 		g.move(t, home, away)
 		m.eventually(fmt.Sprintf("a guest on %s reaches its gateway on %s", away.id, home.id), func() error {
-			_, err := command("ip", "netns", "exec", guestNS, "ping", "-c", "1", "-W", "1", "-I", g.id(), g.address(1))
+			_, err := command.Try("ip", "netns", "exec", guestNS, "ping", "-c", "1", "-W", "1", "-I", g.id(), g.address(1))
 			return err
 		})
 	}
@@ -82,7 +83,7 @@ func (m *machine) admit(n node, binary string) {
 	config, token := filepath.Join(m.dir, "agent.toml"), filepath.Join(m.dir, "token")
 	var secret string
 	m.eventually("a join token", func() (err error) {
-		secret, err = m.try("palisade", "join-token", "create", "--node", n.id)
+		secret, err = m.Try("palisade", "join-token", "create", "--node", n.id)
 		return err
 	})
 	text := fmt.Sprintf("data_dir = %q\n%s[api]\nlisten = \"\"\nsocket = %q\n",
@@ -103,7 +104,7 @@ func (m *machine) admit(n node, binary string) {
 func (m *machine) awaitShown(g guest, text string) {
 	m.t.Helper()
 	m.eventually(g.id()+" has "+text, func() error {
-		out, err := m.try("palisade", "vm", "show", g.id(), "-o", "json")
+		out, err := m.Try("palisade", "vm", "show", g.id(), "-o", "json")
 		return errors.Join(err, wants(out, text))
 	})
 }

@@ -58,7 +58,7 @@ func (m *machine) openvz() {
 	}
 	restore := m.inventory("openvz")
 	m.eventually("the container of vzlist is known", func() error {
-		out, err := m.try("palisade", "vm", "show", "ct-101")
+		out, err := m.Try("palisade", "vm", "show", "ct-101")
 		return errors.Join(err, wants(out, "192.0.2.101"), wants(out, "running"))
 	})
 
@@ -74,7 +74,7 @@ ln -s /var/vz/private/ve.conf /etc/vz/conf/5a2f90e1-03ab-4d59-9d3c-0c2d6a1b7e02.
 	m.must("systemctl", "restart", "palisade-openvz.socket", "palisade.service")
 	known := func(words ...string) func() error {
 		return func() error {
-			out, err := m.try("palisade", "vm", "show", "5a2f90e1-03ab-4d59-9d3c-0c2d6a1b7e02")
+			out, err := m.Try("palisade", "vm", "show", "5a2f90e1-03ab-4d59-9d3c-0c2d6a1b7e02")
 			for _, w := range words {
 				err = errors.Join(err, wants(out, w))
 			}

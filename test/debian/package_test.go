@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/internal/probe"
 	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/test/internal/command"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -34,14 +35,14 @@ func pack(t *testing.T, dist, binary, version string, more ...string) string {
 func (m *machine) pack(binary, version string) string {
 	m.t.Helper()
 	deb := pack(m.t, filepath.Join(m.dir, "dist"), binary, version, "rpm")
-	must(m.t, "cp", deb, filepath.Join(filepath.Dir(deb), rpmOf(version)), filepath.Join(m.root, "var"))
+	must(m.t, "cp", deb, filepath.Join(filepath.Dir(deb), rpmOf(version)), filepath.Join(m.Root, "var"))
 	return "/var/" + filepath.Base(deb)
 }
 
 // configure fills in the config file of the package as an administrator does.
 func (m *machine) configure() {
 	m.t.Helper()
-	path := filepath.Join(m.root, "etc/palisade/palisade.toml")
+	path := filepath.Join(m.Root, "etc/palisade/palisade.toml")
 	b, err := os.ReadFile(path)
 	if err != nil {
 		m.t.Fatal(err)
@@ -81,8 +82,8 @@ const page = "https://10.99.1.1:8440/"
 func (m *machine) reachable() {
 	m.t.Helper()
 	m.eventually("the page is reachable", func() error {
-		out, err := command("ip", "netns", "exec", guestNS, "curl", "-sS", "--max-time", "10", "--cacert",
-			filepath.Join(m.root, "var/lib/palisade/identity/ca.pem"), page)
+		out, err := command.Try("ip", "netns", "exec", guestNS, "curl", "-sS", "--max-time", "10", "--cacert",
+			filepath.Join(m.Root, "var/lib/palisade/identity/ca.pem"), page)
 		return errors.Join(err, wants(out, "<title>"))
 	})
 }
@@ -126,7 +127,7 @@ func TestSlowPackage(t *testing.T) {
 	victims := f.start("10.99.1.2", "10.99.2.2")
 	m.passing(victims)
 	m.eventually("a block", func() error {
-		out, err := m.try("palisade", "block", "add", "10.99.1.2", "--wait")
+		out, err := m.Try("palisade", "block", "add", "10.99.1.2", "--wait")
 		if err != nil && strings.Contains(err.Error(), "too_many") {
 			t.Fatal(err)
 		}
@@ -189,7 +190,7 @@ func TestSlowPackage(t *testing.T) {
 		if !strings.Contains(output, "goes on enforcing") {
 			t.Errorf("the removal does not say what stays:\n%s", output)
 		}
-		if _, err := m.try("pgrep", "palisade"); err == nil {
+		if _, err := m.Try("pgrep", "palisade"); err == nil {
 			t.Error("the agent runs on")
 		}
 		m.must("test", "-e", "/etc/palisade/palisade.toml", "-a", "-d", "/var/lib/palisade/raft")
@@ -199,11 +200,11 @@ func TestSlowPackage(t *testing.T) {
 		// After a removal and another installation, the node enforces, also after the next boot.
 		m.must("dpkg", "-i", second)
 		for _, unit := range []string{"palisade.service", "palisade-boot.service"} {
-			if state, err := m.try("systemctl", "is-enabled", unit); err != nil {
+			if state, err := m.Try("systemctl", "is-enabled", unit); err != nil {
 				t.Errorf("installed again: %s is %s", unit, state)
 			}
 		}
-		m.eventually("the agent runs again", func() error { _, err := m.try("palisade", "status"); return err })
+		m.eventually("the agent runs again", func() error { _, err := m.Try("palisade", "status"); return err })
 		if m.rules() != blocked {
 			t.Errorf("installed again: the rules changed:\n%s", m.rules())
 		}
@@ -272,7 +273,7 @@ func (m *machine) files() {
 	if out := m.must("getent", "passwd", "palisade"); !strings.Contains(out, "nologin") {
 		m.t.Errorf("the user is %q", out)
 	}
-	page := must(m.t, "sh", "-c", "zcat "+filepath.Join(m.root, "usr/share/man/man1/palisade.1.gz"))
+	page := must(m.t, "sh", "-c", "zcat "+filepath.Join(m.Root, "usr/share/man/man1/palisade.1.gz"))
 	if err := wants(page, `.SS "block add"`); err != nil {
 		m.t.Error(err)
 	}
@@ -281,7 +282,7 @@ func (m *machine) files() {
 // units checks the units with systemd, and their exposure level: 0 is the best, and 10 a unit without any protection.
 func (m *machine) units() {
 	m.t.Helper()
-	if out, err := m.try("systemd-analyze", "verify", "--man=no", "palisade.service", "palisade-boot.service", "palisade-openvz.socket",
+	if out, err := m.Try("systemd-analyze", "verify", "--man=no", "palisade.service", "palisade-boot.service", "palisade-openvz.socket",
 		"palisade-openvz-events.socket", "palisade-kernel-log.socket", "palisade-incus.socket"); err != nil || strings.Contains(out, "palisade") {
 		m.t.Errorf("systemd-analyze verify: %s %v", out, err)
 	}
@@ -303,9 +304,9 @@ func (m *machine) units() {
 func (m *machine) incus() {
 	m.t.Helper()
 	m.must("systemctl", "start", "palisade-incus.socket")
-	socket := fmt.Sprintf("/proc/%d/root/run/palisade-inventory/incus.sock", m.init)
+	socket := fmt.Sprintf("/proc/%d/root/run/palisade-inventory/incus.sock", m.PID)
 	m.eventually("the relay for Incus answers", func() error {
-		out, err := command("curl", "-sS", "--max-time", "10", "--noproxy", "*", "--unix-socket", socket, "http://localhost/1.0")
+		out, err := command.Try("curl", "-sS", "--max-time", "10", "--noproxy", "*", "--unix-socket", socket, "http://localhost/1.0")
 		return errors.Join(err, wants(out, "neither Incus nor LXD"))
 	})
 	m.must("systemctl", "stop", "palisade-incus.socket", "palisade-incus.service")
@@ -313,12 +314,12 @@ func (m *machine) incus() {
 
 // inForceSince returns since when the node's kernel enforces the block of an address, according to its receipt.
 func (m *machine) inForceSince(address string) (string, error) {
-	blocks, err := m.try("palisade", "-o", "json", "block", "ls", address)
+	blocks, err := m.Try("palisade", "-o", "json", "block", "ls", address)
 	id := regexp.MustCompile(`"id": "([^"]+)"`).FindStringSubmatch(blocks)
 	if err != nil || id == nil {
 		return "", fmt.Errorf("no block on %s: %w\n%s", address, err, blocks)
 	}
-	receipts, err := m.try("palisade", "-o", "json", "block", "receipts", id[1])
+	receipts, err := m.Try("palisade", "-o", "json", "block", "receipts", id[1])
 	at := regexp.MustCompile(`"at": "([^"]+)"`).FindStringSubmatch(receipts)
 	if err != nil || at == nil {
 		return "", fmt.Errorf("no receipt: %w\n%s", err, receipts)
@@ -352,7 +353,7 @@ func (m *machine) sandbox() {
 	if got := strings.TrimSpace(m.must("stat", "-c", "%a %U", "/run/palisade/palisade.sock")); got != "600 palisade" {
 		m.t.Errorf("the socket has %s", got)
 	}
-	if out, err := m.try("setpriv", "--reuid", "nobody", "--regid", "nogroup", "--clear-groups", "palisade", "status",
+	if out, err := m.Try("setpriv", "--reuid", "nobody", "--regid", "nogroup", "--clear-groups", "palisade", "status",
 		"--retry-for", "0s"); err == nil {
 		m.t.Errorf("anybody may ask the agent:\n%s", out)
 	}
@@ -361,7 +362,7 @@ func (m *machine) sandbox() {
 	}
 	m.eventually("the canary proves that blocked packets are dropped", m.proven)
 	m.eventually("the agent can measure all of the node", func() error {
-		out, err := m.try("palisade", "health", "n1", "-o", "json")
+		out, err := m.Try("palisade", "health", "n1", "-o", "json")
 		return errors.Join(err, wants(out, `"unknown": []`), wants(out, `"cores": [`), wants(out, `"state": "active"`))
 	})
 	m.eventually("the status line", func() error { return wants(m.property("palisade.service", "StatusText"), "log index") })
@@ -447,7 +448,7 @@ func (m *machine) watchdog(t *testing.T, victims []*probe.Flow, since time.Time)
 func (m *machine) reboot(t *testing.T, f *flows, victims []*probe.Flow, since time.Time) {
 	m.must("systemctl", "mask", "-q", "palisade.service")
 	m.must("sync")
-	m.off()
+	m.PowerOff(t)
 	m.start()
 	if rules := m.rules(); !strings.Contains(rules, "10.99.1.2") {
 		t.Errorf("the block is not in the kernel after the boot:\n%s", rules)
@@ -473,7 +474,7 @@ func (m *machine) reboot(t *testing.T, f *flows, victims []*probe.Flow, since ti
 	m.must("systemctl", "unmask", "-q", "palisade.service")
 	m.must("systemctl", "start", "palisade.service")
 	m.eventually("the agent enforces", func() error {
-		out, err := m.try("palisade", "block", "ls")
+		out, err := m.Try("palisade", "block", "ls")
 		return errors.Join(err, wants(out, "10.99.1.2"))
 	})
 	if m.rules() != loaded {

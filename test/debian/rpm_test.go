@@ -37,7 +37,7 @@ func (m *machine) rpm(t *testing.T, first, second string) {
 	m.configure()
 	m.form()
 	m.must("systemctl", "start", "palisade.service")
-	m.eventually("the agent enforces", func() error { _, err := m.try("palisade", "block", "add", "10.99.1.2", "--wait"); return err })
+	m.eventually("the agent enforces", func() error { _, err := m.Try("palisade", "block", "add", "10.99.1.2", "--wait"); return err })
 	blocked := m.rules()
 
 	pid := m.property("palisade.service", "MainPID")
@@ -46,7 +46,7 @@ func (m *machine) rpm(t *testing.T, first, second string) {
 		t.Errorf("upgraded: the agent was process %s and is %s", pid, current)
 	}
 	m.eventually("the agent runs with its config", func() error {
-		out, err := m.try("palisade", "block", "ls")
+		out, err := m.Try("palisade", "block", "ls")
 		return errors.Join(err, wants(out, "10.99.1.2"))
 	})
 	if got := m.property("palisade.service", "UnitFileState"); got != "enabled" {
@@ -54,7 +54,7 @@ func (m *machine) rpm(t *testing.T, first, second string) {
 	}
 
 	m.must("rpm", "-e", "palisade")
-	if _, err := m.try("pgrep", "palisade"); err == nil {
+	if _, err := m.Try("pgrep", "palisade"); err == nil {
 		t.Error("removed: the agent runs on")
 	}
 	m.must("test", "-e", "/etc/palisade/palisade.toml.rpmsave", "-a", "-d", "/var/lib/palisade/raft")

@@ -19,7 +19,7 @@ import (
 // inventory switches the agent to another inventory driver. restore switches back.
 func (m *machine) inventory(driver string) (restore func()) {
 	m.t.Helper()
-	path := filepath.Join(m.root, "etc/palisade/palisade.toml")
+	path := filepath.Join(m.Root, "etc/palisade/palisade.toml")
 	before, err := os.ReadFile(path)
 	if err != nil {
 		m.t.Fatal(err)
@@ -44,10 +44,10 @@ func (m *machine) agentStatus() string {
 
 // proven returns an error unless the agent's canary has shown on every path that blocked packets are dropped.
 func (m *machine) proven() error {
-	if _, err := m.try("sh", "-c", "rm -f /root/proof.tar.gz && palisade debug bundle --out /root/proof.tar.gz"); err != nil {
+	if _, err := m.Try("sh", "-c", "rm -f /root/proof.tar.gz && palisade debug bundle --out /root/proof.tar.gz"); err != nil {
 		return err
 	}
-	metrics, err := m.try("tar", "-xzOf", "/root/proof.tar.gz", "palisade-debug/metrics.txt")
+	metrics, err := m.Try("tar", "-xzOf", "/root/proof.tar.gz", "palisade-debug/metrics.txt")
 	if err != nil {
 		return err
 	}
@@ -125,12 +125,12 @@ func (m *machine) userspace() {
 		`{"id": "u1", "phase": "running", "nics": [{"mac": "52:54:00:00:00:77", "tap": "tapu", "addresses": ["192.0.2.77"]}]}`)
 	restore := m.inventory("static")
 	m.eventually("the kind of network is known", func() error {
-		out, err := m.try("palisade", "-o", "json", "vm", "show", "u1")
+		out, err := m.Try("palisade", "-o", "json", "vm", "show", "u1")
 		return errors.Join(err, wants(out, `"openvswitch-userspace"`))
 	})
 	var block string
 	m.eventually("a block of it", func() (err error) {
-		block, err = m.try("palisade", "-o", "json", "block", "add", "u1")
+		block, err = m.Try("palisade", "-o", "json", "block", "add", "u1")
 		return err
 	})
 	id := regexp.MustCompile(`"id": "([^"]+)"`).FindStringSubmatch(block)
@@ -141,7 +141,7 @@ func (m *machine) userspace() {
 	sees := func(want bool) func() error {
 		return func() error {
 			if number++; r.sees(number) != want {
-				out, _ := m.try("palisade", "-o", "json", "status")
+				out, _ := m.Try("palisade", "-o", "json", "status")
 				return fmt.Errorf("the switch sees the guest's frames: %v\n%s", !want, out)
 			}
 			return nil
@@ -151,7 +151,7 @@ func (m *machine) userspace() {
 	if out := must(m.t, "ip", "-n", machineNS, "link", "show", "tapu"); !strings.Contains(out, "xdpgeneric") {
 		m.t.Errorf("nothing of XDP is on the tap:\n%s", out)
 	}
-	m.eventually("the block is lifted", func() error { _, err := m.try("palisade", "block", "lift", id[1]); return err })
+	m.eventually("the block is lifted", func() error { _, err := m.Try("palisade", "block", "lift", id[1]); return err })
 	m.eventually("the guest is free", sees(true))
 
 	m.must("rm", "-r", "/var/lib/palisade/vms")
