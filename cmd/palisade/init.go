@@ -48,19 +48,27 @@ func (c *InitCmd) Run(ctx context.Context, g *Globals) error {
 	if err := errors.Join(c.print(g, f, started), failed); err != nil || !started { // the token is shown only once, so it comes first
 		return err
 	}
-	return awaitLeader(ctx, n.API.Socket)
+	return c.await(ctx, g, n)
 }
 
 // repeat finishes an init that was interrupted. It leaves the fleet as it is.
 func (c *InitCmd) repeat(ctx context.Context, g *Globals, n *newNode) error {
 	started, err := n.finish(ctx, g)
 	if started && !c.IfMissing {
-		err = awaitLeader(ctx, n.API.Socket)
+		err = c.await(ctx, g, n)
 	}
 	if err != nil {
 		return err
 	}
 	return g.alreadySo("node " + n.Node.ID + " is a member of a fleet; for an admin token: palisade token create NAME --scope admin")
+}
+
+// await waits until the agent is ready, and says which VMs it sees.
+func (*InitCmd) await(ctx context.Context, g *Globals, n *newNode) error {
+	if err := awaitLeader(ctx, n.API.Socket); err != nil {
+		return err
+	}
+	return g.reportVMs(ctx, &n.Config)
 }
 
 // awaitLeader returns once the agent that has just started accepts writes, so that the next command works.

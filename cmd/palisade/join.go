@@ -85,7 +85,7 @@ func (c *JoinCmd) joinOnce(ctx context.Context, g *Globals, n *newNode, o agent.
 func (c *JoinCmd) repeat(ctx context.Context, g *Globals, n *newNode) error {
 	_, err := n.finish(ctx, g)
 	if err == nil && c.Wait > 0 && !c.IfMissing {
-		err = c.await(ctx, n.Config, &joinOutput{}, g.progress())
+		err = c.await(ctx, g, n.Config, &joinOutput{}, g.progress())
 	}
 	if err != nil {
 		return err
@@ -141,7 +141,7 @@ func (c *JoinCmd) join(ctx context.Context, g *Globals, n *newNode, o agent.Join
 		return err
 	}
 	if c.Wait > 0 {
-		if err := c.await(ctx, n.Config, &out, say); err != nil {
+		if err := c.await(ctx, g, n.Config, &out, say); err != nil {
 			return err
 		}
 	}
@@ -192,8 +192,8 @@ func (g *Globals) joinToken(given string) (string, error) {
 // agentGrace is how long an agent that was just started may take to open its socket.
 const agentGrace = 3 * time.Second
 
-// await waits until the agent on this node has caught up and its kernel enforces the state.
-func (c *JoinCmd) await(ctx context.Context, cfg agent.Config, out *joinOutput, say func(string, ...any)) error {
+// await waits until the agent on this node has caught up and its kernel enforces the state. Then it says which VMs the agent sees.
+func (c *JoinCmd) await(ctx context.Context, g *Globals, cfg agent.Config, out *joinOutput, say func(string, ...any)) error {
 	api, err := client.New(client.Options{Socket: cfg.API.Socket, RetryFor: -1})
 	if err != nil {
 		return err
@@ -217,7 +217,7 @@ func (c *JoinCmd) await(ctx context.Context, cfg agent.Config, out *joinOutput, 
 			}
 			if caughtUp && n.Healthy && n.EnforcedIndex >= out.Index {
 				say("role %s; in force in the kernel up to index %d", n.Role, n.EnforcedIndex)
-				return nil
+				return g.reportVMs(ctx, &cfg)
 			}
 			err = errors.New("the agent has not caught up yet")
 			if n.Problem != "" {

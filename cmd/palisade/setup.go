@@ -108,6 +108,14 @@ func (n *newNode) finish(ctx context.Context, g *Globals) (started bool, err err
 	if err := n.save(g); err != nil {
 		return false, err
 	}
+	if !setup.IsService(ctx, n.flags.Config) {
+		return false, nil
+	}
+	changes := setup.GrantAccess(ctx, &n.Inventory)
+	g.reportFindings(changes...)
+	if slices.ContainsFunc(changes, func(f setup.Finding) bool { return f.Result == setup.OK }) {
+		return setup.RestartService(ctx, n.flags.Config) // a process gets its groups when it starts
+	}
 	return setup.StartService(ctx, n.flags.Config)
 }
 
@@ -144,6 +152,7 @@ func (f *joinFlags) check(ctx context.Context, g *Globals, o setup.Options) erro
 	if f.SkipCheck {
 		return nil
 	}
+	o.GrantsAccess = setup.IsService(ctx, f.Config)
 	found := setup.Check(ctx, o)
 	if !g.JSON() {
 		g.printFindings(slices.DeleteFunc(slices.Clone(found), func(f setup.Finding) bool { return f.Result == setup.Failed }))

@@ -48,6 +48,8 @@ type Options struct {
 	BlankConfig string
 	// Joining leaves it to the join that follows to report a refusal of the fleet.
 	Joining bool
+	// GrantsAccess says that GrantAccess follows. Drivers that depend on it are not tried.
+	GrantsAccess bool
 }
 
 type checker struct {
@@ -186,8 +188,9 @@ func (c *checker) kernel(ctx context.Context) {
 		c.add("kernel", OK, "it has all kinds of blocks")
 	}
 	if cluster := &c.Config.Cluster; len(firewalls) > 0 {
-		c.add("firewall", Warning, "nftables' table %s closes ports; the other nodes need %s/tcp, %s/tcp and %[3]s/udp, and moved VMs 4789/udp",
-			strings.Join(firewalls, ", "), portOf(cluster.Listen), portOf(cluster.Gossip))
+		c.add("firewall", Warning, "nftables' table %s closes ports; the other nodes need %s/tcp, %s/tcp and %[3]s/udp, moved VMs 4789/udp, "+
+			"and visitors of suspended VMs %[4]d/tcp",
+			strings.Join(firewalls, ", "), portOf(cluster.Listen), portOf(cluster.Gossip), c.Config.Redirect.Port)
 	}
 	rules, _ := os.ReadFile("/etc/nftables.conf") // most machines have none
 	_, disabled := os.Stat("/etc/systemd/system/sysinit.target.wants/nftables.service")

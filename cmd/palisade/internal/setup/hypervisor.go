@@ -18,10 +18,7 @@ import (
 // hypervisor reads the VMs through each configured driver. root has the machine's files.
 func (c *checker) hypervisor(ctx context.Context, root fs.FS) {
 	config := &c.Config.Inventory
-	drivers, several := config.Driver.([]any)
-	if !several {
-		drivers = []any{config.Driver}
-	}
+	drivers := driverNames(config)
 	switch installed := Hypervisor(root); {
 	case !slices.Contains(drivers, "none"):
 	case installed == "none":
@@ -39,16 +36,21 @@ func (c *checker) hypervisor(ctx context.Context, root fs.FS) {
 
 func (c *checker) driver(ctx context.Context, name string, section inventory.Section) {
 	advice := "see docs/hypervisors.md"
-	if name == "incus" || name == "openvz" {
-		advice = "the agent needs: systemctl enable --now palisade-" + name + ".socket"
+	relay := relayUnit(&c.Config.Inventory, name)
+	if c.GrantsAccess && (relay != "" || name == "proxmox") {
+		return
+	}
+	if relay != "" {
+		advice = "the agent needs the package's relay, which init and join enable: systemctl enable --now " + relay
 	}
 	switch vms, err := readVMs(ctx, section); {
 	case err != nil:
 		c.add("hypervisor", Warning, "%s can't be read, so no VM is seen here: %v; %s", name, err, advice)
 	case len(vms) == 0:
 		c.add("hypervisor", Warning, "%s answers, but lists no VM; check again when this node has one", name)
-	case name == "proxmox": // root can read its files, but the agent's user may not
-		c.add("hypervisor", OK, "%s: read %q, %d in all; the agent needs the group www-data for that", name, vms[0].Name, len(vms))
+	case name == "proxmox" && IsService(ctx, ConfigOfService) && !agentInGroup(ctx, proxmoxGroup):
+		c.add("hypervisor", Warning, "proxmox lists VMs, but the agent can't read them until init or join has run: usermod -a -G %s %s",
+			proxmoxGroup, agentUser)
 	default:
 		c.add("hypervisor", OK, "%s: read %q, %d in all", name, vms[0].Name, len(vms))
 		if driver, err := section.Open(inventory.Node{}); err == nil {

@@ -21,12 +21,17 @@ func RestartService(ctx context.Context, config string) (bool, error) {
 	return runService(ctx, config, "restart")
 }
 
-func runService(ctx context.Context, config, verb string) (bool, error) {
+// IsService reports whether the agent is installed as a systemd service that reads this config.
+func IsService(ctx context.Context, config string) bool {
 	if _, err := os.Stat("/run/systemd/system"); err != nil || config != ConfigOfService {
-		return false, nil //nolint:nilerr // this machine has no systemd
+		return false
 	}
-	if exec.CommandContext(ctx, "systemctl", "cat", "palisade.service").Run() != nil {
-		return false, nil //nolint:nilerr // the package is not installed
+	return exec.CommandContext(ctx, "systemctl", "cat", "palisade.service").Run() == nil
+}
+
+func runService(ctx context.Context, config, verb string) (bool, error) {
+	if !IsService(ctx, config) {
+		return false, nil
 	}
 	if out, err := exec.CommandContext(ctx, "systemctl", verb, "palisade.service").CombinedOutput(); err != nil {
 		return false, fmt.Errorf("start the agent: %w: %s", err, out)

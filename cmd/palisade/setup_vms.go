@@ -1,0 +1,126 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/cmd/palisade/internal/setup"
+	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/text"
+)
+
+// inventoryWait is how long a new agent may take to report its VMs. Drivers give their hypervisor 30 seconds.
+const inventoryWait = 40 * time.Second
+
+// reportVMs says which VMs the running agent sees. Only the agent knows that: it has fewer rights than this command.
+func (g *Globals) reportVMs(ctx context.Context, cfg *agent.Config) error {
+	if cfg.Inventory.Driver == "none" {
+		return nil
+	}
+	api, err := client.New(client.Options{Socket: cfg.API.Socket, RetryFor: -1})
+	if err != nil {
+		return err
+	}
+	limit, cancel := context.WithTimeout(ctx, inventoryWait)
+	defer cancel()
+	var finding setup.Finding
+	for final := false; !final; {
+		seen, err := askInventory(limit, api, cfg.Node.ID)
+		switch {
+		case err == nil:
+			finding, final = seen.finding()
+		case finding.Text == "" || limit.Err() == nil:
+			finding, final = vmFinding(setup.Warning, "the agent can't be asked for its VMs: %v; see palisade vm ls", err), true
+		}
+		final = final || !loop.Sleep(limit, 250*time.Millisecond)
+	}
+	g.reportFindings(finding)
+	return ctx.Err()
+}
+
+// reportFindings prints findings. With JSON output it prints only the warnings, to standard error.
+func (g *Globals) reportFindings(found ...setup.Finding) {
+	if !g.JSON() {
+		g.printFindings(found)
+		return
+	}
+	for _, f := range found {
+		if f.Result != setup.OK {
+			g.notef("%s: %s\n", f.Result, cell(f.Text))
+		}
+	}
+}
+
+// agentInventory is what an agent says about the VMs of its node.
+type agentInventory struct {
+	readable   bool
+	problem    string   // why the hypervisor is not readable; the agent reports that only after some seconds
+	running    int      // according to the hypervisor
+	registered []string // names of the VMs that run on the node according to the fleet
+}
+
+var inventoryFailing = regexp.MustCompile(`(?m)^palisade_problem\{code="inventory_failing".* 1$`)
+
+func askInventory(ctx context.Context, api *client.Client, node string) (seen agentInventory, err error) {
+	var metrics strings.Builder
+	if err := api.Download(ctx, "/metrics", &metrics); err != nil {
+		return seen, err
+	}
+	_, value, found := strings.Cut(metrics.String(), "\npalisade_inventory_running_vms ")
+	if !found {
+		return seen, errors.New("it is an older version")
+	}
+	if value, _, _ = strings.Cut(value, "\n"); value == "NaN" {
+		if !inventoryFailing.MatchString(metrics.String()) { // the status has the reason, but costs a question to every node
+			return seen, nil
+		}
+		status, err := api.Status(ctx)
+		for _, p := range status.Problems {
+			if p.Node == node && p.Code == "inventory_failing" {
+				seen.problem = p.Text
+			}
+		}
+		return seen, err
+	}
+	for vm, err := range api.VMs(ctx, client.VMFilter{Node: node}) {
+		if err != nil {
+			return seen, err
+		}
+		if vm.State == "running" || vm.State == "migrating" {
+			seen.registered = append(seen.registered, vm.Name)
+		}
+	}
+	slices.Sort(seen.registered)
+	seen.readable = true
+	seen.running, err = strconv.Atoi(value)
+	return seen, err
+}
+
+// finding describes the inventory. final is false if the agent may only need more time.
+func (i agentInventory) finding() (f setup.Finding, final bool) {
+	running := count(i.running, "running VM")
+	switch {
+	case i.problem != "":
+		return vmFinding(setup.Warning, "the agent sees no VMs: %s", i.problem), true
+	case !i.readable:
+		return vmFinding(setup.Warning, "the agent sees no VMs: the hypervisor has not answered; see palisade status"), false
+	case i.running == 0:
+		return vmFinding(setup.Warning, "the agent reads the hypervisor, which lists no running VM"), true
+	case len(i.registered) < i.running:
+		return vmFinding(setup.Warning, "the agent sees %s, but the fleet has only %d on this node; see palisade status",
+			running, len(i.registered)), false
+	}
+	return vmFinding(setup.OK, "the agent sees %s: %s", running, text.FirstFew(i.registered, 3, ", ")), true
+}
+
+func vmFinding(result setup.Result, format string, args ...any) setup.Finding {
+	return setup.Finding{Check: "VMs", Result: result, Text: fmt.Sprintf(format, args...)}
+}
