@@ -1,0 +1,62 @@
+package platforms
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestSlowIncus runs the suite on a cluster of two members, with containers on a bridge.
+func TestSlowIncus(t *testing.T) {
+	s := newSite(t)
+	first := s.addIncus(t)
+	t.Log("Incus", first.Must(t, "incus", "--version"))
+	target := first.launch(t, "target", Target, bridgedNIC(t, first, 21))
+	bystander := first.launch(t, "bystander", Bystander, bridgedNIC(t, first, 22))
+	s.pin(t, 21, strings.TrimSpace(first.Must(t, "incus", "config", "get", "target", "volatile.eth0.hwaddr")))
+	second := s.addIncusMember(t, first)
+	operations := append(incusLifecycle(first, target),
+		Operation{Name: "move to another member", Node: "n2", Do: target.do(first, "incus stop -f $c; incus move $c --target n2; incus start $c")},
+		Operation{Name: "power cut", Node: "n2", Do: second.powerCycle},
+		Operation{Name: "evacuate", Node: "n1", Do: target.do(first, "incus config set $c cluster.evacuate=migrate "+
+			"boot.host_shutdown_timeout=1; incus cluster evacuate --force n2")},
+		Operation{Name: "delete", Stops: true, Do: target.do(first, "incus delete -f $c")})
+	Run(t, Platform{API: s.formFleet(t), Outside: s.Outside, Target: &target.Guest, Bystander: &bystander.Guest, Operations: operations})
+}
+
+func TestReleaseIncusWithNAT(t *testing.T)        { testStandaloneIncus(t, natNIC) }
+func TestReleaseIncusWithRoutedNICs(t *testing.T) { testStandaloneIncus(t, routedNIC) }
+
+func testStandaloneIncus(t *testing.T, nic func(*testing.T, *node, int) incusNIC) {
+	s := newSite(t)
+	n := s.addIncus(t)
+	target, bystander := n.launch(t, "target", Target, nic(t, n, 21)), n.launch(t, "bystander", Bystander, nic(t, n, 22))
+	outside := Outside{Netns: s.Netns, Addresses: s.Addresses[:len(target.Addresses)]}
+	operations := incusLifecycle(n, target)
+	Run(t, Platform{API: s.formFleet(t), Outside: outside, Target: &target.Guest, Bystander: &bystander.Guest, Operations: operations})
+}
+
+// do returns a function that runs a script on a node, with the container's name in $c.
+func (c *container) do(n *node, script string) func(*testing.T) {
+	return func(t *testing.T) { n.sh(t, "c=%s; %s", c.name, script) }
+}
+
+// incusLifecycle returns the operations that need no second node.
+func incusLifecycle(n *node, c *container) []Operation {
+	return []Operation{
+		{Name: "restart", Do: c.do(n, "incus restart -f $c")},
+		{Name: "stop", Stops: true, Do: c.do(n, "incus stop -f $c")},
+		{Name: "start", Do: c.do(n, "incus start $c")},
+		{Name: "pause", Stops: true, Do: c.do(n, "incus pause $c")},
+		{Name: "resume", Do: c.do(n, "incus start $c")},
+		{Name: "rebuild", Do: c.do(n, "incus rebuild -f busybox $c")},
+		{Name: "restore a snapshot", Do: c.do(n, "incus snapshot create $c before; incus snapshot restore $c before")},
+		{Name: "restore a backup", Do: c.do(n, "incus export $c /root/backup; incus delete -f $c; incus import /root/backup; incus start $c")},
+		{Name: "rename", Do: func(t *testing.T) {
+			c.do(n, "incus stop -f $c; incus rename $c renamed; incus start renamed")(t)
+			c.name = "renamed"
+		}},
+		{Name: "replug the NIC", Do: c.do(n, "incus config device set $c eth0 host_name=replugged; incus exec $c -- sh /etc/rc")},
+		{Name: "restart Incus", Do: c.do(n, "systemctl restart incus")},
+		{Name: "restart while the agent is down", Do: c.do(n, "systemctl stop palisade; incus restart -f $c; systemctl start palisade")},
+	}
+}
