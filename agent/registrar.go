@@ -34,6 +34,7 @@ type registrar struct {
 	generation func() uint64
 	taps       func() map[string]bool // interfaces of local guests, which are not this node's own
 	guards     []netip.Prefix         // protected prefixes last passed to the enforcer
+	gateways   gatewayMACs
 }
 
 const registrarInterval = 5 * time.Second
@@ -58,11 +59,20 @@ func (r *registrar) Run(ctx context.Context) error {
 // protect passes this node's own addresses to the enforcer, because the kernel must never drop their packets, even before the registry has
 // them. ok is false if the addresses can't be read.
 func (r *registrar) protect() (n fsm.Node, ok bool) {
-	n, err := r.self()
+	n, hops, err := r.self()
 	if err != nil {
 		r.log.Error("can't read this node's own addresses", "err", err)
 		return n, false
 	}
+	macs, err := r.gateways.update(hops)
+	if err != nil {
+		r.log.Warn("can't read the MAC addresses of this node's gateways", "err", err)
+	}
+	if !slices.Equal(macs, r.enforcer.Local().GatewayMACs) {
+		r.enforcer.SetLocal(func(l *enforce.Local) { l.GatewayMACs = macs })
+	}
+	room := max(0, fsm.MaxNodeAddresses-len(n.MACs))
+	n.MACs = sortedUnique(append(n.MACs, macs[:min(len(macs), room)]...), compareMACs)
 	if g := localGuards(n); !slices.Equal(g, r.guards) {
 		r.guards = g
 		r.enforcer.SetLocal(func(l *enforce.Local) { l.Guards = g })
@@ -86,7 +96,7 @@ func (r *registrar) register(ctx context.Context, n fsm.Node) error {
 
 // self returns this node's entry: the addresses of its own interfaces, the next hops of its routes, and the address where others reach it,
 // which need not belong to an interface.
-func (r *registrar) self() (fsm.Node, error) {
+func (r *registrar) self() (fsm.Node, []nextHop, error) {
 	n := fsm.Node{ID: r.cfg.Node.ID, Name: r.cfg.Node.Name, Version: r.version, Format: fsm.Format}
 	n.Generation = r.generation()
 	n.Guards = append(n.Guards, configtype.Prefixes(r.cfg.Node.Guards)...)
@@ -100,12 +110,12 @@ func (r *registrar) self() (fsm.Node, error) {
 	}
 	links, err := netdump.Whole(netlink.LinkList)
 	if err != nil {
-		return n, fmt.Errorf("list interfaces: %w", err)
+		return n, nil, fmt.Errorf("list interfaces: %w", err)
 	}
 	// One call for all interfaces: the kernel goes through all addresses even if it is asked for those of one interface.
 	list, err := netdump.Whole(func() ([]netlink.Addr, error) { return netlink.AddrList(nil, netlink.FAMILY_ALL) })
 	if err != nil {
-		return n, fmt.Errorf("list addresses: %w", err)
+		return n, nil, fmt.Errorf("list addresses: %w", err)
 	}
 	addresses := make(map[int][]netlink.Addr)
 	for _, a := range list {
@@ -127,14 +137,20 @@ func (r *registrar) self() (fsm.Node, error) {
 		}
 	}
 	view := r.store.View()
-	if n.Gateways, err = nextHops(func(a netip.Addr) bool { return isGuest(view, a) }); err != nil {
-		return n, fmt.Errorf("list routes: %w", err)
+	hops, err := nextHops(func(a netip.Addr) bool { return isGuest(view, a) })
+	if err != nil {
+		return n, nil, fmt.Errorf("list routes: %w", err)
+	}
+	for _, hop := range hops {
+		if !hop.address.IsLinkLocalUnicast() { // these are protected anyway
+			n.Gateways = append(n.Gateways, hop.address)
+		}
 	}
 	n.Addresses = sortedUnique(n.Addresses, netip.Addr.Compare)
 	n.Gateways = sortedUnique(n.Gateways, netip.Addr.Compare)
 	n.Guards = sortedUnique(n.Guards, netip.Prefix.Compare)
-	n.MACs = sortedUnique(n.MACs, func(a, b fsm.MAC) int { return slices.Compare(a[:], b[:]) })
-	return n, nil
+	n.MACs = sortedUnique(n.MACs, compareMACs)
+	return n, hops, nil
 }
 
 // localGuards returns the prefixes of a node's entry that its own kernel must never block.
@@ -171,7 +187,7 @@ func (a *Agent) apiNames(r *registrar) ([]string, []netip.Addr) {
 			names = append(names, host)
 		}
 	}
-	if n, err := r.self(); err == nil { // otherwise the certificate is requested without the addresses of the interfaces
+	if n, _, err := r.self(); err == nil { // otherwise the certificate is requested without the addresses of the interfaces
 		addrs = append(addrs, n.Addresses...)
 	}
 	return sortedUnique(names, strings.Compare), sortedUnique(addrs, netip.Addr.Compare)
@@ -179,14 +195,14 @@ func (a *Agent) apiNames(r *registrar) ([]string, []netip.Addr) {
 
 // nextHops returns the next hops of the routes in all of this node's routing tables. No node may block them. A guest to which networks are
 // routed is left out, unless the default route leads to it: then the guest is this node's router.
-func nextHops(guest func(netip.Addr) bool) ([]netip.Addr, error) {
+func nextHops(guest func(netip.Addr) bool) ([]nextHop, error) {
 	routes, err := netdump.Whole(func() ([]netlink.Route, error) {
 		return netlink.RouteListFiltered(netlink.FAMILY_ALL, &netlink.Route{Table: unix.RT_TABLE_UNSPEC}, netlink.RT_FILTER_TABLE)
 	})
 	if err != nil {
 		return nil, err
 	}
-	seen := make(map[netip.Addr]bool) // next hops; true: protected
+	seen := make(map[nextHop]bool) // next hops; true: protected
 	for _, r := range routes {
 		isDefault := r.Dst == nil
 		if !isDefault {
@@ -195,11 +211,11 @@ func nextHops(guest func(netip.Addr) bool) ([]netip.Addr, error) {
 		}
 		for _, a := range hopsOf(r) {
 			if protected, known := seen[a]; !protected && (isDefault || !known) {
-				seen[a] = isDefault || !guest(a)
+				seen[a] = isDefault || !a.address.IsLinkLocalUnicast() && !guest(a.address) // guests have link-local addresses too
 			}
 		}
 	}
-	var hops []netip.Addr
+	var hops []nextHop
 	for a, protected := range seen {
 		if protected {
 			hops = append(hops, a)
@@ -209,19 +225,19 @@ func nextHops(guest func(netip.Addr) bool) ([]netip.Addr, error) {
 }
 
 // hopsOf returns the next hops of one route, which has several if it is a multipath route.
-func hopsOf(r netlink.Route) []netip.Addr {
-	var hops []netip.Addr
-	add := func(gateway net.IP, via netlink.Destination) {
+func hopsOf(r netlink.Route) []nextHop {
+	var hops []nextHop
+	add := func(link int, gateway net.IP, via netlink.Destination) {
 		if v, ok := via.(*netlink.Via); ok { // a route for IPv4 through a router with an IPv6 address
 			gateway = v.Addr
 		}
-		if a, ok := netip.AddrFromSlice(gateway); ok && !a.IsLinkLocalUnicast() && !a.IsUnspecified() {
-			hops = append(hops, a.Unmap())
+		if a, ok := netip.AddrFromSlice(gateway); ok && !a.IsUnspecified() {
+			hops = append(hops, nextHop{link, a.Unmap()})
 		}
 	}
-	add(r.Gw, r.Via)
+	add(r.LinkIndex, r.Gw, r.Via)
 	for _, hop := range r.MultiPath {
-		add(hop.Gw, hop.Via)
+		add(hop.LinkIndex, hop.Gw, hop.Via)
 	}
 	return hops
 }

@@ -52,7 +52,7 @@ func TestNextHopsAreProtected(t *testing.T) {
 		}})
 	}
 	var n fsm.Node
-	if err := ns.Do(func() (err error) { n, err = registrarOf(state).self(); return err }); err != nil {
+	if err := ns.Do(func() (err error) { n, _, err = registrarOf(state).self(); return err }); err != nil {
 		t.Fatal(err)
 	}
 	var got []string
@@ -94,7 +94,7 @@ func TestAddressesAreAskedForOnce(t *testing.T) {
 	}
 	err := ns.Do(func() error {
 		one := fastest(func() error { _, err := netlink.LinkList(); return err })
-		self := fastest(func() error { _, err := registrarOf(state).self(); return err })
+		self := fastest(func() error { _, _, err := registrarOf(state).self(); return err })
 		t.Logf("a list of %d interfaces takes %v, this node's own addresses %v", 2*guests, one, self)
 		if self > 10*one {
 			t.Errorf("this node's own addresses take %v, a list of all interfaces %v", self, one)

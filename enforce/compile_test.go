@@ -71,6 +71,24 @@ func plainIdentity(v *fsm.View, l Local, t fsm.Target, vm string) (id identity) 
 		return id
 	}
 	tapOf := make(map[fsm.MAC]string)
+	nics := l.NICs.Get(vm)
+	if known, ok := v.VM(vm); ok {
+		nics = slices.Concat(nics, known.NICs)
+		for _, n := range known.NICs {
+			if fsm.FixedTap(n.Tap) && !fixedTapsOf(l)[n.Tap] {
+				id.links, id.once = append(id.links, Element{Tap: n.Tap}), append(id.once, Element{Tap: n.Tap})
+			}
+		}
+	}
+	ambiguous := make(map[fsm.MAC]bool)
+	for _, n := range nics {
+		ambiguous[n.MAC] = ambiguous[n.MAC] || n.CustomerMAC()
+	}
+	for other := range v.VMs("") {
+		for _, n := range other.NICs {
+			ambiguous[n.MAC] = ambiguous[n.MAC] || other.ID != vm
+		}
+	}
 	for _, e := range elementsOfVM(v, l, vm) {
 		switch {
 		case e.Prefix != netip.Prefix{}:
@@ -85,7 +103,7 @@ func plainIdentity(v *fsm.View, l Local, t fsm.Target, vm string) (id identity) 
 					tapOf[n.MAC] = n.Tap
 				}
 			}
-		case e.MAC != fsm.MAC{} && e.MAC[0]&1 == 0 && !guardedLink(v, l, e):
+		case e.MAC != fsm.MAC{} && e.MAC[0]&1 == 0 && !ambiguous[e.MAC] && !guardedLink(v, l, e):
 			id.links = append(id.links, e)
 			if tapOf[e.MAC] == "" { // a rate limit counts packets at the tap, if there is one
 				id.once = append(id.once, e)

@@ -23,6 +23,9 @@ type Compiler struct {
 	answers int
 	pages   int // the part of answers that refers to elements of kind Page
 	resets  int
+
+	localTaps     map[string]bool    // the fixed taps in local, see fsm.FixedTap
+	withFixedTaps map[part][]fsm.NIC // the blocked VMs that have fixed taps in the state, with their NICs
 }
 
 // NewCompiler returns a compiler that holds nothing.
@@ -36,6 +39,7 @@ func (c *Compiler) Reset(v *fsm.View, l Local) Delta {
 	c.view, c.local, c.guards = v, l, newGuards(v, l)
 	c.parts, c.refs = make(map[part][]Element), make(map[Element]int, v.CountActive())
 	c.answers, c.pages = 0, 0
+	c.localTaps, c.withFixedTaps = fixedTapsOf(l), make(map[part][]fsm.NIC)
 	c.resets++
 	for b := range v.Blocks("") {
 		if !l.inForce(b) {
@@ -72,7 +76,8 @@ func (c *Compiler) Reset(v *fsm.View, l Local) Delta {
 // keeps l, which must not change afterwards.
 func (c *Compiler) Update(v *fsm.View, events []*fsm.Event, l Local) Delta {
 	if c.view == nil || !slices.Equal(l.Guards, c.local.Guards) || l.PagePort != c.local.PagePort || l.Venet != c.local.Venet ||
-		!slices.Equal(l.Missing, c.local.Missing) || !slices.Equal(v.Networks(), c.view.Networks()) {
+		!slices.Equal(l.Missing, c.local.Missing) || !slices.Equal(v.Networks(), c.view.Networks()) ||
+		!slices.Equal(l.GatewayMACs, c.local.GatewayMACs) {
 		return c.Reset(v, l)
 	}
 	moved := changedVMs(events, c.local.NICs, l.NICs)
@@ -89,7 +94,11 @@ func (c *Compiler) Update(v *fsm.View, events []*fsm.Event, l Local) Delta {
 	for port := range Changed(c.local.Bridges, l.Bridges, sameMAC) {
 		here[part{port: port}] = struct{}{}
 	}
+	for vm := range vmsWithMACs(v, l, changedMACs(c.view, v, moved)) { // a MAC address is matched only while a single VM has it
+		moved[vm] = struct{}{}
+	}
 	touched := make(map[part]struct{})
+	c.touchFixedTaps(l, moved, touched)
 	for vm := range moved {
 		touched[part{target: fsm.Target{VM: vm}, vm: vm}] = struct{}{}
 		for _, at := range []struct {
@@ -225,6 +234,7 @@ func (c *Compiler) replace(p part, before map[Element]bool) {
 	switch {
 	case p.target != fsm.Target{}:
 		now = c.expand(p)
+		c.trackFixedTaps(p)
 	case c.answers > 0:
 		now = compact(c.local.answering(c.guards, p.vm, p.port))
 	}
@@ -380,7 +390,7 @@ func (c *Compiler) Needed(id string, nics []fsm.NIC) (elements []Element, lists 
 		}
 		lists = lists || b.Target.List != ""
 	}
-	for _, n := range vm.NICs { // another VM with the same MAC address may be blocked
+	for _, n := range vm.NICs { // until this VM is in the state, a blocked VM with the same MAC address counts as its only user
 		for _, t := range []Treatment{"", Treatment(fsm.In), Treatment(fsm.Out)} {
 			if e := (Element{MAC: n.MAC, Treatment: t}); n.MAC != (fsm.MAC{}) && c.Holds(e) {
 				elements = append(elements, e)

@@ -24,6 +24,8 @@ type Local struct {
 	// NICs has the interfaces of the guests that run on this node or migrate to it, by VM id, as its own hypervisor reports them. They are
 	// known here earlier than in the log.
 	NICs Map[[]fsm.NIC]
+	// Devices has the other devices of this node's VMs that can carry traffic, by VM id.
+	Devices Map[[]fsm.Device]
 	// Absent has the MAC addresses of VMs that do not run here, but whose visitors this node answers while they are redirected: stopped VMs
 	// of this node, and VMs in other subnets whose home node it is.
 	Absent Map[[]fsm.MAC]
@@ -35,6 +37,8 @@ type Local struct {
 	// its peers and gateways, and its configured protected prefixes. They are treated like the protected prefixes in the View. When they
 	// change, all elements are computed anew.
 	Guards []netip.Prefix
+	// GatewayMACs are the MAC addresses of this node's gateways. Like Guards, they are protected before the node could register them.
+	GatewayMACs []fsm.MAC
 	// Started has the ids of pending blocks that this node has started by its own clock while it has no quorum. They are enforced like active
 	// ones.
 	Started map[string]struct{}

@@ -245,10 +245,11 @@ func (e *explainer) heldVM(vm *fsm.VM) bool {
 
 // links reports whether the VM has an interface on this node that can be blocked, and whether any interface is known.
 func (e *explainer) links(vm *fsm.VM) (here, known bool) {
+	byMAC := func(n fsm.NIC) bool { return e.guards.allows(n.MAC) && e.view.ExclusiveMAC(vm.ID, n) }
 	for _, n := range e.local.NICs.Get(vm.ID) {
-		here = here || e.guards.allowsTap(n.Tap) || e.guards.allows(n.MAC)
+		here = here || e.guards.allowsTap(n.Tap) || byMAC(n)
 	}
-	known = here || slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return e.guards.allows(n.MAC) })
+	known = here || slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return byMAC(n) || fsm.FixedTap(n.Tap) })
 	return here, known
 }
 

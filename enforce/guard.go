@@ -3,6 +3,7 @@ package enforce
 import (
 	"maps"
 	"net/netip"
+	"slices"
 
 	"go4.org/netipx"
 
@@ -14,6 +15,7 @@ type guards struct {
 	addresses *netipx.IPSet
 	ranges    []netipx.IPRange // of addresses, sorted, for lookups
 	macs      map[fsm.MAC]string
+	gateways  []fsm.MAC // of this node
 	// vms has the notes of protected VMs by id; vmMACs and vmTaps have their MAC addresses and taps. Their IP addresses are in addresses.
 	vms    map[string]string
 	vmMACs map[fsm.MAC]struct{}
@@ -22,6 +24,7 @@ type guards struct {
 
 func newGuards(v *fsm.View, l Local) *guards {
 	g := &guards{macs: v.GuardedMACs(), vms: v.GuardedVMs(), vmMACs: make(map[fsm.MAC]struct{}), vmTaps: make(map[string]struct{})}
+	g.gateways = l.GatewayMACs
 	var b netipx.IPSetBuilder
 	for _, p := range Guarded(v, l) {
 		b.AddPrefix(p)
@@ -95,13 +98,13 @@ func plain(p netip.Prefix) netip.Prefix {
 	return p.Masked()
 }
 
-// allows reports whether a hardware address may be blocked. Not allowed are those of nodes and protected VMs, and multicast and broadcast,
-// which would cut off everyone.
+// allows reports whether a hardware address may be blocked. Not allowed are those of nodes, gateways and protected VMs, and multicast and
+// broadcast, which would cut off everyone.
 func (g *guards) allows(m fsm.MAC) bool {
 	const group = 1
 	_, guarded := g.macs[m]
 	_, ofVM := g.vmMACs[m]
-	return !guarded && !ofVM && m != fsm.MAC{} && m[0]&group == 0
+	return !guarded && !ofVM && m != fsm.MAC{} && m[0]&group == 0 && !slices.Contains(g.gateways, m)
 }
 
 // allowsTap reports whether a tap may be blocked: not if it belongs to a protected VM, or if its name is not valid.

@@ -102,17 +102,12 @@ func (c *Compiler) identify(p part) (id identity) {
 	}
 	dropped := droppedHere(c.view, c.local, p.target, p.vm)
 	for _, e := range elementsOfVM(c.view, c.local, p.vm) {
-		switch {
-		case e.Prefix.IsValid():
-			if dropped(e.Prefix) {
-				id.prefixes = c.guards.without(id.prefixes, e.Prefix)
-			}
-		case c.guards.allowsTap(e.Tap) || c.guards.allows(e.MAC):
-			id.links = append(id.links, e)
+		if e.Prefix.IsValid() && dropped(e.Prefix) {
+			id.prefixes = c.guards.without(id.prefixes, e.Prefix)
 		}
 	}
 	id.visited = id.prefixes
-	id.once = c.once(p.vm)
+	id.links, id.once = c.linksOf(p.vm)
 	if len(id.once) == 0 {
 		id.once = id.prefixes
 	}
@@ -172,33 +167,6 @@ func visitedIn(vm *fsm.VM, p netip.Prefix) []netip.Prefix {
 			list = append(list, p)
 		default:
 			list = append(list, a)
-		}
-	}
-	return list
-}
-
-// once returns one element for each interface of a VM, so that a rate limit counts each packet once: the interface's tap on this node, or
-// else its MAC address.
-func (c *Compiler) once(id string) []Element {
-	var list []Element
-	bound := make(map[fsm.MAC]bool)
-	put := func(n fsm.NIC) {
-		if c.guards.allows(n.MAC) && !bound[n.MAC] {
-			list = append(list, Element{MAC: n.MAC})
-		}
-	}
-	for _, n := range c.local.NICs.Get(id) {
-		if c.guards.allowsTap(n.Tap) {
-			list = append(list, Element{Tap: n.Tap})
-			bound[n.MAC] = true
-		}
-	}
-	for _, n := range c.local.NICs.Get(id) {
-		put(n)
-	}
-	if vm, ok := c.view.VM(id); ok {
-		for _, n := range vm.NICs {
-			put(n)
 		}
 	}
 	return list

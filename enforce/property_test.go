@@ -34,7 +34,7 @@ func genNICs() *rapid.Generator[[]fsm.NIC] {
 	one := rapid.Custom(func(t *rapid.T) fsm.NIC {
 		return fsm.NIC{
 			MAC:       hw(rapid.Byte().Draw(t, "mac") & 3),
-			Tap:       rapid.SampledFrom([]string{"", "vnet0", "vnet1", "vnet2"}).Draw(t, "tap"),
+			Tap:       rapid.SampledFrom([]string{"", "vnet0", "vnet1", "vnet2", "one-7-0"}).Draw(t, "tap"),
 			Addresses: rapid.SliceOfN(genAddr(), 0, 2).Draw(t, "addresses"),
 		}
 	})

@@ -207,7 +207,7 @@ func place(vm *VM, op ObserveVM, claim bool) {
 	leaving := flying && op.Node == vm.Node && !claim
 	switch op.Phase {
 	case PhaseRunning:
-		vm.NICs = nics
+		vm.NICs, vm.Devices = nics, ObservedDevices(op.Devices)
 		if !leaving {
 			vm.Node, vm.Destination, vm.State = op.Node, "", VMRunning
 		}
@@ -225,11 +225,12 @@ func place(vm *VM, op ObserveVM, claim bool) {
 		case op.Phase != PhaseStopped && op.Node != vm.Node: // the VM was not known to be on that node
 		case op.Phase == PhaseRemoved:
 			vm.NICs, vm.Node, vm.Destination, vm.State = nil, op.Node, "", VMGone
+			vm.Devices = nil
 		default:
 			if len(nics) > 0 {
 				vm.NICs = nics
 			}
-			vm.NICs = withoutTaps(vm.NICs)
+			vm.NICs, vm.Devices = withoutTaps(vm.NICs), ObservedDevices(op.Devices)
 			vm.Node, vm.Destination, vm.State = op.Node, "", VMStopped
 		}
 	}
@@ -295,11 +296,14 @@ func joinNICs(nics, more []NIC) []NIC {
 	return boundAddresses(out)
 }
 
-// withoutTaps returns the interfaces of a VM that does not run: the host may use the name of the tap for another guest.
+// withoutTaps returns the interfaces of a VM that does not run: the host may use the name of the tap for another guest. Fixed taps stay.
 func withoutTaps(nics []NIC) []NIC {
 	out := slices.Clone(nics)
 	for i := range out {
-		out[i].Tap, out[i].Network = "", ""
+		out[i].Network = ""
+		if out[i].ManagedBy == "" || !FixedTap(out[i].Tap) { // entries before format 9 have no ManagedBy
+			out[i].Tap = ""
+		}
 	}
 	slices.SortFunc(out, compareNIC)
 	return out
@@ -315,7 +319,7 @@ func equalVMs(a, b *VM) bool {
 		a.Node == b.Node && a.Destination == b.Destination && a.State == b.State && a.GoneAt.Equal(b.GoneAt) &&
 		a.Epoch == b.Epoch && a.Revision == b.Revision && a.DoNotBlockUntil.Equal(b.DoNotBlockUntil) && a.SourceGuard == b.SourceGuard &&
 		sameMigration(a.Migration, b.Migration) &&
-		slices.Equal(a.Declared, b.Declared) && SameNICs(a.NICs, b.NICs)
+		slices.Equal(a.Declared, b.Declared) && SameNICs(a.NICs, b.NICs) && slices.Equal(a.Devices, b.Devices)
 }
 
 // Observed returns the name and the interfaces of a VM in the form in which ObserveVM stores them. A node compares them with the View to

@@ -154,6 +154,7 @@ type ObserveVM struct {
 	// kernel has every block that applies to the incoming VM. The source reports MigrationSettled when the VM, which runs elsewhere by now,
 	// has gone.
 	Migration MigrationPhase `pb:"8"`
+	Devices   []Device       `pb:"20,since=9"`
 	// Fingerprint replaces VM.Fingerprint unless it is empty.
 	Fingerprint string `pb:"15,since=9"`
 }

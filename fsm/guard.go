@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -39,6 +40,8 @@ type guardSet struct {
 	all   guardIndex
 	macs  map[MAC]string
 	vms   map[string]string // notes about the protected VMs, by id
+
+	nodeMACs map[MAC]string // the part of macs that belongs to nodes and their gateways
 }
 
 // guardIndex finds protected prefixes.
@@ -76,6 +79,7 @@ func (g *guardSet) build(s *state) {
 			}
 		}
 	}
+	g.nodeMACs = maps.Clone(g.macs)
 	for w := range s.guards.all() {
 		if w.VM == "" {
 			g.list = append(g.list, GuardedPrefix{w.Prefix, whoGuards(w.Note)})
@@ -169,7 +173,8 @@ func (v *View) Protecting(p netip.Prefix) (GuardedPrefix, bool) {
 	return v.guardSet().all.overlapping(p)
 }
 
-// GuardedMACs returns the MACs of all nodes and of protected VMs, with their owners. The result is shared and must not be changed.
+// GuardedMACs returns the MACs of all nodes, their gateways and protected VMs, with their owners. The result is shared and must not be
+// changed.
 func (v *View) GuardedMACs() map[MAC]string { return v.guardSet().macs }
 
 // Guard is a prefix or a VM that an operator has protected from blocks. Other addresses are protected automatically, see BuiltinGuards and

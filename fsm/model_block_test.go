@@ -402,14 +402,8 @@ func (m *model) holding(vm VM) []Block {
 	return out
 }
 
-// share reports whether kernels can't tell the packets of two VMs apart, because the VMs have the same hardware address, or overlapping
-// addresses that are not protected.
+// share reports whether kernels can't tell the packets of two VMs apart, because the VMs have overlapping addresses that are not protected.
 func (m *model) share(a, b VM) bool {
-	for _, n := range a.NICs {
-		if n.MAC != (MAC{}) && slices.ContainsFunc(b.NICs, func(o NIC) bool { return o.MAC == n.MAC }) {
-			return true
-		}
-	}
 	guards := m.guardedPrefixes()
 	for _, p := range a.AllAddresses() {
 		if !slices.ContainsFunc(guards, func(g netip.Prefix) bool { return inside(p, g) }) && slices.ContainsFunc(b.AllAddresses(), p.Overlaps) {

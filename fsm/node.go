@@ -14,7 +14,8 @@ type Node struct {
 	Addresses []netip.Addr `pb:"3" audit:"addresses"`
 	// Gateways are the next hops of the node's routes. They can never be blocked.
 	Gateways []netip.Addr `pb:"4" audit:"gateways"`
-	// MACs are the hardware addresses of the node's own interfaces (bridges and uplinks, never the taps of guests). They can never be blocked.
+	// MACs are the hardware addresses of the node's own interfaces (bridges and uplinks, never the taps of guests) and of its gateways.
+	// They can never be blocked.
 	MACs       []MAC          `pb:"5,full" audit:"macs"`
 	Guards     []netip.Prefix `pb:"6" audit:"guards"`         // from the node's config file; they can never be blocked
 	Version    string         `pb:"7,intern" audit:"version"` // of the agent's build

@@ -109,9 +109,6 @@ func (v *View) treated(vm *VM, free []netip.Prefix, b *Block) []netip.Prefix {
 		if other.ID != b.Target.VM && (b.Target.Account == "" || other.Owner != b.Target.Account) {
 			continue
 		}
-		if sameHardware(vm, other) {
-			return nil // the kernel drops the shared hardware address, and with it all packets of both VMs
-		}
 		shared = append(shared, v.droppedOn(other, vm.Node)...)
 	}
 	return within(func(p netip.Prefix) bool {

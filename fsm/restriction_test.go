@@ -15,20 +15,20 @@ func TestRestriction(t *testing.T) {
 		want   map[string]RestrictionLevel // by id; VMs that are not restricted are absent
 	}{
 		"nothing": {nil, nil},
-		"the VM":  {[]Op{onVM("v1")}, map[string]RestrictionLevel{"v1": CutOff, "v2": CutOff, "v3": CutOff}},
+		"the VM":  {[]Op{onVM("v1")}, map[string]RestrictionLevel{"v1": CutOff, "v2": CutOff}},
 		"its account": {[]Op{AddBlock{Target: Target{Account: "a"}}},
-			map[string]RestrictionLevel{"v1": CutOff, "v2": CutOff, "v3": CutOff}},
+			map[string]RestrictionLevel{"v1": CutOff, "v2": CutOff}},
 		"one address": {[]Op{onPrefix("203.0.113.5/32")}, map[string]RestrictionLevel{"v1": Restricted, "v2": CutOff}},
 		"all addresses": {[]Op{onPrefix("203.0.113.0/24"), onPrefix("2001:db8::/64")},
 			map[string]RestrictionLevel{"v1": CutOff, "v2": CutOff, "v3": CutOff}},
-		"mail": {[]Op{mail}, map[string]RestrictionLevel{"v1": Restricted, "v2": Restricted, "v3": Restricted}},
+		"mail": {[]Op{mail}, map[string]RestrictionLevel{"v1": Restricted, "v2": Restricted}},
 		"a gate": {[]Op{AddBlock{Target: Target{Account: "a"}, Kind: Gate}},
-			map[string]RestrictionLevel{"v1": Restricted, "v2": Restricted, "v3": Restricted}},
-		"one direction":  {[]Op{oneWay(Out)}, map[string]RestrictionLevel{"v1": Restricted, "v2": Restricted, "v3": Restricted}},
-		"each direction": {[]Op{oneWay(Out), oneWay(In)}, map[string]RestrictionLevel{"v1": CutOff, "v2": CutOff, "v3": CutOff}},
+			map[string]RestrictionLevel{"v1": Restricted, "v2": Restricted}},
+		"one direction":  {[]Op{oneWay(Out)}, map[string]RestrictionLevel{"v1": Restricted, "v2": Restricted}},
+		"each direction": {[]Op{oneWay(Out), oneWay(In)}, map[string]RestrictionLevel{"v1": CutOff, "v2": CutOff}},
 		"one way, one address": {[]Op{oneWay(In), AddBlock{Target: Target{Prefix: prefix("203.0.113.5/32")}, Direction: Out}},
-			map[string]RestrictionLevel{"v1": Restricted, "v2": CutOff, "v3": Restricted}},
-		"the one with its card": {[]Op{onVM("v3")}, map[string]RestrictionLevel{"v1": CutOff, "v3": CutOff}},
+			map[string]RestrictionLevel{"v1": Restricted, "v2": CutOff}},
+		"the one with its card": {[]Op{onVM("v3")}, map[string]RestrictionLevel{"v3": CutOff}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := NewStore()

@@ -66,18 +66,9 @@ func (v *View) droppedOn(vm *VM, node string) []netip.Prefix {
 	return dropped
 }
 
-// cuts reports whether a block of one VM drops packets of another, because they have the same hardware address, or the other's node drops
-// one of its addresses. free are the other's addresses that are not protected.
+// cuts reports whether a block of one VM drops packets of another, because the other's node drops one of its addresses. free are the
+// other's addresses that are not protected.
 func (v *View) cuts(blocked, other *VM, free []netip.Prefix) bool {
-	if sameHardware(blocked, other) {
-		return true
-	}
 	dropped := v.droppedOn(blocked, other.Node)
 	return slices.ContainsFunc(free, func(p netip.Prefix) bool { return slices.ContainsFunc(dropped, p.Overlaps) })
-}
-
-func sameHardware(a, b *VM) bool {
-	return slices.ContainsFunc(a.NICs, func(n NIC) bool {
-		return n.MAC != (MAC{}) && slices.ContainsFunc(b.NICs, func(o NIC) bool { return o.MAC == n.MAC })
-	})
 }

@@ -7,10 +7,9 @@ import (
 	"slices"
 )
 
-// Holding returns the active blocks that drop packets of the VM, in the order of their creation. Kernels drop by address and hardware
-// address. So these are the blocks on the VM, on its account, and on a list or prefix that overlaps one of its addresses. Blocks on another
-// VM or its account count, too, if the two VMs share a hardware address, or an address that is dropped on this VM's node (see Exclusive).
-// Protected addresses are ignored.
+// Holding returns the active blocks that drop packets of the VM, in the order of their creation. These are the blocks on the VM, on its
+// account, and on a list or prefix that overlaps one of its addresses. Blocks on another VM or its account count, too, if the two VMs share
+// an address that is dropped on this VM's node (see Exclusive). Protected addresses are ignored.
 //
 // The cost depends on the VM's addresses and the prefix lengths in use, not on the number of blocks.
 func (v *View) Holding(vm *VM) []*Block {
@@ -54,8 +53,7 @@ func (s *state) holdingVM(vm *VM, yield func(*Block) bool) {
 	}
 }
 
-// Sharing iterates over the other VMs that share an address or a hardware address with the VM, each once, if a block on one of the
-// two also cuts off the other.
+// Sharing iterates over the other VMs that share an address with the VM, each once, if a block on one of the two also cuts off the other.
 func (v *View) Sharing(vm *VM) iter.Seq[*VM] {
 	return func(yield func(*VM) bool) {
 		free := v.freeAddresses(vm)
@@ -67,14 +65,14 @@ func (v *View) Sharing(vm *VM) iter.Seq[*VM] {
 	}
 }
 
-// Identified reports whether the VM has an address, hardware address or interface to recognize its packets by. Without one it can't
-// be blocked.
+// Identified reports whether the VM has an address, hardware address, interface or device to recognize its packets by. Without one it
+// can't be blocked.
 func (vm *VM) Identified() bool {
-	return len(vm.AllAddresses()) > 0 || slices.ContainsFunc(vm.NICs, func(n NIC) bool { return n.Tap != "" || n.MAC != MAC{} })
+	return len(vm.AllAddresses()) > 0 || len(vm.Devices) > 0 ||
+		slices.ContainsFunc(vm.NICs, func(n NIC) bool { return n.Tap != "" || n.MAC != MAC{} })
 }
 
-// CutWith iterates over the other VMs that a block on the VM also cuts off, because they have one of its addresses or hardware addresses,
-// each once.
+// CutWith iterates over the other VMs that a block on the VM also cuts off, because they have one of its addresses, each once.
 func (v *View) CutWith(vm *VM) iter.Seq[*VM] {
 	return func(yield func(*VM) bool) {
 		for other := range v.sharing(vm, vm.AllAddresses()) {
@@ -85,8 +83,7 @@ func (v *View) CutWith(vm *VM) iter.Seq[*VM] {
 	}
 }
 
-// sharing iterates over the other VMs that have an address or a hardware address of the VM, each once. free are the VM's addresses
-// that are not protected.
+// sharing iterates over the other VMs that have an address of the VM, each once. free are the VM's addresses that are not protected.
 func (s *state) sharing(vm *VM, free []netip.Prefix) iter.Seq[*VM] {
 	return func(yield func(*VM) bool) {
 		var seen map[string]bool
@@ -103,18 +100,6 @@ func (s *state) sharing(vm *VM, free []netip.Prefix) iter.Seq[*VM] {
 		for _, p := range free {
 			for other := range s.VMsWithin(p) {
 				if !once(other) {
-					return
-				}
-			}
-		}
-		for i := range vm.NICs {
-			mac := vm.NICs[i].MAC
-			if mac == (MAC{}) {
-				continue
-			}
-			for other := range s.hardware.under(hardwareKey(mac, "")) {
-				same := slices.ContainsFunc(other.NICs, func(n NIC) bool { return n.MAC == mac })
-				if same && !once(other) {
 					return
 				}
 			}

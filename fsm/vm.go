@@ -23,6 +23,8 @@ type VM struct {
 	// SourceGuard says whether the VM may only use its registered addresses. With SourceInherit, the settings decide.
 	SourceGuard SourceGuard `pb:"21" audit:"source_guard"`
 	NICs        []NIC       `pb:"6" audit:"nics"` // observed
+	// Devices are the observed devices besides NICs that can carry traffic.
+	Devices []Device `pb:"40,since=9" audit:"devices"`
 
 	Node        string  `pb:"7,intern" audit:"node"`        // id of the node it runs or last ran on, "" if never seen
 	Destination string  `pb:"8,intern" audit:"destination"` // id of the node it is migrating to, only while State is VMMigrating

@@ -163,7 +163,7 @@ func TestABlockNamesTheOtherVMsThatItCuts(t *testing.T) {
 		onNode("twin", "n1", "52:54:00:00:00:02", "b", "203.0.113.7"), onNode("mate", "n1", "52:54:00:00:00:01", "a", "203.0.113.8"))})
 	s := newServer(t, f)
 	for target, want := range map[string]string{
-		`{"vm":"web"}`: "this also cuts mate, twin, because of", `{"account":"a"}`: "this also cuts twin, because of",
+		`{"vm":"web"}`: "this also cuts twin, because of", `{"account":"a"}`: "this also cuts twin, because of",
 		`{"vm":"twin"}`: "this also cuts web, because of",
 	} {
 		preview := decode[wire.Preview](t, s.do(t, request{method: "POST", path: "/v1/blocks?dry_run=true", body: `{"target":` + target + `}`}),

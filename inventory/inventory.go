@@ -37,6 +37,8 @@ type VM struct {
 	// NICs are in the hypervisor's order. Tap is empty until the interface exists. A stopped VM only has its Tap if the hypervisor makes the
 	// interface's name from the VM's id, because then no other VM can have that name.
 	NICs []fsm.NIC
+	// Devices are the other devices that can carry traffic. A driver leaves out only those that it knows to be harmless.
+	Devices []fsm.Device
 	// Hints are addresses that the hypervisor has from a field which the VM's customer may write. They are not in NICs: a block of the VM
 	// must not cut off the VM that really has the address. The agent decides which of them count.
 	Hints []Hint
@@ -118,7 +120,7 @@ func Arrivals(prev, next []VM) []string {
 func Equal(a, b []VM) bool {
 	return slices.EqualFunc(a, b, func(a, b VM) bool {
 		return a.ID == b.ID && a.Name == b.Name && a.Kind == b.Kind && a.Owner == b.Owner && a.Phase == b.Phase && a.Fingerprint == b.Fingerprint &&
-			fsm.SameNICs(a.NICs, b.NICs) && slices.Equal(a.Hints, b.Hints) && a.Leaving == b.Leaving
+			fsm.SameNICs(a.NICs, b.NICs) && slices.Equal(a.Hints, b.Hints) && a.Leaving == b.Leaving && slices.Equal(a.Devices, b.Devices)
 	})
 }
 

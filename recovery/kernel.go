@@ -11,21 +11,22 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// match is the MAC address or prefix by which an element identifies packets.
+// match is the tap, MAC address or prefix by which an element identifies packets.
 type match struct {
+	tap    string
 	mac    fsm.MAC
 	prefix netip.Prefix
 }
 
 // KernelLosses returns the elements in this kernel that neither the old state (from) nor the restored one (to) accounts for. from may be
-// nil. Elements for interfaces of guests are left out, because the guest's addresses have elements, too.
+// nil. Elements for interfaces of guests are left out, except fixed taps, because the guest's addresses have elements, too.
 func KernelLosses(kernel iter.Seq[enforce.Element], from, to *fsm.View, local enforce.Local) []Loss {
 	explained := newCoverage(from, local)
 	kept := newCoverage(to, local)
 	var out []Loss
 	for e := range kernel {
 		t, ok := e.Treatment.Terms()
-		if e.Tap != "" || e.MAC == (fsm.MAC{}) && !e.Prefix.IsValid() || ok && isHelper(t.Kind) {
+		if !fsm.FixedTap(e.Tap) && e.MAC == (fsm.MAC{}) && !e.Prefix.IsValid() || ok && isHelper(t.Kind) {
 			continue
 		}
 		if kept.has(e, t) || explained.has(e, t) {
@@ -55,7 +56,7 @@ func newCoverage(v *fsm.View, local enforce.Local) coverage {
 	}
 	for _, e := range enforce.NewCompiler().Reset(v, local).Add {
 		t, _ := e.Treatment.Terms()
-		at := match{e.MAC, e.Prefix}
+		at := match{e.Tap, e.MAC, e.Prefix}
 		if c.effects[at] == nil {
 			c.effects[at] = map[string]bool{}
 		}
@@ -78,7 +79,7 @@ func dropAll() string { return effect(enforce.Terms{Kind: fsm.Drop, Direction: f
 // has reports whether the state explains an element of a kernel: the state has an element for the same packets that does the same or drops
 // them all, or it drops all packets of a larger prefix.
 func (c *coverage) has(e enforce.Element, t enforce.Terms) bool {
-	at := c.effects[match{e.MAC, e.Prefix}]
+	at := c.effects[match{e.Tap, e.MAC, e.Prefix}]
 	if at[effect(t)] || at[dropAll()] {
 		return true
 	}
@@ -112,11 +113,14 @@ func keepElement(e enforce.Element, t enforce.Terms, known bool, views ...*fsm.V
 			continue
 		}
 		for vm := range v.VMs("") {
-			if slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return n.MAC == e.MAC }) {
+			if slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return e.Tap == "" && n.MAC == e.MAC || e.Tap != "" && n.Tap == e.Tap }) {
 				op.Target = fsm.Target{VM: vm.ID}
 				return []fsm.Op{op}, ""
 			}
 		}
+	}
+	if e.Tap != "" {
+		return nil, "no VM is known to have this interface; block the VM once it is seen"
 	}
 	return nil, "no VM is known to have this hardware address; block the VM once it is seen"
 }

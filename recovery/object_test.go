@@ -223,7 +223,9 @@ func TestNothingIsLostInSilence(t *testing.T) {
 		}
 		kernel := map[enforce.Element]bool{}
 		for _, e := range enforce.NewCompiler().Reset(now.view(), local).Add {
-			kernel[e] = true
+			if len(slices.Collect(backup.view().VMsWithHardware(e.MAC))) < 2 { // VMs that share a MAC address are blocked by their taps
+				kernel[e] = true
+			}
 		}
 		if left := KernelLosses(maps.Keys(kernel), nil, backup.view(), local); len(left) != 0 {
 			r.Fatalf("lost in silence: %v; listed were %v", names(left), names(losses))

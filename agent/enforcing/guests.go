@@ -112,13 +112,18 @@ func (e *Enforcer) needed(vm string, nics []fsm.NIC) ([]enforce.Element, bool) {
 	return e.compiler.Needed(vm, nics)
 }
 
-// UnlessHeld calls f unless the address is blocked. Until f has returned, the enforcer can't compile new elements. So a new block of the
-// address is only reported as in force after f.
+// UnlessHeld calls f unless the address is blocked, or the tap of a NIC with that address. Until f has returned, the enforcer can't compile
+// new elements. So a new block of the address is only reported as in force after f.
 func (e *Enforcer) UnlessHeld(mac fsm.MAC, f func() error) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.compiler.Holds(enforce.Element{MAC: mac}) {
 		return nil
+	}
+	for _, nics := range e.local.NICs.All() {
+		if slices.ContainsFunc(nics, func(n fsm.NIC) bool { return n.MAC == mac && e.compiler.Holds(enforce.Element{Tap: n.Tap}) }) {
+			return nil
+		}
 	}
 	return f()
 }

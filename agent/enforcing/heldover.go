@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/restrict"
 )
 
@@ -15,10 +16,10 @@ import (
 type unknownElements map[enforce.Element]struct{}
 
 // keep adds the elements of leftover that block something, and returns the others. Interfaces of guests are not kept, because the host
-// reuses their names.
+// reuses their names. Fixed taps are never reused, and may be all that blocks a VM.
 func (h unknownElements) keep(leftover map[enforce.Element]struct{}) (rest []enforce.Element) {
 	for el := range leftover {
-		if el.Tap != "" || helps(el.Treatment) {
+		if el.Tap != "" && !fsm.FixedTap(el.Tap) || helps(el.Treatment) {
 			rest = append(rest, el)
 			continue
 		}

@@ -30,6 +30,7 @@ func (e *Enforcer) push(ctx context.Context, p *pending) error {
 	}
 	e.mu.Lock()
 	guards, unclaimed := e.compiled.Guards, unclaimedTaps(p.want, e.compiled)
+	gateways := e.compiled.GatewayMACs
 	p.localCalls = e.localCalls.compiled
 	visited := e.compiler.ShowsPage()
 	e.mu.Unlock()
@@ -47,7 +48,7 @@ func (e *Enforcer) push(ctx context.Context, p *pending) error {
 		switch {
 		case add:
 			d.Add = append(d.Add, el)
-		case p.caughtUp && !unclaimed[el.Tap] && !p.strays[el], el.Overlaps(guards):
+		case p.caughtUp && !unclaimed[el.Tap] && !p.strays[el], el.Overlaps(guards), el.MAC != fsm.MAC{} && slices.Contains(gateways, el.MAC):
 			d.Remove = append(d.Remove, el)
 		default:
 			kept[el.Treatment] = true
@@ -145,12 +146,27 @@ func appendStamps(list []time.Time, events []*fsm.Event) []time.Time {
 	return list
 }
 
-// tellFreed reports the MAC addresses that the kernel no longer drops.
+// tellFreed reports the MAC addresses that the kernel no longer drops, and those of the NICs whose taps it no longer drops.
 func (e *Enforcer) tellFreed(removed []enforce.Element) {
 	var macs []fsm.MAC
+	taps := map[string]bool{}
 	for _, el := range removed {
-		if t, _ := el.Treatment.Terms(); el.MAC != (fsm.MAC{}) && t.Kind != enforce.Here {
+		switch {
+		case helps(el.Treatment):
+		case el.Tap != "":
+			taps[el.Tap] = true
+		case el.MAC != fsm.MAC{}:
 			macs = append(macs, el.MAC)
+		}
+	}
+	if len(taps) > 0 {
+		view := e.store.View()
+		for id, nics := range e.Guests() {
+			for _, n := range nics {
+				if taps[n.Tap] && n.MAC != (fsm.MAC{}) && !view.ExclusiveMAC(id, n) {
+					macs = append(macs, n.MAC)
+				}
+			}
 		}
 	}
 	if len(macs) > 0 && e.freed != nil {

@@ -392,37 +392,28 @@ func TestTheGateConfirmsWhatItLookedAt(t *testing.T) {
 	})
 }
 
-// A guest that the registry does not have may still use a blocked IP or hardware address.
+// A guest that the registry does not have may still use a blocked IP address.
 func TestTheGateKnowsAGuestByItsAddresses(t *testing.T) {
-	for name, op := range map[string]fsm.Op{
-		"prefix":           fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.0/24")}},
-		"hardware address": fsm.AddBlock{Target: fsm.Target{VM: "other"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				b := newGateBed(t)
-				close(b.bench.caughtUp)
-				other := elsewhere().(fsm.ObserveVM)
-				other.ID = "other"
-				b.apply(other, op)
-				b.report()
-				synctest.Wait()
-				b.bench.kernel.Mu.Lock()
-				lost := b.bench.kernel.Held
-				b.bench.kernel.Held = map[enforce.Element]struct{}{} // another program has removed them
-				b.bench.kernel.Mu.Unlock()
-				if err := b.expect(t, time.Second); err == nil || !strings.Contains(err.Error(), "does not block") {
-					t.Errorf("the kernel lacks a block of the guest, and it is let in: %v", err)
-				}
-				b.bench.kernel.Mu.Lock()
-				b.bench.kernel.Held = lost
-				b.bench.kernel.Mu.Unlock()
-				if err := b.expect(t, time.Second); err != nil {
-					t.Error(err)
-				}
-			})
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := newGateBed(t)
+		close(b.bench.caughtUp)
+		b.apply(fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.0/24")}})
+		b.report()
+		synctest.Wait()
+		b.bench.kernel.Mu.Lock()
+		lost := b.bench.kernel.Held
+		b.bench.kernel.Held = map[enforce.Element]struct{}{} // another program has removed them
+		b.bench.kernel.Mu.Unlock()
+		if err := b.expect(t, time.Second); err == nil || !strings.Contains(err.Error(), "does not block") {
+			t.Errorf("the kernel lacks a block of the guest, and it is let in: %v", err)
+		}
+		b.bench.kernel.Mu.Lock()
+		b.bench.kernel.Held = lost
+		b.bench.kernel.Mu.Unlock()
+		if err := b.expect(t, time.Second); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestTheGateOfANodeThatIsNotReady(t *testing.T) {

@@ -179,6 +179,7 @@ func (o *Observer) overlay() {
 			nics[id] = a.vm.NICs
 		}
 	}
+	o.binder.reportDevices(vms)
 	o.binder.Report(nics)
 	if o.dirty != nil {
 		o.touch(differing(o.vms, vms)...)
@@ -200,7 +201,7 @@ func boundHere(vm inventory.VM) []fsm.NIC {
 	}
 	var nics []fsm.NIC
 	for _, n := range vm.NICs {
-		if n.Tap != "" {
+		if n.Tap != "" && !fsm.FixedTap(n.Tap) { // the state has fixed taps, and a stale definition may name another VM's port
 			nics = append(nics, fsm.NIC{MAC: n.MAC, Tap: n.Tap})
 		}
 	}

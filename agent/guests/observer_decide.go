@@ -148,6 +148,8 @@ func (o *Observer) decideOn(view *fsm.View, known *fsm.VM, vm inventory.VM, now 
 	cards := vm.NICs
 	vm.NICs = storableNICs(view, o.withHints(view, known, vm))
 	op = fsm.ObserveVM{ID: vm.ID, Name: vm.Name, Kind: vm.Kind, Node: o.node, Phase: vm.Phase, NICs: vm.NICs}
+	vm.Devices = storableDevices(view, vm.Devices)
+	op.Devices = vm.Devices
 	if vm.Phase == fsm.PhaseIncoming {
 		var wait bool
 		if op.Migration, wait = o.confirmed(vm.ID, now); wait {
@@ -212,10 +214,14 @@ func shows(known *fsm.VM, vm inventory.VM, node string) bool {
 	if known.State == fsm.VMMigrating {
 		return true // details follow when it has arrived
 	}
+	if !slices.Equal(known.Devices, vm.Devices) {
+		return false
+	}
 	name, nics := fsm.Observed(vm.Name, vm.NICs)
 	stopped := vm.Phase == fsm.PhaseStopped // its host interfaces don't exist, and the state does not keep their names
 	return (name == "" || known.Name == name) && known.Kind == vm.Kind && slices.EqualFunc(known.NICs, nics, func(a, b fsm.NIC) bool {
-		return a.MAC == b.MAC && (stopped || a.Tap == b.Tap && a.Network == b.Network) && slices.Equal(a.Addresses, b.Addresses) &&
+		otherPort := b.ManagedBy != "" && fsm.FixedTap(b.Tap) && a.Tap != b.Tap // the state does keep fixed taps
+		return a.MAC == b.MAC && (stopped && !otherPort || a.Tap == b.Tap && a.Network == b.Network) && slices.Equal(a.Addresses, b.Addresses) &&
 			a.ManagedBy == b.ManagedBy
 	})
 }

@@ -18,7 +18,7 @@ import (
 // libvirt gives a tap the address of the guest's interface, with 0xfe as the first byte. This assignment is provisional: it ends when the
 // hypervisor reports whose tap it is, or when the tap disappears or changes its address. If the other five bytes match several VMs in the
 // registry, the tap is assigned to none of them, because no packet of an unblocked VM may be dropped. A blocked VM among them is still
-// blocked by its addresses.
+// blocked by its public IP addresses and its fixed taps.
 //
 // An agent that starts while the hypervisor does not answer assigns existing taps in the same way.
 type Binder struct {
@@ -31,11 +31,12 @@ type Binder struct {
 
 	mu       sync.Mutex // guards the fields below
 	reported map[string][]fsm.NIC
-	named    map[string]struct{} // taps in reported
-	taps     map[string]fsm.MAC  // existing taps whose hardware address identifies a guest, by name
-	unsure   map[string]struct{} // taps that match several VMs of the registry
-	all      bool                // the hypervisor has reported all guests here
-	bound    map[string]tapOwner // provisional assignments, by tap
+	named    map[string]struct{}     // taps in reported
+	taps     map[string]fsm.MAC      // existing taps whose hardware address identifies a guest, by name
+	unsure   map[string]struct{}     // taps that match several VMs of the registry
+	all      bool                    // the hypervisor has reported all guests here
+	bound    map[string]tapOwner     // provisional assignments, by tap
+	devices  map[string][]fsm.Device // as last passed to the enforcer
 }
 
 // tapOwner is the VM that a tap belongs to, and the hardware address of its network interface. The zero value stands for no owner.

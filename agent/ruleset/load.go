@@ -195,14 +195,15 @@ func loadLists(ctx context.Context, o Options, kernel *nft.Lists, done *Loaded) 
 }
 
 // bootable returns the elements to load after a reboot. It leaves out elements that name a guest's interface, because another guest may
-// have an interface of that name now. It cuts out the protected prefixes. Blocks of a kind that this kernel does not support become drops.
+// have an interface of that name now, unless it is a fixed tap. It cuts out the protected prefixes. Blocks of a kind that this kernel does
+// not support become drops.
 func bootable(held map[enforce.Element]struct{}, guards []netip.Prefix, missing func(fsm.Kind) bool) []enforce.Element {
 	kept := make(map[enforce.Element]struct{}, len(held))
 	for e := range held {
 		t, _ := e.Treatment.Terms()
 		lacks := missing(t.Kind) || t.Kind == enforce.Page && missing(fsm.Redirect)
 		switch {
-		case e.Tap != "":
+		case e.Tap != "" && (!fsm.FixedTap(e.Tap) || t.Kind == enforce.Bridge):
 			continue
 		case lacks && (t.Kind == enforce.Page || e == enforce.Element{Treatment: e.Treatment}):
 			continue // the element blocks nothing by itself: it creates a chain, or marks an address for the page of redirects

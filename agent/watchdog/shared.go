@@ -13,8 +13,8 @@ import (
 // sharedInterval is the shortest time between two comparisons, which cost a few lookups for each VM on this node.
 const sharedInterval = 5 * time.Second
 
-// Shared finds VMs on this node that have an IP or MAC address of another VM. A block of one of them cuts off both. It is not safe for
-// concurrent use.
+// Shared finds VMs on this node that have an IP or MAC address of another VM. With a shared IP address, a block of one cuts off both.
+// With a shared MAC address, neither can be blocked before its tap is known. It is not safe for concurrent use.
 type Shared struct {
 	Store   *fsm.Store
 	Node    string
@@ -55,7 +55,7 @@ func sharedOn(view *fsm.View, node string) (found []string) {
 			}
 		}
 		for _, n := range vm.NICs {
-			if n.MAC == (fsm.MAC{}) {
+			if n.MAC == (fsm.MAC{}) || n.CustomerMAC() { // a platform keeps MAC addresses unique only within a network
 				continue
 			}
 			for other := range view.VMsWithHardware(n.MAC) {

@@ -43,10 +43,15 @@ type binding struct {
 
 // keyOf returns how the rules recognize the sender. An IP address would not do, because that is what they check.
 func keyOf(p *plan) restrict.Key {
-	if p.Booting {
-		return restrict.ByMAC
+	if !p.Booting {
+		return restrict.ByInterface
 	}
-	return restrict.ByInterface
+	for _, g := range p.Guests {
+		if slices.ContainsFunc(g.Cards, func(c restrict.Card) bool { return c.Key == restrict.ByMAC }) {
+			return restrict.ByMAC
+		}
+	}
+	return restrict.ByInterface // fixed taps are known at boot
 }
 
 // bind computes the binding of one VM. If too little is known about the VM, it is restricted less rather than cut off.

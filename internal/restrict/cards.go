@@ -25,7 +25,7 @@ type Guest struct {
 	Here   bool      `json:"here,omitempty"` // it runs on this node, or is arriving
 	NICs   []fsm.NIC `json:"nics,omitempty"`
 	Cards  []Card    `json:"cards,omitempty"`
-	AtBoot []Card    `json:"at_boot,omitempty"` // the same cards without names of interfaces
+	AtBoot []Card    `json:"at_boot,omitempty"` // the same cards without names of interfaces, except fixed taps
 	Unseen string    `json:"unseen,omitempty"`  // why rules miss some of its packets
 }
 
@@ -93,17 +93,30 @@ func SharedTaps(guests iter.Seq2[string, []fsm.NIC]) map[string]bool {
 	return shared
 }
 
+// tapOwners returns the ids of the given VMs by the names of their host interfaces.
+func tapOwners(guests iter.Seq2[string, []fsm.NIC]) map[string]string {
+	owners := map[string]string{}
+	for id, nics := range guests {
+		for _, n := range nics {
+			owners[n.Tap] = id
+		}
+	}
+	return owners
+}
+
 // host has what decides how rules see the cards of a node.
 type host struct {
 	*State
 	devices bool // tables of the family netdev may be used
 	shared  map[string]bool
+	owners  map[string]string // see tapOwners
 	links   map[string]links.Link
 }
 
 // guestsOf returns the VMs of a node by their ids.
 func guestsOf(s *State, interfaces []Link, devices bool) map[string]Guest {
 	h := &host{State: s, devices: devices, shared: SharedTaps(s.Local.NICs.All()), links: map[string]links.Link{}}
+	h.owners = tapOwners(s.Local.NICs.All())
 	for _, l := range interfaces {
 		h.links[l.Name] = l.Link
 	}
@@ -182,13 +195,16 @@ func (h *host) cardsOf(n fsm.NIC) (cards []Card) {
 	return cards
 }
 
-// cardsAtBoot returns a card by the addresses that no other VM has. Rules can't see the MAC address to which a packet is routed, so a
-// routed card is also recognized by its VM's IP addresses.
+// cardsAtBoot returns a card by its fixed tap, or by the addresses that no other VM has. Rules can't see the MAC address to which a packet
+// is routed, so a routed card is also recognized by its VM's IP addresses.
 func (h *host) cardsAtBoot(vm *fsm.VM, n fsm.NIC) (cards []Card) {
 	if n.Hinted() || unseen(n, false) != "" { // no chain can be attached to a device before it exists
 		return nil
 	}
-	if h.ownsMAC(vm, n.MAC) && (n.Tap == "" || !h.shared[n.Tap]) {
+	if owner, inUse := h.owners[n.Tap]; fsm.FixedTap(n.Tap) && !h.shared[n.Tap] && (!inUse || owner == vm.ID) {
+		return []Card{{Key: ByInterface, Element: n.Tap, Network: n.Network}}
+	}
+	if h.View.ExclusiveMAC(vm.ID, n) && (n.Tap == "" || !h.shared[n.Tap]) {
 		cards = append(cards, Card{Key: ByMAC, Element: n.MAC.String(), Network: n.Network})
 	}
 	if n.Network != fsm.NetworkRouted && !onVenet(n) {
@@ -200,17 +216,6 @@ func (h *host) cardsAtBoot(vm *fsm.VM, n fsm.NIC) (cards []Card) {
 		}
 	}
 	return cards
-}
-
-// ownsMAC reports whether a MAC address is that of a single card, and of no other VM of the fleet.
-func (h *host) ownsMAC(vm *fsm.VM, mac fsm.MAC) bool {
-	for other := range h.View.VMsWithHardware(mac) {
-		if other.ID != vm.ID {
-			return false
-		}
-	}
-	multicast := mac[0]&1 != 0
-	return mac != fsm.MAC{} && !multicast
 }
 
 func byFamily(a netip.Addr, v4, v6 Key) Key {

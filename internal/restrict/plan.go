@@ -105,12 +105,7 @@ func (r *Restriction[T]) followLinks(p *Plan[T]) []Link {
 // savedGuests returns the guests for the time until the hypervisor has reported. They keep their interfaces, unless these are known to
 // belong to other VMs by now, or the node has booted.
 func savedGuests(saved map[string]Guest, c *Change, booting bool) map[string]Guest {
-	owners := map[string]string{}
-	for id, nics := range c.Local.NICs.All() {
-		for _, n := range nics {
-			owners[n.Tap] = id
-		}
-	}
+	owners := tapOwners(c.Local.NICs.All())
 	guests := maps.Clone(saved)
 	for id, g := range guests {
 		g.Cards = slices.DeleteFunc(slices.Clone(g.Cards), func(card Card) bool {

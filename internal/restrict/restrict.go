@@ -131,14 +131,14 @@ func (p *Plan[T]) CardsOf(vms ...string) (cards []Card) {
 	return cards
 }
 
-// CardsOrMACs returns the cards of a VM. If it has no interface yet, they are recognized by their MAC addresses, so that rules are in force
-// before the VM starts or arrives. Other VMs can forge these, so they must earn no exception and cause no bill.
+// CardsOrMACs returns the cards of a VM. If it has no interface yet, they are recognized by their fixed taps or MAC addresses, so that
+// rules are in force before the VM starts or arrives. Other VMs can forge the latter, so they must earn no exception and cause no bill.
 func (p *Plan[T]) CardsOrMACs(vm string) []Card {
 	g := p.Guests[vm]
 	if len(g.Cards) > 0 {
 		return g.Cards
 	}
-	return slices.DeleteFunc(slices.Clone(g.AtBoot), func(c Card) bool { return c.Key != ByMAC })
+	return slices.DeleteFunc(slices.Clone(g.AtBoot), func(c Card) bool { return c.Key != ByMAC && c.Key != ByInterface })
 }
 
 // Rules is the result of Definition.Render.

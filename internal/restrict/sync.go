@@ -110,6 +110,8 @@ func (r *Restriction[T]) concerns(c *Change) bool {
 		case e.VM != nil:
 			_, here := c.Local.NICs.Lookup(e.VM.ID)
 			return here || e.VM.Node == c.Local.Node || slices.Contains(r.away, e.VM.ID) || touchesGuest(c.View, e.VM, plan.Guests)
+		case e.Node != nil: // a guest may have the MAC address of its gateway
+			return slices.ContainsFunc(e.Node.MACs, func(mac fsm.MAC) bool { return guestHasMAC(c.View, mac, plan.Guests) })
 		case e.Object != nil:
 			return e.Object.Kind == fsm.ObjectNetwork || r.def.Reads != nil && r.def.Reads(&State{View: c.View, Local: &c.Local}, e.Object)
 		}
@@ -122,11 +124,13 @@ func touchesGuest(view *fsm.View, vm *fsm.VM, guests map[string]Guest) bool {
 	if _, found := guests[vm.ID]; found || len(guests) == 0 {
 		return found
 	}
-	for _, n := range vm.NICs {
-		for twin := range view.VMsWithHardware(n.MAC) {
-			if _, found := guests[twin.ID]; found {
-				return true
-			}
+	return slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return guestHasMAC(view, n.MAC, guests) })
+}
+
+func guestHasMAC(view *fsm.View, mac fsm.MAC, guests map[string]Guest) bool {
+	for vm := range view.VMsWithHardware(mac) {
+		if _, found := guests[vm.ID]; found {
+			return true
 		}
 	}
 	return false

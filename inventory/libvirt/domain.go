@@ -98,8 +98,8 @@ func read(text string, p fsm.Phase, pci string) (inventory.VM, []string, error) 
 			continue
 		}
 		nic := fsm.NIC{MAC: mac, Network: network(in), ManagedBy: managedBy}
-		// The tap in the XML of a stopped domain does not exist, and another VM may have its name now.
-		if in.Target != nil && vm.Here() {
+		// The tap in the XML of a stopped domain does not exist, and another VM may have its name now, unless that is fixed.
+		if in.Target != nil && (vm.Here() || fsm.FixedTap(in.Target.Dev)) {
 			nic.Tap = in.Target.Dev
 			if err := inventory.CheckTap(nic.Tap); err != nil {
 				odd = append(odd, fmt.Sprintf("interface %d: %v", i, err))

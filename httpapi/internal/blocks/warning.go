@@ -106,8 +106,7 @@ func cutsNobody(v *fsm.View, b *fsm.Block) string {
 	return text
 }
 
-// cutWith lists the VMs that a block affects although it is not on them, because they share an address or a hardware address with its
-// targets.
+// cutWith lists the VMs that a block affects although it is not on them, because they share an address with its targets.
 func cutWith(v *fsm.View, b *fsm.Block) string {
 	const limit = 5
 	var names []string
@@ -134,7 +133,7 @@ func cutWith(v *fsm.View, b *fsm.Block) string {
 }
 
 func alsoCut(names []string, b *fsm.Block) string {
-	return fmt.Sprintf("this also cuts %s, because of addresses or hardware addresses shared with %s", strings.Join(names, ", "), b.Target)
+	return fmt.Sprintf("this also cuts %s, because of addresses shared with %s", strings.Join(names, ", "), b.Target)
 }
 
 // similarAccounts returns at most five owners of VMs with similar ids, the most similar first.

@@ -1,0 +1,45 @@
+package enforce
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+func TestWhichLinksIdentifyABlockedVM(t *testing.T) {
+	const portTap = "tap0a1b2c3d-4e"
+	port := fsm.NIC{MAC: hw(1), Tap: portTap, ManagedBy: "openstack"}
+	plain := seen("vm1", "n2", 1, nic(1, "vnet0"))
+	ends := func(id string, p fsm.Phase) fsm.Op { return fsm.ObserveVM{ID: id, Node: "n2", Phase: p, Epoch: 1} }
+	here := func(id string, n fsm.NIC) Local { return Local{NICs: MapOf(map[string][]fsm.NIC{id: {n}})} }
+	twin := seen("vm2", "n2", 1, nic(1, "vnet1"))
+	for name, test := range map[string]struct {
+		ops   []fsm.Op
+		local Local
+		want  []Element
+	}{
+		"a MAC from the hoster":   {ops: []fsm.Op{plain}, want: []Element{{MAC: hw(1)}}},
+		"another VM has the MAC":  {ops: []fsm.Op{plain, twin}, local: here("vm1", nic(1, "vnet5")), want: []Element{{Tap: "vnet5"}}},
+		"the other VM is deleted": {ops: []fsm.Op{plain, twin, ends("vm2", fsm.PhaseRemoved)}, want: []Element{{MAC: hw(1)}}},
+		"this node's gateway":     {ops: []fsm.Op{plain}, local: Local{GatewayMACs: []fsm.MAC{hw(1)}}},
+		"a VRRP gateway":          {ops: []fsm.Op{seen("vm1", "n2", 1, fsm.NIC{MAC: fsm.MAC{0, 0, 0x5e, 0, 1, 7}})}},
+		"a port of Neutron":       {ops: []fsm.Op{seen("vm1", "n2", 1, port)}, want: []Element{{Tap: portTap}}},
+		"a port before format 9":  {ops: []fsm.Op{seen("vm1", "n2", 1, nic(1, portTap))}, want: []Element{{Tap: portTap}}},
+		"a stopped server":        {ops: []fsm.Op{seen("vm1", "n2", 1, port), ends("vm1", fsm.PhaseStopped)}, want: []Element{{Tap: portTap}}},
+		"the port has a new VM":   {ops: []fsm.Op{seen("vm1", "n2", 1, port)}, local: here("vm2", port)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f, c := newFleet(t), NewCompiler()
+			for _, op := range append([]fsm.Op{fsm.DeclareVM{ID: "vm1"}, blockVM("vm1")}, test.ops...) {
+				f.must(op)
+				v, events := f.next()
+				c.Update(v, events, Local{})
+			}
+			c.Update(f.store.View(), nil, test.local)
+			if got := compact(slices.Collect(c.Elements())); !slices.Equal(got, test.want) {
+				t.Errorf("elements %v, want %v", got, test.want)
+			}
+		})
+	}
+}
