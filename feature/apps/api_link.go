@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/retention"
 )
 
 // linkRequest adds a port of a VM to the links of an app.
@@ -65,7 +66,9 @@ func (a *App) link(v *fsm.View, r linkRequest) error {
 	if i >= 0 {
 		r.Address = cmp.Or(r.Address, a.Links[i].Address)
 	}
-	if l.Address, err = addressIn(vm, r.Address); err != nil {
+	if vm.State == fsm.VMGone && i >= 0 && a.Links[i].VM == vm.ID { // an absent VM has no addresses, but keeps its links
+		l.Address = r.Address
+	} else if l.Address, err = addressIn(vm, r.Address); err != nil {
 		return err
 	}
 	same := slices.IndexFunc(a.Links, func(other vmLink) bool { return other.VM == l.VM && other.Address == l.Address })
@@ -95,7 +98,12 @@ func ownVM(v *fsm.View, account, name string) (*fsm.VM, error) {
 	if vm, known := v.VM(name); known && !slices.Contains(found, vm) {
 		found = append(found, vm)
 	}
-	found = slices.DeleteFunc(found, func(vm *fsm.VM) bool { return account == "" || vm.Owner != account || vm.State == fsm.VMGone })
+	found = slices.DeleteFunc(found, func(vm *fsm.VM) bool {
+		return account == "" || vm.Owner != account || retention.Deleted(v, vm, v.Time())
+	})
+	if present := slices.DeleteFunc(slices.Clone(found), func(vm *fsm.VM) bool { return vm.State == fsm.VMGone }); len(present) > 0 {
+		found = present
+	}
 	switch len(found) {
 	case 0:
 		return nil, fmt.Errorf("is not a VM of the app's account (%s)", cmp.Or(account, "it has none"))
@@ -111,6 +119,8 @@ func addressIn(vm *fsm.VM, chosen netip.Addr) (netip.Addr, error) {
 	switch {
 	case slices.ContainsFunc(all, func(p netip.Prefix) bool { return p.Contains(chosen) }):
 		return chosen, nil
+	case vm.State == fsm.VMGone:
+		return chosen, fmt.Errorf("is on no node at present; link %s when it is back", vm.ID)
 	case len(all) == 0:
 		return chosen, fmt.Errorf("has no IPv4 address that the fleet knows; declare one for %s", vm.ID)
 	case len(all) == 1 && all[0].IsSingleIP() && !chosen.IsValid():

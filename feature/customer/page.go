@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/retention"
 )
 
 // maxListed is the number of VMs, and of incidents, that a page lists.
@@ -72,7 +73,8 @@ type visit struct {
 func (v *visit) page(ctx context.Context) *accountPage {
 	v.out = accountPage{Account: v.account, At: stamp(v.now)}
 	for vm := range v.view.VMsOf(v.account) {
-		if vm.State != fsm.VMGone {
+		// An absent VM may well be deleted, so it is shown only if a block awaits its return.
+		if vm.State != fsm.VMGone || retention.Absent(v.view, vm, v.now) && len(v.blocksOn(vm)) > 0 {
 			v.vms = append(v.vms, vm)
 		}
 	}

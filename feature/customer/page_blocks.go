@@ -21,6 +21,11 @@ func (v *visit) addBlocks(described map[string]bool) {
 			active = append(active, causes.Cause{Block: b})
 		}
 	}
+	for _, vm := range v.vms {
+		if vm.State == fsm.VMGone { // the account's causes cover only VMs that have packets
+			active = append(active, v.blocksOn(vm)...)
+		}
+	}
 	all := slices.DeleteFunc(append(active, planned...), func(c causes.Cause) bool { return described[c.Block.ID] })
 	for _, cause := range all[:min(len(all), maxListed)] {
 		b := cause.Block
@@ -38,6 +43,14 @@ func (v *visit) addBlocks(described map[string]bool) {
 		}
 		v.out.Current = append(v.out.Current, c)
 	}
+}
+
+// blocksOn returns the active and pending blocks whose target is the VM itself.
+func (v *visit) blocksOn(vm *fsm.VM) (all []causes.Cause) {
+	for b := range v.view.OpenOn(fsm.Target{VM: vm.ID}) {
+		all = append(all, causes.Cause{Block: b, VMs: []*fsm.VM{vm}})
+	}
+	return all
 }
 
 // own reports whether a block was meant for this account alone. Others can apply to its VMs too: those of a former owner, of a customer who

@@ -116,7 +116,7 @@ func (c *cases) File(ctx context.Context, f filing) *filed {
 
 func (c *cases) addToCase(ctx context.Context, f *filing) *filed {
 	view, now := c.node.View(), c.node.Now().UTC()
-	if !stillHas(view, f.Owner, f.VM) {
+	if !stillHas(view, f.Owner, f.VM, now) {
 		return &filed{}
 	}
 	open, unfounded := 0, 0

@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/retention"
 )
 
 // clockError is how wrong the clock of a reporter may be. If an address changed hands that near to a report's time, a person decides.
@@ -95,7 +96,7 @@ func (r *registry) holder(c claim, margin time.Duration) (f record.Finding, held
 	}
 	held = periods[0]
 	f.VM, f.Name, f.Owner = held.VM, held.Name, held.Owner
-	if !stillHas(r.view, held.Owner, held.VM) {
+	if !stillHas(r.view, held.Owner, held.VM, r.now) {
 		f.Result, f.Why = record.FormerOwner, "the VM has been sold or deleted since"
 	}
 	return f, held
@@ -116,8 +117,8 @@ func (r *registry) holders(c claim, margin time.Duration) (all []tenancy.Period)
 	})
 }
 
-// stillHas reports whether a VM exists and belongs to an owner.
-func stillHas(view *fsm.View, owner, id string) bool {
+// stillHas reports whether a VM belongs to an owner and is not deleted. It may be absent.
+func stillHas(view *fsm.View, owner, id string, now time.Time) bool {
 	vm, known := view.VM(id)
-	return known && vm.State != fsm.VMGone && vm.Owner == owner
+	return known && !retention.Deleted(view, vm, now) && vm.Owner == owner
 }

@@ -92,7 +92,7 @@ type look struct {
 func (l *look) follow(c *storedCase) {
 	span, measurable := spanOf(c, l.now)
 	switch {
-	case !stillHas(l.view, c.Owner, c.VM), !c.Founded() && l.now.Sub(c.Case.LastReport) > unfoundedFor:
+	case !stillHas(l.view, c.Owner, c.VM, l.now), !c.Founded() && l.now.Sub(c.Case.LastReport) > unfoundedFor:
 		c.Ended = &l.now
 	case c.Case.Check == incident.Confirmed:
 		l.watch(c, span)
@@ -124,7 +124,7 @@ func (l *look) watch(c *storedCase, span usage.Span) {
 	vm, _ := l.view.VM(c.VM)
 	last, seen := l.lastSeen(span, quietBelow, time.Time{})
 	switch uncounted := counted(span.Kind) && len(l.activity.Steps) == 0 && vm.State != fsm.VMStopped; {
-	case uncounted || l.active.IsZero():
+	case uncounted, l.active.IsZero(), vm.State == fsm.VMGone: // an absent VM would return with the same disk
 		l.active = l.now
 	case seen && last.After(l.active):
 		l.active = last

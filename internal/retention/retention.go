@@ -1,4 +1,5 @@
-// Package retention decides which gone VMs stay in the registry. The leader removes the others in time, and the status announces that.
+// Package retention decides which gone VMs count as deleted, and which stay in the registry. The leader removes the others in time, and the
+// status announces that.
 package retention
 
 import (
@@ -50,7 +51,7 @@ func (p *Policy) HasSettings(vm *fsm.VM) bool {
 	ofIncus := vm.Kind == "lxc" && uuid.MatchString(vm.ID)
 	hasOwner := vm.Owner != "" && platform.Of(vm.Owner) == "" && !ofIncus
 	declared := len(vm.Declared) > 0 || vm.SourceGuard != fsm.SourceInherit || vm.DoNotBlockUntil.After(p.view.Time())
-	return (hasQuota || hasCeilings || hasOwner || declared || p.hasException(vm.ID)) && !reinstalled(p.view, vm.ID)
+	return (hasQuota || hasCeilings || hasOwner || declared || p.hasException(vm.ID)) && !Replaced(p.view, vm.ID)
 }
 
 func (p *Policy) hasException(id string) bool {
@@ -63,8 +64,8 @@ func (p *Policy) hasException(id string) bool {
 	return p.excepted[id]
 }
 
-// reinstalled reports whether another VM has taken over the settings.
-func reinstalled(view *fsm.View, id string) bool {
+// Replaced reports whether another VM has taken over the settings.
+func Replaced(view *fsm.View, id string) bool {
 	var succession struct {
 		State string `json:"state"`
 	}

@@ -91,7 +91,7 @@ test('a headline says "online" only if that is the whole truth', async () => {
     [{ state: 'restricted', vms: 3, active: [mail] }, 'Partly blocked: outgoing mail is closed for 1 of 3 VMs.'],
     [{ state: 'restricted', vms: 3, active: [mail, mail] }, 'Partly blocked: outgoing mail is closed for one or more VMs.'],
   ]) assert.equal(headlineOf({ vms: 1, running: 1, active: [], planned: [], ...details }, 'vm'), want);
-  assert.equal(headlineOf({ state: 'stopped', vms: 1, running: 0, active: [], planned: [] }, 'goneVM'), 'The VM no longer exists.');
+  assert.equal(headlineOf({ state: 'stopped', vms: 1, running: 0, active: [], planned: [] }, 'goneVM'), 'The VM is on no node.');
 });
 
 test('only what needs a person is listed, and a seen line returns when it gets worse', async () => {

@@ -208,7 +208,7 @@ export const en = {
     liftTitle: 'End the block', liftAsk: (reason: string) => `Only this block ends, which was set ${reason}. Other blocks stay.`, freed: 'It has no other block of its own.', cancelAsk: 'It has not started. It will not.', liftedNow: 'The block has ended.',
     upstream: 'Router outside', discards: (peer: string, node: string) => `was sent to ${peer} by ${node}`,
     bulkTitle: (n: number) => `Unblock ${n}`, bulkAsk: 'All of these blocks end. Other blocks stay.', bulkDone: (n: number) => `${n} unblocked.`, bulkResult: (ok: number, bad: number) => `${ok} unblocked, ${bad} refused.`,
-    gone: 'VM is gone', goneMore: 'The VM that this block is on no longer exists. The block applies again if the VM comes back; unblock if it is no longer needed.',
+    gone: 'VM is gone', goneMore: 'The blocked VM is on no node: it is shelved, powered off or deleted. The block applies again if the VM comes back; unblock if it is no longer needed.',
     times: 'Change', editTitle: 'Change the block', startHint: 'Empty: at once.', endHint: 'Empty: until somebody unblocks.', saved: 'The block is changed.', nothingChanged: 'Nothing was changed.',
   },
   due: {
@@ -404,7 +404,7 @@ export const en = {
   verdict: {
     title: 'Whether it is online',
     online: 'It is online.', someOnline: (n: number, of: number) => `${n} of ${of} VMs ${plural(n, 'is', 'are')} online.`,
-    off: { vm: 'The VM is switched off.', goneVM: 'The VM no longer exists.', account: 'All its VMs are switched off.' }, noVMs: 'The account has no VMs.',
+    off: { vm: 'The VM is switched off.', goneVM: 'The VM is on no node.', account: 'All its VMs are switched off.' }, noVMs: 'The account has no VMs.',
     cutOff: 'It is cut off from the network.', restricted: (what: string) => (what ? `Partly blocked: ${what}.` : 'It is partly blocked.'), anotherPlanned: 'Another block is planned.', isPlanned: 'A block is planned.',
     onSeveral: (what: string) => `${what} for one or more VMs`, onSome: (what: string, n: number, of: number) => `${what} for ${n} of ${of} VMs`,
     uncertain: 'It is not certain whether packets pass.', not_enforced: 'Its blocks have no effect, because its node only watches.',

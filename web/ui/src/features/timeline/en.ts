@@ -43,5 +43,5 @@ export const en = {
     block_agreed: 'were planned', block_started: 'started', block_changed: 'were changed', block_lifted: 'were lifted', block_ended: 'ran out',
   }[type] ?? 'were set'}.`,
   appeared: (node: string) => `${S} appeared on ${node}.`, moved: (from: string, to: string) => `${S} moved from ${from} to ${to}.`,
-  lost: (node: string) => `${S} was lost with ${node}.`, gone: `${S} was deleted.`, login: (from: string) => `${S} logged in from ${from}.`,
+  lost: (node: string) => `${S} was lost with ${node}.`, gone: `${S} is on no node any more: shelved, powered off or deleted.`, login: (from: string) => `${S} logged in from ${from}.`,
 };
