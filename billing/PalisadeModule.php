@@ -226,15 +226,22 @@ final class PalisadeModule
     /** Returns all services that are VMs, or the one with an id if it is one. */
     private function services(?int $id): array
     {
-        ['products' => $products, 'field' => $field, 'by' => $by, 'vm_prefix' => $prefix] = $this->config;
+        ['products' => $products, 'field' => $field, 'by' => $by, 'vm_prefix' => $prefixes] = $this->config;
         $numbers = is_array($products) ? array_filter($products, static fn ($product): bool => ctype_digit((string) $product)) : [];
         if ($numbers === [] || $numbers !== $products || $field === '' || !in_array($by, ['id', 'name', 'address'], true)) {
             throw new PalisadeSetupError('nothing is blocked or unblocked until config.php has "products" (the numbers of the products that '
                 . 'are VMs), "field" (where staff keeps the VM of a service) and "by" (id, name or address)');
         }
         $services = $this->system->services(array_map('intval', $numbers), $field instanceof Closure ? null : $field, $id);
+        $servers = is_array($prefixes) ? array_column($this->system->services(array_map('intval', $numbers), 'server', $id), 'vm', 'id') : [];
         foreach ($services as &$service) {
             $vm = trim((string) ($field instanceof Closure ? $field($service['id']) : $service['vm']));
+            $server = $servers[$service['id']] ?? '';
+            $prefix = is_array($prefixes) ? $prefixes[$server] ?? null : (string) $prefixes;
+            if ($prefix === null && $vm !== '') { // a guess could block another customer, and leaving the service out would unblock it
+                throw new PalisadeSetupError("nothing is blocked or unblocked until \"vm_prefix\" in config.php has the server \"$server\" "
+                    . "of service {$service['id']}");
+            }
             $service['vm'] = $vm === '' || $prefix === '' || strpos($vm, $prefix) === 0 ? $vm : $prefix . $vm;
         }
 

@@ -22,6 +22,8 @@ return [
     // What the field has: the VM's 'id', 'name' or 'address'. It is never tried as anything else.
     'by' => '',
     // What Palisade's ids have before the value of the field: 'pve-' for Proxmox VE, 'ct-' for OpenVZ. "palisade vm ls" shows the ids.
+    // If it differs between servers, name each: [1 => 'pve-', 2 => 'pve-5d41402a-']. The keys are the servers' numbers in WHMCS, and in
+    // FOSSBilling the values of 'server' in the orders' meta data.
     'vm_prefix' => '',
     // What the owners of VMs have before the number of the client, such as 'acct-'. A VM of another owner is refused.
     'account_prefix' => '',

@@ -5,7 +5,7 @@
 //     php fossbilling.php INSTALLATION EVENT ORDERS
 //
 // EVENT is for example OrderSuspend. ORDERS is JSON: for each order its product, status, the domain that the customer has typed, and the
-// VM in its meta data. The event is about the first of them. It prints what goes to the log.
+// VM in its meta data, where its server is "kvm2". The event is about the first of them. It prints what goes to the log.
 
 final class Box_Event
 {
@@ -42,6 +42,7 @@ foreach (json_decode($orders, true) as [$product, $status, $domain, $vm]) {
         ->execute([$product, $status, json_encode(['domain' => $domain, 'vmid' => $domain])]);
     $pdo->prepare("INSERT INTO client_order_meta VALUES (NULL, ?, 'vmid', ?)")->execute([$pdo->lastInsertId(), $vm]);
 }
+$pdo->exec("INSERT INTO client_order_meta SELECT NULL, id, 'server', 'kvm2' FROM client_order");
 $di = ['pdo' => $pdo, 'logger' => new Log()];
 if ($event === 'check') {
     touch("$installation/load.php");

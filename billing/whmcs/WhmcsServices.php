@@ -5,8 +5,8 @@ require_once __DIR__ . '/PalisadeModule.php';
 /** The services in the database of WHMCS. Add-ons are in other tables, and are never taken for a VM. */
 final class PalisadeWhmcsServices implements PalisadeServices
 {
-    /** The fields "Dedicated IP" and "Assigned IPs", which each service has, and which customers can't change. */
-    private const COLUMNS = ['dedicatedip', 'assignedips'];
+    /** The fields "Dedicated IP", "Assigned IPs" and "Server", which each service has, and which customers can't change. */
+    private const COLUMNS = ['dedicatedip', 'assignedips', 'server'];
 
     /** Returns the module for this installation. */
     public static function module(): PalisadeModule
@@ -20,10 +20,11 @@ final class PalisadeWhmcsServices implements PalisadeServices
         $isColumn = in_array($field, self::COLUMNS, true);
         $fields = $field === null || $isColumn ? [0] : $this->fields($pdo, $products, $field);
         $rows = $pdo->query(sprintf(
-            'SELECT h.id, h.packageid, h.userid, h.domainstatus, h.dedicatedip, h.assignedips, v.value FROM tblhosting h
+            'SELECT h.id, h.packageid, h.userid, h.domainstatus, %s AS value FROM tblhosting h
             LEFT JOIN tblcustomfields f ON f.relid = h.packageid AND f.id IN (%s)
             LEFT JOIN tblcustomfieldsvalues v ON v.fieldid = f.id AND v.relid = h.id
             WHERE h.packageid IN (%s) AND %s ORDER BY h.id',
+            $isColumn ? "h.$field" : 'v.value',
             implode(',', $fields),
             implode(',', $products),
             $id === null ? "h.domainstatus IN ('Active', 'Suspended')" : "h.id = $id"
@@ -34,7 +35,7 @@ final class PalisadeWhmcsServices implements PalisadeServices
             'product' => (int) $row['packageid'],
             'client' => (string) $row['userid'],
             'suspended' => $row['domainstatus'] === 'Suspended',
-            'vm' => (string) $row[$isColumn ? $field : 'value'],
+            'vm' => (string) $row['value'],
         ], $rows->fetchAll(PDO::FETCH_ASSOC));
     }
 

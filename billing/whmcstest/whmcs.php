@@ -5,7 +5,7 @@
 //
 //     php whmcs.php DATABASE INSTALLATION create|suspend|unsuspend|terminate|status|cron [SERVICE [NAME=VALUE ...]]
 //
-// SERVICE is the domain that the customer has typed. With create, the options are client, product, ip, ips, and vmid for the custom field,
+// SERVICE is the domain that the customer has typed. With create, the options are client, product, server, ip, ips, and vmid for the custom field,
 // which has the domain by default. Product 1 has that field for admins only, 2 on the order form, and 3 does not have it. With the other
 // actions, addon=1 acts on an add-on of the service. Without an action, the file only does what init.php does.
 
@@ -62,7 +62,7 @@ namespace {
     Capsule::$pdo = $pdo = new PDO('sqlite:' . $database, null, null, [PDO::ATTR_ERRMODE => PDO::ERRMODE_EXCEPTION, PDO::ATTR_TIMEOUT => 10]);
     $pdo->exec('CREATE TABLE IF NOT EXISTS tblproducts (id INTEGER PRIMARY KEY, servertype TEXT);
         CREATE TABLE IF NOT EXISTS tblhosting (id INTEGER PRIMARY KEY, userid INTEGER, packageid INTEGER, domain TEXT, dedicatedip TEXT,
-            assignedips TEXT, domainstatus TEXT);
+            assignedips TEXT, domainstatus TEXT, server INTEGER);
         CREATE TABLE IF NOT EXISTS tblcustomfields (id INTEGER PRIMARY KEY, type TEXT, relid INTEGER, fieldname TEXT, adminonly TEXT, showorder TEXT);
         CREATE TABLE IF NOT EXISTS tblcustomfieldsvalues (id INTEGER PRIMARY KEY, fieldid INTEGER, relid INTEGER, value TEXT)');
     require $installation . '/includes/hooks/palisade.php';
@@ -75,13 +75,13 @@ namespace {
     }
     $domain = $argv[4];
     parse_str(implode('&', array_slice($argv, 5)), $options);
-    $options += ['client' => 42, 'product' => 1, 'ip' => '', 'ips' => '', 'vmid' => $domain, 'addon' => 0];
+    $options += ['client' => 42, 'product' => 1, 'ip' => '', 'ips' => '', 'vmid' => $domain, 'addon' => 0, 'server' => 1];
     if ($action === 'create') {
         $pdo->exec("INSERT OR IGNORE INTO tblproducts VALUES (1, 'panel'), (2, 'panel'), (3, 'panel');
             INSERT OR IGNORE INTO tblcustomfields VALUES (1, 'product', 1, 'vmid|VM', 'on', ''), (2, 'product', 2, 'vmid', '', 'on')");
-        $pdo->prepare("INSERT INTO tblhosting (userid, packageid, domain, dedicatedip, assignedips, domainstatus)
-            VALUES (?, ?, ?, ?, ?, 'Pending')")
-            ->execute([$options['client'], $options['product'], $domain, $options['ip'], $options['ips']]);
+        $pdo->prepare("INSERT INTO tblhosting (userid, packageid, domain, dedicatedip, assignedips, server, domainstatus)
+            VALUES (?, ?, ?, ?, ?, ?, 'Pending')")
+            ->execute([$options['client'], $options['product'], $domain, $options['ip'], $options['ips'], $options['server']]);
         $pdo->prepare('INSERT INTO tblcustomfieldsvalues (fieldid, relid, value) SELECT id, ?, ? FROM tblcustomfields WHERE relid = ?')
             ->execute([$pdo->lastInsertId(), $options['vmid'], $options['product']]);
     }
