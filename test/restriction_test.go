@@ -71,13 +71,12 @@ func TestEveryRestrictionSurvivesAnUpgradeAndBack(t *testing.T) {
 	old := releases(t)[0]
 	b := newRestrictionBed(t, fleet.Options{Nodes: 1, Binary: old})
 	b.impose(t)
-	beforeFormat8 := b.restrictedWhere(func(p cards.Pair) bool { return p.Network != fsm.NetworkMacvtap || p.Name == cards.Block })
-	eventuallyMeasures(t, "with the last release", beforeFormat8)
+	eventuallyMeasures(t, "with the last release", b.pairs.Restricted)
 	for _, binary := range []string{built.Palisade, old, built.Palisade} {
-		keepsMeasuring(t, "during the change to "+filepath.Base(binary), beforeFormat8, func() { b.replace(t, b.node, binary) })
+		keepsMeasuring(t, "during the change to "+filepath.Base(binary), b.pairs.Restricted, func() { b.replace(t, b.node, binary) })
 	}
 	b.noFalseReceipts(t)
-	keepsMeasuring(t, "while the upgrade becomes final", beforeFormat8, func() {
+	keepsMeasuring(t, "while the upgrade becomes final", b.pairs.Restricted, func() {
 		b.Eventually(t, "the node has reported its format", func() error {
 			n, err := b.Clients[b.node].Node(t.Context(), b.node)
 			return errors.Join(err, errorUnless(n.Format == fsm.Format, "not yet"))

@@ -127,12 +127,12 @@ func (s *soakRun) upgrade(t *testing.T) {
 	s.start(t, smallDiskNode)
 }
 
-// stopAppWithVolume checks that a script for the last release can stop such an app before the upgrade is final, and is warned.
+// stopAppWithVolume checks that a script for the last release can stop such an app before the upgrade is final.
 func (s *soakRun) stopAppWithVolume(t *testing.T) {
 	t.Helper()
 	s.palisade(t, "app", "run", siteNamed(t, "notes"), "--cpu", "0.1", "--disk", "64MiB", "--volume", "/data", "--volume-size", "32MiB")
-	if said := s.on(t, steadyNode, "", 0, "app", "stop", "notes"); !strings.Contains(said, "the upgrade is not final") {
-		t.Errorf("app stop says %q", said)
+	if said := s.on(t, steadyNode, "", 0, "app", "stop", "notes"); strings.Contains(said, "the upgrade is not final") {
+		t.Errorf("the last release keeps volumes, too, but app stop says %q", said)
 	}
 }
 

@@ -10,9 +10,9 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 )
 
-// TestSlowASyncAfterAnUpgrade runs the manual's cron line as root, before and after an upgrade from f601857. Whoever pays is unblocked,
+// TestReleaseASyncAfterAnUpgrade runs the manual's cron line as root, before and after an upgrade from f601857. Whoever pays is unblocked,
 // and what staff has blocked by hand stays.
-func TestSlowASyncAfterAnUpgrade(t *testing.T) {
+func TestReleaseASyncAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, fleet.Options{GuestsPerNode: 2, Binary: releaseAt(t, "f601857")})
 	sync := func(exit int, list string) {
