@@ -150,6 +150,7 @@ func (o *Observer) decideOn(view *fsm.View, known *fsm.VM, vm inventory.VM, now 
 	op = fsm.ObserveVM{ID: vm.ID, Name: vm.Name, Kind: vm.Kind, Node: o.node, Phase: vm.Phase, NICs: vm.NICs}
 	vm.Devices = storableDevices(view, vm.Devices)
 	op.Devices = vm.Devices
+	op.Fingerprint = newFingerprint(view, known, vm)
 	if vm.Phase == fsm.PhaseIncoming {
 		var wait bool
 		if op.Migration, wait = o.confirmed(vm.ID, now); wait {
@@ -173,7 +174,7 @@ func (o *Observer) decideOn(view *fsm.View, known *fsm.VM, vm inventory.VM, now 
 	delete(o.removedNICs, vm.ID)
 	confirms := op.Migration != "" && known != nil && known.Migration != nil && known.Migration.Phase == fsm.MigrationArming
 	switch {
-	case known != nil && shows(known, vm, o.node) && !confirms:
+	case known != nil && shows(known, vm, o.node) && !confirms && op.Fingerprint == "":
 		delete(o.claims, vm.ID)
 		return op, false
 	case known != nil && (known.Node == o.node || known.Destination == o.node):

@@ -37,7 +37,9 @@ type knownVMs struct {
 }
 
 // uuid returns "" if the instance has no valid UUID.
-func (in *instance) uuid() string { return uuidForm.FindString(in.Config[uuidKey]) }
+func (in *instance) uuid() string {
+	return cmp.Or(in.earlierUUID, uuidForm.FindString(in.Config[uuidKey]))
+}
 
 // copyID is the id of an instance whose UUID belongs to another project.
 func (in *instance) copyID() string {
@@ -49,6 +51,7 @@ func (in *instance) copyID() string {
 // project's instance gets none: a move between projects looks like that for a moment, and must keep the id.
 func (k knownVMs) identify(all, previous []instance) {
 	slices.SortFunc(all, func(a, b instance) int { return cmp.Or(cmp.Compare(a.Project, b.Project), cmp.Compare(a.Name, b.Name)) })
+	k.keepUUIDs(all, previous)
 	holders := holdersByID(previous)
 	k.keepNamedIDs(all, holders)
 	named := map[string]string{} // by copyID

@@ -133,7 +133,7 @@ func (r Registry) current() bool {
 
 func (r Registry) vms() knownVMs {
 	if r.Store == nil {
-		return knownVMs{byID: func(string) *fsm.VM { return nil }}
+		return knownVMs{all: slices.Values([]*fsm.VM(nil)), byID: func(string) *fsm.VM { return nil }}
 	}
 	view := r.Store.View()
 	known := knownVMs{node: r.Node, byID: func(id string) *fsm.VM {

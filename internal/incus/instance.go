@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/platform"
@@ -22,15 +23,17 @@ const (
 
 // instance is a container or VM as the API lists it.
 type instance struct {
-	Name     string            `json:"name"`
-	Project  string            `json:"project"`
-	Location string            `json:"location"` // the cluster member
-	Type     string            `json:"type"`
-	Status   string            `json:"status"`
-	Config   map[string]string `json:"expanded_config"`
-	Devices  map[string]device `json:"expanded_devices"`
+	Name      string            `json:"name"`
+	Project   string            `json:"project"`
+	Location  string            `json:"location"` // the cluster member
+	Type      string            `json:"type"`
+	Status    string            `json:"status"`
+	CreatedAt time.Time         `json:"created_at,omitzero"`
+	Config    map[string]string `json:"expanded_config"`
+	Devices   map[string]device `json:"expanded_devices"`
 
 	id           string  // set by identify
+	earlierUUID  string  // replaces the UUID in Config, see keepUUIDs
 	projectOwner string  // with a named id: the registry's owner, unless that was declared
 	remote       bool    // it is on another member of the cluster
 	registered   *fsm.VM // stands in for Devices if the daemon can't read the instance
@@ -116,6 +119,7 @@ func (in *instance) nics(tapUsers map[string]int) (nics []fsm.NIC, odd []string)
 
 func (in *instance) seen(known *fsm.VM) inventory.Seen {
 	vm := inventory.VM{ID: in.id, Name: in.Name, Kind: "kvm", Owner: in.owner(), Phase: fsm.PhaseRunning}
+	vm.Fingerprint = in.fingerprint()
 	if in.Type == "container" {
 		vm.Kind = "lxc"
 	}

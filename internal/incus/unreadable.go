@@ -36,7 +36,7 @@ func (k knownVMs) replaceUnreadable(all, previous []instance) (usable []instance
 
 // byName returns this node's VM with the name of an instance, unless it may be that of a namesake in another project.
 func (k knownVMs) byName(in *instance, all []instance) *fsm.VM {
-	if in.remote || k.all == nil {
+	if in.remote {
 		return nil
 	}
 	for vm := range k.all {

@@ -18,6 +18,7 @@ import (
 type conf struct {
 	name string
 	lock string // "migrate", "backup", …; "" for none
+	uuid string // of SMBIOS: a migration and a restore keep it, a clone gets its own, and a container has none
 	tags []string
 	nics []fsm.NIC
 	nets []int            // the N of netN, by index in nics
@@ -52,6 +53,12 @@ func parse(data []byte, kind, vmid string) (c conf, odd []string) {
 		switch key {
 		case "lock":
 			c.lock = value
+		case "smbios1":
+			for param := range strings.SplitSeq(value, ",") {
+				if uuid, ok := strings.CutPrefix(param, "uuid="); ok {
+					c.uuid = strings.ToLower(uuid)
+				}
+			}
 		case "tags":
 			c.tags = strings.FieldsFunc(inventory.Spell(value), func(r rune) bool { return r == ';' || r == ',' || r == ' ' })
 		case "name", "hostname":

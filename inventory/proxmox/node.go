@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/idscope"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/inventory/poll"
 )
@@ -75,7 +76,7 @@ func (n node) once() (poll.Listing, error) {
 		}
 		seen := inventory.Seen{VM: inventory.VM{
 			ID: n.prefix + id, Name: c.name, Owner: owner, Kind: map[string]string{qemu: "kvm", lxc: "lxc"}[g.kind],
-			NICs: c.nics, Hints: c.hint, Phase: fsm.PhaseStopped,
+			NICs: c.nics, Hints: c.hint, Phase: fsm.PhaseStopped, Fingerprint: idscope.Fingerprint(c.uuid),
 		}}
 		for _, value := range c.pci {
 			if !runs || len(seen.NICs) == fsm.MaxNICs {
