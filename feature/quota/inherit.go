@@ -59,7 +59,7 @@ func inheritedQuotas(view *fsm.View) (all []*quota) {
 
 func isGone(view *fsm.View, id string) bool {
 	vm, known := view.VM(id)
-	return !known || vm.State == fsm.VMGone
+	return !known || vm.State == fsm.VMGone || feature.Successor(view, id) != id
 }
 
 // inherit adds to a VM's quota what the VMs before it have used and bought. That is needed if the VM got a quota of its own before it was

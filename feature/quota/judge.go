@@ -92,7 +92,7 @@ func (j *judge) round(ctx context.Context) (count int, failed error) {
 		case q.vm != "" && !known: // the VM's id may be used again
 			failed = errors.Join(failed, j.commit(ctx, fsm.DeleteObject{Kind: fsm.ObjectQuota, ID: q.id, IfRevision: q.revision}))
 			continue
-		case known && vm.State == fsm.VMGone && feature.Successor(view, vm.ID) != vm.ID:
+		case known && feature.Successor(view, vm.ID) != vm.ID:
 			continue
 		case known && vm.State == fsm.VMGone: // its block stays for a VM that replaces it
 		case !reinstalled.underWay[q.vm]:

@@ -68,6 +68,13 @@ func (w *watcher) round(ctx context.Context) (open bool, err error) {
 		l := look{view: view, now: now, activity: counts[c.id].Activity, age: counts[c.id].age, active: w.active[c.id]}
 		next := c.changed()
 		l.follow(&next)
+		if moved, ok := underNewID(view, &c); ok {
+			if _, done := view.Object(incident.Object, moved.id); !done {
+				ops = append(ops, moved.put())
+				continue // the old case ends once the new one is stored
+			}
+			next.Ended = &now
+		}
 		if active[c.id] = l.active; next.Ended != nil || *next.Case != *c.Case {
 			ops = append(ops, next.put())
 		}

@@ -65,7 +65,7 @@ func (m *memory) run(ctx context.Context, n *feature.Node) error {
 				previous, _ = last.VM(e.VM.ID)
 			}
 			before[e.VM.ID] = e.VM
-			news = m.note(previous, e.VM, e.Time) || news
+			news = m.note(previous, e.VM, e.Time) || news || len(withSameMAC(view, e.VM)) > 0
 		}
 		if last = view; news {
 			m.forget(view.Time())
@@ -84,6 +84,8 @@ func (m *memory) note(previous, current *fsm.VM, at time.Time) bool {
 			return true // it has come back, for example on another node
 		}
 		m.arrived[current.ID] = at // also if a hypervisor has given the id of a deleted VM to a new one
+	case previous != nil && previous.State == fsm.VMStopped && len(previous.NICs) == 0 && len(current.NICs) > 0:
+		m.arrived[current.ID] = at // the target of a migration has an empty config while its disks are copied, which can take hours
 	case current.State == fsm.VMGone && previous != nil && previous.State != fsm.VMGone:
 		delete(m.arrived, current.ID)
 		m.departed[current.ID] = departure{previous, at}

@@ -30,15 +30,19 @@ func plan(b *belongings, arrived map[string]time.Time, departed map[string]depar
 	view := b.view
 	p := planner{belongings: b, arrived: arrived, follow: followOf(view), now: now, known: map[string]former{}}
 	for o, f := range feature.Objects[former](view, kindFormer) {
-		if vm, known := view.VM(o.ID); !known || vm.State != fsm.VMGone {
+		vm, known := view.VM(o.ID)
+		if !known || vm.State != fsm.VMGone && !f.Gone.IsZero() {
 			steps = append(steps, step{ops: []fsm.Op{fsm.DeleteObject{Kind: kindFormer, ID: o.ID, IfRevision: o.Revision}}})
 			continue
 		}
 		p.known[o.ID] = f
-		if s := p.next(o, f); s != nil {
+		if op := p.reviseSource(o, f, vm); op != nil {
+			steps = append(steps, step{ops: []fsm.Op{op}})
+		} else if s := p.next(o, f); s != nil {
 			steps = append(steps, *s)
 		}
 	}
+	steps = append(steps, p.noteSources()...)
 	var noted []string
 	for _, id := range slices.Sorted(maps.Keys(departed)) {
 		vm, known := view.VM(id)
@@ -84,7 +88,7 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 			return nil
 		}
 		f.State, f.VM, f.Same, f.Since, f.Why = stateAsked, vm.ID, same, p.now.UTC(), ""
-		if slices.ContainsFunc(same, func(kind string) bool { return slices.Contains(p.follow, kind) }) {
+		if p.escapes(gone, vm, same) || slices.ContainsFunc(same, func(kind string) bool { return slices.Contains(p.follow, kind) }) {
 			f.State = stateFollows
 		}
 		return &step{ops: []fsm.Op{put(f)}}
@@ -109,6 +113,9 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 		// The patch changes nothing. It is refused if somebody has lifted or changed the block since, and the whole step with it.
 		unchanged := fsm.PatchBlock{ID: b.ID, IfRevision: b.Revision}
 		return &step{actor: b.Actor, instead: instead, ops: []fsm.Op{unchanged, copied(b, heir.ID, p.now), put(done)}}
+	}
+	if runs(gone) && f.By == "" { // the migration may still fail, so the source keeps its settings
+		return nil
 	}
 	f.State = stateFollowed
 	return &step{instead: instead, ops: append(lacks.ops, put(f))}
@@ -160,6 +167,9 @@ func (p *planner) heir(gone *fsm.VM, f former) (*fsm.VM, []string) {
 		return nil, nil
 	}
 	follows := func(vm *fsm.VM) int {
+		if p.escapes(gone, vm, same[vm]) {
+			return len(p.follow) + 1
+		}
 		return len(slices.DeleteFunc(slices.Clone(same[vm]), func(kind string) bool { return !slices.Contains(p.follow, kind) }))
 	}
 	best := slices.MinFunc(slices.Collect(maps.Keys(same)), func(a, b *fsm.VM) int {

@@ -87,6 +87,7 @@ func problem(b *belongings, now time.Time) (message string, asked bool) {
 	var texts []string
 	for _, s := range successors(b) {
 		if s.State != stateAsked {
+			asked = asked || s.State == stateFollows // it becomes a question if its source keeps running
 			continue
 		}
 		if asked = true; len(s.Blocks) > 0 || now.Sub(s.Since) > ownerPatience {

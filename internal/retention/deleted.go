@@ -15,7 +15,10 @@ const numberedGrace = time.Minute
 // transient domain that is off, looks like a deleted one. So a gone VM counts as deleted only once another VM has replaced it, or after the
 // time for which the settings keep gone VMs.
 func Absent(view *fsm.View, vm *fsm.VM, now time.Time) bool {
-	if vm.State != fsm.VMGone || Replaced(view, vm.ID) {
+	if vm.State != fsm.VMGone {
+		return false
+	}
+	if _, replaced := Replacement(view, vm.ID); replaced {
 		return false
 	}
 	if idscope.Numbered(view, vm) {

@@ -11,8 +11,8 @@ import (
 func TestAbsentOrDeleted(t *testing.T) {
 	const day = 24 * time.Hour
 	fleet, now := apitest.New(t), time.Now()
-	fleet.Apply(fsm.PutObject{Kind: kindSuccessor, ID: "replaced", Data: `{"state":"followed"}`})
-	fleet.Apply(fsm.PutObject{Kind: kindSuccessor, ID: "undecided", Data: `{"state":"asked"}`})
+	fleet.Apply(fsm.PutObject{Kind: kindSuccessor, ID: "replaced", Data: `{"state":"followed","vm":"new"}`})
+	fleet.Apply(fsm.PutObject{Kind: kindSuccessor, ID: "undecided", Data: `{"state":"asked","vm":"new"}`})
 	for _, c := range []struct {
 		id      string
 		goneFor time.Duration

@@ -51,7 +51,8 @@ func (p *Policy) HasSettings(vm *fsm.VM) bool {
 	ofIncus := vm.Kind == "lxc" && uuid.MatchString(vm.ID)
 	hasOwner := vm.Owner != "" && platform.Of(vm.Owner) == "" && !ofIncus
 	declared := len(vm.Declared) > 0 || vm.SourceGuard != fsm.SourceInherit || vm.DoNotBlockUntil.After(p.view.Time())
-	return (hasQuota || hasCeilings || hasOwner || declared || p.hasException(vm.ID)) && !Replaced(p.view, vm.ID)
+	_, replaced := Replacement(p.view, vm.ID)
+	return (hasQuota || hasCeilings || hasOwner || declared || p.hasException(vm.ID)) && !replaced
 }
 
 func (p *Policy) hasException(id string) bool {
@@ -64,11 +65,15 @@ func (p *Policy) hasException(id string) bool {
 	return p.excepted[id]
 }
 
-// Replaced reports whether another VM has taken over the settings.
-func Replaced(view *fsm.View, id string) bool {
+// Replacement returns the id of the VM that has taken over the settings of another.
+func Replacement(view *fsm.View, id string) (heir string, replaced bool) {
 	var succession struct {
 		State string `json:"state"`
+		VM    string `json:"vm"`
 	}
 	o, known := view.Object(kindSuccessor, id)
-	return known && json.Unmarshal([]byte(o.Data), &succession) == nil && succession.State == "followed"
+	if !known || json.Unmarshal([]byte(o.Data), &succession) != nil || succession.State != "followed" {
+		return "", false
+	}
+	return succession.VM, true
 }

@@ -1,0 +1,32 @@
+package report
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/fsm"
+)
+
+func TestACaseFollowsANewIDButNotAReinstallation(t *testing.T) {
+	for source, want := range map[fsm.Phase][]string{fsm.PhaseStopped: {"vm-2"}, fsm.PhaseRemoved: nil} {
+		inBed(t, func(t *testing.T, b *bed) {
+			b.connects("vm-1", time.Time{}, 1000)
+			b.add(logLine("192.0.2.1", 10*time.Minute))
+			b.Apply(fsm.ObserveVM{ID: "vm-1", Node: "n1", Phase: source, Epoch: 1})
+			b.Apply(fsm.PutObject{Kind: feature.ObjectSuccessor, ID: "vm-1", Data: `{"state":"followed","vm":"vm-2"}`})
+			time.Sleep(time.Minute)
+			var open []string
+			for _, i := range feature.Objects[incident.Incident](b.View(), incident.Object) {
+				if i.Ended == nil && i.Founded() {
+					open = append(open, i.VM)
+				}
+			}
+			if !slices.Equal(open, want) {
+				t.Errorf("the old VM is %s: %v have open cases, want %v", source, open, want)
+			}
+		})
+	}
+}

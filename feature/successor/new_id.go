@@ -1,0 +1,110 @@
+package successor
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+)
+
+// A VM can get a new id while the registry still has the old one: "qm remote-migrate" leaves the source stopped, and a VM that was lost
+// with its node may be restored in another cluster. The record of such a source has no time in former.Gone.
+
+// maxSharing is how many VMs may have a MAC address before it says nothing about their identity.
+const maxSharing = 4
+
+// withSameMAC returns the other VMs that have one of a VM's MAC addresses.
+func withSameMAC(view *fsm.View, vm *fsm.VM) (others []*fsm.VM) {
+	for _, nic := range vm.NICs {
+		var sharing []*fsm.VM
+		for other := range view.VMsWithHardware(nic.MAC) {
+			if len(sharing) == maxSharing {
+				sharing = nil
+				break
+			}
+			sharing = append(sharing, other)
+		}
+		for _, other := range sharing {
+			if other.ID != vm.ID && sameCard(other, vm) && !slices.Contains(others, other) {
+				others = append(others, other)
+			}
+		}
+	}
+	return others
+}
+
+func runs(vm *fsm.VM) bool { return vm.State == fsm.VMRunning || vm.State == fsm.VMMigrating }
+
+// escapes reports whether a new VM is certainly a blocked one under another id. same is what both have in common. A clone or a
+// reinstalled VM has another fingerprint, and VMs that were made from one backup have other MAC addresses.
+func (p *planner) escapes(old, heir *fsm.VM, same []string) bool {
+	if old.Fingerprint == "" || old.Fingerprint != heir.Fingerprint || !slices.Contains(same, byMAC) {
+		return false
+	}
+	for _, target := range []fsm.Target{{VM: old.ID}, {Account: old.Owner}} {
+		for range p.view.OpenOn(target) {
+			return true
+		}
+	}
+	return false
+}
+
+// noteSources returns the steps that record existing VMs whose place a new one seems to take.
+func (p *planner) noteSources() (steps []step) {
+	for _, id := range slices.Sorted(maps.Keys(p.arrived)) {
+		heir, known := p.view.VM(id)
+		if !known || !isThere(heir) || p.now.Sub(p.arrived[id]) > remembered {
+			continue
+		}
+		for _, source := range withSameMAC(p.view, heir) {
+			if _, noted := p.known[source.ID]; noted || !p.arrived[source.ID].Before(p.arrived[id]) {
+				continue
+			}
+			if f, found := p.asSource(source, heir); found {
+				p.known[source.ID] = f
+				steps = append(steps, step{ops: []fsm.Op{feature.PutObject(kindFormer, source.ID, f, 0)}})
+			}
+		}
+	}
+	return steps
+}
+
+// asSource returns the record of a VM that has the MAC address of a newer one. The hoster's setting does not apply, because it only
+// promises something about deleted VMs.
+func (p *planner) asSource(source, heir *fsm.VM) (f former, found bool) {
+	f = newFormer(source, source)
+	f.State, f.VM, f.Same, f.Since = stateAsked, heir.ID, []string{byMAC}, p.now.UTC()
+	if source.Name == heir.Name {
+		f.Same = []string{byName, byMAC}
+	}
+	if p.escapes(source, heir, f.Same) {
+		f.State = stateFollows
+	}
+	// The target of a live migration exists before it runs, and needs the blocks by then.
+	migrating := f.State == stateFollows && heir.State != fsm.VMRunning && heir.Node != source.Node
+	lacks := p.missing(source, heir)
+	return f, lacks.any() && (migrating || !runs(source))
+}
+
+// reviseSource returns the op that brings the record of a source up to date, or nil.
+func (p *planner) reviseSource(o *fsm.Object, f former, source *fsm.VM) fsm.Op {
+	if !f.Gone.IsZero() {
+		return nil
+	}
+	heir, _ := p.view.VM(f.VM)
+	overdue := p.now.Sub(f.Since) > remembered // the heir is not new any more, so it would not be noted again
+	switch {
+	case f.State == stateDeclined && overdue, f.State != stateFollowed && !isThere(heir):
+		return fsm.DeleteObject{Kind: kindFormer, ID: o.ID, IfRevision: o.Revision}
+	case source.State == fsm.VMGone:
+		f.Gone = source.GoneAt
+	case f.State == stateFollowed && runs(source): // it is a VM of its own again, with its own traffic
+		f.State, f.By = stateDeclined, ""
+	case f.State == stateFollows && f.By == "" && overdue && runs(source) && heir.State == fsm.VMRunning:
+		f.State, f.Why = stateAsked, "both VMs run"
+	default:
+		return nil
+	}
+	return feature.PutObject(kindFormer, o.ID, f, o.Revision)
+}
