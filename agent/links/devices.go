@@ -26,6 +26,7 @@ type Devices struct {
 	news    chan struct{}
 	routed  func() (map[int]bool, error) // returns the indexes of interfaces that routes lead to
 	read    func() (map[int]bool, error) // returns the indexes of interfaces whose packets another program reads
+	routes  routeCache
 	// Changed is called when the result of Networks has changed. It must be set before Run.
 	Changed func()
 	// rewired is true if an interface was added, removed, renamed or given another master since the last tick. Comparing two ticks would
@@ -79,7 +80,7 @@ func (d *Devices) Run(ctx context.Context) error {
 	for {
 		list, err := d.list()
 		if ticked && err == nil {
-			if now := networksOf(d.links.All(), list); d.rewired.Swap(false) || !maps.Equal(now, networks) {
+			if now := d.networks(list); d.rewired.Swap(false) || !maps.Equal(now, networks) {
 				networks = now
 				d.Changed()
 			}

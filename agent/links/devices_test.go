@@ -40,7 +40,7 @@ func TestDeviceList(t *testing.T) {
 	if !reflect.DeepEqual(list, want) {
 		t.Errorf("devices %+v, want %+v", list, want)
 	}
-	kinds := networksOf(all, list)
+	kinds := networksOf(all, list, routed)
 	for name, kind := range map[string]string{
 		"vnet1": fsm.NetworkBridge, "macvtap0": fsm.NetworkMacvtap, "rt0": fsm.NetworkRouted, "vnet2": fsm.NetworkOpenVSwitch,
 		"odd": fsm.NetworkUnknown,
@@ -63,7 +63,7 @@ func TestDeviceList(t *testing.T) {
 	if !reflect.DeepEqual(list, want) {
 		t.Errorf("devices %+v, want %+v", list, want)
 	}
-	if kind := networksOf(all, list)["vnet3"]; kind != fsm.NetworkUserspace {
+	if kind := networksOf(all, list, routed)["vnet3"]; kind != fsm.NetworkUserspace {
 		t.Errorf("vnet3 is on %q", kind)
 	}
 }
@@ -167,8 +167,8 @@ func TestDevicesAreTold(t *testing.T) {
 	}
 }
 
-// A tap without a bridge counts as "routed". If it is back in its bridge before the next tick, Changed must still be called, or its VM
-// would stay "routed".
+// A tap without a bridge has no kind of network. If it is back in its bridge before the next tick, Changed must still be called, or its VM
+// would stay without one.
 func TestATapThatLeavesItsBridgeForAMomentIsAChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := slog.New(slog.DiscardHandler)

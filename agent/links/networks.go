@@ -12,16 +12,29 @@ import (
 
 // Networks returns the kind of network (fsm.NetworkBridge and so on) of each interface by name, nil if it is not known yet.
 func (d *Devices) Networks() map[string]string {
-	all := d.links.All()
 	list, err := d.list()
-	if err != nil || len(all) == 0 {
+	if err != nil {
 		return nil // Run reports the error
 	}
-	return networksOf(all, list)
+	return d.networks(list)
 }
 
-// networksOf returns the kind of network that a guest on each interface uses, by the name of the interface.
-func networksOf(all []links.Link, list []nft.Device) map[string]string {
+func (d *Devices) networks(list []nft.Device) map[string]string {
+	all := d.links.All()
+	if len(all) == 0 {
+		return nil
+	}
+	routed, err := d.routes.lookup(all, d.routed)
+	if err != nil {
+		d.log.Warn("can't find out which VMs are routed; trying again", "err", err)
+		return nil
+	}
+	return networksOf(all, list, routed)
+}
+
+// networksOf returns the kind of network that a guest on each interface uses, by the name of the interface. It is "" for an interface with
+// neither a master nor a route: every tap begins and ends like that, also a bridged one.
+func networksOf(all []links.Link, list []nft.Device, routed map[int]bool) map[string]string {
 	paths := make(map[int]nft.Path, len(list))
 	for _, d := range list {
 		paths[d.Index] = d.Path
@@ -38,8 +51,10 @@ func networksOf(all []links.Link, list []nft.Device) map[string]string {
 			kind = fsm.NetworkUserspace
 		case l.MasterKind == "bridge":
 			kind = fsm.NetworkBridge
-		case l.Master == 0, l.MasterKind == "vrf":
+		case routed[l.Index], l.MasterKind == "vrf":
 			kind = fsm.NetworkRouted
+		case l.Master == 0:
+			kind = ""
 		}
 		networks[l.Name] = kind
 	}
