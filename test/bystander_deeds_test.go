@@ -301,6 +301,7 @@ func moveAway(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 	if g.Node != "node-1" {
 		l.Move(t, g.VM, "node-1")
 	}
+	l.awaitNetwork(t, l.guest(t, g.VM), func(kind string) bool { return kind == "bridge" }) // node-1 has seen the VM in its home segment
 	l.run(t, "node-3", "ip", "link", "add", "far0", "up", "type", "bridge")
 	_, _, err := l.MoveWire(t.Context(), g.VM, "node-3")
 	must(err)

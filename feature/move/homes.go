@@ -23,8 +23,10 @@ func (m *mover) homes(ctx context.Context, g feature.Guest) ([]storedLink, error
 	var routed []fsm.MAC         // those of them that the old node routes, and that are in no bridge there
 	for _, n := range g.NICs {
 		on := network(view, g.ID, n)
-		if on == fsm.NetworkBridge || on == fsm.NetworkRouted {
-			open[n.MAC] = existing.placeOf(existing.port(n.Tap))
+		place := existing.placeOf(existing.port(n.Tap))
+		lostTap := on == fsm.NetworkUnknown && place != "" // the old node has reported the VM after its tap was gone
+		if on == fsm.NetworkBridge || on == fsm.NetworkRouted || lostTap {
+			open[n.MAC] = place
 		}
 		if on == fsm.NetworkRouted {
 			routed = append(routed, n.MAC)

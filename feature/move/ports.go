@@ -57,6 +57,8 @@ func (m *mover) remember(existing interfaces, guests map[string][]fsm.NIC) {
 			port, listed := existing.ports[existing.named[name].Index]
 			if place := existing.placeOf(name); place != "" && listed {
 				m.lastPorts[card{vm, n.MAC}] = homePort{place, port.Settings}
+			} else if n.Network == fsm.NetworkRouted {
+				delete(m.lastPorts, card{vm, n.MAC})
 			}
 		}
 	}

@@ -91,7 +91,7 @@ func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
 	}
 	guests := maps.Collect(m.node.Guests())
 	m.remember(existing, guests)
-	q.correct(existing, guests[q.VM])
+	m.classifyNICs(&q, existing, guests[q.VM])
 	for mac, named := range q.NICs {
 		port := m.portOf(q.VM, mac)
 		if port.place == "" || q.Exact && named != "" {
@@ -128,17 +128,26 @@ func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
 	return a
 }
 
-// correct moves the interfaces that are in a bridge from Routed to NICs. A new tap is in no bridge for a moment, and the state may still
-// say so.
-func (q *homeQuestion) correct(existing interfaces, nics []fsm.NIC) {
+// classifyNICs sorts the interfaces of a question into bridged and routed ones by what this node has seen itself. The asking node has only
+// the replicated state, which may date from a moment at which a tap had neither its bridge nor its routes.
+func (m *mover) classifyNICs(q *homeQuestion, existing interfaces, nics []fsm.NIC) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	bridged := map[fsm.MAC]string{}
-	maps.Copy(bridged, q.NICs)
 	var routed []fsm.MAC
-	for _, mac := range q.Routed {
-		if existing.placeOf(existing.portOfCards(nics, []fsm.MAC{mac})) != "" {
-			bridged[mac] = ""
-		} else {
+	for _, mac := range slices.AppendSeq(slices.Clone(q.Routed), maps.Keys(q.NICs)) {
+		named, askedAsBridged := q.NICs[mac]
+		port := existing.portOfCards(nics, []fsm.MAC{mac})
+		_, wasBridged := m.lastPorts[card{q.VM, mac}]
+		_, wasRouted := m.routes[mac]
+		standalone := existing.has(port) && existing.named[port].Master == 0
+		switch {
+		case wasBridged, existing.placeOf(port) != "", q.Exact && named != "":
+			bridged[mac] = named
+		case wasRouted, standalone, !askedAsBridged:
 			routed = append(routed, mac)
+		default:
+			bridged[mac] = named
 		}
 	}
 	q.NICs, q.Routed = bridged, routed

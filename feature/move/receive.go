@@ -28,7 +28,7 @@ func (m *mover) receive(ctx context.Context) {
 		o, decided := m.outcome(id)
 		g := feature.Guest{ID: id, Name: vm.Name, NICs: nics}
 		switch {
-		case vm.Destination == m.node.ID && o.waits && inBridges(existing, nics):
+		case vm.Destination == m.node.ID && o.waits && inBridges(view, id, existing, nics):
 			g.From = vm.Node
 		case vm.Node != m.node.ID || !runs(vm):
 			continue
@@ -59,9 +59,10 @@ func (m *mover) receive(ctx context.Context) {
 	})
 }
 
-func inBridges(existing interfaces, nics []fsm.NIC) bool {
+func inBridges(view *fsm.View, vm string, existing interfaces, nics []fsm.NIC) bool {
 	return !slices.ContainsFunc(nics, func(n fsm.NIC) bool {
-		return existing.has(n.Tap) && n.Network != fsm.NetworkRouted && existing.placeOf(existing.port(n.Tap)) == "" &&
+		routed := n.Network == fsm.NetworkRouted || network(view, vm, n) == fsm.NetworkRouted
+		return existing.has(n.Tap) && !routed && existing.placeOf(existing.port(n.Tap)) == "" &&
 			numberOf(existing.master(existing.port(n.Tap))) == 0
 	})
 }

@@ -173,9 +173,11 @@ func TestACardInABridgeIsNotTakenForRouted(t *testing.T) {
 	existing := newInterfaces([]links.Link{
 		{Index: 1, Name: "br0", Kind: "bridge"}, {Index: 2, Name: "tap0", Master: 1, MasterKind: "bridge"}, {Index: 3, Name: "tap1"},
 	})
-	q := homeQuestion{Routed: []fsm.MAC{web, mail}}
-	q.correct(existing, []fsm.NIC{{MAC: web, Tap: "tap0"}, {MAC: mail, Tap: "tap1"}})
-	if want := (homeQuestion{NICs: map[fsm.MAC]string{web: ""}, Routed: []fsm.MAC{mail}}); !reflect.DeepEqual(q, want) {
+	departed := fsm.MAC{2, 9}
+	m := &mover{lastPorts: map[card]homePort{{"", departed}: {place: "br0"}}}
+	q := homeQuestion{NICs: map[fsm.MAC]string{mail: ""}, Routed: []fsm.MAC{web, departed}}
+	m.classifyNICs(&q, existing, []fsm.NIC{{MAC: web, Tap: "tap0"}, {MAC: mail, Tap: "tap1"}})
+	if want := (homeQuestion{NICs: map[fsm.MAC]string{web: "", departed: ""}, Routed: []fsm.MAC{mail}}); !reflect.DeepEqual(q, want) {
 		t.Errorf("%+v, want %+v", q, want)
 	}
 }
