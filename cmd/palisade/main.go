@@ -11,7 +11,6 @@ import (
 	"os/signal"
 	"reflect"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"syscall"
@@ -23,26 +22,6 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/wire"
 )
-
-// version is set by -ldflags "-X main.version=…"; without it the module's version is shown.
-var version string
-
-func buildVersion() string {
-	if version != "" {
-		return version
-	}
-	bi, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "unknown"
-	}
-	v := bi.Main.Version
-	for _, s := range bi.Settings {
-		if s.Key == "vcs.revision" && (v == "" || v == "(devel)") {
-			v = s.Value[:min(len(s.Value), 12)]
-		}
-	}
-	return v
-}
 
 func versionText() string { return fmt.Sprintf("palisade %s (%s)", buildVersion(), runtime.Version()) }
 

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Builds packages for Debian and RHEL, and a list of the libraries in each (CycloneDX), from this checkout. Prints the SHA-256 of each
-# file, as sha256sum does. It needs only Go and git. The same commit always gives the same bytes.
+# file, as sha256sum does. It needs only Go. The same commit always gives the same bytes.
 #
 #   build.sh [ARCH...]     amd64 and arm64 by default
 #
 # These variables change the build:
-#   VERSION      the version of the program (default: from git)
+#   VERSION      the version of the program (default: from deploy/version.sh)
 #   BINARY       a program to pack instead of a new build
 #   PACKAGERS    the kinds of packages: deb, rpm, and tar for an archive with only the program (default: "deb rpm")
 #   COMPRESSION  that of the .deb (default: xz; none is the fastest)
@@ -17,14 +17,14 @@ here=$(cd "$(dirname "$0")" && pwd)
 cd "$here/../.."
 export CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false -gcflags=all=-dwarf=false" GOGC=400 LC_ALL=C TZ=UTC
 tags=${TAGS:-}
-version=${VERSION:-$(git describe --tags --always --dirty)}
-MTIME=$(git log -1 --format=%cd --date=format-local:%Y-%m-%dT%H:%M:%SZ)
-SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
-# The version of a package must begin with a digit. For Debian and RPM, a build of an unreleased commit is older than every release.
-case $version in
+version=${VERSION:-$(deploy/version.sh)}
+SOURCE_DATE_EPOCH=$(deploy/version.sh time)
+MTIME=$(date -d "@$SOURCE_DATE_EPOCH" +%Y-%m-%dT%H:%M:%SZ)
+# The version of a package must begin with a digit.
+case ${VERSION:-} in
 v[0-9]*) PACKAGE_VERSION=${version#v} ;;
 [0-9]*.*) PACKAGE_VERSION=$version ;;
-*) PACKAGE_VERSION=0.0.0~$(git log -1 --format=%cd --date=format-local:%Y%m%d%H%M%S).$version ;;
+*) PACKAGE_VERSION=$(deploy/version.sh package)${VERSION:+.$VERSION} ;;
 esac
 PACKAGE_VERSION=${PACKAGE_VERSION//-/+}
 export SOURCE_DATE_EPOCH
