@@ -1,5 +1,6 @@
 #!/bin/sh
-# Installs the Debian packages that a fleet on this machine needs. If all of them are installed, it does nothing.
+# Installs the Debian packages that a fleet on this machine needs. If all of them are installed, it does nothing. Without apt,
+# it only lists what is missing.
 #
 #   install-deps.sh netns   light guests (the demo)
 #   install-deps.sh qemu    also QEMU guests under libvirt
@@ -7,32 +8,55 @@
 #   install-deps.sh bench   all guests, programs to compare with, and a browser
 set -eu
 
-netns="iproute2 nftables iputils-ping util-linux mount hostname procps"
-qemu="$netns qemu-system-x86 libvirt-daemon-system libvirt-daemon-driver-qemu libvirt-clients dnsmasq-base busybox-static linux-image-cloud-amd64 cpio gzip"
-tests="$qemu runc crun e2fsprogs curl jq netcat-openbsd conntrack ca-certificates git protobuf-compiler gcc libc6-dev debootstrap systemd-container systemd man-db openvswitch-switch apparmor prometheus chromium fonts-dejavu-core iptables firewalld dbus clang-14 llvm-14 mariadb-server postfix gammu-smsd python3 rpm php-cli php-curl php-sqlite3 php-mysql frr bird2 wireguard-go wireguard-tools nginx-light gunicorn ansible-core rsync xz-utils liblzo2-2"
+# Each entry is PACKAGE, or PACKAGE:PROGRAM if its program has another name. PROGRAM may be a pattern of paths, or empty for a library.
+netns="iproute2:ip nftables:nft iputils-ping:ping util-linux:nsenter mount hostname procps:sysctl"
+qemu="$netns qemu-system-x86:qemu-system-x86_64 libvirt-daemon-system:libvirtd libvirt-daemon-driver-qemu: libvirt-clients:virsh
+  dnsmasq-base:dnsmasq busybox-static:busybox linux-image-cloud-amd64:/boot/vmlinuz-*cloud* kmod:modprobe cpio gzip"
+common="$qemu runc curl chromium fonts-dejavu-core: iptables mariadb-server:mariadbd nginx-light:nginx"
+tests="$common crun e2fsprogs:mkfs.ext4 jq netcat-openbsd:nc conntrack ca-certificates: git protobuf-compiler:protoc gcc libc6-dev:
+  debootstrap systemd-container:systemd-nspawn systemd:systemctl man-db:man openvswitch-switch:ovs-vsctl apparmor:apparmor_parser
+  prometheus:promtool firewalld dbus:dbus-daemon clang llvm:llvm-strip postfix gammu-smsd python3 rpm php-cli:php php-curl: php-sqlite3:
+  php-mysql: frr:vtysh bird2:bird wireguard-go wireguard-tools:wg gunicorn ansible-core:ansible-playbook rsync xz-utils:xz liblzo2-2:"
 # Any Node.js from version 18 on can build the page, so an installed one is used.
-command -v npm > /dev/null || tests="$tests nodejs npm"
-bench="$qemu etcd-server etcd-client chromium fonts-dejavu-core mariadb-server fastnetmon runc curl nginx-light iptables ipset"
+command -v npm > /dev/null || tests="$tests nodejs:node npm"
+bench="$common etcd-server:etcd etcd-client:etcdctl fastnetmon ipset"
 # If Docker's own packages are installed, they are used: Debian's package would conflict with them.
-command -v dockerd > /dev/null || bench="$bench docker.io"
+command -v dockerd > /dev/null || bench="$bench docker.io:dockerd"
 
 case ${1:-} in
   netns) want=$netns ;;
   qemu) want=$qemu ;;
   test) want=$tests ;;
   bench) want=$bench ;;
-  *) sed -n '2,7p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2 ;;
+  *) sed -n '2,8p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2 ;;
 esac
 
+has_program() {
+  # shellcheck disable=SC2086 # a pattern
+  case $1 in
+    '') ;;
+    /*) ls $1 > /dev/null 2>&1 ;;
+    *) (PATH=$PATH:/usr/sbin:/sbin && command -v "$1" > /dev/null) ;;
+  esac
+}
+
 missing=
-for p in $want; do
-  case $(dpkg-query -W -f '${db:Status-Abbrev}' "$p" 2>/dev/null || true) in
-    ii*) ;;
-    *) missing="$missing $p" ;;
+if ! command -v apt-get > /dev/null; then
+  for entry in $want; do
+    has_program "${entry#*:}" || missing="$missing ${entry#*:}"
+  done
+  [ -n "$missing" ] || exit 0
+  echo "install-deps: this system has no apt; install these programs with its package manager, and try again:$missing" >&2
+  exit 1
+fi
+for entry in $want; do
+  case $(dpkg-query -W -f '${db:Status-Abbrev}' "${entry%:*}" 2>/dev/null || true) in
+    ?i*) ;;
+    *) missing="$missing ${entry%:*}" ;;
   esac
 done
 [ -n "$missing" ] || exit 0
-[ "$(id -u)" = 0 ] || { echo "install-deps: run as root to install:$missing" >&2; exit 1; }
+[ "$(id -u)" = 0 ] || { echo "install-deps: packages are missing; run: sudo apt-get install --no-install-recommends$missing" >&2; exit 1; }
 
 echo "installing:$missing"
 log=$(mktemp)
