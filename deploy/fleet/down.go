@@ -145,6 +145,8 @@ func (f *Fleet) erase(s state) error {
 	}
 	// Nodes that were planned but not recorded have directories, too.
 	more, _ := filepath.Glob(filepath.Join(f.dir, "node-*"))
+	logs, _ := filepath.Glob(filepath.Join(f.dir, "forward-*.log"))
+	more = append(more, logs...)
 	more = append(more, filepath.Join(f.dir, guestsDir), filepath.Join(f.dir, databaseDir), filepath.Join(f.dir, lentDir))
 	for _, path := range more {
 		if err := os.RemoveAll(path); err != nil {
