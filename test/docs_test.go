@@ -56,7 +56,7 @@ func commandsOf(t *testing.T, page string) string {
 	return commands.String()
 }
 
-// TestTheManualOnTheDemo follows the manual as a new reader does: it runs "palisade demo up" and then the commands of each page, unchanged.
+// TestTheManualOnTheDemo follows the manual as a new reader does: it starts the demo, and then runs the commands of each page, unchanged.
 // A command that fails ends the page, unless the page marks it with "!" as refused.
 func TestTheManualOnTheDemo(t *testing.T) {
 	t.Parallel()
@@ -82,13 +82,18 @@ func TestTheManualOnTheDemo(t *testing.T) {
 		demo("down")
 	})
 	var up fleet.Status
-	if err := json.Unmarshal(demo("up"), &up); err != nil {
+	if err := json.Unmarshal(demo("up", "--sample"), &up); err != nil {
 		t.Fatal(err)
 	}
 	api, err := client.New(client.Options{Socket: up.Nodes[0].Socket})
 	if err != nil {
 		t.Fatal(err)
 	}
+	f, err := fleet.Load(state)
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkSample(t, f)
 	// The pages expect a reader who works in a checkout, after "make demo". So the commands run in a directory that has the docs, and the
 	// paths of the demo are replaced by those of this one.
 	here := t.TempDir()
@@ -112,7 +117,7 @@ func TestTheManualOnTheDemo(t *testing.T) {
 	seen := len(blocksOf(t, api))
 	follow := func(page, commands, leaves string) {
 		cmd := exec.CommandContext(t.Context(), "bash", "-eux", "-o", "pipefail", "-c", elsewhere.Replace(first[1]+commands))
-		cmd.Dir = here
+		cmd.Dir, cmd.Env = here, append(os.Environ(), "PALISADE_DEMO="+state)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", page, err, out)
 		}
@@ -122,7 +127,7 @@ func TestTheManualOnTheDemo(t *testing.T) {
 		}
 		seen = len(blocks)
 	}
-	follow("README.md", first[2], "abuse drop lifted")
+	follow("README.md", strings.Replace(first[2], "# no answer", "&& exit 1", 1), "abuse drop lifted")
 	for _, m := range manual {
 		follow(m.page, commandsOf(t, filepath.Join(docs, m.page)), m.leaves)
 	}

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/demo"
 	"github.com/palisade/palisade/deploy/fleet"
 )
 
@@ -49,6 +51,22 @@ func (g *Globals) printPage(self string, s fleet.Status) {
 	g.printf("A user for the page:\n  PALISADE_SOCKET=%s %s user add admin --scope admin\n", n.Socket, self)
 }
 
+// printSample prints what a new user needs to open a demo with sample data.
+func (g *Globals) printSample(self, state string, out demoUpOutput) {
+	n := out.Nodes[0]
+	if demo.Rootless() {
+		g.printf("\nWithout root, the nodes count only packets and bytes, so they report the spam of guest5 as a flood.\n")
+	}
+	g.printf("\nCommands:      export PATH=%s:$PATH PALISADE_SOCKET=%s\n", filepath.Dir(self), n.Socket)
+	g.printf("To remove it:  palisade demo down --state %s\n", state)
+	g.printf("Customer page: %s\n\n", out.CustomerPage)
+	if connection := os.Getenv("SSH_CONNECTION"); connection != "" || os.Getenv("SUDO_USER") != "" { // sudo hides SSH_CONNECTION
+		g.printf("Over SSH:      %s\n", tunnel(n.API[strings.LastIndex(n.API, ":")+1:], connection))
+	}
+	g.printf("Web page:      %s/ (accept the demo's own certificate)\n", n.API)
+	g.printf("User:          %s\nPassword:      %s\n", out.Login.User, out.Login.Password)
+}
+
 // tunnel returns the ssh command that makes a port of this machine available on the computer where the command is run. connection is the
 // value of SSH_CONNECTION: it has the address by which the user reaches this machine.
 func tunnel(port, connection string) string {
@@ -62,7 +80,7 @@ func tunnel(port, connection string) string {
 			sshd = " -p " + f[3]
 		}
 	}
-	return fmt.Sprintf("ssh%s -L %s:127.0.0.1:%[2]s %s@%s", sshd, port, cmp.Or(os.Getenv("SUDO_USER"), "root"), host)
+	return fmt.Sprintf("ssh%s -L %s:127.0.0.1:%[2]s %s@%s", sshd, port, cmp.Or(os.Getenv("SUDO_USER"), demo.User(), "root"), host)
 }
 
 // printTries prints commands to try. They work in this order and without changes.
@@ -79,18 +97,21 @@ func (g *Globals) printTries(self, state string, s fleet.Status) {
 	if destination != guest.Node && !isHoster(s) {
 		migrate = fmt.Sprintf("%s demo migrate %s %s", self, guest.Name, destination)
 	}
-	if guest.Netns != "" {
+	if guest.Netns != "" && !demo.Rootless() {
 		misbehave = fmt.Sprintf("%s demo misbehave %s --for 20s; %[1]s incident ls", self, guest.Name)
 	}
-	base := strings.TrimSuffix(s.Nodes[0].Netns, "1")
-	if isHoster(s) {
-		suspend = fmt.Sprintf("%s demo panel suspend bob-web; ip netns exec %s0 curl -sI %s", self, base, s.Guests[2].Addresses[0])
+	heading, outside := "Try, as root:", "ip netns exec "+strings.TrimSuffix(s.Nodes[0].Netns, "1")+"0"
+	if demo.Rootless() {
+		heading, outside = "Try:", self+" demo exec outside --"
 	}
-	g.printf("\nTry, as root:\n")
+	if isHoster(s) {
+		suspend = fmt.Sprintf("%s demo panel suspend bob-web; %s curl -sI %s", self, outside, s.Guests[2].Addresses[0])
+	}
+	g.printf("\n%s\n", heading)
 	for _, line := range []string{
 		fmt.Sprintf("export PALISADE_DEMO=%s PALISADE_SOCKET=%s", state, node.Socket),
 		fmt.Sprintf("%s block add %s --reason abuse --wait", self, guest.Name),
-		fmt.Sprintf("ip netns exec %s0 ping -c 3 %s", base, guest.Addresses[0]),
+		fmt.Sprintf("%s ping -c 3 %s", outside, guest.Addresses[0]),
 		migrate,
 		fmt.Sprintf("%s explain --vm %s", self, guest.Name),
 		fmt.Sprintf("%s block lift %s --reason abuse --wait", self, guest.Name),

@@ -48,7 +48,8 @@ func (f *Fleet) addNamespace(ctx context.Context, name string) error {
 	if err := f.update(func(s *state) { s.Namespaces = append(s.Namespaces, name) }); err != nil {
 		return err
 	}
-	if _, err := tool(ctx, "", "ip", "netns", "add", name); err != nil {
+	// ip returns to its first network namespace at the end. From a user namespace, it may not return to that of the machine.
+	if _, err := tool(ctx, "", "unshare", "--net", "ip", "netns", "add", name); err != nil {
 		// Another program has just made this namespace, so Down must not delete it.
 		_ = f.update(func(s *state) {
 			s.Namespaces = slices.DeleteFunc(s.Namespaces, func(n string) bool { return n == name })

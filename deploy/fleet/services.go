@@ -33,7 +33,11 @@ func ServeGuest(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/download" {
+			_, _ = w.Write(make([]byte, 128<<10))
+			return
+		}
 		_, _ = fmt.Fprintf(w, "hello from %s\n", name)
 	})}
 
