@@ -102,6 +102,7 @@ func TestAnswersOfEveryRelease(t *testing.T) {
 				api := serveFixture(t, store, data)
 				want.compare(t, api, replicatedFields())
 				want.compare(t, api, want.fieldsInFiles())
+				want.compareRetained(t, api)
 				job := jsonField(want.Answers["/v1/apps/wiki"], "volume.last.job")
 				archive := api.get(t, fmt.Sprint("/v1/apps/wiki/volume/saved/", job))
 				if _, err := os.Stat(fmt.Sprintf("%s/data/apps/images/%x", dir, sha256.Sum256(archive))); err != nil {
@@ -119,6 +120,7 @@ func TestAnswersOfEveryRelease(t *testing.T) {
 					durable := want.fieldsInFiles()
 					delete(durable, "/v1/apps/mailer/logs")
 					want.compare(t, api, durable)
+					want.compareRetained(t, api)
 				}
 			})
 		})
@@ -129,6 +131,8 @@ func TestAnswersOfEveryRelease(t *testing.T) {
 type releaseAnswers struct {
 	Time    time.Time      `json:"time"`
 	Answers map[string]any `json:"answers"` // by path
+	// Originals has the SHA-256 of each report's original, by path. Fixtures before 0.5 have none.
+	Originals map[string]string `json:"originals"`
 }
 
 // replicatedFields returns, by path, the fields of answers that come from the replicated state.
@@ -163,6 +167,23 @@ func (a releaseAnswers) fieldsInFiles() map[string][]string {
 		}
 	}
 	return fields
+}
+
+// compareRetained checks the data that fixtures have from 0.5 on: past periods, retained volumes, and the originals of reports.
+func (a releaseAnswers) compareRetained(t *testing.T, api fixtureAPI) {
+	t.Helper()
+	if a.Originals == nil {
+		return
+	}
+	a.compare(t, api, map[string][]string{
+		"/v1/quotas/vm:vm101/periods": {"items.start", "items.end", "items.allowed", "items.bytes_in", "items.bytes_out"},
+		"/v1/app-volumes":             {"items"},
+	})
+	for path, want := range a.Originals {
+		if got := fmt.Sprintf("%x", sha256.Sum256(api.get(t, path))); got != want {
+			t.Errorf("%s has the SHA-256 %s, the release had %s", path, got, want)
+		}
+	}
 }
 
 // compare checks that fields have the values that the release gave them. Objects may have gained keys.
