@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/internal/wait"
 )
 
@@ -90,9 +91,7 @@ func TestAnAgentWaitsForItsIdentity(t *testing.T) {
 // TestWhatRootIsMakingIsWaitedFor: "palisade join" runs as root and takes some time. Until it has finished, the agent's user can't read the
 // new files, and the agent waits.
 func TestWhatRootIsMakingIsWaitedFor(t *testing.T) {
-	if os.Geteuid() != 0 {
-		return // only root can run as another user
-	}
+	testenv.NeedRoot(t)
 	const user = 65534
 	cfg := testConfig(t, "n1")
 	dir := filepath.Dir(cfg.DataDir)
@@ -170,9 +169,7 @@ func TestAStopIsNoFailure(t *testing.T) {
 
 // TestWhatRootMadeIsTheAgents: init and join run as root, so they must give their files to the agent's user.
 func TestWhatRootMadeIsTheAgents(t *testing.T) {
-	if os.Geteuid() != 0 {
-		return // only root can change the owner of files
-	}
+	testenv.NeedRoot(t)
 	const user = 65534
 	cfg := testConfig(t, "n1")
 	if err := os.Mkdir(cfg.DataDir, 0o700); err != nil {

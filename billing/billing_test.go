@@ -26,6 +26,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/internal/wait"
 )
 
@@ -62,6 +63,7 @@ func blocked(f *apitest.Fleet) string {
 
 func php(t *testing.T, args ...string) string {
 	t.Helper()
+	testenv.NeedPrograms(t, "php")
 	out, err := exec.CommandContext(t.Context(), "php", append([]string{"-d", "display_errors=stderr"}, args...)...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("php %q: %v\n%s", args, err, out)
@@ -164,6 +166,7 @@ func TestClientAsksAnotherNode(t *testing.T) {
 }
 
 func TestWHMCS(t *testing.T) {
+	testenv.NeedPrograms(t, "php")
 	f, url := newFleet(t)
 	dir := t.TempDir()
 	w, err := whmcstest.New(dir, []string{url}, token, "")
@@ -222,6 +225,7 @@ func TestWHMCS(t *testing.T) {
 // The receiver stores the id of a message only after on_event has handled the message. So if on_event fails, the message is handled when it
 // comes again, and a message that was handled is not handled twice.
 func TestWebhook(t *testing.T) {
+	testenv.NeedPrograms(t, "php")
 	dir := t.TempDir()
 	secret := []byte("0123456789abcdef01234567")
 	config := fmt.Sprintf(`<?php return ['webhook_secret' => 'whsec_%s', 'webhook_done' => '%[2]s/done',

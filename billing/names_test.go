@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/billing/whmcstest"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 // addLookalikes adds VMs whose numbers, names and owners are like those of others.
@@ -91,6 +92,7 @@ func TestTheClientSaysWhatIsNotDone(t *testing.T) {
 }
 
 func TestWHMCSNamesOnlyTheVMOfAService(t *testing.T) {
+	testenv.NeedPrograms(t, "php")
 	f, url := newFleet(t)
 	addLookalikes(f)
 	dir := t.TempDir()

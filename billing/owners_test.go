@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 const ownersOff, ownersOn = "'set_owners' => false", "'set_owners' => true"
@@ -38,6 +39,7 @@ func wantText(t *testing.T, got, want string) {
 }
 
 func TestCronSetsOwnersAndAddresses(t *testing.T) {
+	testenv.NeedPrograms(t, "php")
 	f, url := newFleet(t)
 	addLookalikes(f)
 	const operator = "address-secret-0123456789"

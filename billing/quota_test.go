@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 // newSeller returns a fleet with the VMs web and mail, whose API has quotas and exceptions.
@@ -70,6 +71,7 @@ func TestBillingSellsTrafficAndExceptions(t *testing.T) {
 }
 
 func TestTheCronJobSetsTheQuotaOfTheProduct(t *testing.T) {
+	testenv.NeedPrograms(t, "php")
 	f, url := newSeller(t)
 	dir := t.TempDir()
 	w, err := whmcstest.New(dir, []string{url}, token, "")

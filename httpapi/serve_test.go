@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/internal/wait"
 )
 
@@ -133,9 +134,7 @@ func TestUnixSocketRefusesOtherUsers(t *testing.T) {
 			t.Errorf("%+v: %v", c.p, p)
 		}
 	}
-	if os.Getuid() != 0 {
-		t.Fatal("this test needs root, to become another user")
-	}
+	testenv.NeedRoot(t)
 	dir, err := os.MkdirTemp("/tmp", "palisade") //nolint:usetesting // t.TempDir is under a directory that others cannot enter
 	if err != nil {
 		t.Fatal(err)

@@ -26,6 +26,7 @@ import (
 
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/promisetest"
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 const (
@@ -45,6 +46,7 @@ func read(t *testing.T, path string) string {
 
 func promtool(t *testing.T, input io.Reader, args ...string) {
 	t.Helper()
+	testenv.NeedPrograms(t, "promtool")
 	cmd := exec.CommandContext(t.Context(), "promtool", args...)
 	cmd.Dir, cmd.Stdin = rulesDir, input
 	if out, err := cmd.CombinedOutput(); err != nil || bytes.Contains(out, []byte("FAILED")) || input != nil && len(out) > 0 {

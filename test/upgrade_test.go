@@ -18,12 +18,14 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/internal/wait"
 )
 
 // nextBuild returns a build of the next release. It reads one more command format, and writes settings in it.
 func nextBuild(t *testing.T) string {
 	t.Helper()
+	testenv.NeedRoot(t)
 	b, err := shared.Binaries()
 	if err != nil {
 		t.Fatal(err)

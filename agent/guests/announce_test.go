@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/internal/wait"
 )
 
@@ -145,6 +146,7 @@ func TestALiftedGuestIsAnnounced(t *testing.T) {
 
 // TestAnAnnouncementTurnsBridges: real bridges find a silent guest after its announcement, although they last saw it elsewhere.
 func TestAnAnnouncementTurnsBridges(t *testing.T) {
+	testenv.NeedRoot(t)
 	ns := nstest.New(t)
 	run := func(args ...string) string {
 		t.Helper()

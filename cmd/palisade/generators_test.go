@@ -13,6 +13,7 @@ import (
 // program runs a program in a folder. If the program fails, so does the test.
 func program(t *testing.T, dir string, argv ...string) {
 	t.Helper()
+	testenv.NeedDownloads(t)
 	argv = testenv.Online(argv...)
 	cmd := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
 	cmd.Dir = dir

@@ -16,12 +16,13 @@ const module, release = "github.com/palisade/palisade", "v1.2.3"
 // links of the checkout, and the folders that have a go.mod of their own.
 func TestReleaseInstalledFromGitRuns(t *testing.T) {
 	t.Parallel()
+	testenv.NeedDownloads(t)
 	dir := t.TempDir()
 	goInstall(t, dir)
 	out, err := exec.CommandContext(t.Context(), filepath.Join(dir, "palisade"),
 		"version").CombinedOutput()
-	if err != nil || !strings.HasPrefix(string(out), "palisade "+release+" ") {
-		t.Errorf("the installed command says %q, %v; want version %s", out, err, release)
+	if want := strings.TrimSpace(versionFile); err != nil || !strings.HasPrefix(string(out), "palisade "+want+" ") {
+		t.Errorf("the installed command says %q, %v; want version %s", out, err, want)
 	}
 }
 

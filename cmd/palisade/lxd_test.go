@@ -15,6 +15,7 @@ import (
 )
 
 func TestSlowBlocksFollowTheContainersOfARealLXD(t *testing.T) {
+	testenv.NeedRoot(t)
 	n := lxdNode{t}
 	if os.Getenv("PALISADE_BESIDE_LXD") == "" {
 		testenv.Take(t, testenv.OneNode)

@@ -1,16 +1,15 @@
 package main
 
 import (
-	"os"
 	"os/exec"
 	"testing"
+
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 // TestUninstall runs real agents, in namespaces whose /etc, /var/lib and /run are not those of the machine.
 func TestUninstall(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
-	}
+	testenv.NeedRoot(t)
 	cmd := exec.CommandContext(t.Context(), "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
 		"bash", "testdata/uninstall.sh", t.TempDir())
 	out, err := cmd.CombinedOutput()

@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 // During a migration, a frame that the guest sent on its old node can come back through its new tap. If the card learned the guest's MAC
 // address from this frame, it would drop all later frames for the guest.
 func TestACardDoesNotLearnFromItsGuestsOwnFrames(t *testing.T) {
+	testenv.NeedRoot(t)
 	node, guest := nstest.New(t), nstest.New(t)
 	n := Node{Name: "node-1", Netns: node.Name}
 	g := Guest{Netns: guest.Name, Tap: "vnet0", MAC: "52:54:00:00:00:01"}

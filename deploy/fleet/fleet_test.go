@@ -378,6 +378,7 @@ func TestTwoFleetsAndASecondUp(t *testing.T) {
 }
 
 func TestTheDefaultPrefixIsFree(t *testing.T) {
+	testenv.NeedRoot(t)
 	ns := freePrefix() + "-taken"
 	if err := exec.CommandContext(t.Context(), "ip", "netns", "add", ns).Run(); err != nil {
 		t.Fatal(err)
@@ -456,6 +457,7 @@ func TestProcessIdentity(t *testing.T) {
 }
 
 func TestDirectoryOfSomebodyElse(t *testing.T) {
+	testenv.NeedRoot(t)
 	self, _ := os.Executable()
 	for name, spoil := range map[string]func(string) error{
 		"theirs":   func(dir string) error { return os.Chown(dir, 65534, 65534) },

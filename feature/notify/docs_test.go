@@ -11,14 +11,12 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/notify/gateway/webhook"
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 // The manual has an example in Python that checks the signature of a webhook.
 func TestTheExampleChecksSignatures(t *testing.T) {
-	python, err := exec.LookPath("python3")
-	if err != nil {
-		t.Skip(err)
-	}
+	testenv.NeedPrograms(t, "python3")
 	manual, err := os.ReadFile("../../docs/messages.md")
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +42,7 @@ func TestTheExampleChecksSignatures(t *testing.T) {
 		stamp := strconv.FormatInt(c.at.Unix(), 10)
 		script := fmt.Sprintf("%s\nprint(genuine(%q, {'Webhook-Id': 'm1', 'Webhook-Timestamp': %q, 'Webhook-Signature': %q}, b'%s'))",
 			example, testSecret, stamp, "v1,"+webhook.Signature(key, "m1", stamp, []byte(body)), c.sent)
-		out, err := exec.CommandContext(t.Context(), python, "-c", script).CombinedOutput()
+		out, err := exec.CommandContext(t.Context(), "python3", "-c", script).CombinedOutput()
 		if got := strings.TrimSpace(string(out)); err != nil || got != c.want {
 			t.Errorf("%s: %v %s, want %s", name, err, got, c.want)
 		}

@@ -107,6 +107,7 @@ func encrypted(t *testing.T, cfg *Config) error {
 // TestADatabaseOnAnotherMachineIsSetUpAsTheDocsSay runs the commands of docs/nodes.md, with names and folders of this machine.
 func TestADatabaseOnAnotherMachineIsSetUpAsTheDocsSay(t *testing.T) {
 	t.Parallel()
+	testenv.NeedPrograms(t, "openssl")
 	docs, err := os.ReadFile("../../docs/nodes.md")
 	if err != nil {
 		t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/internal/mariadb"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/internal/wait"
 )
 
@@ -56,9 +57,7 @@ func TestMain(m *testing.M) {
 // newServer starts a server in an empty directory.
 func newServer(t testing.TB, dir string, options ...string) *server {
 	t.Helper()
-	if !mariadb.Installed() {
-		t.Fatalf("%s is not installed: run deploy/install-deps.sh test", mariadb.Package)
-	}
+	testenv.NeedPrograms(t, "mariadbd")
 	from, err := template()
 	if err == nil {
 		err = os.CopyFS(dir, os.DirFS(from))

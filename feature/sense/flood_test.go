@@ -26,6 +26,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/internal/testnet"
 	"github.com/palisade/palisade/internal/wait"
 )
@@ -38,9 +39,7 @@ func ownNetwork(t *testing.T) bool {
 	if os.Getenv(inside) != "" {
 		return true
 	}
-	if os.Geteuid() != 0 {
-		t.Skip("only root can make network namespaces")
-	}
+	testenv.NeedRoot(t)
 	cmd := exec.CommandContext(t.Context(), "unshare", "--net", os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=2m")
 	cmd.Env = append(os.Environ(), inside+"=1")
 	if out, err := cmd.CombinedOutput(); err != nil {

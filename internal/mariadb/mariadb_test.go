@@ -8,10 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/internal/wait"
 )
 
 func TestAServerKeepsTheTemporaryTablesOfOthers(t *testing.T) {
+	testenv.NeedPrograms(t, "mariadbd")
 	shared, dir := t.TempDir(), t.TempDir()
 	t.Setenv("TMPDIR", shared)
 	table := filepath.Join(shared, "#sql-temptable-1-1-0.MAD")

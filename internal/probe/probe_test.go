@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/internal/nstest"
 	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/internal/wait"
 )
 
@@ -27,6 +28,7 @@ func run(t *testing.T, args ...string) {
 // pair makes two connected namespaces.
 func pair(t *testing.T) (a, b probe.End) {
 	t.Helper()
+	testenv.NeedRoot(t)
 	ends := [2]probe.End{}
 	for i := range ends {
 		ns := fmt.Sprintf("probe%d-%d", os.Getpid(), i)

@@ -12,17 +12,30 @@ import (
 func Skip(t testing.TB, format string, args ...any) {
 	t.Helper()
 	reason := fmt.Sprintf(format, args...)
-	if os.Getenv("PALISADE_TEST_STRICT") != "" {
+	if strict() {
 		t.Fatalf("this test %s, and PALISADE_TEST_STRICT forbids skipping it", reason)
 	}
 	t.Skip(reason)
 }
 
-// NeedRoot calls Skip unless the test runs as root.
+func strict() bool { return os.Getenv("PALISADE_TEST_STRICT") != "" }
+
+// NeedDownloads skips a test that downloads and builds other programs, unless the suite runs it. A plain go test should work offline.
+func NeedDownloads(t testing.TB) {
+	t.Helper()
+	if !strict() {
+		t.Skip("downloads and builds other programs; set PALISADE_TEST_STRICT=1 to run it")
+	}
+}
+
+// NeedRoot calls Skip unless the test runs as root. It also does so with -short, so that make check runs the same tests for everybody.
 func NeedRoot(t testing.TB) {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		Skip(t, "needs root")
+	}
+	if testing.Short() {
+		Skip(t, "needs root, which -short does not use")
 	}
 }
 

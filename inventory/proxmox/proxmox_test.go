@@ -19,6 +19,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/configtype"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/inventory/poll"
 )
@@ -281,9 +282,7 @@ func TestOtherFiles(t *testing.T) {
 
 // TestWithoutTheGroup reads as a user who is not in the group www-data, with the modes that pmxcfs gives its files.
 func TestWithoutTheGroup(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root, to be somebody else")
-	}
+	testenv.NeedRoot(t)
 	n := copied(t, "pve1")
 	for dir := n.dir; dir != os.TempDir() && dir != "/"; dir = filepath.Dir(dir) {
 		if err := os.Chmod(dir, 0o755); err != nil {

@@ -48,6 +48,7 @@ type site struct {
 // binary returns the path of the program. In Debian's kernel it is installed.
 func binary(t *testing.T) string {
 	t.Helper()
+	testenv.NeedRoot(t)
 	if path := os.Getenv("PALISADE_BINARY"); path != "" {
 		return path
 	}

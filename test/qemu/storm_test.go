@@ -9,6 +9,7 @@ import (
 
 // TestSlowALiveStorm is a small storm of live migrations with a fixed seed. "make storms" runs the long one.
 func TestSlowALiveStorm(t *testing.T) {
+	testenv.NeedRoot(t)
 	l := sharedLab(t)
 	testenv.Take(t, testenv.QEMU)
 	b, err := shared.Binaries()

@@ -17,6 +17,7 @@ import (
 type Shared struct {
 	options func() fleet.Options
 	build   func() (Binaries, error)
+	dir     string // of the binaries, if a test has needed them
 
 	once sync.Once
 	rig  *Rig
@@ -25,7 +26,13 @@ type Shared struct {
 
 // NewShared returns a fleet that is not started yet.
 func NewShared(options func() fleet.Options) *Shared {
-	return &Shared{options: options, build: sync.OnceValues(func() (Binaries, error) { return Build(context.Background()) })}
+	s := &Shared{options: options}
+	s.build = sync.OnceValues(func() (Binaries, error) {
+		b, err := Build(context.Background())
+		s.dir = b.Dir
+		return b, err
+	})
+	return s
 }
 
 // Binaries returns the programs that the package's fleets run.
@@ -86,8 +93,8 @@ func (s *Shared) Main(m *testing.M) int {
 			code = max(code, 1)
 		}
 	}
-	if b, _ := s.build(); b.Dir != "" {
-		_ = os.RemoveAll(b.Dir)
+	if s.dir != "" {
+		_ = os.RemoveAll(s.dir)
 	}
 	return code
 }

@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/test/rig"
 )
 
 func TestTheMonitorSeesElementsAfterRulesHaveChanged(t *testing.T) {
+	testenv.NeedRoot(t)
 	b, err := rig.Build(t.Context())
 	t.Cleanup(func() { _ = os.RemoveAll(b.Dir) })
 	if err != nil {

@@ -15,6 +15,7 @@ func TestMain(m *testing.M) {
 
 // TestSlowALightStorm is a small storm with a fixed seed.
 func TestSlowALightStorm(t *testing.T) {
+	testenv.NeedRoot(t)
 	testenv.Take(t, testenv.Fleet)
 	b, err := rig.Build(t.Context())
 	t.Cleanup(func() {

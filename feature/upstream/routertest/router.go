@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/internal/wait"
 )
 
@@ -38,6 +39,7 @@ type Options struct {
 // New starts a router that runs until the test ends. It needs Debian's package bird2.
 func New(t testing.TB, o Options) *Router {
 	t.Helper()
+	testenv.NeedPrograms(t, "bird")
 	if o.Local == "" {
 		o.Local = "127.0.0.1"
 	}

@@ -52,6 +52,7 @@ type Authority struct {
 // New prepares an authority without starting it, so that its addresses can be configured elsewhere first.
 func New(t testing.TB, o Options) *Authority {
 	t.Helper()
+	testenv.NeedDownloads(t)
 	o.Address, o.Hosts = cmp.Or(o.Address, "127.0.0.1"), cmp.Or(o.Hosts, "127.0.0.1")
 	if o.Command == nil {
 		o.Command = func(ctx context.Context, argv ...string) (*exec.Cmd, error) {

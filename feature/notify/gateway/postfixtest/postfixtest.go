@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 // Dir returns a new folder that the system users of mail servers can enter, unlike one of t.TempDir. It is removed when the test ends.
@@ -49,6 +50,7 @@ type Server struct {
 // Start starts the server. It ends with the test.
 func (s *Server) Start(t testing.TB) {
 	t.Helper()
+	testenv.NeedRoot(t)
 	main := fmt.Sprintf(`compatibility_level = 3.6
 queue_directory = %[1]s/spool
 data_directory = %[1]s/data
