@@ -2,48 +2,52 @@
 
 export CGO_ENABLED ?= 0
 GO       ?= go
-VERSION  := $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
+VERSION  := $(shell deploy/version.sh)
 LDFLAGS  := -s -w -X main.version=$(VERSION)
 BIN      := bin
 DEMO_DIR ?= /var/tmp/palisade-demo
 
-.PHONY: help build build-race stress package release demo demo-down deps check test test-all test-rest release-check soak storms bench lint web generate fuzz clean
+.PHONY: help go build build-race stress package release demo demo-down deps check test test-all test-rest release-check soak storms bench lint web generate fuzz clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-build: ## build bin/palisade (a static binary; needs only Go)
+go:
+	@deploy/check-go.sh $(GO)
+
+build: go ## build bin/palisade (a static binary; needs only Go)
 	@mkdir -p $(BIN)
 	GOGC=400 $(GO) build -trimpath -gcflags=all=-dwarf=false -ldflags '$(LDFLAGS)' -o $(BIN)/palisade ./cmd/palisade
 
 build-race:
 	CGO_ENABLED=1 $(GO) build -race -trimpath -gcflags=all=-dwarf=false -ldflags '$(LDFLAGS)' -o $(BIN)/palisade-race ./cmd/palisade
 
-package: ## build the packages for Debian and RHEL in dist, for amd64 and arm64, with the lists of their libraries, and what billing systems install (needs only Go)
+package: go ## build the packages for Debian and RHEL in dist, for amd64 and arm64, with the lists of their libraries, and what billing systems install (needs only Go)
 	@deploy/debian/build.sh
 	@$(GO) run ./billing/zip dist $(VERSION)
 
-release: ## build what a release consists of in dist/release: the packages, archives with the program alone, what billing systems install, the lists of libraries, SHA256SUMS (needs only Go)
+release: go ## build what a release consists of in dist/release: the packages, archives with the program alone, what billing systems install, the lists of libraries, SHA256SUMS (needs only Go)
 	@rm -rf dist/release && mkdir -p dist/release
 	@DIST=dist/release PACKAGERS="deb rpm tar" deploy/debian/build.sh > dist/release/SHA256SUMS
 	@$(GO) run ./billing/zip dist/release $(VERSION) >> dist/release/SHA256SUMS
 	@cat dist/release/SHA256SUMS
 
-demo: ## bring up three nodes and six guests on this machine, and prove that they block
+demo: go ## start three nodes and six VMs with sample data on this machine, with or without root
 	@deploy/install-deps.sh netns
 	@$(MAKE) --no-print-directory build
-	$(BIN)/palisade demo up --state $(DEMO_DIR)
+	$(BIN)/palisade demo up --sample --state $(DEMO_DIR)
 
 demo-down: ## remove the demo
 	$(BIN)/palisade demo down --state $(DEMO_DIR)
 
-deps: ## install the Debian packages that the tests need
+deps: go ## install the Debian packages that the tests need
 	@deploy/install-deps.sh test
 
-check: ## under 2 minutes, without root: format, vet, the packages without kernel or cluster
+check: go ## format, vet, and the tests that need no root
 	@test/run.sh check
 
-test: ## as root, about 11 minutes: what a change is likely to break, on real fleets, with real packets
+test: go ## as root, about 11 minutes: what a change is likely to break, on real fleets, with real packets
+	@[ "$$(id -u)" = 0 ] || { echo "make test needs root; without it, run make check" >&2; exit 2; }
 	@$(MAKE) --no-print-directory -j2 deps build
 	@test/run.sh test
 
@@ -70,16 +74,16 @@ bench: build ## measure latency, throughput and scale, as ratios to this disk an
 	@deploy/install-deps.sh bench
 	@test/bench.sh --palisade $(BIN)/palisade
 
-lint: ## golangci-lint with the strict configuration
+lint: go ## golangci-lint with the strict configuration
 	@test/lint.sh
 
 web: ## build the web UI into web/dist, which is committed (needs nodejs 18 or newer, and npm)
 	cd web/ui && npm ci --no-audit --no-fund && npm run build
 
-generate: ## regenerate the committed generated files (needs protoc)
+generate: go ## regenerate the committed generated files (needs protoc)
 	$(GO) generate ./...
 
-fuzz: ## fuzz every target for FUZZTIME (default 1m) each
+fuzz: go ## fuzz every target for FUZZTIME (default 1m) each
 	@test/fuzz.sh $${FUZZTIME:-1m}
 
 clean: ## remove build results

@@ -15,7 +15,7 @@ begin_report() { # NAME: sets $results to an empty directory for the output of t
 gotest() { # ARGUMENT...: runs go test. Prints a line for each package, and then the tests that failed or were skipped, with their output
 	local events package name
 	events=$(mktemp "$results/XXXXXX.json")
-	"$gotestsum" --format pkgname --format-hide-empty-pkg --format-icons text --jsonfile "$events" -- -vet=off "$@" && return
+	"$gotestsum" --format pkgname --format-hide-empty-pkg --format-icons text ${hide:+--hide-summary=$hide} --jsonfile "$events" -- -vet=off "$@" && return
 	sed -nE "s|.*\"Action\":\"fail\",\"Package\":\"$(go list -m)([^\"]*)\",\"Test\":\"([^\"/]*)\".*|.\1 \2|p" "$events" | sort -u |
 		while read -r package name; do
 			echo "to repeat $name: $(repeat_command "$package" "$name" "$@")"
@@ -34,7 +34,7 @@ repeat_command() { # PACKAGE TEST ARGUMENT...: prints a command that runs one te
 		esac
 		shift
 	done
-	for variable in CGO_ENABLED PALISADE_BINARY PALISADE_PREVIOUS; do
+	for variable in CGO_ENABLED PALISADE_BINARY PALISADE_PREVIOUS PALISADE_TEST_STRICT; do
 		[ -z "${!variable:-}" ] || command="$variable=${!variable@Q} $command"
 	done
 	echo ". test/goenv.sh; $command"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the test suite. test/stages.sh has the stages, and CONTRIBUTING.md says what belongs to which tier.
 #
-#   test/run.sh check            no root: format, vet, the packages without kernel or cluster
+#   test/run.sh check            no root: format, vet, the tests that need no root
 #   test/run.sh test             as root: what a change is likely to break, on real fleets
 #   test/run.sh rest             as root: what `make test-all` adds to it
 #   test/run.sh release          as root: what only a release needs
@@ -30,6 +30,7 @@ jobs=${JOBS:-$(nproc)}
 
 if [ "$tier" != check ]; then
 	[ "$(id -u)" = 0 ] || { echo "test: run as root: the suite makes network namespaces and nftables rules (make check needs no root)" >&2; exit 2; }
+	export PALISADE_TEST_STRICT=1 # a test that lacks root or a program fails instead of being skipped
 	# A test on a full disk fails with an error that does not name the disk.
 	for dir in . "${TMPDIR:-/tmp}" /var/tmp "$(go env GOCACHE)"; do
 		free=$(df --output=avail -BG "$dir" | tail -n 1 | tr -dc 0-9)

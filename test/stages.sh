@@ -3,10 +3,10 @@
 
 # The stages of each tier, in the order in which they start. Long ones come first, so that none runs alone at the end.
 declare -A tiers=(
-	[check]="format vet unit"
+	[check]="format vet rootless"
 	[test]="fleet qemu browser kernel system unit generated format"
-	[rest]="race storm slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel lint slow fuzz web promises vuln"
-	[release]="release_fleet release_soak release_build release_upgrade release_promises"
+	[rest]="race storm slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel lint slow fuzz web promises workflow vuln"
+	[release]="release_fleet release_soak release_build release_demo release_upgrade release_promises"
 	[soak]="soak"
 	[storms]="moves"
 )
@@ -30,11 +30,12 @@ qemu=./test/qemu
 networks=./test/networks
 browser="./test/chromium ./test/browser"
 debian=./test/debian
-# All other packages need no fleet. The following ones need root all the same, because their tests make a namespace, start a database, run
-# PHP or BIRD, or act as another user.
-root="./agent ./agent/guests ./agent/links ./agent/ruleset ./billing ./cluster/... ./cmd/palisade ./enforce/canary ./feature/allvms ./feature/answer ./feature/antispoof ./feature/apps/... ./feature/gate ./feature/move ./feature/notify/gateway/postfixtest ./feature/quota ./feature/record ./feature/sense ./feature/spread ./feature/upstream/... ./httpapi ./httpapi/client ./internal/links ./internal/mariadb ./internal/namespace ./internal/probe/... ./internal/restrict ./internal/testenv ./inventory/libvirt"
 without_fleet() { go list ./... | grep -vxF "$(go list $fleet $kernel $qemu $networks $browser $debian)"; }
-pure() { without_fleet | grep -vxF "$(go list $root)"; }
+# Of the packages without a fleet, those whose tests use internal/testenv need root or other programs. The others are pure.
+impure() {
+	go list -test -f '{{.ImportPath}} {{join .Deps " "}} ' $(without_fleet) | sed -n 's|^\([^ ]*\)\.test .*/internal/testenv .*|\1|p'
+}
+pure() { without_fleet | grep -vxF "$(impure)"; }
 raced="./cluster ./agent ./agent/enforcing ./agent/guests ./httpapi ./httpapi/internal/receipts ./feature/... ./internal/restrict"
 # Tests that never run with the race detector: they have one goroutine but would take minutes, send floods, or run under emulation.
 without_race='ManyPeers|DamagedStore|^TestPlan|ThousandGuests|TooManyElements|EveryRouteWithEveryCredential|DebiansKernel|WithVLANs'
@@ -71,16 +72,14 @@ format() {
 	[ -z "$files" ] || { printf 'gofmt would change:\n%s\n' "$files"; return 1; }
 }
 vet() { go vet ./...; } # only for make check: the linter has all checks of vet
+rootless() { hide=skipped gotest -short -skip='^Test(Slow|Release)' -timeout=20m ./...; }
 unit() { # Go's cache has the results of packages that did not change
 	gotest -skip='^Test(Slow|Release)' -timeout=20m $(pure) || return
-	[ "$tier" = check ] || gotest -tags nextformat -run 'Format|Readable|FinishedUpgrade' ./fsm # in a build that knows one more format
+	gotest -tags nextformat -run 'Format|Readable|FinishedUpgrade' ./fsm # in a build that knows one more format
 }
 system() { # their results depend on the kernel and on other programs, so they are never taken from the cache
-	quick -p 3 $root || return # many of these tests wait, so more packages run than there are cores
-	local code=0
-	command -v python3 > /dev/null || { echo "python3 is not installed: the manual's example of a webhook's receiver was not run"; code=$skipped; }
-	[ "$(nproc)" -gt 1 ] || { echo "this machine has one core: how packets are spread over cores was not tested"; code=$skipped; }
-	return $code
+	quick -p 3 $(impure) || return # many of these tests wait, so more packages run than there are cores
+	[ "$(nproc)" -gt 1 ] || { echo "this machine has one core: how packets are spread over cores was not tested"; return $skipped; }
 }
 in_copy() { # NAME COMMAND...: runs a command in a copy of the checkout, which other stages compile meanwhile. It fails if it changes a file
 	local copy=$results/$1
@@ -88,12 +87,7 @@ in_copy() { # NAME COMMAND...: runs a command in a copy of the checkout, which o
 	mkdir "$copy" && git ls-files -z --cached --others --exclude-standard | tar -c --null -T - --ignore-failed-read | tar -x -C "$copy" &&
 		(cd "$copy" && git init -q && git add -A && "$@" && git add -N . && git diff --exit-code --stat) && rm -rf "$copy"
 }
-generated() { # checks that the committed generated files match their sources
-	in_copy generated go generate ./... || return 1
-	command -v clang-14 > /dev/null && command -v llvm-strip-14 > /dev/null && return
-	echo "clang-14 or llvm-14 is not installed: the committed BPF objects were not compared with their source, all other generated files were"
-	return $skipped
-}
+generated() { in_copy generated go generate ./...; } # checks that the committed generated files match their sources
 
 fleet() { previous 1p && quick $by_pool $fleet; }
 kernel() { quick -p 1 $kernel; }
@@ -122,6 +116,7 @@ web() { # checks the source of the page, and that the committed types and build 
 race() { CGO_ENABLED=1 isolated -race -p 3 -skip "^Test(Slow|Release)|$without_race" $raced; }
 slow() { slower $(having TestSlow $(without_fleet)); }
 fuzz() { nice test/fuzz.sh 2000x; }
+workflow() { go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12; }
 vuln() { test/vuln.sh; }
 promises() { promises_of 1p; } # the last release has kept those of the earlier ones
 release_promises() { promises_of '1d;$!p'; }
@@ -157,7 +152,8 @@ browser_half() { # 1 or 2
 	slower ./test/browser -run "^($(grep -ho '^func TestSlow\w*' test/browser/*_test.go | cut -c6- | sed -n "$1~2p" | paste -sd '|'))\$"
 }
 
-release_build() { for_release $(having TestRelease $(without_fleet) $debian); }
+release_build() { for_release $(having TestRelease $(without_fleet) $debian) -skip=^TestReleaseTheDemo; }
+release_demo() { for_release ./test/readme; }
 release_upgrade() { previous '3,$p' && for_release ./test -skip='^TestRelease(ALargeFleet|Soak)'; }
 release_fleet() { isolated -run=^TestReleaseALargeFleet ./test; }
 release_soak() { previous 1p && isolated -run=^TestReleaseSoak ./test; }
