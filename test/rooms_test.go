@@ -232,8 +232,8 @@ func mayImport() map[string][]string {
 
 		"internal/cloudkernel":               {},
 		"feature/apps/domain/domaintest":     {"feature/apps/domain", "internal/testenv", "internal/wait"},
-		"feature/notify/gateway/postfixtest": {"internal/nstest"},
-		"feature/upstream/routertest":        {"internal/testnet", "internal/wait"},
+		"feature/notify/gateway/postfixtest": {"internal/nstest", "internal/testenv"},
+		"feature/upstream/routertest":        {"internal/testenv", "internal/testnet", "internal/wait"},
 	}
 }
 
