@@ -181,7 +181,7 @@ func (w *wiring) newObserver(h *host, features *featureParts) (*guests.Observer,
 	w.vitals.InventoryFailing, w.vitals.ReusedIDs, w.vitals.Unprepared = o.Unreadable, o.ReusedIDs, o.Unprepared
 	w.vitals.RunningTwice = o.RunningTwice
 	w.metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "palisade_inventory_running_vms",
-		Help: "Number of running VMs that this node's hypervisor lists; NaN while it can't be read."}, o.RunningVMs))
+		Help: "Number of running VMs that this node's hypervisor lists; NaN while the agent has no complete list."}, o.RunningVMs))
 	w.vitals.SharedAddress = (&watchdog.Shared{Store: m.store, Node: w.cfg.Node.ID, Refused: o.RefusedHints}).Problem
 	return o, nil
 }

@@ -58,6 +58,14 @@ func (s *several) Failing() string {
 	return strings.Join(all, "; ")
 }
 
+// Incomplete reports whether one of the drivers leaves out VMs for now.
+func (s *several) Incomplete() bool {
+	return slices.ContainsFunc(s.drivers, func(d Driver) bool {
+		partial, ok := d.(interface{ Incomplete() bool })
+		return ok && partial.Incomplete()
+	})
+}
+
 // take records the report of one driver, and reports the VMs of all. Arrivals from before all drivers have reported are kept for the first
 // report.
 func (s *several) take(i int, r Report, report func(Report)) {

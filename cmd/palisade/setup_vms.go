@@ -109,9 +109,9 @@ func (i agentInventory) finding() (f setup.Finding, final bool) {
 	running := count(i.running, "running VM")
 	switch {
 	case i.problem != "":
-		return vmFinding(setup.Warning, "the agent sees no VMs: %s", i.problem), true
+		return vmFinding(setup.Warning, "the agent says: %s", i.problem), true
 	case !i.readable:
-		return vmFinding(setup.Warning, "the agent sees no VMs: the hypervisor has not answered; see palisade status"), false
+		return vmFinding(setup.Warning, "the agent has no complete list of this node's VMs yet; see palisade status"), false
 	case i.running == 0:
 		return vmFinding(setup.Warning, "the agent reads the hypervisor, which lists no running VM"), true
 	case len(i.registered) < i.running:

@@ -35,7 +35,11 @@ func (c *Config) Open(n inventory.Node) (inventory.Driver, error) {
 	if err := (output.Source{Socket: d.socket}).Validate(); err != nil {
 		return nil, fmt.Errorf("incus inventory: %w", err)
 	}
-	return poll.New(poll.Options{Name: "incus", Look: d.look, Follow: d.follow, Node: n})
+	var err error
+	if d.Driver, err = poll.New(poll.Options{Name: "incus", Look: d.look, Follow: d.follow, Node: n}); err != nil {
+		return nil, err
+	}
+	return d, nil
 }
 
 const (
@@ -44,12 +48,17 @@ const (
 )
 
 type driver struct {
+	*poll.Driver
 	socket   string
 	registry Registry
 	previous []instance           // of the last look, with their ids
 	arrivals map[string]time.Time // by copyID: when an instance was first seen that may be migrating to this node
 	waiting  atomic.Bool          // the last look left out an instance whose id is not certain
+	complete atomic.Bool          // a listing was delivered, and the last one left out nothing
 }
+
+// Incomplete reports whether instances may be missing from the last report, because their ids are not certain yet.
+func (d *driver) Incomplete() bool { return !d.complete.Load() }
 
 // follow adds hints to the daemon's events while an id depends on the registry, of whose changes the daemon knows nothing.
 func (d *driver) follow(ctx context.Context, hint func()) error {
@@ -88,7 +97,9 @@ func (d *driver) look(ctx context.Context, list func(poll.Listing) error) error 
 	for i, in := range *all {
 		(*all)[i].remote = s.isOtherMember(in.Location)
 	}
-	return list(d.update(*all, known, current))
+	err = list(d.update(*all, known, current))
+	d.complete.Store(err == nil && !d.waiting.Load())
+	return err
 }
 
 // update returns the listing of this node, and remembers the ids. current says whether the registry has caught up with the leader.
