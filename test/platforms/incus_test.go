@@ -14,13 +14,17 @@ func TestSlowIncus(t *testing.T) {
 	bystander := first.launch(t, "bystander", Bystander, bridgedNIC(t, first, 22))
 	s.pin(t, 21, strings.TrimSpace(first.Must(t, "incus", "config", "get", "target", "volatile.eth0.hwaddr")))
 	second := s.addIncusMember(t, first)
+	says(t, first.enroll(t), "the agent sees 2 running VMs: bystander, target")
+	says(t, second.enroll(t), "lists no running VM")
 	operations := append(incusLifecycle(first, target),
+		// This is not tried with NAT: a starting Incus sets up its own networks again, which interrupts the bystander.
+		Operation{Name: "restart Incus", Do: target.do(first, "systemctl restart incus")},
 		Operation{Name: "move to another member", Node: "n2", Do: target.do(first, "incus stop -f $c; incus move $c --target n2; incus start $c")},
 		Operation{Name: "power cut", Node: "n2", Do: second.powerCycle},
 		Operation{Name: "evacuate", Node: "n1", Do: target.do(first, "incus config set $c cluster.evacuate=migrate "+
 			"boot.host_shutdown_timeout=1; incus cluster evacuate --force n2")},
 		Operation{Name: "delete", Stops: true, Do: target.do(first, "incus delete -f $c")})
-	Run(t, Platform{API: s.formFleet(t), Outside: s.Outside, Target: &target.Guest, Bystander: &bystander.Guest, Operations: operations})
+	Run(t, Platform{API: first.api(t), Outside: s.Outside, Target: &target.Guest, Bystander: &bystander.Guest, Operations: operations})
 }
 
 func TestReleaseIncusWithNAT(t *testing.T)        { testStandaloneIncus(t, natNIC) }
@@ -56,7 +60,6 @@ func incusLifecycle(n *node, c *container) []Operation {
 			c.name = "renamed"
 		}},
 		{Name: "replug the NIC", Do: c.do(n, "incus config device set $c eth0 host_name=replugged; incus exec $c -- sh /etc/rc")},
-		{Name: "restart Incus", Do: c.do(n, "systemctl restart incus")},
 		{Name: "restart while the agent is down", Do: c.do(n, "systemctl stop palisade; incus restart -f $c; systemctl start palisade")},
 	}
 }

@@ -110,6 +110,8 @@ func (n *node) powerOn(t *testing.T) {
 // powerCycle cuts the node's power, and boots it with a new network namespace, which has no rules.
 func (n *node) powerCycle(t *testing.T) {
 	t.Helper()
+	// The agent saves its rules with a delay, in which a power cut would lose a new block. It saves them at once when it stops.
+	n.Must(t, "systemctl", "restart", "palisade")
 	ip(t, n.site.Netns, "link del %s", n.name)
 	n.PowerOff(t)
 	command.Must(t, "ip", "netns", "del", n.Netns)

@@ -73,7 +73,8 @@ func (m *Machine) Boot(t testing.TB, o Options) {
 		m.prepareNesting(t)
 		args = append(args, "env", "SYSTEMD_SECCOMP=0", "SYSTEMD_NSPAWN_API_VFS_WRITABLE=network")
 	}
-	args = append(args, "systemd-nspawn", "-q", "-D", m.Root, "-M", m.name, "--register=no", "--keep-unit", "--console=pipe",
+	args = append(args, "systemd-nspawn", "-q", "-D", m.Root, "-M", m.name,
+		"--register=no", "--keep-unit", "--console=pipe", "--resolv-conf=off",
 		"--network-namespace-path=/run/netns/"+o.Netns, "--capability=CAP_NET_ADMIN,CAP_NET_RAW,CAP_BPF", "--system-call-filter=bpf")
 	for path, dir := range o.Binds {
 		args = append(args, "--bind="+dir+":"+path)
