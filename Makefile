@@ -7,7 +7,7 @@ LDFLAGS  := -s -w -X main.version=$(VERSION)
 BIN      := bin
 DEMO_DIR ?= /var/tmp/palisade-demo
 
-.PHONY: help go build build-race stress package release demo demo-down deps check test test-all test-rest release-check soak storms bench lint web generate fuzz clean
+.PHONY: help go build build-race stress package release demo demo-down deps check test test-all test-rest release-check platforms soak storms bench lint web generate fuzz clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -60,8 +60,11 @@ test-rest: deps build
 stress: deps build ## new and changed tests, many times, beside busy loops and with the race detector (test/stress.sh has the options)
 	@test/stress.sh
 
-release-check: deps build ## what only a release needs: arm64, equal bytes of two builds, go install from git, an upgrade from the oldest release
+release-check: deps build ## what only a release needs: all platforms, arm64, equal bytes of two builds, go install from git, an upgrade from the oldest release
 	@test/run.sh release
+
+platforms: deps build ## one conformance suite on Incus, OpenStack, OVN, libvirt and every other inventory driver
+	@test/run.sh platforms
 
 soak: deps build ## a hoster's fleet under faults, FOR=20m; it resumes after its last step, or starts anew with SEED=7
 	@JOBS=1 test/run.sh soak

@@ -5,6 +5,7 @@
 #   test/run.sh test             as root: what a change is likely to break, on real fleets
 #   test/run.sh rest             as root: what `make test-all` adds to it
 #   test/run.sh release          as root: what only a release needs
+#   test/run.sh platforms        as root: the conformance suite on every platform
 #   test/run.sh soak             as root: a hoster's fleet under faults
 #   test/run.sh storms           as root: the long forms of tests that are short in the other tiers
 #   test/run.sh test fleet qemu  only these stages, one after the other, with their output as it comes
@@ -18,7 +19,7 @@ cd "$(dirname "$0")/.."
 . test/report.sh
 
 tier=${1:-}
-[ -n "$tier" ] && [ -n "${tiers[$tier]:-}" ] || { sed -n '2,14p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2; }
+[ -n "$tier" ] && [ -n "${tiers[$tier]:-}" ] || { sed -n '2,15p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2; }
 shift
 read -ra queue <<< "${*:-${tiers[$tier]}}"
 for name in "${queue[@]}"; do

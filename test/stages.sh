@@ -5,16 +5,18 @@
 declare -A tiers=(
 	[check]="format vet rootless"
 	[test]="fleet qemu browser kernel system unit generated format"
-	[rest]="race storm slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel lint slow fuzz web promises workflow vuln"
-	[release]="release_fleet release_soak release_build release_demo release_upgrade release_promises"
+	[rest]="race storm slow_platforms slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel lint slow fuzz web promises workflow vuln"
+	[release]="release_fleet release_soak platforms release_build release_demo release_upgrade release_promises"
+	[platforms]="platforms"
 	[soak]="soak"
 	[storms]="moves"
 )
 # The tests of these stages wait for slots in the machine's pool (internal/testenv), so the stages themselves start at once.
 pooled="fleet qemu browser kernel slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel release_upgrade moves"
+pooled+=" slow_platforms"
 # These stages have the machine for themselves, and come first in their tiers. Clusters and agents with the race detector would starve beside
 # other fleets, and so would a fleet of 32 agents beside the compiler.
-alone="race storm release_fleet release_soak soak"
+alone="race storm release_fleet release_soak platforms soak"
 skipped=75
 
 # The beginning of a test's name says its tier. The timeout is only for tests that hang. It is long, because it includes the wait for slots.
@@ -30,7 +32,8 @@ qemu=./test/qemu
 networks=./test/networks
 browser="./test/chromium ./test/browser"
 debian=./test/debian
-without_fleet() { go list ./... | grep -vxF "$(go list $fleet $kernel $qemu $networks $browser $debian)"; }
+platforms=./test/platforms/...
+without_fleet() { go list ./... | grep -vxF "$(go list $fleet $kernel $qemu $networks $browser $debian $platforms)"; }
 # Of the packages without a fleet, those whose tests use internal/testenv need root or other programs. The others are pure.
 impure() {
 	go list -test -f '{{.ImportPath}} {{join .Deps " "}} ' $(without_fleet) | sed -n 's|^\([^ ]*\)\.test .*/internal/testenv .*|\1|p'
@@ -90,7 +93,7 @@ in_copy() { # NAME COMMAND...: runs a command in a copy of the checkout, which o
 generated() { in_copy generated go generate ./...; } # checks that the committed generated files match their sources
 
 fleet() { previous 1p && quick $by_pool $fleet; }
-kernel() { quick -p 1 $kernel; }
+kernel() { quick -p 1 $kernel $platforms; }
 qemu() { quick $qemu; }
 browser() { quick -p 1 $browser; }
 
@@ -128,6 +131,8 @@ promises_of() { # LINES of test/previous
 	return $code
 }
 package() { slower $debian; }
+slow_platforms() { slower -p 1 $(having TestSlow $platforms); }
+platforms() { isolated -p 1 $platforms; }
 # go test starts parallel tests only when all others have ended. So the slow ones have a stage of their own.
 slow_fleet() { previous 2p && slower ./test -skip "$(slow_parallel_tests)"; }
 slow_parallel() { previous 2p && slower $by_pool ./test -run "$(slow_parallel_tests)"; }
