@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 // TestReleaseIsReproducible builds a release of the same commit in two places, and compares the files. The second build is for one
@@ -14,6 +16,7 @@ import (
 // show no more, because Go uses a cached package only if all its sources are the same. The test also checks that the programs are for the
 // architecture of their package, and that each package lists its libraries.
 func TestReleaseIsReproducible(t *testing.T) {
+	testenv.NeedDownloads(t)
 	t.Parallel()
 	root, err := filepath.Abs("../..")
 	if err != nil {

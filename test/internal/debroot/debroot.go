@@ -45,6 +45,7 @@ func Get(t testing.TB, release string, packages ...string) string {
 // install uses apt for the packages, because debootstrap can't resolve virtual packages and alternatives.
 func install(t testing.TB, dir, release string, packages []string) {
 	t.Helper()
+	testenv.NeedDownloads(t)
 	testenv.NeedPrograms(t, "debootstrap")
 	command.Must(t, "rm", "-rf", "--one-file-system", dir)
 	// Each step has its own mount namespace, so that its /proc is unmounted even if it is killed.
