@@ -114,12 +114,12 @@ func TestTheDemoWithoutRoot(t *testing.T) {
 func checkSample(t *testing.T, f *fleet.Fleet) {
 	t.Helper()
 	for path, want := range map[string]string{
-		"/v1/vms/vm106":       `"owner":"photo-blog"`,
-		"/v1/blocks":          `"state":"(pending|scheduled)"`,
-		"/v1/lists":           `"name":"scanners"`,
-		"/v1/quotas/vm:vm106": `"bytes_out":[1-9]`,
-		"/v1/incidents":       `"kind":"(mail|flood_out)"`,
-		"/v1/reports":         `"vm":"vm105"`,
+		"/v1/vms/vm106":            `"owner":"photo-blog"`,
+		"/v1/blocks?state=pending": `"account":"game-club"`,
+		"/v1/lists":                `"name":"scanners"`,
+		"/v1/quotas/vm:vm106":      `"bytes_out":[1-9]`,
+		"/v1/incidents":            `"kind":"(mail|flood_in)"`,
+		"/v1/reports":              `"vm":"vm105"`,
 	} {
 		wait.Succeeds(t, path+" has "+want, func() error {
 			var answer json.RawMessage

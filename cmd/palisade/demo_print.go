@@ -55,7 +55,7 @@ func (g *Globals) printPage(self string, s fleet.Status) {
 func (g *Globals) printSample(self, state string, out demoUpOutput) {
 	n := out.Nodes[0]
 	if demo.Rootless() {
-		g.printf("\nWithout root, the nodes count only packets and bytes, so they report the spam of guest5 as a flood.\n")
+		g.printf("\nWithout root, the nodes detect floods but no spam or scans, and may lack some kinds of blocks (docs/demo.md).\n")
 	}
 	g.printf("\nCommands:      export PATH=%s:$PATH PALISADE_SOCKET=%s\n", filepath.Dir(self), n.Socket)
 	g.printf("To remove it:  palisade demo down --state %s\n", state)

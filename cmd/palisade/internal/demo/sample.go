@@ -30,13 +30,14 @@ type Login struct {
 type sample struct {
 	*fleet.Fleet
 	node    fleet.Node
+	binary  string
 	spammer fleet.Guest
 }
 
 // AddSample gives a fleet customers, traffic, a scheduled block, a list, a quota, an incident and an abuse report, and returns the login of
 // a new admin. The first two VMs get no restrictions, because the manual's examples use them.
 func AddSample(ctx context.Context, f *fleet.Fleet) (*Login, error) {
-	s := sample{Fleet: f, node: f.Nodes()[0], spammer: f.Guests()[4]}
+	s := sample{Fleet: f, node: f.Nodes()[0], binary: f.Binary(f.Nodes()[0].Name), spammer: f.Guests()[4]}
 	login := &Login{User: "demo", Password: strings.ToLower(rand.Text()[:20])}
 	for _, step := range []struct{ command, input string }{
 		{command: "user add " + login.User + " --scope admin --password-file -", input: login.Password},
@@ -55,7 +56,7 @@ func AddSample(ctx context.Context, f *fleet.Fleet) (*Login, error) {
 			return nil, err
 		}
 	}
-	visit := []string{"visit"}
+	visit := []string{s.binary, "demo", "visit"}
 	for _, g := range f.Guests()[:SampleVMs] {
 		if g.VM != s.spammer.VM {
 			visit = append(visit, g.Addresses[0])
@@ -64,21 +65,24 @@ func AddSample(ctx context.Context, f *fleet.Fleet) (*Login, error) {
 	if err := s.start(ctx, fleet.Outside, visit...); err != nil {
 		return nil, err
 	}
-	if err := s.sendSpam(ctx); err != nil {
+	if err := s.causeIncident(ctx); err != nil {
 		return nil, err
 	}
 	return login, s.run(ctx, "report add -", s.complaint(time.Now().UTC()))
 }
 
-// sendSpam makes a VM connect to the mail port of the demo's outside host for an hour, and waits for the incident.
-func (s sample) sendSpam(ctx context.Context) error {
-	if Rootless() { // without eBPF, nodes count only packets
-		if err := s.run(ctx, "incident ceilings --vm "+s.spammer.Name+" flood_out=10", ""); err != nil {
+// causeIncident makes a VM connect to the mail port of the demo's outside host for an hour, and waits for the incident.
+func (s sample) causeIncident(ctx context.Context) error {
+	if err := s.start(ctx, s.spammer.VM, s.binary, "demo", "connect", "mail", s.OutsideAddresses()[0].String(), "1h"); err != nil {
+		return err
+	}
+	if Rootless() { // without eBPF, nodes detect only floods, so the VM also receives a small one
+		if err := s.run(ctx, "incident ceilings --vm "+s.spammer.Name+" flood_in=100", ""); err != nil {
 			return err
 		}
-	}
-	if err := s.start(ctx, s.spammer.VM, "connect", "mail", s.OutsideAddresses()[0].String(), "1h"); err != nil {
-		return err
+		if err := s.start(ctx, fleet.Outside, "ping", "-q", "-i", "0.011", "-s", "5000", "-w", "3600", s.spammer.Addresses[0]); err != nil {
+			return err
+		}
 	}
 	return fleet.Until(ctx, 2*time.Minute, 250*time.Millisecond, func() error {
 		var incidents struct{ Items []struct{ VM string } }
@@ -90,7 +94,7 @@ func (s sample) sendSpam(ctx context.Context) error {
 				return nil
 			}
 		}
-		return errors.New("the spam of " + s.spammer.Name + " has not become an incident; palisade status may say why")
+		return errors.New(s.spammer.Name + " has no incident yet; palisade status may say why")
 	})
 }
 
@@ -102,7 +106,7 @@ func (s sample) complaint(now time.Time) string {
 
 // run runs a command of palisade on the first node.
 func (s sample) run(ctx context.Context, command, input string) error {
-	cmd := exec.CommandContext(ctx, s.Binary(s.node.Name), append([]string{"--socket", s.node.Socket}, strings.Fields(command)...)...)
+	cmd := exec.CommandContext(ctx, s.binary, append([]string{"--socket", s.node.Socket}, strings.Fields(command)...)...)
 	cmd.Stdin = strings.NewReader(input)
 	cmd.Env = []string{} // the user's PALISADE_SERVER may name a real fleet
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -111,9 +115,9 @@ func (s sample) run(ctx context.Context, command, input string) error {
 	return nil
 }
 
-// start starts a subcommand of "palisade demo" in a namespace of the fleet. Taking the fleet down ends it.
-func (s sample) start(ctx context.Context, where string, args ...string) error {
-	cmd, err := s.Command(context.WithoutCancel(ctx), where, append([]string{s.Binary(s.node.Name), "demo"}, args...)...)
+// start starts a program in a namespace of the fleet. Taking the fleet down ends it.
+func (s sample) start(ctx context.Context, where string, argv ...string) error {
+	cmd, err := s.Command(context.WithoutCancel(ctx), where, argv...)
 	if err != nil {
 		return err
 	}
