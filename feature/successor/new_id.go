@@ -99,6 +99,9 @@ func (p *planner) reviseSource(o *fsm.Object, f former, source *fsm.VM) fsm.Op {
 		return fsm.DeleteObject{Kind: kindFormer, ID: o.ID, IfRevision: o.Revision}
 	case source.State == fsm.VMGone:
 		f.Gone = source.GoneAt
+		if vm, _ := p.heir(source, f); vm != nil && f.State == stateAsked { // now the hoster's setting may answer the question
+			f.State = stateAlone
+		}
 	case f.State == stateFollowed && runs(source): // it is a VM of its own again, with its own traffic
 		f.State, f.By = stateDeclined, ""
 	case f.State == stateFollows && f.By == "" && overdue && runs(source) && heir.State == fsm.VMRunning:

@@ -61,6 +61,19 @@ func TestALiftOutlastsARestartOfTheSource(t *testing.T) {
 	})
 }
 
+func TestTheSettingAppliesOnceTheSourceIsGone(t *testing.T) {
+	withBlockedSource(t, func(b *bed) {
+		b.call("PUT", "/v1/successors", `{"follow":["mac"]}`, 200)
+		b.report("old", "f1", fsm.PhaseStopped)
+		b.report("new", "f2", fsm.PhaseRunning)
+		before := b.blocked("new")
+		b.report("old", "f1", fsm.PhaseRemoved)
+		if before != "" || b.blocked("new") == "" {
+			t.Errorf("%q blocks the new VM while the old one exists, and %q afterwards", before, b.blocked("new"))
+		}
+	})
+}
+
 func TestWhenABlockFollowsToAnotherID(t *testing.T) {
 	for name, c := range map[string]struct {
 		source             fsm.Phase
