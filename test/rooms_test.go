@@ -78,7 +78,7 @@ func mayImport() map[string][]string {
 		"feature/lists": {"fsm", "feature", "httpapi", "httpapi/wire", "internal/networks", "internal/outbound", "internal/text",
 			"internal/loop", "feature/internal/idle"},
 		"feature/move": {"fsm", "feature", "enforce/table", "httpapi", "httpapi/wire", "internal/dnsupdate", "internal/links",
-			"internal/loop", "internal/netdump", "internal/text", "internal/packetsock", "feature/internal/idle"},
+			"internal/loop", "internal/netdump", "internal/text", "internal/packetsock", "feature/internal/idle", "internal/platform"},
 		"feature/networks": {"fsm", "feature", "httpapi", "httpapi/wire", "internal/loop", "internal/netdump", "internal/text"},
 		"feature/notify": {"fsm", "feature", "feature/internal/customers", "feature/incident", "feature/internal/kinds",
 			"feature/tenancy", "httpapi", "httpapi/wire", "internal/configtype", "internal/causes",

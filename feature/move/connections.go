@@ -2,6 +2,7 @@ package move
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/platform"
 )
 
 // A node whose firewall tracks connections (strict rules, br_netfilter, Proxmox VE's firewall) may drop packets of connections that it did
@@ -34,7 +36,7 @@ const (
 func (m *mover) tracked(ctx context.Context, id string) *tracked {
 	view := m.node.View()
 	vm, known := view.VM(id)
-	if !known {
+	if !known || m.onNeutron(vm) {
 		return &tracked{}
 	}
 	// Entries with a private address can be another customer's, and would replace his own on the other node.
@@ -47,6 +49,13 @@ func (m *mover) tracked(ctx context.Context, id string) *tracked {
 		m.node.Log.Warn("connections of a VM that migrates can't be listed", "vm", id, "err", err)
 	}
 	return &tracked{entries}
+}
+
+// onNeutron reports whether OpenStack manages a VM's networks. Neutron numbers its conntrack zones on each node, so a copied entry could
+// land in another tenant's zone.
+func (m *mover) onNeutron(vm *fsm.VM) bool {
+	nics := slices.Concat(vm.NICs, maps.Collect(m.node.Guests())[vm.ID])
+	return slices.ContainsFunc(nics, func(n fsm.NIC) bool { return n.ManagedBy == platform.OpenStack })
 }
 
 // copyConnections copies the connections of VMs whose packets begin to pass this node, until ctx ends.

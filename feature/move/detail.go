@@ -181,6 +181,9 @@ func stuck(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) string {
 	}
 	q := homeQuestion{VM: vm.ID, NICs: map[fsm.MAC]string{}}
 	for _, n := range vm.NICs {
+		if n.ManagedBy != "" {
+			continue
+		}
 		switch network(f.View(), vm.ID, n) {
 		case fsm.NetworkBridge:
 			q.NICs[n.MAC] = ""
@@ -202,7 +205,7 @@ func stuck(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) string {
 		if s.Why != "" {
 			return s.Why
 		}
-		if s.Choice == never {
+		if s.Choice == never && !s.Managed {
 			return fmt.Sprintf("bridges in [move] of %s excludes %s", vm.Node, s.Bridge)
 		}
 	}

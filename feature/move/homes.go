@@ -51,19 +51,34 @@ func (m *mover) homes(ctx context.Context, g feature.Guest) ([]storedLink, error
 	for _, mac := range routed {
 		delete(open, mac)
 	}
-	answer, err := ask(ctx, m, g.From, askHome, homeQuestion{VM: g.ID, NICs: open, Routed: routed})
+	q := homeQuestion{VM: g.ID, NICs: open, Routed: routed}
+	requested, unsure := m.requestedHomes(ctx, g, q.takeManaged(view, g))
+	others, err := m.newHomes(ctx, g, q)
+	return slices.Concat(homes, requested, others), cmp.Or(err, unsure)
+}
+
+// newHomes asks a guest's old node for the segments of some interfaces, and returns a link without an away node for each.
+func (m *mover) newHomes(ctx context.Context, g feature.Guest, q homeQuestion) (homes []storedLink, err error) {
+	if len(q.NICs)+len(q.Routed) == 0 {
+		return nil, nil
+	}
+	view := m.node.View()
+	answer, err := ask(ctx, m, g.From, askHome, q)
 	switch {
 	case err != nil && m.isNear(view, g.From):
-		return homes, errors.Join(errUnsure, err)
+		return nil, errors.Join(errUnsure, err)
 	case err != nil:
-		return homes, err
+		return nil, err
 	case answer.Off:
-		return homes, nil
+		return nil, nil
 	case answer.Why != "":
-		return homes, errors.New(answer.Why)
+		return nil, errors.New(answer.Why)
 	}
 	for i := range answer.Segments {
 		s := &answer.Segments[i]
+		if s.Managed && s.Choice != always {
+			continue
+		}
 		homes = append(homes, storedLink{
 			Link: answer.linkTo(view, g.ID, g.From, s), first: true, former: formerHome(view, g, s.MACs), choice: s.Choice, impossible: s.Why,
 		})

@@ -23,7 +23,7 @@ func inherit(view *fsm.View, l *Link) (inherited Link, found bool) {
 	} else if heir, cards = successorOf(view, l); heir == nil {
 		heir, cards = sameCards(view, old, l)
 	}
-	if len(cards) == 0 {
+	if len(cards) == 0 || !l.Wanted && managerOf(view, feature.Guest{ID: heir.ID}, cards[0]) != "" {
 		return inherited, false
 	}
 	inherited = *l

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"iter"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -232,7 +234,10 @@ func TestAPolicyProposesAMove(t *testing.T) {
 		f.Peers[id].Answers = map[string]fsm.Answerer{topic: room}
 	}
 	f.RunVM("vm-1", "web", "n1")
-	n := featuretest.Node(f, feature.Node{Hypervisor: &fakeHypervisor{f: f}})
+	guests := map[string][]fsm.NIC{}
+	n := featuretest.Node(f, feature.Node{
+		Hypervisor: &fakeHypervisor{f: f}, Guests: func() iter.Seq2[string, []fsm.NIC] { return maps.All(guests) },
+	})
 	g := migrate.New(n, (&Config{Migrate: true}).migrates)
 	topic, can := migrate.AskMigrate.By(g.Can)
 	f.Peers["n1"].Answers[topic] = can
@@ -268,6 +273,9 @@ func TestAPolicyProposesAMove(t *testing.T) {
 	free["n3"] = capacity{Memory: 4 << 30, Second: 3}
 	propose("palisade vm move web n2") // n3 can't translate the VM's address, which is not known
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
+	guests["vm-1"] = []fsm.NIC{{}, {ManagedBy: "openstack"}}
+	propose("openstack manages the VM's network")
+	clear(guests)
 	for range 2 { // a new leader repeats the step if the last one failed before it recorded the step
 		if err := (&moveStep{n}).step().Take(t.Context(), "i1", "vm-1", ""); err != nil {
 			t.Fatal(err)

@@ -45,6 +45,7 @@ type card struct {
 type homePort struct {
 	place    string
 	settings bridgeport.Settings
+	managed  bool // by a platform
 }
 
 // remember records where the guests' ports are, because the node that a VM migrates to may ask for that after the VM has left.
@@ -56,7 +57,7 @@ func (m *mover) remember(existing interfaces, guests map[string][]fsm.NIC) {
 			name := existing.port(n.Tap)
 			port, listed := existing.ports[existing.named[name].Index]
 			if place := existing.placeOf(name); place != "" && listed {
-				m.lastPorts[card{vm, n.MAC}] = homePort{place, port.Settings}
+				m.lastPorts[card{vm, n.MAC}] = homePort{place: place, settings: port.Settings, managed: n.ManagedBy != ""}
 			} else if n.Network == fsm.NetworkRouted {
 				delete(m.lastPorts, card{vm, n.MAC})
 			}

@@ -51,6 +51,8 @@ type segment struct {
 	// Settings are those of the interfaces' ports. Interfaces with different ones are in different segments.
 	Settings bridgeport.Settings `json:"settings,omitzero"`
 	Choice   choice              `json:"choice,omitempty"`
+	// Managed is true if a platform manages the network of the interfaces.
+	Managed bool `json:"managed,omitempty"`
 }
 
 // sendQuestion asks a node to broadcast a frame from a bridge.
@@ -102,9 +104,14 @@ func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
 			a.Why = fmt.Sprintf("%s does not know in which bridge interface %v of the VM was", m.node.ID, mac)
 			continue
 		}
-		i := slices.IndexFunc(a.Segments, func(s segment) bool { return s.Bridge == port.place && s.Settings == port.settings })
+		i := slices.IndexFunc(a.Segments, func(s segment) bool {
+			return s.Bridge == port.place && s.Settings == port.settings && s.Managed == port.managed
+		})
 		if i < 0 {
-			s := segment{Bridge: port.place, Settings: port.settings, Choice: m.cfg.choice(port.place)}
+			s := segment{Bridge: port.place, Settings: port.settings, Choice: m.cfg.choice(port.place), Managed: port.managed}
+			if s.Managed && s.Choice == automatic {
+				s.Choice = never // for nodes whose version does not know Managed
+			}
 			if s.MTU, err = m.kernel.MTU(bridge); err != nil {
 				return &homeAnswer{Why: err.Error()}
 			}

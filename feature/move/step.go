@@ -63,6 +63,9 @@ func (g *moveStep) take(ctx context.Context, incident, id, to string) error {
 	if err != nil {
 		return err
 	}
+	if answer.ManagedBy != "" {
+		return fmt.Errorf("%s manages the VM's network, so no policy moves it. Migrate it with %[1]s", answer.ManagedBy)
+	}
 	nodes := []string{to}
 	if to == "" {
 		nodes = elsewhere(view, vm.Node)

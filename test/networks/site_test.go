@@ -156,6 +156,7 @@ type vm struct {
 	number           int32
 	node             string // where it runs
 	plug             plug
+	managedBy        string
 }
 
 // newVM returns a VM that does not run yet. address has the length of its network.
@@ -180,7 +181,7 @@ func (v *vm) tell(t *testing.T, node, phase string) {
 	if phase == "" {
 		err = os.Remove(path)
 	} else {
-		nic := map[string]any{"mac": v.mac, "tap": v.tap, "addresses": []string{v.address}}
+		nic := map[string]any{"mac": v.mac, "tap": v.tap, "addresses": []string{v.address}, "managed_by": v.managedBy}
 		text, _ := json.Marshal(map[string]any{"id": v.id, "phase": phase, "nics": []any{nic}})
 		temporary := filepath.Join(n.Dir, v.id+".new")
 		err = errors.Join(os.WriteFile(temporary, text, 0o600), os.Rename(temporary, path))

@@ -2,9 +2,11 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -29,6 +31,8 @@ const (
 type CanMigrate struct {
 	Why    string `json:"why"`    // why the node can't; "" if it can
 	Memory uint64 `json:"memory"` // of the VM, in bytes; 0 if unknown
+	// ManagedBy is the platform that manages one of the VM's networks, "" if none does.
+	ManagedBy string `json:"managed_by,omitempty"`
 }
 
 // Refusal returns why a node can't migrate a VM, given the node's answer, or nil. There is no answer from nodes with an older build.
@@ -66,7 +70,11 @@ func (g *Migrator) Can(ctx context.Context, vm string) *CanMigrate {
 	if err != nil {
 		return &CanMigrate{Why: err.Error()}
 	}
-	return &CanMigrate{Memory: size}
+	answer := &CanMigrate{Memory: size}
+	for _, n := range maps.Collect(g.node.Guests())[vm] {
+		answer.ManagedBy = cmp.Or(answer.ManagedBy, n.ManagedBy)
+	}
+	return answer
 }
 
 // Run carries out the moves in the replicated state, until ctx ends.

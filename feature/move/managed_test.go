@@ -1,0 +1,45 @@
+package move
+
+import (
+	"context"
+	"net/netip"
+	"testing"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/featuretest"
+)
+
+func observeManaged(f *apitest.Fleet, id, manager string, phase fsm.Phase) {
+	nic := fsm.NIC{MAC: web, ManagedBy: manager, Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.7")}}
+	f.Apply(fsm.ObserveVM{ID: id, Node: "a", Phase: phase, Epoch: 1, NICs: []fsm.NIC{nic}})
+}
+
+func TestAManagedNICInheritsOnlyARequestedHome(t *testing.T) {
+	f := apitest.New(t, "a")
+	observeManaged(f, "old", "proxmox", fsm.PhaseStopped)
+	observeManaged(f, "new", "proxmox", fsm.PhaseRunning)
+	for _, wanted := range []bool{false, true} {
+		if _, found := inherit(f.View(), &Link{VM: "old", MACs: []fsm.MAC{web}, Away: End{Node: "a"}, Wanted: wanted}); found != wanted {
+			t.Errorf("requested: %v, inherited: %v", wanted, found)
+		}
+	}
+}
+
+type oneConnection struct{ feature.Connections }
+
+func (oneConnection) List(context.Context, []netip.Prefix) ([][]byte, error) {
+	return [][]byte{{1}}, nil
+}
+
+func TestNeutronsConnectionsAreNotCopied(t *testing.T) {
+	f := apitest.New(t, "a")
+	m := &mover{node: featuretest.Node(f, feature.Node{Connections: oneConnection{}})}
+	for manager, want := range map[string]int{"": 1, "proxmox": 1, "openstack": 0} {
+		observeManaged(f, "vm", manager, fsm.PhaseRunning)
+		if got := len(m.tracked(t.Context(), "vm").Entries); got != want {
+			t.Errorf("managed by %q: %d entries, want %d", manager, got, want)
+		}
+	}
+}
