@@ -21,7 +21,7 @@ func (op AddBlock) apply(a *applier) Result {
 	if b.Target, refused = a.blockTarget(op.Target); refused != nil {
 		return Result{Err: refused}
 	}
-	if b.Ports, refused = checkParameters(b, op.Ports); refused != nil {
+	if b.Ports, refused = checkParameters(b, op.Ports, a.format); refused != nil {
 		return Result{Err: refused}
 	}
 	if refused = a.checkAllVMs(b); refused != nil {

@@ -16,7 +16,7 @@ type Block struct {
 	Rate       Rate           `pb:"16/inline,omitzero" audit:"rate"` // of Limit and Gate
 	Ports      []PortRange    `pb:"16/3" audit:"ports"`              // of Ports, sorted
 	RedirectTo netip.AddrPort `pb:"16/4" audit:"redirect_to"`        // of Redirect: the HTTP server for visitors; zero: the node's own page
-	// PublicOnly is set if a Limit slows only the public traffic of VMs; see View.Public. feature/quota enforces it.
+	// PublicOnly is set if a block of kind Limit or Ports spares the private traffic of VMs. A feature enforces it.
 	PublicOnly bool   `pb:"34,since=7" audit:"public_only"`
 	Reason     string `pb:"5,intern" audit:"reason"`
 	Note       string `pb:"6" audit:"note"`

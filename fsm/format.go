@@ -30,6 +30,9 @@ func newOp(op Op) uint32 {
 	case PutCodes, TouchToken:
 		return 4
 	case AddBlock:
+		if op.PublicOnly && (op.Kind == Ports || op.Target.AllVMs) {
+			return max(publicPortsFormat, codec().Since(op))
+		}
 		if op.Kind == Gate {
 			return max(6, codec().Since(op))
 		}

@@ -18,23 +18,30 @@ const (
 	MaxRatePackets = 1_000_000_000
 )
 
+// publicPortsFormat added PublicOnly to blocks of kind Ports, and to blocks on all VMs.
+const publicPortsFormat = 9
+
 // CheckTreatment returns the refusal of op for its kind, direction and parameters, nil if a block can have them.
 func (op AddBlock) CheckTreatment() *Error {
 	b := &Block{Kind: cmp.Or(op.Kind, Drop), Direction: cmp.Or(op.Direction, Both), Rate: op.Rate, RedirectTo: op.RedirectTo}
-	_, refused := checkParameters(b, op.Ports)
+	b.PublicOnly = op.PublicOnly
+	_, refused := checkParameters(b, op.Ports, Format)
 	return refused
 }
 
 // checkParameters refuses a kind with missing parameters, or with those of another kind. It returns the ports in normalized form.
-func checkParameters(b *Block, ports []PortRange) ([]PortRange, *Error) {
+// format is that of the log: an entry that was refused when it was written must be refused again when it is replayed.
+func checkParameters(b *Block, ports []PortRange, format uint32) ([]PortRange, *Error) {
 	wrong := func(field string, belongs Kind) *Error {
 		return &Error{CodeInvalid, field, fmt.Sprintf("belongs to kind %s, the block is of kind %s", belongs, b.Kind)}
 	}
 	switch {
 	case b.Target.List != "" && b.Kind != Drop:
 		return nil, &Error{CodeInvalid, "kind", "a list can only have blocks of kind drop; other kinds are for a VM, a prefix or an account"}
-	case b.PublicOnly && (b.Kind != Limit || b.Target.VM == "" && b.Target.Account == ""):
+	case b.PublicOnly && format < publicPortsFormat && (b.Kind != Limit || b.Target.VM == "" && b.Target.Account == ""):
 		return nil, &Error{CodeInvalid, "public_only", "belongs to a limit of a VM or an account"}
+	case b.PublicOnly && (b.Kind != Limit && b.Kind != Ports || b.Target.Prefix.IsValid()):
+		return nil, &Error{CodeInvalid, "public_only", "belongs to a block of kind ports or limit on a VM, an account or all VMs"}
 	case b.Kind != Limit && b.Kind != Gate && b.Rate != Rate{}:
 		return nil, wrong("rate", Limit)
 	case b.Kind != Ports && len(ports) > 0:

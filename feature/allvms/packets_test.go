@@ -234,3 +234,37 @@ func TestExceptionsEnd(t *testing.T) {
 		t.Errorf("%q end, and the next in %v", ended, next)
 	}
 }
+
+func TestABlockOnAllVMsCanSparePrivateTraffic(t *testing.T) {
+	b := newBed(t)
+	network := func(shared bool, prefixes ...string) {
+		for _, p := range prefixes {
+			b.fleet.Apply(fsm.Network{Prefix: netip.MustParsePrefix(p), Shared: shared}.Put())
+		}
+		b.reconcile()
+	}
+	network(false, "10.0.0.0/8", "fc00::/7")
+	limit := b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Limit, Rate: fsm.Rate{Packets: 1}, PublicOnly: true}).Block
+	b.reconcile()
+	b.check("a limit, and all networks are private", from())
+	network(true, "10.9.0.0/24", "fd09::/64")
+	public := b.Flow(b.Blocked, b.Outside, false)
+	public.Send(200)
+	if got := public.Arrived(t, 1); got > 100 {
+		t.Errorf("%d of 200 public packets have passed the limit", got)
+	}
+	b.fleet.Apply(fsm.LiftBlock{ID: limit.ID})
+
+	op := closePort(fsm.Both)
+	op.PublicOnly = true
+	b.fleet.Apply(op)
+	b.reconcile()
+	b.Host.NS.ReloadRuleset()
+	publicOfVM := func(f *testnet.Flow) bool {
+		return f.From == b.Outside && f.To != b.Host || f.To == b.Outside && f.From != b.Host
+	}
+	b.check("a closed port", publicOfVM)
+	b.fleet.Apply(closePort(fsm.Out))
+	b.reconcile()
+	b.check("beside a block of all traffic", func(f *testnet.Flow) bool { return publicOfVM(f) || from(b.Blocked, b.Innocent, b.Routed)(f) })
+}

@@ -15,6 +15,9 @@ type terms struct {
 	Ports     []fsm.PortRange `json:"ports,omitempty"`
 	Rate      fsm.Rate        `json:"rate,omitzero"`
 	Remotes   []netip.Prefix  `json:"remotes,omitempty"` // networks that all VMs may reach
+
+	PublicOnly bool          `json:"public_only,omitempty"`
+	Networks   []fsm.Network `json:"networks,omitempty"` // with PublicOnly: they define what is public
 }
 
 type (
@@ -46,6 +49,9 @@ func decide(s *restrict.State) (measures []measure) {
 	for _, b := range blocks {
 		_, what := httpapi.EffectOf(b)
 		m := restrict.OfBlock(b, "", what, terms{Direction: b.Direction, Ports: b.Ports, Rate: b.Rate})
+		if b.PublicOnly {
+			m.Terms.PublicOnly, m.Terms.Networks = true, s.View.Networks()
+		}
 		for _, e := range exceptions[holder{block: b.ID}] {
 			if p := e.RemotePrefix(); p.IsValid() {
 				m.Terms.Remotes = append(m.Terms.Remotes, p)

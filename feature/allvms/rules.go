@@ -18,7 +18,7 @@ func render(p *plan) (rules restrict.Rules) {
 	if !p.Booting {
 		t.Sets = interfaceSets(p, &rules)
 	}
-	entries, unreadable := map[fsm.Direction][]string{}, table.Chain{Name: restrict.VLAN0}
+	unreadable := table.Chain{Name: restrict.VLAN0}
 	for _, m := range p.Measures {
 		affected := p.CardsOf(p.VMsOf(&m)...)
 		cards = append(cards, affected...)
@@ -33,42 +33,58 @@ func render(p *plan) (rules restrict.Rules) {
 		for _, d := range restrict.Directions(m.Terms.Direction) {
 			chains, meters := chainsOf(set, &m, d)
 			t.Sets, t.Chains = append(t.Sets, meters...), append(t.Chains, chains...)
-			for _, match := range matches(&m.Terms) {
-				entries[d] = append(entries[d], match+" jump "+chains[0].Name)
-			}
 		}
 	}
 	for _, d := range restrict.Directions(fsm.Both) {
-		if len(entries[d]) > 0 {
-			t.Chains = append(t.Chains, table.Chain{Name: restrict.Hook(d), Hook: restrict.Hook(d), Priority: priority, Rules: entries[d]})
-		}
+		t.Chains = append(t.Chains, entryChains(p.Measures, d)...)
 	}
 	t.Chains = append(t.Chains, unreadable)
 	rules.Tables = restrict.Everywhere(t, cards)
 	return rules
 }
 
+// entryChains returns the chains that send the packets of a direction to the chains of the blocks that they match.
+func entryChains(measures []measure, d fsm.Direction) (chains []table.Chain) {
+	var always, classify, ifPublic []string
+	var networks []fsm.Network
+	for _, m := range measures {
+		if !slices.Contains(restrict.Directions(m.Terms.Direction), d) {
+			continue
+		}
+		if networks == nil { // measures that are kept from an older state come last
+			networks = m.Terms.Networks
+		}
+		for _, match := range matches(&m.Terms) {
+			jump := match + " jump " + chainName(&m, d)
+			if m.Terms.PublicOnly {
+				classify, ifPublic = append(classify, match+" "+restrict.GotoPublic(d)), append(ifPublic, jump)
+			} else {
+				always = append(always, jump)
+			}
+		}
+	}
+	if rules := slices.Concat(always, classify); len(rules) > 0 {
+		chains = append(chains, table.Chain{Name: restrict.Hook(d), Hook: restrict.Hook(d), Priority: priority, Rules: rules})
+	}
+	if len(ifPublic) > 0 {
+		chains = append(chains, restrict.PublicChains(networks, d, ifPublic)...)
+	}
+	return chains
+}
+
+func chainName(m *measure, d fsm.Direction) string { return m.Block + "_" + string(d) }
+
 // matches returns the match expressions for the packets of a block. Other packets are tested only against these.
-func matches(b *terms) (tests []string) {
+func matches(b *terms) []string {
 	if len(b.Ports) == 0 {
 		return []string{"meta l4proto != icmpv6", "meta l4proto icmpv6 @nh,56,8 != 255"} // neither ARP nor neighbour discovery
 	}
-	for _, p := range b.Ports {
-		test := fmt.Sprintf("meta l4proto %d", p.Protocol)
-		switch {
-		case p.First != p.Last:
-			test += fmt.Sprintf(" th dport %d-%d", p.First, p.Last)
-		case p.First != 0:
-			test += fmt.Sprintf(" th dport %d", p.First)
-		}
-		tests = append(tests, test)
-	}
-	return tests
+	return restrict.MatchPorts(b.Ports)
 }
 
 // firstChain returns the beginning of a block's chain, which lets packets of the exempt networks pass.
 func firstChain(m *measure, d fsm.Direction) table.Chain {
-	chain, remote := table.Chain{Name: fmt.Sprintf("%s_%s", m.Block, d)}, "daddr"
+	chain, remote := table.Chain{Name: chainName(m, d)}, "daddr"
 	if d == fsm.In {
 		remote = "saddr"
 	}

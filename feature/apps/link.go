@@ -137,13 +137,14 @@ func applyBlock(p *vmport.Policy, b *fsm.Block) {
 	switch {
 	case b.Kind.CutsOff(): // TCP needs both directions
 		p.Ports = nil
+	case b.PublicOnly: // a link is private traffic
 	case b.Kind == fsm.Ports && b.Direction != fsm.Out:
 		p.Ports = slices.DeleteFunc(p.Ports, func(port uint16) bool {
 			return slices.ContainsFunc(b.Ports, func(r fsm.PortRange) bool {
 				return r.Protocol == unix.IPPROTO_TCP && (r.Last == 0 || r.First <= port && port <= r.Last)
 			})
 		})
-	case b.Kind == fsm.Limit && !b.PublicOnly:
+	case b.Kind == fsm.Limit:
 		for spared, r := range map[fsm.Direction]*fsm.Rate{fsm.Out: &p.In, fsm.In: &p.Out} {
 			if b.Direction != spared {
 				r.Bits, r.Packets = min(r.Bits, cmp.Or(b.Rate.Bits, r.Bits)), min(r.Packets, cmp.Or(b.Rate.Packets, r.Packets))

@@ -170,6 +170,37 @@ func TestOnlyPublicTrafficIsSlowed(t *testing.T) {
 	}
 }
 
+func TestAPortIsClosedOnlyForPublicTraffic(t *testing.T) {
+	const sent = 20
+	b := newBed(t)
+	b.Blocked.Echoes(t, 80)
+	b.private("10.7.0.0/24", "fd07::/64")
+	b.run("web", "n1", "ann", bridged())
+	ports := []fsm.PortRange{{Protocol: 17, First: testnet.Port, Last: testnet.Port}}
+	b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Kind: fsm.Ports, Ports: ports, PublicOnly: true})
+	b.reconcile()
+	var closed []*testnet.Flow
+	for _, f := range b.EveryPath() {
+		f.Send(sent)
+		ends := []*testnet.Endpoint{f.From, f.To}
+		if slices.Contains(ends, b.Blocked) && (slices.Contains(ends, b.Outside) || slices.Contains(ends, b.Routed)) {
+			closed = append(closed, f)
+		} else {
+			f.Arrived(t, sent)
+		}
+	}
+	b.visit(b.Outside, b.Blocked.V4) // other ports stay open
+	for _, f := range closed {
+		if f.Lost() != sent {
+			t.Errorf("%d packets of %v have arrived", sent-f.Lost(), f)
+		}
+	}
+	if got, err := b.nodes["n1"].meter.discarded(t.Context(), "web"); len(got) != 1 || got[0].Packets != uint64(sent*len(closed)) {
+		t.Errorf("the detectors learn of these drops: %+v, %v", got, err)
+	}
+	b.Host.NS.ReloadRuleset()
+}
+
 func TestWhatIsLostIsSaid(t *testing.T) {
 	b := newBed(t)
 	b.Blocked.Echoes(t, 80)

@@ -26,6 +26,7 @@ func New() feature.Feature {
 		index := &ledgerIndex{meter: m, contents: map[*filestore.Dir]*ledgerContents{}}
 		return feature.Parts{
 			Restrictions: []restrict.Any{m.tables},
+			Discarded:    m.discarded,
 			Loops:        []feature.Loop{{Name: "ledger", Run: m.Run}, {Name: "growth", Run: m.reportGrowth}},
 			Stores:       []*filestore.Store{m.store},
 			Leading:      []feature.Loop{{Name: "quotas", Run: j.Run}},

@@ -1,6 +1,9 @@
 package quota
 
 import (
+	"context"
+	"slices"
+
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
@@ -8,11 +11,12 @@ import (
 	"github.com/palisade/palisade/internal/restrict"
 )
 
-// ruleTerms are those of a limit of a VM's public traffic. A measure for all VMs has no rate, and counts their public traffic.
+// ruleTerms are those of a block of a VM's public traffic. A measure for all VMs has neither rate nor ports, and counts their traffic.
 type ruleTerms struct {
-	Direction fsm.Direction `json:"direction,omitempty"`
-	Rate      fsm.Rate      `json:"rate,omitzero"`
-	Networks  []fsm.Network `json:"networks"` // which say what is public; those of a plan's first measure count
+	Direction fsm.Direction   `json:"direction,omitempty"`
+	Rate      fsm.Rate        `json:"rate,omitzero"`
+	Ports     []fsm.PortRange `json:"ports,omitempty"`
+	Networks  []fsm.Network   `json:"networks"` // which say what is public; those of a plan's first measure count
 }
 
 type (
@@ -24,7 +28,7 @@ func (m *meter) newRestriction() *restrict.Restriction[ruleTerms] {
 	return restrict.New(restrict.Definition[ruleTerms]{
 		Names:  restrict.Names{Table: "traffic", Label: "traffic", Title: "counters of public traffic"},
 		Decide: decide, Render: render, Reads: m.reads, Around: m.around, Count: m.Count,
-		Enforces: func(b *fsm.Block) bool { return b.PublicOnly },
+		Enforces: func(b *fsm.Block) bool { return b.PublicOnly && !b.Target.AllVMs },
 	})
 }
 
@@ -41,11 +45,32 @@ func decide(s *restrict.State) (measures []measure) {
 		for _, b := range s.BlocksOf(vm) {
 			if b.PublicOnly {
 				_, what := httpapi.EffectOf(b)
-				measures = append(measures, restrict.OfBlock(b, vm.ID, what, ruleTerms{b.Direction, b.Rate, networks}))
+				measures = append(measures, restrict.OfBlock(b, vm.ID, what, ruleTerms{b.Direction, b.Rate, b.Ports, networks}))
 			}
 		}
 	}
 	return measures
+}
+
+// discarded implements feature.Parts, so that an incident lasts while a block of public traffic keeps the attack from the VM. A block has
+// one counter, so it is left out if other VMs on this node share it.
+func (m *meter) discarded(ctx context.Context, vm string) (all []feature.Discarded, err error) {
+	measures := m.tables.Plan().Measures
+	for _, own := range measures {
+		if own.VM != vm || slices.ContainsFunc(measures, func(other measure) bool { return other.Block == own.Block && other.VM != vm }) {
+			continue
+		}
+		sum, err := m.tables.Dropped(ctx, own.Block)
+		if err != nil {
+			return nil, err
+		}
+		kind := fsm.Limit
+		if len(own.Terms.Ports) > 0 {
+			kind = fsm.Ports
+		}
+		all = append(all, feature.Discarded{Kind: kind, Direction: own.Terms.Direction, Packets: sum.Packets, Bytes: sum.Bytes})
+	}
+	return all, nil
 }
 
 // counted returns the VMs whose traffic a plan counts, and whether it counts at all.

@@ -46,7 +46,7 @@ type layout struct {
 	networks []fsm.Network
 }
 
-// limit is a block that slows public traffic. The set has the block's id as its name, and the cards of its VMs on this node.
+// limit is a block that slows public traffic or closes ports for it. The set has the block's id as its name, and the cards of its VMs on this node.
 type limit struct {
 	ruleTerms
 	restrict.Set
@@ -70,11 +70,11 @@ func render(p *plan) restrict.Rules {
 	return restrict.Rules{Tables: l.tables()}
 }
 
-// ipOf has the nftables keywords of one address family, and its link-local prefix.
-type ipOf struct{ name, address, local string }
+// ipOf has the nftables keywords of one address family.
+type ipOf struct{ name, address string }
 
 func families() []ipOf {
-	return []ipOf{{"ip", "ipv4_addr", "169.254.0.0/16"}, {"ip6", "ipv6_addr", "fe80::/10"}}
+	return []ipOf{{"ip", "ipv4_addr"}, {"ip6", "ipv6_addr"}}
 }
 
 func (p *layout) set(c class) restrict.Set {
@@ -101,9 +101,9 @@ func (p *layout) tables() []table.Table {
 	t.Sets = append(t.Sets, all.Declare()...)
 	for _, d := range []fsm.Direction{fsm.Out, fsm.In} {
 		hook := restrict.Hook(d)
-		t.Chains = append(t.Chains, table.Chain{Name: hook, Hook: hook, Priority: priority, Rules: all.Rules(d, "goto "+string(d))})
-		t.Chains = append(t.Chains, p.publicChains(d)...)
-		t.Chains = append(t.Chains, table.Chain{Name: string(d) + "_public", Rules: append(p.limitRules(&t, d), p.countRules(d)...)})
+		t.Chains = append(t.Chains, table.Chain{Name: hook, Hook: hook, Priority: priority, Rules: all.Rules(d, restrict.GotoPublic(d))})
+		rules := append(p.limitRules(&t, d), p.countRules(d)...)
+		t.Chains = append(t.Chains, restrict.PublicChains(p.networks, d, rules)...)
 	}
 	for _, c := range classes() {
 		t.Chains = append(t.Chains, table.Chain{Name: "count_" + string(c), Rules: p.set(c).Rules(c.direction(), "accept")})
@@ -119,51 +119,28 @@ func (p *layout) tables() []table.Table {
 	return restrict.Everywhere(t, all.Cards)
 }
 
-// publicChains returns the chains that send public packets to the chain DIRECTION_public, and accept all others. They decide as
-// fsm.View.Public does, but multicast and link-local packets are never public.
-func (p *layout) publicChains(d fsm.Direction) []table.Chain {
-	own, remote, public := "saddr", "daddr", "goto "+string(d)+"_public"
-	if d == fsm.In {
-		own, remote = remote, own
-	}
-	chains := []table.Chain{{Name: string(d)}}
-	for _, ip := range families() {
-		name := string(d) + "_" + ip.name
-		multicast := map[string]string{"ip": "224.0.0.0/3", "ip6": "ff00::/8"}[ip.name]
-		first := []string{fmt.Sprintf("%s daddr %s accept", ip.name, multicast), fmt.Sprintf("%s %s %s accept", ip.name, remote, ip.local)}
-		var second []string
-		for _, n := range p.networks { // the longest first
-			if n.Prefix.Addr().Is4() != (ip.name == "ip") {
-				continue
-			}
-			ifOwn, ifRemote := public, public
-			if !n.Shared {
-				ifOwn, ifRemote = "goto "+name+"_private", "accept"
-			}
-			first = append(first, fmt.Sprintf("%s %s %s %s", ip.name, own, n.Prefix, ifOwn))
-			second = append(second, fmt.Sprintf("%s %s %s %s", ip.name, remote, n.Prefix, ifRemote))
-		}
-		chains[0].Rules = append(chains[0].Rules, fmt.Sprintf("meta protocol %s goto %s", ip.name, name))
-		chains = append(chains, table.Chain{Name: name, Rules: append(first, public)},
-			table.Chain{Name: name + "_private", Rules: append(second, public)})
-	}
-	return chains
-}
-
-// limitRules returns the rules that drop public packets above the rates, and adds what they need to a table.
+// limitRules returns the rules that drop public packets to closed ports or above the rates, and adds what they need to a table.
 func (p *layout) limitRules(t *table.Table, d fsm.Direction) []string {
 	slowed, chain := restrict.Set{Name: "slowed_" + string(d)}, table.Chain{Name: "limits_" + string(d)}
+	var closed []string // these rules come first, so that packets to closed ports use up no rate
 	for _, l := range p.limits {
 		if !slices.Contains(restrict.Directions(l.Direction), d) {
 			continue
 		}
 		slowed.Cards = append(slowed.Cards, l.Cards...)
+		if len(l.Ports) > 0 {
+			for _, match := range restrict.MatchPorts(l.Ports) {
+				closed = append(closed, l.Rules(d, match+" "+restrict.Drop(l.Name))...)
+			}
+			continue
+		}
 		rules, meters := l.Limit(l.Name, l.Rate, d)
 		t.Sets, chain.Rules = append(t.Sets, meters...), append(chain.Rules, rules...)
 	}
 	if len(slowed.Cards) == 0 {
 		return nil
 	}
+	chain.Rules = slices.Concat(closed, chain.Rules)
 	t.Sets, t.Chains = append(t.Sets, slowed.Declare()...), append(t.Chains, chain)
 	return slowed.Rules(d, "jump "+chain.Name)
 }

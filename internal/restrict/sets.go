@@ -123,6 +123,21 @@ func DropAbove(block string, rate fsm.Rate, k Key, d fsm.Direction) (action stri
 	return fmt.Sprintf("update @%s { %s limit rate over %s } %s", meter.Name, k.Field(d), limit, Drop(block)), meter
 }
 
+// MatchPorts returns a test for each range of destination ports.
+func MatchPorts(ports []fsm.PortRange) (tests []string) {
+	for _, p := range ports {
+		test := fmt.Sprintf("meta l4proto %d", p.Protocol)
+		switch {
+		case p.First != p.Last:
+			test += fmt.Sprintf(" th dport %d-%d", p.First, p.Last)
+		case p.First != 0:
+			test += fmt.Sprintf(" th dport %d", p.First)
+		}
+		tests = append(tests, test)
+	}
+	return tests
+}
+
 // Drop returns the end of a rule that drops IP packets, and counts them under a name. Receipts show the count under their block's id.
 func Drop(name string) string { return "meta protocol @" + DropCounters(name).Name + " drop" }
 
