@@ -74,7 +74,15 @@ func bridgedNIC(_ *testing.T, _ *node, host int) incusNIC {
 func routedNIC(t *testing.T, n *node, host int) incusNIC {
 	t.Helper()
 	addresses := n.routeHere(t, host)
-	return incusNIC{options: fmt.Sprintf("nictype=routed ipv4.address=%s ipv6.address=%s", addresses[0], addresses[1]), addresses: addresses}
+	options := fmt.Sprintf("nictype=routed ipv4.address=%s ipv6.address=%s", addresses[0], addresses[1])
+	// Incus does this itself when the container starts, but not when the NIC is plugged into a running one.
+	script := fmt.Sprintf(`ip link set eth0 up
+		ip addr add %s/32 dev eth0
+		ip addr add %s/128 dev eth0
+		ip route add default via 169.254.0.1 dev eth0 onlink
+		ip -6 route add default via fe80::1 dev eth0
+`, addresses[0], addresses[1])
+	return incusNIC{options: options, script: script, addresses: addresses}
 }
 
 // natNIC gives a container 10.89.0.HOST, and forwards a public IPv4 address to it.
