@@ -81,6 +81,7 @@ func (r *registrar) protect() (n fsm.Node, ok bool) {
 }
 
 func (r *registrar) register(ctx context.Context, n fsm.Node) error {
+	n.IDScopes = r.idScopes(r.store.View())
 	if known, ok := r.store.View().Node(n.ID); ok && sameNode(*known, n) {
 		return nil
 	}
@@ -164,7 +165,7 @@ func localGuards(n fsm.Node) []netip.Prefix {
 
 func sameNode(a, b fsm.Node) bool {
 	return a.Generation == b.Generation && a.Address == b.Address && a.Gossip == b.Gossip && a.API == b.API && a.Name == b.Name &&
-		a.Version == b.Version && a.Format == b.Format && slices.Equal(a.Addresses, b.Addresses) &&
+		a.Version == b.Version && a.Format == b.Format && slices.Equal(a.IDScopes, b.IDScopes) && slices.Equal(a.Addresses, b.Addresses) &&
 		slices.Equal(a.Gateways, b.Gateways) && slices.Equal(a.MACs, b.MACs) && slices.Equal(a.Guards, b.Guards)
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/cluster/identity"
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/idscope"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -38,6 +39,8 @@ type CallBack struct {
 	// Errors of connections to the machine's two TCP ports; empty if they were made. A datagram was sent to its gossip port, too.
 	PeerError   string `json:"peer_error,omitempty"`
 	GossipError string `json:"gossip_error,omitempty"`
+	// IDs has the VM ids that the fleet uses. A member of an earlier release leaves it out.
+	IDs *idscope.Usage `json:"ids,omitempty"`
 }
 
 // callBackAnswer is the detail of a refusal with codeCalledBack.
@@ -121,7 +124,7 @@ func (c *Cluster) callBack(ctx context.Context, req *peerpb.AdmitRequest) *peerp
 		}
 		return &peerpb.AdmitResponse{Refusal: refusal}
 	}
-	out := callBackAnswer{CallBack: CallBack{Gossip: self.Gossip}, Refusal: refusal}
+	out := callBackAnswer{CallBack: CallBack{Gossip: self.Gossip, IDs: idscope.UsageOf(view)}, Refusal: refusal}
 	var calls sync.WaitGroup
 	calls.Go(func() { out.PeerError = call(ctx, "tcp", req.GetAddress()) })
 	calls.Go(func() { out.GossipError = call(ctx, "tcp", req.GetGossip()) })

@@ -67,6 +67,9 @@ func (c *JoinCmd) joinOnce(ctx context.Context, g *Globals, n *newNode, o agent.
 		if err := c.check(ctx, g, check); err != nil {
 			return err
 		}
+		if err := c.pickPrefixes(ctx, g, n, o); err != nil {
+			return err
+		}
 	}
 	if member := agent.InFleetOf(n.Config, o.Token); c.Again || !member {
 		if err := c.join(ctx, g, n, o); !member || !setup.TakesPart(err) {

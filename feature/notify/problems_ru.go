@@ -76,6 +76,7 @@ func russianProblems() map[string]string {
 		"vm_not_connected":      "ВМ из другой подсети не подключена",
 		"vm_left_segment":       "ВМ переехала без туннеля и, возможно, потеряла сеть",
 		"second_address":        "второй адрес ВМ не работает",
+		"vm_prefix_conflict":    "префиксы id ВМ не соответствуют кластерам",
 		"vm_runs_twice":         "ВМ работает на двух узлах",
 		"vm_successor":          "ВМ заменила другую или осталась без владельца",
 	}

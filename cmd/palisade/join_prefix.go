@@ -1,0 +1,36 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/cmd/palisade/internal/setup"
+)
+
+// pickPrefixes keeps the ids of a new node's VMs apart from those of other clusters. It writes the config before the node is admitted:
+// a join that is repeated after an interruption can't ask the fleet again, because its token is used.
+func (c *JoinCmd) pickPrefixes(ctx context.Context, g *Globals, n *newNode, o agent.JoinOptions) error {
+	prefixes, found, err := setup.PickPrefixes(ctx, &n.Config, o)
+	if err != nil {
+		return err
+	}
+	if err := failures(found); err != nil && !c.SkipCheck {
+		return fmt.Errorf("%w\nnothing was changed; --skip-check goes on all the same", err)
+	}
+	if !g.JSON() {
+		g.printFindings(found)
+	}
+	if len(prefixes) == 0 {
+		return nil
+	}
+	if err := setup.SavePrefixes(ctx, c.Config, n.API.Socket, prefixes); err != nil {
+		return err
+	}
+	reloaded, err := c.load(n.values.Address)
+	if err != nil {
+		return err
+	}
+	*n = *reloaded
+	return nil
+}
