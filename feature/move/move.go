@@ -116,6 +116,10 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 		Advice: `If the VM works, run "palisade vm home VM --here". "palisade vm show VM" has the command that makes a link.`,
 		Look:   m.doubts,
 	}, {
+		Code: "managed_nic_tunneled", Severity: fsm.Warning,
+		Advice: `"palisade vm home VM --here" returns it to the platform's network. "palisade vm home VM NODE --bridge BRIDGE" keeps a tunnel.`,
+		Look:   m.unrequestedLinks,
+	}, {
 		Code: "second_address", Severity: fsm.Warning, After: time.Minute,
 		Advice: "See docs/move.md. Check pool and dns in the section [move] of this node's config.",
 		Look:   func(time.Time) string { return m.extras.Failing() },

@@ -74,6 +74,7 @@ func russianProblems() map[string]string {
 		"vm_address_shared":     "у двух ВМ один адрес",
 		"vm_id_reused":          "ВМ с прежним id вернулась с другими сетевыми картами",
 		"vm_not_connected":      "ВМ из другой подсети не подключена",
+		"managed_nic_tunneled":  "ВМ подключена через туннель, хотя её сетью управляет платформа",
 		"vm_left_segment":       "ВМ переехала без туннеля и, возможно, потеряла сеть",
 		"second_address":        "второй адрес ВМ не работает",
 		"vm_prefix_conflict":    "префиксы id ВМ не соответствуют кластерам",
