@@ -42,6 +42,8 @@ type fakeDomain struct {
 	mac, tap  string
 	metadata  string
 	broken    bool // its XML can't be read
+
+	xml string // replaces the XML that is made of the other fields
 }
 
 const (
@@ -233,6 +235,10 @@ func (f *fake) answer(proc, serial uint32, payload []byte) []byte {
 	case procXML:
 		if d.broken {
 			return refuse(golibvirt.ErrInternalError, "cannot do that now")
+		}
+		if d.xml != "" {
+			str(&p, d.xml)
+			break
 		}
 		str(&p, fmt.Sprintf("<domain type='kvm'><name>%s</name><uuid>%s</uuid><metadata>%s</metadata><devices><interface type='bridge'><mac address='%s'/><target dev='%s'/></interface></devices></domain>", d.name, id, d.metadata, d.mac, d.tap))
 	default:
