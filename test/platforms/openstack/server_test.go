@@ -149,7 +149,7 @@ func runOnTerminal(path, line string) (string, error) {
 		return "", err
 	}
 	defer tty.Close()
-	// real time: a guest that is still booting loses the line, and the caller sends it again
+	// A guest that is still booting loses the line, and the caller sends it again.
 	if err := tty.SetDeadline(time.Now().Add(10 * time.Second)); err != nil {
 		return "", err
 	}
