@@ -98,7 +98,8 @@ func runImitation(t *testing.T, s *site, h hypervisor) {
 			h.start(t, vm)
 		}
 	}
-	Run(t, Platform{API: s.formFleet(t), Outside: s.Outside, Target: &vm.Guest, Bystander: &bystander.Guest, Operations: []Operation{
+	api := s.formFleet(t)
+	Run(t, Platform{API: api, Outside: s.Outside, Target: &vm.Guest, Bystander: &bystander.Guest, Operations: []Operation{
 		{Name: "stop", Stops: true, Do: func(t *testing.T) { h.stop(t, vm) }},
 		{Name: "start", Do: func(t *testing.T) { h.start(t, vm) }},
 		{Name: "rename", Do: whileStopped(func(t *testing.T) {
@@ -106,8 +107,12 @@ func runImitation(t *testing.T, s *site, h hypervisor) {
 			h.define(t, vm)
 		})},
 		{Name: "restore a backup", Do: whileStopped(func(t *testing.T) {
+			known, err := api.VM(t.Context(), vm.name) // only its id finds a VM that is gone
+			must(t, err)
 			h.undefine(t, vm)
+			first.awaitVM(t, known.ID, "gone")
 			h.define(t, vm)
+			first.awaitVM(t, known.ID, "stopped")
 		})},
 		{Name: "restart while the agent is down", Do: func(t *testing.T) {
 			first.Must(t, "systemctl", "stop", "palisade")
@@ -121,6 +126,7 @@ func runImitation(t *testing.T, s *site, h hypervisor) {
 			h.undefine(t, vm)
 			vm.node = first
 			h.define(t, vm)
+			first.awaitVM(t, vm.ID, "stopped")
 		})},
 		{Name: "delete", Stops: true, Do: func(t *testing.T) {
 			h.stop(t, vm)

@@ -19,10 +19,10 @@ func TestSlowIncus(t *testing.T) {
 	operations := append(incusLifecycle(first, target),
 		// This is not tried with NAT: a starting Incus sets up its own networks again, which interrupts the bystander.
 		Operation{Name: "restart Incus", Do: target.do(first, "systemctl restart incus")},
-		Operation{Name: "move to another member", Node: "n2", Do: target.do(first, "incus stop -f $c; incus move $c --target n2; incus start $c")},
+		Operation{Name: "move to another member", Node: "n2", Do: target.relocate(second, "incus move $c --target n2")},
 		Operation{Name: "power cut", Node: "n2", Do: second.powerCycle},
-		Operation{Name: "evacuate", Node: "n1", Do: target.do(first, "incus config set $c cluster.evacuate=migrate "+
-			"boot.host_shutdown_timeout=1; incus cluster evacuate --force n2")},
+		Operation{Name: "evacuate", Node: "n1",
+			Do: target.relocate(first, "incus config set $c cluster.evacuate=migrate; incus cluster evacuate --force n2")},
 		Operation{Name: "delete", Stops: true, Do: target.do(first, "incus delete -f $c")})
 	Run(t, Platform{API: first.api(t), Outside: s.Outside, Target: &target.Guest, Bystander: &bystander.Guest, Operations: operations})
 }
@@ -44,6 +44,15 @@ func (c *container) do(n *node, script string) func(*testing.T) {
 	return func(t *testing.T) { n.sh(t, "c=%s; %s", c.name, script) }
 }
 
+// relocate returns a function that stops the container, moves it to a node with a script, and starts it there.
+func (c *container) relocate(to *node, script string) func(*testing.T) {
+	return func(t *testing.T) {
+		c.do(to, "incus stop -f $c; "+script)(t)
+		to.awaitVM(t, c.ID, "stopped")
+		to.Must(t, "incus", "start", c.name)
+	}
+}
+
 // incusLifecycle returns the operations that need no second node.
 func incusLifecycle(n *node, c *container) []Operation {
 	return []Operation{
@@ -54,7 +63,13 @@ func incusLifecycle(n *node, c *container) []Operation {
 		{Name: "resume", Do: c.do(n, "incus start $c")},
 		{Name: "rebuild", Do: c.do(n, "incus rebuild -f busybox $c")},
 		{Name: "restore a snapshot", Do: c.do(n, "incus snapshot create $c before; incus snapshot restore $c before")},
-		{Name: "restore a backup", Do: c.do(n, "incus export $c /root/backup; incus delete -f $c; incus import /root/backup; incus start $c")},
+		{Name: "restore a backup", Do: func(t *testing.T) {
+			c.do(n, "incus export $c /root/backup; incus delete -f $c")(t)
+			n.awaitVM(t, c.ID, "gone")
+			n.Must(t, "incus", "import", "/root/backup")
+			n.awaitVM(t, c.ID, "stopped")
+			n.Must(t, "incus", "start", c.name)
+		}},
 		{Name: "rename", Do: func(t *testing.T) {
 			c.do(n, "incus stop -f $c; incus rename $c renamed; incus start renamed")(t)
 			c.name = "renamed"

@@ -135,6 +135,27 @@ func (n *node) api(t *testing.T) *client.Client {
 	return api
 }
 
+// awaitVM waits until the node's agent has a VM on this node in a state, and the node's kernel is up to date.
+//
+// A VM that has left its hypervisor's list loses its rules until an agent has seen it again (docs/hypervisors.md). So the rigs wait for
+// that before they start a VM that was restored from a backup, or has migrated while it was stopped.
+func (n *node) awaitVM(t *testing.T, id, state string) {
+	t.Helper()
+	n.Must(t, "touch", "/run/palisade/look") // saves the driver's interval
+	api := n.api(t)
+	eventually(t, fmt.Sprintf("%s is %s on %s", id, state, n.name), func() error {
+		vm, err := api.VM(t.Context(), id)
+		if err != nil {
+			return err
+		}
+		status, err := api.Status(t.Context())
+		if err == nil && (vm.State != state || vm.Node != n.name || status.NodeEnforcedIndex < vm.Revision) {
+			err = fmt.Errorf("it is %s on %s since index %d, and the kernel is at %d", vm.State, vm.Node, vm.Revision, status.NodeEnforcedIndex)
+		}
+		return err
+	})
+}
+
 // enroll runs "palisade init" on the site's first node and "palisade join" on any other, and returns the output.
 func (n *node) enroll(t *testing.T) string {
 	t.Helper()
