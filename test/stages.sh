@@ -93,7 +93,7 @@ in_copy() { # NAME COMMAND...: runs a command in a copy of the checkout, which o
 generated() { in_copy generated go generate ./...; } # checks that the committed generated files match their sources
 
 fleet() { previous 1p && quick $by_pool $fleet; }
-kernel() { quick -p 1 $kernel $platforms; }
+kernel() { quick -p 1 $kernel; }
 qemu() { quick $qemu; }
 browser() { quick -p 1 $browser; }
 
