@@ -135,6 +135,7 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 	w.plan.add(stageFleet, "incidents", incidents.Run)
 	w.vitals.BootRuleset = func() string { return cmp.Or(saver.Warning(), h.enforcer.Unsaved()) }
 	w.addPager(ctx, pages, h.enforcer)
+	w.addProxyPorts(h, t)
 	w.newCanary(h.enforcer, incidents, t.passive)
 	return h, nil
 }

@@ -8,24 +8,29 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/internal/passive"
+	"github.com/palisade/palisade/agent/internal/proxyports"
+	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/restrict"
 )
 
 // loadRestrictions brings the saved restrictions of all features into the kernel. One that fails does not stop the others.
 func loadRestrictions(ctx context.Context, cfg Config, o nft.Options) (err error) {
 	kernel := nft.NewTables(o)
+	all := []restrict.Any{proxyports.New(nil)}
 	for _, f := range cfg.Features {
-		for _, r := range f.New(feature.Node{}).Restrictions {
-			measures, failure := r.Boot(ctx, kernel.Open(r.Names().Table), cfg.bootDir())
-			if failure != nil {
-				err = errors.Join(err, fmt.Errorf("load %s: %w", r.Names().Title, failure))
-			}
-			if measures > 0 {
-				o.Logger.Info("loaded saved restrictions", "of", r.Names().Title, "count", measures)
-			}
+		all = append(all, f.New(feature.Node{}).Restrictions...)
+	}
+	for _, r := range all {
+		measures, failure := r.Boot(ctx, kernel.Open(r.Names().Table), cfg.bootDir())
+		if failure != nil {
+			err = errors.Join(err, fmt.Errorf("load %s: %w", r.Names().Title, failure))
+		}
+		if measures > 0 {
+			o.Logger.Info("loaded saved restrictions", "of", r.Names().Title, "count", measures)
 		}
 	}
 	return errors.Join(err, kernel.Close())
@@ -38,6 +43,13 @@ func (w *wiring) addRestriction(r restrict.Any, h *host, t *kernelTables, log *s
 	w.plan.add(stageKernel, "restriction "+name, h.enforcer.Restrict(r, restrict.Options{
 		Kernel: passiveTable{t.declared.Open(name), t.passive}, Dir: w.cfg.bootDir(), Links: h.links, Now: time.Now, Log: log,
 	}))
+}
+
+// addProxyPorts makes the agent apply blocks to the proxy devices of VMs.
+func (w *wiring) addProxyPorts(h *host, t *kernelTables) {
+	store := w.member.store
+	state := func() (*fsm.View, enforce.Local) { return store.View(), h.enforcer.Local() }
+	w.addRestriction(proxyports.New(state), h, t, w.log.With("room", "proxies"))
 }
 
 // passiveTable makes the tables dormant or active, as the passive.Switch requires, before it changes those of a restriction.

@@ -38,6 +38,7 @@ type document struct {
 		Addresses []string `json:"addresses"`
 		ManagedBy string   `json:"managed_by"`
 	} `json:"nics"`
+	Unenforceable []string `json:"unenforceable_devices"`
 }
 
 // Parse reads one VM as JSON:
@@ -93,6 +94,12 @@ func (doc document) vm() (VM, error) {
 	}
 	if len(doc.NICs) > fsm.MaxNICs {
 		return VM{}, fmt.Errorf("nics: %d, want at most %d", len(doc.NICs), fsm.MaxNICs)
+	}
+	for i, name := range doc.Unenforceable {
+		if name == "" {
+			return VM{}, fmt.Errorf("unenforceable_devices[%d]: is empty, want the name of a device", i)
+		}
+		vm.Devices = append(vm.Devices, fsm.Device{Name: name, Type: "other", Unenforceable: "the inventory lists it as unenforceable"})
 	}
 	total := 0
 	for i, n := range doc.NICs {

@@ -6,7 +6,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/vmdevice"
 )
 
 // openNICs returns which interface of a blocked VM on this node still passes packets, and why; "" if none does. here has the VMs on this
@@ -25,6 +27,24 @@ func openNICs(v *fsm.View, b *fsm.Block, here iter.Seq2[string, []fsm.NIC], loos
 				return fmt.Sprintf("VM %s: interface %s: %v", id, n.Tap, err)
 			}
 			return fmt.Sprintf("VM %s: its interface %v is on a network (%s) that this node can't enforce", id, n.MAC, n.Network)
+		}
+	}
+	return ""
+}
+
+// openDevices returns which other device of a VM on this node lets traffic past a block, and why; "" if none does.
+func openDevices(v *fsm.View, b *fsm.Block, l enforce.Local) string {
+	for id, devices := range l.Devices.All() {
+		vm, known := v.VM(id)
+		if _, protected := v.GuardedVMs()[id]; !known || protected || b.Target.VM != "" && b.Target.VM != id {
+			continue
+		}
+		why := vmdevice.Bypass(devices, b)
+		if why == "" && vmdevice.CoversProxies(b) && v.Format() < vmdevice.Format {
+			why = "its proxy devices are blocked once the fleet's upgrade is final"
+		}
+		if why != "" && slices.ContainsFunc(v.Holding(vm), func(held *fsm.Block) bool { return held.ID == b.ID }) {
+			return fmt.Sprintf("VM %s: %s", id, why)
 		}
 	}
 	return ""

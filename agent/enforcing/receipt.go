@@ -64,6 +64,7 @@ func (e *Enforcer) receipt(ctx context.Context, b *fsm.Block) (fsm.BlockReport, 
 	} else {
 		r.Open = cmp.Or(unknown, keptNIC(e.store.View(), b, local.Node, kept), unidentified(e.store.View(), b, local.Node))
 	}
+	r.Open = cmp.Or(r.Open, openDevices(e.store.View(), b, local))
 	r.Enforced = r.Enforced && r.Open == ""
 	var err error
 	if len(els) > 0 {

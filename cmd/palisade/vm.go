@@ -121,6 +121,13 @@ func (g *Globals) printVM(v *client.VM) error {
 		g.printf("  nic        %s  %s  %s  %s%s\n", n.MAC, cell(n.Tap), cell(n.Network), cell(strings.Join(n.Addresses, ", ")),
 			openText(n.Enforceable))
 	}
+	for _, d := range v.Devices {
+		note := cell(d.Listen)
+		if !d.Enforceable {
+			note = "can't be blocked: " + cell(d.Why)
+		}
+		g.printf("  device     %s  %s  %s  (traffic is not counted)\n", cell(d.Name), cell(d.Type), note)
+	}
 	if m := v.Migration; m != nil {
 		g.printf("  migration  %s since %s, begun %s\n", cell(migrationText(m)), local(m.ChangedAt), local(m.StartedAt))
 	}

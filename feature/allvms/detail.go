@@ -1,6 +1,7 @@
 package allvms
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/vmdevice"
 )
 
 // blocksOnAll says what the blocks on all VMs mean for one VM.
@@ -47,7 +49,7 @@ func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *blocksOnAll {
 			}
 		}
 		if one.Applies = !protected && len(one.Exceptions) == 0; one.Applies {
-			one.NotInForce = restrict.Unseen(view, vm.NICs...)
+			one.NotInForce = cmp.Or(restrict.Unseen(view, vm.NICs...), vmdevice.Bypass(vm.Devices, b))
 			if p, passive := view.Passive(vm.Node); passive {
 				one.NotInForce = p.Why()
 			}

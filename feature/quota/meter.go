@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -225,6 +226,8 @@ func (m *meter) take(counters map[string]map[class]uint64, view *fsm.View) {
 	}
 }
 
+const uncountedDevices = "traffic through devices other than NICs, such as proxies, is not counted"
+
 // noteUnseen notes a gap for each VM whose device has no counters. The reason may pass, or be known only to this node.
 func (m *meter) noteUnseen(view *fsm.View) {
 	p := m.tables.Plan()
@@ -232,6 +235,11 @@ func (m *meter) noteUnseen(view *fsm.View) {
 	for _, id := range vms {
 		if g := p.Guests[id]; g.Unseen != "" && slices.ContainsFunc(g.NICs, fsm.NIC.OnDevice) {
 			m.ledger.row(rowOf(view, id, m.read)).Gap = "it was not counted: " + g.Unseen
+		} else if slices.ContainsFunc(g.Devices, func(d fsm.Device) bool { return !d.Idle }) {
+			row := m.ledger.row(rowOf(view, id, m.read))
+			if !strings.Contains(row.Gap, uncountedDevices) {
+				row.Gap = strings.TrimPrefix(row.Gap+"; "+uncountedDevices, "; ")
+			}
 		}
 	}
 }

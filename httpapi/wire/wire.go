@@ -149,6 +149,15 @@ type NIC struct {
 	Addresses   []string `json:"addresses" nullable:"false"`
 }
 
+// Device is a device of a VM that can carry traffic past its NICs.
+type Device struct {
+	Name        string `json:"name" example:"web"`
+	Type        string `json:"type" doc:"As the hypervisor calls it" example:"proxy"`
+	Listen      string `json:"listen,omitempty" doc:"The ports on the node that a block of the VM covers" example:"tcp:192.0.2.11:8002"`
+	Enforceable bool   `json:"enforceable" doc:"Whether a block of the VM or its account stops this traffic"`
+	Why         string `json:"why,omitempty" doc:"Why it is not enforceable"`
+}
+
 // Sighting is a hint by gossip that a VM is elsewhere than the log says.
 type Sighting struct {
 	Node  string    `json:"node"`
@@ -171,6 +180,7 @@ type VM struct {
 	Epoch        uint64      `json:"epoch"`
 	Revision     uint64      `json:"revision" doc:"Log index of the last change; the ETag"`
 	NICs         []NIC       `json:"nics" nullable:"false"`
+	Devices      []Device    `json:"devices,omitempty" nullable:"false" doc:"Other devices that can carry traffic. That traffic is not counted. Harmless devices are not listed"`
 	Addresses    []string    `json:"addresses" nullable:"false" doc:"All addresses, declared and observed"`
 	Declared     []string    `json:"declared" nullable:"false" doc:"Addresses and prefixes declared through the API"`
 	Blocked      bool        `json:"blocked" doc:"At least one active block applies to it, completely or in part"`

@@ -44,7 +44,7 @@ func (c *Config) Open(n inventory.Node) (inventory.Driver, error) {
 
 const (
 	migrationGrace = 30 * time.Second // for the source of a live migration to report that the instance has left
-	recheck        = 5 * time.Second  // between hints while an instance waits for its id
+	recheck        = 2 * time.Second  // between hints while an instance waits for its id, and between checks of reserved ports
 )
 
 type driver struct {
@@ -55,12 +55,15 @@ type driver struct {
 	arrivals map[string]time.Time // by copyID: when an instance was first seen that may be migrating to this node
 	waiting  atomic.Bool          // the last look left out an instance whose id is not certain
 	complete atomic.Bool          // a listing was delivered, and the last one left out nothing
+
+	reserved atomic.Pointer[reservations] // of the last look
 }
 
 // Incomplete reports whether instances may be missing from the last report, because their ids are not certain yet.
 func (d *driver) Incomplete() bool { return !d.complete.Load() }
 
-// follow adds hints to the daemon's events while an id depends on the registry, of whose changes the daemon knows nothing.
+// follow adds hints to the daemon's events while an id depends on the registry, of whose changes the daemon knows nothing, and when
+// a program has taken a reserved port.
 func (d *driver) follow(ctx context.Context, hint func()) error {
 	var group sync.WaitGroup
 	defer group.Wait()
@@ -75,7 +78,7 @@ func (d *driver) follow(ctx context.Context, hint func()) error {
 				caughtUp = nil
 			case <-time.After(recheck):
 			}
-			if d.waiting.Load() {
+			if d.waiting.Load() || d.reservations().anyTaken() {
 				hint()
 			}
 		}
@@ -92,6 +95,7 @@ func (d *driver) look(ctx context.Context, list func(poll.Listing) error) error 
 	if err != nil {
 		return err
 	}
+	inspect(*all, dataDir(d.socket), "/proc")
 	current, known := d.registry.current(), d.registry.vms()
 	known.clustered = s.Environment.Clustered
 	for i, in := range *all {
@@ -128,10 +132,14 @@ func (d *driver) update(all []instance, known knownVMs, current bool) poll.Listi
 	}
 	d.previous, d.arrivals = slices.Concat(all, known.deletedHolders(all, d.previous)), arrivals
 	d.waiting.Store(waiting)
-	l := listing(slices.DeleteFunc(all, func(in instance) bool { return in.id == "" || in.remote }), known)
+	local := slices.DeleteFunc(all, func(in instance) bool { return in.id == "" || in.remote })
+	d.reserved.Store(new(d.reservations().renew(local, known, tcpListeners)))
+	l := listing(local, known)
 	l.Odd = append(odd, l.Odd...)
 	return l
 }
+
+func (d *driver) reservations() reservations { return *cmp.Or(d.reserved.Load(), new(reservations)) }
 
 func (r Registry) current() bool {
 	select {

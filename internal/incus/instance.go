@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/platform"
+	"github.com/palisade/palisade/internal/vmdevice"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/inventory/poll"
 )
@@ -32,6 +33,10 @@ type instance struct {
 	Config    map[string]string `json:"expanded_config"`
 	Devices   map[string]device `json:"expanded_devices"`
 
+	// These fields are not the daemon's, see inspect.
+	Inspected bool     `json:"palisade_inspected,omitempty"`
+	RawKeys   []string `json:"palisade_raw_keys,omitempty"`
+
 	id           string  // set by identify
 	earlierUUID  string  // replaces the UUID in Config, see keepUUIDs
 	projectOwner string  // with a named id: the registry's owner, unless that was declared
@@ -47,6 +52,15 @@ type device struct {
 	HostName string `json:"host_name,omitempty"`
 	IPv4     string `json:"ipv4.address,omitempty"`
 	IPv6     string `json:"ipv6.address,omitempty"`
+	Source   string `json:"source,omitempty"`
+	Path     string `json:"path,omitempty"`
+	Listen   string `json:"listen,omitempty"`
+	Connect  string `json:"connect,omitempty"`
+	Bind     string `json:"bind,omitempty"`
+	NAT      string `json:"nat,omitempty"`
+
+	Proxy    proxyState `json:"palisade_proxy,omitempty"` // see inspect
+	reserved bool       // see reservation
 }
 
 // reservedTap matches names that only interfaces of instances have: the daemon's random ones, and fixed ones with the manual's prefix.
@@ -158,11 +172,12 @@ func listing(local []instance, known knownVMs) (l poll.Listing) {
 		}
 		vm := shown[0].seen(registered)
 		for _, in := range shown {
+			vm.Devices = append(vm.Devices, in.otherDevices()...)
 			nics, odd := in.nics(tapUsers)
 			vm.NICs, l.Odd = append(vm.NICs, nics...), append(l.Odd, odd...)
 		}
 		if len(vm.NICs) > fsm.MaxNICs { // the registry would refuse the whole VM
-			vm.NICs = vm.NICs[:fsm.MaxNICs]
+			vm.NICs, vm.Devices = vm.NICs[:fsm.MaxNICs], append(vm.Devices, vmdevice.ExcessNICs())
 			l.Odd = append(l.Odd, fmt.Sprintf("%s: only the first %d network cards can be blocked", vm.ID, fsm.MaxNICs))
 		}
 		l.VMs = append(l.VMs, vm)

@@ -53,6 +53,7 @@ func relay(daemon func() (string, error)) http.HandlerFunc {
 		case "GET " + instancesPath:
 			all, err := get[[]instance](ctx, socket, instancesPath)
 			if err == nil {
+				inspect(*all, dataDir(socket), "/proc")
 				removeSecrets(*all)
 			}
 			reply(w, all, err)
@@ -67,6 +68,12 @@ func relay(daemon func() (string, error)) http.HandlerFunc {
 // removeSecrets keeps only the keys that the driver reads. Others, such as cloud-init's data, can have passwords.
 func removeSecrets(all []instance) {
 	for _, in := range all {
+		for name, d := range in.Devices {
+			if d.Type != "unix-char" {
+				d.Source, d.Path = "", ""
+				in.Devices[name] = d
+			}
+		}
 		maps.DeleteFunc(in.Config, func(key, _ string) bool {
 			ofCard := strings.HasPrefix(key, "volatile.") && (strings.HasSuffix(key, ".hwaddr") || strings.HasSuffix(key, ".host_name"))
 			return key != uuidKey && !ofCard

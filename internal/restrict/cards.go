@@ -22,11 +22,12 @@ const (
 
 // Guest is a VM of this node, as rules see it.
 type Guest struct {
-	Here   bool      `json:"here,omitempty"` // it runs on this node, or is arriving
-	NICs   []fsm.NIC `json:"nics,omitempty"`
-	Cards  []Card    `json:"cards,omitempty"`
-	AtBoot []Card    `json:"at_boot,omitempty"` // the same cards without names of interfaces, except fixed taps
-	Unseen string    `json:"unseen,omitempty"`  // why rules miss some of its packets
+	Here    bool         `json:"here,omitempty"` // it runs on this node, or is arriving
+	NICs    []fsm.NIC    `json:"nics,omitempty"`
+	Devices []fsm.Device `json:"devices,omitempty"`
+	Cards   []Card       `json:"cards,omitempty"`
+	AtBoot  []Card       `json:"at_boot,omitempty"` // the same cards without names of interfaces, except fixed taps
+	Unseen  string       `json:"unseen,omitempty"`  // why rules miss some of its packets
 }
 
 // Card says how rules recognize the packets of a VM's network card.
@@ -131,6 +132,7 @@ func (h *host) guest(vm *fsm.VM) (g Guest) {
 	if g.NICs, g.Here = h.Local.NICs.Lookup(vm.ID); !g.Here {
 		g.NICs = vm.NICs
 	}
+	g.Devices = h.Local.Devices.Get(vm.ID)
 	runs := vm.Node == h.Local.Node && vm.State == fsm.VMRunning
 	for _, n := range g.NICs {
 		if g.Here && !n.Hinted() {

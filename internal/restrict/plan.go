@@ -59,6 +59,9 @@ func (r *Restriction[T]) stateOf(c *Change) *State {
 	for id := range c.Local.NICs.All() {
 		ids = append(ids, id)
 	}
+	for id := range c.Local.Devices.All() {
+		ids = append(ids, id)
+	}
 	for vm := range c.View.VMsOn(c.Local.Node) {
 		if vm.State != fsm.VMGone {
 			ids = append(ids, vm.ID)
@@ -128,7 +131,7 @@ func keepCardsAtBoot(guests, saved map[string]Guest) {
 	}
 	for id, old := range saved {
 		if !guests[id].Here {
-			guests[id] = Guest{NICs: old.NICs, AtBoot: old.AtBoot}
+			guests[id] = Guest{NICs: old.NICs, AtBoot: old.AtBoot, Devices: guests[id].Devices}
 		}
 	}
 }

@@ -92,6 +92,9 @@ func (r *Restriction[T]) concerns(c *Change) bool {
 	for range enforce.Changed(r.last.Local.NICs, c.Local.NICs, fsm.SameNICs) {
 		return true
 	}
+	for range enforce.Changed(r.last.Local.Devices, c.Local.Devices, slices.Equal) {
+		return true
+	}
 	plan := r.Plan()
 	switch {
 	case c.Reset, c.CaughtUp != r.last.CaughtUp, c.Local.Reported != r.last.Local.Reported, !maps.Equal(c.Local.Started, r.last.Local.Started):

@@ -11,6 +11,7 @@ import (
 	"libvirt.org/go/libvirtxml"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/vmdevice"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -79,6 +80,9 @@ func read(text string, p fsm.Phase, pci string) (inventory.VM, []string, error) 
 	if vm.Owner, err = owner(doc.Metadata); err != nil {
 		odd = append(odd, fmt.Sprintf("metadata: owner: %v", err))
 	}
+	if vm.Devices, err = otherDevices(text); err != nil {
+		return inventory.VM{}, nil, err
+	}
 	if doc.Devices == nil {
 		return vm, odd, nil
 	}
@@ -86,6 +90,7 @@ func read(text string, p fsm.Phase, pci string) (inventory.VM, []string, error) 
 	for i, in := range doc.Devices.Interfaces {
 		if len(vm.NICs) == fsm.MaxNICs {
 			odd = append(odd, fmt.Sprintf("interface %d and those after it: more than %d", i, fsm.MaxNICs))
+			vm.Devices = append(vm.Devices, vmdevice.ExcessNICs())
 			break
 		}
 		if in.MAC == nil {

@@ -61,6 +61,7 @@ func environment(data []byte) (inventory.Seen, []string, error) {
 		}
 		vm.NICs = append(vm.NICs, nic)
 	}
+	vm.Devices = hardwareDevices(e.Hardware)
 	odd = append(odd, bound(&vm)...)
 	return inventory.Seen{VM: vm, Moving: moving, Unclear: !known}, odd, nil
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/vmdevice"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -94,7 +95,7 @@ func container(data []byte, prefix string, conf func(string) ([]byte, error)) (i
 	if len(venet.Addresses) > 0 {
 		nics = append([]fsm.NIC{venet}, nics...)
 	}
-	vm.NICs = nics
+	vm.NICs, vm.Devices = nics, containerDevices(text)
 	odd = append(odd, bound(&vm)...)
 	return inventory.Seen{VM: vm, Unclear: unclear}, odd, nil
 }
@@ -103,7 +104,7 @@ func container(data []byte, prefix string, conf func(string) ([]byte, error)) (i
 func bound(vm *inventory.VM) (odd []string) {
 	if len(vm.NICs) > fsm.MaxNICs {
 		odd = append(odd, fmt.Sprintf("%s: more than %d interfaces", vm.ID, fsm.MaxNICs))
-		vm.NICs = vm.NICs[:fsm.MaxNICs]
+		vm.NICs, vm.Devices = vm.NICs[:fsm.MaxNICs], append(vm.Devices, vmdevice.ExcessNICs())
 	}
 	left := fsm.MaxVMAddresses
 	for i := range vm.NICs {

@@ -76,7 +76,7 @@ func (n node) once() (poll.Listing, error) {
 		}
 		seen := inventory.Seen{VM: inventory.VM{
 			ID: n.prefix + id, Name: c.name, Owner: owner, Kind: map[string]string{qemu: "kvm", lxc: "lxc"}[g.kind],
-			NICs: c.nics, Hints: c.hint, Phase: fsm.PhaseStopped, Fingerprint: idscope.Fingerprint(c.uuid),
+			NICs: c.nics, Devices: otherDevices(g.conf), Hints: c.hint, Phase: fsm.PhaseStopped, Fingerprint: idscope.Fingerprint(c.uuid),
 		}}
 		for _, value := range c.pci {
 			if !runs || len(seen.NICs) == fsm.MaxNICs {

@@ -89,6 +89,11 @@ func (s *Shared) WireVM(v *fsm.View, vm *fsm.VM, scope Scope, members []*receipt
 		out.Migration = &wire.Migration{Phase: string(m.Phase), From: m.From, To: m.To, Cold: m.Cold,
 			StartedAt: m.StartedAt, ChangedAt: m.ChangedAt}
 	}
+	for _, d := range vm.Devices {
+		out.Devices = append(out.Devices, wire.Device{
+			Name: d.Name, Type: d.Type, Listen: d.Listen, Enforceable: d.Unenforceable == "", Why: d.Unenforceable,
+		})
+	}
 	all := slices.Clone(vm.DeclaredInUse())
 	for _, n := range vm.NICs {
 		nic := wire.NIC{MAC: n.MAC.String(), Tap: n.Tap, Network: n.Network, Enforceable: n.Enforceable(),

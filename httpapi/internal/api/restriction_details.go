@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/causes"
 	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/vmdevice"
 )
 
 // maxCauses limits each list of causes.
@@ -71,7 +72,7 @@ func stateUnder(view *fsm.View, onAll []causes.Cause) wire.Verdict {
 			case !causes.Runs(vm):
 			case passive:
 				state = wire.VerdictNotEnforced
-			case restrict.Unseen(view, vm.NICs...) != "":
+			case restrict.Unseen(view, vm.NICs...) != "", vmdevice.Bypass(vm.Devices, c.Block) != "":
 				state = wire.VerdictUncertain
 			default:
 				return wire.VerdictRestricted

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/vmdevice"
 )
 
 // Reasons why a node possibly does not enforce what the state says.
@@ -80,6 +81,9 @@ func (t *Tracker) NotCutOff(b *fsm.Block, replies []*Reply) (list []wire.NotCutO
 func unseen(vm *fsm.VM, b *fsm.Block) string {
 	if !vm.Identified() {
 		return whyUnidentified
+	}
+	if why := vmdevice.Bypass(vm.Devices, b); why != "" && !b.Target.AllVMs {
+		return why
 	}
 	if b.Target.VM == "" && b.Target.Account == "" {
 		return "" // the block is on an address, and it is seldom known which interface has that

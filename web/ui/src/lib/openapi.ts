@@ -642,6 +642,13 @@ export interface components {
             quota?: components["schemas"]["VmQuotas"];
             upstream?: components["schemas"]["VMRoutes"];
         };
+        Device: {
+            enforceable: boolean;
+            listen?: string;
+            name: string;
+            type: string;
+            why?: string;
+        };
         Disk: {
             latency: number | null;
             path: string;
@@ -2401,6 +2408,7 @@ export interface components {
             declared: string[];
             destination?: string;
             details?: components["schemas"]["Details"];
+            devices?: components["schemas"]["Device"][];
             do_not_block_until?: string;
             epoch: number;
             gone_at?: string;
@@ -2432,6 +2440,7 @@ export interface components {
             declared: string[];
             destination?: string;
             details?: components["schemas"]["Details"];
+            devices?: components["schemas"]["Device"][];
             do_not_block_until?: string;
             epoch: number;
             gone_at?: string;
@@ -2806,6 +2815,7 @@ export type Course = components["schemas"]["Course"];
 export type Curve = components["schemas"]["Curve"];
 export type Detailed = components["schemas"]["Detailed"];
 export type Details = components["schemas"]["Details"];
+export type Device = components["schemas"]["Device"];
 export type Disk = components["schemas"]["Disk"];
 export type DomainState = components["schemas"]["DomainState"];
 export type DropSeries = components["schemas"]["DropSeries"];

@@ -56,6 +56,9 @@
     ui.say(t().vms.forgotten(visible(vm?.name || id, 60)));
     router.go('/vms');
   }
+
+  const unenforceable = $derived(vm?.devices?.filter((d) => !d.enforceable) ?? []);
+  const deviceNames = (devices: { name: string }[]) => visible(devices.map((d) => d.name).join(', '), 200);
 </script>
 
 <div class="page">
@@ -76,6 +79,8 @@
     {#if notClosed}<p class="notice warn"><Icon name="warn" /><bdi>{t().allVMs.notInForce(visible(notClosed, 200))}</bdi></p>{/if}
     {#if vm.state === 'gone'}<p class="notice warn" data-vm-gone><Icon name="warn" /><span>{t().vms.goneMore} {#if vm.gone_at}<Time at={vm.gone_at} relative />{/if}</span></p>{/if}
     {#if vm.nics.some((n) => !n.enforceable)}<p class="notice bad"><Icon name="warn" /><span>{t().vms.unenforceable(vm.nics.filter((n) => !n.enforceable).map((n) => n.tap || n.mac).join(', '))}</span></p>{/if}
+    {#if unenforceable.length}<p class="notice bad"><Icon name="warn" /><bdi>{t().vms.devicesUnenforceable(deviceNames(unenforceable))}</bdi></p>{/if}
+    {#if vm.devices?.length}<p class="notice"><Icon name="warn" /><bdi>{t().vms.devicesUncounted(deviceNames(vm.devices))}</bdi></p>{/if}
     {#if vm.state === 'lost'}<p class="notice warn"><Icon name="warn" /><span>{t().vms.lostMore}</span></p>{/if}
     {#if vm.sighting}<p class="notice"><Icon name="pulse" /><span>{t().vms.sighting(visible(vm.sighting.node), visible(vm.sighting.phase))} <Time at={vm.sighting.at} relative /></span></p>{/if}
     <div class="cols">

@@ -164,6 +164,8 @@ export const en = {
     columns: { name: 'Name', addresses: 'Addresses', state: 'State', node: 'Node', owner: 'Account', holds: 'Restriction' }, rows: 'Rows: move with the arrow keys, open with Enter',
     none: 'No VM fits the filters', clear: 'Clear the filters', empty: 'No VMs yet',
     emptyMore: 'Nodes report the VMs that run on them by themselves, from libvirt or OpenVZ. A VM appears here as soon as it starts; one that does not run yet can be declared with palisade vm set.',
+    devicesUnenforceable: (names: string) => `Blocks do not stop traffic through these devices: ${names}.`,
+    devicesUncounted: (names: string) => `Traffic through these devices is not counted: ${names}.`,
     blockOne: (name: string) => `Block ${name}`, blockChosen: (n: number) => `Block ${n}`, id: 'Id', kind: 'Kind', tap: 'Interface', network: 'Network', unenforceable: (nics: string) => `The packets of ${nics} do not pass the node’s kernel, so blocks of this VM have no effect there.`, about: 'VM', doNotBlock: 'Not blocked for unpaid before', doNotBlockHint: 'Blocks for the reason unpaid that start before this time are refused.',
     technical: 'Interfaces, incidents and dropped packets', history: 'Moves', noHistory: 'This node has no record of its moves.',
     lostMore: 'It was last seen on a node that was retired, and may not exist any more. Blocks on it stay in force everywhere.', sighting: (node: string, phase: string) => `Just seen on ${node} (${phase}); this page will follow.`,
