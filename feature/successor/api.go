@@ -25,7 +25,7 @@ type Successors struct {
 type Successor struct {
 	VM       string    `json:"vm" doc:"Id of the new VM"`
 	Name     string    `json:"name" doc:"Name of the new VM"`
-	Gone     string    `json:"gone" doc:"Id of the old VM, which is gone"`
+	Gone     string    `json:"gone" doc:"Id of the old VM, which is gone, or was left behind by a change of id"`
 	Same     []string  `json:"same" nullable:"false" enum:"name,mac,address" doc:"What both have in common"`
 	Since    time.Time `json:"since" doc:"When the successor was found"`
 	State    string    `json:"state" enum:"asked,following,followed,declined" doc:"asked: somebody has to accept or decline. following, followed: blocks, owner and settings are being transferred, or were"`

@@ -177,6 +177,7 @@ type VM struct {
 	Owner        string      `json:"owner"`
 	State        string      `json:"state" enum:"declared,running,migrating,stopped,lost,gone" doc:"lost: its node was retired. gone: its hypervisor no longer has it, and its addresses are free for others"`
 	GoneAt       time.Time   `json:"gone_at,omitzero" doc:"Since when it is gone"`
+	Absent       bool        `json:"absent,omitempty" doc:"It is gone, but does not count as deleted: it may be shelved or powered off"`
 	Epoch        uint64      `json:"epoch"`
 	Revision     uint64      `json:"revision" doc:"Log index of the last change; the ETag"`
 	NICs         []NIC       `json:"nics" nullable:"false"`
@@ -254,7 +255,15 @@ type Node struct {
 	LastHeard     time.Time `json:"last_heard,omitzero"`
 	Problem       string    `json:"problem,omitempty" hide:"quotes"`
 	ClockOffsetMS *float64  `json:"clock_offset_ms,omitempty" doc:"By how many milliseconds its clock is ahead of the voters' clocks; absent while that is not known"`
+	IDScopes      []IDScope `json:"id_scopes,omitempty" nullable:"false" doc:"For each of its drivers that makes ids of VMs from numbers"`
 	Membership
+}
+
+// IDScope says where the VM numbers of a node are unique.
+type IDScope struct {
+	Driver string `json:"driver"`
+	Prefix string `json:"prefix" doc:"Precedes the number in a VM's id"`
+	Scope  string `json:"scope,omitempty" doc:"The same on all nodes of one cluster; missing if the driver can't tell"`
 }
 
 // Guard is a prefix or a VM that can never be blocked.

@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/retention"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -84,6 +85,7 @@ func (s *Shared) WireVM(v *fsm.View, vm *fsm.VM, scope Scope, members []*receipt
 		NICs:     make([]wire.NIC, 0, len(vm.NICs)),
 		Declared: Each(vm.Declared, PrefixText),
 		Blocks:   []string{},
+		Absent:   retention.Absent(v, vm, s.Opts.Now()),
 	}
 	if m := vm.Migration; m != nil {
 		out.Migration = &wire.Migration{Phase: string(m.Phase), From: m.From, To: m.To, Cold: m.Cold,
@@ -175,6 +177,9 @@ func (s *Shared) WireNode(n *fsm.Node, m *fsm.Member, r *receipts.Reply) wire.No
 	if n != nil {
 		out.ID, out.Name, out.Version, out.Format, out.Revision = n.ID, n.Name, n.Version, n.Format, n.Revision
 		out.Addresses = Each(n.Addresses, netip.Addr.String)
+		for _, scope := range n.IDScopes {
+			out.IDScopes = append(out.IDScopes, wire.IDScope(scope))
+		}
 		out.Membership = wire.Membership{
 			Address: n.Address, Gossip: n.Gossip, API: n.API, Zone: n.Zone, State: string(n.State), JoinedAt: n.JoinedAt,
 		}

@@ -952,6 +952,11 @@ export interface components {
             apps: components["schemas"]["AppUsage"][] | null;
             month: string;
         };
+        IDScope: {
+            driver: string;
+            prefix: string;
+            scope?: string;
+        };
         Image: {
             digest: string;
             size: number;
@@ -1491,6 +1496,7 @@ export interface components {
             gossip?: string;
             healthy: boolean;
             id: string;
+            id_scopes?: components["schemas"]["IDScope"][];
             joined_at?: string;
             last_heard?: string;
             leader: boolean;
@@ -2402,6 +2408,7 @@ export interface components {
             scope?: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics";
         };
         VM: {
+            absent?: boolean;
             addresses: string[];
             blocked: boolean;
             blocks: string[];
@@ -2434,6 +2441,7 @@ export interface components {
             syn_proxy: components["schemas"]["SynProxy"];
         };
         VMDetail: {
+            absent?: boolean;
             addresses: string[];
             blocked: boolean;
             blocks: string[];
@@ -2857,6 +2865,7 @@ export type HomeRequest = components["schemas"]["HomeRequest"];
 export type HostList = components["schemas"]["HostList"];
 export type HostSettings = components["schemas"]["HostSettings"];
 export type HostUsage = components["schemas"]["HostUsage"];
+export type IDScope = components["schemas"]["IDScope"];
 export type Image = components["schemas"]["Image"];
 export type Impact = components["schemas"]["Impact"];
 export type Incident = components["schemas"]["Incident"];
