@@ -126,7 +126,7 @@ func (s *scene) testForeignMACs(t *testing.T) {
 			return slices.ContainsFunc(vm.NICs, func(n wire.NIC) bool { return n.MAC == mac })
 		})
 	}
-	s.conform(t, s.liveMigration("node2"))
+	s.conform(t) // without a live migration: with these hot-plugged ports, Nova sends libvirt no MTU, and libvirt refuses
 }
 
 // A shelved server has no domain, just like a deleted one.
