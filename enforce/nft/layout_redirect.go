@@ -12,6 +12,9 @@ import (
 
 // A visitor's packets keep the address of the VM. They get the port of the page and a mark, by which routing delivers them to this node.
 // The page's answers get port 80 back as they leave. Neither step needs to know the connection.
+//
+// A firewall's connection tracking must see the page's port in both directions, or it takes the answers for invalid. So requests are
+// changed in their first hook, which may be that of a bridge, and answers in their last one.
 
 // dhcp returns the rules that let a redirected guest keep its lease. They do not let the guest act as a DHCP server.
 func (c chain) dhcp(s setList) (rules [][]expr.Any) {
@@ -49,6 +52,7 @@ func (c chain) redirects(s setList, refused []expr.Any) (rules [][]expr.Any) {
 	switch {
 	case c.family == bridge && first:
 		redirected(inTap, sourceMAC)
+		rules = append(rules, join(fromGuestBridge(), hasMark(markVisitor), verdict(expr.VerdictAccept, ""))) // that bridge has handed it up
 		page(toHTTP(), goTo("page"), dest)
 		page(toHTTPS(), refused, dest)
 		redirected(destMAC, dest)
@@ -59,6 +63,7 @@ func (c chain) redirects(s setList, refused []expr.Any) (rules [][]expr.Any) {
 		redirected(inTap)
 		answered()
 		redirected(source)
+		rules = append(rules, c.markedVisits(s)...)
 		rules = append(rules, c.visits(s)...)
 		page(toHTTPS(), refused, dest)
 		redirected(dest)
@@ -81,7 +86,20 @@ func (c chain) redirects(s setList, refused []expr.Any) (rules [][]expr.Any) {
 	return rules
 }
 
-// visits returns the rules for requests that are routed here, or that a bridge has handed up. With br_netfilter, frames that only pass a
+// markedVisits returns the rules for requests that already have the page's port: a bridge has handed them up, or they pass prerouting a
+// second time, in a VRF. On a firewall bridge of Proxmox VE the change is undone, so that the visitor's own firewall sees port 80.
+func (c chain) markedVisits(s setList) (rules [][]expr.Any) {
+	leave := verdict(expr.VerdictReturn, "")
+	undo := join(setTCPPort(2, portHTTP), setMark(0), leave)
+	for _, n := range s {
+		marked := join(hasMark(markVisitor), l4(unix.IPPROTO_TCP), portIs(2, n.terms.Port))
+		rules = append(rules, c.look(setList{n}, enforce.Page, join(inGuestBridge(), marked), always(undo), dest)...)
+		rules = append(rules, c.look(setList{n}, enforce.Page, marked, always(leave), dest)...)
+	}
+	return rules
+}
+
+// visits returns the rules for other requests that this node would route. With br_netfilter, frames that only pass a
 // bridge come through the same chain, and stay unchanged. All frames on a firewall bridge of Proxmox VE stay unchanged, too, because the
 // next bridge hands them up.
 func (c chain) visits(s setList) [][]expr.Any {
@@ -106,10 +124,13 @@ func (c chain) toPage(s setList, test []expr.Any, mark uint32) [][]expr.Any {
 	}, dest)
 }
 
-// pageAnswers returns the rules that give port 80 back to the answers of this node's page.
+// pageAnswers returns the rules that give port 80 back to the answers of this node's page. In a VRF, they pass postrouting
+// twice: on the VRF's device, and then on the real interface.
 func (c chain) pageAnswers(s setList) (rules [][]expr.Any) {
 	for _, n := range s {
 		test := join(l4(unix.IPPROTO_TCP), portIs(0, n.terms.Port))
+		onVRF := join(metaIs(metaOIFKind, interfaceName("vrf")...), test)
+		rules = append(rules, c.look(setList{n}, enforce.Page, onVRF, always(verdict(expr.VerdictReturn, "")), source)...)
 		rules = append(rules, c.look(setList{n}, enforce.Page, test, always(setTCPPort(0, portHTTP)), source)...)
 	}
 	return rules
@@ -120,10 +141,16 @@ func (chain) pageReroute(setList) [][]expr.Any {
 	return [][]expr.Any{join(hasMark(markOwnVisit), setMark(markVisitor))}
 }
 
-// page returns the rules that hand a visitor's request to the node's own stack if this node answers for the guest. Otherwise the frame goes
-// on to the node that does.
-func (c chain) page(s setList) [][]expr.Any {
-	return append(c.look(s, enforce.Here, nil, always(goTo("hand_up")), destMAC), verdict(expr.VerdictAccept, ""))
+// page returns the rules that hand a visitor's request to the node's own stack if this node answers for the guest, or routes the request.
+// Otherwise the frame goes on to the node that does.
+func (c chain) page(s setList) (rules [][]expr.Any) {
+	accept := verdict(expr.VerdictAccept, "")
+	if i := slices.IndexFunc(s, func(n namedSet) bool { return n.terms.Kind == enforce.Page }); i >= 0 { // a node has one page
+		change := join(setTCPPort(2, s[i].terms.Port), setMark(markVisitor))
+		rules = c.look(s, enforce.Here, toHTTP(), always(join(change, goTo("hand_up"))), destMAC)
+		rules = append(rules, join(metaIs(expr.MetaKeyPKTTYPE, unix.PACKET_HOST), toHTTP(), change, accept))
+	}
+	return append(rules, accept)
 }
 
 // pageReply returns the rules that accept the answer of another node, but not one of the guest itself, whatever hardware address it uses.
