@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/agent/enforcing"
 	"github.com/palisade/palisade/agent/guests"
+	"github.com/palisade/palisade/agent/internal/pagenet"
 	"github.com/palisade/palisade/agent/internal/passive"
 	"github.com/palisade/palisade/agent/links"
 	"github.com/palisade/palisade/agent/ruleset"
@@ -96,7 +97,7 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 	var announcer *guests.Announcer
 	pages := &pager{
 		log: log.With("room", "page"), port: w.cfg.Redirect.Port, node: w.cfg.Node.ID, store: m.store, dormant: t.passive.Dormant,
-		changed: make(chan struct{}, 1),
+		changed: make(chan struct{}, 1), handshakes: pagenet.Handshakes{Table: t.declared.Open("page"), Port: w.cfg.Redirect.Port},
 	}
 	h.enforcer = enforcing.New(enforcing.Options{
 		Node: w.cfg.Node.ID, Store: m.store, CaughtUp: m.caughtUp, Kernel: passiveKernel{savedKernel{t.blocks, saver}, t.passive}, Held: held,
@@ -134,6 +135,7 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 	w.plan.add(stageFleet, "announcer", announcer.Run)
 	w.plan.add(stageFleet, "incidents", incidents.Run)
 	w.vitals.BootRuleset = func() string { return cmp.Or(saver.Warning(), h.enforcer.Unsaved()) }
+	pages.links = h.links
 	w.addPager(ctx, pages, h.enforcer)
 	w.addProxyPorts(h, t)
 	w.newCanary(h.enforcer, incidents, t.passive)
@@ -146,7 +148,7 @@ func (w *wiring) addPager(ctx context.Context, p *pager, e *enforcing.Enforcer) 
 	p.probe(ctx)
 	w.plan.undo = append(w.plan.undo, func() { p.close(ctx) })
 	w.plan.add(stageFleet, "page", p.Run)
-	w.vitals.Page = p.Warning
+	w.vitals.Page = p.Problem
 }
 
 // newCanary creates the canary, which tests whether the kernel drops blocked packets.

@@ -8,13 +8,16 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/palisade/palisade/agent/enforcing"
+	"github.com/palisade/palisade/agent/internal/pagenet"
 	"github.com/palisade/palisade/agent/internal/standin"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/page"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -28,6 +31,10 @@ type pager struct {
 	enforcer *enforcing.Enforcer
 	node     string
 	changed  chan struct{} // signals that Run has to start or stop serving
+
+	links       *links.Monitor
+	handshakes  pagenet.Handshakes
+	unreachable atomic.Value // a string: why visitors can't reach the open port
 
 	portMu    sync.Mutex     // guards the following three fields
 	listeners []net.Listener // nil while the port is closed
@@ -100,6 +107,7 @@ func (p *pager) show(ctx context.Context, wanted bool) {
 // Run serves the page while the port is open, until ctx ends. While another program has the port, Run keeps trying to open it.
 func (p *pager) Run(ctx context.Context) error {
 	defer p.close(ctx)
+	p.stopWatching(ctx) // an agent that was killed leaves its table
 	for ctx.Err() == nil {
 		if err := p.serve(ctx); err != nil {
 			p.show(ctx, false)
@@ -131,10 +139,14 @@ func (p *pager) close(ctx context.Context) {
 func (p *pager) serve(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	vrfs := pagenet.NewVRFListener(p.port)
 	p.portMu.Lock()
 	listeners := p.listeners
 	if listeners != nil {
-		p.stop = cancel
+		p.stop = func() {
+			cancel()
+			_ = vrfs.Close() // at once, because the next redirect needs the port
+		}
 	}
 	p.portMu.Unlock()
 	if listeners == nil {
@@ -151,7 +163,8 @@ func (p *pager) serve(ctx context.Context) error {
 			Redirected: func(a netip.Addr) bool { _, ok := p.lookup(a); return ok && !p.dormant() },
 		})
 	})
-	if err = server.Serve(ctx, listeners...); ctx.Err() != nil {
+	standing.Go(func() { p.watch(ctx, vrfs) })
+	if err = server.Serve(ctx, append(slices.Clone(listeners), vrfs)...); ctx.Err() != nil {
 		err = nil // the port was closed on purpose
 	}
 	cancel()

@@ -73,12 +73,31 @@ func listenFor(ctx context.Context, family int, port uint16) (net.Listener, erro
 	if err != nil {
 		return nil, err
 	}
+	if err := sharePort(l); err != nil {
+		_ = l.Close()
+		return nil, fmt.Errorf("share port %d with listeners in VRFs: %w", port, err)
+	}
 	unroute, err := route(family, port)
 	if err != nil {
 		_ = l.Close()
 		return nil, fmt.Errorf("route visitors to port %d: %w", port, err)
 	}
 	return routedListener{l, sync.OnceFunc(unroute)}, nil
+}
+
+// sharePort lets the caller open the port again in each VRF. The option is set after the bind, so that the bind still fails if another
+// program has the port.
+func sharePort(l net.Listener) (failed error) {
+	socket, ok := l.(syscall.Conn)
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return err
+	}
+	err = raw.Control(func(fd uintptr) { failed = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEPORT, 1) })
+	return errors.Join(err, failed)
 }
 
 // route makes the kernel deliver all marked packets for the port to this node. The rule names the port, because with src_valid_mark or
