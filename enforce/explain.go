@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/addrscope"
 )
 
 const (
@@ -170,7 +171,10 @@ func (e *explainer) end(addr netip.Addr, d fsm.Direction) {
 // filtered reports whether a VM is on this node, and its packets pass the rules of features.
 func (e *explainer) filtered(vm *fsm.VM) bool {
 	nics := e.local.NICs.Get(vm.ID)
-	return len(nics) > 0 && !slices.ContainsFunc(nics, fsm.NIC.OnDevice)
+	const devicesFormat = 8 // since then, features have rules on macvtap and on the kernel datapath of Open vSwitch
+	return len(nics) > 0 && !slices.ContainsFunc(nics, func(n fsm.NIC) bool {
+		return n.Network == fsm.NetworkUserspace || n.OnDevice() && e.view.Format() < devicesFormat
+	})
 }
 
 // ofAllVMs finds the blocks on all VMs that apply to a VM at one end of the packet.
@@ -288,8 +292,9 @@ func (e *explainer) add(b *fsm.Block, d fsm.Direction, by string) {
 	}
 	answered := e.packet.Protocol == protocolTCP && !e.guarded && !e.byInterface && (!b.Target.Prefix.IsValid() || e.visited())
 	switch {
-	case b.PublicOnly && e.packet.Src.IsValid() && e.packet.Dst.IsValid() && !e.view.Public(e.packet.Src, e.packet.Dst):
+	case b.PublicOnly && !addrscope.New(e.view.Networks()).Public(e.packet.Src.Unmap(), e.packet.Dst.Unmap(), d):
 		h.rank, h.Treats = rankIdle, false
+		e.say("private traffic: block " + b.ID + " applies only to public traffic")
 	case kind != fsm.Drop && e.muted && d == fsm.Out:
 		h.Kind, h.rank, h.verdict, h.why = fsm.Drop, rankDrop, fsm.VerdictDrop,
 			"everything that the VM sends is dropped, because nothing less can be enforced on its network (openvswitch-userspace)"

@@ -103,3 +103,22 @@ func TestExplainDoesNotGuessWhoHasAPrivateAddress(t *testing.T) {
 		t.Errorf("on another node: %s, %s", e.Verdict, e.Why)
 	}
 }
+
+func TestExplainSparesPrivateTraffic(t *testing.T) {
+	for _, target := range []fsm.Target{{VM: "a"}, {AllVMs: true}} {
+		f, port := newFleet(t), nic(1, "tap1", "192.168.0.10")
+		port.Network = fsm.NetworkOpenVSwitch
+		f.must(running("a", "n1", "alice", port)...)
+		smtp := []fsm.PortRange{{Protocol: protocolTCP, First: 25, Last: 25}}
+		f.must(fsm.Network{Prefix: prefix("192.168.0.0/16")}.Put(), fsm.AddBlock{Target: target, Kind: fsm.Ports, Ports: smtp, PublicOnly: true})
+		local := Local{Node: "n1", NICs: MapOf(map[string][]fsm.NIC{"a": {port}})}
+		for to, want := range map[string]fsm.Verdict{
+			"192.168.0.20": fsm.VerdictPass, "169.254.7.7": fsm.VerdictPass, "192.0.2.25": fsm.VerdictDrop,
+		} {
+			e := Explain(f.store.View(), local, fsm.Packet{Src: addr("192.168.0.10"), Dst: addr(to), Protocol: protocolTCP, DstPort: 25})
+			if e.Verdict != want || strings.Contains(fmt.Sprint(e.Guards), "private traffic") != (want == fsm.VerdictPass) {
+				t.Errorf("a block on %s, mail to %s: %+v", target, to, e)
+			}
+		}
+	}
+}

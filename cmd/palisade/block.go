@@ -89,7 +89,7 @@ type BlockAddCmd struct {
 	Target string `arg:"" optional:"" help:"Address, CIDR, VM id, or a name that only one VM has; an account or list with its flag."`
 	Sort
 	AllVMs     bool   `name:"all-vms" xor:"sort" help:"Instead of TARGET: every VM, now and later. Only with --port or --rate; see block except."`
-	PublicOnly bool   `help:"With --rate: do not slow traffic between private addresses."`
+	PublicOnly bool   `help:"With --port or --rate: spare traffic between private addresses. Not for an address as TARGET."`
 	Kind       string `enum:",${kinds}" default:"" placeholder:"KIND" help:"One of ${kinds}; drop if not given and not implied by --rate, --port or --redirect-to."`
 	Direction  string `enum:"both,in,out" default:"both" help:"Seen from the target: both, in (to it) or out (from it). Packets from an attacker have the direction out, if the attacker is TARGET."`
 	Rate       rate   `placeholder:"RATE" help:"Limit (throttle) traffic to this rate in each direction, for example 10mbit or 5000pps."`

@@ -153,15 +153,15 @@ func what(b *client.Block) string {
 	if b.Rate != nil {
 		words = append(words, b.Rate.String())
 	}
-	if b.PublicOnly {
-		words = append(words, "public")
-	}
 	if len(b.Ports) > 0 {
 		ports := make([]string, len(b.Ports))
 		for i, p := range b.Ports {
 			ports[i] = p.String()
 		}
 		words = append(words, some(ports, 4))
+	}
+	if b.PublicOnly {
+		words = append(words, "public")
 	}
 	if b.RedirectTo != "" {
 		words = append(words, "to "+b.RedirectTo)

@@ -102,6 +102,12 @@ func (body *PolicyRequest) checkFor(f httpapi.Fleet, id string, steps []feature.
 	if refused := body.check(steps); refused != nil {
 		return "", refused
 	}
+	if slices.ContainsFunc(body.Steps, func(s StepRequest) bool { return s.PublicOnly }) {
+		const publicStepsFormat = 9 // an older leader would ignore the option, and block private traffic too
+		if refused := f.View().ReadableFormat(fsm.PutObject{}, publicStepsFormat); refused != nil {
+			return "", httpapi.Refusal(refused, nil)
+		}
+	}
 	return id, nil
 }
 

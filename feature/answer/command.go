@@ -63,7 +63,7 @@ type policySetCmd struct {
 	VM      string   `placeholder:"VM" xor:"whom" help:"Only incidents of this VM: its id, or a name that only one has."`
 	Account string   `placeholder:"ID" xor:"whom" help:"Only incidents of VMs of this account."`
 	Mode    string   `enum:"tell,propose,act" default:"propose" help:"tell: no block; propose: somebody accepts the blocks (palisade answer accept); act: they come by themselves."`
-	Step    []string `sets:"steps" sep:"none" placeholder:"STEP" help:"What the policy does. A block: \"drop\", \"limit 10mbit out\", \"ports tcp/25,tcp/465 out\". Or \"abused\" to close the ports that the incident is about, \"sources\" to drop the packets of proven attackers, or \"synproxy 443\" to have the VM's node answer connection requests. A step such as \"+5m drop\" follows if the incident still lasts after five minutes. Can be repeated."`
+	Step    []string `sets:"steps" sep:"none" placeholder:"STEP" help:"What the policy does. A block: \"drop\", \"limit 10mbit out\", \"ports tcp/25,tcp/465 out\". Or \"abused\" to close the ports that the incident is about, \"sources\" to drop the packets of proven attackers, or \"synproxy 443\" to have the VM's node answer connection requests. Add \"public\" to ports, limit or abused to spare private traffic. A step such as \"+5m drop\" follows if the incident still lasts after five minutes. Can be repeated."`
 	Lasts   string   `default:"10m" placeholder:"DURATION" help:"How long blocks stay after the incident, 1m to 24h."`
 	MaxVMs  int      `name:"max-vms" default:"10" help:"The largest number of VMs on which the policy acts within an hour. Beyond that it only proposes."`
 	Trial   bool     `help:"When the customer says on his page that he has fixed the abuse, lift the blocks until it returns."`

@@ -24,6 +24,7 @@ type StepRequest struct {
 	Rate       *wire.Rate  `json:"rate,omitempty" doc:"For the kinds limit and gate"`
 	Ports      []wire.Port `json:"ports,omitempty" nullable:"false" maxItems:"16" doc:"For the kinds ports and synproxy. Without ports, synproxy answers at the TCP ports that are attacked"`
 	RedirectTo string      `json:"redirect_to,omitempty" maxLength:"64" doc:"For the kind redirect"`
+	PublicOnly bool        `json:"public_only,omitempty" doc:"For the kinds ports, limit and abused: spare private traffic"`
 	Parameter  string      `json:"parameter,omitempty" maxLength:"255" doc:"For kinds that a feature adds"`
 }
 
@@ -70,6 +71,8 @@ func stepOf(steps []feature.Step, kind string) *feature.Step {
 func (s *StepRequest) check(steps []feature.Step) *wire.Problem {
 	plain := s.Direction == "" && s.Rate == nil && len(s.Ports) == 0 && s.RedirectTo == ""
 	switch {
+	case s.PublicOnly && !slices.Contains([]string{string(fsm.Ports), string(fsm.Limit), kindAbused}, s.Kind):
+		return httpapi.RefuseField("body.public_only", true, "belongs to the steps ports, limit and abused")
 	case s.added():
 		return s.checkAdded(steps, plain)
 	case s.Parameter != "":
@@ -195,10 +198,11 @@ func (s *StepRequest) leftOut(kind string) bool {
 func (s *StepRequest) block(on wire.Target, kind string) (fsm.AddBlock, *wire.Problem) {
 	if s.Kind == kindAbused {
 		ports, direction := abusedPorts(kind)
-		return httpapi.BlockOp(&wire.BlockRequest{Target: on, Kind: string(fsm.Ports), Direction: direction, Ports: ports})
+		return httpapi.BlockOp(&wire.BlockRequest{Target: on, Kind: string(fsm.Ports), Direction: direction, Ports: ports,
+			PublicOnly: s.PublicOnly})
 	}
 	return httpapi.BlockOp(&wire.BlockRequest{
-		Target: on, Kind: s.Kind, Direction: s.Direction, Rate: s.Rate, Ports: s.Ports, RedirectTo: s.RedirectTo,
+		Target: on, Kind: s.Kind, Direction: s.Direction, Rate: s.Rate, Ports: s.Ports, RedirectTo: s.RedirectTo, PublicOnly: s.PublicOnly,
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// parseStep reads a step as people type it: "limit 10mbit out", "+5m drop", "ports tcp/25,tcp/465 out".
+// parseStep reads a step as people type it: "limit 10mbit out", "+5m drop", "ports tcp/25,tcp/465 out public".
 func parseStep(text string) (s StepRequest, err error) {
 	words := strings.Fields(text)
 	take := func(when func(string) bool) string {
@@ -52,7 +52,10 @@ func parseStep(text string) (s StepRequest, err error) {
 	default: // a feature's kind, or a mistake that the API will refuse. A parameter keeps its capital letters, because it can be a name.
 		s.Parameter, words = strings.Join(words, " "), nil
 	}
+	public := func(w string) bool { return w == "public" }
+	s.PublicOnly = take(public) != ""
 	s.Direction = take(direction)
+	s.PublicOnly = s.PublicOnly || take(public) != ""
 	if err == nil && len(words) > 0 {
 		err = fmt.Errorf("%q is too much", words[0])
 	}
@@ -90,6 +93,9 @@ func (s *StepRequest) String() string {
 		if w != "" {
 			words = append(words, w)
 		}
+	}
+	if s.PublicOnly {
+		words = append(words, "public")
 	}
 	return strings.Join(words, " ")
 }

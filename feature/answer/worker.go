@@ -195,7 +195,8 @@ func (w *worker) block(ctx context.Context, id string, step int, request *StepRe
 	case incident.IsQuota(a.Kind):
 		op.Reason = "traffic"
 		public := op
-		if public.PublicOnly = op.Kind == fsm.Limit; w.node.View().Readable(public) == nil { // else the upgrade is not final yet
+		public.PublicOnly = op.PublicOnly || op.Kind == fsm.Limit
+		if w.node.View().Readable(public) == nil { // else the upgrade is not final yet
 			op = public
 		}
 	case kind.FromVM:

@@ -28,6 +28,8 @@ type Recipe struct {
 	RateUnit  string `json:"rate_unit,omitempty" enum:"mbit,kbit,pps"`
 	Start     string `json:"start,omitempty" maxLength:"60" example:"tomorrow 9:00"`
 	End       string `json:"end,omitempty" maxLength:"60" example:"1d"`
+
+	PublicOnly bool `json:"public_only,omitempty" doc:"For the kinds ports and limit: spare private traffic"`
 }
 
 // ListedRecipe is a recipe with its id.
@@ -70,12 +72,16 @@ func list(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[Reci
 	return &feature.Output[Recipes]{Body: out}, nil
 }
 
-func check(_ httpapi.Fleet, id string, r *Recipe) (string, error) {
+func check(f httpapi.Fleet, id string, r *Recipe) (string, error) {
 	if strings.TrimSpace(r.Name) == "" {
 		return "", httpapi.RefuseField("body.name", r.Name, "is empty")
 	}
 	if r.Kind == string(fsm.Ports) && strings.TrimSpace(r.Ports) == "" {
 		return "", httpapi.RefuseField("body.ports", r.Ports, "names no port")
+	}
+	const publicOnlyFormat = 9 // the page of an older node would ignore the option
+	if refused := f.View().ReadableFormat(fsm.PutObject{}, publicOnlyFormat); r.PublicOnly && refused != nil {
+		return "", httpapi.Refusal(refused, nil)
 	}
 	return id, nil
 }

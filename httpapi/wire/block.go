@@ -27,7 +27,7 @@ type BlockRequest struct {
 	ConfirmWithin string `json:"confirm_within,omitempty" minLength:"1" maxLength:"32" doc:"It ends by itself this long after its start, unless somebody confirms it before" example:"10m"`
 	Force         bool   `json:"force,omitempty" doc:"Allows a block that is wider than the settings allow, or that cuts off an administrator; needs the scope admin"`
 
-	PublicOnly bool `json:"public_only,omitempty" doc:"For kind limit on a VM or an account: traffic between private addresses is not slowed"`
+	PublicOnly bool `json:"public_only,omitempty" doc:"For kinds ports and limit on a VM, an account or all VMs: spare traffic between private addresses, multicast and link-local traffic"`
 
 	Upstream bool `json:"upstream,omitempty" doc:"Routers outside of the fleet discard packets to the target, too; see docs/upstream.md. Needs the scope operator"`
 }

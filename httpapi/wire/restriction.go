@@ -81,10 +81,11 @@ func (r *Restriction) Text() string {
 
 // Effect says which part of a VM's traffic one block stops.
 type Effect struct {
-	Kind      string `json:"kind" enum:"drop,reject,limit,ports,redirect,gate" doc:"What is stopped. limit: everything above the rate. ports: only these ports. gate: new connections above the rate. Others: everything"`
-	Direction string `json:"direction" enum:"both,in,out"`
-	Ports     []Port `json:"ports,omitempty" nullable:"false" doc:"Of kind ports"`
-	Rate      *Rate  `json:"rate,omitempty" doc:"Of kinds limit and gate"`
+	Kind       string `json:"kind" enum:"drop,reject,limit,ports,redirect,gate" doc:"What is stopped. limit: everything above the rate. ports: only these ports. gate: new connections above the rate. Others: everything"`
+	Direction  string `json:"direction" enum:"both,in,out"`
+	Ports      []Port `json:"ports,omitempty" nullable:"false" doc:"Of kind ports"`
+	Rate       *Rate  `json:"rate,omitempty" doc:"Of kinds limit and gate"`
+	PublicOnly bool   `json:"public_only,omitempty" doc:"Of kinds ports and limit: private traffic is spared"`
 	// Family and Addresses are both empty if the block applies to all of the VM's traffic.
 	Family        string   `json:"family,omitempty" enum:"ipv4,ipv6" doc:"The block applies to all addresses that the VM has in this family, and to no others"`
 	Addresses     []string `json:"addresses,omitempty" nullable:"false" doc:"The block applies only to these addresses of the VM; at most three are listed"`

@@ -61,7 +61,7 @@ type Block struct {
 	Direction   string        `json:"direction" enum:"both,in,out" example:"both" doc:"Seen from the target"`
 	Rate        *Rate         `json:"rate,omitempty" doc:"Of kinds limit and gate"`
 	Ports       []Port        `json:"ports,omitempty" nullable:"false" doc:"Of kind ports"`
-	PublicOnly  bool          `json:"public_only,omitempty" doc:"Of kind limit: traffic between private addresses is not slowed"`
+	PublicOnly  bool          `json:"public_only,omitempty" doc:"Of kinds ports and limit: private traffic is spared"`
 	RedirectTo  string        `json:"redirect_to,omitempty" doc:"For kind redirect: the HTTP server that answers visitors; absent: the node itself"`
 	State       string        `json:"state" enum:"pending,active,lifted,ended" doc:"lifted: by somebody, also before its start; ended: by itself"`
 	Index       uint64        `json:"index" doc:"Log index at which the state last changed"`

@@ -27,7 +27,7 @@ func Covers(a, b *fsm.Block) bool {
 		return false
 	case a.Kind.CutsOff():
 		return true
-	case a.Kind != b.Kind || a.Rate != b.Rate:
+	case a.Kind != b.Kind || a.Rate != b.Rate, a.PublicOnly && !b.PublicOnly:
 		return false
 	}
 	for _, p := range b.Ports {

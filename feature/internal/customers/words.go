@@ -20,8 +20,12 @@ func Effect(words map[string]string, b *fsm.Block) string {
 	if b.Kind.CutsOff() {
 		key = "cut " + string(b.Direction)
 	}
-	return strings.NewReplacer("{ports}", strings.Join(ports, ", "), "{rate}", cmp.Or(e.Rate, &wire.Rate{}).String()).
+	text := strings.NewReplacer("{ports}", strings.Join(ports, ", "), "{rate}", cmp.Or(e.Rate, &wire.Rate{}).String()).
 		Replace(cmp.Or(words["effect "+key], words["effect "+string(b.Kind)]))
+	if b.PublicOnly {
+		text += " " + words["effect public"]
+	}
+	return text
 }
 
 // Abuse says in a sentence what the VM with this name has done in an incident of a kind.
@@ -47,6 +51,7 @@ func English() map[string]string {
 		"effect ports in":   "These incoming ports are closed: {ports}.",
 		"effect ports out":  "These outgoing ports are closed: {ports}.",
 		"effect gate":       "New connections are limited.",
+		"effect public":     "Private networks are not affected.",
 
 		"abuse mail":        "Your server {name} sent an unusual amount of mail.",
 		"abuse report_mail": "Your server {name} sent spam.",
@@ -91,6 +96,7 @@ func Russian() map[string]string {
 		"effect ports in":   "Закрыты входящие порты: {ports}.",
 		"effect ports out":  "Закрыты исходящие порты: {ports}.",
 		"effect gate":       "Новые соединения ограничены.",
+		"effect public":     "Частных сетей это не касается.",
 
 		"abuse mail":        "Ваш сервер {name} отправлял необычно много писем.",
 		"abuse report_mail": "Ваш сервер {name} рассылал спам.",

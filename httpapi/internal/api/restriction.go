@@ -41,7 +41,7 @@ func EffectOf(b *fsm.Block) (wire.Effect, string) {
 // wireEffect describes what a block does to a VM that has these addresses.
 func wireEffect(e *fsm.Effect, all []netip.Prefix) wire.Effect {
 	b := e.Block
-	out := wire.Effect{Kind: string(b.Kind), Direction: string(b.Direction), Ports: Each(b.Ports, wirePort)}
+	out := wire.Effect{Kind: string(b.Kind), Direction: string(b.Direction), Ports: Each(b.Ports, wirePort), PublicOnly: b.PublicOnly}
 	if b.Kind == fsm.Limit || b.Kind == fsm.Gate && b.Rate.Packets > 0 {
 		out.Rate = &wire.Rate{BitsPerSecond: b.Rate.Bits, PacketsPerSecond: b.Rate.Packets}
 	}
@@ -71,6 +71,9 @@ func effectText(b *fsm.Block, e *wire.Effect) string {
 		text = "new connections limited"
 	case fsm.Ports:
 		text = portsText(b.Ports) + way(b.Direction) + " closed"
+		if b.PublicOnly {
+			text += " for public traffic"
+		}
 	default:
 		text = map[fsm.Direction]string{fsm.In: "incoming closed", fsm.Out: "outgoing closed"}[b.Direction]
 		if text == "" {

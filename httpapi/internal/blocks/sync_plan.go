@@ -145,7 +145,7 @@ func (p *syncPlan) staying(t fsm.Target) (blocks []*fsm.Block) {
 // sameEffect reports whether two blocks on one target are active and do the same to its packets.
 func sameEffect(a, b *fsm.Block) bool {
 	return a.State == fsm.BlockActive && b.State == fsm.BlockActive && a.Kind == b.Kind && a.Direction == b.Direction &&
-		a.Rate == b.Rate && a.RedirectTo == b.RedirectTo && slices.Equal(a.Ports, b.Ports)
+		a.Rate == b.Rate && a.RedirectTo == b.RedirectTo && slices.Equal(a.Ports, b.Ports) && a.PublicOnly == b.PublicOnly
 }
 
 // keep plans the changes of a block that stays: it gets the note and the end of the request, and starts at once if it has not started yet.

@@ -128,3 +128,16 @@ test('the end of a block is not told while its policy renews it', async () => {
   assert.ok(!isRenewed(block, []));
   for (const change of [{ id: 'b2' }, { ends_at: '2026-01-02T10:00:00Z' }, { ends_at: undefined }]) assert.ok(!isRenewed({ ...block, ...change }, acting));
 });
+
+test('the option to spare private traffic reaches requests, recipes and steps', async () => {
+  const { emptyForm, requestOf } = await vite.ssrLoadModule('/src/lib/blockForm.ts');
+  const { ownRecipe, recipeOf } = await vite.ssrLoadModule('/src/lib/recipes.ts');
+  Object.assign(globalThis, { location: { pathname: '/', search: '' }, history: {}, document: { addEventListener() {} } }); // for the router
+  const { formOf, stepOf } = await vite.ssrLoadModule('/src/lib/policies.ts');
+  const form = { ...emptyForm({ vm: 'web' }, 'abuse'), kind: 'ports', ports: 'smtp', publicOnly: true };
+  assert.ok(requestOf(form).public_only);
+  for (const change of [{ kind: 'drop' }, { target: { prefix: '192.0.2.7' } }]) assert.ok(!requestOf({ ...form, ...change }).public_only);
+  assert.ok(ownRecipe(recipeOf('mail', form)).fill.publicOnly);
+  const step = { kind: 'abused', public_only: true };
+  assert.deepEqual(stepOf(formOf(step), true), step);
+});

@@ -1,6 +1,6 @@
 <script lang="ts">
   // The fields of the block dialog that recipes fill in: kind, reason, direction and times.
-  import { canUpstream, reasons, type BlockForm } from '../lib/blockForm';
+  import { canSparePrivate, canUpstream, reasons, type BlockForm } from '../lib/blockForm';
   import { t } from '../lib/i18n.svelte';
   import { kinds, type Direction } from '../lib/types';
   import { fleet } from '../lib/state.svelte';
@@ -40,6 +40,7 @@
   </div>
   <span class="hint">{t().directionHints[f.direction]}</span>
 </fieldset>{/if}
+{#if canSparePrivate(f)}<label class="check"><input id="b-public-only" type="checkbox" bind:checked={f.publicOnly} />{t().block.sparePrivate}</label>{/if}
 {#if canUpstream(f) && !billing}<label class="check"><input type="checkbox" bind:checked={f.upstream} />{t().block.upstream}</label>{/if}
 <BlockTimes bind:form={f} />
 {#if fleet.sees('operator')}<KeepRecipe form={f} />{/if}

@@ -22,6 +22,7 @@ export interface BlockForm {
   confirmWithin: string;
   force: boolean;
   upstream: boolean;
+  publicOnly: boolean;
 }
 
 export const reasons = ['abuse', 'attack', 'unpaid', 'maintenance', 'legal', 'manual'];
@@ -29,13 +30,16 @@ export const reasons = ['abuse', 'attack', 'unpaid', 'maintenance', 'legal', 'ma
 export function emptyForm(target: Target | undefined, reason: string): BlockForm {
   return {
     target, kind: 'drop', direction: 'both', ports: '', rate: '10', rateUnit: 'mbit', gateRate: '100', redirectTo: '', reason, note: '', publicNote: '',
-    start: '', end: '', confirmWithin: '', force: false, upstream: false,
+    start: '', end: '', confirmWithin: '', force: false, upstream: false, publicOnly: false,
   };
 }
 
 /** Whether routers outside of the fleet can be asked to discard what the block stops. Only an attack gives a reason for it. */
 export const canUpstream = (f: BlockForm) =>
   f.reason === 'attack' && (f.kind === 'drop' || f.kind === 'ports') && f.direction !== 'out' && !!(f.target?.vm || f.target?.prefix);
+
+/** Whether the block can spare private traffic. */
+export const canSparePrivate = (f: BlockForm) => (f.kind === 'ports' || f.kind === 'limit') && !f.target?.prefix;
 
 /** When a block of the form starts and ends; null if a text is not a valid time. */
 export function timesOf(f: Pick<BlockForm, 'start' | 'end'>): Pick<BlockRequest, 'starts_at' | 'ends_at' | 'duration'> | null {
@@ -85,6 +89,7 @@ export function requestOf(f: BlockForm): BlockRequest | null {
   }
   if (f.kind === 'redirect' && f.redirectTo.trim()) r.redirect_to = f.redirectTo.trim();
   if (f.confirmWithin) r.confirm_within = f.confirmWithin;
+  if (f.publicOnly && canSparePrivate(f)) r.public_only = true;
   if (f.force) r.force = true;
   if (f.upstream && canUpstream(f)) r.upstream = true;
   return r;
@@ -97,6 +102,7 @@ export function summaryOf(f: BlockForm): string {
   const what = { ports: f.ports, limit: `${f.rate} ${units[f.rateUnit]}`, gate: `${f.gateRate} ${x.pps}`, drop: '', reject: '', redirect: '' }[f.kind] ?? '';
   return [
     [t().kinds[f.kind], what].filter(Boolean).join(' '), (f.target?.prefix || f.target?.list ? t().directionsOfAddress : t().directions)[f.direction],
+    ...(f.publicOnly && canSparePrivate(f) ? [t().quota.publicOnly] : []),
     t().reasons[f.reason] ?? f.reason, f.start || x.now, f.end || x.ends[''],
   ].join(' · ');
 }

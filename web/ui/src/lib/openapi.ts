@@ -689,6 +689,7 @@ export interface components {
             kind: "drop" | "reject" | "limit" | "ports" | "redirect" | "gate";
             more_addresses?: number;
             ports?: components["schemas"]["Port"][];
+            public_only?: boolean;
             rate?: components["schemas"]["Rate"];
         };
         Egress: {
@@ -1261,6 +1262,7 @@ export interface components {
             kind: "drop" | "reject" | "limit" | "ports" | "redirect" | "gate";
             name: string;
             ports?: string;
+            public_only?: boolean;
             rate?: string;
             /** @enum {string} */
             rate_unit?: "mbit" | "kbit" | "pps";
@@ -1873,6 +1875,7 @@ export interface components {
             kind: "drop" | "reject" | "limit" | "ports" | "redirect" | "gate";
             name: string;
             ports?: string;
+            public_only?: boolean;
             rate?: string;
             /** @enum {string} */
             rate_unit?: "mbit" | "kbit" | "pps";
@@ -2151,6 +2154,7 @@ export interface components {
             kind: string;
             parameter?: string;
             ports?: (string | components["schemas"]["Port"])[];
+            public_only?: boolean;
             rate?: components["schemas"]["Rate"];
             redirect_to?: string;
         };

@@ -7,6 +7,8 @@ import type { Direction, ListedAnswer, NamedPolicy, StepRequest } from './types'
 export const stepKinds = ['drop', 'gate', 'limit', 'ports', 'abused', 'sources', 'synproxy', 'reject', 'redirect'];
 /** Whether a step of this kind can be limited to one direction. */
 export const hasDirection = (kind: string) => stepKinds.includes(kind) && !['gate', 'abused', 'sources', 'synproxy'].includes(kind);
+/** Whether a step of this kind can spare private traffic. */
+export const hasPublicOnly = (kind: string) => ['ports', 'limit', 'abused'].includes(kind);
 
 /** One block that a policy puts on a VM. */
 export type Step = StepRequest;
@@ -45,7 +47,7 @@ export function stepText(s: Step): string {
   const ports = (s.ports ?? []).map((p) => (typeof p === 'string' ? p : portText(p))).join(', ');
   const what = [t().policies.steps[s.kind] ?? s.kind, s.parameter || ports || does({ ...(s.rate ? { rate: s.rate } : {}), ...(s.redirect_to ? { redirect_to: s.redirect_to } : {}) })].filter(Boolean).join(' ');
   const way = s.direction && s.direction !== 'both' ? `, ${t().directions[s.direction]}` : '';
-  return `${s.after ? `${t().policies.afterTime(s.after)} ` : ''}${visible(what, 200)}${way}`;
+  return `${s.after ? `${t().policies.afterTime(s.after)} ` : ''}${visible(what, 200)}${way}${s.public_only ? `, ${t().quota.publicOnly}` : ''}`;
 }
 
 /** The incidents to which a policy applies, in words. */
@@ -56,9 +58,9 @@ export function scopeText(p: Policy): string {
 }
 
 /** The fields of a step in the form. */
-export interface StepForm { after: string; kind: string; parameter: string; direction: Direction; ports: string; rate: string; unit: 'mbit' | 'pps'; redirectTo: string }
+export interface StepForm { after: string; kind: string; parameter: string; direction: Direction; ports: string; rate: string; unit: 'mbit' | 'pps'; redirectTo: string; publicOnly: boolean }
 
-export const newStep = (): StepForm => ({ after: '', kind: 'drop', parameter: '', direction: 'both', ports: '', rate: '10', unit: 'mbit', redirectTo: '' });
+export const newStep = (): StepForm => ({ after: '', kind: 'drop', parameter: '', direction: 'both', ports: '', rate: '10', unit: 'mbit', redirectTo: '', publicOnly: false });
 
 /** Whether a policy is only about reports. Only then may its first step wait, which gives the customer a deadline. */
 export const onReports = (kinds: string[]) => kinds.length > 0 && kinds.every((kind) => reported.includes(kind));
@@ -74,7 +76,7 @@ export function formOf(s: Step): StepForm {
   const pps = s.rate?.packets_per_second;
   return {
     after: s.after ?? '', kind: s.kind, parameter: s.parameter ?? '', direction: s.direction ?? 'both', ports: (s.ports ?? []).map((p) => (typeof p === 'string' ? p : portText(p))).join(', '),
-    rate: String(pps ?? (s.rate?.bits_per_second ?? 1e7) / 1e6), unit: pps ? 'pps' : 'mbit', redirectTo: s.redirect_to ?? '',
+    rate: String(pps ?? (s.rate?.bits_per_second ?? 1e7) / 1e6), unit: pps ? 'pps' : 'mbit', redirectTo: s.redirect_to ?? '', publicOnly: !!s.public_only,
   };
 }
 
@@ -88,5 +90,6 @@ export function stepOf(f: StepForm, atOnce: boolean): Step {
   if (f.kind === 'limit') s.rate = f.unit === 'pps' ? { packets_per_second: Math.round(Number(f.rate)) } : { bits_per_second: Math.round(Number(f.rate) * 1e6) };
   if (f.kind === 'gate' && f.unit === 'pps') s.rate = { packets_per_second: Math.round(Number(f.rate)) };
   if (f.kind === 'redirect' && f.redirectTo.trim()) s.redirect_to = f.redirectTo.trim();
+  if (f.publicOnly && hasPublicOnly(f.kind)) s.public_only = true;
   return s;
 }

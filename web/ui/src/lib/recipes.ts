@@ -1,4 +1,4 @@
-import type { BlockForm } from './blockForm';
+import { canSparePrivate, type BlockForm } from './blockForm';
 import { t } from './i18n.svelte';
 import type { ListedRecipe, Recipe as StoredRecipe } from './types';
 
@@ -11,7 +11,7 @@ export interface Recipe {
   fill: Filled;
 }
 
-const whole: Filled = { kind: 'drop', direction: 'both', ports: '', start: '', end: '' };
+const whole: Filled = { kind: 'drop', direction: 'both', ports: '', start: '', end: '', publicOnly: false };
 
 const attacked: Filled = { reason: 'attack', kind: 'limit', direction: 'in' };
 const attacker: Filled = { reason: 'attack', kind: 'drop', direction: 'both' };
@@ -45,14 +45,14 @@ export function ownRecipe(r: ListedRecipe): Recipe {
   const rate: Filled = r.kind === 'gate' ? { gateRate: r.rate } : { rate: r.rate, rateUnit: r.rate_unit ?? 'mbit' };
   return {
     id: r.id, name: r.name,
-    fill: { kind: r.kind, direction: r.direction, reason: r.reason, ports: r.ports ?? '', start: r.start ?? '', end: r.end ?? '', ...(r.rate ? rate : {}) },
+    fill: { kind: r.kind, direction: r.direction, reason: r.reason, ports: r.ports ?? '', start: r.start ?? '', end: r.end ?? '', publicOnly: !!r.public_only, ...(r.rate ? rate : {}) },
   };
 }
 
 /** Converts a form to a recipe that the fleet can store. */
 export function recipeOf(name: string, f: BlockForm): StoredRecipe {
   const { kind, direction, reason, ports, start, end } = f;
-  return { name, kind, direction, reason, ...(kind === 'ports' ? { ports } : {}), ...rateOf(f), start, end };
+  return { name, kind, direction, reason, ...(kind === 'ports' ? { ports } : {}), ...rateOf(f), ...(f.publicOnly && canSparePrivate(f) ? { public_only: true } : {}), start, end };
 }
 
 function rateOf(f: BlockForm): Pick<StoredRecipe, 'rate' | 'rate_unit'> {

@@ -17,14 +17,15 @@ function effectText(e: Effect): string {
   if (e.kind === 'gate') text = texts.gate;
   else if (e.rate) text = rateText(e.rate);
   else if (e.ports?.length) text = texts.ports(e.ports.every(isMail) ? texts.mail : e.ports.map(portText).join(', '), e.direction);
+  if (e.public_only) text += ` (${t().quota.publicOnly})`;
   const where = placeOf(e);
   return where ? texts.of(where, text) : text;
 }
 
 /** Describes the effect of a block on its target: cut off, mail closed, 10 Mbit/s. */
-export function effectOf(b: Pick<Block, 'kind' | 'direction' | 'ports' | 'rate'>): string {
+export function effectOf(b: Pick<Block, 'kind' | 'direction' | 'ports' | 'rate' | 'public_only'>): string {
   if (b.kind === 'redirect' || (b.direction === 'both' && (b.kind === 'drop' || b.kind === 'reject'))) return t().restriction.full;
-  return effectText({ kind: b.kind, direction: b.direction, ...(b.ports ? { ports: b.ports } : {}), ...(b.rate ? { rate: b.rate } : {}) });
+  return effectText({ kind: b.kind, direction: b.direction, public_only: !!b.public_only, ...(b.ports ? { ports: b.ports } : {}), ...(b.rate ? { rate: b.rate } : {}) });
 }
 
 /** Describes all effects on a VM that is partly blocked, in the page's language. */
@@ -45,6 +46,7 @@ export function clauseOf(e: Effect): string {
   if (e.kind === 'gate' || e.kind === 'redirect') text = x[e.kind];
   else if (e.rate) text = x.limit(rateText(e.rate), e.direction);
   else if (e.ports?.length) text = e.ports.every(isMail) ? x.mail[e.direction] : x.ports(e.ports.map(portText).join(', '), e.direction);
+  if (e.public_only) text += ` (${t().quota.publicOnly})`;
   return placeOf(e) ? x.on(text, placeOf(e)) : text;
 }
 

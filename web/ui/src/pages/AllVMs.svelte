@@ -26,9 +26,10 @@
   let closing = $state(false);
   let ports = $state('tcp/25');
   let direction = $state('out');
+  let publicOnly = $state(false);
   let note = $state('');
   function close(key: string) {
-    const body = { target: { all_vms: true }, kind: 'ports', ports: ports.split(/[\s,]+/).filter(Boolean), direction, reason: 'manual', note };
+    const body = { target: { all_vms: true }, kind: 'ports', ports: ports.split(/[\s,]+/).filter(Boolean), direction, reason: 'manual', note, public_only: publicOnly };
     return send('POST', '/v1/blocks', body, { key });
   }
 </script>
@@ -57,6 +58,7 @@
       <label for="c-way">{t().block.direction}</label>
       <select id="c-way" bind:value={direction}>{#each Object.entries(t().directions) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
     </div>
+    <label class="check"><input id="c-public-only" type="checkbox" bind:checked={publicOnly} />{t().block.sparePrivate}</label>
     <div class="field"><label for="c-note">{t().block.note}</label><input id="c-note" type="text" maxlength="1024" bind:value={note} /></div>
   </Ask>
 {/if}

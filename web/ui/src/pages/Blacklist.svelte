@@ -111,7 +111,7 @@
                     <td data-label={t().blocks.target}><span><TargetName target={b.target} name={b.vm_name} gone={b.target_gone} /> <a class="small muted" href={href('blacklist', b.id)}>{b.id}</a>{#if b.note && !isAutomatic(b)}<br /><span class="small muted"><Name text={oneLine(b.note)} max={70} /></span>{/if}</span></td>
                     <td data-label={t().blocks.state}><span><BlockState block={b} /><Waits block={b} /></span></td>
                     <td data-label={t().blocks.reason} ><Name text={t().reasons[b.reason] ?? b.reason} max={24} /></td>
-                    <td data-label={t().blocks.kind}><span>{t().kinds[b.kind]} <span class="mono small">{does(b)}</span>{#if b.direction !== 'both'}{' '}<span class="badge">{t().directions[b.direction]}</span>{/if}</span></td>
+                    <td data-label={t().blocks.kind}><span>{t().kinds[b.kind]} <span class="mono small">{does(b)}</span>{#if b.public_only}{' '}<span class="badge">{t().quota.publicOnly}</span>{/if}{#if b.direction !== 'both'}{' '}<span class="badge">{t().directions[b.direction]}</span>{/if}</span></td>
                     <td data-label={t().blocks.since} class="nowrap"><Time at={b.since ?? b.created_at} relative /></td>
                     <td data-label={t().blocks.until}>{#if b.lifted_at}<Time at={b.lifted_at} relative />{:else if renews(b)}{t().due.whileOpen}{:else if b.ends_at}<Time at={b.ends_at} relative />{:else}<span class="muted">–</span>{/if}</td>
                     <td data-label={t().blocks.actor} class="nowrap"><Name text={who(b.actor)} max={22} /></td>

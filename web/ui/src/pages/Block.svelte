@@ -43,7 +43,7 @@
       {#if open}
         <Do {scope} onclick={() => (edit = true)}><Icon name="edit" />{t().blocks.times}</Do>
         <Lift id={b.id} reason={b.reason} state={b.state} />
-      {:else if !b.target.all_vms && !b.public_only}<BlockAgain block={b} />{/if}
+      {:else if !b.target.all_vms}<BlockAgain block={b} />{/if}
     </div>
     {#if error}<Problem {error} />{/if}
     <NotCutOff vms={b.not_cut_off} kind={b.kind} />

@@ -1,7 +1,7 @@
 <script lang="ts">
   // The blocks of a policy, the mildest first. Each later one is set if the incident goes on.
   import { t } from '../../lib/i18n.svelte';
-  import { hasDirection, newStep, stepKinds, type StepForm } from '../../lib/policies';
+  import { hasDirection, hasPublicOnly, newStep, stepKinds, type StepForm } from '../../lib/policies';
   import type { AddedStep, Direction } from '../../lib/types';
   import Icon from '../Icon.svelte';
   let { steps = $bindable(), added, attacked, deadline }: { steps: StepForm[]; added: AddedStep[]; /** The VM may be the victim of the incident. */ attacked: boolean; /** The first step may wait. */ deadline: boolean } = $props();
@@ -29,6 +29,7 @@
         {:else if s.kind === 'redirect'}<input type="text" class="mono" aria-label="{t().block.redirectTo} {n}" placeholder={t().block.ownPage} maxlength="64" bind:value={s.redirectTo} />
         {:else if !stepKinds.includes(s.kind)}<input type="text" aria-label="{t().policies.parameter} {n}" maxlength="255" bind:value={s.parameter} />
         {/if}
+        {#if hasPublicOnly(s.kind)}<label class="check"><input type="checkbox" bind:checked={s.publicOnly} />{t().block.sparePrivate}</label>{/if}
         {#if attacked && ['drop', 'reject', 'redirect'].includes(s.kind)}<span class="warn small">{t().policies.cutsVictim}</span>{/if}
         {#if hint(s.kind)}<span class="hint">{hint(s.kind)}</span>{/if}
       </li>
