@@ -201,12 +201,12 @@ func (d *detector) lookAt(o *open, r *detect.Rule, m *detect.Moment) {
 		return
 	}
 	o.looked = true
-	rate := m.Second.In.Packets
+	rate := total(&m.Second.In).packets
 	if r.FromVM {
-		rate = m.Second.Out.Packets
+		rate = total(&m.Second.Out).packets
 	}
 	select {
-	case d.looks <- look{id: o.id, kind: r.ID, at: m.At, out: r.FromVM, rate: float64(rate), ceiling: o.record.Ceiling}:
+	case d.looks <- look{id: o.id, kind: r.ID, at: m.At, out: r.FromVM, rate: rate, ceiling: o.record.Ceiling}:
 	default:
 		o.record.Seen = &Seen{At: d.last.UTC(), Node: d.node.ID, Problem: "the node looked at the packets of other incidents"}
 	}

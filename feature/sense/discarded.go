@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
@@ -26,6 +27,11 @@ type amount struct{ packets, bytes float64 }
 
 func (a *amount) add(packets, bytes float64) { a.packets, a.bytes = a.packets+packets, a.bytes+bytes }
 
+// total returns the public and the private traffic in one direction of a Moment. Captures and most blocks see both.
+func total(d *count.Direction) amount {
+	return amount{float64(d.Packets + d.PrivatePackets), float64(d.Bytes + d.PrivateBytes)}
+}
+
 // in returns an amount in the unit of a rule.
 func (a amount) in(r *detect.Rule) float64 {
 	if r.Mbit {
@@ -43,10 +49,10 @@ func (s *discarded) of(o *open, r *detect.Rule, m *detect.Moment, passed float64
 	in := &m.Second.In
 	out := 0.0
 	// A rate limit lets the same share of each kind of packets through. So the discarded packets have the same mix as those that pass.
-	if all := (amount{float64(in.Packets), float64(in.Bytes)}).in(r); in.Packets >= fewPackets && all > 0 {
+	if all := total(in).in(r); in.Packets >= fewPackets && all > 0 {
 		out = s.limited.in(r) * min(1, passed/all)
 	}
-	cut := s.cut.in(r) + max(0, s.both.in(r)-amount{float64(m.Second.Out.Packets), float64(m.Second.Out.Bytes)}.in(r))
+	cut := s.cut.in(r) + max(0, s.both.in(r)-total(&m.Second.Out).in(r))
 	if cut >= o.record.Peak/remainder { // a smaller amount comes from clients that try again after the attack
 		out += cut
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/palisade/palisade/feature/sense/capture"
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/addrscope"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -88,7 +90,7 @@ func (e *evidence) Run(ctx context.Context) error {
 func (e *evidence) look(ctx context.Context, l look) *Seen {
 	out := &Seen{At: time.Now().UTC(), Node: e.node.ID}
 	got, err := capture.Run(ctx, capture.Options{Interface: l.at.On, Addresses: l.at.Addresses, FromGuest: l.out,
-		Rate: l.rate, Keep: partOf(l.kind)})
+		Rate: l.rate, Keep: l.filter(e.node.View())})
 	switch {
 	case err != nil:
 		e.node.Log.Warn("the packets of an incident were not looked at", "incident", l.id, "err", err)
@@ -113,6 +115,15 @@ func (e *evidence) look(ctx context.Context, l look) *Seen {
 	}
 	out.Bytes = file.Len()
 	return out
+}
+
+// filter returns a test for the packets that are evidence. Private traffic is not, because it has not counted towards the incident.
+func (l *look) filter(view *fsm.View) func(*capture.Packet) bool {
+	scopes, ofKind, direction := addrscope.New(view.Networks()), partOf(l.kind), fsm.In
+	if l.out {
+		direction = fsm.Out
+	}
+	return func(p *capture.Packet) bool { return ofKind(p) && scopes.Public(p.Source, p.Destination, direction) }
 }
 
 // partOf returns a function that says whether a packet belongs to an incident of a kind. Other packets of the VM are private.

@@ -1,7 +1,6 @@
 package sense
 
 import (
-	"log/slog"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -15,7 +14,7 @@ func NewWithCounters(taps []string, read func(tap int) count.Counts) feature.Fea
 	for i, tap := range taps {
 		c.place[tap] = i
 	}
-	return newFeature(func(*slog.Logger, string) counterReader { return c })
+	return newFeature(func(*feature.Node, string) counterReader { return c })
 }
 
 type fakeCounters struct {

@@ -74,7 +74,7 @@ func BenchmarkUplinks(b *testing.B) {
 	for i := range 500 {
 		spots[fmt.Sprint("tap", i)] = detect.Spot{On: fmt.Sprint("tap", i)}
 	}
-	m := newMeter(slog.New(slog.DiscardHandler), byEBPF)
+	m := newMeter(slog.New(slog.DiscardHandler), fsm.NewStore().View, byEBPF)
 	defer m.Close()
 	now := time.Now()
 	defer reportCPU(b)()

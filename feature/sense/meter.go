@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/netdump"
 )
 
@@ -44,6 +45,7 @@ func (r *readings) add(key string, latest reading) {
 // every interface.
 type meter struct {
 	log      *slog.Logger
+	view     func() *fsm.View
 	counter  *count.Meter       // nil: there are only the statistics of interfaces
 	why      string             // why counter is nil
 	attached map[int]attachment // by ifindex
@@ -75,8 +77,8 @@ type sharer struct {
 	err    error // why it is not counted; nil if it is
 }
 
-func newMeter(log *slog.Logger, counters string) *meter {
-	m := &meter{log: log, attached: map[int]attachment{}, sharers: map[string]sharer{}, uplinks: map[string]int{}}
+func newMeter(log *slog.Logger, view func() *fsm.View, counters string) *meter {
+	m := &meter{log: log, view: view, attached: map[int]attachment{}, sharers: map[string]sharer{}, uplinks: map[string]int{}}
 	if counters == byInterface {
 		m.why = `sense.counters is "interfaces"`
 		return m
@@ -110,6 +112,11 @@ func (m *meter) Close() {
 
 // Read returns the counters of spots at the end of a step.
 func (m *meter) Read(l *layout) (*readings, error) {
+	if m.counter != nil {
+		if err := m.counter.SetNetworks(m.view().Networks()); err != nil {
+			return nil, err
+		}
+	}
 	var out *readings
 	var err error
 	if time.Since(m.listed) < listAgain {
@@ -235,7 +242,9 @@ func minus(now, earlier count.Direction) count.Direction {
 		UDP: now.UDP - earlier.UDP, ICMP: now.ICMP - earlier.ICMP, Fragments: now.Fragments - earlier.Fragments,
 		MailNew: now.MailNew - earlier.MailNew, LoginNew: now.LoginNew - earlier.LoginNew, Reflected: now.Reflected - earlier.Reflected,
 		Queries: now.Queries - earlier.Queries, Strays: now.Strays - earlier.Strays, Replies: now.Replies - earlier.Replies,
-		Remotes: now.Remotes, // counts only since the last reading anyway
+		PrivatePackets: now.PrivatePackets - earlier.PrivatePackets, PrivateBytes: now.PrivateBytes - earlier.PrivateBytes,
+		PrivateTCPNew: now.PrivateTCPNew - earlier.PrivateTCPNew,
+		Remotes:       now.Remotes, // counts only since the last reading anyway
 	}
 }
 
@@ -247,6 +256,7 @@ func shrink(d count.Direction, by float64) count.Direction {
 	for _, n := range []*uint64{
 		&d.Packets, &d.Bytes, &d.TCPNew, &d.Unanswered, &d.Repeated, &d.Targets, &d.UDP, &d.ICMP,
 		&d.Fragments, &d.MailNew, &d.LoginNew, &d.Reflected, &d.Queries, &d.Strays, &d.Replies,
+		&d.PrivatePackets, &d.PrivateBytes, &d.PrivateTCPNew,
 	} {
 		*n = uint64(float64(*n) / by)
 	}

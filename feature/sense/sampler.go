@@ -160,8 +160,9 @@ func (s *sampler) moments(at time.Time, stepped bool, now *readings) map[string]
 			// On a busy machine a reading may be late, so the traffic is scaled down to one step. It is never scaled up after an early reading.
 			late := max(1, at.Sub(earlier.at).Seconds()/step.Seconds())
 			begun, _, _ := between(spots, now, s.before) // since the last step
+			public := count.Counts{In: shrink(detect.Public(passed.In), late), Out: shrink(detect.Public(passed.Out), late)}
 			out[id] = detect.Moment{
-				Whole: passed.Whole, At: s.layout.spots[main], Second: count.Counts{In: shrink(passed.In, late), Out: shrink(passed.Out, late)},
+				Whole: passed.Whole, At: s.layout.spots[main], Second: public,
 				Mail: h.mail + begun.Out.MailNew, Logins: h.logins + begun.Out.LoginNew, Unanswered: h.unanswered + begun.Out.Unanswered,
 			}
 		}

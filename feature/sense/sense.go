@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -53,10 +52,10 @@ const (
 
 // New returns the feature.
 func New() feature.Feature {
-	return newFeature(func(log *slog.Logger, counters string) counterReader { return newMeter(log, counters) })
+	return newFeature(func(n *feature.Node, counters string) counterReader { return newMeter(n.Log, n.View, counters) })
 }
 
-func newFeature(open func(log *slog.Logger, counters string) counterReader) feature.Feature {
+func newFeature(open func(n *feature.Node, counters string) counterReader) feature.Feature {
 	cfg := &Config{Counters: byEBPF, EvidenceMaxBytes: 64 << 20}
 	return feature.Feature{Name: "sense", Config: cfg, Commands: &commands{}, New: func(n feature.Node) feature.Parts {
 		u := newUplinks(cfg.UplinkMbit)
@@ -98,7 +97,7 @@ func newFeature(open func(log *slog.Logger, counters string) counterReader) feat
 		return feature.Parts{
 			Private: []string{incident.Object}, // it has lines of nodes' logs
 			Loops: []feature.Loop{{Name: "traffic", Run: func(ctx context.Context) error {
-				return s.Run(ctx, open(n.Log, cfg.Counters))
+				return s.Run(ctx, open(&n, cfg.Counters))
 			}}, {Name: "past", Run: p.Run}, {Name: "record", Run: d.Run}, {Name: "discarded", Run: d.readDiscarded},
 				{Name: "usual", Run: d.keepUsual}, {Name: "evidence", Run: e.Run}, {Name: "moves", Run: m.Run},
 				{Name: "activity", Run: func(ctx context.Context) error { return p.log.keep(ctx, n) }},
@@ -172,7 +171,7 @@ type Busy struct {
 	Blocked bool      `json:"blocked" doc:"Some block applies to it"`
 	In      Rates     `json:"in" doc:"To the VM, each second, in the last step"`
 	Out     Rates     `json:"out" doc:"From the VM"`
-	Mail    *uint64   `json:"mail" nullable:"true" doc:"Connections to mail servers that the VM began in the last minute; null if its node can only count bytes and packets"`
+	Mail    *uint64   `json:"mail" nullable:"true" doc:"Public connections to mail servers that the VM began in the last minute; null if its node can only count bytes and packets"`
 	Until   time.Time `json:"until" doc:"End of the last step, by the node's clock"`
 	Curve   Curve     `json:"curve" doc:"Bytes a second in each of the last steps, the oldest first"`
 

@@ -16,6 +16,8 @@ import (
 	"github.com/cilium/ebpf"
 	"github.com/cilium/ebpf/link"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/addrscope"
 )
 
 //go:generate bpf/generate.sh
@@ -23,7 +25,8 @@ import (
 //go:embed bpf/count.o
 var object []byte
 
-// Direction counts the packets that go one way. All but Remotes are totals that never fall.
+// Direction counts the packets that go one way. All but Remotes are totals that never fall. After Meter.SetNetworks, private traffic
+// counts only in Packets, Bytes and TCPNew.
 type Direction struct {
 	Packets, Bytes uint64 // as on a wire, with Ethernet headers: a large packet that is split later counts as its parts
 	TCPNew         uint64 // connections that begin: SYN without ACK, once for each connection
@@ -41,6 +44,8 @@ type Direction struct {
 	Strays     uint64 // SYN/ACKs that answer no SYN, also repeated ones
 	Replies    uint64 // packets that a kernel sends only as an answer: TCP resets, SYN/ACKs, answers to pings, errors by ICMP
 	Remotes    uint64 // about how many different addresses at the other end since the last reading: a few nearly exactly, many within 20 %
+
+	PrivatePackets, PrivateBytes, PrivateTCPNew uint64 // the share of private traffic in Packets, Bytes and TCPNew
 }
 
 // Counts has the counts of an interface since it was attached, from the VM's point of view.
@@ -63,6 +68,7 @@ type Meter struct {
 	lastSharer int
 	method     method
 	closer     closer
+	scopes     addrscope.Table // what the kernel has
 }
 
 type meterInterface struct {
@@ -78,7 +84,9 @@ type meterInterface struct {
 type slot struct {
 	number  int    // see bpf/count.c
 	raw     []byte // its counts on each CPU at the last reading
-	in, out totals
+	in, out totals // of public traffic
+
+	privateIn, privateOut totals
 
 	atPeriod uint64 // packets in both directions when the period began
 	last     Counts // the last reading

@@ -25,4 +25,5 @@ func TestSlowDebiansKernel(t *testing.T) {
 		n.host.asAgent(func() error { return m.Attach(n.a.tap, kind) })
 		m.detach(n.a.tap)
 	}
+	testPrivateTraffic(t, bySocket)
 }

@@ -13,7 +13,7 @@ import (
 // Sizes in bytes of the structs in bpf/count.c.
 const (
 	directionSize = 64
-	countsSize    = 2 * directionSize
+	countsSize    = 4 * directionSize // two structs: for public and for private traffic
 	remotesSize   = 4 * registers
 )
 
@@ -122,12 +122,13 @@ func (m *memory) read(i *slot) error {
 		if bytes.Equal(now, before) {
 			continue // most CPUs see few VMs
 		}
-		i.in.add(now[:directionSize], before[:directionSize])
-		i.out.add(now[directionSize:], before[directionSize:])
+		for n, t := range [...]*totals{&i.in, &i.out, &i.privateIn, &i.privateOut} {
+			t.add(now[n*directionSize:], before[n*directionSize:])
+		}
 		copy(before, now)
 	}
-	i.last.In.update(&i.in)
-	i.last.Out.update(&i.out)
+	i.last.In.update(&i.in, &i.privateIn)
+	i.last.Out.update(&i.out, &i.privateOut)
 	return nil
 }
 
@@ -173,9 +174,8 @@ func (t *totals) add(now, before []byte) {
 	}
 }
 
-func (d *Direction) update(t *totals) {
+func (d *Direction) update(t, private *totals) {
 	var answered uint64
-	d.Packets, d.Bytes = t.packets, t.bytes
 	for i, field := range []*uint64{&d.TCPNew, &answered, &d.MailNew, &d.LoginNew, &d.UDP, &d.ICMP, &d.Fragments, &d.Reflected, &d.Queries,
 		&d.Strays, &d.Replies, &d.Repeated, &d.Targets} {
 		*field = t.events[i]
@@ -185,6 +185,8 @@ func (d *Direction) update(t *totals) {
 	if d.TCPNew > answered {
 		d.Unanswered = max(d.Unanswered, d.TCPNew-answered)
 	}
+	d.PrivatePackets, d.PrivateBytes, d.PrivateTCPNew = private.packets, private.bytes, private.events[0]
+	d.Packets, d.Bytes, d.TCPNew = t.packets+d.PrivatePackets, t.bytes+d.PrivateBytes, d.TCPNew+d.PrivateTCPNew
 }
 
 const registers = 128

@@ -92,10 +92,11 @@ struct {
 	type(value, struct place);
 } near SEC(".maps");
 
-// counts has the counts of a slot on each CPU, then those of the next slot. Only one CPU writes to each entry, so there are no locks.
+// counts has the counts of a slot on each CPU, then those of the next slot. Each CPU has two entries: for public and for private traffic.
+// Only one CPU writes to each entry, so there are no locks.
 struct {
 	uint(type, BPF_MAP_TYPE_ARRAY);
-	uint(max_entries, SLOTS); // the agent multiplies this by the number of CPUs
+	uint(max_entries, 2 * SLOTS); // the agent multiplies this by the number of CPUs
 	uint(map_flags, BPF_F_MMAPABLE);
 	type(key, __u32);
 	type(value, struct counts);
@@ -131,6 +132,24 @@ struct {
 	type(value, __u32);
 } sharers SEC(".maps");
 
+// scopes has the Table of the Go package addrscope, which defines public traffic.
+enum scope { GLOBAL, PRIVATE, LINK_LOCAL, MULTICAST };
+struct prefix {
+	__u64 head;	  // 32 bits for the length of the prefix, then its first 32 bits, which are 1 for IPv6 and 0 for IPv4
+	__u64 address[2]; // as in a packet
+};
+struct {
+	uint(type, BPF_MAP_TYPE_LPM_TRIE);
+	uint(max_entries, 4096); // an old and a new table together
+	uint(map_flags, BPF_F_NO_PREALLOC);
+	type(key, struct prefix);
+	type(value, __u8);
+} scopes SEC(".maps");
+
+// scoped saves most public packets the search in scopes. For each first byte of an address, it has a bit for IPv4 and one for IPv6,
+// which is 0 if all such addresses are GLOBAL. The family is not part of the index: Linux 6.1 wants the same bounds on all paths.
+volatile __u8 scoped[256];
+
 volatile const __u32 cpus;
 volatile const __u64 seed; // random, so that nobody can choose addresses that fool a sketch
 volatile const __u8 reflectors[65536 / 8]; // a bit for each UDP port of a service that attackers let answer their victim
@@ -146,6 +165,7 @@ struct packet {
 	__u32 at;			 // where the transport header begins
 	__u32 end;			 // where the IP packet ends: what follows is padding of the frame
 	__u8 protocol;			 // of the transport header
+	__u8 ipv6;
 	__u8 fragment;			 // a part of a packet
 	__u8 headless;			 // a part without the transport header
 	__u8 reflector;			 // of UDP: what reflects returns; 0 behind IP options or extension headers
@@ -249,6 +269,7 @@ checked_alone int read_ipv6(struct __sk_buff *skb, struct packet *p)
 	p->at += 40;
 	p->end = ip_end(skb, p->at, be16(ip + 4));
 	p->protocol = ip[6];
+	p->ipv6 = 1;
 	p->source[0] = words[1];
 	p->source[1] = words[2];
 	p->destination[0] = words[3];
@@ -416,15 +437,58 @@ inline_always void count_syn(__u64 remote, const __u8 *tcp, __u32 way, struct di
 	back->login_new += answer ? login : 0;
 }
 
-// counts_of returns the counts of a slot on this CPU.
-inline_always struct counts *counts_of(__u32 slot)
+// scope_of returns the scope of an address as it is in a packet. For IPv4, second is 0.
+inline_always __u64 scope_of(__u64 first, __u64 second, __u64 ipv6)
 {
-	__u64 index = (__u32)(slot * cpus + this_cpu());
+	__u64 index = first;
+
+	asm volatile("" : "+r"(index)); // or the compiler leaves out the & that shows the bounds to the verifier
+	if (!(scoped[index & 255] & (1 + ipv6)))
+		return GLOBAL;
+	struct prefix key = {ipv6 << 32 | (32 + 128), {first, second}};
+	__u8 *scope = map_lookup(&scopes, &key);
+
+	return scope ? *scope : GLOBAL;
+}
+
+// is_private is the opposite of addrscope.Table.Public. It is a macro, so that the scope of the source is looked up only if it matters.
+#define is_private(source, destination, to_guest)                                                                   \
+	({                                                                                                          \
+		__u64 to = (destination), private = to == MULTICAST || (!(to_guest) && to == LINK_LOCAL);           \
+		if (!private && ((to_guest) || to == PRIVATE)) {                                                    \
+			__u64 from = (source);                                                                      \
+			private = (from == PRIVATE && to == PRIVATE) || ((to_guest) && from == LINK_LOCAL);         \
+		}                                                                                                   \
+		private;                                                                                            \
+	})
+
+// copied_scope is scope_of for an address in a struct packet.
+inline_always __u64 copied_scope(const __u64 *address, __u64 ipv6)
+{
+	return scope_of(ipv6 ? address[0] : __builtin_bswap32(address[0]), address[1], ipv6);
+}
+
+// plain_scope is scope_of for an address that is read in place.
+inline_always __u64 plain_scope(const __u8 *address, int ipv6)
+{
+	return ipv6 ? scope_of(((const __u64 *)address)[0], ((const __u64 *)address)[1], 1) : scope_of(*(const __u32 *)address, 0, 0);
+}
+
+// counts_of returns the counts of a slot's public (0) or private (1) traffic on this CPU.
+inline_always struct counts *counts_of(__u32 slot, __u32 private)
+{
+	__u64 index = (__u32)((slot * cpus + this_cpu()) * 2 + private);
 
 	return map_lookup(&counts, &index);
 }
 
-inline_always struct remotes *remotes_of(__u64 slot) { return map_lookup(&remotes, &slot); }
+// remotes_of returns the sketches of a slot, or null for private traffic, whose addresses are not counted.
+inline_always struct remotes *remotes_of(__u64 slot, __u32 private)
+{
+	__u64 index = slot + private * SLOTS;
+
+	return map_lookup(&remotes, &index);
+}
 
 // hash_of returns the hash of an address. For IPv4, second is 0.
 inline_always __u64 hash_of(__u64 first, __u64 second)
@@ -450,12 +514,31 @@ inline_always __u64 add_size(struct __sk_buff *skb, struct direction *this, __u3
 	return packets;
 }
 
+// note_copied_remote is note_remote as a function. Inside add, its branches would take Linux 6.1's verifier beyond its limit.
+checked_alone int note_copied_remote(__u32 slot, int to_guest, __u64 remote)
+{
+	note_remote(remotes_of(slot, 0), to_guest, remote);
+	return 0;
+}
+
+// classify returns 1 for a private packet. It notes the remote address of a public one.
+checked_alone int classify(struct packet *p, int ip, __u32 slot, int to_guest, __u64 remote)
+{
+	if (!p || !ip)
+		return 0;
+	if (is_private(copied_scope(p->source, p->ipv6), copied_scope(p->destination, p->ipv6), to_guest))
+		return 1;
+	note_copied_remote(slot, to_guest, remote);
+	return 0;
+}
+
 // add counts a packet whose headers were read. ip says whether it is IP, missing is the length of an Ethernet header that it lacks.
 inline_always int add(struct __sk_buff *skb, struct packet *p, int ip, __u32 slot, int to_guest, __u32 missing)
 {
-	struct counts *c = counts_of(slot);
+	__u64 remote = to_guest ? hash_of(p->source[0], p->source[1]) : hash_of(p->destination[0], p->destination[1]);
+	struct counts *c = counts_of(slot, classify(p, ip, slot, to_guest, remote));
 	struct direction *this, *back;
-	__u64 packets, remote;
+	__u64 packets;
 	int reflector = 0, reply = 0;
 	__u8 *tcp = p->tcp;
 
@@ -463,7 +546,6 @@ inline_always int add(struct __sk_buff *skb, struct packet *p, int ip, __u32 slo
 		return TC_ACT_UNSPEC;
 	this = to_guest ? &c->in : &c->out;
 	back = to_guest ? &c->out : &c->in;
-	remote = to_guest ? hash_of(p->source[0], p->source[1]) : hash_of(p->destination[0], p->destination[1]);
 	if (ip && p->protocol == IPPROTO_TCP && !p->headless && p->at + 20 <= p->end && !load_bytes(skb, p->at, tcp, 14)) {
 		p->at += (tcp[12] >> 4) * 4;
 		reply = is_reply(tcp);
@@ -486,7 +568,6 @@ inline_always int add(struct __sk_buff *skb, struct packet *p, int ip, __u32 slo
 	this->reflected += reflector & 1 ? packets : 0;
 	this->queries += reflector & 2 ? packets : 0;
 	this->replies += reply ? packets : 0;
-	note_remote(remotes_of(slot), to_guest, remote);
 	return TC_ACT_UNSPEC; // filters of others go on
 }
 
@@ -511,16 +592,17 @@ inline_always int add_plain(struct __sk_buff *skb, __u32 slot, int to_guest, int
 	struct direction *this, *back;
 	struct remotes *r;
 	struct counts *c;
-	__u64 packets, reflector, protocol;
+	__u64 packets, reflector, protocol, private;
 	long length;
 
 	if (transport + 8 > packet_end(skb) || be16(ip - 2) != (ipv6 ? ETH_P_IPV6 : ETH_P_IP))
 		return 0;
 	if (ipv6 ? ip[0] >> 4 != 6 : ip[0] != 0x45 || be16(ip + 6) & 0x3fff)
 		return 0;
-	r = remotes_of(slot);
-	c = counts_of(slot);
-	if (!r || !c)
+	private = is_private(plain_scope(ip + (ipv6 ? 8 : 12), ipv6), plain_scope(ip + (ipv6 ? 24 : 16), ipv6), to_guest);
+	r = remotes_of(slot, private);
+	c = counts_of(slot, private);
+	if (!c)
 		return 0;
 	this = to_guest ? &c->in : &c->out;
 	back = to_guest ? &c->out : &c->in;

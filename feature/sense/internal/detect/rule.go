@@ -7,7 +7,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/count"
 )
 
-// Moment has the measured traffic by which a VM is judged.
+// Moment has the public traffic by which a VM is judged. Private traffic is only in the fields of Second whose names say so.
 type Moment struct {
 	Whole  bool         // false: Second has only Packets and Bytes
 	At     Spot         // where most of its packets pass
@@ -219,8 +219,15 @@ func Plus(a, b count.Direction) count.Direction {
 		UDP: a.UDP + b.UDP, ICMP: a.ICMP + b.ICMP, Fragments: a.Fragments + b.Fragments,
 		MailNew: a.MailNew + b.MailNew, LoginNew: a.LoginNew + b.LoginNew, Reflected: a.Reflected + b.Reflected,
 		Queries: a.Queries + b.Queries, Strays: a.Strays + b.Strays, Replies: a.Replies + b.Replies,
-		Remotes: a.Remotes + b.Remotes,
+		Remotes: a.Remotes + b.Remotes, PrivatePackets: a.PrivatePackets + b.PrivatePackets, PrivateBytes: a.PrivateBytes + b.PrivateBytes,
+		PrivateTCPNew: a.PrivateTCPNew + b.PrivateTCPNew,
 	}
+}
+
+// Public returns counts for a Moment: Packets, Bytes and TCPNew no longer include private traffic.
+func Public(d count.Direction) count.Direction {
+	d.Packets, d.Bytes, d.TCPNew = d.Packets-d.PrivatePackets, d.Bytes-d.PrivateBytes, d.TCPNew-d.PrivateTCPNew
+	return d
 }
 
 // Spot is where this node can count packets of a VM: an interface that is the VM's own, or addresses behind one that VMs share.
