@@ -119,7 +119,8 @@ func Arrivals(prev, next []VM) []string {
 // Equal reports whether two sorted lists have the same VMs with the same properties.
 func Equal(a, b []VM) bool {
 	return slices.EqualFunc(a, b, func(a, b VM) bool {
-		return a.ID == b.ID && a.Name == b.Name && a.Kind == b.Kind && a.Owner == b.Owner && a.Phase == b.Phase && a.Fingerprint == b.Fingerprint &&
+		return a.ID == b.ID && a.Name == b.Name && a.Kind == b.Kind && a.Owner == b.Owner && a.Phase == b.Phase &&
+			a.Fingerprint == b.Fingerprint &&
 			fsm.SameNICs(a.NICs, b.NICs) && slices.Equal(a.Hints, b.Hints) && a.Leaving == b.Leaving && slices.Equal(a.Devices, b.Devices)
 	})
 }
