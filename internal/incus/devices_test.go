@@ -53,7 +53,8 @@ func TestPortsAreReservedOnlyForTheirLastUser(t *testing.T) {
 	} {
 		local := []instance{{Devices: map[string]device{"web": {Type: "proxy", Listen: listen, Proxy: test.state}}}}
 		known := knownVMs{node: "n1", byID: func(string) *fsm.VM { return &test.vm }}
-		reservations{listen: {takenSince: time.Now().Add(-conflictGrace)}}.renew(local, known, func() (listeners, error) { return test.open, nil })
+		previous := reservations{listen: {takenSince: time.Now().Add(-conflictGrace)}}
+		previous.renew(local, known, func() (listeners, error) { return test.open, nil })
 		if got := local[0].otherDevices(); (len(got) == 1 && got[0].Listen == listen) != test.want {
 			t.Errorf("%s: devices %+v, want reserved = %v", name, got, test.want)
 		}
