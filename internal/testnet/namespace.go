@@ -25,6 +25,8 @@ func NewNamespace(t testing.TB) Namespace {
 	t.Helper()
 	n := Namespace{FD: nstest.Unnamed(t), t: t}
 	n.Run("ip", "link", "set", "lo", "up")
+	// A new namespace inherits the machine's reverse path filter, which would drop the forged packets of tests.
+	n.Run("sh", "-ec", "for c in all default; do echo 0 > /proc/sys/net/ipv4/conf/$c/rp_filter; done")
 	return n
 }
 
