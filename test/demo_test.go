@@ -84,10 +84,10 @@ func TestTheDemoWithoutRoot(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	browser := http.Client{Transport: (&lab{Rig: &rig.Rig{Fleet: f}}).transport(t)}
-	login := fmt.Sprintf(`{"user":%q,"password":%q}`, summary[2], summary[3])
-	if res, err := browser.Post(summary[1]+"v1/login", "application/json", strings.NewReader(login)); err != nil || res.StatusCode >= 300 {
-		t.Errorf("the printed login fails: %+v, %v", res, err)
+	l, login := &lab{&rig.Rig{Fleet: f}}, fmt.Sprintf(`{"user":%q,"password":%q}`, summary[2], summary[3])
+	res := l.raw(t, "node-1", http.MethodPost, "/v1/login", login, "Palisade-CSRF", "1")
+	if res.status >= http.StatusMultipleChoices || summary[1] != f.Nodes()[0].API+"/" {
+		t.Errorf("the printed login fails at %s: %+v", summary[1], res)
 	}
 	checkSample(t, f)
 

@@ -161,6 +161,9 @@ func (a releaseAnswers) fieldsInFiles() map[string][]string {
 		"/v1/quotas/vm:vm101": sums, "/v1/quotas/account:acct-1": sums, "/v1/traffic-usage": {"items.bytes_in", "items.bytes_out"},
 		"/v1/reports": {"items"}, "/v1/apps/mailer/logs": {"items"},
 	}
+	if a.Originals != nil { // the VM's first period may have ended, and compareRetained checks its gaps
+		fields["/v1/quotas/vm:vm101"] = sums[:len(sums)-1]
+	}
 	for path := range a.Answers {
 		if strings.HasPrefix(path, "/v1/reports/") {
 			fields[path] = []string{"text"}
@@ -176,7 +179,7 @@ func (a releaseAnswers) compareRetained(t *testing.T, api fixtureAPI) {
 		return
 	}
 	a.compare(t, api, map[string][]string{
-		"/v1/quotas/vm:vm101/periods": {"items.start", "items.end", "items.allowed", "items.bytes_in", "items.bytes_out"},
+		"/v1/quotas/vm:vm101/periods": {"items.start", "items.end", "items.allowed", "items.incomplete", "items.bytes_in", "items.bytes_out"},
 		"/v1/app-volumes":             {"items"},
 	})
 	for path, want := range a.Originals {
