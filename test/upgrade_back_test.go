@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 // releases returns the agents of the earlier releases that the running stage tests. test/run.sh builds them from the commits that
@@ -23,7 +24,7 @@ func releases(t *testing.T) []string {
 	t.Helper()
 	list := filepath.SplitList(os.Getenv("PALISADE_PREVIOUS"))
 	if len(list) == 0 {
-		t.Fatal("PALISADE_PREVIOUS is not set; test/run.sh builds the releases that test/previous names, and sets it")
+		testenv.Skip(t, "needs the builds of earlier releases in PALISADE_PREVIOUS, which make test sets")
 	}
 	return list
 }
