@@ -88,7 +88,7 @@ func TestSyncChangesNothingByAFileThatIsNotUnderstood(t *testing.T) {
 	}
 }
 
-// The modules of f601857 also send the domain of each suspended web hosting.
+// The modules of 0.3 also send the domain of each suspended web hosting.
 func TestSyncIsNotStoppedByDomains(t *testing.T) {
 	s := newSyncing(t)
 	s.put("", "web", "db")

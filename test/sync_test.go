@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 )
 
-// TestReleaseASyncAfterAnUpgrade runs the manual's cron line as root, before and after an upgrade from f601857. Whoever pays is unblocked,
+// TestReleaseASyncAfterAnUpgrade runs the manual's cron line as root, before and after an upgrade from 0.3. Whoever pays is unblocked,
 // and what staff has blocked by hand stays.
 func TestReleaseASyncAfterAnUpgrade(t *testing.T) {
 	t.Parallel()

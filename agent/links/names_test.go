@@ -7,7 +7,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Programs for 8b41902 name these types through this package. apidiff can't check them, because they are aliases.
+// Programs for 0.2 name these types through this package. apidiff can't check them, because they are aliases.
 var (
 	_ func(*slog.Logger) *links.Monitor                             = links.New
 	_ func(*links.Monitor, func(map[string]fsm.MAC)) *links.Bridges = links.NewBridges

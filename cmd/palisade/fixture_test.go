@@ -21,7 +21,7 @@ import (
 // TestFeaturesReadTheObjectsOfARelease: the state hash proves that the objects are unchanged, but not that features still understand them.
 func TestFeaturesReadTheObjectsOfARelease(t *testing.T) {
 	data := t.TempDir()
-	if err := os.CopyFS(data, os.DirFS("../../test/fixtures/f601857/data/raft")); err != nil {
+	if err := os.CopyFS(data, os.DirFS("../../test/fixtures/0.3/data/raft")); err != nil {
 		t.Fatal(err)
 	}
 	store, err := cluster.ReadOffline(data, slog.New(slog.DiscardHandler))

@@ -13,7 +13,7 @@ import (
 const (
 	// keyPrefix begins the idempotency keys of a sync's writes.
 	keyPrefix = "auto-sync-"
-	// plainKeyPrefix begins the keys that a node makes for a request without one. Syncs of release f601857 have such keys.
+	// plainKeyPrefix begins the keys that a node makes for a request without one. Syncs of release 0.3 have such keys.
 	plainKeyPrefix = "auto-"
 	// kindSuccessor is feature.ObjectSuccessor.
 	kindSuccessor = "successor"
@@ -51,7 +51,7 @@ func (s *State) Own(listed func(fsm.Target) bool) (own []*fsm.Block) {
 		if past.byHand[b.ID] {
 			return true
 		}
-		// The request that made the block is forgotten. A sync of release f601857 lifted all blocks of its caller that were not on its
+		// The request that made the block is forgotten. A sync of release 0.3 lifted all blocks of its caller that were not on its
 		// list, so a block that is older than such a sync was on the list. A newer block counts only if this is the first run and its list
 		// names the target.
 		return b.CreatedAt.After(past.lastOldSync) && (s.Parts > 0 || !listed(b.Target))
@@ -61,7 +61,7 @@ func (s *State) Own(listed func(fsm.Target) bool) (own []*fsm.Block) {
 // requests is what the stored results of the caller's requests say about the origin of blocks.
 type requests struct {
 	bySync, byHand map[string]bool // by the ids of blocks
-	lastOldSync    time.Time       // when a sync of release f601857 last added a block
+	lastOldSync    time.Time       // when a sync of release 0.3 last added a block
 }
 
 // requests finds the blocks of syncs that are not in Lines: a release without Lines has made them, or the sync ended before it had written
@@ -69,7 +69,7 @@ type requests struct {
 func (s *State) requests() requests {
 	r := requests{bySync: map[string]bool{}, byHand: map[string]bool{}}
 	for key, result := range s.view.RememberedUnder(s.Actor, "") {
-		// Apart from bulk requests, whose keys end with the number of a chunk, only a sync of release f601857 sends a batch that does
+		// Apart from bulk requests, whose keys end with the number of a chunk, only a sync of release 0.3 sends a batch that does
 		// nothing but add blocks.
 		present := strings.HasPrefix(key, keyPrefix)
 		old := !present && strings.HasPrefix(key, plainKeyPrefix) && !strings.Contains(key, "#") && len(result.Items) > 0 &&
