@@ -6,6 +6,12 @@ set -eu
 mount --rbind "$1" "$1"
 cd "$1"
 mount -t proc proc proc
+# Packages apply their sysctl settings when they are installed. Only those of a network namespace of the test's own may change.
+mount --bind -o ro proc/sys proc/sys
+if [ -e "${PALISADE_MACHINE_NETWORK:-}" ] && [ ! "$PALISADE_MACHINE_NETWORK" -ef proc/self/ns/net ]; then
+	mount --bind proc/sys/net proc/sys/net
+	mount -o remount,bind,rw proc/sys/net
+fi
 mount -t tmpfs -o mode=755 tmpfs run
 mount --rbind /sys sys
 mount --rbind /dev dev
