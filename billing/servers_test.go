@@ -7,9 +7,11 @@ import (
 
 	"github.com/palisade/palisade/billing"
 	"github.com/palisade/palisade/billing/whmcstest"
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 func TestWHMCSTakesAPrefixForEachServer(t *testing.T) {
+	testenv.NeedPrograms(t, "php")
 	f, url := newFleet(t)
 	f.RunVM("pve-100", "alice", "n1", "192.0.2.21")
 	f.RunVM("pve-b-100", "bob", "n1", "192.0.2.22")

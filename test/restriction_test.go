@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/test/cards"
 )
 
@@ -64,6 +65,7 @@ func TestSlowEveryRestrictionKeepsItsPromises(t *testing.T) {
 
 func TestEveryRestrictionSurvivesAnUpgradeAndBack(t *testing.T) {
 	t.Parallel()
+	testenv.NeedRoot(t)
 	built, err := shared.Binaries()
 	if err != nil {
 		t.Fatal(err)

@@ -391,6 +391,7 @@ func TestTheDefaultPrefixIsFree(t *testing.T) {
 
 // TestSlowDownAfterAnInterruptedUp: whenever Up is interrupted, Down finds all that it made, and nothing else.
 func TestSlowDownAfterAnInterruptedUp(t *testing.T) {
+	testenv.NeedRoot(t)
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

@@ -10,12 +10,14 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/internal/wait"
 )
 
 // TestTheDiskOfTheDatabaseIsFull lets a server run out of space on a file system of its own.
 func TestTheDiskOfTheDatabaseIsFull(t *testing.T) {
 	t.Parallel()
+	testenv.NeedRoot(t)
 	dir := t.TempDir()
 	if err := syscall.Mount("none", dir, "tmpfs", 0, "size=300m"); err != nil {
 		t.Fatal(err)

@@ -3,10 +3,13 @@ package namespace
 import (
 	"os"
 	"testing"
+
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 // TestTheProcessStaysInItsNamespace tries many times, because the scheduler decides whether a goroutine gets the main thread.
 func TestTheProcessStaysInItsNamespace(t *testing.T) {
+	testenv.NeedRoot(t)
 	const ofProcess, ofThread = "/proc/self/ns/net", "/proc/thread-self/ns/net"
 	before := target(t, ofProcess)
 	for range 50 {

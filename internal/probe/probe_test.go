@@ -61,6 +61,7 @@ func mesh(t *testing.T, p *probe.Probe) *probe.Mesh {
 }
 
 func TestTheOracleSeesWhatPassesAndWhatDoesNot(t *testing.T) {
+	testenv.NeedRoot(t)
 	p := build(t)
 	a, b := pair(t)
 	udp, err := mesh(t, p).UDP(t.Context(), "a-b", a, b, 1000)

@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/internal/wait"
 )
 
@@ -50,7 +49,7 @@ func TestATestNeverWaitsForItself(t *testing.T) {
 }
 
 func TestIsolatedProgramsShareNoNamesAndLeaveNoProcess(t *testing.T) {
-	testenv.NeedRoot(t)
+	NeedRoot(t)
 	for range 2 {
 		cmd := exec.Command("./isolate.sh", "sh", "-ec", "ip netns add same; ip link add same type bridge; setsid sleep 600 & echo up; wait")
 		cmd.Stderr = os.Stderr

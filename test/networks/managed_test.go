@@ -20,7 +20,9 @@ func TestSlowManagedNICs(t *testing.T) {
 	t.Run("left alone until a command", func(t *testing.T) {
 		in(t, s.ns("node-1"), "nft", "add table bridge probes; add chain bridge probes out { type filter hook output priority 0; }; "+
 			`add rule bridge probes out oifname != "palcan*" ether type 0x88b5 counter`)
-		probed := func() bool { return !strings.Contains(in(t, s.ns("node-1"), "nft", "list table bridge probes"), "packets 0 ") }
+		probed := func() bool {
+			return !strings.Contains(in(t, s.ns("node-1"), "nft", "list table bridge probes"), "packets 0 ")
+		}
 		v := startManaged(t, "10.90.8.1/16", "br0", "node-1")
 		v.migrate(t, "node-4")
 		if d := v.awaitNoLink(t); len(d.Details.Move.Unlinked) > 0 || v.bridge(t) != "br0" || probed() {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/container"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/internal/testenv"
 	"github.com/palisade/palisade/internal/wait"
 )
 
@@ -108,6 +109,7 @@ func (r *result) wait(t *testing.T) string {
 }
 
 func TestAnAppRunsWithoutRightsOverItsHost(t *testing.T) {
+	testenv.NeedRoot(t)
 	root := image(t)
 	r := run(t, root, `echo $GREETING; id -u; cat /etc/resolv.conf | head -n1; echo kept >/srv; cat /srv; echo log >/dev/stdout
 		hostname other 2>&1; mount -t tmpfs x /mnt 2>&1; mknod /dev/x b 8 0 2>&1; nc -w 1 192.0.2.1 80 2>&1; echo x >/proc/sys/kernel/domainname; exit 3`, nil)
@@ -128,6 +130,7 @@ func TestAnAppRunsWithoutRightsOverItsHost(t *testing.T) {
 }
 
 func TestLimitsHold(t *testing.T) {
+	testenv.NeedRoot(t)
 	root := image(t)
 	// These scripts also run on an emulated processor. There, dd fills the memory in a second; a shell variable takes two minutes.
 	for name, c := range map[string]struct{ script, reason, writes string }{
@@ -154,6 +157,7 @@ func TestLimitsHold(t *testing.T) {
 }
 
 func TestAnAppThatDoesNotStartSaysWhy(t *testing.T) {
+	testenv.NeedRoot(t)
 	root := image(t)
 	if err := os.WriteFile(filepath.Join(root, "bin/broken"), []byte("\x7fELFnot for this machine"),
 		0o755); err != nil {
@@ -182,6 +186,7 @@ func TestAnAppThatDoesNotStartSaysWhy(t *testing.T) {
 }
 
 func TestAnAppThatNobodyCanReachIsExplained(t *testing.T) {
+	testenv.NeedRoot(t)
 	root := image(t)
 	r := run(t, root, `trap 'exit 0' TERM; httpd -p 127.0.0.1:80 -h /; nc -l -p 3000 & while :; do sleep 0.1; done`,
 		func(o *container.Options) { o.User = "web" })
@@ -200,6 +205,7 @@ func TestAnAppThatNobodyCanReachIsExplained(t *testing.T) {
 }
 
 func TestAnAppIsAskedToEnd(t *testing.T) {
+	testenv.NeedRoot(t)
 	root := image(t)
 	polite := run(t, root, `trap 'echo bye; exit 0' TERM; while :; do sleep 0.1; done`, nil)
 	deaf := run(t, root, `while :; do sleep 0.1; done`, func(o *container.Options) { o.Dir += "deaf" })

@@ -21,6 +21,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"github.com/palisade/palisade/feature/apps/image"
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 // file is a tar entry: a link if it has a target, a folder if its name ends in "/".
@@ -263,6 +264,7 @@ func unpack(t testing.TB, layers ...[]file) (string, error) {
 }
 
 func TestNothingIsWrittenOutside(t *testing.T) {
+	testenv.NeedRoot(t)
 	for name, c := range map[string]struct {
 		layers [][]file
 		fails  bool
@@ -321,6 +323,7 @@ func make300() []file {
 }
 
 func TestLayersLieOverEachOther(t *testing.T) {
+	testenv.NeedRoot(t)
 	dir, err := unpack(t,
 		[]file{{name: "etc/old", content: "1"}, {name: "data/a"}, {name: "data/b"}, {name: "var/run", link: "/run"}, {name: "run/"},
 			{name: "bin/su", mode: 0o4755, uid: 33}},

@@ -10,9 +10,11 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/feature/apps/image"
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 func TestAWhiteoutHidesOnlyWhatLowerLayersHave(t *testing.T) {
+	testenv.NeedRoot(t)
 	dir, err := unpack(t,
 		[]file{{name: "www/old"}, {name: "www/css/old"}, {name: "again"}, {name: "gone"}},
 		[]file{{name: "www/css/new"}, {name: "www/.wh..wh..opq"}, {name: "again"}, {name: ".wh.again"}, {name: ".wh.gone"}})
