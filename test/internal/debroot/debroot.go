@@ -48,9 +48,11 @@ func install(t testing.TB, dir, release string, packages []string) {
 	testenv.NeedDownloads(t)
 	testenv.NeedPrograms(t, "debootstrap")
 	command.Must(t, "rm", "-rf", "--one-file-system", dir)
-	// Each step has its own mount namespace, so that its /proc is unmounted even if it is killed.
+	// Each step has its own mount namespace, so that its /proc is unmounted even if it is killed. The variable "container" keeps
+	// procps from applying its sysctl settings to this machine.
 	unshare := func(args ...string) []string {
-		return append([]string{"env", "-u", "TMPDIR", "DEBIAN_FRONTEND=noninteractive", "LC_ALL=C", "unshare", "--mount"}, args...)
+		return append([]string{"env", "-u", "TMPDIR", "DEBIAN_FRONTEND=noninteractive", "LC_ALL=C", "container=debroot",
+			"unshare", "--mount"}, args...)
 	}
 	apt := func(args ...string) []string {
 		return append(unshare("--pid", "--fork", "--mount-proc", "--root", dir,
