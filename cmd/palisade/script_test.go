@@ -47,6 +47,7 @@ func setUpScript(t *testing.T, e *testscript.Env) error {
 	f.RunVM("vm-003", "twin", "n3", "192.0.2.9")
 	socket, url := listen(t, f)
 	e.Values[fleetKey{}] = f
+	e.Setenv("UID", strconv.Itoa(os.Getuid()))
 	e.Setenv("PALISADE_SOCKET", socket)
 	e.Setenv("URL", url)
 	e.Setenv("TOKEN", apitest.Tokens()["root"])
