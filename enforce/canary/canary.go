@@ -10,7 +10,9 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/palisade/palisade/enforce"
@@ -195,7 +197,7 @@ func (c *Canary) overLoopback(f *Flight) error {
 			return false, fmt.Errorf("wait on the loopback: %w", err)
 		}
 		for {
-			n, err := s.Read(b)
+			n, err := readQueued(s, b)
 			if err != nil {
 				return false, nil //nolint:nilerr // nothing came
 			}
@@ -218,4 +220,18 @@ func (c *Canary) overLoopback(f *Flight) error {
 		f.Blind = append(f.Blind, HostIPv4)
 	}
 	return nil
+}
+
+// readQueued is Read, but also returns a packet that is waiting when the deadline has passed. On a busy node, a short deadline can pass
+// before Read has looked at the socket at all.
+func readQueued(s *net.UDPConn, b []byte) (int, error) {
+	n, readErr := s.Read(b)
+	if !errors.Is(readErr, os.ErrDeadlineExceeded) {
+		return n, readErr
+	}
+	raw, err := s.SyscallConn()
+	if err == nil {
+		err = raw.Control(func(fd uintptr) { n, readErr = syscall.Read(int(fd), b) }) // the socket does not block
+	}
+	return n, errors.Join(err, readErr)
 }

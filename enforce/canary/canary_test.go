@@ -96,7 +96,10 @@ func TestFlight(t *testing.T) {
 		{"others drop all", wall + "table bridge x { chain pre { type filter hook prerouting priority -1000; policy drop; }; }\n" +
 			"table inet x { chain out { type filter hook output priority -1000; policy drop; }; }", nil, Paths()},
 	} {
-		run(t, "flush ruleset\n"+s.script+"\n", "nft", "-f", "-")
+		run(t, "", "nft", "flush ruleset")
+		for part := range strings.SplitAfterSeq(s.script, wall) { // nft 1.1.3 crashes if one file both creates and changes the table
+			run(t, part+"\n", "nft", "-f", "-")
+		}
 		var f Flight
 		// Fly does not wait for packets that arrive late.
 		wait.Until(t, s.name+": packets pass", func() bool { f = fly(t, c); return len(f.Passed) >= len(s.passed) })
@@ -247,4 +250,19 @@ func TestOfAnEarlierLife(t *testing.T) {
 	if out := run(t, "", "ip", "-o", "link"); !strings.Contains(out, portFree+":") {
 		t.Errorf("Open has removed the interface of somebody else:\n%s", out)
 	}
+}
+
+func TestALeakedPacketIsSeenAfterTheDeadline(t *testing.T) {
+	sink, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = sink.Close() }()
+	if _, err := sink.WriteTo([]byte("leak"), sink.LocalAddr()); err != nil {
+		t.Fatal(err)
+	}
+	if err := sink.SetReadDeadline(time.Unix(1, 0)); err != nil {
+		t.Fatal(err)
+	}
+	wait.Succeeds(t, "the packet is read", func() error { _, err := readQueued(sink, make([]byte, 64)); return err })
 }
