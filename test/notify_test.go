@@ -111,7 +111,8 @@ transmitformat = auto
 commtimeout = 1
 debuglevel = 1
 `, p.path("phone")))
-	nstest.Run(t, exec.CommandContext(context.WithoutCancel(t.Context()), "gammu-smsd", "-c", p.path("conf/gammu")))
+	// Gammu writes its log in the locale's character set.
+	nstest.Run(t, exec.CommandContext(context.WithoutCancel(t.Context()), "env", "LC_ALL=C.UTF-8", "gammu-smsd", "-c", p.path("conf/gammu")))
 }
 
 // startSMSC starts the SMPP server of a provider outside the fleet.

@@ -60,6 +60,25 @@ func readable(t *testing.T, ruleset string) string {
 	return out.String()
 }
 
+// normalizeListing removes the differences in how nft 1.0 and 1.1 print the same ruleset.
+func normalizeListing(listing string) string {
+	if !strings.HasPrefix(listing, "{") {
+		return strings.NewReplacer("icmp code 13 ", "icmp code admin-prohibited ", "icmpv6 code 1 ", "icmpv6 code admin-prohibited ",
+			"& 0x1fff != 0x0 ", "& 8191 != 0 ").Replace(listing)
+	}
+	// In JSON, nft 1.1 flattens nested masks, and lists all chains before the sets and rules.
+	listing = regexp.MustCompile(`\{"&": \[(\{"&": \[[^\]]*)\]\}`).ReplaceAllString(listing, "$1")
+	var chains, others strings.Builder
+	for line := range strings.Lines(listing) {
+		if strings.HasPrefix(line, `{"chain"`) {
+			chains.WriteString(line)
+		} else {
+			others.WriteString(line)
+		}
+	}
+	return chains.String() + others.String()
+}
+
 func golden(t *testing.T, name, got string) {
 	t.Helper()
 	file := filepath.Join("testdata", name)
@@ -72,7 +91,7 @@ func golden(t *testing.T, name, got string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got != string(want) {
+	if normalizeListing(got) != normalizeListing(string(want)) {
 		t.Errorf("%s differs (UPDATE_GOLDEN=1 accepts it), got:\n%s", name, got)
 	}
 }
