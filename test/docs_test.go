@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/wait"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -27,7 +28,7 @@ var manual = []struct{ page, leaves string }{
 	{"monitoring.md", ""},
 	{"blocks.md", "abuse ports lifted, abuse ports lifted, unpaid redirect lifted, attack limit lifted, attack drop active, attack drop active, attack drop active, " +
 		"abuse drop lifted, abuse drop active, abuse drop lifted, abuse limit lifted, abuse drop active, abuse drop lifted, abuse limit lifted, legal drop lifted"},
-	{"policies.md", ""},
+	{"policies.md", "abuse ports active"}, // the first policy stops the demo's spammer
 	{"access.md", "unpaid drop lifted"},
 }
 
@@ -121,10 +122,12 @@ func TestTheManualOnTheDemo(t *testing.T) {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", page, err, out)
 		}
-		blocks := blocksOf(t, api)
-		if left := strings.Join(blocks[seen:], ", "); left != leaves {
-			t.Errorf("%s left the blocks %s; want %s", page, left, leaves)
-		}
+		var blocks []string
+		wait.Succeeds(t, page+" leaves the blocks "+leaves, func() error {
+			blocks = blocksOf(t, api)
+			left := strings.Join(blocks[seen:], ", ")
+			return errorUnless(left == leaves, "it left "+left)
+		})
 		seen = len(blocks)
 	}
 	follow("README.md", strings.Replace(first[2], "# no answer", "&& exit 1", 1), "abuse drop lifted")
