@@ -129,7 +129,7 @@ func (s *pageSite) everybodyGetsThePage(t *testing.T, when string) {
 
 // visit returns nil if a request is answered with the page of a redirect.
 func visit(from testnet.Namespace, to netip.Addr) (err error) {
-	const timeout = 2 * time.Second // real time: callers try again
+	const timeout = 2 * time.Second // callers try again
 	var c net.Conn
 	from.Do(func() error {
 		c, err = net.DialTimeout("tcp", netip.AddrPortFrom(to, 80).String(), timeout)
@@ -139,7 +139,7 @@ func visit(from testnet.Namespace, to netip.Addr) (err error) {
 		return err
 	}
 	defer c.Close()
-	if err := c.SetDeadline(time.Now().Add(timeout)); err != nil { // real time: callers try again
+	if err := c.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
 	fmt.Fprint(c, "GET / HTTP/1.0\r\n\r\n")
