@@ -37,7 +37,7 @@ func newDemoUser(t *testing.T, wrapper ...string) demoUser {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, err := os.MkdirTemp(b.Dir, "user")
+	dir, err := os.MkdirTemp(b.Dir, "user") //nolint:usetesting // other users may not enter t.TempDir
 	if err != nil {
 		t.Fatal(err)
 	}

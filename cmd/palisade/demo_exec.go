@@ -38,7 +38,7 @@ type demoVisitCmd struct {
 	Servers []netip.Addr `arg:""`
 }
 
-func (c *demoVisitCmd) Run(ctx context.Context) error {
+func (c *demoVisitCmd) Run(ctx context.Context) error { //nolint:unparam // kong needs this signature
 	demo.Visit(ctx, c.Servers)
 	return nil
 }

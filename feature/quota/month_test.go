@@ -195,7 +195,7 @@ func TestAPortIsClosedOnlyForPublicTraffic(t *testing.T) {
 			t.Errorf("%d packets of %v have arrived", sent-f.Lost(), f)
 		}
 	}
-	if got, err := b.nodes["n1"].meter.discarded(t.Context(), "web"); len(got) != 1 || got[0].Packets != uint64(sent*len(closed)) {
+	if got, err := b.nodes["n1"].discarded(t.Context(), "web"); len(got) != 1 || got[0].Packets != uint64(sent*len(closed)) {
 		t.Errorf("the detectors learn of these drops: %+v, %v", got, err)
 	}
 	b.Host.NS.ReloadRuleset()

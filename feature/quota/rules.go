@@ -46,7 +46,8 @@ type layout struct {
 	networks []fsm.Network
 }
 
-// limit is a block that slows public traffic or closes ports for it. The set has the block's id as its name, and the cards of its VMs on this node.
+// limit is a block that slows public traffic or closes ports for it. The set has the block's id as its name, and the cards of
+// its VMs on this node.
 type limit struct {
 	ruleTerms
 	restrict.Set

@@ -56,9 +56,11 @@ func inspect(all []instance, dir, proc string) {
 				d.Proxy = proxyDown
 			}
 			in.Devices[name] = d
-			if d.Proxy == proxyListening {
+			switch d.Proxy {
+			case proxyStarting:
+			case proxyListening:
 				confirmed[d.Listen] = true
-			} else if d.Proxy == proxyDown {
+			case proxyDown:
 				unconfirmed = append(unconfirmed, deviceOf{in, name})
 			}
 		}

@@ -22,17 +22,17 @@ type Endpoint struct {
 
 // ParseEndpoint reads the form of fsm.Device.Listen.
 func ParseEndpoint(text string) (Endpoint, error) {
-	invalid := func() (Endpoint, error) {
-		return Endpoint{}, fmt.Errorf("%.80q is not of the form tcp:ADDRESS:PORTS or udp:ADDRESS:PORTS", text)
+	invalid := func() error {
+		return fmt.Errorf("%.80q is not of the form tcp:ADDRESS:PORTS or udp:ADDRESS:PORTS", text)
 	}
 	protocol, rest, _ := strings.Cut(text, ":")
 	host, ports, err := net.SplitHostPort(rest)
 	if err != nil || protocol != "tcp" && protocol != "udp" {
-		return invalid()
+		return Endpoint{}, invalid()
 	}
 	address, err := netip.ParseAddr(host)
 	if err != nil || address.Zone() != "" {
-		return invalid()
+		return Endpoint{}, invalid()
 	}
 	e := Endpoint{Protocol: protocol, Address: address.Unmap()}
 	for span := range strings.SplitSeq(ports, ",") {
@@ -42,7 +42,7 @@ func ParseEndpoint(text string) (Endpoint, error) {
 		}
 		first, last := portNumber(from), portNumber(to)
 		if first == 0 || last < first || len(e.Ports)+last-first >= math.MaxUint16 {
-			return invalid()
+			return Endpoint{}, invalid()
 		}
 		for port := first; port <= last; port++ {
 			e.Ports = append(e.Ports, uint16(port))

@@ -39,7 +39,7 @@ func arriving(t *testing.T, ns nstest.NS, from, to string, expected bool) int {
 	var ends [2]net.PacketConn
 	for i, address := range []string{from, to} {
 		must(t, ns.Do(func() (err error) { ends[i], err = net.ListenPacket("udp", address); return err }))
-		defer ends[i].Close()
+		defer func() { _ = ends[i].Close() }()
 	}
 	for range sent {
 		_, _ = ends[0].WriteTo([]byte{1}, ends[1].LocalAddr()) // a drop in the output hook is an error
@@ -87,7 +87,7 @@ func TestKindsOfBlocks(t *testing.T) {
 			check := func(op fsm.Op, blocked []int) {
 				t.Helper()
 				state.Apply(op)
-				c := featuretest.Current(state.Store.View(), nil)
+				c := featuretest.Current(state.View(), nil)
 				c.Local.Devices = enforce.MapOf(map[string][]fsm.Device{"vm1": devices})
 				featuretest.Sync(t, r, c)
 				for i, flow := range flows {

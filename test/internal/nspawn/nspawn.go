@@ -105,8 +105,8 @@ Before=sysinit.target
 [Service]
 Type=oneshot
 RemainAfterExit=yes
-ExecStart=mount --mkdir -t proc proc /run/nesting/proc
-ExecStart=mount --mkdir -t sysfs sysfs /run/nesting/sys
+ExecStart=mount --mkdir -t proc none /run/nesting/proc
+ExecStart=mount --mkdir -t sysfs none /run/nesting/sys
 ExecStart=mount --bind /run/nesting/proc/sys/net /proc/sys/net
 ExecStart=mount --bind /run/nesting/sys/devices/virtual/net /sys/devices/virtual/net
 [Install]

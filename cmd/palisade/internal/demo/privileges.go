@@ -26,7 +26,7 @@ func checkNamespaces(ctx context.Context) error {
 	if len(fleet.Missing(fleet.GuestsNetns)) > 0 {
 		return nil // fleet.Up names the missing programs
 	}
-	const steps = "mount -t sysfs sysfs /sys; ip link set lo up; echo 1 > /proc/sys/net/ipv4/ip_forward"
+	const steps = "mount -t sysfs none /sys; ip link set lo up; echo 1 > /proc/sys/net/ipv4/ip_forward"
 	out, err := exec.CommandContext(ctx, "unshare", "--net", "--mount", "sh", "-ec", steps).CombinedOutput()
 	if err != nil && ctx.Err() == nil {
 		line, _, _ := strings.Cut(string(out), "\n")
