@@ -92,8 +92,12 @@ func TestSlowAnInterfaceOutOfReach(t *testing.T) {
 		return err
 	})
 	l.Block(t, "node-1", client.Target{VM: "late"})
-	if out, err := l.Exec(t.Context(), "node-1", "ip", "link", "add", "late0", "type", "veth", "peer", "name", "late1"); err != nil {
-		t.Fatalf("%v: %s", err, out)
+	for _, command := range []string{
+		"ip link add late0 type veth peer name late1", "ip link set late0 up", "ip link set late1 up", "ip route add 10.99.0.3 dev late0",
+	} {
+		if out, err := l.Exec(t.Context(), "node-1", strings.Fields(command)...); err != nil {
+			t.Fatalf("%s: %v: %s", command, err, out)
+		}
 	}
 	l.Eventually(t, "its tap is seen", func() error {
 		v, err := c.VM(t.Context(), "late")
