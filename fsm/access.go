@@ -24,11 +24,13 @@ const (
 	ScopeMetrics Scope = "metrics" // /metrics
 	// ScopeReporter hands in abuse reports, and can do nothing else. It is for the program that reads the abuse mailbox.
 	ScopeReporter Scope = "reporter"
+	// ScopeBlocker blocks addresses outside the fleet, lifts its own blocks, and can do nothing else. It is for programs such as fail2ban.
+	ScopeBlocker Scope = "blocker"
 )
 
 // Scopes lists every scope, the widest first.
 func Scopes() []Scope {
-	return []Scope{ScopeAdmin, ScopeOperator, ScopeBilling, ScopeAuditor, ScopeViewer, ScopeMetrics, ScopeReporter}
+	return []Scope{ScopeAdmin, ScopeOperator, ScopeBilling, ScopeAuditor, ScopeViewer, ScopeMetrics, ScopeReporter, ScopeBlocker}
 }
 
 // Limits of access. They limit memory and the cost of one login.

@@ -333,7 +333,7 @@ func checkScope(s Scope) *Error {
 	if s == "" {
 		return &Error{CodeInvalid, "scope", "is missing"}
 	}
-	return &Error{CodeInvalid, "scope", quote(string(s)) + " is none of admin, operator, billing, auditor, viewer, metrics, reporter"}
+	return &Error{CodeInvalid, "scope", quote(string(s)) + " is none of admin, operator, billing, auditor, viewer, metrics, reporter, blocker"}
 }
 
 func checkSources(list []netip.Prefix) *Error {

@@ -37,7 +37,8 @@ func (v *View) adminAddresses() iter.Seq2[*Object, adminAddress] {
 func (v *View) counts(a adminAddress) bool {
 	exists := true // users of an identity provider have no object
 	if name, ok := strings.CutPrefix(a.Actor, "token:"); ok {
-		_, exists = v.Token(name)
+		token, known := v.Token(name)
+		exists = known && token.Scope != ScopeBlocker // see Administrators
 	} else if name, ok := strings.CutPrefix(a.Actor, "user:"); ok {
 		_, exists = v.User(name)
 	}

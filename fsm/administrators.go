@@ -41,7 +41,9 @@ func (v *View) Administrators() (all []Administrator) {
 		add(s.From, s.LastUsed, actor)
 	}
 	for t := range v.Tokens("") {
-		add(t.LastFrom, t.LastUsed, "token:"+t.Name)
+		if t.Scope != ScopeBlocker { // otherwise its holder could keep any host out of feeds and policies, by calling from there
+			add(t.LastFrom, t.LastUsed, "token:"+t.Name)
+		}
 	}
 	for _, a := range v.adminAddresses() {
 		if v.counts(a) {

@@ -51,6 +51,8 @@ func newOp(op Op) uint32 {
 		return max(since, 4)
 	case ScopeReporter:
 		return max(since, 7)
+	case ScopeBlocker:
+		return max(since, 9)
 	default:
 		return since
 	}

@@ -155,6 +155,7 @@ func TestFormatsOfWhatWasAdded(t *testing.T) {
 		5: {FinishUpgrade{Format: 5}},
 		6: {AddBlock{Kind: Gate}, FinishUpgrade{Format: 6}},
 		7: {AddBlock{Target: Target{AllVMs: true}}, AddBlock{PublicOnly: true}, AddBlock{Kind: Gate, PublicOnly: true}},
+		9: {CreateToken{Scope: ScopeBlocker}, DescribeList{Source: &ListSource{HeaderName: "X-Api-Key"}}},
 	} {
 		for _, op := range ops {
 			if got := FormatOf(op); nextFormat(op) == 0 && got != want { // with the build tag nextformat, some ops have a higher format on purpose

@@ -23,6 +23,9 @@ const (
 	MinListInterval = time.Minute
 	MaxListInterval = 31 * 24 * time.Hour
 	MaxListBytes    = 128 << 20
+	// maxHeaderBytes limits ListSource.HeaderValue. The sealed form also has the header's name and the server.
+	maxHeaderBytes       = 4096
+	maxSealedHeaderBytes = maxHeaderBytes + MaxNameBytes + MaxSealedURLBytes
 )
 
 // The content of a list is replaced by an upload: BeginList, AddListChunk in order, CommitList. The new content is invisible before the
@@ -178,4 +181,13 @@ type ListSource struct {
 	Interval time.Duration `pb:"2" audit:"interval"`
 	MaxBytes uint64        `pb:"3" audit:"max_bytes"`
 	Column   string        `pb:"5,since=4" audit:"column"` // the table column with the addresses; "" to find it by its content
+	// HeaderName names an HTTP header with a secret, such as an API key; "" if there is none. HeaderValue is set only on the way to the
+	// leader, which replaces it by SealedHeader.
+	HeaderName   string `pb:"6,since=9" audit:"header_name"`
+	HeaderValue  string `pb:"7,since=9"`
+	SealedHeader string `pb:"8,binary,since=9"`
+	// AllowShrink accepts well-formed content that is empty, or much smaller than before.
+	AllowShrink bool `pb:"9,since=9" audit:"allow_shrink"`
+	// OutsideOnly leaves out the entries that have addresses of the fleet.
+	OutsideOnly bool `pb:"10,since=9" audit:"outside_only"`
 }

@@ -199,8 +199,11 @@ func (s ListSource) Check() *Error {
 		return &Error{CodeInvalid, "source.max_bytes", fmt.Sprintf("is %d; from 1 to %d is allowed", s.MaxBytes, MaxListBytes)}
 	case len(s.Sealed) > MaxSealedURLBytes:
 		return &Error{CodeInvalid, "source.sealed", fmt.Sprintf("has %d bytes, at most %d are allowed", len(s.Sealed), MaxSealedURLBytes)}
+	case len(s.HeaderValue) > maxHeaderBytes || len(s.SealedHeader) > maxSealedHeaderBytes:
+		return &Error{CodeInvalid, "source.header", fmt.Sprintf("has a value of more than %d bytes", maxHeaderBytes)}
 	}
-	return first(checkText("source.url", s.URL, MaxURLBytes), checkText("source.column", s.Column, MaxNameBytes))
+	return first(checkText("source.url", s.URL, MaxURLBytes), checkText("source.column", s.Column, MaxNameBytes),
+		checkText("source.header", s.HeaderName, MaxNameBytes))
 }
 
 func (op DeleteList) apply(a *applier) Result {

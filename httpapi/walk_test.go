@@ -21,7 +21,7 @@ import (
 
 // mayUse returns who may use each route, by the id of its operation. The routes say so themselves, but a mistake there would go unnoticed:
 // whoever adds a route, or opens one to another scope, must confirm it here. Each letter is a scope: "a" admin, "o" operator, "b" billing,
-// "u" auditor, "v" viewer, "m" metrics, "r" reporter. "-" is a caller without valid credentials.
+// "u" auditor, "v" viewer, "m" metrics, "r" reporter, "k" blocker. "-" is a caller without valid credentials.
 func mayUse() map[string]string {
 	const read, write = "aouv", "ao"
 	const billed = "b"
@@ -39,16 +39,16 @@ func mayUse() map[string]string {
 		"get-settings": read, "put-settings": "a",
 		"list-audit": "au", "export-audit": "au", "verify-audit": "au", "debug-bundle": "a", "backup": "a",
 		"drain-node": "a", "undrain-node": "a", "retire-node": "a", "settle-epoch": "a",
-		"login": "aobuvmr-", "login-methods": "aobuvmr-", "login-oidc": "aobuvmr-", "login-oidc-callback": "aobuvmr-",
-		"logout": "aobuvmr", "whoami": "aobuvmr", "list-sessions": "aobuvmr", "end-session": "aobuvmr", "change-password": "aobuvmr",
-		"new-codes": "aobuvmr", "put-codes": "aobuvmr", "reset-codes": "a",
+		"login": "aobuvmrk-", "login-methods": "aobuvmrk-", "login-oidc": "aobuvmrk-", "login-oidc-callback": "aobuvmrk-",
+		"logout": "aobuvmrk", "whoami": "aobuvmrk", "list-sessions": "aobuvmrk", "end-session": "aobuvmrk", "change-password": "aobuvmrk",
+		"new-codes": "aobuvmrk", "put-codes": "aobuvmrk", "reset-codes": "a",
 		"list-users": "au", "get-user": "au", "put-user": "a", "delete-user": "a",
 		"list-tokens": "au", "create-token": "a", "delete-token": "a",
 		"list-join-tokens": "au", "create-join-token": "a", "delete-join-token": "a",
 		"get-ca": "au", "rotate-ca": "a", "rotate-gossip-key": "a",
 		"metrics":      "aouvm",
 		"libvirt-hook": "", // by the Unix socket alone, see hook_test.go
-		"openapi":      "aobuvmr-", "healthz": "aobuvmr-", "readyz": "aobuvmr-",
+		"openapi":      "aobuvmrk-", "healthz": "aobuvmrk-", "readyz": "aobuvmrk-",
 	}
 }
 
@@ -56,6 +56,9 @@ func mayUse() map[string]string {
 func letter(s Scope) string {
 	if s == ScopeAuditor {
 		return "u"
+	}
+	if s == fsm.ScopeBlocker {
+		return "k"
 	}
 	return string(s)[:1]
 }
