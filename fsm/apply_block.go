@@ -34,7 +34,7 @@ func (op AddBlock) apply(a *applier) Result {
 	if refused := a.checkTouched(op, b); refused != nil { // first, because it limits the cost of the next check
 		return Result{Err: refused}
 	}
-	if refused := a.checkUnpaid(b, start); refused != nil {
+	if refused := first(a.checkUnpaid(b, start), a.respectOverrides(op, b, start)); refused != nil {
 		return Result{Err: refused}
 	}
 	a.lastBlock++

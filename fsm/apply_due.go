@@ -64,6 +64,10 @@ func (a *applier) moveStart(b *Block, start, now time.Time) *Error {
 		return refused
 	}
 	a.shiftStart(b, start)
+	if start.Before(b.GraceUntil()) {
+		b.Override = a.overriding(b).Override
+		b.Override.GraceUntil = start
+	}
 	if start.Equal(now) {
 		b.State, b.StartedAt = BlockActive, now
 	}
@@ -90,9 +94,12 @@ func (op FireBlock) apply(a *applier) Result {
 	if due.IsZero() || at.Before(due) {
 		return Result{Err: &Error{CodeConflict, "at", fmt.Sprintf("nothing is due for block %s at %s", old.ID, stamp(at))}}
 	}
+	if old.State == BlockActive && !old.endsBy(at) {
+		return a.removeExceptions(old, "at", func(e BlockException) bool { return !e.EndsAt.IsZero() && !e.EndsAt.After(at) })
+	}
 	if old.State == BlockActive {
 		by := ByDueTime
-		if due.Equal(old.ConfirmBy) {
+		if soonest(old.EndsAt, old.ConfirmBy).Equal(old.ConfirmBy) {
 			by = ByNoConfirmation
 		}
 		return Result{Block: a.endBlock(old, BlockEnded, by, at)}

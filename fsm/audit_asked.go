@@ -10,6 +10,12 @@ func askedFor(op Op) (action, name string, asked any) {
 		return "block.lift", op.ID, nil
 	case LiftReason:
 		return "block.lift", "", &op
+	case Unblock:
+		return "block.lift", op.ID, &op
+	case UndoUnblock:
+		return "block.start", op.ID, nil
+	case ResumeBlock:
+		return "block.start", op.ID, &op
 	case PatchBlock:
 		return "block.change", op.ID, &op
 	case DeclareVM:

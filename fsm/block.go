@@ -34,7 +34,8 @@ type Block struct {
 	StartedAt time.Time `pb:"33" audit:"started_at"`       // when a delayed block became active, else zero
 	LiftedAt  time.Time `pb:"10" audit:"lifted_at"`        // when it was lifted or ended, else zero
 	LiftedBy  string    `pb:"11,intern" audit:"lifted_by"` // who lifted it; ByDueTime or ByNoConfirmation for one that ended
-	// Index is the log index at which the state of the block last changed. A node whose kernel has reached this index enforces the block if
+	Override  *Override `pb:"36,since=9" audit:"override"` // nil unless somebody has used Unblock on it
+	// Index is the log index at which the state or the exceptions last changed. A node whose kernel has reached it enforces the block if
 	// it is active, and does not enforce it if it is over.
 	Index    uint64 `pb:"12"`
 	Revision uint64 `pb:"13" audit:"revision"` // log index of the last change of any field
@@ -147,7 +148,8 @@ const (
 // BlockState is the state of a block.
 type BlockState string
 
-// The states of a block: pending, then active, then lifted or ended; a pending block that is cancelled is lifted.
+// The states of a block: pending, then active, then lifted or ended; a pending block that is cancelled is lifted. Unblock and
+// UndoUnblock can take a block one state back.
 const (
 	BlockPending BlockState = "pending" // agreed, starts at StartsAt
 	BlockActive  BlockState = "active"
@@ -155,7 +157,7 @@ const (
 	BlockEnded   BlockState = "ended"  // by its due time, or because nobody confirmed it in time
 )
 
-// Over reports whether the block has ended for good.
+// Over reports whether the block was lifted or has ended.
 func (s BlockState) Over() bool { return s == BlockLifted || s == BlockEnded }
 
 // Since is when the block became active.
@@ -166,17 +168,27 @@ func (b *Block) Since() time.Time {
 	return b.StartedAt
 }
 
-// Due is when the block starts or ends by itself next; zero if it does not.
+// Due is when the block next starts, ends or loses an exception by itself; zero if it does not.
 func (b *Block) Due() time.Time {
 	switch {
 	case b.State == BlockPending:
 		return b.StartsAt
 	case b.State != BlockActive:
 		return time.Time{}
-	case b.EndsAt.IsZero() || !b.ConfirmBy.IsZero() && b.ConfirmBy.Before(b.EndsAt):
-		return b.ConfirmBy
 	}
-	return b.EndsAt
+	due := soonest(b.EndsAt, b.ConfirmBy)
+	for _, e := range b.Exceptions() {
+		due = soonest(due, e.EndsAt)
+	}
+	return due
+}
+
+// soonest returns the earlier one of two times, of which zero stands for never.
+func soonest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
 }
 
 // Values of Block.LiftedBy for blocks that ended by themselves.

@@ -25,6 +25,7 @@ func ops() map[schema.Number]any {
 		44: CreateSession{}, 45: TouchSession{}, 46: EndSessions{}, 47: RefusedLogins{},
 		48: PutCodes{}, 49: TouchToken{},
 		52: ReportIncident{}, 54: PutObject{}, 55: DeleteObject{},
+		56: Unblock{}, 57: UndoUnblock{}, 58: ResumeBlock{},
 	}
 }
 

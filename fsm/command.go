@@ -50,6 +50,8 @@ type AddBlock struct {
 	Force         bool          `pb:"10" audit:"force"`
 	PublicOnly    bool          `pb:"11,since=7" audit:"public_only"`
 	PublicNote    string        `pb:"12,since=7" audit:"public_note"`
+	// Override is for a copy of a block, which keeps the grace period and the exceptions of its original.
+	Override *Override `pb:"13,since=9" audit:"override"`
 }
 
 // LiftBlock ends an active block or cancels a pending one. Lifting one that is over is refused with CodeConflict.

@@ -82,9 +82,9 @@ type EventType string
 // The event types. The first word of a type names the field of Event that is set.
 const (
 	EventBlockAdded     EventType = "block.added"   // active, or pending
-	EventBlockStarted   EventType = "block.started" // a pending block became active
-	EventBlockChanged   EventType = "block.changed" // its times, note or confirmation
-	EventBlockLifted    EventType = "block.lifted"  // or cancelled
+	EventBlockStarted   EventType = "block.started" // a pending block became active, or a lift was undone
+	EventBlockChanged   EventType = "block.changed" // its times, note, confirmation or exceptions
+	EventBlockLifted    EventType = "block.lifted"  // or cancelled; or paused, if it is pending
 	EventBlockEnded     EventType = "block.ended"   // by itself
 	EventVMDeclared     EventType = "vm.declared"   // created or changed through the API
 	EventVMObserved     EventType = "vm.observed"   // first seen, or anything observed changed

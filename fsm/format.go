@@ -29,6 +29,8 @@ func newOp(op Op) uint32 {
 		return 3
 	case PutCodes, TouchToken:
 		return 4
+	case Unblock, UndoUnblock, ResumeBlock:
+		return 9
 	case AddBlock:
 		if op.PublicOnly && (op.Kind == Ports || op.Target.AllVMs) {
 			return max(publicPortsFormat, codec().Since(op))

@@ -112,7 +112,7 @@ func (v *View) overlapping(p netip.Prefix) (list []*Block) {
 		}
 	}
 	for b := range v.HeldLists() {
-		if set, _ := v.contents.get([]byte(b.Target.List)); set.Overlaps(p) {
+		if v.reaches(b, p) {
 			list = append(list, b)
 		}
 	}

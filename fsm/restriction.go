@@ -93,10 +93,12 @@ func (r *Restriction) Everywhere(d Direction, test func(*Block) bool) bool {
 // treated returns the VM's addresses that a block covers completely, nil if it covers all packets of the VM.
 func (v *View) treated(vm *VM, free []netip.Prefix, b *Block) []netip.Prefix {
 	within := func(covers func(netip.Prefix) bool) []netip.Prefix {
-		return append([]netip.Prefix{}, slices.DeleteFunc(slices.Clone(free), func(p netip.Prefix) bool { return !covers(p) })...)
+		return append([]netip.Prefix{}, slices.DeleteFunc(slices.Clone(free), func(p netip.Prefix) bool {
+			return !covers(p) || slices.ContainsFunc(b.Exceptions(), func(e BlockException) bool { return e.Target.Prefix.Overlaps(p) })
+		})...)
 	}
 	switch t := b.Target; {
-	case t.VM == vm.ID, t.Account != "" && t.Account == vm.Owner:
+	case t.VM == vm.ID, t.Account != "" && t.Account == vm.Owner && !b.Excepts(Target{VM: vm.ID}):
 		return nil
 	case t.Prefix.IsValid():
 		return within(func(p netip.Prefix) bool { return t.Prefix.Bits() <= p.Bits() && t.Prefix.Contains(p.Addr()) })

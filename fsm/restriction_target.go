@@ -49,7 +49,7 @@ func (v *View) RestrictionOf(t Target, lifted []*Block) (r Restriction, vms []*V
 // account's other VMs.
 func (r Restriction) withinAccount(account string) Restriction {
 	for i, e := range r.Effects {
-		if e.Addresses == nil && e.Block.Target.Account != account {
+		if e.Addresses == nil && (e.Block.Target.Account != account || len(e.Block.Exceptions()) > 0) {
 			r.Effects[i].Addresses = append([]netip.Prefix{}, r.free...)
 		}
 	}
@@ -61,9 +61,7 @@ func (v *View) atAddress(r Restriction, address netip.Prefix) Restriction {
 	has := func(p netip.Prefix) bool { return p.Contains(address.Addr()) }
 	var out Restriction
 	for _, e := range r.Effects {
-		target := e.Block.Target
-		set, _ := v.contents.get([]byte(target.List))
-		named := target.Prefix.Contains(address.Addr()) || target.List != "" && set.Overlaps(address)
+		named := v.reaches(e.Block, address)
 		if slices.ContainsFunc(r.free, has) && (e.Addresses == nil || named || slices.ContainsFunc(e.Addresses, has)) {
 			out.Effects = append(out.Effects, Effect{Block: e.Block})
 		}
@@ -98,7 +96,7 @@ func (v *View) Planned(t Target, vms []*VM) (blocks []*Block) {
 	if v.pending.n == 0 {
 		return nil
 	}
-	targets := map[Target]bool{t: true}
+	asked, targets := t, map[Target]bool{t: true}
 	for _, vm := range vms {
 		targets[Target{VM: vm.ID}], targets[Target{Account: vm.Owner}] = true, true
 		for _, p := range vm.AllAddresses() {
@@ -107,7 +105,7 @@ func (v *View) Planned(t Target, vms []*VM) (blocks []*Block) {
 	}
 	for t := range targets {
 		for b := range v.OpenOn(t) {
-			if b.State == BlockPending {
+			if b.State == BlockPending && !b.Excepts(asked) {
 				blocks = append(blocks, b)
 			}
 		}

@@ -37,7 +37,9 @@ type Settings struct {
 	AdminCodes bool `pb:"22,since=4" audit:"admin_codes"`
 	// BillingGrace is how far ahead callers with the scope billing may set DoNotBlockUntil of accounts; 0 stands for DefaultBillingGrace.
 	BillingGrace time.Duration `pb:"12,since=4" audit:"billing_grace"`
-	Revision     uint64        `pb:"6" audit:"revision"`
+	// OperatorGrace is the longest grace period that operators may grant, see Unblock; 0 stands for DefaultOperatorGrace.
+	OperatorGrace time.Duration `pb:"30,since=9" audit:"operator_grace"`
+	Revision      uint64        `pb:"6" audit:"revision"`
 }
 
 // Defaults and limits of SessionIdle and SessionLifetime. The upper limit is MaxSessionTime.
@@ -62,6 +64,9 @@ const (
 	MinBillingGrace       = time.Minute
 	MaxBillingGrace       = 366 * 24 * time.Hour
 )
+
+// DefaultOperatorGrace is the default of OperatorGrace, whose limits are those of BillingGrace.
+const DefaultOperatorGrace = 7 * 24 * time.Hour
 
 // KeepsGoneVMs returns how long the registry keeps a VM that its hypervisor no longer has.
 func (s *Settings) KeepsGoneVMs() time.Duration {
@@ -122,6 +127,7 @@ func (op PutSettings) apply(a *applier) Result {
 		checkVoters(settings.WantedVoters()),
 		checkSpan("replace_voter_after", settings.VoterPatience(), MinReplaceVoterAfter, MaxReplaceVoterAfter),
 		checkSpan("billing_grace", settings.BillingPostpones(), MinBillingGrace, MaxBillingGrace),
+		checkSpan("operator_grace", cmp.Or(settings.OperatorGrace, DefaultOperatorGrace), MinBillingGrace, MaxBillingGrace),
 		checkSpan("forget_vms_after", settings.KeepsGoneVMs(), MinForgetVMsAfter, MaxForgetVMsAfter),
 		checkListShare(settings.MinListShare),
 		checkSpan("session_idle", idle, MinSessionTime, MaxSessionTime),

@@ -43,6 +43,8 @@ type state struct {
 	uploads   table[*uploadRecord] // by id
 	settings  *Settings            // nil while they are the defaults
 	fleet     *Fleet               // nil until it is formed
+	// overridden has the blocks with an Override, in any state, by target and number.
+	overridden table[*Block]
 	// joinTokens are by id.
 	joinTokens table[*JoinToken]
 	access     access
@@ -84,13 +86,13 @@ func (s *state) freeze() {
 	}
 }
 
-func (s *state) tables() [27]anyTable {
+func (s *state) tables() [28]anyTable {
 	a := &s.access
 	return [...]anyTable{
 		&s.nodes, &s.vms, &s.names, &s.places, &s.owners, &s.hardware, &s.addresses,
 		&s.blocks, &s.active, &s.pending, &s.over, &s.due, &s.guards, &s.accounts, &s.lists, &s.contents, &s.uploads,
 		&s.joinTokens, &a.tokens, &a.tokenHashes, &a.users, &a.sessions, &a.secrets, &a.userSessions, &a.sessionEnds,
-		&s.objects, &s.results,
+		&s.objects, &s.results, &s.overridden,
 	}
 }
 
@@ -198,6 +200,9 @@ func (a *applier) setBlock(old, block *Block) {
 	if lengths != nil && block.Target.Prefix.IsValid() {
 		lengths.add(block.Target.Prefix)
 	}
+	if block.Override != nil {
+		a.overridden.put(activeKey(block.Target, blockNumber(block)), block)
+	}
 	if due := block.Due(); !due.IsZero() {
 		a.due.put(dueKey(due, blockNumber(block)), block)
 	}
@@ -209,6 +214,9 @@ func (s *state) unindexBlock(b *Block) {
 	in.remove(key)
 	if lengths != nil && b.Target.Prefix.IsValid() {
 		lengths.remove(b.Target.Prefix)
+	}
+	if b.Override != nil {
+		s.overridden.remove(activeKey(b.Target, blockNumber(b)))
 	}
 	if due := b.Due(); !due.IsZero() {
 		s.due.remove(dueKey(due, blockNumber(b)))

@@ -25,7 +25,7 @@ func (v *View) Holding(vm *VM) []*Block {
 		}
 	}
 	for b := range v.active.under(heldListsKey()) {
-		if set, _ := v.contents.get([]byte(b.Target.List)); slices.ContainsFunc(all, set.Overlaps) {
+		if v.reaches(b, all...) {
 			blocks = append(blocks, b)
 		}
 	}
@@ -41,6 +41,7 @@ func (v *View) Holding(vm *VM) []*Block {
 			within(&v.active, p)(collect)
 		}
 	}
+	blocks = slices.DeleteFunc(blocks, func(b *Block) bool { return b.Override != nil && b.Target.Prefix.IsValid() && !v.reaches(b, all...) })
 	slices.SortFunc(blocks, func(a, b *Block) int { return cmp.Compare(blockNumber(a), blockNumber(b)) })
 	return slices.Compact(blocks)
 }
@@ -49,7 +50,7 @@ func (v *View) Holding(vm *VM) []*Block {
 func (s *state) holdingVM(vm *VM, yield func(*Block) bool) {
 	s.active.under(targetKey(Target{VM: vm.ID}))(yield)
 	if vm.Owner != "" {
-		s.active.under(targetKey(Target{Account: vm.Owner}))(yield)
+		s.active.under(targetKey(Target{Account: vm.Owner}))(func(b *Block) bool { return b.Excepts(Target{VM: vm.ID}) || yield(b) })
 	}
 }
 
@@ -120,19 +121,17 @@ func (s *state) freeAddresses(vm *VM) []netip.Prefix {
 func (v *View) HoldCounts() map[string]int {
 	counts := map[string]int{}
 	for b := range v.active.all() {
-		overlaps := b.Target.Prefix.Overlaps
-		if b.Target.List != "" {
-			set, _ := v.contents.get([]byte(b.Target.List))
-			overlaps = set.Overlaps
-		}
 		held := map[string]bool{}
 		for vm := range v.vmsIn(b.Target) {
+			if b.Excepts(Target{VM: vm.ID}) {
+				continue
+			}
 			if b.Target.VM != "" || b.Target.Account != "" {
 				held[vm.ID] = true
 				for other := range v.CutWith(vm) {
 					held[other.ID] = true
 				}
-			} else if slices.ContainsFunc(v.freeAddresses(vm), overlaps) {
+			} else if v.reaches(b, v.freeAddresses(vm)...) {
 				held[vm.ID] = true
 			}
 		}

@@ -1,0 +1,70 @@
+package fsm
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Paused reports whether the block has been in force, and waits for the end of a grace period. Its state is BlockPending.
+func (b *Block) Paused() bool { return b.State == BlockPending && !b.StartedAt.IsZero() }
+
+// GraceUntil returns the end of the grace period that staff have granted, which may have passed; zero if there is none.
+func (b *Block) GraceUntil() time.Time {
+	if b.Override == nil {
+		return time.Time{}
+	}
+	return b.Override.GraceUntil
+}
+
+// repeats reports whether a new block does again what an earlier one on the same target did, in the way of programs: billing, a policy, or
+// the holder of a token. Such a block must respect the earlier one's Override. A person's block for another cause does not have to.
+func (b *Block) repeats(earlier *Block) bool {
+	if b.Reason != earlier.Reason {
+		return false
+	}
+	bothBy := func(kind string) bool {
+		return strings.HasPrefix(b.Actor, kind) && strings.HasPrefix(earlier.Actor, kind)
+	}
+	return b.Reason == ReasonUnpaid || bothBy("policy:") || bothBy("token:") && b.Actor == earlier.Actor
+}
+
+// grace returns the block with the longest grace period that a new block must respect, nil if there is none.
+func (s *state) grace(b *Block) (longest *Block) {
+	for earlier := range s.overridden.under(targetKey(b.Target)) {
+		paid := earlier.Reason == ReasonUnpaid && earlier.State.Over() && earlier.lastUnblock() == nil
+		if b.repeats(earlier) && !paid && (longest == nil || earlier.GraceUntil().After(longest.GraceUntil())) {
+			longest = earlier
+		}
+	}
+	return longest
+}
+
+// GraceUntil returns the time before which a grace period refuses an actor's blocks on a target for a reason; zero if there is none.
+func (v *View) GraceUntil(t Target, actor, reason string) time.Time {
+	if earlier := v.grace(&Block{Target: t, Actor: actor, Reason: reason}); earlier != nil {
+		return earlier.GraceUntil()
+	}
+	return time.Time{}
+}
+
+// respectOverrides refuses a new block that would start within a grace period, and gives it the exceptions of a block that it repeats.
+func (a *applier) respectOverrides(op AddBlock, b *Block, start time.Time) *Error {
+	if o := op.Override; o != nil {
+		b.Override = &Override{At: o.At, By: o.By, GraceUntil: o.GraceUntil, Exceptions: o.Exceptions}
+		return checkCount("exceptions", len(o.Exceptions), maxBlockExceptions)
+	}
+	if a.overridden.n == 0 || op.Force {
+		return nil
+	}
+	if earlier := a.grace(b); earlier != nil && start.Before(earlier.GraceUntil()) {
+		return &Error{CodeNotYet, "reason", fmt.Sprintf("%s has a grace period for the reason %s until %s; see block %s",
+			b.Target, b.Reason, stamp(earlier.GraceUntil()), earlier.ID)}
+	}
+	for earlier := range a.overridden.under(targetKey(b.Target)) {
+		if o := earlier.Override; b.repeats(earlier) && !earlier.State.Over() && len(o.Exceptions) > 0 {
+			b.Override = &Override{At: o.At, By: o.By, Exceptions: o.Exceptions}
+		}
+	}
+	return nil
+}
