@@ -342,7 +342,7 @@ func (c *Compiler) Needs(b *fsm.Block) []Element {
 	}
 	var list []Element
 	for p := range c.partsOf(b.Target, b.Kind == fsm.Redirect) {
-		list = append(list, c.local.treat(b, c.identify(p))...)
+		list = append(list, c.local.treat(b, c.identifyFor(p, b))...)
 	}
 	return compact(list)
 }

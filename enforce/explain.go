@@ -138,7 +138,7 @@ func (e *explainer) end(addr netip.Addr, d fsm.Direction) {
 			// An interface is blocked even if its address is protected. A rate limit matches only interfaces if any is known, so that it counts each
 			// packet once.
 			counts := e.local.kindOf(b) == fsm.Limit && known
-			exclusive := slices.ContainsFunc(prefixesOf(vm, single), droppedHere(e.view, e.local, b.Target, vm.ID))
+			exclusive := slices.ContainsFunc(prefixesOf(vm, single), droppedHere(e.view, e.local, effectiveTarget(b, vm.ID), vm.ID))
 			e.byInterface, e.only = !own || !exclusive, guestAddress{}
 			if !exclusive {
 				e.only = guestAddress{vm.ID, addr}
@@ -156,12 +156,14 @@ func (e *explainer) end(addr netip.Addr, d fsm.Direction) {
 	for bits := addr.BitLen(); bits > 0; bits-- {
 		p, _ := addr.Prefix(bits) // the only errors are those of bits out of range
 		for b := range e.view.OpenOn(fsm.Target{Prefix: p}) {
-			e.add(b, d, p.String())
+			if !b.Excepts(fsm.Target{Prefix: single}) {
+				e.add(b, d, p.String())
+			}
 		}
 	}
 	for b := range e.view.HeldLists() {
 		if _, set, ok := e.view.List(b.Target.List); ok {
-			if p, ok := set.Covering(single); ok {
+			if p, ok := set.Covering(single); ok && !b.Excepts(fsm.Target{Prefix: single}) {
 				e.add(b, d, p.String()+" in list "+b.Target.List)
 			}
 		}
@@ -230,7 +232,7 @@ func (e *explainer) onVM(vm *fsm.VM) iter.Seq[*fsm.Block] {
 	return func(yield func(*fsm.Block) bool) {
 		for _, t := range []fsm.Target{{VM: vm.ID}, {Account: vm.Owner}} {
 			for b := range e.view.OpenOn(t) {
-				if !yield(b) {
+				if !b.Excepts(fsm.Target{VM: vm.ID}) && !yield(b) {
 					return
 				}
 			}

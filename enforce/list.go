@@ -69,11 +69,14 @@ func CompileLists(v *fsm.View, l Local) *Lists {
 		if !ok || !l.inForce(b) {
 			continue
 		}
+		set = withoutExceptions(set, b)
 		c.holds = append(c.holds, listHold{b.ID, b.Direction, set})
 		i := slices.IndexFunc(c.held, func(h heldList) bool { return h.name == b.Target.List })
 		switch {
 		case i < 0:
 			c.held = append(c.held, heldList{b.Direction, b.Target.List, set})
+		case c.held[i].set.Hash() != set.Hash(): // an earlier block on this list has other exceptions
+			c.held = append(c.held, heldList{b.Direction, b.Target.List + " " + b.ID, set})
 		case c.held[i].direction != b.Direction:
 			c.held[i].direction = fsm.Both
 		}

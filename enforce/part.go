@@ -55,6 +55,10 @@ func (c *Compiler) expand(p part) []Element {
 		if !c.local.inForce(b) {
 			continue
 		}
+		if len(b.Exceptions()) > 0 {
+			list = append(list, c.local.treat(b, c.identifyFor(p, b))...)
+			continue
+		}
 		if id == nil {
 			known := c.identify(p)
 			id = &known

@@ -100,14 +100,16 @@ func (c *comparison) blocks() {
 // hasEnded reports whether this very block was lifted or has ended in the view.
 func hasEnded(v *fsm.View, b *fsm.Block) bool {
 	o, known := v.Block(b.ID)
-	return known && o.State.Over() && o.Target == b.Target && o.CreatedAt.Equal(b.CreatedAt)
+	undone := known && b.Override != nil && b.Override.At.After(o.LiftedAt)
+	return known && !undone && o.State.Over() && o.Target == b.Target && o.CreatedAt.Equal(b.CreatedAt)
 }
 
 // held reports whether the view has a block on the same target and for the same reason that starts no later, ends no sooner, and has the
 // same effect or drops all packets. No other block replaces a block on all VMs, because each has its own exceptions.
 func held(v *fsm.View, b *fsm.Block) bool {
 	for o := range v.OpenOn(b.Target) {
-		if b.Target.AllVMs && o.ID != b.ID {
+		sparesMore := slices.ContainsFunc(o.Exceptions(), func(e fsm.BlockException) bool { return !b.Excepts(e.Target) })
+		if b.Target.AllVMs && o.ID != b.ID || sparesMore {
 			continue
 		}
 		if o.Reason == b.Reason && begins(o, b) && lasts(o, b) && (same(o, b) || o.Kind == fsm.Drop && o.Direction == fsm.Both) {
@@ -158,7 +160,7 @@ func (c *comparison) hold(b *fsm.Block) (ops []fsm.Op) {
 	return append(ops, fsm.AddBlock{
 		Target: b.Target, Kind: b.Kind, Direction: b.Direction, Rate: b.Rate, Ports: b.Ports, RedirectTo: b.RedirectTo,
 		Reason: b.Reason, Note: carried(b.Note, b.ID), StartsAt: b.StartsAt, EndsAt: end(b), Force: true, PublicOnly: b.PublicOnly,
-		PublicNote: b.PublicNote,
+		PublicNote: b.PublicNote, Override: b.Override,
 	})
 }
 

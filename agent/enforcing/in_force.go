@@ -40,7 +40,10 @@ func (f *inForce) date(view *fsm.View, events []*fsm.Event, ours func(*fsm.Block
 		switch ev.Type {
 		case fsm.EventBlockForgotten:
 			delete(f.since, ev.Block.ID)
-		case fsm.EventBlockChanged: // only its times, its note or its confirmation: the kernel has not changed
+		case fsm.EventBlockChanged:
+			if ev.Block.Index == ev.Index { // of all changes, only those of exceptions reach the kernel
+				f.since[ev.Block.ID] = receipt{Index: view.Index(), At: now}
+			}
 		default:
 			f.since[ev.Block.ID] = receipt{Index: view.Index(), At: now}
 		}

@@ -88,7 +88,7 @@ func (e *Lists) Receipt(v *fsm.View, b *fsm.Block) fsm.BlockReport {
 		r.At = known.At
 	}
 	switch {
-	case b.State.Over():
+	case b.State.Over(), b.Paused():
 		r.Open = e.kept
 	case b.State == fsm.BlockActive && e.local != nil:
 		r.Open = unlisted(e.local.NICs.All(), e.devicesSet, e.loose())

@@ -63,7 +63,7 @@ func unidentified(v *fsm.View, b *fsm.Block, node string) string {
 // keptNIC returns which interface of a VM on this node is still cut off although the block is over, "" if none is. kept has the interfaces
 // that the kernel drops without a block. Before the hypervisor's first report, only the replicated state says which VM they belong to.
 func keptNIC(v *fsm.View, b *fsm.Block, node string, kept map[string]bool) string {
-	if len(kept) == 0 || !b.State.Over() {
+	if len(kept) == 0 {
 		return ""
 	}
 	vms := v.VMsOf(b.Target.Account)
@@ -71,6 +71,9 @@ func keptNIC(v *fsm.View, b *fsm.Block, node string, kept map[string]bool) strin
 		vms = slices.Values([]*fsm.VM{vm})
 	}
 	for vm := range vms {
+		if !b.State.Over() && !b.Paused() && !b.Excepts(fsm.Target{VM: vm.ID}) {
+			continue
+		}
 		for _, n := range vm.NICs {
 			if vm.Node == node && kept[n.Tap] {
 				return fmt.Sprintf("VM %s: interface %s is still dropped; this node does not know yet which VM it belongs to", vm.ID, n.Tap)

@@ -50,7 +50,7 @@ func (e *Enforcer) receipt(ctx context.Context, b *fsm.Block) (fsm.BlockReport, 
 	}
 	els, c, first := e.compiler.ElementsOf(b.ID), e.final[b.ID], e.first[b.ID]
 	local, kept, unknown := e.local, e.keptTaps, ""
-	if b.State.Over() && len(e.unknown) > 0 {
+	if (b.State.Over() || b.Paused()) && len(e.unknown) > 0 {
 		for _, el := range e.compiler.Needs(b) {
 			if _, held := e.unknown[el]; held && !e.compiler.Holds(el) {
 				unknown = el.String() + " is still blocked, because the kernel blocked it before the fleet was recovered; block it again and lift that block"
@@ -60,7 +60,7 @@ func (e *Enforcer) receipt(ctx context.Context, b *fsm.Block) (fsm.BlockReport, 
 	}
 	e.mu.Unlock()
 	if len(els) > 0 {
-		r.Open = openNICs(e.store.View(), b, local.NICs.All(), e.loose())
+		r.Open = cmp.Or(openNICs(e.store.View(), b, local.NICs.All(), e.loose()), keptNIC(e.store.View(), b, local.Node, kept))
 	} else {
 		r.Open = cmp.Or(unknown, keptNIC(e.store.View(), b, local.Node, kept), unidentified(e.store.View(), b, local.Node))
 	}

@@ -13,8 +13,8 @@ func underLegalHold(v *fsm.View, account string) bool {
 	if account == "" {
 		return false
 	}
-	for b := range v.ActiveOn(fsm.Target{Account: account}) {
-		if b.Reason == fsm.ReasonLegal {
+	for b := range v.OpenOn(fsm.Target{Account: account}) {
+		if b.Reason == fsm.ReasonLegal && (b.State == fsm.BlockActive || b.Paused()) {
 			return true
 		}
 	}

@@ -126,7 +126,7 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 func copied(b *fsm.Block, vm string, now time.Time) fsm.AddBlock {
 	op := fsm.AddBlock{
 		Target: fsm.Target{VM: vm}, Kind: b.Kind, Direction: b.Direction, Rate: b.Rate, Ports: b.Ports, RedirectTo: b.RedirectTo,
-		Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote, EndsAt: b.EndsAt, PublicOnly: b.PublicOnly,
+		Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote, EndsAt: b.EndsAt, PublicOnly: b.PublicOnly, Override: b.Override,
 	}
 	if b.State == fsm.BlockPending {
 		op.StartsAt, now = b.StartsAt, b.StartsAt

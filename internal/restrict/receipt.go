@@ -86,7 +86,7 @@ func (r *Restriction[T]) Problem(time.Time) string {
 func (r *Restriction[T]) Receipt(ctx context.Context, b *fsm.Block, report *fsm.BlockReport) {
 	o := r.outcome.Load()
 	why := cmp.Or(o.broken, o.open[b.ID])
-	if b.State.Over() && slices.ContainsFunc(o.kept, func(m Measure[T]) bool { return m.Block == b.ID }) {
+	if (b.State.Over() || b.Paused()) && slices.ContainsFunc(o.kept, func(m Measure[T]) bool { return m.Block == b.ID }) {
 		why = cmp.Or(o.Kept, "it stays in force until this node has caught up with the fleet")
 	}
 	report.Open = cmp.Or(why, report.Open)

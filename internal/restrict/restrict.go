@@ -68,7 +68,8 @@ func (s *State) InForce(t fsm.Target) (blocks []*fsm.Block) {
 
 // BlocksOf returns the blocks on a VM and on its account that are in force on this node.
 func (s *State) BlocksOf(vm *fsm.VM) []*fsm.Block {
-	return slices.Concat(s.InForce(fsm.Target{VM: vm.ID}), s.InForce(fsm.Target{Account: vm.Owner}))
+	blocks := slices.Concat(s.InForce(fsm.Target{VM: vm.ID}), s.InForce(fsm.Target{Account: vm.Owner}))
+	return slices.DeleteFunc(blocks, func(b *fsm.Block) bool { return b.Excepts(fsm.Target{VM: vm.ID}) })
 }
 
 // Measure is something that is done to the packets of one VM, or of all. It names no interface of a VM, so it still holds after a boot.
