@@ -13,9 +13,9 @@ import (
 
 // AccountCmd has the commands for accounts.
 type AccountCmd struct {
-	Ls   AccountLsCmd   `cmd:"" aliases:"list" help:"List the accounts that have a note, or are protected from blocks for the reason unpaid."`
-	Show AccountShowCmd `cmd:"" help:"Show an account."`
-	Set  AccountSetCmd  `cmd:"" help:"Set an account's note, or until when it is not blocked for the reason unpaid."`
+	Ls   AccountLsCmd   `cmd:"" aliases:"list" list:"do_not_block_until" help:"List the accounts that have a note, or are protected from blocks for the reason unpaid."`
+	Show AccountShowCmd `cmd:"" several:"" help:"Show an account."`
+	Set  AccountSetCmd  `cmd:"" several:"" help:"Set an account's note, or until when it is not blocked for the reason unpaid."`
 
 	kong.Plugins // commands that features add
 }

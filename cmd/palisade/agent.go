@@ -14,7 +14,7 @@ import (
 
 // AgentCmd runs the agent until it is told to stop.
 type AgentCmd struct {
-	Config string `default:"/etc/palisade/palisade.toml" placeholder:"FILE" help:"Config file, TOML (default ${default})."`
+	Config string `default:"/etc/palisade/palisade.toml" placeholder:"FILE" positional:"" help:"Config file, TOML (default ${default})."`
 	Check  bool   `help:"Only check the config file, and open the files that it names."`
 }
 

@@ -17,7 +17,7 @@ import (
 
 // AuditCmd has the commands for the audit.
 type AuditCmd struct {
-	Ls     AuditLsCmd     `cmd:"" aliases:"list" help:"List records, the newest first."`
+	Ls     AuditLsCmd     `cmd:"" aliases:"list" list:"time" help:"List records, the newest first."`
 	Export AuditExportCmd `cmd:"" help:"Write the records as JSON lines, with their hash chain."`
 	Verify AuditVerifyCmd `cmd:"" help:"Check by the hash chain that no record was changed, removed or moved."`
 }
@@ -30,7 +30,7 @@ type AuditLsCmd struct {
 	Search  string `help:"Only records with this text, or about the VM with this name or address, its blocks too."`
 	Action  string `help:"Only records of this action (block.add) or of one kind of object (block)."`
 	Outcome string `help:"Only records with this outcome: done, or the code of a refusal."`
-	Limit   int    `default:"50" help:"At most this many; 0 for all."`
+	Limit   int    `default:"50" all:"0" help:"At most this many; 0 for all."`
 	Oldest  bool   `help:"The oldest first."`
 }
 

@@ -24,7 +24,7 @@ type BackupCmd struct {
 
 // BackupMakeCmd makes a backup.
 type BackupMakeCmd struct {
-	Out            string   `required:"" placeholder:"FILE" help:"File to write; - for standard output. An existing file is replaced once the backup is complete."`
+	Out            string   `required:"" placeholder:"FILE" positional:"" help:"File to write; - for standard output. An existing file is replaced once the backup is complete."`
 	Recipient      []string `sep:"none" placeholder:"AGE" help:"Who can read it: an age recipient (age1...). May be given several times."`
 	PassphraseFile string   `placeholder:"FILE" help:"File with the passphrase that decrypts it; - for standard input."`
 }

@@ -18,13 +18,13 @@ import (
 
 // BlockCmd has the commands for blocks.
 type BlockCmd struct {
-	Add      BlockAddCmd      `cmd:"" help:"Block (suspend, ban) a VM, an address, a prefix, an account or a list, now or later, on every node."`
-	Ls       BlockLsCmd       `cmd:"" aliases:"list" help:"List blocks."`
-	Show     BlockShowCmd     `cmd:"" help:"Show a block, where it is in force and what it dropped."`
-	Edit     BlockEditCmd     `cmd:"" help:"Change when a block starts or ends, or its note."`
-	Confirm  BlockConfirmCmd  `cmd:"" help:"Confirm a block that was added with --confirm-within, so that it stays."`
+	Add      BlockAddCmd      `cmd:"" several:"" help:"Block (suspend, ban) a VM, an address, a prefix, an account or a list, now or later, on every node."`
+	Ls       BlockLsCmd       `cmd:"" aliases:"list" several:"" list:"created_at,since,lifted_at" help:"List blocks."`
+	Show     BlockShowCmd     `cmd:"" several:"" help:"Show a block, where it is in force and what it dropped."`
+	Edit     BlockEditCmd     `cmd:"" several:"" help:"Change when a block starts or ends, or its note."`
+	Confirm  BlockConfirmCmd  `cmd:"" several:"" help:"Confirm a block that was added with --confirm-within, so that it stays."`
 	Lift     BlockLiftCmd     `cmd:"" help:"Lift blocks, or cancel pending ones. Other blocks on the same target stay."`
-	Receipts BlockReceiptsCmd `cmd:"" help:"Show which nodes have the block's last change in their kernel, and wait for them."`
+	Receipts BlockReceiptsCmd `cmd:"" list:"" help:"Show which nodes have the block's last change in their kernel, and wait for them."`
 	Bulk     BlockBulkCmd     `cmd:"" help:"Add, lift and change thousands of blocks from a file of JSON lines."`
 	Sync     BlockSyncCmd     `cmd:"" help:"Block exactly the targets in a file for one reason, and lift your other blocks for it: for the nightly list of a billing system."`
 
@@ -241,7 +241,7 @@ func (g *Globals) printWritten(w client.Written, waited bool, done string) error
 
 // BlockLsCmd lists blocks.
 type BlockLsCmd struct {
-	Target string `arg:"" optional:"" help:"Only blocks on exactly this VM, address, CIDR, account or list."`
+	Target string `arg:"" optional:"" names:"target" help:"Only blocks on exactly this VM, address, CIDR, account or list."`
 	Sort
 	Reason string `complete:"unpaid abuse attack maintenance legal manual" help:"Only blocks with this reason."`
 	Actor  string `help:"Only blocks that this caller created, for example token:billing."`
@@ -384,7 +384,7 @@ func due(b *client.Block) string {
 
 // BlockShowCmd shows one block.
 type BlockShowCmd struct {
-	ID string `arg:"" help:"Id of the block, for example b17."`
+	ID string `arg:"" names:"any-block" help:"Id of the block, for example b17."`
 }
 
 func (c *BlockShowCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {

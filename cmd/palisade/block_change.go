@@ -14,7 +14,7 @@ import (
 
 // BlockEditCmd changes a block that is not over.
 type BlockEditCmd struct {
-	ID         string  `arg:"" help:"Id of the block, for example b17."`
+	ID         string  `arg:"" names:"block" help:"Id of the block, for example b17."`
 	At         moment  `sets:"starts_at" placeholder:"TIME" help:"Start then, if it is pending: +2h from now, or a time like 2026-01-31T08:00:00+01:00; now to start at once."`
 	For        span    `sets:"ends_at" xor:"end" placeholder:"DURATION" help:"End by itself this long after the start."`
 	Until      moment  `sets:"ends_at" xor:"end" placeholder:"TIME" help:"End by itself then."`
@@ -79,7 +79,7 @@ func (c *BlockEditCmd) patch(b *client.Block) client.BlockPatch {
 
 // BlockConfirmCmd confirms a block.
 type BlockConfirmCmd struct {
-	ID string `arg:"" help:"Id of the block, for example b17."`
+	ID string `arg:"" names:"block" help:"Id of the block, for example b17."`
 	Waiting
 }
 
@@ -212,7 +212,7 @@ func unconfirmed(b *client.Block) error {
 
 // BlockReceiptsCmd shows which nodes have the last change of a block.
 type BlockReceiptsCmd struct {
-	ID   string        `arg:"" help:"Id of the block, for example b17."`
+	ID   string        `arg:"" names:"block" help:"Id of the block, for example b17."`
 	Wait time.Duration `placeholder:"DURATION" help:"Wait until every live node has the block in its kernel, but at most for this time (100ms to 60s)."`
 }
 

@@ -8,7 +8,7 @@ import (
 
 // BootCmd loads the rules that the kernel had before the machine was rebooted.
 type BootCmd struct {
-	Config string `default:"/etc/palisade/palisade.toml" placeholder:"FILE" help:"Config file of the agent (default ${default})."`
+	Config string `default:"/etc/palisade/palisade.toml" placeholder:"FILE" positional:"" help:"Config file of the agent (default ${default})."`
 }
 
 // bootOutput is what boot prints as JSON.

@@ -17,7 +17,7 @@ type DebugCmd struct {
 // DebugBundleCmd writes a debug bundle.
 type DebugBundleCmd struct {
 	Trace time.Duration `placeholder:"TIME" help:"Add an execution trace of the agent of this length, up to 30s, for developers."`
-	Out   string        `placeholder:"FILE" help:"File to write, which must not exist; else palisade-debug-TIME.tar.gz in this directory."`
+	Out   string        `placeholder:"FILE" positional:"" help:"File to write, which must not exist; else palisade-debug-TIME.tar.gz in this directory."`
 }
 
 func (c *DebugBundleCmd) Run(ctx context.Context, g *Globals) (err error) {

@@ -11,9 +11,9 @@ import (
 
 // GuardCmd has the commands for protected prefixes and VMs, which can never be blocked.
 type GuardCmd struct {
-	Ls  GuardLsCmd  `cmd:"" aliases:"list" help:"List protected prefixes and VMs, which can never be blocked."`
-	Add GuardAddCmd `cmd:"" help:"Protect a prefix or a VM against blocks. A wider block that exists already leaves it out."`
-	Rm  GuardRmCmd  `cmd:"" aliases:"remove" help:"End the protection of a prefix or a VM."`
+	Ls  GuardLsCmd  `cmd:"" aliases:"list" list:"" help:"List protected prefixes and VMs, which can never be blocked."`
+	Add GuardAddCmd `cmd:"" several:"" help:"Protect a prefix or a VM against blocks. A wider block that exists already leaves it out."`
+	Rm  GuardRmCmd  `cmd:"" aliases:"remove" several:"" help:"End the protection of a prefix or a VM."`
 }
 
 // GuardLsCmd lists protected prefixes and VMs.

@@ -10,7 +10,7 @@ import (
 
 // JoinTokenCmd has the commands for join tokens.
 type JoinTokenCmd struct {
-	Ls     JoinTokenLsCmd     `cmd:"" aliases:"list" help:"List the join tokens."`
+	Ls     JoinTokenLsCmd     `cmd:"" aliases:"list" list:"created_at,used_at" help:"List the join tokens."`
 	Create JoinTokenCreateCmd `cmd:"" help:"Create a join token, which admits one node, or as many as --uses says."`
 	Rm     JoinTokenRmCmd     `cmd:"" aliases:"remove" help:"Delete join tokens."`
 }

@@ -43,7 +43,7 @@ type cli struct {
 	Boot     BootCmd     `cmd:"" help:"Load this node's saved blocks, lists and other restrictions, before the network starts."`
 	Block    BlockCmd    `cmd:"" help:"Block VMs, addresses, accounts and lists, now or later; list and lift blocks."`
 	Unblock  UnblockCmd  `cmd:"" help:"Lift the only block on a VM, an address or an account (unsuspend, unban); if there are several, list them."`
-	Schedule ScheduleCmd `cmd:"" help:"List the blocks that will start or end by themselves, soonest first."`
+	Schedule ScheduleCmd `cmd:"" list:"at" help:"List the blocks that will start or end by themselves, soonest first."`
 	VM       VMCmd       `cmd:"" name:"vm" help:"Show and declare VMs."`
 	Account  AccountCmd  `cmd:"" help:"Show and set accounts."`
 	List     ListCmd     `cmd:"" help:"Show, put and change lists of prefixes."`

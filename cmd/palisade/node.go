@@ -17,10 +17,10 @@ import (
 
 // NodeCmd has the commands for nodes.
 type NodeCmd struct {
-	Ls      NodeLsCmd      `cmd:"" aliases:"list" help:"List the nodes: the members of the cluster."`
-	Show    NodeShowCmd    `cmd:"" help:"Show a node."`
-	Drain   NodeDrainCmd   `cmd:"" help:"Take a node out of the voters, and show its VMs."`
-	Undrain NodeUndrainCmd `cmd:"" help:"Let a node be a voter again."`
+	Ls      NodeLsCmd      `cmd:"" aliases:"list" list:"" help:"List the nodes: the members of the cluster."`
+	Show    NodeShowCmd    `cmd:"" several:"" help:"Show a node."`
+	Drain   NodeDrainCmd   `cmd:"" several:"" help:"Take a node out of the voters, and show its VMs."`
+	Undrain NodeUndrainCmd `cmd:"" several:"" help:"Let a node be a voter again."`
 	Bypass  NodeBypassCmd  `cmd:"" help:"In an emergency: take Palisade out of this node's packet path, also without agent or quorum."`
 	Retire  NodeRetireCmd  `cmd:"" help:"Remove a node from the fleet for ever."`
 

@@ -17,7 +17,7 @@ import (
 type RecoverCmd struct {
 	configFlag
 	LoseQuorum string `name:"yes-lose-quorum" placeholder:"FLEET" help:"Do it without asking; FLEET must be the fleet's id."`
-	Backup     string `placeholder:"FILE" help:"A backup of this fleet, for the key to its secrets, where this node has none because it did not vote."`
+	Backup     string `placeholder:"FILE" positional:"" help:"A backup of this fleet, for the key to its secrets, where this node has none because it did not vote."`
 	backupKey
 }
 

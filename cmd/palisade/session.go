@@ -8,7 +8,7 @@ import (
 
 // SessionCmd has the commands for sessions.
 type SessionCmd struct {
-	Ls SessionLsCmd `cmd:"" aliases:"list" help:"List who is logged in."`
+	Ls SessionLsCmd `cmd:"" aliases:"list" list:"created_at,last_used" help:"List who is logged in."`
 	Rm SessionRmCmd `cmd:"" aliases:"remove" help:"End sessions, on every node at once."`
 }
 

@@ -17,10 +17,10 @@ import (
 
 // UserCmd has the commands for users.
 type UserCmd struct {
-	Ls     UserLsCmd     `cmd:"" aliases:"list" help:"List the users that log in with a password."`
+	Ls     UserLsCmd     `cmd:"" aliases:"list" list:"created_at,last_login" help:"List the users that log in with a password."`
 	Add    UserAddCmd    `cmd:"" help:"Create a user."`
 	Passwd UserPasswdCmd `cmd:"" help:"Set a user's password, which ends all sessions of the user."`
-	Scope  UserScopeCmd  `cmd:"" help:"Set what a user may do, which ends all sessions of the user."`
+	Scope  UserScopeCmd  `cmd:"" several:"" help:"Set what a user may do, which ends all sessions of the user."`
 	Codes  UserCodesCmd  `cmd:"" name:"reset-codes" help:"Remove the one-time codes of users who have lost their device and their recovery codes."`
 	Rm     UserRmCmd     `cmd:"" aliases:"remove" help:"Delete users, and end their sessions."`
 }

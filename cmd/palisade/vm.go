@@ -15,10 +15,10 @@ import (
 
 // VMCmd has the commands for VMs.
 type VMCmd struct {
-	Ls   VMLsCmd   `cmd:"" aliases:"list" help:"List VMs."`
-	Show VMShowCmd `cmd:"" help:"Show a VM."`
-	Set  VMSetCmd  `cmd:"" help:"Declare a VM's name, owner or addresses."`
-	Rm   VMRmCmd   `cmd:"" help:"Remove a VM that does not run from the fleet's state. Blocks on it stay."`
+	Ls   VMLsCmd   `cmd:"" aliases:"list" list:"" help:"List VMs."`
+	Show VMShowCmd `cmd:"" several:"" help:"Show a VM."`
+	Set  VMSetCmd  `cmd:"" several:"" help:"Declare a VM's name, owner or addresses."`
+	Rm   VMRmCmd   `cmd:"" several:"" help:"Remove a VM that does not run from the fleet's state. Blocks on it stay."`
 
 	kong.Plugins // commands that features add
 }
@@ -84,7 +84,7 @@ func migrationText(m *client.Migration) string {
 
 // VMShowCmd shows one VM.
 type VMShowCmd struct {
-	VM string `arg:"" name:"vm" sets:"id" help:"VM id, or a name that only one VM has."`
+	VM string `arg:"" name:"vm" sets:"id" names:"vm" help:"VM id, or a name that only one VM has."`
 }
 
 func (c *VMShowCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
@@ -227,10 +227,10 @@ func boundTo(s *client.SourceGuard) string {
 
 // VMSetCmd changes those declared properties of a VM that are given as flags.
 type VMSetCmd struct {
-	VM          string   `arg:"" name:"vm" sets:"id" help:"VM id, or a name that only one VM has."`
-	Name        *string  `clear:"" help:"New name. On a VM that a hypervisor reports, its next report brings the hypervisor's name back."`
+	VM          string   `arg:"" name:"vm" sets:"id" names:"vm" help:"VM id, or a name that only one VM has."`
+	Name        *string  `clear:"" single:"" help:"New name. On a VM that a hypervisor reports, its next report brings the hypervisor's name back."`
 	Owner       *string  `clear:"" help:"Account that owns it; empty for none. If the node's inventory names an owner, its next report brings that back."`
-	Address     []string `sets:"addresses" sep:"none" help:"Address or prefix routed to the VM; can be repeated. Replaces those declared before."`
+	Address     []string `sets:"addresses" sep:"none" single:"" help:"Address or prefix routed to the VM; can be repeated. Replaces those declared before."`
 	NoAddresses bool     `help:"Declare no addresses."`
 	Create      bool     `help:"Declare a VM that no node has seen yet."`
 	SourceGuard *string  `enum:"on,off,inherit" placeholder:"on|off|inherit" help:"Anti-spoofing: on lets it use only its registered addresses, off any; inherit follows the settings."`
@@ -291,7 +291,7 @@ func (g *Globals) noteReplaced(before, after []string) {
 
 // VMRmCmd removes a VM from the fleet's state.
 type VMRmCmd struct {
-	VM string `arg:"" name:"vm" sets:"id" help:"VM id, or a name that only one VM has."`
+	VM string `arg:"" name:"vm" sets:"id" names:"vm" help:"VM id, or a name that only one VM has."`
 	Writing
 }
 

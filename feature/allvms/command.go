@@ -13,14 +13,14 @@ import (
 )
 
 type commands struct {
-	Except     exceptCmd `cmd:"" help:"Exempt a VM, an account or a relay from a block on all VMs."`
-	Exceptions listCmd   `cmd:"" help:"List the exceptions from blocks on all VMs."`
-	Unexcept   removeCmd `cmd:"" help:"End an exception."`
+	Except     exceptCmd `cmd:"" several:"target" help:"Exempt a VM, an account or a relay from a block on all VMs."`
+	Exceptions listCmd   `cmd:"" several:"" list:"created_at" help:"List the exceptions from blocks on all VMs."`
+	Unexcept   removeCmd `cmd:"" several:"" help:"End an exception."`
 }
 
 type exceptCmd struct {
 	Block   string  `arg:"" help:"Id of a block on all VMs."`
-	Target  string  `arg:"" optional:"" help:"VM id, or a name that only one VM has; an account or a remote network with its flag."`
+	Target  string  `arg:"" optional:"" names:"vm" help:"VM id, or a name that only one VM has; an account or a remote network with its flag."`
 	Account bool    `xor:"sort" help:"TARGET is an account: all VMs that it owns, now and later."`
 	Remote  bool    `xor:"sort" help:"TARGET is an address or CIDR that all VMs may reach, such as your relay."`
 	Note    string  `help:"Why, for people."`

@@ -21,9 +21,9 @@ type commands struct {
 }
 
 type policyCmd struct {
-	Ls  policyLsCmd  `cmd:"" aliases:"list" help:"List policies."`
+	Ls  policyLsCmd  `cmd:"" aliases:"list" list:"" help:"List policies."`
 	Set policySetCmd `cmd:"" help:"Create or replace a policy."`
-	Rm  policyRmCmd  `cmd:"" help:"Remove a policy. Its blocks end by themselves."`
+	Rm  policyRmCmd  `cmd:"" several:"" help:"Remove a policy. Its blocks end by themselves."`
 }
 
 type policyLsCmd struct{}
@@ -144,9 +144,9 @@ func (c *policyRmCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 type answerCmd struct {
-	Ls      lsCmd      `cmd:"" aliases:"list" help:"List what policies did or propose to do, the newest first."`
-	Accept  acceptCmd  `cmd:"" help:"Put the proposed blocks on the VM."`
-	Decline declineCmd `cmd:"" help:"Decline a proposal, or stop a policy; its blocks end by themselves."`
+	Ls      lsCmd      `cmd:"" aliases:"list" list:"since,until" help:"List what policies did or propose to do, the newest first."`
+	Accept  acceptCmd  `cmd:"" several:"" help:"Put the proposed blocks on the VM."`
+	Decline declineCmd `cmd:"" several:"" help:"Decline a proposal, or stop a policy; its blocks end by themselves."`
 }
 
 type lsCmd struct {

@@ -24,9 +24,9 @@ type commands struct {
 
 type hostCmd struct {
 	Invite inviteCmd     `cmd:"" help:"Make a token with which one machine can join."`
-	Ls     hostLsCmd     `cmd:"" aliases:"list" help:"List the hosts."`
-	Set    hostSetCmd    `cmd:"" help:"Mark a host as your own."`
-	Rm     hostRemoveCmd `cmd:"" aliases:"remove" help:"Remove a host, once others have taken over its apps."`
+	Ls     hostLsCmd     `cmd:"" aliases:"list" list:"heard" help:"List the hosts."`
+	Set    hostSetCmd    `cmd:"" several:"" help:"Mark a host as your own."`
+	Rm     hostRemoveCmd `cmd:"" aliases:"remove" several:"" help:"Remove a host, once others have taken over its apps."`
 	host.Commands
 }
 
@@ -108,22 +108,22 @@ func (c *hostRemoveCmd) Run(ctx context.Context, t feature.Terminal) error {
 type appCmd struct {
 	Run      runCmd      `cmd:"" help:"Run a container image, or change how an app runs."`
 	Update   updateCmd   `cmd:"" help:"Give an app a new version. Unlike run, it never creates an app."`
-	Restart  restartCmd  `cmd:"" help:"Replace all copies of an app by new ones, as an update does."`
+	Restart  restartCmd  `cmd:"" several:"" help:"Replace all copies of an app by new ones, as an update does."`
 	Rollback rollbackCmd `cmd:"" help:"Go back to one of the last five versions, with its variables and limits."`
 	Transfer transferCmd `cmd:"" help:"Give an app to another account. It restarts, and loses its variables, output and earlier versions."`
-	Ls       appLsCmd    `cmd:"" aliases:"list" help:"List the apps."`
-	Show     showCmd     `cmd:"" help:"Show an app and where it runs."`
+	Ls       appLsCmd    `cmd:"" aliases:"list" list:"" help:"List the apps."`
+	Show     showCmd     `cmd:"" several:"" help:"Show an app and where it runs."`
 	Logs     logsCmd     `cmd:"" help:"Show the last lines that an app has written."`
 	Task     taskCmd     `cmd:"" help:"Run a command once with the image, variables and links of an app. Ends with its exit code."`
-	Scale    scaleCmd    `cmd:"" help:"Change on how many hosts an app runs."`
+	Scale    scaleCmd    `cmd:"" several:"" help:"Change on how many hosts an app runs."`
 	Domain   domainCmd   `cmd:"" help:"Add and remove host names of customers at which an app answers."`
 	Link     linkCmd     `cmd:"" help:"Let an app reach a port of a VM of its account, privately."`
-	Unlink   unlinkCmd   `cmd:"" help:"End the link from an app to a VM."`
+	Unlink   unlinkCmd   `cmd:"" several:"link" help:"End the link from an app to a VM."`
 	Volume   volumeCmd   `cmd:"" help:"Save and load the volume of an app, and list the volumes that are kept."`
-	Usage    usageCmd    `cmd:"" help:"Show what apps have used in a month, for bills."`
+	Usage    usageCmd    `cmd:"" list:"" help:"Show what apps have used in a month, for bills."`
 	Quota    quotaCmd    `cmd:"" help:"Show or set how much an account may run with its own token."`
-	Stop     stopCmd     `cmd:"" help:"End an app. Its volume is kept for 7 days; all else that it has written is deleted."`
-	Rm       appRmCmd    `cmd:"" aliases:"remove" help:"End an app, and delete its volume for good."`
+	Stop     stopCmd     `cmd:"" several:"" help:"End an app. Its volume is kept for 7 days; all else that it has written is deleted."`
+	Rm       appRmCmd    `cmd:"" aliases:"remove" several:"" help:"End an app, and delete its volume for good."`
 }
 
 func appPath(name string) string { return "/v1/apps/" + url.PathEscape(name) }

@@ -9,8 +9,8 @@ import (
 )
 
 type domainCmd struct {
-	Add domainAddCmd    `cmd:"" help:"Let an app answer at a host name of a customer, who has to set the DNS record that this prints."`
-	Rm  domainRemoveCmd `cmd:"" aliases:"remove" help:"Remove a host name from an app."`
+	Add domainAddCmd    `cmd:"" several:"domain" help:"Let an app answer at a host name of a customer, who has to set the DNS record that this prints."`
+	Rm  domainRemoveCmd `cmd:"" aliases:"remove" several:"domain" help:"Remove a host name from an app."`
 }
 
 type domainAddCmd struct {

@@ -17,11 +17,11 @@ type commands struct {
 	Customer struct {
 		Site   siteCmd   `cmd:"" help:"Show or set where and under which name customers see their pages."`
 		Link   linkCmd   `cmd:"" help:"Print a link to the page of an account."`
-		Revoke revokeCmd `cmd:"" help:"Revoke all links that were made for an account so far."`
+		Revoke revokeCmd `cmd:"" several:"" help:"Revoke all links that were made for an account so far."`
 		Token  struct {
 			Create tokenCreateCmd `cmd:"" help:"Make a token, and print it this once."`
-			Ls     tokenLsCmd     `cmd:"" aliases:"list" help:"List the tokens of an account."`
-			Rm     tokenRmCmd     `cmd:"" help:"Delete a token."`
+			Ls     tokenLsCmd     `cmd:"" aliases:"list" list:"created_at,last_used_at" help:"List the tokens of an account."`
+			Rm     tokenRmCmd     `cmd:"" several:"id" help:"Delete a token."`
 		} `cmd:"" help:"Tokens with which customers manage their own apps."`
 	} `cmd:"" help:"Give customers their own page, and tokens for their apps."`
 }

@@ -11,7 +11,7 @@ import (
 )
 
 type commands struct {
-	Health showCmd `cmd:"" help:"Show the load, memory, disks and services of all nodes, or of one with its cores."`
+	Health showCmd `cmd:"" list:"" help:"Show the load, memory, disks and services of all nodes, or of one with its cores."`
 }
 
 type showCmd struct {

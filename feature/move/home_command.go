@@ -11,7 +11,7 @@ import (
 )
 
 type homeCmd struct {
-	VM     string `arg:"" name:"vm" sets:"id" help:"Its id, or a name that only one VM has."`
+	VM     string `arg:"" name:"vm" sets:"id" names:"vm" help:"Its id, or a name that only one VM has."`
 	Node   string `arg:"" name:"node" optional:"" sets:"node" help:"Id of a node in the segment that the VM belongs to."`
 	Here   bool   `sets:"here" help:"The VM belongs to the network of its own node: end its links."`
 	Bridge string `sets:"bridge" placeholder:"BRIDGE[/VLAN]" help:"Bridge of that node. Default: the one where the VM was."`

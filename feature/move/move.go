@@ -128,6 +128,6 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 }
 
 type vmCommands struct {
-	Move migrate.Command `cmd:"" help:"Migrate a running VM to another node, by its hypervisor."`
+	Move migrate.Command `cmd:"" several:"" help:"Migrate a running VM to another node, by its hypervisor."`
 	Home homeCmd         `cmd:"" help:"Connect a VM with the segment of another node by a link, or end its link."`
 }

@@ -13,8 +13,8 @@ type commands struct {
 }
 
 type networkCmd struct {
-	Ls  lsCmd  `cmd:"" default:"1" aliases:"list" help:"List the private and the shared networks."`
-	Set setCmd `cmd:"" help:"Say that a network is shared by all nodes, or private."`
+	Ls  lsCmd  `cmd:"" default:"1" aliases:"list" list:"since" help:"List the private and the shared networks."`
+	Set setCmd `cmd:"" several:"" help:"Say that a network is shared by all nodes, or private."`
 }
 
 type lsCmd struct{}

@@ -25,16 +25,16 @@ type notifyCmd struct {
 	Gateways   gatewayCmd   `cmd:"" aliases:"gateway" help:"Gateways for e-mail and SMS."`
 	Recipients recipientCmd `cmd:"" aliases:"recipient" help:"People, chats and programs that get messages."`
 	Rules      ruleCmd      `cmd:"" aliases:"rule" help:"Which recipients get messages about which events, and when."`
-	Sent       sentCmd      `cmd:"" help:"List messages that were sent, wait or failed."`
+	Sent       sentCmd      `cmd:"" list:"created,done" help:"List messages that were sent, wait or failed."`
 	Retry      retryCmd     `cmd:"" help:"Send messages again that were given up."`
 	Forget     forgetCmd    `cmd:"" help:"Delete messages that were given up, which ends the problem in palisade status."`
-	Test       testCmd      `cmd:"" help:"Send a test message to a recipient and show what the gateway answered."`
+	Test       testCmd      `cmd:"" several:"" help:"Send a test message to a recipient and show what the gateway answered."`
 }
 
 type gatewayCmd struct {
-	Ls  gatewayLsCmd  `cmd:"" aliases:"list" default:"1" help:"List the gateways."`
+	Ls  gatewayLsCmd  `cmd:"" aliases:"list" default:"1" list:"" help:"List the gateways."`
 	Set gatewaySetCmd `cmd:"" help:"Add a gateway, or replace it."`
-	Rm  gatewayRmCmd  `cmd:"" aliases:"remove" help:"Delete a gateway."`
+	Rm  gatewayRmCmd  `cmd:"" aliases:"remove" several:"" help:"Delete a gateway."`
 }
 
 type gatewayLsCmd struct{}
@@ -132,7 +132,7 @@ func wholeText(name string) (string, error) {
 
 type sentCmd struct {
 	State string `enum:"all,waiting,sent,failed" default:"all" help:"Only messages in this state: ${enum}."`
-	Limit int    `default:"50" help:"How many are listed, 1000 at most."`
+	Limit int    `default:"50" all:"1000" help:"How many are listed, 1000 at most."`
 }
 
 func (c *sentCmd) Run(ctx context.Context, t feature.Terminal) error {

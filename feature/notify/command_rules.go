@@ -11,9 +11,9 @@ import (
 )
 
 type recipientCmd struct {
-	Ls  recipientLsCmd  `cmd:"" aliases:"list" default:"1" help:"List the recipients."`
+	Ls  recipientLsCmd  `cmd:"" aliases:"list" default:"1" list:"" help:"List the recipients."`
 	Set recipientSetCmd `cmd:"" help:"Add a recipient, or replace it."`
-	Rm  recipientRmCmd  `cmd:"" aliases:"remove" help:"Delete a recipient that no rule names."`
+	Rm  recipientRmCmd  `cmd:"" aliases:"remove" several:"" help:"Delete a recipient that no rule names."`
 }
 
 type recipientLsCmd struct{}
@@ -86,9 +86,9 @@ func (c *recipientRmCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 type ruleCmd struct {
-	Ls  ruleLsCmd  `cmd:"" aliases:"list" default:"1" help:"List the rules."`
+	Ls  ruleLsCmd  `cmd:"" aliases:"list" default:"1" list:"" help:"List the rules."`
 	Set ruleSetCmd `cmd:"" help:"Add a rule, or replace it."`
-	Rm  ruleRmCmd  `cmd:"" aliases:"remove" help:"Delete a rule."`
+	Rm  ruleRmCmd  `cmd:"" aliases:"remove" several:"" help:"Delete a rule."`
 }
 
 type ruleLsCmd struct{}

@@ -17,22 +17,22 @@ import (
 
 type commands struct {
 	Quota   quotaCmd   `cmd:"" help:"Set and show how much public traffic a VM or an account may have in a month."`
-	Invoice invoiceCmd `cmd:"" help:"Show each customer's traffic for his invoice: allowance, added, used, excess and 95th percentile."`
+	Invoice invoiceCmd `cmd:"" list:"" help:"Show each customer's traffic for his invoice: allowance, added, used, excess and 95th percentile."`
 }
 
 type quotaCmd struct {
-	Set     setCmd     `cmd:"" help:"Set a quota, with all its terms. What is used stays."`
-	Ls      listCmd    `cmd:"" aliases:"list" help:"List the quotas."`
-	Show    showCmd    `cmd:"" help:"Show a quota, and what is used of it."`
-	Extend  extendCmd  `cmd:"" help:"Add traffic to the present period. A limit ends within seconds."`
-	Reset   resetCmd   `cmd:"" help:"Begin a new period now."`
-	History historyCmd `cmd:"" help:"Show the last 13 periods; by day as JSON or CSV."`
-	Rm      removeCmd  `cmd:"" help:"Remove a quota, and the block that it has made."`
+	Set     setCmd     `cmd:"" several:"" help:"Set a quota, with all its terms. What is used stays."`
+	Ls      listCmd    `cmd:"" aliases:"list" list:"" help:"List the quotas."`
+	Show    showCmd    `cmd:"" several:"" help:"Show a quota, and what is used of it."`
+	Extend  extendCmd  `cmd:"" several:"" help:"Add traffic to the present period. A limit ends within seconds."`
+	Reset   resetCmd   `cmd:"" several:"" help:"Begin a new period now."`
+	History historyCmd `cmd:"" list:"end" help:"Show the last 13 periods; by day as JSON or CSV."`
+	Rm      removeCmd  `cmd:"" several:"" help:"Remove a quota, and the block that it has made."`
 	Count   countCmd   `cmd:"" help:"Count the public traffic of all VMs also while there is no quota."`
 }
 
 type whose struct {
-	Target  string `arg:"" help:"VM id, or a name that only one VM has; an account with its flag."`
+	Target  string `arg:"" names:"vm" help:"VM id, or a name that only one VM has; an account with its flag."`
 	Account bool   `help:"TARGET is an account, whose VMs share the quota."`
 }
 

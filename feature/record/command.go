@@ -9,7 +9,7 @@ import (
 )
 
 type commands struct {
-	Record showCmd `cmd:"" help:"Show whether nodes reach the database that keeps the record, and what waits for it."`
+	Record showCmd `cmd:"" several:"" list:"" help:"Show whether nodes reach the database that keeps the record, and what waits for it."`
 }
 
 type showCmd struct {

@@ -23,13 +23,13 @@ import (
 type commands struct {
 	Report struct {
 		Add      addCmd      `cmd:"" help:"Hand in a report: a mail, XARF, or lines of a log. Ends with 75 if it should be tried again later."`
-		Ls       lsCmd       `cmd:"" aliases:"list" help:"List reports, the newest first."`
-		Show     showCmd     `cmd:"" help:"Show a report with its text."`
+		Ls       lsCmd       `cmd:"" aliases:"list" list:"received" help:"List reports, the newest first."`
+		Show     showCmd     `cmd:"" several:"" help:"Show a report with its text."`
 		Save     saveCmd     `cmd:"" help:"Save a report as it came, with its attachments."`
 		Assign   assignCmd   `cmd:"" help:"Say which address and time an unclear report is about."`
 		Dismiss  dismissCmd  `cmd:"" help:"Say that nothing has to be done about a report."`
-		Confirm  confirmCmd  `cmd:"" help:"Confirm a case that no measurement has confirmed. The customer is told, and its policy follows."`
-		Close    closeCmd    `cmd:"" help:"Close a case. The blocks of its policy end by themselves."`
+		Confirm  confirmCmd  `cmd:"" several:"" help:"Confirm a case that no measurement has confirmed. The customer is told, and its policy follows."`
+		Close    closeCmd    `cmd:"" several:"" help:"Close a case. The blocks of its policy end by themselves."`
 		Settings settingsCmd `cmd:"" help:"Show or set how long reports are kept, and when their cases are closed."`
 	} `cmd:"" help:"Hand in abuse reports, and see what the nodes have counted at that time."`
 }

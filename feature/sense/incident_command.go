@@ -14,14 +14,14 @@ import (
 )
 
 type incidentCmd struct {
-	Ls       incidentLsCmd     `cmd:"" aliases:"list" help:"List incidents, those that still last first."`
-	Show     incidentShowCmd   `cmd:"" help:"Show an incident: its course, main addresses and ports, and blocks."`
+	Ls       incidentLsCmd     `cmd:"" aliases:"list" several:"" list:"began..ended" help:"List incidents, those that still last first."`
+	Show     incidentShowCmd   `cmd:"" several:"" help:"Show an incident: its course, main addresses and ports, and blocks."`
 	Export   incidentExportCmd `cmd:"" help:"Write an incident into a folder: a summary, all data as JSON, and the packets."`
-	Ceilings ceilingsCmd       `cmd:"" help:"Show and set ceilings, the values from which on traffic is an incident."`
+	Ceilings ceilingsCmd       `cmd:"" list:"" help:"Show and set ceilings, the values from which on traffic is an incident."`
 }
 
 type incidentLsCmd struct {
-	VM string `arg:"" optional:"" help:"Only of this VM: its id, or a name that only one has."`
+	VM string `arg:"" optional:"" names:"vm" help:"Only of this VM: its id, or a name that only one has."`
 }
 
 func (c *incidentLsCmd) Run(ctx context.Context, t feature.Terminal) error {

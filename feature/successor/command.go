@@ -16,9 +16,9 @@ type commands struct {
 }
 
 type successorCmd struct {
-	Ls      lsCmd      `cmd:"" default:"1" aliases:"list" help:"List VMs that have replaced others, with what they lack of the old ones."`
-	Accept  acceptCmd  `cmd:"" help:"Transfer the blocks, the owner and the settings of the old VM to the new one."`
-	Decline declineCmd `cmd:"" help:"Decide that the new VM has nothing to do with the old one."`
+	Ls      lsCmd      `cmd:"" default:"1" aliases:"list" list:"since" help:"List VMs that have replaced others, with what they lack of the old ones."`
+	Accept  acceptCmd  `cmd:"" several:"" help:"Transfer the blocks, the owner and the settings of the old VM to the new one."`
+	Decline declineCmd `cmd:"" several:"" help:"Decide that the new VM has nothing to do with the old one."`
 	Follow  followCmd  `cmd:"" help:"Set when blocks, owner and settings are transferred without asking."`
 }
 
@@ -29,7 +29,7 @@ func (*lsCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 type replacedVM struct {
-	VM string `arg:"" name:"vm" sets:"id" help:"The new or the old VM: its id, or a name that only one VM has."`
+	VM string `arg:"" name:"vm" sets:"id" names:"vm" help:"The new or the old VM: its id, or a name that only one VM has."`
 }
 
 type acceptCmd struct{ replacedVM }

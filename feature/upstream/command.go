@@ -17,7 +17,7 @@ type commands struct {
 }
 
 type upstreamCmd struct {
-	Ls    lsCmd    `cmd:"" default:"1" aliases:"list" help:"List the routers, and the routes that were sent to them."`
+	Ls    lsCmd    `cmd:"" default:"1" aliases:"list" list:"" help:"List the routers, and the routes that were sent to them."`
 	Limit limitCmd `cmd:"" help:"Set how many routes are announced at most."`
 }
 

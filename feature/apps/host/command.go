@@ -25,7 +25,7 @@ type Commands struct {
 	Pause  pauseCmd  `cmd:"" help:"Stop all apps on this machine until \"host resume\"; the fleet runs them elsewhere."`
 	Resume resumeCmd `cmd:"" help:"Let apps run on this machine again."`
 	Limit  limitCmd  `cmd:"" help:"Limit what the apps on this machine transfer."`
-	Refuse refuseCmd `cmd:"" help:"Do not run an app on this machine."`
+	Refuse refuseCmd `cmd:"" several:"" help:"Do not run an app on this machine."`
 	Leave  leaveCmd  `cmd:"" help:"Take this machine back: its apps move to other hosts first."`
 	Run    runCmd    `cmd:"" help:"Run what the fleet assigns to this machine, as the service palisade-host does."`
 	Place  placeCmd  `cmd:"" hidden:"" help:"Run one app."`
