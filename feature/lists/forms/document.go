@@ -24,7 +24,7 @@ func IsDocument(r *bufio.Reader) bool {
 	}
 	line, _, _ := bytes.Cut(head, []byte{'\n'})
 	_, err := fieldsOf(string(text.TrimBytes(line)))
-	return err != nil || bytes.ContainsAny(line[1:], "{[")
+	return err != nil || head[0] == '[' || bytes.ContainsAny(line[1:], "{[")
 }
 
 // ReadDocument reads the addresses of a JSON document, whatever the names of their fields: the ranges of cloud providers, the answers of
