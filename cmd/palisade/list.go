@@ -96,6 +96,15 @@ func (g *Globals) printOneList(l *client.List) error {
 		if s.Column != "" {
 			g.printf("  column   %s\n", cell(s.Column))
 		}
+		if s.Header != "" {
+			g.printf("  header   %s\n", cell(s.Header))
+		}
+		if s.AllowShrink {
+			g.printf("  shrink   allowed, also to an empty list\n")
+		}
+		if s.OutsideOnly {
+			g.printf("  takes    only addresses outside the fleet\n")
+		}
 		if s.CheckedAt.IsZero() {
 			g.printf("  checked  not yet, as far as this node knows (the leader loads lists)\n")
 		} else {
@@ -278,13 +287,16 @@ func (c *ListRmCmd) Run(ctx context.Context, g *Globals, api *client.Client) err
 
 // ListSourceCmd sets where a list is loaded from.
 type ListSourceCmd struct {
-	Name     string `arg:"" help:"List; it is created if there is none."`
-	URL      string `arg:"" optional:"" help:"http, https or file URL; one with a password or a key goes into a file, see --url-file."`
-	URLFile  string `placeholder:"FILE" help:"File with the URL; - for standard input. Other users can see a URL on the command line."`
-	Interval string `default:"1h" help:"How often it is loaded, at least 1m."`
-	MaxBytes uint64 `help:"Largest size of the feed in bytes, after unpacking; 32 MiB if not given."`
-	Column   string `placeholder:"COLUMN" help:"Column of a table that has the addresses, by name or number; FIRST,LAST for the two of a range."`
-	None     bool   `help:"Stop loading it; its content stays."`
+	Name        string `arg:"" help:"List; it is created if there is none."`
+	URL         string `arg:"" optional:"" help:"http, https or file URL; one with a password or a key goes into a file, see --url-file."`
+	URLFile     string `placeholder:"FILE" help:"File with the URL; - for standard input. Other users can see a URL on the command line."`
+	Interval    string `default:"1h" help:"How often it is loaded, at least 1m."`
+	MaxBytes    uint64 `help:"Largest size of the feed in bytes, after unpacking; 32 MiB if not given."`
+	Column      string `placeholder:"COLUMN" help:"Column of a table that has the addresses, by name or number; FIRST,LAST for the two of a range."`
+	HeaderFile  string `placeholder:"FILE" help:"File with a secret header for the server, such as X-Api-Key: KEY; - for standard input."`
+	AllowShrink bool   `help:"Accept content that is much smaller than before, and an empty JSON list. For feeds of short bans."`
+	OutsideOnly bool   `help:"Leave out entries with addresses of VMs, nodes and the fleet's networks."`
+	None        bool   `help:"Stop loading it; its content stays."`
 	Writing
 }
 
@@ -305,6 +317,15 @@ func (c *ListSourceCmd) Run(ctx context.Context, g *Globals) error {
 		}
 		c.URL = text.Trim(c.URL)
 	}
+	source := client.ListSourceRequest{
+		URL: c.URL, Interval: c.Interval, MaxBytes: c.MaxBytes, Column: c.Column, AllowShrink: c.AllowShrink, OutsideOnly: c.OutsideOnly,
+	}
+	if c.HeaderFile != "" {
+		var err error
+		if source.Header, err = g.oneLine("--header-file", c.HeaderFile, "a header"); err != nil {
+			return err
+		}
+	}
 	api, err := g.Client()
 	if err != nil {
 		return err
@@ -314,8 +335,7 @@ func (c *ListSourceCmd) Run(ctx context.Context, g *Globals) error {
 	if c.None {
 		l, err = api.DeleteListSource(ctx, c.Name, w)
 	} else {
-		l, err = api.PutListSource(ctx, c.Name,
-			client.ListSourceRequest{URL: c.URL, Interval: c.Interval, MaxBytes: c.MaxBytes, Column: c.Column}, w)
+		l, err = api.PutListSource(ctx, c.Name, source, w)
 	}
 	return g.printOutcome(w, err, func() error { return g.printOneList(&l) })
 }

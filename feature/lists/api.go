@@ -209,7 +209,7 @@ func fields(name, ifMatch string) httpapi.Fields {
 		"prefixes": {Location: "body"},
 		"owner":    {Location: "body.owner"}, "note": {Location: "body.note"},
 		"source.url": {Location: "body.url"}, "source.interval": {Location: "body.interval"}, "source.max_bytes": {Location: "body.max_bytes"},
-		"source.column": {Location: "body.column"},
+		"source.column": {Location: "body.column"}, "source.header": {Location: "body.header"},
 	}
 }
 

@@ -52,9 +52,19 @@ func putFeed(ctx context.Context, f httpapi.Fleet, in *putFeedInput) (*listOutpu
 	if err != nil || u.Scheme != "file" && u.Host == "" || u.Scheme == "file" && (u.Host != "" || u.Path == "") {
 		return nil, httpapi.RefuseField("body.url", nil, "want https://HOST/PATH, http://HOST/PATH or file:///PATH")
 	}
-	return setFeed(ctx, f, in.WriteInput, in.MatchInput, in.Name,
-		fsm.ListSource{URL: in.Body.URL, Interval: interval, MaxBytes: cmp.Or(in.Body.MaxBytes, defaultFeedBytes),
-			Column: strings.TrimSpace(in.Body.Column)})
+	source := fsm.ListSource{
+		URL: in.Body.URL, Interval: interval, MaxBytes: cmp.Or(in.Body.MaxBytes, defaultFeedBytes), Column: strings.TrimSpace(in.Body.Column),
+		AllowShrink: in.Body.AllowShrink, OutsideOnly: in.Body.OutsideOnly,
+	}
+	if in.Body.Header != "" {
+		if u.Scheme == "file" {
+			return nil, httpapi.RefuseField("body.header", nil, "needs an http or https URL")
+		}
+		if source.HeaderName, source.HeaderValue, err = parseHeader(in.Body.Header); err != nil {
+			return nil, httpapi.RefuseField("body.header", nil, "%s", err)
+		}
+	}
+	return setFeed(ctx, f, in.WriteInput, in.MatchInput, in.Name, source)
 }
 
 func deleteFeed(ctx context.Context, f httpapi.Fleet, in *deleteListInput) (*listOutput, error) {

@@ -60,6 +60,12 @@ func loss(v *fsm.View, user *fsm.Block, updated fsm.PrefixSet, text *parser) str
 	if text != nil && text.Fault() != "" {
 		return blocked + text.Fault()
 	}
+	if living := v.LivingIn(old, updated); living != "" {
+		return fmt.Sprintf("block %s holds the list, and the new content has %s", user.ID, living)
+	}
+	if text != nil && text.mayShrink {
+		return ""
+	}
 	if updated.Len() == 0 {
 		return blocked + "has no entry"
 	}
@@ -75,9 +81,6 @@ func loss(v *fsm.View, user *fsm.Block, updated fsm.PrefixSet, text *parser) str
 	}
 	if kept := keptAddresses(old, updated); kept*100 < float64(share) {
 		return blocked + fmt.Sprintf("has only %.0f %% of the addresses: less than %d %%, which is the fleet's min_list_share", kept*100, share)
-	}
-	if living := v.LivingIn(old, updated); living != "" {
-		return fmt.Sprintf("block %s holds the list, and the new content has %s", user.ID, living)
 	}
 	return ""
 }

@@ -1,6 +1,7 @@
 package lists
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -41,8 +42,12 @@ func (l *loader) fetch(ctx context.Context, name string, f *feed) (p *parser, ch
 		return nil, false, nil
 	}
 	defer body.Close()
-	p = &parser{}
-	if err := readText(p, body, f.source.MaxBytes, f.source.Column); err != nil {
+	text := bufio.NewReader(body)
+	p = &parser{declaredEmpty: isEmptyJSON(text)}
+	if p.declaredEmpty {
+		return p, true, nil
+	}
+	if err := readText(p, text, f.source.MaxBytes, f.source.Column); err != nil {
 		f.etag, f.modified = etag, modified
 		return nil, false, err
 	}
@@ -106,7 +111,16 @@ func (l *loader) get(ctx context.Context, list string, u *url.URL, f *feed) (bod
 	} else if f.modified != "" {
 		req.Header.Set("If-Modified-Since", f.modified)
 	}
-	res, err := l.net.Client(outbound.Server{Host: u.Hostname(), Inner: inner}, maxRedirects).Do(req)
+	secret, err := l.openHeader(list, f.source)
+	if err != nil {
+		return nil, false, err
+	}
+	if secret != "" {
+		req.Header.Set(f.source.HeaderName, secret)
+	}
+	client := l.net.Client(outbound.Server{Host: u.Hostname(), Inner: inner}, maxRedirects)
+	confineSecrets(client, f.source.HeaderName)
+	res, err := client.Do(req)
 	if err != nil {
 		if inner := (*url.Error)(nil); errors.As(err, &inner) {
 			err = inner.Err // without the URL, which may have a password
@@ -128,7 +142,7 @@ func (l *loader) get(ctx context.Context, list string, u *url.URL, f *feed) (bod
 // secretKind is the kind under which the URLs of feeds are sealed. Sealed URLs in existing data depend on it.
 const secretKind = "list source"
 
-// screen checks the feed of a list before the leader appends the command to the log, and seals the secrets of its URL. It refuses unusable
+// screen checks the feed of a list before the leader appends the command to the log, and seals its secrets. It refuses unusable
 // URLs here, because a command that the state machine refuses stays in the log, with the secrets in clear text.
 func (l *loader) screen(op fsm.Op) (sealed fsm.Op, refused *fsm.Error, err error) {
 	d, ok := op.(fsm.DescribeList)
@@ -138,21 +152,25 @@ func (l *loader) screen(op fsm.Op) (sealed fsm.Op, refused *fsm.Error, err error
 	if refused := d.Source.Check(); refused != nil {
 		return nil, refused, nil
 	}
-	var stored feature.SecretURL
+	var stored fsm.ListSource
 	if list, _, ok := l.node.View().List(d.Name); ok {
-		stored = feature.SecretURL{Shown: list.Source.URL, Sealed: list.Source.Sealed}
+		stored = list.Source
 	}
-	secret, why, err := feature.SealURL(l.node.Secrets, secretKind, d.Name, d.Source.URL, stored)
+	storedURL := feature.SecretURL{Shown: stored.URL, Sealed: stored.Sealed}
+	secret, why, err := feature.SealURL(l.node.Secrets, secretKind, d.Name, d.Source.URL, storedURL)
 	switch {
 	case err != nil:
 		return nil, nil, err
 	case why != "":
 		return nil, &fsm.Error{Code: fsm.CodeInvalid, Field: "source.url", Detail: why}, nil
-	case secret.Sealed == "":
+	case secret.Sealed == "" && d.Source.HeaderValue == "":
 		return nil, nil, nil
 	}
 	source := *d.Source
 	source.URL, source.Sealed = secret.Shown, secret.Sealed
+	if refused, err := l.sealHeader(d.Name, &source, stored); refused != nil || err != nil {
+		return nil, refused, err
+	}
 	d.Source = &source
 	return d, nil, nil
 }

@@ -2,7 +2,6 @@ package lists
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -220,9 +219,9 @@ func (l *loader) load(ctx context.Context, name string, previous *feed, now time
 		if retryAt := now.Add(retryInterval); f.waiting != nil && retryAt.Before(f.ask) {
 			f.due = retryAt // without asking the source
 		}
-		f.status.Error = err.Error()
-		if err.Error() != previous.status.Error {
-			l.node.Log.Warn("a list could not be loaded; it stays as it is", "list", name, "err", err)
+		f.status.Error = l.redact(name, f.source, err.Error())
+		if f.status.Error != previous.status.Error {
+			l.node.Log.Warn("a list could not be loaded; it stays as it is", "list", name, "err", f.status.Error)
 		}
 	}
 	l.mu.Lock()
@@ -242,8 +241,8 @@ func (l *loader) update(ctx context.Context, name string, f *feed, now time.Time
 		return nil
 	}
 	if f.waiting == nil || !f.ask.After(now) {
-		if f.waiting == nil && list.Revision != f.revision {
-			f.etag, f.modified = "", "" // somebody changed the list: load it even if the feed is as it was
+		if f.waiting == nil && (list.Revision != f.revision || f.source.OutsideOnly) {
+			f.etag, f.modified = "", "" // the list, or the fleet's addresses, may have changed: load it even if the feed is as it was
 		}
 		l.asked.Inc()
 		p, changed, err := l.fetch(ctx, name, f)
@@ -259,25 +258,15 @@ func (l *loader) update(ctx context.Context, name string, f *feed, now time.Time
 			return nil
 		}
 	}
-	p := f.waiting.text
-	set, note := spare(l.node.View(), f.waiting.set)
-	if refused := broken(l.node.View(), list.Name, set, p); refused != nil {
-		return errors.New(refused.Detail)
-	}
-	switch fault := p.Fault(); {
-	case fault != "": // broken accepts this for a list that no block uses yet, but nobody checks the content of a feed before a block uses it
-		return errors.New("the new content " + fault)
-	case set.Len() > fsm.MaxListPrefixes:
-		return fmt.Errorf("it has %d prefixes, a list has at most %d", set.Len(), fsm.MaxListPrefixes)
-	case p.Bad > 0:
-		first := p.Problems[0]
-		note = strings.TrimPrefix(fmt.Sprintf("%s; %d lines were left out, for example line %d: %s", note, p.Bad, first.Line, first.Detail), "; ")
+	set, note, err := feedContent(l.node.View(), list, f.waiting)
+	if err != nil {
+		return err
 	}
 	revision, err := l.replace(ctx, list, old, set)
 	if err != nil {
 		return err
 	}
-	f.revision, f.note, f.waiting = revision, note, nil
+	f.revision, f.note, f.waiting = revision, l.redact(name, f.source, note), nil
 	return nil
 }
 

@@ -9,7 +9,12 @@ import (
 )
 
 // parser is an fsm.ListParser that also reads ranges, and the other forms in which people write networks.
-type parser struct{ fsm.ListParser }
+type parser struct {
+	fsm.ListParser
+
+	declaredEmpty bool // the text is a feed's empty JSON list
+	mayShrink     bool // the text is from a feed with AllowShrink
+}
 
 // Add adds an entry, as fsm.ListParser.Add does.
 func (p *parser) Add(line int, text string, prefixes []netip.Prefix) error {

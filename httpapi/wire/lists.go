@@ -19,10 +19,13 @@ type List struct {
 
 // ListSource is where a list is loaded from, and how that went.
 type ListSource struct {
-	URL      string `json:"url" example:"https://lists.example/drop.txt"`
-	Interval string `json:"interval" example:"1h0m0s"`
-	MaxBytes uint64 `json:"max_bytes" doc:"Of the text, unpacked"`
-	Column   string `json:"column,omitempty" doc:"Column of a table that has the addresses; missing if it is found by its content"`
+	URL         string `json:"url" example:"https://lists.example/drop.txt"`
+	Interval    string `json:"interval" example:"1h0m0s"`
+	MaxBytes    uint64 `json:"max_bytes" doc:"Of the text, unpacked"`
+	Column      string `json:"column,omitempty" doc:"Column of a table that has the addresses; missing if it is found by its content"`
+	Header      string `json:"header,omitempty" doc:"The secret header, without its value" example:"X-Api-Key: xxxxx"`
+	AllowShrink bool   `json:"allow_shrink,omitempty" doc:"Accept content that is much smaller than before, and JSON that is null or []"`
+	OutsideOnly bool   `json:"outside_only,omitempty" doc:"Leave out entries with addresses of VMs, nodes and the fleet's networks"`
 	// The fields below come from the leader.
 	CheckedAt time.Time `json:"checked_at,omitzero" doc:"When the leader last tried to load it; absent if it has not tried yet, or if the leader can't be reached"`
 	LastError string    `json:"last_error,omitempty" doc:"Why it could not be loaded the last time, or what was left out. The content is the last good one"`
@@ -30,10 +33,13 @@ type ListSource struct {
 
 // ListSourceRequest sets where a list is loaded from.
 type ListSourceRequest struct {
-	URL      string `json:"url" maxLength:"2048" doc:"http or https; or file:///…, below the directory that the leader's config names" example:"https://lists.example/drop.txt"`
-	Interval string `json:"interval" maxLength:"32" doc:"At least 1m" example:"1h"`
-	MaxBytes uint64 `json:"max_bytes,omitempty" doc:"Of the text, unpacked; 33554432 if missing"`
-	Column   string `json:"column,omitempty" maxLength:"255" doc:"Column of a table that has the addresses, as in PUT /v1/lists/{name}" example:"network"`
+	URL         string `json:"url" maxLength:"2048" doc:"http or https; or file:///…, below the directory that the leader's config names" example:"https://lists.example/drop.txt"`
+	Interval    string `json:"interval" maxLength:"32" doc:"At least 1m" example:"1h"`
+	MaxBytes    uint64 `json:"max_bytes,omitempty" doc:"Of the text, unpacked; 33554432 if missing"`
+	Column      string `json:"column,omitempty" maxLength:"255" doc:"Column of a table that has the addresses, as in PUT /v1/lists/{name}" example:"network"`
+	Header      string `json:"header,omitempty" maxLength:"4096" doc:"A secret header, as Name: value. The value xxxxx keeps the stored one"`
+	AllowShrink bool   `json:"allow_shrink,omitempty" doc:"Accept content that is much smaller than before, and JSON that is null or []"`
+	OutsideOnly bool   `json:"outside_only,omitempty" doc:"Leave out entries with addresses of VMs, nodes and the fleet's networks"`
 }
 
 // ListPatchRequest changes a list. Missing fields stay as they are.

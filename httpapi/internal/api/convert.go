@@ -147,7 +147,10 @@ func ShowList(v *fsm.View, l *fsm.List) wire.List {
 	}
 	if l.Source != (fsm.ListSource{}) {
 		out.Source = &wire.ListSource{URL: l.Source.URL, Interval: l.Source.Interval.String(), MaxBytes: l.Source.MaxBytes,
-			Column: l.Source.Column}
+			Column: l.Source.Column, AllowShrink: l.Source.AllowShrink, OutsideOnly: l.Source.OutsideOnly}
+		if l.Source.HeaderName != "" {
+			out.Source.Header = l.Source.HeaderName + ": xxxxx"
+		}
 	}
 	return out
 }
