@@ -38,6 +38,8 @@ func sample(rt route) request {
 		q.body = `{"epoch":1}`
 	case "add-block":
 		q.body = `{"target":{"prefix":"203.0.113.9"}}`
+	case "put-ban":
+		q.path, q.body = "/v1/bans/203.0.113.9", `{"duration":"1h"}`
 	case "search":
 		q.path += "?q=web"
 	case "search-text":

@@ -36,6 +36,7 @@ func mayUse() map[string]string {
 		"overview": read, "schedule": read, "list-nodes": read, "get-node": read, "explain": read, "events": read + billed,
 		"status":      read + billed,
 		"list-guards": read, "add-guard": "a", "remove-guard": "a", "remove-vm-guard": "a",
+		"put-ban": write + "k", "delete-ban": write + "k",
 		"get-settings": read, "put-settings": "a",
 		"list-audit": "au", "export-audit": "au", "verify-audit": "au", "debug-bundle": "a", "backup": "a",
 		"drain-node": "a", "undrain-node": "a", "retire-node": "a", "settle-epoch": "a",

@@ -36,7 +36,7 @@ type readers struct {
 func letters() map[fsm.Scope]string {
 	return map[fsm.Scope]string{
 		fsm.ScopeAdmin: "a", fsm.ScopeOperator: "o", fsm.ScopeAuditor: "u", fsm.ScopeViewer: "v", fsm.ScopeBilling: "b", fsm.ScopeMetrics: "m",
-		fsm.ScopeReporter: "r",
+		fsm.ScopeReporter: "r", fsm.ScopeBlocker: "k",
 	}
 }
 

@@ -46,7 +46,7 @@ const firstToken = "init"
 // TokenCreateCmd creates a token. Only the secret goes to standard output, so that it can be written to a file without being shown.
 type TokenCreateCmd struct {
 	Name      string   `arg:"" help:"Name: what the token does appears in the audit as token:NAME."`
-	Scope     string   `required:"" enum:"admin,operator,billing,auditor,viewer,metrics,reporter" help:"What it may do: admin, operator, billing, auditor, viewer, metrics or reporter."`
+	Scope     string   `required:"" enum:"admin,operator,billing,auditor,viewer,metrics,reporter,blocker" help:"What it may do: admin, operator, billing, auditor, viewer, metrics, reporter or blocker."`
 	From      []string `placeholder:"NETWORK" help:"Addresses and networks that it may be used from, like 203.0.113.0/24; without it, from anywhere."`
 	Expires   *expiry  `sets:"expires_at" placeholder:"TIME" help:"When it ends: +90d from now, a time like 2026-01-31T08:00:00+01:00, or never. Without it, after a year."`
 	IfMissing bool     `help:"If a valid token has this name, scope and --from, say so and exit with 0; no secret is printed."`

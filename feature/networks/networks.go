@@ -22,6 +22,7 @@ func New() feature.Feature {
 	return feature.Feature{Name: "networks", Commands: &commands{}, New: func(n feature.Node) feature.Parts {
 		return feature.Parts{
 			Loops:      []feature.Loop{{Name: "own networks", Run: func(ctx context.Context) error { return report(ctx, &n) }}},
+			Leading:    []feature.Loop{{Name: "bans", Run: func(ctx context.Context) error { return liftBansOfVMs(ctx, &n) }}},
 			Routes:     routes(),
 			MaxObjects: map[string]int{fsm.ObjectNetwork: maxNetworks},
 		}

@@ -5,7 +5,7 @@ import "time"
 // Token is an API token. Its text is shown once, when it is created.
 type Token struct {
 	Name      string    `json:"name" example:"billing"`
-	Scope     string    `json:"scope" enum:"admin,operator,billing,auditor,viewer,metrics,reporter"`
+	Scope     string    `json:"scope" enum:"admin,operator,billing,auditor,viewer,metrics,reporter,blocker"`
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
 	Expired   bool      `json:"expired,omitempty"`
 	CreatedAt time.Time `json:"created_at"`
@@ -25,7 +25,7 @@ type NewToken struct {
 // TokenRequest asks for a token.
 type TokenRequest struct {
 	Name      string    `json:"name" maxLength:"64" example:"billing" doc:"Appears as actor token:NAME"`
-	Scope     string    `json:"scope" enum:"admin,operator,billing,auditor,viewer,metrics,reporter"`
+	Scope     string    `json:"scope" enum:"admin,operator,billing,auditor,viewer,metrics,reporter,blocker"`
 	ExpiresAt time.Time `json:"expires_at,omitzero" doc:"When it ends; without it, never"`
 	From      []string  `json:"from,omitempty" minItems:"1" maxItems:"32" nullable:"false" doc:"Addresses and networks that it may be used from; without them, from anywhere" example:"203.0.113.0/24"`
 }
@@ -110,7 +110,7 @@ type Session struct {
 // Whoami describes the caller, as the server has authenticated it.
 type Whoami struct {
 	Actor      string    `json:"actor" example:"user:ann"`
-	Scope      string    `json:"scope" enum:"admin,operator,billing,auditor,viewer,metrics,reporter"`
+	Scope      string    `json:"scope" enum:"admin,operator,billing,auditor,viewer,metrics,reporter,blocker"`
 	Session    *Session  `json:"session,omitempty" doc:"Of a caller that logged in"`
 	Setup      string    `json:"setup,omitempty" enum:"password,codes" doc:"What the user must do before anything else: choose another password, or set up one-time codes"`
 	CodesSince time.Time `json:"codes_since,omitzero" doc:"Since when the user logs in with one-time codes; absent if without"`

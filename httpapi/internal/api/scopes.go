@@ -29,7 +29,7 @@ func Allows(granted, needed Scope) bool {
 		return granted == ScopeAdmin || granted == ScopeOperator || granted == ScopeAuditor || granted == ScopeViewer || granted == needed
 	case ScopeAuditor:
 		return granted == ScopeAdmin || granted == ScopeAuditor
-	case ScopeOperator, ScopeReporter:
+	case ScopeOperator, ScopeReporter, fsm.ScopeBlocker:
 		return granted == ScopeAdmin || granted == ScopeOperator || granted == needed
 	case ScopeAdmin:
 		return granted == ScopeAdmin

@@ -24,7 +24,7 @@ func New(shared *api.Shared, index *lookup.Index) *Resource {
 
 // Routes returns the routes, with the scope that each needs.
 func (s *Resource) Routes() []api.Route {
-	return []api.Route{
+	return append([]api.Route{
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/blocks", ID: "list-blocks", Scope: api.ScopeViewer,
 			Summary: "List blocks",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous}},
@@ -94,5 +94,5 @@ func (s *Resource) Routes() []api.Route {
 			Summary: "Show how much the nodes have dropped lately for the blocks that apply to a VM",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous}},
 			s.vmDrops, api.BillingInPart),
-	}
+	}, s.banRoutes()...)
 }

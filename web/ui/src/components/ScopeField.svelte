@@ -1,8 +1,9 @@
 <script lang="ts">
   import { t } from '../lib/i18n.svelte';
   import type { Scope } from '../lib/types';
-  let { scope = $bindable(), token = false }: { scope: Scope; /** Only tokens can have the scope reporter. */ token?: boolean } = $props();
-  const all = $derived<Scope[]>(['viewer', 'operator', 'billing', 'auditor', 'admin', 'metrics', ...(token ? ['reporter' as const] : [])]);
+  let { scope = $bindable(), token = false }: { scope: Scope; /** Tokens have more scopes. */ token?: boolean } = $props();
+  const forPrograms: Scope[] = ['reporter', 'blocker'];
+  const all = $derived<Scope[]>(['viewer', 'operator', 'billing', 'auditor', 'admin', 'metrics', ...(token ? forPrograms : [])]);
 </script>
 
 <fieldset class="field">

@@ -337,6 +337,13 @@ export interface components {
             squeezed: number;
             waiting: number;
         };
+        BanResult: {
+            blocks: string[];
+            ends_at?: string;
+        };
+        BanTerms: {
+            duration?: string;
+        };
         BillingRate: {
             accounts_per_hour: number;
         };
@@ -1156,17 +1163,23 @@ export interface components {
             unconfirmed?: string[];
         };
         ListSource: {
+            allow_shrink?: boolean;
             checked_at?: string;
             column?: string;
+            header?: string;
             interval: string;
             last_error?: string;
             max_bytes: number;
+            outside_only?: boolean;
             url: string;
         };
         ListSourceRequest: {
+            allow_shrink?: boolean;
             column?: string;
+            header?: string;
             interval: string;
             max_bytes?: number;
+            outside_only?: boolean;
             url: string;
         };
         Listed: {
@@ -1483,7 +1496,7 @@ export interface components {
             name: string;
             revision: number;
             /** @enum {string} */
-            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics" | "reporter";
+            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics" | "reporter" | "blocker";
             secret: string;
         };
         Node: {
@@ -2270,14 +2283,14 @@ export interface components {
             name: string;
             revision: number;
             /** @enum {string} */
-            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics" | "reporter";
+            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics" | "reporter" | "blocker";
         };
         TokenRequest: {
             expires_at?: string;
             from?: string[];
             name: string;
             /** @enum {string} */
-            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics" | "reporter";
+            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics" | "reporter" | "blocker";
         };
         Traffic: {
             all: number;
@@ -2582,7 +2595,7 @@ export interface components {
             may: string[];
             node: string;
             /** @enum {string} */
-            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics" | "reporter";
+            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics" | "reporter" | "blocker";
             session?: components["schemas"]["Session"];
             /** @enum {string} */
             setup?: "password" | "codes";
@@ -2703,7 +2716,7 @@ export const namedPolicyModeValues: ReadonlyArray<FlattenedDeepRequired<componen
 export const namedRecipientChannelValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NamedRecipient"]["channel"]> = ["email", "sms", "webhook", "chat"];
 export const namedRecipientLanguageValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NamedRecipient"]["language"]> = ["en", "ru"];
 export const newJoinTokenStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NewJoinToken"]["state"]> = ["open", "used", "expired"];
-export const newTokenScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NewToken"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter"];
+export const newTokenScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NewToken"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
 export const nodeRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Node"]["role"]> = ["leader", "voter", "follower"];
 export const nodeStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Node"]["state"]> = ["active", "drained", "retired"];
 export const nodeExplanationVerdictValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NodeExplanation"]["verdict"]> = ["pass", "drop", "reject", "redirect", "limit", "unknown"];
@@ -2738,8 +2751,8 @@ export const stillBlockedWhy_codeValues: ReadonlyArray<FlattenedDeepRequired<com
 export const successorSameValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Successor"]["same"]> = ["name", "mac", "address"];
 export const successorStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Successor"]["state"]> = ["asked", "following", "followed", "declined"];
 export const successorsFollowValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Successors"]["follow"]> = ["name", "mac", "address"];
-export const tokenScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Token"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter"];
-export const tokenRequestScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["TokenRequest"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter"];
+export const tokenScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Token"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
+export const tokenRequestScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["TokenRequest"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
 export const upgradeStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Upgrade"]["state"]> = ["final", "rolling", "waiting"];
 export const userScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["User"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];
 export const userRequestScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["UserRequest"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];
@@ -2750,7 +2763,7 @@ export const vMDetailStateValues: ReadonlyArray<FlattenedDeepRequired<components
 export const vMMoveTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VMMove"]["type"]> = ["vm.declared", "vm.observed", "vm.migrating", "vm.migration", "vm.moved", "vm.lost"];
 export const vMOverviewLevelValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VMOverview"]["level"]> = ["partial", "full"];
 export const vMRequestSource_guardValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VMRequest"]["source_guard"]> = ["on", "off", "inherit"];
-export const whoamiScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Whoami"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter"];
+export const whoamiScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Whoami"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
 export const whoamiSetupValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Whoami"]["setup"]> = ["password", "codes"];
 export const wholeReportFormatValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["WholeReport"]["format"]> = ["arf", "xarf3", "xarf4", "plain"];
 export const wholeReportKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["WholeReport"]["kind"]> = ["guessing", "mail", "scan", "flood", "phishing", "malware", "copyright", "child_abuse", "other"];
@@ -2793,6 +2806,8 @@ export type Back = components["schemas"]["Back"];
 export type BackPeer = components["schemas"]["BackPeer"];
 export type BackState = components["schemas"]["BackState"];
 export type Backlog = components["schemas"]["Backlog"];
+export type BanResult = components["schemas"]["BanResult"];
+export type BanTerms = components["schemas"]["BanTerms"];
 export type BillingRate = components["schemas"]["BillingRate"];
 export type Block = components["schemas"]["Block"];
 export type BlockBilling = components["schemas"]["BlockBilling"];
