@@ -264,3 +264,40 @@ groups:
           description: 'New features can be used only when all nodes have the new version.'
           runbook: 'Finish the upgrade.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
+      - alert: PalisadeAttack
+        expr: 'max by (job, kind) (palisade_incidents{class="attack"} and on (job, instance) palisade_cluster_has_quorum == 1) > 0'
+        labels:
+          severity: warning
+        annotations:
+          summary: 'VMs are under attack: {{ $labels.kind }}'
+          description: 'Open incidents of this kind: {{ $value }}.'
+          runbook: '`palisade incident ls` names the VMs. Check whether a policy has responded.'
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
+      - alert: PalisadeAbuse
+        expr: 'max by (job, kind) (palisade_incidents{class="abuse"} and on (job, instance) palisade_cluster_has_quorum == 1) > 0'
+        labels:
+          severity: warning
+        annotations:
+          summary: 'VMs abuse the network: {{ $labels.kind }}'
+          description: 'Open incidents of this kind: {{ $value }}.'
+          runbook: '`palisade incident ls` names the VMs. Block them, or tell their owners.'
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
+      - alert: PalisadeReportsWaiting
+        expr: 'sum by (job) (palisade_reports_waiting{why="unclear"}) > 0'
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Abuse reports have been waiting for an hour'
+          description: 'Reports that name no VM for certain: {{ $value }}.'
+          runbook: 'See `palisade report ls --waiting`. Assign each to an address and a time, or dismiss it.'
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
+      - alert: PalisadeReportUrgent
+        expr: 'sum by (job) (palisade_reports_waiting{why="urgent"}) > 0'
+        labels:
+          severity: critical
+        annotations:
+          summary: 'An urgent abuse report waits for an admin'
+          description: 'Notices of child abuse that wait: {{ $value }}.'
+          runbook: 'See `palisade report ls --waiting`. Confirm the case, or dismiss the report.'
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts

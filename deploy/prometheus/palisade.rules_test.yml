@@ -694,3 +694,129 @@ tests:
       - eval_time: 7800s
         alertname: PalisadeMixedVersions
         exp_alerts: []
+  - name: PalisadeAttack fires
+    interval: 60s
+    input_series:
+      - series: 'palisade_incidents{instance="n1:8440",job="palisade",class="attack",kind="syn_flood"}'
+        values: '2x9'
+      - series: 'palisade_incidents{instance="n2:8440",job="palisade",class="attack",kind="syn_flood"}'
+        values: '2x9'
+      - series: 'palisade_cluster_has_quorum{instance="n1:8440",job="palisade"}'
+        values: '1x9'
+      - series: 'palisade_cluster_has_quorum{instance="n2:8440",job="palisade"}'
+        values: '1x9'
+    alert_rule_test:
+      - eval_time: 300s
+        alertname: PalisadeAttack
+        exp_alerts:
+          - exp_labels: {job: 'palisade', kind: 'syn_flood', severity: 'warning'}
+            exp_annotations:
+              description: 'Open incidents of this kind: 2.'
+              runbook: '`palisade incident ls` names the VMs. Check whether a policy has responded.'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
+              summary: 'VMs are under attack: syn_flood'
+  - name: PalisadeAttack does not fire
+    interval: 60s
+    input_series:
+      - series: 'palisade_incidents{instance="n1:8440",job="palisade",class="attack",kind="syn_flood"}'
+        values: '2 2 0x7'
+      - series: 'palisade_incidents{instance="n2:8440",job="palisade",class="attack",kind="syn_flood"}'
+        values: '2x9'
+      - series: 'palisade_cluster_has_quorum{instance="n1:8440",job="palisade"}'
+        values: '1x9'
+      - series: 'palisade_cluster_has_quorum{instance="n2:8440",job="palisade"}'
+        values: '0x9'
+    alert_rule_test:
+      - eval_time: 300s
+        alertname: PalisadeAttack
+        exp_alerts: []
+  - name: PalisadeAbuse fires
+    interval: 60s
+    input_series:
+      - series: 'palisade_incidents{instance="n1:8440",job="palisade",class="abuse",kind="report_mail"}'
+        values: '2x9'
+      - series: 'palisade_incidents{instance="n2:8440",job="palisade",class="abuse",kind="report_mail"}'
+        values: '2x9'
+      - series: 'palisade_cluster_has_quorum{instance="n1:8440",job="palisade"}'
+        values: '1x9'
+      - series: 'palisade_cluster_has_quorum{instance="n2:8440",job="palisade"}'
+        values: '1x9'
+    alert_rule_test:
+      - eval_time: 300s
+        alertname: PalisadeAbuse
+        exp_alerts:
+          - exp_labels: {job: 'palisade', kind: 'report_mail', severity: 'warning'}
+            exp_annotations:
+              description: 'Open incidents of this kind: 2.'
+              runbook: '`palisade incident ls` names the VMs. Block them, or tell their owners.'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
+              summary: 'VMs abuse the network: report_mail'
+  - name: PalisadeAbuse does not fire
+    interval: 60s
+    input_series:
+      - series: 'palisade_incidents{instance="n1:8440",job="palisade",class="abuse",kind="report_mail"}'
+        values: '2 2 0x7'
+      - series: 'palisade_incidents{instance="n2:8440",job="palisade",class="abuse",kind="report_mail"}'
+        values: '2x9'
+      - series: 'palisade_cluster_has_quorum{instance="n1:8440",job="palisade"}'
+        values: '1x9'
+      - series: 'palisade_cluster_has_quorum{instance="n2:8440",job="palisade"}'
+        values: '0x9'
+      - series: 'palisade_incidents{instance="n1:8440",job="palisade",class="unconfirmed",kind="report_mail"}'
+        values: '1x9'
+    alert_rule_test:
+      - eval_time: 300s
+        alertname: PalisadeAbuse
+        exp_alerts: []
+  - name: PalisadeReportsWaiting fires
+    interval: 60s
+    input_series:
+      - series: 'palisade_reports_waiting{instance="n1:8440",job="palisade",why="unclear"}'
+        values: '1x70'
+      - series: 'palisade_reports_waiting{instance="n2:8440",job="palisade",why="unclear"}'
+        values: '1x70'
+    alert_rule_test:
+      - eval_time: 3900s
+        alertname: PalisadeReportsWaiting
+        exp_alerts:
+          - exp_labels: {job: 'palisade', severity: 'warning'}
+            exp_annotations:
+              description: 'Reports that name no VM for certain: 2.'
+              runbook: 'See `palisade report ls --waiting`. Assign each to an address and a time, or dismiss it.'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
+              summary: 'Abuse reports have been waiting for an hour'
+  - name: PalisadeReportsWaiting does not fire
+    interval: 60s
+    input_series:
+      - series: 'palisade_reports_waiting{instance="n1:8440",job="palisade",why="unclear"}'
+        values: '0x30 1x40'
+    alert_rule_test:
+      - eval_time: 3900s
+        alertname: PalisadeReportsWaiting
+        exp_alerts: []
+  - name: PalisadeReportUrgent fires
+    interval: 60s
+    input_series:
+      - series: 'palisade_reports_waiting{instance="n1:8440",job="palisade",why="urgent"}'
+        values: '2x9'
+    alert_rule_test:
+      - eval_time: 60s
+        alertname: PalisadeReportUrgent
+        exp_alerts:
+          - exp_labels: {job: 'palisade', severity: 'critical'}
+            exp_annotations:
+              description: 'Notices of child abuse that wait: 2.'
+              runbook: 'See `palisade report ls --waiting`. Confirm the case, or dismiss the report.'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
+              summary: 'An urgent abuse report waits for an admin'
+  - name: PalisadeReportUrgent does not fire
+    interval: 60s
+    input_series:
+      - series: 'palisade_reports_waiting{instance="n1:8440",job="palisade",why="urgent"}'
+        values: '0x9'
+      - series: 'palisade_reports_waiting{instance="n1:8440",job="palisade",why="unclear"}'
+        values: '3x9'
+    alert_rule_test:
+      - eval_time: 60s
+        alertname: PalisadeReportUrgent
+        exp_alerts: []

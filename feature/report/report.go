@@ -32,6 +32,7 @@ func New() feature.Feature {
 	cfg := &config{MaxBytes: 256 << 20}
 	return feature.Feature{Name: "report", Config: cfg, Commands: &commands{}, New: func(n feature.Node) feature.Parts {
 		reports := newStore(&n, cfg.MaxBytes)
+		reports.registerMetrics(n.Metrics)
 		all := &cases{node: n}
 		d := newDesk(n, reports)
 		answers := map[string]fsm.Answerer{}

@@ -17,6 +17,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
@@ -351,6 +353,11 @@ func TestAFullStoreKeepsWhatWaits(t *testing.T) {
 	again.countWaiting()
 	if r, err := again.whole(own, "0"); err != nil || r == nil || r.Text != "text" || again.waiting.Load() != 5 {
 		t.Errorf("after a restart %d wait, and the first is %+v, %v", again.waiting.Load(), r, err)
+	}
+	registry := prometheus.NewRegistry()
+	again.registerMetrics(registry)
+	if all, err := registry.Gather(); err != nil || all[0].GetMetric()[0].GetGauge().GetValue() != 5 {
+		t.Errorf("the metrics are %v, %v", all, err)
 	}
 	if r, _ := again.whole(own, "../reports/0"); r != nil {
 		t.Error("an id can name a file")

@@ -5,6 +5,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/report/internal/record"
@@ -49,4 +52,14 @@ func (s *store) problems() []feature.Problem {
 		Code: "reports_waiting", Severity: fsm.Warning, Look: count("abuse reports that wait for a person", &s.waiting),
 		Advice: "See palisade report ls --result unclear. Assign each to an address and a time, or dismiss it.",
 	}}
+}
+
+// registerMetrics exports the numbers behind the problems.
+func (s *store) registerMetrics(to prometheus.Registerer) {
+	for why, n := range map[string]*atomic.Int64{"unclear": &s.waiting, "urgent": &s.urgent} {
+		promauto.With(to).NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "palisade_reports_waiting", ConstLabels: prometheus.Labels{"why": why},
+			Help: "Abuse reports on this node that wait for a person: it is unclear who is meant, or they are urgent.",
+		}, func() float64 { return float64(n.Load()) })
+	}
 }

@@ -81,6 +81,9 @@ func newFeature(open func(n *feature.Node, counters string) counterReader) featu
 			}
 			return id, rates
 		}
+		if n.Metrics != nil {
+			n.Metrics.MustRegister(newIncidentCollector(n.View))
+		}
 		m := &mover{detector: d, sampler: s}
 		p := newPast(s)
 		answers := map[string]fsm.Answerer{}
