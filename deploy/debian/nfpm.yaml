@@ -80,6 +80,9 @@ contents:
   - src: ${ROOT}/palisade.fish
     dst: /usr/share/fish/vendor_completions.d/palisade.fish
     file_info: {mode: 0644}
+  - src: ../fail2ban/palisade.conf
+    dst: /usr/share/palisade/fail2ban/palisade.conf
+    file_info: {mode: 0644}
   - src: ${ROOT}/palisade.1.gz
     dst: /usr/share/man/man1/palisade.1.gz
     file_info: {mode: 0644}

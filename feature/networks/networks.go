@@ -1,5 +1,5 @@
 // Package networks keeps the list of private and shared networks, by which the fleet knows whether an address means the same machine on
-// all nodes. See fsm.Network.
+// all nodes. See fsm.Network. It also lifts bans of addresses that are no longer outside the fleet.
 package networks
 
 import (

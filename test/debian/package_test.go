@@ -255,6 +255,7 @@ func (m *machine) files() {
 		"/usr/share/zsh/vendor-completions/_palisade":         "644 root:root",
 		"/usr/share/fish/vendor_completions.d/palisade.fish":  "644 root:root",
 		"/usr/share/doc/palisade/copyright":                   "644 root:root",
+		"/usr/share/palisade/fail2ban/palisade.conf":          "644 root:root",
 		"/usr/share/doc/palisade/sbom.cdx.json":               "644 root:root",
 	} {
 		if got := strings.TrimSpace(m.must("stat", "-c", "%a %U:%G", path)); got != want {
