@@ -34,6 +34,7 @@ type situation struct {
 	looked   bool // seen is known
 	now      time.Time
 	fixed    time.Time // when the customer said that he has fixed it; zero if he has not
+	grace    time.Time // the end of the grace period that staff have granted the target; zero if there is none
 	sold     bool      // the incident is a case, and its VM has another owner now
 }
 
@@ -125,7 +126,7 @@ func (s *situation) goOn() decision {
 	a := *s.answer
 	a.Blocks = slices.Clone(a.Blocks)
 	if s.incident.Ended == nil && s.anyEnded() {
-		a.State = stateOver // a block has ended because no leader moved its end; worker.round begins a new answer
+		a.State = stateOver // worker.round begins a new answer
 		return decision{answer: &a}
 	}
 	if by, changed := s.changedByOthers(); changed {
@@ -161,6 +162,9 @@ func (s *situation) goOn() decision {
 		if s.policy.Steps[n].needsPackets(s.incident.Kind) && !s.looked {
 			due = due.Add(packetsWait)
 		}
+		if due.Before(s.grace) {
+			due = s.grace
+		}
 		if !s.now.Before(due) {
 			return decision{take: true}
 		}
@@ -188,12 +192,18 @@ func (s *situation) setTimes(a *Answer) (changed bool) {
 	return changed
 }
 
-// anyEnded reports whether a block of the answer has ended at the time that the policy had set.
+// anyEnded reports whether a block of the answer has ended at the time that the policy had set, because no leader moved its end,
+// or was lifted only for a grace period.
 func (s *situation) anyEnded() bool {
 	return slices.ContainsFunc(s.answer.Blocks, func(id string) bool {
 		b, known := s.block(id)
-		return known && b.State == fsm.BlockEnded && b.EndsAt.Equal(s.answer.Until)
+		return known && (b.State == fsm.BlockEnded && b.EndsAt.Equal(s.answer.Until) || liftedForGrace(b))
 	})
+}
+
+// liftedForGrace reports whether a block is over only because its grace period is longer than the time that it had left.
+func liftedForGrace(b *fsm.Block) bool {
+	return b.State == fsm.BlockLifted && !b.GraceUntil().IsZero() && !b.GraceUntil().Before(b.EndsAt)
 }
 
 // changedByOthers reports whether somebody lifted a block of the answer or changed its end. The policy then stops, because a person's
@@ -232,7 +242,11 @@ func endOf(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 func (s *situation) moveEnd(a *Answer, to time.Time) (ops []fsm.Op) {
 	a.Until = endOf(to)
 	for _, id := range a.Blocks {
-		if b, known := s.block(id); known && !b.State.Over() {
+		switch b, known := s.block(id); {
+		case !known || b.State.Over():
+		case b.Paused() && !a.Until.After(b.StartsAt):
+			ops = append(ops, fsm.LiftBlock{ID: id, IfRevision: b.Revision})
+		default:
 			ops = append(ops, fsm.PatchBlock{ID: id, EndsAt: &a.Until, IfRevision: b.Revision})
 		}
 	}

@@ -97,6 +97,9 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 			s.seen, s.looked = incident.Packets(o)
 		}
 		for { // until nothing is due
+			if s.answer != nil {
+				s.grace = w.node.View().GraceUntil(fsm.Target{VM: s.answer.VM, Account: s.answer.Account}, byPolicy, reasonFor(s.answer.Kind))
+			}
 			d := decide(&s)
 			if !d.at.IsZero() && (next.IsZero() || d.at.Before(next)) {
 				next = d.at
@@ -190,17 +193,13 @@ func (w *worker) block(ctx context.Context, id string, step int, request *StepRe
 		return nil //nolint:nilerr // the answer has the reason
 	}
 	kind := incident.KindOf(a.Kind)
-	op.Reason = fsm.ReasonAttack
-	switch {
-	case incident.IsQuota(a.Kind):
-		op.Reason = "traffic"
+	op.Reason = reasonFor(a.Kind)
+	if incident.IsQuota(a.Kind) {
 		public := op
 		public.PublicOnly = op.PublicOnly || op.Kind == fsm.Limit
 		if w.node.View().Readable(public) == nil { // else the upgrade is not final yet
 			op = public
 		}
-	case kind.FromVM:
-		op.Reason = fsm.ReasonAbuse
 	}
 	op.EndsAt, op.Note = a.Until, causes.PolicyNote(id, kind.Name, a.Policy)
 	refused := leftToPeople(w.node.View(), op)
@@ -228,6 +227,17 @@ func (w *worker) block(ctx context.Context, id string, step int, request *StepRe
 		a.State, a.Why = stateRefused, refused.Error()
 	}
 	return nil
+}
+
+// reasonFor returns the reason of the blocks for a kind of incident.
+func reasonFor(kind string) string {
+	switch {
+	case incident.IsQuota(kind):
+		return "traffic"
+	case incident.KindOf(kind).FromVM:
+		return fsm.ReasonAbuse
+	}
+	return fsm.ReasonAttack
 }
 
 // dropSources adds to an answer the sources whose packets to the VM are dropped. If there are none, the answer gets the reason.
