@@ -3,6 +3,7 @@ package notify
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -144,6 +145,15 @@ func (f *finder) ofBlock(view *fsm.View, b *fsm.Block, kind fsm.EventType) *Occu
 		return nil
 	}
 	e.key = e.Type + " " + b.ID
+	if o := b.Override; o != nil { // such a block can be lifted and start several times
+		e.key += " " + strconv.FormatUint(b.Index, 10)
+		if o.At.After(e.At) {
+			e.At, e.By = o.At, o.By
+		}
+	}
+	if b.Paused() {
+		e.Starts = b.StartsAt
+	}
 	switch t := b.Target; {
 	case t.Account != "":
 		e.Owner = line(t.Account, maxName)
@@ -157,7 +167,7 @@ func (f *finder) ofBlock(view *fsm.View, b *fsm.Block, kind fsm.EventType) *Occu
 			break
 		}
 	}
-	if b.State.Over() {
+	if b.State.Over() || b.Paused() {
 		if e.VM != "" {
 			f.setBlocked(view, b, e)
 		}
@@ -200,7 +210,7 @@ func (f *finder) blockOccurrences(view *fsm.View, b *fsm.Block, kind fsm.EventTy
 			continue
 		}
 		covered[e.Owner] = true
-		if b.State.Over() {
+		if b.State.Over() || b.Paused() {
 			if period, known := f.past.Read(view).Then(vm.ID, b.CreatedAt); known && period.Owner != vm.Owner {
 				continue // the present owner was not told of the block
 			}
@@ -311,7 +321,7 @@ func (f *finder) changedSince(view *fsm.View, index uint64) (out []*Occurrence) 
 		}
 		kind := fsm.EventBlockAdded
 		switch {
-		case b.State == fsm.BlockLifted:
+		case b.State == fsm.BlockLifted, b.Paused():
 			kind = fsm.EventBlockLifted
 		case b.State == fsm.BlockEnded:
 			kind = fsm.EventBlockEnded

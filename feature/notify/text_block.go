@@ -33,6 +33,9 @@ func (w words) ofBlock(e *Occurrence, values map[string]string) string {
 		first = unconfirmed
 	}
 	out := []string{w.fill(first, values)}
+	if e.Type == blockLifted && !e.Starts.IsZero() {
+		out = append(out, w.fill("returns", values))
+	}
 	switch {
 	case !e.Ends.IsZero():
 		out = append(out, w.fill(end, values))

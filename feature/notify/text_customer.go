@@ -106,6 +106,7 @@ func (w words) toCustomer(e *Occurrence, zone *time.Location) string {
 		add(facts.abuse == "", w["why "+e.Kind]) // other reasons are free text, meant for the staff
 	}
 	add(e.Type == incidentBegun && !e.Starts.IsZero(), w.fill("unless", values))
+	add(e.Type == blockLifted && !e.Starts.IsZero(), w.fill("owner returns", values))
 	add(facts.extended, w["owner extended"])
 	add(!e.Ends.IsZero() && !facts.extended, w.fill("owner ends", values))
 	add(e.Blocked, w["owner others"])
