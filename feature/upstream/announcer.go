@@ -115,7 +115,7 @@ func concerns(e *fsm.Event) bool {
 	if e.Object != nil {
 		return slices.Contains([]string{kindMark, kindLimit, feature.ObjectAnswer, fsm.ObjectPassive}, e.Object.Kind)
 	}
-	return e.Block != nil && e.Block.State.Over()
+	return e.Block != nil && (e.Block.State.Over() || e.Block.Override != nil)
 }
 
 // announce gives the speaker the routes of a state, or none if there is a doubt about the state.
@@ -187,13 +187,13 @@ func (k *announcer) problem(time.Time) string {
 	return ""
 }
 
-// tidy deletes marks of blocks that are over. It runs on the leader.
+// tidy deletes marks of blocks that are over and can no longer be put back by an undo. It runs on the leader.
 func (k *announcer) tidy(ctx context.Context) error {
 	for loop.Sleep(ctx, tidyEvery) {
 		view := k.node.View()
 		var ops []fsm.Op
 		for o := range view.Objects(kindMark) {
-			if b, known := view.Block(o.ID); !known || b.State.Over() {
+			if b, known := view.Block(o.ID); !known || b.State.Over() && k.node.Now().Sub(b.LiftedAt) > fsm.UndoWindow {
 				ops = append(ops, fsm.DeleteObject{Kind: kindMark, ID: o.ID, IfRevision: o.Revision})
 			}
 		}
