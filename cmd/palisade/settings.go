@@ -49,6 +49,7 @@ func (g *Globals) printSettings(s *client.Settings) error {
 	g.printf("  source-guard         %s, unless a VM says otherwise\n", s.SourceGuard)
 	g.printf("tokens and users with the scope billing may keep an account from being blocked for unpaid for:\n")
 	g.printf("  billing-grace        %s\n", plainSpan(s.BillingGrace))
+	g.printf("  operator-grace       %s\n", plainSpan(s.OperatorGrace))
 	return nil
 }
 
@@ -67,6 +68,7 @@ type SettingsSetCmd struct {
 	SessionLifetime   *span   `placeholder:"TIME" help:"How long a session on the web page lasts at most, for example 8h."`
 	AdminCodes        *string `enum:"on,off" placeholder:"on|off" help:"Let admins who log in with a password do nothing until they have set up one-time codes."`
 	MinListShare      *uint32 `placeholder:"PERCENT" help:"Smallest size of the new content of a blocked list that is accepted without --force, in percent of the present entries."`
+	OperatorGrace     *span   `placeholder:"TIME" help:"For how long operators may pause a block of billing or a policy, for example 7d."`
 	BillingGrace      *span   `placeholder:"TIME" help:"How far ahead the scope billing may set do_not_block_until of accounts, for example 14d."`
 	Writing
 }
@@ -101,6 +103,7 @@ func (c *SettingsSetCmd) Run(ctx context.Context, g *Globals) error {
 	replace(&body.ForgetVMsAfter, (*string)(c.ForgetVMsAfter))
 	replace(&body.SessionIdle, (*string)(c.SessionIdle))
 	replace(&body.SessionLifetime, (*string)(c.SessionLifetime))
+	replace(&body.OperatorGrace, (*string)(c.OperatorGrace))
 	replace(&body.BillingGrace, (*string)(c.BillingGrace))
 	write := c.write()
 	write.IfMatch = s.Revision

@@ -97,6 +97,7 @@ type Due struct {
 	At    time.Time `json:"at"`
 	What  string    `json:"what" enum:"start,end,unconfirmed" doc:"unconfirmed: it ends unless somebody confirms it before"`
 	Block Block     `json:"block"`
+	Only  *Target   `json:"only,omitempty" doc:"The block starts only for this VM or prefix, whose exception ends"`
 }
 
 // Receipts say where the present state of a block is in force.

@@ -83,8 +83,16 @@ type Block struct {
 	Restriction  *Restriction   `json:"restriction,omitempty" doc:"Once the block is over: what is left on its VM, account or address"`
 	Warning      string         `json:"warning,omitempty" doc:"In answers to writes: a likely mistake of the caller, for example an account without VMs" example:"account act-1001 covers no VM now; accounts with a similar id: acct-1001"`
 	// WarningCode is for programs, which can't read Warning.
-	WarningCode WarningCode `json:"warning_code,omitempty" enum:"account_without_vms,target_gone,cuts_others,key_used,private_prefix,wrong_direction" doc:"The kind of the warning. account_without_vms and target_gone: no VM is cut off now. cuts_others: other VMs are cut off, too. wrong_direction: packets from the address pass. key_used: nothing was blocked, because an earlier block with the same Idempotency-Key is over"`
-	TargetGone  bool        `json:"target_gone,omitempty" doc:"The VM no longer exists: its hypervisor no longer has it, or it was forgotten"`
+	WarningCode  WarningCode      `json:"warning_code,omitempty" enum:"account_without_vms,target_gone,cuts_others,key_used,private_prefix,wrong_direction" doc:"The kind of the warning. account_without_vms and target_gone: no VM is cut off now. cuts_others: other VMs are cut off, too. wrong_direction: packets from the address pass. key_used: nothing was blocked, because an earlier block with the same Idempotency-Key is over"`
+	TargetGone   bool             `json:"target_gone,omitempty" doc:"The VM no longer exists: its hypervisor no longer has it, or it was forgotten"`
+	Paused       bool             `json:"paused,omitempty" doc:"It has been in force, and is pending until it returns at starts_at"`
+	GraceUntil   time.Time        `json:"grace_until,omitzero" doc:"Until then, neither billing nor a policy can block the target again for this reason"`
+	Exceptions   []BlockException `json:"exceptions,omitempty" nullable:"false" doc:"The parts of the target that are not blocked"`
+	OverriddenAt time.Time        `json:"overridden_at,omitzero" doc:"When its grace period or its exceptions last changed, or an unblock was undone"`
+	// These three are only in answers to writes.
+	Unblock     *Unblocking  `json:"unblock,omitempty" doc:"In the answer to an unblock: what it does"`
+	Reblock     *Reblock     `json:"reblock,omitempty" doc:"In the answer to a lift: a program will block the target again"`
+	OutlastedBy []OtherBlock `json:"outlasted_by,omitempty" nullable:"false" doc:"In answers to writes: blocks that apply before its start or after its end"`
 	// Upstream is absent in lists.
 	Upstream []UpstreamRoute `json:"upstream,omitempty" nullable:"false" doc:"For a block with upstream: the routes by which routers outside of the fleet discard packets to the target"`
 }

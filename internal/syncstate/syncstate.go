@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 	"iter"
 	"strconv"
+	"strings"
 
 	"github.com/palisade/palisade/fsm"
 )
@@ -64,18 +65,42 @@ type State struct {
 
 // Read returns what a View remembers.
 func Read(v *fsm.View, actor, reason string) *State {
+	s := readRun(v, actor, reason)
+	for i := range s.Parts {
+		s.readPart(i)
+	}
+	return s
+}
+
+// Maintains reports whether a sync is in charge of a block, and would make it again while its list names the target.
+func Maintains(v *fsm.View, b *fsm.Block) bool {
+	s := readRun(v, b.Actor, b.Reason)
+	if s.Parts <= 0 {
+		return false
+	}
+	if strings.HasPrefix(b.Actor, "token:") { // see Own
+		return true
+	}
+	number, _ := fsm.ParseBlockID(b.ID)
+	s.readPart(int(number % uint64(s.Parts)))
+	_, recorded := s.Lines[b.ID]
+	return recorded
+}
+
+func readRun(v *fsm.View, actor, reason string) *State {
 	sum := sha256.Sum256([]byte(actor)) // an actor can have characters that an id can't
 	s := &State{Run: Run{Actor: actor, Reason: reason}, Lines: map[string]string{}, id: reason + ":" + hex.EncodeToString(sum[:8]), view: v}
 	if o, known := v.Object(kindRun, s.id); known {
 		s.Revision = o.Revision
 		_ = json.Unmarshal([]byte(o.Data), &s.Run) // only this package writes it
 	}
-	for i := range s.Parts {
-		if o, known := v.Object(kindLines, s.partID(i)); known {
-			_ = json.Unmarshal([]byte(o.Data), &s.Lines) // adds to the map
-		}
-	}
 	return s
+}
+
+func (s *State) readPart(i int) {
+	if o, known := s.view.Object(kindLines, s.partID(i)); known {
+		_ = json.Unmarshal([]byte(o.Data), &s.Lines) // adds to the map
+	}
 }
 
 func (s *State) partID(i int) string { return s.id + ":" + strconv.Itoa(i) }

@@ -86,7 +86,14 @@ func Permit(c *Caller, op fsm.Op, find func(id string) (*fsm.Block, error)) erro
 		return nil
 	case fsm.LiftBlock:
 		return one(op.ID)
+	case fsm.Unblock: // the routes have checked the rest
+		return one(op.ID)
+	case fsm.UndoUnblock:
+		return one(op.ID)
 	case fsm.PatchBlock:
+		if b, err := find(op.ID); err == nil && op.StartsAt != nil && b.State == fsm.BlockPending && op.StartsAt.Before(b.GraceUntil()) {
+			return NotBillable(c, ScopeOperator, "body.starts_at", nil) // staff have granted a grace period
+		}
 		return one(op.ID)
 	case fsm.PutAccount:
 		if op.KeepNote {

@@ -41,14 +41,21 @@ func PrefixText(p netip.Prefix) string {
 func WireBlock(v *fsm.View, b *fsm.Block) wire.Block {
 	out := wire.Block{
 		ID: b.ID, Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote, Actor: b.Actor,
-		Target: wire.Target{VM: b.Target.VM, Account: b.Target.Account, List: b.Target.List, AllVMs: b.Target.AllVMs},
-		Kind:   string(b.Kind), Direction: string(b.Direction), State: string(b.State),
+		Target: WireTarget(b.Target), Paused: b.Paused(), GraceUntil: b.GraceUntil(),
+		Kind: string(b.Kind), Direction: string(b.Direction), State: string(b.State),
 		Ports: Each(b.Ports, wirePort), Index: b.Index, Revision: b.Revision,
 		CreatedAt: b.CreatedAt, StartsAt: b.StartsAt, EndsAt: b.EndsAt, ConfirmBy: b.ConfirmBy,
 		StartedAt: b.StartedAt, LiftedAt: b.LiftedAt, LiftedBy: b.LiftedBy, PublicOnly: b.PublicOnly,
 	}
-	if b.Target.Prefix.IsValid() {
-		out.Target.Prefix = PrefixText(b.Target.Prefix)
+	if b.Override != nil {
+		out.OverriddenAt = b.Override.At
+	}
+	for _, e := range b.Exceptions() {
+		shown := wire.BlockException{Target: WireTarget(e.Target), EndsAt: e.EndsAt, Actor: e.Actor}
+		if vm, ok := v.VM(e.Target.VM); ok {
+			shown.VMName = vm.Name
+		}
+		out.Exceptions = append(out.Exceptions, shown)
 	}
 	if vm, ok := v.VM(b.Target.VM); ok {
 		out.VMName = vm.Name
@@ -62,6 +69,15 @@ func WireBlock(v *fsm.View, b *fsm.Block) wire.Block {
 	}
 	if receipts.Begun(b) {
 		out.Since = b.Since()
+	}
+	return out
+}
+
+// WireTarget converts a target for the API.
+func WireTarget(t fsm.Target) wire.Target {
+	out := wire.Target{VM: t.VM, Account: t.Account, List: t.List, AllVMs: t.AllVMs}
+	if t.Prefix.IsValid() {
+		out.Prefix = PrefixText(t.Prefix)
 	}
 	return out
 }
@@ -328,6 +344,7 @@ func WireSettings(s *fsm.Settings) wire.Settings {
 			ForgetVMsAfter: s.KeepsGoneVMs().String(),
 			MinListShare:   s.ListShare(),
 			BillingGrace:   s.BillingPostpones().String(),
+			OperatorGrace:  cmp.Or(s.OperatorGrace, fsm.DefaultOperatorGrace).String(),
 			SessionIdle:    idle.String(), SessionLifetime: lifetime.String(), AdminCodes: onOff(s.AdminCodes),
 		},
 		Revision: s.Revision,

@@ -152,6 +152,10 @@ func (s *Resource) written(ctx context.Context, res fsm.Result, blocks []*fsm.Bl
 				all = all && !held(w.StillBlocked)
 			}
 			w.Restriction = s.leftBy(ctx, b, nil, w.StillBlocked)
+			w.OutlastedBy = outlasting(ctx, now, b)
+			if b.State == fsm.BlockLifted {
+				w.Reblock = reblockOf(api.CallerOf(ctx), now, b)
+			}
 			out = append(out, w)
 		}
 	}

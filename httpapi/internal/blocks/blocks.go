@@ -253,6 +253,9 @@ func wireDue(v *fsm.View, b *fsm.Block) wire.Due {
 		out.What = wire.DueStart
 	case b.Due().Equal(b.ConfirmBy):
 		out.What = wire.DueUnconfirmed
+	case !b.Due().Equal(b.EndsAt):
+		i := slices.IndexFunc(b.Exceptions(), func(e fsm.BlockException) bool { return e.EndsAt.Equal(out.At) })
+		out.What, out.Only = wire.DueStart, &out.Block.Exceptions[i].Target
 	}
 	return out
 }

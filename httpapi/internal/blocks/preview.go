@@ -36,6 +36,7 @@ func (s *Resource) tryOp(ctx context.Context, op fsm.Op, force bool, places api.
 	}
 	if b := out.Would.Block; b != nil {
 		s.warningOf(v, res.Block).addTo(b)
+		b.OutlastedBy = outlasting(ctx, v, res.Block)
 	}
 	if t, ok := targetOfOp(v, op); ok {
 		out.Impact = s.impactOf(v, t, subject(op))
@@ -80,6 +81,9 @@ func (s *Resource) outcome(
 		}
 		b.StillBlocked = s.stillBlocked(ctx, res.Block, []*fsm.Block{res.Block}, members)
 		b.Restriction = s.leftBy(ctx, res.Block, []*fsm.Block{res.Block}, b.StillBlocked)
+		if res.Block.State == fsm.BlockLifted {
+			b.Reblock = reblockOf(api.CallerOf(ctx), v, res.Block)
+		}
 		out.Block = &b
 	}
 	lifted := api.Each(res.Items, func(r fsm.Result) *fsm.Block { return r.Block })

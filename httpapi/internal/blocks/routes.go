@@ -3,6 +3,7 @@ package blocks
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
@@ -24,7 +25,7 @@ func New(shared *api.Shared, index *lookup.Index) *Resource {
 
 // Routes returns the routes, with the scope that each needs.
 func (s *Resource) Routes() []api.Route {
-	return append([]api.Route{
+	return slices.Concat([]api.Route{
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/blocks", ID: "list-blocks", Scope: api.ScopeViewer,
 			Summary: "List blocks",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous}},
@@ -94,5 +95,5 @@ func (s *Resource) Routes() []api.Route {
 			Summary: "Show how much the nodes have dropped lately for the blocks that apply to a VM",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous}},
 			s.vmDrops, api.BillingInPart),
-	}, s.banRoutes()...)
+	}, s.unblockRoutes(), s.banRoutes())
 }

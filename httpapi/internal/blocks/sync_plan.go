@@ -135,11 +135,18 @@ func (p *syncPlan) staying(t fsm.Target) (blocks []*fsm.Block) {
 		switch {
 		case i < 0:
 			blocks = append(blocks, b)
-		case !blocks[i].Due().IsZero() && (b.Due().IsZero() || b.Due().After(blocks[i].Due())):
+		case !endOf(blocks[i]).IsZero() && (endOf(b).IsZero() || endOf(b).After(endOf(blocks[i]))):
 			blocks[i] = b
 		}
 	}
 	return blocks
+}
+
+// endOf returns when an active block ends by itself, zero if it does not.
+func endOf(b *fsm.Block) time.Time {
+	plain := *b
+	plain.Override = nil // the end of an exception is due too
+	return plain.Due()
 }
 
 // sameEffect reports whether two blocks on one target are active and do the same to its packets.
@@ -149,15 +156,16 @@ func sameEffect(a, b *fsm.Block) bool {
 }
 
 // keep plans the changes of a block that stays: it gets the note and the end of the request, and starts at once if it has not started yet.
+// A grace period that staff have granted stays.
 func (p *syncPlan) keep(l syncLine, b *fsm.Block) {
 	op, changed := fsm.PatchBlock{ID: b.ID}, false
-	if b.State == fsm.BlockPending {
-		op.StartsAt, changed = new(time.Time), true
+	if grace := b.GraceUntil(); b.State == fsm.BlockPending && b.StartsAt.After(grace) {
+		op.StartsAt, changed = &grace, true // zero without a grace period
 	}
 	if p.in.Note != "" && p.in.Note != b.Note {
 		op.Note, changed = &p.in.Note, true
 	}
-	if !p.in.EndsAt.IsZero() && !p.in.EndsAt.Equal(b.EndsAt) {
+	if p.in.EndsAt.After(b.GraceUntil()) && !p.in.EndsAt.Equal(b.EndsAt) {
 		op.EndsAt, changed = &p.in.EndsAt, true
 	}
 	if !changed {

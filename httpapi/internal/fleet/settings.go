@@ -60,7 +60,8 @@ func (s *Resource) putSettings(ctx context.Context, in *putSettingsInput) (*api.
 	idle, p2 := changedSpan("body.session_idle", in.Body.SessionIdle, before.SessionIdle, fsm.DefaultSessionIdle)
 	lifetime, p3 := changedSpan("body.session_lifetime", in.Body.SessionLifetime, before.SessionLifetime, fsm.DefaultSessionLifetime)
 	grace, p4 := changedSpan("body.billing_grace", in.Body.BillingGrace, before.BillingGrace, fsm.DefaultBillingGrace)
-	if p := cmp.Or(p0, p1, p2, p3, p4); p != nil {
+	operatorGrace, p5 := changedSpan("body.operator_grace", in.Body.OperatorGrace, before.OperatorGrace, fsm.DefaultOperatorGrace)
+	if p := cmp.Or(p0, p1, p2, p3, p4, p5); p != nil {
 		return nil, p
 	}
 	codes := in.Body.AdminCodes == "on" || in.Body.AdminCodes == "" && before.AdminCodes
@@ -69,6 +70,7 @@ func (s *Resource) putSettings(ctx context.Context, in *putSettingsInput) (*api.
 		Voters: uint32(in.Body.Voters), ReplaceVoterAfter: after,
 		RedirectTitle: page.Title, RedirectText: page.Text, RedirectLink: page.Link, SourceGuard: guard,
 		ForgetVMsAfter: forget, MinListShare: share, BillingGrace: grace, SessionIdle: idle, SessionLifetime: lifetime, AdminCodes: codes,
+		OperatorGrace: operatorGrace,
 	}}
 	res, err := s.Propose(ctx, in.WriteInput, op, api.Fields{
 		"redirect_title":      api.At("body.redirect.title", page.Title),
@@ -78,6 +80,7 @@ func (s *Resource) putSettings(ctx context.Context, in *putSettingsInput) (*api.
 		"replace_voter_after": api.At("body.replace_voter_after", in.Body.ReplaceVoterAfter),
 		"forget_vms_after":    api.At("body.forget_vms_after", in.Body.ForgetVMsAfter),
 		"min_list_share":      api.At("body.min_list_share", in.Body.MinListShare),
+		"operator_grace":      api.At("body.operator_grace", in.Body.OperatorGrace),
 		"billing_grace":       api.At("body.billing_grace", in.Body.BillingGrace),
 		"session_idle":        api.At("body.session_idle", in.Body.SessionIdle),
 		"session_lifetime":    api.At("body.session_lifetime", in.Body.SessionLifetime),

@@ -57,7 +57,7 @@ func (t *Tracker) NotCutOff(b *fsm.Block, replies []*Reply) (list []wire.NotCutO
 		if len(list) == MaxNotCutOff {
 			return list
 		}
-		if vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating {
+		if vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating || b.Excepts(fsm.Target{VM: vm.ID}) {
 			continue
 		}
 		if byAddress && written && !slices.ContainsFunc(v.Holding(vm), func(held *fsm.Block) bool { return held.ID == b.ID }) {

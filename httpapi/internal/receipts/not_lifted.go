@@ -46,7 +46,8 @@ func (t *Tracker) NotLifted(v *fsm.View, vm *fsm.VM, members []*Reply) string {
 func (t *Tracker) stoppedByLifted(v *fsm.View, away []string, replies []*Reply) map[string]string {
 	vms := map[string]string{}
 	for b := range v.Blocks("") {
-		if !b.State.Over() || !Begun(b) {
+		whole := b.State.Over() || b.Paused()
+		if !whole && len(b.Exceptions()) == 0 || !Begun(b) {
 			continue
 		}
 		why := map[string]string{}
@@ -59,7 +60,7 @@ func (t *Tracker) stoppedByLifted(v *fsm.View, away []string, replies []*Reply) 
 			continue
 		}
 		for vm := range v.Targeted(b.Target) {
-			if reason := why[vm.Node]; reason != "" {
+			if reason := why[vm.Node]; reason != "" && (whole || !slices.Contains(v.Holding(vm), b)) {
 				vms[vm.ID] = reason
 			}
 		}

@@ -19,6 +19,8 @@ func changedAt(b *fsm.Block) time.Time {
 	switch {
 	case b.State.Over():
 		return b.LiftedAt
+	case b.Override != nil && b.Override.At.After(b.Since()):
+		return b.Override.At
 	case b.State == fsm.BlockPending:
 		return b.CreatedAt
 	}
@@ -76,5 +78,5 @@ func (t *Tracker) Receipts(out *wire.Block, b *fsm.Block, replies []*Reply) (all
 
 // Begun reports whether the block is or was active. A pending block that was cancelled never was.
 func Begun(b *fsm.Block) bool {
-	return b.State != fsm.BlockPending && (b.StartsAt.IsZero() || !b.StartedAt.IsZero())
+	return b.StartsAt.IsZero() || !b.StartedAt.IsZero()
 }

@@ -132,7 +132,7 @@ func (s *Resource) wireVMDetail(ctx context.Context, v *fsm.View, vm *fsm.VM) wi
 	}
 	for _, t := range targets {
 		for b := range v.OpenOn(t) {
-			if b.State == fsm.BlockPending && api.CallerMayRead(ctx, b) {
+			if b.State == fsm.BlockPending && !b.Excepts(targets[0]) && api.CallerMayRead(ctx, b) {
 				out.Pending = append(out.Pending, api.WireBlock(v, b))
 			}
 		}

@@ -1,0 +1,91 @@
+package blocks
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/receipts"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// previewUnblock returns the answer to a dry run.
+func (s *Resource) previewUnblock(ctx context.Context, v *fsm.View, u *unblock, fields api.Fields) *preview {
+	command := s.Command(ctx, "", u.op())
+	command.Time = s.Now()
+	out := &preview{wire.Preview{Impact: s.impactOf(v, u.subject, u.ID)}}
+	hideUnreadable(api.CallerOf(ctx), out.Impact)
+	res, _ := v.Try(command)
+	if res.Err != nil {
+		p := api.Refusal(res.Err, fields)
+		out.Would = wire.Outcome{Status: p.Status, Problem: p}
+		return out
+	}
+	out.Would = wire.Outcome{Status: http.StatusOK, Block: new(s.describeUnblock(ctx, v, res.Block, u, s.Tracker.Unasked()))}
+	return out
+}
+
+// describeUnblock converts a block after an unblock, and says what is left on the subject. The view can be from before or after it.
+func (s *Resource) describeUnblock(ctx context.Context, v *fsm.View, b *fsm.Block, u *unblock, replies []*receipts.Reply) wire.Block {
+	out := api.WireBlock(v, b)
+	done := &wire.Unblocking{Action: "lifted", Until: b.GraceUntil()}
+	q := &api.Question{View: v, Target: u.subject, Scope: api.CallerOf(ctx).Scope, Members: replies, Lifted: []*fsm.Block{b}}
+	confirm := b // the change that the VMs' nodes must have
+	switch {
+	case len(u.Only) > 0:
+		done = &wire.Unblocking{Action: "excepted", Only: api.Each(u.Only, api.WireTarget)}
+		for _, e := range b.Exceptions() {
+			if e.Target == u.Only[0] {
+				done.Until = e.EndsAt
+			}
+		}
+	case !u.At.IsZero():
+		done = &wire.Unblocking{Action: "scheduled", At: u.At.UTC()}
+		q.Lifted, confirm = append(q.Lifted, endingBy(v, u.subject, u.At)...), nil
+		out.Reblock = reblockOf(api.CallerOf(ctx), v, b)
+	case b.State == fsm.BlockPending:
+		done.Action = "paused"
+	case done.Until.IsZero():
+		out.Reblock = reblockOf(api.CallerOf(ctx), v, b)
+	}
+	out.Unblock, out.StillBlocked = done, s.cutOffAfter(q, confirm)
+	out.Restriction = s.restrictionAfter(q, out.StillBlocked)
+	return out
+}
+
+// endingBy returns the blocks that apply to a target now, and that will have ended by a time.
+func endingBy(v *fsm.View, t fsm.Target, at time.Time) (blocks []*fsm.Block) {
+	r, _, _ := v.RestrictionOf(t, nil)
+	for _, e := range r.Effects {
+		if end := e.Block.EndsAt; !end.IsZero() && !end.After(at) {
+			blocks = append(blocks, e.Block)
+		}
+	}
+	return blocks
+}
+
+// outlasting returns the active blocks that make the start or the end of a block misleading, because they apply before or after it.
+func outlasting(ctx context.Context, v *fsm.View, b *fsm.Block) (others []wire.OtherBlock) {
+	const limit = 10
+	if b.State.Over() || b.State == fsm.BlockActive && b.EndsAt.IsZero() {
+		return nil
+	}
+	candidates := slices.Collect(v.ActiveOn(b.Target))
+	r, _, _ := v.RestrictionOf(b.Target, nil)
+	for _, e := range r.Effects {
+		if e.Addresses == nil && e.Block.Target != b.Target {
+			candidates = append(candidates, e.Block)
+		}
+	}
+	for _, other := range candidates {
+		longer := b.State == fsm.BlockPending || other.EndsAt.IsZero() || other.EndsAt.After(b.EndsAt)
+		covers := other.Kind.CutsOff() || other.Kind == b.Kind && slices.Equal(other.Ports, b.Ports)
+		if other.ID != b.ID && longer && covers && api.CallerMayRead(ctx, other) && len(others) < limit {
+			others = append(others, wire.OtherBlock{Block: other.ID, Reason: other.Reason, EndsAt: other.EndsAt})
+		}
+	}
+	return others
+}
