@@ -108,6 +108,9 @@ func (n *node) routeHere(t *testing.T, host int) []netip.Addr {
 type container struct {
 	Guest
 	name string
+	// node has the container, and runs its commands. On another member, the client would wait for an event that is lost while the members
+	// reconnect after a restart.
+	node *node
 }
 
 // launch starts a container on a standalone node.
@@ -116,8 +119,8 @@ func (n *node) launch(t *testing.T, name string, role Role, nic incusNIC) *conta
 	boot := strings.NewReplacer("\n", "; ", "\t", "").Replace(nic.script) + n.site.Beacon(role)
 	n.Must(t, "incus", "create", "busybox", name, "-c", "environment.BOOT="+boot)
 	n.sh(t, "incus config device add %s eth0 nic name=eth0 %s; incus start %[1]s", name, nic.options)
-	c := &container{name: name}
+	c := &container{name: name, node: n}
 	c.ID, c.Addresses = strings.TrimSpace(n.Must(t, "incus", "config", "get", name, "volatile.uuid")), nic.addresses
-	c.Run = func(line string) (string, error) { return n.Try("incus", "exec", c.name, "--", "sh", "-c", line) }
+	c.Run = func(line string) (string, error) { return c.node.Try("incus", "exec", c.name, "--", "sh", "-c", line) }
 	return c
 }

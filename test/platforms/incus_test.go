@@ -47,7 +47,8 @@ func (c *container) do(n *node, script string) func(*testing.T) {
 // relocate returns a function that stops the container, moves it to a node with a script, and starts it there.
 func (c *container) relocate(to *node, script string) func(*testing.T) {
 	return func(t *testing.T) {
-		c.do(to, "incus stop -f $c; "+script)(t)
+		c.do(c.node, "incus stop -f $c; "+script)(t)
+		c.node = to
 		to.awaitVM(t, c.ID, "stopped")
 		to.Must(t, "incus", "start", c.name)
 	}
