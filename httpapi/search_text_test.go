@@ -55,8 +55,8 @@ func TestATextNamesWhatToBlock(t *testing.T) {
 		strings.ToUpper(strings.ReplaceAll(mac, ":", "-")): "vm-2",
 		"02:00:00:00:99:99":                                "-02:00:00:00:99:99",
 		"192.0.2.0/24":                                     "192.0.2.0/24?",
-		"Hello,\nyour server 192.0.2.7 sends mail to 203.0.113.9 since 12:30:05.\nThanks":    "vm-1 vm-2? 203.0.113.9?",
-		"Dec 23 00:10:11 fw kernel: IN=br0 SRC=192.0.2.70 DST=198.51.100.3 PROTO=TCP DPT=25": "vm-2 198.51.100.3?",
+		"Hello,\nyour server 192.0.2.7 sends mail to 203.0.113.9 since 12:30:05.\nThanks":    "vm-1? vm-2? 203.0.113.9?",
+		"Dec 23 00:10:11 fw kernel: IN=br0 SRC=192.0.2.70 DST=198.51.100.3 PROTO=TCP DPT=25": "vm-2? 198.51.100.3?",
 		"client=unknown[192.0.2.7], helo=<web-1>, from acct-1":                               "vm-1 acct-1?",
 		"nothing that we know of is in this text":                                            "",
 	} {
@@ -64,7 +64,7 @@ func TestATextNamesWhatToBlock(t *testing.T) {
 			t.Errorf("%q names %q, want %q", text, got, want)
 		}
 	}
-	if got := namedBy(t, s, "192.0.2.7\nacct-2\n203.0.113.9\n"+mac, token); got != "vm-1 acct-2 -203.0.113.9 -"+mac {
+	if got := namedBy(t, s, "192.0.2.7\nacct-2\n203.0.113.9\n"+mac, token); got != "vm-1? acct-2? -203.0.113.9 -"+mac {
 		t.Errorf("billing finds %q", got)
 	}
 	f.Apply(fsm.Network{Prefix: mustPrefix(t, "192.0.2.0/24")}.Put())
@@ -72,6 +72,26 @@ func TestATextNamesWhatToBlock(t *testing.T) {
 		t.Errorf("a private address names %q", got)
 	}
 	decode[wire.Problem](t, s.do(t, request{method: "POST", path: "/v1/search", body: `{"text": ""}`}), 422)
+}
+
+func TestAnAttackLogDoesNotSelectItsVictim(t *testing.T) {
+	f := newFleet(t)
+	f.RunVM("vm-1", "guest2", "n1", "192.0.2.7")
+	s := newServer(t, f)
+	for _, line := range []string{
+		"Dec 29 13:00:10 kernel: IN=eth0 SRC=203.0.113.%d DST=192.0.2.7 PROTO=TCP DPT=22\n",
+		"Dec 29 13:00:10 guest2 sshd[911]: Failed password for root from 203.0.113.%d port 4711 ssh2\n",
+	} {
+		var log strings.Builder
+		for i := range 20 {
+			fmt.Fprintf(&log, line, 100+i)
+		}
+		found := decode[wire.Named](t, s.do(t, request{method: "POST", path: "/v1/search", body: fmt.Sprintf(`{"text": %q}`, &log)}), 200)
+		wrong := func(i wire.NamedThing) bool { return i.Sure || i.Outside == (i.Target.VM == "vm-1") }
+		if len(found.Items) != 21 || slices.ContainsFunc(found.Items, wrong) {
+			t.Errorf("%q: %+v", line, found.Items)
+		}
+	}
 }
 
 func TestATextIsNotGuessedAt(t *testing.T) {

@@ -29,5 +29,6 @@ type NamedThing struct {
 	Owner   string `json:"owner,omitempty" doc:"Of the VM"`
 	VMs     int    `json:"vms" doc:"How many VMs it is or has; 0 for an address that no VM has"`
 	Blocked bool   `json:"blocked" doc:"An active block is on it"`
-	Sure    bool   `json:"sure" doc:"false: ask before it is blocked. It is a usual word, a number within a line, a name of several things, an address that no VM has, a network, or an account of which the text names a VM"`
+	Outside bool   `json:"outside,omitempty" doc:"An address or network that no VM has, and that is not protected"`
+	Sure    bool   `json:"sure" doc:"false: ask before it is blocked. It is a usual word, a number within a line, a name of several things, an address that no VM has, a network, or an account of which the text names a VM. Nothing is sure in a text that has an outside address"`
 }

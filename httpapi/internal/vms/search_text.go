@@ -57,8 +57,11 @@ func (s *Resource) searchText(ctx context.Context, in *searchTextInput) (*api.St
 		return nil, api.RefuseField("body.column", chosen, "the text is not a table with this column; leave it out, and choose from columns")
 	}
 	n.doubtAccounts()
-	for i := range n.out.Items { // invoice numbers and amounts can look like VM ids, so a person must choose the column of a table
-		n.out.Items[i].Sure = n.out.Items[i].Sure && (n.out.Columns == nil || chosen != 0)
+	// Invoice numbers and amounts can look like VM ids, so a person must choose the column of a table. And if a text has outside addresses,
+	// our VM may be their victim as well as their attacker.
+	mustChoose := n.out.Columns != nil && chosen == 0 || n.outside
+	for i := range n.out.Items {
+		n.out.Items[i].Sure = n.out.Items[i].Sure && !mustChoose
 	}
 	return &api.StateOutput[wire.Named]{ReadHeaders: h, Body: n.out}, nil
 }
@@ -74,6 +77,7 @@ type naming struct {
 	looked  map[mention]bool    // a log repeats the same address in each line
 	place   map[wire.Target]int // of each thing in out.Items
 	meant   map[string]bool     // accounts that are entries of a column
+	outside bool                // the text has an outside address
 	out     wire.Named
 }
 
@@ -132,12 +136,17 @@ func (n *naming) address(m mention) {
 	if m.prefix.IsSingleIP() && n.addVMs(m, vms) {
 		return
 	}
+	_, protected := n.v.Protecting(m.prefix)
+	outside := len(vms) == 0 && (!protected || !api.ReadsAll(n.scope)) // the scope billing must not learn what is protected
+	n.outside = n.outside || outside
 	if !api.ReadsAll(n.scope) { // the scope billing can block only VMs and accounts
 		n.unknown(m)
 		return
 	}
 	found := foundAddress(n.v, m.prefix)
-	n.add(wire.NamedThing{Text: m.text, Target: wire.Target{Prefix: found.Prefix}, VMs: len(vms), Blocked: len(found.Blocks) > 0})
+	n.add(wire.NamedThing{
+		Text: m.text, Target: wire.Target{Prefix: found.Prefix}, VMs: len(vms), Blocked: len(found.Blocks) > 0, Outside: outside,
+	})
 }
 
 // word finds the account and the VMs with exactly this id or name. If there are several, a person must choose.
