@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -36,7 +37,12 @@ func TestExplainAsksEveryNode(t *testing.T) {
 	e := explained(t, s, "src=198.51.100.1&dst=192.0.2.7&port=443&sport=1234")
 	want := fsm.Packet{Src: netip.MustParseAddr("198.51.100.1"), Dst: netip.MustParseAddr("192.0.2.7"), Protocol: 6,
 		SrcPort: 1234, DstPort: 443}
-	if got := apitest.Asked(fsm.AskExplain, f.Peers["n2"].LastAsk); got == nil || *got != want {
+	packets := []fsm.Packet{ // the request and the reply in both directions, which are asked at the same time
+		want, {Src: want.Dst, Dst: want.Src, Protocol: 6, SrcPort: 443, DstPort: 1234},
+		{Src: want.Dst, Dst: want.Src, Protocol: 6, SrcPort: 1234, DstPort: 443},
+		{Src: want.Src, Dst: want.Dst, Protocol: 6, SrcPort: 443, DstPort: 1234},
+	}
+	if got := apitest.Asked(fsm.AskExplain, f.Peers["n2"].LastAsk); got == nil || !slices.Contains(packets, *got) {
 		t.Errorf("asked for %+v, want %+v", got, want)
 	}
 	if len(e.Nodes) != 2 || e.Nodes[0].Node != "n1" || e.Nodes[0].Verdict != "drop" || e.Nodes[1].Verdict != "pass" ||

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 	"strings"
 
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // ExplainCmd says what happens to a packet, or which blocks apply to a VM.
@@ -41,12 +43,39 @@ func (c *ExplainCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 	return show(g, e, err, g.printVerdicts)
 }
 
+// printVerdicts prints the verdicts on the connection that was asked about, and then those on the opposite one. The latter go to standard
+// error, because scripts look for a verdict in standard output.
 func (g *Globals) printVerdicts(e *client.Explanation) error {
+	if len(e.Connections) < 2 {
+		g.notef("this node has an older version, which does not check the replies\n")
+		return g.printNodeVerdicts(e.Nodes, e.Silent)
+	}
+	asked, opposite := e.Connections[0], e.Connections[1]
+	g.notef("connections %s, with their replies:\n", connectionEnds(asked))
+	if err := g.printNodeVerdicts(asked.Nodes, e.Silent); err != nil {
+		return err
+	}
+	g.notef("\nin the opposite direction, %s:\n", connectionEnds(opposite))
+	t := newTable(g.Stderr, "NODE", "VERDICT", "WHY")
+	for _, n := range opposite.Nodes {
+		t.row(n.Node, n.Verdict, n.Why)
+	}
+	for _, s := range e.Silent {
+		t.row(s.Node, "unknown", s.Why)
+	}
+	return t.flush()
+}
+
+func connectionEnds(c wire.ExplainedConnection) string {
+	return "from " + cell(cmp.Or(c.Src, "anywhere")) + " to " + cell(cmp.Or(c.Dst, "anywhere"))
+}
+
+func (g *Globals) printNodeVerdicts(nodes []wire.NodeExplanation, silent []wire.SilentNode) error {
 	verdicts := newTable(g.Stdout, "NODE", "VERDICT", "WHY")
 	blocks := newTable(g.Stdout, "NODE", "BLOCK", "KIND", "DIRECTION", "BY", "REASON", "SINCE", "DROPPED")
 	some := false
 	var guards guardReasons
-	for _, n := range e.Nodes {
+	for _, n := range nodes {
 		verdicts.row(n.Node, n.Verdict, n.Why)
 		for _, guard := range n.Guards {
 			guarded, why, _ := strings.Cut(guard, ": ")
@@ -57,7 +86,7 @@ func (g *Globals) printVerdicts(e *client.Explanation) error {
 			blocks.row(append([]string{n.Node}, heldRow(h)...)...)
 		}
 	}
-	for _, s := range e.Silent {
+	for _, s := range silent {
 		verdicts.row(s.Node, "unknown", s.Why)
 	}
 	if err := verdicts.flush(); err != nil {

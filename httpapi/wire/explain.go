@@ -15,6 +15,15 @@ type Explanation struct {
 	GuardedSource *SourceGuard      `json:"guarded_source,omitempty" doc:"For a VM: state of the anti-spoofing, if that is on"`
 	SynProxy      *SynProxy         `json:"syn_proxy,omitempty" doc:"For a VM: the ports on which its node answers connection requests for it"`
 	Details       Details           `json:"details,omitempty" doc:"For a VM: what features say about it, by the name of the feature"`
+
+	Connections []ExplainedConnection `json:"connections,omitempty" nullable:"false" doc:"For a packet: the connection that it opens, and then one to the same port in the opposite direction"`
+}
+
+// ExplainedConnection says whether a connection works, which needs both its requests and their replies to pass.
+type ExplainedConnection struct {
+	Src   string            `json:"src,omitempty" doc:"The address that opens it; absent for any address"`
+	Dst   string            `json:"dst,omitempty" doc:"Absent for any address"`
+	Nodes []NodeExplanation `json:"nodes" nullable:"false" doc:"For each node, the stricter of its verdicts on the requests and on the replies"`
 }
 
 // NodeExplanation is what one node does with a packet that reaches it.

@@ -44,16 +44,7 @@ func (s *Resource) Explain(ctx context.Context, in *ExplainInput) (*api.StateOut
 	if in.Node != "" && len(s.Tracker.Member(in.Node)) == 0 {
 		return nil, api.Refuse(wire.CodeNotFound, "there is no node %s", api.Echo(in.Node))
 	}
-	for _, r := range s.Tracker.Ask(ctx, fsm.AskExplain.Ask(p), in.Node) {
-		switch e := fsm.AskExplain.Answer(&r.Report); {
-		case r.Ok && e != nil:
-			out.Body.Nodes = append(out.Body.Nodes, wireNodeExplanation(v, &r.Report, e, r.Member.ID))
-		case r.Ok:
-			out.Body.Silent = append(out.Body.Silent, wire.SilentNode{Node: r.Member.ID, Why: "it is of a version that can't explain"})
-		default:
-			out.Body.Silent = append(out.Body.Silent, wire.SilentNode{Node: r.Member.ID, Why: "it " + api.NoAnswer(r.Err)})
-		}
-	}
+	out.Body = s.explainPacket(ctx, v, p, in.Node)
 	return out, nil
 }
 

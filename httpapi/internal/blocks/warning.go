@@ -3,6 +3,7 @@ package blocks
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -23,6 +24,9 @@ func (w blockWarning) addTo(b *wire.Block) { b.Warning, b.WarningCode = w.text, 
 // warningOf returns the warning about a block.
 func (s *Resource) warningOf(v *fsm.View, b *fsm.Block) blockWarning {
 	w := s.shortWarning(v, b)
+	if w.text == "" && dropsReplies(v, b) {
+		return blockWarning{text: "this also breaks your customers' connections to these addresses, because the replies are dropped"}
+	}
 	if w.code != wire.WarnNoVM {
 		return w
 	}
@@ -76,10 +80,23 @@ func wrongWay(v *fsm.View, b *fsm.Block) bool {
 	if !b.Target.Prefix.IsValid() || b.Direction != fsm.In || b.Reason != fsm.ReasonAttack || b.State.Over() {
 		return false
 	}
-	for range v.VMsWithin(b.Target.Prefix) {
+	return !hasVMs(v, b.Target.Prefix)
+}
+
+// dropsReplies reports whether a block stops the packets from a list, or only those from outside addresses. People expect that VMs
+// can still connect to them.
+func dropsReplies(v *fsm.View, b *fsm.Block) bool {
+	if b.Direction == fsm.In || !b.Kind.CutsOff() || b.State.Over() {
 		return false
 	}
-	return true
+	return b.Target.List != "" || b.Direction == fsm.Out && b.Target.Prefix.IsValid() && !hasVMs(v, b.Target.Prefix)
+}
+
+func hasVMs(v *fsm.View, p netip.Prefix) bool {
+	for range v.VMsWithin(p) {
+		return true
+	}
+	return false
 }
 
 // cutsNobody says that a block is on a VM that is not there, and which VM has its name now. It returns "" for other blocks.

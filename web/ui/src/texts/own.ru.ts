@@ -78,6 +78,9 @@ export const own: Own = {
   },
   warning: (b) => {
     const { id } = targetOf(b.target);
+    if (b.warning?.endsWith('the replies are dropped')) {
+      return 'Ваши клиенты тоже не смогут подключаться к этим адресам: ответы от них будут отброшены.';
+    }
     switch (b.warning_code) {
       case 'wrong_direction':
         return 'Этого адреса нет ни у одной машины, а входящее направление касается только пакетов к нему. Для пакетов от него выберите исходящее.';
