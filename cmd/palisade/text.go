@@ -90,9 +90,6 @@ func (t *table) row(cells ...string) {
 
 func (t *table) flush() error { return t.w.Flush() }
 
-// localLayout is the layout in which times are shown. Users can type times in it, too.
-const localLayout = text.TimeLayout
-
 // local writes a time for people, with their zone.
 func local(t time.Time) string {
 	if t.IsZero() {

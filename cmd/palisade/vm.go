@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/when"
 )
 
 // VMCmd has the commands for VMs.
@@ -30,8 +31,8 @@ type VMLsCmd struct {
 	Name    string `help:"Only VMs with exactly this name."`
 	Blocked bool   `help:"Only VMs that are blocked."`
 
-	Address string `help:"Show who has or had this address, or addresses in this prefix, and from when until when (whois)."`
-	At      moment `placeholder:"TIME" help:"With --address: only who had it then, as in '2026-12-20 14:45'."`
+	Address string        `help:"Show who has or had this address, or addresses in this prefix, and from when until when (whois)."`
+	At      when.PastFlag `placeholder:"TIME" help:"With --address: only who had it then, as in '2026-12-20 14:45'."`
 }
 
 func (c *VMLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {

@@ -17,6 +17,13 @@ func (c *VMLsCmd) had(ctx context.Context, g *Globals) error {
 	query := map[string]string{"address": c.Address, "limit": "1000"}
 	if !c.At.IsZero() {
 		query["at"] = c.At.UTC().Format(time.RFC3339)
+		asked := "at " + local(c.At.Time)
+		if c.At.Precision > 0 {
+			until := c.At.Add(c.At.Precision)
+			query["until"] = until.UTC().Format(time.RFC3339)
+			asked = "between " + local(c.At.Time) + " and " + local(until)
+		}
+		g.notef("who had %s %s\n", cell(c.Address), asked)
 	}
 	return feature.Show(ctx, g, "/v1/owners", query, func(out *owners.Owners) error {
 		var rows [][]string

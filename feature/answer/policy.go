@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/when"
 )
 
 // objectPolicy is the kind of the objects that hold policies. Their ids are the names of the policies.
@@ -65,7 +66,7 @@ func (p *Policy) check(steps []feature.Step) *wire.Problem {
 				strings.Join(all, ", "))
 		}
 	}
-	p.Mode, p.Lasts, p.MaxVMs = cmp.Or(p.Mode, modeTell), cmp.Or(p.Lasts, "10m"), cmp.Or(p.MaxVMs, defaultMaxVMs)
+	p.Mode, p.Lasts, p.MaxVMs = cmp.Or(p.Mode, modeTell), cmp.Or(when.Canonical(p.Lasts), "10m"), cmp.Or(p.MaxVMs, defaultMaxVMs)
 	if d, err := wire.ParseDuration(p.Lasts); err != nil || d < shortestLasts || d > longestLasts {
 		return httpapi.RefuseField("body.lasts", p.Lasts, "want a duration from 1m to 24h, for example 30m")
 	}
@@ -81,6 +82,7 @@ func (p *Policy) check(steps []feature.Step) *wire.Problem {
 	for i := range p.Steps {
 		at := fmt.Sprintf("body.steps[%d]", i)
 		s := &p.Steps[i]
+		s.After = when.Canonical(s.After)
 		after, err := s.after()
 		switch {
 		case err != nil:

@@ -29,6 +29,7 @@ type listInput struct {
 	Address string    `query:"address" maxLength:"64" example:"192.0.2.7" doc:"Who had this address, or addresses in this prefix"`
 	VM      string    `query:"vm" maxLength:"255" doc:"Who had the VM with this id, or with a name that only one has"`
 	At      time.Time `query:"at" example:"2026-12-20T14:45:00Z" doc:"Only those who had it at this time"`
+	Until   time.Time `query:"until" doc:"With at: also those who got it after that, and before this time"`
 	Limit   int       `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 }
 
@@ -41,6 +42,9 @@ type Owners struct {
 func (p *past) list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[Owners], error) {
 	if (in.Address == "") == (in.VM == "") {
 		return nil, httpapi.RefuseField("query", nil, "want either address or vm")
+	}
+	if !in.Until.IsZero() && (in.At.IsZero() || in.Until.Before(in.At)) {
+		return nil, httpapi.RefuseField("query.until", in.Until, "needs at, and must not be before it")
 	}
 	view, _, err := f.Read(ctx, in.ReadInput)
 	if err != nil {
@@ -71,7 +75,8 @@ func (p *past) list(ctx context.Context, f httpapi.Fleet, in *listInput) (*featu
 		out.Since = progress.Since
 	}
 	for i := range periods {
-		if (in.At.IsZero() || periods[i].Includes(in.At)) && len(out.Items) < in.Limit {
+		beganWithin := periods[i].At.After(in.At) && periods[i].At.Before(in.Until)
+		if (in.At.IsZero() || periods[i].Includes(in.At) || beganWithin) && len(out.Items) < in.Limit {
 			out.Items = append(out.Items, show(&periods[i]))
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/when"
 )
 
 type commands struct {
@@ -203,12 +204,16 @@ type assignCmd struct {
 }
 
 func (c *assignCmd) Run(ctx context.Context, t feature.Terminal) error {
-	at, err := time.Parse(time.RFC3339, strings.Replace(c.Time, " ", "T", 1))
+	at, err := when.Parse(c.Time, time.Now(), when.Past)
 	if err != nil {
+		return err
+	}
+	if !at.Zoned || at.Precision > time.Hour { // the local zone need not be the reporter's
 		return fmt.Errorf("%q is not a time with its zone, such as 2026-01-31T14:05:00+03:00", c.Time)
 	}
 	var r record.AbuseReport
-	if err := t.Send(ctx, http.MethodPost, reportPath(c.ID)+"/assign", assignment{Address: c.Address, At: at, Kind: c.Kind}, &r); err != nil {
+	body := assignment{Address: c.Address, At: at.Time, Kind: c.Kind}
+	if err := t.Send(ctx, http.MethodPost, reportPath(c.ID)+"/assign", body, &r); err != nil {
 		return err
 	}
 	return printReport(t, &r)

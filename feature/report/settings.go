@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/when"
 )
 
 // The object with the reportSettings.
@@ -42,7 +43,7 @@ func putSettings(ctx context.Context, f httpapi.Fleet, in *settingsInput) (*feat
 		return nil, err
 	}
 	s := settingsOf(view)
-	s.KeepDays, s.Quiet = cmp.Or(in.Body.KeepDays, s.KeepDays), cmp.Or(in.Body.Quiet, s.Quiet)
+	s.KeepDays, s.Quiet = cmp.Or(in.Body.KeepDays, s.KeepDays), cmp.Or(when.Canonical(in.Body.Quiet), s.Quiet)
 	if d, err := wire.ParseDuration(s.Quiet); err != nil || d < countDelay || d > unfoundedFor {
 		return nil, httpapi.RefuseField("body.quiet", s.Quiet, "want a duration from 20s to 7d, for example 1h")
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/when"
 )
 
 // New returns the feature.
@@ -38,7 +39,7 @@ func New() feature.Feature {
 }
 
 type listInput struct {
-	Since   string `query:"since" maxLength:"40" default:"12h" doc:"How long ago it begins, or a time" example:"12h"`
+	Since   string `query:"since" maxLength:"40" default:"12h" doc:"How long ago it begins, or a time, which is in UTC unless it names a zone" example:"12h"`
 	Until   string `query:"until" maxLength:"40" doc:"How long ago it ends, or a time; empty for now" example:"2026-12-24T06:00:00Z"`
 	VM      string `query:"vm" maxLength:"255" doc:"Only what is about this VM: its id, or a name that only one has"`
 	Account string `query:"account" maxLength:"255" doc:"Only what is about this account or a VM of it"`
@@ -109,14 +110,11 @@ func readTime(field, text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return now, nil
 	}
-	if ago, err := wire.ParseDuration(text); err == nil {
-		return now.Add(-ago), nil
-	}
-	at, err := time.Parse(time.RFC3339, text)
+	at, err := when.Parse(text, now.UTC(), when.Past)
 	if err != nil {
-		return at, httpapi.RefuseField("query."+field, text, `want how long ago, for example "12h", or a time such as "2026-12-24T06:00:00Z"`)
+		return time.Time{}, httpapi.RefuseField("query."+field, text, "%s", err)
 	}
-	return at.UTC(), nil
+	return at.Time.UTC(), nil
 }
 
 // Bounds of one answer.

@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/when"
 )
 
 type output = feature.Output[wire.Upgrade]
@@ -64,6 +65,7 @@ func putTimer(ctx context.Context, f httpapi.Fleet, in *timerInput) (*output, er
 			return nil, httpapi.RefuseField("body.finish_after", in.Body.FinishAfter, `%s, or "never"`, err.Error())
 		}
 	}
+	in.Body.FinishAfter = when.Canonical(in.Body.FinishAfter)
 	op := feature.PutObject(httpapi.ObjectUpgrade, httpapi.UpgradeTimer, in.Body, 0)
 	if _, err := f.Propose(ctx, in.WriteInput, op, httpapi.Fields{}); err != nil {
 		return nil, err

@@ -60,6 +60,7 @@ type Found struct {
 	Accounts  []FoundAccount   `json:"accounts" nullable:"false"`
 	Blocks    []Block          `json:"blocks" nullable:"false" doc:"The block that has this id, else the active and pending blocks that GET /v1/blocks finds by the text, the newest first"`
 	Services  []AccountService `json:"services,omitempty" doc:"Apps and other things that accounts have besides VMs"`
+	AddressAt *AddressAt       `json:"address_at,omitempty" doc:"If the query has one address and other text, which is read as a time in the past"`
 }
 
 // FoundAddress is an address or a prefix.

@@ -139,5 +139,5 @@ func (p *Port) UnmarshalJSON(b []byte) error {
 	return json.Unmarshal(b, (*plain)(p))
 }
 
-// ParseDuration reads a positive duration with days in front: "90s", "72h", "7d", "1d12h".
+// ParseDuration reads a positive duration: "90s", "72h", "1d12h", "1w", "2 days".
 func ParseDuration(s string) (time.Duration, error) { return configtype.ParseDuration(s) }

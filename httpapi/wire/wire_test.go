@@ -12,13 +12,14 @@ func TestParseDuration(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"90s": 90 * time.Second, "72h": 72 * time.Hour, "7d": 7 * 24 * time.Hour, "1d12h": 36 * time.Hour,
 		"0d1h": time.Hour, "1.5h": 90 * time.Minute, "1h30m": 90 * time.Minute,
+		"1.5d": 36 * time.Hour, "1w": 168 * time.Hour, "2 days 3 hours": 51 * time.Hour, "3 дня": 72 * time.Hour, "an hour": time.Hour,
 	} {
 		if d, err := ParseDuration(text); err != nil || d != want {
 			t.Errorf("%s: %v, %v", text, d, err)
 		}
 	}
-	for _, text := range []string{"", "0", "0s", "0d", "7", "d", "-1h", "+1h", "1d-1h", "1h1d", "1.5d", "7 d", "999999d", "1w",
-		"1d ", "106751d24h", "1e3h"} {
+	for _, text := range []string{"", "0", "0s", "0d", "7", "d", "-1h", "+1h", "1d-1h", "days", "1 month", "999999d",
+		"1d 2", "106751d24h", "1e3h"} {
 		if d, err := ParseDuration(text); err == nil || !strings.Contains(err.Error(), "7d") {
 			t.Errorf("%q: %v, %v", text, d, err)
 		}

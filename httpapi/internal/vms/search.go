@@ -19,6 +19,7 @@ type SearchInput struct {
 	api.ReadInput
 	Query string `query:"q" required:"true" minLength:"1" maxLength:"255" doc:"Any part of a name, an id or an address" example:"192.0.2.7"`
 	Limit int    `query:"limit" minimum:"1" maximum:"50" default:"10" doc:"Most results of each sort"`
+	Zone  string `query:"zone" maxLength:"64" example:"Europe/Berlin" doc:"Zone of a time in the query that names none; UTC by default"`
 }
 
 // Search returns the VMs, accounts, addresses and other objects that a text may refer to, for the search box of the UI and for the target
@@ -36,6 +37,7 @@ func (s *Resource) Search(ctx context.Context, in *SearchInput) (*api.StateOutpu
 		VMs: s.bestVMs(ctx, v, vms, text, in.Limit), Accounts: findAccounts(ctx, v, ownersOf(vms, services), text, in.Limit),
 		Addresses: []wire.FoundAddress{}, Nodes: []wire.FoundNode{}, Lists: []wire.FoundList{}, Blocks: []wire.Block{},
 	}}
+	out.Body.AddressAt = s.addressAt(in.Query, in.Zone)
 	out.Body.Blocks = s.findBlocks(ctx, v, text, in.Limit)
 	if !api.ReadsAll(api.CallerOf(ctx).Scope) {
 		return out, nil // the scope billing may not read the rest

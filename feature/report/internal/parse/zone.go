@@ -3,8 +3,9 @@ package parse
 import (
 	"regexp"
 	"strconv"
-	"strings"
 	"time"
+
+	"github.com/palisade/palisade/internal/when"
 )
 
 // zone is what a report says about the zone of a time.
@@ -26,7 +27,7 @@ func number(digits string) int {
 	return n
 }
 
-// zoneAt reads the zone at the beginning of s. Most names stay unknown: CST is in America and in China, and programs write PST in summer.
+// zoneAt reads the zone at the beginning of s.
 func zoneAt(s string) zone {
 	s = s[:min(len(s), 32)]
 	if m := zoneOffset.FindStringSubmatch(s); m != nil {
@@ -44,11 +45,8 @@ func zoneAt(s string) zone {
 	if m == nil || m[1] == "GET" || m[1] == "POST" {
 		return zone{}
 	}
-	hours, known := map[string]int{
-		"Z": 0, "UT": 0, "UTC": 0, "GMT": 0, "CET": 1, "MEZ": 1, "CEST": 2, "MESZ": 2, "EET": 2, "EEST": 3, "MSK": 3, "HKT": 8, "SGT": 8,
-		"JST": 9, "KST": 9, "EDT": -4, "MDT": -6, "PDT": -7,
-	}[strings.ToUpper(m[1])]
-	return zone{offset: time.Duration(hours) * time.Hour, written: true, known: known}
+	offset, known := when.ZoneOffset(m[1])
+	return zone{offset: offset, written: true, known: known}
 }
 
 // zoneStatedIn returns the zone that a text names for its times. It is unknown if the text names several.
