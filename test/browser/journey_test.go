@@ -143,7 +143,7 @@ func TestSlowAColleagueFollowsABlock(t *testing.T) {
 	b.click("Change")
 	b.write("#e-end", " or so")
 	b.until("a text that is no time is not saved as a block without an end",
-		`document.querySelector('dialog[open] footer .main').title === 'This is not a time'`)
+		`document.querySelector('dialog[open] footer .main').title.startsWith('This time was not understood')`)
 	b.click("Cancel")
 	b.visit("/blacklist/schedule")
 	b.until("the unblock is on the schedule", fmt.Sprintf(`document.querySelector('main').innerText.includes(%q)`, block))

@@ -11,24 +11,20 @@ const vite = await createServer({
 });
 after(() => vite.close());
 
-test('times are read as on the command line', async () => {
-  const { lengthOf, when } = await vite.ssrLoadModule('/src/lib/when.ts');
-  const hour = 3_600_000;
-  const now = new Date(2026, 0, 31, 12, 0);
-  for (const [text, length] of [['90s', 90_000], ['1d12h', 36 * hour], ['+7D', 168 * hour], ['1m', 60_000], ['1M', 0], ['12h1d', 0], ['', 0]]) {
-    assert.equal(lengthOf(text), length, text);
-    assert.equal((when(text, now) ?? now) - now, length, text);
-  }
-  assert.deepEqual(when('tomorrow 9:00', now), new Date(2026, 1, 1, 9, 0));
-  assert.equal(when('31.02.2026 9:00', now), null);
-});
-
-test('an address with a time asks who had it then', async () => {
-  const { addressAt } = await vite.ssrLoadModule('/src/lib/when.ts');
-  const now = new Date(2026, 0, 31, 16, 0);
-  assert.deepEqual(addressAt('192.0.2.7 yesterday 14:45', now), { address: '192.0.2.7', at: new Date(2026, 0, 30, 14, 45) });
-  assert.deepEqual(addressAt('2001:db8::7 at 14:45', now), { address: '2001:db8::7', at: new Date(2026, 0, 31, 14, 45) });
-  for (const text of ['192.0.2.7', '192.0.2.7 2h', '192.0.2.7 spam', 'web yesterday 14:45']) assert.equal(addressAt(text, now), null, text);
+test('a time that is not understood never counts as an empty one', async (t) => {
+  const { TypedTime } = await vite.ssrLoadModule('/src/lib/typedTime.svelte.ts');
+  const { timesOf } = await vite.ssrLoadModule('/src/lib/blockForm.ts');
+  const fetch = t.mock.method(globalThis, 'fetch', async () => Response.json({ problem: 'unreadable' }));
+  const [start, end] = [new TypedTime({ at: '2027-01-05T09:00:30Z' }), new TypedTime()];
+  assert.deepEqual(timesOf(start, end), { starts_at: '2027-01-05T09:00:30Z' });
+  start.text = 'soon';
+  assert.equal(timesOf(start, end), null, 'before the answer');
+  await assert.rejects(start.resolve(), /not understood/);
+  assert.equal(timesOf(start, end), null, 'after a refusal');
+  fetch.mock.mockImplementation(() => Promise.reject(new Error('no route')));
+  start.text = 'tomorrow';
+  await assert.rejects(start.resolve(), /has not read/);
+  assert.equal(timesOf(start, end), null, 'without an answer');
 });
 
 test('a block that is set again keeps its rate', async () => {
@@ -55,16 +51,6 @@ test('no text is missing in Russian', async () => {
   const codes = [...problems.matchAll(/ Code = "(\w+)"/g)].map((m) => m[1]);
   assert.ok(codes.includes('not_found'));
   assert.deepEqual(codes.filter((code) => !ru.errors.codes[code]), []);
-});
-
-test('weekdays and days of a month are the next ones', async () => {
-  const { addressAt, when } = await vite.ssrLoadModule('/src/lib/when.ts');
-  const monday = new Date(2026, 11, 21, 18, 30);
-  assert.deepEqual(when('monday 9:00', monday), new Date(2026, 11, 28, 9, 0));
-  assert.deepEqual(when('Mon 19:00', monday), new Date(2026, 11, 21, 19, 0));
-  for (const text of ['1 Jan 9:00', 'January 1 9:00', '1 января 9:00']) assert.deepEqual(when(text, monday), new Date(2027, 0, 1, 9, 0), text);
-  for (const text of ['monday', '31 feb 9:00', 'mond 9:00', '1 jan 2027 9:00']) assert.equal(when(text, monday), null, text);
-  assert.equal(addressAt('192.0.2.7 monday 9:00', monday), null);
 });
 
 test('in CSV, text stays text', async () => {
@@ -135,8 +121,8 @@ test('the option to spare private traffic reaches requests, recipes and steps', 
   Object.assign(globalThis, { location: { pathname: '/', search: '' }, history: {}, document: { addEventListener() {} } }); // for the router
   const { formOf, stepOf } = await vite.ssrLoadModule('/src/lib/policies.ts');
   const form = { ...emptyForm({ vm: 'web' }, 'abuse'), kind: 'ports', ports: 'smtp', publicOnly: true };
-  assert.ok(requestOf(form).public_only);
-  for (const change of [{ kind: 'drop' }, { target: { prefix: '192.0.2.7' } }]) assert.ok(!requestOf({ ...form, ...change }).public_only);
+  assert.ok(requestOf(form, {}).public_only);
+  for (const change of [{ kind: 'drop' }, { target: { prefix: '192.0.2.7' } }]) assert.ok(!requestOf({ ...form, ...change }, {}).public_only);
   assert.ok(ownRecipe(recipeOf('mail', form)).fill.publicOnly);
   const step = { kind: 'abused', public_only: true };
   assert.deepEqual(stepOf(formOf(step), true), step);

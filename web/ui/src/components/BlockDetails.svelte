@@ -1,10 +1,9 @@
 <script lang="ts">
-  // The fields of the block dialog that recipes fill in: kind, reason, direction and times.
+  // The fields of the block dialog that recipes fill in: kind, reason and direction.
   import { canSparePrivate, canUpstream, reasons, type BlockForm } from '../lib/blockForm';
   import { t } from '../lib/i18n.svelte';
   import { kinds, type Direction } from '../lib/types';
   import { fleet } from '../lib/state.svelte';
-  import BlockTimes from './BlockTimes.svelte';
   import KeepRecipe from './KeepRecipe.svelte';
   let { form: f = $bindable(), billing, list }: { form: BlockForm; billing: boolean; /** A list can only be cut off. */ list: boolean } = $props();
   const directions: Direction[] = ['both', 'in', 'out'];
@@ -42,5 +41,4 @@
 </fieldset>{/if}
 {#if canSparePrivate(f)}<label class="check"><input id="b-public-only" type="checkbox" bind:checked={f.publicOnly} />{t().block.sparePrivate}</label>{/if}
 {#if canUpstream(f) && !billing}<label class="check"><input type="checkbox" bind:checked={f.upstream} />{t().block.upstream}</label>{/if}
-<BlockTimes bind:form={f} />
 {#if fleet.sees('operator')}<KeepRecipe form={f} />{/if}

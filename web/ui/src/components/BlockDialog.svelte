@@ -5,7 +5,7 @@
   import { untrack } from 'svelte';
   import { Again } from '../lib/again';
   import { ApiError, get, newKey, path, send } from '../lib/api';
-  import { emptyForm, requestOf, summaryOf, type BlockForm } from '../lib/blockForm';
+  import { emptyForm, requestOf, summaryOf, timesOf, type BlockForm } from '../lib/blockForm';
   import { bulk } from '../lib/bulk';
   import type { Choice, Pasted } from '../lib/choices';
   import { t } from '../lib/i18n.svelte';
@@ -14,10 +14,12 @@
   import { fleet } from '../lib/state.svelte';
   import { plain, refusal, warningOf } from '../lib/said';
   import { nameOf } from '../lib/text';
+  import { TypedTime } from '../lib/typedTime.svelte';
   import type { Block, BlockRequest, BulkResult, Preview, Target } from '../lib/types';
   import type { Toast } from '../lib/ui.svelte';
   import { offerUnblock } from '../lib/undo';
   import BlockDetails from './BlockDetails.svelte';
+  import BlockTimes from './BlockTimes.svelte';
   import Choices from './Choices.svelte';
   import ConfirmBar from './ConfirmBar.svelte';
   import Dialog from './Dialog.svelte';
@@ -75,8 +77,10 @@
     });
   });
   const chosen = $derived(pasted?.choices.filter((c) => c.on) ?? []);
-  const req = $derived(requestOf(f));
-  const all = $derived<(BlockRequest | null)[]>(pasted ? chosen.map((c) => requestOf({ ...f, target: c.target })) : [req]);
+  const typed = { start: new TypedTime(), end: new TypedTime() };
+  const times = $derived(timesOf(typed.start, typed.end));
+  const req = $derived(requestOf(f, times));
+  const all = $derived<(BlockRequest | null)[]>(pasted ? chosen.map((c) => requestOf({ ...f, target: c.target }, times)) : [req]);
   const complete = $derived(all.length > 0 && all.every((r) => r !== null));
   const text = $derived(complete ? JSON.stringify(all) : '');
 
@@ -138,7 +142,8 @@
   // Whether to show the fields for a confirmation period and for force. Once one of them is set, the block is no longer refused, but both
   // fields stay, so that the user can change them.
   const wide = $derived(refused?.code === 'too_many' || trial.some((r) => r.problem?.code === 'too_many') || f.confirmWithin !== '' || f.force);
-  const blocked = $derived(!complete ? t().block.incomplete : refused ? plain(refusal(refused)) : '');
+  const missing = $derived(typed.start.problem || typed.end.problem || t().block.incomplete);
+  const blocked = $derived(!complete ? missing : refused ? plain(refusal(refused)) : '');
 
   async function block() {
     if (!complete || busy) return;
@@ -203,6 +208,7 @@
           {:else}<Warnings block={preview?.would.block} impact={preview?.impact} target={f.target} />{/if}
         </div>
         <Recipes bind:form={f} {billing} {stranger} />
+        <BlockTimes bind:form={f} times={typed} />
         <details>
           <summary><span class="label">{t().block.details}</span> <span class="small muted" data-summary>{summaryOf(f)}</span></summary>
           <div class="stack more"><BlockDetails bind:form={f} {billing} list={isList} /></div>
@@ -214,13 +220,13 @@
         <h3>{t().block.impact}</h3>
         {#if previewError}<Problem error={previewError} />
         {:else if pasted}
-          {#if trial.length}<div class="figure"><b>{vms}</b>{t().impact.vms(vms)}</div>{:else}<p class="muted">{complete ? t().common.loading : t().block.incomplete}</p>{/if}
+          {#if trial.length}<div class="figure"><b>{vms}</b>{t().impact.vms(vms)}</div>{:else}<p class="muted">{complete ? t().common.loading : missing}</p>{/if}
           {#if refusals.size}<p class="notice bad"><Icon name="warn" /><strong>{t().block.severalNot(refusals.size)}</strong></p>{/if}
         {:else if !f.target}<p class="muted">{t().block.impactEmpty}</p>
         {:else if preview}
           <Impact impact={preview.impact} target={f.target} />
           {#if refused}<div class="notice bad" data-refused={refused.code}><Icon name="warn" /><div class="grow"><strong><Said text={refusal(refused)} /></strong> {t().errors.codes[refused.code]?.todo ?? ''}</div></div>{/if}
-        {:else}<p class="muted">{!req ? t().block.incomplete : t().common.loading}</p>{/if}
+        {:else}<p class="muted">{!req ? missing : t().common.loading}</p>{/if}
         {#if wide}
           <div class="field" id="wide">
             <label for="b-confirm">{t().block.confirmWithin}</label>

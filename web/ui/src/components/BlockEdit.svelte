@@ -2,9 +2,8 @@
   // Changes the times and the notes of a block. It shows the effect before the change, and then which kernels have it.
   import { untrack } from 'svelte';
   import { ApiError, newKey, path, send } from '../lib/api';
-  import { language, t } from '../lib/i18n.svelte';
-  import { toField, withWeekday } from '../lib/time';
-  import { when } from '../lib/when';
+  import { t } from '../lib/i18n.svelte';
+  import { TypedTime } from '../lib/typedTime.svelte';
   import type { Block, BlockPatch, Preview } from '../lib/types';
   import { refusal } from '../lib/said';
   import { ui } from '../lib/ui.svelte';
@@ -16,27 +15,25 @@
   import Problem from './Problem.svelte';
   import ReceiptList from './ReceiptList.svelte';
   import Said from './Said.svelte';
+  import TimeField from './TimeField.svelte';
   let { block, onclose, ondone }: { block: Block; onclose: () => void; ondone: (b: Block) => void } = $props();
   const original = untrack(() => block);
-  const field = (s: string | undefined) => (s ? toField(new Date(s)).replace('T', ' ') : '');
-  const timeOf = (text: string) => when(text)?.toISOString() ?? null;
-  const told = (text: string, ifEmpty: string) => (!text.trim() ? ifEmpty : timeOf(text) ? withWeekday(timeOf(text)!, language.lang) : `${t().block.noTime}. ${t().block.timeHint}`);
-  let starts = $state(field(original.starts_at));
-  let ends = $state(field(original.ends_at));
+  const starts = new TypedTime({ at: original.starts_at });
+  const ends = new TypedTime({ at: original.ends_at });
   let note = $state(original.note);
   let publicNote = $state(original.public_note ?? '');
   let error = $state.raw<unknown>(null);
   let busy = $state(false);
   const patch = $derived.by(() => {
     const p: BlockPatch = {};
-    if (original.state === 'pending' && starts !== field(original.starts_at)) p.starts_at = timeOf(starts);
-    if (ends !== field(original.ends_at)) p.ends_at = timeOf(ends);
+    if (original.state === 'pending' && starts.at !== (original.starts_at ?? '')) p.starts_at = starts.at || null;
+    if (ends.at !== (original.ends_at ?? '')) p.ends_at = ends.at || null;
     if (note !== original.note) p.note = note || null;
     if (publicNote !== (original.public_note ?? '')) p.public_note = publicNote || null;
     return p;
   });
   // A text that is no time must not be saved as "at once" or "until unblocked".
-  const unreadable = $derived([starts, ends].some((text) => text.trim() && !timeOf(text)));
+  const unreadable = $derived(starts.problem || ends.problem);
   const changed = $derived(Object.keys(patch).length > 0 && !unreadable);
   const how = { revision: original.revision, contentType: 'application/merge-patch+json' };
 
@@ -78,17 +75,17 @@
     }
     busy = false;
   }
-  const plus = (ms: number) => (ends = field(new Date((when(ends)?.getTime() ?? Date.now()) + ms).toISOString()));
+  const plus = (ms: number) => ends.problem || ends.set(new Date((ends.at ? Date.parse(ends.at) : Date.now()) + ms).toISOString());
 </script>
 
 <Dialog title={t().blocks.editTitle} {onclose}>
   <div class="stack">
     {#if done}<ReceiptList block={done} {began} />
     {:else}
-    {#if original.state === 'pending'}<div class="field"><label for="e-start">{t().block.start}</label><input id="e-start" type="text" maxlength="60" spellcheck="false" placeholder={t().block.timeHint} bind:value={starts} /><span class="hint">{told(starts, t().blocks.startHint)}</span></div>{/if}
+    {#if original.state === 'pending'}<TimeField id="e-start" label={t().block.start} time={starts} hint={t().blocks.startHint} />{/if}
     <div class="field">
-      <label for="e-end">{t().block.end}</label><input id="e-end" type="text" maxlength="60" spellcheck="false" placeholder={t().block.timeHint} bind:value={ends} /><span class="hint">{told(ends, t().blocks.endHint)}</span>
-      <div class="row"><button type="button" class="btn small" onclick={() => plus(3_600_000)}>+1 {t().time.units[1]}</button><button type="button" class="btn small" onclick={() => plus(86_400_000)}>+1 {t().time.units[0]}</button><button type="button" class="btn small" onclick={() => plus(7 * 86_400_000)}>+7 {t().time.units[0]}</button><button type="button" class="btn small" onclick={() => (ends = '')}>{t().block.ends['']}</button></div>
+      <TimeField id="e-end" label={t().block.end} time={ends} hint={t().blocks.endHint} />
+      <div class="row"><button type="button" class="btn small" onclick={() => plus(3_600_000)}>+1 {t().time.units[1]}</button><button type="button" class="btn small" onclick={() => plus(86_400_000)}>+1 {t().time.units[0]}</button><button type="button" class="btn small" onclick={() => plus(7 * 86_400_000)}>+7 {t().time.units[0]}</button><button type="button" class="btn small" onclick={() => ends.set('')}>{t().block.ends['']}</button></div>
     </div>
     <div class="field"><label for="e-note">{t().block.note}</label><textarea id="e-note" rows="3" maxlength="4096" bind:value={note}></textarea></div>
     <div class="field"><label for="e-public">{t().block.publicNote}</label><textarea id="e-public" rows="3" maxlength="4096" bind:value={publicNote} placeholder={t().block.publicNoteHint}></textarea></div>
@@ -103,7 +100,7 @@
     {#if done}<button type="button" class="btn main" onclick={onclose}>{t().common.close}</button>
     {:else}
       <button type="button" class="btn" onclick={onclose}>{t().common.cancel}</button>
-      <Do look="main" scope={fleet.liftScope(original.reason)} {busy} why={unreadable ? t().block.noTime : changed ? '' : t().blocks.nothingChanged} onclick={save}>{t().common.save}</Do>
+      <Do look="main" scope={fleet.liftScope(original.reason)} {busy} why={unreadable || (changed ? '' : t().blocks.nothingChanged)} onclick={save}>{t().common.save}</Do>
     {/if}
   {/snippet}
 </Dialog>

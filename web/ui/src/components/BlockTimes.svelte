@@ -1,18 +1,23 @@
 <script lang="ts">
   // When a block starts and ends. Users choose one of the usual times, or type one as on the command line.
+  import { untrack } from 'svelte';
   import type { BlockForm } from '../lib/blockForm';
-  import { language, t } from '../lib/i18n.svelte';
-  import { withWeekday } from '../lib/time';
-  import { lengthOf, when } from '../lib/when';
-  let { form: f = $bindable() }: { form: BlockForm } = $props();
+  import { t } from '../lib/i18n.svelte';
+  import type { TypedTime } from '../lib/typedTime.svelte';
+  import TimeEcho from './TimeEcho.svelte';
+  /** The form has the texts, which recipes fill in, and times follows them. */
+  let { form: f = $bindable(), times }: { form: BlockForm; times: Record<'start' | 'end', TypedTime> } = $props();
   const usual = { start: ['', '1h', 'tomorrow 9:00'], end: ['', '1h', '6h', '1d', '7d'] };
   const fields = ['start', 'end'] as const;
   let other = $state({ start: false, end: false });
   const names = $derived({ start: t().block.starts, end: t().block.ends } as Record<(typeof fields)[number], Record<string, string>>);
-  function told(text: string): string {
-    const at = when(text);
-    return at ? withWeekday(at.toISOString(), language.lang) : t().block.noTime;
-  }
+  $effect.pre(() => {
+    const { start, end } = f;
+    untrack(() => {
+      times.start.text = start;
+      times.end.text = end;
+    });
+  });
 </script>
 
 <div class="stack">
@@ -25,9 +30,12 @@
         <label><input type="radio" name={k} value="at" checked={own} onchange={() => (other[k] = true)} /><span>{t().block.at}</span></label>
       </div>
       {#if own}
-        <input type="text" id="b-{k}" aria-label={t().block[k]} aria-describedby="b-{k}-is" placeholder={t().block.timeHint} maxlength="60" spellcheck="false" bind:value={f[k]} />
-        <span class="hint" id="b-{k}-is">{f[k] && !(k === 'end' && lengthOf(f[k])) ? told(f[k]) : t().block.timeHint}</span>
+        <input
+          type="text" id="b-{k}" aria-label={t().block[k]} aria-describedby="b-{k}-is" aria-invalid={!!times[k].parsed?.problem}
+          placeholder={t().typedTime.examples} maxlength="60" autocomplete="off" spellcheck="false"
+          bind:value={f[k]} oninput={() => (other[k] = true)} />
       {/if}
+      {#if own || f[k]}<TimeEcho id="b-{k}-is" time={times[k]} hint={names[k][''] ?? ''} from={k === 'end' ? times.start.at : ''} />{/if}
     </fieldset>
   {/each}
 </div>

@@ -4,16 +4,17 @@
   import { href, router } from '../lib/router.svelte';
   import { hasSeveral, hitsIn, namedIn } from '../lib/choices';
   import { serviceHref } from '../lib/services';
-  import { find, hitIcons, type Hit } from '../lib/find';
+  import { find, hitIcons, isAddressAt, type Hit, type Hits } from '../lib/find';
   import { commandsFor, type Command } from '../lib/palette';
   import { fleet } from '../lib/state.svelte';
-  import { ui } from '../lib/ui.svelte';
-  import { addressAt } from '../lib/when';
+  import { explainError, ui } from '../lib/ui.svelte';
   import Icon from './Icon.svelte';
   import Name from './Name.svelte';
+  import SearchNote from './SearchNote.svelte';
 
   let q = $state('');
   let hits = $state.raw<Hit[]>([]);
+  let note = $state.raw<Hits['note']>();
   const commands = $derived(commandsFor(q));
   let open = $state(false);
   let at = $state(0);
@@ -25,6 +26,7 @@
   $effect(() => {
     const text = q.trim();
     hits = []; // Enter must not open a hit of the previous text
+    note = undefined;
     entered = false;
     if (!text) {
       busy = false;
@@ -34,10 +36,10 @@
     busy = true;
     const timer = setTimeout(async () => {
       try {
-        hits = await find(text, ctl.signal);
-        if (!hits.length) hits = await hitsIn(text, ctl.signal); // finds an address that is written as 192[.]0[.]2[.]7, or with a port
-      } catch {
-        // The list of VMs, which Enter opens without hits, says what is wrong.
+        ({ hits, note } = await find(text, ctl.signal));
+        if (!hits.length && !note) hits = await hitsIn(text, ctl.signal); // finds 192[.]0[.]2[.]7, or an address with a port
+      } catch (e) {
+        if (!ctl.signal.aborted) note = { text: explainError(e).title, bad: true };
       }
       if (ctl.signal.aborted) return;
       at = 0;
@@ -54,7 +56,7 @@
   function pick(i: number) {
     const command = commands[i];
     if (command) run(command);
-    else choose(hits[i - commands.length]);
+    else if (hits.length || !note) choose(hits[i - commands.length]);
   }
   function run(c: Command) {
     open = false;
@@ -73,9 +75,13 @@
     const text = e.clipboardData?.getData('text') ?? '';
     if (!hasSeveral(text.trim()) || !fleet.sees(fleet.blockScope)) return;
     if (!/[\r\n\t,;]/.test(text.trim()) && text.length < 60) return; // a name with a space
-    if (addressAt(text)) return;
     e.preventDefault();
     try {
+      if (await isAddressAt(text)) {
+        q = text.trim();
+        open = true;
+        return;
+      }
       const found = await namedIn(text);
       if (!found.choices.length) return ui.say(t().block.nothing, 'bad');
       open = false;
@@ -121,6 +127,7 @@
         <div class="hit" onmousedown={(e) => e.preventDefault()} onclick={() => run(c)} onmousemove={() => (at = i)}><Icon name={c.icon} /><span class="grow"><Name text={c.name} /></span><span class="muted small">{c.hint}</span></div>
       </li>
     {/each}
+    {#if note && !commands.length}<SearchNote {note} />{/if}
     {#each hits as h, n (h.kind + h.id + n)}
       {@const i = n + commands.length}
       <li id="hit-{i}" role="option" aria-selected={i === at} class:at={i === at}>
@@ -131,7 +138,7 @@
         </div>
       </li>
     {:else}
-      {#if !commands.length}<li role="option" aria-selected="false" aria-disabled="true" class="none muted">{busy ? t().common.loading : t().search.none}</li>{/if}
+      {#if !commands.length && !note}<li role="option" aria-selected="false" aria-disabled="true" class="none muted">{busy ? t().common.loading : t().search.none}</li>{/if}
     {/each}
   </ul>
 </div>

@@ -2,16 +2,18 @@
   // Chooses what to block by any part of its name or address. A pasted mail, log or column can name several things.
   import { tick, untrack } from 'svelte';
   import { hasSeveral, hitsIn, namedIn, type Pasted } from '../lib/choices';
-  import { asTarget, findTargets, hitIcons, typedPrefix, type Hit } from '../lib/find';
+  import { asTarget, findTargets, hitIcons, isAddressAt, typedPrefix, type Hit, type Hits } from '../lib/find';
   import { t } from '../lib/i18n.svelte';
   import { looksLikePrefix, short, targetOf, visible } from '../lib/text';
   import type { Target } from '../lib/types';
   import { ui } from '../lib/ui.svelte';
   import Icon from './Icon.svelte';
   import Name from './Name.svelte';
+  import SearchNote from './SearchNote.svelte';
   let { target = $bindable(), label = '', onseveral }: { target: Target | undefined; label?: string | undefined; onseveral?: ((p: Pasted) => void) | undefined } = $props();
   let q = $state('');
   let hits = $state.raw<Hit[]>([]);
+  let note = $state.raw<Hits['note']>();
   let at = $state(0);
   let busy = $state(false);
   /** The entries of a pasted text, if none of them can be blocked. */
@@ -22,6 +24,7 @@
   $effect(() => {
     const text = q.trim();
     hits = []; // Enter must not choose a hit of the previous text
+    note = undefined;
     if (!text) {
       busy = false;
       return;
@@ -31,8 +34,8 @@
     busy = true;
     const timer = setTimeout(async () => {
       try {
-        hits = await findTargets(text, ctl.signal);
-        if (!hits.length) hits = await hitsIn(text, ctl.signal); // finds an address that is written as 192[.]0[.]2[.]7, or with a port
+        ({ hits, note } = await findTargets(text, ctl.signal));
+        if (!hits.length && !note) hits = await hitsIn(text, ctl.signal); // finds 192[.]0[.]2[.]7, or an address with a port
       } catch {
         if (!ctl.signal.aborted && looksLikePrefix(text)) hits = [typedPrefix(text)];
       }
@@ -82,7 +85,8 @@
     e.preventDefault();
     busy = true;
     try {
-      await read(text);
+      if (await isAddressAt(text)) q = text.trim();
+      else await read(text);
     } catch (e) {
       ui.fail(e);
     }
@@ -111,14 +115,15 @@
       role="combobox" aria-expanded={hits.length > 0} aria-controls="target-hits" aria-autocomplete="list" aria-activedescendant={hits[at] ? `target-${at}` : undefined} />
     {#if q.trim()}
       <ul id="target-hits" role="listbox" aria-label={t().block.target} class="hits">
+        {#if note}<SearchNote {note} />{/if}
         {#each hits as h, i (h.kind + h.id + i)}
-          <li id="target-{i}" role="option" aria-selected={i === at} class:at={i === at}>
+          <li id="target-{i}" role="option" aria-selected={i === at} aria-disabled={!asTarget(h)} class:at={i === at}>
             <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
             <div class="hit" onmousedown={(e) => e.preventDefault()} onclick={() => choose(h)} onmousemove={() => (at = i)}>
               <Icon name={hitIcons[h.kind]} /><span class="grow"><Name text={h.name} /> <span class="muted small">{t().targets[h.kind as 'vm']}</span></span><span class="muted small"><Name text={h.hint} max={50} /></span>{#if h.held}<span class="badge blocked">{t().vms.held}</span>{/if}
             </div>
           </li>
-        {:else}<li role="option" aria-selected="false" aria-disabled="true" class="muted none">{busy ? t().common.loading : t().search.none}</li>{/each}
+        {:else}{#if !note}<li role="option" aria-selected="false" aria-disabled="true" class="muted none">{busy ? t().common.loading : t().search.none}</li>{/if}{/each}
       </ul>
     {:else if busy}<p class="muted small" role="status">{t().common.loading}</p>
     {:else if nothing}<p class="notice warn" role="status"><Icon name="search" /><span>{t().block.nothing} <bdi>{nothing.slice(0, 30).map((u) => visible(u, 40)).join(', ')}</bdi></span></p>
@@ -133,5 +138,6 @@
   .hit { display: flex; flex-wrap: wrap; gap: 0 9px; align-items: center; padding: 7px 9px; cursor: pointer; }
   li { border-radius: 5px; }
   li.at { background: var(--accent-soft); }
+  [aria-disabled='true'] .hit { cursor: not-allowed; }
   .none { padding: 8px; }
 </style>

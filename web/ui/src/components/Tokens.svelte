@@ -3,7 +3,7 @@
   import { t } from '../lib/i18n.svelte';
   import { Paged } from '../lib/paged.svelte';
   import { fleet } from '../lib/state.svelte';
-  import { fromField } from '../lib/time';
+  import { TypedTime } from '../lib/typedTime.svelte';
   import { visible } from '../lib/text';
   import type { Scope, Token } from '../lib/types';
   import Ask from './Ask.svelte';
@@ -15,6 +15,7 @@
   import ListPanel from './ListPanel.svelte';
   import Name from './Name.svelte';
   import ScopeField from './ScopeField.svelte';
+  import TimeField from './TimeField.svelte';
   import Time from './Time.svelte';
   import { who } from '../lib/who';
   const list = new Paged<Token>('/v1/tokens', 100, () => fleet.rev.access);
@@ -24,10 +25,10 @@
   let secret = $state('');
   let name = $state('');
   let scope = $state<Scope>('viewer');
-  let expires = $state('');
+  const expires = new TypedTime();
   let from = $state('');
   async function make() {
-    const at = fromField(expires);
+    const at = await expires.resolve();
     const x = await send<Token & { secret: string }>('POST', '/v1/tokens', { name: name.trim(), scope, ...(at ? { expires_at: at } : {}), ...(from.trim() ? { from: from.trim().split(/[\s,]+/) } : {}) });
     secret = x.secret;
     list.soon();
@@ -35,7 +36,7 @@
 </script>
 
 <ListPanel {list} title={t().access.tokens}>
-  {#snippet actions()}<Do scope="admin" onclick={() => { name = expires = from = ''; scope = 'viewer'; making = true; }}><Icon name="plus" />{t().access.addToken}</Do>{/snippet}
+  {#snippet actions()}<Do scope="admin" onclick={() => { name = expires.text = from = ''; scope = 'viewer'; making = true; }}><Icon name="plus" />{t().access.addToken}</Do>{/snippet}
   {#snippet empty()}<Empty icon="access" title={t().access.noTokens}>{t().access.noTokensMore}</Empty>{/snippet}
   <thead><tr><th>{t().access.name}</th><th>{t().user.scope}</th><th>{t().access.expires}</th><th>{t().access.used}</th><th>{t().access.onlyFrom}</th><th>{t().access.created}</th><th>{t().access.by}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
   <tbody>{#each list.items as x (x.name)}<tr><td data-label={t().access.name}><strong><Name text={x.name} /></strong></td><td data-label={t().user.scope}><span class="badge">{x.scope}</span></td><td data-label={t().access.expires}>{#if x.expired}<span class="badge warn">{t().access.expired}</span>{:else}<Time at={x.expires_at} relative />{/if}</td><td data-label={t().access.used}>{#if x.last_used}<span><Time at={x.last_used} relative /> <Name text={x.last_from ?? ''} max={40} /></span>{:else}–{/if}</td><td data-label={t().access.onlyFrom} class="mono small">{x.from?.join(' ') ?? '–'}</td><td data-label={t().access.created}><Time at={x.created_at} /></td><td data-label={t().access.by}><Name text={who(x.actor)} max={30} /></td>
@@ -45,7 +46,7 @@
   <Ask title={t().access.addToken} word={t().access.create} run={make} onclose={() => (making = false)}>
     <div class="field"><label for="t-name">{t().access.name}</label><input id="t-name" type="text" maxlength="64" autocomplete="off" bind:value={name} /></div>
     <ScopeField bind:scope token />
-    <div class="field"><label for="t-exp">{t().access.expires}</label><input id="t-exp" type="datetime-local" bind:value={expires} /><span class="hint">{t().access.expiresHint}</span></div>
+    <TimeField id="t-exp" label={t().access.expires} time={expires} hint={t().access.expiresHint} />
     <div class="field"><label for="t-from">{t().access.onlyFrom}</label><input id="t-from" type="text" maxlength="1000" autocomplete="off" placeholder="203.0.113.0/24" bind:value={from} /><span class="hint">{t().access.onlyFromHint}</span></div>
   </Ask>
 {/if}

@@ -1,6 +1,6 @@
 import { t } from './i18n.svelte';
+import type { TypedTime } from './typedTime.svelte';
 import type { BlockRequest, Direction, Kind, Target } from './types';
-import { lengthOf, when } from './when';
 
 /** The fields of the block dialog. */
 export interface BlockForm {
@@ -41,21 +41,15 @@ export const canUpstream = (f: BlockForm) =>
 /** Whether the block can spare private traffic. */
 export const canSparePrivate = (f: BlockForm) => (f.kind === 'ports' || f.kind === 'limit') && !f.target?.prefix;
 
-/** When a block of the form starts and ends; null if a text is not a valid time. */
-export function timesOf(f: Pick<BlockForm, 'start' | 'end'>): Pick<BlockRequest, 'starts_at' | 'ends_at' | 'duration'> | null {
-  const out: Pick<BlockRequest, 'starts_at' | 'ends_at' | 'duration'> = {};
-  if (f.start.trim()) {
-    const at = when(f.start);
-    if (!at) return null;
-    out.starts_at = new Date(Math.ceil(at.getTime() / 60_000) * 60_000).toISOString();
-  }
-  if (lengthOf(f.end)) {
-    out.duration = f.end.trim().replace('+', '');
-  } else if (f.end.trim()) {
-    const at = when(f.end);
-    if (!at) return null;
-    out.ends_at = at.toISOString();
-  }
+type Times = Pick<BlockRequest, 'starts_at' | 'ends_at' | 'duration'>;
+
+/** When a block starts and ends; null until both times are understood. */
+export function timesOf(start: TypedTime, end: TypedTime): Times | null {
+  if (start.problem || end.problem) return null;
+  const out: Times = {};
+  if (start.at) out.starts_at = start.at;
+  if (end.duration) out.duration = end.duration;
+  else if (end.at) out.ends_at = end.at;
   return out;
 }
 
@@ -68,8 +62,7 @@ export function ratesOf({ kind, rate }: Pick<BlockRequest, 'kind' | 'rate'>): Pa
 }
 
 /** Returns the request for the form; null while a field is missing or invalid. */
-export function requestOf(f: BlockForm): BlockRequest | null {
-  const times = timesOf(f);
+export function requestOf(f: BlockForm, times: Times | null): BlockRequest | null {
   if (!f.target || !f.reason || !times) return null;
   const r: BlockRequest = { target: f.target, kind: f.kind, direction: f.direction, reason: f.reason, ...times };
   if (f.note.trim()) r.note = f.note.trim();
@@ -95,7 +88,7 @@ export function requestOf(f: BlockForm): BlockRequest | null {
   return r;
 }
 
-/** Describes the block of the form in one line. */
+/** Describes the fields below Details in one line. */
 export function summaryOf(f: BlockForm): string {
   const x = t().block;
   const units = { mbit: x.bits[2], kbit: x.bits[1], pps: x.pps };
@@ -103,6 +96,6 @@ export function summaryOf(f: BlockForm): string {
   return [
     [t().kinds[f.kind], what].filter(Boolean).join(' '), (f.target?.prefix || f.target?.list ? t().directionsOfAddress : t().directions)[f.direction],
     ...(f.publicOnly && canSparePrivate(f) ? [t().quota.publicOnly] : []),
-    t().reasons[f.reason] ?? f.reason, f.start || x.now, f.end || x.ends[''],
+    t().reasons[f.reason] ?? f.reason,
   ].join(' · ');
 }

@@ -43,7 +43,7 @@ export async function namedIn(text: string, signal?: AbortSignal, column?: numbe
 export const hasSeveral = (text: string): boolean => /[\s,;]/.test(text.trim());
 
 /** Like namedIn, but returns hits of a search, from which the user chooses. */
-export async function hitsIn(text: string, signal: AbortSignal): Promise<Hit[]> {
+export async function hitsIn(text: string, signal?: AbortSignal): Promise<Hit[]> {
   const { choices } = await namedIn(text, signal);
   return choices.map((c) => ({ ...targetOf(c.target), name: c.name, hint: c.hint, held: c.held }));
 }

@@ -1,9 +1,10 @@
 import { get } from './api';
+import { hitsIn } from './choices';
 import { language, t } from './i18n.svelte';
 import { looksLikePrefix, nameOf, short } from './text';
-import { local } from './time';
-import type { SearchResult, Target, Tenancy, VM } from './types';
-import { addressAt } from './when';
+import { local, timeZone, withWeekday } from './time';
+import { timeProblem } from './typedTime.svelte';
+import type { AddressAt, SearchResult, Target, Tenancy, VM } from './types';
 
 /** The icon of each kind of hit. */
 export const hitIcons = { vm: 'vms', prefix: 'globe', account: 'user', list: 'list', node: 'nodes', block: 'ban', past: 'clock', service: 'globe' } as const;
@@ -20,6 +21,14 @@ export interface Hit {
   addresses?: string[];
   /** The kind of a service. */
   service?: string;
+  /** Of a past hit: the id of the VM, if the same owner still has it and the address. */
+  vm?: string | undefined;
+}
+
+export interface Hits {
+  hits: Hit[];
+  /** Set if the search was for an address at a time: how the time was read, or why there is no answer. */
+  note?: { text: string; bad: boolean };
 }
 
 function vmHit(v: VM): Hit {
@@ -31,22 +40,37 @@ function vmHit(v: VM): Hit {
 function pastHit(had: Tenancy): Hit {
   const day = (at: string) => local(at, language.lang);
   const hint = `${had.earlier ? '' : day(had.from)} – ${had.until ? day(had.until) : t().past.now}`;
-  return { kind: 'past', id: had.owner ?? '', name: [had.owner, had.name || had.vm].filter(Boolean).join(' · '), hint, held: false };
+  const name = [had.owner, had.name || had.vm].filter(Boolean).join(' · ');
+  return { kind: 'past', id: had.owner ?? '', name, hint, held: false, vm: had.until ? undefined : had.vm };
 }
 
 /** Finds who had an address at a time. It never falls back to the present owner, who may be another customer. */
-async function findOwners(address: string, at: Date, signal?: AbortSignal): Promise<Hit[]> {
-  const r = await get<{ items: Tenancy[]; since?: string }>('/v1/owners', { address, at: at.toISOString() }, signal ? { signal } : {});
-  if (r.items.length) return r.items.map(pastHit);
-  const known = r.since && at >= new Date(r.since);
-  return [{ kind: 'prefix', id: address, name: address, hint: known ? t().past.nobodyThen : t().past.unknownThen, held: false }];
+async function findOwners({ address, text, time }: AddressAt, signal?: AbortSignal): Promise<Hits> {
+  const { at, until } = time;
+  if (!at) return { hits: [], note: { text: `“${text}”: ${timeProblem(time)}`, bad: true } };
+  const ends = until && Date.parse(until) - Date.parse(at) > 60_000 ? [at, until] : [at];
+  const asked = t().past.asked(short(address), ends.map((end) => withWeekday(end, language.lang)).join(' – '));
+  const r = await get<{ items: Tenancy[]; since?: string }>('/v1/owners', { address, at, until }, signal ? { signal } : {});
+  const recorded = r.since && new Date(at) >= new Date(r.since);
+  const answer = r.items.length ? '' : `: ${recorded ? t().past.nobodyThen : t().past.unknownThen}`;
+  return { hits: r.items.map(pastHit), note: { text: asked + answer, bad: false } };
+}
+
+const search = (q: string, signal?: AbortSignal) =>
+  get<SearchResult>('/v1/search', { q, limit: 8, zone: timeZone() }, signal ? { signal } : {});
+
+/** Whether a pasted text is an address with a time, even with one that is not understood, and not a list or a log line. */
+export async function isAddressAt(pasted: string): Promise<boolean> {
+  const text = pasted.trim();
+  if (text.length > 255 || text.includes('\n')) return false;
+  const asked = (await search(text)).address_at;
+  if (!asked) return false;
+  return !!asked.time.at || (text.length < 60 && /\d[:./-]\d/.test(asked.text) && (await hitsIn(text)).length === 1);
 }
 
 /** Finds VMs, addresses, nodes, lists, accounts, apps and blocks by any part of their names. Objects whose id is exactly the text come first. */
-export async function find(q: string, signal?: AbortSignal): Promise<Hit[]> {
-  const then = addressAt(q);
-  if (then) return findOwners(then.address, then.at, signal);
-  const r = await get<SearchResult>('/v1/search', { q, limit: 8 }, signal ? { signal } : {});
+export async function find(q: string, signal?: AbortSignal): Promise<Hits> {
+  const r = await search(q, signal);
   const hits = [
     ...r.vms.map(vmHit),
     ...r.addresses.map((a): Hit => ({ kind: 'prefix', id: a.prefix, name: short(a.prefix), hint: a.vms.join(', '), held: a.blocks.length > 0 })),
@@ -57,8 +81,9 @@ export async function find(q: string, signal?: AbortSignal): Promise<Hit[]> {
     ...r.nodes.map((n): Hit => ({ kind: 'node', id: n.id, name: n.name || n.id, hint: n.name && n.name !== n.id ? n.id : '', held: false })),
     ...r.blocks.map((b): Hit => ({ kind: 'block', id: b.id, name: b.id, hint: [nameOf(b), b.reason].join(' · '), held: b.state === 'active' })),
   ];
+  if (r.address_at && (r.address_at.time.at || !hits.length)) return findOwners(r.address_at, signal);
   const exact = (h: Hit) => (h.kind === 'block' || h.kind === 'account') && h.id.toLowerCase() === q.toLowerCase();
-  return [...hits.filter(exact), ...hits.filter((h) => !exact(h))];
+  return { hits: [...hits.filter(exact), ...hits.filter((h) => !exact(h))] };
 }
 
 /** Converts a hit to the target of a block. */
@@ -66,6 +91,8 @@ export function asTarget(h: Hit): Target | null {
   switch (h.kind) {
     case 'vm':
       return { vm: h.id };
+    case 'past':
+      return h.vm ? { vm: h.vm } : null;
     case 'prefix':
       return { prefix: h.id };
     case 'account':
@@ -86,10 +113,12 @@ export function typedPrefix(q: string): Hit {
  * The targets for a block that fit what was typed. For an address, the VMs that have it come first: a block on the address alone leaves their
  * other addresses open. For a network, the network comes first.
  */
-export async function findTargets(q: string, signal?: AbortSignal): Promise<Hit[]> {
-  const hits = (await find(q, signal)).filter((h) => asTarget(h));
-  if (!looksLikePrefix(q)) return hits;
+export async function findTargets(q: string, signal?: AbortSignal): Promise<Hits> {
+  const found = await find(q, signal);
+  if (found.note) return found;
+  const hits = found.hits.filter((h) => h.kind !== 'past' && asTarget(h));
+  if (!looksLikePrefix(q)) return { hits };
   const typed = hits.find((h) => h.kind === 'prefix') ?? typedPrefix(q); // in the answer of the API, the prefix that was searched for comes first
   const has = (h: Hit) => h.kind === 'vm' && (!short(typed.id).includes('/') || !!h.addresses?.includes(typed.id));
-  return [...hits.filter(has), typed, ...hits.filter((h) => h !== typed && !has(h))];
+  return { hits: [...hits.filter(has), typed, ...hits.filter((h) => h !== typed && !has(h))] };
 }

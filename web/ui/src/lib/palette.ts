@@ -1,13 +1,13 @@
 import type { BlockForm } from './blockForm';
-import { findTargets, asTarget, type Hit } from './find';
+import { findTargets, asTarget } from './find';
 import { t } from './i18n.svelte';
 import type { IconName } from './icons';
 import { mayVisit, places, title } from './pages';
 import { recipes, type Recipe } from './recipes';
 import { router } from './router.svelte';
 import { fleet } from './state.svelte';
+import { parseTime } from './typedTime.svelte';
 import { ui } from './ui.svelte';
-import { lengthOf } from './when';
 
 /** A page or an action that the search field lists above the hits. */
 export interface Command {
@@ -21,29 +21,31 @@ const verbs = ['block', 'заблокировать'];
 /** Words that people type for each recipe. */
 const words: Record<string, string[]> = { mail: ['mail', 'spam', 'почта'], abuse: ['abuse'], unpaid: ['unpaid'], attack: ['attack', 'атака'] };
 
-/** Reads "guest3 mail 1d": the name, a recipe, and how long the block lasts. */
-export function readOrder(text: string): { name: string; recipe: Recipe | undefined; end: string } {
-  const left = text.split(/\s+/).filter(Boolean);
-  let recipe: Recipe | undefined;
-  let end = '';
-  while (left.length > 1) {
-    const last = left.at(-1)!;
-    const meant = recipes().find((r) => words[r.id]?.includes(last.toLowerCase()));
-    if (lengthOf(last) && !end) end = last;
-    else if (meant && !recipe) recipe = meant;
-    else break;
-    left.pop();
-  }
-  return { name: left.join(' '), recipe, end };
+/** Splits "guest3 mail 1d" into a recipe and the other words: a name, and perhaps a time. */
+function readOrder(text: string): { recipe: Recipe | undefined; rest: string[] } {
+  const all = text.split(/\s+/).filter(Boolean);
+  const meant = all.map((word, i) => (i > 0 ? recipes().find((r) => words[r.id]?.includes(word.toLowerCase())) : undefined));
+  const at = meant.findLastIndex(Boolean);
+  return { recipe: meant[at], rest: all.filter((_, i) => i !== at) };
 }
 
-/** Opens the block dialog for the best match of a name, filled in. */
+/** "2 days" and "until friday" are the end of a block. Any other text goes into the start, which shows if it is not understood. */
+async function timeFields(text: string): Promise<Partial<BlockForm>> {
+  if (!text) return {};
+  const end = text.replace(/^(for|until|на|до) /i, '');
+  return end !== text || (await parseTime(text)).duration ? { end } : { start: text };
+}
+
+/** Opens the block dialog, filled in. The name is the longest beginning of the text that matches something, and the rest is a time. */
 async function order(text: string): Promise<void> {
-  const { name, recipe, end } = readOrder(text);
-  const fill: Partial<BlockForm> = { ...recipe?.fill, ...(end ? { end } : {}) };
+  const { recipe, rest } = readOrder(text);
   try {
-    const hit: Hit | undefined = (await findTargets(name))[0];
-    ui.openBlock((hit && asTarget(hit)) ?? undefined, hit?.name, fill);
+    for (let length = rest.length; length > 0; length--) {
+      const { hits: [hit], note } = await findTargets(rest.slice(0, length).join(' '));
+      if (length > 1 && (note || !hit)) continue;
+      const fill = { ...recipe?.fill, ...(await timeFields(rest.slice(length).join(' '))) };
+      return ui.openBlock((hit && asTarget(hit)) ?? undefined, hit?.name, fill);
+    }
   } catch (e) {
     ui.fail(e);
   }
@@ -57,8 +59,9 @@ export function commandsFor(text: string): Command[] {
   const out: Command[] = [];
   if (verb.length > 1 && verbs.some((v) => v.startsWith(verb)) && fleet.sees(fleet.blockScope)) {
     const what = text.trim().slice(verb.length).trim();
-    const { name, recipe, end } = readOrder(what);
-    out.push({ icon: 'ban', name: `${t().block.open} ${name}`.trim(), hint: [recipe?.name, end].filter(Boolean).join(' · '), run: () => (rest.length ? void order(what) : ui.openBlock()) });
+    const { recipe, rest: subject } = readOrder(what);
+    const name = `${t().block.open} ${subject.join(' ')}`.trim();
+    out.push({ icon: 'ban', name, hint: recipe?.name ?? '', run: () => (rest.length ? void order(what) : ui.openBlock()) });
   }
   if (rest.length) return out;
   const pages = places.filter((p) => mayVisit(p.scope) && title(p.nav).toLowerCase().startsWith(q));

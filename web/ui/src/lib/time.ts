@@ -64,17 +64,14 @@ export function span(ms: number, units: readonly [string, string, string, string
   return parts.slice(first, first + 2).filter(([n]) => n > 0).map(([n, u]) => `${n} ${u}`).join(' ');
 }
 
-/** Converts a Date to the value of a datetime-local field. */
+/** Writes a Date as a user would type it. */
 export function toField(d: Date): string {
   const p = (n: number) => String(n).padStart(2, '0');
-  return `${d.getFullYear()}-${p(d.getMonth() + 1)}-${p(d.getDate())}T${p(d.getHours())}:${p(d.getMinutes())}`;
+  return `${d.getFullYear()}-${p(d.getMonth() + 1)}-${p(d.getDate())} ${p(d.getHours())}:${p(d.getMinutes())}`;
 }
 
-/** Converts the value of a datetime-local field to RFC 3339; empty if it is not a time. */
-export function fromField(text: string): string {
-  const d = new Date(text);
-  return text === '' || Number.isNaN(d.getTime()) ? '' : d.toISOString();
-}
+/** The browser's time zone, such as Europe/Berlin. */
+export const timeZone = (): string => format('en', {}).resolvedOptions().timeZone;
 
 /** Labels of an axis, for times in seconds since 1970 that are step seconds apart. */
 export function axisTimes(times: number[], step: number, lang: string): string[] {

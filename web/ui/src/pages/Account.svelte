@@ -12,6 +12,7 @@
   import Name from '../components/Name.svelte';
   import Problem from '../components/Problem.svelte';
   import Time from '../components/Time.svelte';
+  import TimeField from '../components/TimeField.svelte';
   import Ask from '../components/Ask.svelte';
   import Verdict from '../components/Verdict.svelte';
   import { readAccount } from '../lib/account';
@@ -22,7 +23,7 @@
   import { later } from '../lib/later';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
-  import { fromField, toField } from '../lib/time';
+  import { TypedTime } from '../lib/typedTime.svelte';
   import type { Account } from '../lib/types';
   import { pageIsAbout } from '../lib/ui.svelte';
   import { causeText } from '../lib/verdict';
@@ -36,17 +37,16 @@
   const billing = $derived(fleet.who?.scope === 'billing');
   let edit = $state(false);
   let note = $state('');
-  let until = $state('');
+  const until = new TypedTime();
   let seen: Account | null = null; // the account as it was when the form was opened; the page may have read it again since
   function open() {
     seen = a;
     note = a?.note ?? '';
-    until = a?.do_not_block_until ? toField(new Date(a.do_not_block_until)) : '';
+    until.set(a?.do_not_block_until);
     edit = true;
   }
   async function save(key: string) {
-    const original = seen?.do_not_block_until;
-    const at = original && toField(new Date(original)) === until ? original : fromField(until);
+    const at = await until.resolve();
     await send<Account>('PUT', path('accounts', id), { ...(billing ? {} : { note }), ...(at ? { do_not_block_until: at } : {}) }, { key, ...(seen?.revision ? { revision: seen.revision } : {}) });
     live.soon();
   }
@@ -87,7 +87,9 @@
     {#if edit}
       <Ask title={t().common.edit} word={t().common.save} scope={fleet.blockScope} run={save} onclose={() => (edit = false)}>
         {#if !billing}<div class="field"><label for="a-note">{t().block.note}</label><textarea id="a-note" rows="3" maxlength="4096" bind:value={note}></textarea></div>{/if}
-        {#if billing || fleet.sees('admin')}<div class="field"><label for="a-until">{t().vms.doNotBlock}</label><input id="a-until" type="datetime-local" bind:value={until} /><span class="hint">{t().vms.doNotBlockHint}</span></div>{/if}
+        {#if billing || fleet.sees('admin')}
+          <TimeField id="a-until" label={t().vms.doNotBlock} time={until} hint={t().vms.doNotBlockHint} />
+        {/if}
       </Ask>
     {/if}
   {/if}

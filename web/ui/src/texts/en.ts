@@ -31,6 +31,17 @@ export const en = {
     title: 'Log in', where: (host: string) => `You are at ${host}. Every node of the fleet knows the same users.`, user: 'User', password: 'Password', go: 'Log in', busy: 'Logging in …',
     oidc: 'Log in with the identity provider', first: 'No user yet? On a node, as root:', cookie: 'The browser kept no cookie. Open the page over https and allow cookies.',
   },
+  typedTime: {
+    examples: '2 days, 18:00, friday 9am', pastExamples: 'yesterday 22:00, 2h, 13:26 UTC', passed: 'This time has passed.',
+    failed: 'The node has not read this time. Trying again …',
+    problems: {
+      unreadable: 'This time was not understood. Try 2 days, 18:00, friday 9am or 2027-01-05 09:00 UTC.',
+      ambiguous_date: 'The day or the month may come first. Write 2027-01-05 or 5 Jan 2027.',
+      no_such_date: 'The calendar has no such day. Check the date and the weekday.',
+      unknown_zone: 'The time zone is unknown or ambiguous. Write UTC, -0500 or America/New_York.',
+      clock_change: 'Daylight saving time skips or repeats this time. Add an offset, such as +0100.',
+    },
+  },
   search: { label: 'Search VMs, addresses, nodes, accounts, lists', placeholder: 'Search, or: block guest3 mail 1d', page: 'page', none: 'Nothing found' },
   keys: {
     title: 'Keys',
@@ -175,7 +186,7 @@ export const en = {
   },
   block: {
     open: 'Block', title: 'Block', target: 'What', targetHint: 'Name, address or account; or paste a mail, a log, a column', other: 'Change', reason: 'Why', kind: 'How', direction: 'Direction', ports: 'Ports', rate: 'Rate', unit: 'Unit', pps: 'packets/s', bits: ['bit/s', 'kbit/s', 'Mbit/s', 'Gbit/s'],
-    newConnections: 'New connections a second', redirectTo: 'HTTP server that answers', ownPage: 'the node’s own page', start: 'Starts', now: 'now', starts: { '': 'now', '1h': 'in 1 h', 'tomorrow 9:00': 'tomorrow 9:00' }, at: 'at …', end: 'Ends', ends: { '': 'until unblocked', '1h': 'after 1 h', '6h': 'after 6 h', '1d': 'after 1 d', '7d': 'after 7 d' }, timeHint: 'For example 2h, monday 9:00 or 1 Jan 9:00', noTime: 'This is not a time',
+    newConnections: 'New connections a second', redirectTo: 'HTTP server that answers', ownPage: 'the node’s own page', start: 'Starts', now: 'now', starts: { '': 'now', '1h': 'in 1 h', 'tomorrow 9:00': 'tomorrow 9:00' }, at: 'at …', end: 'Ends', ends: { '': 'until unblocked', '1h': 'after 1 h', '6h': 'after 6 h', '1d': 'after 1 d', '7d': 'after 7 d' },
     recipe: 'What to do', keep: 'Keep this as a recipe named', kept: (name: string) => `${name} is among the recipes.`, ownRecipes: 'Own recipes for blocks', ownRecipesMore: 'None yet. Fill in the block dialog, and keep it under Details.', recipes: { abuse: 'Cut off: abuse', mail: 'Close outgoing mail', unpaid: 'Unpaid, from tomorrow 9:00', attack: 'Under attack', attacker: 'It attacks us' }, details: 'Details',
     whichColumn: 'This is a table. Which column names what to block?', column: (n: number) => `Column ${n}`, severalWarned: (n: number) => `${n} of them ${plural(n, 'has', 'have')} a warning: see the list.`,
     several: (on: number, of: number) => `${on} of ${of} chosen`, unknown: (n: number) => `${n} not found:`, nothing: 'Nothing in this text is a VM, an account or an address of the fleet.', goSeveral: (n: number) => `Block ${n} now`, planSeveral: (n: number) => `Schedule ${n} ${plural(n, 'block', 'blocks')}`, severalPlanned: (n: number) => `${n} will be blocked.`, severalDone: (n: number) => `${n} ${plural(n, 'is', 'are')} blocked.`, severalNot: (n: number) => `${n} can’t be blocked:`,
@@ -195,6 +206,7 @@ export const en = {
     services: 'A block that cuts the account off also stops these apps:', noVMs: 'No VM of the fleet is touched.', everywhere: (n: number) => `Takes effect on ${n === 1 ? 'the one node' : `all ${n} nodes`}.`, guards: 'Protected, and not blocked by it:', overlaps: 'Already blocked',
   },
   past: {
+    asked: (address: string, time: string) => `Who had ${address} on ${time}`,
     nobodyThen: 'no VM had it then', unknownThen: 'it is not known who had it then',
     changed: 'This changed hands in the last week. A report from before that means:', vm: 'Earlier accounts', addresses: 'Its addresses before', nobody: 'no account', now: 'now', ownerNow: 'now of',
   },

@@ -7,6 +7,7 @@
   import Name from '../../components/Name.svelte';
   import Problem from '../../components/Problem.svelte';
   import Time from '../../components/Time.svelte';
+  import TimeField from '../../components/TimeField.svelte';
   import { get, path, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { kindName, reported } from '../../lib/incidents';
@@ -14,23 +15,25 @@
   import { href } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { visible } from '../../lib/text';
+  import { TypedTime } from '../../lib/typedTime.svelte';
   import type { WholeReport } from '../../lib/types';
   import { who } from '../../lib/who';
   import Result from './Result.svelte';
   import { reportTexts } from './texts';
-  import { zoned } from './zoned';
   let { id }: { id: string } = $props();
   const texts = $derived(reportTexts());
   const live = new Live((signal) => get<WholeReport>(path('reports', id), undefined, { signal }), { of: () => id, since: () => 0, everyMs: 30_000 });
   const r = $derived(live.value);
   const scope = $derived(r?.kind === 'child_abuse' ? 'admin' : 'operator');
-  let form = $state<{ address: string; at: string; kind: string } | null>(null);
+  let form = $state<{ address: string; at: TypedTime; kind: string } | null>(null);
   let dismissing = $state(false);
   const decide = (what: string, body?: unknown) => send('POST', path('reports', id, what), body).then(() => live.soon());
   async function assign() {
     if (!form) return;
-    const at = zoned(form.at);
-    if (!at) throw texts.noTime;
+    const at = await form.at.resolve();
+    const { zoned, until = at } = form.at.parsed ?? {};
+    const wholeDay = Date.parse(until) - Date.parse(at) > 3_600_000;
+    if (!zoned || wholeDay) throw texts.noTime; // the browser's zone need not be the reporter's
     await decide('assign', { address: form.address.trim(), at, kind: form.kind.replace('report_', '') });
   }
 </script>
@@ -43,7 +46,7 @@
       <h1><Icon name="chat" />{kindName(`report_${r.kind}`)} {#if r.urgent}<span class="badge bad">{texts.urgent}</span>{/if} <Result of={r.result} /></h1>
       {#if r.original && fleet.sees(scope)}<a class="btn" href={path('reports', id, 'original')} download><Icon name="down" />{texts.original}</a>{/if}
       {#if r.result !== 'dismissed'}<Do {scope} onclick={() => (dismissing = true)}><Icon name="x" />{texts.dismiss}</Do>{/if}
-      <Do {scope} look={r.result === 'unclear' ? 'main' : ''} onclick={() => (form = { address: r.address ?? '', at: r.at ?? '', kind: `report_${r.kind}` })}><Icon name="edit" />{texts.assign}</Do>
+      <Do {scope} look={r.result === 'unclear' ? 'main' : ''} onclick={() => (form = { address: r.address ?? '', at: new TypedTime({ at: r.at, past: true }), kind: `report_${r.kind}` })}><Icon name="edit" />{texts.assign}</Do>
     </div>
     <section class="panel"><dl class="facts body">
       {#if r.why}<dt>{texts.result}</dt><dd lang="en"><Name text={r.why} max={400} /></dd>{/if}
@@ -71,7 +74,7 @@
   <Ask title={texts.assign} word={texts.assign} {scope} run={assign} onclose={() => (form = null)}>
     <p class="muted">{texts.assignMore}</p>
     <div class="field"><label for="r-address">{texts.address}</label><input id="r-address" type="text" class="mono" maxlength="64" autocomplete="off" required bind:value={form.address} /></div>
-    <div class="field"><label for="r-at">{texts.at}</label><input id="r-at" type="text" class="mono" maxlength="64" autocomplete="off" required bind:value={form.at} /><span class="hint">{texts.atHint}</span></div>
+    <TimeField id="r-at" label={texts.at} time={form.at} hint={texts.atHint} />
     <div class="field"><label for="r-kind">{t().incidents.kind}</label><select id="r-kind" disabled={r?.kind === 'child_abuse'} bind:value={form.kind}>{#each reported as k (k)}<option value={k}>{kindName(k)}</option>{/each}</select></div>
   </Ask>
 {:else if dismissing}

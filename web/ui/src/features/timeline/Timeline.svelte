@@ -1,13 +1,14 @@
 <script lang="ts">
   // The events in a time range, which can be filtered by a VM, an account, an address or a person.
-  import { language, own } from '../../lib/i18n.svelte';
+  import { untrack } from 'svelte';
+  import { own } from '../../lib/i18n.svelte';
   import Loading from '../../components/Loading.svelte';
+  import TimeField from '../../components/TimeField.svelte';
   import { Paged } from '../../lib/paged.svelte';
   import { router } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
-  import { local } from '../../lib/time';
+  import { TypedTime } from '../../lib/typedTime.svelte';
   import type { Moment } from '../../lib/types';
-  import { when } from '../../lib/when';
   import { en } from './en';
   import Moments from './Moments.svelte';
   const x = $derived(own(en));
@@ -25,14 +26,18 @@
     clearTimeout(typing);
     typing = window.setTimeout(() => router.filter({ search: text.trim() }), 250);
   }
-  /** Sets a filter from a time in the syntax of the command line. */
-  function set(field: 'since' | 'until', input: HTMLInputElement) {
-    const read = when(input.value);
-    const at = read && read.getTime() <= Date.now() + 86_400_000 ? read : null; // "monday" would be the next one
-    input.setCustomValidity(input.value.trim() && !at ? x.noTime : '');
-    if (input.reportValidity()) router.filter({ [field]: at ? at.toISOString() : '' });
+  const times = { since: new TypedTime({ past: true }), until: new TypedTime({ past: true }) };
+  /** Shows a filter from the URL in its field. */
+  const show = (time: TypedTime, filter: string) => untrack(() => {
+    if (filter === time.at) return;
+    if (filter.includes('T') && Date.parse(filter)) time.set(filter);
+    else time.text = filter;
+  });
+  $effect(() => show(times.since, since));
+  $effect(() => show(times.until, until));
+  function set(field: 'since' | 'until') {
+    times[field].resolve().then((at) => router.filter({ [field]: at }), () => {}); // the field shows the problem
   }
-  const shown = (text: string) => (text.includes('T') ? local(text, language.lang) : '');
 </script>
 
 <div class="page">
@@ -47,7 +52,9 @@
   {#if given}
     <div class="row">
       {#each ['since', 'until'] as const as f (f)}
-        <label class="field"><span class="label">{f === 'since' ? x.from : x.until}</span><input type="text" placeholder={x.timeHint} maxlength="60" spellcheck="false" onchange={(e) => set(f, e.currentTarget)} /><span class="hint">{shown(q.get(f) ?? '') || x.timeHint}</span></label>
+        <div class="time">
+          <TimeField id="range-{f}" label={f === 'since' ? x.from : x.until} time={times[f]} hint={x.timeHint} onchange={() => set(f)} />
+        </div>
       {/each}
     </div>
   {/if}
@@ -58,5 +65,5 @@
 
 <style>
   .wide { flex-basis: 260px; }
-  .field { min-width: 260px; }
+  .time { flex: 0 1 300px; align-self: start; }
 </style>

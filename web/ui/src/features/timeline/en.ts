@@ -2,7 +2,7 @@ import type { Kind } from '../../lib/types';
 import { SUBJECT as S } from './subject';
 
 export const en = {
-  nav: 'What happened', short: 'Events', title: 'What happened', search: 'VM, account, address or person', range: 'Time', own: 'Other', from: 'From', until: 'Until', timeHint: 'For example yesterday 22:00; empty for now', noTime: 'This is not a time',
+  nav: 'What happened', short: 'Events', title: 'What happened', search: 'VM, account, address or person', range: 'Time', own: 'Other', from: 'From', until: 'Until', timeHint: 'For example yesterday 22:00; empty for now',
   ranges: { '1h': '1 hour', '12h': 'The last 12 hours', '1d': '1 day', '7d': '7 days' } as Record<string, string>,
   empty: 'Nothing happened in this time', by: (who: string) => `by ${who}`, list: (name: string) => `list ${name}`,
   blocked: {

@@ -2,7 +2,7 @@ import type { en } from './en';
 import { SUBJECT as S } from './subject';
 
 const ru: typeof en = {
-  nav: 'Что было', short: 'События', title: 'Что было', search: 'Машина, клиент, адрес или человек', range: 'Время', own: 'Другое', from: 'С', until: 'До', timeHint: 'Например: вчера 22:00; пусто: сейчас', noTime: 'Это не время',
+  nav: 'Что было', short: 'События', title: 'Что было', search: 'Машина, клиент, адрес или человек', range: 'Время', own: 'Другое', from: 'С', until: 'До', timeHint: 'Например: вчера 22:00; пусто: сейчас',
   ranges: { '1h': '1 час', '12h': 'Последние 12 часов', '1d': 'Сутки', '7d': '7 дней' },
   empty: 'За это время ничего не было', by: (who) => who, list: (name) => `списка ${name}`,
   blocked: {
