@@ -165,6 +165,7 @@ export const en = {
   directionHints: { both: 'To and from the target.', in: 'Only what is sent to the target.', out: 'Only what the target sends.' },
   reasons: { quota: 'quota used up', unpaid: 'unpaid', abuse: 'abuse', attack: 'attack', maintenance: 'maintenance', legal: 'legal', manual: 'manual' } as Record<string, string>,
   scopes: {
+    blocker: 'Bans outside addresses, lifts its own bans, and reads nothing. For fail2ban.',
     viewer: 'Reads VMs, blocks, nodes and lists, without notes and MAC addresses.', operator: 'Reads all but the audit and access. Blocks and unblocks, changes lists, declares VMs.',
     billing: 'Blocks and unblocks VMs and accounts for the reason unpaid, and sets who owns a VM.', auditor: 'Reads what a viewer reads, with notes; also the audit and who has access. Changes nothing.',
     admin: 'Reads and changes everything: also protected addresses, settings, tokens and users.', metrics: 'Reads /metrics only.', reporter: 'Hands in abuse reports, and reads nothing. For the mail server.',
