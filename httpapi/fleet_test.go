@@ -39,7 +39,7 @@ func TestJoinTokensAreShownOnceAndPinTheFleet(t *testing.T) {
 		t.Errorf("without a time it ends after %s", short.ExpiresAt.Sub(short.CreatedAt))
 	}
 	refused(t, s, request{method: "POST", path: "/v1/join-tokens", body: `{"node":"n1"}`}, 409, wire.CodeConflict)
-	refused(t, s, request{method: "POST", path: "/v1/join-tokens", body: `{"ttl":"a day"}`}, 422, wire.CodeInvalid)
+	refused(t, s, request{method: "POST", path: "/v1/join-tokens", body: `{"ttl":"a while"}`}, 422, wire.CodeInvalid)
 	refused(t, s, request{method: "POST", path: "/v1/join-tokens", body: `{"ttl":"169h"}`}, 422, wire.CodeInvalid)
 	refused(t, s, request{method: "POST", path: "/v1/join-tokens", body: `{"ttl":"-1h"}`}, 422, wire.CodeInvalid)
 

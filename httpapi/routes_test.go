@@ -42,6 +42,8 @@ func sample(rt route) request {
 		q.path, q.body = "/v1/bans/203.0.113.9", `{"duration":"1h"}`
 	case "search":
 		q.path += "?q=web"
+	case "parse-time":
+		q.path += "?text=1d"
 	case "search-text":
 		q.body = `{"text":"web"}`
 	case "explain", "get-restriction":

@@ -22,8 +22,8 @@ func TestTimeIsParsedInTheCallersZone(t *testing.T) {
 		t.Errorf("a week: %+v", week)
 	}
 	for _, c := range []struct{ text, zone, problem string }{
-		{"18:00", "Etc/Unknown", "unknown_zone"}, {"18:00", "Local", "unknown_zone"}, {"soon", "", "unreadable"},
-		{"9999-12-31", "", "no_such_date"},
+		{"18:00", "Etc/Unknown", "unknown_zone"}, {"18:00", "Local", "unknown_zone"}, {"soon", "UTC", "unreadable"},
+		{"9999-12-31", "UTC", "no_such_date"},
 	} {
 		if got := parse(c.text, c.zone); got.Problem != c.problem || !got.At.IsZero() || got.Detail == "" {
 			t.Errorf("%+v: %+v", c, got)

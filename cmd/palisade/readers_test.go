@@ -336,6 +336,7 @@ func sample(path string) string {
 // query returns parameters with which a route returns more fields.
 func query(path string) string {
 	return map[string]string{
+		"/v1/time":   "?text=1d",
 		"/v1/blocks": "?state=all", "/v1/search": "?q=1", "/v1/explain": "?src=192.0.2.7", "/v1/guards": "?all=true",
 		"/v1/events": "?live=true&from=0",
 	}[path]

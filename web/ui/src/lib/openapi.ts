@@ -69,6 +69,11 @@ export interface components {
             bytes: number;
             reference?: string;
         };
+        AddressAt: {
+            address: string;
+            text: string;
+            time: components["schemas"]["ParsedTime"];
+        };
         Answers: {
             items: components["schemas"]["ListedAnswer"][];
         };
@@ -758,6 +763,11 @@ export interface components {
             remote?: string;
             vm?: string;
         };
+        ExplainedConnection: {
+            dst?: string;
+            nodes: components["schemas"]["NodeExplanation"][];
+            src?: string;
+        };
         ExplainedHold: {
             block: string;
             by: string;
@@ -772,6 +782,7 @@ export interface components {
             treats: boolean;
         };
         Explanation: {
+            connections?: components["schemas"]["ExplainedConnection"][];
             details?: components["schemas"]["Details"];
             guarded_source?: components["schemas"]["SourceGuard"];
             guards?: string[];
@@ -850,6 +861,7 @@ export interface components {
         };
         Found: {
             accounts: components["schemas"]["FoundAccount"][];
+            address_at?: components["schemas"]["AddressAt"];
             addresses: components["schemas"]["FoundAddress"][];
             blocks: components["schemas"]["Block"][];
             lists: components["schemas"]["FoundList"][];
@@ -1443,6 +1455,7 @@ export interface components {
             blocked: boolean;
             context?: string;
             name?: string;
+            outside?: boolean;
             owner?: string;
             sure: boolean;
             target: components["schemas"]["Target"];
@@ -1726,6 +1739,15 @@ export interface components {
         PageUser: {
             items: components["schemas"]["User"][];
             next: string | null;
+        };
+        ParsedTime: {
+            at?: string;
+            detail?: string;
+            duration?: string;
+            problem?: string;
+            seconds?: number;
+            until?: string;
+            zoned?: boolean;
         };
         PasswordRequest: {
             new: string;
@@ -2777,6 +2799,7 @@ export type AccountToken = components["schemas"]["AccountToken"];
 export type AccountTokens = components["schemas"]["AccountTokens"];
 export type AddedStep = components["schemas"]["AddedStep"];
 export type AdditionRequest = components["schemas"]["AdditionRequest"];
+export type AddressAt = components["schemas"]["AddressAt"];
 export type Answers = components["schemas"]["Answers"];
 export type AppDomain = components["schemas"]["AppDomain"];
 export type AppLine = components["schemas"]["AppLine"];
@@ -2855,6 +2878,7 @@ export type Event = components["schemas"]["Event"];
 export type Exception = components["schemas"]["Exception"];
 export type ExceptionList = components["schemas"]["ExceptionList"];
 export type ExceptionRequest = components["schemas"]["ExceptionRequest"];
+export type ExplainedConnection = components["schemas"]["ExplainedConnection"];
 export type ExplainedHold = components["schemas"]["ExplainedHold"];
 export type Explanation = components["schemas"]["Explanation"];
 export type Facts = components["schemas"]["Facts"];
@@ -2971,6 +2995,7 @@ export type PageNode = components["schemas"]["PageNode"];
 export type PageSession = components["schemas"]["PageSession"];
 export type PageToken = components["schemas"]["PageToken"];
 export type PageUser = components["schemas"]["PageUser"];
+export type ParsedTime = components["schemas"]["ParsedTime"];
 export type PasswordRequest = components["schemas"]["PasswordRequest"];
 export type PastOwners = components["schemas"]["PastOwners"];
 export type PastRates = components["schemas"]["PastRates"];
