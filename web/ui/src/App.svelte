@@ -3,6 +3,7 @@
   import Alarm from './components/Alarm.svelte';
   import Banners from './components/Banners.svelte';
   import BlockDialog from './components/BlockDialog.svelte';
+  import Detachable from './components/Detachable.svelte';
   import Header from './components/Header.svelte';
   import Later from './components/Later.svelte';
   import Keys from './components/Keys.svelte';
@@ -25,9 +26,26 @@
     void language.begin().then(() => fleet.begin());
   });
 
+  // Dialogs and messages belong to one user. This runs before the next user's page is drawn.
+  $effect.pre(() => {
+    void fleet.pageOwner;
+    ui.block = ui.lift = null;
+    ui.toasts = [];
+  });
+
+  // All tabs share the session's cookie, so a login in one of them restores or discards the pages of the others.
+  const logins = new BroadcastChannel('logins');
+  logins.onmessage = (e) => {
+    if (fleet.pageOwner && (fleet.login !== 'in' || e.data !== fleet.pageOwner)) void fleet.begin();
+  };
+  $effect(() => {
+    if (fleet.login === 'in') logins.postMessage(fleet.pageOwner);
+  });
+
   const page = $derived(pageOf(router.parts));
   const Page = $derived(page.component);
   $effect(() => {
+    if (fleet.login === 'out') return; // the login form has its own title
     document.title = `${alarm.open.length ? `(${alarm.open.length}) ` : ''}${title(page.nav)} · Palisade`;
   });
 </script>
@@ -40,20 +58,27 @@
   <main class="page-main">
     {#if fleet.loadError}<Problem error={fleet.loadError} again={() => { fleet.loadError = null; void fleet.begin(); }} />{:else}<Loading />{/if}
   </main>
-{:else}
-  <a class="skip" href="#main" onclick={(e) => { e.preventDefault(); document.getElementById('main')?.focus(); }}>{t().nav.skip}</a>
-  <div class="shell">
-    <Header />
-    <Rail page={page.nav} />
-    <main class="page-main" class:old={fleet.link === 'lost'} id="main" tabindex="-1">
-      <Banners />
-      {#if !page.props['id']}<Siblings page={page.nav} />{/if}
-      {#key page.key}<Page {...page.props} />{/key}
-    </main>
-  </div>
-  {#if ui.block}<BlockDialog target={ui.block.target} label={ui.block.label} fill={ui.block.fill} several={ui.block.several} onclose={() => (ui.block = null)} />{/if}
-  {#if ui.lift}{#key ui.lift.id}<LiftDialog {...ui.lift} onclose={() => (ui.lift = null)} />{/key}{/if}
-  {#if fleet.sees('viewer')}<Alarm />{/if}
-  <Keys />
 {/if}
-<Toasts />
+{#if fleet.pageOwner}
+  {#key fleet.pageOwner}
+    <Detachable detached={fleet.login !== 'in'}>
+      <a class="skip" href="#main" onclick={(e) => { e.preventDefault(); document.getElementById('main')?.focus(); }}>{t().nav.skip}</a>
+      <div class="shell">
+        <Header />
+        <Rail page={page.nav} />
+        <main class="page-main" class:old={fleet.link === 'lost'} id="main" tabindex="-1">
+          <Banners />
+          {#if !page.props['id']}<Siblings page={page.nav} />{/if}
+          {#key page.key}<Page {...page.props} />{/key}
+        </main>
+      </div>
+      {#if ui.block}<BlockDialog {...ui.block} onclose={() => (ui.block = null)} />{/if}
+      {#if ui.lift}{#key ui.lift.id}<LiftDialog {...ui.lift} onclose={() => (ui.lift = null)} />{/key}{/if}
+      {#if fleet.login === 'in'}
+        {#if fleet.sees('viewer')}<Alarm />{/if}
+        <Keys />
+      {/if}
+      <Toasts />
+    </Detachable>
+  {/key}
+{:else}<Toasts />{/if}

@@ -15,7 +15,7 @@
   }
   const before = document.activeElement;
   $effect(() => {
-    el.showModal();
+    if (el.isConnected) el.showModal(); // otherwise Detachable opens it
     // The focus goes to the first field or, if there is none, to the main button.
     const fields = [...el.querySelectorAll<HTMLElement>('.content :is(input:not([type=checkbox], [type=radio]), select, textarea)')];
     (fields.find((f) => f.checkVisibility()) ?? el.querySelector<HTMLElement>('footer .btn.main') ?? el.querySelector<HTMLElement>('footer .btn'))?.focus();

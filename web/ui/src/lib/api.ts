@@ -54,10 +54,10 @@ export function attendance(): Record<string, string> {
   return Date.now() - touched > 30_000 ? { 'Palisade-Unattended': '1' } : {};
 }
 
-let onUnauthorized: () => void = () => {};
+let onUnauthorized = (): Promise<boolean> => Promise.resolve(false);
 
-/** Sets the function that is called when the session has ended. */
-export function whenUnauthorized(f: () => void): void {
+/** Sets the function that is called when the session has ended. Its promise says whether the same user has logged in again. */
+export function whenUnauthorized(f: () => Promise<boolean>): void {
   onUnauthorized = f;
 }
 
@@ -97,6 +97,17 @@ async function request<T>(p: string, o: RequestOptions = {}): Promise<T> {
 
 /** Like request, but also returns the log index of the state that the answer is from; Infinity if the answer has none. */
 export async function answer<T>(p: string, o: RequestOptions = {}): Promise<{ data: T; index: number }> {
+  try {
+    return await attempt<T>(p, o);
+  } catch (e) {
+    // A read waits for the next login, so that no error takes the place of a form. A write is never repeated without the user.
+    const waits = e instanceof ApiError && e.status === 401 && e.retry === 'reads' && p !== '/v1/whoami';
+    if (waits && (await onUnauthorized())) return attempt<T>(p, o);
+    throw e;
+  }
+}
+
+async function attempt<T>(p: string, o: RequestOptions): Promise<{ data: T; index: number }> {
   const ctl = new AbortController();
   const timer = setTimeout(() => ctl.abort('timeout'), o.timeoutMs ?? 15_000);
   const abort = () => ctl.abort('aborted');
@@ -149,7 +160,7 @@ function read<T>(p: string, status: number, retryAfter: string | null, text: str
     // The answer is not from the API, but for example from a proxy.
   }
   const code = problem?.code ?? 'http';
-  if (status === 401 && code !== 'login_refused' && p !== '/v1/login') onUnauthorized();
+  if (status === 401 && code !== 'login_refused' && p !== '/v1/login') void onUnauthorized();
   throw new ApiError(code, problem?.detail ?? `HTTP ${status}`, status, problem, Number(retryAfter) || 0);
 }
 

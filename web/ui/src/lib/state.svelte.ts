@@ -26,6 +26,8 @@ type Login = 'unknown' | 'out' | 'setup' | 'in';
 class FleetStore {
   login = $state<Login>('unknown');
   who = $state.raw<Whoami | null>(null);
+  /** The actor whose pages and half-filled forms exist. They outlast the session, until a logout or the login of somebody else. */
+  pageOwner = $state('');
   link = $state<Link>('connecting');
   /** Why the link was lost. */
   linkError = $state('');
@@ -56,6 +58,9 @@ class FleetStore {
   loaded = $state(false);
 
   private stop: AbortController | null = null;
+  /** Resolves at the next login, with true if the user is the page's owner. */
+  private nextLogin: Promise<boolean> | null = null;
+  private resolveLogin: (sameUser: boolean) => void = () => {};
   private queue: FleetEvent[] = [];
   private frame = 0;
   private flushTimer = 0;
@@ -88,31 +93,48 @@ class FleetStore {
 
   constructor() {
     setInterval(() => this.settle(), 1_000);
-    whenUnauthorized(() => this.loggedOut());
+    whenUnauthorized(() => this.sessionEnded());
   }
 
   /** Finds out whether the user is logged in and, if so, begins to follow the fleet. */
   async begin(): Promise<void> {
     try {
       const who = await get<Whoami>('/v1/whoami');
+      if (who.actor !== this.pageOwner) this.loggedOut();
       this.who = who;
       if (who.setup) {
         this.login = 'setup';
         return;
       }
       this.login = 'in';
+      this.pageOwner = who.actor;
       this.follow();
+      if (this.nextLogin) for (const kind of ['access', 'guards', 'settings', 'objects'] as const) this.rev[kind]++; // events were missed
+      this.resolveLogin(true);
+      this.nextLogin = null;
     } catch (e) {
       if (e instanceof ApiError && e.status === 401) this.login = 'out';
       else this.loadError = e as ApiError;
     }
   }
 
-  loggedOut(): void {
+  /** Stops following the fleet, and keeps the page. */
+  private sessionEnded(): Promise<boolean> {
     this.stop?.abort();
     this.stop = null;
     this.picture.stop();
     this.login = 'out';
+    this.link = 'connecting';
+    if (!this.pageOwner) return Promise.resolve(false);
+    return (this.nextLogin ??= new Promise((resolve) => (this.resolveLogin = resolve)));
+  }
+
+  /** Discards the page, with all its forms. */
+  loggedOut(): void {
+    this.pageOwner = '';
+    void this.sessionEnded();
+    this.resolveLogin(false);
+    this.nextLogin = null;
     this.who = null;
     this.loaded = false;
     this.vms = new Map();
@@ -454,6 +476,11 @@ export async function readAllPages<T>(p: string, query: Parameters<typeof readPa
 export const fleet = new FleetStore();
 
 export async function logout(everywhere: boolean): Promise<void> {
-  await send('POST', path('logout'), undefined, { query: { everywhere: everywhere || undefined } });
+  try {
+    await send('POST', path('logout'), undefined, { query: { everywhere: everywhere || undefined } });
+  } catch (e) {
+    if (fleet.login === 'out') fleet.loggedOut(); // the session had ended already, and the user wants no draft kept
+    throw e;
+  }
   fleet.loggedOut();
 }

@@ -29,6 +29,7 @@ export const en = {
   user: { menu: 'Account and settings', scope: 'Role', language: 'Language', mine: 'My account', logout: 'Log out', everywhere: 'Log out everywhere' },
   login: {
     title: 'Log in', where: (host: string) => `You are at ${host}. Every node of the fleet knows the same users.`, user: 'User', password: 'Password', go: 'Log in', busy: 'Logging in …',
+    expired: 'Your session has ended. Log in as the same user, and this tab continues with what you had typed.',
     oidc: 'Log in with the identity provider', first: 'No user yet? On a node, as root:', cookie: 'The browser kept no cookie. Open the page over https and allow cookies.',
   },
   typedTime: {
@@ -162,7 +163,10 @@ export const en = {
   },
   directions: { both: 'both ways', in: 'incoming', out: 'outgoing' } as Record<string, string>,
   directionsOfAddress: { both: 'both ways', in: 'to it', out: 'from it' },
-  directionHints: { both: 'To and from the target.', in: 'Only what is sent to the target.', out: 'Only what the target sends.' },
+  directionHints: {
+    both: 'To and from the target.',
+    in: 'Only what is sent to the target, replies included.', out: 'Only what the target sends, replies included.',
+  },
   reasons: { quota: 'quota used up', unpaid: 'unpaid', abuse: 'abuse', attack: 'attack', maintenance: 'maintenance', legal: 'legal', manual: 'manual' } as Record<string, string>,
   scopes: {
     blocker: 'Bans outside addresses, lifts its own bans, and reads nothing. For fail2ban.',
@@ -187,6 +191,8 @@ export const en = {
   },
   block: {
     open: 'Block', title: 'Block', target: 'What', targetHint: 'Name, address or account; or paste a mail, a log, a column', other: 'Change', reason: 'Why', kind: 'How', direction: 'Direction', ports: 'Ports', rate: 'Rate', unit: 'Unit', pps: 'packets/s', bits: ['bit/s', 'kbit/s', 'Mbit/s', 'Gbit/s'],
+    groups: { ours: 'Ours', outside: 'Outside addresses' },
+    mixed: 'The text names both ours and outside addresses. Choose which side to block: in the log of an attack, our VM is the victim.',
     newConnections: 'New connections a second', redirectTo: 'HTTP server that answers', ownPage: 'the node’s own page', start: 'Starts', now: 'now', starts: { '': 'now', '1h': 'in 1 h', 'tomorrow 9:00': 'tomorrow 9:00' }, at: 'at …', end: 'Ends', ends: { '': 'until unblocked', '1h': 'after 1 h', '6h': 'after 6 h', '1d': 'after 1 d', '7d': 'after 7 d' },
     recipe: 'What to do', keep: 'Keep this as a recipe named', kept: (name: string) => `${name} is among the recipes.`, ownRecipes: 'Own recipes for blocks', ownRecipesMore: 'None yet. Fill in the block dialog, and keep it under Details.', recipes: { abuse: 'Cut off: abuse', mail: 'Close outgoing mail', unpaid: 'Unpaid, from tomorrow 9:00', attack: 'Under attack', attacker: 'It attacks us' }, details: 'Details',
     whichColumn: 'This is a table. Which column names what to block?', column: (n: number) => `Column ${n}`, severalWarned: (n: number) => `${n} of them ${plural(n, 'has', 'have')} a warning: see the list.`,
@@ -237,6 +243,7 @@ export const en = {
   },
   explain: {
     open: 'Test a packet', title: 'What happens to a packet, and why', intro: 'Every node says what it would do with such a packet if it came by there.', src: 'From address', dst: 'To address', proto: 'Protocol', port: 'Port', ask: 'Ask all nodes', by: 'Because of',
+    connection: (src = 'anywhere', dst = 'anywhere'): string => `Connections from ${src} to ${dst}, with their replies`,
     decides: 'decides', not: 'does not apply', started: 'started by this node alone', silent: 'did not answer:',
   },
   verdicts: { pass: 'passes', drop: 'dropped', reject: 'rejected', redirect: 'redirected', limit: 'limited', unknown: 'not known' } as Record<string, string>,
