@@ -45,15 +45,21 @@
     <Do look="main" type="submit" scope="viewer" {busy}>{t().explain.ask}</Do>
   </form>
   {#if error}<Problem {error} />{/if}
-  {#if answer?.nodes}
-    {#each answer.nodes as n (n.node)}
+  {#each answer?.connections ?? [] as c, direction (direction)}
+    <h2>{t().explain.connection(c.src, c.dst)}</h2>
+    {#each c.nodes as n (n.node)}
       <section class="panel">
-        <header><h2><Icon name="nodes" /> <Name text={n.node} /></h2><span class="badge {look[n.verdict]}">{t().verdicts[n.verdict] ?? n.verdict}</span></header>
+        <header>
+          <h3><Icon name="nodes" /> <Name text={n.node} /></h3>
+          <span class="badge {look[n.verdict]}">{t().verdicts[n.verdict] ?? n.verdict}</span>
+        </header>
         <p class="body"><bdi>{visible(n.why, 300)}</bdi></p>
         {#if n.holds.length}<Holds holds={n.holds} />{/if}
         {#if n.guards?.length}<ul class="body small muted">{#each n.guards as g, i (i)}<li><Icon name="shield" /> <bdi>{visible(g, 200)}</bdi></li>{/each}</ul>{/if}
       </section>
     {/each}
+  {/each}
+  {#if answer}
     {#each answer.silent ?? [] as s (s.node)}<p class="notice warn"><Icon name="warn" /><span><strong><Name text={s.node} /></strong> {t().explain.silent} <bdi>{visible(s.why, 200)}</bdi></span></p>{/each}
   {/if}
 </div>
