@@ -33,6 +33,7 @@
   import Recipes from './Recipes.svelte';
   import Said from './Said.svelte';
   import SeveralDone from './SeveralDone.svelte';
+  import SeveralImpact from './SeveralImpact.svelte';
   import TargetPicker from './TargetPicker.svelte';
   import Undo from './Undo.svelte';
   import Warnings from './Warnings.svelte';
@@ -138,7 +139,6 @@
   });
   const refusals = $derived(new Map([...trials].flatMap(([i, r]): [number, string][] => (r.problem ? [[i, plain(refusal(r.problem))]] : []))));
   const warned = $derived([...trials.values()].filter((r) => r.block && (r.block.warning || r.block.not_cut_off?.length || r.impact?.changed_hands?.length)).length);
-  const vms = $derived(pasted ? trial.reduce((n, r) => n + (r.impact?.count_vms ?? 0), 0) : (preview?.impact?.count_vms ?? 0));
   // Whether to show the fields for a confirmation period and for force. Once one of them is set, the block is no longer refused, but both
   // fields stay, so that the user can change them.
   const wide = $derived(refused?.code === 'too_many' || trial.some((r) => r.problem?.code === 'too_many') || f.confirmWithin !== '' || f.force);
@@ -220,7 +220,7 @@
         <h3>{t().block.impact}</h3>
         {#if previewError}<Problem error={previewError} />
         {:else if pasted}
-          {#if trial.length}<div class="figure"><b>{vms}</b>{t().impact.vms(vms)}</div>{:else}<p class="muted">{complete ? t().common.loading : missing}</p>{/if}
+          {#if trial.length}<SeveralImpact {trial} />{:else}<p class="muted">{complete ? t().common.loading : missing}</p>{/if}
           {#if refusals.size}<p class="notice bad"><Icon name="warn" /><strong>{t().block.severalNot(refusals.size)}</strong></p>{/if}
         {:else if !f.target}<p class="muted">{t().block.impactEmpty}</p>
         {:else if preview}
@@ -259,7 +259,5 @@
   summary { cursor: pointer; padding: 4px 0; }
   summary .label { font-size: .86rem; font-weight: 600; color: var(--muted); }
   .more { padding-top: 10px; }
-  .figure { display: flex; flex-direction: column; color: var(--muted); font-size: .86rem; }
-  .figure b { font-size: 1.7rem; line-height: 1.15; color: var(--text); font-variant-numeric: tabular-nums; }
   @media (max-width: 760px) { .form { grid-template-columns: minmax(0, 1fr); } .side { padding: 14px 0 0; border: 0; border-top: 1px solid var(--line); position: static; } }
 </style>

@@ -11,6 +11,8 @@ export interface Choice {
   held: boolean;
   /** The words around it in the pasted text. */
   context?: string | undefined;
+  /** An address that is not ours. */
+  outside?: boolean | undefined;
   /** The user has selected it. */
   on: boolean;
 }
@@ -25,7 +27,8 @@ export interface Pasted {
 
 function choiceOf(i: NamedThing): Choice {
   const id = short(targetOf(i.target).id);
-  return { target: i.target, name: i.name || id, hint: [i.text === i.name || i.text === id ? '' : i.text, i.owner].filter(Boolean).join(' · '), held: i.blocked, context: i.context, on: i.sure };
+  const hint = [i.text === i.name || i.text === id ? '' : i.text, i.owner].filter(Boolean).join(' · ');
+  return { target: i.target, name: i.name || id, hint, held: i.blocked, context: i.context, outside: i.outside, on: i.sure };
 }
 
 /** The largest text that is sent, a little below the server's limit. */
