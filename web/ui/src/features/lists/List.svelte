@@ -31,6 +31,18 @@
   let remove = $state('');
   let url = $state('https://');
   let interval = $state('1h');
+  let feed = $state({ header: '', column: '', allow_shrink: false, outside_only: false });
+  function editSource() {
+    const s = l?.source;
+    url = s?.url ?? 'https://';
+    interval = s?.interval ?? '1h';
+    feed = { header: s?.header ?? '', column: s?.column ?? '', allow_shrink: !!s?.allow_shrink, outside_only: !!s?.outside_only };
+    act = 'source';
+  }
+  function saveSource(key: string) {
+    const source = { ...feed, url: url.trim(), interval: interval.trim(), max_bytes: l?.source?.max_bytes };
+    return send('PUT', path('lists', name, 'source'), source, { key });
+  }
   const words = (s: string) => s.split(/[\s,]+/).filter(Boolean);
   async function look(e: SubmitEvent) {
     e.preventDefault();
@@ -57,7 +69,7 @@
       <h1><Icon name="list" /><Name text={l.name} /> {#if l.blocks.length}<span class="badge blocked"><Icon name="ban" />{texts.isHeld}</span>{/if}</h1>
       <Do onclick={() => (act = 'patch')}><Icon name="edit" />{texts.patch}</Do>
       <Do onclick={() => (act = 'import')}><Icon name="upload" />{texts.replaceGo}</Do>
-      <Do scope="admin" onclick={() => { url = l?.source?.url ?? 'https://'; interval = l?.source?.interval ?? '1h'; act = 'source'; }}><Icon name="globe" />{texts.source}</Do>
+      <Do scope="admin" onclick={editSource}><Icon name="globe" />{texts.source}</Do>
       <Do why={l.blocks.length ? texts.removeHeld : ''} onclick={() => (act = 'remove')}><Icon name="trash" />{t().common.delete}</Do>
       <Do look="danger" onclick={() => l && ui.openBlock({ list: l.name }, l.name)}><Icon name="ban" />{t().block.open}</Do>
     </div>
@@ -94,10 +106,19 @@
         <div class="field"><label for="p-rm">{texts.fields.remove}</label><textarea id="p-rm" class="mono" rows="4" bind:value={remove}></textarea><span class="hint">{texts.removeHint}</span></div>
       </Ask>
     {:else if act === 'source'}
-      <Ask title={texts.source} word={t().common.save} run={(key) => send('PUT', path('lists', name, 'source'), { url: url.trim(), interval: interval.trim() }, { key })} onclose={() => (act = '')}>
+      <Ask title={texts.source} word={t().common.save} run={saveSource} onclose={() => (act = '')}>
         <p>{texts.sourceMore}</p>
         <div class="field"><label for="s-url">URL</label><input id="s-url" type="url" maxlength="2048" bind:value={url} /></div>
         <div class="field"><label for="s-int">{texts.fields.interval}</label><input id="s-int" type="text" maxlength="32" bind:value={interval} /></div>
+        <div class="field">
+          <label for="s-header">{texts.feed.header}</label>
+          <input id="s-header" type="text" autocomplete="off" spellcheck="false" placeholder="X-Api-Key: …" bind:value={feed.header} />
+        </div>
+        <div class="field">
+          <label for="s-column">{texts.feed.column}</label><input id="s-column" type="text" maxlength="255" bind:value={feed.column} />
+        </div>
+        <label class="check"><input type="checkbox" bind:checked={feed.allow_shrink} />{texts.feed.shrink}</label>
+        <label class="check"><input type="checkbox" bind:checked={feed.outside_only} />{texts.feed.outside}</label>
         {#if l.source}<button type="button" class="btn" onclick={() => (act = 'unsource')}>{texts.unsource}</button>{/if}
       </Ask>
     {:else if act === 'unsource'}

@@ -3,6 +3,10 @@ const plural = (n: number, one: string, many: string) => (n === 1 ? one : many);
 export const en = {
   nav: 'Lists',
   fields: { add: 'Add', remove: 'Remove', interval: 'Interval' },
+  feed: {
+    header: 'Secret header (optional)', column: 'Column with the addresses (optional)',
+    shrink: 'The feed may shrink a lot, or become empty', outside: 'Leave out our own addresses',
+  },
   name: 'Name', size: 'Prefixes', held: 'Held by', origin: 'From', loaded: 'Content changed', changedBy: 'By', import: 'Import', importTitle: 'Import a list', replace: (n: string) => `Replace ${n}`, replaceGo: 'Replace', empty: 'No lists yet',
   emptyMore: 'A list is a named set of up to a million prefixes, for example a feed of attackers. Import one here or on the command line, then block it like a VM.',
   file: 'File: addresses, networks or ranges, also as a table', column: 'Column with the addresses', columnHint: 'Its name or number. For ranges both: first,last', text: 'Or paste it', needName: 'Give it a name.', needBody: 'Choose a file or paste text.', needSkip: 'Some lines are bad. Mend them, or choose to leave them out.', look: 'Check it', put: 'Put in place', done: (n: string, size: string) => `${n} is in place: ${size} prefixes.`, show: 'Open it',
