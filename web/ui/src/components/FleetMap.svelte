@@ -162,9 +162,11 @@
   .vm.named { padding: 2px 8px; background: var(--surface); border: 1px solid var(--line); font-size: .9rem; }
   .vm:hover { background: var(--hover); text-decoration: none; }
   .vm.named.held { border-color: var(--held); background: var(--held-soft); }
+  .vm.named.held:not(.partly) { background: var(--held); color: var(--surface); font-weight: 700; }
+  .vm.named.held:not(.partly) .dot { background: var(--surface); }
   .vm.named.pending { border-color: var(--pending); background: var(--pending-soft); }
   .vm.named.moving { border-color: var(--move); }
-  .dot { width: 9px; height: 9px; border-radius: 3px; background: var(--ok); flex: none; }
+  .dot { width: 9px; height: 9px; border-radius: 3px; background: var(--calm); flex: none; }
   .held .dot { background: var(--held); }
   .held.partly .dot { background: linear-gradient(135deg, var(--held) 50%, var(--surface) 50%); box-shadow: inset 0 0 0 1px var(--held); }
   .pending .dot { background: var(--pending); }
@@ -175,5 +177,5 @@
   .ghost { border-style: dashed !important; opacity: .75; }
   @keyframes pulse { to { opacity: .35; } }
   .bar { width: 100%; height: 8px; border-radius: 4px; }
-  rect.run { fill: var(--ok); } rect.held { fill: var(--held); } rect.moving { fill: var(--move); } rect.lost { fill: var(--lost); }
+  rect.run { fill: var(--calm); } rect.held { fill: var(--held); } rect.moving { fill: var(--move); } rect.lost { fill: var(--lost); }
 </style>

@@ -12,8 +12,10 @@
 {/if}
 
 <style>
-  nav { display: flex; flex-wrap: wrap; gap: 2px; margin-bottom: 14px; }
+  nav { display: flex; overflow-x: auto; gap: 2px; margin-bottom: 14px; }
   a { padding: 5px 11px; border: 1px solid transparent; border-radius: 6px; color: var(--muted); font-weight: 550; }
+  a { white-space: nowrap; outline-offset: -2px; }
   a:hover { color: var(--text); text-decoration: none; }
   a[aria-current] { background: var(--surface); border-color: var(--line); color: var(--text); }
+  @media (max-width: 640px) { a { padding-inline: 7px; font-size: .9rem; } }
 </style>

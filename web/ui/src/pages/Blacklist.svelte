@@ -1,5 +1,5 @@
 <script lang="ts">
-  // All blocks, by their state and by filters. Many can be lifted at once. Another tab has the blocks that will start or end.
+  // All blocks, by their state and by filters. Many can be lifted at once. The schedule has the blocks that will start or end.
   import { SvelteSet } from 'svelte/reactivity';
   import BlockAgain from '../components/BlockAgain.svelte';
   import BlockState from '../components/BlockState.svelte';
@@ -55,6 +55,9 @@
     typing = window.setTimeout(() => router.filter({ search }), 200);
   }
   const states = ['active', 'pending', 'lifted', 'ended', 'all'] as const;
+  const counts: Record<string, number | undefined> = $derived({
+    active: fleet.status?.counts.active_blocks, pending: fleet.status?.counts.pending_blocks,
+  });
   const open = $derived(list.items.filter((b) => b.state === 'active' || b.state === 'pending'));
   const all = $derived(open.length > 0 && open.every((b) => chosen.has(b.id)));
   const picked = $derived(list.items.filter((b) => chosen.has(b.id)));
@@ -63,19 +66,24 @@
 
 <div class="page">
   <div class="title">
-    <h1>{t().nav.blacklist}</h1>
+    <h1>{tab === 'schedule' ? t().due.title : t().nav.blacklist}</h1>
+    {#if !tab && fleet.sees('viewer')}<a class="btn" href="/blacklist/schedule"><Icon name="clock" />{t().due.title}</a>{/if}
     {#if tab === 'schedule'}<SaveCSV name="schedule" read={() => readAllPages<Due>('/v1/schedule')} columns={ofSchedule} />
     {:else}<SaveCSV name="blocks" read={() => readAllPages<Block>('/v1/blocks', query)} columns={ofBlocks} />{/if}
     {#if fleet.sees('viewer')}<a class="btn" href="/explain"><Icon name="route" />{t().explain.open}</a>{/if}
   </div>
-  <nav class="tabs" aria-label={t().blocks.views}>
-    {#each states as s (s)}<a href="/blacklist?state={s}" aria-current={tab === '' && state === s ? 'page' : undefined}>{t().blocks.tabs[s]}{#if s === 'active' && fleet.status}<span class="badge">{num(fleet.status.counts.active_blocks, language.lang)}</span>{:else if s === 'pending' && fleet.status?.counts.pending_blocks}<span class="badge">{num(fleet.status.counts.pending_blocks, language.lang)}</span>{/if}</a>{/each}
-    {#if fleet.sees('viewer')}<a href="/blacklist/schedule" aria-current={tab === 'schedule' ? 'page' : undefined}><Icon name="clock" />{t().due.title}</a>{/if}
-  </nav>
   {#if tab === 'schedule'}
     <Later load={later.schedule} />
   {:else}
     <div class="row filters" role="search">
+      <label>
+        <span class="sr">{t().blocks.views}</span>
+        <select id="block-state" value={state} onchange={(e) => router.filter({ state: e.currentTarget.value })}>
+          {#each states as s (s)}
+            <option value={s}>{t().blocks.tabs[s]}{counts[s] ? ` (${num(counts[s], language.lang)})` : ''}</option>
+          {/each}
+        </select>
+      </label>
       <label class="grow"><span class="sr">{t().blocks.target}</span><input type="search" placeholder={t().blocks.targetFilter} value={q.get('search') ?? ''} maxlength="255" spellcheck="false" oninput={(e) => typed(e.currentTarget.value)} /></label>
       <label><span class="sr">{t().blocks.reason}</span><select value={q.get('reason') ?? ''} onchange={(e) => router.filter({ reason: e.currentTarget.value })}><option value="">{t().blocks.anyReason}</option>{#each reasons as r (r)}<option value={r}>{t().reasons[r]}</option>{/each}</select></label>
       <label><span class="sr">{t().blocks.kind}</span><select value={q.get('kind') ?? ''} onchange={(e) => router.filter({ kind: e.currentTarget.value })}><option value="">{t().blocks.anyKind}</option>{#each kinds as k (k)}<option value={k}>{t().kinds[k]}</option>{/each}</select></label>
@@ -100,7 +108,7 @@
               <thead>
                 <tr>
                   <th><input type="checkbox" checked={all} disabled={!open.length} aria-label={t().blocks.chooseAll} onchange={() => { if (all) chosen.clear(); else for (const b of open) chosen.add(b.id); }} /></th>
-                  <th>{t().blocks.target}</th><th>{t().blocks.state}</th><th>{t().blocks.reason}</th><th>{t().blocks.kind}</th><th>{t().blocks.since}</th><th>{t().blocks.until}</th><th>{t().blocks.actor}</th><th class="right">{t().blocks.dropped}</th><th><span class="sr">{t().common.actions}</span></th>
+                  <th>{t().blocks.target}</th><th>{t().blocks.reason}</th><th>{t().blocks.kind}</th><th>{t().blocks.since}</th><th>{t().blocks.until}</th><th class="right">{t().blocks.dropped}</th><th><span class="sr">{t().common.actions}</span></th>
                 </tr>
               </thead>
               <tbody>
@@ -108,13 +116,24 @@
                   {@const isOpen = b.state === 'active' || b.state === 'pending'}
                   <tr data-block={b.id}>
                     <td class="tick">{#if isOpen}<input type="checkbox" checked={chosen.has(b.id)} aria-label={t().blocks.choose(b.id)} onchange={() => (chosen.has(b.id) ? chosen.delete(b.id) : chosen.add(b.id))} />{/if}</td>
-                    <td data-label={t().blocks.target}><span><TargetName target={b.target} name={b.vm_name} gone={b.target_gone} /> <a class="small muted" href={href('blacklist', b.id)}>{b.id}</a>{#if b.note && !isAutomatic(b)}<br /><span class="small muted"><Name text={oneLine(b.note)} max={70} /></span>{/if}</span></td>
-                    <td data-label={t().blocks.state}><span><BlockState block={b} /><Waits block={b} /></span></td>
-                    <td data-label={t().blocks.reason} ><Name text={t().reasons[b.reason] ?? b.reason} max={24} /></td>
+                    <td data-label={t().blocks.target}>
+                      <span>
+                        <TargetName target={b.target} name={b.vm_name} gone={b.target_gone} />
+                        <a class="small muted" href={href('blacklist', b.id)}>{b.id}</a>
+                        {#if state === 'all' || b.state === 'pending' || (isOpen && b.confirm_by)}<BlockState block={b} />{/if}
+                        {#if b.note && !isAutomatic(b)}<br /><span class="small muted"><Name text={oneLine(b.note)} max={70} /></span>{/if}
+                        <Waits block={b} />
+                      </span>
+                    </td>
+                    <td data-label={t().blocks.reason}>
+                      <span>
+                        <Name text={t().reasons[b.reason] ?? b.reason} max={24} /><br />
+                        <span class="small muted" title={t().blocks.actor}><Icon name="user" /> <Name text={who(b.actor)} max={22} /></span>
+                      </span>
+                    </td>
                     <td data-label={t().blocks.kind}><span>{t().kinds[b.kind]} <span class="mono small">{does(b)}</span>{#if b.public_only}{' '}<span class="badge">{t().quota.publicOnly}</span>{/if}{#if b.direction !== 'both'}{' '}<span class="badge">{t().directions[b.direction]}</span>{/if}</span></td>
                     <td data-label={t().blocks.since} class="nowrap"><Time at={b.since ?? b.created_at} relative /></td>
                     <td data-label={t().blocks.until}>{#if b.lifted_at}<Time at={b.lifted_at} relative />{:else if renews(b)}{t().due.whileOpen}{:else if b.ends_at}<Time at={b.ends_at} relative />{:else}<span class="muted">–</span>{/if}</td>
-                    <td data-label={t().blocks.actor} class="nowrap"><Name text={who(b.actor)} max={22} /></td>
                     <td data-label={t().blocks.dropped} class="right num">{b.counters ? num(b.counters.packets, language.lang) : '–'}</td>
                     <td class="actions">{#if isOpen}<Lift id={b.id} reason={b.reason} state={b.state} small />{:else}<BlockAgain block={b} small />{/if}</td>
                   </tr>
@@ -130,22 +149,28 @@
 </div>
 
 <style>
-  .tabs { display: flex; flex-wrap: wrap; gap: 2px; border-bottom: 1px solid var(--line); }
-  .tabs a { display: inline-flex; align-items: center; gap: 6px; padding: 8px 13px; color: var(--muted); font-weight: 550; border-bottom: 2px solid transparent; margin-bottom: -1px; }
-  .tabs a:hover { color: var(--text); text-decoration: none; }
-  .tabs a[aria-current] { color: var(--text); border-color: var(--accent); }
+  #block-state { font-weight: 600; }
   .filters select { width: auto; }
   .filters .grow { flex-basis: 200px; }
-  .actor { width: 150px; }
+  .actor { width: 120px; }
   .bulk { padding: 8px 14px; background: var(--accent-soft); border-radius: var(--radius) var(--radius) 0 0; }
   /* Rows are apart from each other: those out of sight cost nothing, and no row's content moves the others. */
-  .rows tbody tr { content-visibility: auto; contain-intrinsic-block-size: auto 42px; }
+  .rows tbody tr { content-visibility: auto; contain-intrinsic-block-size: auto 56px; }
   @media (min-width: 641px) {
-    .rows { display: block; min-width: 1034px; }
+    .filters select { max-width: 176px; }
+    .rows { display: block; min-width: 1034px; --time: 132px; }
+    .rows:lang(ru) { --time: 152px; }
     .rows thead, .rows tbody { display: block; }
-    .rows tr { display: grid; grid-template-columns: 36px minmax(132px, 2.6fr) minmax(122px, 1fr) minmax(156px, .9fr) minmax(114px, 1fr) minmax(80px, 1fr) minmax(80px, 1fr) minmax(74px, 1fr) minmax(94px, .7fr) minmax(146px, 1fr); }
+    .rows tr {
+      display: grid;
+      grid-template-columns: 36px minmax(184px, 3fr) minmax(156px, 1.4fr) minmax(114px, 1.4fr) var(--time) var(--time) 94px 146px;
+    }
     .rows td { overflow: hidden; }
-    .rows td :global(time) { white-space: normal; }
   }
-  @media (max-width: 640px) { .rows tbody tr { contain-intrinsic-block-size: auto 236px; } .tabs a { padding: 8px 9px; } .filters label { flex: 1 1 30%; } .filters select { width: 100%; } .tick { position: absolute; right: 12px; top: 10px; width: auto !important; z-index: 1; } .actor { width: auto; } }
+  @media (max-width: 640px) { .rows tbody tr { contain-intrinsic-block-size: auto 212px; } .filters label { flex: 1 1 40%; } .filters select { width: 100%; } .tick { position: absolute; right: 12px; top: 10px; width: auto !important; z-index: 1; } .actor { width: auto; } }
+  @media (max-width: 640px) {
+    .filters .grow { flex-basis: 40%; }
+    .filters label { min-width: 0; }
+    .title :global(.btn) { padding-inline: 8px; font-size: .86rem; }
+  }
 </style>

@@ -46,7 +46,7 @@
   const exceptions = $derived(forAll.flatMap((b) => b.exceptions.map((e) => e.id)));
   const notClosed = $derived(forAll.find((b) => b.not_in_force)?.not_in_force);
   let edit = $state(false);
-  const look = $derived(vm ? { running: 'ok', migrating: 'move', stopped: '', declared: '', lost: 'warn', gone: 'warn' }[vm.state] : '');
+  const look = $derived(vm ? { running: 'plain', migrating: 'move', stopped: '', declared: '', lost: 'warn', gone: 'warn' }[vm.state] : '');
   let forget = $state(false);
   let technical = $state(false);
   let move = $state(false);

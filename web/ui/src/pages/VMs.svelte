@@ -108,7 +108,7 @@
     e.preventDefault();
   }
   const filtered = $derived(['search', 'node', 'owner', 'state', 'blocked'].some((k) => q.get(k)));
-  const look = (v: VM) => ({ running: 'ok', migrating: 'move', stopped: '', declared: '', lost: 'warn', gone: 'warn' })[v.state];
+  const look = (v: VM) => ({ running: 'plain', migrating: 'move', stopped: '', declared: '', lost: 'warn', gone: 'warn' })[v.state];
 </script>
 
 <div class="page">

@@ -1,0 +1,46 @@
+package browser
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/test/rig"
+)
+
+// TestSlowBlocksAreReadAtAGlance checks the layout of the pages Blocks and VMs, wide and narrow, in both languages.
+func TestSlowBlocksAreReadAtAGlance(t *testing.T) {
+	l := lab(t)
+	for _, r := range []client.BlockRequest{
+		{Target: client.Target{VM: "guest1"}, Reason: "unpaid", Note: "second reminder sent", Duration: "23h59m"},
+		{Target: client.Target{VM: "guest2"}, Reason: "maintenance", Direction: "out"},
+		{Target: client.Target{Prefix: "203.0.113.0/28"}, Reason: "attack", Duration: "59m"},
+	} {
+		if _, err := l.Clients["node-1"].AddBlock(t.Context(), r, rig.InForce()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	b := open(t, l, "node-1")
+	b.login("operator")
+	const stateBadge = `document.querySelector('tr[data-block] .badge.blocked')`
+	for _, language := range []string{"en", "ru"} {
+		b.js(fmt.Sprintf(`(localStorage.setItem('lang', %q), true)`, language), new(bool))
+		for _, width := range []int64{1280, 360} {
+			name := fmt.Sprint(language, "-", width)
+			b.size(width, 740, width < 500)
+			b.go_("/blacklist")
+			b.until("no row repeats that it is active", `document.querySelectorAll('tr[data-block]').length === 3 && !`+stateBadge)
+			b.shoot("glance-blocks-" + name)
+			b.until("there is one row of tabs",
+				`new Set([...document.querySelectorAll('#main nav a')].map(e => e.getBoundingClientRect().top)).size === 1`)
+			b.until("no time is wrapped or clipped", `[...document.querySelectorAll('tr[data-block] time')].every(e =>
+				e.getClientRects().length === 1 && e.getBoundingClientRect().right <= e.closest('td').getBoundingClientRect().right)`)
+			b.choose("#block-state", "all")
+			b.until("among all blocks, the state is shown", stateBadge)
+			b.visit("/vms")
+			b.until("cut off has a background, and running has none", `['[data-restriction=full]', '.c-state > .badge']
+				.map(s => document.querySelector(s)).map(e => e && getComputedStyle(e).backgroundColor !== 'rgba(0, 0, 0, 0)').join() === 'true,false'`)
+			b.shoot("glance-vms-" + name)
+		}
+	}
+}
