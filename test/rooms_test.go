@@ -19,7 +19,7 @@ const module = "github.com/palisade/palisade/"
 // line of their own. CONTRIBUTING.md says what each is for.
 func mayImport() map[string][]string {
 	return map[string][]string{
-		"cmd/palisade": {"cmd/palisade/internal/setup", "internal/incus", "internal/when",
+		"cmd/palisade": {"internal/listfile", "cmd/palisade/internal/setup", "internal/incus", "internal/when",
 			"agent", "feature", "feature/answer", "feature/antispoof", "feature/apps", "feature/billing", "feature/gate",
 			"feature/health", "feature/lists", "feature/move", "feature/notify", "feature/record", "feature/sense", "feature/spread",
 			"feature/successor", "feature/timeline", "feature/upgrade", "feature/upstream", "audit", "backup", "httpapi/client", "httpapi/wire",
@@ -31,9 +31,10 @@ func mayImport() map[string][]string {
 		"cmd/palisade/internal/setup": {"agent", "enforce/nft", "enforce/table", "internal/hook", "internal/links", "internal/namespace",
 			"feature/sense/count", "internal/loop", "inventory", "backup", "cluster", "cluster/members", "fsm", "internal/files",
 			"internal/idscope"},
-		"internal/datadir": {},
-		"internal/when":    {"internal/configtype"},
-		"internal/incus":   {"fsm", "inventory", "internal/idscope", "internal/platform", "internal/vmdevice"},
+		"internal/listfile": {"fsm", "feature/lists", "internal/text"},
+		"internal/datadir":  {},
+		"internal/when":     {"internal/configtype"},
+		"internal/incus":    {"fsm", "inventory", "internal/idscope", "internal/platform", "internal/vmdevice"},
 
 		"cmd/libvirt-hook":  {"internal/hook"},
 		"billing":           {},
@@ -77,7 +78,8 @@ func mayImport() map[string][]string {
 		"feature/health": {"fsm", "feature", "httpapi", "httpapi/wire", "internal/configtype", "internal/cores",
 			"internal/loop", "internal/series"},
 		"feature/incident": {"fsm", "feature/tenancy"},
-		"feature/lists": {"internal/bans", "fsm", "feature", "httpapi", "httpapi/wire", "internal/networks", "internal/outbound", "internal/text",
+		"feature/lists": {"internal/listfile",
+			"internal/bans", "fsm", "feature", "httpapi", "httpapi/wire", "internal/networks", "internal/outbound", "internal/text",
 			"internal/loop", "feature/internal/idle"},
 		"feature/move": {"fsm", "feature", "enforce/table", "httpapi", "httpapi/wire", "internal/dnsupdate", "internal/links",
 			"internal/loop", "internal/netdump", "internal/text", "internal/packetsock", "feature/internal/idle", "internal/platform"},
@@ -212,7 +214,8 @@ func mayImport() map[string][]string {
 		"internal/text":       {},
 		"test":                {"*"},
 
-		"feature/apps": {"fsm", "internal/retention", "feature", "feature/apps/domain", "feature/apps/host", "feature/apps/hostapi",
+		"feature/apps": {"internal/when",
+			"fsm", "internal/retention", "feature", "feature/apps/domain", "feature/apps/host", "feature/apps/hostapi",
 			"feature/apps/image", "feature/apps/internal/vmport", "feature/apps/tunnel", "enforce/table", "httpapi", "httpapi/wire",
 			"internal/loop", "internal/text", "internal/restrict", "internal/filestore", "internal/nodereport", "feature/internal/idle"},
 		"feature/apps/internal/vmport": {"fsm", "internal/loop", "internal/packetsock"},

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/listfile"
 )
 
 // read parses the body of a request.
@@ -25,11 +26,11 @@ func read(p *parser, body io.Reader, contentType, column string) error {
 		return httpapi.Refuse(wire.CodeMediaType, "Content-Type %q is not supported; send text/plain or application/json",
 			httpapi.Echo(contentType))
 	}
-	if err = readText(p, body, maxContentBytes, column); err == nil {
+	if err = listfile.Read(p, body, maxContentBytes, column); err == nil {
 		return nil
 	}
 	fault := httpapi.BodyFault(err)
-	if _, ok := errors.AsType[*documentError](err); ok && (fault == nil || fault.Code != wire.CodeTooLarge) {
+	if _, ok := errors.AsType[*listfile.DocumentError](err); ok && (fault == nil || fault.Code != wire.CodeTooLarge) {
 		return httpapi.Refuse(wire.CodeMalformedJSON, "the body is not {\"prefixes\":[…]}: %s", firstLine(err))
 	}
 	if _, ok := errors.AsType[*forms.ColumnError](err); ok {
@@ -38,7 +39,7 @@ func read(p *parser, body io.Reader, contentType, column string) error {
 	switch {
 	case fault != nil:
 		return fault
-	case errors.Is(err, errTooLarge):
+	case errors.Is(err, listfile.ErrTooLarge):
 		return httpapi.Refuse(wire.CodeTooLarge, "the list has more than %d bytes when it is unpacked", maxContentBytes)
 	}
 	return httpapi.RefuseField("body", nil, "%s", firstLine(err))

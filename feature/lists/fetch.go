@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/listfile"
 	"github.com/palisade/palisade/internal/outbound"
 )
 
@@ -47,7 +48,7 @@ func (l *loader) fetch(ctx context.Context, name string, f *feed) (p *parser, ch
 	if p.declaredEmpty {
 		return p, true, nil
 	}
-	if err := readText(p, text, f.source.MaxBytes, f.source.Column); err != nil {
+	if err := listfile.Read(p, text, f.source.MaxBytes, f.source.Column); err != nil {
 		f.etag, f.modified = etag, modified
 		return nil, false, err
 	}

@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/listfile"
 )
 
 // parse reads a list with an address or CIDR on each line, and comments after # or ;.
 func parse(t *testing.T, text string) (fsm.PrefixSet, *parser) {
 	t.Helper()
 	p := &parser{}
-	if err := readText(p, strings.NewReader(text), maxContentBytes, ""); err != nil {
+	if err := listfile.Read(p, strings.NewReader(text), maxContentBytes, ""); err != nil {
 		t.Fatal(err)
 	}
 	set, _ := p.Set()

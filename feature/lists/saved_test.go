@@ -5,13 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/internal/listfile"
 	"github.com/palisade/palisade/internal/text/texttest"
 )
 
 // readAll returns the entries of a text, or an error that lists all lines that were refused.
 func readAll(text string) (string, error) {
 	var p parser
-	if err := readText(&p, strings.NewReader(text), maxContentBytes, ""); err != nil {
+	if err := listfile.Read(&p, strings.NewReader(text), maxContentBytes, ""); err != nil {
 		return "", err
 	}
 	var faults []error

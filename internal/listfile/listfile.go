@@ -1,4 +1,5 @@
-package lists
+// Package listfile reads a file of addresses in any form that lists accept, for lists and for the commands that block many addresses.
+package listfile
 
 import (
 	"bufio"
@@ -17,10 +18,10 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// readText passes the entries of a list to p. The list can be in any form that we accept, also compressed with gzip. maxBytes limits its
+// Read passes the entries of a list to p. The list can be in any form that we accept, also compressed with gzip. maxBytes limits its
 // uncompressed size. The text is read as a stream, because a large list would take much memory as text.
-func readText(p *parser, r io.Reader, maxBytes uint64, column string) error {
-	plain, err := unpacked(r, maxBytes)
+func Read(p forms.List, r io.Reader, maxBytes uint64, column string) error {
+	plain, err := Unpack(r, maxBytes)
 	if err != nil {
 		return err
 	}
@@ -43,14 +44,14 @@ func isOwnForm(r *bufio.Reader) bool {
 	return ownForm.Match(text.TrimBytes(head))
 }
 
-// documentError says why a text is not {"prefixes":[…]}.
-type documentError struct{ error }
+// DocumentError says why a text is not {"prefixes":[…]}.
+type DocumentError struct{ error }
 
 // Unwrap returns the error without the type.
-func (e *documentError) Unwrap() error { return e.error }
+func (e *DocumentError) Unwrap() error { return e.error }
 
 // readJSON reads {"prefixes":[…]} one entry at a time.
-func readJSON(p *parser, text io.Reader) error {
+func readJSON(p forms.List, text io.Reader) error {
 	d := json.NewDecoder(text)
 	for _, want := range []any{json.Delim('{'), "prefixes", json.Delim('[')} {
 		got, err := d.Token()
@@ -58,13 +59,13 @@ func readJSON(p *parser, text io.Reader) error {
 			err = fmt.Errorf("%v where %v belongs", got, want)
 		}
 		if err != nil {
-			return &documentError{plainly(err)}
+			return &DocumentError{plainly(err)}
 		}
 	}
 	for n := 1; d.More(); n++ {
 		var entry string
 		if err := d.Decode(&entry); err != nil {
-			return &documentError{fmt.Errorf("entry %d: %w", n, plainly(err))}
+			return &DocumentError{fmt.Errorf("entry %d: %w", n, plainly(err))}
 		}
 		if err := p.Add(n, entry, nil); err != nil {
 			return err
@@ -72,11 +73,11 @@ func readJSON(p *parser, text io.Reader) error {
 	}
 	for _, want := range []json.Delim{']', '}'} {
 		if got, err := d.Token(); err != nil || got != want {
-			return &documentError{fmt.Errorf("no %q at the end", want)}
+			return &DocumentError{fmt.Errorf("no %q at the end", want)}
 		}
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return &documentError{errors.New("there is more after its end")}
+		return &DocumentError{errors.New("there is more after its end")}
 	}
 	return nil
 }
@@ -91,9 +92,9 @@ func plainly(err error) error {
 	return fmt.Errorf("near byte %d, a no-break space or another character that is not ASCII stands outside of quotation marks", wrong.Offset)
 }
 
-// unpacked returns the text of r, which may be compressed with gzip. The returned reader fails with errTooLarge if this text is longer than
+// Unpack returns the text of r, which may be compressed with gzip. The returned reader fails with ErrTooLarge if this text is longer than
 // maxBytes.
-func unpacked(r io.Reader, maxBytes uint64) (io.Reader, error) {
+func Unpack(r io.Reader, maxBytes uint64) (io.Reader, error) {
 	b := bufio.NewReader(r)
 	var text io.Reader = b
 	if magic, _ := b.Peek(2); bytes.Equal(magic, []byte{0x1f, 0x8b}) {
@@ -124,7 +125,8 @@ func (p *packed) Read(b []byte) (int, error) {
 	return n, err
 }
 
-var errTooLarge = errors.New("it is larger than the limit of the source (max_bytes)")
+// ErrTooLarge is returned for a text that is longer than maxBytes.
+var ErrTooLarge = errors.New("it is larger than the limit of the source (max_bytes)")
 
 // bounded returns an error if the text has more than left bytes. io.LimitReader would end the text there, and a part of a list would
 // replace the whole list.
@@ -136,7 +138,7 @@ type bounded struct {
 func (b *bounded) Read(p []byte) (int, error) {
 	n, err := b.from.Read(p)
 	if b.left -= int64(n); b.left < 0 {
-		return 0, errTooLarge
+		return 0, ErrTooLarge
 	}
 	return n, err
 }
