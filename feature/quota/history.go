@@ -7,12 +7,12 @@ import (
 	"encoding/csv"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // quotaPeriod is the public traffic of one period.
@@ -109,7 +109,7 @@ func asCSV(periods []quotaPeriod) []byte {
 		}
 		for _, d := range p.Days {
 			lines = append(lines, []string{
-				p.Start.Format(time.RFC3339), p.End.Format(time.RFC3339), d.Day, inert(d.VM), inert(d.Owner),
+				p.Start.Format(time.RFC3339), p.End.Format(time.RFC3339), d.Day, text.SpreadsheetCell(d.VM), text.SpreadsheetCell(d.Owner),
 				strconv.FormatUint(d.In, 10), strconv.FormatUint(d.Out, 10), strconv.FormatBool(len(p.Incomplete) > 0),
 			})
 		}
@@ -117,12 +117,4 @@ func asCSV(periods []quotaPeriod) []byte {
 	var out bytes.Buffer
 	_ = csv.NewWriter(&out).WriteAll(lines) // a buffer takes all
 	return out.Bytes()
-}
-
-// inert keeps a spreadsheet from taking a text for a formula.
-func inert(s string) string {
-	if s != "" && strings.ContainsRune("=+-@\t\r", rune(s[0])) {
-		return "'" + s
-	}
-	return s
 }

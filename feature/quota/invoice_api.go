@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text"
 )
 
 const (
@@ -109,7 +110,10 @@ func invoiceCSV(ctx context.Context, f httpapi.Fleet, in *invoiceCSVInput, w htt
 }
 
 func (l *invoiceLine) cells() []string {
-	cells := []string{inert(l.Account), inert(l.VM), inert(l.Name), l.Start.Format(time.RFC3339), l.End.Format(time.RFC3339), l.Counts}
+	cells := []string{
+		text.SpreadsheetCell(l.Account), text.SpreadsheetCell(l.VM), text.SpreadsheetCell(l.Name),
+		l.Start.Format(time.RFC3339), l.End.Format(time.RFC3339), l.Counts,
+	}
 	for _, number := range []*uint64{&l.Allowance, &l.Added, &l.Used, &l.Excess, &l.In, &l.Out, l.In95, l.Out95} {
 		cell := ""
 		if number != nil {
