@@ -11,6 +11,7 @@ type SyncResult struct {
 	// Problem is only in dry runs. A request that is refused as a whole is answered with the problem alone.
 	Problem *Problem     `json:"problem,omitempty" doc:"In a dry run: why the whole request would be refused"`
 	Results []BulkResult `json:"results" nullable:"false" doc:"One for each change and each refused line; line is 0 for a lift"`
+	Titles  []string     `json:"titles,omitempty" nullable:"false" doc:"Lines above the entries that were skipped as titles, at most 5"`
 
 	NotCutOff    []NotCutOff    `json:"not_cut_off,omitempty" nullable:"false" doc:"Running VMs that the list names and whose packets may still pass, at most 100"`
 	StillBlocked []StillBlocked `json:"still_blocked,omitempty" nullable:"false" doc:"Running VMs whose block was lifted and whose packets are still stopped, at most 100"`

@@ -23,6 +23,7 @@ type syncPlan struct {
 	own    map[fsm.Target][]*fsm.Block // open blocks of the sync
 	order  []*fsm.Block                // the same in the order of their creation
 
+	titles  []string           // skipped lines above the entries
 	entries int                // lines of the list
 	present map[string]bool    // their digests
 	wanted  map[fsm.Target]int // targets of the lines, with the index of the element that adds or refuses the block; -1: it exists
@@ -44,6 +45,7 @@ func (p *syncPlan) read(body string, names *syncNames, past api.Past) *wire.Prob
 	p.present, p.stays, p.lines = map[string]bool{}, map[string]bool{}, map[string]string{}
 	p.match = newSyncMatch(names)
 	p.recall(past, func(fsm.Target) bool { return true })
+	body, p.titles = withoutTitles(body, p.in, p.match.known)
 	lines, refused := syncLines(body, p.in, p.match.known)
 	if refused != nil {
 		return refused
