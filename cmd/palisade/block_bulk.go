@@ -3,8 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
-	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -12,22 +11,45 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// BlockBulkCmd sends a file of JSON lines.
+// BlockBulkCmd sends a file of JSON lines, or blocks the addresses in a file.
 type BlockBulkCmd struct {
-	File   string `arg:"" help:"File of JSON lines, - for the standard input. A line is the body of a single block, or {\"add\":…}, {\"lift\":…}, {\"patch\":…}."`
+	File   string `arg:"" help:"File of addresses, as list put takes it, or of JSON lines; - for the standard input. A JSON line is the body of a single block, or {\"add\":…}, {\"lift\":…}, {\"patch\":…}."`
 	Atomic bool   `help:"All elements or none; at most 10,000 elements and 8 MB."`
 	Key    string `sets:"Idempotency-Key" placeholder:"KEY" help:"Idempotency key: for a day, the same file with the same key takes effect only once."`
 	DryRun bool   `help:"Change nothing; say what would happen."`
+	AddressBlocks
+
+	lines lineNumbers // if the requests were made from a list of addresses
 }
 
 // Run implements the command. The exit code is 3 if an element was refused.
 func (c *BlockBulkCmd) Run(ctx context.Context, g *Globals) error {
-	body, err := readInput(c.File)
+	raw, err := g.readUnpacked(c.File)
 	if err != nil {
 		return usageError{err}
 	}
+	content, hasFlags := lenientText(raw), c.AddressBlocks != AddressBlocks{}
+	isRequests := requestField.MatchString(content)
+	var body []byte
+	switch {
+	case isRequests && hasFlags:
+		return usagef("the file has requests with their own terms; only --atomic, --key and --dry-run go with it")
+	case isRequests, text.Trim(content) == "":
+		if body, err = decodeText(raw); err != nil {
+			return usageError{err}
+		}
+	case jsonStart.MatchString(content) && c.Reason == "": // a mistyped request must not block the addresses in it
+		return usagef("the file is JSON, but has no request with target, add, lift or patch. To block all addresses in it, give --reason")
+	default:
+		if body, c.lines, err = c.requests(ctx, g, raw); err != nil {
+			return err
+		}
+	}
 	return c.send(ctx, g, body)
 }
+
+// requestField matches a field that only requests have.
+var requestField = regexp.MustCompile(`"(target|add|lift|patch)"\s*:`)
 
 func (c *BlockBulkCmd) send(ctx context.Context, g *Globals, body []byte) error {
 	api, err := g.Client()
@@ -35,6 +57,7 @@ func (c *BlockBulkCmd) send(ctx context.Context, g *Globals, body []byte) error 
 		return err
 	}
 	results, err := api.BulkBlocks(ctx, body, client.Bulk{Key: c.Key, Atomic: c.Atomic, DryRun: c.DryRun})
+	c.lines.restore(results)
 	var refused []client.BulkResult
 	for i := range results {
 		if g.JSON() {
@@ -144,10 +167,3 @@ func (e *refusedError) Error() string {
 
 // Unwrap gives the first refusal.
 func (e *refusedError) Unwrap() error { return e.first }
-
-func readInput(file string) ([]byte, error) {
-	if file == "-" {
-		return io.ReadAll(text.NewReader(os.Stdin))
-	}
-	return text.ReadFile(file)
-}

@@ -1,15 +1,18 @@
 package main
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/palisade/palisade/httpapi/client"
 )
 
 // BlockSyncCmd changes the caller's blocks for a reason so that they are on exactly the targets in a file.
 type BlockSyncCmd struct {
-	File         string `arg:"" help:"File with the id, name or address of a VM, or an account, on each line, or a table; - for the standard input."`
+	File         string `arg:"" help:"File with the id, name or address of a VM, or an account, on each line, a table, or any file that list put takes; - for the standard input."`
 	Reason       string `required:"" complete:"unpaid abuse attack maintenance legal manual" help:"Reason of the blocks. Only blocks that your syncs, or your token, have made for this reason are changed."`
 	VM           bool   `name:"vm" xor:"names" help:"The lines name VMs."`
 	Prefix       bool   `xor:"names" help:"The lines are addresses or CIDRs, which are blocked whichever VM has them."`
@@ -27,7 +30,7 @@ type BlockSyncCmd struct {
 
 // Run implements the command. The exit code is 3 if a line was refused, and 7 if a VM is not cut off or not unblocked.
 func (c *BlockSyncCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	body, err := readInput(c.File)
+	body, lines, err := c.read(g)
 	if err != nil {
 		return usageError{err}
 	}
@@ -47,6 +50,7 @@ func (c *BlockSyncCmd) Run(ctx context.Context, g *Globals, api *client.Client) 
 	if err != nil {
 		return err
 	}
+	lines.restore(r.Results)
 	if g.JSON() {
 		err = g.PrintJSON(r)
 	} else {
@@ -77,6 +81,35 @@ func (c *BlockSyncCmd) Run(ctx context.Context, g *Globals, api *client.Client) 
 	return all
 }
 
+// read returns the body of the request. The API reads names and tables; the other forms of lists are converted to a prefix on each line.
+func (c *BlockSyncCmd) read(g *Globals) ([]byte, lineNumbers, error) {
+	raw, err := g.readUnpacked(c.File)
+	if err != nil {
+		return nil, nil, err
+	}
+	body, encoding := decodeText(raw)
+	if c.Account || c.OwnerColumn != "" || c.By == "id" || c.By == "name" {
+		return body, nil, encoding
+	}
+	file, err := readAddresses(raw, c.Column)
+	err = cmp.Or(err, file.invalidError())
+	switch onlyAddresses := c.Prefix || c.Column != "" || file.addressesFirst; {
+	case file.structured && err != nil:
+		return nil, nil, fmt.Errorf("%w; nothing was changed", err)
+	case file.structured:
+	case err != nil, len(file.entries) == 0, !onlyAddresses, !file.needsConversion && encoding == nil:
+		return body, nil, encoding
+	}
+	var converted bytes.Buffer
+	var lines lineNumbers
+	// What a list takes for a title may be the name of a VM, whose block must not be lifted. So the API decides on these lines.
+	for _, e := range slices.Concat(file.titles, file.entries) {
+		converted.WriteString(e.text + "\n")
+		lines = append(lines, e.line)
+	}
+	return converted.Bytes(), lines, nil
+}
+
 func syncRefusal(r *client.SyncResult) error {
 	lines := r.Kept + r.Blocked + r.Changed + r.Refused
 	for _, one := range r.Results {
@@ -88,6 +121,7 @@ func syncRefusal(r *client.SyncResult) error {
 }
 
 func (c *BlockSyncCmd) print(g *Globals, r *client.SyncResult) {
+	g.noteTitles(r.Titles)
 	left := 0
 	for i, one := range r.Results {
 		if i >= mostLines && one.Problem == nil {

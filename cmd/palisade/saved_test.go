@@ -37,7 +37,11 @@ func TestFilesAreReadHoweverTheyWereSaved(t *testing.T) {
 
 	const bulk = `{"target":{"account":"` + texttest.Name + `"}}`
 	texttest.Case[string]{Sample: bulk + "\n", Want: bulk, Read: saved(func() (string, error) {
-		b, err := readInput(path)
+		raw, err := g.readUnpacked(path)
+		if err != nil {
+			return "", err
+		}
+		b, err := decodeText(raw)
 		return text.Trim(string(b)), err
 	})}.Check(t)
 }

@@ -1,0 +1,61 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+
+	"github.com/palisade/palisade/httpapi/client"
+)
+
+// AddressBlocks has the flags of "block bulk" for a file of addresses.
+type AddressBlocks struct {
+	Reason      string `complete:"unpaid abuse attack maintenance legal manual" help:"For addresses: the reason of their blocks; manual if not given."`
+	Note        string `help:"For addresses: why, for the staff."`
+	Direction   string `enum:",both,in,out" default:"" placeholder:"DIRECTION" help:"For addresses: both (if not given), in (to them) or out (from them)."`
+	For         span   `sets:"duration" xor:"end" placeholder:"DURATION" help:"For addresses: end by themselves after this time, for example 7d."`
+	Until       moment `sets:"ends_at" xor:"end" placeholder:"TIME" help:"For addresses: end by themselves then."`
+	Column      string `placeholder:"COLUMN" help:"Column of a table that has the addresses, by name or number; FIRST,LAST for the two of a range."`
+	SkipInvalid bool   `help:"Leave out lines that are not an address or CIDR. Without it, one such line prevents all blocks."`
+}
+
+// requests returns a JSON line that adds a block for each prefix in a file.
+func (c *AddressBlocks) requests(ctx context.Context, g *Globals, raw []byte) ([]byte, lineNumbers, error) {
+	file, err := readAddresses(raw, c.Column)
+	if err != nil {
+		return nil, nil, usagef("%w; nothing was changed", err)
+	}
+	api, err := g.quietClient()
+	if err != nil {
+		return nil, nil, err
+	}
+	var titles []string
+	for _, title := range file.titles {
+		if _, err := api.VM(ctx, title.text); err == nil {
+			file.invalid = append(file.invalid, fileLine{title.line, title.text + " is a VM, not an address"})
+		} else {
+			titles = append(titles, title.text)
+		}
+	}
+	if err := file.invalidError(); err != nil && !c.SkipInvalid {
+		return nil, nil, usagef("%w\nNothing was changed. --skip-invalid leaves such lines out; palisade block add takes several VMs", err)
+	} else if err != nil {
+		g.notef("left out:\n%s\n", clean(err.Error()))
+	}
+	if !g.JSON() {
+		g.noteTitles(titles)
+	}
+	request := client.BlockRequest{
+		Reason: cmp.Or(c.Reason, "manual"), Note: c.Note, Direction: c.Direction, Duration: string(c.For), EndsAt: c.Until.Time,
+	}
+	var body bytes.Buffer
+	var lines lineNumbers
+	for _, e := range file.entries {
+		request.Target.Prefix, lines = e.text, append(lines, e.line)
+		if err := json.NewEncoder(&body).Encode(request); err != nil {
+			return nil, nil, err
+		}
+	}
+	return body.Bytes(), lines, nil
+}
