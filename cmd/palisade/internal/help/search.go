@@ -2,6 +2,7 @@ package help
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -31,7 +32,7 @@ func unknown(root, parent *kong.Node, args []string, i int) error {
 		lines = append(lines, PathOf(child)+": "+child.Help)
 	}
 	if lines == nil {
-		lines = search(root, args[i], others)
+		lines = search(root, parent, args[i], others)
 	}
 	page := PathOf(parent) + " --help"
 	if parent == root {
@@ -49,79 +50,72 @@ func similar(parent *kong.Node, word string) []*kong.Node {
 	return slices.DeleteFunc(slices.Clone(parent.Children), func(n *kong.Node) bool { return n.Hidden || !isTypo(word, n.Name) })
 }
 
-// Scores of a word, by where a command has it.
-const (
-	inFlag = 1 + iota
-	inHelp
-	inName
-)
-
-// search returns a line for each of the commands whose help fits a word best. The other words of the command line may be names of VMs, so
-// they count only where they name a command or a flag.
-func search(root *kong.Node, word string, others []string) (lines []string) {
-	type match struct {
-		line  string
-		score int
-	}
-	var matches []match
+// search returns a line for each command or flag that has a word as its name or synonym. A word that merely occurs in a help text leads
+// nowhere, because an unrelated hint is worse than none. others are the other words of the command line.
+func search(root, parent *kong.Node, word string, others []string) []string {
+	var named, bySynonym, byVerb []string
 	for _, n := range root.Leaves(true) {
-		path, best := PathOf(n), match{}
-		if strings.HasPrefix(path, "palisade demo ") && !slices.Contains(others, "demo") {
-			continue // its commands imitate those of other programs
-		}
-		consider := func(command, help string, score int) {
-			for _, other := range others {
-				if mentions(command, other) {
-					score += inHelp
+		path, line := PathOf(n), PathOf(n)+": "+n.Help
+		noun := strings.Fields(path)[1]
+		hasNoun := slices.ContainsFunc(others, func(other string) bool { return mentions(noun, other) })
+		isVerb := n.Parent != root && childFor(n.Parent, word) == n
+		isNoun := noun == word && (n.Parent == root || n.Name == "ls" && word != "block" || path == "palisade block add")
+		switch {
+		case isVerb && hasNoun: // "show vm"
+			named = append(named, line)
+		case slices.Contains([]string{"app", "host", "demo"}, noun): // "restart web" is hardly about an app
+		case parent != root && !hasNoun && !takes(n, parent.Name):
+		case isNoun, hasSynonym(n.Help, word): // "vm block"
+			bySynonym = append(bySynonym, line)
+		case isVerb && parent == root: // "drain node-1"
+			byVerb = append(byVerb, line)
+		default:
+			for _, f := range n.Flags {
+				if hasSynonym(f.Help, word) {
+					bySynonym = append(bySynonym, path+" --"+f.Name+": "+f.Help)
 				}
 			}
-			if score > best.score {
-				best = match{line: command + ": " + help, score: score}
-			}
-		}
-		switch {
-		case mentions(path, word), childFor(n.Parent, word) == n:
-			consider(path, n.Help, inName)
-		case mentions(n.Help, word):
-			best = match{line: path + ": " + n.Help, score: inHelp} // other words do not count, or "vm block" would lead to "vm rm"
-		}
-		for _, f := range n.Flags {
-			if !f.Hidden && mentions(f.Name+" "+f.Help, word) {
-				consider(path+" --"+f.Name, f.Help, inFlag)
-			}
-		}
-		if best.score > 0 {
-			matches = append(matches, best)
 		}
 	}
-	slices.SortStableFunc(matches, func(a, b match) int { return b.score - a.score })
-	const limit = 3
-	for _, m := range matches[:min(len(matches), limit)] {
-		if m.score*3 >= matches[0].score*2 { // much weaker matches would only mislead
-			lines = append(lines, m.line)
-		}
+	switch {
+	case named != nil:
+		return named
+	case bySynonym == nil && len(byVerb) == 1:
+		return byVerb
 	}
-	return lines
+	return bySynonym
 }
 
-// FlagHint says which flags of a command may be meant by one that it does not have: a mistyped one, else those whose help has the word.
+// takes reports whether a command has an argument for the objects of a noun.
+func takes(n *kong.Node, noun string) bool {
+	return slices.ContainsFunc(n.Positional, func(arg *kong.Positional) bool { return mentions(arg.Help, noun) })
+}
+
+// synonyms matches the other words for a command or a flag in its help: "Block (suspend, ban) a VM".
+var synonyms = regexp.MustCompile(`\([a-z]+(, [a-z]+)*\)`)
+
+func hasSynonym(help, word string) bool { return mentions(synonyms.FindString(help), word) }
+
+// FlagHint says which flags of a command may be meant by one that it does not have: a mistyped or shortened one, or a synonym.
 func FlagHint(n *kong.Node, name string) string {
-	var typos, described []string
+	usual := map[string]string{"limit": "rate", "comment": "note", "duration": "for", "end": "until", "expires": "until", "status": "state"}
+	var lines []string
 	for _, f := range slices.Concat(n.AllFlags(true)...) {
-		switch {
-		case isTypo(name, f.Name), strings.HasPrefix(f.Name, name):
-			typos = append(typos, "--"+f.Name+": "+f.Help)
-		case slices.Contains(n.Flags, f) && mentions(f.Name+" "+f.Help, name):
-			described = append(described, "--"+f.Name+": "+f.Help)
+		own := slices.Contains(n.Flags, f)
+		resembles := func(known string) bool {
+			return isTypo(name, known) || own && len(name) > 2 && strings.HasPrefix(known, name)
+		}
+		if resembles(f.Name) || slices.ContainsFunc(f.Aliases, resembles) && own || usual[name] == f.Name || hasSynonym(f.Help, name) {
+			if f.IsBool() && len(f.Name) > len(name)+1 && !strings.HasPrefix(f.Name, name+"-") {
+				continue // --for is not short for --force
+			}
+			lines = append(lines, "--"+f.Name+": "+f.Help)
 		}
 	}
-	if typos != nil {
-		described = typos
-	}
-	if described == nil {
+	if lines == nil {
 		return ""
 	}
-	return ". You may mean:\n  " + strings.Join(described, "\n  ")
+	return ". You may mean:\n  " + strings.Join(lines, "\n  ")
 }
 
 // mentions reports whether a text has a word, in the singular or the plural.
@@ -131,13 +125,22 @@ func mentions(text, word string) bool {
 	return slices.ContainsFunc(words, func(w string) bool { return singular(w) == singular(word) })
 }
 
-// isTypo reports whether two words differ by one letter at most, or by two neighbouring letters that are swapped.
+// isTypo reports whether two words differ by one letter at most, or by two neighbouring letters that are swapped. In a short word,
+// another letter makes another word: "last" is not a mistyped "list".
 func isTypo(a, b string) bool {
+	const short = 4
+	mayReplace, mayOmit := len(a) > short, max(len(a), len(b)) >= short
 	for a != "" && b != "" && a[0] == b[0] {
 		a, b = a[1:], b[1:]
 	}
 	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
 		a, b = a[:len(a)-1], b[:len(b)-1]
 	}
-	return len(a) <= 1 && len(b) <= 1 || len(a) == 2 && len(b) == 2 && a[0] == b[1] && a[1] == b[0]
+	switch {
+	case len(a)+len(b) <= 1:
+		return mayOmit
+	case len(a) == 1 && len(b) == 1:
+		return mayReplace
+	}
+	return len(a) == 2 && len(b) == 2 && a[0] == b[1] && a[1] == b[0]
 }

@@ -2,6 +2,7 @@ package help
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -31,8 +32,13 @@ func Respell(root *kong.Node, args []string) ([]string, error) {
 			return nil, errors.New(hint)
 		case PathOf(n) == "palisade block" && plural:
 			return slices.Insert(args, wordAfter(args, "block"), "ls"), nil
+		case PathOf(n) == "palisade block" && !afterFlag && hasWordAfter(args, i) && resemblesCommand(root, n, args[i]):
+			// Otherwise "block status web" would block web as soon as a customer names a VM "status".
+			return nil, fmt.Errorf("%w\nIf it is one of several targets, write: palisade block add TARGET TARGET", unknown(root, n, args, i))
 		case PathOf(n) == "palisade block":
 			return slices.Insert(args, wordAfter(args, "block"), "add"), nil
+		case afterFlag && n != root && childFor(n, "ls") != nil: // "incidents --since 2d"
+			return slices.Insert(args, wordAfter(args, n.Name), "ls"), nil
 		case n.DefaultCmd != nil && n.DefaultCmd.Tag.Default == "withargs", afterFlag: // the word may be a value
 			return args, nil
 		case showsOne(n) && nextWord(root, args, i+1) >= len(args) && len(similar(n, args[i])) == 0:
@@ -42,7 +48,7 @@ func Respell(root *kong.Node, args []string) ([]string, error) {
 		}
 	}
 	switch {
-	case n.Leaf() || n.DefaultCmd != nil || slices.Contains(args, "--help") || slices.Contains(args, "-h"):
+	case n.Leaf() || n.DefaultCmd != nil && n.DefaultCmd.Name != "ls" || slices.Contains(args, "--help") || slices.Contains(args, "-h"):
 		return args, nil
 	case PathOf(n) == "palisade block" && !plural && slices.Contains(args, "--all-vms"):
 		return slices.Insert(args, wordAfter(args, "block"), "add"), nil
@@ -54,6 +60,16 @@ func Respell(root *kong.Node, args []string) ([]string, error) {
 		return args, nil
 	}
 	return append(args, "--help"), nil
+}
+
+func hasWordAfter(args []string, i int) bool {
+	return i+1 < len(args) && !strings.HasPrefix(args[i+1], "-")
+}
+
+// resemblesCommand reports whether a word is a mistyped subcommand of parent, a word of any other command, or a usual verb.
+func resemblesCommand(root, parent *kong.Node, word string) bool {
+	return len(similar(parent, word)) > 0 || slices.Contains([]string{"cancel", "change", "end", "find", "off", "search", "undo"}, word) ||
+		slices.ContainsFunc(root.Leaves(true), func(n *kong.Node) bool { return slices.Contains(strings.Fields(PathOf(n)), word) })
 }
 
 // showsOne reports whether a noun has a command "show" that takes a name.
@@ -80,7 +96,10 @@ func nextWord(root *kong.Node, args []string, i int) int {
 // childFor returns the subcommand that a word means, nil if there is none.
 func childFor(n *kong.Node, word string) *kong.Node {
 	tries := []string{word}
-	for _, same := range [][]string{{"add", "create", "new"}, {"rm", "remove", "delete", "del"}, {"ls", "list"}, {"show", "get", "info"}} {
+	for _, same := range [][]string{
+		{"add", "create", "new"}, {"rm", "remove", "delete", "del"}, {"ls", "list"}, {"show", "get", "info"},
+		{"scope", "role"}, {"ceilings", "thresholds"}, {"rules", "alerts"}, {"logs", "log"}, // the words of the web page
+	} {
 		if slices.Contains(same, word) && n.Parent != nil {
 			tries = append(tries, same...)
 		}
@@ -108,9 +127,14 @@ func hints() map[string]string {
 		add   = "a node adds itself. Here: palisade join-token create. Then on the new machine: palisade join TOKEN"
 		leave = "to remove a node for ever: palisade node drain NODE, then palisade node retire NODE"
 		block = "to cut off a VM or an address: palisade block TARGET"
+		logs  = "for this node's log: journalctl -u palisade. For who changed what: palisade audit ls"
 	)
 	return map[string]string{
-		"palisade allow": allow, "palisade whitelist": allow, "palisade allowlist": allow,
+		"palisade log": logs, "palisade logs": logs, "palisade history": "for who changed what: palisade audit ls --search TEXT",
+		"palisade members":  "to list the members of the fleet: palisade node ls",
+		"palisade config":   "to check this node's config file: palisade agent --check. For the fleet's settings: palisade settings show",
+		"palisade list add": "to add entries: palisade list patch LIST --add ADDRESS. To create a list: palisade list put LIST FILE",
+		"palisade allow":    allow, "palisade whitelist": allow, "palisade allowlist": allow,
 		"palisade node add": add, "palisade node create": add, "palisade node join": add,
 		"palisade node rm": leave, "palisade node remove": leave, "palisade node delete": leave,
 		"palisade ban": block, "palisade suspend": block, "palisade blacklist": block, "palisade deny": block,
