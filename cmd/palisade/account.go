@@ -26,7 +26,7 @@ type AccountLsCmd struct{}
 func (c *AccountLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
 	head := []string{"ID", "VMS", "BLOCKED BY", "PROTECTED UNTIL", "BY", "NOTE"}
 	return printList(g, api.Accounts(ctx), head, func(a client.Account) []string {
-		return []string{a.ID, strconv.Itoa(a.VMs), some(a.Blocks, 4), optional(a.DoNotBlockUntil), a.Actor, a.Note}
+		return []string{a.ID, strconv.Itoa(a.VMs), g.some(a.Blocks, 4), optional(a.DoNotBlockUntil), a.Actor, a.Note}
 	})
 }
 

@@ -44,6 +44,12 @@ func (c *AuditLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 	some := func(yield func(client.AuditRecord, error) bool) {
 		n := 0
 		for r, err := range records {
+			if err == nil && r.Time.Before(g.since.from.Time) {
+				if c.Oldest {
+					continue
+				}
+				return // the rest is older still
+			}
 			if !yield(r, err) {
 				return
 			}

@@ -25,7 +25,7 @@ type BlockCmd struct {
 	Confirm  BlockConfirmCmd  `cmd:"" several:"" help:"Confirm a block that was added with --confirm-within, so that it stays."`
 	Lift     BlockLiftCmd     `cmd:"" help:"Lift blocks, or cancel pending ones. Other blocks on the same target stay."`
 	Receipts BlockReceiptsCmd `cmd:"" list:"" help:"Show which nodes have the block's last change in their kernel, and wait for them."`
-	Bulk     BlockBulkCmd     `cmd:"" help:"Add, lift and change thousands of blocks from a file of JSON lines."`
+	Bulk     BlockBulkCmd     `cmd:"" help:"Block the addresses in a file; or add, lift and change thousands of blocks from a file of JSON lines."`
 	Sync     BlockSyncCmd     `cmd:"" help:"Block exactly the targets in a file for one reason, and lift your other blocks for it: for the nightly list of a billing system."`
 
 	kong.Plugins // commands that features add
@@ -93,7 +93,7 @@ type BlockAddCmd struct {
 	Kind       string `enum:",${kinds}" default:"" placeholder:"KIND" help:"One of ${kinds}; drop if not given and not implied by --rate, --port or --redirect-to."`
 	Direction  string `enum:"both,in,out" default:"both" help:"Seen from the target: both, in (to it) or out (from it). Packets from an attacker have the direction out, if the attacker is TARGET."`
 	Rate       rate   `placeholder:"RATE" help:"Limit (throttle) traffic to this rate in each direction, for example 10mbit or 5000pps."`
-	Port       []port `sets:"ports" placeholder:"PORT" help:"Drop only these destination ports, for example tcp/25, smtp, udp/1000-2000 or icmp. Can be repeated."`
+	Port       []port `sets:"ports" placeholder:"PORT" help:"Drop only these destination ports, for example tcp/25, smtp, udp/1000-2000 or icmp; in and out unless --direction says otherwise. Can be repeated."`
 	RedirectTo string `placeholder:"ADDRESS:PORT" help:"Show visitors a page of this HTTP server instead of the node's own page."`
 	Reason     string `default:"manual" complete:"unpaid abuse attack maintenance legal manual" help:"Why, for machines: unpaid, abuse, attack, maintenance, legal, manual or another word. Blocks with different reasons are lifted independently of each other."`
 	Note       string `clear:"" help:"Why, for the staff."`
@@ -265,8 +265,14 @@ func (c *BlockLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 	if c.Target != "" {
 		defer c.noteOthers(ctx, g, api, blocks.Items)
 	}
-	if g.JSON() {
+	blocks.Items = slices.Clone(blocks.Items) // noteOthers needs all of them
+	switch _, err := g.since.apply(&blocks); {
+	case err != nil:
+		return err
+	case g.JSON():
 		return g.PrintJSON(blocks)
+	case g.Output == "csv":
+		return g.printBlocksCSV(blocks.Items)
 	}
 	return g.printBlocks(blocks.Items, c.State, time.Now())
 }
@@ -319,9 +325,12 @@ func (g *Globals) printBlocks(blocks []client.Block, state string, now time.Time
 			row[i] = cell(row[i])
 		}
 	}
-	fit(rows, tableWidth, map[int]int{1: 14, 2: 7, 3: 7})
+	fit(rows, tableWidth, map[int]int{1: 14, 2: 8, 3: 7})
 	t := newTable(g.Stdout, rows[0]...)
-	for _, row := range rows[1:] {
+	for i, row := range rows[1:] {
+		if len(blocks[i].Ports) > 0 {
+			row[2] = keepLastWord(row[2], what(&blocks[i])) // the direction
+		}
 		t.row(row...)
 	}
 	if err := t.flush(); err != nil {

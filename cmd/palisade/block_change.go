@@ -212,7 +212,7 @@ func unconfirmed(b *client.Block) error {
 
 // BlockReceiptsCmd shows which nodes have the last change of a block.
 type BlockReceiptsCmd struct {
-	ID   string        `arg:"" names:"block" help:"Id of the block, for example b17."`
+	ID   string        `arg:"" names:"any-block" help:"Id of the block, for example b17."`
 	Wait time.Duration `placeholder:"DURATION" help:"Wait until every live node has the block in its kernel, but at most for this time (100ms to 60s)."`
 }
 

@@ -147,6 +147,9 @@ func (g *Globals) fail(stderr io.Writer, err error) int {
 // message returns the text of an error for people: a problem's detail, and the errors that the detail does not mention. names has the names
 // of the command's flags.
 func message(err error, names typedNames) string {
+	if batch, ok := errors.AsType[*batchError](err); ok {
+		return batch.message(names)
+	}
 	if several, ok := errors.AsType[severalError](err); ok {
 		var lines []string
 		for _, e := range several {
@@ -223,6 +226,11 @@ func untrusted(err error) string {
 // problemFor returns the error as a problem document. The status is 504 if the outcome is unknown, and 0 for other errors that did not come
 // from the API.
 func problemFor(err error, code int) *client.Problem {
+	if batch, ok := errors.AsType[*batchError](err); ok {
+		p := *problemFor(batch.Unwrap(), code)
+		p.Detail = batch.Error()
+		return &p
+	}
 	if several, ok := errors.AsType[severalError](err); ok && len(several) > 1 {
 		p := *problemFor(several[len(several)-1], code)
 		p.Detail = several.Error()

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -80,7 +81,14 @@ func (g *Globals) Get(ctx context.Context, path string, query url.Values, out an
 	if err != nil {
 		return err
 	}
-	return api.Get(ctx, path, query, out)
+	if err := api.Get(ctx, path, query, out); err != nil {
+		return err
+	}
+	n, err := g.since.apply(out)
+	if expectsAll := !g.since.from.IsZero() || g.Output == "csv"; expectsAll && query.Get("limit") == strconv.Itoa(n) {
+		g.notef("note: the list ends after %d items; there may be more\n", n)
+	}
+	return err
 }
 
 func (g *Globals) Download(ctx context.Context, path string, w io.Writer) error {

@@ -22,7 +22,7 @@ import (
 
 // Globals has the flags of every command, and the command's input and outputs.
 type Globals struct {
-	Output    string        `short:"o" enum:"text,json" default:"text" group:"Of every command:" help:"Form of the output: text or json."`
+	Output    string        `short:"o" enum:"text,json,csv" default:"text" group:"Of every command:" help:"Form of the output: text, json or, for lists, csv."`
 	AsJSON    bool          `name:"json" group:"Of every command:" help:"The same as -o json."`
 	Socket    string        `default:"/run/palisade/palisade.sock" env:"PALISADE_SOCKET" placeholder:"PATH" group:"Of every command:" help:"Unix socket of the agent (default ${default})."`
 	Server    []string      `sep:"none" env:"PALISADE_SERVER" placeholder:"URL" group:"Of every command:" help:"Call a node over TCP instead, for example https://192.0.2.1:8440. Give it for several nodes, or with commas: the next one is asked if one does not answer."`
@@ -35,6 +35,7 @@ type Globals struct {
 	Stderr io.Writer `kong:"-"`
 
 	names typedNames // of the command that runs
+	since sinceFilter
 }
 
 // JSON says whether the output is to be JSON.
@@ -176,6 +177,9 @@ func printList[T any](g *Globals, items iter.Seq2[T, error], head []string, row 
 			return err
 		}
 		list.Items = append(list.Items, item)
+	}
+	if _, err := g.since.apply(&list); err != nil {
+		return err
 	}
 	if g.JSON() {
 		return g.PrintJSON(list)

@@ -20,11 +20,11 @@ import (
 
 // ListCmd has the commands for lists.
 type ListCmd struct {
-	Ls     ListLsCmd     `cmd:"" aliases:"list" help:"List the lists."`
-	Show   ListShowCmd   `cmd:"" help:"Show a list, or its entries."`
+	Ls     ListLsCmd     `cmd:"" aliases:"list" list:"loaded_at" help:"List the lists."`
+	Show   ListShowCmd   `cmd:"" several:"" help:"Show a list, or its entries."`
 	Put    ListPutCmd    `cmd:"" help:"Replace a list by what is in a file, or create it."`
-	Patch  ListPatchCmd  `cmd:"" help:"Add and remove entries, or describe a list."`
-	Rm     ListRmCmd     `cmd:"" aliases:"remove" help:"Delete a list that no block is on."`
+	Patch  ListPatchCmd  `cmd:"" several:"" help:"Add and remove entries, or describe a list."`
+	Rm     ListRmCmd     `cmd:"" aliases:"remove" several:"" help:"Delete a list that no block is on."`
 	Source ListSourceCmd `cmd:"" help:"Make the fleet load a list from a URL or a file at an interval."`
 }
 
@@ -34,7 +34,7 @@ type ListLsCmd struct{}
 func (c *ListLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
 	head := []string{"NAME", "ENTRIES", "BLOCKS", "LOADED", "FROM", "OWNER"}
 	return printList(g, api.Lists(ctx), head, func(l client.List) []string {
-		return []string{l.Name, strconv.Itoa(l.Size), some(l.Blocks, 4), optional(l.LoadedAt), listOrigin(&l), l.Owner}
+		return []string{l.Name, strconv.Itoa(l.Size), g.some(l.Blocks, 4), optional(l.LoadedAt), listOrigin(&l), l.Owner}
 	})
 }
 

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,7 +43,7 @@ type cli struct {
 	Agent    AgentCmd    `cmd:"" help:"Run the peer of this node. For its logs: journalctl -u palisade."`
 	Boot     BootCmd     `cmd:"" help:"Load this node's saved blocks, lists and other restrictions, before the network starts."`
 	Block    BlockCmd    `cmd:"" help:"Block VMs, addresses, accounts and lists, now or later; list and lift blocks."`
-	Unblock  UnblockCmd  `cmd:"" help:"Lift the only block on a VM, an address or an account (unsuspend, unban); if there are several, list them."`
+	Unblock  UnblockCmd  `cmd:"" several:"" help:"Lift the only block on a VM, an address or an account (unsuspend, unban); if there are several, list them."`
 	Schedule ScheduleCmd `cmd:"" list:"at" help:"List the blocks that will start or end by themselves, soonest first."`
 	VM       VMCmd       `cmd:"" name:"vm" help:"Show and declare VMs."`
 	Account  AccountCmd  `cmd:"" help:"Show and set accounts."`
@@ -147,7 +148,10 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int
 	kctx.BindTo(ctx, (*context.Context)(nil))
 	kctx.Bind(&c.Globals, parser, feature.Arguments(kctx.Args))
 	kctx.BindTo(&c.Globals, (*feature.Terminal)(nil))
-	if err := kctx.Run(); err != nil {
+	if err := c.setUpListing(kctx); err != nil {
+		return c.fail(stderr, err)
+	}
+	if err := c.runCommand(ctx, kctx); err != nil {
 		return c.fail(stderr, err)
 	}
 	return exitOK
@@ -164,7 +168,7 @@ func (c *cli) parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 		return nil, usageOf(err)
 	}
 	c.names = namesOf(kctx.Selected().Positional, kctx.Flags())
-	return kctx, cleanArguments(kctx)
+	return kctx, cmp.Or(checkOneFile(kctx), cleanArguments(kctx))
 }
 
 func newParser(c *cli, stdout, stderr io.Writer) (*kong.Kong, error) {
@@ -178,6 +182,7 @@ func newParser(c *cli, stdout, stderr io.Writer) (*kong.Kong, error) {
 		kong.Writers(stdout, stderr),
 		kong.BindToProvider((*Globals).Client),
 		kong.PostBuild(help.AddDetails),
+		kong.PostBuild(c.applyTags),
 		kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(decodeDuration)),
 		kong.Exit(func(code int) { panic(exit(code)) }), //nolint:forbidigo // kong goes on if this returns; run recovers it
 		kong.Help(printHelp),

@@ -46,7 +46,7 @@ func (c *NodeLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) err
 		}
 		return []string{n.ID, role, n.State, yes(n.Healthy && !critical[n.ID]), strconv.FormatUint(n.AppliedIndex, 10),
 			strconv.FormatUint(n.EnforcedIndex, 10),
-			clock, certificate, strconv.Itoa(n.VMs), n.Version, some(n.Addresses, 2), n.Problem}
+			clock, certificate, strconv.Itoa(n.VMs), n.Version, g.some(n.Addresses, 2), n.Problem}
 	})
 }
 

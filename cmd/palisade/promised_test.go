@@ -33,6 +33,9 @@ func usages(path string, n *kong.Node) []string {
 	}
 	for i, arg := range n.Positional {
 		lines = append(lines, valueLines(path+strings.Repeat(" ARG", i+1), arg)...)
+		if arg == repeatedArgument(n) {
+			lines = append(lines, path+strings.Repeat(" ARG", i+1)+" repeated")
+		}
 	}
 	for _, flag := range n.Flags {
 		lines = append(lines, valueLines(path+" --"+flag.Name, flag.Value)...)

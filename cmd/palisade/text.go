@@ -73,22 +73,30 @@ func fit(rows [][]string, width int, least map[int]int) {
 	}
 }
 
-type table struct{ w *tabwriter.Writer }
+type tableWriter interface {
+	row(cells ...string)
+	flush() error
+}
 
-func newTable(w io.Writer, head ...string) *table {
-	t := &table{tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)}
+type textTable struct{ w *tabwriter.Writer }
+
+func newTable(w io.Writer, head ...string) tableWriter {
+	if out, ok := w.(*csvOutput); ok && out.begin(head) {
+		return out
+	}
+	t := &textTable{tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)}
 	fmt.Fprintln(t.w, strings.Join(head, "\t"))
 	return t
 }
 
-func (t *table) row(cells ...string) {
+func (t *textTable) row(cells ...string) {
 	for i := range cells {
 		cells[i] = cell(cells[i])
 	}
 	fmt.Fprintln(t.w, strings.Join(cells, "\t"))
 }
 
-func (t *table) flush() error { return t.w.Flush() }
+func (t *textTable) flush() error { return t.w.Flush() }
 
 // local writes a time for people, with their zone.
 func local(t time.Time) string {
@@ -165,8 +173,19 @@ func what(b *client.Block) string {
 	}
 	if b.Direction != "both" {
 		words = append(words, b.Direction)
+	} else if len(b.Ports) > 0 { // closing port 25 against spam also stops incoming mail, which few expect
+		words = append(words, "in+out")
 	}
 	return strings.Join(words, " ")
+}
+
+// keepLastWord returns an ellipsized text with the last word of the whole text, in the same width if there is room.
+func keepLastWord(short, whole string) string {
+	if short == whole {
+		return whole
+	}
+	last := whole[strings.LastIndexByte(whole, ' ')+1:]
+	return ellipsized(whole, utf8.RuneCountInString(short)-len(last)-1) + " " + last
 }
 
 // some joins the first items of a list, and says how many more there are.

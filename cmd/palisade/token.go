@@ -12,7 +12,7 @@ import (
 
 // TokenCmd has the commands for API tokens.
 type TokenCmd struct {
-	Ls     TokenLsCmd     `cmd:"" aliases:"list" help:"List the API tokens."`
+	Ls     TokenLsCmd     `cmd:"" aliases:"list" list:"created_at,last_used" help:"List the API tokens."`
 	Create TokenCreateCmd `cmd:"" help:"Create an API token; its secret is printed once."`
 	Rm     TokenRmCmd     `cmd:"" aliases:"remove" help:"Delete API tokens, on every node at once."`
 }

@@ -45,8 +45,8 @@ func (c *VMLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error
 	}
 	head := []string{"ID", "NAME", "NODE", "STATE", "OWNER", "ADDRESSES", "BLOCKED BY"}
 	return printList(g, api.VMs(ctx, f), head, func(v client.VM) []string {
-		blockedBy := strings.TrimPrefix(some(v.Blocks, 4)+briefRestriction(&v.Restriction), ": ")
-		return []string{v.ID, v.Name, place(&v), v.State, v.Owner, some(v.Addresses, 3), blockedBy}
+		blockedBy := strings.TrimPrefix(g.some(v.Blocks, 4)+briefRestriction(&v.Restriction), ": ")
+		return []string{v.ID, v.Name, place(&v), v.State, v.Owner, g.some(v.Addresses, 3), blockedBy}
 	})
 }
 

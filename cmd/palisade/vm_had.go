@@ -35,7 +35,7 @@ func (c *VMLsCmd) had(ctx context.Context, g *Globals) error {
 			if !t.Until.IsZero() {
 				until = local(t.Until)
 			}
-			rows = append(rows, []string{t.VM, t.Name, cmp.Or(t.Owner, "-"), some(t.Addresses, 3), from, until})
+			rows = append(rows, []string{t.VM, t.Name, cmp.Or(t.Owner, "-"), g.some(t.Addresses, 3), from, until})
 		}
 		if err := g.PrintTable([]string{"ID", "NAME", "OWNER", "ADDRESSES", "FROM", "UNTIL"}, rows); err != nil {
 			return err

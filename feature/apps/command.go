@@ -26,7 +26,7 @@ type hostCmd struct {
 	Invite inviteCmd     `cmd:"" help:"Make a token with which one machine can join."`
 	Ls     hostLsCmd     `cmd:"" aliases:"list" list:"heard" help:"List the hosts."`
 	Set    hostSetCmd    `cmd:"" several:"" help:"Mark a host as your own."`
-	Rm     hostRemoveCmd `cmd:"" aliases:"remove" several:"" help:"Remove a host, once others have taken over its apps."`
+	Rm     hostRemoveCmd `cmd:"" aliases:"remove" help:"Remove a host, once others have taken over its apps."`
 	host.Commands
 }
 
@@ -122,8 +122,8 @@ type appCmd struct {
 	Volume   volumeCmd   `cmd:"" help:"Save and load the volume of an app, and list the volumes that are kept."`
 	Usage    usageCmd    `cmd:"" list:"" help:"Show what apps have used in a month, for bills."`
 	Quota    quotaCmd    `cmd:"" help:"Show or set how much an account may run with its own token."`
-	Stop     stopCmd     `cmd:"" several:"" help:"End an app. Its volume is kept for 7 days; all else that it has written is deleted."`
-	Rm       appRmCmd    `cmd:"" aliases:"remove" several:"" help:"End an app, and delete its volume for good."`
+	Stop     stopCmd     `cmd:"" help:"End an app. Its volume is kept for 7 days; all else that it has written is deleted."`
+	Rm       appRmCmd    `cmd:"" aliases:"remove" help:"End an app, and delete its volume for good."`
 }
 
 func appPath(name string) string { return "/v1/apps/" + url.PathEscape(name) }

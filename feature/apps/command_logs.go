@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/when"
 )
 
 const (
@@ -22,17 +23,14 @@ const (
 
 type logsCmd struct {
 	Name   string        `arg:"" help:"App."`
-	Since  time.Duration `placeholder:"TIME" help:"Only the lines of the last 10m, for example."`
+	Since  when.PastFlag `placeholder:"TIME" help:"Only the lines since this time: 10m (ago), yesterday or 2026-01-31 08:00."`
 	Limit  int           `default:"200" help:"How many lines, 5000 at most."`
 	All    bool          `help:"All lines that are kept, whatever --limit says."`
 	Follow bool          `short:"f" help:"Go on printing new lines, until interrupted."`
 }
 
 func (c *logsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	r := logReader{t: t, app: c.Name, printed: map[string]uint64{}}
-	if c.Since != 0 {
-		r.since = time.Now().Add(-c.Since)
-	}
+	r := logReader{t: t, app: c.Name, printed: map[string]uint64{}, since: c.Since.Time}
 	limit := c.Limit
 	if c.All {
 		limit = 0

@@ -171,8 +171,11 @@ func (c *failedMessages) each(ctx context.Context, t feature.Terminal, method, s
 			ids = append(ids, m.ID)
 		}
 	}
-	for _, id := range ids {
+	for i, id := range ids {
 		if err := t.Send(ctx, method, routeOf("messages", id)+suffix, nil, nil); err != nil {
+			if len(ids) > 1 {
+				t.Note("%d of %d are done; not done: %s\n", i, len(ids), strings.Join(ids[i:], " "))
+			}
 			return fmt.Errorf("%s: %w", id, err)
 		}
 	}

@@ -28,7 +28,7 @@ type commands struct {
 		Show     showCmd     `cmd:"" several:"" help:"Show a report with its text."`
 		Save     saveCmd     `cmd:"" help:"Save a report as it came, with its attachments."`
 		Assign   assignCmd   `cmd:"" help:"Say which address and time an unclear report is about."`
-		Dismiss  dismissCmd  `cmd:"" help:"Say that nothing has to be done about a report."`
+		Dismiss  dismissCmd  `cmd:"" several:"" help:"Say that nothing has to be done about a report."`
 		Confirm  confirmCmd  `cmd:"" several:"" help:"Confirm a case that no measurement has confirmed. The customer is told, and its policy follows."`
 		Close    closeCmd    `cmd:"" several:"" help:"Close a case. The blocks of its policy end by themselves."`
 		Settings settingsCmd `cmd:"" help:"Show or set how long reports are kept, and when their cases are closed."`
@@ -220,16 +220,11 @@ func (c *assignCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 type dismissCmd struct {
-	IDs []string `arg:"" name:"id" help:"As in: palisade report ls"`
+	ID string `arg:"" help:"As in: palisade report ls"`
 }
 
 func (c *dismissCmd) Run(ctx context.Context, t feature.Terminal) error {
-	for _, id := range c.IDs {
-		if err := t.Send(ctx, http.MethodPost, reportPath(id)+"/dismiss", nil, nil); err != nil {
-			return err
-		}
-	}
-	return nil
+	return t.Send(ctx, http.MethodPost, reportPath(c.ID)+"/dismiss", nil, nil)
 }
 
 type caseCmd struct {

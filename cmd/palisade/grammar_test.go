@@ -1,0 +1,160 @@
+package main
+
+import (
+	"encoding/csv"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/palisade/palisade/cmd/palisade/internal/help"
+)
+
+func commandName(n *kong.Node) string { return strings.TrimPrefix(help.PathOf(n), "palisade ") }
+
+// checkRule fails for each command that breaks a rule and is not excepted, and for each exception that is not needed. exceptions has
+// commands, separated by commas, by the reason. The demo imitates other programs, and is not checked.
+func checkRule(t *testing.T, advice string, exceptions map[string]string, breaks func(*kong.Node) bool) {
+	t.Helper()
+	excepted := map[string]bool{}
+	for _, commands := range exceptions {
+		for name := range strings.SplitSeq(commands, ", ") {
+			excepted[name] = true
+		}
+	}
+	for _, n := range newGrammar(t).parser.Model.Leaves(true) {
+		name := commandName(n)
+		if strings.HasPrefix(name, "demo ") || !breaks(n) {
+			continue
+		}
+		if !excepted[name] {
+			t.Errorf("palisade %s: %s (see DESIGN.md), or add an exception with its reason", name, advice)
+		}
+		delete(excepted, name)
+	}
+	for name := range excepted {
+		t.Errorf("palisade %s needs no exception", name)
+	}
+}
+
+func TestGrammarCommandsTakeSeveralTargets(t *testing.T) {
+	checkRule(t, `give it the tag "several"`, map[string]string{
+		"the argument is a value, not a target": "account limit, quota count, upstream limit, watch-only, settle, completion, " +
+			"join, check, host join, hook libvirt",
+		"it reads or prints a secret for one holder": "token create, user add, user passwd, customer link, customer token create",
+		"it defines one object": "list source, policy set, notify gateways set, notify recipients set, notify rules set, app link, " +
+			"report assign",
+		"an optional argument follows":                 "vm home, app rollback, incident export",
+		"a stray word must not delete customers' data": "app stop, app rm, app transfer, host rm",
+		"the quorum must be checked between nodes":     "node retire",
+		"the output does not say whose it is":          "block receipts, quota history, customer token ls, app quota, app logs",
+		"without the argument it shows all":            "traffic, health, cores",
+		"two addresses could be the ends of a packet":  "explain",
+	}, func(n *kong.Node) bool {
+		return len(n.Positional) > 0 && !n.Tag.Has("several") &&
+			!slices.ContainsFunc(n.Positional, func(arg *kong.Positional) bool { return arg.IsSlice() || arg.Name == "file" })
+	})
+}
+
+func TestGrammarNamesStandForIDs(t *testing.T) {
+	takesID := regexp.MustCompile(`(?i)\bids? of (a |the )?blocks?\b|this block|a name that only one`)
+	checkRule(t, `give its argument the tag "names"`, map[string]string{
+		"an address is a target of its own":  "block add, guard add",
+		"it chooses among the blocks itself": "block lift, unblock",
+		"a block on all VMs has no name":     "block except, block exceptions",
+	}, func(n *kong.Node) bool {
+		return slices.ContainsFunc(n.Positional, func(arg *kong.Positional) bool {
+			return (arg.Name == "vm" || arg.Name == "block" || takesID.MatchString(arg.Help)) && namesHelp(arg.Tag.Get("names")) == ""
+		})
+	})
+}
+
+func TestGrammarOneFileIsPositional(t *testing.T) {
+	checkRule(t, `give its file's flag the tag "positional"`, map[string]string{
+		"people would give an address, a token or a node there, not the config": "init, join, check, uninstall, node bypass",
+		"libvirt dictates its arguments":                                        "hook libvirt",
+		"a password typed in its place would end up in the shell's history":     "user add, user passwd",
+	}, func(n *kong.Node) bool {
+		files := slices.DeleteFunc(slices.Clone(n.Flags), func(f *kong.Flag) bool { return f.PlaceHolder != "FILE" })
+		return len(files) == 1 && !slices.ContainsFunc(n.Positional, func(arg *kong.Positional) bool {
+			return arg.Name == "file" || arg.Name+"-file" == files[0].Name
+		})
+	})
+}
+
+func TestGrammarHasTheWordsOfThePage(t *testing.T) {
+	for old, word := range map[string]string{"scope": "role", "owner": "account", "until": "ends", "source-guard": "anti-spoofing"} {
+		checkRule(t, "--"+word+" must mean --"+old, nil, func(n *kong.Node) bool {
+			return flagNamed(n, old) != nil && flagNamed(n, word) != flagNamed(n, old)
+		})
+	}
+}
+
+// TestGrammarOfLists runs every list against an API whose answers are empty.
+func TestGrammarOfLists(t *testing.T) {
+	checkRule(t, `give it the tag "list"`, nil, func(n *kong.Node) bool {
+		return (n.Name == "ls" || strings.HasPrefix(n.Help, "List ") || flagNamed(n, "csv") != nil) && !n.Tag.Has("list")
+	})
+	socket := serveSocket(t, func(w http.ResponseWriter, r *http.Request) {
+		body := "{}"
+		if strings.HasSuffix(r.URL.Path, ".csv") {
+			body = "vm,period_start\n"
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = w.Write([]byte(body))
+	})
+	output := func(n *kong.Node, flags string) string {
+		args := strings.Fields(commandName(n) + " " + flags)
+		if len(n.Positional) > 0 && n.Positional[0].Required {
+			args = append(args, "b1")
+		}
+		var stdout, stderr strings.Builder
+		if run(t.Context(), append(args, "--socket", socket), &stdout, &stderr) != exitOK {
+			t.Errorf("palisade %q: %s", args, stderr.String())
+		}
+		return stdout.String()
+	}
+	timeColumn := regexp.MustCompile(`\b(AT|TIME$|SINCE|UNTIL|BEGAN|CREATED|RECEIVED|DECIDED|LOADED|EXPIRES|STARTS|ENDS|LAST|HEARD)\b|_start`)
+	checkRule(t, `name its times in the tag "list"`, map[string]string{
+		"--month selects the time":                "invoice",
+		"it has only the present periods":         "quota ls",
+		"a node that is left out would look fine": "block receipts",
+	}, func(n *kong.Node) bool {
+		if !n.Tag.Has("list") {
+			return false
+		}
+		records, err := csv.NewReader(strings.NewReader(output(n, "-o csv"))).ReadAll()
+		if err != nil || len(records) == 0 || len(records[0]) < 2 {
+			t.Errorf("palisade %s -o csv prints %q: %v", commandName(n), records, err)
+			return false
+		}
+		if flagNamed(n, "since") != nil {
+			output(n, "--since 2d") // fails if the items lack a time that the tag names
+			return false
+		}
+		return slices.ContainsFunc(records[0], timeColumn.MatchString)
+	})
+}
+
+func TestHintsAreRelated(t *testing.T) {
+	g := newGrammar(t)
+	for line, want := range map[string]string{
+		"vm restart web": "", "vm add web": "", "vm history web": "", "restart web": "", "open web": "", "mail web": "", "show web": "",
+		"token block x": "", "vm ls --time 2d": "", "block ls --last 5": "", "block web --in 2h": "", "guard rm web --for 2h": "",
+		"show vm web": "palisade vm show:", "drain n1": "palisade node drain:", "account suspend acme": "palisade block add:",
+		"block web --comment x": "--note:", "user add ann --rol viewer": "--scope:",
+	} {
+		err := g.check(strings.Fields(line))
+		if err == nil {
+			t.Errorf("palisade %s is accepted", line)
+			continue
+		}
+		_, hint, _ := strings.Cut(err.Error(), "You may mean:\n  ")
+		if !strings.HasPrefix(hint, want) || want == "" && hint != "" || strings.Contains(hint, "\n") {
+			t.Errorf("palisade %s: the hint is %q, want %q", line, hint, want)
+		}
+	}
+}

@@ -1,0 +1,108 @@
+package main
+
+import (
+	"encoding/csv"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/palisade/palisade/cmd/palisade/internal/help"
+	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/text"
+)
+
+// setUpListing puts --since and -o csv into effect for the parsed command.
+func (g *Globals) setUpListing(kctx *kong.Context) error {
+	command := kctx.Selected()
+	g.since.times = command.Tag.Get("list")
+	filtered, asCSV := !g.since.from.IsZero(), g.Output == "csv"
+	export := flagNamed(command, "csv") // the API makes this command's CSV, with exact numbers
+	switch {
+	case asCSV && g.AsJSON:
+		return usagef("give either --json or -o csv")
+	case asCSV && !command.Tag.Has("list"):
+		return usagef("-o csv is for lists; %s has -o text and -o json", help.PathOf(command))
+	case export != nil && filtered && (asCSV || export.Target.Bool()):
+		return usagef("the CSV of %s always has all periods; leave out --since", help.PathOf(command))
+	case asCSV && export != nil:
+		export.Target.SetBool(true)
+	case asCSV:
+		g.Stdout = &csvOutput{Writer: g.Stderr, records: csv.NewWriter(g.Stdout)}
+	}
+	if filtered && !g.JSON() {
+		g.notef("since %s\n", local(g.since.from.Time))
+	}
+	// A default limit that suits a screen would cut off an export, or the time that was asked for.
+	if limit := flagNamed(command, "limit"); limit != nil && limit.Tag.Has("all") && (filtered || asCSV) && !isGiven(kctx, "limit") {
+		return limit.Parse(kong.Scan(limit.Tag.Get("all")), limit.Target)
+	}
+	return nil
+}
+
+// csvOutput is standard output under -o csv. It writes one table as CSV; all other text goes to standard error.
+type csvOutput struct {
+	io.Writer
+	records *csv.Writer
+	head    []string
+}
+
+// begin reports whether a table belongs in the CSV: it is the first one, or continues it for another target.
+func (o *csvOutput) begin(head []string) bool {
+	if o.head == nil {
+		o.head = head
+		o.row(head...)
+	}
+	return slices.Equal(o.head, head)
+}
+
+func (o *csvOutput) row(cells ...string) {
+	if len(cells) == 0 { // the empty line between two tables
+		return
+	}
+	record := make([]string, max(len(cells), len(o.head)))
+	for i, s := range cells {
+		if s = cell(s); s != "-" {
+			record[i] = text.SpreadsheetCell(s)
+		}
+	}
+	_ = o.records.Write(record) // flush reports the error
+}
+
+func (o *csvOutput) flush() error {
+	o.records.Flush()
+	return o.records.Error()
+}
+
+// some joins the first items of a list for a table's cell. CSV has all of them.
+func (g *Globals) some(list []string, limit int) string {
+	if g.Output == "csv" {
+		return strings.Join(list, ", ")
+	}
+	return some(list, limit)
+}
+
+// printBlocksCSV prints blocks with whole texts and times, and the same columns in every state.
+func (g *Globals) printBlocksCSV(blocks []client.Block) error {
+	t := newTable(g.Stdout, "ID", "TARGET", "VM NAME", "KIND", "DIRECTION", "PORTS", "RATE", "REASON", "STATE", "BY", "CREATED", "STARTS",
+		"SINCE", "UNTIL", "LIFTED", "LIFTED BY", "NODES", "UNCONFIRMED", "DROPPED", "NOTE")
+	for _, b := range blocks {
+		var ports []string
+		for _, p := range b.Ports {
+			ports = append(ports, p.String())
+		}
+		var rate, dropped string
+		if b.Rate != nil {
+			rate = b.Rate.String()
+		}
+		if b.Counters != nil {
+			dropped = strconv.FormatUint(b.Counters.Packets, 10)
+		}
+		t.row(b.ID, targetText(&client.Block{Target: b.Target}), b.VMName, b.Kind, b.Direction, strings.Join(ports, ", "), rate, b.Reason,
+			b.State, b.Actor, optional(b.CreatedAt), optional(b.StartsAt), optional(b.Since), until(&b), optional(b.LiftedAt), b.LiftedBy,
+			strconv.Itoa(len(b.Receipts)), strconv.Itoa(len(b.Unconfirmed)), dropped, b.Note)
+	}
+	return t.flush()
+}

@@ -1,0 +1,241 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// Values of the tag "names", which says what an argument stands for.
+const (
+	namesBlock    = "block"     // a block to change
+	namesAnyBlock = "any-block" // a block to read, which may be on more than what was typed
+	namesVM       = "vm"
+	namesTarget   = "target" // a target of blocks, in a command with the flags of Sort
+)
+
+func namesHelp(names string) string {
+	switch names {
+	case namesBlock, namesAnyBlock:
+		return " Or a VM, an account, an address or a list that has one block."
+	case namesVM:
+		return " An address stands for the VM that has it."
+	}
+	return ""
+}
+
+// resolveArguments replaces what was typed by the ids that the command needs. With verify, it also looks up the names of VMs, which
+// the command's own request would resolve.
+func (g *Globals) resolveArguments(ctx context.Context, kctx *kong.Context, verify bool) error {
+	command := kctx.Selected()
+	explicit := slices.ContainsFunc([]string{"vm", "prefix", "account", "list", "remote", "create"}, func(name string) bool {
+		f := flagNamed(command, name)
+		return f != nil && f.IsBool() && f.Target.Bool()
+	})
+	for _, arg := range command.Positional {
+		names, word := arg.Tag.Get("names"), arg.Target.String()
+		if names == "" || word == "" || explicit {
+			continue
+		}
+		api, err := g.quietClient()
+		if err != nil {
+			return err
+		}
+		switch names {
+		case namesBlock, namesAnyBlock:
+			word, err = g.resolveBlock(ctx, api, word, names == namesAnyBlock)
+		case namesVM:
+			word, err = resolveVM(ctx, api, word, verify)
+		case namesTarget:
+			err = selectSort(ctx, api, command, word)
+		}
+		if err != nil {
+			return err
+		}
+		arg.Target.SetString(word)
+	}
+	return nil
+}
+
+// selectSort sets --account or --list if that is all that a word can mean.
+func selectSort(ctx context.Context, api *client.Client, command *kong.Node, word string) error {
+	if addressLike.MatchString(word) {
+		return nil
+	}
+	if _, err := api.VM(ctx, word); !isAbsent(err) {
+		return err
+	}
+	targets, err := targetsNamed(ctx, api, word)
+	for _, t := range targets {
+		flagNamed(command, "account").Target.SetBool(t.Account != "")
+		flagNamed(command, "list").Target.SetBool(t.List != "")
+	}
+	return err
+}
+
+// isAbsent reports whether a look-up found nothing that the caller may see, or the word can't be the name of such an object.
+func isAbsent(err error) bool {
+	p, ok := errors.AsType[*client.Problem](err)
+	return ok && p.Code != wire.CodeAmbiguous &&
+		slices.Contains([]int{http.StatusNotFound, http.StatusForbidden, http.StatusUnprocessableEntity}, p.Status)
+}
+
+// resolveVM returns the id of the VM that has an address. Other words stay as they are, unless verify is set.
+func resolveVM(ctx context.Context, api *client.Client, word string, verify bool) (string, error) {
+	if _, err := netip.ParseAddr(word); err == nil {
+		switch ids, err := vmsNamed(ctx, api, word); {
+		case err != nil:
+			return "", err
+		case len(ids) > 1:
+			return "", usagef("%s can mean the VMs %s; give the id", cell(word), cell(some(ids, 10)))
+		case len(ids) == 1:
+			return ids[0], nil
+		}
+	}
+	if !verify {
+		return word, nil
+	}
+	vm, err := api.VM(ctx, word)
+	return vm.ID, err
+}
+
+// vmsNamed returns the ids of the VMs that have a word as id, name or address. A customer can name a VM after another one's address, so
+// neither meaning is preferred.
+func vmsNamed(ctx context.Context, api *client.Client, word string) (ids []string, err error) {
+	if vm, err := api.VM(ctx, word); err == nil {
+		ids = append(ids, vm.ID)
+	} else if !isAbsent(err) {
+		return nil, err
+	}
+	address, _ := netip.ParseAddr(word)
+	if !address.IsValid() {
+		return ids, nil
+	}
+	contains := func(text string) bool {
+		prefix, _ := netip.ParsePrefix(text)
+		return text == address.String() || prefix.Contains(address)
+	}
+	for vm, err := range api.VMs(ctx, client.VMFilter{Search: address.String()}) {
+		if err != nil && !isAbsent(err) {
+			return nil, err
+		}
+		if vm.State != "gone" && slices.ContainsFunc(vm.Addresses, contains) && !slices.Contains(ids, vm.ID) {
+			ids = append(ids, vm.ID)
+		}
+	}
+	return ids, nil
+}
+
+// targetsNamed returns the VM, account or list that a word names, and an error if it names several. An address also names itself, and
+// comes first.
+func targetsNamed(ctx context.Context, api *client.Client, word string) (targets []client.Target, err error) {
+	ids, err := vmsNamed(ctx, api, word)
+	if err != nil {
+		return nil, err
+	}
+	var meanings []string
+	for _, id := range ids {
+		targets, meanings = append(targets, client.Target{VM: id}), append(meanings, "the VM "+id)
+	}
+	if _, err := api.Account(ctx, word); err == nil {
+		targets, meanings = append(targets, client.Target{Account: word}), append(meanings, "an account")
+	} else if !isAbsent(err) {
+		return nil, err
+	}
+	if _, err := api.List(ctx, word); err == nil {
+		targets, meanings = append(targets, client.Target{List: word}), append(meanings, "a list")
+	} else if !isAbsent(err) {
+		return nil, err
+	}
+	if len(targets) > 1 {
+		return nil, usagef("%s can mean %s; palisade block ls shows the ids of their blocks", cell(word), cell(strings.Join(meanings, " or ")))
+	}
+	if _, err := netip.ParseAddr(word); err == nil || targets == nil && addressLike.MatchString(word) {
+		targets = slices.Insert(targets, 0, client.Target{Prefix: word})
+	}
+	return targets, nil
+}
+
+// resolveBlock returns the id of the only active or pending block on what a word names. If there is none, a wider block counts for
+// reading, such as one on the VM's account. Changing that would affect others, so it needs its id.
+func (g *Globals) resolveBlock(ctx context.Context, api *client.Client, word string, reading bool) (string, error) {
+	if blockID.MatchString(word) {
+		return word, nil
+	}
+	targets, err := targetsNamed(ctx, api, word)
+	if err != nil {
+		return "", err
+	}
+	if targets == nil {
+		return "", notFoundf("%q is not the id of a block, and no VM, account or list has this name", word)
+	}
+	exact, wider, err := blocksApplying(ctx, api, targets)
+	if reading && exact == nil {
+		exact, wider = wider, nil
+	}
+	switch {
+	case err != nil:
+		return "", err
+	case len(exact) > 1:
+		return "", usagef("%s has %d blocks; give the id of one:%s", cell(word), len(exact), blockLines(exact))
+	case exact == nil && wider != nil:
+		return "", usagef("%s has no block of its own. Give the id of one that applies to it:%s", cell(word), blockLines(wider))
+	case exact == nil:
+		return "", notFoundf("%s has no active or pending block; for earlier ones: palisade block ls %[1]s --state all", word)
+	case wider != nil && !g.JSON():
+		g.notef("note: other blocks apply to %s, too:%s\n", cell(word), blockLines(wider))
+	}
+	return exact[0].ID, nil
+}
+
+// blocksApplying returns the active and pending blocks on exactly the targets, and the others that apply to them.
+func blocksApplying(ctx context.Context, api *client.Client, targets []client.Target) (exact, wider []client.Block, err error) {
+	var causes []wire.BlockedBy
+	for _, t := range targets {
+		open, err := openBlocks(ctx, api, t)
+		if err != nil {
+			return nil, nil, err
+		}
+		r, err := api.Restriction(ctx, t)
+		if err != nil && !isAbsent(err) { // lists and networks have no restriction
+			return nil, nil, err
+		}
+		exact, causes = append(exact, open...), slices.Concat(causes, r.By, r.Planned)
+	}
+	for _, cause := range causes {
+		if slices.ContainsFunc(slices.Concat(exact, wider), func(b client.Block) bool { return b.ID == cause.Block }) {
+			continue
+		}
+		if b, err := api.Block(ctx, cause.Block); err == nil {
+			wider = append(wider, b)
+		} else if !isAbsent(err) {
+			return nil, nil, err
+		}
+	}
+	return exact, wider, nil
+}
+
+func blockLines(blocks []client.Block) string {
+	var lines strings.Builder
+	for _, b := range blocks {
+		fmt.Fprintf(&lines, "\n  %s  %s  %s, %s, reason %s", b.ID, cell(targetText(&b)), cell(what(&b)), b.State, cell(b.Reason))
+	}
+	return lines.String()
+}
+
+// notFoundf returns the problem with which the API answers an unknown id, so that scripts see the same code for an unknown name.
+func notFoundf(format string, args ...any) error {
+	return &client.Problem{
+		Type: "urn:palisade:problem:not_found", Title: "Not found", Status: http.StatusNotFound, Code: wire.CodeNotFound,
+		Detail: fmt.Sprintf(format, args...),
+	}
+}

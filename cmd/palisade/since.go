@@ -1,0 +1,102 @@
+package main
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/palisade/palisade/internal/when"
+)
+
+// sinceFilter implements --since for all lists. It works on the documents of the API, so text, JSON and CSV have the same items.
+type sinceFilter struct {
+	from when.PastFlag
+	// times is the command's tag "list": JSON names of an item's times, of which one must be from or later. "began..ended" is a period
+	// that lasts as long as it has no end.
+	times string
+}
+
+func sinceFlag(target *when.PastFlag, times string) *kong.Flag {
+	help := "Only those that lasted until this time or later"
+	if !strings.Contains(times, "..") {
+		help = "Only those with " + strings.ReplaceAll(times, ",", " or ") + " at or after this time"
+	}
+	value := reflect.ValueOf(target).Elem()
+	f := &kong.Flag{PlaceHolder: "TIME", Value: &kong.Value{
+		Name: "since", Help: help + ": 2d (ago), yesterday or 2026-01-31 08:00.",
+		Tag: &kong.Tag{}, Target: value, Mapper: kong.NewRegistry().ForValue(value),
+	}}
+	f.Flag = f
+	return f
+}
+
+// apply removes the older items from a list, which is a pointer to a struct with the field Items. It returns how many are left.
+func (s *sinceFilter) apply(list any) (int, error) {
+	document := reflect.Indirect(reflect.ValueOf(list))
+	if document.Kind() != reflect.Struct || document.FieldByName("Items").Kind() != reflect.Slice {
+		return 0, nil
+	}
+	items := document.FieldByName("Items")
+	if s.from.IsZero() {
+		return items.Len(), nil
+	}
+	recent, err := s.matcher(items.Type().Elem())
+	if err != nil {
+		return 0, err
+	}
+	kept := 0
+	for i := range items.Len() {
+		if recent(items.Index(i)) {
+			items.Index(kept).Set(items.Index(i))
+			kept++
+		}
+	}
+	if total := document.FieldByName("Total"); total.CanInt() {
+		total.SetInt(total.Int() - int64(items.Len()-kept))
+	}
+	items.SetLen(kept)
+	return kept, nil
+}
+
+// matcher returns a function that reports whether an item of a type is recent enough.
+func (s *sinceFilter) matcher(itemType reflect.Type) (func(item reflect.Value) bool, error) {
+	names := s.times
+	_, end, period := strings.Cut(names, "..")
+	if period {
+		names = end
+	}
+	var fields [][]int
+	for name := range strings.SplitSeq(names, ",") {
+		index := timeField(itemType, name)
+		if index == nil {
+			return nil, fmt.Errorf("--since: %s has no time named %s", itemType, name)
+		}
+		fields = append(fields, index)
+	}
+	return func(item reflect.Value) bool {
+		for _, index := range fields {
+			var t time.Time
+			if field := reflect.Indirect(item.FieldByIndex(index)); field.IsValid() {
+				t, _ = field.Interface().(time.Time)
+			}
+			if period && t.IsZero() || !t.Before(s.from.Time) {
+				return true
+			}
+		}
+		return false
+	}, nil
+}
+
+// timeField returns the index of the time with a JSON name in a struct, or nil.
+func timeField(of reflect.Type, name string) []int {
+	for _, f := range reflect.VisibleFields(of) {
+		tagged, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		if tagged == name && (f.Type == reflect.TypeFor[time.Time]() || f.Type == reflect.TypeFor[*time.Time]()) {
+			return f.Index
+		}
+	}
+	return nil
+}
