@@ -148,7 +148,7 @@ func checkExamples(t *testing.T, origins map[example]string) {
 		t.Fatal("no examples were found")
 	}
 	// Placeholders get a value where not every word would do.
-	expand := strings.NewReplacer(`'`, "", `"`, "", "COMMAND", "status", "EPOCH", "2", "[VERSION]", "2")
+	expand := strings.NewReplacer(`'`, "", `"`, "", "COMMAND", "status", "EPOCH", "2", "TIME", "2h", "[VERSION]", "2")
 	g := newGrammar(t)
 	for e, origin := range origins {
 		args := shellWord.FindAllString(e.line, -1)

@@ -360,6 +360,8 @@ export interface components {
             /** @enum {string} */
             direction: "both" | "in" | "out";
             ends_at?: string;
+            exceptions?: components["schemas"]["BlockException"][];
+            grace_until?: string;
             id: string;
             index: number;
             /** @enum {string} */
@@ -368,11 +370,15 @@ export interface components {
             lifted_by?: string;
             not_cut_off?: components["schemas"]["NotCutOff"][];
             note: string;
+            outlasted_by?: components["schemas"]["OtherBlock"][];
+            overridden_at?: string;
+            paused?: boolean;
             ports?: components["schemas"]["Port"][];
             public_note?: string;
             public_only?: boolean;
             rate?: components["schemas"]["Rate"];
             reason: string;
+            reblock?: components["schemas"]["Reblock"];
             receipts?: components["schemas"]["Receipt"][];
             redirect_to?: string;
             restriction?: components["schemas"]["Restriction"];
@@ -385,6 +391,7 @@ export interface components {
             still_blocked?: components["schemas"]["StillBlocked"][];
             target: components["schemas"]["Target"];
             target_gone?: boolean;
+            unblock?: components["schemas"]["Unblocking"];
             unconfirmed?: components["schemas"]["Unconfirmed"][];
             upstream?: components["schemas"]["UpstreamRoute"][];
             vm_name?: string;
@@ -394,6 +401,12 @@ export interface components {
         };
         BlockBilling: {
             allowed: boolean;
+        };
+        BlockException: {
+            actor: string;
+            ends_at?: string;
+            target: components["schemas"]["Target"];
+            vm_name?: string;
         };
         BlockOnAll: {
             applies: boolean;
@@ -688,6 +701,7 @@ export interface components {
         Due: {
             at: string;
             block: components["schemas"]["Block"];
+            only?: components["schemas"]["Target"];
             /** @enum {string} */
             what: "start" | "end" | "unconfirmed";
         };
@@ -1672,6 +1686,11 @@ export interface components {
             disk: number;
             memory: number;
         };
+        OtherBlock: {
+            block: string;
+            ends_at?: string;
+            reason: string;
+        };
         Outcome: {
             account?: components["schemas"]["Account"];
             block?: components["schemas"]["Block"];
@@ -1887,6 +1906,12 @@ export interface components {
         ReadyzOutputBody: {
             ready: boolean;
         };
+        Reblock: {
+            actor: string;
+            /** @enum {string} */
+            by: "sync" | "policy";
+            max_grace?: string;
+        };
         Receipt: {
             at: string;
             index: number;
@@ -1985,6 +2010,9 @@ export interface components {
             state: "online" | "stopped" | "restricted" | "cut_off" | "uncertain" | "not_enforced";
             vms: number;
         };
+        ResumeRequest: {
+            only?: components["schemas"]["Target"];
+        };
         RetireRequest: {
             force?: boolean;
         };
@@ -2061,6 +2089,7 @@ export interface components {
             max_addresses: number;
             max_vms: number;
             min_list_share?: number;
+            operator_grace?: string;
             redirect: components["schemas"]["RedirectPage"];
             replace_voter_after?: string;
             revision: number;
@@ -2079,6 +2108,7 @@ export interface components {
             max_addresses: number;
             max_vms: number;
             min_list_share?: number;
+            operator_grace?: string;
             redirect: components["schemas"]["RedirectPage"];
             replace_voter_after?: string;
             session_idle?: string;
@@ -2249,6 +2279,7 @@ export interface components {
             refused: number;
             results: components["schemas"]["BulkResult"][];
             still_blocked?: components["schemas"]["StillBlocked"][];
+            titles?: string[];
             unconfirmed?: string[];
         };
         TakenReport: {
@@ -2354,6 +2385,19 @@ export interface components {
             day: number;
             month: number;
             silent: components["schemas"]["SilentNode"][];
+        };
+        UnblockRequest: {
+            at?: string;
+            duration?: string;
+            only?: components["schemas"]["Target"];
+            until?: string;
+        };
+        Unblocking: {
+            /** @enum {string} */
+            action: "lifted" | "scheduled" | "paused" | "excepted";
+            at?: string;
+            only?: components["schemas"]["Target"][];
+            until?: string;
         };
         Unconfirmed: {
             lacks?: boolean;
@@ -2750,6 +2794,7 @@ export const policyRequestModeValues: ReadonlyArray<FlattenedDeepRequired<compon
 export const problemCauseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Problem"]["cause"]> = ["vm_not_found"];
 export const quotaTermsCountsValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["QuotaTerms"]["counts"]> = ["out", "in", "both", "larger"];
 export const quotaTermsThenValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["QuotaTerms"]["then"]> = ["bill", "limit", "block"];
+export const reblockByValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Reblock"]["by"]> = ["sync", "policy"];
 export const recipeDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Recipe"]["direction"]> = ["both", "in", "out"];
 export const recipeKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Recipe"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
 export const recipeRate_unitValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Recipe"]["rate_unit"]> = ["mbit", "kbit", "pps"];
@@ -2775,6 +2820,7 @@ export const successorStateValues: ReadonlyArray<FlattenedDeepRequired<component
 export const successorsFollowValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Successors"]["follow"]> = ["name", "mac", "address"];
 export const tokenScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Token"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
 export const tokenRequestScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["TokenRequest"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
+export const unblockingActionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Unblocking"]["action"]> = ["lifted", "scheduled", "paused", "excepted"];
 export const upgradeStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Upgrade"]["state"]> = ["final", "rolling", "waiting"];
 export const userScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["User"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];
 export const userRequestScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["UserRequest"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];
@@ -2834,6 +2880,7 @@ export type BanTerms = components["schemas"]["BanTerms"];
 export type BillingRate = components["schemas"]["BillingRate"];
 export type Block = components["schemas"]["Block"];
 export type BlockBilling = components["schemas"]["BlockBilling"];
+export type BlockException = components["schemas"]["BlockException"];
 export type BlockOnAll = components["schemas"]["BlockOnAll"];
 export type BlockPatch = components["schemas"]["BlockPatch"];
 export type BlockRequest = components["schemas"]["BlockRequest"];
@@ -2980,6 +3027,7 @@ export type NotCutOff = components["schemas"]["NotCutOff"];
 export type Object = components["schemas"]["Object"];
 export type Occurrence = components["schemas"]["Occurrence"];
 export type Offer = components["schemas"]["Offer"];
+export type OtherBlock = components["schemas"]["OtherBlock"];
 export type Outcome = components["schemas"]["Outcome"];
 export type Overview = components["schemas"]["Overview"];
 export type Owners = components["schemas"]["Owners"];
@@ -3016,6 +3064,7 @@ export type QuotaTerms = components["schemas"]["QuotaTerms"];
 export type Rate = components["schemas"]["Rate"];
 export type Rates = components["schemas"]["Rates"];
 export type ReadyzOutputBody = components["schemas"]["ReadyzOutputBody"];
+export type Reblock = components["schemas"]["Reblock"];
 export type Receipt = components["schemas"]["Receipt"];
 export type Receipts = components["schemas"]["Receipts"];
 export type Recipe = components["schemas"]["Recipe"];
@@ -3028,6 +3077,7 @@ export type ReportList = components["schemas"]["ReportList"];
 export type ReportSettings = components["schemas"]["ReportSettings"];
 export type Restriction = components["schemas"]["Restriction"];
 export type RestrictionDetails = components["schemas"]["RestrictionDetails"];
+export type ResumeRequest = components["schemas"]["ResumeRequest"];
 export type RetireRequest = components["schemas"]["RetireRequest"];
 export type RouterRoute = components["schemas"]["RouterRoute"];
 export type Rule = components["schemas"]["Rule"];
@@ -3077,6 +3127,8 @@ export type TrafficOfMonth = components["schemas"]["TrafficOfMonth"];
 export type TrafficOfVM = components["schemas"]["TrafficOfVM"];
 export type TrafficQuota = components["schemas"]["TrafficQuota"];
 export type TrafficSums = components["schemas"]["TrafficSums"];
+export type UnblockRequest = components["schemas"]["UnblockRequest"];
+export type Unblocking = components["schemas"]["Unblocking"];
 export type Unconfirmed = components["schemas"]["Unconfirmed"];
 export type Uncounted = components["schemas"]["Uncounted"];
 export type Unknown = components["schemas"]["Unknown"];
