@@ -72,6 +72,8 @@ func (c *TokenCreateCmd) Run(ctx context.Context, g *Globals, api *client.Client
 		g.printf("%s\n", cell(t.Secret))
 		if c.Expires == nil {
 			g.notef("the token %s ends at %s; --expires says when, or never\n", cell(t.Name), local(t.ExpiresAt))
+		} else if !t.ExpiresAt.IsZero() {
+			g.notef("the token %s ends at %s\n", cell(t.Name), local(t.ExpiresAt))
 		}
 		return nil
 	})
