@@ -117,7 +117,7 @@ func TestGrammarOfLists(t *testing.T) {
 		}
 		return stdout.String()
 	}
-	timeColumn := regexp.MustCompile(`\b(AT|TIME$|SINCE|UNTIL|BEGAN|CREATED|RECEIVED|DECIDED|LOADED|EXPIRES|STARTS|ENDS|LAST|HEARD)\b|_start`)
+	timeColumn := regexp.MustCompile(`(^|_)(at|time$|since|until|began|created|received|decided|loaded|expires|starts?|ends|last|heard)(_|$)`)
 	checkRule(t, `name its times in the tag "list"`, map[string]string{
 		"--month selects the time":                "invoice",
 		"it has only the present periods":         "quota ls",

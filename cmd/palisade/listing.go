@@ -53,7 +53,11 @@ type csvOutput struct {
 func (o *csvOutput) begin(head []string) bool {
 	if o.head == nil {
 		o.head = head
-		o.row(head...)
+		names := make([]string, len(head))
+		for i, name := range head { // in lower case, because Excel takes a file that begins with "ID" for the format SYLK
+			names[i] = strings.ReplaceAll(strings.ToLower(name), " ", "_")
+		}
+		o.row(names...)
 	}
 	return slices.Equal(o.head, head)
 }
