@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -48,6 +49,11 @@ func (m *targetsMapper) Decode(ctx *kong.DecodeContext, target reflect.Value) er
 	}
 	if len(words) > 1 && slices.Contains(m.targets, "") {
 		return errors.New("one of them is empty")
+	}
+	for i, word := range m.targets[1:] {
+		if mask, err := netip.ParseAddr(word); err == nil && mask.Is4() && mask.As4()[0] == 255 {
+			return fmt.Errorf("%s is a netmask, not a target; write %s/%[1]s", word, m.targets[i])
+		}
 	}
 	target.SetString(m.targets[0])
 	return nil
