@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -28,6 +29,9 @@ func (c *cli) applyTags(k *kong.Kong) error {
 			arg.Help = strings.TrimSuffix(arg.Help, ".") + ". You can give several."
 		}
 		for _, f := range n.Flags {
+			if f.Name == "direction" {
+				f.Mapper = kong.MapperFunc(decodeDirection)
+			}
 			if f.Tag.Has("positional") {
 				n.Positional = append(n.Positional, fileArgument(f, len(n.Positional)))
 			}
@@ -63,6 +67,14 @@ func addFlagSynonyms(n *kong.Node) {
 			f.Help += " Also --" + strings.Join(names, ", --") + "."
 		}
 	}
+}
+
+// decodeDirection also accepts the web page's words for "in" and "out".
+func decodeDirection(ctx *kong.DecodeContext, target reflect.Value) error {
+	var word string
+	err := ctx.Scan.PopValueInto("direction", &word)
+	target.SetString(cmp.Or(map[string]string{"incoming": "in", "outgoing": "out"}[word], word))
+	return err
 }
 
 // flagNamed returns a command's own flag with this name or alias, or nil.
