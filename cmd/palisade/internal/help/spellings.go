@@ -34,7 +34,7 @@ func Respell(root *kong.Node, args []string) ([]string, error) {
 			return slices.Insert(args, wordAfter(args, "block"), "ls"), nil
 		case PathOf(n) == "palisade block" && !afterFlag && hasWordAfter(args, i) && resemblesCommand(root, n, args[i]):
 			// Otherwise "block status web" would block web as soon as a customer names a VM "status".
-			return nil, fmt.Errorf("%w\nIf it is one of several targets, write: palisade block add TARGET TARGET", unknown(root, n, args, i))
+			return nil, fmt.Errorf("%q is not a command of block, which has: %s. If it is a target, put add before it", args[i], subcommands(n))
 		case PathOf(n) == "palisade block":
 			return slices.Insert(args, wordAfter(args, "block"), "add"), nil
 		case afterFlag && n != root && childFor(n, "ls") != nil: // "incidents --since 2d"
@@ -60,6 +60,14 @@ func Respell(root *kong.Node, args []string) ([]string, error) {
 		return args, nil
 	}
 	return append(args, "--help"), nil
+}
+
+func subcommands(n *kong.Node) string {
+	var names []string
+	for _, child := range n.Children {
+		names = append(names, child.Name)
+	}
+	return strings.Join(names, ", ")
 }
 
 func hasWordAfter(args []string, i int) bool {
