@@ -1,12 +1,33 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 )
+
+func TestAuditSinceHasNoDefaultLimitAndReadsNoOlderPages(t *testing.T) {
+	socket := serveSocket(t, func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.RawQuery, "older") {
+			t.Error("an older page was read")
+			return
+		}
+		recent := fmt.Sprintf(`{"action":"block.add","time":%q},`, time.Now().Format(time.RFC3339))
+		fmt.Fprintf(w, `{"items":[%s{"action":"block.add","time":"2020-01-01T00:00:00Z"}],"next":"older"}`, strings.Repeat(recent, 70))
+	})
+	for line, want := range map[string]int{"audit": 50, "audit --since 1d": 70, "audit --since 1d --limit 5": 5} {
+		var out strings.Builder
+		run(t.Context(), append(strings.Fields(line), "--socket", socket), &out, &out)
+		if got := strings.Count(out.String(), "block.add"); got != want {
+			t.Errorf("palisade %s prints %d records, want %d", line, got, want)
+		}
+	}
+}
 
 func TestExportThatBreaksOffLeavesNoFile(t *testing.T) {
 	whole := false
