@@ -6,8 +6,9 @@
   import Problem from './Problem.svelte';
   // eslint-disable-next-line @typescript-eslint/no-explicit-any
   const { load, ...props }: { load: () => Promise<{ default: Component<any> }>; [prop: string]: unknown } = $props();
+  const loader = $derived(load); // new props with the same function, as after a login, must not recreate the page and empty its forms
 </script>
 
-{#await load()}<Loading />
+{#await loader()}<Loading />
 {:then { default: Page }}<Page {...props} />
 {:catch}<Problem error={t().common.notLoaded} again={() => location.reload()} />{/await}
