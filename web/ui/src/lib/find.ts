@@ -81,7 +81,9 @@ export async function find(q: string, signal?: AbortSignal): Promise<Hits> {
     ...r.nodes.map((n): Hit => ({ kind: 'node', id: n.id, name: n.name || n.id, hint: n.name && n.name !== n.id ? n.id : '', held: false })),
     ...r.blocks.map((b): Hit => ({ kind: 'block', id: b.id, name: b.id, hint: [nameOf(b), b.reason].join(' · '), held: b.state === 'active' })),
   ];
-  if (r.address_at && (r.address_at.time.at || !hits.length)) return findOwners(r.address_at, signal);
+  // "192.0.2.7 alice" is a search for two words if it has hits, but half a date must not find the present owner.
+  const asked = r.address_at;
+  if (asked && (asked.time.at || !hits.length || /^\d/.test(asked.text))) return findOwners(asked, signal);
   const exact = (h: Hit) => (h.kind === 'block' || h.kind === 'account') && h.id.toLowerCase() === q.toLowerCase();
   return { hits: [...hits.filter(exact), ...hits.filter((h) => !exact(h))] };
 }

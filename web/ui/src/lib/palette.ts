@@ -29,23 +29,29 @@ function readOrder(text: string): { recipe: Recipe | undefined; rest: string[] }
   return { recipe: meant[at], rest: all.filter((_, i) => i !== at) };
 }
 
-/** "2 days" and "until friday" are the end of a block. Any other text goes into the start, which shows if it is not understood. */
-async function timeFields(text: string): Promise<Partial<BlockForm>> {
-  if (!text) return {};
-  const end = text.replace(/^(for|until|на|до) /i, '');
-  return end !== text || (await parseTime(text)).duration ? { end } : { start: text };
+/** Splits words into a name and the longest time at their end. "2 days" and "until friday" end a block; other times start it. */
+async function splitTime(all: string[]): Promise<{ name: string; times?: Partial<BlockForm> }> {
+  for (let i = 1; i < all.length; i++) {
+    const typed = all.slice(i).join(' ');
+    const text = typed.replace(/^(for|until|на|до) /i, '');
+    const { at, duration } = await parseTime(text);
+    if (at) return { name: all.slice(0, i).join(' '), times: duration || text !== typed ? { end: text } : { start: text } };
+  }
+  return { name: all.join(' ') };
 }
 
-/** Opens the block dialog, filled in. The name is the longest beginning of the text that matches something, and the rest is a time. */
+/** Opens the block dialog for the best match of a name, filled in. */
 async function order(text: string): Promise<void> {
   const { recipe, rest } = readOrder(text);
   try {
-    for (let length = rest.length; length > 0; length--) {
-      const { hits: [hit], note } = await findTargets(rest.slice(0, length).join(' '));
-      if (length > 1 && (note || !hit)) continue;
-      const fill = { ...recipe?.fill, ...(await timeFields(rest.slice(length).join(' '))) };
-      return ui.openBlock((hit && asTarget(hit)) ?? undefined, hit?.name, fill);
+    let { name, times } = await splitTime(rest);
+    let found = await findTargets(name);
+    if (name !== rest[0] && (found.note || !found.hits.length)) { // perhaps a time that was not understood: the dialog will say so
+      times = { start: rest.slice(1).join(' ') };
+      found = await findTargets(rest[0]!);
     }
+    const [hit] = found.hits;
+    ui.openBlock((hit && asTarget(hit)) ?? undefined, hit?.name, { ...recipe?.fill, ...times });
   } catch (e) {
     ui.fail(e);
   }
