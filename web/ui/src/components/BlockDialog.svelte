@@ -8,6 +8,7 @@
   import { emptyForm, requestOf, summaryOf, timesOf, type BlockForm } from '../lib/blockForm';
   import { bulk } from '../lib/bulk';
   import type { Choice, Pasted } from '../lib/choices';
+  import { clock } from '../lib/clock.svelte';
   import { t } from '../lib/i18n.svelte';
   import { onChange } from '../lib/live.svelte';
   import { href } from '../lib/router.svelte';
@@ -68,18 +69,22 @@
   $effect(() => {
     if (isList) f.kind = 'drop';
   });
+  const chosen = $derived(pasted?.choices.filter((c) => c.on) ?? []);
   /** No VM has the target's addresses, as the last preview says. */
   let stranger = $state(false);
   $effect(() => {
-    const now = isList || (!!f.target?.prefix && (preview?.impact ? preview.impact.count_vms === 0 : untrack(() => stranger)));
+    const now = pasted
+      ? chosen.length > 0 && chosen.every((c) => c.outside)
+      : isList || (!!f.target?.prefix && (preview?.impact ? preview.impact.count_vms === 0 : untrack(() => stranger)));
     untrack(() => {
       if (now !== stranger) f = { ...f, ...fitted(f, now) };
       stranger = now;
     });
   });
-  const chosen = $derived(pasted?.choices.filter((c) => c.on) ?? []);
   const typed = { start: new TypedTime(), end: new TypedTime() };
   const times = $derived(timesOf(typed.start, typed.end));
+  /** A start that has passed, perhaps while the user was logged out, blocks at once. The button must say so. */
+  const planned = $derived(typed.start.at ? Date.parse(typed.start.at) > clock.now : !!typed.start.problem);
   const req = $derived(requestOf(f, times));
   const all = $derived<(BlockRequest | null)[]>(pasted ? chosen.map((c) => requestOf({ ...f, target: c.target }, times)) : [req]);
   const complete = $derived(all.length > 0 && all.every((r) => r !== null));
@@ -245,9 +250,9 @@
       {#if done && open}<Lift id={done.id} reason={done.reason} state={done.state} />{/if}
       <button type="button" class="btn main" onclick={onclose}>{t().common.close}</button>
     {:else}
-      <span class="small muted grow">{#if preview?.impact}<strong>{preview.impact.count_vms} {t().impact.vms(preview.impact.count_vms)}{preview.impact.addresses > 0 ? `, ${preview.impact.addresses} ${t().impact.addresses(preview.impact.addresses)}` : ''}</strong>{' '}{/if}{f.start ? t().block.later : ''}</span>
+      <span class="small muted grow">{#if preview?.impact}<strong>{preview.impact.count_vms} {t().impact.vms(preview.impact.count_vms)}{preview.impact.addresses > 0 ? `, ${preview.impact.addresses} ${t().impact.addresses(preview.impact.addresses)}` : ''}</strong>{' '}{/if}{planned ? t().block.later : ''}</span>
       <button type="button" class="btn" onclick={onclose}>{t().common.cancel}</button>
-      <Do look="main" scope={billing ? 'billing' : 'operator'} why={blocked} {busy} onclick={() => void block()}><Icon name="ban" />{busy ? t().block.busy : pasted ? (f.start ? t().block.planSeveral : t().block.goSeveral)(chosen.length) : f.start ? t().block.schedule : t().block.go}</Do>
+      <Do look="main" scope={billing ? 'billing' : 'operator'} why={blocked} {busy} onclick={() => void block()}><Icon name="ban" />{busy ? t().block.busy : pasted ? (planned ? t().block.planSeveral : t().block.goSeveral)(chosen.length) : planned ? t().block.schedule : t().block.go}</Do>
     {/if}
   {/snippet}
 </Dialog>

@@ -192,7 +192,7 @@ export const en = {
   block: {
     open: 'Block', title: 'Block', target: 'What', targetHint: 'Name, address or account; or paste a mail, a log, a column', other: 'Change', reason: 'Why', kind: 'How', direction: 'Direction', ports: 'Ports', rate: 'Rate', unit: 'Unit', pps: 'packets/s', bits: ['bit/s', 'kbit/s', 'Mbit/s', 'Gbit/s'],
     groups: { ours: 'Ours', outside: 'Outside addresses' },
-    mixed: 'The text names both ours and outside addresses. Choose which side to block: in the log of an attack, our VM is the victim.',
+    mixed: 'The text names both our own and outside addresses. Choose which side to block: our VM may be the victim.',
     newConnections: 'New connections a second', redirectTo: 'HTTP server that answers', ownPage: 'the node’s own page', start: 'Starts', now: 'now', starts: { '': 'now', '1h': 'in 1 h', 'tomorrow 9:00': 'tomorrow 9:00' }, at: 'at …', end: 'Ends', ends: { '': 'until unblocked', '1h': 'after 1 h', '6h': 'after 6 h', '1d': 'after 1 d', '7d': 'after 7 d' },
     recipe: 'What to do', keep: 'Keep this as a recipe named', kept: (name: string) => `${name} is among the recipes.`, ownRecipes: 'Own recipes for blocks', ownRecipesMore: 'None yet. Fill in the block dialog, and keep it under Details.', recipes: { abuse: 'Cut off: abuse', mail: 'Close outgoing mail', unpaid: 'Unpaid, from tomorrow 9:00', attack: 'Under attack', attacker: 'It attacks us' }, details: 'Details',
     whichColumn: 'This is a table. Which column names what to block?', column: (n: number) => `Column ${n}`, severalWarned: (n: number) => `${n} of them ${plural(n, 'has', 'have')} a warning: see the list.`,
