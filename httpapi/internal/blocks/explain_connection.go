@@ -85,10 +85,7 @@ func withReplies(request, reply wire.NodeExplanation) wire.NodeExplanation {
 		return request
 	}
 	out := reply
-	out.Why = "the replies: " + reply.Why
-	if fsm.Verdict(request.Verdict) == fsm.VerdictPass {
-		out.Why = "requests pass, but for " + out.Why
-	}
+	out.Why = "because of the replies: " + reply.Why
 	out.Holds, out.Guards = slices.Clone(reply.Holds), slices.Concat(request.Guards, reply.Guards)
 	slices.Sort(out.Guards)
 	out.Guards = slices.Compact(out.Guards)
