@@ -26,6 +26,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/page"
+
 	"github.com/palisade/palisade/deploy/fleet"
 )
 
@@ -189,7 +191,15 @@ func TestSlowALoginByAProvider(t *testing.T) {
 	if who.Actor != "oidc:ann" || who.Scope != "operator" {
 		t.Errorf("logged in as %+v", who)
 	}
-	b.until("an operator may block", button("Block"))
+	b.click("Block")
+	b.write("#b-note", "a draft")
+	b.endSession(l)
+	b.until("the provider's login leaves this tab open", button(name)+`?.target === '_blank'`)
+	second := b.secondTab("/v1/login/oidc")
+	second.clickOn("#agree")
+	b.until("the login in the second tab restores the form", hasValue("dialog:modal #b-note", "a draft"))
+	b.run("return to the first tab", page.BringToFront())
+	b.click("Cancel")
 	b.js(`(document.querySelector('header summary').click(), true)`, new(bool))
 	b.click("Log out")
 	b.until("the login is shown", `document.querySelector('#password')`)

@@ -123,11 +123,12 @@ func TestSlowALogNamesWhatToBlock(t *testing.T) {
 	vm, addr := id(t, l, "guest3"), address(t, l, "guest3")
 	b := open(t, l, "node-1")
 	b.login("operator")
-	b.job("to block what a complaint names", 2, func() {
+	b.job("to block what a complaint names", 3, func() {
 		b.click("Block")
 		b.paste("#block-target", "Hello,\nyour server "+strings.ReplaceAll(addr, ".", "[.]")+":4444 attacks 203.0.113.7.\nThanks")
-		b.until("the guest is ticked, the other address is not",
-			`document.querySelector('dialog [data-chosen="1"]') && document.querySelectorAll('dialog [data-chosen] li').length === 2`)
+		b.until("neither side is ticked", `document.querySelectorAll('dialog [data-chosen="0"] [data-group]').length === 2`)
+		b.clickOn("[data-group=ours] input")
+		b.until("the preview names the guest", says("dialog [data-vm-names]", "guest3"))
 		b.click("Block 1 now")
 		b.until("it is in every kernel", `document.querySelector('dialog [data-receipts=complete]')`)
 	})
@@ -177,9 +178,11 @@ func TestSlowAPastedTableAsksForItsColumn(t *testing.T) {
 		document.querySelector('dialog [data-context]').innerText.includes('1001 guest1') && document.querySelector('dialog [data-warned]')`)
 	b.shoot("table")
 	b.click("Cancel")
-	b.write("#search", addr+" "+then.UTC().Format(time.RFC3339))
+	b.write("#search", addr+" "+then.UTC().Format(time.DateTime)+" UTC")
 	b.until("the seller had it then", `document.querySelector('#search-hits').innerText.includes('seller') &&
 		!document.querySelector('#search-hits').innerText.includes('buyer')`)
+	b.write("#search", " or so")
+	b.until("nobody is named for an unclear time", says("#search-hits", "not understood")+` && !document.querySelector('#search-hits .hit')`)
 	give(before.Owner)
 	b.quiet()
 }
