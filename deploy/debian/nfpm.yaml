@@ -80,6 +80,12 @@ contents:
   - src: ${ROOT}/palisade.fish
     dst: /usr/share/fish/vendor_completions.d/palisade.fish
     file_info: {mode: 0644}
+  - dst: /usr/share/palisade
+    type: dir
+    file_info: {mode: 0755}
+  - dst: /usr/share/palisade/fail2ban
+    type: dir
+    file_info: {mode: 0755}
   - src: ../fail2ban/palisade.conf
     dst: /usr/share/palisade/fail2ban/palisade.conf
     file_info: {mode: 0644}
