@@ -146,6 +146,12 @@ func TestAReportOfAbuseFindsWhoHadTheAddress(t *testing.T) {
 			t.Errorf("time %d: %q had it, want %q", i, got, want)
 		}
 	}
+	var during Owners
+	span := url.Values{"at": {times[0].UTC().Format(time.RFC3339)}, "until": {times[2].UTC().Format(time.RFC3339)}}
+	b.call(http.MethodGet, "/v1/owners?address=192.0.2.7&"+span.Encode(), "", &during)
+	if got := owners(during.Items); got != "101 buyer until then, 101 seller until then" {
+		t.Errorf("during the first hours, %q had it", got)
+	}
 	for _, network := range []string{"192.0.2.0/24", "192.0.2.0-192.0.2.255"} {
 		if got := b.had(network, time.Time{}); got != "102 third, 101 buyer until then, 101 seller until then" {
 			t.Errorf("the network %s was of %s", network, got)

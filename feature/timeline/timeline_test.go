@@ -140,7 +140,7 @@ func TestTheNightIsTold(t *testing.T) {
 			t.Errorf("%s: %d %q\nwant %q", query, status, summary(got), want)
 		}
 	}
-	for _, bad := range []string{"since=yesterday", "until=1h&since=1h", "address=web", "cursor=x"} {
+	for _, bad := range []string{"since=lately", "until=1h&since=1h", "address=web", "cursor=x"} {
 		if _, status := b.get(bad, "root"); status != http.StatusUnprocessableEntity {
 			t.Errorf("%s is answered %d", bad, status)
 		}
