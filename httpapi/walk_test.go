@@ -29,6 +29,7 @@ func mayUse() map[string]string {
 		"list-blocks": read + billed, "get-block": read + billed, "block-receipts": read + billed,
 		"add-block": write + billed, "lift-reason": write + billed, "bulk-blocks": write + billed, "sync-blocks": write + billed,
 		"patch-block": write + billed, "confirm-block": write + billed, "lift-block": write + billed,
+		"unblock-block": write + billed, "undo-block": write + billed, "resume-block": write,
 		"get-restriction": read + billed,
 		"list-vms":        read + billed, "get-vm": read + billed, "list-accounts": read + billed, "get-account": read + billed,
 		"put-vm": write + billed, "forget-vm": write, "put-account": write + billed,

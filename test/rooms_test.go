@@ -168,7 +168,7 @@ func mayImport() map[string][]string {
 		"httpapi/internal/access": {"fsm", "pki", "httpapi/wire", "httpapi/login", "httpapi/internal/api", "internal/loop", "internal/text"},
 		"httpapi/internal/audit":  {"fsm", "audit", "httpapi/wire", "httpapi/internal/api", "httpapi/internal/lookup", "internal/text"},
 		"httpapi/internal/blocks": {"internal/bans", "fsm", "httpapi/wire", "httpapi/internal/api", "httpapi/internal/lookup", "internal/text",
-			"internal/syncstate", "httpapi/internal/receipts", "internal/retention"},
+			"internal/syncstate", "httpapi/internal/receipts", "internal/retention", "internal/causes"},
 		"httpapi/internal/receipts": {"fsm", "httpapi/wire", "internal/vmdevice"},
 		"httpapi/internal/events":   {"fsm", "httpapi/wire", "httpapi/internal/api"},
 		"httpapi/internal/fleet": {"fsm", "pki", "internal/retention", "httpapi/wire", "httpapi/internal/api", "internal/text",

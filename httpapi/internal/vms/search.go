@@ -171,7 +171,9 @@ func foundAddress(v *fsm.View, p netip.Prefix) wire.FoundAddress {
 	}
 	for bits := p.Bits() - 1; bits > 0; bits-- {
 		for b := range v.ActiveOn(fsm.Target{Prefix: netip.PrefixFrom(p.Addr(), bits).Masked()}) {
-			out.Blocks = append(out.Blocks, b.ID)
+			if !b.Excepts(fsm.Target{Prefix: p}) {
+				out.Blocks = append(out.Blocks, b.ID)
+			}
 		}
 	}
 	return out
