@@ -24,6 +24,8 @@ type BlockCmd struct {
 	Edit     BlockEditCmd     `cmd:"" several:"" help:"Change when a block starts or ends, or its note."`
 	Confirm  BlockConfirmCmd  `cmd:"" several:"" help:"Confirm a block that was added with --confirm-within, so that it stays."`
 	Lift     BlockLiftCmd     `cmd:"" help:"Lift blocks, or cancel pending ones. Other blocks on the same target stay."`
+	Undo     BlockUndoCmd     `cmd:"" several:"" help:"Take back your unblock of the last 15 minutes. The block keeps its id and its author."`
+	Resume   BlockResumeCmd   `cmd:"" several:"" help:"End the grace period of a paused block now, or one of a block's exceptions."`
 	Receipts BlockReceiptsCmd `cmd:"" list:"" help:"Show which nodes have the block's last change in their kernel, and wait for them."`
 	Bulk     BlockBulkCmd     `cmd:"" help:"Block the addresses in a file; or add, lift and change thousands of blocks from a file of JSON lines."`
 	Sync     BlockSyncCmd     `cmd:"" help:"Block exactly the targets in a file for one reason, and lift your other blocks for it: for the nightly list of a billing system."`
@@ -201,9 +203,12 @@ func (g *Globals) printWritten(w client.Written, waited bool, done string) error
 	if b.Warning != "" && b.WarningCode != wire.WarnKeyUsed && !g.JSON() { // a repeated key is reported below
 		fmt.Fprintln(g.Stderr, "palisade: warning:", clean(b.Warning))
 	}
-	if others := stillBlocked(b); others != "" && !g.JSON() {
-		fmt.Fprintln(g.Stderr, "palisade: warning:", clean(others))
+	if !g.JSON() {
+		for _, warning := range consequences(b) {
+			fmt.Fprintln(g.Stderr, "palisade: warning:", clean(warning))
+		}
 	}
+	expectsBlock := done != "lifted" && b.Unblock == nil
 	switch {
 	case g.JSON():
 		if err := g.PrintJSON(b); err != nil {
@@ -214,7 +219,7 @@ func (g *Globals) printWritten(w client.Written, waited bool, done string) error
 	default:
 		note := ""
 		switch {
-		case w.Replayed && done != "lifted" && (b.State == "lifted" || b.State == "ended"):
+		case w.Replayed && expectsBlock && (b.State == "lifted" || b.State == "ended"):
 			done, note = "is not blocked by it any more: "+b.State, " (done before, with this key)"
 		case w.Replayed:
 			note = " (done before, with this key)"
@@ -229,7 +234,7 @@ func (g *Globals) printWritten(w client.Written, waited bool, done string) error
 		}
 	}
 	switch {
-	case waited && w.Replayed && done != "lifted" && (b.State == "lifted" || b.State == "ended"):
+	case waited && w.Replayed && expectsBlock && (b.State == "lifted" || b.State == "ended"):
 		return &liftedError{b.ID, b.State}
 	case waited && b.State == "active" && (b.WarningCode == wire.WarnNoVM || b.WarningCode == wire.WarnTargetGone):
 		return cutsNobodyError(b.Warning)
@@ -382,7 +387,9 @@ func until(b *client.Block) string {
 // due returns text to append to a line about the block: when it starts and ends by itself.
 func due(b *client.Block) string {
 	out := ""
-	if b.State == "pending" {
+	if b.Paused {
+		out = ", returns " + local(b.StartsAt)
+	} else if b.State == "pending" {
 		out = ", starts " + local(b.StartsAt)
 	}
 	if end := until(b); end != "" {
@@ -427,6 +434,9 @@ func (c *ScheduleCmd) Run(ctx context.Context, g *Globals, api *client.Client) e
 	head := []string{"AT", "WHAT", "ID", "TARGET", "BLOCK", "REASON", "BY"}
 	return printList(g, api.Schedule(ctx), head, func(d client.Due) []string {
 		text := map[string]string{"start": "starts", "end": "ends", "unconfirmed": "ends unless confirmed"}[d.What]
+		if d.Only != nil {
+			d.Block.Target = *d.Only
+		}
 		return []string{local(d.At), text, d.Block.ID, targetText(&d.Block), what(&d.Block), d.Block.Reason, d.Block.Actor}
 	})
 }

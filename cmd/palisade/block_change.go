@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"time"
 
@@ -93,7 +92,7 @@ var blockID = regexp.MustCompile(`^b[0-9]+$`)
 
 // BlockLiftCmd lifts blocks by their ids, or by a reason and a target.
 type BlockLiftCmd struct {
-	IDs []string `arg:"" name:"id" sets:"target" help:"Ids of blocks, for example b17; with --reason the target instead."`
+	IDs []string `arg:"" name:"id" sets:"target" help:"Ids of blocks, for example b17, or targets that have one block each; with --reason, one target."`
 	Sort
 	Reason   string `complete:"unpaid abuse attack maintenance legal manual" help:"Lift the blocks for this reason on exactly the given target."`
 	Actor    string `help:"With --reason: lift only blocks that this caller created, for example token:billing."`
@@ -110,8 +109,6 @@ func (c *BlockLiftCmd) Run(ctx context.Context, g *Globals) error {
 		return usagef("--revision is of one block; it does not go with --reason")
 	case c.Reason == "" && (c.Sort != (Sort{}) || c.Actor != "" || c.VMs):
 		return usagef("--vm, --prefix, --account, --list, --actor and --vms go with --reason")
-	case c.Reason == "" && slices.ContainsFunc(c.IDs, func(id string) bool { return !blockID.MatchString(id) }):
-		return usagef("give the id of a block, for example b17, or a target with --reason%s", c.candidates(ctx, g))
 	case len(c.IDs) > 1 && (c.Revision != 0 || c.DryRun):
 		return usagef("--revision and --dry-run go with one block")
 	}
@@ -125,6 +122,11 @@ func (c *BlockLiftCmd) Run(ctx context.Context, g *Globals) error {
 			part.Writing = flags
 			return part.liftReason(ctx, g, api, target)
 		})
+	}
+	for i, word := range c.IDs { // all of them first, so that a wrong one changes nothing
+		if c.IDs[i], err = g.resolveBlock(ctx, api, word, false); err != nil {
+			return err
+		}
 	}
 	var done []client.Block
 	var refused severalError

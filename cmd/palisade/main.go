@@ -43,7 +43,7 @@ type cli struct {
 	Agent    AgentCmd    `cmd:"" help:"Run the peer of this node. For its logs: journalctl -u palisade."`
 	Boot     BootCmd     `cmd:"" help:"Load this node's saved blocks, lists and other restrictions, before the network starts."`
 	Block    BlockCmd    `cmd:"" help:"Block VMs, addresses, accounts and lists, now or later; list and lift blocks."`
-	Unblock  UnblockCmd  `cmd:"" several:"" help:"Lift the only block on a VM, an address or an account (unsuspend, unban); if there are several, list them."`
+	Unblock  UnblockCmd  `cmd:"" several:"" help:"Unblock (unsuspend, unban) a VM, an address or an account: now, at a time, or for a while."`
 	Schedule ScheduleCmd `cmd:"" list:"at" help:"List the blocks that will start or end by themselves, soonest first."`
 	VM       VMCmd       `cmd:"" name:"vm" help:"Show and declare VMs."`
 	Account  AccountCmd  `cmd:"" help:"Show and set accounts."`

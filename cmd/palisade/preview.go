@@ -30,7 +30,14 @@ func (g *Globals) printPreview(p *client.Preview) error {
 			g.printf("  would leave  %s %s %s\n", b.ID, cell(targetText(&b)), b.State)
 		}
 		if b := p.Would.Block; b != nil {
-			g.printf("  would leave  %s %s %s, %s%s\n", b.ID, cell(targetText(b)), cell(what(b)), b.State, due(b))
+			state := b.State
+			if b.Unblock != nil {
+				state = unblockText(b)
+			}
+			g.printf("  would leave  %s %s %s, %s%s\n", b.ID, cell(targetText(b)), cell(what(b)), state, due(b))
+			for _, warning := range consequences(b) {
+				g.printf("  warning      %s\n", clean(warning))
+			}
 			if b.Warning != "" {
 				g.printf("  warning      %s\n", cell(b.Warning))
 			}

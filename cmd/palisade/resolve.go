@@ -17,15 +17,16 @@ import (
 
 // Values of the tag "names", which says what an argument stands for.
 const (
-	namesBlock    = "block"     // a block to change
-	namesAnyBlock = "any-block" // a block to read, which may be on more than what was typed
-	namesVM       = "vm"
-	namesTarget   = "target" // a target of blocks, in a command with the flags of Sort
+	namesBlock     = "block"     // a block to change
+	namesAnyBlock  = "any-block" // a block to read, which may be on more than what was typed
+	namesUnblocked = "unblocked" // a block that was just unblocked
+	namesVM        = "vm"
+	namesTarget    = "target" // a target of blocks, in a command with the flags of Sort
 )
 
 func namesHelp(names string) string {
 	switch names {
-	case namesBlock, namesAnyBlock:
+	case namesBlock, namesAnyBlock, namesUnblocked:
 		return " Or a VM, an account, an address or a list that has one block."
 	case namesVM:
 		return " An address stands for the VM that has it."
@@ -55,6 +56,8 @@ func (g *Globals) resolveArguments(ctx context.Context, kctx *kong.Context, veri
 			word, err = g.resolveBlock(ctx, api, word, names == namesAnyBlock)
 		case namesVM:
 			word, err = resolveVM(ctx, api, word, verify)
+		case namesUnblocked:
+			word, err = resolveUnblocked(ctx, api, word)
 		case namesTarget:
 			err = selectSort(ctx, api, command, word)
 		}

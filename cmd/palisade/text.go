@@ -217,7 +217,12 @@ func (g *Globals) printBlock(b *client.Block) {
 	switch b.State {
 	case "pending":
 		changed, verb = b.CreatedAt, "agreed with"
-		g.printf("  starts %s\n", local(b.StartsAt))
+		if b.Paused {
+			verb = "paused on"
+			g.printf("  paused, returns %s\n", local(b.StartsAt))
+		} else {
+			g.printf("  starts %s\n", local(b.StartsAt))
+		}
 	case "active":
 		if !b.StartsAt.IsZero() {
 			g.printf("  started %s\n", local(b.StartedAt))
@@ -235,6 +240,12 @@ func (g *Globals) printBlock(b *client.Block) {
 	}
 	if end := until(b); end != "" {
 		g.printf("  ends %s\n", end)
+	}
+	for _, e := range b.Exceptions {
+		g.printf("  except %s, by %s\n", exceptionText(e), cell(e.Actor))
+	}
+	if b.OverriddenAt.After(changed) {
+		changed = b.OverriddenAt
 	}
 	if len(b.Receipts) > 0 {
 		var on []string

@@ -3,44 +3,109 @@ package main
 import (
 	"context"
 	"fmt"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// UnblockCmd lifts the only block on a target.
+// UnblockCmd lifts a block on a target: now, at a time, or for a while.
 type UnblockCmd struct {
-	Target string `arg:"" help:"Address, CIDR, VM id, or a name that only one VM has; an account or list with its flag. Or the id of a block."`
+	Target string `arg:"" names:"target" help:"Address, CIDR, VM, account or list. Or the id of a block."`
 	Sort
+	At    moment `sets:"at" xor:"when" placeholder:"TIME" help:"Unblock at this time, for example friday 9am."`
+	In    span   `xor:"when" placeholder:"DURATION" help:"Unblock after this time, for example 2h."`
+	For   span   `sets:"duration" xor:"when" placeholder:"DURATION" help:"Unblock now for this long, for example 3d. Then the block returns."`
+	Until moment `sets:"until" xor:"when" placeholder:"TIME" help:"Unblock now, and let the block return at this time."`
+
+	Reason string `complete:"unpaid abuse attack maintenance legal manual" help:"Of several blocks, the one with this reason."`
+	Only   bool   `help:"Free only TARGET from the block on its account, network or list. The rest stays blocked."`
+	From   string `placeholder:"BLOCK" help:"Like --only, from the block with this id."`
 	Waiting
 }
 
-// Run implements the command. It never chooses between blocks: each has its own reason, and somebody else may have made it.
+// Run implements the command.
 func (c *UnblockCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	lift := func(id string) error { return (&BlockLiftCmd{IDs: []string{id}, Waiting: c.Waiting}).Run(ctx, g) }
-	if c.Sort == (Sort{}) && blockID.MatchString(c.Target) {
-		if _, err := api.VM(ctx, c.Target); !isNotFound(err) {
-			return usagef("%s can be a block or a VM: palisade block lift %[1]s, or palisade unblock --vm %[1]s", cell(c.Target))
-		}
-		return lift(c.Target)
-	}
-	open, err := openBlocks(ctx, api, c.target(c.Target))
+	id, err := c.choose(ctx, g, api)
 	if err != nil {
 		return err
 	}
+	request := wire.UnblockRequest{At: c.At.Time, Until: c.Until.Time, Duration: string(c.For)}
+	if c.In != "" {
+		request.At = time.Now().Add(c.In.duration())
+	}
+	if c.Only || c.From != "" {
+		request.Only = new(c.target(c.Target))
+	}
+	if request == (wire.UnblockRequest{}) { // agents of every release can do this
+		return (&BlockLiftCmd{IDs: []string{id}, Waiting: c.Waiting}).Run(ctx, g)
+	}
+	write := c.write()
+	w, err := api.Unblock(ctx, id, request, write)
+	return g.printOutcome(write, err, func() error { return g.printWritten(w, c.Wait, unblockText(&w.Block)) })
+}
+
+// choose returns the id of the block that is meant. It never picks one of several, or one that is on more than the target: each block
+// has its own reason, and somebody else may have made it.
+func (c *UnblockCmd) choose(ctx context.Context, g *Globals, api *client.Client) (string, error) {
+	if c.From != "" {
+		return g.resolveBlock(ctx, api, c.From, false)
+	}
+	name := cell(c.Target)
+	if c.Sort == (Sort{}) && blockID.MatchString(c.Target) {
+		if _, err := api.VM(ctx, c.Target); !isNotFound(err) {
+			return "", usagef("%s can be a block or a VM: palisade block lift %[1]s, or palisade unblock --vm %[1]s", name)
+		}
+		if c.Only || c.Reason != "" {
+			return "", usagef("--only and --reason go with a VM or an address, as in: palisade unblock 192.0.2.7 --from %s", name)
+		}
+		return c.Target, nil
+	}
+	exact, wider, err := c.candidates(ctx, api)
 	switch {
-	case len(open) == 1:
-		return lift(open[0].ID)
-	case len(open) == 0:
-		(&BlockLsCmd{Target: c.Target, Sort: c.Sort, State: "active"}).noteOthers(ctx, g, api, nil)
-		return fmt.Errorf("no block is on exactly %s, so nothing was lifted", cell(c.Target))
+	case err != nil:
+		return "", err
+	case c.Only && len(wider) == 1:
+		return wider[0].ID, nil
+	case c.Only && len(wider) == 0:
+		return "", fmt.Errorf("no block on an account, a network or a list applies to %s; to change an exception, give --from BLOCK", name)
+	case c.Only:
+		return "", usagef("%d blocks apply to %s; choose one with --from:%s", len(wider), name, blockLines(wider))
+	case len(exact) == 1:
+		return exact[0].ID, nil
+	case len(exact) == 0 && len(wider) > 0:
+		return "", fmt.Errorf("no block is on exactly %s, so nothing was lifted. It is covered by:%s\nTo free only %[1]s, add --only",
+			name, blockLines(wider))
+	case len(exact) == 0:
+		return "", fmt.Errorf("no block is on exactly %s%s, so nothing was lifted", name, c.withReason())
 	case !g.JSON():
-		if err := g.printBlocks(open, "all", time.Now()); err != nil {
-			return err
+		if err := g.printBlocks(exact, "all", time.Now()); err != nil {
+			return "", err
 		}
 	}
-	return usagef("%d blocks are on %s, and none was lifted; choose: palisade block lift ID", len(open), cell(c.Target))
+	return "", usagef("%d blocks are on %s, and none was lifted; choose with --reason, or: palisade unblock ID", len(exact), name)
+}
+
+// candidates returns the blocks with the wanted reason that are on exactly the target, and those that are on more.
+func (c *UnblockCmd) candidates(ctx context.Context, api *client.Client) (exact, wider []client.Block, err error) {
+	target := c.target(c.Target)
+	exact, wider, err = blocksApplying(ctx, api, []client.Target{target})
+	if err == nil && exact == nil && target.Prefix != "" && !c.Prefix { // an address also stands for its VM
+		var targets []client.Target
+		if targets, err = targetsNamed(ctx, api, c.Target); err == nil {
+			exact, wider, err = blocksApplying(ctx, api, targets)
+		}
+	}
+	otherReason := func(b client.Block) bool { return c.Reason != "" && b.Reason != c.Reason }
+	return slices.DeleteFunc(exact, otherReason), slices.DeleteFunc(wider, otherReason), err
+}
+
+func (c *UnblockCmd) withReason() string {
+	if c.Reason == "" {
+		return ""
+	}
+	return " for the reason " + cell(c.Reason)
 }
 
 // openBlocks returns the active and the pending blocks on exactly one target.
@@ -55,20 +120,4 @@ func openBlocks(ctx context.Context, api *client.Client, t client.Target) ([]cli
 		}
 	}
 	return open, nil
-}
-
-// candidates returns a line for each block on the target that was given in the place of an id, or "" if the fleet can't be asked.
-func (c *BlockLiftCmd) candidates(ctx context.Context, g *Globals) string {
-	api, err := g.Client()
-	if err != nil || len(c.IDs) != 1 {
-		return ""
-	}
-	ctx, cancel := context.WithTimeout(ctx, findTimeout)
-	defer cancel()
-	open, _ := openBlocks(ctx, api, c.target(c.IDs[0]))
-	var lines strings.Builder
-	for _, b := range open {
-		fmt.Fprintf(&lines, "\n  palisade block lift %s  # %s, %s, reason %s", b.ID, b.State, b.Kind, cell(b.Reason))
-	}
-	return lines.String()
 }

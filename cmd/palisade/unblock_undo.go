@@ -1,0 +1,72 @@
+package main
+
+import (
+	"context"
+
+	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// BlockUndoCmd takes back an unblock.
+type BlockUndoCmd struct {
+	ID string `arg:"" names:"unblocked" help:"Id of the block, for example b17."`
+	Waiting
+}
+
+// Run implements the command.
+func (c *BlockUndoCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+	write := c.write()
+	w, err := api.UndoUnblock(ctx, c.ID, write)
+	return g.printOutcome(write, err, func() error { return g.printWritten(w, c.Wait, "is "+w.Block.State+" as before") })
+}
+
+// resolveUnblocked returns the id of the only block on what a word names whose unblock the caller can undo.
+func resolveUnblocked(ctx context.Context, api *client.Client, word string) (string, error) {
+	if blockID.MatchString(word) {
+		return word, nil
+	}
+	targets, err := targetsNamed(ctx, api, word)
+	if err != nil {
+		return "", err
+	}
+	var found []client.Block
+	for _, t := range targets {
+		for b, err := range api.Blocks(ctx, client.BlockFilter{VM: t.VM, Prefix: t.Prefix, Account: t.Account, List: t.List, State: "all"}) {
+			if err != nil {
+				return "", err
+			}
+			var preview client.Preview
+			if _, err := api.UndoUnblock(ctx, b.ID, client.Write{Preview: &preview}); err != nil && !isAbsent(err) {
+				return "", err
+			}
+			if preview.Would.Block != nil {
+				found = append(found, b)
+			}
+		}
+	}
+	switch len(found) {
+	case 0:
+		return "", notFoundf("no block on exactly %s has an unblock that you can undo; give the id of the block to see why", word)
+	case 1:
+		return found[0].ID, nil
+	}
+	return "", usagef("%d blocks on %s were unblocked; give the id of one:%s", len(found), cell(word), blockLines(found))
+}
+
+// BlockResumeCmd ends a grace period or an exception early.
+type BlockResumeCmd struct {
+	ID   string `arg:"" names:"block" help:"Id of the block, for example b17."`
+	Only string `sets:"only" placeholder:"TARGET" help:"End the exception of this VM or address instead of the grace period."`
+	Waiting
+}
+
+// Run implements the command.
+func (c *BlockResumeCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+	request, done := wire.ResumeRequest{}, "is in force again"
+	if c.Only != "" {
+		request.Only, done = new(new(Sort).target(c.Only)), "applies to "+cell(c.Only)+" again"
+	}
+	write := c.write()
+	w, err := api.ResumeBlock(ctx, c.ID, request, write)
+	return g.printOutcome(write, err, func() error { return g.printWritten(w, c.Wait, done) })
+}
