@@ -210,9 +210,10 @@ func TestSlowALiftIsUndone(t *testing.T) {
 	}
 	block := state(t, l, active[0])
 	if block.Kind != made.Kind || len(block.Ports) != 1 || block.Direction != made.Direction || block.Note != made.Note ||
-		!block.EndsAt.Equal(made.EndsAt) {
+		!block.EndsAt.Equal(made.EndsAt) || block.ID != made.ID || block.Actor != made.Actor {
 		t.Errorf("Undo has added the block %+v, the lifted one was %+v", block, made)
 	}
+	l.Lift(t, "node-1", made.ID)
 	b.visit("/blacklist/" + made.ID)
 	b.job("to block again", 2, func() {
 		b.click("Block again: " + made.ID)

@@ -29,13 +29,22 @@
   /** VMs that other blocks still cut off, each once. */
   const still = $derived([...new Map((results ?? []).flatMap((r) => r.block?.still_blocked ?? []).map((v) => [v.vm, v])).values()]);
 
+  let returning = $state(0);
+
+  /** Opens the dialog, and counts the blocks that billing or a policy would bring back. */
+  async function ask() {
+    [sent, results, error, undo, key, returning, open] = [blocks, null, null, null, '', 0, true];
+    const tried = await bulk(sent.map((b) => ({ lift: { id: b.id } })), { dryRun: true }).catch(() => []);
+    returning = tried.filter((r) => r.block?.reblock).length;
+  }
+
   async function lift() {
     busy = true;
     error = null;
     key ||= newKey();
     try {
       const of = (results = await bulk(sent.map((b) => ({ lift: { id: b.id } })), { key }));
-      const lifted = sent.filter((_, i) => !of[i]?.problem);
+      const lifted = of.flatMap((r) => r.block ?? []);
       if (lifted.length) undo = offerBlock(lifted, t().blocks.bulkDone(lifted.length));
       if (lifted.length === sent.length && !still.length) {
         open = false;
@@ -48,7 +57,7 @@
   }
 </script>
 
-<Do look="main" scope={fleet.blockScope} onclick={() => { sent = blocks; results = null; error = null; undo = null; key = ''; open = true; }}><Icon name="unlock" />{t().blocks.liftChosen(blocks.length)}</Do>
+<Do look="main" scope={fleet.blockScope} onclick={ask}><Icon name="unlock" />{t().blocks.liftChosen(blocks.length)}</Do>
 
 {#if open}
   <Dialog title={t().blocks.bulkTitle(sent.length)} onclose={() => { open = false; if (results) ondone(); }}>
@@ -62,6 +71,7 @@
         <ul>{#each sent.slice(0, 12) as b (b.id)}<li><TargetName target={b.target} name={b.vm_name} /> <span class="muted">{t().reasons[b.reason] ?? b.reason}, {effectOf(b)}</span></li>{/each}</ul>
         {#if sent.length > 12}<p class="muted">{t().impact.more(String(sent.length - 12))}</p>{/if}
       {/if}
+      {#if returning}<p class="notice warn" data-reblock>{t().unblock.reblockSome(returning)}</p>{/if}
       {#if error}<Problem {error} />{/if}
     </div>
     {#snippet footer()}

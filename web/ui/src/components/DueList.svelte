@@ -16,7 +16,7 @@
     <ul>
       {#each due.slice(0, 5) as d (d.block.id + d.what)}
         {@const sentence = t().due.next[d.what === 'start' ? 'start' : 'end']}
-        <li><a href={href('blacklist', d.block.id)}><bdi>{sentence(visible(nameOf(d.block), 40), withWeekday(d.at, language.lang))}</bdi></a></li>
+        <li><a href={href('blacklist', d.block.id)}><bdi>{sentence(visible(nameOf(d.only ? { target: d.only } : d.block), 40), withWeekday(d.at, language.lang))}</bdi></a></li>
       {/each}
     </ul>
   </section>

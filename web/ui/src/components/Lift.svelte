@@ -5,9 +5,10 @@
   import { ui } from '../lib/ui.svelte';
   import Do from './Do.svelte';
   import Icon from './Icon.svelte';
-  let { id, reason, state: at = 'active', small = false }: { id: string; reason: string; state?: string; small?: boolean } = $props();
+  let { id, reason, state: at = 'active', small = false, subject = '' }:
+    { id: string; reason: string; state?: string; small?: boolean; subject?: string } = $props();
   const scope = $derived(fleet.liftScope(reason));
   const word = $derived(at === 'pending' ? t().blocks.cancel : t().blocks.lift);
 </script>
 
-<Do look={small ? 'small' : ''} {scope} label={`${word} ${id}`} onclick={() => (ui.lift = { id, reason, state: at })}><Icon name="unlock" />{word}</Do>
+<Do look={small ? 'small' : ''} {scope} label={`${word} ${id}`} onclick={() => (ui.lift = { id, reason, state: at, subject })}><Icon name="unlock" />{word}</Do>

@@ -13,6 +13,7 @@
   import Icon from './Icon.svelte';
   import Name from './Name.svelte';
   import NotCutOff from './NotCutOff.svelte';
+  import Outlasted from './Outlasted.svelte';
   import StillBlocked from './StillBlocked.svelte';
   import Time from './Time.svelte';
   /** began: performance.now() of the click; without it no time is shown. told: the page around it already names the VMs that are not cut off. */
@@ -61,6 +62,7 @@
   {#if !told}<NotCutOff vms={r ? r.not_cut_off : block.not_cut_off} kind={block.kind} />{/if}
   {#if r?.still_blocked?.length}<StillBlocked vms={r.still_blocked} />
   {:else if r?.restriction?.level === 'partial'}<p class="notice warn" data-stays><Icon name="part" /><span>{t().restriction.stays} <Restriction of={r.restriction} /></span></p>{/if}
+  <Outlasted {block} />
   {#if block.state === 'pending'}
     <p class="notice ok"><Icon name="clock" /><span>{t().receipts.agreed} <Time at={block.starts_at} /> (<Time at={block.starts_at} relative />)</span></p>
   {:else if r?.complete && !r.unconfirmed.some((x) => x.why)}

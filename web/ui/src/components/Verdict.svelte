@@ -66,7 +66,7 @@
           </p>
         </div>
         {#if c.source === 'all_vms'}<Exempt block={c.block} effect={c.effect} {subject} />
-        {:else}<Lift id={c.block} reason={c.reason} state={planned ? 'pending' : 'active'} />{/if}
+        {:else}<Lift id={c.block} reason={c.reason} state={planned ? 'pending' : 'active'} subject={'vm' in subject ? subject.vm : ''} />{/if}
       </div>
     {/each}
     {#if causes.length > maxLines}<p><button type="button" class="btn small" onclick={() => (maxLines = Infinity)}>{t().common.more}</button></p>

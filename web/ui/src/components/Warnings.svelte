@@ -6,12 +6,14 @@
   import Icon from './Icon.svelte';
   import NotCutOff from './NotCutOff.svelte';
   import OpenAddresses from './OpenAddresses.svelte';
+  import Outlasted from './Outlasted.svelte';
   import Said from './Said.svelte';
   let { block, impact, target }: { block: Block | undefined; impact: Impact | undefined; target: Target | undefined } = $props();
   const warning = $derived(warningOf(block));
 </script>
 
 {#if warning}<p class="notice warn" data-warning><Icon name="warn" /><strong><Said text={warning} max={600} /></strong></p>{/if}
+<Outlasted {block} />
 <ChangedHands of={impact?.changed_hands} />
 <NotCutOff vms={block?.not_cut_off} kind={block?.kind} />
 {#if target?.prefix && impact}<OpenAddresses address={target.prefix} vms={impact.vms} />{/if}

@@ -24,7 +24,7 @@ class Ui {
   /** Set while the block dialog is open: its target, if there is one, and the values of its fields. */
   block = $state.raw<{ target?: Target; label?: string; fill?: Partial<BlockForm>; several?: Pasted } | null>(null);
   /** Set while the dialog for lifting a block is open. */
-  lift = $state.raw<{ id: string; reason: string; state: string } | null>(null);
+  lift = $state.raw<{ id: string; reason: string; state: string; subject: string } | null>(null);
   /** The VM or account that the present page is about. The block dialog begins with it. */
   subject: { target: Target; label: string } | null = null;
   toasts = $state.raw<Toast[]>([]);

@@ -1,26 +1,10 @@
+import { newKey, path, send } from './api';
 import { bulk, type BulkOp } from './bulk';
 import { t } from './i18n.svelte';
 import { refusal } from './said';
 import { fleet } from './state.svelte';
-import { portText } from './text';
-import type { Block, BlockRequest, BulkResult } from './types';
+import type { Block, BulkResult, Target } from './types';
 import { ui, type Toast } from './ui.svelte';
-
-/** Returns the request that sets a block again, for its remaining time. */
-function again(b: Block): BlockRequest {
-  const future = (at: string | undefined) => (at && Date.parse(at) > Date.now() ? at : undefined);
-  const [starts, ends, confirm] = [future(b.starts_at), future(b.ends_at), future(b.confirm_by)];
-  return {
-    target: b.target, kind: b.kind, direction: b.direction, reason: b.reason,
-    ...(b.note ? { note: b.note } : {}), ...(b.rate ? { rate: b.rate } : {}), ...(b.ports?.length ? { ports: b.ports.map(portText) } : {}), ...(b.redirect_to ? { redirect_to: b.redirect_to } : {}),
-    ...(b.public_only ? { public_only: true } : {}), ...(b.public_note ? { public_note: b.public_note } : {}),
-    ...(starts ? { starts_at: starts } : {}), ...(ends ? { ends_at: ends } : {}), ...(confirm ? { confirm_within: `${Math.ceil((Date.parse(confirm) - Date.now()) / 1000)}s` } : {}),
-    ...(fleet.sees('admin') ? { force: true } : {}), // a wide block needs force, and this one was allowed a moment ago
-  };
-}
-
-/** Whether a block would have ended by itself by now. */
-const due = (b: Block) => [b.ends_at, b.confirm_by].some((at) => at && Date.parse(at) <= Date.now());
 
 /** Sends the changes that undo an action, and shows a message with the result. */
 async function takeBack(ops: BulkOp[], done: (n: number) => string): Promise<void> {
@@ -35,7 +19,27 @@ export function offerUnblock(blocks: Block[], text: string): Toast {
   return ui.say(text, 'ok', () => takeBack(blocks.map((b) => ({ lift: { id: b.id } })), t().undo.unblocked));
 }
 
-/** Shows a message about lifted blocks, with a button that sets them again. */
+/** Shows a message about unblocked blocks, with a button that has the server put them back as they were. */
 export function offerBlock(blocks: Block[], text: string): Toast {
-  return ui.say(text, 'ok', () => takeBack(blocks.filter((b) => !due(b)).map((b) => ({ add: again(b) })), t().undo.blocked));
+  const undoable = blocks.filter((b) => !b.target.all_vms || b.state !== 'lifted'); // its exceptions are gone
+  const undo = async () => {
+    const errors: unknown[] = [];
+    for (const { id, revision } of undoable) {
+      await send('POST', path('blocks', id, 'undo'), undefined, { key: newKey(), revision }).catch((e: unknown) => errors.push(e));
+    }
+    fleet.rev.blocks++;
+    if (errors.length < undoable.length) ui.say(t().undo.blocked(undoable.length - errors.length));
+    if (errors.length) ui.fail(errors[0]);
+  };
+  return ui.say(text, 'ok', undoable.length ? undo : undefined);
+}
+
+/** Ends the grace period of a block now, or one of its exceptions. */
+export async function resume(block: Block, only?: Target): Promise<void> {
+  try {
+    await send('POST', path('blocks', block.id, 'resume'), { only }, { key: newKey() });
+    fleet.rev.blocks++;
+  } catch (e) {
+    ui.fail(e);
+  }
 }

@@ -121,6 +121,9 @@
                         <TargetName target={b.target} name={b.vm_name} gone={b.target_gone} />
                         <a class="small muted" href={href('blacklist', b.id)}>{b.id}</a>
                         {#if state === 'all' || b.state === 'pending' || (isOpen && b.confirm_by)}<BlockState block={b} />{/if}
+                        {#if isOpen && b.exceptions?.length}
+                          <a class="badge" href={href('blacklist', b.id)}>{t().unblock.exceptions}: {b.exceptions.length}</a>
+                        {/if}
                         {#if b.note && !isAutomatic(b)}<br /><span class="small muted"><Name text={oneLine(b.note)} max={70} /></span>{/if}
                         <Waits block={b} />
                       </span>
@@ -135,7 +138,7 @@
                     <td data-label={t().blocks.since} class="nowrap"><Time at={b.since ?? b.created_at} relative /></td>
                     <td data-label={t().blocks.until}>{#if b.lifted_at}<Time at={b.lifted_at} relative />{:else if renews(b)}{t().due.whileOpen}{:else if b.ends_at}<Time at={b.ends_at} relative />{:else}<span class="muted">–</span>{/if}</td>
                     <td data-label={t().blocks.dropped} class="right num">{b.counters ? num(b.counters.packets, language.lang) : '–'}</td>
-                    <td class="actions">{#if isOpen}<Lift id={b.id} reason={b.reason} state={b.state} small />{:else}<BlockAgain block={b} small />{/if}</td>
+                    <td class="actions">{#if isOpen}<Lift id={b.id} reason={b.reason} state={b.state} subject={q.get('search')?.trim() ?? ''} small />{:else}<BlockAgain block={b} small />{/if}</td>
                   </tr>
                 {/each}
               </tbody>
@@ -149,7 +152,6 @@
 </div>
 
 <style>
-  #block-state { font-weight: 600; }
   .filters select { width: auto; }
   .filters .grow { flex-basis: 200px; }
   .actor { width: 120px; }

@@ -2,6 +2,7 @@
   // One block: what it blocks and why, where it is in force, and how many packets it has dropped.
   import BlockAgain from '../components/BlockAgain.svelte';
   import BlockEdit from '../components/BlockEdit.svelte';
+  import BlockExceptions from '../components/BlockExceptions.svelte';
   import BlockState from '../components/BlockState.svelte';
   import ConfirmBar from '../components/ConfirmBar.svelte';
   import Do from '../components/Do.svelte';
@@ -21,6 +22,7 @@
   import { watchRenewals } from '../lib/renewals';
   import { fleet } from '../lib/state.svelte';
   import { bytes, does, num } from '../lib/text';
+  import { resume } from '../lib/undo';
   import { who } from '../lib/who';
   import type { Block } from '../lib/types';
   let { id }: { id: string } = $props();
@@ -42,6 +44,7 @@
       <h1><Icon name="ban" />{b.id} <BlockState block={b} /></h1>
       {#if open}
         <Do {scope} onclick={() => (edit = true)}><Icon name="edit" />{t().blocks.times}</Do>
+        {#if b.paused}<Do onclick={() => void resume(b)}><Icon name="ban" />{t().unblock.resume}</Do>{/if}
         <Lift id={b.id} reason={b.reason} state={b.state} />
       {:else if !b.target.all_vms}<BlockAgain block={b} />{/if}
     </div>
@@ -72,6 +75,7 @@
         <div class="body">{#key b.index}<ReceiptList block={b} told />{/key}</div>
       </section>
     </div>
+    {#if open && b.exceptions?.length}<BlockExceptions block={b} />{/if}
     {#if fleet.sees('viewer') && b.state !== 'pending'}<DropsPanel path={path('blocks', b.id, 'drops')} by="node" />{/if}
     {#if edit}<BlockEdit block={b} onclose={() => (edit = false)} ondone={(x) => (live.value = { ...b, ...x })} />{/if}
   {/if}

@@ -25,6 +25,7 @@
     /** Percent. */
     min_list_share?: number;
     billing_grace?: string;
+    operator_grace?: string;
     session_idle?: string;
     session_lifetime?: string;
     admin_codes?: 'on' | 'off';
@@ -38,7 +39,7 @@
   const changed = $derived(s && stored && JSON.stringify(s) !== JSON.stringify(stored));
   function brief(x: Settings): Settings {
     const out = { ...x };
-    for (const k of ['replace_voter_after', 'forget_vms_after', 'billing_grace', 'session_idle', 'session_lifetime'] as const) if (x[k]) out[k] = briefDuration(x[k]);
+    for (const k of ['replace_voter_after', 'forget_vms_after', 'billing_grace', 'operator_grace', 'session_idle', 'session_lifetime'] as const) if (x[k]) out[k] = briefDuration(x[k]);
     return out;
   }
   async function load() {
@@ -90,6 +91,11 @@
           <div class="field"><label for="s-replace">{t().settings.replace}</label><input id="s-replace" type="text" maxlength="32" disabled={!mine} bind:value={s.replace_voter_after} /></div>
           <div class="field"><label for="s-forget">{t().settings.forget}</label><input id="s-forget" type="text" maxlength="32" disabled={!mine} bind:value={s.forget_vms_after} /></div>
           <div class="field"><label for="s-grace">{t().settings.grace}</label><input id="s-grace" type="text" maxlength="32" disabled={!mine} bind:value={s.billing_grace} /><span class="hint">{t().settings.graceHint}</span></div>
+          <div class="field">
+            <label for="s-operator-grace">{t().unblock.limit}</label>
+            <input id="s-operator-grace" type="text" maxlength="32" disabled={!mine} bind:value={s.operator_grace} />
+            <span class="hint">{t().unblock.limitHint}</span>
+          </div>
           <div class="field"><label for="s-source">{t().source.title}</label><select id="s-source" disabled={!mine} bind:value={s.source_guard}>{#each ['off', 'on'] as const as c (c)}<option value={c}>{t().source.choices[c]}</option>{/each}</select><span class="hint">{t().source.hint}</span></div>
         </div>
       </section>

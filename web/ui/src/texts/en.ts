@@ -1,5 +1,6 @@
 // All texts of the page in English. Every other language has the same shape, which the compiler checks.
 import type { Block, Direction, Problem } from '../lib/types';
+import { unblock } from './unblock.en';
 
 const plural = (n: number, one: string, many: string) => (n === 1 ? one : many);
 const traffic = { both: 'traffic', in: 'incoming traffic', out: 'outgoing traffic' };
@@ -204,6 +205,7 @@ export const en = {
     later: 'It is agreed now and starts later, also without quorum.', go: 'Block now', schedule: 'Schedule', busy: 'Blocking …', doneTitle: 'The new block', show: 'Open the block',
     staysOpen: (vm: string, list: string) => `Only this address of ${vm} is blocked. These stay open: ${list}. To cut it off, block the VM.`,
   },
+  unblock,
   undo: {
     go: 'Undo', done: (name: string) => `${name} is blocked.`, agreed: (name: string) => `${name} will be blocked.`, unblocked: (n: number) => `Undone: ${n} ${plural(n, 'block', 'blocks')} taken back.`, blocked: (n: number) => `Undone: ${n} ${plural(n, 'block is', 'blocks are')} back.`,
     refused: (n: number, why: string) => `${n} could not be undone: ${why}`, again: 'Block again',
@@ -227,7 +229,7 @@ export const en = {
     actor: 'By', since: 'Since', until: 'Until', dropped: 'Dropped', created: 'Created', what: 'Block', unconfirmed: 'ends', none: 'No block fits the filters', empty: 'Nothing is blocked', emptyOther: 'There are none',
     emptyMore: 'Press b, or Block above: type a part of a name or address, look at what it touches, and block it. It is in every kernel in milliseconds.',
     choose: (id: string) => `Choose ${id}`, chooseAll: 'Choose all', chosen: (n: number) => `${n} chosen`, unchoose: 'Clear', liftChosen: (n: number) => `Unblock ${n}`, lift: 'Unblock', cancel: 'Cancel it',
-    liftTitle: 'End the block', liftAsk: (reason: string) => `Only this block ends, which was set ${reason}. Other blocks stay.`, freed: 'It has no other block of its own.', cancelAsk: 'It has not started. It will not.', liftedNow: 'The block has ended.',
+    liftTitle: 'Unblock', liftAsk: (reason: string) => `Only this block ends, which was set ${reason}. Other blocks stay.`, freed: 'No other block cuts it off.', cancelAsk: 'It has not started. It will not.', liftedNow: 'The block has ended.',
     upstream: 'Router outside', discards: (peer: string, node: string) => `was sent to ${peer} by ${node}`,
     bulkTitle: (n: number) => `Unblock ${n}`, bulkAsk: 'All of these blocks end. Other blocks stay.', bulkDone: (n: number) => `${n} unblocked.`, bulkResult: (ok: number, bad: number) => `${ok} unblocked, ${bad} refused.`,
     gone: 'VM is gone', goneMore: 'The blocked VM is on no node: it is shelved, powered off or deleted. The block applies again if the VM comes back; unblock if it is no longer needed.',

@@ -1,0 +1,41 @@
+import { t } from './i18n.svelte';
+import { TypedTime } from './typedTime.svelte';
+import type { Target, UnblockRequest } from './types';
+
+/** The kind of a target from which a part can be unblocked; empty for a single VM or address. */
+export function wideKind(target: Target): 'account' | 'list' | 'prefix' | '' {
+  if (target.account) return 'account';
+  if (target.list) return 'list';
+  return target.prefix?.includes('/') ? 'prefix' : '';
+}
+
+/** Reads a text as an address or a network if it looks like one, and otherwise as a VM. */
+export function partOf(text: string): Target {
+  return /^(\d+(\.\d+){3}|[\da-f]*:[\da-f]*:[\da-f:.]*)(\/\d+)?$/i.test(text) ? { prefix: text } : { vm: text };
+}
+
+/** The choices in the dialog for unblocking. */
+export class UnblockForm {
+  when = $state<'now' | 'at' | 'grace'>('now');
+  /** Unblock only the VM or address in part. */
+  partial = $state(false);
+  part = $state('');
+  readonly at = new TypedTime();
+  readonly until = new TypedTime({ text: '3d' });
+
+  /** Why the form can't be sent yet; empty if it can. */
+  get problem(): string {
+    if (this.partial && !this.part.trim()) return t().unblock.needPart;
+    if (this.when === 'now') return '';
+    const time = this.when === 'at' ? this.at : this.until;
+    return time.problem || (time.at ? '' : t().unblock.needTime);
+  }
+
+  get request(): UnblockRequest {
+    const request: UnblockRequest = this.partial ? { only: partOf(this.part.trim()) } : {};
+    if (this.when === 'at') request.at = this.at.at;
+    else if (this.when === 'grace' && this.until.duration) request.duration = this.until.duration;
+    else if (this.when === 'grace') request.until = this.until.at;
+    return request;
+  }
+}
