@@ -41,7 +41,7 @@ func TestUnblockingForAWhileAndInPart(t *testing.T) {
 		flows.Passing(paths[guest])
 	}
 	first, second := paths["guest1"], paths["guest2"]
-	address := l.guest(t, "guest1").Addresses[0]
+	address := netip.MustParseAddr(l.guest(t, "guest1").Addresses[0])
 	network := netip.PrefixFrom(address, 29).Masked().String()
 	l.on(t, "node-1", network, 0, "list", "put", "feed", "-")
 
