@@ -64,9 +64,14 @@ func install(t testing.TB, dir, release string, packages []string) {
 	if err := os.WriteFile(noServices, []byte("#!/bin/sh\nexit 101\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
+	// The package nova-common needs a host name that resolves, and there is no network now.
+	hosts := filepath.Join(dir, "etc/hosts")
+	if err := os.WriteFile(hosts, []byte("127.0.0.1 localhost "+command.Must(t, "uname", "-n")), 0o644); err != nil {
+		t.Fatal(err)
+	}
 	command.Must(t, append(apt("install"), packages...)...)
 	command.Must(t, apt("clean")...)
-	command.Must(t, "rm", noServices)
+	command.Must(t, "rm", noServices, hosts)
 }
 
 // Overlay returns a writable copy of a system, which exists until the test ends.
