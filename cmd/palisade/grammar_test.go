@@ -64,7 +64,7 @@ func TestGrammarNamesStandForIDs(t *testing.T) {
 	checkRule(t, `give its argument the tag "names"`, map[string]string{
 		"an address is a target of its own":  "block add, guard add",
 		"it chooses among the blocks itself": "block lift, unblock",
-		"a block on all VMs has no name":     "block except, block exceptions",
+		"a block on all VMs has no name":     "block except",
 	}, func(n *kong.Node) bool {
 		return slices.ContainsFunc(n.Positional, func(arg *kong.Positional) bool {
 			return (arg.Name == "vm" || arg.Name == "block" || takesID.MatchString(arg.Help)) && namesHelp(arg.Tag.Get("names")) == ""

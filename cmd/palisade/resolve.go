@@ -20,6 +20,7 @@ const (
 	namesBlock     = "block"     // a block to change
 	namesAnyBlock  = "any-block" // a block to read, which may be on more than what was typed
 	namesUnblocked = "unblocked" // a block that was just unblocked
+	namesExempt    = "exempt"    // a block on all VMs or one of its exceptions, or what is exempt
 	namesVM        = "vm"
 	namesTarget    = "target" // a target of blocks, in a command with the flags of Sort
 )
@@ -28,6 +29,8 @@ func namesHelp(names string) string {
 	switch names {
 	case namesBlock, namesAnyBlock, namesUnblocked:
 		return " Or a VM, an account, an address or a list that has one block."
+	case namesExempt:
+		return " Or the VM, account or address that is exempt."
 	case namesVM:
 		return " An address stands for the VM that has it."
 	}
@@ -54,6 +57,8 @@ func (g *Globals) resolveArguments(ctx context.Context, kctx *kong.Context, veri
 		switch names {
 		case namesBlock, namesAnyBlock:
 			word, err = g.resolveBlock(ctx, api, word, names == namesAnyBlock)
+		case namesExempt:
+			word, err = resolveExempt(ctx, api, word)
 		case namesVM:
 			word, err = resolveVM(ctx, api, word, verify)
 		case namesUnblocked:

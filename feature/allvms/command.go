@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
@@ -68,31 +70,66 @@ func report(t feature.Terminal, err error, document any, line string) error {
 }
 
 type listCmd struct {
-	Block string `arg:"" optional:"" help:"Only those from this block."`
+	Block string `arg:"" optional:"" names:"exempt" help:"Only those from this block."`
 }
 
 func (c *listCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, path, map[string]string{"block": c.Block}, func(all *exceptionList) error {
-		var rows [][]string
-		for _, e := range all.Items {
-			until := ""
-			if !e.EndsAt.IsZero() {
-				until = text.Time(e.EndsAt)
-			}
-			rows = append(rows, []string{e.ID, whom(&e), e.Actor, until, e.Note})
+	all, err := exceptionsOf(ctx, t, c.Block)
+	if err != nil {
+		return err
+	}
+	if t.JSON() {
+		return t.PrintJSON(all)
+	}
+	var rows [][]string
+	for _, e := range all.Items {
+		until := ""
+		if !e.EndsAt.IsZero() {
+			until = text.Time(e.EndsAt)
 		}
-		for _, block := range all.ForSale {
-			t.Note("billing may make exceptions from %s\n", block)
-		}
-		return t.PrintTable([]string{"ID", "FOR", "BY", "UNTIL", "NOTE"}, rows)
-	})
+		rows = append(rows, []string{e.ID, whom(&e), e.Actor, until, e.Note})
+	}
+	for _, block := range all.ForSale {
+		t.Note("billing may make exceptions from %s\n", block)
+	}
+	return t.PrintTable([]string{"ID", "FOR", "BY", "UNTIL", "NOTE"}, rows)
+}
+
+// isID reports whether an argument with the tag names:"exempt" is an id. Otherwise each line has a kind and a name: "VM vm-1".
+func isID(argument string) bool { return !strings.Contains(argument, " ") }
+
+// exceptionsOf returns the exceptions that such an argument selects, or all if it is empty.
+func exceptionsOf(ctx context.Context, t feature.Terminal, argument string) (all exceptionList, err error) {
+	query := url.Values{}
+	if argument != "" && isID(argument) {
+		query.Set("block", argument)
+	}
+	err = t.Get(ctx, path, query, &all)
+	if !isID(argument) {
+		meanings := strings.Split(argument, "\n")
+		all.Items = slices.DeleteFunc(all.Items, func(e fsm.Exception) bool {
+			return !slices.Contains(meanings, whom(&e)) && !slices.Contains(meanings, "VM "+e.VM)
+		})
+	}
+	return all, err
 }
 
 type removeCmd struct {
-	ID string `arg:"" help:"Id of the exception, as palisade block exceptions shows it."`
+	ID string `arg:"" names:"exempt" help:"Id of the exception, as palisade block exceptions shows it."`
 }
 
 func (c *removeCmd) Run(ctx context.Context, t feature.Terminal) error {
+	if !isID(c.ID) {
+		all, err := exceptionsOf(ctx, t, c.ID)
+		if err != nil {
+			return err
+		}
+		if len(all.Items) != 1 {
+			return fmt.Errorf("%s has %d exceptions of its own; give an id from: palisade block exceptions",
+				strings.ReplaceAll(c.ID, "\n", " or "), len(all.Items))
+		}
+		c.ID = all.Items[0].ID
+	}
 	var e fsm.Exception
 	err := t.Send(ctx, http.MethodDelete, path+"/"+url.PathEscape(c.ID), nil, &e)
 	return report(t, err, e, fmt.Sprintf("%s  the exception of %s from %s has ended", e.ID, whom(&e), e.Block))
