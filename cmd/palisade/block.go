@@ -330,7 +330,7 @@ func (g *Globals) printBlocks(blocks []client.Block, state string, now time.Time
 			row[i] = cell(row[i])
 		}
 	}
-	fit(rows, tableWidth, map[int]int{1: 14, 2: 8, 3: 7})
+	fit(rows, tableWidth, map[int]int{1: 14, 2: 7, 3: 7})
 	t := newTable(g.Stdout, rows[0]...)
 	for i, row := range rows[1:] {
 		if len(blocks[i].Ports) > 0 {

@@ -71,7 +71,7 @@ func TestOtherShells(t *testing.T) {
 		"complete -c palisade -n '__fish_use_subcommand' -a block -d ",
 		"-n '__fish_seen_subcommand_from block; and __fish_seen_subcommand_from add' -l note -r",
 		"-l reason -x -a 'unpaid abuse attack maintenance legal manual'",
-		"-l output -s o -x -a 'text json'",
+		"-l output -s o -x -a 'text json csv'",
 	} {
 		if !strings.Contains(f, want) {
 			t.Errorf("fish lacks %s", want)

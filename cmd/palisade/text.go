@@ -179,13 +179,15 @@ func what(b *client.Block) string {
 	return strings.Join(words, " ")
 }
 
-// keepLastWord returns an ellipsized text with the last word of the whole text, in the same width if there is room.
+// keepLastWord ends an ellipsized text with the last word of the whole text, in the same width, if that leaves room for the first word.
 func keepLastWord(short, whole string) string {
-	if short == whole {
-		return whole
+	words := strings.Fields(whole)
+	last := words[len(words)-1]
+	room := utf8.RuneCountInString(short) - len(last) - 1
+	if short == whole || room <= len(words[0]) {
+		return short
 	}
-	last := whole[strings.LastIndexByte(whole, ' ')+1:]
-	return ellipsized(whole, utf8.RuneCountInString(short)-len(last)-1) + " " + last
+	return ellipsized(whole, room) + " " + last
 }
 
 // some joins the first items of a list, and says how many more there are.
