@@ -106,13 +106,17 @@ func (v *View) stopping(a netip.Addr) []*Block {
 			if !p.Contains(a) || v.Private(p) {
 				continue
 			}
-			blocks = slices.AppendSeq(blocks, v.OpenOn(Target{Account: vm.Owner}))
+			for b := range v.OpenOn(Target{Account: vm.Owner}) {
+				if !b.Excepts(Target{VM: vm.ID}) {
+					blocks = append(blocks, b)
+				}
+			}
 			if !v.Failover(vm, p) {
 				blocks = slices.AppendSeq(blocks, v.OpenOn(Target{VM: vm.ID}))
 			}
 		}
 	}
-	return slices.DeleteFunc(blocks, func(b *Block) bool { return !b.Kind.CutsOff() })
+	return slices.DeleteFunc(blocks, func(b *Block) bool { return !b.Kind.CutsOff() || b.Excepts(Target{Prefix: single}) })
 }
 
 // LeftToPeople returns the reason why only people may make a block, "" if a program may, too. The reason is that somebody administers the

@@ -75,7 +75,7 @@ func (a *applier) moveStart(b *Block, start, now time.Time) *Error {
 }
 
 func (a *applier) shiftStart(b *Block, start time.Time) {
-	if !b.ConfirmBy.IsZero() {
+	if !b.ConfirmBy.IsZero() && b.GraceUntil().IsZero() { // a grace period has not moved the deadline
 		b.ConfirmBy = start.Add(b.ConfirmBy.Sub(b.StartsAt))
 	}
 	b.StartsAt = start

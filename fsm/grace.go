@@ -61,10 +61,25 @@ func (a *applier) respectOverrides(op AddBlock, b *Block, start time.Time) *Erro
 		return &Error{CodeNotYet, "reason", fmt.Sprintf("%s has a grace period for the reason %s until %s; see block %s",
 			b.Target, b.Reason, stamp(earlier.GraceUntil()), earlier.ID)}
 	}
-	for earlier := range a.overridden.under(targetKey(b.Target)) {
-		if o := earlier.Override; b.repeats(earlier) && !earlier.State.Over() && len(o.Exceptions) > 0 {
-			b.Override = &Override{At: o.At, By: o.By, Exceptions: o.Exceptions}
+	for earlier := range a.overridden.under(targetKey(b.Target)) { // the newest one decides
+		if b.repeats(earlier) && earlier.State != BlockLifted {
+			b.Override = earlier.lastingExceptions(a.Time())
 		}
 	}
 	return nil
+}
+
+// lastingExceptions returns the exceptions that pass to a block which repeats this one, nil if there are none. An exception with an end
+// outlives a block that ends by itself.
+func (b *Block) lastingExceptions(now time.Time) *Override {
+	o := &Override{At: b.Override.At, By: b.Override.By}
+	for _, e := range b.Exceptions() {
+		if !b.State.Over() || e.EndsAt.After(now) {
+			o.Exceptions = append(o.Exceptions, e)
+		}
+	}
+	if o.Exceptions == nil {
+		return nil
+	}
+	return o
 }

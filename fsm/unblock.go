@@ -17,6 +17,8 @@ type Override struct {
 	GraceUntil time.Time        `pb:"3" audit:"grace_until"`
 	Exceptions []BlockException `pb:"4" audit:"exceptions"`
 	Undo       *undoRecord      `pb:"5"` // set while the last change of the block is an Unblock
+	// FirstStart is when the block began before its first pause. Its StartedAt changes each time that it returns.
+	FirstStart time.Time `pb:"6" audit:"first_start"`
 }
 
 // undoRecord has the values that an Unblock has replaced.
@@ -59,10 +61,28 @@ type ResumeBlock struct {
 func (a *applier) overriding(old *Block) *Block {
 	b := *old
 	b.Override = &Override{At: a.Time(), By: a.actor, GraceUntil: old.GraceUntil(), Exceptions: old.Exceptions()}
+	if old.Override != nil {
+		b.Override.FirstStart = old.Override.FirstStart
+	}
 	return &b
 }
 
 func (op Unblock) apply(a *applier) Result {
+	res := op.applyToOne(a)
+	if res.Err != nil || len(op.Only) > 0 || op.Until.IsZero() && op.Duration == 0 {
+		return res
+	}
+	// Billing may have scheduled its next step already, which must not start within the grace period.
+	until := res.Block.GraceUntil()
+	for _, next := range slices.Collect(a.pending.under(targetKey(res.Block.Target))) {
+		if next.repeats(res.Block) && next.StartsAt.Before(until) {
+			Unblock{ID: next.ID, Until: until}.applyToOne(a) // a later start is never refused
+		}
+	}
+	return res
+}
+
+func (op Unblock) applyToOne(a *applier) Result {
 	old, refused := a.openBlock(op.ID, op.IfRevision)
 	if refused != nil {
 		return Result{Err: refused}
@@ -132,7 +152,7 @@ func (b *Block) endsBy(t time.Time) bool {
 
 // pause makes a block pending, so that it returns as any scheduled block starts: also on a node without quorum.
 func (a *applier) pause(b *Block, until time.Time) *Error {
-	if b.State == BlockPending && !b.Paused() && until.Before(b.StartsAt) {
+	if b.State == BlockPending && b.GraceUntil().IsZero() && until.Before(b.StartsAt) {
 		return &Error{CodeInvalid, "until", fmt.Sprintf("block %s only starts at %s; this would start it earlier", b.ID, stamp(b.StartsAt))}
 	}
 	if refused := a.checkUnpaid(b, until); refused != nil {
@@ -140,19 +160,28 @@ func (a *applier) pause(b *Block, until time.Time) *Error {
 	}
 	if b.State == BlockActive {
 		b.State, b.StartedAt, b.Index = BlockPending, b.Since(), a.index
+		b.Override.FirstStart = soonest(b.Override.FirstStart, b.StartedAt)
 	}
 	b.StartsAt, b.Override.GraceUntil = until, until
 	return nil
 }
 
 func (op ResumeBlock) apply(a *applier) Result {
+	if old, known := a.Block(op.ID); known && old.State.Over() && old.GraceUntil().After(a.Time()) && len(op.Only) == 0 {
+		if refused := checkRevision(op.IfRevision, old.Revision); refused != nil {
+			return Result{Err: refused}
+		}
+		b := a.overriding(old) // it stays over, but its author may block again
+		b.Override.GraceUntil = time.Time{}
+		return Result{Block: a.changeBlock(old, b, EventBlockChanged)}
+	}
 	old, refused := a.openBlock(op.ID, op.IfRevision)
 	switch {
 	case refused != nil:
 		return Result{Err: refused}
 	case len(op.Only) > 0:
 		return a.removeExceptions(old, "only", func(e BlockException) bool { return slices.Contains(op.Only, e.Target) })
-	case !old.Paused():
+	case old.State != BlockPending || old.GraceUntil().IsZero():
 		return Result{Err: &Error{CodeConflict, "id", fmt.Sprintf("block %s is not paused; to end an exception, name it with only", old.ID)}}
 	}
 	return PatchBlock{ID: op.ID, StartsAt: new(time.Time)}.apply(a)

@@ -2,10 +2,25 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
 func (op UndoUnblock) apply(a *applier) Result {
+	old, _ := a.Block(op.ID)
+	res := op.applyToOne(a)
+	if res.Err != nil || old.lastUnblock() == nil {
+		return res
+	}
+	for _, other := range slices.Collect(a.overridden.under(targetKey(old.Target))) {
+		if other.Revision == old.Revision && other.lastUnblock() != nil { // the same Unblock has postponed it
+			UndoUnblock{ID: other.ID}.applyToOne(a) // if this is refused, it stays postponed
+		}
+	}
+	return res
+}
+
+func (op UndoUnblock) applyToOne(a *applier) Result {
 	old, known := a.Block(op.ID)
 	if !known {
 		return Result{Err: &Error{CodeNotFound, "id", "there is no block " + quote(op.ID)}}
@@ -80,6 +95,9 @@ func (a *applier) checkUndo(old, b *Block) *Error {
 	}
 	if b.Target.AllVMs {
 		return conflict("block %s was on all VMs, and its exceptions have ended with it; add it again", b.ID)
+	}
+	if l, known := a.lists.get([]byte(b.Target.List)); known && l.Revision > old.Index { // nothing has checked how much it would block
+		return conflict("%s has changed since block %s was lifted; block it again", b.Target, b.ID)
 	}
 	for other := range a.OpenOn(b.Target) {
 		if other.Actor == b.Actor && other.Reason == b.Reason && !other.CreatedAt.Before(old.LiftedAt) && other.Index > old.Index {

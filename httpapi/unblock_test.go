@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -175,4 +176,55 @@ func TestUnblockingDuringAnUpgrade(t *testing.T) {
 	d.support("/b1/unblock", fmt.Sprintf(`{"at":%q}`, time.Now().Add(time.Hour).Format(time.RFC3339)))
 	d.support("/b1/unblock", "{}")
 	d.want("")
+}
+
+func TestAGracePeriodPostponesBillingsNextStep(t *testing.T) {
+	d := newHelpDesk(t)
+	tomorrow := time.Now().Add(24 * time.Hour).Truncate(time.Second)
+	body := fmt.Sprintf(`{"target":{"account":"alice"},"reason":"unpaid","starts_at":%q}`, tomorrow.Format(time.RFC3339))
+	decode[wire.Block](d, d.post(panelToken, "", body), http.StatusCreated)
+	wantStart := func(want time.Time) {
+		t.Helper()
+		if b, _ := d.f.View().Block("b2"); !b.StartsAt.Equal(want) {
+			t.Errorf("the next step starts at %v, want %v", b.StartsAt, want)
+		}
+	}
+	wantStart(d.support("/b1/unblock", `{"duration":"5d"}`).StartsAt)
+	d.support("/b1/undo", "")
+	wantStart(tomorrow)
+}
+
+func TestAnExceptionOutlivesABlockThatEnds(t *testing.T) {
+	d := newHelpDesk(t)
+	d.support("/b1/unblock", `{"only":{"vm":"web"},"duration":"5d"}`)
+	b := d.f.Apply(fsm.PatchBlock{ID: "b1", EndsAt: new(time.Now())}).Block
+	d.f.Apply(fsm.FireBlock{ID: b.ID, Revision: b.Revision, At: b.EndsAt})
+	d.wantCutOff("")
+	d.sync("alice", "")
+	d.wantCutOff("mail")
+}
+
+func TestUndoAndResumeKeepTheSafetyLimits(t *testing.T) {
+	d := newHelpDesk(t)
+	d.f.Apply(fsm.DescribeList{Name: "feed"})
+	d.f.Apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}})
+	d.support("/b2/unblock", "{}")
+	d.f.Apply(fsm.PatchList{Name: "feed", Add: fsm.AppendPacked(nil, netip.MustParsePrefix("198.18.0.0/15"))})
+	d.wantRefusal(d.post(operatorToken, "/b2/undo", ""), "list feed has changed")
+
+	const office = `{"only":{"prefix":"203.0.113.9"}}`
+	d.f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("203.0.113.0/24")}})
+	d.support("/b3/unblock", office)
+	d.wantRefusal(d.s.do(d, request{method: http.MethodPost, path: "/v1/blocks/b3/resume", body: office, from: "203.0.113.9:4711"}),
+		"you work from 203.0.113.9")
+}
+
+func TestAPauseKeepsTheFirstStartAndTheDeadline(t *testing.T) {
+	d := newHelpDesk(t)
+	before := d.f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "shop"}, ConfirmWithin: 96 * time.Hour}).Block
+	d.support("/b2/unblock", `{"duration":"3d"}`)
+	d.support("/b2/resume", "{}")
+	if b, _ := d.f.View().Block("b2"); !b.ConfirmBy.Equal(before.ConfirmBy) || !b.Override.FirstStart.Equal(before.CreatedAt) {
+		t.Errorf("the block is %+v, and was %+v", b, before)
+	}
 }

@@ -24,7 +24,7 @@ func unblockText(b *client.Block) string {
 	case u.Action == "scheduled" && b.State == "active":
 		return "stays blocked for now"
 	case u.Action == "lifted" && !u.Until.IsZero():
-		return "lifted; it does not return, because it would have ended before " + local(u.Until)
+		return "lifted, since it would have ended before " + local(u.Until) + "; billing and policies may block again from then on"
 	default:
 		return u.Action
 	}

@@ -9,13 +9,15 @@ import (
 
 // BlockUndoCmd takes back an unblock.
 type BlockUndoCmd struct {
-	ID string `arg:"" names:"unblocked" help:"Id of the block, for example b17."`
+	ID    string `arg:"" names:"unblocked" help:"Id of the block, for example b17."`
+	Force bool   `help:"Do it even if the block then cuts off an administrator."`
 	Waiting
 }
 
 // Run implements the command.
 func (c *BlockUndoCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
 	write := c.write()
+	write.Force = c.Force
 	w, err := api.UndoUnblock(ctx, c.ID, write)
 	return g.printOutcome(write, err, func() error { return g.printWritten(w, c.Wait, "is "+w.Block.State+" as before") })
 }
@@ -55,8 +57,9 @@ func resolveUnblocked(ctx context.Context, api *client.Client, word string) (str
 
 // BlockResumeCmd ends a grace period or an exception early.
 type BlockResumeCmd struct {
-	ID   string `arg:"" names:"block" help:"Id of the block, for example b17."`
-	Only string `sets:"only" placeholder:"TARGET" help:"End the exception of this VM or address instead of the grace period."`
+	ID    string `arg:"" names:"block" help:"Id of the block, for example b17."`
+	Only  string `sets:"only" placeholder:"TARGET" help:"End the exception of this VM or address instead of the grace period."`
+	Force bool   `help:"Do it even if the block then cuts off an administrator."`
 	Waiting
 }
 
@@ -67,6 +70,10 @@ func (c *BlockResumeCmd) Run(ctx context.Context, g *Globals, api *client.Client
 		request.Only, done = new(new(Sort).target(c.Only)), "applies to "+cell(c.Only)+" again"
 	}
 	write := c.write()
+	write.Force = c.Force
 	w, err := api.ResumeBlock(ctx, c.ID, request, write)
+	if !w.Block.LiftedAt.IsZero() {
+		done = "stays " + w.Block.State + ", and its grace period is over"
+	}
 	return g.printOutcome(write, err, func() error { return g.printWritten(w, c.Wait, done) })
 }

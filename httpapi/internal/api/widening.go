@@ -22,7 +22,7 @@ func (in *WriteInput) With(force ForceInput) WriteInput {
 // canWiden reports whether an op can make existing blocks apply to more addresses.
 func canWiden(op fsm.Op) bool {
 	switch op := op.(type) {
-	case fsm.DeclareVM, fsm.DeleteGuard:
+	case fsm.DeclareVM, fsm.DeleteGuard, fsm.UndoUnblock, fsm.ResumeBlock:
 		return true
 	case fsm.PutObject:
 		return op.Kind == fsm.ObjectNetwork
@@ -33,7 +33,7 @@ func canWiden(op fsm.Op) bool {
 // widens refuses an op after which an existing block would cut off an address from which the fleet is administered, as a new block would be
 // refused.
 func (p *MistakeCheck) widens(op fsm.Op) *fsm.Error {
-	if p.view.CountActive()+p.view.CountPending() == 0 {
+	if _, undoes := op.(fsm.UndoUnblock); !undoes && p.view.CountActive()+p.view.CountPending() == 0 {
 		return nil
 	}
 	after := p.view.After(fsm.Command{Actor: p.caller.Actor, Time: p.view.Time(), Op: op})

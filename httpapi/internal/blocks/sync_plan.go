@@ -161,13 +161,17 @@ func sameEffect(a, b *fsm.Block) bool {
 // A grace period that staff have granted stays.
 func (p *syncPlan) keep(l syncLine, b *fsm.Block) {
 	op, changed := fsm.PatchBlock{ID: b.ID}, false
-	if grace := b.GraceUntil(); b.State == fsm.BlockPending && b.StartsAt.After(grace) {
+	grace := b.GraceUntil()
+	if other := p.view.GraceUntil(b.Target, b.Actor, b.Reason); other.After(grace) {
+		grace = other
+	}
+	if b.State == fsm.BlockPending && b.StartsAt.After(grace) {
 		op.StartsAt, changed = &grace, true // zero without a grace period
 	}
 	if p.in.Note != "" && p.in.Note != b.Note {
 		op.Note, changed = &p.in.Note, true
 	}
-	if p.in.EndsAt.After(b.GraceUntil()) && !p.in.EndsAt.Equal(b.EndsAt) {
+	if p.in.EndsAt.After(grace) && !p.in.EndsAt.Equal(b.EndsAt) {
 		op.EndsAt, changed = &p.in.EndsAt, true
 	}
 	if !changed {

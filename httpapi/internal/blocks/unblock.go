@@ -21,8 +21,9 @@ func (s *Resource) unblockRoutes() []api.Route {
 		api.Handle(operation("unblock", "Unblock now, at a time or for a while: the whole target, or only one VM or address",
 			wire.CodeVMNotFound, wire.CodeAmbiguous), s.unblock, api.BillingInPart),
 		api.Handle(operation("undo", "Take back your unblock within 15 minutes; the block keeps its id and its author",
-			wire.CodeGuardConflict), s.undo, api.BillingInPart),
-		api.Handle(operation("resume", "End a grace period or an exception early", wire.CodeVMNotFound, wire.CodeAmbiguous), s.resume),
+			wire.CodeGuardConflict, wire.CodeTooMany), s.undo, api.BillingInPart),
+		api.Handle(operation("resume", "End a grace period or an exception early",
+			wire.CodeVMNotFound, wire.CodeAmbiguous, wire.CodeTooMany), s.resume),
 	}
 }
 
@@ -87,7 +88,14 @@ func (s *Resource) unblockResult(ctx context.Context, res fsm.Result, u *unblock
 	return &blockOutput{Status: status, WriteHeaders: api.Wrote(res, res.Block.Revision), Body: body}
 }
 
-func (s *Resource) undo(ctx context.Context, in *oneBlockInput) (*blockOutput, error) {
+type undoInput struct {
+	api.WriteInput
+	api.ChangeInput
+	api.ForceInput
+	ID string `path:"id" maxLength:"64" example:"b17"`
+}
+
+func (s *Resource) undo(ctx context.Context, in *undoInput) (*blockOutput, error) {
 	v, b, err := s.currentBlock(ctx, in.ID)
 	if err != nil {
 		return nil, err
@@ -100,10 +108,12 @@ func (s *Resource) undo(ctx context.Context, in *oneBlockInput) (*blockOutput, e
 	if by != "" && by != c.Actor && !api.Allows(c.Scope, api.ScopeAdmin) && !v.Answered(c.Actor, in.Key) {
 		return nil, api.Refuse(wire.CodeForbidden, "%s made the last change of block %s; only they or an admin can undo it", by, b.ID)
 	}
-	return s.changeBlock(ctx, in, func(revision uint64) fsm.Op { return fsm.UndoUnblock{ID: in.ID, IfRevision: revision} })
+	return s.changeBlock(ctx, &oneBlockInput{WriteInput: in.With(in.ForceInput), ChangeInput: in.ChangeInput, ID: in.ID},
+		func(revision uint64) fsm.Op { return fsm.UndoUnblock{ID: in.ID, IfRevision: revision} })
 }
 
 type resumeInput struct {
+	api.ForceInput
 	api.WriteInput
 	api.ChangeInput
 	ID   string `path:"id" maxLength:"64" example:"b17"`
@@ -119,6 +129,6 @@ func (s *Resource) resume(ctx context.Context, in *resumeInput) (*blockOutput, e
 	if p != nil {
 		return nil, p
 	}
-	return s.changeBlock(ctx, &oneBlockInput{WriteInput: in.WriteInput, ChangeInput: in.ChangeInput, ID: in.ID},
+	return s.changeBlock(ctx, &oneBlockInput{WriteInput: in.With(in.ForceInput), ChangeInput: in.ChangeInput, ID: in.ID},
 		func(revision uint64) fsm.Op { return fsm.ResumeBlock{ID: in.ID, IfRevision: revision, Only: u.Only} })
 }
