@@ -35,3 +35,24 @@ func TestAPolicyWaitsForTheEndOfAGracePeriod(t *testing.T) {
 		})
 	}
 }
+
+func TestAPolicyActsAgainAfterAnUndoOrAResume(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t)
+		f.policy("spam", `{"on":["mail"],"mode":"act","steps":[{"kind":"drop"}]}`)
+		_, stop := f.lead()
+		defer stop()
+		f.incident("i1", "vm-1", "mail", false)
+		want(t, "at once", f.state("i1"), stateActing)
+		f.Apply(fsm.LiftBlock{ID: "b1"})
+		want(t, "after the lift", f.state("i1"), stateStopped)
+		f.Apply(fsm.UndoUnblock{ID: "b1"})
+		time.Sleep(21 * time.Minute)
+		want(t, "after the undo", f.blocks("vm-1"), "drop active 9m")
+
+		f.Apply(fsm.Unblock{ID: "b1", Duration: time.Hour})
+		want(t, "within the grace period", f.blocks("vm-1"), "drop lifted 9m")
+		f.Apply(fsm.ResumeBlock{ID: "b1"})
+		want(t, "after the resume", f.blocks("vm-1"), "drop lifted 9m, drop active 10m")
+	})
+}

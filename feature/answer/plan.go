@@ -71,6 +71,10 @@ func decide(s *situation) decision {
 		return decision{answer: &a}
 	case s.answer.State == stateActing:
 		return s.goOn()
+	case s.stopUndone():
+		a := *s.answer
+		a.State, a.By = stateActing, ""
+		return decision{answer: &a}
 	case s.answer.lasts() && s.now.Before(s.answer.Until):
 		return decision{at: s.answer.Until}
 	case s.answer.lasts():
@@ -204,6 +208,18 @@ func (s *situation) anyEnded() bool {
 // liftedForGrace reports whether a block is over only because its grace period is longer than the time that it had left.
 func liftedForGrace(b *fsm.Block) bool {
 	return b.State == fsm.BlockLifted && !b.GraceUntil().IsZero() && !b.GraceUntil().Before(b.EndsAt)
+}
+
+// stopUndone reports whether the unblock that has stopped the answer was undone, or replaced by a grace period.
+func (s *situation) stopUndone() bool {
+	if s.answer.State != stateStopped || s.incident.Ended != nil {
+		return false
+	}
+	_, changed := s.changedByOthers()
+	return slices.ContainsFunc(s.answer.Blocks, func(id string) bool {
+		b, known := s.block(id)
+		return known && b.Override != nil && (!changed || liftedForGrace(b))
+	})
 }
 
 // changedByOthers reports whether somebody lifted a block of the answer or changed its end. The policy then stops, because a person's
