@@ -201,6 +201,9 @@ func (f *facts) addBlock(b *fsm.Block) {
 	if b.StartsAt.IsZero() || !b.StartedAt.IsZero() { // else it is pending, or was cancelled before it began
 		row.Began = stamp{b.Since()}
 	}
+	if b.Override != nil && !b.Override.FirstStart.IsZero() {
+		row.Began = stamp{b.Override.FirstStart}
+	}
 	f.blocks = append(f.blocks, row)
 }
 
