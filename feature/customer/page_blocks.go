@@ -98,7 +98,7 @@ func (v *visit) blockCard(b *fsm.Block, vms []*fsm.VM) card {
 	}
 	slices.Sort(names)
 	whom := text.FirstFew(names, 5, ", ")
-	if b.Target.Account == v.account {
+	if b.Target.Account == v.account && (len(b.Exceptions()) == 0 || len(vms) == 0) {
 		whom = v.words["everything"]
 	} else if b.Target.Prefix.IsSingleIP() {
 		whom += " (" + b.Target.String() + ")"
