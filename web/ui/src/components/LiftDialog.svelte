@@ -106,8 +106,11 @@
       </p>
     {:else if block}
       <UnblockChoices {block} {form} />
+      <h3>{t().unblock.preview}</h3>
       {#if plain}<p>{block.since ? t().blocks.liftAsk(reasonOf(reason)) : t().blocks.cancelAsk}</p>{/if}
-      {#if would}<UnblockOutcome block={would} impact={wideKind(block.target) && !form.partial ? preview?.impact : undefined} {onclose} />{/if}
+      {#if would}
+        <UnblockOutcome block={would} impact={wideKind(block.target) && !form.partial ? preview?.impact : undefined} {onclose} />
+      {/if}
       {#if preview?.would.problem}<p class="notice bad" role="alert"><Said text={refusal(preview.would.problem)} max={300} /></p>{/if}
     {/if}
     {#if reblock}

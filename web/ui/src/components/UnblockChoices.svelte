@@ -19,7 +19,7 @@
 
 {#if wide}
   <fieldset class="field">
-    <legend>{texts.what}</legend>
+    <legend class="label">{texts.what}</legend>
     <div class="seg">
       <label>
         <input type="radio" name="extent" value="part" checked={form.partial} onchange={choosePart} />
@@ -39,7 +39,7 @@
   {/if}
 {/if}
 <fieldset class="field">
-  <legend>{texts.when}</legend>
+  <legend class="label">{texts.when}</legend>
   <div class="seg">
     {#each choices as when (when)}
       <label><input type="radio" name="unblock-when" value={when} bind:group={form.when} /><span>{texts.choices[when]}</span></label>

@@ -1,6 +1,7 @@
 // The texts of unblocking.
 export const unblock = {
-  what: 'Unblock',
+  what: 'What',
+  preview: 'What will happen',
   onlyVM: 'Only this VM',
   onlyAddress: 'Only this address',
   whole: { account: 'The whole account', list: 'The whole list', prefix: 'The whole network' },
@@ -14,7 +15,7 @@ export const unblock = {
   needTime: 'Enter a time.',
   scheduled: (time: string) => `The block stays until ${time}, and then ends by itself.`,
   paused: (time: string) => `The block does not apply until ${time}. Then it returns by itself.`,
-  outlived: (time: string) => `The block does not return, because it would have ended before ${time}.`,
+  outlived: (time: string) => `The block is lifted, since it would have ended before ${time}. Billing and policies may block again then.`,
   excepted: (names: string) => `The block no longer applies to ${names}. The rest stays blocked.`,
   exceptedUntil: (time: string) => `This exception ends on ${time}.`,
   keptByFeed: 'It survives updates of the list.',

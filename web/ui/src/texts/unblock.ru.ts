@@ -1,7 +1,8 @@
 import type { unblock as english } from './unblock.en';
 
 export const unblock: typeof english = {
-  what: 'Разблокировать',
+  what: 'Что',
+  preview: 'Что произойдёт',
   onlyVM: 'Только эту машину',
   onlyAddress: 'Только этот адрес',
   whole: { account: 'Все машины клиента', list: 'Весь список', prefix: 'Всю сеть' },
@@ -15,7 +16,7 @@ export const unblock: typeof english = {
   needTime: 'Укажите время.',
   scheduled: (time) => `Блокировка действует до ${time}, затем снимется сама.`,
   paused: (time) => `Блокировка не действует до ${time}. Затем она вернётся сама.`,
-  outlived: (time) => `Блокировка не вернётся: она закончилась бы раньше, чем ${time}.`,
+  outlived: (time) => `Блокировка снимается: она закончилась бы до ${time}. Потом биллинг и правила смогут блокировать снова.`,
   excepted: (names) => `Блокировка больше не действует на ${names}. Остальное остаётся заблокированным.`,
   exceptedUntil: (time) => `Исключение закончится ${time}.`,
   keptByFeed: 'Оно сохранится при обновлении списка.',
