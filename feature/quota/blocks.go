@@ -38,9 +38,14 @@ func (q *quota) consequence(p period) string {
 }
 
 // block returns the op that makes the block for a used-up quota, or why that is not possible. The block ends with the period, also if no
-// leader is there to lift it.
-func (q *quota) block(view *fsm.View, now time.Time) (ops []fsm.Op, refused string) {
+// leader is there to lift it. It keeps the grace period and the exceptions of the blocks that it replaces.
+func (q *quota) block(view *fsm.View, now time.Time, replaced []*fsm.Block) (ops []fsm.Op, refused string) {
 	op := fsm.AddBlock{Target: q.target(), Kind: fsm.Drop, Reason: reason, EndsAt: q.periodAt(now).end, Note: blockNote}
+	for _, b := range replaced {
+		if b.Override != nil {
+			op.Override, op.StartsAt = b.Override, b.GraceUntil()
+		}
+	}
 	if q.Then == thenLimit {
 		op.Kind, op.Rate, op.PublicOnly = fsm.Limit, fsm.Rate{Bits: q.Rate}, true
 	}

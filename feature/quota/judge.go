@@ -207,7 +207,7 @@ func (r *round) blockOps(q *quota, changed bool) (ops []fsm.Op) {
 	if !changed && !neverMade { // a block that an admin has lifted stays lifted
 		return nil
 	}
-	ops, q.Reached.Refused = q.block(r.view, r.now)
+	ops, q.Reached.Refused = q.block(r.view, r.now, blocks)
 	return append(lift(blocks), ops...)
 }
 

@@ -134,7 +134,13 @@ func TestAnAccountSharesItsQuotaAndASaleEndsThat(t *testing.T) {
 		t.Errorf("the bills of the month are %+v", month)
 	}
 
-	b.fleet.Apply(fsm.LiftBlock{ID: "b1"})
+	b.fleet.Apply(fsm.Unblock{ID: "b1", Only: []fsm.Target{{VM: "mail"}}})
+	b.change(id, func(q *quota) { q.Then, q.Rate = thenLimit, 1e9 })
+	b.pass(time.Minute)
+	if next, _ := b.fleet.View().Block("b2"); next == nil || !next.Excepts(fsm.Target{VM: "mail"}) {
+		t.Fatalf("the block for the new terms lacks the exception: %+v", next)
+	}
+	b.fleet.Apply(fsm.LiftBlock{ID: "b2"})
 	if b.pass(time.Minute); len(b.blocks()) > 0 {
 		t.Error("the block is back after an admin has lifted it")
 	}
