@@ -2,6 +2,7 @@ package notify
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -163,8 +164,10 @@ func (f *finder) ofBlock(view *fsm.View, b *fsm.Block, kind fsm.EventType) *Occu
 		}
 	case t.Prefix.IsValid():
 		for vm := range view.VMsWithin(t.Prefix) { // in a network, the event names only the first VM
-			e.setVM(vm)
-			break
+			if !excepted(b, vm) {
+				e.setVM(vm)
+				break
+			}
 		}
 	}
 	if b.State.Over() || b.Paused() {
@@ -176,6 +179,13 @@ func (f *finder) ofBlock(view *fsm.View, b *fsm.Block, kind fsm.EventType) *Occu
 		}
 	}
 	return e
+}
+
+// excepted reports whether all addresses that a VM has in a blocked network have an exception.
+func excepted(b *fsm.Block, vm *fsm.VM) bool {
+	return len(b.Exceptions()) > 0 && !slices.ContainsFunc(vm.AllAddresses(), func(p netip.Prefix) bool {
+		return p.Overlaps(b.Target.Prefix) && !b.Excepts(fsm.Target{Prefix: p})
+	})
 }
 
 // setLeft fills in what other blocks still do to a VM, or to an account if no VM is given.
@@ -206,7 +216,7 @@ func (f *finder) blockOccurrences(view *fsm.View, b *fsm.Block, kind fsm.EventTy
 	for vm := range view.VMsWithin(b.Target.Prefix) {
 		e := *first
 		e.setVM(vm)
-		if covered[e.Owner] {
+		if covered[e.Owner] || excepted(b, vm) {
 			continue
 		}
 		covered[e.Owner] = true
