@@ -74,13 +74,18 @@ func (g *Globals) resolveArguments(ctx context.Context, kctx *kong.Context, veri
 	return nil
 }
 
-// selectSort sets --account or --list if that is all that a word can mean.
+// selectSort sets --account or --list if that is all that a word can mean. Before a change, it refuses the name of a VM that is also the
+// name of a list or of another customer's account.
 func selectSort(ctx context.Context, api *client.Client, command *kong.Node, word string) error {
-	if addressLike.MatchString(word) {
+	if addressLike.MatchString(word) || blockID.MatchString(word) {
 		return nil
 	}
-	if _, err := api.VM(ctx, word); !isAbsent(err) {
+	switch vm, err := api.VM(ctx, word); {
+	case isAbsent(err):
+	case err != nil:
 		return err
+	case vm.ID == word, vm.Owner == word, command.Tag.Has("list"):
+		return nil
 	}
 	targets, err := targetsNamed(ctx, api, word)
 	for _, t := range targets {
@@ -116,13 +121,15 @@ func resolveVM(ctx context.Context, api *client.Client, word string, verify bool
 	return vm.ID, err
 }
 
-// vmsNamed returns the ids of the VMs that have a word as id, name or address. A customer can name a VM after another one's address, so
-// neither meaning is preferred.
+// vmsNamed returns the ids of the VMs that have a word as id, name or address. Customers choose the names, so a name that looks like an
+// address never selects a VM: it can only make the address ambiguous. VM.Addresses has none that a guest merely claims.
 func vmsNamed(ctx context.Context, api *client.Client, word string) (ids []string, err error) {
-	if vm, err := api.VM(ctx, word); err == nil {
-		ids = append(ids, vm.ID)
-	} else if !isAbsent(err) {
+	named, err := api.VM(ctx, word)
+	if err != nil && !isAbsent(err) {
 		return nil, err
+	}
+	if err == nil && (named.ID == word || !addressLike.MatchString(word)) {
+		ids = append(ids, named.ID)
 	}
 	address, _ := netip.ParseAddr(word)
 	if !address.IsValid() {
@@ -139,6 +146,9 @@ func vmsNamed(ctx context.Context, api *client.Client, word string) (ids []strin
 		if vm.State != "gone" && slices.ContainsFunc(vm.Addresses, contains) && !slices.Contains(ids, vm.ID) {
 			ids = append(ids, vm.ID)
 		}
+	}
+	if ids != nil && named.ID != "" && !slices.Contains(ids, named.ID) {
+		ids = append(ids, named.ID)
 	}
 	return ids, nil
 }
