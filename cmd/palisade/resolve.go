@@ -122,7 +122,7 @@ func resolveVM(ctx context.Context, api *client.Client, word string, verify bool
 }
 
 // vmsNamed returns the ids of the VMs that have a word as id, name or address. Customers choose the names, so a name that looks like an
-// address never selects a VM: it can only make the address ambiguous. VM.Addresses has none that a guest merely claims.
+// address never selects a VM: it can only make the address ambiguous.
 func vmsNamed(ctx context.Context, api *client.Client, word string) (ids []string, err error) {
 	named, err := api.VM(ctx, word)
 	if err != nil && !isAbsent(err) {
@@ -143,7 +143,7 @@ func vmsNamed(ctx context.Context, api *client.Client, word string) (ids []strin
 		if err != nil && !isAbsent(err) {
 			return nil, err
 		}
-		if vm.State != "gone" && slices.ContainsFunc(vm.Addresses, contains) && !slices.Contains(ids, vm.ID) {
+		if vm.State != "gone" && slices.ContainsFunc(trustedAddresses(&vm), contains) && !slices.Contains(ids, vm.ID) {
 			ids = append(ids, vm.ID)
 		}
 	}
@@ -151,6 +151,15 @@ func vmsNamed(ctx context.Context, api *client.Client, word string) (ids []strin
 		ids = append(ids, named.ID)
 	}
 	return ids, nil
+}
+
+// trustedAddresses returns the addresses of a VM without those that are only hints, which the API lists under no NIC.
+func trustedAddresses(vm *client.VM) []string {
+	trusted := slices.DeleteFunc(slices.Clone(vm.Declared), func(a string) bool { return !slices.Contains(vm.Addresses, a) })
+	for _, nic := range vm.NICs {
+		trusted = append(trusted, nic.Addresses...)
+	}
+	return trusted
 }
 
 // targetsNamed returns the VM, account or list that a word names, and an error if it names several. An address also names itself, and
