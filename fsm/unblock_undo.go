@@ -33,9 +33,9 @@ func (op UndoUnblock) applyToOne(a *applier) Result {
 		return Result{Err: refused}
 	}
 	event := EventBlockChanged
-	switch {
-	case b.State == old.State:
-	case b.State == BlockActive:
+	switch b.State {
+	case old.State:
+	case BlockActive:
 		event = EventBlockStarted
 	default:
 		event = EventBlockAdded

@@ -3,6 +3,7 @@ package test
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
@@ -30,7 +31,7 @@ func TestExplainNamesTheBlockThatDropsReplies(t *testing.T) {
 	packet := client.Packet{Src: peer.Addr.String(), Dst: listed.Addr.String(), Port: 443}
 	l.says(t, node, "the replies: block "+block.ID, "explain", packet.Dst)
 	l.says(t, node, "the replies: block "+block.ID, "explain", "--src", packet.Src, "--dst", packet.Dst)
-	l.expectVerdicts(t, node, packet, "pass drop drop")
+	l.expectVerdicts(t, node, packet, "pass/drop/drop")
 
 	// A closed port stops connections in one direction only, because replies go to the client's port.
 	l.Lift(t, node, block.ID)
@@ -40,7 +41,7 @@ func TestExplainNamesTheBlockThatDropsReplies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.expectVerdicts(t, node, packet, "pass pass drop")
+	l.expectVerdicts(t, node, packet, "pass/pass/drop")
 	l.Lift(t, node, closed.Block.ID)
 }
 
@@ -53,10 +54,11 @@ func (l *lab) expectVerdicts(t *testing.T, node string, p client.Packet, want st
 		if err != nil || len(e.Nodes) == 0 {
 			return errors.Join(err, fmt.Errorf("no answer: %+v", e))
 		}
-		got := e.Nodes[0].Verdict
+		verdicts := []string{e.Nodes[0].Verdict}
 		for _, c := range e.Connections {
-			got += " " + c.Nodes[0].Verdict
+			verdicts = append(verdicts, c.Nodes[0].Verdict)
 		}
+		got := strings.Join(verdicts, "/")
 		return errorUnless(got == want, got)
 	})
 }

@@ -36,7 +36,7 @@ func TestSyncAndBulkReadTheFilesOfLists(t *testing.T) {
 		"jsonl":     `{"cidr":"203.0.113.0/25"}` + "\n" + `{"cidr":"203.0.113.200"}`,
 		"ipset":     "create s hash:net\nadd s 203.0.113.0/25\nadd s 203.0.113.200/31\nadd s 203.0.113.201 nomatch\n",
 		"nft":       "table ip t {\n\tset s {\n\t\ttype ipv4_addr\n\t\telements = { 203.0.113.0/25,\n 203.0.113.200 }\n\t}\n}\n",
-		"routeros":  "# export\n/ip firewall address-list\nadd address=203.0.113.0/25 list=s\nadd address=203.0.113.200 list=s\n",
+		"mikrotik":  "# export\n/ip firewall address-list\nadd address=203.0.113.0/25 list=s\nadd address=203.0.113.200 list=s\n",
 	} {
 		file := filepath.Join(t.TempDir(), name)
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
