@@ -7,7 +7,6 @@
   import Header from './components/Header.svelte';
   import Later from './components/Later.svelte';
   import Keys from './components/Keys.svelte';
-  import LiftDialog from './components/LiftDialog.svelte';
   import Loading from './components/Loading.svelte';
   import Problem from './components/Problem.svelte';
   import Rail from './components/Rail.svelte';
@@ -73,7 +72,7 @@
         </main>
       </div>
       {#if ui.block}<BlockDialog {...ui.block} onclose={() => (ui.block = null)} />{/if}
-      {#if ui.lift}{#key ui.lift.id}<LiftDialog {...ui.lift} onclose={() => (ui.lift = null)} />{/key}{/if}
+      {#if ui.lift}{#key ui.lift.id}<Later load={later.unblock} {...ui.lift} onclose={() => (ui.lift = null)} />{/key}{/if}
       {#if fleet.login === 'in'}
         {#if fleet.sees('viewer')}<Alarm />{/if}
         <Keys />

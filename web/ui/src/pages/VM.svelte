@@ -8,7 +8,6 @@
   import Icon from '../components/Icon.svelte';
   import Loading from '../components/Loading.svelte';
   import Migration from '../components/Migration.svelte';
-  import MoveVM from '../components/MoveVM.svelte';
   import Name from '../components/Name.svelte';
   import NodeName from '../components/NodeName.svelte';
   import NotCutOff from '../components/NotCutOff.svelte';
@@ -19,7 +18,6 @@
   import Time from '../components/Time.svelte';
   import TrafficPanel from '../components/TrafficPanel.svelte';
   import Verdict from '../components/Verdict.svelte';
-  import VMEdit from '../components/VMEdit.svelte';
   import { get, path, send } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
@@ -183,8 +181,8 @@
       </div>
     </details>
     {#if forget}<Ask title={t().vms.forgetTitle(visible(vm.name || vm.id, 60))} word={t().vms.forget} scope="operator" run={forgetIt} onclose={() => (forget = false)}><p>{t().vms.forgetAsk}</p>{#if vm.holds?.length}<p>{t().vms.forgetBlocks} {#each vm.holds.slice(0, 8) as b, i (b.id)}{i ? ', ' : ''}<a href={href('blacklist', b.id)}>{reasonOf(b.reason)}</a>{/each}.</p>{/if}</Ask>{/if}
-    {#if move}<MoveVM {vm} onclose={() => (move = false)} />{/if}
-    {#if edit}<VMEdit {vm} onclose={() => (edit = false)} ondone={() => { live.soon(); edit = false; }} />{/if}
+    {#if move}<Later load={later.moveVM} {vm} onclose={() => (move = false)} />{/if}
+    {#if edit}<Later load={later.editVM} {vm} onclose={() => (edit = false)} ondone={() => { live.soon(); edit = false; }} />{/if}
   {/if}
 </div>
 
