@@ -126,7 +126,7 @@ func TestUnixSocketRefusesOtherUsers(t *testing.T) {
 	}{
 		{api.Peer{UID: 0}, ""},
 		{api.Peer{UID: uint32(os.Geteuid())}, ""},
-		{api.Peer{UID: 65534}, wire.CodeForbidden},
+		{api.Peer{UID: uint32(os.Geteuid()) + 1}, wire.CodeForbidden},
 		{api.Peer{UID: 0, Err: errors.New("no credentials")}, wire.CodeForbidden},
 	} {
 		_, p := api.IdentifyPeer(c.p)

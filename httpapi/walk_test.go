@@ -175,6 +175,12 @@ func walkSample(rt route) request {
 		q.path = "/v1/blocks?vm=vm-1&reason=unpaid"
 	case "put-account":
 		q.body = `{}`
+	case "unblock-block":
+		q.body = `{}`
+	case "resume-block":
+		q.path, q.body = q.path+"?dry_run=true", `{}` // the block is not paused
+	case "undo-block":
+		q.path += "?dry_run=true"
 	case "forget-vm":
 		q.path = "/v1/vms/vm-1?dry_run=true" // the VM runs, so only a dry run succeeds
 	}

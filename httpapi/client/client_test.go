@@ -183,7 +183,7 @@ func TestEveryMethod(t *testing.T) {
 	}
 	x := ctx(t, wait.Patience)
 	w, err := c.AddBlock(x, block, client.Write{Wait: true, Timeout: time.Second})
-	if err != nil || !w.Confirmed || w.Replayed || len(w.Block.Receipts) != 2 || w.Block.Actor != "unix:0" {
+	if err != nil || !w.Confirmed || w.Replayed || len(w.Block.Receipts) != 2 || w.Block.Actor != fmt.Sprint("unix:", os.Geteuid()) {
 		t.Fatalf("%v: %+v", err, w)
 	}
 	if b, err := c.Block(x, w.Block.ID); err != nil || b.Reason != "abuse" {

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/palisade/palisade/internal/testenv"
 )
 
 func emptyRoot(t *testing.T) *os.Root {
@@ -21,6 +23,7 @@ func emptyRoot(t *testing.T) *os.Root {
 }
 
 func TestFilesKeepOwnersModesAndLinks(t *testing.T) {
+	testenv.NeedRoot(t)
 	from, to := emptyRoot(t), emptyRoot(t)
 	var archive bytes.Buffer
 	if err := errors.Join(from.Mkdir("db", 0o700), from.WriteFile("db/.wh.rows", []byte("rows"), 0o640), from.Chown("db/.wh.rows", 1033, 1034),
@@ -73,6 +76,7 @@ func TestASparseFileStaysSparse(t *testing.T) {
 }
 
 func TestAnArchiveThatIsCutOffIsRefused(t *testing.T) {
+	testenv.NeedRoot(t)
 	var archive bytes.Buffer
 	w := tar.NewWriter(&archive)
 	for _, name := range []string{"first", "second"} {
