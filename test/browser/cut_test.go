@@ -178,7 +178,7 @@ func TestSlowABlockOutlivesItsVM(t *testing.T) {
 	b.shoot("target-gone-phone")
 	b.size(1440, 900, false)
 	b.click("Unblock " + made.ID)
-	b.click("Unblock")
+	b.confirm("Unblock")
 	b.until("it is out of every kernel", `document.querySelector('dialog [data-receipts=complete]')`)
 	b.quiet()
 }

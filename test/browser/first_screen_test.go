@@ -70,7 +70,7 @@ func TestSlowTheCustomersFirstScreen(t *testing.T) {
 	b.click("Unblock guest1")
 	b.until("the dialog says what ends", says("dialog[open]", "outgoing mail is closed"))
 	b.shoot("fixed-dialog")
-	b.click("Unblock")
+	b.confirm("Unblock")
 	b.until("the line is gone", `!document.querySelector('[data-need=fixed]')`)
 	b.base = link
 	b.go_("?lang=en")

@@ -108,7 +108,7 @@ func (b *tab) liftBlock(block string) {
 	b.visit("/blacklist/" + block)
 	b.click("Unblock " + block)
 	b.until("the page asks for a confirmation", `document.querySelector('dialog[open]')`)
-	b.click("Unblock")
+	b.confirm("Unblock")
 	b.until("it is out of every kernel", `document.querySelector('[data-receipts=complete][data-over]')`)
 }
 

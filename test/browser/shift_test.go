@@ -324,7 +324,7 @@ func TestSlowSomebodyHasPaid(t *testing.T) {
 			`document.querySelector('#search-hits [role=option][aria-selected=true]')?.innerText.includes('late-payer')`)
 		b.press(kb.Enter)
 		b.click("Unblock " + made.ID)
-		b.click("Unblock")
+		b.confirm("Unblock")
 		b.until("it is out of every kernel", `document.querySelector('dialog [data-receipts=complete][data-over]')`)
 	})
 	b.quiet()

@@ -183,6 +183,13 @@ func (b *tab) click(name string) {
 	b.js("("+button(name)+".click(), true)", new(bool))
 }
 
+// confirm clicks a button of a dialog that may still be loading. The button that has opened it can have the same name.
+func (b *tab) confirm(name string) {
+	b.t.Helper()
+	b.until("a dialog is open", `document.querySelector('dialog[open]')`)
+	b.click(name)
+}
+
 // press presses one key: a character, or kb.Enter. The key event has the text, as with a real keyboard. So if the page handles the key, the
 // text is not typed as well.
 func (b *tab) press(key string) {

@@ -17,7 +17,7 @@ func TestSlowUnblockingStartsWithWhatTheUserLooksAt(t *testing.T) {
 	b.click("Unblock " + network.ID)
 	b.until("the preview has the address alone", says("dialog[open] [data-unblock=excepted]", "203.0.113.9"))
 	b.shoot("unblock-address")
-	b.click("Unblock")
+	b.confirm("Unblock")
 	b.until("all nodes have it", `document.querySelector('dialog [data-receipts=complete]')`)
 	b.click("Close")
 	if got := state(t, l, network.ID); got.State != "active" || len(got.Exceptions) != 1 {
@@ -55,7 +55,7 @@ func TestSlowUnblockingStartsWithWhatTheUserLooksAt(t *testing.T) {
 	b.shoot("unblock-account")
 	b.click("Grant a grace period")
 	b.until("the preview has the grace period", `document.querySelector('dialog [data-unblock=paused]')`)
-	b.click("Unblock")
+	b.confirm("Unblock")
 	b.until("all nodes have it", `document.querySelector('dialog [data-receipts=complete]')`)
 	b.shoot("unblock-paused")
 	if got := state(t, l, unpaid.ID); !got.Paused {

@@ -33,7 +33,7 @@ func TestSlowACustomerCallsAtNight(t *testing.T) {
 	b.shoot("why-blocked")
 	b.job("to unblock it", 2, func() {
 		b.click("Unblock " + made.ID)
-		b.click("Unblock")
+		b.confirm("Unblock")
 		b.until("it is out of every kernel", `document.querySelector('dialog [data-receipts=complete][data-over]')`)
 	})
 	b.click("Close")
