@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/front"
@@ -69,6 +70,11 @@ func (d dir) forget() error {
 	var err error
 	names := []string{"fronts", "places", "images", statusFile, "assignments.json", ownerSettingsFile, reserveFile, "membership.json"}
 	for _, name := range names {
+		// A process that is killed in files.Replace leaves its temporary file, which may hold secrets.
+		drafts, _ := filepath.Glob(d.file("." + name + ".[0-9]*"))
+		for _, draft := range drafts {
+			err = errors.Join(err, os.RemoveAll(draft))
+		}
 		err = errors.Join(err, os.RemoveAll(d.file(name)))
 	}
 	return err
