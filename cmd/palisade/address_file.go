@@ -205,7 +205,7 @@ func (f *addressFile) invalidError() error {
 // lineNumbers has, for each line of a converted file, the number of the line in the original.
 type lineNumbers []int
 
-// restore makes results refer to the original.
+// restore replaces the line numbers in the results by those of the user's file, from before it was converted.
 func (numbers lineNumbers) restore(results []client.BulkResult) {
 	for i, r := range results {
 		if r.Line > 0 && r.Line <= len(numbers) {

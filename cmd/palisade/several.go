@@ -129,7 +129,7 @@ func (b *batch) prepare(ctx context.Context, targets []string) ([]invocation, er
 		if resolved := b.argument.Target.String(); err == nil && !seen[resolved] {
 			seen[resolved] = true
 			if key := flagNamed(b.command, "key"); key != nil && key.Target.String() != "" {
-				// Each request needs its own key, and the same one if a retry has the targets in another order.
+				// The idempotency key is derived from the target, so a retry may list the targets in any order.
 				key.Target.SetString(fmt.Sprintf("%s#%.6x", key.Target.String(), sha256.Sum256([]byte(target))))
 			}
 			invocations = append(invocations, invocation{target: target, fields: b.snapshot()})

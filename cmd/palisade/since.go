@@ -14,8 +14,8 @@ import (
 // sinceFilter implements --since for all lists. It works on the documents of the API, so text, JSON and CSV have the same items.
 type sinceFilter struct {
 	from when.PastFlag
-	// times is the command's tag "list": JSON names of an item's times, of which one must be from or later. "began..ended" is a period
-	// that lasts as long as it has no end.
+	// times names the JSON fields that --since compares, from the command's tag "list". An item is kept if any of them is recent enough.
+	// "began..ended" names a period, which counts as ongoing while it has no end.
 	times string
 }
 

@@ -126,7 +126,7 @@ func mentions(text, word string) bool {
 }
 
 // isTypo reports whether two words differ by one letter at most, or by two neighbouring letters that are swapped. In a short word,
-// another letter makes another word: "last" is not a mistyped "list".
+// a replaced letter does not count, because it often gives a different word: "last" is not a mistyped "list".
 func isTypo(a, b string) bool {
 	const short = 4
 	mayReplace, mayOmit := len(a) > short, max(len(a), len(b)) >= short
