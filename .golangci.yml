@@ -93,7 +93,7 @@ linters:
     rules:
       - path: _test\.go
         linters: [gochecknoglobals, noctx, forbidigo, unparam, bodyclose]
-      - path: (^|/)(test|internal/probe|deploy/fleet)/
+      - path: (^|/)(test|internal/testutil/probe|deploy/fleet)/
         linters: [forbidigo]
       # A string, a struct tag or an explanation of an exception can't go on in the next line.
       - source: '`|"([^"\\]|\\.){50,}"|//nolint'

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/fsmtest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func TestASightingLastsUntilTheCommit(t *testing.T) {

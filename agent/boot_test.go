@@ -18,7 +18,7 @@ import (
 	"github.com/palisade/palisade/enforce/boot"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // A change that failed in the kernel is not saved.

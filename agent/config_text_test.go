@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/internal/hook"
-	"github.com/palisade/palisade/internal/text/texttest"
+	"github.com/palisade/palisade/internal/testutil/texttest"
 )
 
 func TestConfigsAreReadHoweverTheyWereSaved(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/fsmtest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 type featureConfig struct {

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/fsmtest"
-	"github.com/palisade/palisade/internal/nstest"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func TestGatewayMACsAreResolvedAndRemembered(t *testing.T) {

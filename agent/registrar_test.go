@@ -14,9 +14,9 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/cputime"
-	"github.com/palisade/palisade/internal/fsmtest"
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/cputime"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 func registrarOf(state *fsmtest.State) *registrar {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // manager replaces systemd for a service.

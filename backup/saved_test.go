@@ -5,7 +5,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/palisade/palisade/internal/text/texttest"
+	"github.com/palisade/palisade/internal/testutil/texttest"
 )
 
 func TestKeysAreReadHoweverTheyWereSaved(t *testing.T) {

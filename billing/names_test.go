@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/billing/whmcstest"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 // addLookalikes adds VMs whose numbers, names and owners are like those of others.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/palisade/palisade/billing"
 	"github.com/palisade/palisade/billing/whmcstest"
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 func TestWHMCSTakesAPrefixForEachServer(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/pki"
 )
 

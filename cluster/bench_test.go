@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/cputime"
+	"github.com/palisade/palisade/internal/testutil/cputime"
 )
 
 // BenchmarkReach measures the time from a proposal on a follower until all three nodes have applied it, with real disks and TLS over the

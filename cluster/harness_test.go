@@ -22,8 +22,8 @@ import (
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/internal/testenv"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/pki"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestNobodyIsTalkedOutOfVoting: a compromised non-voter tells the voters that they are no longer members of raft. It can't prove that

@@ -9,13 +9,13 @@ import (
 	"go.uber.org/goleak"
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // fleetsAtOnce is how many tests with a fleet on real disks run at the same time. They mostly wait for elections and gossip.
 const fleetsAtOnce = "6"
 
-// takeLargerShare gives this program three times the CPU share of one agent, if it has its own session (see internal/testenv/isolate.sh).
+// takeLargerShare gives this program three times the CPU share of one agent, if it has its own session (see testenv/isolate.sh).
 // All its nodes run on that share, and beside other fleets they would miss their heartbeats.
 func takeLargerShare() {
 	if session, _ := unix.Getsid(0); session == os.Getpid() {

@@ -17,7 +17,7 @@ import (
 	"github.com/palisade/palisade/cluster/identity"
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // admitLive admits a node to a running fleet, and returns the roster that the node gets when it joins.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func TestFormAndProposeAnywhere(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // retire asks this node to retire another one, and returns the refusal, or nil.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func TestANodeThatWasSetBackJoinsAgain(t *testing.T) {

@@ -24,7 +24,7 @@ import (
 
 	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/cputime"
+	"github.com/palisade/palisade/internal/testutil/cputime"
 )
 
 // Assumed latency of the network and the disks: those of one data centre.

@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/proptest"
+	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
 // unblockModel follows four blocks that each cover the same four VMs: one on their account, one on their network, and two on a list.

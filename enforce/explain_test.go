@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/proptest"
+	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
 // passes returns what a kernel with these elements does with a packet: the first rule that matches decides. If a VM on this node has the

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/palisade/palisade/internal/proptest"
+	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
 // TestMapIsAMap changes a Map and a Go map in the same way. A change of one copy must not affect another.

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/proptest"
+	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
 // There are few different values, so that blocks, VMs, nodes and protected prefixes often overlap.

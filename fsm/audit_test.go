@@ -16,7 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/palisade/palisade/fsm/internal/schema"
-	"github.com/palisade/palisade/internal/proptest"
+	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
 // auditRecord is a line of the audit as a reader sees it.

@@ -15,7 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/palisade/palisade/fsm/internal/schema"
-	"github.com/palisade/palisade/internal/proptest"
+	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
 func TestCommandsSurviveTheLog(t *testing.T) {

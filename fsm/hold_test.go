@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/cputime"
+	"github.com/palisade/palisade/internal/testutil/cputime"
 )
 
 func held(ids []*Block) (out []string) {

@@ -27,9 +27,9 @@ import (
 
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/cputime"
+	"github.com/palisade/palisade/internal/testutil/cputime"
+	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/internal/text"
-	"github.com/palisade/palisade/internal/wait"
 )
 
 // heap returns the memory that the heap and the stacks use after a garbage collection.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/text/texttest"
+	"github.com/palisade/palisade/internal/testutil/texttest"
 )
 
 // Bulk files come from billing programs and spreadsheets, and other bodies from editors. The server must understand every form in which

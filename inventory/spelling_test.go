@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/proptest"
+	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
 // TestSpelledNamesStayDifferent: whatever bytes two names have, they are the same afterwards only if they were before.

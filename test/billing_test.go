@@ -13,7 +13,7 @@ import (
 
 	"github.com/palisade/palisade/billing/whmcstest"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
 // billed is a fleet whose billing system is a stand-in for WHMCS.

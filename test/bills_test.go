@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 var billsSeed = flag.Uint64("bills-seed", 1, "seed of the amounts and faults in TestSlowBillsOutliveTheirNodes")

@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
 // paths returns the peers of a guest of node 1: on the same bridge, on another node, its own host, another host, a routed guest, the

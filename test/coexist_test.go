@@ -16,7 +16,7 @@ import (
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
 // neighbours starts libvirtd with its default network, and firewalld with a default zone that accepts everything, on a node. Their data is

@@ -34,8 +34,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 // TestDataOfEveryRelease opens the data directories that nodes with earlier builds have written (see fixtures/make.sh). The log must lead

@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
 // TestSlowAnAttackedGuestKeepsItsClients floods a guest with ten times as many packets as its clients send. A policy's gate must keep the

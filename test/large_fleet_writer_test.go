@@ -12,7 +12,7 @@ import (
 
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // fleetWriter adds blocks and quotas through all running nodes in turn. A write that fails may or may not take effect, so only the

@@ -25,8 +25,8 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/promisetest"
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/promisetest"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
 // TestAGuestMovesToAnotherSubnet moves guest1 between two subnets and within each, while clients use it, its home node fails, and it is

@@ -23,7 +23,7 @@ import (
 	"github.com/palisade/palisade/feature/notify"
 	"github.com/palisade/palisade/feature/notify/gateway/postfixtest"
 	"github.com/palisade/palisade/feature/notify/gateway/smsctest"
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // mailHost is the address of the host outside the fleet on which the mail server runs.

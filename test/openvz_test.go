@@ -20,7 +20,7 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/feature/sense"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
 // container is a simulated OpenVZ container. It is a namespace behind a veth of its own, or behind the interface venet0, which all such

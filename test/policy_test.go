@@ -12,7 +12,7 @@ import (
 
 	"github.com/palisade/palisade/feature/answer"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
 // reaches checks whether packets of a guest reach a TCP port of another one. Nothing listens there, so the other guest refuses the

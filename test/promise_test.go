@@ -32,9 +32,9 @@ import (
 	"github.com/palisade/palisade/feature/sense"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/internal/restrict"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
 // inHost is an environment variable. It is set in the process that detects and answers attacks, in the network namespace of the host.

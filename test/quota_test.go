@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
 // cardCounters returns the bytes that a guest has received and sent by its own counters.

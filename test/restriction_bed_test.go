@@ -14,8 +14,8 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/testnet"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testnet"
+	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/test/cards"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature/answer"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/test/cards"
 )
 

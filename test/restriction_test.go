@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/test/cards"
 )
 

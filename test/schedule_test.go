@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testutil/probe"
 	"github.com/palisade/palisade/test/rig"
 )
 

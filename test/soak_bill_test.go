@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
 // The soak does no deed to this customer, so all public traffic of his guest belongs on his bill.

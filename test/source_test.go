@@ -13,7 +13,7 @@ import (
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
 // setAntiSpoofing sets the anti-spoofing of a guest through a node, and waits until the guest's own node has applied it.

@@ -11,7 +11,7 @@ declare -A tiers=(
 	[soak]="soak"
 	[storms]="moves"
 )
-# The tests of these stages wait for slots in the machine's pool (internal/testenv), so the stages themselves start at once.
+# The tests of these stages wait for slots in the machine's pool (internal/testutil/testenv), so the stages themselves start at once.
 pooled="fleet qemu browser kernel slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel release_upgrade moves"
 pooled+=" slow_platforms"
 # These stages have the machine for themselves, and come first in their tiers. Clusters and agents with the race detector would starve beside
@@ -20,7 +20,7 @@ alone="race storm release_fleet release_soak platforms soak"
 skipped=75
 
 # The beginning of a test's name says its tier. The timeout is only for tests that hang. It is long, because it includes the wait for slots.
-isolated() { gotest -exec "$PWD/internal/testenv/isolate.sh" -count=1 -timeout=60m "$@"; }
+isolated() { gotest -exec "$PWD/internal/testutil/testenv/isolate.sh" -count=1 -timeout=60m "$@"; }
 quick() { isolated -skip='^Test(Slow|Release)' "$@"; }
 slower() { isolated -run=^TestSlow "$@"; }
 for_release() { isolated -run=^TestRelease "$@"; }
@@ -34,9 +34,9 @@ browser="./test/chromium ./test/browser"
 debian=./test/debian
 platforms=./test/platforms/...
 without_fleet() { go list ./... | grep -vxF "$(go list $fleet $kernel $qemu $networks $browser $debian $platforms)"; }
-# Of the packages without a fleet, those whose tests use internal/testenv need root or other programs. The others are pure.
+# Of the packages without a fleet, those whose tests use internal/testutil/testenv need root or other programs. The others are pure.
 impure() {
-	go list -test -f '{{.ImportPath}} {{join .Deps " "}} ' $(without_fleet) | sed -n 's|^\([^ ]*\)\.test .*/internal/testenv .*|\1|p'
+	go list -test -f '{{.ImportPath}} {{join .Deps " "}} ' $(without_fleet) | sed -n 's|^\([^ ]*\)\.test .*/internal/testutil/testenv .*|\1|p'
 }
 pure() { without_fleet | grep -vxF "$(impure)"; }
 raced="./cluster ./agent ./agent/enforcing ./agent/guests ./httpapi ./httpapi/internal/receipts ./feature/... ./internal/restrict"

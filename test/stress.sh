@@ -56,7 +56,7 @@ in_time() { # COMMAND...: runs the command until the time is over
 }
 
 run_once() { # PACKAGE TEST ROUND
-	local race=-race cgo=1 isolate=$PWD/internal/testenv/isolate.sh log=$results/${1//[.\/]/}-$2-$3.txt program
+	local race=-race cgo=1 isolate=$PWD/internal/testutil/testenv/isolate.sh log=$results/${1//[.\/]/}-$2-$3.txt program
 	[[ ! $2 =~ $without_race ]] || race='' cgo=0
 	program=$results/programs/${1//\//-}$race
 	{

@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
 // TestUnblockingForAWhileAndInPart counts the packets of two guests that one block covers, while support frees one of them or both.

@@ -18,8 +18,8 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/testenv"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // nextBuild returns a build of the next release. It reads one more command format, and writes settings in it.

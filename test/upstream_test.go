@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // discards reports whether the kernel outside the fleet has a route that discards packets to an address.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/fsmtest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // bed has a state, and a kernel whose counters the test sets.

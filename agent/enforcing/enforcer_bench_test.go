@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/agent/enforcing/kerneltest"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 type bench struct {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // restart starts new enforcers with the kernel and the state of the bench, and with the times saved in dir. The previous enforcers must not

@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func waitUntil(t *testing.T, ok func() bool) {

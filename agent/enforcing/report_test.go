@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestAReportCoversLists: the node's enforced index and the receipts of blocks on lists wait for the tables of lists. The receipts of other

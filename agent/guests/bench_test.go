@@ -10,8 +10,8 @@ import (
 	"github.com/palisade/palisade/agent/enforcing"
 	"github.com/palisade/palisade/agent/enforcing/kerneltest"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/fsmtest"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // bench has a state, and an enforcer that follows it with a kernel in memory.

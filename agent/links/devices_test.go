@@ -17,7 +17,7 @@ import (
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestDeviceList: on a node with guests on every kind of network, only interfaces that need chains of their own are devices.

@@ -9,7 +9,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/boot"
 	"github.com/palisade/palisade/enforce/nft"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
 // staleLists is the essence of a saved table of lists.

@@ -17,7 +17,7 @@ import (
 	"github.com/palisade/palisade/enforce/boot"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func element(s string) enforce.Element { return enforce.Element{Prefix: netip.MustParsePrefix(s)} }

@@ -17,7 +17,7 @@ import (
 
 	"github.com/palisade/palisade/audit"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // testFleet has the keepers of some nodes, and the log that all of them apply.

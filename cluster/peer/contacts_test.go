@@ -11,7 +11,7 @@ import (
 
 	"github.com/palisade/palisade/cluster/identity"
 	"github.com/palisade/palisade/cluster/members"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestWhoWasCutOffComesBack: a copy is accepted, because nothing answers at the node's address, as if the node had moved. But the original

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestMain runs the program instead of the tests if a test has started this binary as the program.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
 func TestCheckTriesTheFeaturesOfTheKernel(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
 func TestCheckNamesTheLimitsOfMacvtap(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 // program runs a program in a folder. If the program fails, so does the test.

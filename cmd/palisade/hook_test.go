@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // stubAgent answers the hook on a Unix socket.

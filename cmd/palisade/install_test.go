@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 const module, release = "github.com/palisade/palisade", "v1.2.3"

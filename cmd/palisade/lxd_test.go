@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/palisade/palisade/internal/testenv"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func TestSlowBlocksFollowTheContainersOfARealLXD(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/internal/promisetest"
+	"github.com/palisade/palisade/internal/testutil/promisetest"
 )
 
 func TestPromisedCommandsAndFlags(t *testing.T) {

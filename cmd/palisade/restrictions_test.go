@@ -11,10 +11,10 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/restrict"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
 // restrictEverything returns a state with a VM on each kind of card, and every kind of restriction on each VM.

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/palisade/palisade/internal/testutil/texttest"
 	"github.com/palisade/palisade/internal/text"
-	"github.com/palisade/palisade/internal/text/texttest"
 )
 
 func TestFilesAreReadHoweverTheyWereSaved(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 
 	encryption "filippo.io/age"
 
-	"github.com/palisade/palisade/internal/testnet"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testnet"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // blankMachine has a config without a node.id. Tests break a command by undoing its last steps there.

@@ -4,7 +4,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 // TestUninstall runs real agents, in namespaces whose /etc, /var/lib and /run are not those of the machine.

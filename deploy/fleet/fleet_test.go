@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/testenv"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestMain lets the test binary stand in for palisade. As "demo guest" it serves light guests, and as "agent" it only reports how it was

@@ -18,7 +18,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/boot"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/proptest"
+	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
 func prefix(s string) enforce.Element { return enforce.Element{Prefix: netip.MustParsePrefix(s)} }

@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/palisade/palisade/internal/nstest"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestLimitOnCard: a limit by address applies to packets from a network card, which has no link kind. Only the virtual machine of

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/testnet"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testnet"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestConnectionsFollowTheirEntries: the node's firewall accepts a packet in the middle of a connection only if connection tracking has an

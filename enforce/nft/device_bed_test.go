@@ -17,7 +17,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // station sends and receives frames at one end: through the descriptor that QEMU would have for a guest's interface, a packet socket in

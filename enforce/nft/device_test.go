@@ -14,8 +14,8 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
-	"github.com/palisade/palisade/internal/openvswitch"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/openvswitch"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func newMacvtapBed(t *testing.T) (b *deviceBed, blocked, innocent *station) {

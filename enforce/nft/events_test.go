@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestOnlyForeignChangesAreNoticed: an own transaction must cause no events, because they would cost 8 KiB for each element.

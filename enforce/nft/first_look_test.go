@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/enforce/internal/testpacket"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // aMinuteLater lets a check delete the sets that were kept empty.

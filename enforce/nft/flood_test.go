@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
-	"github.com/palisade/palisade/internal/testnet"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testnet"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestSlowUnderLoad blocks a guest, and makes all kinds of other changes while packets flow to and from this guest and others. No packet of

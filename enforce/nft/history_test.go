@@ -11,7 +11,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/proptest"
+	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
 // TestSlowRandomHolds applies random histories of all kinds of blocks to the kernel. After each change, a new process must read from the

@@ -17,8 +17,8 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/testnet"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testnet"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // listState is a replicated state with lists.

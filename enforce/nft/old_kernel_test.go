@@ -3,7 +3,7 @@ package nft
 import (
 	"testing"
 
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // TestSlowDebiansKernel runs tests of this package with the kernel of Debian 12, in a virtual machine: one of each kind of block, with

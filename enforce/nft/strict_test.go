@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestStrictest puts blocks of several kinds on one guest and on the prefix around it. The strictest one must apply, and after it is lifted

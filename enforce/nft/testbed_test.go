@@ -3,7 +3,7 @@ package nft
 import (
 	"testing"
 
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
 const port = testnet.Port

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/nstest"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestTheKernelSaysWhatWasWanted redirects connections with nftables in a network namespace of its own, and asks the kernel for their

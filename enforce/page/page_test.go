@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 var site = netip.MustParseAddr("203.0.113.7")

@@ -12,10 +12,10 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/restrict"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
 // bed is a node whose kernel follows a state that the test writes. Its uplink is a veth, as the interfaces of its VMs are.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/internal/restrict"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
 // TestSourcesAreDroppedForTheAttackedVMAlone: the attacker's address may be that of a proxy with visitors of all VMs. So the address still

@@ -12,8 +12,8 @@ import (
 	"github.com/vishvananda/netlink/nl"
 
 	"github.com/palisade/palisade/enforce/nft"
-	"github.com/palisade/palisade/internal/testnet"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testnet"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // withSynProxies runs a test with IPv4 and with IPv6. to is the address of the routed guest. Each call of node opens the table of the

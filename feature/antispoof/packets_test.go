@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/testnet"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testnet"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestAGuestSendsAsItselfAlone sends forged frames and permitted ones from a guest, while the guest is bound to its addresses and while it

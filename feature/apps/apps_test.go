@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestAnAppRunsOnLentMachines tests the fleet's side: two machines join, an app is uploaded and placed, and its account is blocked.

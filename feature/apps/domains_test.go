@@ -16,8 +16,8 @@ import (
 	fronts "github.com/palisade/palisade/feature/apps/front"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/testenv"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // webFront is a front with real sites, at ports of this machine.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestANewVersionThatFailsGoesBack: the old copies go on, people can read the output of the new one, and the next version gets another

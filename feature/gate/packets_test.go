@@ -13,10 +13,10 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/internal/restrict"
-	"github.com/palisade/palisade/internal/testnet"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/testnet"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // bed is a node whose kernel follows a state that the test writes.

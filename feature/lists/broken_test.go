@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/fsmtest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // hosts returns a list of n single addresses.

@@ -19,8 +19,8 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/text/texttest"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/texttest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // bed has a loader in a fleet of one node, and a server with a feed.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/internal/listfile"
-	"github.com/palisade/palisade/internal/text/texttest"
+	"github.com/palisade/palisade/internal/testutil/texttest"
 )
 
 // readAll returns the entries of a text, or an error that lists all lines that were refused.

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/proptest"
+	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
 // setOf returns the set of every step-th of n addresses and networks.

@@ -11,8 +11,8 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 func TestCopied(t *testing.T) {

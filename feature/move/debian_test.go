@@ -3,7 +3,7 @@ package move
 import (
 	"testing"
 
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // TestSlowDebiansKernel runs the tests that need a kernel with that of Debian 12, in a virtual machine.

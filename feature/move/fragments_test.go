@@ -12,7 +12,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // The neighbour sends full-size segments, because no rule lowers their size, and it does not learn that they are too large for the link.

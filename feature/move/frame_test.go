@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // TestFramesReachTheSegment: a frame from one bridge arrives at another one exactly if they are connected at the link layer.

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // The home node's uplink is in the same bridge as the tunnel. No bridge knows the router's MAC address, so all packets for the router are

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce/nft"
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // bed has a link between two nodes, with an outer network in between to which another host is connected, too. The VM is at the away node,

@@ -9,7 +9,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 // An agent may start just after its guest has migrated away. Its old state still shows the guest on this node, and the guest's tap still

@@ -12,7 +12,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 func TestWays(t *testing.T) {

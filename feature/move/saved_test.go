@@ -9,8 +9,8 @@ import (
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/testnet"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testnet"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func namespaceWith(t *testing.T, rules []table.Table) testnet.Namespace {

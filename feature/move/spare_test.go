@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 // segmentOfThree returns the mover of node b, in a fleet where c and d hear what the home node a broadcasts.

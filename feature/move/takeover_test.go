@@ -12,9 +12,9 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
-	"github.com/palisade/palisade/internal/fsmtest"
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // TestAHomeNodeNeedsNoAgent: a home node forwards packets even if its agent does not run.

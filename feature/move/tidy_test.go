@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/fsmtest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func TestOver(t *testing.T) {

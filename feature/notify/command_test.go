@@ -13,7 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/internal/text/texttest"
+	"github.com/palisade/palisade/internal/testutil/texttest"
 )
 
 func TestSecretsAreReadHoweverTheyWereSaved(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/notify/gateway/webhook"
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 // The manual has an example in Python that checks the signature of a webhook.

@@ -14,10 +14,10 @@ import (
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/restrict"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
 // bed is the test setup: the nodes n1 and n2 share one network namespace, but have their own tables. The test sets the clock.

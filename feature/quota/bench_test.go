@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 // BenchmarkInvoice measures one node's share of a month's invoice. Each VM has its own line, and 10 Mbit/s in both directions.

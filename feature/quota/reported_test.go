@@ -17,9 +17,9 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 // reportingFleet has five nodes with ledgers but no kernels, in virtual time. n1 leads and has the API.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/cputime"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/cputime"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // BenchmarkRecord has one node write samples into a MariaDB server on this machine: first as fast as possible, then 10,000 rows a second.

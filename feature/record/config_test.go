@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 func TestConfigNamesWhatIsWrong(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/testenv"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestTheDiskOfTheDatabaseIsFull lets a server run out of space on a file system of its own.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/internal/mariadb"
-	"github.com/palisade/palisade/internal/testenv"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // server is a MariaDB server for one test.

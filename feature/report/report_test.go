@@ -28,7 +28,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 // bed is a fleet of one node. Since yesterday, vm-N has the address 192.0.2.N and belongs to alice, but vm-3 was sold an hour ago.

@@ -25,10 +25,10 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
-	"github.com/palisade/palisade/internal/testenv"
-	"github.com/palisade/palisade/internal/testnet"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/testnet"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // ownNetwork gives the calling test a network namespace of its own: it runs the test again in a child process with a new namespace. It

@@ -9,7 +9,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestWhatIsUsualMovesWithTheVM: after a migration, the new node judges a VM by what was usual on the old one, and has its traffic of the

@@ -22,7 +22,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 // BenchmarkLooking shows how much of a core the whole feature uses for reading the counters and judging them, not for counting. An op is a

@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 // TestAFloodOfIncidentsDoesNotFillTheLog attacks all VMs of a node at once.

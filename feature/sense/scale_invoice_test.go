@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/internal/cputime"
+	"github.com/palisade/palisade/internal/testutil/cputime"
 )
 
 const (

@@ -38,11 +38,11 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
 	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 // node is a simulated agent.

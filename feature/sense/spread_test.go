@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 // TestAnAttackOnAWholeNetworkIsOneIncident: each of 40 VMs on two nodes gets 6 % of the ceiling for SYN floods, so neither node has enough.

@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/proptest"
+	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
 var update = flag.Bool("update", false, "write the table of docs/incidents.md")

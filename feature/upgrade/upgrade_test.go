@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/featuretest"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 // TestFinish: an upgrade can't be finished while a node has an older version. To finish it a second time changes nothing.

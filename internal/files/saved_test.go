@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/text/texttest"
+	"github.com/palisade/palisade/internal/testutil/texttest"
 )
 
 func write(t *testing.T, name, content string) string {

@@ -7,7 +7,7 @@ import (
 	"testing/fstest"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/fsmtest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func TestScopesOfProxmox(t *testing.T) {

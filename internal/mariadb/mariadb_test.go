@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/testenv"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func TestAServerKeepsTheTemporaryTablesOfOthers(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func TestGarbageIsInProportion(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 // TestTheProcessStaysInItsNamespace tries many times, because the scheduler decides whether a goroutine gets the main thread.

@@ -12,8 +12,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/palisade/palisade/internal/proptest"
-	"github.com/palisade/palisade/internal/text/texttest"
+	"github.com/palisade/palisade/internal/testutil/proptest"
+	"github.com/palisade/palisade/internal/testutil/texttest"
 )
 
 func TestTextIsReadHoweverItWasSaved(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/text/texttest"
+	"github.com/palisade/palisade/internal/testutil/texttest"
 	"github.com/palisade/palisade/inventory"
 )
 

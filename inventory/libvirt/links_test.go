@@ -3,8 +3,8 @@ package libvirt
 import (
 	"testing"
 
-	"github.com/palisade/palisade/internal/nstest"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func TestLinksHint(t *testing.T) {

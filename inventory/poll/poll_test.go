@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/inventory"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/configtype"
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/inventory/poll"
 )

@@ -20,7 +20,7 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/feature/notify/gateway/postfixtest"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 	"github.com/palisade/palisade/test/rig"
 )
 

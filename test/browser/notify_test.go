@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 	"github.com/palisade/palisade/test/rig"
 )
 

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/openvswitch"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/testutil/openvswitch"
+	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
 // Guest is a VM with one card.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // burstSize is the number of packets in a burst; far more than a limit lets through at once.

@@ -11,8 +11,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/testenv"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestSlowABrowserOutlivesTheThreadThatStartsIt: the tests of the fleet end threads that were in other namespaces, and must not end the

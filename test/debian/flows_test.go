@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/probe"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/probe"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // flows are packets through the machine in both directions.

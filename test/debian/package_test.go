@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/probe"
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/probe"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/test/internal/command"
 	"github.com/palisade/palisade/test/rig"
 )

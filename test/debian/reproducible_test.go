@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 // TestReleaseIsReproducible builds a release of the same commit in two places, and compares the files. The second build is for one

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestBridgeSpeaks: frames that a bridge itself sends to its ports do not pass the hook for forwarded frames. They must not reach a blocked

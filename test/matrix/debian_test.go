@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/nstest"
-	"github.com/palisade/palisade/internal/openvswitch"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/openvswitch"
 )
 
 // kernelSwitchFile has the table's column for the kernel datapath, so that TestEveryCell can write the table without a virtual machine.

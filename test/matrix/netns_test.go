@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/internal/namespace"
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // netNS is a network namespace that lives as long as its descriptor.

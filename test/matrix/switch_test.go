@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/openvswitch"
+	"github.com/palisade/palisade/internal/testutil/openvswitch"
 )
 
 const switchName, kernelSwitchName = "Open vSwitch, userspace datapath", "Open vSwitch, kernel datapath"

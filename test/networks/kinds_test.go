@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/palisade/palisade/internal/openvswitch"
+	"github.com/palisade/palisade/internal/testutil/openvswitch"
 )
 
 // reach is what a VM can reach. The values are the words of the manual.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 var update = flag.Bool("update", false, "write the table of networks into docs/move.md")

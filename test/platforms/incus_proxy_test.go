@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/internal/namespace"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // blockedFor is how long a visitor waits for an answer that must not come.

@@ -13,7 +13,7 @@ import (
 	"libvirt.org/go/libvirtxml"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/test/internal/command"
 	"github.com/palisade/palisade/test/rig"
 )

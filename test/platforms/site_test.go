@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/nstest"
-	"github.com/palisade/palisade/internal/testenv"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/test/internal/command"
 	"github.com/palisade/palisade/test/internal/debroot"
 	"github.com/palisade/palisade/test/internal/nspawn"

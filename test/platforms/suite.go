@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 const (

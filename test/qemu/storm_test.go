@@ -3,7 +3,7 @@ package qemu
 import (
 	"testing"
 
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/test/soak"
 )
 

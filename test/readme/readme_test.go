@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/test/internal/command"
 	"github.com/palisade/palisade/test/internal/debroot"
 )

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/probe"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/probe"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // load is how much the clients of a guest send. It is lower for a QEMU guest, which runs without hardware acceleration.

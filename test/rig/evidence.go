@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 // kernelState prints the rules and the network of a namespace, each part below its command.

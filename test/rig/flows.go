@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/probe"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/probe"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // Packets per second in one flow; for TCP, records per second.

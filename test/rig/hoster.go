@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
 // Path is a way on which packets of one customer travel, in a fleet with the option Hoster.

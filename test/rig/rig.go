@@ -18,9 +18,9 @@ import (
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/probe"
-	"github.com/palisade/palisade/internal/testenv"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/probe"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 const module = "github.com/palisade/palisade/"
@@ -51,7 +51,7 @@ func Build(ctx context.Context) (b Binaries, err error) {
 		}
 	}
 	b.Probe = filepath.Join(b.Dir, "probe")
-	build(b.Probe, module+"internal/probe/cmd/probe")
+	build(b.Probe, module+"internal/testutil/probe/cmd/probe")
 	if b.Palisade = os.Getenv("PALISADE_BINARY"); b.Palisade == "" {
 		b.Palisade = filepath.Join(b.Dir, "palisade")
 		build(b.Palisade, module+"cmd/palisade")

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 // Shared is a fleet that the tests of a package use one after the other. The binaries are built, and the fleet is started, when the first

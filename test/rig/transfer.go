@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/probe"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/probe"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // Transfer sends as much as possible over a new TCP connection for the time span, and returns how many bytes a second arrived. On a busy

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
 // place is one end of a stream.

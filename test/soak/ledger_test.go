@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testutil/probe"
 	"github.com/palisade/palisade/test/rig"
 )
 

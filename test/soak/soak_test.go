@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/test/rig"
 )
 

@@ -3,7 +3,7 @@ package soak
 import (
 	"testing"
 
-	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
 // TestTrail: for a flow that has fallen silent, the trail has the places where its packets and their echoes were last seen, the latest one

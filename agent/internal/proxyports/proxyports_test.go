@@ -11,12 +11,12 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/featuretest"
-	"github.com/palisade/palisade/internal/fsmtest"
-	"github.com/palisade/palisade/internal/nstest"
 	"github.com/palisade/palisade/internal/restrict"
-	"github.com/palisade/palisade/internal/testenv"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func TestMain(m *testing.M) {

@@ -3,7 +3,7 @@ package container_test
 import (
 	"testing"
 
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // TestSlowDebiansKernel runs tests of containers as on an ordinary machine with Debian 12: with cgroup version 2, and with crun or runc.

@@ -14,7 +14,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/palisade/palisade/feature/apps/domain"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 const secret = "c2VjcmV0IHNlY3JldCBzZWNyZXQ="

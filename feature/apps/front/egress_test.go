@@ -13,7 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/front"
 	"github.com/palisade/palisade/feature/apps/hostapi"
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // listen accepts TCP connections in a namespace until the test ends.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
-	"github.com/palisade/palisade/internal/testnet"
+	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
 func TestRulesLoadAsPrinted(t *testing.T) {

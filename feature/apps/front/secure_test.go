@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/front"
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 // certificate makes a self-signed certificate for host names.

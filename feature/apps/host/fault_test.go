@@ -18,8 +18,8 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/place"
-	"github.com/palisade/palisade/internal/nstest"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // behindRouter returns a machine in a home network, whose router hides it from the front.

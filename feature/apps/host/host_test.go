@@ -33,8 +33,8 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi/hostapitest"
 	"github.com/palisade/palisade/feature/apps/image"
 	"github.com/palisade/palisade/feature/apps/place"
-	"github.com/palisade/palisade/internal/nstest"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestMain also runs what the tests need as programs of their own: the service, the units that it starts, and the app in the container.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
-	"github.com/palisade/palisade/internal/nstest"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestSlowAHostThatIsCutOffStopsItsAppsAfterLong: the app goes on while the fleet is silent, ends after the stated time, and comes back

@@ -21,7 +21,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"github.com/palisade/palisade/feature/apps/image"
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 // file is a tar entry: a link if it has a target, a folder if its name ends in "/".

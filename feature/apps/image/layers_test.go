@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/feature/apps/image"
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 func TestAWhiteoutHidesOnlyWhatLowerLayersHave(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/front"
 	"github.com/palisade/palisade/feature/apps/hostapi"
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // TestAFrontReportsItsFirstBackAtOnce: until the fleet knows of it, "app run" waits, although visitors have answers.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/tunnel"
-	"github.com/palisade/palisade/internal/nstest"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // testFront is a front that leads to an "internet" whose only server says the front's name and then nothing more.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/feature/apps/tunnel"
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // engine is the implementation of WireGuard at one end of a tunnel.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/feature/apps/tunnel"
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // TestDevicesLeaveMemoryForTheRest: a front has a device for each app, and their buffers must not keep the garbage collector busy.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/feature/apps/tunnel"
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // TestWhyAFrontIsNotReached measures a line whose packets must be smaller than usual, and then shuts it in different ways.

@@ -12,7 +12,7 @@ import (
 	"go4.org/netipx"
 	"pgregory.net/rapid"
 
-	"github.com/palisade/palisade/internal/proptest"
+	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
 // record is a List that stores entries as "192.0.2.0/24", exceptions as "not 192.0.2.7/32", and refused lines as "3: LINE: REASON".

@@ -14,7 +14,7 @@ import (
 	"github.com/cilium/ebpf/asm"
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // BenchmarkPacket shows what counting adds to a packet on its way into a guest. The packets to the ports of one bridge are counted, those

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/openvswitch"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/openvswitch"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // cable is the file behind a tap, macvtap or tun interface of the host. For the interface of a guest, QEMU has this file open: what it

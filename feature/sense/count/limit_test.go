@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/nstest"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // limiter has the arguments of the tc commands by which a program limits the bandwidth of tap0. set has a placeholder for kB/s.

@@ -3,7 +3,7 @@ package count
 import (
 	"testing"
 
-	"github.com/palisade/palisade/internal/nstest"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // TestSlowDebiansKernel boots the kernel of Debian 12 in a virtual machine. It has no TCX, its verifier refuses programs that newer ones

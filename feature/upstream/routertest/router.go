@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/testenv"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // AS is the router's AS number.

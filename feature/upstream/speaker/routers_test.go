@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/testnet"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testnet"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // daemon runs a program in a namespace until the test ends.

@@ -3,7 +3,7 @@ package access
 import (
 	"testing"
 
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestToTellAgainNeverWaits: note and again do not block, even if nobody receives the signal.

@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/palisade/palisade/internal/proptest"
+	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
 // TestCheckedJSONIsTheSame: CheckJSON accepts all documents without repeated names and without deep nesting.

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/testenv"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/test/internal/command"
 	"github.com/palisade/palisade/test/internal/debroot"
 )

@@ -5,7 +5,7 @@ package openstack
 import (
 	"testing"
 
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 func TestMain(m *testing.M) {

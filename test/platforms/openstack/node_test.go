@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/test/internal/command"
 	"github.com/palisade/palisade/test/internal/debroot"
 )

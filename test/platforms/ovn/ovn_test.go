@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/nstest"
-	"github.com/palisade/palisade/internal/openvswitch"
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/openvswitch"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/test/internal/command"
 	"github.com/palisade/palisade/test/platforms"
 	"github.com/palisade/palisade/test/rig"

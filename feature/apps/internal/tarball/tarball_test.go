@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 func emptyRoot(t *testing.T) *os.Root {

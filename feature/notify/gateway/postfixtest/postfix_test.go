@@ -14,8 +14,8 @@ import (
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/feature/notify/gateway/email"
 	"github.com/palisade/palisade/feature/notify/gateway/gatewaytest"
-	"github.com/palisade/palisade/internal/nstest"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 const address = "127.0.0.1:25"

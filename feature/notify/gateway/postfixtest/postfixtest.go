@@ -16,8 +16,8 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/palisade/palisade/internal/nstest"
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 // Dir returns a new folder that the system users of mail servers can enter, unlike one of t.TempDir. It is removed when the test ends.

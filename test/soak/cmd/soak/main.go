@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/test/rig"
 	"github.com/palisade/palisade/test/soak"
 )

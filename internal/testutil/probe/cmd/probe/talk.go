@@ -10,7 +10,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
 // talk begins to send numbered records over a TCP connection to an echo service. The connection lasts as long as the station.

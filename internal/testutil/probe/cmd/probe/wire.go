@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
 // wire watches every interface of its namespace for frames of some hardware addresses.

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/nstest"
-	"github.com/palisade/palisade/internal/probe"
-	"github.com/palisade/palisade/internal/testenv"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/probe"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // run runs a command that must succeed.

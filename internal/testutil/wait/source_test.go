@@ -14,7 +14,7 @@ import (
 
 // TestNoTestHasItsOwnDeadline keeps out tests that fail only because the machine is busy.
 func TestNoTestHasItsOwnDeadline(t *testing.T) {
-	repository, positions := os.DirFS("../.."), token.NewFileSet()
+	repository, positions := os.DirFS("../../.."), token.NewFileSet()
 	packages := map[string][]*ast.File{}
 	err := fs.WalkDir(repository, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
@@ -48,7 +48,7 @@ func TestNoTestHasItsOwnDeadline(t *testing.T) {
 
 func isSkipped(dir string) bool {
 	hidden := dir != "." && strings.HasPrefix(path.Base(dir), ".")
-	return hidden || path.Base(dir) == "testdata" || dir == "internal/wait" || dir == "test/bench"
+	return hidden || path.Base(dir) == "testdata" || dir == "internal/testutil/wait" || dir == "test/bench"
 }
 
 // isTestCode reports whether a file has tests or their helpers. The storms of test/soak, which measure, are neither.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/internal/cloudkernel"
-	"github.com/palisade/palisade/internal/testenv"
+	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
 // debianInit is the first program of the virtual machine. The kernel loads most modules by itself once it finds modprobe. Container

@@ -19,7 +19,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/palisade/palisade/internal/probe"
+	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
 func main() {

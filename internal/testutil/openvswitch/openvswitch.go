@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // Schema is the only file that a switch needs besides its programs.

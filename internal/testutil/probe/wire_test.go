@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/probe"
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/probe"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestStationsAndWires sends numbered packets over a bridge, and drops them there. Then it compares what the stations and the watcher have

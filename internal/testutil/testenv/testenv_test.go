@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/wait"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // Two pools with one directory behave like two processes.
