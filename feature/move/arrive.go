@@ -20,8 +20,8 @@ const (
 
 	// arriveTime limits one attempt to connect a guest.
 	arriveTime = 5 * time.Second
-	// hearLimit is the time in which a node must have sent all test frames of one attempt.
-	hearLimit = 1500 * time.Millisecond
+	// minHearTime is the least time that a node gets to send its test frames, before another node is asked instead.
+	minHearTime = 1500 * time.Millisecond
 	// recent is how long after a migration the destination still connects a guest, for example because its agent did not run before.
 	recent = 10 * time.Minute
 )
@@ -163,35 +163,59 @@ func (m *mover) inSegmentOf(ctx context.Context, l *storedLink, place string) (h
 		if l.former.Node == m.node.ID {
 			return true, nil
 		}
-		limited, cancel := context.WithTimeout(ctx, 2*hearTime)
+		limited, cancel := context.WithTimeout(ctx, shareOf(ctx, 8, 2*hearTime))
 		here, _ = m.hears(limited, 1, *l.former, on) // that node may be gone by now
 		cancel()
 		if here {
 			return true, nil
 		}
 	}
-	here, err = m.hearsWithin(ctx, l.Home, on)
-	for _, spare := range l.Spares {
-		if err == nil {
-			break
-		}
-		if err = m.prove(ctx, l, spare, false); err == nil {
-			if here, err = m.hearsWithin(ctx, spare, on); err == nil {
-				l.setHome(spare)
-			}
-		}
-	}
+	here, err = m.hearsSegment(ctx, l, on)
 	if err == nil && !here && tagged && place == "" && !newInterfaces(m.node.Links.All()).has(bridgeOf(l.Home.Bridge)) {
 		return false, errNoPort
 	}
 	return here, err
 }
 
-// hearsWithin is hears with a time limit, so that a node that is dead leaves time to ask another one.
-func (m *mover) hearsWithin(ctx context.Context, home Home, on frameFilter) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, hearLimit)
-	defer cancel()
-	return m.hears(ctx, rounds, home, on)
+// hearsSegment asks the home node of a link for test frames, and then its spares. Each gets only a share of the time, so that a dead node
+// leaves time to ask the next. If no spare can replace the home node, that node gets all the remaining time: it may only be busy.
+func (m *mover) hearsSegment(ctx context.Context, l *storedLink, on frameFilter) (bool, error) {
+	if len(l.Spares) == 0 {
+		return m.hears(ctx, rounds, l.Home, on)
+	}
+	try := func(home Home) (bool, error) {
+		ctx, cancel := context.WithTimeout(ctx, shareOf(ctx, maxSpares+1, minHearTime))
+		defer cancel()
+		if home != l.Home {
+			if err := m.prove(ctx, l, home, false); err != nil {
+				return false, err
+			}
+		}
+		return m.hears(ctx, rounds, home, on)
+	}
+	var spareErr error
+	for _, home := range append([]Home{l.Home}, l.Spares...) {
+		here, err := try(home)
+		if err == nil {
+			l.setHome(home)
+			return here, nil
+		}
+		spareErr = err
+	}
+	here, err := m.hears(ctx, rounds, l.Home, on)
+	if err != nil {
+		return false, fmt.Errorf("%w, and no spare can take over: %w", err, spareErr)
+	}
+	return here, nil
+}
+
+// shareOf divides the time until the deadline of ctx into parts, and returns one of them, but not less than minimum. The steps of an
+// arrival take their limits from it, so that a longer hook_timeout helps on busy nodes.
+func shareOf(ctx context.Context, parts int, minimum time.Duration) time.Duration {
+	if deadline, limited := ctx.Deadline(); limited {
+		return max(minimum, time.Until(deadline)/time.Duration(parts))
+	}
+	return minimum
 }
 
 // isNear reports whether this node reaches another one without a router. Then both are probably in the same segments.

@@ -22,6 +22,9 @@ import (
 // passed says what a bridge has forwarded.
 type passed struct{ ipv4, ipv6 bool }
 
+// minForwardTime is the least time that a bridge gets to forward a test packet through a new port.
+const minForwardTime = 1500 * time.Millisecond
+
 // passesFirewall returns an error if the bridge of a link does not forward what the VM's usual bridge on this node does.
 func (m *mover) passesFirewall(ctx context.Context, l *storedLink) error {
 	m.setTesting(l.number, true)
@@ -31,7 +34,8 @@ func (m *mover) passesFirewall(ctx context.Context, l *storedLink) error {
 			return fmt.Errorf("%s has not made the link's interfaces: %w", m.node.ID, ctx.Err())
 		}
 	}
-	got, err := m.kernel.Forwards(ctx, l, l.segmentName())
+	limit := shareOf(ctx, 4, minForwardTime)
+	got, err := m.kernel.Forwards(ctx, l, l.segmentName(), limit)
 	if err != nil || got == (passed{true, true}) {
 		return err
 	}
@@ -43,7 +47,7 @@ func (m *mover) passesFirewall(ctx context.Context, l *storedLink) error {
 	}
 	usual := bridgeOf(m.likelyPlace(cmp.Or(l.Plugged, existing.placeOf(port)), l.Home.Bridge))
 	if l.Gateway == nil && existing.named[usual].Kind == "bridge" && !hasSpanningTree(usual) {
-		if need, err = m.kernel.Forwards(ctx, l, usual); err != nil {
+		if need, err = m.kernel.Forwards(ctx, l, usual, limit); err != nil {
 			return err
 		}
 	}

@@ -14,12 +14,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// forwardTime is how long a bridge gets to forward a test packet through a new port, and forwardPause the time between two packets.
-const forwardTime, forwardPause = 1500 * time.Millisecond, 10 * time.Millisecond
+// forwardPause is the time between two test packets.
+const forwardPause = 10 * time.Millisecond
 
 // Forwards reports whether a bridge forwards IPv4 and IPv6 packets. To test this, it attaches a veth pair to the bridge. It does not remove
-// the pair: reconcile does.
-func (k kernel) Forwards(ctx context.Context, l *storedLink, bridge string) (got passed, err error) {
+// the pair: reconcile does. limit is how long the new port may take to forward its first frame.
+func (k kernel) Forwards(ctx context.Context, l *storedLink, bridge string, limit time.Duration) (got passed, err error) {
 	port, tester := testPortPrefix+l.id(), testerPrefix+l.id()
 	if err := k.Make(device{name: tester, number: l.number, peer: port}); err != nil {
 		return got, err
@@ -40,7 +40,7 @@ func (k kernel) Forwards(ctx context.Context, l *storedLink, bridge string) (got
 	}
 	defer func() { err = errors.Join(err, socket.Close()) }()
 	host, frames := hardware(l.number, macTestHost), testPackets(l)
-	for left, end := rounds, time.Now().Add(forwardTime); left > 0 && got != (passed{true, true}) && time.Now().Before(end); {
+	for left, end := rounds, time.Now().Add(limit); left > 0 && got != (passed{true, true}) && time.Now().Before(end); {
 		if err := cmp.Or(ctx.Err(), send(tester, frames...)); err != nil {
 			return got, err
 		}
