@@ -56,20 +56,11 @@ func maxObjects(format uint32) int {
 // calls it before it appends the op to the log. Apply can't check the limit, because it has to decide as older builds do. Several new
 // objects can be checked against the same View before the first of them is applied, so the limit can be exceeded a little.
 func (v *View) CheckRoom(op PutObject, limit int) *Error {
-	if v.objects.n < limit {
+	if _, known := v.Object(op.Kind, op.ID); known || limit <= 0 || v.LastObjectChange(op.Kind).Count() < limit {
 		return nil
 	}
-	if _, known := v.Object(op.Kind, op.ID); known {
-		return nil
-	}
-	n := 0
-	for range v.Objects(op.Kind) {
-		if n++; n == limit {
-			return &Error{CodeConflict, "kind",
-				fmt.Sprintf("there are %d objects of the kind %s, which is the limit; delete some first", n, op.Kind)}
-		}
-	}
-	return nil
+	return &Error{CodeConflict, "kind",
+		fmt.Sprintf("there are %d objects of the kind %s, which is the limit; delete some first", limit, op.Kind)}
 }
 
 // Objects iterates over the objects of a kind in the order of their ids.
@@ -127,9 +118,11 @@ func (a *applier) setObject(old, updated *Object) {
 	if cmp.Or(updated, old).Kind == ObjectNetwork {
 		a.networks = &networkSet{}
 	}
+	before := a.objects.n
 	if updated == nil {
 		a.objects.remove(objectKey(old.Kind, old.ID))
-		return
+	} else {
+		a.objects.put(objectKey(updated.Kind, updated.ID), updated)
 	}
-	a.objects.put(objectKey(updated.Kind, updated.ID), updated)
+	a.recordObjectChange(cmp.Or(updated, old), a.objects.n-before)
 }

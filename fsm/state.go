@@ -49,6 +49,8 @@ type state struct {
 	joinTokens table[*JoinToken]
 	access     access
 	objects    table[*Object] // of features, by kind and id
+	// objectChanges has the latest change of each kind.
+	objectChanges table[*ObjectChange]
 
 	lengths   prefixLengths // of the active prefix blocks
 	agreed    prefixLengths // of the pending prefix blocks
@@ -86,13 +88,13 @@ func (s *state) freeze() {
 	}
 }
 
-func (s *state) tables() [28]anyTable {
+func (s *state) tables() [29]anyTable {
 	a := &s.access
 	return [...]anyTable{
 		&s.nodes, &s.vms, &s.names, &s.places, &s.owners, &s.hardware, &s.addresses,
 		&s.blocks, &s.active, &s.pending, &s.over, &s.due, &s.guards, &s.accounts, &s.lists, &s.contents, &s.uploads,
 		&s.joinTokens, &a.tokens, &a.tokenHashes, &a.users, &a.sessions, &a.secrets, &a.userSessions, &a.sessionEnds,
-		&s.objects, &s.results, &s.overridden,
+		&s.objects, &s.results, &s.overridden, &s.objectChanges,
 	}
 }
 
