@@ -93,6 +93,9 @@ linters:
     rules:
       - path: _test\.go
         linters: [gochecknoglobals, noctx, forbidigo, unparam, bodyclose]
+      # Kinds of objects and their indexes are declared as variables.
+      - path: (/kinds\.go$|internal/objects/shared/)
+        linters: [gochecknoglobals]
       - path: (^|/)(test|internal/testutil/probe|deploy/fleet)/
         linters: [forbidigo]
       # A string, a struct tag or an explanation of an exception can't go on in the next line.

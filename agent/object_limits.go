@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects"
 )
 
 // refusalShown is how long the status shows that an object was refused.
@@ -15,7 +16,7 @@ const refusalShown = 10 * time.Minute
 // objectLimits keeps the number of objects of each kind within its limit. It works on the leader.
 type objectLimits struct {
 	view    func() *fsm.View
-	byKind  map[string]int
+	byKind  map[string]int                // see feature.Parts.MaxObjects
 	refused atomic.Pointer[refusedObject] // the last one
 }
 
@@ -30,7 +31,11 @@ func (l *objectLimits) screen(op fsm.Op) (fsm.Op, *fsm.Error, error) {
 	if !isPut {
 		return nil, nil, nil
 	}
-	refused := l.view().CheckRoom(put, cmp.Or(l.byKind[put.Kind], fsm.MaxObjectsOfKind))
+	limit := fsm.MaxObjectsOfKind
+	if kind, declared := objects.Lookup(put.Kind); declared {
+		limit = kind.Limit
+	}
+	refused := l.view().CheckRoom(put, cmp.Or(l.byKind[put.Kind], limit))
 	if refused != nil {
 		l.refused.Store(&refusedObject{refused.Detail, time.Now()})
 	}

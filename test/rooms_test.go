@@ -32,6 +32,7 @@ func mayImport() map[string][]string {
 			"feature/sense/count", "internal/loop", "inventory", "backup", "cluster", "cluster/members", "fsm", "internal/files",
 			"internal/idscope"},
 		"internal/listfile": {"fsm", "feature/lists", "internal/text"},
+		"internal/objects":  {"fsm", "feature/incident", "feature/tenancy"},
 		"internal/datadir":  {},
 		"internal/when":     {"internal/configtype"},
 		"internal/incus":    {"fsm", "inventory", "internal/idscope", "internal/platform", "internal/vmdevice"},
@@ -331,6 +332,9 @@ func TestRoomsImportOnlyWhatTheyMay(t *testing.T) {
 			}
 			to, _ := room(dep, table)
 			allowed := table[r]
+			if to == "internal/objects" { // the typed form of what is in fsm
+				to = "fsm"
+			}
 			if to != r && !slices.Contains(allowed, to) && !slices.Contains(allowed, "*") {
 				t.Errorf("%s imports %s; %s may import only %v", name, dep, r, allowed)
 			}

@@ -1,0 +1,40 @@
+package objects
+
+import (
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// CanEnd reports whether the leader deletes objects with this lifecycle.
+func (l Lifecycle) CanEnd() bool {
+	return l.EndsWithVM || l.EndsOnSale || l.EndsWithBlock || l.Expires || l.MaxAge > 0
+}
+
+// Orphaned reports whether an object has ended with its VM or its block.
+func (k *Info) Orphaned(view *fsm.View, o *fsm.Object) bool {
+	l, owner := k.Lifecycle, k.Owner(o)
+	if owner.VM != "" {
+		vm, known := view.VM(owner.VM)
+		sold := known && vm.Owner != owner.VMAccount
+		if l.EndsWithVM && !known || l.EndsOnSale && sold {
+			return true
+		}
+	}
+	if l.EndsWithBlock && owner.Block != "" {
+		b, known := view.Block(owner.Block)
+		return !known || b.State.Over()
+	}
+	return false
+}
+
+// Expiry returns when an object ends by its time; zero if it never does.
+func (k *Info) Expiry(o *fsm.Object) (at time.Time) {
+	if k.Lifecycle.Expires {
+		at = k.Owner(o).Until
+	}
+	if old := o.ChangedAt.Add(k.Lifecycle.MaxAge); k.Lifecycle.MaxAge > 0 && (at.IsZero() || old.Before(at)) {
+		return old
+	}
+	return at
+}
