@@ -27,6 +27,7 @@ without_moves() {
 		gsub(/(httpapi|feature\/move)\./, "", line)
 		gsub(/\[A any\]/, "[A]", line)
 		sub(/ sent(\)| to )/, " Fields&", line); sub(/ Fields sent/, " Fields", line) # Fields was an alias of sent
+		sub(/\]neighbour to /, "]Neighbour to ", line) # programs could not name this type
 		if (!match(line, /: changed from /)) { print; next }
 		split(substr(line, RSTART + RLENGTH), types, " to ")
 		if (types[1] != types[2]) print

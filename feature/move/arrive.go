@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -152,9 +153,9 @@ func (o *outcome) noLink(l *storedLink, against *objection) {
 // answer, the first spare that is proven takes its place in the link.
 func (m *mover) inSegmentOf(ctx context.Context, l *storedLink, place string) (here bool, err error) {
 	tagged := false
-	on := func(existing interfaces, at ingress) bool {
+	on := func(existing interfaces, at ether.Ingress) bool {
 		entered := existing.entered(at)
-		tagged = tagged || entered == "" && at.tagged
+		tagged = tagged || entered == "" && at.Tagged
 		// A guest that its home node routes need not be in a bridge, nor does one that can have no link.
 		fits := existing.hasPlace(entered) || entered != "" && numberOf(entered) == 0 && (l.Gateway != nil || l.impossible != "")
 		return fits && (place == "" || bridgeOf(entered) == bridgeOf(place))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -66,7 +67,7 @@ func (m *mover) store(ctx context.Context, l *storedLink) error {
 
 // put stores a link. Unless ifRevision is 0, the stored link must still have that revision.
 func (m *mover) put(ctx context.Context, l *storedLink, ifRevision uint64) error {
-	key := newToken() // the failed home node may be the leader, and only a command with a key is sent again to the next one
+	key := ether.NewToken() // the failed home node may be the leader, and only a command with a key is sent again to the next one
 	cmd := fsm.Command{Actor: "node:" + m.node.ID, Key: hex.EncodeToString(key[:]), Op: feature.PutObject(Object, l.id(), l.Link, ifRevision)}
 	res, err := m.node.Propose(ctx, cmd)
 	return errors.Join(err, refusal(res.Err))
@@ -101,7 +102,7 @@ const againPause = 10 * time.Millisecond
 
 // test returns nil once frames pass the link in both directions.
 func (m *mover) test(ctx context.Context, l *storedLink) error {
-	socket, err := listen(etherType, false)
+	socket, err := ether.Listen(ether.TestType, false)
 	if err != nil {
 		return err
 	}
@@ -128,7 +129,7 @@ func (m *mover) test(ctx context.Context, l *storedLink) error {
 // heardAtHome returns nil if the home node receives what this node sends into the link.
 func (m *mover) heardAtHome(ctx context.Context, l *storedLink) error {
 	q := l.hearAtHome()
-	heard, err := m.arrives(ctx, l.Home.Node, q, func() error { return send(l.segmentName(), q.Token.frame) })
+	heard, err := m.arrives(ctx, l.Home.Node, q, func() error { return ether.Send(l.segmentName(), q.Token.Frame) })
 	if err == nil && !heard {
 		return l.nothingArrivesAtHome()
 	}
@@ -137,7 +138,7 @@ func (m *mover) heardAtHome(ctx context.Context, l *storedLink) error {
 
 // hearAtHome returns a question that lets the home node listen for a new token where frames leave the link.
 func (l *storedLink) hearAtHome() hearQuestion {
-	q := hearQuestion{Token: newToken()}
+	q := hearQuestion{Token: ether.NewToken()}
 	if l.Gateway != nil {
 		q.Link = l.number
 	}

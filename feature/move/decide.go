@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -83,7 +84,7 @@ func (e *evidence) objection() *objection {
 
 // ofAnotherSubnet reports whether the addresses of both bridges show that a router's address belongs at home and not here. A Linux router
 // answers for all of its addresses in each of its subnets, and its VLANs share one MAC address.
-func (e *evidence) ofAnotherSubnet(router neighbour) bool {
+func (e *evidence) ofAnotherSubnet(router ether.Neighbour) bool {
 	has := func(p netip.Prefix) bool { return p.Contains(router.Address) }
 	return slices.ContainsFunc(e.atHome.Own, has) && len(e.here.Own) > 0 && !slices.ContainsFunc(e.here.Own, has)
 }
@@ -124,7 +125,7 @@ func (l *Link) note(s *survey) {
 	if s.Uplink {
 		l.Home.Wiring = s.Wiring
 	}
-	routers := slices.DeleteFunc(slices.Clone(s.Routers), func(r neighbour) bool { return slices.Contains(l.MACs, r.MAC) })
+	routers := slices.DeleteFunc(slices.Clone(s.Routers), func(r ether.Neighbour) bool { return slices.Contains(l.MACs, r.MAC) })
 	if len(routers) > 0 {
 		l.Routers = routers
 	}

@@ -6,14 +6,15 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 func TestObjections(t *testing.T) {
-	router := []neighbour{{netip.MustParseAddr("10.0.1.254"), fsm.MAC{2, 0, 0, 0, 0, 1}}}
-	otherMAC := []neighbour{{router[0].Address, fsm.MAC{2, 0, 0, 0, 0, 2}}}
+	router := []ether.Neighbour{{Address: netip.MustParseAddr("10.0.1.254"), MAC: fsm.MAC{2, 0, 0, 0, 0, 1}}}
+	otherMAC := []ether.Neighbour{{Address: router[0].Address, MAC: fsm.MAC{2, 0, 0, 0, 0, 2}}}
 	own := func(text string) []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix(text)} }
 	connected := survey{Uplink: true, Routers: router}
 	for name, c := range map[string]struct {

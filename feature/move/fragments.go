@@ -10,6 +10,8 @@ import (
 	"github.com/cilium/ebpf/asm"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/feature/move/internal/ether"
 )
 
 // TCP connections that began before a move may send packets that are too large for the link. The kernel then tells the sender so. If the
@@ -78,7 +80,7 @@ func (k kernel) AllowFragments(index int, allow bool) error {
 // clearDontFragment returns the program of the filter. It gets only frames with IPv4, and lets all of them pass.
 func clearDontFragment() asm.Instructions {
 	const (
-		flagsAt, protocolAt, checksumAt = frameHead + 6, frameHead + 9, frameHead + 10
+		flagsAt, protocolAt, checksumAt = ether.HeaderSize + 6, ether.HeaderSize + 9, ether.HeaderSize + 10
 		dontFragment                    = 0x4000
 		zero                            = -8 // a place on the stack
 	)
@@ -103,7 +105,7 @@ func clearDontFragment() asm.Instructions {
 		// bpf_l3_csum_replace(packet, checksumAt, htons(dontFragment), 0, 2)
 		asm.Mov.Reg(asm.R1, asm.R6),
 		asm.Mov.Imm(asm.R2, checksumAt),
-		asm.Mov.Imm(asm.R3, int32(bigEndian(dontFragment))),
+		asm.Mov.Imm(asm.R3, int32(ether.BigEndian(dontFragment))),
 		asm.Mov.Imm(asm.R4, 0),
 		asm.Mov.Imm(asm.R5, 2),
 		asm.FnL3CsumReplace.Call(),

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
@@ -19,27 +20,27 @@ func TestFramesReachTheSegment(t *testing.T) {
 	for _, ns := range []nstest.NS{near, far} {
 		ns.IP("link set p0 master br0 up")
 	}
-	untagged := func(t token) frameFrom { return t.frame }
+	untagged := func(t ether.Token) ether.FrameFrom { return t.Frame }
 	wait, sent, onPorts := hearTime, untagged, false
 	hears := func(where nstest.NS) string {
 		t.Helper()
-		var l *listener
-		if err := where.Do(func() (err error) { l, err = listen(etherType, onPorts); return err }); err != nil {
+		var l *ether.Listener
+		if err := where.Do(func() (err error) { l, err = ether.Listen(ether.TestType, onPorts); return err }); err != nil {
 			t.Fatal(err)
 		}
 		defer func() { _ = l.Close() }()
-		for _, each := range []token{{1}, {2}} { // the first one belongs to another question
-			if err := near.Do(func() error { return send("br0", sent(each)) }); err != nil {
+		for _, each := range []ether.Token{{1}, {2}} { // the first one belongs to another question
+			if err := near.Do(func() error { return ether.Send("br0", sent(each)) }); err != nil {
 				t.Fatal(err)
 			}
 		}
-		at, err := l.Hear(time.Now().Add(wait), token{2}, func(at ingress) bool { return !at.tagged })
+		at, err := l.Hear(time.Now().Add(wait), ether.Token{2}, func(at ether.Ingress) bool { return !at.Tagged })
 		if err != nil {
 			t.Fatal(err)
 		}
 		name := ""
 		if err := where.Do(func() error {
-			if at, err := net.InterfaceByIndex(at.index); err == nil {
+			if at, err := net.InterfaceByIndex(at.Index); err == nil {
 				name = at.Name
 			}
 			return nil
@@ -64,8 +65,8 @@ func TestFramesReachTheSegment(t *testing.T) {
 	if wait = hearTime; late != "br0" {
 		t.Errorf("a frame that waits in the queue is heard on %q", late)
 	}
-	sent = func(t token) frameFrom {
-		return func(from net.HardwareAddr) []byte { return withTag(t.frame(from), 100) }
+	sent = func(t ether.Token) ether.FrameFrom {
+		return func(from net.HardwareAddr) []byte { return ether.WithTag(t.Frame(from), 100) }
 	}
 	for _, onPorts = range []bool{false, true} {
 		if on := hears(far); on != "" {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/feature/move/internal/ether"
 )
 
 // forwardPause is the time between two test packets.
@@ -34,20 +36,20 @@ func (k kernel) Forwards(ctx context.Context, l *storedLink, bridge string, limi
 	if err != nil {
 		return got, fmt.Errorf("test port %s: %w", port, err)
 	}
-	socket, err := listenOn(tester)
+	socket, err := ether.ListenOn(tester)
 	if err != nil {
 		return got, err
 	}
 	defer func() { err = errors.Join(err, socket.Close()) }()
 	host, frames := hardware(l.number, macTestHost), testPackets(l)
 	for left, end := rounds, time.Now().Add(limit); left > 0 && got != (passed{true, true}) && time.Now().Before(end); {
-		if err := cmp.Or(ctx.Err(), send(tester, frames...)); err != nil {
+		if err := cmp.Or(ctx.Err(), ether.Send(tester, frames...)); err != nil {
 			return got, err
 		}
 		forwards := false
-		err := socket.Read(time.Now().Add(forwardPause), func(_ ingress, frame []byte) bool {
+		err := socket.Read(time.Now().Add(forwardPause), func(_ ether.Ingress, frame []byte) bool {
 			if slices.Equal(frame[:len(host)], host) {
-				kind := binary.BigEndian.Uint16(frame[typeOffset:])
+				kind := binary.BigEndian.Uint16(frame[ether.TypeOffset:])
 				forwards, got.ipv4, got.ipv6 = true, got.ipv4 || kind == unix.ETH_P_IP, got.ipv6 || kind == unix.ETH_P_IPV6
 			}
 			return got == passed{true, true}
@@ -65,13 +67,13 @@ func (k kernel) Forwards(ctx context.Context, l *storedLink, bridge string, limi
 // testPackets returns one frame that is not IP, and UDP packets. These go to addresses that are reserved for documentation, and also to the
 // VM's own addresses, because a firewall may accept only packets to the VM. All frames have the same MAC address as source and destination.
 // The bridge learns it at the test port, so it sends them nowhere else.
-func testPackets(l *storedLink) (frames []frameFrom) {
+func testPackets(l *storedLink) (frames []ether.FrameFrom) {
 	host := hardware(l.number, macTestHost)
 	add := func(kind uint16, payload []byte) {
-		frame := slices.Concat(host, host, binary.BigEndian.AppendUint16(nil, kind), payload, make([]byte, smallest))
+		frame := slices.Concat(host, host, binary.BigEndian.AppendUint16(nil, kind), payload, make([]byte, ether.MinFrameSize))
 		frames = append(frames, func(net.HardwareAddr) []byte { return frame })
 	}
-	add(etherType, nil)
+	add(ether.TestType, nil)
 	from4, from6 := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("2001:db8::1")
 	for _, to := range append([]netip.Addr{from4.Next(), from6.Next()}, l.Addresses...) {
 		if to.Is4() {

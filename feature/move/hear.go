@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -31,7 +32,7 @@ func ask[Q, A any](ctx context.Context, m *mover, node string, of fsm.Question[Q
 const rounds = 3
 
 // frameFilter reports whether a test frame counts that arrived at this node.
-type frameFilter func(existing interfaces, at ingress) bool
+type frameFilter func(existing interfaces, at ether.Ingress) bool
 
 // hears reports whether this node receives what another node broadcasts at its place.
 func (m *mover) hears(ctx context.Context, attempts int, home Home, on frameFilter) (bool, error) {
@@ -46,8 +47,8 @@ func (m *mover) hears(ctx context.Context, attempts int, home Home, on frameFilt
 	return false, ctx.Err()
 }
 
-func (m *mover) hearOnce(ctx context.Context, l *listener, home Home, on frameFilter) (bool, error) {
-	t := newToken()
+func (m *mover) hearOnce(ctx context.Context, l *ether.Listener, home Home, on frameFilter) (bool, error) {
+	t := ether.NewToken()
 	answer, err := ask(ctx, m, home.Node, askSend, sendQuestion{Bridge: home.Bridge, Token: t})
 	if err != nil {
 		return false, err
@@ -60,12 +61,12 @@ func (m *mover) hearOnce(ctx context.Context, l *listener, home Home, on frameFi
 }
 
 // await waits for hearTime at most for a test frame that counts. It returns the place that the frame has entered, "" if there was none.
-func (m *mover) await(l *listener, t token, on frameFilter) (place string, err error) {
+func (m *mover) await(l *ether.Listener, t ether.Token, on frameFilter) (place string, err error) {
 	var failed error
-	_, err = l.Hear(time.Now().Add(hearTime), t, func(at ingress) bool {
+	_, err = l.Hear(time.Now().Add(hearTime), t, func(at ether.Ingress) bool {
 		var existing interfaces
 		if existing, failed = m.lookAtVLANs(); failed == nil && on(existing, at) {
-			place = cmp.Or(existing.entered(at), existing.indexed[at.index].Name)
+			place = cmp.Or(existing.entered(at), existing.indexed[at.Index].Name)
 		}
 		return place != "" || failed != nil
 	})
@@ -73,11 +74,15 @@ func (m *mover) await(l *listener, t token, on frameFilter) (place string, err e
 }
 
 // ownPlaces counts frames that enter a place of this node's own network.
-func ownPlaces(existing interfaces, at ingress) bool { return existing.hasPlace(existing.entered(at)) }
+func ownPlaces(existing interfaces, at ether.Ingress) bool {
+	return existing.hasPlace(existing.entered(at))
+}
 
 // endOf counts frames that arrive at this node's end of a link.
 func endOf(number uint32) frameFilter {
-	return func(existing interfaces, at ingress) bool { return numberOf(existing.indexed[at.index].Name) == number }
+	return func(existing interfaces, at ether.Ingress) bool {
+		return numberOf(existing.indexed[at.Index].Name) == number
+	}
 }
 
 // arrives calls send to send a test frame, and reports whether another node receives it.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -40,7 +41,7 @@ type Link struct {
 	// Addresses are those of the interfaces, as far as they were known when the VM left its segment.
 	Addresses []netip.Addr `json:"addresses,omitempty"`
 	// Routers are the hosts of the segment that are probably its gateways. They show whether a node is still in the segment.
-	Routers []neighbour `json:"routers,omitempty"`
+	Routers []ether.Neighbour `json:"routers,omitempty"`
 	// Settings are those of the VM's port at home. The tunnel replaces that port, and gets the same settings.
 	Settings bridgeport.Settings `json:"settings,omitzero"`
 	// Plugged is the place into which the hypervisor of the away node puts the interfaces. Any other place was chosen by an admin.

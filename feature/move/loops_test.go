@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
@@ -66,7 +67,7 @@ func (b *bed) arriving(t *testing.T, from nstest.NS, to netip.AddrPort, payload 
 		return errors.Join(err, conn.Close())
 	}
 	if err := b.vm.Do(func() error {
-		fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK, int(bigEndian(unix.ETH_P_IP)))
+		fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK, int(ether.BigEndian(unix.ETH_P_IP)))
 		if err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -45,9 +46,11 @@ func (m *mover) limit(tunnel string) int {
 // measure finds out how the largest packets of a VM pass a link, from the home node to the away node. It notes no result while not even
 // small packets pass; room then calls it again.
 func (m *mover) measure(ctx context.Context, l *storedLink) error {
-	largest := frameHead + l.MTU
-	intoTunnel := func(frame []byte) error { return send(l.tunnelName(), func(net.HardwareAddr) []byte { return frame }) }
-	if works, err := m.passes(ctx, l, rounds, smallest, intoTunnel); !works {
+	largest := ether.HeaderSize + l.MTU
+	intoTunnel := func(frame []byte) error {
+		return ether.Send(l.tunnelName(), func(net.HardwareAddr) []byte { return frame })
+	}
+	if works, err := m.passes(ctx, l, rounds, ether.MinFrameSize, intoTunnel); !works {
 		return err
 	}
 	pathMTU, err := m.kernel.PathMTU(l.Away.Address)
@@ -78,8 +81,8 @@ func (m *mover) measure(ctx context.Context, l *storedLink) error {
 
 // passes calls send with a test frame of the given size in bytes, and reports whether the away node of the link receives that frame.
 func (m *mover) passes(ctx context.Context, l *storedLink, attempts, size int, send func(frame []byte) error) (bool, error) {
-	q := hearQuestion{Token: newToken(), Link: l.number}
-	frame := q.Token.frame(hardware(l.number, macGuest)) // VXLAN drops what seems to come from its own interface
+	q := hearQuestion{Token: ether.NewToken(), Link: l.number}
+	frame := q.Token.Frame(hardware(l.number, macGuest)) // VXLAN drops what seems to come from its own interface
 	copy(frame, hardware(l.number, macBridge))           // sent to the link's own bridge, because the VM need not see it
 	frame = append(frame, make([]byte, size-len(frame))...)
 	return within(attempts, func() (bool, error) { return m.arrives(ctx, l.Away.Node, q, func() error { return send(frame) }) })

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce/nft"
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
@@ -108,8 +109,8 @@ func TestALinkCarriesItsSegmentAndNothingElse(t *testing.T) {
 	if !b.pings(t) || !b.pings(t, "-M", "dont", "-s", "1472") {
 		t.Error("the VM does not reach its home segment")
 	}
-	var home *listener
-	if err := b.home.Do(func() (err error) { home, err = listen(etherType, false); return err }); err != nil {
+	var home *ether.Listener
+	if err := b.home.Do(func() (err error) { home, err = ether.Listen(ether.TestType, false); return err }); err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = home.Close() }()
@@ -121,13 +122,13 @@ func TestALinkCarriesItsSegmentAndNothingElse(t *testing.T) {
 		// sendWhole sends from the home node to the away node. Here the home node receives, so the addresses are exchanged.
 		l := b.link
 		l.Home.Address, l.Away.Address = netip.MustParseAddr(c.at), b.link.Home.Address
-		sent := newToken()
-		if err := c.from.Do(func() error { return sendWhole(&l, sent.frame(net.HardwareAddr{2, 0, 0, 0, 0, 9})) }); err != nil {
+		sent := ether.NewToken()
+		if err := c.from.Do(func() error { return sendWhole(&l, sent.Frame(net.HardwareAddr{2, 0, 0, 0, 0, 9})) }); err != nil {
 			t.Fatal(err)
 		}
-		at, err := home.Hear(time.Now().Add(hearTime), sent, func(ingress) bool { return true })
-		if err != nil || at.index != 0 != c.want {
-			t.Errorf("a packet from %s enters the segment: %v, want %v; %v", name, at.index != 0, c.want, err)
+		at, err := home.Hear(time.Now().Add(hearTime), sent, func(ether.Ingress) bool { return true })
+		if err != nil || at.Index != 0 != c.want {
+			t.Errorf("a packet from %s enters the segment: %v, want %v; %v", name, at.Index != 0, c.want, err)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/internal/idle"
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -80,9 +81,9 @@ func (m *mover) testPath(ctx context.Context, l *storedLink, silent bool) (why s
 	ctx, cancel := context.WithTimeout(ctx, pathTime)
 	defer cancel()
 	q := l.hearAtHome()
-	frame := q.Token.frame(hardware(l.number, macBridge))
+	frame := q.Token.Frame(hardware(l.number, macBridge))
 	copy(frame, hardware(l.number, macTunnel)) // sent to the tunnel at home, because the segment need not see it
-	toHome := func() error { return send(l.tunnelName(), func(net.HardwareAddr) []byte { return frame }) }
+	toHome := func() error { return ether.Send(l.tunnelName(), func(net.HardwareAddr) []byte { return frame }) }
 	lost := l.nothingArrivesAtHome()
 	heard, err := within(pathRounds, func() (bool, error) { return m.arrives(ctx, l.Home.Node, q, toHome) })
 	if heard && silent {

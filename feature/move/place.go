@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 )
@@ -70,17 +71,17 @@ func (i interfaces) placeOf(port string) string {
 
 // entered returns the place that a received frame enters, or the interface if that is no bridge. It is "" for a frame that enters none,
 // for example one with the tag of a VLAN that this node does not have.
-func (i interfaces) entered(at ingress) string {
-	on := i.indexed[at.index]
+func (i interfaces) entered(at ether.Ingress) string {
+	on := i.indexed[at.Index]
 	if bridge := i.indexed[on.Master]; bridge.FiltersVLANs {
-		port := i.ports[at.index]
-		vlan := cmp.Or(at.vlan, port.PVID)
+		port := i.ports[at.Index]
+		vlan := cmp.Or(at.VLAN, port.PVID)
 		if member, _ := port.Member(vlan); member && port.Forwards {
 			return placeName(bridge.Name, vlan)
 		}
 		return ""
 	}
-	if at.tagged || on.FiltersVLANs { // such a bridge does not know any more in which VLAN the frame was
+	if at.Tagged || on.FiltersVLANs { // such a bridge does not know any more in which VLAN the frame was
 		return ""
 	}
 	return on.Name
@@ -124,10 +125,10 @@ func (i interfaces) uplinks(place string, guests map[string][]fsm.NIC) []links.L
 
 // sendIn sends frames into the segment of a place. A bridge that filters VLANs is seldom a member of its guests' VLANs, so there the frames
 // are sent from the given ports of the place.
-func (i interfaces) sendIn(place string, ports []links.Link, frames ...frameFrom) (failed error) {
+func (i interfaces) sendIn(place string, ports []links.Link, frames ...ether.FrameFrom) (failed error) {
 	bridge, vlan := splitPlace(place)
 	if vlan == 0 {
-		return send(bridge, frames...)
+		return ether.Send(bridge, frames...)
 	}
 	if !i.hasPlace(place) {
 		return fmt.Errorf("%s does not filter VLANs", bridge)
@@ -138,19 +139,24 @@ func (i interfaces) sendIn(place string, ports []links.Link, frames ...frameFrom
 			continue
 		}
 		_, tagged := port.Member(vlan)
-		var out []frameFrom
+		var out []ether.FrameFrom
 		for _, frame := range frames {
 			out = append(out, func(from net.HardwareAddr) []byte {
 				if number := numberOf(l.Name); number != 0 { // both ends of a link have one address, and VXLAN drops frames from its own
 					from = hardware(number, macGuest)
 				}
 				if tagged {
-					return withTag(frame(from), vlan)
+					return ether.WithTag(frame(from), vlan)
 				}
 				return frame(from)
 			})
 		}
-		failed = errors.Join(failed, send(l.Name, out...))
+		failed = errors.Join(failed, ether.Send(l.Name, out...))
 	}
 	return failed
+}
+
+// listen returns a listener for test frames.
+func (i interfaces) listen() (*ether.Listener, error) {
+	return ether.Listen(ether.TestType, i.filtersVLANs)
 }

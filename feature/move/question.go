@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 )
@@ -57,8 +58,8 @@ type segment struct {
 
 // sendQuestion asks a node to broadcast a frame from a bridge.
 type sendQuestion struct {
-	Bridge string `json:"bridge"`
-	Token  token  `json:"token"`
+	Bridge string      `json:"bridge"`
+	Token  ether.Token `json:"token"`
 }
 
 type sendAnswer struct {
@@ -67,8 +68,8 @@ type sendAnswer struct {
 
 // hearQuestion asks a node to listen for a frame, for hearTime at most: in its own segments, or at its end of a link.
 type hearQuestion struct {
-	Token token  `json:"token"`
-	Link  uint32 `json:"link,omitempty"`
+	Token ether.Token `json:"token"`
+	Link  uint32      `json:"link,omitempty"`
 }
 
 type hearAnswer struct {
@@ -199,7 +200,7 @@ func (m *mover) send(_ context.Context, q sendQuestion) *sendAnswer {
 	}
 	if err == nil {
 		tunnels := slices.DeleteFunc(existing.portsIn(q.Bridge), func(l links.Link) bool { return numberOf(l.Name) == 0 })
-		err = existing.sendIn(q.Bridge, append(tunnels, existing.uplinks(q.Bridge, maps.Collect(m.node.Guests()))...), q.Token.frame)
+		err = existing.sendIn(q.Bridge, append(tunnels, existing.uplinks(q.Bridge, maps.Collect(m.node.Guests()))...), q.Token.Frame)
 	}
 	if err != nil {
 		return &sendAnswer{Why: err.Error()}
@@ -234,7 +235,7 @@ func (m *mover) listenFor(q hearQuestion) (*hearAnswer, error) {
 		return &hearAnswer{Bridge: end}, err
 	}
 	a := &hearAnswer{}
-	a.Bridge, err = m.await(l, q.Token, func(existing interfaces, at ingress) bool {
+	a.Bridge, err = m.await(l, q.Token, func(existing interfaces, at ether.Ingress) bool {
 		if !ownPlaces(existing, at) {
 			return false
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -156,7 +157,7 @@ func (m *mover) announce(existing interfaces, guests map[string][]fsm.NIC) {
 			case m.announced[n.MAC] == number, !known || vm.State != fsm.VMRunning || vm.Node != m.node.ID: // it may still run on another node
 			default:
 				l := storedLink{number: number}
-				if err := announce(l.tunnelName(), n.MAC); err != nil {
+				if err := ether.Announce(l.tunnelName(), n.MAC); err != nil {
 					m.node.Log.Warn("a VM's home segment does not know yet where the VM is", "vm", id, "err", err)
 					continue
 				}

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature/internal/idle"
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -37,30 +38,30 @@ func (m *mover) standIn(ctx context.Context) error {
 	if len(m.cfg.Pool) == 0 || len(withSecond()) == 0 {
 		return nil
 	}
-	socket, err := listen(unix.ETH_P_ARP, false)
+	socket, err := ether.Listen(unix.ETH_P_ARP, false)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = socket.Close() }()
 	type question struct {
 		link   uint32
-		router neighbour
+		router ether.Neighbour
 	}
 	asked := map[question]time.Time{}
 	for links := withSecond(); len(links) > 0 && ctx.Err() == nil && err == nil; links = withSecond() {
 		existing := newInterfaces(m.node.Links.All())
-		err = socket.Read(time.Now().Add(checkInterval), func(at ingress, frame []byte) bool {
-			request, ok := parseARP(frame)
-			bridge := existing.indexed[at.index].Name
+		err = socket.Read(time.Now().Add(checkInterval), func(at ether.Ingress, frame []byte) bool {
+			request, ok := ether.ParseARP(frame)
+			bridge := existing.indexed[at.Index].Name
 			i := slices.IndexFunc(links, func(l storedLink) bool { return l.number == numberOf(bridge) })
-			if !ok || request.operation != arpRequest || i < 0 || !slices.Contains(links[i].MACs, request.sender.MAC) {
+			if !ok || request.Operation != ether.ARPRequest || i < 0 || !slices.Contains(links[i].MACs, request.Sender.MAC) {
 				return false
 			}
 			for _, router := range links[i].Routers {
-				if q := (question{links[i].number, router}); router.Address == request.target.Address {
+				if q := (question{links[i].number, router}); router.Address == request.Target.Address {
 					if time.Since(asked[q]) < repeatTime {
-						reply := arpPacket{operation: arpReply, sender: router, target: request.sender}.frame()
-						_ = send(bridge, func(net.HardwareAddr) []byte { return reply }) // the VM asks again
+						reply := ether.ARP{Operation: ether.ARPReply, Sender: router, Target: request.Sender}.Frame()
+						_ = ether.Send(bridge, func(net.HardwareAddr) []byte { return reply }) // the VM asks again
 					}
 					asked[q] = time.Now()
 				}

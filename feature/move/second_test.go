@@ -15,6 +15,7 @@ import (
 
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -58,7 +59,7 @@ func TestASecondAddressLeadsToTheVM(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.link.MACs = []fsm.MAC{mac}
-	b.link.Routers = []neighbour{{netip.MustParseAddr("10.8.0.1"), fsm.MAC{0, 0, 0x5e, 0, 1, 1}}}
+	b.link.Routers = []ether.Neighbour{{Address: netip.MustParseAddr("10.8.0.1"), MAC: fsm.MAC{0, 0, 0x5e, 0, 1, 1}}}
 	nics := []fsm.NIC{{MAC: mac, Tap: "tap0", Network: fsm.NetworkBridge, Addresses: []netip.Addr{netip.MustParseAddr("10.8.0.2")}}}
 	f := apitest.New(t)
 	f.Apply(fsm.ObserveVM{ID: "web", Name: "web", Node: "b", Phase: fsm.PhaseRunning, Epoch: 1, NICs: nics})

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -75,7 +76,7 @@ func (m *mover) spares(ctx context.Context, l *storedLink, limit time.Duration) 
 func (m *mover) searchSpares(ctx context.Context, l *storedLink, limit time.Duration) ([]Home, error) {
 	listening, stop := context.WithTimeout(ctx, limit)
 	defer stop()
-	t, nodes := newToken(), candidates(m.node.View(), l)
+	t, nodes := ether.NewToken(), candidates(m.node.View(), l)
 	answers := make([]*hearAnswer, len(nodes))
 	var listeners, sender sync.WaitGroup
 	for i, node := range nodes {
@@ -144,7 +145,7 @@ func (m *mover) prove(ctx context.Context, l *storedLink, spare Home, homeWorks 
 // spareHears reports whether a spare receives a broadcast of the home node at its place.
 func (m *mover) spareHears(ctx context.Context, home, spare Home) (bool, error) {
 	return within(rounds, func() (bool, error) {
-		q := hearQuestion{Token: newToken()}
+		q := hearQuestion{Token: ether.NewToken()}
 		place, err := m.arrivesAt(ctx, spare.Node, q, func() error {
 			_, err := ask(ctx, m, home.Node, askSend, sendQuestion{Bridge: home.Bridge, Token: q.Token})
 			return err

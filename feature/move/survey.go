@@ -15,6 +15,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 )
@@ -25,7 +26,7 @@ const askSurvey fsm.Question[surveyQuestion, survey] = "link_survey"
 type surveyQuestion struct {
 	Place string `json:"place"`
 	// Routers are the hosts to ask by ARP. One with a MAC address is asked there first, which spares the segment a broadcast.
-	Routers []neighbour `json:"routers"`
+	Routers []ether.Neighbour `json:"routers"`
 	// Search also asks the node's own gateway, and the hosts that are usually the gateways of these addresses of a VM.
 	Search    bool         `json:"search,omitempty"`
 	Addresses []netip.Addr `json:"addresses,omitempty"`
@@ -33,12 +34,12 @@ type surveyQuestion struct {
 
 // survey is what a node sees at a place.
 type survey struct {
-	Exists  bool           `json:"exists"`
-	Wiring  string         `json:"wiring"`  // see wiringOf
-	Uplink  bool           `json:"uplink"`  // one of the uplinks has a carrier
-	Own     []netip.Prefix `json:"own"`     // the node's IPv4 addresses there
-	Routers []neighbour    `json:"routers"` // those that answered
-	Why     string         `json:"why"`     // why there is no survey
+	Exists  bool              `json:"exists"`
+	Wiring  string            `json:"wiring"`  // see wiringOf
+	Uplink  bool              `json:"uplink"`  // one of the uplinks has a carrier
+	Own     []netip.Prefix    `json:"own"`     // the node's IPv4 addresses there
+	Routers []ether.Neighbour `json:"routers"` // those that answered
+	Why     string            `json:"why"`     // why there is no survey
 }
 
 // answerSurvey answers askSurvey.
@@ -78,7 +79,7 @@ func (m *mover) survey(q surveyQuestion) (s survey, err error) {
 			return s, err
 		}
 		if gateway, index := m.kernel.DefaultGateway(); q.Search && index == existing.named[bridge].Index {
-			asked = append(slices.Clone(asked), neighbour{Address: gateway})
+			asked = append(slices.Clone(asked), ether.Neighbour{Address: gateway})
 		}
 	}
 	if q.Search {
@@ -108,7 +109,7 @@ func rewired(before, now string) bool {
 }
 
 // usualGateways returns the first and the last host of the subnets of usual sizes in which these addresses could be.
-func usualGateways(addresses []netip.Addr) (gateways []neighbour) {
+func usualGateways(addresses []netip.Addr) (gateways []ether.Neighbour) {
 	const maxAddresses = 4
 	own := slices.DeleteFunc(slices.Clone(addresses), func(a netip.Addr) bool { return !a.Is4() })
 	for _, a := range own[:min(len(own), maxAddresses)] {
@@ -116,7 +117,7 @@ func usualGateways(addresses []netip.Addr) (gateways []neighbour) {
 			network := netip.PrefixFrom(a, bits).Masked().Addr()
 			var last [4]byte
 			binary.BigEndian.PutUint32(last[:], binary.BigEndian.Uint32(network.AsSlice())+1<<(32-bits)-2)
-			for _, host := range []neighbour{{Address: network.Next()}, {Address: netip.AddrFrom4(last)}} {
+			for _, host := range []ether.Neighbour{{Address: network.Next()}, {Address: netip.AddrFrom4(last)}} {
 				if !slices.Contains(own, host.Address) && !slices.Contains(gateways, host) {
 					gateways = append(gateways, host)
 				}
@@ -131,9 +132,9 @@ const arpTime = 50 * time.Millisecond
 
 // whoAnswers asks hosts of a place by ARP, and returns those that reply, ordered by address. The requests are probes (RFC 5227): they have
 // no sender address, so no host changes its ARP table.
-func (i interfaces) whoAnswers(place string, uplinks []links.Link, hosts []neighbour) (found []neighbour, err error) {
+func (i interfaces) whoAnswers(place string, uplinks []links.Link, hosts []ether.Neighbour) (found []ether.Neighbour, err error) {
 	_, vlan := splitPlace(place)
-	l, err := listen(unix.ETH_P_ARP, vlan != 0)
+	l, err := ether.Listen(unix.ETH_P_ARP, vlan != 0)
 	if err != nil {
 		return nil, err
 	}
@@ -142,19 +143,20 @@ func (i interfaces) whoAnswers(place string, uplinks []links.Link, hosts []neigh
 	for _, h := range slices.Backward(hosts) {
 		silent[h.Address] = h.MAC
 	}
-	take := func(at ingress, frame []byte) bool {
-		p, ok := parseARP(frame)
-		if _, asked := silent[p.sender.Address]; ok && asked && p.operation == arpReply && i.entered(at) == place {
-			delete(silent, p.sender.Address)
-			found = append(found, p.sender)
+	take := func(at ether.Ingress, frame []byte) bool {
+		p, ok := ether.ParseARP(frame)
+		if _, asked := silent[p.Sender.Address]; ok && asked && p.Operation == ether.ARPReply && i.entered(at) == place {
+			delete(silent, p.Sender.Address)
+			found = append(found, p.Sender)
 		}
 		return len(silent) == 0
 	}
 	for round := 0; round < 2 && len(silent) > 0 && err == nil; round++ {
-		var probes []frameFrom
+		var probes []ether.FrameFrom
 		for address, mac := range silent {
 			probes = append(probes, func(from net.HardwareAddr) []byte {
-				return arpPacket{arpRequest, neighbour{netip.IPv4Unspecified(), fsm.MAC(from)}, neighbour{address, mac}}.frame()
+				return ether.ARP{Operation: ether.ARPRequest, Sender: ether.Neighbour{Address: netip.IPv4Unspecified(), MAC: fsm.MAC(from)},
+					Target: ether.Neighbour{Address: address, MAC: mac}}.Frame()
 			})
 			silent[address] = fsm.MAC{} // the second round is a broadcast
 		}
@@ -162,7 +164,7 @@ func (i interfaces) whoAnswers(place string, uplinks []links.Link, hosts []neigh
 			err = l.Read(time.Now().Add(arpTime), take)
 		}
 	}
-	slices.SortFunc(found, func(a, b neighbour) int { return a.Address.Compare(b.Address) })
+	slices.SortFunc(found, func(a, b ether.Neighbour) int { return a.Address.Compare(b.Address) })
 	return found, err
 }
 
@@ -193,8 +195,8 @@ func (k kernel) DefaultGateway() (gateway netip.Addr, index int) {
 }
 
 // sharedRouter returns a router that is in both lists with the same IP and MAC address.
-func sharedRouter(a, b []neighbour) (router neighbour, found bool) {
-	i := slices.IndexFunc(a, func(r neighbour) bool { return slices.Contains(b, r) })
+func sharedRouter(a, b []ether.Neighbour) (router ether.Neighbour, found bool) {
+	i := slices.IndexFunc(a, func(r ether.Neighbour) bool { return slices.Contains(b, r) })
 	if i < 0 {
 		return router, false
 	}
@@ -202,8 +204,8 @@ func sharedRouter(a, b []neighbour) (router neighbour, found bool) {
 }
 
 // withoutVMs returns the routers that are not VMs of the fleet. A VM that is silent may only be stopped, so it proves nothing.
-func withoutVMs(view *fsm.View, routers []neighbour) []neighbour {
-	return slices.DeleteFunc(slices.Clone(routers), func(r neighbour) bool { return len(vmsWithMAC(view, r.MAC)) > 0 })
+func withoutVMs(view *fsm.View, routers []ether.Neighbour) []ether.Neighbour {
+	return slices.DeleteFunc(slices.Clone(routers), func(r ether.Neighbour) bool { return len(vmsWithMAC(view, r.MAC)) > 0 })
 }
 
 // vmsWithMAC returns the VMs that have a card with this address.

@@ -1,4 +1,4 @@
-package move
+package ether
 
 import (
 	"encoding/binary"
@@ -13,31 +13,28 @@ import (
 	"github.com/palisade/palisade/internal/packetsock"
 )
 
-// listener receives the frames of one EtherType on all bridges of the node, and on interfaces that are in none.
-type listener struct {
+// Listener receives the frames of one EtherType on all bridges of the node, and on interfaces that are in none.
+type Listener struct {
 	socket  *os.File
 	onPorts bool
 }
 
-// ingress says where and how a frame arrived.
-type ingress struct {
-	index  int // of the interface; 0: no frame arrived
-	tagged bool
-	vlan   uint16 // of a tagged frame; only a listener on ports knows it
+// Ingress says where and how a frame arrived.
+type Ingress struct {
+	Index  int // of the interface; 0: no frame arrived
+	Tagged bool
+	VLAN   uint16 // of a tagged frame; only a listener on ports knows it
 }
 
-// listen returns a listener for test frames.
-func (i interfaces) listen() (*listener, error) { return listen(etherType, i.filtersVLANs) }
-
-// listen returns a listener. With onPorts, it also receives frames on the ports of bridges, with their VLAN tags. Then the kernel runs its
+// Listen returns a listener. With onPorts, it also receives frames on the ports of bridges, with their VLAN tags. Then the kernel runs its
 // filter for every packet that arrives at the node, so only nodes with bridges that filter VLANs use that.
-func listen(protocol uint16, onPorts bool) (*listener, error) {
+func Listen(protocol uint16, onPorts bool) (*Listener, error) {
 	o := packetsock.Options{Protocol: protocol}
 	if onPorts {
 		o.Protocol, o.Filter = unix.ETH_P_ALL, []unix.SockFilter{
-			{Code: unix.BPF_LD | unix.BPF_H | unix.BPF_ABS, K: typeOffset}, // the kernel has taken the tag out of the frame
+			{Code: unix.BPF_LD | unix.BPF_H | unix.BPF_ABS, K: TypeOffset}, // the kernel has taken the tag out of the frame
 			{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: uint32(protocol), Jf: 1},
-			{Code: unix.BPF_RET | unix.BPF_K, K: smallest},
+			{Code: unix.BPF_RET | unix.BPF_K, K: MinFrameSize},
 			{Code: unix.BPF_RET | unix.BPF_K},
 		}
 		o.Prepare = func(fd int) error {
@@ -49,11 +46,11 @@ func listen(protocol uint16, onPorts bool) (*listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &listener{socket, onPorts}, nil
+	return &Listener{socket, onPorts}, nil
 }
 
-// listenOn returns a listener for all frames that arrive at one interface.
-func listenOn(name string) (*listener, error) {
+// ListenOn returns a listener for all frames that arrive at one interface.
+func ListenOn(name string) (*Listener, error) {
 	dev, err := net.InterfaceByName(name)
 	if err != nil {
 		return nil, fmt.Errorf("interface %s: %w", name, err)
@@ -62,18 +59,19 @@ func listenOn(name string) (*listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &listener{socket: socket}, nil
+	return &Listener{socket: socket}, nil
 }
 
-func (l *listener) Close() error { return l.socket.Close() }
+// Close closes the socket.
+func (l *Listener) Close() error { return l.socket.Close() }
 
 // Hear waits until the given time for a frame with the token for which counts returns true, and returns where it arrived.
-func (l *listener) Hear(until time.Time, t token, counts func(ingress) bool) (heard ingress, err error) {
-	err = l.Read(until, func(at ingress, frame []byte) bool {
-		if len(frame) >= frameHead+len(t) && token(frame[frameHead:frameHead+len(t)]) == t && counts(at) {
+func (l *Listener) Hear(until time.Time, t Token, counts func(Ingress) bool) (heard Ingress, err error) {
+	err = l.Read(until, func(at Ingress, frame []byte) bool {
+		if len(frame) >= HeaderSize+len(t) && Token(frame[HeaderSize:HeaderSize+len(t)]) == t && counts(at) {
 			heard = at
 		}
-		return heard.index != 0
+		return heard.Index != 0
 	})
 	return heard, err
 }
@@ -82,7 +80,7 @@ func (l *listener) Hear(until time.Time, t token, counts func(ingress) bool) (he
 const queued = 256
 
 // Read calls take with the beginning of each frame that arrives, until take returns true or the time has come.
-func (l *listener) Read(until time.Time, take func(at ingress, frame []byte) (done bool)) error {
+func (l *Listener) Read(until time.Time, take func(at Ingress, frame []byte) (done bool)) error {
 	if err := l.socket.SetReadDeadline(until); err != nil {
 		return err
 	}
@@ -118,8 +116,8 @@ func (l *listener) Read(until time.Time, take func(at ingress, frame []byte) (do
 const auxiliarySize, tagOffset = 20, 16
 
 // next passes one frame to take, without waiting for it.
-func (l *listener) next(fd int, take func(ingress, []byte) bool) (done bool, err error) {
-	frame, control := make([]byte, smallest), make([]byte, unix.CmsgSpace(auxiliarySize))
+func (l *Listener) next(fd int, take func(Ingress, []byte) bool) (done bool, err error) {
+	frame, control := make([]byte, MinFrameSize), make([]byte, unix.CmsgSpace(auxiliarySize))
 	n, controlSize, _, from, err := unix.Recvmsg(fd, frame, control, 0)
 	if err != nil {
 		return false, err
@@ -129,10 +127,10 @@ func (l *listener) next(fd int, take func(ingress, []byte) bool) (done bool, err
 		return false, nil
 	}
 	// The kernel removes the tag of a VLAN for which it has no interface, and marks the frame as one for another host.
-	at := ingress{index: address.Ifindex, tagged: address.Pkttype == unix.PACKET_OTHERHOST}
+	at := Ingress{Index: address.Ifindex, Tagged: address.Pkttype == unix.PACKET_OTHERHOST}
 	if l.onPorts {
-		at.vlan = vlanOf(control[:controlSize])
-		at.tagged = at.vlan != 0
+		at.VLAN = vlanOf(control[:controlSize])
+		at.Tagged = at.VLAN != 0
 	}
 	return take(at, frame[:n]), nil
 }
