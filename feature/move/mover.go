@@ -9,6 +9,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/retry"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/loop"
@@ -21,8 +22,8 @@ type mover struct {
 	kernel   kernel
 	resolver net.Resolver
 	wake     chan struct{} // wakes Run
-	tasks    tasks         // for the links that connect VMs
-	extras   tasks         // for second addresses and DNS updates
+	tasks    *retry.Tasks  // for the links that connect VMs
+	extras   *retry.Tasks  // for second addresses and DNS updates
 	table    feature.Table
 	rules    string // key of the links that table has rules for, to detect changes
 	ways     string // key of the routes that are set for VMs elsewhere
@@ -53,8 +54,8 @@ type mover struct {
 func newMover(n feature.Node, cfg *Config) *mover {
 	m := &mover{
 		node: n, cfg: cfg, kernel: kernel{&netlink.Handle{}}, wake: make(chan struct{}, 1),
-		tasks:   tasks{log: n.Log, warning: "a VM is not connected as it should be", list: map[string]*task{}},
-		extras:  tasks{log: n.Log, warning: "clients can't use the second address of a VM as they should", list: map[string]*task{}},
+		tasks:   retry.New(n.Log, "a VM is not connected as it should be"),
+		extras:  retry.New(n.Log, "clients can't use the second address of a VM as they should"),
 		working: map[uint32]bool{}, lastPorts: map[card]homePort{}, announced: map[fsm.MAC]uint32{},
 		rooms: map[uint32]room{}, delays: map[string]time.Duration{}, table: n.Tables.Open("move"),
 		second: n.Tables.Open("second"), seconds: "not known",

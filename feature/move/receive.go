@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/retry"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -55,7 +56,7 @@ func (m *mover) receive(ctx context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.outcomes, func(id string, o outcome) bool { // the state hears of a guest later than libvirt's hook
-		return !present[id] && (o.recorded || time.Since(o.at) > forgetAfter)
+		return !present[id] && (o.recorded || time.Since(o.at) > retry.ForgetAfter)
 	})
 }
 

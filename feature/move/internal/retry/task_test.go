@@ -1,4 +1,4 @@
-package move
+package retry
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 // TestAFailureIsForgotten: a task that nobody needs any more is not a problem, for example because its VM has left.
 func TestAFailureIsForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		all := tasks{log: slog.New(slog.DiscardHandler), list: map[string]*task{}}
+		all := Tasks{log: slog.New(slog.DiscardHandler), list: map[string]*task{}}
 		keep := func(string, bool) bool { return true }
 		for range 60 {
 			all.Try(t.Context(), "spares 7", func(context.Context) error { return errors.New("no answer") })

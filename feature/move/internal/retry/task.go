@@ -1,4 +1,5 @@
-package move
+// Package retry runs named tasks in the background, so that a VM that waits for another node delays no other VM.
+package retry
 
 import (
 	"context"
@@ -10,14 +11,19 @@ import (
 	"time"
 )
 
-// tasks are things to do for a VM that need other nodes and are tried until they succeed.
-type tasks struct {
+// Tasks are things to do for a VM that need other nodes and are tried until they succeed.
+type Tasks struct {
 	log     *slog.Logger
 	warning string // what the log says when a task fails
 
 	mu   sync.Mutex
 	list map[string]*task // by VM and what is done for it
 	wg   sync.WaitGroup
+}
+
+// New returns an empty set of tasks. warning is what the log says when one fails.
+func New(log *slog.Logger, warning string) *Tasks {
+	return &Tasks{log: log, warning: warning, list: map[string]*task{}}
 }
 
 type task struct {
@@ -30,13 +36,13 @@ type task struct {
 const (
 	// retryPause is the time between two attempts.
 	retryPause = 500 * time.Millisecond
-	// forgetAfter is how long a failed task is remembered after the last call of Try. Then nobody needs it any more, for example because the
+	// ForgetAfter is how long a failed task is remembered after the last call of Try. Then nobody needs it any more, for example because the
 	// VM has left.
-	forgetAfter = 15 * time.Second
+	ForgetAfter = 15 * time.Second
 )
 
 // Try starts f unless the task runs already, has succeeded, or has failed less than retryPause ago.
-func (t *tasks) Try(ctx context.Context, name string, f func(context.Context) error) {
+func (t *Tasks) Try(ctx context.Context, name string, f func(context.Context) error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	entry := t.list[name]
@@ -67,18 +73,18 @@ func (t *tasks) Try(ctx context.Context, name string, f func(context.Context) er
 	})
 }
 
-// Keep forgets the tasks for which keep returns false, so that they can be done again, and those that nobody has tried for forgetAfter.
+// Keep forgets the tasks for which keep returns false, so that they can be done again, and those that nobody has tried for ForgetAfter.
 // Tasks that run stay.
-func (t *tasks) Keep(keep func(name string, done bool) bool) {
+func (t *Tasks) Keep(keep func(name string, done bool) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	maps.DeleteFunc(t.list, func(name string, entry *task) bool {
-		return !entry.busy && (time.Since(entry.tried) > forgetAfter || !keep(name, entry.done))
+		return !entry.busy && (time.Since(entry.tried) > ForgetAfter || !keep(name, entry.done))
 	})
 }
 
 // Failing returns why tasks failed, "" if none did.
-func (t *tasks) Failing() string {
+func (t *Tasks) Failing() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var all []string
@@ -92,7 +98,7 @@ func (t *tasks) Failing() string {
 }
 
 // Failure returns why a task failed, "" if it did not.
-func (t *tasks) Failure(name string) string {
+func (t *Tasks) Failure(name string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if entry := t.list[name]; entry != nil {
@@ -102,4 +108,4 @@ func (t *tasks) Failure(name string) string {
 }
 
 // Wait waits until no task runs.
-func (t *tasks) Wait() { t.wg.Wait() }
+func (t *Tasks) Wait() { t.wg.Wait() }
