@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -23,13 +24,11 @@ const (
 	arriveTime = 5 * time.Second
 	// minHearTime is the least time that a node gets to send its test frames, before another node is asked instead.
 	minHearTime = 1500 * time.Millisecond
-	// recent is how long after a migration the destination still connects a guest, for example because its agent did not run before.
-	recent = 10 * time.Minute
 )
 
 // Arriving implements feature.Parts.Arriving: it returns nil once the guest can reach its home segments from this node.
 func (m *mover) Arriving(ctx context.Context, g feature.Guest) error {
-	if vm, known := m.node.View().VM(g.ID); g.From == "" && known && runs(vm) && vm.Node != m.node.ID {
+	if vm, known := m.node.View().VM(g.ID); g.From == "" && known && state.Runs(vm) && vm.Node != m.node.ID {
 		g.From = vm.Node // this node's state was behind when it first saw the guest
 	}
 	err := m.arrive(ctx, g)
@@ -52,7 +51,7 @@ type outcome struct {
 	cards    []fsm.MAC // those with a home segment
 	unlinked bool      // a card that had a link or a kept home has no link here
 	ended    []fsm.MAC // cards whose home ends
-	offers   []offer
+	offers   []state.Offer
 	recorded bool // the outcome is in the replicated state
 }
 
@@ -86,8 +85,8 @@ func (m *mover) arrive(ctx context.Context, g feature.Guest) error {
 }
 
 // join connects a guest with one of its home segments, unless this node is in that segment or there is an objection.
-func (m *mover) join(ctx context.Context, l *storedLink, g feature.Guest, o *outcome) error {
-	if l.leadsHome(m.node.ID) {
+func (m *mover) join(ctx context.Context, l *state.StoredLink, g feature.Guest, o *outcome) error {
+	if l.LeadsHome(m.node.ID) {
 		o.noLink(l, nil)
 		return nil
 	}
@@ -100,26 +99,26 @@ func (m *mover) join(ctx context.Context, l *storedLink, g feature.Guest, o *out
 	}
 	port := existing.portOfCards(g.NICs, l.MACs)
 	place := existing.placeOf(port)
-	if (g.From == "" || l.kept) && existing.has(bridgeOf(l.Plugged)) && existing.replugged(&l.Link, port) != "" {
-		l.kept = true // an admin has given the VM another bridge or VLAN while it was stopped
+	if (g.From == "" || l.Kept) && existing.has(bridgeOf(l.Plugged)) && existing.replugged(&l.Link, port) != "" {
+		l.Kept = true // an admin has given the VM another bridge or VLAN while it was stopped
 		o.noLink(l, nil)
 		return nil
 	}
-	if numberOf(existing.master(port)) == 0 {
+	if state.NumberOf(existing.master(port)) == 0 {
 		l.Plugged = ""
 	}
 	here, err := m.inSegmentOf(ctx, l, place)
-	var against *objection
+	var against *state.Objection
 	switch {
 	case err != nil:
 		return err
 	case here:
 		o.noLink(l, nil)
 		return nil
-	case l.impossible != "" && network(m.node.View(), g.ID, fsm.NIC{MAC: l.MACs[0]}) == fsm.NetworkRouted:
-		return errors.New(l.impossible)
-	case l.impossible != "":
-		against = &objection{Why: l.impossible, Doubt: !m.isNear(m.node.View(), l.Home.Node)}
+	case l.Impossible != "" && state.Network(m.node.View(), g.ID, fsm.NIC{MAC: l.MACs[0]}) == fsm.NetworkRouted:
+		return errors.New(l.Impossible)
+	case l.Impossible != "":
+		against = &state.Objection{Why: l.Impossible, Doubt: !m.isNear(m.node.View(), l.Home.Node)}
 	default:
 		if against, err = m.weigh(ctx, l, place); err != nil {
 			return err
@@ -134,16 +133,16 @@ func (m *mover) join(ctx context.Context, l *storedLink, g feature.Guest, o *out
 }
 
 // noLink records that the cards of a link get none here. against is nil if they need none.
-func (o *outcome) noLink(l *storedLink, against *objection) {
-	o.unlinked = o.unlinked || !l.first || l.former != nil
-	if l.kept {
+func (o *outcome) noLink(l *state.StoredLink, against *state.Objection) {
+	o.unlinked = o.unlinked || !l.First || l.Former != nil
+	if l.Kept {
 		o.ended = append(o.ended, l.MACs...)
 	}
 	if against == nil {
 		return
 	}
-	made := offer{objection: *against, MACs: l.MACs}
-	if l.impossible == "" {
+	made := state.Offer{Objection: *against, MACs: l.MACs}
+	if l.Impossible == "" {
 		made.Home, made.Place = l.Home.Node, l.Home.Bridge
 	}
 	o.offers = append(o.offers, made)
@@ -151,21 +150,21 @@ func (o *outcome) noLink(l *storedLink, against *objection) {
 
 // inSegmentOf reports whether a place of this node is in the segment of a link; if place is "", any place counts. If the home node does not
 // answer, the first spare that is proven takes its place in the link.
-func (m *mover) inSegmentOf(ctx context.Context, l *storedLink, place string) (here bool, err error) {
+func (m *mover) inSegmentOf(ctx context.Context, l *state.StoredLink, place string) (here bool, err error) {
 	tagged := false
 	on := func(existing interfaces, at ether.Ingress) bool {
 		entered := existing.entered(at)
 		tagged = tagged || entered == "" && at.Tagged
 		// A guest that its home node routes need not be in a bridge, nor does one that can have no link.
-		fits := existing.hasPlace(entered) || entered != "" && numberOf(entered) == 0 && (l.Gateway != nil || l.impossible != "")
+		fits := existing.hasPlace(entered) || entered != "" && state.NumberOf(entered) == 0 && (l.Gateway != nil || l.Impossible != "")
 		return fits && (place == "" || bridgeOf(entered) == bridgeOf(place))
 	}
-	if l.former != nil {
-		if l.former.Node == m.node.ID {
+	if l.Former != nil {
+		if l.Former.Node == m.node.ID {
 			return true, nil
 		}
 		limited, cancel := context.WithTimeout(ctx, shareOf(ctx, 8, 2*hearTime))
-		here, _ = m.hears(limited, 1, *l.former, on) // that node may be gone by now
+		here, _ = m.hears(limited, 1, *l.Former, on) // that node may be gone by now
 		cancel()
 		if here {
 			return true, nil
@@ -180,11 +179,11 @@ func (m *mover) inSegmentOf(ctx context.Context, l *storedLink, place string) (h
 
 // hearsSegment asks the home node of a link for test frames, and then its spares. Each gets only a share of the time, so that a dead node
 // leaves time to ask the next. If no spare can replace the home node, that node gets all the remaining time: it may only be busy.
-func (m *mover) hearsSegment(ctx context.Context, l *storedLink, on frameFilter) (bool, error) {
+func (m *mover) hearsSegment(ctx context.Context, l *state.StoredLink, on frameFilter) (bool, error) {
 	if len(l.Spares) == 0 {
 		return m.hears(ctx, rounds, l.Home, on)
 	}
-	try := func(home Home) (bool, error) {
+	try := func(home state.Home) (bool, error) {
 		ctx, cancel := context.WithTimeout(ctx, shareOf(ctx, maxSpares+1, minHearTime))
 		defer cancel()
 		if home != l.Home {
@@ -195,10 +194,10 @@ func (m *mover) hearsSegment(ctx context.Context, l *storedLink, on frameFilter)
 		return m.hears(ctx, rounds, home, on)
 	}
 	var spareErr error
-	for _, home := range append([]Home{l.Home}, l.Spares...) {
+	for _, home := range append([]state.Home{l.Home}, l.Spares...) {
 		here, err := try(home)
 		if err == nil {
-			l.setHome(home)
+			l.SetHome(home)
 			return here, nil
 		}
 		spareErr = err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/links"
@@ -17,10 +18,10 @@ import (
 // A VM that comes back to its home segment needs no link, even if its home node can't be asked.
 func TestNoLinkAtHome(t *testing.T) {
 	l := linkTo(7, "b", 1)
-	l.Spares = []Home{{End: End{Node: "c"}, Bridge: "br0"}}
+	l.Spares = []state.Home{{End: state.End{Node: "c"}, Bridge: "br0"}}
 	for _, node := range []string{"a", "c"} {
 		m := &mover{node: feature.Node{ID: node}}
-		if err := m.join(t.Context(), &l, feature.Guest{ID: "web"}, &outcome{}); err != nil || l.number != 7 || l.Away.Node != "b" {
+		if err := m.join(t.Context(), &l, feature.Guest{ID: "web"}, &outcome{}); err != nil || l.Number != 7 || l.Away.Node != "b" {
 			t.Errorf("%s: %v, link %+v", node, err, l)
 		}
 	}
@@ -60,7 +61,7 @@ func TestAnArrivalWaitsForBusyNodes(t *testing.T) {
 			m := &mover{node: featuretest.Node(apitest.New(t, "b"), feature.Node{Ask: ask, Links: links.New(slog.New(slog.DiscardHandler))})}
 			l := linkTo(7, "elsewhere", 1)
 			for _, node := range c.spares {
-				l.Spares = append(l.Spares, Home{End: End{Node: node}, Bridge: "br0"})
+				l.Spares = append(l.Spares, state.Home{End: state.End{Node: node}, Bridge: "br0"})
 			}
 			err := ns.Do(func() error { _, err := m.inSegmentOf(ctx, &l, ""); return err })
 			if refused := err != nil; refused != (c.home == "") || !refused && l.Home.Node != c.home {

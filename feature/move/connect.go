@@ -14,23 +14,24 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
 
 // renewAfter is the age at which a link is renewed before a VM uses it again. The leader deletes no link that was renewed less than
-// idleTime ago.
-const renewAfter = idleTime / 3
+// state.IdleTime ago.
+const renewAfter = state.IdleTime / 3
 
 // connect returns nil once a link works. It puts a new one into the replicated state if there is none to this node.
-func (m *mover) connect(ctx context.Context, l *storedLink) error {
+func (m *mover) connect(ctx context.Context, l *state.StoredLink) error {
 	if l.Away.Node != m.node.ID && l.Gateway == nil && len(l.Spares) == 0 {
 		l.Spares = m.firstSpares(ctx, *l)
 	}
 	if err := m.store(ctx, l); err != nil {
 		return err
 	}
-	if m.works(l.number) {
+	if m.works(l.Number) {
 		return nil
 	}
 	if err := m.passesFirewall(ctx, l); err != nil {
@@ -40,7 +41,7 @@ func (m *mover) connect(ctx context.Context, l *storedLink) error {
 }
 
 // store puts a new link into the replicated state if there is none to this node, or renews the existing one.
-func (m *mover) store(ctx context.Context, l *storedLink) error {
+func (m *mover) store(ctx context.Context, l *state.StoredLink) error {
 	now := m.node.Now().UTC().Truncate(time.Millisecond)
 	isNew := l.Away.Node != m.node.ID
 	if isNew {
@@ -52,11 +53,11 @@ func (m *mover) store(ctx context.Context, l *storedLink) error {
 			return fmt.Errorf("the addresses for links must be of one kind, IPv4 or IPv6, but %s has %v and %s has %v: set address in [move]",
 				l.Home.Node, l.Home.Address, m.node.ID, address)
 		}
-		l.Away, l.Replaces = End{Node: m.node.ID, Address: address}, ""
-		if l.number, err = m.freeNumber(); err != nil {
+		l.Away, l.Replaces = state.End{Node: m.node.ID, Address: address}, ""
+		if l.Number, err = m.freeNumber(); err != nil {
 			return err
 		}
-		m.node.Log.Info("a VM gets a link to its home segment", "vm", l.VM, "home", l.Home.Node, "bridge", l.Home.Bridge, "link", l.number)
+		m.node.Log.Info("a VM gets a link to its home segment", "vm", l.VM, "home", l.Home.Node, "bridge", l.Home.Bridge, "link", l.Number)
 	}
 	if !isNew && !l.Since.Before(now.Add(-renewAfter)) {
 		return nil
@@ -66,23 +67,24 @@ func (m *mover) store(ctx context.Context, l *storedLink) error {
 }
 
 // put stores a link. Unless ifRevision is 0, the stored link must still have that revision.
-func (m *mover) put(ctx context.Context, l *storedLink, ifRevision uint64) error {
+func (m *mover) put(ctx context.Context, l *state.StoredLink, ifRevision uint64) error {
 	key := ether.NewToken() // the failed home node may be the leader, and only a command with a key is sent again to the next one
-	cmd := fsm.Command{Actor: "node:" + m.node.ID, Key: hex.EncodeToString(key[:]), Op: feature.PutObject(Object, l.id(), l.Link, ifRevision)}
+	cmd := fsm.Command{Actor: "node:" + m.node.ID, Key: hex.EncodeToString(key[:]), Op: feature.PutObject(state.Object, l.ID(), l.Link,
+		ifRevision)}
 	res, err := m.node.Propose(ctx, cmd)
 	return errors.Join(err, refusal(res.Err))
 }
 
 // amendLink changes a link as the state has it now. It tries again if another change comes between, and does nothing if the link is gone.
-func (m *mover) amendLink(ctx context.Context, number uint32, change func(*Link)) (err error) {
+func (m *mover) amendLink(ctx context.Context, number uint32, change func(*state.Link)) (err error) {
 	for range rounds {
-		found := filterLinks(stored(m.node.View()), func(l *storedLink) bool { return l.number == number })
+		found := state.FilterLinks(state.Links(m.node.View()), func(l *state.StoredLink) bool { return l.Number == number })
 		if len(found) == 0 {
 			return nil
 		}
 		l := &found[0]
 		change(&l.Link)
-		err = m.commit(ctx, feature.PutObject(Object, l.id(), l.Link, l.revision))
+		err = m.commit(ctx, feature.PutObject(state.Object, l.ID(), l.Link, l.Revision))
 		if _, refused := errors.AsType[*fsm.Error](err); !refused || !loop.Sleep(ctx, hearTime) {
 			break
 		}
@@ -101,21 +103,21 @@ func refusal(e *fsm.Error) error {
 const againPause = 10 * time.Millisecond
 
 // test returns nil once frames pass the link in both directions.
-func (m *mover) test(ctx context.Context, l *storedLink) error {
+func (m *mover) test(ctx context.Context, l *state.StoredLink) error {
 	socket, err := ether.Listen(ether.TestType, false)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = socket.Close() }()
 	for last := error(nil); ; {
-		heard, err := m.hearOnce(ctx, socket, l.entry(), endOf(l.number))
+		heard, err := m.hearOnce(ctx, socket, l.Entry(), endOf(l.Number))
 		if heard {
 			if err = m.heardAtHome(ctx, l); err == nil {
-				m.setWorks(l.number)
+				m.setWorks(l.Number)
 				return nil
 			}
 		} else if err == nil {
-			err = l.nothingArrivesHere()
+			err = nothingArrivesHere(l)
 		}
 		if last == nil || ctx.Err() == nil { // prefer an earlier error to one that the timeout caused
 			last = err
@@ -127,43 +129,43 @@ func (m *mover) test(ctx context.Context, l *storedLink) error {
 }
 
 // heardAtHome returns nil if the home node receives what this node sends into the link.
-func (m *mover) heardAtHome(ctx context.Context, l *storedLink) error {
-	q := l.hearAtHome()
-	heard, err := m.arrives(ctx, l.Home.Node, q, func() error { return ether.Send(l.segmentName(), q.Token.Frame) })
+func (m *mover) heardAtHome(ctx context.Context, l *state.StoredLink) error {
+	q := hearAtHome(l)
+	heard, err := m.arrives(ctx, l.Home.Node, q, func() error { return ether.Send(l.SegmentName(), q.Token.Frame) })
 	if err == nil && !heard {
-		return l.nothingArrivesAtHome()
+		return nothingArrivesAtHome(l)
 	}
 	return err
 }
 
 // hearAtHome returns a question that lets the home node listen for a new token where frames leave the link.
-func (l *storedLink) hearAtHome() hearQuestion {
+func hearAtHome(l *state.StoredLink) hearQuestion {
 	q := hearQuestion{Token: ether.NewToken()}
 	if l.Gateway != nil {
-		q.Link = l.number
+		q.Link = l.Number
 	}
 	return q
 }
 
-func (l *storedLink) nothingArrivesAtHome() error {
+func nothingArrivesAtHome(l *state.StoredLink) error {
 	return fmt.Errorf("no packet from here arrives at UDP port %d of %s", l.Port, l.Home.Address)
 }
 
-func (l *storedLink) nothingArrivesHere() error {
+func nothingArrivesHere(l *state.StoredLink) error {
 	return fmt.Errorf("no packet from UDP port %d of %s arrives here", l.Port, l.Home.Address)
 }
 
 // freeNumber returns the number of a new link. If two nodes choose the same one at the same moment, one link overwrites the other, and the
 // node whose link is lost makes a new one.
 func (m *mover) freeNumber() (uint32, error) {
-	taken := stored(m.node.View())
+	taken := state.Links(m.node.View())
 	for {
-		n, err := rand.Int(rand.Reader, big.NewInt(maxNumber))
+		n, err := rand.Int(rand.Reader, big.NewInt(state.MaxNumber))
 		if err != nil {
 			return 0, err
 		}
 		number := uint32(n.Uint64()) + 1
-		if !slices.ContainsFunc(taken, func(l storedLink) bool { return l.number == number }) {
+		if !slices.ContainsFunc(taken, func(l state.StoredLink) bool { return l.Number == number }) {
 			return number, nil
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/idle"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/platform"
 )
@@ -71,8 +72,8 @@ func (m *mover) copyConnections(ctx context.Context) error {
 				round.Go(func() { m.copy(limited, vm.ID, vm.Migration.From, replace) })
 			}
 		}
-		for _, l := range stored(view) {
-			if l.Home.Node == m.node.ID && (now.Sub(l.changed) < lastMoment || leftLately(view, &l, now)) { // this node may have taken over
+		for _, l := range state.Links(view) {
+			if l.Home.Node == m.node.ID && (now.Sub(l.Changed) < lastMoment || leftLately(view, &l, now)) { // this node may have taken over
 				round.Go(func() { m.copy(limited, l.VM, l.Away.Node, false) })
 			}
 		}
@@ -91,12 +92,12 @@ func (m *mover) mayCopy(view *fsm.View) bool {
 			return true
 		}
 	}
-	return idle.HasObjects(Object)(view)
+	return idle.HasObjects(state.Object)(view)
 }
 
 // leftLately reports whether the VM of a link has just migrated from its home node. Proxmox VE then deletes the VM's entries there,
 // although its packets go on passing that node.
-func leftLately(view *fsm.View, l *storedLink, now time.Time) bool {
+func leftLately(view *fsm.View, l *state.StoredLink, now time.Time) bool {
 	const longest = 5 * time.Minute // the source's QEMU ends first, which may wait for fstrim or a SPICE client
 	vm, known := view.VM(l.VM)
 	if !known || vm.Node != l.Away.Node || vm.Migration == nil || vm.Migration.From != l.Home.Node {

@@ -8,39 +8,30 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
-	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/feature/move/internal/state"
 )
 
 // A VM does not always need a link when its new node does not hear its old segment. The route to its address may follow the VM, the node
 // may have a NAT bridge of its own, or the switch may keep the nodes apart. A link would harm all of these VMs.
 
-// choice is what the section [move] of a home node says about links to one of its places.
-type choice string
-
-const (
-	automatic choice = ""
-	always    choice = "always"
-	never     choice = "never"
-)
-
 // choice returns the choice of the first pattern in Bridges that matches the place or its bridge.
-func (c *Config) choice(place string) choice {
+func (c *Config) choice(place string) state.Choice {
 	for _, text := range c.Bridges {
 		pattern, negated := strings.CutPrefix(text, "!")
 		if !matchesPlace(pattern, place) {
 			continue
 		}
 		if negated {
-			return never
+			return state.Never
 		}
-		return always
+		return state.Always
 	}
-	return automatic
+	return state.Automatic
 }
 
 // evidence is what is known about a card of a VM whose home segment this node does not hear.
 type evidence struct {
-	home         Home
+	home         state.Home
 	node         string // this node
 	linked       bool   // the card has had a link to this segment before
 	near         bool   // the nodes reach each other without a router
@@ -48,17 +39,10 @@ type evidence struct {
 	atHome, here survey
 }
 
-// objection is a reason to make no link.
-type objection struct {
-	Why string `json:"why"`
-	// Doubt is true if the VM may well have lost its network.
-	Doubt bool `json:"doubt,omitempty"`
-}
-
 // objection returns why Palisade makes no link by itself, or nil if the card needs one.
-func (e *evidence) objection() *objection {
-	object := func(doubt bool, format string, args ...any) *objection {
-		return &objection{Why: fmt.Sprintf(format, args...), Doubt: doubt}
+func (e *evidence) objection() *state.Objection {
+	object := func(doubt bool, format string, args ...any) *state.Objection {
+		return &state.Objection{Why: fmt.Sprintf(format, args...), Doubt: doubt}
 	}
 	for _, own := range e.atHome.Own {
 		if slices.ContainsFunc(e.here.Own, func(p netip.Prefix) bool { return p.Addr() == own.Addr() }) {
@@ -91,24 +75,24 @@ func (e *evidence) ofAnotherSubnet(router ether.Neighbour) bool {
 
 // weigh returns why a card gets no link although this node does not hear its home segment, or nil. It notes in the link what the home
 // node sees. place is where the card is on this node, "" if that is not known yet.
-func (m *mover) weigh(ctx context.Context, l *storedLink, place string) (*objection, error) {
-	if l.choice == never {
-		return &objection{Why: fmt.Sprintf("bridges in [move] of %s excludes %s", l.Home.Node, l.Home.Bridge)}, nil
+func (m *mover) weigh(ctx context.Context, l *state.StoredLink, place string) (*state.Objection, error) {
+	if l.Choice == state.Never {
+		return &state.Objection{Why: fmt.Sprintf("bridges in [move] of %s excludes %s", l.Home.Node, l.Home.Bridge)}, nil
 	}
-	var watching *objection
-	if p, passive := m.node.View().Passive(m.node.ID); l.first && !l.Wanted && passive && !p.Bypass {
-		watching = &objection{Why: m.node.ID + " only watches", Doubt: true}
+	var watching *state.Objection
+	if p, passive := m.node.View().Passive(m.node.ID); l.First && !l.Wanted && passive && !p.Bypass {
+		watching = &state.Objection{Why: m.node.ID + " only watches", Doubt: true}
 	}
 	if l.Gateway != nil {
 		return watching, nil
 	}
-	e := evidence{home: l.Home, node: m.node.ID, linked: !l.first, near: m.isNear(m.node.View(), l.Home.Node)}
+	e := evidence{home: l.Home, node: m.node.ID, linked: !l.First, near: m.isNear(m.node.View(), l.Home.Node)}
 	var err error
 	q := surveyQuestion{Place: l.Home.Bridge, Routers: l.Routers, Search: len(l.Routers) == 0, Addresses: l.Addresses}
 	if e.atHome, e.surveyed, err = m.surveyAt(ctx, l.Home.Node, q); err != nil {
 		return nil, err
 	}
-	l.note(&e.atHome)
+	noteSurvey(l, &e.atHome)
 	if l.Wanted || watching != nil {
 		return watching, nil
 	}
@@ -119,9 +103,9 @@ func (m *mover) weigh(ctx context.Context, l *storedLink, place string) (*object
 	return e.objection(), nil
 }
 
-// note stores the wiring and routers that a survey of the home node has found. If it found none, the old values stay, because the node may
-// be cut off from its segment now.
-func (l *Link) note(s *survey) {
+// noteSurvey stores the wiring and routers that a survey of the home node has found. If it found none, the old values stay, because the
+// node may be cut off from its segment now.
+func noteSurvey(l *state.StoredLink, s *survey) {
 	if s.Uplink {
 		l.Home.Wiring = s.Wiring
 	}
@@ -146,24 +130,4 @@ func (m *mover) likelyPlace(now, home string) string {
 	}
 	_, index := m.kernel.DefaultGateway()
 	return existing.indexed[index].Name
-}
-
-// addressesOf returns the addresses that the state knows of some cards of a VM. Declared addresses count for all cards.
-func addressesOf(view *fsm.View, id string, macs []fsm.MAC) (addresses []netip.Addr) {
-	const limit = 8
-	vm, known := view.VM(id)
-	if !known {
-		return nil
-	}
-	for _, n := range vm.NICs {
-		if slices.Contains(macs, n.MAC) {
-			addresses = append(addresses, n.Addresses...)
-		}
-	}
-	for _, p := range vm.Declared {
-		if p.IsSingleIP() && !slices.Contains(addresses, p.Addr()) {
-			addresses = append(addresses, p.Addr())
-		}
-	}
-	return addresses[:min(len(addresses), limit)]
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -53,7 +54,7 @@ func TestAWatchingNodeMakesNoFirstLinkForARoutedVM(t *testing.T) {
 	f.Apply(feature.PutObject(fsm.ObjectPassive, fsm.PassiveNode("b"), fsm.Passive{}, 0))
 	m := &mover{node: featuretest.Node(f, feature.Node{ID: "b"})}
 	for _, c := range []struct{ first, wanted, objects bool }{{true, false, true}, {true, true, false}, {false, false, false}} {
-		l := &storedLink{Link: Link{Gateway: &Gateway{}, Wanted: c.wanted}, first: c.first}
+		l := &state.StoredLink{Link: state.Link{Gateway: &state.Gateway{}, Wanted: c.wanted}, First: c.first}
 		if against, err := m.weigh(t.Context(), l, ""); err != nil || (against != nil) != c.objects {
 			t.Errorf("%+v: %v, %v", c, against, err)
 		}
@@ -62,7 +63,8 @@ func TestAWatchingNodeMakesNoFirstLinkForARoutedVM(t *testing.T) {
 
 func TestTheConfigChooses(t *testing.T) {
 	c := Config{Bridges: []string{"!vmbr0/666", "vmbr0", "!*"}}
-	for place, want := range map[string]choice{"vmbr0/666": never, "vmbr0/100": always, "vmbr0": always, "br0": never, "br0/7": never} {
+	for place, want := range map[string]state.Choice{"vmbr0/666": state.Never, "vmbr0/100": state.Always, "vmbr0": state.Always,
+		"br0": state.Never, "br0/7": state.Never} {
 		if got := c.choice(place); got != want {
 			t.Errorf("%s: %q, want %q", place, got, want)
 		}

@@ -6,13 +6,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -73,33 +72,15 @@ type linkState struct {
 // states answers askLinks, by the ids of the links.
 func (m *mover) states(_ context.Context, vm string) *map[string]linkState {
 	out := map[string]linkState{}
-	for _, l := range inUse(m.node.ID, stored(m.node.View()), newInterfaces(m.node.Links.All())) {
+	for _, l := range inUse(m.node.ID, state.Links(m.node.View()), newInterfaces(m.node.Links.All())) {
 		if l.VM != vm {
 			continue
 		}
-		s := linkState{Delay: m.delay(l.Home.Node), Why: cmp.Or(m.tasks.Failure(taskTakeOver+l.id()), m.brokenPath(l.Home), m.firewallProblem())}
-		s.Packets, s.Bytes, _ = m.kernel.Carried(l.tunnelName()) // nothing if the link is being removed
-		out[l.id()] = s
+		s := linkState{Delay: m.delay(l.Home.Node), Why: cmp.Or(m.tasks.Failure(taskTakeOver+l.ID()), m.brokenPath(l.Home), m.firewallProblem())}
+		s.Packets, s.Bytes, _ = m.kernel.Carried(l.TunnelName()) // nothing if the link is being removed
+		out[l.ID()] = s
 	}
 	return &out
-}
-
-// activeLinks returns the links through which VMs are connected: the newest for each segment of a VM, if they lead to the node where the VM
-// is.
-func activeLinks(v *fsm.View) []storedLink {
-	byVM := map[string][]storedLink{}
-	for _, l := range slices.Backward(inForce(v, stored(v))) {
-		vm, known := v.VM(l.VM)
-		replaced := slices.ContainsFunc(byVM[l.VM], func(newer storedLink) bool { return shareMACs(&l, &newer) })
-		if known && vm.State != fsm.VMGone && vm.Node == l.Away.Node && !replaced {
-			byVM[l.VM] = append(byVM[l.VM], l)
-		}
-	}
-	var all []storedLink
-	for _, vm := range slices.Sorted(maps.Keys(byVM)) {
-		all = append(all, byVM[vm]...)
-	}
-	return all
 }
 
 // detail returns the document about a VM; nil if the VM runs in its own segments, can leave them, and was never moved on request.
@@ -108,10 +89,10 @@ func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
 	if move, moved := feature.GetObject[migrate.Move](view, migrate.Object, vm.ID); moved {
 		out.Moved = &move
 	}
-	for _, o := range offersOf(view, vm) {
-		out.Unlinked = append(out.Unlinked, VMUnlinked{MACs: macTexts(o.MACs), Why: o.Why, Doubt: o.Doubt, Command: o.command(vm)})
+	for _, o := range state.OffersOf(view, vm) {
+		out.Unlinked = append(out.Unlinked, VMUnlinked{MACs: macTexts(o.MACs), Why: o.Why, Doubt: o.Doubt, Command: linkCommand(&o, vm)})
 	}
-	note, _ := noteOf(view, vm.ID)
+	note, _ := state.NoteOf(view, vm.ID)
 	for _, l := range note.Kept {
 		out.Kept = append(out.Kept, VMKeptHome{MACs: macTexts(l.MACs), Home: l.Home.Node, Bridge: l.Home.Bridge})
 	}
@@ -121,8 +102,8 @@ func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
 	return out
 }
 
-// command returns the command that makes the link, "" if there can be none. It names the VM by its id, because customers choose names.
-func (o *offer) command(vm *fsm.VM) string {
+// linkCommand returns the command that makes the link, "" if there can be none. It names the VM by its id, because customers choose names.
+func linkCommand(o *state.Offer, vm *fsm.VM) string {
 	if o.Home == "" {
 		return ""
 	}
@@ -139,7 +120,7 @@ func macTexts(macs []fsm.MAC) []string {
 
 // segments returns the part of the document that is about the VM's home segments. It is nil if the VM runs there and can leave them.
 func segments(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
-	links := filterLinks(activeLinks(f.View()), func(l *storedLink) bool { return l.VM == vm.ID })
+	links := state.FilterLinks(state.ActiveLinks(f.View()), func(l *state.StoredLink) bool { return l.VM == vm.ID })
 	if len(links) == 0 {
 		if why := stuck(ctx, f, vm); why != "" {
 			return &VMLinks{Links: []VMLink{}, Stuck: why}
@@ -161,7 +142,7 @@ func segments(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
 		}
 		if err != nil {
 			shown.Why = vm.Node + " " + err.Error()
-		} else if s, used := (*known)[l.id()]; used {
+		} else if s, used := (*known)[l.ID()]; used {
 			shown.Carried, shown.Why = &wire.Counters{Packets: s.Packets, Bytes: s.Bytes}, s.Why
 			if s.Delay > 0 {
 				shown.DelayMS = new(float64(s.Delay.Microseconds()) / 1000)
@@ -184,7 +165,7 @@ func stuck(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) string {
 		if n.ManagedBy != "" {
 			continue
 		}
-		switch network(f.View(), vm.ID, n) {
+		switch state.Network(f.View(), vm.ID, n) {
 		case fsm.NetworkBridge:
 			q.NICs[n.MAC] = ""
 		case fsm.NetworkRouted:
@@ -205,7 +186,7 @@ func stuck(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) string {
 		if s.Why != "" {
 			return s.Why
 		}
-		if s.Choice == never && !s.Managed {
+		if s.Choice == state.Never && !s.Managed {
 			return fmt.Sprintf("bridges in [move] of %s excludes %s", vm.Node, s.Bridge)
 		}
 	}
@@ -259,7 +240,7 @@ func describe(document json.RawMessage, date func(time.Time) string) []feature.F
 // neededBy returns, by home node, the VMs that run elsewhere and whose packets pass that node.
 func neededBy(v *fsm.View) map[string][]string {
 	vms := map[string][]string{}
-	for _, l := range activeLinks(v) {
+	for _, l := range state.ActiveLinks(v) {
 		vms[l.Home.Node] = append(vms[l.Home.Node], l.VM)
 	}
 	return vms

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -22,7 +23,8 @@ func TestShownLinks(t *testing.T) {
 	old := linkTo(7, "n2", since.Unix()-60)
 	old.VM, old.MACs, old.Home.Node = "vm-1", []fsm.MAC{mac}, "n1"
 	current := old
-	current.number, current.Since, current.Home.Node, current.Spares = 8, since, "n3", []Home{{End: End{Node: "n4"}, Bridge: "br0"}}
+	current.Number, current.Since, current.Home.Node, current.Spares = 8, since, "n3",
+		[]state.Home{{End: state.End{Node: "n4"}, Bridge: "br0"}}
 	link := VMLink{MACs: []string{mac.String()}, Home: "n3", Bridge: "br0", Away: "n2", Since: since, Spares: []string{"n4"}}
 	with := func(change func(*VMLink)) *VMLink {
 		l := link
@@ -53,8 +55,8 @@ func TestShownLinks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := apitest.New(t, "n2", "n3")
 			f.RunVM("vm-1", "web", "n2", "192.0.2.7")
-			for _, l := range []storedLink{old, current} {
-				f.Apply(feature.PutObject(Object, l.id(), l.Link, 0))
+			for _, l := range []state.StoredLink{old, current} {
+				f.Apply(feature.PutObject(state.Object, l.ID(), l.Link, 0))
 			}
 			c.change(f)
 			parts := New().New(feature.Node{Tables: feature.Tables{New: func(string) feature.Table { return nil }}})

@@ -15,6 +15,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/dnsupdate"
 )
@@ -113,7 +114,7 @@ type update struct {
 
 // updates returns the changes of DNS that a node has to make after moves from it and to it. A name leads to the VM's second address if the
 // VM has one, otherwise to its own.
-func updates(node string, view *fsm.View, all []storedLink, now time.Time) (list []update) {
+func updates(node string, view *fsm.View, all []state.StoredLink, now time.Time) (list []update) {
 	for o, move := range feature.Objects[migrate.Move](view, migrate.Object) {
 		if move.Open() || move.To != node && (move.From != node || now.Sub(move.Ended) < leadPause) {
 			continue
@@ -141,7 +142,7 @@ func updates(node string, view *fsm.View, all []storedLink, now time.Time) (list
 }
 
 // leadClients updates the DNS names of VMs that were moved to this node or away from it.
-func (m *mover) leadClients(ctx context.Context, all []storedLink) {
+func (m *mover) leadClients(ctx context.Context, all []state.StoredLink) {
 	if !m.cfg.DNS.on() {
 		return
 	}

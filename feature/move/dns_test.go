@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
@@ -125,10 +126,10 @@ func TestDNSFollowsTheVM(t *testing.T) {
 		l := linkTo(7, c.runsOn, 1)
 		l.VM = "vm-1"
 		if c.link.IsValid() {
-			l.Second = &Second{Address: c.link}
+			l.Second = &state.Second{Address: c.link}
 		}
 		var got []netip.Addr
-		for _, u := range updates("n2", f.View(), []storedLink{l}, now) {
+		for _, u := range updates("n2", f.View(), []state.StoredLink{l}, now) {
 			got = append(got, u.address)
 		}
 		if !slices.Equal(got, c.want) {

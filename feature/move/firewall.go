@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/internal/idle"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -26,16 +27,16 @@ type passed struct{ ipv4, ipv6 bool }
 const minForwardTime = 1500 * time.Millisecond
 
 // passesFirewall returns an error if the bridge of a link does not forward what the VM's usual bridge on this node does.
-func (m *mover) passesFirewall(ctx context.Context, l *storedLink) error {
-	m.setTesting(l.number, true)
-	defer m.setTesting(l.number, false)                                         // reconcile removes the veth pair
-	for !newInterfaces(m.node.Links.All()).named[l.tunnelName()].HasCarrier() { // reconcile makes it after the bridge
+func (m *mover) passesFirewall(ctx context.Context, l *state.StoredLink) error {
+	m.setTesting(l.Number, true)
+	defer m.setTesting(l.Number, false)                                         // reconcile removes the veth pair
+	for !newInterfaces(m.node.Links.All()).named[l.TunnelName()].HasCarrier() { // reconcile makes it after the bridge
 		if !loop.Sleep(ctx, againPause/2) {
 			return fmt.Errorf("%s has not made the link's interfaces: %w", m.node.ID, ctx.Err())
 		}
 	}
 	limit := shareOf(ctx, 4, minForwardTime)
-	got, err := m.kernel.Forwards(ctx, l, l.segmentName(), limit)
+	got, err := m.kernel.Forwards(ctx, l, l.SegmentName(), limit)
 	if err != nil || got == (passed{true, true}) {
 		return err
 	}
@@ -73,21 +74,17 @@ func missingRules(node string, got, need passed) error {
 	}{{"IPv4", "iptables", need.ipv4 && !got.ipv4}, {"IPv6", "ip6tables", need.ipv6 && !got.ipv6}} {
 		if family.missing {
 			dropped = append(dropped, family.name)
-			rules = append(rules, fmt.Sprintf("%s -I FORWARD -i %s+ -o %[2]s+ -j ACCEPT", family.program, segmentPrefix))
+			rules = append(rules, fmt.Sprintf("%s -I FORWARD -i %s+ -o %[2]s+ -j ACCEPT", family.program, state.SegmentPrefix))
 		}
 	}
 	if len(rules) == 0 {
 		return nil
 	}
 	return fmt.Errorf(`%w of %s drops %s in the bridges of links; run '%s', or add 'iifname "%s*" oifname "%[5]s*" accept' `+
-		"to its forward chain", errFirewall, node, strings.Join(dropped, " and "), strings.Join(rules, "; "), segmentPrefix)
+		"to its forward chain", errFirewall, node, strings.Join(dropped, " and "), strings.Join(rules, "; "), state.SegmentPrefix)
 }
 
 var errFirewall = errors.New("the firewall")
-
-func isTester(name string) bool {
-	return numberOf(name) != 0 && (strings.HasPrefix(name, testPortPrefix) || strings.HasPrefix(name, testerPrefix))
-}
 
 func (m *mover) setTesting(number uint32, runs bool) {
 	m.mu.Lock()
@@ -110,10 +107,10 @@ const firewallInterval = time.Minute
 // watchFirewall repeats the test with one link in use until ctx ends, because a firewall may be installed or reloaded later. It tests only
 // while br_netfilter shows bridged packets to iptables.
 func (m *mover) watchFirewall(ctx context.Context) error {
-	pacer := idle.NewPacer(&m.node, idle.HasObjects(Object))
+	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.Object))
 	for pause := firewallInterval; pacer.Sleep(ctx, pause); {
 		why := ""
-		used := inUse(m.node.ID, stored(m.node.View()), newInterfaces(m.node.Links.All()))
+		used := inUse(m.node.ID, state.Links(m.node.View()), newInterfaces(m.node.Links.All()))
 		if len(used) > 0 && (isOn("/proc/sys/net/bridge/bridge-nf-call-iptables") || isOn("/proc/sys/net/bridge/bridge-nf-call-ip6tables")) {
 			end := m.alone(used[0].VM)
 			if err := m.passesFirewall(ctx, &used[0]); errors.Is(err, errFirewall) {

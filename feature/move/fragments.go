@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/state"
 )
 
 // TCP connections that began before a move may send packets that are too large for the link. The kernel then tells the sender so. If the
@@ -20,10 +21,10 @@ import (
 // skip an nftables rule that changes this flag.
 
 // allowFragments gives the filter to the tunnels in this node's bridges that need it, and takes it from the others.
-func (m *mover) allowFragments(all []storedLink, rooms map[uint32]room, existing interfaces) (failed error) {
+func (m *mover) allowFragments(all []state.StoredLink, rooms map[uint32]room, existing interfaces) (failed error) {
 	has := map[int]bool{}
-	for _, l := range filterLinks(all, func(l *storedLink) bool { return l.Home.Node == m.node.ID && l.Gateway == nil }) {
-		index, r := existing.named[l.tunnelName()].Index, rooms[l.number]
+	for _, l := range state.FilterLinks(all, func(l *state.StoredLink) bool { return l.Home.Node == m.node.ID && l.Gateway == nil }) {
+		index, r := existing.named[l.TunnelName()].Index, rooms[l.Number]
 		if index == 0 {
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/vishvananda/netlink"
 
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -34,7 +35,7 @@ func TestLargeSegmentsPassInFragments(t *testing.T) {
 	set := func(r room) bool {
 		t.Helper()
 		if err := b.home.Do(func() error {
-			return errors.Join(asInstalled(), m.allowFragments([]storedLink{b.link}, map[uint32]room{7: r}, existing))
+			return errors.Join(asInstalled(), m.allowFragments([]state.StoredLink{b.link}, map[uint32]room{7: r}, existing))
 		}); err != nil {
 			t.Fatal(err)
 		}

@@ -13,32 +13,18 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
-// Gateway describes the host interface of a VM that its home node routes. The VM sends all its packets to this interface. After the VM has
-// left, the link's tunnel takes the place of the interface.
-type Gateway struct {
-	MAC       fsm.MAC        `json:"mac"`
-	Addresses []netip.Prefix `json:"addresses,omitempty"`
-	ProxyARP  bool           `json:"proxy_arp,omitempty"`
-	Routes    []Route        `json:"routes"`
-}
-
-// Route is a route of the home node that leads to the VM.
-type Route struct {
-	To  netip.Prefix `json:"to"`
-	Via netip.Addr   `json:"via,omitzero"` // the next hop, which is an address of the VM; not valid if the VM itself has the addresses
-}
-
 // Gateway describes the host interface of a VM that this node routes, and returns the interface's MTU.
-func (k kernel) Gateway(tap string) (*Gateway, int, error) {
+func (k kernel) Gateway(tap string) (*state.Gateway, int, error) {
 	link, err := k.LinkByName(tap)
 	if err != nil {
 		return nil, 0, fmt.Errorf("interface %s: %w", tap, err)
 	}
 	a := link.Attrs()
-	g := &Gateway{}
+	g := &state.Gateway{}
 	copy(g.MAC[:], a.HardwareAddr)
 	addresses, err := k.AddrList(link, netlink.FAMILY_ALL)
 	if err != nil {
@@ -54,7 +40,7 @@ func (k kernel) Gateway(tap string) (*Gateway, int, error) {
 	for _, r := range routes {
 		if to := prefixOf(r.Dst); r.Type == unix.RTN_UNICAST && to.Bits() > 0 && to.Addr().IsGlobalUnicast() {
 			via, _ := netip.AddrFromSlice(r.Gw)
-			g.Routes = append(g.Routes, Route{To: to, Via: via.Unmap()})
+			g.Routes = append(g.Routes, state.Route{To: to, Via: via.Unmap()})
 		}
 	}
 	// The netlink library does not read this setting. The agent can read these files, but not write them.
@@ -78,7 +64,7 @@ func netOf(p netip.Prefix) *net.IPNet {
 
 // replace gives a tunnel the addresses and the proxy ARP of the host interface that it replaces, because the VM expects them of its
 // gateway.
-func (k kernel) replace(tunnel netlink.Link, g *Gateway) error {
+func (k kernel) replace(tunnel netlink.Link, g *state.Gateway) error {
 	for _, p := range g.Addresses {
 		a := &netlink.Addr{IPNet: netOf(p), Flags: unix.IFA_F_NODAD}
 		if !p.Addr().IsLinkLocalUnicast() {
@@ -141,7 +127,7 @@ func (k kernel) Uplink() (index int, daemon bool, err error) {
 // Free removes a VM's host interface from this node's own network, before it becomes a port of the link's bridge. If libvirt has made this
 // interface and the one on the home node, both have the same hardware address, which is that of the VM's gateway. The bridge would then
 // keep what the VM sends to its gateway, so Free changes the address.
-func (k kernel) Free(port string, l *storedLink) error {
+func (k kernel) Free(port string, l *state.StoredLink) error {
 	link, err := k.LinkByName(port)
 	if err != nil {
 		return fmt.Errorf("interface %s: %w", port, err)
@@ -157,7 +143,7 @@ func (k kernel) Free(port string, l *storedLink) error {
 	if fsm.MAC(link.Attrs().HardwareAddr) != l.Gateway.MAC {
 		return nil
 	}
-	if err := k.LinkSetHardwareAddr(link, hardware(l.number, macGuest)); err != nil {
+	if err := k.LinkSetHardwareAddr(link, state.HardwareAddr(l.Number, state.MACGuest)); err != nil {
 		return fmt.Errorf("%s: another hardware address: %w", port, err)
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/state"
 )
 
 // forwardPause is the time between two test packets.
@@ -21,12 +22,12 @@ const forwardPause = 10 * time.Millisecond
 
 // Forwards reports whether a bridge forwards IPv4 and IPv6 packets. To test this, it attaches a veth pair to the bridge. It does not remove
 // the pair: reconcile does. limit is how long the new port may take to forward its first frame.
-func (k kernel) Forwards(ctx context.Context, l *storedLink, bridge string, limit time.Duration) (got passed, err error) {
-	port, tester := testPortPrefix+l.id(), testerPrefix+l.id()
-	if err := k.Make(device{name: tester, number: l.number, peer: port}); err != nil {
+func (k kernel) Forwards(ctx context.Context, l *state.StoredLink, bridge string, limit time.Duration) (got passed, err error) {
+	port, tester := state.TestPortPrefix+l.ID(), state.TesterPrefix+l.ID()
+	if err := k.Make(device{name: tester, number: l.Number, peer: port}); err != nil {
 		return got, err
 	}
-	if err := k.Make(device{name: port, number: l.number, peer: tester, master: bridge}); err != nil {
+	if err := k.Make(device{name: port, number: l.Number, peer: tester, master: bridge}); err != nil {
 		return got, err
 	}
 	link, err := k.LinkByName(port)
@@ -41,7 +42,7 @@ func (k kernel) Forwards(ctx context.Context, l *storedLink, bridge string, limi
 		return got, err
 	}
 	defer func() { err = errors.Join(err, socket.Close()) }()
-	host, frames := hardware(l.number, macTestHost), testPackets(l)
+	host, frames := state.HardwareAddr(l.Number, state.MACTestHost), testPackets(l)
 	for left, end := rounds, time.Now().Add(limit); left > 0 && got != (passed{true, true}) && time.Now().Before(end); {
 		if err := cmp.Or(ctx.Err(), ether.Send(tester, frames...)); err != nil {
 			return got, err
@@ -67,8 +68,8 @@ func (k kernel) Forwards(ctx context.Context, l *storedLink, bridge string, limi
 // testPackets returns one frame that is not IP, and UDP packets. These go to addresses that are reserved for documentation, and also to the
 // VM's own addresses, because a firewall may accept only packets to the VM. All frames have the same MAC address as source and destination.
 // The bridge learns it at the test port, so it sends them nowhere else.
-func testPackets(l *storedLink) (frames []ether.FrameFrom) {
-	host := hardware(l.number, macTestHost)
+func testPackets(l *state.StoredLink) (frames []ether.FrameFrom) {
+	host := state.HardwareAddr(l.Number, state.MACTestHost)
 	add := func(kind uint16, payload []byte) {
 		frame := slices.Concat(host, host, binary.BigEndian.AppendUint16(nil, kind), payload, make([]byte, ether.MinFrameSize))
 		frames = append(frames, func(net.HardwareAddr) []byte { return frame })

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -35,7 +36,7 @@ const rounds = 3
 type frameFilter func(existing interfaces, at ether.Ingress) bool
 
 // hears reports whether this node receives what another node broadcasts at its place.
-func (m *mover) hears(ctx context.Context, attempts int, home Home, on frameFilter) (bool, error) {
+func (m *mover) hears(ctx context.Context, attempts int, home state.Home, on frameFilter) (bool, error) {
 	l, err := newInterfaces(m.node.Links.All()).listen()
 	if err != nil {
 		return false, err
@@ -47,7 +48,7 @@ func (m *mover) hears(ctx context.Context, attempts int, home Home, on frameFilt
 	return false, ctx.Err()
 }
 
-func (m *mover) hearOnce(ctx context.Context, l *ether.Listener, home Home, on frameFilter) (bool, error) {
+func (m *mover) hearOnce(ctx context.Context, l *ether.Listener, home state.Home, on frameFilter) (bool, error) {
 	t := ether.NewToken()
 	answer, err := ask(ctx, m, home.Node, askSend, sendQuestion{Bridge: home.Bridge, Token: t})
 	if err != nil {
@@ -81,7 +82,7 @@ func ownPlaces(existing interfaces, at ether.Ingress) bool {
 // endOf counts frames that arrive at this node's end of a link.
 func endOf(number uint32) frameFilter {
 	return func(existing interfaces, at ether.Ingress) bool {
-		return numberOf(existing.indexed[at.Index].Name) == number
+		return state.NumberOf(existing.indexed[at.Index].Name) == number
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -69,18 +70,18 @@ func putHome(ctx context.Context, f httpapi.Fleet, in *homeInput, vm *fsm.VM, no
 			return err
 		}
 	}
-	before, revision := noteOf(view, vm.ID)
-	note, _ := noteOf(view, vm.ID)
+	before, revision := state.NoteOf(view, vm.ID)
+	note, _ := state.NoteOf(view, vm.ID)
 	var ops []fsm.Op
 	if body.Here {
-		ops, err = replaceOffers(view, vm, cards, nil), endHomes(ctx, f, vm, &note, cards, body.Bridge)
+		ops, err = state.ReplaceOffers(view, vm, cards, nil), endHomes(ctx, f, vm, &note, cards, body.Bridge)
 	} else {
 		err = wantHomes(ctx, f, vm, &note, cards, body, now)
 	}
 	if err != nil {
 		return err
 	}
-	ops = append(ops, feature.PutObject(objectHome, vm.ID, note, revision))
+	ops = append(ops, feature.PutObject(state.ObjectHome, vm.ID, note, revision))
 	res, err := f.Propose(ctx, in.WriteInput, fsm.Batch{Ops: ops, Atomic: true}, httpapi.Fields{})
 	if err != nil {
 		return err
@@ -98,7 +99,7 @@ func putHome(ctx context.Context, f httpapi.Fleet, in *homeInput, vm *fsm.VM, no
 	case body.Here:
 		return httpapi.Refuse(wire.CodeConflict, "the link of VM %s has ended, but the VM is not in a bridge of %s yet: %s", vm.ID, vm.Node, why)
 	}
-	if err := undoHome(context.WithoutCancel(ctx), f, vm.ID, &before, stored(view)); err != nil {
+	if err := undoHome(context.WithoutCancel(ctx), f, vm.ID, &before, state.Links(view)); err != nil {
 		return httpapi.Refuse(wire.CodeConflict, "%s; %s goes on trying", why, vm.Node)
 	}
 	return httpapi.Refuse(wire.CodeConflict, "%s; nothing was changed", why)
@@ -118,7 +119,7 @@ func askNode[Q, A any](ctx context.Context, f httpapi.Fleet, question fsm.Questi
 
 // chosenCards returns the cards of a VM that a request is about.
 func chosenCards(view *fsm.View, vm *fsm.VM, body *homeRequest) ([]fsm.MAC, error) {
-	cards := allCards(vm)
+	cards := state.AllCards(vm)
 	if body.MAC != "" {
 		mac, err := net.ParseMAC(body.MAC)
 		if err != nil || len(mac) != len(fsm.MAC{}) || !slices.Contains(cards, fsm.MAC(mac)) {
@@ -127,14 +128,14 @@ func chosenCards(view *fsm.View, vm *fsm.VM, body *homeRequest) ([]fsm.MAC, erro
 		return []fsm.MAC{fsm.MAC(mac)}, nil
 	}
 	var concerned []fsm.MAC
-	for _, o := range offersOf(view, vm) {
+	for _, o := range state.OffersOf(view, vm) {
 		if body.Here || o.Home == body.Node {
 			concerned = append(concerned, o.MACs...)
 		}
 	}
 	if body.Here {
-		for _, l := range knownHomes(view, vm.ID, vm.Node) {
-			concerned = append(concerned, withoutMACs(l.MACs, concerned)...)
+		for _, l := range state.KnownHomes(view, vm.ID, vm.Node) {
+			concerned = append(concerned, state.WithoutMACs(l.MACs, concerned)...)
 		}
 	}
 	if len(concerned) == 0 && !body.Here {
@@ -154,14 +155,14 @@ func listMACs(macs []fsm.MAC) string {
 }
 
 // endHomes records in note that the homes of cards end. It returns an error if a card in a link's bridge has no place on the VM's node.
-func endHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *homeNote, cards []fsm.MAC, place string) error {
-	all := stored(f.View())
+func endHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *state.HomeNote, cards []fsm.MAC, place string) error {
+	all := state.Links(f.View())
 	for _, mac := range cards {
-		note.end(vm, all, mac, place)
+		note.End(vm, all, mac, place)
 	}
-	for _, l := range activeLinks(f.View()) {
+	for _, l := range state.ActiveLinks(f.View()) {
 		for _, mac := range cards {
-			e := note.ending(l.number, mac)
+			e := note.Ending(l.Number, mac)
 			if l.VM != vm.ID || e == nil || vm.State != fsm.VMRunning {
 				continue
 			}
@@ -182,19 +183,20 @@ func endHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *homeNote, 
 }
 
 // wantHomes adds the homes that a request asks for to a note.
-func wantHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *homeNote, cards []fsm.MAC, body *homeRequest, now time.Time) error {
+func wantHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *state.HomeNote, cards []fsm.MAC, body *homeRequest,
+	now time.Time) error {
 	view := f.View()
-	if _, known := view.Node(body.Node); !known || leaves(view, body.Node) {
+	if _, known := view.Node(body.Node); !known || state.Leaves(view, body.Node) {
 		return httpapi.Refuse(wire.CodeConflict, "there is no node %s, or it is drained", httpapi.Echo(body.Node))
 	}
 	q := homeQuestion{VM: vm.ID, NICs: map[fsm.MAC]string{}, Exact: true}
 	for _, mac := range cards {
-		if network(view, vm.ID, fsm.NIC{MAC: mac}) == fsm.NetworkRouted && body.Bridge == "" {
+		if state.Network(view, vm.ID, fsm.NIC{MAC: mac}) == fsm.NetworkRouted && body.Bridge == "" {
 			q.Routed = append(q.Routed, mac)
 			continue
 		}
 		q.NICs[mac] = body.Bridge
-		for _, o := range offersOf(view, vm) {
+		for _, o := range state.OffersOf(view, vm) {
 			if o.Home == body.Node && slices.Contains(o.MACs, mac) {
 				q.NICs[mac] = cmp.Or(body.Bridge, o.Place)
 			}
@@ -220,22 +222,22 @@ func wantHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *homeNote,
 		}
 		l := answer.linkTo(view, vm.ID, body.Node, s)
 		l.Wanted, l.Since = true, now
-		for _, old := range activeLinks(view) {
+		for _, old := range state.ActiveLinks(view) {
 			if old.VM == vm.ID && slices.Contains(old.MACs, s.MACs[0]) {
 				l.Plugged, l.Settings = old.Plugged, old.Settings
 			}
 		}
-		note.keep(l)
+		note.Keep(l)
 	}
 	return nil
 }
 
 // undoHome puts back the note about a VM, and removes the VM's links that are not among the earlier ones.
-func undoHome(ctx context.Context, f httpapi.Fleet, vm string, before *homeNote, earlier []storedLink) error {
-	ops := []fsm.Op{feature.PutObject(objectHome, vm, before, 0)}
-	for _, l := range stored(f.View()) {
-		if l.VM == vm && !slices.ContainsFunc(earlier, func(o storedLink) bool { return o.number == l.number }) {
-			ops = append(ops, fsm.DeleteObject{Kind: Object, ID: l.id()})
+func undoHome(ctx context.Context, f httpapi.Fleet, vm string, before *state.HomeNote, earlier []state.StoredLink) error {
+	ops := []fsm.Op{feature.PutObject(state.ObjectHome, vm, before, 0)}
+	for _, l := range state.Links(f.View()) {
+		if l.VM == vm && !slices.ContainsFunc(earlier, func(o state.StoredLink) bool { return o.Number == l.Number }) {
+			ops = append(ops, fsm.DeleteObject{Kind: state.Object, ID: l.ID()})
 		}
 	}
 	_, err := f.Commit(ctx, fsm.Batch{Ops: ops})
@@ -255,7 +257,7 @@ func (m *mover) portStates(_ context.Context, vm string) *portStates {
 	existing := newInterfaces(m.node.Links.All())
 	s := &portStates{Links: map[fsm.MAC]uint32{}, Why: m.tasks.Failure(taskArrive + vm)}
 	for _, n := range maps.Collect(m.node.Guests())[vm] {
-		s.Links[n.MAC] = numberOf(existing.master(existing.port(n.Tap)))
+		s.Links[n.MAC] = state.NumberOf(existing.master(existing.port(n.Tap)))
 	}
 	return s
 }
@@ -271,17 +273,20 @@ func awaitCards(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, cards []fsm.MA
 		if err != nil || states == nil || view.Index() < index {
 			continue
 		}
-		note, _ := noteOf(view, vm.ID)
+		note, _ := state.NoteOf(view, vm.ID)
 		if states.Why != "" && len(note.Kept) > 0 {
 			return states.Why
 		}
-		links := activeLinks(view)
+		links := state.ActiveLinks(view)
 		open := slices.ContainsFunc(cards, func(mac fsm.MAC) bool {
 			var want uint32
-			if own := filterLinks(links, func(l *storedLink) bool { return l.VM == vm.ID && slices.Contains(l.MACs, mac) }); len(own) > 0 {
-				want = own[0].number
+			if own := state.FilterLinks(links, func(l *state.StoredLink) bool {
+				return l.VM == vm.ID &&
+					slices.Contains(l.MACs, mac)
+			}); len(own) > 0 {
+				want = own[0].Number
 			}
-			return states.Links[mac] != want || slices.ContainsFunc(note.Kept, func(l Link) bool { return slices.Contains(l.MACs, mac) })
+			return states.Links[mac] != want || slices.ContainsFunc(note.Kept, func(l state.Link) bool { return slices.Contains(l.MACs, mac) })
 		})
 		if !open {
 			return ""

@@ -5,25 +5,26 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
 // inherit returns a home as that of the running VM that has taken the place of its VM, as after a reinstallation. That may be the same VM
 // with a new card.
-func inherit(view *fsm.View, l *Link) (inherited Link, found bool) {
+func inherit(view *fsm.View, l *state.Link) (inherited state.Link, found bool) {
 	old, known := view.VM(l.VM)
 	if !known {
 		return inherited, false
 	}
 	heir, cards := old, []fsm.MAC(nil)
-	if runs(old) {
+	if state.Runs(old) {
 		if only, single := onlyCard(old, l); single && len(cardsOf(old, l.MACs)) == 0 && sharesAddress(view, old.ID, []fsm.MAC{only}, l) {
 			cards = []fsm.MAC{only}
 		}
 	} else if heir, cards = successorOf(view, l); heir == nil {
 		heir, cards = sameCards(view, old, l)
 	}
-	if len(cards) == 0 || !l.Wanted && managerOf(view, feature.Guest{ID: heir.ID}, cards[0]) != "" {
+	if len(cards) == 0 || !l.Wanted && state.ManagerOf(view, feature.Guest{ID: heir.ID}, cards[0]) != "" {
 		return inherited, false
 	}
 	inherited = *l
@@ -32,9 +33,9 @@ func inherit(view *fsm.View, l *Link) (inherited Link, found bool) {
 }
 
 // successorOf returns the running VM that has taken over the settings of a link's VM, with its cards that belong to the link's segment.
-func successorOf(view *fsm.View, l *Link) (*fsm.VM, []fsm.MAC) {
+func successorOf(view *fsm.View, l *state.Link) (*fsm.VM, []fsm.MAC) {
 	heir, known := view.VM(feature.Successor(view, l.VM))
-	if !known || !runs(heir) {
+	if !known || !state.Runs(heir) {
 		return nil, nil
 	}
 	if only, single := onlyCard(heir, l); single {
@@ -45,15 +46,15 @@ func successorOf(view *fsm.View, l *Link) (*fsm.VM, []fsm.MAC) {
 
 // sameCards returns the VM that has begun to run with the cards of an old one. A MAC address alone proves too little, because another
 // customer's VM may have the same: it must also have the same IP address or, if none is known, run on the same node.
-func sameCards(view *fsm.View, old *fsm.VM, l *Link) (*fsm.VM, []fsm.MAC) {
-	others := slices.DeleteFunc(vmsWithMAC(view, l.MACs[0]), func(vm *fsm.VM) bool { return !runs(vm) })
+func sameCards(view *fsm.View, old *fsm.VM, l *state.Link) (*fsm.VM, []fsm.MAC) {
+	others := slices.DeleteFunc(state.VMsWithMAC(view, l.MACs[0]), func(vm *fsm.VM) bool { return !state.Runs(vm) })
 	if len(others) != 1 {
 		return nil, nil
 	}
 	heir := others[0]
 	cards := cardsOf(heir, l.MACs)
 	otherOwner := old.Owner != "" && heir.Owner != "" && old.Owner != heir.Owner
-	unknown := len(l.Addresses) == 0 || len(addressesOf(view, heir.ID, cards)) == 0
+	unknown := len(l.Addresses) == 0 || len(state.AddressesOf(view, heir.ID, cards)) == 0
 	if heir.Revision < old.Revision || otherOwner || !sharesAddress(view, heir.ID, cards, l) && (!unknown || heir.Node != l.Away.Node) {
 		return nil, nil
 	}
@@ -62,26 +63,17 @@ func sameCards(view *fsm.View, old *fsm.VM, l *Link) (*fsm.VM, []fsm.MAC) {
 
 // cardsOf returns those of these cards that a VM has.
 func cardsOf(vm *fsm.VM, macs []fsm.MAC) []fsm.MAC {
-	return slices.DeleteFunc(slices.Clone(macs), func(mac fsm.MAC) bool { return !slices.Contains(allCards(vm), mac) })
-}
-
-func allCards(vm *fsm.VM) (macs []fsm.MAC) {
-	for _, n := range vm.NICs {
-		if n.MAC != (fsm.MAC{}) && !slices.Contains(macs, n.MAC) {
-			macs = append(macs, n.MAC)
-		}
-	}
-	return macs
+	return slices.DeleteFunc(slices.Clone(macs), func(mac fsm.MAC) bool { return !slices.Contains(state.AllCards(vm), mac) })
 }
 
 // onlyCard returns the card of a VM if both the VM and a link have one card.
-func onlyCard(vm *fsm.VM, l *Link) (mac fsm.MAC, single bool) {
-	if cards := allCards(vm); len(cards) == 1 && len(l.MACs) == 1 {
+func onlyCard(vm *fsm.VM, l *state.Link) (mac fsm.MAC, single bool) {
+	if cards := state.AllCards(vm); len(cards) == 1 && len(l.MACs) == 1 {
 		return cards[0], true
 	}
 	return mac, false
 }
 
-func sharesAddress(view *fsm.View, vm string, cards []fsm.MAC, l *Link) bool {
-	return slices.ContainsFunc(addressesOf(view, vm, cards), func(a netip.Addr) bool { return slices.Contains(l.Addresses, a) })
+func sharesAddress(view *fsm.View, vm string, cards []fsm.MAC, l *state.Link) bool {
+	return slices.ContainsFunc(state.AddressesOf(view, vm, cards), func(a netip.Addr) bool { return slices.Contains(l.Addresses, a) })
 }

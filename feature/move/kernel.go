@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
+	"github.com/palisade/palisade/feature/move/internal/state"
 )
 
 // kernel makes and removes the interfaces of links. It needs CAP_NET_ADMIN, and writes no file below /proc/sys.
@@ -24,39 +25,20 @@ const bridgeMTU = 1279
 // vethMTU is the largest that a veth device can have. A bridge takes the lowest MTU of its ports, and our veth must not lower it.
 const vethMTU = 65535
 
-// The last byte of a hardware address in a link says what the address belongs to.
-const (
-	macTunnel = iota + 1
-	macBridge // the link's own bridge
-	macGuest  // the host interface of a VM that is routed at home, see Free
-	macCable
-	macPlug
-	macRouter // the router of a second address, as the VM sees it
-	macTestPort
-	macTester
-	macTestHost // the sender and receiver of the packets that test a firewall
-)
-
-// hardware returns a hardware address for a link. It is high, because a bridge takes the lowest address of its ports for itself: if it took
-// this one, its neighbours would lose the node. The address also shows that the interface is Palisade's.
-func hardware(number uint32, last byte) net.HardwareAddr {
-	return net.HardwareAddr{0xfe, 0xff, byte(number >> 16), byte(number >> 8), byte(number), last}
-}
-
 func (d *device) hardware() net.HardwareAddr {
 	switch {
 	case d.bridge:
-		return hardware(d.number, macBridge)
-	case strings.HasPrefix(d.name, cablePrefix):
-		return hardware(d.number, macCable)
-	case strings.HasPrefix(d.name, plugPrefix):
-		return hardware(d.number, macPlug)
-	case strings.HasPrefix(d.name, testPortPrefix):
-		return hardware(d.number, macTestPort)
-	case strings.HasPrefix(d.name, testerPrefix):
-		return hardware(d.number, macTester)
+		return state.HardwareAddr(d.number, state.MACBridge)
+	case strings.HasPrefix(d.name, state.CablePrefix):
+		return state.HardwareAddr(d.number, state.MACCable)
+	case strings.HasPrefix(d.name, state.PlugPrefix):
+		return state.HardwareAddr(d.number, state.MACPlug)
+	case strings.HasPrefix(d.name, state.TestPortPrefix):
+		return state.HardwareAddr(d.number, state.MACTestPort)
+	case strings.HasPrefix(d.name, state.TesterPrefix):
+		return state.HardwareAddr(d.number, state.MACTester)
 	}
-	return hardware(d.number, macTunnel)
+	return state.HardwareAddr(d.number, state.MACTunnel)
 }
 
 // Make creates an interface, or changes one that differs.
@@ -172,7 +154,7 @@ func (k kernel) own(d *device) (netlink.Link, error) {
 		return nil, fmt.Errorf("interface %s: %w", d.name, err)
 	}
 	ours := bytes.Equal(link.Attrs().HardwareAddr, d.hardware())
-	if strings.HasPrefix(d.name, tunnelPrefix) { // a tunnel may have the hardware address of a VM's gateway
+	if strings.HasPrefix(d.name, state.TunnelPrefix) { // a tunnel may have the hardware address of a VM's gateway
 		tunnel, isVXLAN := link.(*netlink.Vxlan)
 		ours = isVXLAN && tunnel.VxlanId == int(d.number)
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -15,7 +16,7 @@ type senders struct {
 	ports     []uint16     // to which they send VXLAN packets
 }
 
-func sendersOf(view *fsm.View, all []storedLink) senders {
+func sendersOf(view *fsm.View, all []state.StoredLink) senders {
 	var s senders
 	seen := map[string]bool{}
 	for i := range all {
@@ -39,11 +40,11 @@ const wireGuardData = "meta l4proto udp @th,64,32 0x4000000"
 // These packets usually leave a home node through the home bridge, and the tunnels are ports of that bridge. If the bridge has not learned
 // the router's MAC address, it floods each packet to all ports, and every tunnel encapsulates it again. If the switch floods, too, two home
 // nodes in one segment do the same with each other's packets.
-func noLoops(links []*storedLink, from senders) table.Table {
+func noLoops(links []*state.StoredLink, from senders) table.Table {
 	var tunnels, guests, ports []string
 	homes, away := map[bool][]string{}, map[bool][]string{} // key: whether the address is IPv6
 	for _, l := range links {
-		tunnels = append(tunnels, l.tunnelName())
+		tunnels = append(tunnels, l.TunnelName())
 		away[l.Away.Address.Is6()] = append(away[l.Away.Address.Is6()], l.Away.Address.String())
 		for _, mac := range l.MACs {
 			guests = append(guests, mac.String())

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -17,41 +18,26 @@ import (
 // A platform that manages a NIC's network connects the NIC on its new node. Test frames can't show that: Neutron, for example, forwards
 // none to a node until a port of the network is active there. So such a NIC gets neither a test nor a link, unless an admin asks for one.
 
-// managerOf returns the platform that manages the network of a guest's NIC, "" if none does. It needs both sources: the registry lacks
-// the platform until an upgrade is finished, and this node lacks it for a tap that the hypervisor has not reported yet.
-func managerOf(view *fsm.View, g feature.Guest, mac fsm.MAC) string {
-	nics := g.NICs
-	if vm, known := view.VM(g.ID); known {
-		nics = slices.Concat(nics, vm.NICs)
-	}
-	for _, n := range nics {
-		if n.MAC == mac && n.ManagedBy != "" {
-			return n.ManagedBy
-		}
-	}
-	return ""
-}
-
 // takeManaged moves the NICs on managed networks from q into a question of their own.
 func (q *homeQuestion) takeManaged(view *fsm.View, g feature.Guest) homeQuestion {
 	managed := homeQuestion{VM: q.VM, NICs: map[fsm.MAC]string{}}
 	for mac, place := range q.NICs {
-		if managerOf(view, g, mac) != "" {
+		if state.ManagerOf(view, g, mac) != "" {
 			managed.NICs[mac] = place
 			delete(q.NICs, mac)
 		}
 	}
 	for _, mac := range q.Routed {
-		if managerOf(view, g, mac) != "" {
+		if state.ManagerOf(view, g, mac) != "" {
 			managed.Routed = append(managed.Routed, mac)
 		}
 	}
-	q.Routed = withoutMACs(q.Routed, managed.Routed)
+	q.Routed = state.WithoutMACs(q.Routed, managed.Routed)
 	return managed
 }
 
 // requestedHomes returns new links for those managed NICs whose bridges the old node's config names. It never refuses a migration.
-func (m *mover) requestedHomes(ctx context.Context, g feature.Guest, q homeQuestion) ([]storedLink, error) {
+func (m *mover) requestedHomes(ctx context.Context, g feature.Guest, q homeQuestion) ([]state.StoredLink, error) {
 	if deadline, limited := ctx.Deadline(); limited { // libvirt's hook must not time out because the old node is silent
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/4)
@@ -62,7 +48,7 @@ func (m *mover) requestedHomes(ctx context.Context, g feature.Guest, q homeQuest
 	if err != nil && slices.ContainsFunc(m.cfg.Bridges, func(pattern string) bool { return !strings.HasPrefix(pattern, "!") }) {
 		return nil, errors.Join(errUnsure, err)
 	}
-	return slices.DeleteFunc(homes, func(l storedLink) bool { return !l.Wanted }), nil
+	return slices.DeleteFunc(homes, func(l state.StoredLink) bool { return !l.Wanted }), nil
 }
 
 // unrequestedLinks describes the links of managed NICs on this node that no admin has asked for. Version 0.5 made such links. They are
@@ -70,14 +56,14 @@ func (m *mover) requestedHomes(ctx context.Context, g feature.Guest, q homeQuest
 func (m *mover) unrequestedLinks(time.Time) string {
 	const shown = 3
 	view := m.node.View()
-	links := filterLinks(activeLinks(view), func(l *storedLink) bool { return l.Away.Node == m.node.ID && !l.Wanted })
+	links := state.FilterLinks(state.ActiveLinks(view), func(l *state.StoredLink) bool { return l.Away.Node == m.node.ID && !l.Wanted })
 	if len(links) == 0 {
 		return ""
 	}
 	guests := maps.Collect(m.node.Guests())
 	var texts []string
 	for _, l := range links {
-		if manager := managerOf(view, feature.Guest{ID: l.VM, NICs: guests[l.VM]}, l.MACs[0]); manager != "" {
+		if manager := state.ManagerOf(view, feature.Guest{ID: l.VM, NICs: guests[l.VM]}, l.MACs[0]); manager != "" {
 			texts = append(texts, fmt.Sprintf("VM %s is tunneled to %s of %s, although %s manages its network",
 				l.VM, l.Home.Bridge, l.Home.Node, manager))
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -21,7 +22,8 @@ func TestAManagedNICInheritsOnlyARequestedHome(t *testing.T) {
 	observeManaged(f, "old", "proxmox", fsm.PhaseStopped)
 	observeManaged(f, "new", "proxmox", fsm.PhaseRunning)
 	for _, wanted := range []bool{false, true} {
-		if _, found := inherit(f.View(), &Link{VM: "old", MACs: []fsm.MAC{web}, Away: End{Node: "a"}, Wanted: wanted}); found != wanted {
+		if _, found := inherit(f.View(), &state.Link{VM: "old", MACs: []fsm.MAC{web}, Away: state.End{Node: "a"},
+			Wanted: wanted}); found != wanted {
 			t.Errorf("requested: %v, inherited: %v", wanted, found)
 		}
 	}

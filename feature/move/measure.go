@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -18,12 +19,12 @@ import (
 const usualMTU = 1500
 
 // room returns the packet sizes of a link whose home is this node. Until they are measured, it assumes a path with usualMTU.
-func (m *mover) room(ctx context.Context, l *storedLink, existing interfaces) room {
+func (m *mover) room(ctx context.Context, l *state.StoredLink, existing interfaces) room {
 	m.mu.Lock()
-	r, measured := m.rooms[l.number]
+	r, measured := m.rooms[l.Number]
 	m.mu.Unlock()
-	if !measured && existing.named[l.tunnelName()].HasCarrier() {
-		m.tasks.Try(ctx, taskMeasure+l.id(), func(ctx context.Context) error { return m.measure(ctx, l) })
+	if !measured && existing.named[l.TunnelName()].HasCarrier() {
+		m.tasks.Try(ctx, taskMeasure+l.ID(), func(ctx context.Context) error { return m.measure(ctx, l) })
 	}
 	if !measured {
 		return room{segment: segmentSize(l, usualMTU), pieces: true}
@@ -36,7 +37,7 @@ func (m *mover) room(ctx context.Context, l *storedLink, existing interfaces) ro
 func (m *mover) limit(tunnel string) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	r, measured := m.rooms[numberOf(tunnel)]
+	r, measured := m.rooms[state.NumberOf(tunnel)]
 	if !measured || r.segment == 0 || r.pieces {
 		return 0
 	}
@@ -45,10 +46,10 @@ func (m *mover) limit(tunnel string) int {
 
 // measure finds out how the largest packets of a VM pass a link, from the home node to the away node. It notes no result while not even
 // small packets pass; room then calls it again.
-func (m *mover) measure(ctx context.Context, l *storedLink) error {
+func (m *mover) measure(ctx context.Context, l *state.StoredLink) error {
 	largest := ether.HeaderSize + l.MTU
 	intoTunnel := func(frame []byte) error {
-		return ether.Send(l.tunnelName(), func(net.HardwareAddr) []byte { return frame })
+		return ether.Send(l.TunnelName(), func(net.HardwareAddr) []byte { return frame })
 	}
 	if works, err := m.passes(ctx, l, rounds, ether.MinFrameSize, intoTunnel); !works {
 		return err
@@ -73,23 +74,23 @@ func (m *mover) measure(ctx context.Context, l *storedLink) error {
 		return err
 	}
 	m.mu.Lock()
-	m.rooms[l.number] = r
+	m.rooms[l.Number] = r
 	m.mu.Unlock()
 	loop.Wake(m.wake)
 	return nil
 }
 
 // passes calls send with a test frame of the given size in bytes, and reports whether the away node of the link receives that frame.
-func (m *mover) passes(ctx context.Context, l *storedLink, attempts, size int, send func(frame []byte) error) (bool, error) {
-	q := hearQuestion{Token: ether.NewToken(), Link: l.number}
-	frame := q.Token.Frame(hardware(l.number, macGuest)) // VXLAN drops what seems to come from its own interface
-	copy(frame, hardware(l.number, macBridge))           // sent to the link's own bridge, because the VM need not see it
+func (m *mover) passes(ctx context.Context, l *state.StoredLink, attempts, size int, send func(frame []byte) error) (bool, error) {
+	q := hearQuestion{Token: ether.NewToken(), Link: l.Number}
+	frame := q.Token.Frame(state.HardwareAddr(l.Number, state.MACGuest)) // VXLAN drops what seems to come from its own interface
+	copy(frame, state.HardwareAddr(l.Number, state.MACBridge))           // sent to the link's own bridge, because the VM need not see it
 	frame = append(frame, make([]byte, size-len(frame))...)
 	return within(attempts, func() (bool, error) { return m.arrives(ctx, l.Away.Node, q, func() error { return send(frame) }) })
 }
 
 // sendWhole sends a frame through a link, as the kernel does, but in a packet that no router may fragment.
-func sendWhole(l *storedLink, frame []byte) error {
+func sendWhole(l *state.StoredLink, frame []byte) error {
 	level, option, probe := unix.IPPROTO_IP, unix.IP_MTU_DISCOVER, unix.IP_PMTUDISC_PROBE
 	if l.Away.Address.Is6() {
 		level, option, probe = unix.IPPROTO_IPV6, unix.IPV6_MTU_DISCOVER, unix.IPV6_PMTUDISC_PROBE
@@ -109,7 +110,7 @@ func sendWhole(l *storedLink, frame []byte) error {
 		return fmt.Errorf("measure the path of a link: %w", errors.Join(err, serr))
 	}
 	const valid = 8 // the flag that there is an identifier (RFC 7348)
-	head := []byte{valid, 0, 0, 0, byte(l.number >> 16), byte(l.number >> 8), byte(l.number), 0}
+	head := []byte{valid, 0, 0, 0, byte(l.Number >> 16), byte(l.Number >> 8), byte(l.Number), 0}
 	_ = conn.SetWriteDeadline(time.Now().Add(hearTime))
 	_, _ = conn.Write(append(head, frame...)) // errors such as "message too long" are ignored: then nothing arrives
 	return nil

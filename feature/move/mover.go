@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/retry"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/loop"
@@ -46,7 +47,7 @@ type mover struct {
 	routes    map[fsm.MAC]segment      // segments of VMs' interfaces that this node routes or has routed; noted when another node asks
 	rooms     map[uint32]room          // of links whose home is here
 	announced map[fsm.MAC]uint32       // by interface of a VM, the link that was last announced to the interface's home segment
-	broken    map[Home]outage          // paths that carry no packets, see watchPaths
+	broken    map[state.Home]outage    // paths that carry no packets, see watchPaths
 	firewall  string                   // what watchFirewall has found
 	delays    map[string]time.Duration // of home nodes: how long a packet takes there and back
 }
@@ -75,7 +76,7 @@ func (m *mover) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	wait := m.node.Waiter(func(e *fsm.Event) bool {
-		return e.VM != nil || e.Object != nil && (e.Object.Kind == Object || e.Object.Kind == objectHome)
+		return e.VM != nil || e.Object != nil && (e.Object.Kind == state.Object || e.Object.Kind == state.ObjectHome)
 	})
 	m.node.Links.Subscribe(func([]links.Change) {
 		m.ports.changed()
@@ -172,3 +173,17 @@ func (m *mover) alone(vm string) (end func()) {
 		m.free.Broadcast()
 	}
 }
+
+// commit changes the state in the name of this node, and waits until this node has the change. Otherwise it would do the same again.
+func (m *mover) commit(ctx context.Context, ops ...fsm.Op) error {
+	wait := m.node.Waiter(anyChange)
+	res, err := m.node.Commit(ctx, "node:"+m.node.ID, ops...)
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	for err == nil && m.node.View().Index() < res.Index && ctx.Err() == nil {
+		wait(ctx, 0)
+	}
+	return err
+}
+
+func anyChange(*fsm.Event) bool { return true }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -19,7 +20,7 @@ const (
 
 // segmentSize returns the largest TCP segment that passes a link in one packet, if the path takes packets of pathMTU bytes. It is 0 if all
 // packets of the VM fit.
-func segmentSize(l *storedLink, pathMTU int) int {
+func segmentSize(l *state.StoredLink, pathMTU int) int {
 	overhead := overhead4
 	if l.Home.Address.Is6() {
 		overhead = overhead6
@@ -37,9 +38,9 @@ type room struct {
 }
 
 // tables returns the rules for packets of links. rooms has the packet sizes of the links whose home is this node.
-func tables(node string, all []storedLink, rooms map[uint32]room, from senders) []table.Table {
+func tables(node string, all []state.StoredLink, rooms map[uint32]room, from senders) []table.Table {
 	var segments []string
-	var bridged []*storedLink                               // links whose tunnels are in this node's own bridges
+	var bridged []*state.StoredLink                         // links whose tunnels are in this node's own bridges
 	ends := map[uint32]netip.Addr{}                         // the far end of each link, by its number
 	small, routed := map[int][]string{}, map[int][]string{} // by segment size: tunnels that are ports of a bridge, and others
 	for i := range all {
@@ -48,20 +49,20 @@ func tables(node string, all []storedLink, rooms map[uint32]room, from senders) 
 		switch node {
 		case l.Away.Node:
 			far = l.Home.Address
-			segments = append(segments, l.segmentName())
+			segments = append(segments, l.SegmentName())
 		case l.Home.Node:
 			if l.Gateway == nil {
 				bridged = append(bridged, l)
 			}
-			if size := rooms[l.number].segment; size > 0 && l.Gateway == nil {
-				small[size] = append(small[size], l.tunnelName())
+			if size := rooms[l.Number].segment; size > 0 && l.Gateway == nil {
+				small[size] = append(small[size], l.TunnelName())
 			} else if size > 0 {
-				routed[size] = append(routed[size], l.tunnelName())
+				routed[size] = append(routed[size], l.TunnelName())
 			}
 		default:
 			continue
 		}
-		ends[l.number] = far
+		ends[l.Number] = far
 	}
 	if len(ends) == 0 {
 		return nil
@@ -89,15 +90,15 @@ func tables(node string, all []storedLink, rooms map[uint32]room, from senders) 
 
 // fixMACs adds rules to a table for links whose VM had a port that is locked or does not learn. Only the VM's own addresses, and those of
 // the link, may then come out of the tunnel.
-func fixMACs(t table.Table, links []*storedLink) table.Table {
+func fixMACs(t table.Table, links []*state.StoredLink) table.Table {
 	var tunnels, allowed []string
 	for _, l := range links {
 		if !l.Settings.FixedMACs {
 			continue
 		}
-		tunnels = append(tunnels, l.tunnelName())
-		for _, mac := range append([]fsm.MAC{fsm.MAC(hardware(l.number, macBridge)), l.routerMAC()}, l.MACs...) {
-			allowed = append(allowed, l.tunnelName()+" . "+mac.String())
+		tunnels = append(tunnels, l.TunnelName())
+		for _, mac := range append([]fsm.MAC{fsm.MAC(state.HardwareAddr(l.Number, state.MACBridge)), l.RouterMAC()}, l.MACs...) {
+			allowed = append(allowed, l.TunnelName()+" . "+mac.String())
 		}
 	}
 	if len(tunnels) > 0 {

@@ -11,13 +11,14 @@ import (
 
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // bed has a link between two nodes, with an outer network in between to which another host is connected, too. The VM is at the away node,
 // and has a neighbour in its home segment.
 type bed struct {
-	link                             storedLink
+	link                             state.StoredLink
 	senders                          senders
 	home, away, other, vm, neighbour nstest.NS
 }
@@ -50,7 +51,7 @@ func newBed(t *testing.T) *bed {
 		k := kernelOf(t, ns)
 		if err := ns.Do(func() error {
 			err := asInstalled()
-			for _, d := range devices(node, []storedLink{b.link}) {
+			for _, d := range devices(node, []state.StoredLink{b.link}) {
 				err = errors.Join(err, k.Make(d))
 			}
 			return err
@@ -58,7 +59,7 @@ func newBed(t *testing.T) *bed {
 			t.Fatal(err)
 		}
 		if node == "b" {
-			if _, err := k.Place("tap0", b.link.segmentName()); err != nil {
+			if _, err := k.Place("tap0", b.link.SegmentName()); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -77,7 +78,7 @@ func (b *bed) filter(t *testing.T, r room) {
 		t.Cleanup(func() { _ = all.Close() })
 		if err := ns.Do(func() error {
 			own := all.Open("move")
-			err := own.Apply(t.Context(), tables(node, []storedLink{b.link}, map[uint32]room{b.link.number: r}, b.senders)...)
+			err := own.Apply(t.Context(), tables(node, []state.StoredLink{b.link}, map[uint32]room{b.link.Number: r}, b.senders)...)
 			return errors.Join(err, own.Check(t.Context()))
 		}); err != nil {
 			t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -33,25 +34,25 @@ type outage struct {
 // for example by a new firewall rule. All links to one bridge of a home node take the same path, so only the oldest is tested.
 func (m *mover) watchPaths(ctx context.Context) error {
 	received := map[uint32]uint64{} // by link: how many packets its tunnel had received at the last test
-	pacer := idle.NewPacer(&m.node, idle.HasObjects(Object))
+	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.Object))
 	for pause := pathInterval; pacer.Sleep(ctx, pause); {
-		paths := map[Home][]storedLink{}
-		for _, l := range inUse(m.node.ID, stored(m.node.View()), newInterfaces(m.node.Links.All())) {
+		paths := map[state.Home][]state.StoredLink{}
+		for _, l := range inUse(m.node.ID, state.Links(m.node.View()), newInterfaces(m.node.Links.All())) {
 			paths[l.Home] = append(paths[l.Home], l)
 		}
 		var wg sync.WaitGroup
 		var mu sync.Mutex // guards broken
-		broken, before := map[Home]outage{}, received
+		broken, before := map[state.Home]outage{}, received
 		received = map[uint32]uint64{}
 		for home, links := range paths {
 			oldest := &links[0]
-			s, err := m.kernel.statistics(oldest.tunnelName())
+			s, err := m.kernel.statistics(oldest.TunnelName())
 			if err != nil {
 				continue // reconcile makes the tunnel again
 			}
-			received[oldest.number] = s.RxPackets
+			received[oldest.Number] = s.RxPackets
 			wg.Go(func() {
-				o := outage{why: m.testPath(ctx, oldest, s.RxPackets == before[oldest.number])}
+				o := outage{why: m.testPath(ctx, oldest, s.RxPackets == before[oldest.Number])}
 				if o.why == "" {
 					return
 				}
@@ -77,18 +78,18 @@ func (m *mover) watchPaths(ctx context.Context) error {
 //
 // The direction to this node needs a broadcast. So it is tested only if the link is silent: if its tunnel has received nothing since the
 // last test.
-func (m *mover) testPath(ctx context.Context, l *storedLink, silent bool) (why string) {
+func (m *mover) testPath(ctx context.Context, l *state.StoredLink, silent bool) (why string) {
 	ctx, cancel := context.WithTimeout(ctx, pathTime)
 	defer cancel()
-	q := l.hearAtHome()
-	frame := q.Token.Frame(hardware(l.number, macBridge))
-	copy(frame, hardware(l.number, macTunnel)) // sent to the tunnel at home, because the segment need not see it
-	toHome := func() error { return ether.Send(l.tunnelName(), func(net.HardwareAddr) []byte { return frame }) }
-	lost := l.nothingArrivesAtHome()
+	q := hearAtHome(l)
+	frame := q.Token.Frame(state.HardwareAddr(l.Number, state.MACBridge))
+	copy(frame, state.HardwareAddr(l.Number, state.MACTunnel)) // sent to the tunnel at home, because the segment need not see it
+	toHome := func() error { return ether.Send(l.TunnelName(), func(net.HardwareAddr) []byte { return frame }) }
+	lost := nothingArrivesAtHome(l)
 	heard, err := within(pathRounds, func() (bool, error) { return m.arrives(ctx, l.Home.Node, q, toHome) })
 	if heard && silent {
-		lost = l.nothingArrivesHere()
-		heard, err = m.hears(ctx, pathRounds, l.entry(), endOf(l.number))
+		lost = nothingArrivesHere(l)
+		heard, err = m.hears(ctx, pathRounds, l.Entry(), endOf(l.Number))
 	}
 	switch {
 	case heard:
@@ -102,13 +103,13 @@ func (m *mover) testPath(ctx context.Context, l *storedLink, silent bool) (why s
 }
 
 // describe says which VMs a broken path cuts off, and why.
-func (o outage) describe(home Home) string {
+func (o outage) describe(home state.Home) string {
 	const shown = 3
 	vms := text.FirstFew(o.vms, shown, ", ")
 	return fmt.Sprintf("%s can't reach %s of %s any more: %s", vms, home.Bridge, home.Node, o.why)
 }
 
-func (m *mover) setBroken(broken map[Home]outage) {
+func (m *mover) setBroken(broken map[state.Home]outage) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for home, o := range broken {
@@ -120,7 +121,7 @@ func (m *mover) setBroken(broken map[Home]outage) {
 }
 
 // brokenPath returns why the links to a home bridge do not work, "" if they do.
-func (m *mover) brokenPath(home Home) string {
+func (m *mover) brokenPath(home state.Home) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.broken[home].why

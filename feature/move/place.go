@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 )
@@ -61,7 +62,7 @@ func (m *mover) lookAtVLANs() (existing interfaces, err error) {
 func (i interfaces) placeOf(port string) string {
 	bridge := i.master(port)
 	switch {
-	case numberOf(bridge) != 0, strings.HasPrefix(bridge, "fwbr"):
+	case state.NumberOf(bridge) != 0, strings.HasPrefix(bridge, "fwbr"):
 		return ""
 	case i.named[bridge].FiltersVLANs:
 		return placeName(bridge, i.ports[i.named[port].Index].PVID)
@@ -91,7 +92,7 @@ func (i interfaces) entered(at ether.Ingress) string {
 func (i interfaces) hasPlace(place string) bool {
 	name, vlan := splitPlace(place)
 	bridge := i.named[name]
-	return bridge.Kind == "bridge" && numberOf(name) == 0 && bridge.FiltersVLANs == (vlan != 0)
+	return bridge.Kind == "bridge" && state.NumberOf(name) == 0 && bridge.FiltersVLANs == (vlan != 0)
 }
 
 // portsIn returns the ports of a place, ordered by name.
@@ -119,7 +120,7 @@ func (i interfaces) uplinks(place string, guests map[string][]fsm.NIC) []links.L
 		}
 	}
 	return slices.DeleteFunc(i.portsIn(place), func(l links.Link) bool {
-		return ofGuests[l.Name] || numberOf(l.Name) != 0 || l.Kind == "dummy" || guestPortName.MatchString(l.Name)
+		return ofGuests[l.Name] || state.NumberOf(l.Name) != 0 || l.Kind == "dummy" || guestPortName.MatchString(l.Name)
 	})
 }
 
@@ -142,8 +143,8 @@ func (i interfaces) sendIn(place string, ports []links.Link, frames ...ether.Fra
 		var out []ether.FrameFrom
 		for _, frame := range frames {
 			out = append(out, func(from net.HardwareAddr) []byte {
-				if number := numberOf(l.Name); number != 0 { // both ends of a link have one address, and VXLAN drops frames from its own
-					from = hardware(number, macGuest)
+				if number := state.NumberOf(l.Name); number != 0 { // both ends of a link have one address, and VXLAN drops frames from its own
+					from = state.HardwareAddr(number, state.MACGuest)
 				}
 				if tagged {
 					return ether.WithTag(frame(from), vlan)

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 )
@@ -27,7 +27,7 @@ type device struct {
 	vlan     uint16
 	settings bridgeport.Settings
 	// gateway is set if the node routes the VM. Then the tunnel is not a port of a bridge.
-	gateway *Gateway
+	gateway *state.Gateway
 	// peer is the other end of a veth pair; "" for other interfaces.
 	peer string
 }
@@ -38,50 +38,19 @@ type path struct {
 	port          uint16
 }
 
-// A link has a tunnel on both nodes. On the home node, the tunnel is a port of the home bridge or, if the node routes the VM, takes the
-// place of the VM's interface. On the away node, it is a port of a bridge that belongs to this link alone; the other port of that bridge is
-// the VM's.
-const (
-	tunnelPrefix  = feature.TunnelPrefix
-	segmentPrefix = "ps"
-	// A second address adds a cable: a veth pair from the link's bridge to the bridge of the away node's own network.
-	cablePrefix = "pt"
-	plugPrefix  = "pu"
-	// The test of the node's firewall adds a veth pair for a moment: a port of a bridge, and the end that sends and receives.
-	testPortPrefix = "pq"
-	testerPrefix   = "pr"
-)
-
-func (l *storedLink) tunnelName() string  { return tunnelPrefix + l.id() }
-func (l *storedLink) segmentName() string { return segmentPrefix + l.id() }
-func (l *storedLink) cableName() string   { return cablePrefix + l.id() }
-func (l *storedLink) plugName() string    { return plugPrefix + l.id() }
-
-// numberOf returns the number of the link that an interface belongs to by its name, 0 if it belongs to none.
-func numberOf(name string) uint32 {
-	for _, prefix := range []string{tunnelPrefix, segmentPrefix, cablePrefix, plugPrefix, testPortPrefix, testerPrefix} {
-		if digits, found := strings.CutPrefix(name, prefix); found && !strings.HasPrefix(digits, "0") {
-			if n, err := strconv.ParseUint(digits, 10, 32); err == nil && n <= maxNumber {
-				return uint32(n)
-			}
-		}
-	}
-	return 0
-}
-
 // devices returns the interfaces that a node needs for its links, masters before their ports.
-func devices(node string, all []storedLink) []device {
+func devices(node string, all []state.StoredLink) []device {
 	var need []device
 	for i := range all {
 		l := &all[i]
-		pv := device{name: l.tunnelName(), number: l.number, mtu: l.MTU, note: feature.LinkAlias + l.VM}
+		pv := device{name: l.TunnelName(), number: l.Number, mtu: l.MTU, note: feature.LinkAlias + l.VM}
 		switch node {
 		case l.Away.Node:
-			pv.master, pv.path = l.segmentName(), path{local: l.Away.Address, remote: l.Home.Address, port: l.Port}
-			need = append(need, device{name: l.segmentName(), number: l.number, bridge: true, note: pv.note}, pv)
+			pv.master, pv.path = l.SegmentName(), path{local: l.Away.Address, remote: l.Home.Address, port: l.Port}
+			need = append(need, device{name: l.SegmentName(), number: l.Number, bridge: true, note: pv.note}, pv)
 			if l.Second != nil {
-				cable := device{name: l.cableName(), number: l.number, note: pv.note, master: l.segmentName(), peer: l.plugName()}
-				plug := device{name: cable.peer, number: l.number, note: pv.note, master: l.Second.Bridge, peer: cable.name}
+				cable := device{name: l.CableName(), number: l.Number, note: pv.note, master: l.SegmentName(), peer: l.PlugName()}
+				plug := device{name: cable.peer, number: l.Number, note: pv.note, master: l.Second.Bridge, peer: cable.name}
 				need = append(need, cable, plug)
 			}
 		case l.Home.Node:
@@ -135,9 +104,9 @@ func (i interfaces) master(name string) string {
 
 // guests reports whether a link's own bridge has other ports than the tunnel.
 func (i interfaces) guests(bridge string) bool {
-	index, number := i.named[bridge].Index, numberOf(bridge)
+	index, number := i.named[bridge].Index, state.NumberOf(bridge)
 	for _, l := range i.named {
-		if index != 0 && l.Master == index && numberOf(l.Name) != number {
+		if index != 0 && l.Master == index && state.NumberOf(l.Name) != number {
 			return true
 		}
 	}
@@ -164,25 +133,27 @@ type placement struct{ port, bridge string }
 // link until the function works returns true for the new link: otherwise a failed takeover would cost the VM a connection that it still
 // has. A port that is in no bridge is left to its hypervisor, unless it is among the abandoned ones.
 func placements(
-	node string, all []storedLink, existing interfaces, guests map[string][]fsm.NIC, abandoned []string, works func(number uint32) bool,
+	node string, all []state.StoredLink, existing interfaces, guests map[string][]fsm.NIC, abandoned []string, works func(number uint32) bool,
 ) []placement {
 	var wrong []placement
 	for vm, nics := range guests {
 		for _, n := range nics {
 			port := existing.port(n.Tap)
-			mine := filterLinks(all, func(l *storedLink) bool { return l.Away.Node == node && l.VM == vm && slices.Contains(l.MACs, n.MAC) })
+			mine := state.FilterLinks(all, func(l *state.StoredLink) bool {
+				return l.Away.Node == node && l.VM == vm && slices.Contains(l.MACs, n.MAC)
+			})
 			if len(mine) == 0 {
 				continue
 			}
 			in, best := existing.master(port), mine[len(mine)-1]
-			present := slices.IndexFunc(mine, func(l storedLink) bool { return l.segmentName() == in })
+			present := slices.IndexFunc(mine, func(l state.StoredLink) bool { return l.SegmentName() == in })
 			routed := best.Gateway != nil && existing.has(port) // such a VM's interface is never put into a bridge by its hypervisor
 			movable := in != "" || routed || slices.Contains(abandoned, port)
-			if !movable || best.segmentName() == in || present >= 0 && !works(best.number) {
+			if !movable || best.SegmentName() == in || present >= 0 && !works(best.Number) {
 				continue
 			}
-			if existing.has(best.segmentName()) {
-				wrong = append(wrong, placement{port, best.segmentName()})
+			if existing.has(best.SegmentName()) {
+				wrong = append(wrong, placement{port, best.SegmentName()})
 			}
 		}
 	}
@@ -195,10 +166,10 @@ func placements(
 func surplus(need []device, existing interfaces) []device {
 	var extra []device
 	for name := range existing.named {
-		number := numberOf(name)
+		number := state.NumberOf(name)
 		needed := slices.ContainsFunc(need, func(d device) bool { return d.name == name })
-		if number != 0 && !needed && (isTester(name) || !existing.guests(fmt.Sprint(segmentPrefix, number))) {
-			extra = append(extra, device{name: name, number: number, bridge: strings.HasPrefix(name, segmentPrefix)})
+		if number != 0 && !needed && (state.IsTester(name) || !existing.guests(fmt.Sprint(state.SegmentPrefix, number))) {
+			extra = append(extra, device{name: name, number: number, bridge: strings.HasPrefix(name, state.SegmentPrefix)})
 		}
 	}
 	slices.SortFunc(extra, func(a, b device) int { return strings.Compare(a.name, b.name) })

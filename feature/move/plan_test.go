@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 )
@@ -16,11 +17,11 @@ var (
 )
 
 // linkTo returns a link of the VM web from node a to another one.
-func linkTo(number uint32, away string, since int64) storedLink {
-	return storedLink{number: number, Link: Link{
+func linkTo(number uint32, away string, since int64) state.StoredLink {
+	return state.StoredLink{Number: number, Link: state.Link{
 		VM: "web", MACs: []fsm.MAC{web}, MTU: 1500, Port: 4789, Since: time.Unix(since, 0),
-		Home: Home{End: End{Node: "a", Address: netip.MustParseAddr("10.0.1.1")}, Bridge: "br0"},
-		Away: End{Node: away, Address: netip.MustParseAddr("10.0.2.1")},
+		Home: state.Home{End: state.End{Node: "a", Address: netip.MustParseAddr("10.0.1.1")}, Bridge: "br0"},
+		Away: state.End{Node: away, Address: netip.MustParseAddr("10.0.2.1")},
 	}}
 }
 
@@ -53,7 +54,7 @@ func TestDevices(t *testing.T) {
 		},
 		"c": nil,
 	} {
-		if got := devices(node, []storedLink{l}); !reflect.DeepEqual(got, want) {
+		if got := devices(node, []state.StoredLink{l}); !reflect.DeepEqual(got, want) {
 			t.Errorf("node %s: %+v, want %+v", node, got, want)
 		}
 	}
@@ -62,9 +63,9 @@ func TestDevices(t *testing.T) {
 func TestPlacements(t *testing.T) {
 	bridges := []string{"br0", "ps7", "ps8", "fwbr100i0"}
 	guests := map[string][]fsm.NIC{"web": {{MAC: web, Tap: "vnet0"}, {MAC: mail, Tap: "vnet1"}}, "other": {{MAC: mail, Tap: "vnet2"}}}
-	one, two := []storedLink{linkTo(7, "b", 1)}, []storedLink{linkTo(7, "b", 1), linkTo(8, "b", 2)}
+	one, two := []state.StoredLink{linkTo(7, "b", 1)}, []state.StoredLink{linkTo(7, "b", 1), linkTo(8, "b", 2)}
 	for name, c := range map[string]struct {
-		all   []storedLink
+		all   []state.StoredLink
 		ports map[string]string
 		works uint32
 		want  []placement
@@ -74,7 +75,7 @@ func TestPlacements(t *testing.T) {
 		"in place":                           {one, map[string]string{"vnet0": "ps7"}, 0, nil},
 		"not attached by the hypervisor yet": {one, map[string]string{"vnet0": ""}, 0, nil},
 		"no interface yet":                   {one, nil, 0, nil},
-		"link to another node":               {[]storedLink{linkTo(7, "c", 1)}, map[string]string{"vnet0": "br0"}, 0, nil},
+		"link to another node":               {[]state.StoredLink{linkTo(7, "c", 1)}, map[string]string{"vnet0": "br0"}, 0, nil},
 		"a newer link that does not work":    {two, map[string]string{"vnet0": "ps7"}, 7, nil},
 		"a newer link that works":            {two, map[string]string{"vnet0": "ps7"}, 8, []placement{{"vnet0", "ps8"}}},
 		"arrived, with an older link":        {two, map[string]string{"vnet0": "br0"}, 0, []placement{{"vnet0", "ps8"}}},
@@ -92,7 +93,7 @@ func TestPlacements(t *testing.T) {
 func TestSurplus(t *testing.T) {
 	bridges := []string{"br0", "ps7", "ps8", "ps9", "ps01", "psx"}
 	ports := map[string]string{"pv7": "ps7", "pv8": "ps8", "pv9": "ps9", "pv10": "br0", "vnet0": "ps9", "eth0": "br0", "pvlan": "br0"}
-	got := surplus(devices("b", []storedLink{linkTo(7, "b", 1)}), have(bridges, ports))
+	got := surplus(devices("b", []state.StoredLink{linkTo(7, "b", 1)}), have(bridges, ports))
 	want := []device{{name: "ps8", number: 8, bridge: true}, {name: "pv10", number: 10}, {name: "pv8", number: 8}}
 	if !reflect.DeepEqual(got, want) { // ps9 still has a guest
 		t.Errorf("%+v, want %+v", got, want)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 )
@@ -48,10 +49,10 @@ type segment struct {
 	MTU    int       `json:"mtu"`
 	Why    string    `json:"why,omitempty"` // why there can be no link to it
 	// Gateway is set for an interface that the node routes.
-	Gateway *Gateway `json:"gateway,omitempty"`
+	Gateway *state.Gateway `json:"gateway,omitempty"`
 	// Settings are those of the interfaces' ports. Interfaces with different ones are in different segments.
 	Settings bridgeport.Settings `json:"settings,omitzero"`
-	Choice   choice              `json:"choice,omitempty"`
+	Choice   state.Choice        `json:"choice,omitempty"`
 	// Managed is true if a platform manages the network of the interfaces.
 	Managed bool `json:"managed,omitempty"`
 }
@@ -101,7 +102,7 @@ func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
 			port.place = named
 		}
 		bridge := bridgeOf(port.place)
-		if existing.named[bridge].Kind != "bridge" || numberOf(bridge) != 0 || q.Exact && !existing.hasPlace(port.place) {
+		if existing.named[bridge].Kind != "bridge" || state.NumberOf(bridge) != 0 || q.Exact && !existing.hasPlace(port.place) {
 			a.Why = fmt.Sprintf("%s does not know in which bridge interface %v of the VM was", m.node.ID, mac)
 			continue
 		}
@@ -110,8 +111,8 @@ func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
 		})
 		if i < 0 {
 			s := segment{Bridge: port.place, Settings: port.settings, Choice: m.cfg.choice(port.place), Managed: port.managed}
-			if s.Managed && s.Choice == automatic {
-				s.Choice = never // for nodes whose version does not know Managed
+			if s.Managed && s.Choice == state.Automatic {
+				s.Choice = state.Never // for nodes whose version does not know Managed
 			}
 			if s.MTU, err = m.kernel.MTU(bridge); err != nil {
 				return &homeAnswer{Why: err.Error()}
@@ -199,7 +200,7 @@ func (m *mover) send(_ context.Context, q sendQuestion) *sendAnswer {
 		return &sendAnswer{Why: fmt.Sprintf("%s has no interface %q", m.node.ID, q.Bridge)}
 	}
 	if err == nil {
-		tunnels := slices.DeleteFunc(existing.portsIn(q.Bridge), func(l links.Link) bool { return numberOf(l.Name) == 0 })
+		tunnels := slices.DeleteFunc(existing.portsIn(q.Bridge), func(l links.Link) bool { return state.NumberOf(l.Name) == 0 })
 		err = existing.sendIn(q.Bridge, append(tunnels, existing.uplinks(q.Bridge, maps.Collect(m.node.Guests()))...), q.Token.Frame)
 	}
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/retry"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -19,7 +20,7 @@ import (
 func (m *mover) receive(ctx context.Context) {
 	view, present, tried := m.node.View(), map[string]bool{}, map[string]bool{}
 	existing := newInterfaces(m.node.Links.All())
-	here := situation{view: view, links: stored(view), existing: existing, now: m.node.Now()}
+	here := situation{view: view, links: state.Links(view), existing: existing, now: m.node.Now()}
 	for id, nics := range m.node.Guests() {
 		vm, known := view.VM(id)
 		plugged := slices.ContainsFunc(nics, func(n fsm.NIC) bool { return existing.has(n.Tap) })
@@ -31,7 +32,7 @@ func (m *mover) receive(ctx context.Context) {
 		switch {
 		case vm.Destination == m.node.ID && o.waits && inBridges(view, id, existing, nics):
 			g.From = vm.Node
-		case vm.Node != m.node.ID || !runs(vm):
+		case vm.Node != m.node.ID || !state.Runs(vm):
 			continue
 		case decided && !o.waits && !o.recorded:
 			m.tasks.Try(ctx, taskRecord+id, func(ctx context.Context) error { return m.record(ctx, id) })
@@ -62,16 +63,16 @@ func (m *mover) receive(ctx context.Context) {
 
 func inBridges(view *fsm.View, vm string, existing interfaces, nics []fsm.NIC) bool {
 	return !slices.ContainsFunc(nics, func(n fsm.NIC) bool {
-		routed := n.Network == fsm.NetworkRouted || network(view, vm, n) == fsm.NetworkRouted
+		routed := n.Network == fsm.NetworkRouted || state.Network(view, vm, n) == fsm.NetworkRouted
 		return existing.has(n.Tap) && !routed && existing.placeOf(existing.port(n.Tap)) == "" &&
-			numberOf(existing.master(existing.port(n.Tap))) == 0
+			state.NumberOf(existing.master(existing.port(n.Tap))) == 0
 	})
 }
 
 // situation is what a node knows at one moment.
 type situation struct {
 	view     *fsm.View
-	links    []storedLink
+	links    []state.StoredLink
 	existing interfaces
 	now      time.Time
 }
@@ -79,37 +80,37 @@ type situation struct {
 // needsArrival reports whether something must be decided about a VM that runs on this node. from is the node that must be asked for the
 // VM's segments, "" if none must.
 func (s *situation) needsArrival(vm *fsm.VM, nics []fsm.NIC, decided bool) (from string, needed bool) {
-	note, _ := noteOf(s.view, vm.ID)
+	note, _ := state.NoteOf(s.view, vm.ID)
 	hasCard := func(macs []fsm.MAC) bool { return s.existing.has(s.existing.portOfCards(nics, macs)) }
 	isLost := lost(s.links, &note, s.existing, nics)
-	if vm.Migration != nil && (isLost || cameLately(vm, s.now) && !decided && !note.Settled.is(stayOf(vm))) {
+	if vm.Migration != nil && (isLost || cameLately(vm, s.now) && !decided && !note.Settled.Is(state.StayOf(vm))) {
 		return vm.Migration.From, true
 	}
-	if isLost || slices.ContainsFunc(note.Kept, func(l Link) bool { return hasCard(l.MACs) }) {
+	if isLost || slices.ContainsFunc(note.Kept, func(l state.Link) bool { return hasCard(l.MACs) }) {
 		return "", true
 	}
-	if decided || note.Settled.is(stayOf(vm)) {
+	if decided || note.Settled.Is(state.StayOf(vm)) {
 		return "", false
 	}
-	links := inForce(s.view, filterLinks(s.links, func(l *storedLink) bool { return l.VM == vm.ID && hasCard(l.MACs) }))
-	return "", slices.ContainsFunc(links, func(l storedLink) bool {
-		return !slices.ContainsFunc(links, func(o storedLink) bool { return o.Away.Node == vm.Node && shareMACs(&l, &o) })
+	links := state.InForce(s.view, state.FilterLinks(s.links, func(l *state.StoredLink) bool { return l.VM == vm.ID && hasCard(l.MACs) }))
+	return "", slices.ContainsFunc(links, func(l state.StoredLink) bool {
+		return !slices.ContainsFunc(links, func(o state.StoredLink) bool { return o.Away.Node == vm.Node && state.ShareMACs(&l, &o) })
 	})
 }
 
 // cameLately reports whether a VM has migrated live to its node a short time ago. Such a VM still has the addresses of the segment that it
 // comes from.
 func cameLately(vm *fsm.VM, now time.Time) bool {
-	return vm.Migration.To == vm.Node && !vm.Migration.Cold && now.Sub(vm.Migration.ChangedAt) < recent
+	return vm.Migration.To == vm.Node && !vm.Migration.Cold && now.Sub(vm.Migration.ChangedAt) < state.Recent
 }
 
 // lost reports whether a guest is connected to a link that the state does not have. Two nodes may have chosen the same number, or the
 // state comes from a backup.
-func lost(all []storedLink, note *homeNote, existing interfaces, nics []fsm.NIC) bool {
+func lost(all []state.StoredLink, note *state.HomeNote, existing interfaces, nics []fsm.NIC) bool {
 	return slices.ContainsFunc(nics, func(n fsm.NIC) bool {
-		number := numberOf(existing.master(existing.port(n.Tap)))
-		return number != 0 && note.ending(number, n.MAC) == nil && !slices.ContainsFunc(all,
-			func(l storedLink) bool { return l.number == number })
+		number := state.NumberOf(existing.master(existing.port(n.Tap)))
+		return number != 0 && note.Ending(number, n.MAC) == nil && !slices.ContainsFunc(all,
+			func(l state.StoredLink) bool { return l.Number == number })
 	})
 }
 
@@ -134,36 +135,19 @@ func (m *mover) record(ctx context.Context, id string) error {
 
 // changes returns what an outcome changes in the state.
 func (o *outcome) changes(view *fsm.View, vm *fsm.VM) (ops []fsm.Op) {
-	note, revision := noteOf(view, vm.ID)
-	wasKept := slices.ContainsFunc(note.Kept, func(l Link) bool { return len(withoutMACs(l.MACs, o.cards)) < len(l.MACs) })
-	note.forget(o.cards...)
+	note, revision := state.NoteOf(view, vm.ID)
+	wasKept := slices.ContainsFunc(note.Kept, func(l state.Link) bool { return len(state.WithoutMACs(l.MACs, o.cards)) < len(l.MACs) })
+	note.Forget(o.cards...)
 	for _, mac := range o.ended {
-		note.end(vm, stored(view), mac, "")
+		note.End(vm, state.Links(view), mac, "")
 	}
 	if o.unlinked {
-		note.Settled = stayOf(vm)
+		note.Settled = state.StayOf(vm)
 	}
 	if wasKept || o.unlinked {
-		ops = append(ops, feature.PutObject(objectHome, vm.ID, note, revision))
+		ops = append(ops, feature.PutObject(state.ObjectHome, vm.ID, note, revision))
 	}
-	return append(ops, replaceOffers(view, vm, o.cards, o.offers)...)
-}
-
-// replaceOffers returns the change that replaces the offers for some cards of a VM. It also removes the offers of earlier stays.
-func replaceOffers(view *fsm.View, vm *fsm.VM, cards []fsm.MAC, made []offer) []fsm.Op {
-	var items []offer
-	for _, o := range offersOf(view, vm) {
-		if o.MACs = withoutMACs(o.MACs, cards); len(o.MACs) > 0 {
-			items = append(items, o)
-		}
-	}
-	if items = append(items, made...); len(items) > 0 {
-		return []fsm.Op{feature.PutObject(objectOffer, vm.ID, offers{Node: vm.Node, Items: items}, 0)}
-	}
-	if _, found := view.Object(objectOffer, vm.ID); found {
-		return []fsm.Op{fsm.DeleteObject{Kind: objectOffer, ID: vm.ID}}
-	}
-	return nil
+	return append(ops, state.ReplaceOffers(view, vm, o.cards, o.offers)...)
 }
 
 // doubtTime is how long the status reports that a VM may have lost its network. By then somebody has noticed if it has.
@@ -174,15 +158,15 @@ func (m *mover) doubts(now time.Time) string {
 	const shown = 3
 	view := m.node.View()
 	var texts []string
-	for o := range view.Objects(objectOffer) {
+	for o := range view.Objects(state.ObjectOffer) {
 		if now.Sub(o.ChangedAt) > doubtTime {
 			continue
 		}
 		vm, known := view.VM(o.ID)
-		if !known || vm.Node != m.node.ID || !runs(vm) {
+		if !known || vm.Node != m.node.ID || !state.Runs(vm) {
 			continue
 		}
-		for _, made := range offersOf(view, vm) {
+		for _, made := range state.OffersOf(view, vm) {
 			if made.Doubt {
 				texts = append(texts, fmt.Sprintf("VM %s has no link to its old segment: %s", vm.ID, made.Why))
 			}

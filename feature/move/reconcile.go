@@ -11,17 +11,18 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
 // reconcile makes the interfaces of this node's links, puts guests into them, and removes what no link needs.
 func (m *mover) reconcile(ctx context.Context) {
 	view := m.node.View()
-	all := uniqueSeconds(stored(view))
+	all := uniqueSeconds(state.Links(view))
 	existing := newInterfaces(m.node.Links.All())
-	mine := inForce(view, filterLinks(all, func(l *storedLink) bool { return l.Away.Node == m.node.ID }))
+	mine := state.InForce(view, state.FilterLinks(all, func(l *state.StoredLink) bool { return l.Away.Node == m.node.ID }))
 	failed := m.ports.fill(&existing, len(mine) > 0)
-	m.giveSecond(ctx, inForce(view, all))
+	m.giveSecond(ctx, state.InForce(view, all))
 	all, err := m.translate(ctx, all, existing)
 	need := devices(m.node.ID, all)
 	failed = errors.Join(failed, err, m.filter(ctx, all, existing))
@@ -45,12 +46,12 @@ func (m *mover) reconcile(ctx context.Context) {
 	if m.caughtUp() {
 		m.leadClients(ctx, all)
 		for _, d := range surplus(need, existing) {
-			if !isTester(d.name) || !m.tests(d.number) {
+			if !state.IsTester(d.name) || !m.tests(d.number) {
 				failed = errors.Join(failed, m.kernel.Delete(d))
 			}
 		}
 		for _, l := range superseded(m.node.ID, all, existing, m.node.Now()) {
-			m.tasks.Try(ctx, taskRemove+l.id(), func(ctx context.Context) error { return m.remove(ctx, &l) })
+			m.tasks.Try(ctx, taskRemove+l.ID(), func(ctx context.Context) error { return m.remove(ctx, &l) })
 		}
 	}
 	if failed != nil {
@@ -59,17 +60,17 @@ func (m *mover) reconcile(ctx context.Context) {
 }
 
 // filter brings the rules and tc filters for packets of links up to date.
-func (m *mover) filter(ctx context.Context, all []storedLink, existing interfaces) error {
+func (m *mover) filter(ctx context.Context, all []state.StoredLink, existing interfaces) error {
 	rooms := map[uint32]room{}
 	from := sendersOf(m.node.View(), all)
 	var about strings.Builder
 	for i := range all {
 		l := &all[i]
 		if l.Home.Node == m.node.ID {
-			rooms[l.number] = m.room(ctx, l, existing)
+			rooms[l.Number] = m.room(ctx, l, existing)
 		}
 		if l.Home.Node == m.node.ID || l.Away.Node == m.node.ID {
-			fmt.Fprintln(&about, l.number, l.Home.Address, l.Away.Address, rooms[l.number], l.MACs)
+			fmt.Fprintln(&about, l.Number, l.Home.Address, l.Away.Address, rooms[l.Number], l.MACs)
 		}
 	}
 	if err := m.allowFragments(all, rooms, existing); err != nil && err.Error() != m.noFragments {
@@ -100,20 +101,20 @@ func (m *mover) verify(ctx context.Context) {
 		m.node.Log.Warn("another program has changed the rules for second addresses; restoring them", "err", err)
 		m.seconds = "not known"
 	}
-	all := stored(m.node.View())
+	all := state.Links(m.node.View())
 	m.fragmenting = nil // so that reconcile looks at the tc filters
 	if len(all) == 0 {
 		return // no routes or interfaces to repair
 	}
-	m.ways = ""                                                        // so that reconcile sets the routes anew
-	plain := onlySeconds(all, func(*storedLink) bool { return false }) // reconcile makes their veth pairs, after the rules
+	m.ways = ""                                                              // so that reconcile sets the routes anew
+	plain := onlySeconds(all, func(*state.StoredLink) bool { return false }) // reconcile makes their veth pairs, after the rules
 	if err := m.repair(devices(m.node.ID, plain)); err != nil {
 		m.node.Log.Warn("an interface of a link is not as it should be; trying again", "err", err)
 	}
 	if address, _ := m.configured(); address.IsValid() && m.caughtUp() {
 		for i := range all {
-			if l := &all[i]; l.correct(m.node.ID, address, m.cfg.Port) {
-				m.tasks.Try(ctx, taskCorrect+l.id(), func(ctx context.Context) error { return m.put(ctx, l, l.revision) })
+			if l := &all[i]; l.Correct(m.node.ID, address, m.cfg.Port) {
+				m.tasks.Try(ctx, taskCorrect+l.ID(), func(ctx context.Context) error { return m.put(ctx, l, l.Revision) })
 			}
 		}
 	}
@@ -150,14 +151,14 @@ func (m *mover) announce(existing interfaces, guests map[string][]fsm.NIC) {
 	for id, nics := range guests {
 		vm, known := view.VM(id)
 		for _, n := range nics {
-			number := numberOf(existing.master(existing.port(n.Tap)))
+			number := state.NumberOf(existing.master(existing.port(n.Tap)))
 			switch {
 			case number == 0:
 				delete(m.announced, n.MAC)
 			case m.announced[n.MAC] == number, !known || vm.State != fsm.VMRunning || vm.Node != m.node.ID: // it may still run on another node
 			default:
-				l := storedLink{number: number}
-				if err := ether.Announce(l.tunnelName(), n.MAC); err != nil {
+				l := state.StoredLink{Number: number}
+				if err := ether.Announce(l.TunnelName(), n.MAC); err != nil {
 					m.node.Log.Warn("a VM's home segment does not know yet where the VM is", "vm", id, "err", err)
 					continue
 				}
@@ -168,15 +169,15 @@ func (m *mover) announce(existing interfaces, guests map[string][]fsm.NIC) {
 }
 
 // inUse returns the links to this node through which a guest is connected.
-func inUse(node string, all []storedLink, existing interfaces) []storedLink {
-	return filterLinks(all, func(l *storedLink) bool { return l.Away.Node == node && existing.guests(l.segmentName()) })
+func inUse(node string, all []state.StoredLink, existing interfaces) []state.StoredLink {
+	return state.FilterLinks(all, func(l *state.StoredLink) bool { return l.Away.Node == node && existing.guests(l.SegmentName()) })
 }
 
 // superseded returns the links to this node that a VM here does not use because it has another one for the same interfaces.
-func superseded(node string, all []storedLink, existing interfaces, now time.Time) []storedLink {
+func superseded(node string, all []state.StoredLink, existing interfaces, now time.Time) []state.StoredLink {
 	used := inUse(node, all, existing)
-	return filterLinks(all, func(l *storedLink) bool {
-		return l.Away.Node == node && now.Sub(l.changed) >= idleTime && !existing.guests(l.segmentName()) &&
-			slices.ContainsFunc(used, func(o storedLink) bool { return o.VM == l.VM && shareMACs(l, &o) })
+	return state.FilterLinks(all, func(l *state.StoredLink) bool {
+		return l.Away.Node == node && now.Sub(l.Changed) >= state.IdleTime && !existing.guests(l.SegmentName()) &&
+			slices.ContainsFunc(used, func(o state.StoredLink) bool { return o.VM == l.VM && state.ShareMACs(l, &o) })
 	})
 }

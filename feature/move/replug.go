@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -30,12 +31,12 @@ type plugs struct {
 const vlanTime = 300 * time.Millisecond
 
 // replugged returns the place that an admin has chosen for the port of a card, "" if it is where the hypervisor usually puts it.
-func (i interfaces) replugged(l *Link, port string) string {
+func (i interfaces) replugged(l *state.Link, port string) string {
 	bridge, vlan := splitPlace(l.Plugged)
 	_, homeVLAN := splitPlace(l.Home.Bridge)
 	now, settings := i.placeOf(port), i.ports[i.named[port].Index]
 	switch {
-	case l.Plugged == "" || now == "" && numberOf(i.master(port)) == 0:
+	case l.Plugged == "" || now == "" && state.NumberOf(i.master(port)) == 0:
 		return ""
 	case now != "" && bridgeOf(now) != bridge:
 		return now
@@ -50,13 +51,13 @@ func hasVLAN(p bridgeport.Port) bool { return p.PVID != 0 && !p.Only(bridgeport.
 
 // followAdmins notes what hypervisors and admins do with the ports of guests that have links to this node. It returns the guests without
 // the cards that must stay where they are.
-func (m *mover) followAdmins(ctx context.Context, links []storedLink, existing interfaces,
+func (m *mover) followAdmins(ctx context.Context, links []state.StoredLink, existing interfaces,
 	guests map[string][]fsm.NIC) map[string][]fsm.NIC {
 	before, movable := m.plugs, maps.Clone(guests)
 	m.plugs = plugs{first: map[uint32]string{}, linked: map[card]bool{}, new: map[int]time.Time{}}
 	for vm, nics := range guests {
 		for _, n := range nics {
-			own := filterLinks(links, func(l *storedLink) bool { return l.VM == vm && slices.Contains(l.MACs, n.MAC) })
+			own := state.FilterLinks(links, func(l *state.StoredLink) bool { return l.VM == vm && slices.Contains(l.MACs, n.MAC) })
 			if len(own) > 0 && !m.followCard(ctx, &own[len(own)-1], existing, n, &before) {
 				movable[vm] = slices.DeleteFunc(slices.Clone(movable[vm]), func(o fsm.NIC) bool { return o.MAC == n.MAC })
 			}
@@ -66,41 +67,41 @@ func (m *mover) followAdmins(ctx context.Context, links []storedLink, existing i
 }
 
 // followCard is followAdmins for one card. It reports whether the card may be put into the bridge of its link.
-func (m *mover) followCard(ctx context.Context, l *storedLink, existing interfaces, n fsm.NIC, before *plugs) bool {
+func (m *mover) followCard(ctx context.Context, l *state.StoredLink, existing interfaces, n fsm.NIC, before *plugs) bool {
 	port, c := existing.port(n.Tap), card{l.VM, n.MAC}
 	index, place := existing.named[port].Index, existing.placeOf(port)
 	wasLinked := before.linked[c] && index != 0
-	m.plugs.linked[c] = wasLinked || numberOf(existing.master(port)) != 0
+	m.plugs.linked[c] = wasLinked || state.NumberOf(existing.master(port)) != 0
 	if strings.HasPrefix(existing.master(port), "fwbr") { // Proxmox VE has not made the veth pair of its firewall bridge yet
 		return false
 	}
 	if existing.named[bridgeOf(place)].FiltersVLANs && !hasVLAN(existing.ports[index]) {
 		if m.plugs.new[index] = cmp.Or(before.new[index], time.Now()); time.Since(m.plugs.new[index]) < vlanTime {
 			time.AfterFunc(vlanTime/10, func() { loop.Wake(m.wake) })
-			m.plugs.first[l.number] = before.first[l.number]
+			m.plugs.first[l.Number] = before.first[l.Number]
 			return false
 		}
 	}
-	plugged := cmp.Or(l.Plugged, before.first[l.number])
+	plugged := cmp.Or(l.Plugged, before.first[l.Number])
 	if plugged == "" && wasLinked && existing.hasPlace(l.Home.Bridge) { // an older version has connected the card
 		plugged = l.Home.Bridge
 	}
 	plugged = cmp.Or(plugged, place)
-	m.plugs.first[l.number] = plugged
+	m.plugs.first[l.Number] = plugged
 	isolated := l.Settings.Isolated || existing.ports[index].Isolated
 	if m.caughtUp() && (plugged != l.Plugged || isolated != l.Settings.Isolated) {
-		m.tasks.Try(ctx, taskAmend+l.id(), func(ctx context.Context) error {
-			return m.amendLink(ctx, l.number, func(now *Link) { now.Plugged, now.Settings.Isolated = plugged, isolated })
+		m.tasks.Try(ctx, taskAmend+l.ID(), func(ctx context.Context) error {
+			return m.amendLink(ctx, l.Number, func(now *state.Link) { now.Plugged, now.Settings.Isolated = plugged, isolated })
 		})
 	}
 	judged := l.Link
 	judged.Plugged = plugged
 	if chosen := existing.replugged(&judged, port); chosen != "" {
-		m.tasks.Try(ctx, taskReplug+l.id(), func(ctx context.Context) error { return m.endHome(ctx, c, chosen) })
+		m.tasks.Try(ctx, taskReplug+l.ID(), func(ctx context.Context) error { return m.endHome(ctx, c, chosen) })
 		return false
 	}
 	// A VM that runs without a link would lose its network if it were put on a link that does not work.
-	return !l.Wanted || m.works(l.number) || m.node.Now().Sub(l.Since) > idleTime
+	return !l.Wanted || m.works(l.Number) || m.node.Now().Sub(l.Since) > state.IdleTime
 }
 
 // endHome ends the links of a card that an admin has put into another place.
@@ -110,9 +111,9 @@ func (m *mover) endHome(ctx context.Context, c card, place string) error {
 	if !known || vm.Node != m.node.ID || !m.caughtUp() { // a migration to here may still be aborted
 		return nil
 	}
-	note, revision := noteOf(view, vm.ID)
-	note.end(vm, stored(view), c.mac, place)
-	if err := m.commit(ctx, feature.PutObject(objectHome, vm.ID, note, revision)); err != nil {
+	note, revision := state.NoteOf(view, vm.ID)
+	note.End(vm, state.Links(view), c.mac, place)
+	if err := m.commit(ctx, feature.PutObject(state.ObjectHome, vm.ID, note, revision)); err != nil {
 		return fmt.Errorf("VM %s is in %s now, and its link has not ended: %w", vm.ID, place, err)
 	}
 	m.node.Log.Info("a VM was put into another bridge or VLAN, which ends its link", "vm", vm.ID, "bridge", place)
@@ -124,12 +125,12 @@ func (m *mover) release(view *fsm.View, existing interfaces, guests map[string][
 	for vm, nics := range guests {
 		for _, n := range nics {
 			port := existing.port(n.Tap)
-			number := numberOf(existing.master(port))
+			number := state.NumberOf(existing.master(port))
 			if number == 0 {
 				continue
 			}
-			note, _ := noteOf(view, vm)
-			if e := note.ending(number, n.MAC); e != nil {
+			note, _ := state.NoteOf(view, vm)
+			if e := note.Ending(number, n.MAC); e != nil {
 				failed = errors.Join(failed, m.kernel.Attach(port, e.Place, e.Settings))
 			}
 		}

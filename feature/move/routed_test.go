@@ -10,17 +10,18 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 func TestWays(t *testing.T) {
-	g := &Gateway{Routes: []Route{{To: netip.MustParsePrefix("10.8.0.2/32")}}}
+	g := &state.Gateway{Routes: []state.Route{{To: netip.MustParsePrefix("10.8.0.2/32")}}}
 	one, two, bridged := linkTo(7, "b", 1), linkTo(8, "c", 2), linkTo(9, "b", 3)
 	one.Gateway, two.Gateway = g, g
 	bridged.MACs = []fsm.MAC{mail}
-	all := []storedLink{one, two, bridged}
+	all := []state.StoredLink{one, two, bridged}
 	for name, c := range map[string]struct {
 		node, at string
 		here     bool
@@ -35,7 +36,7 @@ func TestWays(t *testing.T) {
 		"seen from a node that is away": {"b", "b", true, nil},
 	} {
 		var got []string
-		for _, w := range ways(c.node, all, func(string) string { return c.at }, func(*storedLink) bool { return c.here }) {
+		for _, w := range ways(c.node, all, func(string) string { return c.at }, func(*state.StoredLink) bool { return c.here }) {
 			got = append(got, w.tunnel)
 		}
 		if !reflect.DeepEqual(got, c.want) {
@@ -109,12 +110,12 @@ func TestARoutedVMKeepsItsGateway(t *testing.T) {
 		b.home.IP("route replace 10.5.0.0/16 via 10.9.0.3 proto bgp")
 	}
 	for range 2 { // the second call finds nothing to change
-		must(b.home, func() error { return errors.Join(asInstalled(), home.Make(devices("a", []storedLink{l})[0])) })
+		must(b.home, func() error { return errors.Join(asInstalled(), home.Make(devices("a", []state.StoredLink{l})[0])) })
 	}
 	if err := away.Free("tap0", &l); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := away.Place("tap0", l.segmentName()); err != nil {
+	if _, err := away.Place("tap0", l.SegmentName()); err != nil {
 		t.Fatal(err)
 	}
 	// received returns how many of two pings, one for each family, a VM answered.
@@ -133,7 +134,7 @@ func TestARoutedVMKeepsItsGateway(t *testing.T) {
 		at string
 		vm nstest.NS
 	}{{"a", returned}, {"b", b.vm}, {"a", returned}} {
-		list := ways("a", []storedLink{l}, func(string) string { return c.at }, func(*storedLink) bool { return true })
+		list := ways("a", []state.StoredLink{l}, func(string) string { return c.at }, func(*state.StoredLink) bool { return true })
 		if err := home.SetWays(list, true); err != nil {
 			t.Fatal(err)
 		}
@@ -145,7 +146,7 @@ func TestARoutedVMKeepsItsGateway(t *testing.T) {
 	if err != nil || strings.Contains(string(out), "4789") {
 		t.Errorf("the home node still has a rule, but its VM is back: %s, %v", out, err)
 	}
-	if err := home.Delete(device{name: l.tunnelName(), number: l.number}); err != nil {
+	if err := home.Delete(device{name: l.TunnelName(), number: l.Number}); err != nil {
 		t.Error(err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 	"github.com/palisade/palisade/internal/testutil/wait"
@@ -25,11 +26,11 @@ func namespaceWith(t *testing.T, rules []table.Table) testnet.Namespace {
 }
 
 // loopbackLinks returns links from node a to 127.0.0.1, 127.0.0.2 and so on.
-func loopbackLinks() []storedLink {
-	all := make([]storedLink, 11)
+func loopbackLinks() []state.StoredLink {
+	all := make([]state.StoredLink, 11)
 	for i := range all {
 		l := &all[i]
-		l.number, l.MACs = uint32(100*i+1), []fsm.MAC{{2, 0, 0, 0, 0, byte(i)}}
+		l.Number, l.MACs = uint32(100*i+1), []fsm.MAC{{2, 0, 0, 0, 0, byte(i)}}
 		l.Home.Node, l.Away.Node, l.Away.Address = "a", "b", netip.AddrFrom4([4]byte{127, 0, 0, byte(i + 1)})
 	}
 	return all
@@ -38,9 +39,9 @@ func loopbackLinks() []storedLink {
 func TestTablesLoadAsPrinted(t *testing.T) {
 	all := loopbackLinks()
 	all[0].Settings.FixedMACs = true
-	all[1].Gateway = &Gateway{}
+	all[1].Gateway = &state.Gateway{}
 	all[2].Away.Address = netip.MustParseAddr("2001:db8::1")
-	rooms := map[uint32]room{all[0].number: {segment: 1300}, all[1].number: {segment: 1300}}
+	rooms := map[uint32]room{all[0].Number: {segment: 1300}, all[1].Number: {segment: 1300}}
 	namespaceWith(t, tables("a", all, rooms, senders{ports: []uint16{4789}})).ReloadRuleset()
 }
 
@@ -67,13 +68,13 @@ func TestEachLinkHasOneSender(t *testing.T) {
 	for i := range all {
 		l := &all[i]
 		for _, from := range []netip.Addr{l.Away.Address.Next(), l.Away.Address} {
-			if _, err := listen(from).WriteTo(binary.BigEndian.AppendUint64(nil, uint64(l.number)<<8), receiver.LocalAddr()); err != nil {
+			if _, err := listen(from).WriteTo(binary.BigEndian.AppendUint64(nil, uint64(l.Number)<<8), receiver.LocalAddr()); err != nil {
 				t.Fatal(err)
 			}
 		}
 		wait.Until(t, "a packet arrives", func() bool { return len(arrived) > 0 })
 		if from := <-arrived; from != l.Away.Address {
-			t.Fatalf("link %d took a packet from %v", l.number, from)
+			t.Fatalf("link %d took a packet from %v", l.Number, from)
 		}
 	}
 }

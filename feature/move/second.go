@@ -4,24 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
-
-// Second is an address of the away node's own network at which clients reach the VM, too. So their packets need not pass the VM's home
-// node, whose uplink may be full. The VM does not know this address: the away node translates between it and the VM's own address.
-type Second struct {
-	Address netip.Addr `json:"address"`
-	Bridge  string     `json:"bridge"` // of the away node
-}
 
 // router is the router through which the packets of second addresses come and go.
 type router struct {
@@ -54,16 +46,12 @@ func (k kernel) Router() (router, error) {
 	return router{}, fmt.Errorf("the router %v does not answer", gateway)
 }
 
-// routerMAC is the MAC address at which the VM sees the router. The router's real one is not used, because it may equal that of the VM's
-// gateway at home: routers with VRRP often have the same one.
-func (l *storedLink) routerMAC() fsm.MAC { return fsm.MAC(hardware(l.number, macRouter)) }
-
 // secondSize limits the connections of a second address that are remembered, and secondTime is how long an idle one is remembered.
 const secondSize, secondTime = 131072, 10 * time.Minute
 
 // translations returns the tables that translate between second addresses and the VMs' own ones. If a VM has migrated away from the node
 // with its second address, the tables on its new node send its answers back to that node.
-func translations(node string, all []storedLink, r router, view *fsm.View) []table.Table {
+func translations(node string, all []state.StoredLink, r router, view *fsm.View) []table.Table {
 	const (
 		from = "meta l4proto . ip saddr . th sport . th dport"
 		to   = "meta l4proto . ip daddr . th dport . th sport"
@@ -79,30 +67,31 @@ func translations(node string, all []storedLink, r router, view *fsm.View) []tab
 		if vm, _ := view.VM(l.VM); l.Away.Node != node && vm.Node != node && vm.Destination != node {
 			continue
 		}
-		clients, cable, second := "@came"+l.id(), l.cableName(), l.Second.Address
+		clients, cable, second := "@came"+l.ID(), l.CableName(), l.Second.Address
 		t.Sets = append(t.Sets, table.Set{
 			Name: clients[1:], Type: "inet_proto . ipv4_addr . inet_service . inet_service",
 			Dynamic: true, Size: secondSize, Timeout: secondTime,
 		})
 		if l.Away.Node == node {
-			in.Rules = append(in.Rules, fmt.Sprintf("iifname %s goto enter%d", cable, l.number), fmt.Sprintf("iifname %s accept", l.plugName()))
+			in.Rules = append(in.Rules, fmt.Sprintf("iifname %s goto enter%d", cable, l.Number), fmt.Sprintf("iifname %s accept", l.PlugName()))
 		}
 		for _, mac := range l.MACs {
-			in.Rules = append(in.Rules, fmt.Sprintf("ether saddr %v %s %s ether daddr set %v accept", mac, to, clients, l.routerMAC()))
+			in.Rules = append(in.Rules, fmt.Sprintf("ether saddr %v %s %s ether daddr set %v accept", mac, to, clients, l.RouterMAC()))
 		}
 		if l.Away.Node != node {
-			in.Rules = append(in.Rules, fmt.Sprintf("ether saddr %v ip daddr %v update %s { %s } accept", l.routerMAC(), own, clients, from))
+			in.Rules = append(in.Rules, fmt.Sprintf("ether saddr %v ip daddr %v update %s { %s } accept", l.RouterMAC(), own, clients, from))
 			continue
 		}
-		out.Rules = append(out.Rules, fmt.Sprintf("oifname %s goto leave%d", cable, l.number))
-		enter, leave := table.Chain{Name: fmt.Sprint("enter", l.number)}, table.Chain{Name: fmt.Sprint("leave", l.number)}
+		out.Rules = append(out.Rules, fmt.Sprintf("oifname %s goto leave%d", cable, l.Number))
+		enter, leave := table.Chain{Name: fmt.Sprint("enter", l.Number)}, table.Chain{Name: fmt.Sprint("leave", l.Number)}
 		enter.Rules = []string{
 			fmt.Sprintf("arp operation == 1 arp daddr ip %v arp saddr ether set %v arp daddr ip set %v ether saddr set %[2]v accept",
-				second, l.routerMAC(), own),
+				second, l.RouterMAC(), own),
 		}
 		for _, protocol := range []string{"tcp", "udp"} {
 			enter.Rules = append(enter.Rules, fmt.Sprintf(
-				"ip daddr %v meta l4proto %s update %s { %s } ether saddr set %v ip daddr set %v accept", second, protocol, clients, from, l.routerMAC(),
+				"ip daddr %v meta l4proto %s update %s { %s } ether saddr set %v ip daddr set %v accept", second, protocol, clients, from,
+				l.RouterMAC(),
 				own))
 		}
 		enter.Rules = append(enter.Rules, "drop") // nothing else may pass between both networks
@@ -123,29 +112,29 @@ func translations(node string, all []storedLink, r router, view *fsm.View) []tab
 
 // translate brings the rules for second addresses up to date. It returns the links with only those second addresses that have rules: a veth
 // pair without rules would join the two networks. So veth pairs are made after their rules, and removed before them.
-func (m *mover) translate(ctx context.Context, all []storedLink, existing interfaces) ([]storedLink, error) {
-	wired := func(l *storedLink) bool { return existing.has(l.cableName()) } // then it has rules already
+func (m *mover) translate(ctx context.Context, all []state.StoredLink, existing interfaces) ([]state.StoredLink, error) {
+	wired := func(l *state.StoredLink) bool { return existing.has(l.CableName()) } // then it has rules already
 	if !m.caughtUp() {
 		return onlySeconds(all, wired), nil // the state may be older than what exists
 	}
 	var r router
-	if len(filterLinks(all, func(l *storedLink) bool { return l.Second != nil && l.Away.Node == m.node.ID })) > 0 {
+	if len(state.FilterLinks(all, func(l *state.StoredLink) bool { return l.Second != nil && l.Away.Node == m.node.ID })) > 0 {
 		var err error
 		if r, err = m.kernel.Router(); err != nil {
 			return onlySeconds(all, wired), fmt.Errorf("second addresses of VMs: %w", err)
 		}
 	}
 	view := m.node.View()
-	all = onlySeconds(all, func(l *storedLink) bool {
+	all = onlySeconds(all, func(l *state.StoredLink) bool {
 		return l.Away.Node != m.node.ID || l.Second.Bridge == r.bridge && migrate.AddressOf(view, l.VM).IsValid() && !yields(l, all, existing)
 	})
 	var failed error
 	for name := range existing.named {
-		needed := func(l storedLink) bool {
-			return l.number == numberOf(name) && l.Second != nil && l.Away.Node == m.node.ID
+		needed := func(l state.StoredLink) bool {
+			return l.Number == state.NumberOf(name) && l.Second != nil && l.Away.Node == m.node.ID
 		}
-		if isCable(name) && !slices.ContainsFunc(all, needed) {
-			failed = errors.Join(failed, m.kernel.Delete(device{name: name, number: numberOf(name)}))
+		if state.IsCable(name) && !slices.ContainsFunc(all, needed) {
+			failed = errors.Join(failed, m.kernel.Delete(device{name: name, number: state.NumberOf(name)}))
 		}
 	}
 	if failed != nil {
@@ -163,15 +152,15 @@ func (m *mover) translate(ctx context.Context, all []storedLink, existing interf
 
 // yields reports whether another link to the same node serves the second address of a link. After a takeover both have the address, and
 // only the link with the VM in its bridge may answer for it.
-func yields(l *storedLink, all []storedLink, existing interfaces) bool {
-	return !existing.guests(l.segmentName()) && slices.ContainsFunc(all, func(o storedLink) bool {
-		return o.number != l.number && o.Away == l.Away && o.Second != nil && *o.Second == *l.Second &&
-			(existing.guests(o.segmentName()) || o.Since.After(l.Since))
+func yields(l *state.StoredLink, all []state.StoredLink, existing interfaces) bool {
+	return !existing.guests(l.SegmentName()) && slices.ContainsFunc(all, func(o state.StoredLink) bool {
+		return o.Number != l.Number && o.Away == l.Away && o.Second != nil && *o.Second == *l.Second &&
+			(existing.guests(o.SegmentName()) || o.Since.After(l.Since))
 	})
 }
 
 // onlySeconds returns the links, with only those second addresses that fulfil a condition.
-func onlySeconds(all []storedLink, matches func(*storedLink) bool) []storedLink {
+func onlySeconds(all []state.StoredLink, matches func(*state.StoredLink) bool) []state.StoredLink {
 	all = slices.Clone(all)
 	for i := range all {
 		if l := &all[i]; l.Second != nil && !matches(l) {
@@ -179,9 +168,4 @@ func onlySeconds(all []storedLink, matches func(*storedLink) bool) []storedLink 
 		}
 	}
 	return all
-}
-
-// isCable reports whether an interface is one end of the veth pair of a second address.
-func isCable(name string) bool {
-	return numberOf(name) != 0 && (strings.HasPrefix(name, cablePrefix) || strings.HasPrefix(name, plugPrefix))
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -28,7 +29,7 @@ const minPoolBits = 24
 // unused returns the addresses of the pool that are free: no VM has them, and no DNS name of a moved VM still leads to them.
 func unused(view *fsm.View, pool []netip.Prefix) (left []netip.Addr) {
 	taken := map[netip.Addr]bool{}
-	for _, l := range stored(view) {
+	for _, l := range state.Links(view) {
 		if l.Second != nil {
 			taken[l.Second.Address] = true
 		}
@@ -52,29 +53,29 @@ func unused(view *fsm.View, pool []netip.Prefix) (left []netip.Addr) {
 
 // uniqueSeconds leaves out second addresses that another VM has, too: nodes with the same pool may choose one at the same moment. Then the
 // link with the lowest number keeps the address, and giveSecond gives the other VM a new one.
-func uniqueSeconds(all []storedLink) []storedLink {
-	owners := map[netip.Addr]*storedLink{}
+func uniqueSeconds(all []state.StoredLink) []state.StoredLink {
+	owners := map[netip.Addr]*state.StoredLink{}
 	for i := range all {
-		if l := &all[i]; l.Second != nil && (owners[l.Second.Address] == nil || l.number < owners[l.Second.Address].number) {
+		if l := &all[i]; l.Second != nil && (owners[l.Second.Address] == nil || l.Number < owners[l.Second.Address].Number) {
 			owners[l.Second.Address] = l
 		}
 	}
-	return onlySeconds(all, func(l *storedLink) bool { return owners[l.Second.Address].VM == l.VM })
+	return onlySeconds(all, func(l *state.StoredLink) bool { return owners[l.Second.Address].VM == l.VM })
 }
 
 // grant is a second address for the VM of a link, or the reason why the VM gets none.
 type grant struct {
-	storedLink
+	state.StoredLink
 	address netip.Addr
 	why     string // "" if there is an address
 }
 
 // grants returns a grant for each VM that was moved to a node on request, and that has a link but no second address yet.
-func grants(node string, view *fsm.View, all []storedLink, pool []netip.Prefix) (list []grant) {
+func grants(node string, view *fsm.View, all []state.StoredLink, pool []netip.Prefix) (list []grant) {
 	for _, l := range all {
 		move, asked := feature.GetObject[migrate.Move](view, migrate.Object, l.VM)
 		if l.Away.Node == node && l.Second == nil && l.Gateway == nil && asked && move.To == node && move.State != migrate.Failed {
-			list = append(list, grant{storedLink: l})
+			list = append(list, grant{StoredLink: l})
 		}
 	}
 	if len(list) == 0 {
@@ -95,13 +96,13 @@ func grants(node string, view *fsm.View, all []storedLink, pool []netip.Prefix) 
 }
 
 // giveSecond gives addresses of this node's pool to VMs.
-func (m *mover) giveSecond(ctx context.Context, all []storedLink) {
+func (m *mover) giveSecond(ctx context.Context, all []state.StoredLink) {
 	pool, _ := m.cfg.pool()
 	if len(pool) == 0 || !m.caughtUp() {
 		return
 	}
 	for _, g := range grants(m.node.ID, m.node.View(), all, pool) {
-		m.extras.Try(ctx, taskSecond+g.id(), func(ctx context.Context) error {
+		m.extras.Try(ctx, taskSecond+g.ID(), func(ctx context.Context) error {
 			if g.why != "" {
 				return fmt.Errorf("VM %s has no second address here: %s", g.VM, g.why)
 			}
@@ -110,7 +111,8 @@ func (m *mover) giveSecond(ctx context.Context, all []storedLink) {
 				return fmt.Errorf("VM %s has no second address here: %w", g.VM, err)
 			}
 			m.node.Log.Info("a VM gets a second address", "vm", g.VM, "address", g.address)
-			return m.amendLink(ctx, g.number, func(l *Link) { l.Second = cmp.Or(l.Second, &Second{Address: g.address, Bridge: r.bridge}) })
+			return m.amendLink(ctx, g.Number,
+				func(l *state.Link) { l.Second = cmp.Or(l.Second, &state.Second{Address: g.address, Bridge: r.bridge}) })
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -20,7 +21,7 @@ const repeatTime = 3 * time.Second
 // clients while it does not know the MAC address of its gateway, even if the packets never go there. Only repeated requests are answered,
 // so the real router comes first while it can be reached.
 func (m *mover) standInForRouters(ctx context.Context) error {
-	pacer := idle.NewPacer(&m.node, idle.HasObjects(Object))
+	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.Object))
 	for pacer.Tick(ctx, checkInterval) {
 		if err := m.standIn(ctx); err != nil {
 			m.node.Log.Warn("second addresses of VMs may not work while their home is cut off", "err", err)
@@ -32,8 +33,10 @@ func (m *mover) standInForRouters(ctx context.Context) error {
 
 // standIn answers while this node has second addresses.
 func (m *mover) standIn(ctx context.Context) error {
-	withSecond := func() []storedLink {
-		return filterLinks(stored(m.node.View()), func(l *storedLink) bool { return l.Away.Node == m.node.ID && l.Second != nil })
+	withSecond := func() []state.StoredLink {
+		return state.FilterLinks(state.Links(m.node.View()), func(l *state.StoredLink) bool {
+			return l.Away.Node == m.node.ID && l.Second != nil
+		})
 	}
 	if len(m.cfg.Pool) == 0 || len(withSecond()) == 0 {
 		return nil
@@ -53,12 +56,12 @@ func (m *mover) standIn(ctx context.Context) error {
 		err = socket.Read(time.Now().Add(checkInterval), func(at ether.Ingress, frame []byte) bool {
 			request, ok := ether.ParseARP(frame)
 			bridge := existing.indexed[at.Index].Name
-			i := slices.IndexFunc(links, func(l storedLink) bool { return l.number == numberOf(bridge) })
+			i := slices.IndexFunc(links, func(l state.StoredLink) bool { return l.Number == state.NumberOf(bridge) })
 			if !ok || request.Operation != ether.ARPRequest || i < 0 || !slices.Contains(links[i].MACs, request.Sender.MAC) {
 				return false
 			}
 			for _, router := range links[i].Routers {
-				if q := (question{links[i].number, router}); router.Address == request.Target.Address {
+				if q := (question{links[i].Number, router}); router.Address == request.Target.Address {
 					if time.Since(asked[q]) < repeatTime {
 						reply := ether.ARP{Operation: ether.ARPReply, Sender: router, Target: request.Sender}.Frame()
 						_ = ether.Send(bridge, func(net.HardwareAddr) []byte { return reply }) // the VM asks again

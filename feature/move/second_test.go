@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/links"
@@ -63,7 +64,7 @@ func TestASecondAddressLeadsToTheVM(t *testing.T) {
 	nics := []fsm.NIC{{MAC: mac, Tap: "tap0", Network: fsm.NetworkBridge, Addresses: []netip.Addr{netip.MustParseAddr("10.8.0.2")}}}
 	f := apitest.New(t)
 	f.Apply(fsm.ObserveVM{ID: "web", Name: "web", Node: "b", Phase: fsm.PhaseRunning, Epoch: 1, NICs: nics})
-	f.Apply(feature.PutObject(Object, b.link.id(), b.link.Link, 0))
+	f.Apply(feature.PutObject(state.Object, b.link.ID(), b.link.Link, 0))
 	f.Apply(feature.PutObject(migrate.Object, "web", migrate.Move{VM: "web", From: "a", To: "b", State: migrate.Done}, 0))
 	m := b.reconcile(t, f, nics)
 	if mtu, err := m.kernel.MTU("br1"); err != nil || mtu != 9000 {
@@ -123,26 +124,26 @@ func TestASecondAddressLeadsToTheVM(t *testing.T) {
 	if err := b.home.Do(func() error {
 		rules := nft.NewTables(nft.Options{})
 		t.Cleanup(func() { _ = rules.Close() })
-		return rules.Open("second").Apply(t.Context(), translations("a", stored(f.View()), router{}, f.View())...)
+		return rules.Open("second").Apply(t.Context(), translations("a", state.Links(f.View()), router{}, f.View())...)
 	}); err != nil {
 		t.Fatal(err)
 	}
 	connect("after the VM has gone home")
 	for _, node := range []string{"a", "b"} {
-		namespaceWith(t, translations(node, stored(f.View()), router{}, f.View())).ReloadRuleset()
+		namespaceWith(t, translations(node, state.Links(f.View()), router{}, f.View())).ReloadRuleset()
 	}
 }
 
 // TestOneLinkServesASecondAddress: after a takeover, two links have the address.
 func TestOneLinkServesASecondAddress(t *testing.T) {
-	all := []storedLink{linkTo(7, "b", 1), linkTo(8, "b", 2)}
+	all := []state.StoredLink{linkTo(7, "b", 1), linkTo(8, "b", 2)}
 	for i := range all {
-		all[i].Second = &Second{Address: netip.MustParseAddr("10.7.0.70"), Bridge: "br1"}
+		all[i].Second = &state.Second{Address: netip.MustParseAddr("10.7.0.70"), Bridge: "br1"}
 	}
 	for in, want := range map[string]uint32{"ps7": 7, "ps8": 8, "br0": 8} {
 		existing := have([]string{"br0", "ps7", "ps8"}, map[string]string{"vnet0": in})
-		if serving := filterLinks(all, func(l *storedLink) bool { return !yields(l, all, existing) }); len(serving) != 1 ||
-			serving[0].number != want {
+		if serving := state.FilterLinks(all, func(l *state.StoredLink) bool { return !yields(l, all, existing) }); len(serving) != 1 ||
+			serving[0].Number != want {
 			t.Errorf("with the VM in %s, the links %+v serve, want %d", in, serving, want)
 		}
 	}
@@ -189,9 +190,9 @@ func (b *bed) reconcile(t *testing.T, f *apitest.Fleet, nics []fsm.NIC) *mover {
 // TestNoCableWithoutRules: without rules, the cable would connect both networks.
 func TestNoCableWithoutRules(t *testing.T) {
 	l := linkTo(7, "b", 1)
-	l.Second = &Second{Address: netip.MustParseAddr("10.7.0.70"), Bridge: "br1"}
+	l.Second = &state.Second{Address: netip.MustParseAddr("10.7.0.70"), Bridge: "br1"}
 	for has, want := range map[bool]int{false: 2, true: 4} {
-		kept := onlySeconds([]storedLink{l}, func(*storedLink) bool { return has })
+		kept := onlySeconds([]state.StoredLink{l}, func(*state.StoredLink) bool { return has })
 		if n := len(devices("b", kept)); n != want {
 			t.Errorf("with rules %v, the link has %d interfaces, want %d", has, n, want)
 		}
@@ -205,7 +206,7 @@ func TestNoCableWithoutRules(t *testing.T) {
 func TestGrants(t *testing.T) {
 	f := apitest.New(t)
 	f.RunVM("other", "other", "n1", "198.51.100.64")
-	var all []storedLink
+	var all []state.StoredLink
 	for i, id := range []string{"vm-0", "vm-1", "vm-2", "vm-3", "vm-4"} {
 		addresses := []string{fmt.Sprint("192.0.2.", i)}
 		if id == "vm-2" {
@@ -215,10 +216,10 @@ func TestGrants(t *testing.T) {
 		l := linkTo(uint32(i+1), "n1", 1)
 		l.VM = id
 		if id == "vm-0" {
-			l.Second = &Second{Address: netip.MustParseAddr("198.51.100.65")}
+			l.Second = &state.Second{Address: netip.MustParseAddr("198.51.100.65")}
 		}
 		all = append(all, l)
-		f.Apply(feature.PutObject(Object, l.id(), l.Link, 0))
+		f.Apply(feature.PutObject(state.Object, l.ID(), l.Link, 0))
 		f.Apply(feature.PutObject(migrate.Object, id, migrate.Move{VM: id, To: "n1", State: migrate.Done}, 0))
 	}
 	// DNS still leads clients of a VM that is gone to its second address.
@@ -249,11 +250,11 @@ func TestGrants(t *testing.T) {
 
 // TestAnAddressIsGivenOnce: two nodes with the same pool choose the same address at the same moment. Links of the same VM may share one.
 func TestAnAddressIsGivenOnce(t *testing.T) {
-	second := &Second{Address: netip.MustParseAddr("198.51.100.65")}
+	second := &state.Second{Address: netip.MustParseAddr("198.51.100.65")}
 	first, later, renewed := linkTo(9, "n1", 1), linkTo(8, "n2", 2), linkTo(10, "n2", 3)
 	first.VM, later.VM, renewed.VM = "vm-1", "vm-2", "vm-2"
 	first.Second, later.Second, renewed.Second = second, second, second
-	unique := uniqueSeconds([]storedLink{first, later, renewed})
+	unique := uniqueSeconds([]state.StoredLink{first, later, renewed})
 	if unique[0].Second != nil || unique[1].Second == nil || unique[2].Second == nil {
 		t.Errorf("the links have the addresses %v, %v and %v", unique[0].Second, unique[1].Second, unique[2].Second)
 	}
@@ -265,8 +266,8 @@ func TestASecondAddressStaysInItsNetwork(t *testing.T) {
 	f.RunVM("vm-1", "web", "n2", "192.0.2.7")
 	l := linkTo(7, "n2", 1)
 	l.VM, l.MACs = "vm-1", []fsm.MAC{apitest.MAC("vm-1")}
-	l.Second = &Second{Address: netip.MustParseAddr("198.51.100.65"), Bridge: "br0"}
-	f.Apply(feature.PutObject(Object, l.id(), l.Link, 0))
+	l.Second = &state.Second{Address: netip.MustParseAddr("198.51.100.65"), Bridge: "br0"}
+	f.Apply(feature.PutObject(state.Object, l.ID(), l.Link, 0))
 	for node, want := range map[string]bool{"n2": true, "n3": false} {
 		m := &mover{node: featuretest.Node(f, feature.Node{ID: node, Links: links.New(slog.New(slog.DiscardHandler))})}
 		homes, err := m.homes(t.Context(), feature.Guest{ID: "vm-1", NICs: []fsm.NIC{{MAC: apitest.MAC("vm-1")}}})

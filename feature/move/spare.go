@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math/bits"
-	"net/netip"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -25,7 +24,7 @@ const (
 )
 
 // candidates returns the nodes that may be in the segment of a home node, those with the closest addresses first.
-func candidates(view *fsm.View, l *storedLink) []string {
+func candidates(view *fsm.View, l *state.StoredLink) []string {
 	type candidate struct {
 		node   string
 		common int // leading bits of the addresses that are equal
@@ -35,7 +34,7 @@ func candidates(view *fsm.View, l *storedLink) []string {
 		if n.State != fsm.NodeRetired && n.State != fsm.NodeDrained && n.ID != l.Home.Node && n.ID != l.Away.Node {
 			closest := 0
 			for _, a := range n.Addresses {
-				closest = max(closest, common(a, l.Home.Address))
+				closest = max(closest, state.CommonBits(a, l.Home.Address))
 			}
 			all = append(all, candidate{n.ID, closest})
 		}
@@ -48,22 +47,9 @@ func candidates(view *fsm.View, l *storedLink) []string {
 	return nodes
 }
 
-func common(a, b netip.Addr) int {
-	if a.Is4() != b.Is4() {
-		return 0
-	}
-	x, y := a.AsSlice(), b.AsSlice()
-	for i := range x {
-		if d := x[i] ^ y[i]; d != 0 {
-			return 8*i + bits.LeadingZeros8(d)
-		}
-	}
-	return 8 * len(x)
-}
-
 // spares returns the nodes that could replace a link's home node. A known spare is given up only after several searches: a busy home node
 // may send its broadcast too late, and once that node has failed, no search can find the spare again.
-func (m *mover) spares(ctx context.Context, l *storedLink, limit time.Duration) (found []Home, err error) {
+func (m *mover) spares(ctx context.Context, l *state.StoredLink, limit time.Duration) (found []state.Home, err error) {
 	_, err = within(rounds, func() (complete bool, err error) {
 		found, err = m.searchSpares(ctx, l, limit)
 		return len(found) >= len(l.Spares), err
@@ -73,7 +59,7 @@ func (m *mover) spares(ctx context.Context, l *storedLink, limit time.Duration) 
 
 // searchSpares returns the nodes whose bridge receives a broadcast of the home node. A known spare that does not answer within the limit is
 // kept, at the end of the list, because its agent may only be restarting.
-func (m *mover) searchSpares(ctx context.Context, l *storedLink, limit time.Duration) ([]Home, error) {
+func (m *mover) searchSpares(ctx context.Context, l *state.StoredLink, limit time.Duration) ([]state.Home, error) {
 	listening, stop := context.WithTimeout(ctx, limit)
 	defer stop()
 	t, nodes := ether.NewToken(), candidates(m.node.View(), l)
@@ -92,31 +78,33 @@ func (m *mover) searchSpares(ctx context.Context, l *storedLink, limit time.Dura
 	stop()
 	sender.Wait()
 
-	var found, silent []Home
+	var found, silent []state.Home
 	for i, a := range answers {
-		known := slices.IndexFunc(l.Spares, func(h Home) bool { return h.Node == nodes[i] })
+		known := slices.IndexFunc(l.Spares, func(h state.Home) bool { return h.Node == nodes[i] })
 		switch {
 		case a == nil && known >= 0:
 			silent = append(silent, l.Spares[known])
 		case a != nil && a.Bridge != "" && a.Address.Is4() == l.Home.Address.Is4():
-			if spare := (Home{End: End{Node: nodes[i], Address: a.Address}, Bridge: a.Bridge, Wiring: a.Wiring}); l.credible(spare) {
+			if spare := (state.Home{End: state.End{Node: nodes[i], Address: a.Address}, Bridge: a.Bridge, Wiring: a.Wiring}); credible(l, spare) {
 				found = append(found, spare)
 			}
 		}
 	}
-	slices.SortFunc(found, func(a, b Home) int { return cmp.Compare(a.Node, b.Node) })
+	slices.SortFunc(found, func(a, b state.Home) int { return cmp.Compare(a.Node, b.Node) })
 	all := slices.Concat(found, silent)
 	return all[:min(len(all), maxSpares)], err
 }
 
 // credible reports whether a node that has heard the home node can be believed. An older version, which reports no wiring, also counts
 // frames with the tag of another VLAN. Such a node is believed only if its bridge has the same name as the home node's.
-func (l *Link) credible(spare Home) bool { return spare.Wiring != "" || spare.Bridge == l.Home.Bridge }
+func credible(l *state.StoredLink, spare state.Home) bool {
+	return spare.Wiring != "" || spare.Bridge == l.Home.Bridge
+}
 
 // prove returns nil if a spare is still in the segment of a link. The best proof is a frame of the home node. Without one, the spare must
 // have the same uplinks as when it last heard the home node, and one of the segment's routers must answer there.
-func (m *mover) prove(ctx context.Context, l *storedLink, spare Home, homeWorks bool) error {
-	if !l.credible(spare) {
+func (m *mover) prove(ctx context.Context, l *state.StoredLink, spare state.Home, homeWorks bool) error {
+	if !credible(l, spare) {
 		return fmt.Errorf("%s of %s is not proven to be in the segment", spare.Bridge, spare.Node)
 	}
 	if homeWorks {
@@ -143,7 +131,7 @@ func (m *mover) prove(ctx context.Context, l *storedLink, spare Home, homeWorks 
 }
 
 // spareHears reports whether a spare receives a broadcast of the home node at its place.
-func (m *mover) spareHears(ctx context.Context, home, spare Home) (bool, error) {
+func (m *mover) spareHears(ctx context.Context, home, spare state.Home) (bool, error) {
 	return within(rounds, func() (bool, error) {
 		q := hearQuestion{Token: ether.NewToken()}
 		place, err := m.arrivesAt(ctx, spare.Node, q, func() error {
@@ -156,8 +144,8 @@ func (m *mover) spareHears(ctx context.Context, home, spare Home) (bool, error) 
 
 // firstSpares looks for the spares of a new link before the VM arrives. The search needs the home node, so it is too late once that node
 // has failed. The search is short, because the migration waits for it; watchHomes later finds spares that it missed.
-func (m *mover) firstSpares(ctx context.Context, l storedLink) []Home {
-	l.Away = End{Node: m.node.ID}
+func (m *mover) firstSpares(ctx context.Context, l state.StoredLink) []state.Home {
+	l.Away = state.End{Node: m.node.ID}
 	spares, _ := m.spares(ctx, &l, firstSparesTime) // m.test reports it later if the home node does not answer
 	if len(spares) == 0 && len(candidates(m.node.View(), &l)) > 0 {
 		spares, _ = m.spares(ctx, &l, firstSparesTime) // a busy node may have missed the first search
@@ -166,18 +154,18 @@ func (m *mover) firstSpares(ctx context.Context, l storedLink) []Home {
 }
 
 // findSpares keeps the spares of a link up to date, and what is known of its segment.
-func (m *mover) findSpares(ctx context.Context, l *storedLink) (err error) {
+func (m *mover) findSpares(ctx context.Context, l *state.StoredLink) (err error) {
 	updated := *l
 	if updated.Spares, err = m.spares(ctx, l, sparesTime); err != nil {
 		return err
 	}
-	q := surveyQuestion{Place: l.Home.Bridge, Routers: l.Routers, Addresses: addressesOf(m.node.View(), l.VM, l.MACs)}
+	q := surveyQuestion{Place: l.Home.Bridge, Routers: l.Routers, Addresses: state.AddressesOf(m.node.View(), l.VM, l.MACs)}
 	q.Search = len(l.Routers) == 0 && (l.Home.Wiring == "" || len(l.Spares) > 0) // without spares, this is called too often for a search
 	s, surveyed, err := m.surveyAt(ctx, l.Home.Node, q)
 	if err != nil {
 		return err
 	}
-	if surveyed && l.cutOff(m.node.View(), &s) {
+	if surveyed && isCutOff(l, m.node.View(), &s) {
 		if !s.Uplink || len(updated.Spares) == 0 {
 			return nil // the spares are still in the segment, although they do not hear this home node
 		}
@@ -186,18 +174,18 @@ func (m *mover) findSpares(ctx context.Context, l *storedLink) (err error) {
 		}
 		updated.Routers = nil // the segment has other routers now
 	}
-	updated.note(&s)
+	noteSurvey(&updated, &s)
 	if slices.Equal(updated.Spares, l.Spares) && slices.Equal(updated.Routers, l.Routers) && updated.Home == l.Home {
 		return nil
 	}
-	return m.amendLink(ctx, l.number, func(now *Link) {
+	return m.amendLink(ctx, l.Number, func(now *state.Link) {
 		now.Spares, now.Routers, now.Home.Wiring = updated.Spares, updated.Routers, updated.Home.Wiring
 	})
 }
 
-// cutOff reports whether a survey of the home node shows that it has lost the segment: its uplink is down, or no router answers. Silent
+// isCutOff reports whether a survey of the home node shows that it has lost the segment: its uplink is down, or no router answers. Silent
 // routers count only if the link has spares: without one, they can't be told from routers that were replaced.
-func (l *Link) cutOff(view *fsm.View, s *survey) bool {
+func isCutOff(l *state.StoredLink, view *fsm.View, s *survey) bool {
 	routers := withoutVMs(view, l.Routers)
 	_, answers := sharedRouter(routers, s.Routers)
 	return l.Home.Wiring != "" && (!s.Uplink || len(l.Spares) > 0 && len(routers) > 0 && !answers)

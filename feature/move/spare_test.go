@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -35,7 +36,7 @@ func hearsIn(f *apitest.Fleet, node, bridge string) {
 	f.Peers[node].Answers = map[string]fsm.Answerer{topic: answer}
 }
 
-func nodesOf(homes []Home) (nodes []string) {
+func nodesOf(homes []state.Home) (nodes []string) {
 	for _, h := range homes {
 		nodes = append(nodes, h.Node)
 	}
@@ -45,26 +46,27 @@ func nodesOf(homes []Home) (nodes []string) {
 // Spares can only be found while the home node works. So a new link must already have them when it is written to the state.
 func TestANewLinkHasItsSpares(t *testing.T) {
 	address := netip.MustParseAddr("10.0.1.3")
-	c, d := Home{End: End{"c", address}, Bridge: "br0"}, Home{End: End{"d", address}, Bridge: "br0"}
-	takeOver := func(m *mover, ctx context.Context, l *storedLink) error { return m.takeOver(ctx, l, dead) }
+	c, d := state.Home{End: state.End{Node: "c", Address: address}, Bridge: "br0"}, state.Home{End: state.End{Node: "d", Address: address},
+		Bridge: "br0"}
+	takeOver := func(m *mover, ctx context.Context, l *state.StoredLink) error { return m.takeOver(ctx, l, dead) }
 	for name, tc := range map[string]struct {
-		earlier []Home // the spares of the link that the VM had before
-		create  func(*mover, context.Context, *storedLink) error
+		earlier []state.Home // the spares of the link that the VM had before
+		create  func(*mover, context.Context, *state.StoredLink) error
 		want    []string
 	}{
 		"the VM leaves its segment": {nil, (*mover).connect, []string{"c", "d"}},
-		"the VM moves on":           {[]Home{d}, (*mover).connect, []string{"d"}},
-		"a spare takes over":        {[]Home{c, d}, takeOver, []string{"d"}},
+		"the VM moves on":           {[]state.Home{d}, (*mover).connect, []string{"d"}},
+		"a spare takes over":        {[]state.Home{c, d}, takeOver, []string{"d"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m, f := segmentOfThree(t)
-			var first []storedLink
+			var first []state.StoredLink
 			m.node.Propose = func(ctx context.Context, c fsm.Command) (fsm.Result, error) {
 				if _, err := f.Propose(ctx, c); err != nil {
 					t.Error(err)
 				}
 				if first == nil {
-					first = stored(f.View())
+					first = state.Links(f.View())
 				}
 				return fsm.Result{}, context.Canceled // stop here: the next step would test the link with real frames
 			}
@@ -101,7 +103,7 @@ func TestASpareStaysUntilItSaysThatItHearsNothing(t *testing.T) {
 func TestASpareThatMissesOneBroadcastStays(t *testing.T) {
 	m, f := segmentOfThree(t)
 	l := linkTo(7, "b", 1)
-	l.Spares = []Home{{End: End{Node: "c"}}, {End: End{Node: "d"}}}
+	l.Spares = []state.Home{{End: state.End{Node: "c"}}, {End: state.End{Node: "d"}}}
 	var asked atomic.Int32
 	topic, answer := askHear.By(func(context.Context, hearQuestion) *hearAnswer {
 		if asked.Add(1) == 1 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -142,7 +143,7 @@ func elsewhere(view *fsm.View, from string) (nodes []string) {
 		}
 		for _, a := range n.Addresses {
 			for _, b := range node.Addresses {
-				near[n.ID] = max(near[n.ID], common(a, b))
+				near[n.ID] = max(near[n.ID], state.CommonBits(a, b))
 			}
 		}
 		nodes = append(nodes, n.ID)
@@ -158,7 +159,7 @@ func (g *moveStep) choose(ctx context.Context, vm *fsm.VM, nodes []string, memor
 	}
 	view := g.node.View()
 	whys, seconds, busy := make([]error, len(nodes)), make([]bool, len(nodes)), busyNodes(view, g.node.Now())
-	routed := slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return network(view, vm.ID, n) == fsm.NetworkRouted })
+	routed := slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return state.Network(view, vm.ID, n) == fsm.NetworkRouted })
 	canHaveSecond := !routed && migrate.AddressOf(view, vm.ID).IsValid()
 	var asked sync.WaitGroup
 	for i, to := range nodes {

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 )
@@ -205,15 +206,5 @@ func sharedRouter(a, b []ether.Neighbour) (router ether.Neighbour, found bool) {
 
 // withoutVMs returns the routers that are not VMs of the fleet. A VM that is silent may only be stopped, so it proves nothing.
 func withoutVMs(view *fsm.View, routers []ether.Neighbour) []ether.Neighbour {
-	return slices.DeleteFunc(slices.Clone(routers), func(r ether.Neighbour) bool { return len(vmsWithMAC(view, r.MAC)) > 0 })
-}
-
-// vmsWithMAC returns the VMs that have a card with this address.
-func vmsWithMAC(view *fsm.View, mac fsm.MAC) (vms []*fsm.VM) {
-	for vm := range view.VMsWithHardware(mac) {
-		if slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return n.MAC == mac }) {
-			vms = append(vms, vm)
-		}
-	}
-	return vms
+	return slices.DeleteFunc(slices.Clone(routers), func(r ether.Neighbour) bool { return len(state.VMsWithMAC(view, r.MAC)) > 0 })
 }

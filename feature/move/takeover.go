@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/internal/idle"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -29,33 +30,33 @@ const (
 func (m *mover) watchHomes(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	homes := map[string]*health{}    // by node
-	places := map[Home]*health{}     // whether the home nodes are still in their segments
-	looked := map[uint32]time.Time{} // when spares were looked for, by link
-	pacer := idle.NewPacer(&m.node, idle.HasObjects(Object))
+	homes := map[string]*health{}      // by node
+	places := map[state.Home]*health{} // whether the home nodes are still in their segments
+	looked := map[uint32]time.Time{}   // when spares were looked for, by link
+	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.Object))
 	for pacer.Tick(ctx, homeInterval) {
-		view, now, used, usedPlaces := m.node.View(), time.Now(), map[string]bool{}, map[Home]bool{}
-		for _, l := range inUse(m.node.ID, inForce(view, stored(view)), newInterfaces(m.node.Links.All())) {
+		view, now, used, usedPlaces := m.node.View(), time.Now(), map[string]bool{}, map[state.Home]bool{}
+		for _, l := range inUse(m.node.ID, state.InForce(view, state.Links(view)), newInterfaces(m.node.Links.All())) {
 			used[l.Home.Node] = true
 			homes[l.Home.Node], places[l.Home] = cmp.Or(homes[l.Home.Node], &health{}), cmp.Or(places[l.Home], &health{})
 			if !usedPlaces[l.Home] && l.Home.Wiring != "" {
 				places[l.Home].check(&wg, placeInterval, func() bool { return m.inSegment(ctx, &l) })
 			}
 			usedPlaces[l.Home] = true
-			failing, trouble := taskTakeOver+l.id(), drained
+			failing, trouble := taskTakeOver+l.ID(), drained
 			if homes[l.Home.Node].failed() {
 				trouble = dead
 			} else if places[l.Home].failed() {
 				trouble = cutOff
 			}
 			look := func() {
-				looked[l.number] = now
-				m.tasks.Try(ctx, taskSpares+l.id(), func(ctx context.Context) error { return m.findSpares(ctx, &l) })
+				looked[l.Number] = now
+				m.tasks.Try(ctx, taskSpares+l.ID(), func(ctx context.Context) error { return m.findSpares(ctx, &l) })
 			}
-			switch remedyFor(&l, trouble != drained, leaves(view, l.Home.Node), now.Sub(looked[l.number])) {
+			switch remedyFor(&l, trouble != drained, state.Leaves(view, l.Home.Node), now.Sub(looked[l.Number])) {
 			case otherHome:
 				m.tasks.Try(ctx, failing, func(ctx context.Context) error { return m.takeOver(ctx, &l, trouble) })
-				if trouble == cutOff && now.Sub(looked[l.number]) > spareInterval { // perhaps only the router was replaced
+				if trouble == cutOff && now.Sub(looked[l.Number]) > spareInterval { // perhaps only the router was replaced
 					look()
 				}
 			case newSpares:
@@ -64,7 +65,7 @@ func (m *mover) watchHomes(ctx context.Context) error {
 				m.tasks.Keep(func(name string, _ bool) bool { return name != failing }) // the home node is back
 			}
 		}
-		maps.DeleteFunc(places, func(home Home, _ *health) bool { return !usedPlaces[home] })
+		maps.DeleteFunc(places, func(home state.Home, _ *health) bool { return !usedPlaces[home] })
 		for node, h := range homes {
 			if !used[node] {
 				delete(homes, node)
@@ -90,7 +91,7 @@ const (
 
 // remedyFor returns what must be done for a link that a VM uses. failed and leaving are about its home node, and looked is the time since
 // spares were looked for. Spares come first if the home node is drained, because it can still help to find them.
-func remedyFor(l *storedLink, failed, leaving bool, looked time.Duration) remedy {
+func remedyFor(l *state.StoredLink, failed, leaving bool, looked time.Duration) remedy {
 	switch {
 	case !failed && l.Gateway == nil && (looked > spareLifetime || len(l.Spares) == 0 && looked > spareInterval):
 		return newSpares
@@ -98,12 +99,6 @@ func remedyFor(l *storedLink, failed, leaving bool, looked time.Duration) remedy
 		return otherHome
 	}
 	return nothing
-}
-
-// leaves reports whether a node is about to leave the fleet, or has left it.
-func leaves(view *fsm.View, node string) bool {
-	n, known := view.Node(node)
-	return !known || n.State == fsm.NodeDrained || n.State == fsm.NodeRetired
 }
 
 // health counts how often in a row a check has failed.
@@ -151,12 +146,12 @@ func (m *mover) answers(ctx context.Context, home *fsm.Node) bool {
 }
 
 // inSegment returns false if the home node of a link says that it has lost the segment.
-func (m *mover) inSegment(ctx context.Context, l *storedLink) bool {
+func (m *mover) inSegment(ctx context.Context, l *state.StoredLink) bool {
 	ctx, cancel := context.WithTimeout(ctx, takeoverTime)
 	defer cancel()
 	view := m.node.View()
 	s, surveyed, _ := m.surveyAt(ctx, l.Home.Node, surveyQuestion{Place: l.Home.Bridge, Routers: withoutVMs(view, l.Routers)})
-	return !surveyed || !l.cutOff(view, &s)
+	return !surveyed || !isCutOff(l, view, &s)
 }
 
 // lives reports whether a kernel answers at a TCP address.
@@ -178,11 +173,11 @@ const (
 )
 
 // takeOver connects a VM through the first spare that is proven and works. The old link is removed later, see superseded.
-func (m *mover) takeOver(ctx context.Context, l *storedLink, why trouble) error {
+func (m *mover) takeOver(ctx context.Context, l *state.StoredLink, why trouble) error {
 	lost := fmt.Sprintf("%s, which connects VM %s with its home segment, %s", l.Home.Node, l.VM, why)
 	failed := errors.New(lost + ", and no other node there is known")
 	for _, spare := range l.Spares {
-		if leaves(m.node.View(), spare.Node) {
+		if state.Leaves(m.node.View(), spare.Node) {
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, takeoverTime)
@@ -201,10 +196,10 @@ func (m *mover) takeOver(ctx context.Context, l *storedLink, why trouble) error 
 }
 
 // replaceHome makes a link to a spare, and removes it again if it does not work.
-func (m *mover) replaceHome(ctx context.Context, l *storedLink, spare Home) error {
-	replacement := storedLink{Link: l.Link}
-	replacement.Away = End{}
-	replacement.setHome(spare)
+func (m *mover) replaceHome(ctx context.Context, l *state.StoredLink, spare state.Home) error {
+	replacement := state.StoredLink{Link: l.Link}
+	replacement.Away = state.End{}
+	replacement.SetHome(spare)
 	if err := m.store(ctx, &replacement); err != nil { // waits for a new leader if the home node was the leader
 		return err
 	}
@@ -213,7 +208,7 @@ func (m *mover) replaceHome(ctx context.Context, l *storedLink, spare Home) erro
 	if err := m.test(limited, &replacement); err != nil {
 		return errors.Join(err, m.remove(ctx, &replacement))
 	}
-	if err := m.amendLink(ctx, replacement.number, func(now *Link) { now.Replaces = l.Home.Node }); err != nil {
+	if err := m.amendLink(ctx, replacement.Number, func(now *state.Link) { now.Replaces = l.Home.Node }); err != nil {
 		m.node.Log.Warn("a takeover is missing in the time line", "vm", l.VM, "err", err)
 	}
 	return nil

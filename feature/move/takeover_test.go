@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -43,11 +44,11 @@ func TestAHomeNodeNeedsNoAgent(t *testing.T) {
 
 func TestWhatALinkNeeds(t *testing.T) {
 	alone, spared, routed := linkTo(7, "b", 1), linkTo(8, "b", 1), linkTo(9, "b", 1)
-	spared.Spares = []Home{{End: End{Node: "c"}, Bridge: "br0"}}
-	routed.Gateway = &Gateway{}
+	spared.Spares = []state.Home{{End: state.End{Node: "c"}, Bridge: "br0"}}
+	routed.Gateway = &state.Gateway{}
 	const never = time.Duration(1<<63 - 1)
 	for name, c := range map[string]struct {
-		link            storedLink
+		link            state.StoredLink
 		failed, leaving bool
 		looked          time.Duration
 		want            remedy
@@ -70,15 +71,15 @@ func TestSuperseded(t *testing.T) {
 	old, current := linkTo(7, "b", 1), linkTo(8, "b", 2)
 	other := linkTo(9, "b", 1) // for another interface of the VM, which is not here yet
 	other.MACs = []fsm.MAC{mail}
-	all, now := []storedLink{old, other, current}, time.Now()
+	all, now := []state.StoredLink{old, other, current}, time.Now()
 	numbers := func(node string, ports map[string]string, now time.Time) (n []uint32) {
 		for _, l := range superseded(node, all, have([]string{"br0", "ps7", "ps8", "ps9"}, ports), now) {
-			n = append(n, l.number)
+			n = append(n, l.Number)
 		}
 		return n
 	}
 	for i := range all {
-		all[i].changed = now
+		all[i].Changed = now
 	}
 	for name, c := range map[string]struct {
 		node string
@@ -86,11 +87,11 @@ func TestSuperseded(t *testing.T) {
 		at   time.Time
 		want []uint32
 	}{
-		"in the new one":           {"b", "ps8", now.Add(idleTime), []uint32{7}},
+		"in the new one":           {"b", "ps8", now.Add(state.IdleTime), []uint32{7}},
 		"in the new one since now": {"b", "ps8", now, nil},
-		"in the old one":           {"b", "ps7", now.Add(idleTime), []uint32{8}}, // the new one never worked
-		"in none":                  {"b", "br0", now.Add(idleTime), nil},
-		"seen from the home node":  {"a", "br0", now.Add(idleTime), nil},
+		"in the old one":           {"b", "ps7", now.Add(state.IdleTime), []uint32{8}}, // the new one never worked
+		"in none":                  {"b", "br0", now.Add(state.IdleTime), nil},
+		"seen from the home node":  {"a", "br0", now.Add(state.IdleTime), nil},
 	} {
 		if got := numbers(c.node, map[string]string{"vnet0": c.in}, c.at); !slices.Equal(got, c.want) {
 			t.Errorf("%s: the links %v are superseded, want %v", name, got, c.want)
@@ -128,7 +129,7 @@ func TestBothEndsNeedOneKindOfAddress(t *testing.T) {
 	if spares, err := m.spares(t.Context(), &l, time.Minute); err != nil || len(spares) != 1 || spares[0].Node != "c" {
 		t.Errorf("spares of a link over IPv4: %+v, %v; want c", spares, err)
 	}
-	l.Away = End{}
+	l.Away = state.End{}
 	if err := m.store(t.Context(), &l); err == nil || !strings.Contains(err.Error(), "a has 10.0.1.1 and b has fd00::2") {
 		t.Errorf("a link between IPv4 and IPv6: %v", err)
 	}

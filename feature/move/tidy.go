@@ -9,16 +9,13 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
-// idleTime is how long a link stays after its VM has left the away node, or if the VM never came. Frames that are on their way still
-// arrive, and a VM that returns at once finds its link.
-const idleTime = 30 * time.Second
-
 // deletable reports whether a link can be deleted.
-func deletable(l *storedLink, view *fsm.View, now time.Time) bool {
-	if now.Sub(l.changed) < idleTime {
+func deletable(l *state.StoredLink, view *fsm.View, now time.Time) bool {
+	if now.Sub(l.Changed) < state.IdleTime {
 		return false
 	}
 	vm, known := view.VM(l.VM)
@@ -29,14 +26,14 @@ func deletable(l *storedLink, view *fsm.View, now time.Time) bool {
 	if vm.Node == l.Away.Node || vm.Destination == l.Away.Node {
 		return false
 	}
-	return (vm.Migration == nil || now.Sub(vm.Migration.ChangedAt) >= idleTime) && !clientsMayCome(l, vm, view, now)
+	return (vm.Migration == nil || now.Sub(vm.Migration.ChangedAt) >= state.IdleTime) && !clientsMayCome(l, vm, view, now)
 }
 
 // clientsMayCome reports whether DNS may still send clients to the link's second address, although the VM has left the link's away node.
-func clientsMayCome(l *storedLink, vm *fsm.VM, view *fsm.View, now time.Time) bool {
-	const lifetime = recordTTL*time.Second + idleTime
+func clientsMayCome(l *state.StoredLink, vm *fsm.VM, view *fsm.View, now time.Time) bool {
+	const lifetime = recordTTL*time.Second + state.IdleTime
 	o, moved := view.Object(migrate.Object, vm.ID)
-	if l.Second == nil || !moved || !runs(vm) {
+	if l.Second == nil || !moved || !state.Runs(vm) {
 		return false
 	}
 	move, _ := feature.ReadObject[migrate.Move](o) // it changes when the DNS name has changed
@@ -44,10 +41,8 @@ func clientsMayCome(l *storedLink, vm *fsm.VM, view *fsm.View, now time.Time) bo
 		vm.Migration != nil && now.Sub(vm.Migration.ChangedAt) < lifetime
 }
 
-func runs(vm *fsm.VM) bool { return vm.State == fsm.VMRunning || vm.State == fsm.VMMigrating }
-
 // tidy deletes links and notes that are not needed any more. If deleting a link would lose the home segment of a network card, it saves
-// that segment in the VM's homeNote. It runs on the leader.
+// that segment in the VM's state.HomeNote. It runs on the leader.
 func (m *mover) tidy(ctx context.Context) error {
 	commit := func(ops []fsm.Op) {
 		if len(ops) == 0 {
@@ -57,22 +52,22 @@ func (m *mover) tidy(ctx context.Context) error {
 			m.node.Log.Warn("a link or home that no VM needs stays for now", "err", err)
 		}
 	}
-	pacer := idle.NewPacer(&m.node, idle.HasObjects(Object, objectHome, objectOffer))
+	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.Object, state.ObjectHome, state.ObjectOffer))
 	for swept := time.Now(); pacer.Tick(ctx, checkInterval); {
-		all := stored(m.node.View())
+		all := state.Links(m.node.View())
 		for i := range all {
 			commit(tidyLink(&all[i], all, m.node.View(), m.node.Now()))
 		}
-		for o := range m.node.View().Objects(objectHome) {
+		for o := range m.node.View().Objects(state.ObjectHome) {
 			commit(tidyNote(o.ID, all, m.node.View(), m.node.Now()))
 		}
 		if time.Since(swept) < migrate.TidyInterval {
 			continue
 		}
 		swept = time.Now()
-		for o, stored := range feature.Objects[offers](m.node.View(), objectOffer) {
-			if vm, known := m.node.View().VM(o.ID); !known || vm.Node != stored.Node && !runs(vm) {
-				commit([]fsm.Op{fsm.DeleteObject{Kind: objectOffer, ID: o.ID, IfRevision: o.Revision}})
+		for o, stored := range feature.Objects[state.Offers](m.node.View(), state.ObjectOffer) {
+			if vm, known := m.node.View().VM(o.ID); !known || vm.Node != stored.Node && !state.Runs(vm) {
+				commit([]fsm.Op{fsm.DeleteObject{Kind: state.ObjectOffer, ID: o.ID, IfRevision: o.Revision}})
 			}
 		}
 	}
@@ -80,26 +75,26 @@ func (m *mover) tidy(ctx context.Context) error {
 }
 
 // tidyLink returns the changes that a link needs.
-func tidyLink(l *storedLink, all []storedLink, view *fsm.View, now time.Time) []fsm.Op {
-	remove := []fsm.Op{fsm.DeleteObject{Kind: Object, ID: l.id(), IfRevision: l.revision}}
+func tidyLink(l *state.StoredLink, all []state.StoredLink, view *fsm.View, now time.Time) []fsm.Op {
+	remove := []fsm.Op{fsm.DeleteObject{Kind: state.Object, ID: l.ID(), IfRevision: l.Revision}}
 	vm, known := view.VM(l.VM)
 	left := *l
-	left.MACs = cardsInForce(view, l)
+	left.MACs = state.CardsInForce(view, l)
 	if len(left.MACs) == 0 {
 		if known && vm.Node == l.Away.Node || deletable(l, view, now) {
 			return remove
 		}
 		return nil
 	}
-	replaced := slices.ContainsFunc(all, func(o storedLink) bool {
-		return o.number != l.number && o.VM == l.VM && shareMACs(l, &o) && o.Since.After(l.Since)
+	replaced := slices.ContainsFunc(all, func(o state.StoredLink) bool {
+		return o.Number != l.Number && o.VM == l.VM && state.ShareMACs(l, &o) && o.Since.After(l.Since)
 	})
 	if inherited, found := inherit(view, &left.Link); found && !replaced {
 		return append(remove, keepOp(view, &inherited))
 	}
 	switch {
 	case !deletable(l, view, now) && len(left.MACs) < len(l.MACs):
-		return []fsm.Op{feature.PutObject(Object, l.id(), left.Link, l.revision)}
+		return []fsm.Op{feature.PutObject(state.Object, l.ID(), left.Link, l.Revision)}
 	case !deletable(l, view, now):
 		return nil
 	case known && !replaced && needsKeeping(&left, all, vm, view):
@@ -109,52 +104,52 @@ func tidyLink(l *storedLink, all []storedLink, view *fsm.View, now time.Time) []
 }
 
 // needsKeeping reports whether the cards of a link that is deleted would be left without a home.
-func needsKeeping(l *storedLink, all []storedLink, vm *fsm.VM, view *fsm.View) bool {
-	note, _ := noteOf(view, vm.ID)
-	connected := slices.ContainsFunc(all, func(o storedLink) bool {
-		return o.number != l.number && o.VM == l.VM && shareMACs(l, &o) && o.Away.Node == vm.Node && vm.State != fsm.VMGone
+func needsKeeping(l *state.StoredLink, all []state.StoredLink, vm *fsm.VM, view *fsm.View) bool {
+	note, _ := state.NoteOf(view, vm.ID)
+	connected := slices.ContainsFunc(all, func(o state.StoredLink) bool {
+		return o.Number != l.Number && o.VM == l.VM && state.ShareMACs(l, &o) && o.Away.Node == vm.Node && vm.State != fsm.VMGone
 	})
-	return !connected && !l.leadsHome(vm.Node) && (vm.Node == l.Away.Node || !note.Settled.is(stayOf(vm)))
+	return !connected && !l.LeadsHome(vm.Node) && (vm.Node == l.Away.Node || !note.Settled.Is(state.StayOf(vm)))
 }
 
-func keepOp(view *fsm.View, l *Link) fsm.Op {
-	note, revision := noteOf(view, l.VM)
-	note.keep(*l)
-	return feature.PutObject(objectHome, l.VM, note, revision)
+func keepOp(view *fsm.View, l *state.Link) fsm.Op {
+	note, revision := state.NoteOf(view, l.VM)
+	note.Keep(*l)
+	return feature.PutObject(state.ObjectHome, l.VM, note, revision)
 }
 
 // tidyNote returns the changes that the note about a VM needs.
-func tidyNote(id string, all []storedLink, view *fsm.View, now time.Time) []fsm.Op {
-	o, found := view.Object(objectHome, id)
+func tidyNote(id string, all []state.StoredLink, view *fsm.View, now time.Time) []fsm.Op {
+	o, found := view.Object(state.ObjectHome, id)
 	if !found {
 		return nil
 	}
-	note, _ := feature.ReadObject[homeNote](o)
+	note, _ := feature.ReadObject[state.HomeNote](o)
 	for _, kept := range note.Kept {
 		inherited, found := inherit(view, &kept)
 		if !found {
 			continue
 		}
-		if note.forget(kept.MACs...); inherited.VM == id {
-			note.keep(inherited)
-			return []fsm.Op{feature.PutObject(objectHome, id, note, o.Revision)}
+		if note.Forget(kept.MACs...); inherited.VM == id {
+			note.Keep(inherited)
+			return []fsm.Op{feature.PutObject(state.ObjectHome, id, note, o.Revision)}
 		}
-		return []fsm.Op{feature.PutObject(objectHome, id, note, o.Revision), keepOp(view, &inherited)}
+		return []fsm.Op{feature.PutObject(state.ObjectHome, id, note, o.Revision), keepOp(view, &inherited)}
 	}
 	_, known := view.VM(id)
-	ends := slices.ContainsFunc(note.Ended, func(e ending) bool {
-		return slices.ContainsFunc(all, func(l storedLink) bool { return l.number == e.Link })
+	ends := slices.ContainsFunc(note.Ended, func(e state.Ending) bool {
+		return slices.ContainsFunc(all, func(l state.StoredLink) bool { return l.Number == e.Link })
 	})
-	if now.Sub(o.ChangedAt) < recent || known && (len(note.Kept) > 0 || ends) {
+	if now.Sub(o.ChangedAt) < state.Recent || known && (len(note.Kept) > 0 || ends) {
 		return nil
 	}
-	return []fsm.Op{fsm.DeleteObject{Kind: objectHome, ID: id, IfRevision: o.Revision}}
+	return []fsm.Op{fsm.DeleteObject{Kind: state.ObjectHome, ID: id, IfRevision: o.Revision}}
 }
 
 // remove deletes a link from the replicated state, unless it was renewed.
-func (m *mover) remove(ctx context.Context, l *storedLink) error {
+func (m *mover) remove(ctx context.Context, l *state.StoredLink) error {
 	res, err := m.node.Propose(ctx,
-		fsm.Command{Actor: "node:" + m.node.ID, Op: fsm.DeleteObject{Kind: Object, ID: l.id(), IfRevision: l.revision}})
+		fsm.Command{Actor: "node:" + m.node.ID, Op: fsm.DeleteObject{Kind: state.Object, ID: l.ID(), IfRevision: l.Revision}})
 	if res.Err != nil && res.Err.Code == fsm.CodeNotFound {
 		return err
 	}

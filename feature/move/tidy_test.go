@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
@@ -25,7 +26,7 @@ func TestOver(t *testing.T) {
 		}
 		check := func(when string, want bool) {
 			t.Helper()
-			all := stored(s.View())
+			all := state.Links(s.View())
 			if len(all) != 1 {
 				t.Fatalf("%d links", len(all))
 			}
@@ -35,11 +36,11 @@ func TestOver(t *testing.T) {
 		}
 		sees("a", fsm.PhaseRunning, epoch)
 		l := linkTo(7, "b", time.Now().Unix())
-		s.Apply(feature.PutObject(Object, l.id(), l.Link, 0))
+		s.Apply(feature.PutObject(state.Object, l.ID(), l.Link, 0))
 		check("just made", false)
-		time.Sleep(idleTime)
+		time.Sleep(state.IdleTime)
 		check("the VM never came", true)
-		s.Apply(feature.PutObject(Object, l.id(), Link{VM: "web", Away: l.Away, Since: time.Now()}, 0))
+		s.Apply(feature.PutObject(state.Object, l.ID(), state.Link{VM: "web", Away: l.Away, Since: time.Now()}, 0))
 		check("renewed", false)
 		sees("b", fsm.PhaseIncoming, epoch+1)
 		time.Sleep(time.Hour)
@@ -54,7 +55,7 @@ func TestOver(t *testing.T) {
 		sees("a", fsm.PhaseIncoming, epoch+2)
 		sees("a", fsm.PhaseRunning, epoch+2)
 		check("the VM has just gone home", false)
-		time.Sleep(idleTime)
+		time.Sleep(state.IdleTime)
 		check("the VM is home", true)
 	})
 }
@@ -63,21 +64,21 @@ func TestOver(t *testing.T) {
 func TestALinkStaysForDNS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, l := fsmtest.New(t), linkTo(7, "b", time.Now().Unix())
-		l.Second = &Second{Address: netip.MustParseAddr("10.7.0.70")}
+		l.Second = &state.Second{Address: netip.MustParseAddr("10.7.0.70")}
 		s.Apply(fsm.PutNode{Node: fsm.Node{ID: "a"}})
 		s.Apply(fsm.PutNode{Node: fsm.Node{ID: "b"}})
 		s.Apply(fsm.ObserveVM{ID: "web", Name: "web", Kind: "kvm", Node: "a", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{{MAC: web}}})
-		s.Apply(feature.PutObject(Object, l.id(), l.Link, 0))
+		s.Apply(feature.PutObject(state.Object, l.ID(), l.Link, 0))
 		s.Apply(feature.PutObject(migrate.Object, "web", migrate.Move{VM: "web", Second: l.Second.Address}, 0))
 		after := func(d time.Duration) bool {
 			time.Sleep(d)
-			return deletable(&stored(s.View())[0], s.View(), time.Now())
+			return deletable(&state.Links(s.View())[0], s.View(), time.Now())
 		}
 		if after(time.Hour) {
 			t.Error("the link goes while DNS leads to its second address")
 		}
 		s.Apply(feature.PutObject(migrate.Object, "web", migrate.Move{VM: "web"}, 0))
-		if after(recordTTL*time.Second) || !after(idleTime) {
+		if after(recordTTL*time.Second) || !after(state.IdleTime) {
 			t.Error("the link does not go just after the record has expired")
 		}
 	})

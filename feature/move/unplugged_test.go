@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -29,7 +30,7 @@ func TestAPortInNoBridgeIsConnectedAfterAWhile(t *testing.T) {
 	} {
 		now = now.Add(step.after)
 		abandoned := u.abandoned(step.existing, guests, now)
-		got := placements("b", []storedLink{linkTo(7, "b", 1)}, step.existing, guests, abandoned, func(uint32) bool { return true })
+		got := placements("b", []state.StoredLink{linkTo(7, "b", 1)}, step.existing, guests, abandoned, func(uint32) bool { return true })
 		if !reflect.DeepEqual(got, step.want) {
 			t.Errorf("%s: %v, want %v", step.name, got, step.want)
 		}

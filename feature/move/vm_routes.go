@@ -9,6 +9,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -21,7 +22,7 @@ const (
 
 // way says through which tunnel a home node reaches addresses of a VM.
 type way struct {
-	Route
+	state.Route
 	tunnel string
 	vm     fsm.MAC
 	mtu    int // 0: that of the tunnel
@@ -29,8 +30,8 @@ type way struct {
 
 // ways returns the routes that a node needs for VMs that it routes and that are elsewhere. where returns the node on which a VM runs, and
 // here reports whether this node has the interface of the VM that a link is for.
-func ways(node string, all []storedLink, where func(vm string) string, here func(*storedLink) bool) []way {
-	routed := filterLinks(all, func(l *storedLink) bool { return l.Home.Node == node && l.Gateway != nil })
+func ways(node string, all []state.StoredLink, where func(vm string) string, here func(*state.StoredLink) bool) []way {
+	routed := state.FilterLinks(all, func(l *state.StoredLink) bool { return l.Home.Node == node && l.Gateway != nil })
 	var list []way
 	for i := range routed {
 		l := &routed[i]
@@ -39,13 +40,13 @@ func ways(node string, all []storedLink, where func(vm string) string, here func
 		replaced := false
 		for j := range routed {
 			o := &routed[j]
-			replaced = replaced || j > i && shareMACs(l, o) && (leaves || o.Away.Node == at)
+			replaced = replaced || j > i && state.ShareMACs(l, o) && (leaves || o.Away.Node == at)
 		}
 		if replaced || !leaves && l.Away.Node != at {
 			continue
 		}
 		for _, r := range l.Gateway.Routes {
-			list = append(list, way{Route: r, tunnel: l.tunnelName(), vm: l.MACs[0]})
+			list = append(list, way{Route: r, tunnel: l.TunnelName(), vm: l.MACs[0]})
 		}
 	}
 	return list
@@ -53,7 +54,7 @@ func ways(node string, all []storedLink, where func(vm string) string, here func
 
 // route sets the routes to VMs that this node routes and that are elsewhere. For VMs here that other nodes route, it removes the host
 // interfaces from this node's own network.
-func (m *mover) route(all []storedLink, existing interfaces, guests map[string][]fsm.NIC) error {
+func (m *mover) route(all []state.StoredLink, existing interfaces, guests map[string][]fsm.NIC) error {
 	view, taps := m.node.View(), map[fsm.MAC]string{}
 	for _, nics := range guests {
 		for _, n := range nics {
@@ -71,11 +72,12 @@ func (m *mover) route(all []storedLink, existing interfaces, guests map[string][
 	}
 	gateways := map[fsm.MAC]bool{} // MAC addresses of this node's interfaces; after a start, these are known before the guests
 	for name, l := range existing.named {
-		gateways[l.MAC] = gateways[l.MAC] || numberOf(name) == 0
+		gateways[l.MAC] = gateways[l.MAC] || state.NumberOf(name) == 0
 	}
-	here := func(l *storedLink) bool { return taps[l.MACs[0]] != "" || gateways[l.Gateway.MAC] }
+	here := func(l *state.StoredLink) bool { return taps[l.MACs[0]] != "" || gateways[l.Gateway.MAC] }
 	current := m.caughtUp() // an old state may say that a VM is away although it has come back
-	list := ways(m.node.ID, filterLinks(all, func(l *storedLink) bool { return current || l.Gateway == nil || !here(l) }), where, here)
+	list := ways(m.node.ID, state.FilterLinks(all, func(l *state.StoredLink) bool { return current || l.Gateway == nil || !here(l) }), where,
+		here)
 	var about strings.Builder
 	fmt.Fprintln(&about, "current:", current)
 	for i := range list {
@@ -89,7 +91,7 @@ func (m *mover) route(all []storedLink, existing interfaces, guests map[string][
 			m.ways = key
 		}
 	}
-	for _, l := range filterLinks(all, func(l *storedLink) bool { return l.Away.Node == m.node.ID && l.Gateway != nil }) {
+	for _, l := range state.FilterLinks(all, func(l *state.StoredLink) bool { return l.Away.Node == m.node.ID && l.Gateway != nil }) {
 		if tap := taps[l.MACs[0]]; tap != "" {
 			failed = errors.Join(failed, m.kernel.Free(tap, &l))
 		}

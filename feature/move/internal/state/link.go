@@ -1,4 +1,5 @@
-package move
+// Package state describes what the replicated state holds about links and the homes of VMs, and answers questions about it. It has no I/O.
+package state
 
 import (
 	"cmp"
@@ -67,41 +68,42 @@ type Home struct {
 	Wiring string `json:"wiring,omitempty"`
 }
 
-// storedLink is a link as the replicated state has it.
-type storedLink struct {
+// StoredLink is a link as the replicated state has it.
+type StoredLink struct {
 	Link
-	number   uint32 // the VXLAN network identifier; every link has a new one, so that no node hears packets of an earlier link
-	revision uint64
-	changed  time.Time
+	Number   uint32 // the VXLAN network identifier; every link has a new one, so that no node hears packets of an earlier link
+	Revision uint64
+	Changed  time.Time
 
 	// These fields are only for a link that is not in the state.
-	first      bool   // the VM leaves its segment now
-	kept       bool   // it comes from a homeNote
-	former     *Home  // where the VM was before its last migration, if it got no link to there
-	choice     choice // of the home node
-	impossible string // why there can be no such link
+	First      bool   // the VM leaves its segment now
+	Kept       bool   // it comes from a HomeNote
+	Former     *Home  // where the VM was before its last migration, if it got no link to there
+	Choice     Choice // of the home node
+	Impossible string // why there can be no such link
 }
 
-// maxNumber is the highest VXLAN network identifier.
-const maxNumber = 1<<24 - 1
+// MaxNumber is the highest VXLAN network identifier.
+const MaxNumber = 1<<24 - 1
 
-// stored returns all links, ordered by age: the oldest first.
-func stored(v *fsm.View) []storedLink {
-	var all []storedLink
+// Links returns all links, ordered by age: the oldest first.
+func Links(v *fsm.View) []StoredLink {
+	var all []StoredLink
 	for o, l := range feature.Objects[Link](v, Object) {
-		if n, err := strconv.ParseUint(o.ID, 10, 32); err == nil && n > 0 && n <= maxNumber {
-			all = append(all, storedLink{Link: l, number: uint32(n), revision: o.Revision, changed: o.ChangedAt})
+		if n, err := strconv.ParseUint(o.ID, 10, 32); err == nil && n > 0 && n <= MaxNumber {
+			all = append(all, StoredLink{Link: l, Number: uint32(n), Revision: o.Revision, Changed: o.ChangedAt})
 		}
 	}
-	slices.SortFunc(all, func(a, b storedLink) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.number, b.number)) })
+	slices.SortFunc(all, func(a, b StoredLink) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Number, b.Number)) })
 	return all
 }
 
-func (l storedLink) id() string { return strconv.FormatUint(uint64(l.number), 10) }
+// ID returns the id of the link's object.
+func (l StoredLink) ID() string { return strconv.FormatUint(uint64(l.Number), 10) }
 
-// filterLinks returns the links that fulfil a condition.
-func filterLinks(all []storedLink, matches func(*storedLink) bool) []storedLink {
-	var some []storedLink
+// FilterLinks returns the links that fulfil a condition.
+func FilterLinks(all []StoredLink, matches func(*StoredLink) bool) []StoredLink {
+	var some []StoredLink
 	for i := range all {
 		if matches(&all[i]) {
 			some = append(some, all[i])
@@ -110,34 +112,34 @@ func filterLinks(all []storedLink, matches func(*storedLink) bool) []storedLink 
 	return some
 }
 
-// shareMACs reports whether two links of a VM have an interface of the VM in common.
-func shareMACs(a, b *storedLink) bool {
+// ShareMACs reports whether two links of a VM have an interface of the VM in common.
+func ShareMACs(a, b *StoredLink) bool {
 	return slices.ContainsFunc(a.MACs, func(mac fsm.MAC) bool { return slices.Contains(b.MACs, mac) })
 }
 
-// entry returns the node and the interface from which frames enter the link at home.
-func (l *storedLink) entry() Home {
+// Entry returns the node and the interface from which frames enter the link at home.
+func (l *StoredLink) Entry() Home {
 	home := l.Home
 	if l.Gateway != nil {
-		home.Bridge = l.tunnelName()
+		home.Bridge = l.TunnelName()
 	}
 	return home
 }
 
-// leadsHome reports whether a node is in the segment that the link stretches. Such a node needs no link.
-func (l *Link) leadsHome(node string) bool {
+// LeadsHome reports whether a node is in the segment that the link stretches. Such a node needs no link.
+func (l *StoredLink) LeadsHome(node string) bool {
 	return l.Home.Node == node || slices.ContainsFunc(l.Spares, func(h Home) bool { return h.Node == node })
 }
 
-// setHome sets the home node of a link, and removes that node from the spares. The other spares remain valid, because they are in the same
+// SetHome sets the home node of a link, and removes that node from the spares. The other spares remain valid, because they are in the same
 // segment.
-func (l *Link) setHome(home Home) {
+func (l *StoredLink) SetHome(home Home) {
 	l.Home = home
 	l.Spares = slices.DeleteFunc(slices.Clone(l.Spares), func(h Home) bool { return h.Node == home.Node })
 }
 
-// correct sets the address of this node's end of a link, and on the home node also the port. It reports whether they have changed.
-func (l *storedLink) correct(node string, address netip.Addr, port uint16) bool {
+// Correct sets the address of this node's end of a link, and on the home node also the port. It reports whether they have changed.
+func (l *StoredLink) Correct(node string, address netip.Addr, port uint16) bool {
 	before := l.Link
 	if l.Away.Node == node {
 		l.Away.Address = address
@@ -147,3 +149,42 @@ func (l *storedLink) correct(node string, address netip.Addr, port uint16) bool 
 	}
 	return l.Away != before.Away || l.Home != before.Home || l.Port != before.Port
 }
+
+// Gateway describes the host interface of a VM that its home node routes. The VM sends all its packets to this interface. After the VM has
+// left, the link's tunnel takes the place of the interface.
+type Gateway struct {
+	MAC       fsm.MAC        `json:"mac"`
+	Addresses []netip.Prefix `json:"addresses,omitempty"`
+	ProxyARP  bool           `json:"proxy_arp,omitempty"`
+	Routes    []Route        `json:"routes"`
+}
+
+// Route is a route of the home node that leads to the VM.
+type Route struct {
+	To  netip.Prefix `json:"to"`
+	Via netip.Addr   `json:"via,omitzero"` // the next hop, which is an address of the VM; not valid if the VM itself has the addresses
+}
+
+// Second is an address of the away node's own network at which clients reach the VM, too. So their packets need not pass the VM's home
+// node, whose uplink may be full. The VM does not know this address: the away node translates between it and the VM's own address.
+type Second struct {
+	Address netip.Addr `json:"address"`
+	Bridge  string     `json:"bridge"` // of the away node
+}
+
+// Choice is what the section [move] of a home node says about links to one of its places.
+type Choice string
+
+// The values of Choice.
+const (
+	Automatic Choice = ""
+	Always    Choice = "always"
+	Never     Choice = "never"
+)
+
+// IdleTime is how long a link stays after its VM has left the away node, or if the VM never came. Frames that are on their way still
+// arrive, and a VM that returns at once finds its link.
+const IdleTime = 30 * time.Second
+
+// Recent is how long after a migration the destination still connects a guest, for example because its agent did not run before.
+const Recent = 10 * time.Minute

@@ -1,0 +1,168 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/bridgeport"
+	"github.com/palisade/palisade/fsm"
+)
+
+// The home of a card outlasts its link. These kinds of objects have what the fleet knows beyond links. Their id is that of the VM.
+const (
+	ObjectHome  = "home"       // a HomeNote
+	ObjectOffer = "home_offer" // a list of offers
+)
+
+// HomeNote says which cards of a VM are to get a link, and which links have ended.
+type HomeNote struct {
+	// Kept are the homes of cards that have no link now. The node on which the VM runs next makes one, unless it is in that segment.
+	Kept []Link `json:"kept,omitempty"`
+	// Ended are the links that an admin has ended.
+	Ended []Ending `json:"ended,omitempty"`
+	// Settled is the last stay of the VM for which it was decided which cards get links. During that stay, deleted links to other nodes do
+	// not become kept homes.
+	Settled Stay `json:"settled,omitzero"`
+}
+
+// Ending ends a link for one card.
+type Ending struct {
+	Link uint32  `json:"link"`
+	MAC  fsm.MAC `json:"mac"`
+	// Place is where the card goes if it is still in the link's bridge, and Settings are those of its port there.
+	Place    string              `json:"place,omitempty"`
+	Settings bridgeport.Settings `json:"settings,omitzero"`
+}
+
+// Stay is the time that a VM spends on one node.
+type Stay struct {
+	Node  string    `json:"node"`
+	Since time.Time `json:"since,omitzero"` // when the migration to the node began
+}
+
+// StayOf returns the present stay of a VM.
+func StayOf(vm *fsm.VM) Stay {
+	s := Stay{Node: vm.Node}
+	if vm.Migration != nil {
+		s.Since = vm.Migration.StartedAt
+	}
+	return s
+}
+
+// Is reports whether two stays are the same.
+func (s Stay) Is(other Stay) bool { return s.Node == other.Node && s.Since.Equal(other.Since) }
+
+// Offer describes cards that have left a segment and got no link.
+type Offer struct {
+	Objection
+	MACs  []fsm.MAC `json:"macs"`
+	Home  string    `json:"home,omitempty"` // the node that a link would lead to; "" if there can be none
+	Place string    `json:"place,omitempty"`
+}
+
+// Offers are the offers of one stay.
+type Offers struct {
+	Node  string  `json:"node"`
+	Items []Offer `json:"items"`
+}
+
+// NoteOf returns the note about a VM, and the revision of its object. Both are zero if there is none.
+func NoteOf(view *fsm.View, vm string) (note HomeNote, revision uint64) {
+	if o, found := view.Object(ObjectHome, vm); found {
+		note, _ = feature.ReadObject[HomeNote](o)
+		revision = o.Revision
+	}
+	return note, revision
+}
+
+// OffersOf returns the offers for a VM on its present node.
+func OffersOf(view *fsm.View, vm *fsm.VM) []Offer {
+	if stored, found := feature.GetObject[Offers](view, ObjectOffer, vm.ID); found && stored.Node == vm.Node {
+		return stored.Items
+	}
+	return nil
+}
+
+// Ending returns the ending of a link for a card, nil if the link has not ended.
+func (n *HomeNote) Ending(link uint32, mac fsm.MAC) *Ending {
+	if i := slices.IndexFunc(n.Ended, func(e Ending) bool { return e.Link == link && e.MAC == mac }); i >= 0 {
+		return &n.Ended[i]
+	}
+	return nil
+}
+
+// Forget removes cards from the kept homes.
+func (n *HomeNote) Forget(macs ...fsm.MAC) {
+	var kept []Link
+	for _, l := range n.Kept {
+		if l.MACs = WithoutMACs(l.MACs, macs); len(l.MACs) > 0 {
+			kept = append(kept, l)
+		}
+	}
+	n.Kept = kept
+}
+
+// Keep adds the home of a link. It replaces other homes of the same cards.
+func (n *HomeNote) Keep(l Link) {
+	n.Forget(l.MACs...)
+	l.Second, l.Replaces = nil, ""
+	n.Kept = append(n.Kept, l)
+}
+
+// End ends the home of a card, with all of its links. place is as in ending; "" stands for where the hypervisor has put the card.
+func (n *HomeNote) End(vm *fsm.VM, all []StoredLink, mac fsm.MAC, place string) {
+	n.Forget(mac)
+	n.Settled = StayOf(vm)
+	for _, l := range all {
+		if l.VM == vm.ID && slices.Contains(l.MACs, mac) && n.Ending(l.Number, mac) == nil {
+			n.Ended = append(n.Ended, Ending{Link: l.Number, MAC: mac, Place: cmp.Or(place, l.Plugged, l.Home.Bridge), Settings: l.Settings})
+		}
+	}
+}
+
+// WithoutMACs returns a copy of all without the addresses in removed.
+func WithoutMACs(all, removed []fsm.MAC) []fsm.MAC {
+	return slices.DeleteFunc(slices.Clone(all), func(mac fsm.MAC) bool { return slices.Contains(removed, mac) })
+}
+
+// InForce returns the links without the cards for which they have ended, and without those that have no card left.
+func InForce(view *fsm.View, all []StoredLink) (links []StoredLink) {
+	for _, l := range all {
+		if l.MACs = CardsInForce(view, &l); len(l.MACs) > 0 {
+			links = append(links, l)
+		}
+	}
+	return links
+}
+
+// CardsInForce returns the cards for which a link has not ended.
+func CardsInForce(view *fsm.View, l *StoredLink) []fsm.MAC {
+	note, _ := NoteOf(view, l.VM)
+	return slices.DeleteFunc(slices.Clone(l.MACs), func(mac fsm.MAC) bool { return note.Ending(l.Number, mac) != nil })
+}
+
+// Objection is a reason to make no link.
+type Objection struct {
+	Why string `json:"why"`
+	// Doubt is true if the VM may well have lost its network.
+	Doubt bool `json:"doubt,omitempty"`
+}
+
+// ReplaceOffers returns the change that replaces the offers for some cards of a VM. It also removes the offers of earlier stays.
+func ReplaceOffers(view *fsm.View, vm *fsm.VM, cards []fsm.MAC, made []Offer) []fsm.Op {
+	var items []Offer
+	for _, o := range OffersOf(view, vm) {
+		if o.MACs = WithoutMACs(o.MACs, cards); len(o.MACs) > 0 {
+			items = append(items, o)
+		}
+	}
+	if items = append(items, made...); len(items) > 0 {
+		return []fsm.Op{feature.PutObject(ObjectOffer, vm.ID, Offers{Node: vm.Node, Items: items}, 0)}
+	}
+	if _, found := view.Object(ObjectOffer, vm.ID); found {
+		return []fsm.Op{fsm.DeleteObject{Kind: ObjectOffer, ID: vm.ID}}
+	}
+	return nil
+}
