@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -97,14 +98,14 @@ func (m *mover) join(ctx context.Context, l *state.StoredLink, g feature.Guest, 
 	if err != nil {
 		return err
 	}
-	port := existing.portOfCards(g.NICs, l.MACs)
-	place := existing.placeOf(port)
-	if (g.From == "" || l.Kept) && existing.has(bridgeOf(l.Plugged)) && existing.replugged(&l.Link, port) != "" {
+	port := existing.PortOfCards(g.NICs, l.MACs)
+	place := existing.PlaceOf(port)
+	if (g.From == "" || l.Kept) && existing.Has(topology.BridgeOf(l.Plugged)) && existing.Replugged(&l.Link, port) != "" {
 		l.Kept = true // an admin has given the VM another bridge or VLAN while it was stopped
 		o.noLink(l, nil)
 		return nil
 	}
-	if state.NumberOf(existing.master(port)) == 0 {
+	if state.NumberOf(existing.Master(port)) == 0 {
 		l.Plugged = ""
 	}
 	here, err := m.inSegmentOf(ctx, l, place)
@@ -152,12 +153,12 @@ func (o *outcome) noLink(l *state.StoredLink, against *state.Objection) {
 // answer, the first spare that is proven takes its place in the link.
 func (m *mover) inSegmentOf(ctx context.Context, l *state.StoredLink, place string) (here bool, err error) {
 	tagged := false
-	on := func(existing interfaces, at ether.Ingress) bool {
-		entered := existing.entered(at)
+	on := func(existing topology.Interfaces, at ether.Ingress) bool {
+		entered := existing.Entered(at)
 		tagged = tagged || entered == "" && at.Tagged
 		// A guest that its home node routes need not be in a bridge, nor does one that can have no link.
-		fits := existing.hasPlace(entered) || entered != "" && state.NumberOf(entered) == 0 && (l.Gateway != nil || l.Impossible != "")
-		return fits && (place == "" || bridgeOf(entered) == bridgeOf(place))
+		fits := existing.HasPlace(entered) || entered != "" && state.NumberOf(entered) == 0 && (l.Gateway != nil || l.Impossible != "")
+		return fits && (place == "" || topology.BridgeOf(entered) == topology.BridgeOf(place))
 	}
 	if l.Former != nil {
 		if l.Former.Node == m.node.ID {
@@ -171,7 +172,7 @@ func (m *mover) inSegmentOf(ctx context.Context, l *state.StoredLink, place stri
 		}
 	}
 	here, err = m.hearsSegment(ctx, l, on)
-	if err == nil && !here && tagged && place == "" && !newInterfaces(m.node.Links.All()).has(bridgeOf(l.Home.Bridge)) {
+	if err == nil && !here && tagged && place == "" && !topology.New(m.node.Links.All()).Has(topology.BridgeOf(l.Home.Bridge)) {
 		return false, errNoPort
 	}
 	return here, err
@@ -222,14 +223,4 @@ func shareOf(ctx context.Context, parts int, minimum time.Duration) time.Duratio
 func (m *mover) isNear(view *fsm.View, node string) bool {
 	n, known := view.Node(node)
 	return known && slices.ContainsFunc(n.Addresses, m.kernel.Near)
-}
-
-// portOfCards returns the port of the first of these cards of a guest, "" if the guest has none of them.
-func (i interfaces) portOfCards(nics []fsm.NIC, macs []fsm.MAC) string {
-	for _, n := range nics {
-		if slices.Contains(macs, n.MAC) {
-			return i.port(n.Tap)
-		}
-	}
-	return ""
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -17,7 +18,7 @@ import (
 
 // A VM that comes back to its home segment needs no link, even if its home node can't be asked.
 func TestNoLinkAtHome(t *testing.T) {
-	l := linkTo(7, "b", 1)
+	l := linktest.LinkTo(7, "b", 1)
 	l.Spares = []state.Home{{End: state.End{Node: "c"}, Bridge: "br0"}}
 	for _, node := range []string{"a", "c"} {
 		m := &mover{node: feature.Node{ID: node}}
@@ -59,7 +60,7 @@ func TestAnArrivalWaitsForBusyNodes(t *testing.T) {
 				return fsm.Report{}, context.DeadlineExceeded
 			}
 			m := &mover{node: featuretest.Node(apitest.New(t, "b"), feature.Node{Ask: ask, Links: links.New(slog.New(slog.DiscardHandler))})}
-			l := linkTo(7, "elsewhere", 1)
+			l := linktest.LinkTo(7, "elsewhere", 1)
 			for _, node := range c.spares {
 				l.Spares = append(l.Spares, state.Home{End: state.End{Node: node}, Bridge: "br0"})
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/vishvananda/netlink"
 
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -42,32 +43,12 @@ func (m *mover) capacity(ctx context.Context, _ struct{}) *capacity {
 	}
 	index, _, err := m.kernel.Uplink()
 	if err == nil {
-		c.Uplink, err = m.kernel.Load(ctx, newInterfaces(m.node.Links.All()).cards(index))
+		c.Uplink, err = m.kernel.Load(ctx, topology.New(m.node.Links.All()).Cards(index))
 	}
 	if err != nil {
 		m.node.Log.Debug("the load of the uplink is unknown", "err", err)
 	}
 	return c
-}
-
-// cards returns the network cards and bonds through which the packets of an interface leave the node. A bridge itself does not count the
-// packets that it forwards for VMs.
-func (i interfaces) cards(index int) (names []string) {
-	switch l := i.indexed[index]; l.Kind {
-	case "", "bond", "team":
-		if l.Index != 0 {
-			names = append(names, l.Name)
-		}
-	case "vlan":
-		return i.cards(l.Lower)
-	case "bridge":
-		for _, port := range i.indexed {
-			if port.Master == index {
-				names = append(names, i.cards(port.Index)...)
-			}
-		}
-	}
-	return names
 }
 
 // loadTime is how long a node measures the traffic of its uplink.

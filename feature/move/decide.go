@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 )
 
 // A VM does not always need a link when its new node does not hear its old segment. The route to its address may follow the VM, the node
@@ -118,16 +119,16 @@ func noteSurvey(l *state.StoredLink, s *survey) {
 // likelyPlace returns where the hypervisor puts a card on this node: where it is now, at a place with the same name as at home, or in the
 // bridge of the default route. A hypervisor sets the VLAN a moment after the bridge, so the VLAN is that of the home.
 func (m *mover) likelyPlace(now, home string) string {
-	existing := newInterfaces(m.node.Links.All())
-	bridge, vlan := splitPlace(home)
+	existing := topology.New(m.node.Links.All())
+	bridge, vlan := topology.SplitPlace(home)
 	switch {
-	case now != "" && existing.hasPlace(placeName(bridgeOf(now), vlan)):
-		return placeName(bridgeOf(now), vlan)
+	case now != "" && existing.HasPlace(topology.PlaceName(topology.BridgeOf(now), vlan)):
+		return topology.PlaceName(topology.BridgeOf(now), vlan)
 	case now != "":
 		return now
-	case existing.has(bridge):
+	case existing.Has(bridge):
 		return home
 	}
 	_, index := m.kernel.DefaultGateway()
-	return existing.indexed[index].Name
+	return existing.Indexed[index].Name
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -72,7 +73,7 @@ type linkState struct {
 // states answers askLinks, by the ids of the links.
 func (m *mover) states(_ context.Context, vm string) *map[string]linkState {
 	out := map[string]linkState{}
-	for _, l := range inUse(m.node.ID, state.Links(m.node.View()), newInterfaces(m.node.Links.All())) {
+	for _, l := range inUse(m.node.ID, state.Links(m.node.View()), topology.New(m.node.Links.All())) {
 		if l.VM != vm {
 			continue
 		}

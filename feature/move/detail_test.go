@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -20,7 +21,7 @@ import (
 // TestShownLinks: for a VM in another subnet and for its home node, the API says that the VM needs this node.
 func TestShownLinks(t *testing.T) {
 	mac, since := apitest.MAC("vm-1"), time.Date(2026, 12, 22, 14, 3, 0, 0, time.UTC)
-	old := linkTo(7, "n2", since.Unix()-60)
+	old := linktest.LinkTo(7, "n2", since.Unix()-60)
 	old.VM, old.MACs, old.Home.Node = "vm-1", []fsm.MAC{mac}, "n1"
 	current := old
 	current.Number, current.Since, current.Home.Node, current.Spares = 8, since, "n3",

@@ -13,6 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -123,7 +124,7 @@ func TestDNSFollowsTheVM(t *testing.T) {
 		}
 		c.move.VM, c.move.State, c.move.Ended = "vm-1", migrate.Done, now.Add(-c.age)
 		f.Apply(feature.PutObject(migrate.Object, "vm-1", c.move, 0))
-		l := linkTo(7, c.runsOn, 1)
+		l := linktest.LinkTo(7, c.runsOn, 1)
 		l.VM = "vm-1"
 		if c.link.IsValid() {
 			l.Second = &state.Second{Address: c.link}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -29,8 +30,8 @@ const minForwardTime = 1500 * time.Millisecond
 // passesFirewall returns an error if the bridge of a link does not forward what the VM's usual bridge on this node does.
 func (m *mover) passesFirewall(ctx context.Context, l *state.StoredLink) error {
 	m.setTesting(l.Number, true)
-	defer m.setTesting(l.Number, false)                                         // reconcile removes the veth pair
-	for !newInterfaces(m.node.Links.All()).named[l.TunnelName()].HasCarrier() { // reconcile makes it after the bridge
+	defer m.setTesting(l.Number, false)                                        // reconcile removes the veth pair
+	for !topology.New(m.node.Links.All()).Named[l.TunnelName()].HasCarrier() { // reconcile makes it after the bridge
 		if !loop.Sleep(ctx, againPause/2) {
 			return fmt.Errorf("%s has not made the link's interfaces: %w", m.node.ID, ctx.Err())
 		}
@@ -42,12 +43,12 @@ func (m *mover) passesFirewall(ctx context.Context, l *state.StoredLink) error {
 	}
 	need := passed{ipv4: !slices.ContainsFunc(l.Addresses, netip.Addr.Is6) || slices.ContainsFunc(l.Addresses, netip.Addr.Is4)}
 	need.ipv6 = slices.ContainsFunc(l.Addresses, netip.Addr.Is6)
-	existing, port := newInterfaces(m.node.Links.All()), ""
+	existing, port := topology.New(m.node.Links.All()), ""
 	if nics := maps.Collect(m.node.Guests())[l.VM]; len(nics) > 0 {
-		port = existing.portOfCards(nics, l.MACs)
+		port = existing.PortOfCards(nics, l.MACs)
 	}
-	usual := bridgeOf(m.likelyPlace(cmp.Or(l.Plugged, existing.placeOf(port)), l.Home.Bridge))
-	if l.Gateway == nil && existing.named[usual].Kind == "bridge" && !hasSpanningTree(usual) {
+	usual := topology.BridgeOf(m.likelyPlace(cmp.Or(l.Plugged, existing.PlaceOf(port)), l.Home.Bridge))
+	if l.Gateway == nil && existing.Named[usual].Kind == "bridge" && !hasSpanningTree(usual) {
 		if need, err = m.kernel.Forwards(ctx, l, usual, limit); err != nil {
 			return err
 		}
@@ -110,7 +111,7 @@ func (m *mover) watchFirewall(ctx context.Context) error {
 	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.Object))
 	for pause := firewallInterval; pacer.Sleep(ctx, pause); {
 		why := ""
-		used := inUse(m.node.ID, state.Links(m.node.View()), newInterfaces(m.node.Links.All()))
+		used := inUse(m.node.ID, state.Links(m.node.View()), topology.New(m.node.Links.All()))
 		if len(used) > 0 && (isOn("/proc/sys/net/bridge/bridge-nf-call-iptables") || isOn("/proc/sys/net/bridge/bridge-nf-call-ip6tables")) {
 			end := m.alone(used[0].VM)
 			if err := m.passesFirewall(ctx, &used[0]); errors.Is(err, errFirewall) {

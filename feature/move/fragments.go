@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 )
 
 // TCP connections that began before a move may send packets that are too large for the link. The kernel then tells the sender so. If the
@@ -21,10 +22,10 @@ import (
 // skip an nftables rule that changes this flag.
 
 // allowFragments gives the filter to the tunnels in this node's bridges that need it, and takes it from the others.
-func (m *mover) allowFragments(all []state.StoredLink, rooms map[uint32]room, existing interfaces) (failed error) {
+func (m *mover) allowFragments(all []state.StoredLink, rooms map[uint32]room, existing topology.Interfaces) (failed error) {
 	has := map[int]bool{}
 	for _, l := range state.FilterLinks(all, func(l *state.StoredLink) bool { return l.Home.Node == m.node.ID && l.Gateway == nil }) {
-		index, r := existing.named[l.TunnelName()].Index, rooms[l.Number]
+		index, r := existing.Named[l.TunnelName()].Index, rooms[l.Number]
 		if index == 0 {
 			continue
 		}

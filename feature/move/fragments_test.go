@@ -12,6 +12,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -30,7 +31,7 @@ func TestLargeSegmentsPassInFragments(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	existing := newInterfaces([]links.Link{{Index: tunnel.Attrs().Index, Name: "pv7"}})
+	existing := topology.New([]links.Link{{Index: tunnel.Attrs().Index, Name: "pv7"}})
 	// set sets the link's packet sizes, and reports whether its tunnel has the filter then.
 	set := func(r room) bool {
 		t.Helper()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -33,11 +34,11 @@ func ask[Q, A any](ctx context.Context, m *mover, node string, of fsm.Question[Q
 const rounds = 3
 
 // frameFilter reports whether a test frame counts that arrived at this node.
-type frameFilter func(existing interfaces, at ether.Ingress) bool
+type frameFilter func(existing topology.Interfaces, at ether.Ingress) bool
 
 // hears reports whether this node receives what another node broadcasts at its place.
 func (m *mover) hears(ctx context.Context, attempts int, home state.Home, on frameFilter) (bool, error) {
-	l, err := newInterfaces(m.node.Links.All()).listen()
+	l, err := topology.New(m.node.Links.All()).Listen()
 	if err != nil {
 		return false, err
 	}
@@ -65,9 +66,9 @@ func (m *mover) hearOnce(ctx context.Context, l *ether.Listener, home state.Home
 func (m *mover) await(l *ether.Listener, t ether.Token, on frameFilter) (place string, err error) {
 	var failed error
 	_, err = l.Hear(time.Now().Add(hearTime), t, func(at ether.Ingress) bool {
-		var existing interfaces
+		var existing topology.Interfaces
 		if existing, failed = m.lookAtVLANs(); failed == nil && on(existing, at) {
-			place = cmp.Or(existing.entered(at), existing.indexed[at.Index].Name)
+			place = cmp.Or(existing.Entered(at), existing.Indexed[at.Index].Name)
 		}
 		return place != "" || failed != nil
 	})
@@ -75,14 +76,14 @@ func (m *mover) await(l *ether.Listener, t ether.Token, on frameFilter) (place s
 }
 
 // ownPlaces counts frames that enter a place of this node's own network.
-func ownPlaces(existing interfaces, at ether.Ingress) bool {
-	return existing.hasPlace(existing.entered(at))
+func ownPlaces(existing topology.Interfaces, at ether.Ingress) bool {
+	return existing.HasPlace(existing.Entered(at))
 }
 
 // endOf counts frames that arrive at this node's end of a link.
 func endOf(number uint32) frameFilter {
-	return func(existing interfaces, at ether.Ingress) bool {
-		return state.NumberOf(existing.indexed[at.Index].Name) == number
+	return func(existing topology.Interfaces, at ether.Ingress) bool {
+		return state.NumberOf(existing.Indexed[at.Index].Name) == number
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -254,10 +255,10 @@ type portStates struct {
 
 // portStates answers askPorts.
 func (m *mover) portStates(_ context.Context, vm string) *portStates {
-	existing := newInterfaces(m.node.Links.All())
+	existing := topology.New(m.node.Links.All())
 	s := &portStates{Links: map[fsm.MAC]uint32{}, Why: m.tasks.Failure(taskArrive + vm)}
 	for _, n := range maps.Collect(m.node.Guests())[vm] {
-		s.Links[n.MAC] = state.NumberOf(existing.master(existing.port(n.Tap)))
+		s.Links[n.MAC] = state.NumberOf(existing.Master(existing.Port(n.Tap)))
 	}
 	return s
 }

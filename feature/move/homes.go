@@ -24,7 +24,7 @@ func (m *mover) homes(ctx context.Context, g feature.Guest) ([]state.StoredLink,
 	var routed []fsm.MAC         // those of them that the old node routes, and that are in no bridge there
 	for _, n := range g.NICs {
 		on := state.Network(view, g.ID, n)
-		place := existing.placeOf(existing.port(n.Tap))
+		place := existing.PlaceOf(existing.Port(n.Tap))
 		lostTap := on == fsm.NetworkUnknown && place != "" // the old node has reported the VM after its tap was gone
 		if on == fsm.NetworkBridge || on == fsm.NetworkRouted || lostTap {
 			open[n.MAC] = place
@@ -87,7 +87,7 @@ func (m *mover) newHomes(ctx context.Context, g feature.Guest, q homeQuestion) (
 	return homes, nil
 }
 
-// linkTo returns a link without an away node to a segment of the node that has answered.
+// linktest.LinkTo returns a link without an away node to a segment of the node that has answered.
 func (a *homeAnswer) linkTo(view *fsm.View, vm, node string, s *segment) state.Link {
 	return state.Link{
 		VM: vm, MACs: s.MACs, Home: state.Home{End: state.End{Node: node, Address: a.Address}, Bridge: s.Bridge}, Port: a.Port, MTU: s.MTU,

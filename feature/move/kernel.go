@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 )
 
 // kernel makes and removes the interfaces of links. It needs CAP_NET_ADMIN, and writes no file below /proc/sys.
@@ -100,7 +101,7 @@ func (k kernel) Make(d device) error {
 	case d.gateway != nil:
 		err = k.replace(existing, d.gateway)
 	case d.master != "":
-		err = k.Attach(d.name, placeName(d.master, d.vlan), d.settings)
+		err = k.Attach(d.name, topology.PlaceName(d.master, d.vlan), d.settings)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", d.name, err)
@@ -197,7 +198,7 @@ func (k kernel) Place(port, bridge string) (placed bool, err error) {
 
 // Attach makes an interface a port at a place, with these settings. If it needs any, or a VLAN, it is down until it has them.
 func (k kernel) Attach(port, place string, settings bridgeport.Settings) error {
-	bridge, vlan := splitPlace(place)
+	bridge, vlan := topology.SplitPlace(place)
 	if vlan == 0 && settings == (bridgeport.Settings{}) {
 		_, err := k.Place(port, bridge)
 		return err

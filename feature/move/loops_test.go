@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
@@ -25,7 +26,7 @@ func TestPacketsOfLinksDoNotEnterALink(t *testing.T) {
 	b.neighbour.IP("addr add 10.9.0.4/24 dev eth0")
 	for ns, dev := range map[nstest.NS]string{b.home: "br0", b.other: "eth0", b.neighbour: "eth0"} {
 		ns.IP("neigh add " + router + " lladdr " + nowhere + " dev " + dev)
-		ns.IP("neigh add " + vm + " lladdr " + web.String() + " dev " + dev)
+		ns.IP("neigh add " + vm + " lladdr " + linktest.Web.String() + " dev " + dev)
 	}
 	b.home.IP("link set eth0 type bridge_slave learning off fdb_flush") // so the bridge does not know the away node either
 	b.awaitForwarding(t)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -19,11 +20,11 @@ import (
 const usualMTU = 1500
 
 // room returns the packet sizes of a link whose home is this node. Until they are measured, it assumes a path with usualMTU.
-func (m *mover) room(ctx context.Context, l *state.StoredLink, existing interfaces) room {
+func (m *mover) room(ctx context.Context, l *state.StoredLink, existing topology.Interfaces) room {
 	m.mu.Lock()
 	r, measured := m.rooms[l.Number]
 	m.mu.Unlock()
-	if !measured && existing.named[l.TunnelName()].HasCarrier() {
+	if !measured && existing.Named[l.TunnelName()].HasCarrier() {
 		m.tasks.Try(ctx, taskMeasure+l.ID(), func(ctx context.Context) error { return m.measure(ctx, l) })
 	}
 	if !measured {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
@@ -25,7 +26,7 @@ type bed struct {
 
 func newBed(t *testing.T) *bed {
 	t.Helper()
-	b := &bed{link: linkTo(7, "b", 1), home: nstest.New(t), away: nstest.New(t), other: nstest.New(t), vm: nstest.New(t),
+	b := &bed{link: linktest.LinkTo(7, "b", 1), home: nstest.New(t), away: nstest.New(t), other: nstest.New(t), vm: nstest.New(t),
 		neighbour: nstest.New(t)}
 	net := nstest.New(t)
 	net.IP("link add br0 type bridge")

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -37,7 +38,7 @@ func (m *mover) watchPaths(ctx context.Context) error {
 	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.Object))
 	for pause := pathInterval; pacer.Sleep(ctx, pause); {
 		paths := map[state.Home][]state.StoredLink{}
-		for _, l := range inUse(m.node.ID, state.Links(m.node.View()), newInterfaces(m.node.Links.All())) {
+		for _, l := range inUse(m.node.ID, state.Links(m.node.View()), topology.New(m.node.Links.All())) {
 			paths[l.Home] = append(paths[l.Home], l)
 		}
 		var wg sync.WaitGroup

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	glob "path"
 	"strings"
+
+	"github.com/palisade/palisade/feature/move/internal/topology"
 )
 
 // matchesPlace reports whether a pattern such as "vmbr*" or "vmbr0/1??" matches a place or its bridge.
 func matchesPlace(pattern, place string) bool {
 	whole, _ := glob.Match(pattern, place)
-	bridge, _ := glob.Match(pattern, bridgeOf(place))
+	bridge, _ := glob.Match(pattern, topology.BridgeOf(place))
 	return whole || bridge
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
 )
 
 // device is a network interface that a link needs on a node.
@@ -56,7 +56,7 @@ func devices(node string, all []state.StoredLink) []device {
 		case l.Home.Node:
 			pv.path, pv.gateway = path{local: l.Home.Address, remote: l.Away.Address, port: l.Port}, l.Gateway
 			if l.Gateway == nil {
-				pv.master, pv.vlan = splitPlace(l.Home.Bridge)
+				pv.master, pv.vlan = topology.SplitPlace(l.Home.Bridge)
 				pv.settings = tunnelSettings(l.Settings)
 			}
 			need = append(need, pv)
@@ -74,58 +74,6 @@ func tunnelSettings(port bridgeport.Settings) bridgeport.Settings {
 	return port
 }
 
-// interfaces has the network interfaces of a node, by name and by index.
-type interfaces struct {
-	named   map[string]links.Link
-	indexed map[int]links.Link
-	// ports has the settings of bridge ports by index, if they were read; see mover.look.
-	ports        map[int]bridgeport.Port
-	filtersVLANs bool // one of the bridges does
-}
-
-func newInterfaces(all []links.Link) interfaces {
-	i := interfaces{named: make(map[string]links.Link, len(all)), indexed: make(map[int]links.Link, len(all))}
-	for _, l := range all {
-		i.named[l.Name], i.indexed[l.Index] = l, l
-		i.filtersVLANs = i.filtersVLANs || l.FiltersVLANs
-	}
-	return i
-}
-
-func (i interfaces) has(name string) bool { return i.named[name].Index != 0 }
-
-// master returns the bridge that an interface is a port of, "" if there is none.
-func (i interfaces) master(name string) string {
-	if l := i.named[name]; l.MasterKind == "bridge" {
-		return i.indexed[l.Master].Name
-	}
-	return ""
-}
-
-// guests reports whether a link's own bridge has other ports than the tunnel.
-func (i interfaces) guests(bridge string) bool {
-	index, number := i.named[bridge].Index, state.NumberOf(bridge)
-	for _, l := range i.named {
-		if index != 0 && l.Master == index && state.NumberOf(l.Name) != number {
-			return true
-		}
-	}
-	return false
-}
-
-// port returns the interface that connects a guest with the bridge that the node's uplink is in too. That is the guest's own host
-// interface, unless Proxmox VE's firewall has given the guest a bridge of its own: then it is the veth between the two bridges.
-func (i interfaces) port(tap string) string {
-	guest, found := strings.CutPrefix(i.master(tap), "fwbr")
-	if cable := firewallCable(guest); found && i.has(cable) {
-		return cable
-	}
-	return tap
-}
-
-// firewallCable returns the outer veth of a Proxmox VE firewall bridge: fwpr100p0 for "100i0", whose bridge is fwbr100i0.
-func firewallCable(guest string) string { return "fwpr" + strings.Replace(guest, "i", "p", 1) }
-
 // placement says which port belongs in which bridge.
 type placement struct{ port, bridge string }
 
@@ -133,26 +81,27 @@ type placement struct{ port, bridge string }
 // link until the function works returns true for the new link: otherwise a failed takeover would cost the VM a connection that it still
 // has. A port that is in no bridge is left to its hypervisor, unless it is among the abandoned ones.
 func placements(
-	node string, all []state.StoredLink, existing interfaces, guests map[string][]fsm.NIC, abandoned []string, works func(number uint32) bool,
+	node string, all []state.StoredLink, existing topology.Interfaces, guests map[string][]fsm.NIC, abandoned []string,
+	works func(number uint32) bool,
 ) []placement {
 	var wrong []placement
 	for vm, nics := range guests {
 		for _, n := range nics {
-			port := existing.port(n.Tap)
+			port := existing.Port(n.Tap)
 			mine := state.FilterLinks(all, func(l *state.StoredLink) bool {
 				return l.Away.Node == node && l.VM == vm && slices.Contains(l.MACs, n.MAC)
 			})
 			if len(mine) == 0 {
 				continue
 			}
-			in, best := existing.master(port), mine[len(mine)-1]
+			in, best := existing.Master(port), mine[len(mine)-1]
 			present := slices.IndexFunc(mine, func(l state.StoredLink) bool { return l.SegmentName() == in })
-			routed := best.Gateway != nil && existing.has(port) // such a VM's interface is never put into a bridge by its hypervisor
+			routed := best.Gateway != nil && existing.Has(port) // such a VM's interface is never put into a bridge by its hypervisor
 			movable := in != "" || routed || slices.Contains(abandoned, port)
 			if !movable || best.SegmentName() == in || present >= 0 && !works(best.Number) {
 				continue
 			}
-			if existing.has(best.SegmentName()) {
+			if existing.Has(best.SegmentName()) {
 				wrong = append(wrong, placement{port, best.SegmentName()})
 			}
 		}
@@ -163,12 +112,12 @@ func placements(
 
 // surplus returns the interfaces of links that a node does not need. A bridge that a guest is still connected to stays, with its tunnel,
 // whatever the state says: it may be the guest's only connection.
-func surplus(need []device, existing interfaces) []device {
+func surplus(need []device, existing topology.Interfaces) []device {
 	var extra []device
-	for name := range existing.named {
+	for name := range existing.Named {
 		number := state.NumberOf(name)
 		needed := slices.ContainsFunc(need, func(d device) bool { return d.name == name })
-		if number != 0 && !needed && (state.IsTester(name) || !existing.guests(fmt.Sprint(state.SegmentPrefix, number))) {
+		if number != 0 && !needed && (state.IsTester(name) || !existing.HasGuests(fmt.Sprint(state.SegmentPrefix, number))) {
 			extra = append(extra, device{name: name, number: number, bridge: strings.HasPrefix(name, state.SegmentPrefix)})
 		}
 	}

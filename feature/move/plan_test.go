@@ -1,50 +1,18 @@
 package move
 
 import (
-	"net/netip"
 	"reflect"
 	"testing"
-	"time"
 
+	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 )
 
-var (
-	web  = fsm.MAC{0x52, 0x54, 0, 0, 0, 1}
-	mail = fsm.MAC{0x52, 0x54, 0, 0, 0, 2}
-)
-
-// linkTo returns a link of the VM web from node a to another one.
-func linkTo(number uint32, away string, since int64) state.StoredLink {
-	return state.StoredLink{Number: number, Link: state.Link{
-		VM: "web", MACs: []fsm.MAC{web}, MTU: 1500, Port: 4789, Since: time.Unix(since, 0),
-		Home: state.Home{End: state.End{Node: "a", Address: netip.MustParseAddr("10.0.1.1")}, Bridge: "br0"},
-		Away: state.End{Node: away, Address: netip.MustParseAddr("10.0.2.1")},
-	}}
-}
-
-// have returns the interfaces of a node that has these bridges. ports has the bridge of each other interface, "" if it is in none.
-func have(bridges []string, ports map[string]string) interfaces {
-	var all []links.Link
-	index := map[string]int{"": 0}
-	for i, name := range bridges {
-		index[name] = i + 1
-		all = append(all, links.Link{Index: i + 1, Name: name, Kind: "bridge"})
-	}
-	for name, in := range ports {
-		l := links.Link{Index: len(all) + 1, Name: name, Master: index[in]}
-		if in != "" {
-			l.MasterKind = "bridge"
-		}
-		all = append(all, l)
-	}
-	return newInterfaces(all)
-}
-
 func TestDevices(t *testing.T) {
-	l := linkTo(7, "b", 0)
+	l := linktest.LinkTo(7, "b", 0)
 	home, away := l.Home.Address, l.Away.Address
 	for node, want := range map[string][]device{
 		"a": {{name: "pv7", number: 7, note: "Palisade: VM web", mtu: 1500, master: "br0", path: path{home, away, 4789}}},
@@ -62,8 +30,9 @@ func TestDevices(t *testing.T) {
 
 func TestPlacements(t *testing.T) {
 	bridges := []string{"br0", "ps7", "ps8", "fwbr100i0"}
-	guests := map[string][]fsm.NIC{"web": {{MAC: web, Tap: "vnet0"}, {MAC: mail, Tap: "vnet1"}}, "other": {{MAC: mail, Tap: "vnet2"}}}
-	one, two := []state.StoredLink{linkTo(7, "b", 1)}, []state.StoredLink{linkTo(7, "b", 1), linkTo(8, "b", 2)}
+	guests := map[string][]fsm.NIC{"web": {{MAC: linktest.Web, Tap: "vnet0"}, {MAC: linktest.Mail, Tap: "vnet1"}},
+		"other": {{MAC: linktest.Mail, Tap: "vnet2"}}}
+	one, two := []state.StoredLink{linktest.LinkTo(7, "b", 1)}, []state.StoredLink{linktest.LinkTo(7, "b", 1), linktest.LinkTo(8, "b", 2)}
 	for name, c := range map[string]struct {
 		all   []state.StoredLink
 		ports map[string]string
@@ -75,7 +44,7 @@ func TestPlacements(t *testing.T) {
 		"in place":                           {one, map[string]string{"vnet0": "ps7"}, 0, nil},
 		"not attached by the hypervisor yet": {one, map[string]string{"vnet0": ""}, 0, nil},
 		"no interface yet":                   {one, nil, 0, nil},
-		"link to another node":               {[]state.StoredLink{linkTo(7, "c", 1)}, map[string]string{"vnet0": "br0"}, 0, nil},
+		"link to another node":               {[]state.StoredLink{linktest.LinkTo(7, "c", 1)}, map[string]string{"vnet0": "br0"}, 0, nil},
 		"a newer link that does not work":    {two, map[string]string{"vnet0": "ps7"}, 7, nil},
 		"a newer link that works":            {two, map[string]string{"vnet0": "ps7"}, 8, []placement{{"vnet0", "ps8"}}},
 		"arrived, with an older link":        {two, map[string]string{"vnet0": "br0"}, 0, []placement{{"vnet0", "ps8"}}},
@@ -83,7 +52,7 @@ func TestPlacements(t *testing.T) {
 			one, map[string]string{"vnet0": "fwbr100i0", "fwln100i0": "fwbr100i0", "fwpr100p0": "br0"}, 0, []placement{{"fwpr100p0", "ps7"}},
 		},
 	} {
-		got := placements("b", c.all, have(bridges, c.ports), guests, nil, func(number uint32) bool { return number == c.works })
+		got := placements("b", c.all, linktest.Interfaces(bridges, c.ports), guests, nil, func(number uint32) bool { return number == c.works })
 		if !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
@@ -93,7 +62,7 @@ func TestPlacements(t *testing.T) {
 func TestSurplus(t *testing.T) {
 	bridges := []string{"br0", "ps7", "ps8", "ps9", "ps01", "psx"}
 	ports := map[string]string{"pv7": "ps7", "pv8": "ps8", "pv9": "ps9", "pv10": "br0", "vnet0": "ps9", "eth0": "br0", "pvlan": "br0"}
-	got := surplus(devices("b", []state.StoredLink{linkTo(7, "b", 1)}), have(bridges, ports))
+	got := surplus(devices("b", []state.StoredLink{linktest.LinkTo(7, "b", 1)}), linktest.Interfaces(bridges, ports))
 	want := []device{{name: "ps8", number: 8, bridge: true}, {name: "pv10", number: 10}, {name: "pv8", number: 8}}
 	if !reflect.DeepEqual(got, want) { // ps9 still has a guest
 		t.Errorf("%+v, want %+v", got, want)
@@ -102,14 +71,14 @@ func TestSurplus(t *testing.T) {
 
 // TestCards: the traffic of VMs is only counted by the cards below the node's bridges.
 func TestCards(t *testing.T) {
-	all := newInterfaces([]links.Link{
+	all := topology.New([]links.Link{
 		{Index: 1, Name: "eth0"}, {Index: 2, Name: "bond0", Kind: "bond"}, {Index: 3, Name: "eth1", Master: 2},
 		{Index: 4, Name: "eth0.7", Kind: "vlan", Lower: 1, Master: 5}, {Index: 5, Name: "br0", Kind: "bridge"},
 		{Index: 6, Name: "vnet0", Kind: "tun", Master: 5}, {Index: 7, Name: "br1", Kind: "bridge"}, {Index: 8, Name: "eth2", Master: 7},
 	})
 	for index, want := range map[int][]string{0: nil, 1: {"eth0"}, 2: {"bond0"}, 4: {"eth0"}, 5: {"eth0"}, 6: nil, 7: {"eth2"}} {
-		if got := all.cards(index); !reflect.DeepEqual(got, want) {
-			t.Errorf("the cards of %s are %q, want %q", all.indexed[index].Name, got, want)
+		if got := all.Cards(index); !reflect.DeepEqual(got, want) {
+			t.Errorf("the cards of %s are %q, want %q", all.Indexed[index].Name, got, want)
 		}
 	}
 }

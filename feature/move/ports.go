@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -23,7 +24,7 @@ const portsSettle, portsLifetime = 3 * time.Second, 30 * time.Second
 func (c *portCache) changed() { c.lastChange.Store(time.Now().UnixNano()) }
 
 // fill sets the ports of existing. With now, they are read in any case.
-func (c *portCache) fill(existing *interfaces, now bool) error {
+func (c *portCache) fill(existing *topology.Interfaces, now bool) error {
 	if now || time.Since(time.Unix(0, c.lastChange.Load())) < portsSettle || time.Since(c.read) > portsLifetime {
 		ports, err := bridgeport.List()
 		if err != nil {
@@ -31,7 +32,7 @@ func (c *portCache) fill(existing *interfaces, now bool) error {
 		}
 		c.ports, c.read = ports, time.Now()
 	}
-	existing.ports = c.ports
+	existing.Ports = c.ports
 	return nil
 }
 
@@ -49,14 +50,14 @@ type homePort struct {
 }
 
 // remember records where the guests' ports are, because the node that a VM migrates to may ask for that after the VM has left.
-func (m *mover) remember(existing interfaces, guests map[string][]fsm.NIC) {
+func (m *mover) remember(existing topology.Interfaces, guests map[string][]fsm.NIC) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for vm, nics := range guests {
 		for _, n := range nics {
-			name := existing.port(n.Tap)
-			port, listed := existing.ports[existing.named[name].Index]
-			if place := existing.placeOf(name); place != "" && listed {
+			name := existing.Port(n.Tap)
+			port, listed := existing.Ports[existing.Named[name].Index]
+			if place := existing.PlaceOf(name); place != "" && listed {
 				m.lastPorts[card{vm, n.MAC}] = homePort{place: place, settings: port.Settings, managed: n.ManagedBy != ""}
 			} else if n.Network == fsm.NetworkRouted {
 				delete(m.lastPorts, card{vm, n.MAC})
@@ -70,4 +71,19 @@ func (m *mover) portOf(vm string, mac fsm.MAC) homePort {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.lastPorts[card{vm, mac}]
+}
+
+// look returns this node's interfaces with the present settings of all bridge ports.
+func (m *mover) look() (existing topology.Interfaces, err error) {
+	existing = topology.New(m.node.Links.All())
+	existing.Ports, err = bridgeport.List()
+	return existing, err
+}
+
+// lookAtVLANs is look, but reads the settings of ports only if a bridge filters VLANs.
+func (m *mover) lookAtVLANs() (existing topology.Interfaces, err error) {
+	if existing = topology.New(m.node.Links.All()); existing.FiltersVLANs {
+		existing.Ports, err = bridgeport.List()
+	}
+	return existing, err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 )
@@ -101,8 +102,8 @@ func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
 		if port.place == "" || q.Exact && named != "" {
 			port.place = named
 		}
-		bridge := bridgeOf(port.place)
-		if existing.named[bridge].Kind != "bridge" || state.NumberOf(bridge) != 0 || q.Exact && !existing.hasPlace(port.place) {
+		bridge := topology.BridgeOf(port.place)
+		if existing.Named[bridge].Kind != "bridge" || state.NumberOf(bridge) != 0 || q.Exact && !existing.HasPlace(port.place) {
 			a.Why = fmt.Sprintf("%s does not know in which bridge interface %v of the VM was", m.node.ID, mac)
 			continue
 		}
@@ -117,7 +118,7 @@ func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
 			if s.MTU, err = m.kernel.MTU(bridge); err != nil {
 				return &homeAnswer{Why: err.Error()}
 			}
-			if !existing.hasPlace(port.place) {
+			if !existing.HasPlace(port.place) {
 				s.Why = bridge + " filters VLANs, and the VM's port has no VLAN for untagged frames"
 			}
 			i, a.Segments = len(a.Segments), append(a.Segments, s)
@@ -139,19 +140,19 @@ func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
 
 // classifyNICs sorts the interfaces of a question into bridged and routed ones by what this node has seen itself. The asking node has only
 // the replicated state, which may date from a moment at which a tap had neither its bridge nor its routes.
-func (m *mover) classifyNICs(q *homeQuestion, existing interfaces, nics []fsm.NIC) {
+func (m *mover) classifyNICs(q *homeQuestion, existing topology.Interfaces, nics []fsm.NIC) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	bridged := map[fsm.MAC]string{}
 	var routed []fsm.MAC
 	for _, mac := range slices.AppendSeq(slices.Clone(q.Routed), maps.Keys(q.NICs)) {
 		named, askedAsBridged := q.NICs[mac]
-		port := existing.portOfCards(nics, []fsm.MAC{mac})
+		port := existing.PortOfCards(nics, []fsm.MAC{mac})
 		_, wasBridged := m.lastPorts[card{q.VM, mac}]
 		_, wasRouted := m.routes[mac]
-		standalone := existing.has(port) && existing.named[port].Master == 0
+		standalone := existing.Has(port) && existing.Named[port].Master == 0
 		switch {
-		case wasBridged, existing.placeOf(port) != "", q.Exact && named != "":
+		case wasBridged, existing.PlaceOf(port) != "", q.Exact && named != "":
 			bridged[mac] = named
 		case wasRouted, standalone, !askedAsBridged:
 			routed = append(routed, mac)
@@ -163,15 +164,15 @@ func (m *mover) classifyNICs(q *homeQuestion, existing interfaces, nics []fsm.NI
 }
 
 // routed returns the segment of a VM's interface that this node routes. It is nil if packets to the VM need not pass this node.
-func (m *mover) routed(mac fsm.MAC, existing interfaces) (*segment, error) {
+func (m *mover) routed(mac fsm.MAC, existing topology.Interfaces) (*segment, error) {
 	index, daemon, err := m.kernel.Uplink()
 	if err != nil || index == 0 || daemon {
 		return nil, err
 	}
-	s := segment{Bridge: existing.indexed[index].Name, MACs: []fsm.MAC{mac}}
+	s := segment{Bridge: existing.Indexed[index].Name, MACs: []fsm.MAC{mac}}
 	for _, nics := range m.node.Guests() {
 		for _, n := range nics {
-			if n.MAC == mac && existing.has(n.Tap) && existing.named[n.Tap].Master == 0 {
+			if n.MAC == mac && existing.Has(n.Tap) && existing.Named[n.Tap].Master == 0 {
 				if s.Gateway, s.MTU, err = m.kernel.Gateway(n.Tap); err != nil {
 					return nil, err
 				}
@@ -196,12 +197,12 @@ func (m *mover) routed(mac fsm.MAC, existing interfaces) (*segment, error) {
 // send answers askSend.
 func (m *mover) send(_ context.Context, q sendQuestion) *sendAnswer {
 	existing, err := m.lookAtVLANs()
-	if !existing.has(bridgeOf(q.Bridge)) {
+	if !existing.Has(topology.BridgeOf(q.Bridge)) {
 		return &sendAnswer{Why: fmt.Sprintf("%s has no interface %q", m.node.ID, q.Bridge)}
 	}
 	if err == nil {
-		tunnels := slices.DeleteFunc(existing.portsIn(q.Bridge), func(l links.Link) bool { return state.NumberOf(l.Name) == 0 })
-		err = existing.sendIn(q.Bridge, append(tunnels, existing.uplinks(q.Bridge, maps.Collect(m.node.Guests()))...), q.Token.Frame)
+		tunnels := slices.DeleteFunc(existing.PortsIn(q.Bridge), func(l links.Link) bool { return state.NumberOf(l.Name) == 0 })
+		err = existing.SendIn(q.Bridge, append(tunnels, existing.Uplinks(q.Bridge, maps.Collect(m.node.Guests()))...), q.Token.Frame)
 	}
 	if err != nil {
 		return &sendAnswer{Why: err.Error()}
@@ -226,7 +227,7 @@ func (m *mover) hear(ctx context.Context, q hearQuestion) *hearAnswer {
 }
 
 func (m *mover) listenFor(q hearQuestion) (*hearAnswer, error) {
-	l, err := newInterfaces(m.node.Links.All()).listen()
+	l, err := topology.New(m.node.Links.All()).Listen()
 	if err != nil {
 		return nil, err
 	}
@@ -236,11 +237,11 @@ func (m *mover) listenFor(q hearQuestion) (*hearAnswer, error) {
 		return &hearAnswer{Bridge: end}, err
 	}
 	a := &hearAnswer{}
-	a.Bridge, err = m.await(l, q.Token, func(existing interfaces, at ether.Ingress) bool {
+	a.Bridge, err = m.await(l, q.Token, func(existing topology.Interfaces, at ether.Ingress) bool {
 		if !ownPlaces(existing, at) {
 			return false
 		}
-		a.Wiring = wiringOf(existing.uplinks(existing.entered(at), maps.Collect(m.node.Guests())))
+		a.Wiring = wiringOf(existing.Uplinks(existing.Entered(at), maps.Collect(m.node.Guests())))
 		return true
 	})
 	return a, err

@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/retry"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -19,11 +20,11 @@ import (
 // records what was decided about a guest, once the guest runs here. Until then its migration may be aborted.
 func (m *mover) receive(ctx context.Context) {
 	view, present, tried := m.node.View(), map[string]bool{}, map[string]bool{}
-	existing := newInterfaces(m.node.Links.All())
+	existing := topology.New(m.node.Links.All())
 	here := situation{view: view, links: state.Links(view), existing: existing, now: m.node.Now()}
 	for id, nics := range m.node.Guests() {
 		vm, known := view.VM(id)
-		plugged := slices.ContainsFunc(nics, func(n fsm.NIC) bool { return existing.has(n.Tap) })
+		plugged := slices.ContainsFunc(nics, func(n fsm.NIC) bool { return existing.Has(n.Tap) })
 		if present[id] = plugged || known && vm.Destination == m.node.ID; !known || !plugged {
 			continue
 		}
@@ -61,11 +62,11 @@ func (m *mover) receive(ctx context.Context) {
 	})
 }
 
-func inBridges(view *fsm.View, vm string, existing interfaces, nics []fsm.NIC) bool {
+func inBridges(view *fsm.View, vm string, existing topology.Interfaces, nics []fsm.NIC) bool {
 	return !slices.ContainsFunc(nics, func(n fsm.NIC) bool {
 		routed := n.Network == fsm.NetworkRouted || state.Network(view, vm, n) == fsm.NetworkRouted
-		return existing.has(n.Tap) && !routed && existing.placeOf(existing.port(n.Tap)) == "" &&
-			state.NumberOf(existing.master(existing.port(n.Tap))) == 0
+		return existing.Has(n.Tap) && !routed && existing.PlaceOf(existing.Port(n.Tap)) == "" &&
+			state.NumberOf(existing.Master(existing.Port(n.Tap))) == 0
 	})
 }
 
@@ -73,7 +74,7 @@ func inBridges(view *fsm.View, vm string, existing interfaces, nics []fsm.NIC) b
 type situation struct {
 	view     *fsm.View
 	links    []state.StoredLink
-	existing interfaces
+	existing topology.Interfaces
 	now      time.Time
 }
 
@@ -81,7 +82,7 @@ type situation struct {
 // VM's segments, "" if none must.
 func (s *situation) needsArrival(vm *fsm.VM, nics []fsm.NIC, decided bool) (from string, needed bool) {
 	note, _ := state.NoteOf(s.view, vm.ID)
-	hasCard := func(macs []fsm.MAC) bool { return s.existing.has(s.existing.portOfCards(nics, macs)) }
+	hasCard := func(macs []fsm.MAC) bool { return s.existing.Has(s.existing.PortOfCards(nics, macs)) }
 	isLost := lost(s.links, &note, s.existing, nics)
 	if vm.Migration != nil && (isLost || cameLately(vm, s.now) && !decided && !note.Settled.Is(state.StayOf(vm))) {
 		return vm.Migration.From, true
@@ -106,9 +107,9 @@ func cameLately(vm *fsm.VM, now time.Time) bool {
 
 // lost reports whether a guest is connected to a link that the state does not have. Two nodes may have chosen the same number, or the
 // state comes from a backup.
-func lost(all []state.StoredLink, note *state.HomeNote, existing interfaces, nics []fsm.NIC) bool {
+func lost(all []state.StoredLink, note *state.HomeNote, existing topology.Interfaces, nics []fsm.NIC) bool {
 	return slices.ContainsFunc(nics, func(n fsm.NIC) bool {
-		number := state.NumberOf(existing.master(existing.port(n.Tap)))
+		number := state.NumberOf(existing.Master(existing.Port(n.Tap)))
 		return number != 0 && note.Ending(number, n.MAC) == nil && !slices.ContainsFunc(all,
 			func(l state.StoredLink) bool { return l.Number == number })
 	})

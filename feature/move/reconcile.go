@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -19,7 +20,7 @@ import (
 func (m *mover) reconcile(ctx context.Context) {
 	view := m.node.View()
 	all := uniqueSeconds(state.Links(view))
-	existing := newInterfaces(m.node.Links.All())
+	existing := topology.New(m.node.Links.All())
 	mine := state.InForce(view, state.FilterLinks(all, func(l *state.StoredLink) bool { return l.Away.Node == m.node.ID }))
 	failed := m.ports.fill(&existing, len(mine) > 0)
 	m.giveSecond(ctx, state.InForce(view, all))
@@ -27,7 +28,7 @@ func (m *mover) reconcile(ctx context.Context) {
 	need := devices(m.node.ID, all)
 	failed = errors.Join(failed, err, m.filter(ctx, all, existing))
 	for _, d := range need {
-		if !existing.has(d.name) || existing.master(d.name) != d.master {
+		if !existing.Has(d.name) || existing.Master(d.name) != d.master {
 			failed = errors.Join(failed, m.kernel.Make(d))
 		}
 	}
@@ -60,7 +61,7 @@ func (m *mover) reconcile(ctx context.Context) {
 }
 
 // filter brings the rules and tc filters for packets of links up to date.
-func (m *mover) filter(ctx context.Context, all []state.StoredLink, existing interfaces) error {
+func (m *mover) filter(ctx context.Context, all []state.StoredLink, existing topology.Interfaces) error {
 	rooms := map[uint32]room{}
 	from := sendersOf(m.node.View(), all)
 	var about strings.Builder
@@ -131,9 +132,9 @@ func (m *mover) repair(need []device) (failed error) {
 	}
 	existing, err := m.look()
 	for _, d := range need {
-		port, isPort := existing.ports[existing.named[d.name].Index]
+		port, isPort := existing.Ports[existing.Named[d.name].Index]
 		if isPort && (port.Settings != d.settings || d.vlan != 0 && !port.Only(d.vlan)) {
-			failed = errors.Join(failed, m.kernel.Attach(d.name, placeName(d.master, d.vlan), d.settings))
+			failed = errors.Join(failed, m.kernel.Attach(d.name, topology.PlaceName(d.master, d.vlan), d.settings))
 		}
 	}
 	return errors.Join(failed, err)
@@ -141,7 +142,7 @@ func (m *mover) repair(need []device) (failed error) {
 
 // announce tells home segments through which link they reach a guest that runs here. The guest has announced itself when its migration
 // ended, but perhaps before its interface was in the right bridge. After a takeover, nothing else announces it.
-func (m *mover) announce(existing interfaces, guests map[string][]fsm.NIC) {
+func (m *mover) announce(existing topology.Interfaces, guests map[string][]fsm.NIC) {
 	if !m.caughtUp() {
 		return // an old state may show a guest that has just left; announcing it would send its traffic to the wrong node
 	}
@@ -151,7 +152,7 @@ func (m *mover) announce(existing interfaces, guests map[string][]fsm.NIC) {
 	for id, nics := range guests {
 		vm, known := view.VM(id)
 		for _, n := range nics {
-			number := state.NumberOf(existing.master(existing.port(n.Tap)))
+			number := state.NumberOf(existing.Master(existing.Port(n.Tap)))
 			switch {
 			case number == 0:
 				delete(m.announced, n.MAC)
@@ -169,15 +170,15 @@ func (m *mover) announce(existing interfaces, guests map[string][]fsm.NIC) {
 }
 
 // inUse returns the links to this node through which a guest is connected.
-func inUse(node string, all []state.StoredLink, existing interfaces) []state.StoredLink {
-	return state.FilterLinks(all, func(l *state.StoredLink) bool { return l.Away.Node == node && existing.guests(l.SegmentName()) })
+func inUse(node string, all []state.StoredLink, existing topology.Interfaces) []state.StoredLink {
+	return state.FilterLinks(all, func(l *state.StoredLink) bool { return l.Away.Node == node && existing.HasGuests(l.SegmentName()) })
 }
 
 // superseded returns the links to this node that a VM here does not use because it has another one for the same interfaces.
-func superseded(node string, all []state.StoredLink, existing interfaces, now time.Time) []state.StoredLink {
+func superseded(node string, all []state.StoredLink, existing topology.Interfaces, now time.Time) []state.StoredLink {
 	used := inUse(node, all, existing)
 	return state.FilterLinks(all, func(l *state.StoredLink) bool {
-		return l.Away.Node == node && now.Sub(l.Changed) >= state.IdleTime && !existing.guests(l.SegmentName()) &&
+		return l.Away.Node == node && now.Sub(l.Changed) >= state.IdleTime && !existing.HasGuests(l.SegmentName()) &&
 			slices.ContainsFunc(used, func(o state.StoredLink) bool { return o.VM == l.VM && state.ShareMACs(l, &o) })
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -22,7 +23,8 @@ func TestAGuestIsAnnouncedOnlyFromACurrentState(t *testing.T) {
 		node: featuretest.Node(f, feature.Node{ID: "b", CaughtUp: caughtUp})}
 	learned := func() bool {
 		err := b.away.Do(func() error {
-			m.announce(have([]string{"ps7"}, map[string]string{"tap0": "ps7"}), map[string][]fsm.NIC{"web": {{MAC: web, Tap: "tap0"}}})
+			m.announce(linktest.Interfaces([]string{"ps7"}, map[string]string{"tap0": "ps7"}),
+				map[string][]fsm.NIC{"web": {{MAC: linktest.Web, Tap: "tap0"}}})
 			return nil
 		})
 		if err != nil || !b.pings(t) { // the ping passes the link after the announcement
@@ -32,7 +34,7 @@ func TestAGuestIsAnnouncedOnlyFromACurrentState(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return strings.Contains(string(out), net.HardwareAddr(web[:]).String())
+		return strings.Contains(string(out), net.HardwareAddr(linktest.Web[:]).String())
 	}
 	if learned() {
 		t.Error("the home bridge was told before the state had caught up")

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -30,28 +30,9 @@ type plugs struct {
 // vlanTime is how long a hypervisor gets to set the VLAN of a port that it has put into a bridge.
 const vlanTime = 300 * time.Millisecond
 
-// replugged returns the place that an admin has chosen for the port of a card, "" if it is where the hypervisor usually puts it.
-func (i interfaces) replugged(l *state.Link, port string) string {
-	bridge, vlan := splitPlace(l.Plugged)
-	_, homeVLAN := splitPlace(l.Home.Bridge)
-	now, settings := i.placeOf(port), i.ports[i.named[port].Index]
-	switch {
-	case l.Plugged == "" || now == "" && state.NumberOf(i.master(port)) == 0:
-		return ""
-	case now != "" && bridgeOf(now) != bridge:
-		return now
-	case vlan == 0 || !hasVLAN(settings) || settings.PVID == vlan || settings.PVID == homeVLAN:
-		return ""
-	}
-	return placeName(bridge, settings.PVID) // the VLAN of a port can also be set while it is in the link's bridge
-}
-
-// hasVLAN reports whether somebody has chosen the VLAN of a port.
-func hasVLAN(p bridgeport.Port) bool { return p.PVID != 0 && !p.Only(bridgeport.DefaultVLAN) }
-
 // followAdmins notes what hypervisors and admins do with the ports of guests that have links to this node. It returns the guests without
 // the cards that must stay where they are.
-func (m *mover) followAdmins(ctx context.Context, links []state.StoredLink, existing interfaces,
+func (m *mover) followAdmins(ctx context.Context, links []state.StoredLink, existing topology.Interfaces,
 	guests map[string][]fsm.NIC) map[string][]fsm.NIC {
 	before, movable := m.plugs, maps.Clone(guests)
 	m.plugs = plugs{first: map[uint32]string{}, linked: map[card]bool{}, new: map[int]time.Time{}}
@@ -67,15 +48,15 @@ func (m *mover) followAdmins(ctx context.Context, links []state.StoredLink, exis
 }
 
 // followCard is followAdmins for one card. It reports whether the card may be put into the bridge of its link.
-func (m *mover) followCard(ctx context.Context, l *state.StoredLink, existing interfaces, n fsm.NIC, before *plugs) bool {
-	port, c := existing.port(n.Tap), card{l.VM, n.MAC}
-	index, place := existing.named[port].Index, existing.placeOf(port)
+func (m *mover) followCard(ctx context.Context, l *state.StoredLink, existing topology.Interfaces, n fsm.NIC, before *plugs) bool {
+	port, c := existing.Port(n.Tap), card{l.VM, n.MAC}
+	index, place := existing.Named[port].Index, existing.PlaceOf(port)
 	wasLinked := before.linked[c] && index != 0
-	m.plugs.linked[c] = wasLinked || state.NumberOf(existing.master(port)) != 0
-	if strings.HasPrefix(existing.master(port), "fwbr") { // Proxmox VE has not made the veth pair of its firewall bridge yet
+	m.plugs.linked[c] = wasLinked || state.NumberOf(existing.Master(port)) != 0
+	if strings.HasPrefix(existing.Master(port), "fwbr") { // Proxmox VE has not made the veth pair of its firewall bridge yet
 		return false
 	}
-	if existing.named[bridgeOf(place)].FiltersVLANs && !hasVLAN(existing.ports[index]) {
+	if existing.Named[topology.BridgeOf(place)].FiltersVLANs && !topology.HasVLAN(existing.Ports[index]) {
 		if m.plugs.new[index] = cmp.Or(before.new[index], time.Now()); time.Since(m.plugs.new[index]) < vlanTime {
 			time.AfterFunc(vlanTime/10, func() { loop.Wake(m.wake) })
 			m.plugs.first[l.Number] = before.first[l.Number]
@@ -83,12 +64,12 @@ func (m *mover) followCard(ctx context.Context, l *state.StoredLink, existing in
 		}
 	}
 	plugged := cmp.Or(l.Plugged, before.first[l.Number])
-	if plugged == "" && wasLinked && existing.hasPlace(l.Home.Bridge) { // an older version has connected the card
+	if plugged == "" && wasLinked && existing.HasPlace(l.Home.Bridge) { // an older version has connected the card
 		plugged = l.Home.Bridge
 	}
 	plugged = cmp.Or(plugged, place)
 	m.plugs.first[l.Number] = plugged
-	isolated := l.Settings.Isolated || existing.ports[index].Isolated
+	isolated := l.Settings.Isolated || existing.Ports[index].Isolated
 	if m.caughtUp() && (plugged != l.Plugged || isolated != l.Settings.Isolated) {
 		m.tasks.Try(ctx, taskAmend+l.ID(), func(ctx context.Context) error {
 			return m.amendLink(ctx, l.Number, func(now *state.Link) { now.Plugged, now.Settings.Isolated = plugged, isolated })
@@ -96,7 +77,7 @@ func (m *mover) followCard(ctx context.Context, l *state.StoredLink, existing in
 	}
 	judged := l.Link
 	judged.Plugged = plugged
-	if chosen := existing.replugged(&judged, port); chosen != "" {
+	if chosen := existing.Replugged(&judged, port); chosen != "" {
 		m.tasks.Try(ctx, taskReplug+l.ID(), func(ctx context.Context) error { return m.endHome(ctx, c, chosen) })
 		return false
 	}
@@ -121,11 +102,11 @@ func (m *mover) endHome(ctx context.Context, c card, place string) error {
 }
 
 // release takes the cards whose links have ended out of the links' bridges.
-func (m *mover) release(view *fsm.View, existing interfaces, guests map[string][]fsm.NIC) (failed error) {
+func (m *mover) release(view *fsm.View, existing topology.Interfaces, guests map[string][]fsm.NIC) (failed error) {
 	for vm, nics := range guests {
 		for _, n := range nics {
-			port := existing.port(n.Tap)
-			number := state.NumberOf(existing.master(port))
+			port := existing.Port(n.Tap)
+			number := state.NumberOf(existing.Master(port))
 			if number == 0 {
 				continue
 			}

@@ -10,7 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/testutil/nstest"
@@ -18,9 +20,9 @@ import (
 
 func TestWays(t *testing.T) {
 	g := &state.Gateway{Routes: []state.Route{{To: netip.MustParsePrefix("10.8.0.2/32")}}}
-	one, two, bridged := linkTo(7, "b", 1), linkTo(8, "c", 2), linkTo(9, "b", 3)
+	one, two, bridged := linktest.LinkTo(7, "b", 1), linktest.LinkTo(8, "c", 2), linktest.LinkTo(9, "b", 3)
 	one.Gateway, two.Gateway = g, g
-	bridged.MACs = []fsm.MAC{mail}
+	bridged.MACs = []fsm.MAC{linktest.Mail}
 	all := []state.StoredLink{one, two, bridged}
 	for name, c := range map[string]struct {
 		node, at string
@@ -87,7 +89,7 @@ func TestARoutedVMKeepsItsGateway(t *testing.T) {
 		c.node.IP("route add 10.6.0.2/32 dev " + c.tap)
 		c.node.IP("route add fd06::2/128 dev " + c.tap)
 		c.vm.IP("link set eth0 down")
-		c.vm.IP("link set eth0 address " + web.String())
+		c.vm.IP("link set eth0 address " + linktest.Web.String())
 		c.vm.IP("link set eth0 up")
 		c.vm.IP("addr flush dev eth0 scope global")
 		c.vm.IP("addr add 10.6.0.2/32 dev eth0")
@@ -171,14 +173,15 @@ func requests(t *testing.T, host nstest.NS) (n int) {
 }
 
 func TestACardInABridgeIsNotTakenForRouted(t *testing.T) {
-	existing := newInterfaces([]links.Link{
+	existing := topology.New([]links.Link{
 		{Index: 1, Name: "br0", Kind: "bridge"}, {Index: 2, Name: "tap0", Master: 1, MasterKind: "bridge"}, {Index: 3, Name: "tap1"},
 	})
 	departed := fsm.MAC{2, 9}
 	m := &mover{lastPorts: map[card]homePort{{"", departed}: {place: "br0"}}}
-	q := homeQuestion{NICs: map[fsm.MAC]string{mail: ""}, Routed: []fsm.MAC{web, departed}}
-	m.classifyNICs(&q, existing, []fsm.NIC{{MAC: web, Tap: "tap0"}, {MAC: mail, Tap: "tap1"}})
-	if want := (homeQuestion{NICs: map[fsm.MAC]string{web: "", departed: ""}, Routed: []fsm.MAC{mail}}); !reflect.DeepEqual(q, want) {
+	q := homeQuestion{NICs: map[fsm.MAC]string{linktest.Mail: ""}, Routed: []fsm.MAC{linktest.Web, departed}}
+	m.classifyNICs(&q, existing, []fsm.NIC{{MAC: linktest.Web, Tap: "tap0"}, {MAC: linktest.Mail, Tap: "tap1"}})
+	if want := (homeQuestion{NICs: map[fsm.MAC]string{linktest.Web: "", departed: ""},
+		Routed: []fsm.MAC{linktest.Mail}}); !reflect.DeepEqual(q, want) {
 		t.Errorf("%+v, want %+v", q, want)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -112,8 +113,8 @@ func translations(node string, all []state.StoredLink, r router, view *fsm.View)
 
 // translate brings the rules for second addresses up to date. It returns the links with only those second addresses that have rules: a veth
 // pair without rules would join the two networks. So veth pairs are made after their rules, and removed before them.
-func (m *mover) translate(ctx context.Context, all []state.StoredLink, existing interfaces) ([]state.StoredLink, error) {
-	wired := func(l *state.StoredLink) bool { return existing.has(l.CableName()) } // then it has rules already
+func (m *mover) translate(ctx context.Context, all []state.StoredLink, existing topology.Interfaces) ([]state.StoredLink, error) {
+	wired := func(l *state.StoredLink) bool { return existing.Has(l.CableName()) } // then it has rules already
 	if !m.caughtUp() {
 		return onlySeconds(all, wired), nil // the state may be older than what exists
 	}
@@ -129,7 +130,7 @@ func (m *mover) translate(ctx context.Context, all []state.StoredLink, existing 
 		return l.Away.Node != m.node.ID || l.Second.Bridge == r.bridge && migrate.AddressOf(view, l.VM).IsValid() && !yields(l, all, existing)
 	})
 	var failed error
-	for name := range existing.named {
+	for name := range existing.Named {
 		needed := func(l state.StoredLink) bool {
 			return l.Number == state.NumberOf(name) && l.Second != nil && l.Away.Node == m.node.ID
 		}
@@ -152,10 +153,10 @@ func (m *mover) translate(ctx context.Context, all []state.StoredLink, existing 
 
 // yields reports whether another link to the same node serves the second address of a link. After a takeover both have the address, and
 // only the link with the VM in its bridge may answer for it.
-func yields(l *state.StoredLink, all []state.StoredLink, existing interfaces) bool {
-	return !existing.guests(l.SegmentName()) && slices.ContainsFunc(all, func(o state.StoredLink) bool {
+func yields(l *state.StoredLink, all []state.StoredLink, existing topology.Interfaces) bool {
+	return !existing.HasGuests(l.SegmentName()) && slices.ContainsFunc(all, func(o state.StoredLink) bool {
 		return o.Number != l.Number && o.Away == l.Away && o.Second != nil && *o.Second == *l.Second &&
-			(existing.guests(o.SegmentName()) || o.Since.After(l.Since))
+			(existing.HasGuests(o.SegmentName()) || o.Since.After(l.Since))
 	})
 }
 

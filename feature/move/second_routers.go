@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -52,10 +53,10 @@ func (m *mover) standIn(ctx context.Context) error {
 	}
 	asked := map[question]time.Time{}
 	for links := withSecond(); len(links) > 0 && ctx.Err() == nil && err == nil; links = withSecond() {
-		existing := newInterfaces(m.node.Links.All())
+		existing := topology.New(m.node.Links.All())
 		err = socket.Read(time.Now().Add(checkInterval), func(at ether.Ingress, frame []byte) bool {
 			request, ok := ether.ParseARP(frame)
-			bridge := existing.indexed[at.Index].Name
+			bridge := existing.Indexed[at.Index].Name
 			i := slices.IndexFunc(links, func(l state.StoredLink) bool { return l.Number == state.NumberOf(bridge) })
 			if !ok || request.Operation != ether.ARPRequest || i < 0 || !slices.Contains(links[i].MACs, request.Sender.MAC) {
 				return false

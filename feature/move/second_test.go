@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -136,12 +137,12 @@ func TestASecondAddressLeadsToTheVM(t *testing.T) {
 
 // TestOneLinkServesASecondAddress: after a takeover, two links have the address.
 func TestOneLinkServesASecondAddress(t *testing.T) {
-	all := []state.StoredLink{linkTo(7, "b", 1), linkTo(8, "b", 2)}
+	all := []state.StoredLink{linktest.LinkTo(7, "b", 1), linktest.LinkTo(8, "b", 2)}
 	for i := range all {
 		all[i].Second = &state.Second{Address: netip.MustParseAddr("10.7.0.70"), Bridge: "br1"}
 	}
 	for in, want := range map[string]uint32{"ps7": 7, "ps8": 8, "br0": 8} {
-		existing := have([]string{"br0", "ps7", "ps8"}, map[string]string{"vnet0": in})
+		existing := linktest.Interfaces([]string{"br0", "ps7", "ps8"}, map[string]string{"vnet0": in})
 		if serving := state.FilterLinks(all, func(l *state.StoredLink) bool { return !yields(l, all, existing) }); len(serving) != 1 ||
 			serving[0].Number != want {
 			t.Errorf("with the VM in %s, the links %+v serve, want %d", in, serving, want)
@@ -189,7 +190,7 @@ func (b *bed) reconcile(t *testing.T, f *apitest.Fleet, nics []fsm.NIC) *mover {
 
 // TestNoCableWithoutRules: without rules, the cable would connect both networks.
 func TestNoCableWithoutRules(t *testing.T) {
-	l := linkTo(7, "b", 1)
+	l := linktest.LinkTo(7, "b", 1)
 	l.Second = &state.Second{Address: netip.MustParseAddr("10.7.0.70"), Bridge: "br1"}
 	for has, want := range map[bool]int{false: 2, true: 4} {
 		kept := onlySeconds([]state.StoredLink{l}, func(*state.StoredLink) bool { return has })
@@ -213,7 +214,7 @@ func TestGrants(t *testing.T) {
 			addresses = nil
 		}
 		f.RunVM(id, id, "n1", addresses...)
-		l := linkTo(uint32(i+1), "n1", 1)
+		l := linktest.LinkTo(uint32(i+1), "n1", 1)
 		l.VM = id
 		if id == "vm-0" {
 			l.Second = &state.Second{Address: netip.MustParseAddr("198.51.100.65")}
@@ -251,7 +252,7 @@ func TestGrants(t *testing.T) {
 // TestAnAddressIsGivenOnce: two nodes with the same pool choose the same address at the same moment. Links of the same VM may share one.
 func TestAnAddressIsGivenOnce(t *testing.T) {
 	second := &state.Second{Address: netip.MustParseAddr("198.51.100.65")}
-	first, later, renewed := linkTo(9, "n1", 1), linkTo(8, "n2", 2), linkTo(10, "n2", 3)
+	first, later, renewed := linktest.LinkTo(9, "n1", 1), linktest.LinkTo(8, "n2", 2), linktest.LinkTo(10, "n2", 3)
 	first.VM, later.VM, renewed.VM = "vm-1", "vm-2", "vm-2"
 	first.Second, later.Second, renewed.Second = second, second, second
 	unique := uniqueSeconds([]state.StoredLink{first, later, renewed})
@@ -264,7 +265,7 @@ func TestAnAddressIsGivenOnce(t *testing.T) {
 func TestASecondAddressStaysInItsNetwork(t *testing.T) {
 	f := apitest.New(t)
 	f.RunVM("vm-1", "web", "n2", "192.0.2.7")
-	l := linkTo(7, "n2", 1)
+	l := linktest.LinkTo(7, "n2", 1)
 	l.VM, l.MACs = "vm-1", []fsm.MAC{apitest.MAC("vm-1")}
 	l.Second = &state.Second{Address: netip.MustParseAddr("198.51.100.65"), Bridge: "br0"}
 	f.Apply(feature.PutObject(state.Object, l.ID(), l.Link, 0))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -70,7 +71,7 @@ func TestANewLinkHasItsSpares(t *testing.T) {
 				}
 				return fsm.Result{}, context.Canceled // stop here: the next step would test the link with real frames
 			}
-			l := linkTo(7, "elsewhere", 1)
+			l := linktest.LinkTo(7, "elsewhere", 1)
 			l.Spares = tc.earlier
 			_ = tc.create(m, t.Context(), &l)
 			if len(first) != 1 || !slices.Equal(nodesOf(first[0].Spares), tc.want) {
@@ -82,7 +83,7 @@ func TestANewLinkHasItsSpares(t *testing.T) {
 
 func TestASpareStaysUntilItSaysThatItHearsNothing(t *testing.T) {
 	m, f := segmentOfThree(t)
-	l := linkTo(7, "b", 1)
+	l := linktest.LinkTo(7, "b", 1)
 	for _, step := range []struct {
 		name   string
 		change func()
@@ -102,7 +103,7 @@ func TestASpareStaysUntilItSaysThatItHearsNothing(t *testing.T) {
 
 func TestASpareThatMissesOneBroadcastStays(t *testing.T) {
 	m, f := segmentOfThree(t)
-	l := linkTo(7, "b", 1)
+	l := linktest.LinkTo(7, "b", 1)
 	l.Spares = []state.Home{{End: state.End{Node: "c"}}, {End: state.End{Node: "d"}}}
 	var asked atomic.Int32
 	topic, answer := askHear.By(func(context.Context, hearQuestion) *hearAnswer {

@@ -10,13 +10,12 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/vishvananda/netlink"
-	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 )
@@ -69,17 +68,17 @@ func (m *mover) surveyAt(ctx context.Context, node string, q surveyQuestion) (s 
 // survey looks at a place of this node. The survey is empty if there is no such place.
 func (m *mover) survey(q surveyQuestion) (s survey, err error) {
 	existing, err := m.lookAtVLANs()
-	if err != nil || !existing.hasPlace(q.Place) {
+	if err != nil || !existing.HasPlace(q.Place) {
 		return s, err
 	}
-	uplinks := existing.uplinks(q.Place, maps.Collect(m.node.Guests()))
+	uplinks := existing.Uplinks(q.Place, maps.Collect(m.node.Guests()))
 	s.Exists, s.Wiring, s.Uplink = true, wiringOf(uplinks), slices.ContainsFunc(uplinks, links.Link.HasCarrier)
 	asked := q.Routers
-	if bridge, vlan := splitPlace(q.Place); vlan == 0 {
+	if bridge, vlan := topology.SplitPlace(q.Place); vlan == 0 {
 		if s.Own, err = m.kernel.Addresses(bridge); err != nil {
 			return s, err
 		}
-		if gateway, index := m.kernel.DefaultGateway(); q.Search && index == existing.named[bridge].Index {
+		if gateway, index := m.kernel.DefaultGateway(); q.Search && index == existing.Named[bridge].Index {
 			asked = append(slices.Clone(asked), ether.Neighbour{Address: gateway})
 		}
 	}
@@ -87,7 +86,7 @@ func (m *mover) survey(q surveyQuestion) (s survey, err error) {
 		asked = slices.Concat(asked, usualGateways(q.Addresses))
 	}
 	if s.Uplink && len(asked) > 0 {
-		s.Routers, err = existing.whoAnswers(q.Place, uplinks, asked)
+		s.Routers, err = existing.WhoAnswers(q.Place, uplinks, asked)
 	}
 	return s, err
 }
@@ -126,47 +125,6 @@ func usualGateways(addresses []netip.Addr) (gateways []ether.Neighbour) {
 		}
 	}
 	return gateways
-}
-
-// arpTime is how long a node waits for replies to ARP, in each of two rounds.
-const arpTime = 50 * time.Millisecond
-
-// whoAnswers asks hosts of a place by ARP, and returns those that reply, ordered by address. The requests are probes (RFC 5227): they have
-// no sender address, so no host changes its ARP table.
-func (i interfaces) whoAnswers(place string, uplinks []links.Link, hosts []ether.Neighbour) (found []ether.Neighbour, err error) {
-	_, vlan := splitPlace(place)
-	l, err := ether.Listen(unix.ETH_P_ARP, vlan != 0)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = l.Close() }()
-	silent := map[netip.Addr]fsm.MAC{}
-	for _, h := range slices.Backward(hosts) {
-		silent[h.Address] = h.MAC
-	}
-	take := func(at ether.Ingress, frame []byte) bool {
-		p, ok := ether.ParseARP(frame)
-		if _, asked := silent[p.Sender.Address]; ok && asked && p.Operation == ether.ARPReply && i.entered(at) == place {
-			delete(silent, p.Sender.Address)
-			found = append(found, p.Sender)
-		}
-		return len(silent) == 0
-	}
-	for round := 0; round < 2 && len(silent) > 0 && err == nil; round++ {
-		var probes []ether.FrameFrom
-		for address, mac := range silent {
-			probes = append(probes, func(from net.HardwareAddr) []byte {
-				return ether.ARP{Operation: ether.ARPRequest, Sender: ether.Neighbour{Address: netip.IPv4Unspecified(), MAC: fsm.MAC(from)},
-					Target: ether.Neighbour{Address: address, MAC: mac}}.Frame()
-			})
-			silent[address] = fsm.MAC{} // the second round is a broadcast
-		}
-		if err = i.sendIn(place, uplinks, probes...); err == nil {
-			err = l.Read(time.Now().Add(arpTime), take)
-		}
-	}
-	slices.SortFunc(found, func(a, b ether.Neighbour) int { return a.Address.Compare(b.Address) })
-	return found, err
 }
 
 // Addresses returns the IPv4 addresses of an interface.

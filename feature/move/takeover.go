@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -36,7 +37,7 @@ func (m *mover) watchHomes(ctx context.Context) error {
 	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.Object))
 	for pacer.Tick(ctx, homeInterval) {
 		view, now, used, usedPlaces := m.node.View(), time.Now(), map[string]bool{}, map[state.Home]bool{}
-		for _, l := range inUse(m.node.ID, state.InForce(view, state.Links(view)), newInterfaces(m.node.Links.All())) {
+		for _, l := range inUse(m.node.ID, state.InForce(view, state.Links(view)), topology.New(m.node.Links.All())) {
 			used[l.Home.Node] = true
 			homes[l.Home.Node], places[l.Home] = cmp.Or(homes[l.Home.Node], &health{}), cmp.Or(places[l.Home], &health{})
 			if !usedPlaces[l.Home] && l.Home.Wiring != "" {

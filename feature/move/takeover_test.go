@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -43,7 +44,7 @@ func TestAHomeNodeNeedsNoAgent(t *testing.T) {
 }
 
 func TestWhatALinkNeeds(t *testing.T) {
-	alone, spared, routed := linkTo(7, "b", 1), linkTo(8, "b", 1), linkTo(9, "b", 1)
+	alone, spared, routed := linktest.LinkTo(7, "b", 1), linktest.LinkTo(8, "b", 1), linktest.LinkTo(9, "b", 1)
 	spared.Spares = []state.Home{{End: state.End{Node: "c"}, Bridge: "br0"}}
 	routed.Gateway = &state.Gateway{}
 	const never = time.Duration(1<<63 - 1)
@@ -68,12 +69,12 @@ func TestWhatALinkNeeds(t *testing.T) {
 }
 
 func TestSuperseded(t *testing.T) {
-	old, current := linkTo(7, "b", 1), linkTo(8, "b", 2)
-	other := linkTo(9, "b", 1) // for another interface of the VM, which is not here yet
-	other.MACs = []fsm.MAC{mail}
+	old, current := linktest.LinkTo(7, "b", 1), linktest.LinkTo(8, "b", 2)
+	other := linktest.LinkTo(9, "b", 1) // for another interface of the VM, which is not here yet
+	other.MACs = []fsm.MAC{linktest.Mail}
 	all, now := []state.StoredLink{old, other, current}, time.Now()
 	numbers := func(node string, ports map[string]string, now time.Time) (n []uint32) {
-		for _, l := range superseded(node, all, have([]string{"br0", "ps7", "ps8", "ps9"}, ports), now) {
+		for _, l := range superseded(node, all, linktest.Interfaces([]string{"br0", "ps7", "ps8", "ps9"}, ports), now) {
 			n = append(n, l.Number)
 		}
 		return n
@@ -105,7 +106,7 @@ func TestCandidates(t *testing.T) {
 		"far": "192.168.0.1", "other": "10.0.3.1"} {
 		s.Apply(fsm.PutNode{Node: fsm.Node{ID: id, Addresses: []netip.Addr{netip.MustParseAddr(address), netip.MustParseAddr("fd00::1")}}})
 	}
-	l := linkTo(7, "b", 1)
+	l := linktest.LinkTo(7, "b", 1)
 	if got, want := candidates(s.View(), &l), []string{"near", "other", "far"}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
@@ -125,7 +126,7 @@ func TestBothEndsNeedOneKindOfAddress(t *testing.T) {
 	f.Peers["a"].Answers = map[string]fsm.Answerer{topic: answer}
 	m := &mover{node: featuretest.Node(f, feature.Node{ID: "b"}), cfg: &Config{Address: "fd00::2"}}
 
-	l := linkTo(7, "b", 1)
+	l := linktest.LinkTo(7, "b", 1)
 	if spares, err := m.spares(t.Context(), &l, time.Minute); err != nil || len(spares) != 1 || spares[0].Node != "c" {
 		t.Errorf("spares of a link over IPv4: %+v, %v; want c", spares, err)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -22,7 +23,7 @@ func TestOver(t *testing.T) {
 		s.Apply(fsm.PutNode{Node: fsm.Node{ID: "b"}})
 		sees := func(node string, phase fsm.Phase, epoch uint64) {
 			t.Helper()
-			s.Apply(fsm.ObserveVM{ID: "web", Name: "web", Kind: "kvm", Node: node, Phase: phase, Epoch: epoch, NICs: []fsm.NIC{{MAC: web}}})
+			s.Apply(fsm.ObserveVM{ID: "web", Name: "web", Kind: "kvm", Node: node, Phase: phase, Epoch: epoch, NICs: []fsm.NIC{{MAC: linktest.Web}}})
 		}
 		check := func(when string, want bool) {
 			t.Helper()
@@ -35,7 +36,7 @@ func TestOver(t *testing.T) {
 			}
 		}
 		sees("a", fsm.PhaseRunning, epoch)
-		l := linkTo(7, "b", time.Now().Unix())
+		l := linktest.LinkTo(7, "b", time.Now().Unix())
 		s.Apply(feature.PutObject(state.Object, l.ID(), l.Link, 0))
 		check("just made", false)
 		time.Sleep(state.IdleTime)
@@ -63,11 +64,12 @@ func TestOver(t *testing.T) {
 // TestALinkStaysForDNS: clients may use a second address until its DNS record has been changed and has expired.
 func TestALinkStaysForDNS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, l := fsmtest.New(t), linkTo(7, "b", time.Now().Unix())
+		s, l := fsmtest.New(t), linktest.LinkTo(7, "b", time.Now().Unix())
 		l.Second = &state.Second{Address: netip.MustParseAddr("10.7.0.70")}
 		s.Apply(fsm.PutNode{Node: fsm.Node{ID: "a"}})
 		s.Apply(fsm.PutNode{Node: fsm.Node{ID: "b"}})
-		s.Apply(fsm.ObserveVM{ID: "web", Name: "web", Kind: "kvm", Node: "a", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{{MAC: web}}})
+		s.Apply(fsm.ObserveVM{ID: "web", Name: "web", Kind: "kvm", Node: "a", Phase: fsm.PhaseRunning, Epoch: 1,
+			NICs: []fsm.NIC{{MAC: linktest.Web}}})
 		s.Apply(feature.PutObject(state.Object, l.ID(), l.Link, 0))
 		s.Apply(feature.PutObject(migrate.Object, "web", migrate.Move{VM: "web", Second: l.Second.Address}, 0))
 		after := func(d time.Duration) bool {
@@ -93,23 +95,25 @@ func TestWhoInheritsAHome(t *testing.T) {
 		before          bool // it ran before the old VM was deleted
 		successor, want bool
 	}{
-		"the same card and address":     {id: "new", node: "c", mac: web, addresses: []netip.Addr{address}, want: true},
-		"the same card on the node":     {id: "new", node: "b", mac: web, want: true},
-		"the same card on another node": {id: "new", node: "c", mac: web},
-		"another address":               {id: "new", node: "b", mac: web, addresses: []netip.Addr{other}},
-		"another owner":                 {id: "new", node: "b", owner: "bob", mac: web, addresses: []netip.Addr{address}},
-		"a twin that ran before":        {id: "new", node: "b", mac: web, before: true},
-		"its successor with a new card": {id: "new", node: "c", mac: mail, successor: true, want: true},
-		"itself with a new card":        {id: "web", node: "b", mac: mail, addresses: []netip.Addr{address}, want: true},
-		"itself in another network":     {id: "web", node: "b", mac: mail, addresses: []netip.Addr{other}},
+		"the same card and address":     {id: "new", node: "c", mac: linktest.Web, addresses: []netip.Addr{address}, want: true},
+		"the same card on the node":     {id: "new", node: "b", mac: linktest.Web, want: true},
+		"the same card on another node": {id: "new", node: "c", mac: linktest.Web},
+		"another address":               {id: "new", node: "b", mac: linktest.Web, addresses: []netip.Addr{other}},
+		"another owner":                 {id: "new", node: "b", owner: "bob", mac: linktest.Web, addresses: []netip.Addr{address}},
+		"a twin that ran before":        {id: "new", node: "b", mac: linktest.Web, before: true},
+		"its successor with a new card": {id: "new", node: "c", mac: linktest.Mail, successor: true, want: true},
+		"itself with a new card":        {id: "web", node: "b", mac: linktest.Mail, addresses: []netip.Addr{address}, want: true},
+		"itself in another network":     {id: "web", node: "b", mac: linktest.Mail, addresses: []netip.Addr{other}},
 	} {
-		s, l := fsmtest.New(t), linkTo(7, "b", 1)
+		s, l := fsmtest.New(t), linktest.LinkTo(7, "b", 1)
 		l.Addresses = []netip.Addr{address}
 		s.Apply(fsm.PutNode{Node: fsm.Node{ID: "b"}})
 		s.Apply(fsm.PutNode{Node: fsm.Node{ID: "c"}})
 		s.Apply(fsm.DeclareVM{ID: "web", Owner: "alice"})
-		s.Apply(fsm.ObserveVM{ID: "web", Name: "web", Kind: "kvm", Node: "b", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{{MAC: web}}})
-		stops := fsm.ObserveVM{ID: "web", Name: "web", Kind: "kvm", Node: "b", Phase: fsm.PhaseStopped, Epoch: 1, NICs: []fsm.NIC{{MAC: web}}}
+		s.Apply(fsm.ObserveVM{ID: "web", Name: "web", Kind: "kvm", Node: "b", Phase: fsm.PhaseRunning, Epoch: 1,
+			NICs: []fsm.NIC{{MAC: linktest.Web}}})
+		stops := fsm.ObserveVM{ID: "web", Name: "web", Kind: "kvm", Node: "b", Phase: fsm.PhaseStopped, Epoch: 1,
+			NICs: []fsm.NIC{{MAC: linktest.Web}}}
 		starts := fsm.ObserveVM{ID: c.id, Name: "web", Kind: "kvm", Node: c.node, Phase: fsm.PhaseRunning, Epoch: 1,
 			NICs: []fsm.NIC{{MAC: c.mac, Addresses: c.addresses}}}
 		if c.before {

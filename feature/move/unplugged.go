@@ -2,9 +2,9 @@ package move
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -16,12 +16,12 @@ type unplugged map[int]time.Time
 
 // abandoned updates the times, and returns the ports that have been in no bridge for plugTime. No hypervisor is going to connect them:
 // another program has taken them out of their bridge, or has deleted it.
-func (u *unplugged) abandoned(existing interfaces, guests map[string][]fsm.NIC, now time.Time) (ports []string) {
+func (u *unplugged) abandoned(existing topology.Interfaces, guests map[string][]fsm.NIC, now time.Time) (ports []string) {
 	since := unplugged{}
 	for _, nics := range guests {
 		for _, n := range nics {
-			port := existing.named[existing.port(n.Tap)]
-			if port.Index == 0 || port.Master != 0 || existing.leftFirewall(port.Name) {
+			port := existing.Named[existing.Port(n.Tap)]
+			if port.Index == 0 || port.Master != 0 || existing.LeftFirewall(port.Name) {
 				continue
 			}
 			since[port.Index] = cmp.Or((*u)[port.Index], now)
@@ -32,11 +32,4 @@ func (u *unplugged) abandoned(existing interfaces, guests map[string][]fsm.NIC, 
 	}
 	*u = since
 	return ports
-}
-
-// leftFirewall reports whether an interface in no bridge belongs into a firewall bridge of Proxmox VE. In the link's bridge, its packets
-// would bypass that firewall.
-func (i interfaces) leftFirewall(name string) bool {
-	guest := strings.TrimPrefix(strings.TrimPrefix(name, "tap"), "veth")
-	return i.has(firewallCable(guest))
 }

@@ -5,20 +5,23 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 )
 
 func TestAPortInNoBridgeIsConnectedAfterAWhile(t *testing.T) {
-	guests := map[string][]fsm.NIC{"web": {{MAC: web, Tap: "vnet0"}}}
-	loose, inPlace := have([]string{"ps7"}, map[string]string{"vnet0": ""}), have([]string{"ps7"}, map[string]string{"vnet0": "ps7"})
-	again := have([]string{"ps7", "br0"}, map[string]string{"vnet0": ""}) // the same name with another index
+	guests := map[string][]fsm.NIC{"web": {{MAC: linktest.Web, Tap: "vnet0"}}}
+	loose, inPlace := linktest.Interfaces([]string{"ps7"}, map[string]string{"vnet0": ""}),
+		linktest.Interfaces([]string{"ps7"}, map[string]string{"vnet0": "ps7"})
+	again := linktest.Interfaces([]string{"ps7", "br0"}, map[string]string{"vnet0": ""}) // the same name with another index
 	var u unplugged
 	now := time.Now()
 	for _, step := range []struct {
 		name     string
 		after    time.Duration
-		existing interfaces
+		existing topology.Interfaces
 		want     []placement
 	}{
 		{"just made", 0, loose, nil},
@@ -30,7 +33,9 @@ func TestAPortInNoBridgeIsConnectedAfterAWhile(t *testing.T) {
 	} {
 		now = now.Add(step.after)
 		abandoned := u.abandoned(step.existing, guests, now)
-		got := placements("b", []state.StoredLink{linkTo(7, "b", 1)}, step.existing, guests, abandoned, func(uint32) bool { return true })
+		got := placements("b", []state.StoredLink{linktest.LinkTo(7, "b", 1)}, step.existing, guests, abandoned, func(uint32) bool {
+			return true
+		})
 		if !reflect.DeepEqual(got, step.want) {
 			t.Errorf("%s: %v, want %v", step.name, got, step.want)
 		}
@@ -38,8 +43,8 @@ func TestAPortInNoBridgeIsConnectedAfterAWhile(t *testing.T) {
 }
 
 func TestNoPortIsConnectedPastItsFirewall(t *testing.T) {
-	guests := map[string][]fsm.NIC{"web": {{MAC: web, Tap: "tap100i0"}}}
-	existing := have([]string{"ps7"}, map[string]string{"tap100i0": "", "fwpr100p0": "ps7"})
+	guests := map[string][]fsm.NIC{"web": {{MAC: linktest.Web, Tap: "tap100i0"}}}
+	existing := linktest.Interfaces([]string{"ps7"}, map[string]string{"tap100i0": "", "fwpr100p0": "ps7"})
 	var u unplugged
 	now := time.Now()
 	u.abandoned(existing, guests, now)

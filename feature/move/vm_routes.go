@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -54,11 +55,11 @@ func ways(node string, all []state.StoredLink, where func(vm string) string, her
 
 // route sets the routes to VMs that this node routes and that are elsewhere. For VMs here that other nodes route, it removes the host
 // interfaces from this node's own network.
-func (m *mover) route(all []state.StoredLink, existing interfaces, guests map[string][]fsm.NIC) error {
+func (m *mover) route(all []state.StoredLink, existing topology.Interfaces, guests map[string][]fsm.NIC) error {
 	view, taps := m.node.View(), map[fsm.MAC]string{}
 	for _, nics := range guests {
 		for _, n := range nics {
-			if existing.has(n.Tap) {
+			if existing.Has(n.Tap) {
 				taps[n.MAC] = n.Tap
 			}
 		}
@@ -71,7 +72,7 @@ func (m *mover) route(all []state.StoredLink, existing interfaces, guests map[st
 		return vm.Node
 	}
 	gateways := map[fsm.MAC]bool{} // MAC addresses of this node's interfaces; after a start, these are known before the guests
-	for name, l := range existing.named {
+	for name, l := range existing.Named {
 		gateways[l.MAC] = gateways[l.MAC] || state.NumberOf(name) == 0
 	}
 	here := func(l *state.StoredLink) bool { return taps[l.MACs[0]] != "" || gateways[l.Gateway.MAC] }
@@ -82,7 +83,7 @@ func (m *mover) route(all []state.StoredLink, existing interfaces, guests map[st
 	fmt.Fprintln(&about, "current:", current)
 	for i := range list {
 		list[i].mtu = m.limit(list[i].tunnel)
-		fmt.Fprintln(&about, list[i], existing.named[list[i].tunnel].Index) // a new interface of the same name does not have the routes
+		fmt.Fprintln(&about, list[i], existing.Named[list[i].tunnel].Index) // a new interface of the same name does not have the routes
 	}
 	var failed error
 	if key := about.String(); m.ways != key {
