@@ -5,15 +5,9 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
-	"strconv"
-	"time"
-
-	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
 )
 
 // capacity says what a node can offer to another VM.
@@ -49,46 +43,4 @@ func (m *mover) capacity(ctx context.Context, _ struct{}) *capacity {
 		m.node.Log.Debug("the load of the uplink is unknown", "err", err)
 	}
 	return c
-}
-
-// loadTime is how long a node measures the traffic of its uplink.
-const loadTime = 500 * time.Millisecond
-
-// Load returns the load of the busiest of these cards, in percent of its speed. It counts the direction with more traffic. Cards whose
-// speed is unknown do not count.
-func (k kernel) Load(ctx context.Context, cards []string) (percent int, err error) {
-	before, speeds := map[string]*netlink.LinkStatistics{}, map[string]float64{} // speeds in Mbit/s
-	for _, name := range cards {
-		text, _ := os.ReadFile(filepath.Join("/sys/class/net", name, "speed")) // virtual cards have none
-		if speeds[name], err = strconv.ParseFloat(string(bytes.TrimSpace(text)), 64); err != nil || speeds[name] <= 0 {
-			continue
-		}
-		if before[name], err = k.statistics(name); err != nil {
-			return 0, err
-		}
-	}
-	began := time.Now()
-	if len(before) == 0 || !loop.Sleep(ctx, loadTime) {
-		return 0, ctx.Err()
-	}
-	for name, old := range before {
-		now, err := k.statistics(name)
-		if err != nil {
-			return 0, err
-		}
-		bits := 8 * float64(max(now.RxBytes-old.RxBytes, now.TxBytes-old.TxBytes)) / time.Since(began).Seconds()
-		percent = max(percent, int(100*bits/(speeds[name]*1e6)))
-	}
-	return percent, nil
-}
-
-func (k kernel) statistics(name string) (*netlink.LinkStatistics, error) {
-	link, err := k.LinkByName(name)
-	if err != nil {
-		return nil, fmt.Errorf("interface %s: %w", name, err)
-	}
-	if link.Attrs().Statistics == nil {
-		return nil, fmt.Errorf("interface %s has no counters", name)
-	}
-	return link.Attrs().Statistics, nil
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/internal/idle"
+	"github.com/palisade/palisade/feature/move/internal/netdev"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/internal/loop"
@@ -20,9 +21,6 @@ import (
 
 // Test frames begin and end at a bridge, and are not IP. A node's firewall may let them pass and still drop what the bridge of a link
 // forwards, for example if it accepts only br0. So IP packets are sent into a port of that bridge, which sends them back (hairpin mode).
-
-// passed says what a bridge has forwarded.
-type passed struct{ ipv4, ipv6 bool }
 
 // minForwardTime is the least time that a bridge gets to forward a test packet through a new port.
 const minForwardTime = 1500 * time.Millisecond
@@ -38,11 +36,11 @@ func (m *mover) passesFirewall(ctx context.Context, l *state.StoredLink) error {
 	}
 	limit := shareOf(ctx, 4, minForwardTime)
 	got, err := m.kernel.Forwards(ctx, l, l.SegmentName(), limit)
-	if err != nil || got == (passed{true, true}) {
+	if err != nil || got == (netdev.Passed{IPv4: true, IPv6: true}) {
 		return err
 	}
-	need := passed{ipv4: !slices.ContainsFunc(l.Addresses, netip.Addr.Is6) || slices.ContainsFunc(l.Addresses, netip.Addr.Is4)}
-	need.ipv6 = slices.ContainsFunc(l.Addresses, netip.Addr.Is6)
+	need := netdev.Passed{IPv4: !slices.ContainsFunc(l.Addresses, netip.Addr.Is6) || slices.ContainsFunc(l.Addresses, netip.Addr.Is4)}
+	need.IPv6 = slices.ContainsFunc(l.Addresses, netip.Addr.Is6)
 	existing, port := topology.New(m.node.Links.All()), ""
 	if nics := maps.Collect(m.node.Guests())[l.VM]; len(nics) > 0 {
 		port = existing.PortOfCards(nics, l.MACs)
@@ -67,12 +65,12 @@ func isOn(path string) bool {
 }
 
 // missingRules returns an error that names the rules for what is needed and has not passed, or nil.
-func missingRules(node string, got, need passed) error {
+func missingRules(node string, got, need netdev.Passed) error {
 	var dropped, rules []string
 	for _, family := range []struct {
 		name, program string
 		missing       bool
-	}{{"IPv4", "iptables", need.ipv4 && !got.ipv4}, {"IPv6", "ip6tables", need.ipv6 && !got.ipv6}} {
+	}{{"IPv4", "iptables", need.IPv4 && !got.IPv4}, {"IPv6", "ip6tables", need.IPv6 && !got.IPv6}} {
 		if family.missing {
 			dropped = append(dropped, family.name)
 			rules = append(rules, fmt.Sprintf("%s -I FORWARD -i %s+ -o %[2]s+ -j ACCEPT", family.program, state.SegmentPrefix))

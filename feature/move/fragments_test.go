@@ -11,6 +11,7 @@ import (
 
 	"github.com/vishvananda/netlink"
 
+	"github.com/palisade/palisade/feature/move/internal/netdev"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/internal/links"
@@ -44,7 +45,7 @@ func TestLargeSegmentsPassInFragments(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
-		return strings.Contains(string(out), fragmentsFilter)
+		return strings.Contains(string(out), netdev.FragmentsFilter)
 	}
 
 	if set(room{}) {

@@ -10,12 +10,13 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/feature/move/internal/netdev"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
-func kernelOf(t *testing.T, ns nstest.NS) kernel {
+func kernelOf(t *testing.T, ns nstest.NS) netdev.Kernel {
 	t.Helper()
-	var k kernel
+	var k netdev.Kernel
 	if err := ns.Do(func() (err error) { k.Handle, err = netlink.NewHandle(); return err }); err != nil {
 		t.Fatal(err)
 	}
@@ -45,9 +46,9 @@ func TestKernel(t *testing.T) {
 	ns.IP("link set eth0 master br0 up") // from now on the bridge has this address
 	ns.IP("link add tap0 address fe:ff:ff:00:00:01 type veth peer name g0")
 	ns.IP("link set tap0 master br0 up")
-	at := path{local: netip.MustParseAddr("10.0.0.1"), remote: netip.MustParseAddr("10.0.1.1"), port: 4789}
-	segment := device{name: "ps7", number: 7, bridge: true, note: "Palisade: VM web"}
-	pv := device{name: "pv7", number: 7, mtu: 1500, master: "ps7", path: at}
+	at := netdev.Path{Local: netip.MustParseAddr("10.0.0.1"), Remote: netip.MustParseAddr("10.0.1.1"), Port: 4789}
+	segment := netdev.Device{Name: "ps7", Number: 7, Bridge: true, Note: "Palisade: VM web"}
+	pv := netdev.Device{Name: "pv7", Number: 7, MTU: 1500, Master: "ps7", Path: at}
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -85,7 +86,7 @@ func TestKernel(t *testing.T) {
 		return nil
 	}))
 	// At home the tunnel is a port of the home bridge, whose own address must not change.
-	pv.master, pv.path.port = "br0", 4790
+	pv.Master, pv.Path.Port = "br0", 4790
 	must(k.Make(pv))
 	if got := show("pv7"); !strings.Contains(got, "master br0") || !strings.Contains(got, "dstport 4790") {
 		t.Errorf("after a change: %s", got)
@@ -98,10 +99,10 @@ func TestKernel(t *testing.T) {
 	must(k.Delete(segment))
 
 	ns.IP("link add pv8 type bridge")
-	if err := k.Delete(device{name: "pv8", number: 8}); err == nil {
+	if err := k.Delete(netdev.Device{Name: "pv8", Number: 8}); err == nil {
 		t.Error("removed an interface that is somebody else's")
 	}
-	if err := k.Make(device{name: "pv8", number: 8, mtu: 1500, master: "br0", path: at}); err == nil {
+	if err := k.Make(netdev.Device{Name: "pv8", Number: 8, MTU: 1500, Master: "br0", Path: at}); err == nil {
 		t.Error("replaced an interface that is somebody else's")
 	}
 }

@@ -1,6 +1,7 @@
 package move
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -115,4 +116,21 @@ func sendWhole(l *state.StoredLink, frame []byte) error {
 	_ = conn.SetWriteDeadline(time.Now().Add(hearTime))
 	_, _ = conn.Write(append(head, frame...)) // errors such as "message too long" are ignored: then nothing arrives
 	return nil
+}
+
+// allowFragments gives the filter to the tunnels in this node's bridges that need it, and takes it from the others.
+func (m *mover) allowFragments(all []state.StoredLink, rooms map[uint32]room, existing topology.Interfaces) (failed error) {
+	has := map[int]bool{}
+	for _, l := range state.FilterLinks(all, func(l *state.StoredLink) bool { return l.Home.Node == m.node.ID && l.Gateway == nil }) {
+		index, r := existing.Named[l.TunnelName()].Index, rooms[l.Number]
+		if index == 0 {
+			continue
+		}
+		has[index] = r.segment > 0 && r.pieces
+		if had, known := m.fragmenting[index]; !known || had != has[index] {
+			failed = cmp.Or(failed, m.kernel.AllowFragments(index, has[index])) // verify causes the next attempt
+		}
+	}
+	m.fragmenting = has
+	return failed
 }

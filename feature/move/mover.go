@@ -9,6 +9,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/netdev"
 	"github.com/palisade/palisade/feature/move/internal/retry"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -20,7 +21,7 @@ import (
 type mover struct {
 	node     feature.Node
 	cfg      *Config
-	kernel   kernel
+	kernel   netdev.Kernel
 	resolver net.Resolver
 	wake     chan struct{} // wakes Run
 	tasks    *retry.Tasks  // for the links that connect VMs
@@ -33,7 +34,7 @@ type mover struct {
 
 	ports       portCache
 	plugs       plugs
-	unplugged   unplugged
+	unplugged   netdev.Unplugged
 	fragmenting map[int]bool // by index of a tunnel: whether it has the filter that allows fragments
 	noFragments string       // the last error about that filter, which is logged only once
 
@@ -54,7 +55,7 @@ type mover struct {
 
 func newMover(n feature.Node, cfg *Config) *mover {
 	m := &mover{
-		node: n, cfg: cfg, kernel: kernel{&netlink.Handle{}}, wake: make(chan struct{}, 1),
+		node: n, cfg: cfg, kernel: netdev.Kernel{Handle: &netlink.Handle{}}, wake: make(chan struct{}, 1),
 		tasks:   retry.New(n.Log, "a VM is not connected as it should be"),
 		extras:  retry.New(n.Log, "clients can't use the second address of a VM as they should"),
 		working: map[uint32]bool{}, lastPorts: map[card]homePort{}, announced: map[fsm.MAC]uint32{},

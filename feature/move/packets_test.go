@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/linktest"
+	"github.com/palisade/palisade/feature/move/internal/netdev"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
@@ -52,7 +53,7 @@ func newBed(t *testing.T) *bed {
 		k := kernelOf(t, ns)
 		if err := ns.Do(func() error {
 			err := asInstalled()
-			for _, d := range devices(node, []state.StoredLink{b.link}) {
+			for _, d := range netdev.Devices(node, []state.StoredLink{b.link}) {
 				err = errors.Join(err, k.Make(d))
 			}
 			return err

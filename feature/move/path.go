@@ -47,7 +47,7 @@ func (m *mover) watchPaths(ctx context.Context) error {
 		received = map[uint32]uint64{}
 		for home, links := range paths {
 			oldest := &links[0]
-			s, err := m.kernel.statistics(oldest.TunnelName())
+			s, err := m.kernel.Statistics(oldest.TunnelName())
 			if err != nil {
 				continue // reconcile makes the tunnel again
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/netdev"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
@@ -25,10 +26,10 @@ func (m *mover) reconcile(ctx context.Context) {
 	failed := m.ports.fill(&existing, len(mine) > 0)
 	m.giveSecond(ctx, state.InForce(view, all))
 	all, err := m.translate(ctx, all, existing)
-	need := devices(m.node.ID, all)
+	need := netdev.Devices(m.node.ID, all)
 	failed = errors.Join(failed, err, m.filter(ctx, all, existing))
 	for _, d := range need {
-		if !existing.Has(d.name) || existing.Master(d.name) != d.master {
+		if !existing.Has(d.Name) || existing.Master(d.Name) != d.Master {
 			failed = errors.Join(failed, m.kernel.Make(d))
 		}
 	}
@@ -36,18 +37,18 @@ func (m *mover) reconcile(ctx context.Context) {
 	m.remember(existing, guests)
 	failed = errors.Join(failed, m.route(all, existing, guests), m.release(view, existing, guests))
 	movable := m.followAdmins(ctx, mine, existing, guests)
-	for _, p := range placements(m.node.ID, mine, existing, movable, m.unplugged.abandoned(existing, guests, time.Now()), m.works) {
-		placed, err := m.kernel.Place(p.port, p.bridge)
+	for _, p := range netdev.Placements(m.node.ID, mine, existing, movable, m.unplugged.Abandoned(existing, guests, time.Now()), m.works) {
+		placed, err := m.kernel.Place(p.Port, p.Bridge)
 		failed = errors.Join(failed, err)
 		if placed {
-			m.node.Log.Info("connected a VM to its home segment", "interface", p.port, "bridge", p.bridge)
+			m.node.Log.Info("connected a VM to its home segment", "interface", p.Port, "bridge", p.Bridge)
 		}
 	}
 	m.announce(existing, guests)
 	if m.caughtUp() {
 		m.leadClients(ctx, all)
-		for _, d := range surplus(need, existing) {
-			if !state.IsTester(d.name) || !m.tests(d.number) {
+		for _, d := range netdev.Surplus(need, existing) {
+			if !state.IsTester(d.Name) || !m.tests(d.Number) {
 				failed = errors.Join(failed, m.kernel.Delete(d))
 			}
 		}
@@ -109,7 +110,7 @@ func (m *mover) verify(ctx context.Context) {
 	}
 	m.ways = ""                                                              // so that reconcile sets the routes anew
 	plain := onlySeconds(all, func(*state.StoredLink) bool { return false }) // reconcile makes their veth pairs, after the rules
-	if err := m.repair(devices(m.node.ID, plain)); err != nil {
+	if err := m.repair(netdev.Devices(m.node.ID, plain)); err != nil {
 		m.node.Log.Warn("an interface of a link is not as it should be; trying again", "err", err)
 	}
 	if address, _ := m.configured(); address.IsValid() && m.caughtUp() {
@@ -122,19 +123,19 @@ func (m *mover) verify(ctx context.Context) {
 }
 
 // repair makes devices as they should be, also the VLANs and settings of their ports.
-func (m *mover) repair(need []device) (failed error) {
+func (m *mover) repair(need []netdev.Device) (failed error) {
 	for _, d := range need {
 		failed = errors.Join(failed, m.kernel.Make(d))
 	}
-	need = slices.DeleteFunc(need, func(d device) bool { return d.vlan == 0 && d.settings == (bridgeport.Settings{}) })
+	need = slices.DeleteFunc(need, func(d netdev.Device) bool { return d.VLAN == 0 && d.Settings == (bridgeport.Settings{}) })
 	if len(need) == 0 {
 		return failed
 	}
 	existing, err := m.look()
 	for _, d := range need {
-		port, isPort := existing.Ports[existing.Named[d.name].Index]
-		if isPort && (port.Settings != d.settings || d.vlan != 0 && !port.Only(d.vlan)) {
-			failed = errors.Join(failed, m.kernel.Attach(d.name, topology.PlaceName(d.master, d.vlan), d.settings))
+		port, isPort := existing.Ports[existing.Named[d.Name].Index]
+		if isPort && (port.Settings != d.Settings || d.VLAN != 0 && !port.Only(d.VLAN)) {
+			failed = errors.Join(failed, m.kernel.Attach(d.Name, topology.PlaceName(d.Master, d.VLAN), d.Settings))
 		}
 	}
 	return errors.Join(failed, err)

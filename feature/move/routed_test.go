@@ -2,7 +2,6 @@ package move
 
 import (
 	"errors"
-	"net/netip"
 	"os"
 	"os/exec"
 	"reflect"
@@ -11,41 +10,13 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/feature/move/internal/linktest"
+	"github.com/palisade/palisade/feature/move/internal/netdev"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
-
-func TestWays(t *testing.T) {
-	g := &state.Gateway{Routes: []state.Route{{To: netip.MustParsePrefix("10.8.0.2/32")}}}
-	one, two, bridged := linktest.LinkTo(7, "b", 1), linktest.LinkTo(8, "c", 2), linktest.LinkTo(9, "b", 3)
-	one.Gateway, two.Gateway = g, g
-	bridged.MACs = []fsm.MAC{linktest.Mail}
-	all := []state.StoredLink{one, two, bridged}
-	for name, c := range map[string]struct {
-		node, at string
-		here     bool
-		want     []string
-	}{
-		"at home":                       {"a", "a", true, nil},
-		"at home for the state alone":   {"a", "a", false, []string{"pv8"}},
-		"at the first node":             {"a", "b", false, []string{"pv7"}},
-		"about to come back":            {"a", "b", true, []string{"pv7"}},
-		"at the second node":            {"a", "c", false, []string{"pv8"}},
-		"at a node that needs no link":  {"a", "d", false, nil},
-		"seen from a node that is away": {"b", "b", true, nil},
-	} {
-		var got []string
-		for _, w := range ways(c.node, all, func(string) string { return c.at }, func(*state.StoredLink) bool { return c.here }) {
-			got = append(got, w.tunnel)
-		}
-		if !reflect.DeepEqual(got, c.want) {
-			t.Errorf("%s: the routes lead through the tunnels %v, want %v", name, got, c.want)
-		}
-	}
-}
 
 // While a VM is away, its home node routes the VM's packets into the link. The VM keeps its gateway, both by proxy ARP and by an address of
 // the host interface, although its host interfaces on both nodes have the same hardware address.
@@ -112,7 +83,9 @@ func TestARoutedVMKeepsItsGateway(t *testing.T) {
 		b.home.IP("route replace 10.5.0.0/16 via 10.9.0.3 proto bgp")
 	}
 	for range 2 { // the second call finds nothing to change
-		must(b.home, func() error { return errors.Join(asInstalled(), home.Make(devices("a", []state.StoredLink{l})[0])) })
+		must(b.home, func() error {
+			return errors.Join(asInstalled(), home.Make(netdev.Devices("a", []state.StoredLink{l})[0]))
+		})
 	}
 	if err := away.Free("tap0", &l); err != nil {
 		t.Fatal(err)
@@ -136,7 +109,7 @@ func TestARoutedVMKeepsItsGateway(t *testing.T) {
 		at string
 		vm nstest.NS
 	}{{"a", returned}, {"b", b.vm}, {"a", returned}} {
-		list := ways("a", []state.StoredLink{l}, func(string) string { return c.at }, func(*state.StoredLink) bool { return true })
+		list := netdev.Ways("a", []state.StoredLink{l}, func(string) string { return c.at }, func(*state.StoredLink) bool { return true })
 		if err := home.SetWays(list, true); err != nil {
 			t.Fatal(err)
 		}
@@ -148,7 +121,7 @@ func TestARoutedVMKeepsItsGateway(t *testing.T) {
 	if err != nil || strings.Contains(string(out), "4789") {
 		t.Errorf("the home node still has a rule, but its VM is back: %s, %v", out, err)
 	}
-	if err := home.Delete(device{name: l.TunnelName(), number: l.Number}); err != nil {
+	if err := home.Delete(netdev.Device{Name: l.TunnelName(), Number: l.Number}); err != nil {
 		t.Error(err)
 	}
 }

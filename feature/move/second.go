@@ -7,52 +7,20 @@ import (
 	"slices"
 	"time"
 
-	"github.com/vishvananda/netlink"
-
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
+	"github.com/palisade/palisade/feature/move/internal/netdev"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 )
-
-// router is the router through which the packets of second addresses come and go.
-type router struct {
-	bridge string // the node's bridge that leads to the router
-	mac    fsm.MAC
-}
-
-// Router returns the router of this node's default route.
-func (k kernel) Router() (router, error) {
-	gateway, index := k.DefaultGateway()
-	if index == 0 {
-		return router{}, errors.New("this node has no default route for IPv4")
-	}
-	link, err := k.LinkByIndex(index)
-	if err != nil {
-		return router{}, err
-	}
-	if link.Type() != "bridge" {
-		return router{}, fmt.Errorf("the default route leads through %s, which is not a bridge", link.Attrs().Name)
-	}
-	near, err := k.NeighList(index, netlink.FAMILY_V4)
-	if err != nil {
-		return router{}, err
-	}
-	for _, n := range near {
-		if n.IP.Equal(gateway.AsSlice()) && len(n.HardwareAddr) == len(fsm.MAC{}) {
-			return router{link.Attrs().Name, fsm.MAC(n.HardwareAddr)}, nil
-		}
-	}
-	return router{}, fmt.Errorf("the router %v does not answer", gateway)
-}
 
 // secondSize limits the connections of a second address that are remembered, and secondTime is how long an idle one is remembered.
 const secondSize, secondTime = 131072, 10 * time.Minute
 
 // translations returns the tables that translate between second addresses and the VMs' own ones. If a VM has migrated away from the node
 // with its second address, the tables on its new node send its answers back to that node.
-func translations(node string, all []state.StoredLink, r router, view *fsm.View) []table.Table {
+func translations(node string, all []state.StoredLink, r netdev.Router, view *fsm.View) []table.Table {
 	const (
 		from = "meta l4proto . ip saddr . th sport . th dport"
 		to   = "meta l4proto . ip daddr . th dport . th sport"
@@ -98,8 +66,8 @@ func translations(node string, all []state.StoredLink, r router, view *fsm.View)
 		enter.Rules = append(enter.Rules, "drop") // nothing else may pass between both networks
 		leave.Rules = []string{
 			fmt.Sprintf("arp operation == 2 arp saddr ip %v arp saddr ip set %v arp daddr ether set %v ether daddr set %[3]v accept",
-				own, second, r.mac),
-			fmt.Sprintf("ip saddr %v %s %s ether daddr set %v ip saddr set %v accept", own, to, clients, r.mac, second),
+				own, second, r.MAC),
+			fmt.Sprintf("ip saddr %v %s %s ether daddr set %v ip saddr set %v accept", own, to, clients, r.MAC, second),
 			"drop",
 		}
 		t.Chains = append(t.Chains, enter, leave)
@@ -118,7 +86,7 @@ func (m *mover) translate(ctx context.Context, all []state.StoredLink, existing 
 	if !m.caughtUp() {
 		return onlySeconds(all, wired), nil // the state may be older than what exists
 	}
-	var r router
+	var r netdev.Router
 	if len(state.FilterLinks(all, func(l *state.StoredLink) bool { return l.Second != nil && l.Away.Node == m.node.ID })) > 0 {
 		var err error
 		if r, err = m.kernel.Router(); err != nil {
@@ -127,7 +95,7 @@ func (m *mover) translate(ctx context.Context, all []state.StoredLink, existing 
 	}
 	view := m.node.View()
 	all = onlySeconds(all, func(l *state.StoredLink) bool {
-		return l.Away.Node != m.node.ID || l.Second.Bridge == r.bridge && migrate.AddressOf(view, l.VM).IsValid() && !yields(l, all, existing)
+		return l.Away.Node != m.node.ID || l.Second.Bridge == r.Bridge && migrate.AddressOf(view, l.VM).IsValid() && !yields(l, all, existing)
 	})
 	var failed error
 	for name := range existing.Named {
@@ -135,7 +103,7 @@ func (m *mover) translate(ctx context.Context, all []state.StoredLink, existing 
 			return l.Number == state.NumberOf(name) && l.Second != nil && l.Away.Node == m.node.ID
 		}
 		if state.IsCable(name) && !slices.ContainsFunc(all, needed) {
-			failed = errors.Join(failed, m.kernel.Delete(device{name: name, number: state.NumberOf(name)}))
+			failed = errors.Join(failed, m.kernel.Delete(netdev.Device{Name: name, Number: state.NumberOf(name)}))
 		}
 	}
 	if failed != nil {

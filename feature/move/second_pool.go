@@ -112,7 +112,7 @@ func (m *mover) giveSecond(ctx context.Context, all []state.StoredLink) {
 			}
 			m.node.Log.Info("a VM gets a second address", "vm", g.VM, "address", g.address)
 			return m.amendLink(ctx, g.Number,
-				func(l *state.Link) { l.Second = cmp.Or(l.Second, &state.Second{Address: g.address, Bridge: r.bridge}) })
+				func(l *state.Link) { l.Second = cmp.Or(l.Second, &state.Second{Address: g.address, Bridge: r.Bridge}) })
 		})
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
+	"github.com/palisade/palisade/feature/move/internal/netdev"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -125,13 +126,13 @@ func TestASecondAddressLeadsToTheVM(t *testing.T) {
 	if err := b.home.Do(func() error {
 		rules := nft.NewTables(nft.Options{})
 		t.Cleanup(func() { _ = rules.Close() })
-		return rules.Open("second").Apply(t.Context(), translations("a", state.Links(f.View()), router{}, f.View())...)
+		return rules.Open("second").Apply(t.Context(), translations("a", state.Links(f.View()), netdev.Router{}, f.View())...)
 	}); err != nil {
 		t.Fatal(err)
 	}
 	connect("after the VM has gone home")
 	for _, node := range []string{"a", "b"} {
-		namespaceWith(t, translations(node, state.Links(f.View()), router{}, f.View())).ReloadRuleset()
+		namespaceWith(t, translations(node, state.Links(f.View()), netdev.Router{}, f.View())).ReloadRuleset()
 	}
 }
 
@@ -194,7 +195,7 @@ func TestNoCableWithoutRules(t *testing.T) {
 	l.Second = &state.Second{Address: netip.MustParseAddr("10.7.0.70"), Bridge: "br1"}
 	for has, want := range map[bool]int{false: 2, true: 4} {
 		kept := onlySeconds([]state.StoredLink{l}, func(*state.StoredLink) bool { return has })
-		if n := len(devices("b", kept)); n != want {
+		if n := len(netdev.Devices("b", kept)); n != want {
 			t.Errorf("with rules %v, the link has %d interfaces, want %d", has, n, want)
 		}
 	}

@@ -6,12 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
-
-	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/state"
@@ -125,32 +122,6 @@ func usualGateways(addresses []netip.Addr) (gateways []ether.Neighbour) {
 		}
 	}
 	return gateways
-}
-
-// Addresses returns the IPv4 addresses of an interface.
-func (k kernel) Addresses(name string) (own []netip.Prefix, err error) {
-	link, err := k.LinkByName(name)
-	if err != nil {
-		return nil, fmt.Errorf("interface %s: %w", name, err)
-	}
-	addresses, err := k.AddrList(link, netlink.FAMILY_V4)
-	if err != nil && !errors.Is(err, netlink.ErrDumpInterrupted) {
-		return nil, fmt.Errorf("addresses of %s: %w", name, err)
-	}
-	for _, a := range addresses {
-		own = append(own, prefixOf(a.IPNet))
-	}
-	return own, nil
-}
-
-// DefaultGateway returns the gateway of the default route for IPv4, and the index of its interface. The index is 0 if there is none.
-func (k kernel) DefaultGateway() (gateway netip.Addr, index int) {
-	routes, err := k.RouteGet(net.IPv4(240, 0, 0, 1)) // a reserved address, which only the default route covers
-	if err != nil || len(routes) == 0 || routes[0].Gw == nil {
-		return gateway, 0
-	}
-	gateway, _ = netip.AddrFromSlice(routes[0].Gw)
-	return gateway.Unmap(), routes[0].LinkIndex
 }
 
 // sharedRouter returns a router that is in both lists with the same IP and MAC address.

@@ -3,55 +3,13 @@ package move
 import (
 	"errors"
 	"fmt"
-	"net/netip"
 	"strings"
 
-	"github.com/vishvananda/netlink"
-	"golang.org/x/sys/unix"
-
+	"github.com/palisade/palisade/feature/move/internal/netdev"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 )
-
-// Routes to VMs that have left their home node are in a table of their own, which the kernel reads before the main table. So the routes
-// that the hypervisor or an admin makes for a VM's host interface need no change, neither when the VM leaves nor when it comes back.
-const (
-	routeTable   = 4789
-	rulePriority = 900
-)
-
-// way says through which tunnel a home node reaches addresses of a VM.
-type way struct {
-	state.Route
-	tunnel string
-	vm     fsm.MAC
-	mtu    int // 0: that of the tunnel
-}
-
-// ways returns the routes that a node needs for VMs that it routes and that are elsewhere. where returns the node on which a VM runs, and
-// here reports whether this node has the interface of the VM that a link is for.
-func ways(node string, all []state.StoredLink, where func(vm string) string, here func(*state.StoredLink) bool) []way {
-	routed := state.FilterLinks(all, func(l *state.StoredLink) bool { return l.Home.Node == node && l.Gateway != nil })
-	var list []way
-	for i := range routed {
-		l := &routed[i]
-		at := where(l.VM)
-		leaves := at == node && !here(l) // it has left, and the state does not say so yet
-		replaced := false
-		for j := range routed {
-			o := &routed[j]
-			replaced = replaced || j > i && state.ShareMACs(l, o) && (leaves || o.Away.Node == at)
-		}
-		if replaced || !leaves && l.Away.Node != at {
-			continue
-		}
-		for _, r := range l.Gateway.Routes {
-			list = append(list, way{Route: r, tunnel: l.TunnelName(), vm: l.MACs[0]})
-		}
-	}
-	return list
-}
 
 // route sets the routes to VMs that this node routes and that are elsewhere. For VMs here that other nodes route, it removes the host
 // interfaces from this node's own network.
@@ -77,13 +35,14 @@ func (m *mover) route(all []state.StoredLink, existing topology.Interfaces, gues
 	}
 	here := func(l *state.StoredLink) bool { return taps[l.MACs[0]] != "" || gateways[l.Gateway.MAC] }
 	current := m.caughtUp() // an old state may say that a VM is away although it has come back
-	list := ways(m.node.ID, state.FilterLinks(all, func(l *state.StoredLink) bool { return current || l.Gateway == nil || !here(l) }), where,
+	list := netdev.Ways(m.node.ID, state.FilterLinks(all, func(l *state.StoredLink) bool { return current || l.Gateway == nil || !here(l) }),
+		where,
 		here)
 	var about strings.Builder
 	fmt.Fprintln(&about, "current:", current)
 	for i := range list {
-		list[i].mtu = m.limit(list[i].tunnel)
-		fmt.Fprintln(&about, list[i], existing.Named[list[i].tunnel].Index) // a new interface of the same name does not have the routes
+		list[i].MTU = m.limit(list[i].Tunnel)
+		fmt.Fprintln(&about, list[i], existing.Named[list[i].Tunnel].Index) // a new interface of the same name does not have the routes
 	}
 	var failed error
 	if key := about.String(); m.ways != key {
@@ -98,93 +57,4 @@ func (m *mover) route(all []state.StoredLink, existing topology.Interfaces, gues
 		}
 	}
 	return failed
-}
-
-// SetWays adds routes for these ways. If only is true, it also removes all other routes to VMs elsewhere.
-func (k kernel) SetWays(list []way, only bool) error {
-	var failed error
-	for _, family := range []int{netlink.FAMILY_V4, netlink.FAMILY_V6} {
-		failed = errors.Join(failed, k.setWays(family, list, only))
-	}
-	return failed
-}
-
-func (k kernel) setWays(family int, list []way, only bool) error {
-	want := map[netip.Prefix]way{}
-	for _, w := range list {
-		if w.To.Addr().Is4() == (family == netlink.FAMILY_V4) {
-			want[w.To] = w
-		}
-	}
-	rule := netlink.NewRule()
-	rule.Family, rule.Table, rule.Priority = family, routeTable, rulePriority
-	rules, err := k.RuleListFiltered(family, rule, netlink.RT_FILTER_TABLE)
-	if errors.Is(err, unix.EAFNOSUPPORT) || errors.Is(err, unix.EOPNOTSUPP) {
-		rules, err = nil, nil // a node without IPv6
-	}
-	if err != nil {
-		return fmt.Errorf("rules for routes: %w", err)
-	}
-	if len(rules) == 0 && len(want) == 0 {
-		return nil
-	}
-	for _, w := range want {
-		if err := k.setWay(&w); err != nil {
-			return fmt.Errorf("route %v to %s: %w", w.To, w.tunnel, err)
-		}
-	}
-	if len(rules) == 0 {
-		if err := k.RuleAdd(rule); err != nil {
-			return fmt.Errorf("rule for routes to VMs elsewhere: %w", err)
-		}
-	}
-	if !only {
-		return nil
-	}
-	routes, err := k.RouteListFiltered(family, &netlink.Route{Table: routeTable}, netlink.RT_FILTER_TABLE)
-	if err != nil {
-		return fmt.Errorf("routes to VMs elsewhere: %w", err)
-	}
-	for _, r := range routes {
-		if _, wanted := want[prefixOf(r.Dst)]; !wanted {
-			if err := k.RouteDel(&r); err != nil {
-				return fmt.Errorf("remove the route to %v: %w", r.Dst, err)
-			}
-		}
-	}
-	if len(want) > 0 {
-		return nil
-	}
-	if err := k.RuleDel(rule); err != nil {
-		return fmt.Errorf("remove the rule for routes to VMs elsewhere: %w", err)
-	}
-	return nil
-}
-
-func (k kernel) setWay(w *way) error {
-	link, err := k.LinkByName(w.tunnel)
-	if err != nil {
-		return err
-	}
-	// The hardware address is set here. If the kernel had to ask for it while the VM is between both nodes, it would get no answer, and ask
-	// again only after a second.
-	next := w.To.Addr()
-	if w.Via.IsValid() {
-		next = w.Via
-	}
-	if w.Via.IsValid() || w.To.IsSingleIP() {
-		if err := k.NeighSet(&netlink.Neigh{
-			LinkIndex: link.Attrs().Index, IP: next.AsSlice(), HardwareAddr: w.vm[:], State: netlink.NUD_PERMANENT,
-		}); err != nil {
-			return fmt.Errorf("neighbour %v: %w", next, err)
-		}
-	}
-	r := &netlink.Route{LinkIndex: link.Attrs().Index, Dst: netOf(w.To), Table: routeTable, Protocol: unix.RTPROT_STATIC, MTU: w.mtu}
-	if w.Via.IsValid() {
-		r.Gw = w.Via.AsSlice()
-		r.SetFlag(netlink.FLAG_ONLINK)
-	} else if next.Is4() {
-		r.Scope = netlink.SCOPE_LINK
-	}
-	return k.RouteReplace(r)
 }

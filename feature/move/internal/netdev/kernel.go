@@ -1,4 +1,5 @@
-package move
+// Package netdev plans and makes the interfaces, routes and tc filters of links, by netlink.
+package netdev
 
 import (
 	"bytes"
@@ -16,8 +17,8 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/topology"
 )
 
-// kernel makes and removes the interfaces of links. It needs CAP_NET_ADMIN, and writes no file below /proc/sys.
-type kernel struct{ *netlink.Handle }
+// Kernel makes and removes the interfaces of links. It needs CAP_NET_ADMIN, and writes no file below /proc/sys.
+type Kernel struct{ *netlink.Handle }
 
 // bridgeMTU is less than IPv6 needs, so the kernel has no IPv6 on the bridge. Otherwise the node would take addresses and a default route
 // from the routers of the VM's segment. What is forwarded between the ports may be as large as their own MTU.
@@ -26,26 +27,26 @@ const bridgeMTU = 1279
 // vethMTU is the largest that a veth device can have. A bridge takes the lowest MTU of its ports, and our veth must not lower it.
 const vethMTU = 65535
 
-func (d *device) hardware() net.HardwareAddr {
+func (d *Device) hardware() net.HardwareAddr {
 	switch {
-	case d.bridge:
-		return state.HardwareAddr(d.number, state.MACBridge)
-	case strings.HasPrefix(d.name, state.CablePrefix):
-		return state.HardwareAddr(d.number, state.MACCable)
-	case strings.HasPrefix(d.name, state.PlugPrefix):
-		return state.HardwareAddr(d.number, state.MACPlug)
-	case strings.HasPrefix(d.name, state.TestPortPrefix):
-		return state.HardwareAddr(d.number, state.MACTestPort)
-	case strings.HasPrefix(d.name, state.TesterPrefix):
-		return state.HardwareAddr(d.number, state.MACTester)
+	case d.Bridge:
+		return state.HardwareAddr(d.Number, state.MACBridge)
+	case strings.HasPrefix(d.Name, state.CablePrefix):
+		return state.HardwareAddr(d.Number, state.MACCable)
+	case strings.HasPrefix(d.Name, state.PlugPrefix):
+		return state.HardwareAddr(d.Number, state.MACPlug)
+	case strings.HasPrefix(d.Name, state.TestPortPrefix):
+		return state.HardwareAddr(d.Number, state.MACTestPort)
+	case strings.HasPrefix(d.Name, state.TesterPrefix):
+		return state.HardwareAddr(d.Number, state.MACTester)
 	}
-	return state.HardwareAddr(d.number, state.MACTunnel)
+	return state.HardwareAddr(d.Number, state.MACTunnel)
 }
 
 // Make creates an interface, or changes one that differs.
-func (k kernel) Make(d device) error {
+func (k Kernel) Make(d Device) error {
 	attrs := netlink.NewLinkAttrs()
-	attrs.Name, attrs.HardwareAddr = d.name, d.hardware()
+	attrs.Name, attrs.HardwareAddr = d.Name, d.hardware()
 	if d.gateway != nil {
 		attrs.HardwareAddr = d.gateway.MAC[:] // the VM sends its packets there
 	}
@@ -53,84 +54,84 @@ func (k kernel) Make(d device) error {
 	switch {
 	case d.peer != "":
 		attrs.MTU = vethMTU
-		link = &netlink.Veth{LinkAttrs: attrs, PeerName: d.peer, PeerHardwareAddr: (&device{name: d.peer, number: d.number}).hardware()}
-	case d.bridge:
+		link = &netlink.Veth{LinkAttrs: attrs, PeerName: d.peer, PeerHardwareAddr: (&Device{Name: d.peer, Number: d.Number}).hardware()}
+	case d.Bridge:
 		snooping := false // without a querier in the bridge, multicast would stop after some minutes
 		link = &netlink.Bridge{LinkAttrs: attrs, MulticastSnooping: &snooping}
 	default:
 		attrs.MTU = k.tunnelMTU(&d)
 		link = &netlink.Vxlan{
-			LinkAttrs: attrs, VxlanId: int(d.number), Port: int(d.path.port), UDPCSum: true,
-			SrcAddr: d.path.local.AsSlice(), Group: d.path.remote.AsSlice(),
+			LinkAttrs: attrs, VxlanId: int(d.Number), Port: int(d.Path.Port), UDPCSum: true,
+			SrcAddr: d.Path.Local.AsSlice(), Group: d.Path.Remote.AsSlice(),
 		}
 	}
 	existing, err := k.own(&d)
 	switch {
 	case err != nil:
 		return err
-	case existing != nil && same(existing, link) && k.ready(existing, &d) && (d.bridge || existing.Attrs().MTU == attrs.MTU):
+	case existing != nil && same(existing, link) && k.ready(existing, &d) && (d.Bridge || existing.Attrs().MTU == attrs.MTU):
 		return nil
 	case existing != nil && !same(existing, link):
 		if err := k.LinkDel(existing); err != nil {
-			return fmt.Errorf("remove %s, which differs: %w", d.name, err)
+			return fmt.Errorf("remove %s, which differs: %w", d.Name, err)
 		}
 		existing = nil
 	}
 	if existing == nil {
 		if err := k.LinkAdd(link); err != nil {
-			return fmt.Errorf("make %s: %w", d.name, err)
+			return fmt.Errorf("make %s: %w", d.Name, err)
 		}
-		if existing = link; d.note != "" {
-			_ = k.LinkSetAlias(existing, d.note) // only for people, also in the output of "palisade node bypass"
+		if existing = link; d.Note != "" {
+			_ = k.LinkSetAlias(existing, d.Note) // only for people, also in the output of "palisade node bypass"
 		}
 	}
 	// Without an address of its own, the interface sends nothing into the VM's segment.
 	const none = 1 // IN6_ADDR_GEN_MODE_NONE
 	if err := k.LinkSetIP6AddrGenMode(existing, none); err != nil && !errors.Is(err, unix.EAFNOSUPPORT) && !errors.Is(err, unix.EOPNOTSUPP) {
-		return fmt.Errorf("%s: no IPv6 address: %w", d.name, err)
+		return fmt.Errorf("%s: no IPv6 address: %w", d.Name, err)
 	}
-	if d.bridge {
+	if d.Bridge {
 		attrs.MTU = bridgeMTU
 	}
 	if err := k.LinkSetMTU(existing, attrs.MTU); err != nil {
-		return fmt.Errorf("%s: MTU: %w", d.name, err)
+		return fmt.Errorf("%s: MTU: %w", d.Name, err)
 	}
 	switch {
-	case d.bridge:
+	case d.Bridge:
 		err = k.LinkSetARPOff(existing)
 	case d.gateway != nil:
 		err = k.replace(existing, d.gateway)
-	case d.master != "":
-		err = k.Attach(d.name, topology.PlaceName(d.master, d.vlan), d.settings)
+	case d.Master != "":
+		err = k.Attach(d.Name, topology.PlaceName(d.Master, d.VLAN), d.Settings)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", d.name, err)
+		return fmt.Errorf("%s: %w", d.Name, err)
 	}
 	if err := k.LinkSetUp(existing); err != nil {
-		return fmt.Errorf("%s: up: %w", d.name, err)
+		return fmt.Errorf("%s: up: %w", d.Name, err)
 	}
 	return nil
 }
 
 // tunnelMTU returns the MTU for a tunnel: the link's, or its bridge's if that is larger. A bridge takes the lowest MTU of its ports, so a
 // smaller one would change the bridge for all of its VMs.
-func (k kernel) tunnelMTU(d *device) int {
-	if master, err := k.LinkByName(d.master); err == nil {
-		return max(d.mtu, master.Attrs().MTU)
+func (k Kernel) tunnelMTU(d *Device) int {
+	if master, err := k.LinkByName(d.Master); err == nil {
+		return max(d.MTU, master.Attrs().MTU)
 	}
-	return d.mtu
+	return d.MTU
 }
 
 // ready reports whether an interface needs no change.
-func (k kernel) ready(link netlink.Link, d *device) bool {
+func (k Kernel) ready(link netlink.Link, d *Device) bool {
 	a := link.Attrs()
-	if d.bridge {
+	if d.Bridge {
 		return a.Flags&net.FlagUp != 0 && a.RawFlags&unix.IFF_NOARP != 0 && a.MTU == bridgeMTU
 	}
-	if d.master == "" {
+	if d.Master == "" {
 		return a.Flags&net.FlagUp != 0 && a.MasterIndex == 0
 	}
-	master, err := k.LinkByName(d.master)
+	master, err := k.LinkByName(d.Master)
 	return err == nil && a.Flags&net.FlagUp != 0 && a.MasterIndex == master.Attrs().Index
 }
 
@@ -146,39 +147,39 @@ func same(current, want netlink.Link) bool {
 }
 
 // own returns the interface that has this name, nil if there is none. It is an error if the interface is not Palisade's.
-func (k kernel) own(d *device) (netlink.Link, error) {
-	link, err := k.LinkByName(d.name)
+func (k Kernel) own(d *Device) (netlink.Link, error) {
+	link, err := k.LinkByName(d.Name)
 	if _, missing := errors.AsType[netlink.LinkNotFoundError](err); missing {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("interface %s: %w", d.name, err)
+		return nil, fmt.Errorf("interface %s: %w", d.Name, err)
 	}
 	ours := bytes.Equal(link.Attrs().HardwareAddr, d.hardware())
-	if strings.HasPrefix(d.name, state.TunnelPrefix) { // a tunnel may have the hardware address of a VM's gateway
+	if strings.HasPrefix(d.Name, state.TunnelPrefix) { // a tunnel may have the hardware address of a VM's gateway
 		tunnel, isVXLAN := link.(*netlink.Vxlan)
-		ours = isVXLAN && tunnel.VxlanId == int(d.number)
+		ours = isVXLAN && tunnel.VxlanId == int(d.Number)
 	}
 	if !ours {
-		return nil, fmt.Errorf("interface %s exists and is not Palisade's", d.name)
+		return nil, fmt.Errorf("interface %s exists and is not Palisade's", d.Name)
 	}
 	return link, nil
 }
 
 // Delete removes an interface of this feature.
-func (k kernel) Delete(d device) error {
+func (k Kernel) Delete(d Device) error {
 	link, err := k.own(&d)
 	if err != nil || link == nil {
 		return err
 	}
 	if err := k.LinkDel(link); err != nil {
-		return fmt.Errorf("remove %s: %w", d.name, err)
+		return fmt.Errorf("remove %s: %w", d.Name, err)
 	}
 	return nil
 }
 
 // Place makes an interface a port of a bridge. placed is false if it was one already.
-func (k kernel) Place(port, bridge string) (placed bool, err error) {
+func (k Kernel) Place(port, bridge string) (placed bool, err error) {
 	p, err := k.LinkByName(port)
 	if err != nil {
 		return false, fmt.Errorf("interface %s: %w", port, err)
@@ -197,7 +198,7 @@ func (k kernel) Place(port, bridge string) (placed bool, err error) {
 }
 
 // Attach makes an interface a port at a place, with these settings. If it needs any, or a VLAN, it is down until it has them.
-func (k kernel) Attach(port, place string, settings bridgeport.Settings) error {
+func (k Kernel) Attach(port, place string, settings bridgeport.Settings) error {
 	bridge, vlan := topology.SplitPlace(place)
 	if vlan == 0 && settings == (bridgeport.Settings{}) {
 		_, err := k.Place(port, bridge)
@@ -225,7 +226,7 @@ func (k kernel) Attach(port, place string, settings bridgeport.Settings) error {
 }
 
 // MTU returns the MTU of an interface.
-func (k kernel) MTU(name string) (int, error) {
+func (k Kernel) MTU(name string) (int, error) {
 	link, err := k.LinkByName(name)
 	if err != nil {
 		return 0, fmt.Errorf("interface %s: %w", name, err)
@@ -234,8 +235,8 @@ func (k kernel) MTU(name string) (int, error) {
 }
 
 // Carried returns what has passed an interface in both directions.
-func (k kernel) Carried(name string) (packets, bytes uint64, err error) {
-	s, err := k.statistics(name)
+func (k Kernel) Carried(name string) (packets, bytes uint64, err error) {
+	s, err := k.Statistics(name)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -243,7 +244,7 @@ func (k kernel) Carried(name string) (packets, bytes uint64, err error) {
 }
 
 // PathMTU returns the largest packet that this node sends to an address, in bytes. Somewhere on the path the limit may be lower.
-func (k kernel) PathMTU(to netip.Addr) (int, error) {
+func (k Kernel) PathMTU(to netip.Addr) (int, error) {
 	routes, err := k.RouteGet(to.AsSlice())
 	if err != nil || len(routes) == 0 {
 		return 0, fmt.Errorf("route to %s: %w", to, errors.Join(err))
@@ -259,7 +260,7 @@ func (k kernel) PathMTU(to netip.Addr) (int, error) {
 }
 
 // Near reports whether packets to an address need no router.
-func (k kernel) Near(to netip.Addr) bool {
+func (k Kernel) Near(to netip.Addr) bool {
 	routes, err := k.RouteGet(to.AsSlice())
 	return err == nil && len(routes) > 0 && routes[0].Gw == nil && routes[0].Via == nil && routes[0].Type == unix.RTN_UNICAST
 }

@@ -1,4 +1,4 @@
-package move
+package netdev
 
 import (
 	"reflect"
@@ -14,15 +14,15 @@ import (
 func TestDevices(t *testing.T) {
 	l := linktest.LinkTo(7, "b", 0)
 	home, away := l.Home.Address, l.Away.Address
-	for node, want := range map[string][]device{
-		"a": {{name: "pv7", number: 7, note: "Palisade: VM web", mtu: 1500, master: "br0", path: path{home, away, 4789}}},
+	for node, want := range map[string][]Device{
+		"a": {{Name: "pv7", Number: 7, Note: "Palisade: VM web", MTU: 1500, Master: "br0", Path: Path{home, away, 4789}}},
 		"b": {
-			{name: "ps7", number: 7, note: "Palisade: VM web", bridge: true},
-			{name: "pv7", number: 7, note: "Palisade: VM web", mtu: 1500, master: "ps7", path: path{away, home, 4789}},
+			{Name: "ps7", Number: 7, Note: "Palisade: VM web", Bridge: true},
+			{Name: "pv7", Number: 7, Note: "Palisade: VM web", MTU: 1500, Master: "ps7", Path: Path{away, home, 4789}},
 		},
 		"c": nil,
 	} {
-		if got := devices(node, []state.StoredLink{l}); !reflect.DeepEqual(got, want) {
+		if got := Devices(node, []state.StoredLink{l}); !reflect.DeepEqual(got, want) {
 			t.Errorf("node %s: %+v, want %+v", node, got, want)
 		}
 	}
@@ -37,22 +37,22 @@ func TestPlacements(t *testing.T) {
 		all   []state.StoredLink
 		ports map[string]string
 		works uint32
-		want  []placement
+		want  []Placement
 	}{
 		"arrived": {one, map[string]string{"vnet0": "br0", "vnet1": "br0", "vnet2": "br0"}, 0,
-			[]placement{{"vnet0", "ps7"}}},
+			[]Placement{{"vnet0", "ps7"}}},
 		"in place":                           {one, map[string]string{"vnet0": "ps7"}, 0, nil},
 		"not attached by the hypervisor yet": {one, map[string]string{"vnet0": ""}, 0, nil},
 		"no interface yet":                   {one, nil, 0, nil},
 		"link to another node":               {[]state.StoredLink{linktest.LinkTo(7, "c", 1)}, map[string]string{"vnet0": "br0"}, 0, nil},
 		"a newer link that does not work":    {two, map[string]string{"vnet0": "ps7"}, 7, nil},
-		"a newer link that works":            {two, map[string]string{"vnet0": "ps7"}, 8, []placement{{"vnet0", "ps8"}}},
-		"arrived, with an older link":        {two, map[string]string{"vnet0": "br0"}, 0, []placement{{"vnet0", "ps8"}}},
+		"a newer link that works":            {two, map[string]string{"vnet0": "ps7"}, 8, []Placement{{"vnet0", "ps8"}}},
+		"arrived, with an older link":        {two, map[string]string{"vnet0": "br0"}, 0, []Placement{{"vnet0", "ps8"}}},
 		"behind a bridge of its own": {
-			one, map[string]string{"vnet0": "fwbr100i0", "fwln100i0": "fwbr100i0", "fwpr100p0": "br0"}, 0, []placement{{"fwpr100p0", "ps7"}},
+			one, map[string]string{"vnet0": "fwbr100i0", "fwln100i0": "fwbr100i0", "fwpr100p0": "br0"}, 0, []Placement{{"fwpr100p0", "ps7"}},
 		},
 	} {
-		got := placements("b", c.all, linktest.Interfaces(bridges, c.ports), guests, nil, func(number uint32) bool { return number == c.works })
+		got := Placements("b", c.all, linktest.Interfaces(bridges, c.ports), guests, nil, func(number uint32) bool { return number == c.works })
 		if !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
@@ -62,8 +62,8 @@ func TestPlacements(t *testing.T) {
 func TestSurplus(t *testing.T) {
 	bridges := []string{"br0", "ps7", "ps8", "ps9", "ps01", "psx"}
 	ports := map[string]string{"pv7": "ps7", "pv8": "ps8", "pv9": "ps9", "pv10": "br0", "vnet0": "ps9", "eth0": "br0", "pvlan": "br0"}
-	got := surplus(devices("b", []state.StoredLink{linktest.LinkTo(7, "b", 1)}), linktest.Interfaces(bridges, ports))
-	want := []device{{name: "ps8", number: 8, bridge: true}, {name: "pv10", number: 10}, {name: "pv8", number: 8}}
+	got := Surplus(Devices("b", []state.StoredLink{linktest.LinkTo(7, "b", 1)}), linktest.Interfaces(bridges, ports))
+	want := []Device{{Name: "ps8", Number: 8, Bridge: true}, {Name: "pv10", Number: 10}, {Name: "pv8", Number: 8}}
 	if !reflect.DeepEqual(got, want) { // ps9 still has a guest
 		t.Errorf("%+v, want %+v", got, want)
 	}

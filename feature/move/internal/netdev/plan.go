@@ -1,4 +1,4 @@
-package move
+package netdev
 
 import (
 	"fmt"
@@ -13,51 +13,51 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// device is a network interface that a link needs on a node.
-type device struct {
-	name   string
-	number uint32 // of the link
-	bridge bool   // otherwise a tunnel, or one end of a veth pair
-	note   string // for people
-	// mtu and path are only for tunnels.
-	mtu    int
-	master string // the bridge that it is a port of
-	path   path
-	// vlan and settings are those of a tunnel at home.
-	vlan     uint16
-	settings bridgeport.Settings
+// Device is a network interface that a link needs on a node.
+type Device struct {
+	Name   string
+	Number uint32 // of the link
+	Bridge bool   // otherwise a tunnel, or one end of a veth pair
+	Note   string // for people
+	// MTU and path are only for tunnels.
+	MTU    int
+	Master string // the bridge that it is a port of
+	Path   Path
+	// VLAN and settings are those of a tunnel at home.
+	VLAN     uint16
+	Settings bridgeport.Settings
 	// gateway is set if the node routes the VM. Then the tunnel is not a port of a bridge.
 	gateway *state.Gateway
 	// peer is the other end of a veth pair; "" for other interfaces.
 	peer string
 }
 
-// path has the addresses and the port of the VXLAN packets to the other end of a link.
-type path struct {
-	local, remote netip.Addr
-	port          uint16
+// Path has the addresses and the port of the VXLAN packets to the other end of a link.
+type Path struct {
+	Local, Remote netip.Addr
+	Port          uint16
 }
 
-// devices returns the interfaces that a node needs for its links, masters before their ports.
-func devices(node string, all []state.StoredLink) []device {
-	var need []device
+// Devices returns the interfaces that a node needs for its links, masters before their ports.
+func Devices(node string, all []state.StoredLink) []Device {
+	var need []Device
 	for i := range all {
 		l := &all[i]
-		pv := device{name: l.TunnelName(), number: l.Number, mtu: l.MTU, note: feature.LinkAlias + l.VM}
+		pv := Device{Name: l.TunnelName(), Number: l.Number, MTU: l.MTU, Note: feature.LinkAlias + l.VM}
 		switch node {
 		case l.Away.Node:
-			pv.master, pv.path = l.SegmentName(), path{local: l.Away.Address, remote: l.Home.Address, port: l.Port}
-			need = append(need, device{name: l.SegmentName(), number: l.Number, bridge: true, note: pv.note}, pv)
+			pv.Master, pv.Path = l.SegmentName(), Path{Local: l.Away.Address, Remote: l.Home.Address, Port: l.Port}
+			need = append(need, Device{Name: l.SegmentName(), Number: l.Number, Bridge: true, Note: pv.Note}, pv)
 			if l.Second != nil {
-				cable := device{name: l.CableName(), number: l.Number, note: pv.note, master: l.SegmentName(), peer: l.PlugName()}
-				plug := device{name: cable.peer, number: l.Number, note: pv.note, master: l.Second.Bridge, peer: cable.name}
+				cable := Device{Name: l.CableName(), Number: l.Number, Note: pv.Note, Master: l.SegmentName(), peer: l.PlugName()}
+				plug := Device{Name: cable.peer, Number: l.Number, Note: pv.Note, Master: l.Second.Bridge, peer: cable.Name}
 				need = append(need, cable, plug)
 			}
 		case l.Home.Node:
-			pv.path, pv.gateway = path{local: l.Home.Address, remote: l.Away.Address, port: l.Port}, l.Gateway
+			pv.Path, pv.gateway = Path{Local: l.Home.Address, Remote: l.Away.Address, Port: l.Port}, l.Gateway
 			if l.Gateway == nil {
-				pv.master, pv.vlan = topology.SplitPlace(l.Home.Bridge)
-				pv.settings = tunnelSettings(l.Settings)
+				pv.Master, pv.VLAN = topology.SplitPlace(l.Home.Bridge)
+				pv.Settings = tunnelSettings(l.Settings)
 			}
 			need = append(need, pv)
 		}
@@ -74,17 +74,17 @@ func tunnelSettings(port bridgeport.Settings) bridgeport.Settings {
 	return port
 }
 
-// placement says which port belongs in which bridge.
-type placement struct{ port, bridge string }
+// Placement says which port belongs in which bridge.
+type Placement struct{ Port, Bridge string }
 
-// placements returns the ports of guests on the away node that are not in the bridge of their link. A port stays in the bridge of an older
+// Placements returns the ports of guests on the away node that are not in the bridge of their link. A port stays in the bridge of an older
 // link until the function works returns true for the new link: otherwise a failed takeover would cost the VM a connection that it still
 // has. A port that is in no bridge is left to its hypervisor, unless it is among the abandoned ones.
-func placements(
+func Placements(
 	node string, all []state.StoredLink, existing topology.Interfaces, guests map[string][]fsm.NIC, abandoned []string,
 	works func(number uint32) bool,
-) []placement {
-	var wrong []placement
+) []Placement {
+	var wrong []Placement
 	for vm, nics := range guests {
 		for _, n := range nics {
 			port := existing.Port(n.Tap)
@@ -102,25 +102,25 @@ func placements(
 				continue
 			}
 			if existing.Has(best.SegmentName()) {
-				wrong = append(wrong, placement{port, best.SegmentName()})
+				wrong = append(wrong, Placement{port, best.SegmentName()})
 			}
 		}
 	}
-	slices.SortFunc(wrong, func(a, b placement) int { return strings.Compare(a.port, b.port) })
+	slices.SortFunc(wrong, func(a, b Placement) int { return strings.Compare(a.Port, b.Port) })
 	return wrong
 }
 
-// surplus returns the interfaces of links that a node does not need. A bridge that a guest is still connected to stays, with its tunnel,
+// Surplus returns the interfaces of links that a node does not need. A bridge that a guest is still connected to stays, with its tunnel,
 // whatever the state says: it may be the guest's only connection.
-func surplus(need []device, existing topology.Interfaces) []device {
-	var extra []device
+func Surplus(need []Device, existing topology.Interfaces) []Device {
+	var extra []Device
 	for name := range existing.Named {
 		number := state.NumberOf(name)
-		needed := slices.ContainsFunc(need, func(d device) bool { return d.name == name })
+		needed := slices.ContainsFunc(need, func(d Device) bool { return d.Name == name })
 		if number != 0 && !needed && (state.IsTester(name) || !existing.HasGuests(fmt.Sprint(state.SegmentPrefix, number))) {
-			extra = append(extra, device{name: name, number: number, bridge: strings.HasPrefix(name, state.SegmentPrefix)})
+			extra = append(extra, Device{Name: name, Number: number, Bridge: strings.HasPrefix(name, state.SegmentPrefix)})
 		}
 	}
-	slices.SortFunc(extra, func(a, b device) int { return strings.Compare(a.name, b.name) })
+	slices.SortFunc(extra, func(a, b Device) int { return strings.Compare(a.Name, b.Name) })
 	return extra
 }

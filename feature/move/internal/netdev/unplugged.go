@@ -1,4 +1,4 @@
-package move
+package netdev
 
 import (
 	"cmp"
@@ -11,13 +11,13 @@ import (
 // plugTime is how long a hypervisor gets to put a new interface into a bridge. libvirt fails if the interface is in one already.
 const plugTime = time.Second
 
-// unplugged has the time since which each guest port has been in no bridge. The key is the ifindex, because names are reused.
-type unplugged map[int]time.Time
+// Unplugged has the time since which each guest port has been in no bridge. The key is the ifindex, because names are reused.
+type Unplugged map[int]time.Time
 
-// abandoned updates the times, and returns the ports that have been in no bridge for plugTime. No hypervisor is going to connect them:
+// Abandoned updates the times, and returns the ports that have been in no bridge for plugTime. No hypervisor is going to connect them:
 // another program has taken them out of their bridge, or has deleted it.
-func (u *unplugged) abandoned(existing topology.Interfaces, guests map[string][]fsm.NIC, now time.Time) (ports []string) {
-	since := unplugged{}
+func (u *Unplugged) Abandoned(existing topology.Interfaces, guests map[string][]fsm.NIC, now time.Time) (ports []string) {
+	since := Unplugged{}
 	for _, nics := range guests {
 		for _, n := range nics {
 			port := existing.Named[existing.Port(n.Tap)]

@@ -1,7 +1,6 @@
-package move
+package netdev
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,8 +11,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
-	"github.com/palisade/palisade/feature/move/internal/state"
-	"github.com/palisade/palisade/feature/move/internal/topology"
 )
 
 // TCP connections that began before a move may send packets that are too large for the link. The kernel then tells the sender so. If the
@@ -21,34 +18,18 @@ import (
 // IPv4, and the packet of the link is fragmented. A tc filter on the tunnel does that, because new kernels, such as Linux 7.3, silently
 // skip an nftables rule that changes this flag.
 
-// allowFragments gives the filter to the tunnels in this node's bridges that need it, and takes it from the others.
-func (m *mover) allowFragments(all []state.StoredLink, rooms map[uint32]room, existing topology.Interfaces) (failed error) {
-	has := map[int]bool{}
-	for _, l := range state.FilterLinks(all, func(l *state.StoredLink) bool { return l.Home.Node == m.node.ID && l.Gateway == nil }) {
-		index, r := existing.Named[l.TunnelName()].Index, rooms[l.Number]
-		if index == 0 {
-			continue
-		}
-		has[index] = r.segment > 0 && r.pieces
-		if had, known := m.fragmenting[index]; !known || had != has[index] {
-			failed = cmp.Or(failed, m.kernel.AllowFragments(index, has[index])) // verify causes the next attempt
-		}
-	}
-	m.fragmenting = has
-	return failed
-}
-
-const fragmentsFilter = "palisade_fragments"
+// FragmentsFilter is the name of the tc filter.
+const FragmentsFilter = "palisade_fragments"
 
 // AllowFragments adds the filter to the tunnel with this index, or removes it. The filter needs no running agent.
-func (k kernel) AllowFragments(index int, allow bool) error {
+func (k Kernel) AllowFragments(index int, allow bool) error {
 	filters, err := k.FilterList(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: index}}, netlink.HANDLE_MIN_EGRESS)
 	if err != nil {
 		return fmt.Errorf("list the tc filters of a tunnel: %w", err)
 	}
 	if allow == slices.ContainsFunc(filters, func(f netlink.Filter) bool {
 		b, isBPF := f.(*netlink.BpfFilter)
-		return isBPF && b.Name == fragmentsFilter
+		return isBPF && b.Name == FragmentsFilter
 	}) {
 		return nil
 	}
@@ -71,7 +52,7 @@ func (k kernel) AllowFragments(index int, allow bool) error {
 	}
 	err = k.FilterReplace(&netlink.BpfFilter{
 		FilterAttrs: netlink.FilterAttrs{LinkIndex: index, Parent: netlink.HANDLE_MIN_EGRESS, Handle: 1, Priority: 1, Protocol: unix.ETH_P_IP},
-		Fd:          program.FD(), Name: fragmentsFilter, DirectAction: true,
+		Fd:          program.FD(), Name: FragmentsFilter, DirectAction: true,
 	})
 	if err != nil {
 		return fmt.Errorf("add the tc filter that allows fragments (CONFIG_NET_CLS_BPF is needed): %w", err)

@@ -1,4 +1,4 @@
-package move
+package netdev
 
 import (
 	"cmp"
@@ -22,12 +22,12 @@ const forwardPause = 10 * time.Millisecond
 
 // Forwards reports whether a bridge forwards IPv4 and IPv6 packets. To test this, it attaches a veth pair to the bridge. It does not remove
 // the pair: reconcile does. limit is how long the new port may take to forward its first frame.
-func (k kernel) Forwards(ctx context.Context, l *state.StoredLink, bridge string, limit time.Duration) (got passed, err error) {
+func (k Kernel) Forwards(ctx context.Context, l *state.StoredLink, bridge string, limit time.Duration) (got Passed, err error) {
 	port, tester := state.TestPortPrefix+l.ID(), state.TesterPrefix+l.ID()
-	if err := k.Make(device{name: tester, number: l.Number, peer: port}); err != nil {
+	if err := k.Make(Device{Name: tester, Number: l.Number, peer: port}); err != nil {
 		return got, err
 	}
-	if err := k.Make(device{name: port, number: l.Number, peer: tester, master: bridge}); err != nil {
+	if err := k.Make(Device{Name: port, Number: l.Number, peer: tester, Master: bridge}); err != nil {
 		return got, err
 	}
 	link, err := k.LinkByName(port)
@@ -43,7 +43,8 @@ func (k kernel) Forwards(ctx context.Context, l *state.StoredLink, bridge string
 	}
 	defer func() { err = errors.Join(err, socket.Close()) }()
 	host, frames := state.HardwareAddr(l.Number, state.MACTestHost), testPackets(l)
-	for left, end := rounds, time.Now().Add(limit); left > 0 && got != (passed{true, true}) && time.Now().Before(end); {
+	const rounds = 3 // in which other frames pass, before a missing packet counts as dropped
+	for left, end := rounds, time.Now().Add(limit); left > 0 && got != (Passed{true, true}) && time.Now().Before(end); {
 		if err := cmp.Or(ctx.Err(), ether.Send(tester, frames...)); err != nil {
 			return got, err
 		}
@@ -51,9 +52,9 @@ func (k kernel) Forwards(ctx context.Context, l *state.StoredLink, bridge string
 		err := socket.Read(time.Now().Add(forwardPause), func(_ ether.Ingress, frame []byte) bool {
 			if slices.Equal(frame[:len(host)], host) {
 				kind := binary.BigEndian.Uint16(frame[ether.TypeOffset:])
-				forwards, got.ipv4, got.ipv6 = true, got.ipv4 || kind == unix.ETH_P_IP, got.ipv6 || kind == unix.ETH_P_IPV6
+				forwards, got.IPv4, got.IPv6 = true, got.IPv4 || kind == unix.ETH_P_IP, got.IPv6 || kind == unix.ETH_P_IPV6
 			}
-			return got == passed{true, true}
+			return got == Passed{true, true}
 		})
 		if err != nil {
 			return got, err
@@ -109,3 +110,6 @@ func checksum(b []byte) uint16 {
 	sum = sum&0xffff + sum>>16 // the carry can cause another one
 	return ^uint16(sum + sum>>16)
 }
+
+// Passed says what a bridge has forwarded.
+type Passed struct{ IPv4, IPv6 bool }

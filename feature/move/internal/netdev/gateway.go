@@ -1,7 +1,6 @@
-package move
+package netdev
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -18,7 +17,7 @@ import (
 )
 
 // Gateway describes the host interface of a VM that this node routes, and returns the interface's MTU.
-func (k kernel) Gateway(tap string) (*state.Gateway, int, error) {
+func (k Kernel) Gateway(tap string) (*state.Gateway, int, error) {
 	link, err := k.LinkByName(tap)
 	if err != nil {
 		return nil, 0, fmt.Errorf("interface %s: %w", tap, err)
@@ -64,7 +63,7 @@ func netOf(p netip.Prefix) *net.IPNet {
 
 // replace gives a tunnel the addresses and the proxy ARP of the host interface that it replaces, because the VM expects them of its
 // gateway.
-func (k kernel) replace(tunnel netlink.Link, g *state.Gateway) error {
+func (k Kernel) replace(tunnel netlink.Link, g *state.Gateway) error {
 	for _, p := range g.Addresses {
 		a := &netlink.Addr{IPNet: netOf(p), Flags: unix.IFA_F_NODAD}
 		if !p.Addr().IsLinkLocalUnicast() {
@@ -91,43 +90,10 @@ func (k kernel) replace(tunnel netlink.Link, g *state.Gateway) error {
 	return nil
 }
 
-// learned reports whether a routing daemon made a route that it has learned from other routers.
-func learned(r *netlink.Route) bool {
-	switch r.Protocol {
-	case unix.RTPROT_ZEBRA, unix.RTPROT_BIRD, unix.RTPROT_BABEL, unix.RTPROT_BGP, unix.RTPROT_ISIS, unix.RTPROT_OSPF, unix.RTPROT_RIP,
-		unix.RTPROT_EIGRP:
-		return true
-	}
-	return false
-}
-
-// Uplink returns the index of the interface of the default route, 0 if there is none. daemon is true if a routing daemon exchanges routes
-// with other routers. Then the other routers learn from a VM's new node where the VM is.
-func (k kernel) Uplink() (index int, daemon bool, err error) {
-	var best *netlink.Route
-	err = k.RouteListFilteredIter(netlink.FAMILY_ALL, &netlink.Route{}, 0, func(r netlink.Route) bool {
-		daemon = learned(&r)
-		isDefault := r.Type == unix.RTN_UNICAST && prefixOf(r.Dst).Bits() == 0
-		if isDefault && (best == nil || cmp.Or(r.Family-best.Family, r.Priority-best.Priority) < 0) { // IPv4 first
-			best = &r
-		}
-		return !daemon // stop at the first route of a routing daemon: there may be a million more
-	})
-	switch {
-	case err != nil:
-		return 0, false, fmt.Errorf("routes of this node: %w", err)
-	case best == nil:
-		return 0, daemon, nil
-	case len(best.MultiPath) > 0:
-		return best.MultiPath[0].LinkIndex, daemon, nil
-	}
-	return best.LinkIndex, daemon, nil
-}
-
 // Free removes a VM's host interface from this node's own network, before it becomes a port of the link's bridge. If libvirt has made this
 // interface and the one on the home node, both have the same hardware address, which is that of the VM's gateway. The bridge would then
 // keep what the VM sends to its gateway, so Free changes the address.
-func (k kernel) Free(port string, l *state.StoredLink) error {
+func (k Kernel) Free(port string, l *state.StoredLink) error {
 	link, err := k.LinkByName(port)
 	if err != nil {
 		return fmt.Errorf("interface %s: %w", port, err)
