@@ -11,6 +11,7 @@ import (
 
 	"github.com/vishvananda/netlink"
 
+	"github.com/palisade/palisade/feature/move/internal/linkrules"
 	"github.com/palisade/palisade/feature/move/internal/netdev"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
@@ -34,10 +35,10 @@ func TestLargeSegmentsPassInFragments(t *testing.T) {
 	}
 	existing := topology.New([]links.Link{{Index: tunnel.Attrs().Index, Name: "pv7"}})
 	// set sets the link's packet sizes, and reports whether its tunnel has the filter then.
-	set := func(r room) bool {
+	set := func(r linkrules.Room) bool {
 		t.Helper()
 		if err := b.home.Do(func() error {
-			return errors.Join(asInstalled(), m.allowFragments([]state.StoredLink{b.link}, map[uint32]room{7: r}, existing))
+			return errors.Join(asInstalled(), m.allowFragments([]state.StoredLink{b.link}, map[uint32]linkrules.Room{7: r}, existing))
 		}); err != nil {
 			t.Fatal(err)
 		}
@@ -48,22 +49,22 @@ func TestLargeSegmentsPassInFragments(t *testing.T) {
 		return strings.Contains(string(out), netdev.FragmentsFilter)
 	}
 
-	if set(room{}) {
+	if set(linkrules.Room{}) {
 		t.Error("a link whose path takes all packets has the filter")
 	}
-	set(room{segment: 1390, pieces: true})
+	set(linkrules.Room{Segment: 1390, Pieces: true})
 	if err := m.kernel.QdiscDel(&netlink.Clsact{QdiscAttrs: netlink.QdiscAttrs{
 		LinkIndex: tunnel.Attrs().Index, Handle: netlink.MakeHandle(0xffff, 0), Parent: netlink.HANDLE_CLSACT,
 	}}); err != nil {
 		t.Fatal(err)
 	}
 	m.fragmenting = nil // as verify does each second
-	set(room{segment: 1390, pieces: true})
+	set(linkrules.Room{Segment: 1390, Pieces: true})
 	const size = 20_000
 	if n, err := b.upload(size); n != size {
 		t.Errorf("%d of %d bytes arrived: %v", n, size, err)
 	}
-	if set(room{segment: 1390}) {
+	if set(linkrules.Room{Segment: 1390}) {
 		t.Error("a link whose path drops fragments has the filter")
 	}
 }

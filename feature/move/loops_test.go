@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/linkrules"
 	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
@@ -18,8 +19,9 @@ import (
 func TestPacketsOfLinksDoNotEnterALink(t *testing.T) {
 	const router, vm, nowhere = "10.9.0.77", "10.9.0.78", "02:00:00:00:00:77"
 	b := newBed(t)
-	b.senders = senders{[]netip.Addr{b.link.Home.Address, netip.MustParseAddr("10.9.0.3")}, []uint16{b.link.Port}} // b.other is a home, too
-	b.filter(t, room{})
+	// b.other is a home, too
+	b.senders = linkrules.Senders{Addresses: []netip.Addr{b.link.Home.Address, netip.MustParseAddr("10.9.0.3")}, Ports: []uint16{b.link.Port}}
+	b.filter(t, linkrules.Room{})
 	b.home.IP("addr flush dev eth0")
 	b.home.IP("link set eth0 master br0")
 	b.home.IP("addr add 10.9.0.1/24 dev br0")

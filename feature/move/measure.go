@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/linkrules"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/internal/loop"
@@ -21,7 +22,7 @@ import (
 const usualMTU = 1500
 
 // room returns the packet sizes of a link whose home is this node. Until they are measured, it assumes a path with usualMTU.
-func (m *mover) room(ctx context.Context, l *state.StoredLink, existing topology.Interfaces) room {
+func (m *mover) room(ctx context.Context, l *state.StoredLink, existing topology.Interfaces) linkrules.Room {
 	m.mu.Lock()
 	r, measured := m.rooms[l.Number]
 	m.mu.Unlock()
@@ -29,7 +30,7 @@ func (m *mover) room(ctx context.Context, l *state.StoredLink, existing topology
 		m.tasks.Try(ctx, taskMeasure+l.ID(), func(ctx context.Context) error { return m.measure(ctx, l) })
 	}
 	if !measured {
-		return room{segment: segmentSize(l, usualMTU), pieces: true}
+		return linkrules.Room{Segment: linkrules.SegmentSize(l, usualMTU), Pieces: true}
 	}
 	return r
 }
@@ -40,10 +41,10 @@ func (m *mover) limit(tunnel string) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	r, measured := m.rooms[state.NumberOf(tunnel)]
-	if !measured || r.segment == 0 || r.pieces {
+	if !measured || r.Segment == 0 || r.Pieces {
 		return 0
 	}
-	return r.segment + tcpHead
+	return r.Segment + linkrules.TCPHeaders
 }
 
 // measure finds out how the largest packets of a VM pass a link, from the home node to the away node. It notes no result while not even
@@ -61,16 +62,16 @@ func (m *mover) measure(ctx context.Context, l *state.StoredLink) error {
 		return err
 	}
 	whole := false
-	if segmentSize(l, pathMTU) == 0 {
+	if linkrules.SegmentSize(l, pathMTU) == 0 {
 		pathMTU = usualMTU
 		if whole, err = m.passes(ctx, l, rounds, largest, func(frame []byte) error { return sendWhole(l, frame) }); err != nil {
 			return err
 		}
 	}
-	r := room{}
+	r := linkrules.Room{}
 	if !whole {
-		r.segment = segmentSize(l, pathMTU)
-		r.pieces, err = m.passes(ctx, l, pathRounds, largest, intoTunnel) // a wrong "no" would stall uploads
+		r.Segment = linkrules.SegmentSize(l, pathMTU)
+		r.Pieces, err = m.passes(ctx, l, pathRounds, largest, intoTunnel) // a wrong "no" would stall uploads
 	}
 	if err != nil {
 		return err
@@ -119,14 +120,14 @@ func sendWhole(l *state.StoredLink, frame []byte) error {
 }
 
 // allowFragments gives the filter to the tunnels in this node's bridges that need it, and takes it from the others.
-func (m *mover) allowFragments(all []state.StoredLink, rooms map[uint32]room, existing topology.Interfaces) (failed error) {
+func (m *mover) allowFragments(all []state.StoredLink, rooms map[uint32]linkrules.Room, existing topology.Interfaces) (failed error) {
 	has := map[int]bool{}
 	for _, l := range state.FilterLinks(all, func(l *state.StoredLink) bool { return l.Home.Node == m.node.ID && l.Gateway == nil }) {
 		index, r := existing.Named[l.TunnelName()].Index, rooms[l.Number]
 		if index == 0 {
 			continue
 		}
-		has[index] = r.segment > 0 && r.pieces
+		has[index] = r.Segment > 0 && r.Pieces
 		if had, known := m.fragmenting[index]; !known || had != has[index] {
 			failed = cmp.Or(failed, m.kernel.AllowFragments(index, has[index])) // verify causes the next attempt
 		}

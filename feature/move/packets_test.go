@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/linkrules"
 	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/netdev"
 	"github.com/palisade/palisade/feature/move/internal/state"
@@ -21,7 +22,7 @@ import (
 // and has a neighbour in its home segment.
 type bed struct {
 	link                             state.StoredLink
-	senders                          senders
+	senders                          linkrules.Senders
 	home, away, other, vm, neighbour nstest.NS
 }
 
@@ -70,7 +71,7 @@ func newBed(t *testing.T) *bed {
 }
 
 // filter gives both nodes their rules.
-func (b *bed) filter(t *testing.T, r room) {
+func (b *bed) filter(t *testing.T, r linkrules.Room) {
 	t.Helper()
 	for node, ns := range map[string]nstest.NS{"a": b.home, "b": b.away} {
 		var all *nft.Tables
@@ -80,7 +81,8 @@ func (b *bed) filter(t *testing.T, r room) {
 		t.Cleanup(func() { _ = all.Close() })
 		if err := ns.Do(func() error {
 			own := all.Open("move")
-			err := own.Apply(t.Context(), tables(node, []state.StoredLink{b.link}, map[uint32]room{b.link.Number: r}, b.senders)...)
+			err := own.Apply(t.Context(), linkrules.Tables(node, []state.StoredLink{b.link}, map[uint32]linkrules.Room{b.link.Number: r},
+				b.senders)...)
 			return errors.Join(err, own.Check(t.Context()))
 		}); err != nil {
 			t.Fatal(err)
@@ -107,7 +109,7 @@ func (b *bed) awaitForwarding(t *testing.T) {
 
 func TestALinkCarriesItsSegmentAndNothingElse(t *testing.T) {
 	b := newBed(t)
-	b.filter(t, room{segment: 1390, pieces: true})
+	b.filter(t, linkrules.Room{Segment: 1390, Pieces: true})
 	b.awaitForwarding(t)
 	if !b.pings(t) || !b.pings(t, "-M", "dont", "-s", "1472") {
 		t.Error("the VM does not reach its home segment")

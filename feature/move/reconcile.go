@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/linkrules"
 	"github.com/palisade/palisade/feature/move/internal/netdev"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
@@ -63,8 +64,8 @@ func (m *mover) reconcile(ctx context.Context) {
 
 // filter brings the rules and tc filters for packets of links up to date.
 func (m *mover) filter(ctx context.Context, all []state.StoredLink, existing topology.Interfaces) error {
-	rooms := map[uint32]room{}
-	from := sendersOf(m.node.View(), all)
+	rooms := map[uint32]linkrules.Room{}
+	from := linkrules.SendersOf(m.node.View(), all)
 	var about strings.Builder
 	for i := range all {
 		l := &all[i]
@@ -80,13 +81,13 @@ func (m *mover) filter(ctx context.Context, all []state.StoredLink, existing top
 		m.node.Log.Warn("uploads to a VM that began before its move may stall", "err", err)
 	}
 	if len(rooms) > 0 { // only a home node has rules about senders
-		fmt.Fprintln(&about, from.addresses, from.ports)
+		fmt.Fprintln(&about, from.Addresses, from.Ports)
 	}
 	key := about.String()
 	if m.rules == key {
 		return nil
 	}
-	if err := m.table.Apply(ctx, tables(m.node.ID, all, rooms, from)...); err != nil {
+	if err := m.table.Apply(ctx, linkrules.Tables(m.node.ID, all, rooms, from)...); err != nil {
 		return fmt.Errorf("rules for packets of links: %w", err)
 	}
 	m.rules = key

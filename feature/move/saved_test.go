@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/feature/move/internal/linkrules"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/testnet"
@@ -41,14 +42,14 @@ func TestTablesLoadAsPrinted(t *testing.T) {
 	all[0].Settings.FixedMACs = true
 	all[1].Gateway = &state.Gateway{}
 	all[2].Away.Address = netip.MustParseAddr("2001:db8::1")
-	rooms := map[uint32]room{all[0].Number: {segment: 1300}, all[1].Number: {segment: 1300}}
-	namespaceWith(t, tables("a", all, rooms, senders{ports: []uint16{4789}})).ReloadRuleset()
+	rooms := map[uint32]linkrules.Room{all[0].Number: {Segment: 1300}, all[1].Number: {Segment: 1300}}
+	namespaceWith(t, linkrules.Tables("a", all, rooms, linkrules.Senders{Ports: []uint16{4789}})).ReloadRuleset()
 }
 
 // TestEachLinkHasOneSender: with more links than one chain holds, each takes packets from its far end alone.
 func TestEachLinkHasOneSender(t *testing.T) {
 	all := loopbackLinks()
-	n := namespaceWith(t, tables("a", all, nil, senders{}))
+	n := namespaceWith(t, linkrules.Tables("a", all, nil, linkrules.Senders{}))
 	listen := func(a netip.Addr) (c *net.UDPConn) {
 		n.Do(func() (err error) { c, err = net.ListenUDP("udp4", &net.UDPAddr{IP: a.AsSlice()}); return err })
 		t.Cleanup(func() { _ = c.Close() })

@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/linkrules"
 	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/netdev"
@@ -126,13 +127,13 @@ func TestASecondAddressLeadsToTheVM(t *testing.T) {
 	if err := b.home.Do(func() error {
 		rules := nft.NewTables(nft.Options{})
 		t.Cleanup(func() { _ = rules.Close() })
-		return rules.Open("second").Apply(t.Context(), translations("a", state.Links(f.View()), netdev.Router{}, f.View())...)
+		return rules.Open("second").Apply(t.Context(), linkrules.Translations("a", state.Links(f.View()), netdev.Router{}, f.View())...)
 	}); err != nil {
 		t.Fatal(err)
 	}
 	connect("after the VM has gone home")
 	for _, node := range []string{"a", "b"} {
-		namespaceWith(t, translations(node, state.Links(f.View()), netdev.Router{}, f.View())).ReloadRuleset()
+		namespaceWith(t, linkrules.Translations(node, state.Links(f.View()), netdev.Router{}, f.View())).ReloadRuleset()
 	}
 }
 

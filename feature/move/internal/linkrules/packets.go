@@ -1,4 +1,5 @@
-package move
+// Package linkrules declares the nftables tables of links and second addresses. It has no I/O.
+package linkrules
 
 import (
 	"fmt"
@@ -14,13 +15,13 @@ import (
 // overhead4 and overhead6 are the bytes that a link adds to each packet over IPv4 and IPv6: the headers of IP, UDP, VXLAN and Ethernet.
 const (
 	overhead4, overhead6 = 20 + 8 + 8 + 14, 40 + 8 + 8 + 14
-	// tcpHead is the length of the headers of IPv6 and TCP, which a segment size does not count.
-	tcpHead = 40 + 20
+	// TCPHeaders is the length of the headers of IPv6 and TCP, which a segment size does not count.
+	TCPHeaders = 40 + 20
 )
 
-// segmentSize returns the largest TCP segment that passes a link in one packet, if the path takes packets of pathMTU bytes. It is 0 if all
+// SegmentSize returns the largest TCP segment that passes a link in one packet, if the path takes packets of pathMTU bytes. It is 0 if all
 // packets of the VM fit.
-func segmentSize(l *state.StoredLink, pathMTU int) int {
+func SegmentSize(l *state.StoredLink, pathMTU int) int {
 	overhead := overhead4
 	if l.Home.Address.Is6() {
 		overhead = overhead6
@@ -28,17 +29,17 @@ func segmentSize(l *state.StoredLink, pathMTU int) int {
 	if pathMTU-overhead >= l.MTU {
 		return 0
 	}
-	return pathMTU - overhead - tcpHead
+	return pathMTU - overhead - TCPHeaders
 }
 
-// room says how large packets of a link may be.
-type room struct {
-	segment int  // the result of segmentSize
-	pieces  bool // larger packets pass in fragments
+// Room says how large packets of a link may be.
+type Room struct {
+	Segment int  // the result of SegmentSize
+	Pieces  bool // larger packets pass in fragments
 }
 
-// tables returns the rules for packets of links. rooms has the packet sizes of the links whose home is this node.
-func tables(node string, all []state.StoredLink, rooms map[uint32]room, from senders) []table.Table {
+// Tables returns the rules for packets of links. rooms has the packet sizes of the links whose home is this node.
+func Tables(node string, all []state.StoredLink, rooms map[uint32]Room, from Senders) []table.Table {
 	var segments []string
 	var bridged []*state.StoredLink                         // links whose tunnels are in this node's own bridges
 	ends := map[uint32]netip.Addr{}                         // the far end of each link, by its number
@@ -54,7 +55,7 @@ func tables(node string, all []state.StoredLink, rooms map[uint32]room, from sen
 			if l.Gateway == nil {
 				bridged = append(bridged, l)
 			}
-			if size := rooms[l.Number].segment; size > 0 && l.Gateway == nil {
+			if size := rooms[l.Number].Segment; size > 0 && l.Gateway == nil {
 				small[size] = append(small[size], l.TunnelName())
 			} else if size > 0 {
 				routed[size] = append(routed[size], l.TunnelName())

@@ -1,4 +1,4 @@
-package move
+package linkrules
 
 import (
 	"net/netip"
@@ -10,26 +10,27 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// senders describes the home nodes of the whole fleet. Both lists are sorted.
-type senders struct {
-	addresses []netip.Addr // all that these nodes have: WireGuard sends from another address than the link
-	ports     []uint16     // to which they send VXLAN packets
+// Senders describes the home nodes of the whole fleet. Both lists are sorted.
+type Senders struct {
+	Addresses []netip.Addr // all that these nodes have: WireGuard sends from another address than the link
+	Ports     []uint16     // to which they send VXLAN packets
 }
 
-func sendersOf(view *fsm.View, all []state.StoredLink) senders {
-	var s senders
+// SendersOf returns the addresses and ports of the home nodes of these links.
+func SendersOf(view *fsm.View, all []state.StoredLink) Senders {
+	var s Senders
 	seen := map[string]bool{}
 	for i := range all {
 		l := &all[i]
-		s.addresses, s.ports = append(s.addresses, l.Home.Address), append(s.ports, l.Port)
+		s.Addresses, s.Ports = append(s.Addresses, l.Home.Address), append(s.Ports, l.Port)
 		if n, known := view.Node(l.Home.Node); known && !seen[n.ID] {
 			seen[n.ID] = true
-			s.addresses = append(s.addresses, n.Addresses...)
+			s.Addresses = append(s.Addresses, n.Addresses...)
 		}
 	}
-	slices.SortFunc(s.addresses, netip.Addr.Compare)
-	slices.Sort(s.ports)
-	return senders{slices.Compact(s.addresses), slices.Compact(s.ports)}
+	slices.SortFunc(s.Addresses, netip.Addr.Compare)
+	slices.Sort(s.Ports)
+	return Senders{slices.Compact(s.Addresses), slices.Compact(s.Ports)}
 }
 
 // wireGuardData matches WireGuard's data packets. Their UDP payload starts with the message type 4 and three bytes of zero.
@@ -40,7 +41,7 @@ const wireGuardData = "meta l4proto udp @th,64,32 0x4000000"
 // These packets usually leave a home node through the home bridge, and the tunnels are ports of that bridge. If the bridge has not learned
 // the router's MAC address, it floods each packet to all ports, and every tunnel encapsulates it again. If the switch floods, too, two home
 // nodes in one segment do the same with each other's packets.
-func noLoops(links []*state.StoredLink, from senders) table.Table {
+func noLoops(links []*state.StoredLink, from Senders) table.Table {
 	var tunnels, guests, ports []string
 	homes, away := map[bool][]string{}, map[bool][]string{} // key: whether the address is IPv6
 	for _, l := range links {
@@ -50,10 +51,10 @@ func noLoops(links []*state.StoredLink, from senders) table.Table {
 			guests = append(guests, mac.String())
 		}
 	}
-	for _, port := range from.ports {
+	for _, port := range from.Ports {
 		ports = append(ports, strconv.Itoa(int(port)))
 	}
-	for _, a := range from.addresses {
+	for _, a := range from.Addresses {
 		homes[a.Is6()] = append(homes[a.Is6()], a.String())
 	}
 	return table.Table{Family: table.Bridge, Sets: []table.Set{
