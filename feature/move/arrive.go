@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
@@ -21,8 +22,6 @@ const (
 	taskRecord, taskReplug, taskAmend = "record ", "replug ", "amend "
 	taskSecond, taskDNS               = "second ", "DNS " // these are in mover.extras
 
-	// arriveTime limits one attempt to connect a guest.
-	arriveTime = 5 * time.Second
 	// minHearTime is the least time that a node gets to send its test frames, before another node is asked instead.
 	minHearTime = 1500 * time.Millisecond
 )
@@ -164,7 +163,7 @@ func (m *mover) inSegmentOf(ctx context.Context, l *state.StoredLink, place stri
 		if l.Former.Node == m.node.ID {
 			return true, nil
 		}
-		limited, cancel := context.WithTimeout(ctx, shareOf(ctx, 8, 2*hearTime))
+		limited, cancel := context.WithTimeout(ctx, shareOf(ctx, 8, 2*protocol.HearTime))
 		here, _ = m.hears(limited, 1, *l.Former, on) // that node may be gone by now
 		cancel()
 		if here {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/linktest"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -48,7 +49,7 @@ func TestAnArrivalWaitsForBusyNodes(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithTimeout(t.Context(), hookTime)
 			defer cancel()
-			topic, answer := askSend.By(func(context.Context, sendQuestion) *sendAnswer { return &sendAnswer{} })
+			topic, answer := protocol.AskSend.By(func(context.Context, protocol.SendQuestion) *protocol.SendAnswer { return &protocol.SendAnswer{} })
 			ask := func(limited context.Context, node string, q fsm.Query) (fsm.Report, error) { // compares the delay instead of sleeping
 				deadline, _ := limited.Deadline()
 				if c.delays[node] < time.Until(deadline) && ctx.Err() == nil {

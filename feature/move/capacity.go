@@ -6,27 +6,17 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/topology"
-	"github.com/palisade/palisade/fsm"
 )
 
-// capacity says what a node can offer to another VM.
-type capacity struct {
-	Memory uint64 `json:"memory"` // free memory, in bytes
-	Uplink int    `json:"uplink"` // load of the uplink, in percent; 0 if its speed is unknown
-	Second int    `json:"second"` // number of unused addresses in the pool of second addresses
-}
-
-// askCapacity asks a node for its capacity.
-const askCapacity fsm.Question[struct{}, capacity] = "move_capacity"
-
-// capacity answers askCapacity.
-func (m *mover) capacity(ctx context.Context, _ struct{}) *capacity {
+// capacity answers protocol.AskCapacity.
+func (m *mover) capacity(ctx context.Context, _ struct{}) *protocol.Capacity {
 	text, err := os.ReadFile("/proc/meminfo")
 	if err != nil {
 		return nil
 	}
-	c := &capacity{}
+	c := &protocol.Capacity{}
 	if _, line, found := bytes.Cut(text, []byte("MemAvailable:")); found {
 		var kib uint64
 		_, _ = fmt.Sscan(string(line), &kib)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
@@ -85,7 +86,7 @@ func (m *mover) amendLink(ctx context.Context, number uint32, change func(*state
 		l := &found[0]
 		change(&l.Link)
 		err = m.commit(ctx, feature.PutObject(state.Object, l.ID(), l.Link, l.Revision))
-		if _, refused := errors.AsType[*fsm.Error](err); !refused || !loop.Sleep(ctx, hearTime) {
+		if _, refused := errors.AsType[*fsm.Error](err); !refused || !loop.Sleep(ctx, protocol.HearTime) {
 			break
 		}
 	}
@@ -139,8 +140,8 @@ func (m *mover) heardAtHome(ctx context.Context, l *state.StoredLink) error {
 }
 
 // hearAtHome returns a question that lets the home node listen for a new token where frames leave the link.
-func hearAtHome(l *state.StoredLink) hearQuestion {
-	q := hearQuestion{Token: ether.NewToken()}
+func hearAtHome(l *state.StoredLink) protocol.HearQuestion {
+	q := protocol.HearQuestion{Token: ether.NewToken()}
 	if l.Gateway != nil {
 		q.Link = l.Number
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/idle"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/platform"
@@ -18,14 +19,6 @@ import (
 // not see begin. Therefore the destination of a migration copies the VM's entries from the source, again and again, because new connections
 // begin until the last moment. A home node that has taken over copies them from the away node.
 
-// tracked is the answer to askTracked: entries as feature.Connections returns them.
-type tracked struct {
-	Entries [][]byte `json:"entries"`
-}
-
-// askTracked asks for the conntrack entries of a VM's connections. It is sent to a node where the VM runs or ran.
-const askTracked fsm.Question[string, tracked] = "link_connections"
-
 const (
 	// copyInterval is the shortest time between two copies, and copyTime the longest that a copy may take.
 	copyInterval, copyTime = 250 * time.Millisecond, 2 * time.Second
@@ -33,23 +26,23 @@ const (
 	lastMoment = 5 * time.Second
 )
 
-// tracked answers askTracked.
-func (m *mover) tracked(ctx context.Context, id string) *tracked {
+// tracked answers protocol.AskTracked.
+func (m *mover) tracked(ctx context.Context, id string) *protocol.Tracked {
 	view := m.node.View()
 	vm, known := view.VM(id)
 	if !known || m.onNeutron(vm) {
-		return &tracked{}
+		return &protocol.Tracked{}
 	}
 	// Entries with a private address can be another customer's, and would replace his own on the other node.
 	addresses := slices.DeleteFunc(vm.AllAddresses(), view.Private)
 	if len(addresses) == 0 {
-		return &tracked{}
+		return &protocol.Tracked{}
 	}
 	entries, err := m.node.Connections.List(ctx, addresses)
 	if err != nil {
 		m.node.Log.Warn("connections of a VM that migrates can't be listed", "vm", id, "err", err)
 	}
-	return &tracked{entries}
+	return &protocol.Tracked{Entries: entries}
 }
 
 // onNeutron reports whether OpenStack manages a VM's networks. Neutron numbers its conntrack zones on each node, so a copied entry could
@@ -134,7 +127,7 @@ func copied(vm *fsm.VM, node string, now time.Time) (copies, replace bool) {
 }
 
 func (m *mover) copy(ctx context.Context, vm, from string, replace bool) {
-	a, err := ask(ctx, m, from, askTracked, vm)
+	a, err := ask(ctx, m, from, protocol.AskTracked, vm)
 	if err != nil || len(a.Entries) == 0 {
 		return // the next round is another chance
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/links"
@@ -60,7 +61,9 @@ func TestConnectionsAreCopiedBeforeAGuestArrives(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := apitest.New(t, "a", "b")
-				topic, answer := askTracked.By(func(context.Context, string) *tracked { return &tracked{Entries: [][]byte{{1}}} })
+				topic, answer := protocol.AskTracked.By(func(context.Context, string) *protocol.Tracked {
+					return &protocol.Tracked{Entries: [][]byte{{1}}}
+				})
 				f.Peers["a"].Answers, f.Peers["a"].Hangs = map[string]fsm.Answerer{topic: answer}, c.sourceHangs
 				added, log := &addedConnections{}, slog.New(slog.DiscardHandler)
 				m := &mover{

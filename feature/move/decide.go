@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 )
@@ -37,7 +38,7 @@ type evidence struct {
 	linked       bool   // the card has had a link to this segment before
 	near         bool   // the nodes reach each other without a router
 	surveyed     bool   // atHome is known
-	atHome, here survey
+	atHome, here protocol.Survey
 }
 
 // objection returns why Palisade makes no link by itself, or nil if the card needs one.
@@ -89,7 +90,7 @@ func (m *mover) weigh(ctx context.Context, l *state.StoredLink, place string) (*
 	}
 	e := evidence{home: l.Home, node: m.node.ID, linked: !l.First, near: m.isNear(m.node.View(), l.Home.Node)}
 	var err error
-	q := surveyQuestion{Place: l.Home.Bridge, Routers: l.Routers, Search: len(l.Routers) == 0, Addresses: l.Addresses}
+	q := protocol.SurveyQuestion{Place: l.Home.Bridge, Routers: l.Routers, Search: len(l.Routers) == 0, Addresses: l.Addresses}
 	if e.atHome, e.surveyed, err = m.surveyAt(ctx, l.Home.Node, q); err != nil {
 		return nil, err
 	}
@@ -98,7 +99,7 @@ func (m *mover) weigh(ctx context.Context, l *state.StoredLink, place string) (*
 		return watching, nil
 	}
 	e.atHome.Routers = l.Routers // a home node that has lost its uplink finds none
-	if e.here, err = m.survey(surveyQuestion{Place: m.likelyPlace(place, l.Home.Bridge), Routers: l.Routers}); err != nil {
+	if e.here, err = m.survey(protocol.SurveyQuestion{Place: m.likelyPlace(place, l.Home.Bridge), Routers: l.Routers}); err != nil {
 		return nil, err
 	}
 	return e.objection(), nil
@@ -106,7 +107,7 @@ func (m *mover) weigh(ctx context.Context, l *state.StoredLink, place string) (*
 
 // noteSurvey stores the wiring and routers that a survey of the home node has found. If it found none, the old values stay, because the
 // node may be cut off from its segment now.
-func noteSurvey(l *state.StoredLink, s *survey) {
+func noteSurvey(l *state.StoredLink, s *protocol.Survey) {
 	if s.Uplink {
 		l.Home.Wiring = s.Wiring
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -17,26 +18,28 @@ func TestObjections(t *testing.T) {
 	router := []ether.Neighbour{{Address: netip.MustParseAddr("10.0.1.254"), MAC: fsm.MAC{2, 0, 0, 0, 0, 1}}}
 	otherMAC := []ether.Neighbour{{Address: router[0].Address, MAC: fsm.MAC{2, 0, 0, 0, 0, 2}}}
 	own := func(text string) []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix(text)} }
-	connected := survey{Uplink: true, Routers: router}
+	connected := protocol.Survey{Uplink: true, Routers: router}
 	for name, c := range map[string]struct {
 		evidence
 		why   string // "" for a link
 		doubt bool
 	}{
 		"two subnets":                        {evidence: evidence{atHome: connected}},
-		"two subnets, the gateway not known": {evidence: evidence{atHome: survey{Uplink: true}}},
-		"another router has the address":     {evidence: evidence{atHome: connected, here: survey{Routers: otherMAC}}},
+		"two subnets, the gateway not known": {evidence: evidence{atHome: protocol.Survey{Uplink: true}}},
+		"another router has the address":     {evidence: evidence{atHome: connected, here: protocol.Survey{Routers: otherMAC}}},
 		"a Linux router with VLANs": {evidence: evidence{
-			atHome: survey{Uplink: true, Routers: router, Own: own("10.0.1.1/24")}, here: survey{Routers: router, Own: own("10.0.2.1/24")},
+			atHome: protocol.Survey{Uplink: true, Routers: router, Own: own("10.0.1.1/24")},
+			here:   protocol.Survey{Routers: router, Own: own("10.0.2.1/24")},
 		}},
 		"the VLAN is missing, the nodes share a subnet": {evidence: evidence{near: true, atHome: connected}},
 		"the home node of a link has lost its uplink":   {evidence: evidence{linked: true}},
 
-		"NAT":                    {evidence{atHome: survey{Own: own("192.168.122.1/24")}, here: survey{Own: own("192.168.122.1/24")}}, "both have", false},
+		"NAT": {evidence{atHome: protocol.Survey{Own: own("192.168.122.1/24")},
+			here: protocol.Survey{Own: own("192.168.122.1/24")}}, "both have", false},
 		"protected ports":        {evidence{near: true, atHome: connected, here: connected}, "gateway 10.0.1.254 answers", false},
 		"the gateway is far too": {evidence{atHome: connected, here: connected}, "gateway 10.0.1.254 answers", true},
 		"no uplink":              {evidence{}, "no uplink", true},
-		"near, with no gateway":  {evidence{near: true, atHome: survey{Uplink: true}}, "gateway is not known", true},
+		"near, with no gateway":  {evidence{near: true, atHome: protocol.Survey{Uplink: true}}, "gateway is not known", true},
 	} {
 		c.surveyed = true
 		got := c.objection()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
@@ -59,25 +60,15 @@ type VMLink struct {
 	Why     string         `json:"why,omitempty" hide:"quotes" doc:"Why the VM does not reach the segment, or why this is not known"`
 }
 
-// askLinks asks the node where a VM runs for the state of the VM's links. The question is the VM's id.
-const askLinks fsm.Question[string, map[string]linkState] = "links"
-
-// linkState is what only the away node knows of a link.
-type linkState struct {
-	Delay   time.Duration `json:"delay"` // 0 if not known
-	Packets uint64        `json:"packets"`
-	Bytes   uint64        `json:"bytes"`
-	Why     string        `json:"why,omitempty"`
-}
-
-// states answers askLinks, by the ids of the links.
-func (m *mover) states(_ context.Context, vm string) *map[string]linkState {
-	out := map[string]linkState{}
+// states answers protocol.AskLinks, by the ids of the links.
+func (m *mover) states(_ context.Context, vm string) *map[string]protocol.LinkState {
+	out := map[string]protocol.LinkState{}
 	for _, l := range inUse(m.node.ID, state.Links(m.node.View()), topology.New(m.node.Links.All())) {
 		if l.VM != vm {
 			continue
 		}
-		s := linkState{Delay: m.delay(l.Home.Node), Why: cmp.Or(m.tasks.Failure(taskTakeOver+l.ID()), m.brokenPath(l.Home), m.firewallProblem())}
+		s := protocol.LinkState{Delay: m.delay(l.Home.Node), Why: cmp.Or(m.tasks.Failure(taskTakeOver+l.ID()), m.brokenPath(l.Home),
+			m.firewallProblem())}
 		s.Packets, s.Bytes, _ = m.kernel.Carried(l.TunnelName()) // nothing if the link is being removed
 		out[l.ID()] = s
 	}
@@ -128,7 +119,7 @@ func segments(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
 		}
 		return nil
 	}
-	known, err := httpapi.AskOne(ctx, f, askLinks, vm.ID, vm.Node)
+	known, err := httpapi.AskOne(ctx, f, protocol.AskLinks, vm.ID, vm.Node)
 	if err == nil && known == nil {
 		err = errors.New("makes no links: its version is older, or they are switched off there")
 	}
@@ -161,7 +152,7 @@ func stuck(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) string {
 	if vm.State != fsm.VMRunning {
 		return ""
 	}
-	q := homeQuestion{VM: vm.ID, NICs: map[fsm.MAC]string{}}
+	q := protocol.HomeQuestion{VM: vm.ID, NICs: map[fsm.MAC]string{}}
 	for _, n := range vm.NICs {
 		if n.ManagedBy != "" {
 			continue
@@ -179,7 +170,7 @@ func stuck(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) string {
 	if len(q.NICs)+len(q.Routed) == 0 {
 		return ""
 	}
-	home, err := httpapi.AskOne(ctx, f, askHome, q, vm.Node)
+	home, err := httpapi.AskOne(ctx, f, protocol.AskHome, q, vm.Node)
 	if err != nil || home == nil || home.Off {
 		return ""
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/linktest"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -38,8 +39,8 @@ func TestShownLinks(t *testing.T) {
 		fact   string
 	}{
 		"connected": {func(f *apitest.Fleet) {
-			topic, answer := askLinks.By(func(context.Context, string) *map[string]linkState {
-				return &map[string]linkState{"8": {Delay: 1500 * time.Microsecond, Packets: 3, Bytes: 300}}
+			topic, answer := protocol.AskLinks.By(func(context.Context, string) *map[string]protocol.LinkState {
+				return &map[string]protocol.LinkState{"8": {Delay: 1500 * time.Microsecond, Packets: 3, Bytes: 300}}
 			})
 			f.Peers["n2"].Answers = map[string]fsm.Answerer{topic: answer}
 		}, with(func(l *VMLink) { l.DelayMS, l.Carried = new(1.5), &wire.Counters{Packets: 3, Bytes: 300} }),
@@ -96,24 +97,24 @@ func TestShownLinks(t *testing.T) {
 // TestStuckVMs: before a VM migrates, its document says what would end its connections in another subnet.
 func TestStuckVMs(t *testing.T) {
 	mac := apitest.MAC("vm-1")
-	vlans := homeAnswer{Segments: []segment{{Bridge: "br0", MACs: []fsm.MAC{mac}, Why: "the bridge filters VLANs"}}}
+	vlans := protocol.HomeAnswer{Segments: []protocol.Segment{{Bridge: "br0", MACs: []fsm.MAC{mac}, Why: "the bridge filters VLANs"}}}
 	for name, c := range map[string]struct {
 		network string
-		answer  homeAnswer
+		answer  protocol.HomeAnswer
 		fact    string // "" for none
 	}{
-		"bridge":          {fsm.NetworkBridge, homeAnswer{Segments: []segment{{Bridge: "br0", MACs: []fsm.MAC{mac}}}}, ""},
+		"bridge":          {fsm.NetworkBridge, protocol.HomeAnswer{Segments: []protocol.Segment{{Bridge: "br0", MACs: []fsm.MAC{mac}}}}, ""},
 		"bridge of VLANs": {fsm.NetworkBridge, vlans, "would lose its connections in another subnet: the bridge filters VLANs"},
-		"macvtap": {fsm.NetworkMacvtap, homeAnswer{},
+		"macvtap": {fsm.NetworkMacvtap, protocol.HomeAnswer{},
 			"would lose its connections in another subnet: interface … is on macvtap, and links need a Linux bridge"},
-		"links are off":    {fsm.NetworkBridge, homeAnswer{Off: true}, ""},
-		"a routing daemon": {fsm.NetworkRouted, homeAnswer{}, ""},
+		"links are off":    {fsm.NetworkBridge, protocol.HomeAnswer{Off: true}, ""},
+		"a routing daemon": {fsm.NetworkRouted, protocol.HomeAnswer{}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := apitest.New(t, "n2")
 			f.Apply(fsm.ObserveVM{ID: "vm-1", Name: "web", Kind: "kvm", Node: "n2", Phase: fsm.PhaseRunning, Epoch: 1,
 				NICs: []fsm.NIC{{MAC: mac, Network: c.network}}})
-			topic, answer := askHome.By(func(context.Context, homeQuestion) *homeAnswer { return &c.answer })
+			topic, answer := protocol.AskHome.By(func(context.Context, protocol.HomeQuestion) *protocol.HomeAnswer { return &c.answer })
 			f.Peers["n2"].Answers = map[string]fsm.Answerer{topic: answer}
 			parts := New().New(feature.Node{Tables: feature.Tables{New: func(string) feature.Table { return nil }}})
 			s, err := httpapi.New(httpapi.Options{Backend: f, VMDetails: map[string]*httpapi.VMDetail{"move": parts.VMDetail}})

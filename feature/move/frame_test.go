@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
@@ -21,7 +22,7 @@ func TestFramesReachTheSegment(t *testing.T) {
 		ns.IP("link set p0 master br0 up")
 	}
 	untagged := func(t ether.Token) ether.FrameFrom { return t.Frame }
-	wait, sent, onPorts := hearTime, untagged, false
+	wait, sent, onPorts := protocol.HearTime, untagged, false
 	hears := func(where nstest.NS) string {
 		t.Helper()
 		var l *ether.Listener
@@ -62,7 +63,7 @@ func TestFramesReachTheSegment(t *testing.T) {
 	for i := 0; i < 30 && late == ""; i++ { // the kernel, too, may be late
 		late = hears(far)
 	}
-	if wait = hearTime; late != "br0" {
+	if wait = protocol.HearTime; late != "br0" {
 		t.Errorf("a frame that waits in the queue is heard on %q", late)
 	}
 	sent = func(t ether.Token) ether.FrameFrom {

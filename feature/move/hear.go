@@ -8,13 +8,12 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
-
-var errUnknownQuestion = errors.New("can't make links: its version is older, or they are switched off there")
 
 // ask sends a question to a node and returns the answer. It returns an error if the node does not know the question, because its build is
 // older or it makes no links.
@@ -25,7 +24,7 @@ func ask[Q, A any](ctx context.Context, m *mover, node string, of fsm.Question[Q
 	}
 	a := of.Answer(&report)
 	if a == nil {
-		return nil, fmt.Errorf("%s %w", node, errUnknownQuestion)
+		return nil, fmt.Errorf("%s %w", node, protocol.ErrUnknownQuestion)
 	}
 	return a, nil
 }
@@ -51,7 +50,7 @@ func (m *mover) hears(ctx context.Context, attempts int, home state.Home, on fra
 
 func (m *mover) hearOnce(ctx context.Context, l *ether.Listener, home state.Home, on frameFilter) (bool, error) {
 	t := ether.NewToken()
-	answer, err := ask(ctx, m, home.Node, askSend, sendQuestion{Bridge: home.Bridge, Token: t})
+	answer, err := ask(ctx, m, home.Node, protocol.AskSend, protocol.SendQuestion{Bridge: home.Bridge, Token: t})
 	if err != nil {
 		return false, err
 	}
@@ -62,10 +61,11 @@ func (m *mover) hearOnce(ctx context.Context, l *ether.Listener, home state.Home
 	return place != "", err
 }
 
-// await waits for hearTime at most for a test frame that counts. It returns the place that the frame has entered, "" if there was none.
+// await waits for protocol.HearTime at most for a test frame that counts. It returns the place that the frame has entered, "" if there was
+// none.
 func (m *mover) await(l *ether.Listener, t ether.Token, on frameFilter) (place string, err error) {
 	var failed error
-	_, err = l.Hear(time.Now().Add(hearTime), t, func(at ether.Ingress) bool {
+	_, err = l.Hear(time.Now().Add(protocol.HearTime), t, func(at ether.Ingress) bool {
 		var existing topology.Interfaces
 		if existing, failed = m.lookAtVLANs(); failed == nil && on(existing, at) {
 			place = cmp.Or(existing.Entered(at), existing.Indexed[at.Index].Name)
@@ -88,24 +88,24 @@ func endOf(number uint32) frameFilter {
 }
 
 // arrives calls send to send a test frame, and reports whether another node receives it.
-func (m *mover) arrives(ctx context.Context, node string, q hearQuestion, send func() error) (bool, error) {
+func (m *mover) arrives(ctx context.Context, node string, q protocol.HearQuestion, send func() error) (bool, error) {
 	place, err := m.arrivesAt(ctx, node, q, send)
 	return place != "", err
 }
 
 // arrivesAt is arrives, but returns the place that the frame has entered.
-func (m *mover) arrivesAt(ctx context.Context, node string, q hearQuestion, send func() error) (string, error) {
+func (m *mover) arrivesAt(ctx context.Context, node string, q protocol.HearQuestion, send func() error) (string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	failed := make(chan error, 1)
 	go func() { // repeat the frame until the answer comes, because it is not known when the other node begins to listen
 		err := send()
-		for err == nil && loop.Sleep(ctx, hearTime/20) {
+		for err == nil && loop.Sleep(ctx, protocol.HearTime/20) {
 			err = send()
 		}
 		failed <- err
 	}()
-	answer, err := ask(ctx, m, node, askHear, q)
+	answer, err := ask(ctx, m, node, protocol.AskHear, q)
 	cancel()
 	if err = cmp.Or(err, <-failed); err != nil {
 		return "", err

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
@@ -67,7 +68,7 @@ func putHome(ctx context.Context, f httpapi.Fleet, in *homeInput, vm *fsm.VM, no
 		return err
 	}
 	if vm.State == fsm.VMRunning {
-		if _, err := askNode(ctx, f, askPorts, vm.ID, vm.Node); err != nil {
+		if _, err := askNode(ctx, f, protocol.AskPorts, vm.ID, vm.Node); err != nil {
 			return err
 		}
 	}
@@ -110,7 +111,7 @@ func putHome(ctx context.Context, f httpapi.Fleet, in *homeInput, vm *fsm.VM, no
 func askNode[Q, A any](ctx context.Context, f httpapi.Fleet, question fsm.Question[Q, A], q Q, node string) (*A, error) {
 	answer, err := httpapi.AskOne(ctx, f, question, q, node)
 	if err == nil && answer == nil {
-		err = errUnknownQuestion
+		err = protocol.ErrUnknownQuestion
 	}
 	if err != nil {
 		return nil, httpapi.Refuse(wire.CodeConflict, "%s %s", node, err)
@@ -171,7 +172,7 @@ func endHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *state.Home
 				return httpapi.Refuse(wire.CodeConflict, "%s routes VM %s; stop the VM first, so that %s routes it after its next start",
 					l.Home.Node, vm.ID, vm.Node)
 			}
-			s, err := askNode(ctx, f, askSurvey, surveyQuestion{Place: e.Place}, vm.Node)
+			s, err := askNode(ctx, f, protocol.AskSurvey, protocol.SurveyQuestion{Place: e.Place}, vm.Node)
 			if err != nil {
 				return err
 			}
@@ -190,7 +191,7 @@ func wantHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *state.Hom
 	if _, known := view.Node(body.Node); !known || state.Leaves(view, body.Node) {
 		return httpapi.Refuse(wire.CodeConflict, "there is no node %s, or it is drained", httpapi.Echo(body.Node))
 	}
-	q := homeQuestion{VM: vm.ID, NICs: map[fsm.MAC]string{}, Exact: true}
+	q := protocol.HomeQuestion{VM: vm.ID, NICs: map[fsm.MAC]string{}, Exact: true}
 	for _, mac := range cards {
 		if state.Network(view, vm.ID, fsm.NIC{MAC: mac}) == fsm.NetworkRouted && body.Bridge == "" {
 			q.Routed = append(q.Routed, mac)
@@ -203,7 +204,7 @@ func wantHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *state.Hom
 			}
 		}
 	}
-	answer, err := askNode(ctx, f, askHome, q, body.Node)
+	answer, err := askNode(ctx, f, protocol.AskHome, q, body.Node)
 	switch {
 	case err != nil:
 		return err
@@ -221,7 +222,7 @@ func wantHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *state.Hom
 		if s.Why != "" {
 			return httpapi.Refuse(wire.CodeConflict, "%s", s.Why)
 		}
-		l := answer.linkTo(view, vm.ID, body.Node, s)
+		l := answer.LinkTo(view, vm.ID, body.Node, s)
 		l.Wanted, l.Since = true, now
 		for _, old := range state.ActiveLinks(view) {
 			if old.VM == vm.ID && slices.Contains(old.MACs, s.MACs[0]) {
@@ -245,18 +246,10 @@ func undoHome(ctx context.Context, f httpapi.Fleet, vm string, before *state.Hom
 	return err
 }
 
-// askPorts asks the node of a VM through which links its cards are connected. The question is the VM's id.
-const askPorts fsm.Question[string, portStates] = "link_ports"
-
-type portStates struct {
-	Links map[fsm.MAC]uint32 `json:"links"` // by card: the link in whose bridge it is
-	Why   string             `json:"why"`   // why the last attempt to connect the VM has failed
-}
-
-// portStates answers askPorts.
-func (m *mover) portStates(_ context.Context, vm string) *portStates {
+// portStates answers protocol.AskPorts.
+func (m *mover) portStates(_ context.Context, vm string) *protocol.PortStates {
 	existing := topology.New(m.node.Links.All())
-	s := &portStates{Links: map[fsm.MAC]uint32{}, Why: m.tasks.Failure(taskArrive + vm)}
+	s := &protocol.PortStates{Links: map[fsm.MAC]uint32{}, Why: m.tasks.Failure(taskArrive + vm)}
 	for _, n := range maps.Collect(m.node.Guests())[vm] {
 		s.Links[n.MAC] = state.NumberOf(existing.Master(existing.Port(n.Tap)))
 	}
@@ -266,11 +259,11 @@ func (m *mover) portStates(_ context.Context, vm string) *portStates {
 // awaitCards waits until a VM's node has connected its cards as the state says from a log index on. It returns why that has not happened,
 // "" if it has.
 func awaitCards(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, cards []fsm.MAC, index uint64) string {
-	ctx, cancel := context.WithTimeout(ctx, arriveTime+3*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, protocol.ArriveTime+3*time.Second)
 	defer cancel()
-	for loop.Sleep(ctx, hearTime) {
+	for loop.Sleep(ctx, protocol.HearTime) {
 		view := f.View()
-		states, err := httpapi.AskOne(ctx, f, askPorts, vm.ID, vm.Node)
+		states, err := httpapi.AskOne(ctx, f, protocol.AskPorts, vm.ID, vm.Node)
 		if err != nil || states == nil || view.Index() < index {
 			continue
 		}

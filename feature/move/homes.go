@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
@@ -52,19 +53,19 @@ func (m *mover) homes(ctx context.Context, g feature.Guest) ([]state.StoredLink,
 	for _, mac := range routed {
 		delete(open, mac)
 	}
-	q := homeQuestion{VM: g.ID, NICs: open, Routed: routed}
-	requested, unsure := m.requestedHomes(ctx, g, q.takeManaged(view, g))
+	q := protocol.HomeQuestion{VM: g.ID, NICs: open, Routed: routed}
+	requested, unsure := m.requestedHomes(ctx, g, takeManaged(&q, view, g))
 	others, err := m.newHomes(ctx, g, q)
 	return slices.Concat(homes, requested, others), cmp.Or(err, unsure)
 }
 
 // newHomes asks a guest's old node for the segments of some interfaces, and returns a link without an away node for each.
-func (m *mover) newHomes(ctx context.Context, g feature.Guest, q homeQuestion) (homes []state.StoredLink, err error) {
+func (m *mover) newHomes(ctx context.Context, g feature.Guest, q protocol.HomeQuestion) (homes []state.StoredLink, err error) {
 	if len(q.NICs)+len(q.Routed) == 0 {
 		return nil, nil
 	}
 	view := m.node.View()
-	answer, err := ask(ctx, m, g.From, askHome, q)
+	answer, err := ask(ctx, m, g.From, protocol.AskHome, q)
 	switch {
 	case err != nil && m.isNear(view, g.From):
 		return nil, errors.Join(errUnsure, err)
@@ -81,16 +82,8 @@ func (m *mover) newHomes(ctx context.Context, g feature.Guest, q homeQuestion) (
 			continue
 		}
 		homes = append(homes, state.StoredLink{
-			Link: answer.linkTo(view, g.ID, g.From, s), First: true, Former: state.FormerHome(view, g, s.MACs), Choice: s.Choice, Impossible: s.Why,
+			Link: answer.LinkTo(view, g.ID, g.From, s), First: true, Former: state.FormerHome(view, g, s.MACs), Choice: s.Choice, Impossible: s.Why,
 		})
 	}
 	return homes, nil
-}
-
-// linktest.LinkTo returns a link without an away node to a segment of the node that has answered.
-func (a *homeAnswer) linkTo(view *fsm.View, vm, node string, s *segment) state.Link {
-	return state.Link{
-		VM: vm, MACs: s.MACs, Home: state.Home{End: state.End{Node: node, Address: a.Address}, Bridge: s.Bridge}, Port: a.Port, MTU: s.MTU,
-		Gateway: s.Gateway, Addresses: state.AddressesOf(view, vm, s.MACs), Settings: s.Settings, Wanted: s.Choice == state.Always,
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/text"
@@ -19,8 +20,8 @@ import (
 // none to a node until a port of the network is active there. So such a NIC gets neither a test nor a link, unless an admin asks for one.
 
 // takeManaged moves the NICs on managed networks from q into a question of their own.
-func (q *homeQuestion) takeManaged(view *fsm.View, g feature.Guest) homeQuestion {
-	managed := homeQuestion{VM: q.VM, NICs: map[fsm.MAC]string{}}
+func takeManaged(q *protocol.HomeQuestion, view *fsm.View, g feature.Guest) protocol.HomeQuestion {
+	managed := protocol.HomeQuestion{VM: q.VM, NICs: map[fsm.MAC]string{}}
 	for mac, place := range q.NICs {
 		if state.ManagerOf(view, g, mac) != "" {
 			managed.NICs[mac] = place
@@ -37,7 +38,7 @@ func (q *homeQuestion) takeManaged(view *fsm.View, g feature.Guest) homeQuestion
 }
 
 // requestedHomes returns new links for those managed NICs whose bridges the old node's config names. It never refuses a migration.
-func (m *mover) requestedHomes(ctx context.Context, g feature.Guest, q homeQuestion) ([]state.StoredLink, error) {
+func (m *mover) requestedHomes(ctx context.Context, g feature.Guest, q protocol.HomeQuestion) ([]state.StoredLink, error) {
 	if deadline, limited := ctx.Deadline(); limited { // libvirt's hook must not time out because the old node is silent
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/4)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/linkrules"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/internal/loop"
@@ -85,7 +86,7 @@ func (m *mover) measure(ctx context.Context, l *state.StoredLink) error {
 
 // passes calls send with a test frame of the given size in bytes, and reports whether the away node of the link receives that frame.
 func (m *mover) passes(ctx context.Context, l *state.StoredLink, attempts, size int, send func(frame []byte) error) (bool, error) {
-	q := hearQuestion{Token: ether.NewToken(), Link: l.Number}
+	q := protocol.HearQuestion{Token: ether.NewToken(), Link: l.Number}
 	frame := q.Token.Frame(state.HardwareAddr(l.Number, state.MACGuest)) // VXLAN drops what seems to come from its own interface
 	copy(frame, state.HardwareAddr(l.Number, state.MACBridge))           // sent to the link's own bridge, because the VM need not see it
 	frame = append(frame, make([]byte, size-len(frame))...)
@@ -114,7 +115,7 @@ func sendWhole(l *state.StoredLink, frame []byte) error {
 	}
 	const valid = 8 // the flag that there is an identifier (RFC 7348)
 	head := []byte{valid, 0, 0, 0, byte(l.Number >> 16), byte(l.Number >> 8), byte(l.Number), 0}
-	_ = conn.SetWriteDeadline(time.Now().Add(hearTime))
+	_ = conn.SetWriteDeadline(time.Now().Add(protocol.HearTime))
 	_, _ = conn.Write(append(head, frame...)) // errors such as "message too long" are ignored: then nothing arrives
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -227,10 +228,10 @@ func TestOldMoves(t *testing.T) {
 // only if the VM gets a second address there.
 func TestAPolicyProposesAMove(t *testing.T) {
 	f := apitest.New(t, "n1", "n2", "n3", "n4")
-	free := map[string]capacity{"n2": {Memory: 4 << 30, Uplink: 90}, "n3": {Memory: 4 << 30}, "n4": {Memory: 1 << 20}}
+	free := map[string]protocol.Capacity{"n2": {Memory: 4 << 30, Uplink: 90}, "n3": {Memory: 4 << 30}, "n4": {Memory: 1 << 20}}
 	for id, address := range map[string]string{"n1": "10.1.0.1", "n2": "10.9.0.2", "n3": "10.1.0.3", "n4": "10.9.0.4"} {
 		f.Apply(fsm.PutNode{Node: fsm.Node{ID: id, Format: fsm.Format, Addresses: []netip.Addr{netip.MustParseAddr(address)}}})
-		topic, room := askCapacity.By(func(context.Context, struct{}) *capacity { available := free[id]; return &available })
+		topic, room := protocol.AskCapacity.By(func(context.Context, struct{}) *protocol.Capacity { available := free[id]; return &available })
 		f.Peers[id].Answers = map[string]fsm.Answerer{topic: room}
 	}
 	f.RunVM("vm-1", "web", "n1")
@@ -251,7 +252,7 @@ func TestAPolicyProposesAMove(t *testing.T) {
 		}
 	}
 	propose("palisade vm move web n3")
-	free["n2"] = capacity{Memory: 4 << 30}
+	free["n2"] = protocol.Capacity{Memory: 4 << 30}
 	propose("palisade vm move web n2") // in another network
 	move := func(vm, from, to, state string, ended time.Time) {
 		f.Apply(feature.PutObject(migrate.Object, vm, migrate.Move{VM: vm, From: from, To: to, State: state, Began: time.Now(), Ended: ended}, 0))
@@ -270,7 +271,7 @@ func TestAPolicyProposesAMove(t *testing.T) {
 
 	f.Apply(fsm.DeleteObject{Kind: migrate.Object, ID: "vm-1"})
 	f.Apply(fsm.DeleteObject{Kind: migrate.Object, ID: "vm-3"})
-	free["n3"] = capacity{Memory: 4 << 30, Second: 3}
+	free["n3"] = protocol.Capacity{Memory: 4 << 30, Second: 3}
 	propose("palisade vm move web n2") // n3 can't translate the VM's address, which is not known
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
 	guests["vm-1"] = []fsm.NIC{{}, {ManagedBy: "openstack"}}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 )
@@ -90,17 +91,19 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 	answer := func(topic string, by fsm.Answerer) { p.Answers[topic] = by }
 	answer(migrate.AskMigrate.By(moves.Can))
 	if m.cfg.Mode == off {
-		answer(askHome.By(func(context.Context, homeQuestion) *homeAnswer { return &homeAnswer{Off: true} }))
+		answer(protocol.AskHome.By(func(context.Context, protocol.HomeQuestion) *protocol.HomeAnswer {
+			return &protocol.HomeAnswer{Off: true}
+		}))
 		return p
 	}
-	answer(askHome.By(m.home))
-	answer(askSend.By(m.send))
-	answer(askHear.By(m.hear))
-	answer(askSurvey.By(m.answerSurvey))
-	answer(askLinks.By(m.states))
-	answer(askPorts.By(m.portStates))
-	answer(askTracked.By(m.tracked))
-	answer(askCapacity.By(m.capacity))
+	answer(protocol.AskHome.By(m.home))
+	answer(protocol.AskSend.By(m.send))
+	answer(protocol.AskHear.By(m.hear))
+	answer(protocol.AskSurvey.By(m.answerSurvey))
+	answer(protocol.AskLinks.By(m.states))
+	answer(protocol.AskPorts.By(m.portStates))
+	answer(protocol.AskTracked.By(m.tracked))
+	answer(protocol.AskCapacity.By(m.capacity))
 	p.Loops = []feature.Loop{
 		{Name: "links", Run: m.Run}, {Name: "home nodes", Run: m.watchHomes}, {Name: "connections", Run: m.copyConnections},
 		{Name: "paths of links", Run: m.watchPaths}, {Name: "migrations", Run: moves.Run},

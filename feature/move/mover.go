@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/linkrules"
 	"github.com/palisade/palisade/feature/move/internal/netdev"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/retry"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -39,19 +40,19 @@ type mover struct {
 	fragmenting map[int]bool // by index of a tunnel: whether it has the filter that allows fragments
 	noFragments string       // the last error about that filter, which is logged only once
 
-	mu        sync.Mutex                // guards the fields below
-	outcomes  map[string]outcome        // of guests that arrive or run here
-	testing   map[uint32]bool           // links whose firewall test runs
-	busy      map[string]bool           // guests that are being connected, see alone
-	free      *sync.Cond                // signals that busy has changed
-	working   map[uint32]bool           // links through which frames have passed in both directions
-	lastPorts map[card]homePort         // where the cards of VMs are or were on this node
-	routes    map[fsm.MAC]segment       // segments of VMs' interfaces that this node routes or has routed; noted when another node asks
-	rooms     map[uint32]linkrules.Room // of links whose home is here
-	announced map[fsm.MAC]uint32        // by interface of a VM, the link that was last announced to the interface's home segment
-	broken    map[state.Home]outage     // paths that carry no packets, see watchPaths
-	firewall  string                    // what watchFirewall has found
-	delays    map[string]time.Duration  // of home nodes: how long a packet takes there and back
+	mu        sync.Mutex                   // guards the fields below
+	outcomes  map[string]outcome           // of guests that arrive or run here
+	testing   map[uint32]bool              // links whose firewall test runs
+	busy      map[string]bool              // guests that are being connected, see alone
+	free      *sync.Cond                   // signals that busy has changed
+	working   map[uint32]bool              // links through which frames have passed in both directions
+	lastPorts map[card]homePort            // where the cards of VMs are or were on this node
+	routes    map[fsm.MAC]protocol.Segment // segments of VMs' interfaces that this node routes or has routed; noted when another node asks
+	rooms     map[uint32]linkrules.Room    // of links whose home is here
+	announced map[fsm.MAC]uint32           // by interface of a VM, the link that was last announced to the interface's home segment
+	broken    map[state.Home]outage        // paths that carry no packets, see watchPaths
+	firewall  string                       // what watchFirewall has found
+	delays    map[string]time.Duration     // of home nodes: how long a packet takes there and back
 }
 
 func newMover(n feature.Node, cfg *Config) *mover {
@@ -62,7 +63,7 @@ func newMover(n feature.Node, cfg *Config) *mover {
 		working: map[uint32]bool{}, lastPorts: map[card]homePort{}, announced: map[fsm.MAC]uint32{},
 		rooms: map[uint32]linkrules.Room{}, delays: map[string]time.Duration{}, table: n.Tables.Open("move"),
 		second: n.Tables.Open("second"), seconds: "not known",
-		outcomes: map[string]outcome{}, testing: map[uint32]bool{}, busy: map[string]bool{}, routes: map[fsm.MAC]segment{},
+		outcomes: map[string]outcome{}, testing: map[uint32]bool{}, busy: map[string]bool{}, routes: map[fsm.MAC]protocol.Segment{},
 	}
 	m.free = sync.NewCond(&m.mu)
 	return m

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/linkrules"
 	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/netdev"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
@@ -131,7 +132,7 @@ func TestALinkCarriesItsSegmentAndNothingElse(t *testing.T) {
 		if err := c.from.Do(func() error { return sendWhole(&l, sent.Frame(net.HardwareAddr{2, 0, 0, 0, 0, 9})) }); err != nil {
 			t.Fatal(err)
 		}
-		at, err := home.Hear(time.Now().Add(hearTime), sent, func(ether.Ingress) bool { return true })
+		at, err := home.Hear(time.Now().Add(protocol.HearTime), sent, func(ether.Ingress) bool { return true })
 		if err != nil || at.Index != 0 != c.want {
 			t.Errorf("a packet from %s enters the segment: %v, want %v; %v", name, at.Index != 0, c.want, err)
 		}

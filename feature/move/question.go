@@ -4,95 +4,26 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/netip"
 	"slices"
-	"time"
 
-	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 )
 
-// Nodes ask each other these questions. Together they tell whether two bridges are in the same segment, and whether a link works.
-const (
-	askHome fsm.Question[homeQuestion, homeAnswer] = "link_home"
-	askSend fsm.Question[sendQuestion, sendAnswer] = "link_send"
-	askHear fsm.Question[hearQuestion, hearAnswer] = "link_hear"
-)
-
-// homeQuestion goes to the node from which a VM migrates. It asks for the segments to which the VM's interfaces belong.
-type homeQuestion struct {
-	VM string `json:"vm"`
-	// NICs are the interfaces in question, by their MAC addresses, with the name of the bridge on the asking node, if there is one. If the old
-	// node does not know the VM's bridge any more, it takes its own bridge of that name.
-	NICs map[fsm.MAC]string `json:"nics"`
-	// Routed are other interfaces in question: those that the VM's node routes.
-	Routed []fsm.MAC `json:"routed,omitempty"`
-	// Exact is true if an admin has named the places in NICs. Then they count even if the node knows others.
-	Exact bool `json:"exact,omitempty"`
-}
-
-type homeAnswer struct {
-	Segments []segment  `json:"segments"`
-	Address  netip.Addr `json:"address"` // for links
-	Port     uint16     `json:"port"`
-	Off      bool       `json:"off"` // the node makes no links
-	Why      string     `json:"why"` // why the node can't name the segment of each interface; "" if it can
-}
-
-// segment is a place with the interfaces of a VM that belong to it. For an interface that the node routes, Bridge is the node's uplink.
-type segment struct {
-	Bridge string    `json:"bridge"`
-	MACs   []fsm.MAC `json:"macs"`
-	MTU    int       `json:"mtu"`
-	Why    string    `json:"why,omitempty"` // why there can be no link to it
-	// Gateway is set for an interface that the node routes.
-	Gateway *state.Gateway `json:"gateway,omitempty"`
-	// Settings are those of the interfaces' ports. Interfaces with different ones are in different segments.
-	Settings bridgeport.Settings `json:"settings,omitzero"`
-	Choice   state.Choice        `json:"choice,omitempty"`
-	// Managed is true if a platform manages the network of the interfaces.
-	Managed bool `json:"managed,omitempty"`
-}
-
-// sendQuestion asks a node to broadcast a frame from a bridge.
-type sendQuestion struct {
-	Bridge string      `json:"bridge"`
-	Token  ether.Token `json:"token"`
-}
-
-type sendAnswer struct {
-	Why string `json:"why"` // why it was not sent
-}
-
-// hearQuestion asks a node to listen for a frame, for hearTime at most: in its own segments, or at its end of a link.
-type hearQuestion struct {
-	Token ether.Token `json:"token"`
-	Link  uint32      `json:"link,omitempty"`
-}
-
-type hearAnswer struct {
-	Bridge  string     `json:"bridge"` // the place that the frame has entered; "" if it has entered none
-	Address netip.Addr `json:"address"`
-	Wiring  string     `json:"wiring,omitempty"` // of that place
-}
-
-// hearTime is how long a node listens for a frame. In a segment it arrives within a millisecond, unless a machine is busy.
-const hearTime = 100 * time.Millisecond
-
-// home answers askHome.
-func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
+// home answers protocol.AskHome.
+func (m *mover) home(ctx context.Context, q protocol.HomeQuestion) *protocol.HomeAnswer {
 	address, err := m.address(ctx)
 	if err != nil {
-		return &homeAnswer{Why: err.Error()}
+		return &protocol.HomeAnswer{Why: err.Error()}
 	}
-	a := &homeAnswer{Address: address, Port: m.cfg.Port}
+	a := &protocol.HomeAnswer{Address: address, Port: m.cfg.Port}
 	existing, err := m.look()
 	if err != nil {
-		return &homeAnswer{Why: err.Error()}
+		return &protocol.HomeAnswer{Why: err.Error()}
 	}
 	guests := maps.Collect(m.node.Guests())
 	m.remember(existing, guests)
@@ -107,16 +38,16 @@ func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
 			a.Why = fmt.Sprintf("%s does not know in which bridge interface %v of the VM was", m.node.ID, mac)
 			continue
 		}
-		i := slices.IndexFunc(a.Segments, func(s segment) bool {
+		i := slices.IndexFunc(a.Segments, func(s protocol.Segment) bool {
 			return s.Bridge == port.place && s.Settings == port.settings && s.Managed == port.managed
 		})
 		if i < 0 {
-			s := segment{Bridge: port.place, Settings: port.settings, Choice: m.cfg.choice(port.place), Managed: port.managed}
+			s := protocol.Segment{Bridge: port.place, Settings: port.settings, Choice: m.cfg.choice(port.place), Managed: port.managed}
 			if s.Managed && s.Choice == state.Automatic {
 				s.Choice = state.Never // for nodes whose version does not know Managed
 			}
 			if s.MTU, err = m.kernel.MTU(bridge); err != nil {
-				return &homeAnswer{Why: err.Error()}
+				return &protocol.HomeAnswer{Why: err.Error()}
 			}
 			if !existing.HasPlace(port.place) {
 				s.Why = bridge + " filters VLANs, and the VM's port has no VLAN for untagged frames"
@@ -128,7 +59,7 @@ func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
 	for _, mac := range q.Routed {
 		s, err := m.routed(mac, existing)
 		if err != nil {
-			return &homeAnswer{Why: err.Error()}
+			return &protocol.HomeAnswer{Why: err.Error()}
 		}
 		if s != nil {
 			s.Choice = m.cfg.choice(s.Bridge)
@@ -140,7 +71,7 @@ func (m *mover) home(ctx context.Context, q homeQuestion) *homeAnswer {
 
 // classifyNICs sorts the interfaces of a question into bridged and routed ones by what this node has seen itself. The asking node has only
 // the replicated state, which may date from a moment at which a tap had neither its bridge nor its routes.
-func (m *mover) classifyNICs(q *homeQuestion, existing topology.Interfaces, nics []fsm.NIC) {
+func (m *mover) classifyNICs(q *protocol.HomeQuestion, existing topology.Interfaces, nics []fsm.NIC) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	bridged := map[fsm.MAC]string{}
@@ -164,12 +95,12 @@ func (m *mover) classifyNICs(q *homeQuestion, existing topology.Interfaces, nics
 }
 
 // routed returns the segment of a VM's interface that this node routes. It is nil if packets to the VM need not pass this node.
-func (m *mover) routed(mac fsm.MAC, existing topology.Interfaces) (*segment, error) {
+func (m *mover) routed(mac fsm.MAC, existing topology.Interfaces) (*protocol.Segment, error) {
 	index, daemon, err := m.kernel.Uplink()
 	if err != nil || index == 0 || daemon {
 		return nil, err
 	}
-	s := segment{Bridge: existing.Indexed[index].Name, MACs: []fsm.MAC{mac}}
+	s := protocol.Segment{Bridge: existing.Indexed[index].Name, MACs: []fsm.MAC{mac}}
 	for _, nics := range m.node.Guests() {
 		for _, n := range nics {
 			if n.MAC == mac && existing.Has(n.Tap) && existing.Named[n.Tap].Master == 0 {
@@ -194,24 +125,24 @@ func (m *mover) routed(mac fsm.MAC, existing topology.Interfaces) (*segment, err
 	return &s, nil
 }
 
-// send answers askSend.
-func (m *mover) send(_ context.Context, q sendQuestion) *sendAnswer {
+// send answers protocol.AskSend.
+func (m *mover) send(_ context.Context, q protocol.SendQuestion) *protocol.SendAnswer {
 	existing, err := m.lookAtVLANs()
 	if !existing.Has(topology.BridgeOf(q.Bridge)) {
-		return &sendAnswer{Why: fmt.Sprintf("%s has no interface %q", m.node.ID, q.Bridge)}
+		return &protocol.SendAnswer{Why: fmt.Sprintf("%s has no interface %q", m.node.ID, q.Bridge)}
 	}
 	if err == nil {
 		tunnels := slices.DeleteFunc(existing.PortsIn(q.Bridge), func(l links.Link) bool { return state.NumberOf(l.Name) == 0 })
 		err = existing.SendIn(q.Bridge, append(tunnels, existing.Uplinks(q.Bridge, maps.Collect(m.node.Guests()))...), q.Token.Frame)
 	}
 	if err != nil {
-		return &sendAnswer{Why: err.Error()}
+		return &protocol.SendAnswer{Why: err.Error()}
 	}
-	return &sendAnswer{}
+	return &protocol.SendAnswer{}
 }
 
-// hear answers askHear.
-func (m *mover) hear(ctx context.Context, q hearQuestion) *hearAnswer {
+// hear answers protocol.AskHear.
+func (m *mover) hear(ctx context.Context, q protocol.HearQuestion) *protocol.HearAnswer {
 	address, err := m.address(ctx)
 	if err != nil {
 		m.node.Log.Warn("can't answer another node's test of a link", "err", err)
@@ -226,7 +157,7 @@ func (m *mover) hear(ctx context.Context, q hearQuestion) *hearAnswer {
 	return a
 }
 
-func (m *mover) listenFor(q hearQuestion) (*hearAnswer, error) {
+func (m *mover) listenFor(q protocol.HearQuestion) (*protocol.HearAnswer, error) {
 	l, err := topology.New(m.node.Links.All()).Listen()
 	if err != nil {
 		return nil, err
@@ -234,9 +165,9 @@ func (m *mover) listenFor(q hearQuestion) (*hearAnswer, error) {
 	defer func() { _ = l.Close() }()
 	if q.Link != 0 {
 		end, err := m.await(l, q.Token, endOf(q.Link))
-		return &hearAnswer{Bridge: end}, err
+		return &protocol.HearAnswer{Bridge: end}, err
 	}
-	a := &hearAnswer{}
+	a := &protocol.HearAnswer{}
 	a.Bridge, err = m.await(l, q.Token, func(existing topology.Interfaces, at ether.Ingress) bool {
 		if !ownPlaces(existing, at) {
 			return false

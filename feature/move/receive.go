@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/retry"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
@@ -46,7 +47,7 @@ func (m *mover) receive(ctx context.Context) {
 		}
 		tried[taskArrive+id] = true
 		m.tasks.Try(ctx, taskArrive+id, func(ctx context.Context) error {
-			ctx, cancel := context.WithTimeout(ctx, arriveTime)
+			ctx, cancel := context.WithTimeout(ctx, protocol.ArriveTime)
 			defer cancel()
 			return m.arrive(ctx, g)
 		})

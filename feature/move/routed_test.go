@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/netdev"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
@@ -151,9 +152,9 @@ func TestACardInABridgeIsNotTakenForRouted(t *testing.T) {
 	})
 	departed := fsm.MAC{2, 9}
 	m := &mover{lastPorts: map[card]homePort{{"", departed}: {place: "br0"}}}
-	q := homeQuestion{NICs: map[fsm.MAC]string{linktest.Mail: ""}, Routed: []fsm.MAC{linktest.Web, departed}}
+	q := protocol.HomeQuestion{NICs: map[fsm.MAC]string{linktest.Mail: ""}, Routed: []fsm.MAC{linktest.Web, departed}}
 	m.classifyNICs(&q, existing, []fsm.NIC{{MAC: linktest.Web, Tap: "tap0"}, {MAC: linktest.Mail, Tap: "tap1"}})
-	if want := (homeQuestion{NICs: map[fsm.MAC]string{linktest.Web: "", departed: ""},
+	if want := (protocol.HomeQuestion{NICs: map[fsm.MAC]string{linktest.Web: "", departed: ""},
 		Routed: []fsm.MAC{linktest.Mail}}); !reflect.DeepEqual(q, want) {
 		t.Errorf("%+v, want %+v", q, want)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
@@ -63,15 +64,15 @@ func (m *mover) searchSpares(ctx context.Context, l *state.StoredLink, limit tim
 	listening, stop := context.WithTimeout(ctx, limit)
 	defer stop()
 	t, nodes := ether.NewToken(), candidates(m.node.View(), l)
-	answers := make([]*hearAnswer, len(nodes))
+	answers := make([]*protocol.HearAnswer, len(nodes))
 	var listeners, sender sync.WaitGroup
 	for i, node := range nodes {
-		listeners.Go(func() { answers[i], _ = ask(listening, m, node, askHear, hearQuestion{Token: t}) })
+		listeners.Go(func() { answers[i], _ = ask(listening, m, node, protocol.AskHear, protocol.HearQuestion{Token: t}) })
 	}
 	var err error
 	sender.Go(func() { // repeat the broadcast, because each node begins to listen at another moment
-		for err == nil && loop.Sleep(listening, hearTime/10) {
-			_, err = ask(ctx, m, l.Home.Node, askSend, sendQuestion{Bridge: l.Home.Bridge, Token: t})
+		for err == nil && loop.Sleep(listening, protocol.HearTime/10) {
+			_, err = ask(ctx, m, l.Home.Node, protocol.AskSend, protocol.SendQuestion{Bridge: l.Home.Bridge, Token: t})
 		}
 	})
 	listeners.Wait()
@@ -115,7 +116,7 @@ func (m *mover) prove(ctx context.Context, l *state.StoredLink, spare state.Home
 		}
 	}
 	routers := withoutVMs(m.node.View(), l.Routers)
-	s, surveyed, err := m.surveyAt(ctx, spare.Node, surveyQuestion{Place: spare.Bridge, Routers: routers})
+	s, surveyed, err := m.surveyAt(ctx, spare.Node, protocol.SurveyQuestion{Place: spare.Bridge, Routers: routers})
 	_, answers := sharedRouter(routers, s.Routers)
 	switch {
 	case err != nil || !surveyed:
@@ -133,9 +134,9 @@ func (m *mover) prove(ctx context.Context, l *state.StoredLink, spare state.Home
 // spareHears reports whether a spare receives a broadcast of the home node at its place.
 func (m *mover) spareHears(ctx context.Context, home, spare state.Home) (bool, error) {
 	return within(rounds, func() (bool, error) {
-		q := hearQuestion{Token: ether.NewToken()}
+		q := protocol.HearQuestion{Token: ether.NewToken()}
 		place, err := m.arrivesAt(ctx, spare.Node, q, func() error {
-			_, err := ask(ctx, m, home.Node, askSend, sendQuestion{Bridge: home.Bridge, Token: q.Token})
+			_, err := ask(ctx, m, home.Node, protocol.AskSend, protocol.SendQuestion{Bridge: home.Bridge, Token: q.Token})
 			return err
 		})
 		return place == spare.Bridge, err
@@ -159,7 +160,7 @@ func (m *mover) findSpares(ctx context.Context, l *state.StoredLink) (err error)
 	if updated.Spares, err = m.spares(ctx, l, sparesTime); err != nil {
 		return err
 	}
-	q := surveyQuestion{Place: l.Home.Bridge, Routers: l.Routers, Addresses: state.AddressesOf(m.node.View(), l.VM, l.MACs)}
+	q := protocol.SurveyQuestion{Place: l.Home.Bridge, Routers: l.Routers, Addresses: state.AddressesOf(m.node.View(), l.VM, l.MACs)}
 	q.Search = len(l.Routers) == 0 && (l.Home.Wiring == "" || len(l.Spares) > 0) // without spares, this is called too often for a search
 	s, surveyed, err := m.surveyAt(ctx, l.Home.Node, q)
 	if err != nil {
@@ -185,7 +186,7 @@ func (m *mover) findSpares(ctx context.Context, l *state.StoredLink) (err error)
 
 // isCutOff reports whether a survey of the home node shows that it has lost the segment: its uplink is down, or no router answers. Silent
 // routers count only if the link has spares: without one, they can't be told from routers that were replaced.
-func isCutOff(l *state.StoredLink, view *fsm.View, s *survey) bool {
+func isCutOff(l *state.StoredLink, view *fsm.View, s *protocol.Survey) bool {
 	routers := withoutVMs(view, l.Routers)
 	_, answers := sharedRouter(routers, s.Routers)
 	return l.Home.Wiring != "" && (!s.Uplink || len(l.Spares) > 0 && len(routers) > 0 && !answers)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/linktest"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -24,15 +25,15 @@ func segmentOfThree(t *testing.T) (*mover, *apitest.Fleet) {
 		hearsIn(f, node, "br0")
 		f.Apply(fsm.PutNode{Node: fsm.Node{ID: node}})
 	}
-	topic, answer := askSend.By(func(context.Context, sendQuestion) *sendAnswer { return &sendAnswer{} })
+	topic, answer := protocol.AskSend.By(func(context.Context, protocol.SendQuestion) *protocol.SendAnswer { return &protocol.SendAnswer{} })
 	f.Peers["a"].Answers = map[string]fsm.Answerer{topic: answer}
 	node := featuretest.Node(f, feature.Node{ID: "b"})
 	return &mover{node: node, cfg: &Config{Address: "10.0.2.1"}}, f
 }
 
 func hearsIn(f *apitest.Fleet, node, bridge string) {
-	topic, answer := askHear.By(func(context.Context, hearQuestion) *hearAnswer {
-		return &hearAnswer{Bridge: bridge, Address: netip.MustParseAddr("10.0.1.3")}
+	topic, answer := protocol.AskHear.By(func(context.Context, protocol.HearQuestion) *protocol.HearAnswer {
+		return &protocol.HearAnswer{Bridge: bridge, Address: netip.MustParseAddr("10.0.1.3")}
 	})
 	f.Peers[node].Answers = map[string]fsm.Answerer{topic: answer}
 }
@@ -106,11 +107,11 @@ func TestASpareThatMissesOneBroadcastStays(t *testing.T) {
 	l := linktest.LinkTo(7, "b", 1)
 	l.Spares = []state.Home{{End: state.End{Node: "c"}}, {End: state.End{Node: "d"}}}
 	var asked atomic.Int32
-	topic, answer := askHear.By(func(context.Context, hearQuestion) *hearAnswer {
+	topic, answer := protocol.AskHear.By(func(context.Context, protocol.HearQuestion) *protocol.HearAnswer {
 		if asked.Add(1) == 1 {
-			return &hearAnswer{}
+			return &protocol.HearAnswer{}
 		}
-		return &hearAnswer{Bridge: "br0", Address: netip.MustParseAddr("10.0.1.3")}
+		return &protocol.HearAnswer{Bridge: "br0", Address: netip.MustParseAddr("10.0.1.3")}
 	})
 	f.Set(func() { f.Peers["c"].Answers = map[string]fsm.Answerer{topic: answer} })
 	if spares, err := m.spares(t.Context(), &l, time.Minute); err != nil || !slices.Equal(nodesOf(spares), []string{"c", "d"}) {

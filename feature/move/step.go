@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
@@ -170,12 +171,12 @@ func (g *moveStep) choose(ctx context.Context, vm *fsm.VM, nodes []string, memor
 			if whys[i] != nil {
 				return
 			}
-			report, err := g.node.Ask(ctx, to, askCapacity.Ask(struct{}{}))
+			report, err := g.node.Ask(ctx, to, protocol.AskCapacity.Ask(struct{}{}))
 			if err != nil {
 				whys[i] = err
 				return
 			}
-			switch r := askCapacity.Answer(&report); {
+			switch r := protocol.AskCapacity.Answer(&report); {
 			case r == nil:
 				whys[i] = fmt.Errorf("%s does not report how much room it has: its version is older, or its [move] mode is off", to)
 			case r.Memory < memory:

@@ -11,48 +11,27 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 )
 
-// askSurvey asks a node what it sees at one of its places. Unlike a test frame, that needs no other node of the segment.
-const askSurvey fsm.Question[surveyQuestion, survey] = "link_survey"
-
-type surveyQuestion struct {
-	Place string `json:"place"`
-	// Routers are the hosts to ask by ARP. One with a MAC address is asked there first, which spares the segment a broadcast.
-	Routers []ether.Neighbour `json:"routers"`
-	// Search also asks the node's own gateway, and the hosts that are usually the gateways of these addresses of a VM.
-	Search    bool         `json:"search,omitempty"`
-	Addresses []netip.Addr `json:"addresses,omitempty"`
-}
-
-// survey is what a node sees at a place.
-type survey struct {
-	Exists  bool              `json:"exists"`
-	Wiring  string            `json:"wiring"`  // see wiringOf
-	Uplink  bool              `json:"uplink"`  // one of the uplinks has a carrier
-	Own     []netip.Prefix    `json:"own"`     // the node's IPv4 addresses there
-	Routers []ether.Neighbour `json:"routers"` // those that answered
-	Why     string            `json:"why"`     // why there is no survey
-}
-
-// answerSurvey answers askSurvey.
-func (m *mover) answerSurvey(_ context.Context, q surveyQuestion) *survey {
+// answerSurvey answers protocol.AskSurvey.
+func (m *mover) answerSurvey(_ context.Context, q protocol.SurveyQuestion) *protocol.Survey {
 	s, err := m.survey(q)
 	if err != nil {
-		return &survey{Why: err.Error()}
+		return &protocol.Survey{Why: err.Error()}
 	}
 	return &s
 }
 
 // surveyAt returns the survey of another node. known is false if the node's version has no surveys.
-func (m *mover) surveyAt(ctx context.Context, node string, q surveyQuestion) (s survey, known bool, err error) {
-	answer, err := ask(ctx, m, node, askSurvey, q)
+func (m *mover) surveyAt(ctx context.Context, node string, q protocol.SurveyQuestion) (s protocol.Survey, known bool, err error) {
+	answer, err := ask(ctx, m, node, protocol.AskSurvey, q)
 	switch {
-	case errors.Is(err, errUnknownQuestion):
+	case errors.Is(err, protocol.ErrUnknownQuestion):
 		return s, false, nil
 	case err != nil:
 		return s, false, err
@@ -63,7 +42,7 @@ func (m *mover) surveyAt(ctx context.Context, node string, q surveyQuestion) (s 
 }
 
 // survey looks at a place of this node. The survey is empty if there is no such place.
-func (m *mover) survey(q surveyQuestion) (s survey, err error) {
+func (m *mover) survey(q protocol.SurveyQuestion) (s protocol.Survey, err error) {
 	existing, err := m.lookAtVLANs()
 	if err != nil || !existing.HasPlace(q.Place) {
 		return s, err

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/internal/idle"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
@@ -151,7 +152,7 @@ func (m *mover) inSegment(ctx context.Context, l *state.StoredLink) bool {
 	ctx, cancel := context.WithTimeout(ctx, takeoverTime)
 	defer cancel()
 	view := m.node.View()
-	s, surveyed, _ := m.surveyAt(ctx, l.Home.Node, surveyQuestion{Place: l.Home.Bridge, Routers: withoutVMs(view, l.Routers)})
+	s, surveyed, _ := m.surveyAt(ctx, l.Home.Node, protocol.SurveyQuestion{Place: l.Home.Bridge, Routers: withoutVMs(view, l.Routers)})
 	return !surveyed || !isCutOff(l, view, &s)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/linktest"
+	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -116,13 +117,13 @@ func TestCandidates(t *testing.T) {
 func TestBothEndsNeedOneKindOfAddress(t *testing.T) {
 	f := apitest.New(t, "a", "b", "c", "d")
 	for node, address := range map[string]string{"c": "10.0.1.3", "d": "fd00::4"} {
-		topic, answer := askHear.By(func(context.Context, hearQuestion) *hearAnswer {
-			return &hearAnswer{Bridge: "br0", Address: netip.MustParseAddr(address)}
+		topic, answer := protocol.AskHear.By(func(context.Context, protocol.HearQuestion) *protocol.HearAnswer {
+			return &protocol.HearAnswer{Bridge: "br0", Address: netip.MustParseAddr(address)}
 		})
 		f.Peers[node].Answers = map[string]fsm.Answerer{topic: answer}
 		f.Apply(fsm.PutNode{Node: fsm.Node{ID: node}})
 	}
-	topic, answer := askSend.By(func(context.Context, sendQuestion) *sendAnswer { return &sendAnswer{} })
+	topic, answer := protocol.AskSend.By(func(context.Context, protocol.SendQuestion) *protocol.SendAnswer { return &protocol.SendAnswer{} })
 	f.Peers["a"].Answers = map[string]fsm.Answerer{topic: answer}
 	m := &mover{node: featuretest.Node(f, feature.Node{ID: "b"}), cfg: &Config{Address: "fd00::2"}}
 
