@@ -36,7 +36,7 @@ without_moves() {
 
 moved_types() {
 	local now public before names
-	for now in httpapi/internal/api httpapi/internal/access httpapi/internal/blocks feature/move/internal/{migrate,state}; do
+	for now in httpapi/internal/api httpapi/internal/access httpapi/internal/blocks feature/move/internal/{homeapi,migrate,state}; do
 		public=${now%/internal/*}
 		before=$([ -d "$source/$now" ] && echo "$now" || echo "$public")
 		[ -d "$source/$before" ] || continue

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/homeapi"
 	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
@@ -27,15 +28,15 @@ func TestShownLinks(t *testing.T) {
 	current := old
 	current.Number, current.Since, current.Home.Node, current.Spares = 8, since, "n3",
 		[]state.Home{{End: state.End{Node: "n4"}, Bridge: "br0"}}
-	link := VMLink{MACs: []string{mac.String()}, Home: "n3", Bridge: "br0", Away: "n2", Since: since, Spares: []string{"n4"}}
-	with := func(change func(*VMLink)) *VMLink {
+	link := homeapi.VMLink{MACs: []string{mac.String()}, Home: "n3", Bridge: "br0", Away: "n2", Since: since, Spares: []string{"n4"}}
+	with := func(change func(*homeapi.VMLink)) *homeapi.VMLink {
 		l := link
 		change(&l)
 		return &l
 	}
 	cases := map[string]struct {
 		change func(*apitest.Fleet)
-		want   *VMLink
+		want   *homeapi.VMLink
 		fact   string
 	}{
 		"connected": {func(f *apitest.Fleet) {
@@ -43,10 +44,10 @@ func TestShownLinks(t *testing.T) {
 				return &map[string]protocol.LinkState{"8": {Delay: 1500 * time.Microsecond, Packets: 3, Bytes: 300}}
 			})
 			f.Peers["n2"].Answers = map[string]fsm.Answerer{topic: answer}
-		}, with(func(l *VMLink) { l.DelayMS, l.Carried = new(1.5), &wire.Counters{Packets: 3, Bytes: 300} }),
+		}, with(func(l *homeapi.VMLink) { l.DelayMS, l.Carried = new(1.5), &wire.Counters{Packets: 3, Bytes: 300} }),
 			"br0 of n3, reached through that node since 14:03, which adds 1.5 ms; if it fails, n4 takes over"},
 		"its node is down": {func(f *apitest.Fleet) { f.Peers["n2"].Down = true },
-			with(func(l *VMLink) { l.Why = "n2 did not answer: ask n2: dial: connection refused" }),
+			with(func(l *homeapi.VMLink) { l.Why = "n2 did not answer: ask n2: dial: connection refused" }),
 			"br0 of n3, reached through that node since 14:03; if it fails, n4 takes over; PROBLEM: n2 did not answer: ask n2: dial: connection refused"},
 		"home again": {func(f *apitest.Fleet) {
 			f.Apply(fsm.ObserveVM{ID: "vm-1", Name: "web", Kind: "netns", Node: "n3", Phase: fsm.PhaseRunning, Epoch: 2,
@@ -79,14 +80,15 @@ func TestShownLinks(t *testing.T) {
 				}
 				return
 			}
-			var got VMLinks
-			if err := json.Unmarshal(vm.Details.Move, &got); err != nil || !reflect.DeepEqual(got, VMLinks{Links: []VMLink{*c.want}}) {
+			var got homeapi.VMLinks
+			if err := json.Unmarshal(vm.Details.Move, &got); err != nil ||
+				!reflect.DeepEqual(got, homeapi.VMLinks{Links: []homeapi.VMLink{*c.want}}) {
 				t.Errorf("%v %s, want %+v", err, vm.Details.Move, *c.want)
 			}
 			if !reflect.DeepEqual(node.NeededBy, []string{"vm-1"}) {
 				t.Errorf("n3 is needed by %v", node.NeededBy)
 			}
-			facts := describe(vm.Details.Move, func(at time.Time) string { return at.UTC().Format("15:04") })
+			facts := homeapi.Describe(vm.Details.Move, func(at time.Time) string { return at.UTC().Format("15:04") })
 			if want := []feature.Fact{{Name: "home", Text: c.fact}}; !reflect.DeepEqual(facts, want) {
 				t.Errorf("%v, want %v", facts, want)
 			}
@@ -129,7 +131,7 @@ func TestStuckVMs(t *testing.T) {
 			if c.fact != "" {
 				want = []feature.Fact{{Name: "subnet", Text: c.fact}}
 			}
-			if facts := describe(vm.Details.Move, nil); !reflect.DeepEqual(facts, want) {
+			if facts := homeapi.Describe(vm.Details.Move, nil); !reflect.DeepEqual(facts, want) {
 				t.Errorf("%v, want %v", facts, want)
 			}
 		})

@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/move/internal/homeapi"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/protocol"
+	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 )
@@ -71,9 +73,10 @@ const maxMovedVMs = 40_000
 func New() feature.Feature {
 	cfg := &Config{Mode: on, Port: defaultPort}
 	commands := map[string]any{"vm": &vmCommands{}}
-	return feature.Feature{Name: "move", Config: cfg, Describe: describe, Subcommands: commands, New: func(n feature.Node) feature.Parts {
-		return parts(newMover(n, cfg), migrate.New(n, cfg.migrates))
-	}}
+	return feature.Feature{Name: "move", Config: cfg, Describe: homeapi.Describe, Subcommands: commands,
+		New: func(n feature.Node) feature.Parts {
+			return parts(newMover(n, cfg), migrate.New(n, cfg.migrates))
+		}}
 }
 
 func parts(m *mover, moves *migrate.Migrator) feature.Parts {
@@ -81,8 +84,8 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 	p := feature.Parts{
 		Leading:  []feature.Loop{{Name: "links", Run: m.tidy}, {Name: "old moves", Run: moves.Tidy}},
 		Answers:  map[string]fsm.Answerer{},
-		VMDetail: httpapi.Detail(detail),
-		Routes:   append(migrate.Routes(m.node), homeRoute(m.node)),
+		VMDetail: httpapi.Detail(homeapi.Detail),
+		Routes:   append(migrate.Routes(m.node), homeapi.Route(m.node)),
 
 		MaxObjects: map[string]int{migrate.Object: maxMovedVMs},
 		Steps:      []feature.Step{(&moveStep{m.node}).step()},
@@ -132,5 +135,14 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 
 type vmCommands struct {
 	Move migrate.Command `cmd:"" several:"" help:"Migrate a running VM to another node, by its hypervisor."`
-	Home homeCmd         `cmd:"" help:"Connect a VM with the segment of another node by a link, or end its link."`
+	Home homeapi.Command `cmd:"" help:"Connect a VM with the segment of another node by a link, or end its link."`
+}
+
+// neededBy returns, by home node, the VMs that run elsewhere and whose packets pass that node.
+func neededBy(v *fsm.View) map[string][]string {
+	vms := map[string][]string{}
+	for _, l := range state.ActiveLinks(v) {
+		vms[l.Home.Node] = append(vms[l.Home.Node], l.VM)
+	}
+	return vms
 }

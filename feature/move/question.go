@@ -1,6 +1,7 @@
 package move
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -176,4 +177,29 @@ func (m *mover) listenFor(q protocol.HearQuestion) (*protocol.HearAnswer, error)
 		return true
 	})
 	return a, err
+}
+
+// states answers protocol.AskLinks, by the ids of the links.
+func (m *mover) states(_ context.Context, vm string) *map[string]protocol.LinkState {
+	out := map[string]protocol.LinkState{}
+	for _, l := range inUse(m.node.ID, state.Links(m.node.View()), topology.New(m.node.Links.All())) {
+		if l.VM != vm {
+			continue
+		}
+		s := protocol.LinkState{Delay: m.delay(l.Home.Node), Why: cmp.Or(m.tasks.Failure(taskTakeOver+l.ID()), m.brokenPath(l.Home),
+			m.firewallProblem())}
+		s.Packets, s.Bytes, _ = m.kernel.Carried(l.TunnelName()) // nothing if the link is being removed
+		out[l.ID()] = s
+	}
+	return &out
+}
+
+// portStates answers protocol.AskPorts.
+func (m *mover) portStates(_ context.Context, vm string) *protocol.PortStates {
+	existing := topology.New(m.node.Links.All())
+	s := &protocol.PortStates{Links: map[fsm.MAC]uint32{}, Why: m.tasks.Failure(taskArrive + vm)}
+	for _, n := range maps.Collect(m.node.Guests())[vm] {
+		s.Links[n.MAC] = state.NumberOf(existing.Master(existing.Port(n.Tap)))
+	}
+	return s
 }

@@ -1,6 +1,7 @@
 package move
 
 import (
+	"github.com/palisade/palisade/feature/move/internal/homeapi"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/state"
 )
@@ -34,3 +35,15 @@ type Route = state.Route
 
 // Second is an address of the away node's own network at which clients reach the VM, too.
 type Second = state.Second
+
+// VMLinks is the part of a VM's document that this feature adds.
+type VMLinks = homeapi.VMLinks
+
+// VMLink says through which node a VM reaches its home segment, and what that costs.
+type VMLink = homeapi.VMLink
+
+// VMUnlinked says why interfaces of a VM got no link, and how they can get one.
+type VMUnlinked = homeapi.VMUnlinked
+
+// VMKeptHome is the home segment of interfaces that have no link now.
+type VMKeptHome = homeapi.VMKeptHome

@@ -1,4 +1,5 @@
-package move
+// Package homeapi shows the links of a VM in the API and on the command line, and lets an admin set the VM's home.
+package homeapi
 
 import (
 	"cmp"
@@ -13,7 +14,6 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
-	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -60,23 +60,8 @@ type VMLink struct {
 	Why     string         `json:"why,omitempty" hide:"quotes" doc:"Why the VM does not reach the segment, or why this is not known"`
 }
 
-// states answers protocol.AskLinks, by the ids of the links.
-func (m *mover) states(_ context.Context, vm string) *map[string]protocol.LinkState {
-	out := map[string]protocol.LinkState{}
-	for _, l := range inUse(m.node.ID, state.Links(m.node.View()), topology.New(m.node.Links.All())) {
-		if l.VM != vm {
-			continue
-		}
-		s := protocol.LinkState{Delay: m.delay(l.Home.Node), Why: cmp.Or(m.tasks.Failure(taskTakeOver+l.ID()), m.brokenPath(l.Home),
-			m.firewallProblem())}
-		s.Packets, s.Bytes, _ = m.kernel.Carried(l.TunnelName()) // nothing if the link is being removed
-		out[l.ID()] = s
-	}
-	return &out
-}
-
-// detail returns the document about a VM; nil if the VM runs in its own segments, can leave them, and was never moved on request.
-func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
+// Detail returns the document about a VM; nil if the VM runs in its own segments, can leave them, and was never moved on request.
+func Detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
 	view, out := f.View(), cmp.Or(segments(ctx, f, vm), &VMLinks{Links: []VMLink{}})
 	if move, moved := feature.GetObject[migrate.Move](view, migrate.Object, vm.ID); moved {
 		out.Moved = &move
@@ -185,8 +170,8 @@ func stuck(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) string {
 	return home.Why
 }
 
-// describe turns the document into lines of "palisade vm show".
-func describe(document json.RawMessage, date func(time.Time) string) []feature.Fact {
+// Describe turns the document into lines of "palisade vm show".
+func Describe(document json.RawMessage, date func(time.Time) string) []feature.Fact {
 	var d VMLinks
 	if json.Unmarshal(document, &d) != nil {
 		return nil
@@ -227,13 +212,4 @@ func describe(document json.RawMessage, date func(time.Time) string) []feature.F
 		facts = append(facts, feature.Fact{Name: "moved", Text: d.Moved.Text(date)})
 	}
 	return facts
-}
-
-// neededBy returns, by home node, the VMs that run elsewhere and whose packets pass that node.
-func neededBy(v *fsm.View) map[string][]string {
-	vms := map[string][]string{}
-	for _, l := range state.ActiveLinks(v) {
-		vms[l.Home.Node] = append(vms[l.Home.Node], l.VM)
-	}
-	return vms
 }

@@ -1,4 +1,4 @@
-package move
+package homeapi
 
 import (
 	"context"
@@ -10,7 +10,8 @@ import (
 	"github.com/palisade/palisade/feature"
 )
 
-type homeCmd struct {
+// Command is `palisade vm home`.
+type Command struct {
 	VM     string `arg:"" name:"vm" sets:"id" names:"vm" help:"Its id, or a name that only one VM has."`
 	Node   string `arg:"" name:"node" optional:"" sets:"node" help:"Id of a node in the segment that the VM belongs to."`
 	Here   bool   `sets:"here" help:"The VM belongs to the network of its own node: end its links."`
@@ -19,7 +20,7 @@ type homeCmd struct {
 }
 
 // Run implements kong's command.
-func (c *homeCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *Command) Run(ctx context.Context, t feature.Terminal) error {
 	if c.Here == (c.Node != "") {
 		return errors.New("give either a node, to make a link to its segment, or --here, to end the VM's links")
 	}

@@ -1,10 +1,9 @@
-package move
+package homeapi
 
 import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"net"
 	"net/http"
 	"slices"
@@ -14,7 +13,6 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
-	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -35,7 +33,8 @@ type homeRequest struct {
 	MAC    string `json:"mac,omitempty" maxLength:"17" doc:"The interface of the VM, if it has several"`
 }
 
-func homeRoute(n feature.Node) httpapi.Route {
+// Route returns the route that sets a VM's home.
+func Route(n feature.Node) httpapi.Route {
 	return httpapi.Handle(httpapi.Operation{
 		Method: http.MethodPut, Path: "/v1/vms/{id}/home", ID: "set-vm-home",
 		Summary: "Connect a VM with the segment of another node by a link, or end its link",
@@ -48,7 +47,7 @@ func homeRoute(n feature.Node) httpapi.Route {
 		if err := putHome(ctx, f, in, vm, n.Now().UTC()); err != nil {
 			return nil, err
 		}
-		return &feature.Output[VMLinks]{Body: *cmp.Or(detail(ctx, f, vm), &VMLinks{Links: []VMLink{}})}, nil
+		return &feature.Output[VMLinks]{Body: *cmp.Or(Detail(ctx, f, vm), &VMLinks{Links: []VMLink{}})}, nil
 	})
 }
 
@@ -244,16 +243,6 @@ func undoHome(ctx context.Context, f httpapi.Fleet, vm string, before *state.Hom
 	}
 	_, err := f.Commit(ctx, fsm.Batch{Ops: ops})
 	return err
-}
-
-// portStates answers protocol.AskPorts.
-func (m *mover) portStates(_ context.Context, vm string) *protocol.PortStates {
-	existing := topology.New(m.node.Links.All())
-	s := &protocol.PortStates{Links: map[fsm.MAC]uint32{}, Why: m.tasks.Failure(taskArrive + vm)}
-	for _, n := range maps.Collect(m.node.Guests())[vm] {
-		s.Links[n.MAC] = state.NumberOf(existing.Master(existing.Port(n.Tap)))
-	}
-	return s
 }
 
 // awaitCards waits until a VM's node has connected its cards as the state says from a log index on. It returns why that has not happened,
