@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/homeapi"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
+	"github.com/palisade/palisade/feature/move/internal/policystep"
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -88,7 +89,7 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 		Routes:   append(migrate.Routes(m.node), homeapi.Route(m.node)),
 
 		MaxObjects: map[string]int{migrate.Object: maxMovedVMs},
-		Steps:      []feature.Step{(&moveStep{m.node}).step()},
+		Steps:      []feature.Step{policystep.New(m.node)},
 		NeededBy:   neededBy,
 	}
 	answer := func(topic string, by fsm.Answerer) { p.Answers[topic] = by }

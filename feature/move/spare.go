@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// maxSpares is the largest number of spares of a link, and maxAsked the largest number of nodes that are asked for one purpose.
+	// maxSpares is the largest number of spares of a link, and maxAsked the largest number of nodes that are asked in one search.
 	maxSpares, maxAsked = 3, 16
 	// spareInterval is how often spares are looked for while a link has none, and spareLifetime how often otherwise: networks change.
 	spareInterval, spareLifetime = 5 * time.Second, 10 * time.Minute

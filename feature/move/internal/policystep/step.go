@@ -1,4 +1,5 @@
-package move
+// Package policystep lets a policy move an attacked VM to a node that has room.
+package policystep
 
 import (
 	"cmp"
@@ -20,6 +21,8 @@ const (
 	// maxMoves is the number of moves under way at which policies start no further one. Policies also leave out nodes that already take
 	// part in a move.
 	maxMoves = 2
+	// maxCandidates is the largest number of nodes that are asked whether they have room.
+	maxCandidates = 16
 	// restTime is how long policies leave a VM on its node after a move. Otherwise an attack that follows the VM would drive it through the
 	// fleet.
 	restTime = time.Hour
@@ -30,8 +33,9 @@ const (
 // moveStep is the step of policies that moves a VM.
 type moveStep struct{ node feature.Node }
 
-// step is the step of policies that moves a VM.
-func (g *moveStep) step() feature.Step {
+// New returns the step for a node.
+func New(n feature.Node) feature.Step {
+	g := &moveStep{n}
 	return feature.Step{
 		Kind: "move",
 		Help: "Moves the VM to the node in the parameter or, without one, to a node in another network that has room. " +
@@ -150,7 +154,7 @@ func elsewhere(view *fsm.View, from string) (nodes []string) {
 		nodes = append(nodes, n.ID)
 	}
 	slices.SortFunc(nodes, func(a, b string) int { return cmp.Or(near[a]-near[b], cmp.Compare(a, b)) })
-	return nodes[:min(len(nodes), maxAsked)]
+	return nodes[:min(len(nodes), maxCandidates)]
 }
 
 // choose returns the first node that has room for the VM. It prefers nodes where the VM gets a second address.
