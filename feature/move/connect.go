@@ -196,3 +196,13 @@ func (m *mover) configured() (a netip.Addr, host string) {
 	a, _ = netip.ParseAddr(host)
 	return a.Unmap(), host
 }
+
+// remove deletes a link from the replicated state, unless it was renewed.
+func (m *mover) remove(ctx context.Context, l *state.StoredLink) error {
+	res, err := m.node.Propose(ctx,
+		fsm.Command{Actor: "node:" + m.node.ID, Op: fsm.DeleteObject{Kind: state.Object, ID: l.ID(), IfRevision: l.Revision}})
+	if res.Err != nil && res.Err.Code == fsm.CodeNotFound {
+		return err
+	}
+	return errors.Join(err, refusal(res.Err))
+}

@@ -34,10 +34,7 @@ type DNSConfig struct {
 	Command []string `toml:"command"`
 }
 
-const (
-	recordTTL  = 60 // seconds; it is short, so that clients follow soon
-	dnsTimeout = 10 * time.Second
-)
+const dnsTimeout = 10 * time.Second
 
 func (c *DNSConfig) on() bool { return c.Name != "" }
 
@@ -87,7 +84,7 @@ func (c *DNSConfig) lead(ctx context.Context, vm string, to netip.Addr) error {
 	if _, valid := dns.IsDomainName(name); !valid {
 		return fmt.Errorf("%q is not a valid DNS name", name)
 	}
-	record := &dns.A{Hdr: dns.RR_Header{Name: dns.Fqdn(name), Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: recordTTL}, A: to.AsSlice()}
+	record := &dns.A{Hdr: dns.RR_Header{Name: dns.Fqdn(name), Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: state.RecordTTL}, A: to.AsSlice()}
 	update := new(dns.Msg)
 	update.SetUpdate(dns.Fqdn(c.Zone))
 	update.RemoveRRset([]dns.RR{record})

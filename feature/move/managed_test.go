@@ -7,7 +7,6 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/linktest"
-	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -16,18 +15,6 @@ import (
 func observeManaged(f *apitest.Fleet, id, manager string, phase fsm.Phase) {
 	nic := fsm.NIC{MAC: linktest.Web, ManagedBy: manager, Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.7")}}
 	f.Apply(fsm.ObserveVM{ID: id, Node: "a", Phase: phase, Epoch: 1, NICs: []fsm.NIC{nic}})
-}
-
-func TestAManagedNICInheritsOnlyARequestedHome(t *testing.T) {
-	f := apitest.New(t, "a")
-	observeManaged(f, "old", "proxmox", fsm.PhaseStopped)
-	observeManaged(f, "new", "proxmox", fsm.PhaseRunning)
-	for _, wanted := range []bool{false, true} {
-		if _, found := inherit(f.View(), &state.Link{VM: "old", MACs: []fsm.MAC{linktest.Web}, Away: state.End{Node: "a"},
-			Wanted: wanted}); found != wanted {
-			t.Errorf("requested: %v, inherited: %v", wanted, found)
-		}
-	}
 }
 
 type oneConnection struct{ feature.Connections }

@@ -2,44 +2,15 @@ package move
 
 import (
 	"context"
-	"errors"
-	"slices"
 	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/idle"
+	"github.com/palisade/palisade/feature/move/internal/cleanup"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
-
-// deletable reports whether a link can be deleted.
-func deletable(l *state.StoredLink, view *fsm.View, now time.Time) bool {
-	if now.Sub(l.Changed) < state.IdleTime {
-		return false
-	}
-	vm, known := view.VM(l.VM)
-	away, member := view.Node(l.Away.Node)
-	if !known || vm.State == fsm.VMGone || !member || away.State == fsm.NodeRetired {
-		return true
-	}
-	if vm.Node == l.Away.Node || vm.Destination == l.Away.Node {
-		return false
-	}
-	return (vm.Migration == nil || now.Sub(vm.Migration.ChangedAt) >= state.IdleTime) && !clientsMayCome(l, vm, view, now)
-}
-
-// clientsMayCome reports whether DNS may still send clients to the link's second address, although the VM has left the link's away node.
-func clientsMayCome(l *state.StoredLink, vm *fsm.VM, view *fsm.View, now time.Time) bool {
-	const lifetime = recordTTL*time.Second + state.IdleTime
-	o, moved := view.Object(migrate.Object, vm.ID)
-	if l.Second == nil || !moved || !state.Runs(vm) {
-		return false
-	}
-	move, _ := feature.ReadObject[migrate.Move](o) // it changes when the DNS name has changed
-	return move.Second == l.Second.Address || now.Sub(o.ChangedAt) < lifetime ||
-		vm.Migration != nil && now.Sub(vm.Migration.ChangedAt) < lifetime
-}
 
 // tidy deletes links and notes that are not needed any more. If deleting a link would lose the home segment of a network card, it saves
 // that segment in the VM's state.HomeNote. It runs on the leader.
@@ -56,10 +27,10 @@ func (m *mover) tidy(ctx context.Context) error {
 	for swept := time.Now(); pacer.Tick(ctx, checkInterval); {
 		all := state.Links(m.node.View())
 		for i := range all {
-			commit(tidyLink(&all[i], all, m.node.View(), m.node.Now()))
+			commit(cleanup.Link(&all[i], all, m.node.View(), m.node.Now()))
 		}
 		for o := range m.node.View().Objects(state.ObjectHome) {
-			commit(tidyNote(o.ID, all, m.node.View(), m.node.Now()))
+			commit(cleanup.Note(o.ID, all, m.node.View(), m.node.Now()))
 		}
 		if time.Since(swept) < migrate.TidyInterval {
 			continue
@@ -72,86 +43,4 @@ func (m *mover) tidy(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// tidyLink returns the changes that a link needs.
-func tidyLink(l *state.StoredLink, all []state.StoredLink, view *fsm.View, now time.Time) []fsm.Op {
-	remove := []fsm.Op{fsm.DeleteObject{Kind: state.Object, ID: l.ID(), IfRevision: l.Revision}}
-	vm, known := view.VM(l.VM)
-	left := *l
-	left.MACs = state.CardsInForce(view, l)
-	if len(left.MACs) == 0 {
-		if known && vm.Node == l.Away.Node || deletable(l, view, now) {
-			return remove
-		}
-		return nil
-	}
-	replaced := slices.ContainsFunc(all, func(o state.StoredLink) bool {
-		return o.Number != l.Number && o.VM == l.VM && state.ShareMACs(l, &o) && o.Since.After(l.Since)
-	})
-	if inherited, found := inherit(view, &left.Link); found && !replaced {
-		return append(remove, keepOp(view, &inherited))
-	}
-	switch {
-	case !deletable(l, view, now) && len(left.MACs) < len(l.MACs):
-		return []fsm.Op{feature.PutObject(state.Object, l.ID(), left.Link, l.Revision)}
-	case !deletable(l, view, now):
-		return nil
-	case known && !replaced && needsKeeping(&left, all, vm, view):
-		return append(remove, keepOp(view, &left.Link))
-	}
-	return remove
-}
-
-// needsKeeping reports whether the cards of a link that is deleted would be left without a home.
-func needsKeeping(l *state.StoredLink, all []state.StoredLink, vm *fsm.VM, view *fsm.View) bool {
-	note, _ := state.NoteOf(view, vm.ID)
-	connected := slices.ContainsFunc(all, func(o state.StoredLink) bool {
-		return o.Number != l.Number && o.VM == l.VM && state.ShareMACs(l, &o) && o.Away.Node == vm.Node && vm.State != fsm.VMGone
-	})
-	return !connected && !l.LeadsHome(vm.Node) && (vm.Node == l.Away.Node || !note.Settled.Is(state.StayOf(vm)))
-}
-
-func keepOp(view *fsm.View, l *state.Link) fsm.Op {
-	note, revision := state.NoteOf(view, l.VM)
-	note.Keep(*l)
-	return feature.PutObject(state.ObjectHome, l.VM, note, revision)
-}
-
-// tidyNote returns the changes that the note about a VM needs.
-func tidyNote(id string, all []state.StoredLink, view *fsm.View, now time.Time) []fsm.Op {
-	o, found := view.Object(state.ObjectHome, id)
-	if !found {
-		return nil
-	}
-	note, _ := feature.ReadObject[state.HomeNote](o)
-	for _, kept := range note.Kept {
-		inherited, found := inherit(view, &kept)
-		if !found {
-			continue
-		}
-		if note.Forget(kept.MACs...); inherited.VM == id {
-			note.Keep(inherited)
-			return []fsm.Op{feature.PutObject(state.ObjectHome, id, note, o.Revision)}
-		}
-		return []fsm.Op{feature.PutObject(state.ObjectHome, id, note, o.Revision), keepOp(view, &inherited)}
-	}
-	_, known := view.VM(id)
-	ends := slices.ContainsFunc(note.Ended, func(e state.Ending) bool {
-		return slices.ContainsFunc(all, func(l state.StoredLink) bool { return l.Number == e.Link })
-	})
-	if now.Sub(o.ChangedAt) < state.Recent || known && (len(note.Kept) > 0 || ends) {
-		return nil
-	}
-	return []fsm.Op{fsm.DeleteObject{Kind: state.ObjectHome, ID: id, IfRevision: o.Revision}}
-}
-
-// remove deletes a link from the replicated state, unless it was renewed.
-func (m *mover) remove(ctx context.Context, l *state.StoredLink) error {
-	res, err := m.node.Propose(ctx,
-		fsm.Command{Actor: "node:" + m.node.ID, Op: fsm.DeleteObject{Kind: state.Object, ID: l.ID(), IfRevision: l.Revision}})
-	if res.Err != nil && res.Err.Code == fsm.CodeNotFound {
-		return err
-	}
-	return errors.Join(err, refusal(res.Err))
 }

@@ -188,3 +188,6 @@ const IdleTime = 30 * time.Second
 
 // Recent is how long after a migration the destination still connects a guest, for example because its agent did not run before.
 const Recent = 10 * time.Minute
+
+// RecordTTL is the lifetime of a VM's DNS record, in seconds. It is short, so that clients soon follow to a second address.
+const RecordTTL = 60

@@ -1,4 +1,4 @@
-package move
+package cleanup
 
 import (
 	"net/netip"

@@ -1,4 +1,4 @@
-package move
+package cleanup
 
 import (
 	"net/netip"
@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
@@ -80,7 +81,7 @@ func TestALinkStaysForDNS(t *testing.T) {
 			t.Error("the link goes while DNS leads to its second address")
 		}
 		s.Apply(feature.PutObject(migrate.Object, "web", migrate.Move{VM: "web"}, 0))
-		if after(recordTTL*time.Second) || !after(state.IdleTime) {
+		if after(state.RecordTTL*time.Second) || !after(state.IdleTime) {
 			t.Error("the link does not go just after the record has expired")
 		}
 	})
@@ -130,6 +131,19 @@ func TestWhoInheritsAHome(t *testing.T) {
 		got, found := inherit(s.View(), &l.Link)
 		if found != c.want || found && (got.VM != c.id || !slices.Equal(got.MACs, []fsm.MAC{c.mac})) {
 			t.Errorf("%s: inherits %v: %+v", name, found, got)
+		}
+	}
+}
+
+func TestAManagedNICInheritsOnlyARequestedHome(t *testing.T) {
+	f := apitest.New(t, "a")
+	nics := []fsm.NIC{{MAC: linktest.Web, ManagedBy: "proxmox", Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.7")}}}
+	f.Apply(fsm.ObserveVM{ID: "old", Node: "a", Phase: fsm.PhaseStopped, Epoch: 1, NICs: nics})
+	f.Apply(fsm.ObserveVM{ID: "new", Node: "a", Phase: fsm.PhaseRunning, Epoch: 1, NICs: nics})
+	for _, wanted := range []bool{false, true} {
+		if _, found := inherit(f.View(), &state.Link{VM: "old", MACs: []fsm.MAC{linktest.Web}, Away: state.End{Node: "a"},
+			Wanted: wanted}); found != wanted {
+			t.Errorf("requested: %v, inherited: %v", wanted, found)
 		}
 	}
 }
