@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -92,7 +93,7 @@ func TestWithoutARP(t *testing.T) {
 	n := newNetNS(t)
 	var log bytes.Buffer
 	k := open(t, n, func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
-	const gone = family(unix.NFPROTO_DECNET) // no kernel supports tables for it
+	const gone = nfnetlink.Family(unix.NFPROTO_DECNET) // no kernel supports tables for it
 	if err := k.choose(t.Context(), gone); err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // SetDevices sets the list of all devices whose packets reach neither a bridge nor this node's own network stack, and returns when their
@@ -51,16 +52,16 @@ func (k *Kernel) dropDevices(ctx context.Context) error {
 		return err
 	}
 	b := k.writer()
-	b.clear(netdev)
+	b.Clear(ruleset.Netdev)
 	if err := k.commit(ctx, &b.Batch); err != nil {
 		return err
 	}
-	maps.DeleteFunc(k.sets, func(id setID, _ *liveSet) bool { return id.family == netdev })
+	maps.DeleteFunc(k.sets, func(id setID, _ *liveSet) bool { return id.family == ruleset.Netdev })
 	return nil
 }
 
 // addDevices creates the table of devices with all elements that the other tables have. It neither reads nor writes the other tables.
-func (k *Kernel) addDevices(ctx context.Context) (*nftTable, error) {
+func (k *Kernel) addDevices(ctx context.Context) (*ruleset.Table, error) {
 	if _, err := k.connected(); err != nil {
 		return nil, err
 	}
@@ -72,7 +73,8 @@ func (k *Kernel) addDevices(ctx context.Context) (*nftTable, error) {
 	}
 	sets, elements := maps.Clone(k.sets), make(grouped)
 	for id, s := range k.sets {
-		if at := (setID{netdev, id.base}); id.family == bridge && id.base.in(netdev) { // the table of bridges has all sets
+		// the table of bridges has all sets
+		if at := (setID{ruleset.Netdev, id.base}); id.family == ruleset.Bridge && id.base.in(ruleset.Netdev) {
 			sets[at] = &liveSet{name: id.base.name(1), generation: 1, size: s.size, count: s.count}
 		}
 	}
@@ -86,23 +88,24 @@ func (k *Kernel) addDevices(ctx context.Context) (*nftTable, error) {
 			treatments = append(treatments, e.Treatment)
 			continue
 		}
-		elements.put(deviceTables(), c.base, nfnetlink.Element{Key: c.key, Chain: c.chain})
+		elements.put(ruleset.DeviceTables(), c.base, nfnetlink.Element{Key: c.key, Chain: c.chain})
 	}
-	have := k.tables.clone()
-	maps.Copy(have, newTables(deviceTables()))
-	want := declareBlocks(append(deviceTables(), k.families...), have, k.sets, sets)
+	have := k.tables.Clone()
+	maps.Copy(have, ruleset.New(ruleset.DeviceTables()))
+	want := declareBlocks(append(ruleset.DeviceTables(), k.families...), have, k.sets, sets)
 
-	b := &writer{table: k.opts.Table, dormant: k.opts.dormant, families: deviceTables()}
-	b.clear(netdev) // after refused changes, an old table may be left, with blocks that were lifted since
+	b := &ruleset.Writer{Table: k.opts.Table, Dormant: k.opts.dormant, Families: ruleset.DeviceTables()}
+	b.Clear(ruleset.Netdev) // after refused changes, an old table may be left, with blocks that were lifted since
 	if err := k.commit(ctx, &b.Batch); err != nil {
 		return nil, err
 	}
-	in := inspection{families: deviceTables(), want: want.with(declareTreatments(deviceTables(), treatments)), sets: sets, lacking: elements}
+	in := inspection{families: ruleset.DeviceTables(), want: want.With(declareTreatments(ruleset.DeviceTables(), treatments)), sets: sets,
+		lacking: elements}
 	if err := k.repair(ctx, in, k.commit); err != nil {
 		return nil, err
 	}
 	k.sets, k.xdp.recorded = sets, false
-	return want[netdev], nil
+	return want[ruleset.Netdev], nil
 }
 
 // checkDevices appends what is wrong with the chains and XDP programs of existing devices.

@@ -5,57 +5,58 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // declareBlocks returns the declaration of the tables for the sets in after. have is the declaration for the sets in before.
-func declareBlocks(families tables, have ruleset, before, after map[setID]*liveSet) ruleset {
-	r := have.clone()
+func declareBlocks(families ruleset.Families, have ruleset.Ruleset, before, after map[setID]*liveSet) ruleset.Ruleset {
+	r := have.Clone()
 	for id, s := range before {
 		if after[id] == nil || after[id].name != s.name {
-			delete(r[id.family].sets, s.name)
+			delete(r[id.family].Sets, s.name)
 		}
 	}
 	for i, id := range sorted(maps.Keys(after)) {
-		if t := r[id.family]; t.sets[after[id].name] == nil {
-			t.sets[after[id].name] = id.base.spec(i+1, after[id].size)
+		if t := r[id.family]; t.Sets[after[id].name] == nil {
+			t.Sets[after[id].name] = id.base.spec(i+1, after[id].size)
 		}
 	}
 	sets := listSets(after)
 	for i, c := range chains(families) {
 		if t := r[c.family]; c.needed == nil || c.needed(sets) {
-			t.chains[c.name] = c.spec(i+1, sets)
+			t.Chains[c.name] = c.spec(i+1, sets)
 		} else {
-			delete(t.chains, c.name)
+			delete(t.Chains, c.name)
 		}
 	}
 	return r
 }
 
 // noBlocks declares tables without chains, as the starting point for declareBlocks.
-func noBlocks(families tables) ruleset {
-	r := newTables(families)
-	r[families.home()].sets[markerSet] = markerSpec()
+func noBlocks(families ruleset.Families) ruleset.Ruleset {
+	r := ruleset.New(families)
+	r[families.Home()].Sets[ruleset.MarkerSet] = ruleset.MarkerSpec()
 	return r
 }
 
 // declareTreatments declares the chains of treatments in all tables that have them. They are declared separately because there can be
 // thousands.
-func declareTreatments(families tables, list []enforce.Treatment) ruleset {
-	r := newTables(families)
+func declareTreatments(families ruleset.Families, list []enforce.Treatment) ruleset.Ruleset {
+	r := ruleset.New(families)
 	for i, t := range list {
 		terms, _ := t.Terms()
-		for _, f := range families.with(terms.Kind) {
-			r[f].chains[string(t)] = &nftChain{place: i, rules: marshalRules(f, treatmentRules(f, terms))}
+		for _, f := range families.With(terms.Kind) {
+			r[f].Chains[string(t)] = &ruleset.Chain{Place: i, Rules: ruleset.MarshalRules(f, treatmentRules(f, terms))}
 		}
 	}
 	return r
 }
 
-// treatments returns the treatments that have a chain in any of the tables.
-func (r ruleset) treatments() []enforce.Treatment {
+// treatmentsOf returns the treatments that have a chain in any of the tables.
+func treatmentsOf(r ruleset.Ruleset) []enforce.Treatment {
 	found := make(map[enforce.Treatment]struct{})
 	for _, t := range r {
-		for name := range t.chains {
+		for name := range t.Chains {
 			if isTreatment(name) {
 				found[enforce.Treatment(name)] = struct{}{}
 			}
@@ -64,41 +65,34 @@ func (r ruleset) treatments() []enforce.Treatment {
 	return slices.Sorted(maps.Keys(found))
 }
 
-// with returns a ruleset that also has the chains of more.
-func (r ruleset) with(more ruleset) ruleset {
-	r = r.clone()
-	for f, t := range more {
-		maps.Copy(r[f].chains, t.chains)
-	}
-	return r
-}
-
 // spec declares the chain for these sets.
-func (c chain) spec(place int, s setList) *nftChain {
-	rules := marshalRules(c.family, c.list(c, s))
-	return &nftChain{place: place, sort: c.sort, hook: c.hook, prio: c.priority, policy: policyAccept, rules: rules}
+func (c chain) spec(place int, s setList) *ruleset.Chain {
+	rules := ruleset.MarshalRules(c.family, c.list(c, s))
+	return &ruleset.Chain{Place: place, Type: c.sort, Hook: c.hook, Priority: c.priority, Policy: ruleset.PolicyAccept, Rules: rules}
 }
 
 // spec declares a set of blocks. Each element counts what it drops. The sets of class anyClass drop nothing, so they have no counters.
-func (b base) spec(place int, size uint32) *nftSet {
-	s := newSet(b.kind.dataType())
-	s.place, s.flags, s.size, s.counter = place, b.flags(), size, b.class != anyClass
-	s.addresses = b.kind != kindTap
+func (b base) spec(place int, size uint32) *ruleset.Set {
+	s := ruleset.NewSet(b.kind.dataType())
+	s.Place, s.Flags, s.Size, s.Counter = place, b.flags(), size, b.class != anyClass
+	s.Addresses = b.kind != kindTap
 	return s
 }
 
 // onlyBlocks returns the part of the ruleset that belongs to blocks. It leaves out chains of single devices, the set of XDP programs, and
 // chains and sets that other programs have added: these can't let blocked packets pass.
-func (r ruleset) onlyBlocks(families tables) ruleset {
-	ours := make(map[nameIn]bool)
+func onlyBlocks(r ruleset.Ruleset, families ruleset.Families) ruleset.Ruleset {
+	ours := make(map[ruleset.NameIn]bool)
 	for _, c := range chains(families) {
-		ours[nameIn{c.family, c.name}] = true
+		ours[ruleset.NameIn{Family: c.family, Name: c.name}] = true
 	}
-	only := r.clone()
-	only.distrustCopy(families)
+	only := r.Clone()
+	only.DistrustCopy(families)
 	for f, t := range only {
-		maps.DeleteFunc(t.chains, func(s string, _ *nftChain) bool { return !ours[nameIn{f, s}] && !isTreatment(s) })
-		maps.DeleteFunc(t.sets, func(s string, _ *nftSet) bool { return !blockSet(s) })
+		maps.DeleteFunc(t.Chains, func(s string, _ *ruleset.Chain) bool {
+			return !ours[ruleset.NameIn{Family: f, Name: s}] && !isTreatment(s)
+		})
+		maps.DeleteFunc(t.Sets, func(s string, _ *ruleset.Set) bool { return !blockSet(s) })
 	}
 	return only
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // write commits a plan, in a single transaction if it is small enough.
@@ -28,9 +29,9 @@ func (k *Kernel) write(ctx context.Context, p plan, index uint64) error {
 	b := k.writer()
 	have := want
 	if len(p.create) > 0 {
-		have = b.create(k.tables, want)
+		have = b.Create(k.tables, want)
 		if len(p.add)+len(p.remove) > k.opts.ChunkElements {
-			b.replace(have, want) // otherwise a transaction could delete elements from other sets before any rule uses the new sets
+			b.Replace(have, want) // otherwise a transaction could delete elements from other sets before any rule uses the new sets
 			have = want
 		}
 	}
@@ -64,10 +65,10 @@ func (k *Kernel) write(ctx context.Context, p plan, index uint64) error {
 				k.deleteElements(b, g, with, after)
 			} else {
 				if len(treatments) > 0 {
-					b.create(newTables(k.families), declareTreatments(k.families, treatments))
+					b.Create(ruleset.New(k.families), declareTreatments(k.families, treatments))
 				}
 				for id, elements := range g {
-					b.addElements(tables{id.family}, with[id].name, id.base.keyLen(), elements)
+					b.AddElements(ruleset.Families{id.family}, with[id].name, id.base.keyLen(), elements)
 				}
 			}
 			list, room = list[n:], room-n
@@ -77,14 +78,14 @@ func (k *Kernel) write(ctx context.Context, p plan, index uint64) error {
 		want = declareBlocks(k.families, want, with, after)
 	}
 	if len(p.create)+len(p.drop) > 0 {
-		b.replace(have, want)
+		b.Replace(have, want)
 	}
 	if len(unused) > 0 {
-		b.replace(declareTreatments(k.families, unused), newTables(k.families))
+		b.Replace(declareTreatments(k.families, unused), ruleset.New(k.families))
 	}
 	commit := k.commit
 	if index != k.index {
-		b.setMarker(index, "")
+		b.SetMarker(index, "")
 		commit = k.commitSure
 	}
 	if err := commit(ctx, &b.Batch); err != nil {
@@ -94,12 +95,12 @@ func (k *Kernel) write(ctx context.Context, p plan, index uint64) error {
 	return nil
 }
 
-// deleteElements deletes elements from sets that stay. Other elements are deleted together with their set, except for those with a chain: a
+// DeleteElements deletes elements from sets that stay. Other elements are deleted together with their set, except for those with a chain: a
 // chain can only be deleted when no element refers to it.
-func (k *Kernel) deleteElements(b *writer, g grouped, with, after map[setID]*liveSet) {
+func (k *Kernel) deleteElements(b *ruleset.Writer, g grouped, with, after map[setID]*liveSet) {
 	for id, elements := range g {
 		if after[id] != nil || id.base.chained() {
-			b.deleteElements(tables{id.family}, with[id].name, id.base.keyLen(), elements)
+			b.DeleteElements(ruleset.Families{id.family}, with[id].name, id.base.keyLen(), elements)
 		}
 	}
 }
@@ -108,7 +109,7 @@ func (k *Kernel) deleteElements(b *writer, g grouped, with, after map[setID]*liv
 type grouped map[setID][]nfnetlink.Element
 
 // put adds one element to its set in each table.
-func (g grouped) put(families tables, b base, e nfnetlink.Element) {
+func (g grouped) put(families ruleset.Families, b base, e nfnetlink.Element) {
 	for _, f := range families {
 		if b.in(f) {
 			id := setID{f, b}
@@ -121,8 +122,8 @@ func (g grouped) put(families tables, b base, e nfnetlink.Element) {
 func (k *Kernel) readBack(ctx context.Context, index uint64, add, remove []change) error {
 	queries := k.queries(k.queries(nil, add, false), remove, true)
 	if index != 0 {
-		marker := markerKey(index)
-		queries = append(queries, nfnetlink.Query{Family: k.families.home(), Set: markerSet, Key: marker[:8]})
+		marker := ruleset.MarkerKey(index)
+		queries = append(queries, nfnetlink.Query{Family: k.families.Home(), Set: ruleset.MarkerSet, Key: marker[:8]})
 	}
 	if err := k.confirm(ctx, queries); err != nil {
 		return err
@@ -140,13 +141,13 @@ func (k *Kernel) readBackChains(ctx context.Context, list []change, want bool) e
 			continue
 		}
 		for f, t := range declareTreatments(k.families, []enforce.Treatment{c.element.Treatment}) {
-			for name, chain := range t.chains {
-				got, err := k.wire.readChain(ctx, f, k.opts.Table, name)
+			for name, chain := range t.Chains {
+				got, err := k.wire.ReadChain(ctx, f, k.opts.Table, name)
 				if err != nil {
 					return err
 				}
-				if want && !got.sameRules(chain) || !want && len(got.rules) > 0 {
-					return fmt.Errorf("read back: chain %s %s has %d rules that are not as they should be", f, name, len(got.rules))
+				if want && !got.SameRules(chain) || !want && len(got.Rules) > 0 {
+					return fmt.Errorf("read back: chain %s %s has %d rules that are not as they should be", f, name, len(got.Rules))
 				}
 			}
 		}
@@ -176,8 +177,8 @@ func (k *Kernel) queries(list []nfnetlink.Query, changes []change, gone bool) []
 // repair corrects the tables as an inspection requires: first all additions, then, in one transaction, the new rules and the deletion of
 // what these no longer need. commit is k.commit or k.commitSure.
 func (k *Kernel) repair(ctx context.Context, in inspection, commit committer) error {
-	b := &writer{table: k.opts.Table, dormant: k.opts.dormant, families: in.families}
-	have := b.create(in.have, in.want)
+	b := &ruleset.Writer{Table: k.opts.Table, Dormant: k.opts.dormant, Families: in.families}
+	have := b.Create(in.have, in.want)
 	if err := commit(ctx, &b.Batch); err != nil {
 		return err
 	}
@@ -186,11 +187,11 @@ func (k *Kernel) repair(ctx context.Context, in inspection, commit committer) er
 			return fmt.Errorf("load set %s %s: %w", id.family, in.sets[id].name, err)
 		}
 	}
-	b = &writer{table: k.opts.Table, dormant: k.opts.dormant, families: in.families}
-	b.replace(have, in.want)
+	b = &ruleset.Writer{Table: k.opts.Table, Dormant: k.opts.dormant, Families: in.families}
+	b.Replace(have, in.want)
 	for _, j := range in.junk {
 		if in.sets[j.id] != nil && in.sets[j.id].name == j.set { // otherwise they are deleted with their set
-			b.deleteElements(tables{j.id.family}, j.set, j.id.base.keyLen(), j.elements)
+			b.DeleteElements(ruleset.Families{j.id.family}, j.set, j.id.base.keyLen(), j.elements)
 		}
 	}
 	return commit(ctx, &b.Batch)
@@ -204,7 +205,7 @@ func (k *Kernel) loadSet(ctx context.Context, id setID, set string, list []nfnet
 	}
 	for chunk := range slices.Chunk(list, k.opts.ChunkElements) {
 		b := k.writer()
-		b.addElements(tables{id.family}, set, id.base.keyLen(), chunk)
+		b.AddElements(ruleset.Families{id.family}, set, id.base.keyLen(), chunk)
 		if err := commit(ctx, &b.Batch); err != nil {
 			return err
 		}
@@ -241,7 +242,7 @@ func (k *Kernel) grow(ctx context.Context, need map[setID]int) error {
 		s.name = id.base.name(s.generation)
 		bigger[id] = s
 		k.opts.Logger.InfoContext(ctx, "an nftables set grows", "family", id.family, "set", s.name, "size", s.size)
-		if err := k.wire.elements(ctx, id.family, k.opts.Table, old.name,
+		if err := k.wire.Elements(ctx, id.family, k.opts.Table, old.name,
 			func(e nfnetlink.Element) { elements[id] = append(elements[id], e) }); err != nil {
 			return err
 		}

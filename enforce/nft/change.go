@@ -11,13 +11,14 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // change is an element to add or remove, and its location in the kernel.
 type change struct {
 	element enforce.Element
 	base    base
-	key     key
+	key     nfnetlink.Key
 	chain   string // to which an element of a verdict map jumps
 }
 

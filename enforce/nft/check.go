@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 const (
@@ -106,7 +107,7 @@ func (k *Kernel) checkRules(ctx context.Context) (d Difference, l pending, err e
 		k.rest = time.Now().Add(restAfter(n))
 		return d, l, err
 	}
-	d, err = k.compare(ctx, onlyMarker, k.compareRules)
+	d, err = k.compare(ctx, ruleset.OnlyMarker, k.compareRules)
 	if err != nil {
 		return Difference{}, l, fmt.Errorf("check the kernel: %w", k.failed(err))
 	}
@@ -142,10 +143,10 @@ func (k *Kernel) resize(ctx context.Context) error {
 }
 
 // compareRules compares tables without the elements of their sets.
-func (k *Kernel) compareRules(r ruleset) Difference {
-	have := r.onlyBlocks(k.families)
-	want := k.tables.with(declareTreatments(k.families, have.treatments()))
-	return Difference{Index: r.index(k.families), WantIndex: k.index, Problems: want.problems(have)}
+func (k *Kernel) compareRules(r ruleset.Ruleset) Difference {
+	have := onlyBlocks(r, k.families)
+	want := k.tables.With(declareTreatments(k.families, treatmentsOf(have)))
+	return Difference{Index: r.Index(k.families), WantIndex: k.index, Problems: want.Problems(have)}
 }
 
 // checkElements asks for elements and adds missing ones to d.
@@ -258,19 +259,20 @@ func (k *Kernel) verify(ctx context.Context) (d Difference, err error) {
 // compare reads the tables, passes them to the callback with, and returns its result. It reads the elements only of sets for which the
 // callback elements returns true. It reads again only if there is a difference and any program has committed a transaction meanwhile. So
 // our own transactions on other tables do not make it read again.
-func (k *Kernel) compare(ctx context.Context, elements func(set string) bool, with func(ruleset) Difference) (d Difference, err error) {
+func (k *Kernel) compare(ctx context.Context, elements func(set string) bool,
+	with func(ruleset.Ruleset) Difference) (d Difference, err error) {
 	w, err := k.connected()
 	if err != nil {
 		return d, err
 	}
-	err = w.read(ctx, k.families, k.opts.Table, elements, func(r ruleset) bool {
+	err = w.Read(ctx, k.families, k.opts.Table, elements, func(r ruleset.Ruleset) bool {
 		d = with(r)
 		return d.None()
 	})
 	return d, err
 }
 
-func (k *Kernel) compareAll(r ruleset) Difference {
+func (k *Kernel) compareAll(r ruleset.Ruleset) Difference {
 	in := inspect(k.families, r, k.newSize)
 	want := k.want
 	if want == nil {

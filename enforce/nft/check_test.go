@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -199,9 +200,9 @@ func TestHealAfterAFailure(t *testing.T) {
 func TestReadingOnceIsEnough(t *testing.T) {
 	n := newNetNS(t)
 	k := adopted(t, n)
-	for wrong := range readAttempts + 1 {
+	for wrong := range ruleset.ReadAttempts + 1 {
 		readings := 0
-		d, err := k.compare(t.Context(), blockSet, func(r ruleset) Difference {
+		d, err := k.compare(t.Context(), blockSet, func(r ruleset.Ruleset) Difference {
 			n.Run("nft", "add", "table", "ip", fmt.Sprintf("other%d_%d", wrong, readings))
 			d := k.compareAll(r)
 			if readings++; readings <= wrong {
@@ -209,7 +210,7 @@ func TestReadingOnceIsEnough(t *testing.T) {
 			}
 			return d
 		})
-		if err != nil || readings != min(wrong+1, readAttempts) || d.None() != (wrong < readAttempts) {
+		if err != nil || readings != min(wrong+1, ruleset.ReadAttempts) || d.None() != (wrong < ruleset.ReadAttempts) {
 			t.Errorf("with a difference in the first %d readings: %d readings, last difference %v, error %v", wrong, readings, d, err)
 		}
 	}
@@ -346,13 +347,13 @@ func TestASetGrowsBeforeItIsFull(t *testing.T) {
 	k := adopted(t, n, func(o *Options) { o.ExactSize = 64 })
 	apply(t, k, 1, addresses(60), nil)
 	check(t, k, true)
-	set := k.sets[setID{bridge, base{kind: kind4, bits: 32}}]
-	if check(t, k, true); k.sets[setID{bridge, base{kind: kind4, bits: 32}}] != set {
+	set := k.sets[setID{ruleset.Bridge, base{kind: kind4, bits: 32}}]
+	if check(t, k, true); k.sets[setID{ruleset.Bridge, base{kind: kind4, bits: 32}}] != set {
 		t.Error("it grew while blocks came in")
 	}
 	k.used = time.Time{}
 	check(t, k, true)
-	if now := k.sets[setID{bridge, base{kind: kind4, bits: 32}}]; now.size != 2*set.size || now.count != 60 {
+	if now := k.sets[setID{ruleset.Bridge, base{kind: kind4, bits: 32}}]; now.size != 2*set.size || now.count != 60 {
 		t.Errorf("after a quiet time it has %d elements and room for %d", now.count, now.size)
 	}
 	verify(t, k)

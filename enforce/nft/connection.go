@@ -9,35 +9,22 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
-
-// wire is a netlink socket with the methods that read our tables.
-type wire struct {
-	*nfnetlink.Conn
-	dormancy Dormancy // may be nil
-}
-
-func dial(netNS, bufferBytes int) (*wire, error) {
-	conn, err := nfnetlink.Dial(netNS, bufferBytes)
-	if err != nil {
-		return nil, err
-	}
-	return &wire{Conn: conn}, nil
-}
 
 // connection is a netlink connection that is opened on first use and again after an error.
 type connection struct {
 	opts Options
-	wire *wire // nil: dial first
+	wire *ruleset.Conn // nil: dial first
 }
 
-func (c *connection) connected() (*wire, error) {
+func (c *connection) connected() (*ruleset.Conn, error) {
 	if c.wire == nil {
-		w, err := dial(c.opts.NetNS, c.opts.BufferBytes)
+		w, err := ruleset.Dial(c.opts.NetNS, c.opts.BufferBytes)
 		if err != nil {
 			return nil, err
 		}
-		c.wire, w.dormancy = w, c.opts.Dormancy
+		c.wire, w.Dormant = w, c.opts.dormant
 	}
 	return c.wire, nil
 }

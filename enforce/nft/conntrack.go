@@ -113,7 +113,7 @@ func (k *Connections) list(ctx context.Context, of []netip.Prefix) (all [][]byte
 
 // ctQuery asks the kernel for entries.
 type ctQuery struct {
-	family family
+	family nfnetlink.Family
 	attrs  []byte
 }
 
@@ -132,7 +132,7 @@ func (k *Connections) queries(of []netip.Prefix) (list []ctQuery) {
 		return []ctQuery{{family: unix.AF_UNSPEC}}
 	}
 	for _, p := range of {
-		f, source := family(unix.AF_INET), uint16(nl.CTA_IP_V4_SRC)
+		f, source := nfnetlink.Family(unix.AF_INET), uint16(nl.CTA_IP_V4_SRC)
 		if p.Addr().Is6() {
 			f, source = unix.AF_INET6, nl.CTA_IP_V6_SRC
 		}
@@ -274,7 +274,7 @@ func (k *Connections) ask(ctx context.Context, typ uint16, flags netlink.HeaderF
 	if err := w.Deadline(ctx); err != nil {
 		return nil, err
 	}
-	f := family(unix.AF_INET)
+	f := nfnetlink.Family(unix.AF_INET)
 	if _, to := ends(entry); to.Is6() {
 		f = unix.AF_INET6
 	}

@@ -80,12 +80,12 @@ func (k *Kernel) countChains(ctx context.Context, chains []enforce.Element, coun
 	for _, e := range chains {
 		var sum enforce.Counter
 		terms, _ := e.Treatment.Terms()
-		for _, f := range k.families.with(terms.Kind) {
-			s, err := k.wire.readChain(ctx, f, k.opts.Table, string(e.Treatment))
+		for _, f := range k.families.With(terms.Kind) {
+			s, err := k.wire.ReadChain(ctx, f, k.opts.Table, string(e.Treatment))
 			if err != nil {
 				return err
 			}
-			sum = sum.Plus(s.counter)
+			sum = sum.Plus(s.Counter)
 		}
 		counters[e] = sum
 	}

@@ -9,28 +9,31 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/enforce/nft/syntax"
 	"github.com/palisade/palisade/enforce/table"
 )
 
 // declaration is a list of tables in the form that the driver uses.
 type declaration struct {
-	tables   ruleset
-	elements map[nameIn]table.Elements // without the sets that rules fill (table.Set.Dynamic)
-	types    map[nameIn]syntax.Type
+	tables   ruleset.Ruleset
+	elements map[ruleset.NameIn]table.Elements // without the sets that rules fill (table.Set.Dynamic)
+	types    map[ruleset.NameIn]syntax.Type
 }
 
 // declare translates tables into the driver's form, and returns an error if one is not valid.
 func declare(list []table.Table) (*declaration, error) {
-	d := &declaration{tables: ruleset{}, elements: map[nameIn]table.Elements{}, types: map[nameIn]syntax.Type{}}
+	d := &declaration{tables: ruleset.Ruleset{}, elements: map[ruleset.NameIn]table.Elements{}, types: map[ruleset.NameIn]syntax.Type{}}
 	for _, t := range list {
-		f, known := map[table.Family]family{table.Bridge: bridge, table.ARP: arp, table.Inet: inet, table.Netdev: netdev}[t.Family]
+		f, known := map[table.Family]nfnetlink.Family{table.Bridge: ruleset.Bridge, table.ARP: ruleset.ARP, table.Inet: ruleset.Inet,
+			table.Netdev: ruleset.Netdev}[t.Family]
 		if !known || d.tables[f] != nil {
 			return nil, fmt.Errorf("table of family %q: want one of each family bridge, arp, inet and netdev", t.Family)
 		}
-		d.tables[f] = newTables(tables{f})[f]
+		d.tables[f] = ruleset.New(ruleset.Families{f})[f]
 		for i, s := range t.Sets {
-			if err := d.addSet(nameIn{f, s.Name}, i, s); err != nil {
+			if err := d.addSet(ruleset.NameIn{Family: f, Name: s.Name}, i, s); err != nil {
 				return nil, fmt.Errorf("set %s %s: %w", f, s.Name, err)
 			}
 		}
@@ -39,14 +42,14 @@ func declare(list []table.Table) (*declaration, error) {
 			if err != nil {
 				return nil, fmt.Errorf("chain %s %s: %w", f, c.Name, err)
 			}
-			chain.place = i
-			d.tables[f].chains[c.Name] = chain
+			chain.Place = i
+			d.tables[f].Chains[c.Name] = chain
 		}
 	}
 	return d, nil
 }
 
-func (d *declaration) addSet(at nameIn, place int, s table.Set) error {
+func (d *declaration) addSet(at ruleset.NameIn, place int, s table.Set) error {
 	typ, err := syntax.ParseType(s.Type)
 	if err != nil {
 		return err
@@ -55,52 +58,52 @@ func (d *declaration) addSet(at nameIn, place int, s table.Set) error {
 	if err != nil {
 		return err
 	}
-	set := newSet(data)
-	set.place, set.counter, set.size, set.timeout = place, s.Counter, s.Size, s.Timeout
+	set := ruleset.NewSet(data)
+	set.Place, set.Counter, set.Size, set.Timeout = place, s.Counter, s.Size, s.Timeout
 	if s.Raw {
-		if set.printAs, err = rawPair(s.Type); err != nil {
+		if set.PrintAs, err = ruleset.RawPair(s.Type); err != nil {
 			return err
 		}
 	}
 	if s.Timeout > 0 {
-		set.flags |= unix.NFT_SET_TIMEOUT
+		set.Flags |= unix.NFT_SET_TIMEOUT
 	}
 	if s.Dynamic {
-		set.flags |= unix.NFT_SET_EVAL
+		set.Flags |= unix.NFT_SET_EVAL
 	} else {
 		d.elements[at] = s.Elements
 	}
-	d.types[at], d.tables[at.family].sets[at.name] = typ, set
+	d.types[at], d.tables[at.Family].Sets[at.Name] = typ, set
 	return nil
 }
 
-func declareChain(f family, c table.Chain) (*nftChain, error) {
-	chain := &nftChain{}
+func declareChain(f nfnetlink.Family, c table.Chain) (*ruleset.Chain, error) {
+	chain := &ruleset.Chain{}
 	if c.Hook != "" {
 		hook, known := hookNumbers(f)[c.Hook]
 		if !known {
 			return nil, fmt.Errorf("hook %q: want one of %s", c.Hook, strings.Join(slices.Sorted(maps.Keys(hookNumbers(f))), ", "))
 		}
-		chain.sort, chain.hook, chain.prio, chain.policy = "filter", hook, c.Priority, policyAccept
+		chain.Type, chain.Hook, chain.Priority, chain.Policy = "filter", hook, c.Priority, ruleset.PolicyAccept
 	}
 	for _, text := range c.Rules {
 		list, err := syntax.Rule(byte(f), text)
 		if err != nil {
 			return nil, err
 		}
-		rule, err := marshalRule(f, list)
+		rule, err := ruleset.MarshalRule(f, list)
 		if err != nil {
 			return nil, err
 		}
-		chain.rules = append(chain.rules, rule)
+		chain.Rules = append(chain.Rules, rule)
 	}
 	return chain, nil
 }
 
 // hookNumbers returns the hooks of a family. Bridge hooks have the same numbers as inet hooks.
-func hookNumbers(f family) map[string]uint32 {
-	if f == arp {
-		return map[string]uint32{"input": hookARPIn, "output": hookARPOut}
+func hookNumbers(f nfnetlink.Family) map[string]uint32 {
+	if f == ruleset.ARP {
+		return map[string]uint32{"input": ruleset.HookARPIn, "output": ruleset.HookARPOut}
 	}
 	return map[string]uint32{
 		"prerouting": unix.NF_INET_PRE_ROUTING, "input": unix.NF_INET_LOCAL_IN, "forward": unix.NF_INET_FORWARD, "output": unix.NF_INET_LOCAL_OUT,
@@ -108,50 +111,29 @@ func hookNumbers(f family) map[string]uint32 {
 	}
 }
 
-// fits reports whether the kernel can change these tables into the wanted ones without deleting a set or chain that rules use.
-func (r ruleset) fits(want ruleset) bool {
-	for f, t := range r {
-		for name, s := range t.sets {
-			if w := want.of(f).sets[name]; w != nil && !s.same(w) {
-				return false
-			}
-		}
-		for name, c := range t.chains {
-			if w := want.of(f).chains[name]; w != nil && (c.sort == "") != (w.sort == "") {
-				return false
-			}
-		}
-	}
-	return true
-}
-
-// same reports whether a set has the declared type, size and timeout.
-func (s *nftSet) same(want *nftSet) bool {
-	return s.sameType(want) && s.size == want.size && s.timeout == want.timeout
-}
-
 // find returns the tables that the kernel holds (r) as a declaration, and the first difference from d.
-func (d *declaration) find(r ruleset) (found *declaration, problem string) {
-	maps.DeleteFunc(r.of(netdev).chains, func(name string, _ *nftChain) bool { return deviceChainName.MatchString(name) }) // see hooks
-	found = &declaration{tables: r, elements: make(map[nameIn]table.Elements, len(d.elements))}
-	problems := d.tables.problems(r)
+func (d *declaration) find(r ruleset.Ruleset) (found *declaration, problem string) {
+	// see hooks
+	maps.DeleteFunc(r.Of(ruleset.Netdev).Chains, func(name string, _ *ruleset.Chain) bool { return ruleset.DeviceChainName.MatchString(name) })
+	found = &declaration{tables: r, elements: make(map[ruleset.NameIn]table.Elements, len(d.elements))}
+	problems := d.tables.Problems(r)
 	for at, wanted := range d.elements {
-		set := r.of(at.family).sets[at.name]
-		if set == nil || !set.same(d.tables[at.family].sets[at.name]) {
-			problems = append(problems, fmt.Sprintf("set %s %s is not as declared", at.family, at.name))
+		set := r.Of(at.Family).Sets[at.Name]
+		if set == nil || !set.Same(d.tables[at.Family].Sets[at.Name]) {
+			problems = append(problems, fmt.Sprintf("set %s %s is not as declared", at.Family, at.Name))
 			continue
 		}
-		have := make(map[string]struct{}, len(set.elements))
-		for _, e := range set.elements {
-			if text, err := d.types[at].Element(e.Key[:set.keyLen]); err == nil {
+		have := make(map[string]struct{}, len(set.Elements))
+		for _, e := range set.Elements {
+			if text, err := d.types[at].Element(e.Key[:set.KeyLen]); err == nil {
 				have[text] = struct{}{}
 			}
 		}
-		set.elements = nil
+		set.Elements = nil
 		elements := wanted.Replace(have, func(struct{}, struct{}) bool { return true })
 		found.elements[at] = elements
 		for text := range enforce.Changed(elements, wanted, func(struct{}, struct{}) bool { return true }) {
-			problems = append(problems, fmt.Sprintf("set %s %s has other elements, for example %s", at.family, at.name, text))
+			problems = append(problems, fmt.Sprintf("set %s %s has other elements, for example %s", at.Family, at.Name, text))
 			break
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/enforce/table"
 )
 
@@ -18,10 +19,10 @@ import (
 // error nor the start or exit of the process removes anything from the kernel.
 type Table struct {
 	driver
-	invalid error             // why the options can't be used
-	held    *declaration      // what the kernel holds; nil if it is not known
-	handles map[family]string // of the tables after the last Apply, see replaced
-	rest    time.Time         // until then Check does not read the tables
+	invalid error                       // why the options can't be used
+	held    *declaration                // what the kernel holds; nil if it is not known
+	handles map[nfnetlink.Family]string // of the tables after the last Apply, see replaced
+	rest    time.Time                   // until then Check does not read the tables
 }
 
 // Apply makes the kernel hold these tables and no others of this name. It returns nil after it has read back what it changed.
@@ -69,7 +70,7 @@ func (t *Table) bring(ctx context.Context, want *declaration) error {
 		have = found
 	}
 	w := t.writer()
-	queries, err := w.bring(have, want, replaced)
+	queries, err := writeDifference(w, have, want, replaced)
 	if err != nil || w.Len() == 0 {
 		return err
 	}
@@ -79,7 +80,7 @@ func (t *Table) bring(ctx context.Context, want *declaration) error {
 	if err := t.confirm(ctx, queries); err != nil {
 		return err
 	}
-	if known && len(have.tables) == len(want.tables) && len(want.tables.problems(have.tables)) == 0 {
+	if known && len(have.tables) == len(want.tables) && len(want.tables.Problems(have.tables)) == 0 {
 		return nil // only elements have changed, and the kernel was asked for these
 	}
 	_, problem, err := t.compare(ctx, want)
@@ -89,25 +90,25 @@ func (t *Table) bring(ctx context.Context, want *declaration) error {
 	return err
 }
 
-// bring adds the difference between two declarations to a transaction, and returns the queries that verify its elements. With anew, it
-// deletes the tables first.
-func (b *writer) bring(have, want *declaration, anew bool) (queries []nfnetlink.Query, err error) {
-	if anew || !have.tables.fits(want.tables) {
+// writeDifference adds the difference between two declarations to a transaction, and returns the queries that verify its elements. With
+// anew, it deletes the tables first.
+func writeDifference(b *ruleset.Writer, have, want *declaration, anew bool) (queries []nfnetlink.Query, err error) {
+	if anew || !have.tables.Fits(want.tables) {
 		for f, t := range have.tables {
-			if t.exists {
-				b.clear(f)
+			if t.Exists {
+				b.Clear(f)
 			}
 		}
 		have = &declaration{}
 	}
-	now := b.create(have.tables, want.tables)
-	for _, f := range b.families {
-		for _, name := range inOrder(want.tables.of(f).sets) {
-			at := nameIn{f, name}
+	now := b.Create(have.tables, want.tables)
+	for _, f := range b.Families {
+		for _, name := range ruleset.InOrder(want.tables.Of(f).Sets) {
+			at := ruleset.NameIn{Family: f, Name: name}
 			var add, remove []nfnetlink.Element
 			for text := range enforce.Changed(have.elements[at], want.elements[at], func(struct{}, struct{}) bool { return true }) {
 				bytes, err := want.types[at].Key(text)
-				if err != nil || len(bytes) > len(key{}) {
+				if err != nil || len(bytes) > len(nfnetlink.Key{}) {
 					return nil, fmt.Errorf("set %s %s: %w", f, name, cmp.Or(err, errLongKey))
 				}
 				e := nfnetlink.Element{}
@@ -119,23 +120,26 @@ func (b *writer) bring(have, want *declaration, anew bool) (queries []nfnetlink.
 					remove = append(remove, e)
 				}
 			}
-			keyLen := int(now[f].sets[name].keyLen)
-			b.addElements(tables{f}, name, keyLen, add)
-			b.deleteElements(tables{f}, name, keyLen, remove)
+			keyLen := int(now[f].Sets[name].KeyLen)
+			b.AddElements(ruleset.Families{f}, name, keyLen, add)
+			b.DeleteElements(ruleset.Families{f}, name, keyLen, remove)
 		}
 	}
-	b.replace(now, want.tables)
+	b.Replace(now, want.tables)
 	return queries, nil
 }
 
-var errLongKey = fmt.Errorf("an element has at most %d bytes", len(key{}))
+var errLongKey = fmt.Errorf("an element has at most %d bytes", len(nfnetlink.Key{}))
 
 // compare reads the tables, and returns the first difference from the wanted ones, "" if there is none.
 func (t *Table) compare(ctx context.Context, want *declaration) (found *declaration, problem string, err error) {
 	dynamic := func(set string) bool {
-		return slices.ContainsFunc(t.families, func(f family) bool { _, has := want.elements[nameIn{f, set}]; return has })
+		return slices.ContainsFunc(t.families, func(f nfnetlink.Family) bool {
+			_, has := want.elements[ruleset.NameIn{Family: f, Name: set}]
+			return has
+		})
 	}
-	at, err := t.read(ctx, dynamic, func(r ruleset) bool {
+	at, err := t.read(ctx, dynamic, func(r ruleset.Ruleset) bool {
 		found, problem = want.find(r)
 		return problem == ""
 	})

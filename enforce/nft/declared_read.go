@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/enforce/nft/syntax"
 	"github.com/palisade/palisade/enforce/table"
 )
@@ -51,21 +52,21 @@ func (t *Table) Elements(ctx context.Context) (map[string]table.Elements, error)
 }
 
 func (t *Table) list(ctx context.Context, found map[string]map[string]struct{}) error {
-	var tables ruleset
-	if _, err := t.read(ctx, noSet, func(r ruleset) bool { tables = r; return true }); err != nil {
+	var tables ruleset.Ruleset
+	if _, err := t.read(ctx, ruleset.NoSet, func(r ruleset.Ruleset) bool { tables = r; return true }); err != nil {
 		return err
 	}
 	for f, in := range tables {
-		for name, set := range in.sets {
+		for name, set := range in.Sets {
 			if found[name] == nil {
 				found[name] = map[string]struct{}{}
 			}
-			typ, known := syntax.TypeOf(set.keyType)
-			if !known || set.flags&unix.NFT_SET_EVAL != 0 {
+			typ, known := syntax.TypeOf(set.KeyType)
+			if !known || set.Flags&unix.NFT_SET_EVAL != 0 {
 				continue
 			}
-			err := t.wire.elements(ctx, f, t.opts.Table, name, func(e nfnetlink.Element) {
-				if text, err := typ.Element(e.Key[:min(int(set.keyLen), len(e.Key))]); err == nil {
+			err := t.wire.Elements(ctx, f, t.opts.Table, name, func(e nfnetlink.Element) {
+				if text, err := typ.Element(e.Key[:min(int(set.KeyLen), len(e.Key))]); err == nil {
 					found[name][text] = struct{}{}
 				}
 			})
@@ -100,21 +101,21 @@ func (t *Table) count(ctx context.Context, name string) (map[string]enforce.Coun
 	if _, err := t.connected(); err != nil {
 		return nil, err
 	}
-	var tables ruleset
+	var tables ruleset.Ruleset
 	if t.held != nil {
 		tables = t.held.tables
-	} else if _, err := t.read(ctx, noSet, func(r ruleset) bool { tables = r; return true }); err != nil {
+	} else if _, err := t.read(ctx, ruleset.NoSet, func(r ruleset.Ruleset) bool { tables = r; return true }); err != nil {
 		return nil, err
 	}
 	counters := make(map[string]enforce.Counter)
 	for f, in := range tables {
-		set := in.sets[name]
+		set := in.Sets[name]
 		if set == nil {
 			continue
 		}
-		typ, _ := syntax.TypeOf(set.keyType)
-		err := t.wire.elements(ctx, f, t.opts.Table, name, func(e nfnetlink.Element) {
-			if text, err := typ.Element(e.Key[:min(int(set.keyLen), len(e.Key))]); err == nil {
+		typ, _ := syntax.TypeOf(set.KeyType)
+		err := t.wire.Elements(ctx, f, t.opts.Table, name, func(e nfnetlink.Element) {
+			if text, err := typ.Element(e.Key[:min(int(set.KeyLen), len(e.Key))]); err == nil {
 				counters[text] = counters[text].Plus(e.Counter)
 			}
 		})
@@ -126,9 +127,9 @@ func (t *Table) count(ctx context.Context, name string) (map[string]enforce.Coun
 }
 
 // readHandles returns the numbers that the kernel has given to those of the tables that exist.
-func (t *Table) readHandles(ctx context.Context, families tables) (map[family]string, error) {
+func (t *Table) readHandles(ctx context.Context, families ruleset.Families) (map[nfnetlink.Family]string, error) {
 	const attrHandle = 4 // NFTA_TABLE_HANDLE
-	handles := map[family]string{}
+	handles := map[nfnetlink.Family]string{}
 	for _, f := range families {
 		answer, found, err := t.wire.Ask(ctx, unix.NFT_MSG_GETTABLE, f, nfnetlink.AppendString(nil, unix.NFTA_TABLE_NAME, t.opts.Table))
 		if err != nil {

@@ -6,6 +6,8 @@ import (
 	"io"
 	"maps"
 	"slices"
+
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // describedElements is how many elements Describe lists.
@@ -51,26 +53,26 @@ func (d *driver) describe(ctx context.Context, to io.Writer) error {
 		return fmt.Errorf("describe the kernel: %w", err)
 	}
 	for _, f := range d.families {
-		t, err := w.readTable(ctx, f, d.opts.Table, noSet, nil)
+		t, err := w.ReadTable(ctx, f, d.opts.Table, ruleset.NoSet, nil)
 		if err != nil {
 			return fmt.Errorf("describe the kernel: %w", d.failed(err))
 		}
-		if !t.exists {
+		if !t.Exists {
 			fmt.Fprintf(to, "table %s %s is missing\n", f, d.opts.Table)
 			continue
 		}
-		fmt.Fprintf(to, "table %s %s, flags %#x\n", f, d.opts.Table, t.flags)
-		for _, name := range slices.Sorted(maps.Keys(t.chains)) {
-			c := t.chains[name]
+		fmt.Fprintf(to, "table %s %s, flags %#x\n", f, d.opts.Table, t.Flags)
+		for _, name := range slices.Sorted(maps.Keys(t.Chains)) {
+			c := t.Chains[name]
 			base := ""
-			if c.sort != "" {
-				base = fmt.Sprintf(", %s, hook %d, priority %d, policy %d", c.sort, c.hook, c.prio, c.policy)
+			if c.Type != "" {
+				base = fmt.Sprintf(", %s, hook %d, priority %d, policy %d", c.Type, c.Hook, c.Priority, c.Policy)
 			}
-			fmt.Fprintf(to, "  chain %s%s: %d rules, counted %d packets, %d bytes\n", name, base, len(c.rules), c.counter.Packets, c.counter.Bytes)
+			fmt.Fprintf(to, "  chain %s%s: %d rules, counted %d packets, %d bytes\n", name, base, len(c.Rules), c.Counter.Packets, c.Counter.Bytes)
 		}
-		for _, name := range slices.Sorted(maps.Keys(t.sets)) {
-			s := t.sets[name]
-			fmt.Fprintf(to, "  set %s: room for %d, keys of %d bytes, flags %#x, counters %t\n", name, s.size, s.keyLen, s.flags, s.counter)
+		for _, name := range slices.Sorted(maps.Keys(t.Sets)) {
+			s := t.Sets[name]
+			fmt.Fprintf(to, "  set %s: room for %d, keys of %d bytes, flags %#x, counters %t\n", name, s.Size, s.KeyLen, s.Flags, s.Counter)
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // devices has what a Kernel or Lists must know about devices whose packets reach neither a bridge nor the node's own network stack. The
@@ -113,23 +114,23 @@ func (d *devices) check(ctx context.Context) ([]string, error) {
 }
 
 // hasDevices reports whether the table of devices is one of the driver's tables.
-func (d *driver) hasDevices() bool { return slices.Contains(d.families, netdev) }
+func (d *driver) hasDevices() bool { return slices.Contains(d.families, ruleset.Netdev) }
 
 // findDevices adds the table of devices to the families if an earlier process has left one.
 func (d *driver) findDevices(ctx context.Context) error {
 	d.devices.mu.Lock()
 	refused := d.devices.refused != nil
 	d.devices.mu.Unlock()
-	if exists, err := d.exists(ctx, deviceTables()); err != nil || !exists || refused {
+	if exists, err := d.exists(ctx, ruleset.DeviceTables()); err != nil || !exists || refused {
 		return err
 	}
-	d.families = append(deviceTables(), d.families...)
+	d.families = append(ruleset.DeviceTables(), d.families...)
 	return nil
 }
 
 // bringDevices creates the table and the base chains of devices if there are devices and something is blocked (held). add creates the table
 // with everything that the other tables have, and returns its declaration. When no device is left, remove takes the table out of use.
-func (d *driver) bringDevices(ctx context.Context, held bool, add func(context.Context) (*nftTable, error),
+func (d *driver) bringDevices(ctx context.Context, held bool, add func(context.Context) (*ruleset.Table, error),
 	remove func(context.Context) error) error {
 	v := &d.devices
 	v.mu.Lock()
@@ -138,9 +139,9 @@ func (d *driver) bringDevices(ctx context.Context, held bool, add func(context.C
 	v.mu.Unlock()
 	var err error
 	if missing {
-		var t *nftTable
+		var t *ruleset.Table
 		if t, err = add(ctx); err == nil {
-			d.families, d.tables[netdev] = append(deviceTables(), d.families...), t
+			d.families, d.tables[ruleset.Netdev] = append(ruleset.DeviceTables(), d.families...), t
 		}
 	} else if unneeded && remove != nil {
 		if err = remove(ctx); err == nil {
@@ -165,8 +166,8 @@ func (d *driver) bringDevices(ctx context.Context, held bool, add func(context.C
 
 // leaveDevices removes the table of devices from the tables that the driver writes. The kernel may still have it.
 func (d *driver) leaveDevices() {
-	d.families = d.families.without(netdev)
-	delete(d.tables, netdev)
+	d.families = d.families.Without(ruleset.Netdev)
+	delete(d.tables, ruleset.Netdev)
 }
 
 // spareDevices is called after an error. If the kernel refused a transaction that may have changed the table of devices, spareDevices

@@ -1,12 +1,11 @@
 package nft
 
 import (
-	"fmt"
-	"regexp"
 	"slices"
 
 	"github.com/google/nftables/expr"
 
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -32,12 +31,6 @@ type Device struct {
 	Path  Path
 }
 
-// The hooks of family netdev (enum nf_dev_hooks).
-const (
-	hookIngress = 0
-	hookEgress  = 1
-)
-
 // deviceChains returns the chains that the base chains of single devices call. Their names must stay the same across releases: a release
 // does not touch chains that it does not know, so it could not delete the sets that they use.
 func deviceChains() []chain {
@@ -45,24 +38,24 @@ func deviceChains() []chain {
 	frames := append([]match{sourceMAC, destMAC}, addresses...)
 	with := func(m match, more []match) []match { return append([]match{m}, more...) }
 	list := []chain{
-		{name: "sent", hook: hookEgress, matches: with(sentTap, frames), limits: with(sentTap, frames)},
+		{name: "sent", hook: ruleset.HookEgress, matches: with(sentTap, frames), limits: with(sentTap, frames)},
 		{name: "got", matches: with(gotTap, frames), limits: with(gotTap, frames), floods: gotTap},
 		// A switched packet counts towards limits where it comes in, but towards the limit of the receiver's tap where it leaves: only there the
 		// receiver is known.
 		{name: "enter", matches: with(inTap, frames), limits: with(inTap, frames)},
-		{name: "leave", hook: hookEgress, matches: with(outTap, frames), limits: []match{outTap}, floods: outTap},
+		{name: "leave", hook: ruleset.HookEgress, matches: with(outTap, frames), limits: []match{outTap}, floods: outTap},
 		// A packet that a program reads counts towards limits where it leaves, because our rules see it nowhere else.
 		{name: "read", matches: with(inTap, frames)},
-		{name: "deliver", hook: hookEgress, matches: with(outTap, frames), limits: with(outTap, frames), floods: outTap},
-		{name: "tagged", hook: hookEgress, matches: addresses, limits: addresses, depth: pastTags},
+		{name: "deliver", hook: ruleset.HookEgress, matches: with(outTap, frames), limits: with(outTap, frames), floods: outTap},
+		{name: "tagged", hook: ruleset.HookEgress, matches: addresses, limits: addresses, depth: pastTags},
 		{name: "tagged_in", matches: addresses, limits: addresses, depth: behindTag},
 	}
 	for i := range list {
-		list[i].family, list[i].list = netdev, chain.onIngress
+		list[i].family, list[i].list = ruleset.Netdev, chain.onIngress
 		switch {
 		case list[i].depth == pastTags:
 			list[i].list = chain.onTaggedEgress
-		case list[i].hook == hookEgress:
+		case list[i].hook == ruleset.HookEgress:
 			list[i].list = chain.onEgress
 		}
 	}
@@ -116,14 +109,3 @@ func (d Device) hooked() (ingress, egress string) {
 		return "read", "deliver"
 	}
 }
-
-// deviceChain returns the name of a device's base chain. It has the index of the interface, because nftables does not allow every interface
-// name.
-func deviceChain(hook uint32, index int) string {
-	if hook == hookEgress {
-		return fmt.Sprintf("egress_%d", index)
-	}
-	return fmt.Sprintf("ingress_%d", index)
-}
-
-var deviceChainName = regexp.MustCompile(`^(?:in|e)gress_\d+$`)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/internal/testutil/openvswitch"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -296,11 +297,11 @@ func TestDeviceRecreated(t *testing.T) {
 // tries again. The refusal is real, because another process owns the table.
 func TestDevicesRefused(t *testing.T) {
 	b, blocked, innocent := newMacvtapBed(t)
-	var owner *wire
-	b.host.Do(func() (err error) { owner, err = dial(0, 1<<20); return err })
+	var owner *ruleset.Conn
+	b.host.Do(func() (err error) { owner, err = ruleset.Dial(0, 1<<20); return err })
 	var own nfnetlink.Batch
 	a := nfnetlink.AppendUint32(nfnetlink.AppendString(nil, unix.NFTA_TABLE_NAME, "palisade"), unix.NFTA_TABLE_FLAGS, 0x2) // NFT_TABLE_F_OWNER
-	own.Add(unix.NFT_MSG_NEWTABLE, netlink.Create, netdev, "own the table of devices", a)
+	own.Add(unix.NFT_MSG_NEWTABLE, netlink.Create, ruleset.Netdev, "own the table of devices", a)
 	if err := owner.Commit(t.Context(), &own); err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -166,15 +167,15 @@ func (k *Kernel) recordPrograms(ctx context.Context) error {
 	if _, err := h.connected(); err != nil {
 		return err
 	}
-	b := &writer{table: k.opts.Table, dormant: k.opts.dormant, families: deviceTables()}
-	b.addSet(netdev, programSet, newSet(nftables.TypeMark))
+	b := &ruleset.Writer{Table: k.opts.Table, Dormant: k.opts.dormant, Families: ruleset.DeviceTables()}
+	b.AddSet(ruleset.Netdev, programSet, ruleset.NewSet(nftables.TypeMark))
 	var list []nfnetlink.Element
 	for id := range k.xdp.ours {
 		var e nfnetlink.Element
 		binary.NativeEndian.PutUint32(e.Key[:], id)
 		list = append(list, e)
 	}
-	b.addElements(deviceTables(), programSet, 4, list)
+	b.AddElements(ruleset.DeviceTables(), programSet, 4, list)
 	if err := h.commit(ctx, &b.Batch); err != nil {
 		k.xdp.recorded = false
 		return h.failed(err)
@@ -193,7 +194,7 @@ func (k *Kernel) readPrograms(ctx context.Context) error {
 		return err
 	}
 	ours := make(map[uint32]bool)
-	err = w.Dump(ctx, unix.NFT_MSG_GETSETELEM, netdev, nfnetlink.AppendElementList(nil, k.opts.Table, programSet), func(b []byte) {
+	err = w.Dump(ctx, unix.NFT_MSG_GETSETELEM, ruleset.Netdev, nfnetlink.AppendElementList(nil, k.opts.Table, programSet), func(b []byte) {
 		nfnetlink.EachElement(b, func(e nfnetlink.Element) { ours[binary.NativeEndian.Uint32(e.Key[:])] = true })
 	})
 	if err != nil && !errors.Is(err, unix.ENOENT) {

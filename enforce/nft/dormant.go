@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // Dormancy tells whether the tables are dormant, or about to be; see SetDormant. A dormant table keeps its rules and elements, but no
@@ -28,16 +29,16 @@ func SetDormant(ctx context.Context, o Options, dormant bool, spared func(table 
 		return err
 	}
 	defer func() { _ = c.hangUp() }()
-	b := &writer{dormant: func() bool { return dormant }}
-	for _, f := range []family{bridge, arp, inet, netdev} {
+	b := &ruleset.Writer{Dormant: func() bool { return dormant }}
+	for _, f := range []nfnetlink.Family{ruleset.Bridge, ruleset.ARP, ruleset.Inet, ruleset.Netdev} {
 		err := w.Dump(ctx, unix.NFT_MSG_GETTABLE, f, nil, func(table []byte) {
 			name, _ := nfnetlink.FindAttr(table, unix.NFTA_TABLE_NAME)
 			flags, _ := nfnetlink.FindAttr(table, unix.NFTA_TABLE_FLAGS)
-			b.table = nfnetlink.AttrText(name)
-			ours := b.table == c.opts.Table || strings.HasPrefix(b.table, c.opts.Table+"_")
+			b.Table = nfnetlink.AttrText(name)
+			ours := b.Table == c.opts.Table || strings.HasPrefix(b.Table, c.opts.Table+"_")
 			is := nfnetlink.AttrUint32(flags)&unix.NFT_TABLE_F_DORMANT != 0
-			if ours && !spared(b.table) && is != dormant {
-				b.addTable(f)
+			if ours && !spared(b.Table) && is != dormant {
+				b.AddTable(f)
 			}
 		})
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // driver keeps the tables of one name in the kernel as they are declared. There is one for blocks, one for lists and one for each feature
@@ -18,9 +19,9 @@ import (
 type driver struct {
 	mu sync.Mutex // held by each exported method
 	connection
-	families tables
+	families ruleset.Families
 	// tables is the last written or read declaration, without elements; nil if it is not known.
-	tables ruleset
+	tables ruleset.Ruleset
 	// verifiedAt is the moment when the kernel was last found to hold the wanted tables.
 	verifiedAt moment
 	// The tables of features use only the hooks of devices, under mu.
@@ -43,15 +44,15 @@ func (d *driver) Close() error {
 	return d.hangUp()
 }
 
-func (d *driver) writer() *writer {
-	return &writer{table: d.opts.Table, dormant: d.opts.dormant, families: d.families}
+func (d *driver) writer() *ruleset.Writer {
+	return &ruleset.Writer{Table: d.opts.Table, Dormant: d.opts.dormant, Families: d.families}
 }
 
 // read reads the tables and passes them to the callback enough. It reads the elements only of sets for which the callback elements returns
 // true. It reads again if any program changed rules meanwhile, unless enough returns true. It returns the moment before the first reading.
-func (d *driver) read(ctx context.Context, elements func(set string) bool, enough func(ruleset) bool) (at moment, err error) {
+func (d *driver) read(ctx context.Context, elements func(set string) bool, enough func(ruleset.Ruleset) bool) (at moment, err error) {
 	if at, err = d.now(ctx); err == nil {
-		err = d.wire.read(ctx, d.families, d.opts.Table, elements, enough)
+		err = d.wire.Read(ctx, d.families, d.opts.Table, elements, enough)
 	}
 	return at, err
 }
@@ -100,7 +101,7 @@ func (d *driver) Exists(ctx context.Context) (exists bool, err error) {
 }
 
 // exists reports whether one of the families has a table of our name.
-func (d *driver) exists(ctx context.Context, families tables) (bool, error) {
+func (d *driver) exists(ctx context.Context, families ruleset.Families) (bool, error) {
 	w, err := d.connected()
 	if err != nil {
 		return false, err
@@ -115,24 +116,24 @@ func (d *driver) exists(ctx context.Context, families tables) (bool, error) {
 }
 
 // findFamilies sets the families that this kernel supports. All but the optional one, which is ARP, are required.
-func (d *driver) findFamilies(ctx context.Context, optional family) error {
+func (d *driver) findFamilies(ctx context.Context, optional nfnetlink.Family) error {
 	found, err := d.supports(ctx, optional)
 	if err != nil {
 		return err
 	}
-	d.families = nodeTables()
+	d.families = ruleset.NodeTables()
 	if !found {
-		d.families = d.families.without(arp)
+		d.families = d.families.Without(ruleset.ARP)
 	}
 	return nil
 }
 
 // supports reports whether the kernel supports a family.
-func (d *driver) supports(ctx context.Context, f family) (bool, error) {
-	if there, err := d.exists(ctx, tables{f}); err != nil || there {
+func (d *driver) supports(ctx context.Context, f nfnetlink.Family) (bool, error) {
+	if there, err := d.exists(ctx, ruleset.Families{f}); err != nil || there {
 		return there, err
 	}
-	err := d.try(ctx, newTables(tables{f}))
+	err := d.try(ctx, ruleset.New(ruleset.Families{f}))
 	switch {
 	case isRefusal(err) && (errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.EAFNOSUPPORT)):
 		return false, nil
@@ -144,16 +145,16 @@ func (d *driver) supports(ctx context.Context, f family) (bool, error) {
 
 // try asks whether the kernel would accept tables. If not, the error is a RefusedError. Nothing changes, because the transaction ends with
 // a message that the kernel always refuses. It uses a connection of its own, since more refusals may follow the first one.
-func (c *connection) try(ctx context.Context, want ruleset) error {
-	w, err := dial(c.opts.NetNS, c.opts.BufferBytes)
+func (c *connection) try(ctx context.Context, want ruleset.Ruleset) error {
+	w, err := ruleset.Dial(c.opts.NetNS, c.opts.BufferBytes)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = w.Close() }()
-	b := &writer{table: c.opts.Table + "_probe", families: slices.Collect(maps.Keys(want))}
-	b.replace(b.create(nil, want), want)
+	b := &ruleset.Writer{Table: c.opts.Table + "_probe", Families: slices.Collect(maps.Keys(want))}
+	b.Replace(b.Create(nil, want), want)
 	last := b.Len()
-	b.deleteSet(b.families.home(), "none")
+	b.DeleteSet(b.Families.Home(), "none")
 	err = w.Commit(ctx, &b.Batch)
 	if err == nil {
 		return errors.New("the kernel took a transaction that it had to refuse")
@@ -162,4 +163,16 @@ func (c *connection) try(ctx context.Context, want ruleset) error {
 		return nil
 	}
 	return err
+}
+
+// Copied reports whether nft has loaded the tables from a file, and no driver has repaired them since. Such tables have log index 0. Copied
+// changes nothing, and may be called at any time.
+func (d *driver) Copied(ctx context.Context) (copied bool, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	err = d.retryOnce(ctx, func() error {
+		_, err := d.read(ctx, ruleset.OnlyMarker, func(r ruleset.Ruleset) bool { copied = r.Copied(d.families); return true })
+		return err
+	})
+	return copied, err
 }

@@ -1,16 +1,8 @@
 package nft
 
-// This file keeps frames with VLAN tags from misleading the rules on devices.
-//
-// When a guest or a switch sends a frame through a device, a tag is still part of the frame, and the kernel has not parsed the headers
-// behind it. Newer kernels, such as Linux 7.3, do that as soon as a rule asks for `meta protocol` or `meta l4proto`. But on egress they
-// look for the IP header at the wrong offset, 22 bytes into the packet, where its sender can write anything. All later rules would judge
-// the addresses and ports of that header. So these frames must be recognised and judged without either expression.
-
 import (
-	"golang.org/x/sys/unix"
-
 	"github.com/google/nftables/expr"
+	"golang.org/x/sys/unix"
 )
 
 // etherTypeIs matches the EtherType of a frame behind a number of tags. A tag that the kernel keeps beside the frame counts, too.

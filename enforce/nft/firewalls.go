@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // Firewalls returns the names of other programs' tables that close this node's ports by default: the table of firewalld, and tables with an
@@ -25,7 +26,7 @@ func (k *Kernel) Firewalls(ctx context.Context) (names []string, err error) {
 		number, _ := nfnetlink.FindAttr(hook, unix.NFTA_HOOK_HOOKNUM)
 		policy, _ := nfnetlink.FindAttr(chain, unix.NFTA_CHAIN_POLICY)
 		name := nfnetlink.AttrText(table)
-		closes := name == "firewalld" || nfnetlink.AttrUint32(policy) != policyAccept
+		closes := name == "firewalld" || nfnetlink.AttrUint32(policy) != ruleset.PolicyAccept
 		if isBase && nfnetlink.AttrUint32(number) == unix.NF_INET_LOCAL_IN && closes && !slices.Contains(names, name) {
 			names = append(names, name)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/internal/testpacket"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -33,7 +34,7 @@ func (c chain) firstLook(s setList) (rules [][]expr.Any) {
 		}
 		return [][]expr.Any{join(links, accept)}
 	}
-	if c.family == inet && c.hook == unix.NF_INET_PRE_ROUTING {
+	if c.family == ruleset.Inet && c.hook == unix.NF_INET_PRE_ROUTING {
 		if s.has(fsm.Reject, enforce.Page) { // a bridge marks frames to reject, and may have matched them by MAC address
 			accept = join(lacksMark(markReject), accept)
 		}
@@ -59,7 +60,7 @@ func inFirstLook(n namedSet) bool { return n.inFirstLook }
 // inUse reports whether a base chain can drop or answer any packet. Otherwise it does not exist, since even an empty hook takes time.
 func (c chain) inUse(s setList) bool {
 	_, lookups := c.absent(s, inFirstLook, kindTap, kindMAC, kind4, kind6)
-	getsMarkedFrames := c.family == inet && c.hook == unix.NF_INET_PRE_ROUTING && s.answers()
+	getsMarkedFrames := c.family == ruleset.Inet && c.hook == unix.NF_INET_PRE_ROUTING && s.answers()
 	return lookups > 0 || getsMarkedFrames || c.notCanary(kind4) != nil
 }
 
@@ -67,13 +68,13 @@ func (c chain) inUse(s setList) bool {
 // comparisons without a function call.
 func (c chain) notCanary(k kind) []expr.Any {
 	const protocolAt, nextHeaderAt = 9, 6 // offsets in the headers of IPv4 and IPv6
-	switch inBridge := c.family == bridge && c.hook == unix.NF_INET_PRE_ROUTING; {
+	switch inBridge := c.family == ruleset.Bridge && c.hook == unix.NF_INET_PRE_ROUTING; {
 	case inBridge && k == kind4:
 		return []expr.Any{load(expr.PayloadBaseNetworkHeader, protocolAt, 1), compare(expr.CmpOpNeq, testpacket.Protocol)}
 	case inBridge:
 		return []expr.Any{load(expr.PayloadBaseNetworkHeader, nextHeaderAt, 1), compare(expr.CmpOpNeq, testpacket.Protocol)}
-	case c.family == inet && c.hook == unix.NF_INET_LOCAL_OUT && k == kind4:
-		return append(outer.address(inet, dest, k), compare(expr.CmpOpNeq, testpacket.IPv4().AsSlice()...))
+	case c.family == ruleset.Inet && c.hook == unix.NF_INET_LOCAL_OUT && k == kind4:
+		return append(outer.address(ruleset.Inet, dest, k), compare(expr.CmpOpNeq, testpacket.IPv4().AsSlice()...))
 	}
 	return nil
 }

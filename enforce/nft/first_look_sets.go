@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/internal/testpacket"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -26,7 +27,7 @@ type directSets map[base]bool
 func (d directSets) note(id setID, size uint32) {
 	b := id.base
 	singleAddresses := b.class == "" && (b.kind == kind4 || b.kind == kind6) && !b.masked()
-	if singleAddresses && size > firstSize && id.family != netdev {
+	if singleAddresses && size > firstSize && id.family != ruleset.Netdev {
 		d[b] = true
 	}
 }
@@ -41,7 +42,7 @@ func directOf(sets map[setID]*liveSet) directSets {
 
 // anyOf returns the set of class anyClass that has a copy of a key of b. There is none if b is read only after a hit in another set, or
 // directly. The canary's keys have no copy either, so that they cost other packets nothing.
-func (d directSets) anyOf(b base, k key) (base, bool) {
+func (d directSets) anyOf(b base, k nfnetlink.Key) (base, bool) {
 	t, _ := terms(b.class)
 	if b.kind == kindChain || b.class == anyClass || d[b] || t.Kind == enforce.Bridge || t.Kind == enforce.Here {
 		return base{}, false
@@ -61,7 +62,7 @@ var canaryPlaces = sync.OnceValue(func() (list []place) {
 // anyCounts has, for each key in the sets for the first look, the number of elements with this key.
 type anyCounts map[place]int
 
-func (c anyCounts) count(direct directSets, b base, k key, by int) {
+func (c anyCounts) count(direct directSets, b base, k nfnetlink.Key, by int) {
 	if set, has := direct.anyOf(b, k); has {
 		c[place{set, k}] += by
 	}
@@ -100,9 +101,10 @@ func (c anyCounts) add(differences anyCounts) {
 
 // inspectAny returns the keys that the sets for the first look must have, given the keys of all other sets.
 // A set with other keys is replaced: an earlier release, which copies other keys or none, may have run meanwhile.
-func (in *inspection) inspectAny(candidates map[setID]candidate, present map[base]map[key]presence) map[base]map[key]presence {
+func (in *inspection) inspectAny(candidates map[setID]candidate,
+	present map[base]map[nfnetlink.Key]presence) map[base]map[nfnetlink.Key]presence {
 	in.any = anyCounts{}
-	direct, copies := directOf(in.sets), map[base]map[key]presence{}
+	direct, copies := directOf(in.sets), map[base]map[nfnetlink.Key]presence{}
 	for b, keys := range present {
 		for k := range keys {
 			in.any.count(direct, b, k, 1)
@@ -110,7 +112,7 @@ func (in *inspection) inspectAny(candidates map[setID]candidate, present map[bas
 	}
 	for p := range in.any {
 		if copies[p.base] == nil {
-			copies[p.base] = map[key]presence{}
+			copies[p.base] = map[nfnetlink.Key]presence{}
 		}
 		copies[p.base][p.key] = presence{}
 	}
@@ -119,12 +121,12 @@ func (in *inspection) inspectAny(candidates map[setID]candidate, present map[bas
 			continue
 		}
 		keys := copies[id.base]
-		if slices.ContainsFunc(c.state.elements, func(e nfnetlink.Element) bool { _, wanted := keys[e.Key]; return !wanted }) {
+		if slices.ContainsFunc(c.state.Elements, func(e nfnetlink.Element) bool { _, wanted := keys[e.Key]; return !wanted }) {
 			delete(candidates, id)
 			continue
 		}
 		copies[id.base] = keys // also if it is empty: see keptEmpty
-		for _, e := range c.state.elements {
+		for _, e := range c.state.Elements {
 			keys[e.Key] = presence{families: keys[e.Key].families | familyBit(id.family)}
 		}
 	}

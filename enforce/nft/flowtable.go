@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // Flowtable is a flowtable of another program. Packets of its flows pass between its devices without reaching any rule.
@@ -53,9 +54,9 @@ func (k *Kernel) Flowtables(ctx context.Context) ([]Flowtable, error) {
 	}
 	var list []Flowtable
 	for _, f := range []struct {
-		family family
+		family nfnetlink.Family
 		name   string
-	}{{inet, "inet"}, {unix.NFPROTO_IPV4, "ip"}, {unix.NFPROTO_IPV6, "ip6"}} {
+	}{{ruleset.Inet, "inet"}, {unix.NFPROTO_IPV4, "ip"}, {unix.NFPROTO_IPV6, "ip6"}} {
 		err := w.Dump(ctx, unix.NFT_MSG_GETFLOWTABLE, f.family, nil, func(b []byte) {
 			t := parseFlowtable(b)
 			t.Family = f.name

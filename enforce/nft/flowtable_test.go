@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 func TestParseFlowtable(t *testing.T) {
@@ -39,7 +40,7 @@ func TestFlowtables(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = k.Close() })
-	var first *wire
+	var first *ruleset.Conn
 	for range 3 {
 		if list, err := k.Flowtables(t.Context()); err != nil || len(list) > 0 {
 			t.Errorf("a new network namespace has %+v, %v", list, err)

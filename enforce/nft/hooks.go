@@ -9,6 +9,8 @@ import (
 
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // hooks manages the base chains of devices in a table of family netdev. It has a connection of its own. It is not safe for concurrent use.
@@ -37,37 +39,37 @@ func (h *hooks) failure(d Device) error {
 var errNoEgress = errors.New("this kernel drops only packets that come in through a device (Linux 5.16 or later also drops those that leave)")
 
 func newHooks(o Options, called func(Device) (ingress, egress string)) hooks {
-	return hooks{connection: connection{opts: o}, called: called, links: links{o.NetNS}, priority: priorityFirst}
+	return hooks{connection: connection{opts: o}, called: called, links: links{o.NetNS}, priority: ruleset.PriorityFirst}
 }
 
 // declare declares the base chains of a device. Each has one rule, which goes to a chain for all devices of that path.
-func (h *hooks) declare(d Device) ruleset {
+func (h *hooks) declare(d Device) ruleset.Ruleset {
 	ingress, egress := h.called(d)
-	r := newTables(deviceTables())
-	for hook, to := range map[uint32]string{hookIngress: ingress, hookEgress: egress} {
-		if hook == hookEgress && h.ingressOnly {
+	r := ruleset.New(ruleset.DeviceTables())
+	for hook, to := range map[uint32]string{ruleset.HookIngress: ingress, ruleset.HookEgress: egress} {
+		if hook == ruleset.HookEgress && h.ingressOnly {
 			continue
 		}
-		r[netdev].chains[deviceChain(hook, d.Index)] = &nftChain{
-			sort: "filter", hook: hook, prio: h.priority, policy: policyAccept, device: d.Name,
-			rules: marshalRules(netdev, [][]expr.Any{verdict(expr.VerdictGoto, to)}),
+		r[ruleset.Netdev].Chains[ruleset.DeviceChain(hook, d.Index)] = &ruleset.Chain{
+			Type: "filter", Hook: hook, Priority: h.priority, Policy: ruleset.PolicyAccept, Device: d.Name,
+			Rules: ruleset.MarshalRules(ruleset.Netdev, [][]expr.Any{verdict(expr.VerdictGoto, to)}),
 		}
 	}
 	return r
 }
 
 // read returns the base chains of devices in the table.
-func (h *hooks) read(ctx context.Context) (ruleset, error) {
+func (h *hooks) read(ctx context.Context) (ruleset.Ruleset, error) {
 	if _, err := h.connected(); err != nil {
 		return nil, err
 	}
-	r := newTables(deviceTables())
-	t := r[netdev]
-	if err := h.wire.readChains(ctx, netdev, h.opts.Table, t); err != nil {
+	r := ruleset.New(ruleset.DeviceTables())
+	t := r[ruleset.Netdev]
+	if err := h.wire.ReadChains(ctx, ruleset.Netdev, h.opts.Table, t); err != nil {
 		return nil, err
 	}
-	maps.DeleteFunc(t.chains, func(name string, _ *nftChain) bool { return !deviceChainName.MatchString(name) })
-	return r, h.wire.readRules(ctx, netdev, h.opts.Table, t)
+	maps.DeleteFunc(t.Chains, func(name string, _ *ruleset.Chain) bool { return !ruleset.DeviceChainName.MatchString(name) })
+	return r, h.wire.ReadRules(ctx, ruleset.Netdev, h.opts.Table, t)
 }
 
 // bring creates the missing base chains, and deletes those of devices that are gone. Afterwards unenforceable has the devices that the
@@ -109,8 +111,8 @@ func (h *hooks) fix(ctx context.Context, fixes map[Device]hookFix) error {
 		if _, err := h.connected(); err != nil {
 			return err
 		}
-		b := writer{table: h.opts.Table, families: deviceTables()}
-		b.replace(b.create(fix.have, fix.want), fix.want)
+		b := ruleset.Writer{Table: h.opts.Table, Families: ruleset.DeviceTables()}
+		b.Replace(b.Create(fix.have, fix.want), fix.want)
 		err := h.commit(ctx, &b.Batch)
 		if err == nil {
 			continue
@@ -169,26 +171,26 @@ func (h *hooks) check(ctx context.Context) (problems []string, err error) {
 }
 
 // hookFix has the present and the wanted base chains of a device.
-type hookFix struct{ have, want ruleset }
+type hookFix struct{ have, want ruleset.Ruleset }
 
 // fixes returns the devices whose base chains are wrong. Chains that belong to no device are under the zero Device.
-func (h *hooks) fixes(have ruleset) map[Device]hookFix {
+func (h *hooks) fixes(have ruleset.Ruleset) map[Device]hookFix {
 	fixes := make(map[Device]hookFix)
-	left := have.clone()
+	left := have.Clone()
 	for _, d := range h.list {
-		fix := hookFix{newTables(deviceTables()), h.declare(d)}
-		for name := range fix.want[netdev].chains {
-			if c := left[netdev].chains[name]; c != nil {
-				fix.have[netdev].chains[name] = c
-				delete(left[netdev].chains, name)
+		fix := hookFix{ruleset.New(ruleset.DeviceTables()), h.declare(d)}
+		for name := range fix.want[ruleset.Netdev].Chains {
+			if c := left[ruleset.Netdev].Chains[name]; c != nil {
+				fix.have[ruleset.Netdev].Chains[name] = c
+				delete(left[ruleset.Netdev].Chains, name)
 			}
 		}
-		if len(fix.want.problems(fix.have)) > 0 {
+		if len(fix.want.Problems(fix.have)) > 0 {
 			fixes[d] = fix
 		}
 	}
-	if len(left[netdev].chains) > 0 {
-		fixes[Device{}] = hookFix{left, newTables(deviceTables())}
+	if len(left[ruleset.Netdev].Chains) > 0 {
+		fixes[Device{}] = hookFix{left, ruleset.New(ruleset.DeviceTables())}
 	}
 	return fixes
 }

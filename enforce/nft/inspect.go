@@ -3,7 +3,6 @@ package nft
 import (
 	"cmp"
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 
@@ -11,14 +10,15 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // inspection has the elements of blocks that were found in a ruleset, and the tables that are needed to enforce all of them.
 type inspection struct {
-	families tables
-	have     ruleset            // our part of the ruleset
-	tables   ruleset            // the wanted tables, without the chains of treatments
-	want     ruleset            // the wanted tables, with the chains of treatments
+	families ruleset.Families
+	have     ruleset.Ruleset    // our part of the ruleset
+	tables   ruleset.Ruleset    // the wanted tables, without the chains of treatments
+	want     ruleset.Ruleset    // the wanted tables, with the chains of treatments
 	sets     map[setID]*liveSet // the sets that tables has
 	held     map[enforce.Element]struct{}
 	jumps    map[place]enforce.Treatment
@@ -30,12 +30,6 @@ type inspection struct {
 	problems []string      // differences from the tables that we write
 	lacking  grouped       // elements to add
 	junk     []setElements // elements that are not ours
-}
-
-// nameIn is the name of a set or chain in the table of a family.
-type nameIn struct {
-	family family
-	name   string
 }
 
 type setElements struct {
@@ -58,19 +52,19 @@ func (in *inspection) problem(format string, args ...any) {
 type candidate struct {
 	name       string
 	generation int
-	state      *nftSet
+	state      *ruleset.Set
 }
 
 // inspect compares a ruleset with the layout of blocks. It is pure. An element that only one of the tables has counts as held: our own
 // transactions change all tables, so another program deleted it from the others.
-func inspect(families tables, r ruleset, sizes func(base) uint32) inspection {
+func inspect(families ruleset.Families, r ruleset.Ruleset, sizes func(base) uint32) inspection {
 	in := inspection{
 		families: families,
-		have:     r.onlyBlocks(families),
+		have:     onlyBlocks(r, families),
 		sets:     make(map[setID]*liveSet),
 		jumps:    make(map[place]enforce.Treatment),
 		lacking:  make(grouped),
-		index:    r.index(families),
+		index:    r.Index(families),
 	}
 	candidates := make(map[setID]candidate)
 	newest := make(map[setID]int) // the highest generation of each set
@@ -79,10 +73,10 @@ func inspect(families tables, r ruleset, sizes func(base) uint32) inspection {
 	}
 	largest := 0
 	for _, c := range candidates {
-		largest = max(largest, len(c.state.elements))
+		largest = max(largest, len(c.state.Elements))
 	}
 	in.held = make(map[enforce.Element]struct{}, largest)
-	present := make(map[base]map[key]presence)
+	present := make(map[base]map[nfnetlink.Key]presence)
 	for _, b := range exactBases() {
 		present[b] = nil
 	}
@@ -92,7 +86,7 @@ func inspect(families tables, r ruleset, sizes func(base) uint32) inspection {
 			delete(candidates, id)
 		}
 	}
-	choose := func(sets map[base]map[key]presence) {
+	choose := func(sets map[base]map[nfnetlink.Key]presence) {
 		for b, keys := range sets {
 			for _, f := range families {
 				if b.in(f) {
@@ -106,24 +100,24 @@ func inspect(families tables, r ruleset, sizes func(base) uint32) inspection {
 	choose(present)
 	choose(in.inspectAny(candidates, present))
 	in.tables = declareBlocks(families, noBlocks(families), nil, in.sets)
-	treatments := in.have.treatments()
+	treatments := treatmentsOf(in.have)
 	for _, t := range treatments {
 		in.held[enforce.Element{Treatment: t}] = struct{}{}
 	}
-	in.want = in.tables.with(declareTreatments(families, treatments))
-	in.problems = append(in.problems, in.want.problems(in.have)...)
+	in.want = in.tables.With(declareTreatments(families, treatments))
+	in.problems = append(in.problems, in.want.Problems(in.have)...)
 	in.markerLost = len(in.held) > 0 && in.index == 0
 	slices.Sort(in.problems)
 	return in
 }
 
 // pick selects the generation of each set that is in use. Others were left by a process that ended while a set grew.
-func (in *inspection) pick(f family, candidates map[setID]candidate, newest map[setID]int) {
+func (in *inspection) pick(f nfnetlink.Family, candidates map[setID]candidate, newest map[setID]int) {
 	t := in.have[f]
 	used := make(map[string]bool)
-	for _, c := range t.chains {
-		for _, rule := range c.rules {
-			for name := range lookupSets(rule) {
+	for _, c := range t.Chains {
+		for _, rule := range c.Rules {
+			for name := range ruleset.LookupSets(rule) {
 				used[name] = true
 			}
 		}
@@ -132,9 +126,9 @@ func (in *inspection) pick(f family, candidates map[setID]candidate, newest map[
 		if used[a.name] != used[b.name] {
 			return used[a.name]
 		}
-		return cmp.Or(cmp.Compare(len(a.state.elements), len(b.state.elements)), cmp.Compare(a.generation, b.generation)) > 0
+		return cmp.Or(cmp.Compare(len(a.state.Elements), len(b.state.Elements)), cmp.Compare(a.generation, b.generation)) > 0
 	}
-	for name, s := range t.sets {
+	for name, s := range t.Sets {
 		b, generation, ours := parseName(name)
 		if !ours {
 			continue // the set of the index marker
@@ -142,8 +136,8 @@ func (in *inspection) pick(f family, candidates map[setID]candidate, newest map[
 		id := setID{f, b}
 		newest[id] = max(newest[id], generation)
 		want := b.spec(0, 0)
-		unreadable := (s.flags^want.flags)&(unix.NFT_SET_INTERVAL|unix.NFT_SET_MAP) != 0
-		if !b.in(f) || unreadable || s.keyType != want.keyType || s.keyLen != want.keyLen {
+		unreadable := (s.Flags^want.Flags)&(unix.NFT_SET_INTERVAL|unix.NFT_SET_MAP) != 0
+		if !b.in(f) || unreadable || s.KeyType != want.KeyType || s.KeyLen != want.KeyLen {
 			continue
 		}
 		c := candidate{name, generation, s}
@@ -153,35 +147,20 @@ func (in *inspection) pick(f family, candidates map[setID]candidate, newest map[
 	}
 }
 
-// lookupSets iterates over the sets that a rule looks into.
-func lookupSets(rule []byte) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for _, one := range nfnetlink.Attrs(rule) {
-			if name, _ := nfnetlink.FindAttr(one, unix.NFTA_EXPR_NAME); nfnetlink.AttrText(name) != "lookup" {
-				continue
-			}
-			data, _ := nfnetlink.FindAttr(one, unix.NFTA_EXPR_DATA)
-			if set, ok := nfnetlink.FindAttr(data, unix.NFTA_LOOKUP_SET); ok && !yield(nfnetlink.AttrText(set)) {
-				return
-			}
-		}
-	}
-}
-
 // readElements adds the elements of a set to present. If an element has another chain in another table, it returns false and adds nothing.
-func (in *inspection) readElements(id setID, c candidate, present map[base]map[key]presence) bool {
+func (in *inspection) readElements(id setID, c candidate, present map[base]map[nfnetlink.Key]presence) bool {
 	keys := present[id.base]
-	for _, e := range c.state.elements {
+	for _, e := range c.state.Elements {
 		if known, ok := keys[e.Key]; ok && known.chain != e.Chain {
 			return false
 		}
 	}
 	if len(keys) == 0 {
-		keys = make(map[key]presence, len(c.state.elements))
+		keys = make(map[nfnetlink.Key]presence, len(c.state.Elements))
 		present[id.base] = keys
 	}
 	var junk []nfnetlink.Element
-	for _, e := range c.state.elements {
+	for _, e := range c.state.Elements {
 		el, ok := elementOf(id.base, e.Key, e.Chain)
 		if !ok {
 			junk = append(junk, e)
@@ -201,24 +180,24 @@ func (in *inspection) readElements(id setID, c candidate, present map[base]map[k
 }
 
 // familyBit returns the bit that stands for the family. Eight bits are enough, because the numbers of all families are below eight.
-func familyBit(f family) uint8 { return 1 << f }
+func familyBit(f nfnetlink.Family) uint8 { return 1 << f }
 
 // chooseGeneration decides whether the set c can stay in use. If not, a new generation replaces it and takes over its counters. In both
 // cases chooseGeneration records the elements that must be added.
-func (in *inspection) chooseGeneration(id setID, c candidate, found bool, newest int, keys map[key]presence, size uint32) {
+func (in *inspection) chooseGeneration(id setID, c candidate, found bool, newest int, keys map[nfnetlink.Key]presence, size uint32) {
 	if len(keys) == 0 && id.base.transient() {
 		return
 	}
 	live := &liveSet{name: c.name, generation: c.generation, count: len(keys)}
 	in.sets[id] = live
 	if found {
-		live.size = c.state.size
+		live.size = c.state.Size
 	}
-	unprintable := found && id.family == netdev && !c.state.userData // see integerKeys
-	if !found || unprintable || !c.state.sameType(id.base.spec(0, 0)) || c.state.size < uint32(len(keys)) {
+	unprintable := found && id.family == ruleset.Netdev && !c.state.UserData // see integerKeys
+	if !found || unprintable || !c.state.SameType(id.base.spec(0, 0)) || c.state.Size < uint32(len(keys)) {
 		if found {
-			in.problem("set %s %s has flags %#x, size %d, counters: %t", id.family, c.name, c.state.flags, c.state.size, c.state.counter)
-			for _, e := range c.state.elements {
+			in.problem("set %s %s has flags %#x, size %d, counters: %t", id.family, c.name, c.state.Flags, c.state.Size, c.state.Counter)
+			for _, e := range c.state.Elements {
 				if _, ok := keys[e.Key]; ok {
 					in.lacking[id] = append(in.lacking[id], e)
 				}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // firstSize is the largest size of a new set. The kernel clears the memory of a set before it creates the set. After another program has
@@ -54,7 +55,7 @@ type Kernel struct {
 // Open connects to the kernel. It changes nothing. Call Adopt next; only Exists, Index, Missing, Firewalls and Flowtables may be called
 // before.
 func Open(o Options) (*Kernel, error) {
-	k := &Kernel{driver: driver{families: nodeTables()}}
+	k := &Kernel{driver: driver{families: ruleset.NodeTables()}}
 	if err := k.open(o, "palisade", 1_000); err != nil {
 		return nil, err
 	}
@@ -80,10 +81,10 @@ func (k *Kernel) Index(ctx context.Context) (index uint64, err error) {
 		if err != nil {
 			return err
 		}
-		home := k.families.home()
-		t, err := w.readTable(ctx, home, k.opts.Table, onlyMarker, make(map[string]int))
+		home := k.families.Home()
+		t, err := w.ReadTable(ctx, home, k.opts.Table, ruleset.OnlyMarker, make(map[string]int))
 		if err == nil {
-			index = ruleset{home: t}.index(k.families)
+			index = ruleset.Ruleset{home: t}.Index(k.families)
 		}
 		return err
 	})
@@ -106,7 +107,7 @@ func (k *Kernel) Adopt(ctx context.Context) (Held, error) {
 	defer k.mu.Unlock()
 	var intact bool
 	err := k.retryOnce(ctx, func() (err error) {
-		if err := k.choose(ctx, arp); err != nil {
+		if err := k.choose(ctx, ruleset.ARP); err != nil {
 			return err
 		}
 		intact, err = k.load(ctx)
@@ -139,12 +140,12 @@ func (k *Kernel) Held() (held Held, ok bool) {
 func (k *Kernel) load(ctx context.Context) (intact bool, err error) {
 	intact = true
 	for attempt := 1; ; attempt++ {
-		var r ruleset
-		at, err := k.read(ctx, blockSet, func(read ruleset) bool { r = read; return false })
+		var r ruleset.Ruleset
+		at, err := k.read(ctx, blockSet, func(read ruleset.Ruleset) bool { r = read; return false })
 		if err != nil {
 			return false, err
 		}
-		if r.copied(k.families) && !k.hasDevices() { // the file may have brought a table of devices, too
+		if r.Copied(k.families) && !k.hasDevices() { // the file may have brought a table of devices, too
 			if err := k.findDevices(ctx); err != nil {
 				return false, err
 			}

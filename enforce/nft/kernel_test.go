@@ -17,6 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // story returns a set of elements of every kind.
@@ -370,7 +372,7 @@ func checkLoad(t *testing.T, count int) {
 	list := addresses(count)
 	apply(t, k, 1, list, nil)
 	for _, table := range []string{"bridge", "inet"} {
-		set := k.sets[setID{map[string]family{"bridge": bridge, "inet": inet}[table], base{kind: kind4, bits: 32}}]
+		set := k.sets[setID{map[string]nfnetlink.Family{"bridge": ruleset.Bridge, "inet": ruleset.Inet}[table], base{kind: kind4, bits: 32}}]
 		out := n.Run("nft", "-n", "list", "set", table, "palisade", set.name)
 		if got := strings.Count(out, "counter packets"); got != count {
 			t.Errorf("%s has %d elements, want %d", table, got, count)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -105,7 +106,7 @@ func parseName(s string) (b base, generation int, ok bool) {
 // blockSet reports whether a set has elements of blocks or the index marker.
 func blockSet(name string) bool {
 	_, _, ours := parseName(name)
-	return ours || name == markerSet
+	return ours || name == ruleset.MarkerSet
 }
 
 // known reports whether we ever create such a set.
@@ -163,18 +164,18 @@ func (b base) masked() bool {
 // in reports whether the table of a family has this set. Hardware addresses and ports of bridges are matched where frames have them: on
 // bridges and devices. The table of devices has no sets for answers, because the node can't answer there. ARP packets are matched by
 // interface alone.
-func (b base) in(f family) bool {
+func (b base) in(f nfnetlink.Family) bool {
 	t, _ := terms(b.class)
 	if t.Kind == anyKind {
-		return f == bridge || f == inet && b.kind != kindMAC
+		return f == ruleset.Bridge || f == ruleset.Inet && b.kind != kindMAC
 	}
-	if f == arp {
-		return b.kind == kindTap && treats(f, t.Kind)
+	if f == ruleset.ARP {
+		return b.kind == kindTap && ruleset.Treats(f, t.Kind)
 	}
-	if f == bridge || b.class == "" {
-		return f != inet || b.kind != kindMAC
+	if f == ruleset.Bridge || b.class == "" {
+		return f != ruleset.Inet || b.kind != kindMAC
 	}
-	if f == netdev {
+	if f == ruleset.Netdev {
 		return t.Kind != enforce.Bridge && t.Kind != enforce.Page && t.Kind != enforce.Here
 	}
 	return b.kind != kindMAC && t.Kind != enforce.Bridge
@@ -207,12 +208,12 @@ func (k kind) dataType() nftables.SetDatatype {
 // place is the location of an element in the kernel. For an element with a chain, keyOf returns the first slot.
 type place struct {
 	base base
-	key  key
+	key  nfnetlink.Key
 }
 
 // keyOf returns the location of an element, or an error if the kernel can't hold it.
-func keyOf(e enforce.Element) (base, key, error) {
-	var k key
+func keyOf(e enforce.Element) (base, nfnetlink.Key, error) {
+	var k nfnetlink.Key
 	fields := 0
 	var b base
 	if e.Tap != "" {
@@ -258,7 +259,7 @@ func keyOf(e enforce.Element) (base, key, error) {
 
 // elementOf is the inverse of keyOf. chain is the chain of an element in a verdict map. ok is false for an element that we would not have
 // written.
-func elementOf(b base, k key, chain string) (e enforce.Element, ok bool) {
+func elementOf(b base, k nfnetlink.Key, chain string) (e enforce.Element, ok bool) {
 	switch b.kind {
 	case kindTap:
 		e.Tap = nfnetlink.AttrText(k[:])
@@ -277,5 +278,3 @@ func elementOf(b base, k key, chain string) (e enforce.Element, ok bool) {
 	back, same, err := keyOf(e)
 	return e, err == nil && back == b && same == k
 }
-
-type key = nfnetlink.Key

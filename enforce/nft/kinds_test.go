@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // as returns elements with a treatment. If the treatment has a chain, the element of the chain is added.
@@ -144,8 +145,9 @@ func TestMissing(t *testing.T) {
 	if generation(t, k) != before {
 		t.Error("something was written")
 	}
-	wrong := newTables(tables{bridge})
-	wrong[bridge].chains["first"] = &nftChain{sort: "nat", hook: unix.NF_INET_PRE_ROUTING, policy: policyAccept} // no bridge supports NAT
+	wrong := ruleset.New(ruleset.Families{ruleset.Bridge})
+	// no bridge supports NAT
+	wrong[ruleset.Bridge].Chains["first"] = &ruleset.Chain{Type: "nat", Hook: unix.NF_INET_PRE_ROUTING, Policy: ruleset.PolicyAccept}
 	err := k.try(t.Context(), wrong)
 	if refused := (*nfnetlink.RefusedError)(nil); !errors.As(err, &refused) {
 		t.Errorf("a chain that the kernel can't have: %v", err)

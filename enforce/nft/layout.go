@@ -8,28 +8,18 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
-	"github.com/google/nftables/expr"
-
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
-)
-
-// Hook priorities. Ours come before defragmentation (-400) and conntrack (-200), so that fragments and packets of established flows are
-// dropped, too. After routing we also have a chain after source NAT (100), where packets have the addresses with which they leave.
-const (
-	priorityFirst    = -500
-	priorityAfterNAT = 250
-	// priorityReroute comes directly after our first chain for output.
-	priorityReroute = priorityFirst + 1
-
-	policyAccept = 1 // NF_ACCEPT
 )
 
 // chain describes a chain of the tables of blocks: which fields of a packet it looks up, and which rules it has for given sets.
 type chain struct {
-	family   family
+	family   nfnetlink.Family
 	name     string
 	sort     string // type of a base chain: "filter" or "route"; "" for other chains
 	hook     uint32
@@ -87,33 +77,31 @@ func (m match) looksFor(k kind) bool {
 
 // chains returns every chain that the tables of these families can have, except for the base chains of single devices. enforce/DESIGN.md
 // shows which packets reach which chain.
-func chains(families tables) []chain {
+func chains(families ruleset.Families) []chain {
 	return slices.DeleteFunc(append(nodeChains(), deviceChains()...), func(c chain) bool { return !slices.Contains(families, c.family) })
 }
 
-// The hooks of family arp.
-const (
-	hookARPIn  = 0 // NF_ARP_IN
-	hookARPOut = 1 // NF_ARP_OUT
-)
-
-// nodeChains returns the chains of nodeTables. Bridge hooks have the same numbers as inet hooks.
+// nodeChains returns the chains of ruleset.NodeTables. Bridge hooks have the same numbers as inet hooks.
 func nodeChains() []chain {
 	all, links := []match{inTap, sourceMAC, destMAC, source, dest}, []match{inTap, sourceMAC}
 	hooked := []chain{
-		{family: bridge, name: "prerouting", hook: unix.NF_INET_PRE_ROUTING, priority: priorityFirst, matches: all,
+		{family: ruleset.Bridge, name: "prerouting", hook: unix.NF_INET_PRE_ROUTING, priority: ruleset.PriorityFirst, matches: all,
 			limits: all, tagged: "tagged"},
-		{family: bridge, name: "input", hook: unix.NF_INET_LOCAL_IN, priority: priorityFirst, matches: links,
+		{family: ruleset.Bridge, name: "input", hook: unix.NF_INET_LOCAL_IN, priority: ruleset.PriorityFirst, matches: links,
 			limits: links, unless: notReserved()},
-		{family: bridge, name: "output", hook: unix.NF_INET_LOCAL_OUT, priority: priorityFirst, matches: []match{outTap, destMAC, dest},
-			limits: []match{destMAC}, tagged: "tagged_output", floods: outTap},
-		{family: bridge, name: "postrouting", hook: unix.NF_INET_POST_ROUTING, priority: priorityFirst, matches: []match{outTap},
+		{family: ruleset.Bridge, name: "output", hook: unix.NF_INET_LOCAL_OUT, priority: ruleset.PriorityFirst,
+			matches: []match{outTap, destMAC, dest},
+			limits:  []match{destMAC}, tagged: "tagged_output", floods: outTap},
+		{family: ruleset.Bridge, name: "postrouting", hook: unix.NF_INET_POST_ROUTING, priority: ruleset.PriorityFirst, matches: []match{outTap},
 			limits: []match{outTap}, floods: outTap},
-		{family: inet, name: "prerouting", hook: unix.NF_INET_PRE_ROUTING, priority: priorityFirst, matches: []match{inTap, source, dest},
-			limits: []match{inTap, source, dest}},
-		{family: inet, name: "output", hook: unix.NF_INET_LOCAL_OUT, priority: priorityFirst, matches: []match{dest}, limits: []match{dest}},
-		{family: inet, name: "postrouting", hook: unix.NF_INET_POST_ROUTING, priority: priorityAfterNAT, matches: []match{outTap, source, dest},
-			limits: []match{outTap}},
+		{family: ruleset.Inet, name: "prerouting", hook: unix.NF_INET_PRE_ROUTING, priority: ruleset.PriorityFirst,
+			matches: []match{inTap, source, dest},
+			limits:  []match{inTap, source, dest}},
+		{family: ruleset.Inet, name: "output", hook: unix.NF_INET_LOCAL_OUT, priority: ruleset.PriorityFirst, matches: []match{dest},
+			limits: []match{dest}},
+		{family: ruleset.Inet, name: "postrouting", hook: unix.NF_INET_POST_ROUTING, priority: ruleset.PriorityAfterNAT,
+			matches: []match{outTap, source, dest},
+			limits:  []match{outTap}},
 	}
 	var list []chain
 	for _, c := range hooked {
@@ -126,26 +114,27 @@ func nodeChains() []chain {
 	never := func(setList) bool { return false }
 	pages := func(s setList) bool { return s.has(enforce.Page) }
 	return append(list,
-		chain{family: arp, name: "input", sort: "filter", hook: hookARPIn, priority: priorityFirst, matches: []match{inTap}, list: chain.links},
-		chain{family: arp, name: "output", sort: "filter", hook: hookARPOut, priority: priorityFirst,
+		chain{family: ruleset.ARP, name: "input", sort: "filter", hook: ruleset.HookARPIn, priority: ruleset.PriorityFirst,
+			matches: []match{inTap}, list: chain.links},
+		chain{family: ruleset.ARP, name: "output", sort: "filter", hook: ruleset.HookARPOut, priority: ruleset.PriorityFirst,
 			matches: []match{outTap}, list: chain.links},
-		chain{family: bridge, name: "tagged", hook: unix.NF_INET_PRE_ROUTING, matches: []match{source, dest}, depth: behindTag,
+		chain{family: ruleset.Bridge, name: "tagged", hook: unix.NF_INET_PRE_ROUTING, matches: []match{source, dest}, depth: behindTag,
 			list: chain.taggedRules},
-		chain{family: bridge, name: "tagged_output", hook: unix.NF_INET_LOCAL_OUT, matches: []match{dest}, depth: pastTags,
+		chain{family: ruleset.Bridge, name: "tagged_output", hook: unix.NF_INET_LOCAL_OUT, matches: []match{dest}, depth: pastTags,
 			list: chain.taggedRules},
-		chain{family: inet, name: "refuse", list: chain.reject, needed: rejects},
-		chain{family: bridge, name: "refuse", list: chain.refuse, needed: rejects},
-		chain{family: bridge, name: "page", list: chain.page, needed: pages},
-		chain{family: bridge, name: "page_reply", list: chain.pageReply, needed: pages},
-		chain{family: bridge, name: "hand_up", list: chain.handUp, needed: setList.answers},
-		chain{family: inet, name: "page_reply", list: chain.pageReply, needed: pages},
+		chain{family: ruleset.Inet, name: "refuse", list: chain.reject, needed: rejects},
+		chain{family: ruleset.Bridge, name: "refuse", list: chain.refuse, needed: rejects},
+		chain{family: ruleset.Bridge, name: "page", list: chain.page, needed: pages},
+		chain{family: ruleset.Bridge, name: "page_reply", list: chain.pageReply, needed: pages},
+		chain{family: ruleset.Bridge, name: "hand_up", list: chain.handUp, needed: setList.answers},
+		chain{family: ruleset.Inet, name: "page_reply", list: chain.pageReply, needed: pages},
 		// This chain refers to no set, so an earlier release can delete all sets although it leaves the chain alone.
-		chain{family: inet, name: "page_reroute", sort: "route", hook: unix.NF_INET_LOCAL_OUT, priority: priorityReroute,
+		chain{family: ruleset.Inet, name: "page_reroute", sort: "route", hook: unix.NF_INET_LOCAL_OUT, priority: ruleset.PriorityReroute,
 			list: chain.pageReroute, needed: pages},
 		// Earlier releases have these. They are listed so that they are deleted.
-		chain{family: inet, name: "reject", needed: never}, // nft can't parse a keyword as a name
-		chain{family: inet, name: "page_nat", needed: never},
-		chain{family: inet, name: "page_nat_own", needed: never},
+		chain{family: ruleset.Inet, name: "reject", needed: never}, // nft can't parse a keyword as a name
+		chain{family: ruleset.Inet, name: "page_nat", needed: never},
+		chain{family: ruleset.Inet, name: "page_nat_own", needed: never},
 	)
 }
 
@@ -259,7 +248,7 @@ func (c chain) limit(s setList, matches ...match) [][]expr.Any {
 		return rules
 	}
 	leave := verdict(expr.VerdictReturn, "")
-	if c.family == inet {
+	if c.family == ruleset.Inet {
 		counted := [][]expr.Any{join(isBridge(metaIIFKind), leave), join(metaIs(expr.MetaKeyIIFNAME, interfaceName("lo")...), leave)}
 		return slices.Concat(c.look(s, fsm.Limit, nil, nil, inTap), counted, c.look(s, fsm.Limit, nil, nil, source, dest))
 	}
@@ -288,7 +277,7 @@ func sorted(ids iter.Seq[setID]) []setID {
 
 // setID identifies a set in one table, whatever its generation.
 type setID struct {
-	family family
+	family nfnetlink.Family
 	base   base
 }
 

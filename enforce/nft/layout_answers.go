@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -20,10 +21,10 @@ func (c chain) answers(s setList) [][]expr.Any {
 		rules = append(rules, c.look(s, k, test, always(do), matches...)...)
 	}
 
-	if c.family == bridge && first {
+	if c.family == ruleset.Bridge && first {
 		put(toGuestBridge(), leave) // the previous bridge has already answered this request, or this is its answer
 	}
-	if c.family == bridge {
+	if c.family == ruleset.Bridge {
 		put(isARP(), leave)
 	}
 	put(isNeighbour(c.family), leave)
@@ -33,10 +34,10 @@ func (c chain) answers(s setList) [][]expr.Any {
 		put(isProhibited(c.family, kind6), leave)
 	}
 	refused := discard
-	if first || c.family == inet && c.hook != unix.NF_INET_POST_ROUTING {
+	if first || c.family == ruleset.Inet && c.hook != unix.NF_INET_POST_ROUTING {
 		refused = goTo("refuse")
 	}
-	if c.family == inet && first && s.has(fsm.Reject, enforce.Page) {
+	if c.family == ruleset.Inet && first && s.has(fsm.Reject, enforce.Page) {
 		put(metaIs(expr.MetaKeyIIFNAME, interfaceName("lo")...), isReset(), leave) // a reset that this node sends to itself
 		put(hasMark(markReject), goTo("refuse"))
 	}

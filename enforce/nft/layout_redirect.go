@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -50,7 +51,7 @@ func (c chain) redirects(s setList, refused []expr.Any) (rules [][]expr.Any) {
 	}
 
 	switch {
-	case c.family == bridge && first:
+	case c.family == ruleset.Bridge && first:
 		redirected(inTap, sourceMAC)
 		rules = append(rules, join(fromGuestBridge(), hasMark(markVisitor), verdict(expr.VerdictAccept, ""))) // that bridge has handed it up
 		page(toHTTP(), goTo("page"), dest)
@@ -58,7 +59,7 @@ func (c chain) redirects(s setList, refused []expr.Any) (rules [][]expr.Any) {
 		redirected(destMAC, dest)
 		answered()
 		redirected(source)
-	case c.family == inet && first:
+	case c.family == ruleset.Inet && first:
 		ownVisit(expr.MetaKeyIIFNAME)
 		redirected(inTap)
 		answered()
@@ -67,7 +68,7 @@ func (c chain) redirects(s setList, refused []expr.Any) (rules [][]expr.Any) {
 		rules = append(rules, c.visits(s)...)
 		page(toHTTPS(), refused, dest)
 		redirected(dest)
-	case c.family == inet && c.hook == unix.NF_INET_POST_ROUTING:
+	case c.family == ruleset.Inet && c.hook == unix.NF_INET_POST_ROUTING:
 		ownVisit(expr.MetaKeyOIFNAME)
 		redirected(outTap)
 		// With br_netfilter, requests that cross a bridge on their way to the guest's node come through here, too, and must go on.
@@ -76,7 +77,7 @@ func (c chain) redirects(s setList, refused []expr.Any) (rules [][]expr.Any) {
 		rules = append(rules, c.pageAnswers(s)...)
 		page(fromHTTP(), leave, source)
 		redirected(source)
-	case c.family == inet:
+	case c.family == ruleset.Inet:
 		rules = append(rules, c.toPage(s, nil, markOwnVisit)...)
 		page(toHTTPS(), refused, dest)
 		redirected(dest)
@@ -156,7 +157,7 @@ func (c chain) page(s setList) (rules [][]expr.Any) {
 // pageReply returns the rules that accept the answer of another node, but not one of the guest itself, whatever hardware address it uses.
 func (c chain) pageReply(s setList) [][]expr.Any {
 	own := []match{inTap}
-	if c.family == bridge {
+	if c.family == ruleset.Bridge {
 		own = append(own, sourceMAC)
 	}
 	return append(c.look(s, enforce.Here, nil, always(verdict(expr.VerdictReturn, "")), own...), verdict(expr.VerdictAccept, ""))

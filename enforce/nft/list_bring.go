@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // ListChange is the argument of Lists.Bring.
@@ -74,7 +75,7 @@ func (k *Lists) bring(ctx context.Context, c ListChange) error {
 	w := k.begin(ctx, p.after)
 	if p.several {
 		// Until the last transaction the marker has no hash, because the content is incomplete.
-		w.setMarker(k.marker.index, listMarker{}.note())
+		w.SetMarker(k.marker.index, listMarker{}.note())
 	}
 	for _, b := range p.create {
 		w.addListSet(b, p.after[b])
@@ -93,7 +94,7 @@ func (k *Lists) bring(ctx context.Context, c ListChange) error {
 // switchRules switches the rules to the new sets, and then removes what the new content lacks.
 func (k *Lists) switchRules(w *listWriter, c ListChange, deltas map[listBase]*listDelta, p listPlan, rules []listSet) error {
 	want := declareLists(k.families, rules, k.coarse...)
-	w.replace(k.tables, want)
+	w.Replace(k.tables, want)
 	if c.Remove {
 		for b, d := range deltas {
 			if p.after[b] == nil {
@@ -104,18 +105,18 @@ func (k *Lists) switchRules(w *listWriter, c ListChange, deltas map[listBase]*li
 			}
 		}
 		for _, s := range k.setAside(k.dropped(p)) {
-			w.deleteSet(s.family, s.name)
+			w.DeleteSet(s.Family, s.Name)
 		}
 	}
 	for _, s := range k.unused {
-		w.deleteSet(s.family, s.name)
+		w.DeleteSet(s.Family, s.Name)
 	}
 	exact := c.Remove || len(k.legacy) == 0 && len(p.stale) == 0
 	marker := listMarker{index: c.Index}
 	if exact {
 		marker.hash = c.Lists.Hash()
 	}
-	w.setMarker(marker.index, marker.note())
+	w.SetMarker(marker.index, marker.note())
 	w.flush()
 	if w.err != nil {
 		return w.err
@@ -128,7 +129,7 @@ func (k *Lists) switchRules(w *listWriter, c ListChange, deltas map[listBase]*li
 }
 
 // dropped returns the sets that no rule looks into any more.
-func (k *Lists) dropped(p listPlan) []nameIn {
+func (k *Lists) dropped(p listPlan) []ruleset.NameIn {
 	var names []string
 	for b, s := range k.live {
 		if now := p.after[b]; now == nil || now.name != s.name {
@@ -138,10 +139,10 @@ func (k *Lists) dropped(p listPlan) []nameIn {
 	for _, s := range k.legacy {
 		names = append(names, s.name)
 	}
-	var sets []nameIn
+	var sets []ruleset.NameIn
 	for _, name := range names {
 		for _, f := range k.families {
-			sets = append(sets, nameIn{f, name})
+			sets = append(sets, ruleset.NameIn{Family: f, Name: name})
 		}
 	}
 	return sets
@@ -178,25 +179,25 @@ func (k *Lists) repair(ctx context.Context) error {
 	w := k.begin(ctx, k.live)
 	// All rules are deleted first, because sets with rules can't be replaced. They come back in the same transaction.
 	for f, t := range in.tables {
-		for name, c := range t.chains {
-			w.flushRules(f, name)
-			c.rules = nil
+		for name, c := range t.Chains {
+			w.FlushRules(f, name)
+			c.Rules = nil
 		}
 	}
 	for _, s := range in.wrong {
-		w.deleteSet(s.family, s.name)
+		w.DeleteSet(s.Family, s.Name)
 	}
 	want := declareLists(k.families, inForce(k.live, k.legacy))
 	for _, s := range in.lacking { // these sets stay empty: new content goes into new sets
-		b, _, _ := parseListName(s.name)
-		want[s.family].sets[s.name] = b.spec(1)
+		b, _, _ := parseListName(s.Name)
+		want[s.Family].Sets[s.Name] = b.spec(1)
 	}
-	w.replace(w.create(in.tables, want), want)
+	w.Replace(w.Create(in.tables, want), want)
 	for _, s := range in.lacking {
-		delete(want[s.family].sets, s.name)
+		delete(want[s.Family].Sets, s.Name)
 	}
 	marker := listMarker{index: k.marker.index} // without a hash, because sets that were missing are empty now
-	w.setMarker(marker.index, marker.note())
+	w.SetMarker(marker.index, marker.note())
 	w.flush()
 	if w.err == nil {
 		k.tables, k.damaged, k.marker = want, foundLists{}, marker

@@ -13,12 +13,13 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // Each prefix length in the lists costs a packet one lookup. A coarse set has all networks of one length that overlap a listed prefix, so
 // one lookup rules out all lengths. It only saves time: when prefixes change, the rules do without it until Sweep has made a new one.
 
-// coarseSet is the coarse set of one IP version. The tables of listTables have it.
+// coarseSet is the coarse set of one IP version. The tables of ruleset.ListTables have it.
 type coarseSet struct{ base }
 
 func coarseSets() []coarseSet {
@@ -41,7 +42,7 @@ func (s coarseSet) covers(b base) bool {
 }
 
 // keys returns the keys that stand for a prefix.
-func (s coarseSet) keys(p netip.Prefix) (list []key) {
+func (s coarseSet) keys(p netip.Prefix) (list []nfnetlink.Key) {
 	if b, _ := keyOfList(enforce.ListElement{Prefix: p}); !s.covers(b.base) {
 		return nil
 	}
@@ -59,7 +60,7 @@ func (c listChain) firstLook(sets []listSet, coarse []coarseSet) (rules [][]expr
 		return nil
 	}
 	accept := verdict(expr.VerdictAccept, "")
-	if c.family == inet && c.hook == unix.NF_INET_PRE_ROUTING {
+	if c.family == ruleset.Inet && c.hook == unix.NF_INET_PRE_ROUTING {
 		rules = append(rules, join(isBridge(metaIIFKind), accept))
 	}
 	for _, version := range coarseSets() {
@@ -110,8 +111,8 @@ func changesPrefixes(deltas map[listBase]*listDelta) bool {
 // retireCoarse makes the next rules do without the coarse sets, and Bring delete them.
 func (k *Lists) retireCoarse() {
 	for _, s := range k.coarse {
-		for _, f := range listTables() {
-			k.unused = append(k.unused, nameIn{f, s.setName()})
+		for _, f := range ruleset.ListTables() {
+			k.unused = append(k.unused, ruleset.NameIn{Family: f, Name: s.setName()})
 		}
 	}
 	k.coarse, k.coarseDue = nil, true
@@ -132,7 +133,7 @@ func (k *Lists) makeCoarse(ctx context.Context) error {
 	}
 	k.coarseDue = false
 	w := k.begin(ctx, map[listBase]*liveSet{})
-	w.families = listTables()
+	w.Families = ruleset.ListTables()
 	var made []coarseSet
 	for _, s := range coarseSets() {
 		keys, b := k.coarseKeys(s), s.listBase()
@@ -149,7 +150,7 @@ func (k *Lists) makeCoarse(ctx context.Context) error {
 		return nil
 	}
 	want := declareLists(k.families, inForce(k.live, nil), made...)
-	w.replace(k.tables, want)
+	w.Replace(k.tables, want)
 	if w.flush(); w.err != nil {
 		k.coarseFailed = time.Now()
 		return fmt.Errorf("load the coarse sets: %w", k.lost(w.err))
@@ -159,12 +160,12 @@ func (k *Lists) makeCoarse(ctx context.Context) error {
 }
 
 // coarseKeys returns the content of a coarse set, nil if the set would not be worth having.
-func (k *Lists) coarseKeys(s coarseSet) map[key]bool {
+func (k *Lists) coarseKeys(s coarseSet) map[nfnetlink.Key]bool {
 	covered := slices.DeleteFunc(inForce(k.live, nil), func(set listSet) bool { return !s.covers(set.base.base) })
 	if len(covered) < minCoarseLengths {
 		return nil
 	}
-	keys := map[key]bool{}
+	keys := map[nfnetlink.Key]bool{}
 	for e := range k.have.All() {
 		for _, key := range s.keys(e.Prefix) {
 			keys[key] = true
@@ -180,7 +181,7 @@ func (k *Lists) coarseKeys(s coarseSet) map[key]bool {
 func (k *Lists) coarseQueries(p netip.Prefix) (queries []nfnetlink.Query) {
 	for _, s := range k.coarse {
 		if keys := s.keys(p); len(keys) > 0 {
-			for _, f := range listTables() {
+			for _, f := range ruleset.ListTables() {
 				queries = append(queries, nfnetlink.Query{Family: f, Set: s.setName(), Key: keys[0][:s.keyLen()]})
 			}
 		}
@@ -189,13 +190,13 @@ func (k *Lists) coarseQueries(p netip.Prefix) (queries []nfnetlink.Query) {
 }
 
 // findCoarse finds the coarse sets that the rules of all tables use. Others are left over, and may be outdated.
-func (in *foundLists) findCoarse(looked map[nameIn]bool) {
+func (in *foundLists) findCoarse(looked map[ruleset.NameIn]bool) {
 	for _, s := range coarseSets() {
-		var found []nameIn
+		var found []ruleset.NameIn
 		used := true
-		for _, f := range listTables() {
-			at := nameIn{f, s.setName()}
-			if in.tables.of(f).sets[at.name] != nil {
+		for _, f := range ruleset.ListTables() {
+			at := ruleset.NameIn{Family: f, Name: s.setName()}
+			if in.tables.Of(f).Sets[at.Name] != nil {
 				found = append(found, at)
 			}
 			used = used && looked[at]

@@ -3,6 +3,8 @@ package nft
 import (
 	"context"
 	"maps"
+
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // SetDevices sets the list of all devices whose packets reach neither a bridge nor this node's own network stack. If lists are loaded for
@@ -28,17 +30,17 @@ func (k *Lists) Unenforced() map[string]error { return k.devices.unenforced() }
 
 // addDevices creates the table of devices and loads what the other tables have. It neither reads nor writes the other tables. Sets whose
 // content is not known stay empty.
-func (k *Lists) addDevices(ctx context.Context) (*nftTable, error) {
+func (k *Lists) addDevices(ctx context.Context) (*ruleset.Table, error) {
 	w := k.begin(ctx, k.live)
-	w.families = deviceTables()
-	w.clear(netdev)
+	w.Families = ruleset.DeviceTables()
+	w.Clear(ruleset.Netdev)
 	k.abandoned = nil
-	declare := func(sets []listSet) ruleset {
-		return ruleset{netdev: declareLists(append(deviceTables(), k.families...), sets)[netdev]}
+	declare := func(sets []listSet) ruleset.Ruleset {
+		return ruleset.Ruleset{ruleset.Netdev: declareLists(append(ruleset.DeviceTables(), k.families...), sets)[ruleset.Netdev]}
 	}
-	have, want := w.create(nil, declare(nil)), declare(inForce(k.live, k.legacy))
+	have, want := w.Create(nil, declare(nil)), declare(inForce(k.live, k.legacy))
 	for _, s := range k.legacy {
-		w.addSet(netdev, s.name, s.base.spec(1))
+		w.AddSet(ruleset.Netdev, s.name, s.base.spec(1))
 	}
 	for b, s := range k.live {
 		w.addListSet(b, s)
@@ -51,9 +53,9 @@ func (k *Lists) addDevices(ctx context.Context) (*nftTable, error) {
 			return nil, w.err
 		}
 	}
-	w.replace(have, want)
+	w.Replace(have, want)
 	w.flush()
-	return want[netdev], w.err
+	return want[ruleset.Netdev], w.err
 }
 
 // dropDevices deletes the table of devices, which no device needs any more. If sets are large, it only removes the rules that use them, and
@@ -64,14 +66,14 @@ func (k *Lists) dropDevices(ctx context.Context) error {
 		large = large || s.count > smallSet
 	}
 	w := k.begin(ctx, nil)
-	w.families = deviceTables()
+	w.Families = ruleset.DeviceTables()
 	if large {
-		w.replace(k.tables, declareLists(k.families, nil)) // no rule looks into its sets any more
+		w.Replace(k.tables, declareLists(k.families, nil)) // no rule looks into its sets any more
 	} else {
-		w.clear(netdev)
+		w.Clear(ruleset.Netdev)
 	}
 	if w.flush(); w.err == nil && large {
-		k.abandoned = &waste{sets: k.live, had: k.have, families: deviceTables()}
+		k.abandoned = &waste{sets: k.live, had: k.have, families: ruleset.DeviceTables()}
 	}
 	return w.err
 }

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -246,12 +247,12 @@ func TestDeviceComesWhileListsLoad(t *testing.T) {
 // TestListsOnDevicesRefused: if the kernel refuses the table for devices, lists still work on all other paths, and the driver tries again.
 func TestListsOnDevicesRefused(t *testing.T) {
 	b, blocked, _ := newMacvtapBed(t)
-	var owner *wire
-	b.host.Do(func() (err error) { owner, err = dial(0, 1<<20); return err })
+	var owner *ruleset.Conn
+	b.host.Do(func() (err error) { owner, err = ruleset.Dial(0, 1<<20); return err })
 	var own nfnetlink.Batch
 	// NFT_TABLE_F_OWNER
 	a := nfnetlink.AppendUint32(nfnetlink.AppendString(nil, unix.NFTA_TABLE_NAME, "palisade_lists"), unix.NFTA_TABLE_FLAGS, 0x2)
-	own.Add(unix.NFT_MSG_NEWTABLE, netlink.Create, netdev, "own the table of lists on devices", a)
+	own.Add(unix.NFT_MSG_NEWTABLE, netlink.Create, ruleset.Netdev, "own the table of lists on devices", a)
 	if err := owner.Commit(t.Context(), &own); err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // For each address, the kernel counts the packets that lists drop. The dropped packets themselves add their addresses to the sets that
@@ -32,10 +33,10 @@ type Hit struct {
 
 // hitKey identifies an address in one of the sets that count.
 type hitKey struct {
-	family family
+	family nfnetlink.Family
 	look   match
 	kind   kind
-	key    key
+	key    nfnetlink.Key
 }
 
 // hitSet returns the name of the set that counts what a chain with this lookup finds.
@@ -54,10 +55,10 @@ func (c listChain) hitRules() [][]expr.Any {
 // hasHits reports whether a set of hits belongs to this chain. Frames with VLAN tags are counted in the same sets.
 func (c listChain) hasHits() bool { return c.hit && c.depth == outer }
 
-func hitSpec(k kind) *nftSet {
-	s := newSet(k.dataType())
-	s.flags, s.size, s.counter, s.timeout = unix.NFT_SET_EVAL|unix.NFT_SET_TIMEOUT, hitsSize, true, hitsTimeout
-	s.addresses = true
+func hitSpec(k kind) *ruleset.Set {
+	s := ruleset.NewSet(k.dataType())
+	s.Flags, s.Size, s.Counter, s.Timeout = unix.NFT_SET_EVAL|unix.NFT_SET_TIMEOUT, hitsSize, true, hitsTimeout
+	s.Addresses = true
 	return s
 }
 
@@ -88,7 +89,7 @@ func (k *Lists) hits(ctx context.Context) ([]Hit, error) {
 			continue
 		}
 		n := base{kind: c.kind}.keyLen()
-		err := w.elements(ctx, c.family, k.opts.Table, hitSet(c.look, c.kind), func(e nfnetlink.Element) {
+		err := w.Elements(ctx, c.family, k.opts.Table, hitSet(c.look, c.kind), func(e nfnetlink.Element) {
 			at := hitKey{c.family, c.look, c.kind, e.Key}
 			counted[at] = e.Counter
 			more := e.Counter.Since(k.counted[at]) // everything, if the address had timed out in between

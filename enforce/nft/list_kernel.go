@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // Lists makes the kernel of one network namespace drop the content of lists. It has tables of its own, so that a million elements slow
@@ -31,7 +32,7 @@ type Lists struct {
 	coarseFailed time.Time
 	marker       listMarker
 	damaged      foundLists                 // what the kernel has while tables is nil
-	unused       []nameIn                   // sets that the next Bring deletes
+	unused       []ruleset.NameIn           // sets that the next Bring deletes
 	counted      map[hitKey]enforce.Counter // what Hits has returned
 	// Sweep frees both: waste has sets that were replaced, abandoned has the sets in the table of devices once the last device is gone.
 	waste, abandoned *waste
@@ -44,7 +45,7 @@ const listChunk = 250
 // OpenLists connects to the kernel and changes nothing. Table defaults to "palisade_lists" and ChunkElements to 250. The options for sizes
 // of sets are not used, because sizes follow the lists.
 func OpenLists(o Options) (*Lists, error) {
-	k := &Lists{driver: driver{families: listTables()}, counted: map[hitKey]enforce.Counter{}}
+	k := &Lists{driver: driver{families: ruleset.ListTables()}, counted: map[hitKey]enforce.Counter{}}
 	if err := k.open(o, "palisade_lists", listChunk); err != nil {
 		return nil, err
 	}
@@ -105,7 +106,7 @@ func (k *Lists) known(ctx context.Context, want *enforce.Lists) error {
 	if k.have != nil && !adoptable {
 		return nil
 	}
-	k.families = k.families.without(netdev)
+	k.families = k.families.Without(ruleset.Netdev)
 	if err := k.findDevices(ctx); err != nil {
 		return err
 	}
@@ -184,7 +185,7 @@ func (k *Lists) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(in.problems(k.families))+len(k.tables.problems(in.tables)) > 0 || in.marker != k.marker {
+	if len(in.problems(k.families))+len(k.tables.Problems(in.tables)) > 0 || in.marker != k.marker {
 		return errTampered
 	}
 	if all, err := k.spots(ctx, k.have, k.live, listSpots/4); err != nil || !all {

@@ -10,6 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -43,8 +45,8 @@ func (b listBase) compare(o listBase) int {
 }
 
 // keyOfList returns the location of an element in the kernel.
-func keyOfList(e enforce.ListElement) (listBase, key) {
-	var k key
+func keyOfList(e enforce.ListElement) (listBase, nfnetlink.Key) {
+	var k nfnetlink.Key
 	b := listBase{e.Direction, base{kind: kind6, bits: uint8(e.Prefix.Bits())}}
 	if a := e.Prefix.Addr(); a.Is4() {
 		b.base.kind = kind4
@@ -65,7 +67,7 @@ func (b listBase) looks(m match) bool {
 // listChain is a chain of the tables of lists. A base chain sends the packets of each protocol to chains that look up an address. These
 // lookup chains have the field look set, and no hook.
 type listChain struct {
-	family   family
+	family   nfnetlink.Family
 	name     string
 	hook     uint32
 	priority int32
@@ -79,18 +81,20 @@ type listChain struct {
 }
 
 // hooked reports whether the chain is a base chain. Base chains of family netdev belong to single devices.
-func (c listChain) hooked() bool { return c.look == 0 && c.depth == outer && c.family != netdev }
+func (c listChain) hooked() bool {
+	return c.look == 0 && c.depth == outer && c.family != ruleset.Netdev
+}
 
 // listChains returns the chains of the tables of these families, each after the chains that it calls. On bridges and in the node's own
 // stack, lists are looked up at the same hooks as the addresses of blocks, for the same reasons. On devices all addresses are looked up on
 // every path.
-func listChains(families tables) []listChain {
+func listChains(families ruleset.Families) []listChain {
 	var all []listChain
 	for _, f := range families {
 		for _, m := range []match{source, dest} {
 			for _, k := range []kind{kind4, kind6} {
 				for _, d := range []depth{outer, behindTag, pastTags} {
-					if d != outer && f == inet || d == pastTags && m == source && f == bridge {
+					if d != outer && f == ruleset.Inet || d == pastTags && m == source && f == ruleset.Bridge {
 						continue
 					}
 					all = append(all,
@@ -103,18 +107,19 @@ func listChains(families tables) []listChain {
 	}
 	both := []match{source, dest}
 	all = append(all,
-		listChain{family: netdev, name: "tagged", matches: both, depth: behindTag},
-		listChain{family: netdev, name: "tagged_output", matches: both, depth: pastTags},
-		listChain{family: netdev, name: listIngress, matches: both, tagged: behindTag}, // the kernel has taken one tag off
-		listChain{family: netdev, name: listEgress, matches: both, tagged: pastTags},
-		listChain{family: bridge, name: "tagged", matches: both, depth: behindTag},
-		listChain{family: bridge, name: "tagged_output", matches: []match{dest}, depth: pastTags},
-		listChain{family: bridge, name: "prerouting", hook: unix.NF_INET_PRE_ROUTING, priority: priorityFirst, matches: both, tagged: behindTag},
-		listChain{family: bridge, name: "output", hook: unix.NF_INET_LOCAL_OUT, priority: priorityFirst,
+		listChain{family: ruleset.Netdev, name: "tagged", matches: both, depth: behindTag},
+		listChain{family: ruleset.Netdev, name: "tagged_output", matches: both, depth: pastTags},
+		listChain{family: ruleset.Netdev, name: listIngress, matches: both, tagged: behindTag}, // the kernel has taken one tag off
+		listChain{family: ruleset.Netdev, name: listEgress, matches: both, tagged: pastTags},
+		listChain{family: ruleset.Bridge, name: "tagged", matches: both, depth: behindTag},
+		listChain{family: ruleset.Bridge, name: "tagged_output", matches: []match{dest}, depth: pastTags},
+		listChain{family: ruleset.Bridge, name: "prerouting", hook: unix.NF_INET_PRE_ROUTING, priority: ruleset.PriorityFirst, matches: both,
+			tagged: behindTag},
+		listChain{family: ruleset.Bridge, name: "output", hook: unix.NF_INET_LOCAL_OUT, priority: ruleset.PriorityFirst,
 			matches: []match{dest}, tagged: pastTags},
-		listChain{family: inet, name: "prerouting", hook: unix.NF_INET_PRE_ROUTING, priority: priorityFirst, matches: both},
-		listChain{family: inet, name: "output", hook: unix.NF_INET_LOCAL_OUT, priority: priorityFirst, matches: []match{dest}},
-		listChain{family: inet, name: "postrouting", hook: unix.NF_INET_POST_ROUTING, priority: priorityAfterNAT, matches: both},
+		listChain{family: ruleset.Inet, name: "prerouting", hook: unix.NF_INET_PRE_ROUTING, priority: ruleset.PriorityFirst, matches: both},
+		listChain{family: ruleset.Inet, name: "output", hook: unix.NF_INET_LOCAL_OUT, priority: ruleset.PriorityFirst, matches: []match{dest}},
+		listChain{family: ruleset.Inet, name: "postrouting", hook: unix.NF_INET_POST_ROUTING, priority: ruleset.PriorityAfterNAT, matches: both},
 	)
 	return slices.DeleteFunc(all, func(c listChain) bool { return !slices.Contains(families, c.family) })
 }
@@ -141,27 +146,27 @@ func lookName(m match, k kind) string {
 
 // declareLists declares the tables for the sets of prefixes in force. The sets themselves are not included: they are created and deleted
 // one by one, since a large one takes the kernel some time.
-func declareLists(families tables, sets []listSet, coarse ...coarseSet) ruleset {
-	r := newTables(families)
+func declareLists(families ruleset.Families, sets []listSet, coarse ...coarseSet) ruleset.Ruleset {
+	r := ruleset.New(families)
 	for _, c := range listChains(families) {
 		t := r[c.family]
-		spec := &nftChain{rules: marshalRules(c.family, append(c.firstLook(sets, coarse), c.rules(sets)...))}
+		spec := &ruleset.Chain{Rules: ruleset.MarshalRules(c.family, append(c.firstLook(sets, coarse), c.rules(sets)...))}
 		if c.hooked() {
-			spec.sort, spec.hook, spec.prio, spec.policy = "filter", c.hook, c.priority, policyAccept
+			spec.Type, spec.Hook, spec.Priority, spec.Policy = "filter", c.hook, c.priority, ruleset.PolicyAccept
 		}
-		t.chains[c.name] = spec
+		t.Chains[c.name] = spec
 		if c.hasHits() {
-			t.sets[hitSet(c.look, c.kind)] = hitSpec(c.kind)
+			t.Sets[hitSet(c.look, c.kind)] = hitSpec(c.kind)
 		}
 	}
-	r[families.home()].sets[markerSet] = markerSpec()
+	r[families.Home()].Sets[ruleset.MarkerSet] = ruleset.MarkerSpec()
 	return r
 }
 
 // spec declares a set of prefixes. It has no counters, because they would take half of its memory.
-func (b listBase) spec(size uint32) *nftSet {
-	s := newSet(b.base.kind.dataType())
-	s.size, s.addresses = size, true
+func (b listBase) spec(size uint32) *ruleset.Set {
+	s := ruleset.NewSet(b.base.kind.dataType())
+	s.Size, s.Addresses = size, true
 	return s
 }
 
@@ -190,7 +195,7 @@ func (c listChain) rules(sets []listSet) (rules [][]expr.Any) {
 				}
 			}
 		}
-		if c.family == inet && c.hook == unix.NF_INET_PRE_ROUTING && len(rules) > 0 { // packets from a bridge were looked up there
+		if c.family == ruleset.Inet && c.hook == unix.NF_INET_PRE_ROUTING && len(rules) > 0 { // packets from a bridge were looked up there
 			rules = slices.Insert(rules, 0, join(isBridge(metaIIFKind), verdict(expr.VerdictAccept, "")))
 		}
 		return c.withTagged(rules)
@@ -219,7 +224,7 @@ func (c listChain) rules(sets []listSet) (rules [][]expr.Any) {
 		none = append(none, s.find(c.depth.register(c.family), true)...)
 	}
 	put(append(none, &expr.Verdict{Kind: expr.VerdictReturn})...)
-	if c.depth != outer && c.family == bridge {
+	if c.depth != outer && c.family == ruleset.Bridge {
 		// In a copy that nft has loaded, frames with tags miss the rule above, and must miss this one, too.
 		return append(rules, append(protocolHint(c.kind), found))
 	}
@@ -233,7 +238,7 @@ func (c listChain) withTagged(rules [][]expr.Any) [][]expr.Any {
 		return rules
 	}
 	to := "tagged" + strings.TrimPrefix(c.tagged.suffix(), "_tagged")
-	if c.family == netdev && c.tagged == pastTags {
+	if c.family == ruleset.Netdev && c.tagged == pastTags {
 		return append(jumps(beginsWithTag(), to), rules...) // before all other rules: see egress_tags.go
 	}
 	return append(rules, jumps(isTagged(), to)...)
@@ -242,7 +247,7 @@ func (c listChain) withTagged(rules [][]expr.Any) [][]expr.Any {
 // address loads what the chain looks up. The calling chain has tested the protocol, but nft needs the test in the same rule: see
 // printable.go.
 func (c listChain) address() []expr.Any {
-	if c.depth == outer && c.family != netdev {
+	if c.depth == outer && c.family != ruleset.Netdev {
 		return join(isProtocol(c.family, c.kind), outer.address(c.family, c.look, c.kind))
 	}
 	return c.depth.address(c.family, c.look, c.kind)

@@ -12,6 +12,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/proptest"
 )
@@ -159,9 +161,9 @@ func TestSlowListsAgainstModel(t *testing.T) {
 }
 
 // inKernelLoosely is like inKernel, but for use after an interrupted change: a table may lack one of the sets.
-func inKernelLoosely(t interface{ Fatal(args ...any) }, n netNS) (listMarker, map[family]map[enforce.ListElement]bool) {
+func inKernelLoosely(t interface{ Fatal(args ...any) }, n netNS) (listMarker, map[nfnetlink.Family]map[enforce.ListElement]bool) {
 	in, all := readKernel(t, n)
-	if problems := declareLists(listTables(), in.used, in.coarse...).problems(in.tables); in.exists() && len(problems) > 0 {
+	if problems := declareLists(ruleset.ListTables(), in.used, in.coarse...).Problems(in.tables); in.exists() && len(problems) > 0 {
 		t.Fatal(fmt.Sprintf("rules look into something else: %q", problems))
 	}
 	return in.marker, all

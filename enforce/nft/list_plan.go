@@ -5,12 +5,13 @@ import (
 	"maps"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
 // listDelta has the changes of one set.
 type listDelta struct {
 	adds, removes int
-	add, remove   []key
+	add, remove   []nfnetlink.Key
 	anew          bool // the set is loaded as a new generation; add and remove are empty
 }
 

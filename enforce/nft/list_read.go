@@ -2,15 +2,18 @@ package nft
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // errTampered is returned when the tables of lists are not as Lists left them.
@@ -22,20 +25,20 @@ const listSpots = 400
 
 // foundLists is what the kernel holds for lists, without the elements.
 type foundLists struct {
-	tables ruleset           // without the sets of prefixes
+	tables ruleset.Ruleset   // without the sets of prefixes
 	used   []listSet         // sets that rules look into, in the order of their rules
 	sizes  map[string]uint32 // of the sets in used
-	unused []nameIn          // ours by name, but no rule looks into them
+	unused []ruleset.NameIn  // ours by name, but no rule looks into them
 	newest map[listBase]int  // the highest generation of each set
 	coarse []coarseSet       // those that rules look into
 	marker listMarker
 	// lacking has sets that rules use and that some table lacks or has with another type. wrong has only the latter.
-	lacking, wrong []nameIn
+	lacking, wrong []ruleset.NameIn
 }
 
 func (in foundLists) exists() bool {
 	for _, t := range in.tables {
-		if t.exists {
+		if t.Exists {
 			return true
 		}
 	}
@@ -43,17 +46,17 @@ func (in foundLists) exists() bool {
 }
 
 // problems describes the differences from the tables that the sets in use need.
-func (in foundLists) problems(families tables) []string {
-	list := declareLists(families, in.used, in.coarse...).problems(in.tables)
+func (in foundLists) problems(families ruleset.Families) []string {
+	list := declareLists(families, in.used, in.coarse...).Problems(in.tables)
 	for _, s := range in.lacking {
-		list = append(list, fmt.Sprintf("set %s %s is missing or has another type", s.family, s.name))
+		list = append(list, fmt.Sprintf("set %s %s is missing or has another type", s.Family, s.Name))
 	}
 	return list
 }
 
 // find reads the tables. at is the moment before the reading.
 func (k *Lists) find(ctx context.Context) (in foundLists, at moment, err error) {
-	at, err = k.read(ctx, onlyMarker, func(r ruleset) bool {
+	at, err = k.read(ctx, ruleset.OnlyMarker, func(r ruleset.Ruleset) bool {
 		in = findLists(k.families, r)
 		return len(in.problems(k.families)) == 0
 	})
@@ -61,25 +64,25 @@ func (k *Lists) find(ctx context.Context) (in foundLists, at moment, err error) 
 }
 
 // findLists analyses tables. It removes the sets of prefixes from the ruleset.
-func findLists(families tables, r ruleset) foundLists {
+func findLists(families ruleset.Families, r ruleset.Ruleset) foundLists {
 	in := foundLists{tables: r, sizes: make(map[string]uint32), newest: make(map[listBase]int), marker: readListMarker(r, families)}
-	r.distrustCopy(families)
-	looked := make(map[nameIn]bool)
+	r.DistrustCopy(families)
+	looked := make(map[ruleset.NameIn]bool)
 	names := make(map[string]bool)
 	declared := declareLists(families, nil)
 	for f, t := range r {
-		for name, c := range t.chains {
-			if declared[f].chains[name] == nil {
-				delete(t.chains, name) // the chain of a device, or of another program
+		for name, c := range t.Chains {
+			if declared[f].Chains[name] == nil {
+				delete(t.Chains, name) // the chain of a device, or of another program
 				continue
 			}
-			for _, rule := range c.rules {
-				for set := range lookupSets(rule) {
-					looked[nameIn{f, set}] = true
+			for _, rule := range c.Rules {
+				for set := range ruleset.LookupSets(rule) {
+					looked[ruleset.NameIn{Family: f, Name: set}] = true
 				}
 			}
 		}
-		for name := range t.sets {
+		for name := range t.Sets {
 			names[name] = true
 		}
 	}
@@ -91,11 +94,11 @@ func findLists(families tables, r ruleset) foundLists {
 		}
 	}
 	for f, t := range r {
-		maps.DeleteFunc(t.sets, func(name string, _ *nftSet) bool { return declared[f].sets[name] == nil })
+		maps.DeleteFunc(t.Sets, func(name string, _ *ruleset.Set) bool { return declared[f].Sets[name] == nil })
 	}
-	for _, hits := range r.of(netdev).sets {
-		if !hits.userData { // see integerKeys
-			hits.keyType = 0 // so that the repair replaces the set
+	for _, hits := range r.Of(ruleset.Netdev).Sets {
+		if !hits.UserData { // see integerKeys
+			hits.KeyType = 0 // so that the repair replaces the set
 		}
 	}
 	sortSets(in.used)
@@ -103,18 +106,18 @@ func findLists(families tables, r ruleset) foundLists {
 }
 
 // sortOut finds out whether a set of prefixes is in use, and which tables lack it.
-func (in *foundLists) sortOut(families tables, s listSet, looked map[nameIn]bool) {
-	var there, wrong, lacking []nameIn
+func (in *foundLists) sortOut(families ruleset.Families, s listSet, looked map[ruleset.NameIn]bool) {
+	var there, wrong, lacking []ruleset.NameIn
 	used, size := false, uint32(math.MaxUint32)
 	for _, f := range families {
-		at := nameIn{f, s.name}
-		set := in.tables[f].sets[s.name]
+		at := ruleset.NameIn{Family: f, Name: s.name}
+		set := in.tables[f].Sets[s.name]
 		if set != nil {
 			there = append(there, at)
 		}
 		switch {
-		case set != nil && set.sameType(s.base.spec(0)):
-			used, size = used || looked[at], min(size, set.size)
+		case set != nil && set.SameType(s.base.spec(0)):
+			used, size = used || looked[at], min(size, set.Size)
 			continue
 		case set != nil:
 			wrong = append(wrong, at)
@@ -148,4 +151,33 @@ func (k *Lists) spots(ctx context.Context, l *enforce.Lists, sets map[listBase]*
 		return false, err
 	}
 	return !slices.ContainsFunc(answers, func(a nfnetlink.Answer) bool { return !a.Found }), nil
+}
+
+// listMarker is the log index of the tables and, if they hold exactly the lists of that index, the hash of their content.
+type listMarker struct {
+	index uint64
+	hash  [32]byte // zero: the content is incomplete or has leftovers
+}
+
+// note returns the end of the marker's comment, which is the only place where the hash is stored.
+func (m listMarker) note() string {
+	if m.hash == [32]byte{} {
+		return ", incomplete"
+	}
+	return fmt.Sprintf(", content %x", m.hash)
+}
+
+// readListMarker returns the marker. The content counts as incomplete unless the comment of that marker repeats the
+// index and has a hash.
+func readListMarker(r ruleset.Ruleset, families ruleset.Families) (m listMarker) {
+	for _, e := range r.Markers(families) {
+		if index := ruleset.MarkerIndex(e.Key); index >= m.index {
+			m = listMarker{index: index}
+			text, ok := strings.CutPrefix(e.Comment, fmt.Sprintf("log index %d, content ", index))
+			if hash, err := hex.DecodeString(text); ok && err == nil && len(hash) == len(m.hash) {
+				copy(m.hash[:], hash)
+			}
+		}
+	}
+	return m
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -47,8 +48,8 @@ func (k *Lists) release(ctx context.Context, guards []netip.Prefix) error {
 			return err
 		}
 	}
-	gone := make(map[nameIn][]nfnetlink.Element)
-	around := make(map[listBase][]key)
+	gone := make(map[ruleset.NameIn][]nfnetlink.Element)
+	around := make(map[listBase][]nfnetlink.Key)
 	for _, s := range inForce(k.live, k.legacy) {
 		found, err := k.overlapping(ctx, s, guards)
 		if err != nil {
@@ -57,7 +58,7 @@ func (k *Lists) release(ctx context.Context, guards []netip.Prefix) error {
 		for p, families := range found {
 			b, key := keyOfList(enforce.ListElement{Direction: s.base.direction, Prefix: p})
 			for _, f := range families {
-				gone[nameIn{f, s.name}] = append(gone[nameIn{f, s.name}], nfnetlink.Element{Key: key})
+				gone[ruleset.NameIn{Family: f, Name: s.name}] = append(gone[ruleset.NameIn{Family: f, Name: s.name}], nfnetlink.Element{Key: key})
 			}
 			holes := slices.DeleteFunc(slices.Clone(guards), func(g netip.Prefix) bool { return !g.Overlaps(p) })
 			slices.SortFunc(holes, netip.Prefix.Compare)
@@ -91,12 +92,12 @@ func (k *Lists) release(ctx context.Context, guards []netip.Prefix) error {
 	}
 	k.retireCoarse()
 	want, marker := declareLists(k.families, inForce(k.live, legacy)), listMarker{index: k.marker.index}
-	w.replace(k.tables, want)
+	w.Replace(k.tables, want)
 	for s, list := range gone {
-		b, _, _ := parseListName(s.name)
-		w.deleteElements(tables{s.family}, s.name, b.base.keyLen(), list)
+		b, _, _ := parseListName(s.Name)
+		w.DeleteElements(ruleset.Families{s.Family}, s.Name, b.base.keyLen(), list)
 	}
-	w.setMarker(marker.index, marker.note())
+	w.SetMarker(marker.index, marker.note())
 	w.flush()
 	if w.err == nil {
 		k.legacy, k.tables, k.marker = legacy, want, marker
@@ -105,7 +106,7 @@ func (k *Lists) release(ctx context.Context, guards []netip.Prefix) error {
 }
 
 // overlapping returns the prefixes in a set that overlap one of the guards, and the families whose tables have them.
-func (k *Lists) overlapping(ctx context.Context, s listSet, guards []netip.Prefix) (map[netip.Prefix][]family, error) {
+func (k *Lists) overlapping(ctx context.Context, s listSet, guards []netip.Prefix) (map[netip.Prefix][]nfnetlink.Family, error) {
 	asked := make(map[netip.Prefix]bool)
 	var prefixes []netip.Prefix // the prefix of each query
 	var queries []nfnetlink.Query
@@ -122,7 +123,7 @@ func (k *Lists) overlapping(ctx context.Context, s listSet, guards []netip.Prefi
 		}
 	}
 	answers, err := k.wire.Get(ctx, k.opts.Table, queries)
-	found := make(map[netip.Prefix][]family)
+	found := make(map[netip.Prefix][]nfnetlink.Family)
 	for i, a := range answers {
 		if a.Found {
 			found[prefixes[i]] = append(found[prefixes[i]], queries[i].Family)

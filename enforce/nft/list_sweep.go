@@ -7,14 +7,15 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // waste has large sets that no rule looks into any more. They are emptied before they are deleted: the kernel takes 0.1 to 0.2 s to free a
 // million elements, during which nothing else runs on that core and often no rule can be changed.
 type waste struct {
 	sets     map[listBase]*liveSet
-	had      *enforce.Lists // the content of these and other sets
-	families tables         // the families of the tables that have these sets
+	had      *enforce.Lists   // the content of these and other sets
+	families ruleset.Families // the families of the tables that have these sets
 }
 
 // wasteRest is the pause between two steps of Sweep, as a multiple of the step. Sweep then needs half a minute and a tenth of a core for a
@@ -23,12 +24,12 @@ const wasteRest = 9
 
 // setAside returns the sets to delete now, and leaves large ones with known content to Sweep. Sets that already wait for Sweep are deleted
 // now, because their memory is needed.
-func (k *Lists) setAside(dropped []nameIn) (rest []nameIn) {
+func (k *Lists) setAside(dropped []ruleset.NameIn) (rest []ruleset.NameIn) {
 	large := &waste{sets: make(map[listBase]*liveSet), had: k.have, families: k.families}
 	names := make(map[string]bool)
 	for b, s := range k.live {
 		for _, d := range dropped {
-			if d.name == s.name && s.count > smallSet {
+			if d.Name == s.name && s.count > smallSet {
 				large.sets[b], names[s.name] = s, true
 			}
 		}
@@ -37,7 +38,7 @@ func (k *Lists) setAside(dropped []nameIn) (rest []nameIn) {
 		return dropped
 	}
 	for _, d := range dropped {
-		if !names[d.name] {
+		if !names[d.Name] {
 			rest = append(rest, d)
 		}
 	}
@@ -46,13 +47,13 @@ func (k *Lists) setAside(dropped []nameIn) (rest []nameIn) {
 	return rest
 }
 
-func (w *waste) names() (sets []nameIn) {
+func (w *waste) names() (sets []ruleset.NameIn) {
 	if w == nil {
 		return nil
 	}
 	for s := range maps.Values(w.sets) {
 		for _, f := range w.families {
-			sets = append(sets, nameIn{f, s.name})
+			sets = append(sets, ruleset.NameIn{Family: f, Name: s.name})
 		}
 	}
 	return sets
@@ -119,17 +120,17 @@ func (k *Lists) remove(ctx context.Context, at **waste, old *waste, some map[lis
 		return false, err
 	}
 	w := k.begin(ctx, old.sets)
-	w.families = old.families
+	w.Families = old.families
 	switch {
 	case some != nil:
 		w.remove = some
 	case at == &k.abandoned:
 		*at = nil
-		w.clear(netdev)
+		w.Clear(ruleset.Netdev)
 	default:
 		*at = nil
 		for _, s := range old.names() {
-			w.deleteSet(s.family, s.name)
+			w.DeleteSet(s.Family, s.Name)
 		}
 	}
 	if w.send(k.commitSure); w.err != nil {

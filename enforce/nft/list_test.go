@@ -16,6 +16,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 	"github.com/palisade/palisade/internal/testutil/wait"
@@ -101,15 +102,15 @@ func bring(t testing.TB, k *Lists, c ListChange) {
 }
 
 // inKernel returns the content of the sets that the rules of each table use.
-func inKernel(t interface{ Fatal(args ...any) }, n netNS) map[family]map[enforce.ListElement]bool {
+func inKernel(t interface{ Fatal(args ...any) }, n netNS) map[nfnetlink.Family]map[enforce.ListElement]bool {
 	in, all := readKernel(t, n)
-	if problems := in.problems(listTables()); in.exists() && len(problems) > 0 {
+	if problems := in.problems(ruleset.ListTables()); in.exists() && len(problems) > 0 {
 		t.Fatal(fmt.Sprintf("the tables are not as they should be: %q", problems))
 	}
 	return all
 }
 
-func readKernel(t interface{ Fatal(args ...any) }, n netNS) (foundLists, map[family]map[enforce.ListElement]bool) {
+func readKernel(t interface{ Fatal(args ...any) }, n netNS) (foundLists, map[nfnetlink.Family]map[enforce.ListElement]bool) {
 	k, err := OpenLists(Options{NetNS: n.FD})
 	if err != nil {
 		t.Fatal(err)
@@ -119,11 +120,11 @@ func readKernel(t interface{ Fatal(args ...any) }, n netNS) (foundLists, map[fam
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := map[family]map[enforce.ListElement]bool{}
-	for _, f := range []family{bridge, inet} {
+	all := map[nfnetlink.Family]map[enforce.ListElement]bool{}
+	for _, f := range []nfnetlink.Family{ruleset.Bridge, ruleset.Inet} {
 		all[f] = map[enforce.ListElement]bool{}
 		for _, s := range in.used {
-			err := k.wire.elements(context.Background(), f, k.opts.Table, s.name, func(e nfnetlink.Element) {
+			err := k.wire.Elements(context.Background(), f, k.opts.Table, s.name, func(e nfnetlink.Element) {
 				a, _ := netip.AddrFromSlice(e.Key[:s.base.base.keyLen()])
 				p := netip.PrefixFrom(a, int(s.base.base.bits))
 				if p != p.Masked() {

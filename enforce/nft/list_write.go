@@ -7,11 +7,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // listWriter writes changes of lists in transactions of limited size, so that an urgent change waits for at most one of them.
 type listWriter struct {
-	writer
+	ruleset.Writer
 	k       *Lists
 	ctx     context.Context
 	room    int // elements that still fit
@@ -24,13 +25,13 @@ type listWriter struct {
 
 func (k *Lists) begin(ctx context.Context, sets map[listBase]*liveSet) *listWriter {
 	return &listWriter{
-		writer: *k.writer(), k: k, ctx: ctx, room: k.opts.ChunkElements, sets: sets,
+		Writer: *k.writer(), k: k, ctx: ctx, room: k.opts.ChunkElements, sets: sets,
 		add: make(map[listBase][]nfnetlink.Element), remove: make(map[listBase][]nfnetlink.Element),
 	}
 }
 
 // put adds an element to w.add or w.remove, and commits if the transaction is full.
-func (w *listWriter) put(into map[listBase][]nfnetlink.Element, b listBase, k key) {
+func (w *listWriter) put(into map[listBase][]nfnetlink.Element, b listBase, k nfnetlink.Key) {
 	into[b] = append(into[b], nfnetlink.Element{Key: k})
 	w.spend(1)
 }
@@ -39,20 +40,21 @@ func (w *listWriter) put(into map[listBase][]nfnetlink.Element, b listBase, k ke
 func (w *listWriter) flush() { w.send(w.k.commit) }
 
 func (w *listWriter) send(commit func(context.Context, *nfnetlink.Batch) error) {
-	w.gather(w.add, w.addElements, false)
-	w.gather(w.remove, w.deleteElements, true)
+	w.gather(w.add, w.AddElements, false)
+	w.gather(w.remove, w.DeleteElements, true)
 	if w.err == nil {
 		w.err = commit(w.ctx, &w.Batch)
 	}
 	if w.err == nil {
 		w.err = w.k.confirm(w.ctx, w.queries)
 	}
-	w.Batch = nfnetlink.Batch{Data: w.Data[:0], What: w.What[:0]}
-	w.names, w.room, w.queries = 0, w.k.opts.ChunkElements, w.queries[:0]
+	w.Reset()
+	w.room, w.queries = w.k.opts.ChunkElements, w.queries[:0]
 }
 
 // gather puts elements into the transaction.
-func (w *listWriter) gather(of map[listBase][]nfnetlink.Element, put func(in tables, set string, keyLen int, list []nfnetlink.Element),
+func (w *listWriter) gather(of map[listBase][]nfnetlink.Element, put func(in ruleset.Families, set string, keyLen int,
+	list []nfnetlink.Element),
 	gone bool) {
 	for b, list := range of {
 		if len(list) == 0 {
@@ -60,10 +62,10 @@ func (w *listWriter) gather(of map[listBase][]nfnetlink.Element, put func(in tab
 		}
 		of[b] = list[:0] // the next transaction reuses the memory
 		set, n := w.sets[b].name, b.base.keyLen()
-		put(w.families, set, n, list)
+		put(w.Families, set, n, list)
 		for first := 0; first < len(list); first += nfnetlink.ElementsPerMessage {
 			last := min(first+nfnetlink.ElementsPerMessage, len(list)) - 1
-			for _, f := range w.families {
+			for _, f := range w.Families {
 				w.queries = append(w.queries,
 					nfnetlink.Query{Family: f, Set: set, Key: list[first].Key[:n], Gone: gone}, nfnetlink.Query{Family: f, Set: set,
 						Key: list[last].Key[:n], Gone: gone})
@@ -86,13 +88,13 @@ func (w *listWriter) spend(elements int) {
 
 // addListSet creates a set in all tables. A large set fills a transaction.
 func (w *listWriter) addListSet(b listBase, s *liveSet) {
-	for _, f := range w.families {
+	for _, f := range w.Families {
 		if n := s.block(); n > 0 && w.err == nil {
 			_ = w.k.wire.TouchMemory(n) // only an optimization
 		} else if n := 8 << bits.Len(uint(s.size*4/3-1)); n >= 4<<20 {
 			touchPages(n)
 		}
-		w.addSet(f, s.name, b.spec(s.size))
+		w.AddSet(f, s.name, b.spec(s.size))
 		w.spend(s.cost())
 	}
 }

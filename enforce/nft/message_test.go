@@ -9,11 +9,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 func TestCutMessage(t *testing.T) {
-	first := nfnetlink.AppendQuery(nil, 7, "palisade", nfnetlink.Query{Family: inet, Set: "a4_32", Key: []byte{192, 0, 2, 1}})
-	both := nfnetlink.AppendQuery(first, 8, "palisade", nfnetlink.Query{Family: bridge, Set: "macs", Key: []byte{1, 2, 3, 4, 5, 6}})
+	first := nfnetlink.AppendQuery(nil, 7, "palisade", nfnetlink.Query{Family: ruleset.Inet, Set: "a4_32", Key: []byte{192, 0, 2, 1}})
+	both := nfnetlink.AppendQuery(first, 8, "palisade", nfnetlink.Query{Family: ruleset.Bridge, Set: "macs", Key: []byte{1, 2, 3, 4, 5, 6}})
 
 	h, data, rest, err := nfnetlink.CutMessage(both)
 	if err != nil || h.Sequence != 7 || len(rest) != len(both)-len(first) {
@@ -21,7 +22,7 @@ func TestCutMessage(t *testing.T) {
 	}
 	var got []nfnetlink.Element
 	nfnetlink.EachElement(data, func(e nfnetlink.Element) { got = append(got, e) })
-	if want := (nfnetlink.Element{Key: key{192, 0, 2, 1}}); len(got) != 1 || got[0] != want {
+	if want := (nfnetlink.Element{Key: nfnetlink.Key{192, 0, 2, 1}}); len(got) != 1 || got[0] != want {
 		t.Errorf("got elements %v, want %v", got, want)
 	}
 	if h, _, rest, err = nfnetlink.CutMessage(rest); err != nil || h.Sequence != 8 || len(rest) != 0 {

@@ -9,6 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -28,11 +30,11 @@ func (k *Kernel) Missing(ctx context.Context) (map[fsm.Kind]error, error) {
 
 // choose finds out which tables this kernel supports. The optional family is that of ARP. If the kernel lacks it, choose leaves its table
 // out and logs the consequence: ARP between this node and a guest without a bridge is not blocked. Everything else is.
-func (k *Kernel) choose(ctx context.Context, optional family) error {
+func (k *Kernel) choose(ctx context.Context, optional nfnetlink.Family) error {
 	if err := k.findFamilies(ctx, optional); err != nil {
 		return err
 	}
-	if !slices.Contains(k.families, arp) {
+	if !slices.Contains(k.families, ruleset.ARP) {
 		k.opts.Logger.WarnContext(ctx,
 			"this kernel has no nf_tables for ARP (CONFIG_NF_TABLES_ARP): blocked VMs without a bridge and this node can exchange ARP")
 	}
@@ -40,25 +42,26 @@ func (k *Kernel) choose(ctx context.Context, optional family) error {
 }
 
 // needs declares tables with the rules that a kind of block consists of.
-func needs(k fsm.Kind) ruleset {
-	r := newTables(listTables())
-	put := func(f family, rules ...[]expr.Any) {
-		r[f].chains["filter"] = &nftChain{
-			sort: "filter", hook: unix.NF_INET_PRE_ROUTING, prio: priorityFirst, policy: policyAccept, rules: marshalRules(f, rules),
+func needs(k fsm.Kind) ruleset.Ruleset {
+	r := ruleset.New(ruleset.ListTables())
+	put := func(f nfnetlink.Family, rules ...[]expr.Any) {
+		r[f].Chains["filter"] = &ruleset.Chain{
+			Type: "filter", Hook: unix.NF_INET_PRE_ROUTING, Priority: ruleset.PriorityFirst, Policy: ruleset.PolicyAccept,
+			Rules: ruleset.MarshalRules(f, rules),
 		}
 	}
 	switch k {
 	case fsm.Reject:
-		put(inet, prohibit(), join(l4(unix.IPPROTO_TCP), reset()))
-		put(bridge, address(fsm.MAC{}))
+		put(ruleset.Inet, prohibit(), join(l4(unix.IPPROTO_TCP), reset()))
+		put(ruleset.Bridge, address(fsm.MAC{}))
 	case fsm.Redirect:
-		put(bridge, address(fsm.MAC{}))
-		put(inet, join(toHTTP(), setTCPPort(2, 1)), join(toHTTPS(), reset()))
+		put(ruleset.Bridge, address(fsm.MAC{}))
+		put(ruleset.Inet, join(toHTTP(), setTCPPort(2, 1)), join(toHTTPS(), reset()))
 	case fsm.Limit:
-		put(inet, join(isBridge(metaIIFKind), dropIn(inet)))
-		put(bridge, treatmentRules(bridge, enforce.Terms{Kind: k, Rate: fsm.Rate{Bits: 8}})...)
+		put(ruleset.Inet, join(isBridge(metaIIFKind), dropIn(ruleset.Inet)))
+		put(ruleset.Bridge, treatmentRules(ruleset.Bridge, enforce.Terms{Kind: k, Rate: fsm.Rate{Bits: 8}})...)
 	default:
-		put(bridge, treatmentRules(bridge, enforce.Terms{Kind: k, Ports: []fsm.PortRange{{Protocol: 6, First: 1, Last: 2}}})...)
+		put(ruleset.Bridge, treatmentRules(ruleset.Bridge, enforce.Terms{Kind: k, Ports: []fsm.PortRange{{Protocol: 6, First: 1, Last: 2}}})...)
 	}
 	return r
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -61,7 +62,7 @@ func udpBetween(from, to uint16) []expr.Any {
 
 // dhcpRequests returns a test for the requests of DHCP and one for those of DHCPv6. Both match only requests to all servers of the link:
 // with requests to any address, a VM could send data out.
-func dhcpRequests(f family) [][]expr.Any {
+func dhcpRequests(f nfnetlink.Family) [][]expr.Any {
 	to := func(k kind, address string) []expr.Any {
 		return append(join(isProtocol(f, k), outer.address(f, dest, k)), compare(expr.CmpOpEq, netip.MustParseAddr(address).AsSlice()...))
 	}
@@ -78,7 +79,7 @@ const (
 )
 
 // isNeighbour matches IPv6 neighbour solicitations and advertisements.
-func isNeighbour(f family) []expr.Any {
+func isNeighbour(f nfnetlink.Family) []expr.Any {
 	return join(isProtocol(f, kind6), l4(unix.IPPROTO_ICMPV6), []expr.Any{
 		load(expr.PayloadBaseTransportHeader, 0, 1), compare(expr.CmpOpGte, solicitation), compare(expr.CmpOpLte, advertisement),
 	})
@@ -90,7 +91,7 @@ func isReset() []expr.Any {
 }
 
 // isProhibited matches the answer "communication administratively prohibited" of ICMP.
-func isProhibited(f family, k kind) []expr.Any {
+func isProhibited(f nfnetlink.Family, k kind) []expr.Any {
 	if k == kind4 {
 		return join(isProtocol(f, k), l4(unix.IPPROTO_ICMP), portIs(0, 3<<8|13))
 	}
@@ -227,26 +228,11 @@ func prohibit() []expr.Any {
 // dropIn returns the expressions that drop a packet. On egress a drop is an error to the packet socket that sends, and Open vSwitch then
 // discards the rest of its burst, which has packets of other guests. So in the family netdev, the rule forwards the packet to an interface
 // that can't exist: the kernel frees the packet and reports success.
-func dropIn(f family) []expr.Any {
-	if f != netdev {
+func dropIn(f nfnetlink.Family) []expr.Any {
+	if f != ruleset.Netdev {
 		return verdict(expr.VerdictDrop, "")
 	}
-	return []expr.Any{&expr.Immediate{Register: unix.NFT_REG_1, Data: []byte{0, 0, 0, 0}}, forward{}}
-}
-
-// forward is the expression `fwd to` with the interface in register 1. Package expr lacks it, so only marshalRule and parseRule accept it.
-type forward struct{ expr.Any }
-
-func (forward) encode() []byte {
-	b := nfnetlink.AppendString(nil, unix.NFTA_EXPR_NAME, "fwd")
-	b, nest := nfnetlink.OpenNest(b, unix.NFTA_EXPR_DATA)
-	return nfnetlink.CloseNest(nfnetlink.AppendUint32(b, unix.NFTA_FWD_SREG_DEV, unix.NFT_REG_1), nest)
-}
-
-// isForward reports whether the kernel's description of a `fwd` expression is that of forward.
-func isForward(data []byte) bool {
-	register, _ := nfnetlink.FindAttr(data, unix.NFTA_FWD_SREG_DEV)
-	return len(register) == 4 && nfnetlink.AttrUint32(register) == unix.NFT_REG_1
+	return []expr.Any{&expr.Immediate{Register: unix.NFT_REG_1, Data: []byte{0, 0, 0, 0}}, ruleset.Forward{}}
 }
 
 // jumps returns a rule for each test that calls a chain.
@@ -284,11 +270,11 @@ func portIs(offset uint32, v uint16) []expr.Any {
 }
 
 // isProtocol matches IPv4 or IPv6. On bridges and devices the kernel reports the protocol behind one VLAN tag.
-func isProtocol(f family, k kind) []expr.Any {
+func isProtocol(f nfnetlink.Family, k kind) []expr.Any {
 	switch {
-	case f != inet && k == kind4:
+	case f != ruleset.Inet && k == kind4:
 		return metaIs(expr.MetaKeyPROTOCOL, 0x08, 0x00)
-	case f != inet:
+	case f != ruleset.Inet:
 		return metaIs(expr.MetaKeyPROTOCOL, 0x86, 0xdd)
 	case k == kind6:
 		return metaIs(expr.MetaKeyNFPROTO, unix.NFPROTO_IPV6)
@@ -298,7 +284,7 @@ func isProtocol(f family, k kind) []expr.Any {
 }
 
 // isProtocol matches IPv4 or IPv6 at a depth.
-func (d depth) isProtocol(f family, k kind) []expr.Any {
+func (d depth) isProtocol(f nfnetlink.Family, k kind) []expr.Any {
 	protocol, version := []byte{0x08, 0x00}, byte(0x40)
 	if k == kind6 {
 		protocol, version = []byte{0x86, 0xdd}, 0x60
@@ -317,7 +303,7 @@ func (d depth) isProtocol(f family, k kind) []expr.Any {
 			compare(expr.CmpOpEq, version),
 		}
 	default:
-		if f == netdev {
+		if f == ruleset.Netdev {
 			return protocolBetween(k)
 		}
 		return isProtocol(f, k)
@@ -325,7 +311,7 @@ func (d depth) isProtocol(f family, k kind) []expr.Any {
 }
 
 // address loads a packet's source or destination into d.register(f).
-func (d depth) address(f family, m match, k kind) []expr.Any {
+func (d depth) address(f nfnetlink.Family, m match, k kind) []expr.Any {
 	n := uint32(base{kind: k}.keyLen())
 	offset := uint32(12) // of the IPv4 source
 	if k == kind6 {
@@ -335,11 +321,11 @@ func (d depth) address(f family, m match, k kind) []expr.Any {
 		offset += n
 	}
 	switch {
-	case d == behindTag && f == bridge:
+	case d == behindTag && f == ruleset.Bridge:
 		return join(protocolHint(k), loadBehindTag(offset, n))
 	case d == behindTag:
 		return []expr.Any{load(expr.PayloadBaseNetworkHeader, offset+vlanTagBytes, n)}
-	case d == pastTags && f == bridge:
+	case d == pastTags && f == ruleset.Bridge:
 		return append(protocolHint(k), load(expr.PayloadBaseNetworkHeader, offset, n))
 	default:
 		return []expr.Any{load(expr.PayloadBaseNetworkHeader, offset, n)}

@@ -5,30 +5,33 @@ import (
 
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // TestDeclaredTables: whatever the kernel had before, one transaction gives it the declared tables. A second comparison finds nothing to
 // write.
 func TestDeclaredTables(t *testing.T) {
 	n := newNetNS(t)
-	d := &driver{connection: connection{opts: open(t, n).opts}, families: listTables()}
+	d := &driver{connection: connection{opts: open(t, n).opts}, families: ruleset.ListTables()}
 	t.Cleanup(func() { _ = d.hangUp() })
-	read := func() (have ruleset) {
+	read := func() (have ruleset.Ruleset) {
 		t.Helper()
-		if _, err := d.read(t.Context(), noSet, func(r ruleset) bool { have = r; return false }); err != nil {
+		if _, err := d.read(t.Context(), ruleset.NoSet, func(r ruleset.Ruleset) bool { have = r; return false }); err != nil {
 			t.Fatal(err)
 		}
 		return have
 	}
-	want := newTables(d.families)
+	want := ruleset.New(d.families)
 	set := base{kind: kind4, bits: 32}
-	want[inet].sets["addresses"] = set.spec(0, 100)
-	want[inet].chains["called"] = &nftChain{rules: marshalRules(inet, [][]expr.Any{{
+	want[ruleset.Inet].Sets["addresses"] = set.spec(0, 100)
+	want[ruleset.Inet].Chains["called"] = &ruleset.Chain{Rules: ruleset.MarshalRules(ruleset.Inet, [][]expr.Any{{
 		load(expr.PayloadBaseNetworkHeader, 12, 4), &expr.Lookup{SourceRegister: unix.NFT_REG_1, SetName: "addresses"},
 		&expr.Verdict{Kind: expr.VerdictDrop},
 	}})}
-	want[inet].chains["prerouting"] = &nftChain{
-		sort: "filter", prio: -5, policy: policyAccept, rules: marshalRules(inet, [][]expr.Any{verdict(expr.VerdictJump, "called")}),
+	want[ruleset.Inet].Chains["prerouting"] = &ruleset.Chain{
+		Type: "filter", Priority: -5, Policy: ruleset.PolicyAccept,
+		Rules: ruleset.MarshalRules(ruleset.Inet, [][]expr.Any{verdict(expr.VerdictJump, "called")}),
 	}
 	for _, change := range []string{
 		"add table ip other",
@@ -44,16 +47,16 @@ func TestDeclaredTables(t *testing.T) {
 		n.RunInput(change, "nft", "-f", "-")
 		w := d.writer()
 		have := read()
-		w.replace(w.create(have, want), want)
+		w.Replace(w.Create(have, want), want)
 		if err := d.commit(t.Context(), &w.Batch); err != nil {
 			t.Fatalf("%s: %v", change, err)
 		}
 		have = read()
-		if problems := want.problems(have); len(problems) > 0 {
+		if problems := want.Problems(have); len(problems) > 0 {
 			t.Errorf("%s: after the transaction, the tables still differ from the declared ones: %q", change, problems)
 		}
 		w = d.writer()
-		w.replace(w.create(have, want), want)
+		w.Replace(w.Create(have, want), want)
 		if w.Len() > 0 {
 			t.Errorf("%s: a second comparison finds more to write: %q", change, w.What)
 		}
@@ -64,13 +67,13 @@ func TestDeclaredTables(t *testing.T) {
 func TestInvalidRule(t *testing.T) {
 	k := open(t, newNetNS(t))
 	w := k.writer()
-	w.addTable(inet)
-	w.addChain(inet, "empty", &nftChain{})
-	w.addRules(inet, "empty", [][]byte{nil})
+	w.AddTable(ruleset.Inet)
+	w.AddChain(ruleset.Inet, "empty", &ruleset.Chain{})
+	w.AddRules(ruleset.Inet, "empty", [][]byte{nil})
 	if err := k.commit(t.Context(), &w.Batch); err == nil {
 		t.Error("the chain was committed without its rule")
 	}
-	if exists, err := k.exists(t.Context(), listTables()); exists || err != nil {
+	if exists, err := k.exists(t.Context(), ruleset.ListTables()); exists || err != nil {
 		t.Errorf("there is a table: %t, %v", exists, err)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"sync"
+
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // Tables gives features access to their nftables tables, and to connection tracking.
@@ -23,7 +25,8 @@ func (t *Tables) Open(name string) *Table {
 	o := t.opts
 	o.Table = "palisade_" + name
 	o, err := o.withDefaults("", 0)
-	k := &Table{driver: driver{connection: connection{opts: o}, families: append(deviceTables(), nodeTables()...)}, invalid: err}
+	k := &Table{driver: driver{connection: connection{opts: o}, families: append(ruleset.DeviceTables(), ruleset.NodeTables()...)},
+		invalid: err}
 	k.devices.hooks = newHooks(o, nil)
 	t.opened(k)
 	return k

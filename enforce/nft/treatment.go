@@ -8,6 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -21,7 +23,7 @@ const (
 )
 
 // treatmentRules returns the rules of a treatment's chain.
-func treatmentRules(f family, t enforce.Terms) [][]expr.Any {
+func treatmentRules(f nfnetlink.Family, t enforce.Terms) [][]expr.Any {
 	discard := append([]expr.Any{&expr.Counter{}}, dropIn(f)...)
 	if t.Kind == fsm.Limit {
 		return [][]expr.Any{append([]expr.Any{limit(t.Rate)}, discard...)}
@@ -49,23 +51,23 @@ func treatmentRules(f family, t enforce.Terms) [][]expr.Any {
 	rules = append(rules, slices.Concat([]expr.Any{
 		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: unix.NFT_REG_1}, compare(expr.CmpOpGte, 0),
 	}, back))
-	if f == inet {
+	if f == ruleset.Inet {
 		return append(rules, discard)
 	}
 	for _, protocol := range [][]byte{{0x08, 0x00}, {0x86, 0xdd}, {0x81, 0x00}, {0x88, 0xa8}} {
 		rules = append(rules, append(metaIs(expr.MetaKeyPROTOCOL, protocol...), discard...))
 	}
-	if f == netdev {
+	if f == ruleset.Netdev {
 		return portsOnDevices(rules, discard)
 	}
 	return rules
 }
 
-func laterFragment4(f family) []expr.Any {
+func laterFragment4(f nfnetlink.Family) []expr.Any {
 	return slices.Concat(isProtocol(f, kind4), []expr.Any{load(expr.PayloadBaseNetworkHeader, 6, 2)}, hasBits(0x1f, 0xff))
 }
 
-func laterFragment6(f family) []expr.Any {
+func laterFragment6(f nfnetlink.Family) []expr.Any {
 	offset := &expr.Exthdr{DestRegister: unix.NFT_REG_1, Type: unix.IPPROTO_FRAGMENT, Offset: 2, Len: 2, Op: expr.ExthdrOpIpv6}
 	return slices.Concat(isProtocol(f, kind6), []expr.Any{offset}, hasBits(0xff, 0xf8))
 }

@@ -1,7 +1,8 @@
-package nft
+package ruleset
 
 import (
 	"fmt"
+	"iter"
 
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
@@ -10,11 +11,11 @@ import (
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 )
 
-// marshalRule encodes the expressions of a rule as the content of NFTA_RULE_EXPRESSIONS.
-func marshalRule(f family, list []expr.Any) ([]byte, error) {
+// MarshalRule encodes the expressions of a rule as the content of NFTA_RULE_EXPRESSIONS.
+func MarshalRule(f nfnetlink.Family, list []expr.Any) ([]byte, error) {
 	var b []byte
 	for _, e := range list {
-		if f, ok := e.(forward); ok {
+		if f, ok := e.(Forward); ok {
 			b = nfnetlink.AppendAttr(b, unix.NFTA_LIST_ELEM|unix.NLA_F_NESTED, f.encode())
 			continue
 		}
@@ -27,18 +28,18 @@ func marshalRule(f family, list []expr.Any) ([]byte, error) {
 	return b, nil
 }
 
-// marshalRules encodes rules. A rule that can't be encoded becomes nil, and a transaction with it is not committed.
-func marshalRules(f family, rules [][]expr.Any) [][]byte {
+// MarshalRules encodes rules. A rule that can't be encoded becomes nil, and a transaction with it is not committed.
+func MarshalRules(f nfnetlink.Family, rules [][]expr.Any) [][]byte {
 	list := make([][]byte, len(rules))
 	for i, r := range rules {
-		list[i], _ = marshalRule(f, r)
+		list[i], _ = MarshalRule(f, r)
 	}
 	return list
 }
 
 // parseRule decodes a rule from the kernel and encodes it again to compare it with ours, because the kernel adds attributes. It returns nil
 // for a rule that can't be ours. counter is the sum of the counters in the rule, which are encoded as zero.
-func parseRule(f family, b []byte) (encoded []byte, counter enforce.Counter) {
+func parseRule(f nfnetlink.Family, b []byte) (encoded []byte, counter enforce.Counter) {
 	var list []expr.Any
 	for _, one := range nfnetlink.Attrs(b) {
 		var name string
@@ -55,7 +56,7 @@ func parseRule(f family, b []byte) (encoded []byte, counter enforce.Counter) {
 			if !isForward(data) {
 				return nil, counter
 			}
-			list = append(list, forward{})
+			list = append(list, Forward{})
 			continue
 		}
 		create := expressions[name]
@@ -75,7 +76,7 @@ func parseRule(f family, b []byte) (encoded []byte, counter enforce.Counter) {
 		}
 		list = append(list, e)
 	}
-	encoded, err := marshalRule(f, list)
+	encoded, err := MarshalRule(f, list)
 	if err != nil {
 		return nil, counter
 	}
@@ -83,7 +84,7 @@ func parseRule(f family, b []byte) (encoded []byte, counter enforce.Counter) {
 }
 
 // isVerdict distinguishes an immediate verdict from immediate data, which expr.Verdict would decode as a drop.
-func isVerdict(f family, data []byte) bool {
+func isVerdict(f nfnetlink.Family, data []byte) bool {
 	var e expr.Immediate
 	return expr.Unmarshal(byte(f), data, &e) == nil && e.Register == unix.NFT_REG_VERDICT && len(e.Data) == 0
 }
@@ -104,4 +105,34 @@ var expressions = map[string]func() expr.Any{ //nolint:gochecknoglobals // a tab
 	"ct":        func() expr.Any { return &expr.Ct{} },
 	"synproxy":  func() expr.Any { return &expr.SynProxy{} },
 	"dynset":    func() expr.Any { return &expr.Dynset{} },
+}
+
+// Forward is the expression `fwd to` with the interface in register 1. Package expr lacks it, so only MarshalRule and parseRule accept it.
+type Forward struct{ expr.Any }
+
+func (Forward) encode() []byte {
+	b := nfnetlink.AppendString(nil, unix.NFTA_EXPR_NAME, "fwd")
+	b, nest := nfnetlink.OpenNest(b, unix.NFTA_EXPR_DATA)
+	return nfnetlink.CloseNest(nfnetlink.AppendUint32(b, unix.NFTA_FWD_SREG_DEV, unix.NFT_REG_1), nest)
+}
+
+// isForward reports whether the kernel's description of a `fwd` expression is that of forward.
+func isForward(data []byte) bool {
+	register, _ := nfnetlink.FindAttr(data, unix.NFTA_FWD_SREG_DEV)
+	return len(register) == 4 && nfnetlink.AttrUint32(register) == unix.NFT_REG_1
+}
+
+// LookupSets iterates over the sets that a rule looks into.
+func LookupSets(rule []byte) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, one := range nfnetlink.Attrs(rule) {
+			if name, _ := nfnetlink.FindAttr(one, unix.NFTA_EXPR_NAME); nfnetlink.AttrText(name) != "lookup" {
+				continue
+			}
+			data, _ := nfnetlink.FindAttr(one, unix.NFTA_EXPR_DATA)
+			if set, ok := nfnetlink.FindAttr(data, unix.NFTA_LOOKUP_SET); ok && !yield(nfnetlink.AttrText(set)) {
+				return
+			}
+		}
+	}
 }
