@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
@@ -56,7 +57,7 @@ func (k *Kernel) dropDevices(ctx context.Context) error {
 	if err := k.commit(ctx, &b.Batch); err != nil {
 		return err
 	}
-	maps.DeleteFunc(k.sets, func(id setID, _ *liveSet) bool { return id.family == ruleset.Netdev })
+	maps.DeleteFunc(k.sets, func(id nftset.ID, _ *nftset.Live) bool { return id.Family == ruleset.Netdev })
 	return nil
 }
 
@@ -71,11 +72,11 @@ func (k *Kernel) addDevices(ctx context.Context) (*ruleset.Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	sets, elements := maps.Clone(k.sets), make(grouped)
+	sets, elements := maps.Clone(k.sets), make(nftset.Grouped)
 	for id, s := range k.sets {
 		// the table of bridges has all sets
-		if at := (setID{ruleset.Netdev, id.base}); id.family == ruleset.Bridge && id.base.in(ruleset.Netdev) {
-			sets[at] = &liveSet{name: id.base.name(1), generation: 1, size: s.size, count: s.count}
+		if at := (nftset.ID{Family: ruleset.Netdev, Base: id.Base}); id.Family == ruleset.Bridge && id.Base.In(ruleset.Netdev) {
+			sets[at] = &nftset.Live{Name: id.Base.Name(1), Generation: 1, Size: s.Size, Count: s.Count}
 		}
 	}
 	var treatments []enforce.Treatment
@@ -84,11 +85,11 @@ func (k *Kernel) addDevices(ctx context.Context) (*ruleset.Table, error) {
 		if err != nil {
 			return nil, err
 		}
-		if c.base.kind == kindChain {
+		if c.base.Kind == nftset.Chain {
 			treatments = append(treatments, e.Treatment)
 			continue
 		}
-		elements.put(ruleset.DeviceTables(), c.base, nfnetlink.Element{Key: c.key, Chain: c.chain})
+		elements.Put(ruleset.DeviceTables(), c.base, nfnetlink.Element{Key: c.key, Chain: c.chain})
 	}
 	have := k.tables.Clone()
 	maps.Copy(have, ruleset.New(ruleset.DeviceTables()))

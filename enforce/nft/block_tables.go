@@ -5,20 +5,21 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // declareBlocks returns the declaration of the tables for the sets in after. have is the declaration for the sets in before.
-func declareBlocks(families ruleset.Families, have ruleset.Ruleset, before, after map[setID]*liveSet) ruleset.Ruleset {
+func declareBlocks(families ruleset.Families, have ruleset.Ruleset, before, after map[nftset.ID]*nftset.Live) ruleset.Ruleset {
 	r := have.Clone()
 	for id, s := range before {
-		if after[id] == nil || after[id].name != s.name {
-			delete(r[id.family].Sets, s.name)
+		if after[id] == nil || after[id].Name != s.Name {
+			delete(r[id.Family].Sets, s.Name)
 		}
 	}
-	for i, id := range sorted(maps.Keys(after)) {
-		if t := r[id.family]; t.Sets[after[id].name] == nil {
-			t.Sets[after[id].name] = id.base.spec(i+1, after[id].size)
+	for i, id := range nftset.Sorted(maps.Keys(after)) {
+		if t := r[id.Family]; t.Sets[after[id].Name] == nil {
+			t.Sets[after[id].Name] = id.Base.Spec(i+1, after[id].Size)
 		}
 	}
 	sets := listSets(after)
@@ -71,14 +72,6 @@ func (c chain) spec(place int, s setList) *ruleset.Chain {
 	return &ruleset.Chain{Place: place, Type: c.sort, Hook: c.hook, Priority: c.priority, Policy: ruleset.PolicyAccept, Rules: rules}
 }
 
-// spec declares a set of blocks. Each element counts what it drops. The sets of class anyClass drop nothing, so they have no counters.
-func (b base) spec(place int, size uint32) *ruleset.Set {
-	s := ruleset.NewSet(b.kind.dataType())
-	s.Place, s.Flags, s.Size, s.Counter = place, b.flags(), size, b.class != anyClass
-	s.Addresses = b.kind != kindTap
-	return s
-}
-
 // onlyBlocks returns the part of the ruleset that belongs to blocks. It leaves out chains of single devices, the set of XDP programs, and
 // chains and sets that other programs have added: these can't let blocked packets pass.
 func onlyBlocks(r ruleset.Ruleset, families ruleset.Families) ruleset.Ruleset {
@@ -92,7 +85,7 @@ func onlyBlocks(r ruleset.Ruleset, families ruleset.Families) ruleset.Ruleset {
 		maps.DeleteFunc(t.Chains, func(s string, _ *ruleset.Chain) bool {
 			return !ours[ruleset.NameIn{Family: f, Name: s}] && !isTreatment(s)
 		})
-		maps.DeleteFunc(t.Sets, func(s string, _ *ruleset.Set) bool { return !blockSet(s) })
+		maps.DeleteFunc(t.Sets, func(s string, _ *ruleset.Set) bool { return !nftset.BlockSet(s) })
 	}
 	return only
 }

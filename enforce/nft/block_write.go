@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
@@ -18,7 +19,7 @@ func (k *Kernel) write(ctx context.Context, p plan, index uint64) error {
 	if len(p.create)+len(p.drop) > 0 {
 		with = maps.Clone(k.sets)
 		for id, n := range p.create {
-			with[id] = &liveSet{name: id.base.name(1), generation: 1, size: fit(k.newSize(id.base), n)}
+			with[id] = &nftset.Live{Name: id.Base.Name(1), Generation: 1, Size: nftset.Fit(k.newSize(id.Base), n)}
 		}
 		after = maps.Clone(with)
 		for _, id := range p.drop {
@@ -51,13 +52,13 @@ func (k *Kernel) write(ctx context.Context, p plan, index uint64) error {
 				b, room = k.writer(), k.opts.ChunkElements
 			}
 			n := min(len(list), room)
-			g := make(grouped)
+			g := make(nftset.Grouped)
 			var treatments []enforce.Treatment
 			for _, c := range list[:n] {
-				if c.base.kind == kindChain {
+				if c.base.Kind == nftset.Chain {
 					treatments = append(treatments, c.element.Treatment)
 				} else {
-					g.put(k.families, c.base, nfnetlink.Element{Key: c.key, Chain: c.chain})
+					g.Put(k.families, c.base, nfnetlink.Element{Key: c.key, Chain: c.chain})
 				}
 			}
 			if part.gone {
@@ -68,7 +69,7 @@ func (k *Kernel) write(ctx context.Context, p plan, index uint64) error {
 					b.Create(ruleset.New(k.families), declareTreatments(k.families, treatments))
 				}
 				for id, elements := range g {
-					b.AddElements(ruleset.Families{id.family}, with[id].name, id.base.keyLen(), elements)
+					b.AddElements(ruleset.Families{id.Family}, with[id].Name, id.Base.KeyLen(), elements)
 				}
 			}
 			list, room = list[n:], room-n
@@ -97,23 +98,10 @@ func (k *Kernel) write(ctx context.Context, p plan, index uint64) error {
 
 // DeleteElements deletes elements from sets that stay. Other elements are deleted together with their set, except for those with a chain: a
 // chain can only be deleted when no element refers to it.
-func (k *Kernel) deleteElements(b *ruleset.Writer, g grouped, with, after map[setID]*liveSet) {
+func (k *Kernel) deleteElements(b *ruleset.Writer, g nftset.Grouped, with, after map[nftset.ID]*nftset.Live) {
 	for id, elements := range g {
-		if after[id] != nil || id.base.chained() {
-			b.DeleteElements(ruleset.Families{id.family}, with[id].name, id.base.keyLen(), elements)
-		}
-	}
-}
-
-// grouped holds elements by set.
-type grouped map[setID][]nfnetlink.Element
-
-// put adds one element to its set in each table.
-func (g grouped) put(families ruleset.Families, b base, e nfnetlink.Element) {
-	for _, f := range families {
-		if b.in(f) {
-			id := setID{f, b}
-			g[id] = append(g[id], e)
+		if after[id] != nil || id.Base.Chained() {
+			b.DeleteElements(ruleset.Families{id.Family}, with[id].Name, id.Base.KeyLen(), elements)
 		}
 	}
 }
@@ -137,7 +125,7 @@ func (k *Kernel) readBack(ctx context.Context, index uint64, add, remove []chang
 // readBackChains returns an error unless the chains of the treatments in list are as declared (want) or have no rules (!want).
 func (k *Kernel) readBackChains(ctx context.Context, list []change, want bool) error {
 	for _, c := range list {
-		if c.base.kind != kindChain {
+		if c.base.Kind != nftset.Chain {
 			continue
 		}
 		for f, t := range declareTreatments(k.families, []enforce.Treatment{c.element.Treatment}) {
@@ -161,12 +149,12 @@ func (k *Kernel) queries(list []nfnetlink.Query, changes []change, gone bool) []
 	for i := range changes {
 		c := &changes[i]
 		for _, f := range k.families {
-			if c.base.kind == kindChain || !c.base.in(f) {
+			if c.base.Kind == nftset.Chain || !c.base.In(f) {
 				continue
 			}
-			q := nfnetlink.Query{Family: f, Set: c.base.name(1), Key: c.key[:c.base.keyLen()], Gone: gone, Chain: c.chain}
-			if s := k.sets[setID{f, c.base}]; s != nil {
-				q.Set = s.name
+			q := nfnetlink.Query{Family: f, Set: c.base.Name(1), Key: c.key[:c.base.KeyLen()], Gone: gone, Chain: c.chain}
+			if s := k.sets[nftset.ID{Family: f, Base: c.base}]; s != nil {
+				q.Set = s.Name
 			}
 			list = append(list, q)
 		}
@@ -183,29 +171,29 @@ func (k *Kernel) repair(ctx context.Context, in inspection, commit committer) er
 		return err
 	}
 	for id, list := range in.lacking {
-		if err := k.loadSet(ctx, id, in.sets[id].name, list, commit); err != nil {
-			return fmt.Errorf("load set %s %s: %w", id.family, in.sets[id].name, err)
+		if err := k.loadSet(ctx, id, in.sets[id].Name, list, commit); err != nil {
+			return fmt.Errorf("load set %s %s: %w", id.Family, in.sets[id].Name, err)
 		}
 	}
 	b = &ruleset.Writer{Table: k.opts.Table, Dormant: k.opts.dormant, Families: in.families}
 	b.Replace(have, in.want)
 	for _, j := range in.junk {
-		if in.sets[j.id] != nil && in.sets[j.id].name == j.set { // otherwise they are deleted with their set
-			b.DeleteElements(ruleset.Families{j.id.family}, j.set, j.id.base.keyLen(), j.elements)
+		if in.sets[j.id] != nil && in.sets[j.id].Name == j.set { // otherwise they are deleted with their set
+			b.DeleteElements(ruleset.Families{j.id.Family}, j.set, j.id.Base.KeyLen(), j.elements)
 		}
 	}
 	return commit(ctx, &b.Batch)
 }
 
 // loadSet adds elements to one set, in several transactions if there are many, and reads them back.
-func (k *Kernel) loadSet(ctx context.Context, id setID, set string, list []nfnetlink.Element, commit committer) error {
+func (k *Kernel) loadSet(ctx context.Context, id nftset.ID, set string, list []nfnetlink.Element, commit committer) error {
 	queries := make([]nfnetlink.Query, len(list))
 	for i := range list {
-		queries[i] = nfnetlink.Query{Family: id.family, Set: set, Key: list[i].Key[:id.base.keyLen()], Chain: list[i].Chain}
+		queries[i] = nfnetlink.Query{Family: id.Family, Set: set, Key: list[i].Key[:id.Base.KeyLen()], Chain: list[i].Chain}
 	}
 	for chunk := range slices.Chunk(list, k.opts.ChunkElements) {
 		b := k.writer()
-		b.AddElements(ruleset.Families{id.family}, set, id.base.keyLen(), chunk)
+		b.AddElements(ruleset.Families{id.Family}, set, id.Base.KeyLen(), chunk)
 		if err := commit(ctx, &b.Batch); err != nil {
 			return err
 		}
@@ -220,10 +208,10 @@ func (k *Kernel) growEarly(ctx context.Context) error {
 	if time.Since(k.used) < quiet {
 		return nil
 	}
-	need := make(map[setID]int)
+	need := make(map[nftset.ID]int)
 	for id, s := range k.sets {
-		if s.count > int(s.size)/4*3 {
-			need[id] = int(s.size) + 1
+		if s.Count > int(s.Size)/4*3 {
+			need[id] = int(s.Size) + 1
 		}
 	}
 	return k.grow(ctx, need)
@@ -231,18 +219,18 @@ func (k *Kernel) growEarly(ctx context.Context) error {
 
 // grow replaces full sets by larger ones with at least the sizes in need. The old sets stay in force until the rules switch to the new ones
 // in one transaction. Counters are copied; packets that are dropped between the copy and the switch are not counted.
-func (k *Kernel) grow(ctx context.Context, need map[setID]int) error {
+func (k *Kernel) grow(ctx context.Context, need map[nftset.ID]int) error {
 	if len(need) == 0 {
 		return nil
 	}
-	bigger, elements := maps.Clone(k.sets), make(grouped)
+	bigger, elements := maps.Clone(k.sets), make(nftset.Grouped)
 	for id, n := range need {
 		old := k.sets[id]
-		s := &liveSet{generation: old.generation + 1, size: fit(max(old.size, k.grownSize(id.base)), n), count: old.count}
-		s.name = id.base.name(s.generation)
+		s := &nftset.Live{Generation: old.Generation + 1, Size: nftset.Fit(max(old.Size, k.grownSize(id.Base)), n), Count: old.Count}
+		s.Name = id.Base.Name(s.Generation)
 		bigger[id] = s
-		k.opts.Logger.InfoContext(ctx, "an nftables set grows", "family", id.family, "set", s.name, "size", s.size)
-		if err := k.wire.Elements(ctx, id.family, k.opts.Table, old.name,
+		k.opts.Logger.InfoContext(ctx, "an nftables set grows", "family", id.Family, "set", s.Name, "size", s.Size)
+		if err := k.wire.Elements(ctx, id.Family, k.opts.Table, old.Name,
 			func(e nfnetlink.Element) { elements[id] = append(elements[id], e) }); err != nil {
 			return err
 		}

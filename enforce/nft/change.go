@@ -12,17 +12,18 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 )
 
 // change is an element to add or remove, and its location in the kernel.
 type change struct {
 	element enforce.Element
-	base    base
+	base    nftset.Base
 	key     nfnetlink.Key
 	chain   string // to which an element of a verdict map jumps
 }
 
-func (c change) place() place { return place{c.base, c.key} }
+func (c change) place() nftset.Place { return nftset.Place{Base: c.base, Key: c.key} }
 
 // Apply changes the kernel by the delta. It returns nil only after it has read back every element of the delta and the log index. It is
 // idempotent. A delta of up to Options.ChunkElements is one transaction. A larger one takes several: additions come first, and the log
@@ -57,7 +58,7 @@ func (k *Kernel) apply(ctx context.Context, d enforce.Delta) (restored bool, err
 	}
 	for _, list := range [][]enforce.Element{d.Add, d.Remove} {
 		for _, e := range list {
-			if _, _, err := keyOf(e); err != nil {
+			if _, _, err := nftset.KeyOf(e); err != nil {
 				return false, err
 			}
 		}
@@ -112,18 +113,18 @@ func missing(have, want map[enforce.Element]struct{}) (list []enforce.Element) {
 
 // locate returns the location of an element. An element of a verdict map that the kernel does not hold gets the first slot (see base).
 func (k *Kernel) locate(e enforce.Element) (change, error) {
-	b, key, err := keyOf(e)
+	b, key, err := nftset.KeyOf(e)
 	c := change{element: e, base: b, key: key}
-	if err != nil || !b.chained() {
+	if err != nil || !b.Chained() {
 		return c, err
 	}
 	c.chain = string(e.Treatment)
 	if _, held := k.shadow[e]; held {
 		for k.jumps[c.place()] != e.Treatment {
-			if c.base.slot == math.MaxUint16 {
+			if c.base.Slot == math.MaxUint16 {
 				return c, fmt.Errorf("element %v is held, and in no slot", e)
 			}
-			c.base.slot++
+			c.base.Slot++
 		}
 	}
 	return c, nil
@@ -132,7 +133,7 @@ func (k *Kernel) locate(e enforce.Element) (change, error) {
 // locateAll returns the locations of the elements to add, in free slots, and of those to remove. Chains are added first and removed last,
 // because elements refer to them.
 func (k *Kernel) locateAll(add, remove []enforce.Element) (adding, removing []change, err error) {
-	taken := make(map[place]bool)
+	taken := make(map[nftset.Place]bool)
 	adding = make([]change, 0, len(add))
 	for _, e := range add {
 		c, err := k.locate(e)
@@ -141,7 +142,7 @@ func (k *Kernel) locateAll(add, remove []enforce.Element) (adding, removing []ch
 		}
 		if _, held := k.shadow[e]; c.chain != "" && !held {
 			for k.jumps[c.place()] != "" || taken[c.place()] {
-				c.base.slot++
+				c.base.Slot++
 			}
 			taken[c.place()] = true
 		}
@@ -156,7 +157,7 @@ func (k *Kernel) locateAll(add, remove []enforce.Element) (adding, removing []ch
 			removing = append(removing, c)
 		}
 	}
-	chainsLast := func(a, b change) int { return cmp.Compare(a.base.kind, b.base.kind) }
+	chainsLast := func(a, b change) int { return cmp.Compare(a.base.Kind, b.base.Kind) }
 	slices.SortStableFunc(removing, chainsLast)
 	slices.SortStableFunc(adding, func(a, b change) int { return chainsLast(b, a) })
 	return adding, removing, nil
@@ -207,30 +208,30 @@ func (k *Kernel) changesOf(list []change, held bool) []change {
 // plan lists changes of elements, and the changes of sets that they require.
 type plan struct {
 	add, remove []change
-	grow        map[setID]int // sets that are full, with the number of elements that they will have
-	create      map[setID]int // sets that get their first elements, with the number of these
-	drop        []setID       // sets that lose their last element
+	grow        map[nftset.ID]int // sets that are full, with the number of elements that they will have
+	create      map[nftset.ID]int // sets that get their first elements, with the number of these
+	drop        []nftset.ID       // sets that lose their last element
 }
 
 func (k *Kernel) plan(add, remove []change) plan {
-	p := plan{add: add, remove: remove, grow: make(map[setID]int), create: make(map[setID]int)}
+	p := plan{add: add, remove: remove, grow: make(map[nftset.ID]int), create: make(map[nftset.ID]int)}
 	more, fewer := countChanges(add), countChanges(remove)
 	for b, n := range more {
 		for _, f := range k.families {
-			id := setID{f, b}
+			id := nftset.ID{Family: f, Base: b}
 			switch s := k.sets[id]; {
-			case !b.in(f):
+			case !b.In(f):
 			case s == nil:
 				p.create[id] = n
-			case uint64(s.count+n) > uint64(s.size):
-				p.grow[id] = s.count + n
+			case uint64(s.Count+n) > uint64(s.Size):
+				p.grow[id] = s.Count + n
 			}
 		}
 	}
 	for b, n := range fewer {
 		for _, f := range k.families {
-			id := setID{f, b}
-			if s := k.sets[id]; s != nil && b.transient() && s.count+more[b]-n <= 0 {
+			id := nftset.ID{Family: f, Base: b}
+			if s := k.sets[id]; s != nil && b.Transient() && s.Count+more[b]-n <= 0 {
 				p.drop = append(p.drop, id)
 			}
 		}
@@ -238,10 +239,10 @@ func (k *Kernel) plan(add, remove []change) plan {
 	return p
 }
 
-func countChanges(list []change) map[base]int {
-	n := make(map[base]int)
+func countChanges(list []change) map[nftset.Base]int {
+	n := make(map[nftset.Base]int)
 	for _, c := range list {
-		if c.base.kind != kindChain {
+		if c.base.Kind != nftset.Chain {
 			n[c.base]++
 		}
 	}
@@ -253,14 +254,14 @@ func (k *Kernel) record(p plan, index uint64) {
 	now := time.Now()
 	count := func(c change, by int) {
 		for _, f := range k.families {
-			if s := k.sets[setID{f, c.base}]; s != nil && c.base.in(f) {
-				s.count += by
-				s.changed = now
+			if s := k.sets[nftset.ID{Family: f, Base: c.base}]; s != nil && c.base.In(f) {
+				s.Count += by
+				s.Changed = now
 			}
 		}
 	}
 	for _, c := range p.add {
-		if c.base.class == anyClass {
+		if c.base.Class == nftset.AnyClass {
 			count(c, 1)
 		} else if _, ok := k.shadow[c.element]; !ok {
 			k.shadow[c.element] = struct{}{}
@@ -271,7 +272,7 @@ func (k *Kernel) record(p plan, index uint64) {
 		}
 	}
 	for _, c := range p.remove {
-		if c.base.class == anyClass {
+		if c.base.Class == nftset.AnyClass {
 			count(c, -1)
 		} else if _, ok := k.shadow[c.element]; ok {
 			delete(k.shadow, c.element)

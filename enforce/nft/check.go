@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
@@ -165,7 +166,7 @@ func (k *Kernel) checkElements(ctx context.Context, list []enforce.Element, d *D
 		if err != nil {
 			return err
 		}
-		if c.base.kind != kindChain { // checkRules has compared its rules
+		if c.base.Kind != nftset.Chain { // checkRules has compared its rules
 			changes = append(changes, c)
 		}
 		if set, has := direct.anyOf(c.base, c.key); has { // without its key there, the element is not in force
@@ -182,7 +183,7 @@ func (k *Kernel) checkElements(ctx context.Context, list []enforce.Element, d *D
 	for _, c := range changes {
 		there := true
 		for _, f := range k.families {
-			if c.base.in(f) {
+			if c.base.In(f) {
 				there = there && answers[0].Found && answers[0].Chain == c.chain
 				answers = answers[1:]
 			}
@@ -247,7 +248,7 @@ func (k *Kernel) Verify(ctx context.Context) (Difference, error) {
 
 func (k *Kernel) verify(ctx context.Context) (d Difference, err error) {
 	err = k.retryOnce(ctx, func() (err error) {
-		d, err = k.compare(ctx, blockSet, k.compareAll)
+		d, err = k.compare(ctx, nftset.BlockSet, k.compareAll)
 		return err
 	})
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
@@ -202,7 +203,7 @@ func TestReadingOnceIsEnough(t *testing.T) {
 	k := adopted(t, n)
 	for wrong := range ruleset.ReadAttempts + 1 {
 		readings := 0
-		d, err := k.compare(t.Context(), blockSet, func(r ruleset.Ruleset) Difference {
+		d, err := k.compare(t.Context(), nftset.BlockSet, func(r ruleset.Ruleset) Difference {
 			n.Run("nft", "add", "table", "ip", fmt.Sprintf("other%d_%d", wrong, readings))
 			d := k.compareAll(r)
 			if readings++; readings <= wrong {
@@ -347,14 +348,15 @@ func TestASetGrowsBeforeItIsFull(t *testing.T) {
 	k := adopted(t, n, func(o *Options) { o.ExactSize = 64 })
 	apply(t, k, 1, addresses(60), nil)
 	check(t, k, true)
-	set := k.sets[setID{ruleset.Bridge, base{kind: kind4, bits: 32}}]
-	if check(t, k, true); k.sets[setID{ruleset.Bridge, base{kind: kind4, bits: 32}}] != set {
+	set := k.sets[nftset.ID{Family: ruleset.Bridge, Base: nftset.Base{Kind: nftset.IPv4, Bits: 32}}]
+	if check(t, k, true); k.sets[nftset.ID{Family: ruleset.Bridge, Base: nftset.Base{Kind: nftset.IPv4, Bits: 32}}] != set {
 		t.Error("it grew while blocks came in")
 	}
 	k.used = time.Time{}
 	check(t, k, true)
-	if now := k.sets[setID{ruleset.Bridge, base{kind: kind4, bits: 32}}]; now.size != 2*set.size || now.count != 60 {
-		t.Errorf("after a quiet time it has %d elements and room for %d", now.count, now.size)
+	if now := k.sets[nftset.ID{Family: ruleset.Bridge, Base: nftset.Base{Kind: nftset.IPv4, Bits: 32}}]; now.Size != 2*set.Size ||
+		now.Count != 60 {
+		t.Errorf("after a quiet time it has %d elements and room for %d", now.Count, now.Size)
 	}
 	verify(t, k)
 }

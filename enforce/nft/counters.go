@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 )
 
 // Counters returns how much traffic of each element was dropped on this node since the element was added, summed over all tables. It does
@@ -28,9 +29,9 @@ func (k *Kernel) Counters(ctx context.Context, elements []enforce.Element) (map[
 		t, _ := e.Treatment.Terms()
 		_, held := k.shadow[e]
 		switch {
-		case c.base.kind == kindChain && held:
+		case c.base.Kind == nftset.Chain && held:
 			chains = append(chains, e)
-		case c.base.kind == kindChain:
+		case c.base.Kind == nftset.Chain:
 		case c.chain == "" && t.Kind != enforce.Page:
 			asked = append(asked, c)
 		case held:
@@ -61,7 +62,7 @@ func (k *Kernel) countSets(ctx context.Context, asked []change, counters map[enf
 		var sum enforce.Counter
 		found := false
 		for _, f := range k.families {
-			if !c.base.in(f) {
+			if !c.base.In(f) {
 				continue
 			}
 			a := answers[0]

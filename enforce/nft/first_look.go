@@ -8,13 +8,14 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/internal/testpacket"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
 
 // Nearly all packets concern no block. So each base chain begins with a fast path, the "first look", which accepts a packet if none of its
-// fields is in any set. It reads the sets of class anyClass, which hold the union of the keys of all treatments. The driver derives them
-// from the other sets; its callers never see them.
+// fields is in any set. It reads the sets of class nftset.AnyClass, which hold the union of the keys of all treatments. The driver derives
+// them from the other sets; its callers never see them.
 
 // mostLookups limits the lookups of one first look, because the kernel stores at most 4 KiB of a rule. With more prefix lengths in use,
 // all packets of that IP version go through all rules.
@@ -27,7 +28,7 @@ func (c chain) firstLook(s setList) (rules [][]expr.Any) {
 		return nil
 	}
 	accept := verdict(expr.VerdictAccept, "")
-	links, n := c.absent(s, inFirstLook, kindTap, kindMAC)
+	links, n := c.absent(s, inFirstLook, nftset.Tap, nftset.MAC)
 	if !slices.Contains(c.matches, dest) {
 		if n == 0 {
 			return nil
@@ -40,14 +41,14 @@ func (c chain) firstLook(s setList) (rules [][]expr.Any) {
 		}
 		// Packets from a bridge, also those that br_netfilter shows here, have passed the bridge's rules. At most they still need an
 		// answer.
-		needsAnswer := func(n namedSet) bool { return n.id.base.class == anyClass && s.answers() }
-		for _, k := range []kind{kind4, kind6} {
+		needsAnswer := func(n namedSet) bool { return n.id.Base.Class == nftset.AnyClass && s.answers() }
+		for _, k := range []nftset.Kind{nftset.IPv4, nftset.IPv6} {
 			if addresses, n := c.absent(s, needsAnswer, k); n <= mostLookups {
 				rules = append(rules, join(isProtocol(c.family, k), isBridge(metaIIFKind), addresses, accept))
 			}
 		}
 	}
-	for _, k := range []kind{kind4, kind6} {
+	for _, k := range []nftset.Kind{nftset.IPv4, nftset.IPv6} {
 		if addresses, n := c.absent(s, inFirstLook, k); n <= mostLookups {
 			rules = append(rules, join(isProtocol(c.family, k), addresses, links, c.notCanary(k), accept))
 		}
@@ -59,21 +60,21 @@ func inFirstLook(n namedSet) bool { return n.inFirstLook }
 
 // inUse reports whether a base chain can drop or answer any packet. Otherwise it does not exist, since even an empty hook takes time.
 func (c chain) inUse(s setList) bool {
-	_, lookups := c.absent(s, inFirstLook, kindTap, kindMAC, kind4, kind6)
+	_, lookups := c.absent(s, inFirstLook, nftset.Tap, nftset.MAC, nftset.IPv4, nftset.IPv6)
 	getsMarkedFrames := c.family == ruleset.Inet && c.hook == unix.NF_INET_PRE_ROUTING && s.answers()
-	return lookups > 0 || getsMarkedFrames || c.notCanary(kind4) != nil
+	return lookups > 0 || getsMarkedFrames || c.notCanary(nftset.IPv4) != nil
 }
 
 // notCanary returns a test that fails for the canary's packets, nil if the chain need not drop them. The kernel makes such short
 // comparisons without a function call.
-func (c chain) notCanary(k kind) []expr.Any {
+func (c chain) notCanary(k nftset.Kind) []expr.Any {
 	const protocolAt, nextHeaderAt = 9, 6 // offsets in the headers of IPv4 and IPv6
 	switch inBridge := c.family == ruleset.Bridge && c.hook == unix.NF_INET_PRE_ROUTING; {
-	case inBridge && k == kind4:
+	case inBridge && k == nftset.IPv4:
 		return []expr.Any{load(expr.PayloadBaseNetworkHeader, protocolAt, 1), compare(expr.CmpOpNeq, testpacket.Protocol)}
 	case inBridge:
 		return []expr.Any{load(expr.PayloadBaseNetworkHeader, nextHeaderAt, 1), compare(expr.CmpOpNeq, testpacket.Protocol)}
-	case c.family == ruleset.Inet && c.hook == unix.NF_INET_LOCAL_OUT && k == kind4:
+	case c.family == ruleset.Inet && c.hook == unix.NF_INET_LOCAL_OUT && k == nftset.IPv4:
 		return append(outer.address(ruleset.Inet, dest, k), compare(expr.CmpOpNeq, testpacket.IPv4().AsSlice()...))
 	}
 	return nil
@@ -82,16 +83,16 @@ func (c chain) notCanary(k kind) []expr.Any {
 // absent returns expressions that match a packet which is in none of the chosen sets of the given kinds, and the number of their lookups.
 // Destinations come first, so that a flood leaves the first look early. An address is loaded once, and masked to shorter and shorter
 // lengths: s has them in this order. An inverted lookup leaves the counters of elements alone.
-func (c chain) absent(s setList, chosen func(namedSet) bool, kinds ...kind) (list []expr.Any, lookups int) {
+func (c chain) absent(s setList, chosen func(namedSet) bool, kinds ...nftset.Kind) (list []expr.Any, lookups int) {
 	for _, m := range []match{dest, source, destMAC, outTap, inTap, sourceMAC} {
 		load := c.field
 		for _, n := range s {
-			b := n.id.base
-			if n.id.family != c.family || !chosen(n) || !slices.Contains(kinds, b.kind) || !slices.Contains(c.matches, m) || !m.looksFor(b.kind) {
+			b := n.id.Base
+			if n.id.Family != c.family || !chosen(n) || !slices.Contains(kinds, b.Kind) || !slices.Contains(c.matches, m) || !m.looksFor(b.Kind) {
 				continue
 			}
 			list = append(append(list, load(b, m)...), &expr.Lookup{SourceRegister: unix.NFT_REG_1, SetName: n.name, Invert: true})
-			load = func(b base, _ match) []expr.Any { return b.shorten(unix.NFT_REG_1) }
+			load = func(b nftset.Base, _ match) []expr.Any { return shorten(b, unix.NFT_REG_1) }
 			lookups++
 		}
 	}

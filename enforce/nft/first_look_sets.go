@@ -9,62 +9,56 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/internal/testpacket"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
-	"github.com/palisade/palisade/fsm"
-)
-
-// anyClass is the class of the sets for the first look, and anyKind the kind in their terms.
-const (
-	anyClass          = "any"
-	anyKind  fsm.Kind = anyClass
 )
 
 // directSets has the sets that the first look reads directly: those of dropped single addresses, once they have grown. A copy of so many
 // keys would have to be read again at each start of the agent.
-type directSets map[base]bool
+type directSets map[nftset.Base]bool
 
 // note records a set of a size, if the first look reads it directly.
-func (d directSets) note(id setID, size uint32) {
-	b := id.base
-	singleAddresses := b.class == "" && (b.kind == kind4 || b.kind == kind6) && !b.masked()
-	if singleAddresses && size > firstSize && id.family != ruleset.Netdev {
+func (d directSets) note(id nftset.ID, size uint32) {
+	b := id.Base
+	singleAddresses := b.Class == "" && (b.Kind == nftset.IPv4 || b.Kind == nftset.IPv6) && !b.Masked()
+	if singleAddresses && size > nftset.FirstSize && id.Family != ruleset.Netdev {
 		d[b] = true
 	}
 }
 
-func directOf(sets map[setID]*liveSet) directSets {
+func directOf(sets map[nftset.ID]*nftset.Live) directSets {
 	d := directSets{}
 	for id, s := range sets {
-		d.note(id, s.size)
+		d.note(id, s.Size)
 	}
 	return d
 }
 
-// anyOf returns the set of class anyClass that has a copy of a key of b. There is none if b is read only after a hit in another set, or
-// directly. The canary's keys have no copy either, so that they cost other packets nothing.
-func (d directSets) anyOf(b base, k nfnetlink.Key) (base, bool) {
-	t, _ := terms(b.class)
-	if b.kind == kindChain || b.class == anyClass || d[b] || t.Kind == enforce.Bridge || t.Kind == enforce.Here {
-		return base{}, false
+// anyOf returns the set of class nftset.AnyClass that has a copy of a key of b. There is none if b is read only after a hit in another
+// set, or directly. The canary's keys have no copy either, so that they cost other packets nothing.
+func (d directSets) anyOf(b nftset.Base, k nfnetlink.Key) (nftset.Base, bool) {
+	t, _ := nftset.Terms(b.Class)
+	if b.Kind == nftset.Chain || b.Class == nftset.AnyClass || d[b] || t.Kind == enforce.Bridge || t.Kind == enforce.Here {
+		return nftset.Base{}, false
 	}
-	return base{class: anyClass, kind: b.kind, bits: b.bits}, !slices.Contains(canaryPlaces(), place{b, k})
+	return nftset.Base{Class: nftset.AnyClass, Kind: b.Kind, Bits: b.Bits}, !slices.Contains(canaryPlaces(), nftset.Place{Base: b, Key: k})
 }
 
 //nolint:gochecknoglobals // nothing changes it
-var canaryPlaces = sync.OnceValue(func() (list []place) {
+var canaryPlaces = sync.OnceValue(func() (list []nftset.Place) {
 	for _, e := range testpacket.Elements() {
-		b, k, _ := keyOf(e)
-		list = append(list, place{b, k})
+		b, k, _ := nftset.KeyOf(e)
+		list = append(list, nftset.Place{Base: b, Key: k})
 	}
 	return list
 })
 
 // anyCounts has, for each key in the sets for the first look, the number of elements with this key.
-type anyCounts map[place]int
+type anyCounts map[nftset.Place]int
 
-func (c anyCounts) count(direct directSets, b base, k nfnetlink.Key, by int) {
+func (c anyCounts) count(direct directSets, b nftset.Base, k nfnetlink.Key, by int) {
 	if set, has := direct.anyOf(b, k); has {
-		c[place{set, k}] += by
+		c[nftset.Place{Base: set, Key: k}] += by
 	}
 }
 
@@ -83,9 +77,9 @@ func (c anyCounts) changes(direct directSets, add, remove []change) (added, remo
 	for p, by := range differences {
 		switch {
 		case c[p] == 0 && by > 0:
-			added = append(added, change{base: p.base, key: p.key})
+			added = append(added, change{base: p.Base, key: p.Key})
 		case c[p] > 0 && c[p]+by == 0:
-			removed = append(removed, change{base: p.base, key: p.key})
+			removed = append(removed, change{base: p.Base, key: p.Key})
 		}
 	}
 	return added, removed, differences
@@ -101,48 +95,44 @@ func (c anyCounts) add(differences anyCounts) {
 
 // inspectAny returns the keys that the sets for the first look must have, given the keys of all other sets.
 // A set with other keys is replaced: an earlier release, which copies other keys or none, may have run meanwhile.
-func (in *inspection) inspectAny(candidates map[setID]candidate,
-	present map[base]map[nfnetlink.Key]presence) map[base]map[nfnetlink.Key]presence {
+func (in *inspection) inspectAny(candidates map[nftset.ID]candidate,
+	present map[nftset.Base]map[nfnetlink.Key]presence) map[nftset.Base]map[nfnetlink.Key]presence {
 	in.any = anyCounts{}
-	direct, copies := directOf(in.sets), map[base]map[nfnetlink.Key]presence{}
+	direct, copies := directOf(in.sets), map[nftset.Base]map[nfnetlink.Key]presence{}
 	for b, keys := range present {
 		for k := range keys {
 			in.any.count(direct, b, k, 1)
 		}
 	}
 	for p := range in.any {
-		if copies[p.base] == nil {
-			copies[p.base] = map[nfnetlink.Key]presence{}
+		if copies[p.Base] == nil {
+			copies[p.Base] = map[nfnetlink.Key]presence{}
 		}
-		copies[p.base][p.key] = presence{}
+		copies[p.Base][p.Key] = presence{}
 	}
 	for id, c := range candidates {
-		if id.base.class != anyClass {
+		if id.Base.Class != nftset.AnyClass {
 			continue
 		}
-		keys := copies[id.base]
+		keys := copies[id.Base]
 		if slices.ContainsFunc(c.state.Elements, func(e nfnetlink.Element) bool { _, wanted := keys[e.Key]; return !wanted }) {
 			delete(candidates, id)
 			continue
 		}
-		copies[id.base] = keys // also if it is empty: see keptEmpty
+		copies[id.Base] = keys // also if it is empty: see KeptEmpty
 		for _, e := range c.state.Elements {
-			keys[e.Key] = presence{families: keys[e.Key].families | familyBit(id.family)}
+			keys[e.Key] = presence{families: keys[e.Key].families | familyBit(id.Family)}
 		}
 	}
 	return copies
 }
-
-// keptEmpty reports whether the set stays for a while after its last element. Creating and deleting it changes rules and hooks, which
-// would slow down blocks that come and go.
-func (b base) keptEmpty() bool { return b.class == anyClass && !b.masked() }
 
 // dropEmpty deletes the sets that were kept empty, once keepEmptyFor has passed.
 func (k *Kernel) dropEmpty(ctx context.Context) error {
 	var p plan
 	now := time.Now()
 	for id, s := range k.sets {
-		if id.base.keptEmpty() && s.count == 0 && now.Sub(s.changed) > keepEmptyFor {
+		if id.Base.KeptEmpty() && s.Count == 0 && now.Sub(s.Changed) > keepEmptyFor {
 			p.drop = append(p.drop, id)
 		}
 	}
@@ -162,7 +152,7 @@ func (k *Kernel) dropCopies(ctx context.Context, before directSets) error {
 	}
 	var list []change
 	for e := range k.shadow {
-		if b, key, err := keyOf(e); err == nil && direct[b] {
+		if b, key, err := nftset.KeyOf(e); err == nil && direct[b] {
 			list = append(list, change{element: e, base: b, key: key})
 		}
 	}

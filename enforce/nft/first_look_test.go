@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce/internal/testpacket"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -15,7 +16,7 @@ import (
 func aMinuteLater(t *testing.T, k *Kernel) {
 	t.Helper()
 	for _, s := range k.sets {
-		s.changed = s.changed.Add(-keepEmptyFor - time.Second)
+		s.Changed = s.Changed.Add(-keepEmptyFor - time.Second)
 	}
 	for range 2 { // the first check may have to read the tables
 		k.rest = time.Time{}
@@ -72,7 +73,7 @@ func TestManyAddressesAreNotCopiedForTheFirstLook(t *testing.T) {
 	b := newTestbed(t)
 	k := adopted(t, b.Host.NS, func(o *Options) { o.ExactSize = 0 })
 	apply(t, k, 1, elements(prefix("10.7.0.2"), prefix("fd07::2")), nil)
-	apply(t, k, 2, addresses(firstSize), nil)
+	apply(t, k, 2, addresses(nftset.FirstSize), nil)
 	if copies := b.Host.NS.Run("nft", "list", "set", "bridge", "palisade", "any_a4_32"); strings.Contains(copies, "elements") {
 		t.Errorf("copies are left: %.300s", copies)
 	}
@@ -81,7 +82,7 @@ func TestManyAddressesAreNotCopiedForTheFirstLook(t *testing.T) {
 }
 
 func TestAnInterruptedGrowthIsFinishedByTheNextCheck(t *testing.T) {
-	const nearlyFull = firstSize/4*3 + 1
+	const nearlyFull = nftset.FirstSize/4*3 + 1
 	grow := func(steps int64) (k *Kernel, left int64, err error) {
 		k = adopted(t, newNetNS(t), func(o *Options) { o.ExactSize = 0 })
 		apply(t, k, 1, addresses(nearlyFull), nil)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 	"github.com/palisade/palisade/internal/testutil/wait"
@@ -145,7 +146,7 @@ func TestCountersSurviveGrowth(t *testing.T) {
 	check("before")
 	apply(t, k, 2, addresses(100), nil)
 	check("after growth")
-	if name := k.sets[setID{ruleset.Bridge, base{kind: kind4, bits: 32}}].name; name == "a4_32" {
+	if name := k.sets[nftset.ID{Family: ruleset.Bridge, Base: nftset.Base{Kind: nftset.IPv4, Bits: 32}}].Name; name == "a4_32" {
 		t.Fatal("the set did not grow")
 	}
 	k = adopted(t, b.Host.NS)

@@ -10,30 +10,31 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // inspection has the elements of blocks that were found in a ruleset, and the tables that are needed to enforce all of them.
 type inspection struct {
 	families ruleset.Families
-	have     ruleset.Ruleset    // our part of the ruleset
-	tables   ruleset.Ruleset    // the wanted tables, without the chains of treatments
-	want     ruleset.Ruleset    // the wanted tables, with the chains of treatments
-	sets     map[setID]*liveSet // the sets that tables has
+	have     ruleset.Ruleset            // our part of the ruleset
+	tables   ruleset.Ruleset            // the wanted tables, without the chains of treatments
+	want     ruleset.Ruleset            // the wanted tables, with the chains of treatments
+	sets     map[nftset.ID]*nftset.Live // the sets that tables has
 	held     map[enforce.Element]struct{}
-	jumps    map[place]enforce.Treatment
+	jumps    map[nftset.Place]enforce.Treatment
 	any      anyCounts
 	index    uint64
 	// markerLost reports that there are elements but no log index.
 	markerLost bool
 
-	problems []string      // differences from the tables that we write
-	lacking  grouped       // elements to add
-	junk     []setElements // elements that are not ours
+	problems []string       // differences from the tables that we write
+	lacking  nftset.Grouped // elements to add
+	junk     []setElements  // elements that are not ours
 }
 
 type setElements struct {
-	id       setID
+	id       nftset.ID
 	set      string
 	elements []nfnetlink.Element
 }
@@ -57,17 +58,17 @@ type candidate struct {
 
 // inspect compares a ruleset with the layout of blocks. It is pure. An element that only one of the tables has counts as held: our own
 // transactions change all tables, so another program deleted it from the others.
-func inspect(families ruleset.Families, r ruleset.Ruleset, sizes func(base) uint32) inspection {
+func inspect(families ruleset.Families, r ruleset.Ruleset, sizes func(nftset.Base) uint32) inspection {
 	in := inspection{
 		families: families,
 		have:     onlyBlocks(r, families),
-		sets:     make(map[setID]*liveSet),
-		jumps:    make(map[place]enforce.Treatment),
-		lacking:  make(grouped),
+		sets:     make(map[nftset.ID]*nftset.Live),
+		jumps:    make(map[nftset.Place]enforce.Treatment),
+		lacking:  make(nftset.Grouped),
 		index:    r.Index(families),
 	}
-	candidates := make(map[setID]candidate)
-	newest := make(map[setID]int) // the highest generation of each set
+	candidates := make(map[nftset.ID]candidate)
+	newest := make(map[nftset.ID]int) // the highest generation of each set
 	for _, f := range families {
 		in.pick(f, candidates, newest)
 	}
@@ -76,21 +77,21 @@ func inspect(families ruleset.Families, r ruleset.Ruleset, sizes func(base) uint
 		largest = max(largest, len(c.state.Elements))
 	}
 	in.held = make(map[enforce.Element]struct{}, largest)
-	present := make(map[base]map[nfnetlink.Key]presence)
-	for _, b := range exactBases() {
+	present := make(map[nftset.Base]map[nfnetlink.Key]presence)
+	for _, b := range nftset.ExactBases() {
 		present[b] = nil
 	}
-	for _, id := range sorted(maps.Keys(candidates)) {
-		if id.base.class != anyClass && !in.readElements(id, candidates[id], present) {
-			in.problem("set %s %s has other chains than that of the other table", id.family, candidates[id].name)
+	for _, id := range nftset.Sorted(maps.Keys(candidates)) {
+		if id.Base.Class != nftset.AnyClass && !in.readElements(id, candidates[id], present) {
+			in.problem("set %s %s has other chains than that of the other table", id.Family, candidates[id].name)
 			delete(candidates, id)
 		}
 	}
-	choose := func(sets map[base]map[nfnetlink.Key]presence) {
+	choose := func(sets map[nftset.Base]map[nfnetlink.Key]presence) {
 		for b, keys := range sets {
 			for _, f := range families {
-				if b.in(f) {
-					id := setID{f, b}
+				if b.In(f) {
+					id := nftset.ID{Family: f, Base: b}
 					c, found := candidates[id]
 					in.chooseGeneration(id, c, found, newest[id], keys, sizes(b))
 				}
@@ -112,7 +113,7 @@ func inspect(families ruleset.Families, r ruleset.Ruleset, sizes func(base) uint
 }
 
 // pick selects the generation of each set that is in use. Others were left by a process that ended while a set grew.
-func (in *inspection) pick(f nfnetlink.Family, candidates map[setID]candidate, newest map[setID]int) {
+func (in *inspection) pick(f nfnetlink.Family, candidates map[nftset.ID]candidate, newest map[nftset.ID]int) {
 	t := in.have[f]
 	used := make(map[string]bool)
 	for _, c := range t.Chains {
@@ -129,15 +130,15 @@ func (in *inspection) pick(f nfnetlink.Family, candidates map[setID]candidate, n
 		return cmp.Or(cmp.Compare(len(a.state.Elements), len(b.state.Elements)), cmp.Compare(a.generation, b.generation)) > 0
 	}
 	for name, s := range t.Sets {
-		b, generation, ours := parseName(name)
+		b, generation, ours := nftset.ParseName(name)
 		if !ours {
 			continue // the set of the index marker
 		}
-		id := setID{f, b}
+		id := nftset.ID{Family: f, Base: b}
 		newest[id] = max(newest[id], generation)
-		want := b.spec(0, 0)
+		want := b.Spec(0, 0)
 		unreadable := (s.Flags^want.Flags)&(unix.NFT_SET_INTERVAL|unix.NFT_SET_MAP) != 0
-		if !b.in(f) || unreadable || s.KeyType != want.KeyType || s.KeyLen != want.KeyLen {
+		if !b.In(f) || unreadable || s.KeyType != want.KeyType || s.KeyLen != want.KeyLen {
 			continue
 		}
 		c := candidate{name, generation, s}
@@ -148,8 +149,8 @@ func (in *inspection) pick(f nfnetlink.Family, candidates map[setID]candidate, n
 }
 
 // readElements adds the elements of a set to present. If an element has another chain in another table, it returns false and adds nothing.
-func (in *inspection) readElements(id setID, c candidate, present map[base]map[nfnetlink.Key]presence) bool {
-	keys := present[id.base]
+func (in *inspection) readElements(id nftset.ID, c candidate, present map[nftset.Base]map[nfnetlink.Key]presence) bool {
+	keys := present[id.Base]
 	for _, e := range c.state.Elements {
 		if known, ok := keys[e.Key]; ok && known.chain != e.Chain {
 			return false
@@ -157,23 +158,23 @@ func (in *inspection) readElements(id setID, c candidate, present map[base]map[n
 	}
 	if len(keys) == 0 {
 		keys = make(map[nfnetlink.Key]presence, len(c.state.Elements))
-		present[id.base] = keys
+		present[id.Base] = keys
 	}
 	var junk []nfnetlink.Element
 	for _, e := range c.state.Elements {
-		el, ok := elementOf(id.base, e.Key, e.Chain)
+		el, ok := nftset.ElementOf(id.Base, e.Key, e.Chain)
 		if !ok {
 			junk = append(junk, e)
 			continue
 		}
-		keys[e.Key] = presence{keys[e.Key].families | familyBit(id.family), e.Chain}
+		keys[e.Key] = presence{keys[e.Key].families | familyBit(id.Family), e.Chain}
 		in.held[el] = struct{}{}
-		if id.base.chained() {
-			in.jumps[place{id.base, e.Key}] = el.Treatment
+		if id.Base.Chained() {
+			in.jumps[nftset.Place{Base: id.Base, Key: e.Key}] = el.Treatment
 		}
 	}
 	if len(junk) > 0 {
-		in.problem("set %s %s has %d elements that are not ours", id.family, c.name, len(junk))
+		in.problem("set %s %s has %d elements that are not ours", id.Family, c.name, len(junk))
 		in.junk = append(in.junk, setElements{id, c.name, junk})
 	}
 	return true
@@ -184,36 +185,36 @@ func familyBit(f nfnetlink.Family) uint8 { return 1 << f }
 
 // chooseGeneration decides whether the set c can stay in use. If not, a new generation replaces it and takes over its counters. In both
 // cases chooseGeneration records the elements that must be added.
-func (in *inspection) chooseGeneration(id setID, c candidate, found bool, newest int, keys map[nfnetlink.Key]presence, size uint32) {
-	if len(keys) == 0 && id.base.transient() {
+func (in *inspection) chooseGeneration(id nftset.ID, c candidate, found bool, newest int, keys map[nfnetlink.Key]presence, size uint32) {
+	if len(keys) == 0 && id.Base.Transient() {
 		return
 	}
-	live := &liveSet{name: c.name, generation: c.generation, count: len(keys)}
+	live := &nftset.Live{Name: c.name, Generation: c.generation, Count: len(keys)}
 	in.sets[id] = live
 	if found {
-		live.size = c.state.Size
+		live.Size = c.state.Size
 	}
-	unprintable := found && id.family == ruleset.Netdev && !c.state.UserData // see integerKeys
-	if !found || unprintable || !c.state.SameType(id.base.spec(0, 0)) || c.state.Size < uint32(len(keys)) {
+	unprintable := found && id.Family == ruleset.Netdev && !c.state.UserData // see integerKeys
+	if !found || unprintable || !c.state.SameType(id.Base.Spec(0, 0)) || c.state.Size < uint32(len(keys)) {
 		if found {
-			in.problem("set %s %s has flags %#x, size %d, counters: %t", id.family, c.name, c.state.Flags, c.state.Size, c.state.Counter)
+			in.problem("set %s %s has flags %#x, size %d, counters: %t", id.Family, c.name, c.state.Flags, c.state.Size, c.state.Counter)
 			for _, e := range c.state.Elements {
 				if _, ok := keys[e.Key]; ok {
 					in.lacking[id] = append(in.lacking[id], e)
 				}
 			}
 		}
-		live.generation, live.size = newest+1, fit(max(size, live.size), len(keys))
-		live.name = id.base.name(live.generation)
+		live.Generation, live.Size = newest+1, nftset.Fit(max(size, live.Size), len(keys))
+		live.Name = id.Base.Name(live.Generation)
 	}
 	missing := 0
 	for k, p := range keys {
-		if p.families&familyBit(id.family) == 0 {
+		if p.families&familyBit(id.Family) == 0 {
 			in.lacking[id] = append(in.lacking[id], nfnetlink.Element{Key: k, Chain: p.chain})
 			missing++
 		}
 	}
 	if missing > 0 {
-		in.problem("set %s %s lacks %d elements that the other table has", id.family, id.base, missing)
+		in.problem("set %s %s lacks %d elements that the other table has", id.Family, id.Base, missing)
 	}
 }

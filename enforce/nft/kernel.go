@@ -12,13 +12,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
-
-// firstSize is the largest size of a new set. The kernel clears the memory of a set before it creates the set. After another program has
-// flushed all rules, nothing is dropped until the set is there. In a virtual machine that takes 6 ms with this size, and 40 to 100 ms with
-// the default ExactSize.
-const firstSize = 24_576
 
 // Errors that callers can test for. Other errors of Kernel's methods come from the kernel.
 var (
@@ -35,11 +31,11 @@ var (
 type Kernel struct {
 	driver
 	adopted bool
-	sets    map[setID]*liveSet
-	shadow  map[enforce.Element]struct{} // what the kernel was last seen to hold
-	jumps   map[place]enforce.Treatment  // the chains of those elements that have one
-	any     anyCounts                    // the keys in the sets for the first look
-	index   uint64                       // the log index whose blocks the kernel enforces
+	sets    map[nftset.ID]*nftset.Live
+	shadow  map[enforce.Element]struct{}       // what the kernel was last seen to hold
+	jumps   map[nftset.Place]enforce.Treatment // the chains of those elements that have one
+	any     anyCounts                          // the keys in the sets for the first look
+	index   uint64                             // the log index whose blocks the kernel enforces
 	// want is nil unless a change has failed. Then it is what the kernel must hold, and shadow may be wrong.
 	want         map[enforce.Element]struct{}
 	resizeFailed atomic.Bool // see resize
@@ -141,7 +137,7 @@ func (k *Kernel) load(ctx context.Context) (intact bool, err error) {
 	intact = true
 	for attempt := 1; ; attempt++ {
 		var r ruleset.Ruleset
-		at, err := k.read(ctx, blockSet, func(read ruleset.Ruleset) bool { r = read; return false })
+		at, err := k.read(ctx, nftset.BlockSet, func(read ruleset.Ruleset) bool { r = read; return false })
 		if err != nil {
 			return false, err
 		}
@@ -158,7 +154,7 @@ func (k *Kernel) load(ctx context.Context) (intact bool, err error) {
 			k.verifiedAt, k.rest = at, time.Now().Add(restAfter(len(in.held)))
 			k.tables, k.sets, k.shadow, k.jumps, k.any, k.index = in.tables, in.sets, in.held, in.jumps, in.any, in.index
 			for _, s := range k.sets {
-				s.changed = time.Now()
+				s.Changed = time.Now()
 			}
 			return intact && !in.markerLost, nil
 		}
@@ -178,19 +174,19 @@ func (k *Kernel) load(ctx context.Context) (intact bool, err error) {
 }
 
 // newSize returns the size of a new set.
-func (k *Kernel) newSize(b base) uint32 {
-	if b.class == anyClass {
+func (k *Kernel) newSize(b nftset.Base) uint32 {
+	if b.Class == nftset.AnyClass {
 		return k.opts.TapSize
 	}
-	return min(firstSize, k.grownSize(b))
+	return min(nftset.FirstSize, k.grownSize(b))
 }
 
 // grownSize returns the least size of a set that replaces a full one.
-func (k *Kernel) grownSize(b base) uint32 {
+func (k *Kernel) grownSize(b nftset.Base) uint32 {
 	switch {
-	case b.kind == kindTap, b.class != "" && b.class != anyClass:
+	case b.Kind == nftset.Tap, b.Class != "" && b.Class != nftset.AnyClass:
 		return k.opts.TapSize
-	case b.masked():
+	case b.Masked():
 		return k.opts.MaskedSize
 	default:
 		return k.opts.ExactSize

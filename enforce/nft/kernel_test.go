@@ -18,6 +18,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
@@ -372,8 +373,9 @@ func checkLoad(t *testing.T, count int) {
 	list := addresses(count)
 	apply(t, k, 1, list, nil)
 	for _, table := range []string{"bridge", "inet"} {
-		set := k.sets[setID{map[string]nfnetlink.Family{"bridge": ruleset.Bridge, "inet": ruleset.Inet}[table], base{kind: kind4, bits: 32}}]
-		out := n.Run("nft", "-n", "list", "set", table, "palisade", set.name)
+		set := k.sets[nftset.ID{Family: map[string]nfnetlink.Family{"bridge": ruleset.Bridge, "inet": ruleset.Inet}[table],
+			Base: nftset.Base{Kind: nftset.IPv4, Bits: 32}}]
+		out := n.Run("nft", "-n", "list", "set", table, "palisade", set.Name)
 		if got := strings.Count(out, "counter packets"); got != count {
 			t.Errorf("%s has %d elements, want %d", table, got, count)
 		}
@@ -494,21 +496,6 @@ func TestOptions(t *testing.T) {
 	for _, o := range []Options{{Table: "a b"}, {Table: "1"}, {ChunkElements: -1}, {ExactSize: 1 << 25}, {NetNS: -1}} {
 		if _, err := Open(o); err == nil {
 			t.Errorf("%+v was accepted", o)
-		}
-	}
-}
-
-func TestNames(t *testing.T) {
-	for _, name := range []string{"taps", "macs", "a4_32", "a4_1", "a6_128", "a6_64.2", "taps.17"} {
-		b, generation, ok := parseName(name)
-		if !ok || b.name(generation) != name {
-			t.Errorf("%s is read as %+v, generation %d, ok %t", name, b, generation, ok)
-		}
-	}
-	for _, name := range []string{"", "tap", "a4_", "a4_0", "a4_33", "a4_032", "a6_129", "a4_32.", "a4_32.1", "a4_32.02",
-		"a4_32.x", "a5_3", "enforced"} {
-		if b, _, ok := parseName(name); ok {
-			t.Errorf("%q is accepted as the name of set %v", name, b)
 		}
 	}
 }

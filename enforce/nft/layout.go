@@ -1,18 +1,15 @@
 package nft
 
 import (
-	"cmp"
-	"iter"
 	"maps"
-	"math"
 	"slices"
-	"time"
 
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
@@ -64,14 +61,14 @@ func (m match) direction() fsm.Direction {
 	return fsm.In
 }
 
-func (m match) looksFor(k kind) bool {
+func (m match) looksFor(k nftset.Kind) bool {
 	switch m {
 	case inTap, outTap, sentTap, gotTap:
-		return k == kindTap
+		return k == nftset.Tap
 	case sourceMAC, destMAC:
-		return k == kindMAC
+		return k == nftset.MAC
 	default:
-		return k == kind4 || k == kind6
+		return k == nftset.IPv4 || k == nftset.IPv6
 	}
 }
 
@@ -140,7 +137,7 @@ func nodeChains() []chain {
 
 // namedSet is a set with the treatment of its elements.
 type namedSet struct {
-	id          setID
+	id          nftset.ID
 	name        string
 	terms       enforce.Terms
 	inFirstLook bool
@@ -149,12 +146,12 @@ type namedSet struct {
 // setList has all sets in the order of their rules.
 type setList []namedSet
 
-func listSets(sets map[setID]*liveSet) setList {
+func listSets(sets map[nftset.ID]*nftset.Live) setList {
 	var list setList
 	direct := directOf(sets)
-	for _, id := range sorted(maps.Keys(sets)) {
-		t, _ := terms(id.base.class)
-		list = append(list, namedSet{id, sets[id].name, t, id.base.class == anyClass || direct[id.base]})
+	for _, id := range nftset.Sorted(maps.Keys(sets)) {
+		t, _ := nftset.Terms(id.Base.Class)
+		list = append(list, namedSet{id, sets[id].Name, t, id.Base.Class == nftset.AnyClass || direct[id.Base]})
 	}
 	return list
 }
@@ -177,7 +174,7 @@ func (c chain) look(s setList, k fsm.Kind, test []expr.Any, do action, matches .
 	for _, n := range s {
 		for _, m := range matches {
 			d := n.terms.Direction
-			if n.id.family != c.family || n.terms.Kind != k || !m.looksFor(n.id.base.kind) || (d == fsm.In || d == fsm.Out) && d != m.direction() {
+			if n.id.Family != c.family || n.terms.Kind != k || !m.looksFor(n.id.Base.Kind) || (d == fsm.In || d == fsm.Out) && d != m.direction() {
 				continue
 			}
 			rule := join(test, c.find(n, m))
@@ -210,7 +207,7 @@ func (c chain) dropFloods(s setList, kinds ...fsm.Kind) [][]expr.Any {
 	for _, n := range s {
 		d := n.terms.Direction
 		otherWay := (d == fsm.In || d == fsm.Out) && d != c.floods.direction()
-		if n.id.family != c.family || !slices.Contains(kinds, n.terms.Kind) || !c.floods.looksFor(n.id.base.kind) || otherWay {
+		if n.id.Family != c.family || !slices.Contains(kinds, n.terms.Kind) || !c.floods.looksFor(n.id.Base.Kind) || otherWay {
 			continue
 		}
 		found := c.find(n, c.floods)
@@ -264,36 +261,4 @@ func (c chain) links(s setList) [][]expr.Any {
 func (c chain) taggedRules(s setList) [][]expr.Any {
 	return slices.Concat(c.drops(s, fsm.Drop), c.look(s, fsm.Ports, nil, nil, c.matches...), c.drops(s, fsm.Reject, fsm.Redirect),
 		c.limit(s, c.matches...))
-}
-
-// sorted returns sets in the order of their rules: by class, then kind, exact addresses before prefixes.
-func sorted(ids iter.Seq[setID]) []setID {
-	return slices.SortedFunc(ids, func(a, b setID) int {
-		return cmp.Or(cmp.Compare(b.family, a.family), // bridge first
-			cmp.Compare(a.base.class, b.base.class), cmp.Compare(a.base.slot, b.base.slot),
-			cmp.Compare(a.base.kind, b.base.kind), cmp.Compare(b.base.bits, a.base.bits))
-	})
-}
-
-// setID identifies a set in one table, whatever its generation.
-type setID struct {
-	family nfnetlink.Family
-	base   base
-}
-
-// liveSet is the generation of a set that the rules look into. A set that outgrows its size is replaced by the next generation.
-type liveSet struct {
-	name       string
-	generation int
-	size       uint32 // most elements that fit
-	count      int
-	changed    time.Time // when count last changed
-}
-
-// fit doubles size until n elements fit.
-func fit(size uint32, n int) uint32 {
-	for uint64(size) < uint64(n) && size <= math.MaxUint32/2 {
-		size *= 2
-	}
-	return size
 }

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
@@ -30,8 +31,8 @@ func (c chain) answers(s setList) [][]expr.Any {
 	put(isNeighbour(c.family), leave)
 	if !first { // let the node's answers pass: they are from or to the target, too
 		put(isReset(), leave)
-		put(isProhibited(c.family, kind4), leave)
-		put(isProhibited(c.family, kind6), leave)
+		put(isProhibited(c.family, nftset.IPv4), leave)
+		put(isProhibited(c.family, nftset.IPv6), leave)
 	}
 	refused := discard
 	if first || c.family == ruleset.Inet && c.hook != unix.NF_INET_POST_ROUTING {
@@ -57,7 +58,7 @@ func (chain) reject(setList) [][]expr.Any {
 // packets with the mark.
 func (c chain) refuse(setList) [][]expr.Any {
 	handUp := join(setMark(markReject), goTo("hand_up"))
-	return [][]expr.Any{join(isProtocol(c.family, kind4), handUp), join(isProtocol(c.family, kind6), handUp), dropIn(c.family)}
+	return [][]expr.Any{join(isProtocol(c.family, nftset.IPv4), handUp), join(isProtocol(c.family, nftset.IPv6), handUp), dropIn(c.family)}
 }
 
 // handUp returns the rules that address a frame to the bridge on which it came in, so that the node's own stack receives it. Newer

@@ -132,8 +132,8 @@ func (k *Lists) switchRules(w *listWriter, c ListChange, deltas map[listBase]*li
 func (k *Lists) dropped(p listPlan) []ruleset.NameIn {
 	var names []string
 	for b, s := range k.live {
-		if now := p.after[b]; now == nil || now.name != s.name {
-			names = append(names, s.name)
+		if now := p.after[b]; now == nil || now.Name != s.Name {
+			names = append(names, s.Name)
 		}
 	}
 	for _, s := range k.legacy {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
@@ -20,10 +21,10 @@ import (
 // one lookup rules out all lengths. It only saves time: when prefixes change, the rules do without it until Sweep has made a new one.
 
 // coarseSet is the coarse set of one IP version. The tables of ruleset.ListTables have it.
-type coarseSet struct{ base }
+type coarseSet struct{ nftset.Base }
 
 func coarseSets() []coarseSet {
-	return []coarseSet{{base{kind: kind4, bits: 20}}, {base{kind: kind6, bits: 32}}}
+	return []coarseSet{{nftset.Base{Kind: nftset.IPv4, Bits: 20}}, {nftset.Base{Kind: nftset.IPv6, Bits: 32}}}
 }
 
 const (
@@ -32,13 +33,13 @@ const (
 	minCoarseLengths = 3       // with fewer sets of prefixes, the gain is not worth the memory
 )
 
-func (s coarseSet) listBase() listBase { return listBase{"coarse", s.base} }
+func (s coarseSet) listBase() listBase { return listBase{"coarse", s.Base} }
 
 func (s coarseSet) setName() string { return s.listBase().String() }
 
 // covers reports whether the set stands for the prefixes of b. Single addresses are left out: they are many, and change often.
-func (s coarseSet) covers(b base) bool {
-	return b.kind == s.kind && b.masked() && b.bits+maxCoarseSpread >= s.bits
+func (s coarseSet) covers(b nftset.Base) bool {
+	return b.Kind == s.Kind && b.Masked() && b.Bits+maxCoarseSpread >= s.Bits
 }
 
 // keys returns the keys that stand for a prefix.
@@ -47,7 +48,7 @@ func (s coarseSet) keys(p netip.Prefix) (list []nfnetlink.Key) {
 		return nil
 	}
 	for a := p.Addr(); p.Contains(a); {
-		network := netip.PrefixFrom(a, int(s.bits)).Masked()
+		network := netip.PrefixFrom(a, int(s.Bits)).Masked()
 		_, k := keyOfList(enforce.ListElement{Prefix: network})
 		list, a = append(list, k), netipx.PrefixLastIP(network).Next()
 	}
@@ -64,14 +65,14 @@ func (c listChain) firstLook(sets []listSet, coarse []coarseSet) (rules [][]expr
 		rules = append(rules, join(isBridge(metaIIFKind), accept))
 	}
 	for _, version := range coarseSets() {
-		if !slices.Contains(coarse, version) && slices.ContainsFunc(sets, func(s listSet) bool { return s.base.base.kind == version.kind }) {
+		if !slices.Contains(coarse, version) && slices.ContainsFunc(sets, func(s listSet) bool { return s.base.base.Kind == version.Kind }) {
 			continue
 		}
-		rule, lookups := isProtocol(c.family, version.kind), 0
+		rule, lookups := isProtocol(c.family, version.Kind), 0
 		for _, m := range c.matches {
 			for i, s := range version.instead(sets, m) {
 				if i == 0 {
-					rule = append(rule, outer.address(c.family, m, version.kind)...)
+					rule = append(rule, outer.address(c.family, m, version.Kind)...)
 				}
 				rule = append(rule, s.find(unix.NFT_REG_1, true)...)
 				lookups++
@@ -88,7 +89,7 @@ func (c listChain) firstLook(sets []listSet, coarse []coarseSet) (rules [][]expr
 func (s coarseSet) instead(sets []listSet, m match) (list []listSet) {
 	for _, set := range sets {
 		switch {
-		case set.base.base.kind != s.kind || !set.base.looks(m):
+		case set.base.base.Kind != s.Kind || !set.base.looks(m):
 		case s.covers(set.base.base):
 			list = append(list, listSet{s.listBase(), s.setName()})
 		default:
@@ -101,7 +102,7 @@ func (s coarseSet) instead(sets []listSet, m match) (list []listSet) {
 // changesPrefixes reports whether more than single addresses change.
 func changesPrefixes(deltas map[listBase]*listDelta) bool {
 	for b := range deltas {
-		if b.base.masked() {
+		if b.base.Masked() {
 			return true
 		}
 	}
@@ -132,7 +133,7 @@ func (k *Lists) makeCoarse(ctx context.Context) error {
 		return err
 	}
 	k.coarseDue = false
-	w := k.begin(ctx, map[listBase]*liveSet{})
+	w := k.begin(ctx, map[listBase]*nftset.Live{})
 	w.Families = ruleset.ListTables()
 	var made []coarseSet
 	for _, s := range coarseSets() {
@@ -140,7 +141,7 @@ func (k *Lists) makeCoarse(ctx context.Context) error {
 		if len(keys) == 0 {
 			continue
 		}
-		made, w.sets[b] = append(made, s), &liveSet{name: s.setName(), size: roomFor(2 * len(keys))} // empty buckets make misses faster
+		made, w.sets[b] = append(made, s), &nftset.Live{Name: s.setName(), Size: roomFor(2 * len(keys))} // empty buckets make misses faster
 		w.addListSet(b, w.sets[b])
 		for key := range keys {
 			w.put(w.add, b, key)
@@ -182,7 +183,7 @@ func (k *Lists) coarseQueries(p netip.Prefix) (queries []nfnetlink.Query) {
 	for _, s := range k.coarse {
 		if keys := s.keys(p); len(keys) > 0 {
 			for _, f := range ruleset.ListTables() {
-				queries = append(queries, nfnetlink.Query{Family: f, Set: s.setName(), Key: keys[0][:s.keyLen()]})
+				queries = append(queries, nfnetlink.Query{Family: f, Set: s.setName(), Key: keys[0][:s.KeyLen()]})
 			}
 		}
 	}

@@ -63,7 +63,7 @@ func (k *Lists) addDevices(ctx context.Context) (*ruleset.Table, error) {
 func (k *Lists) dropDevices(ctx context.Context) error {
 	large := false
 	for s := range maps.Values(k.live) {
-		large = large || s.count > smallSet
+		large = large || s.Count > smallSet
 	}
 	w := k.begin(ctx, nil)
 	w.Families = ruleset.DeviceTables()

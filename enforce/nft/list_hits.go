@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
@@ -35,14 +36,14 @@ type Hit struct {
 type hitKey struct {
 	family nfnetlink.Family
 	look   match
-	kind   kind
+	kind   nftset.Kind
 	key    nfnetlink.Key
 }
 
 // hitSet returns the name of the set that counts what a chain with this lookup finds.
-func hitSet(m match, k kind) string { return "hits_" + lookName(m, k) }
+func hitSet(m match, k nftset.Kind) string { return "hits_" + lookName(m, k) }
 
-func hitChain(m match, k kind) string { return "hit_" + lookName(m, k) }
+func hitChain(m match, k nftset.Kind) string { return "hit_" + lookName(m, k) }
 
 // hitRules returns the rules that count the address and drop the packet. If the set is full, the first rule ends there and the second one
 // drops.
@@ -55,8 +56,8 @@ func (c listChain) hitRules() [][]expr.Any {
 // hasHits reports whether a set of hits belongs to this chain. Frames with VLAN tags are counted in the same sets.
 func (c listChain) hasHits() bool { return c.hit && c.depth == outer }
 
-func hitSpec(k kind) *ruleset.Set {
-	s := ruleset.NewSet(k.dataType())
+func hitSpec(k nftset.Kind) *ruleset.Set {
+	s := ruleset.NewSet(k.DataType())
 	s.Flags, s.Size, s.Counter, s.Timeout = unix.NFT_SET_EVAL|unix.NFT_SET_TIMEOUT, hitsSize, true, hitsTimeout
 	s.Addresses = true
 	return s
@@ -88,7 +89,7 @@ func (k *Lists) hits(ctx context.Context) ([]Hit, error) {
 		if !c.hasHits() {
 			continue
 		}
-		n := base{kind: c.kind}.keyLen()
+		n := nftset.Base{Kind: c.kind}.KeyLen()
 		err := w.Elements(ctx, c.family, k.opts.Table, hitSet(c.look, c.kind), func(e nfnetlink.Element) {
 			at := hitKey{c.family, c.look, c.kind, e.Key}
 			counted[at] = e.Counter

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
@@ -23,7 +24,7 @@ type Lists struct {
 	driver
 	// have is the content of the live sets; nil if the kernel was not read since the start or an error.
 	have         *enforce.Lists
-	live         map[listBase]*liveSet
+	live         map[listBase]*nftset.Live
 	stale        map[listBase]bool // live sets with elements that are not in have
 	legacy       []listSet         // sets in force whose content is not known
 	newest       map[listBase]int  // the highest generation of each set
@@ -81,19 +82,19 @@ func (k *Lists) Index(ctx context.Context) (uint64, error) {
 }
 
 // inForce returns the sets that the rules have to look into.
-func inForce(live map[listBase]*liveSet, legacy []listSet) []listSet {
+func inForce(live map[listBase]*nftset.Live, legacy []listSet) []listSet {
 	sets := slices.Clone(legacy)
 	for b, s := range live {
-		sets = append(sets, listSet{b, s.name})
+		sets = append(sets, listSet{b, s.Name})
 	}
 	return sortSets(sets)
 }
 
-func (k *Lists) newSet(b listBase, n int) *liveSet {
+func (k *Lists) newSet(b listBase, n int) *nftset.Live {
 	const least = 1024
 	k.newest[b]++
 	// The set gets some extra room. Otherwise every addition would load it anew.
-	return &liveSet{name: b.name(k.newest[b]), generation: k.newest[b], size: roomFor(max(least, n+n/32)), count: n}
+	return &nftset.Live{Name: b.name(k.newest[b]), Generation: k.newest[b], Size: roomFor(max(least, n+n/32)), Count: n}
 }
 
 // known reads what the kernel holds, unless that is known. If the kernel holds exactly want, then want becomes the live content. Otherwise
@@ -119,16 +120,16 @@ func (k *Lists) known(ctx context.Context, want *enforce.Lists) error {
 	if k.tables, k.damaged = nil, in; sound {
 		k.tables = in.tables
 	}
-	k.live, k.stale, k.legacy = make(map[listBase]*liveSet), make(map[listBase]bool), in.used
+	k.live, k.stale, k.legacy = make(map[listBase]*nftset.Live), make(map[listBase]bool), in.used
 	k.have, k.coarse, k.coarseDue = &enforce.Lists{}, in.coarse, len(in.coarse) == 0
 	if want == nil || !sound || in.marker.hash != want.Hash() || in.marker.hash == [32]byte{} {
 		return nil
 	}
 	n := counts(want)
-	live := make(map[listBase]*liveSet, len(n))
+	live := make(map[listBase]*nftset.Live, len(n))
 	for _, s := range in.used {
 		_, generation, _ := parseListName(s.name)
-		live[s.base] = &liveSet{name: s.name, generation: generation, size: in.sizes[s.name], count: n[s.base]}
+		live[s.base] = &nftset.Live{Name: s.name, Generation: generation, Size: in.sizes[s.name], Count: n[s.base]}
 	}
 	if len(live) != len(in.used) || len(live) != len(n) {
 		return nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
@@ -18,14 +19,14 @@ import (
 // listBase identifies a set with prefixes from lists: those of one IP version, length and direction.
 type listBase struct {
 	direction fsm.Direction
-	base      base
+	base      nftset.Base
 }
 
 func (b listBase) String() string { return fmt.Sprintf("%s_%s", b.direction, b.base) }
 
 // name returns the set's name in the kernel. Each time its content is loaded anew, the set is replaced by the next generation.
 func (b listBase) name(generation int) string {
-	return fmt.Sprintf("%s_%s", b.direction, b.base.name(generation))
+	return fmt.Sprintf("%s_%s", b.direction, b.base.Name(generation))
 }
 
 // parseListName is the inverse of listBase.name.
@@ -35,28 +36,19 @@ func parseListName(s string) (b listBase, generation int, ok bool) {
 	if b.direction != fsm.In && b.direction != fsm.Out && b.direction != fsm.Both {
 		return b, 0, false
 	}
-	b.base, generation, ok = parseName(rest)
-	return b, generation, ok && b.name(generation) == s && (b.base.kind == kind4 || b.base.kind == kind6)
+	b.base, generation, ok = nftset.ParseName(rest)
+	return b, generation, ok && b.name(generation) == s && (b.base.Kind == nftset.IPv4 || b.base.Kind == nftset.IPv6)
 }
 
 func (b listBase) compare(o listBase) int {
-	return cmp.Or(cmp.Compare(b.base.kind, o.base.kind), cmp.Compare(o.base.bits, b.base.bits),
+	return cmp.Or(cmp.Compare(b.base.Kind, o.base.Kind), cmp.Compare(o.base.Bits, b.base.Bits),
 		cmp.Compare(b.direction, o.direction))
 }
 
 // keyOfList returns the location of an element in the kernel.
 func keyOfList(e enforce.ListElement) (listBase, nfnetlink.Key) {
-	var k nfnetlink.Key
-	b := listBase{e.Direction, base{kind: kind6, bits: uint8(e.Prefix.Bits())}}
-	if a := e.Prefix.Addr(); a.Is4() {
-		b.base.kind = kind4
-		four := a.As4()
-		copy(k[:], four[:])
-	} else {
-		sixteen := a.As16()
-		copy(k[:], sixteen[:])
-	}
-	return b, k
+	b, k := nftset.KeyOfPrefix(e.Prefix)
+	return listBase{e.Direction, b}, k
 }
 
 // looks reports whether packets are looked up in the set by this field. Packets from a listed address are outgoing, packets to it incoming.
@@ -72,10 +64,10 @@ type listChain struct {
 	hook     uint32
 	priority int32
 	matches  []match
-	look     match // of a chain that a base chain calls: the field that it looks up
-	kind     kind  // of such a chain: IPv4 or IPv6
-	hit      bool  // this chain counts and drops the packets that a lookup chain has found
-	depth    depth // where the IP header is
+	look     match       // of a chain that a base chain calls: the field that it looks up
+	kind     nftset.Kind // of such a chain: IPv4 or IPv6
+	hit      bool        // this chain counts and drops the packets that a lookup chain has found
+	depth    depth       // where the IP header is
 	// tagged is the depth of the address in frames with more VLAN tags than the kernel removes. There is a chain for them.
 	tagged depth
 }
@@ -92,7 +84,7 @@ func listChains(families ruleset.Families) []listChain {
 	var all []listChain
 	for _, f := range families {
 		for _, m := range []match{source, dest} {
-			for _, k := range []kind{kind4, kind6} {
+			for _, k := range []nftset.Kind{nftset.IPv4, nftset.IPv6} {
 				for _, d := range []depth{outer, behindTag, pastTags} {
 					if d != outer && f == ruleset.Inet || d == pastTags && m == source && f == ruleset.Bridge {
 						continue
@@ -133,12 +125,12 @@ const (
 // suffix returns the end of the names of chains for this depth.
 func (d depth) suffix() string { return [...]string{"", "_tagged", "_tagged_output"}[d] }
 
-func lookName(m match, k kind) string {
+func lookName(m match, k nftset.Kind) string {
 	side, version := "source", "_4"
 	if m == dest {
 		side = "dest"
 	}
-	if k == kind6 {
+	if k == nftset.IPv6 {
 		version = "_6"
 	}
 	return side + version
@@ -165,7 +157,7 @@ func declareLists(families ruleset.Families, sets []listSet, coarse ...coarseSet
 
 // spec declares a set of prefixes. It has no counters, because they would take half of its memory.
 func (b listBase) spec(size uint32) *ruleset.Set {
-	s := ruleset.NewSet(b.base.kind.dataType())
+	s := ruleset.NewSet(b.base.Kind.DataType())
 	s.Size, s.Addresses = size, true
 	return s
 }
@@ -189,8 +181,8 @@ func (c listChain) rules(sets []listSet) (rules [][]expr.Any) {
 	put := func(rule ...expr.Any) { rules = append(rules, rule) }
 	if c.look == 0 {
 		for _, m := range c.matches {
-			for _, k := range []kind{kind4, kind6} {
-				if slices.ContainsFunc(sets, func(s listSet) bool { return s.base.base.kind == k && s.base.looks(m) }) {
+			for _, k := range []nftset.Kind{nftset.IPv4, nftset.IPv6} {
+				if slices.ContainsFunc(sets, func(s listSet) bool { return s.base.base.Kind == k && s.base.looks(m) }) {
 					put(append(c.depth.isProtocol(c.family, k), &expr.Verdict{Kind: expr.VerdictJump, Chain: lookName(m, k) + c.depth.suffix()})...)
 				}
 			}
@@ -205,7 +197,7 @@ func (c listChain) rules(sets []listSet) (rules [][]expr.Any) {
 	}
 	var mine []listSet // longest prefixes first
 	for _, s := range sets {
-		if s.base.base.kind == c.kind && s.base.looks(c.look) {
+		if s.base.base.Kind == c.kind && s.base.looks(c.look) {
 			mine = append(mine, s)
 		}
 	}
@@ -256,5 +248,5 @@ func (c listChain) address() []expr.Any {
 // find masks the loaded address to the prefix length of the set and looks it up. With absent, the rule continues if the address is not in
 // the set.
 func (s listSet) find(register uint32, absent bool) []expr.Any {
-	return append(s.base.base.shorten(register), &expr.Lookup{SourceRegister: register, SetName: s.name, Invert: absent})
+	return append(shorten(s.base.base, register), &expr.Lookup{SourceRegister: register, SetName: s.name, Invert: absent})
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 )
 
 // listDelta has the changes of one set.
@@ -51,7 +52,7 @@ func (k *Lists) deltas(c ListChange) map[listBase]*listDelta {
 			d := of(b)
 			*d = listDelta{anew: true, adds: n[b]}
 			if s := k.live[b]; s != nil {
-				d.removes = s.count
+				d.removes = s.Count
 			}
 		}
 	}
@@ -70,12 +71,12 @@ func (k *Lists) anew(b listBase, d *listDelta) bool {
 	if s == nil {
 		return d.adds > smallSet
 	}
-	return s.count+d.adds > int(s.size) || d.adds+d.removes > smallSet && d.adds+d.removes > s.count/2
+	return s.Count+d.adds > int(s.Size) || d.adds+d.removes > smallSet && d.adds+d.removes > s.Count/2
 }
 
 // listPlan is the result of planLists.
 type listPlan struct {
-	after   map[listBase]*liveSet
+	after   map[listBase]*nftset.Live
 	stale   map[listBase]bool
 	create  []listBase
 	several bool // it takes more than one transaction
@@ -91,7 +92,7 @@ func (k *Lists) planLists(deltas map[listBase]*listDelta, c ListChange) listPlan
 		old := k.live[b]
 		n := d.adds - d.removes
 		if old != nil {
-			n += old.count
+			n += old.Count
 		}
 		if !c.Remove && d.removes > 0 {
 			p.stale[b] = true
@@ -102,18 +103,18 @@ func (k *Lists) planLists(deltas map[listBase]*listDelta, c ListChange) listPlan
 			continue
 		}
 		if old != nil && !d.anew {
-			p.after[b] = &liveSet{name: old.name, generation: old.generation, size: old.size, count: n}
+			p.after[b] = &nftset.Live{Name: old.Name, Generation: old.Generation, Size: old.Size, Count: n}
 			elements += d.adds + d.removes
 			continue
 		}
 		if old != nil && !c.Remove {
 			// The old generation stays in force until elements may be removed.
-			k.legacy = append(k.legacy, listSet{b, old.name})
+			k.legacy = append(k.legacy, listSet{b, old.Name})
 		}
 		p.after[b] = k.newSet(b, n)
 		p.create = append(p.create, b)
 		p.several = p.several || d.anew
-		elements += n + 2*p.after[b].cost()
+		elements += n + 2*creationCost(p.after[b])
 	}
 	p.several = p.several || elements >= k.opts.ChunkElements
 	return p

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
@@ -133,7 +134,7 @@ func (in *foundLists) sortOut(families ruleset.Families, s listSet, looked map[r
 }
 
 // spots asks the kernel for n random elements of the lists, and reports whether it has all of them.
-func (k *Lists) spots(ctx context.Context, l *enforce.Lists, sets map[listBase]*liveSet, n int) (bool, error) {
+func (k *Lists) spots(ctx context.Context, l *enforce.Lists, sets map[listBase]*nftset.Live, n int) (bool, error) {
 	var queries []nfnetlink.Query
 	for e := range l.Some(n, rand.Uint64()) {
 		b, key := keyOfList(e)
@@ -142,7 +143,7 @@ func (k *Lists) spots(ctx context.Context, l *enforce.Lists, sets map[listBase]*
 			return false, nil
 		}
 		for _, f := range k.families {
-			queries = append(queries, nfnetlink.Query{Family: f, Set: s.name, Key: key[:b.base.keyLen()]})
+			queries = append(queries, nfnetlink.Query{Family: f, Set: s.Name, Key: key[:b.base.KeyLen()]})
 		}
 		queries = append(queries, k.coarseQueries(e.Prefix)...)
 	}

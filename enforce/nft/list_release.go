@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
@@ -66,7 +67,7 @@ func (k *Lists) release(ctx context.Context, guards []netip.Prefix) error {
 				at, key := keyOfList(enforce.ListElement{Direction: s.base.direction, Prefix: piece})
 				around[at] = append(around[at], key)
 			}
-			if live := k.live[b]; live != nil && live.name == s.name {
+			if live := k.live[b]; live != nil && live.Name == s.name {
 				k.stale[b] = true
 			}
 		}
@@ -75,12 +76,12 @@ func (k *Lists) release(ctx context.Context, guards []netip.Prefix) error {
 		return nil
 	}
 	// The pieces go into sets of their own, because the free space of the sets in force is not known.
-	sets := make(map[listBase]*liveSet, len(around))
+	sets := make(map[listBase]*nftset.Live, len(around))
 	w := k.begin(ctx, sets)
 	legacy := slices.Clone(k.legacy)
 	for b, keys := range around {
 		sets[b] = k.newSet(b, len(keys))
-		legacy = append(legacy, listSet{b, sets[b].name})
+		legacy = append(legacy, listSet{b, sets[b].Name})
 		w.addListSet(b, sets[b])
 		for _, key := range keys {
 			w.put(w.add, b, key)
@@ -95,7 +96,7 @@ func (k *Lists) release(ctx context.Context, guards []netip.Prefix) error {
 	w.Replace(k.tables, want)
 	for s, list := range gone {
 		b, _, _ := parseListName(s.Name)
-		w.DeleteElements(ruleset.Families{s.Family}, s.Name, b.base.keyLen(), list)
+		w.DeleteElements(ruleset.Families{s.Family}, s.Name, b.base.KeyLen(), list)
 	}
 	w.SetMarker(marker.index, marker.note())
 	w.flush()
@@ -118,7 +119,7 @@ func (k *Lists) overlapping(ctx context.Context, s listSet, guards []netip.Prefi
 			asked[p] = true
 			_, key := keyOfList(enforce.ListElement{Direction: s.base.direction, Prefix: p})
 			for _, f := range k.families {
-				prefixes, queries = append(prefixes, p), append(queries, nfnetlink.Query{Family: f, Set: s.name, Key: key[:s.base.base.keyLen()]})
+				prefixes, queries = append(prefixes, p), append(queries, nfnetlink.Query{Family: f, Set: s.name, Key: key[:s.base.base.KeyLen()]})
 			}
 		}
 	}
@@ -136,8 +137,8 @@ func (k *Lists) overlapping(ctx context.Context, s listSet, guards []netip.Prefi
 func (b listBase) near(g netip.Prefix) iter.Seq[netip.Prefix] {
 	const maxExtraBits = 8 // how much longer than g they may be, in bits
 	return func(yield func(netip.Prefix) bool) {
-		bits := int(b.base.bits)
-		if g.Addr().Is4() != (b.base.kind == kind4) || bits > g.Bits()+maxExtraBits {
+		bits := int(b.base.Bits)
+		if g.Addr().Is4() != (b.base.Kind == nftset.IPv4) || bits > g.Bits()+maxExtraBits {
 			return
 		}
 		for a := g.Masked().Addr(); g.Contains(a); {

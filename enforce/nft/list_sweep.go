@@ -7,13 +7,14 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
 // waste has large sets that no rule looks into any more. They are emptied before they are deleted: the kernel takes 0.1 to 0.2 s to free a
 // million elements, during which nothing else runs on that core and often no rule can be changed.
 type waste struct {
-	sets     map[listBase]*liveSet
+	sets     map[listBase]*nftset.Live
 	had      *enforce.Lists   // the content of these and other sets
 	families ruleset.Families // the families of the tables that have these sets
 }
@@ -25,12 +26,12 @@ const wasteRest = 9
 // setAside returns the sets to delete now, and leaves large ones with known content to Sweep. Sets that already wait for Sweep are deleted
 // now, because their memory is needed.
 func (k *Lists) setAside(dropped []ruleset.NameIn) (rest []ruleset.NameIn) {
-	large := &waste{sets: make(map[listBase]*liveSet), had: k.have, families: k.families}
+	large := &waste{sets: make(map[listBase]*nftset.Live), had: k.have, families: k.families}
 	names := make(map[string]bool)
 	for b, s := range k.live {
 		for _, d := range dropped {
-			if d.Name == s.name && s.count > smallSet {
-				large.sets[b], names[s.name] = s, true
+			if d.Name == s.Name && s.Count > smallSet {
+				large.sets[b], names[s.Name] = s, true
 			}
 		}
 	}
@@ -53,7 +54,7 @@ func (w *waste) names() (sets []ruleset.NameIn) {
 	}
 	for s := range maps.Values(w.sets) {
 		for _, f := range w.families {
-			sets = append(sets, ruleset.NameIn{Family: f, Name: s.name})
+			sets = append(sets, ruleset.NameIn{Family: f, Name: s.Name})
 		}
 	}
 	return sets

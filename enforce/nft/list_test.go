@@ -125,8 +125,8 @@ func readKernel(t interface{ Fatal(args ...any) }, n netNS) (foundLists, map[nfn
 		all[f] = map[enforce.ListElement]bool{}
 		for _, s := range in.used {
 			err := k.wire.Elements(context.Background(), f, k.opts.Table, s.name, func(e nfnetlink.Element) {
-				a, _ := netip.AddrFromSlice(e.Key[:s.base.base.keyLen()])
-				p := netip.PrefixFrom(a, int(s.base.base.bits))
+				a, _ := netip.AddrFromSlice(e.Key[:s.base.base.KeyLen()])
+				p := netip.PrefixFrom(a, int(s.base.base.Bits))
 				if p != p.Masked() {
 					t.Fatal("a set has a prefix with bits set beyond its length, which matches no packet: " + p.String())
 				}

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
@@ -18,12 +19,12 @@ type listWriter struct {
 	room    int // elements that still fit
 	add     map[listBase][]nfnetlink.Element
 	remove  map[listBase][]nfnetlink.Element
-	sets    map[listBase]*liveSet
+	sets    map[listBase]*nftset.Live
 	queries []nfnetlink.Query // read back the first and the last element of each message
 	err     error             // the first error; nothing is written after it
 }
 
-func (k *Lists) begin(ctx context.Context, sets map[listBase]*liveSet) *listWriter {
+func (k *Lists) begin(ctx context.Context, sets map[listBase]*nftset.Live) *listWriter {
 	return &listWriter{
 		Writer: *k.writer(), k: k, ctx: ctx, room: k.opts.ChunkElements, sets: sets,
 		add: make(map[listBase][]nfnetlink.Element), remove: make(map[listBase][]nfnetlink.Element),
@@ -61,7 +62,7 @@ func (w *listWriter) gather(of map[listBase][]nfnetlink.Element, put func(in rul
 			continue
 		}
 		of[b] = list[:0] // the next transaction reuses the memory
-		set, n := w.sets[b].name, b.base.keyLen()
+		set, n := w.sets[b].Name, b.base.KeyLen()
 		put(w.Families, set, n, list)
 		for first := 0; first < len(list); first += nfnetlink.ElementsPerMessage {
 			last := min(first+nfnetlink.ElementsPerMessage, len(list)) - 1
@@ -87,28 +88,28 @@ func (w *listWriter) spend(elements int) {
 }
 
 // addListSet creates a set in all tables. A large set fills a transaction.
-func (w *listWriter) addListSet(b listBase, s *liveSet) {
+func (w *listWriter) addListSet(b listBase, s *nftset.Live) {
 	for _, f := range w.Families {
-		if n := s.block(); n > 0 && w.err == nil {
+		if n := contiguousBytes(s); n > 0 && w.err == nil {
 			_ = w.k.wire.TouchMemory(n) // only an optimization
-		} else if n := 8 << bits.Len(uint(s.size*4/3-1)); n >= 4<<20 {
+		} else if n := 8 << bits.Len(uint(s.Size*4/3-1)); n >= 4<<20 {
 			touchPages(n)
 		}
-		w.AddSet(f, s.name, b.spec(s.size))
-		w.spend(s.cost())
+		w.AddSet(f, s.Name, b.spec(s.Size))
+		w.spend(creationCost(s))
 	}
 }
 
-// cost returns how many added elements cost the kernel as much as creating the set. The kernel allocates and clears the buckets, which
-// takes 10 ms for 150,000 elements if the memory was not used before.
-func (s *liveSet) cost() int { return int(s.size / 40) }
+// creationCost returns how many added elements cost the kernel as much as creating the set. The kernel allocates and clears the buckets,
+// which takes 10 ms for 150,000 elements if the memory was not used before.
+func creationCost(s *nftset.Live) int { return int(s.Size / 40) }
 
-// block returns the size of the contiguous memory that the kernel allocates for the set: a power of two of 8-byte buckets, of which at most
-// 3/4 are used, and a header. The header doubles the size, because the kernel rounds it up to a power of two. It returns 0 for small sets,
-// and above 4 MiB, where the kernel uses separate pages.
-func (s *liveSet) block() int {
+// contiguousBytes returns the size of the contiguous memory that the kernel allocates for the set: a power of two of 8-byte buckets, of
+// which at most 3/4 are used, and a header. The header doubles the size, because the kernel rounds it up to a power of two. It returns 0
+// for small sets, and above 4 MiB, where the kernel uses separate pages.
+func contiguousBytes(s *nftset.Live) int {
 	const minBytes, maxBytes = 256 << 10, 4 << 20
-	if n := 16 << bits.Len(uint(s.size*4/3-1)); n >= minBytes && n <= maxBytes {
+	if n := 16 << bits.Len(uint(s.Size*4/3-1)); n >= minBytes && n <= maxBytes {
 		return n
 	}
 	return 0

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
@@ -57,7 +58,7 @@ func TestTouchMemory(t *testing.T) {
 	k := open(t, newNetNS(t))
 	before := generation(t, k)
 	for _, size := range []uint32{1000, 6_000, 13_000, 156_250, 196_608, 196_609, 1 << 20} {
-		block := (&liveSet{size: size}).block()
+		block := contiguousBytes(&nftset.Live{Size: size})
 		if want := map[uint32]int{13_000: 512 << 10, 156_250: 4 << 20, 196_608: 4 << 20}[size]; block != want {
 			t.Errorf("a set of %d takes a block of %d, want %d", size, block, want)
 		}

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
@@ -17,8 +18,8 @@ const (
 )
 
 // protocolHint returns a test that every frame passes, and that nft reads as `ether type ip` or `ether type ip6`.
-func protocolHint(k kind) []expr.Any {
-	value := binary.BigEndian.AppendUint16(make([]byte, 4), k.etherType())
+func protocolHint(k nftset.Kind) []expr.Any {
+	value := binary.BigEndian.AppendUint16(make([]byte, 4), etherType(k))
 	return []expr.Any{
 		&expr.Payload{DestRegister: namedRegister, Base: expr.PayloadBaseLLHeader, Offset: 12, Len: 2},
 		&expr.Immediate{Register: overlapRegister, Data: value},
@@ -43,16 +44,16 @@ func (d depth) register(f nfnetlink.Family) uint32 {
 }
 
 // protocolBetween matches IPv4 or IPv6 on a device without a test for equality, after which nft would print addresses by name.
-func protocolBetween(k kind) []expr.Any {
+func protocolBetween(k nftset.Kind) []expr.Any {
 	return []expr.Any{
 		&expr.Meta{Key: expr.MetaKeyPROTOCOL, Register: unix.NFT_REG_1},
-		compare(expr.CmpOpGt, binary.BigEndian.AppendUint16(nil, k.etherType()-1)...),
-		compare(expr.CmpOpLt, binary.BigEndian.AppendUint16(nil, k.etherType()+1)...),
+		compare(expr.CmpOpGt, binary.BigEndian.AppendUint16(nil, etherType(k)-1)...),
+		compare(expr.CmpOpLt, binary.BigEndian.AppendUint16(nil, etherType(k)+1)...),
 	}
 }
 
-func (k kind) etherType() uint16 {
-	if k == kind6 {
+func etherType(k nftset.Kind) uint16 {
+	if k == nftset.IPv6 {
 		return unix.ETH_P_IPV6
 	}
 	return unix.ETH_P_IP

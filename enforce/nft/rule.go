@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
@@ -63,10 +64,10 @@ func udpBetween(from, to uint16) []expr.Any {
 // dhcpRequests returns a test for the requests of DHCP and one for those of DHCPv6. Both match only requests to all servers of the link:
 // with requests to any address, a VM could send data out.
 func dhcpRequests(f nfnetlink.Family) [][]expr.Any {
-	to := func(k kind, address string) []expr.Any {
+	to := func(k nftset.Kind, address string) []expr.Any {
 		return append(join(isProtocol(f, k), outer.address(f, dest, k)), compare(expr.CmpOpEq, netip.MustParseAddr(address).AsSlice()...))
 	}
-	return [][]expr.Any{join(udpBetween(68, 67), to(kind4, "255.255.255.255")), join(udpBetween(546, 547), to(kind6, "ff02::1:2"))}
+	return [][]expr.Any{join(udpBetween(68, 67), to(nftset.IPv4, "255.255.255.255")), join(udpBetween(546, 547), to(nftset.IPv6, "ff02::1:2"))}
 }
 
 // dhcpAnswers returns a test for the answers of DHCP and one for those of DHCPv6.
@@ -80,7 +81,7 @@ const (
 
 // isNeighbour matches IPv6 neighbour solicitations and advertisements.
 func isNeighbour(f nfnetlink.Family) []expr.Any {
-	return join(isProtocol(f, kind6), l4(unix.IPPROTO_ICMPV6), []expr.Any{
+	return join(isProtocol(f, nftset.IPv6), l4(unix.IPPROTO_ICMPV6), []expr.Any{
 		load(expr.PayloadBaseTransportHeader, 0, 1), compare(expr.CmpOpGte, solicitation), compare(expr.CmpOpLte, advertisement),
 	})
 }
@@ -91,8 +92,8 @@ func isReset() []expr.Any {
 }
 
 // isProhibited matches the answer "communication administratively prohibited" of ICMP.
-func isProhibited(f nfnetlink.Family, k kind) []expr.Any {
-	if k == kind4 {
+func isProhibited(f nfnetlink.Family, k nftset.Kind) []expr.Any {
+	if k == nftset.IPv4 {
 		return join(isProtocol(f, k), l4(unix.IPPROTO_ICMP), portIs(0, 3<<8|13))
 	}
 	return join(isProtocol(f, k), l4(unix.IPPROTO_ICMPV6), portIs(0, 1<<8|1))
@@ -159,16 +160,16 @@ func (c chain) find(n namedSet, m match) []expr.Any {
 	var protocol []expr.Any
 	lookup := &expr.Lookup{SourceRegister: unix.NFT_REG_1, SetName: n.name}
 	if m == source || m == dest {
-		protocol, lookup.SourceRegister = c.depth.isProtocol(c.family, n.id.base.kind), c.depth.register(c.family)
+		protocol, lookup.SourceRegister = c.depth.isProtocol(c.family, n.id.Base.Kind), c.depth.register(c.family)
 	}
-	if n.id.base.chained() {
+	if n.id.Base.Chained() {
 		lookup.IsDestRegSet, lookup.DestRegister = true, unix.NFT_REG_VERDICT
 	}
-	return append(join(protocol, c.field(n.id.base, m)), lookup)
+	return append(join(protocol, c.field(n.id.Base, m)), lookup)
 }
 
 // field loads a field of the packet as a key of a set.
-func (c chain) field(b base, m match) []expr.Any {
+func (c chain) field(b nftset.Base, m match) []expr.Any {
 	switch m {
 	case inTap, gotTap:
 		return []expr.Any{&expr.Meta{Key: expr.MetaKeyIIFNAME, Register: unix.NFT_REG_1}}
@@ -179,18 +180,18 @@ func (c chain) field(b base, m match) []expr.Any {
 	case destMAC:
 		return []expr.Any{load(expr.PayloadBaseLLHeader, 0, 6)}
 	default:
-		return join(c.depth.address(c.family, m, b.kind), b.shorten(c.depth.register(c.family)))
+		return join(c.depth.address(c.family, m, b.Kind), shorten(b, c.depth.register(c.family)))
 	}
 }
 
 // shorten masks the address in a register to the prefix length of the set.
-func (b base) shorten(register uint32) []expr.Any {
-	if !b.masked() {
+func shorten(b nftset.Base, register uint32) []expr.Any {
+	if !b.Masked() {
 		return nil
 	}
-	n := b.keyLen()
+	n := b.KeyLen()
 	return []expr.Any{&expr.Bitwise{
-		SourceRegister: register, DestRegister: register, Len: uint32(n), Mask: net.CIDRMask(int(b.bits), n*8), Xor: make([]byte, n),
+		SourceRegister: register, DestRegister: register, Len: uint32(n), Mask: net.CIDRMask(int(b.Bits), n*8), Xor: make([]byte, n),
 	}}
 }
 
@@ -270,13 +271,13 @@ func portIs(offset uint32, v uint16) []expr.Any {
 }
 
 // isProtocol matches IPv4 or IPv6. On bridges and devices the kernel reports the protocol behind one VLAN tag.
-func isProtocol(f nfnetlink.Family, k kind) []expr.Any {
+func isProtocol(f nfnetlink.Family, k nftset.Kind) []expr.Any {
 	switch {
-	case f != ruleset.Inet && k == kind4:
+	case f != ruleset.Inet && k == nftset.IPv4:
 		return metaIs(expr.MetaKeyPROTOCOL, 0x08, 0x00)
 	case f != ruleset.Inet:
 		return metaIs(expr.MetaKeyPROTOCOL, 0x86, 0xdd)
-	case k == kind6:
+	case k == nftset.IPv6:
 		return metaIs(expr.MetaKeyNFPROTO, unix.NFPROTO_IPV6)
 	default:
 		return metaIs(expr.MetaKeyNFPROTO, unix.NFPROTO_IPV4)
@@ -284,9 +285,9 @@ func isProtocol(f nfnetlink.Family, k kind) []expr.Any {
 }
 
 // isProtocol matches IPv4 or IPv6 at a depth.
-func (d depth) isProtocol(f nfnetlink.Family, k kind) []expr.Any {
+func (d depth) isProtocol(f nfnetlink.Family, k nftset.Kind) []expr.Any {
 	protocol, version := []byte{0x08, 0x00}, byte(0x40)
-	if k == kind6 {
+	if k == nftset.IPv6 {
 		protocol, version = []byte{0x86, 0xdd}, 0x60
 	}
 	switch d {
@@ -311,10 +312,10 @@ func (d depth) isProtocol(f nfnetlink.Family, k kind) []expr.Any {
 }
 
 // address loads a packet's source or destination into d.register(f).
-func (d depth) address(f nfnetlink.Family, m match, k kind) []expr.Any {
-	n := uint32(base{kind: k}.keyLen())
+func (d depth) address(f nfnetlink.Family, m match, k nftset.Kind) []expr.Any {
+	n := uint32(nftset.Base{Kind: k}.KeyLen())
 	offset := uint32(12) // of the IPv4 source
-	if k == kind6 {
+	if k == nftset.IPv6 {
 		offset = 8
 	}
 	if m == dest {

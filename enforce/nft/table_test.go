@@ -6,6 +6,7 @@ import (
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
@@ -23,8 +24,8 @@ func TestDeclaredTables(t *testing.T) {
 		return have
 	}
 	want := ruleset.New(d.families)
-	set := base{kind: kind4, bits: 32}
-	want[ruleset.Inet].Sets["addresses"] = set.spec(0, 100)
+	set := nftset.Base{Kind: nftset.IPv4, Bits: 32}
+	want[ruleset.Inet].Sets["addresses"] = set.Spec(0, 100)
 	want[ruleset.Inet].Chains["called"] = &ruleset.Chain{Rules: ruleset.MarshalRules(ruleset.Inet, [][]expr.Any{{
 		load(expr.PayloadBaseNetworkHeader, 12, 4), &expr.Lookup{SourceRegister: unix.NFT_REG_1, SetName: "addresses"},
 		&expr.Verdict{Kind: expr.VerdictDrop},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
@@ -64,12 +65,12 @@ func treatmentRules(f nfnetlink.Family, t enforce.Terms) [][]expr.Any {
 }
 
 func laterFragment4(f nfnetlink.Family) []expr.Any {
-	return slices.Concat(isProtocol(f, kind4), []expr.Any{load(expr.PayloadBaseNetworkHeader, 6, 2)}, hasBits(0x1f, 0xff))
+	return slices.Concat(isProtocol(f, nftset.IPv4), []expr.Any{load(expr.PayloadBaseNetworkHeader, 6, 2)}, hasBits(0x1f, 0xff))
 }
 
 func laterFragment6(f nfnetlink.Family) []expr.Any {
 	offset := &expr.Exthdr{DestRegister: unix.NFT_REG_1, Type: unix.IPPROTO_FRAGMENT, Offset: 2, Len: 2, Op: expr.ExthdrOpIpv6}
-	return slices.Concat(isProtocol(f, kind6), []expr.Any{offset}, hasBits(0xff, 0xf8))
+	return slices.Concat(isProtocol(f, nftset.IPv6), []expr.Any{offset}, hasBits(0xff, 0xf8))
 }
 
 // hasBits matches if any of these bits is set in the loaded value.
