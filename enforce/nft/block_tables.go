@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nftrule"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
@@ -47,7 +48,7 @@ func declareTreatments(families ruleset.Families, list []enforce.Treatment) rule
 	for i, t := range list {
 		terms, _ := t.Terms()
 		for _, f := range families.With(terms.Kind) {
-			r[f].Chains[string(t)] = &ruleset.Chain{Place: i, Rules: ruleset.MarshalRules(f, treatmentRules(f, terms))}
+			r[f].Chains[string(t)] = &ruleset.Chain{Place: i, Rules: ruleset.MarshalRules(f, nftrule.TreatmentRules(f, terms))}
 		}
 	}
 	return r

@@ -5,6 +5,7 @@ import (
 
 	"github.com/google/nftables/expr"
 
+	"github.com/palisade/palisade/enforce/nft/internal/nftrule"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
@@ -34,26 +35,30 @@ type Device struct {
 // deviceChains returns the chains that the base chains of single devices call. Their names must stay the same across releases: a release
 // does not touch chains that it does not know, so it could not delete the sets that they use.
 func deviceChains() []chain {
-	addresses := []match{source, dest}
-	frames := append([]match{sourceMAC, destMAC}, addresses...)
-	with := func(m match, more []match) []match { return append([]match{m}, more...) }
+	addresses := []nftrule.Match{nftrule.Source, nftrule.Dest}
+	frames := append([]nftrule.Match{nftrule.SourceMAC, nftrule.DestMAC}, addresses...)
+	with := func(m nftrule.Match, more []nftrule.Match) []nftrule.Match {
+		return append([]nftrule.Match{m}, more...)
+	}
 	list := []chain{
-		{name: "sent", hook: ruleset.HookEgress, matches: with(sentTap, frames), limits: with(sentTap, frames)},
-		{name: "got", matches: with(gotTap, frames), limits: with(gotTap, frames), floods: gotTap},
+		{name: "sent", hook: ruleset.HookEgress, matches: with(nftrule.SentTap, frames), limits: with(nftrule.SentTap, frames)},
+		{name: "got", matches: with(nftrule.GotTap, frames), limits: with(nftrule.GotTap, frames), floods: nftrule.GotTap},
 		// A switched packet counts towards limits where it comes in, but towards the limit of the receiver's tap where it leaves: only there the
 		// receiver is known.
-		{name: "enter", matches: with(inTap, frames), limits: with(inTap, frames)},
-		{name: "leave", hook: ruleset.HookEgress, matches: with(outTap, frames), limits: []match{outTap}, floods: outTap},
+		{name: "enter", matches: with(nftrule.InTap, frames), limits: with(nftrule.InTap, frames)},
+		{name: "leave", hook: ruleset.HookEgress, matches: with(nftrule.OutTap, frames), limits: []nftrule.Match{nftrule.OutTap},
+			floods: nftrule.OutTap},
 		// A packet that a program reads counts towards limits where it leaves, because our rules see it nowhere else.
-		{name: "read", matches: with(inTap, frames)},
-		{name: "deliver", hook: ruleset.HookEgress, matches: with(outTap, frames), limits: with(outTap, frames), floods: outTap},
-		{name: "tagged", hook: ruleset.HookEgress, matches: addresses, limits: addresses, depth: pastTags},
-		{name: "tagged_in", matches: addresses, limits: addresses, depth: behindTag},
+		{name: "read", matches: with(nftrule.InTap, frames)},
+		{name: "deliver", hook: ruleset.HookEgress, matches: with(nftrule.OutTap, frames), limits: with(nftrule.OutTap, frames),
+			floods: nftrule.OutTap},
+		{name: "tagged", hook: ruleset.HookEgress, matches: addresses, limits: addresses, depth: nftrule.PastTags},
+		{name: "tagged_in", matches: addresses, limits: addresses, depth: nftrule.BehindTag},
 	}
 	for i := range list {
 		list[i].family, list[i].list = ruleset.Netdev, chain.onIngress
 		switch {
-		case list[i].depth == pastTags:
+		case list[i].depth == nftrule.PastTags:
 			list[i].list = chain.onTaggedEgress
 		case list[i].hook == ruleset.HookEgress:
 			list[i].list = chain.onEgress
@@ -65,8 +70,8 @@ func deviceChains() []chain {
 // onIngress returns the rules for frames that arrive at a device. The node can't answer on devices, so reject and redirect drop.
 func (c chain) onIngress(s setList) [][]expr.Any {
 	rules := append(c.drops(s, fsm.Drop, fsm.Reject, fsm.Redirect), c.look(s, fsm.Ports, nil, nil, c.matches...)...)
-	if c.depth == outer {
-		rules = append(rules, jumps(isTagged(), "tagged_in")...) // the first tag has already been removed
+	if c.depth == nftrule.Outer {
+		rules = append(rules, nftrule.Jumps(nftrule.IsTagged(), "tagged_in")...) // the first tag has already been removed
 	}
 	return slices.Concat(rules, c.look(s, fsm.Limit, nil, nil, c.limits...), c.dropFloods(s, fsm.Drop, fsm.Reject, fsm.Redirect))
 }
@@ -75,11 +80,11 @@ func (c chain) onIngress(s setList) [][]expr.Any {
 // already: egress_tags.go says why.
 func (c chain) onEgress(s setList) [][]expr.Any {
 	plain, parsed := c, c
-	plain.depth, parsed.depth = untagged, parsedTag
-	addresses := slices.DeleteFunc(slices.Clone(c.limits), func(m match) bool { return m != source && m != dest })
+	plain.depth, parsed.depth = nftrule.Untagged, nftrule.ParsedTag
+	addresses := slices.DeleteFunc(slices.Clone(c.limits), func(m nftrule.Match) bool { return m != nftrule.Source && m != nftrule.Dest })
 	return slices.Concat(
 		plain.drops(s, fsm.Drop, fsm.Reject, fsm.Redirect),
-		jumps(beginsWithTag(), "tagged"),
+		nftrule.Jumps(nftrule.BeginsWithTag(), "tagged"),
 		plain.look(s, fsm.Ports, nil, nil, c.matches...),
 		plain.look(s, fsm.Limit, nil, nil, c.limits...),
 		parsed.look(s, fsm.Limit, nil, nil, addresses...),
@@ -93,7 +98,7 @@ func (c chain) onTaggedEgress(s setList) [][]expr.Any {
 	return slices.Concat(
 		c.drops(s, fsm.Drop, fsm.Reject, fsm.Redirect),
 		c.look(s, fsm.Ports, nil, nil, c.matches...),
-		[][]expr.Any{join(isParsed(), verdict(expr.VerdictReturn, ""))},
+		[][]expr.Any{nftrule.Join(nftrule.IsParsed(), nftrule.Verdict(expr.VerdictReturn, ""))},
 		c.look(s, fsm.Limit, nil, nil, c.limits...),
 	)
 }

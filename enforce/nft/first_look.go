@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/internal/testpacket"
+	"github.com/palisade/palisade/enforce/nft/internal/nftrule"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
@@ -27,30 +28,30 @@ func (c chain) firstLook(s setList) (rules [][]expr.Any) {
 	if c.sort == "" || c.unless != nil {
 		return nil
 	}
-	accept := verdict(expr.VerdictAccept, "")
+	accept := nftrule.Verdict(expr.VerdictAccept, "")
 	links, n := c.absent(s, inFirstLook, nftset.Tap, nftset.MAC)
-	if !slices.Contains(c.matches, dest) {
+	if !slices.Contains(c.matches, nftrule.Dest) {
 		if n == 0 {
 			return nil
 		}
-		return [][]expr.Any{join(links, accept)}
+		return [][]expr.Any{nftrule.Join(links, accept)}
 	}
 	if c.family == ruleset.Inet && c.hook == unix.NF_INET_PRE_ROUTING {
 		if s.has(fsm.Reject, enforce.Page) { // a bridge marks frames to reject, and may have matched them by MAC address
-			accept = join(lacksMark(markReject), accept)
+			accept = nftrule.Join(nftrule.LacksMark(nftrule.MarkReject), accept)
 		}
 		// Packets from a bridge, also those that br_netfilter shows here, have passed the bridge's rules. At most they still need an
 		// answer.
 		needsAnswer := func(n namedSet) bool { return n.id.Base.Class == nftset.AnyClass && s.answers() }
 		for _, k := range []nftset.Kind{nftset.IPv4, nftset.IPv6} {
 			if addresses, n := c.absent(s, needsAnswer, k); n <= mostLookups {
-				rules = append(rules, join(isProtocol(c.family, k), isBridge(metaIIFKind), addresses, accept))
+				rules = append(rules, nftrule.Join(nftrule.IsProtocol(c.family, k), nftrule.IsBridge(nftrule.MetaIIFKind), addresses, accept))
 			}
 		}
 	}
 	for _, k := range []nftset.Kind{nftset.IPv4, nftset.IPv6} {
 		if addresses, n := c.absent(s, inFirstLook, k); n <= mostLookups {
-			rules = append(rules, join(isProtocol(c.family, k), addresses, links, c.notCanary(k), accept))
+			rules = append(rules, nftrule.Join(nftrule.IsProtocol(c.family, k), addresses, links, c.notCanary(k), accept))
 		}
 	}
 	return rules
@@ -71,11 +72,11 @@ func (c chain) notCanary(k nftset.Kind) []expr.Any {
 	const protocolAt, nextHeaderAt = 9, 6 // offsets in the headers of IPv4 and IPv6
 	switch inBridge := c.family == ruleset.Bridge && c.hook == unix.NF_INET_PRE_ROUTING; {
 	case inBridge && k == nftset.IPv4:
-		return []expr.Any{load(expr.PayloadBaseNetworkHeader, protocolAt, 1), compare(expr.CmpOpNeq, testpacket.Protocol)}
+		return []expr.Any{nftrule.Load(expr.PayloadBaseNetworkHeader, protocolAt, 1), nftrule.Compare(expr.CmpOpNeq, testpacket.Protocol)}
 	case inBridge:
-		return []expr.Any{load(expr.PayloadBaseNetworkHeader, nextHeaderAt, 1), compare(expr.CmpOpNeq, testpacket.Protocol)}
+		return []expr.Any{nftrule.Load(expr.PayloadBaseNetworkHeader, nextHeaderAt, 1), nftrule.Compare(expr.CmpOpNeq, testpacket.Protocol)}
 	case c.family == ruleset.Inet && c.hook == unix.NF_INET_LOCAL_OUT && k == nftset.IPv4:
-		return append(outer.address(ruleset.Inet, dest, k), compare(expr.CmpOpNeq, testpacket.IPv4().AsSlice()...))
+		return append(nftrule.Outer.Address(ruleset.Inet, nftrule.Dest, k), nftrule.Compare(expr.CmpOpNeq, testpacket.IPv4().AsSlice()...))
 	}
 	return nil
 }
@@ -84,15 +85,15 @@ func (c chain) notCanary(k nftset.Kind) []expr.Any {
 // Destinations come first, so that a flood leaves the first look early. An address is loaded once, and masked to shorter and shorter
 // lengths: s has them in this order. An inverted lookup leaves the counters of elements alone.
 func (c chain) absent(s setList, chosen func(namedSet) bool, kinds ...nftset.Kind) (list []expr.Any, lookups int) {
-	for _, m := range []match{dest, source, destMAC, outTap, inTap, sourceMAC} {
+	for _, m := range []nftrule.Match{nftrule.Dest, nftrule.Source, nftrule.DestMAC, nftrule.OutTap, nftrule.InTap, nftrule.SourceMAC} {
 		load := c.field
 		for _, n := range s {
 			b := n.id.Base
-			if n.id.Family != c.family || !chosen(n) || !slices.Contains(kinds, b.Kind) || !slices.Contains(c.matches, m) || !m.looksFor(b.Kind) {
+			if n.id.Family != c.family || !chosen(n) || !slices.Contains(kinds, b.Kind) || !slices.Contains(c.matches, m) || !m.LooksFor(b.Kind) {
 				continue
 			}
 			list = append(append(list, load(b, m)...), &expr.Lookup{SourceRegister: unix.NFT_REG_1, SetName: n.name, Invert: true})
-			load = func(b nftset.Base, _ match) []expr.Any { return shorten(b, unix.NFT_REG_1) }
+			load = func(b nftset.Base, _ nftrule.Match) []expr.Any { return nftrule.Shorten(b, unix.NFT_REG_1) }
 			lookups++
 		}
 	}

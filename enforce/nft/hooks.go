@@ -10,6 +10,7 @@ import (
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/enforce/nft/internal/nftrule"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
@@ -52,7 +53,7 @@ func (h *hooks) declare(d Device) ruleset.Ruleset {
 		}
 		r[ruleset.Netdev].Chains[ruleset.DeviceChain(hook, d.Index)] = &ruleset.Chain{
 			Type: "filter", Hook: hook, Priority: h.priority, Policy: ruleset.PolicyAccept, Device: d.Name,
-			Rules: ruleset.MarshalRules(ruleset.Netdev, [][]expr.Any{verdict(expr.VerdictGoto, to)}),
+			Rules: ruleset.MarshalRules(ruleset.Netdev, [][]expr.Any{nftrule.Verdict(expr.VerdictGoto, to)}),
 		}
 	}
 	return r

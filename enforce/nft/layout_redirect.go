@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nftrule"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
@@ -19,14 +20,14 @@ import (
 
 // dhcp returns the rules that let a redirected guest keep its lease. They do not let the guest act as a DHCP server.
 func (c chain) dhcp(s setList) (rules [][]expr.Any) {
-	leave := verdict(expr.VerdictReturn, "")
-	senders := slices.DeleteFunc(slices.Clone(c.matches), func(m match) bool { return m.direction() != fsm.Out })
-	for _, request := range dhcpRequests(c.family) {
-		rules = append(rules, join(request, leave))
+	leave := nftrule.Verdict(expr.VerdictReturn, "")
+	senders := slices.DeleteFunc(slices.Clone(c.matches), func(m nftrule.Match) bool { return m.Direction() != fsm.Out })
+	for _, request := range nftrule.DHCPRequests(c.family) {
+		rules = append(rules, nftrule.Join(request, leave))
 	}
-	for _, answer := range dhcpAnswers() {
-		rules = append(rules, c.look(s, fsm.Redirect, answer, always(dropIn(c.family)), senders...)...)
-		rules = append(rules, join(answer, leave))
+	for _, answer := range nftrule.DHCPAnswers() {
+		rules = append(rules, c.look(s, fsm.Redirect, answer, always(nftrule.DropIn(c.family)), senders...)...)
+		rules = append(rules, nftrule.Join(answer, leave))
 	}
 	return rules
 }
@@ -35,52 +36,54 @@ func (c chain) dhcp(s setList) (rules [][]expr.Any) {
 // the action by which this chain rejects a packet.
 func (c chain) redirects(s setList, refused []expr.Any) (rules [][]expr.Any) {
 	first := c.hook == unix.NF_INET_PRE_ROUTING
-	leave := verdict(expr.VerdictReturn, "")
-	page := func(test, do []expr.Any, m match) {
+	leave := nftrule.Verdict(expr.VerdictReturn, "")
+	page := func(test, do []expr.Any, m nftrule.Match) {
 		rules = append(rules, c.look(s, enforce.Page, test, always(do), m)...)
 	}
-	redirected := func(matches ...match) {
-		rules = append(rules, c.look(s, fsm.Redirect, nil, always(dropIn(c.family)), matches...)...)
+	redirected := func(matches ...nftrule.Match) {
+		rules = append(rules, c.look(s, fsm.Redirect, nil, always(nftrule.DropIn(c.family)), matches...)...)
 	}
 	// Answers that a node gives in a guest's name are accepted, but not those of the guest itself.
-	answered := func() { page(fromHTTP(), verdict(expr.VerdictJump, "page_reply"), source) }
+	answered := func() { page(nftrule.FromHTTP(), nftrule.Verdict(expr.VerdictJump, "page_reply"), nftrule.Source) }
 	// A request of the node itself passes on its way over the loopback. On other interfaces the mark means nothing: while the agent does not
 	// run, there is no routing rule, and visitors' packets are routed to the guest.
 	ownVisit := func(loopback expr.MetaKey) {
-		rules = append(rules, join(hasMark(markVisitor), metaIs(loopback, interfaceName("lo")...), leave))
+		rules = append(rules, nftrule.Join(nftrule.HasMark(nftrule.MarkVisitor), nftrule.MetaIs(loopback, nftrule.InterfaceName("lo")...), leave))
 	}
 
 	switch {
 	case c.family == ruleset.Bridge && first:
-		redirected(inTap, sourceMAC)
-		rules = append(rules, join(fromGuestBridge(), hasMark(markVisitor), verdict(expr.VerdictAccept, ""))) // that bridge has handed it up
-		page(toHTTP(), goTo("page"), dest)
-		page(toHTTPS(), refused, dest)
-		redirected(destMAC, dest)
+		redirected(nftrule.InTap, nftrule.SourceMAC)
+		// that bridge has handed it up
+		rules = append(rules, nftrule.Join(nftrule.FromGuestBridge(), nftrule.HasMark(nftrule.MarkVisitor),
+			nftrule.Verdict(expr.VerdictAccept, "")))
+		page(nftrule.ToHTTP(), nftrule.GoTo("page"), nftrule.Dest)
+		page(nftrule.ToHTTPS(), refused, nftrule.Dest)
+		redirected(nftrule.DestMAC, nftrule.Dest)
 		answered()
-		redirected(source)
+		redirected(nftrule.Source)
 	case c.family == ruleset.Inet && first:
 		ownVisit(expr.MetaKeyIIFNAME)
-		redirected(inTap)
+		redirected(nftrule.InTap)
 		answered()
-		redirected(source)
+		redirected(nftrule.Source)
 		rules = append(rules, c.markedVisits(s)...)
 		rules = append(rules, c.visits(s)...)
-		page(toHTTPS(), refused, dest)
-		redirected(dest)
+		page(nftrule.ToHTTPS(), refused, nftrule.Dest)
+		redirected(nftrule.Dest)
 	case c.family == ruleset.Inet && c.hook == unix.NF_INET_POST_ROUTING:
 		ownVisit(expr.MetaKeyOIFNAME)
-		redirected(outTap)
+		redirected(nftrule.OutTap)
 		// With br_netfilter, requests that cross a bridge on their way to the guest's node come through here, too, and must go on.
-		page(join(isBridge(metaOIFKind), toHTTP()), leave, dest)
-		redirected(dest)
+		page(nftrule.Join(nftrule.IsBridge(nftrule.MetaOIFKind), nftrule.ToHTTP()), leave, nftrule.Dest)
+		redirected(nftrule.Dest)
 		rules = append(rules, c.pageAnswers(s)...)
-		page(fromHTTP(), leave, source)
-		redirected(source)
+		page(nftrule.FromHTTP(), leave, nftrule.Source)
+		redirected(nftrule.Source)
 	case c.family == ruleset.Inet:
-		rules = append(rules, c.toPage(s, nil, markOwnVisit)...)
-		page(toHTTPS(), refused, dest)
-		redirected(dest)
+		rules = append(rules, c.toPage(s, nil, nftrule.MarkOwnVisit)...)
+		page(nftrule.ToHTTPS(), refused, nftrule.Dest)
+		redirected(nftrule.Dest)
 	default:
 		redirected(c.matches...)
 	}
@@ -90,12 +93,12 @@ func (c chain) redirects(s setList, refused []expr.Any) (rules [][]expr.Any) {
 // markedVisits returns the rules for requests that already have the page's port: a bridge has handed them up, or they pass prerouting a
 // second time, in a VRF. On a firewall bridge of Proxmox VE the change is undone, so that the visitor's own firewall sees port 80.
 func (c chain) markedVisits(s setList) (rules [][]expr.Any) {
-	leave := verdict(expr.VerdictReturn, "")
-	undo := join(setTCPPort(2, portHTTP), setMark(0), leave)
+	leave := nftrule.Verdict(expr.VerdictReturn, "")
+	undo := nftrule.Join(nftrule.SetTCPPort(2, nftrule.PortHTTP), nftrule.SetMark(0), leave)
 	for _, n := range s {
-		marked := join(hasMark(markVisitor), l4(unix.IPPROTO_TCP), portIs(2, n.terms.Port))
-		rules = append(rules, c.look(setList{n}, enforce.Page, join(inGuestBridge(), marked), always(undo), dest)...)
-		rules = append(rules, c.look(setList{n}, enforce.Page, marked, always(leave), dest)...)
+		marked := nftrule.Join(nftrule.HasMark(nftrule.MarkVisitor), nftrule.L4(unix.IPPROTO_TCP), nftrule.PortIs(2, n.terms.Port))
+		rules = append(rules, c.look(setList{n}, enforce.Page, nftrule.Join(nftrule.InGuestBridge(), marked), always(undo), nftrule.Dest)...)
+		rules = append(rules, c.look(setList{n}, enforce.Page, marked, always(leave), nftrule.Dest)...)
 	}
 	return rules
 }
@@ -105,60 +108,62 @@ func (c chain) markedVisits(s setList) (rules [][]expr.Any) {
 // next bridge hands them up.
 func (c chain) visits(s setList) [][]expr.Any {
 	pass := func(test []expr.Any) [][]expr.Any {
-		return c.look(s, enforce.Page, join(test, toHTTP()), always(verdict(expr.VerdictReturn, "")), dest)
+		return c.look(s, enforce.Page, nftrule.Join(test, nftrule.ToHTTP()), always(nftrule.Verdict(expr.VerdictReturn, "")), nftrule.Dest)
 	}
-	rules := pass(inGuestBridge())
+	rules := pass(nftrule.InGuestBridge())
 	var bridges []fsm.MAC
 	for _, n := range s {
 		if at := n.terms.Bridge; n.terms.Kind == enforce.Bridge && !slices.Contains(bridges, at) {
 			bridges = append(bridges, at)
-			rules = append(rules, c.toPage(s, []expr.Any{load(expr.PayloadBaseLLHeader, 0, 6), compare(expr.CmpOpEq, at[:]...)}, markVisitor)...)
+			rules = append(rules, c.toPage(s, []expr.Any{nftrule.Load(expr.PayloadBaseLLHeader, 0, 6), nftrule.Compare(expr.CmpOpEq, at[:]...)},
+				nftrule.MarkVisitor)...)
 		}
 	}
-	return slices.Concat(rules, pass(isBridge(metaIIFKind)), c.toPage(s, nil, markVisitor))
+	return slices.Concat(rules, pass(nftrule.IsBridge(nftrule.MetaIIFKind)), c.toPage(s, nil, nftrule.MarkVisitor))
 }
 
 // toPage returns the rules that give a mark and the port of the page to visitors' packets, if these match the test.
 func (c chain) toPage(s setList, test []expr.Any, mark uint32) [][]expr.Any {
-	return c.look(s, enforce.Page, join(toHTTP(), test), func(t enforce.Terms) []expr.Any {
-		return join(setTCPPort(2, t.Port), setMark(mark), verdict(expr.VerdictReturn, ""))
-	}, dest)
+	return c.look(s, enforce.Page, nftrule.Join(nftrule.ToHTTP(), test), func(t enforce.Terms) []expr.Any {
+		return nftrule.Join(nftrule.SetTCPPort(2, t.Port), nftrule.SetMark(mark), nftrule.Verdict(expr.VerdictReturn, ""))
+	}, nftrule.Dest)
 }
 
 // pageAnswers returns the rules that give port 80 back to the answers of this node's page. In a VRF, they pass postrouting
 // twice: on the VRF's device, and then on the real interface.
 func (c chain) pageAnswers(s setList) (rules [][]expr.Any) {
 	for _, n := range s {
-		test := join(l4(unix.IPPROTO_TCP), portIs(0, n.terms.Port))
-		onVRF := join(metaIs(metaOIFKind, interfaceName("vrf")...), test)
-		rules = append(rules, c.look(setList{n}, enforce.Page, onVRF, always(verdict(expr.VerdictReturn, "")), source)...)
-		rules = append(rules, c.look(setList{n}, enforce.Page, test, always(setTCPPort(0, portHTTP)), source)...)
+		test := nftrule.Join(nftrule.L4(unix.IPPROTO_TCP), nftrule.PortIs(0, n.terms.Port))
+		onVRF := nftrule.Join(nftrule.MetaIs(nftrule.MetaOIFKind, nftrule.InterfaceName("vrf")...), test)
+		rules = append(rules, c.look(setList{n}, enforce.Page, onVRF, always(nftrule.Verdict(expr.VerdictReturn, "")), nftrule.Source)...)
+		rules = append(rules, c.look(setList{n}, enforce.Page, test, always(nftrule.SetTCPPort(0, nftrule.PortHTTP)), nftrule.Source)...)
 	}
 	return rules
 }
 
 // pageReroute returns the rule for the node itself as a visitor. The kernel routes a packet anew if a chain of type route changes its mark.
 func (chain) pageReroute(setList) [][]expr.Any {
-	return [][]expr.Any{join(hasMark(markOwnVisit), setMark(markVisitor))}
+	return [][]expr.Any{nftrule.Join(nftrule.HasMark(nftrule.MarkOwnVisit), nftrule.SetMark(nftrule.MarkVisitor))}
 }
 
 // page returns the rules that hand a visitor's request to the node's own stack if this node answers for the guest, or routes the request.
 // Otherwise the frame goes on to the node that does.
 func (c chain) page(s setList) (rules [][]expr.Any) {
-	accept := verdict(expr.VerdictAccept, "")
+	accept := nftrule.Verdict(expr.VerdictAccept, "")
 	if i := slices.IndexFunc(s, func(n namedSet) bool { return n.terms.Kind == enforce.Page }); i >= 0 { // a node has one page
-		change := join(setTCPPort(2, s[i].terms.Port), setMark(markVisitor))
-		rules = c.look(s, enforce.Here, toHTTP(), always(join(change, goTo("hand_up"))), destMAC)
-		rules = append(rules, join(metaIs(expr.MetaKeyPKTTYPE, unix.PACKET_HOST), toHTTP(), change, accept))
+		change := nftrule.Join(nftrule.SetTCPPort(2, s[i].terms.Port), nftrule.SetMark(nftrule.MarkVisitor))
+		rules = c.look(s, enforce.Here, nftrule.ToHTTP(), always(nftrule.Join(change, nftrule.GoTo("hand_up"))), nftrule.DestMAC)
+		rules = append(rules, nftrule.Join(nftrule.MetaIs(expr.MetaKeyPKTTYPE, unix.PACKET_HOST), nftrule.ToHTTP(), change, accept))
 	}
 	return append(rules, accept)
 }
 
 // pageReply returns the rules that accept the answer of another node, but not one of the guest itself, whatever hardware address it uses.
 func (c chain) pageReply(s setList) [][]expr.Any {
-	own := []match{inTap}
+	own := []nftrule.Match{nftrule.InTap}
 	if c.family == ruleset.Bridge {
-		own = append(own, sourceMAC)
+		own = append(own, nftrule.SourceMAC)
 	}
-	return append(c.look(s, enforce.Here, nil, always(verdict(expr.VerdictReturn, "")), own...), verdict(expr.VerdictAccept, ""))
+	return append(c.look(s, enforce.Here, nil, always(nftrule.Verdict(expr.VerdictReturn, "")), own...),
+		nftrule.Verdict(expr.VerdictAccept, ""))
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftrule"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
@@ -60,33 +61,33 @@ func (c listChain) firstLook(sets []listSet, coarse []coarseSet) (rules [][]expr
 	if !c.hooked() || len(coarse) == 0 || len(c.rules(sets)) == 0 {
 		return nil
 	}
-	accept := verdict(expr.VerdictAccept, "")
+	accept := nftrule.Verdict(expr.VerdictAccept, "")
 	if c.family == ruleset.Inet && c.hook == unix.NF_INET_PRE_ROUTING {
-		rules = append(rules, join(isBridge(metaIIFKind), accept))
+		rules = append(rules, nftrule.Join(nftrule.IsBridge(nftrule.MetaIIFKind), accept))
 	}
 	for _, version := range coarseSets() {
 		if !slices.Contains(coarse, version) && slices.ContainsFunc(sets, func(s listSet) bool { return s.base.base.Kind == version.Kind }) {
 			continue
 		}
-		rule, lookups := isProtocol(c.family, version.Kind), 0
+		rule, lookups := nftrule.IsProtocol(c.family, version.Kind), 0
 		for _, m := range c.matches {
 			for i, s := range version.instead(sets, m) {
 				if i == 0 {
-					rule = append(rule, outer.address(c.family, m, version.Kind)...)
+					rule = append(rule, nftrule.Outer.Address(c.family, m, version.Kind)...)
 				}
 				rule = append(rule, s.find(unix.NFT_REG_1, true)...)
 				lookups++
 			}
 		}
 		if lookups <= setsInRule {
-			rules = append(rules, join(rule, accept))
+			rules = append(rules, nftrule.Join(rule, accept))
 		}
 	}
 	return rules
 }
 
 // instead returns the sets in which a field must be looked up, longest prefixes first, with s in place of those that it covers.
-func (s coarseSet) instead(sets []listSet, m match) (list []listSet) {
+func (s coarseSet) instead(sets []listSet, m nftrule.Match) (list []listSet) {
 	for _, set := range sets {
 		switch {
 		case set.base.base.Kind != s.Kind || !set.base.looks(m):

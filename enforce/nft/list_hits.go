@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftrule"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
@@ -35,26 +36,26 @@ type Hit struct {
 // hitKey identifies an address in one of the sets that count.
 type hitKey struct {
 	family nfnetlink.Family
-	look   match
+	look   nftrule.Match
 	kind   nftset.Kind
 	key    nfnetlink.Key
 }
 
 // hitSet returns the name of the set that counts what a chain with this lookup finds.
-func hitSet(m match, k nftset.Kind) string { return "hits_" + lookName(m, k) }
+func hitSet(m nftrule.Match, k nftset.Kind) string { return "hits_" + lookName(m, k) }
 
-func hitChain(m match, k nftset.Kind) string { return "hit_" + lookName(m, k) }
+func hitChain(m nftrule.Match, k nftset.Kind) string { return "hit_" + lookName(m, k) }
 
 // hitRules returns the rules that count the address and drop the packet. If the set is full, the first rule ends there and the second one
 // drops.
 func (c listChain) hitRules() [][]expr.Any {
-	count := &expr.Dynset{SrcRegKey: c.depth.register(c.family), SetName: hitSet(c.look, c.kind), Operation: unix.NFT_DYNSET_OP_UPDATE}
-	drop := dropIn(c.family)
-	return [][]expr.Any{join(c.address(), []expr.Any{count}, drop), drop}
+	count := &expr.Dynset{SrcRegKey: c.depth.Register(c.family), SetName: hitSet(c.look, c.kind), Operation: unix.NFT_DYNSET_OP_UPDATE}
+	drop := nftrule.DropIn(c.family)
+	return [][]expr.Any{nftrule.Join(c.address(), []expr.Any{count}, drop), drop}
 }
 
 // hasHits reports whether a set of hits belongs to this chain. Frames with VLAN tags are counted in the same sets.
-func (c listChain) hasHits() bool { return c.hit && c.depth == outer }
+func (c listChain) hasHits() bool { return c.hit && c.depth == nftrule.Outer }
 
 func hitSpec(k nftset.Kind) *ruleset.Set {
 	s := ruleset.NewSet(k.DataType())
@@ -98,7 +99,7 @@ func (k *Lists) hits(ctx context.Context) ([]Hit, error) {
 				return
 			}
 			addr, _ := netip.AddrFromSlice(e.Key[:n])
-			hits = append(hits, Hit{addr, c.look == source, more.Packets, more.Bytes})
+			hits = append(hits, Hit{addr, c.look == nftrule.Source, more.Packets, more.Bytes})
 		})
 		if err != nil {
 			maps.Copy(k.counted, counted)

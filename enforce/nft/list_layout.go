@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftrule"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
@@ -52,8 +53,8 @@ func keyOfList(e enforce.ListElement) (listBase, nfnetlink.Key) {
 }
 
 // looks reports whether packets are looked up in the set by this field. Packets from a listed address are outgoing, packets to it incoming.
-func (b listBase) looks(m match) bool {
-	return m == source && b.direction != fsm.In || m == dest && b.direction != fsm.Out
+func (b listBase) looks(m nftrule.Match) bool {
+	return m == nftrule.Source && b.direction != fsm.In || m == nftrule.Dest && b.direction != fsm.Out
 }
 
 // listChain is a chain of the tables of lists. A base chain sends the packets of each protocol to chains that look up an address. These
@@ -63,18 +64,18 @@ type listChain struct {
 	name     string
 	hook     uint32
 	priority int32
-	matches  []match
-	look     match       // of a chain that a base chain calls: the field that it looks up
-	kind     nftset.Kind // of such a chain: IPv4 or IPv6
-	hit      bool        // this chain counts and drops the packets that a lookup chain has found
-	depth    depth       // where the IP header is
+	matches  []nftrule.Match
+	look     nftrule.Match // of a chain that a base chain calls: the field that it looks up
+	kind     nftset.Kind   // of such a chain: IPv4 or IPv6
+	hit      bool          // this chain counts and drops the packets that a lookup chain has found
+	depth    nftrule.Depth // where the IP header is
 	// tagged is the depth of the address in frames with more VLAN tags than the kernel removes. There is a chain for them.
-	tagged depth
+	tagged nftrule.Depth
 }
 
 // hooked reports whether the chain is a base chain. Base chains of family netdev belong to single devices.
 func (c listChain) hooked() bool {
-	return c.look == 0 && c.depth == outer && c.family != ruleset.Netdev
+	return c.look == 0 && c.depth == nftrule.Outer && c.family != ruleset.Netdev
 }
 
 // listChains returns the chains of the tables of these families, each after the chains that it calls. On bridges and in the node's own
@@ -83,34 +84,35 @@ func (c listChain) hooked() bool {
 func listChains(families ruleset.Families) []listChain {
 	var all []listChain
 	for _, f := range families {
-		for _, m := range []match{source, dest} {
+		for _, m := range []nftrule.Match{nftrule.Source, nftrule.Dest} {
 			for _, k := range []nftset.Kind{nftset.IPv4, nftset.IPv6} {
-				for _, d := range []depth{outer, behindTag, pastTags} {
-					if d != outer && f == ruleset.Inet || d == pastTags && m == source && f == ruleset.Bridge {
+				for _, d := range []nftrule.Depth{nftrule.Outer, nftrule.BehindTag, nftrule.PastTags} {
+					if d != nftrule.Outer && f == ruleset.Inet || d == nftrule.PastTags && m == nftrule.Source && f == ruleset.Bridge {
 						continue
 					}
 					all = append(all,
-						listChain{family: f, name: hitChain(m, k) + d.suffix(), look: m, kind: k, depth: d, hit: true},
-						listChain{family: f, name: lookName(m, k) + d.suffix(), look: m, kind: k, depth: d},
+						listChain{family: f, name: hitChain(m, k) + chainSuffix(d), look: m, kind: k, depth: d, hit: true},
+						listChain{family: f, name: lookName(m, k) + chainSuffix(d), look: m, kind: k, depth: d},
 					)
 				}
 			}
 		}
 	}
-	both := []match{source, dest}
+	both := []nftrule.Match{nftrule.Source, nftrule.Dest}
 	all = append(all,
-		listChain{family: ruleset.Netdev, name: "tagged", matches: both, depth: behindTag},
-		listChain{family: ruleset.Netdev, name: "tagged_output", matches: both, depth: pastTags},
-		listChain{family: ruleset.Netdev, name: listIngress, matches: both, tagged: behindTag}, // the kernel has taken one tag off
-		listChain{family: ruleset.Netdev, name: listEgress, matches: both, tagged: pastTags},
-		listChain{family: ruleset.Bridge, name: "tagged", matches: both, depth: behindTag},
-		listChain{family: ruleset.Bridge, name: "tagged_output", matches: []match{dest}, depth: pastTags},
+		listChain{family: ruleset.Netdev, name: "tagged", matches: both, depth: nftrule.BehindTag},
+		listChain{family: ruleset.Netdev, name: "tagged_output", matches: both, depth: nftrule.PastTags},
+		listChain{family: ruleset.Netdev, name: listIngress, matches: both, tagged: nftrule.BehindTag}, // the kernel has taken one tag off
+		listChain{family: ruleset.Netdev, name: listEgress, matches: both, tagged: nftrule.PastTags},
+		listChain{family: ruleset.Bridge, name: "tagged", matches: both, depth: nftrule.BehindTag},
+		listChain{family: ruleset.Bridge, name: "tagged_output", matches: []nftrule.Match{nftrule.Dest}, depth: nftrule.PastTags},
 		listChain{family: ruleset.Bridge, name: "prerouting", hook: unix.NF_INET_PRE_ROUTING, priority: ruleset.PriorityFirst, matches: both,
-			tagged: behindTag},
+			tagged: nftrule.BehindTag},
 		listChain{family: ruleset.Bridge, name: "output", hook: unix.NF_INET_LOCAL_OUT, priority: ruleset.PriorityFirst,
-			matches: []match{dest}, tagged: pastTags},
+			matches: []nftrule.Match{nftrule.Dest}, tagged: nftrule.PastTags},
 		listChain{family: ruleset.Inet, name: "prerouting", hook: unix.NF_INET_PRE_ROUTING, priority: ruleset.PriorityFirst, matches: both},
-		listChain{family: ruleset.Inet, name: "output", hook: unix.NF_INET_LOCAL_OUT, priority: ruleset.PriorityFirst, matches: []match{dest}},
+		listChain{family: ruleset.Inet, name: "output", hook: unix.NF_INET_LOCAL_OUT, priority: ruleset.PriorityFirst,
+			matches: []nftrule.Match{nftrule.Dest}},
 		listChain{family: ruleset.Inet, name: "postrouting", hook: unix.NF_INET_POST_ROUTING, priority: ruleset.PriorityAfterNAT, matches: both},
 	)
 	return slices.DeleteFunc(all, func(c listChain) bool { return !slices.Contains(families, c.family) })
@@ -122,12 +124,12 @@ const (
 	listEgress  = "egress"
 )
 
-// suffix returns the end of the names of chains for this depth.
-func (d depth) suffix() string { return [...]string{"", "_tagged", "_tagged_output"}[d] }
+// chainSuffix returns the end of the names of chains for this depth.
+func chainSuffix(d nftrule.Depth) string { return [...]string{"", "_tagged", "_tagged_output"}[d] }
 
-func lookName(m match, k nftset.Kind) string {
+func lookName(m nftrule.Match, k nftset.Kind) string {
 	side, version := "source", "_4"
-	if m == dest {
+	if m == nftrule.Dest {
 		side = "dest"
 	}
 	if k == nftset.IPv6 {
@@ -183,12 +185,12 @@ func (c listChain) rules(sets []listSet) (rules [][]expr.Any) {
 		for _, m := range c.matches {
 			for _, k := range []nftset.Kind{nftset.IPv4, nftset.IPv6} {
 				if slices.ContainsFunc(sets, func(s listSet) bool { return s.base.base.Kind == k && s.base.looks(m) }) {
-					put(append(c.depth.isProtocol(c.family, k), &expr.Verdict{Kind: expr.VerdictJump, Chain: lookName(m, k) + c.depth.suffix()})...)
+					put(append(c.depth.IsProtocol(c.family, k), &expr.Verdict{Kind: expr.VerdictJump, Chain: lookName(m, k) + chainSuffix(c.depth)})...)
 				}
 			}
 		}
 		if c.family == ruleset.Inet && c.hook == unix.NF_INET_PRE_ROUTING && len(rules) > 0 { // packets from a bridge were looked up there
-			rules = slices.Insert(rules, 0, join(isBridge(metaIIFKind), verdict(expr.VerdictAccept, "")))
+			rules = slices.Insert(rules, 0, nftrule.Join(nftrule.IsBridge(nftrule.MetaIIFKind), nftrule.Verdict(expr.VerdictAccept, "")))
 		}
 		return c.withTagged(rules)
 	}
@@ -206,19 +208,19 @@ func (c listChain) rules(sets []listSet) (rules [][]expr.Any) {
 	}
 	// Nearly every packet is in none of the sets. One rule loads its address once, masks it to shorter and shorter lengths, and returns if no
 	// set has it. Packets that pass this rule are counted and dropped.
-	found := &expr.Verdict{Kind: expr.VerdictGoto, Chain: hitChain(c.look, c.kind) + c.depth.suffix()}
+	found := &expr.Verdict{Kind: expr.VerdictGoto, Chain: hitChain(c.look, c.kind) + chainSuffix(c.depth)}
 	last := mine[max(0, len(mine)-setsInRule):]
 	for _, s := range mine[:len(mine)-len(last)] {
-		put(slices.Concat(c.address(), s.find(c.depth.register(c.family), false), []expr.Any{found})...)
+		put(slices.Concat(c.address(), s.find(c.depth.Register(c.family), false), []expr.Any{found})...)
 	}
 	none := c.address()
 	for _, s := range last {
-		none = append(none, s.find(c.depth.register(c.family), true)...)
+		none = append(none, s.find(c.depth.Register(c.family), true)...)
 	}
 	put(append(none, &expr.Verdict{Kind: expr.VerdictReturn})...)
-	if c.depth != outer && c.family == ruleset.Bridge {
+	if c.depth != nftrule.Outer && c.family == ruleset.Bridge {
 		// In a copy that nft has loaded, frames with tags miss the rule above, and must miss this one, too.
-		return append(rules, append(protocolHint(c.kind), found))
+		return append(rules, append(nftrule.ProtocolHint(c.kind), found))
 	}
 	put(found)
 	return rules
@@ -226,27 +228,27 @@ func (c listChain) rules(sets []listSet) (rules [][]expr.Any) {
 
 // withTagged adds the jumps to the chain for frames with tags to the rules of a chain, if it needs them.
 func (c listChain) withTagged(rules [][]expr.Any) [][]expr.Any {
-	if c.tagged == outer || len(rules) == 0 {
+	if c.tagged == nftrule.Outer || len(rules) == 0 {
 		return rules
 	}
-	to := "tagged" + strings.TrimPrefix(c.tagged.suffix(), "_tagged")
-	if c.family == ruleset.Netdev && c.tagged == pastTags {
-		return append(jumps(beginsWithTag(), to), rules...) // before all other rules: see egress_tags.go
+	to := "tagged" + strings.TrimPrefix(chainSuffix(c.tagged), "_tagged")
+	if c.family == ruleset.Netdev && c.tagged == nftrule.PastTags {
+		return append(nftrule.Jumps(nftrule.BeginsWithTag(), to), rules...) // before all other rules: see egress_tags.go
 	}
-	return append(rules, jumps(isTagged(), to)...)
+	return append(rules, nftrule.Jumps(nftrule.IsTagged(), to)...)
 }
 
 // address loads what the chain looks up. The calling chain has tested the protocol, but nft needs the test in the same rule: see
 // printable.go.
 func (c listChain) address() []expr.Any {
-	if c.depth == outer && c.family != ruleset.Netdev {
-		return join(isProtocol(c.family, c.kind), outer.address(c.family, c.look, c.kind))
+	if c.depth == nftrule.Outer && c.family != ruleset.Netdev {
+		return nftrule.Join(nftrule.IsProtocol(c.family, c.kind), nftrule.Outer.Address(c.family, c.look, c.kind))
 	}
-	return c.depth.address(c.family, c.look, c.kind)
+	return c.depth.Address(c.family, c.look, c.kind)
 }
 
 // find masks the loaded address to the prefix length of the set and looks it up. With absent, the rule continues if the address is not in
 // the set.
 func (s listSet) find(register uint32, absent bool) []expr.Any {
-	return append(shorten(s.base.base, register), &expr.Lookup{SourceRegister: register, SetName: s.name, Invert: absent})
+	return append(nftrule.Shorten(s.base.base, register), &expr.Lookup{SourceRegister: register, SetName: s.name, Invert: absent})
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/nftrule"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
@@ -52,16 +53,17 @@ func needs(k fsm.Kind) ruleset.Ruleset {
 	}
 	switch k {
 	case fsm.Reject:
-		put(ruleset.Inet, prohibit(), join(l4(unix.IPPROTO_TCP), reset()))
-		put(ruleset.Bridge, address(fsm.MAC{}))
+		put(ruleset.Inet, nftrule.Prohibit(), nftrule.Join(nftrule.L4(unix.IPPROTO_TCP), nftrule.Reset()))
+		put(ruleset.Bridge, nftrule.Address(fsm.MAC{}))
 	case fsm.Redirect:
-		put(ruleset.Bridge, address(fsm.MAC{}))
-		put(ruleset.Inet, join(toHTTP(), setTCPPort(2, 1)), join(toHTTPS(), reset()))
+		put(ruleset.Bridge, nftrule.Address(fsm.MAC{}))
+		put(ruleset.Inet, nftrule.Join(nftrule.ToHTTP(), nftrule.SetTCPPort(2, 1)), nftrule.Join(nftrule.ToHTTPS(), nftrule.Reset()))
 	case fsm.Limit:
-		put(ruleset.Inet, join(isBridge(metaIIFKind), dropIn(ruleset.Inet)))
-		put(ruleset.Bridge, treatmentRules(ruleset.Bridge, enforce.Terms{Kind: k, Rate: fsm.Rate{Bits: 8}})...)
+		put(ruleset.Inet, nftrule.Join(nftrule.IsBridge(nftrule.MetaIIFKind), nftrule.DropIn(ruleset.Inet)))
+		put(ruleset.Bridge, nftrule.TreatmentRules(ruleset.Bridge, enforce.Terms{Kind: k, Rate: fsm.Rate{Bits: 8}})...)
 	default:
-		put(ruleset.Bridge, treatmentRules(ruleset.Bridge, enforce.Terms{Kind: k, Ports: []fsm.PortRange{{Protocol: 6, First: 1, Last: 2}}})...)
+		put(ruleset.Bridge, nftrule.TreatmentRules(ruleset.Bridge,
+			enforce.Terms{Kind: k, Ports: []fsm.PortRange{{Protocol: 6, First: 1, Last: 2}}})...)
 	}
 	return r
 }

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/enforce/nft/internal/nftrule"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -139,7 +140,7 @@ func TestLimitInBits(t *testing.T) {
 				start := time.Now()
 				f.Send(6000)
 				took := time.Since(start).Seconds()
-				minBytes, maxBytes := rate+slackBytes, rate+slackBytes+int(rate*took)+2*size
+				minBytes, maxBytes := rate+nftrule.SlackBytes, rate+nftrule.SlackBytes+int(rate*took)+2*size
 				if got := f.Arrived(t, minBytes*95/100/size) * size; got > maxBytes {
 					t.Errorf("%v: %d bytes in %.2f s, want %d to %d", f, got, took, minBytes, maxBytes)
 				}

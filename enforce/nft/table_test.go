@@ -6,6 +6,7 @@ import (
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/enforce/nft/internal/nftrule"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
@@ -27,12 +28,12 @@ func TestDeclaredTables(t *testing.T) {
 	set := nftset.Base{Kind: nftset.IPv4, Bits: 32}
 	want[ruleset.Inet].Sets["addresses"] = set.Spec(0, 100)
 	want[ruleset.Inet].Chains["called"] = &ruleset.Chain{Rules: ruleset.MarshalRules(ruleset.Inet, [][]expr.Any{{
-		load(expr.PayloadBaseNetworkHeader, 12, 4), &expr.Lookup{SourceRegister: unix.NFT_REG_1, SetName: "addresses"},
+		nftrule.Load(expr.PayloadBaseNetworkHeader, 12, 4), &expr.Lookup{SourceRegister: unix.NFT_REG_1, SetName: "addresses"},
 		&expr.Verdict{Kind: expr.VerdictDrop},
 	}})}
 	want[ruleset.Inet].Chains["prerouting"] = &ruleset.Chain{
 		Type: "filter", Priority: -5, Policy: ruleset.PolicyAccept,
-		Rules: ruleset.MarshalRules(ruleset.Inet, [][]expr.Any{verdict(expr.VerdictJump, "called")}),
+		Rules: ruleset.MarshalRules(ruleset.Inet, [][]expr.Any{nftrule.Verdict(expr.VerdictJump, "called")}),
 	}
 	for _, change := range []string{
 		"add table ip other",

@@ -1,4 +1,4 @@
-package nft
+package nftrule
 
 import (
 	"math"
@@ -18,45 +18,45 @@ const (
 	// mostBytes and mostPackets are the highest rates per second for which the kernel's arithmetic stays within 64 bits: it multiplies and
 	// divides a second in ns by the rate.
 	mostBytes, mostPackets = 18_000_000_000, 1_000_000_000
-	// slackBytes are added to the burst of one second that the kernel allows. A packet that an interface has merged from many has up to 64
+	// SlackBytes are added to the burst of one second that the kernel allows. A packet that an interface has merged from many has up to 64
 	// KiB, and could otherwise never pass a low limit.
-	slackBytes = 128 << 10
+	SlackBytes = 128 << 10
 )
 
-// treatmentRules returns the rules of a treatment's chain.
-func treatmentRules(f nfnetlink.Family, t enforce.Terms) [][]expr.Any {
-	discard := append([]expr.Any{&expr.Counter{}}, dropIn(f)...)
+// TreatmentRules returns the rules of a treatment's chain.
+func TreatmentRules(f nfnetlink.Family, t enforce.Terms) [][]expr.Any {
+	discard := append([]expr.Any{&expr.Counter{}}, DropIn(f)...)
 	if t.Kind == fsm.Limit {
 		return [][]expr.Any{append([]expr.Any{limit(t.Rate)}, discard...)}
 	}
 	var rules, byPort, unread [][]expr.Any
 	for _, r := range t.Ports {
-		rule := slices.Concat(l4(r.Protocol), inRange(r), discard)
+		rule := slices.Concat(L4(r.Protocol), inRange(r), discard)
 		if r.First == 0 && r.Last == 0 {
 			rules = append(rules, rule)
 			continue
 		}
 		byPort = append(byPort, rule)
-		unread = append(unread, append(l4(r.Protocol), discard...))
+		unread = append(unread, append(L4(r.Protocol), discard...))
 	}
-	back := verdict(expr.VerdictReturn, "")
+	back := Verdict(expr.VerdictReturn, "")
 	if len(byPort) > 0 {
 		// Later fragments have no ports, and are useless without the first one.
 		rules = append(rules, append(laterFragment4(f), back...), append(laterFragment6(f), back...))
 		rules = append(rules, byPort...)
-		anyPort := []expr.Any{load(expr.PayloadBaseTransportHeader, 2, 2), compare(expr.CmpOpGte, 0, 0)}
+		anyPort := []expr.Any{Load(expr.PayloadBaseTransportHeader, 2, 2), Compare(expr.CmpOpGte, 0, 0)}
 		rules = append(rules, append(anyPort, back...))
 		rules = append(rules, unread...)
 	}
 	// Remaining packets have other protocols, or headers that can't be read: behind several VLAN tags, or cut short.
 	rules = append(rules, slices.Concat([]expr.Any{
-		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: unix.NFT_REG_1}, compare(expr.CmpOpGte, 0),
+		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: unix.NFT_REG_1}, Compare(expr.CmpOpGte, 0),
 	}, back))
 	if f == ruleset.Inet {
 		return append(rules, discard)
 	}
 	for _, protocol := range [][]byte{{0x08, 0x00}, {0x86, 0xdd}, {0x81, 0x00}, {0x88, 0xa8}} {
-		rules = append(rules, append(metaIs(expr.MetaKeyPROTOCOL, protocol...), discard...))
+		rules = append(rules, append(MetaIs(expr.MetaKeyPROTOCOL, protocol...), discard...))
 	}
 	if f == ruleset.Netdev {
 		return portsOnDevices(rules, discard)
@@ -65,12 +65,12 @@ func treatmentRules(f nfnetlink.Family, t enforce.Terms) [][]expr.Any {
 }
 
 func laterFragment4(f nfnetlink.Family) []expr.Any {
-	return slices.Concat(isProtocol(f, nftset.IPv4), []expr.Any{load(expr.PayloadBaseNetworkHeader, 6, 2)}, hasBits(0x1f, 0xff))
+	return slices.Concat(IsProtocol(f, nftset.IPv4), []expr.Any{Load(expr.PayloadBaseNetworkHeader, 6, 2)}, hasBits(0x1f, 0xff))
 }
 
 func laterFragment6(f nfnetlink.Family) []expr.Any {
 	offset := &expr.Exthdr{DestRegister: unix.NFT_REG_1, Type: unix.IPPROTO_FRAGMENT, Offset: 2, Len: 2, Op: expr.ExthdrOpIpv6}
-	return slices.Concat(isProtocol(f, nftset.IPv6), []expr.Any{offset}, hasBits(0xff, 0xf8))
+	return slices.Concat(IsProtocol(f, nftset.IPv6), []expr.Any{offset}, hasBits(0xff, 0xf8))
 }
 
 // hasBits matches if any of these bits is set in the loaded value.
@@ -78,7 +78,7 @@ func hasBits(bits ...byte) []expr.Any {
 	none := make([]byte, len(bits))
 	return []expr.Any{
 		&expr.Bitwise{SourceRegister: unix.NFT_REG_1, DestRegister: unix.NFT_REG_1, Len: uint32(len(bits)), Mask: bits, Xor: none},
-		compare(expr.CmpOpNeq, none...),
+		Compare(expr.CmpOpNeq, none...),
 	}
 }
 
@@ -87,12 +87,12 @@ func inRange(r fsm.PortRange) []expr.Any {
 	case r.First == 0 && r.Last == 0:
 		return nil
 	case r.First == r.Last:
-		return portIs(2, r.First)
+		return PortIs(2, r.First)
 	default:
 		return []expr.Any{
-			load(expr.PayloadBaseTransportHeader, 2, 2),
-			compare(expr.CmpOpGte, byte(r.First>>8), byte(r.First)),
-			compare(expr.CmpOpLte, byte(r.Last>>8), byte(r.Last)),
+			Load(expr.PayloadBaseTransportHeader, 2, 2),
+			Compare(expr.CmpOpGte, byte(r.First>>8), byte(r.First)),
+			Compare(expr.CmpOpLte, byte(r.Last>>8), byte(r.Last)),
 		}
 	}
 }
@@ -104,5 +104,5 @@ func limit(r fsm.Rate) *expr.Limit {
 		return &expr.Limit{Type: expr.LimitTypePkts, Rate: rate, Over: true, Unit: expr.LimitTimeSecond, Burst: uint32(min(rate, math.MaxUint32))}
 	}
 	return &expr.Limit{Type: expr.LimitTypePktBytes, Rate: max(1, min(r.Bits/8, mostBytes)), Over: true,
-		Unit: expr.LimitTimeSecond, Burst: slackBytes}
+		Unit: expr.LimitTimeSecond, Burst: SlackBytes}
 }

@@ -1,4 +1,4 @@
-package nft
+package nftrule
 
 import (
 	"encoding/binary"
@@ -17,8 +17,8 @@ const (
 	vlanTagBytes    = 4
 )
 
-// protocolHint returns a test that every frame passes, and that nft reads as `ether type ip` or `ether type ip6`.
-func protocolHint(k nftset.Kind) []expr.Any {
+// ProtocolHint returns a test that every frame passes, and that nft reads as `ether type ip` or `ether type ip6`.
+func ProtocolHint(k nftset.Kind) []expr.Any {
 	value := binary.BigEndian.AppendUint16(make([]byte, 4), etherType(k))
 	return []expr.Any{
 		&expr.Payload{DestRegister: namedRegister, Base: expr.PayloadBaseLLHeader, Offset: 12, Len: 2},
@@ -35,9 +35,9 @@ func loadBehindTag(offset, n uint32) []expr.Any {
 	}
 }
 
-// register returns the register into which depth.address loads.
-func (d depth) register(f nfnetlink.Family) uint32 {
-	if d == behindTag && f == ruleset.Bridge {
+// Register returns the register into which depth.address loads.
+func (d Depth) Register(f nfnetlink.Family) uint32 {
+	if d == BehindTag && f == ruleset.Bridge {
 		return namedRegister
 	}
 	return unix.NFT_REG_1
@@ -47,8 +47,8 @@ func (d depth) register(f nfnetlink.Family) uint32 {
 func protocolBetween(k nftset.Kind) []expr.Any {
 	return []expr.Any{
 		&expr.Meta{Key: expr.MetaKeyPROTOCOL, Register: unix.NFT_REG_1},
-		compare(expr.CmpOpGt, binary.BigEndian.AppendUint16(nil, etherType(k)-1)...),
-		compare(expr.CmpOpLt, binary.BigEndian.AppendUint16(nil, etherType(k)+1)...),
+		Compare(expr.CmpOpGt, binary.BigEndian.AppendUint16(nil, etherType(k)-1)...),
+		Compare(expr.CmpOpLt, binary.BigEndian.AppendUint16(nil, etherType(k)+1)...),
 	}
 }
 
