@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/blocklayout"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
@@ -85,23 +86,24 @@ func (k *Kernel) addDevices(ctx context.Context) (*ruleset.Table, error) {
 		if err != nil {
 			return nil, err
 		}
-		if c.base.Kind == nftset.Chain {
+		if c.Base.Kind == nftset.Chain {
 			treatments = append(treatments, e.Treatment)
 			continue
 		}
-		elements.Put(ruleset.DeviceTables(), c.base, nfnetlink.Element{Key: c.key, Chain: c.chain})
+		elements.Put(ruleset.DeviceTables(), c.Base, nfnetlink.Element{Key: c.Key, Chain: c.Chain})
 	}
 	have := k.tables.Clone()
 	maps.Copy(have, ruleset.New(ruleset.DeviceTables()))
-	want := declareBlocks(append(ruleset.DeviceTables(), k.families...), have, k.sets, sets)
+	want := blocklayout.Declare(append(ruleset.DeviceTables(), k.families...), have, k.sets, sets)
 
 	b := &ruleset.Writer{Table: k.opts.Table, Dormant: k.opts.dormant, Families: ruleset.DeviceTables()}
 	b.Clear(ruleset.Netdev) // after refused changes, an old table may be left, with blocks that were lifted since
 	if err := k.commit(ctx, &b.Batch); err != nil {
 		return nil, err
 	}
-	in := inspection{families: ruleset.DeviceTables(), want: want.With(declareTreatments(ruleset.DeviceTables(), treatments)), sets: sets,
-		lacking: elements}
+	in := blocklayout.Inspection{Families: ruleset.DeviceTables(),
+		Want: want.With(blocklayout.DeclareTreatments(ruleset.DeviceTables(), treatments)), Sets: sets,
+		Lacking: elements}
 	if err := k.repair(ctx, in, k.commit); err != nil {
 		return nil, err
 	}

@@ -11,19 +11,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
-	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
+	"github.com/palisade/palisade/enforce/nft/internal/blocklayout"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 )
-
-// change is an element to add or remove, and its location in the kernel.
-type change struct {
-	element enforce.Element
-	base    nftset.Base
-	key     nfnetlink.Key
-	chain   string // to which an element of a verdict map jumps
-}
-
-func (c change) place() nftset.Place { return nftset.Place{Base: c.base, Key: c.key} }
 
 // Apply changes the kernel by the delta. It returns nil only after it has read back every element of the delta and the log index. It is
 // idempotent. A delta of up to Options.ChunkElements is one transaction. A larger one takes several: additions come first, and the log
@@ -112,19 +102,19 @@ func missing(have, want map[enforce.Element]struct{}) (list []enforce.Element) {
 }
 
 // locate returns the location of an element. An element of a verdict map that the kernel does not hold gets the first slot (see base).
-func (k *Kernel) locate(e enforce.Element) (change, error) {
+func (k *Kernel) locate(e enforce.Element) (blocklayout.Change, error) {
 	b, key, err := nftset.KeyOf(e)
-	c := change{element: e, base: b, key: key}
+	c := blocklayout.Change{Element: e, Base: b, Key: key}
 	if err != nil || !b.Chained() {
 		return c, err
 	}
-	c.chain = string(e.Treatment)
+	c.Chain = string(e.Treatment)
 	if _, held := k.shadow[e]; held {
-		for k.jumps[c.place()] != e.Treatment {
-			if c.base.Slot == math.MaxUint16 {
+		for k.jumps[c.Place()] != e.Treatment {
+			if c.Base.Slot == math.MaxUint16 {
 				return c, fmt.Errorf("element %v is held, and in no slot", e)
 			}
-			c.base.Slot++
+			c.Base.Slot++
 		}
 	}
 	return c, nil
@@ -132,19 +122,19 @@ func (k *Kernel) locate(e enforce.Element) (change, error) {
 
 // locateAll returns the locations of the elements to add, in free slots, and of those to remove. Chains are added first and removed last,
 // because elements refer to them.
-func (k *Kernel) locateAll(add, remove []enforce.Element) (adding, removing []change, err error) {
+func (k *Kernel) locateAll(add, remove []enforce.Element) (adding, removing []blocklayout.Change, err error) {
 	taken := make(map[nftset.Place]bool)
-	adding = make([]change, 0, len(add))
+	adding = make([]blocklayout.Change, 0, len(add))
 	for _, e := range add {
 		c, err := k.locate(e)
 		if err != nil {
 			return nil, nil, err
 		}
-		if _, held := k.shadow[e]; c.chain != "" && !held {
-			for k.jumps[c.place()] != "" || taken[c.place()] {
-				c.base.Slot++
+		if _, held := k.shadow[e]; c.Chain != "" && !held {
+			for k.jumps[c.Place()] != "" || taken[c.Place()] {
+				c.Base.Slot++
 			}
-			taken[c.place()] = true
+			taken[c.Place()] = true
 		}
 		adding = append(adding, c)
 	}
@@ -153,13 +143,13 @@ func (k *Kernel) locateAll(add, remove []enforce.Element) (adding, removing []ch
 		if err != nil {
 			return nil, nil, err
 		}
-		if _, held := k.shadow[e]; c.chain == "" || held { // an element that is not held has no slot; the first slot may have another element
+		if _, held := k.shadow[e]; c.Chain == "" || held { // an element that is not held has no slot; the first slot may have another element
 			removing = append(removing, c)
 		}
 	}
-	chainsLast := func(a, b change) int { return cmp.Compare(a.base.Kind, b.base.Kind) }
+	chainsLast := func(a, b blocklayout.Change) int { return cmp.Compare(a.Base.Kind, b.Base.Kind) }
 	slices.SortStableFunc(removing, chainsLast)
-	slices.SortStableFunc(adding, func(a, b change) int { return chainsLast(b, a) })
+	slices.SortStableFunc(adding, func(a, b blocklayout.Change) int { return chainsLast(b, a) })
 	return adding, removing, nil
 }
 
@@ -178,7 +168,7 @@ func (k *Kernel) change(ctx context.Context, index uint64, addElements, removeEl
 	if err := k.grow(ctx, k.plan(adding, nil).grow); err != nil {
 		return err
 	}
-	anyAdded, anyRemoved, differences := k.any.changes(directOf(k.sets), adding, removing)
+	anyAdded, anyRemoved, differences := k.any.Changes(blocklayout.DirectOf(k.sets), adding, removing)
 	p := k.plan(slices.Concat(anyAdded, adding), slices.Concat(removing, anyRemoved)) // the first look gains keys first and loses them last
 	if err := k.grow(ctx, p.grow); err != nil {
 		return err
@@ -190,15 +180,15 @@ func (k *Kernel) change(ctx context.Context, index uint64, addElements, removeEl
 		return err
 	}
 	k.record(p, index)
-	k.any.add(differences)
+	k.any.Add(differences)
 	return nil
 }
 
 // changesOf returns the changes whose elements the kernel has (held) or lacks (!held).
-func (k *Kernel) changesOf(list []change, held bool) []change {
-	some := make([]change, 0, len(list))
+func (k *Kernel) changesOf(list []blocklayout.Change, held bool) []blocklayout.Change {
+	some := make([]blocklayout.Change, 0, len(list))
 	for _, c := range list {
-		if _, ok := k.shadow[c.element]; ok == held {
+		if _, ok := k.shadow[c.Element]; ok == held {
 			some = append(some, c)
 		}
 	}
@@ -207,13 +197,13 @@ func (k *Kernel) changesOf(list []change, held bool) []change {
 
 // plan lists changes of elements, and the changes of sets that they require.
 type plan struct {
-	add, remove []change
+	add, remove []blocklayout.Change
 	grow        map[nftset.ID]int // sets that are full, with the number of elements that they will have
 	create      map[nftset.ID]int // sets that get their first elements, with the number of these
 	drop        []nftset.ID       // sets that lose their last element
 }
 
-func (k *Kernel) plan(add, remove []change) plan {
+func (k *Kernel) plan(add, remove []blocklayout.Change) plan {
 	p := plan{add: add, remove: remove, grow: make(map[nftset.ID]int), create: make(map[nftset.ID]int)}
 	more, fewer := countChanges(add), countChanges(remove)
 	for b, n := range more {
@@ -239,11 +229,11 @@ func (k *Kernel) plan(add, remove []change) plan {
 	return p
 }
 
-func countChanges(list []change) map[nftset.Base]int {
+func countChanges(list []blocklayout.Change) map[nftset.Base]int {
 	n := make(map[nftset.Base]int)
 	for _, c := range list {
-		if c.base.Kind != nftset.Chain {
-			n[c.base]++
+		if c.Base.Kind != nftset.Chain {
+			n[c.Base]++
 		}
 	}
 	return n
@@ -252,32 +242,32 @@ func countChanges(list []change) map[nftset.Base]int {
 // record updates the copy of the kernel's elements after a change was read back.
 func (k *Kernel) record(p plan, index uint64) {
 	now := time.Now()
-	count := func(c change, by int) {
+	count := func(c blocklayout.Change, by int) {
 		for _, f := range k.families {
-			if s := k.sets[nftset.ID{Family: f, Base: c.base}]; s != nil && c.base.In(f) {
+			if s := k.sets[nftset.ID{Family: f, Base: c.Base}]; s != nil && c.Base.In(f) {
 				s.Count += by
 				s.Changed = now
 			}
 		}
 	}
 	for _, c := range p.add {
-		if c.base.Class == nftset.AnyClass {
+		if c.Base.Class == nftset.AnyClass {
 			count(c, 1)
-		} else if _, ok := k.shadow[c.element]; !ok {
-			k.shadow[c.element] = struct{}{}
-			if c.chain != "" {
-				k.jumps[c.place()] = c.element.Treatment
+		} else if _, ok := k.shadow[c.Element]; !ok {
+			k.shadow[c.Element] = struct{}{}
+			if c.Chain != "" {
+				k.jumps[c.Place()] = c.Element.Treatment
 			}
 			count(c, 1)
 		}
 	}
 	for _, c := range p.remove {
-		if c.base.Class == nftset.AnyClass {
+		if c.Base.Class == nftset.AnyClass {
 			count(c, -1)
-		} else if _, ok := k.shadow[c.element]; ok {
-			delete(k.shadow, c.element)
-			if c.chain != "" {
-				delete(k.jumps, c.place())
+		} else if _, ok := k.shadow[c.Element]; ok {
+			delete(k.shadow, c.Element)
+			if c.Chain != "" {
+				delete(k.jumps, c.Place())
 			}
 			count(c, -1)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/blocklayout"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
@@ -145,8 +146,8 @@ func (k *Kernel) resize(ctx context.Context) error {
 
 // compareRules compares tables without the elements of their sets.
 func (k *Kernel) compareRules(r ruleset.Ruleset) Difference {
-	have := onlyBlocks(r, k.families)
-	want := k.tables.With(declareTreatments(k.families, treatmentsOf(have)))
+	have := blocklayout.OnlyBlocks(r, k.families)
+	want := k.tables.With(blocklayout.DeclareTreatments(k.families, blocklayout.TreatmentsOf(have)))
 	return Difference{Index: r.Index(k.families), WantIndex: k.index, Problems: want.Problems(have)}
 }
 
@@ -157,7 +158,7 @@ func (k *Kernel) checkElements(ctx context.Context, list []enforce.Element, d *D
 	if !k.adopted || k.want != nil {
 		return nil
 	}
-	changes, direct := make([]change, 0, len(list)), directOf(k.sets)
+	changes, direct := make([]blocklayout.Change, 0, len(list)), blocklayout.DirectOf(k.sets)
 	for _, e := range list {
 		if _, held := k.shadow[e]; !held {
 			continue // removed meanwhile
@@ -166,11 +167,11 @@ func (k *Kernel) checkElements(ctx context.Context, list []enforce.Element, d *D
 		if err != nil {
 			return err
 		}
-		if c.base.Kind != nftset.Chain { // checkRules has compared its rules
+		if c.Base.Kind != nftset.Chain { // checkRules has compared its rules
 			changes = append(changes, c)
 		}
-		if set, has := direct.anyOf(c.base, c.key); has { // without its key there, the element is not in force
-			changes = append(changes, change{element: e, base: set, key: c.key})
+		if set, has := direct.AnyOf(c.Base, c.Key); has { // without its key there, the element is not in force
+			changes = append(changes, blocklayout.Change{Element: e, Base: set, Key: c.Key})
 		}
 	}
 	if _, err := k.connected(); err != nil {
@@ -183,13 +184,13 @@ func (k *Kernel) checkElements(ctx context.Context, list []enforce.Element, d *D
 	for _, c := range changes {
 		there := true
 		for _, f := range k.families {
-			if c.base.In(f) {
-				there = there && answers[0].Found && answers[0].Chain == c.chain
+			if c.Base.In(f) {
+				there = there && answers[0].Found && answers[0].Chain == c.Chain
 				answers = answers[1:]
 			}
 		}
-		if last := len(d.Missing) - 1; !there && (last < 0 || d.Missing[last] != c.element) {
-			d.Missing = append(d.Missing, c.element)
+		if last := len(d.Missing) - 1; !there && (last < 0 || d.Missing[last] != c.Element) {
+			d.Missing = append(d.Missing, c.Element)
 		}
 	}
 	return nil
@@ -274,13 +275,13 @@ func (k *Kernel) compare(ctx context.Context, elements func(set string) bool,
 }
 
 func (k *Kernel) compareAll(r ruleset.Ruleset) Difference {
-	in := inspect(k.families, r, k.newSize)
+	in := blocklayout.Inspect(k.families, r, k.newSize)
 	want := k.want
 	if want == nil {
 		want = k.shadow
 	}
 	return Difference{
-		Missing: missing(in.held, want), Unexpected: missing(want, in.held),
-		Index: in.index, WantIndex: k.index, Problems: in.problems,
+		Missing: missing(in.Held, want), Unexpected: missing(want, in.Held),
+		Index: in.Index, WantIndex: k.index, Problems: in.Problems,
 	}
 }

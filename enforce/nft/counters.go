@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/blocklayout"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 )
 
@@ -18,7 +19,7 @@ func (k *Kernel) Counters(ctx context.Context, elements []enforce.Element) (map[
 	if !k.adopted {
 		return nil, ErrNotAdopted
 	}
-	var asked []change // elements that are counted in their set
+	var asked []blocklayout.Change // elements that are counted in their set
 	counters := make(map[enforce.Element]enforce.Counter, len(elements))
 	var chains []enforce.Element
 	for _, e := range elements {
@@ -29,10 +30,10 @@ func (k *Kernel) Counters(ctx context.Context, elements []enforce.Element) (map[
 		t, _ := e.Treatment.Terms()
 		_, held := k.shadow[e]
 		switch {
-		case c.base.Kind == nftset.Chain && held:
+		case c.Base.Kind == nftset.Chain && held:
 			chains = append(chains, e)
-		case c.base.Kind == nftset.Chain:
-		case c.chain == "" && t.Kind != enforce.Page:
+		case c.Base.Kind == nftset.Chain:
+		case c.Chain == "" && t.Kind != enforce.Page:
 			asked = append(asked, c)
 		case held:
 			counters[e] = enforce.Counter{}
@@ -53,7 +54,7 @@ func (k *Kernel) Counters(ctx context.Context, elements []enforce.Element) (map[
 	return counters, nil
 }
 
-func (k *Kernel) countSets(ctx context.Context, asked []change, counters map[enforce.Element]enforce.Counter) error {
+func (k *Kernel) countSets(ctx context.Context, asked []blocklayout.Change, counters map[enforce.Element]enforce.Counter) error {
 	answers, err := k.wire.Get(ctx, k.opts.Table, k.queries(nil, asked, false))
 	if err != nil {
 		return err
@@ -62,7 +63,7 @@ func (k *Kernel) countSets(ctx context.Context, asked []change, counters map[enf
 		var sum enforce.Counter
 		found := false
 		for _, f := range k.families {
-			if !c.base.In(f) {
+			if !c.Base.In(f) {
 				continue
 			}
 			a := answers[0]
@@ -71,7 +72,7 @@ func (k *Kernel) countSets(ctx context.Context, asked []change, counters map[enf
 			found = found || a.Found
 		}
 		if found {
-			counters[c.element] = sum
+			counters[c.Element] = sum
 		}
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/blocklayout"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
@@ -34,7 +35,7 @@ type Kernel struct {
 	sets    map[nftset.ID]*nftset.Live
 	shadow  map[enforce.Element]struct{}       // what the kernel was last seen to hold
 	jumps   map[nftset.Place]enforce.Treatment // the chains of those elements that have one
-	any     anyCounts                          // the keys in the sets for the first look
+	any     blocklayout.AnyCounts              // the keys in the sets for the first look
 	index   uint64                             // the log index whose blocks the kernel enforces
 	// want is nil unless a change has failed. Then it is what the kernel must hold, and shadow may be wrong.
 	want         map[enforce.Element]struct{}
@@ -149,19 +150,19 @@ func (k *Kernel) load(ctx context.Context) (intact bool, err error) {
 				continue
 			}
 		}
-		in := inspect(k.families, r, k.newSize)
-		if len(in.problems) == 0 {
-			k.verifiedAt, k.rest = at, time.Now().Add(restAfter(len(in.held)))
-			k.tables, k.sets, k.shadow, k.jumps, k.any, k.index = in.tables, in.sets, in.held, in.jumps, in.any, in.index
+		in := blocklayout.Inspect(k.families, r, k.newSize)
+		if len(in.Problems) == 0 {
+			k.verifiedAt, k.rest = at, time.Now().Add(restAfter(len(in.Held)))
+			k.tables, k.sets, k.shadow, k.jumps, k.any, k.index = in.Tables, in.Sets, in.Held, in.Jumps, in.Any, in.Index
 			for _, s := range k.sets {
 				s.Changed = time.Now()
 			}
-			return intact && !in.markerLost, nil
+			return intact && !in.MarkerLost, nil
 		}
 		intact, k.xdp.recorded = false, false
-		err = fmt.Errorf("%w: %q", errNotKept, in.problems)
+		err = fmt.Errorf("%w: %q", errNotKept, in.Problems)
 		if attempt < 3 {
-			k.opts.Logger.InfoContext(ctx, "repairing nftables", "table", k.opts.Table, "found", in.problems)
+			k.opts.Logger.InfoContext(ctx, "repairing nftables", "table", k.opts.Table, "found", in.Problems)
 			err = k.repair(ctx, in, k.commit)
 		}
 		if err != nil {

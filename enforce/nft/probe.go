@@ -5,12 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/google/nftables/expr"
-	"golang.org/x/sys/unix"
-
-	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/blocklayout"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
-	"github.com/palisade/palisade/enforce/nft/internal/nftrule"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
 )
@@ -19,7 +15,7 @@ import (
 func (k *Kernel) Missing(ctx context.Context) (map[fsm.Kind]error, error) {
 	missing := make(map[fsm.Kind]error)
 	for _, kind := range []fsm.Kind{fsm.Reject, fsm.Limit, fsm.Ports, fsm.Redirect} {
-		err := k.asker.try(ctx, needs(kind))
+		err := k.asker.try(ctx, blocklayout.Needs(kind))
 		if isRefusal(err) {
 			missing[kind] = err
 		} else if err != nil {
@@ -40,30 +36,4 @@ func (k *Kernel) choose(ctx context.Context, optional nfnetlink.Family) error {
 			"this kernel has no nf_tables for ARP (CONFIG_NF_TABLES_ARP): blocked VMs without a bridge and this node can exchange ARP")
 	}
 	return k.findDevices(ctx)
-}
-
-// needs declares tables with the rules that a kind of block consists of.
-func needs(k fsm.Kind) ruleset.Ruleset {
-	r := ruleset.New(ruleset.ListTables())
-	put := func(f nfnetlink.Family, rules ...[]expr.Any) {
-		r[f].Chains["filter"] = &ruleset.Chain{
-			Type: "filter", Hook: unix.NF_INET_PRE_ROUTING, Priority: ruleset.PriorityFirst, Policy: ruleset.PolicyAccept,
-			Rules: ruleset.MarshalRules(f, rules),
-		}
-	}
-	switch k {
-	case fsm.Reject:
-		put(ruleset.Inet, nftrule.Prohibit(), nftrule.Join(nftrule.L4(unix.IPPROTO_TCP), nftrule.Reset()))
-		put(ruleset.Bridge, nftrule.Address(fsm.MAC{}))
-	case fsm.Redirect:
-		put(ruleset.Bridge, nftrule.Address(fsm.MAC{}))
-		put(ruleset.Inet, nftrule.Join(nftrule.ToHTTP(), nftrule.SetTCPPort(2, 1)), nftrule.Join(nftrule.ToHTTPS(), nftrule.Reset()))
-	case fsm.Limit:
-		put(ruleset.Inet, nftrule.Join(nftrule.IsBridge(nftrule.MetaIIFKind), nftrule.DropIn(ruleset.Inet)))
-		put(ruleset.Bridge, nftrule.TreatmentRules(ruleset.Bridge, enforce.Terms{Kind: k, Rate: fsm.Rate{Bits: 8}})...)
-	default:
-		put(ruleset.Bridge, nftrule.TreatmentRules(ruleset.Bridge,
-			enforce.Terms{Kind: k, Ports: []fsm.PortRange{{Protocol: 6, First: 1, Last: 2}}})...)
-	}
-	return r
 }

@@ -1,4 +1,4 @@
-package nft
+package blocklayout
 
 import (
 	"maps"
@@ -120,7 +120,7 @@ type setList []namedSet
 
 func listSets(sets map[nftset.ID]*nftset.Live) setList {
 	var list setList
-	direct := directOf(sets)
+	direct := DirectOf(sets)
 	for _, id := range nftset.Sorted(maps.Keys(sets)) {
 		t, _ := nftset.Terms(id.Base.Class)
 		list = append(list, namedSet{id, sets[id].Name, t, id.Base.Class == nftset.AnyClass || direct[id.Base]})

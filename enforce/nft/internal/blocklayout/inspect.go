@@ -1,4 +1,4 @@
-package nft
+package blocklayout
 
 import (
 	"cmp"
@@ -14,29 +14,29 @@ import (
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
-// inspection has the elements of blocks that were found in a ruleset, and the tables that are needed to enforce all of them.
-type inspection struct {
-	families ruleset.Families
-	have     ruleset.Ruleset            // our part of the ruleset
-	tables   ruleset.Ruleset            // the wanted tables, without the chains of treatments
-	want     ruleset.Ruleset            // the wanted tables, with the chains of treatments
-	sets     map[nftset.ID]*nftset.Live // the sets that tables has
-	held     map[enforce.Element]struct{}
-	jumps    map[nftset.Place]enforce.Treatment
-	any      anyCounts
-	index    uint64
-	// markerLost reports that there are elements but no log index.
-	markerLost bool
+// Inspection has the elements of blocks that were found in a ruleset, and the tables that are needed to enforce all of them.
+type Inspection struct {
+	Families ruleset.Families
+	Have     ruleset.Ruleset            // our part of the ruleset
+	Tables   ruleset.Ruleset            // the wanted tables, without the chains of treatments
+	Want     ruleset.Ruleset            // the wanted tables, with the chains of treatments
+	Sets     map[nftset.ID]*nftset.Live // the sets that tables has
+	Held     map[enforce.Element]struct{}
+	Jumps    map[nftset.Place]enforce.Treatment
+	Any      AnyCounts
+	Index    uint64
+	// MarkerLost reports that there are elements but no log index.
+	MarkerLost bool
 
-	problems []string       // differences from the tables that we write
-	lacking  nftset.Grouped // elements to add
-	junk     []setElements  // elements that are not ours
+	Problems []string       // differences from the tables that we write
+	Lacking  nftset.Grouped // elements to add
+	Junk     []setElements  // elements that are not ours
 }
 
 type setElements struct {
-	id       nftset.ID
-	set      string
-	elements []nfnetlink.Element
+	ID       nftset.ID
+	Set      string
+	Elements []nfnetlink.Element
 }
 
 // presence has the tables that hold an element, and its chain.
@@ -45,8 +45,8 @@ type presence struct {
 	chain    string
 }
 
-func (in *inspection) problem(format string, args ...any) {
-	in.problems = append(in.problems, fmt.Sprintf(format, args...))
+func (in *Inspection) problem(format string, args ...any) {
+	in.Problems = append(in.Problems, fmt.Sprintf(format, args...))
 }
 
 // candidate is a generation of a set that may stay in use.
@@ -56,16 +56,16 @@ type candidate struct {
 	state      *ruleset.Set
 }
 
-// inspect compares a ruleset with the layout of blocks. It is pure. An element that only one of the tables has counts as held: our own
+// Inspect compares a ruleset with the layout of blocks. It is pure. An element that only one of the tables has counts as held: our own
 // transactions change all tables, so another program deleted it from the others.
-func inspect(families ruleset.Families, r ruleset.Ruleset, sizes func(nftset.Base) uint32) inspection {
-	in := inspection{
-		families: families,
-		have:     onlyBlocks(r, families),
-		sets:     make(map[nftset.ID]*nftset.Live),
-		jumps:    make(map[nftset.Place]enforce.Treatment),
-		lacking:  make(nftset.Grouped),
-		index:    r.Index(families),
+func Inspect(families ruleset.Families, r ruleset.Ruleset, sizes func(nftset.Base) uint32) Inspection {
+	in := Inspection{
+		Families: families,
+		Have:     OnlyBlocks(r, families),
+		Sets:     make(map[nftset.ID]*nftset.Live),
+		Jumps:    make(map[nftset.Place]enforce.Treatment),
+		Lacking:  make(nftset.Grouped),
+		Index:    r.Index(families),
 	}
 	candidates := make(map[nftset.ID]candidate)
 	newest := make(map[nftset.ID]int) // the highest generation of each set
@@ -76,7 +76,7 @@ func inspect(families ruleset.Families, r ruleset.Ruleset, sizes func(nftset.Bas
 	for _, c := range candidates {
 		largest = max(largest, len(c.state.Elements))
 	}
-	in.held = make(map[enforce.Element]struct{}, largest)
+	in.Held = make(map[enforce.Element]struct{}, largest)
 	present := make(map[nftset.Base]map[nfnetlink.Key]presence)
 	for _, b := range nftset.ExactBases() {
 		present[b] = nil
@@ -100,21 +100,21 @@ func inspect(families ruleset.Families, r ruleset.Ruleset, sizes func(nftset.Bas
 	}
 	choose(present)
 	choose(in.inspectAny(candidates, present))
-	in.tables = declareBlocks(families, noBlocks(families), nil, in.sets)
-	treatments := treatmentsOf(in.have)
+	in.Tables = Declare(families, noBlocks(families), nil, in.Sets)
+	treatments := TreatmentsOf(in.Have)
 	for _, t := range treatments {
-		in.held[enforce.Element{Treatment: t}] = struct{}{}
+		in.Held[enforce.Element{Treatment: t}] = struct{}{}
 	}
-	in.want = in.tables.With(declareTreatments(families, treatments))
-	in.problems = append(in.problems, in.want.Problems(in.have)...)
-	in.markerLost = len(in.held) > 0 && in.index == 0
-	slices.Sort(in.problems)
+	in.Want = in.Tables.With(DeclareTreatments(families, treatments))
+	in.Problems = append(in.Problems, in.Want.Problems(in.Have)...)
+	in.MarkerLost = len(in.Held) > 0 && in.Index == 0
+	slices.Sort(in.Problems)
 	return in
 }
 
 // pick selects the generation of each set that is in use. Others were left by a process that ended while a set grew.
-func (in *inspection) pick(f nfnetlink.Family, candidates map[nftset.ID]candidate, newest map[nftset.ID]int) {
-	t := in.have[f]
+func (in *Inspection) pick(f nfnetlink.Family, candidates map[nftset.ID]candidate, newest map[nftset.ID]int) {
+	t := in.Have[f]
 	used := make(map[string]bool)
 	for _, c := range t.Chains {
 		for _, rule := range c.Rules {
@@ -149,7 +149,7 @@ func (in *inspection) pick(f nfnetlink.Family, candidates map[nftset.ID]candidat
 }
 
 // readElements adds the elements of a set to present. If an element has another chain in another table, it returns false and adds nothing.
-func (in *inspection) readElements(id nftset.ID, c candidate, present map[nftset.Base]map[nfnetlink.Key]presence) bool {
+func (in *Inspection) readElements(id nftset.ID, c candidate, present map[nftset.Base]map[nfnetlink.Key]presence) bool {
 	keys := present[id.Base]
 	for _, e := range c.state.Elements {
 		if known, ok := keys[e.Key]; ok && known.chain != e.Chain {
@@ -168,14 +168,14 @@ func (in *inspection) readElements(id nftset.ID, c candidate, present map[nftset
 			continue
 		}
 		keys[e.Key] = presence{keys[e.Key].families | familyBit(id.Family), e.Chain}
-		in.held[el] = struct{}{}
+		in.Held[el] = struct{}{}
 		if id.Base.Chained() {
-			in.jumps[nftset.Place{Base: id.Base, Key: e.Key}] = el.Treatment
+			in.Jumps[nftset.Place{Base: id.Base, Key: e.Key}] = el.Treatment
 		}
 	}
 	if len(junk) > 0 {
 		in.problem("set %s %s has %d elements that are not ours", id.Family, c.name, len(junk))
-		in.junk = append(in.junk, setElements{id, c.name, junk})
+		in.Junk = append(in.Junk, setElements{id, c.name, junk})
 	}
 	return true
 }
@@ -185,12 +185,12 @@ func familyBit(f nfnetlink.Family) uint8 { return 1 << f }
 
 // chooseGeneration decides whether the set c can stay in use. If not, a new generation replaces it and takes over its counters. In both
 // cases chooseGeneration records the elements that must be added.
-func (in *inspection) chooseGeneration(id nftset.ID, c candidate, found bool, newest int, keys map[nfnetlink.Key]presence, size uint32) {
+func (in *Inspection) chooseGeneration(id nftset.ID, c candidate, found bool, newest int, keys map[nfnetlink.Key]presence, size uint32) {
 	if len(keys) == 0 && id.Base.Transient() {
 		return
 	}
 	live := &nftset.Live{Name: c.name, Generation: c.generation, Count: len(keys)}
-	in.sets[id] = live
+	in.Sets[id] = live
 	if found {
 		live.Size = c.state.Size
 	}
@@ -200,7 +200,7 @@ func (in *inspection) chooseGeneration(id nftset.ID, c candidate, found bool, ne
 			in.problem("set %s %s has flags %#x, size %d, counters: %t", id.Family, c.name, c.state.Flags, c.state.Size, c.state.Counter)
 			for _, e := range c.state.Elements {
 				if _, ok := keys[e.Key]; ok {
-					in.lacking[id] = append(in.lacking[id], e)
+					in.Lacking[id] = append(in.Lacking[id], e)
 				}
 			}
 		}
@@ -210,7 +210,7 @@ func (in *inspection) chooseGeneration(id nftset.ID, c candidate, found bool, ne
 	missing := 0
 	for k, p := range keys {
 		if p.families&familyBit(id.Family) == 0 {
-			in.lacking[id] = append(in.lacking[id], nfnetlink.Element{Key: k, Chain: p.chain})
+			in.Lacking[id] = append(in.Lacking[id], nfnetlink.Element{Key: k, Chain: p.chain})
 			missing++
 		}
 	}

@@ -1,17 +1,23 @@
-package nft
+// Package blocklayout declares the chains and sets that enforce blocks, and finds out what tables in the kernel lack. It has no I/O.
+package blocklayout
 
 import (
 	"maps"
 	"slices"
 
+	"github.com/google/nftables/expr"
+	"golang.org/x/sys/unix"
+
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/nft/internal/nftrule"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
+	"github.com/palisade/palisade/fsm"
 )
 
-// declareBlocks returns the declaration of the tables for the sets in after. have is the declaration for the sets in before.
-func declareBlocks(families ruleset.Families, have ruleset.Ruleset, before, after map[nftset.ID]*nftset.Live) ruleset.Ruleset {
+// Declare returns the declaration of the tables for the sets in after. have is the declaration for the sets in before.
+func Declare(families ruleset.Families, have ruleset.Ruleset, before, after map[nftset.ID]*nftset.Live) ruleset.Ruleset {
 	r := have.Clone()
 	for id, s := range before {
 		if after[id] == nil || after[id].Name != s.Name {
@@ -34,16 +40,16 @@ func declareBlocks(families ruleset.Families, have ruleset.Ruleset, before, afte
 	return r
 }
 
-// noBlocks declares tables without chains, as the starting point for declareBlocks.
+// noBlocks declares tables without chains, as the starting point for Declare.
 func noBlocks(families ruleset.Families) ruleset.Ruleset {
 	r := ruleset.New(families)
 	r[families.Home()].Sets[ruleset.MarkerSet] = ruleset.MarkerSpec()
 	return r
 }
 
-// declareTreatments declares the chains of treatments in all tables that have them. They are declared separately because there can be
+// DeclareTreatments declares the chains of treatments in all tables that have them. They are declared separately because there can be
 // thousands.
-func declareTreatments(families ruleset.Families, list []enforce.Treatment) ruleset.Ruleset {
+func DeclareTreatments(families ruleset.Families, list []enforce.Treatment) ruleset.Ruleset {
 	r := ruleset.New(families)
 	for i, t := range list {
 		terms, _ := t.Terms()
@@ -54,8 +60,8 @@ func declareTreatments(families ruleset.Families, list []enforce.Treatment) rule
 	return r
 }
 
-// treatmentsOf returns the treatments that have a chain in any of the tables.
-func treatmentsOf(r ruleset.Ruleset) []enforce.Treatment {
+// TreatmentsOf returns the treatments that have a chain in any of the tables.
+func TreatmentsOf(r ruleset.Ruleset) []enforce.Treatment {
 	found := make(map[enforce.Treatment]struct{})
 	for _, t := range r {
 		for name := range t.Chains {
@@ -73,9 +79,9 @@ func (c chain) spec(place int, s setList) *ruleset.Chain {
 	return &ruleset.Chain{Place: place, Type: c.sort, Hook: c.hook, Priority: c.priority, Policy: ruleset.PolicyAccept, Rules: rules}
 }
 
-// onlyBlocks returns the part of the ruleset that belongs to blocks. It leaves out chains of single devices, the set of XDP programs, and
+// OnlyBlocks returns the part of the ruleset that belongs to blocks. It leaves out chains of single devices, the set of XDP programs, and
 // chains and sets that other programs have added: these can't let blocked packets pass.
-func onlyBlocks(r ruleset.Ruleset, families ruleset.Families) ruleset.Ruleset {
+func OnlyBlocks(r ruleset.Ruleset, families ruleset.Families) ruleset.Ruleset {
 	ours := make(map[ruleset.NameIn]bool)
 	for _, c := range chains(families) {
 		ours[ruleset.NameIn{Family: c.family, Name: c.name}] = true
@@ -95,4 +101,30 @@ func onlyBlocks(r ruleset.Ruleset, families ruleset.Families) ruleset.Ruleset {
 func isTreatment(chain string) bool {
 	t, ok := enforce.Treatment(chain).Terms()
 	return ok && t.Chained()
+}
+
+// Needs declares tables with the rules that a kind of block consists of.
+func Needs(k fsm.Kind) ruleset.Ruleset {
+	r := ruleset.New(ruleset.ListTables())
+	put := func(f nfnetlink.Family, rules ...[]expr.Any) {
+		r[f].Chains["filter"] = &ruleset.Chain{
+			Type: "filter", Hook: unix.NF_INET_PRE_ROUTING, Priority: ruleset.PriorityFirst, Policy: ruleset.PolicyAccept,
+			Rules: ruleset.MarshalRules(f, rules),
+		}
+	}
+	switch k {
+	case fsm.Reject:
+		put(ruleset.Inet, nftrule.Prohibit(), nftrule.Join(nftrule.L4(unix.IPPROTO_TCP), nftrule.Reset()))
+		put(ruleset.Bridge, nftrule.Address(fsm.MAC{}))
+	case fsm.Redirect:
+		put(ruleset.Bridge, nftrule.Address(fsm.MAC{}))
+		put(ruleset.Inet, nftrule.Join(nftrule.ToHTTP(), nftrule.SetTCPPort(2, 1)), nftrule.Join(nftrule.ToHTTPS(), nftrule.Reset()))
+	case fsm.Limit:
+		put(ruleset.Inet, nftrule.Join(nftrule.IsBridge(nftrule.MetaIIFKind), nftrule.DropIn(ruleset.Inet)))
+		put(ruleset.Bridge, nftrule.TreatmentRules(ruleset.Bridge, enforce.Terms{Kind: k, Rate: fsm.Rate{Bits: 8}})...)
+	default:
+		put(ruleset.Bridge, nftrule.TreatmentRules(ruleset.Bridge,
+			enforce.Terms{Kind: k, Ports: []fsm.PortRange{{Protocol: 6, First: 1, Last: 2}}})...)
+	}
+	return r
 }
