@@ -43,7 +43,7 @@ func (k *Lists) Describe(ctx context.Context, w io.Writer) error {
 	if err := k.describe(ctx, w); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "log index %d\n", k.marker.index)
+	fmt.Fprintf(w, "log index %d\n", k.marker.Index)
 	return nil
 }
 

@@ -158,11 +158,3 @@ func TestCoarseSetsHideNoListedPrefix(t *testing.T) {
 		expectDropped(t, b, "after a repair", b.Outside)
 	}
 }
-
-func TestCoarseKeysCoverTheirPrefix(t *testing.T) {
-	for text, want := range map[string]int{"10.0.0.0/16": 16, "255.255.224.0/19": 2, "10.0.5.0/24": 1, "10.0.0.1/32": 0, "10.0.0.0/8": 0} {
-		if got := len(coarseSets()[0].keys(netip.MustParsePrefix(text))); got != want {
-			t.Errorf("%s has %d keys, want %d", text, got, want)
-		}
-	}
-}

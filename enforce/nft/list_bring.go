@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/listlayout"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
@@ -54,12 +55,12 @@ func (k *Lists) bring(ctx context.Context, c ListChange) error {
 	if err := k.known(ctx, c.Lists); err != nil {
 		return err
 	}
-	if c.Index < k.marker.index {
-		return fmt.Errorf("bring index %d after %d: %w", c.Index, k.marker.index, ErrBackwards)
+	if c.Index < k.marker.Index {
+		return fmt.Errorf("bring index %d after %d: %w", c.Index, k.marker.Index, ErrBackwards)
 	}
 	deltas := k.deltas(c)
 	p := k.planLists(deltas, c)
-	if k.tables == nil && !k.damaged.exists() && len(p.after) == 0 {
+	if k.tables == nil && !k.damaged.Exists() && len(p.after) == 0 {
 		// There are no tables, and none are needed.
 		k.have, k.live = c.Lists, p.after
 		return nil
@@ -75,7 +76,7 @@ func (k *Lists) bring(ctx context.Context, c ListChange) error {
 	w := k.begin(ctx, p.after)
 	if p.several {
 		// Until the last transaction the marker has no hash, because the content is incomplete.
-		w.SetMarker(k.marker.index, listMarker{}.note())
+		w.SetMarker(k.marker.Index, listlayout.Marker{}.Note())
 	}
 	for _, b := range p.create {
 		w.addListSet(b, p.after[b])
@@ -92,8 +93,8 @@ func (k *Lists) bring(ctx context.Context, c ListChange) error {
 }
 
 // switchRules switches the rules to the new sets, and then removes what the new content lacks.
-func (k *Lists) switchRules(w *listWriter, c ListChange, deltas map[listBase]*listDelta, p listPlan, rules []listSet) error {
-	want := declareLists(k.families, rules, k.coarse...)
+func (k *Lists) switchRules(w *listWriter, c ListChange, deltas map[listlayout.Base]*listDelta, p listPlan, rules []listlayout.Set) error {
+	want := listlayout.Declare(k.families, rules, k.coarse...)
 	w.Replace(k.tables, want)
 	if c.Remove {
 		for b, d := range deltas {
@@ -112,11 +113,11 @@ func (k *Lists) switchRules(w *listWriter, c ListChange, deltas map[listBase]*li
 		w.DeleteSet(s.Family, s.Name)
 	}
 	exact := c.Remove || len(k.legacy) == 0 && len(p.stale) == 0
-	marker := listMarker{index: c.Index}
+	marker := listlayout.Marker{Index: c.Index}
 	if exact {
-		marker.hash = c.Lists.Hash()
+		marker.Hash = c.Lists.Hash()
 	}
-	w.SetMarker(marker.index, marker.note())
+	w.SetMarker(marker.Index, marker.Note())
 	w.flush()
 	if w.err != nil {
 		return w.err
@@ -137,7 +138,7 @@ func (k *Lists) dropped(p listPlan) []ruleset.NameIn {
 		}
 	}
 	for _, s := range k.legacy {
-		names = append(names, s.name)
+		names = append(names, s.Name)
 	}
 	var sets []ruleset.NameIn
 	for _, name := range names {
@@ -149,7 +150,7 @@ func (k *Lists) dropped(p listPlan) []ruleset.NameIn {
 }
 
 // load adds new elements to sets that stay, and all elements to new generations.
-func (k *Lists) load(w *listWriter, deltas map[listBase]*listDelta, l *enforce.Lists) {
+func (k *Lists) load(w *listWriter, deltas map[listlayout.Base]*listDelta, l *enforce.Lists) {
 	anew := false
 	for b, d := range deltas {
 		anew = anew || d.anew
@@ -161,7 +162,7 @@ func (k *Lists) load(w *listWriter, deltas map[listBase]*listDelta, l *enforce.L
 		return
 	}
 	for e := range eachOnce(l) { // repeats could fill a transaction that then changes nothing
-		b, key := keyOfList(e)
+		b, key := listlayout.KeyOf(e)
 		if d := deltas[b]; d != nil && d.anew && w.sets[b] != nil {
 			w.put(w.add, b, key)
 		}
@@ -178,29 +179,29 @@ func (k *Lists) repair(ctx context.Context) error {
 	k.retireCoarse()
 	w := k.begin(ctx, k.live)
 	// All rules are deleted first, because sets with rules can't be replaced. They come back in the same transaction.
-	for f, t := range in.tables {
+	for f, t := range in.Tables {
 		for name, c := range t.Chains {
 			w.FlushRules(f, name)
 			c.Rules = nil
 		}
 	}
-	for _, s := range in.wrong {
+	for _, s := range in.Wrong {
 		w.DeleteSet(s.Family, s.Name)
 	}
-	want := declareLists(k.families, inForce(k.live, k.legacy))
-	for _, s := range in.lacking { // these sets stay empty: new content goes into new sets
-		b, _, _ := parseListName(s.Name)
-		want[s.Family].Sets[s.Name] = b.spec(1)
+	want := listlayout.Declare(k.families, inForce(k.live, k.legacy))
+	for _, s := range in.Lacking { // these sets stay empty: new content goes into new sets
+		b, _, _ := listlayout.ParseName(s.Name)
+		want[s.Family].Sets[s.Name] = b.Spec(1)
 	}
-	w.Replace(w.Create(in.tables, want), want)
-	for _, s := range in.lacking {
+	w.Replace(w.Create(in.Tables, want), want)
+	for _, s := range in.Lacking {
 		delete(want[s.Family].Sets, s.Name)
 	}
-	marker := listMarker{index: k.marker.index} // without a hash, because sets that were missing are empty now
-	w.SetMarker(marker.index, marker.note())
+	marker := listlayout.Marker{Index: k.marker.Index} // without a hash, because sets that were missing are empty now
+	w.SetMarker(marker.Index, marker.Note())
 	w.flush()
 	if w.err == nil {
-		k.tables, k.damaged, k.marker = want, foundLists{}, marker
+		k.tables, k.damaged, k.marker = want, listlayout.Found{}, marker
 	}
 	return w.err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 
+	"github.com/palisade/palisade/enforce/nft/internal/listlayout"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
@@ -35,18 +36,18 @@ func (k *Lists) addDevices(ctx context.Context) (*ruleset.Table, error) {
 	w.Families = ruleset.DeviceTables()
 	w.Clear(ruleset.Netdev)
 	k.abandoned = nil
-	declare := func(sets []listSet) ruleset.Ruleset {
-		return ruleset.Ruleset{ruleset.Netdev: declareLists(append(ruleset.DeviceTables(), k.families...), sets)[ruleset.Netdev]}
+	declare := func(sets []listlayout.Set) ruleset.Ruleset {
+		return ruleset.Ruleset{ruleset.Netdev: listlayout.Declare(append(ruleset.DeviceTables(), k.families...), sets)[ruleset.Netdev]}
 	}
 	have, want := w.Create(nil, declare(nil)), declare(inForce(k.live, k.legacy))
 	for _, s := range k.legacy {
-		w.AddSet(ruleset.Netdev, s.name, s.base.spec(1))
+		w.AddSet(ruleset.Netdev, s.Name, s.Base.Spec(1))
 	}
 	for b, s := range k.live {
 		w.addListSet(b, s)
 	}
 	for e := range eachOnce(k.have) {
-		if b, key := keyOfList(e); k.live[b] != nil {
+		if b, key := listlayout.KeyOf(e); k.live[b] != nil {
 			w.put(w.add, b, key)
 		}
 		if w.err != nil {
@@ -68,7 +69,7 @@ func (k *Lists) dropDevices(ctx context.Context) error {
 	w := k.begin(ctx, nil)
 	w.Families = ruleset.DeviceTables()
 	if large {
-		w.Replace(k.tables, declareLists(k.families, nil)) // no rule looks into its sets any more
+		w.Replace(k.tables, listlayout.Declare(k.families, nil)) // no rule looks into its sets any more
 	} else {
 		w.Clear(ruleset.Netdev)
 	}

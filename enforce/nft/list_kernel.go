@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/listlayout"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
@@ -24,15 +25,15 @@ type Lists struct {
 	driver
 	// have is the content of the live sets; nil if the kernel was not read since the start or an error.
 	have         *enforce.Lists
-	live         map[listBase]*nftset.Live
-	stale        map[listBase]bool // live sets with elements that are not in have
-	legacy       []listSet         // sets in force whose content is not known
-	newest       map[listBase]int  // the highest generation of each set
-	coarse       []coarseSet       // those that rules look into
-	coarseDue    bool              // Sweep has not tried to make coarse sets for these prefixes yet
+	live         map[listlayout.Base]*nftset.Live
+	stale        map[listlayout.Base]bool // live sets with elements that are not in have
+	legacy       []listlayout.Set         // sets in force whose content is not known
+	newest       map[listlayout.Base]int  // the highest generation of each set
+	coarse       []listlayout.CoarseSet   // those that rules look into
+	coarseDue    bool                     // Sweep has not tried to make coarse sets for these prefixes yet
 	coarseFailed time.Time
-	marker       listMarker
-	damaged      foundLists                 // what the kernel has while tables is nil
+	marker       listlayout.Marker
+	damaged      listlayout.Found           // what the kernel has while tables is nil
 	unused       []ruleset.NameIn           // sets that the next Bring deletes
 	counted      map[hitKey]enforce.Counter // what Hits has returned
 	// Sweep frees both: waste has sets that were replaced, abandoned has the sets in the table of devices once the last device is gone.
@@ -50,7 +51,7 @@ func OpenLists(o Options) (*Lists, error) {
 	if err := k.open(o, "palisade_lists", listChunk); err != nil {
 		return nil, err
 	}
-	k.devices.hooks = newHooks(k.opts, func(Device) (ingress, egress string) { return listIngress, listEgress })
+	k.devices.hooks = newHooks(k.opts, func(Device) (ingress, egress string) { return listlayout.Ingress, listlayout.Egress })
 	return k, nil
 }
 
@@ -78,23 +79,23 @@ func (k *Lists) Index(ctx context.Context) (uint64, error) {
 	if err := k.known(ctx, nil); err != nil {
 		return 0, k.lost(err)
 	}
-	return k.marker.index, nil
+	return k.marker.Index, nil
 }
 
 // inForce returns the sets that the rules have to look into.
-func inForce(live map[listBase]*nftset.Live, legacy []listSet) []listSet {
+func inForce(live map[listlayout.Base]*nftset.Live, legacy []listlayout.Set) []listlayout.Set {
 	sets := slices.Clone(legacy)
 	for b, s := range live {
-		sets = append(sets, listSet{b, s.Name})
+		sets = append(sets, listlayout.Set{Base: b, Name: s.Name})
 	}
-	return sortSets(sets)
+	return listlayout.SortSets(sets)
 }
 
-func (k *Lists) newSet(b listBase, n int) *nftset.Live {
+func (k *Lists) newSet(b listlayout.Base, n int) *nftset.Live {
 	const least = 1024
 	k.newest[b]++
 	// The set gets some extra room. Otherwise every addition would load it anew.
-	return &nftset.Live{Name: b.name(k.newest[b]), Generation: k.newest[b], Size: roomFor(max(least, n+n/32)), Count: n}
+	return &nftset.Live{Name: b.Name(k.newest[b]), Generation: k.newest[b], Size: roomFor(max(least, n+n/32)), Count: n}
 }
 
 // known reads what the kernel holds, unless that is known. If the kernel holds exactly want, then want becomes the live content. Otherwise
@@ -115,23 +116,23 @@ func (k *Lists) known(ctx context.Context, want *enforce.Lists) error {
 	if err != nil {
 		return err
 	}
-	sound := len(in.problems(k.families)) == 0
-	k.verifiedAt, k.newest, k.marker, k.unused = at, in.newest, in.marker, in.unused
+	sound := len(in.Problems(k.families)) == 0
+	k.verifiedAt, k.newest, k.marker, k.unused = at, in.Newest, in.Marker, in.Unused
 	if k.tables, k.damaged = nil, in; sound {
-		k.tables = in.tables
+		k.tables = in.Tables
 	}
-	k.live, k.stale, k.legacy = make(map[listBase]*nftset.Live), make(map[listBase]bool), in.used
-	k.have, k.coarse, k.coarseDue = &enforce.Lists{}, in.coarse, len(in.coarse) == 0
-	if want == nil || !sound || in.marker.hash != want.Hash() || in.marker.hash == [32]byte{} {
+	k.live, k.stale, k.legacy = make(map[listlayout.Base]*nftset.Live), make(map[listlayout.Base]bool), in.Used
+	k.have, k.coarse, k.coarseDue = &enforce.Lists{}, in.Coarse, len(in.Coarse) == 0
+	if want == nil || !sound || in.Marker.Hash != want.Hash() || in.Marker.Hash == [32]byte{} {
 		return nil
 	}
 	n := counts(want)
-	live := make(map[listBase]*nftset.Live, len(n))
-	for _, s := range in.used {
-		_, generation, _ := parseListName(s.name)
-		live[s.base] = &nftset.Live{Name: s.name, Generation: generation, Size: in.sizes[s.name], Count: n[s.base]}
+	live := make(map[listlayout.Base]*nftset.Live, len(n))
+	for _, s := range in.Used {
+		_, generation, _ := listlayout.ParseName(s.Name)
+		live[s.Base] = &nftset.Live{Name: s.Name, Generation: generation, Size: in.Sizes[s.Name], Count: n[s.Base]}
 	}
-	if len(live) != len(in.used) || len(live) != len(n) {
+	if len(live) != len(in.Used) || len(live) != len(n) {
 		return nil
 	}
 	if all, err := k.spots(ctx, want, live, listSpots); err != nil || !all {
@@ -149,7 +150,7 @@ func (k *Lists) Check(ctx context.Context) error {
 	if k.have == nil {
 		return nil
 	}
-	if k.marker.index == 0 {
+	if k.marker.Index == 0 {
 		return k.checkAbsent(ctx)
 	}
 	if err := k.check(ctx); err != nil {
@@ -164,7 +165,7 @@ func (k *Lists) Check(ctx context.Context) error {
 
 // checkAbsent returns an error if there were no tables, and another program has loaded some.
 func (k *Lists) checkAbsent(ctx context.Context) error {
-	if k.tables != nil || k.damaged.exists() {
+	if k.tables != nil || k.damaged.Exists() {
 		return nil
 	}
 	exists, err := k.exists(ctx, k.families)
@@ -186,7 +187,7 @@ func (k *Lists) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(in.problems(k.families))+len(k.tables.Problems(in.tables)) > 0 || in.marker != k.marker {
+	if len(in.Problems(k.families))+len(k.tables.Problems(in.Tables)) > 0 || in.Marker != k.marker {
 		return errTampered
 	}
 	if all, err := k.spots(ctx, k.have, k.live, listSpots/4); err != nil || !all {

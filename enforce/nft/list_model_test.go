@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/listlayout"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
@@ -142,7 +143,7 @@ func TestSlowListsAgainstModel(t *testing.T) {
 				marker, all := inKernelLoosely(rt, n)
 				for f, got := range all {
 					for _, l := range []*enforce.Lists{before, c.Lists} {
-						if marker.hash == l.Hash() && !maps.Equal(got, elementsOf(l)) {
+						if marker.Hash == l.Hash() && !maps.Equal(got, elementsOf(l)) {
 							rt.Fatalf("%s: the marker claims a content that is not there", f)
 						}
 					}
@@ -161,10 +162,10 @@ func TestSlowListsAgainstModel(t *testing.T) {
 }
 
 // inKernelLoosely is like inKernel, but for use after an interrupted change: a table may lack one of the sets.
-func inKernelLoosely(t interface{ Fatal(args ...any) }, n netNS) (listMarker, map[nfnetlink.Family]map[enforce.ListElement]bool) {
+func inKernelLoosely(t interface{ Fatal(args ...any) }, n netNS) (listlayout.Marker, map[nfnetlink.Family]map[enforce.ListElement]bool) {
 	in, all := readKernel(t, n)
-	if problems := declareLists(ruleset.ListTables(), in.used, in.coarse...).Problems(in.tables); in.exists() && len(problems) > 0 {
+	if problems := listlayout.Declare(ruleset.ListTables(), in.Used, in.Coarse...).Problems(in.Tables); in.Exists() && len(problems) > 0 {
 		t.Fatal(fmt.Sprintf("rules look into something else: %q", problems))
 	}
-	return in.marker, all
+	return in.Marker, all
 }

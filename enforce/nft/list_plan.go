@@ -5,6 +5,7 @@ import (
 	"maps"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/listlayout"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 )
@@ -17,9 +18,9 @@ type listDelta struct {
 }
 
 // deltas returns the changes of each set.
-func (k *Lists) deltas(c ListChange) map[listBase]*listDelta {
-	deltas := make(map[listBase]*listDelta)
-	of := func(b listBase) *listDelta {
+func (k *Lists) deltas(c ListChange) map[listlayout.Base]*listDelta {
+	deltas := make(map[listlayout.Base]*listDelta)
+	of := func(b listlayout.Base) *listDelta {
 		if deltas[b] == nil {
 			deltas[b] = &listDelta{}
 		}
@@ -29,7 +30,7 @@ func (k *Lists) deltas(c ListChange) map[listBase]*listDelta {
 		return deltas
 	}
 	for e, added := range enforce.ListChanges(k.have, c.Lists) {
-		b, key := keyOfList(e)
+		b, key := listlayout.KeyOf(e)
 		d := of(b)
 		if added {
 			d.adds++
@@ -63,7 +64,7 @@ func (k *Lists) deltas(c ListChange) map[listBase]*listDelta {
 const smallSet = 4000
 
 // anew reports whether loading a new generation of the set is better than changing the set.
-func (k *Lists) anew(b listBase, d *listDelta) bool {
+func (k *Lists) anew(b listlayout.Base, d *listDelta) bool {
 	if d.anew {
 		return true
 	}
@@ -76,14 +77,14 @@ func (k *Lists) anew(b listBase, d *listDelta) bool {
 
 // listPlan is the result of planLists.
 type listPlan struct {
-	after   map[listBase]*nftset.Live
-	stale   map[listBase]bool
-	create  []listBase
+	after   map[listlayout.Base]*nftset.Live
+	stale   map[listlayout.Base]bool
+	create  []listlayout.Base
 	several bool // it takes more than one transaction
 }
 
-func (k *Lists) planLists(deltas map[listBase]*listDelta, c ListChange) listPlan {
-	p := listPlan{after: maps.Clone(k.live), stale: make(map[listBase]bool)}
+func (k *Lists) planLists(deltas map[listlayout.Base]*listDelta, c ListChange) listPlan {
+	p := listPlan{after: maps.Clone(k.live), stale: make(map[listlayout.Base]bool)}
 	if !c.Remove {
 		maps.Copy(p.stale, k.stale)
 	}
@@ -109,7 +110,7 @@ func (k *Lists) planLists(deltas map[listBase]*listDelta, c ListChange) listPlan
 		}
 		if old != nil && !c.Remove {
 			// The old generation stays in force until elements may be removed.
-			k.legacy = append(k.legacy, listSet{b, old.Name})
+			k.legacy = append(k.legacy, listlayout.Set{Base: b, Name: old.Name})
 		}
 		p.after[b] = k.newSet(b, n)
 		p.create = append(p.create, b)
@@ -121,10 +122,10 @@ func (k *Lists) planLists(deltas map[listBase]*listDelta, c ListChange) listPlan
 }
 
 // counts returns how many elements of the lists each set has.
-func counts(l *enforce.Lists) map[listBase]int {
-	n := make(map[listBase]int)
+func counts(l *enforce.Lists) map[listlayout.Base]int {
+	n := make(map[listlayout.Base]int)
 	for e := range eachOnce(l) {
-		b, _ := keyOfList(e)
+		b, _ := listlayout.KeyOf(e)
 		n[b]++
 	}
 	return n

@@ -3,13 +3,11 @@ package nft
 import (
 	"context"
 	"fmt"
-	"iter"
 	"net/netip"
 	"slices"
 
-	"go4.org/netipx"
-
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/listlayout"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
@@ -50,24 +48,24 @@ func (k *Lists) release(ctx context.Context, guards []netip.Prefix) error {
 		}
 	}
 	gone := make(map[ruleset.NameIn][]nfnetlink.Element)
-	around := make(map[listBase][]nfnetlink.Key)
+	around := make(map[listlayout.Base][]nfnetlink.Key)
 	for _, s := range inForce(k.live, k.legacy) {
 		found, err := k.overlapping(ctx, s, guards)
 		if err != nil {
 			return err
 		}
 		for p, families := range found {
-			b, key := keyOfList(enforce.ListElement{Direction: s.base.direction, Prefix: p})
+			b, key := listlayout.KeyOf(enforce.ListElement{Direction: s.Base.Direction, Prefix: p})
 			for _, f := range families {
-				gone[ruleset.NameIn{Family: f, Name: s.name}] = append(gone[ruleset.NameIn{Family: f, Name: s.name}], nfnetlink.Element{Key: key})
+				gone[ruleset.NameIn{Family: f, Name: s.Name}] = append(gone[ruleset.NameIn{Family: f, Name: s.Name}], nfnetlink.Element{Key: key})
 			}
 			holes := slices.DeleteFunc(slices.Clone(guards), func(g netip.Prefix) bool { return !g.Overlaps(p) })
 			slices.SortFunc(holes, netip.Prefix.Compare)
 			for piece := range fsm.Carve(p, holes) {
-				at, key := keyOfList(enforce.ListElement{Direction: s.base.direction, Prefix: piece})
+				at, key := listlayout.KeyOf(enforce.ListElement{Direction: s.Base.Direction, Prefix: piece})
 				around[at] = append(around[at], key)
 			}
-			if live := k.live[b]; live != nil && live.Name == s.name {
+			if live := k.live[b]; live != nil && live.Name == s.Name {
 				k.stale[b] = true
 			}
 		}
@@ -76,12 +74,12 @@ func (k *Lists) release(ctx context.Context, guards []netip.Prefix) error {
 		return nil
 	}
 	// The pieces go into sets of their own, because the free space of the sets in force is not known.
-	sets := make(map[listBase]*nftset.Live, len(around))
+	sets := make(map[listlayout.Base]*nftset.Live, len(around))
 	w := k.begin(ctx, sets)
 	legacy := slices.Clone(k.legacy)
 	for b, keys := range around {
 		sets[b] = k.newSet(b, len(keys))
-		legacy = append(legacy, listSet{b, sets[b].Name})
+		legacy = append(legacy, listlayout.Set{Base: b, Name: sets[b].Name})
 		w.addListSet(b, sets[b])
 		for _, key := range keys {
 			w.put(w.add, b, key)
@@ -92,13 +90,13 @@ func (k *Lists) release(ctx context.Context, guards []netip.Prefix) error {
 		return w.err
 	}
 	k.retireCoarse()
-	want, marker := declareLists(k.families, inForce(k.live, legacy)), listMarker{index: k.marker.index}
+	want, marker := listlayout.Declare(k.families, inForce(k.live, legacy)), listlayout.Marker{Index: k.marker.Index}
 	w.Replace(k.tables, want)
 	for s, list := range gone {
-		b, _, _ := parseListName(s.Name)
-		w.DeleteElements(ruleset.Families{s.Family}, s.Name, b.base.KeyLen(), list)
+		b, _, _ := listlayout.ParseName(s.Name)
+		w.DeleteElements(ruleset.Families{s.Family}, s.Name, b.Base.KeyLen(), list)
 	}
-	w.SetMarker(marker.index, marker.note())
+	w.SetMarker(marker.Index, marker.Note())
 	w.flush()
 	if w.err == nil {
 		k.legacy, k.tables, k.marker = legacy, want, marker
@@ -107,19 +105,19 @@ func (k *Lists) release(ctx context.Context, guards []netip.Prefix) error {
 }
 
 // overlapping returns the prefixes in a set that overlap one of the guards, and the families whose tables have them.
-func (k *Lists) overlapping(ctx context.Context, s listSet, guards []netip.Prefix) (map[netip.Prefix][]nfnetlink.Family, error) {
+func (k *Lists) overlapping(ctx context.Context, s listlayout.Set, guards []netip.Prefix) (map[netip.Prefix][]nfnetlink.Family, error) {
 	asked := make(map[netip.Prefix]bool)
 	var prefixes []netip.Prefix // the prefix of each query
 	var queries []nfnetlink.Query
 	for _, g := range guards {
-		for p := range s.base.near(g) {
+		for p := range s.Base.Near(g) {
 			if asked[p] {
 				continue
 			}
 			asked[p] = true
-			_, key := keyOfList(enforce.ListElement{Direction: s.base.direction, Prefix: p})
+			_, key := listlayout.KeyOf(enforce.ListElement{Direction: s.Base.Direction, Prefix: p})
 			for _, f := range k.families {
-				prefixes, queries = append(prefixes, p), append(queries, nfnetlink.Query{Family: f, Set: s.name, Key: key[:s.base.base.KeyLen()]})
+				prefixes, queries = append(prefixes, p), append(queries, nfnetlink.Query{Family: f, Set: s.Name, Key: key[:s.Base.Base.KeyLen()]})
 			}
 		}
 	}
@@ -131,22 +129,4 @@ func (k *Lists) overlapping(ctx context.Context, s listSet, guards []netip.Prefi
 		}
 	}
 	return found, err
-}
-
-// near iterates over the prefixes of the set's length that overlap g: one, or up to 256 inside of g.
-func (b listBase) near(g netip.Prefix) iter.Seq[netip.Prefix] {
-	const maxExtraBits = 8 // how much longer than g they may be, in bits
-	return func(yield func(netip.Prefix) bool) {
-		bits := int(b.base.Bits)
-		if g.Addr().Is4() != (b.base.Kind == nftset.IPv4) || bits > g.Bits()+maxExtraBits {
-			return
-		}
-		for a := g.Masked().Addr(); g.Contains(a); {
-			p, err := a.Prefix(bits)
-			if err != nil || !yield(p) {
-				return
-			}
-			a = netipx.PrefixLastIP(p).Next()
-		}
-	}
 }

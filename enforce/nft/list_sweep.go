@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/listlayout"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
@@ -14,7 +15,7 @@ import (
 // waste has large sets that no rule looks into any more. They are emptied before they are deleted: the kernel takes 0.1 to 0.2 s to free a
 // million elements, during which nothing else runs on that core and often no rule can be changed.
 type waste struct {
-	sets     map[listBase]*nftset.Live
+	sets     map[listlayout.Base]*nftset.Live
 	had      *enforce.Lists   // the content of these and other sets
 	families ruleset.Families // the families of the tables that have these sets
 }
@@ -26,7 +27,7 @@ const wasteRest = 9
 // setAside returns the sets to delete now, and leaves large ones with known content to Sweep. Sets that already wait for Sweep are deleted
 // now, because their memory is needed.
 func (k *Lists) setAside(dropped []ruleset.NameIn) (rest []ruleset.NameIn) {
-	large := &waste{sets: make(map[listBase]*nftset.Live), had: k.have, families: k.families}
+	large := &waste{sets: make(map[listlayout.Base]*nftset.Live), had: k.have, families: k.families}
 	names := make(map[string]bool)
 	for b, s := range k.live {
 		for _, d := range dropped {
@@ -84,9 +85,9 @@ func (k *Lists) sweep(ctx context.Context, at **waste) error {
 	if old == nil {
 		return nil
 	}
-	some, n := make(map[listBase][]nfnetlink.Element), 0
+	some, n := make(map[listlayout.Base][]nfnetlink.Element), 0
 	for e := range eachOnce(old.had) {
-		b, key := keyOfList(e)
+		b, key := listlayout.KeyOf(e)
 		if old.sets[b] == nil {
 			continue
 		}
@@ -111,7 +112,7 @@ func (k *Lists) sweep(ctx context.Context, at **waste) error {
 
 // remove deletes the given elements (some) from the sets of old. If some is nil, it deletes all that is left of old. more is false if there
 // is nothing left to do: the sets are gone, or the next Bring will delete them.
-func (k *Lists) remove(ctx context.Context, at **waste, old *waste, some map[listBase][]nfnetlink.Element) (more bool, err error) {
+func (k *Lists) remove(ctx context.Context, at **waste, old *waste, some map[listlayout.Base][]nfnetlink.Element) (more bool, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if *at != old {

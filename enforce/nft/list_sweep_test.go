@@ -26,10 +26,10 @@ func TestSweep(t *testing.T) {
 	left := func() int {
 		t.Helper()
 		in, _, err := k.find(t.Context())
-		if problems := in.problems(k.families); err != nil || len(problems) > 0 {
+		if problems := in.Problems(k.families); err != nil || len(problems) > 0 {
 			t.Fatalf("the tables are not as they should be: %q, %v", problems, err)
 		}
-		return len(in.unused)
+		return len(in.Unused)
 	}
 	sweep := func() {
 		t.Helper()

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/listlayout"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
@@ -104,13 +105,13 @@ func bring(t testing.TB, k *Lists, c ListChange) {
 // inKernel returns the content of the sets that the rules of each table use.
 func inKernel(t interface{ Fatal(args ...any) }, n netNS) map[nfnetlink.Family]map[enforce.ListElement]bool {
 	in, all := readKernel(t, n)
-	if problems := in.problems(ruleset.ListTables()); in.exists() && len(problems) > 0 {
+	if problems := in.Problems(ruleset.ListTables()); in.Exists() && len(problems) > 0 {
 		t.Fatal(fmt.Sprintf("the tables are not as they should be: %q", problems))
 	}
 	return all
 }
 
-func readKernel(t interface{ Fatal(args ...any) }, n netNS) (foundLists, map[nfnetlink.Family]map[enforce.ListElement]bool) {
+func readKernel(t interface{ Fatal(args ...any) }, n netNS) (listlayout.Found, map[nfnetlink.Family]map[enforce.ListElement]bool) {
 	k, err := OpenLists(Options{NetNS: n.FD})
 	if err != nil {
 		t.Fatal(err)
@@ -123,14 +124,14 @@ func readKernel(t interface{ Fatal(args ...any) }, n netNS) (foundLists, map[nfn
 	all := map[nfnetlink.Family]map[enforce.ListElement]bool{}
 	for _, f := range []nfnetlink.Family{ruleset.Bridge, ruleset.Inet} {
 		all[f] = map[enforce.ListElement]bool{}
-		for _, s := range in.used {
-			err := k.wire.Elements(context.Background(), f, k.opts.Table, s.name, func(e nfnetlink.Element) {
-				a, _ := netip.AddrFromSlice(e.Key[:s.base.base.KeyLen()])
-				p := netip.PrefixFrom(a, int(s.base.base.Bits))
+		for _, s := range in.Used {
+			err := k.wire.Elements(context.Background(), f, k.opts.Table, s.Name, func(e nfnetlink.Element) {
+				a, _ := netip.AddrFromSlice(e.Key[:s.Base.Base.KeyLen()])
+				p := netip.PrefixFrom(a, int(s.Base.Base.Bits))
 				if p != p.Masked() {
 					t.Fatal("a set has a prefix with bits set beyond its length, which matches no packet: " + p.String())
 				}
-				all[f][enforce.ListElement{Direction: s.base.direction, Prefix: p}] = true
+				all[f][enforce.ListElement{Direction: s.Base.Direction, Prefix: p}] = true
 			})
 			if err != nil {
 				t.Fatal(err)
@@ -298,7 +299,7 @@ func TestMoreHitsThanAreCounted(t *testing.T) {
 	var socket int
 	b.Blocked.NS.Do(func() (err error) { socket, err = packetSocket("eth0"); return err })
 	defer func() { _ = unix.Close(socket) }()
-	for i := range hitsSize + 1000 {
+	for i := range listlayout.HitsSize + 1000 {
 		packet := ip4(0, make([]byte, 26))
 		copy(packet[12:], []byte{50, 0, byte(i >> 8), byte(i)})
 		if _, err := unix.Write(socket, frame(0, packet, 0x0800)); err != nil {
@@ -321,7 +322,7 @@ func TestMoreHitsThanAreCounted(t *testing.T) {
 		}
 	}
 	hits, err := k.Hits(t.Context())
-	if err != nil || len(hits) < hitsSize/2 || len(hits) > hitsSize+16 {
+	if err != nil || len(hits) < listlayout.HitsSize/2 || len(hits) > listlayout.HitsSize+16 {
 		t.Errorf("%d addresses are counted, %v", len(hits), err)
 	}
 }

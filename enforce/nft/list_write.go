@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/enforce/nft/internal/listlayout"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
@@ -17,22 +18,22 @@ type listWriter struct {
 	k       *Lists
 	ctx     context.Context
 	room    int // elements that still fit
-	add     map[listBase][]nfnetlink.Element
-	remove  map[listBase][]nfnetlink.Element
-	sets    map[listBase]*nftset.Live
+	add     map[listlayout.Base][]nfnetlink.Element
+	remove  map[listlayout.Base][]nfnetlink.Element
+	sets    map[listlayout.Base]*nftset.Live
 	queries []nfnetlink.Query // read back the first and the last element of each message
 	err     error             // the first error; nothing is written after it
 }
 
-func (k *Lists) begin(ctx context.Context, sets map[listBase]*nftset.Live) *listWriter {
+func (k *Lists) begin(ctx context.Context, sets map[listlayout.Base]*nftset.Live) *listWriter {
 	return &listWriter{
 		Writer: *k.writer(), k: k, ctx: ctx, room: k.opts.ChunkElements, sets: sets,
-		add: make(map[listBase][]nfnetlink.Element), remove: make(map[listBase][]nfnetlink.Element),
+		add: make(map[listlayout.Base][]nfnetlink.Element), remove: make(map[listlayout.Base][]nfnetlink.Element),
 	}
 }
 
 // put adds an element to w.add or w.remove, and commits if the transaction is full.
-func (w *listWriter) put(into map[listBase][]nfnetlink.Element, b listBase, k nfnetlink.Key) {
+func (w *listWriter) put(into map[listlayout.Base][]nfnetlink.Element, b listlayout.Base, k nfnetlink.Key) {
 	into[b] = append(into[b], nfnetlink.Element{Key: k})
 	w.spend(1)
 }
@@ -54,7 +55,7 @@ func (w *listWriter) send(commit func(context.Context, *nfnetlink.Batch) error) 
 }
 
 // gather puts elements into the transaction.
-func (w *listWriter) gather(of map[listBase][]nfnetlink.Element, put func(in ruleset.Families, set string, keyLen int,
+func (w *listWriter) gather(of map[listlayout.Base][]nfnetlink.Element, put func(in ruleset.Families, set string, keyLen int,
 	list []nfnetlink.Element),
 	gone bool) {
 	for b, list := range of {
@@ -62,7 +63,7 @@ func (w *listWriter) gather(of map[listBase][]nfnetlink.Element, put func(in rul
 			continue
 		}
 		of[b] = list[:0] // the next transaction reuses the memory
-		set, n := w.sets[b].Name, b.base.KeyLen()
+		set, n := w.sets[b].Name, b.Base.KeyLen()
 		put(w.Families, set, n, list)
 		for first := 0; first < len(list); first += nfnetlink.ElementsPerMessage {
 			last := min(first+nfnetlink.ElementsPerMessage, len(list)) - 1
@@ -88,14 +89,14 @@ func (w *listWriter) spend(elements int) {
 }
 
 // addListSet creates a set in all tables. A large set fills a transaction.
-func (w *listWriter) addListSet(b listBase, s *nftset.Live) {
+func (w *listWriter) addListSet(b listlayout.Base, s *nftset.Live) {
 	for _, f := range w.Families {
 		if n := contiguousBytes(s); n > 0 && w.err == nil {
 			_ = w.k.wire.TouchMemory(n) // only an optimization
 		} else if n := 8 << bits.Len(uint(s.Size*4/3-1)); n >= 4<<20 {
 			touchPages(n)
 		}
-		w.AddSet(f, s.Name, b.spec(s.Size))
+		w.AddSet(f, s.Name, b.Spec(s.Size))
 		w.spend(creationCost(s))
 	}
 }
