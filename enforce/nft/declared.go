@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/featurelayout"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/enforce/table"
@@ -20,7 +20,7 @@ import (
 type Table struct {
 	driver
 	invalid error                       // why the options can't be used
-	held    *declaration                // what the kernel holds; nil if it is not known
+	held    *featurelayout.Declaration  // what the kernel holds; nil if it is not known
 	handles map[nfnetlink.Family]string // of the tables after the last Apply, see replaced
 	rest    time.Time                   // until then Check does not read the tables
 }
@@ -29,7 +29,7 @@ type Table struct {
 func (t *Table) Apply(ctx context.Context, tables ...table.Table) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	want, err := declare(tables)
+	want, err := featurelayout.Declare(tables)
 	if err = cmp.Or(t.invalid, err); err != nil {
 		return err
 	}
@@ -37,7 +37,7 @@ func (t *Table) Apply(ctx context.Context, tables ...table.Table) error {
 		if err := t.bring(ctx, want); err != nil {
 			return err
 		}
-		t.handles, err = t.readHandles(ctx, slices.Collect(maps.Keys(want.tables)))
+		t.handles, err = t.readHandles(ctx, slices.Collect(maps.Keys(want.Tables)))
 		return err
 	})
 	if err == nil {
@@ -52,7 +52,7 @@ func (t *Table) Apply(ctx context.Context, tables ...table.Table) error {
 }
 
 // bring changes the kernel from what it holds to what is wanted, and reads that back.
-func (t *Table) bring(ctx context.Context, want *declaration) error {
+func (t *Table) bring(ctx context.Context, want *featurelayout.Declaration) error {
 	if _, err := t.connected(); err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (t *Table) bring(ctx context.Context, want *declaration) error {
 		have = found
 	}
 	w := t.writer()
-	queries, err := writeDifference(w, have, want, replaced)
+	queries, err := featurelayout.WriteDifference(w, have, want, replaced)
 	if err != nil || w.Len() == 0 {
 		return err
 	}
@@ -80,7 +80,7 @@ func (t *Table) bring(ctx context.Context, want *declaration) error {
 	if err := t.confirm(ctx, queries); err != nil {
 		return err
 	}
-	if known && len(have.tables) == len(want.tables) && len(want.tables.Problems(have.tables)) == 0 {
+	if known && len(have.Tables) == len(want.Tables) && len(want.Tables.Problems(have.Tables)) == 0 {
 		return nil // only elements have changed, and the kernel was asked for these
 	}
 	_, problem, err := t.compare(ctx, want)
@@ -90,57 +90,17 @@ func (t *Table) bring(ctx context.Context, want *declaration) error {
 	return err
 }
 
-// writeDifference adds the difference between two declarations to a transaction, and returns the queries that verify its elements. With
-// anew, it deletes the tables first.
-func writeDifference(b *ruleset.Writer, have, want *declaration, anew bool) (queries []nfnetlink.Query, err error) {
-	if anew || !have.tables.Fits(want.tables) {
-		for f, t := range have.tables {
-			if t.Exists {
-				b.Clear(f)
-			}
-		}
-		have = &declaration{}
-	}
-	now := b.Create(have.tables, want.tables)
-	for _, f := range b.Families {
-		for _, name := range ruleset.InOrder(want.tables.Of(f).Sets) {
-			at := ruleset.NameIn{Family: f, Name: name}
-			var add, remove []nfnetlink.Element
-			for text := range enforce.Changed(have.elements[at], want.elements[at], func(struct{}, struct{}) bool { return true }) {
-				bytes, err := want.types[at].Key(text)
-				if err != nil || len(bytes) > len(nfnetlink.Key{}) {
-					return nil, fmt.Errorf("set %s %s: %w", f, name, cmp.Or(err, errLongKey))
-				}
-				e := nfnetlink.Element{}
-				copy(e.Key[:], bytes)
-				_, wanted := want.elements[at].Lookup(text)
-				if queries = append(queries, nfnetlink.Query{Family: f, Set: name, Key: bytes, Gone: !wanted}); wanted {
-					add = append(add, e)
-				} else {
-					remove = append(remove, e)
-				}
-			}
-			keyLen := int(now[f].Sets[name].KeyLen)
-			b.AddElements(ruleset.Families{f}, name, keyLen, add)
-			b.DeleteElements(ruleset.Families{f}, name, keyLen, remove)
-		}
-	}
-	b.Replace(now, want.tables)
-	return queries, nil
-}
-
-var errLongKey = fmt.Errorf("an element has at most %d bytes", len(nfnetlink.Key{}))
-
 // compare reads the tables, and returns the first difference from the wanted ones, "" if there is none.
-func (t *Table) compare(ctx context.Context, want *declaration) (found *declaration, problem string, err error) {
+func (t *Table) compare(ctx context.Context,
+	want *featurelayout.Declaration) (found *featurelayout.Declaration, problem string, err error) {
 	dynamic := func(set string) bool {
 		return slices.ContainsFunc(t.families, func(f nfnetlink.Family) bool {
-			_, has := want.elements[ruleset.NameIn{Family: f, Name: set}]
+			_, has := want.Elements[ruleset.NameIn{Family: f, Name: set}]
 			return has
 		})
 	}
 	at, err := t.read(ctx, dynamic, func(r ruleset.Ruleset) bool {
-		found, problem = want.find(r)
+		found, problem = want.Find(r)
 		return problem == ""
 	})
 	if err == nil && problem == "" {
@@ -168,7 +128,7 @@ func (t *Table) Check(ctx context.Context) error {
 	if err != nil {
 		return t.failed(err)
 	}
-	t.rest = time.Now().Add(restAfter(found.count()))
+	t.rest = time.Now().Add(restAfter(found.Count()))
 	if problem == "" {
 		if problem, err = t.checkIdentity(ctx); err != nil {
 			t.verifiedAt = moment{}

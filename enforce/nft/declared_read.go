@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/featurelayout"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/enforce/nft/syntax"
@@ -22,11 +23,11 @@ import (
 func (t *Table) Supports(ctx context.Context, tables ...table.Table) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	want, err := declare(tables)
+	want, err := featurelayout.Declare(tables)
 	if err = cmp.Or(t.invalid, err); err != nil {
 		return err
 	}
-	err = t.try(ctx, want.tables)
+	err = t.try(ctx, want.Tables)
 	if isRefusal(err) && !errors.Is(err, unix.EPERM) && !errors.Is(err, unix.ENOMEM) {
 		return fmt.Errorf("%w: %w", table.ErrUnsupported, err)
 	}
@@ -103,7 +104,7 @@ func (t *Table) count(ctx context.Context, name string) (map[string]enforce.Coun
 	}
 	var tables ruleset.Ruleset
 	if t.held != nil {
-		tables = t.held.tables
+		tables = t.held.Tables
 	} else if _, err := t.read(ctx, ruleset.NoSet, func(r ruleset.Ruleset) bool { tables = r; return true }); err != nil {
 		return nil, err
 	}

@@ -1,4 +1,6 @@
-package nft
+// Package featurelayout translates the tables that features declare into a ruleset, and computes the transaction between two such
+// declarations. It has no I/O.
+package featurelayout
 
 import (
 	"fmt"
@@ -15,23 +17,23 @@ import (
 	"github.com/palisade/palisade/enforce/table"
 )
 
-// declaration is a list of tables in the form that the driver uses.
-type declaration struct {
-	tables   ruleset.Ruleset
-	elements map[ruleset.NameIn]table.Elements // without the sets that rules fill (table.Set.Dynamic)
+// Declaration is a list of tables in the form that the driver uses.
+type Declaration struct {
+	Tables   ruleset.Ruleset
+	Elements map[ruleset.NameIn]table.Elements // without the sets that rules fill (table.Set.Dynamic)
 	types    map[ruleset.NameIn]syntax.Type
 }
 
-// declare translates tables into the driver's form, and returns an error if one is not valid.
-func declare(list []table.Table) (*declaration, error) {
-	d := &declaration{tables: ruleset.Ruleset{}, elements: map[ruleset.NameIn]table.Elements{}, types: map[ruleset.NameIn]syntax.Type{}}
+// Declare translates tables into the driver's form, and returns an error if one is not valid.
+func Declare(list []table.Table) (*Declaration, error) {
+	d := &Declaration{Tables: ruleset.Ruleset{}, Elements: map[ruleset.NameIn]table.Elements{}, types: map[ruleset.NameIn]syntax.Type{}}
 	for _, t := range list {
 		f, known := map[table.Family]nfnetlink.Family{table.Bridge: ruleset.Bridge, table.ARP: ruleset.ARP, table.Inet: ruleset.Inet,
 			table.Netdev: ruleset.Netdev}[t.Family]
-		if !known || d.tables[f] != nil {
+		if !known || d.Tables[f] != nil {
 			return nil, fmt.Errorf("table of family %q: want one of each family bridge, arp, inet and netdev", t.Family)
 		}
-		d.tables[f] = ruleset.New(ruleset.Families{f})[f]
+		d.Tables[f] = ruleset.New(ruleset.Families{f})[f]
 		for i, s := range t.Sets {
 			if err := d.addSet(ruleset.NameIn{Family: f, Name: s.Name}, i, s); err != nil {
 				return nil, fmt.Errorf("set %s %s: %w", f, s.Name, err)
@@ -43,13 +45,13 @@ func declare(list []table.Table) (*declaration, error) {
 				return nil, fmt.Errorf("chain %s %s: %w", f, c.Name, err)
 			}
 			chain.Place = i
-			d.tables[f].Chains[c.Name] = chain
+			d.Tables[f].Chains[c.Name] = chain
 		}
 	}
 	return d, nil
 }
 
-func (d *declaration) addSet(at ruleset.NameIn, place int, s table.Set) error {
+func (d *Declaration) addSet(at ruleset.NameIn, place int, s table.Set) error {
 	typ, err := syntax.ParseType(s.Type)
 	if err != nil {
 		return err
@@ -71,9 +73,9 @@ func (d *declaration) addSet(at ruleset.NameIn, place int, s table.Set) error {
 	if s.Dynamic {
 		set.Flags |= unix.NFT_SET_EVAL
 	} else {
-		d.elements[at] = s.Elements
+		d.Elements[at] = s.Elements
 	}
-	d.types[at], d.tables[at.Family].Sets[at.Name] = typ, set
+	d.types[at], d.Tables[at.Family].Sets[at.Name] = typ, set
 	return nil
 }
 
@@ -111,15 +113,15 @@ func hookNumbers(f nfnetlink.Family) map[string]uint32 {
 	}
 }
 
-// find returns the tables that the kernel holds (r) as a declaration, and the first difference from d.
-func (d *declaration) find(r ruleset.Ruleset) (found *declaration, problem string) {
+// Find returns the tables that the kernel holds (r) as a declaration, and the first difference from d.
+func (d *Declaration) Find(r ruleset.Ruleset) (found *Declaration, problem string) {
 	// see hooks
 	maps.DeleteFunc(r.Of(ruleset.Netdev).Chains, func(name string, _ *ruleset.Chain) bool { return ruleset.DeviceChainName.MatchString(name) })
-	found = &declaration{tables: r, elements: make(map[ruleset.NameIn]table.Elements, len(d.elements))}
-	problems := d.tables.Problems(r)
-	for at, wanted := range d.elements {
+	found = &Declaration{Tables: r, Elements: make(map[ruleset.NameIn]table.Elements, len(d.Elements))}
+	problems := d.Tables.Problems(r)
+	for at, wanted := range d.Elements {
 		set := r.Of(at.Family).Sets[at.Name]
-		if set == nil || !set.Same(d.tables[at.Family].Sets[at.Name]) {
+		if set == nil || !set.Same(d.Tables[at.Family].Sets[at.Name]) {
 			problems = append(problems, fmt.Sprintf("set %s %s is not as declared", at.Family, at.Name))
 			continue
 		}
@@ -131,7 +133,7 @@ func (d *declaration) find(r ruleset.Ruleset) (found *declaration, problem strin
 		}
 		set.Elements = nil
 		elements := wanted.Replace(have, func(struct{}, struct{}) bool { return true })
-		found.elements[at] = elements
+		found.Elements[at] = elements
 		for text := range enforce.Changed(elements, wanted, func(struct{}, struct{}) bool { return true }) {
 			problems = append(problems, fmt.Sprintf("set %s %s has other elements, for example %s", at.Family, at.Name, text))
 			break
@@ -144,9 +146,9 @@ func (d *declaration) find(r ruleset.Ruleset) (found *declaration, problem strin
 	return found, problems[0]
 }
 
-// count returns the number of elements in all tables.
-func (d *declaration) count() (n int) {
-	for _, elements := range d.elements {
+// Count returns the number of elements in all tables.
+func (d *Declaration) Count() (n int) {
+	for _, elements := range d.Elements {
 		n += elements.Len()
 	}
 	return n
