@@ -13,12 +13,21 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
+	"github.com/palisade/palisade/enforce/nft/internal/xdp"
 	"github.com/palisade/palisade/fsm"
 )
 
 // programSet is the name of the nftables set in which we keep the ids of our XDP programs. Nothing else distinguishes them from other
 // programs.
 const programSet = "programs"
+
+// xdpPrograms is what a Kernel knows about its XDP programs.
+type xdpPrograms struct {
+	xdp.Dropper
+	ours     map[uint32]bool // ids of this program and of those of earlier processes; nil: not read yet
+	recorded bool            // the table of devices has these ids
+	left     bool            // some interfaces have our program although nobody reads their frames now, see detachUnneeded
+}
 
 // mustNotSend returns the interfaces whose guests must not send anything if a program reads their frames from a packet socket. There XDP
 // can stop all frames of a guest or none.
@@ -55,12 +64,12 @@ func (k *Kernel) wrongPrograms() (map[Device]uint32, error) {
 	wrong := make(map[Device]uint32)
 	cut := k.mustNotSend()
 	for _, d := range read {
-		l, err := k.xdp.find(d)
+		l, err := k.xdp.Find(d.Index, d.Name)
 		if err != nil {
 			return nil, err
 		}
-		if l != nil && cut[d.Name] != k.xdp.ours[programOn(l)] {
-			wrong[d] = programOn(l)
+		if l != nil && cut[d.Name] != k.xdp.ours[xdp.ProgramOn(l)] {
+			wrong[d] = xdp.ProgramOn(l)
 		}
 	}
 	return wrong, nil
@@ -76,7 +85,7 @@ func (k *Kernel) detachUnneeded(ctx context.Context) error {
 	if len(k.xdp.ours) == 0 {
 		return nil
 	}
-	all, err := k.xdp.all()
+	all, err := k.xdp.All()
 	if err != nil {
 		return fmt.Errorf("on devices: %w", err)
 	}
@@ -86,11 +95,11 @@ func (k *Kernel) detachUnneeded(ctx context.Context) error {
 		a := l.Attrs()
 		read := slices.ContainsFunc(k.devices.list, func(d Device) bool { return d.Index == a.Index && d.Path == Read })
 		switch {
-		case !k.xdp.ours[programOn(l)] || read:
+		case !k.xdp.ours[xdp.ProgramOn(l)] || read:
 		case a.MasterIndex == 0 && cut[a.Name]:
 			k.xdp.left = true
 		default:
-			err = errors.Join(err, k.xdp.detach(a.Index))
+			err = errors.Join(err, k.xdp.Detach(a.Index))
 		}
 	}
 	return err
@@ -139,21 +148,21 @@ func (k *Kernel) syncXDP(ctx context.Context) error {
 func (k *Kernel) syncDevice(ctx context.Context, d Device, program uint32) error {
 	switch {
 	case k.xdp.ours[program]:
-		return k.xdp.detach(d.Index)
+		return k.xdp.Detach(d.Index)
 	case program != 0:
 		return errors.New("it has an XDP program of another program")
 	}
-	if err := k.xdp.load(); err != nil {
+	if err := k.xdp.Load(); err != nil {
 		return err
 	}
-	if id := k.xdp.id; !k.xdp.ours[id] {
+	if id := k.xdp.ID; !k.xdp.ours[id] {
 		k.xdp.ours[id] = true
 		if err := k.recordPrograms(ctx); err != nil {
 			delete(k.xdp.ours, id)
 			return err
 		}
 	}
-	return k.xdp.attach(d.Index)
+	return k.xdp.Attach(d.Index)
 }
 
 // recordPrograms stores the ids of our programs in the kernel. It is called before a program is attached, and after the table was created

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Listen calls notice when another program has changed rules in the network namespace netNS (0: that of this process), until ctx ends.
+// Listen calls notice when another program has changed rules in the network namespace NetNS (0: that of this process), until ctx ends.
 // One change may cause several calls, and one that is made during a transaction of this process causes none.
 //
 // Listening is not free. While anybody listens, the kernel prepares a message for every element of every transaction on the machine, in all

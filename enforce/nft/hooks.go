@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/enforce/nft/internal/nftrule"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
+	"github.com/palisade/palisade/enforce/nft/internal/xdp"
 )
 
 // hooks manages the base chains of devices in a table of family netdev. It has a connection of its own. It is not safe for concurrent use.
@@ -19,7 +20,7 @@ type hooks struct {
 	connection
 
 	called   func(Device) (ingress, egress string) // returns the chains that the base chains of a device call
-	links    links
+	links    xdp.Links
 	priority int32
 
 	list          []Device         // nil: not known yet
@@ -40,7 +41,7 @@ func (h *hooks) failure(d Device) error {
 var errNoEgress = errors.New("this kernel drops only packets that come in through a device (Linux 5.16 or later also drops those that leave)")
 
 func newHooks(o Options, called func(Device) (ingress, egress string)) hooks {
-	return hooks{connection: connection{opts: o}, called: called, links: links{o.NetNS}, priority: ruleset.PriorityFirst}
+	return hooks{connection: connection{opts: o}, called: called, links: xdp.Links{NetNS: o.NetNS}, priority: ruleset.PriorityFirst}
 }
 
 // declare declares the base chains of a device. Each has one rule, which goes to a chain for all devices of that path.
@@ -125,7 +126,7 @@ func (h *hooks) fix(ctx context.Context, fixes map[Device]hookFix) error {
 			h.ingressOnly = true
 			return nil // bring tries again
 		}
-		l, looking := h.links.find(d)
+		l, looking := h.links.Find(d.Index, d.Name)
 		switch {
 		case d == (Device{}): // chains without a device: the next attempt of bring deletes them
 		case looking != nil:
@@ -157,7 +158,7 @@ func (h *hooks) check(ctx context.Context) (problems []string, err error) {
 		if d == (Device{}) || h.failure(d) != nil {
 			continue
 		}
-		l, err := h.links.find(d)
+		l, err := h.links.Find(d.Index, d.Name)
 		if err != nil {
 			return nil, err
 		}

@@ -44,7 +44,7 @@ type Kernel struct {
 	used         time.Time   // when elements were last changed
 	// repaired lists differences that a change found and repaired before a check did. The next check reports them.
 	repaired []string
-	xdp      xdpDropper
+	xdp      xdpPrograms
 
 	asker asker
 }
@@ -57,7 +57,7 @@ func Open(o Options) (*Kernel, error) {
 		return nil, err
 	}
 	k.devices.hooks, k.devices.held = newHooks(k.opts, Device.hooked), true
-	k.xdp.netNS, k.asker.opts = k.opts.NetNS, k.opts
+	k.xdp.NetNS, k.asker.opts = k.opts.NetNS, k.opts
 	return k, nil
 }
 
@@ -66,7 +66,7 @@ func (k *Kernel) Close() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.adopted = false
-	return errors.Join(k.hangUp(), k.devices.close(), k.xdp.close(), k.asker.close())
+	return errors.Join(k.hangUp(), k.devices.close(), k.xdp.Close(), k.asker.close())
 }
 
 // Index reads the log index whose blocks the kernel enforces. It is 0 if there are no tables, or if their first change was never completed.

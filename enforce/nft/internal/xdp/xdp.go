@@ -1,4 +1,5 @@
-package nft
+// Package xdp attaches a program that drops all frames to interfaces, and reads which program an interface has.
+package xdp
 
 import (
 	"encoding/binary"
@@ -16,22 +17,19 @@ import (
 	"github.com/palisade/palisade/internal/netdump"
 )
 
-// xdpDropper attaches a drop-all program to interfaces whose frames are read from packet sockets. XDP comes before packet sockets, also in
+// Dropper attaches a drop-all program to interfaces whose frames are read from packet sockets. XDP comes before packet sockets, also in
 // generic mode. The program stays attached when the process ends.
-type xdpDropper struct {
-	links
-	program  *ebpf.Program   // nil until it is needed
-	id       uint32          // of program
-	ours     map[uint32]bool // ids of this program and of those of earlier processes; nil: not read yet
-	recorded bool            // the table of devices has these ids
-	left     bool            // some interfaces have our program although nobody reads their frames now, see detachUnneeded
+type Dropper struct {
+	Links
+	program *ebpf.Program // nil until it is needed
+	ID      uint32        // of program
 }
 
-// links reads the interfaces of a namespace.
-type links struct{ netNS int }
+// Links reads the interfaces of a namespace.
+type Links struct{ NetNS int }
 
-// load loads the program, once.
-func (c *xdpDropper) load() error {
+// Load loads the program, once.
+func (c *Dropper) Load() error {
 	if c.program != nil {
 		return nil
 	}
@@ -46,7 +44,7 @@ func (c *xdpDropper) load() error {
 	info, err := p.Info()
 	if err == nil {
 		id, ok := info.ID()
-		if c.id = uint32(id); !ok || id == 0 {
+		if c.ID = uint32(id); !ok || id == 0 {
 			err = errors.New("the kernel gave it no number")
 		}
 	}
@@ -57,28 +55,30 @@ func (c *xdpDropper) load() error {
 	return nil
 }
 
-func (c *xdpDropper) close() error {
+// Close releases the program. It stays attached to its interfaces.
+func (c *Dropper) Close() error {
 	p := c.program
 	c.program = nil
 	return p.Close() // also if it is nil
 }
 
-// attach attaches the program to an interface that has no XDP program.
-func (c *xdpDropper) attach(index int) error {
+// Attach attaches the program to an interface that has no XDP program.
+func (c *Dropper) Attach(index int) error {
 	if err := c.set(index, int32(c.program.FD()), unix.XDP_FLAGS_SKB_MODE|unix.XDP_FLAGS_UPDATE_IF_NOEXIST); err != nil {
 		return fmt.Errorf("attach an XDP program: %w", err)
 	}
 	return nil
 }
 
-func (c *xdpDropper) detach(index int) error {
+// Detach removes the generic XDP program of an interface.
+func (c *Dropper) Detach(index int) error {
 	if err := c.set(index, -1, unix.XDP_FLAGS_SKB_MODE); err != nil {
 		return fmt.Errorf("detach an XDP program: %w", err)
 	}
 	return nil
 }
 
-func (c *xdpDropper) set(index int, fd int32, flags uint32) error {
+func (c *Dropper) set(index int, fd int32, flags uint32) error {
 	a, nest := nfnetlink.OpenNest(ifInfo(index), unix.IFLA_XDP)
 	a = nfnetlink.AppendAttr(a, unix.IFLA_XDP_FD, binary.NativeEndian.AppendUint32(nil, uint32(fd)))
 	a = nfnetlink.AppendAttr(a, unix.IFLA_XDP_FLAGS, binary.NativeEndian.AppendUint32(nil, flags))
@@ -86,23 +86,24 @@ func (c *xdpDropper) set(index int, fd int32, flags uint32) error {
 	return err
 }
 
-// find returns the network interface of a device, nil if it does not exist any more.
-func (n links) find(d Device) (rtnetlink.Link, error) {
-	replies, err := n.route(unix.RTM_GETLINK, 0, ifInfo(d.Index))
+// Find returns the network interface with this index and name, nil if it does not exist any more.
+func (n Links) Find(index int, name string) (rtnetlink.Link, error) {
+	replies, err := n.route(unix.RTM_GETLINK, 0, ifInfo(index))
 	if errors.Is(err, unix.ENODEV) {
 		return nil, nil //nolint:nilnil // as it says
 	}
 	if err != nil || len(replies) != 1 {
-		return nil, errors.Join(fmt.Errorf("look at interface %d: %d answers", d.Index, len(replies)), err)
+		return nil, errors.Join(fmt.Errorf("look at interface %d: %d answers", index, len(replies)), err)
 	}
 	l, err := rtnetlink.LinkDeserialize(nil, replies[0].Data)
-	if err != nil || l.Attrs().Name != d.Name {
+	if err != nil || l.Attrs().Name != name {
 		return nil, err
 	}
 	return l, nil
 }
 
-func (n links) all() ([]rtnetlink.Link, error) {
+// All returns all interfaces.
+func (n Links) All() ([]rtnetlink.Link, error) {
 	replies, err := n.route(unix.RTM_GETLINK, netlink.Dump, ifInfo(0))
 	all := make([]rtnetlink.Link, len(replies))
 	for i := range replies {
@@ -116,8 +117,8 @@ func (n links) all() ([]rtnetlink.Link, error) {
 	return all, nil
 }
 
-// programOn returns the id of the XDP program on an interface, 0 if there is none.
-func programOn(l rtnetlink.Link) uint32 {
+// ProgramOn returns the id of the XDP program on an interface, 0 if there is none.
+func ProgramOn(l rtnetlink.Link) uint32 {
 	if x := l.Attrs().Xdp; x != nil {
 		return x.ProgId
 	}
@@ -125,8 +126,8 @@ func programOn(l rtnetlink.Link) uint32 {
 }
 
 // route sends a request to rtnetlink and returns its answers.
-func (n links) route(typ netlink.HeaderType, flags netlink.HeaderFlags, data []byte) (_ []netlink.Message, err error) {
-	nl, err := netlink.Dial(unix.NETLINK_ROUTE, &netlink.Config{NetNS: n.netNS})
+func (n Links) route(typ netlink.HeaderType, flags netlink.HeaderFlags, data []byte) (_ []netlink.Message, err error) {
+	nl, err := netlink.Dial(unix.NETLINK_ROUTE, &netlink.Config{NetNS: n.NetNS})
 	if err != nil {
 		return nil, fmt.Errorf("open a netlink socket: %w", err)
 	}
