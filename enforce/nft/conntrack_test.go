@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/enforce/nft/internal/conntrack"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -55,7 +56,7 @@ func TestConnectionsFollowTheirEntries(t *testing.T) {
 				t.Errorf("%d entries of a prefix, want at least %d, %v", len(wide), len(list), err)
 			}
 			if others, err := k.List(t.Context(), []netip.Prefix{netip.PrefixFrom(other, other.BitLen())}); err != nil ||
-				slices.ContainsFunc(others, func(e []byte) bool { return string(identity(e)) == string(identity(list[0])) }) {
+				slices.ContainsFunc(others, func(e []byte) bool { return string(conntrack.Identity(e)) == string(conntrack.Identity(list[0])) }) {
 				t.Errorf("entries of another guest: %d, %v", len(others), err)
 			}
 
