@@ -101,7 +101,8 @@ func missing(have, want map[enforce.Element]struct{}) (list []enforce.Element) {
 	return list
 }
 
-// locate returns the location of an element. An element of a verdict map that the kernel does not hold gets the first slot (see base).
+// locate returns the location of an element. An element of a verdict map that the kernel does not hold gets the first slot (see
+// nftset.Base).
 func (k *Kernel) locate(e enforce.Element) (blocklayout.Change, error) {
 	b, key, err := nftset.KeyOf(e)
 	c := blocklayout.Change{Element: e, Base: b, Key: key}

@@ -17,7 +17,7 @@ type Options struct {
 	NetNS int
 	// ExactSize is the least size of a set of single addresses once it has grown, MaskedSize that of a set of prefixes, and TapSize that of a
 	// set of interfaces or one with a treatment of its own. Defaults: 196,608, 16,384 and 4,096. A new set has room for at most
-	// nftset.FirstSize elements, and a full one is replaced by a set of at least double size. Growing is expensive, because each element is
+	// 24,576 elements, and a full one is replaced by a set of at least double size. Growing is expensive, because each element is
 	// copied and read back.
 	ExactSize, MaskedSize, TapSize uint32
 	// ChunkElements limits how many elements one transaction changes. Default 1,000: an urgent change by another program then waits about 1

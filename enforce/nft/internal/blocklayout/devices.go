@@ -55,7 +55,7 @@ func (c chain) onIngress(s setList) [][]expr.Any {
 }
 
 // onEgress returns the rules for frames that leave through a device. They ask the kernel for the protocol only if it has parsed the packet
-// already: egress_tags.go says why.
+// already: nftrule/egress_tags.go says why.
 func (c chain) onEgress(s setList) [][]expr.Any {
 	plain, parsed := c, c
 	plain.depth, parsed.depth = nftrule.Untagged, nftrule.ParsedTag

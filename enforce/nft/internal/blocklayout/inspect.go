@@ -194,7 +194,7 @@ func (in *Inspection) chooseGeneration(id nftset.ID, c candidate, found bool, ne
 	if found {
 		live.Size = c.state.Size
 	}
-	unprintable := found && id.Family == ruleset.Netdev && !c.state.UserData // see integerKeys
+	unprintable := found && id.Family == ruleset.Netdev && !c.state.UserData // see ruleset/userdata.go
 	if !found || unprintable || !c.state.SameType(id.Base.Spec(0, 0)) || c.state.Size < uint32(len(keys)) {
 		if found {
 			in.problem("set %s %s has flags %#x, size %d, counters: %t", id.Family, c.name, c.state.Flags, c.state.Size, c.state.Counter)

@@ -115,7 +115,7 @@ func hookNumbers(f nfnetlink.Family) map[string]uint32 {
 
 // Find returns the tables that the kernel holds (r) as a declaration, and the first difference from d.
 func (d *Declaration) Find(r ruleset.Ruleset) (found *Declaration, problem string) {
-	// see hooks
+	// The driver manages the base chains of devices separately.
 	maps.DeleteFunc(r.Of(ruleset.Netdev).Chains, func(name string, _ *ruleset.Chain) bool { return ruleset.DeviceChainName.MatchString(name) })
 	found = &Declaration{Tables: r, Elements: make(map[ruleset.NameIn]table.Elements, len(d.Elements))}
 	problems := d.Tables.Problems(r)

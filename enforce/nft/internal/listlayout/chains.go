@@ -34,7 +34,7 @@ func (b Base) Name(generation int) string {
 	return fmt.Sprintf("%s_%s", b.Direction, b.Base.Name(generation))
 }
 
-// ParseName is the inverse of Base.name.
+// ParseName is the inverse of Base.Name.
 func ParseName(s string) (b Base, generation int, ok bool) {
 	direction, rest, _ := strings.Cut(s, "_")
 	b.Direction = fsm.Direction(direction)
@@ -238,13 +238,13 @@ func (c Chain) withTagged(rules [][]expr.Any) [][]expr.Any {
 	}
 	to := "tagged" + strings.TrimPrefix(chainSuffix(c.tagged), "_tagged")
 	if c.Family == ruleset.Netdev && c.tagged == nftrule.PastTags {
-		return append(nftrule.Jumps(nftrule.BeginsWithTag(), to), rules...) // before all other rules: see egress_tags.go
+		return append(nftrule.Jumps(nftrule.BeginsWithTag(), to), rules...) // before all other rules: see nftrule/egress_tags.go
 	}
 	return append(rules, nftrule.Jumps(nftrule.IsTagged(), to)...)
 }
 
 // address loads what the chain looks up. The calling chain has tested the protocol, but nft needs the test in the same rule: see
-// printable.go.
+// nftrule/printable.go.
 func (c Chain) address() []expr.Any {
 	if c.depth == nftrule.Outer && c.Family != ruleset.Netdev {
 		return nftrule.Join(nftrule.IsProtocol(c.Family, c.Kind), nftrule.Outer.Address(c.Family, c.Look, c.Kind))

@@ -19,7 +19,7 @@ type Found struct {
 	Newest map[Base]int      // the highest generation of each set
 	Coarse []CoarseSet       // those that rules look into
 	Marker Marker
-	// Lacking has sets that rules use and that some table lacks or has with another type. wrong has only the latter.
+	// Lacking has sets that rules use and that some table lacks or has with another type. Wrong has only the latter.
 	Lacking, Wrong []ruleset.NameIn
 }
 
@@ -123,7 +123,7 @@ func Find(families ruleset.Families, r ruleset.Ruleset) Found {
 		maps.DeleteFunc(t.Sets, func(name string, _ *ruleset.Set) bool { return declared[f].Sets[name] == nil })
 	}
 	for _, hits := range r.Of(ruleset.Netdev).Sets {
-		if !hits.UserData { // see integerKeys
+		if !hits.UserData { // see ruleset/userdata.go
 			hits.KeyType = 0 // so that the repair replaces the set
 		}
 	}

@@ -35,7 +35,7 @@ func loadBehindTag(offset, n uint32) []expr.Any {
 	}
 }
 
-// Register returns the register into which depth.address loads.
+// Register returns the register into which Depth.Address loads.
 func (d Depth) Register(f nfnetlink.Family) uint32 {
 	if d == BehindTag && f == ruleset.Bridge {
 		return namedRegister

@@ -310,7 +310,7 @@ func (d Depth) IsProtocol(f nfnetlink.Family, k nftset.Kind) []expr.Any {
 	}
 }
 
-// Address loads a packet's source or destination into d.register(f).
+// Address loads a packet's source or destination into d.Register(f).
 func (d Depth) Address(f nfnetlink.Family, m Match, k nftset.Kind) []expr.Any {
 	n := uint32(nftset.Base{Kind: k}.KeyLen())
 	offset := uint32(12) // of the IPv4 source

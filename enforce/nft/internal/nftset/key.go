@@ -91,7 +91,7 @@ func splitName(s string) (b Base, generation int) {
 	return b, generation
 }
 
-// ParseName is the inverse of base.name.
+// ParseName is the inverse of Base.Name.
 func ParseName(s string) (b Base, generation int, ok bool) {
 	b, generation = splitName(s)
 	if slotted := slottedName.FindStringSubmatch(b.Class); slotted != nil && isChained(slotted[1]) {

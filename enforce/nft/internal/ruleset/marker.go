@@ -11,7 +11,7 @@ import (
 )
 
 // MarkerSet is the name of a set with a single element: the log index whose state the tables enforce. Only one of the driver's tables has
-// it, see tables.home. The key of the element has the high and the low 32 bits of the index, each as a packet mark. The element's comment
+// it, see Families.Home. The key of the element has the high and the low 32 bits of the index, each as a packet mark. The element's comment
 // repeats the index for people who list the rules.
 const MarkerSet = "enforced"
 

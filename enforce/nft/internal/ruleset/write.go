@@ -207,7 +207,7 @@ func (b *Writer) Create(have, want Ruleset) Ruleset {
 	return now
 }
 
-// Replace gives chains the wanted rules, and deletes what is not wanted. Each packet meets either the old rules or the new ones. create
+// Replace gives chains the wanted rules, and deletes what is not wanted. Each packet meets either the old rules or the new ones. Create
 // must have added what is missing.
 func (b *Writer) Replace(have, want Ruleset) {
 	for _, f := range b.Families {
