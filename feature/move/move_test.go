@@ -19,3 +19,11 @@ func TestANodeWithoutLinksServesTheFleet(t *testing.T) {
 		t.Error("the node makes links")
 	}
 }
+
+func TestMigrationsMustBeSwitchedOn(t *testing.T) {
+	for cfg, want := range map[*Config]bool{{Mode: on}: false, {Mode: on, Migrate: true}: true, {Mode: off, Migrate: true}: false} {
+		if cfg.migrates() != want {
+			t.Errorf("%+v: want %t", cfg, want)
+		}
+	}
+}

@@ -1,4 +1,4 @@
-package move
+package migrate_test
 
 import (
 	"context"
@@ -60,13 +60,13 @@ func TestAMoveThatSomebodyAsksFor(t *testing.T) {
 			f.Apply(fsm.PutNode{Node: fsm.Node{ID: id, Format: fsm.Format}})
 		}
 		f.RunVM("vm-1", "web", "n1")
-		host, cfg := &fakeHypervisor{f: f}, &Config{}
+		host, allowed := &fakeHypervisor{f: f}, false
 		caughtUp := make(chan struct{})
 		close(caughtUp)
 		n := featuretest.Node(f, feature.Node{
 			CaughtUp: caughtUp, Hypervisor: host,
 		})
-		g := migrate.New(n, cfg.migrates)
+		g := migrate.New(n, func() bool { return allowed })
 		topic, can := migrate.AskMigrate.By(g.Can)
 		f.Peers["n1"].Answers = map[string]fsm.Answerer{topic: can}
 		s, err := httpapi.New(httpapi.Options{Backend: f, Version: "test", Routes: migrate.Routes(n)})
@@ -96,7 +96,7 @@ func TestAMoveThatSomebodyAsksFor(t *testing.T) {
 			to, why string
 			allowed bool
 		}{{"n2", "migrate = true", false}, {"n1", "runs on n1 already", true}, {"n9", "there is no node", true}} {
-			cfg.Migrate = c.allowed
+			allowed = c.allowed
 			if _, answer := call(http.MethodPost, `{"to":"`+c.to+`"}`); !strings.Contains(answer, c.why) {
 				t.Errorf("a move to %s: %s", c.to, answer)
 			}
@@ -207,7 +207,7 @@ func TestOldMoves(t *testing.T) {
 			c.move.VM = id
 			f.Apply(feature.PutObject(migrate.Object, id, c.move, 0))
 		}
-		g := migrate.New(featuretest.Node(f, feature.Node{}), (&Config{}).migrates)
+		g := migrate.New(featuretest.Node(f, feature.Node{}), func() bool { return false })
 		ctx, stop := context.WithTimeout(t.Context(), 3*time.Hour+time.Minute)
 		defer stop()
 		if err := g.Tidy(ctx); err != nil {
