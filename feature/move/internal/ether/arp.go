@@ -28,7 +28,7 @@ type ARP struct {
 	Sender, Target Neighbour
 }
 
-// arpHead is how an ARP begins: Ethernet, IPv4, and the lengths of their addresses.
+// arpHead is how such a packet begins: Ethernet, IPv4, and the lengths of their addresses.
 const arpHead = "\x00\x01\x08\x00\x06\x04"
 
 // Frame returns the packet in a frame from its sender. The frame is a broadcast unless the target has a MAC address.

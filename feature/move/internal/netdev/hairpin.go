@@ -21,7 +21,7 @@ import (
 const forwardPause = 10 * time.Millisecond
 
 // Forwards reports whether a bridge forwards IPv4 and IPv6 packets. To test this, it attaches a veth pair to the bridge. It does not remove
-// the pair: reconcile does. limit is how long the new port may take to forward its first frame.
+// the pair: Surplus returns it later. limit is how long the new port may take to forward its first frame.
 func (k Kernel) Forwards(ctx context.Context, l *state.StoredLink, bridge string, limit time.Duration) (got Passed, err error) {
 	port, tester := state.TestPortPrefix+l.ID(), state.TesterPrefix+l.ID()
 	if err := k.Make(Device{Name: tester, Number: l.Number, peer: port}); err != nil {

@@ -19,11 +19,11 @@ type Device struct {
 	Number uint32 // of the link
 	Bridge bool   // otherwise a tunnel, or one end of a veth pair
 	Note   string // for people
-	// MTU and path are only for tunnels.
+	// MTU and Path are only for tunnels.
 	MTU    int
 	Master string // the bridge that it is a port of
 	Path   Path
-	// VLAN and settings are those of a tunnel at home.
+	// VLAN and Settings are those of a tunnel at home.
 	VLAN     uint16
 	Settings bridgeport.Settings
 	// gateway is set if the node routes the VM. Then the tunnel is not a port of a bridge.
@@ -66,7 +66,7 @@ func Devices(node string, all []state.StoredLink) []Device {
 }
 
 // tunnelSettings returns the settings that a tunnel needs in the place of a VM's port. The bridge must learn the VM's address at the
-// tunnel, and find the VM again after it has forgotten that, so nftables rules enforce fixed addresses instead, see fixMACs.
+// tunnel, and find the VM again after it has forgotten that, so nftables rules enforce fixed addresses instead, see linkrules.
 func tunnelSettings(port bridgeport.Settings) bridgeport.Settings {
 	if port.FixedMACs {
 		port.FixedMACs, port.NoUnicastFlood = false, false

@@ -24,7 +24,7 @@ type SurveyQuestion struct {
 // Survey is what a node sees at a place.
 type Survey struct {
 	Exists  bool              `json:"exists"`
-	Wiring  string            `json:"wiring"`  // see wiringOf
+	Wiring  string            `json:"wiring"`  // the names of the place's uplinks
 	Uplink  bool              `json:"uplink"`  // one of the uplinks has a carrier
 	Own     []netip.Prefix    `json:"own"`     // the node's IPv4 addresses there
 	Routers []ether.Neighbour `json:"routers"` // those that answered

@@ -61,7 +61,7 @@ func IsCable(name string) bool {
 const (
 	MACTunnel = iota + 1
 	MACBridge // the link's own bridge
-	MACGuest  // the host interface of a VM that is routed at home, see Free
+	MACGuest  // the host interface of a VM that is routed at home, see netdev.Kernel.Free
 	MACCable
 	MACPlug
 	macRouter // the router of a second address, as the VM sees it

@@ -15,7 +15,7 @@ import (
 type Interfaces struct {
 	Named   map[string]links.Link
 	Indexed map[int]links.Link
-	// Ports has the settings of bridge ports by index, if they were read; see mover.look.
+	// Ports has the settings of bridge ports by index, if the caller has read them.
 	Ports        map[int]bridgeport.Port
 	FiltersVLANs bool // one of the bridges does
 }
