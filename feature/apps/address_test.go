@@ -14,7 +14,7 @@ func TestAppsHaveIPv6IfTheirFrontHas(t *testing.T) {
 		w.host("f", front, func(h *Host) { h.Address6 = address })
 		w.app(func(*App) {})
 		w.pass(5 * time.Second)
-		c := readCatalog(w.View(), w.cfg)
+		c := readCatalog(w.View())
 		b, f := c.assignments("a").Backs[0], c.assignments("f").Fronts[0]
 		want := 1
 		if address.IsValid() {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
-	"github.com/palisade/palisade/feature/apps/image"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -143,7 +142,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 	case !known:
 		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30, Processes: 256, Files: 4096}
 		a = &App{ID: in.Name, Fronts: 1, Backs: 1, Limits: limits, Worker: b.Worker, Sticky: !b.Worker && checkFinal(v) == nil}
-		a.OwnHosts = readCatalog(v, s.cfg).ownHostsByDefault(b)
+		a.OwnHosts = readCatalog(v).ownHostsByDefault(b)
 	case b.Account != nil && *b.Account != a.Account && (a.Account != "" || b.Image != ""):
 		return nil, otherAccount(a)
 	}
@@ -167,7 +166,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 		return nil, httpapi.RefuseField("body.listen", b.Listen, "%s", why)
 	}
 	if !known {
-		if err := readCatalog(v, s.cfg).inherit(v, a); err != nil {
+		if err := readCatalog(v).inherit(v, a); err != nil {
 			return nil, err
 		}
 	}
@@ -177,7 +176,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 // checkUpgrade refuses a request with settings that a node of the fleet may not know yet.
 func (s *service) checkUpgrade(ctx context.Context, f httpapi.Fleet, b *AppRequest) error {
 	switch {
-	case b.StopTimeout != 0, b.Restart, orElse(b.OwnHosts, false):
+	case b.StopTimeout != 0, b.Restart, b.OwnHosts != nil && *b.OwnHosts:
 		return checkLifecycleFormat(f.View())
 	case b.needsFinal():
 		return checkFinal(f.View())
@@ -278,7 +277,7 @@ func (s *service) change(ctx context.Context, a *App, b *AppRequest) error {
 	if b.Account != nil {
 		a.Account = *b.Account
 	}
-	a.Sticky, a.OwnHosts = orElse(b.Sticky, a.Sticky), orElse(b.OwnHosts, a.OwnHosts)
+	a.Sticky, a.OwnHosts = *cmp.Or(b.Sticky, &a.Sticky), *cmp.Or(b.OwnHosts, &a.OwnHosts)
 	for _, name := range b.UnsetVariables {
 		if _, set := b.SetVariables[name]; set || !slices.Contains(a.Variables, name) {
 			return httpapi.RefuseField("body.unset_variables", nil, "has a name that is also set, or is none of the app's variables: %s",
@@ -303,7 +302,7 @@ func (s *service) change(ctx context.Context, a *App, b *AppRequest) error {
 
 // setImage gives an app another image. The app takes the port of that image, unless its port was chosen to differ from the old image's.
 func (s *service) setImage(ctx context.Context, a *App, digest string) error {
-	stored, config, err := s.describeImage(ctx, digest)
+	stored, config, err := s.images.describeImage(ctx, digest)
 	if errors.Is(err, errNoImage) || errors.Is(err, fs.ErrNotExist) {
 		return errNotStored(digest)
 	}
@@ -312,7 +311,7 @@ func (s *service) setImage(ctx context.Context, a *App, digest string) error {
 	}
 	chosen := a.Port != 0
 	if chosen && !slices.Contains(a.Variables, "PORT") {
-		_, old, err := s.describeImage(ctx, a.Image.Digest)
+		_, old, err := s.images.describeImage(ctx, a.Image.Digest)
 		chosen = err != nil || a.Port != old.Port()
 	}
 	if !chosen {
@@ -320,19 +319,6 @@ func (s *service) setImage(ctx context.Context, a *App, digest string) error {
 	}
 	a.Image, a.Arch, a.Health = stored, config.Arch, cmp.Or(a.Health, hostapi.HealthAuto)
 	return nil
-}
-
-func (s *service) describeImage(ctx context.Context, digest string) (hostapi.Image, image.Config, error) {
-	if !imageName.MatchString(digest) {
-		return hostapi.Image{}, image.Config{}, errNoImage
-	}
-	file, err := s.openImage(ctx, digest)
-	if err != nil {
-		return hostapi.Image{}, image.Config{}, err
-	}
-	defer file.Close()
-	size, config, err := describe(file)
-	return hostapi.Image{Digest: digest, Size: size, Unpacked: config.Unpacked}, config, err
 }
 
 type appInput struct {

@@ -22,7 +22,7 @@ type AppDomain struct {
 }
 
 // appDomains returns the names of an app, the fleet's own first. waits is the leader's answer to askWaits.
-func (p *plan) appDomains(a *App, waits map[string]string) []AppDomain {
+func (p *snapshot) appDomains(a *App, waits map[string]string) []AppDomain {
 	ready := map[string]bool{}
 	for _, place := range p.ofApp[a.ID] {
 		for _, d := range p.contacts[place.Host].Places[place.ID].Domains {
@@ -74,7 +74,7 @@ func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInpu
 	if err := checkBuilds(v); err != nil {
 		return nil, err
 	}
-	c := readCatalog(v, s.cfg)
+	c := readCatalog(v)
 	a := c.apps[in.Name]
 	name, fault := domain.Name(in.Domain)
 	switch {
@@ -126,7 +126,7 @@ type noDomainOutput struct{ httpapi.WriteHeaders }
 
 func (s *service) removeDomain(ctx context.Context, f httpapi.Fleet, in *domainInput) (*noDomainOutput, error) {
 	name, fault := domain.Name(in.Domain)
-	c := readCatalog(f.View(), s.cfg)
+	c := readCatalog(f.View())
 	if d := c.domains[name]; fault != nil || d == nil || d.App != in.Name || !mayUse(ctx, f, c.accountOf(d)) {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "the app %s has no domain %s", httpapi.Echo(in.Name), httpapi.Echo(in.Domain))
 	}

@@ -31,7 +31,7 @@ func (s *service) existingApp(ctx context.Context, f httpapi.Fleet, name string)
 	case a == nil || !mayUse(ctx, f, a.Account):
 		return nil, nil, errNoApp(name)
 	}
-	return readCatalog(v, s.cfg), a, s.checkLeader(ctx, f)
+	return readCatalog(v), a, s.checkLeader(ctx, f)
 }
 
 // transferApp gives an app to another account. With a new tenure, the app loses its copies, releases and output.
@@ -78,7 +78,7 @@ func (s *service) rollBack(ctx context.Context, f httpapi.Fleet, in *rollbackInp
 	if i < 0 {
 		return nil, httpapi.RefuseField("body.version", in.Body.Version, "is not kept; choose one of %s", versionList(versionsOf(earlier)))
 	}
-	if _, _, err := s.describeImage(ctx, earlier[i].Image.Digest); err != nil {
+	if _, _, err := s.images.describeImage(ctx, earlier[i].Image.Digest); err != nil {
 		return nil, httpapi.Refuse(wire.CodeConflict, "the image of version %d can't be read: %s", earlier[i].Version, err)
 	}
 	a.returnTo(earlier[i])

@@ -41,7 +41,7 @@ type ListedHost struct {
 }
 
 func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[HostList], error) {
-	p, used := s.present(ctx), s.usage(ctx, f, s.month())
+	p, used := s.present(ctx), usageIn(ctx, f, s.month())
 	out := HostList{Items: []ListedHost{}}
 	for _, h := range p.hosts {
 		listed := ListedHost{
@@ -64,9 +64,9 @@ func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (
 	return &feature.Output[HostList]{Body: out}, nil
 }
 
-// present returns a plan for reading only. Its methods answer questions about hosts and places as they are now.
-func (s *service) present(ctx context.Context) *plan {
-	return &plan{catalog: readCatalog(s.node.View(), s.cfg), contacts: s.contacts(ctx), now: s.node.Now()}
+// present returns all hosts and apps as they are now.
+func (s *service) present(ctx context.Context) *snapshot {
+	return &snapshot{catalog: readCatalog(s.node.View()), contacts: s.contacts.current(ctx), now: s.node.Now()}
 }
 
 // Invitation is the body of POST /v1/hosts: the role, owner and address of a new host.
@@ -90,7 +90,8 @@ func (s *service) invite(ctx context.Context, f httpapi.Fleet, in *inviteInput) 
 	if err := checkBuilds(v); err != nil {
 		return nil, err
 	}
-	c := readCatalog(v, s.cfg)
+	c := readCatalog(v)
+	c.readNodes(v, s.cfg.endpoints())
 	if len(c.nodes) == 0 || len(c.pins) == 0 {
 		return nil, httpapi.Refuse(wire.CodeConflict, "hosts can't reach any node: set apps.listen in the config file of the nodes")
 	}
@@ -128,7 +129,7 @@ func (s *service) removeHost(ctx context.Context, f httpapi.Fleet, in *removeHos
 	if !in.Now && (h.State == ready || h.State == leaving) {
 		return &noOutput{}, s.sendAway(ctx, f.Caller(ctx), in.ID)
 	}
-	if apps := readCatalog(f.View(), s.cfg).volumesOn(in.ID); len(apps) > 0 && !in.DeleteVolumes {
+	if apps := readCatalog(f.View()).volumesOn(in.ID); len(apps) > 0 && !in.DeleteVolumes {
 		return nil, httpapi.Refuse(wire.CodeConflict, "the volumes of these apps would be lost with the host: %s. Without --now, it hands "+
 			"them over first; with --delete-volumes, they are deleted", strings.Join(apps, ", "))
 	}

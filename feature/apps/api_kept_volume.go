@@ -44,7 +44,7 @@ func (c *catalog) keptStatus(v *volume) keptVolumeStatus {
 
 func (s *service) listKept(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[keptVolumeList], error) {
 	out := keptVolumeList{Items: []keptVolumeStatus{}}
-	c := readCatalog(f.View(), s.cfg)
+	c := readCatalog(f.View())
 	for _, v := range c.kept {
 		if mayUse(ctx, f, v.Kept.Account) {
 			out.Items = append(out.Items, c.keptStatus(v))
@@ -64,7 +64,7 @@ func (s *service) existingKept(ctx context.Context, f httpapi.Fleet, id string) 
 	if err != nil {
 		return nil, nil, err
 	}
-	c := readCatalog(view, s.cfg)
+	c := readCatalog(view)
 	if v := c.kept[id]; v != nil && mayUse(ctx, f, v.Kept.Account) {
 		return c, v, nil
 	}
@@ -102,7 +102,7 @@ func (s *service) sendKept(ctx context.Context, f httpapi.Fleet, in *keptInput, 
 	if v.Saved.Digest == "" {
 		return httpapi.Refuse(wire.CodeNotFound, "the volume %s was not saved yet", v.Place)
 	}
-	file, err := s.openImage(ctx, v.Saved.Digest)
+	file, err := s.images.open(ctx, v.Saved.Digest)
 	if err != nil {
 		return httpapi.Refuse(wire.CodeNotFound, "no node that answers has the copy of the volume %s", v.Place)
 	}

@@ -130,7 +130,7 @@ func addressIn(vm *fsm.VM, chosen netip.Addr) (netip.Addr, error) {
 }
 
 // linksOf returns the links of an app, with what the nodes of their VMs say.
-func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *plan, a *App) (all []appLink) {
+func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *snapshot, a *App) (all []appLink) {
 	v := f.View()
 	for _, l := range a.Links {
 		vm := linkedVM(v, a, l)

@@ -54,7 +54,10 @@ func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) 
 	if own := s.logs.answer(ctx, q); own != nil {
 		all = *own
 	}
-	for _, lines := range askOthers(ctx, s, askLines, q) {
+	const timeout = 2 * time.Second
+	others := feature.AskAll(ctx, &s.node, timeout, askLines, q)
+	delete(others, s.node.ID)
+	for _, lines := range others {
 		all = append(all, slices.DeleteFunc(*lines, func(l line) bool { return !q.matches(l) })...) // earlier versions ignore q.Before
 	}
 	if !known && len(all) == 0 {

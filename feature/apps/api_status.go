@@ -95,7 +95,7 @@ func (s *service) showApp(ctx context.Context, f httpapi.Fleet, in *appInput) (*
 	}
 	out := s.statusFor(ctx, f, p, a, askLeader(ctx, f))
 	out.Links = s.linksOf(ctx, f, p, a)
-	out.Usage = sum(s.usage(ctx, f, s.month()), func(u *UsedThere) bool { return u.App == a.ID && u.Account == a.Account })
+	out.Usage = sum(usageIn(ctx, f, s.month()), func(u *UsedThere) bool { return u.App == a.ID && u.Account == a.Account })
 	return &feature.Output[AppStatus]{Body: out}, nil
 }
 
@@ -121,7 +121,7 @@ func askLeader(ctx context.Context, f httpapi.Fleet) (answer leaderAnswer) {
 	return answer
 }
 
-func (s *service) status(p *plan, a *App, leader leaderAnswer) AppStatus {
+func (s *service) status(p *snapshot, a *App, leader leaderAnswer) AppStatus {
 	out := AppStatus{
 		Name: a.ID, Account: a.Account, State: "starting", Addresses: []string{}, Fronts: p.frontsOf(a), Backs: a.Backs, Image: a.Image.Digest,
 		Version: a.Version, Port: a.Port, Limits: a.Limits, Variables: a.Variables, Places: []AppPlace{}, Reason: leader.short[a.ID],
@@ -187,7 +187,7 @@ func (s *service) status(p *plan, a *App, leader leaderAnswer) AppStatus {
 	return out
 }
 
-func (p *plan) show(place *Place) AppPlace {
+func (p *snapshot) show(place *Place) AppPlace {
 	_, known := p.contacts[place.Host].Places[place.ID]
 	report := p.lastReport(place)
 	out := AppPlace{ID: place.ID, Host: place.Host, Role: roleOf(place.Front), State: string(report.State), Reason: report.Reason,

@@ -24,7 +24,7 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 	if err != nil {
 		return nil, err
 	}
-	c := readCatalog(v, s.cfg)
+	c := readCatalog(v)
 	a := c.apps[in.Name]
 	if done, known := v.Remembered(f.Caller(ctx), in.Key); known && a == nil { // the answer to an earlier try was lost
 		done.Replayed = true
@@ -47,8 +47,8 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 	if f.Customer(ctx) == "" && in.Account == "" {
 		a.revision = 0
 	}
-	p := &plan{catalog: c, contacts: s.contacts(ctx), now: s.node.Now()}
-	ops := p.endOps(a, in)
+	p := &snapshot{catalog: c, contacts: s.contacts.current(ctx), now: s.node.Now()}
+	ops := p.endOps(a, endOptions{DeleteVolumes: in.DeleteVolumes, FreeName: in.FreeName})
 	if len(ops) == 0 {
 		return &stopOutput{httpapi.Wrote(fsm.Result{Index: v.Index()}, 0)}, nil
 	}
@@ -59,8 +59,14 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 	return &stopOutput{httpapi.Wrote(res, 0)}, nil
 }
 
+// endOptions say what ends together with an app.
+type endOptions struct {
+	DeleteVolumes bool // its volume, and those that were kept under its name
+	FreeName      bool // the reservation of its name and port
+}
+
 // endOps returns the ops for a request to end an app, which may have been stopped before.
-func (p *plan) endOps(a *App, in *endAppInput) (ops []fsm.Op) {
+func (p *snapshot) endOps(a *App, in endOptions) (ops []fsm.Op) {
 	running := a.Ended.IsZero()
 	if running {
 		ops = append(ops, fsm.DeleteObject{Kind: kindApp, ID: a.ID, IfRevision: a.revision})
@@ -88,7 +94,7 @@ func (p *plan) endOps(a *App, in *endAppInput) (ops []fsm.Op) {
 }
 
 // keepOps returns the ops that keep the volume of an app that is stopped now.
-func (p *plan) keepOps(a *App) []fsm.Op {
+func (p *snapshot) keepOps(a *App) []fsm.Op {
 	v := p.volumeOf(a)
 	kept := v.keep(a, p.now)
 	if awaited := p.awaitedBy(a); awaited != nil { // its time begins anew, and its revision guards against a plan that reuses it meanwhile

@@ -90,7 +90,7 @@ func (s *service) cancelTask(ctx context.Context, f httpapi.Fleet, in *stopInput
 }
 
 // addTasks adds the tasks of an app to its status, and what App.Before means for the app.
-func (p *plan) addTasks(out *AppStatus, a *App) {
+func (p *snapshot) addTasks(out *AppStatus, a *App) {
 	for _, t := range p.tasksOf(a) {
 		out.Tasks = append(out.Tasks, *t)
 	}

@@ -47,8 +47,8 @@ func (c *counter) answer(_ context.Context, month string) *[]UsedThere {
 	return &all
 }
 
-// usage returns what was used in a month, including what the leader has not committed yet.
-func (s *service) usage(ctx context.Context, f httpapi.Fleet, month string) []UsedThere {
+// usageIn returns what was used in a month, including what the leader has not committed yet.
+func usageIn(ctx context.Context, f httpapi.Fleet, month string) []UsedThere {
 	all := []UsedThere{}
 	for o := range f.View().Objects(kindUsage) {
 		rest, ok := strings.CutPrefix(o.ID, month+".")
@@ -114,7 +114,7 @@ func (s *service) showUsage(ctx context.Context, f httpapi.Fleet, in *usageInput
 	if err != nil {
 		return nil, err
 	}
-	out.Items = slices.DeleteFunc(s.usage(ctx, f, out.Month), func(u UsedThere) bool { return account != "" && u.Account != account })
+	out.Items = slices.DeleteFunc(usageIn(ctx, f, out.Month), func(u UsedThere) bool { return account != "" && u.Account != account })
 	slices.SortFunc(out.Items, func(a, b UsedThere) int {
 		return cmp.Or(strings.Compare(a.Account, b.Account), strings.Compare(a.App, b.App), strings.Compare(a.Host, b.Host))
 	})
@@ -132,7 +132,7 @@ func (s *service) ownUsage(ctx context.Context, f httpapi.Fleet, _ *struct{}, w 
 		return err
 	}
 	out := hostapi.HostUsage{Month: s.month(), Apps: []hostapi.AppUsage{}}
-	for _, u := range s.usage(ctx, f, out.Month) {
+	for _, u := range usageIn(ctx, f, out.Month) {
 		if u.Host != host {
 			continue
 		}

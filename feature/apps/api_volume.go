@@ -30,11 +30,7 @@ func (c *catalog) volumeStatus(a *App) *appVolume {
 		return nil
 	}
 	v, out := c.volumeOf(a), &appVolume{Path: a.Volume.Path, Size: a.Volume.Size, Reused: a.Reuses != ""}
-	for _, kept := range c.keptOf(a.ID, a.Account) {
-		if kept.Kept.Replaced {
-			out.Replaced = cmp.Or(out.Replaced, kept.Place)
-		}
-	}
+	out.Replaced = c.replacedVolume(a)
 	if v.Job != nil {
 		out.Job = v.Job.ID
 	}
@@ -159,7 +155,7 @@ func (s *service) sendVolume(ctx context.Context, f httpapi.Fleet, in *savedInpu
 	if err != nil {
 		return err
 	}
-	file, err := s.openImage(ctx, v.Saved.Digest)
+	file, err := s.images.open(ctx, v.Saved.Digest)
 	if err == nil {
 		defer file.Close()
 	}
@@ -212,7 +208,7 @@ func (s *service) savedBy(ctx context.Context, f httpapi.Fleet, host, job string
 	if view, err = f.ReadStrong(ctx); err != nil {
 		return "", v, err
 	}
-	c := readCatalog(view, s.cfg)
+	c := readCatalog(view)
 	for _, p := range c.onHost[host] {
 		id, v := p.App, c.volumes[p.App]
 		if p.kept {

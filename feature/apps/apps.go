@@ -77,6 +77,10 @@ func (c *Config) Validate() error {
 	return nil
 }
 
+func (c *Config) endpoints() endpoints {
+	return endpoints{Addresses: c.Addresses, Port: portOf(c.Listen)}
+}
+
 func portOf(address string) string {
 	_, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -90,7 +94,7 @@ type service struct {
 	node     feature.Node
 	cfg      *Config
 	catalogs *catalogCache
-	live     *contacts
+	contacts *contacts
 	logs     *logs
 	images   *images
 	placer   *placer
@@ -115,7 +119,7 @@ func New() feature.Feature {
 			Loops: []feature.Loop{{Name: "catalog", Run: s.catalogs.Run}, {Name: "files", Run: s.files}, {Name: "links", Run: s.linker.Run}},
 			Leading: []feature.Loop{{Name: "placement", Run: s.placer.Run}, {Name: "certificates", Run: s.issuer.Run},
 				{Name: "usage", Run: s.counter.Run}},
-			Restrictions: []restrict.Any{s.linker.rules},
+			Restrictions: []restrict.Any{s.linker.restriction()},
 			Answers:      answers,
 			Reported:     nodereport.Contribution{Sections: []nodereport.Section{contactsSection()}},
 			Blobs:        []filestore.Blobs{s.blobs()},
@@ -144,19 +148,19 @@ func New() feature.Feature {
 }
 
 func newService(n feature.Node, cfg *Config) *service {
-	s := &service{node: n, cfg: cfg, catalogs: &catalogCache{node: n, cfg: cfg}, live: newContacts()}
+	s := &service{node: n, cfg: cfg, catalogs: newCatalogCache(n, cfg.endpoints()), contacts: newContacts(n)}
 	s.logs = newLogs(filepath.Join(n.DataDir, "apps", "logs"))
 	s.images = newImages(filepath.Join(n.DataDir, imagesDir), n, cfg.MaxImageBytes)
-	s.placer = &placer{service: s}
-	s.issuer = newIssuer(s)
-	s.counter = newCounter(s)
-	s.linker = &linker{service: s, rules: newLinkRules()}
+	s.placer = newPlacer(n, cfg.Network, s.catalogs, s.contacts)
+	s.issuer = newIssuer(n, cfg.issuerOptions(), s.catalogs, s.contacts)
+	s.counter = newCounter(n, s.contacts)
+	s.linker = newLinker(n, s.catalogs)
 	return s
 }
 
 func (s *service) answerTo(answers map[string]fsm.Answerer) {
 	add := func(topic string, a fsm.Answerer) { answers[topic] = a }
-	add(askContacts.By(s.live.answer))
+	add(askContacts.By(s.contacts.answer))
 	add(askLines.By(s.logs.answer))
 	add(askPart.By(s.images.answer))
 	add(askReasons.By(s.placer.answer))

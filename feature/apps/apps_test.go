@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/testutil/wait"
@@ -25,8 +26,8 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 	front := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")})
 	back := b.join(Invitation{Role: "back"})
 
-	stored := call[StoredImage](b, "POST", "/v1/app-images", archive(t, "hello"), 200)
-	if stored.Arch != "amd64" || !slices.Equal(stored.Ports, []uint16{8080}) {
+	stored := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
+	if stored.Arch != "amd64" || !slices.Equal(stored.Ports, []uint16{8080}) || len(stored.Volumes) != 2 {
 		t.Errorf("the image is %+v", stored)
 	}
 	account := "acct-42"
@@ -72,7 +73,7 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 
 	call[any](b, "PUT", "/v1/apps/shop/domains/www.example.org", nil, 409) // the fleet has no domain
 	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: account}, Kind: fsm.Gate, Reason: "attacked"})
-	if block := readCatalog(b.View(), b.cfg).stopped[account]; block != nil {
+	if block := readCatalog(b.View()).stopped[account]; block != nil {
 		t.Errorf("a gate on an account must protect its VMs only, but it stops the account's app, with the reason %s", block.Reason)
 	}
 	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: account}, Kind: fsm.Drop, Direction: fsm.Both, Reason: "unpaid"})
@@ -93,7 +94,7 @@ func TestAnEmptyEnvironmentRemovesAllVariables(t *testing.T) {
 	b := newBed(t)
 	b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")})
 	b.join(Invitation{Role: "back"})
-	request := AppRequest{Image: call[StoredImage](b, "POST", "/v1/app-images", archive(t, "hello"), 200).Digest}
+	request := AppRequest{Image: call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest}
 	for _, c := range []struct {
 		environment map[string]string
 		want        int
@@ -126,7 +127,7 @@ func TestAHostIsRemovedAtOnceOnlyIfAskedTo(t *testing.T) {
 func TestAnAppIsShownAfterItsFrontWasRemoved(t *testing.T) {
 	b := newBed(t)
 	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
-	stored := call[StoredImage](b, "POST", "/v1/app-images", archive(t, "hello"), 200)
+	stored := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
 	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Image: stored.Digest}, 200)
 	b.start(b.catalogs.Run)
 	b.plan1(front, back)
@@ -142,7 +143,7 @@ func TestAnAppIsShownAfterItsFrontWasRemoved(t *testing.T) {
 // TestNoAppTakesThePortOfHTTPS: fronts need port 443 for the host names of all apps.
 func TestNoAppTakesThePortOfHTTPS(t *testing.T) {
 	b := newBed(t)
-	app := AppRequest{Image: call[StoredImage](b, "POST", "/v1/app-images", archive(t, "hello"), 200).Digest, Listen: 443}
+	app := AppRequest{Image: call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest, Listen: 443}
 	call[AppStatus](b, "PUT", "/v1/apps/old", app, 200)
 	b.Apply(feature.PutObject(kindWeb, webID, Web{Domain: "apps.example.net"}, 0))
 	call[any](b, "PUT", "/v1/apps/new", app, 422)
@@ -154,7 +155,7 @@ func TestAHostReachesItsOwnAssignmentsAlone(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
 	one, two, front := b.join(Invitation{Role: "back"}), b.join(Invitation{Role: "back"}), b.join(Invitation{Role: "front"})
-	stored := call[StoredImage](b, "POST", "/v1/app-images", archive(t, "hello"), 200)
+	stored := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
 	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Image: stored.Digest}, 200)
 	if b.plan1(one, two, front); len(one.want.Backs) == 0 {
 		one, two = two, one
@@ -173,7 +174,7 @@ func TestAHostReachesItsOwnAssignmentsAlone(t *testing.T) {
 	if err := two.Report(t.Context(), hostapi.Report{Places: []hostapi.Place{forged}}); err != nil {
 		t.Fatal(err) // no error is expected, because a host may still report a place that was removed a moment ago
 	}
-	if p := readCatalog(b.View(), b.cfg).places[own.ID]; p.Key != one.keys[own.ID] {
+	if p := readCatalog(b.View()).places[own.ID]; p.Key != one.keys[own.ID] {
 		t.Error("another host changes the key of a tunnel")
 	}
 	shown := call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200)
@@ -195,7 +196,7 @@ func TestAHostReachesItsOwnAssignmentsAlone(t *testing.T) {
 	if err := two.Report(t.Context(), hostapi.Report{Places: []hostapi.Place{stolen}}); err != nil {
 		t.Fatal(err)
 	}
-	if p := readCatalog(b.View(), b.cfg).places[stolen.ID]; p.Key == stolen.Key {
+	if p := readCatalog(b.View()).places[stolen.ID]; p.Key == stolen.Key {
 		t.Error("a host has the key of another's tunnel")
 	}
 
@@ -235,7 +236,7 @@ func (b *bed) plan1(hosts ...*machine) {
 	}
 	for _, m := range hosts {
 		index := b.View().Index() // with the keys that the hosts before have reported
-		wait.Until(b.t, "the catalog is new", func() bool { return b.catalogs.seen.Load() >= index })
+		wait.Until(b.t, "the catalog is new", func() bool { return b.catalogs.index() >= index })
 		m.follow()
 	}
 }

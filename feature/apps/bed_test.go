@@ -1,19 +1,16 @@
 package apps
 
 import (
-	"archive/tar"
 	"bytes"
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -50,7 +47,7 @@ func (s secrets) Open(kind, id string, sealed []byte) ([]byte, error) {
 	return pki.Open(s.key, pki.Purpose(kind, "fleet", id), sealed)
 }
 
-func newBed(t testing.TB) *bed {
+func newBed(t testing.TB, configure ...func(*Config)) *bed {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -59,6 +56,9 @@ func newBed(t testing.TB) *bed {
 	b := &bed{Fleet: apitest.New(t), t: t}
 	authority := b.Form()
 	cfg := &Config{Addresses: []string{l.Addr().String()}}
+	for _, change := range configure {
+		change(cfg)
+	}
 	if err := cfg.Validate(); err != nil {
 		t.Fatal(err)
 	}
@@ -253,35 +253,4 @@ func (m *machine) place(id string) hostapi.Place {
 		m.keys[id] = sha256.Sum256([]byte(id))
 	}
 	return hostapi.Place{ID: id, Key: m.keys[id], State: hostapi.Running, Level: hostapi.Level}
-}
-
-// archive is an image as "docker save" makes it, with one file.
-func archive(t testing.TB, content string) *bytes.Buffer {
-	t.Helper()
-	layer := pack(t, "index.html", content)
-	config := fmt.Sprintf(`{"architecture":"amd64","os":"linux","config":{"Cmd":["/serve"],"ExposedPorts":{"8080/tcp":{}},
-		"Volumes":{"/data/files":{},"/database":{}}},
-		"rootfs":{"type":"layers","diff_ids":["sha256:%x"]}}`,
-		sha256.Sum256(layer.Bytes()))
-	return pack(t, "layer.tar", layer.String(), "config.json", config, "manifest.json",
-		`[{"Config":"config.json","RepoTags":["shop:latest"],"Layers":["layer.tar"]}]`)
-}
-
-// pack makes a tar archive of names and contents.
-func pack(t testing.TB, files ...string) *bytes.Buffer {
-	t.Helper()
-	b := &bytes.Buffer{}
-	w := tar.NewWriter(b)
-	for i := 0; i < len(files); i += 2 {
-		if err := w.WriteHeader(&tar.Header{Name: files[i], Mode: 0o644, Size: int64(len(files[i+1]))}); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := io.Copy(w, strings.NewReader(files[i+1])); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
-	return b
 }

@@ -58,7 +58,7 @@ type catalog struct {
 	next chan struct{} // closed once there is a newer catalog
 }
 
-func readCatalog(v *fsm.View, cfg *Config) *catalog {
+func readCatalog(v *fsm.View) *catalog {
 	c := &catalog{
 		hosts: map[string]*Host{}, apps: map[string]*App{}, places: map[string]*Place{},
 		onHost: map[string][]*Place{}, ofApp: map[string][]*Place{}, taskPlaces: map[string][]*Place{},
@@ -93,7 +93,6 @@ func readCatalog(v *fsm.View, cfg *Config) *catalog {
 		p.kept = c.kept[p.ID] != nil
 		c.add(&p)
 	}
-	c.readNodes(v, cfg)
 	c.readWeb(v)
 	c.readLinks(v)
 	c.readTasks(v)
@@ -130,20 +129,27 @@ func (c *catalog) readBlocks(v *fsm.View, account string) {
 	}
 }
 
-func (c *catalog) readNodes(v *fsm.View, cfg *Config) {
-	c.nodes = cfg.Addresses
+// endpoints says where hosts reach the nodes.
+type endpoints struct {
+	Addresses []string // host:port; if empty, the nodes' own addresses
+	Port      string   // of the listener for hosts; if empty, that of each node's API
+}
+
+// readNodes adds what hosts are told about the nodes.
+func (c *catalog) readNodes(v *fsm.View, at endpoints) {
+	c.nodes = at.Addresses
 	for n := range v.Members() {
 		for _, a := range n.Addresses {
 			if a.IsGlobalUnicast() && !a.IsPrivate() {
 				c.forbidden = append(c.forbidden, netip.PrefixFrom(a, a.BitLen()))
 			}
 		}
-		if len(cfg.Addresses) > 0 {
+		if len(at.Addresses) > 0 {
 			continue
 		}
 		host, port, err := net.SplitHostPort(n.API)
-		if own := portOf(cfg.Listen); own != "" {
-			port = own
+		if at.Port != "" {
+			port = at.Port
 			if err != nil || loopback(host) { // a loopback address of the API is of no use to hosts
 				host, _, err = net.SplitHostPort(n.Address)
 			}
@@ -183,21 +189,35 @@ func (c *catalog) nodesFor(host string) []string {
 // catalogCache keeps the catalog of this node up to date.
 type catalogCache struct {
 	node feature.Node
-	cfg  *Config
+	at   endpoints
 	cur  atomic.Pointer[catalog]
 	seen atomic.Uint64 // log index at which cur matches the state; cur may match at later ones, too
+}
+
+// newCatalogCache returns a cache that Run keeps up to date.
+func newCatalogCache(n feature.Node, at endpoints) *catalogCache {
+	return &catalogCache{node: n, at: at}
+}
+
+// index returns a log index at which the catalog matches the state.
+func (k *catalogCache) index() uint64 { return k.seen.Load() }
+
+func (k *catalogCache) read(v *fsm.View) *catalog {
+	c := readCatalog(v)
+	c.readNodes(v, k.at)
+	return c
 }
 
 // now returns the present catalog.
 func (k *catalogCache) now() *catalog {
 	if k.cur.Load() == nil { // Run has not begun
-		k.cur.CompareAndSwap(nil, readCatalog(k.node.View(), k.cfg))
+		k.cur.CompareAndSwap(nil, k.read(k.node.View()))
 	}
 	return k.cur.Load()
 }
 
 func (k *catalogCache) set(v *fsm.View) {
-	old := k.cur.Swap(readCatalog(v, k.cfg))
+	old := k.cur.Swap(k.read(v))
 	if old != nil {
 		close(old.next)
 	}

@@ -100,7 +100,7 @@ func (c *catalog) share(certificate *Certificate, key []byte, hosts []string) (a
 func (i *issuer) issue(ctx context.Context, c *catalog, name string, hosts []string) {
 	var records domain.Records
 	if name == c.web.Domain {
-		records = i.cfg.records()
+		records = i.cfg.Records
 	}
 	before := job{name: name}
 	if previous := c.certificates[name]; previous != nil {
@@ -134,7 +134,7 @@ func (i *issuer) issue(ctx context.Context, c *catalog, name string, hosts []str
 // answered returns the host names at which fronts answer. It takes them from the fronts' reports.
 func (i *issuer) answered(ctx context.Context, c *catalog) map[string]bool {
 	names := map[string]bool{}
-	for host, contact := range i.reportedContacts(ctx) {
+	for host, contact := range i.contacts.reported(ctx) {
 		for _, p := range c.onHost[host] {
 			for _, d := range contact.Places[p.ID].Domains {
 				names[d.Name] = true

@@ -10,13 +10,14 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // runShop makes the app shop of the account ann, with a password and the port 9000. It returns the digest of its image.
 func (b *bed) runShop() string {
-	digest := call[StoredImage](b, "POST", "/v1/app-images", archive(b.t, "hello"), 200).Digest
+	digest := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(b.t, "hello"), 200).Digest
 	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{
 		Image: digest, Account: new("ann"), Listen: 9000, Environment: map[string]string{"PASSWORD": "s3cret"},
 	}, 200)
@@ -26,7 +27,7 @@ func (b *bed) runShop() string {
 func (b *bed) shopVariables() map[string]string {
 	a, _ := feature.GetObject[App](b.View(), kindApp, "shop")
 	a.ID = "shop"
-	e, err := b.environment(&a)
+	e, err := a.openEnvironment(b.node.Secrets)
 	if err != nil {
 		b.t.Fatal(err)
 	}

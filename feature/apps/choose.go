@@ -12,12 +12,12 @@ import (
 )
 
 // heard reports whether a host has called lately.
-func (p *plan) heard(host string) bool { return p.silence(host) < silentAfter }
+func (p *snapshot) heard(host string) bool { return p.silence(host) < silentAfter }
 
 // lost reports whether a host has been silent for so long that it is replaced.
-func (p *plan) lost(host string) bool { return p.silence(host) > replaceAfter }
+func (p *snapshot) lost(host string) bool { return p.silence(host) > replaceAfter }
 
-func (p *plan) silence(host string) time.Duration {
+func (p *snapshot) silence(host string) time.Duration {
 	last := p.contacts[host].Heard
 	if last.Before(p.began) {
 		last = p.began
@@ -26,7 +26,7 @@ func (p *plan) silence(host string) time.Duration {
 }
 
 // lastReport returns the last report of a host about a place.
-func (p *plan) lastReport(place *Place) hostapi.Place {
+func (p *snapshot) lastReport(place *Place) hostapi.Place {
 	report := p.contacts[place.Host].Places[place.ID]
 	if place.Volume > 0 && report.Version != place.Version && report.Version != 0 { // it is about the version before
 		return hostapi.Place{ID: place.ID, State: hostapi.Starting, Level: report.Level}
@@ -35,7 +35,7 @@ func (p *plan) lastReport(place *Place) hostapi.Place {
 }
 
 // runs reports whether a place serves, as its host says.
-func (p *plan) runs(place *Place) bool {
+func (p *snapshot) runs(place *Place) bool {
 	return place.Key != hostapi.Key{} && p.hosts[place.Host] != nil && p.heard(place.Host) && p.lastReport(place).State == hostapi.Running
 }
 
@@ -54,7 +54,7 @@ func (p *plan) failsAlone(place *Place) bool {
 }
 
 // outdated reports whether the process that runs a place is of a build that can't do what its app needs.
-func (p *plan) outdated(a *App, place *Place) bool {
+func (p *snapshot) outdated(a *App, place *Place) bool {
 	return p.runs(place) && p.lastReport(place).Level < a.level(place.Front)
 }
 
@@ -162,7 +162,7 @@ func sameHome(a, b netip.Addr) bool {
 }
 
 // left returns the part of a host's offer that no app has yet.
-func (p *plan) left(h *Host) hostapi.Offer { return offerLeft(h, p.onHost[h.ID]) }
+func (p *snapshot) left(h *Host) hostapi.Offer { return offerLeft(h, p.onHost[h.ID]) }
 
 func offerLeft(h *Host, places []*Place) hostapi.Offer {
 	left, images := h.Offer, map[string]bool{}

@@ -191,6 +191,6 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 		if err := errors.Join(showDomains(t, a.Domains), showLinks(t, a.Links), showTasks(t, a.Tasks)); err != nil || a.Failed == nil {
 			return err
 		}
-		return t.PrintText("\n" + a.failure(ctx, t) + "\n")
+		return t.PrintText("\n" + failure(ctx, t, a) + "\n")
 	})
 }

@@ -18,7 +18,7 @@ type stopCmd struct {
 }
 
 func (c *stopCmd) Run(ctx context.Context, t feature.Terminal) error {
-	path := endPath(endAppInput{Name: c.Name, Account: c.Account, FreeName: c.FreeName})
+	path := endPath(endRequest{Name: c.Name, Account: c.Account, FreeName: c.FreeName})
 	if err := t.Send(ctx, http.MethodDelete, path, nil, nil); err != nil {
 		return err
 	}
@@ -40,12 +40,17 @@ type appRmCmd struct {
 }
 
 func (c *appRmCmd) Run(ctx context.Context, t feature.Terminal) error {
-	path := endPath(endAppInput{Name: c.Name, Account: c.Account, FreeName: c.FreeName, DeleteVolumes: true})
+	path := endPath(endRequest{Name: c.Name, Account: c.Account, FreeName: c.FreeName, DeleteVolumes: true})
 	return t.Send(ctx, http.MethodDelete, path, nil, nil)
 }
 
+type endRequest struct {
+	Name, Account           string
+	FreeName, DeleteVolumes bool
+}
+
 // endPath returns the path and query of a request. It leaves out unused parameters, because a node of an earlier release refuses them.
-func endPath(in endAppInput) string {
+func endPath(in endRequest) string {
 	query := url.Values{}
 	if in.Account != "" {
 		query.Set("account", in.Account)

@@ -40,7 +40,7 @@ func await(ctx context.Context, t feature.Terminal, asked *AppStatus, limit time
 		since(&running, status.State == "running" && status.servesOnly(asked.Version))
 		switch {
 		case status.Failed != nil && status.Failed.Version == asked.Version:
-			return errors.New(status.failure(ctx, t))
+			return errors.New(failure(ctx, t, &status))
 		case status.Version > asked.Version || status.Failed != nil && status.Failed.Version > asked.Version && asked.Failed == nil:
 			return fmt.Errorf("version %d was replaced by another change of the app meanwhile; see palisade app show %s", asked.Version, name)
 		case !running.IsZero() && (status.named() || time.Since(running) > secureFor):
@@ -96,7 +96,7 @@ func (a *AppStatus) reasons() []string {
 }
 
 // failure describes the version that has failed, with its last lines if it has run.
-func (a *AppStatus) failure(ctx context.Context, t feature.Terminal) string {
+func failure(ctx context.Context, t feature.Terminal, a *AppStatus) string {
 	if a.Failed.Place == "" {
 		return a.Failed.text(a.Version)
 	}

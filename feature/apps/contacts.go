@@ -3,7 +3,6 @@ package apps
 import (
 	"context"
 	"maps"
-	"net/http"
 	"net/netip"
 	"sync"
 	"time"
@@ -60,17 +59,20 @@ const askContacts fsm.Question[struct{}, map[string]contact] = "app_hosts"
 
 // contacts holds the contacts of this node, by host.
 type contacts struct {
+	node feature.Node
+
 	lock sync.Mutex
 	all  map[string]contact
 }
 
-func newContacts() *contacts { return &contacts{all: map[string]contact{}} }
+func newContacts(n feature.Node) *contacts { return &contacts{node: n, all: map[string]contact{}} }
 
-// note records a call of a host. places is nil if the host did not report in this call.
-func (c *contacts) note(host string, from netip.Addr, now time.Time, places map[string]hostapi.Place) {
+// noteCall records a call of a host, and tells the leader. places is nil if the host did not report in this call.
+func (c *contacts) noteCall(host string, from netip.Addr, places map[string]hostapi.Place) {
 	c.lock.Lock()
-	defer c.lock.Unlock()
-	c.all[host] = c.all[host].next(from, now, places)
+	c.all[host] = c.all[host].next(from, c.node.Now(), places)
+	c.lock.Unlock()
+	c.node.Reports.Changed(string(askContacts))
 }
 
 // noteLevel records the level in a host's report.
@@ -98,22 +100,18 @@ func (c *contacts) answer(context.Context, struct{}) *map[string]contact {
 
 const askTimeout = 2 * time.Second
 
-// contacts returns the newest contact of each host, as far as the nodes answer in time.
-func (s *service) contacts(ctx context.Context) map[string]contact {
-	all := *s.live.answer(ctx, struct{}{})
-	if len(s.catalogs.now().hosts) == 0 {
+// current returns the newest contact of each host, as far as the nodes answer in time.
+func (c *contacts) current(ctx context.Context) map[string]contact {
+	all := *c.answer(ctx, struct{}{})
+	if !anyHost(c.node.View()) {
 		return all
 	}
-	for _, answer := range askOthers(ctx, s, askContacts, struct{}{}) {
-		newer(all, *answer)
+	for node, answer := range feature.AskAll(ctx, &c.node, askTimeout, askContacts, struct{}{}) {
+		if node != c.node.ID {
+			newer(all, *answer)
+		}
 	}
 	return all
-}
-
-// noteCall records a call of a host, and tells the leader. places is nil if the host did not report in this call.
-func (s *service) noteCall(host string, r *http.Request, places map[string]hostapi.Place) {
-	s.live.note(host, addressOf(r), s.node.Now(), places)
-	s.node.Reports.Changed(string(askContacts))
 }
 
 func anyHost(view *fsm.View) bool { return idle.HasObjects(kindHost)(view) }
@@ -122,10 +120,10 @@ func contactsSection() nodereport.Section {
 	return nodereport.While(anyHost, askContacts.Ask(struct{}{}))
 }
 
-// reportedContacts returns the newest contact of each host from the nodes' reports. It is for the leader's loops.
-func (s *service) reportedContacts(ctx context.Context) map[string]contact {
-	entries := s.node.Reports.Latest(ctx, contactsSection())
-	all := *s.live.answer(ctx, struct{}{})
+// reported returns the newest contact of each host from the nodes' reports. It is for the leader's loops.
+func (c *contacts) reported(ctx context.Context) map[string]contact {
+	entries := c.node.Reports.Latest(ctx, contactsSection())
+	all := *c.answer(ctx, struct{}{})
 	for _, e := range entries {
 		if e.Report == nil {
 			continue
@@ -152,11 +150,4 @@ func newer(all, more map[string]contact) {
 		}
 		all[host] = last
 	}
-}
-
-// askOthers asks all other nodes at the same time, and returns the answers that come in time, by node.
-func askOthers[Q, A any](ctx context.Context, s *service, question fsm.Question[Q, A], q Q) map[string]*A {
-	all := feature.AskAll(ctx, &s.node, askTimeout, question, q)
-	delete(all, s.node.ID)
-	return all
 }

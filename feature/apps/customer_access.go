@@ -41,7 +41,7 @@ func askedAccount(ctx context.Context, f httpapi.Fleet, asked string) (string, e
 
 // admitChange refuses what a customer may not ask for, and sets the customer's account in the request. a is nil for a new app.
 func (s *service) admitChange(v *fsm.View, account, name string, a *App, b *AppRequest) error {
-	c := readCatalog(v, s.cfg)
+	c := readCatalog(v)
 	taken := a != nil && a.Account != account
 	if a == nil {
 		inDNS := slices.ContainsFunc(c.domainsOf[name], func(d *Domain) bool { return d.Account != account })
@@ -74,7 +74,7 @@ func (c *catalog) hasImage(account, digest string) bool {
 // admitUpload keeps a customer from filling the disks of nodes. The caller must call done unless there is an error. Saves have a
 // budget of their own, so that they never stand in the way of a restore.
 func (s *service) admitUpload(v *fsm.View, account string, save bool) (done func(), err error) {
-	q, c := readQuota(v, account, s.node.Now()), readCatalog(v, s.cfg)
+	q, c := readQuota(v, account, s.node.Now()), readCatalog(v)
 	q.Uploads = slices.DeleteFunc(q.Uploads, func(u upload) bool { return u.Save != save })
 	unused := int64(0)
 	for _, u := range q.Uploads {
@@ -153,7 +153,7 @@ func (c *catalog) accountOf(d *Domain) string {
 const noRoom = "the fleet has too few hosts that can run it now; ask for less, try --stop-first for a new version, or ask the hoster"
 
 // statusFor returns the status of an app as the caller may see it. A customer learns nothing about hosts, other apps and blocks.
-func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *plan, a *App, leader leaderAnswer) AppStatus {
+func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *snapshot, a *App, leader leaderAnswer) AppStatus {
 	if f.Customer(ctx) == "" {
 		return s.status(p, a, leader)
 	}

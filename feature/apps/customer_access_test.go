@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
@@ -50,7 +51,7 @@ func (b *bed) admit(account string, q appQuota) string {
 	b.t.Helper()
 	call[any](b, "PUT", "/v1/accounts/"+account+"/app-quota", q, 204)
 	var stored StoredImage
-	if err := json.Unmarshal([]byte(b.as(account, "POST", "/v1/app-images", archive(b.t, account), 200)), &stored); err != nil {
+	if err := json.Unmarshal([]byte(b.as(account, "POST", "/v1/app-images", imagetest.Archive(b.t, account), 200)), &stored); err != nil {
 		b.t.Fatal(err)
 	}
 	return stored.Digest
@@ -105,7 +106,7 @@ func TestACustomerReachesNothingOfAnother(t *testing.T) {
 
 func TestACustomerStaysWithinHisQuota(t *testing.T) {
 	b := newBed(t)
-	b.as("ann", "POST", "/v1/app-images", archive(t, "ann"), 403)
+	b.as("ann", "POST", "/v1/app-images", imagetest.Archive(t, "ann"), 403)
 	image := b.admit("ann", appQuota{Apps: 1, CPU: 1, Memory: 1 << 30, Disk: 3 << 30})
 	const path = "/v1/apps/shop"
 	b.as("ann", "PUT", path, AppRequest{Image: image}, 200)
@@ -125,7 +126,7 @@ func TestACustomerStaysWithinHisQuota(t *testing.T) {
 		t.Errorf("the last of 100 changes: %s", answer)
 	}
 	b.admit("bob", appQuota{Disk: 1})
-	b.as("bob", "POST", "/v1/app-images", archive(t, "more"), 409)
+	b.as("bob", "POST", "/v1/app-images", imagetest.Archive(t, "more"), 409)
 }
 
 func TestCopiesThatStillRunCountAgainstTheQuota(t *testing.T) {
@@ -146,7 +147,7 @@ func TestOfTwoChangesAtATimeOnlyOneTakesWhatIsLeft(t *testing.T) {
 	image := b.admit("ann", quota)
 	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Image: image}, 200)
 	b.as("ann", "PUT", "/v1/apps/blog", AppRequest{Image: image}, 200)
-	apps := readCatalog(b.View(), b.cfg).apps
+	apps := readCatalog(b.View()).apps
 	apps["shop"].Backs, apps["blog"].Backs = 3, 3
 	for what, both := range map[string][]*App{
 		"cores": {apps["shop"], apps["blog"]}, "name": {{ID: "new", Account: "ann"}, {ID: "new", Account: "bob"}},

@@ -15,7 +15,10 @@ import (
 	"github.com/palisade/palisade/feature/apps/domain/domaintest"
 	fronts "github.com/palisade/palisade/feature/apps/front"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/imagetest"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -108,11 +111,12 @@ func newStreet(t *testing.T, records bool) *street {
 	web, secure := testenv.FreeAddress(t), testenv.FreeAddress(t)
 	authority := domaintest.New(t, domaintest.Options{Port: web.Port})
 	authority.Start(t)
-	b := newBed(t)
-	b.cfg.webConfig = webConfig{Domain: "apps.example.net", Resolver: authority.DNS, ACME: authority.Directory, ACMERoots: authority.Roots}
-	if records {
-		b.cfg.DNSCommand = []string{authority.Program}
-	}
+	b := newBed(t, func(c *Config) {
+		c.webConfig = webConfig{Domain: "apps.example.net", Resolver: authority.DNS, ACME: authority.Directory, ACMERoots: authority.Roots}
+		if records {
+			c.DNSCommand = []string{authority.Program}
+		}
+	})
 	b.start(b.catalogs.Run)
 	b.start(b.placer.Run)
 	b.start(b.issuer.Run)
@@ -120,7 +124,7 @@ func newStreet(t *testing.T, records bool) *street {
 	s.front = &webFront{machine: b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), web: web.String(),
 		secure: secure.String()}
 	t.Cleanup(func() { s.front.sites.Set(nil) })
-	s.image = call[StoredImage](b, "POST", "/v1/app-images", archive(t, "hello"), 200).Digest
+	s.image = call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest
 	return s
 }
 
@@ -150,25 +154,21 @@ func (s *street) named(t *testing.T) *x509.CertPool {
 
 // TestANameIsReadyUntilItsCertificateEnds: a name stays ready while its certificate can't be renewed, but not without its DNS record.
 func TestANameIsReadyUntilItsCertificateEnds(t *testing.T) {
-	w := newWorld(t)
-	w.Apply(feature.PutObject(kindWeb, webID, Web{Domain: "apps.example.net", Wildcard: true}, 0))
-	w.Apply(feature.PutObject(kindCertificate, "apps.example.net", Certificate{Until: w.now.Add(time.Hour)}, 0))
-	w.host("f", front, nil)
-	w.host("a", back, nil)
-	w.app(func(*App) {})
-	w.pass(5 * time.Second)
-	p := &plan{catalog: readCatalog(w.View(), w.cfg), contacts: w.contacts, now: w.now}
-	for id, report := range p.contacts["f"].Places {
-		report.Domains = []hostapi.DomainState{{Name: "shop.apps.example.net", Secure: true}}
-		p.contacts["f"].Places[id] = report
-	}
+	fleet, now := apitest.New(t), time.Now()
+	fleet.Apply(feature.PutObject(kindWeb, webID, Web{Domain: "apps.example.net", Wildcard: true}, 0))
+	fleet.Apply(feature.PutObject(kindCertificate, "apps.example.net", Certificate{Until: now.Add(time.Hour)}, 0))
+	fleet.Apply(feature.PutObject(kindHost, "f", Host{Role: front, State: ready}, 0))
+	fleet.Apply(feature.PutObject(kindApp, "shop", App{}, 0))
+	fleet.Apply(feature.PutObject(kindPlace, "p1", Place{App: "shop", Host: "f", Front: true, Key: hostapi.Key{1}}, 0))
+	reports := map[string]hostapi.Place{"p1": {State: hostapi.Running, Domains: []hostapi.DomainState{{Name: "shop.apps.example.net", Secure: true}}}}
+	p := &snapshot{catalog: readCatalog(fleet.View()), contacts: map[string]contact{"f": {Heard: now, Places: reports}}, now: now}
 	for job, state := range map[string]string{forCertificate: "ready", forDNS: "waiting"} {
 		all := p.appDomains(p.apps["shop"], map[string]string{job + "apps.example.net": "because"})
 		if len(all) != 1 || all[0].State != state || all[0].Reason != "because" {
 			t.Errorf("with a fault of %s the app has %+v, want it %s", job, all, state)
 		}
 	}
-	p.certificates["apps.example.net"].Until = w.now.Add(-time.Hour)
+	p.certificates["apps.example.net"].Until = now.Add(-time.Hour)
 	if all := p.appDomains(p.apps["shop"], nil); all[0].State != "waiting" {
 		t.Errorf("with a certificate that has ended, the app has %+v", all)
 	}
@@ -177,24 +177,23 @@ func TestANameIsReadyUntilItsCertificateEnds(t *testing.T) {
 // TestANameBecomesFreeForOthers: the host name belongs to an app that was stopped. Another account now has an app that is called like the
 // stopped one.
 func TestANameBecomesFreeForOthers(t *testing.T) {
-	b := newBed(t)
-	stored := call[StoredImage](b, "POST", "/v1/app-images", archive(t, "hello"), 200)
-	account := "acct-66"
-	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Image: stored.Digest, Account: &account}, 200)
-	b.Apply(feature.PutObject(kindDomain, "www.example.org", Domain{App: "shop", Account: "acct-42", Proven: b.now(),
-		Free: b.now().Add(keepName)}, 0))
+	fleet, now := apitest.New(t), time.Now()
+	i := &issuer{node: featuretest.Node(fleet, feature.Node{Now: func() time.Time { return now }})}
+	fleet.Apply(feature.PutObject(kindApp, "shop", App{Account: "acct-66"}, 0))
+	fleet.Apply(feature.PutObject(kindDomain, "www.example.org", Domain{App: "shop", Account: "acct-42", Proven: now,
+		Free: now.Add(keepName)}, 0))
 	known := func() bool {
 		t.Helper()
-		if err := b.issuer.customers(t.Context(), readCatalog(b.View(), b.cfg)); err != nil {
+		if err := i.customers(t.Context(), readCatalog(fleet.View())); err != nil {
 			t.Fatal(err)
 		}
-		_, known := b.View().Object(kindDomain, "www.example.org")
+		_, known := fleet.View().Object(kindDomain, "www.example.org")
 		return known
 	}
 	if !known() {
 		t.Error("the name is not kept for the account of the stopped app")
 	}
-	if b.later(keepName + time.Hour); known() {
+	if now = now.Add(keepName + time.Hour); known() {
 		t.Error("the name is never free again")
 	}
 }

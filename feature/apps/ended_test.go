@@ -12,8 +12,8 @@ import (
 
 // stopShop does what "app stop" does.
 func (w *world) stopShop() {
-	p := &plan{catalog: readCatalog(w.View(), w.cfg), contacts: w.contacts, now: w.now}
-	w.Apply(fsm.Batch{Ops: p.endOps(p.apps["shop"], &endAppInput{}), Atomic: true})
+	p := w.snapshot()
+	w.Apply(fsm.Batch{Ops: p.endOps(p.apps["shop"], endOptions{}), Atomic: true})
 }
 
 func (w *world) skip(d time.Duration) {
@@ -77,7 +77,7 @@ func TestTheDataOfALostHostIsOffered(t *testing.T) {
 	w.off["a"] = false
 	w.pass(5 * time.Second)
 	w.want("the host is back", "a:1 b:1", "")
-	if w.last.volumeStatus(w.last.apps["shop"]).Replaced != v.Place || !w.assigned("a").Backs[0].Suspended {
+	if w.last.replacedVolume(w.last.apps["shop"]) != v.Place || !w.assigned("a").Backs[0].Suspended {
 		t.Error("its data is not offered, or the app runs twice")
 	}
 	w.skip(keepVolumeFor)
@@ -110,7 +110,7 @@ func TestWhatAStoppedAppLeavesIsOnlyForItsAccount(t *testing.T) {
 	b.plan1()
 	b.as("ann", "PUT", "/v1/apps/shop", anns, 200)
 	b.plan1()
-	if c := readCatalog(b.View(), b.cfg); b.shop().Listen != port || c.volumeOf(c.apps["shop"]).Place != place || len(c.kept) > 0 {
+	if c := readCatalog(b.View()); b.shop().Listen != port || c.volumeOf(c.apps["shop"]).Place != place || len(c.kept) > 0 {
 		t.Errorf("ann's new app lacks her port or her volume: %+v", b.shop())
 	}
 
@@ -121,7 +121,7 @@ func TestWhatAStoppedAppLeavesIsOnlyForItsAccount(t *testing.T) {
 	b.plan1()
 	b.as("bob", "DELETE", "/v1/apps/shop?delete_volumes=true", nil, 204)
 	b.plan1()
-	if c := readCatalog(b.View(), b.cfg); len(c.kept) != 1 || c.kept[place] == nil || c.places[place] == nil {
+	if c := readCatalog(b.View()); len(c.kept) != 1 || c.kept[place] == nil || c.places[place] == nil {
 		t.Errorf("after bob has had her name, these volumes are kept: %v", c.kept)
 	}
 }
@@ -129,8 +129,8 @@ func TestWhatAStoppedAppLeavesIsOnlyForItsAccount(t *testing.T) {
 func TestARepeatedRequestToFreeANameSparesItsNextOwner(t *testing.T) {
 	b, _, request := annsVolume(t)
 	request.Image, request.Account = b.admit("bob", appQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30}), new("bob")
-	free := endPath(endAppInput{Name: "shop", Account: "ann", FreeName: true})
-	remove := endPath(endAppInput{Name: "shop", Account: "ann", DeleteVolumes: true})
+	free := "/v1/apps/shop?account=ann&free_name=true"
+	remove := "/v1/apps/shop?account=ann&delete_volumes=true"
 	call[any](b, "DELETE", free, nil, 204)
 	b.as("bob", "PUT", "/v1/apps/shop", request, 200)
 
@@ -140,7 +140,7 @@ func TestARepeatedRequestToFreeANameSparesItsNextOwner(t *testing.T) {
 	b.as("bob", "DELETE", "/v1/apps/shop", nil, 204)
 
 	call[any](b, "DELETE", free, nil, 409)
-	if readCatalog(b.View(), b.cfg).restsFor("shop", "ann") == nil {
+	if readCatalog(b.View()).restsFor("shop", "ann") == nil {
 		t.Error("the name of bob's stopped app is no longer reserved for him")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -54,13 +55,13 @@ func looksEncoded(name, value string) bool {
 }
 
 // seal replaces the variables that a change of an app has in plain text by its sealed environment.
-func (s *service) seal(a *App) (refused *fsm.Error, err error) {
+func (a *App) seal(secrets feature.Secrets) (refused *fsm.Error, err error) {
 	e := a.Environment
 	if e == nil && len(a.Set)+len(a.Unset) == 0 {
 		return nil, nil
 	}
 	if e == nil {
-		if e, err = s.environment(a); err != nil {
+		if e, err = a.openEnvironment(secrets); err != nil {
 			return nil, err
 		}
 	}
@@ -77,17 +78,17 @@ func (s *service) seal(a *App) (refused *fsm.Error, err error) {
 	}
 	text, err := json.Marshal(merged)
 	if err == nil {
-		a.Sealed, err = s.node.Secrets.Seal(sealEnvironment, a.ID, text)
+		a.Sealed, err = secrets.Seal(sealEnvironment, a.ID, text)
 	}
 	return nil, err
 }
 
-// environment decrypts the environment of an app. Only voters have the key.
-func (s *service) environment(a *App) (map[string]string, error) {
+// openEnvironment decrypts the environment of an app. Only voters have the key.
+func (a *App) openEnvironment(secrets feature.Secrets) (map[string]string, error) {
 	if len(a.Sealed) == 0 {
 		return nil, nil
 	}
-	text, err := s.node.Secrets.Open(sealEnvironment, a.ID, a.Sealed)
+	text, err := secrets.Open(sealEnvironment, a.ID, a.Sealed)
 	if err != nil {
 		return nil, err
 	}

@@ -24,7 +24,7 @@ func (s *service) files(ctx context.Context) error {
 	}
 	for c := s.catalogs.now(); s.wait(ctx, c); { // it waits first, because the catalog lags behind the state
 		c = s.catalogs.now()
-		s.live.forget(c.hosts)
+		s.contacts.forget(c.hosts)
 		if err := s.logs.clean(time.Now()); err != nil { // by the clock of this machine, which also sets the files' times
 			s.node.Log.Warn("old output of apps can't be deleted", "error", err)
 		}
@@ -90,7 +90,7 @@ func (s *service) blobs() filestore.Blobs {
 			}
 			return names
 		},
-		Open: func(ctx context.Context, name string) (*os.File, error) { return s.openImage(ctx, "sha256:"+name) },
+		Open: func(ctx context.Context, name string) (*os.File, error) { return s.images.open(ctx, "sha256:"+name) },
 	}
 }
 

@@ -54,7 +54,7 @@ func (s *service) join(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http
 	if err != nil {
 		return problem(err)
 	}
-	s.noteCall(id, r, nil)
+	s.contacts.noteCall(id, addressOf(r), nil)
 	return write(w, s.admitted(id, h.Role))
 }
 
@@ -131,8 +131,8 @@ func (s *service) report(ctx context.Context, f httpapi.Fleet, _ *struct{}, w ht
 		p.Backs, p.Domains = knownBacks(c, place, p.Backs), knownDomains(c, place, p.Domains)
 		places[p.ID] = p
 	}
-	s.live.noteLevel(host, q.Level)
-	s.noteCall(host, r, places)
+	s.contacts.noteLevel(host, q.Level)
+	s.contacts.noteCall(host, addressOf(r), places)
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }

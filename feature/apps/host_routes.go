@@ -96,10 +96,10 @@ func (s *service) assignments(ctx context.Context, f httpapi.Fleet, in *afterInp
 	if err != nil {
 		return err
 	}
-	s.noteCall(host, r, nil)
+	s.contacts.noteCall(host, addressOf(r), nil)
 	end, timeout := time.After(hostapi.WaitFor), time.After(catchUpFor)
 	for {
-		seen := s.catalogs.seen.Load() // read before the catalog, which is then at least as new
+		seen := s.catalogs.index() // read before the catalog, which is then at least as new
 		c := s.catalogs.now()
 		hostSeen, old := splitRevision(in.After)
 		a := c.assignments(host)
@@ -162,7 +162,7 @@ func (s *service) sendImage(ctx context.Context, f httpapi.Fleet, in *digestInpu
 		a, v := c.apps[p.App], c.volumes[p.App]
 		if !p.Front && p.Image.Digest == in.Digest && a != nil && c.stopped[a.Account] == nil ||
 			v != nil && v.Place == p.ID && v.loads() && v.Job.Archive.Digest == in.Digest {
-			file, err := s.openImage(ctx, in.Digest)
+			file, err := s.images.open(ctx, in.Digest)
 			if err != nil {
 				return httpapi.Refuse(wire.CodeNotReady, "this node can't get the image now: %s", err)
 			}

@@ -155,16 +155,16 @@ func (i *images) answer(_ context.Context, q partQuery) *part {
 	return &part{Size: info.Size(), Data: b[:n]}
 }
 
-// openImage returns an image's file. It fetches the file from another node first, if need be.
-func (s *service) openImage(ctx context.Context, digest string) (*os.File, error) {
-	f, err := os.Open(s.images.file(digest))
+// open returns an image's file. It fetches the file from another node first, if need be.
+func (i *images) open(ctx context.Context, digest string) (*os.File, error) {
+	f, err := os.Open(i.file(digest))
 	if !errors.Is(err, fs.ErrNotExist) {
 		return f, err
 	}
-	if err := s.images.fetch(ctx, digest); err != nil {
+	if err := i.fetch(ctx, digest); err != nil {
 		return nil, err
 	}
-	return os.Open(s.images.file(digest))
+	return os.Open(i.file(digest))
 }
 
 // fetch gets a file from another node. Concurrent callers share one download.
@@ -278,4 +278,17 @@ func (i *images) addFile(content io.Reader) (stored hostapi.Image, err error) {
 	}
 	stored.Digest = "sha256:" + hex.EncodeToString(sum.Sum(nil))
 	return stored, i.keep(out, stored.Digest)
+}
+
+func (i *images) describeImage(ctx context.Context, digest string) (hostapi.Image, image.Config, error) {
+	if !imageName.MatchString(digest) {
+		return hostapi.Image{}, image.Config{}, errNoImage
+	}
+	file, err := i.open(ctx, digest)
+	if err != nil {
+		return hostapi.Image{}, image.Config{}, err
+	}
+	defer file.Close()
+	size, config, err := describe(file)
+	return hostapi.Image{Digest: digest, Size: size, Unpacked: config.Unpacked}, config, err
 }

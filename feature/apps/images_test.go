@@ -15,21 +15,31 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/imagetest"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 // TestANodeFetchesAnImageFromAnother: hosts may call a node that does not have the image yet.
 func TestANodeFetchesAnImageFromAnother(t *testing.T) {
-	b := newBed(t)
-	b.Admit("n2")
-	stored := call[StoredImage](b, "POST", "/v1/app-images", archive(t, strings.Repeat("a large page ", 1<<20)), 200)
-	other := newImages(t.TempDir(), b.node, b.cfg.MaxImageBytes)
-	other.node.ID = "n2"
+	fleet := apitest.New(t)
+	fleet.Form()
+	fleet.Admit("n2")
+	first := newImages(t.TempDir(), featuretest.Node(fleet, feature.Node{}), 1<<30)
+	other := newImages(t.TempDir(), featuretest.Node(fleet, feature.Node{ID: "n2"}), 1<<30)
+	topic, answer := askPart.By(first.answer)
+	fleet.Set(func() { fleet.Peers["n1"].Answers = map[string]fsm.Answerer{topic: answer} })
+	stored, _, err := first.add(t.Context(), imagetest.Archive(t, strings.Repeat("a large page ", 1<<20)), -1, "", "amd64")
+	if err != nil {
+		t.Fatal(err)
+	}
 	for range 2 {
 		if err := other.fetch(t.Context(), stored.Digest); err != nil {
 			t.Fatal(err)
 		}
 	}
-	own, err := os.ReadFile(b.images.file(stored.Digest))
+	own, err := os.ReadFile(first.file(stored.Digest))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +51,7 @@ func TestANodeFetchesAnImageFromAnother(t *testing.T) {
 	if err := other.fetch(t.Context(), missing); err == nil {
 		t.Error("an image that nobody has was fetched")
 	}
-	if err := os.WriteFile(b.images.file(missing), []byte("damaged"), 0o600); err != nil {
+	if err := os.WriteFile(first.file(missing), []byte("damaged"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := other.fetch(t.Context(), missing); err == nil || !strings.Contains(err.Error(), "is damaged") {
@@ -69,7 +79,7 @@ func TestAnAppCanReturnToItsLastRelease(t *testing.T) {
 	b.Apply(feature.PutObject(kindApp, "shop", App{Fronts: 1, Backs: 1, Port: 80, Image: hostapi.Image{Digest: "new"},
 		Limits: hostapi.Limits{CPU: 1, Memory: 1 << 30, Disk: 1 << 30}}, 0))
 	b.Apply(feature.PutObject(kindRelease, "shop", Release{Version: 1, Image: old}, 0))
-	if used := b.usedImages(readCatalog(b.View(), b.cfg)); !used[old.Digest] || !used["new"] {
+	if used := b.usedImages(readCatalog(b.View())); !used[old.Digest] || !used["new"] {
 		t.Errorf("only these images are kept: %v", used)
 	}
 }
@@ -80,14 +90,14 @@ func TestAnArchiveThatIsNoImageIsExplained(t *testing.T) {
 	if !strings.Contains(p.Detail, "docker save") {
 		t.Error(p.Detail)
 	}
-	if left, err := os.ReadDir(b.images.dir); err != nil || len(left) != 0 {
+	if left, err := os.ReadDir(filepath.Join(b.node.DataDir, imagesDir)); err != nil || len(left) != 0 {
 		t.Errorf("an upload that failed has left %v, %v", left, err)
 	}
 }
 
 // An upload whose size is not known, or that is compressed, must not take the room that the fleet's log needs.
 func TestAnUploadLeavesTheDiskToTheLog(t *testing.T) {
-	plain := archive(t, strings.Repeat("a large page ", 4<<20))
+	plain := imagetest.Archive(t, strings.Repeat("a large page ", 4<<20))
 	var packed bytes.Buffer
 	z := gzip.NewWriter(&packed)
 	if _, err := z.Write(plain.Bytes()); err != nil || z.Close() != nil {

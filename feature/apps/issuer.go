@@ -47,9 +47,20 @@ const (
 // forDNS or forCertificate, followed by the host name.
 const askWaits fsm.Question[struct{}, map[string]string] = "app_domains"
 
+// issuerOptions come from the section [apps] of the config file.
+type issuerOptions struct {
+	Domain          string         // below which each app has a name; empty for none
+	Resolver        string         // host:port; empty for the node's name servers
+	ACME, ACMERoots string         // the authority's directory, and a PEM file with the roots that verify it
+	Records         domain.Records // nil if the fleet can't write DNS records, and so gets no wildcard certificate
+}
+
 // issuer gets and renews certificates, and finds out which names of customers lead to their apps, while this node leads.
 type issuer struct {
-	*service
+	node     feature.Node
+	cfg      issuerOptions
+	catalogs *catalogCache
+	contacts *contacts
 
 	client  func() (*http.Client, error)
 	woke    chan struct{}
@@ -71,9 +82,9 @@ type job struct {
 	reason   string // why it failed
 }
 
-func newIssuer(s *service) *issuer {
-	return &issuer{service: s, woke: make(chan struct{}, 1), jobs: map[string]*job{},
-		client: sync.OnceValues(func() (*http.Client, error) { return domain.NewHTTP(s.cfg.ACMERoots) })}
+func newIssuer(n feature.Node, cfg issuerOptions, catalogs *catalogCache, hosts *contacts) *issuer {
+	return &issuer{node: n, cfg: cfg, catalogs: catalogs, contacts: hosts, woke: make(chan struct{}, 1), jobs: map[string]*job{},
+		client: sync.OnceValues(func() (*http.Client, error) { return domain.NewHTTP(cfg.ACMERoots) })}
 }
 
 func (i *issuer) answer(context.Context, struct{}) *map[string]string {
@@ -110,7 +121,7 @@ func (i *issuer) Run(ctx context.Context) error {
 	defer i.working.Wait()
 	for {
 		next := i.catalogs.now().next // before the state is read, so that no change is missed
-		c, pause := readCatalog(i.node.View(), i.cfg), issueEvery
+		c, pause := readCatalog(i.node.View()), issueEvery
 		if err := i.step(ctx, c); err != nil && ctx.Err() == nil {
 			i.node.Log.Warn("the host names of apps can't be updated", "error", err)
 		}
@@ -152,7 +163,7 @@ func (i *issuer) step(ctx context.Context, c *catalog) error {
 // agree writes what this node's config says about domains into the replicated state, with an account for the certificate authority.
 func (i *issuer) agree(ctx context.Context, stored *Web) (changed bool, err error) {
 	want := *stored
-	want.Domain, want.Wildcard, want.ACME = i.cfg.Domain, i.cfg.records() != nil, cmp.Or(i.cfg.ACME, domain.LetsEncrypt)
+	want.Domain, want.Wildcard, want.ACME = i.cfg.Domain, i.cfg.Records != nil, cmp.Or(i.cfg.ACME, domain.LetsEncrypt)
 	_, lost := i.node.Secrets.Open(sealAccount, webID, stored.Sealed) // a fleet that was restored may have another seal key
 	if want.Thumbprint == "" || lost != nil {
 		key, err := domain.NewKey()

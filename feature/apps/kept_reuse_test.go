@@ -49,8 +49,8 @@ func TestAStopThatCrossesTheReuseOfAVolumeKeepsIt(t *testing.T) {
 	w, kept := stoppedWithVolume(t)
 	w.runAgain(kept)
 	w.pass(time.Second) // the app gets its number
-	p := &plan{catalog: readCatalog(w.View(), w.cfg), contacts: w.contacts, now: w.now}
-	stop := p.endOps(p.apps["shop"], &endAppInput{})
+	p := w.snapshot()
+	stop := p.endOps(p.apps["shop"], endOptions{})
 	w.pass(time.Second)
 	w.Apply(fsm.Batch{Ops: stop, Atomic: true})
 	w.skip(time.Hour)
@@ -62,11 +62,11 @@ func TestAStopThatCrossesTheReuseOfAVolumeKeepsIt(t *testing.T) {
 func TestFreeingANameSparesItsNextOwner(t *testing.T) {
 	w, _ := stoppedWithVolume(t)
 	w.Apply(feature.PutObject(kindEnded, "shop", App{Account: "ann", Ended: w.now}, 0))
-	p := &plan{catalog: readCatalog(w.View(), w.cfg), contacts: w.contacts, now: w.now}
-	free := p.endOps(p.ended["shop"], &endAppInput{FreeName: true, Account: "ann"})
+	p := w.snapshot()
+	free := p.endOps(p.ended["shop"], endOptions{FreeName: true})
 	w.Apply(feature.PutObject(kindEnded, "shop", App{Account: "bob", Ended: w.now}, 0))
 	w.Apply(fsm.Batch{Ops: free, Atomic: true})
-	if readCatalog(w.View(), w.cfg).ended["shop"] == nil {
+	if readCatalog(w.View()).ended["shop"] == nil {
 		t.Error("a request for ann's app has freed the name of bob's")
 	}
 }

@@ -140,3 +140,13 @@ func (p *plan) keepReplaced(a *App, before, now *volume) {
 	p.ops[a.ID] = append(p.ops[a.ID], kept.put(keptID(old.ID)))
 	p.ofApp[a.ID] = without(p.ofApp[a.ID], old)
 }
+
+// replacedVolume returns the id of the newest volume that an app has left on a lost host, or "".
+func (c *catalog) replacedVolume(a *App) string {
+	for _, v := range c.keptOf(a.ID, a.Account) {
+		if v.Kept.Replaced {
+			return v.Place
+		}
+	}
+	return ""
+}

@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/tunnel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/restrict"
 )
 
 // linkEvery is how often a node compares its links with the state and the kernel, besides after changes.
@@ -26,10 +27,11 @@ const askLinks fsm.Question[struct{}, map[string]string] = "app_links"
 
 // linker runs the ends of the links to the VMs on this node.
 type linker struct {
-	*service
-	rules  linkRules
-	faults atomic.Pointer[map[string]string] // see askLinks
-	ends   map[string]*linkEnd               // only Run uses it
+	node     feature.Node
+	catalogs *catalogCache
+	rules    linkRules
+	faults   atomic.Pointer[map[string]string] // see askLinks
+	ends     map[string]*linkEnd               // only Run uses it
 }
 
 // linkSpec has the parameters with which a linkEnd is opened.
@@ -39,6 +41,14 @@ type linkSpec struct {
 	options vmport.Options
 	taps    []string
 }
+
+// newLinker returns a linker without open links.
+func newLinker(n feature.Node, catalogs *catalogCache) *linker {
+	return &linker{node: n, catalogs: catalogs, rules: newLinkRules()}
+}
+
+// restriction returns the rules that the agent must keep in the kernel. No link opens without them.
+func (k *linker) restriction() restrict.Any { return k.rules }
 
 func (k *linker) answer(context.Context, struct{}) *map[string]string { return k.faults.Load() }
 
@@ -136,8 +146,9 @@ func (g *guestInterfaces) attach(spec *linkSpec) error {
 	if len(nics) == 0 {
 		return errors.New("the VM does not run, or has no bridged or routed network card of its own")
 	}
-	lacks := func(n fsm.NIC) bool { return !slices.Contains(n.Addresses, spec.link.Address) }
-	slices.SortStableFunc(nics, func(a, b fsm.NIC) int { return compareBool(lacks(a), lacks(b)) })
+	if i := slices.IndexFunc(nics, func(n fsm.NIC) bool { return slices.Contains(n.Addresses, spec.link.Address) }); i > 0 {
+		nics = slices.Concat(nics[i:i+1], nics[:i], nics[i+1:])
+	}
 	spec.options.MAC = nics[0].MAC
 	for _, n := range nics {
 		spec.taps, spec.options.Taps = append(spec.taps, n.Tap), append(spec.options.Taps, g.indexes[n.Tap])

@@ -1,7 +1,6 @@
 package apps
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -20,13 +19,22 @@ func (b *bed) declare(id, name, owner string, addresses ...string) {
 	call[any](b, "PUT", "/v1/vms/"+id, body, 200)
 }
 
-func (b *bed) link(text string, status int) wire.Problem {
+// link links the app shop to a port of a VM. address may be empty.
+func (b *bed) link(vm, address string, port uint16, status int) wire.Problem {
 	b.t.Helper()
-	asked, err := parseLinks(text)
-	if err != nil {
-		b.t.Fatal(err)
+	r := linkRequest{VM: vm, Port: port}
+	if address != "" {
+		r.Address = netip.MustParseAddr(address)
 	}
-	return call[wire.Problem](b, "PUT", "/v1/apps/shop", AppRequest{Link: asked}, status)
+	return call[wire.Problem](b, "PUT", "/v1/apps/shop", AppRequest{Link: []linkRequest{r}}, status)
+}
+
+func TestLinksAreParsed(t *testing.T) {
+	got, err := parseLinks("db1:5432", "cache=db1@203.0.113.3:6379")
+	want := []linkRequest{{VM: "db1", Port: 5432}, {Name: "cache", VM: "db1", Address: netip.MustParseAddr("203.0.113.3"), Port: 6379}}
+	if !slices.Equal(got, want) {
+		t.Errorf("the links are %+v (%v), want %+v", got, err, want)
+	}
 }
 
 func (b *bed) shop() *App {
@@ -40,28 +48,28 @@ func TestAFullLinkTakesItsOwnPortsAgain(t *testing.T) {
 	b.runShop()
 	b.declare("v1", "db1", "ann", "203.0.113.1")
 	for port := 1; port <= maxLinkPorts; port++ {
-		b.link(fmt.Sprint("db1:", port), 200)
+		b.link("db1", "", uint16(port), 200)
 	}
-	b.link("db1:1", 200)
-	b.link("db1:5432", 422)
+	b.link("db1", "", 1, 200)
+	b.link("db1", "", 5432, 422)
 }
 
 func TestALinkStaysWithinTheAccount(t *testing.T) {
 	b := newBed(t)
 	b.runShop()
-	missing := b.link("db1:5432", 422)
+	missing := b.link("db1", "", 5432, 422)
 	b.declare("v1", "db1", "bob", "203.0.113.1")
-	if foreign := b.link("db1:5432", 422); foreign.Detail != missing.Detail {
+	if foreign := b.link("db1", "", 5432, 422); foreign.Detail != missing.Detail {
 		t.Errorf("bob's VM is refused with %q, and one that does not exist with %q", foreign.Detail, missing.Detail)
 	}
-	b.link("v1:5432", 422)
+	b.link("v1", "", 5432, 422)
 	b.declare("v2", "db1", "ann", "203.0.113.2", "203.0.113.3")
-	if refused := b.link("db1:5432", 422); !strings.Contains(refused.Detail, "203.0.113.3") {
+	if refused := b.link("db1", "", 5432, 422); !strings.Contains(refused.Detail, "203.0.113.3") {
 		t.Errorf("with two addresses: %s", refused.Detail)
 	}
-	b.link("db1@203.0.113.1:5432", 422)
-	b.link("db1@203.0.113.3:5432", 200)
-	b.link("db1:6379", 200)
+	b.link("db1", "203.0.113.1", 5432, 422)
+	b.link("db1", "203.0.113.3", 5432, 200)
+	b.link("db1", "", 6379, 200)
 	if a := b.shop(); len(a.Links) != 1 || a.Links[0].VM != "v2" || !slices.Equal(a.Links[0].Ports, []uint16{5432, 6379}) || a.Version != 1 {
 		t.Fatalf("the app is %+v", a)
 	}
@@ -99,8 +107,8 @@ func TestBlocksHoldOnALink(t *testing.T) {
 			b := newBed(t)
 			b.runShop()
 			b.declare("v1", "db1", "ann", "203.0.113.2", "203.0.113.3")
-			b.link("db1@203.0.113.2:5432", 200)
-			b.link("db1:6379", 200)
+			b.link("db1", "203.0.113.2", 5432, 200)
+			b.link("db1", "", 6379, 200)
 			c.block.Reason = "abuse"
 			if res := b.Apply(c.block); res.Err != nil {
 				t.Fatal(res.Err)

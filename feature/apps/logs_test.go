@@ -14,7 +14,7 @@ import (
 )
 
 func TestLinesOutliveTheirHost(t *testing.T) {
-	b := newBed(t)
+	store := newLogs(t.TempDir())
 	now := time.Now().Truncate(time.Second)
 	add := func(l *logs, place string, first, last uint64) {
 		t.Helper()
@@ -22,24 +22,24 @@ func TestLinesOutliveTheirHost(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	add(b.logs, "p1", 1, 3)
-	add(newLogs(b.logs.dir), "p1", 2, 5) // the answer to the first report was lost, and the agent was restarted
-	add(b.logs, "p2", 1, 2)
-	all := *b.logs.answer(context.Background(), linesQuery{App: "shop", Limit: 100})
+	add(store, "p1", 1, 3)
+	add(newLogs(store.dir), "p1", 2, 5) // the answer to the first report was lost, and the agent was restarted
+	add(store, "p2", 1, 2)
+	all := *store.answer(context.Background(), linesQuery{App: "shop", Limit: 100})
 	if len(all) != 7 || all[0].Place != "p1" || all[0].Number != 1 || all[6].Place != "p2" {
 		t.Errorf("the lines are %+v", all)
 	}
-	if last := *b.logs.answer(context.Background(), linesQuery{App: "shop", Limit: 1}); len(last) != 1 || last[0].Number != 2 {
+	if last := *store.answer(context.Background(), linesQuery{App: "shop", Limit: 1}); len(last) != 1 || last[0].Number != 2 {
 		t.Errorf("the last line is %+v", last)
 	}
-	if b.logs.answer(context.Background(), linesQuery{App: "../shop", Limit: 1}) != nil {
+	if store.answer(context.Background(), linesQuery{App: "../shop", Limit: 1}) != nil {
 		t.Error("a path was taken for an app")
 	}
-	if err := b.logs.clean(now.Add(2 * keepLogs)); err != nil {
+	if err := store.clean(now.Add(2 * keepLogs)); err != nil {
 		t.Fatal(err)
 	}
-	if all := *b.logs.answer(context.Background(), linesQuery{App: "shop", Limit: 100}); len(all) != 0 || len(b.logs.last) != 0 {
-		t.Errorf("old lines are kept: %+v, and numbers of lines: %v", all, b.logs.last)
+	if all := *store.answer(context.Background(), linesQuery{App: "shop", Limit: 100}); len(all) != 0 || len(store.last) != 0 {
+		t.Errorf("old lines are kept: %+v, and numbers of lines: %v", all, store.last)
 	}
 }
 
@@ -55,8 +55,10 @@ func linesFrom(first, last uint64, at time.Time) (lines []hostapi.Line) {
 func TestTheLastTenMegabytesAreKept(t *testing.T) {
 	b := newBed(t)
 	now := time.Now().Truncate(time.Second)
-	dir := filepath.Join(b.logs.dir, "shop")
-	if err := b.logs.add("shop", "quiet", linesFrom(1, 3, now.Add(-time.Hour)), now); err != nil {
+	dir := filepath.Join(b.node.DataDir, "apps", "logs", "shop")
+	earlier := now.Add(-time.Hour)
+	quiet := []hostapi.Line{{Number: 1, Time: earlier}, {Number: 2, Time: earlier}, {Number: 3, Time: earlier}}
+	if err := b.logs.add("shop", "quiet", quiet, now); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Rename(filepath.Join(dir, "quiet.log"), filepath.Join(dir, "quiet.log.old")); err != nil {

@@ -45,7 +45,7 @@ func (s *service) setHost(ctx context.Context, f httpapi.Fleet, in *setHostInput
 	if err := checkLifecycleFormat(v); err != nil {
 		return nil, err
 	}
-	h := readCatalog(v, s.cfg).hosts[in.ID]
+	h := readCatalog(v).hosts[in.ID]
 	if h == nil {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no host %s", httpapi.Echo(in.ID))
 	}

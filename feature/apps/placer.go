@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
 )
@@ -26,11 +28,20 @@ const askReasons fsm.Question[struct{}, map[string]string] = "app_reasons"
 
 // placer puts apps on hosts while this node leads.
 type placer struct {
-	*service
+	node     feature.Node
+	network  netip.Prefix
+	catalogs *catalogCache
+	contacts *contacts
+
 	lock    sync.Mutex
 	reasons map[string]string
 
 	last atomic.Pointer[summary] // nil while this node does not lead
+}
+
+// newPlacer returns a placer that gives each app a /24 of network.
+func newPlacer(n feature.Node, network netip.Prefix, catalogs *catalogCache, hosts *contacts) *placer {
+	return &placer{node: n, network: network, catalogs: catalogs, contacts: hosts}
 }
 
 func (p *placer) answer(context.Context, struct{}) *map[string]string {
@@ -94,20 +105,20 @@ func (p *placer) Run(ctx context.Context) error {
 
 // plan makes one plan and writes it. It returns whether more is to be done soon.
 func (p *placer) plan(ctx context.Context, began time.Time) (busy bool) {
-	heard := p.reportedContacts(ctx)
+	heard := p.contacts.reported(ctx)
 	if ctx.Err() != nil {
 		return false // this node has stopped leading, so reports may be missing
 	}
-	c := readCatalog(p.node.View(), p.cfg)
+	c := readCatalog(p.node.View())
 	if len(c.hosts)+len(c.apps)+len(c.ended)+len(c.kept) == 0 {
 		p.set(map[string]string{})
 		p.last.Store(nil)
 		return false
 	}
 	next := plan{
-		catalog: c, contacts: heard, now: p.node.Now(), began: began, network: p.cfg.Network,
+		snapshot: &snapshot{catalog: c, contacts: heard, now: p.node.Now(), began: began}, network: p.network,
 		seal: func(a *App, h *Host, place string) ([]byte, error) {
-			e, err := p.environment(a)
+			e, err := a.openEnvironment(p.node.Secrets)
 			if err != nil || len(e) == 0 {
 				return nil, err
 			}

@@ -4,15 +4,20 @@ import (
 	"context"
 	"testing"
 	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 // TestAPlanAfterTheEndOfLeadershipIsLeftOut: the nodes' reports may be gone before the loop that plans has ended.
 func TestAPlanAfterTheEndOfLeadershipIsLeftOut(t *testing.T) {
-	b := newBed(t)
-	b.join(Invitation{Role: "back"})
+	w := newWorld(t)
+	w.host("a", back, nil)
+	node := featuretest.Node(w, feature.Node{})
+	p := &placer{node: node, contacts: newContacts(node)}
 	ended, end := context.WithCancel(t.Context())
 	end()
-	if b.placer.plan(ended, b.now()) || b.placer.last.Load() != nil {
+	if p.plan(ended, w.now) || p.last.Load() != nil {
 		t.Error("a node that does not lead has made a plan")
 	}
 }

@@ -31,14 +31,19 @@ const (
 	keepGone      = 7 * 24 * time.Hour // so that a host that was off learns that it has left
 )
 
+// snapshot combines the replicated state with what hosts have reported, at one moment.
+type snapshot struct {
+	*catalog
+	contacts map[string]contact // by host
+	now      time.Time
+	began    time.Time // when this node became the leader; silence before that does not count
+}
+
 // plan decides which hosts run which apps. It compares what is wanted with what is there, and collects the ops that bring both closer
 // together. It does no I/O.
 type plan struct {
-	*catalog
-	contacts map[string]contact
-	now      time.Time
-	began    time.Time // when this node became the leader; silence before that does not count
-	network  netip.Prefix
+	*snapshot
+	network netip.Prefix
 	// seal encrypts the environment of an app for a place on a host.
 	seal func(a *App, h *Host, place string) ([]byte, error)
 
@@ -163,7 +168,7 @@ func (p *plan) number(a *App) {
 
 // frontsOf returns how many fronts an app should have. If the fleet has a domain, the app runs on all fronts, up to maxFronts, because DNS
 // leads visitors to any of them.
-func (p *plan) frontsOf(a *App) int {
+func (p *snapshot) frontsOf(a *App) int {
 	all := 0
 	if p.web.Domain != "" && !a.Worker {
 		for _, h := range p.hosts {

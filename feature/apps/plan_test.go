@@ -20,7 +20,6 @@ type world struct {
 	*apitest.Fleet
 	t        *testing.T
 	now      time.Time
-	cfg      *Config
 	contacts map[string]contact
 	off      map[string]bool
 	earlier  map[string]bool                // hosts whose build has no hostapi.Level
@@ -35,11 +34,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T) *world {
-	cfg := &Config{}
-	if err := cfg.Validate(); err != nil {
-		t.Fatal(err)
-	}
-	return &world{Fleet: apitest.New(t), t: t, now: time.Now(), cfg: cfg, contacts: map[string]contact{}, off: map[string]bool{},
+	return &world{Fleet: apitest.New(t), t: t, now: time.Now(), contacts: map[string]contact{}, off: map[string]bool{},
 		volumes: map[string]hostapi.VolumeState{}, earlier: map[string]bool{}, broken: map[int]bool{}, states: map[string]hostapi.State{}}
 }
 
@@ -63,10 +58,14 @@ func (w *world) app(change func(*App)) {
 	w.Apply(feature.PutObject(kindApp, "shop", a, 0))
 }
 
+func (w *world) snapshot() *snapshot {
+	return &snapshot{catalog: readCatalog(w.View()), contacts: w.contacts, now: w.now}
+}
+
 // pass lets time pass. In each second the hosts report, and the leader makes a plan.
 func (w *world) pass(d time.Duration) {
 	for end := w.now.Add(d); w.now.Before(end); w.now = w.now.Add(time.Second) {
-		c := readCatalog(w.View(), w.cfg)
+		c := readCatalog(w.View())
 		for id := range c.hosts {
 			if w.off[id] {
 				continue
@@ -104,7 +103,7 @@ func (w *world) pass(d time.Duration) {
 			}
 			w.contacts[id] = last.next(last.From, w.now, reports)
 		}
-		w.last = &plan{catalog: readCatalog(w.View(), w.cfg), contacts: w.contacts, now: w.now, network: w.cfg.Network,
+		w.last = &plan{snapshot: w.snapshot(), network: netip.MustParsePrefix("10.64.0.0/12"),
 			seal: func(*App, *Host, string) ([]byte, error) { return nil, nil }}
 		w.last.run()
 		for _, group := range slices.Sorted(maps.Keys(w.last.ops)) {
@@ -119,7 +118,7 @@ func (w *world) pass(d time.Duration) {
 // runs returns where backs run, with their versions.
 func (w *world) runs() string {
 	var all []string
-	for _, p := range readCatalog(w.View(), w.cfg).places {
+	for _, p := range readCatalog(w.View()).places {
 		if !p.Front {
 			all = append(all, fmt.Sprintf("%s:%d", p.Host, p.Version))
 		}
@@ -295,7 +294,11 @@ func TestFiveEarlierVersionsAreKept(t *testing.T) {
 		w.app(func(a *App) { a.Version = version })
 		w.pass(time.Minute)
 	}
-	if got := versionList(versionsOf(w.last.earlier(w.last.apps["shop"]))); got != "8, 7, 5, 4, 3" || len(w.last.versions["shop"]) != 5 {
-		t.Errorf("the earlier versions are %s, and %d are stored", got, len(w.last.versions["shop"]))
+	var got []int
+	for _, r := range w.last.earlier(w.last.apps["shop"]) {
+		got = append(got, r.Version)
+	}
+	if !slices.Equal(got, []int{8, 7, 5, 4, 3}) || len(w.last.versions["shop"]) != 5 {
+		t.Errorf("the earlier versions are %v, and %d are stored", got, len(w.last.versions["shop"]))
 	}
 }

@@ -33,7 +33,7 @@ type appQuota struct {
 // storedQuota is written with every change that a customer makes, so that two changes at a time can't both take what is left.
 type storedQuota struct {
 	appQuota
-	revision uint64
+	revision uint64   `json:"-"`
 	Uploads  []upload `json:"uploads,omitempty"`
 	Replaces uint64   `json:"replaces,omitempty"` // the previous revision, so that each write changes the data and gets a new revision
 }
@@ -128,7 +128,7 @@ func (c *catalog) checkQuota(limit appQuota, a *App) error {
 // withinQuota returns the ops that write the app of a customer, or an error if the app exceeds the quota. The ops fail if the app or the
 // quota has changed meanwhile, or, for a new app, if any customer has created one.
 func (s *service) withinQuota(v *fsm.View, a *App) ([]fsm.Op, error) {
-	q, c := readQuota(v, a.Account, s.node.Now()), readCatalog(v, s.cfg)
+	q, c := readQuota(v, a.Account, s.node.Now()), readCatalog(v)
 	created, known := v.Object(kindCreated, createdID)
 	if q.revision == 0 || !known {
 		return nil, errNoQuota()
@@ -175,7 +175,7 @@ func (s *service) showQuota(ctx context.Context, f httpapi.Fleet, in *quotaInput
 		return nil, httpapi.RefuseField("query.account", "", "is missing")
 	}
 	v := f.View()
-	c := readCatalog(v, s.cfg)
+	c := readCatalog(v)
 	out := appQuotaStatus{account, readQuota(v, account, s.node.Now()).appQuota, c.taken(account, c.ofAccount[account])}
 	return &feature.Output[appQuotaStatus]{Body: out}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -18,8 +19,8 @@ func TestANewVersionThatFailsGoesBack(t *testing.T) {
 	b.start(b.placer.Run)
 	hosts := []*machine{b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}),
 		b.join(Invitation{Role: "back"}), b.join(Invitation{Role: "back"})}
-	good := call[StoredImage](b, "POST", "/v1/app-images", archive(t, "hello"), 200)
-	bad := call[StoredImage](b, "POST", "/v1/app-images", archive(t, "broken"), 200)
+	good := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
+	bad := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "broken"), 200)
 	for _, m := range hosts {
 		m.says = func(b hostapi.Back, p *hostapi.Place) { // containers of the bad image end at once
 			if b.Image.Digest == bad.Digest {

@@ -112,7 +112,7 @@ func (p *plan) proven(a *App, place *Place) bool {
 }
 
 // works reports whether a place runs and is healthy, as its host says.
-func (p *plan) works(place *Place) bool { return p.runs(place) && !p.lastReport(place).Sick }
+func (p *snapshot) works(place *Place) bool { return p.runs(place) && !p.lastReport(place).Sick }
 
 // reached reports whether a back can be reached according to the fronts of its app: one of them reports it as up, or none reports on any
 // back.

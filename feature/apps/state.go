@@ -51,7 +51,7 @@ const (
 // because the machine can stand in its owner's home.
 type Host struct {
 	ID       string `json:"-"`
-	revision uint64
+	revision uint64 `json:"-"`
 
 	Name  string `json:"name,omitempty"` // as the machine calls itself
 	Role  Role   `json:"role"`
@@ -93,9 +93,9 @@ func keyID(h hostapi.Hash) string { return hex.EncodeToString(h[:]) }
 
 // App is a container image, and how many hosts run it.
 type App struct {
-	ID       string `json:"-"` // its name
-	revision uint64
-	changed  time.Time
+	ID       string    `json:"-"` // its name
+	revision uint64    `json:"-"`
+	changed  time.Time `json:"-"`
 
 	Account string `json:"account,omitempty"` // a block on the account stops the app
 	Fronts  int    `json:"fronts"`
@@ -168,10 +168,10 @@ func (a *App) dns() netip.Addr { return hostIn(a.Network, 253) }
 // Place is an app's front or back on a host. It has a copy of all that its host needs, so that a new version of the app does not change the
 // places of the old one.
 type Place struct {
-	ID       string `json:"-"`
-	revision uint64
-	changed  time.Time
-	kept     bool // it only holds a keptVolume
+	ID       string    `json:"-"`
+	revision uint64    `json:"-"`
+	changed  time.Time `json:"-"`
+	kept     bool      `json:"-"` // it only holds a keptVolume
 
 	App     string      `json:"app"`
 	Host    string      `json:"host"`

@@ -21,7 +21,7 @@ func withCopies(t *testing.T, hosts ...string) *world {
 }
 
 func (w *world) assigned(id string) hostapi.Assignments {
-	return readCatalog(w.View(), w.cfg).assignments(id)
+	return readCatalog(w.View()).assignments(id)
 }
 
 func TestACopyKeepsItsTunnelUntilItHasEnded(t *testing.T) {

@@ -24,7 +24,7 @@ const (
 // appTask is a command that runs once, in a container of its own with the app's image, variables and links.
 type appTask struct {
 	ID       string `json:"id" doc:"Also for the query place of GET /v1/apps/{name}/logs"`
-	revision uint64
+	revision uint64 `json:"-"`
 
 	App     string    `json:"app"`
 	Command []string  `json:"command" nullable:"false"`

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 )
 
 // migrating returns a world in which version 1 runs on a, and the command before version 2 on b.
@@ -86,7 +87,7 @@ func TestALaterChangeDoesNotSkipTheCommand(t *testing.T) {
 
 func TestTheCommandFollowsTheDashes(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for name, content := range map[string][]byte{"-new.tar": archive(t, "hello").Bytes(), "work": []byte("#!/bin/sh\n")} {
+	for name, content := range map[string][]byte{"-new.tar": imagetest.Archive(t, "hello").Bytes(), "work": []byte("#!/bin/sh\n")} {
 		if err := os.WriteFile(name, content, 0o755); err != nil {
 			t.Fatal(err)
 		}

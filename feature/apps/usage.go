@@ -24,10 +24,11 @@ const (
 // ends. If a leader dies, its successor counts the time that was not written yet for all copies that still run. What they have sent in
 // that time is not billed.
 type counter struct {
-	*service
-	until   time.Time       // usage before this time is counted
-	sent    map[pair]uint64 // bytes from a back, as a front has last reported them
-	written time.Time
+	node     feature.Node
+	contacts *contacts
+	until    time.Time       // usage before this time is counted
+	sent     map[pair]uint64 // bytes from a back, as a front has last reported them
+	written  time.Time
 
 	lock    sync.Mutex
 	pending map[ledgerOf]*pendingUsage
@@ -42,11 +43,9 @@ type pendingUsage struct {
 	at    time.Time
 }
 
-func newCounter(s *service) *counter {
-	c := &counter{service: s}
-	if s.node.Now != nil { // it is nil while the OpenAPI document is generated
-		c.begin()
-	}
+func newCounter(n feature.Node, hosts *contacts) *counter {
+	c := &counter{node: n, contacts: hosts}
+	c.begin()
 	return c
 }
 
@@ -65,7 +64,7 @@ func (c *counter) Run(ctx context.Context) error {
 	c.written = c.node.Now()
 	pacer := idle.NewPacer(&c.node, c.hasWork)
 	for pacer.Tick(ctx, countEvery) { // sleeps first, because the leader before may still be writing
-		p := &plan{contacts: c.reportedContacts(ctx), catalog: readCatalog(c.node.View(), c.cfg), now: c.node.Now()}
+		p := &snapshot{contacts: c.contacts.reported(ctx), catalog: readCatalog(c.node.View()), now: c.node.Now()}
 		if ctx.Err() != nil {
 			break
 		}
@@ -100,7 +99,7 @@ func (c *counter) lastWritten(now time.Time) time.Time {
 }
 
 // count adds what was used since the last call.
-func (c *counter) count(p *plan) {
+func (c *counter) count(p *snapshot) {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	if c.until.IsZero() {
@@ -138,7 +137,7 @@ func (c *counter) count(p *plan) {
 }
 
 // seen returns what the fronts of a back say: how much the back has sent since the last call, and whether a front reaches it.
-func (c *counter) seen(p *plan, back *Place) (sent uint64, up bool) {
+func (c *counter) seen(p *snapshot, back *Place) (sent uint64, up bool) {
 	for _, f := range p.ofApp[back.App] {
 		if !f.Front || !p.heard(f.Host) {
 			continue

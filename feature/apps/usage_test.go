@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 )
 
 // TestUsageOutlivesAppAndHost: an hour of an app is counted across a change of the leader, its host's owner sees it, and the bill still has
@@ -16,7 +18,7 @@ func TestUsageOutlivesAppAndHost(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
 	back, front := b.join(Invitation{Role: "back", Owner: "ann"}), b.join(Invitation{Role: "front"})
-	stored := call[StoredImage](b, "POST", "/v1/app-images", archive(t, "hello"), 200)
+	stored := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
 	account := "acct-42"
 	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Image: stored.Digest, Account: &account, CPU: 2, Memory: 1 << 30}, 200)
 	b.plan1(back, front)
@@ -73,7 +75,7 @@ func TestAnOwnerIsPaidForAHostThatWasRemovedSoon(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
 	back, front := b.join(Invitation{Role: "back", Owner: "ann"}), b.join(Invitation{Role: "front"})
-	stored := call[StoredImage](b, "POST", "/v1/app-images", archive(t, "hello"), 200)
+	stored := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
 	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Image: stored.Digest}, 200)
 	b.plan1(back, front)
 	b.later(30 * time.Minute)
@@ -91,10 +93,10 @@ func TestAnOwnerIsPaidForAHostThatWasRemovedSoon(t *testing.T) {
 
 // TestLedgersAreBounded: a host with very many apps fills several objects, and the ledgers of old months are deleted.
 func TestLedgersAreBounded(t *testing.T) {
-	b := newBed(t)
+	fleet := apitest.New(t)
 	apply := func(ops []fsm.Op) {
 		t.Helper()
-		for _, r := range b.Apply(fsm.Batch{Ops: ops, Atomic: true}).Items {
+		for _, r := range fleet.Apply(fsm.Batch{Ops: ops, Atomic: true}).Items {
 			if r.Err != nil {
 				t.Fatal(r.Err)
 			}
@@ -106,16 +108,16 @@ func TestLedgersAreBounded(t *testing.T) {
 			Usage: hostapi.Usage{CoreHours: 12345.123456, MemoryHours: 12345.123456, Sent: 1 << 50}})
 	}
 	for _, month := range []string{"2025-11", "2025-12", "2026-12"} {
-		apply(ledgerOps(b.View(), ledgerOf{month, "h1"}, l))
+		apply(ledgerOps(fleet.View(), ledgerOf{month, "h1"}, l))
 	}
-	more := ledgerOps(b.View(), ledgerOf{"2026-12", "h1"}, Ledger{Entries: l.Entries[50:51]})
+	more := ledgerOps(fleet.View(), ledgerOf{"2026-12", "h1"}, Ledger{Entries: l.Entries[50:51]})
 	if len(more) != 1 {
 		t.Errorf("one more entry changes %d objects", len(more))
 	}
 	apply(more)
-	apply(oldLedgers(b.View(), time.Date(2026, 12, 31, 0, 0, 0, 0, time.UTC)))
+	apply(oldLedgers(fleet.View(), time.Date(2026, 12, 31, 0, 0, 0, 0, time.UTC)))
 	months, entries := map[string]bool{}, 0
-	for o := range b.View().Objects(kindUsage) {
+	for o := range fleet.View().Objects(kindUsage) {
 		months[o.ID[:7]] = true
 		entries++
 	}

@@ -33,7 +33,7 @@ func (v volumeSpec) validPath() bool {
 
 // volume says where the data of an app is.
 type volume struct {
-	revision uint64
+	revision uint64 `json:"-"`
 
 	Tenure string `json:"tenure,omitempty"` // of the app
 	Place  string `json:"place"`

@@ -26,7 +26,7 @@ func withVolume(t *testing.T) *world {
 
 // volumeOn returns what a host is told about the volume.
 func (w *world) volumeOn(host string) hostapi.Volume {
-	return *readCatalog(w.View(), w.cfg).assignments(host).Backs[0].Volume
+	return *readCatalog(w.View()).assignments(host).Backs[0].Volume
 }
 
 func TestAVolumeStaysOnItsHost(t *testing.T) {
@@ -74,7 +74,7 @@ func TestALeavingHostKeepsAVolumeUntilAnotherHasIt(t *testing.T) {
 			t.Fatalf("the next host is told %+v", told)
 		}
 		w.volumes["b"] = hostapi.VolumeState{Job: v.Job.ID, Fault: fault}
-		if c := readCatalog(w.View(), w.cfg); len(c.volumesOn("a")) != 1 || len(c.volumesOn("b")) != 0 {
+		if c := readCatalog(w.View()); len(c.volumesOn("a")) != 1 || len(c.volumesOn("b")) != 0 {
 			t.Errorf("before the next host has loaded it, the data counts as on a: %v, on b: %v", c.volumesOn("a"), c.volumesOn("b"))
 		}
 		if w.pass(5 * time.Second); fault != "" {
@@ -118,8 +118,7 @@ func (n *notes) Note(format string, args ...any) { fmt.Fprintf(n, format, args..
 
 func TestAVolumeOfTheImageThatIsNotKeptGetsAWarning(t *testing.T) {
 	var n notes
-	declared := call[StoredImage](newBed(t), "POST", "/v1/app-images", archive(t, "hello"), 200).Volumes
-	warnOfVolumes(&n, declared, &appVolume{Path: "/data"})
+	warnOfVolumes(&n, []string{"/data/files", "/database"}, &appVolume{Path: "/data"})
 	if !strings.Contains(n.String(), "/database") || strings.Contains(n.String(), "/data/") {
 		t.Errorf("the warning is %q", n.String())
 	}
@@ -141,7 +140,7 @@ func annsVolume(t *testing.T) (*bed, *machine, AppRequest) {
 // sendVolume does the job of saving the only volume of this host.
 func (m *machine) sendVolume(content string) {
 	m.b.t.Helper()
-	job := readCatalog(m.b.View(), m.b.cfg).assignments(m.id).Backs[0].Volume.Save
+	job := readCatalog(m.b.View()).assignments(m.id).Backs[0].Volume.Save
 	if err := m.SaveVolume(m.b.t.Context(), job, strings.NewReader(content)); err != nil {
 		m.b.t.Fatal(err)
 	}

@@ -74,6 +74,10 @@ func (c *webConfig) records() domain.Records {
 	return nil
 }
 
+func (c *webConfig) issuerOptions() issuerOptions {
+	return issuerOptions{Domain: c.Domain, Resolver: c.Resolver, ACME: c.ACME, ACMERoots: c.ACMERoots, Records: c.records()}
+}
+
 // securePort is the port at which visitors reach the host names of all apps.
 const securePort = 443
 
@@ -99,7 +103,7 @@ type Web struct {
 // Domain is a host name of a customer that leads to an app.
 type Domain struct {
 	Name     string `json:"-"`
-	revision uint64
+	revision uint64 `json:"-"`
 
 	App     string    `json:"app"`
 	Account string    `json:"account,omitempty"`
@@ -112,7 +116,7 @@ type Domain struct {
 // Certificate is a certificate with its key.
 type Certificate struct {
 	Name     string `json:"-"`
-	revision uint64
+	revision uint64 `json:"-"`
 
 	Chain  [][]byte  `json:"chain"` // DER
 	ACME   string    `json:"acme"`  // the authority's directory

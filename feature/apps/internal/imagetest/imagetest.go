@@ -1,0 +1,43 @@
+// Package imagetest makes container images for tests.
+package imagetest
+
+import (
+	"archive/tar"
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+)
+
+// Archive returns an image as "docker save" makes it, with one file.
+func Archive(t testing.TB, content string) *bytes.Buffer {
+	t.Helper()
+	layer := pack(t, "index.html", content)
+	config := fmt.Sprintf(`{"architecture":"amd64","os":"linux","config":{"Cmd":["/serve"],"ExposedPorts":{"8080/tcp":{}},
+		"Volumes":{"/data/files":{},"/database":{}}},
+		"rootfs":{"type":"layers","diff_ids":["sha256:%x"]}}`,
+		sha256.Sum256(layer.Bytes()))
+	return pack(t, "layer.tar", layer.String(), "config.json", config, "manifest.json",
+		`[{"Config":"config.json","RepoTags":["shop:latest"],"Layers":["layer.tar"]}]`)
+}
+
+// pack makes a tar archive of names and contents.
+func pack(t testing.TB, files ...string) *bytes.Buffer {
+	t.Helper()
+	b := &bytes.Buffer{}
+	w := tar.NewWriter(b)
+	for i := 0; i < len(files); i += 2 {
+		if err := w.WriteHeader(&tar.Header{Name: files[i], Mode: 0o644, Size: int64(len(files[i+1]))}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := io.Copy(w, strings.NewReader(files[i+1])); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
