@@ -4,18 +4,20 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
 // TestAppsHaveIPv6IfTheirFrontHas checks the addresses in the assignments of hosts.
 func TestAppsHaveIPv6IfTheirFrontHas(t *testing.T) {
 	for _, address := range []netip.Addr{{}, netip.MustParseAddr("2001:db8::1")} {
 		w := newWorld(t)
-		w.host("a", back, nil)
-		w.host("f", front, func(h *Host) { h.Address6 = address })
-		w.app(func(*App) {})
+		w.host("a", state.Back, nil)
+		w.host("f", state.Front, func(h *state.Host) { h.Address6 = address })
+		w.app(func(*state.App) {})
 		w.pass(5 * time.Second)
-		c := readCatalog(w.View())
-		b, f := c.assignments("a").Backs[0], c.assignments("f").Fronts[0]
+		c := state.ReadAll(w.View())
+		b, f := assignments(c, "a").Backs[0], assignments(c, "f").Fronts[0]
 		want := 1
 		if address.IsValid() {
 			want = 2

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -66,8 +67,8 @@ func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, 
 // arch returns the processor type of most backs, the hosts that run the apps. An uploaded image must be for it.
 func (s *service) arch() string {
 	count, commonest := map[string]int{}, runtime.GOARCH
-	for _, h := range s.catalogs.now().hosts {
-		if h.Role == back && h.State == ready {
+	for _, h := range s.catalogs.Now().Hosts {
+		if h.Role == state.Back && h.State == state.Ready {
 			if count[h.Arch]++; count[h.Arch] > count[commonest] {
 				commonest = h.Arch
 			}
@@ -107,7 +108,7 @@ type AppRequest struct {
 	Restart  bool  `json:"restart,omitempty" doc:"Replace all copies, as in an update, even if nothing else changes"`
 	OwnHosts *bool `json:"own_hosts,omitempty" doc:"Run only on the hoster's own hosts. By default true for a new app with a link or a volume, if there are any"`
 
-	Volume *volumeSpec `json:"volume,omitempty" doc:"A folder that stays through updates, for an app with one copy. It can't be changed or removed"`
+	Volume *state.VolumeSpec `json:"volume,omitempty" doc:"A folder that stays through updates, for an app with one copy. It can't be changed or removed"`
 }
 
 type putAppInput struct {
@@ -141,8 +142,8 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 		return nil, errNeedsImage(in.Name)
 	case !known:
 		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30, Processes: 256, Files: 4096}
-		a = &App{ID: in.Name, Fronts: 1, Backs: 1, Limits: limits, Worker: b.Worker, Sticky: !b.Worker && checkFinal(v) == nil}
-		a.OwnHosts = readCatalog(v).ownHostsByDefault(b)
+		a = &state.App{ID: in.Name, Fronts: 1, Backs: 1, Limits: limits, Worker: b.Worker, Sticky: !b.Worker && checkFinal(v) == nil}
+		a.OwnHosts = ownHostsByDefault(state.ReadAll(v), b)
 	case b.Account != nil && *b.Account != a.Account && (a.Account != "" || b.Image != ""):
 		return nil, otherAccount(a)
 	}
@@ -159,14 +160,14 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 	if err := s.changeVolume(a, b.Volume); err != nil {
 		return nil, err
 	}
-	if web, _ := feature.GetObject[Web](v, kindWeb, webID); b.Listen == securePort && web.Domain != "" {
+	if web, _ := feature.GetObject[state.Web](v, state.KindWeb, state.WebID); b.Listen == securePort && web.Domain != "" {
 		return nil, httpapi.RefuseField("body.listen", b.Listen, "is the port of all host names; choose another one")
 	}
 	if why := portTaken(v, a, listen); why != "" {
 		return nil, httpapi.RefuseField("body.listen", b.Listen, "%s", why)
 	}
 	if !known {
-		if err := readCatalog(v).inherit(v, a); err != nil {
+		if err := inherit(state.ReadAll(v), v, a); err != nil {
 			return nil, err
 		}
 	}
@@ -200,13 +201,13 @@ func errNotStored(digest string) error {
 }
 
 // otherAccount refuses a change of an app for an account that does not have it.
-func otherAccount(a *App) error {
+func otherAccount(a *state.App) error {
 	return httpapi.Refuse(wire.CodeConflict, `there is an app %s already, of %s. Give the new app another name; "palisade app transfer" `+
 		"gives an app to another account", a.ID, cmp.Or(a.Account, "no account"))
 }
 
 // readApp returns the present state with an app, which is nil if there is none.
-func readApp(ctx context.Context, f httpapi.Fleet, name string) (*fsm.View, *App, error) {
+func readApp(ctx context.Context, f httpapi.Fleet, name string) (*fsm.View, *state.App, error) {
 	v, err := f.ReadStrong(ctx)
 	if err == nil {
 		err = checkBuilds(v)
@@ -214,18 +215,18 @@ func readApp(ctx context.Context, f httpapi.Fleet, name string) (*fsm.View, *App
 	if err != nil {
 		return nil, nil, err
 	}
-	o, known := v.Object(kindApp, name)
+	o, known := v.Object(state.KindApp, name)
 	if !known {
 		return v, nil, nil
 	}
-	a, _ := feature.ReadObject[App](o)
-	a.ID, a.revision = o.ID, o.Revision
+	a, _ := feature.ReadObject[state.App](o)
+	a.ID, a.Revision = o.ID, o.Revision
 	return v, &a, nil
 }
 
 // storeApp checks an app, and writes it unless it has changed since it was read.
-func (s *service) storeApp(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, a *App) (*putAppOutput, error) {
-	if field, why := a.fault(a.ID); why != "" {
+func (s *service) storeApp(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, a *state.App) (*putAppOutput, error) {
+	if field, why := a.Fault(a.ID); why != "" {
 		location := "body." + field
 		if field == "name" {
 			location = "path.name"
@@ -237,20 +238,20 @@ func (s *service) storeApp(ctx context.Context, f httpapi.Fleet, in httpapi.Writ
 	if f.Customer(ctx) != "" {
 		res, err = s.proposeWithinQuota(ctx, f, in, a)
 	} else {
-		res, err = f.Propose(ctx, in, feature.PutObject(kindApp, a.ID, a, a.revision),
+		res, err = f.Propose(ctx, in, feature.PutObject(state.KindApp, a.ID, a, a.Revision),
 			httpapi.Fields{"environment": {Location: "body.environment"}, "listen": {Location: "body.listen", Value: a.Listen}})
 	}
 	if err != nil {
 		return nil, err
 	}
 	p := s.present(ctx)
-	written, _ := feature.ReadObject[App](res.Object) // the catalog may not have it yet, or have a later one
+	written, _ := feature.ReadObject[state.App](res.Object) // the catalog may not have it yet, or have a later one
 	written.ID = a.ID
 	return &putAppOutput{httpapi.Wrote(res, res.Object.Revision), s.statusFor(ctx, f, p, &written, leaderAnswer{})}, nil
 }
 
 // change applies a request to an app.
-func (s *service) change(ctx context.Context, a *App, b *AppRequest) error {
+func (s *service) change(ctx context.Context, a *state.App, b *AppRequest) error {
 	switch {
 	case b.Worker && !a.Worker:
 		return httpapi.RefuseField("body.worker", true, "is only for a new app; give the worker a name of its own")
@@ -264,7 +265,7 @@ func (s *service) change(ctx context.Context, a *App, b *AppRequest) error {
 		a.Command = *b.Command
 	}
 	if len(b.Before) > 0 {
-		a.Before = &firstTask{Command: b.Before, Asked: s.node.Now()}
+		a.Before = &state.FirstTask{Command: b.Before, Asked: s.node.Now()}
 	}
 	if b.Image != "" {
 		a.Failed = nil
@@ -301,7 +302,7 @@ func (s *service) change(ctx context.Context, a *App, b *AppRequest) error {
 }
 
 // setImage gives an app another image. The app takes the port of that image, unless its port was chosen to differ from the old image's.
-func (s *service) setImage(ctx context.Context, a *App, digest string) error {
+func (s *service) setImage(ctx context.Context, a *state.App, digest string) error {
 	stored, config, err := s.images.describeImage(ctx, digest)
 	if errors.Is(err, errNoImage) || errors.Is(err, fs.ErrNotExist) {
 		return errNotStored(digest)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/domain"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -22,15 +23,15 @@ type AppDomain struct {
 }
 
 // appDomains returns the names of an app, the fleet's own first. waits is the leader's answer to askWaits.
-func (p *snapshot) appDomains(a *App, waits map[string]string) []AppDomain {
+func (p *snapshot) appDomains(a *state.App, waits map[string]string) []AppDomain {
 	ready := map[string]bool{}
-	for _, place := range p.ofApp[a.ID] {
+	for _, place := range p.OfApp[a.ID] {
 		for _, d := range p.contacts[place.Host].Places[place.ID].Domains {
 			ready[d.Name] = ready[d.Name] || d.Secure && p.runs(place)
 		}
 	}
-	names := p.names(a)
-	for _, d := range p.domainsOf[a.ID] {
+	names := p.Names(a)
+	for _, d := range p.DomainsOf[a.ID] {
 		if d.Free.IsZero() && d.Proven.IsZero() {
 			names = append(names, d.Name)
 		}
@@ -38,17 +39,17 @@ func (p *snapshot) appDomains(a *App, waits map[string]string) []AppDomain {
 	var all []AppDomain
 	for _, name := range names {
 		record := name
-		if name == p.ownName(a) {
-			record = p.web.Domain // one wildcard record leads the names of all apps to the fronts
+		if name == p.OwnName(a) {
+			record = p.Web.Domain // one wildcard record leads the names of all apps to the fronts
 		}
 		dns := waits[forDNS+record]
-		d := AppDomain{Name: name, State: "ready", Reason: cmp.Or(dns, waits[forCertificate+p.certificateOf(name)])}
-		certificate := p.certificates[p.certificateOf(name)]
+		d := AppDomain{Name: name, State: "ready", Reason: cmp.Or(dns, waits[forCertificate+p.CertificateOf(name)])}
+		certificate := p.Certificates[p.CertificateOf(name)]
 		if dns != "" || !ready[name] || certificate != nil && p.now.After(certificate.Until) {
 			d.State = "waiting"
 		}
-		if of := p.domains[name]; of != nil && of.Proven.IsZero() {
-			d.Record = fmt.Sprintf("%s. CNAME %s.", name, p.ownName(a))
+		if of := p.Domains[name]; of != nil && of.Proven.IsZero() {
+			d.Record = fmt.Sprintf("%s. CNAME %s.", name, p.OwnName(a))
 		}
 		all = append(all, d)
 	}
@@ -74,29 +75,29 @@ func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInpu
 	if err := checkBuilds(v); err != nil {
 		return nil, err
 	}
-	c := readCatalog(v)
-	a := c.apps[in.Name]
+	c := state.ReadAll(v)
+	a := c.Apps[in.Name]
 	name, fault := domain.Name(in.Domain)
 	switch {
 	case a == nil || !mayUse(ctx, f, a.Account):
 		return nil, errNoApp(in.Name)
 	case a.Worker:
 		return nil, httpapi.Refuse(wire.CodeConflict, "%s is a worker, and has no visitors", a.ID)
-	case c.web.Domain == "":
+	case c.Web.Domain == "":
 		return nil, httpapi.Refuse(wire.CodeConflict,
 			"the fleet has no domain that names could lead to: set apps.domain in the config file of the nodes")
 	case fault != nil:
 		return nil, httpapi.RefuseField("path.domain", in.Domain, "%s", fault)
-	case name == c.web.Domain || strings.HasSuffix(name, "."+c.web.Domain):
-		return nil, httpapi.RefuseField("path.domain", in.Domain, "belongs to the fleet, which gives each app a name below %s", c.web.Domain)
+	case name == c.Web.Domain || strings.HasSuffix(name, "."+c.Web.Domain):
+		return nil, httpapi.RefuseField("path.domain", in.Domain, "belongs to the fleet, which gives each app a name below %s", c.Web.Domain)
 	}
 	if f.Customer(ctx) != "" {
 		if err := s.admitDomain(ctx, c, a, name); err != nil {
 			return nil, err
 		}
 	}
-	d := Domain{App: a.ID, Account: a.Account}
-	if previous := c.domains[name]; previous != nil {
+	d := state.Domain{App: a.ID, Account: a.Account}
+	if previous := c.Domains[name]; previous != nil {
 		switch {
 		// A name that was never proven to belong to its app can be taken by another app.
 		case previous.Free.IsZero() && !previous.Proven.IsZero() && previous.App != a.ID:
@@ -108,7 +109,7 @@ func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInpu
 			d.Proven = previous.Proven
 		}
 	}
-	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(kindDomain, name, d, 0), nil)
+	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(state.KindDomain, name, d, 0), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -126,11 +127,11 @@ type noDomainOutput struct{ httpapi.WriteHeaders }
 
 func (s *service) removeDomain(ctx context.Context, f httpapi.Fleet, in *domainInput) (*noDomainOutput, error) {
 	name, fault := domain.Name(in.Domain)
-	c := readCatalog(f.View())
-	if d := c.domains[name]; fault != nil || d == nil || d.App != in.Name || !mayUse(ctx, f, c.accountOf(d)) {
+	c := state.ReadAll(f.View())
+	if d := c.Domains[name]; fault != nil || d == nil || d.App != in.Name || !mayUse(ctx, f, c.AccountOf(d)) {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "the app %s has no domain %s", httpapi.Echo(in.Name), httpapi.Echo(in.Domain))
 	}
-	res, err := f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: kindDomain, ID: name}, nil)
+	res, err := f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: state.KindDomain, ID: name}, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -23,7 +24,7 @@ type transferInput struct {
 }
 
 // existingApp is like readApp, but fails if the caller has no such app, or if the leader's build is too old for the change.
-func (s *service) existingApp(ctx context.Context, f httpapi.Fleet, name string) (*catalog, *App, error) {
+func (s *service) existingApp(ctx context.Context, f httpapi.Fleet, name string) (*state.Catalog, *state.App, error) {
 	v, a, err := readApp(ctx, f, name)
 	switch {
 	case err != nil:
@@ -31,7 +32,7 @@ func (s *service) existingApp(ctx context.Context, f httpapi.Fleet, name string)
 	case a == nil || !mayUse(ctx, f, a.Account):
 		return nil, nil, errNoApp(name)
 	}
-	return readCatalog(v), a, s.checkLeader(ctx, f)
+	return state.ReadAll(v), a, s.checkLeader(ctx, f)
 }
 
 // transferApp gives an app to another account. With a new tenure, the app loses its copies, releases and output.
@@ -47,7 +48,7 @@ func (s *service) transferApp(ctx context.Context, f httpapi.Fleet, in *transfer
 		return nil, httpapi.Refuse(wire.CodeConflict,
 			"%s would lose its volume; save that, and load it into a new app of the other account", a.ID)
 	}
-	a.Account, a.Tenure, a.Sealed, a.Variables, a.Set = in.Body.Account, newTenure(), nil, nil, in.Body.Environment
+	a.Account, a.Tenure, a.Sealed, a.Variables, a.Set = in.Body.Account, state.NewTenure(), nil, nil, in.Body.Environment
 	a.Links, a.Before = nil, nil
 	return s.storeApp(ctx, f, in.WriteInput, a)
 }
@@ -70,8 +71,8 @@ func (s *service) rollBack(ctx context.Context, f httpapi.Fleet, in *rollbackInp
 	if err != nil {
 		return nil, err
 	}
-	earlier := c.earlier(a)
-	i := slices.IndexFunc(earlier, func(r *Release) bool { return in.Body.Version == 0 || r.Version == in.Body.Version })
+	earlier := c.Earlier(a)
+	i := slices.IndexFunc(earlier, func(r *state.Release) bool { return in.Body.Version == 0 || r.Version == in.Body.Version })
 	if len(earlier) == 0 {
 		return nil, httpapi.Refuse(wire.CodeConflict, "no earlier version of %s has worked", a.ID)
 	}
@@ -81,26 +82,19 @@ func (s *service) rollBack(ctx context.Context, f httpapi.Fleet, in *rollbackInp
 	if _, _, err := s.images.describeImage(ctx, earlier[i].Image.Digest); err != nil {
 		return nil, httpapi.Refuse(wire.CodeConflict, "the image of version %d can't be read: %s", earlier[i].Version, err)
 	}
-	a.returnTo(earlier[i])
-	a.Newest, a.StopFirst, a.Failed = max(a.Newest, c.apps[a.ID].Version), in.Body.StopFirst, nil
+	a.ReturnTo(earlier[i])
+	a.Newest, a.StopFirst, a.Failed = max(a.Newest, c.Apps[a.ID].Version), in.Body.StopFirst, nil
 	return s.storeApp(ctx, f, in.WriteInput, a)
 }
 
-// earlier returns the versions of an app that have worked, without the present one, the newest first.
-func (c *catalog) earlier(a *App) []*Release {
-	all := slices.DeleteFunc(append([]*Release{c.releases[a.ID]}, c.versions[a.ID]...), func(r *Release) bool {
-		return r == nil || r.Version == a.Version || r.Version < a.First
-	})
-	return all[:min(len(all), keptVersions)]
-}
-
-func versionsOf(releases []*Release) (all []AppVersion) {
+func versionsOf(releases []*state.Release) (all []AppVersion) {
 	for _, r := range releases {
 		all = append(all, AppVersion{Version: r.Version, Image: r.Image.Digest, Since: r.At})
 	}
 	return all
 }
 
+// versionList returns the numbers of versions for people, as in "8, 7, 5".
 func versionList(versions []AppVersion) string {
 	var numbers []string
 	for _, v := range versions {

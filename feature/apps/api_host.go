@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -43,7 +44,7 @@ type ListedHost struct {
 func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[HostList], error) {
 	p, used := s.present(ctx), usageIn(ctx, f, s.month())
 	out := HostList{Items: []ListedHost{}}
-	for _, h := range p.hosts {
+	for _, h := range p.Hosts {
 		listed := ListedHost{
 			ID: h.ID, Name: h.Name, Role: h.Role, State: h.State, Owner: h.Owner, Address: h.Address,
 			Offer: h.Offer, Free: p.left(h), Runtime: h.Runtime, Apps: []string{}, Own: h.Own,
@@ -52,10 +53,10 @@ func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (
 		if heard := p.contacts[h.ID].Heard; !heard.IsZero() {
 			listed.Heard = &heard
 		}
-		if h.State == ready && !p.heard(h.ID) {
+		if h.State == state.Ready && !p.heard(h.ID) {
 			listed.State = "silent"
 		}
-		for _, place := range p.onHost[h.ID] {
+		for _, place := range p.OnHost[h.ID] {
 			listed.Apps = append(listed.Apps, place.App)
 		}
 		out.Items = append(out.Items, listed)
@@ -66,7 +67,7 @@ func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (
 
 // present returns all hosts and apps as they are now.
 func (s *service) present(ctx context.Context) *snapshot {
-	return &snapshot{catalog: readCatalog(s.node.View()), contacts: s.contacts.current(ctx), now: s.node.Now()}
+	return &snapshot{Catalog: state.ReadAll(s.node.View()), contacts: s.contacts.current(ctx), now: s.node.Now()}
 }
 
 // Invitation is the body of POST /v1/hosts: the role, owner and address of a new host.
@@ -90,21 +91,21 @@ func (s *service) invite(ctx context.Context, f httpapi.Fleet, in *inviteInput) 
 	if err := checkBuilds(v); err != nil {
 		return nil, err
 	}
-	c := readCatalog(v)
-	c.readNodes(v, s.cfg.endpoints())
-	if len(c.nodes) == 0 || len(c.pins) == 0 {
+	c := state.ReadAll(v)
+	c.ReadNodes(v, s.cfg.endpoints())
+	if len(c.Nodes) == 0 || len(c.Pins) == 0 {
 		return nil, httpapi.Refuse(wire.CodeConflict, "hosts can't reach any node: set apps.listen in the config file of the nodes")
 	}
-	h := Host{Role: in.Body.Role, Owner: hostapi.CleanLine(in.Body.Owner), Address: in.Body.Address, State: invited,
+	h := state.Host{Role: in.Body.Role, Owner: hostapi.CleanLine(in.Body.Owner), Address: in.Body.Address, State: state.Invited,
 		Until: s.node.Now().Add(tokenLife).Truncate(time.Second)}
-	if h.Role == back && h.Address.IsValid() {
+	if h.Role == state.Back && h.Address.IsValid() {
 		return nil, httpapi.RefuseField("body.address", h.Address, "is for fronts; a back needs no public address, and its own is not stored")
 	}
-	id := newID("h")
-	token := hostapi.Token{Nodes: c.nodesFor(id), Pin: c.pins[len(c.pins)-1], Role: h.Role, Secret: hostapi.NewSecret()}
+	id := state.NewID("h")
+	token := hostapi.Token{Nodes: c.NodesFor(id), Pin: c.Pins[len(c.Pins)-1], Role: h.Role, Secret: hostapi.NewSecret()}
 	h.Invitation = hostapi.SecretHash(token.Secret)
-	_, err := s.node.Commit(ctx, f.Caller(ctx), feature.PutObject(kindHost, id, h, 0),
-		feature.PutObject(kindKey, keyID(h.Invitation), hostKey{Host: id}, 0))
+	_, err := s.node.Commit(ctx, f.Caller(ctx), feature.PutObject(state.KindHost, id, h, 0),
+		feature.PutObject(state.KindKey, state.KeyID(h.Invitation), state.HostKey{Host: id}, 0))
 	if err != nil {
 		return nil, problem(err)
 	}
@@ -121,22 +122,22 @@ type removeHostInput struct {
 type noOutput struct{}
 
 func (s *service) removeHost(ctx context.Context, f httpapi.Fleet, in *removeHostInput) (*noOutput, error) {
-	o, known := f.View().Object(kindHost, in.ID)
+	o, known := f.View().Object(state.KindHost, in.ID)
 	if !known {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no host %s", httpapi.Echo(in.ID))
 	}
-	h, _ := feature.ReadObject[Host](o)
-	if !in.Now && (h.State == ready || h.State == leaving) {
+	h, _ := feature.ReadObject[state.Host](o)
+	if !in.Now && (h.State == state.Ready || h.State == state.Leaving) {
 		return &noOutput{}, s.sendAway(ctx, f.Caller(ctx), in.ID)
 	}
-	if apps := readCatalog(f.View()).volumesOn(in.ID); len(apps) > 0 && !in.DeleteVolumes {
+	if apps := state.ReadAll(f.View()).VolumesOn(in.ID); len(apps) > 0 && !in.DeleteVolumes {
 		return nil, httpapi.Refuse(wire.CodeConflict, "the volumes of these apps would be lost with the host: %s. Without --now, it hands "+
 			"them over first; with --delete-volumes, they are deleted", strings.Join(apps, ", "))
 	}
-	ops := []fsm.Op{fsm.DeleteObject{Kind: kindHost, ID: in.ID, IfRevision: o.Revision},
-		fsm.DeleteObject{Kind: kindKey, ID: keyID(h.Invitation)}}
+	ops := []fsm.Op{fsm.DeleteObject{Kind: state.KindHost, ID: in.ID, IfRevision: o.Revision},
+		fsm.DeleteObject{Kind: state.KindKey, ID: state.KeyID(h.Invitation)}}
 	if h.Token != (hostapi.Hash{}) {
-		ops = append(ops, fsm.DeleteObject{Kind: kindKey, ID: keyID(h.Token)})
+		ops = append(ops, fsm.DeleteObject{Kind: state.KindKey, ID: state.KeyID(h.Token)})
 	}
 	_, err := s.node.Commit(ctx, f.Caller(ctx), ops...)
 	return &noOutput{}, problem(err)

@@ -8,10 +8,12 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
+// keptPath is the route of kept volumes.
 const keptPath = "/v1/app-volumes"
 
 // keptVolumeList is the body of GET /v1/app-volumes.
@@ -34,20 +36,20 @@ type keptVolumeStatus struct {
 	AtRisk   bool      `json:"at_risk,omitempty" doc:"The upgrade is not final, and a node with the earlier version would delete it"`
 }
 
-func (c *catalog) keptStatus(v *volume) keptVolumeStatus {
+func keptStatus(c *state.Catalog, v *state.Volume) keptVolumeStatus {
 	k := v.Kept
 	return keptVolumeStatus{
 		ID: v.Place, App: k.App, Account: k.Account, Path: k.Spec.Path, Size: k.Spec.Size, Since: k.Since, Until: k.Until,
-		Replaced: k.Replaced, Saved: v.Saved.Digest != "", Fault: v.Last.Fault, AtRisk: !c.keepsVolumes,
+		Replaced: k.Replaced, Saved: v.Saved.Digest != "", Fault: v.Last.Fault, AtRisk: !c.KeepsVolumes,
 	}
 }
 
 func (s *service) listKept(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[keptVolumeList], error) {
 	out := keptVolumeList{Items: []keptVolumeStatus{}}
-	c := readCatalog(f.View())
-	for _, v := range c.kept {
+	c := state.ReadAll(f.View())
+	for _, v := range c.Kept {
 		if mayUse(ctx, f, v.Kept.Account) {
-			out.Items = append(out.Items, c.keptStatus(v))
+			out.Items = append(out.Items, keptStatus(c, v))
 		}
 	}
 	slices.SortFunc(out.Items, func(x, y keptVolumeStatus) int { return y.Since.Compare(x.Since) })
@@ -59,13 +61,13 @@ type keptInput struct {
 }
 
 // existingKept returns a kept volume that the caller may use.
-func (s *service) existingKept(ctx context.Context, f httpapi.Fleet, id string) (*catalog, *volume, error) {
+func (s *service) existingKept(ctx context.Context, f httpapi.Fleet, id string) (*state.Catalog, *state.Volume, error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	c := readCatalog(view)
-	if v := c.kept[id]; v != nil && mayUse(ctx, f, v.Kept.Account) {
+	c := state.ReadAll(view)
+	if v := c.Kept[id]; v != nil && mayUse(ctx, f, v.Kept.Account) {
 		return c, v, nil
 	}
 	return nil, nil, httpapi.Refuse(wire.CodeNotFound, "there is no kept volume %s", httpapi.Echo(id))
@@ -77,9 +79,9 @@ func (s *service) saveKept(ctx context.Context, f httpapi.Fleet, in *keptInput) 
 		return nil, err
 	}
 	if v.Job != nil || v.Saved.Digest != "" {
-		return &feature.Output[keptVolumeStatus]{Body: c.keptStatus(v)}, nil
+		return &feature.Output[keptVolumeStatus]{Body: keptStatus(c, v)}, nil
 	}
-	v.Job, v.Last = &volumeJob{ID: newID("j"), Asked: s.node.Now()}, volumeResult{}
+	v.Job, v.Last = &state.VolumeJob{ID: state.NewID("j"), Asked: s.node.Now()}, state.VolumeResult{}
 	if customer := f.Customer(ctx); customer != "" {
 		done, err := s.admitUpload(f.View(), customer, true)
 		if err != nil {
@@ -90,8 +92,8 @@ func (s *service) saveKept(ctx context.Context, f httpapi.Fleet, in *keptInput) 
 			return nil, err
 		}
 	}
-	_, err = s.node.Commit(ctx, f.Caller(ctx), v.put(keptID(v.Place)))
-	return &feature.Output[keptVolumeStatus]{Body: c.keptStatus(v)}, problem(err)
+	_, err = s.node.Commit(ctx, f.Caller(ctx), v.Put(state.KeptID(v.Place)))
+	return &feature.Output[keptVolumeStatus]{Body: keptStatus(c, v)}, problem(err)
 }
 
 func (s *service) sendKept(ctx context.Context, f httpapi.Fleet, in *keptInput, w http.ResponseWriter, r *http.Request) error {
@@ -117,6 +119,6 @@ func (s *service) removeKept(ctx context.Context, f httpapi.Fleet, in *keptInput
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.node.Commit(ctx, f.Caller(ctx), c.deleteKept(v)...)
+	_, err = s.node.Commit(ctx, f.Caller(ctx), c.DeleteKept(v)...)
 	return &noOutput{}, problem(err)
 }

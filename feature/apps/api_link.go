@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -24,6 +25,7 @@ type linkRequest struct {
 	Name    string     `json:"name,omitempty" maxLength:"255" doc:"Host name at which the app reaches the VM; by default the value of vm"`
 }
 
+// hostName returns the name at which the app reaches the VM.
 func (r *linkRequest) hostName() string { return strings.ToLower(cmp.Or(r.Name, r.VM)) }
 
 // appLink is a VM that an app reaches.
@@ -40,29 +42,29 @@ type appLink struct {
 var linkName = regexp.MustCompile(`^[a-z]([a-z0-9.-]{0,61}[a-z0-9])?$`)
 
 // changeLinks applies the fields Link and Unlink of a request.
-func changeLinks(v *fsm.View, a *App, b *AppRequest) error {
+func changeLinks(v *fsm.View, a *state.App, b *AppRequest) error {
 	for _, name := range b.Unlink {
-		i := slices.IndexFunc(a.Links, func(l vmLink) bool { return l.Name == strings.ToLower(name) })
+		i := slices.IndexFunc(a.Links, func(l state.VMLink) bool { return l.Name == strings.ToLower(name) })
 		if i < 0 {
 			return httpapi.Refuse(wire.CodeNotFound, "the app %s has no link %s", a.ID, httpapi.Echo(name))
 		}
 		a.Links = slices.Delete(a.Links, i, i+1)
 	}
 	for _, r := range b.Link {
-		if err := a.link(v, r); err != nil {
+		if err := addLink(a, v, r); err != nil {
 			return httpapi.RefuseField("body.link", r.VM, "%s", err)
 		}
 	}
 	return nil
 }
 
-func (a *App) link(v *fsm.View, r linkRequest) error {
+func addLink(a *state.App, v *fsm.View, r linkRequest) error {
 	vm, err := ownVM(v, a.Account, r.VM)
 	if err != nil {
 		return err
 	}
-	l := vmLink{Name: r.hostName(), VM: vm.ID}
-	i := slices.IndexFunc(a.Links, func(other vmLink) bool { return other.Name == l.Name })
+	l := state.VMLink{Name: r.hostName(), VM: vm.ID}
+	i := slices.IndexFunc(a.Links, func(other state.VMLink) bool { return other.Name == l.Name })
 	if i >= 0 {
 		r.Address = cmp.Or(r.Address, a.Links[i].Address)
 	}
@@ -71,7 +73,7 @@ func (a *App) link(v *fsm.View, r linkRequest) error {
 	} else if l.Address, err = addressIn(vm, r.Address); err != nil {
 		return err
 	}
-	same := slices.IndexFunc(a.Links, func(other vmLink) bool { return other.VM == l.VM && other.Address == l.Address })
+	same := slices.IndexFunc(a.Links, func(other state.VMLink) bool { return other.VM == l.VM && other.Address == l.Address })
 	switch {
 	case !linkName.MatchString(l.Name) || l.Name == "localhost":
 		return fmt.Errorf("needs a host name of letters, digits and hyphens, as in db=%s:%d", vm.ID, r.Port)
@@ -79,11 +81,11 @@ func (a *App) link(v *fsm.View, r linkRequest) error {
 		return fmt.Errorf("can't have the name %s, which leads to %s at %s; unlink that first", l.Name, a.Links[i].VM, a.Links[i].Address)
 	case i != same:
 		return fmt.Errorf("is linked as %s already; use that name", a.Links[same].Name)
-	case i < 0 && len(a.Links) == maxLinks,
-		i >= 0 && len(a.Links[i].Ports) == maxLinkPorts && !slices.Contains(a.Links[i].Ports, r.Port):
-		return fmt.Errorf("is too much: an app can have %d links with %d ports each", maxLinks, maxLinkPorts)
+	case i < 0 && len(a.Links) == state.MaxLinks,
+		i >= 0 && len(a.Links[i].Ports) == state.MaxLinkPorts && !slices.Contains(a.Links[i].Ports, r.Port):
+		return fmt.Errorf("is too much: an app can have %d links with %d ports each", state.MaxLinks, state.MaxLinkPorts)
 	case i < 0:
-		for slices.ContainsFunc(a.Links, func(other vmLink) bool { return other.Slot == l.Slot }) {
+		for slices.ContainsFunc(a.Links, func(other state.VMLink) bool { return other.Slot == l.Slot }) {
 			l.Slot++
 		}
 		i, a.Links = len(a.Links), append(a.Links, l)
@@ -130,10 +132,10 @@ func addressIn(vm *fsm.VM, chosen netip.Addr) (netip.Addr, error) {
 }
 
 // linksOf returns the links of an app, with what the nodes of their VMs say.
-func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *snapshot, a *App) (all []appLink) {
+func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *snapshot, a *state.App) (all []appLink) {
 	v := f.View()
 	for _, l := range a.Links {
-		vm := linkedVM(v, a, l)
+		vm := state.LinkedVM(v, a, l)
 		if vm == nil {
 			continue
 		}
@@ -144,10 +146,10 @@ func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *snapshot, a *
 			shown.State, shown.Reason = "blocked", "a block holds on the VM, or on one of these ports"
 		case vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating:
 			shown.Reason = "the VM is " + string(vm.State)
-		case slices.ContainsFunc(p.ofApp[a.ID], func(place *Place) bool { return p.outdated(a, place) }):
+		case slices.ContainsFunc(p.OfApp[a.ID], func(place *state.Place) bool { return p.outdated(a, place) }):
 			shown.Reason = "a host of the app runs an earlier version of Palisade"
 		default:
-			if shown.Reason = askLink(ctx, f, vm.Node, linkID(a, l)); shown.Reason == "" {
+			if shown.Reason = askLink(ctx, f, vm.Node, state.LinkID(a, l)); shown.Reason == "" {
 				shown.State = "ready"
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 )
 
@@ -34,16 +35,16 @@ type AppLine struct {
 func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) (*feature.Output[AppLines], error) {
 	limit := min(in.Limit, maxLines)
 	q := linesQuery{App: in.Name, Since: in.Since, Limit: limit + 1, Place: in.Place} // one more line shows that there are earlier ones
-	a, known := feature.GetObject[App](s.node.View(), kindApp, in.Name)
+	a, known := feature.GetObject[state.App](s.node.View(), state.KindApp, in.Name)
 	owner := a
 	if !known {
-		owner, _ = feature.GetObject[App](s.node.View(), kindEnded, in.Name)
+		owner, _ = feature.GetObject[state.App](s.node.View(), state.KindEnded, in.Name)
 	}
 	if !mayUse(ctx, f, owner.Account) {
 		return nil, errNoApp(in.Name)
 	}
 	if known || !owner.Ended.IsZero() {
-		q.Prefix = owner.placePrefix()
+		q.Prefix = owner.PlacePrefix()
 	}
 	if in.Cursor != "" {
 		if q.Before = parseCursor(in.Cursor); q.Before == nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 )
 
@@ -28,18 +29,18 @@ type AppStatus struct {
 	State   string `json:"state" enum:"starting,running,failed,blocked" doc:"running: visitors get answers, maybe from too few copies"`
 	Reason  string `json:"reason,omitempty" doc:"Why it does not run, or not as it should"`
 	// Addresses are URLs. All of them lead to the same copies.
-	Addresses []string       `json:"addresses" nullable:"false" doc:"Where visitors reach it"`
-	Domains   []AppDomain    `json:"domains,omitempty" doc:"Its host names. The first one is below the fleet's domain"`
-	Failed    *FailedVersion `json:"failed,omitempty" doc:"A newer version that did not start, so the app went back to this one"`
-	Fronts    int            `json:"fronts" doc:"How many fronts it should have"`
-	Backs     int            `json:"backs" doc:"How many copies should run"`
-	Image     string         `json:"image" doc:"Digest of the container image"`
-	Version   int            `json:"version" doc:"Grows with each change that needs new containers"`
-	Port      uint16         `json:"port" doc:"Where it listens in its container"`
-	Limits    hostapi.Limits `json:"limits" doc:"Limits of each copy"`
-	Variables []string       `json:"variables,omitempty" doc:"Names of its environment variables"`
-	Places    []AppPlace     `json:"places" nullable:"false"`
-	Usage     *hostapi.Usage `json:"usage,omitempty" doc:"What it has used in this month (UTC). Only in the answer of GET /v1/apps/{name}"`
+	Addresses []string             `json:"addresses" nullable:"false" doc:"Where visitors reach it"`
+	Domains   []AppDomain          `json:"domains,omitempty" doc:"Its host names. The first one is below the fleet's domain"`
+	Failed    *state.FailedVersion `json:"failed,omitempty" doc:"A newer version that did not start, so the app went back to this one"`
+	Fronts    int                  `json:"fronts" doc:"How many fronts it should have"`
+	Backs     int                  `json:"backs" doc:"How many copies should run"`
+	Image     string               `json:"image" doc:"Digest of the container image"`
+	Version   int                  `json:"version" doc:"Grows with each change that needs new containers"`
+	Port      uint16               `json:"port" doc:"Where it listens in its container"`
+	Limits    hostapi.Limits       `json:"limits" doc:"Limits of each copy"`
+	Variables []string             `json:"variables,omitempty" doc:"Names of its environment variables"`
+	Places    []AppPlace           `json:"places" nullable:"false"`
+	Usage     *hostapi.Usage       `json:"usage,omitempty" doc:"What it has used in this month (UTC). Only in the answer of GET /v1/apps/{name}"`
 
 	Serving []int        `json:"serving" nullable:"false" doc:"The versions that have proven to work and get visitors now, as the fronts report"`
 	Earlier []AppVersion `json:"earlier_versions,omitempty" doc:"Versions to which it can be rolled back, the newest first"`
@@ -48,10 +49,10 @@ type AppStatus struct {
 	Sticky  bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one copy"`
 	Links   []appLink    `json:"links,omitempty" doc:"VMs that it reaches. Only in the answer of GET /v1/apps/{name}"`
 
-	Worker  bool       `json:"worker,omitempty" doc:"It has no port and no visitors"`
-	Command []string   `json:"command,omitempty" doc:"What it runs in place of the image's ENTRYPOINT and CMD"`
-	Tasks   []appTask  `json:"tasks,omitempty" doc:"Its last tasks, oldest first"`
-	Volume  *appVolume `json:"volume,omitempty"`
+	Worker  bool            `json:"worker,omitempty" doc:"It has no port and no visitors"`
+	Command []string        `json:"command,omitempty" doc:"What it runs in place of the image's ENTRYPOINT and CMD"`
+	Tasks   []state.AppTask `json:"tasks,omitempty" doc:"Its last tasks, oldest first"`
+	Volume  *appVolume      `json:"volume,omitempty"`
 
 	OwnHosts    bool `json:"own_hosts,omitempty" doc:"It is kept to the hoster's own hosts"`
 	StopTimeout int  `json:"stop_timeout,omitempty" doc:"Seconds that a copy has to end; missing for the default of 30"`
@@ -79,8 +80,8 @@ type AppPlace struct {
 func (s *service) listApps(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[AppList], error) {
 	p, leader := s.present(ctx), askLeader(ctx, f)
 	out := AppList{Items: []AppStatus{}}
-	for _, name := range slices.Sorted(maps.Keys(p.apps)) {
-		if a := p.apps[name]; mayUse(ctx, f, a.Account) {
+	for _, name := range slices.Sorted(maps.Keys(p.Apps)) {
+		if a := p.Apps[name]; mayUse(ctx, f, a.Account) {
 			out.Items = append(out.Items, s.statusFor(ctx, f, p, a, leader))
 		}
 	}
@@ -89,7 +90,7 @@ func (s *service) listApps(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*
 
 func (s *service) showApp(ctx context.Context, f httpapi.Fleet, in *appInput) (*feature.Output[AppStatus], error) {
 	p := s.present(ctx)
-	a := p.apps[in.Name]
+	a := p.Apps[in.Name]
 	if a == nil || !mayUse(ctx, f, a.Account) {
 		return nil, errNoApp(in.Name)
 	}
@@ -121,23 +122,23 @@ func askLeader(ctx context.Context, f httpapi.Fleet) (answer leaderAnswer) {
 	return answer
 }
 
-func (s *service) status(p *snapshot, a *App, leader leaderAnswer) AppStatus {
+func (s *service) status(p *snapshot, a *state.App, leader leaderAnswer) AppStatus {
 	out := AppStatus{
 		Name: a.ID, Account: a.Account, State: "starting", Addresses: []string{}, Fronts: p.frontsOf(a), Backs: a.Backs, Image: a.Image.Digest,
 		Version: a.Version, Port: a.Port, Limits: a.Limits, Variables: a.Variables, Places: []AppPlace{}, Reason: leader.short[a.ID],
-		Domains: p.appDomains(a, leader.waits), Failed: a.Failed, Serving: []int{}, Earlier: versionsOf(p.earlier(a)),
+		Domains: p.appDomains(a, leader.waits), Failed: a.Failed, Serving: []int{}, Earlier: versionsOf(p.Earlier(a)),
 		Health: cmp.Or(a.Health, hostapi.HealthPort), Timeout: int(hostapi.TimeoutOf(a.Timeout).Seconds()), Sticky: a.Sticky,
-		Worker: a.Worker, Command: a.Command, Volume: p.volumeStatus(a), StopTimeout: a.StopTimeout, OwnHosts: a.OwnHosts,
+		Worker: a.Worker, Command: a.Command, Volume: volumeStatus(p.Catalog, a), StopTimeout: a.StopTimeout, OwnHosts: a.OwnHosts,
 	}
 	serves, failed := false, ""
-	for _, place := range p.ofApp[a.ID] {
-		if a.disowns(place) {
+	for _, place := range p.OfApp[a.ID] {
+		if a.Disowns(place) {
 			continue
 		}
 		shown := p.show(place)
 		out.Places = append(out.Places, shown)
 		if shown.State == string(hostapi.Failed) && failed == "" {
-			failed = fmt.Sprintf("%s on host %s: %s", roleOf(place.Front), place.Host, shown.Reason)
+			failed = fmt.Sprintf("%s on host %s: %s", state.RoleOf(place.Front), place.Host, shown.Reason)
 		}
 		if !place.Front || !p.runs(place) {
 			continue
@@ -145,18 +146,18 @@ func (s *service) status(p *snapshot, a *App, leader leaderAnswer) AppStatus {
 		if a.Sticky && a.Backs > 1 && p.lastReport(place).Level == 0 {
 			out.Reason = cmp.Or(out.Reason, "a front runs an earlier version of Palisade, which does not keep visitors with one copy")
 		}
-		for _, at := range p.hosts[place.Host].addresses() {
+		for _, at := range p.Hosts[place.Host].Addresses() {
 			if !a.Worker {
 				out.Addresses = append(out.Addresses, "http://"+net.JoinHostPort(at.String(), strconv.Itoa(int(a.Listen)))+"/")
 			}
 		}
 		for _, b := range p.lastReport(place).Backs {
-			if back := p.places[b.ID]; b.Up && !b.Drain && back != nil && !back.Trial && p.runs(back) && !a.disowns(back) {
+			if back := p.Places[b.ID]; b.Up && !b.Drain && back != nil && !back.Trial && p.runs(back) && !a.Disowns(back) {
 				serves, out.Serving = true, append(out.Serving, back.Version)
 			}
 		}
 	}
-	if r := p.releases[a.ID]; r == nil || r.Version != a.Version { // not serving until stored as the release: no rollback to it before that
+	if r := p.Releases[a.ID]; r == nil || r.Version != a.Version { // not serving until stored as the release: no rollback to it before that
 		out.Serving = slices.DeleteFunc(out.Serving, func(version int) bool { return version == a.Version })
 	}
 	slices.Sort(out.Serving)
@@ -173,9 +174,9 @@ func (s *service) status(p *snapshot, a *App, leader leaderAnswer) AppStatus {
 		out.Addresses = secure
 	}
 	if a.Failed != nil && out.Reason == "" {
-		out.Reason = a.Failed.text(a.Version)
+		out.Reason = text(a.Failed, a.Version)
 	}
-	switch blocked := p.stopped[a.Account]; {
+	switch blocked := p.Stopped[a.Account]; {
 	case blocked != nil:
 		out.State, out.Reason = "blocked", fmt.Sprintf("the account %s is blocked: %s", a.Account, blocked.Reason)
 	case serves: // even while a new version starts, or fails
@@ -187,13 +188,12 @@ func (s *service) status(p *snapshot, a *App, leader leaderAnswer) AppStatus {
 	return out
 }
 
-func (p *snapshot) show(place *Place) AppPlace {
+func (p *snapshot) show(place *state.Place) AppPlace {
 	_, known := p.contacts[place.Host].Places[place.ID]
 	report := p.lastReport(place)
-	out := AppPlace{ID: place.ID, Host: place.Host, Role: roleOf(place.Front), State: string(report.State), Reason: report.Reason,
-		Version: place.Version,
-		Used:    report.Used}
-	if h := p.hosts[place.Host]; h != nil {
+	out := AppPlace{ID: place.ID, Host: place.Host, Role: state.RoleOf(place.Front), State: string(report.State),
+		Reason: report.Reason, Version: place.Version, Used: report.Used}
+	if h := p.Hosts[place.Host]; h != nil {
 		out.HostName = h.Name
 	}
 	switch {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -24,14 +25,14 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 	if err != nil {
 		return nil, err
 	}
-	c := readCatalog(v)
-	a := c.apps[in.Name]
+	c := state.ReadAll(v)
+	a := c.Apps[in.Name]
 	if done, known := v.Remembered(f.Caller(ctx), in.Key); known && a == nil { // the answer to an earlier try was lost
 		done.Replayed = true
 		return &stopOutput{httpapi.Wrote(done, 0)}, nil
 	}
 	if in.DeleteVolumes || in.FreeName {
-		a = c.appOrEnded(in.Name)
+		a = c.AppOrEnded(in.Name)
 	}
 	switch {
 	case a == nil || !mayUse(ctx, f, a.Account):
@@ -45,9 +46,9 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 	// A stop normally fails if the app has changed since it was read. That check is off for staff, so that a customer can't prevent
 	// the stop with constant updates. It stays on if the request names an account, because the change could be a new owner.
 	if f.Customer(ctx) == "" && in.Account == "" {
-		a.revision = 0
+		a.Revision = 0
 	}
-	p := &snapshot{catalog: c, contacts: s.contacts.current(ctx), now: s.node.Now()}
+	p := &snapshot{Catalog: c, contacts: s.contacts.current(ctx), now: s.node.Now()}
 	ops := p.endOps(a, endOptions{DeleteVolumes: in.DeleteVolumes, FreeName: in.FreeName})
 	if len(ops) == 0 {
 		return &stopOutput{httpapi.Wrote(fsm.Result{Index: v.Index()}, 0)}, nil
@@ -66,48 +67,49 @@ type endOptions struct {
 }
 
 // endOps returns the ops for a request to end an app, which may have been stopped before.
-func (p *snapshot) endOps(a *App, in endOptions) (ops []fsm.Op) {
+func (p *snapshot) endOps(a *state.App, in endOptions) (ops []fsm.Op) {
 	running := a.Ended.IsZero()
 	if running {
-		ops = append(ops, fsm.DeleteObject{Kind: kindApp, ID: a.ID, IfRevision: a.revision})
+		ops = append(ops, fsm.DeleteObject{Kind: state.KindApp, ID: a.ID, IfRevision: a.Revision})
 	}
 	if running && !in.FreeName {
 		ended := *a
 		ended.Ended, ended.Sealed, ended.Variables = p.now, nil, nil
-		ops = append(ops, feature.PutObject(kindEnded, a.ID, ended, 0))
+		ops = append(ops, feature.PutObject(state.KindEnded, a.ID, ended, 0))
 	}
-	if ended := p.ended[a.ID]; in.FreeName && ended != nil {
-		ops = append(ops, fsm.DeleteObject{Kind: kindEnded, ID: a.ID, IfRevision: ended.revision})
+	if ended := p.Ended[a.ID]; in.FreeName && ended != nil {
+		ops = append(ops, fsm.DeleteObject{Kind: state.KindEnded, ID: a.ID, IfRevision: ended.Revision})
 	}
-	if v := p.volumeOf(a); running && v.Place != "" {
-		ops = append(ops, fsm.DeleteObject{Kind: kindVolume, ID: a.ID, IfRevision: v.revision})
+	if v := p.VolumeOf(a); running && v.Place != "" {
+		ops = append(ops, fsm.DeleteObject{Kind: state.KindVolume, ID: a.ID, IfRevision: v.Revision})
 	}
 	if running && !in.DeleteVolumes {
 		ops = append(ops, p.keepOps(a)...)
 	}
 	if in.DeleteVolumes {
-		for _, v := range p.keptOf(a.ID, a.Account) {
-			ops = append(ops, p.deleteKept(v)...)
+		for _, v := range p.KeptOf(a.ID, a.Account) {
+			ops = append(ops, p.DeleteKept(v)...)
 		}
 	}
 	return ops
 }
 
 // keepOps returns the ops that keep the volume of an app that is stopped now.
-func (p *snapshot) keepOps(a *App) []fsm.Op {
-	v := p.volumeOf(a)
-	kept := v.keep(a, p.now)
-	if awaited := p.awaitedBy(a); awaited != nil { // its time begins anew, and its revision guards against a plan that reuses it meanwhile
+func (p *snapshot) keepOps(a *state.App) []fsm.Op {
+	v := p.VolumeOf(a)
+	kept := v.Keep(a, p.now)
+	// Its time begins anew, and its revision guards against a plan that reuses it meanwhile.
+	if awaited := awaitedBy(p.Catalog, a); awaited != nil {
 		*kept = *awaited
 		kept.Kept.Since, kept.Kept.Until = p.now, time.Time{}
 	}
 	if kept.Place == "" {
 		return nil
 	}
-	if place := p.places[kept.Place]; kept.Saved.Digest != "" || place != nil && p.heard(place.Host) {
-		kept.Kept.Until = p.now.Add(keepVolumeFor)
+	if place := p.Places[kept.Place]; kept.Saved.Digest != "" || place != nil && p.heard(place.Host) {
+		kept.Kept.Until = p.now.Add(state.KeepVolumeFor)
 	}
-	return []fsm.Op{kept.put(keptID(kept.Place))}
+	return []fsm.Op{kept.Put(state.KeptID(kept.Place))}
 }
 
 // proposeAll writes all ops or none. The result has the object of the first one.

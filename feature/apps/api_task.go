@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -24,7 +25,7 @@ type taskInput struct {
 
 type taskOutput struct {
 	httpapi.WriteHeaders
-	Body appTask
+	Body state.AppTask
 }
 
 func (s *service) startTask(ctx context.Context, f httpapi.Fleet, in *taskInput) (*taskOutput, error) {
@@ -32,23 +33,23 @@ func (s *service) startTask(ctx context.Context, f httpapi.Fleet, in *taskInput)
 	if err != nil {
 		return nil, err
 	}
-	if t, done := s.startedBefore(f.View(), f.Caller(ctx), in, c.tasksOf(a)); t != nil {
+	if t, done := s.startedBefore(f.View(), f.Caller(ctx), in, c.TasksOf(a)); t != nil {
 		return &taskOutput{httpapi.Wrote(done, 0), *t}, nil
 	}
 	if err := checkFinal(f.View()); err != nil {
 		return nil, err
 	}
-	if why := commandFault(in.Body.Command); why != "" {
+	if why := state.CommandFault(in.Body.Command); why != "" {
 		return nil, httpapi.RefuseField("body.command", nil, "%s", why)
 	}
 	if a.Volume.Path != "" {
 		return nil, httpapi.Refuse(wire.CodeConflict, "%s has a volume, which a task would not see", a.ID)
 	}
-	if c.openTask(a) != nil || a.Before != nil && c.taskBefore(a) == nil {
+	if c.OpenTask(a) != nil || a.Before != nil && c.TaskBefore(a) == nil {
 		return nil, httpapi.Refuse(wire.CodeConflict, `a task of %[1]s has not ended yet; "palisade app task %[1]s --cancel" ends it`, a.ID)
 	}
-	t := appTask{ID: newID(a.placePrefix()), App: a.ID, Command: in.Body.Command, Version: a.Version, Asked: s.node.Now()}
-	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(kindTask, t.ID, t, 0), httpapi.Fields{})
+	t := state.AppTask{ID: state.NewID(a.PlacePrefix()), App: a.ID, Command: in.Body.Command, Version: a.Version, Asked: s.node.Now()}
+	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(state.KindTask, t.ID, t, 0), httpapi.Fields{})
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +58,7 @@ func (s *service) startTask(ctx context.Context, f httpapi.Fleet, in *taskInput)
 
 // startedBefore returns the task that an earlier try of this request has started, or nil. A refusal of the retry would make the caller
 // believe that the command has not run.
-func (s *service) startedBefore(v *fsm.View, caller string, in *taskInput, tasks []*appTask) (*appTask, fsm.Result) {
+func (s *service) startedBefore(v *fsm.View, caller string, in *taskInput, tasks []*state.AppTask) (*state.AppTask, fsm.Result) {
 	const keyLife = 24 * time.Hour
 	done, known := v.Remembered(caller, in.Key)
 	done.Replayed = true
@@ -77,12 +78,12 @@ func (s *service) cancelTask(ctx context.Context, f httpapi.Fleet, in *stopInput
 	if err != nil {
 		return nil, err
 	}
-	t := c.openTask(a)
+	t := c.OpenTask(a)
 	if t == nil {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "no task of %s runs", a.ID)
 	}
 	t.Ended, t.Reason = s.node.Now(), "was cancelled; it may have run in part"
-	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(kindTask, t.ID, t, t.revision), httpapi.Fields{})
+	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(state.KindTask, t.ID, t, t.Revision), httpapi.Fields{})
 	if err != nil {
 		return nil, err
 	}
@@ -90,17 +91,17 @@ func (s *service) cancelTask(ctx context.Context, f httpapi.Fleet, in *stopInput
 }
 
 // addTasks adds the tasks of an app to its status, and what App.Before means for the app.
-func (p *snapshot) addTasks(out *AppStatus, a *App) {
-	for _, t := range p.tasksOf(a) {
+func (p *snapshot) addTasks(out *AppStatus, a *state.App) {
+	for _, t := range p.TasksOf(a) {
 		out.Tasks = append(out.Tasks, *t)
 	}
-	switch t := p.taskBefore(a); {
+	switch t := p.TaskBefore(a); {
 	case a.Before == nil || out.State == "blocked":
-	case t == nil || t.Ended.IsZero() || t.succeeded():
+	case t == nil || t.Ended.IsZero() || t.Succeeded():
 		out.Reason = "the new version waits for the command before it"
 	case out.State == "running":
-		out.Reason = t.failure()
+		out.Reason = t.Failure()
 	default:
-		out.State, out.Reason = "failed", t.failure()
+		out.State, out.Reason = "failed", t.Failure()
 	}
 }

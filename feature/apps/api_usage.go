@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 )
@@ -33,6 +34,7 @@ type UsedThere struct {
 // askUsage asks the leader for the usage of a month that it has not committed to the replicated state yet.
 const askUsage fsm.Question[string, []UsedThere] = "app_usage"
 
+// answer answers askUsage.
 func (c *counter) answer(_ context.Context, month string) *[]UsedThere {
 	c.lock.Lock()
 	defer c.lock.Unlock()
@@ -50,13 +52,13 @@ func (c *counter) answer(_ context.Context, month string) *[]UsedThere {
 // usageIn returns what was used in a month, including what the leader has not committed yet.
 func usageIn(ctx context.Context, f httpapi.Fleet, month string) []UsedThere {
 	all := []UsedThere{}
-	for o := range f.View().Objects(kindUsage) {
+	for o := range f.View().Objects(state.KindUsage) {
 		rest, ok := strings.CutPrefix(o.ID, month+".")
 		if !ok { // of another month: skipped without decoding it, because there can be thousands
 			continue
 		}
 		host, _, _ := strings.Cut(rest, ".")
-		l, _ := feature.ReadObject[Ledger](o)
+		l, _ := feature.ReadObject[state.Ledger](o)
 		for _, e := range l.Entries {
 			all = append(all, UsedThere{e.App, e.Account, host, l.Name, l.Owner, e.Usage})
 		}

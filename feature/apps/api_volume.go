@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -17,20 +18,20 @@ import (
 
 // appVolume is the volume in the status of an app.
 type appVolume struct {
-	Path     string        `json:"path"`
-	Size     int64         `json:"size" doc:"Bytes"`
-	Job      string        `json:"job,omitempty" doc:"Id of the job that saves, loads or moves it now. The app is stopped meanwhile"`
-	Last     *volumeResult `json:"last,omitempty" doc:"The last job that has ended"`
-	Reused   bool          `json:"reused,omitempty" doc:"The app has begun with the data of a stopped app of the same name"`
-	Replaced string        `json:"replaced,omitempty" doc:"Id of the kept volume of a host that was lost. It may have data that this one lacks"`
+	Path     string              `json:"path"`
+	Size     int64               `json:"size" doc:"Bytes"`
+	Job      string              `json:"job,omitempty" doc:"Id of the job that saves, loads or moves it now. The app is stopped meanwhile"`
+	Last     *state.VolumeResult `json:"last,omitempty" doc:"The last job that has ended"`
+	Reused   bool                `json:"reused,omitempty" doc:"The app has begun with the data of a stopped app of the same name"`
+	Replaced string              `json:"replaced,omitempty" doc:"Id of the kept volume of a host that was lost. It may have data that this one lacks"`
 }
 
-func (c *catalog) volumeStatus(a *App) *appVolume {
+func volumeStatus(c *state.Catalog, a *state.App) *appVolume {
 	if a.Volume.Path == "" {
 		return nil
 	}
-	v, out := c.volumeOf(a), &appVolume{Path: a.Volume.Path, Size: a.Volume.Size, Reused: a.Reuses != ""}
-	out.Replaced = c.replacedVolume(a)
+	v, out := c.VolumeOf(a), &appVolume{Path: a.Volume.Path, Size: a.Volume.Size, Reused: a.Reuses != ""}
+	out.Replaced = c.ReplacedVolume(a)
 	if v.Job != nil {
 		out.Job = v.Job.ID
 	}
@@ -41,9 +42,9 @@ func (c *catalog) volumeStatus(a *App) *appVolume {
 }
 
 // changeVolume applies the field Volume of a request, after all others.
-func (s *service) changeVolume(a *App, asked *volumeSpec) error {
+func (s *service) changeVolume(a *state.App, asked *state.VolumeSpec) error {
 	if asked != nil {
-		next := volumeSpec{asked.Path, cmp.Or(asked.Size, a.Volume.Size, min(1<<30, s.cfg.MaxImageBytes))}
+		next := state.VolumeSpec{Path: asked.Path, Size: cmp.Or(asked.Size, a.Volume.Size, min(1<<30, s.cfg.MaxImageBytes))}
 		if a.Volume.Path != "" && next != a.Volume {
 			return httpapi.RefuseField("body.volume", asked.Path, "can't be changed; save it, and load it into a new app")
 		}
@@ -53,19 +54,19 @@ func (s *service) changeVolume(a *App, asked *volumeSpec) error {
 	if asked == nil {
 		largest = max(largest, a.Volume.Size) // the setting may have been lowered
 	}
-	if why := a.volumeFault(largest); why != "" {
+	if why := a.VolumeFault(largest); why != "" {
 		return httpapi.RefuseField("body.volume", a.Volume.Path, "%s", why)
 	}
 	return nil
 }
 
 // idleVolume returns an app and its volume. It fails if the app has no volume, or if the volume has a job.
-func (s *service) idleVolume(ctx context.Context, f httpapi.Fleet, name string) (*App, volume, error) {
+func (s *service) idleVolume(ctx context.Context, f httpapi.Fleet, name string) (*state.App, state.Volume, error) {
 	c, a, err := s.existingApp(ctx, f, name)
 	if err != nil {
-		return nil, volume{}, err
+		return nil, state.Volume{}, err
 	}
-	switch v := c.volumeOf(a); {
+	switch v := c.VolumeOf(a); {
 	case v.Place == "":
 		return nil, v, httpapi.Refuse(wire.CodeConflict, "the app %s has no volume, or no host for it yet", a.ID)
 	case v.Job != nil:
@@ -89,7 +90,7 @@ func (s *service) startJob(ctx context.Context, f httpapi.Fleet, name string, bo
 		}
 		defer done()
 	}
-	job := &volumeJob{ID: newID("j")}
+	job := &state.VolumeJob{ID: state.NewID("j")}
 	archive := hostapi.Image{Size: a.Volume.Size}
 	if !save {
 		archive, err = s.storeArchive(body)
@@ -111,7 +112,7 @@ func (s *service) startJob(ctx context.Context, f httpapi.Fleet, name string, bo
 		}
 		job.Archive, v.Made = archive, true
 	}
-	_, err = s.node.Commit(ctx, f.Caller(ctx), v.put(a.ID))
+	_, err = s.node.Commit(ctx, f.Caller(ctx), v.Put(a.ID))
 	return &appVolume{Path: a.Volume.Path, Size: a.Volume.Size, Job: job.ID}, problem(err)
 }
 
@@ -188,14 +189,14 @@ func (s *service) takeVolume(ctx context.Context, f httpapi.Fleet, in *jobInput,
 	if err != nil {
 		return err
 	}
-	a, _ := feature.GetObject[App](f.View(), kindApp, id)
+	a, _ := feature.GetObject[state.App](f.View(), state.KindApp, id)
 	s.noteSaved(ctx, cmp.Or(v.Kept.Account, a.Account), in.Job, archive.Size)
 	v.Job.Archive = archive
 	if !v.Job.Move {
-		v.end(s.node.Now(), "")
+		v.End(s.node.Now(), "")
 		v.Saved = archive
 	}
-	if _, err := s.node.Commit(ctx, "host:"+host, v.put(id)); err != nil {
+	if _, err := s.node.Commit(ctx, "host:"+host, v.Put(id)); err != nil {
 		return problem(err)
 	}
 	w.WriteHeader(http.StatusNoContent)
@@ -203,16 +204,16 @@ func (s *service) takeVolume(ctx context.Context, f httpapi.Fleet, in *jobInput,
 }
 
 // savedBy returns the volume that a host is to save in a job, and the id of its object.
-func (s *service) savedBy(ctx context.Context, f httpapi.Fleet, host, job string) (id string, v volume, err error) {
+func (s *service) savedBy(ctx context.Context, f httpapi.Fleet, host, job string) (id string, v state.Volume, err error) {
 	var view *fsm.View
 	if view, err = f.ReadStrong(ctx); err != nil {
 		return "", v, err
 	}
-	c := readCatalog(view)
-	for _, p := range c.onHost[host] {
-		id, v := p.App, c.volumes[p.App]
-		if p.kept {
-			id, v = keptID(p.ID), c.kept[p.ID]
+	c := state.ReadAll(view)
+	for _, p := range c.OnHost[host] {
+		id, v := p.App, c.Volumes[p.App]
+		if p.Kept {
+			id, v = state.KeptID(p.ID), c.Kept[p.ID]
 		}
 		if v != nil && v.Place == p.ID && v.Job != nil && v.Job.ID == job && v.Job.Archive.Digest == "" {
 			return id, *v, nil

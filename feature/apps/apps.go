@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/filestore"
@@ -57,7 +58,7 @@ func (c *Config) Validate() error {
 		}
 	}
 	for _, name := range c.ReservedNames {
-		if !appName.MatchString(name) {
+		if !state.AppName.MatchString(name) {
 			return fmt.Errorf("reserved_names: %q is not the name of an app: up to 40 of a-z, 0-9 and -", name)
 		}
 	}
@@ -77,8 +78,8 @@ func (c *Config) Validate() error {
 	return nil
 }
 
-func (c *Config) endpoints() endpoints {
-	return endpoints{Addresses: c.Addresses, Port: portOf(c.Listen)}
+func (c *Config) endpoints() state.Endpoints {
+	return state.Endpoints{Addresses: c.Addresses, Port: portOf(c.Listen)}
 }
 
 func portOf(address string) string {
@@ -93,7 +94,7 @@ func portOf(address string) string {
 type service struct {
 	node     feature.Node
 	cfg      *Config
-	catalogs *catalogCache
+	catalogs *state.Cache
 	contacts *contacts
 	logs     *logs
 	images   *images
@@ -138,17 +139,18 @@ func New() feature.Feature {
 			Listen:  cfg.Listen,
 			Screen:  s.screen,
 			MaxObjects: map[string]int{
-				kindUsage: maxLedgers, kindVersion: (keptVersions + 1) * maxApps, kindTask: (keptTasks + 2) * maxApps,
-				kindPlace: 4 * maxApps, // two fronts and two copies for each
-				kindEnded: 2 * maxApps, kindVolume: 2 * maxApps,
+				state.KindUsage: state.MaxLedgers, state.KindVersion: (state.KeptVersions + 1) * state.MaxApps,
+				state.KindTask:  (state.KeptTasks + 2) * state.MaxApps,
+				state.KindPlace: 4 * state.MaxApps, // two fronts and two copies for each
+				state.KindEnded: 2 * state.MaxApps, state.KindVolume: 2 * state.MaxApps,
 			},
-			Services: &httpapi.Services{Kind: kindApp, Of: s.services, Running: s.running, Change: describeChange},
+			Services: &httpapi.Services{Kind: state.KindApp, Of: s.services, Running: s.running, Change: describeChange},
 		}
 	}}
 }
 
 func newService(n feature.Node, cfg *Config) *service {
-	s := &service{node: n, cfg: cfg, catalogs: newCatalogCache(n, cfg.endpoints()), contacts: newContacts(n)}
+	s := &service{node: n, cfg: cfg, catalogs: state.NewCache(n, cfg.endpoints()), contacts: newContacts(n)}
 	s.logs = newLogs(filepath.Join(n.DataDir, "apps", "logs"))
 	s.images = newImages(filepath.Join(n.DataDir, imagesDir), n, cfg.MaxImageBytes)
 	s.placer = newPlacer(n, cfg.Network, s.catalogs, s.contacts)

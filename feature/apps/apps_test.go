@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/testutil/wait"
@@ -37,7 +38,7 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 	show := func() AppStatus { status = call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200); return status }
 	wait.Until(t, "the app runs", func() bool {
 		for _, m := range []*machine{front, back} {
-			if _, revision := splitRevision(m.want.Revision); b.catalogs.now().assignments(m.id).Revision != revision {
+			if _, revision := splitRevision(m.want.Revision); assignments(b.catalogs.Now(), m.id).Revision != revision {
 				m.follow()
 			}
 			m.tell()
@@ -55,7 +56,7 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 	if e, err := back.open(own.ID, own.Environment); err != nil || e["PASSWORD"] != "s3cret" {
 		t.Error("the host can't decrypt the environment of its app:", e, err)
 	}
-	for o := range b.View().Objects(kindApp) {
+	for o := range b.View().Objects(state.KindApp) {
 		if strings.Contains(o.Data, "s3cret") {
 			t.Error("the state has the secret:", o.Data)
 		}
@@ -73,7 +74,7 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 
 	call[any](b, "PUT", "/v1/apps/shop/domains/www.example.org", nil, 409) // the fleet has no domain
 	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: account}, Kind: fsm.Gate, Reason: "attacked"})
-	if block := readCatalog(b.View()).stopped[account]; block != nil {
+	if block := state.ReadAll(b.View()).Stopped[account]; block != nil {
 		t.Errorf("a gate on an account must protect its VMs only, but it stops the account's app, with the reason %s", block.Reason)
 	}
 	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: account}, Kind: fsm.Drop, Direction: fsm.Both, Reason: "unpaid"})
@@ -86,7 +87,7 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 	call[any](b, "DELETE", "/v1/apps/shop", nil, 204)
 	call[any](b, "GET", "/v1/apps/shop", nil, 404)
 	b.later(2 * time.Minute) // its hosts do not report that it has ended
-	wait.Until(t, "its places are deleted", func() bool { return len(b.catalogs.now().places) == 0 })
+	wait.Until(t, "its places are deleted", func() bool { return len(b.catalogs.Now().Places) == 0 })
 }
 
 // TestAnEmptyEnvironmentRemovesAllVariables, and one that is missing in the request keeps them.
@@ -101,7 +102,7 @@ func TestAnEmptyEnvironmentRemovesAllVariables(t *testing.T) {
 	}{{map[string]string{"A": "b"}, 1}, {nil, 1}, {map[string]string{}, 0}} {
 		request.Environment = c.environment
 		call[AppStatus](b, "PUT", "/v1/apps/shop", request, 200)
-		if a, _ := feature.GetObject[App](b.View(), kindApp, "shop"); len(a.Variables) != c.want {
+		if a, _ := feature.GetObject[state.App](b.View(), state.KindApp, "shop"); len(a.Variables) != c.want {
 			t.Errorf("after %v: the app has the variables %q", c.environment, a.Variables)
 		}
 	}
@@ -114,11 +115,11 @@ func TestAHostIsRemovedAtOnceOnlyIfAskedTo(t *testing.T) {
 	for range 2 {
 		call[any](b, "DELETE", "/v1/hosts/"+id, nil, 204)
 	}
-	if h, known := feature.GetObject[Host](b.View(), kindHost, id); !known || h.State != leaving {
-		t.Errorf("the host is %q, want %q", h.State, leaving)
+	if h, known := feature.GetObject[state.Host](b.View(), state.KindHost, id); !known || h.State != state.Leaving {
+		t.Errorf("the host is %q, want %q", h.State, state.Leaving)
 	}
 	call[any](b, "DELETE", "/v1/hosts/"+id+"?now=true", nil, 204)
-	if _, known := b.View().Object(kindHost, id); known {
+	if _, known := b.View().Object(state.KindHost, id); known {
 		t.Error("the host is still there")
 	}
 }
@@ -145,7 +146,7 @@ func TestNoAppTakesThePortOfHTTPS(t *testing.T) {
 	b := newBed(t)
 	app := AppRequest{Image: call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest, Listen: 443}
 	call[AppStatus](b, "PUT", "/v1/apps/old", app, 200)
-	b.Apply(feature.PutObject(kindWeb, webID, Web{Domain: "apps.example.net"}, 0))
+	b.Apply(feature.PutObject(state.KindWeb, state.WebID, state.Web{Domain: "apps.example.net"}, 0))
 	call[any](b, "PUT", "/v1/apps/new", app, 422)
 	call[AppStatus](b, "PUT", "/v1/apps/old", AppRequest{Backs: 2}, 200)
 }
@@ -174,7 +175,7 @@ func TestAHostReachesItsOwnAssignmentsAlone(t *testing.T) {
 	if err := two.Report(t.Context(), hostapi.Report{Places: []hostapi.Place{forged}}); err != nil {
 		t.Fatal(err) // no error is expected, because a host may still report a place that was removed a moment ago
 	}
-	if p := readCatalog(b.View()).places[own.ID]; p.Key != one.keys[own.ID] {
+	if p := state.ReadAll(b.View()).Places[own.ID]; p.Key != one.keys[own.ID] {
 		t.Error("another host changes the key of a tunnel")
 	}
 	shown := call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200)
@@ -196,7 +197,7 @@ func TestAHostReachesItsOwnAssignmentsAlone(t *testing.T) {
 	if err := two.Report(t.Context(), hostapi.Report{Places: []hostapi.Place{stolen}}); err != nil {
 		t.Fatal(err)
 	}
-	if p := readCatalog(b.View()).places[stolen.ID]; p.Key == stolen.Key {
+	if p := state.ReadAll(b.View()).Places[stolen.ID]; p.Key == stolen.Key {
 		t.Error("a host has the key of another's tunnel")
 	}
 
@@ -236,7 +237,7 @@ func (b *bed) plan1(hosts ...*machine) {
 	}
 	for _, m := range hosts {
 		index := b.View().Index() // with the keys that the hosts before have reported
-		wait.Until(b.t, "the catalog is new", func() bool { return b.catalogs.index() >= index })
+		wait.Until(b.t, "the catalog is new", func() bool { return b.catalogs.Index() >= index })
 		m.follow()
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -19,49 +20,49 @@ const (
 )
 
 // assignments returns everything that one host is told. The owner of the host can read all of it.
-func (c *catalog) assignments(host string) hostapi.Assignments {
-	a := hostapi.Assignments{Nodes: c.nodesFor(host), Pins: c.pins}
-	h := c.hosts[host]
-	if h == nil || h.State == gone {
+func assignments(c *state.Catalog, host string) hostapi.Assignments {
+	a := hostapi.Assignments{Nodes: c.NodesFor(host), Pins: c.Pins}
+	h := c.Hosts[host]
+	if h == nil || h.State == state.Gone {
 		a.Left = true
 	} else {
-		for _, p := range c.onHost[host] {
-			app := c.appOrEnded(p.App)
-			if app == nil || p.kept || app.disowns(p) {
+		for _, p := range c.OnHost[host] {
+			app := c.AppOrEnded(p.App)
+			if app == nil || p.Kept || app.Disowns(p) {
 				continue
 			}
 			if p.Front {
-				a.Fronts = append(a.Fronts, c.frontOf(app, p))
-				a.Thumbprint = c.web.Thumbprint
+				a.Fronts = append(a.Fronts, frontOf(c, app, p))
+				a.Thumbprint = c.Web.Thumbprint
 			} else {
-				a.Backs = append(a.Backs, c.backOf(app, p))
+				a.Backs = append(a.Backs, backOf(c, app, p))
 			}
 		}
-		for _, p := range c.onHost[host] { // last, because a host gives its room to backs in this order
-			if p.kept {
-				a.Backs = append(a.Backs, keptBack(p, c.kept[p.ID]))
+		for _, p := range c.OnHost[host] { // last, because a host gives its room to backs in this order
+			if p.Kept {
+				a.Backs = append(a.Backs, keptBack(p, c.Kept[p.ID]))
 			}
 		}
 	}
-	a.Certificates = c.certificatesFor(host, a.Fronts)
+	a.Certificates = certificatesFor(c, host, a.Fronts)
 	text, _ := json.Marshal(a) // plain data can always be encoded
 	sum := sha256.Sum256(text)
 	a.Revision = hex.EncodeToString(sum[:12])
 	return a
 }
 
-func (c *catalog) backOf(a *App, p *Place) hostapi.Back {
+func backOf(c *state.Catalog, a *state.App, p *state.Place) hostapi.Back {
 	b := hostapi.Back{
 		ID: p.ID, App: a.ID, Image: p.Image, Port: p.Port, Environment: p.Environment, Limits: p.Limits,
-		Addresses: p.prefixes(a), DNS: a.dns(), Fronts: []hostapi.FrontPeer{}, Health: p.Health, Timeout: a.Timeout,
-		Suspended: c.stopped[a.Account] != nil, Names: a.linkNames(), Command: p.Command, Worker: a.Worker, Once: p.Once,
+		Addresses: p.Prefixes(a), DNS: a.DNS(), Fronts: []hostapi.FrontPeer{}, Health: p.Health, Timeout: a.Timeout,
+		Suspended: c.Stopped[a.Account] != nil, Names: linkNames(a), Command: p.Command, Worker: a.Worker, Once: p.Once,
 	}
-	c.assignVolume(a, p, &b)
-	b.StopTimeout, b.HealthOrigins, b.SickAlone = a.StopTimeout, c.healthOrigins(a, p), p.SickAlone
+	assignVolume(c, a, p, &b)
+	b.StopTimeout, b.HealthOrigins, b.SickAlone = a.StopTimeout, healthOrigins(c, a, p), p.SickAlone
 	if b.Suspended {
 		return b // a host of an earlier version lets the container run, but without a tunnel
 	}
-	b.Fronts = append(b.Fronts, c.frontPeers(a)...)
+	b.Fronts = append(b.Fronts, frontPeers(c, a)...)
 	if !p.Stop.IsZero() || !a.Ended.IsZero() {
 		b.Ending, b.Suspended = true, true
 	}
@@ -69,48 +70,48 @@ func (c *catalog) backOf(a *App, p *Place) hostapi.Back {
 }
 
 // frontPeers returns the fronts of an app whose keys are known.
-func (c *catalog) frontPeers(a *App) (peers []hostapi.FrontPeer) {
-	for _, f := range c.ofApp[a.ID] {
-		h := c.hosts[f.Host]
+func frontPeers(c *state.Catalog, a *state.App) (peers []hostapi.FrontPeer) {
+	for _, f := range c.OfApp[a.ID] {
+		h := c.Hosts[f.Host]
 		if !f.Front || f.Key == (hostapi.Key{}) || h == nil || !h.Address.IsValid() {
 			continue
 		}
 		peers = append(peers, hostapi.FrontPeer{
-			ID: f.ID, Key: f.Key, Endpoint: netip.AddrPortFrom(h.Address, a.tunnelPort()), Addresses: f.addresses(),
+			ID: f.ID, Key: f.Key, Endpoint: netip.AddrPortFrom(h.Address, a.TunnelPort()), Addresses: f.Addresses(),
 		})
 	}
 	return peers
 }
 
-func (c *catalog) frontOf(a *App, p *Place) hostapi.Front {
+func frontOf(c *state.Catalog, a *state.App, p *state.Place) hostapi.Front {
 	f := hostapi.Front{
-		ID: p.ID, App: a.ID, Listen: ":" + strconv.Itoa(int(a.Listen)), Tunnel: a.tunnelPort(),
-		Addresses: p.prefixes(a),
-		Egress: hostapi.Egress{DNS: a.dns(), Rate: egressRate, Open: egressOpen, Forbidden: c.forbidden,
-			Blocked: c.silenced[a.Account] != nil},
-		Backs: []hostapi.BackPeer{}, Domains: c.names(a), Timeout: a.Timeout, Worker: a.Worker,
+		ID: p.ID, App: a.ID, Listen: ":" + strconv.Itoa(int(a.Listen)), Tunnel: a.TunnelPort(),
+		Addresses: p.Prefixes(a),
+		Egress: hostapi.Egress{DNS: a.DNS(), Rate: egressRate, Open: egressOpen, Forbidden: c.Forbidden,
+			Blocked: c.Silenced[a.Account] != nil},
+		Backs: []hostapi.BackPeer{}, Domains: c.Names(a), Timeout: a.Timeout, Worker: a.Worker,
 	}
-	backs := slices.Concat(c.ofApp[a.ID], c.taskPlaces[a.ID])
+	backs := slices.Concat(c.OfApp[a.ID], c.TaskPlaces[a.ID])
 	if !a.Ended.IsZero() { // the front takes no visitors, and is only the way out for the last copies
-		f.Worker, f.Domains, backs = true, nil, c.lastCopies(a)
+		f.Worker, f.Domains, backs = true, nil, c.LastCopies(a)
 	}
 	if a.Sticky {
 		f.Cookie = "palisade_" + a.ID // browsers send the cookies of one address to all of its ports, and so to other apps
 	}
-	if b := c.stopped[a.Account]; b != nil {
+	if b := c.Stopped[a.Account]; b != nil {
 		f.Suspended = &hostapi.Suspension{}
 		if b.Kind == fsm.Redirect {
-			f.Suspended = &c.page
+			f.Suspended = &c.Page
 		}
 		return f
 	}
-	f.Links = c.linkPeers(a)
+	f.Links = linkPeers(c, a)
 	for _, b := range backs {
-		if b.Front || b.Key == (hostapi.Key{}) || c.hosts[b.Host] == nil || a.disowns(b) { // no packet goes to a host that was removed
+		if b.Front || b.Key == (hostapi.Key{}) || c.Hosts[b.Host] == nil || a.Disowns(b) { // no packet goes to a host that was removed
 			continue
 		}
-		lacksData := b.Volume > 0 && b.ID != c.volumeOf(a).Place
-		f.Backs = append(f.Backs, hostapi.BackPeer{ID: b.ID, Key: b.Key, Addresses: b.addresses(), Port: b.Port,
+		lacksData := b.Volume > 0 && b.ID != c.VolumeOf(a).Place
+		f.Backs = append(f.Backs, hostapi.BackPeer{ID: b.ID, Key: b.Key, Addresses: b.Addresses(), Port: b.Port,
 			Drain: !b.Drain.IsZero() || b.Trial || b.Once || lacksData})
 	}
 	return f

@@ -16,22 +16,23 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/domain"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
 // wanted returns the names that need certificates, each with the fronts that need its key.
-func (i *issuer) wanted(c *catalog) map[string][]string {
+func (i *issuer) wanted(c *state.Catalog) map[string][]string {
 	all := map[string][]string{}
-	if c.web.Wildcard && c.web.Domain != "" {
-		all[c.web.Domain] = []string{} // requested before the first app needs it, so that this app answers at once
+	if c.Web.Wildcard && c.Web.Domain != "" {
+		all[c.Web.Domain] = []string{} // requested before the first app needs it, so that this app answers at once
 	}
-	for _, a := range c.apps {
-		for _, p := range c.ofApp[a.ID] {
-			if !p.Front || c.hosts[p.Host] == nil || c.stopped[a.Account] != nil {
+	for _, a := range c.Apps {
+		for _, p := range c.OfApp[a.ID] {
+			if !p.Front || c.Hosts[p.Host] == nil || c.Stopped[a.Account] != nil {
 				continue
 			}
-			for _, name := range c.names(a) {
-				id := c.certificateOf(name)
+			for _, name := range c.Names(a) {
+				id := c.CertificateOf(name)
 				if !slices.Contains(all[id], p.Host) {
 					all[id] = append(all[id], p.Host)
 				}
@@ -42,18 +43,18 @@ func (i *issuer) wanted(c *catalog) map[string][]string {
 }
 
 // certify gets and renews certificates, and gives their keys to the fronts that need them, and to no others.
-func (i *issuer) certify(ctx context.Context, c *catalog, wanted map[string][]string) error {
+func (i *issuer) certify(ctx context.Context, c *state.Catalog, wanted map[string][]string) error {
 	now := i.node.Now()
 	answered := sync.OnceValue(func() map[string]bool { return i.answered(ctx, c) })
 	var failed error
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
-		certificate := c.certificates[name]
+		certificate := c.Certificates[name]
 		var key []byte
 		if certificate != nil {
 			key, _ = i.node.Secrets.Open(sealCertificate, name, certificate.Sealed) // nil if a restored fleet can't decrypt it
 		}
-		if key == nil || !now.Before(certificate.Renew) || certificate.ACME != c.web.ACME {
-			if name == c.web.Domain || answered()[name] { // else the authority would find no web server with this name
+		if key == nil || !now.Before(certificate.Renew) || certificate.ACME != c.Web.ACME {
+			if name == c.Web.Domain || answered()[name] { // else the authority would find no web server with this name
 				i.issue(ctx, c, name, wanted[name])
 			}
 		}
@@ -62,18 +63,18 @@ func (i *issuer) certify(ctx context.Context, c *catalog, wanted map[string][]st
 		}
 		turn := uint64(now.Unix()) / uint64(askRenewalEvery/time.Second)
 		i.try(ctx, forRenewal+name, job{name: name, revision: turn}, func(ctx context.Context) error { return i.ask(ctx, c, certificate) })
-		hosts, changed, err := c.share(certificate, key, wanted[name])
+		hosts, changed, err := share(c, certificate, key, wanted[name])
 		if err == nil && changed {
 			next := *certificate
 			next.Hosts = hosts
-			err = i.commit(ctx, feature.PutObject(kindCertificate, name, next, certificate.revision))
+			err = i.commit(ctx, feature.PutObject(state.KindCertificate, name, next, certificate.Revision))
 		}
 		failed = errors.Join(failed, err)
 	}
-	for name, certificate := range c.certificates {
+	for name, certificate := range c.Certificates {
 		// A certificate that no name needs is kept until it ends: it may be needed again, and authorities issue only a few a week.
 		if wanted[name] == nil && now.After(certificate.Until) {
-			failed = errors.Join(failed, i.commit(ctx, fsm.DeleteObject{Kind: kindCertificate, ID: name, IfRevision: certificate.revision}))
+			failed = errors.Join(failed, i.commit(ctx, fsm.DeleteObject{Kind: state.KindCertificate, ID: name, IfRevision: certificate.Revision}))
 		}
 	}
 	return failed
@@ -81,14 +82,14 @@ func (i *issuer) certify(ctx context.Context, c *catalog, wanted map[string][]st
 
 // share encrypts the private key of a certificate for each of the hosts that does not have it yet, and drops the copies for all other
 // hosts.
-func (c *catalog) share(certificate *Certificate, key []byte, hosts []string) (all map[string][]byte, changed bool, err error) {
+func share(c *state.Catalog, certificate *state.Certificate, key []byte, hosts []string) (all map[string][]byte, changed bool, err error) {
 	all = map[string][]byte{}
 	for _, id := range hosts {
 		if all[id] = certificate.Hosts[id]; all[id] != nil {
 			continue
 		}
 		changed = true
-		if all[id], err = hostapi.Seal(c.hosts[id].Key, certificate.Name,
+		if all[id], err = hostapi.Seal(c.Hosts[id].Key, certificate.Name,
 			map[string]string{hostapi.KeyVariable: base64.StdEncoding.EncodeToString(key)}); err != nil {
 			return nil, false, fmt.Errorf("the key of the certificate of %s for a host: %w", certificate.Name, err)
 		}
@@ -97,17 +98,17 @@ func (c *catalog) share(certificate *Certificate, key []byte, hosts []string) (a
 }
 
 // issue gets a certificate for a name in the background.
-func (i *issuer) issue(ctx context.Context, c *catalog, name string, hosts []string) {
+func (i *issuer) issue(ctx context.Context, c *state.Catalog, name string, hosts []string) {
 	var records domain.Records
-	if name == c.web.Domain {
+	if name == c.Web.Domain {
 		records = i.cfg.Records
 	}
 	before := job{name: name}
-	if previous := c.certificates[name]; previous != nil {
+	if previous := c.Certificates[name]; previous != nil {
 		before.revision = uint64(previous.Renew.Unix())
 	}
 	i.try(ctx, forCertificate+name, before, func(ctx context.Context) error {
-		authority, err := i.authority(&c.web)
+		authority, err := i.authority(&c.Web)
 		if err != nil {
 			return err
 		}
@@ -119,23 +120,24 @@ func (i *issuer) issue(ctx context.Context, c *catalog, name string, hosts []str
 		if err != nil {
 			return err
 		}
-		certificate := Certificate{Name: name, Chain: got.Chain, ACME: c.web.ACME, Until: got.Leaf.NotAfter,
+		certificate := state.Certificate{Name: name, Chain: got.Chain, ACME: c.Web.ACME, Until: got.Leaf.NotAfter,
 			Renew: authority.RenewAt(ctx, got.Leaf, time.Time{})}
 		if certificate.Sealed, err = i.node.Secrets.Seal(sealCertificate, name, key); err != nil {
 			return err
 		}
-		if certificate.Hosts, _, err = c.share(&certificate, key, hosts); err != nil {
+		if certificate.Hosts, _, err = share(c, &certificate, key, hosts); err != nil {
 			return err
 		}
-		return i.commit(ctx, feature.PutObject(kindCertificate, name, certificate, 0))
+		return i.commit(ctx, feature.PutObject(state.KindCertificate, name, certificate, 0))
 	})
 }
 
 // answered returns the host names at which fronts answer. It takes them from the fronts' reports.
-func (i *issuer) answered(ctx context.Context, c *catalog) map[string]bool {
+// answer answers askWaits. It returns nil unless this node leads.
+func (i *issuer) answered(ctx context.Context, c *state.Catalog) map[string]bool {
 	names := map[string]bool{}
 	for host, contact := range i.contacts.reported(ctx) {
-		for _, p := range c.onHost[host] {
+		for _, p := range c.OnHost[host] {
 			for _, d := range contact.Places[p.ID].Domains {
 				names[d.Name] = true
 			}
@@ -144,8 +146,8 @@ func (i *issuer) answered(ctx context.Context, c *catalog) map[string]bool {
 	return names
 }
 
-func (i *issuer) authority(w *Web) (*domain.Authority, error) {
-	text, err := i.node.Secrets.Open(sealAccount, webID, w.Sealed)
+func (i *issuer) authority(w *state.Web) (*domain.Authority, error) {
+	text, err := i.node.Secrets.Open(sealAccount, state.WebID, w.Sealed)
 	if err != nil {
 		return nil, err
 	}
@@ -161,12 +163,12 @@ func (i *issuer) authority(w *Web) (*domain.Authority, error) {
 }
 
 // ask asks the authority when to renew a certificate, and stores the answer if it differs from the planned time.
-func (i *issuer) ask(ctx context.Context, c *catalog, certificate *Certificate) error {
+func (i *issuer) ask(ctx context.Context, c *state.Catalog, certificate *state.Certificate) error {
 	leaf, err := x509.ParseCertificate(certificate.Chain[0])
 	if err != nil {
 		return err
 	}
-	authority, err := i.authority(&c.web)
+	authority, err := i.authority(&c.Web)
 	if err != nil {
 		return err
 	}
@@ -175,14 +177,14 @@ func (i *issuer) ask(ctx context.Context, c *catalog, certificate *Certificate) 
 		return nil
 	}
 	// Meanwhile, the certificate may have been replaced or given to more fronts.
-	o, known := i.node.View().Object(kindCertificate, certificate.Name)
+	o, known := i.node.View().Object(state.KindCertificate, certificate.Name)
 	if !known {
 		return nil
 	}
-	now, ok := feature.ReadObject[Certificate](o)
+	now, ok := feature.ReadObject[state.Certificate](o)
 	if !ok || !bytes.Equal(now.Chain[0], certificate.Chain[0]) {
 		return nil
 	}
 	now.Renew = renew
-	return i.commit(ctx, feature.PutObject(kindCertificate, certificate.Name, now, o.Revision))
+	return i.commit(ctx, feature.PutObject(state.KindCertificate, certificate.Name, now, o.Revision))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -25,9 +26,9 @@ func (b *bed) runShop() string {
 }
 
 func (b *bed) shopVariables() map[string]string {
-	a, _ := feature.GetObject[App](b.View(), kindApp, "shop")
+	a, _ := feature.GetObject[state.App](b.View(), state.KindApp, "shop")
 	a.ID = "shop"
-	e, err := a.openEnvironment(b.node.Secrets)
+	e, err := a.OpenEnvironment(b.node.Secrets)
 	if err != nil {
 		b.t.Fatal(err)
 	}

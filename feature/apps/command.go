@@ -14,9 +14,11 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/internal/text"
 )
 
+// commands is the value for feature.Feature.Commands.
 type commands struct {
 	Host hostCmd `cmd:"" help:"Machines that others own and lend to the fleet, to run apps."`
 	App  appCmd  `cmd:"" help:"Web apps that run on lent machines."`
@@ -149,7 +151,7 @@ func (a *AppStatus) running() (fronts, backs int) {
 	for _, p := range a.Places {
 		switch {
 		case p.State != string(hostapi.Running):
-		case p.Role == front:
+		case p.Role == state.Front:
 			fronts++
 		case p.Version == a.Version:
 			backs++
@@ -171,7 +173,7 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 				offerText(hostapi.Offer{CPU: l.CPU, Memory: l.Memory, Disk: l.Disk})},
 			{"health check", a.Health}, {"timeout", fmt.Sprintf("%d s", a.Timeout)}, {"earlier versions", versionList(a.Earlier)},
 			{"same copy for a visitor", strconv.FormatBool(a.Sticky)}, {"command", strings.Join(a.Command, " ")},
-			{"volume", a.Volume.text()}, {"stop timeout", fmt.Sprintf("%d s", cmp.Or(a.StopTimeout, defaultStopTimeout))},
+			{"volume", a.Volume.text()}, {"stop timeout", fmt.Sprintf("%d s", cmp.Or(a.StopTimeout, state.DefaultStopTimeout))},
 			{"only the hoster's own hosts", strconv.FormatBool(a.OwnHosts)},
 			{"variables", strings.Join(a.Variables, " ")}, {"this month", usageText(a.Usage)}, nil,
 		}); err != nil {

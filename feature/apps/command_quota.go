@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
 type quotaCmd struct {
@@ -25,7 +26,7 @@ func (c *quotaCmd) Run(ctx context.Context, t feature.Terminal) error {
 		}
 	}
 	return feature.Show(ctx, t, "/v1/app-quota", map[string]string{"account": c.Account}, func(q *appQuotaStatus) error {
-		row := func(name string, q appQuota) []string {
+		row := func(name string, q state.AppQuota) []string {
 			return []string{name, strconv.Itoa(q.Apps), strconv.FormatFloat(q.CPU, 'f', -1, 32),
 				host.Size(q.Memory).String(), host.Size(q.Disk).String()}
 		}

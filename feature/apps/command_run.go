@@ -19,6 +19,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -89,7 +90,7 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Argu
 		Sticky: c.Sticky, Worker: c.Worker, OwnHosts: c.OwnHosts, StopTimeout: int(math.Ceil(c.StopTimeout.Seconds())),
 	}
 	if c.Volume != "" || c.VolumeSize != 0 {
-		body.Volume = &volumeSpec{path.Clean(c.Volume), int64(c.VolumeSize)}
+		body.Volume = &state.VolumeSpec{Path: path.Clean(c.Volume), Size: int64(c.VolumeSize)}
 	}
 	if c.Account != "" {
 		body.Account = &c.Account
@@ -109,11 +110,11 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Argu
 	}
 	name, archive := c.Name, c.Image
 	switch {
-	case c.Next != "" && (name != "" || !appName.MatchString(c.Image)):
+	case c.Next != "" && (name != "" || !state.AppName.MatchString(c.Image)):
 		return errors.New("give the name of one app and one archive, such as: palisade app update shop shop.tar")
 	case c.Next != "":
 		name, archive = c.Image, c.Next
-	case appName.MatchString(c.Image) && !isFile(c.Image):
+	case state.AppName.MatchString(c.Image) && !isFile(c.Image):
 		name, archive = c.Image, ""
 	case name == "":
 		name = nameOf(c.Image)
@@ -184,14 +185,14 @@ func variables(given []string) (map[string]string, error) {
 	all := map[string]string{}
 	for _, v := range given {
 		name, value, has := strings.Cut(v, "=")
-		if !has && variableName.MatchString(name) {
+		if !has && state.VariableName.MatchString(name) {
 			if value, has = os.LookupEnv(name); !has {
 				return nil, fmt.Errorf("--env %s has no value, and your own environment has no such variable; write --env %s=VALUE", name, name)
 			}
 		}
 		all[name] = value
 	}
-	if why := environmentFault(all); why != "" {
+	if why := state.EnvironmentFault(all); why != "" {
 		return nil, errors.New("--env " + why)
 	}
 	return all, nil
@@ -220,7 +221,7 @@ func (c *scaleCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if err := t.Put(ctx, appPath(c.Name), AppRequest{Fronts: c.Fronts, Backs: c.Backs}, &status); err != nil {
 		return err
 	}
-	for end := time.Now().Add(roomFor); !status.placed() && time.Now().Before(end) && loop.Sleep(ctx, askEvery); {
+	for end := time.Now().Add(state.RoomFor); !status.placed() && time.Now().Before(end) && loop.Sleep(ctx, askEvery); {
 		status = AppStatus{}
 		if err := t.Get(ctx, appPath(c.Name), nil, &status); err != nil {
 			return fmt.Errorf("the app was changed, but its state is unknown: %w", err)
@@ -235,13 +236,13 @@ func (c *scaleCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 // placed reports whether all fronts and copies of an app have a host.
 func (a *AppStatus) placed() bool {
-	count := map[Role]int{}
+	count := map[state.Role]int{}
 	for _, p := range a.Places {
-		if p.State != "ending" && (p.Role == front || p.Version == a.Version) {
+		if p.State != "ending" && (p.Role == state.Front || p.Version == a.Version) {
 			count[p.Role]++
 		}
 	}
-	return count[front] >= a.Fronts && count[back] >= a.Backs
+	return count[state.Front] >= a.Fronts && count[state.Back] >= a.Backs
 }
 
 type rollbackCmd struct {
@@ -253,7 +254,8 @@ type rollbackCmd struct {
 
 func (c *rollbackCmd) Run(ctx context.Context, t feature.Terminal) error {
 	var status AppStatus
-	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/rollback", appRollback{c.Version, c.StopFirst}, &status); err != nil {
+	body := appRollback{c.Version, c.StopFirst}
+	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/rollback", body, &status); err != nil {
 		return err
 	}
 	return await(ctx, t, &status, c.Wait)
@@ -272,7 +274,8 @@ func (c *transferCmd) Run(ctx context.Context, t feature.Terminal) error {
 		return err
 	}
 	var status AppStatus
-	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/transfer", appTransfer{c.Account, environment}, &status); err != nil {
+	body := appTransfer{c.Account, environment}
+	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/transfer", body, &status); err != nil {
 		return err
 	}
 	t.Note("%s belongs to %s now.\n", c.Name, cmp.Or(c.Account, "no account"))

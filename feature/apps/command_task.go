@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -30,7 +31,7 @@ func (c *taskCmd) Run(ctx context.Context, t feature.Terminal, typed feature.Arg
 	case c.Cancel || len(command) == 0 || len(command) != len(c.Command):
 		return fmt.Errorf("give either --cancel or a command, as in: palisade app task %s -- php migrate.php", c.Name)
 	}
-	var task appTask
+	var task state.AppTask
 	if err := t.Send(ctx, http.MethodPost, path, taskRequest{command}, &task); err != nil {
 		return err
 	}
@@ -43,7 +44,7 @@ func (c *taskCmd) Run(ctx context.Context, t feature.Terminal, typed feature.Arg
 		}
 	}
 	switch failed := errors.New("the task " + task.Reason); {
-	case task.succeeded():
+	case task.Succeeded():
 		return nil
 	case task.Exit == nil:
 		return failed
@@ -53,7 +54,7 @@ func (c *taskCmd) Run(ctx context.Context, t feature.Terminal, typed feature.Arg
 }
 
 // followTask prints the output of a task until it has ended, and keeps task up to date.
-func followTask(ctx context.Context, t feature.Terminal, task *appTask) error {
+func followTask(ctx context.Context, t feature.Terminal, task *state.AppTask) error {
 	r := logReader{t: t, app: task.App, place: task.ID, printed: map[string]uint64{}}
 	for listed := false; task.Ended.IsZero(); {
 		if !loop.Sleep(ctx, followEvery) {
@@ -63,7 +64,7 @@ func followTask(ctx context.Context, t feature.Terminal, task *appTask) error {
 		if err := t.Get(ctx, appPath(task.App), nil, &status); err != nil {
 			return err
 		}
-		i := slices.IndexFunc(status.Tasks, func(other appTask) bool { return other.ID == task.ID })
+		i := slices.IndexFunc(status.Tasks, func(other state.AppTask) bool { return other.ID == task.ID })
 		if i < 0 && listed {
 			return errors.New("the app has lost its tasks")
 		} else if listed = i >= 0; listed {
@@ -122,7 +123,7 @@ func splitCommand(command string) (words []string, _ error) {
 	return words, nil
 }
 
-func showTasks(t feature.Terminal, tasks []appTask) error {
+func showTasks(t feature.Terminal, tasks []state.AppTask) error {
 	if len(tasks) == 0 {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
 // terminal answers each GET request with one status.
@@ -27,13 +28,14 @@ func (t *terminal) Get(_ context.Context, _ string, _ url.Values, out any) error
 	return nil
 }
 
-func (*terminal) JSON() bool               { return false }
-func (*terminal) Note(string, ...any)      {}
+func (*terminal) JSON() bool          { return false }
+func (*terminal) Note(string, ...any) {}
+
 func (*terminal) PrintText(_ string) error { return nil }
 
 // TestOnlyTheFailureOfThisChangeIsAnError: an app that has returned to an older version can be scaled without an error.
 func TestOnlyTheFailureOfThisChangeIsAnError(t *testing.T) {
-	failed := &FailedVersion{Version: 2, Reason: "no database"}
+	failed := &state.FailedVersion{Version: 2, Reason: "no database"}
 	now := AppStatus{Name: "shop", Version: 1, State: "running", Failed: failed}
 	if err := await(t.Context(), &terminal{status: now}, &now, time.Minute); err != nil {
 		t.Error("the failure of an earlier version is reported:", err)

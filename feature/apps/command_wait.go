@@ -13,13 +13,14 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/internal/loop"
 )
 
 const (
 	askEvery     = 200 * time.Millisecond
-	failingFor   = failedAfter + 10*time.Second // time for retries, for another host, and to roll back an update
-	secureFor    = 30 * time.Second             // how long to wait for the first certificate
+	failingFor   = state.FailedAfter + 10*time.Second // time for retries, for another host, and to roll back an update
+	secureFor    = 30 * time.Second                   // how long to wait for the first certificate
 	linesOfFault = 10
 )
 
@@ -80,7 +81,7 @@ func (a *AppStatus) servesOnly(version int) bool {
 		return slices.Equal(a.Serving, []int{version})
 	}
 	return !slices.ContainsFunc(a.Places, func(p AppPlace) bool { // fallback: older nodes do not send Serving
-		return p.Role == back && p.Version != version && p.State == string(hostapi.Running)
+		return p.Role == state.Back && p.Version != version && p.State == string(hostapi.Running)
 	})
 }
 
@@ -98,9 +99,9 @@ func (a *AppStatus) reasons() []string {
 // failure describes the version that has failed, with its last lines if it has run.
 func failure(ctx context.Context, t feature.Terminal, a *AppStatus) string {
 	if a.Failed.Place == "" {
-		return a.Failed.text(a.Version)
+		return text(a.Failed, a.Version)
 	}
-	return a.Failed.text(a.Version) + lastLines(ctx, t, a.Name, a.Failed.Place)
+	return text(a.Failed, a.Version) + lastLines(ctx, t, a.Name, a.Failed.Place)
 }
 
 // named reports whether an app answers at its name below the fleet's domain. It is true for a fleet without a domain.
@@ -129,7 +130,7 @@ func printRunning(t feature.Terminal, status *AppStatus) error {
 }
 
 // text describes the version that failed; now is the version that runs.
-func (f *FailedVersion) text(now int) string {
+func text(f *state.FailedVersion, now int) string {
 	return fmt.Sprintf("version %d does not start, so version %d keeps running: %s", f.Version, now, f.Reason)
 }
 

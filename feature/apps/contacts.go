@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/nodereport"
@@ -29,6 +30,7 @@ type contact struct {
 	Since map[string]time.Time `json:"since,omitempty"`
 }
 
+// supportsTasks reports whether the host's build can run tasks.
 func (c contact) supportsTasks() bool { return c.Level >= 1 }
 
 // next returns the contact after another call of the host. places is nil if the host did not report in this call.
@@ -65,6 +67,7 @@ type contacts struct {
 	all  map[string]contact
 }
 
+// newContacts returns a tracker that has heard from no host yet.
 func newContacts(n feature.Node) *contacts { return &contacts{node: n, all: map[string]contact{}} }
 
 // noteCall records a call of a host, and tells the leader. places is nil if the host did not report in this call.
@@ -85,12 +88,13 @@ func (c *contacts) noteLevel(host string, level int) {
 }
 
 // forget removes hosts that were deleted.
-func (c *contacts) forget(keep map[string]*Host) {
+func (c *contacts) forget(keep map[string]*state.Host) {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	maps.DeleteFunc(c.all, func(id string, _ contact) bool { return keep[id] == nil })
 }
 
+// answer answers askContacts.
 func (c *contacts) answer(context.Context, struct{}) *map[string]contact {
 	c.lock.Lock()
 	defer c.lock.Unlock()
@@ -114,8 +118,10 @@ func (c *contacts) current(ctx context.Context) map[string]contact {
 	return all
 }
 
-func anyHost(view *fsm.View) bool { return idle.HasObjects(kindHost)(view) }
+// anyHost reports whether the fleet has a host.
+func anyHost(view *fsm.View) bool { return idle.HasObjects(state.KindHost)(view) }
 
+// contactsSection returns the part of a node's report to the leader that has its contacts.
 func contactsSection() nodereport.Section {
 	return nodereport.While(anyHost, askContacts.Ask(struct{}{}))
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/domain"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -40,20 +41,20 @@ func askedAccount(ctx context.Context, f httpapi.Fleet, asked string) (string, e
 }
 
 // admitChange refuses what a customer may not ask for, and sets the customer's account in the request. a is nil for a new app.
-func (s *service) admitChange(v *fsm.View, account, name string, a *App, b *AppRequest) error {
-	c := readCatalog(v)
+func (s *service) admitChange(v *fsm.View, account, name string, a *state.App, b *AppRequest) error {
+	c := state.ReadAll(v)
 	taken := a != nil && a.Account != account
 	if a == nil {
-		inDNS := slices.ContainsFunc(c.domainsOf[name], func(d *Domain) bool { return d.Account != account })
-		taken = inDNS || c.restsFor(name, account) != nil || slices.Contains(s.cfg.ReservedNames, name) && c.ended[name] == nil
+		inDNS := slices.ContainsFunc(c.DomainsOf[name], func(d *state.Domain) bool { return d.Account != account })
+		taken = inDNS || c.RestsFor(name, account) != nil || slices.Contains(s.cfg.ReservedNames, name) && c.Ended[name] == nil
 	}
 	switch {
 	case b.Account != nil && *b.Account != account:
 		return httpapi.Refuse(wire.CodeForbidden, "this token is for the account %s", account)
 	case b.Listen != 0 && (taken || a == nil || b.Listen != a.Listen):
 		return httpapi.Refuse(wire.CodeForbidden, "the fleet chooses the port for visitors; leave it out")
-	case b.Image != "" && !c.hasImage(account, b.Image) &&
-		!slices.ContainsFunc(readQuota(v, account, s.node.Now()).Uploads, func(u upload) bool { return u.Digest == b.Image }):
+	case b.Image != "" && !hasImage(c, account, b.Image) &&
+		!slices.ContainsFunc(readQuota(v, account, s.node.Now()).Uploads, func(u state.Upload) bool { return u.Digest == b.Image }):
 		return errNotStored(b.Image)
 	case taken && b.Image == "":
 		return errNeedsImage(name)
@@ -65,26 +66,26 @@ func (s *service) admitChange(v *fsm.View, account, name string, a *App, b *AppR
 }
 
 // hasImage reports whether an app of an account runs an image, or can be rolled back to it.
-func (c *catalog) hasImage(account, digest string) bool {
-	return slices.ContainsFunc(c.ofAccount[account], func(a *App) bool {
-		return a.Image.Digest == digest || slices.ContainsFunc(c.earlier(a), func(r *Release) bool { return r.Image.Digest == digest })
+func hasImage(c *state.Catalog, account, digest string) bool {
+	return slices.ContainsFunc(c.OfAccount[account], func(a *state.App) bool {
+		return a.Image.Digest == digest || slices.ContainsFunc(c.Earlier(a), func(r *state.Release) bool { return r.Image.Digest == digest })
 	})
 }
 
 // admitUpload keeps a customer from filling the disks of nodes. The caller must call done unless there is an error. Saves have a
 // budget of their own, so that they never stand in the way of a restore.
 func (s *service) admitUpload(v *fsm.View, account string, save bool) (done func(), err error) {
-	q, c := readQuota(v, account, s.node.Now()), readCatalog(v)
-	q.Uploads = slices.DeleteFunc(q.Uploads, func(u upload) bool { return u.Save != save })
+	q, c := readQuota(v, account, s.node.Now()), state.ReadAll(v)
+	q.Uploads = slices.DeleteFunc(q.Uploads, func(u state.Upload) bool { return u.Save != save })
 	unused := int64(0)
 	for _, u := range q.Uploads {
-		if !c.hasImage(account, u.Digest) {
+		if !hasImage(c, account, u.Digest) {
 			unused += u.Size
 		}
 	}
 	usedUp := len(q.Uploads) >= maxUploads || unused >= q.Disk
 	switch {
-	case q.revision == 0:
+	case q.Revision == 0:
 		return nil, errNoQuota()
 	case usedUp && save:
 		return nil, httpapi.Refuse(wire.CodeConflict, "the account has saved as much as it may in an hour")
@@ -104,56 +105,47 @@ func (s *service) noteUpload(ctx context.Context, f httpapi.Fleet, image hostapi
 		return err
 	}
 	q := readQuota(v, f.Customer(ctx), s.node.Now())
-	q.Uploads = slices.DeleteFunc(q.Uploads, func(u upload) bool { return u.Digest == image.Digest })
-	q.Uploads = append(q.Uploads, upload{Digest: image.Digest, Size: image.Size, At: s.node.Now(), Save: save})
-	_, err = s.node.Commit(ctx, f.Caller(ctx), q.put(f.Customer(ctx)))
+	q.Uploads = slices.DeleteFunc(q.Uploads, func(u state.Upload) bool { return u.Digest == image.Digest })
+	q.Uploads = append(q.Uploads, state.Upload{Digest: image.Digest, Size: image.Size, At: s.node.Now(), Save: save})
+	_, err = s.node.Commit(ctx, f.Caller(ctx), q.Put(f.Customer(ctx)))
 	return problem(err)
 }
 
 // noteSaved lets a customer's save count with the real size of its archive.
 func (s *service) noteSaved(ctx context.Context, account, job string, size int64) {
 	q := readQuota(s.node.View(), account, s.node.Now())
-	i := slices.IndexFunc(q.Uploads, func(u upload) bool { return u.Digest == job })
+	i := slices.IndexFunc(q.Uploads, func(u state.Upload) bool { return u.Digest == job })
 	if i < 0 {
 		return
 	}
 	q.Uploads[i].Size = min(q.Uploads[i].Size, size)
-	if _, err := s.node.Commit(ctx, "node:"+s.node.ID, q.put(account)); err != nil {
+	if _, err := s.node.Commit(ctx, "node:"+s.node.ID, q.Put(account)); err != nil {
 		s.node.Log.Info("a save counts with the full size of its volume", "account", account, "error", err)
 	}
 }
 
 // admitDomain refuses a host name that a customer may not add to an app. A name can be taken from another account only if that account has
 // not proven it, and DNS already leads to the customer's app. So nobody can squat on a name by adding it first, or again and again.
-func (s *service) admitDomain(ctx context.Context, c *catalog, a *App, name string) error {
-	previous := c.domains[name]
+func (s *service) admitDomain(ctx context.Context, c *state.Catalog, a *state.App, name string) error {
+	previous := c.Domains[name]
 	switch {
-	case (previous == nil || previous.App != a.ID) && len(c.domainsOf[a.ID]) >= maxCustomerDomains:
+	case (previous == nil || previous.App != a.ID) && len(c.DomainsOf[a.ID]) >= maxCustomerDomains:
 		return httpapi.Refuse(wire.CodeConflict, "an app can have %d host names; remove one first", maxCustomerDomains)
-	case previous == nil || c.accountOf(previous) == a.Account:
+	case previous == nil || c.AccountOf(previous) == a.Account:
 		return nil
 	case !previous.Proven.IsZero() || !previous.Free.IsZero():
 		return httpapi.Refuse(wire.CodeConflict, "%s is taken; ask the hoster if it is yours", name)
-	case (&domain.Resolver{Server: s.cfg.Resolver}).Leads(ctx, name, c.ownName(a)) != nil:
-		return httpapi.Refuse(wire.CodeConflict, "set this DNS record first: %s. CNAME %s.", name, c.ownName(a))
+	case (&domain.Resolver{Server: s.cfg.Resolver}).Leads(ctx, name, c.OwnName(a)) != nil:
+		return httpapi.Refuse(wire.CodeConflict, "set this DNS record first: %s. CNAME %s.", name, c.OwnName(a))
 	}
 	return nil
-}
-
-// accountOf returns the account that has a host name. It prefers the app's account, because Domain.Account is updated a moment after a
-// transfer.
-func (c *catalog) accountOf(d *Domain) string {
-	if a := c.apps[d.App]; a != nil && d.Free.IsZero() {
-		return a.Account
-	}
-	return d.Account
 }
 
 // noRoom is what a customer is told in place of what the hosts lack.
 const noRoom = "the fleet has too few hosts that can run it now; ask for less, try --stop-first for a new version, or ask the hoster"
 
 // statusFor returns the status of an app as the caller may see it. A customer learns nothing about hosts, other apps and blocks.
-func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *snapshot, a *App, leader leaderAnswer) AppStatus {
+func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *snapshot, a *state.App, leader leaderAnswer) AppStatus {
 	if f.Customer(ctx) == "" {
 		return s.status(p, a, leader)
 	}
@@ -162,14 +154,14 @@ func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *snapshot, a
 	}
 	if a.Failed != nil && a.Failed.Place == "" {
 		shown := *a
-		shown.Failed = &FailedVersion{Version: a.Failed.Version, Reason: noRoom, At: a.Failed.At}
+		shown.Failed = &state.FailedVersion{Version: a.Failed.Version, Reason: noRoom, At: a.Failed.At}
 		a = &shown
 	}
 	out := s.status(p, a, leader)
 	for i := range out.Places {
 		out.Reason = strings.ReplaceAll(out.Reason, " on host "+out.Places[i].Host, "")
 		out.Places[i].Host, out.Places[i].HostName = "", ""
-		if out.Places[i].Role == front { // it serves other apps, too
+		if out.Places[i].Role == state.Front { // it serves other apps, too
 			out.Reason, out.Places[i].Reason = strings.TrimSuffix(out.Reason, out.Places[i].Reason), ""
 		} else if out.Places[i].State == string(hostapi.Paused) && (out.Volume == nil || out.Volume.Job == "") {
 			out.Places[i].Reason = "" // it may have the limits that the host's owner has set

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
@@ -47,7 +48,7 @@ func (b *bed) as(token, method, path string, body any, want int) string {
 }
 
 // admit gives an account a quota, and returns the digest of an image that it has uploaded.
-func (b *bed) admit(account string, q appQuota) string {
+func (b *bed) admit(account string, q state.AppQuota) string {
 	b.t.Helper()
 	call[any](b, "PUT", "/v1/accounts/"+account+"/app-quota", q, 204)
 	var stored StoredImage
@@ -63,10 +64,11 @@ func TestACustomerReachesNothingOfAnother(t *testing.T) {
 	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
 	anns := b.runShop()
 	b.plan1(front, back)
-	b.Apply(feature.PutObject(kindWeb, webID, Web{Domain: "apps.example.net"}, 0))
-	b.Apply(feature.PutObject(kindDomain, "www.example.org", Domain{App: "shop", Account: "ann", Proven: time.Now()}, 0))
-	b.Apply(feature.PutObject(kindUsage, b.month()+"."+back.id, Ledger{Name: "m", Entries: []Entry{{App: "shop", Account: "ann"}}}, 0))
-	bobs := b.admit("bob", appQuota{Apps: 2, CPU: 9, Memory: 9 << 30, Disk: 9 << 30})
+	b.Apply(feature.PutObject(state.KindWeb, state.WebID, state.Web{Domain: "apps.example.net"}, 0))
+	b.Apply(feature.PutObject(state.KindDomain, "www.example.org", state.Domain{App: "shop", Account: "ann", Proven: time.Now()}, 0))
+	b.Apply(feature.PutObject(state.KindUsage, b.month()+"."+back.id,
+		state.Ledger{Name: "m", Entries: []state.Entry{{App: "shop", Account: "ann"}}}, 0))
+	bobs := b.admit("bob", state.AppQuota{Apps: 2, CPU: 9, Memory: 9 << 30, Disk: 9 << 30})
 	b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Image: bobs}, 200)
 	before := b.View().Index()
 	for _, q := range []struct {
@@ -98,7 +100,7 @@ func TestACustomerReachesNothingOfAnother(t *testing.T) {
 		t.Errorf("ann sees hosts: %s", own)
 	}
 	b.as("bob", "GET", "/v1/hosts", nil, 404)
-	b.as("bob", "PUT", "/v1/accounts/bob/app-quota", appQuota{Apps: 99}, 404)
+	b.as("bob", "PUT", "/v1/accounts/bob/app-quota", state.AppQuota{Apps: 99}, 404)
 	b.as(apitest.Tokens()["root"], "GET", "/v1/apps", nil, 401)
 	call[any](b, "GET", "/v1/apps", nil, 401, "Authorization", "Bearer bob")
 	b.as("bob", "DELETE", "/v1/apps/blog", nil, 204)
@@ -107,7 +109,7 @@ func TestACustomerReachesNothingOfAnother(t *testing.T) {
 func TestACustomerStaysWithinHisQuota(t *testing.T) {
 	b := newBed(t)
 	b.as("ann", "POST", "/v1/app-images", imagetest.Archive(t, "ann"), 403)
-	image := b.admit("ann", appQuota{Apps: 1, CPU: 1, Memory: 1 << 30, Disk: 3 << 30})
+	image := b.admit("ann", state.AppQuota{Apps: 1, CPU: 1, Memory: 1 << 30, Disk: 3 << 30})
 	const path = "/v1/apps/shop"
 	b.as("ann", "PUT", path, AppRequest{Image: image}, 200)
 	b.as("ann", "PUT", "/v1/apps/second", AppRequest{Image: image}, 409)
@@ -125,16 +127,16 @@ func TestACustomerStaysWithinHisQuota(t *testing.T) {
 	if !strings.Contains(answer, "too many changes") {
 		t.Errorf("the last of 100 changes: %s", answer)
 	}
-	b.admit("bob", appQuota{Disk: 1})
+	b.admit("bob", state.AppQuota{Disk: 1})
 	b.as("bob", "POST", "/v1/app-images", imagetest.Archive(t, "more"), 409)
 }
 
 func TestCopiesThatStillRunCountAgainstTheQuota(t *testing.T) {
 	b := newBed(t)
-	image := b.admit("ann", appQuota{Apps: 2, CPU: 2, Memory: 9 << 30, Disk: 9 << 30})
+	image := b.admit("ann", state.AppQuota{Apps: 2, CPU: 2, Memory: 9 << 30, Disk: 9 << 30})
 	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Image: image, Backs: 2, CPU: 1}, 200)
 	for _, id := range []string{"p1", "p2"} {
-		b.Apply(feature.PutObject(kindPlace, id, Place{App: "shop", Version: b.shop().Version, Limits: b.shop().Limits}, 0))
+		b.Apply(feature.PutObject(state.KindPlace, id, state.Place{App: "shop", Version: b.shop().Version, Limits: b.shop().Limits}, 0))
 	}
 	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Backs: 1, CPU: 0.1, Before: []string{"false"}}, 200)
 	b.as("ann", "PUT", "/v1/apps/blog", AppRequest{Image: image}, 409)
@@ -142,14 +144,14 @@ func TestCopiesThatStillRunCountAgainstTheQuota(t *testing.T) {
 
 func TestOfTwoChangesAtATimeOnlyOneTakesWhatIsLeft(t *testing.T) {
 	b := newBed(t)
-	quota := appQuota{Apps: 9, CPU: 2, Memory: 9 << 30, Disk: 9 << 30}
+	quota := state.AppQuota{Apps: 9, CPU: 2, Memory: 9 << 30, Disk: 9 << 30}
 	b.admit("bob", quota)
 	image := b.admit("ann", quota)
 	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Image: image}, 200)
 	b.as("ann", "PUT", "/v1/apps/blog", AppRequest{Image: image}, 200)
-	apps := readCatalog(b.View()).apps
+	apps := state.ReadAll(b.View()).Apps
 	apps["shop"].Backs, apps["blog"].Backs = 3, 3
-	for what, both := range map[string][]*App{
+	for what, both := range map[string][]*state.App{
 		"cores": {apps["shop"], apps["blog"]}, "name": {{ID: "new", Account: "ann"}, {ID: "new", Account: "bob"}},
 	} {
 		before := b.View()

@@ -16,6 +16,7 @@ import (
 	fronts "github.com/palisade/palisade/feature/apps/front"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -132,7 +133,7 @@ func newStreet(t *testing.T, records bool) *street {
 func (s *street) work(t *testing.T) AppStatus {
 	t.Helper()
 	loop.Wake(s.issuer.woke) // the issuer does not notice that the test has changed the clock
-	if _, revision := splitRevision(s.back.want.Revision); s.catalogs.now().assignments(s.back.id).Revision != revision {
+	if _, revision := splitRevision(s.back.want.Revision); assignments(s.catalogs.Now(), s.back.id).Revision != revision {
 		s.back.follow()
 	}
 	s.back.tell()
@@ -155,21 +156,22 @@ func (s *street) named(t *testing.T) *x509.CertPool {
 // TestANameIsReadyUntilItsCertificateEnds: a name stays ready while its certificate can't be renewed, but not without its DNS record.
 func TestANameIsReadyUntilItsCertificateEnds(t *testing.T) {
 	fleet, now := apitest.New(t), time.Now()
-	fleet.Apply(feature.PutObject(kindWeb, webID, Web{Domain: "apps.example.net", Wildcard: true}, 0))
-	fleet.Apply(feature.PutObject(kindCertificate, "apps.example.net", Certificate{Until: now.Add(time.Hour)}, 0))
-	fleet.Apply(feature.PutObject(kindHost, "f", Host{Role: front, State: ready}, 0))
-	fleet.Apply(feature.PutObject(kindApp, "shop", App{}, 0))
-	fleet.Apply(feature.PutObject(kindPlace, "p1", Place{App: "shop", Host: "f", Front: true, Key: hostapi.Key{1}}, 0))
-	reports := map[string]hostapi.Place{"p1": {State: hostapi.Running, Domains: []hostapi.DomainState{{Name: "shop.apps.example.net", Secure: true}}}}
-	p := &snapshot{catalog: readCatalog(fleet.View()), contacts: map[string]contact{"f": {Heard: now, Places: reports}}, now: now}
+	fleet.Apply(feature.PutObject(state.KindWeb, state.WebID, state.Web{Domain: "apps.example.net", Wildcard: true}, 0))
+	fleet.Apply(feature.PutObject(state.KindCertificate, "apps.example.net", state.Certificate{Until: now.Add(time.Hour)}, 0))
+	fleet.Apply(feature.PutObject(state.KindHost, "f", state.Host{Role: state.Front, State: state.Ready}, 0))
+	fleet.Apply(feature.PutObject(state.KindApp, "shop", state.App{}, 0))
+	fleet.Apply(feature.PutObject(state.KindPlace, "p1", state.Place{App: "shop", Host: "f", Front: true, Key: hostapi.Key{1}}, 0))
+	reports := map[string]hostapi.Place{"p1": {State: hostapi.Running,
+		Domains: []hostapi.DomainState{{Name: "shop.apps.example.net", Secure: true}}}}
+	p := &snapshot{Catalog: state.ReadAll(fleet.View()), contacts: map[string]contact{"f": {Heard: now, Places: reports}}, now: now}
 	for job, state := range map[string]string{forCertificate: "ready", forDNS: "waiting"} {
-		all := p.appDomains(p.apps["shop"], map[string]string{job + "apps.example.net": "because"})
+		all := p.appDomains(p.Apps["shop"], map[string]string{job + "apps.example.net": "because"})
 		if len(all) != 1 || all[0].State != state || all[0].Reason != "because" {
 			t.Errorf("with a fault of %s the app has %+v, want it %s", job, all, state)
 		}
 	}
-	p.certificates["apps.example.net"].Until = now.Add(-time.Hour)
-	if all := p.appDomains(p.apps["shop"], nil); all[0].State != "waiting" {
+	p.Certificates["apps.example.net"].Until = now.Add(-time.Hour)
+	if all := p.appDomains(p.Apps["shop"], nil); all[0].State != "waiting" {
 		t.Errorf("with a certificate that has ended, the app has %+v", all)
 	}
 }
@@ -179,21 +181,21 @@ func TestANameIsReadyUntilItsCertificateEnds(t *testing.T) {
 func TestANameBecomesFreeForOthers(t *testing.T) {
 	fleet, now := apitest.New(t), time.Now()
 	i := &issuer{node: featuretest.Node(fleet, feature.Node{Now: func() time.Time { return now }})}
-	fleet.Apply(feature.PutObject(kindApp, "shop", App{Account: "acct-66"}, 0))
-	fleet.Apply(feature.PutObject(kindDomain, "www.example.org", Domain{App: "shop", Account: "acct-42", Proven: now,
-		Free: now.Add(keepName)}, 0))
+	fleet.Apply(feature.PutObject(state.KindApp, "shop", state.App{Account: "acct-66"}, 0))
+	fleet.Apply(feature.PutObject(state.KindDomain, "www.example.org", state.Domain{App: "shop", Account: "acct-42", Proven: now,
+		Free: now.Add(state.KeepName)}, 0))
 	known := func() bool {
 		t.Helper()
-		if err := i.customers(t.Context(), readCatalog(fleet.View())); err != nil {
+		if err := i.customers(t.Context(), state.ReadAll(fleet.View())); err != nil {
 			t.Fatal(err)
 		}
-		_, known := fleet.View().Object(kindDomain, "www.example.org")
+		_, known := fleet.View().Object(state.KindDomain, "www.example.org")
 		return known
 	}
 	if !known() {
 		t.Error("the name is not kept for the account of the stopped app")
 	}
-	if now = now.Add(keepName + time.Hour); known() {
+	if now = now.Add(state.KeepName + time.Hour); known() {
 		t.Error("the name is never free again")
 	}
 }
@@ -212,7 +214,7 @@ func TestSlowAnAppHasACertificateOfItsOwn(t *testing.T) {
 func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 	s := newStreet(t, true)
 	b, w, authority := s.bed, s.front, s.Authority
-	wait.Until(t, "the first certificate is there before any app", func() bool { return len(b.catalogs.now().certificates) == 1 })
+	wait.Until(t, "the first certificate is there before any app", func() bool { return len(b.catalogs.Now().Certificates) == 1 })
 	account := "acct-42"
 	for _, name := range []string{"shop", "blog"} {
 		call[AppStatus](b, "PUT", "/v1/apps/"+name, AppRequest{Image: s.image, Account: &account}, 200)
@@ -224,7 +226,7 @@ func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 			t.Errorf("a visitor of %s reads %q", name, got)
 		}
 	}
-	if n := len(b.catalogs.now().certificates); n != 1 {
+	if n := len(b.catalogs.Now().Certificates); n != 1 {
 		t.Errorf("two apps have %d certificates", n)
 	}
 
@@ -248,8 +250,8 @@ func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 	if got != "shop HTTP/2.0" {
 		t.Errorf("a visitor of the customer's name reads %q", got)
 	}
-	for o := range b.View().Objects(kindCertificate) {
-		if c, _ := feature.ReadObject[Certificate](o); len(c.Hosts) != 1 || c.Hosts[w.id] == nil {
+	for o := range b.View().Objects(state.KindCertificate) {
+		if c, _ := feature.ReadObject[state.Certificate](o); len(c.Hosts) != 1 || c.Hosts[w.id] == nil {
 			t.Errorf("the key of %s was given to %d hosts", o.ID, len(c.Hosts))
 		}
 	}
@@ -266,8 +268,8 @@ func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 		return now != nil && !now.Equal(first)
 	})
 	call[any](b, "DELETE", "/v1/apps/shop", nil, 204)
-	wait.Until(t, "the name is kept for the account", func() bool { return !b.catalogs.now().domains["www.example.org"].Free.IsZero() })
+	wait.Until(t, "the name is kept for the account", func() bool { return !b.catalogs.Now().Domains["www.example.org"].Free.IsZero() })
 	call[any](b, "PUT", "/v1/apps/blog/domains/www.example.org", nil, 409)
-	b.later(keepName + time.Hour)
-	wait.Until(t, "the name is free", func() bool { return b.catalogs.now().domains["www.example.org"] == nil })
+	b.later(state.KeepName + time.Hour)
+	wait.Until(t, "the name is free", func() bool { return b.catalogs.Now().Domains["www.example.org"] == nil })
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -13,7 +14,7 @@ import (
 // stopShop does what "app stop" does.
 func (w *world) stopShop() {
 	p := w.snapshot()
-	w.Apply(fsm.Batch{Ops: p.endOps(p.apps["shop"], endOptions{}), Atomic: true})
+	w.Apply(fsm.Batch{Ops: p.endOps(p.Apps["shop"], endOptions{}), Atomic: true})
 }
 
 func (w *world) skip(d time.Duration) {
@@ -30,34 +31,34 @@ func TestAStoppedAppEndsWellAndItsVolumeStaysForAWeek(t *testing.T) {
 		t.Errorf("while the copy ends, the front is told %+v", fronts)
 	}
 	w.busy = false
-	w.skip(keepVolumeFor - time.Hour)
+	w.skip(state.KeepVolumeFor - time.Hour)
 	if b := w.assigned("a").Backs[0]; b.Check() != nil || !b.Suspended || len(w.assigned("f").Fronts) > 0 {
 		t.Errorf("the front stays, or the back is told %+v", b)
 	}
 	w.skip(time.Hour)
 	w.want("after a week", "", "")
-	w.skip(keepName)
-	if len(w.last.ended)+len(w.last.kept) > 0 {
-		t.Errorf("after a month, %v and %v are left", w.last.ended, w.last.kept)
+	w.skip(state.KeepName)
+	if len(w.last.Ended)+len(w.last.Kept) > 0 {
+		t.Errorf("after a month, %v and %v are left", w.last.Ended, w.last.Kept)
 	}
 }
 
 func TestAKeptVolumeOutlivesAHostThatLeaves(t *testing.T) {
 	w := withVolume(t)
-	place := w.last.volumes["shop"].Place
+	place := w.last.Volumes["shop"].Place
 	w.stopShop()
-	w.host("a", back, func(h *Host) { h.State, h.Leaving = leaving, w.now })
+	w.host("a", state.Back, func(h *state.Host) { h.State, h.Leaving = state.Leaving, w.now })
 	w.skip(2 * leavePatience)
 	if w.volumeOn("a").Save == "" {
 		t.Fatal("the host is not asked for the volume")
 	}
-	v := w.last.kept[place]
-	v.end(w.now, "")
+	v := w.last.Kept[place]
+	v.End(w.now, "")
 	v.Saved.Digest = "sha256:1"
-	w.Apply(v.put(keptID(place)))
+	w.Apply(v.Put(state.KeptID(place)))
 	w.skip(time.Minute)
 	w.want("a node has the archive", "", "")
-	w.app(func(a *App) { a.Volume, a.Reuses = v.Kept.Spec, place })
+	w.app(func(a *state.App) { a.Volume, a.Reuses = v.Kept.Spec, place })
 	w.pass(5 * time.Second)
 	if told := w.volumeOn("b"); told.Archive != v.Saved || told.Create {
 		t.Errorf("the next host is told %+v", told)
@@ -68,19 +69,19 @@ func TestTheDataOfALostHostIsOffered(t *testing.T) {
 	w := withVolume(t)
 	w.off["a"] = true
 	w.skip(time.Hour)
-	v := *w.last.volumes["shop"]
-	v.Job = &volumeJob{ID: "j1", Asked: w.now, Archive: hostapi.Image{Digest: "sha256:1"}}
-	w.Apply(v.put("shop"))
+	v := *w.last.Volumes["shop"]
+	v.Job = &state.VolumeJob{ID: "j1", Asked: w.now, Archive: hostapi.Image{Digest: "sha256:1"}}
+	w.Apply(v.Put("shop"))
 	w.volumes["b"] = hostapi.VolumeState{Job: "j1", Exists: true}
 	w.pass(5 * time.Second)
-	w.skip(2 * keepVolumeFor)
+	w.skip(2 * state.KeepVolumeFor)
 	w.off["a"] = false
 	w.pass(5 * time.Second)
 	w.want("the host is back", "a:1 b:1", "")
-	if w.last.replacedVolume(w.last.apps["shop"]) != v.Place || !w.assigned("a").Backs[0].Suspended {
+	if w.last.ReplacedVolume(w.last.Apps["shop"]) != v.Place || !w.assigned("a").Backs[0].Suspended {
 		t.Error("its data is not offered, or the app runs twice")
 	}
-	w.skip(keepVolumeFor)
+	w.skip(state.KeepVolumeFor)
 	w.want("a week later", "b:1", "")
 }
 
@@ -88,7 +89,7 @@ func TestWhatAStoppedAppLeavesIsOnlyForItsAccount(t *testing.T) {
 	b, m, anns := annsVolume(t)
 	port, place := b.shop().Listen, m.want.Backs[0].ID
 	kept, bobs := keptPath+"/"+place, anns
-	bobs.Image, bobs.Account = b.admit("bob", appQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30}), new("bob")
+	bobs.Image, bobs.Account = b.admit("bob", state.AppQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30}), new("bob")
 	b.as("ann", "DELETE", "/v1/apps/shop", nil, 204)
 	b.as("ann", "PUT", "/v1/apps/second", anns, 409) // the kept volume counts against her quota
 	b.as("ann", "POST", kept+"/save", nil, 200)
@@ -110,7 +111,7 @@ func TestWhatAStoppedAppLeavesIsOnlyForItsAccount(t *testing.T) {
 	b.plan1()
 	b.as("ann", "PUT", "/v1/apps/shop", anns, 200)
 	b.plan1()
-	if c := readCatalog(b.View()); b.shop().Listen != port || c.volumeOf(c.apps["shop"]).Place != place || len(c.kept) > 0 {
+	if c := state.ReadAll(b.View()); b.shop().Listen != port || c.VolumeOf(c.Apps["shop"]).Place != place || len(c.Kept) > 0 {
 		t.Errorf("ann's new app lacks her port or her volume: %+v", b.shop())
 	}
 
@@ -121,14 +122,14 @@ func TestWhatAStoppedAppLeavesIsOnlyForItsAccount(t *testing.T) {
 	b.plan1()
 	b.as("bob", "DELETE", "/v1/apps/shop?delete_volumes=true", nil, 204)
 	b.plan1()
-	if c := readCatalog(b.View()); len(c.kept) != 1 || c.kept[place] == nil || c.places[place] == nil {
-		t.Errorf("after bob has had her name, these volumes are kept: %v", c.kept)
+	if c := state.ReadAll(b.View()); len(c.Kept) != 1 || c.Kept[place] == nil || c.Places[place] == nil {
+		t.Errorf("after bob has had her name, these volumes are kept: %v", c.Kept)
 	}
 }
 
 func TestARepeatedRequestToFreeANameSparesItsNextOwner(t *testing.T) {
 	b, _, request := annsVolume(t)
-	request.Image, request.Account = b.admit("bob", appQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30}), new("bob")
+	request.Image, request.Account = b.admit("bob", state.AppQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30}), new("bob")
 	free := "/v1/apps/shop?account=ann&free_name=true"
 	remove := "/v1/apps/shop?account=ann&delete_volumes=true"
 	call[any](b, "DELETE", free, nil, 204)
@@ -140,7 +141,7 @@ func TestARepeatedRequestToFreeANameSparesItsNextOwner(t *testing.T) {
 	b.as("bob", "DELETE", "/v1/apps/shop", nil, 204)
 
 	call[any](b, "DELETE", free, nil, 409)
-	if readCatalog(b.View()).restsFor("shop", "ann") == nil {
+	if state.ReadAll(b.View()).RestsFor("shop", "ann") == nil {
 		t.Error("the name of bob's stopped app is no longer reserved for him")
 	}
 }
@@ -148,7 +149,7 @@ func TestARepeatedRequestToFreeANameSparesItsNextOwner(t *testing.T) {
 func TestOnlyStaffGiveOutAReservedName(t *testing.T) {
 	b := newBed(t)
 	b.cfg.ReservedNames = []string{"www"}
-	request := AppRequest{Image: b.admit("ann", appQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30}), Account: new("ann")}
+	request := AppRequest{Image: b.admit("ann", state.AppQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30}), Account: new("ann")}
 	b.as("ann", "PUT", "/v1/apps/www", request, 409)
 	call[any](b, "PUT", "/v1/apps/www", request, 200)
 	b.as("ann", "PUT", "/v1/apps/www", request, 200)
@@ -166,7 +167,7 @@ func TestACustomerUnderALegalHoldChangesNothing(t *testing.T) {
 		b.as("ann", method, "/v1/"+path, body, 403)
 	}
 	call[any](b, "DELETE", "/v1/apps/shop", nil, 204)
-	b.later(2 * keepVolumeFor)
+	b.later(2 * state.KeepVolumeFor)
 	b.plan1()
 	if !strings.Contains(b.as("ann", "GET", keptPath, nil, 200), m.want.Backs[0].ID) {
 		t.Error("the volume has expired during the hold")

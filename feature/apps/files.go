@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -22,17 +23,17 @@ func (s *service) files(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
-	for c := s.catalogs.now(); s.wait(ctx, c); { // it waits first, because the catalog lags behind the state
-		c = s.catalogs.now()
-		s.contacts.forget(c.hosts)
+	for c := s.catalogs.Now(); s.wait(ctx, c); { // it waits first, because the catalog lags behind the state
+		c = s.catalogs.Now()
+		s.contacts.forget(c.Hosts)
 		if err := s.logs.clean(time.Now()); err != nil { // by the clock of this machine, which also sets the files' times
 			s.node.Log.Warn("old output of apps can't be deleted", "error", err)
 		}
 		if err := s.images.clean(s.usedImages(c), time.Now()); err != nil {
 			s.node.Log.Warn("unused images can't be deleted", "error", err)
 		}
-		for _, a := range c.apps {
-			if err := s.logs.keepOnly(a.ID, a.placePrefix()); err != nil {
+		for _, a := range c.Apps {
+			if err := s.logs.keepOnly(a.ID, a.PlacePrefix()); err != nil {
 				s.node.Log.Warn("the output of an earlier owner's app can't be deleted", "app", a.ID, "error", err)
 			}
 		}
@@ -42,24 +43,24 @@ func (s *service) files(ctx context.Context) error {
 
 // usedImages returns the digests of the images that must be kept. The images of releases are among them, because an app can return to its
 // last release after all copies of that release have ended.
-func (s *service) usedImages(c *catalog) map[string]bool {
+func (s *service) usedImages(c *state.Catalog) map[string]bool {
 	used := map[string]bool{}
-	for _, a := range c.apps {
+	for _, a := range c.Apps {
 		used[a.Image.Digest] = true
 	}
-	for _, p := range c.places {
+	for _, p := range c.Places {
 		used[p.Image.Digest] = true
 	}
-	for _, v := range c.volumes {
+	for _, v := range c.Volumes {
 		if v.Job != nil {
 			used[v.Job.Archive.Digest] = true
 		}
 	}
-	for _, v := range c.kept {
+	for _, v := range c.Kept {
 		used[v.Saved.Digest] = true
 	}
-	for _, kind := range []string{kindRelease, kindVersion} {
-		for _, r := range feature.Objects[Release](s.node.View(), kind) {
+	for _, kind := range []string{state.KindRelease, state.KindVersion} {
+		for _, r := range feature.Objects[state.Release](s.node.View(), kind) {
 			used[r.Image.Digest] = true
 		}
 	}
@@ -67,9 +68,9 @@ func (s *service) usedImages(c *catalog) map[string]bool {
 }
 
 // wait returns when the next pass is due: after cleanEvery, or soon after apps have changed. It returns false if ctx has ended.
-func (s *service) wait(ctx context.Context, c *catalog) bool {
+func (s *service) wait(ctx context.Context, c *state.Catalog) bool {
 	select {
-	case <-c.next:
+	case <-c.Next:
 		return loop.Sleep(ctx, time.Second) // changes come in groups
 	case <-time.After(cleanEvery):
 		return true
@@ -83,7 +84,7 @@ func (s *service) blobs() filestore.Blobs {
 	return filestore.Blobs{
 		Name: imagesDir,
 		Wanted: func() (names []string) {
-			for digest := range s.usedImages(s.catalogs.now()) {
+			for digest := range s.usedImages(s.catalogs.Now()) {
 				if imageName.MatchString(digest) {
 					names = append(names, strings.TrimPrefix(digest, "sha256:"))
 				}

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
 func TestOnlyACopyThatIsSickAloneMayBeRestarted(t *testing.T) {
@@ -19,11 +21,11 @@ func TestOnlyACopyThatIsSickAloneMayBeRestarted(t *testing.T) {
 
 func TestOnlyNewVersionsAreCheckedWithTheVisitorsName(t *testing.T) {
 	w := withCopies(t, "a")
-	w.app(func(a *App) { a.Version, a.OriginsSince = 2, 2 })
+	w.app(func(a *state.App) { a.Version, a.OriginsSince = 2, 2 })
 	w.pass(2 * time.Second)
 	w.want("during the update", "a:1 a:2", "")
 	for _, b := range w.assigned("a").Backs {
-		version := w.last.places[b.ID].Version
+		version := w.last.Places[b.ID].Version
 		if slices.Contains(b.HealthOrigins, "http://203.0.113.9:8001") != (version == 2) {
 			t.Errorf("version %d is checked at %q", version, b.HealthOrigins)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -24,16 +25,16 @@ func (s *service) join(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http
 		return err
 	}
 	v := s.node.View()
-	o, known := v.Object(kindHost, id)
+	o, known := v.Object(state.KindHost, id)
 	if !known {
 		return httpapi.Refuse(wire.CodeUnauthorized, "this token was withdrawn; ask for a new one")
 	}
-	h, _ := feature.ReadObject[Host](o)
-	_, taken := v.Object(kindKey, keyID(q.Token))
+	h, _ := feature.ReadObject[state.Host](o)
+	_, taken := v.Object(state.KindKey, state.KeyID(q.Token))
 	switch {
 	case h.Token != hostapi.Hash{} && h.Token == q.Token: // the first answer was lost
 		return write(w, s.admitted(id, h.Role))
-	case h.State != invited || !s.node.Now().Before(h.Until):
+	case h.State != state.Invited || !s.node.Now().Before(h.Until):
 		return httpapi.Refuse(wire.CodeUnauthorized, "this token was used already, or its hour is over; ask for a new one")
 	case q.Token == hostapi.Hash{} || q.Key == hostapi.Key{} || taken:
 		return httpapi.Refuse(wire.CodeInvalid, "the request has no key of this host, or that of another one")
@@ -41,16 +42,16 @@ func (s *service) join(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http
 	if why := offerFault(h.Role, q); why != "" {
 		return httpapi.Refuse(wire.CodeInvalid, "%s", why)
 	}
-	h.State, h.Token, h.Key, h.Offer = ready, q.Token, q.Key, q.Offer
+	h.State, h.Token, h.Key, h.Offer = state.Ready, q.Token, q.Key, q.Offer
 	h.Name, h.Arch, h.Kernel, h.Runtime = short(q.Name), short(q.Arch), short(q.Kernel), short(q.Runtime)
-	if h.Role == front && !h.Address.IsValid() {
+	if h.Role == state.Front && !h.Address.IsValid() {
 		h.Address = addressOf(r)
 	}
-	if a := q.IPv6; h.Role == front && a.Is6() && a.Zone() == "" && a.IsGlobalUnicast() && !a.IsPrivate() {
+	if a := q.IPv6; h.Role == state.Front && a.Is6() && a.Zone() == "" && a.IsGlobalUnicast() && !a.IsPrivate() {
 		h.Address6 = a
 	}
-	_, err := s.node.Commit(ctx, "host:"+id, feature.PutObject(kindHost, id, h, o.Revision),
-		feature.PutObject(kindKey, keyID(q.Token), hostKey{Host: id}, 0))
+	_, err := s.node.Commit(ctx, "host:"+id, feature.PutObject(state.KindHost, id, h, o.Revision),
+		feature.PutObject(state.KindKey, state.KeyID(q.Token), state.HostKey{Host: id}, 0))
 	if err != nil {
 		return problem(err)
 	}
@@ -60,12 +61,13 @@ func (s *service) join(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http
 
 // admitted returns the answer for a host that has joined. A back also gets the addresses of some fronts, to measure its connection to
 // them.
-func (s *service) admitted(id string, role Role) hostapi.JoinAnswer {
+func (s *service) admitted(id string, role state.Role) hostapi.JoinAnswer {
 	const maxMeasured = 3
 	a := hostapi.JoinAnswer{Host: id, Role: role}
-	c := s.catalogs.now()
-	for _, other := range slices.Sorted(maps.Keys(c.hosts)) {
-		if h := c.hosts[other]; role == back && h.Role == front && h.State == ready && h.Address.IsValid() && len(a.Fronts) < maxMeasured {
+	c := s.catalogs.Now()
+	for _, other := range slices.Sorted(maps.Keys(c.Hosts)) {
+		if h := c.Hosts[other]; role == state.Back && h.Role == state.Front && h.State == state.Ready && h.Address.IsValid() &&
+			len(a.Fronts) < maxMeasured {
 			a.Fronts = append(a.Fronts, h.Address)
 		}
 	}
@@ -73,12 +75,12 @@ func (s *service) admitted(id string, role Role) hostapi.JoinAnswer {
 }
 
 // offerFault says why a host's offer is of no use, or "".
-func offerFault(role Role, q hostapi.JoinRequest) string {
+func offerFault(role state.Role, q hostapi.JoinRequest) string {
 	o := q.Offer
 	switch {
 	case q.Arch == "":
 		return "arch is missing: the type of the processor"
-	case role == front:
+	case role == state.Front:
 		return ""
 	case !(o.CPU > 0 && o.CPU <= 4096) || o.Memory < 32<<20 || o.Memory > 1<<46 || o.Disk < 64<<20 || o.Disk > 1<<50:
 		return "offer: lend a part of a core, 32 MiB of memory and 64 MiB of disk at least"
@@ -111,11 +113,11 @@ func (s *service) report(ctx context.Context, f httpapi.Fleet, _ *struct{}, w ht
 	if err := q.Clean(); err != nil {
 		return httpapi.Refuse(wire.CodeInvalid, "%s", err)
 	}
-	c := s.catalogs.now()
+	c := s.catalogs.Now()
 	now := s.node.Now()
 	places := map[string]hostapi.Place{}
 	for _, p := range q.Places {
-		place := c.places[p.ID]
+		place := c.Places[p.ID]
 		if place == nil || place.Host != host { // the place was removed a moment ago, or belongs to another host
 			continue
 		}
@@ -138,12 +140,12 @@ func (s *service) report(ctx context.Context, f httpapi.Fleet, _ *struct{}, w ht
 }
 
 // knownBacks returns what a front reported about backs, without those of other apps.
-func knownBacks(c *catalog, front *Place, reported []hostapi.BackState) (backs []hostapi.BackState) {
+func knownBacks(c *state.Catalog, front *state.Place, reported []hostapi.BackState) (backs []hostapi.BackState) {
 	if !front.Front {
 		return nil
 	}
 	for _, b := range reported {
-		if p := c.places[b.ID]; p != nil && p.App == front.App && !p.Front && len(backs) < maxBacks*2 {
+		if p := c.Places[b.ID]; p != nil && p.App == front.App && !p.Front && len(backs) < state.MaxBacks*2 {
 			backs = append(backs, b)
 		}
 	}
@@ -152,13 +154,13 @@ func knownBacks(c *catalog, front *Place, reported []hostapi.BackState) (backs [
 
 // learnKey stores the public key of a place's tunnel. A key that another place has is refused: with it, a host could take that place's
 // packets.
-func (s *service) learnKey(ctx context.Context, c *catalog, host string, p hostapi.Place) error {
-	o, known := s.node.View().Object(kindPlace, p.ID)
+func (s *service) learnKey(ctx context.Context, c *state.Catalog, host string, p hostapi.Place) error {
+	o, known := s.node.View().Object(state.KindPlace, p.ID)
 	if !known || p.Key == (hostapi.Key{}) {
 		return nil
 	}
-	place, _ := feature.ReadObject[Place](o)
-	holder := c.holder[p.Key]
+	place, _ := feature.ReadObject[state.Place](o)
+	holder := c.Holder[p.Key]
 	switch {
 	case place.Host != host || place.Key == p.Key:
 		return nil
@@ -168,6 +170,6 @@ func (s *service) learnKey(ctx context.Context, c *catalog, host string, p hosta
 		return httpapi.Refuse(wire.CodeConflict, "the key was changed a moment ago")
 	}
 	place.Key = p.Key
-	_, err := s.node.Commit(ctx, "host:"+host, feature.PutObject(kindPlace, p.ID, place, o.Revision))
+	_, err := s.node.Commit(ctx, "host:"+host, feature.PutObject(state.KindPlace, p.ID, place, o.Revision))
 	return err
 }

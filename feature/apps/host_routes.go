@@ -16,6 +16,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -27,11 +28,11 @@ const invitation = "invited:"
 
 // findHost returns the id of the host whose key has this hash. If the hash is that of a join token, the id has the prefix invitation.
 func findHost(v *fsm.View, hash [sha256.Size]byte) string {
-	key, known := feature.GetObject[hostKey](v, kindKey, keyID(hash))
+	key, known := feature.GetObject[state.HostKey](v, state.KindKey, state.KeyID(hash))
 	if !known {
 		return ""
 	}
-	switch h, _ := feature.GetObject[Host](v, kindHost, key.Host); hostapi.Hash(hash) {
+	switch h, _ := feature.GetObject[state.Host](v, state.KindHost, key.Host); hostapi.Hash(hash) {
 	case h.Token:
 		return key.Host
 	case h.Invitation:
@@ -99,12 +100,12 @@ func (s *service) assignments(ctx context.Context, f httpapi.Fleet, in *afterInp
 	s.contacts.noteCall(host, addressOf(r), nil)
 	end, timeout := time.After(hostapi.WaitFor), time.After(catchUpFor)
 	for {
-		seen := s.catalogs.index() // read before the catalog, which is then at least as new
-		c := s.catalogs.now()
+		seen := s.catalogs.Index() // read before the catalog, which is then at least as new
+		c := s.catalogs.Now()
 		hostSeen, old := splitRevision(in.After)
-		a := c.assignments(host)
+		a := assignments(c, host)
 		switch {
-		case hostSeen > seen || c.hosts[host] == nil && s.known(host): // the catalog is older than what the host has seen, or lacks the host
+		case hostSeen > seen || c.Hosts[host] == nil && s.known(host): // the catalog is older than what the host has seen, or lacks the host
 			select {
 			case <-timeout:
 				return httpapi.Refuse(wire.CodeNotReady, "this node does not have the present state of the fleet")
@@ -119,7 +120,7 @@ func (s *service) assignments(ctx context.Context, f httpapi.Fleet, in *afterInp
 		}
 		a.Revision = in.After
 		select {
-		case <-c.next:
+		case <-c.Next:
 		case <-end:
 			return write(w, a)
 		case <-f.Closing():
@@ -144,7 +145,7 @@ func splitRevision(revision string) (index uint64, hash string) {
 }
 
 func (s *service) known(host string) bool {
-	_, known := s.node.View().Object(kindHost, host)
+	_, known := s.node.View().Object(state.KindHost, host)
 	return known
 }
 
@@ -157,11 +158,11 @@ func (s *service) sendImage(ctx context.Context, f httpapi.Fleet, in *digestInpu
 	if err != nil {
 		return err
 	}
-	c := s.catalogs.now()
-	for _, p := range c.onHost[host] {
-		a, v := c.apps[p.App], c.volumes[p.App]
-		if !p.Front && p.Image.Digest == in.Digest && a != nil && c.stopped[a.Account] == nil ||
-			v != nil && v.Place == p.ID && v.loads() && v.Job.Archive.Digest == in.Digest {
+	c := s.catalogs.Now()
+	for _, p := range c.OnHost[host] {
+		a, v := c.Apps[p.App], c.Volumes[p.App]
+		if !p.Front && p.Image.Digest == in.Digest && a != nil && c.Stopped[a.Account] == nil ||
+			v != nil && v.Place == p.ID && v.Loads() && v.Job.Archive.Digest == in.Digest {
 			file, err := s.images.open(ctx, in.Digest)
 			if err != nil {
 				return httpapi.Refuse(wire.CodeNotReady, "this node can't get the image now: %s", err)
@@ -189,16 +190,16 @@ func (s *service) leave(ctx context.Context, f httpapi.Fleet, _ *struct{}, w htt
 
 // sendAway marks a host as leaving. The leader then has other hosts take over its apps.
 func (s *service) sendAway(ctx context.Context, actor, id string) error {
-	o, known := s.node.View().Object(kindHost, id)
+	o, known := s.node.View().Object(state.KindHost, id)
 	if !known {
 		return httpapi.Refuse(wire.CodeNotFound, "there is no host %s", httpapi.Echo(id))
 	}
-	h, _ := feature.ReadObject[Host](o)
-	if h.State != ready {
+	h, _ := feature.ReadObject[state.Host](o)
+	if h.State != state.Ready {
 		return nil
 	}
-	h.State, h.Leaving = leaving, s.node.Now()
-	_, err := s.node.Commit(ctx, actor, feature.PutObject(kindHost, id, h, o.Revision))
+	h.State, h.Leaving = state.Leaving, s.node.Now()
+	_, err := s.node.Commit(ctx, actor, feature.PutObject(state.KindHost, id, h, o.Revision))
 	return problem(err)
 }
 

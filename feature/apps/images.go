@@ -31,9 +31,11 @@ const (
 	partBytes = 4 << 20
 	// unusedFor is how long an image without an app is kept, for example between its upload and "app run".
 	unusedFor = time.Hour
+	// imagesDir is the store's folder in a node's data directory.
 	imagesDir = "apps/images"
 )
 
+// partQuery asks for the piece of a file that begins at an offset.
 type partQuery struct {
 	Digest string
 	Offset int64
@@ -45,14 +47,16 @@ type part struct {
 	Data []byte
 }
 
-var (
-	askPart   fsm.Question[partQuery, part] = "app_image"                                 //nolint:gochecknoglobals // a constant
-	imageName                               = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`) //nolint:gochecknoglobals // a constant
-)
+// askPart asks a node for a piece of a file.
+const askPart fsm.Question[partQuery, part] = "app_image"
 
+// imageName matches valid digests.
+var imageName = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
+
+// errNoImage means that neither this node nor any other that answers has a file.
 var errNoImage = errors.New("no node that answers has it; upload it again")
 
-// images are the files of images on this node's disk, named by their digests.
+// images has the files of images on this node's disk, named by their digests.
 type images struct {
 	dir     string
 	node    feature.Node
@@ -69,6 +73,7 @@ type fetch struct {
 	err  error
 }
 
+// newImages returns a store in dir for images of up to largest bytes.
 func newImages(dir string, n feature.Node, largest int64) *images {
 	return &images{dir: dir, node: n, largest: largest, free: freeBytes, fetching: map[string]*fetch{}}
 }
@@ -280,6 +285,7 @@ func (i *images) addFile(content io.Reader) (stored hostapi.Image, err error) {
 	return stored, i.keep(out, stored.Digest)
 }
 
+// describeImage returns the sizes and the config of an image. Like Open, it may fetch the file first.
 func (i *images) describeImage(ctx context.Context, digest string) (hostapi.Image, image.Config, error) {
 	if !imageName.MatchString(digest) {
 		return hostapi.Image{}, image.Config{}, errNoImage

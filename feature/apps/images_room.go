@@ -11,6 +11,7 @@ import (
 // spare is how many bytes of a node's disk images must leave free for the raft log.
 const spare = 2 << 30
 
+// errFull means that a file would take the disk space that is reserved for the raft log.
 var errFull = errors.New("there is no room for the image on this node's disk")
 
 func freeBytes(dir string) (int64, error) {

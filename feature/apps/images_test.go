@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -76,10 +77,10 @@ func TestANodeFetchesAnImageFromAnother(t *testing.T) {
 func TestAnAppCanReturnToItsLastRelease(t *testing.T) {
 	b := newBed(t)
 	old := hostapi.Image{Digest: "sha256:" + strings.Repeat("1", 64)}
-	b.Apply(feature.PutObject(kindApp, "shop", App{Fronts: 1, Backs: 1, Port: 80, Image: hostapi.Image{Digest: "new"},
+	b.Apply(feature.PutObject(state.KindApp, "shop", state.App{Fronts: 1, Backs: 1, Port: 80, Image: hostapi.Image{Digest: "new"},
 		Limits: hostapi.Limits{CPU: 1, Memory: 1 << 30, Disk: 1 << 30}}, 0))
-	b.Apply(feature.PutObject(kindRelease, "shop", Release{Version: 1, Image: old}, 0))
-	if used := b.usedImages(readCatalog(b.View())); !used[old.Digest] || !used["new"] {
+	b.Apply(feature.PutObject(state.KindRelease, "shop", state.Release{Version: 1, Image: old}, 0))
+	if used := b.usedImages(state.ReadAll(b.View())); !used[old.Digest] || !used["new"] {
 		t.Errorf("only these images are kept: %v", used)
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/domain"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -33,8 +34,6 @@ const (
 	// up the few certificates that authorities issue in a week.
 	renewalPause    = time.Hour
 	askRenewalEvery = 6 * time.Hour
-	// keepName is how long a customer's host name stays reserved for the account after the app was stopped.
-	keepName = 30 * 24 * time.Hour
 )
 
 // The kinds that Secrets.Seal gets for keys. If they changed, existing keys could not be decrypted.
@@ -59,7 +58,7 @@ type issuerOptions struct {
 type issuer struct {
 	node     feature.Node
 	cfg      issuerOptions
-	catalogs *catalogCache
+	catalogs *state.Cache
 	contacts *contacts
 
 	client  func() (*http.Client, error)
@@ -82,11 +81,13 @@ type job struct {
 	reason   string // why it failed
 }
 
-func newIssuer(n feature.Node, cfg issuerOptions, catalogs *catalogCache, hosts *contacts) *issuer {
+// newIssuer returns an issuer without jobs.
+func newIssuer(n feature.Node, cfg issuerOptions, catalogs *state.Cache, hosts *contacts) *issuer {
 	return &issuer{node: n, cfg: cfg, catalogs: catalogs, contacts: hosts, woke: make(chan struct{}, 1), jobs: map[string]*job{},
 		client: sync.OnceValues(func() (*http.Client, error) { return domain.NewHTTP(cfg.ACMERoots) })}
 }
 
+// answer answers askWaits. It returns nil unless this node leads.
 func (i *issuer) answer(context.Context, struct{}) *map[string]string {
 	i.lock.Lock()
 	defer i.lock.Unlock()
@@ -120,13 +121,13 @@ func (i *issuer) Run(ctx context.Context) error {
 	defer i.lead(false)
 	defer i.working.Wait()
 	for {
-		next := i.catalogs.now().next // before the state is read, so that no change is missed
-		c, pause := readCatalog(i.node.View()), issueEvery
+		next := i.catalogs.Now().Next // before the state is read, so that no change is missed
+		c, pause := state.ReadAll(i.node.View()), issueEvery
 		if err := i.step(ctx, c); err != nil && ctx.Err() == nil {
 			i.node.Log.Warn("the host names of apps can't be updated", "error", err)
 		}
 		for name := range i.wanted(c) {
-			if c.certificates[name] == nil {
+			if c.Certificates[name] == nil {
 				pause = issueSoon
 			}
 		}
@@ -148,11 +149,11 @@ func (i *issuer) lead(leading bool) {
 	i.leading, i.jobs = leading, map[string]*job{}
 }
 
-func (i *issuer) step(ctx context.Context, c *catalog) error {
-	if i.cfg.Domain == "" && c.web.Thumbprint == "" {
+func (i *issuer) step(ctx context.Context, c *state.Catalog) error {
+	if i.cfg.Domain == "" && c.Web.Thumbprint == "" {
 		return nil
 	}
-	if changed, err := i.agree(ctx, &c.web); changed || err != nil {
+	if changed, err := i.agree(ctx, &c.Web); changed || err != nil {
 		return err // the next step reads what was written
 	}
 	wanted := i.wanted(c)
@@ -161,10 +162,10 @@ func (i *issuer) step(ctx context.Context, c *catalog) error {
 }
 
 // agree writes what this node's config says about domains into the replicated state, with an account for the certificate authority.
-func (i *issuer) agree(ctx context.Context, stored *Web) (changed bool, err error) {
+func (i *issuer) agree(ctx context.Context, stored *state.Web) (changed bool, err error) {
 	want := *stored
 	want.Domain, want.Wildcard, want.ACME = i.cfg.Domain, i.cfg.Records != nil, cmp.Or(i.cfg.ACME, domain.LetsEncrypt)
-	_, lost := i.node.Secrets.Open(sealAccount, webID, stored.Sealed) // a fleet that was restored may have another seal key
+	_, lost := i.node.Secrets.Open(sealAccount, state.WebID, stored.Sealed) // a fleet that was restored may have another seal key
 	if want.Thumbprint == "" || lost != nil {
 		key, err := domain.NewKey()
 		if err != nil {
@@ -177,14 +178,14 @@ func (i *issuer) agree(ctx context.Context, stored *Web) (changed bool, err erro
 		if err != nil {
 			return false, err
 		}
-		if want.Sealed, err = i.node.Secrets.Seal(sealAccount, webID, text); err != nil {
+		if want.Sealed, err = i.node.Secrets.Seal(sealAccount, state.WebID, text); err != nil {
 			return false, err
 		}
 	}
 	if want.Domain == stored.Domain && want.Wildcard == stored.Wildcard && want.ACME == stored.ACME && want.Thumbprint == stored.Thumbprint {
 		return false, nil
 	}
-	return true, i.commit(ctx, feature.PutObject(kindWeb, webID, want, 0))
+	return true, i.commit(ctx, feature.PutObject(state.KindWeb, state.WebID, want, 0))
 }
 
 func (i *issuer) commit(ctx context.Context, ops ...fsm.Op) error {
@@ -247,16 +248,16 @@ func (i *issuer) try(ctx context.Context, id string, j job, do func(context.Cont
 }
 
 // forget drops jobs that nobody needs any more, with the reasons for their failures.
-func (i *issuer) forget(c *catalog, wanted map[string][]string) {
+func (i *issuer) forget(c *state.Catalog, wanted map[string][]string) {
 	i.lock.Lock()
 	defer i.lock.Unlock()
 	maps.DeleteFunc(i.jobs, func(id string, j *job) bool {
-		d := c.domains[j.name]
+		d := c.Domains[j.name]
 		switch {
 		case j.busy:
 			return false
 		case id == forDNS+j.name:
-			return j.name != c.web.Domain && (d == nil || !d.Proven.IsZero())
+			return j.name != c.Web.Domain && (d == nil || !d.Proven.IsZero())
 		}
 		return wanted[j.name] == nil
 	})

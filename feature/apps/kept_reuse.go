@@ -3,12 +3,13 @@ package apps
 import (
 	"cmp"
 
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
 // awaitedBy returns the kept volume whose data a new app is still waiting for, or nil.
-func (c *catalog) awaitedBy(a *App) *volume {
-	v, kept := c.volumeOf(a), c.kept[a.Reuses]
+func awaitedBy(c *state.Catalog, a *state.App) *state.Volume {
+	v, kept := c.VolumeOf(a), c.Kept[a.Reuses]
 	if kept == nil || kept.Kept.Replaced {
 		return nil
 	}
@@ -19,47 +20,48 @@ func (c *catalog) awaitedBy(a *App) *volume {
 }
 
 // fitsAgain reports whether a new app can run on the host that has its kept volume.
-func (p *plan) fitsAgain(a *App, place *Place) bool {
-	h := p.hosts[place.Host]
+func (p *plan) fitsAgain(a *state.App, place *state.Place) bool {
+	h := p.Hosts[place.Host]
 	sameArch := a.Arch == "" || h.Arch == a.Arch
-	return sameArch && a.trusts(h) && p.lacks(h, offerLeft(h, without(p.onHost[h.ID], place)), a) == ""
+	return sameArch && a.Trusts(h) && p.lacks(h, offerLeft(h, without(p.OnHost[h.ID], place)), a) == ""
 }
 
 // reuseKept makes a kept volume that of a new app.
-func (p *plan) reuseKept(a *App, v, kept *volume) {
-	place, archived := p.places[kept.Place], kept.Saved.Digest != ""
+func (p *plan) reuseKept(a *state.App, v, kept *state.Volume) {
+	place, archived := p.Places[kept.Place], kept.Saved.Digest != ""
 	switch {
-	case len(p.ops[keptID(kept.Place)]) > 0 || kept.Job != nil: // a later plan sees the outcome, also if the data is gone
+	case len(p.ops[state.KeptID(kept.Place)]) > 0 || kept.Job != nil: // a later plan sees the outcome, also if the data is gone
 	case v.Last.Fault != "" && p.now.Sub(v.Last.At) < failsFor:
 		p.explain(a, "no copy yet, because its kept volume could not be loaded: "+v.Last.Fault)
 	case archived && p.lostPlace(place):
-		v.Place, v.Made, v.Job = kept.Place, true, &volumeJob{ID: newID("j"), Asked: p.now, Archive: kept.Saved}
+		v.Place, v.Made, v.Job = kept.Place, true, &state.VolumeJob{ID: state.NewID("j"), Asked: p.now, Archive: kept.Saved}
 	case archived && !p.heard(place.Host):
 		p.explain(a, "no copy yet, because the host with its kept volume is silent")
 	case !p.fitsAgain(a, place):
 		p.explain(a, "no copy yet, because its kept volume must move to another host first")
 	default:
-		p.onHost[place.Host] = without(p.onHost[place.Host], place)
-		if err := p.put(a, p.hosts[place.Host], &Place{ID: place.ID, Key: place.Key, Command: a.Command, Volume: place.Volume}); err != nil {
+		p.OnHost[place.Host] = without(p.OnHost[place.Host], place)
+		reused := &state.Place{ID: place.ID, Key: place.Key, Command: a.Command, Volume: place.Volume}
+		if err := p.put(a, p.Hosts[place.Host], reused); err != nil {
 			p.explain(a, err.Error())
 			return
 		}
 		v.Place, v.Made = place.ID, kept.Made
-		p.ops[a.ID] = append(p.ops[a.ID], fsm.DeleteObject{Kind: kindVolume, ID: keptID(place.ID), IfRevision: kept.revision})
+		p.ops[a.ID] = append(p.ops[a.ID], fsm.DeleteObject{Kind: state.KindVolume, ID: state.KeptID(place.ID), IfRevision: kept.Revision})
 	}
 }
 
 // loadKept has another host load the archive of a kept volume. The kept volume stays until that has succeeded.
-func (p *plan) loadKept(a *App, v, kept *volume) {
-	switch place := p.places[v.Place]; {
+func (p *plan) loadKept(a *state.App, v, kept *state.Volume) {
+	switch place := p.Places[v.Place]; {
 	case v.Old == "":
 		p.placeVolume(a, v)
 	case p.lostPlace(place):
-		v.end(p.now, "its host is lost")
+		v.End(p.now, "its host is lost")
 	default:
 		p.followJob(a, v, place)
 		if v.Job == nil && v.Last.Fault == "" {
-			p.ops[a.ID] = append(p.ops[a.ID], p.deleteKept(kept)...)
+			p.ops[a.ID] = append(p.ops[a.ID], p.DeleteKept(kept)...)
 		}
 	}
 }

@@ -9,47 +9,29 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
 const (
 	keepMonths = 13 // including the current one
-	// maxLedgers is enough for 1,000 hosts in the months that are kept. If there are more ledgers, those of the oldest month are deleted
-	// earlier.
-	maxLedgers = 15_000
 	maxEntries = 40 // in a ledger, so that it always has less than fsm.MaxObjectBytes
 )
-
-// Ledger has what apps have used on one host in one month. It stays when the apps or the host are removed. Its id is "2026-12.HOST.N": a
-// host that has run more than maxEntries apps in a month has several.
-type Ledger struct {
-	Name    string    `json:"name,omitempty"` // of the host
-	Owner   string    `json:"owner,omitempty"`
-	Until   time.Time `json:"until,omitzero"` // usage before this time is counted; only in the first ledger of a host
-	Entries []Entry   `json:"entries"`
-}
-
-// Entry is an app of an account on a host.
-type Entry struct {
-	App     string `json:"app"`
-	Account string `json:"account,omitempty"`
-	hostapi.Usage
-}
 
 // ledgerOf names the ledgers of a host in a month.
 type ledgerOf struct{ month, host string }
 
 func (of ledgerOf) id(n int) string { return fmt.Sprintf("%s.%s.%d", of.month, of.host, n) }
 
+// monthOf returns the month of a time in UTC, as in "2026-12".
 func monthOf(t time.Time) string { return t.UTC().Format("2006-01") }
 
 // book adds the usage of an entry to the one with the same app and account.
-func book(all []Entry, e Entry) []Entry {
-	i := slices.IndexFunc(all, func(other Entry) bool { return other.App == e.App && other.Account == e.Account })
+func book(all []state.Entry, e state.Entry) []state.Entry {
+	i := slices.IndexFunc(all, func(other state.Entry) bool { return other.App == e.App && other.Account == e.Account })
 	if i < 0 {
 		i = len(all)
-		all = append(all, Entry{App: e.App, Account: e.Account})
+		all = append(all, state.Entry{App: e.App, Account: e.Account})
 	}
 	all[i].Add(e.Usage)
 	return all
@@ -59,7 +41,7 @@ func book(all []Entry, e Entry) []Entry {
 func (c *counter) write(ctx context.Context) {
 	v := c.node.View()
 	for of, usage := range c.pending { // only this goroutine changes it
-		l := Ledger{usage.name, usage.owner, c.until.UTC(), c.try(v, of, usage)}
+		l := state.Ledger{Name: usage.name, Owner: usage.owner, Until: c.until.UTC(), Entries: c.try(v, of, usage)}
 		_, err := c.node.Commit(ctx, "node:"+c.node.ID, ledgerOps(v, of, l)...)
 		if err != nil {
 			c.node.Log.Warn("what apps have used is not written yet", "host", of.host, "error", err)
@@ -80,10 +62,10 @@ func (c *counter) write(ctx context.Context) {
 }
 
 // try returns the entries to write now. They include those of an earlier try, unless the ledger shows that they were written after all.
-func (c *counter) try(v *fsm.View, of ledgerOf, usage *pendingUsage) []Entry {
+func (c *counter) try(v *fsm.View, of ledgerOf, usage *pendingUsage) []state.Entry {
 	c.lock.Lock()
 	defer c.lock.Unlock()
-	if first, _ := feature.GetObject[Ledger](v, kindUsage, of.id(0)); !first.Until.Equal(usage.at) {
+	if first, _ := feature.GetObject[state.Ledger](v, state.KindUsage, of.id(0)); !first.Until.Equal(usage.at) {
 		for _, e := range usage.tried {
 			usage.entries = book(usage.entries, e)
 		}
@@ -93,15 +75,15 @@ func (c *counter) try(v *fsm.View, of ledgerOf, usage *pendingUsage) []Entry {
 }
 
 // ledgerOps returns the ops that add entries to the ledgers of a host in a month.
-func ledgerOps(v *fsm.View, of ledgerOf, more Ledger) (ops []fsm.Op) {
-	var all []Entry
+func ledgerOps(v *fsm.View, of ledgerOf, more state.Ledger) (ops []fsm.Op) {
+	var all []state.Entry
 	var objects []*fsm.Object
 	for {
-		o, known := v.Object(kindUsage, of.id(len(objects)))
+		o, known := v.Object(state.KindUsage, of.id(len(objects)))
 		if !known {
 			break
 		}
-		l, _ := feature.ReadObject[Ledger](o)
+		l, _ := feature.ReadObject[state.Ledger](o)
 		if more.Name == "" && more.Owner == "" { // the host was removed before this leader counted
 			more.Name, more.Owner = l.Name, l.Owner
 		}
@@ -112,7 +94,7 @@ func ledgerOps(v *fsm.View, of ledgerOf, more Ledger) (ops []fsm.Op) {
 	}
 	n := 0
 	for part := range slices.Chunk(all, maxEntries) {
-		put := feature.PutObject(kindUsage, of.id(n), Ledger{more.Name, more.Owner, more.Until, part}, 0)
+		put := feature.PutObject(state.KindUsage, of.id(n), state.Ledger{Name: more.Name, Owner: more.Owner, Until: more.Until, Entries: part}, 0)
 		more.Until = time.Time{}
 		if n < len(objects) {
 			put.IfRevision = objects[n].Revision
@@ -131,14 +113,14 @@ func oldLedgers(v *fsm.View, now time.Time) (ops []fsm.Op) {
 	month := monthOf(now)
 	first := monthOf(time.Date(now.UTC().Year(), now.UTC().Month()-keepMonths+1, 1, 0, 0, 0, 0, time.UTC))
 	n := 0
-	for range v.Objects(kindUsage) {
+	for range v.Objects(state.KindUsage) {
 		n++
 	}
-	for o := range v.Objects(kindUsage) { // the oldest first, because ids begin with the month
-		if of, _, _ := strings.Cut(o.ID, "."); of >= first && n <= maxLedgers*9/10 || of == month || len(ops) == maxOps {
+	for o := range v.Objects(state.KindUsage) { // the oldest first, because ids begin with the month
+		if of, _, _ := strings.Cut(o.ID, "."); of >= first && n <= state.MaxLedgers*9/10 || of == month || len(ops) == maxOps {
 			break
 		}
-		ops = append(ops, fsm.DeleteObject{Kind: kindUsage, ID: o.ID})
+		ops = append(ops, fsm.DeleteObject{Kind: state.KindUsage, ID: o.ID})
 		n--
 	}
 	return ops

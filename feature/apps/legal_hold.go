@@ -3,23 +3,10 @@ package apps
 import (
 	"context"
 
-	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
-
-// underLegalHold reports whether an account is blocked for a legal reason. Its apps and their data may then be evidence.
-func underLegalHold(v *fsm.View, account string) bool {
-	if account == "" {
-		return false
-	}
-	for b := range v.OpenOn(fsm.Target{Account: account}) {
-		if b.Reason == fsm.ReasonLegal && (b.State == fsm.BlockActive || b.Paused()) {
-			return true
-		}
-	}
-	return false
-}
 
 // checkLegalHold refuses a change by a customer who is under a legal hold. Like all answers to customers, it leaves out the reason.
 func checkLegalHold(ctx context.Context, f httpapi.Fleet) error {
@@ -27,7 +14,7 @@ func checkLegalHold(ctx context.Context, f httpapi.Fleet) error {
 		return nil
 	}
 	v, err := f.ReadStrong(ctx)
-	if err == nil && underLegalHold(v, f.Customer(ctx)) {
+	if err == nil && state.UnderLegalHold(v, f.Customer(ctx)) {
 		return httpapi.Refuse(wire.CodeForbidden, "the account is blocked, and can't change or delete anything; ask the hoster")
 	}
 	return err

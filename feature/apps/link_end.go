@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/apps/internal/vmport"
 	"github.com/palisade/palisade/feature/apps/tunnel"
 	"github.com/palisade/palisade/fsm"
@@ -39,7 +40,7 @@ func openLinkEnd(n *feature.Node, spec linkSpec) (*linkEnd, error) {
 	if err != nil {
 		return nil, err
 	}
-	e.tunnel, err = tunnel.OpenRelay(tunnel.Options{Name: linkID(spec.app, spec.link), Key: private, Log: n.Log}, relay)
+	e.tunnel, err = tunnel.OpenRelay(tunnel.Options{Name: state.LinkID(spec.app, spec.link), Key: private, Log: n.Log}, relay)
 	return e, err
 }
 

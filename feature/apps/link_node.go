@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/apps/internal/vmport"
 	"github.com/palisade/palisade/feature/apps/tunnel"
 	"github.com/palisade/palisade/fsm"
@@ -22,13 +23,13 @@ import (
 // linkEvery is how often a node compares its links with the state and the kernel, besides after changes.
 const linkEvery = time.Second
 
-// askLinks asks a node for the links to its VMs, by linkID: why each one does not work, or "".
+// askLinks asks a node for the links to its VMs, by state.LinkID: why each one does not work, or "".
 const askLinks fsm.Question[struct{}, map[string]string] = "app_links"
 
 // linker runs the ends of the links to the VMs on this node.
 type linker struct {
 	node     feature.Node
-	catalogs *catalogCache
+	catalogs *state.Cache
 	rules    linkRules
 	faults   atomic.Pointer[map[string]string] // see askLinks
 	ends     map[string]*linkEnd               // only Run uses it
@@ -36,20 +37,21 @@ type linker struct {
 
 // linkSpec has the parameters with which a linkEnd is opened.
 type linkSpec struct {
-	app     *App // only its name and account
-	link    vmLink
+	app     *state.App // only its name and account
+	link    state.VMLink
 	options vmport.Options
 	taps    []string
 }
 
 // newLinker returns a linker without open links.
-func newLinker(n feature.Node, catalogs *catalogCache) *linker {
+func newLinker(n feature.Node, catalogs *state.Cache) *linker {
 	return &linker{node: n, catalogs: catalogs, rules: newLinkRules()}
 }
 
 // restriction returns the rules that the agent must keep in the kernel. No link opens without them.
 func (k *linker) restriction() restrict.Any { return k.rules }
 
+// answer answers askLinks.
 func (k *linker) answer(context.Context, struct{}) *map[string]string { return k.faults.Load() }
 
 // Run opens and closes link ends to match the state, until ctx ends. It first waits for this node to catch up, because a VM in an old
@@ -63,14 +65,14 @@ func (k *linker) Run(ctx context.Context) error {
 	k.ends = map[string]*linkEnd{}
 	defer k.closeOthers(nil)
 	for ctx.Err() == nil {
-		c := k.catalogs.now()
+		c := k.catalogs.Now()
 		k.pass(ctx, c)
 		var tick <-chan time.Time
-		if len(c.linkedVMs) > 0 {
+		if len(c.LinkedVMs) > 0 {
 			tick = time.After(loop.UntilTick(linkEvery))
 		}
 		select {
-		case <-c.next:
+		case <-c.Next:
 		case <-tick:
 		case <-ctx.Done():
 		}
@@ -78,7 +80,7 @@ func (k *linker) Run(ctx context.Context) error {
 	return nil
 }
 
-func (k *linker) pass(ctx context.Context, c *catalog) {
+func (k *linker) pass(ctx context.Context, c *state.Catalog) {
 	wanted, faults := k.wanted(c)
 	defer k.faults.Store(&faults)
 	for id, spec := range wanted {
@@ -97,24 +99,24 @@ func (k *linker) pass(ctx context.Context, c *catalog) {
 }
 
 // wanted returns the links to VMs that run here, and why others to VMs of this node can't work.
-func (k *linker) wanted(c *catalog) (wanted map[string]linkSpec, faults map[string]string) {
+func (k *linker) wanted(c *state.Catalog) (wanted map[string]linkSpec, faults map[string]string) {
 	wanted, faults = map[string]linkSpec{}, map[string]string{}
 	v := k.node.View()
 	var here *guestInterfaces
-	for _, a := range c.appsWithTunnels() {
+	for _, a := range c.AppsWithTunnels() {
 		for _, l := range a.Links {
-			if vm := linkedVM(v, a, l); vm == nil || vm.Node != k.node.ID || !a.Network.IsValid() {
+			if vm := state.LinkedVM(v, a, l); vm == nil || vm.Node != k.node.ID || !a.Network.IsValid() {
 				continue
 			}
 			if here == nil {
 				here = k.guestInterfaces()
 			}
-			spec := linkSpec{app: &App{ID: a.ID, Account: a.Account}, link: l,
-				options: vmport.Options{Address: l.Address, Alias: a.alias(l), Network: a.Network, MTU: tunnel.MTU}}
+			spec := linkSpec{app: &state.App{ID: a.ID, Account: a.Account}, link: l,
+				options: vmport.Options{Address: l.Address, Alias: a.Alias(l), Network: a.Network, MTU: tunnel.MTU}}
 			if err := here.attach(&spec); err != nil {
-				faults[linkID(a, l)] = err.Error()
+				faults[state.LinkID(a, l)] = err.Error()
 			} else {
-				wanted[linkID(a, l)] = spec
+				wanted[state.LinkID(a, l)] = spec
 			}
 		}
 	}
@@ -167,7 +169,7 @@ func (k *linker) closeOthers(wanted map[string]linkSpec) {
 }
 
 // connect opens an end if need be, tells the fleet its key, and calls the app's fronts. It returns why the link does not work yet.
-func (k *linker) connect(ctx context.Context, c *catalog, id string, spec linkSpec) error {
+func (k *linker) connect(ctx context.Context, c *state.Catalog, id string, spec linkSpec) error {
 	e := k.ends[id]
 	if e == nil {
 		var err error
@@ -176,13 +178,13 @@ func (k *linker) connect(ctx context.Context, c *catalog, id string, spec linkSp
 		}
 		k.ends[id] = e
 	}
-	if stored, _ := feature.GetObject[linkKey](k.node.View(), kindLinkKey, id); stored.Key != e.key {
-		if _, err := k.node.Commit(ctx, "node:"+k.node.ID, feature.PutObject(kindLinkKey, id, linkKey{e.key}, 0)); err != nil {
+	if stored, _ := feature.GetObject[state.LinkKey](k.node.View(), state.KindLinkKey, id); stored.Key != e.key {
+		if _, err := k.node.Commit(ctx, "node:"+k.node.ID, feature.PutObject(state.KindLinkKey, id, state.LinkKey{Key: e.key}, 0)); err != nil {
 			return fmt.Errorf("the VM's node can't store the key of its tunnel: %w", err)
 		}
 	}
 	var peers []tunnel.Peer
-	for _, f := range c.frontPeers(c.appOrEnded(spec.app.ID)) {
+	for _, f := range frontPeers(c, c.AppOrEnded(spec.app.ID)) {
 		peers = append(peers, tunnel.Peer{Key: f.Key, Endpoint: f.Endpoint, Allowed: []netip.Prefix{netip.PrefixFrom(f.Addresses[0], 32)}})
 	}
 	return e.call(peers)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/restrict"
 )
@@ -28,7 +29,9 @@ func newLinkRules() linkRules {
 	return linkRules{restrict.New(restrict.Definition[linkAnswers]{
 		Names:  restrict.Names{Table: "app_links", Label: "app_links", Title: "links of apps"},
 		Decide: decideLinkRules, Render: renderLinkRules,
-		Reads: func(_ *restrict.State, o *fsm.Object) bool { return o.Kind == kindApp || o.Kind == kindEnded },
+		Reads: func(_ *restrict.State, o *fsm.Object) bool {
+			return o.Kind == state.KindApp || o.Kind == state.KindEnded
+		},
 	})}
 }
 
@@ -39,11 +42,11 @@ func decideLinkRules(s *restrict.State) (measures []restrict.Measure[linkAnswers
 	for _, vm := range s.VMs {
 		here[vm.ID] = true
 	}
-	for _, kind := range []string{kindApp, kindEnded} {
-		for _, a := range feature.Objects[App](s.View, kind) {
+	for _, kind := range []string{state.KindApp, state.KindEnded} {
+		for _, a := range feature.Objects[state.App](s.View, kind) {
 			for _, l := range a.Links {
-				if here[l.VM] && linkedVM(s.View, &a, l) != nil && a.Network.IsValid() {
-					measures = append(measures, l.measures(a.Network)...)
+				if here[l.VM] && state.LinkedVM(s.View, &a, l) != nil && a.Network.IsValid() {
+					measures = append(measures, portMeasures(l, a.Network)...)
 				}
 			}
 		}
@@ -51,9 +54,9 @@ func decideLinkRules(s *restrict.State) (measures []restrict.Measure[linkAnswers
 	return measures
 }
 
-// measures returns one measure for each port. It leaves Measure.What empty, so that a restore which loses the link also removes its
+// portMeasures returns one measure for each port. It leaves Measure.What empty, so that a restore which loses the link also removes its
 // rules.
-func (l vmLink) measures(network netip.Prefix) (all []restrict.Measure[linkAnswers]) {
+func portMeasures(l state.VMLink, network netip.Prefix) (all []restrict.Measure[linkAnswers]) {
 	for _, port := range l.Ports {
 		all = append(all, restrict.Measure[linkAnswers]{VM: l.VM, Effect: fmt.Sprint(port, network), Terms: linkAnswers{port, network}})
 	}
@@ -79,7 +82,7 @@ func (r linkRules) inForce(spec linkSpec) error {
 		return errors.New("the VM's node can't set its rules: " + why)
 	}
 	p, notYet := r.Plan(), errors.New("the VM's node has not set its rules yet")
-	for _, want := range spec.link.measures(spec.options.Network) {
+	for _, want := range portMeasures(spec.link, spec.options.Network) {
 		if !slices.ContainsFunc(p.Measures, func(m restrict.Measure[linkAnswers]) bool { return m.VM == want.VM && m.Terms == want.Terms }) {
 			return notYet
 		}

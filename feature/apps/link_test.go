@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -37,8 +38,8 @@ func TestLinksAreParsed(t *testing.T) {
 	}
 }
 
-func (b *bed) shop() *App {
-	a, _ := feature.GetObject[App](b.View(), kindApp, "shop")
+func (b *bed) shop() *state.App {
+	a, _ := feature.GetObject[state.App](b.View(), state.KindApp, "shop")
 	a.ID = "shop"
 	return &a
 }
@@ -47,7 +48,7 @@ func TestAFullLinkTakesItsOwnPortsAgain(t *testing.T) {
 	b := newBed(t)
 	b.runShop()
 	b.declare("v1", "db1", "ann", "203.0.113.1")
-	for port := 1; port <= maxLinkPorts; port++ {
+	for port := 1; port <= state.MaxLinkPorts; port++ {
 		b.link("db1", "", uint16(port), 200)
 	}
 	b.link("db1", "", 1, 200)
@@ -124,16 +125,16 @@ func TestBlocksHoldOnALink(t *testing.T) {
 func TestAHostOfAnEarlierBuildGetsNoAppThatItCannotRun(t *testing.T) {
 	w := newWorld(t)
 	w.Apply(fsm.DeclareVM{ID: "v1", Owner: "ann"})
-	w.host("f", front, nil)
-	w.host("a", back, nil)
+	w.host("f", state.Front, nil)
+	w.host("a", state.Back, nil)
 	w.earlier["a"] = true
-	w.app(func(a *App) { a.Account = "ann" })
+	w.app(func(a *state.App) { a.Account = "ann" })
 	w.pass(5 * time.Second)
 	w.want("without a link", "a:1", "")
-	w.app(func(a *App) { a.Links = []vmLink{{Name: "db1", VM: "v1"}} })
+	w.app(func(a *state.App) { a.Links = []state.VMLink{{Name: "db1", VM: "v1"}} })
 	w.pass(time.Minute)
 	w.want("with a link", "a:1", "1 with an earlier version")
-	w.host("b", back, nil)
+	w.host("b", state.Back, nil)
 	w.pass(time.Minute)
 	w.want("a newer host has joined", "b:1", "")
 }

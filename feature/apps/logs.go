@@ -18,13 +18,15 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/filestore"
 )
 
 const (
 	keepLogs = 7 * 24 * time.Hour // after the last line
-	maxLines = 5000               // of one answer
+	// maxLines is the largest number of lines in AppLines.
+	maxLines = 5000
 )
 
 // line is a line of an app's output on this node.
@@ -55,6 +57,7 @@ func parseCursor(cursor string) *line {
 	return &line{Place: parts[2], Line: hostapi.Line{Number: number, Time: time.Unix(0, nanoseconds)}}
 }
 
+// linesQuery selects the newest lines of an app.
 type linesQuery struct {
 	App    string
 	Since  time.Time
@@ -64,6 +67,7 @@ type linesQuery struct {
 	Before *line  // only lines before this one; nil: all
 }
 
+// matches reports whether a line is within Prefix, Since and Before.
 func (q linesQuery) matches(l line) bool {
 	return strings.HasPrefix(l.Place, q.Prefix) && !l.Time.Before(q.Since) && (q.Before == nil || l.compare(*q.Before) < 0)
 }
@@ -78,6 +82,7 @@ type logs struct {
 	last map[string]hostapi.Line // the last line by place, as far as this node has read or written it
 }
 
+// newLogs returns a store with a folder for each app below dir.
 func newLogs(dir string) *logs { return &logs{dir: dir, last: map[string]hostapi.Line{}} }
 
 // of returns the folder of an app, as it is now. The caller holds the lock.
@@ -126,8 +131,9 @@ func (l *logs) add(app, place string, lines []hostapi.Line, now time.Time) error
 	return nil
 }
 
+// answer answers askLines. It returns nil if the app's name is not valid.
 func (l *logs) answer(_ context.Context, q linesQuery) *[]line {
-	if !appName.MatchString(q.App) { // it becomes a path
+	if !state.AppName.MatchString(q.App) { // it becomes a path
 		return nil
 	}
 	l.lock.Lock()

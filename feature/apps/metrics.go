@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
 // summary is what the leader's last plan has found out about all apps.
@@ -21,11 +23,11 @@ type appFigures struct {
 
 func (p *plan) summary() *summary {
 	s := &summary{crashes: p.crashes}
-	for _, a := range p.apps {
+	for _, a := range p.Apps {
 		figures := appFigures{name: a.ID, account: a.Account}
-		if p.stopped[a.Account] == nil {
+		if p.Stopped[a.Account] == nil {
 			figures.wanted = a.Backs
-			figures.healthy = len(slices.DeleteFunc(p.serving(a), func(place *Place) bool { return !p.works(place) }))
+			figures.healthy = len(slices.DeleteFunc(p.serving(a), func(place *state.Place) bool { return !p.works(place) }))
 		}
 		s.apps = append(s.apps, figures)
 	}
@@ -52,7 +54,8 @@ type metrics struct {
 	wanted, healthy *prometheus.Desc
 }
 
-func newMetrics(p *placer) *metrics {
+// newMetrics returns the metrics of a placer's last plan.
+func newMetrics(p *placer) prometheus.Collector {
 	labels := []string{"app", "account"}
 	return &metrics{
 		placer:  p,

@@ -6,20 +6,18 @@ import (
 	"net/url"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// trusts reports whether a host may get the variables, links and volume of an app. All apps must trust the fronts.
-func (a *App) trusts(h *Host) bool { return !a.OwnHosts || h.Own || h.Role == front }
-
 // ownHostsByDefault returns App.OwnHosts for a new app whose request leaves it out.
-func (c *catalog) ownHostsByDefault(b *AppRequest) bool {
+func ownHostsByDefault(c *state.Catalog, b *AppRequest) bool {
 	if len(b.Link) == 0 && b.Volume == nil {
 		return false
 	}
-	for _, h := range c.hosts {
-		if h.Own && h.Role == back && h.State == ready {
+	for _, h := range c.Hosts {
+		if h.Own && h.Role == state.Back && h.State == state.Ready {
 			return true
 		}
 	}
@@ -45,12 +43,12 @@ func (s *service) setHost(ctx context.Context, f httpapi.Fleet, in *setHostInput
 	if err := checkLifecycleFormat(v); err != nil {
 		return nil, err
 	}
-	h := readCatalog(v).hosts[in.ID]
+	h := state.ReadAll(v).Hosts[in.ID]
 	if h == nil {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no host %s", httpapi.Echo(in.ID))
 	}
 	h.Own = in.Body.Own
-	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(kindHost, h.ID, h, h.revision), nil)
+	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(state.KindHost, h.ID, h, h.Revision), nil)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -30,7 +31,7 @@ const askReasons fsm.Question[struct{}, map[string]string] = "app_reasons"
 type placer struct {
 	node     feature.Node
 	network  netip.Prefix
-	catalogs *catalogCache
+	catalogs *state.Cache
 	contacts *contacts
 
 	lock    sync.Mutex
@@ -40,10 +41,11 @@ type placer struct {
 }
 
 // newPlacer returns a placer that gives each app a /24 of network.
-func newPlacer(n feature.Node, network netip.Prefix, catalogs *catalogCache, hosts *contacts) *placer {
+func newPlacer(n feature.Node, network netip.Prefix, catalogs *state.Cache, hosts *contacts) *placer {
 	return &placer{node: n, network: network, catalogs: catalogs, contacts: hosts}
 }
 
+// answer answers askReasons.
 func (p *placer) answer(context.Context, struct{}) *map[string]string {
 	p.lock.Lock()
 	defer p.lock.Unlock()
@@ -80,13 +82,13 @@ func (p *placer) Run(ctx context.Context) error {
 	defer p.set(nil)
 	defer p.last.Store(nil)
 	for {
-		next := p.catalogs.now().next // before the state is read, so that no change is missed
+		next := p.catalogs.Now().Next // before the state is read, so that no change is missed
 		busy := p.plan(ctx, began)
 		pause := planEvery
 		if busy {
 			pause = planSoon
 		}
-		if p.catalogs.now().hasNewApp(p.node.Now()) {
+		if hasNewApp(p.catalogs.Now(), p.node.Now()) {
 			pause = planEagerly
 		}
 		timer := time.NewTimer(pause)
@@ -109,16 +111,16 @@ func (p *placer) plan(ctx context.Context, began time.Time) (busy bool) {
 	if ctx.Err() != nil {
 		return false // this node has stopped leading, so reports may be missing
 	}
-	c := readCatalog(p.node.View())
-	if len(c.hosts)+len(c.apps)+len(c.ended)+len(c.kept) == 0 {
+	c := state.ReadAll(p.node.View())
+	if len(c.Hosts)+len(c.Apps)+len(c.Ended)+len(c.Kept) == 0 {
 		p.set(map[string]string{})
 		p.last.Store(nil)
 		return false
 	}
 	next := plan{
-		snapshot: &snapshot{catalog: c, contacts: heard, now: p.node.Now(), began: began}, network: p.network,
-		seal: func(a *App, h *Host, place string) ([]byte, error) {
-			e, err := a.openEnvironment(p.node.Secrets)
+		snapshot: &snapshot{Catalog: c, contacts: heard, now: p.node.Now(), began: began}, network: p.network,
+		seal: func(a *state.App, h *state.Host, place string) ([]byte, error) {
+			e, err := a.OpenEnvironment(p.node.Secrets)
 			if err != nil || len(e) == 0 {
 				return nil, err
 			}
@@ -140,9 +142,9 @@ func (p *placer) plan(ctx context.Context, began time.Time) (busy bool) {
 }
 
 // hasNewApp reports whether an app that has never worked was stored a moment ago.
-func (c *catalog) hasNewApp(now time.Time) bool {
-	for _, a := range c.apps {
-		if c.releases[a.ID] == nil && now.Sub(a.changed).Abs() < eagerFor {
+func hasNewApp(c *state.Catalog, now time.Time) bool {
+	for _, a := range c.Apps {
+		if c.Releases[a.ID] == nil && now.Sub(a.Changed).Abs() < eagerFor {
 			return true
 		}
 	}
@@ -154,17 +156,17 @@ func (p *plan) waits() bool {
 	if len(p.reasons) > 0 {
 		return true
 	}
-	for _, a := range p.apps {
-		if r := p.releases[a.ID]; (r == nil || r.Version != a.Version) && p.stopped[a.Account] == nil || p.openTask(a) != nil ||
-			p.volumeOf(a).Job != nil {
+	for _, a := range p.Apps {
+		if r := p.Releases[a.ID]; (r == nil || r.Version != a.Version) && p.Stopped[a.Account] == nil || p.OpenTask(a) != nil ||
+			p.VolumeOf(a).Job != nil {
 			return true
 		}
 	}
-	for _, place := range p.places {
-		if place.kept {
+	for _, place := range p.Places {
+		if place.Kept {
 			continue
 		}
-		ending := !place.Drain.IsZero() || p.apps[place.App] == nil
+		ending := !place.Drain.IsZero() || p.Apps[place.App] == nil
 		starting := place.Trial || !p.works(place) && !p.lastReport(place).Suspended
 		if ending || starting && p.heard(place.Host) {
 			return true

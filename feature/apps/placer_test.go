@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 // TestAPlanAfterTheEndOfLeadershipIsLeftOut: the nodes' reports may be gone before the loop that plans has ended.
 func TestAPlanAfterTheEndOfLeadershipIsLeftOut(t *testing.T) {
 	w := newWorld(t)
-	w.host("a", back, nil)
+	w.host("a", state.Back, nil)
 	node := featuretest.Node(w, feature.Node{})
 	p := &placer{node: node, contacts: newContacts(node)}
 	ended, end := context.WithCancel(t.Context())
@@ -24,12 +25,12 @@ func TestAPlanAfterTheEndOfLeadershipIsLeftOut(t *testing.T) {
 
 func TestPlansAreEagerOnlyInTheFirstSecondsOfANewApp(t *testing.T) {
 	now := time.Now()
-	c := &catalog{apps: map[string]*App{"shop": {ID: "shop", changed: now}}}
-	if !c.hasNewApp(now) || c.hasNewApp(now.Add(eagerFor)) {
+	c := &state.Catalog{Apps: map[string]*state.App{"shop": {ID: "shop", Changed: now}}}
+	if !hasNewApp(c, now) || hasNewApp(c, now.Add(eagerFor)) {
 		t.Error("plans are not eager for a new app, or stay so")
 	}
-	c.releases = map[string]*Release{"shop": {}}
-	if c.hasNewApp(now) {
+	c.Releases = map[string]*state.Release{"shop": {}}
+	if hasNewApp(c, now) {
 		t.Error("plans are eager for an app that works")
 	}
 }

@@ -5,11 +5,11 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -33,7 +33,7 @@ const (
 
 // snapshot combines the replicated state with what hosts have reported, at one moment.
 type snapshot struct {
-	*catalog
+	*state.Catalog
 	contacts map[string]contact // by host
 	now      time.Time
 	began    time.Time // when this node became the leader; silence before that does not count
@@ -45,7 +45,7 @@ type plan struct {
 	*snapshot
 	network netip.Prefix
 	// seal encrypts the environment of an app for a place on a host.
-	seal func(a *App, h *Host, place string) ([]byte, error)
+	seal func(a *state.App, h *state.Host, place string) ([]byte, error)
 
 	ops     map[string][]fsm.Op // by app, or by host; each group is committed by itself
 	reasons map[string]string   // why an app has fewer places than it should
@@ -55,48 +55,48 @@ type plan struct {
 
 func (p *plan) run() {
 	p.ops, p.reasons, p.noRoom, p.crashes = map[string][]fsm.Op{}, map[string]string{}, map[string]string{}, map[string]string{}
-	for _, id := range slices.Sorted(maps.Keys(p.ofApp)) {
-		if p.apps[id] == nil && !p.stillEnding(id) {
-			p.remove(id, p.ofApp[id]...)
+	for _, id := range slices.Sorted(maps.Keys(p.OfApp)) {
+		if p.Apps[id] == nil && !p.stillEnding(id) {
+			p.remove(id, p.OfApp[id]...)
 		}
 	}
-	for id := range p.releases {
-		if p.apps[id] == nil {
-			p.ops[id] = append(p.ops[id], fsm.DeleteObject{Kind: kindRelease, ID: id})
+	for id := range p.Releases {
+		if p.Apps[id] == nil {
+			p.ops[id] = append(p.ops[id], fsm.DeleteObject{Kind: state.KindRelease, ID: id})
 		}
 	}
-	for _, v := range p.kept {
+	for _, v := range p.Kept {
 		p.reconcileKept(v)
 	}
 	p.forgetEnded()
 	p.forgetLinkKeys()
 	p.forgetTasks()
-	for id := range p.volumes {
-		if a := p.apps[id]; a == nil || a.Volume.Path == "" {
-			p.ops[id] = append(p.ops[id], fsm.DeleteObject{Kind: kindVolume, ID: id})
+	for id := range p.Volumes {
+		if a := p.Apps[id]; a == nil || a.Volume.Path == "" {
+			p.ops[id] = append(p.ops[id], fsm.DeleteObject{Kind: state.KindVolume, ID: id})
 		}
 	}
-	for id := range p.versions {
-		p.forgetVersions(id, func(int, *Release) bool { return p.apps[id] == nil })
+	for id := range p.Versions {
+		p.forgetVersions(id, func(int, *state.Release) bool { return p.Apps[id] == nil })
 	}
-	for _, id := range slices.Sorted(maps.Keys(p.apps)) {
-		a := p.apps[id]
-		p.remove(id, slices.DeleteFunc(slices.Clone(p.ofApp[id]), func(place *Place) bool { return !a.disowns(place) })...)
+	for _, id := range slices.Sorted(maps.Keys(p.Apps)) {
+		a := p.Apps[id]
+		p.remove(id, slices.DeleteFunc(slices.Clone(p.OfApp[id]), func(place *state.Place) bool { return !a.Disowns(place) })...)
 		switch {
 		case a.Number == 0:
 			p.number(a)
 		case len(p.lastingLinks(a)) < len(a.Links): // remove ended links, or they would revive if the account got the VM back
 			changed := *a
 			changed.Links = p.lastingLinks(a)
-			p.ops[id] = append(p.ops[id], feature.PutObject(kindApp, id, changed, a.revision))
+			p.ops[id] = append(p.ops[id], feature.PutObject(state.KindApp, id, changed, a.Revision))
 		case a.Volume.Path != "":
 			p.reconcile(a, true)
 			p.runTask(a) // a task from before the app had its volume
 			p.reconcileVolume(a)
-			if p.stopped[a.Account] == nil {
+			if p.Stopped[a.Account] == nil {
 				p.promoteOrRollBack(a)
 			}
-		case p.stopped[a.Account] != nil: // its backs stay with their disks, and its fronts may show a page
+		case p.Stopped[a.Account] != nil: // its backs stay with their disks, and its fronts may show a page
 			p.reconcile(a, true)
 			p.runTask(a)
 		case a.Before != nil:
@@ -110,40 +110,30 @@ func (p *plan) run() {
 			p.promoteOrRollBack(a)
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(p.hosts)) {
-		p.host(p.hosts[id])
+	for _, id := range slices.Sorted(maps.Keys(p.Hosts)) {
+		p.host(p.Hosts[id])
 	}
 }
 
-// disowns reports whether a place is left from an earlier app with this name, or from before a transfer. Such a place has another
-// customer's secrets, or keeps that customer's port open.
-func (a *App) disowns(place *Place) bool {
-	if !place.Front {
-		return place.Version < a.First
-	}
-	sharesTenure := a.Reuses != "" && a.Number == 0 // with the stopped app; its own fronts come after its number
-	return sharesTenure || !strings.HasPrefix(place.ID, a.placePrefix())
-}
-
-func (p *plan) remove(group string, places ...*Place) {
+func (p *plan) remove(group string, places ...*state.Place) {
 	for _, place := range places {
-		p.ops[group] = append(p.ops[group], fsm.DeleteObject{Kind: kindPlace, ID: place.ID})
-		p.ofApp[place.App] = without(p.ofApp[place.App], place)
-		p.onHost[place.Host] = without(p.onHost[place.Host], place)
+		p.ops[group] = append(p.ops[group], fsm.DeleteObject{Kind: state.KindPlace, ID: place.ID})
+		p.OfApp[place.App] = without(p.OfApp[place.App], place)
+		p.OnHost[place.Host] = without(p.OnHost[place.Host], place)
 	}
 }
 
-func without(all []*Place, one *Place) []*Place {
-	return slices.DeleteFunc(slices.Clone(all), func(p *Place) bool { return p == one })
+func without(all []*state.Place, one *state.Place) []*state.Place {
+	return slices.DeleteFunc(slices.Clone(all), func(p *state.Place) bool { return p == one })
 }
 
 // number gives an app its number, and with it its own network and ports.
-func (p *plan) number(a *App) {
+func (p *plan) number(a *state.App) {
 	taken, ports := map[int]bool{}, map[uint16]bool{}
-	for _, other := range p.ended {
+	for _, other := range p.Ended {
 		ports[other.Listen] = true
 	}
-	for _, other := range p.appsWithTunnels() {
+	for _, other := range p.AppsWithTunnels() {
 		taken[other.Number], ports[other.Listen] = true, true
 	}
 	taken[0] = true
@@ -151,36 +141,36 @@ func (p *plan) number(a *App) {
 	for taken[n] {
 		n++
 	}
-	if n >= min(maxApps, 1<<(24-p.network.Bits())) {
+	if n >= min(state.MaxApps, 1<<(24-p.network.Bits())) {
 		p.explain(a, fmt.Sprintf("the network %s of the tunnels is used up: set a larger one as apps.network", p.network))
 		return
 	}
 	numbered := *a
-	numbered.Number, numbered.Network = n, netip.PrefixFrom(hostIn(p.network, n<<8), 24)
-	for port := uint16(firstListenPort + 1); numbered.Listen == 0; port++ {
+	numbered.Number, numbered.Network = n, netip.PrefixFrom(state.HostIn(p.network, n<<8), 24)
+	for port := uint16(state.FirstListenPort + 1); numbered.Listen == 0; port++ {
 		if !ports[port] {
 			numbered.Listen = port
 		}
 	}
 	a.Number, a.Network, a.Listen = numbered.Number, numbered.Network, numbered.Listen // so that the next apps get others
-	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindApp, a.ID, numbered, a.revision))
+	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindApp, a.ID, numbered, a.Revision))
 }
 
-// frontsOf returns how many fronts an app should have. If the fleet has a domain, the app runs on all fronts, up to maxFronts, because DNS
-// leads visitors to any of them.
-func (p *snapshot) frontsOf(a *App) int {
+// frontsOf returns how many fronts an app should have. If the fleet has a domain, the app runs on all fronts, up to state.MaxFronts,
+// because DNS leads visitors to any of them.
+func (p *snapshot) frontsOf(a *state.App) int {
 	all := 0
-	if p.web.Domain != "" && !a.Worker {
-		for _, h := range p.hosts {
-			if h.Role == front && h.State == ready && !p.lost(h.ID) {
+	if p.Web.Domain != "" && !a.Worker {
+		for _, h := range p.Hosts {
+			if h.Role == state.Front && h.State == state.Ready && !p.lost(h.ID) {
 				all++
 			}
 		}
 	}
-	return max(a.Fronts, min(all, maxFronts))
+	return max(a.Fronts, min(all, state.MaxFronts))
 }
 
-func (p *plan) explain(a *App, reason string) {
+func (p *plan) explain(a *state.App, reason string) {
 	if p.reasons[a.ID] != "" {
 		reason = p.reasons[a.ID] + "; " + reason
 	}
@@ -197,50 +187,45 @@ func compareBool(a, b bool) int {
 	return -1
 }
 
-func roleOf(isFront bool) Role {
-	if isFront {
-		return front
-	}
-	return back
-}
-
 // place puts an app on a host.
-func (p *plan) place(a *App, h *Host, front bool) (*Place, error) {
-	place := &Place{ID: newID(a.placePrefix()), Front: front}
+func (p *plan) place(a *state.App, h *state.Host, front bool) (*state.Place, error) {
+	place := &state.Place{ID: state.NewID(a.PlacePrefix()), Front: front}
 	if !front {
 		place.Command = a.Command
-		place.Trial = slices.ContainsFunc(p.serving(a), func(other *Place) bool { return other.Version != a.Version })
+		place.Trial = slices.ContainsFunc(p.serving(a), func(other *state.Place) bool { return other.Version != a.Version })
 	}
 	return place, p.put(a, h, place)
 }
 
 // put completes a new place of an app on a host, and stores it.
-func (p *plan) put(a *App, h *Host, place *Place) error {
+func (p *plan) put(a *state.App, h *state.Host, place *state.Place) error {
 	place.App, place.Host, place.Made = a.ID, h.ID, p.now
-	n, others := firstBackAt, slices.Concat(p.ofApp[a.ID], p.taskPlaces[a.ID])
+	n, others := state.FirstBackAt, slices.Concat(p.OfApp[a.ID], p.TaskPlaces[a.ID])
 	if place.Front {
 		n = 1
 	}
 	for used := true; used; n++ {
-		place.Address = hostIn(a.Network, n)
-		used = n >= firstLinkAt && n < firstLinkAt+maxLinks ||
-			slices.ContainsFunc(others, func(other *Place) bool { return other.Address == place.Address })
+		place.Address = state.HostIn(a.Network, n)
+		used = n >= state.FirstLinkAt && n < state.FirstLinkAt+state.MaxLinks ||
+			slices.ContainsFunc(others, func(other *state.Place) bool { return other.Address == place.Address })
 	}
 	// The tunnel has IPv6 only if one of the app's fronts has an IPv6 address.
-	leads := func(f *Place) bool { return f.Front && p.hosts[f.Host] != nil && p.hosts[f.Host].Address6.IsValid() }
-	place.IPv6 = leads(place) || slices.ContainsFunc(p.ofApp[a.ID], leads)
+	leads := func(f *state.Place) bool {
+		return f.Front && p.Hosts[f.Host] != nil && p.Hosts[f.Host].Address6.IsValid()
+	}
+	place.IPv6 = leads(place) || slices.ContainsFunc(p.OfApp[a.ID], leads)
 	if !place.Front {
 		if err := p.setVersion(a, h, place); err != nil {
 			return err
 		}
 	}
-	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindPlace, place.ID, place, 0))
-	p.add(place)
+	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindPlace, place.ID, place, 0))
+	p.Add(place)
 	return nil
 }
 
 // setVersion gives a back what it needs of the app's present version.
-func (p *plan) setVersion(a *App, h *Host, place *Place) (err error) {
+func (p *plan) setVersion(a *state.App, h *state.Host, place *state.Place) (err error) {
 	place.Version, place.Image, place.Port, place.Limits, place.Health = a.Version, a.Image, a.Port, a.Limits, a.Health
 	if place.Environment, err = p.seal(a, h, place.ID); err != nil {
 		return fmt.Errorf("its environment can't be encrypted for a host: %w", err)
@@ -249,25 +234,26 @@ func (p *plan) setVersion(a *App, h *Host, place *Place) (err error) {
 }
 
 // host deletes expired invitations and hosts that have left, and marks a leaving host as gone once nothing runs there.
-func (p *plan) host(h *Host) {
+func (p *plan) host(h *state.Host) {
 	remove := func() {
-		p.ops[h.ID] = append(p.ops[h.ID], fsm.DeleteObject{Kind: kindHost, ID: h.ID}, fsm.DeleteObject{Kind: kindKey, ID: keyID(h.Invitation)})
+		p.ops[h.ID] = append(p.ops[h.ID], fsm.DeleteObject{Kind: state.KindHost, ID: h.ID},
+			fsm.DeleteObject{Kind: state.KindKey, ID: state.KeyID(h.Invitation)})
 		if h.Token != (hostapi.Hash{}) {
-			p.ops[h.ID] = append(p.ops[h.ID], fsm.DeleteObject{Kind: kindKey, ID: keyID(h.Token)})
+			p.ops[h.ID] = append(p.ops[h.ID], fsm.DeleteObject{Kind: state.KindKey, ID: state.KeyID(h.Token)})
 		}
 	}
 	switch {
-	case h.State == invited && p.now.Sub(h.Until) > keepInvited, h.State == gone && p.now.Sub(h.Leaving) > keepGone:
+	case h.State == state.Invited && p.now.Sub(h.Until) > keepInvited, h.State == state.Gone && p.now.Sub(h.Leaving) > keepGone:
 		remove()
-	case h.State == leaving && p.now.Sub(h.Leaving) > leavePatience:
-		p.remove(h.ID, slices.DeleteFunc(slices.Clone(p.onHost[h.ID]), func(place *Place) bool { return place.Volume > 0 })...)
-		if len(p.onHost[h.ID]) > 0 { // the host would delete a volume that it has not handed over
+	case h.State == state.Leaving && p.now.Sub(h.Leaving) > leavePatience:
+		p.remove(h.ID, slices.DeleteFunc(slices.Clone(p.OnHost[h.ID]), func(place *state.Place) bool { return place.Volume > 0 })...)
+		if len(p.OnHost[h.ID]) > 0 { // the host would delete a volume that it has not handed over
 			return
 		}
 		fallthrough
-	case h.State == leaving && len(p.onHost[h.ID]) == 0:
+	case h.State == state.Leaving && len(p.OnHost[h.ID]) == 0:
 		changed := *h
-		changed.State = gone
-		p.ops[h.ID] = append(p.ops[h.ID], feature.PutObject(kindHost, h.ID, changed, h.revision))
+		changed.State = state.Gone
+		p.ops[h.ID] = append(p.ops[h.ID], feature.PutObject(state.KindHost, h.ID, changed, h.Revision))
 	}
 }

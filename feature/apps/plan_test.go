@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
@@ -38,35 +39,36 @@ func newWorld(t *testing.T) *world {
 		volumes: map[string]hostapi.VolumeState{}, earlier: map[string]bool{}, broken: map[int]bool{}, states: map[string]hostapi.State{}}
 }
 
-func (w *world) host(id string, role Role, change func(*Host)) {
-	h := Host{Role: role, State: ready, Arch: "amd64", Offer: hostapi.Offer{CPU: 1, Memory: 1 << 30, Disk: 10 << 30},
+func (w *world) host(id string, role state.Role, change func(*state.Host)) {
+	h := state.Host{Role: role, State: state.Ready, Arch: "amd64", Offer: hostapi.Offer{CPU: 1, Memory: 1 << 30, Disk: 10 << 30},
 		Address: netip.MustParseAddr("203.0.113.9")}
 	if change != nil {
 		change(&h)
 	}
-	w.Apply(feature.PutObject(kindHost, id, h, 0))
+	w.Apply(feature.PutObject(state.KindHost, id, h, 0))
 	w.contacts[id] = contact{From: netip.MustParseAddr(fmt.Sprintf("198.51.100.%d", len(w.contacts)+1))}
 }
 
-func (w *world) app(change func(*App)) {
-	a, _ := feature.GetObject[App](w.View(), kindApp, "shop")
+func (w *world) app(change func(*state.App)) {
+	a, _ := feature.GetObject[state.App](w.View(), state.KindApp, "shop")
 	if a.Version == 0 {
-		a = App{Version: 1, Fronts: 1, Backs: 1, Arch: "amd64", Port: 80, Limits: hostapi.Limits{CPU: 0.5, Memory: 512 << 20, Disk: 1 << 30}}
+		a = state.App{Version: 1, Fronts: 1, Backs: 1, Arch: "amd64", Port: 80,
+			Limits: hostapi.Limits{CPU: 0.5, Memory: 512 << 20, Disk: 1 << 30}}
 		a.Limits.Processes, a.Limits.Files = 256, 4096
 	}
 	change(&a)
-	w.Apply(feature.PutObject(kindApp, "shop", a, 0))
+	w.Apply(feature.PutObject(state.KindApp, "shop", a, 0))
 }
 
 func (w *world) snapshot() *snapshot {
-	return &snapshot{catalog: readCatalog(w.View()), contacts: w.contacts, now: w.now}
+	return &snapshot{Catalog: state.ReadAll(w.View()), contacts: w.contacts, now: w.now}
 }
 
 // pass lets time pass. In each second the hosts report, and the leader makes a plan.
 func (w *world) pass(d time.Duration) {
 	for end := w.now.Add(d); w.now.Before(end); w.now = w.now.Add(time.Second) {
-		c := readCatalog(w.View())
-		for id := range c.hosts {
+		c := state.ReadAll(w.View())
+		for id := range c.Hosts {
 			if w.off[id] {
 				continue
 			}
@@ -74,10 +76,10 @@ func (w *world) pass(d time.Duration) {
 			if last.Level = hostapi.Level; w.earlier[id] {
 				last.Level = 0
 			}
-			for _, p := range c.onHost[id] {
+			for _, p := range c.OnHost[id] {
 				if p.Key == (hostapi.Key{}) {
 					copy(p.Key[:], p.ID)
-					w.Apply(feature.PutObject(kindPlace, p.ID, p, 0))
+					w.Apply(feature.PutObject(state.KindPlace, p.ID, p, 0))
 				}
 				state := hostapi.Running
 				if !p.Front && (w.broken[p.Version] || w.crashes && p.Version == 3 && w.now.Unix()%4 < 2) {
@@ -88,13 +90,13 @@ func (w *world) pass(d time.Duration) {
 				}
 				report := hostapi.Place{ID: p.ID, State: state, Level: last.Level, Volume: w.volumes[id]}
 				report.Sick = w.sick[id]
-				if !w.busy && slices.ContainsFunc(c.assignments(id).Backs, func(b hostapi.Back) bool { return b.ID == p.ID && b.Ending }) {
+				if !w.busy && slices.ContainsFunc(assignments(c, id).Backs, func(b hostapi.Back) bool { return b.ID == p.ID && b.Ending }) {
 					report.State, report.Suspended = hostapi.Paused, true
 				}
 				if p.Once && w.exit != nil {
 					report.State, report.Exit = hostapi.Ended, w.exit
 				}
-				for _, b := range c.ofApp[p.App] {
+				for _, b := range c.OfApp[p.App] {
 					if p.Front && !b.Front {
 						report.Backs = append(report.Backs, hostapi.BackState{ID: b.ID, Up: true})
 					}
@@ -104,7 +106,7 @@ func (w *world) pass(d time.Duration) {
 			w.contacts[id] = last.next(last.From, w.now, reports)
 		}
 		w.last = &plan{snapshot: w.snapshot(), network: netip.MustParsePrefix("10.64.0.0/12"),
-			seal: func(*App, *Host, string) ([]byte, error) { return nil, nil }}
+			seal: func(*state.App, *state.Host, string) ([]byte, error) { return nil, nil }}
 		w.last.run()
 		for _, group := range slices.Sorted(maps.Keys(w.last.ops)) {
 			if r := w.Apply(fsm.Batch{Ops: w.last.ops[group], Atomic: true}); slices.ContainsFunc(r.Items,
@@ -118,7 +120,7 @@ func (w *world) pass(d time.Duration) {
 // runs returns where backs run, with their versions.
 func (w *world) runs() string {
 	var all []string
-	for _, p := range readCatalog(w.View()).places {
+	for _, p := range state.ReadAll(w.View()).Places {
 		if !p.Front {
 			all = append(all, fmt.Sprintf("%s:%d", p.Host, p.Version))
 		}
@@ -136,29 +138,29 @@ func (w *world) want(what, runs, reason string) {
 
 func TestHostsThatFailAreReplaced(t *testing.T) {
 	w := newWorld(t)
-	w.app(func(a *App) { a.Backs = 2 })
+	w.app(func(a *state.App) { a.Backs = 2 })
 	w.pass(2 * time.Second)
 	w.want("without hosts", "", "no host is a front yet")
-	w.host("f", front, nil)
-	w.host("a", back, nil)
-	w.host("b", back, nil)
+	w.host("f", state.Front, nil)
+	w.host("a", state.Back, nil)
+	w.host("b", state.Back, nil)
 	w.pass(5 * time.Second)
 	w.want("with hosts", "a:1 b:1", "")
 
 	w.off["a"] = true
-	w.host("c", back, nil)
+	w.host("c", state.Back, nil)
 	w.pass(2 * time.Minute)
 	w.want("a laptop is closed for a moment", "a:1 b:1", "")
 	w.pass(2 * time.Minute)
 	w.want("and stays closed", "b:1 c:1", "")
 	w.off["a"] = false
 
-	w.Apply(feature.PutObject(kindHost, "b", Host{Role: back, State: leaving, Leaving: w.now, Arch: "amd64"}, 0))
+	w.Apply(feature.PutObject(state.KindHost, "b", state.Host{Role: state.Back, State: state.Leaving, Leaving: w.now, Arch: "amd64"}, 0))
 	w.pass(2 * time.Second)
 	w.want("an owner takes his machine back", "a:1 b:1 c:1", "")
 	w.pass(time.Minute)
 	w.want("and gets it once another has taken over", "a:1 c:1", "")
-	if h, _ := feature.GetObject[Host](w.View(), kindHost, "b"); h.State != gone {
+	if h, _ := feature.GetObject[state.Host](w.View(), state.KindHost, "b"); h.State != state.Gone {
 		t.Errorf("the host is %s", h.State)
 	}
 	w.off["a"], w.off["c"] = true, true
@@ -168,24 +170,24 @@ func TestHostsThatFailAreReplaced(t *testing.T) {
 
 func TestAHostThatDoesNotRunAnAppIsReplaced(t *testing.T) {
 	w := newWorld(t)
-	w.host("f", front, nil)
-	w.host("a", back, nil)
-	w.app(func(a *App) {})
+	w.host("f", state.Front, nil)
+	w.host("a", state.Back, nil)
+	w.app(func(a *state.App) {})
 	w.pass(2 * stableAfter)
 	w.states["a"] = hostapi.Paused
 	w.pass(2 * stableAfter)
 	w.want("the owner of the only host does not want it", "a:1", "1 paused by its owner")
-	w.host("b", back, nil)
+	w.host("b", state.Back, nil)
 	w.pass(2 * stableAfter)
 	w.want("there is another host", "b:1", "")
 
 	w.states["a"] = hostapi.Failed
-	w.app(func(a *App) { a.Backs = 2 })
+	w.app(func(a *state.App) { a.Backs = 2 })
 	w.pass(time.Minute)
 	w.want("it fails on one host", "a:1 b:1", "")
 	w.pass(failsFor)
 	w.want("and goes on failing", "a:1 b:1", "1 on which it fails")
-	w.host("c", back, nil)
+	w.host("c", state.Back, nil)
 	w.pass(2 * stableAfter)
 	w.want("a third host comes", "b:1 c:1", "")
 	w.states["b"], w.states["c"] = hostapi.Failed, hostapi.Failed
@@ -195,16 +197,16 @@ func TestAHostThatDoesNotRunAnAppIsReplaced(t *testing.T) {
 
 func TestCopiesDoNotShareAnOwnerOrALine(t *testing.T) {
 	w := newWorld(t)
-	w.host("f", front, nil)
-	w.host("a", back, func(h *Host) { h.Owner = "ann" })
-	w.host("b", back, func(h *Host) { h.Owner = "ann" })
-	w.app(func(a *App) { a.Backs = 3 })
+	w.host("f", state.Front, nil)
+	w.host("a", state.Back, func(h *state.Host) { h.Owner = "ann" })
+	w.host("b", state.Back, func(h *state.Host) { h.Owner = "ann" })
+	w.app(func(a *state.App) { a.Backs = 3 })
 	w.pass(5 * time.Second)
 	w.want("one owner", "a:1", "1 of an owner who runs a copy already")
-	w.host("c", back, nil)
+	w.host("c", state.Back, nil)
 	w.contacts["c"] = contact{From: w.contacts["a"].From}
-	w.host("d", back, func(h *Host) { h.Arch = "arm64" })
-	w.host("e", back, func(h *Host) { h.Offer.Memory = 256 << 20 })
+	w.host("d", state.Back, func(h *state.Host) { h.Arch = "arm64" })
+	w.host("e", state.Back, func(h *state.Host) { h.Offer.Memory = 256 << 20 })
 	w.pass(5 * time.Second)
 	w.want("one line", "a:1", "1 behind the same public address")
 	w.want("another processor", "a:1", "1 with another processor than amd64")
@@ -213,34 +215,34 @@ func TestCopiesDoNotShareAnOwnerOrALine(t *testing.T) {
 
 func TestAnUpdateKeepsTheAppRunning(t *testing.T) {
 	w := newWorld(t)
-	w.host("f", front, nil)
-	w.host("a", back, nil)
-	w.host("b", back, nil)
-	w.app(func(a *App) { a.Backs = 2 })
+	w.host("f", state.Front, nil)
+	w.host("a", state.Back, nil)
+	w.host("b", state.Back, nil)
+	w.app(func(a *state.App) { a.Backs = 2 })
 	w.pass(2 * stableAfter)
 	w.broken[2] = true
-	w.app(func(a *App) { a.Version = 2 })
+	w.app(func(a *state.App) { a.Version = 2 })
 	w.pass(10 * time.Second)
 	w.want("a version that does not start yet", "a:1 a:2 b:1 b:2", "")
 	w.pass(20 * time.Second)
 	w.want("a version that does not start", "a:1 b:1", "")
-	a, _ := feature.GetObject[App](w.View(), kindApp, "shop")
+	a, _ := feature.GetObject[state.App](w.View(), state.KindApp, "shop")
 	if a.Version != 1 || a.Newest != 2 || a.Failed == nil || a.Failed.Version != 2 || a.Failed.Place == "" {
 		t.Errorf("the app is %+v and says %+v", a, a.Failed)
 	}
-	w.app(func(a *App) { a.Version = 3 })
+	w.app(func(a *state.App) { a.Version = 3 })
 	w.crashes = true
 	w.pass(time.Minute)
 	w.want("a version that runs for a moment, again and again", "a:1 b:1", "")
 	w.crashes = false
-	w.app(func(a *App) { a.Version = 4 })
+	w.app(func(a *state.App) { a.Version = 4 })
 	w.pass(5 * time.Minute)
 	w.want("one that does", "a:4 b:4", "")
 
-	w.app(func(a *App) { a.Version, a.Limits.Memory = 5, 1<<30 }) // no host has room for two
+	w.app(func(a *state.App) { a.Version, a.Limits.Memory = 5, 1<<30 }) // no host has room for two
 	for range 120 {
 		w.pass(time.Second)
-		if serves := slices.ContainsFunc(w.last.ofApp["shop"], func(p *Place) bool {
+		if serves := slices.ContainsFunc(w.last.OfApp["shop"], func(p *state.Place) bool {
 			return !p.Front && p.Drain.IsZero() &&
 				w.last.runs(p)
 		}); !serves {
@@ -248,7 +250,7 @@ func TestAnUpdateKeepsTheAppRunning(t *testing.T) {
 		}
 	}
 	w.want("without room for both", "a:5 b:5", "")
-	w.app(func(a *App) { a.Backs = 1 })
+	w.app(func(a *state.App) { a.Backs = 1 })
 	w.pass(time.Minute)
 	if got := w.runs(); got != "a:5" && got != "b:5" {
 		t.Errorf("one copy runs on %q", got)
@@ -256,7 +258,7 @@ func TestAnUpdateKeepsTheAppRunning(t *testing.T) {
 }
 
 func (w *world) failure() string {
-	a, _ := feature.GetObject[App](w.View(), kindApp, "shop")
+	a, _ := feature.GetObject[state.App](w.View(), state.KindApp, "shop")
 	if a.Failed == nil {
 		return ""
 	}
@@ -265,17 +267,17 @@ func (w *world) failure() string {
 
 func TestTheLastCopyEndsOnlyIfTheUserSaysSo(t *testing.T) {
 	w := newWorld(t)
-	w.host("f", front, nil)
-	w.host("a", back, func(h *Host) { h.Offer.Memory = 600 << 20 })
-	w.app(func(a *App) {})
+	w.host("f", state.Front, nil)
+	w.host("a", state.Back, func(h *state.Host) { h.Offer.Memory = 600 << 20 })
+	w.app(func(a *state.App) {})
 	w.pass(2 * stableAfter)
 	for _, c := range []struct {
-		change        func(*App)
+		change        func(*state.App)
 		runs, failure string
 	}{
-		{func(a *App) { a.Version, a.Limits.Memory, a.StopFirst = 2, 64<<30, true }, "a:1", "without enough free memory"},
-		{func(a *App) { a.Version, a.Failed, a.StopFirst = 3, nil, false }, "a:1", "--stop-first"},
-		{func(a *App) { a.Version, a.Failed, a.StopFirst = 4, nil, true }, "a:4", ""},
+		{func(a *state.App) { a.Version, a.Limits.Memory, a.StopFirst = 2, 64<<30, true }, "a:1", "without enough free memory"},
+		{func(a *state.App) { a.Version, a.Failed, a.StopFirst = 3, nil, false }, "a:1", "--stop-first"},
+		{func(a *state.App) { a.Version, a.Failed, a.StopFirst = 4, nil, true }, "a:4", ""},
 	} {
 		w.app(c.change)
 		w.pass(2 * time.Minute)
@@ -287,18 +289,18 @@ func TestTheLastCopyEndsOnlyIfTheUserSaysSo(t *testing.T) {
 
 func TestFiveEarlierVersionsAreKept(t *testing.T) {
 	w := newWorld(t)
-	w.host("f", front, nil)
-	w.host("a", back, nil)
+	w.host("f", state.Front, nil)
+	w.host("a", state.Back, nil)
 	w.broken[6] = true
 	for version := 1; version <= 9; version++ {
-		w.app(func(a *App) { a.Version = version })
+		w.app(func(a *state.App) { a.Version = version })
 		w.pass(time.Minute)
 	}
 	var got []int
-	for _, r := range w.last.earlier(w.last.apps["shop"]) {
+	for _, r := range w.last.Earlier(w.last.Apps["shop"]) {
 		got = append(got, r.Version)
 	}
-	if !slices.Equal(got, []int{8, 7, 5, 4, 3}) || len(w.last.versions["shop"]) != 5 {
-		t.Errorf("the earlier versions are %v, and %d are stored", got, len(w.last.versions["shop"]))
+	if !slices.Equal(got, []int{8, 7, 5, 4, 3}) || len(w.last.Versions["shop"]) != 5 {
+		t.Errorf("the earlier versions are %v, and %d are stored", got, len(w.last.Versions["shop"]))
 	}
 }

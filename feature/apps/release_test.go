@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -33,7 +34,7 @@ func TestANewVersionThatFailsGoesBack(t *testing.T) {
 	work := func() AppStatus {
 		t.Helper()
 		for _, m := range hosts {
-			if _, revision := splitRevision(m.want.Revision); b.catalogs.now().assignments(m.id).Revision != revision {
+			if _, revision := splitRevision(m.want.Revision); assignments(b.catalogs.Now(), m.id).Revision != revision {
 				m.follow()
 			}
 			m.tell()
@@ -50,7 +51,7 @@ func TestANewVersionThatFailsGoesBack(t *testing.T) {
 	put(good.Digest, 1)
 	wait.Until(t, "it runs", func() bool { return work().State == "running" })
 	place := status.Places[1].ID
-	wait.Until(t, "it is known to work", func() bool { _, known := b.View().Object(kindRelease, "shop"); return known })
+	wait.Until(t, "it is known to work", func() bool { _, known := b.View().Object(state.KindRelease, "shop"); return known })
 
 	put(bad.Digest, 2)
 	wait.Until(t, "it has gone back", func() bool { b.later(time.Second); return work().Failed != nil && len(status.Places) == 2 })

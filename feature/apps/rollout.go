@@ -7,10 +7,11 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
 // reconcile brings the fronts or the backs of an app closer to what is wanted.
-func (p *plan) reconcile(a *App, front bool) {
+func (p *plan) reconcile(a *state.App, front bool) {
 	want := a.Backs
 	if front {
 		want = p.frontsOf(a)
@@ -32,7 +33,7 @@ func (p *plan) reconcile(a *App, front bool) {
 	for len(good) < want {
 		h, why := p.choose(a, front, good, p.left)
 		if h == nil {
-			p.explain(a, fmt.Sprintf("%d of %d %ss: %s", len(good), want, roleOf(front), why))
+			p.explain(a, fmt.Sprintf("%d of %d %ss: %s", len(good), want, state.RoleOf(front), why))
 			if ready && !front {
 				p.makeRoom(a, good, old)
 			}
@@ -51,13 +52,13 @@ func (p *plan) reconcile(a *App, front bool) {
 }
 
 // sort divides the fronts or backs of an app into at most want that stay, and those that are to be replaced.
-func (p *plan) sort(a *App, front bool, want int) (good, old []*Place) {
-	for _, place := range p.ofApp[a.ID] {
+func (p *plan) sort(a *state.App, front bool, want int) (good, old []*state.Place) {
+	for _, place := range p.OfApp[a.ID] {
 		if place.Front != front {
 			continue
 		}
-		h := p.hosts[place.Host]
-		hostStays := h != nil && h.State == ready && !p.lost(h.ID) && a.trusts(h)
+		h := p.Hosts[place.Host]
+		hostStays := h != nil && h.State == state.Ready && !p.lost(h.ID) && a.Trusts(h)
 		usable := hostStays && !p.pausedByOwner(place) && !p.failsAlone(place) && !p.outdated(a, place)
 		givenUp := place.Trial && place.Version != a.Version // it has no visitors to wait for
 		switch {
@@ -71,7 +72,7 @@ func (p *plan) sort(a *App, front bool, want int) (good, old []*Place) {
 			old = append(old, place)
 		}
 	}
-	slices.SortFunc(good, func(x, y *Place) int {
+	slices.SortFunc(good, func(x, y *state.Place) int {
 		return cmp.Or(-compareBool(p.runs(x), p.runs(y)), x.Made.Compare(y.Made), cmp.Compare(x.ID, y.ID))
 	})
 	if len(good) > want {
@@ -81,7 +82,7 @@ func (p *plan) sort(a *App, front bool, want int) (good, old []*Place) {
 }
 
 // promote ends the trial of copies that have proven themselves. It reports whether all of these places can replace others.
-func (p *plan) promote(a *App, good []*Place) (all bool) {
+func (p *plan) promote(a *state.App, good []*state.Place) (all bool) {
 	all = true
 	for _, place := range good {
 		switch {
@@ -92,7 +93,7 @@ func (p *plan) promote(a *App, good []*Place) (all bool) {
 		case place.Trial:
 			changed := *place
 			changed.Trial, all = false, false // the next plan sees it
-			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindPlace, place.ID, changed, place.revision))
+			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindPlace, place.ID, changed, place.Revision))
 		}
 	}
 	return all
@@ -100,25 +101,25 @@ func (p *plan) promote(a *App, good []*Place) (all bool) {
 
 // proven reports whether a copy works. If it is to take the visitors of another version, it must have worked for some time: many apps
 // start and crash a moment later.
-func (p *plan) proven(a *App, place *Place) bool {
+func (p *plan) proven(a *state.App, place *state.Place) bool {
 	if !p.works(place) || !p.reached(place) {
 		return false
 	}
-	replaces := slices.ContainsFunc(p.serving(a), func(other *Place) bool { return other.Version != a.Version })
+	replaces := slices.ContainsFunc(p.serving(a), func(other *state.Place) bool { return other.Version != a.Version })
 	stopsFirst := place.Volume > 0 || a.StopFirst
-	replaces = replaces || stopsFirst && p.releases[a.ID] != nil // the old version has ended, but the app can still go back to it
-	released := p.releases[a.ID] != nil && p.releases[a.ID].Version == a.Version
+	replaces = replaces || stopsFirst && p.Releases[a.ID] != nil // the old version has ended, but the app can still go back to it
+	released := p.Releases[a.ID] != nil && p.Releases[a.ID].Version == a.Version
 	return !replaces || released || p.now.Sub(p.contacts[place.Host].Since[place.ID]) >= stableAfter
 }
 
 // works reports whether a place runs and is healthy, as its host says.
-func (p *snapshot) works(place *Place) bool { return p.runs(place) && !p.lastReport(place).Sick }
+func (p *snapshot) works(place *state.Place) bool { return p.runs(place) && !p.lastReport(place).Sick }
 
 // reached reports whether a back can be reached according to the fronts of its app: one of them reports it as up, or none reports on any
 // back.
-func (p *plan) reached(b *Place) bool {
+func (p *plan) reached(b *state.Place) bool {
 	reported := false
-	for _, f := range p.ofApp[b.App] {
+	for _, f := range p.OfApp[b.App] {
 		if !f.Front || !p.runs(f) {
 			continue
 		}
@@ -132,13 +133,13 @@ func (p *plan) reached(b *Place) bool {
 }
 
 // serving returns the copies of an app that run and get visitors.
-func (p *plan) serving(a *App) []*Place {
-	return slices.DeleteFunc(slices.Clone(p.ofApp[a.ID]), func(place *Place) bool {
+func (p *plan) serving(a *state.App) []*state.Place {
+	return slices.DeleteFunc(slices.Clone(p.OfApp[a.ID]), func(place *state.Place) bool {
 		return place.Front || place.Trial || !place.Drain.IsZero() || !p.runs(place)
 	})
 }
 
-func (p *plan) noteCrashes(a *App, copies []*Place) {
+func (p *plan) noteCrashes(a *state.App, copies []*state.Place) {
 	for _, place := range copies {
 		if report := p.lastReport(place); report.Crashes >= crashing && !place.Trial && p.heard(place.Host) {
 			p.crashes[a.ID] = report.Crash
@@ -148,26 +149,26 @@ func (p *plan) noteCrashes(a *App, copies []*Place) {
 
 // tooLarge says why a version that has no copy yet must not begin to replace the old one, "" if it may. It must fit on as many hosts as
 // the old one serves on, once the old one has made room.
-func (p *plan) tooLarge(a *App, good []*Place) string {
+func (p *plan) tooLarge(a *state.App, good []*state.Place) string {
 	need := min(a.Backs, len(p.serving(a)))
-	if r := p.releases[a.ID]; len(good) > 0 || r != nil && r.Version == a.Version {
+	if r := p.Releases[a.ID]; len(good) > 0 || r != nil && r.Version == a.Version {
 		return ""
 	}
-	for possible := []*Place(nil); len(possible) < need; {
+	for possible := []*state.Place(nil); len(possible) < need; {
 		h, why := p.choose(a, false, possible, p.leftWithout(a))
 		if h == nil {
 			return fmt.Sprintf("it fits on %d hosts, and needs %d: %s", len(possible), need, why)
 		}
-		possible = append(possible, &Place{Host: h.ID})
+		possible = append(possible, &state.Place{Host: h.ID})
 	}
 	return ""
 }
 
 // leftWithout returns a function like plan.left that counts the resources of the app's other versions as free.
-func (p *plan) leftWithout(a *App) func(*Host) hostapi.Offer {
-	return func(h *Host) hostapi.Offer {
-		return offerLeft(h, slices.DeleteFunc(slices.Clone(p.onHost[h.ID]), func(place *Place) bool {
-			return place.App == a.ID && place.Version != a.Version && !place.kept
+func (p *plan) leftWithout(a *state.App) func(*state.Host) hostapi.Offer {
+	return func(h *state.Host) hostapi.Offer {
+		return offerLeft(h, slices.DeleteFunc(slices.Clone(p.OnHost[h.ID]), func(place *state.Place) bool {
+			return place.App == a.ID && place.Version != a.Version && !place.Kept
 		}))
 	}
 }
@@ -175,10 +176,10 @@ func (p *plan) leftWithout(a *App) func(*Host) hostapi.Offer {
 // makeRoom is called if no host has room for another copy of the new version. It ends one old copy whose host would then have room, but
 // never the last working one. If ending a copy would not help, the new version replaces the old one with the copies that it
 // already has, if any.
-func (p *plan) makeRoom(a *App, good, old []*Place) {
-	old = slices.DeleteFunc(slices.Clone(old), func(place *Place) bool { return place.Version == a.Version || !p.heard(place.Host) })
-	inTheWay := slices.DeleteFunc(slices.Clone(old), func(place *Place) bool {
-		h := p.hosts[place.Host]
+func (p *plan) makeRoom(a *state.App, good, old []*state.Place) {
+	old = slices.DeleteFunc(slices.Clone(old), func(place *state.Place) bool { return place.Version == a.Version || !p.heard(place.Host) })
+	inTheWay := slices.DeleteFunc(slices.Clone(old), func(place *state.Place) bool {
+		h := p.Hosts[place.Host]
 		return h == nil || p.unfit(a, h, good) != "" || p.lacks(h, p.leftWithout(a)(h), a) != ""
 	})
 	if len(inTheWay) == 0 {
@@ -190,20 +191,20 @@ func (p *plan) makeRoom(a *App, good, old []*Place) {
 		return
 	}
 	// A copy that drains already comes first, then one that does not work.
-	first := slices.MinFunc(inTheWay, func(x, y *Place) int {
+	first := slices.MinFunc(inTheWay, func(x, y *state.Place) int {
 		return cmp.Or(y.Drain.Compare(x.Drain), compareBool(p.works(x), p.works(y)), cmp.Compare(x.ID, y.ID))
 	})
-	others := slices.ContainsFunc(p.serving(a), func(place *Place) bool { return place != first && p.works(place) })
+	others := slices.ContainsFunc(p.serving(a), func(place *state.Place) bool { return place != first && p.works(place) })
 	if !others && first.Drain.IsZero() && p.runs(first) {
 		p.noRoom[a.ID] = "no host has room for it beside the last copy of the old one; --stop-first ends that copy first"
 		return
 	}
-	p.retire(a, []*Place{first})
+	p.retire(a, []*state.Place{first})
 }
 
 // retire ends places that others have replaced. Before a running back ends, it gets no new requests, and has the app's timeout to finish
 // those that it has.
-func (p *plan) retire(a *App, old []*Place) {
+func (p *plan) retire(a *state.App, old []*state.Place) {
 	for _, place := range old {
 		drained := p.now.Sub(place.Drain)
 		switch {
@@ -214,7 +215,7 @@ func (p *plan) retire(a *App, old []*Place) {
 		case place.Drain.IsZero():
 			changed := *place
 			changed.Drain = p.now
-			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindPlace, place.ID, changed, place.revision))
+			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindPlace, place.ID, changed, place.Revision))
 		case drained > max(drainAtLeast, hostapi.TimeoutOf(a.Timeout)) || drained > drainAtLeast && p.idle(a, place):
 			p.stop(a, place)
 		}
@@ -222,8 +223,8 @@ func (p *plan) retire(a *App, old []*Place) {
 }
 
 // idle reports whether all fronts say that a back has no request left.
-func (p *plan) idle(a *App, b *Place) bool {
-	for _, f := range p.ofApp[a.ID] {
+func (p *plan) idle(a *state.App, b *state.Place) bool {
+	for _, f := range p.OfApp[a.ID] {
 		if !f.Front || !p.heard(f.Host) {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
 // withApps returns a fleet with n running apps. Each has its own account, quota, release, domain and usage, and 25 share a back. The app
@@ -22,10 +23,10 @@ func withApps(t testing.TB, n int) *bed {
 			t.Fatal(res.Err)
 		}
 	}
-	put(kindWeb, webID, Web{Domain: "apps.example.net"})
-	put(kindCreated, createdID, struct{}{})
-	put(kindHost, "front", Host{Role: front, State: ready, Address: netip.MustParseAddr("203.0.113.5")})
-	reports, ledgers := map[string]map[string]hostapi.Place{"front": {}}, map[string][]Entry{}
+	put(state.KindWeb, state.WebID, state.Web{Domain: "apps.example.net"})
+	put(state.KindCreated, state.CreatedID, struct{}{})
+	put(state.KindHost, "front", state.Host{Role: state.Front, State: state.Ready, Address: netip.MustParseAddr("203.0.113.5")})
+	reports, ledgers := map[string]map[string]hostapi.Place{"front": {}}, map[string][]state.Entry{}
 	for i := range n {
 		name, account, host := fmt.Sprint("app", i), fmt.Sprint("account", i), fmt.Sprint("back", i/appsPerBack)
 		if i == 0 {
@@ -33,23 +34,23 @@ func withApps(t testing.TB, n int) *bed {
 		}
 		if reports[host] == nil {
 			reports[host] = map[string]hostapi.Place{}
-			put(kindHost, host, Host{Role: back, State: ready})
+			put(state.KindHost, host, state.Host{Role: state.Back, State: state.Ready})
 		}
 		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30}
-		a := App{Account: account, Fronts: 1, Backs: 1, Version: 1, Port: 80, Limits: limits, Number: i + 1, Listen: uint16(8001 + i)}
+		a := state.App{Account: account, Fronts: 1, Backs: 1, Version: 1, Port: 80, Limits: limits, Number: i + 1, Listen: uint16(8001 + i)}
 		frontID, backID := "pf"+name, "pb"+name
-		put(kindApp, name, a)
-		put(kindRelease, name, a.release(b.now()))
-		put(kindQuota, account, appQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30})
-		put(kindDomain, name+".example.org", Domain{App: name, Account: account, Proven: b.now()})
-		put(kindPlace, frontID, Place{App: name, Host: "front", Front: true, Key: sha256.Sum256([]byte(frontID))})
-		put(kindPlace, backID, Place{App: name, Host: host, Version: 1, Limits: limits, Key: sha256.Sum256([]byte(backID))})
+		put(state.KindApp, name, a)
+		put(state.KindRelease, name, a.Release(b.now()))
+		put(state.KindQuota, account, state.AppQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30})
+		put(state.KindDomain, name+".example.org", state.Domain{App: name, Account: account, Proven: b.now()})
+		put(state.KindPlace, frontID, state.Place{App: name, Host: "front", Front: true, Key: sha256.Sum256([]byte(frontID))})
+		put(state.KindPlace, backID, state.Place{App: name, Host: host, Version: 1, Limits: limits, Key: sha256.Sum256([]byte(backID))})
 		reports["front"][frontID] = hostapi.Place{ID: frontID, State: hostapi.Running, Backs: []hostapi.BackState{{ID: backID, Up: true}}}
 		reports[host][backID] = hostapi.Place{ID: backID, State: hostapi.Running}
-		ledgers[host] = append(ledgers[host], Entry{App: name, Account: account, Usage: hostapi.Usage{CoreHours: 1}})
+		ledgers[host] = append(ledgers[host], state.Entry{App: name, Account: account, Usage: hostapi.Usage{CoreHours: 1}})
 	}
 	for host, places := range reports {
-		put(kindUsage, b.month()+"."+host+".0", Ledger{Entries: ledgers[host]})
+		put(state.KindUsage, b.month()+"."+host+".0", state.Ledger{Entries: ledgers[host]})
 		b.contacts.noteCall(host, netip.Addr{}, places)
 	}
 	b.counter.count(b.present(t.Context())) // usage that the leader has not written yet
@@ -58,16 +59,18 @@ func withApps(t testing.TB, n int) *bed {
 
 // requestsAboutOne each read or change one app or quota. Changes differ with i, so that each one is written.
 var requestsAboutOne = map[string]func(b *bed, i int){
-	"read app":     func(b *bed, _ int) { call[any](b, "GET", "/v1/apps/shop", nil, 200) },
-	"change app":   func(b *bed, i int) { call[any](b, "PUT", "/v1/apps/shop", AppRequest{Listen: uint16(7000 + i%2)}, 200) },
-	"read quota":   func(b *bed, _ int) { call[any](b, "GET", "/v1/app-quota?account=ann", nil, 200) },
-	"change quota": func(b *bed, i int) { call[any](b, "PUT", "/v1/accounts/ann/app-quota", appQuota{Apps: 1 + i}, 204) },
+	"read app":   func(b *bed, _ int) { call[any](b, "GET", "/v1/apps/shop", nil, 200) },
+	"change app": func(b *bed, i int) { call[any](b, "PUT", "/v1/apps/shop", AppRequest{Listen: uint16(7000 + i%2)}, 200) },
+	"read quota": func(b *bed, _ int) { call[any](b, "GET", "/v1/app-quota?account=ann", nil, 200) },
+	"change quota": func(b *bed, i int) {
+		call[any](b, "PUT", "/v1/accounts/ann/app-quota", state.AppQuota{Apps: 1 + i}, 204)
+	},
 }
 
 // BenchmarkOneApp measures requests through the real routes and the leader's screen. Among 5,000 apps, each should take at most twice as
 // long as among 50.
 func BenchmarkOneApp(b *testing.B) {
-	for _, n := range []int{50, maxApps} {
+	for _, n := range []int{50, state.MaxApps} {
 		b.Run(fmt.Sprint("among ", n), func(b *testing.B) {
 			fleet := withApps(b, n)
 			for _, name := range slices.Sorted(maps.Keys(requestsAboutOne)) {

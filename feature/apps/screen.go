@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -17,7 +18,7 @@ import (
 // of an app into the log without encrypting it.
 func checkBuilds(v *fsm.View) error {
 	for n := range v.Members() {
-		if n.Format < appsFormat {
+		if n.Format < state.AppsFormat {
 			return httpapi.Refuse(wire.CodeUpgrade, "the build of %s does not know apps; upgrade it first, nothing was written", n.ID)
 		}
 	}
@@ -27,28 +28,28 @@ func checkBuilds(v *fsm.View) error {
 // screen encrypts the environment of an app before the leader writes it into the log, and decides whether the app needs new containers.
 func (s *service) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err error) {
 	p, ok := op.(fsm.PutObject)
-	if !ok || p.Kind != kindApp {
+	if !ok || p.Kind != state.KindApp {
 		return nil, nil, nil
 	}
-	a, ok := feature.ReadObject[App](&fsm.Object{Data: p.Data})
+	a, ok := feature.ReadObject[state.App](&fsm.Object{Data: p.Data})
 	if !ok {
 		return nil, &fsm.Error{Code: fsm.CodeInvalid, Field: "data", Detail: "is not an app"}, nil
 	}
-	if field, why := a.fault(p.ID); why != "" {
+	if field, why := a.Fault(p.ID); why != "" {
 		return nil, &fsm.Error{Code: fsm.CodeInvalid, Field: field, Detail: why}, nil
 	}
 	view := s.node.View()
 	a.ID = p.ID
-	previous, known := feature.GetObject[App](view, kindApp, p.ID)
+	previous, known := feature.GetObject[state.App](view, state.KindApp, p.ID)
 	if why := portTaken(view, &a, previous.Listen); why != "" {
 		return nil, &fsm.Error{Code: fsm.CodeInvalid, Field: "listen", Detail: why}, nil
 	}
-	if refused, err := a.seal(s.node.Secrets); refused != nil || err != nil {
+	if refused, err := a.Seal(s.node.Secrets); refused != nil || err != nil {
 		return nil, refused, err
 	}
-	r, _ := feature.GetObject[Release](view, kindRelease, p.ID)
+	r, _ := feature.GetObject[state.Release](view, state.KindRelease, p.ID)
 	if !known && a.Reuses == "" {
-		a.Tenure = newTenure()
+		a.Tenure = state.NewTenure()
 	}
 	transferred := a.Tenure != previous.Tenure && a.Tenure != "" // a node of an earlier version leaves it out
 	if !known || transferred {
@@ -69,7 +70,7 @@ func (s *service) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err err
 
 // highestPlace returns the highest version among the places that are left of an app, which may have been stopped a moment ago.
 func highestPlace(view *fsm.View, app string) (version int) {
-	for _, p := range feature.Objects[Place](view, kindPlace) {
+	for _, p := range feature.Objects[state.Place](view, state.KindPlace) {
 		if p.App == app {
 			version = max(version, p.Version)
 		}
@@ -78,11 +79,11 @@ func highestPlace(view *fsm.View, app string) (version int) {
 }
 
 // portTaken says which other app has the port for visitors that an app wants, "" if none has or if the app has had it before.
-func portTaken(view *fsm.View, a *App, before uint16) string {
+func portTaken(view *fsm.View, a *state.App, before uint16) string {
 	if a.Listen == 0 || a.Listen == before {
 		return ""
 	}
-	for o, other := range feature.Objects[App](view, kindApp) {
+	for o, other := range feature.Objects[state.App](view, state.KindApp) {
 		if other.Listen == a.Listen && o.ID != a.ID {
 			return fmt.Sprintf("is the port of the app %s; choose another one, or leave it out", o.ID)
 		}
@@ -91,7 +92,7 @@ func portTaken(view *fsm.View, a *App, before uint16) string {
 }
 
 // sameContainer reports whether an app can change from b to a without a new version. A new App.Before always needs a new version.
-func sameContainer(a, b *App) bool {
+func sameContainer(a, b *state.App) bool {
 	return a.Image.Digest == b.Image.Digest && a.Port == b.Port && a.Limits == b.Limits && slices.Equal(a.Sealed, b.Sealed) &&
 		cmp.Or(a.Health, hostapi.HealthPort) == cmp.Or(b.Health, hostapi.HealthPort) &&
 		slices.Equal(a.Command, b.Command) && a.Volume == b.Volume && a.Restarts == b.Restarts &&
@@ -122,9 +123,9 @@ func checkFinal(v *fsm.View) error {
 	return nil
 }
 
-// checkLifecycleFormat is checkFinal for what came with lifecycleFormat.
+// checkLifecycleFormat is checkFinal for what came with state.LifecycleFormat.
 func checkLifecycleFormat(v *fsm.View) error {
-	if refused := v.ReadableFormat(fsm.PutObject{}, lifecycleFormat); refused != nil {
+	if refused := v.ReadableFormat(fsm.PutObject{}, state.LifecycleFormat); refused != nil {
 		return httpapi.Refusal(refused, nil)
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -13,13 +14,13 @@ import (
 
 // services implements httpapi.Services.Of.
 func (s *service) services(account string) (all []wire.AccountService) {
-	c := s.catalogs.now()
-	apps := c.ofAccount[account]
+	c := s.catalogs.Now()
+	apps := c.OfAccount[account]
 	if account == "" {
-		apps = slices.Collect(maps.Values(c.apps))
+		apps = slices.Collect(maps.Values(c.Apps))
 	}
 	for _, a := range apps {
-		all = append(all, wire.AccountService{Kind: kindApp, Name: a.ID, Account: a.Account, Hosts: c.names(a)})
+		all = append(all, wire.AccountService{Kind: state.KindApp, Name: a.ID, Account: a.Account, Hosts: c.Names(a)})
 	}
 	return all
 }
@@ -27,7 +28,7 @@ func (s *service) services(account string) (all []wire.AccountService) {
 // running implements httpapi.Services.Running.
 func (s *service) running(ctx context.Context, account string) (names []string) {
 	p := s.present(ctx)
-	for _, a := range p.ofAccount[account] {
+	for _, a := range p.OfAccount[account] {
 		if s.status(p, a, leaderAnswer{}).State == "running" {
 			names = append(names, a.ID)
 		}
@@ -37,8 +38,8 @@ func (s *service) running(ctx context.Context, account string) (names []string) 
 
 // describeChange implements httpapi.Services.Change.
 func describeChange(before, after string) (event httpapi.ServiceEvent, account string) {
-	old, existed := feature.ReadObject[App](&fsm.Object{Data: before})
-	a, exists := feature.ReadObject[App](&fsm.Object{Data: after})
+	old, existed := feature.ReadObject[state.App](&fsm.Object{Data: before})
+	a, exists := feature.ReadObject[state.App](&fsm.Object{Data: after})
 	switch {
 	case !exists:
 		return httpapi.ServiceEnded, old.Account

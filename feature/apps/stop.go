@@ -7,30 +7,28 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// defaultStopTimeout is how many seconds a copy has to end, unless its app has a setting. Hosts of earlier builds know no other time.
-const defaultStopTimeout = 30
-
 // stop tells a copy to end, and removes its place once it has. Until then, fronts pass its packets and nodes take its output.
-func (p *plan) stop(a *App, place *Place) (removed bool) {
+func (p *plan) stop(a *state.App, place *state.Place) (removed bool) {
 	if p.hasEnded(a, place, cmp.Or(place.Stop, p.now)) {
 		p.remove(a.ID, place)
 		return true
 	}
 	if place.Stop.IsZero() {
 		place.Stop, place.Drain = p.now, cmp.Or(place.Drain, p.now) // the rest of this plan must see it
-		p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(kindPlace, place.ID, place, place.revision))
+		p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindPlace, place.ID, place, place.Revision))
 	}
 	return false
 }
 
 // hasEnded reports whether the wait is over for a copy that was told to end at the time asked. Its host can't prolong the wait.
-func (p *plan) hasEnded(a *App, place *Place, asked time.Time) bool {
-	limit := time.Duration(max(a.StopTimeout, defaultStopTimeout))*time.Second + silentAfter
-	if p.hosts[place.Host] == nil || !p.heard(place.Host) || p.now.Sub(asked) > limit {
+func (p *plan) hasEnded(a *state.App, place *state.Place, asked time.Time) bool {
+	limit := time.Duration(max(a.StopTimeout, state.DefaultStopTimeout))*time.Second + silentAfter
+	if p.Hosts[place.Host] == nil || !p.heard(place.Host) || p.now.Sub(asked) > limit {
 		return true
 	}
 	if p.contacts[place.Host].Reported.IsZero() { // a new leader has no report yet
@@ -41,25 +39,25 @@ func (p *plan) hasEnded(a *App, place *Place, asked time.Time) bool {
 }
 
 // stopOtherVersions ends the copies of other versions for App.StopFirst. It reports whether there were any.
-func (p *plan) stopOtherVersions(a *App, old []*Place) bool {
-	others := slices.DeleteFunc(slices.Clone(old), func(place *Place) bool { return place.Version == a.Version })
+func (p *plan) stopOtherVersions(a *state.App, old []*state.Place) bool {
+	others := slices.DeleteFunc(slices.Clone(old), func(place *state.Place) bool { return place.Version == a.Version })
 	p.retire(a, others)
 	return len(others) > 0
 }
 
 // checkEndingCopies refuses an app with a long stop timeout while its account's ending copies alone exceed the quota. Otherwise, a customer
 // could fill all hosts by restarting an app that does not end.
-func (c *catalog) checkEndingCopies(limit appQuota, a *App) error {
-	if a.StopTimeout <= defaultStopTimeout {
+func checkEndingCopies(c *state.Catalog, limit state.AppQuota, a *state.App) error {
+	if a.StopTimeout <= state.DefaultStopTimeout {
 		return nil
 	}
-	var sum appQuota
-	for _, place := range c.places {
-		owner := c.appOrEnded(place.App)
+	var sum state.AppQuota
+	for _, place := range c.Places {
+		owner := c.AppOrEnded(place.App)
 		if owner == nil || owner.Account != a.Account || place.Front {
 			continue
 		}
-		stopped := !owner.Ended.IsZero() && len(c.ofApp[owner.ID]) > 0 // its fronts stay until its copies have ended
+		stopped := !owner.Ended.IsZero() && len(c.OfApp[owner.ID]) > 0 // its fronts stay until its copies have ended
 		if stopped || !place.Stop.IsZero() {
 			sum.CPU, sum.Memory = sum.CPU+place.Limits.CPU, sum.Memory+place.Limits.Memory
 		}

@@ -6,22 +6,23 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
 // withCopies returns a world in which the app runs on each of these hosts.
 func withCopies(t *testing.T, hosts ...string) *world {
 	w := newWorld(t)
-	w.host("f", front, nil)
+	w.host("f", state.Front, nil)
 	for _, id := range hosts {
-		w.host(id, back, nil)
+		w.host(id, state.Back, nil)
 	}
-	w.app(func(a *App) { a.Backs = len(hosts) })
+	w.app(func(a *state.App) { a.Backs = len(hosts) })
 	w.pass(2 * stableAfter)
 	return w
 }
 
 func (w *world) assigned(id string) hostapi.Assignments {
-	return readCatalog(w.View()).assignments(id)
+	return assignments(state.ReadAll(w.View()), id)
 }
 
 func TestACopyKeepsItsTunnelUntilItHasEnded(t *testing.T) {
@@ -29,7 +30,7 @@ func TestACopyKeepsItsTunnelUntilItHasEnded(t *testing.T) {
 		w := withCopies(t, "a")
 		old := w.assigned("a").Backs[0].ID
 		w.busy = true
-		w.app(func(a *App) { a.Version, a.StopTimeout, a.StopFirst = 2, 120, stopFirst })
+		w.app(func(a *state.App) { a.Version, a.StopTimeout, a.StopFirst = 2, 120, stopFirst })
 		w.pass(2 * time.Minute)
 		w.want("while the old copy finishes its job", runs, "")
 		ending := slices.ContainsFunc(w.assigned("a").Backs, func(b hostapi.Back) bool { return b.ID == old && b.Ending && b.Suspended })
@@ -54,12 +55,13 @@ func TestScalingDuringARestartKeepsTheVersionsApart(t *testing.T) {
 
 func TestEndingCopiesCantPileUp(t *testing.T) {
 	w := withCopies(t, "a")
-	w.host("b", back, nil)
+	w.host("b", state.Back, nil)
 	w.busy = true
 	for i, refused := range []bool{false, true} {
-		w.app(func(a *App) { a.Version, a.StopTimeout = a.Version+1, 3600 })
+		w.app(func(a *state.App) { a.Version, a.StopTimeout = a.Version+1, 3600 })
 		w.pass(time.Minute)
-		if err := w.last.checkEndingCopies(appQuota{CPU: 0.5, Memory: 1 << 30}, w.last.apps["shop"]); (err != nil) != refused {
+		err := checkEndingCopies(w.last.Catalog, state.AppQuota{CPU: 0.5, Memory: 1 << 30}, w.last.Apps["shop"])
+		if (err != nil) != refused {
 			t.Errorf("with %d ending copies: %v", i+1, err)
 		}
 	}
@@ -68,7 +70,7 @@ func TestEndingCopiesCantPileUp(t *testing.T) {
 func TestANewVersionWaitsForTheCopyThatHasItsVolume(t *testing.T) {
 	w := withVolume(t)
 	w.states["a"] = hostapi.Starting
-	w.app(func(a *App) { a.Version, a.StopTimeout = 2, 600 })
+	w.app(func(a *state.App) { a.Version, a.StopTimeout = 2, 600 })
 	w.pass(10 * time.Minute)
 	w.want("while the old copy may still be ending", "a:2", "")
 	w.pass(startsFor + time.Minute)

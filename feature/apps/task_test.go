@@ -12,19 +12,20 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
 // migrating returns a world in which version 1 runs on a, and the command before version 2 on b.
 func migrating(t *testing.T) *world {
 	w := newWorld(t)
-	w.host("f", front, nil)
-	w.host("a", back, nil)
-	w.app(func(*App) {})
+	w.host("f", state.Front, nil)
+	w.host("a", state.Back, nil)
+	w.app(func(*state.App) {})
 	w.pass(5 * time.Second)
-	w.host("b", back, nil)
-	w.app(func(a *App) { a.Version, a.Before = 2, &firstTask{Command: []string{"migrate"}} })
+	w.host("b", state.Back, nil)
+	w.app(func(a *state.App) { a.Version, a.Before = 2, &state.FirstTask{Command: []string{"migrate"}} })
 	w.pass(time.Minute)
-	if w.want("while the command runs", "a:1 b:2", ""); len(w.last.taskPlaces["shop"]) != 1 {
+	if w.want("while the command runs", "a:1 b:2", ""); len(w.last.TaskPlaces["shop"]) != 1 {
 		t.Fatal("the new version has started in place of the task")
 	}
 	return w
@@ -44,11 +45,11 @@ func TestAVersionStartsOnlyAfterItsCommandHasSucceeded(t *testing.T) {
 			c.event(w)
 			w.pass(2 * replaceAfter)
 			w.want("afterwards", c.runs, "")
-			a := w.last.apps["shop"]
+			a := w.last.Apps["shop"]
 			if a.Before != nil || (a.Failed == nil) != (c.failure == "") || a.Failed != nil && !strings.Contains(a.Failed.Reason, c.failure) {
 				t.Errorf("the app has %+v and %+v", a.Before, a.Failed)
 			}
-			if tasks := w.last.tasks["shop"]; len(tasks) != 1 || len(w.last.taskPlaces["shop"]) > 0 {
+			if tasks := w.last.Tasks["shop"]; len(tasks) != 1 || len(w.last.TaskPlaces["shop"]) > 0 {
 				t.Errorf("the app has %d tasks, or one still has its place", len(tasks))
 			}
 		})
@@ -56,17 +57,17 @@ func TestAVersionStartsOnlyAfterItsCommandHasSucceeded(t *testing.T) {
 }
 
 func TestAppsFromBeforeTenuresHaveTasksOfTheirOwn(t *testing.T) {
-	shop, blog := &App{ID: "shop", Number: 1, Version: 12}, &App{ID: "blog", Number: 2, Version: 12}
-	if shop.firstTaskID() == blog.firstTaskID() {
-		t.Errorf("both have the task %s", shop.firstTaskID())
+	shop, blog := &state.App{ID: "shop", Number: 1, Version: 12}, &state.App{ID: "blog", Number: 2, Version: 12}
+	if shop.FirstTaskID() == blog.FirstTaskID() {
+		t.Errorf("both have the task %s", shop.FirstTaskID())
 	}
 }
 
 func TestARetryGetsTheTaskThatHasStarted(t *testing.T) {
 	b := newBed(t)
 	b.runShop()
-	start := func(command string, status int) appTask {
-		return call[appTask](b, "POST", "/v1/apps/shop/tasks", taskRequest{[]string{command}}, status, "Idempotency-Key", "deploy-7")
+	start := func(command string, status int) state.AppTask {
+		return call[state.AppTask](b, "POST", "/v1/apps/shop/tasks", taskRequest{[]string{command}}, status, "Idempotency-Key", "deploy-7")
 	}
 	if first, again := start("migrate", 200), start("migrate", 200); first.ID != again.ID {
 		t.Errorf("the first try has the task %s, and the second one %s", first.ID, again.ID)
@@ -123,7 +124,7 @@ func TestAnAppHasOneTaskUntilThatIsCancelled(t *testing.T) {
 	b.runShop()
 	b.plan1(front, back)
 	const path = "/v1/apps/shop/tasks"
-	task := call[appTask](b, "POST", path, taskRequest{[]string{"report"}}, 200)
+	task := call[state.AppTask](b, "POST", path, taskRequest{[]string{"report"}}, 200)
 	call[any](b, "POST", path, taskRequest{[]string{"report"}}, 409)
 	runs := func() bool {
 		b.plan1(back)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/fsm"
 )
@@ -37,12 +38,13 @@ type counter struct {
 // pendingUsage is what is not in a ledger yet, as far as this node knows.
 type pendingUsage struct {
 	name, owner string // of the host, which may be removed before this is written
-	entries     []Entry
+	entries     []state.Entry
 	// tried has the entries of a write whose outcome is unknown. The write succeeded if the ledger's Until equals the field at.
-	tried []Entry
+	tried []state.Entry
 	at    time.Time
 }
 
+// newCounter returns a counter without pending usage.
 func newCounter(n feature.Node, hosts *contacts) *counter {
 	c := &counter{node: n, contacts: hosts}
 	c.begin()
@@ -64,7 +66,7 @@ func (c *counter) Run(ctx context.Context) error {
 	c.written = c.node.Now()
 	pacer := idle.NewPacer(&c.node, c.hasWork)
 	for pacer.Tick(ctx, countEvery) { // sleeps first, because the leader before may still be writing
-		p := &snapshot{contacts: c.contacts.reported(ctx), catalog: readCatalog(c.node.View()), now: c.node.Now()}
+		p := &snapshot{contacts: c.contacts.reported(ctx), Catalog: state.ReadAll(c.node.View()), now: c.node.Now()}
 		if ctx.Err() != nil {
 			break
 		}
@@ -90,7 +92,7 @@ func (c *counter) hasWork(view *fsm.View) bool {
 // lastWritten returns the time from which a new leader counts.
 func (c *counter) lastWritten(now time.Time) time.Time {
 	last := now.Add(-longestGap)
-	for _, l := range feature.Objects[Ledger](c.node.View(), kindUsage) {
+	for _, l := range feature.Objects[state.Ledger](c.node.View(), state.KindUsage) {
 		if l.Until.After(last) {
 			last = l.Until
 		}
@@ -105,8 +107,8 @@ func (c *counter) count(p *snapshot) {
 	if c.until.IsZero() {
 		c.until = c.lastWritten(p.now)
 	}
-	for _, place := range p.places {
-		a := p.apps[place.App]
+	for _, place := range p.Places {
+		a := p.Apps[place.App]
 		if a == nil || place.Front {
 			continue
 		}
@@ -126,19 +128,19 @@ func (c *counter) count(p *snapshot) {
 				pending = &pendingUsage{}
 				c.pending[of] = pending
 			}
-			if h := p.hosts[place.Host]; h != nil {
+			if h := p.Hosts[place.Host]; h != nil {
 				pending.name, pending.owner = h.Name, h.Owner
 			}
-			pending.entries = book(pending.entries, Entry{App: a.ID, Account: a.Account, Usage: u})
+			pending.entries = book(pending.entries, state.Entry{App: a.ID, Account: a.Account, Usage: u})
 		}
 	}
 	c.until = p.now
-	maps.DeleteFunc(c.sent, func(both pair, _ uint64) bool { return p.places[both.front] == nil || p.places[both.back] == nil })
+	maps.DeleteFunc(c.sent, func(both pair, _ uint64) bool { return p.Places[both.front] == nil || p.Places[both.back] == nil })
 }
 
 // seen returns what the fronts of a back say: how much the back has sent since the last call, and whether a front reaches it.
-func (c *counter) seen(p *snapshot, back *Place) (sent uint64, up bool) {
-	for _, f := range p.ofApp[back.App] {
+func (c *counter) seen(p *snapshot, back *state.Place) (sent uint64, up bool) {
+	for _, f := range p.OfApp[back.App] {
 		if !f.Front || !p.heard(f.Host) {
 			continue
 		}

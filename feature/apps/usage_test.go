@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
@@ -102,22 +103,22 @@ func TestLedgersAreBounded(t *testing.T) {
 			}
 		}
 	}
-	var l Ledger
+	var l state.Ledger
 	for i := range 100 {
-		l.Entries = append(l.Entries, Entry{App: fmt.Sprintf("%040d", i), Account: fmt.Sprintf("%0255d", i),
+		l.Entries = append(l.Entries, state.Entry{App: fmt.Sprintf("%040d", i), Account: fmt.Sprintf("%0255d", i),
 			Usage: hostapi.Usage{CoreHours: 12345.123456, MemoryHours: 12345.123456, Sent: 1 << 50}})
 	}
 	for _, month := range []string{"2025-11", "2025-12", "2026-12"} {
 		apply(ledgerOps(fleet.View(), ledgerOf{month, "h1"}, l))
 	}
-	more := ledgerOps(fleet.View(), ledgerOf{"2026-12", "h1"}, Ledger{Entries: l.Entries[50:51]})
+	more := ledgerOps(fleet.View(), ledgerOf{"2026-12", "h1"}, state.Ledger{Entries: l.Entries[50:51]})
 	if len(more) != 1 {
 		t.Errorf("one more entry changes %d objects", len(more))
 	}
 	apply(more)
 	apply(oldLedgers(fleet.View(), time.Date(2026, 12, 31, 0, 0, 0, 0, time.UTC)))
 	months, entries := map[string]bool{}, 0
-	for o := range fleet.View().Objects(kindUsage) {
+	for o := range fleet.View().Objects(state.KindUsage) {
 		months[o.ID[:7]] = true
 		entries++
 	}

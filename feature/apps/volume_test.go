@@ -10,29 +10,30 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
 // withVolume returns a world in which the app's volume is on a, and b is free.
 func withVolume(t *testing.T) *world {
 	w := newWorld(t)
-	w.host("f", front, nil)
-	w.host("a", back, nil)
+	w.host("f", state.Front, nil)
+	w.host("a", state.Back, nil)
 	w.volumes["a"] = hostapi.VolumeState{Exists: true}
-	w.app(func(a *App) { a.Volume = volumeSpec{"/data", 1 << 30} })
+	w.app(func(a *state.App) { a.Volume = state.VolumeSpec{Path: "/data", Size: 1 << 30} })
 	w.pass(5 * time.Second)
-	w.host("b", back, nil)
+	w.host("b", state.Back, nil)
 	return w
 }
 
 // volumeOn returns what a host is told about the volume.
 func (w *world) volumeOn(host string) hostapi.Volume {
-	return *readCatalog(w.View()).assignments(host).Backs[0].Volume
+	return *assignments(state.ReadAll(w.View()), host).Backs[0].Volume
 }
 
 func TestAVolumeStaysOnItsHost(t *testing.T) {
 	w := withVolume(t)
-	place := w.last.volumes["shop"].Place
-	w.app(func(a *App) { a.Version = 2 })
+	place := w.last.Volumes["shop"].Place
+	w.app(func(a *state.App) { a.Version = 2 })
 	w.pass(time.Minute)
 	w.want("after an update", "a:2", "")
 	w.states["a"] = hostapi.Paused
@@ -41,7 +42,7 @@ func TestAVolumeStaysOnItsHost(t *testing.T) {
 	w.off["a"] = true
 	w.pass(time.Hour)
 	w.want("the host is lost", "a:2", "volume is lost")
-	if w.last.volumes["shop"].Place != place || w.volumeOn("a").Create {
+	if w.last.Volumes["shop"].Place != place || w.volumeOn("a").Create {
 		t.Error("the app has another place, or may start with an empty volume")
 	}
 }
@@ -51,7 +52,7 @@ func TestAHostThatDoesNotKnowVolumesGetsNoVisitors(t *testing.T) {
 	for _, earlier := range []bool{true, false} {
 		w.earlier["a"] = earlier
 		w.pass(time.Minute)
-		drained := !w.last.places[w.last.volumes["shop"].Place].Drain.IsZero()
+		drained := !w.last.Places[w.last.Volumes["shop"].Place].Drain.IsZero()
 		if drained != earlier || strings.Contains(w.last.reasons["shop"], "does not know volumes") != earlier {
 			t.Errorf("its host has an earlier version: %v; drained: %v; the reason is %q", earlier, drained, w.last.reasons["shop"])
 		}
@@ -60,28 +61,28 @@ func TestAHostThatDoesNotKnowVolumesGetsNoVisitors(t *testing.T) {
 
 func TestALeavingHostKeepsAVolumeUntilAnotherHasIt(t *testing.T) {
 	w := withVolume(t)
-	w.Apply(feature.PutObject(kindHost, "a", Host{Role: back, State: leaving, Leaving: w.now, Arch: "amd64"}, 0))
+	w.Apply(feature.PutObject(state.KindHost, "a", state.Host{Role: state.Back, State: state.Leaving, Leaving: w.now, Arch: "amd64"}, 0))
 	for _, fault := range []string{"the disk is full", ""} {
 		w.pass(leavePatience + time.Minute)
-		v := w.last.volumes["shop"]
+		v := w.last.Volumes["shop"]
 		if told := w.volumeOn("a"); told.Save == "" || !told.Hold {
 			t.Fatalf("the host that leaves is told %+v", told)
 		}
 		v.Job.Archive.Digest = "sha256:1"
-		w.Apply(v.put("shop"))
+		w.Apply(v.Put("shop"))
 		w.pass(time.Minute)
 		if told := w.volumeOn("b"); told.Load == "" || !told.Hold || told.Create || !w.volumeOn("a").Hold {
 			t.Fatalf("the next host is told %+v", told)
 		}
 		w.volumes["b"] = hostapi.VolumeState{Job: v.Job.ID, Fault: fault}
-		if c := readCatalog(w.View()); len(c.volumesOn("a")) != 1 || len(c.volumesOn("b")) != 0 {
-			t.Errorf("before the next host has loaded it, the data counts as on a: %v, on b: %v", c.volumesOn("a"), c.volumesOn("b"))
+		if c := state.ReadAll(w.View()); len(c.VolumesOn("a")) != 1 || len(c.VolumesOn("b")) != 0 {
+			t.Errorf("before the next host has loaded it, the data counts as on a: %v, on b: %v", c.VolumesOn("a"), c.VolumesOn("b"))
 		}
 		if w.pass(5 * time.Second); fault != "" {
 			w.want("the next host has failed", "a:1", fault)
 		}
 	}
-	if w.want("the next host has the volume", "b:1", ""); w.volumeOn("b").Hold || w.last.hosts["a"].State != gone {
+	if w.want("the next host has the volume", "b:1", ""); w.volumeOn("b").Hold || w.last.Hosts["a"].State != state.Gone {
 		t.Error("the app does not start again, or the host can't leave")
 	}
 }
@@ -89,9 +90,9 @@ func TestALeavingHostKeepsAVolumeUntilAnotherHasIt(t *testing.T) {
 func TestWhatWouldLoseTheDataOfAVolumeIsRefused(t *testing.T) {
 	b := newBed(t)
 	b.runShop()
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Volume: &volumeSpec{Path: "/proc/x"}}, 422)
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Volume: &volumeSpec{Path: "/data"}}, 200)
-	for _, r := range []AppRequest{{Backs: 2}, {Volume: &volumeSpec{Path: "/other"}}, {Before: []string{"migrate"}}} {
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Volume: &state.VolumeSpec{Path: "/proc/x"}}, 422)
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Volume: &state.VolumeSpec{Path: "/data"}}, 200)
+	for _, r := range []AppRequest{{Backs: 2}, {Volume: &state.VolumeSpec{Path: "/other"}}, {Before: []string{"migrate"}}} {
 		call[any](b, "PUT", "/v1/apps/shop", r, 422)
 	}
 	call[any](b, "POST", "/v1/apps/shop/transfer", appTransfer{Account: "bob"}, 409)
@@ -128,10 +129,10 @@ func TestAVolumeOfTheImageThatIsNotKeptGetsAWarning(t *testing.T) {
 func annsVolume(t *testing.T) (*bed, *machine, AppRequest) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	m := b.join(Invitation{Role: back})
+	m := b.join(Invitation{Role: state.Back})
 	m.tell()
-	image := b.admit("ann", appQuota{Apps: 2, CPU: 2, Memory: 1 << 30, Disk: 2 << 30})
-	request := AppRequest{Image: image, Disk: 1 << 20, Volume: &volumeSpec{Path: "/data"}}
+	image := b.admit("ann", state.AppQuota{Apps: 2, CPU: 2, Memory: 1 << 30, Disk: 2 << 30})
+	request := AppRequest{Image: image, Disk: 1 << 20, Volume: &state.VolumeSpec{Path: "/data"}}
 	b.as("ann", "PUT", "/v1/apps/shop", request, 200)
 	b.plan1(m)
 	return b, m, request
@@ -140,7 +141,7 @@ func annsVolume(t *testing.T) (*bed, *machine, AppRequest) {
 // sendVolume does the job of saving the only volume of this host.
 func (m *machine) sendVolume(content string) {
 	m.b.t.Helper()
-	job := readCatalog(m.b.View()).assignments(m.id).Backs[0].Volume.Save
+	job := assignments(state.ReadAll(m.b.View()), m.id).Backs[0].Volume.Save
 	if err := m.SaveVolume(m.b.t.Context(), job, strings.NewReader(content)); err != nil {
 		m.b.t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package apps
+package state
 
 import (
 	"encoding/json"
@@ -16,16 +16,16 @@ import (
 // sealEnvironment is the kind that Secrets.Seal gets for environments. If it changed, existing environments could not be decrypted.
 const sealEnvironment = "app environment"
 
-// variableName matches the names of variables. Java programs have names with dots.
-var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,127}$`)
+// VariableName matches the names of variables. Java programs have names with dots.
+var VariableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,127}$`)
 
-// environmentFault says what is wrong with variables, "" if nothing is. Names are stored in plain text, and a wrong one may be a part of a
+// EnvironmentFault says what is wrong with variables, "" if nothing is. Names are stored in plain text, and a wrong one may be a part of a
 // secret. So the text never has a wrong name.
-func environmentFault(e map[string]string) string {
+func EnvironmentFault(e map[string]string) string {
 	for _, name := range slices.Sorted(maps.Keys(e)) {
 		value := e[name]
 		switch {
-		case !variableName.MatchString(name) || looksEncoded(name, value):
+		case !VariableName.MatchString(name) || looksEncoded(name, value):
 			return `has a variable whose name is not one: write NAME=VALUE, with letters, digits and "_" in NAME`
 		case strings.ContainsRune(value, 0):
 			return "has a zero byte in the value of " + name
@@ -54,14 +54,14 @@ func looksEncoded(name, value string) bool {
 		name != strings.ToUpper(name) && name != strings.ToLower(name)
 }
 
-// seal replaces the variables that a change of an app has in plain text by its sealed environment.
-func (a *App) seal(secrets feature.Secrets) (refused *fsm.Error, err error) {
+// Seal replaces the variables that a change of an app has in plain text by its sealed environment.
+func (a *App) Seal(secrets feature.Secrets) (refused *fsm.Error, err error) {
 	e := a.Environment
 	if e == nil && len(a.Set)+len(a.Unset) == 0 {
 		return nil, nil
 	}
 	if e == nil {
-		if e, err = a.openEnvironment(secrets); err != nil {
+		if e, err = a.OpenEnvironment(secrets); err != nil {
 			return nil, err
 		}
 	}
@@ -83,8 +83,8 @@ func (a *App) seal(secrets feature.Secrets) (refused *fsm.Error, err error) {
 	return nil, err
 }
 
-// openEnvironment decrypts the environment of an app. Only voters have the key.
-func (a *App) openEnvironment(secrets feature.Secrets) (map[string]string, error) {
+// OpenEnvironment decrypts the environment of an app. Only voters have the key.
+func (a *App) OpenEnvironment(secrets feature.Secrets) (map[string]string, error) {
 	if len(a.Sealed) == 0 {
 		return nil, nil
 	}

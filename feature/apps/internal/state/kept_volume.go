@@ -1,0 +1,82 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// KeepVolumeFor is how long a volume stays after its app has stopped using it.
+const KeepVolumeFor = 7 * 24 * time.Hour
+
+// KeptVolume describes a volume that no app uses. Its data does not change, so one archive in volume.Saved serves all who ask.
+type KeptVolume struct {
+	App     string     `json:"app"`
+	Account string     `json:"account,omitempty"`
+	Spec    VolumeSpec `json:"spec"`
+	Since   time.Time  `json:"since"`
+	Until   time.Time  `json:"until,omitzero"` // zero until its host is heard from
+	// Replaced is true if the app has gone on with an archive while the host of this volume was lost.
+	Replaced    bool `json:"replaced,omitempty"`
+	StopTimeout int  `json:"stop_timeout,omitempty"` // of the app, which may still be ending
+}
+
+// KeptID returns the id of the object for the kept volume in a place. Names of apps have no dot.
+func KeptID(place string) string { return "kept." + place }
+
+func (v *Volume) isKept() bool { return v.Kept.App != "" }
+
+// Keep returns the record that keeps the data of an app's volume where it is now.
+func (v *Volume) Keep(a *App, now time.Time) *Volume {
+	kept := &Volume{Tenure: v.Tenure, Place: cmp.Or(v.Old, v.Place), Made: v.Made,
+		Kept: KeptVolume{App: a.ID, Account: a.Account, Spec: a.Volume, Since: now, StopTimeout: a.StopTimeout}}
+	if v.Job != nil && v.Job.Move && v.Job.Archive.Digest != "" { // the app has not run since, and its host may be off by now
+		kept.Saved, kept.Last.At = v.Job.Archive, now
+	}
+	return kept
+}
+
+// KeptOf returns the kept volumes of an account's apps with this name, the newest first.
+func (c *Catalog) KeptOf(app, account string) (all []*Volume) {
+	for _, v := range c.Kept {
+		if v.Kept.App == app && v.Kept.Account == account {
+			all = append(all, v)
+		}
+	}
+	slices.SortFunc(all, func(x, y *Volume) int { return y.Kept.Since.Compare(x.Kept.Since) })
+	return all
+}
+
+// ReplacedVolume returns the id of the newest volume that an app has left on a lost host, or "".
+func (c *Catalog) ReplacedVolume(a *App) string {
+	for _, v := range c.KeptOf(a.ID, a.Account) {
+		if v.Kept.Replaced {
+			return v.Place
+		}
+	}
+	return ""
+}
+
+// DeleteKept returns the ops that delete a kept volume with its data.
+func (c *Catalog) DeleteKept(v *Volume) []fsm.Op {
+	ops := []fsm.Op{fsm.DeleteObject{Kind: KindVolume, ID: KeptID(v.Place), IfRevision: v.Revision}}
+	if c.Places[v.Place] != nil {
+		ops = append(ops, fsm.DeleteObject{Kind: KindPlace, ID: v.Place})
+	}
+	return ops
+}
+
+// UnderLegalHold reports whether an account is blocked for a legal reason. Its apps and their data may then be evidence.
+func UnderLegalHold(v *fsm.View, account string) bool {
+	if account == "" {
+		return false
+	}
+	for b := range v.OpenOn(fsm.Target{Account: account}) {
+		if b.Reason == fsm.ReasonLegal && (b.State == fsm.BlockActive || b.Paused()) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,40 @@
+package state
+
+import (
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+)
+
+// AppQuota is an amount of apps: what an account may run with its own token, or what it runs.
+type AppQuota struct {
+	Apps   int     `json:"apps" minimum:"0"`
+	CPU    float64 `json:"cpu" minimum:"0" doc:"Cores of all copies"`
+	Memory int64   `json:"memory" minimum:"0" doc:"Bytes of all copies"`
+	Disk   int64   `json:"disk" minimum:"0" doc:"Bytes of all copies, each with its image"`
+}
+
+// StoredQuota is written with every change that a customer makes, so that two changes at a time can't both take what is left.
+type StoredQuota struct {
+	AppQuota
+	Revision uint64   `json:"-"`
+	Uploads  []Upload `json:"uploads,omitempty"`
+	Replaces uint64   `json:"replaces,omitempty"` // the previous revision, so that each write changes the data and gets a new revision
+}
+
+// Upload is an image that a customer has sent lately. It entitles the customer to use the image.
+type Upload struct {
+	Digest string    `json:"digest"`
+	Size   int64     `json:"size"`
+	At     time.Time `json:"at"`
+	// Save is true for the archive of a saved volume. Digest is then the id of the job, and Size that of the volume until the archive
+	// has arrived.
+	Save bool `json:"save,omitempty"`
+}
+
+// Put returns the op that stores the quota unless it has changed since it was read.
+func (q *StoredQuota) Put(account string) fsm.Op {
+	q.Replaces = q.Revision
+	return feature.PutObject(KindQuota, account, q, q.Revision)
+}
