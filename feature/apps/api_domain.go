@@ -8,19 +8,12 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/domain"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
-
-// AppDomain is a host name at which visitors reach an app over HTTPS.
-type AppDomain struct {
-	Name   string `json:"name"`
-	State  string `json:"state" enum:"waiting,ready"`
-	Reason string `json:"reason,omitempty" doc:"What it waits for, or why its certificate can't be renewed"`
-	Record string `json:"record,omitempty" doc:"The DNS record that its owner must set, while it is not there"`
-}
 
 // appDomains returns the names of an app, the fleet's own first. waits is the leader's answer to askWaits.
 func (p *snapshot) appDomains(a *state.App, waits map[string]string) []AppDomain {
@@ -80,7 +73,7 @@ func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInpu
 	name, fault := domain.Name(in.Domain)
 	switch {
 	case a == nil || !mayUse(ctx, f, a.Account):
-		return nil, errNoApp(in.Name)
+		return nil, apitypes.ErrNoApp(in.Name)
 	case a.Worker:
 		return nil, httpapi.Refuse(wire.CodeConflict, "%s is a worker, and has no visitors", a.ID)
 	case c.Web.Domain == "":

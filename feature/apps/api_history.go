@@ -3,24 +3,17 @@ package apps
 import (
 	"context"
 	"slices"
-	"strconv"
-	"strings"
 
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// appTransfer is the body of POST /v1/apps/{name}/transfer.
-type appTransfer struct {
-	Account     string            `json:"account" maxLength:"255" doc:"The new owner; empty for none"`
-	Environment map[string]string `json:"environment,omitempty" doc:"The variables of the new owner"`
-}
-
 type transferInput struct {
 	httpapi.WriteInput
 	Name string `path:"name" maxLength:"255"`
-	Body appTransfer
+	Body apitypes.AppTransfer
 }
 
 // existingApp is like readApp, but fails if the caller has no such app, or if the leader's build is too old for the change.
@@ -30,7 +23,7 @@ func (s *service) existingApp(ctx context.Context, f httpapi.Fleet, name string)
 	case err != nil:
 		return nil, nil, err
 	case a == nil || !mayUse(ctx, f, a.Account):
-		return nil, nil, errNoApp(name)
+		return nil, nil, apitypes.ErrNoApp(name)
 	}
 	return state.ReadAll(v), a, s.checkLeader(ctx, f)
 }
@@ -53,16 +46,10 @@ func (s *service) transferApp(ctx context.Context, f httpapi.Fleet, in *transfer
 	return s.storeApp(ctx, f, in.WriteInput, a)
 }
 
-// appRollback is the body of POST /v1/apps/{name}/rollback.
-type appRollback struct {
-	Version   int  `json:"version,omitempty" minimum:"0" doc:"One of the app's earlier_versions; by default the first of them"`
-	StopFirst bool `json:"stop_first,omitempty" doc:"As in PUT /v1/apps/{name}"`
-}
-
 type rollbackInput struct {
 	httpapi.WriteInput
 	Name string `path:"name" maxLength:"255"`
-	Body appRollback
+	Body apitypes.AppRollback
 }
 
 // rollBack gives an app the image, variables and limits of an earlier version. That is a new version, and is tried like any other.
@@ -77,7 +64,8 @@ func (s *service) rollBack(ctx context.Context, f httpapi.Fleet, in *rollbackInp
 		return nil, httpapi.Refuse(wire.CodeConflict, "no earlier version of %s has worked", a.ID)
 	}
 	if i < 0 {
-		return nil, httpapi.RefuseField("body.version", in.Body.Version, "is not kept; choose one of %s", versionList(versionsOf(earlier)))
+		return nil, httpapi.RefuseField("body.version", in.Body.Version, "is not kept; choose one of %s",
+			apitypes.VersionList(versionsOf(earlier)))
 	}
 	if _, _, err := s.images.describeImage(ctx, earlier[i].Image.Digest); err != nil {
 		return nil, httpapi.Refuse(wire.CodeConflict, "the image of version %d can't be read: %s", earlier[i].Version, err)
@@ -92,13 +80,4 @@ func versionsOf(releases []*state.Release) (all []AppVersion) {
 		all = append(all, AppVersion{Version: r.Version, Image: r.Image.Digest, Since: r.At})
 	}
 	return all
-}
-
-// versionList returns the numbers of versions for people, as in "8, 7, 5".
-func versionList(versions []AppVersion) string {
-	var numbers []string
-	for _, v := range versions {
-		numbers = append(numbers, strconv.Itoa(v.Version))
-	}
-	return strings.Join(numbers, ", ")
 }

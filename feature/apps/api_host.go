@@ -2,7 +2,6 @@ package apps
 
 import (
 	"context"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -17,29 +16,6 @@ import (
 
 // tokenLife is how long a join token can be used.
 const tokenLife = time.Hour
-
-// HostList is the body of GET /v1/hosts.
-type HostList struct {
-	Items []ListedHost `json:"items" nullable:"false"`
-}
-
-// ListedHost is a machine that somebody lends to the fleet.
-type ListedHost struct {
-	ID      string        `json:"id"`
-	Name    string        `json:"name,omitempty" doc:"As the machine calls itself"`
-	Role    string        `json:"role" enum:"back,front"`
-	State   string        `json:"state" enum:"invited,ready,silent,leaving,gone"`
-	Owner   string        `json:"owner,omitempty" doc:"Two copies of an app never run with one owner"`
-	Address netip.Addr    `json:"address,omitzero" doc:"Where visitors reach a front"`
-	Offer   hostapi.Offer `json:"offer" doc:"What its owner lends"`
-	Free    hostapi.Offer `json:"free" doc:"The part of the offer that no app uses"`
-	Heard   *time.Time    `json:"heard,omitempty" doc:"When the host last called the fleet"`
-	Apps    []string      `json:"apps" nullable:"false"`
-	Runtime string        `json:"runtime,omitempty"`
-	Own     bool          `json:"own,omitempty" doc:"The machine belongs to the hoster"`
-
-	Usage *hostapi.Usage `json:"usage,omitempty" doc:"What all apps on this host have used in this month (UTC)"`
-}
 
 func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[HostList], error) {
 	p, used := s.present(ctx), usageIn(ctx, f, s.month())
@@ -68,20 +44,6 @@ func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (
 // present returns all hosts and apps as they are now.
 func (s *service) present(ctx context.Context) *snapshot {
 	return &snapshot{Catalog: state.ReadAll(s.node.View()), contacts: s.contacts.current(ctx), now: s.node.Now()}
-}
-
-// Invitation is the body of POST /v1/hosts: the role, owner and address of a new host.
-type Invitation struct {
-	Role    string     `json:"role" enum:"back,front" doc:"A back runs apps. A front reads all that visitors send: it must be trusted"`
-	Owner   string     `json:"owner,omitempty" maxLength:"64" doc:"Two copies of an app never run with one owner"`
-	Address netip.Addr `json:"address,omitzero" doc:"Of a front: where visitors reach it. By default the address from which it joins"`
-}
-
-// Invited is a token for one machine.
-type Invited struct {
-	ID    string    `json:"id"`
-	Token string    `json:"token" doc:"For: palisade host join TOKEN"`
-	Until time.Time `json:"until"`
 }
 
 type inviteInput struct{ Body Invitation }

@@ -8,52 +8,30 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// keptPath is the route of kept volumes.
-const keptPath = "/v1/app-volumes"
-
-// keptVolumeList is the body of GET /v1/app-volumes.
-type keptVolumeList struct {
-	Items []keptVolumeStatus `json:"items" nullable:"false" doc:"The newest first"`
-}
-
-// keptVolumeStatus is a volume that no app uses.
-type keptVolumeStatus struct {
-	ID       string    `json:"id"`
-	App      string    `json:"app"`
-	Account  string    `json:"account,omitempty"`
-	Path     string    `json:"path"`
-	Size     int64     `json:"size" doc:"Bytes"`
-	Since    time.Time `json:"since"`
-	Until    time.Time `json:"until,omitzero" doc:"When it is deleted; missing until its host is heard from"`
-	Replaced bool      `json:"replaced,omitempty" doc:"Its host was lost, and the app has gone on with an archive. Otherwise the app was stopped"`
-	Saved    bool      `json:"saved,omitempty" doc:"A node has a copy"`
-	Fault    string    `json:"fault,omitempty" doc:"Why the last save has failed"`
-	AtRisk   bool      `json:"at_risk,omitempty" doc:"The upgrade is not final, and a node with the earlier version would delete it"`
-}
-
-func keptStatus(c *state.Catalog, v *state.Volume) keptVolumeStatus {
+func keptStatus(c *state.Catalog, v *state.Volume) apitypes.KeptVolumeStatus {
 	k := v.Kept
-	return keptVolumeStatus{
+	return apitypes.KeptVolumeStatus{
 		ID: v.Place, App: k.App, Account: k.Account, Path: k.Spec.Path, Size: k.Spec.Size, Since: k.Since, Until: k.Until,
 		Replaced: k.Replaced, Saved: v.Saved.Digest != "", Fault: v.Last.Fault, AtRisk: !c.KeepsVolumes,
 	}
 }
 
-func (s *service) listKept(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[keptVolumeList], error) {
-	out := keptVolumeList{Items: []keptVolumeStatus{}}
+func (s *service) listKept(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[apitypes.KeptVolumeList], error) {
+	out := apitypes.KeptVolumeList{Items: []apitypes.KeptVolumeStatus{}}
 	c := state.ReadAll(f.View())
 	for _, v := range c.Kept {
 		if mayUse(ctx, f, v.Kept.Account) {
 			out.Items = append(out.Items, keptStatus(c, v))
 		}
 	}
-	slices.SortFunc(out.Items, func(x, y keptVolumeStatus) int { return y.Since.Compare(x.Since) })
-	return &feature.Output[keptVolumeList]{Body: out}, nil
+	slices.SortFunc(out.Items, func(x, y apitypes.KeptVolumeStatus) int { return y.Since.Compare(x.Since) })
+	return &feature.Output[apitypes.KeptVolumeList]{Body: out}, nil
 }
 
 type keptInput struct {
@@ -73,13 +51,13 @@ func (s *service) existingKept(ctx context.Context, f httpapi.Fleet, id string) 
 	return nil, nil, httpapi.Refuse(wire.CodeNotFound, "there is no kept volume %s", httpapi.Echo(id))
 }
 
-func (s *service) saveKept(ctx context.Context, f httpapi.Fleet, in *keptInput) (*feature.Output[keptVolumeStatus], error) {
+func (s *service) saveKept(ctx context.Context, f httpapi.Fleet, in *keptInput) (*feature.Output[apitypes.KeptVolumeStatus], error) {
 	c, v, err := s.existingKept(ctx, f, in.ID)
 	if err != nil {
 		return nil, err
 	}
 	if v.Job != nil || v.Saved.Digest != "" {
-		return &feature.Output[keptVolumeStatus]{Body: keptStatus(c, v)}, nil
+		return &feature.Output[apitypes.KeptVolumeStatus]{Body: keptStatus(c, v)}, nil
 	}
 	v.Job, v.Last = &state.VolumeJob{ID: state.NewID("j"), Asked: s.node.Now()}, state.VolumeResult{}
 	if customer := f.Customer(ctx); customer != "" {
@@ -93,7 +71,7 @@ func (s *service) saveKept(ctx context.Context, f httpapi.Fleet, in *keptInput) 
 		}
 	}
 	_, err = s.node.Commit(ctx, f.Caller(ctx), v.Put(state.KeptID(v.Place)))
-	return &feature.Output[keptVolumeStatus]{Body: keptStatus(c, v)}, problem(err)
+	return &feature.Output[apitypes.KeptVolumeStatus]{Body: keptStatus(c, v)}, problem(err)
 }
 
 func (s *service) sendKept(ctx context.Context, f httpapi.Fleet, in *keptInput, w http.ResponseWriter, r *http.Request) error {

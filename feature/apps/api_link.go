@@ -10,34 +10,13 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/retention"
 )
-
-// linkRequest adds a port of a VM to the links of an app.
-type linkRequest struct {
-	VM      string     `json:"vm" maxLength:"255" doc:"Id or name of a VM of the app's account"`
-	Port    uint16     `json:"port" minimum:"1" doc:"TCP"`
-	Address netip.Addr `json:"address,omitzero" doc:"IPv4 address of the VM; needed if it has several"`
-	Name    string     `json:"name,omitempty" maxLength:"255" doc:"Host name at which the app reaches the VM; by default the value of vm"`
-}
-
-// hostName returns the name at which the app reaches the VM.
-func (r *linkRequest) hostName() string { return strings.ToLower(cmp.Or(r.Name, r.VM)) }
-
-// appLink is a VM that an app reaches.
-type appLink struct {
-	Name    string       `json:"name" doc:"Host name in the app's containers"`
-	VM      string       `json:"vm"`
-	Address netip.Addr   `json:"address" doc:"Of the VM"`
-	Ports   []uint16     `json:"ports" nullable:"false"`
-	From    netip.Prefix `json:"from,omitzero" doc:"Where the app's connections come from, as the VM sees them. No other app has these addresses"`
-	State   string       `json:"state" enum:"waiting,ready,blocked"`
-	Reason  string       `json:"reason,omitempty"`
-}
 
 var linkName = regexp.MustCompile(`^[a-z]([a-z0-9.-]{0,61}[a-z0-9])?$`)
 
@@ -58,12 +37,12 @@ func changeLinks(v *fsm.View, a *state.App, b *AppRequest) error {
 	return nil
 }
 
-func addLink(a *state.App, v *fsm.View, r linkRequest) error {
+func addLink(a *state.App, v *fsm.View, r apitypes.LinkRequest) error {
 	vm, err := ownVM(v, a.Account, r.VM)
 	if err != nil {
 		return err
 	}
-	l := state.VMLink{Name: r.hostName(), VM: vm.ID}
+	l := state.VMLink{Name: r.HostName(), VM: vm.ID}
 	i := slices.IndexFunc(a.Links, func(other state.VMLink) bool { return other.Name == l.Name })
 	if i >= 0 {
 		r.Address = cmp.Or(r.Address, a.Links[i].Address)
@@ -132,14 +111,14 @@ func addressIn(vm *fsm.VM, chosen netip.Addr) (netip.Addr, error) {
 }
 
 // linksOf returns the links of an app, with what the nodes of their VMs say.
-func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *snapshot, a *state.App) (all []appLink) {
+func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *snapshot, a *state.App) (all []apitypes.AppLink) {
 	v := f.View()
 	for _, l := range a.Links {
 		vm := state.LinkedVM(v, a, l)
 		if vm == nil {
 			continue
 		}
-		shown := appLink{Name: l.Name, VM: l.VM, Address: l.Address, Ports: l.Ports, From: a.Network, State: "waiting"}
+		shown := apitypes.AppLink{Name: l.Name, VM: l.VM, Address: l.Address, Ports: l.Ports, From: a.Network, State: "waiting"}
 		policy, _ := linkPolicy(v, a, l, p.now)
 		switch {
 		case len(policy.Ports) < len(l.Ports):

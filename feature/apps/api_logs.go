@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 )
@@ -18,22 +19,8 @@ type logsInput struct {
 	Cursor string    `query:"cursor" maxLength:"128" doc:"The field next of an answer, to get the lines before those of that answer"`
 }
 
-// AppLines is the body of GET /v1/apps/{name}/logs.
-type AppLines struct {
-	Items []AppLine `json:"items" nullable:"false" doc:"The newest lines, oldest first. They are kept for 7 days"`
-	Next  *string   `json:"next" doc:"For the parameter cursor; null if there are no earlier lines"`
-}
-
-// AppLine is a line that an app has written.
-type AppLine struct {
-	Place  string    `json:"place" doc:"Id of the copy that wrote it"`
-	Time   time.Time `json:"time"`
-	Text   string    `json:"text"`
-	Number uint64    `json:"number,omitempty" doc:"Grows from line to line of a copy"`
-}
-
 func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) (*feature.Output[AppLines], error) {
-	limit := min(in.Limit, maxLines)
+	limit := min(in.Limit, apitypes.MaxLines)
 	q := linesQuery{App: in.Name, Since: in.Since, Limit: limit + 1, Place: in.Place} // one more line shows that there are earlier ones
 	a, known := feature.GetObject[state.App](s.node.View(), state.KindApp, in.Name)
 	owner := a
@@ -41,7 +28,7 @@ func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) 
 		owner, _ = feature.GetObject[state.App](s.node.View(), state.KindEnded, in.Name)
 	}
 	if !mayUse(ctx, f, owner.Account) {
-		return nil, errNoApp(in.Name)
+		return nil, apitypes.ErrNoApp(in.Name)
 	}
 	if known || !owner.Ended.IsZero() {
 		q.Prefix = owner.PlacePrefix()
@@ -62,7 +49,7 @@ func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) 
 		all = append(all, slices.DeleteFunc(*lines, func(l line) bool { return !q.matches(l) })...) // earlier versions ignore q.Before
 	}
 	if !known && len(all) == 0 {
-		return nil, errNoApp(in.Name)
+		return nil, apitypes.ErrNoApp(in.Name)
 	}
 	out := AppLines{Items: []AppLine{}}
 	if all = newest(all, q.Limit); len(all) > limit {

@@ -9,73 +9,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 )
-
-// AppList is the body of GET /v1/apps.
-type AppList struct {
-	Items []AppStatus `json:"items" nullable:"false"`
-}
-
-// AppStatus is an app, and how it runs now.
-type AppStatus struct {
-	Name    string `json:"name"`
-	Account string `json:"account,omitempty"`
-	State   string `json:"state" enum:"starting,running,failed,blocked" doc:"running: visitors get answers, maybe from too few copies"`
-	Reason  string `json:"reason,omitempty" doc:"Why it does not run, or not as it should"`
-	// Addresses are URLs. All of them lead to the same copies.
-	Addresses []string             `json:"addresses" nullable:"false" doc:"Where visitors reach it"`
-	Domains   []AppDomain          `json:"domains,omitempty" doc:"Its host names. The first one is below the fleet's domain"`
-	Failed    *state.FailedVersion `json:"failed,omitempty" doc:"A newer version that did not start, so the app went back to this one"`
-	Fronts    int                  `json:"fronts" doc:"How many fronts it should have"`
-	Backs     int                  `json:"backs" doc:"How many copies should run"`
-	Image     string               `json:"image" doc:"Digest of the container image"`
-	Version   int                  `json:"version" doc:"Grows with each change that needs new containers"`
-	Port      uint16               `json:"port" doc:"Where it listens in its container"`
-	Limits    hostapi.Limits       `json:"limits" doc:"Limits of each copy"`
-	Variables []string             `json:"variables,omitempty" doc:"Names of its environment variables"`
-	Places    []AppPlace           `json:"places" nullable:"false"`
-	Usage     *hostapi.Usage       `json:"usage,omitempty" doc:"What it has used in this month (UTC). Only in the answer of GET /v1/apps/{name}"`
-
-	Serving []int        `json:"serving" nullable:"false" doc:"The versions that have proven to work and get visitors now, as the fronts report"`
-	Earlier []AppVersion `json:"earlier_versions,omitempty" doc:"Versions to which it can be rolled back, the newest first"`
-	Health  string       `json:"health" doc:"auto, port, or a path"`
-	Timeout int          `json:"timeout" doc:"Seconds that it may take to begin an answer"`
-	Sticky  bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one copy"`
-	Links   []appLink    `json:"links,omitempty" doc:"VMs that it reaches. Only in the answer of GET /v1/apps/{name}"`
-
-	Worker  bool            `json:"worker,omitempty" doc:"It has no port and no visitors"`
-	Command []string        `json:"command,omitempty" doc:"What it runs in place of the image's ENTRYPOINT and CMD"`
-	Tasks   []state.AppTask `json:"tasks,omitempty" doc:"Its last tasks, oldest first"`
-	Volume  *appVolume      `json:"volume,omitempty"`
-
-	OwnHosts    bool `json:"own_hosts,omitempty" doc:"It is kept to the hoster's own hosts"`
-	StopTimeout int  `json:"stop_timeout,omitempty" doc:"Seconds that a copy has to end; missing for the default of 30"`
-}
-
-// AppVersion is a version of an app that has worked.
-type AppVersion struct {
-	Version int       `json:"version"`
-	Image   string    `json:"image"`
-	Since   time.Time `json:"since,omitzero"`
-}
-
-// AppPlace is an app on one host.
-type AppPlace struct {
-	ID       string       `json:"id"`
-	Host     string       `json:"host"`
-	HostName string       `json:"host_name,omitempty"`
-	Role     string       `json:"role" enum:"back,front"`
-	State    string       `json:"state" enum:"waiting,starting,fetching,running,failed,paused,silent,ending" doc:"waiting: its host has not reported it yet"`
-	Reason   string       `json:"reason,omitempty"`
-	Version  int          `json:"version,omitempty" doc:"Version of the app that a back runs"`
-	Used     hostapi.Used `json:"used" doc:"What it uses, as its host reports"`
-}
 
 func (s *service) listApps(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[AppList], error) {
 	p, leader := s.present(ctx), askLeader(ctx, f)
@@ -92,7 +32,7 @@ func (s *service) showApp(ctx context.Context, f httpapi.Fleet, in *appInput) (*
 	p := s.present(ctx)
 	a := p.Apps[in.Name]
 	if a == nil || !mayUse(ctx, f, a.Account) {
-		return nil, errNoApp(in.Name)
+		return nil, apitypes.ErrNoApp(in.Name)
 	}
 	out := s.statusFor(ctx, f, p, a, askLeader(ctx, f))
 	out.Links = s.linksOf(ctx, f, p, a)
@@ -174,7 +114,7 @@ func (s *service) status(p *snapshot, a *state.App, leader leaderAnswer) AppStat
 		out.Addresses = secure
 	}
 	if a.Failed != nil && out.Reason == "" {
-		out.Reason = text(a.Failed, a.Version)
+		out.Reason = apitypes.FailureText(a.Failed, a.Version)
 	}
 	switch blocked := p.Stopped[a.Account]; {
 	case blocked != nil:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -36,7 +37,7 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 	}
 	switch {
 	case a == nil || !mayUse(ctx, f, a.Account):
-		return nil, errNoApp(in.Name)
+		return nil, apitypes.ErrNoApp(in.Name)
 	case in.FreeName && f.Customer(ctx) != "":
 		return nil, httpapi.Refuse(wire.CodeForbidden, "only the hoster can free a name")
 	case in.Account != "" && in.Account != a.Account:

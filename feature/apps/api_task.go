@@ -6,21 +6,17 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// taskRequest is the body of POST /v1/apps/{name}/tasks.
-type taskRequest struct {
-	Command []string `json:"command" nullable:"false" minItems:"1" maxItems:"256" doc:"The program and its arguments, in place of the image's ENTRYPOINT and CMD"`
-}
-
 type taskInput struct {
 	httpapi.WriteInput
 	Name string `path:"name" maxLength:"255"`
-	Body taskRequest
+	Body apitypes.TaskRequest
 }
 
 type taskOutput struct {

@@ -15,22 +15,6 @@ import (
 	"github.com/palisade/palisade/httpapi"
 )
 
-// UsageList is the body of GET /v1/app-usage.
-type UsageList struct {
-	Month string      `json:"month"`
-	Items []UsedThere `json:"items" nullable:"false" doc:"What each app has used on each host, including apps and hosts that were removed since"`
-}
-
-// UsedThere is what an app of an account has used on a host.
-type UsedThere struct {
-	App      string `json:"app"`
-	Account  string `json:"account,omitempty"`
-	Host     string `json:"host"`
-	HostName string `json:"host_name,omitempty"`
-	Owner    string `json:"owner,omitempty" doc:"Owner of the host"`
-	hostapi.Usage
-}
-
 // askUsage asks the leader for the usage of a month that it has not committed to the replicated state yet.
 const askUsage fsm.Question[string, []UsedThere] = "app_usage"
 

@@ -10,27 +10,18 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// appVolume is the volume in the status of an app.
-type appVolume struct {
-	Path     string              `json:"path"`
-	Size     int64               `json:"size" doc:"Bytes"`
-	Job      string              `json:"job,omitempty" doc:"Id of the job that saves, loads or moves it now. The app is stopped meanwhile"`
-	Last     *state.VolumeResult `json:"last,omitempty" doc:"The last job that has ended"`
-	Reused   bool                `json:"reused,omitempty" doc:"The app has begun with the data of a stopped app of the same name"`
-	Replaced string              `json:"replaced,omitempty" doc:"Id of the kept volume of a host that was lost. It may have data that this one lacks"`
-}
-
-func volumeStatus(c *state.Catalog, a *state.App) *appVolume {
+func volumeStatus(c *state.Catalog, a *state.App) *apitypes.AppVolume {
 	if a.Volume.Path == "" {
 		return nil
 	}
-	v, out := c.VolumeOf(a), &appVolume{Path: a.Volume.Path, Size: a.Volume.Size, Reused: a.Reuses != ""}
+	v, out := c.VolumeOf(a), &apitypes.AppVolume{Path: a.Volume.Path, Size: a.Volume.Size, Reused: a.Reuses != ""}
 	out.Replaced = c.ReplacedVolume(a)
 	if v.Job != nil {
 		out.Job = v.Job.ID
@@ -77,7 +68,7 @@ func (s *service) idleVolume(ctx context.Context, f httpapi.Fleet, name string) 
 }
 
 // startJob stores a job for the volume of an app. It loads the archive in body, or saves the volume if body is nil.
-func (s *service) startJob(ctx context.Context, f httpapi.Fleet, name string, body io.Reader) (*appVolume, error) {
+func (s *service) startJob(ctx context.Context, f httpapi.Fleet, name string, body io.Reader) (*apitypes.AppVolume, error) {
 	save := body == nil
 	a, _, err := s.idleVolume(ctx, f, name)
 	if err != nil {
@@ -103,7 +94,7 @@ func (s *service) startJob(ctx context.Context, f httpapi.Fleet, name string, bo
 	}
 	now, v, err := s.idleVolume(ctx, f, name) // an upload takes long
 	if err != nil || now.Tenure != a.Tenure {
-		return nil, cmp.Or(err, errNoApp(name))
+		return nil, cmp.Or(err, apitypes.ErrNoApp(name))
 	}
 	v.Job, job.Asked = job, s.node.Now()
 	if !save {
@@ -113,12 +104,12 @@ func (s *service) startJob(ctx context.Context, f httpapi.Fleet, name string, bo
 		job.Archive, v.Made = archive, true
 	}
 	_, err = s.node.Commit(ctx, f.Caller(ctx), v.Put(a.ID))
-	return &appVolume{Path: a.Volume.Path, Size: a.Volume.Size, Job: job.ID}, problem(err)
+	return &apitypes.AppVolume{Path: a.Volume.Path, Size: a.Volume.Size, Job: job.ID}, problem(err)
 }
 
-func (s *service) saveVolume(ctx context.Context, f httpapi.Fleet, in *appInput) (*feature.Output[*appVolume], error) {
+func (s *service) saveVolume(ctx context.Context, f httpapi.Fleet, in *appInput) (*feature.Output[*apitypes.AppVolume], error) {
 	out, err := s.startJob(ctx, f, in.Name, nil)
-	return &feature.Output[*appVolume]{Body: out}, err
+	return &feature.Output[*apitypes.AppVolume]{Body: out}, err
 }
 
 func (s *service) loadVolume(ctx context.Context, f httpapi.Fleet, in *appInput, w http.ResponseWriter, r *http.Request) error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -62,12 +63,12 @@ func TestATransferKeepsNeitherVariablesNorOutput(t *testing.T) {
 	}
 	wait.Until(t, "the line is there", func() bool { return len(call[AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200).Items) == 1 })
 
-	status := call[AppStatus](b, "POST", "/v1/apps/shop/transfer", appTransfer{Account: "bob"}, 200)
+	status := call[AppStatus](b, "POST", "/v1/apps/shop/transfer", apitypes.AppTransfer{Account: "bob"}, 200)
 	lines := call[AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200)
 	if status.Account != "bob" || len(b.shopVariables())+len(lines.Items) > 0 {
 		t.Errorf("the app is %+v, with %v and %v", status, b.shopVariables(), lines)
 	}
-	call[any](b, "POST", "/v1/apps/shop/rollback", appRollback{}, 409)
+	call[any](b, "POST", "/v1/apps/shop/rollback", apitypes.AppRollback{}, 409)
 	if b.plan1(front, back); slices.ContainsFunc(back.want.Backs, func(p hostapi.Back) bool { return p.ID == old.ID }) {
 		t.Error("the copy with ann's secrets goes on")
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -136,7 +137,7 @@ func (*appLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return feature.Show(ctx, t, "/v1/apps", nil, func(all *AppList) error {
 		var rows [][]string
 		for _, a := range all.Items {
-			fronts, backs := a.running()
+			fronts, backs := countRunning(&a)
 			rows = append(rows, []string{
 				a.Name, a.Account, a.State, fmt.Sprintf("%d of %d", fronts, a.Fronts), fmt.Sprintf("%d of %d", backs,
 					a.Backs), strings.Join(a.Addresses, " "), a.Reason,
@@ -146,8 +147,8 @@ func (*appLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 	})
 }
 
-// running returns how many fronts and backs of the present version run.
-func (a *AppStatus) running() (fronts, backs int) {
+// countRunning returns how many fronts and backs of the present version run.
+func countRunning(a *AppStatus) (fronts, backs int) {
 	for _, p := range a.Places {
 		switch {
 		case p.State != string(hostapi.Running):
@@ -171,9 +172,9 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 			{"state", a.State}, {"reason", a.Reason}, {"addresses", strings.Join(a.Addresses, " ")}, {"account", a.Account}, {"image", a.Image},
 			{"version", strconv.Itoa(a.Version)}, {"port", strconv.Itoa(int(a.Port))}, {"each copy",
 				offerText(hostapi.Offer{CPU: l.CPU, Memory: l.Memory, Disk: l.Disk})},
-			{"health check", a.Health}, {"timeout", fmt.Sprintf("%d s", a.Timeout)}, {"earlier versions", versionList(a.Earlier)},
+			{"health check", a.Health}, {"timeout", fmt.Sprintf("%d s", a.Timeout)}, {"earlier versions", apitypes.VersionList(a.Earlier)},
 			{"same copy for a visitor", strconv.FormatBool(a.Sticky)}, {"command", strings.Join(a.Command, " ")},
-			{"volume", a.Volume.text()}, {"stop timeout", fmt.Sprintf("%d s", cmp.Or(a.StopTimeout, state.DefaultStopTimeout))},
+			{"volume", volumeText(a.Volume)}, {"stop timeout", fmt.Sprintf("%d s", cmp.Or(a.StopTimeout, state.DefaultStopTimeout))},
 			{"only the hoster's own hosts", strconv.FormatBool(a.OwnHosts)},
 			{"variables", strings.Join(a.Variables, " ")}, {"this month", usageText(a.Usage)}, nil,
 		}); err != nil {

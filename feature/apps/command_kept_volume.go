@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -16,20 +17,20 @@ import (
 type volumeLsCmd struct{}
 
 func (*volumeLsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, keptPath, nil, func(all *keptVolumeList) error {
+	return feature.Show(ctx, t, apitypes.KeptPath, nil, func(all *apitypes.KeptVolumeList) error {
 		var rows [][]string
 		for _, v := range all.Items {
 			reason := "its app was stopped"
 			if v.Replaced {
 				reason = "its host was lost"
 			}
-			rows = append(rows, []string{v.ID, v.App, v.Account, v.Path, host.Size(v.Size).String(), v.until(), reason})
+			rows = append(rows, []string{v.ID, v.App, v.Account, v.Path, host.Size(v.Size).String(), keptUntil(&v), reason})
 		}
 		return t.PrintTable([]string{"ID", "APP", "ACCOUNT", "PATH", "SIZE", "KEPT UNTIL", "REASON"}, rows)
 	})
 }
 
-func (v *keptVolumeStatus) until() string {
+func keptUntil(v *apitypes.KeptVolumeStatus) string {
 	if v.Until.IsZero() {
 		return "7 days after its host is back"
 	}
@@ -41,23 +42,23 @@ type volumeRmCmd struct {
 }
 
 func (c *volumeRmCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return t.Send(ctx, http.MethodDelete, keptPath+"/"+url.PathEscape(c.ID), nil, nil)
+	return t.Send(ctx, http.MethodDelete, apitypes.KeptPath+"/"+url.PathEscape(c.ID), nil, nil)
 }
 
 // findKept returns the kept volume with this id, or the newest one of a stopped app with this name.
-func findKept(ctx context.Context, t feature.Terminal, name string) (*keptVolumeStatus, error) {
-	var all keptVolumeList
-	if err := t.Get(ctx, keptPath, nil, &all); err != nil {
+func findKept(ctx context.Context, t feature.Terminal, name string) (*apitypes.KeptVolumeStatus, error) {
+	var all apitypes.KeptVolumeList
+	if err := t.Get(ctx, apitypes.KeptPath, nil, &all); err != nil {
 		return nil, err
 	}
-	if i := slices.IndexFunc(all.Items, func(v keptVolumeStatus) bool { return v.ID == name }); i >= 0 {
+	if i := slices.IndexFunc(all.Items, func(v apitypes.KeptVolumeStatus) bool { return v.ID == name }); i >= 0 {
 		return &all.Items[i], nil
 	}
-	found := slices.DeleteFunc(all.Items, func(v keptVolumeStatus) bool { return v.App != name || v.Replaced })
+	found := slices.DeleteFunc(all.Items, func(v apitypes.KeptVolumeStatus) bool { return v.App != name || v.Replaced })
 	if len(found) == 0 {
-		return nil, errNoApp(name)
+		return nil, apitypes.ErrNoApp(name)
 	}
-	if slices.ContainsFunc(found, func(v keptVolumeStatus) bool { return v.Account != found[0].Account }) {
+	if slices.ContainsFunc(found, func(v apitypes.KeptVolumeStatus) bool { return v.Account != found[0].Account }) {
 		return nil, fmt.Errorf(`several accounts had an app %s; give an id from "palisade app volume ls"`, name)
 	}
 	return &found[0], nil
@@ -69,7 +70,7 @@ func saveKeptOnNode(ctx context.Context, t feature.Terminal, name string) (path 
 	if err != nil {
 		return "", err
 	}
-	path = keptPath + "/" + v.ID
+	path = apitypes.KeptPath + "/" + v.ID
 	if err := t.Send(ctx, http.MethodPost, path+"/save", nil, nil); err != nil {
 		return "", err
 	}

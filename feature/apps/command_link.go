@@ -11,13 +11,14 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/internal/loop"
 )
 
 var linkForm = regexp.MustCompile(`^(?:([^=]+)=)?([^=@]+)(?:@([0-9.]+))?:([0-9]+)$`)
 
 // parseLinks reads arguments of the form [NAME=]VM[@ADDRESS]:PORT.
-func parseLinks(given ...string) (all []linkRequest, _ error) {
+func parseLinks(given ...string) (all []apitypes.LinkRequest, _ error) {
 	for _, text := range given {
 		wrong := fmt.Errorf("%q is not a port of a VM; write db1:5432, or db=db1@192.168.0.20:5432 with a host name and an address", text)
 		parts := linkForm.FindStringSubmatch(text)
@@ -29,7 +30,7 @@ func parseLinks(given ...string) (all []linkRequest, _ error) {
 		if err != nil || port == 0 || badAddress != nil && parts[3] != "" {
 			return nil, wrong
 		}
-		all = append(all, linkRequest{Name: parts[1], VM: parts[2], Address: address, Port: uint16(port)})
+		all = append(all, apitypes.LinkRequest{Name: parts[1], VM: parts[2], Address: address, Port: uint16(port)})
 	}
 	return all, nil
 }
@@ -53,8 +54,8 @@ func (c *linkCmd) Run(ctx context.Context, t feature.Terminal) error {
 		if err := t.Get(ctx, appPath(c.Name), nil, &status); err != nil {
 			return err
 		}
-		l := appLink{Reason: "the app does not have it"}
-		if i := slices.IndexFunc(status.Links, func(l appLink) bool { return l.Name == asked[0].hostName() }); i >= 0 {
+		l := apitypes.AppLink{Reason: "the app does not have it"}
+		if i := slices.IndexFunc(status.Links, func(l apitypes.AppLink) bool { return l.Name == asked[0].HostName() }); i >= 0 {
 			l = status.Links[i]
 		}
 		switch {
@@ -78,7 +79,7 @@ func (c *unlinkCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return t.Put(ctx, appPath(c.Name), AppRequest{Unlink: []string{c.Link}}, nil)
 }
 
-func showLinks(t feature.Terminal, links []appLink) error {
+func showLinks(t feature.Terminal, links []apitypes.AppLink) error {
 	if len(links) == 0 {
 		return nil
 	}

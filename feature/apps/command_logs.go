@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/text"
 	"github.com/palisade/palisade/internal/when"
@@ -95,7 +96,7 @@ func (r *logReader) read(ctx context.Context, limit int) (AppLines, error) {
 func (r *logReader) pages(ctx context.Context, limit int) (AppLines, error) {
 	query := url.Values{"limit": {strconv.Itoa(limit)}}
 	if limit == 0 {
-		query.Set("limit", strconv.Itoa(maxLines))
+		query.Set("limit", strconv.Itoa(apitypes.MaxLines))
 	}
 	if !r.since.IsZero() {
 		query.Set("since", r.since.Format(time.RFC3339Nano))

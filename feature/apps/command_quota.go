@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
@@ -25,7 +26,7 @@ func (c *quotaCmd) Run(ctx context.Context, t feature.Terminal) error {
 			return err
 		}
 	}
-	return feature.Show(ctx, t, "/v1/app-quota", map[string]string{"account": c.Account}, func(q *appQuotaStatus) error {
+	return feature.Show(ctx, t, "/v1/app-quota", map[string]string{"account": c.Account}, func(q *apitypes.AppQuotaStatus) error {
 		row := func(name string, q state.AppQuota) []string {
 			return []string{name, strconv.Itoa(q.Apps), strconv.FormatFloat(q.CPU, 'f', -1, 32),
 				host.Size(q.Memory).String(), host.Size(q.Disk).String()}
@@ -39,7 +40,7 @@ func (c *quotaCmd) set(ctx context.Context, t feature.Terminal) error {
 	if c.Account == "" {
 		return errors.New("give the account whose quota is to change")
 	}
-	var now appQuotaStatus
+	var now apitypes.AppQuotaStatus
 	if err := t.Get(ctx, "/v1/app-quota", url.Values{"account": {c.Account}}, &now); err != nil {
 		return err
 	}

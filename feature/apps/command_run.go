@@ -19,6 +19,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/loop"
@@ -221,13 +222,13 @@ func (c *scaleCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if err := t.Put(ctx, appPath(c.Name), AppRequest{Fronts: c.Fronts, Backs: c.Backs}, &status); err != nil {
 		return err
 	}
-	for end := time.Now().Add(state.RoomFor); !status.placed() && time.Now().Before(end) && loop.Sleep(ctx, askEvery); {
+	for end := time.Now().Add(state.RoomFor); !placed(&status) && time.Now().Before(end) && loop.Sleep(ctx, askEvery); {
 		status = AppStatus{}
 		if err := t.Get(ctx, appPath(c.Name), nil, &status); err != nil {
 			return fmt.Errorf("the app was changed, but its state is unknown: %w", err)
 		}
 	}
-	if !status.placed() {
+	if !placed(&status) {
 		t.Note("Warning: the app is on fewer hosts than it should be, and the fleet goes on trying: %s\n",
 			cmp.Or(status.Reason, "see palisade app show"))
 	}
@@ -235,7 +236,7 @@ func (c *scaleCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 // placed reports whether all fronts and copies of an app have a host.
-func (a *AppStatus) placed() bool {
+func placed(a *AppStatus) bool {
 	count := map[state.Role]int{}
 	for _, p := range a.Places {
 		if p.State != "ending" && (p.Role == state.Front || p.Version == a.Version) {
@@ -254,7 +255,7 @@ type rollbackCmd struct {
 
 func (c *rollbackCmd) Run(ctx context.Context, t feature.Terminal) error {
 	var status AppStatus
-	body := appRollback{c.Version, c.StopFirst}
+	body := apitypes.AppRollback{Version: c.Version, StopFirst: c.StopFirst}
 	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/rollback", body, &status); err != nil {
 		return err
 	}
@@ -274,7 +275,7 @@ func (c *transferCmd) Run(ctx context.Context, t feature.Terminal) error {
 		return err
 	}
 	var status AppStatus
-	body := appTransfer{c.Account, environment}
+	body := apitypes.AppTransfer{Account: c.Account, Environment: environment}
 	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/transfer", body, &status); err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func (c *stopCmd) Run(ctx context.Context, t feature.Terminal) error {
 	}
 	if v, err := findKept(ctx, t, c.Name); err == nil { // the app has ended in any case
 		t.Note("Its volume is kept until %[1]s.\n\"palisade app volume save %[2]s FILE\" copies it, and \"palisade app volume rm %[2]s\" "+
-			"deletes it.\n", v.until(), v.ID)
+			"deletes it.\n", keptUntil(v), v.ID)
 		t.Note("An app of the same name and account uses it again if its volume is %s with %s.\n", v.Path, host.Size(v.Size))
 		if v.AtRisk {
 			t.Note("warning: the upgrade is not final, and a node with the earlier version would delete the volume. Save it now.\n")

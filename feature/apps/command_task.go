@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/text"
@@ -32,7 +33,7 @@ func (c *taskCmd) Run(ctx context.Context, t feature.Terminal, typed feature.Arg
 		return fmt.Errorf("give either --cancel or a command, as in: palisade app task %s -- php migrate.php", c.Name)
 	}
 	var task state.AppTask
-	if err := t.Send(ctx, http.MethodPost, path, taskRequest{command}, &task); err != nil {
+	if err := t.Send(ctx, http.MethodPost, path, apitypes.TaskRequest{Command: command}, &task); err != nil {
 		return err
 	}
 	if err := followTask(ctx, t, &task); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -51,7 +52,7 @@ func (c *volumeSaveCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 // saveOnNode has a volume copied to a node, and returns the path of the archive in the API.
 func saveOnNode(ctx context.Context, t feature.Terminal, name string) (path string, err error) {
-	var v appVolume
+	var v apitypes.AppVolume
 	err = t.Send(ctx, http.MethodPost, appPath(name)+"/volume/save", nil, &v)
 	if refusal, ok := errors.AsType[*wire.Problem](err); ok && refusal.Code == wire.CodeNotFound {
 		return saveKeptOnNode(ctx, t, name)
@@ -76,7 +77,7 @@ func (c *volumeLoadCmd) Run(ctx context.Context, t feature.Terminal) error {
 		return err
 	}
 	defer f.Close()
-	var v appVolume
+	var v apitypes.AppVolume
 	if err := t.Upload(ctx, appPath(c.Name)+"/volume/load", f, &v); err != nil {
 		return err
 	}
@@ -111,7 +112,7 @@ func awaitJob(ctx context.Context, t feature.Terminal, app, job string) error {
 }
 
 // warnOfVolumes warns of each folder that the image declares as a VOLUME but that is outside the app's volume.
-func warnOfVolumes(t feature.Terminal, declared []string, kept *appVolume) {
+func warnOfVolumes(t feature.Terminal, declared []string, kept *apitypes.AppVolume) {
 	for _, path := range declared {
 		if kept == nil || !strings.HasPrefix(path+"/", kept.Path+"/") {
 			t.Note("Warning: the image declares VOLUME %q, but what the app writes there is lost with each update. See --volume.\n", path)
@@ -119,7 +120,7 @@ func warnOfVolumes(t feature.Terminal, declared []string, kept *appVolume) {
 	}
 }
 
-func (v *appVolume) text() string {
+func volumeText(v *apitypes.AppVolume) string {
 	if v == nil {
 		return ""
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -38,13 +39,13 @@ func await(ctx context.Context, t feature.Terminal, asked *AppStatus, limit time
 			return err
 		}
 		since(&failing, status.State == "failed")
-		since(&running, status.State == "running" && status.servesOnly(asked.Version))
+		since(&running, status.State == "running" && servesOnly(&status, asked.Version))
 		switch {
 		case status.Failed != nil && status.Failed.Version == asked.Version:
 			return errors.New(failure(ctx, t, &status))
 		case status.Version > asked.Version || status.Failed != nil && status.Failed.Version > asked.Version && asked.Failed == nil:
 			return fmt.Errorf("version %d was replaced by another change of the app meanwhile; see palisade app show %s", asked.Version, name)
-		case !running.IsZero() && (status.named() || time.Since(running) > secureFor):
+		case !running.IsZero() && (answersAtName(&status) || time.Since(running) > secureFor):
 			return printRunning(t, &status)
 		case status.State == "blocked":
 			return errors.New(status.Reason)
@@ -54,7 +55,7 @@ func await(ctx context.Context, t feature.Terminal, asked *AppStatus, limit time
 			return fmt.Errorf("the app does not answer after %s, and the fleet goes on trying: %s", limit,
 				cmp.Or(status.Reason, "see palisade app show"))
 		}
-		for _, reason := range status.reasons() {
+		for _, reason := range reasons(&status) {
 			if !shown[reason] {
 				shown[reason] = true
 				t.Note("%s\n", reason)
@@ -76,7 +77,7 @@ func since(begin *time.Time, condition bool) {
 }
 
 // servesOnly reports whether this version of a running app gets all visitors.
-func (a *AppStatus) servesOnly(version int) bool {
+func servesOnly(a *AppStatus, version int) bool {
 	if a.Serving != nil {
 		return slices.Equal(a.Serving, []int{version})
 	}
@@ -86,7 +87,7 @@ func (a *AppStatus) servesOnly(version int) bool {
 }
 
 // reasons returns what an app and the copies of its present version wait for.
-func (a *AppStatus) reasons() []string {
+func reasons(a *AppStatus) []string {
 	all := []string{a.Reason}
 	for _, p := range a.Places {
 		if p.Version == a.Version && p.Reason != "" && p.State != string(hostapi.Failed) {
@@ -99,13 +100,13 @@ func (a *AppStatus) reasons() []string {
 // failure describes the version that has failed, with its last lines if it has run.
 func failure(ctx context.Context, t feature.Terminal, a *AppStatus) string {
 	if a.Failed.Place == "" {
-		return text(a.Failed, a.Version)
+		return apitypes.FailureText(a.Failed, a.Version)
 	}
-	return text(a.Failed, a.Version) + lastLines(ctx, t, a.Name, a.Failed.Place)
+	return apitypes.FailureText(a.Failed, a.Version) + lastLines(ctx, t, a.Name, a.Failed.Place)
 }
 
-// named reports whether an app answers at its name below the fleet's domain. It is true for a fleet without a domain.
-func (a *AppStatus) named() bool { return len(a.Domains) == 0 || a.Domains[0].State == "ready" }
+// answersAtName reports whether an app answers at its name below the fleet's domain. It is true for a fleet without a domain.
+func answersAtName(a *AppStatus) bool { return len(a.Domains) == 0 || a.Domains[0].State == "ready" }
 
 func printRunning(t feature.Terminal, status *AppStatus) error {
 	if t.JSON() {
@@ -127,11 +128,6 @@ func printRunning(t feature.Terminal, status *AppStatus) error {
 		return nil
 	}
 	return t.PrintText(strings.Join(status.Addresses, "\n") + "\n")
-}
-
-// text describes the version that failed; now is the version that runs.
-func text(f *state.FailedVersion, now int) string {
-	return fmt.Sprintf("version %d does not start, so version %d keeps running: %s", f.Version, now, f.Reason)
 }
 
 // lastLines returns the last lines that an app has written, or one copy of it if place is set. It returns "" for callers who may not read

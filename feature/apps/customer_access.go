@@ -27,11 +27,6 @@ func mayUse(ctx context.Context, f httpapi.Fleet, account string) bool {
 	return f.Customer(ctx) == "" || f.Customer(ctx) == account
 }
 
-// errNoApp is also the answer about the app of another account.
-func errNoApp(name string) error {
-	return httpapi.Refuse(wire.CodeNotFound, "there is no app %s", httpapi.Echo(name))
-}
-
 // askedAccount returns the account that a request is about: for a customer his own.
 func askedAccount(ctx context.Context, f httpapi.Fleet, asked string) (string, error) {
 	if asked != "" && !mayUse(ctx, f, asked) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -75,9 +76,11 @@ func TestACustomerReachesNothingOfAnother(t *testing.T) {
 		method, path string
 		body         any
 	}{
-		{"GET", "", nil}, {"GET", "/logs", nil}, {"PUT", "", AppRequest{Backs: 2}}, {"DELETE", "", nil}, {"POST", "/rollback", appRollback{}},
-		{"PUT", "/domains/a.example.org", nil}, {"DELETE", "/domains/www.example.org", nil}, {"POST", "/transfer", appTransfer{Account: "bob"}},
-		{"POST", "/tasks", taskRequest{[]string{"env"}}}, {"DELETE", "/tasks", nil},
+		{"GET", "", nil}, {"GET", "/logs", nil}, {"PUT", "", AppRequest{Backs: 2}}, {"DELETE", "", nil},
+		{"POST", "/rollback", apitypes.AppRollback{}},
+		{"PUT", "/domains/a.example.org", nil}, {"DELETE", "/domains/www.example.org", nil},
+		{"POST", "/transfer", apitypes.AppTransfer{Account: "bob"}},
+		{"POST", "/tasks", apitypes.TaskRequest{Command: []string{"env"}}}, {"DELETE", "/tasks", nil},
 		{"POST", "/volume/save", nil}, {"POST", "/volume/load", nil}, {"GET", "/volume/saved/j1", nil},
 	} {
 		foreign, missing := b.as("bob", q.method, "/v1/apps/shop"+q.path, q.body, 404), b.as("bob", q.method, "/v1/apps/none"+q.path, q.body, 404)

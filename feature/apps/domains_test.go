@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/domain/domaintest"
 	fronts "github.com/palisade/palisade/feature/apps/front"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -257,7 +258,7 @@ func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 	}
 
 	// Other customers can't have the name, even after the app was stopped.
-	call[AppStatus](b, "POST", "/v1/apps/blog/transfer", appTransfer{Account: "acct-66"}, 200)
+	call[AppStatus](b, "POST", "/v1/apps/blog/transfer", apitypes.AppTransfer{Account: "acct-66"}, 200)
 	call[any](b, "PUT", "/v1/apps/blog/domains/www.example.org", nil, 409)
 	call[any](b, "PUT", "/v1/apps/blog/domains/shop.apps.example.net", nil, 422)
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -88,14 +89,14 @@ func TestTheDataOfALostHostIsOffered(t *testing.T) {
 func TestWhatAStoppedAppLeavesIsOnlyForItsAccount(t *testing.T) {
 	b, m, anns := annsVolume(t)
 	port, place := b.shop().Listen, m.want.Backs[0].ID
-	kept, bobs := keptPath+"/"+place, anns
+	kept, bobs := apitypes.KeptPath+"/"+place, anns
 	bobs.Image, bobs.Account = b.admit("bob", state.AppQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30}), new("bob")
 	b.as("ann", "DELETE", "/v1/apps/shop", nil, 204)
 	b.as("ann", "PUT", "/v1/apps/second", anns, 409) // the kept volume counts against her quota
 	b.as("ann", "POST", kept+"/save", nil, 200)
 	m.sendVolume("orders")
 	got := b.as("ann", "GET", kept+"/saved", nil, 200)
-	if got != "orders" || strings.Contains(b.as("bob", "GET", keptPath, nil, 200), place) {
+	if got != "orders" || strings.Contains(b.as("bob", "GET", apitypes.KeptPath, nil, 200), place) {
 		t.Errorf("ann gets %q, or bob sees her volume", got)
 	}
 	b.as("bob", "GET", kept+"/saved", nil, 404)
@@ -159,9 +160,10 @@ func TestACustomerUnderALegalHoldChangesNothing(t *testing.T) {
 	b, m, _ := annsVolume(t)
 	call[any](b, "POST", "/v1/blocks", wire.BlockRequest{Target: wire.Target{Account: "ann"}, Reason: fsm.ReasonLegal}, 201)
 	for request, body := range map[string]any{
-		"PUT apps/shop": AppRequest{Restart: true}, "DELETE apps/shop": nil, "POST apps/shop/rollback": appRollback{},
+		"PUT apps/shop": AppRequest{Restart: true}, "DELETE apps/shop": nil, "POST apps/shop/rollback": apitypes.AppRollback{},
 		"PUT apps/shop/domains/example.org": nil, "DELETE apps/shop/domains/example.org": nil, "POST apps/shop/volume/load": nil,
-		"POST apps/shop/tasks": taskRequest{[]string{"rm"}}, "DELETE apps/shop/tasks": nil, "POST app-images": nil, "DELETE app-volumes/p": nil,
+		"POST apps/shop/tasks": apitypes.TaskRequest{Command: []string{"rm"}}, "DELETE apps/shop/tasks": nil, "POST app-images": nil,
+		"DELETE app-volumes/p": nil,
 	} {
 		method, path, _ := strings.Cut(request, " ")
 		b.as("ann", method, "/v1/"+path, body, 403)
@@ -169,7 +171,7 @@ func TestACustomerUnderALegalHoldChangesNothing(t *testing.T) {
 	call[any](b, "DELETE", "/v1/apps/shop", nil, 204)
 	b.later(2 * state.KeepVolumeFor)
 	b.plan1()
-	if !strings.Contains(b.as("ann", "GET", keptPath, nil, 200), m.want.Backs[0].ID) {
+	if !strings.Contains(b.as("ann", "GET", apitypes.KeptPath, nil, 200), m.want.Backs[0].ID) {
 		t.Error("the volume has expired during the hold")
 	}
 }

@@ -4,13 +4,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
 func TestALinkToAnAbsentVMCanBeRepeated(t *testing.T) {
-	fleet, app, request := apitest.New(t), &state.App{Account: "alice"}, linkRequest{VM: "db", Port: 5432}
+	fleet, app, request := apitest.New(t), &state.App{Account: "alice"}, apitypes.LinkRequest{VM: "db", Port: 5432}
 	fleet.RunVM("db", "db", "n1", "192.0.2.5")
 	fleet.Apply(fsm.DeclareVM{ID: "db", Owner: "alice"})
 	if err := addLink(app, fleet.View(), request); err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -23,16 +24,17 @@ func (b *bed) declare(id, name, owner string, addresses ...string) {
 // link links the app shop to a port of a VM. address may be empty.
 func (b *bed) link(vm, address string, port uint16, status int) wire.Problem {
 	b.t.Helper()
-	r := linkRequest{VM: vm, Port: port}
+	r := apitypes.LinkRequest{VM: vm, Port: port}
 	if address != "" {
 		r.Address = netip.MustParseAddr(address)
 	}
-	return call[wire.Problem](b, "PUT", "/v1/apps/shop", AppRequest{Link: []linkRequest{r}}, status)
+	return call[wire.Problem](b, "PUT", "/v1/apps/shop", AppRequest{Link: []apitypes.LinkRequest{r}}, status)
 }
 
 func TestLinksAreParsed(t *testing.T) {
 	got, err := parseLinks("db1:5432", "cache=db1@203.0.113.3:6379")
-	want := []linkRequest{{VM: "db1", Port: 5432}, {Name: "cache", VM: "db1", Address: netip.MustParseAddr("203.0.113.3"), Port: 6379}}
+	want := []apitypes.LinkRequest{{VM: "db1", Port: 5432},
+		{Name: "cache", VM: "db1", Address: netip.MustParseAddr("203.0.113.3"), Port: 6379}}
 	if !slices.Equal(got, want) {
 		t.Errorf("the links are %+v (%v), want %+v", got, err, want)
 	}

@@ -25,8 +25,6 @@ import (
 
 const (
 	keepLogs = 7 * 24 * time.Hour // after the last line
-	// maxLines is the largest number of lines in AppLines.
-	maxLines = 5000
 )
 
 // line is a line of an app's output on this node.

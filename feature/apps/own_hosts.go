@@ -6,6 +6,7 @@ import (
 	"net/url"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -24,15 +25,10 @@ func ownHostsByDefault(c *state.Catalog, b *AppRequest) bool {
 	return false
 }
 
-// hostSettings is the body of PUT /v1/hosts/{id}.
-type hostSettings struct {
-	Own bool `json:"own" doc:"The machine belongs to the hoster"`
-}
-
 type setHostInput struct {
 	httpapi.WriteInput
 	ID   string `path:"id" maxLength:"255"`
-	Body hostSettings
+	Body apitypes.HostSettings
 }
 
 func (s *service) setHost(ctx context.Context, f httpapi.Fleet, in *setHostInput) (*stopOutput, error) {
@@ -64,5 +60,5 @@ func (c *hostSetCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if c.Own == nil {
 		return errors.New("give --own or --no-own")
 	}
-	return t.Put(ctx, "/v1/hosts/"+url.PathEscape(c.ID), hostSettings{Own: *c.Own}, nil)
+	return t.Put(ctx, "/v1/hosts/"+url.PathEscape(c.ID), apitypes.HostSettings{Own: *c.Own}, nil)
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
@@ -31,7 +32,7 @@ func TestAnAppIsKeptToTheHostersOwnHosts(t *testing.T) {
 
 func TestOnlyNewAppsWithDataAreKeptToOwnHostsByDefault(t *testing.T) {
 	b, m, request := annsVolume(t)
-	call[any](b, "PUT", "/v1/hosts/"+m.id, hostSettings{Own: true}, 204)
+	call[any](b, "PUT", "/v1/hosts/"+m.id, apitypes.HostSettings{Own: true}, 204)
 	lent := request
 	lent.OwnHosts = new(false)
 	for name, r := range map[string]AppRequest{"shop": request, "wiki": request, "plain": {Image: request.Image}, "lent": lent} {

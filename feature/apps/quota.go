@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -119,18 +120,11 @@ func errNoQuota() error {
 	return httpapi.Refuse(wire.CodeForbidden, "the account has no quota for apps; ask the hoster for one")
 }
 
-// appQuotaStatus is the body of GET /v1/app-quota.
-type appQuotaStatus struct {
-	Account string         `json:"account"`
-	Limit   state.AppQuota `json:"limit" doc:"What the account may run with its own token. Staff may give it more"`
-	Taken   state.AppQuota `json:"taken"`
-}
-
 type quotaInput struct {
 	Account string `query:"account" maxLength:"255" doc:"Customers may leave it out"`
 }
 
-func (s *service) showQuota(ctx context.Context, f httpapi.Fleet, in *quotaInput) (*feature.Output[appQuotaStatus], error) {
+func (s *service) showQuota(ctx context.Context, f httpapi.Fleet, in *quotaInput) (*feature.Output[apitypes.AppQuotaStatus], error) {
 	account, err := askedAccount(ctx, f, in.Account)
 	if err != nil {
 		return nil, err
@@ -140,8 +134,9 @@ func (s *service) showQuota(ctx context.Context, f httpapi.Fleet, in *quotaInput
 	}
 	v := f.View()
 	c := state.ReadAll(v)
-	out := appQuotaStatus{account, readQuota(v, account, s.node.Now()).AppQuota, taken(c, account, c.OfAccount[account])}
-	return &feature.Output[appQuotaStatus]{Body: out}, nil
+	out := apitypes.AppQuotaStatus{Account: account, Limit: readQuota(v, account, s.node.Now()).AppQuota,
+		Taken: taken(c, account, c.OfAccount[account])}
+	return &feature.Output[apitypes.AppQuotaStatus]{Body: out}, nil
 }
 
 type setQuotaInput struct {

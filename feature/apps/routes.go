@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -69,13 +70,14 @@ func (s *service) customerRoutes() []httpapi.Route {
 		handleChange(put, s.putApp),
 		handleChange(op(http.MethodDelete, "/v1/apps/{name}", "stop-app", "End an app, and keep its volume for 7 days", operator,
 			wire.CodeNotFound, wire.CodeConflict, wire.CodeUpgrade), s.stopApp),
-		httpapi.Handle(get(keptPath, "list-kept-volumes", "List the volumes of stopped apps and of hosts that were lost", viewer), s.listKept),
-		handleChange(op(http.MethodDelete, keptPath+"/{id}", "delete-kept-volume", "Delete a kept volume", operator,
+		httpapi.Handle(get(apitypes.KeptPath, "list-kept-volumes", "List the volumes of stopped apps and of hosts that were lost", viewer),
+			s.listKept),
+		handleChange(op(http.MethodDelete, apitypes.KeptPath+"/{id}", "delete-kept-volume", "Delete a kept volume", operator,
 			wire.CodeNotFound, wire.CodeConflict), s.removeKept),
-		httpapi.Handle(op(http.MethodPost, keptPath+"/{id}/save", "save-kept-volume", "Begin to copy a kept volume to a node", operator,
+		httpapi.Handle(op(http.MethodPost, apitypes.KeptPath+"/{id}/save", "save-kept-volume", "Begin to copy a kept volume to a node", operator,
 			wire.CodeNotFound, wire.CodeConflict), s.saveKept),
 		httpapi.Stream(httpapi.Streaming{
-			Operation: get(keptPath+"/{id}/saved", "get-kept-volume", "Get the copy of a kept volume", operator, wire.CodeNotFound),
+			Operation: get(apitypes.KeptPath+"/{id}/saved", "get-kept-volume", "Get the copy of a kept volume", operator, wire.CodeNotFound),
 			Response:  httpapi.Body{Types: map[string]any{"application/gzip": nil}}, WriteTimeout: time.Hour,
 		}, s.sendKept),
 		handleChange(op(http.MethodPost, "/v1/apps/{name}/rollback", "roll-back-app", "Go back to an earlier version of an app", operator,
@@ -101,7 +103,7 @@ func (s *service) customerRoutes() []httpapi.Route {
 		}, s.sendVolume),
 		httpapi.Stream(httpapi.Streaming{
 			Operation: load, Request: httpapi.Body{Description: "A tar archive, also with gzip", Types: map[string]any{"application/x-tar": nil}},
-			Response:    httpapi.Body{Types: map[string]any{"application/json": appVolume{}}},
+			Response:    httpapi.Body{Types: map[string]any{"application/json": apitypes.AppVolume{}}},
 			ReadTimeout: time.Hour, WriteTimeout: time.Hour + 10*time.Minute,
 		}, s.loadVolume),
 		httpapi.Stream(httpapi.Streaming{

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
@@ -67,7 +68,8 @@ func TestARetryGetsTheTaskThatHasStarted(t *testing.T) {
 	b := newBed(t)
 	b.runShop()
 	start := func(command string, status int) state.AppTask {
-		return call[state.AppTask](b, "POST", "/v1/apps/shop/tasks", taskRequest{[]string{command}}, status, "Idempotency-Key", "deploy-7")
+		return call[state.AppTask](b, "POST", "/v1/apps/shop/tasks", apitypes.TaskRequest{Command: []string{command}}, status, "Idempotency-Key",
+			"deploy-7")
 	}
 	if first, again := start("migrate", 200), start("migrate", 200); first.ID != again.ID {
 		t.Errorf("the first try has the task %s, and the second one %s", first.ID, again.ID)
@@ -124,8 +126,8 @@ func TestAnAppHasOneTaskUntilThatIsCancelled(t *testing.T) {
 	b.runShop()
 	b.plan1(front, back)
 	const path = "/v1/apps/shop/tasks"
-	task := call[state.AppTask](b, "POST", path, taskRequest{[]string{"report"}}, 200)
-	call[any](b, "POST", path, taskRequest{[]string{"report"}}, 409)
+	task := call[state.AppTask](b, "POST", path, apitypes.TaskRequest{Command: []string{"report"}}, 200)
+	call[any](b, "POST", path, apitypes.TaskRequest{Command: []string{"report"}}, 409)
 	runs := func() bool {
 		b.plan1(back)
 		return slices.ContainsFunc(back.want.Backs, func(p hostapi.Back) bool { return p.ID == task.ID && p.Once })
@@ -136,5 +138,5 @@ func TestAnAppHasOneTaskUntilThatIsCancelled(t *testing.T) {
 	if call[any](b, "DELETE", path, nil, 204); runs() {
 		t.Error("the task goes on")
 	}
-	call[any](b, "POST", path, taskRequest{[]string{"report"}}, 200)
+	call[any](b, "POST", path, apitypes.TaskRequest{Command: []string{"report"}}, 200)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
@@ -95,8 +96,8 @@ func TestWhatWouldLoseTheDataOfAVolumeIsRefused(t *testing.T) {
 	for _, r := range []AppRequest{{Backs: 2}, {Volume: &state.VolumeSpec{Path: "/other"}}, {Before: []string{"migrate"}}} {
 		call[any](b, "PUT", "/v1/apps/shop", r, 422)
 	}
-	call[any](b, "POST", "/v1/apps/shop/transfer", appTransfer{Account: "bob"}, 409)
-	call[any](b, "POST", "/v1/apps/shop/tasks", taskRequest{[]string{"migrate"}}, 409)
+	call[any](b, "POST", "/v1/apps/shop/transfer", apitypes.AppTransfer{Account: "bob"}, 409)
+	call[any](b, "POST", "/v1/apps/shop/tasks", apitypes.TaskRequest{Command: []string{"migrate"}}, 409)
 }
 
 func TestSavingAVolumeReplacesNoFileUnasked(t *testing.T) {
@@ -119,7 +120,7 @@ func (n *notes) Note(format string, args ...any) { fmt.Fprintf(n, format, args..
 
 func TestAVolumeOfTheImageThatIsNotKeptGetsAWarning(t *testing.T) {
 	var n notes
-	warnOfVolumes(&n, []string{"/data/files", "/database"}, &appVolume{Path: "/data"})
+	warnOfVolumes(&n, []string{"/data/files", "/database"}, &apitypes.AppVolume{Path: "/data"})
 	if !strings.Contains(n.String(), "/database") || strings.Contains(n.String(), "/data/") {
 		t.Errorf("the warning is %q", n.String())
 	}

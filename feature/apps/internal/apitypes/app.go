@@ -1,0 +1,89 @@
+// Package apitypes has the bodies of requests and responses that the routes and the commands of apps share. The names of its types
+// are those of the schemas in the OpenAPI document.
+package apitypes
+
+import (
+	"cmp"
+	"net/netip"
+	"strings"
+
+	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// StoredImage is the answer to an upload.
+type StoredImage struct {
+	Digest  string   `json:"digest" doc:"For PUT /v1/apps/{name}"`
+	Size    int64    `json:"size"`
+	Arch    string   `json:"arch" doc:"Processor type that it is for"`
+	Ports   []uint16 `json:"ports,omitempty" doc:"Ports that the image exposes"`
+	Volumes []string `json:"volumes,omitempty" doc:"Folders that the image declares with VOLUME"`
+}
+
+// AppRequest is the body of PUT /v1/apps/{name}. A field that is left out keeps its value; in a new app it gets its default.
+type AppRequest struct {
+	Image       string            `json:"image,omitempty" doc:"Digest of an image that was uploaded"`
+	Account     *string           `json:"account,omitempty" doc:"A block on this account stops the app. Another account than the app has is refused: see POST /v1/apps/{name}/transfer"`
+	Fronts      int               `json:"fronts,omitempty" doc:"On how many fronts visitors reach it; 1 by default"`
+	Backs       int               `json:"backs,omitempty" doc:"How many copies run; 1 by default"`
+	Port        uint16            `json:"port,omitempty" doc:"Port at which the app listens; by default the one that the image exposes, or has as PORT"`
+	Listen      uint16            `json:"listen,omitempty" doc:"Port for visitors; chosen by the fleet by default"`
+	Environment map[string]string `json:"environment,omitzero" doc:"Environment variables. They replace all earlier ones, and are stored encrypted"`
+	CPU         float64           `json:"cpu,omitempty" doc:"Cores of each copy; 0.5 by default"`
+	Memory      int64             `json:"memory,omitempty" doc:"Bytes for each copy; 256 MiB by default"`
+	Disk        int64             `json:"disk,omitempty" doc:"Bytes that each copy can write; 1 GiB by default"`
+
+	SetVariables   map[string]string `json:"set_variables,omitempty" doc:"Environment variables to add or change. The others stay"`
+	UnsetVariables []string          `json:"unset_variables,omitempty" maxItems:"1000" doc:"Names of environment variables to remove"`
+	Health         string            `json:"health,omitempty" doc:"A path that a healthy copy answers with a status below 400; port if an open port is enough; auto, the default, for the image's HEALTHCHECK or else a status below 500 for /"`
+	Timeout        int               `json:"timeout,omitempty" doc:"Seconds that the app may take to begin an answer; 60 by default"`
+	StopFirst      bool              `json:"stop_first,omitempty" doc:"End all copies of the old version before the new one starts. The app is down meanwhile"`
+	StopTimeout    int               `json:"stop_timeout,omitempty" doc:"Seconds between the stop signal of a copy and its being killed; 30 by default"`
+
+	Sticky *bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one copy; true by default"`
+	Link   []LinkRequest `json:"link,omitempty" maxItems:"128" doc:"Ports of VMs that the app is to reach. Its other links stay"`
+	Unlink []string      `json:"unlink,omitempty" maxItems:"8" doc:"Names of links to remove"`
+
+	Worker  bool      `json:"worker,omitempty" doc:"The app has no port and no visitors. Only for a new app"`
+	Command *[]string `json:"command,omitempty" maxItems:"256" doc:"Replaces the image's ENTRYPOINT and CMD; an empty list goes back to them"`
+	Before  []string  `json:"before,omitempty" maxItems:"256" doc:"A command that runs once with the new version, which starts only if it succeeds"`
+
+	Restart  bool  `json:"restart,omitempty" doc:"Replace all copies, as in an update, even if nothing else changes"`
+	OwnHosts *bool `json:"own_hosts,omitempty" doc:"Run only on the hoster's own hosts. By default true for a new app with a link or a volume, if there are any"`
+
+	Volume *state.VolumeSpec `json:"volume,omitempty" doc:"A folder that stays through updates, for an app with one copy. It can't be changed or removed"`
+}
+
+// LinkRequest adds a port of a VM to the links of an app.
+type LinkRequest struct {
+	VM      string     `json:"vm" maxLength:"255" doc:"Id or name of a VM of the app's account"`
+	Port    uint16     `json:"port" minimum:"1" doc:"TCP"`
+	Address netip.Addr `json:"address,omitzero" doc:"IPv4 address of the VM; needed if it has several"`
+	Name    string     `json:"name,omitempty" maxLength:"255" doc:"Host name at which the app reaches the VM; by default the value of vm"`
+}
+
+// HostName returns the name at which the app reaches the VM.
+func (r *LinkRequest) HostName() string { return strings.ToLower(cmp.Or(r.Name, r.VM)) }
+
+// AppTransfer is the body of POST /v1/apps/{name}/transfer.
+type AppTransfer struct {
+	Account     string            `json:"account" maxLength:"255" doc:"The new owner; empty for none"`
+	Environment map[string]string `json:"environment,omitempty" doc:"The variables of the new owner"`
+}
+
+// AppRollback is the body of POST /v1/apps/{name}/rollback.
+type AppRollback struct {
+	Version   int  `json:"version,omitempty" minimum:"0" doc:"One of the app's earlier_versions; by default the first of them"`
+	StopFirst bool `json:"stop_first,omitempty" doc:"As in PUT /v1/apps/{name}"`
+}
+
+// TaskRequest is the body of POST /v1/apps/{name}/tasks.
+type TaskRequest struct {
+	Command []string `json:"command" nullable:"false" minItems:"1" maxItems:"256" doc:"The program and its arguments, in place of the image's ENTRYPOINT and CMD"`
+}
+
+// ErrNoApp is also the answer about the app of another account.
+func ErrNoApp(name string) error {
+	return httpapi.Refuse(wire.CodeNotFound, "there is no app %s", httpapi.Echo(name))
+}

@@ -1,0 +1,20 @@
+package apitypes
+
+import "time"
+
+// MaxLines is the largest number of lines in AppLines.
+const MaxLines = 5000
+
+// AppLines is the body of GET /v1/apps/{name}/logs.
+type AppLines struct {
+	Items []AppLine `json:"items" nullable:"false" doc:"The newest lines, oldest first. They are kept for 7 days"`
+	Next  *string   `json:"next" doc:"For the parameter cursor; null if there are no earlier lines"`
+}
+
+// AppLine is a line that an app has written.
+type AppLine struct {
+	Place  string    `json:"place" doc:"Id of the copy that wrote it"`
+	Time   time.Time `json:"time"`
+	Text   string    `json:"text"`
+	Number uint64    `json:"number,omitempty" doc:"Grows from line to line of a copy"`
+}
