@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -35,16 +36,16 @@ func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, 
 		}
 		defer done()
 	}
-	stored, config, err := s.images.add(ctx, r.Body, r.ContentLength, in.Name, s.arch())
+	stored, config, err := s.images.Add(ctx, r.Body, r.ContentLength, in.Name, s.arch())
 	if err == nil && customer != "" {
 		err = s.noteUpload(ctx, f, stored, false)
 	}
 	switch {
-	case errors.Is(err, errFull) && customer != "":
-		return httpapi.Refuse(wire.CodeConflict, "%s", errFull)
-	case errors.Is(err, errFull):
+	case errors.Is(err, imagestore.ErrFull) && customer != "":
+		return httpapi.Refuse(wire.CodeConflict, "%s", imagestore.ErrFull)
+	case errors.Is(err, imagestore.ErrFull):
 		return httpapi.Refuse(wire.CodeConflict, "%s", err)
-	case errors.Is(err, errArchive):
+	case errors.Is(err, imagestore.ErrArchive):
 		return httpapi.Refuse(wire.CodeInvalid, "%s", err)
 	case err != nil:
 		if p := httpapi.BodyFault(err); p != nil {
@@ -260,8 +261,8 @@ func (s *service) change(ctx context.Context, a *state.App, b *AppRequest) error
 
 // setImage gives an app another image. The app takes the port of that image, unless its port was chosen to differ from the old image's.
 func (s *service) setImage(ctx context.Context, a *state.App, digest string) error {
-	stored, config, err := s.images.describeImage(ctx, digest)
-	if errors.Is(err, errNoImage) || errors.Is(err, fs.ErrNotExist) {
+	stored, config, err := s.images.Describe(ctx, digest)
+	if errors.Is(err, imagestore.ErrNoImage) || errors.Is(err, fs.ErrNotExist) {
 		return errNotStored(digest)
 	}
 	if err != nil {
@@ -269,7 +270,7 @@ func (s *service) setImage(ctx context.Context, a *state.App, digest string) err
 	}
 	chosen := a.Port != 0
 	if chosen && !slices.Contains(a.Variables, "PORT") {
-		_, old, err := s.images.describeImage(ctx, a.Image.Digest)
+		_, old, err := s.images.Describe(ctx, a.Image.Digest)
 		chosen = err != nil || a.Port != old.Port()
 	}
 	if !chosen {

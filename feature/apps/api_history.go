@@ -67,7 +67,7 @@ func (s *service) rollBack(ctx context.Context, f httpapi.Fleet, in *rollbackInp
 		return nil, httpapi.RefuseField("body.version", in.Body.Version, "is not kept; choose one of %s",
 			apitypes.VersionList(versionsOf(earlier)))
 	}
-	if _, _, err := s.images.describeImage(ctx, earlier[i].Image.Digest); err != nil {
+	if _, _, err := s.images.Describe(ctx, earlier[i].Image.Digest); err != nil {
 		return nil, httpapi.Refuse(wire.CodeConflict, "the image of version %d can't be read: %s", earlier[i].Version, err)
 	}
 	a.ReturnTo(earlier[i])

@@ -82,7 +82,7 @@ func (s *service) sendKept(ctx context.Context, f httpapi.Fleet, in *keptInput, 
 	if v.Saved.Digest == "" {
 		return httpapi.Refuse(wire.CodeNotFound, "the volume %s was not saved yet", v.Place)
 	}
-	file, err := s.images.open(ctx, v.Saved.Digest)
+	file, err := s.images.Open(ctx, v.Saved.Digest)
 	if err != nil {
 		return httpapi.Refuse(wire.CodeNotFound, "no node that answers has the copy of the volume %s", v.Place)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -125,11 +126,11 @@ func (s *service) loadVolume(ctx context.Context, f httpapi.Fleet, in *appInput,
 
 // storeArchive stores the archive of a volume beside the images, so that nodes and hosts can fetch it in the same way.
 func (s *service) storeArchive(body io.Reader) (hostapi.Image, error) {
-	archive, err := s.images.addFile(body)
+	archive, err := s.images.AddFile(body)
 	switch p := httpapi.BodyFault(err); {
 	case p != nil:
 		return archive, p
-	case errors.Is(err, errFull):
+	case errors.Is(err, imagestore.ErrFull):
 		return archive, httpapi.Refuse(wire.CodeConflict, "there is no room for the volume on this node's disk")
 	case err == nil && archive.Size == 0:
 		return archive, httpapi.Refuse(wire.CodeInvalid, "the archive is empty")
@@ -147,7 +148,7 @@ func (s *service) sendVolume(ctx context.Context, f httpapi.Fleet, in *savedInpu
 	if err != nil {
 		return err
 	}
-	file, err := s.images.open(ctx, v.Saved.Digest)
+	file, err := s.images.Open(ctx, v.Saved.Digest)
 	if err == nil {
 		defer file.Close()
 	}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -97,7 +98,7 @@ type service struct {
 	catalogs *state.Cache
 	contacts *contacts
 	logs     *logs
-	images   *images
+	images   *imagestore.Store
 	placer   *placer
 	issuer   *issuer
 	counter  *counter
@@ -152,7 +153,7 @@ func New() feature.Feature {
 func newService(n feature.Node, cfg *Config) *service {
 	s := &service{node: n, cfg: cfg, catalogs: state.NewCache(n, cfg.endpoints()), contacts: newContacts(n)}
 	s.logs = newLogs(filepath.Join(n.DataDir, "apps", "logs"))
-	s.images = newImages(filepath.Join(n.DataDir, imagesDir), n, cfg.MaxImageBytes)
+	s.images = imagestore.New(filepath.Join(n.DataDir, imagestore.Dir), n, cfg.MaxImageBytes)
 	s.placer = newPlacer(n, cfg.Network, s.catalogs, s.contacts)
 	s.issuer = newIssuer(n, cfg.issuerOptions(), s.catalogs, s.contacts)
 	s.counter = newCounter(n, s.contacts)
@@ -164,7 +165,7 @@ func (s *service) answerTo(answers map[string]fsm.Answerer) {
 	add := func(topic string, a fsm.Answerer) { answers[topic] = a }
 	add(askContacts.By(s.contacts.answer))
 	add(askLines.By(s.logs.answer))
-	add(askPart.By(s.images.answer))
+	add(imagestore.AskPart.By(s.images.Answer))
 	add(askReasons.By(s.placer.answer))
 	add(askWaits.By(s.issuer.answer))
 	add(askSettings.By(func(context.Context, struct{}) *bool { return new(true) }))

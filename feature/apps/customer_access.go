@@ -18,7 +18,7 @@ import (
 // everything.
 
 const (
-	maxUploads         = 30 // of a customer within unusedFor
+	maxUploads         = 30 // of a customer within imagestore.UnusedFor
 	maxCustomerDomains = 20 // of one app
 )
 

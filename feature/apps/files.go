@@ -3,12 +3,11 @@ package apps
 import (
 	"context"
 	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/loop"
@@ -29,7 +28,7 @@ func (s *service) files(ctx context.Context) error {
 		if err := s.logs.clean(time.Now()); err != nil { // by the clock of this machine, which also sets the files' times
 			s.node.Log.Warn("old output of apps can't be deleted", "error", err)
 		}
-		if err := s.images.clean(s.usedImages(c), time.Now()); err != nil {
+		if err := s.images.Clean(s.usedImages(c), time.Now()); err != nil {
 			s.node.Log.Warn("unused images can't be deleted", "error", err)
 		}
 		for _, a := range c.Apps {
@@ -82,43 +81,15 @@ func (s *service) wait(ctx context.Context, c *state.Catalog) bool {
 // blobs has the agent keep the used images on several nodes and in backups.
 func (s *service) blobs() filestore.Blobs {
 	return filestore.Blobs{
-		Name: imagesDir,
+		Name: imagestore.Dir,
 		Wanted: func() (names []string) {
 			for digest := range s.usedImages(s.catalogs.Now()) {
-				if imageName.MatchString(digest) {
+				if imagestore.Digest.MatchString(digest) {
 					names = append(names, strings.TrimPrefix(digest, "sha256:"))
 				}
 			}
 			return names
 		},
-		Open: func(ctx context.Context, name string) (*os.File, error) { return s.images.open(ctx, "sha256:"+name) },
+		Open: func(ctx context.Context, name string) (*os.File, error) { return s.images.Open(ctx, "sha256:"+name) },
 	}
-}
-
-// clean deletes images that no app uses, and what an interrupted upload has left.
-func (i *images) clean(used map[string]bool, now time.Time) error {
-	entries, err := os.ReadDir(i.dir)
-	if os.IsNotExist(err) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return used["sha256:"+e.Name()] })
-	for _, e := range entries {
-		info, err := e.Info()
-		if err != nil {
-			continue // it was deleted or renamed just now
-		}
-		limit := unusedFor
-		if strings.HasPrefix(e.Name(), temporary) {
-			limit = 2 * time.Hour // an upload may take an hour
-		}
-		if now.Sub(info.ModTime()) > limit {
-			if err := os.RemoveAll(filepath.Join(i.dir, e.Name())); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }

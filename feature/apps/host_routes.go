@@ -163,7 +163,7 @@ func (s *service) sendImage(ctx context.Context, f httpapi.Fleet, in *digestInpu
 		a, v := c.Apps[p.App], c.Volumes[p.App]
 		if !p.Front && p.Image.Digest == in.Digest && a != nil && c.Stopped[a.Account] == nil ||
 			v != nil && v.Place == p.ID && v.Loads() && v.Job.Archive.Digest == in.Digest {
-			file, err := s.images.open(ctx, in.Digest)
+			file, err := s.images.Open(ctx, in.Digest)
 			if err != nil {
 				return httpapi.Refuse(wire.CodeNotReady, "this node can't get the image now: %s", err)
 			}

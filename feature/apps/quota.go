@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/host"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -23,7 +24,7 @@ func readQuota(v *fsm.View, account string, now time.Time) (q state.StoredQuota)
 		q, _ = feature.ReadObject[state.StoredQuota](o)
 		q.Revision = o.Revision
 	}
-	q.Uploads = slices.DeleteFunc(q.Uploads, func(u state.Upload) bool { return now.Sub(u.At) > unusedFor })
+	q.Uploads = slices.DeleteFunc(q.Uploads, func(u state.Upload) bool { return now.Sub(u.At) > imagestore.UnusedFor })
 	return q
 }
 

@@ -1,4 +1,4 @@
-package apps
+package imagestore
 
 import (
 	"errors"
@@ -11,8 +11,8 @@ import (
 // spare is how many bytes of a node's disk images must leave free for the raft log.
 const spare = 2 << 30
 
-// errFull means that a file would take the disk space that is reserved for the raft log.
-var errFull = errors.New("there is no room for the image on this node's disk")
+// ErrFull means that a file would take the disk space that is reserved for the raft log.
+var ErrFull = errors.New("there is no room for the image on this node's disk")
 
 func freeBytes(dir string) (int64, error) {
 	var disk unix.Statfs_t
@@ -20,22 +20,22 @@ func freeBytes(dir string) (int64, error) {
 	return int64(disk.Bavail) * disk.Bsize, err
 }
 
-// room returns errFull unless the disk has room for size bytes in addition to spare.
-func (i *images) room(size int64) error {
+// room returns ErrFull unless the disk has room for size bytes in addition to spare.
+func (i *Store) room(size int64) error {
 	free, err := i.free(i.dir)
 	if err == nil && free < size+spare {
-		return fmt.Errorf("%w: it has %d MiB free, of which %d MiB are reserved for the fleet's log", errFull, free>>20, spare>>20)
+		return fmt.Errorf("%w: it has %d MiB free, of which %d MiB are reserved for the fleet's log", ErrFull, free>>20, spare>>20)
 	}
 	return err
 }
 
-// Guarded returns a writer that fails with errFull before fewer than spare bytes are free. A check at the beginning is not enough: the
+// Guarded returns a writer that fails with ErrFull before fewer than spare bytes are free. A check at the beginning is not enough: the
 // size of an upload may be unknown, archives are compressed, and several may arrive at once.
-func (i *images) Guarded(file io.Writer) io.Writer { return &guardedFile{file: file, images: i} }
+func (i *Store) Guarded(file io.Writer) io.Writer { return &guardedFile{file: file, images: i} }
 
 type guardedFile struct {
 	file    io.Writer
-	images  *images
+	images  *Store
 	allowed int // bytes that can be written until the next check
 }
 

@@ -1,0 +1,192 @@
+// Package imagestore keeps container images and the archives of volumes on a node's disk, and fetches missing ones from other nodes.
+package imagestore
+
+import (
+	"archive/tar"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/image"
+)
+
+const (
+	partBytes = 4 << 20
+	// UnusedFor is how long an image without an app is kept, for example between its upload and "app run".
+	UnusedFor = time.Hour
+	// Dir is the store's folder in a node's data directory.
+	Dir = "apps/images"
+)
+
+// Digest matches valid digests.
+var Digest = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
+
+// ErrNoImage means that neither this node nor any other that answers has a file.
+var ErrNoImage = errors.New("no node that answers has it; upload it again")
+
+// Store has the files of images on this node's disk, named by their digests.
+type Store struct {
+	dir     string
+	node    feature.Node
+	largest int64
+	free    func(dir string) (int64, error) // bytes on the disk
+
+	lock     sync.Mutex
+	fetching map[string]*fetch
+}
+
+// New returns a store in dir for images of up to largest bytes.
+func New(dir string, n feature.Node, largest int64) *Store {
+	return &Store{dir: dir, node: n, largest: largest, free: freeBytes, fetching: map[string]*fetch{}}
+}
+
+func (i *Store) file(digest string) string {
+	return filepath.Join(i.dir, strings.TrimPrefix(digest, "sha256:"))
+}
+
+// temporary is the prefix of the names of files that are being written.
+const temporary = "new-"
+
+// create returns a temporary file, if the disk has room for size bytes. remove deletes the file unless it was renamed.
+func (i *Store) create(size int64) (f *os.File, remove func(), err error) {
+	if err := os.MkdirAll(i.dir, 0o700); err != nil {
+		return nil, nil, err
+	}
+	if err := i.room(size); err != nil {
+		return nil, nil, err
+	}
+	if f, err = os.CreateTemp(i.dir, temporary); err != nil {
+		return nil, nil, err
+	}
+	return f, func() {
+		_ = f.Close() // closing it twice does no harm
+		_ = os.Remove(f.Name())
+	}, nil
+}
+
+// Add reads an image from an archive, such as "docker save" makes, and stores it. size is that of the archive, or -1 if it is unknown.
+func (i *Store) Add(ctx context.Context, archive io.Reader, size int64, name, arch string) (hostapi.Image, image.Config, error) {
+	in, remove, err := i.create(3 * max(size, 0)) // for the archive, its uncompressed copy, and the image in the fleet's form
+	if err != nil {
+		return hostapi.Image{}, image.Config{}, err
+	}
+	defer remove()
+	if _, err := io.Copy(i.Guarded(in), archive); err != nil {
+		return hostapi.Image{}, image.Config{}, err
+	}
+	out, removeOut, err := i.create(0)
+	if err != nil {
+		return hostapi.Image{}, image.Config{}, err
+	}
+	defer removeOut()
+	o := image.Options{Name: name, Arch: arch, Largest: i.largest, Scratch: i.dir, Guard: i}
+	stored, config, err := image.Store(ctx, in.Name(), i.Guarded(out), o)
+	if errors.Is(err, ErrFull) {
+		return stored, config, ErrFull
+	}
+	if err != nil {
+		return stored, config, fmt.Errorf("%w%w", ErrArchive, err)
+	}
+	return stored, config, i.keep(out, stored.Digest)
+}
+
+// ErrArchive marks errors whose cause is the archive and not this node. It adds no text to them.
+var ErrArchive = errors.New("")
+
+func (i *Store) keep(f *os.File, digest string) error {
+	if err := errors.Join(f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	return os.Rename(f.Name(), i.file(digest))
+}
+
+// describe returns the size of an image's file and the image's config.
+func describe(f *os.File) (int64, image.Config, error) {
+	var c image.Config
+	info, err := f.Stat()
+	if err != nil {
+		return 0, c, err
+	}
+	z, err := zstd.NewReader(f, zstd.WithDecoderConcurrency(1))
+	if err != nil {
+		return 0, c, err
+	}
+	defer z.Close()
+	t := tar.NewReader(z)
+	if _, err := t.Next(); err != nil { // the config comes first, see package image
+		return 0, c, err
+	}
+	return info.Size(), c, json.NewDecoder(t).Decode(&c)
+}
+
+// AddFile stores a file as it is.
+func (i *Store) AddFile(content io.Reader) (stored hostapi.Image, err error) {
+	out, remove, err := i.create(0)
+	if err != nil {
+		return stored, err
+	}
+	defer remove()
+	sum := sha256.New()
+	if stored.Size, err = io.Copy(io.MultiWriter(i.Guarded(out), sum), content); err != nil {
+		return stored, err
+	}
+	stored.Digest = "sha256:" + hex.EncodeToString(sum.Sum(nil))
+	return stored, i.keep(out, stored.Digest)
+}
+
+// Describe returns the sizes and the config of an image. Like Open, it may fetch the file first.
+func (i *Store) Describe(ctx context.Context, digest string) (hostapi.Image, image.Config, error) {
+	if !Digest.MatchString(digest) {
+		return hostapi.Image{}, image.Config{}, ErrNoImage
+	}
+	file, err := i.Open(ctx, digest)
+	if err != nil {
+		return hostapi.Image{}, image.Config{}, err
+	}
+	defer file.Close()
+	size, config, err := describe(file)
+	return hostapi.Image{Digest: digest, Size: size, Unpacked: config.Unpacked}, config, err
+}
+
+// Clean deletes images that no app uses, and what an interrupted upload has left.
+func (i *Store) Clean(used map[string]bool, now time.Time) error {
+	entries, err := os.ReadDir(i.dir)
+	if os.IsNotExist(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return used["sha256:"+e.Name()] })
+	for _, e := range entries {
+		info, err := e.Info()
+		if err != nil {
+			continue // it was deleted or renamed just now
+		}
+		limit := UnusedFor
+		if strings.HasPrefix(e.Name(), temporary) {
+			limit = 2 * time.Hour // an upload may take an hour
+		}
+		if now.Sub(info.ModTime()) > limit {
+			if err := os.RemoveAll(filepath.Join(i.dir, e.Name())); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
