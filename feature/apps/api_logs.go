@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/logstore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 )
@@ -21,7 +22,7 @@ type logsInput struct {
 
 func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) (*feature.Output[AppLines], error) {
 	limit := min(in.Limit, apitypes.MaxLines)
-	q := linesQuery{App: in.Name, Since: in.Since, Limit: limit + 1, Place: in.Place} // one more line shows that there are earlier ones
+	q := logstore.Query{App: in.Name, Since: in.Since, Limit: limit + 1, Place: in.Place} // one more line shows that there are earlier ones
 	a, known := feature.GetObject[state.App](s.node.View(), state.KindApp, in.Name)
 	owner := a
 	if !known {
@@ -34,27 +35,27 @@ func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) 
 		q.Prefix = owner.PlacePrefix()
 	}
 	if in.Cursor != "" {
-		if q.Before = parseCursor(in.Cursor); q.Before == nil {
+		if q.Before = logstore.ParseCursor(in.Cursor); q.Before == nil {
 			return nil, httpapi.RefuseField("query.cursor", in.Cursor, "is not a valid cursor: send the field next of an earlier answer")
 		}
 	}
-	var all []line
-	if own := s.logs.answer(ctx, q); own != nil {
+	var all []logstore.Line
+	if own := s.logs.Answer(ctx, q); own != nil {
 		all = *own
 	}
 	const timeout = 2 * time.Second
-	others := feature.AskAll(ctx, &s.node, timeout, askLines, q)
+	others := feature.AskAll(ctx, &s.node, timeout, logstore.AskLines, q)
 	delete(others, s.node.ID)
 	for _, lines := range others {
-		all = append(all, slices.DeleteFunc(*lines, func(l line) bool { return !q.matches(l) })...) // earlier versions ignore q.Before
+		all = append(all, slices.DeleteFunc(*lines, func(l logstore.Line) bool { return !q.Matches(l) })...) // earlier versions ignore q.Before
 	}
 	if !known && len(all) == 0 {
 		return nil, apitypes.ErrNoApp(in.Name)
 	}
 	out := AppLines{Items: []AppLine{}}
-	if all = newest(all, q.Limit); len(all) > limit {
+	if all = logstore.Newest(all, q.Limit); len(all) > limit {
 		all = all[1:]
-		out.Next = new(all[0].cursor())
+		out.Next = new(all[0].Cursor())
 	}
 	for _, l := range all {
 		out.Items = append(out.Items, AppLine{Place: l.Place, Time: l.Time, Text: l.Text, Number: l.Number})

@@ -18,6 +18,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
+	"github.com/palisade/palisade/feature/apps/internal/logstore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -97,7 +98,7 @@ type service struct {
 	cfg      *Config
 	catalogs *state.Cache
 	contacts *contacts
-	logs     *logs
+	logs     *logstore.Store
 	images   *imagestore.Store
 	placer   *placer
 	issuer   *issuer
@@ -152,7 +153,7 @@ func New() feature.Feature {
 
 func newService(n feature.Node, cfg *Config) *service {
 	s := &service{node: n, cfg: cfg, catalogs: state.NewCache(n, cfg.endpoints()), contacts: newContacts(n)}
-	s.logs = newLogs(filepath.Join(n.DataDir, "apps", "logs"))
+	s.logs = logstore.New(filepath.Join(n.DataDir, "apps", "logs"))
 	s.images = imagestore.New(filepath.Join(n.DataDir, imagestore.Dir), n, cfg.MaxImageBytes)
 	s.placer = newPlacer(n, cfg.Network, s.catalogs, s.contacts)
 	s.issuer = newIssuer(n, cfg.issuerOptions(), s.catalogs, s.contacts)
@@ -164,7 +165,7 @@ func newService(n feature.Node, cfg *Config) *service {
 func (s *service) answerTo(answers map[string]fsm.Answerer) {
 	add := func(topic string, a fsm.Answerer) { answers[topic] = a }
 	add(askContacts.By(s.contacts.answer))
-	add(askLines.By(s.logs.answer))
+	add(logstore.AskLines.By(s.logs.Answer))
 	add(imagestore.AskPart.By(s.images.Answer))
 	add(askReasons.By(s.placer.answer))
 	add(askWaits.By(s.issuer.answer))

@@ -25,14 +25,14 @@ func (s *service) files(ctx context.Context) error {
 	for c := s.catalogs.Now(); s.wait(ctx, c); { // it waits first, because the catalog lags behind the state
 		c = s.catalogs.Now()
 		s.contacts.forget(c.Hosts)
-		if err := s.logs.clean(time.Now()); err != nil { // by the clock of this machine, which also sets the files' times
+		if err := s.logs.Clean(time.Now()); err != nil { // by the clock of this machine, which also sets the files' times
 			s.node.Log.Warn("old output of apps can't be deleted", "error", err)
 		}
 		if err := s.images.Clean(s.usedImages(c), time.Now()); err != nil {
 			s.node.Log.Warn("unused images can't be deleted", "error", err)
 		}
 		for _, a := range c.Apps {
-			if err := s.logs.keepOnly(a.ID, a.PlacePrefix()); err != nil {
+			if err := s.logs.KeepOnly(a.ID, a.PlacePrefix()); err != nil {
 				s.node.Log.Warn("the output of an earlier owner's app can't be deleted", "app", a.ID, "error", err)
 			}
 		}

@@ -121,7 +121,7 @@ func (s *service) report(ctx context.Context, f httpapi.Fleet, _ *struct{}, w ht
 		if place == nil || place.Host != host { // the place was removed a moment ago, or belongs to another host
 			continue
 		}
-		if err := s.logs.add(place.App, place.ID, p.Log, now); err != nil {
+		if err := s.logs.Add(place.App, place.ID, p.Log, now); err != nil {
 			s.node.Log.Warn("the output of an app can't be stored", "app", place.App, "error", err)
 		}
 		if p.Key != place.Key {

@@ -1,4 +1,5 @@
-package apps
+// Package logstore keeps the output of apps on a node's disk.
+package logstore
 
 import (
 	"bytes"
@@ -27,22 +28,22 @@ const (
 	keepLogs = 7 * 24 * time.Hour // after the last line
 )
 
-// line is a line of an app's output on this node.
-type line struct {
+// Line is a line of an app's output on this node.
+type Line struct {
 	Place string `json:"place"`
 	hostapi.Line
 }
 
 // compare orders the lines of all places of an app.
-func (l line) compare(other line) int {
+func (l Line) compare(other Line) int {
 	return cmp.Or(l.Time.Compare(other.Time), cmp.Compare(l.Place, other.Place), cmp.Compare(l.Number, other.Number))
 }
 
-// cursor returns the position of the line in the order of compare, as a text for callers of the API.
-func (l line) cursor() string { return fmt.Sprintf("%d.%d.%s", l.Time.UnixNano(), l.Number, l.Place) }
+// Cursor returns the position of the line in the order of compare, as a text for callers of the API.
+func (l Line) Cursor() string { return fmt.Sprintf("%d.%d.%s", l.Time.UnixNano(), l.Number, l.Place) }
 
-// parseCursor returns a line without text at the position of a cursor, or nil if the cursor is not valid.
-func parseCursor(cursor string) *line {
+// ParseCursor returns a line without text at the position of a cursor, or nil if the cursor is not valid.
+func ParseCursor(cursor string) *Line {
 	parts := strings.SplitN(cursor, ".", 3)
 	if len(parts) < 3 {
 		return nil
@@ -52,44 +53,44 @@ func parseCursor(cursor string) *line {
 	if timeErr != nil || numberErr != nil {
 		return nil
 	}
-	return &line{Place: parts[2], Line: hostapi.Line{Number: number, Time: time.Unix(0, nanoseconds)}}
+	return &Line{Place: parts[2], Line: hostapi.Line{Number: number, Time: time.Unix(0, nanoseconds)}}
 }
 
-// linesQuery selects the newest lines of an app.
-type linesQuery struct {
+// Query selects the newest lines of an app.
+type Query struct {
 	App    string
 	Since  time.Time
 	Limit  int
 	Place  string // "": all
 	Prefix string // of the ids of the places, see App.Tenure
-	Before *line  // only lines before this one; nil: all
+	Before *Line  // only lines before this one; nil: all
 }
 
-// matches reports whether a line is within Prefix, Since and Before.
-func (q linesQuery) matches(l line) bool {
+// Matches reports whether a line is within Prefix, Since and Before.
+func (q Query) Matches(l Line) bool {
 	return strings.HasPrefix(l.Place, q.Prefix) && !l.Time.Before(q.Since) && (q.Before == nil || l.compare(*q.Before) < 0)
 }
 
-// askLines asks a node for the newest lines of an app that hosts have sent to it.
-const askLines fsm.Question[linesQuery, []line] = "app_lines"
+// AskLines asks a node for the newest lines of an app that hosts have sent to it.
+const AskLines fsm.Question[Query, []Line] = "app_lines"
 
-// logs keeps what apps write, on the disk of the node that their hosts report to. So the lines outlive the hosts.
-type logs struct {
+// Store keeps what apps write, on the disk of the node that their hosts report to. So the lines outlive the hosts.
+type Store struct {
 	dir  string
 	lock sync.Mutex
 	last map[string]hostapi.Line // the last line by place, as far as this node has read or written it
 }
 
-// newLogs returns a store with a folder for each app below dir.
-func newLogs(dir string) *logs { return &logs{dir: dir, last: map[string]hostapi.Line{}} }
+// New returns a store with a folder for each app below dir.
+func New(dir string) *Store { return &Store{dir: dir, last: map[string]hostapi.Line{}} }
 
 // of returns the folder of an app, as it is now. The caller holds the lock.
-func (l *logs) of(app string) *filestore.Dir {
+func (l *Store) of(app string) *filestore.Dir {
 	return filestore.NewDir(filepath.Join(l.dir, app), filestore.Limits{Bytes: keepLogBytes + maxLogFile, Expendable: expendableLogs})
 }
 
-// add stores the lines of a place that this node does not have yet.
-func (l *logs) add(app, place string, lines []hostapi.Line, now time.Time) error {
+// Add stores the lines of a place that this node does not have yet.
+func (l *Store) Add(app, place string, lines []hostapi.Line, now time.Time) error {
 	if len(lines) == 0 {
 		return nil
 	}
@@ -129,14 +130,14 @@ func (l *logs) add(app, place string, lines []hostapi.Line, now time.Time) error
 	return nil
 }
 
-// answer answers askLines. It returns nil if the app's name is not valid.
-func (l *logs) answer(_ context.Context, q linesQuery) *[]line {
+// Answer answers AskLines. It returns nil if the app's name is not valid.
+func (l *Store) Answer(_ context.Context, q Query) *[]Line {
 	if !state.AppName.MatchString(q.App) { // it becomes a path
 		return nil
 	}
 	l.lock.Lock()
 	defer l.lock.Unlock()
-	all := []line{}
+	all := []Line{}
 	found := map[string]int{} // by place
 	dir := l.of(q.App)
 	for _, file := range slices.Backward(logFiles(dir)) {
@@ -144,25 +145,25 @@ func (l *logs) answer(_ context.Context, q linesQuery) *[]line {
 			continue
 		}
 		for _, entry := range readLines(dir, file.Name) {
-			if candidate := (line{file.place, entry}); q.matches(candidate) {
+			if candidate := (Line{file.place, entry}); q.Matches(candidate) {
 				all = append(all, candidate)
 				found[file.place]++
 			}
 		}
 	}
-	all = newest(all, q.Limit)
+	all = Newest(all, q.Limit)
 	return &all
 }
 
-// newest sorts lines and returns the last ones. Lines that several nodes have are returned once.
-func newest(all []line, limit int) []line {
-	slices.SortFunc(all, line.compare)
-	all = slices.CompactFunc(all, func(a, b line) bool { return a.Place == b.Place && a.Number == b.Number })
+// Newest sorts lines and returns the last ones. Lines that several nodes have are returned once.
+func Newest(all []Line, limit int) []Line {
+	slices.SortFunc(all, Line.compare)
+	all = slices.CompactFunc(all, func(a, b Line) bool { return a.Place == b.Place && a.Number == b.Number })
 	return all[max(0, len(all)-limit):]
 }
 
-// clean deletes the files of places that have written nothing for long.
-func (l *logs) clean(now time.Time) error {
+// Clean deletes the files of places that have written nothing for long.
+func (l *Store) Clean(now time.Time) error {
 	l.lock.Lock()
 	defer l.lock.Unlock()
 	before := now.Add(-keepLogs)
@@ -177,8 +178,8 @@ func (l *logs) clean(now time.Time) error {
 	return err
 }
 
-// keepOnly deletes the files of an app's places unless their ids have this prefix.
-func (l *logs) keepOnly(app, prefix string) (failed error) {
+// KeepOnly deletes the files of an app's places unless their ids have this prefix.
+func (l *Store) KeepOnly(app, prefix string) (failed error) {
 	l.lock.Lock()
 	defer l.lock.Unlock()
 	dir := l.of(app)
