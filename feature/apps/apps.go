@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/cli"
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/logstore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -111,7 +112,7 @@ type service struct {
 // New returns the feature.
 func New() feature.Feature {
 	cfg := &Config{Network: defaultNetwork(), MaxImageBytes: defaultMaxImage}
-	return feature.Feature{Name: "apps", Config: cfg, Commands: &commands{}, New: func(n feature.Node) feature.Parts {
+	return feature.Feature{Name: "apps", Config: cfg, Commands: &cli.Commands{}, New: func(n feature.Node) feature.Parts {
 		s := newService(n, cfg)
 		if n.Metrics != nil {
 			n.Metrics.MustRegister(newMetrics(s.placer))

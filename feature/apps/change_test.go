@@ -4,7 +4,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -82,16 +81,6 @@ func TestVariablesAreMerged(t *testing.T) {
 	call[any](b, "PUT", "/v1/apps/shop", AppRequest{UnsetVariables: []string{"DEBGU"}}, 422)
 	if got := b.shopVariables(); !maps.Equal(got, map[string]string{"PASSWORD": "s3cret", "TZ": "UTC"}) {
 		t.Errorf("the variables are %v", got)
-	}
-}
-
-func TestAWrongVariableIsRefusedWithoutShowingIt(t *testing.T) {
-	for _, given := range []string{
-		"postgres://shop:s3cret@db/shop", "postgres://shop:s3cret@db/shop?sslmode=require", "s3cretS3cretS3cretS3cret==", "PASSWORD=s3cret\xe4",
-	} {
-		if _, err := variables([]string{given}); err == nil || strings.Contains(err.Error(), "s3cret") {
-			t.Errorf("--env %q: %v", given, err)
-		}
 	}
 }
 

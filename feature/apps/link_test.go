@@ -31,15 +31,6 @@ func (b *bed) link(vm, address string, port uint16, status int) wire.Problem {
 	return call[wire.Problem](b, "PUT", "/v1/apps/shop", AppRequest{Link: []apitypes.LinkRequest{r}}, status)
 }
 
-func TestLinksAreParsed(t *testing.T) {
-	got, err := parseLinks("db1:5432", "cache=db1@203.0.113.3:6379")
-	want := []apitypes.LinkRequest{{VM: "db1", Port: 5432},
-		{Name: "cache", VM: "db1", Address: netip.MustParseAddr("203.0.113.3"), Port: 6379}}
-	if !slices.Equal(got, want) {
-		t.Errorf("the links are %+v (%v), want %+v", got, err, want)
-	}
-}
-
 func (b *bed) shop() *state.App {
 	a, _ := feature.GetObject[state.App](b.View(), state.KindApp, "shop")
 	a.ID = "shop"

@@ -2,8 +2,6 @@ package apps
 
 import (
 	"context"
-	"errors"
-	"net/url"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
@@ -49,16 +47,4 @@ func (s *service) setHost(ctx context.Context, f httpapi.Fleet, in *setHostInput
 		return nil, err
 	}
 	return &stopOutput{httpapi.Wrote(res, 0)}, nil
-}
-
-type hostSetCmd struct {
-	ID  string `arg:"" help:"Host."`
-	Own *bool  `negatable:"" help:"The machine is your own, so apps with --own-hosts may run there."`
-}
-
-func (c *hostSetCmd) Run(ctx context.Context, t feature.Terminal) error {
-	if c.Own == nil {
-		return errors.New("give --own or --no-own")
-	}
-	return t.Put(ctx, "/v1/hosts/"+url.PathEscape(c.ID), apitypes.HostSettings{Own: *c.Own}, nil)
 }

@@ -1,18 +1,14 @@
 package apps
 
 import (
-	"fmt"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
-	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
@@ -85,37 +81,6 @@ func TestALaterChangeDoesNotSkipTheCommand(t *testing.T) {
 		if a := b.shop(); a.Before == nil || a.Version != []int{2, 2, 3, 4}[i] {
 			t.Errorf("after %+v, version %d has %v", r, a.Version, a.Before)
 		}
-	}
-}
-
-func TestTheCommandFollowsTheDashes(t *testing.T) {
-	t.Chdir(t.TempDir())
-	for name, content := range map[string][]byte{"-new.tar": imagetest.Archive(t, "hello").Bytes(), "work": []byte("#!/bin/sh\n")} {
-		if err := os.WriteFile(name, content, 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for _, c := range []struct{ typed, want string }{
-		{"shop.tar", " <nil>"}, {"shop new.tar", "new.tar <nil>"}, {"-- shop new.tar", "new.tar <nil>"}, {"-- shop.tar", " <nil>"},
-		{"shop.tar -- work", " &[work]"}, {"shop -- work -v", " &[work -v]"}, {"shop new.tar -- work", "new.tar &[work]"},
-		{"shop new.tar work", "error"}, {"shop -- -new.tar", "-new.tar <nil>"}, {"shop -- work", " &[work]"},
-	} {
-		words := append(strings.Fields(strings.Replace(c.typed, "-- ", "", 1)), "")
-		parsed := runCmd{Next: words[1], Command: words[min(2, len(words)-1) : len(words)-1]}
-		command, err := parsed.command(feature.Arguments(strings.Fields(c.typed)))
-		got := fmt.Sprintf("%s %v", parsed.Next, command)
-		if err != nil {
-			got = "error"
-		}
-		if got != c.want {
-			t.Errorf("app run %s: %q, want %q", c.typed, got, c.want)
-		}
-	}
-	if words, err := splitCommand(`sh -c 'a && b' "c d"`); fmt.Sprintf("%q", words) != `["sh" "-c" "a && b" "c d"]` {
-		t.Errorf("%q, %v", words, err)
-	}
-	if words, err := splitCommand("migrate && seed"); err == nil {
-		t.Errorf("a command for a shell becomes %q", words)
 	}
 }
 

@@ -1,4 +1,4 @@
-package apps
+package cli
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
@@ -16,11 +17,11 @@ import (
 type terminal struct {
 	feature.Terminal
 
-	status AppStatus
+	status apitypes.AppStatus
 }
 
 func (t *terminal) Get(_ context.Context, _ string, _ url.Values, out any) error {
-	status, ok := out.(*AppStatus)
+	status, ok := out.(*apitypes.AppStatus)
 	if !ok {
 		return errors.New("there are no lines")
 	}
@@ -36,11 +37,11 @@ func (*terminal) PrintText(_ string) error { return nil }
 // TestOnlyTheFailureOfThisChangeIsAnError: an app that has returned to an older version can be scaled without an error.
 func TestOnlyTheFailureOfThisChangeIsAnError(t *testing.T) {
 	failed := &state.FailedVersion{Version: 2, Reason: "no database"}
-	now := AppStatus{Name: "shop", Version: 1, State: "running", Failed: failed}
+	now := apitypes.AppStatus{Name: "shop", Version: 1, State: "running", Failed: failed}
 	if err := await(t.Context(), &terminal{status: now}, &now, time.Minute); err != nil {
 		t.Error("the failure of an earlier version is reported:", err)
 	}
-	asked := AppStatus{Name: "shop", Version: 2, State: "running"}
+	asked := apitypes.AppStatus{Name: "shop", Version: 2, State: "running"}
 	if err := await(t.Context(), &terminal{status: now}, &asked, time.Minute); err == nil || !strings.Contains(err.Error(), "no database") {
 		t.Error("a new version that does not start:", err)
 	}

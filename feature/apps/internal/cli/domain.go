@@ -1,4 +1,4 @@
-package apps
+package cli
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"net/url"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 )
 
 type domainCmd struct {
@@ -21,7 +22,7 @@ type domainAddCmd struct {
 func domainPath(app, name string) string { return appPath(app) + "/domains/" + url.PathEscape(name) }
 
 func (c *domainAddCmd) Run(ctx context.Context, t feature.Terminal) error {
-	var added AppDomain
+	var added apitypes.AppDomain
 	if err := t.Put(ctx, domainPath(c.App, c.Domain), nil, &added); err != nil {
 		return err
 	}
@@ -51,7 +52,7 @@ func (c *domainRemoveCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 // showDomains prints the host names of an app.
-func showDomains(t feature.Terminal, all []AppDomain) error {
+func showDomains(t feature.Terminal, all []apitypes.AppDomain) error {
 	if len(all) == 0 {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package apps
+package cli
 
 import (
 	"context"
@@ -88,7 +88,7 @@ func saveKeptOnNode(ctx context.Context, t feature.Terminal, name string) (path 
 }
 
 // noteKeptVolume says whether a new app has got the volume that a stopped one has left, if there is one.
-func noteKeptVolume(ctx context.Context, t feature.Terminal, a *AppStatus) {
+func noteKeptVolume(ctx context.Context, t feature.Terminal, a *apitypes.AppStatus) {
 	if a.Volume.Reused {
 		t.Note("The app begins with the kept volume of the stopped app %s.\n", a.Name)
 	} else if v, err := findKept(ctx, t, a.Name); err == nil {

@@ -1,4 +1,4 @@
-package apps
+package cli
 
 import (
 	"cmp"
@@ -27,14 +27,14 @@ const (
 
 // await waits until the requested version of an app serves, and no other one. Meanwhile it prints what it waits for, and at the end the
 // app's addresses. With a limit of 0 it does not wait.
-func await(ctx context.Context, t feature.Terminal, asked *AppStatus, limit time.Duration) error {
+func await(ctx context.Context, t feature.Terminal, asked *apitypes.AppStatus, limit time.Duration) error {
 	if limit == 0 {
 		return nil
 	}
 	name, end, shown := asked.Name, time.Now().Add(limit), map[string]bool{"": true}
 	var failing, running time.Time
 	for {
-		var status AppStatus
+		var status apitypes.AppStatus
 		if err := t.Get(ctx, appPath(name), nil, &status); err != nil {
 			return err
 		}
@@ -77,17 +77,17 @@ func since(begin *time.Time, condition bool) {
 }
 
 // servesOnly reports whether this version of a running app gets all visitors.
-func servesOnly(a *AppStatus, version int) bool {
+func servesOnly(a *apitypes.AppStatus, version int) bool {
 	if a.Serving != nil {
 		return slices.Equal(a.Serving, []int{version})
 	}
-	return !slices.ContainsFunc(a.Places, func(p AppPlace) bool { // fallback: older nodes do not send Serving
+	return !slices.ContainsFunc(a.Places, func(p apitypes.AppPlace) bool { // fallback: older nodes do not send Serving
 		return p.Role == state.Back && p.Version != version && p.State == string(hostapi.Running)
 	})
 }
 
 // reasons returns what an app and the copies of its present version wait for.
-func reasons(a *AppStatus) []string {
+func reasons(a *apitypes.AppStatus) []string {
 	all := []string{a.Reason}
 	for _, p := range a.Places {
 		if p.Version == a.Version && p.Reason != "" && p.State != string(hostapi.Failed) {
@@ -98,7 +98,7 @@ func reasons(a *AppStatus) []string {
 }
 
 // failure describes the version that has failed, with its last lines if it has run.
-func failure(ctx context.Context, t feature.Terminal, a *AppStatus) string {
+func failure(ctx context.Context, t feature.Terminal, a *apitypes.AppStatus) string {
 	if a.Failed.Place == "" {
 		return apitypes.FailureText(a.Failed, a.Version)
 	}
@@ -106,9 +106,11 @@ func failure(ctx context.Context, t feature.Terminal, a *AppStatus) string {
 }
 
 // answersAtName reports whether an app answers at its name below the fleet's domain. It is true for a fleet without a domain.
-func answersAtName(a *AppStatus) bool { return len(a.Domains) == 0 || a.Domains[0].State == "ready" }
+func answersAtName(a *apitypes.AppStatus) bool {
+	return len(a.Domains) == 0 || a.Domains[0].State == "ready"
+}
 
-func printRunning(t feature.Terminal, status *AppStatus) error {
+func printRunning(t feature.Terminal, status *apitypes.AppStatus) error {
 	if t.JSON() {
 		return t.PrintJSON(status)
 	}
@@ -133,7 +135,7 @@ func printRunning(t feature.Terminal, status *AppStatus) error {
 // lastLines returns the last lines that an app has written, or one copy of it if place is set. It returns "" for callers who may not read
 // them.
 func lastLines(ctx context.Context, t feature.Terminal, name, place string) string {
-	var all AppLines
+	var all apitypes.AppLines
 	query := url.Values{"limit": {strconv.Itoa(linesOfFault)}}
 	if place != "" {
 		query.Set("place", place)

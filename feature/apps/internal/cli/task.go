@@ -1,4 +1,4 @@
-package apps
+package cli
 
 import (
 	"cmp"
@@ -61,7 +61,7 @@ func followTask(ctx context.Context, t feature.Terminal, task *state.AppTask) er
 		if !loop.Sleep(ctx, followEvery) {
 			return ctx.Err()
 		}
-		var status AppStatus
+		var status apitypes.AppStatus
 		if err := t.Get(ctx, appPath(task.App), nil, &status); err != nil {
 			return err
 		}

@@ -1,4 +1,4 @@
-package apps
+package cli
 
 import (
 	"bytes"
@@ -85,7 +85,7 @@ func (c *runCmd) command(typed feature.Arguments) (*[]string, error) {
 }
 
 func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Arguments, mayCreate bool) error {
-	body := AppRequest{
+	body := apitypes.AppRequest{
 		Fronts: c.Fronts, Backs: c.Backs, Port: c.Port, Listen: c.Listen, CPU: c.CPU, Memory: int64(c.Memory), Disk: int64(c.Disk),
 		UnsetVariables: c.Unset, Health: c.Health, Timeout: int(math.Ceil(c.Timeout.Seconds())), StopFirst: c.StopFirst,
 		Sticky: c.Sticky, Worker: c.Worker, OwnHosts: c.OwnHosts, StopTimeout: int(math.Ceil(c.StopTimeout.Seconds())),
@@ -120,7 +120,7 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Argu
 	case name == "":
 		name = nameOf(c.Image)
 	}
-	var old AppStatus
+	var old apitypes.AppStatus
 	err = t.Get(ctx, appPath(name), nil, &old)
 	problem, refused := errors.AsType[*wire.Problem](err)
 	switch missing := refused && problem.Code == wire.CodeNotFound; {
@@ -141,7 +141,7 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Argu
 		}
 		body.Image, volumes = image.Digest, image.Volumes
 	}
-	var status AppStatus
+	var status apitypes.AppStatus
 	if err := t.Put(ctx, appPath(name), body, &status); err != nil {
 		return err
 	}
@@ -199,7 +199,7 @@ func variables(given []string) (map[string]string, error) {
 	return all, nil
 }
 
-func (c *runCmd) upload(ctx context.Context, t feature.Terminal, archive string) (stored StoredImage, err error) {
+func (c *runCmd) upload(ctx context.Context, t feature.Terminal, archive string) (stored apitypes.StoredImage, err error) {
 	f, err := os.Open(archive)
 	if err != nil {
 		return stored, err
@@ -218,12 +218,12 @@ func (c *scaleCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if c.Fronts == 0 && c.Backs == 0 {
 		return errors.New("give --fronts, --backs or both; \"palisade app stop\" ends an app")
 	}
-	var status AppStatus
-	if err := t.Put(ctx, appPath(c.Name), AppRequest{Fronts: c.Fronts, Backs: c.Backs}, &status); err != nil {
+	var status apitypes.AppStatus
+	if err := t.Put(ctx, appPath(c.Name), apitypes.AppRequest{Fronts: c.Fronts, Backs: c.Backs}, &status); err != nil {
 		return err
 	}
 	for end := time.Now().Add(state.RoomFor); !placed(&status) && time.Now().Before(end) && loop.Sleep(ctx, askEvery); {
-		status = AppStatus{}
+		status = apitypes.AppStatus{}
 		if err := t.Get(ctx, appPath(c.Name), nil, &status); err != nil {
 			return fmt.Errorf("the app was changed, but its state is unknown: %w", err)
 		}
@@ -236,7 +236,7 @@ func (c *scaleCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 // placed reports whether all fronts and copies of an app have a host.
-func placed(a *AppStatus) bool {
+func placed(a *apitypes.AppStatus) bool {
 	count := map[state.Role]int{}
 	for _, p := range a.Places {
 		if p.State != "ending" && (p.Role == state.Front || p.Version == a.Version) {
@@ -254,7 +254,7 @@ type rollbackCmd struct {
 }
 
 func (c *rollbackCmd) Run(ctx context.Context, t feature.Terminal) error {
-	var status AppStatus
+	var status apitypes.AppStatus
 	body := apitypes.AppRollback{Version: c.Version, StopFirst: c.StopFirst}
 	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/rollback", body, &status); err != nil {
 		return err
@@ -274,7 +274,7 @@ func (c *transferCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if err != nil {
 		return err
 	}
-	var status AppStatus
+	var status apitypes.AppStatus
 	body := apitypes.AppTransfer{Account: c.Account, Environment: environment}
 	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/transfer", body, &status); err != nil {
 		return err

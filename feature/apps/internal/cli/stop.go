@@ -1,4 +1,4 @@
-package apps
+package cli
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 )
 
 type stopCmd struct {
@@ -71,8 +72,8 @@ type restartCmd struct {
 }
 
 func (c *restartCmd) Run(ctx context.Context, t feature.Terminal) error {
-	var status AppStatus
-	if err := t.Put(ctx, appPath(c.Name), AppRequest{Restart: true, StopFirst: c.StopFirst}, &status); err != nil {
+	var status apitypes.AppStatus
+	if err := t.Put(ctx, appPath(c.Name), apitypes.AppRequest{Restart: true, StopFirst: c.StopFirst}, &status); err != nil {
 		return err
 	}
 	return await(ctx, t, &status, c.Wait)

@@ -1,4 +1,4 @@
-package apps
+package cli
 
 import (
 	"context"
@@ -46,11 +46,11 @@ func (c *linkCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if err != nil {
 		return err
 	}
-	if err := t.Put(ctx, appPath(c.Name), AppRequest{Link: asked}, nil); err != nil || c.Wait == 0 {
+	if err := t.Put(ctx, appPath(c.Name), apitypes.AppRequest{Link: asked}, nil); err != nil || c.Wait == 0 {
 		return err
 	}
 	for end := time.Now().Add(c.Wait); loop.Sleep(ctx, askEvery); {
-		var status AppStatus
+		var status apitypes.AppStatus
 		if err := t.Get(ctx, appPath(c.Name), nil, &status); err != nil {
 			return err
 		}
@@ -76,7 +76,7 @@ type unlinkCmd struct {
 }
 
 func (c *unlinkCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return t.Put(ctx, appPath(c.Name), AppRequest{Unlink: []string{c.Link}}, nil)
+	return t.Put(ctx, appPath(c.Name), apitypes.AppRequest{Unlink: []string{c.Link}}, nil)
 }
 
 func showLinks(t feature.Terminal, links []apitypes.AppLink) error {

@@ -1,4 +1,4 @@
-package apps
+package cli
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 )
 
 type usageCmd struct {
@@ -18,12 +19,12 @@ type usageCmd struct {
 
 func (c *usageCmd) Run(ctx context.Context, t feature.Terminal) error {
 	query := map[string]string{"month": c.Month, "account": c.Account}
-	return feature.Show(ctx, t, "/v1/app-usage", query, func(all *UsageList) error {
+	return feature.Show(ctx, t, "/v1/app-usage", query, func(all *apitypes.UsageList) error {
 		head := []string{"ACCOUNT", "APP", "CORE-HOURS", "GIB-HOURS", "SENT"}
-		row := func(u *UsedThere) []string { return []string{u.Account, u.App} }
+		row := func(u *apitypes.UsedThere) []string { return []string{u.Account, u.App} }
 		if c.Hosts {
 			head = append([]string{"OWNER", "HOST", "NAME"}, head[1:]...)
-			row = func(u *UsedThere) []string { return []string{u.Owner, u.Host, u.HostName, u.App} }
+			row = func(u *apitypes.UsedThere) []string { return []string{u.Owner, u.Host, u.HostName, u.App} }
 		}
 		var rows [][]string
 		var sums []hostapi.Usage

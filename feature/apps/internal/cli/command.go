@@ -1,111 +1,26 @@
-package apps
+// Package cli has the commands "palisade app" and "palisade host". They reach the fleet only through its API.
+package cli
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/internal/text"
 )
 
-// commands is the value for feature.Feature.Commands.
-type commands struct {
+// Commands is the value for feature.Feature.Commands.
+type Commands struct {
 	Host hostCmd `cmd:"" help:"Machines that others own and lend to the fleet, to run apps."`
 	App  appCmd  `cmd:"" help:"Web apps that run on lent machines."`
-}
-
-type hostCmd struct {
-	Invite inviteCmd     `cmd:"" help:"Make a token with which one machine can join."`
-	Ls     hostLsCmd     `cmd:"" aliases:"list" list:"heard" help:"List the hosts."`
-	Set    hostSetCmd    `cmd:"" several:"" help:"Mark a host as your own."`
-	Rm     hostRemoveCmd `cmd:"" aliases:"remove" help:"Remove a host, once others have taken over its apps."`
-	host.Commands
-}
-
-type inviteCmd struct {
-	Role    string `enum:"back,front" default:"back" help:"A back runs apps. A front reads all that visitors send: it must be trusted."`
-	Owner   string `placeholder:"WORD" help:"Who owns the machine: two copies of an app never run with one owner."`
-	Address string `placeholder:"IP" help:"Of a front: where visitors reach it. By default the address from which it joins."`
-}
-
-func (c *inviteCmd) Run(ctx context.Context, t feature.Terminal) error {
-	body := map[string]string{"role": c.Role, "owner": c.Owner, "address": c.Address}
-	for name, value := range body {
-		if value == "" {
-			delete(body, name)
-		}
-	}
-	var invitation Invited
-	if err := t.Send(ctx, http.MethodPost, "/v1/hosts", body, &invitation); err != nil {
-		return err
-	}
-	if t.JSON() {
-		return t.PrintJSON(invitation)
-	}
-	t.Note("Type this as root on the machine. It works once, until %s:\n", text.Time(invitation.Until))
-	return t.PrintText("palisade host join " + invitation.Token + "\n")
-}
-
-type hostLsCmd struct{}
-
-func (*hostLsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/hosts", nil, func(all *HostList) error {
-		var rows [][]string
-		for _, h := range all.Items {
-			heard, address := "never", ""
-			if h.Heard != nil {
-				heard = time.Since(*h.Heard).Round(time.Second).String() + " ago"
-			}
-			if h.Address.IsValid() {
-				address = h.Address.String()
-			}
-			if h.Own {
-				h.Owner = strings.TrimSpace(h.Owner + " (own)")
-			}
-			rows = append(rows, []string{h.ID, h.Name, h.Role, h.State, h.Owner, address, offerText(h.Free), offerText(h.Offer), heard,
-				strings.Join(h.Apps, " ")})
-		}
-		return t.PrintTable([]string{"ID", "NAME", "ROLE", "STATE", "OWNER", "ADDRESS", "FREE", "LENT", "HEARD", "APPS"}, rows)
-	})
-}
-
-// offerText returns cores, memory and disk in a few characters.
-func offerText(o hostapi.Offer) string {
-	if o == (hostapi.Offer{}) {
-		return ""
-	}
-	return fmt.Sprintf("%s cores, %s, %s", strconv.FormatFloat(o.CPU, 'f', -1, 32), host.Size(o.Memory), host.Size(o.Disk))
-}
-
-type hostRemoveCmd struct {
-	ID  string `arg:"" help:"Host."`
-	Now bool   `help:"Do not wait until others have taken over its apps."`
-
-	DeleteVolumes bool `help:"With --now: remove it even if the volumes of apps are lost with it."`
-}
-
-func (c *hostRemoveCmd) Run(ctx context.Context, t feature.Terminal) error {
-	path := "/v1/hosts/" + url.PathEscape(c.ID)
-	switch {
-	case c.Now && c.DeleteVolumes:
-		path += "?now=true&delete_volumes=true"
-	case c.Now:
-		path += "?now=true"
-	case c.DeleteVolumes:
-		return errors.New("--delete-volumes needs --now; without both, the host hands its volumes over")
-	}
-	return t.Send(ctx, http.MethodDelete, path, nil, nil)
 }
 
 type appCmd struct {
@@ -134,7 +49,7 @@ func appPath(name string) string { return "/v1/apps/" + url.PathEscape(name) }
 type appLsCmd struct{}
 
 func (*appLsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/apps", nil, func(all *AppList) error {
+	return feature.Show(ctx, t, "/v1/apps", nil, func(all *apitypes.AppList) error {
 		var rows [][]string
 		for _, a := range all.Items {
 			fronts, backs := countRunning(&a)
@@ -148,7 +63,7 @@ func (*appLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 // countRunning returns how many fronts and backs of the present version run.
-func countRunning(a *AppStatus) (fronts, backs int) {
+func countRunning(a *apitypes.AppStatus) (fronts, backs int) {
 	for _, p := range a.Places {
 		switch {
 		case p.State != string(hostapi.Running):
@@ -166,7 +81,7 @@ type showCmd struct {
 }
 
 func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, appPath(c.Name), nil, func(a *AppStatus) error {
+	return feature.Show(ctx, t, appPath(c.Name), nil, func(a *apitypes.AppStatus) error {
 		l := a.Limits
 		if err := t.PrintTable([]string{"FIELD", "VALUE"}, [][]string{
 			{"state", a.State}, {"reason", a.Reason}, {"addresses", strings.Join(a.Addresses, " ")}, {"account", a.Account}, {"image", a.Image},

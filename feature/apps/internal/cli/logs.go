@@ -1,4 +1,4 @@
-package apps
+package cli
 
 import (
 	"context"
@@ -54,7 +54,7 @@ func (c *logsCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return nil
 }
 
-func printLines(t feature.Terminal, lines AppLines) error {
+func printLines(t feature.Terminal, lines apitypes.AppLines) error {
 	if t.JSON() {
 		return t.PrintJSON(lines)
 	}
@@ -75,7 +75,7 @@ type logReader struct {
 }
 
 // read returns the newest lines that it has not returned before, at most limit of them; 0 for all.
-func (r *logReader) read(ctx context.Context, limit int) (AppLines, error) {
+func (r *logReader) read(ctx context.Context, limit int) (apitypes.AppLines, error) {
 	page, err := r.pages(ctx, limit)
 	if err != nil || len(page.Items) == 0 {
 		return page, err
@@ -86,14 +86,14 @@ func (r *logReader) read(ctx context.Context, limit int) (AppLines, error) {
 	if since := page.Items[len(page.Items)-1].Time.Add(-lateLines); since.After(r.since) {
 		r.since = since
 	}
-	page.Items = slices.DeleteFunc(page.Items, func(l AppLine) bool { return l.Number != 0 && l.Number <= r.printed[l.Place] })
+	page.Items = slices.DeleteFunc(page.Items, func(l apitypes.AppLine) bool { return l.Number != 0 && l.Number <= r.printed[l.Place] })
 	for _, l := range page.Items {
 		r.printed[l.Place] = l.Number
 	}
 	return page, nil
 }
 
-func (r *logReader) pages(ctx context.Context, limit int) (AppLines, error) {
+func (r *logReader) pages(ctx context.Context, limit int) (apitypes.AppLines, error) {
 	query := url.Values{"limit": {strconv.Itoa(limit)}}
 	if limit == 0 {
 		query.Set("limit", strconv.Itoa(apitypes.MaxLines))
@@ -104,11 +104,11 @@ func (r *logReader) pages(ctx context.Context, limit int) (AppLines, error) {
 	if r.place != "" {
 		query.Set("place", r.place)
 	}
-	var later []AppLine
+	var later []apitypes.AppLine
 	for {
-		var page AppLines
+		var page apitypes.AppLines
 		if err := r.t.Get(ctx, appPath(r.app)+"/logs", query, &page); err != nil {
-			return AppLines{}, err
+			return apitypes.AppLines{}, err
 		}
 		page.Items = append(page.Items, later...)
 		if limit != 0 || page.Next == nil {

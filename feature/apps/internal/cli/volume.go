@@ -1,4 +1,4 @@
-package apps
+package cli
 
 import (
 	"context"
@@ -90,7 +90,7 @@ func (c *volumeLoadCmd) Run(ctx context.Context, t feature.Terminal) error {
 // awaitJob waits until a job for the volume of an app has ended. Meanwhile it prints what the app waits for.
 func awaitJob(ctx context.Context, t feature.Terminal, app, job string) error {
 	for shown, seen := "", false; loop.Sleep(ctx, askEvery); {
-		var status AppStatus
+		var status apitypes.AppStatus
 		if err := t.Get(ctx, appPath(app), nil, &status); err != nil {
 			return err
 		}
