@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/domain"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -16,11 +17,11 @@ import (
 )
 
 // appDomains returns the names of an app, the fleet's own first. waits is the leader's answer to askWaits.
-func (p *snapshot) appDomains(a *state.App, waits map[string]string) []AppDomain {
+func appDomains(p *live.Snapshot, a *state.App, waits map[string]string) []AppDomain {
 	ready := map[string]bool{}
 	for _, place := range p.OfApp[a.ID] {
-		for _, d := range p.contacts[place.Host].Places[place.ID].Domains {
-			ready[d.Name] = ready[d.Name] || d.Secure && p.runs(place)
+		for _, d := range p.Contacts[place.Host].Places[place.ID].Domains {
+			ready[d.Name] = ready[d.Name] || d.Secure && p.Runs(place)
 		}
 	}
 	names := p.Names(a)
@@ -38,7 +39,7 @@ func (p *snapshot) appDomains(a *state.App, waits map[string]string) []AppDomain
 		dns := waits[forDNS+record]
 		d := AppDomain{Name: name, State: "ready", Reason: cmp.Or(dns, waits[forCertificate+p.CertificateOf(name)])}
 		certificate := p.Certificates[p.CertificateOf(name)]
-		if dns != "" || !ready[name] || certificate != nil && p.now.After(certificate.Until) {
+		if dns != "" || !ready[name] || certificate != nil && p.Now.After(certificate.Until) {
 			d.State = "waiting"
 		}
 		if of := p.Domains[name]; of != nil && of.Proven.IsZero() {
@@ -108,7 +109,7 @@ func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInpu
 	}
 	out := &domainOutput{WriteHeaders: httpapi.Wrote(res, res.Object.Revision)}
 	p := s.present(ctx)
-	for _, listed := range p.appDomains(a, nil) {
+	for _, listed := range appDomains(p, a, nil) {
 		if listed.Name == name {
 			out.Body = listed
 		}

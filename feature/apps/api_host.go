@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -23,13 +24,13 @@ func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (
 	for _, h := range p.Hosts {
 		listed := ListedHost{
 			ID: h.ID, Name: h.Name, Role: h.Role, State: h.State, Owner: h.Owner, Address: h.Address,
-			Offer: h.Offer, Free: p.left(h), Runtime: h.Runtime, Apps: []string{}, Own: h.Own,
+			Offer: h.Offer, Free: p.Left(h), Runtime: h.Runtime, Apps: []string{}, Own: h.Own,
 			Usage: sum(used, func(u *UsedThere) bool { return u.Host == h.ID }),
 		}
-		if heard := p.contacts[h.ID].Heard; !heard.IsZero() {
+		if heard := p.Contacts[h.ID].Heard; !heard.IsZero() {
 			listed.Heard = &heard
 		}
-		if h.State == state.Ready && !p.heard(h.ID) {
+		if h.State == state.Ready && !p.Heard(h.ID) {
 			listed.State = "silent"
 		}
 		for _, place := range p.OnHost[h.ID] {
@@ -42,8 +43,8 @@ func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (
 }
 
 // present returns all hosts and apps as they are now.
-func (s *service) present(ctx context.Context) *snapshot {
-	return &snapshot{Catalog: state.ReadAll(s.node.View()), contacts: s.contacts.current(ctx), now: s.node.Now()}
+func (s *service) present(ctx context.Context) *live.Snapshot {
+	return &live.Snapshot{Catalog: state.ReadAll(s.node.View()), Contacts: s.contacts.Current(ctx), Now: s.node.Now()}
 }
 
 type inviteInput struct{ Body Invitation }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -111,7 +112,7 @@ func addressIn(vm *fsm.VM, chosen netip.Addr) (netip.Addr, error) {
 }
 
 // linksOf returns the links of an app, with what the nodes of their VMs say.
-func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *snapshot, a *state.App) (all []apitypes.AppLink) {
+func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *live.Snapshot, a *state.App) (all []apitypes.AppLink) {
 	v := f.View()
 	for _, l := range a.Links {
 		vm := state.LinkedVM(v, a, l)
@@ -119,13 +120,13 @@ func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *snapshot, a *
 			continue
 		}
 		shown := apitypes.AppLink{Name: l.Name, VM: l.VM, Address: l.Address, Ports: l.Ports, From: a.Network, State: "waiting"}
-		policy, _ := linkPolicy(v, a, l, p.now)
+		policy, _ := linkPolicy(v, a, l, p.Now)
 		switch {
 		case len(policy.Ports) < len(l.Ports):
 			shown.State, shown.Reason = "blocked", "a block holds on the VM, or on one of these ports"
 		case vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating:
 			shown.Reason = "the VM is " + string(vm.State)
-		case slices.ContainsFunc(p.OfApp[a.ID], func(place *state.Place) bool { return p.outdated(a, place) }):
+		case slices.ContainsFunc(p.OfApp[a.ID], func(place *state.Place) bool { return p.Outdated(a, place) }):
 			shown.Reason = "a host of the app runs an earlier version of Palisade"
 		default:
 			if shown.Reason = askLink(ctx, f, vm.Node, state.LinkID(a, l)); shown.Reason == "" {

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 )
@@ -62,11 +63,11 @@ func askLeader(ctx context.Context, f httpapi.Fleet) (answer leaderAnswer) {
 	return answer
 }
 
-func (s *service) status(p *snapshot, a *state.App, leader leaderAnswer) AppStatus {
+func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) AppStatus {
 	out := AppStatus{
-		Name: a.ID, Account: a.Account, State: "starting", Addresses: []string{}, Fronts: p.frontsOf(a), Backs: a.Backs, Image: a.Image.Digest,
+		Name: a.ID, Account: a.Account, State: "starting", Addresses: []string{}, Fronts: p.FrontsOf(a), Backs: a.Backs, Image: a.Image.Digest,
 		Version: a.Version, Port: a.Port, Limits: a.Limits, Variables: a.Variables, Places: []AppPlace{}, Reason: leader.short[a.ID],
-		Domains: p.appDomains(a, leader.waits), Failed: a.Failed, Serving: []int{}, Earlier: versionsOf(p.Earlier(a)),
+		Domains: appDomains(p, a, leader.waits), Failed: a.Failed, Serving: []int{}, Earlier: versionsOf(p.Earlier(a)),
 		Health: cmp.Or(a.Health, hostapi.HealthPort), Timeout: int(hostapi.TimeoutOf(a.Timeout).Seconds()), Sticky: a.Sticky,
 		Worker: a.Worker, Command: a.Command, Volume: volumeStatus(p.Catalog, a), StopTimeout: a.StopTimeout, OwnHosts: a.OwnHosts,
 	}
@@ -75,15 +76,15 @@ func (s *service) status(p *snapshot, a *state.App, leader leaderAnswer) AppStat
 		if a.Disowns(place) {
 			continue
 		}
-		shown := p.show(place)
+		shown := show(p, place)
 		out.Places = append(out.Places, shown)
 		if shown.State == string(hostapi.Failed) && failed == "" {
 			failed = fmt.Sprintf("%s on host %s: %s", state.RoleOf(place.Front), place.Host, shown.Reason)
 		}
-		if !place.Front || !p.runs(place) {
+		if !place.Front || !p.Runs(place) {
 			continue
 		}
-		if a.Sticky && a.Backs > 1 && p.lastReport(place).Level == 0 {
+		if a.Sticky && a.Backs > 1 && p.LastReport(place).Level == 0 {
 			out.Reason = cmp.Or(out.Reason, "a front runs an earlier version of Palisade, which does not keep visitors with one copy")
 		}
 		for _, at := range p.Hosts[place.Host].Addresses() {
@@ -91,8 +92,8 @@ func (s *service) status(p *snapshot, a *state.App, leader leaderAnswer) AppStat
 				out.Addresses = append(out.Addresses, "http://"+net.JoinHostPort(at.String(), strconv.Itoa(int(a.Listen)))+"/")
 			}
 		}
-		for _, b := range p.lastReport(place).Backs {
-			if back := p.Places[b.ID]; b.Up && !b.Drain && back != nil && !back.Trial && p.runs(back) && !a.Disowns(back) {
+		for _, b := range p.LastReport(place).Backs {
+			if back := p.Places[b.ID]; b.Up && !b.Drain && back != nil && !back.Trial && p.Runs(back) && !a.Disowns(back) {
 				serves, out.Serving = true, append(out.Serving, back.Version)
 			}
 		}
@@ -124,27 +125,27 @@ func (s *service) status(p *snapshot, a *state.App, leader leaderAnswer) AppStat
 	case failed != "":
 		out.State, out.Reason = "failed", failed
 	}
-	p.addTasks(&out, a)
+	addTasks(p, &out, a)
 	return out
 }
 
-func (p *snapshot) show(place *state.Place) AppPlace {
-	_, known := p.contacts[place.Host].Places[place.ID]
-	report := p.lastReport(place)
+func show(p *live.Snapshot, place *state.Place) AppPlace {
+	_, known := p.Contacts[place.Host].Places[place.ID]
+	report := p.LastReport(place)
 	out := AppPlace{ID: place.ID, Host: place.Host, Role: state.RoleOf(place.Front), State: string(report.State),
 		Reason: report.Reason, Version: place.Version, Used: report.Used}
 	if h := p.Hosts[place.Host]; h != nil {
 		out.HostName = h.Name
 	}
 	switch {
-	case !p.heard(place.Host):
+	case !p.Heard(place.Host):
 		out.State = "silent"
 	case !place.Drain.IsZero():
 		out.State = "ending"
 	case !known:
 		out.State = "waiting"
-	case place.Trial && p.works(place):
-		out.Reason = cmp.Or(out.Reason, fmt.Sprintf("it gets visitors once it has been healthy for %v", stableAfter))
+	case place.Trial && p.Works(place):
+		out.Reason = cmp.Or(out.Reason, fmt.Sprintf("it gets visitors once it has been healthy for %v", live.StableAfter))
 	}
 	return out
 }

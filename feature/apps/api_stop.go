@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -49,8 +50,8 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 	if f.Customer(ctx) == "" && in.Account == "" {
 		a.Revision = 0
 	}
-	p := &snapshot{Catalog: c, contacts: s.contacts.current(ctx), now: s.node.Now()}
-	ops := p.endOps(a, endOptions{DeleteVolumes: in.DeleteVolumes, FreeName: in.FreeName})
+	p := &live.Snapshot{Catalog: c, Contacts: s.contacts.Current(ctx), Now: s.node.Now()}
+	ops := endOps(p, a, endOptions{DeleteVolumes: in.DeleteVolumes, FreeName: in.FreeName})
 	if len(ops) == 0 {
 		return &stopOutput{httpapi.Wrote(fsm.Result{Index: v.Index()}, 0)}, nil
 	}
@@ -68,14 +69,14 @@ type endOptions struct {
 }
 
 // endOps returns the ops for a request to end an app, which may have been stopped before.
-func (p *snapshot) endOps(a *state.App, in endOptions) (ops []fsm.Op) {
+func endOps(p *live.Snapshot, a *state.App, in endOptions) (ops []fsm.Op) {
 	running := a.Ended.IsZero()
 	if running {
 		ops = append(ops, fsm.DeleteObject{Kind: state.KindApp, ID: a.ID, IfRevision: a.Revision})
 	}
 	if running && !in.FreeName {
 		ended := *a
-		ended.Ended, ended.Sealed, ended.Variables = p.now, nil, nil
+		ended.Ended, ended.Sealed, ended.Variables = p.Now, nil, nil
 		ops = append(ops, feature.PutObject(state.KindEnded, a.ID, ended, 0))
 	}
 	if ended := p.Ended[a.ID]; in.FreeName && ended != nil {
@@ -85,7 +86,7 @@ func (p *snapshot) endOps(a *state.App, in endOptions) (ops []fsm.Op) {
 		ops = append(ops, fsm.DeleteObject{Kind: state.KindVolume, ID: a.ID, IfRevision: v.Revision})
 	}
 	if running && !in.DeleteVolumes {
-		ops = append(ops, p.keepOps(a)...)
+		ops = append(ops, keepOps(p, a)...)
 	}
 	if in.DeleteVolumes {
 		for _, v := range p.KeptOf(a.ID, a.Account) {
@@ -96,19 +97,19 @@ func (p *snapshot) endOps(a *state.App, in endOptions) (ops []fsm.Op) {
 }
 
 // keepOps returns the ops that keep the volume of an app that is stopped now.
-func (p *snapshot) keepOps(a *state.App) []fsm.Op {
+func keepOps(p *live.Snapshot, a *state.App) []fsm.Op {
 	v := p.VolumeOf(a)
-	kept := v.Keep(a, p.now)
+	kept := v.Keep(a, p.Now)
 	// Its time begins anew, and its revision guards against a plan that reuses it meanwhile.
 	if awaited := awaitedBy(p.Catalog, a); awaited != nil {
 		*kept = *awaited
-		kept.Kept.Since, kept.Kept.Until = p.now, time.Time{}
+		kept.Kept.Since, kept.Kept.Until = p.Now, time.Time{}
 	}
 	if kept.Place == "" {
 		return nil
 	}
-	if place := p.Places[kept.Place]; kept.Saved.Digest != "" || place != nil && p.heard(place.Host) {
-		kept.Kept.Until = p.now.Add(state.KeepVolumeFor)
+	if place := p.Places[kept.Place]; kept.Saved.Digest != "" || place != nil && p.Heard(place.Host) {
+		kept.Kept.Until = p.Now.Add(state.KeepVolumeFor)
 	}
 	return []fsm.Op{kept.Put(state.KeptID(kept.Place))}
 }

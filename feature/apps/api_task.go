@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -87,7 +88,7 @@ func (s *service) cancelTask(ctx context.Context, f httpapi.Fleet, in *stopInput
 }
 
 // addTasks adds the tasks of an app to its status, and what App.Before means for the app.
-func (p *snapshot) addTasks(out *AppStatus, a *state.App) {
+func addTasks(p *live.Snapshot, out *AppStatus, a *state.App) {
 	for _, t := range p.TasksOf(a) {
 		out.Tasks = append(out.Tasks, *t)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/cli"
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/logstore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -98,7 +99,7 @@ type service struct {
 	node     feature.Node
 	cfg      *Config
 	catalogs *state.Cache
-	contacts *contacts
+	contacts *live.Tracker
 	logs     *logstore.Store
 	images   *imagestore.Store
 	placer   *placer
@@ -125,7 +126,7 @@ func New() feature.Feature {
 				{Name: "usage", Run: s.counter.Run}},
 			Restrictions: []restrict.Any{s.linker.restriction()},
 			Answers:      answers,
-			Reported:     nodereport.Contribution{Sections: []nodereport.Section{contactsSection()}},
+			Reported:     nodereport.Contribution{Sections: []nodereport.Section{live.Section()}},
 			Blobs:        []filestore.Blobs{s.blobs()},
 			Problems: []feature.Problem{{
 				Code: "app_short", Severity: fsm.Warning, After: time.Minute, Advice: "See palisade app show and palisade host ls.",
@@ -153,7 +154,7 @@ func New() feature.Feature {
 }
 
 func newService(n feature.Node, cfg *Config) *service {
-	s := &service{node: n, cfg: cfg, catalogs: state.NewCache(n, cfg.endpoints()), contacts: newContacts(n)}
+	s := &service{node: n, cfg: cfg, catalogs: state.NewCache(n, cfg.endpoints()), contacts: live.NewTracker(n)}
 	s.logs = logstore.New(filepath.Join(n.DataDir, "apps", "logs"))
 	s.images = imagestore.New(filepath.Join(n.DataDir, imagestore.Dir), n, cfg.MaxImageBytes)
 	s.placer = newPlacer(n, cfg.Network, s.catalogs, s.contacts)
@@ -165,7 +166,7 @@ func newService(n feature.Node, cfg *Config) *service {
 
 func (s *service) answerTo(answers map[string]fsm.Answerer) {
 	add := func(topic string, a fsm.Answerer) { answers[topic] = a }
-	add(askContacts.By(s.contacts.answer))
+	add(live.AskContacts.By(s.contacts.Answer))
 	add(logstore.AskLines.By(s.logs.Answer))
 	add(imagestore.AskPart.By(s.images.Answer))
 	add(askReasons.By(s.placer.answer))

@@ -136,7 +136,7 @@ func (i *issuer) issue(ctx context.Context, c *state.Catalog, name string, hosts
 // answer answers askWaits. It returns nil unless this node leads.
 func (i *issuer) answered(ctx context.Context, c *state.Catalog) map[string]bool {
 	names := map[string]bool{}
-	for host, contact := range i.contacts.reported(ctx) {
+	for host, contact := range i.contacts.Reported(ctx) {
 		for _, p := range c.OnHost[host] {
 			for _, d := range contact.Places[p.ID].Domains {
 				names[d.Name] = true

@@ -6,57 +6,23 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
-// heard reports whether a host has called lately.
-func (p *snapshot) heard(host string) bool { return p.silence(host) < silentAfter }
-
-// lost reports whether a host has been silent for so long that it is replaced.
-func (p *snapshot) lost(host string) bool { return p.silence(host) > replaceAfter }
-
-func (p *snapshot) silence(host string) time.Duration {
-	last := p.contacts[host].Heard
-	if last.Before(p.began) {
-		last = p.began
-	}
-	return p.now.Sub(last)
-}
-
-// lastReport returns the last report of a host about a place.
-func (p *snapshot) lastReport(place *state.Place) hostapi.Place {
-	report := p.contacts[place.Host].Places[place.ID]
-	if place.Volume > 0 && report.Version != place.Version && report.Version != 0 { // it is about the version before
-		return hostapi.Place{ID: place.ID, State: hostapi.Starting, Level: report.Level}
-	}
-	return report
-}
-
-// runs reports whether a place serves, as its host says.
-func (p *snapshot) runs(place *state.Place) bool {
-	return place.Key != hostapi.Key{} && p.Hosts[place.Host] != nil && p.heard(place.Host) && p.lastReport(place).State == hostapi.Running
-}
-
 // pausedByOwner reports whether the owner of a host does not let a place run.
 func (p *plan) pausedByOwner(place *state.Place) bool {
-	report := p.lastReport(place)
+	report := p.LastReport(place)
 	return report.State == hostapi.Paused && !report.Suspended
 }
 
 // failsAlone reports whether an app fails on this host and runs on another: then the host is to blame, and not the app.
 func (p *plan) failsAlone(place *state.Place) bool {
-	return p.lastReport(place).State == hostapi.Failed && p.now.Sub(place.Made) > failsFor &&
+	return p.LastReport(place).State == hostapi.Failed && p.Now.Sub(place.Made) > failsFor &&
 		slices.ContainsFunc(p.OfApp[place.App], func(other *state.Place) bool {
-			return other.Front == place.Front && other.Version == place.Version && p.runs(other)
+			return other.Front == place.Front && other.Version == place.Version && p.Runs(other)
 		})
-}
-
-// outdated reports whether the process that runs a place is of a build that can't do what its app needs.
-func (p *snapshot) outdated(a *state.App, place *state.Place) bool {
-	return p.runs(place) && p.lastReport(place).Level < a.Level(place.Front)
 }
 
 // choose returns the host for another place of an app: the one with the most free memory among those that fit. good has the places of the
@@ -112,13 +78,13 @@ func (p *plan) unfit(a *state.App, h *state.Host, good []*state.Place) string {
 		return "leaving"
 	case !a.Trusts(h):
 		return "not the hoster's own"
-	case !p.heard(h.ID) || p.contacts[h.ID].Heard.IsZero():
+	case !p.Heard(h.ID) || p.Contacts[h.ID].Heard.IsZero():
 		return "silent"
 	case h.Role == state.Back && a.Arch != "" && h.Arch != a.Arch:
 		return "with another processor than " + a.Arch
-	case p.contacts[h.ID].Level < a.Level(h.Role == state.Front),
+	case p.Contacts[h.ID].Level < a.Level(h.Role == state.Front),
 		// One process runs all.
-		h.Role == state.Front && slices.ContainsFunc(p.OnHost[h.ID], func(place *state.Place) bool { return p.outdated(a, place) }):
+		h.Role == state.Front && slices.ContainsFunc(p.OnHost[h.ID], func(place *state.Place) bool { return p.Outdated(a, place) }):
 		return tooOld
 	}
 	for _, place := range p.OnHost[h.ID] {
@@ -139,7 +105,7 @@ func (p *plan) unfit(a *state.App, h *state.Host, good []*state.Place) string {
 		case h.Own && other.Own: // the hoster does not take all of his machines back at once
 		case h.Owner != "" && h.Owner == other.Owner:
 			return "of an owner who runs a copy already"
-		case sameHome(p.contacts[h.ID].From, p.contacts[place.Host].From):
+		case sameHome(p.Contacts[h.ID].From, p.Contacts[place.Host].From):
 			return "behind the same public address as another copy"
 		}
 	}
@@ -165,32 +131,13 @@ func sameHome(a, b netip.Addr) bool {
 	return err == nil && network.Contains(b)
 }
 
-// left returns the part of a host's offer that no app has yet.
-func (p *snapshot) left(h *state.Host) hostapi.Offer { return offerLeft(h, p.OnHost[h.ID]) }
-
-// offerLeft returns what a host would have free if it ran these places.
-func offerLeft(h *state.Host, places []*state.Place) hostapi.Offer {
-	left, images := h.Offer, map[string]bool{}
-	for _, place := range places {
-		if !place.Kept {
-			left.CPU -= place.Limits.CPU
-			left.Memory -= place.Limits.Memory
-		}
-		left.Disk -= place.Limits.Disk + place.Volume
-		if !images[place.Image.Digest] { // a host unpacks each image once
-			left.Disk, images[place.Image.Digest] = left.Disk-place.Image.Space(), true
-		}
-	}
-	return left
-}
-
 // lacks says which resource a host lacks for a copy of an app, "" if none. left is what the host has free.
 func (p *plan) lacks(h *state.Host, left hostapi.Offer, a *state.App) string {
 	l := a.Limits
 	l.Disk += a.Volume.Size
 	// The image of one of the app's own copies may be about to go, see leftWithout.
 	if !slices.ContainsFunc(p.OnHost[h.ID], func(place *state.Place) bool {
-		return place.Image.Digest == a.Image.Digest && (place.App != a.ID || left == p.left(h))
+		return place.Image.Digest == a.Image.Digest && (place.App != a.ID || left == p.Left(h))
 	}) {
 		l.Disk += a.Image.Space()
 	}

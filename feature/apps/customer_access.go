@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/domain"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -140,7 +141,7 @@ func (s *service) admitDomain(ctx context.Context, c *state.Catalog, a *state.Ap
 const noRoom = "the fleet has too few hosts that can run it now; ask for less, try --stop-first for a new version, or ask the hoster"
 
 // statusFor returns the status of an app as the caller may see it. A customer learns nothing about hosts, other apps and blocks.
-func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *snapshot, a *state.App, leader leaderAnswer) AppStatus {
+func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *live.Snapshot, a *state.App, leader leaderAnswer) AppStatus {
 	if f.Customer(ctx) == "" {
 		return s.status(p, a, leader)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/loop"
@@ -164,15 +165,15 @@ func TestANameIsReadyUntilItsCertificateEnds(t *testing.T) {
 	fleet.Apply(feature.PutObject(state.KindPlace, "p1", state.Place{App: "shop", Host: "f", Front: true, Key: hostapi.Key{1}}, 0))
 	reports := map[string]hostapi.Place{"p1": {State: hostapi.Running,
 		Domains: []hostapi.DomainState{{Name: "shop.apps.example.net", Secure: true}}}}
-	p := &snapshot{Catalog: state.ReadAll(fleet.View()), contacts: map[string]contact{"f": {Heard: now, Places: reports}}, now: now}
+	p := &live.Snapshot{Catalog: state.ReadAll(fleet.View()), Contacts: map[string]live.Contact{"f": {Heard: now, Places: reports}}, Now: now}
 	for job, state := range map[string]string{forCertificate: "ready", forDNS: "waiting"} {
-		all := p.appDomains(p.Apps["shop"], map[string]string{job + "apps.example.net": "because"})
+		all := appDomains(p, p.Apps["shop"], map[string]string{job + "apps.example.net": "because"})
 		if len(all) != 1 || all[0].State != state || all[0].Reason != "because" {
 			t.Errorf("with a fault of %s the app has %+v, want it %s", job, all, state)
 		}
 	}
 	p.Certificates["apps.example.net"].Until = now.Add(-time.Hour)
-	if all := p.appDomains(p.Apps["shop"], nil); all[0].State != "waiting" {
+	if all := appDomains(p, p.Apps["shop"], nil); all[0].State != "waiting" {
 		t.Errorf("with a certificate that has ended, the app has %+v", all)
 	}
 }

@@ -26,7 +26,7 @@ func (p *plan) forgetEnded() {
 	count := map[string]int{} // by account
 	for _, a := range slices.SortedFunc(maps.Values(p.Ended), func(x, y *state.App) int { return y.Ended.Compare(x.Ended) }) {
 		count[a.Account]++
-		if p.Apps[a.ID] != nil || p.now.Sub(a.Ended) > state.KeepName || count[a.Account] > maxResting {
+		if p.Apps[a.ID] != nil || p.Now.Sub(a.Ended) > state.KeepName || count[a.Account] > maxResting {
 			p.ops[a.ID] = append(p.ops[a.ID], fsm.DeleteObject{Kind: state.KindEnded, ID: a.ID, IfRevision: a.Revision})
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // stopShop does what "app stop" does.
 func (w *world) stopShop() {
 	p := w.snapshot()
-	w.Apply(fsm.Batch{Ops: p.endOps(p.Apps["shop"], endOptions{}), Atomic: true})
+	w.Apply(fsm.Batch{Ops: endOps(p, p.Apps["shop"], endOptions{}), Atomic: true})
 }
 
 func (w *world) skip(d time.Duration) {

@@ -24,7 +24,7 @@ func (s *service) files(ctx context.Context) error {
 	}
 	for c := s.catalogs.Now(); s.wait(ctx, c); { // it waits first, because the catalog lags behind the state
 		c = s.catalogs.Now()
-		s.contacts.forget(c.Hosts)
+		s.contacts.Forget(c.Hosts)
 		if err := s.logs.Clean(time.Now()); err != nil { // by the clock of this machine, which also sets the files' times
 			s.node.Log.Warn("old output of apps can't be deleted", "error", err)
 		}

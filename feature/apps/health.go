@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
@@ -29,11 +30,11 @@ func healthOrigins(c *state.Catalog, a *state.App, p *state.Place) (origins []st
 // notice one after the other that their database is back.
 func (p *plan) markSickAlone(copies []*state.Place) {
 	anyHealthy := slices.ContainsFunc(copies, func(place *state.Place) bool {
-		return p.works(place) && p.now.Sub(p.contacts[place.Host].Since[place.ID]) >= stableAfter
+		return p.Works(place) && p.Now.Sub(p.Contacts[place.Host].Since[place.ID]) >= live.StableAfter
 	})
 	for _, place := range copies {
-		alone := anyHealthy && p.lastReport(place).Sick
-		tooSoon := alone && p.now.Sub(place.Changed) < stableAfter // a host must not fill the log by changing its reports
+		alone := anyHealthy && p.LastReport(place).Sick
+		tooSoon := alone && p.Now.Sub(place.Changed) < live.StableAfter // a host must not fill the log by changing its reports
 		if alone == place.SickAlone || tooSoon {
 			continue
 		}

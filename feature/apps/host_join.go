@@ -55,7 +55,7 @@ func (s *service) join(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http
 	if err != nil {
 		return problem(err)
 	}
-	s.contacts.noteCall(id, addressOf(r), nil)
+	s.contacts.NoteCall(id, addressOf(r), nil)
 	return write(w, s.admitted(id, h.Role))
 }
 
@@ -133,8 +133,8 @@ func (s *service) report(ctx context.Context, f httpapi.Fleet, _ *struct{}, w ht
 		p.Backs, p.Domains = knownBacks(c, place, p.Backs), knownDomains(c, place, p.Domains)
 		places[p.ID] = p
 	}
-	s.contacts.noteLevel(host, q.Level)
-	s.contacts.noteCall(host, addressOf(r), places)
+	s.contacts.NoteLevel(host, q.Level)
+	s.contacts.NoteCall(host, addressOf(r), places)
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }

@@ -97,7 +97,7 @@ func (s *service) assignments(ctx context.Context, f httpapi.Fleet, in *afterInp
 	if err != nil {
 		return err
 	}
-	s.contacts.noteCall(host, addressOf(r), nil)
+	s.contacts.NoteCall(host, addressOf(r), nil)
 	end, timeout := time.After(hostapi.WaitFor), time.After(catchUpFor)
 	for {
 		seen := s.catalogs.Index() // read before the catalog, which is then at least as new

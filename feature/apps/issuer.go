@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/domain"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
@@ -59,7 +60,7 @@ type issuer struct {
 	node     feature.Node
 	cfg      issuerOptions
 	catalogs *state.Cache
-	contacts *contacts
+	contacts *live.Tracker
 
 	client  func() (*http.Client, error)
 	woke    chan struct{}
@@ -82,7 +83,7 @@ type job struct {
 }
 
 // newIssuer returns an issuer without jobs.
-func newIssuer(n feature.Node, cfg issuerOptions, catalogs *state.Cache, hosts *contacts) *issuer {
+func newIssuer(n feature.Node, cfg issuerOptions, catalogs *state.Cache, hosts *live.Tracker) *issuer {
 	return &issuer{node: n, cfg: cfg, catalogs: catalogs, contacts: hosts, woke: make(chan struct{}, 1), jobs: map[string]*job{},
 		client: sync.OnceValues(func() (*http.Client, error) { return domain.NewHTTP(cfg.ACMERoots) })}
 }

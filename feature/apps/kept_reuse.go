@@ -3,6 +3,7 @@ package apps
 import (
 	"cmp"
 
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
@@ -23,7 +24,7 @@ func awaitedBy(c *state.Catalog, a *state.App) *state.Volume {
 func (p *plan) fitsAgain(a *state.App, place *state.Place) bool {
 	h := p.Hosts[place.Host]
 	sameArch := a.Arch == "" || h.Arch == a.Arch
-	return sameArch && a.Trusts(h) && p.lacks(h, offerLeft(h, without(p.OnHost[h.ID], place)), a) == ""
+	return sameArch && a.Trusts(h) && p.lacks(h, live.OfferLeft(h, without(p.OnHost[h.ID], place)), a) == ""
 }
 
 // reuseKept makes a kept volume that of a new app.
@@ -31,11 +32,11 @@ func (p *plan) reuseKept(a *state.App, v, kept *state.Volume) {
 	place, archived := p.Places[kept.Place], kept.Saved.Digest != ""
 	switch {
 	case len(p.ops[state.KeptID(kept.Place)]) > 0 || kept.Job != nil: // a later plan sees the outcome, also if the data is gone
-	case v.Last.Fault != "" && p.now.Sub(v.Last.At) < failsFor:
+	case v.Last.Fault != "" && p.Now.Sub(v.Last.At) < failsFor:
 		p.explain(a, "no copy yet, because its kept volume could not be loaded: "+v.Last.Fault)
 	case archived && p.lostPlace(place):
-		v.Place, v.Made, v.Job = kept.Place, true, &state.VolumeJob{ID: state.NewID("j"), Asked: p.now, Archive: kept.Saved}
-	case archived && !p.heard(place.Host):
+		v.Place, v.Made, v.Job = kept.Place, true, &state.VolumeJob{ID: state.NewID("j"), Asked: p.Now, Archive: kept.Saved}
+	case archived && !p.Heard(place.Host):
 		p.explain(a, "no copy yet, because the host with its kept volume is silent")
 	case !p.fitsAgain(a, place):
 		p.explain(a, "no copy yet, because its kept volume must move to another host first")
@@ -57,7 +58,7 @@ func (p *plan) loadKept(a *state.App, v, kept *state.Volume) {
 	case v.Old == "":
 		p.placeVolume(a, v)
 	case p.lostPlace(place):
-		v.End(p.now, "its host is lost")
+		v.End(p.Now, "its host is lost")
 	default:
 		p.followJob(a, v, place)
 		if v.Job == nil && v.Last.Fault == "" {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
@@ -28,7 +29,7 @@ func TestTheArchiveOfAKeptVolumeStaysUntilAnotherHostHasLoadedIt(t *testing.T) {
 	kept.Saved.Digest = "sha256:1"
 	w.Apply(kept.Put(state.KeptID(kept.Place)))
 	w.off["a"] = true
-	w.skip(silentAfter)
+	w.skip(live.SilentAfter)
 	w.runAgain(kept)
 	w.pass(5 * time.Second)
 	for _, fault := range []string{"the disk is full", ""} {
@@ -51,7 +52,7 @@ func TestAStopThatCrossesTheReuseOfAVolumeKeepsIt(t *testing.T) {
 	w.runAgain(kept)
 	w.pass(time.Second) // the app gets its number
 	p := w.snapshot()
-	stop := p.endOps(p.Apps["shop"], endOptions{})
+	stop := endOps(p, p.Apps["shop"], endOptions{})
 	w.pass(time.Second)
 	w.Apply(fsm.Batch{Ops: stop, Atomic: true})
 	w.skip(time.Hour)
@@ -64,7 +65,7 @@ func TestFreeingANameSparesItsNextOwner(t *testing.T) {
 	w, _ := stoppedWithVolume(t)
 	w.Apply(feature.PutObject(state.KindEnded, "shop", state.App{Account: "ann", Ended: w.now}, 0))
 	p := w.snapshot()
-	free := p.endOps(p.Ended["shop"], endOptions{FreeName: true})
+	free := endOps(p, p.Ended["shop"], endOptions{FreeName: true})
 	w.Apply(feature.PutObject(state.KindEnded, "shop", state.App{Account: "bob", Ended: w.now}, 0))
 	w.Apply(fsm.Batch{Ops: free, Atomic: true})
 	if state.ReadAll(w.View()).Ended["shop"] == nil {

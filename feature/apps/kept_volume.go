@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
@@ -40,14 +41,14 @@ func (p *plan) reconcileKept(stored *state.Volume) {
 	v, id, place := *stored, state.KeptID(stored.Place), p.Places[stored.Place]
 	a := p.Apps[v.Kept.App]
 	awaited := a != nil && awaitedBy(p.Catalog, a) == stored
-	expired := !v.Kept.Until.IsZero() && p.now.After(v.Kept.Until) && v.Job == nil && !awaited && !p.LegalHold[v.Kept.Account]
+	expired := !v.Kept.Until.IsZero() && p.Now.After(v.Kept.Until) && v.Job == nil && !awaited && !p.LegalHold[v.Kept.Account]
 	onHost, archived := place != nil && p.Hosts[place.Host] != nil, v.Saved.Digest != ""
 	if expired || !onHost && !archived {
 		p.ops[id] = p.DeleteKept(stored)
 		return
 	}
-	if archived || p.contacts[place.Host].Heard.After(v.Kept.Since) {
-		v.Kept.Until = cmp.Or(v.Kept.Until, p.now.Add(state.KeepVolumeFor))
+	if archived || p.Contacts[place.Host].Heard.After(v.Kept.Since) {
+		v.Kept.Until = cmp.Or(v.Kept.Until, p.Now.Add(state.KeepVolumeFor))
 	}
 	if onHost {
 		p.followKept(&v, place, p.Hosts[place.Host].State != state.Ready || awaited && !p.fitsAgain(a, place))
@@ -59,19 +60,19 @@ func (p *plan) reconcileKept(stored *state.Volume) {
 
 // followKept ends a save that has failed. If the volume must leave its host, it has it saved, and then removes its place.
 func (p *plan) followKept(v *state.Volume, place *state.Place, mustLeave bool) {
-	report := p.lastReport(place)
+	report := p.LastReport(place)
 	v.Made = v.Made || report.Volume.Exists
 	switch {
 	case v.Job != nil && report.Volume.Job == v.Job.ID && report.Volume.Fault != "":
-		v.End(p.now, report.Volume.Fault)
-	case v.Job != nil && (p.lost(place.Host) || p.now.Sub(v.Job.Asked) > jobTime):
-		v.End(p.now, "its host is lost, or has taken too long")
+		v.End(p.Now, report.Volume.Fault)
+	case v.Job != nil && (p.Lost(place.Host) || p.Now.Sub(v.Job.Asked) > jobTime):
+		v.End(p.Now, "its host is lost, or has taken too long")
 	case v.Job != nil || !mustLeave:
-	case v.Saved.Digest != "" && p.now.Sub(v.Last.At) < silentAfter: // other nodes are still fetching the archive
+	case v.Saved.Digest != "" && p.Now.Sub(v.Last.At) < live.SilentAfter: // other nodes are still fetching the archive
 	case v.Saved.Digest != "", !v.Made && report.State == hostapi.Paused:
 		p.remove(state.KeptID(place.ID), place)
-	case p.heard(place.Host) && p.now.Sub(v.Last.At) > failsFor:
-		v.Job = &state.VolumeJob{ID: state.NewID("j"), Asked: p.now}
+	case p.Heard(place.Host) && p.Now.Sub(v.Last.At) > failsFor:
+		v.Job = &state.VolumeJob{ID: state.NewID("j"), Asked: p.Now}
 	}
 }
 
@@ -84,7 +85,7 @@ func (p *plan) keepReplaced(a *state.App, before, now *state.Volume) {
 	if loaded := now.Job == nil && now.Place != old.ID; !loaded || before.Job.Move {
 		return
 	}
-	kept := before.Keep(a, p.now)
+	kept := before.Keep(a, p.Now)
 	kept.Kept.Replaced = true
 	p.ops[a.ID] = append(p.ops[a.ID], kept.Put(state.KeptID(old.ID)))
 	p.OfApp[a.ID] = without(p.OfApp[a.ID], old)

@@ -27,7 +27,7 @@ func (p *plan) summary() *summary {
 		figures := appFigures{name: a.ID, account: a.Account}
 		if p.Stopped[a.Account] == nil {
 			figures.wanted = a.Backs
-			figures.healthy = len(slices.DeleteFunc(p.serving(a), func(place *state.Place) bool { return !p.works(place) }))
+			figures.healthy = len(slices.DeleteFunc(p.serving(a), func(place *state.Place) bool { return !p.Works(place) }))
 		}
 		s.apps = append(s.apps, figures)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
@@ -32,7 +33,7 @@ type placer struct {
 	node     feature.Node
 	network  netip.Prefix
 	catalogs *state.Cache
-	contacts *contacts
+	contacts *live.Tracker
 
 	lock    sync.Mutex
 	reasons map[string]string
@@ -41,7 +42,7 @@ type placer struct {
 }
 
 // newPlacer returns a placer that gives each app a /24 of network.
-func newPlacer(n feature.Node, network netip.Prefix, catalogs *state.Cache, hosts *contacts) *placer {
+func newPlacer(n feature.Node, network netip.Prefix, catalogs *state.Cache, hosts *live.Tracker) *placer {
 	return &placer{node: n, network: network, catalogs: catalogs, contacts: hosts}
 }
 
@@ -107,7 +108,7 @@ func (p *placer) Run(ctx context.Context) error {
 
 // plan makes one plan and writes it. It returns whether more is to be done soon.
 func (p *placer) plan(ctx context.Context, began time.Time) (busy bool) {
-	heard := p.contacts.reported(ctx)
+	heard := p.contacts.Reported(ctx)
 	if ctx.Err() != nil {
 		return false // this node has stopped leading, so reports may be missing
 	}
@@ -118,7 +119,7 @@ func (p *placer) plan(ctx context.Context, began time.Time) (busy bool) {
 		return false
 	}
 	next := plan{
-		snapshot: &snapshot{Catalog: c, contacts: heard, now: p.node.Now(), began: began}, network: p.network,
+		Snapshot: &live.Snapshot{Catalog: c, Contacts: heard, Now: p.node.Now(), Began: began}, network: p.network,
 		seal: func(a *state.App, h *state.Host, place string) ([]byte, error) {
 			e, err := a.OpenEnvironment(p.node.Secrets)
 			if err != nil || len(e) == 0 {
@@ -167,8 +168,8 @@ func (p *plan) waits() bool {
 			continue
 		}
 		ending := !place.Drain.IsZero() || p.Apps[place.App] == nil
-		starting := place.Trial || !p.works(place) && !p.lastReport(place).Suspended
-		if ending || starting && p.heard(place.Host) {
+		starting := place.Trial || !p.Works(place) && !p.LastReport(place).Suspended
+		if ending || starting && p.Heard(place.Host) {
 			return true
 		}
 	}

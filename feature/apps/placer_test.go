@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
@@ -15,7 +16,7 @@ func TestAPlanAfterTheEndOfLeadershipIsLeftOut(t *testing.T) {
 	w := newWorld(t)
 	w.host("a", state.Back, nil)
 	node := featuretest.Node(w, feature.Node{})
-	p := &placer{node: node, contacts: newContacts(node)}
+	p := &placer{node: node, contacts: live.NewTracker(node)}
 	ended, end := context.WithCancel(t.Context())
 	end()
 	if p.plan(ended, w.now) || p.last.Load() != nil {

@@ -9,18 +9,14 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
 const (
-	// replaceAfter is how long a host may be silent before others take over its apps. Fronts send it no requests from the start of the
-	// silence, but a laptop that was closed for a moment keeps its apps.
-	replaceAfter = 3 * time.Minute
 	// failsFor is how long an app may fail on one host while it runs on others, until another host takes over.
 	failsFor = 5 * time.Minute
-	// stableAfter is how long a copy of a new version must be healthy until it takes the visitors of the old one.
-	stableAfter = 15 * time.Second
 	// crashing is how many recent crashes make an app count as a problem.
 	crashing = 3
 	// drainAtLeast is how long it takes until all fronts know that a back gets no new requests.
@@ -31,18 +27,10 @@ const (
 	keepGone      = 7 * 24 * time.Hour // so that a host that was off learns that it has left
 )
 
-// snapshot combines the replicated state with what hosts have reported, at one moment.
-type snapshot struct {
-	*state.Catalog
-	contacts map[string]contact // by host
-	now      time.Time
-	began    time.Time // when this node became the leader; silence before that does not count
-}
-
 // plan decides which hosts run which apps. It compares what is wanted with what is there, and collects the ops that bring both closer
 // together. It does no I/O.
 type plan struct {
-	*snapshot
+	*live.Snapshot
 	network netip.Prefix
 	// seal encrypts the environment of an app for a place on a host.
 	seal func(a *state.App, h *state.Host, place string) ([]byte, error)
@@ -156,20 +144,6 @@ func (p *plan) number(a *state.App) {
 	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindApp, a.ID, numbered, a.Revision))
 }
 
-// frontsOf returns how many fronts an app should have. If the fleet has a domain, the app runs on all fronts, up to state.MaxFronts,
-// because DNS leads visitors to any of them.
-func (p *snapshot) frontsOf(a *state.App) int {
-	all := 0
-	if p.Web.Domain != "" && !a.Worker {
-		for _, h := range p.Hosts {
-			if h.Role == state.Front && h.State == state.Ready && !p.lost(h.ID) {
-				all++
-			}
-		}
-	}
-	return max(a.Fronts, min(all, state.MaxFronts))
-}
-
 func (p *plan) explain(a *state.App, reason string) {
 	if p.reasons[a.ID] != "" {
 		reason = p.reasons[a.ID] + "; " + reason
@@ -199,7 +173,7 @@ func (p *plan) place(a *state.App, h *state.Host, front bool) (*state.Place, err
 
 // put completes a new place of an app on a host, and stores it.
 func (p *plan) put(a *state.App, h *state.Host, place *state.Place) error {
-	place.App, place.Host, place.Made = a.ID, h.ID, p.now
+	place.App, place.Host, place.Made = a.ID, h.ID, p.Now
 	n, others := state.FirstBackAt, slices.Concat(p.OfApp[a.ID], p.TaskPlaces[a.ID])
 	if place.Front {
 		n = 1
@@ -243,9 +217,9 @@ func (p *plan) host(h *state.Host) {
 		}
 	}
 	switch {
-	case h.State == state.Invited && p.now.Sub(h.Until) > keepInvited, h.State == state.Gone && p.now.Sub(h.Leaving) > keepGone:
+	case h.State == state.Invited && p.Now.Sub(h.Until) > keepInvited, h.State == state.Gone && p.Now.Sub(h.Leaving) > keepGone:
 		remove()
-	case h.State == state.Leaving && p.now.Sub(h.Leaving) > leavePatience:
+	case h.State == state.Leaving && p.Now.Sub(h.Leaving) > leavePatience:
 		p.remove(h.ID, slices.DeleteFunc(slices.Clone(p.OnHost[h.ID]), func(place *state.Place) bool { return place.Volume > 0 })...)
 		if len(p.OnHost[h.ID]) > 0 { // the host would delete a volume that it has not handed over
 			return

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -21,7 +22,7 @@ type world struct {
 	*apitest.Fleet
 	t        *testing.T
 	now      time.Time
-	contacts map[string]contact
+	contacts map[string]live.Contact
 	off      map[string]bool
 	earlier  map[string]bool                // hosts whose build has no hostapi.Level
 	broken   map[int]bool                   // versions of the app that do not start
@@ -35,7 +36,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T) *world {
-	return &world{Fleet: apitest.New(t), t: t, now: time.Now(), contacts: map[string]contact{}, off: map[string]bool{},
+	return &world{Fleet: apitest.New(t), t: t, now: time.Now(), contacts: map[string]live.Contact{}, off: map[string]bool{},
 		volumes: map[string]hostapi.VolumeState{}, earlier: map[string]bool{}, broken: map[int]bool{}, states: map[string]hostapi.State{}}
 }
 
@@ -46,7 +47,7 @@ func (w *world) host(id string, role state.Role, change func(*state.Host)) {
 		change(&h)
 	}
 	w.Apply(feature.PutObject(state.KindHost, id, h, 0))
-	w.contacts[id] = contact{From: netip.MustParseAddr(fmt.Sprintf("198.51.100.%d", len(w.contacts)+1))}
+	w.contacts[id] = live.Contact{From: netip.MustParseAddr(fmt.Sprintf("198.51.100.%d", len(w.contacts)+1))}
 }
 
 func (w *world) app(change func(*state.App)) {
@@ -60,8 +61,8 @@ func (w *world) app(change func(*state.App)) {
 	w.Apply(feature.PutObject(state.KindApp, "shop", a, 0))
 }
 
-func (w *world) snapshot() *snapshot {
-	return &snapshot{Catalog: state.ReadAll(w.View()), contacts: w.contacts, now: w.now}
+func (w *world) snapshot() *live.Snapshot {
+	return &live.Snapshot{Catalog: state.ReadAll(w.View()), Contacts: w.contacts, Now: w.now}
 }
 
 // pass lets time pass. In each second the hosts report, and the leader makes a plan.
@@ -103,9 +104,9 @@ func (w *world) pass(d time.Duration) {
 				}
 				reports[p.ID] = report
 			}
-			w.contacts[id] = last.next(last.From, w.now, reports)
+			w.contacts[id] = last.Next(last.From, w.now, reports)
 		}
-		w.last = &plan{snapshot: w.snapshot(), network: netip.MustParsePrefix("10.64.0.0/12"),
+		w.last = &plan{Snapshot: w.snapshot(), network: netip.MustParsePrefix("10.64.0.0/12"),
 			seal: func(*state.App, *state.Host, string) ([]byte, error) { return nil, nil }}
 		w.last.run()
 		for _, group := range slices.Sorted(maps.Keys(w.last.ops)) {
@@ -173,12 +174,12 @@ func TestAHostThatDoesNotRunAnAppIsReplaced(t *testing.T) {
 	w.host("f", state.Front, nil)
 	w.host("a", state.Back, nil)
 	w.app(func(a *state.App) {})
-	w.pass(2 * stableAfter)
+	w.pass(2 * live.StableAfter)
 	w.states["a"] = hostapi.Paused
-	w.pass(2 * stableAfter)
+	w.pass(2 * live.StableAfter)
 	w.want("the owner of the only host does not want it", "a:1", "1 paused by its owner")
 	w.host("b", state.Back, nil)
-	w.pass(2 * stableAfter)
+	w.pass(2 * live.StableAfter)
 	w.want("there is another host", "b:1", "")
 
 	w.states["a"] = hostapi.Failed
@@ -188,7 +189,7 @@ func TestAHostThatDoesNotRunAnAppIsReplaced(t *testing.T) {
 	w.pass(failsFor)
 	w.want("and goes on failing", "a:1 b:1", "1 on which it fails")
 	w.host("c", state.Back, nil)
-	w.pass(2 * stableAfter)
+	w.pass(2 * live.StableAfter)
 	w.want("a third host comes", "b:1 c:1", "")
 	w.states["b"], w.states["c"] = hostapi.Failed, hostapi.Failed
 	w.pass(3 * failsFor)
@@ -204,7 +205,7 @@ func TestCopiesDoNotShareAnOwnerOrALine(t *testing.T) {
 	w.pass(5 * time.Second)
 	w.want("one owner", "a:1", "1 of an owner who runs a copy already")
 	w.host("c", state.Back, nil)
-	w.contacts["c"] = contact{From: w.contacts["a"].From}
+	w.contacts["c"] = live.Contact{From: w.contacts["a"].From}
 	w.host("d", state.Back, func(h *state.Host) { h.Arch = "arm64" })
 	w.host("e", state.Back, func(h *state.Host) { h.Offer.Memory = 256 << 20 })
 	w.pass(5 * time.Second)
@@ -219,7 +220,7 @@ func TestAnUpdateKeepsTheAppRunning(t *testing.T) {
 	w.host("a", state.Back, nil)
 	w.host("b", state.Back, nil)
 	w.app(func(a *state.App) { a.Backs = 2 })
-	w.pass(2 * stableAfter)
+	w.pass(2 * live.StableAfter)
 	w.broken[2] = true
 	w.app(func(a *state.App) { a.Version = 2 })
 	w.pass(10 * time.Second)
@@ -244,7 +245,7 @@ func TestAnUpdateKeepsTheAppRunning(t *testing.T) {
 		w.pass(time.Second)
 		if serves := slices.ContainsFunc(w.last.OfApp["shop"], func(p *state.Place) bool {
 			return !p.Front && p.Drain.IsZero() &&
-				w.last.runs(p)
+				w.last.Runs(p)
 		}); !serves {
 			t.Errorf("for a moment no copy serves: %s", w.runs())
 		}
@@ -270,7 +271,7 @@ func TestTheLastCopyEndsOnlyIfTheUserSaysSo(t *testing.T) {
 	w.host("f", state.Front, nil)
 	w.host("a", state.Back, func(h *state.Host) { h.Offer.Memory = 600 << 20 })
 	w.app(func(a *state.App) {})
-	w.pass(2 * stableAfter)
+	w.pass(2 * live.StableAfter)
 	for _, c := range []struct {
 		change        func(*state.App)
 		runs, failure string

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
@@ -33,25 +34,25 @@ func (p *plan) promoteOrRollBack(a *state.App) {
 		switch {
 		case place.Front || place.Version != a.Version:
 		case p.proven(a, place):
-			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindRelease, a.ID, a.Release(p.now), 0))
+			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindRelease, a.ID, a.Release(p.Now), 0))
 			if r != nil {
 				p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindVersion, state.VersionID(a.ID, r.Version), r, 0))
 			}
 			return
 		case !p.fails(a, place):
 			waits = true // it may still start
-		case failed == nil || p.lastReport(place).State == hostapi.Failed:
+		case failed == nil || p.LastReport(place).State == hostapi.Failed:
 			failed = place
 		}
 	}
-	failure := &state.FailedVersion{Version: a.Version, At: p.now}
+	failure := &state.FailedVersion{Version: a.Version, At: p.Now}
 	switch {
 	case r == nil || waits:
 		return
 	case failed != nil:
-		report := p.lastReport(failed)
+		report := p.LastReport(failed)
 		failure.Reason, failure.Place = cmp.Or(report.Reason, report.Crash, "no front reaches it"), failed.ID
-	case p.noRoom[a.ID] != "" && p.now.Sub(a.Changed) > state.RoomFor && p.now.Sub(p.began) > silentAfter:
+	case p.noRoom[a.ID] != "" && p.Now.Sub(a.Changed) > state.RoomFor && p.Now.Sub(p.Began) > live.SilentAfter:
 		failure.Reason = p.noRoom[a.ID]
 	default:
 		return
@@ -75,9 +76,9 @@ func (p *plan) forgetVersions(app string, forget func(i int, r *state.Release) b
 
 // fails reports whether a copy still does not work after the time that it has to start.
 func (p *plan) fails(a *state.App, place *state.Place) bool {
-	age, report := p.now.Sub(place.Made), p.lastReport(place)
+	age, report := p.Now.Sub(place.Made), p.LastReport(place)
 	switch {
-	case report.State == hostapi.Failed, report.Crashes > 1 && !p.runs(place), report.Crashes > 2:
+	case report.State == hostapi.Failed, report.Crashes > 1 && !p.Runs(place), report.Crashes > 2:
 		return age > state.FailedAfter
 	case report.State == hostapi.Starting, report.State == hostapi.Running && (report.Sick || !p.reached(place)):
 		if place.Volume > 0 { // the old version ends in the same place first

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
@@ -14,7 +15,7 @@ import (
 func (p *plan) reconcile(a *state.App, front bool) {
 	want := a.Backs
 	if front {
-		want = p.frontsOf(a)
+		want = p.FrontsOf(a)
 	}
 	good, old := p.sort(a, front, want)
 	if !front {
@@ -31,7 +32,7 @@ func (p *plan) reconcile(a *state.App, front bool) {
 	}
 	ready := p.promote(a, good)
 	for len(good) < want {
-		h, why := p.choose(a, front, good, p.left)
+		h, why := p.choose(a, front, good, p.Left)
 		if h == nil {
 			p.explain(a, fmt.Sprintf("%d of %d %ss: %s", len(good), want, state.RoleOf(front), why))
 			if ready && !front {
@@ -58,8 +59,8 @@ func (p *plan) sort(a *state.App, front bool, want int) (good, old []*state.Plac
 			continue
 		}
 		h := p.Hosts[place.Host]
-		hostStays := h != nil && h.State == state.Ready && !p.lost(h.ID) && a.Trusts(h)
-		usable := hostStays && !p.pausedByOwner(place) && !p.failsAlone(place) && !p.outdated(a, place)
+		hostStays := h != nil && h.State == state.Ready && !p.Lost(h.ID) && a.Trusts(h)
+		usable := hostStays && !p.pausedByOwner(place) && !p.failsAlone(place) && !p.Outdated(a, place)
 		givenUp := place.Trial && place.Version != a.Version // it has no visitors to wait for
 		switch {
 		case givenUp || !place.Stop.IsZero():
@@ -73,7 +74,7 @@ func (p *plan) sort(a *state.App, front bool, want int) (good, old []*state.Plac
 		}
 	}
 	slices.SortFunc(good, func(x, y *state.Place) int {
-		return cmp.Or(-compareBool(p.runs(x), p.runs(y)), x.Made.Compare(y.Made), cmp.Compare(x.ID, y.ID))
+		return cmp.Or(-compareBool(p.Runs(x), p.Runs(y)), x.Made.Compare(y.Made), cmp.Compare(x.ID, y.ID))
 	})
 	if len(good) > want {
 		good, old = good[:want], append(old, good[want:]...)
@@ -87,7 +88,7 @@ func (p *plan) promote(a *state.App, good []*state.Place) (all bool) {
 	for _, place := range good {
 		switch {
 		case place.Front:
-			all = all && p.runs(place)
+			all = all && p.Runs(place)
 		case !p.proven(a, place):
 			all = false
 		case place.Trial:
@@ -102,28 +103,25 @@ func (p *plan) promote(a *state.App, good []*state.Place) (all bool) {
 // proven reports whether a copy works. If it is to take the visitors of another version, it must have worked for some time: many apps
 // start and crash a moment later.
 func (p *plan) proven(a *state.App, place *state.Place) bool {
-	if !p.works(place) || !p.reached(place) {
+	if !p.Works(place) || !p.reached(place) {
 		return false
 	}
 	replaces := slices.ContainsFunc(p.serving(a), func(other *state.Place) bool { return other.Version != a.Version })
 	stopsFirst := place.Volume > 0 || a.StopFirst
 	replaces = replaces || stopsFirst && p.Releases[a.ID] != nil // the old version has ended, but the app can still go back to it
 	released := p.Releases[a.ID] != nil && p.Releases[a.ID].Version == a.Version
-	return !replaces || released || p.now.Sub(p.contacts[place.Host].Since[place.ID]) >= stableAfter
+	return !replaces || released || p.Now.Sub(p.Contacts[place.Host].Since[place.ID]) >= live.StableAfter
 }
-
-// works reports whether a place runs and is healthy, as its host says.
-func (p *snapshot) works(place *state.Place) bool { return p.runs(place) && !p.lastReport(place).Sick }
 
 // reached reports whether a back can be reached according to the fronts of its app: one of them reports it as up, or none reports on any
 // back.
 func (p *plan) reached(b *state.Place) bool {
 	reported := false
 	for _, f := range p.OfApp[b.App] {
-		if !f.Front || !p.runs(f) {
+		if !f.Front || !p.Runs(f) {
 			continue
 		}
-		seen := p.lastReport(f).Backs
+		seen := p.LastReport(f).Backs
 		if slices.ContainsFunc(seen, func(s hostapi.BackState) bool { return s.ID == b.ID && s.Up }) {
 			return true
 		}
@@ -135,13 +133,13 @@ func (p *plan) reached(b *state.Place) bool {
 // serving returns the copies of an app that run and get visitors.
 func (p *plan) serving(a *state.App) []*state.Place {
 	return slices.DeleteFunc(slices.Clone(p.OfApp[a.ID]), func(place *state.Place) bool {
-		return place.Front || place.Trial || !place.Drain.IsZero() || !p.runs(place)
+		return place.Front || place.Trial || !place.Drain.IsZero() || !p.Runs(place)
 	})
 }
 
 func (p *plan) noteCrashes(a *state.App, copies []*state.Place) {
 	for _, place := range copies {
-		if report := p.lastReport(place); report.Crashes >= crashing && !place.Trial && p.heard(place.Host) {
+		if report := p.LastReport(place); report.Crashes >= crashing && !place.Trial && p.Heard(place.Host) {
 			p.crashes[a.ID] = report.Crash
 		}
 	}
@@ -167,7 +165,7 @@ func (p *plan) tooLarge(a *state.App, good []*state.Place) string {
 // leftWithout returns a function like plan.left that counts the resources of the app's other versions as free.
 func (p *plan) leftWithout(a *state.App) func(*state.Host) hostapi.Offer {
 	return func(h *state.Host) hostapi.Offer {
-		return offerLeft(h, slices.DeleteFunc(slices.Clone(p.OnHost[h.ID]), func(place *state.Place) bool {
+		return live.OfferLeft(h, slices.DeleteFunc(slices.Clone(p.OnHost[h.ID]), func(place *state.Place) bool {
 			return place.App == a.ID && place.Version != a.Version && !place.Kept
 		}))
 	}
@@ -177,7 +175,7 @@ func (p *plan) leftWithout(a *state.App) func(*state.Host) hostapi.Offer {
 // never the last working one. If ending a copy would not help, the new version replaces the old one with the copies that it
 // already has, if any.
 func (p *plan) makeRoom(a *state.App, good, old []*state.Place) {
-	old = slices.DeleteFunc(slices.Clone(old), func(place *state.Place) bool { return place.Version == a.Version || !p.heard(place.Host) })
+	old = slices.DeleteFunc(slices.Clone(old), func(place *state.Place) bool { return place.Version == a.Version || !p.Heard(place.Host) })
 	inTheWay := slices.DeleteFunc(slices.Clone(old), func(place *state.Place) bool {
 		h := p.Hosts[place.Host]
 		return h == nil || p.unfit(a, h, good) != "" || p.lacks(h, p.leftWithout(a)(h), a) != ""
@@ -192,10 +190,10 @@ func (p *plan) makeRoom(a *state.App, good, old []*state.Place) {
 	}
 	// A copy that drains already comes first, then one that does not work.
 	first := slices.MinFunc(inTheWay, func(x, y *state.Place) int {
-		return cmp.Or(y.Drain.Compare(x.Drain), compareBool(p.works(x), p.works(y)), cmp.Compare(x.ID, y.ID))
+		return cmp.Or(y.Drain.Compare(x.Drain), compareBool(p.Works(x), p.Works(y)), cmp.Compare(x.ID, y.ID))
 	})
-	others := slices.ContainsFunc(p.serving(a), func(place *state.Place) bool { return place != first && p.works(place) })
-	if !others && first.Drain.IsZero() && p.runs(first) {
+	others := slices.ContainsFunc(p.serving(a), func(place *state.Place) bool { return place != first && p.Works(place) })
+	if !others && first.Drain.IsZero() && p.Runs(first) {
 		p.noRoom[a.ID] = "no host has room for it beside the last copy of the old one; --stop-first ends that copy first"
 		return
 	}
@@ -206,15 +204,15 @@ func (p *plan) makeRoom(a *state.App, good, old []*state.Place) {
 // those that it has.
 func (p *plan) retire(a *state.App, old []*state.Place) {
 	for _, place := range old {
-		drained := p.now.Sub(place.Drain)
+		drained := p.Now.Sub(place.Drain)
 		switch {
 		case place.Front:
 			p.remove(a.ID, place)
-		case !p.heard(place.Host) || p.lastReport(place).State != hostapi.Running:
+		case !p.Heard(place.Host) || p.LastReport(place).State != hostapi.Running:
 			p.stop(a, place)
 		case place.Drain.IsZero():
 			changed := *place
-			changed.Drain = p.now
+			changed.Drain = p.Now
 			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindPlace, place.ID, changed, place.Revision))
 		case drained > max(drainAtLeast, hostapi.TimeoutOf(a.Timeout)) || drained > drainAtLeast && p.idle(a, place):
 			p.stop(a, place)
@@ -225,10 +223,10 @@ func (p *plan) retire(a *state.App, old []*state.Place) {
 // idle reports whether all fronts say that a back has no request left.
 func (p *plan) idle(a *state.App, b *state.Place) bool {
 	for _, f := range p.OfApp[a.ID] {
-		if !f.Front || !p.heard(f.Host) {
+		if !f.Front || !p.Heard(f.Host) {
 			continue
 		}
-		seen := p.contacts[f.Host].Places[f.ID].Backs
+		seen := p.Contacts[f.Host].Places[f.ID].Backs
 		if i := slices.IndexFunc(seen, func(s hostapi.BackState) bool { return s.ID == b.ID }); i < 0 || seen[i].Open > 0 {
 			return false
 		}

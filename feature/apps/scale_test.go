@@ -51,7 +51,7 @@ func withApps(t testing.TB, n int) *bed {
 	}
 	for host, places := range reports {
 		put(state.KindUsage, b.month()+"."+host+".0", state.Ledger{Entries: ledgers[host]})
-		b.contacts.noteCall(host, netip.Addr{}, places)
+		b.contacts.NoteCall(host, netip.Addr{}, places)
 	}
 	b.counter.count(b.present(t.Context())) // usage that the leader has not written yet
 	return b

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -14,12 +15,12 @@ import (
 
 // stop tells a copy to end, and removes its place once it has. Until then, fronts pass its packets and nodes take its output.
 func (p *plan) stop(a *state.App, place *state.Place) (removed bool) {
-	if p.hasEnded(a, place, cmp.Or(place.Stop, p.now)) {
+	if p.hasEnded(a, place, cmp.Or(place.Stop, p.Now)) {
 		p.remove(a.ID, place)
 		return true
 	}
 	if place.Stop.IsZero() {
-		place.Stop, place.Drain = p.now, cmp.Or(place.Drain, p.now) // the rest of this plan must see it
+		place.Stop, place.Drain = p.Now, cmp.Or(place.Drain, p.Now) // the rest of this plan must see it
 		p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindPlace, place.ID, place, place.Revision))
 	}
 	return false
@@ -27,14 +28,14 @@ func (p *plan) stop(a *state.App, place *state.Place) (removed bool) {
 
 // hasEnded reports whether the wait is over for a copy that was told to end at the time asked. Its host can't prolong the wait.
 func (p *plan) hasEnded(a *state.App, place *state.Place, asked time.Time) bool {
-	limit := time.Duration(max(a.StopTimeout, state.DefaultStopTimeout))*time.Second + silentAfter
-	if p.Hosts[place.Host] == nil || !p.heard(place.Host) || p.now.Sub(asked) > limit {
+	limit := time.Duration(max(a.StopTimeout, state.DefaultStopTimeout))*time.Second + live.SilentAfter
+	if p.Hosts[place.Host] == nil || !p.Heard(place.Host) || p.Now.Sub(asked) > limit {
 		return true
 	}
-	if p.contacts[place.Host].Reported.IsZero() { // a new leader has no report yet
+	if p.Contacts[place.Host].Reported.IsZero() { // a new leader has no report yet
 		return false
 	}
-	state := p.lastReport(place).State
+	state := p.LastReport(place).State
 	return state != hostapi.Running && state != hostapi.Starting
 }
 

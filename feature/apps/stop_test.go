@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
@@ -17,7 +18,7 @@ func withCopies(t *testing.T, hosts ...string) *world {
 		w.host(id, state.Back, nil)
 	}
 	w.app(func(a *state.App) { a.Backs = len(hosts) })
-	w.pass(2 * stableAfter)
+	w.pass(2 * live.StableAfter)
 	return w
 }
 

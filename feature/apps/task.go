@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
@@ -56,7 +57,7 @@ func (p *plan) runTask(a *state.App) {
 		t.Placed, t.Reason = p.placeTask(a, &t)
 	}
 	if t.Reason != "" {
-		t.Ended = p.now
+		t.Ended = p.Now
 	}
 	if t.Reason != "" || t.Placed != open.Placed {
 		p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindTask, t.ID, t, t.Revision))
@@ -65,14 +66,14 @@ func (p *plan) runTask(a *state.App) {
 
 // placeTask gives a task to a host. If placed is false, reason says why the task has failed, or is "" if the caller should try again.
 func (p *plan) placeTask(a *state.App, t *state.AppTask) (placed bool, reason string) {
-	h, _ := p.chooseAmong(a, false, p.left, func(h *state.Host) string {
-		if !p.contacts[h.ID].supportsTasks() {
+	h, _ := p.chooseAmong(a, false, p.Left, func(h *state.Host) string {
+		if !p.Contacts[h.ID].SupportsTasks() {
 			return tooOld
 		}
 		return p.unfit(a, h, nil)
 	})
-	connected := slices.ContainsFunc(p.OfApp[a.ID], func(place *state.Place) bool { return place.Front && p.runs(place) })
-	switch overdue := p.now.Sub(t.Asked) > silentAfter && p.now.Sub(p.began) > silentAfter; {
+	connected := slices.ContainsFunc(p.OfApp[a.ID], func(place *state.Place) bool { return place.Front && p.Runs(place) })
+	switch overdue := p.Now.Sub(t.Asked) > live.SilentAfter && p.Now.Sub(p.Began) > live.SilentAfter; {
 	case t.Version != a.Version:
 		return false, "did not start, because the app was changed"
 	case h == nil && overdue:
@@ -92,10 +93,10 @@ func (p *plan) placeTask(a *state.App, t *state.AppTask) (placed bool, reason st
 // outcome returns how the task in a place has ended. The reason is "" while it may still run.
 func (p *plan) outcome(place *state.Place) (exit *int, reason string) {
 	const unknown = "; it may have run in part"
-	if place == nil || p.Hosts[place.Host] == nil || p.lost(place.Host) {
+	if place == nil || p.Hosts[place.Host] == nil || p.Lost(place.Host) {
 		return nil, "has lost its host" + unknown
 	}
-	switch report, age := p.lastReport(place), p.now.Sub(place.Made); {
+	switch report, age := p.LastReport(place), p.Now.Sub(place.Made); {
 	case report.State == hostapi.Ended && report.Exit != nil:
 		return report.Exit, cmp.Or(report.Reason, fmt.Sprintf("ended with exit code %d", *report.Exit))
 	case report.State == hostapi.Ended, report.State == hostapi.Paused, report.State == hostapi.Failed && age > state.FailedAfter:
@@ -112,7 +113,7 @@ func (p *plan) runBefore(a *state.App) {
 	changed := *a
 	switch {
 	case t == nil:
-		t = &state.AppTask{ID: a.FirstTaskID(), App: a.ID, Command: a.Before.Command, Version: a.Version, Asked: p.now}
+		t = &state.AppTask{ID: a.FirstTaskID(), App: a.ID, Command: a.Before.Command, Version: a.Version, Asked: p.Now}
 		if p.OpenTask(a) == nil {
 			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindTask, t.ID, t, 0))
 		}
@@ -123,7 +124,7 @@ func (p *plan) runBefore(a *state.App) {
 		return
 	default:
 		changed.ReturnTo(r)
-		changed.Newest, changed.Failed = a.Version, &state.FailedVersion{Version: a.Version, Reason: t.Failure(), Place: t.ID, At: p.now}
+		changed.Newest, changed.Failed = a.Version, &state.FailedVersion{Version: a.Version, Reason: t.Failure(), Place: t.ID, At: p.Now}
 	}
 	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindApp, a.ID, changed, a.Revision))
 }

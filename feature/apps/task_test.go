@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
@@ -40,7 +41,7 @@ func TestAVersionStartsOnlyAfterItsCommandHasSucceeded(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := migrating(t)
 			c.event(w)
-			w.pass(2 * replaceAfter)
+			w.pass(2 * live.ReplaceAfter)
 			w.want("afterwards", c.runs, "")
 			a := w.last.Apps["shop"]
 			if a.Before != nil || (a.Failed == nil) != (c.failure == "") || a.Failed != nil && !strings.Contains(a.Failed.Reason, c.failure) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/fsm"
@@ -26,7 +27,7 @@ const (
 // that time is not billed.
 type counter struct {
 	node     feature.Node
-	contacts *contacts
+	contacts *live.Tracker
 	until    time.Time       // usage before this time is counted
 	sent     map[pair]uint64 // bytes from a back, as a front has last reported them
 	written  time.Time
@@ -45,7 +46,7 @@ type pendingUsage struct {
 }
 
 // newCounter returns a counter without pending usage.
-func newCounter(n feature.Node, hosts *contacts) *counter {
+func newCounter(n feature.Node, hosts *live.Tracker) *counter {
 	c := &counter{node: n, contacts: hosts}
 	c.begin()
 	return c
@@ -66,13 +67,13 @@ func (c *counter) Run(ctx context.Context) error {
 	c.written = c.node.Now()
 	pacer := idle.NewPacer(&c.node, c.hasWork)
 	for pacer.Tick(ctx, countEvery) { // sleeps first, because the leader before may still be writing
-		p := &snapshot{contacts: c.contacts.reported(ctx), Catalog: state.ReadAll(c.node.View()), now: c.node.Now()}
+		p := &live.Snapshot{Contacts: c.contacts.Reported(ctx), Catalog: state.ReadAll(c.node.View()), Now: c.node.Now()}
 		if ctx.Err() != nil {
 			break
 		}
 		c.count(p)
-		if p.now.Sub(c.written) >= writeEvery {
-			c.written = p.now
+		if p.Now.Sub(c.written) >= writeEvery {
+			c.written = p.Now
 			c.write(ctx)
 		}
 	}
@@ -86,7 +87,7 @@ func (c *counter) Run(ctx context.Context) error {
 func (c *counter) hasWork(view *fsm.View) bool {
 	c.lock.Lock()
 	defer c.lock.Unlock()
-	return len(c.pending) > 0 || anyHost(view)
+	return len(c.pending) > 0 || live.AnyHost(view)
 }
 
 // lastWritten returns the time from which a new leader counts.
@@ -101,11 +102,11 @@ func (c *counter) lastWritten(now time.Time) time.Time {
 }
 
 // count adds what was used since the last call.
-func (c *counter) count(p *snapshot) {
+func (c *counter) count(p *live.Snapshot) {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	if c.until.IsZero() {
-		c.until = c.lastWritten(p.now)
+		c.until = c.lastWritten(p.Now)
 	}
 	for _, place := range p.Places {
 		a := p.Apps[place.App]
@@ -118,11 +119,11 @@ func (c *counter) count(p *snapshot) {
 		if place.Made.After(from) {
 			from = place.Made
 		}
-		if hours := p.now.Sub(from).Hours(); hours > 0 && up && p.runs(place) {
+		if hours := p.Now.Sub(from).Hours(); hours > 0 && up && p.Runs(place) {
 			u.CoreHours, u.MemoryHours = place.Limits.CPU*hours, float64(place.Limits.Memory)/(1<<30)*hours
 		}
 		if u != (hostapi.Usage{}) {
-			of := ledgerOf{monthOf(p.now), place.Host}
+			of := ledgerOf{monthOf(p.Now), place.Host}
 			pending := c.pending[of]
 			if pending == nil {
 				pending = &pendingUsage{}
@@ -134,17 +135,17 @@ func (c *counter) count(p *snapshot) {
 			pending.entries = book(pending.entries, state.Entry{App: a.ID, Account: a.Account, Usage: u})
 		}
 	}
-	c.until = p.now
+	c.until = p.Now
 	maps.DeleteFunc(c.sent, func(both pair, _ uint64) bool { return p.Places[both.front] == nil || p.Places[both.back] == nil })
 }
 
 // seen returns what the fronts of a back say: how much the back has sent since the last call, and whether a front reaches it.
-func (c *counter) seen(p *snapshot, back *state.Place) (sent uint64, up bool) {
+func (c *counter) seen(p *live.Snapshot, back *state.Place) (sent uint64, up bool) {
 	for _, f := range p.OfApp[back.App] {
-		if !f.Front || !p.heard(f.Host) {
+		if !f.Front || !p.Heard(f.Host) {
 			continue
 		}
-		for _, b := range p.contacts[f.Host].Places[f.ID].Backs {
+		for _, b := range p.Contacts[f.Host].Places[f.ID].Backs {
 			if b.ID != back.ID {
 				continue
 			}

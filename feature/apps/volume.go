@@ -6,6 +6,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
@@ -35,8 +36,8 @@ func (p *plan) reconcileVolume(a *state.App) {
 	v := p.VolumeOf(a)
 	before, place, kept := v, p.Places[v.Place], awaitedBy(p.Catalog, a)
 	switch lost := p.lostPlace(place); {
-	case v.Job != nil && p.now.Sub(v.Job.Asked) > jobTime:
-		v.End(p.now, "it has taken too long")
+	case v.Job != nil && p.Now.Sub(v.Job.Asked) > jobTime:
+		v.End(p.Now, "it has taken too long")
 	case kept != nil && (v.Place == "" || v.Job == nil):
 		p.reuseKept(a, &v, kept)
 	case kept != nil && v.Loads() && v.Job.Archive == kept.Saved:
@@ -44,14 +45,14 @@ func (p *plan) reconcileVolume(a *state.App) {
 	case v.Place == "", lost && v.Loads() && v.Old == "":
 		p.placeVolume(a, &v)
 	case lost && v.Job != nil:
-		v.End(p.now, "its host is lost")
+		v.End(p.Now, "its host is lost")
 	case lost:
 		p.explain(a, volumeLost)
 	case v.Job != nil:
 		p.followJob(a, &v, place)
 		p.keepReplaced(a, &before, &v)
 	default:
-		v.Made = v.Made || p.contacts[place.Host].Places[place.ID].Volume.Exists
+		v.Made = v.Made || p.Contacts[place.Host].Places[place.ID].Volume.Exists
 		p.noteCrashes(a, []*state.Place{place})
 		if !p.drainOutdated(a, place) {
 			p.updateInPlace(a, place)
@@ -72,12 +73,12 @@ func (p *plan) reconcileVolume(a *state.App) {
 const volumeLost = `no copy, because the host with its volume is lost. It waits for that host, or for "palisade app volume load"`
 
 func (p *plan) lostPlace(place *state.Place) bool {
-	return place == nil || p.Hosts[place.Host] == nil || p.lost(place.Host)
+	return place == nil || p.Hosts[place.Host] == nil || p.Lost(place.Host)
 }
 
 // placeVolume gives a volume a new place, if a host has room.
 func (p *plan) placeVolume(a *state.App, v *state.Volume) (found bool) {
-	h, why := p.choose(a, false, nil, p.left)
+	h, why := p.choose(a, false, nil, p.Left)
 	if h == nil {
 		p.explain(a, "no host for its volume: "+why)
 		return false
@@ -93,11 +94,11 @@ func (p *plan) placeVolume(a *state.App, v *state.Volume) (found bool) {
 
 // followJob takes the next step of a job, when the host has done its part.
 func (p *plan) followJob(a *state.App, v *state.Volume, place *state.Place) {
-	switch state := p.contacts[place.Host].Places[place.ID].Volume; {
+	switch state := p.Contacts[place.Host].Places[place.ID].Volume; {
 	case state.Job == v.Job.ID && (state.Fault != "" || v.Loads()):
-		v.End(p.now, state.Fault)
+		v.End(p.Now, state.Fault)
 	case v.Job.Move && v.Job.Archive.Digest != "" && v.Old == "" && !p.placeVolume(a, v):
-		v.End(p.now, "no other host has room for it any more")
+		v.End(p.Now, "no other host has room for it any more")
 	}
 }
 
@@ -106,17 +107,17 @@ func (p *plan) followJob(a *state.App, v *state.Volume, place *state.Place) {
 func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 	stays := p.Hosts[place.Host].State == state.Ready && a.Trusts(p.Hosts[place.Host])
 	switch {
-	case stays && p.pausedByOwner(place) && p.now.Sub(v.Last.At) > silentAfter:
+	case stays && p.pausedByOwner(place) && p.Now.Sub(v.Last.At) > live.SilentAfter:
 		p.explain(a, "no copy, because the owner of the host with its volume has paused it; palisade host rm moves the volume")
 	case stays:
-	case v.MoveFailed && p.now.Sub(v.Last.At) < failsFor:
+	case v.MoveFailed && p.Now.Sub(v.Last.At) < failsFor:
 		p.explain(a, "a volume on a host that it must leave, and its last move has failed: "+v.Last.Fault)
 	default:
-		if h, why := p.choose(a, false, nil, p.left); h == nil {
+		if h, why := p.choose(a, false, nil, p.Left); h == nil {
 			p.explain(a, "a volume on a host that it must leave: "+why)
 		} else if v.Made {
-			v.Job = &state.VolumeJob{ID: state.NewID("j"), Asked: p.now, Move: true}
-		} else if report := p.lastReport(place); report.State == hostapi.Paused || report.State == hostapi.Failed { // it has never had data
+			v.Job = &state.VolumeJob{ID: state.NewID("j"), Asked: p.Now, Move: true}
+		} else if report := p.LastReport(place); report.State == hostapi.Paused || report.State == hostapi.Failed { // it has never had data
 			v.Place = ""
 		}
 	}
@@ -125,18 +126,18 @@ func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 // drainOutdated keeps visitors from a copy whose host has gone back to a version without volumes: what they wrote there would be lost. It
 // reports whether the place must not be changed otherwise now.
 func (p *plan) drainOutdated(a *state.App, place *state.Place) bool {
-	outdated := p.outdated(a, place)
+	outdated := p.Outdated(a, place)
 	if outdated {
 		p.explain(a, "no copy, because the host with its volume runs a version of Palisade that does not know volumes")
 	}
 	draining := !place.Drain.IsZero()
-	if !p.runs(place) || draining == outdated {
+	if !p.Runs(place) || draining == outdated {
 		return outdated
 	}
 	changed := *place
 	changed.Drain = time.Time{}
 	if outdated {
-		changed.Drain = p.now
+		changed.Drain = p.Now
 	}
 	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindPlace, place.ID, changed, place.Revision))
 	return true
@@ -158,7 +159,7 @@ func (p *plan) updateInPlace(a *state.App, place *state.Place) {
 		return
 	}
 	changed := *place
-	changed.Made, changed.Command = p.now, a.Command
+	changed.Made, changed.Command = p.Now, a.Command
 	if err := p.setVersion(a, h, &changed); err != nil {
 		p.explain(a, err.Error())
 		return

@@ -1,4 +1,4 @@
-package apps
+package live
 
 import (
 	"net/netip"
@@ -15,13 +15,13 @@ func TestTheLastReportOfAHostCounts(t *testing.T) {
 		return map[string]hostapi.Place{"p1": {ID: "p1", State: s}}
 	}
 	old, home := netip.MustParseAddr("198.51.100.1"), netip.MustParseAddr("198.51.100.2")
-	called := contact{}.next(old, now, report(hostapi.Starting)).next(home, now.Add(time.Minute), nil)
-	reported := contact{}.next(old, now.Add(30*time.Second), report(hostapi.Running))
-	silent := contact{}.next(old, now, nil)
-	for _, nodes := range [][]contact{{called, reported, silent}, {silent, reported, called}, {reported, called, silent}} {
-		all := map[string]contact{}
+	called := Contact{}.Next(old, now, report(hostapi.Starting)).Next(home, now.Add(time.Minute), nil)
+	reported := Contact{}.Next(old, now.Add(30*time.Second), report(hostapi.Running))
+	silent := Contact{}.Next(old, now, nil)
+	for _, nodes := range [][]Contact{{called, reported, silent}, {silent, reported, called}, {reported, called, silent}} {
+		all := map[string]Contact{}
 		for _, c := range nodes {
-			newer(all, map[string]contact{"h1": c})
+			newer(all, map[string]Contact{"h1": c})
 		}
 		if c := all["h1"]; c.Places["p1"].State != hostapi.Running || !c.Heard.Equal(now.Add(time.Minute)) || c.From != home {
 			t.Errorf("the contact is %+v", c)

@@ -1,0 +1,160 @@
+// Package live tracks what hosts report, which stays in the memory of nodes, and combines it with the replicated state.
+package live
+
+import (
+	"context"
+	"maps"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/feature/internal/idle"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/nodereport"
+)
+
+// Contact is what a node knows of a host that calls it. It stays in memory: the load, health and home addresses of hosts are not in the
+// replicated state.
+type Contact struct {
+	Heard time.Time  `json:"heard"` // by the voters' clocks
+	From  netip.Addr `json:"from"`  // the address that the host called from: its owner's router, or the host itself
+	// Places has the last report about each place of the host, without log lines. It can be wrong or forged, because the host is somebody
+	// else's machine.
+	Places map[string]hostapi.Place `json:"places,omitempty"`
+	Level  int                      `json:"level,omitempty"` // see hostapi.Report
+	// Reported is when the host sent Places. Heard can be later, because not every call has a report.
+	Reported time.Time `json:"reported,omitzero"`
+	// Since has, for each running place, the time since when it has been healthy without a break.
+	Since map[string]time.Time `json:"since,omitempty"`
+}
+
+// SupportsTasks reports whether the host's build can run tasks.
+func (c Contact) SupportsTasks() bool { return c.Level >= 1 }
+
+// Next returns the contact after another call of the host. places is nil if the host did not report in this call.
+func (c Contact) Next(from netip.Addr, now time.Time, places map[string]hostapi.Place) Contact {
+	if places == nil {
+		c.Heard, c.From = now, from
+		return c
+	}
+	next := Contact{Heard: now, From: from, Places: places, Level: c.Level, Reported: now, Since: map[string]time.Time{}}
+	for id, p := range places {
+		if p.State != hostapi.Running || p.Sick {
+			continue
+		}
+		next.Since[id] = now
+		since, ran := c.Since[id]
+		if ran && p.Version == c.Places[id].Version && p.Crashes <= c.Places[id].Crashes && now.Sub(c.Reported) < SilentAfter {
+			next.Since[id] = since // after a silence, another node may have heard of a failure
+		}
+	}
+	return next
+}
+
+// SilentAfter is how long a host can be quiet and still get new places.
+const SilentAfter = 3 * hostapi.ReportEvery
+
+// AskContacts asks a node for the hosts that have called it.
+const AskContacts fsm.Question[struct{}, map[string]Contact] = "app_hosts"
+
+// Tracker holds the contacts of this node, by host.
+type Tracker struct {
+	node feature.Node
+
+	lock sync.Mutex
+	all  map[string]Contact
+}
+
+// NewTracker returns a tracker that has heard from no host yet.
+func NewTracker(n feature.Node) *Tracker { return &Tracker{node: n, all: map[string]Contact{}} }
+
+// NoteCall records a call of a host, and tells the leader. places is nil if the host did not report in this call.
+func (c *Tracker) NoteCall(host string, from netip.Addr, places map[string]hostapi.Place) {
+	c.lock.Lock()
+	c.all[host] = c.all[host].Next(from, c.node.Now(), places)
+	c.lock.Unlock()
+	c.node.Reports.Changed(string(AskContacts))
+}
+
+// NoteLevel records the level in a host's report.
+func (c *Tracker) NoteLevel(host string, level int) {
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	known := c.all[host]
+	known.Level = level
+	c.all[host] = known
+}
+
+// Forget removes hosts that were deleted.
+func (c *Tracker) Forget(keep map[string]*state.Host) {
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	maps.DeleteFunc(c.all, func(id string, _ Contact) bool { return keep[id] == nil })
+}
+
+// Answer answers AskContacts.
+func (c *Tracker) Answer(context.Context, struct{}) *map[string]Contact {
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	all := maps.Clone(c.all)
+	return &all
+}
+
+const askTimeout = 2 * time.Second
+
+// Current returns the newest contact of each host, as far as the nodes answer in time.
+func (c *Tracker) Current(ctx context.Context) map[string]Contact {
+	all := *c.Answer(ctx, struct{}{})
+	if !AnyHost(c.node.View()) {
+		return all
+	}
+	for node, answer := range feature.AskAll(ctx, &c.node, askTimeout, AskContacts, struct{}{}) {
+		if node != c.node.ID {
+			newer(all, *answer)
+		}
+	}
+	return all
+}
+
+// AnyHost reports whether the fleet has a host.
+func AnyHost(view *fsm.View) bool { return idle.HasObjects(state.KindHost)(view) }
+
+// Section returns the part of a node's report to the leader that has its contacts.
+func Section() nodereport.Section {
+	return nodereport.While(AnyHost, AskContacts.Ask(struct{}{}))
+}
+
+// Reported returns the newest contact of each host from the nodes' reports. It is for the leader's loops.
+func (c *Tracker) Reported(ctx context.Context) map[string]Contact {
+	entries := c.node.Reports.Latest(ctx, Section())
+	all := *c.Answer(ctx, struct{}{})
+	for _, e := range entries {
+		if e.Report == nil {
+			continue
+		}
+		if more := AskContacts.Answer(e.Report); more != nil { // also of a silent node, because each contact has its own time
+			newer(all, *more)
+		}
+	}
+	return all
+}
+
+// newer merges more into all. For each host, it keeps the last call and the last report, which may have gone to different nodes.
+func newer(all, more map[string]Contact) {
+	for host, c := range more {
+		if c.Reported.IsZero() && c.Places != nil { // from a node with an earlier build
+			c.Reported = c.Heard
+		}
+		last := all[host]
+		if c.Heard.After(last.Heard) {
+			last.Heard, last.From = c.Heard, c.From
+		}
+		if c.Reported.After(last.Reported) {
+			last.Reported, last.Places, last.Since, last.Level = c.Reported, c.Places, c.Since, c.Level
+		}
+		all[host] = last
+	}
+}
