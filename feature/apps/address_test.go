@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
@@ -17,7 +18,7 @@ func TestAppsHaveIPv6IfTheirFrontHas(t *testing.T) {
 		w.app(func(*state.App) {})
 		w.pass(5 * time.Second)
 		c := state.ReadAll(w.View())
-		b, f := assignments(c, "a").Backs[0], assignments(c, "f").Fronts[0]
+		b, f := assign.ForHost(c, "a").Backs[0], assign.ForHost(c, "f").Fronts[0]
 		want := 1
 		if address.IsValid() {
 			want = 2

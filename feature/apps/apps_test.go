@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -38,7 +39,7 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 	show := func() AppStatus { status = call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200); return status }
 	wait.Until(t, "the app runs", func() bool {
 		for _, m := range []*machine{front, back} {
-			if _, revision := splitRevision(m.want.Revision); assignments(b.catalogs.Now(), m.id).Revision != revision {
+			if _, revision := splitRevision(m.want.Revision); assign.ForHost(b.catalogs.Now(), m.id).Revision != revision {
 				m.follow()
 			}
 			m.tell()

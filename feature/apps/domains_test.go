@@ -16,6 +16,7 @@ import (
 	fronts "github.com/palisade/palisade/feature/apps/front"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -135,7 +136,7 @@ func newStreet(t *testing.T, records bool) *street {
 func (s *street) work(t *testing.T) AppStatus {
 	t.Helper()
 	loop.Wake(s.issuer.woke) // the issuer does not notice that the test has changed the clock
-	if _, revision := splitRevision(s.back.want.Revision); assignments(s.catalogs.Now(), s.back.id).Revision != revision {
+	if _, revision := splitRevision(s.back.want.Revision); assign.ForHost(s.catalogs.Now(), s.back.id).Revision != revision {
 		s.back.follow()
 	}
 	s.back.tell()

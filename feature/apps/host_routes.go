@@ -16,6 +16,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -103,7 +104,7 @@ func (s *service) assignments(ctx context.Context, f httpapi.Fleet, in *afterInp
 		seen := s.catalogs.Index() // read before the catalog, which is then at least as new
 		c := s.catalogs.Now()
 		hostSeen, old := splitRevision(in.After)
-		a := assignments(c, host)
+		a := assign.ForHost(c, host)
 		switch {
 		case hostSeen > seen || c.Hosts[host] == nil && s.known(host): // the catalog is older than what the host has seen, or lacks the host
 			select {

@@ -2,8 +2,6 @@ package apps
 
 import (
 	"cmp"
-	"math"
-	"net/netip"
 	"slices"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
@@ -20,20 +18,6 @@ func keptBytes(c *state.Catalog, account string, apps []*state.App) (sum int64) 
 		}
 	}
 	return sum
-}
-
-// keptBack returns the assignment that makes a host keep a volume. Nothing runs there, but hosts require limits and addresses.
-func keptBack(p *state.Place, v *state.Volume) hostapi.Back {
-	b := hostapi.Back{
-		ID: p.ID, App: p.App, Image: p.Image, Limits: p.Limits, Version: p.Version, Worker: true,
-		Addresses: []netip.Prefix{netip.PrefixFrom(p.Address, 32)}, DNS: p.Address, Fronts: []hostapi.FrontPeer{},
-		Ending: true, Suspended: true, StopTimeout: v.Kept.StopTimeout, Volume: &hostapi.Volume{Path: v.Kept.Spec.Path, Size: p.Volume},
-	}
-	b.Limits.CPU, b.Limits.Memory = math.SmallestNonzeroFloat64, 1
-	if v.Job != nil {
-		b.Volume.Save = v.Job.ID
-	}
-	return b
 }
 
 // reconcileKept deletes a kept volume when its time is over. Before, it moves the data to the nodes if it can't stay on its host.

@@ -8,7 +8,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/apps/internal/vmport"
 	"github.com/palisade/palisade/fsm"
@@ -29,25 +28,6 @@ func (p *plan) forgetLinkKeys() {
 			p.ops[id] = []fsm.Op{fsm.DeleteObject{Kind: state.KindLinkKey, ID: id}}
 		}
 	}
-}
-
-// linkPeers returns the links of an app as its fronts see them.
-func linkPeers(c *state.Catalog, a *state.App) (peers []hostapi.LinkPeer) {
-	for _, l := range a.Links {
-		if key, known := c.LinkKeys[state.LinkID(a, l)]; known {
-			peers = append(peers, hostapi.LinkPeer{Key: key, Address: a.Alias(l), Ports: l.Ports})
-		}
-	}
-	return peers
-}
-
-// linkNames returns the host names that an app's containers have for its links.
-func linkNames(a *state.App) map[string]netip.Addr {
-	names := map[string]netip.Addr{}
-	for _, l := range a.Links {
-		names[l.Name] = a.Alias(l)
-	}
-	return names
 }
 
 // linkPolicy returns what may pass a link at the time now, and when a planned block changes that; zero for never. The packets of a link

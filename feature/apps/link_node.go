@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/apps/internal/vmport"
 	"github.com/palisade/palisade/feature/apps/tunnel"
@@ -184,7 +185,7 @@ func (k *linker) connect(ctx context.Context, c *state.Catalog, id string, spec 
 		}
 	}
 	var peers []tunnel.Peer
-	for _, f := range frontPeers(c, c.AppOrEnded(spec.app.ID)) {
+	for _, f := range assign.FrontPeers(c, c.AppOrEnded(spec.app.ID)) {
 		peers = append(peers, tunnel.Peer{Key: f.Key, Endpoint: f.Endpoint, Allowed: []netip.Prefix{netip.PrefixFrom(f.Addresses[0], 32)}})
 	}
 	return e.call(peers)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -91,7 +92,7 @@ func (w *world) pass(d time.Duration) {
 				}
 				report := hostapi.Place{ID: p.ID, State: state, Level: last.Level, Volume: w.volumes[id]}
 				report.Sick = w.sick[id]
-				if !w.busy && slices.ContainsFunc(assignments(c, id).Backs, func(b hostapi.Back) bool { return b.ID == p.ID && b.Ending }) {
+				if !w.busy && slices.ContainsFunc(assign.ForHost(c, id).Backs, func(b hostapi.Back) bool { return b.ID == p.ID && b.Ending }) {
 					report.State, report.Suspended = hostapi.Paused, true
 				}
 				if p.Once && w.exit != nil {

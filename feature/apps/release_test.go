@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/internal/testutil/wait"
@@ -34,7 +35,7 @@ func TestANewVersionThatFailsGoesBack(t *testing.T) {
 	work := func() AppStatus {
 		t.Helper()
 		for _, m := range hosts {
-			if _, revision := splitRevision(m.want.Revision); assignments(b.catalogs.Now(), m.id).Revision != revision {
+			if _, revision := splitRevision(m.want.Revision); assign.ForHost(b.catalogs.Now(), m.id).Revision != revision {
 				m.follow()
 			}
 			m.tell()

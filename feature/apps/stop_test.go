@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
@@ -23,7 +24,7 @@ func withCopies(t *testing.T, hosts ...string) *world {
 }
 
 func (w *world) assigned(id string) hostapi.Assignments {
-	return assignments(state.ReadAll(w.View()), id)
+	return assign.ForHost(state.ReadAll(w.View()), id)
 }
 
 func TestACopyKeepsItsTunnelUntilItHasEnded(t *testing.T) {

@@ -13,23 +13,6 @@ import (
 // jobTime is how long a volume may take to be saved, loaded or moved.
 const jobTime = 2 * time.Hour
 
-// assignVolume adds the volume to the assignment of a back that has one.
-func assignVolume(c *state.Catalog, a *state.App, p *state.Place, b *hostapi.Back) {
-	if p.Volume == 0 {
-		return
-	}
-	v := c.VolumeOf(a)
-	b.Version, b.Volume = p.Version, &hostapi.Volume{Path: a.Volume.Path, Size: p.Volume, Create: !v.Made}
-	b.Volume.Hold = p.ID != v.Place || v.Old != "" || v.Job != nil && v.Job.Move
-	switch {
-	case p.ID != v.Place || v.Job == nil:
-	case v.Loads():
-		b.Volume.Load, b.Volume.Archive = v.Job.ID, v.Job.Archive
-	case v.Job.Archive.Digest == "":
-		b.Volume.Save = v.Job.ID
-	}
-}
-
 // reconcileVolume is used instead of plan.reconcile for the back of an app with a volume. That back stays on its host, whatever
 // happens there, until its data has arrived on another host.
 func (p *plan) reconcileVolume(a *state.App) {

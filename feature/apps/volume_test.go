@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
@@ -25,7 +26,7 @@ func withVolume(t *testing.T) *world {
 
 // volumeOn returns what a host is told about the volume.
 func (w *world) volumeOn(host string) hostapi.Volume {
-	return *assignments(state.ReadAll(w.View()), host).Backs[0].Volume
+	return *assign.ForHost(state.ReadAll(w.View()), host).Backs[0].Volume
 }
 
 func TestAVolumeStaysOnItsHost(t *testing.T) {
@@ -113,7 +114,7 @@ func annsVolume(t *testing.T) (*bed, *machine, AppRequest) {
 // sendVolume does the job of saving the only volume of this host.
 func (m *machine) sendVolume(content string) {
 	m.b.t.Helper()
-	job := assignments(state.ReadAll(m.b.View()), m.id).Backs[0].Volume.Save
+	job := assign.ForHost(state.ReadAll(m.b.View()), m.id).Backs[0].Volume.Save
 	if err := m.SaveVolume(m.b.t.Context(), job, strings.NewReader(content)); err != nil {
 		m.b.t.Fatal(err)
 	}

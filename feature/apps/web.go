@@ -2,15 +2,11 @@ package apps
 
 import (
 	"errors"
-	"maps"
 	"net"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/palisade/palisade/feature/apps/domain"
-	"github.com/palisade/palisade/feature/apps/hostapi"
-	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
 // webConfig is the part of the section [apps] that is about host names.
@@ -78,21 +74,3 @@ func (c *webConfig) issuerOptions() issuerOptions {
 
 // securePort is the port at which visitors reach the host names of all apps.
 const securePort = 443
-
-// certificatesFor returns the certificates for the domains of a host's fronts, without those that are not issued yet, or whose keys are not
-// encrypted for this host yet.
-func certificatesFor(c *state.Catalog, host string, fronts []hostapi.Front) []hostapi.SiteCertificate {
-	needed := map[string]bool{}
-	for _, f := range fronts {
-		for _, name := range f.Domains {
-			needed[c.CertificateOf(name)] = true
-		}
-	}
-	var all []hostapi.SiteCertificate
-	for _, name := range slices.Sorted(maps.Keys(needed)) {
-		if certificate := c.Certificates[name]; certificate != nil && certificate.Hosts[host] != nil {
-			all = append(all, hostapi.SiteCertificate{ID: name, Chain: certificate.Chain, Key: certificate.Hosts[host]})
-		}
-	}
-	return all
-}

@@ -1,9 +1,11 @@
-package apps
+// Package assign computes what a host is told to run from the replicated state, without I/O.
+package assign
 
 import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -19,8 +21,8 @@ const (
 	egressOpen = 1000      // connections at a time
 )
 
-// assignments returns everything that one host is told. The owner of the host can read all of it.
-func assignments(c *state.Catalog, host string) hostapi.Assignments {
+// ForHost returns everything that one host is told. The owner of the host can read all of it.
+func ForHost(c *state.Catalog, host string) hostapi.Assignments {
 	a := hostapi.Assignments{Nodes: c.NodesFor(host), Pins: c.Pins}
 	h := c.Hosts[host]
 	if h == nil || h.State == state.Gone {
@@ -62,15 +64,15 @@ func backOf(c *state.Catalog, a *state.App, p *state.Place) hostapi.Back {
 	if b.Suspended {
 		return b // a host of an earlier version lets the container run, but without a tunnel
 	}
-	b.Fronts = append(b.Fronts, frontPeers(c, a)...)
+	b.Fronts = append(b.Fronts, FrontPeers(c, a)...)
 	if !p.Stop.IsZero() || !a.Ended.IsZero() {
 		b.Ending, b.Suspended = true, true
 	}
 	return b
 }
 
-// frontPeers returns the fronts of an app whose keys are known.
-func frontPeers(c *state.Catalog, a *state.App) (peers []hostapi.FrontPeer) {
+// FrontPeers returns the fronts of an app whose keys are known.
+func FrontPeers(c *state.Catalog, a *state.App) (peers []hostapi.FrontPeer) {
 	for _, f := range c.OfApp[a.ID] {
 		h := c.Hosts[f.Host]
 		if !f.Front || f.Key == (hostapi.Key{}) || h == nil || !h.Address.IsValid() {
@@ -115,4 +117,57 @@ func frontOf(c *state.Catalog, a *state.App, p *state.Place) hostapi.Front {
 			Drain: !b.Drain.IsZero() || b.Trial || b.Once || lacksData})
 	}
 	return f
+}
+
+// healthOrigins returns the value of hostapi.Back.HealthOrigins for a copy: the customer's names, the fleet's name, the fronts' addresses.
+func healthOrigins(c *state.Catalog, a *state.App, p *state.Place) (origins []string) {
+	if a.Worker || a.OriginsSince == 0 || p.Version < a.OriginsSince {
+		return nil
+	}
+	for _, name := range slices.Backward(c.Names(a)) {
+		origins = append(origins, "https://"+name)
+	}
+	for _, f := range c.OfApp[a.ID] {
+		if h := c.Hosts[f.Host]; f.Front && h != nil && h.Address.IsValid() {
+			origins = append(origins, "http://"+netip.AddrPortFrom(h.Address, a.Listen).String())
+		}
+	}
+	return origins
+}
+
+// linkPeers returns the links of an app as its fronts see them.
+func linkPeers(c *state.Catalog, a *state.App) (peers []hostapi.LinkPeer) {
+	for _, l := range a.Links {
+		if key, known := c.LinkKeys[state.LinkID(a, l)]; known {
+			peers = append(peers, hostapi.LinkPeer{Key: key, Address: a.Alias(l), Ports: l.Ports})
+		}
+	}
+	return peers
+}
+
+// linkNames returns the host names that an app's containers have for its links.
+func linkNames(a *state.App) map[string]netip.Addr {
+	names := map[string]netip.Addr{}
+	for _, l := range a.Links {
+		names[l.Name] = a.Alias(l)
+	}
+	return names
+}
+
+// certificatesFor returns the certificates for the domains of a host's fronts, without those that are not issued yet, or whose keys are not
+// encrypted for this host yet.
+func certificatesFor(c *state.Catalog, host string, fronts []hostapi.Front) []hostapi.SiteCertificate {
+	needed := map[string]bool{}
+	for _, f := range fronts {
+		for _, name := range f.Domains {
+			needed[c.CertificateOf(name)] = true
+		}
+	}
+	var all []hostapi.SiteCertificate
+	for _, name := range slices.Sorted(maps.Keys(needed)) {
+		if certificate := c.Certificates[name]; certificate != nil && certificate.Hosts[host] != nil {
+			all = append(all, hostapi.SiteCertificate{ID: name, Chain: certificate.Chain, Key: certificate.Hosts[host]})
+		}
+	}
+	return all
 }

@@ -1,0 +1,40 @@
+package assign
+
+import (
+	"math"
+	"net/netip"
+
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
+)
+
+// assignVolume adds the volume to the assignment of a back that has one.
+func assignVolume(c *state.Catalog, a *state.App, p *state.Place, b *hostapi.Back) {
+	if p.Volume == 0 {
+		return
+	}
+	v := c.VolumeOf(a)
+	b.Version, b.Volume = p.Version, &hostapi.Volume{Path: a.Volume.Path, Size: p.Volume, Create: !v.Made}
+	b.Volume.Hold = p.ID != v.Place || v.Old != "" || v.Job != nil && v.Job.Move
+	switch {
+	case p.ID != v.Place || v.Job == nil:
+	case v.Loads():
+		b.Volume.Load, b.Volume.Archive = v.Job.ID, v.Job.Archive
+	case v.Job.Archive.Digest == "":
+		b.Volume.Save = v.Job.ID
+	}
+}
+
+// keptBack returns the assignment that makes a host keep a volume. Nothing runs there, but hosts require limits and addresses.
+func keptBack(p *state.Place, v *state.Volume) hostapi.Back {
+	b := hostapi.Back{
+		ID: p.ID, App: p.App, Image: p.Image, Limits: p.Limits, Version: p.Version, Worker: true,
+		Addresses: []netip.Prefix{netip.PrefixFrom(p.Address, 32)}, DNS: p.Address, Fronts: []hostapi.FrontPeer{},
+		Ending: true, Suspended: true, StopTimeout: v.Kept.StopTimeout, Volume: &hostapi.Volume{Path: v.Kept.Spec.Path, Size: p.Volume},
+	}
+	b.Limits.CPU, b.Limits.Memory = math.SmallestNonzeroFloat64, 1
+	if v.Job != nil {
+		b.Volume.Save = v.Job.ID
+	}
+	return b
+}
