@@ -2,23 +2,11 @@ package apps
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
-
-// keptBytes returns what the volumes of an account's stopped apps count against its quota, if it runs these apps.
-func keptBytes(c *state.Catalog, account string, apps []*state.App) (sum int64) {
-	for _, v := range c.Kept {
-		reused := slices.ContainsFunc(apps, func(a *state.App) bool { return a.Reuses == v.Place })
-		if v.Kept.Account == account && !v.Kept.Replaced && !reused {
-			sum += v.Kept.Spec.Size
-		}
-	}
-	return sum
-}
 
 // reconcileKept deletes a kept volume when its time is over. Before, it moves the data to the nodes if it can't stay on its host.
 func (p *plan) reconcileKept(stored *state.Volume) {

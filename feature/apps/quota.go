@@ -3,15 +3,13 @@ package apps
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/apps/host"
-	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
+	"github.com/palisade/palisade/feature/apps/internal/quota"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -26,68 +24,6 @@ func readQuota(v *fsm.View, account string, now time.Time) (q state.StoredQuota)
 	}
 	q.Uploads = slices.DeleteFunc(q.Uploads, func(u state.Upload) bool { return now.Sub(u.At) > imagestore.UnusedFor })
 	return q
-}
-
-// taken returns what an account with these apps counts against its quota.
-func taken(c *state.Catalog, account string, apps []*state.App) (sum state.AppQuota) {
-	sum.Disk = keptBytes(c, account, apps)
-	for _, a := range apps {
-		most := takenByCopies(c, a)
-		sum.Apps, sum.CPU, sum.Memory, sum.Disk = sum.Apps+1, sum.CPU+most.CPU, sum.Memory+most.Memory, sum.Disk+most.Disk+a.Volume.Size
-	}
-	return sum
-}
-
-// takenByCopies returns the largest of three amounts: what an app asks for; the same with its last release, to which it may go back; and
-// what the existing copies of any one version have, which stay while a command before a new version has not succeeded.
-func takenByCopies(c *state.Catalog, a *state.App) (most state.AppQuota) {
-	count := func(l hostapi.Limits, image hostapi.Image, copies int) {
-		most.CPU, most.Memory = max(most.CPU, l.CPU*float64(copies)), max(most.Memory, l.Memory*int64(copies))
-		most.Disk = max(most.Disk, (l.Disk+image.Space())*int64(copies))
-	}
-	count(a.Limits, a.Image, a.Backs)
-	if a.Revision == 0 { // what is left with its name belongs to an earlier app
-		return most
-	}
-	if r := c.Releases[a.ID]; r != nil && r.Version >= a.First {
-		count(r.Limits, r.Image, a.Backs)
-	}
-	copies := map[int]int{} // by version
-	for _, p := range c.OfApp[a.ID] {
-		if !p.Front && !a.Disowns(p) {
-			copies[p.Version]++
-			count(p.Limits, p.Image, copies[p.Version])
-		}
-	}
-	return most
-}
-
-// rounding is larger than the error of adding up cores.
-const rounding = 1e-9
-
-// checkQuota refuses a new or changed app that takes its account beyond the quota. An account that is beyond it already may still make
-// changes that take no more.
-func checkQuota(c *state.Catalog, limit state.AppQuota, a *state.App) error {
-	apps := c.OfAccount[a.Account]
-	others := slices.DeleteFunc(slices.Clone(apps), func(other *state.App) bool { return other.ID == a.ID })
-	before, after := taken(c, a.Account, apps), taken(c, a.Account, append(others, a))
-	var what string
-	switch {
-	case after.Apps > max(limit.Apps, before.Apps):
-		what = fmt.Sprintf("%d apps, and its quota is %d", after.Apps, limit.Apps)
-	case after.CPU > max(limit.CPU, before.CPU)+rounding:
-		what = fmt.Sprintf("%.4g cores, and its quota is %.4g", after.CPU, limit.CPU)
-	case after.Memory > max(limit.Memory, before.Memory):
-		what = fmt.Sprintf("%s of memory, and its quota is %s", host.Size(after.Memory), host.Size(limit.Memory))
-	case after.Disk > max(limit.Disk, before.Disk):
-		what = fmt.Sprintf("%s of disk, and its quota is %s", host.Size(after.Disk), host.Size(limit.Disk))
-		if keptBytes(c, a.Account, apps) > 0 {
-			what += `; the volumes of stopped apps count, see "palisade app volume ls"`
-		}
-	default:
-		return nil
-	}
-	return httpapi.Refuse(wire.CodeConflict, "the account would have %s", what)
 }
 
 // withinQuota returns the ops that write the app of a customer, or an error if the app exceeds the quota. The ops fail if the app or the
@@ -106,7 +42,7 @@ func (s *service) withinQuota(v *fsm.View, a *state.App) ([]fsm.Op, error) {
 		ops = append(ops, feature.PutObject(state.KindCreated, state.CreatedID, map[string]uint64{"replaces": created.Revision},
 			created.Revision))
 	}
-	return ops, cmp.Or(checkQuota(c, q.AppQuota, a), checkEndingCopies(c, q.AppQuota, a))
+	return ops, cmp.Or(quota.Check(c, q.AppQuota, a), quota.CheckEndingCopies(c, q.AppQuota, a))
 }
 
 func (s *service) proposeWithinQuota(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, a *state.App) (fsm.Result, error) {
@@ -136,7 +72,7 @@ func (s *service) showQuota(ctx context.Context, f httpapi.Fleet, in *quotaInput
 	v := f.View()
 	c := state.ReadAll(v)
 	out := apitypes.AppQuotaStatus{Account: account, Limit: readQuota(v, account, s.node.Now()).AppQuota,
-		Taken: taken(c, account, c.OfAccount[account])}
+		Taken: quota.Taken(c, account, c.OfAccount[account])}
 	return &feature.Output[apitypes.AppQuotaStatus]{Body: out}, nil
 }
 

@@ -9,8 +9,6 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // stop tells a copy to end, and removes its place once it has. Until then, fronts pass its packets and nodes take its output.
@@ -44,27 +42,4 @@ func (p *plan) stopOtherVersions(a *state.App, old []*state.Place) bool {
 	others := slices.DeleteFunc(slices.Clone(old), func(place *state.Place) bool { return place.Version == a.Version })
 	p.retire(a, others)
 	return len(others) > 0
-}
-
-// checkEndingCopies refuses an app with a long stop timeout while its account's ending copies alone exceed the quota. Otherwise, a customer
-// could fill all hosts by restarting an app that does not end.
-func checkEndingCopies(c *state.Catalog, limit state.AppQuota, a *state.App) error {
-	if a.StopTimeout <= state.DefaultStopTimeout {
-		return nil
-	}
-	var sum state.AppQuota
-	for _, place := range c.Places {
-		owner := c.AppOrEnded(place.App)
-		if owner == nil || owner.Account != a.Account || place.Front {
-			continue
-		}
-		stopped := !owner.Ended.IsZero() && len(c.OfApp[owner.ID]) > 0 // its fronts stay until its copies have ended
-		if stopped || !place.Stop.IsZero() {
-			sum.CPU, sum.Memory = sum.CPU+place.Limits.CPU, sum.Memory+place.Limits.Memory
-		}
-	}
-	if sum.CPU > limit.CPU+rounding || sum.Memory > limit.Memory {
-		return httpapi.Refuse(wire.CodeConflict, "the account's copies that are still ending exceed its quota; wait, or use --stop-timeout 30s")
-	}
-	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/live"
+	"github.com/palisade/palisade/feature/apps/internal/quota"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
@@ -62,7 +63,7 @@ func TestEndingCopiesCantPileUp(t *testing.T) {
 	for i, refused := range []bool{false, true} {
 		w.app(func(a *state.App) { a.Version, a.StopTimeout = a.Version+1, 3600 })
 		w.pass(time.Minute)
-		err := checkEndingCopies(w.last.Catalog, state.AppQuota{CPU: 0.5, Memory: 1 << 30}, w.last.Apps["shop"])
+		err := quota.CheckEndingCopies(w.last.Catalog, state.AppQuota{CPU: 0.5, Memory: 1 << 30}, w.last.Apps["shop"])
 		if (err != nil) != refused {
 			t.Errorf("with %d ending copies: %v", i+1, err)
 		}
