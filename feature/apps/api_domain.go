@@ -1,54 +1,18 @@
 package apps
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/domain"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
-	"github.com/palisade/palisade/feature/apps/internal/live"
+	"github.com/palisade/palisade/feature/apps/internal/certs"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
-
-// appDomains returns the names of an app, the fleet's own first. waits is the leader's answer to askWaits.
-func appDomains(p *live.Snapshot, a *state.App, waits map[string]string) []AppDomain {
-	ready := map[string]bool{}
-	for _, place := range p.OfApp[a.ID] {
-		for _, d := range p.Contacts[place.Host].Places[place.ID].Domains {
-			ready[d.Name] = ready[d.Name] || d.Secure && p.Runs(place)
-		}
-	}
-	names := p.Names(a)
-	for _, d := range p.DomainsOf[a.ID] {
-		if d.Free.IsZero() && d.Proven.IsZero() {
-			names = append(names, d.Name)
-		}
-	}
-	var all []AppDomain
-	for _, name := range names {
-		record := name
-		if name == p.OwnName(a) {
-			record = p.Web.Domain // one wildcard record leads the names of all apps to the fronts
-		}
-		dns := waits[forDNS+record]
-		d := AppDomain{Name: name, State: "ready", Reason: cmp.Or(dns, waits[forCertificate+p.CertificateOf(name)])}
-		certificate := p.Certificates[p.CertificateOf(name)]
-		if dns != "" || !ready[name] || certificate != nil && p.Now.After(certificate.Until) {
-			d.State = "waiting"
-		}
-		if of := p.Domains[name]; of != nil && of.Proven.IsZero() {
-			d.Record = fmt.Sprintf("%s. CNAME %s.", name, p.OwnName(a))
-		}
-		all = append(all, d)
-	}
-	return all
-}
 
 type domainInput struct {
 	httpapi.WriteInput
@@ -109,7 +73,7 @@ func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInpu
 	}
 	out := &domainOutput{WriteHeaders: httpapi.Wrote(res, res.Object.Revision)}
 	p := s.present(ctx)
-	for _, listed := range appDomains(p, a, nil) {
+	for _, listed := range certs.Status(p, a, nil) {
 		if listed.Name == name {
 			out.Body = listed
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/certs"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
@@ -44,7 +45,7 @@ func (s *service) showApp(ctx context.Context, f httpapi.Fleet, in *appInput) (*
 // leaderAnswer has what only the leader knows.
 type leaderAnswer struct {
 	short map[string]string // why apps have fewer places than they should
-	waits map[string]string // see askWaits
+	waits map[string]string // see certs.AskWaits
 }
 
 // askLeader returns what only the leader knows. If the leader does not answer, the result is empty, because the status of an app is useful
@@ -57,7 +58,7 @@ func askLeader(ctx context.Context, f httpapi.Fleet) (answer leaderAnswer) {
 	if all, err := httpapi.AskOne(ctx, f, askReasons, struct{}{}, leader); err == nil && all != nil {
 		answer.short = *all
 	}
-	if all, err := httpapi.AskOne(ctx, f, askWaits, struct{}{}, leader); err == nil && all != nil {
+	if all, err := httpapi.AskOne(ctx, f, certs.AskWaits, struct{}{}, leader); err == nil && all != nil {
 		answer.waits = *all
 	}
 	return answer
@@ -67,7 +68,7 @@ func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) Ap
 	out := AppStatus{
 		Name: a.ID, Account: a.Account, State: "starting", Addresses: []string{}, Fronts: p.FrontsOf(a), Backs: a.Backs, Image: a.Image.Digest,
 		Version: a.Version, Port: a.Port, Limits: a.Limits, Variables: a.Variables, Places: []AppPlace{}, Reason: leader.short[a.ID],
-		Domains: appDomains(p, a, leader.waits), Failed: a.Failed, Serving: []int{}, Earlier: versionsOf(p.Earlier(a)),
+		Domains: certs.Status(p, a, leader.waits), Failed: a.Failed, Serving: []int{}, Earlier: versionsOf(p.Earlier(a)),
 		Health: cmp.Or(a.Health, hostapi.HealthPort), Timeout: int(hostapi.TimeoutOf(a.Timeout).Seconds()), Sticky: a.Sticky,
 		Worker: a.Worker, Command: a.Command, Volume: volumeStatus(p.Catalog, a), StopTimeout: a.StopTimeout, OwnHosts: a.OwnHosts,
 	}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/certs"
 	"github.com/palisade/palisade/feature/apps/internal/cli"
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/live"
@@ -103,7 +104,7 @@ type service struct {
 	logs     *logstore.Store
 	images   *imagestore.Store
 	placer   *placer
-	issuer   *issuer
+	issuer   *certs.Issuer
 	counter  *counter
 	linker   *linker
 
@@ -136,7 +137,7 @@ func New() feature.Feature {
 				Look: func(time.Time) string { return s.placer.crashProblem() },
 			}, {
 				Code: "app_certificate", Severity: fsm.Warning, After: 10 * time.Minute, Advice: "See palisade app show.",
-				Look: func(time.Time) string { return s.issuer.problem() },
+				Look: func(time.Time) string { return s.issuer.Problem() },
 			}},
 			Routes:  s.routes(),
 			Callers: &httpapi.Callers{Kind: "host", Find: findHost, Routes: s.hostRoutes()},
@@ -158,7 +159,7 @@ func newService(n feature.Node, cfg *Config) *service {
 	s.logs = logstore.New(filepath.Join(n.DataDir, "apps", "logs"))
 	s.images = imagestore.New(filepath.Join(n.DataDir, imagestore.Dir), n, cfg.MaxImageBytes)
 	s.placer = newPlacer(n, cfg.Network, s.catalogs, s.contacts)
-	s.issuer = newIssuer(n, cfg.issuerOptions(), s.catalogs, s.contacts)
+	s.issuer = certs.NewIssuer(n, cfg.issuerOptions(), s.catalogs, s.contacts)
 	s.counter = newCounter(n, s.contacts)
 	s.linker = newLinker(n, s.catalogs)
 	return s
@@ -170,7 +171,7 @@ func (s *service) answerTo(answers map[string]fsm.Answerer) {
 	add(logstore.AskLines.By(s.logs.Answer))
 	add(imagestore.AskPart.By(s.images.Answer))
 	add(askReasons.By(s.placer.answer))
-	add(askWaits.By(s.issuer.answer))
+	add(certs.AskWaits.By(s.issuer.Answer))
 	add(askSettings.By(func(context.Context, struct{}) *bool { return new(true) }))
 	add(askLinks.By(s.linker.answer))
 	add(askUsage.By(s.counter.answer))

@@ -18,11 +18,8 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
-	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -135,7 +132,7 @@ func newStreet(t *testing.T, records bool) *street {
 // work makes the hosts carry out their assignments.
 func (s *street) work(t *testing.T) AppStatus {
 	t.Helper()
-	loop.Wake(s.issuer.woke) // the issuer does not notice that the test has changed the clock
+	loop.Wake(s.issuer.Woke) // the issuer does not notice that the test has changed the clock
 	if _, revision := splitRevision(s.back.want.Revision); assign.ForHost(s.catalogs.Now(), s.back.id).Revision != revision {
 		s.back.follow()
 	}
@@ -154,53 +151,6 @@ func (s *street) named(t *testing.T) *x509.CertPool {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(s.Issued(t))
 	return roots
-}
-
-// TestANameIsReadyUntilItsCertificateEnds: a name stays ready while its certificate can't be renewed, but not without its DNS record.
-func TestANameIsReadyUntilItsCertificateEnds(t *testing.T) {
-	fleet, now := apitest.New(t), time.Now()
-	fleet.Apply(feature.PutObject(state.KindWeb, state.WebID, state.Web{Domain: "apps.example.net", Wildcard: true}, 0))
-	fleet.Apply(feature.PutObject(state.KindCertificate, "apps.example.net", state.Certificate{Until: now.Add(time.Hour)}, 0))
-	fleet.Apply(feature.PutObject(state.KindHost, "f", state.Host{Role: state.Front, State: state.Ready}, 0))
-	fleet.Apply(feature.PutObject(state.KindApp, "shop", state.App{}, 0))
-	fleet.Apply(feature.PutObject(state.KindPlace, "p1", state.Place{App: "shop", Host: "f", Front: true, Key: hostapi.Key{1}}, 0))
-	reports := map[string]hostapi.Place{"p1": {State: hostapi.Running,
-		Domains: []hostapi.DomainState{{Name: "shop.apps.example.net", Secure: true}}}}
-	p := &live.Snapshot{Catalog: state.ReadAll(fleet.View()), Contacts: map[string]live.Contact{"f": {Heard: now, Places: reports}}, Now: now}
-	for job, state := range map[string]string{forCertificate: "ready", forDNS: "waiting"} {
-		all := appDomains(p, p.Apps["shop"], map[string]string{job + "apps.example.net": "because"})
-		if len(all) != 1 || all[0].State != state || all[0].Reason != "because" {
-			t.Errorf("with a fault of %s the app has %+v, want it %s", job, all, state)
-		}
-	}
-	p.Certificates["apps.example.net"].Until = now.Add(-time.Hour)
-	if all := appDomains(p, p.Apps["shop"], nil); all[0].State != "waiting" {
-		t.Errorf("with a certificate that has ended, the app has %+v", all)
-	}
-}
-
-// TestANameBecomesFreeForOthers: the host name belongs to an app that was stopped. Another account now has an app that is called like the
-// stopped one.
-func TestANameBecomesFreeForOthers(t *testing.T) {
-	fleet, now := apitest.New(t), time.Now()
-	i := &issuer{node: featuretest.Node(fleet, feature.Node{Now: func() time.Time { return now }})}
-	fleet.Apply(feature.PutObject(state.KindApp, "shop", state.App{Account: "acct-66"}, 0))
-	fleet.Apply(feature.PutObject(state.KindDomain, "www.example.org", state.Domain{App: "shop", Account: "acct-42", Proven: now,
-		Free: now.Add(state.KeepName)}, 0))
-	known := func() bool {
-		t.Helper()
-		if err := i.customers(t.Context(), state.ReadAll(fleet.View())); err != nil {
-			t.Fatal(err)
-		}
-		_, known := fleet.View().Object(state.KindDomain, "www.example.org")
-		return known
-	}
-	if !known() {
-		t.Error("the name is not kept for the account of the stopped app")
-	}
-	if now = now.Add(state.KeepName + time.Hour); known() {
-		t.Error("the name is never free again")
-	}
 }
 
 // TestSlowAnAppHasACertificateOfItsOwn: if the fleet can't write DNS records, it gets a certificate for each app instead of one for all.

@@ -173,3 +173,18 @@ func (s *service) learnKey(ctx context.Context, c *state.Catalog, host string, p
 	_, err := s.node.Commit(ctx, "host:"+host, feature.PutObject(state.KindPlace, p.ID, place, o.Revision))
 	return err
 }
+
+// knownDomains returns what a front reported about host names, without those that its app does not have.
+func knownDomains(c *state.Catalog, front *state.Place, reported []hostapi.DomainState) (domains []hostapi.DomainState) {
+	a := c.Apps[front.App]
+	if !front.Front || a == nil {
+		return nil
+	}
+	names := c.Names(a)
+	for _, d := range reported {
+		if slices.Contains(names, d.Name) && len(domains) < len(names) {
+			domains = append(domains, d)
+		}
+	}
+	return domains
+}

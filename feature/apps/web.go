@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature/apps/domain"
+	"github.com/palisade/palisade/feature/apps/internal/certs"
 )
 
 // webConfig is the part of the section [apps] that is about host names.
@@ -68,8 +69,8 @@ func (c *webConfig) records() domain.Records {
 	return nil
 }
 
-func (c *webConfig) issuerOptions() issuerOptions {
-	return issuerOptions{Domain: c.Domain, Resolver: c.Resolver, ACME: c.ACME, ACMERoots: c.ACMERoots, Records: c.records()}
+func (c *webConfig) issuerOptions() certs.Options {
+	return certs.Options{Domain: c.Domain, Resolver: c.Resolver, ACME: c.ACME, ACMERoots: c.ACMERoots, Records: c.records()}
 }
 
 // securePort is the port at which visitors reach the host names of all apps.

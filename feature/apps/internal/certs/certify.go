@@ -1,4 +1,4 @@
-package apps
+package certs
 
 import (
 	"bytes"
@@ -21,7 +21,7 @@ import (
 )
 
 // wanted returns the names that need certificates, each with the fronts that need its key.
-func (i *issuer) wanted(c *state.Catalog) map[string][]string {
+func (i *Issuer) wanted(c *state.Catalog) map[string][]string {
 	all := map[string][]string{}
 	if c.Web.Wildcard && c.Web.Domain != "" {
 		all[c.Web.Domain] = []string{} // requested before the first app needs it, so that this app answers at once
@@ -43,7 +43,7 @@ func (i *issuer) wanted(c *state.Catalog) map[string][]string {
 }
 
 // certify gets and renews certificates, and gives their keys to the fronts that need them, and to no others.
-func (i *issuer) certify(ctx context.Context, c *state.Catalog, wanted map[string][]string) error {
+func (i *Issuer) certify(ctx context.Context, c *state.Catalog, wanted map[string][]string) error {
 	now := i.node.Now()
 	answered := sync.OnceValue(func() map[string]bool { return i.answered(ctx, c) })
 	var failed error
@@ -98,7 +98,7 @@ func share(c *state.Catalog, certificate *state.Certificate, key []byte, hosts [
 }
 
 // issue gets a certificate for a name in the background.
-func (i *issuer) issue(ctx context.Context, c *state.Catalog, name string, hosts []string) {
+func (i *Issuer) issue(ctx context.Context, c *state.Catalog, name string, hosts []string) {
 	var records domain.Records
 	if name == c.Web.Domain {
 		records = i.cfg.Records
@@ -133,8 +133,8 @@ func (i *issuer) issue(ctx context.Context, c *state.Catalog, name string, hosts
 }
 
 // answered returns the host names at which fronts answer. It takes them from the fronts' reports.
-// answer answers askWaits. It returns nil unless this node leads.
-func (i *issuer) answered(ctx context.Context, c *state.Catalog) map[string]bool {
+// answer answers AskWaits. It returns nil unless this node leads.
+func (i *Issuer) answered(ctx context.Context, c *state.Catalog) map[string]bool {
 	names := map[string]bool{}
 	for host, contact := range i.contacts.Reported(ctx) {
 		for _, p := range c.OnHost[host] {
@@ -146,7 +146,7 @@ func (i *issuer) answered(ctx context.Context, c *state.Catalog) map[string]bool
 	return names
 }
 
-func (i *issuer) authority(w *state.Web) (*domain.Authority, error) {
+func (i *Issuer) authority(w *state.Web) (*domain.Authority, error) {
 	text, err := i.node.Secrets.Open(sealAccount, state.WebID, w.Sealed)
 	if err != nil {
 		return nil, err
@@ -163,7 +163,7 @@ func (i *issuer) authority(w *state.Web) (*domain.Authority, error) {
 }
 
 // ask asks the authority when to renew a certificate, and stores the answer if it differs from the planned time.
-func (i *issuer) ask(ctx context.Context, c *state.Catalog, certificate *state.Certificate) error {
+func (i *Issuer) ask(ctx context.Context, c *state.Catalog, certificate *state.Certificate) error {
 	leaf, err := x509.ParseCertificate(certificate.Chain[0])
 	if err != nil {
 		return err

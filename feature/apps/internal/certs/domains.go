@@ -1,4 +1,4 @@
-package apps
+package certs
 
 import (
 	"context"
@@ -11,13 +11,12 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/domain"
-	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
 
 // customers checks in DNS which host names of customers lead to their apps. It reserves the names of stopped apps for a while.
-func (i *issuer) customers(ctx context.Context, c *state.Catalog) error {
+func (i *Issuer) customers(ctx context.Context, c *state.Catalog) error {
 	resolver := &domain.Resolver{Server: i.cfg.Resolver}
 	if c.Web.Domain != "" {
 		i.try(ctx, forDNS+c.Web.Domain, job{name: c.Web.Domain}, func(ctx context.Context) error {
@@ -89,19 +88,4 @@ func wildcardRecord(c *state.Catalog) string {
 	}
 	slices.Sort(records)
 	return strings.Join(records, ", ")
-}
-
-// knownDomains returns what a front reported about host names, without those that its app does not have.
-func knownDomains(c *state.Catalog, front *state.Place, reported []hostapi.DomainState) (domains []hostapi.DomainState) {
-	a := c.Apps[front.App]
-	if !front.Front || a == nil {
-		return nil
-	}
-	names := c.Names(a)
-	for _, d := range reported {
-		if slices.Contains(names, d.Name) && len(domains) < len(names) {
-			domains = append(domains, d)
-		}
-	}
-	return domains
 }

@@ -1,4 +1,5 @@
-package apps
+// Package certs runs on the leader. It verifies the host names of apps in DNS, and gets and renews their certificates.
+package certs
 
 import (
 	"cmp"
@@ -43,27 +44,27 @@ const (
 	sealCertificate = "app certificate"
 )
 
-// askWaits asks the leader why names can't be found in DNS or have no new certificate. The answer has the reasons by the ids of the jobs:
+// AskWaits asks the leader why names can't be found in DNS or have no new certificate. The answer has the reasons by the ids of the jobs:
 // forDNS or forCertificate, followed by the host name.
-const askWaits fsm.Question[struct{}, map[string]string] = "app_domains"
+const AskWaits fsm.Question[struct{}, map[string]string] = "app_domains"
 
-// issuerOptions come from the section [apps] of the config file.
-type issuerOptions struct {
+// Options come from the section [apps] of the config file.
+type Options struct {
 	Domain          string         // below which each app has a name; empty for none
 	Resolver        string         // host:port; empty for the node's name servers
 	ACME, ACMERoots string         // the authority's directory, and a PEM file with the roots that verify it
 	Records         domain.Records // nil if the fleet can't write DNS records, and so gets no wildcard certificate
 }
 
-// issuer gets and renews certificates, and finds out which names of customers lead to their apps, while this node leads.
-type issuer struct {
+// Issuer gets and renews certificates, and finds out which names of customers lead to their apps, while this node leads.
+type Issuer struct {
 	node     feature.Node
-	cfg      issuerOptions
+	cfg      Options
 	catalogs *state.Cache
 	contacts *live.Tracker
 
 	client  func() (*http.Client, error)
-	woke    chan struct{}
+	Woke    chan struct{}
 	working sync.WaitGroup
 
 	lock    sync.Mutex
@@ -82,14 +83,14 @@ type job struct {
 	reason   string // why it failed
 }
 
-// newIssuer returns an issuer without jobs.
-func newIssuer(n feature.Node, cfg issuerOptions, catalogs *state.Cache, hosts *live.Tracker) *issuer {
-	return &issuer{node: n, cfg: cfg, catalogs: catalogs, contacts: hosts, woke: make(chan struct{}, 1), jobs: map[string]*job{},
+// NewIssuer returns an issuer without jobs.
+func NewIssuer(n feature.Node, cfg Options, catalogs *state.Cache, hosts *live.Tracker) *Issuer {
+	return &Issuer{node: n, cfg: cfg, catalogs: catalogs, contacts: hosts, Woke: make(chan struct{}, 1), jobs: map[string]*job{},
 		client: sync.OnceValues(func() (*http.Client, error) { return domain.NewHTTP(cfg.ACMERoots) })}
 }
 
-// answer answers askWaits. It returns nil unless this node leads.
-func (i *issuer) answer(context.Context, struct{}) *map[string]string {
+// Answer answers AskWaits. It returns nil unless this node leads.
+func (i *Issuer) Answer(context.Context, struct{}) *map[string]string {
 	i.lock.Lock()
 	defer i.lock.Unlock()
 	if !i.leading {
@@ -104,8 +105,8 @@ func (i *issuer) answer(context.Context, struct{}) *map[string]string {
 	return &all
 }
 
-// problem names a certificate that can't be issued or renewed, and says why.
-func (i *issuer) problem() string {
+// Problem names a certificate that can't be issued or renewed, and says why.
+func (i *Issuer) Problem() string {
 	i.lock.Lock()
 	defer i.lock.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(i.jobs)) {
@@ -117,7 +118,7 @@ func (i *issuer) problem() string {
 }
 
 // Run works until ctx ends.
-func (i *issuer) Run(ctx context.Context) error {
+func (i *Issuer) Run(ctx context.Context) error {
 	i.lead(true)
 	defer i.lead(false)
 	defer i.working.Wait()
@@ -135,7 +136,7 @@ func (i *issuer) Run(ctx context.Context) error {
 		timer := time.NewTimer(pause)
 		select {
 		case <-next:
-		case <-i.woke:
+		case <-i.Woke:
 		case <-timer.C:
 		case <-ctx.Done():
 			return nil
@@ -144,13 +145,13 @@ func (i *issuer) Run(ctx context.Context) error {
 	}
 }
 
-func (i *issuer) lead(leading bool) {
+func (i *Issuer) lead(leading bool) {
 	i.lock.Lock()
 	defer i.lock.Unlock()
 	i.leading, i.jobs = leading, map[string]*job{}
 }
 
-func (i *issuer) step(ctx context.Context, c *state.Catalog) error {
+func (i *Issuer) step(ctx context.Context, c *state.Catalog) error {
 	if i.cfg.Domain == "" && c.Web.Thumbprint == "" {
 		return nil
 	}
@@ -163,7 +164,7 @@ func (i *issuer) step(ctx context.Context, c *state.Catalog) error {
 }
 
 // agree writes what this node's config says about domains into the replicated state, with an account for the certificate authority.
-func (i *issuer) agree(ctx context.Context, stored *state.Web) (changed bool, err error) {
+func (i *Issuer) agree(ctx context.Context, stored *state.Web) (changed bool, err error) {
 	want := *stored
 	want.Domain, want.Wildcard, want.ACME = i.cfg.Domain, i.cfg.Records != nil, cmp.Or(i.cfg.ACME, domain.LetsEncrypt)
 	_, lost := i.node.Secrets.Open(sealAccount, state.WebID, stored.Sealed) // a fleet that was restored may have another seal key
@@ -189,7 +190,7 @@ func (i *issuer) agree(ctx context.Context, stored *state.Web) (changed bool, er
 	return true, i.commit(ctx, feature.PutObject(state.KindWeb, state.WebID, want, 0))
 }
 
-func (i *issuer) commit(ctx context.Context, ops ...fsm.Op) error {
+func (i *Issuer) commit(ctx context.Context, ops ...fsm.Op) error {
 	_, err := i.node.Commit(ctx, "node:"+i.node.ID, ops...)
 	if refused, ok := errors.AsType[*fsm.Error](err); ok && refused.Code == fsm.CodeRevision {
 		return nil // the next step sees what has changed
@@ -205,7 +206,7 @@ const (
 )
 
 // try runs a job in the background, unless it runs or is done already, has failed a moment ago, or too many others run.
-func (i *issuer) try(ctx context.Context, id string, j job, do func(context.Context) error) {
+func (i *Issuer) try(ctx context.Context, id string, j job, do func(context.Context) error) {
 	i.lock.Lock()
 	defer i.lock.Unlock()
 	current := i.jobs[id]
@@ -244,12 +245,12 @@ func (i *issuer) try(ctx context.Context, id string, j job, do func(context.Cont
 			current.pause = min(max(first, 3*current.pause), longest)
 			current.next = i.node.Now().Add(max(current.pause, min(domain.RetryAfter(err), longestLimit)))
 		}
-		loop.Wake(i.woke)
+		loop.Wake(i.Woke)
 	})
 }
 
 // forget drops jobs that nobody needs any more, with the reasons for their failures.
-func (i *issuer) forget(c *state.Catalog, wanted map[string][]string) {
+func (i *Issuer) forget(c *state.Catalog, wanted map[string][]string) {
 	i.lock.Lock()
 	defer i.lock.Unlock()
 	maps.DeleteFunc(i.jobs, func(id string, j *job) bool {

@@ -1,0 +1,60 @@
+package certs
+
+import (
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
+	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
+)
+
+// TestANameIsReadyUntilItsCertificateEnds: a name stays ready while its certificate can't be renewed, but not without its DNS record.
+func TestANameIsReadyUntilItsCertificateEnds(t *testing.T) {
+	fleet, now := apitest.New(t), time.Now()
+	fleet.Apply(feature.PutObject(state.KindWeb, state.WebID, state.Web{Domain: "apps.example.net", Wildcard: true}, 0))
+	fleet.Apply(feature.PutObject(state.KindCertificate, "apps.example.net", state.Certificate{Until: now.Add(time.Hour)}, 0))
+	fleet.Apply(feature.PutObject(state.KindHost, "f", state.Host{Role: state.Front, State: state.Ready}, 0))
+	fleet.Apply(feature.PutObject(state.KindApp, "shop", state.App{}, 0))
+	fleet.Apply(feature.PutObject(state.KindPlace, "p1", state.Place{App: "shop", Host: "f", Front: true, Key: hostapi.Key{1}}, 0))
+	reports := map[string]hostapi.Place{"p1": {State: hostapi.Running,
+		Domains: []hostapi.DomainState{{Name: "shop.apps.example.net", Secure: true}}}}
+	p := &live.Snapshot{Catalog: state.ReadAll(fleet.View()), Contacts: map[string]live.Contact{"f": {Heard: now, Places: reports}}, Now: now}
+	for job, state := range map[string]string{forCertificate: "ready", forDNS: "waiting"} {
+		all := Status(p, p.Apps["shop"], map[string]string{job + "apps.example.net": "because"})
+		if len(all) != 1 || all[0].State != state || all[0].Reason != "because" {
+			t.Errorf("with a fault of %s the app has %+v, want it %s", job, all, state)
+		}
+	}
+	p.Certificates["apps.example.net"].Until = now.Add(-time.Hour)
+	if all := Status(p, p.Apps["shop"], nil); all[0].State != "waiting" {
+		t.Errorf("with a certificate that has ended, the app has %+v", all)
+	}
+}
+
+// TestANameBecomesFreeForOthers: the host name belongs to an app that was stopped. Another account now has an app that is called like the
+// stopped one.
+func TestANameBecomesFreeForOthers(t *testing.T) {
+	fleet, now := apitest.New(t), time.Now()
+	i := &Issuer{node: featuretest.Node(fleet, feature.Node{Now: func() time.Time { return now }})}
+	fleet.Apply(feature.PutObject(state.KindApp, "shop", state.App{Account: "acct-66"}, 0))
+	fleet.Apply(feature.PutObject(state.KindDomain, "www.example.org", state.Domain{App: "shop", Account: "acct-42", Proven: now,
+		Free: now.Add(state.KeepName)}, 0))
+	known := func() bool {
+		t.Helper()
+		if err := i.customers(t.Context(), state.ReadAll(fleet.View())); err != nil {
+			t.Fatal(err)
+		}
+		_, known := fleet.View().Object(state.KindDomain, "www.example.org")
+		return known
+	}
+	if !known() {
+		t.Error("the name is not kept for the account of the stopped app")
+	}
+	if now = now.Add(state.KeepName + time.Hour); known() {
+		t.Error("the name is never free again")
+	}
+}
