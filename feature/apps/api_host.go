@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/live"
+	"github.com/palisade/palisade/feature/apps/internal/metering"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -19,7 +20,7 @@ import (
 const tokenLife = time.Hour
 
 func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[HostList], error) {
-	p, used := s.present(ctx), usageIn(ctx, f, s.month())
+	p, used := s.present(ctx), metering.Month(ctx, f, s.month())
 	out := HostList{Items: []ListedHost{}}
 	for _, h := range p.Hosts {
 		listed := ListedHost{

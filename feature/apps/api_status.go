@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/certs"
 	"github.com/palisade/palisade/feature/apps/internal/live"
+	"github.com/palisade/palisade/feature/apps/internal/metering"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 )
@@ -38,7 +39,7 @@ func (s *service) showApp(ctx context.Context, f httpapi.Fleet, in *appInput) (*
 	}
 	out := s.statusFor(ctx, f, p, a, askLeader(ctx, f))
 	out.Links = s.linksOf(ctx, f, p, a)
-	out.Usage = sum(usageIn(ctx, f, s.month()), func(u *UsedThere) bool { return u.App == a.ID && u.Account == a.Account })
+	out.Usage = sum(metering.Month(ctx, f, s.month()), func(u *UsedThere) bool { return u.App == a.ID && u.Account == a.Account })
 	return &feature.Output[AppStatus]{Body: out}, nil
 }
 

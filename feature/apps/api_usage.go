@@ -10,65 +10,11 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
-	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/feature/apps/internal/metering"
 	"github.com/palisade/palisade/httpapi"
 )
 
-// askUsage asks the leader for the usage of a month that it has not committed to the replicated state yet.
-const askUsage fsm.Question[string, []UsedThere] = "app_usage"
-
-// answer answers askUsage.
-func (c *counter) answer(_ context.Context, month string) *[]UsedThere {
-	c.lock.Lock()
-	defer c.lock.Unlock()
-	all := []UsedThere{}
-	for of, usage := range c.pending {
-		for _, e := range slices.Concat(usage.tried, usage.entries) {
-			if of.month == month {
-				all = append(all, UsedThere{e.App, e.Account, of.host, usage.name, usage.owner, e.Usage})
-			}
-		}
-	}
-	return &all
-}
-
-// usageIn returns what was used in a month, including what the leader has not committed yet.
-func usageIn(ctx context.Context, f httpapi.Fleet, month string) []UsedThere {
-	all := []UsedThere{}
-	for o := range f.View().Objects(state.KindUsage) {
-		rest, ok := strings.CutPrefix(o.ID, month+".")
-		if !ok { // of another month: skipped without decoding it, because there can be thousands
-			continue
-		}
-		host, _, _ := strings.Cut(rest, ".")
-		l, _ := feature.ReadObject[state.Ledger](o)
-		for _, e := range l.Entries {
-			all = append(all, UsedThere{e.App, e.Account, host, l.Name, l.Owner, e.Usage})
-		}
-	}
-	leader := f.Leader()
-	if leader == "" {
-		return all
-	}
-	pending, err := httpapi.AskOne(ctx, f, askUsage, month, leader)
-	if err != nil || pending == nil { // the committed usage is useful even without the last hour
-		return all
-	}
-	for _, u := range *pending {
-		i := slices.IndexFunc(all, func(other UsedThere) bool {
-			return other.Host == u.Host && other.App == u.App && other.Account == u.Account
-		})
-		if i < 0 {
-			all = append(all, u)
-			continue
-		}
-		all[i].Add(u.Usage)
-	}
-	return all
-}
-
-func (s *service) month() string { return monthOf(s.node.Now()) }
+func (s *service) month() string { return metering.MonthOf(s.node.Now()) }
 
 // sum adds up the chosen usage. It returns nil if there is none.
 func sum(all []UsedThere, chosen func(*UsedThere) bool) *hostapi.Usage {
@@ -100,7 +46,7 @@ func (s *service) showUsage(ctx context.Context, f httpapi.Fleet, in *usageInput
 	if err != nil {
 		return nil, err
 	}
-	out.Items = slices.DeleteFunc(usageIn(ctx, f, out.Month), func(u UsedThere) bool { return account != "" && u.Account != account })
+	out.Items = slices.DeleteFunc(metering.Month(ctx, f, out.Month), func(u UsedThere) bool { return account != "" && u.Account != account })
 	slices.SortFunc(out.Items, func(a, b UsedThere) int {
 		return cmp.Or(strings.Compare(a.Account, b.Account), strings.Compare(a.App, b.App), strings.Compare(a.Host, b.Host))
 	})
@@ -118,7 +64,7 @@ func (s *service) ownUsage(ctx context.Context, f httpapi.Fleet, _ *struct{}, w 
 		return err
 	}
 	out := hostapi.HostUsage{Month: s.month(), Apps: []hostapi.AppUsage{}}
-	for _, u := range usageIn(ctx, f, out.Month) {
+	for _, u := range metering.Month(ctx, f, out.Month) {
 		if u.Host != host {
 			continue
 		}

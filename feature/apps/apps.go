@@ -22,6 +22,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/logstore"
+	"github.com/palisade/palisade/feature/apps/internal/metering"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -105,7 +106,7 @@ type service struct {
 	images   *imagestore.Store
 	placer   *placer
 	issuer   *certs.Issuer
-	counter  *counter
+	counter  *metering.Counter
 	linker   *linker
 
 	uploading sync.Map // has the accounts of the customers who send an image to this node now
@@ -160,7 +161,7 @@ func newService(n feature.Node, cfg *Config) *service {
 	s.images = imagestore.New(filepath.Join(n.DataDir, imagestore.Dir), n, cfg.MaxImageBytes)
 	s.placer = newPlacer(n, cfg.Network, s.catalogs, s.contacts)
 	s.issuer = certs.NewIssuer(n, cfg.issuerOptions(), s.catalogs, s.contacts)
-	s.counter = newCounter(n, s.contacts)
+	s.counter = metering.NewCounter(n, s.contacts)
 	s.linker = newLinker(n, s.catalogs)
 	return s
 }
@@ -174,5 +175,5 @@ func (s *service) answerTo(answers map[string]fsm.Answerer) {
 	add(certs.AskWaits.By(s.issuer.Answer))
 	add(askSettings.By(func(context.Context, struct{}) *bool { return new(true) }))
 	add(askLinks.By(s.linker.answer))
-	add(askUsage.By(s.counter.answer))
+	add(metering.AskUsage.By(s.counter.Answer))
 }

@@ -53,7 +53,7 @@ func withApps(t testing.TB, n int) *bed {
 		put(state.KindUsage, b.month()+"."+host+".0", state.Ledger{Entries: ledgers[host]})
 		b.contacts.NoteCall(host, netip.Addr{}, places)
 	}
-	b.counter.count(b.present(t.Context())) // usage that the leader has not written yet
+	b.counter.Count(b.present(t.Context())) // usage that the leader has not written yet
 	return b
 }
 

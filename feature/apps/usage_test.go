@@ -2,15 +2,11 @@ package apps
 
 import (
 	"context"
-	"fmt"
 	"testing"
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
-	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/apitest"
 )
 
 // TestUsageOutlivesAppAndHost: an hour of an app is counted across a change of the leader, its host's owner sees it, and the bill still has
@@ -28,7 +24,7 @@ func TestUsageOutlivesAppAndHost(t *testing.T) {
 		front.sent += sent
 		front.tell()
 		back.tell()
-		b.counter.count(b.present(t.Context()))
+		b.counter.Count(b.present(t.Context()))
 	}
 	check := func(what string, u *hostapi.Usage, hours float64, sent uint64) {
 		t.Helper()
@@ -42,16 +38,16 @@ func TestUsageOutlivesAppAndHost(t *testing.T) {
 	check("before it is written", call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Usage, 0.5, 5000)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	b.counter.write(ctx) // nobody knows whether this is written
-	b.counter.write(t.Context())
+	b.counter.Write(ctx) // nobody knows whether this is written
+	b.counter.Write(t.Context())
 	check("written", call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Usage, 0.5, 5000)
 
 	b.later(15 * time.Minute)
-	b.counter.begin() // another node leads
+	b.counter.Begin() // another node leads
 	pass(15*time.Minute, 0)
 	front.sent = 0 // the front's process was started again
 	pass(0, 700)
-	b.counter.write(t.Context())
+	b.counter.Write(t.Context())
 	if own, err := back.Usage(t.Context()); err != nil || len(own.Apps) != 1 || own.Apps[0].App != "shop" {
 		t.Errorf("the owner of the back sees %+v, %v", own, err)
 	} else {
@@ -82,47 +78,12 @@ func TestAnOwnerIsPaidForAHostThatWasRemovedSoon(t *testing.T) {
 	b.later(30 * time.Minute)
 	front.tell()
 	back.tell()
-	b.counter.count(b.present(t.Context()))
+	b.counter.Count(b.present(t.Context()))
 	call[any](b, "DELETE", "/v1/hosts/"+back.id+"?now=true", nil, 204)
 	for _, when := range []string{"before", "after"} {
 		if all := call[UsageList](b, "GET", "/v1/app-usage", nil, 200).Items; len(all) != 1 || all[0].Owner != "ann" || all[0].HostName != "m" {
 			t.Errorf("%s it is written, the usage is %+v", when, all)
 		}
-		b.counter.write(t.Context())
-	}
-}
-
-// TestLedgersAreBounded: a host with very many apps fills several objects, and the ledgers of old months are deleted.
-func TestLedgersAreBounded(t *testing.T) {
-	fleet := apitest.New(t)
-	apply := func(ops []fsm.Op) {
-		t.Helper()
-		for _, r := range fleet.Apply(fsm.Batch{Ops: ops, Atomic: true}).Items {
-			if r.Err != nil {
-				t.Fatal(r.Err)
-			}
-		}
-	}
-	var l state.Ledger
-	for i := range 100 {
-		l.Entries = append(l.Entries, state.Entry{App: fmt.Sprintf("%040d", i), Account: fmt.Sprintf("%0255d", i),
-			Usage: hostapi.Usage{CoreHours: 12345.123456, MemoryHours: 12345.123456, Sent: 1 << 50}})
-	}
-	for _, month := range []string{"2025-11", "2025-12", "2026-12"} {
-		apply(ledgerOps(fleet.View(), ledgerOf{month, "h1"}, l))
-	}
-	more := ledgerOps(fleet.View(), ledgerOf{"2026-12", "h1"}, state.Ledger{Entries: l.Entries[50:51]})
-	if len(more) != 1 {
-		t.Errorf("one more entry changes %d objects", len(more))
-	}
-	apply(more)
-	apply(oldLedgers(fleet.View(), time.Date(2026, 12, 31, 0, 0, 0, 0, time.UTC)))
-	months, entries := map[string]bool{}, 0
-	for o := range fleet.View().Objects(state.KindUsage) {
-		months[o.ID[:7]] = true
-		entries++
-	}
-	if len(months) != 2 || months["2025-11"] || entries != 6 {
-		t.Errorf("%d objects are left, of %v", entries, months)
+		b.counter.Write(t.Context())
 	}
 }

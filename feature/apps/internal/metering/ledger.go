@@ -1,4 +1,4 @@
-package apps
+package metering
 
 import (
 	"context"
@@ -23,8 +23,8 @@ type ledgerOf struct{ month, host string }
 
 func (of ledgerOf) id(n int) string { return fmt.Sprintf("%s.%s.%d", of.month, of.host, n) }
 
-// monthOf returns the month of a time in UTC, as in "2026-12".
-func monthOf(t time.Time) string { return t.UTC().Format("2006-01") }
+// MonthOf returns the month of a time in UTC, as in "2026-12".
+func MonthOf(t time.Time) string { return t.UTC().Format("2006-01") }
 
 // book adds the usage of an entry to the one with the same app and account.
 func book(all []state.Entry, e state.Entry) []state.Entry {
@@ -37,8 +37,8 @@ func book(all []state.Entry, e state.Entry) []state.Entry {
 	return all
 }
 
-// write adds what is pending to the ledgers, one host after the other.
-func (c *counter) write(ctx context.Context) {
+// Write adds what is pending to the ledgers, one host after the other.
+func (c *Counter) Write(ctx context.Context) {
 	v := c.node.View()
 	for of, usage := range c.pending { // only this goroutine changes it
 		l := state.Ledger{Name: usage.name, Owner: usage.owner, Until: c.until.UTC(), Entries: c.try(v, of, usage)}
@@ -62,7 +62,7 @@ func (c *counter) write(ctx context.Context) {
 }
 
 // try returns the entries to write now. They include those of an earlier try, unless the ledger shows that they were written after all.
-func (c *counter) try(v *fsm.View, of ledgerOf, usage *pendingUsage) []state.Entry {
+func (c *Counter) try(v *fsm.View, of ledgerOf, usage *pendingUsage) []state.Entry {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	if first, _ := feature.GetObject[state.Ledger](v, state.KindUsage, of.id(0)); !first.Until.Equal(usage.at) {
@@ -110,8 +110,8 @@ func ledgerOps(v *fsm.View, of ledgerOf, more state.Ledger) (ops []fsm.Op) {
 // oldLedgers returns the ops that delete ledgers which are no longer kept, a limited number at a time.
 func oldLedgers(v *fsm.View, now time.Time) (ops []fsm.Op) {
 	const maxOps = 500
-	month := monthOf(now)
-	first := monthOf(time.Date(now.UTC().Year(), now.UTC().Month()-keepMonths+1, 1, 0, 0, 0, 0, time.UTC))
+	month := MonthOf(now)
+	first := MonthOf(time.Date(now.UTC().Year(), now.UTC().Month()-keepMonths+1, 1, 0, 0, 0, 0, time.UTC))
 	n := 0
 	for range v.Objects(state.KindUsage) {
 		n++

@@ -1,4 +1,5 @@
-package apps
+// Package metering counts what apps use, and writes it into monthly ledgers for bills.
+package metering
 
 import (
 	"context"
@@ -22,10 +23,10 @@ const (
 	lastWrite  = 4 * time.Second // covers an election, and no more, because an agent that stops waits for the last write
 )
 
-// counter runs on the leader. It counts what apps use, and writes that into the replicated state once an hour and when the leadership
+// Counter runs on the leader. It counts what apps use, and writes that into the replicated state once an hour and when the leadership
 // ends. If a leader dies, its successor counts the time that was not written yet for all copies that still run. What they have sent in
 // that time is not billed.
-type counter struct {
+type Counter struct {
 	node     feature.Node
 	contacts *live.Tracker
 	until    time.Time       // usage before this time is counted
@@ -45,15 +46,15 @@ type pendingUsage struct {
 	at    time.Time
 }
 
-// newCounter returns a counter without pending usage.
-func newCounter(n feature.Node, hosts *live.Tracker) *counter {
-	c := &counter{node: n, contacts: hosts}
-	c.begin()
+// NewCounter returns a counter without pending usage.
+func NewCounter(n feature.Node, hosts *live.Tracker) *Counter {
+	c := &Counter{node: n, contacts: hosts}
+	c.Begin()
 	return c
 }
 
-// begin forgets what this node counted when it led before: others have led since.
-func (c *counter) begin() {
+// Begin forgets what this node counted when it led before: others have led since.
+func (c *Counter) Begin() {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	c.until, c.sent, c.pending = time.Time{}, map[pair]uint64{}, map[ledgerOf]*pendingUsage{}
@@ -62,8 +63,8 @@ func (c *counter) begin() {
 type pair struct{ front, back string } // ids of places
 
 // Run counts until ctx ends.
-func (c *counter) Run(ctx context.Context) error {
-	c.begin()
+func (c *Counter) Run(ctx context.Context) error {
+	c.Begin()
 	c.written = c.node.Now()
 	pacer := idle.NewPacer(&c.node, c.hasWork)
 	for pacer.Tick(ctx, countEvery) { // sleeps first, because the leader before may still be writing
@@ -71,27 +72,27 @@ func (c *counter) Run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			break
 		}
-		c.count(p)
+		c.Count(p)
 		if p.Now.Sub(c.written) >= writeEvery {
 			c.written = p.Now
-			c.write(ctx)
+			c.Write(ctx)
 		}
 	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastWrite)
 	defer cancel()
-	c.write(last)
+	c.Write(last)
 	return nil
 }
 
 // hasWork reports whether there is something to count or to write.
-func (c *counter) hasWork(view *fsm.View) bool {
+func (c *Counter) hasWork(view *fsm.View) bool {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	return len(c.pending) > 0 || live.AnyHost(view)
 }
 
 // lastWritten returns the time from which a new leader counts.
-func (c *counter) lastWritten(now time.Time) time.Time {
+func (c *Counter) lastWritten(now time.Time) time.Time {
 	last := now.Add(-longestGap)
 	for _, l := range feature.Objects[state.Ledger](c.node.View(), state.KindUsage) {
 		if l.Until.After(last) {
@@ -101,8 +102,8 @@ func (c *counter) lastWritten(now time.Time) time.Time {
 	return last
 }
 
-// count adds what was used since the last call.
-func (c *counter) count(p *live.Snapshot) {
+// Count adds what was used since the last call.
+func (c *Counter) Count(p *live.Snapshot) {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	if c.until.IsZero() {
@@ -123,7 +124,7 @@ func (c *counter) count(p *live.Snapshot) {
 			u.CoreHours, u.MemoryHours = place.Limits.CPU*hours, float64(place.Limits.Memory)/(1<<30)*hours
 		}
 		if u != (hostapi.Usage{}) {
-			of := ledgerOf{monthOf(p.Now), place.Host}
+			of := ledgerOf{MonthOf(p.Now), place.Host}
 			pending := c.pending[of]
 			if pending == nil {
 				pending = &pendingUsage{}
@@ -140,7 +141,7 @@ func (c *counter) count(p *live.Snapshot) {
 }
 
 // seen returns what the fronts of a back say: how much the back has sent since the last call, and whether a front reaches it.
-func (c *counter) seen(p *live.Snapshot, back *state.Place) (sent uint64, up bool) {
+func (c *Counter) seen(p *live.Snapshot, back *state.Place) (sent uint64, up bool) {
 	for _, f := range p.OfApp[back.App] {
 		if !f.Front || !p.Heard(f.Host) {
 			continue
