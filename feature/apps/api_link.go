@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/feature/apps/internal/vmlink"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -120,7 +120,7 @@ func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *live.Snapshot
 			continue
 		}
 		shown := apitypes.AppLink{Name: l.Name, VM: l.VM, Address: l.Address, Ports: l.Ports, From: a.Network, State: "waiting"}
-		policy, _ := linkPolicy(v, a, l, p.Now)
+		policy, _ := vmlink.Policy(v, a, l, p.Now)
 		switch {
 		case len(policy.Ports) < len(l.Ports):
 			shown.State, shown.Reason = "blocked", "a block holds on the VM, or on one of these ports"
@@ -129,23 +129,11 @@ func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *live.Snapshot
 		case slices.ContainsFunc(p.OfApp[a.ID], func(place *state.Place) bool { return p.Outdated(a, place) }):
 			shown.Reason = "a host of the app runs an earlier version of Palisade"
 		default:
-			if shown.Reason = askLink(ctx, f, vm.Node, state.LinkID(a, l)); shown.Reason == "" {
+			if shown.Reason = vmlink.Fault(ctx, f, vm.Node, state.LinkID(a, l)); shown.Reason == "" {
 				shown.State = "ready"
 			}
 		}
 		all = append(all, shown)
 	}
 	return all
-}
-
-// askLink returns why a link does not work on the node of its VM, or "".
-func askLink(ctx context.Context, f httpapi.Fleet, node, id string) string {
-	faults, err := httpapi.AskOne(ctx, f, askLinks, struct{}{}, node)
-	if err != nil || faults == nil {
-		return "the VM's node does not answer"
-	}
-	if fault, known := (*faults)[id]; known {
-		return hostapi.CleanLine(fault)
-	}
-	return "the VM's node has not opened the link yet"
 }

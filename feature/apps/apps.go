@@ -24,6 +24,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/logstore"
 	"github.com/palisade/palisade/feature/apps/internal/metering"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/feature/apps/internal/vmlink"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/filestore"
@@ -107,7 +108,7 @@ type service struct {
 	placer   *placer
 	issuer   *certs.Issuer
 	counter  *metering.Counter
-	linker   *linker
+	linker   *vmlink.Linker
 
 	uploading sync.Map // has the accounts of the customers who send an image to this node now
 }
@@ -126,7 +127,7 @@ func New() feature.Feature {
 			Loops: []feature.Loop{{Name: "catalog", Run: s.catalogs.Run}, {Name: "files", Run: s.files}, {Name: "links", Run: s.linker.Run}},
 			Leading: []feature.Loop{{Name: "placement", Run: s.placer.Run}, {Name: "certificates", Run: s.issuer.Run},
 				{Name: "usage", Run: s.counter.Run}},
-			Restrictions: []restrict.Any{s.linker.restriction()},
+			Restrictions: []restrict.Any{s.linker.Restriction()},
 			Answers:      answers,
 			Reported:     nodereport.Contribution{Sections: []nodereport.Section{live.Section()}},
 			Blobs:        []filestore.Blobs{s.blobs()},
@@ -162,7 +163,7 @@ func newService(n feature.Node, cfg *Config) *service {
 	s.placer = newPlacer(n, cfg.Network, s.catalogs, s.contacts)
 	s.issuer = certs.NewIssuer(n, cfg.issuerOptions(), s.catalogs, s.contacts)
 	s.counter = metering.NewCounter(n, s.contacts)
-	s.linker = newLinker(n, s.catalogs)
+	s.linker = vmlink.NewLinker(n, s.catalogs)
 	return s
 }
 
@@ -174,6 +175,6 @@ func (s *service) answerTo(answers map[string]fsm.Answerer) {
 	add(askReasons.By(s.placer.answer))
 	add(certs.AskWaits.By(s.issuer.Answer))
 	add(askSettings.By(func(context.Context, struct{}) *bool { return new(true) }))
-	add(askLinks.By(s.linker.answer))
+	add(vmlink.AskLinks.By(s.linker.Answer))
 	add(metering.AskUsage.By(s.counter.Answer))
 }

@@ -1,4 +1,4 @@
-package apps
+package vmlink
 
 import (
 	"errors"
@@ -51,7 +51,7 @@ func (e *linkEnd) policy() vmport.Policy {
 	defer e.lock.Unlock()
 	if v := e.node.View(); v != e.view || !e.until.IsZero() && !e.node.Now().Before(e.until) {
 		e.view = v
-		e.allowed, e.until = linkPolicy(v, e.spec.app, e.spec.link, e.node.Now())
+		e.allowed, e.until = Policy(v, e.spec.app, e.spec.link, e.node.Now())
 	}
 	return e.allowed
 }

@@ -1,4 +1,5 @@
-package apps
+// Package vmlink connects apps to the VMs of this node.
+package vmlink
 
 import (
 	"context"
@@ -12,11 +13,13 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/apps/internal/vmport"
 	"github.com/palisade/palisade/feature/apps/tunnel"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/restrict"
 )
@@ -24,15 +27,15 @@ import (
 // linkEvery is how often a node compares its links with the state and the kernel, besides after changes.
 const linkEvery = time.Second
 
-// askLinks asks a node for the links to its VMs, by state.LinkID: why each one does not work, or "".
-const askLinks fsm.Question[struct{}, map[string]string] = "app_links"
+// AskLinks asks a node for the links to its VMs, by state.LinkID: why each one does not work, or "".
+const AskLinks fsm.Question[struct{}, map[string]string] = "app_links"
 
-// linker runs the ends of the links to the VMs on this node.
-type linker struct {
+// Linker runs the ends of the links to the VMs on this node.
+type Linker struct {
 	node     feature.Node
 	catalogs *state.Cache
 	rules    linkRules
-	faults   atomic.Pointer[map[string]string] // see askLinks
+	faults   atomic.Pointer[map[string]string] // see AskLinks
 	ends     map[string]*linkEnd               // only Run uses it
 }
 
@@ -44,20 +47,20 @@ type linkSpec struct {
 	taps    []string
 }
 
-// newLinker returns a linker without open links.
-func newLinker(n feature.Node, catalogs *state.Cache) *linker {
-	return &linker{node: n, catalogs: catalogs, rules: newLinkRules()}
+// NewLinker returns a linker without open links.
+func NewLinker(n feature.Node, catalogs *state.Cache) *Linker {
+	return &Linker{node: n, catalogs: catalogs, rules: newLinkRules()}
 }
 
-// restriction returns the rules that the agent must keep in the kernel. No link opens without them.
-func (k *linker) restriction() restrict.Any { return k.rules }
+// Restriction returns the rules that the agent must keep in the kernel. No link opens without them.
+func (k *Linker) Restriction() restrict.Any { return k.rules }
 
-// answer answers askLinks.
-func (k *linker) answer(context.Context, struct{}) *map[string]string { return k.faults.Load() }
+// Answer answers AskLinks.
+func (k *Linker) Answer(context.Context, struct{}) *map[string]string { return k.faults.Load() }
 
 // Run opens and closes link ends to match the state, until ctx ends. It first waits for this node to catch up, because a VM in an old
 // state may have another owner by now.
-func (k *linker) Run(ctx context.Context) error {
+func (k *Linker) Run(ctx context.Context) error {
 	select {
 	case <-k.node.CaughtUp:
 	case <-ctx.Done():
@@ -81,7 +84,7 @@ func (k *linker) Run(ctx context.Context) error {
 	return nil
 }
 
-func (k *linker) pass(ctx context.Context, c *state.Catalog) {
+func (k *Linker) pass(ctx context.Context, c *state.Catalog) {
 	wanted, faults := k.wanted(c)
 	defer k.faults.Store(&faults)
 	for id, spec := range wanted {
@@ -100,7 +103,7 @@ func (k *linker) pass(ctx context.Context, c *state.Catalog) {
 }
 
 // wanted returns the links to VMs that run here, and why others to VMs of this node can't work.
-func (k *linker) wanted(c *state.Catalog) (wanted map[string]linkSpec, faults map[string]string) {
+func (k *Linker) wanted(c *state.Catalog) (wanted map[string]linkSpec, faults map[string]string) {
 	wanted, faults = map[string]linkSpec{}, map[string]string{}
 	v := k.node.View()
 	var here *guestInterfaces
@@ -131,7 +134,7 @@ type guestInterfaces struct {
 	indexes map[string]int       // by name
 }
 
-func (k *linker) guestInterfaces() *guestInterfaces {
+func (k *Linker) guestInterfaces() *guestInterfaces {
 	g := &guestInterfaces{nics: maps.Collect(k.node.Guests()), shared: feature.SharedTaps(k.node.Guests()), indexes: map[string]int{}}
 	for _, l := range k.node.Links.All() {
 		g.indexes[l.Name] = l.Index
@@ -160,7 +163,7 @@ func (g *guestInterfaces) attach(spec *linkSpec) error {
 }
 
 // closeOthers closes the link ends that are no longer wanted, or whose spec has changed.
-func (k *linker) closeOthers(wanted map[string]linkSpec) {
+func (k *Linker) closeOthers(wanted map[string]linkSpec) {
 	for id, e := range k.ends {
 		if !reflect.DeepEqual(e.spec, wanted[id]) {
 			e.tunnel.Close()
@@ -170,7 +173,7 @@ func (k *linker) closeOthers(wanted map[string]linkSpec) {
 }
 
 // connect opens an end if need be, tells the fleet its key, and calls the app's fronts. It returns why the link does not work yet.
-func (k *linker) connect(ctx context.Context, c *state.Catalog, id string, spec linkSpec) error {
+func (k *Linker) connect(ctx context.Context, c *state.Catalog, id string, spec linkSpec) error {
 	e := k.ends[id]
 	if e == nil {
 		var err error
@@ -189,4 +192,16 @@ func (k *linker) connect(ctx context.Context, c *state.Catalog, id string, spec 
 		peers = append(peers, tunnel.Peer{Key: f.Key, Endpoint: f.Endpoint, Allowed: []netip.Prefix{netip.PrefixFrom(f.Addresses[0], 32)}})
 	}
 	return e.call(peers)
+}
+
+// Fault returns why a link does not work on the node of its VM, or "".
+func Fault(ctx context.Context, f httpapi.Fleet, node, id string) string {
+	faults, err := httpapi.AskOne(ctx, f, AskLinks, struct{}{}, node)
+	if err != nil || faults == nil {
+		return "the VM's node does not answer"
+	}
+	if fault, known := (*faults)[id]; known {
+		return hostapi.CleanLine(fault)
+	}
+	return "the VM's node has not opened the link yet"
 }
