@@ -290,3 +290,19 @@ type stopInput struct {
 }
 
 type stopOutput struct{ httpapi.WriteHeaders }
+
+// ownHostsByDefault returns App.OwnHosts for a new app whose request leaves it out.
+func ownHostsByDefault(c *state.Catalog, b *AppRequest) bool {
+	if len(b.Link) == 0 && b.Volume == nil {
+		return false
+	}
+	for _, h := range c.Hosts {
+		if h.Own && h.Role == state.Back && h.State == state.Ready {
+			return true
+		}
+	}
+	return false
+}
+
+// securePort is the port at which visitors reach the host names of all apps.
+const securePort = 443

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/metering"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -105,4 +106,30 @@ func (s *service) removeHost(ctx context.Context, f httpapi.Fleet, in *removeHos
 	}
 	_, err := s.node.Commit(ctx, f.Caller(ctx), ops...)
 	return &noOutput{}, problem(err)
+}
+
+type setHostInput struct {
+	httpapi.WriteInput
+	ID   string `path:"id" maxLength:"255"`
+	Body apitypes.HostSettings
+}
+
+func (s *service) setHost(ctx context.Context, f httpapi.Fleet, in *setHostInput) (*stopOutput, error) {
+	v, err := f.ReadStrong(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkLifecycleFormat(v); err != nil {
+		return nil, err
+	}
+	h := state.ReadAll(v).Hosts[in.ID]
+	if h == nil {
+		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no host %s", httpapi.Echo(in.ID))
+	}
+	h.Own = in.Body.Own
+	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(state.KindHost, h.ID, h, h.Revision), nil)
+	if err != nil {
+		return nil, err
+	}
+	return &stopOutput{httpapi.Wrote(res, 0)}, nil
 }

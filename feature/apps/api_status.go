@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/certs"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/metering"
+	"github.com/palisade/palisade/feature/apps/internal/placement"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 )
@@ -56,7 +57,7 @@ func askLeader(ctx context.Context, f httpapi.Fleet) (answer leaderAnswer) {
 	if leader == "" {
 		return answer
 	}
-	if all, err := httpapi.AskOne(ctx, f, askReasons, struct{}{}, leader); err == nil && all != nil {
+	if all, err := httpapi.AskOne(ctx, f, placement.AskReasons, struct{}{}, leader); err == nil && all != nil {
 		answer.short = *all
 	}
 	if all, err := httpapi.AskOne(ctx, f, certs.AskWaits, struct{}{}, leader); err == nil && all != nil {

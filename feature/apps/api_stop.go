@@ -3,11 +3,12 @@ package apps
 import (
 	"cmp"
 	"context"
+	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/live"
+	"github.com/palisade/palisade/feature/apps/internal/placement"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -51,7 +52,7 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 		a.Revision = 0
 	}
 	p := &live.Snapshot{Catalog: c, Contacts: s.contacts.Current(ctx), Now: s.node.Now()}
-	ops := endOps(p, a, endOptions{DeleteVolumes: in.DeleteVolumes, FreeName: in.FreeName})
+	ops := placement.EndOps(p, a, placement.EndOptions{DeleteVolumes: in.DeleteVolumes, FreeName: in.FreeName})
 	if len(ops) == 0 {
 		return &stopOutput{httpapi.Wrote(fsm.Result{Index: v.Index()}, 0)}, nil
 	}
@@ -60,58 +61,6 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 		return nil, err
 	}
 	return &stopOutput{httpapi.Wrote(res, 0)}, nil
-}
-
-// endOptions say what ends together with an app.
-type endOptions struct {
-	DeleteVolumes bool // its volume, and those that were kept under its name
-	FreeName      bool // the reservation of its name and port
-}
-
-// endOps returns the ops for a request to end an app, which may have been stopped before.
-func endOps(p *live.Snapshot, a *state.App, in endOptions) (ops []fsm.Op) {
-	running := a.Ended.IsZero()
-	if running {
-		ops = append(ops, fsm.DeleteObject{Kind: state.KindApp, ID: a.ID, IfRevision: a.Revision})
-	}
-	if running && !in.FreeName {
-		ended := *a
-		ended.Ended, ended.Sealed, ended.Variables = p.Now, nil, nil
-		ops = append(ops, feature.PutObject(state.KindEnded, a.ID, ended, 0))
-	}
-	if ended := p.Ended[a.ID]; in.FreeName && ended != nil {
-		ops = append(ops, fsm.DeleteObject{Kind: state.KindEnded, ID: a.ID, IfRevision: ended.Revision})
-	}
-	if v := p.VolumeOf(a); running && v.Place != "" {
-		ops = append(ops, fsm.DeleteObject{Kind: state.KindVolume, ID: a.ID, IfRevision: v.Revision})
-	}
-	if running && !in.DeleteVolumes {
-		ops = append(ops, keepOps(p, a)...)
-	}
-	if in.DeleteVolumes {
-		for _, v := range p.KeptOf(a.ID, a.Account) {
-			ops = append(ops, p.DeleteKept(v)...)
-		}
-	}
-	return ops
-}
-
-// keepOps returns the ops that keep the volume of an app that is stopped now.
-func keepOps(p *live.Snapshot, a *state.App) []fsm.Op {
-	v := p.VolumeOf(a)
-	kept := v.Keep(a, p.Now)
-	// Its time begins anew, and its revision guards against a plan that reuses it meanwhile.
-	if awaited := awaitedBy(p.Catalog, a); awaited != nil {
-		*kept = *awaited
-		kept.Kept.Since, kept.Kept.Until = p.Now, time.Time{}
-	}
-	if kept.Place == "" {
-		return nil
-	}
-	if place := p.Places[kept.Place]; kept.Saved.Digest != "" || place != nil && p.Heard(place.Host) {
-		kept.Kept.Until = p.Now.Add(state.KeepVolumeFor)
-	}
-	return []fsm.Op{kept.Put(state.KeptID(kept.Place))}
 }
 
 // proposeAll writes all ops or none. The result has the object of the first one.
@@ -128,3 +77,25 @@ func proposeAll(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, ops
 	res.Object = res.Items[0].Object
 	return res, nil
 }
+
+// inherit gives a new app the port and the volume that a stopped app of the same name and account has left.
+func inherit(c *state.Catalog, v *fsm.View, a *state.App) error {
+	if old := c.RestsFor(a.ID, a.Account); old != nil && old.Account != "" { // staff may give away the name of an app without an account
+		return httpapi.Refuse(wire.CodeConflict, `the name %[1]s is reserved for %[2]s until %[3]s, because visitors of that account's app may `+
+			`still come; "palisade app stop %[1]s --free-name --account=%[4]s" frees it`,
+			a.ID, old.Account, old.Ended.Add(state.KeepName).Format(time.DateOnly), shellQuote(old.Account))
+	}
+	if old := c.Ended[a.ID]; old != nil && a.Listen == 0 && portTaken(v, old, 0) == "" {
+		a.Listen = old.Listen
+	}
+	for _, kept := range c.KeptOf(a.ID, a.Account) {
+		if !kept.Kept.Replaced && kept.Kept.Spec == a.Volume {
+			a.Reuses, a.Tenure = kept.Place, kept.Tenure // the id of the volume's place has that tenure
+			break
+		}
+	}
+	return nil
+}
+
+// shellQuote quotes text so that a POSIX shell reads it as a single argument.
+func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

@@ -6,12 +6,7 @@
 package apps
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"net"
-	"net/netip"
 	"path/filepath"
 	"sync"
 	"time"
@@ -23,6 +18,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/logstore"
 	"github.com/palisade/palisade/feature/apps/internal/metering"
+	"github.com/palisade/palisade/feature/apps/internal/placement"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/apps/internal/vmlink"
 	"github.com/palisade/palisade/fsm"
@@ -32,71 +28,6 @@ import (
 	"github.com/palisade/palisade/internal/restrict"
 )
 
-// Config is the section [apps] of the config file. It should be the same on all nodes.
-type Config struct {
-	// Listen is the address of a listener that serves hosts alone, for example ":7710". Empty: hosts call the API's own listeners.
-	Listen string `toml:"listen"`
-	// Addresses (host:port) are what hosts call. Empty: the nodes' own addresses, with the port of Listen.
-	Addresses []string `toml:"addresses"`
-	// Network has the addresses in the tunnels. Each app gets a /24 of it. Fronts must not have other routes into it.
-	Network netip.Prefix `toml:"network"`
-	// MaxImageBytes limits the size of a container image, both as uploaded and unpacked.
-	MaxImageBytes int64 `toml:"max_image_bytes"`
-	// ReservedNames are names that only staff may give to a new app.
-	ReservedNames []string `toml:"reserved_names"`
-	webConfig
-}
-
-const defaultMaxImage = 4 << 30
-
-func defaultNetwork() netip.Prefix {
-	return netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 64, 0, 0}), 12)
-}
-
-// Validate implements feature.Config.
-func (c *Config) Validate() error {
-	c.MaxImageBytes = cmp.Or(c.MaxImageBytes, defaultMaxImage)
-	if !c.Network.IsValid() {
-		c.Network = defaultNetwork()
-	}
-	for _, a := range c.Addresses {
-		if host, port, err := net.SplitHostPort(a); err != nil || host == "" || port == "" {
-			return fmt.Errorf(`addresses: %q is not of the form host:port, as in "apps.example.com:7710"`, a)
-		}
-	}
-	for _, name := range c.ReservedNames {
-		if !state.AppName.MatchString(name) {
-			return fmt.Errorf("reserved_names: %q is not the name of an app: up to 40 of a-z, 0-9 and -", name)
-		}
-	}
-	if err := c.validate(); err != nil {
-		return err
-	}
-	switch n := c.Network; {
-	case c.Listen != "" && portOf(c.Listen) == "":
-		return fmt.Errorf(`listen: %q has no port; write it as in ":7710"`, c.Listen)
-	case !n.Addr().Is4() || !n.Addr().IsPrivate() || n != n.Masked():
-		return fmt.Errorf(`network: %s is not a private IPv4 network, such as "10.64.0.0/12"`, n)
-	case n.Bits() > 22:
-		return fmt.Errorf("network: %s has no room for apps, which need a /24 each; give a /22 or a larger one", n)
-	case c.MaxImageBytes < 1<<20:
-		return errors.New("max_image_bytes: is less than 1 MiB")
-	}
-	return nil
-}
-
-func (c *Config) endpoints() state.Endpoints {
-	return state.Endpoints{Addresses: c.Addresses, Port: portOf(c.Listen)}
-}
-
-func portOf(address string) string {
-	_, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return ""
-	}
-	return port
-}
-
 // service has the parts of the feature on one node.
 type service struct {
 	node     feature.Node
@@ -105,7 +36,7 @@ type service struct {
 	contacts *live.Tracker
 	logs     *logstore.Store
 	images   *imagestore.Store
-	placer   *placer
+	placer   *placement.Placer
 	issuer   *certs.Issuer
 	counter  *metering.Counter
 	linker   *vmlink.Linker
@@ -119,7 +50,7 @@ func New() feature.Feature {
 	return feature.Feature{Name: "apps", Config: cfg, Commands: &cli.Commands{}, New: func(n feature.Node) feature.Parts {
 		s := newService(n, cfg)
 		if n.Metrics != nil {
-			n.Metrics.MustRegister(newMetrics(s.placer))
+			n.Metrics.MustRegister(placement.NewMetrics(s.placer))
 		}
 		answers := map[string]fsm.Answerer{}
 		s.answerTo(answers)
@@ -133,10 +64,10 @@ func New() feature.Feature {
 			Blobs:        []filestore.Blobs{s.blobs()},
 			Problems: []feature.Problem{{
 				Code: "app_short", Severity: fsm.Warning, After: time.Minute, Advice: "See palisade app show and palisade host ls.",
-				Look: func(time.Time) string { return s.placer.problem() },
+				Look: func(time.Time) string { return s.placer.Problem() },
 			}, {
 				Code: "app_crashing", Severity: fsm.Warning, Advice: "See palisade app logs. palisade app rollback goes back to an earlier version.",
-				Look: func(time.Time) string { return s.placer.crashProblem() },
+				Look: func(time.Time) string { return s.placer.CrashProblem() },
 			}, {
 				Code: "app_certificate", Severity: fsm.Warning, After: 10 * time.Minute, Advice: "See palisade app show.",
 				Look: func(time.Time) string { return s.issuer.Problem() },
@@ -160,7 +91,7 @@ func newService(n feature.Node, cfg *Config) *service {
 	s := &service{node: n, cfg: cfg, catalogs: state.NewCache(n, cfg.endpoints()), contacts: live.NewTracker(n)}
 	s.logs = logstore.New(filepath.Join(n.DataDir, "apps", "logs"))
 	s.images = imagestore.New(filepath.Join(n.DataDir, imagestore.Dir), n, cfg.MaxImageBytes)
-	s.placer = newPlacer(n, cfg.Network, s.catalogs, s.contacts)
+	s.placer = placement.NewPlacer(n, cfg.Network, s.catalogs, s.contacts)
 	s.issuer = certs.NewIssuer(n, cfg.issuerOptions(), s.catalogs, s.contacts)
 	s.counter = metering.NewCounter(n, s.contacts)
 	s.linker = vmlink.NewLinker(n, s.catalogs)
@@ -172,7 +103,7 @@ func (s *service) answerTo(answers map[string]fsm.Answerer) {
 	add(live.AskContacts.By(s.contacts.Answer))
 	add(logstore.AskLines.By(s.logs.Answer))
 	add(imagestore.AskPart.By(s.images.Answer))
-	add(askReasons.By(s.placer.answer))
+	add(placement.AskReasons.By(s.placer.Answer))
 	add(certs.AskWaits.By(s.issuer.Answer))
 	add(askSettings.By(func(context.Context, struct{}) *bool { return new(true) }))
 	add(vmlink.AskLinks.By(s.linker.Answer))

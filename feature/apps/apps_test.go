@@ -234,7 +234,7 @@ func TestAHostReachesItsOwnAssignmentsAlone(t *testing.T) {
 func (b *bed) plan1(hosts ...*machine) {
 	b.t.Helper()
 	for range 2 { // the first plan gives an app its network, and the second one its places
-		b.placer.plan(b.t.Context(), b.now())
+		b.placer.Plan(b.t.Context(), b.now())
 	}
 	for _, m := range hosts {
 		index := b.View().Index() // with the keys that the hosts before have reported

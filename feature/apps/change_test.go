@@ -115,3 +115,13 @@ func TestOnlyNewAppsAreStickyByDefault(t *testing.T) {
 		t.Errorf("after another change, the app is %+v", status)
 	}
 }
+
+func TestScalingDuringARestartKeepsTheVersionsApart(t *testing.T) {
+	b := newBed(t)
+	b.runShop()
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Restart: true, StopFirst: true}, 200)
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Backs: 2, StopTimeout: 90}, 200)
+	if a := b.shop(); a.Version != 2 || !a.StopFirst {
+		t.Errorf("the app is %+v", a)
+	}
+}

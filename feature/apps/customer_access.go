@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/domain"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/live"
+	"github.com/palisade/palisade/feature/apps/internal/placement"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -145,7 +146,7 @@ func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *live.Snapsh
 	if f.Customer(ctx) == "" {
 		return s.status(p, a, leader)
 	}
-	if why := leader.short[a.ID]; why != "" && why != volumeLost {
+	if why := leader.short[a.ID]; why != "" && why != placement.VolumeLost {
 		leader.short = map[string]string{a.ID: noRoom}
 	}
 	if a.Failed != nil && a.Failed.Place == "" {

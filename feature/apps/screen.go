@@ -130,3 +130,16 @@ func checkLifecycleFormat(v *fsm.View) error {
 	}
 	return nil
 }
+
+// versionOf returns the version number of a changed app. Only promoteOrRollBack returns an app to an earlier version; every other change
+// that needs new containers gets a new number.
+func versionOf(a, previous *state.App, r *state.Release) int {
+	returned := a.Version != previous.Version && a.Version == r.Version && r.Version >= previous.First
+	switch {
+	case returned && a.Image.Digest == r.Image.Digest && slices.Equal(a.Sealed, r.Sealed):
+		return r.Version
+	case sameContainer(a, previous):
+		return previous.Version
+	}
+	return max(previous.Version, previous.Newest) + 1
+}

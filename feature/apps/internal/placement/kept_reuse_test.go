@@ -1,4 +1,4 @@
-package apps
+package placement
 
 import (
 	"testing"
@@ -52,7 +52,7 @@ func TestAStopThatCrossesTheReuseOfAVolumeKeepsIt(t *testing.T) {
 	w.runAgain(kept)
 	w.pass(time.Second) // the app gets its number
 	p := w.snapshot()
-	stop := endOps(p, p.Apps["shop"], endOptions{})
+	stop := EndOps(p, p.Apps["shop"], EndOptions{})
 	w.pass(time.Second)
 	w.Apply(fsm.Batch{Ops: stop, Atomic: true})
 	w.skip(time.Hour)
@@ -65,7 +65,7 @@ func TestFreeingANameSparesItsNextOwner(t *testing.T) {
 	w, _ := stoppedWithVolume(t)
 	w.Apply(feature.PutObject(state.KindEnded, "shop", state.App{Account: "ann", Ended: w.now}, 0))
 	p := w.snapshot()
-	free := endOps(p, p.Ended["shop"], endOptions{FreeName: true})
+	free := EndOps(p, p.Ended["shop"], EndOptions{FreeName: true})
 	w.Apply(feature.PutObject(state.KindEnded, "shop", state.App{Account: "bob", Ended: w.now}, 0))
 	w.Apply(fsm.Batch{Ops: free, Atomic: true})
 	if state.ReadAll(w.View()).Ended["shop"] == nil {

@@ -1,4 +1,4 @@
-package apps
+package placement
 
 import (
 	"fmt"
@@ -34,8 +34,8 @@ func (p *plan) summary() *summary {
 	return s
 }
 
-// crashProblem names an app that keeps crashing.
-func (p *placer) crashProblem() string {
+// CrashProblem names an app that keeps crashing.
+func (p *Placer) CrashProblem() string {
 	s := p.last.Load()
 	if s == nil || len(s.crashes) == 0 {
 		return ""
@@ -50,12 +50,12 @@ func (p *placer) crashProblem() string {
 
 // metrics has the copies of each app. Only the leader has values.
 type metrics struct {
-	placer          *placer
+	placer          *Placer
 	wanted, healthy *prometheus.Desc
 }
 
-// newMetrics returns the metrics of a placer's last plan.
-func newMetrics(p *placer) prometheus.Collector {
+// NewMetrics returns the metrics of a placer's last plan.
+func NewMetrics(p *Placer) prometheus.Collector {
 	labels := []string{"app", "account"}
 	return &metrics{
 		placer:  p,

@@ -1,4 +1,4 @@
-package apps
+package placement
 
 import (
 	"context"
@@ -16,10 +16,10 @@ func TestAPlanAfterTheEndOfLeadershipIsLeftOut(t *testing.T) {
 	w := newWorld(t)
 	w.host("a", state.Back, nil)
 	node := featuretest.Node(w, feature.Node{})
-	p := &placer{node: node, contacts: live.NewTracker(node)}
+	p := &Placer{node: node, contacts: live.NewTracker(node)}
 	ended, end := context.WithCancel(t.Context())
 	end()
-	if p.plan(ended, w.now) || p.last.Load() != nil {
+	if p.Plan(ended, w.now) || p.last.Load() != nil {
 		t.Error("a node that does not lead has made a plan")
 	}
 }

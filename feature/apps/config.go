@@ -1,14 +1,83 @@
 package apps
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"net"
+	"net/netip"
 	"path/filepath"
 	"strings"
 
 	"github.com/palisade/palisade/feature/apps/domain"
 	"github.com/palisade/palisade/feature/apps/internal/certs"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 )
+
+// Config is the section [apps] of the config file. It should be the same on all nodes.
+type Config struct {
+	// Listen is the address of a listener that serves hosts alone, for example ":7710". Empty: hosts call the API's own listeners.
+	Listen string `toml:"listen"`
+	// Addresses (host:port) are what hosts call. Empty: the nodes' own addresses, with the port of Listen.
+	Addresses []string `toml:"addresses"`
+	// Network has the addresses in the tunnels. Each app gets a /24 of it. Fronts must not have other routes into it.
+	Network netip.Prefix `toml:"network"`
+	// MaxImageBytes limits the size of a container image, both as uploaded and unpacked.
+	MaxImageBytes int64 `toml:"max_image_bytes"`
+	// ReservedNames are names that only staff may give to a new app.
+	ReservedNames []string `toml:"reserved_names"`
+	webConfig
+}
+
+const defaultMaxImage = 4 << 30
+
+func defaultNetwork() netip.Prefix {
+	return netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 64, 0, 0}), 12)
+}
+
+// Validate implements feature.Config.
+func (c *Config) Validate() error {
+	c.MaxImageBytes = cmp.Or(c.MaxImageBytes, defaultMaxImage)
+	if !c.Network.IsValid() {
+		c.Network = defaultNetwork()
+	}
+	for _, a := range c.Addresses {
+		if host, port, err := net.SplitHostPort(a); err != nil || host == "" || port == "" {
+			return fmt.Errorf(`addresses: %q is not of the form host:port, as in "apps.example.com:7710"`, a)
+		}
+	}
+	for _, name := range c.ReservedNames {
+		if !state.AppName.MatchString(name) {
+			return fmt.Errorf("reserved_names: %q is not the name of an app: up to 40 of a-z, 0-9 and -", name)
+		}
+	}
+	if err := c.validate(); err != nil {
+		return err
+	}
+	switch n := c.Network; {
+	case c.Listen != "" && portOf(c.Listen) == "":
+		return fmt.Errorf(`listen: %q has no port; write it as in ":7710"`, c.Listen)
+	case !n.Addr().Is4() || !n.Addr().IsPrivate() || n != n.Masked():
+		return fmt.Errorf(`network: %s is not a private IPv4 network, such as "10.64.0.0/12"`, n)
+	case n.Bits() > 22:
+		return fmt.Errorf("network: %s has no room for apps, which need a /24 each; give a /22 or a larger one", n)
+	case c.MaxImageBytes < 1<<20:
+		return errors.New("max_image_bytes: is less than 1 MiB")
+	}
+	return nil
+}
+
+func (c *Config) endpoints() state.Endpoints {
+	return state.Endpoints{Addresses: c.Addresses, Port: portOf(c.Listen)}
+}
+
+func portOf(address string) string {
+	_, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return ""
+	}
+	return port
+}
 
 // webConfig is the part of the section [apps] that is about host names.
 type webConfig struct {
@@ -72,6 +141,3 @@ func (c *webConfig) records() domain.Records {
 func (c *webConfig) issuerOptions() certs.Options {
 	return certs.Options{Domain: c.Domain, Resolver: c.Resolver, ACME: c.ACME, ACMERoots: c.ACMERoots, Records: c.records()}
 }
-
-// securePort is the port at which visitors reach the host names of all apps.
-const securePort = 443

@@ -1,4 +1,5 @@
-package apps
+// Package placement runs on the leader, and decides which hosts run which apps, tasks and volumes.
+package placement
 
 import (
 	"context"
@@ -25,11 +26,11 @@ const (
 	planEagerly, eagerFor = 100 * time.Millisecond, 2 * time.Second
 )
 
-// askReasons asks the leader why apps have fewer places than they should, by app.
-const askReasons fsm.Question[struct{}, map[string]string] = "app_reasons"
+// AskReasons asks the leader why apps have fewer places than they should, by app.
+const AskReasons fsm.Question[struct{}, map[string]string] = "app_reasons"
 
-// placer puts apps on hosts while this node leads.
-type placer struct {
+// Placer puts apps on hosts while this node leads.
+type Placer struct {
 	node     feature.Node
 	network  netip.Prefix
 	catalogs *state.Cache
@@ -41,13 +42,13 @@ type placer struct {
 	last atomic.Pointer[summary] // nil while this node does not lead
 }
 
-// newPlacer returns a placer that gives each app a /24 of network.
-func newPlacer(n feature.Node, network netip.Prefix, catalogs *state.Cache, hosts *live.Tracker) *placer {
-	return &placer{node: n, network: network, catalogs: catalogs, contacts: hosts}
+// NewPlacer returns a placer that gives each app a /24 of network.
+func NewPlacer(n feature.Node, network netip.Prefix, catalogs *state.Cache, hosts *live.Tracker) *Placer {
+	return &Placer{node: n, network: network, catalogs: catalogs, contacts: hosts}
 }
 
-// answer answers askReasons.
-func (p *placer) answer(context.Context, struct{}) *map[string]string {
+// Answer answers AskReasons.
+func (p *Placer) Answer(context.Context, struct{}) *map[string]string {
 	p.lock.Lock()
 	defer p.lock.Unlock()
 	if p.reasons == nil { // this node does not lead
@@ -57,8 +58,8 @@ func (p *placer) answer(context.Context, struct{}) *map[string]string {
 	return &all
 }
 
-// problem names an app that runs on fewer hosts than it should.
-func (p *placer) problem() string {
+// Problem names an app that runs on fewer hosts than it should.
+func (p *Placer) Problem() string {
 	p.lock.Lock()
 	defer p.lock.Unlock()
 	names := slices.Sorted(maps.Keys(p.reasons))
@@ -71,20 +72,20 @@ func (p *placer) problem() string {
 	return fmt.Sprintf("%d apps run on fewer hosts than they should; %s has %s", len(names), names[0], p.reasons[names[0]])
 }
 
-func (p *placer) set(reasons map[string]string) {
+func (p *Placer) set(reasons map[string]string) {
 	p.lock.Lock()
 	defer p.lock.Unlock()
 	p.reasons = reasons
 }
 
 // Run makes plans until ctx ends: whenever apps or hosts change, and at intervals because hosts fall silent.
-func (p *placer) Run(ctx context.Context) error {
+func (p *Placer) Run(ctx context.Context) error {
 	began := p.node.Now()
 	defer p.set(nil)
 	defer p.last.Store(nil)
 	for {
 		next := p.catalogs.Now().Next // before the state is read, so that no change is missed
-		busy := p.plan(ctx, began)
+		busy := p.Plan(ctx, began)
 		pause := planEvery
 		if busy {
 			pause = planSoon
@@ -106,8 +107,8 @@ func (p *placer) Run(ctx context.Context) error {
 	}
 }
 
-// plan makes one plan and writes it. It returns whether more is to be done soon.
-func (p *placer) plan(ctx context.Context, began time.Time) (busy bool) {
+// Plan makes one plan and writes it. It returns whether more is to be done soon.
+func (p *Placer) Plan(ctx context.Context, began time.Time) (busy bool) {
 	heard := p.contacts.Reported(ctx)
 	if ctx.Err() != nil {
 		return false // this node has stopped leading, so reports may be missing

@@ -1,8 +1,7 @@
-package apps
+package placement
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -88,17 +87,4 @@ func (p *plan) fails(a *state.App, place *state.Place) bool {
 	default:
 		return false
 	}
-}
-
-// versionOf returns the version number of a changed app. Only promoteOrRollBack returns an app to an earlier version; every other change
-// that needs new containers gets a new number.
-func versionOf(a, previous *state.App, r *state.Release) int {
-	returned := a.Version != previous.Version && a.Version == r.Version && r.Version >= previous.First
-	switch {
-	case returned && a.Image.Digest == r.Image.Digest && slices.Equal(a.Sealed, r.Sealed):
-		return r.Version
-	case sameContainer(a, previous):
-		return previous.Version
-	}
-	return max(previous.Version, previous.Newest) + 1
 }

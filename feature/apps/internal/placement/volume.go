@@ -1,4 +1,4 @@
-package apps
+package placement
 
 import (
 	"slices"
@@ -30,7 +30,7 @@ func (p *plan) reconcileVolume(a *state.App) {
 	case lost && v.Job != nil:
 		v.End(p.Now, "its host is lost")
 	case lost:
-		p.explain(a, volumeLost)
+		p.explain(a, VolumeLost)
 	case v.Job != nil:
 		p.followJob(a, &v, place)
 		p.keepReplaced(a, &before, &v)
@@ -52,8 +52,8 @@ func (p *plan) reconcileVolume(a *state.App) {
 	}
 }
 
-// volumeLost is the only reason for a missing copy that customers see, because they can act on it.
-const volumeLost = `no copy, because the host with its volume is lost. It waits for that host, or for "palisade app volume load"`
+// VolumeLost is the only reason for a missing copy that customers see, because they can act on it.
+const VolumeLost = `no copy, because the host with its volume is lost. It waits for that host, or for "palisade app volume load"`
 
 func (p *plan) lostPlace(place *state.Place) bool {
 	return place == nil || p.Hosts[place.Host] == nil || p.Lost(place.Host)

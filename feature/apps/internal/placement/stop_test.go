@@ -1,4 +1,4 @@
-package apps
+package placement
 
 import (
 	"slices"
@@ -43,16 +43,6 @@ func TestACopyKeepsItsTunnelUntilItHasEnded(t *testing.T) {
 		}
 		w.pass(time.Minute)
 		w.want("its host never reports the end", "a:2", "")
-	}
-}
-
-func TestScalingDuringARestartKeepsTheVersionsApart(t *testing.T) {
-	b := newBed(t)
-	b.runShop()
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Restart: true, StopFirst: true}, 200)
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Backs: 2, StopTimeout: 90}, 200)
-	if a := b.shop(); a.Version != 2 || !a.StopFirst {
-		t.Errorf("the app is %+v", a)
 	}
 }
 
