@@ -14,7 +14,6 @@ import (
 	"runtime/pprof"
 	"runtime/trace"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/pelletier/go-toml/v2"
@@ -24,6 +23,7 @@ import (
 
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/fanout"
 	"github.com/palisade/palisade/internal/logs"
 )
 
@@ -194,23 +194,19 @@ func (b *bundler) peers(ctx context.Context, w io.Writer) error {
 		Report *fsm.Report `json:",omitempty"`
 		Error  string      `json:",omitempty"`
 	}
-	ctx, cancel := context.WithTimeout(ctx, bundlePeerTime)
-	defer cancel()
-	members := b.member.cluster.Members()
-	out := make([]peer, len(members))
-	var asked sync.WaitGroup
-	for i, m := range members {
-		asked.Go(func() {
-			out[i].Member = m
-			r, err := b.member.cluster.Ask(ctx, m.ID, fsm.Query{})
-			if err != nil {
-				out[i].Error = err.Error()
-				return
-			}
-			out[i].Report = &r
-		})
+	out, byID := []*peer{}, map[string]*peer{}
+	nodes := fanout.Nodes{Call: b.member.cluster.Ask, Timeout: bundlePeerTime}
+	for _, m := range b.member.cluster.Members() {
+		byID[m.ID] = &peer{Member: m}
+		out, nodes.IDs = append(out, byID[m.ID]), append(nodes.IDs, m.ID)
 	}
-	asked.Wait()
+	nodes.Each(ctx, fsm.Query{}, func(node string, report *fsm.Report, err error) {
+		if err != nil {
+			byID[node].Error = err.Error()
+			return
+		}
+		byID[node].Report = report
+	})
 	return writeJSON(w, out)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/blocks"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/fanout"
 )
 
 // BlockOp converts a request into the op that adds the block. It refuses force, and invalid values; the problem names the field of the
@@ -107,9 +108,18 @@ func AskOneFor[Q, A any](ctx context.Context, f Fleet, limit time.Duration, ques
 
 // AskAll asks all nodes, or only the named one, and waits up to AskTimeout for their answers. Nodes without an answer are returned in
 // silent, with the reason: they did not reply, or have no answer to this question.
+//
+// Deprecated: features in this module use fanout.Ask, after Fleet.OnlyNamed.
 func AskAll[Q, A any](ctx context.Context, f Fleet, question fsm.Question[Q, A], q Q, node string) (answers []Answered[A],
 	silent []wire.SilentNode, err error) {
-	return api.AskAll(ctx, f, question, q, node)
+	if f, err = f.OnlyNamed(node); err != nil {
+		return nil, nil, err
+	}
+	answered, silent := fanout.Ask(ctx, f, question, q)
+	for _, a := range answered {
+		answers = append(answers, Answered[A](a))
+	}
+	return answers, silent, nil
 }
 
 // Wrote returns the headers of an answer to a write that gave an object this revision.

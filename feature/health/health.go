@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/fanout"
 )
 
 // New returns the feature.
@@ -69,10 +70,11 @@ func health(ctx context.Context, f httpapi.Fleet, in *healthInput) (*feature.Out
 		return nil, httpapi.Refuse(wire.CodeInvalid, "since: want a duration from 1m to 24h, for example 6h")
 	}
 	q := question{Cores: in.Node != "", Step: stepFor(span)}
-	answers, silent, err := httpapi.AskAll(ctx, f, askHealth, q, in.Node)
+	nodes, err := f.OnlyNamed(in.Node)
 	if err != nil {
 		return nil, err
 	}
+	answers, silent := fanout.Ask(ctx, nodes, askHealth, q)
 	out := Health{Step: int(q.Step / time.Second), Nodes: []NodeHealth{}, Silent: silent}
 	for _, a := range answers {
 		if a.Answer.CPU != nil {

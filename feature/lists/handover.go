@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/fanout"
 )
 
 // handoverTimeout is how long a new leader waits for what other nodes know of feeds.
@@ -56,8 +56,10 @@ func (l *loader) PastLoads(context.Context, struct{}) *map[string]pastLoad {
 // is asked again too early: providers lock out clients that ask too often.
 func (l *loader) takeOver(ctx context.Context) {
 	feeds, view := map[string]*feed{}, l.node.View()
-	for _, loads := range feature.AskAll(ctx, &l.node, handoverTimeout, askPastLoads, struct{}{}) {
-		for name, past := range *loads {
+	// A feed that only a silent node has loaded is loaded early once. Waiting for that node could leave the list stale for ever.
+	answers, _ := fanout.Ask(ctx, fanout.Members(view, l.node.Ask, handoverTimeout), askPastLoads, struct{}{})
+	for _, loads := range answers {
+		for name, past := range *loads.Answer {
 			list, _, known := view.List(name)
 			changed := !known || past.Source != hashOf(list.Source) || past.Revision != 0 && past.Revision != list.Revision
 			if f := feeds[name]; changed || f != nil && f.ask.After(past.Ask) {

@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/fanout"
 )
 
 const (
@@ -83,21 +84,19 @@ func (a *alone) look(ctx context.Context, now time.Time) {
 // leaderlessSince returns since when the fleet has had no leader. It returns the zero time if this node must not tell people: either
 // another node hears a leader, which sends messages, or another node comes first by its id and tells them.
 func (a *alone) leaderlessSince(ctx context.Context) (since time.Time) {
-	led, first := false, ""
-	a.node.AskEach(ctx, askTimeout, askCanSend.Ask(struct{}{}), func(id string, report *fsm.Report, err error) {
-		if err != nil {
-			return
-		}
+	// Silent nodes are ignored. Each side of a partition may then send the message, which is better than none.
+	reports, _ := fanout.Members(a.node.View(), a.node.Ask, askTimeout).Reports(ctx, askCanSend.Ask(struct{}{}), 0)
+	first := ""
+	for id, report := range reports {
 		i := slices.IndexFunc(report.Problems, func(p fsm.Problem) bool { return p.Code == codeNoQuorum })
 		if i < 0 {
-			led = true
-			return
+			return time.Time{}
 		}
 		if can := askCanSend.Answer(report); can != nil && *can && (first == "" || id < first) {
 			first, since = id, report.Problems[i].Since
 		}
-	})
-	if led || first != a.node.ID {
+	}
+	if first != a.node.ID {
 		return time.Time{}
 	}
 	return since

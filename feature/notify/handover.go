@@ -6,6 +6,7 @@ import (
 
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/fanout"
 )
 
 // When a leader loses its leadership, it may be sending a message, or may have sent one without having been able to write that down. The
@@ -39,16 +40,16 @@ func (s *sender) begin(ctx context.Context) {
 	due := pending(s.messages(s.node.View()), s.node.Now())
 	s.mu.Unlock()
 	if len(due) > 0 {
-		s.node.AskEach(ctx, handoverTimeout, askHandled.Ask(struct{}{}), func(node string, report *fsm.Report, err error) {
-			if err != nil || node == s.node.ID {
-				return // the node is dead or cut off, or is this one
+		// A message that a silent node has sent may be sent again, which is better than losing it.
+		answers, _ := fanout.Ask(ctx, fanout.Members(s.node.View(), s.node.Ask, handoverTimeout), askHandled, struct{}{})
+		for _, a := range answers {
+			if a.Node == s.node.ID {
+				continue
 			}
-			if ids := askHandled.Answer(report); ids != nil {
-				for _, id := range *ids {
-					skip[id] = true
-				}
+			for _, id := range *a.Answer {
+				skip[id] = true
 			}
-		})
+		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/fanout"
 )
 
 // state has the errors of this node's loops, and counts the rows that were written or lost. Its methods are safe for concurrent use.
@@ -162,10 +163,11 @@ type NodeRecord struct {
 type NodeState = NodeRecord
 
 func show(ctx context.Context, f httpapi.Fleet, in *input) (*feature.Output[Record], error) {
-	answers, silent, err := httpapi.AskAll(ctx, f, askState, struct{}{}, in.Node)
+	nodes, err := f.OnlyNamed(in.Node)
 	if err != nil {
 		return nil, err
 	}
+	answers, silent := fanout.Ask(ctx, nodes, askState, struct{}{})
 	out := Record{Nodes: []NodeRecord{}, Silent: silent}
 	for _, a := range answers {
 		out.Nodes = append(out.Nodes, NodeRecord{a.Node, *a.Answer})

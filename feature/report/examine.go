@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/fanout"
 	"github.com/palisade/palisade/internal/nodereport"
 )
 
@@ -121,10 +122,10 @@ func activityOf(ctx context.Context, n *feature.Node, span usage.Span) (all []us
 	if !counted(span.Kind) {
 		span.Kind = "scan" // the steps of any kind show when the VM was counted
 	}
-	for _, reply := range n.Reports.AskAbout(ctx, nodereport.Subject{VMs: []string{span.VM}}, usage.AskActivity.Ask([]usage.Span{span})) {
-		if answer := usage.AskActivity.Answer(reply); answer != nil {
-			all = append(all, *answer...)
-		}
+	// The time that the VM spent on a silent node is treated as not counted.
+	answers, _ := fanout.Ask(ctx, n.Reports.Knowing(ctx, nodereport.Subject{VMs: []string{span.VM}}), usage.AskActivity, []usage.Span{span})
+	for _, a := range answers {
+		all = append(all, *a.Answer...)
 	}
 	return all
 }

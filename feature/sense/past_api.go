@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/fanout"
 	"github.com/palisade/palisade/internal/nodereport"
 )
 
@@ -51,10 +52,7 @@ func pastTraffic(ctx context.Context, f httpapi.Fleet, in *pastInput) (*feature.
 	case span <= fineSpan:
 		q.Step = fineStep
 	}
-	answers, silent, err := httpapi.AskAll(ctx, stored.Knowing(ctx, f, nodereport.Subject{VMs: []string{vm.ID}}), askPast, q, "")
-	if err != nil {
-		return nil, err
-	}
+	answers, silent := fanout.Ask(ctx, stored.Knowing(ctx, f, nodereport.Subject{VMs: []string{vm.ID}}), askPast, q)
 	out := PastTraffic{Step: int(q.Step / time.Second), Points: int(span / q.Step), Silent: silent}
 	out.From = time.Now().UTC().Truncate(q.Step).Add(-time.Duration(out.Points) * q.Step)
 	var all [columns][]*float32

@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/fanout"
 	"github.com/palisade/palisade/internal/nodereport"
 )
 
@@ -204,14 +205,15 @@ func traffic(ctx context.Context, f httpapi.Fleet, in *trafficInput) (*feature.O
 		f = stored.Knowing(ctx, f, nodereport.Subject{VMs: []string{vm}})
 	}
 	q := topQuery{Order: in.Order, Most: in.Limit, VM: vm}
-	answers, silent, err := httpapi.AskAll(ctx, f, askTop, q, in.Node)
+	nodes, err := f.OnlyNamed(in.Node)
 	if err != nil {
 		return nil, err
 	}
+	answers, silent := fanout.Ask(ctx, nodes, askTop, q)
 	out := Traffic{Step: int(step / time.Second), VMs: []Busy{}, Uplinks: []NodeUplink{}, Uncounted: []Uncounted{}, Silent: silent}
 	view := f.View()
 	var guests []Guest
-	from := map[string]httpapi.Answered[topAnswer]{}
+	from := map[string]fanout.Answer[topAnswer]{}
 	for _, a := range answers {
 		out.All += a.Answer.All
 		for _, g := range a.Answer.Guests {

@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/cores"
+	"github.com/palisade/palisade/internal/fanout"
 )
 
 // Report says which cores of a node process packets.
@@ -77,10 +78,11 @@ type NodeCores struct {
 }
 
 func ask(ctx context.Context, f httpapi.Fleet, in *input) (*feature.Output[Cores], error) {
-	answers, silent, err := httpapi.AskAll(ctx, f, askCores, struct{}{}, in.Node)
+	nodes, err := f.OnlyNamed(in.Node)
 	if err != nil {
 		return nil, err
 	}
+	answers, silent := fanout.Ask(ctx, nodes, askCores, struct{}{})
 	out := Cores{Nodes: []NodeCores{}, Silent: silent}
 	for _, a := range answers {
 		out.Nodes = append(out.Nodes, NodeCores{a.Node, *a.Answer})

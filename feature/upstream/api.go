@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/fanout"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -58,7 +59,7 @@ func show(ctx context.Context, f httpapi.Fleet) (*output, error) {
 
 // ask returns the states of all nodes that have a router, and the nodes that did not answer.
 func ask(ctx context.Context, f httpapi.Fleet) (nodes []NodeRouter, silent []wire.SilentNode) {
-	answers, silent, _ := httpapi.AskAll(ctx, f, askState, struct{}{}, "") // an error is only possible for a single node
+	answers, silent := fanout.Ask(ctx, f, askState, struct{}{})
 	nodes = []NodeRouter{}
 	for _, a := range answers {
 		if a.Answer.Peer != "" {

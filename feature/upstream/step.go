@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/fanout"
 )
 
 // stepKind is the kind of the step that this feature adds to policies.
@@ -73,8 +74,10 @@ const askWait = time.Second
 
 // anySpeaker reports whether a node that answers has a router.
 func (k *announcer) anySpeaker(ctx context.Context) bool {
-	for _, r := range feature.AskAll(ctx, &k.node, askWait, askState, struct{}{}) {
-		if r.Peer != "" {
+	// A silent node does not count: the step must not claim a route that perhaps no node announces.
+	answers, _ := fanout.Ask(ctx, fanout.Members(k.node.View(), k.node.Ask, askWait), askState, struct{}{})
+	for _, a := range answers {
+		if a.Answer.Peer != "" {
 			return true
 		}
 	}

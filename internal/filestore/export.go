@@ -14,7 +14,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
+
+	"github.com/palisade/palisade/internal/fanout"
 )
 
 // omissionsEntry, the last one of an archive, has a line for each thing that could not be put into it.
@@ -67,22 +68,24 @@ func (r *Replicator) Export(ctx context.Context, w io.Writer) error {
 
 // findShards asks all nodes, and returns who has each shard.
 func (e *exporter) findShards(ctx context.Context) map[shard][]offer {
-	peers := e.opts.Peers()
-	answers := make([]*[]offer, len(peers))
-	var asked sync.WaitGroup
-	for i, p := range peers {
+	omit := func(node string) {
+		e.missing = append(e.missing, "files that only "+node+" has, if any: it does not answer")
+	}
+	alive := fanout.Nodes{Call: e.opts.Ask, Timeout: askTimeout}
+	for _, p := range e.opts.Peers() {
 		if p.Alive {
-			asked.Go(func() { answers[i], _ = ask(ctx, e.Replicator, p.ID, askShards, struct{}{}) })
+			alive.IDs = append(alive.IDs, p.ID)
+		} else {
+			omit(p.ID)
 		}
 	}
-	asked.Wait()
+	answers, silent := fanout.Ask(ctx, alive, askShards, struct{}{})
+	for _, s := range silent {
+		omit(s.Node)
+	}
 	found := map[shard][]offer{}
-	for i, a := range answers {
-		if a == nil {
-			e.missing = append(e.missing, "files that only "+peers[i].ID+" has, if any: it does not answer")
-			continue
-		}
-		for _, o := range *a {
+	for _, a := range answers {
+		for _, o := range *a.Answer {
 			found[o.shard] = append(found[o.shard], o)
 		}
 	}

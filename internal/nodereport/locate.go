@@ -4,9 +4,9 @@ import (
 	"context"
 	"hash/fnv"
 	"slices"
-	"sync"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/fanout"
 )
 
 // Key is the hash of something about which a node has data.
@@ -145,19 +145,18 @@ func (x *Exchange) NodesOf(ctx context.Context, s Subject) []string {
 	return s.Nodes(x.opts.View(), found)
 }
 
+// Knowing returns the nodes of NodesOf as a group for fanout.Ask.
+func (x *Exchange) Knowing(ctx context.Context, s Subject) fanout.Nodes {
+	return fanout.Nodes{IDs: x.NodesOf(ctx, s), Call: x.ask, Timeout: askTimeout}
+}
+
 // AskAbout asks the nodes that may have data about a subject, and returns the replies that come in time.
+//
+// Deprecated: use fanout.Ask with Knowing. Other modules can reach this method through feature.Node.
 func (x *Exchange) AskAbout(ctx context.Context, s Subject, q fsm.Query) (replies []*fsm.Report) {
-	var mu sync.Mutex
-	var calls sync.WaitGroup
-	for _, node := range x.NodesOf(ctx, s) {
-		calls.Go(func() {
-			if reply, err := x.ask(ctx, node, q); err == nil {
-				mu.Lock()
-				defer mu.Unlock()
-				replies = append(replies, &reply)
-			}
-		})
+	reports, _ := x.Knowing(ctx, s).Reports(ctx, q, 0) // this signature has no room for silent nodes
+	for _, report := range reports {
+		replies = append(replies, report)
 	}
-	calls.Wait()
 	return replies
 }

@@ -2,12 +2,9 @@ package api
 
 import (
 	"cmp"
-	"context"
 	"crypto/x509"
 	"encoding/hex"
-	"errors"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/fanout"
 	"github.com/palisade/palisade/internal/retention"
 	"github.com/palisade/palisade/pki"
 )
@@ -239,21 +237,9 @@ func (s *Shared) WireNode(n *fsm.Node, m *fsm.Member, r *receipts.Reply) wire.No
 	case !m.Alive:
 		out.Problem = "no contact"
 	default:
-		out.Problem = NoAnswer(r.Err)
+		out.Problem = fanout.NoAnswer(r.Err)
 	}
 	return out
-}
-
-// NoAnswer describes why a member did not answer. A nil err means that the time limit was reached.
-func NoAnswer(err error) string {
-	var call *url.Error // its text names an internal request, of which the caller knows nothing
-	switch {
-	case err == nil || errors.Is(err, context.DeadlineExceeded):
-		return "did not answer in time"
-	case errors.As(err, &call):
-		err = call.Err
-	}
-	return "did not answer: " + FirstLine(err)
 }
 
 // FirstLine returns the first line of an error's text.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/fanout"
 )
 
 // Fleet gives the handler of a feature's route access to the state and to the other nodes.
@@ -16,10 +17,21 @@ type Fleet struct {
 	only *[]string // sorted; nil: all nodes
 }
 
-// Only returns a Fleet in which AskAll and Reports ask only these nodes.
+// Only returns a Fleet in which fanout.Ask and Reports ask only these nodes.
 func (f Fleet) Only(nodes []string) Fleet {
 	f.only = new(slices.Sorted(slices.Values(nodes)))
 	return f
+}
+
+// OnlyNamed is Only for the node that a request names; "" changes nothing. The error can be returned to the caller as it is.
+func (f Fleet) OnlyNamed(node string) (Fleet, error) {
+	if node == "" {
+		return f, nil
+	}
+	if len(f.s.Tracker.Member(node)) == 0 {
+		return f, Refuse(wire.CodeNotFound, "there is no node %s", Echo(node))
+	}
+	return f.Only([]string{node}), nil
 }
 
 func (f Fleet) members() []fsm.Member {
@@ -64,7 +76,7 @@ func AskOneFor[Q, A any](ctx context.Context, f Fleet, limit time.Duration, ques
 	case len(replies) == 0:
 		return nil, errors.New("is not reached")
 	case !replies[0].Ok:
-		return nil, errors.New(NoAnswer(replies[0].Err))
+		return nil, errors.New(fanout.NoAnswer(replies[0].Err))
 	}
 	return question.Answer(&replies[0].Report), nil
 }
@@ -75,32 +87,6 @@ type Answered[A any] struct {
 	Answer *A
 }
 
-// AskAll asks all nodes, or only the named one, and waits up to AskTimeout for their answers. Nodes without an answer are returned in
-// silent, with the reason: they did not reply, or have no answer to this question.
-func AskAll[Q, A any](ctx context.Context, f Fleet, question fsm.Question[Q, A], q Q, node string) (answers []Answered[A],
-	silent []wire.SilentNode, err error) {
-	if node != "" && len(f.s.Tracker.Member(node)) == 0 {
-		return nil, nil, Refuse(wire.CodeNotFound, "there is no node %s", Echo(node))
-	}
-	if node != "" {
-		f = f.Only([]string{node})
-	}
-	silent = []wire.SilentNode{}
-	for _, r := range f.s.Tracker.Gather(ctx, f.members(), question.Ask(q), f.s.Opts.AskTimeout, nil) {
-		a := question.Answer(&r.Report)
-		switch {
-		case a != nil:
-			answers = append(answers, Answered[A]{r.Member.ID, a})
-		case r.Ok:
-			silent = append(silent, wire.SilentNode{Node: r.Member.ID,
-				Why: "it does not know: it has another version, or this is switched off there"})
-		default:
-			silent = append(silent, wire.SilentNode{Node: r.Member.ID, Why: "it " + NoAnswer(r.Err)})
-		}
-	}
-	return answers, silent, nil
-}
-
 // Reports sends a query to all nodes, and returns their reports by node id. It waits for limit or AskTimeout, whichever is longer.
 func (f Fleet) Reports(ctx context.Context, q fsm.Query, limit time.Duration) (reports map[string]*fsm.Report, silent []wire.SilentNode) {
 	reports = map[string]*fsm.Report{}
@@ -108,7 +94,7 @@ func (f Fleet) Reports(ctx context.Context, q fsm.Query, limit time.Duration) (r
 		if r.Ok {
 			reports[r.Member.ID] = &r.Report
 		} else {
-			silent = append(silent, wire.SilentNode{Node: r.Member.ID, Why: "it " + NoAnswer(r.Err)})
+			silent = append(silent, wire.SilentNode{Node: r.Member.ID, Why: "it " + fanout.NoAnswer(r.Err)})
 		}
 	}
 	return reports, silent

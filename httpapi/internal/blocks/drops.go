@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/fanout"
 )
 
 // MaxDropNodes is how many nodes have series of their own in one answer. The drops of all others, which dropped less, are added up.
@@ -111,7 +112,7 @@ func (s *Resource) plot(ctx context.Context, q fsm.DropsQuery, span time.Duratio
 		case r.Ok:
 			out.Silent = append(out.Silent, wire.SilentNode{Node: id, Why: "it is of a version that does not keep it"})
 		default:
-			out.Silent = append(out.Silent, wire.SilentNode{Node: id, Why: "it " + api.NoAnswer(r.Err)})
+			out.Silent = append(out.Silent, wire.SilentNode{Node: id, Why: "it " + fanout.NoAnswer(r.Err)})
 		}
 	}
 	lead := leading(answers)

@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/fanout"
 )
 
 // ephemeralPort stands for a client's unknown source port. It is in the ranges of both Linux and Windows.
@@ -59,7 +59,7 @@ func (s *Resource) askNodes(ctx context.Context, v *fsm.View, p fsm.Packet, node
 		case r.Ok:
 			out.Silent = append(out.Silent, wire.SilentNode{Node: r.Member.ID, Why: "it is of a version that can't explain"})
 		default:
-			out.Silent = append(out.Silent, wire.SilentNode{Node: r.Member.ID, Why: "it " + api.NoAnswer(r.Err)})
+			out.Silent = append(out.Silent, wire.SilentNode{Node: r.Member.ID, Why: "it " + fanout.NoAnswer(r.Err)})
 		}
 	}
 	return out

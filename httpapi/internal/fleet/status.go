@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/fanout"
 )
 
 // Status answers GET /v1/status.
@@ -120,7 +121,7 @@ func silent(r *receipts.Reply, quorum bool) wire.NodeProblem {
 	case !r.Member.Alive:
 		p.Text = "there is no contact with it"
 	default:
-		p.Text = "it " + api.NoAnswer(r.Err)
+		p.Text = "it " + fanout.NoAnswer(r.Err)
 	}
 	if !quorum && !r.Refused { // this node may be the one that is cut off
 		p.Text += ". This node has no quorum, so the fault may be here: run palisade check, and look at its firewall."
