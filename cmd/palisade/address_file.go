@@ -41,7 +41,7 @@ func (g *Globals) readUnpacked(path string) ([]byte, error) {
 		raw, err = io.ReadAll(plain)
 	}
 	if errors.Is(err, listfile.ErrTooLarge) {
-		return nil, fmt.Errorf("%s has more than %s when unpacked", path, size(maxFileBytes))
+		return nil, fmt.Errorf("%s has more than %s when unpacked", path, text.Size(maxFileBytes, text.Exact))
 	}
 	return raw, err
 }

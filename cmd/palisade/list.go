@@ -92,7 +92,7 @@ func (g *Globals) printOneList(l *client.List) error {
 	}
 	g.printf("  blocks   %s\n", cell(some(l.Blocks, 10)))
 	if s := l.Source; s != nil {
-		g.printf("  source   %s every %s, at most %s\n", cell(s.URL), interval(s.Interval), size(s.MaxBytes))
+		g.printf("  source   %s every %s, at most %s\n", cell(s.URL), interval(s.Interval), text.Size(s.MaxBytes, text.Exact))
 		if s.Column != "" {
 			g.printf("  column   %s\n", cell(s.Column))
 		}
@@ -126,13 +126,6 @@ func interval(s string) string {
 		s = short + "h"
 	}
 	return s
-}
-
-func size(bytes uint64) string {
-	if bytes > 0 && bytes%(1<<20) == 0 {
-		return fmt.Sprintf("%d MiB", bytes>>20)
-	}
-	return fmt.Sprintf("%d bytes", bytes)
 }
 
 // ListPutCmd replaces a list.

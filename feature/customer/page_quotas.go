@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // maxQuotas is the number of VMs whose quotas a page shows. Each one asks the nodes on which its VM has run.
@@ -71,13 +71,6 @@ func (v *visit) addQuotas(ctx context.Context) {
 
 // size writes an amount of traffic with a decimal unit, as quotas are sold.
 func (v *visit) size(bytes uint64) string {
-	amount, units := float64(bytes), strings.Fields(v.words["units"])
-	for ; amount >= 999.5 && len(units) > 1; units = units[1:] {
-		amount /= 1000
-	}
-	number := strconv.FormatFloat(amount, 'g', 3, 64)
-	if amount >= 999.5 {
-		number = strconv.FormatFloat(amount, 'f', 0, 64)
-	}
-	return strings.Replace(number, ".", cmp.Or(v.words["point"], "."), 1) + " " + units[0]
+	number, unit, _ := strings.Cut(text.Size(bytes, text.Decimal), " ")
+	return strings.Replace(number, ".", cmp.Or(v.words["point"], "."), 1) + " " + cmp.Or(v.words["unit "+unit], unit)
 }

@@ -21,7 +21,8 @@ func (w words) fill(key string, pairs ...string) string {
 
 func english() words {
 	w := words{
-		"lang": "en", "otherLang": "ru", "otherName": "Русский", "title": "your servers", "units": "B kB MB GB TB", "point": ".",
+		"lang": "en", "otherLang": "ru", "otherName": "Русский", "title": "your servers", "point": ".",
+		"unit B": "B", "unit kB": "kB", "unit MB": "MB", "unit GB": "GB", "unit TB": "TB", "unit PB": "PB",
 		"expired":     "This link does not work any more. Please use the one in our latest message, or ask us for a new one.",
 		"unavailable": "This page is not available at the moment. Please try again in a few minutes.",
 		"contact":     "Questions? Contact us:", "account": "Account",

@@ -9,7 +9,8 @@ import (
 
 func russian() words {
 	w := words{
-		"lang": "ru", "otherLang": "en", "otherName": "English", "title": "ваши серверы", "units": "Б кБ МБ ГБ ТБ", "point": ",",
+		"lang": "ru", "otherLang": "en", "otherName": "English", "title": "ваши серверы", "point": ",",
+		"unit B": "Б", "unit kB": "кБ", "unit MB": "МБ", "unit GB": "ГБ", "unit TB": "ТБ", "unit PB": "ПБ",
 		"expired":     "Эта ссылка больше не работает. Откройте ссылку из нашего последнего сообщения или попросите у нас новую.",
 		"unavailable": "Страница сейчас недоступна. Попробуйте через несколько минут.",
 		"contact":     "Есть вопросы? Напишите нам:", "account": "Клиент",

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/internal/text"
 )
 
 type commands struct {
@@ -153,13 +153,4 @@ func optional(v *float64, format string) string {
 }
 
 // size formats bytes with three digits at most, as in "12.3 GiB".
-func size(bytes uint64) string {
-	v, units := float64(bytes), strings.Fields("B KiB MiB GiB TiB PiB EiB")
-	for v >= 1000 && len(units) > 1 {
-		v, units = v/1024, units[1:]
-	}
-	if v < 10 && units[0] != "B" {
-		return fmt.Sprintf("%.1f %s", v, units[0])
-	}
-	return fmt.Sprintf("%.0f %s", v, units[0])
-}
+func size(bytes uint64) string { return text.Size(bytes, text.Binary) }

@@ -7,8 +7,8 @@ import (
 	"github.com/palisade/palisade/internal/cores"
 )
 
-// text returns a parser whose result is JSON, so that results with pointers can be compared.
-func text[T any](parse func([]byte) (T, error), show func(T) any) func(string) string {
+// textFile returns a parser whose result is JSON, so that results with pointers can be compared.
+func textFile[T any](parse func([]byte) (T, error), show func(T) any) func(string) string {
 	return func(content string) string {
 		v, err := parse([]byte(content))
 		if err != nil {
@@ -22,24 +22,24 @@ func text[T any](parse func([]byte) (T, error), show func(T) any) func(string) s
 func same[T any](v T) any { return v }
 
 var parsers = map[string]func(string) string{
-	"stat": text(cores.ParseStat, func(all []cores.Time) any {
+	"stat": textFile(cores.ParseStat, func(all []cores.Time) any {
 		var out [][]int
 		for _, c := range all {
 			out = append(out, []int{c.Core, int(c.Busy), int(c.SoftIRQ), int(c.Steal), int(c.Passed)})
 		}
 		return out
 	}),
-	"softnet": text(cores.ParseSoftnet, func(all []cores.Backlog) any {
+	"softnet": textFile(cores.ParseSoftnet, func(all []cores.Backlog) any {
 		var out [][]int
 		for _, b := range all {
 			out = append(out, []int{b.Core, int(b.Processed), int(b.Dropped), int(b.Squeezed), int(b.Waiting)})
 		}
 		return out
 	}),
-	"pressure": text(parsePressure, same[*Stall]),
-	"meminfo":  text(parseMeminfo, same[*Memory]),
-	"disk":     text(parseDisk, func(r requests) any { return []int64{int64(r.count), r.took.Milliseconds()} }),
-	"number":   text(parseNumber, same[uint64]),
+	"pressure": textFile(parsePressure, same[*Stall]),
+	"meminfo":  textFile(parseMeminfo, same[*Memory]),
+	"disk":     textFile(parseDisk, func(r requests) any { return []int64{int64(r.count), r.took.Milliseconds()} }),
+	"number":   textFile(parseNumber, same[uint64]),
 }
 
 func TestFilesOfTheKernel(t *testing.T) {

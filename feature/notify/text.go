@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/internal/text"
 )
 
 const (
@@ -228,13 +229,6 @@ func (w words) state(e *Occurrence, zone *time.Location) string {
 
 // bytes formats an amount of traffic.
 func (w words) bytes(n uint64) string {
-	const thousand = 1000
-	v := float64(n)
-	for _, unit := range []string{"B", "kB", "MB", "GB"} {
-		if v < thousand-0.5 { // more is rounded up to 1 of the next unit
-			return fmt.Sprintf("%.3g %s", v, cmp.Or(w["unit "+unit], unit))
-		}
-		v /= thousand
-	}
-	return fmt.Sprintf("%.1f %s", v, cmp.Or(w["unit TB"], "TB"))
+	number, unit, _ := strings.Cut(text.Size(n, text.Decimal), " ")
+	return number + " " + cmp.Or(w["unit "+unit], unit)
 }

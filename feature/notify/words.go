@@ -192,7 +192,7 @@ func russian() words {
 		"kind legal":       "требование закона",
 		"kind manual":      "вручную",
 
-		"unit B": "Б", "unit kB": "кБ", "unit MB": "МБ", "unit GB": "ГБ", "unit TB": "ТБ",
+		"unit B": "Б", "unit kB": "кБ", "unit MB": "МБ", "unit GB": "ГБ", "unit TB": "ТБ", "unit PB": "ПБ",
 	}
 	maps.Copy(out, kinds.Russian())
 	maps.Copy(out, customers.Russian())

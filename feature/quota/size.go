@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/palisade/palisade/internal/text"
 )
 
 // size is an amount of traffic in bytes.
@@ -30,13 +32,4 @@ func (s *size) UnmarshalText(text []byte) error {
 }
 
 // String writes the size in decimal units. It never rounds up, so a quota does not look used up before it is.
-func (s size) String() string {
-	unit, name := size(1), "B"
-	for _, larger := range []string{"kB", "MB", "GB", "TB", "PB"} {
-		if s/unit >= 1000 {
-			unit, name = unit*1000, larger
-		}
-	}
-	hundredths := s % unit * 100 / unit
-	return strings.TrimSuffix(strings.TrimRight(fmt.Sprintf("%d.%02d", uint64(s/unit), uint64(hundredths)), "0"), ".") + " " + name
-}
+func (s size) String() string { return text.Size(s, text.DecimalFloor) }
